@@ -1,5 +1,5 @@
 # Every key of edgecache with its default. Unknown keys and wrong values are errors.
-# docs/configuration.md explains the keys, and docs/freshness.md how the times work together.
+# docs/reference/configuration.md explains the keys, and docs/start/freshness.md how the times work together.
 #
 # The environment overrides this file (EDGECACHE_HTTP_LISTEN sets http.listen), and `--set http.listen=…` overrides both.
 # `edgecache check --config FILE` validates a file and prints what takes effect.
@@ -114,7 +114,7 @@ gossip:               # the cluster; with these defaults the node is alone
   unsynced: serve-stale  # what a node does that may lack invalidations: serve-stale, revalidate, refuse
   insecure: false     # allow other machines as peers without secret_file and tls
 
-audit:                # who changed what; see docs/audit.md
+audit:                # who changed what; see docs/operate/audit.md
   path: ""            # a file of JSON lines, for one node alone; "": there is no audit log
   max_size: 100MiB    # a file of this size is renamed, and a new one begins
   keep: 10            # how many renamed files are kept
@@ -131,7 +131,7 @@ plugins:              # which modules may run
   trust: []           # ed25519 public keys in base64; the signature of x.wasm is in x.wasm.sig
   require: none       # none; digest: a sha256 in this file, or a signature; signature
 
-# Live. WebAssembly modules that decide which instances an answer holds, in this order. See docs/plugins.md.
+# Live. WebAssembly modules that decide which instances an answer holds, in this order. See docs/extend/plugins.md.
 filters:
 #  - name: zone
 #    plugin: wasm-examples/zone-affinity/c/zone.wasm
@@ -145,7 +145,7 @@ filters:
 #    on_failure: open    # while the filter fails: open answers unfiltered, closed answers 503
 #    pool: 0             # instances of the module at most; 0: four for each processor
 
-# Live. Topics whose messages say what has changed in the registries. See docs/feeds.md.
+# Live. Topics whose messages say what has changed in the registries. See docs/connect/feeds.md.
 feeds:
 #  - name: user-events
 #    type: kafka
@@ -165,7 +165,7 @@ feeds:
 #    stream: ORDERS
 #    subject: "orders.>"
 
-# Live. The first registry in this order that has a service answers. Remove the # to use an example. docs/registries.md
+# Live. The first registry in this order that has a service answers. Remove the # to use an example. docs/connect/registries.md
 # has the keys of each type.
 registries:
   - name: services
@@ -190,7 +190,7 @@ registries:
 #    warm: watched                       # load at the start: all, watched (in use before the restart), or names
 #    ttl: 60s                            # any key of cache
 #  - name: kubernetes
-#    type: kubernetes                    # in a pod this is all, see docs/kubernetes.md
+#    type: kubernetes                    # in a pod this is all, see docs/connect/kubernetes.md
 #    address: https://10.0.0.1:6443      # or kubeconfig and context
 #    token_file: ""                      # or token
 #    namespaces: [shop]                  # all, if this is left out
@@ -200,7 +200,7 @@ registries:
 #    path: /services/{name}
 #    headers: {X-Team: platform}
 #  - name: agents
-#    type: wasm                          # a plugin, see docs/plugins.md
+#    type: wasm                          # a plugin, see docs/extend/plugins.md
 #    kind: agent
 #    plugin: ./agents.wasm
 #    config: {url: "https://agents.example.com"}
@@ -210,27 +210,27 @@ registries:
 #    poll: 10s
 #    pool: 16
 #  - name: mcp-registry
-#    type: mcp                           # a copy of a registry of MCP servers, see docs/mcp.md
+#    type: mcp                           # a copy of a registry of MCP servers, see docs/connect/mcp.md
 #    address: https://registry.modelcontextprotocol.io
 #  - name: trip-agents
-#    type: a2a                           # cards of A2A agents, see docs/a2a.md
+#    type: a2a                           # cards of A2A agents, see docs/connect/a2a.md
 #    agents: ["https://trip.example.com"]
 #    catalogs: ["https://partner.example.com"]
 #  - name: mcp-tools
-#    type: tools                         # the tools of MCP servers, see docs/tools.md
+#    type: tools                         # the tools of MCP servers, see docs/connect/tools.md
 #    from: mcp-registry
 #    services: ["com.example/*"]         # the servers that are asked for their tools
 #  - name: nacos
-#    type: nacos                         # see docs/nacos.md; kind: mcp and kind: agent for its MCP servers and agents
+#    type: nacos                         # see docs/connect/nacos.md; kind: mcp and kind: agent for its MCP servers and agents
 #    address: http://127.0.0.1:8848
 #    username: reader
 #    password: secret                    # or password_file
 #  - name: users
-#    type: redis                         # values of Redis or Valkey, see docs/redis.md; kind: service for instances
+#    type: redis                         # values of Redis or Valkey, see docs/connect/redis.md; kind: service for instances
 #    address: 127.0.0.1:6379
 #    prefix: "user:"
 #  - name: etcd
-#    type: etcd                          # see docs/etcd.md
+#    type: etcd                          # see docs/connect/etcd.md
 #    address: ["http://127.0.0.1:2379"]
 #    layout: go-micro                    # or go-zero, grpc, kitex, kratos, skydns, json
 #  - name: everything

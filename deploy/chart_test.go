@@ -99,7 +99,7 @@ func valueNames(t *testing.T) (names []string) {
 
 func TestTheManualHasEachValueOfTheChart(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile("../docs/deploy.md")
+	text, err := os.ReadFile("../docs/operate/deploy.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -108,11 +108,11 @@ func TestTheManualHasEachValueOfTheChart(t *testing.T) {
 	names := valueNames(t)
 	for _, name := range names {
 		if strings.Count(table, "\n| `"+name+"` |") != 1 {
-			t.Errorf("docs/deploy.md must have %s once", name)
+			t.Errorf("docs/operate/deploy.md must have %s once", name)
 		}
 	}
 	if rows := strings.Count(table, "\n| "); rows != len(names) {
-		t.Errorf("docs/deploy.md has %d values, the chart %d", rows, len(names))
+		t.Errorf("docs/operate/deploy.md has %d values, the chart %d", rows, len(names))
 	}
 }
 

@@ -34,7 +34,7 @@ var alertName = regexp.MustCompile(`(?m)^ +- alert: (\w+)$`)
 func TestEachAlertIsTestedAndInTheManual(t *testing.T) {
 	t.Parallel()
 	text := map[string]string{}
-	for _, path := range []string{"monitoring/alerts.yaml", "monitoring/alerts_test.yaml", "../docs/metrics.md"} {
+	for _, path := range []string{"monitoring/alerts.yaml", "monitoring/alerts_test.yaml", "../docs/reference/metrics.md"} {
 		data, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
@@ -46,12 +46,12 @@ func TestEachAlertIsTestedAndInTheManual(t *testing.T) {
 		if !strings.Contains(text["monitoring/alerts_test.yaml"], "alertname: "+alert[1]+"\n        exp_alerts:") {
 			t.Errorf("alerts_test.yaml does not let %s fire", alert[1])
 		}
-		if !strings.Contains(text["../docs/metrics.md"], "\n| `"+alert[1]+"` |") {
-			t.Errorf("docs/metrics.md does not say what to do about %s", alert[1])
+		if !strings.Contains(text["../docs/reference/metrics.md"], "\n| `"+alert[1]+"` |") {
+			t.Errorf("docs/reference/metrics.md does not say what to do about %s", alert[1])
 		}
 	}
-	if rows := strings.Count(text["../docs/metrics.md"], "\n| `Edgecache"); rows != len(alerts) {
-		t.Errorf("docs/metrics.md has %d alerts, there are %d", rows, len(alerts))
+	if rows := strings.Count(text["../docs/reference/metrics.md"], "\n| `Edgecache"); rows != len(alerts) {
+		t.Errorf("docs/reference/metrics.md has %d alerts, there are %d", rows, len(alerts))
 	}
 }
 

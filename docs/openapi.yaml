@@ -1501,7 +1501,7 @@ components:
   headers:
     Cache-Status:
       required: true
-      description: How the answer came about (RFC 9211). docs/freshness.md lists the details.
+      description: How the answer came about (RFC 9211). docs/start/freshness.md lists the details.
       schema: {type: string}
       example: edgecache; hit; ttl=-40; detail=stale-if-error
     Age:

@@ -14,11 +14,11 @@ import (
 func TestReadmesCommandsPrintWhatItSays(t *testing.T) { followFile(t, "README.md") }
 
 func TestThePluginsTutorialsCommandsPrintWhatItSays(t *testing.T) {
-	followFile(t, "docs/plugins-tutorial.md")
+	followFile(t, "docs/extend/plugins-tutorial.md")
 }
 
 func TestTheAdapterTutorialsCommandsPrintWhatItSays(t *testing.T) {
-	followFile(t, "docs/adapter-tutorial.md")
+	followFile(t, "docs/extend/adapter-tutorial.md")
 }
 
 // followFile does what a reader of a page does, in the page's order and in an empty
@@ -88,11 +88,11 @@ func TestASampleOfAPage(t *testing.T) {
 	followPage(t, "a sample", samplePage)
 }
 
-// TestTheTutorialsFilterInEachLanguage builds the filter of docs/plugins-tutorial.md from
+// TestTheTutorialsFilterInEachLanguage builds the filter of docs/extend/plugins-tutorial.md from
 // each of the sources that the page has, and runs the page's fixture.
 func TestTheTutorialsFilterInEachLanguage(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../docs/plugins-tutorial.md")
+	page, err := os.ReadFile("../docs/extend/plugins-tutorial.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,7 +11,7 @@
 //
 // Both run their modules with package guest. Package fuel makes a module count
 // the instructions that it runs, so that they can be limited. Package origin
-// decides where the HTTP requests of an adapter may go. docs/plugin-abi.md
+// decides where the HTTP requests of an adapter may go. docs/extend/plugin-abi.md
 // specifies the interface between host and guest, byte by byte.
 //
 // If a guest fails, only the present call fails. Fuel limits its CPU time, and

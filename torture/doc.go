@@ -1,7 +1,7 @@
 // Package torture holds tests that make random histories. They crash, starve
 // and corrupt a node's disk, and compare what the node then answers with a
 // model of what it must know. `make torture` runs them for a given time; see
-// docs/reliability.md.
+// docs/operate/reliability.md.
 //
 // A test has the name of what it does: crash (a store), nodecrash (a whole
 // node), engines (three nodes that must agree) and faults (a failing disk). The

@@ -254,7 +254,7 @@ func checkZone(verdict uint64) error {
 const zoneOut = 64 << 10
 
 // zoneFrame returns a frame of 20 instances for a client in the second of three
-// zones. docs/plugin-abi.md describes its bytes.
+// zones. docs/extend/plugin-abi.md describes its bytes.
 func zoneFrame() []byte {
 	const instances, stride, at = filterInstances, 48, 320
 	frame := make([]byte, at+instances*stride+16)

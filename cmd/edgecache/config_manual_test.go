@@ -13,7 +13,7 @@ import (
 
 // TestTheManualHasEveryKeyWithItsDefault compares the tables of keys in the
 // manual with the configuration. The keys of the types of registries are in
-// docs/registries.md, and those of the types of feeds in docs/feeds.md.
+// docs/connect/registries.md, and those of the types of feeds in docs/connect/feeds.md.
 func TestTheManualHasEveryKeyWithItsDefault(t *testing.T) {
 	program := map[string]string{}
 	add := func(path string, v reflect.Value) {
@@ -48,30 +48,30 @@ func TestTheManualHasEveryKeyWithItsDefault(t *testing.T) {
 	entry("registries", registry.fields())
 
 	manual := map[string]string{}
-	for _, row := range manualRows(t, "configuration.md", "| key | default | meaning |") {
+	for _, row := range manualRows(t, "reference/configuration.md", "| key | default | meaning |") {
 		key := codeSpans(row[0])[0]
 		if _, twice := manual[key]; twice {
-			t.Errorf("docs/configuration.md has %s twice", key)
+			t.Errorf("docs/reference/configuration.md has %s twice", key)
 		}
 		manual[key] = strings.Trim(row[1], "`")
 	}
 	for key, value := range program {
 		if said, ok := manual[key]; !ok {
-			t.Errorf("docs/configuration.md lacks %s", key)
+			t.Errorf("docs/reference/configuration.md lacks %s", key)
 		} else if said != value {
-			t.Errorf("docs/configuration.md gives %s the default %q, it is %q", key, said, value)
+			t.Errorf("docs/reference/configuration.md gives %s the default %q, it is %q", key, said, value)
 		}
 	}
 	for key := range manual {
 		if _, ok := program[key]; !ok {
-			t.Errorf("docs/configuration.md has %s, which does not exist", key)
+			t.Errorf("docs/reference/configuration.md has %s, which does not exist", key)
 		}
 	}
 }
 
 func TestTheManualSaysWhatAReloadChanges(t *testing.T) {
 	var manual []string
-	for _, row := range manualRows(t, "configuration.md", "| section | keys |") {
+	for _, row := range manualRows(t, "reference/configuration.md", "| section | keys |") {
 		manual = append(manual, codeSpans(row[1])...)
 	}
 	sameWords(t, "the reloadable key", slices.Clone(liveKeys), manual)

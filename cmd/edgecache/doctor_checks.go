@@ -108,7 +108,7 @@ func (p *patient) lookAtDisk(_ context.Context, n *doctor.Notes) {
 		return
 	}
 	if p.running != nil && p.running.Store != nil && p.running.Store.State != "ok" {
-		n.Wrong("see what happens when a disk fails, in docs/reliability.md", "the running node calls its disk %s: %s", p.running.Store.State, p.running.Store.Error)
+		n.Wrong("see what happens when a disk fails, in docs/operate/reliability.md", "the running node calls its disk %s: %s", p.running.Store.State, p.running.Store.Error)
 	}
 	at, _, err := existing(dir)
 	if err != nil {
@@ -160,7 +160,7 @@ func (p *patient) lookAtFeeds(_ context.Context, n *doctor.Notes) {
 	}
 	for _, f := range p.running.Feeds {
 		if f.LastError != "" {
-			n.Wrong("docs/feeds.md lists the reasons", "%s is %s: %s", f.Name, f.State, reason(f.Name, f.LastError))
+			n.Wrong("docs/connect/feeds.md lists the reasons", "%s is %s: %s", f.Name, f.State, reason(f.Name, f.LastError))
 		} else {
 			n.Saw("%s %s", f.Name, f.State)
 		}

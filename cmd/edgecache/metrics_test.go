@@ -8,15 +8,15 @@ import (
 	"testing"
 )
 
-// documented returns the metrics in docs/metrics.md, with their types and
+// documented returns the metrics in docs/reference/metrics.md, with their types and
 // labels.
 func documented(t *testing.T) map[string]string {
 	t.Helper()
 	out := map[string]string{}
-	for _, row := range manualRows(t, "metrics.md", "| name | type | labels | meaning |") {
+	for _, row := range manualRows(t, "reference/metrics.md", "| name | type | labels | meaning |") {
 		name := strings.Trim(row[0], "`")
 		if out[name] != "" {
-			t.Errorf("docs/metrics.md has %s twice", name)
+			t.Errorf("docs/reference/metrics.md has %s twice", name)
 		}
 		out[name] = row[1] + " " + strings.Join(codeSpans(row[2]), " ")
 	}
@@ -35,12 +35,12 @@ func TestEveryMetricIsDocumentedAndEveryDocumentedOneExists(t *testing.T) {
 	got := documented(t)
 	for name, is := range want {
 		if got[name] != is {
-			t.Errorf("docs/metrics.md says %q of %s, want %q", got[name], name, is)
+			t.Errorf("docs/reference/metrics.md says %q of %s, want %q", got[name], name, is)
 		}
 	}
 	for name := range got {
 		if want[name] == "" {
-			t.Errorf("docs/metrics.md lists %s, which does not exist", name)
+			t.Errorf("docs/reference/metrics.md lists %s, which does not exist", name)
 		}
 	}
 }

@@ -118,7 +118,7 @@ func TestTheManualHasEveryCommandAndFlag(t *testing.T) {
 	clients := clientCommands(g)
 
 	var namedCommands, namedFlags []string
-	for _, page := range []string{"api.md", "configuration.md"} {
+	for _, page := range []string{"reference/api.md", "reference/configuration.md"} {
 		for _, row := range manualRows(t, page, commandTable) {
 			for _, span := range codeSpans(row[0]) {
 				namedCommands = append(namedCommands, withoutArguments(span))
@@ -173,10 +173,10 @@ func TestTheManualHasEveryRoute(t *testing.T) {
 		}
 	}
 	var data, admin []string
-	for _, row := range manualRows(t, "api.md", "| request | answer |") {
+	for _, row := range manualRows(t, "reference/api.md", "| request | answer |") {
 		data = append(data, codeSpans(row[0])...)
 	}
-	for _, row := range manualRows(t, "api.md", "| request | scope | answer |") {
+	for _, row := range manualRows(t, "reference/api.md", "| request | scope | answer |") {
 		for _, route := range codeSpans(row[0]) {
 			admin = append(admin, route+" "+strings.Join(codeSpans(row[1]), " "))
 		}
@@ -189,7 +189,7 @@ func TestTheManualHasEveryRoute(t *testing.T) {
 // with docs/openapi.yaml, and that with the table of the manual.
 func TestTheManualHasEveryRouteOfOtherProtocols(t *testing.T) {
 	manual := map[string][]string{}
-	for _, row := range manualRows(t, "api.md", "| request | protocol | answer |") {
+	for _, row := range manualRows(t, "reference/api.md", "| request | protocol | answer |") {
 		of := codeSpans(row[1])[0]
 		manual[of] = append(manual[of], codeSpans(row[0])...)
 	}
@@ -231,7 +231,7 @@ func TestTheManualHasEveryFieldAndError(t *testing.T) {
 		return components[schema].(map[string]any)["properties"].(map[string]any)
 	}
 	first := func(heading string) (words []string) {
-		for _, row := range manualRows(t, "api.md", heading) {
+		for _, row := range manualRows(t, "reference/api.md", heading) {
 			words = append(words, codeSpans(row[0])...)
 		}
 		return words

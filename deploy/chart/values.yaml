@@ -1,4 +1,4 @@
-# The manual explains each value: docs/deploy.md
+# The manual explains each value: docs/operate/deploy.md
 
 # StatefulSet: a cluster of some nodes for all clients.
 # DaemonSet: a node on each machine, beside its clients.

@@ -1,4 +1,4 @@
-# Alerts for Prometheus. The manual says what to do about each: docs/metrics.md
+# Alerts for Prometheus. The manual says what to do about each: docs/reference/metrics.md
 groups:
   - name: edgecache
     rules:

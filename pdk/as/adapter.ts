@@ -1,4 +1,4 @@
-// The kit of adapters for AssemblyScript, of ABI 1.0 (docs/plugin-abi.md). Beside it
+// The kit of adapters for AssemblyScript, of ABI 1.0 (docs/extend/plugin-abi.md). Beside it
 // lie http.ts, record.ts, endpoint.ts, items.ts, time.ts, json.ts, scan.ts and bytes.ts,
 // and edgecache.ts, which is the kit of filters and has what both use.
 //

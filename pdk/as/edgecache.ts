@@ -1,4 +1,4 @@
-// The plugin kit for AssemblyScript, of ABI 1.2 (docs/plugin-abi.md). It is one long
+// The plugin kit for AssemblyScript, of ABI 1.2 (docs/extend/plugin-abi.md). It is one long
 // file, for authors who copy it.
 //
 // A filter registers itself, has the exports, and is built with

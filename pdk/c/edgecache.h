@@ -1,4 +1,4 @@
-/* edgecache.h: the plugin kit for C, of ABI 1.2 (docs/plugin-abi.md). What it has
+/* edgecache.h: the plugin kit for C, of ABI 1.2 (docs/extend/plugin-abi.md). What it has
  * for filters ends where EC_ADAPTER is defined: edgecache_adapter.h does that.
  *
  * A filter includes it, defines ec_start and ec_decide, and is built with

@@ -1,4 +1,4 @@
-/* edgecache_adapter.h: the kit for adapters in C, of ABI 1.0 (docs/plugin-abi.md).
+/* edgecache_adapter.h: the kit for adapters in C, of ABI 1.0 (docs/extend/plugin-abi.md).
  *
  * An adapter answers lookups as a registry does. It includes this, and says at its
  * end what it can do:

@@ -1,5 +1,5 @@
 // Package edgecache is the kit for filters in Go, for version 1.2 of the plugin
-// ABI (docs/plugin-abi.md). The kit for adapters is the package adapter.
+// ABI (docs/extend/plugin-abi.md). The kit for adapters is the package adapter.
 //
 // A filter registers itself with [Filter], in an init function:
 //

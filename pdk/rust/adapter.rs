@@ -1,4 +1,4 @@
-//! The plugin kit for adapters in Rust, of ABI 1.0 (docs/plugin-abi.md): without
+//! The plugin kit for adapters in Rust, of ABI 1.0 (docs/extend/plugin-abi.md): without
 //! dependencies, and with std, for an adapter needs String and Vec, which no_std does not
 //! have before Rust 1.68.
 //!

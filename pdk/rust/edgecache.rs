@@ -1,4 +1,4 @@
-//! The plugin kit for Rust, of ABI 1.2 (docs/plugin-abi.md): no_std, and without
+//! The plugin kit for Rust, of ABI 1.2 (docs/extend/plugin-abi.md): no_std, and without
 //! dependencies.
 //!
 //! A filter includes it, names its two functions, and is built with

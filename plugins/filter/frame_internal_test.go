@@ -13,10 +13,10 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// TestTheExampleOfTheABI compares the example in docs/plugin-abi.md with a real
+// TestTheExampleOfTheABI compares the example in docs/extend/plugin-abi.md with a real
 // frame, byte by byte, except for the time.
 func TestTheExampleOfTheABI(t *testing.T) {
-	doc, err := os.ReadFile("../../docs/plugin-abi.md")
+	doc, err := os.ReadFile("../../docs/extend/plugin-abi.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,7 +3,7 @@ package guest
 import "github.com/edgecache/edgecache/plugins/fuel"
 
 // These names and numbers belong to the ABI of all plugins, version 1.2, which
-// docs/plugin-abi.md specifies.
+// docs/extend/plugin-abi.md specifies.
 const (
 	abiMajor = 1
 	abiMinor = 2

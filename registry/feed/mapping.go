@@ -17,7 +17,7 @@ import (
 
 // A Mapping says where the messages of a topic have what. The zero Mapping takes
 // the message's own key for the name that has changed. For the places see
-// docs/feeds.md.
+// docs/connect/feeds.md.
 type Mapping struct {
 	Key     registry.Strings  `yaml:"key"`     // where the key is; the first place that has something counts
 	Name    string            `yaml:"changes"` // the name that has changed, as in user:{key}

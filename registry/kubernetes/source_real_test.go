@@ -52,7 +52,7 @@ func TestConformsOverARealCluster(t *testing.T) {
 // it stands there.
 func manifests(t *testing.T, c *kubernetestest.Cluster) {
 	t.Helper()
-	text, err := os.ReadFile("../../docs/kubernetes.md")
+	text, err := os.ReadFile("../../docs/connect/kubernetes.md")
 	if err != nil {
 		t.Fatal(err)
 	}

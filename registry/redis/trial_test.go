@@ -16,13 +16,13 @@ import (
 // documentedRule returns the rule of the user that the manual shows.
 func documentedRule(t *testing.T) string {
 	t.Helper()
-	text, err := os.ReadFile("../../docs/redis.md")
+	text, err := os.ReadFile("../../docs/connect/redis.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	found := regexp.MustCompile(`ACL SETUSER edgecache ([^\n]+)`).FindSubmatch(text)
 	if found == nil {
-		t.Fatal("docs/redis.md has no line ACL SETUSER edgecache")
+		t.Fatal("docs/connect/redis.md has no line ACL SETUSER edgecache")
 	}
 	return strings.ReplaceAll(string(found[1]), "'", "")
 }

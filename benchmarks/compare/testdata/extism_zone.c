@@ -1,5 +1,5 @@
 /* The zone filter as an Extism plugin: its input is the frame of
- * docs/plugin-abi.md, its output a bit for each of at most 64 instances. */
+ * docs/extend/plugin-abi.md, its output a bit for each of at most 64 instances. */
 #include <stdint.h>
 
 #define IMPORT(name) __attribute__((import_module("extism:host/env"), import_name(name)))

@@ -27,7 +27,7 @@ labels:
 {{- range list "node.name" "node.data_dir" "http.listen" "http.drain" "http.tls" "admin.listen" "admin.tls" "dns.listen" "gossip.peer_listen" "gossip.listen" "gossip.secret_file" }}
 {{- $key := splitList "." . }}
 {{- if hasKey (index $.Values.config (first $key) | default dict) (last $key) }}
-{{- fail (printf "config.%s: the chart sets this key, so leave it out; docs/deploy.md has the values that change it" .) }}
+{{- fail (printf "config.%s: the chart sets this key, so leave it out; docs/operate/deploy.md has the values that change it" .) }}
 {{- end }}
 {{- end }}
 {{- range list "automountServiceAccountToken" "containers" "enableServiceLinks" "securityContext" "serviceAccountName" "terminationGracePeriodSeconds" "volumes" }}

@@ -1,5 +1,5 @@
 // Package edgecache is the kit for adapters in Go, for version 1.0 of the
-// plugin ABI (docs/plugin-abi.md).
+// plugin ABI (docs/extend/plugin-abi.md).
 //
 // An adapter answers look-ups from a registry. It registers itself with
 // [Adapter], in an init function:
