@@ -12,7 +12,7 @@ help: ## list the targets
 	@sed -n 's/^\([a-z]*\):.*## \(.*\)/\1\t\2/p' $(MAKEFILE_LIST) | expand -t 10
 
 build: ## build bin/edgecache
-	go build -trimpath -ldflags "-X main.release=$(VERSION)" -o bin/edgecache ./cmd/edgecache
+	go build -ldflags "-X main.release=$(VERSION)" -o bin/edgecache ./cmd/edgecache
 
 run: build ## build and run the demo; Ctrl-C ends it
 	bin/edgecache demo

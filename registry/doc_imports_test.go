@@ -61,6 +61,15 @@ var shared = []string{"registry/agentcard", "registry/feed", "registry/fetch", "
 // those of lower levels, so filters and adapters know nothing of each other.
 var floors = map[string]int{"plugins/fuel": 0, "plugins/guest": 1, "plugins/filter": 2, "plugins/adapter": 2, "plugins": 3}
 
+// program are the packages below internal that make up the command. The other
+// packages there each hold one rule, which every package but registry may use.
+var program = []string{"internal/node", "internal/plugincmd", "internal/term"}
+
+// isRule reports whether a package is the one home of a rule.
+func isRule(pkg string) bool {
+	return strings.HasPrefix(pkg, "internal/") && !slices.Contains(program, pkg) && !strings.HasPrefix(pkg, "internal/testkit")
+}
+
 // mayImport reports whether a package may import another of ours.
 func mayImport(pkg, dep string) bool {
 	row, rest, _ := strings.Cut(pkg, "/")
@@ -76,6 +85,16 @@ func mayImport(pkg, dep string) bool {
 	}
 	if slices.Contains(tools, row) {
 		return row == "strictyaml" && (dep == "registry" || dep == "textfile")
+	}
+	switch {
+	case slices.Contains(program, pkg):
+		return !strings.HasPrefix(dep, "cmd/")
+	case isRule(dep):
+		return pkg != "registry"
+	case dep == "internal/testkit": // only for packages that serve tests
+		return strings.HasSuffix(pkg, "test") || strings.HasPrefix(pkg, "internal/testkit/")
+	case row == "internal":
+		return dep == "registry" || slices.Contains(tools, dep)
 	}
 	if floor, ok := floors[dep]; ok && row == "plugins" {
 		return floor < floors[pkg]
@@ -121,6 +140,8 @@ func TestRulesOfImports(t *testing.T) {
 		{"http", "http/face", true}, {"http/mcp", "http/face", true}, {"http/mcp", "http", false}, {"http/mcp", "http/a2a", false}, {"http/face", "http", false},
 		{"http/mcp", "registry/serverjson", true}, {"http/mcp", "registry/mcp", false}, {"registry/nacos", "registry/agentcard", true},
 		{"registry/mcp/mcptest", "registry/registrytest", true}, {"registry/mcp", "registry/registrytest", false},
+		{"cache", "internal/retry", true}, {"registry", "internal/retry", false}, {"internal/retry", "cache", false}, {"internal/expr", "registry", true},
+		{"internal/node", "http", true}, {"http", "internal/node", false}, {"internal/node", "cmd/edgecache/load", false}, {"cache", "internal/testkit", false},
 		{"client", "registry", true}, {"client", "cache", false}, {"client/grpcresolver", "client", true},
 	} {
 		if got := mayImport(rule.pkg, rule.dep); got != rule.want {
