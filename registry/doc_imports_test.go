@@ -93,6 +93,8 @@ func mayImport(pkg, dep string) bool {
 		return pkg != "registry"
 	case dep == "internal/testkit": // only for packages that serve tests
 		return strings.HasSuffix(pkg, "test") || strings.HasPrefix(pkg, "internal/testkit/")
+	case dep == "wasm-examples": // the files of the built-in plugins
+		return pkg == "internal/builtin"
 	case row == "internal":
 		return dep == "registry" || slices.Contains(tools, dep)
 	}
@@ -142,6 +144,7 @@ func TestRulesOfImports(t *testing.T) {
 		{"registry/mcp/mcptest", "registry/registrytest", true}, {"registry/mcp", "registry/registrytest", false},
 		{"cache", "internal/retry", true}, {"registry", "internal/retry", false}, {"internal/retry", "cache", false}, {"internal/expr", "registry", true},
 		{"internal/node", "http", true}, {"http", "internal/node", false}, {"internal/node", "cmd/edgecache/load", false}, {"cache", "internal/testkit", false},
+		{"internal/builtin", "wasm-examples", true}, {"plugins/guest", "wasm-examples", false},
 		{"client", "registry", true}, {"client", "cache", false}, {"client/grpcresolver", "client", true},
 	} {
 		if got := mayImport(rule.pkg, rule.dep); got != rule.want {

@@ -15,7 +15,7 @@ var (
 type PluginStatus struct {
 	Name       string            `json:"name"`   // in the configuration
 	Kind       string            `json:"kind"`   // filter, adapter
-	Plugin     string            `json:"plugin"` // name and version of its manifest
+	Plugin     string            `json:"plugin"` // name and version of its manifest; a built-in plugin has the name builtin:NAME
 	SHA256     string            `json:"sha256"`
 	ABI        string            `json:"abi"`
 	Generation int               `json:"generation"`

@@ -24,7 +24,7 @@ import (
 // yaml key are keys of the registry's configuration, and the program sets the
 // others.
 type Options struct {
-	Plugin   string            `yaml:"plugin"`             // path of the module
+	Plugin   string            `yaml:"plugin"`             // path of the module, or builtin:NAME
 	Manifest string            `yaml:"manifest,omitempty"` // path of its manifest; "": the file beside the module, or a section in it
 	SHA256   string            `yaml:"sha256,omitempty"`   // the hash that the module must have; "": any
 	Config   map[string]any    `yaml:"config,omitempty"`   // the plugin's own configuration
@@ -87,7 +87,7 @@ const (
 
 // Validate returns all mistakes at once. Each begins with its key.
 func (o *Options) Validate() error {
-	errs := []error{guest.CheckModule(o.Plugin, o.SHA256)}
+	errs := []error{o.source().Validate()}
 	add := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 	if _, err := origin.ParseList("allow", o.Allow); err != nil {
 		errs = append(errs, err)

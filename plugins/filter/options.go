@@ -14,7 +14,7 @@ import (
 // Options are one entry of the list `filters` in the configuration.
 type Options struct {
 	Name       string           `yaml:"name"`
-	Plugin     string           `yaml:"plugin"`     // path of the module
+	Plugin     string           `yaml:"plugin"`     // path of the module, or builtin:NAME
 	Manifest   string           `yaml:"manifest"`   // path of its manifest; "": the file beside the module, or a section in it
 	SHA256     string           `yaml:"sha256"`     // the hash that the module must have; "": any
 	Registries registry.Strings `yaml:"registries"` // patterns of the registries whose answers it filters
@@ -41,7 +41,7 @@ func (o *Options) SetDefaults() { *o = Defaults() }
 
 // Validate returns all mistakes at once. Each begins with its key.
 func (o *Options) Validate() error {
-	errs := []error{guest.CheckName(o.Name), guest.CheckModule(o.Plugin, o.SHA256), guest.CheckMay(o.May)}
+	errs := []error{guest.CheckName(o.Name), o.source().Validate(), guest.CheckMay(o.May)}
 	add := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 	switch o.OnFailure {
 	case "open", "closed":

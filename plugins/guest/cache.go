@@ -154,7 +154,7 @@ func (c *Cache) take(m *Module, binary []byte) error {
 // renew compiles a module again, because wazero did not accept the machine code
 // that was kept.
 func (c *Cache) renew(m *Module, entry string) error {
-	binary, err := os.ReadFile(m.Path)
+	binary, err := readModule(m.Path)
 	if err != nil {
 		return err
 	}

@@ -1,7 +1,8 @@
 // Package guest loads and runs WebAssembly modules, for filters and adapters
 // alike. The names and numbers of the ABI are in abi.go.
 //
-//   - A [Module] is a binary that was checked, with its [Manifest].
+//   - A [Module] is a binary that was checked, with its [Manifest]. It comes from
+//     a file, or is built into the program: see [Source].
 //   - A [Cache] loads modules, checks who vouches for them, and keeps what was
 //     compiled.
 //   - A [Program] is a module with its configuration.

@@ -7,15 +7,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-)
 
-// A Source says where the configuration finds a plugin's module.
-type Source struct {
-	Kind, Name string // the plugin's
-	Plugin     string // path of the module
-	Manifest   string // path of its manifest; "": the file beside the module, or a section in it
-	SHA256     string // the hash that the module must have; "": any
-}
+	"github.com/edgecache/edgecache/internal/builtin"
+)
 
 // For each plugin, the last module that ran is kept in a directory beside the
 // cache, with its manifest and signature. If the module that the configuration
@@ -36,7 +30,7 @@ func (s *Source) entry() string { return s.Kind + "-" + s.Name }
 // another plugin.
 func (s *Source) from() []byte {
 	path, err := filepath.Abs(s.Plugin)
-	if err != nil {
+	if err != nil || builtin.Is(s.Plugin) {
 		path = s.Plugin
 	}
 	return []byte(path + "\n" + s.Manifest + "\n")
@@ -142,6 +136,9 @@ func Neither(refused, last error) error {
 // filesOf returns the files that KeepLast must keep if the module runs.
 func filesOf(path string, binary, manifest []byte) map[string][]byte {
 	files := map[string][]byte{lastModule: binary, lastManifest: manifest}
+	if builtin.Is(path) {
+		return files
+	}
 	if signature, err := os.ReadFile(path + signatureSuffix); err == nil {
 		files[lastSignature] = signature
 	}

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgecache/edgecache/internal/builtin"
 	"github.com/edgecache/edgecache/origin"
 	"github.com/edgecache/edgecache/strictyaml"
 	"github.com/edgecache/edgecache/textfile"
@@ -113,8 +114,12 @@ const (
 
 // manifestText returns the manifest of a module, and where it was found. If given is a
 // path, the manifest is that file. Otherwise it is the file beside the module or, if
-// there is none, the module's custom section.
+// there is none, the module's custom section. A built-in plugin brings its own.
 func manifestText(path, given string, binary []byte) (text []byte, from string, err error) {
+	if given == "" && builtin.Is(path) {
+		p, err := builtin.Find(path, "")
+		return p.Manifest, "its built-in manifest", err
+	}
 	from = given
 	if from == "" {
 		from = strings.TrimSuffix(path, ".wasm") + ".yaml"

@@ -7,13 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/tetratelabs/wazero"
 
+	"github.com/edgecache/edgecache/internal/builtin"
 	"github.com/edgecache/edgecache/plugins/fuel"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -73,24 +73,15 @@ func (m *Module) CheckKind(kind string) error {
 
 // Load reads the module at a path, and its manifest. If manifest is "", that is
 // in the file beside the module, or in the module. pin is the SHA-256 hash that
-// the module must have, in hex, or "". Errors are written for the module's
+// the module must have, in hex, or "". The path builtin:NAME names a plugin that
+// is in the program, with its manifest. Errors are written for the module's
 // author.
 func Load(path, manifest, pin string) (*Module, error) { return (&Cache{}).Load(path, manifest, pin) }
 
 // Load is like the function [Load]. In addition, it checks who vouches for the
 // module, as the cache's options require, and uses what was compiled before.
 func (c *Cache) Load(path, manifest, pin string) (*Module, error) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return nil, err
-	}
-	if info.IsDir() {
-		return nil, fmt.Errorf("%s is a folder: a module in it expected, a .wasm", path)
-	}
-	if info.Size() > maxBinary {
-		return nil, fmt.Errorf("%s: %d bytes, at most %d expected", path, info.Size(), maxBinary)
-	}
-	binary, err := os.ReadFile(path)
+	binary, err := readModule(path)
 	if err != nil {
 		return nil, err
 	}
@@ -103,13 +94,13 @@ func (c *Cache) Load(path, manifest, pin string) (*Module, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	signed, err := c.options.vouch(path, binary, text, pin != "")
+	if builtin.Is(path) {
+		err = c.options.vouchBuiltin(manifest)
+	} else {
+		err = c.vouch(path, binary, text, from, pin != "")
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	if signed == moduleSigned && !isWithin(text, binary) {
-		c.logger.Warn("plugins: the signature covers the module but not its manifest, which anybody who can write the file may change: sign again with edgecache plugin sign",
-			"module", path, "manifest", from)
 	}
 	said, err := ParseManifest(text)
 	if err != nil {
@@ -123,6 +114,17 @@ func (c *Cache) Load(path, manifest, pin string) (*Module, error) {
 		m.files = filesOf(path, binary, text)
 	}
 	return m, nil
+}
+
+// vouch returns an error if nobody vouches for a module from a file although the
+// options demand it. from says where its manifest was found.
+func (c *Cache) vouch(path string, binary, manifest []byte, from string, pinned bool) error {
+	signed, err := c.options.vouch(path, binary, manifest, pinned)
+	if signed == moduleSigned && !isWithin(manifest, binary) {
+		c.logger.Warn("plugins: the signature covers the module but not its manifest, which anybody who can write the file may change: sign again with edgecache plugin sign",
+			"module", path, "manifest", from)
+	}
+	return err
 }
 
 // take validates a binary and rewrites it. Validation must not be left out,
@@ -180,6 +182,9 @@ func explainInvalid(err error, pages uint32) error {
 // Report writes into a status which module runs.
 func (m *Module) Report(s *registry.PluginStatus) {
 	s.Plugin, s.SHA256, s.ABI = m.Manifest.Name, m.SHA256, m.Manifest.ABI
+	if builtin.Is(m.Path) {
+		s.Plugin = m.Path
+	}
 	if m.Manifest.Version != "" {
 		s.Plugin += " " + m.Manifest.Version
 	}

@@ -45,7 +45,7 @@ var hexSHA256 = regexp.MustCompile(`^[0-9a-fA-F]{64}$`)
 func CheckModule(path, pin string) error {
 	var errs []error
 	if path == "" {
-		errs = append(errs, errors.New("plugin: the path of a .wasm file expected"))
+		errs = append(errs, errors.New("plugin: the path of a .wasm file expected, or builtin:NAME"))
 	}
 	if pin != "" && !hexSHA256.MatchString(pin) {
 		errs = append(errs, fmt.Errorf("sha256: %q: 64 hexadecimal digits expected", pin))

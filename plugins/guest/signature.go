@@ -10,6 +10,7 @@ import (
 	"os"
 	"strings"
 
+	"github.com/edgecache/edgecache/internal/builtin"
 	"github.com/edgecache/edgecache/textfile"
 )
 
@@ -42,7 +43,7 @@ func statement(binary, manifest []byte) string {
 // Sign writes the signature of a module and its manifest beside the module, and returns
 // the signature's path. The manifest is found as [Load] does.
 func Sign(path, manifest string, key ed25519.PrivateKey) (string, error) {
-	binary, err := os.ReadFile(path)
+	binary, err := readSignable(path)
 	if err != nil {
 		return "", err
 	}
@@ -60,11 +61,18 @@ func Sign(path, manifest string, key ed25519.PrivateKey) (string, error) {
 // SignModule writes the signature of a module alone, which is all that nodes without
 // the form of [Sign] accept.
 func SignModule(path string, key ed25519.PrivateKey) (string, error) {
-	binary, err := os.ReadFile(path)
+	binary, err := readSignable(path)
 	if err != nil {
 		return "", err
 	}
 	return writeSignature(path, encodedSignature(key, binary))
+}
+
+func readSignable(path string) ([]byte, error) {
+	if builtin.Is(path) {
+		return nil, fmt.Errorf("%s is a part of the program, and runs without a signature; the path of a .wasm file expected", path)
+	}
+	return os.ReadFile(path)
 }
 
 func encodedSignature(key ed25519.PrivateKey, message []byte) string {
@@ -102,6 +110,16 @@ func (o *Options) vouch(path string, binary, manifest []byte, pinned bool) (vouc
 		return nothingSigned, errors.New("plugins.require is digest: a sha256 of the module in the configuration, or a signature, expected")
 	}
 	return signed, nil
+}
+
+// vouchBuiltin is vouch for a built-in plugin. Its module and its own manifest are
+// parts of the program, which checks the signatures, so they need none. A manifest
+// from a file is not, and there is no place for its signature.
+func (o *Options) vouchBuiltin(manifest string) error {
+	if manifest != "" && o.Require == "signature" {
+		return fmt.Errorf("plugins.require is signature, and nobody has signed the manifest %s: leave it out, or sign a copy of the plugin (edgecache plugin new --from)", manifest)
+	}
+	return nil
 }
 
 // signed returns what a trusted key signed of a plugin. If no keys are

@@ -1,3 +1,4 @@
+# Shows only the MCP servers and agents on your list
 name: allow-list
 version: 1.0.0
 kind: filter

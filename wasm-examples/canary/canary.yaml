@@ -1,3 +1,4 @@
+# Sends a share of the clients to canary instances
 name: canary
 version: 1.0.0
 kind: filter

@@ -1,3 +1,4 @@
+# Reads Netflix Eureka, as Spring Cloud uses it
 name: eureka
 version: 1.0.0
 kind: adapter

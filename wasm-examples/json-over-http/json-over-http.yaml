@@ -1,3 +1,4 @@
+# Reads any registry that answers JSON over HTTP
 name: json-over-http
 version: 1.0.0
 kind: adapter

@@ -1,3 +1,4 @@
+# Reads package registries with npm's protocol
 name: npm
 version: 1.0.0
 kind: adapter

@@ -1,3 +1,4 @@
+# Selects instances by a range of versions
 name: semver
 version: 1.0.0
 kind: filter

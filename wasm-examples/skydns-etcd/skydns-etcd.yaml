@@ -1,3 +1,4 @@
+# Reads services in etcd, in the layout of SkyDNS
 name: skydns-etcd
 version: 1.0.0
 kind: adapter

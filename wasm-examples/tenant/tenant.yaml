@@ -1,3 +1,4 @@
+# Shows each tenant only its own instances
 name: tenant
 version: 1.0.0
 kind: filter

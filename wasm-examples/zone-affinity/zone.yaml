@@ -1,3 +1,4 @@
+# Prefers the instances in the client's zone
 name: zone
 version: 1.0.0
 kind: filter
