@@ -43,7 +43,7 @@ func (s *Server) batchBody(c *call, views ...view) (*batchBody, error) {
 		return nil, err
 	}
 	if c.live.limits.RequestsPerSecond > 0 {
-		c.port.clientOf(c).charge(len(body.keys) - 1)
+		c.port.clientOf(c).Charge(len(body.keys) - 1)
 	}
 	if control := c.ctx.Request.Header.Peek(headerCacheControl); len(control) > 0 {
 		c.query = body.query

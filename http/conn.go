@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
+
+	"github.com/edgecache/edgecache/http/internal/clientlimit"
 )
 
 // writeTimeout is how long one write to a client may take. A reader that takes
@@ -30,7 +32,7 @@ type conn struct {
 	port    *port
 	engine  *engine
 	addr    netip.Addr
-	client  *client
+	client  *clientlimit.Client
 	crowd   *crowd      // for which the node asks itself; nil: the client is another
 	taken   func()      // answers on it without fasthttp, until it is closed; nil: fasthttp answers
 	closing atomic.Bool // nothing is read after the server's lastRead
@@ -53,7 +55,7 @@ type conn struct {
 	waits func(failed bool) // lets the last request wait once fasthttp has returned; failed: the client is gone
 }
 
-func (p *port) newConn(raw net.Conn, addr netip.Addr, owner *client, e *engine) *conn {
+func (p *port) newConn(raw net.Conn, addr netip.Addr, owner *clientlimit.Client, e *engine) *conn {
 	return &conn{Conn: raw, port: p, engine: e, addr: addr, client: owner, opening: e.opening}
 }
 

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
+
+	"github.com/edgecache/edgecache/http/internal/clientlimit"
 )
 
 // A port is one listener, its routes and who may use them.
@@ -26,7 +28,7 @@ type port struct {
 	sparing  atomic.Pointer[engine] // the same for those whose clients wait: it takes more time, and less memory between two requests
 
 	// What clients use up of one port leaves the other as it is.
-	clients clients
+	clients *clientlimit.Table
 	conns   atomic.Int64
 	waiters atomic.Int64 // blocking lookups and watches
 }
@@ -53,7 +55,7 @@ type engine struct {
 
 func newPort(s *Server, name string, routes []route, perSecond int) *port {
 	p := &port{server: s, name: name, table: newTable(routes)}
-	p.clients.setup(perSecond)
+	p.clients = clientlimit.NewTable(perSecond)
 	return p
 }
 
@@ -178,7 +180,7 @@ func (p *port) take(raw net.Conn) {
 		p.refuse(raw)
 		return
 	}
-	owner := p.clients.connect(addr, p.most(limits.PerIP))
+	owner := p.clients.Connect(addr, p.most(limits.PerIP))
 	if owner == nil {
 		p.refuse(raw)
 		return

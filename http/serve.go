@@ -11,6 +11,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/edgecache/edgecache/http/face"
+	"github.com/edgecache/edgecache/http/internal/clientlimit"
 )
 
 // serve answers one request.
@@ -162,14 +163,14 @@ func (p *port) allowed(c *call) bool {
 	if again := connOf(c.ctx); again != nil && (again.over || again.crowd != nil) {
 		return true // it was counted when it came
 	}
-	return p.clientOf(c).limiter.Allow()
+	return p.clientOf(c).Allow()
 }
 
-func (p *port) clientOf(c *call) *client {
+func (p *port) clientOf(c *call) *clientlimit.Client {
 	if cn := connOf(c.ctx); cn != nil && len(c.live.trusted) == 0 {
 		return cn.client
 	}
-	return p.clients.get(c.ClientIP())
+	return p.clients.Get(c.ClientIP())
 }
 
 // maxPath is the longest path that is accepted, in bytes. The longest name

@@ -41,7 +41,7 @@ type Server struct {
 	past      history
 	strangers *strangers
 	readers   readers
-	toolTexts registry.Owner // keeps a toolText with each record of kind tools
+	toolIndex registry.Owner // keeps a toolsearch.Index with each record of kind tools
 	profiling sync.Mutex     // held while a profile is taken, so that there is one at a time
 	clock     atomic.Int64   // the time in Unix ns, updated each second, for write deadlines
 	draining  atomic.Bool
@@ -161,8 +161,8 @@ func (s *Server) housekeep() {
 			s.clock.Store(now.UnixNano())
 			s.present.look()
 			if n%10 == 0 {
-				s.data.clients.sweep(now)
-				s.admin.clients.sweep(now)
+				s.data.clients.Sweep(now)
+				s.admin.clients.Sweep(now)
 			}
 		}
 	}
@@ -198,7 +198,7 @@ func (s *Server) SetLive(o Options, a AdminOptions) error {
 	s.live.Store(newLive(s.options))
 	if old != o.Limits {
 		for _, p := range []*port{s.data, s.admin} {
-			p.clients.setRate(o.Limits.RequestsPerSecond)
+			p.clients.SetRate(o.Limits.RequestsPerSecond)
 			p.setLimits(o.Limits)
 		}
 	}
@@ -285,7 +285,7 @@ func (s *Server) remember(c *conn) {
 }
 
 func (s *Server) forget(c *conn) {
-	c.port.clients.disconnect(c.client)
+	c.port.clients.Disconnect(c.client)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if _, ok := s.conns[c]; ok {

@@ -24,7 +24,7 @@ func portOf(tb testing.TB, instances int) *port {
 // serveOn serves a connection until its client closes it.
 func (p *port) serveOn(c net.Conn) {
 	addr := addrOf(c.RemoteAddr())
-	served := p.newConn(c, addr, p.clients.connect(addr, 0), p.current.Load())
+	served := p.newConn(c, addr, p.clients.Connect(addr, 0), p.current.Load())
 	served.serve(served)
 }
 

@@ -3,13 +3,13 @@ package http
 import (
 	"cmp"
 	"errors"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/edgecache/edgecache/http/internal/toolsearch"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -83,10 +83,9 @@ func (c *call) toolSearch() (*toolSearch, error) {
 		var err error
 		switch p.key {
 		case "search":
-			t.words = strings.Fields(strings.ToLower(p.value))
-			slices.SortStableFunc(t.words, func(a, b string) int { return len(b) - len(a) }) // long words are rare
+			t.words = toolsearch.Words(p.value)
 		case "server":
-			t.server = p.value
+			t.server = toolsearch.Glob(p.value)
 		case "limit":
 			t.limit, err = parseLimit(p.value)
 		case "cursor":
@@ -140,10 +139,19 @@ func (s *Server) searchPage(c *call, t *toolSearch) error {
 		case err != nil:
 			t.addUnknown(row, err)
 		default:
-			t.add(row, s.toolTextOf(t.result.Record))
+			t.add(row, s.toolIndexOf(t.result.Record))
 		}
 	}
 	return nil
+}
+
+// toolIndexOf returns the index of a record of kind tools. It is made once, and
+// kept with the record.
+func (s *Server) toolIndexOf(rec *registry.Record) *toolsearch.Index {
+	if index, ok := rec.Derived(&s.toolIndex).(*toolsearch.Index); ok {
+		return index
+	}
+	return rec.Derive(&s.toolIndex, toolsearch.NewIndex(rec.Document)).(*toolsearch.Index)
 }
 
 // hides reports whether a filter hides the MCP server itself. Filters may cover
@@ -161,11 +169,11 @@ func (s *Server) hides(c *call, name string) bool {
 
 // add writes a server with the tools that match. In a search, it leaves out a
 // server without any.
-func (t *toolSearch) add(row *registry.NameRow, text *toolText) {
-	if text.private {
+func (t *toolSearch) add(row *registry.NameRow, index *toolsearch.Index) {
+	if index.Private {
 		t.unknown++
 	}
-	t.found = text.matches(t.found[:0], t.words)
+	t.found = index.Find(t.found[:0], t.words)
 	if len(t.found) == 0 && len(t.words) > 0 {
 		return
 	}
@@ -175,8 +183,8 @@ func (t *toolSearch) add(row *registry.NameRow, text *toolText) {
 	}
 	t.begin(row, state)
 	t.body = strconv.AppendInt(append(t.body, `,"age_ms":`...), max(t.result.Age.Milliseconds(), 0), 10)
-	t.body = append(t.body, text.server...)
-	if text.private {
+	t.body = append(t.body, index.Server...)
+	if index.Private {
 		t.body = append(t.body, `,"private":true}`...)
 		return
 	}
@@ -185,7 +193,7 @@ func (t *toolSearch) add(row *registry.NameRow, text *toolText) {
 		if i > 0 {
 			t.body = append(t.body, ',')
 		}
-		t.body = append(t.body, text.rows[at]...)
+		t.body = append(t.body, index.Tools[at]...)
 	}
 	t.body = append(t.body, "]}"...)
 }
@@ -199,7 +207,7 @@ func (t *toolSearch) addUnknown(row *registry.NameRow, err error) {
 	}
 	t.begin(row, "unknown")
 	if l, ok := errors.AsType[*registry.LookupError](err); ok && len(l.Registries) > 0 && l.Registries[0].Err != nil {
-		t.body = appendField(t.body, "error", l.Registries[0].Err.Error())
+		t.body = toolsearch.AppendField(t.body, "error", l.Registries[0].Err.Error())
 	}
 	t.body = append(t.body, '}')
 }
@@ -209,8 +217,8 @@ func (t *toolSearch) begin(row *registry.NameRow, state string) {
 		t.body = append(t.body, ',')
 	}
 	t.body = registry.AppendString(append(t.body, `{"name":`...), row.Name)
-	t.body = appendField(t.body, "registry", row.Registry)
-	t.body = appendField(t.body, "state", state)
+	t.body = toolsearch.AppendField(t.body, "registry", row.Registry)
+	t.body = toolsearch.AppendField(t.body, "state", state)
 }
 
 // end completes the answer.

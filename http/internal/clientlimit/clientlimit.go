@@ -1,4 +1,6 @@
-package http
+// Package clientlimit limits the connections and the request rate of each client
+// of a port.
+package clientlimit
 
 import (
 	"net/netip"
@@ -8,17 +10,17 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// A client is one IPv4 address, or one IPv6 network (/64), with what it uses.
-type client struct {
+// A Client is one IPv4 address, or one IPv6 network (/64), with what it uses.
+type Client struct {
 	key     netip.Addr
 	limiter *rate.Limiter // allows the requests of one second at once
-	conns   int           // protected by clients.mu
+	conns   int           // protected by Table.mu
 }
 
-// clients are the addresses that have a connection, or had one lately.
-type clients struct {
-	mu   sync.Mutex // protects the fields below and client.conns
-	byIP map[netip.Addr]*client
+// A Table has the clients that have a connection, or had one lately.
+type Table struct {
+	mu   sync.Mutex // protects the fields below and Client.conns
+	byIP map[netip.Addr]*Client
 	rate int // how many requests a second each client may make; 0: any number
 }
 
@@ -35,13 +37,15 @@ func clientKey(a netip.Addr) netip.Addr {
 	return a
 }
 
-func (t *clients) setup(perSecond int) {
-	t.byIP, t.rate = map[netip.Addr]*client{}, perSecond
+// NewTable returns a table whose clients may each make so many requests a second.
+// 0 means any number.
+func NewTable(perSecond int) *Table {
+	return &Table{byIP: map[netip.Addr]*Client{}, rate: perSecond}
 }
 
-// connect counts a connection of an address. It returns nil if the address
+// Connect counts a connection of an address. It returns nil if the address
 // would have more than most. If most is 0, there is no limit.
-func (t *clients) connect(a netip.Addr, most int) *client {
+func (t *Table) Connect(a netip.Addr, most int) *Client {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	c := t.getLocked(a)
@@ -52,7 +56,8 @@ func (t *clients) connect(a netip.Addr, most int) *client {
 	return c
 }
 
-func (t *clients) disconnect(c *client) {
+// Disconnect takes back a connection that Connect has counted.
+func (t *Table) Disconnect(c *Client) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	c.conns--
@@ -61,30 +66,33 @@ func (t *clients) disconnect(c *client) {
 	}
 }
 
-// charge takes n requests off the client's rate, for a request that asks for
+// Allow counts a request, and reports whether the client's rate allows it.
+func (c *Client) Allow() bool { return c.limiter.Allow() }
+
+// Charge takes n requests off the client's rate, for a request that asks for
 // more than one thing. If the client does not have that many left, its next
 // requests are refused until it does.
-func (c *client) charge(n int) {
+func (c *Client) Charge(n int) {
 	for now := time.Now(); n > 0; n -= c.limiter.Burst() {
 		c.limiter.ReserveN(now, min(n, c.limiter.Burst()))
 	}
 }
 
-// get returns the client for an address that a trusted proxy has named.
-func (t *clients) get(a netip.Addr) *client {
+// Get returns the client for an address that a trusted proxy has named.
+func (t *Table) Get(a netip.Addr) *Client {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.getLocked(a)
 }
 
-func (t *clients) getLocked(a netip.Addr) *client {
+func (t *Table) getLocked(a netip.Addr) *Client {
 	key := clientKey(a)
 	c := t.byIP[key]
 	if c == nil {
 		if len(t.byIP) > maxClients {
 			t.sweepLocked(time.Now())
 		}
-		c = &client{key: key, limiter: rate.NewLimiter(limitOf(t.rate), max(t.rate, 1))}
+		c = &Client{key: key, limiter: rate.NewLimiter(limitOf(t.rate), max(t.rate, 1))}
 		t.byIP[key] = c
 	}
 	return c
@@ -97,8 +105,8 @@ func limitOf(perSecond int) rate.Limit {
 	return rate.Limit(perSecond)
 }
 
-// setRate changes the limit of all clients.
-func (t *clients) setRate(perSecond int) {
+// SetRate changes the limit of all clients.
+func (t *Table) SetRate(perSecond int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.rate = perSecond
@@ -108,15 +116,15 @@ func (t *clients) setRate(perSecond int) {
 	}
 }
 
-// sweep forgets the addresses that have no connection and have not used their
+// Sweep forgets the addresses that have no connection and have not used their
 // rate lately.
-func (t *clients) sweep(now time.Time) {
+func (t *Table) Sweep(now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.sweepLocked(now)
 }
 
-func (t *clients) sweepLocked(now time.Time) {
+func (t *Table) sweepLocked(now time.Time) {
 	for key, c := range t.byIP {
 		if c.conns == 0 && (t.rate == 0 || c.limiter.TokensAt(now) >= float64(c.limiter.Burst())) {
 			delete(t.byIP, key)

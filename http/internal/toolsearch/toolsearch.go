@@ -1,37 +1,34 @@
-package http
+// Package toolsearch finds the tools of an MCP server that have some words in
+// their name, title or description.
+package toolsearch
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 
 	"github.com/edgecache/edgecache/registry"
 )
 
-// A toolText has the tools of one MCP server, in the forms for searching and for
-// answers. It is made once for each record, and kept with that.
-type toolText struct {
-	server  []byte   // the fields of the server, as JSON without braces; "": none
-	private bool     // the server does not let its tools be shared
-	search  string   // the text of all tools in lower case
-	grams   gramSet  // of search
-	ends    []int    // where the text of each tool ends
-	rows    [][]byte // each tool as JSON
+// An Index has the tools of one MCP server, in the forms for searching and for
+// answers. It never changes.
+type Index struct {
+	Server  []byte   // the fields of the server as JSON, each after a comma
+	Private bool     // the server does not let its tools be shared
+	Tools   [][]byte // each tool as JSON
+
+	search string  // the text of all tools in lower case
+	grams  gramSet // of search
+	ends   []int   // where the text of each tool ends
 }
 
 // mostDescription is how many bytes of a tool's description are searched and
 // answered. So the texts take little memory beside their documents.
 const mostDescription = 1 << 10
 
-// toolTextOf returns the text of a record of kind tools. A document that is not
+// NewIndex reads the document of a record of kind tools. A document that is not
 // understood has no tools.
-func (s *Server) toolTextOf(rec *registry.Record) *toolText {
-	if t, ok := rec.Derived(&s.toolTexts).(*toolText); ok {
-		return t
-	}
-	return rec.Derive(&s.toolTexts, newToolText(rec.Document)).(*toolText)
-}
-
-func newToolText(document []byte) *toolText {
+func NewIndex(document []byte) *Index {
 	var d struct {
 		Server struct {
 			Title, Version, Transport string
@@ -39,14 +36,14 @@ func newToolText(document []byte) *toolText {
 		}
 		Tools []json.RawMessage
 	}
-	t := &toolText{}
+	t := &Index{}
 	if err := json.Unmarshal(document, &d); err != nil {
 		return t
 	}
-	t.private = d.Server.Private
-	t.server = appendField(t.server, "title", d.Server.Title)
-	t.server = appendField(t.server, "version", d.Server.Version)
-	t.server = appendField(t.server, "transport", d.Server.Transport)
+	t.Private = d.Server.Private
+	t.Server = AppendField(t.Server, "title", d.Server.Title)
+	t.Server = AppendField(t.Server, "version", d.Server.Version)
+	t.Server = AppendField(t.Server, "transport", d.Server.Transport)
 	var search strings.Builder
 	for _, raw := range d.Tools {
 		var tool struct{ Name, Title, Description string }
@@ -55,9 +52,9 @@ func newToolText(document []byte) *toolText {
 		}
 		description := strings.ToValidUTF8(tool.Description[:min(len(tool.Description), mostDescription)], "")
 		row := registry.AppendString([]byte(`{"name":`), tool.Name)
-		row = appendField(row, "title", tool.Title)
-		row = appendField(row, "description", description)
-		t.rows = append(t.rows, append(row, '}'))
+		row = AppendField(row, "title", tool.Title)
+		row = AppendField(row, "description", description)
+		t.Tools = append(t.Tools, append(row, '}'))
 		search.WriteString(strings.ToLower(tool.Name + "\n" + tool.Title + "\n" + description + "\n"))
 		t.ends = append(t.ends, search.Len())
 	}
@@ -66,8 +63,8 @@ func newToolText(document []byte) *toolText {
 	return t
 }
 
-// appendField appends a field of an object after others, unless it is empty.
-func appendField(dst []byte, key, value string) []byte {
+// AppendField appends a field of an object after others, unless it is empty.
+func AppendField(dst []byte, key, value string) []byte {
 	if value == "" {
 		return dst
 	}
@@ -110,17 +107,39 @@ func (g gramSet) may(word string) bool {
 	return true
 }
 
-// matches appends the positions of the tools that have all words. These must be
-// in lower case. Without words, all tools match. It is fastest if the first word
-// is the rarest.
-func (t *toolText) matches(dst []int, words []string) []int {
+// Words returns the words of a search as Find needs them: in lower case, and the
+// long ones first, because they are rare. It leaves out repetitions, with which a
+// client could make Find read each tool thousands of times.
+func Words(text string) []string {
+	var words []string
+	seen := map[string]bool{}
+	for word := range strings.FieldsSeq(strings.ToLower(text)) {
+		if !seen[word] {
+			seen[word] = true
+			words = append(words, word)
+		}
+	}
+	slices.SortStableFunc(words, func(a, b string) int { return len(b) - len(a) })
+	return words
+}
+
+// Glob returns a client's pattern of names with each run of stars as one star.
+// Matching a name then takes a time that depends only on the name, however long
+// the pattern is.
+func Glob(pattern string) string {
+	return string(slices.CompactFunc([]byte(pattern), func(a, b byte) bool { return a == '*' && b == '*' }))
+}
+
+// Find appends the positions in Tools of the tools that have all words, which come
+// from [Words]. Without words, it finds all tools.
+func (t *Index) Find(dst []int, words []string) []int {
 	for _, word := range words {
 		if !t.grams.may(word) {
 			return dst
 		}
 	}
 	if len(words) == 0 {
-		for i := range t.rows {
+		for i := range t.Tools {
 			dst = append(dst, i)
 		}
 		return dst
@@ -140,7 +159,7 @@ func (t *toolText) matches(dst []int, words []string) []int {
 	}
 }
 
-func (t *toolText) has(i int, words []string) bool {
+func (t *Index) has(i int, words []string) bool {
 	begin := 0
 	if i > 0 {
 		begin = t.ends[i-1]
