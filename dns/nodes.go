@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"iter"
 	"net/netip"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/paging"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -41,7 +43,6 @@ type machine struct {
 
 const (
 	nodesKept   = 5 * time.Second
-	namesAtOnce = 4096
 	readAtOnce  = 16
 	mostMissing = 256 // services for which registries are asked
 )
@@ -80,14 +81,20 @@ func (s *Server) machine(name string, c *client) (m *machine, all bool) {
 	return n.of[name], n.all && n.missing == 0
 }
 
+// servicePages returns the names of all services.
+func (s *Server) servicePages(ctx context.Context) iter.Seq2[registry.NamesPage, error] {
+	return paging.Names(registry.NamesQuery{Kind: registry.KindService}, func(q *registry.NamesQuery) (registry.NamesPage, error) {
+		return s.o.Answerer.Engine.Names(ctx, q)
+	})
+}
+
 // machines looks through all services.
 func (s *Server) machines(c *client, onlyCached bool) machines {
 	ctx, cancel := context.WithTimeout(s.ctx, s.o.Timeout)
 	defer cancel()
 	found := machines{of: map[string]*machine{}, all: true}
 	var mu sync.Mutex // protects found
-	for q := (registry.NamesQuery{Kind: registry.KindService, Limit: namesAtOnce}); ; {
-		page, err := s.o.Answerer.Engine.Names(ctx, &q)
+	for page, err := range s.servicePages(ctx) {
 		if err != nil {
 			found.all = false
 			return found
@@ -113,11 +120,8 @@ func (s *Server) machines(c *client, onlyCached bool) machines {
 			})
 		}
 		workers.Wait()
-		if !page.More || len(page.Rows) == 0 {
-			return found
-		}
-		q.After = page.Rows[len(page.Rows)-1].Name
 	}
+	return found
 }
 
 // add notes the machines on which a service runs.

@@ -125,8 +125,7 @@ func (s *spellings) read(from *Server) {
 	defer cancel()
 	began, old := time.Now(), s.list.Load()
 	l := &spelled{names: map[string]string{}}
-	for q := (registry.NamesQuery{Kind: registry.KindService, Limit: namesAtOnce}); ; {
-		page, err := from.o.Answerer.Engine.Names(ctx, &q)
+	for page, err := range from.servicePages(ctx) {
 		if err != nil {
 			break // the registry has said that there is no such name, and this list cannot say more
 		}
@@ -137,10 +136,6 @@ func (s *spellings) read(from *Server) {
 		for _, row := range page.Rows {
 			l.add(row.Name)
 		}
-		if !page.More || len(page.Rows) == 0 {
-			break
-		}
-		q.After = page.Rows[len(page.Rows)-1].Name
 	}
 	l.until = time.Now().Add(max(spellingsKept, 50*time.Since(began)))
 	s.list.Store(l)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/edgecache/edgecache/internal/paging"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -189,8 +190,10 @@ func (w *stream) listAll() (index uint64, err error) {
 		named[n] = true
 	}
 	q := registry.NamesQuery{Registry: w.to.Registry, Prefix: *w.to.Prefix, Kind: w.to.Kind, Limit: maxLimit}
-	for !w.ended() {
-		page, err := w.server.reader.names(w.ctx, q, w.attrs)
+	read := func(q *registry.NamesQuery) (registry.NamesPage, error) {
+		return w.server.reader.names(w.ctx, *q, w.attrs)
+	}
+	for page, err := range paging.Names(q, read) {
 		if err != nil {
 			return index, err
 		}
@@ -206,10 +209,9 @@ func (w *stream) listAll() (index uint64, err error) {
 				send(i, e)
 			}
 		})
-		if !page.More || len(page.Rows) == 0 {
+		if w.ended() {
 			break
 		}
-		q.After = page.Rows[len(page.Rows)-1].Name
 	}
 	return index, nil
 }

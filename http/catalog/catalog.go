@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/http/face"
+	"github.com/edgecache/edgecache/internal/paging"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -26,8 +27,6 @@ const (
 	// most is how many entries a catalogue lists itself. A larger list is
 	// divided into catalogues of about this size.
 	most = 1000
-	// namesPage is how many names are read at a time.
-	namesPage = 1000
 )
 
 // A format is one of the two forms of the catalogue.
@@ -129,9 +128,7 @@ func (p part) names(c face.Call) (map[registry.Kind][]registry.Key, *registry.An
 
 func (p part) namesOf(c face.Call, kind registry.Kind, answer *registry.Answer) ([]registry.Key, error) {
 	var keys []registry.Key
-	q := registry.NamesQuery{Kind: kind, Limit: namesPage}
-	for {
-		page, err := c.Names(&q)
+	for page, err := range paging.Names(registry.NamesQuery{Kind: kind}, c.Names) {
 		if err != nil {
 			return nil, fmt.Errorf("names of kind %s: %w", kind, err)
 		}
@@ -145,11 +142,8 @@ func (p part) namesOf(c face.Call, kind registry.Kind, answer *registry.Answer) 
 		if !page.Complete {
 			answer.Details |= registry.DetailPartial
 		}
-		if !page.More || len(page.Rows) == 0 {
-			return keys, nil
-		}
-		q.After = page.Rows[len(page.Rows)-1].Name
 	}
+	return keys, nil
 }
 
 func hashOf(name string) uint64 {

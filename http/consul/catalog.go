@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/http/face"
+	"github.com/edgecache/edgecache/internal/paging"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -215,15 +216,12 @@ func (a *api) all(c face.Call, write func(all *catalog, q query) (any, error)) e
 	return c.Write(nil, mediaTypeJSON, encode(body))
 }
 
-const namesAtOnce = 4096
-
 // load looks up all services. If one cannot be had at the moment, nobody can say
 // what the catalog is.
 func load(c face.Call) (*catalog, error) {
 	all, content := &catalog{index: 1}, fnv.New64a()
 	var keys []registry.Key
-	for q := (registry.NamesQuery{Kind: registry.KindService, Limit: namesAtOnce}); ; {
-		page, err := c.Names(&q)
+	for page, err := range paging.Names(registry.NamesQuery{Kind: registry.KindService}, c.Names) {
 		if err != nil {
 			return nil, err
 		}
@@ -235,10 +233,6 @@ func load(c face.Call) (*catalog, error) {
 		for _, row := range page.Rows {
 			keys = append(keys, registry.Key{Registry: row.Registry, Name: row.Name})
 		}
-		if !page.More || len(page.Rows) == 0 {
-			break
-		}
-		q.After = page.Rows[len(page.Rows)-1].Name
 	}
 	for _, f := range c.LookupAll(registry.KindService, keys) {
 		up, failed := errors.AsType[*registry.UpstreamError](f.Err)

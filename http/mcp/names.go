@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/http/face"
+	"github.com/edgecache/edgecache/internal/paging"
 	"github.com/edgecache/edgecache/registry"
 )
 
-const (
-	namesAtOnce = 4096             // are read from the engine in one step
-	namesKept   = 10 * time.Second // a reload of the configuration may change the names without a new index
-)
+// namesKept is short, because a reload of the configuration may change the names
+// without a new index.
+const namesKept = 10 * time.Second
 
 // names keeps the names of all servers, for requests that go through many of
 // them. The engine would sort them anew for each.
@@ -45,8 +45,7 @@ func (n *names) all(c face.Call, index uint64) ([]name, error) {
 	}
 	list := make([]name, 0, len(n.list))
 	began := time.Now()
-	for q := (registry.NamesQuery{Kind: registry.KindMCP, Limit: namesAtOnce}); ; {
-		page, err := c.Names(&q)
+	for page, err := range paging.Names(registry.NamesQuery{Kind: registry.KindMCP}, c.Names) {
 		if err != nil {
 			return nil, err
 		}
@@ -54,10 +53,6 @@ func (n *names) all(c face.Call, index uint64) ([]name, error) {
 			text := page.Rows[i].Name
 			list = append(list, name{text, strings.ToLower(text)})
 		}
-		if !page.More || len(page.Rows) == 0 {
-			break
-		}
-		q.After = list[len(list)-1].text
 	}
 	n.index, n.read, n.list = index, began, list
 	return list, nil

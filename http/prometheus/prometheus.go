@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/http/face"
+	"github.com/edgecache/edgecache/internal/paging"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -78,8 +79,6 @@ func selection(c face.Call) (s registry.Select, err error) {
 	return s, nil
 }
 
-const namesAtOnce = 4096
-
 // services returns the services that the parameters name or, if they name none,
 // all of them.
 func services(c face.Call) (keys []registry.Key, err error) {
@@ -94,10 +93,9 @@ func services(c face.Call) (keys []registry.Key, err error) {
 		slices.SortFunc(keys, func(a, b registry.Key) int { return strings.Compare(a.Name, b.Name) })
 		return slices.Compact(keys), nil
 	}
-	q := registry.NamesQuery{Registry: of, Kind: registry.KindService, Limit: namesAtOnce}
+	q := registry.NamesQuery{Registry: of, Kind: registry.KindService}
 	q.Prefix, _ = c.Query("prefix")
-	for {
-		page, err := c.Names(&q)
+	for page, err := range paging.Names(q, c.Names) {
 		if err != nil {
 			return nil, err
 		}
@@ -107,9 +105,6 @@ func services(c face.Call) (keys []registry.Key, err error) {
 		for _, row := range page.Rows {
 			keys = append(keys, registry.Key{Registry: row.Registry, Name: row.Name})
 		}
-		if !page.More || len(page.Rows) == 0 {
-			return keys, nil
-		}
-		q.After = page.Rows[len(page.Rows)-1].Name
 	}
+	return keys, nil
 }

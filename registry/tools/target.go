@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/paging"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -71,9 +72,8 @@ func (s *Source) List(ctx context.Context) ([]string, error) {
 	if s.options.From == "" {
 		return names, nil
 	}
-	q := registry.NamesQuery{Registry: s.options.From, Limit: 1000}
-	for {
-		page, err := s.options.Engine().Names(ctx, &q)
+	read := func(q *registry.NamesQuery) (registry.NamesPage, error) { return s.options.Engine().Names(ctx, q) }
+	for page, err := range paging.Names(registry.NamesQuery{Registry: s.options.From}, read) {
 		if err != nil {
 			return names, fmt.Errorf("%w: %s: %w", registry.ErrIncomplete, s.options.From, err)
 		}
@@ -82,15 +82,11 @@ func (s *Source) List(ctx context.Context) ([]string, error) {
 				names = append(names, strings.Clone(row.Name))
 			}
 		}
-		switch {
-		case page.More:
-			q.After = page.Rows[len(page.Rows)-1].Name
-		case !page.Complete:
+		if !page.More && !page.Complete {
 			return names, fmt.Errorf("%w: that of %s is not", registry.ErrIncomplete, s.options.From)
-		default:
-			return names, nil
 		}
 	}
+	return names, nil
 }
 
 // canAsk reports whether a server of Options.From may have a remote endpoint. If
