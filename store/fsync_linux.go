@@ -12,14 +12,21 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// systemFS returns the system's files, with an fsync that does not hold up the
-// Go scheduler. A goroutine in a system call keeps its P until sysmon notices,
-// which can take 10 ms. On a single CPU, all lookups would wait for that. So
-// the fsync runs on a thread of the kernel (io_submit(2) with IOCB_CMD_FSYNC,
-// since Linux 4.18), and the goroutine waits for an eventfd, as it would for a
-// socket. If the kernel refuses, the usual fsync is called.
-func systemFS() vfs.FS { return syncFS{vfs.Default} }
+// systemFS returns the system's files for a process with so many processors.
+// With more than one, lookups go on during the usual fsync.
+func systemFS(processors int) vfs.FS {
+	if processors > 1 {
+		return vfs.Default
+	}
+	return syncFS{vfs.Default}
+}
 
+// A syncFS has an fsync that does not hold up the Go scheduler. A goroutine in
+// a system call keeps its processor until the runtime notices, which can take
+// 10 ms. If there is no other processor, all lookups wait for that. So the fsync
+// runs on a thread of the kernel (io_submit(2) with IOCB_CMD_FSYNC, since Linux
+// 4.18), and the goroutine waits for an eventfd, as it would for a socket. If
+// the kernel refuses, the usual fsync is called.
 type syncFS struct{ vfs.FS }
 
 func (fs syncFS) Unwrap() vfs.FS { return fs.FS }

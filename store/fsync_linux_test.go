@@ -30,9 +30,17 @@ func needAIO(t *testing.T) {
 	contexts.give(a)
 }
 
+func TestOnlyASingleProcessorLeavesFsyncToTheKernel(t *testing.T) {
+	for processors, want := range map[int]vfs.FS{1: syncFS{vfs.Default}, 2: vfs.Default, 64: vfs.Default} {
+		if got := systemFS(processors); got != want {
+			t.Errorf("%d processors: %T, want %T", processors, got, want)
+		}
+	}
+}
+
 func TestManyFilesAreSyncedAtATime(t *testing.T) {
 	needAIO(t)
-	fs, dir := systemFS(), t.TempDir()
+	fs, dir := systemFS(1), t.TempDir()
 	var syncing sync.WaitGroup
 	for i := range 3 * maxContexts {
 		syncing.Go(func() {
@@ -102,7 +110,7 @@ func TestWhatTheDiskDidNotTakeIsAnErrorOfFsync(t *testing.T) {
 	setUp(t, "mkfs.ext4", "-q", "-F", "-O", "^has_journal", image)
 	setUp(t, "mount", "-o", "loop", image, small)
 	t.Cleanup(func() { umount(t, small) })
-	f, err := systemFS().Create(filepath.Join(small, "file"), vfs.WriteCategoryUnspecified)
+	f, err := systemFS(1).Create(filepath.Join(small, "file"), vfs.WriteCategoryUnspecified)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,4 +5,4 @@ package store
 import "github.com/cockroachdb/pebble/v2/vfs"
 
 // systemFS returns the system's files.
-func systemFS() vfs.FS { return vfs.Default }
+func systemFS(int) vfs.FS { return vfs.Default }

@@ -188,7 +188,6 @@ func openGuarded(fs vfs.FS, path string, m *pebble.Merger, o Options, h hooks) (
 	}
 	opts := engineOptions(guard, m, o.MaxBytes)
 	opts.Cache = h.cache
-	opts.Experimental.CompactionScheduler = newScheduler()
 	opts.Logger = log
 	opts.EventListener = listener(log, h, guard)
 	// If the MANIFEST is lost, Pebble would take the directory for a new one,
