@@ -5,6 +5,8 @@ import (
 	"io"
 	"slices"
 	"sync"
+
+	"github.com/edgecache/edgecache/internal/lowprio"
 )
 
 // An audience are the clients that watch the same with the same request. Once a client knows
@@ -131,7 +133,7 @@ func (a *audience) send() {
 		return
 	}
 	as := &s.audiences
-	gently(&s.busy, slices.Values(as.present(a)), func(t *seat) {
+	lowprio.ForEach(&s.fanOuts, slices.Values(as.present(a)), func(t *seat) {
 		if sent := writeAtOnce(t.conn.Conn, chunk); sent < len(chunk) && as.leave(t) {
 			a.apart(t, chunk[sent:])
 		}

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/edgecache/edgecache/internal/lowprio"
 )
 
 // peerGone reports whether the other side closed or reset a connection,
@@ -72,7 +74,7 @@ func writeInTurn(c net.Conn, b []byte, turns *turns) (n int, err error) {
 	failed := raw.Write(func(fd uintptr) bool {
 		turns.places <- struct{}{}
 		defer turns.end(time.Now())
-		defer background()()
+		defer lowprio.Begin()()
 		for n < len(b) {
 			var wrote int
 			wrote, err = unix.Write(int(fd), b[n:])

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"sync"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/lowprio"
 )
 
 // A crowd are the clients that wait for a change with the same request. The node sends
@@ -80,9 +82,9 @@ func (c *crowd) ask() {
 	asks.serve(asks)
 	members := s.crowds.end(c)
 	if !c.client.IsValid() && s.reader.personal() { // a filter was added meanwhile
-		gently(&s.busy, maps.Keys(members), (*parked).again)
+		lowprio.ForEach(&s.fanOuts, maps.Keys(members), (*parked).again)
 		return
 	}
-	gently(&s.busy, maps.Keys(members), func(m *parked) { m.answer(own.answer) })
-	gently(&s.busy, maps.Keys(members), (*parked).goOn)
+	lowprio.ForEach(&s.fanOuts, maps.Keys(members), func(m *parked) { m.answer(own.answer) })
+	lowprio.ForEach(&s.fanOuts, maps.Keys(members), (*parked).goOn)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/lowprio"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -93,7 +94,7 @@ func (j *judgement) spend(steps int) bool {
 		j.steps = 0
 		j.leave()
 		if j.goesOn() && j.take(j.turns.places) {
-			j.began, j.ended = time.Now(), background()
+			j.began, j.ended = time.Now(), lowprio.Begin()
 		}
 	}
 	return j.err == nil

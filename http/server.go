@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/lowprio"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -35,9 +36,9 @@ type Server struct {
 	builders  builders
 	buffers   *sync.Pool // of event writers
 	present   presence
-	crowds    crowds       // of clients that wait for an answer
-	audiences audiences    // of clients that watch
-	busy      atomic.Int32 // see gently
+	crowds    crowds        // of clients that wait for an answer
+	audiences audiences     // of clients that watch
+	fanOuts   lowprio.Loops // that send one answer or event to many clients
 	past      history
 	strangers *strangers
 	readers   readers

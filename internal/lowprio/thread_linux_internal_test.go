@@ -1,4 +1,4 @@
-package http
+package lowprio
 
 import (
 	"testing"
@@ -7,9 +7,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-func TestBackgroundLastsUntilItsEnd(t *testing.T) {
+func TestTheLongTimeSliceLastsUntilTheEnd(t *testing.T) {
 	t.Parallel()
-	end := background()
+	end := Begin()
 	during, err := unix.SchedGetAttr(0, 0)
 	if err != nil {
 		t.Skip("the kernel does not tell how it schedules a thread: ", err)
