@@ -46,7 +46,7 @@ func (s *Server) metrics(c *call) error {
 	if err != nil {
 		return err
 	}
-	c.ctx.Response.Header.Add(fasthttp.HeaderVary, "Accept, Accept-Encoding")
+	c.vary("Accept, Accept-Encoding")
 	c.compressible(out.Bytes())
 	c.ctx.Response.Header.SetContentType(mediaType)
 	return nil

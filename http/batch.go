@@ -24,7 +24,7 @@ func (s *Server) batch(c *call) error {
 		return err
 	}
 	c.noteReadings(body.keys)
-	c.headers.put(headerCacheControl, "no-cache")
+	c.setHeader(headerCacheControl, "no-cache")
 	s.newResults(c, body).answer(c)
 	return nil
 }

@@ -47,7 +47,6 @@ type call struct {
 	params   []param
 	scratch  []byte // has the decoded path and parameters
 	text     []byte // a buffer for the value of a header
-	headers  headers
 	client   netip.Addr
 	zone     string // the client's zone, if zoned is set
 	zoned    bool   // zone was looked up
@@ -77,7 +76,6 @@ func (c *call) release(s *Server) {
 	c.result.Answer = registry.Answer{}
 	c.client, c.zone, c.zoned = netip.Addr{}, "", false
 	c.problem, c.told = "", nil
-	c.headers.lines = c.headers.lines[:0] // a request that waits without its handler has left some
 	s.calls.Put(c)
 }
 

@@ -53,9 +53,9 @@ func versionOf(rec *registry.Record, want string) (int, error) {
 // inert answers with bytes that come from a registry, or with status 304 if the
 // client has them. The bytes must not change afterwards.
 func (c *call) inert(media string, etag, doc []byte) error {
-	c.headers.put(fasthttp.HeaderXContentTypeOptions, "nosniff")
+	c.setHeader(fasthttp.HeaderXContentTypeOptions, "nosniff")
 	if media != typeInert {
-		c.headers.put(fasthttp.HeaderContentSecurityPolicy, sandbox)
+		c.setHeader(fasthttp.HeaderContentSecurityPolicy, sandbox)
 		media = inertType(media)
 	}
 	if !c.matched(etag) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -57,8 +58,8 @@ func faceRoutes(faces []face.Face, o *Options) []route {
 // whose pages may.
 func (c *call) open() {
 	if !c.live.corsAny && len(c.live.cors) == 0 {
-		c.headers.put(fasthttp.HeaderAccessControlAllowOrigin, "*")
-		c.headers.put(fasthttp.HeaderAccessControlExposeHeaders, exposedHeaders)
+		c.setHeader(fasthttp.HeaderAccessControlAllowOrigin, "*")
+		c.setHeader(fasthttp.HeaderAccessControlExposeHeaders, exposedHeaders)
 	}
 }
 
@@ -224,10 +225,19 @@ func (c *call) Document(rec *registry.Record, version int) (document []byte, med
 }
 
 // SetHeader implements [face.Call].
-func (c *call) SetHeader(name, value string) { c.headers.text(name, value) }
+func (c *call) SetHeader(name, value string) {
+	if strings.EqualFold(name, fasthttp.HeaderVary) {
+		c.vary(value)
+		return
+	}
+	c.ctx.Response.Header.Set(name, value)
+}
 
 // SetNumber implements [face.Call].
-func (c *call) SetNumber(name string, value uint64) { c.headers.number(name, value) }
+func (c *call) SetNumber(name string, value uint64) {
+	c.text = strconv.AppendUint(c.text[:0], value, 10)
+	c.ctx.Response.Header.SetBytesV(name, c.text)
+}
 
 // WriteDocument implements [face.Call].
 func (c *call) WriteDocument(out *registry.Result, version int, mediaType string) error {
@@ -240,7 +250,7 @@ func (c *call) WriteDocument(out *registry.Result, version int, mediaType string
 	}
 	c.freshness(&out.Answer)
 	c.cacheability(out)
-	c.headers.put(headerRegistry, out.Record.Key.Registry)
+	c.setHeader(headerRegistry, out.Record.Key.Registry)
 	c.text = strconv.AppendInt(append(c.text[:0], `"f`...), int64(version+1), 10)
 	c.text = append(strconv.AppendUint(append(c.text, '-'), out.Record.DocumentHash(version, document), 16), '"')
 	return c.inert(mediaType, c.text, document)
@@ -256,11 +266,11 @@ func (c *call) WriteBody(out *registry.Answer, mediaType string, body face.Body)
 	if out != nil {
 		c.freshness(out)
 	}
-	c.headers.put(headerCacheControl, "no-cache")
+	c.setHeader(headerCacheControl, "no-cache")
 	if size := len(body.Bytes); body.Gzip != nil && size >= gzipFrom && size <= gzipTo {
-		c.headers.put(fasthttp.HeaderVary, fasthttp.HeaderAcceptEncoding)
+		c.vary(fasthttp.HeaderAcceptEncoding)
 		if acceptsGzip(c.ctx.Request.Header.Peek(fasthttp.HeaderAcceptEncoding)) {
-			c.headers.put(fasthttp.HeaderContentEncoding, "gzip")
+			c.setHeader(fasthttp.HeaderContentEncoding, "gzip")
 			return c.inert(mediaType, c.tag(`"g`, body.Hash), body.Gzip.Of(body.Bytes, gzipped))
 		}
 	}

@@ -1,9 +1,7 @@
 package http
 
 import (
-	"bytes"
 	"strconv"
-	"strings"
 
 	"github.com/valyala/fasthttp"
 )
@@ -19,60 +17,18 @@ const (
 	headerRegistry     = "Edgecache-Registry"
 )
 
-// A headers collects the headers of an answer, each of which is added once.
-// fasthttp then gets all of them as one. It searches, checks and copies each header
-// that it gets, which would cost a hit more time than the lookup.
-type headers struct {
-	lines []byte
-	value int // where the value of the last line begins
+// setHeader sets a header of the answer. It takes the name as it is spelled, which
+// saves a hit the time to normalise it. fasthttp replaces line ends in the value.
+func (c *call) setHeader(canonical, value string) {
+	c.ctx.Response.Header.SetCanonical(asBytes(canonical), asBytes(value))
 }
 
-// begin begins a line. Whoever calls it appends the value to h.lines, without line
-// ends, and then calls end.
-func (h *headers) begin(name string) {
-	h.lines = append(append(h.lines, name...), ": "...)
-	h.value = len(h.lines)
+// setNumber does the same for a number. It overwrites c.text.
+func (c *call) setNumber(canonical string, value uint64) {
+	c.text = strconv.AppendUint(c.text[:0], value, 10)
+	c.setHeader(canonical, asString(c.text))
 }
 
-func (h *headers) end() { h.lines = append(h.lines, "\r\n"...) }
-
-func (h *headers) number(name string, value uint64) {
-	h.begin(name)
-	h.lines = strconv.AppendUint(h.lines, value, 10)
-	h.end()
-}
-
-// put adds a header with a value that has no line ends.
-func (h *headers) put(name, value string) {
-	h.begin(name)
-	h.lines = append(h.lines, value...)
-	h.end()
-}
-
-// text adds a header with any text, which stays in its own line.
-func (h *headers) text(name, value string) {
-	if strings.IndexByte(value, '\n') >= 0 || strings.IndexByte(value, '\r') >= 0 { // several times as fast as ContainsAny
-		value = strings.NewReplacer("\r", " ", "\n", " ").Replace(value)
-	}
-	h.put(name, value)
-}
-
-// moveTo adds the headers to a response, and forgets them. fasthttp writes the name
-// of a header as it is. So all lines go into one name, but for the last value.
-func (h *headers) moveTo(r *fasthttp.ResponseHeader) {
-	if len(h.lines) == 0 {
-		return
-	}
-	r.SetCanonical(h.lines[:h.value-len(": ")], h.lines[h.value:len(h.lines)-len("\r\n")])
-	h.lines = h.lines[:0]
-}
-
-// moveApart does the same with one header after another, for code that reads or
-// changes them in the response.
-func (h *headers) moveApart(r *fasthttp.ResponseHeader) {
-	for line := range bytes.Lines(h.lines) {
-		name, value, _ := bytes.Cut(line, []byte(": "))
-		r.AddBytesKV(name, bytes.TrimRight(value, "\r\n"))
-	}
-	h.lines = h.lines[:0]
-}
+// vary adds to the header Vary, because CORS, filters and compression each name
+// request headers of their own.
+func (c *call) vary(on string) { c.ctx.Response.Header.Add(fasthttp.HeaderVary, on) }

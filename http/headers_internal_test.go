@@ -4,39 +4,43 @@ import (
 	"bufio"
 	"bytes"
 	nethttp "net/http"
+	"slices"
 	"testing"
 
 	"github.com/valyala/fasthttp"
 )
 
 func TestClientsReadEachHeaderByItself(t *testing.T) {
-	for name, move := range map[string]func(*headers, *fasthttp.ResponseHeader){
-		"together": (*headers).moveTo, "apart": (*headers).moveApart,
+	c := call{ctx: &fasthttp.RequestCtx{}}
+	c.setHeader(headerETag, `"a: b"`)
+	c.setNumber(headerAge, 6)
+	c.setNumber(headerAge, 7)
+	c.setHeader(headerFilter, "a\r\nSet-Cookie: b\nc")
+	c.vary("Origin")
+	c.SetHeader("vary", "Accept")
+	c.SetHeader("x-cache", "MISS")
+	c.SetHeader("X-Cache", "HIT")
+	c.SetNumber("x-index", 12)
+	got, err := nethttp.ReadResponse(bufio.NewReader(bytes.NewReader(c.ctx.Response.Header.Header())), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = got.Body.Close()
+	for header, want := range map[string][]string{
+		"ETag": {`"a: b"`}, "Age": {"7"}, "Edgecache-Filter": {"a  Set-Cookie: b c"}, "Set-Cookie": nil,
+		"Vary": {"Origin", "Accept"}, "X-Cache": {"HIT"}, "X-Index": {"12"},
 	} {
-		var h headers
-		for range 2 { // the second answer has nothing of the first
-			h.put("ETag", `"a: b"`)
-			h.number("Age", 7)
-			h.text("Edgecache-Filter", "a\r\nSet-Cookie: b\nc")
-			var r fasthttp.Response
-			r.Header.Set("Vary", "Accept")
-			move(&h, &r.Header)
-			var sent bytes.Buffer
-			if _, err := r.WriteTo(&sent); err != nil {
-				t.Fatal(err)
-			}
-			got, err := nethttp.ReadResponse(bufio.NewReader(&sent), nil)
-			if err != nil {
-				t.Fatalf("%s: %v", name, err)
-			}
-			_ = got.Body.Close()
-			for header, want := range map[string]string{
-				"ETag": `"a: b"`, "Age": "7", "Edgecache-Filter": "a  Set-Cookie: b c", "Vary": "Accept", "Set-Cookie": "",
-			} {
-				if value := got.Header.Get(header); value != want {
-					t.Errorf("%s: %s: %q, want %q", name, header, value, want)
-				}
-			}
+		if values := got.Header.Values(header); !slices.Equal(values, want) {
+			t.Errorf("%s: %q, want %q", header, values, want)
 		}
+	}
+}
+
+// fasthttp's own canonical form would be Etag. Scripts search for the usual one.
+func TestFasthttpSendsACanonicalNameAsItIsSpelled(t *testing.T) {
+	c := call{ctx: &fasthttp.RequestCtx{}}
+	c.setHeader(headerETag, `"a"`)
+	if sent := c.ctx.Response.Header.Header(); !bytes.Contains(sent, []byte("\r\nETag: \"a\"\r\n")) {
+		t.Errorf("no ETag in %q", sent)
 	}
 }

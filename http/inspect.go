@@ -63,8 +63,8 @@ func (s *Server) entries(c *call) error {
 	if err != nil {
 		return err
 	}
-	c.headers.put(headerCacheControl, "no-cache")
-	c.ctx.Response.Header.Add(fasthttp.HeaderVary, fasthttp.HeaderAcceptEncoding)
+	c.setHeader(headerCacheControl, "no-cache")
+	c.vary(fasthttp.HeaderAcceptEncoding)
 	c.compressible(body)
 	return nil
 }

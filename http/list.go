@@ -166,12 +166,11 @@ func pageHash(page *registry.NamesPage) uint64 {
 }
 
 func (c *call) listHeaders(page *registry.NamesPage) {
-	h := &c.headers
-	h.number(headerAge, uint64(max(page.Age, 0)/time.Second))
-	h.number(headerIndex, page.Index)
-	h.put(headerCacheStatus, "edgecache; hit")
-	h.put(headerCacheControl, "no-cache")
-	h.put(fasthttp.HeaderVary, fasthttp.HeaderAcceptEncoding)
+	c.setNumber(headerAge, uint64(max(page.Age, 0)/time.Second))
+	c.setNumber(headerIndex, page.Index)
+	c.setHeader(headerCacheStatus, "edgecache; hit")
+	c.setHeader(headerCacheControl, "no-cache")
+	c.vary(fasthttp.HeaderAcceptEncoding)
 }
 
 func appendPage(dst []byte, q *registry.NamesQuery, page *registry.NamesPage) []byte {

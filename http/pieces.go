@@ -119,7 +119,6 @@ func (c *call) stream(send func(*bufio.Writer)) {
 	if c.ctx.Request.Header.IsHTTP11() {
 		c.ctx.SetBodyStreamWriter(guarded)
 	} else {
-		c.headers.moveTo(&c.ctx.Response.Header)
 		streamUntilClosed(c.ctx, guarded)
 	}
 }

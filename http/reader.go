@@ -128,7 +128,6 @@ func (c *call) keepPrivate() {
 		return
 	}
 	h := &c.ctx.Response.Header
-	c.headers.moveApart(h)
 	control := asString(h.Peek(headerCacheControl))
 	if strings.HasPrefix(control, "private") || control == "no-store" {
 		return

@@ -31,7 +31,6 @@ func (p *port) serve(ctx *fasthttp.RequestCtx) {
 		s.fail(c, err)
 	}
 	c.keepPrivate()
-	c.headers.moveTo(&ctx.Response.Header)
 	if !start.IsZero() {
 		c.shard.time(time.Since(start))
 	}
@@ -251,7 +250,7 @@ func (p *port) cors(c *call) bool {
 	origin := c.ctx.Request.Header.Peek(fasthttp.HeaderOrigin)
 	h := &c.ctx.Response.Header
 	if !c.live.corsAny {
-		h.Add(fasthttp.HeaderVary, fasthttp.HeaderOrigin)
+		c.vary(fasthttp.HeaderOrigin)
 	}
 	if len(origin) == 0 || !c.live.corsAny && !slices.Contains(c.live.cors, asString(origin)) {
 		return false

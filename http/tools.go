@@ -7,8 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/valyala/fasthttp"
-
 	"github.com/edgecache/edgecache/http/internal/toolsearch"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -66,7 +64,7 @@ func (s *Server) tools(c *call) error {
 	}
 	c.listHeaders(&t.page)
 	if t.vary != "" {
-		c.headers.text(fasthttp.HeaderVary, t.vary)
+		c.vary(t.vary)
 	}
 	c.compressible(t.end())
 	return nil

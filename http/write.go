@@ -26,14 +26,14 @@ func (c *call) answer(err error) error {
 	c.noteReading()
 	c.freshness(&out.Answer)
 	if err != nil {
-		c.headers.put(headerCacheControl, "no-cache")
+		c.setHeader(headerCacheControl, "no-cache")
 		return err
 	}
 	rec := out.Record
-	c.headers.put(headerRegistry, rec.Key.Registry)
+	c.setHeader(headerRegistry, rec.Key.Registry)
 	c.cacheability(out)
 	if len(out.Filters) > 0 {
-		c.headers.text(headerFilter, asString(c.filters(out.Filters)))
+		c.setHeader(headerFilter, asString(c.filters(out.Filters)))
 	}
 	switch c.view {
 	case viewDocument:
@@ -65,18 +65,16 @@ func (c *call) answer(err error) error {
 
 // freshness writes Cache-Status, Age and Edgecache-Index.
 func (c *call) freshness(a *registry.Answer) {
-	h := &c.headers
-	h.begin(headerCacheStatus)
-	h.lines = appendCacheStatus(h.lines, a)
-	h.end()
+	c.text = appendCacheStatus(c.text[:0], a)
+	c.setHeader(headerCacheStatus, asString(c.text))
 	if a.Record != nil || a.Age > 0 {
-		h.number(headerAge, uint64(max(a.Age, 0)/time.Second))
+		c.setNumber(headerAge, uint64(max(a.Age, 0)/time.Second))
 	}
 	switch {
 	case a.Record != nil && a.Record.Index == a.Index:
-		h.put(headerIndex, a.Record.Fragments().IndexText())
+		c.setHeader(headerIndex, a.Record.Fragments().IndexText())
 	case a.Index != 0:
-		h.number(headerIndex, a.Index)
+		c.setNumber(headerIndex, a.Index)
 	}
 }
 
@@ -135,24 +133,23 @@ func floorSeconds(d time.Duration) int64 {
 
 // cacheability writes the headers Cache-Control and Vary.
 func (c *call) cacheability(out *registry.Result) {
-	h := &c.headers
 	if out.Vary != "" {
-		h.text(fasthttp.HeaderVary, out.Vary)
+		c.vary(out.Vary)
 	}
 	left := min(c.live.maxAge, out.TTL) / time.Second
 	switch {
 	case left <= 0 && !out.Private:
-		h.put(headerCacheControl, "no-cache")
+		c.setHeader(headerCacheControl, "no-cache")
 	case left <= 0:
-		h.put(headerCacheControl, "private, no-cache")
+		c.setHeader(headerCacheControl, "private, no-cache")
 	default:
-		h.begin(headerCacheControl)
+		c.text = c.text[:0]
 		if out.Private {
-			h.lines = append(h.lines, "private, "...)
+			c.text = append(c.text, "private, "...)
 		}
 		// A cache subtracts the value of Age from max-age, so add it here.
-		h.lines = strconv.AppendInt(append(h.lines, "max-age="...), int64(left+max(out.Age, 0)/time.Second), 10)
-		h.end()
+		c.text = strconv.AppendInt(append(c.text, "max-age="...), int64(left+max(out.Age, 0)/time.Second), 10)
+		c.setHeader(headerCacheControl, asString(c.text))
 	}
 }
 
@@ -178,7 +175,7 @@ func (c *call) tag(opening string, hash uint64) []byte {
 // matched writes the ETag. If the client has this content already, it sets
 // status 304 and returns true.
 func (c *call) matched(etag []byte) bool {
-	c.headers.put(headerETag, asString(etag))
+	c.setHeader(headerETag, asString(etag))
 	if c.seen&seenIfNoneMatch == 0 {
 		return false
 	}
@@ -233,7 +230,7 @@ func writeJSON(c *call, status int, v any) error {
 	}
 	c.ctx.Response.SetStatusCode(status)
 	c.ctx.Response.Header.SetContentTypeBytes(typeJSON)
-	c.headers.put(headerCacheControl, "no-cache")
+	c.setHeader(headerCacheControl, "no-cache")
 	c.raw(b)
 	return nil
 }
