@@ -1,12 +1,26 @@
 package dns
 
 import (
+	"net"
 	"net/netip"
 	"time"
 )
 
 // SetIdle sets how long clients may be idle over TCP, before the server is open.
 func SetIdle(s *Server, idle, crowded time.Duration) { s.idle, s.crowded = idle, crowded }
+
+// AddSocket gives an open server one more socket, which it reads after a call of serve.
+func AddSocket(s *Server, udp *net.UDPConn) (serve func(batches bool), err error) {
+	s.closers = append(s.closers, udp)
+	c, err := newSocket(udp)
+	return func(batches bool) {
+		if batches {
+			s.running.Go(func() { s.serveBatches(c) })
+		} else {
+			s.running.Go(func() { s.serveSingly(c) })
+		}
+	}, err
+}
 
 // MostStreams is how many connections over TCP there may be.
 const MostStreams = mostStreams

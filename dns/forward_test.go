@@ -33,12 +33,13 @@ func silent(t *testing.T) (address string, asked <-chan struct{}) {
 }
 
 func TestADeadResolverHoldsUpOneQuery(t *testing.T) {
+	t.Parallel()
 	dead, asked := silent(t)
 	refusing := start(t, nil)
 	resolver := start(t, func(o *dns.Options, _ *cache.Options) { o.Domains = []string{"example.com."} })
 	resolver.from.Put("www", instance("a", "192.0.2.1", 80))
 	n := start(t, func(o *dns.Options, _ *cache.Options) {
-		o.Forward, o.Timeout = []string{dead, refusing.address, resolver.address}, 3*time.Second
+		o.Forward, o.Timeout = []string{dead, refusing.address, resolver.address}, 9*time.Second
 	})
 	for range 3 {
 		if got := describe(n.ask(t, "udp", "www.service.example.com", miekg.TypeA, nil)); got != "192.0.2.1" {

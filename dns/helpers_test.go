@@ -1,16 +1,15 @@
 package dns_test
 
 import (
-	"context"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	miekg "github.com/miekg/dns"
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/dns"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -73,10 +72,8 @@ func (n *node) ask(t testing.TB, network, name string, kind uint16, change func(
 	if change != nil {
 		change(m)
 	}
-	c := miekg.Client{Net: network, Timeout: 10 * time.Second}
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-	defer cancel()
-	r, _, err := c.ExchangeContext(ctx, m, n.address)
+	c := miekg.Client{Net: network, Timeout: testkit.Patience}
+	r, _, err := c.ExchangeContext(t.Context(), m, n.address)
 	if err != nil {
 		t.Fatalf("%s %s: %v", name, miekg.TypeToString[kind], err)
 	}

@@ -104,7 +104,11 @@ func (s *Server) Open() error {
 	if err != nil {
 		return errors.Join(fmt.Errorf("dns.listen: %w", err), s.Close())
 	}
-	for _, c := range sockets {
+	for i, udp := range sockets {
+		c, err := newSocket(udp)
+		if err != nil && i == 0 {
+			s.o.Logger.Warn("dns: a reply may come from another address than was asked; name one address in dns.listen", "listen", s.addr, "error", err)
+		}
 		s.running.Go(func() { s.serve(c) })
 	}
 	s.running.Go(func() { s.accept(l) })

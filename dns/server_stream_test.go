@@ -10,6 +10,7 @@ import (
 	miekg "github.com/miekg/dns"
 
 	"github.com/edgecache/edgecache/dns"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // serveStreams starts a server whose clients may be idle for this long. The names
@@ -41,7 +42,7 @@ func dial(t *testing.T, address string) net.Conn {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = c.Close() })
-	_ = c.SetDeadline(time.Now().Add(20 * time.Second))
+	_ = c.SetDeadline(time.Now().Add(testkit.Patience))
 	return c
 }
 
@@ -91,18 +92,13 @@ func TestIdleClientsLockOutNobody(t *testing.T) {
 	for range dns.MostStreams {
 		dial(t, address)
 	}
-	deadline := time.Now().Add(20 * time.Second)
-	for {
+	testkit.Eventually(t, "a further client is answered", func() error {
 		c := dial(t, address)
+		defer c.Close()
 		_, err := c.Write(framed(query(t, "0a000001.addr.consul", miekg.TypeA)))
 		if err == nil {
 			_, err = io.ReadFull(c, make([]byte, 2))
 		}
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-	}
+		return err
+	})
 }
