@@ -955,7 +955,7 @@ paths:
         - &consul_wait {name: wait, in: query, description: "Such as `10s`; 5 minutes by default, at most 10.", schema: {type: string}}
         - &consul_passing {name: passing, in: query, description: Only instances that pass all checks., schema: {type: string}}
         - &consul_tag {name: tag, in: query, description: "Only instances with this tag. If repeated, with all of them.", schema: {type: string}}
-        - &consul_filter {name: filter, in: query, description: An expression in Consul's language over the fields of `/v1/health/service`., schema: {type: string, maxLength: 1024}}
+        - &consul_filter {name: filter, in: query, description: "An expression in Consul's language over the fields of the answer. Its patterns may compile to 1024 steps. A filter that takes longer than `http.timeout` is refused.", schema: {type: string, maxLength: 1024}}
         - &consul_meta {name: node-meta, in: query, description: "`key:value` in the metadata of the node. May be repeated.", schema: {type: string}}
         - &consul_dc {name: dc, in: query, description: "`consul.datacenter`, or nothing. With `consul.proxy`, Consul answers for others.", schema: {type: string}}
       responses:

@@ -1,6 +1,7 @@
 package http
 
 import (
+	"github.com/edgecache/edgecache/internal/expr"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -12,7 +13,7 @@ const maxBatch = 1000
 type batchBody struct {
 	keys  []registry.Key
 	query registry.Query
-	expr  *expr // the expression of the parameter filter; nil: none
+	expr  *expr.Expr // the expression of the parameter filter; nil: none
 	view  view
 }
 
@@ -68,7 +69,7 @@ func (s *Server) parseBatch(raw []byte, views []view) (*batchBody, error) {
 			add := func(raw []byte, path string) error {
 				var tag string
 				err := decodeString(&tag)(raw, path)
-				b.query.Select.Tags = append(b.query.Select.Tags, tag)
+				b.query.Select.Tags = addTag(b.query.Select.Tags, tag)
 				return err
 			}
 			if len(raw) > 0 && raw[0] == '"' {
@@ -85,7 +86,7 @@ func (s *Server) parseBatch(raw []byte, views []view) (*batchBody, error) {
 		}),
 		"kind":    decodeVia(func(text string) (err error) { b.query.Kind, err = registry.ParseKind(text); return err }),
 		"max_age": decodeVia(func(text string) (err error) { b.query.MaxAge, err = parseAge(text); return err }),
-		"filter":  decodeVia(func(text string) (err error) { b.expr, err = s.exprs.get(text); return err }),
+		"filter":  decodeVia(func(text string) (err error) { b.expr, err = s.exprs.Get(text); return err }),
 		"view":    decodeVia(func(text string) (err error) { b.view, err = parseView(text, views...); return err }),
 	}
 	if err := decodeObject(raw, "", fields); err != nil {

@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/internal/suggest"
 )
 
 // A bodyError says what is wrong with the JSON in a request, and in which
@@ -167,25 +167,8 @@ func syntaxError(path string, err error, offset int64) error {
 
 func unknownField(name string, fields map[string]fieldDecoder) string {
 	known := slices.Sorted(maps.Keys(fields))
-	if near := nearestWord(name, known); near != "" {
+	if near := suggest.Nearest(name, known); near != "" {
 		return fmt.Sprintf("unknown field; did you mean %q?", near)
 	}
 	return fmt.Sprintf("unknown field; known are %v", known)
-}
-
-// maxGuessed is how many letters of a word nearestWord compares.
-const maxGuessed = 64
-
-// nearestWord returns the known word that is most similar to word. It returns
-// "" if the words differ in more than a third of their letters, or in more than
-// half for short words.
-func nearestWord(word string, known []string) string {
-	best, distance := "", 0
-	for _, k := range known {
-		d := registry.EditDistance(word[:min(len(word), maxGuessed)], k)
-		if d <= max(min(2, len(k)/2), len(k)/3) && (best == "" || d < distance) {
-			best, distance = k, d
-		}
-	}
-	return best
 }

@@ -13,8 +13,7 @@
 //     audience.go lets them watch one stream.
 //   - forward.go lets another server answer, for a face.
 //   - problem.go has the one table from errors to status codes.
-//   - expr.go and the files named after it compile and evaluate the parameter
-//     filter.
+//   - meter.go limits what the parameter filter may cost, on all routes.
 //
 // The package uses fasthttp. A *fasthttp.RequestCtx, and every slice that it
 // returns, is used again for another request once the handler has returned. So

@@ -2,6 +2,7 @@ package http
 
 import (
 	"context"
+	"errors"
 	"strings"
 
 	"github.com/edgecache/edgecache/registry"
@@ -70,10 +71,13 @@ func (s *Server) resolveJudged(ctx context.Context, q *registry.Query, by caller
 	}
 	j := q.Select.Expr.(*judgement)
 	j.begin(ctx)
-	if err := ask(ctx, q, by, out); err != nil && j.err == nil {
+	switch err := ask(ctx, q, by, out); {
+	case j.err == nil:
 		return err
+	case errors.Is(j.err, context.Canceled):
+		return j.err
 	}
-	return j.err
+	return badRequest("filter", "filter: %v", j.err)
 }
 
 // resolveTraced does the same within a span.

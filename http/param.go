@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/expr"
+	"github.com/edgecache/edgecache/internal/suggest"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -97,7 +99,7 @@ func (s *Server) unknownParameter(key string, known *parameterSet) error {
 	if len(all) == 0 {
 		return badRequest(key, "unknown parameter %q; this route takes none", key)
 	}
-	if near := nearestWord(key, all); near != "" {
+	if near := suggest.Nearest(key, all); near != "" {
 		return badRequest(key, "unknown parameter %q; did you mean %q?", key, near)
 	}
 	return badRequest(key, "unknown parameter %q; known are %s", key, strings.Join(all, ", "))
@@ -148,7 +150,7 @@ func (c *call) set(key, value string) (err error) {
 	case "health":
 		q.Select.Health, err = parseWorst(value)
 	case "tag":
-		c.tags = append(c.tags, value)
+		c.tags = addTag(c.tags, value)
 		q.Select.Tags = c.tags
 	case "version":
 		q.Select.Version = value
@@ -157,8 +159,8 @@ func (c *call) set(key, value string) (err error) {
 	case "port":
 		q.Select.Port = value
 	case "filter":
-		var x *expr
-		if x, err = c.port.server.exprs.get(value); err == nil {
+		var x *expr.Expr
+		if x, err = c.port.server.exprs.Get(value); err == nil {
 			c.judged = c.port.server.judgement(x, connOf(c.ctx))
 			q.Select.Expr = &c.judged
 		}
@@ -186,6 +188,15 @@ func (c *call) set(key, value string) (err error) {
 		return badRequest(key, "%s is empty; leave it out or give it a value", key)
 	}
 	return nil
+}
+
+// addTag adds a tag unless it is there. Each tag is looked for in each instance, so
+// repetitions would let a client multiply the work without a limit.
+func addTag(tags []string, tag string) []string {
+	if slices.Contains(tags, tag) {
+		return tags
+	}
+	return append(tags, tag)
 }
 
 // combine checks the parameters that depend on each other.

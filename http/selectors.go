@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/suggest"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -115,7 +116,7 @@ func (b *selectorBody) selectors(known []string) ([]registry.Selector, error) {
 }
 
 func unknownRegistry(name string, known []string) string {
-	if near := nearestWord(name, known); near != "" {
+	if near := suggest.Nearest(name, known); near != "" {
 		return fmt.Sprintf("there is no registry %q; did you mean %q?", name, near)
 	}
 	return fmt.Sprintf("there is no registry %q; there are %s", name, strings.Join(known, ", "))

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/expr"
 	"github.com/edgecache/edgecache/internal/lowprio"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -21,7 +22,7 @@ type Server struct {
 	reader  reader
 	data    *port
 	admin   *port
-	exprs   *exprCache
+	exprs   expr.Cache
 	timeout time.Duration // the time limit for all fetches of one request together
 	public  string        // Options.PublicURL, without a slash at the end
 
@@ -76,7 +77,6 @@ func New(o Options, a AdminOptions, d Deps) (*Server, error) {
 		conns: map[*conn]struct{}{},
 		turns: newTurns(), buffers: newBuffers(), strangers: newStrangers(),
 	}
-	s.exprs = newExprCache(s.turns)
 	s.crowds.byQuestion, s.audiences.byQuestion = map[question]*crowd{}, map[question]*audience{}
 	s.lookups, s.watches = &queue{turns: s.turns, wg: &s.wg}, &queue{turns: s.turns, wg: &s.wg}
 	s.calls.New = func() any { return &call{shard: &s.shards[int(s.turn.Add(1))%len(s.shards)]} }

@@ -39,6 +39,7 @@ func (s *Server) block(c *call) error {
 	err = s.await(ctx, c, registry.Subscribe{
 		Registry: strings.Clone(c.query.Registry), Names: []string{name}, Kind: c.query.Kind,
 	}, func() (bool, error) {
+		c.judged.look = time.Time{} // a client that has closed only its own side gets an answer that takes little work
 		err := s.resolve(ctx, &c.query, c, &c.result)
 		s.builders.build(&c.result.Answer)
 		return c.unchanged(err), err

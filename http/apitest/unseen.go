@@ -2,6 +2,7 @@ package apitest
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -27,12 +28,8 @@ func (s *Spec) Unseen() (list []string) {
 				param, _ := s.resolve(node, "")
 				want(fmt.Sprintf("%s %s %s", id, param["in"], param["name"]))
 			}
-			if body, _ := op["requestBody"].(map[string]any); body != nil {
-				schema, _ := s.resolve(body["content"].(map[string]any)["application/json"].(map[string]any)["schema"], "")
-				fields, _ := schema["properties"].(map[string]any)
-				for name := range fields {
-					want(id + " field " + name)
-				}
+			for name := range s.bodyFields(op) {
+				want(id + " field " + name)
 			}
 			for status, node := range op["responses"].(map[string]any) {
 				want(id + " " + status)
@@ -53,4 +50,24 @@ func (s *Spec) Unseen() (list []string) {
 	}
 	slices.Sort(list)
 	return list
+}
+
+// Inputs returns the names of an operation's parameters and of the fields of its
+// request body.
+func (s *Spec) Inputs(op map[string]any) []string {
+	names := slices.Sorted(maps.Keys(s.bodyFields(op)))
+	for _, param := range s.Parameters(op) {
+		names = append(names, fmt.Sprint(param["name"]))
+	}
+	return names
+}
+
+func (s *Spec) bodyFields(op map[string]any) map[string]any {
+	body, _ := op["requestBody"].(map[string]any)
+	if body == nil {
+		return nil
+	}
+	schema, _ := s.resolve(body["content"].(map[string]any)["application/json"].(map[string]any)["schema"], "")
+	fields, _ := schema["properties"].(map[string]any)
+	return fields
 }

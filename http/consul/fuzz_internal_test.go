@@ -1,9 +1,14 @@
 package consul
 
 import (
+	"reflect"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/go-bexpr"
+
+	"github.com/edgecache/edgecache/internal/expr"
 )
 
 // FuzzChangesOf looks for requests that the face cannot read, though Consul may.
@@ -26,6 +31,10 @@ func FuzzFilters(f *testing.F) {
 	for _, text := range []string{
 		`Service.Port == 80 and not ("v1" in Service.Tags or Service.Meta.a != "b")`, `Service.TaggedAddresses["lan"].Port is not empty`,
 		`Checks.Status contains "c"`, `any Checks as c { c.Status matches "^c" }`, `Node.Meta is nil`, `Service.EnableTagOverride == 1`,
+		`Node.TaggedAddresses is nil and Service.Proxy is not nil and Service.Meta.none is nil`, `Checks.1.Status == critical`, `Service.Tags["0x1"] == v2`,
+		`all Service.Tags as i, t { i == 0 or t == v2 }`, `any Service.Meta as k { k == a }`, `all Service.Meta as _, v { v != b }`, `all Node.Meta.none as x { x == 1 }`,
+		`any Service.TaggedAddresses as k, v { k == lan and v.Port == 80 }`, `any Checks as Node { all Node.ServiceTags as Node { Node == x } }`,
+		`all Checks as c { any Checks as d { any Service.Tags as t { t == v2 and d.Status != c.Status } } }`, `any Checks as i, _ { i == 2 }`, `not in Service.Tags`,
 	} {
 		f.Add(text)
 	}
@@ -36,14 +45,14 @@ func FuzzFilters(f *testing.F) {
 		Checks: []check{{Status: "passing"}, {Status: "critical"}},
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		e, err := parse(text)
-		if err != nil {
+		tree, err := expr.Parse(text, "")
+		other, unknown := bexpr.CreateEvaluator(text, bexpr.WithMaxExpressions(100_000))
+		if err != nil || unknown != nil || strings.Contains(text, `"/`) { // go-bexpr drops the slash at the beginning of a value
 			return
 		}
-		got, err := e.keeps(item)
-		other, _ := bexpr.CreateEvaluator(text)
-		if want, failed := other.Evaluate(item); err == nil && failed == nil && got != want {
-			t.Errorf("%q says %t, go-bexpr says %t", text, got, want)
+		got, err := walk{expr.Timeout(time.Hour), reflect.ValueOf(item), nil}.holds(tree)
+		if want, failed := other.Evaluate(item); failed == nil && (err != nil || got != want) {
+			t.Errorf("%q says %t, %v; go-bexpr says %t", text, got, err, want)
 		}
 	})
 }

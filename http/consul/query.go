@@ -57,14 +57,10 @@ func (a *api) read(c face.Call) (q query, err error) {
 		key, value := cut(pair)
 		q.meta[key] = value
 	}
-	if text, _ := c.Query("filter"); len(text) > maxFilter {
-		return q, refuse(http.StatusBadRequest, "Failed to parse filter: it has %d bytes, the most is %d", len(text), maxFilter)
-	} else if text != "" {
-		if q.filter, err = parse(text); err != nil {
-			return q, refuse(http.StatusBadRequest, "Failed to parse filter: %v", err)
-		}
+	if text, _ := c.Query("filter"); text != "" {
+		q.filter, err = parseFilter(c, text)
 	}
-	return q, nil
+	return q, err
 }
 
 // block reads the parameters of blocking queries.
@@ -91,7 +87,11 @@ func (q *query) block(c face.Call) (err error) {
 // health counts. The lookups do not look at tags, because Consul ignores their
 // case.
 func (q *query) narrow(c face.Call) error {
-	q.tags = c.Values("tag")
+	for _, tag := range c.Values("tag") {
+		if !hasTag(q.tags, tag) { // each one is looked for in each instance
+			q.tags = append(q.tags, tag)
+		}
+	}
 	s := registry.Select{Health: registry.HealthMaintenance}
 	if text, ok := c.Query("passing"); ok {
 		passing, err := strconv.ParseBool(text)
@@ -118,11 +118,15 @@ func cut(pair string) (key, value string) {
 // tagged reports whether an instance has all tags of the query.
 func (q *query) tagged(in *registry.Instance) bool {
 	for _, want := range q.tags {
-		if !slices.ContainsFunc(in.Tags, func(tag string) bool { return strings.EqualFold(tag, want) }) {
+		if !hasTag(in.Tags, want) {
 			return false
 		}
 	}
 	return true
+}
+
+func hasTag(tags []string, want string) bool {
+	return slices.ContainsFunc(tags, func(tag string) bool { return strings.EqualFold(tag, want) })
 }
 
 // onNode reports whether the query keeps an instance because of its node.

@@ -87,7 +87,7 @@ var filters = []string{
 	`Service.TaggedAddresses.lan.Address == "10.1.1.1"`, `Service.TaggedAddresses["lan"].Address != "10.1.1.1"`, `Service.Meta.a != "b"`,
 	`"a" not in Service.Meta`, `Service.Meta is not empty`, `"V2" in Service.Tags`, `Service.Tags contains "v2"`, `Service.Port == 7`, `Service.Port != 7`,
 	`Service.Connect.Native == false and Service.Proxy.DestinationServiceName == ""`, `Service.EnableTagOverride == true`,
-	`Service.ID matches "[1]$" or (Node.Node == "node-1" and Service.ID not matches "2")`,
+	`Service.ID matches "[1]$" or (Node.Node == "node-1" and Service.ID not matches "2")`, `"/odd" in Service.ID`,
 }
 
 // TestFiftyServicesOfARealConsul compares each field of the answers of a real

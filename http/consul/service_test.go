@@ -73,8 +73,11 @@ func ids(t testing.TB, body any) string {
 func TestFilters(t *testing.T) {
 	n := before(t, server(t).URL())
 	for filter, want := range map[string]string{
-		`Service.Meta.zone == "a"`:                          "web-1",
-		`"v2" in Service.Tags`:                              "web-2",
+		`Service.Meta.zone == "a"`: "web-1",
+		`"v2" in Service.Tags`:     "web-2",
+		`any Checks as c { c.Status == "critical" } and Checks.Status == "critical"`: "web-2",
+		`"/web" not in Service.ID and Service.ID != "a\"b"`:                          "web-1 web-2",
+		strings.Repeat("(", 50) + `Service.Port == 80` + strings.Repeat(")", 50):     "web-1 web-2",
 		`Node.Node != "node-2"`:                             "web-1",
 		`any Checks as c { c.Status == "critical" }`:        "web-2",
 		`Service.Port == 80 and Service.ID matches "^web-"`: "web-1 web-2",

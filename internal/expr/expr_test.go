@@ -1,25 +1,89 @@
-package http
+package expr
 
 import (
-	"context"
+	"errors"
 	"strconv"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"github.com/hashicorp/go-bexpr/grammar"
 
 	"github.com/edgecache/edgecache/registry"
 )
 
-// judging returns a judgement for x that has enough time and no client.
-func judging(x *expr) *judgement {
-	j := &judgement{expr: x, time: time.Minute}
-	j.begin(context.Background())
-	return j
+func testRecord(instances int) *registry.Record {
+	rec := &registry.Record{Key: registry.Key{Registry: "consul", Name: "web"}, Kind: registry.KindService}
+	for i := range instances {
+		rec.Instances = append(rec.Instances, registry.Instance{
+			ID: "web-" + strconv.Itoa(i), Health: registry.HealthPassing, Weight: registry.DefaultWeight, Zone: "eu-1" + string(rune('a'+i%3)),
+			Tags: []string{"v1"}, Metadata: registry.MetadataOf(map[string]string{"canary": "false"}),
+			Endpoints: []registry.Endpoint{{Address: "10.0.0." + strconv.Itoa(i%250), Port: 8080}},
+		})
+	}
+	rec.Seal(1 << 50)
+	return rec
+}
+
+// A budget is a meter of so many steps.
+type budget struct {
+	Meter
+	left int
+}
+
+var errSpent = errors.New("the budget is spent")
+
+func (b *budget) Spend(steps int) error {
+	if b.left -= steps; b.left < 0 {
+		return errSpent
+	}
+	return nil
+}
+
+func TestALongMatchEndsInTheMiddleOfItsText(t *testing.T) {
+	e, err := Parse(`id matches "(b?){200}$"`, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := &budget{left: 1000}
+	matches, err := MatchPattern(e.(*grammar.MatchExpression), strings.Repeat("b", 10_000), m)
+	if matches || !errors.Is(err, errSpent) || m.left < -100 {
+		t.Errorf("%t, %v with %d steps left, want the meter's error and no further work", matches, err, m.left)
+	}
+}
+
+func TestVerdictsAreComputedOnceAndOnlyKeptWhole(t *testing.T) {
+	x, err := compile(`not zone != "eu-1b"`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	rec := testRecord(100)
+	if x.Match(rec, 1, &budget{Timeout(time.Hour), 50}) {
+		t.Error("half an evaluation has a result")
+	}
+	m := &budget{Timeout(time.Hour), 100}
+	for i := range rec.Instances {
+		if got, want := x.Match(rec, i, m), i%3 == 1; got != want {
+			t.Fatalf("instance %d: %t, want %t", i, got, want)
+		}
+	}
+}
+
+func TestATimeoutEndsWorkAndWaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, lock := Timeout(time.Second), make(chan struct{}, 1)
+		if err := errors.Join(m.Spend(1), m.Acquire(lock)); err != nil {
+			t.Fatal(err)
+		}
+		if m.Acquire(lock) == nil || m.Spend(1) == nil {
+			t.Error("the meter goes on after its time")
+		}
+	})
 }
 
 func TestExprErrorsSayWhereAndWhatIsRight(t *testing.T) {
-	turns := newTurns()
 	for text, want := range map[string]string{
 		`zonee == "a"`:                        `byte 1: zonee: no field "zonee"; did you mean "zone"?`,
 		`id == "x" and quux == 1`:             `byte 15: quux: no field "quux"; there are address`,
@@ -35,6 +99,8 @@ func TestExprErrorsSayWhereAndWhatIsRight(t *testing.T) {
 		``:                                    `byte 1: the end: a field or a value expected, as in zone == "a"`,
 		`zone < "a"`:                          `byte 6: "<": one of ==`,
 		`zone == "a" nad id == b`:             `byte 13: "nad": and, or, or the end expected`,
+		"zone == a\x00 and id == b":           `byte 10: "\x00": and, or, or the end expected`,
+		`not (zone == a`:                      `byte 15: the end: ) expected`,
 		`(zone == a`:                          `byte 11: the end: ) expected`,
 		`zone == "a`:                          `byte 9: the quotes that open here are not closed`,
 		`zone == "\d"`:                        `byte 9: an escape that is none`,
@@ -47,7 +113,7 @@ func TestExprErrorsSayWhereAndWhatIsRight(t *testing.T) {
 		strings.Repeat("any tags as t { ", 3) + "t == x" + strings.Repeat(" }", 3): `2 deep`,
 		strings.Repeat("(", 1000): `byte 1001: the end: a field or a value expected`,
 	} {
-		if _, err := compileExpr(text, turns); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := compile(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.60q: %v, want %q", text, err, want)
 		}
 	}
@@ -55,8 +121,8 @@ func TestExprErrorsSayWhereAndWhatIsRight(t *testing.T) {
 
 func TestExprMatches(t *testing.T) {
 	rec := testRecord(3)
-	turns := newTurns()
 	for text, want := range map[string]string{
+		`not in tags or id == "/web-1" or not not id == "web-2"`: "001",
 		`zone == "eu-1a"`:                                                             "100",
 		`metadata.canary == "true"`:                                                   "000",
 		`metadata.none != "x" and zone != "eu-1b"`:                                    "101",
@@ -75,14 +141,14 @@ func TestExprMatches(t *testing.T) {
 		`metadata["canary"] != true and "eu-1" in zone`:                               "111",
 		`id matches "^(web-0|web-2|` + strings.Repeat("w|", 450) + `x)$"`:             "101",
 	} {
-		x, err := compileExpr(text, turns)
+		x, err := compile(text)
 		if err != nil {
 			t.Errorf("%s: %v", text, err)
 			continue
 		}
-		got, j := "", judging(x)
+		got := ""
 		for i := range rec.Instances {
-			got += map[bool]string{true: "1", false: "0"}[j.Match(rec, i)]
+			got += map[bool]string{true: "1", false: "0"}[x.Match(rec, i, Timeout(time.Hour))]
 		}
 		if got != want {
 			t.Errorf("%s: %s, want %s", text, got, want)
@@ -92,7 +158,7 @@ func TestExprMatches(t *testing.T) {
 
 // Many goroutines use more expressions and records than are kept.
 func TestExprCacheIsBoundedAndSafe(t *testing.T) {
-	e := newExprCache(newTurns())
+	var e Cache
 	records := make([]*registry.Record, 8)
 	for i := range records {
 		records[i] = testRecord(i + 1)
@@ -102,14 +168,14 @@ func TestExprCacheIsBoundedAndSafe(t *testing.T) {
 		all.Go(func() {
 			for i := range 600 {
 				text := `zone == "eu-1a" or id matches "x` + strconv.Itoa(i%400) + `"`
-				x, err := e.get(text)
+				x, err := e.Get(text)
 				if err != nil || x.Text() != text {
 					t.Errorf("%s: %v", text, err)
 					return
 				}
-				rec, judged := records[(i+g)%len(records)], judging(x)
+				rec := records[(i+g)%len(records)]
 				for j := range rec.Instances {
-					if judged.Match(rec, j) != (rec.Instances[j].Zone == "eu-1a") {
+					if x.Match(rec, j, Timeout(time.Hour)) != (rec.Instances[j].Zone == "eu-1a") {
 						t.Errorf("%s: instance %d is judged wrong", text, j)
 					}
 				}
@@ -117,7 +183,7 @@ func TestExprCacheIsBoundedAndSafe(t *testing.T) {
 		})
 	}
 	all.Wait()
-	if n := len(e.byText); n > maxExprs {
-		t.Errorf("%d expressions are kept, the most is %d", n, maxExprs)
+	if n := len(e.byText); n > maxCached {
+		t.Errorf("%d expressions are kept, the most is %d", n, maxCached)
 	}
 }

@@ -1,4 +1,4 @@
-package http
+package expr
 
 import (
 	"fmt"
@@ -6,16 +6,18 @@ import (
 	"regexp"
 	"regexp/syntax"
 	"unicode/utf8"
+
+	"github.com/hashicorp/go-bexpr/grammar"
 )
 
 const (
 	// maxPattern limits the steps to which a regular expression may be
 	// compiled. An expression without counts such as {1000} has about one step
 	// for each letter.
-	maxPattern = maxExpr
-	// maxUnwatched is how much work may be done without checking the request's
-	// time, in steps times bytes of the text. It takes about 10 ms.
-	maxUnwatched = 1 << 19
+	maxPattern = maxText
+	// maxUnmetered is how much work may be done without asking the
+	// meter, in steps times bytes of the text. It takes about 10 ms.
+	maxUnmetered = 1 << 19
 	// maxQuick is up to how many steps package regexp has quicker ways to match a
 	// text than one character after the other.
 	maxQuick = 500
@@ -61,28 +63,35 @@ func patternSteps(re *syntax.Regexp) int {
 	return min(steps, maxPattern+1)
 }
 
-// match reports whether the text matches the pattern. If that takes long, it
-// regularly checks whether the judgement may go on.
-func (p *pattern) match(text string, j *judgement) bool {
-	if p.steps <= maxQuick && p.steps*len(text) <= maxUnwatched {
-		return j.spend(p.steps*len(text)/64) && p.MatchString(text)
+// MatchPattern reports whether a text matches the regular expression of e, which
+// has the operator matches or not matches and comes from [Parse]. It counts the
+// work on the meter, also in the middle of a text that takes long.
+func MatchPattern(e *grammar.MatchExpression, text string, m Meter) (bool, error) {
+	p := e.Value.Converted.(*pattern)
+	if p.steps <= maxQuick && p.steps*len(text) <= maxUnmetered {
+		err := m.Spend(p.steps * len(text) / 64)
+		return err == nil && p.MatchString(text), err
 	}
-	return p.MatchReader(&watchedText{text: text, judgement: j, cost: max(p.steps/64, 1)}) && j.err == nil
+	r := &meteredReader{text: text, meter: m, cost: max(p.steps/64, 1)}
+	matches := p.MatchReader(r)
+	return matches && r.err == nil, r.err
 }
 
-// A watchedText is a text that ends early if its judgement must stop.
-type watchedText struct {
-	text      string
-	judgement *judgement
-	cost      int // the cost of one character
+// A meteredReader reads a text, which ends early if the meter says so.
+type meteredReader struct {
+	text  string
+	meter Meter
+	cost  int // of one character
+	err   error
 }
 
 // ReadRune implements io.RuneReader.
-func (w *watchedText) ReadRune() (r rune, size int, err error) {
-	if w.text == "" || !w.judgement.spend(w.cost) {
+func (r *meteredReader) ReadRune() (char rune, size int, err error) {
+	if r.text == "" || r.err != nil {
 		return 0, 0, io.EOF
 	}
-	r, size = utf8.DecodeRuneInString(w.text)
-	w.text = w.text[size:]
-	return r, size, nil
+	r.err = r.meter.Spend(r.cost)
+	char, size = utf8.DecodeRuneInString(r.text)
+	r.text = r.text[size:]
+	return char, size, nil
 }

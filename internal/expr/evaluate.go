@@ -1,4 +1,4 @@
-package http
+package expr
 
 import (
 	"slices"
@@ -30,33 +30,47 @@ type binding struct {
 	outer *binding
 }
 
-// holds reports whether a checked expression is true for an instance. If the
-// judgement has used up its time, the result means nothing, and j.err is set.
-func (j *judgement) holds(e grammar.Expression, in *registry.Instance, names *binding) bool {
+// An evaluation keeps the first error of its meter.
+type evaluation struct {
+	meter Meter
+	err   error
+}
+
+// step counts one step, and reports whether the evaluation goes on.
+func (ev *evaluation) step() bool {
+	if ev.err == nil {
+		ev.err = ev.meter.Spend(1)
+	}
+	return ev.err == nil
+}
+
+// holds reports whether a checked expression is true for an instance. If ev.err is
+// set afterwards, the result means nothing.
+func (ev *evaluation) holds(e grammar.Expression, in *registry.Instance, names *binding) bool {
 	switch e := e.(type) {
 	case *grammar.UnaryExpression:
-		return !j.holds(e.Operand, in, names)
+		return !ev.holds(e.Operand, in, names)
 	case *grammar.BinaryExpression:
-		left := j.holds(e.Left, in, names)
+		left := ev.holds(e.Left, in, names)
 		if left == (e.Operator == grammar.BinaryOpOr) {
 			return left
 		}
-		return j.holds(e.Right, in, names)
+		return ev.holds(e.Right, in, names)
 	case *grammar.CollectionExpression:
-		return j.holdsWithin(e, in, names)
+		return ev.holdsWithin(e, in, names)
 	case *grammar.MatchExpression:
-		return j.spend(1) && j.compare(e, in, names)
+		return ev.step() && ev.compare(e, in, names)
 	}
 	return false
 }
 
 // holdsWithin evaluates any and all. It stops at the first element that decides
 // the result.
-func (j *judgement) holdsWithin(e *grammar.CollectionExpression, in *registry.Instance, names *binding) bool {
+func (ev *evaluation) holdsWithin(e *grammar.CollectionExpression, in *registry.Instance, names *binding) bool {
 	over, _ := find(e.Selector.Path, in, names)
 	decides := e.Op == grammar.CollectionOpAny
 	for i := range len(over.texts) + len(over.pairs) + len(over.endpoints) {
-		if !j.spend(1) {
+		if !ev.step() {
 			return false
 		}
 		var key, value operand
@@ -76,7 +90,7 @@ func (j *judgement) holdsWithin(e *grammar.CollectionExpression, in *registry.In
 				inner.value = key
 			}
 		}
-		if j.holds(e.Inner, in, inner) == decides {
+		if ev.holds(e.Inner, in, inner) == decides {
 			return decides
 		}
 	}
@@ -84,7 +98,7 @@ func (j *judgement) holdsWithin(e *grammar.CollectionExpression, in *registry.In
 }
 
 // compare evaluates a single comparison.
-func (j *judgement) compare(e *grammar.MatchExpression, in *registry.Instance, names *binding) bool {
+func (ev *evaluation) compare(e *grammar.MatchExpression, in *registry.Instance, names *binding) bool {
 	v, present := find(e.Selector.Path, in, names)
 	if !present {
 		return e.Operator.NotPresentDisposition()
@@ -102,10 +116,10 @@ func (j *judgement) compare(e *grammar.MatchExpression, in *registry.Instance, n
 		return v.empty()
 	case grammar.MatchIsNotEmpty:
 		return !v.empty()
-	case grammar.MatchMatches:
-		return e.Value.Converted.(*pattern).match(v.text, j)
-	case grammar.MatchNotMatches:
-		return !e.Value.Converted.(*pattern).match(v.text, j)
+	case grammar.MatchMatches, grammar.MatchNotMatches:
+		var matches bool
+		matches, ev.err = MatchPattern(e, v.text, ev.meter)
+		return matches == (e.Operator == grammar.MatchMatches)
 	}
 	return false
 }

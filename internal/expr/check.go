@@ -1,4 +1,4 @@
-package http
+package expr
 
 import (
 	"fmt"
@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/hashicorp/go-bexpr/grammar"
+
+	"github.com/edgecache/edgecache/internal/suggest"
 )
 
 // A fieldType says which operators an expression may use on a field.
@@ -38,19 +40,19 @@ var (
 // multiplies the time for an instance.
 const maxNested = 2
 
-// checkExpr checks an expression, so that evaluating it cannot fail. bound has
+// check checks an expression, so that evaluating it cannot fail. bound has
 // the names that the surrounding any and all define, the outermost first.
-// checkExpr also converts the values of comparisons to the type of their
+// check also converts the values of comparisons to the type of their
 // fields.
-func checkExpr(e grammar.Expression, text string, bound []map[string]fieldType) error {
+func check(e grammar.Expression, text string, bound []map[string]fieldType) error {
 	switch e := e.(type) {
 	case *grammar.UnaryExpression:
-		return checkExpr(e.Operand, text, bound)
+		return check(e.Operand, text, bound)
 	case *grammar.BinaryExpression:
-		if err := checkExpr(e.Left, text, bound); err != nil {
+		if err := check(e.Left, text, bound); err != nil {
 			return err
 		}
-		return checkExpr(e.Right, text, bound)
+		return check(e.Right, text, bound)
 	case *grammar.CollectionExpression:
 		return checkCollection(e, text, bound)
 	case *grammar.MatchExpression:
@@ -59,20 +61,20 @@ func checkExpr(e grammar.Expression, text string, bound []map[string]fieldType) 
 			err = checkMatch(t, e)
 		}
 		if err != nil {
-			return fmt.Errorf("%s: %s: %w", position(text, e.Selector), e.Selector, err)
+			return errorAt(text, e.Selector, err)
 		}
 		return nil
 	}
 	return fmt.Errorf("%T is not supported", e)
 }
 
-// position returns the first place of a selector in the text.
-func position(text string, s grammar.Selector) string {
+// errorAt adds a selector and its first place in the text to an error.
+func errorAt(text string, s grammar.Selector, err error) error {
 	at := strings.Index(text, s.String())
 	if at < 0 && len(s.Path) > 0 {
 		at = strings.Index(text, s.Path[0])
 	}
-	return "byte " + strconv.Itoa(max(at, 0)+1)
+	return fmt.Errorf("byte %d: %s: %w", max(at, 0)+1, s, err)
 }
 
 // typeOf returns the type of the field that a selector names.
@@ -105,7 +107,7 @@ func typeOf(path []string, bound []map[string]fieldType) (fieldType, error) {
 
 func unknownName(name string, t fieldType) error {
 	known := slices.Sorted(maps.Keys(t.fields))
-	if near := nearestWord(name, known); near != "" {
+	if near := suggest.Nearest(name, known); near != "" {
 		return fmt.Errorf("no field %q; did you mean %q?", name, near)
 	}
 	return fmt.Errorf("no field %q; there are %s", name, strings.Join(known, ", "))
@@ -120,7 +122,7 @@ func checkCollection(e *grammar.CollectionExpression, text string, bound []map[s
 		err = fmt.Errorf("any and all need a list or a map, this is a %s", t.kind)
 	}
 	if err != nil {
-		return fmt.Errorf("%s: %s: %w", position(text, e.Selector), e.Selector, err)
+		return errorAt(text, e.Selector, err)
 	}
 	inner := map[string]fieldType{}
 	first, second := integerType, *t.elem
@@ -135,7 +137,7 @@ func checkCollection(e *grammar.CollectionExpression, text string, bound []map[s
 	default:
 		inner[b.Index], inner[b.Value] = first, second
 	}
-	return checkExpr(e.Inner, text, append(slices.Clone(bound), inner))
+	return check(e.Inner, text, append(slices.Clone(bound), inner))
 }
 
 // checkMatch checks whether an operator and its value fit the type of the
@@ -162,11 +164,6 @@ func checkMatch(t fieldType, e *grammar.MatchExpression) error {
 	case grammar.MatchIsNil, grammar.MatchIsNotNil:
 		fits = false
 	case grammar.MatchMatches, grammar.MatchNotMatches:
-		pattern, err := compilePattern(value)
-		if err != nil {
-			return err
-		}
-		e.Value.Converted = pattern
 		fits = t.kind == "string"
 	}
 	if !fits {
