@@ -7,18 +7,19 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // Browsers open connections before they need them.
 func TestANewConnectionMayBeSilentAsLongAsAnIdleOne(t *testing.T) {
-	ca, files := newAuthority(t, "ca"), tlsFiles(t)
-	ca.write(t, files, "node")
+	ca, files := testkit.NewAuthority(t, "ca"), tlsFiles(t)
+	writeIssued(t, ca, files, "node")
 	for name, o := range map[string]http.TLSOptions{"plain": {}, "TLS": files} {
 		connect := func(s *http.Server) *wire {
 			if o.Cert == "" {
 				return dial(t, s.Addr())
 			}
-			c, err := tls.Dial("tcp", s.Addr(), &tls.Config{RootCAs: ca.pool(), ServerName: "localhost"})
+			c, err := tls.Dial("tcp", s.Addr(), &tls.Config{RootCAs: ca.Pool(), ServerName: "localhost"})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -12,6 +12,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/edgecache/edgecache/http/internal/clientlimit"
+	"github.com/edgecache/edgecache/internal/certs"
 )
 
 // A port is one listener, its routes and who may use them.
@@ -21,7 +22,8 @@ type port struct {
 	table  *table
 	tokens tokenSet
 	gate   atomic.Pointer[browserGate] // of the admin port
-	certs  *certReloader               // nil: no TLS
+	certs  *certs.Reloader             // nil: no TLS
+	tls    *tls.Config                 // the same; it keeps the keys of session tickets
 
 	listener net.Listener
 	current  atomic.Pointer[engine] // serves new connections
@@ -62,11 +64,9 @@ func newPort(s *Server, name string, routes []route, perSecond int) *port {
 // listen opens the port without serving it.
 func (p *port) listen(address string, o TLSOptions, l Limits) error {
 	if o.Cert != "" {
-		certs, err := tlsConfig(o, p.server.deps.Logger)
-		if err != nil {
+		if err := p.loadCertificate(o, p.server.deps.Logger); err != nil {
 			return err
 		}
-		p.certs = certs
 	}
 	listener, err := net.Listen("tcp", address)
 	if err != nil {
@@ -92,13 +92,6 @@ func (p *port) close() error {
 		return err
 	}
 	return nil
-}
-
-func (p *port) reloadCertificate() error {
-	if p.certs == nil {
-		return nil
-	}
-	return p.certs.reload()
 }
 
 // never is a timeout that is off where fasthttp takes 0 for something else.
@@ -190,7 +183,7 @@ func (p *port) take(raw net.Conn) {
 	var served net.Conn = c
 	if p.certs != nil {
 		c.opening++ // for the handshake
-		served = tls.Server(c, p.certs.config())
+		served = tls.Server(c, p.tls)
 	}
 	s.wg.Go(func() { c.serve(served) })
 }

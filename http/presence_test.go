@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // gone waits until only left connections and requests remain. That takes some
@@ -70,8 +71,8 @@ func TestClientsThatVanishWhileTheyWaitGiveTheirPlaceBack(t *testing.T) {
 }
 
 func TestClientsThatVanishBehindTLSGiveTheirPlaceBack(t *testing.T) {
-	ca, files := newAuthority(t, "ca"), tlsFiles(t)
-	ca.write(t, files, "node")
+	ca, files := testkit.NewAuthority(t, "ca"), tlsFiles(t)
+	writeIssued(t, ca, files, "node")
 	e := newMemoryEngine()
 	e.set("web", "a")
 	s := serve(t, e, func(o *http.Options, _ *http.Deps) { o.TLS = files })
@@ -79,7 +80,7 @@ func TestClientsThatVanishBehindTLSGiveTheirPlaceBack(t *testing.T) {
 		if strings.HasSuffix(target, "=") {
 			target += strconv.FormatUint(e.records["web"].Index, 10)
 		}
-		c, err := tls.Dial("tcp", s.Addr(), &tls.Config{RootCAs: ca.pool(), ServerName: "localhost"})
+		c, err := tls.Dial("tcp", s.Addr(), &tls.Config{RootCAs: ca.Pool(), ServerName: "localhost"})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // Requests may come, whole or in part, while a long answer is being sent. Each answer
@@ -69,13 +70,13 @@ func TestRequestsThatFollowALongAnswer(t *testing.T) {
 }
 
 func TestLongAnswersOverTLS(t *testing.T) {
-	ca, files := newAuthority(t, "ca"), tlsFiles(t)
-	ca.write(t, files, "node")
+	ca, files := testkit.NewAuthority(t, "ca"), tlsFiles(t)
+	writeIssued(t, ca, files, "node")
 	e := newMemoryEngine()
 	e.set("big", zones(1000)...)
 	e.set("web", "a")
 	s := serve(t, e, func(o *http.Options, _ *http.Deps) { o.TLS = files })
-	c, err := tls.Dial("tcp", s.Addr(), &tls.Config{RootCAs: ca.pool(), ServerName: "localhost"})
+	c, err := tls.Dial("tcp", s.Addr(), &tls.Config{RootCAs: ca.Pool(), ServerName: "localhost"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -98,12 +98,7 @@ func (s *Server) Stats() Stats {
 		Refused: s.counters.refused.Load(), Panics: s.counters.panics.Load(),
 		Connections: s.connections(),
 		Waiters:     s.data.waiters.Load() + s.admin.waiters.Load(), Watches: s.counters.watches.Load(),
-	}
-	if certs := s.data.certs; certs != nil {
-		out.DataCertificate = certs.end()
-	}
-	if certs := s.admin.certs; certs != nil {
-		out.AdminCertificate = certs.end()
+		DataCertificate: s.data.certificateEnd(), AdminCertificate: s.admin.certificateEnd(),
 	}
 	for c := range classes {
 		for status := range 6 {

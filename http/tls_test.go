@@ -1,95 +1,22 @@
 package http_test
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
-	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
-	"math/big"
-	"net"
+	"errors"
 	nethttp "net/http"
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
-// An authority signs certificates.
-type authority struct {
-	cert *x509.Certificate
-	key  *ecdsa.PrivateKey
-}
-
-func newAuthority(t *testing.T, name string) *authority {
+// writeIssued writes a new certificate with this name to the files in o.
+func writeIssued(t *testing.T, ca *testkit.Certificate, o http.TLSOptions, name string) {
 	t.Helper()
-	a := &authority{}
-	a.cert, a.key = a.sign(t, name)
-	return a
-}
-
-// sign makes a certificate and its key. The authority signs its own certificate
-// first.
-func (a *authority) sign(t *testing.T, name string) (*x509.Certificate, *ecdsa.PrivateKey) {
-	t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	template := &x509.Certificate{
-		SerialNumber: big.NewInt(time.Now().UnixNano()), Subject: pkix.Name{CommonName: name},
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),
-		DNSNames: []string{"localhost"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
-		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
-	}
-	parent, signer := a.cert, a.key
-	if parent == nil {
-		template.IsCA, template.BasicConstraintsValid, template.KeyUsage = true, true, x509.KeyUsageCertSign
-		parent, signer = template, key
-	}
-	der, err := x509.CreateCertificate(rand.Reader, template, parent, &key.PublicKey, signer)
-	if err != nil {
-		t.Fatal(err)
-	}
-	cert, err := x509.ParseCertificate(der)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return cert, key
-}
-
-func (a *authority) pool() *x509.CertPool {
-	pool := x509.NewCertPool()
-	pool.AddCert(a.cert)
-	return pool
-}
-
-// pair returns a certificate that the authority has signed.
-func (a *authority) pair(t *testing.T, name string) tls.Certificate {
-	t.Helper()
-	cert, key := a.sign(t, name)
-	return tls.Certificate{Certificate: [][]byte{cert.Raw}, PrivateKey: key}
-}
-
-// write writes a new certificate with this name to the files in o.
-func (a *authority) write(t *testing.T, o http.TLSOptions, name string) {
-	t.Helper()
-	cert, key := a.sign(t, name)
-	der, err := x509.MarshalECPrivateKey(key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	writePEM(t, o.Key, "EC PRIVATE KEY", der)
-	writePEM(t, o.Cert, "CERTIFICATE", cert.Raw)
-}
-
-func writePEM(t *testing.T, file, kind string, der []byte) {
-	t.Helper()
-	if err := os.WriteFile(file, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600); err != nil {
+	c := ca.Issue(t, name)
+	if err := errors.Join(os.WriteFile(o.Key, c.KeyPEM, 0o600), os.WriteFile(o.Cert, c.CertPEM, 0o600)); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -102,7 +29,7 @@ func tlsFiles(t *testing.T) http.TLSOptions {
 // peer returns the name in the server's certificate.
 func peer(t *testing.T, url string, c *tls.Config) (string, error) {
 	t.Helper()
-	client := &nethttp.Client{Transport: &nethttp.Transport{TLSClientConfig: c, DisableKeepAlives: true}, Timeout: 10 * time.Second}
+	client := &nethttp.Client{Transport: &nethttp.Transport{TLSClientConfig: c, DisableKeepAlives: true}, Timeout: testkit.Patience}
 	resp, err := client.Get(url)
 	if err != nil {
 		return "", err
@@ -115,8 +42,8 @@ func peer(t *testing.T, url string, c *tls.Config) (string, error) {
 }
 
 func TestStatsTellWhenTheCertificateOfAPortEnds(t *testing.T) {
-	ca, files := newAuthority(t, "ca"), tlsFiles(t)
-	ca.write(t, files, "data")
+	ca, files := testkit.NewAuthority(t, "ca"), tlsFiles(t)
+	writeIssued(t, ca, files, "data")
 	pair, err := tls.LoadX509KeyPair(files.Cert, files.Key)
 	if err != nil {
 		t.Fatal(err)
@@ -128,15 +55,15 @@ func TestStatsTellWhenTheCertificateOfAPortEnds(t *testing.T) {
 }
 
 func TestReloadServesTheNewCertificateAndKeepsTheOldOnABadFile(t *testing.T) {
-	ca, files := newAuthority(t, "ca"), tlsFiles(t)
-	ca.write(t, files, "first")
+	ca, files := testkit.NewAuthority(t, "ca"), tlsFiles(t)
+	writeIssued(t, ca, files, "first")
 	var o http.Options
 	var a http.AdminOptions
 	srv := openServer(t, newContractNode(), func(oo *http.Options, aa *http.AdminOptions) {
 		oo.TLS, aa.TLS = files, files
 		o, a = *oo, *aa
 	})
-	trust := &tls.Config{RootCAs: ca.pool()}
+	trust := &tls.Config{RootCAs: ca.Pool()}
 	shown := func() string {
 		t.Helper()
 		name, err := peer(t, "https://"+srv.AdminAddr()+"/healthz", trust)
@@ -160,7 +87,7 @@ func TestReloadServesTheNewCertificateAndKeepsTheOldOnABadFile(t *testing.T) {
 	if got := shown(); got != "first" {
 		t.Errorf("after a bad file: certificate %q, want first", got)
 	}
-	ca.write(t, files, "second")
+	writeIssued(t, ca, files, "second")
 	if err := srv.SetLive(o, a); err != nil {
 		t.Fatal(err)
 	}
@@ -170,33 +97,54 @@ func TestReloadServesTheNewCertificateAndKeepsTheOldOnABadFile(t *testing.T) {
 }
 
 func TestClientCARequiresItsCertificates(t *testing.T) {
-	ca, clients, files := newAuthority(t, "ca"), newAuthority(t, "clients"), tlsFiles(t)
-	ca.write(t, files, "node")
-	files.ClientCA = filepath.Join(filepath.Dir(files.Cert), "clients.pem")
-	writePEM(t, files.ClientCA, "CERTIFICATE", clients.cert.Raw)
+	ca, clients, files := testkit.NewAuthority(t, "ca"), testkit.NewAuthority(t, "clients"), tlsFiles(t)
+	writeIssued(t, ca, files, "node")
+	files.ClientCA = clients.CertFile
 	srv := openServer(t, newContractNode(), func(_ *http.Options, a *http.AdminOptions) { a.TLS = files })
 	url := "https://" + srv.AdminAddr() + "/v1/status"
 	with := func(pairs ...tls.Certificate) error {
-		_, err := peer(t, url, &tls.Config{RootCAs: ca.pool(), Certificates: pairs})
+		_, err := peer(t, url, &tls.Config{RootCAs: ca.Pool(), Certificates: pairs})
 		return err
 	}
-	if err := with(clients.pair(t, "cli")); err != nil {
+	if err := with(clients.Issue(t, "cli").TLS); err != nil {
 		t.Errorf("with a certificate of client_ca: %v", err)
 	}
 	if with() == nil {
 		t.Error("without a certificate: answered")
 	}
-	if with(ca.pair(t, "cli")) == nil {
+	if with(ca.Issue(t, "cli").TLS) == nil {
 		t.Error("with a certificate of another authority: answered")
 	}
 }
 
+func TestSessionsAreResumedOnlyWithoutClientCA(t *testing.T) {
+	ca, files := testkit.NewAuthority(t, "ca"), tlsFiles(t)
+	writeIssued(t, ca, files, "node")
+	for clientCA, want := range map[string]bool{"": true, ca.CertFile: false} {
+		files.ClientCA = clientCA
+		srv := openServer(t, newContractNode(), func(o *http.Options, _ *http.AdminOptions) { o.TLS = files })
+		resumed := false
+		c := &tls.Config{
+			RootCAs: ca.Pool(), Certificates: []tls.Certificate{ca.Issue(t, "cli").TLS}, ClientSessionCache: tls.NewLRUClientSessionCache(1),
+			VerifyConnection: func(s tls.ConnectionState) error { resumed = s.DidResume; return nil },
+		}
+		for range 2 {
+			if _, err := peer(t, "https://"+srv.Addr()+"/healthz", c); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if resumed != want {
+			t.Errorf("client_ca %q: resumed is %t, want %t", clientCA, resumed, want)
+		}
+	}
+}
+
 func TestOldTLSVersionsAreRefused(t *testing.T) {
-	ca, files := newAuthority(t, "ca"), tlsFiles(t)
-	ca.write(t, files, "node")
+	ca, files := testkit.NewAuthority(t, "ca"), tlsFiles(t)
+	writeIssued(t, ca, files, "node")
 	srv := openServer(t, newContractNode(), func(_ *http.Options, a *http.AdminOptions) { a.TLS = files })
 	for version, ok := range map[uint16]bool{tls.VersionTLS11: false, tls.VersionTLS12: true, tls.VersionTLS13: true} {
-		c := &tls.Config{RootCAs: ca.pool(), MinVersion: version, MaxVersion: version}
+		c := &tls.Config{RootCAs: ca.Pool(), MinVersion: version, MaxVersion: version}
 		if _, err := peer(t, "https://"+srv.AdminAddr()+"/healthz", c); (err == nil) != ok {
 			t.Errorf("%s: %v", tls.VersionName(version), err)
 		}
@@ -215,19 +163,19 @@ func TestOpenNeedsAGoodCertificate(t *testing.T) {
 			}
 		},
 		"another key": func() {
-			ca := newAuthority(t, "ca")
-			ca.write(t, files, "a")
+			ca := testkit.NewAuthority(t, "ca")
+			writeIssued(t, ca, files, "a")
 			cert, err := os.ReadFile(files.Cert)
 			if err != nil {
 				t.Fatal(err)
 			}
-			ca.write(t, files, "b")
+			writeIssued(t, ca, files, "b")
 			if err := os.WriteFile(files.Cert, cert, 0o600); err != nil {
 				t.Fatal(err)
 			}
 		},
 		"no authority": func() {
-			newAuthority(t, "ca").write(t, files, "a")
+			writeIssued(t, testkit.NewAuthority(t, "ca"), files, "a")
 			files.ClientCA = files.Key
 		},
 	} {

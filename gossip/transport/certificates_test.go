@@ -7,13 +7,14 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/gossip/transport"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // The end that accepts also refuses a certificate of another CA.
 func TestListenerVerifiesTheCertificate(t *testing.T) {
-	ours, theirs := newAuthority(t), newAuthority(t)
-	listener := ours.files(t, t.TempDir())
-	dialer := theirs.files(t, t.TempDir())
+	ours, theirs := testkit.NewAuthority(t, "ours"), testkit.NewAuthority(t, "theirs")
+	listener := filesOf(t, ours, t.TempDir())
+	dialer := filesOf(t, theirs, t.TempDir())
 	dialer.CA = listener.CA // so that the dialer accepts the listener's certificate
 	l := start(t, transport.Options{TLS: listener})
 	err := dial(t, start(t, transport.Options{TLS: dialer}), l.Addr().String())
@@ -23,16 +24,16 @@ func TestListenerVerifiesTheCertificate(t *testing.T) {
 }
 
 func TestRenewedFilesAreRead(t *testing.T) {
-	old, renewed := newAuthority(t), newAuthority(t)
+	old, renewed := testkit.NewAuthority(t, "old"), testkit.NewAuthority(t, "renewed")
 	dirs := []string{t.TempDir(), t.TempDir()}
-	a := start(t, transport.Options{TLS: old.files(t, dirs[0])})
-	b := start(t, transport.Options{TLS: old.files(t, dirs[1])})
+	a := start(t, transport.Options{TLS: filesOf(t, old, dirs[0])})
+	b := start(t, transport.Options{TLS: filesOf(t, old, dirs[1])})
 	connect(t, a, b)
-	files := renewed.files(t, dirs[0])
+	files := filesOf(t, renewed, dirs[0])
 	if err := dial(t, a, b.Addr().String()); !errors.Is(err, transport.ErrCertificate) {
 		t.Fatalf("with files of two CAs: %v, want %v", err, transport.ErrCertificate)
 	}
-	renewed.files(t, dirs[1])
+	filesOf(t, renewed, dirs[1])
 	connect(t, a, b)
 	if err := os.WriteFile(files.Cert, []byte("half"), 0o600); err != nil {
 		t.Fatal(err)

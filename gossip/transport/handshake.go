@@ -85,9 +85,9 @@ func (t *Transport) welcome(raw net.Conn, dialed bool) (*proven, error) {
 		s.keys = s.keys[:MaxKeys]
 	}
 	if dialed {
-		s.conn = tls.Client(raw, t.certificates.config())
+		s.conn = tls.Client(raw, t.tlsConfig())
 	} else {
-		s.conn = tls.Server(raw, t.certificates.config())
+		s.conn = tls.Server(raw, t.tlsConfig())
 	}
 	if err := s.conn.Handshake(); err != nil {
 		return nil, err

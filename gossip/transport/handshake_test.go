@@ -13,11 +13,12 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/gossip/transport"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 func TestRefused(t *testing.T) {
-	ours, theirs := newAuthority(t), newAuthority(t)
-	a, b, foreign := ours.files(t, t.TempDir()), ours.files(t, t.TempDir()), theirs.files(t, t.TempDir())
+	ours, theirs := testkit.NewAuthority(t, "ours"), testkit.NewAuthority(t, "theirs")
+	a, b, foreign := filesOf(t, ours, t.TempDir()), filesOf(t, ours, t.TempDir()), filesOf(t, theirs, t.TempDir())
 	type O = transport.Options
 	for _, c := range []struct {
 		name             string

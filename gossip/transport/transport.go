@@ -11,12 +11,14 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/keepalive"
+
+	"github.com/edgecache/edgecache/internal/certs"
 )
 
 // A Transport keeps streams to peers, and accepts streams from them.
 type Transport struct {
 	options      Options
-	certificates *certificates
+	certificates func() *certs.Bundle
 	server       *grpc.Server
 	listener     net.Listener
 	ctx          context.Context // ends with Close
