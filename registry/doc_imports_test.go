@@ -63,7 +63,7 @@ var floors = map[string]int{"plugins/fuel": 0, "plugins/guest": 1, "plugins/filt
 
 // program are the packages below internal that make up the command. The other
 // packages there each hold one rule, which every package but registry may use.
-var program = []string{"internal/node", "internal/plugincmd", "internal/term"}
+var program = []string{"internal/demo", "internal/node", "internal/plugincmd", "internal/term"}
 
 // isRule reports whether a package is the one home of a rule.
 func isRule(pkg string) bool {

@@ -10,6 +10,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/edgecache/edgecache/internal/node"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // TestATokenDoesNotLeaveTheMachineUnencrypted checks the URL that a command
@@ -61,8 +64,8 @@ func certificateFiles(t *testing.T) (cert, key string) {
 	}
 	dir := t.TempDir()
 	cert, key = filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
-	writeFile(t, cert, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: pair.Certificate[0]})))
-	writeFile(t, key, string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})))
+	testkit.WriteFile(t, cert, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: pair.Certificate[0]})))
+	testkit.WriteFile(t, key, string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})))
 	return cert, key
 }
 
@@ -77,7 +80,7 @@ func TestTheWrongSchemeIsNamed(t *testing.T) {
 		}
 	}
 	t.Run("a port with TLS", func(t *testing.T) {
-		http := runNode(t, twoPorts, func(c *Config) { c.Node.DataDir, c.Admin.TLS.Cert, c.Admin.TLS.Key = "", cert, key })
+		http := runNode(t, twoPorts, func(c *node.Config) { c.Node.DataDir, c.Admin.TLS.Cert, c.Admin.TLS.Key = "", cert, key })
 		host := strings.TrimPrefix(http, "http://")
 		if code, _, errs := command(t, "https://"+host, "status", "--ca", cert); code != 0 {
 			t.Errorf("status over TLS = %d, %s", code, errs)
@@ -87,7 +90,7 @@ func TestTheWrongSchemeIsNamed(t *testing.T) {
 		says(t, "https://"+host, "--ca names the file of the authority")
 	})
 	t.Run("a port without", func(t *testing.T) {
-		http := runNode(t, twoPorts, func(c *Config) { c.Node.DataDir = "" })
+		http := runNode(t, twoPorts, func(c *node.Config) { c.Node.DataDir = "" })
 		says(t, "https://"+strings.TrimPrefix(http, "http://"), "does not speak TLS; --address "+http)
 	})
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/http/audit"
+	"github.com/edgecache/edgecache/internal/term"
 )
 
 // An auditReader reads the files of an audit log, and keeps the lines that the
@@ -40,7 +41,7 @@ func auditCommand(g *globals) *cobra.Command {
 		Short: "Show who changed what, from the files of a node's audit log",
 		Long: "Show who changed what, from the files of a node's audit log, in any order.\n" +
 			"Exit code 1 says that a line was changed, or that lines are missing.",
-		Args: usageArgs(func(_ *cobra.Command, args []string) error {
+		Args: term.Args(func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return errors.New("a FILE expected, the audit.path of a node")
 			}
@@ -48,7 +49,7 @@ func auditCommand(g *globals) *cobra.Command {
 		}),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !slices.Contains(outputs, g.output) {
-				return usageError(cmd, fmt.Errorf("--output %s: table or json expected", g.output))
+				return term.Usage(cmd, fmt.Errorf("--output %s: table or json expected", g.output))
 			}
 			return g.audit(r, args)
 		},
@@ -62,8 +63,8 @@ func auditCommand(g *globals) *cobra.Command {
 }
 
 func (g *globals) audit(r *auditReader, paths []string) error {
-	t := newTable("TIME", "WHO", "WHAT", "STATUS", "FROM", "VIA", "ABOUT")
-	r.note = func(text string) { fmt.Fprintln(g.stderr, clean(text)) }
+	t := term.NewTable("TIME", "WHO", "WHAT", "STATUS", "FROM", "VIA", "ABOUT")
+	r.note = func(text string) { fmt.Fprintln(g.stderr, term.Clean(text)) }
 	r.keep = func(line []byte, e *audit.Entry) {
 		if g.output == "json" {
 			fmt.Fprintf(g.stdout, "%s\n", line)
@@ -73,19 +74,19 @@ func (g *globals) audit(r *auditReader, paths []string) error {
 		if e.Status > 0 {
 			status = strconv.Itoa(e.Status)
 		}
-		t.row(e.Time, e.Who, e.What, strings.TrimSpace(status+" "+e.Problem), e.From, e.Via, about(e))
+		t.Row(e.Time, e.Who, e.What, strings.TrimSpace(status+" "+e.Problem), e.From, e.Via, about(e))
 	}
 	if err := r.read(paths); err != nil {
 		return err
 	}
-	if err := t.print(g.stdout); err != nil {
+	if err := t.Print(g.stdout); err != nil {
 		return err
 	}
 	if len(r.broken) > 0 {
 		return fmt.Errorf("the chain of lines is broken:\n%w", errors.Join(r.broken...))
 	}
 	if last, hash := r.chain.Last(); r.verify {
-		fmt.Fprintf(g.stdout, "%s, numbers %d to %d, none changed or missing; the last has the hash %s\n", plural(r.lines, "line"), r.first, last, hash)
+		fmt.Fprintf(g.stdout, "%s, numbers %d to %d, none changed or missing; the last has the hash %s\n", term.Plural(r.lines, "line"), r.first, last, hash)
 	}
 	return nil
 }

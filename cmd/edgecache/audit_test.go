@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/http/audit"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // auditFiles writes an audit log of three files, and returns the path of the newest
@@ -72,10 +73,10 @@ func TestTheAuditCommandSaysWhatIsWrong(t *testing.T) {
 	newest, all := auditFiles(t)
 	text := readText(t, newest)
 	changed, cut := newest+".changed", newest+".cut"
-	writeFile(t, changed, strings.Replace(text, `"who":"ci"`, `"who":"me"`, 1))
-	writeFile(t, cut, text+`{"n":7,"ti`)
+	testkit.WriteFile(t, changed, strings.Replace(text, `"who":"ci"`, `"who":"me"`, 1))
+	testkit.WriteFile(t, cut, text+`{"n":7,"ti`)
 	other := filepath.Join(t.TempDir(), "edgecache.yaml")
-	writeFile(t, other, "http: {listen: \":7400\"}\n")
+	testkit.WriteFile(t, other, "http: {listen: \":7400\"}\n")
 	for _, row := range []struct {
 		args []string
 		code int

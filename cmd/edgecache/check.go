@@ -2,29 +2,28 @@ package main
 
 import (
 	"fmt"
-	"io"
 	"os"
-	"path/filepath"
 
 	"github.com/spf13/cobra"
 
-	"github.com/edgecache/edgecache/gossip"
+	"github.com/edgecache/edgecache/internal/node"
+	"github.com/edgecache/edgecache/internal/term"
 )
 
 // configFlags adds the flags that name the configuration to a command.
-func configFlags(c *cobra.Command, s *configSource) {
-	c.Flags().StringVar(&s.file, "config", "", "configuration file (default: none, serve ./services.yaml)")
-	c.Flags().StringArrayVar(&s.sets, "set", nil, "key=value, over environment and file; repeatable")
+func configFlags(c *cobra.Command, s *node.Source) {
+	c.Flags().StringVar(&s.File, "config", "", "configuration file (default: none, serve ./services.yaml)")
+	c.Flags().StringArrayVar(&s.Sets, "set", nil, "key=value, over environment and file; repeatable")
 }
 
 func checkCommand(g *globals) *cobra.Command {
-	var source configSource
+	var source node.Source
 	c := &cobra.Command{
 		Use:   "check",
 		Short: "Validate the configuration and print it as it takes effect, secrets masked",
-		Args:  usageArgs(noArguments),
+		Args:  term.Args(noArguments),
 		RunE: func(*cobra.Command, []string) error {
-			source.environ = os.Environ()
+			source.Environ = os.Environ()
 			return check(g, source)
 		},
 	}
@@ -32,52 +31,24 @@ func checkCommand(g *globals) *cobra.Command {
 	return c
 }
 
-func check(g *globals, source configSource) error {
-	cfg, warnings, err := source.load()
+func check(g *globals, source node.Source) error {
+	cfg, warnings, err := source.Load()
 	for _, w := range warnings {
 		fmt.Fprintln(g.stderr, "warning:", w)
 	}
 	if err != nil {
 		return err
 	}
-	logs := ""
-	if cfg.Audit.Path != "" {
-		logs = filepath.Dir(cfg.Audit.Path)
+	for _, w := range cfg.UnwritableDirs() {
+		fmt.Fprintln(g.stderr, "warning:", w)
 	}
-	for _, w := range []string{warnOfDirectory("node.data_dir", cfg.Node.DataDir), warnOfDirectory("audit.path", logs)} {
-		if w != "" {
-			fmt.Fprintln(g.stderr, "warning:", w)
-		}
-	}
-	if err := tryParts(cfg, source); err != nil {
+	if err := node.Check(cfg, g.nodeOptions(source)); err != nil {
 		return err
 	}
-	text, err := cfg.effective()
+	text, err := cfg.Effective()
 	if err != nil {
 		return err
 	}
 	_, err = fmt.Fprint(g.stdout, text)
 	return err
-}
-
-// tryParts returns the mistakes in a configuration that only show when a node
-// starts.
-func tryParts(cfg *Config, source configSource) error {
-	n, err := tryNode(cfg, source)
-	if err != nil {
-		return err
-	}
-	if err := n.close(); err != nil || !cfg.clustered() {
-		return err
-	}
-	return cfg.Gossip.Check()
-}
-
-// tryNode makes a node that never opens. Another one may be running with the same
-// data directory and listeners, so this one has no disk and no cluster. The
-// caller closes it.
-func tryNode(cfg *Config, source configSource) (*node, error) {
-	tried := *cfg
-	tried.Node.DataDir, tried.Gossip = "", gossip.Defaults()
-	return newNode(&tried, source, newLogHandler(io.Discard, cfg.Log))
 }

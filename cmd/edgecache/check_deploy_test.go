@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/goccy/go-yaml"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // TestCheckAcceptsTheConfigurationOfTheManifests takes it from the ConfigMaps in
@@ -27,7 +29,7 @@ func TestCheckAcceptsTheConfigurationOfTheManifests(t *testing.T) {
 			}
 			configuration += o.Data["edgecache.yaml"]
 		}
-		config := files(t, "edgecache.yaml", strings.ReplaceAll(configuration, "/etc/edgecache/gossip", "DIR"), "secret", "the key of a cluster\n")
+		config := testkit.Files(t, "edgecache.yaml", strings.ReplaceAll(configuration, "/etc/edgecache/gossip", "DIR"), "secret", "the key of a cluster\n")
 		var out, errs bytes.Buffer
 		code := run(t.Context(), []string{"check", "--config", config, "--set", "node.data_dir=" + filepath.Dir(config),
 			"--set", "registries.kubernetes.address=" + deadURL(t)}, &out, &errs)

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
@@ -72,7 +73,7 @@ func TestCheckSaysOfTheDocumentsWhatServeWould(t *testing.T) {
 		t.Fatal(err)
 	}
 	blocks := documentedYAML(t)
-	t.Chdir(filepath.Dir(files(t, "services.yaml", webFile, "extra.yaml", webFile, "consul.token", "a token", "kubernetes.token", "a token", "secret", "the key of a cluster\n")))
+	t.Chdir(filepath.Dir(testkit.Files(t, "services.yaml", webFile, "extra.yaml", webFile, "consul.token", "a token", "kubernetes.token", "a token", "secret", "the key of a cluster\n")))
 	if err := os.Symlink(examples, "wasm-examples"); err != nil {
 		t.Fatal(err)
 	}
@@ -87,7 +88,7 @@ func TestCheckSaysOfTheDocumentsWhatServeWould(t *testing.T) {
 			if text = harmless(strings.ReplaceAll(text, "/etc/edgecache/", ""), ports[0]); strings.HasPrefix(text, "- ") {
 				text = "registries:\n" + text
 			}
-			writeFile(t, "edgecache.yaml", text)
+			testkit.WriteFile(t, "edgecache.yaml", text)
 			sets := []string{"--config", "edgecache.yaml", "--set", "http.drain=0s"}
 			for _, listener := range []string{"http", "admin"} {
 				sets = append(sets, "--set", listener+".listen=127.0.0.1:0")

@@ -8,11 +8,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
 func TestCheckPrintsTheEffectiveConfigurationWithoutSecrets(t *testing.T) {
-	config := files(t, "edgecache.yaml", `
+	config := testkit.Files(t, "edgecache.yaml", `
 cache: {ttl: 90s}
 registries:
   - {name: consul, type: consul, address: ["http://me:hunter2@10.0.0.1:8500"], token: s3cret}
@@ -46,7 +47,7 @@ registries:
 }
 
 func TestCheckFailsOnMistakes(t *testing.T) {
-	config := files(t, "edgecache.yaml", "cache: {tll: 1s}\n")
+	config := testkit.Files(t, "edgecache.yaml", "cache: {tll: 1s}\n")
 	var stderr bytes.Buffer
 	if code := run(t.Context(), []string{"check", "--config", config}, io.Discard, &stderr); code != exitFailed {
 		t.Errorf("exit %d, want %d", code, exitFailed)
@@ -62,7 +63,7 @@ func TestCheckFailsOnMistakes(t *testing.T) {
 // TestCheckLeavesARunningNodeAlone checks the configuration of a node that is
 // running, and is in a cluster.
 func TestCheckLeavesARunningNodeAlone(t *testing.T) {
-	config := files(t, "edgecache.yaml", `node: {name: edge-1, data_dir: DIR/data}
+	config := testkit.Files(t, "edgecache.yaml", `node: {name: edge-1, data_dir: DIR/data}
 http: {listen: "127.0.0.1:0", drain: 0s}
 admin: {listen: "127.0.0.1:0"}
 gossip: {peer_listen: "127.0.0.1:PORT", secret_file: DIR/secret}
@@ -76,7 +77,7 @@ registries: [{name: files, type: file, path: DIR/web.yaml}]
 	if err != nil {
 		t.Fatal(err)
 	}
-	writeFile(t, config, strings.Replace(string(text), "PORT", ports[0], 1))
+	testkit.WriteFile(t, config, strings.Replace(string(text), "PORT", ports[0], 1))
 	s := startServe(t, "--config", config, "--set", "node.data_dir="+filepath.Join(filepath.Dir(config), "data"))
 	var stdout, stderr bytes.Buffer
 	if code := run(t.Context(), []string{"check", "--config", config}, &stdout, &stderr); code != 0 || !strings.Contains(stdout.String(), "peer_listen: 127.0.0.1:"+ports[0]) {
@@ -92,7 +93,7 @@ func TestCheckAndServeRefuseTheSameFilesOfACluster(t *testing.T) {
 		"tls: {cert: " + cert + ", key: " + cert + ", ca: " + cert + "}": "gossip: tls: cert ",
 		"secret_file: " + cert + ".none":                                 "gossip.secret_file: ",
 	} {
-		config := files(t, "edgecache.yaml", twoPorts+`gossip: {peer_listen: "127.0.0.1:0", `+gossip+"}\n")
+		config := testkit.Files(t, "edgecache.yaml", twoPorts+`gossip: {peer_listen: "127.0.0.1:0", `+gossip+"}\n")
 		var errs bytes.Buffer
 		checked := run(t.Context(), []string{"check", "--config", config}, io.Discard, &errs)
 		served, why := startAndStop(t, []string{"serve", "--config", config, "--set", "node.data_dir=" + t.TempDir()})

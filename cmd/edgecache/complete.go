@@ -10,6 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/internal/node"
+	"github.com/edgecache/edgecache/internal/term"
 )
 
 const (
@@ -106,7 +108,7 @@ func (g *globals) names(ask func(context.Context, *cobra.Command, *client.Client
 			return nil, nothingElse
 		}
 		return slices.DeleteFunc(names, func(name string) bool {
-			return !strings.HasPrefix(name, begun) || slices.Contains(args, name) || clean(name) != name
+			return !strings.HasPrefix(name, begun) || slices.Contains(args, name) || term.Clean(name) != name
 		}), nothingElse
 	}
 }
@@ -143,14 +145,14 @@ func memberNames(ctx context.Context, _ *cobra.Command, c *client.Client, _ stri
 // --config names.
 func settings(cmd *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
 	file, _ := cmd.Flags().GetString("config") // "": no file
-	cfg, _, err := configSource{file: file, environ: os.Environ()}.load()
+	cfg, _, err := node.Source{File: file, Environ: os.Environ()}.Load()
 	if err != nil {
-		cfg = defaultConfig()
+		cfg = node.Defaults()
 	}
 	var keys []string
-	for _, l := range cfg.leaves() {
-		if strings.HasPrefix(l.path, begun) {
-			keys = append(keys, l.path+"=")
+	for _, key := range cfg.Keys() {
+		if strings.HasPrefix(key, begun) {
+			keys = append(keys, key+"=")
 		}
 	}
 	return keys, cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace

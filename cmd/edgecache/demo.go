@@ -14,6 +14,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/edgecache/edgecache/internal/node"
+	"github.com/edgecache/edgecache/internal/term"
 	"github.com/edgecache/edgecache/registry/consul/consultest"
 )
 
@@ -43,7 +45,7 @@ func demoCommand(g *globals) *cobra.Command {
 		Short: "Run three nodes in front of a small made-up registry, and show what they do",
 		Long: "Run a cluster of three nodes in front of a small registry that speaks Consul's API, whose services change each second.\n" +
 			"A short tour shows what the nodes do; then all stay up until Ctrl-C. Nothing is left behind.",
-		Args: usageArgs(noArguments),
+		Args: term.Args(noArguments),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			o.fixed.listen, o.fixed.admin = cmd.Flags().Changed("listen"), cmd.Flags().Changed("admin")
 			return runDemo(cmd.Context(), g, o)
@@ -58,14 +60,14 @@ func demoCommand(g *globals) *cobra.Command {
 // runDemo runs the registry, the nodes and the tour, and closes them at the
 // end.
 func runDemo(ctx context.Context, g *globals, o demoOptions) (err error) {
-	bold := isTerminal(g.unquoted)
+	bold := term.IsTerminal(g.unquoted)
 	ctx, unread := context.WithCancel(ctx)
 	defer unread()
 	pipe := make(chan os.Signal, 1) // with this, writing to a closed pipe returns an error, and does not kill the process
 	signal.Notify(pipe, syscall.SIGPIPE)
 	defer signal.Stop(pipe)
 	g.unquoted = &lockedWriter{w: g.unquoted, failed: unread}
-	g.stdout = &quotingWriter{w: g.unquoted}
+	g.stdout = &term.QuotingWriter{W: g.unquoted}
 	dir, err := os.MkdirTemp("", "edgecache-demo-")
 	if err != nil {
 		return err
@@ -80,7 +82,7 @@ func runDemo(ctx context.Context, g *globals, o demoOptions) (err error) {
 	nodes, err := startDemoNodes(g, o, dir, upstream)
 	defer func() {
 		for _, n := range nodes {
-			err = errors.Join(err, n.close())
+			err = errors.Join(err, n.Close())
 		}
 	}()
 	if err != nil {
@@ -115,7 +117,7 @@ var demoNodes = []string{"demo-1", "demo-2", "demo-3"}
 
 // startDemoNodes starts the nodes and prints their configuration. If it returns
 // an error, it also returns the nodes that run already.
-func startDemoNodes(g *globals, o demoOptions, dir string, upstream *consultest.Server) ([]*node, error) {
+func startDemoNodes(g *globals, o demoOptions, dir string, upstream *consultest.Server) ([]*node.Node, error) {
 	listen, err := freeAddress(g, o.listen, o.fixed.listen)
 	if err != nil {
 		return nil, err
@@ -130,7 +132,7 @@ func startDemoNodes(g *globals, o demoOptions, dir string, upstream *consultest.
 			return nil, err
 		}
 	}
-	var nodes []*node
+	var nodes []*node.Node
 	var join, shown string
 	for _, name := range demoNodes {
 		text := fmt.Sprintf(demoConfig, name, filepath.Join(dir, name), listen, admin, resolver, join, upstream.URL())
@@ -140,33 +142,33 @@ func startDemoNodes(g *globals, o demoOptions, dir string, upstream *consultest.
 		}
 		nodes = append(nodes, n)
 		if join == "" {
-			shown, join = text, fmt.Sprintf("%q", n.gossip.Address())
+			shown, join = text, fmt.Sprintf("%q", n.Addrs().Peer)
 		}
 		listen, admin, resolver = anyPort, anyPort, anyPort
 	}
-	fmt.Fprintf(g.stdout, "A registry with %s, which speaks Consul's API: %s\n", plural(len(fleetServices), "service"), upstream.URL())
+	fmt.Fprintf(g.stdout, "A registry with %s, which speaks Consul's API: %s\n", term.Plural(len(fleetServices), "service"), upstream.URL())
 	fmt.Fprintf(g.stdout, "Three nodes in front of it, each with ports and a directory of its own; the others join the first,\nwhich is run by this configuration (short windows, for the tour):\n\n%s\n", indent(shown))
 	return nodes, nil
 }
 
 // startDemoNode writes a configuration to a file and runs a node with it, like
 // the command serve.
-func startDemoNode(g *globals, path, text string) (*node, error) {
+func startDemoNode(g *globals, path, text string) (*node.Node, error) {
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		return nil, err
 	}
-	source := configSource{file: path}
-	cfg, _, err := source.load()
+	source := node.Source{File: path}
+	cfg, _, err := source.Load()
 	if err != nil {
 		return nil, err
 	}
-	n, err := newNode(cfg, source, newLogHandler(g.stderr, cfg.Log))
+	n, err := node.New(cfg, g.nodeOptions(source))
 	if err != nil {
 		return nil, err
 	}
-	if err := n.open(); err != nil {
+	if err := n.Open(); err != nil {
 		err = fmt.Errorf("%w (here by --listen or --admin)", err)
-		return nil, errors.Join(err, n.close())
+		return nil, errors.Join(err, n.Close())
 	}
 	return n, nil
 }

@@ -35,7 +35,7 @@ func (t *tour) others(ctx context.Context) error {
 // dig asks the node by DNS for the instances of a service, and prints them as dig
 // would, which many machines lack.
 func (t *tour) dig(ctx context.Context, name string) error {
-	address := t.nodes[0].dns.Addr()
+	address := t.nodes[0].Addrs().DNS
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
 		return err

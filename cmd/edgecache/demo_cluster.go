@@ -12,7 +12,7 @@ func (t *tour) gather(ctx context.Context) error {
 	defer cancel()
 	return t.poll(ctx, func() (bool, error) {
 		for _, n := range t.nodes {
-			if !n.synced() || len(n.members()) != len(t.nodes) {
+			if !n.Status().Synced || len(n.Members()) != len(t.nodes) {
 				return false, nil
 			}
 		}
@@ -32,11 +32,11 @@ func (t *tour) everywhere(ctx context.Context) error {
 // back.
 func (t *tour) cut(ctx context.Context) error {
 	last := t.nodes[len(t.nodes)-1]
-	base := "http://" + last.server.Addr()
-	last.gossip.Isolate(true)
-	defer last.gossip.Isolate(false)
-	t.say("%s hears nobody any more", last.options.Name)
-	err := t.poll(ctx, func() (bool, error) { return !last.synced(), nil })
+	base := "http://" + last.Addrs().HTTP
+	last.Isolate(true)
+	defer last.Isolate(false)
+	t.say("%s hears nobody any more", last.Status().Node)
+	err := t.poll(ctx, func() (bool, error) { return !last.Status().Synced, nil })
 	if err != nil {
 		return err
 	}
@@ -47,12 +47,12 @@ func (t *tour) cut(ctx context.Context) error {
 	if err := expect(a.status == 200 && a.has("unsynced") && strings.Contains(a.body, `"stale":true`), a, "a stale answer that says unsynced"); err != nil {
 		return err
 	}
-	t.say("an invalidation meanwhile: a majority has it at once; after four seconds %s cannot be synced without it", last.options.Name)
+	t.say("an invalidation meanwhile: a majority has it at once; after four seconds %s cannot be synced without it", last.Status().Node)
 	if err := t.edgecache(ctx, "invalidate", tourService, "--wait", "all", "--timeout", "8s"); err != nil {
 		return err
 	}
-	last.gossip.Isolate(false)
-	err = t.poll(ctx, func() (bool, error) { return last.synced(), nil })
+	last.Isolate(false)
+	err = t.poll(ctx, func() (bool, error) { return last.Status().Synced, nil })
 	if err != nil {
 		return err
 	}

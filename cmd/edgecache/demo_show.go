@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+
+	"github.com/edgecache/edgecache/internal/term"
 )
 
 // shownHeaders are the headers that the tour prints.
@@ -38,16 +40,16 @@ func (t *tour) curlAt(ctx context.Context, base, path string) (reply, error) {
 			fmt.Fprintf(&b, "%s: %s\n", name, value)
 		}
 	}
-	fmt.Fprintf(&b, "\n%s\n", clip(strings.TrimSpace(a.body), shownBody))
+	fmt.Fprintf(&b, "\n%s\n", term.Clip(strings.TrimSpace(a.body), shownBody))
 	fmt.Fprint(t.g.stdout, indent(b.String()))
 	return a, nil
 }
 
 // edgecache runs one of the program's own commands against the node.
 func (t *tour) edgecache(ctx context.Context, args ...string) error {
-	var out pane
-	if columns, _ := terminalSize(t.g.unquoted); columns > 0 {
-		out.columns = max(columns-len(indentation), 1)
+	var out term.Pane
+	if columns, _ := term.Size(t.g.unquoted); columns > 0 {
+		out.Columns = max(columns-len(indentation), 1)
 	}
 	args = t.command(args)
 	code := run(ctx, args, &out, &out)
@@ -129,7 +131,7 @@ type lockedWriter struct {
 	failed func() // called when a write fails, because nobody reads any more
 }
 
-func (l *lockedWriter) size() (columns, rows int) { return terminalSize(l.w) }
+func (l *lockedWriter) Size() (columns, rows int) { return term.Size(l.w) }
 
 func (l *lockedWriter) Write(p []byte) (int, error) {
 	l.mu.Lock()

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/internal/node"
+	"github.com/edgecache/edgecache/internal/term"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/consul/consultest"
 )
@@ -32,16 +34,16 @@ type tour struct {
 	g           *globals
 	upstream    *consultest.Server
 	fleet       *fleet
-	nodes       []*node
+	nodes       []*node.Node
 	base, admin string // URLs of the first node's ports
 	http        *http.Client
 	bold        bool
 }
 
-func newTour(g *globals, nodes []*node, upstream *consultest.Server, fleet *fleet, bold bool) *tour {
+func newTour(g *globals, nodes []*node.Node, upstream *consultest.Server, fleet *fleet, bold bool) *tour {
 	return &tour{
 		g: g, upstream: upstream, fleet: fleet, nodes: nodes,
-		base: "http://" + nodes[0].server.Addr(), admin: "http://" + nodes[0].server.AdminAddr(),
+		base: "http://" + nodes[0].Addrs().HTTP, admin: "http://" + nodes[0].Addrs().Admin,
 		http: &http.Client{Transport: &http.Transport{}, Timeout: stepLimit},
 		bold: bold,
 	}
@@ -142,7 +144,7 @@ func (t *tour) change(ctx context.Context) error {
 	if err := follow.until(ctx, "+"+id); err != nil {
 		return err
 	}
-	t.say("seen %s after the registry was told; as events:", short(time.Since(began)))
+	t.say("seen %s after the registry was told; as events:", term.Short(time.Since(began)))
 	t.say("curl -N '%s/v1/watch?service=%s'", t.base, tourService)
 	return nil
 }
@@ -159,7 +161,7 @@ func (t *tour) invalidation(ctx context.Context) error {
 	err := t.poll(ctx, func() (bool, error) {
 		live := 0
 		for _, n := range t.nodes {
-			for _, r := range n.cache.Registries() {
+			for _, r := range n.Registries() {
 				live += r.Watch.Live
 			}
 		}
@@ -190,7 +192,7 @@ func (t *tour) outage(ctx context.Context) error {
 		// registry later, so the answers of all nodes must be stale.
 		for _, n := range t.nodes {
 			asked++
-			a, err := t.getAt(ctx, "http://"+n.server.Addr(), tourPath)
+			a, err := t.getAt(ctx, "http://"+n.Addrs().HTTP, tourPath)
 			if err != nil {
 				return false, err
 			}
@@ -209,7 +211,7 @@ func (t *tour) outage(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	t.say("%s later: %d lookups so far, all answered. What cannot be confirmed any more says so:", short(time.Since(began)), asked)
+	t.say("%s later: %d lookups so far, all answered. What cannot be confirmed any more says so:", term.Short(time.Since(began)), asked)
 	a, err := t.curl(ctx, tourPath)
 	if err != nil {
 		return err
@@ -262,7 +264,7 @@ func (t *tour) comeback(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	t.say("%s later the node knows, too:", short(time.Since(began)))
+	t.say("%s later the node knows, too:", term.Short(time.Since(began)))
 	a, err := t.curl(ctx, tourPath)
 	if err != nil {
 		return err
@@ -315,7 +317,7 @@ func (t *tour) burst(ctx context.Context, word string) error {
 		all = fmt.Sprintf("%d", burstSize-others)
 	}
 	t.say("%d lookups one after the other: %s %s, median %s, 99%% within %s", burstSize, all, word,
-		short(took[burstSize/2]), short(took[burstSize*99/100]))
+		term.Short(took[burstSize/2]), term.Short(took[burstSize*99/100]))
 	return nil
 }
 

@@ -11,17 +11,19 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
+	"github.com/edgecache/edgecache/internal/node"
+	"github.com/edgecache/edgecache/internal/term"
 	"github.com/edgecache/edgecache/textfile"
 )
 
 func doctorCommand(g *globals) *cobra.Command {
-	var source configSource
+	var source node.Source
 	c := &cobra.Command{
 		Use:   "doctor",
 		Short: "Find what keeps a node from working, and say how to mend it",
 		Long: "Find what keeps a node from working, and say how to mend it, before its first start or while it runs.\n" +
 			"This changes nothing, and asks only addresses that the configuration names. The exit code is 1 if something is wrong.",
-		Args: usageArgs(noArguments),
+		Args: term.Args(noArguments),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := g.resolve(cmd); err != nil {
 				return err
@@ -31,7 +33,7 @@ func doctorCommand(g *globals) *cobra.Command {
 					return fmt.Errorf("--ca: %w", err)
 				}
 			}
-			source.environ = os.Environ()
+			source.Environ = os.Environ()
 			return g.printFindings(examine(cmd.Context(), g, source))
 		},
 	}
@@ -47,9 +49,9 @@ const lookLimit = 5 * time.Second
 
 // examine runs all checks. If the configuration has a mistake, there is nothing
 // else to look at.
-func examine(ctx context.Context, g *globals, source configSource) []doctor.Report {
+func examine(ctx context.Context, g *globals, source node.Source) []doctor.Report {
 	notes := &doctor.Notes{}
-	p := newPatient(notes, source)
+	p := newPatient(notes, g.nodeOptions(source))
 	configuration := notes.Report()
 	configuration.Subject = "configuration"
 	if p == nil {
@@ -102,10 +104,10 @@ func (g *globals) printFindings(reports []doctor.Report) error {
 		}
 		summary := "nothing is wrong"
 		if wrong > 0 {
-			summary = plural(wrong, "thing") + " to mend"
+			summary = term.Plural(wrong, "thing") + " to mend"
 		}
 		if doubts > 0 {
-			summary += ", " + plural(doubts, "thing") + " to think about"
+			summary += ", " + term.Plural(doubts, "thing") + " to think about"
 		}
 		fmt.Fprintln(g.stdout, "\n"+summary)
 	}
@@ -134,8 +136,8 @@ func printReport(w io.Writer, r doctor.Report) {
 // printMarked prints a text behind a mark. On a terminal, a long text is wrapped.
 func printMarked(w io.Writer, mark, text string) {
 	const indent = 7
-	columns, _ := terminalSize(w)
-	for i, line := range wrap(clean(text), max(columns-indent, 0)) {
+	columns, _ := term.Size(w)
+	for i, line := range term.Wrap(term.Clean(text), max(columns-indent, 0)) {
 		if i > 0 {
 			mark = ""
 		}

@@ -6,13 +6,14 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"reflect"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
 	httpd "github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/node"
+	"github.com/edgecache/edgecache/internal/term"
 )
 
 // toldElsewhere has the beginnings of what a node says of itself that other
@@ -26,7 +27,7 @@ func (p *patient) lookAtNode(_ context.Context, n *doctor.Notes) {
 		if !s.Ready {
 			state = "not ready"
 		}
-		n.Saw("%s runs, %s, up %s", s.Node, state, short(time.Duration(s.UptimeMS)*time.Millisecond))
+		n.Saw("%s runs, %s, up %s", s.Node, state, term.Short(time.Duration(s.UptimeMS)*time.Millisecond))
 		for _, why := range s.Degraded {
 			if !slices.ContainsFunc(toldElsewhere, func(begin string) bool { return strings.HasPrefix(why, begin) }) {
 				n.Wrong("look at the node's log, which says more", "the running node says: %s", reason("", why))
@@ -42,29 +43,25 @@ func (p *patient) lookAtNode(_ context.Context, n *doctor.Notes) {
 // lookAtSecrets looks at the files that the configuration names for secrets.
 func (p *patient) lookAtSecrets(_ context.Context, n *doctor.Notes) {
 	private := 0
-	for _, l := range p.cfg.leaves() {
-		if l.value.Kind() != reflect.String || l.value.Len() == 0 || !strings.HasSuffix(l.path, "_file") && !strings.HasSuffix(l.path, "tls.key") {
-			continue
-		}
-		file := l.value.String()
+	for key, file := range p.cfg.SecretFiles() {
 		f, err := os.Open(file)
 		if err != nil {
-			n.Wrong(fmt.Sprintf("correct %s, or let this user read the file: chown USER %s", l.path, file), "%s: %v", l.path, err)
+			n.Wrong(fmt.Sprintf("correct %s, or let this user read the file: chown USER %s", key, file), "%s: %v", key, err)
 			continue
 		}
 		info, err := f.Stat()
 		f.Close()
 		switch inPod := os.Getenv("KUBERNETES_SERVICE_HOST") != ""; {
 		case err != nil:
-			n.Wrong("correct "+l.path, "%s: %v", l.path, err)
+			n.Wrong("correct "+key, "%s: %v", key, err)
 		case info.Mode().Perm()&0o007 != 0 && !inPod && os.PathSeparator == '/': // a pod has no other users, and its secrets have such modes
-			n.Doubt("chmod o= "+file, "%s: every user of this machine has access to %s", l.path, file)
+			n.Doubt("chmod o= "+file, "%s: every user of this machine has access to %s", key, file)
 		default:
 			private++
 		}
 	}
 	if private > 0 {
-		n.Saw("%s", plural(private, "private file"))
+		n.Saw("%s", term.Plural(private, "private file"))
 	}
 }
 
@@ -92,7 +89,7 @@ func (p *patient) lookAtPorts(_ context.Context, n *doctor.Notes) {
 	if c.DNS.Listen != "" {
 		ports = append(ports, doctor.Port{Key: "dns.listen", Address: c.DNS.Listen, TCP: true, UDP: true})
 	}
-	if c.clustered() {
+	if c.Clustered() {
 		ports = append(ports, doctor.Port{Key: "gossip.peer_listen", Address: c.Gossip.PeerListen, TCP: true})
 		if c.Gossip.Listen != "" {
 			ports = append(ports, doctor.Port{Key: "gossip.listen", Address: c.Gossip.Listen, TCP: true, UDP: true})
@@ -110,7 +107,7 @@ func (p *patient) lookAtDisk(_ context.Context, n *doctor.Notes) {
 	if p.running != nil && p.running.Store != nil && p.running.Store.State != "ok" {
 		n.Wrong("see what happens when a disk fails, in docs/operate/reliability.md", "the running node calls its disk %s: %s", p.running.Store.State, p.running.Store.Error)
 	}
-	at, _, err := existing(dir)
+	at, _, err := node.ExistingDir(dir)
 	if err != nil {
 		n.Wrong("let the user that runs the node enter the directories above it", "%s: %v", dir, err)
 		return
@@ -141,8 +138,8 @@ func (p *patient) lookAtClock(ctx context.Context, n *doctor.Notes) {
 // lookAtPlugins relies on the configuration's check, which has compiled them all,
 // and has checked their signatures.
 func (p *patient) lookAtPlugins(_ context.Context, n *doctor.Notes) {
-	if made := p.made.plugins.Status(); len(made) > 0 {
-		n.Saw("%s can run", plural(len(made), "plugin"))
+	if made := p.made.Plugins(); len(made) > 0 {
+		n.Saw("%s can run", term.Plural(len(made), "plugin"))
 	}
 	if p.running == nil {
 		return

@@ -11,14 +11,16 @@ import (
 
 	"github.com/edgecache/edgecache/client"
 	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
+	"github.com/edgecache/edgecache/internal/node"
+	"github.com/edgecache/edgecache/internal/term"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/textfile"
 )
 
 // A patient is the node that `doctor` looks at.
 type patient struct {
-	cfg  *Config
-	made *node // a node with this configuration, which never opens
+	cfg  *node.Config
+	made *node.Node // a node with this configuration, which never opens
 
 	running *nodeState // what the running node says; nil: it does not run, or does not tell
 	members []registry.MemberStatus
@@ -31,9 +33,9 @@ type patient struct {
 
 // newPatient loads the configuration, and notes what `check` would say of it. It
 // returns nil if no node can start with it.
-func newPatient(n *doctor.Notes, source configSource) *patient {
+func newPatient(n *doctor.Notes, o node.Options) *patient {
 	const mend = "correct it; `edgecache check` looks at the configuration alone"
-	cfg, warnings, err := source.load()
+	cfg, warnings, err := o.Source.Load()
 	for _, w := range warnings {
 		n.Doubt(mend, "%s", w)
 	}
@@ -45,21 +47,21 @@ func newPatient(n *doctor.Notes, source configSource) *patient {
 	}
 	quiet := *cfg
 	quiet.Tracing.Endpoint = "" // what this command asks is nobody's lookup
-	made, err := tryNode(&quiet, source)
+	made, err := node.Try(&quiet, o)
 	if err != nil {
 		n.Wrong(mend, "%v", err)
 		return nil
 	}
-	if cfg.clustered() {
+	if cfg.Clustered() {
 		if err := cfg.Gossip.Check(); err != nil {
 			n.Wrong(mend, "%v", err)
 		}
 	}
-	file := source.file
+	file := o.Source.File
 	if file == "" {
 		file = "no file"
 	}
-	n.Saw("%s, node %s, %s", file, cfg.Node.Name, plural(len(cfg.Registries), "registry"))
+	n.Saw("%s, node %s, %s", file, cfg.Node.Name, term.Plural(len(cfg.Registries), "registry"))
 	return &patient{cfg: cfg, made: made, asked: make(chan struct{})}
 }
 
@@ -77,7 +79,7 @@ func mistakesOf(err error) (list []string) {
 	return list
 }
 
-func (p *patient) close() { _ = p.made.close() } // nothing was ever opened
+func (p *patient) close() { _ = p.made.Close() } // nothing was ever opened
 
 // askLimit is how long the running node may take for its answers.
 const askLimit = 3 * time.Second

@@ -9,13 +9,14 @@ import (
 	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
 	"github.com/edgecache/edgecache/gossip"
 	"github.com/edgecache/edgecache/gossip/transport"
+	"github.com/edgecache/edgecache/internal/term"
 )
 
 // lookAtPeers asks the addresses of gossip.join whether they would let this node
 // in. What the other members say about the way back, the running node knows.
 func (p *patient) lookAtPeers(ctx context.Context, n *doctor.Notes) {
 	o := p.cfg.Gossip
-	if !p.cfg.clustered() {
+	if !p.cfg.Clustered() {
 		return
 	}
 	var others []string
@@ -87,7 +88,7 @@ func (p *patient) lookAtMembers(n *doctor.Notes) {
 	if !p.running.Synced {
 		n.Wrong("let most members run and reach each other; `edgecache members` shows them", "the running node may lack invalidations, and calls every answer stale")
 	}
-	n.Saw("%s alive", plural(alive, "member"))
+	n.Saw("%s alive", term.Plural(alive, "member"))
 }
 
 // isOwn reports whether an address in gossip.join leads to this node. It is usual

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
+	"github.com/edgecache/edgecache/internal/node"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
 )
@@ -19,8 +20,8 @@ import (
 // lookAtRegistries asks each registry for one name, as the node does.
 func (p *patient) lookAtRegistries(ctx context.Context, n *doctor.Notes) {
 	defer close(p.asked)
-	if _, err := os.Stat(servicesFile); usesServicesFile(p.cfg) && errors.Is(err, fs.ErrNotExist) {
-		n.Saw("%s is missing, and edgecache serve will write a sample", servicesFile)
+	if _, err := os.Stat(node.ServicesFile); p.cfg.UsesServicesFile() && errors.Is(err, fs.ErrNotExist) {
+		n.Saw("%s is missing, and edgecache serve will write a sample", node.ServicesFile)
 		return
 	}
 	var asking sync.WaitGroup
@@ -45,7 +46,7 @@ func (p *patient) lookAtRegistries(ctx context.Context, n *doctor.Notes) {
 
 // isAsked reports whether a registry can be asked without a running node. A merge
 // has no source, and the source of tools looks up the servers in the node.
-func isAsked(r *registryConfig) bool { return r.Type != "merge" && r.Type != "tools" }
+func isAsked(r *node.RegistryConfig) bool { return r.Type != "merge" && r.Type != "tools" }
 
 // toldOf returns why a registry that answers here is down for the running node.
 func (p *patient) toldOf(name string) error {
@@ -62,15 +63,14 @@ func (p *patient) toldOf(name string) error {
 
 // askRegistry looks up one name, and follows it for a moment. A registry that
 // does not have the name answers just as well.
-func (p *patient) askRegistry(ctx context.Context, r *registryConfig) error {
+func (p *patient) askRegistry(ctx context.Context, r *node.RegistryConfig) error {
 	if !isAsked(r) {
 		return nil
 	}
-	opened, err := p.made.buildOne(p.made.config, r)
+	src, err := p.made.OpenAdapter(r)
 	if err != nil {
 		return err
 	}
-	src := opened.Source.(source)
 	defer src.Close()
 	ctx = fetch.WithDate(ctx, func(sent, came, date time.Time) { p.dates.Note(r.Name, sent, came, date) })
 	name, err := sampleName(ctx, r, src)
@@ -94,7 +94,7 @@ func (p *patient) askRegistry(ctx context.Context, r *registryConfig) error {
 
 // sampleName returns a name that the registry may have. Agents have no registry
 // that could be asked for any other name.
-func sampleName(ctx context.Context, r *registryConfig, src source) (string, error) {
+func sampleName(ctx context.Context, r *node.RegistryConfig, src node.Adapter) (string, error) {
 	name := strings.ReplaceAll(r.Services[0], "*", "edgecache-doctor")
 	if l, ok := src.(registry.Lister); ok && r.Kind == registry.KindAgent {
 		names, err := l.List(ctx)
@@ -116,7 +116,7 @@ const settle = 300 * time.Millisecond
 var errFollowed = errors.New("followed")
 
 // followOnce finds out whether the registry lets the node follow changes.
-func followOnce(ctx context.Context, src source, name string) error {
+func followOnce(ctx context.Context, src node.Adapter, name string) error {
 	ctx, end := context.WithTimeout(ctx, lookLimit/2)
 	defer end()
 	var err error
@@ -139,14 +139,8 @@ func followOnce(ctx context.Context, src source, name string) error {
 var refusals = []string{"status 401", "status 403", "acl", "permission", "noperm", "noauth", "wrongpass", "forbidden", "unauth", "not authorized", "authentication"}
 
 // mendRegistry returns what to do about the error of a registry.
-func mendRegistry(r *registryConfig, err error) string {
-	key := "registries." + r.Name
-	for _, f := range r.fields() {
-		if (f.Key == "address" || f.Key == "path" || f.Key == "agents") && !f.Value.IsZero() {
-			key += "." + f.Key
-			break
-		}
-	}
+func mendRegistry(r *node.RegistryConfig, err error) string {
+	key := r.AddressKey()
 	text := strings.ToLower(err.Error())
 	for _, part := range refusals {
 		if strings.Contains(text, part) {

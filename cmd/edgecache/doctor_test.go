@@ -23,6 +23,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
@@ -48,7 +49,7 @@ func withPorts(t *testing.T, text string) (config string, ports map[string]strin
 	for i, name := range names {
 		text, ports[name] = strings.ReplaceAll(text, name, free[i]), free[i]
 	}
-	return files(t, "edgecache.yaml", text, "web.yaml", webFile), ports
+	return testkit.Files(t, "edgecache.yaml", text, "web.yaml", webFile), ports
 }
 
 // diagnose runs `doctor` in a process of its own, as users do. prefix is a command
@@ -143,7 +144,7 @@ func TestDoctorFindsFaults(t *testing.T) {
 		return strings.Replace(portsFile, "http: {", "http: {tls: {cert: "+cert+", key: "+key+"}, ", 1)
 	}
 	secret := filepath.Join(t.TempDir(), "token")
-	writeFile(t, secret, "a-token\n")
+	testkit.WriteFile(t, secret, "a-token\n")
 	if err := os.Chmod(secret, 0o644); err != nil {
 		t.Fatal(err)
 	}
@@ -227,7 +228,7 @@ func TestDoctorFindsPeersThatAreGoneOrMistaken(t *testing.T) {
 	second := join(ports["PEER"], "")
 	expectWell(t, second) // its own address in gossip.join is no fault while it does not run
 	two := startProcess(t, "--config", second)
-	waitUntil(t, "two members", func() bool {
+	testkit.Until(t, "two members", func() bool {
 		_, body := two.request("GET", two.base+"/v1/members")
 		return strings.Count(body, `"alive"`) == 2 && strings.Count(body, `"synced":true`) == 2
 	})
@@ -251,7 +252,7 @@ func TestDoctorFindsPeersThatAreGoneOrMistaken(t *testing.T) {
 	expectFinding(t, found, "peers", false, "answers by TCP and not by UDP", "open UDP port "+tcpOnly)
 
 	one.kill()
-	waitUntil(t, "a member that does not answer", func() bool {
+	testkit.Until(t, "a member that does not answer", func() bool {
 		_, body := two.request("GET", two.base+"/v1/members")
 		return strings.Count(body, `"alive"`) == 1
 	})
@@ -297,7 +298,7 @@ func certificateUntil(t *testing.T, end time.Time) (cert, key string) {
 	}
 	dir := t.TempDir()
 	cert, key = filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
-	writeFile(t, cert, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})))
-	writeFile(t, key, string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: encoded})))
+	testkit.WriteFile(t, cert, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})))
+	testkit.WriteFile(t, key, string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: encoded})))
 	return cert, key
 }

@@ -7,10 +7,12 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strings"
 	"syscall"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/internal/term"
 )
 
 // explain adds advice to an error of the client.
@@ -64,7 +66,7 @@ func byRegistry(p *client.Problem) error {
 	lines := ""
 	for _, o := range p.Registries {
 		if o.Error != "" {
-			lines += "\n  " + clean(o.Registry+": "+reason(o.Registry, o.Error))
+			lines += "\n  " + term.Clean(o.Registry+": "+reason(o.Registry, o.Error))
 		}
 	}
 	if lines == "" {
@@ -73,4 +75,21 @@ func byRegistry(p *client.Problem) error {
 	short := *p
 	short.Detail, _, _ = strings.Cut(p.Detail, "; registry ") // the lines below say the same
 	return fmt.Errorf("%w%s", &short, lines)
+}
+
+var (
+	// This is an excerpt of a file in an error, with the mark below it.
+	excerptLine = regexp.MustCompile(`\n\s+(\d+ \||\^)[^\n]*`)
+	// This is a URL in an error, the text that Go's packages add to it, and the
+	// cause.
+	addressFirst = regexp.MustCompile(`(https?://[^\s]+): (?:(?:dial|read|write) tcp \S+: (?:connect: |read: |write: )?|http: |tls: )?([^;]+)$`)
+)
+
+// reason shortens the error of a registry for a place where the registry is
+// named already. The cause comes first, and then the URL.
+func reason(registry, text string) string {
+	text = excerptLine.ReplaceAllString(text, "")
+	text = strings.ReplaceAll(text, "registry "+registry+": ", "")
+	text = strings.Join(strings.Fields(text), " ")
+	return addressFirst.ReplaceAllString(text, "$2 ($1)")
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/edgecache/edgecache/internal/node"
 )
 
 func TestWhatATokenMayNotSaysWhatWouldHelp(t *testing.T) {
@@ -13,7 +15,7 @@ func TestWhatATokenMayNotSaysWhatWouldHelp(t *testing.T) {
 	hash := func(token string) string { sum := sha256.Sum256([]byte(token)); return hex.EncodeToString(sum[:]) }
 	text = strings.Replace(text, "admin: {", fmt.Sprintf(`admin: {tokens: [{name: ci, sha256: %s, scopes: [invalidate], registries: [files]}, {name: eye, sha256: %s, scopes: [read]}], `,
 		hash("narrow"), hash("reader")), 1)
-	admin := runNode(t, text, func(c *Config) { c.Node.DataDir = "" })
+	admin := runNode(t, text, func(c *node.Config) { c.Node.DataDir = "" })
 	for _, tc := range []struct {
 		token string
 		args  []string
@@ -41,5 +43,20 @@ func TestEachRegistryThatFailedHasALine(t *testing.T) {
 	want := "edgecache: web: registry failed (502 registry-failed)\n  a: connection refused (http://10.0.0.1:80)\n  b: s.yaml: line 3: no\n"
 	if code, _, errs := command(t, node.URL, "get", "web"); code != exitFailed || errs != want {
 		t.Errorf("get = %d\n%swant\n%s", code, errs, want)
+	}
+}
+
+func TestAReasonBeginsWithItsCause(t *testing.T) {
+	for text, want := range map[string]string{
+		"registry a: http://10.0.0.1:80: dial tcp 10.0.0.1:80: connect: connection refused":                                       "connection refused (http://10.0.0.1:80)",
+		"registry a: https://a.test: tls: failed to verify certificate: x509: certificate signed by unknown authority":            "failed to verify certificate: x509: certificate signed by unknown authority (https://a.test)",
+		"registry a: not asked: it failed too often lately; the last error: registry a: http://b.test:80: status 500: {\"e\": 1}": "not asked: it failed too often lately; the last error: status 500: {\"e\": 1} (http://b.test:80)",
+		"registry a: s.yaml: YAML: line 3, column 28: no '}'\n    3 |   - {name: x\n              ^":                              "s.yaml: YAML: line 3, column 28: no '}'",
+		"connection\n refused":   "connection refused",
+		"registry b: of another": "registry b: of another",
+	} {
+		if got := reason("a", text); got != want {
+			t.Errorf("reason(%q)\n= %q, want\n  %q", text, got, want)
+		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/internal/term"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -69,11 +70,11 @@ func getCommand(g *globals) *cobra.Command {
 				case "record":
 				case "document", "addresses":
 					if cmd.Flags().Changed("index") || wait > 0 {
-						return usageError(cmd, fmt.Errorf("--wait and --index need --view record"))
+						return term.Usage(cmd, fmt.Errorf("--wait and --index need --view record"))
 					}
 					return g.view(cmd.Context(), c, view, args[0], q)
 				default:
-					return usageError(cmd, fmt.Errorf("--view %s: record, document or addresses expected", view))
+					return term.Usage(cmd, fmt.Errorf("--view %s: record, document or addresses expected", view))
 				}
 				s, err := lookup(cmd.Context(), c, args[0], q, index, wait)
 				if err != nil {
@@ -121,7 +122,7 @@ func (g *globals) view(ctx context.Context, c *client.Client, view, name string,
 			return err
 		}
 		out := g.unquoted // the document must not be changed, because a signature may cover it
-		if isTerminal(out) {
+		if term.IsTerminal(out) {
 			out = g.stdout
 		}
 		_, err = out.Write(document)
@@ -135,7 +136,7 @@ func (g *globals) view(ctx context.Context, c *client.Client, view, name string,
 		return g.printJSON(addresses)
 	}
 	for _, address := range addresses {
-		fmt.Fprintln(g.stdout, clean(address))
+		fmt.Fprintln(g.stdout, term.Clean(address))
 	}
 	return nil
 }
@@ -155,29 +156,29 @@ func (g *globals) printService(s *client.Service) error {
 	if g.output == "json" {
 		return g.printJSON(newServiceJSON(s))
 	}
-	head := fmt.Sprintf("%s  %s of %s, %s, age %s", clean(s.Name), s.Kind, clean(s.Registry),
-		plural(len(s.Instances), "instance"), freshness(s.Freshness.Age, s.Freshness.Stale))
+	head := fmt.Sprintf("%s  %s of %s, %s, age %s", term.Clean(s.Name), s.Kind, term.Clean(s.Registry),
+		term.Plural(len(s.Instances), "instance"), term.Freshness(s.Freshness.Age, s.Freshness.Stale))
 	if details := s.Freshness.Details(); len(details) > 0 {
 		head += " (" + strings.Join(details, ", ") + ")"
 	}
 	fmt.Fprintf(g.stdout, "%s, index %d\n", head, s.Index)
-	t := newTable("ID", "ADDRESS", "HEALTH", "ZONE", "VERSION", "WEIGHT", "TAGS")
+	t := term.NewTable("ID", "ADDRESS", "HEALTH", "ZONE", "VERSION", "WEIGHT", "TAGS")
 	for i := range s.Instances {
 		in := &s.Instances[i]
 		weight := ""
 		if in.Weight != nil {
 			weight = strconv.FormatFloat(*in.Weight, 'f', -1, 64)
 		}
-		t.row(in.ID, address(in), in.Health, cmp.Or(in.Zone, in.Region), in.Version, weight, clip(strings.Join(in.Tags, ","), 40))
+		t.Row(in.ID, address(in), in.Health, cmp.Or(in.Zone, in.Region), in.Version, weight, term.Clip(strings.Join(in.Tags, ","), 40))
 	}
-	if err := t.print(g.stdout); err != nil {
+	if err := t.Print(g.stdout); err != nil {
 		return err
 	}
-	versions := newTable("VERSION", "STATUS", "LABELS")
+	versions := term.NewTable("VERSION", "STATUS", "LABELS")
 	for _, v := range s.Versions {
-		versions.row(v.Version, v.Status, strings.Join(v.Labels, ","))
+		versions.Row(v.Version, v.Status, strings.Join(v.Labels, ","))
 	}
-	return versions.print(g.stdout)
+	return versions.Print(g.stdout)
 }
 
 // address returns the address of an instance, as text.

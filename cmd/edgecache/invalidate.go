@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/internal/term"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -31,7 +32,7 @@ func (f *selectorFlags) resolve(cmd *cobra.Command, names []string) (client.Sele
 	sel := f.sel
 	sel.Services = client.Names(names...)
 	if len(names) == 0 && len(sel.Tags) == 0 && len(sel.Prefixes) == 0 && sel.Registry == "" && !sel.All {
-		return sel, usageError(cmd, errors.New("a NAME, --tag, --prefix, --registry or --all expected"))
+		return sel, term.Usage(cmd, errors.New("a NAME, --tag, --prefix, --registry or --all expected"))
 	}
 	return sel, nil
 }
@@ -54,7 +55,7 @@ func invalidateCommand(g *globals) *cobra.Command {
 				return err
 			}
 			if _, err := registry.ParseMode(mode); err != nil {
-				return usageError(cmd, fmt.Errorf("--mode: %w", err))
+				return term.Usage(cmd, fmt.Errorf("--mode: %w", err))
 			}
 			return g.ask(func(c *client.Client) error {
 				done, err := c.Invalidate(cmd.Context(), sel, client.InvalidateOptions{
@@ -81,24 +82,24 @@ func whatWouldHelp(c client.Confirmation) string {
 		return "nodes wait for a dead member until 4 s after a majority has confirmed: use --timeout 6s or more, " +
 			"or remove members that are gone for good with edgecache forget"
 	}
-	return fmt.Sprintf("no majority of the %s confirmed it: start those that are down, or remove members that are gone for good with edgecache forget", plural(c.Members, "member"))
+	return fmt.Sprintf("no majority of the %s confirmed it: start those that are down, or remove members that are gone for good with edgecache forget", term.Plural(c.Members, "member"))
 }
 
 func (g *globals) printConfirmation(c client.Confirmation) error {
 	var unconfirmed error
 	if !c.Done {
-		unconfirmed = &exitError{code: exitUnconfirmed, err: errors.New(clean(fmt.Sprintf("%s: not confirmed in time by %s; the invalidation continues; %s",
+		unconfirmed = &exitError{code: exitUnconfirmed, err: errors.New(term.Clean(fmt.Sprintf("%s: not confirmed in time by %s; the invalidation continues; %s",
 			c.ID, strings.Join(c.Pending, ", "), whatWouldHelp(c))))}
 	}
 	if g.output == "json" {
 		return errors.Join(g.printJSON(c), unconfirmed)
 	}
 	if c.Done {
-		line := fmt.Sprintf("%s confirmed by %d of %s in %s", c.ID, len(c.Confirmed), plural(c.Members, "member"), milliseconds(c.ElapsedMS))
+		line := fmt.Sprintf("%s confirmed by %d of %s in %s", c.ID, len(c.Confirmed), term.Plural(c.Members, "member"), term.Milliseconds(c.ElapsedMS))
 		if len(c.Fenced) > 0 {
 			line += "; fenced: " + strings.Join(c.Fenced, ", ")
 		}
-		fmt.Fprintln(g.stdout, clean(line))
+		fmt.Fprintln(g.stdout, term.Clean(line))
 	}
 	return unconfirmed
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/internal/term"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/textfile"
 )
@@ -47,7 +48,7 @@ func keyringListCommand(g *globals) *cobra.Command {
 	return &cobra.Command{
 		Use:   "list",
 		Short: "List the keys of all nodes by their fingerprints",
-		Args:  usageArgs(cobra.NoArgs),
+		Args:  term.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return g.ask(func(c *client.Client) error {
 				report, err := c.Keyring(cmd.Context())
@@ -65,7 +66,7 @@ func rotateCommand(g *globals, step registry.KeyringStep, short string) *cobra.C
 		Use:   string(step) + " FILE",
 		Short: short,
 		Long:  short + ". FILE has the key on one line of 16 characters or more; - is the standard input.",
-		Args:  usageArgs(cobra.ExactArgs(1)),
+		Args:  term.Args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			key, err := readKey(cmd.InOrStdin(), args[0])
 			if err != nil {
@@ -118,21 +119,21 @@ func (g *globals) printKeyring(report registry.KeyringReport) error {
 				missing = append(missing, m.Name+": "+m.Error)
 			}
 		}
-		unconfirmed = &exitError{code: exitUnconfirmed, err: errors.New(clean("not confirmed in time by " + strings.Join(missing, "; ") + "; you can safely run the command again"))}
+		unconfirmed = &exitError{code: exitUnconfirmed, err: errors.New(term.Clean("not confirmed in time by " + strings.Join(missing, "; ") + "; you can safely run the command again"))}
 	}
 	if g.output == "json" {
 		return errors.Join(g.printJSON(report), unconfirmed)
 	}
 	if report.Key != "" {
-		fmt.Fprintf(g.stdout, "key %s\n", clean(report.Key))
+		fmt.Fprintf(g.stdout, "key %s\n", term.Clean(report.Key))
 	}
-	t := newTable("NAME", "IN USE", "INSTALLED", "ERROR")
+	t := term.NewTable("NAME", "IN USE", "INSTALLED", "ERROR")
 	for _, m := range report.Members {
 		inUse, others := "", ""
 		if len(m.Keys) > 0 {
 			inUse, others = m.Keys[0], strings.Join(m.Keys[1:], " ")
 		}
-		t.row(m.Name, inUse, others, m.Error)
+		t.Row(m.Name, inUse, others, m.Error)
 	}
-	return errors.Join(t.print(g.stdout), unconfirmed)
+	return errors.Join(t.Print(g.stdout), unconfirmed)
 }

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // keyringText is the configuration of a node with a file of keys.
@@ -21,7 +23,7 @@ func TestKeyringCommands(t *testing.T) {
 	dir := t.TempDir()
 	file := func(name, text string) string {
 		path := filepath.Join(dir, name)
-		writeFile(t, path, text)
+		testkit.WriteFile(t, path, text)
 		return path
 	}
 	secret := file("secret", "the first key of a cluster\n")
@@ -65,7 +67,7 @@ func TestKeyringCommands(t *testing.T) {
 		t.Fatal(err)
 	}
 	again := filepath.Join(t.TempDir(), "again")
-	writeFile(t, again, "the third key of a cluster\n")
+	testkit.WriteFile(t, again, "the third key of a cluster\n")
 	if code, out, errs := command(t, admin, "keyring", "install", again); code != exitUnconfirmed || !strings.Contains(errs, "not confirmed in time by test: ") {
 		t.Errorf("a file that cannot be written = %d\n%s%s", code, out, errs)
 	}
@@ -75,39 +77,5 @@ func TestKeyringOfANodeThatIsAlone(t *testing.T) {
 	admin, _ := realNode(t)
 	if code, _, errs := command(t, admin, "keyring", "list"); code != exitFailed || !strings.Contains(errs, "this node is alone") {
 		t.Errorf("keyring list = %d %s", code, errs)
-	}
-}
-
-func TestTheSecondPathListensWhereItMay(t *testing.T) {
-	dir := t.TempDir()
-	secret := filepath.Join(dir, "secret")
-	writeFile(t, secret, "a key of a cluster\n")
-	for text, want := range map[string]string{
-		`peer_listen: "127.0.0.1:7402"`:                                      "127.0.0.1:0",
-		`secret_file: ` + secret:                                             ":7403",
-		`{peer_listen: "10.0.0.1:7500", insecure: true}`:                     "10.0.0.1:7403",
-		`{secret_file: ` + secret + `, listen: "[::]:7000"}`:                 "[::]:7000",
-		`{peer_listen: ":7402", tls: {cert: c.pem, key: k.pem, ca: ca.pem}}`: "",
-		`{label: a, peer_listen: "[::1]:7402"}`:                              "[::1]:0",
-	} {
-		if !strings.HasPrefix(text, "{") {
-			text = "{" + text + "}"
-		}
-		cfg, _ := parse(t, fmt.Sprintf("node: {data_dir: %s}\ngossip: %s\n", dir, text), nil, nil)
-		if cfg.Gossip.Listen != want {
-			t.Errorf("%s: listens at %q, want %q", text, cfg.Gossip.Listen, want)
-		}
-	}
-	if cfg, _ := parse(t, "", nil, nil); cfg.Gossip.Listen != "" || cfg.clustered() {
-		t.Errorf("a node without gossip: %+v", cfg.Gossip)
-	}
-	for text, want := range map[string]string{
-		`{peer_listen: "127.0.0.1:7402", listen: ":7403"}`:              "gossip.listen: :7403 can be reached from other machines: set secret_file, or insecure: true",
-		`{peer_listen: "127.0.0.1:7402", listen: "7403"}`:               `gossip.listen: "7403": host:port expected, for example :7403`,
-		`{listen: ":7403", tls: {cert: c.pem, key: k.pem, ca: ca.pem}}`: "gossip.listen: :7403 can be reached",
-	} {
-		if got := refused(t, fmt.Sprintf("node: {data_dir: %s}\ngossip: %s\n", dir, text), nil, nil); !strings.Contains(got, want) {
-			t.Errorf("%s: %s, want %q", text, got, want)
-		}
 	}
 }

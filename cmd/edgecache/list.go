@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/internal/term"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -47,14 +48,14 @@ func (g *globals) list(cmd *cobra.Command, c *client.Client, q client.ListQuery)
 	if g.output == "json" {
 		return g.printJSON(all)
 	}
-	t := newTable("NAME", "REGISTRY", "KIND")
+	t := term.NewTable("NAME", "REGISTRY", "KIND")
 	for _, row := range all.Services {
-		t.row(row.Name, row.Registry, string(row.Kind))
+		t.Row(row.Name, row.Registry, string(row.Kind))
 	}
-	if err := t.print(g.stdout); err != nil {
+	if err := t.Print(g.stdout); err != nil {
 		return err
 	}
-	note := plural(len(all.Services), "service") + ", age " + freshness(all.Age(), all.Stale)
+	note := term.Plural(len(all.Services), "service") + ", age " + term.Freshness(all.Age(), all.Stale)
 	if !all.Complete {
 		note += "; not complete: a registry cannot list its names, or has not yet"
 	}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/edgecache/edgecache/client"
 	"github.com/edgecache/edgecache/cmd/edgecache/load"
+	"github.com/edgecache/edgecache/internal/term"
 	"github.com/edgecache/edgecache/textfile"
 )
 
@@ -118,7 +119,7 @@ func (f *loadFlags) resolve(g *globals, cmd *cobra.Command) (limits []load.Limit
 		limits = append(limits, l)
 	}
 	if err = errors.Join(err, f.aim(g), o.Check()); err != nil {
-		return nil, nil, usageError(cmd, err)
+		return nil, nil, term.Usage(cmd, err)
 	}
 	if f.compare != "" {
 		if old, err = readResult(f.compare); err != nil {
@@ -197,7 +198,7 @@ func (f *loadFlags) readNames(ctx context.Context, g *globals) error {
 			o.Names = append(o.Names, line.Text)
 		}
 		if len(o.Names) == 0 || len(o.Names) > mostNames {
-			return fmt.Errorf("--from %s: %s, 1 to %d expected", f.from, plural(len(o.Names), "name"), mostNames)
+			return fmt.Errorf("--from %s: %s, 1 to %d expected", f.from, term.Plural(len(o.Names), "name"), mostNames)
 		}
 		return nil
 	}
@@ -233,7 +234,7 @@ func (f *loadFlags) save(r *load.Result) error {
 		}
 	}
 	if f.saveSVG != "" {
-		if err := os.WriteFile(f.saveSVG, r.SVG(clean(r.URL)), 0o644); err != nil {
+		if err := os.WriteFile(f.saveSVG, r.SVG(term.Clean(r.URL)), 0o644); err != nil {
 			return fmt.Errorf("--svg: %w", err)
 		}
 	}
@@ -255,7 +256,7 @@ func mayLoad(urls []string, yes bool, ask func(question string) bool) error {
 	if i < 0 || yes {
 		return nil
 	}
-	why := fmt.Sprintf("%s is another machine, and a load test may take it down", clean(cmp.Or(urls[i], "this")))
+	why := fmt.Sprintf("%s is another machine, and a load test may take it down", term.Clean(cmp.Or(urls[i], "this")))
 	if ask == nil {
 		return fmt.Errorf("%s: --yes says that you want that", why)
 	}
@@ -269,7 +270,7 @@ func mayLoad(urls []string, yes bool, ask func(question string) bool) error {
 // terminal.
 func asker(cmd *cobra.Command, out io.Writer) func(string) bool {
 	in, ok := cmd.InOrStdin().(*os.File)
-	if !ok || !isTerminal(in) {
+	if !ok || !term.IsTerminal(in) {
 		return nil
 	}
 	return func(question string) bool {

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/load"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 func TestALoadTestOfEachKindAgainstARealNode(t *testing.T) {
@@ -54,7 +55,7 @@ func TestStaleAnswersAndOddNamesAreShown(t *testing.T) {
 	const odd = "<b>\x1b[31m\u202eא"
 	node := newFakeNode(t, map[string]fakeAnswer{"GET /web": {200, "{}"}})
 	names := filepath.Join(t.TempDir(), "names")
-	writeFile(t, names, "web\n"+odd+"\n")
+	testkit.WriteFile(t, names, "web\n"+odd+"\n")
 	code, out, errs := command(t, node.URL, "load", "--for", "50ms", "--rate", "1000", "--url", node.URL+"/{name}", "--from", names, "--zipf", "0")
 	for _, want := range []string{"stale-if-error", "status 404", `<b>\u001b[31m\u202eא`} {
 		if !strings.Contains(out, want) {
@@ -119,7 +120,7 @@ func TestTheTokenGoesToTheNodeAlone(t *testing.T) {
 	}))
 	defer node.Close()
 	authority := filepath.Join(t.TempDir(), "ca.pem")
-	writeFile(t, authority, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: node.Certificate().Raw})))
+	testkit.WriteFile(t, authority, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: node.Certificate().Raw})))
 	t.Setenv("EDGECACHE_TOKEN", "secret")
 	for _, more := range [][]string{nil, {"--url", node.URL + "/other/{name}"}} {
 		if code, _, errs := command(t, node.URL, append([]string{"load", "--for", "20ms", "--rate", "100", "--ca", authority, "--fail", "failed>0"}, more...)...); code != exitDone {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/load"
+	"github.com/edgecache/edgecache/internal/term"
 )
 
 // loadProgress returns a function that prints a line for each part of a load
@@ -24,7 +25,7 @@ func (g *globals) loadProgress() func(load.Period) {
 			first = false
 		}
 		at := time.Duration(p.At * float64(time.Second)).Round(time.Second)
-		fmt.Fprintf(g.stderr, columns, durationText(at), countText(p.PerSecond), latencyText(p.P50), latencyText(p.P99), latencyText(p.Max),
+		fmt.Fprintf(g.stderr, columns, term.Duration(at), countText(p.PerSecond), latencyText(p.P50), latencyText(p.P99), latencyText(p.Max),
 			countText(float64(p.Failed)), countText(float64(p.Stale)))
 	}
 }
@@ -109,30 +110,30 @@ func (g *globals) printLoadTables(r *load.Result) error {
 	}
 	names := ""
 	if r.Names > 0 {
-		names = ", " + plural(r.Names, "name")
+		names = ", " + term.Plural(r.Names, "name")
 	}
-	fmt.Fprintf(g.stdout, "\n%s  %s for %s, %s%s\n\n", clean(r.URL), wanted, short(time.Duration(r.Seconds*float64(time.Second))),
-		plural(r.Connections, "connection"), names)
-	t := newTable("KIND", "ANSWERS/S", "MEAN", "P50", "P90", "P99", "P99.9", "P99.99", "MAX", "FAILED", "STALE", "ASKED", "OLDEST")
-	why := newTable("FAILED", "KIND", "REASON", "NAME, FOR INSTANCE")
-	stale := newTable("STALE", "KIND", "DETAIL")
+	fmt.Fprintf(g.stdout, "\n%s  %s for %s, %s%s\n\n", term.Clean(r.URL), wanted, term.Short(time.Duration(r.Seconds*float64(time.Second))),
+		term.Plural(r.Connections, "connection"), names)
+	t := term.NewTable("KIND", "ANSWERS/S", "MEAN", "P50", "P90", "P99", "P99.9", "P99.99", "MAX", "FAILED", "STALE", "ASKED", "OLDEST")
+	why := term.NewTable("FAILED", "KIND", "REASON", "NAME, FOR INSTANCE")
+	stale := term.NewTable("STALE", "KIND", "DETAIL")
 	for _, k := range r.Kinds {
 		l, oldest := k.Latency, ""
 		if k.OldestS >= 0 {
-			oldest = short(time.Duration(k.OldestS) * time.Second)
+			oldest = term.Short(time.Duration(k.OldestS) * time.Second)
 		}
-		t.row(k.Kind, countText(k.PerSecond), latencyText(l.Mean), latencyText(l.P50), latencyText(l.P90), latencyText(l.P99), latencyText(l.P999),
+		t.Row(k.Kind, countText(k.PerSecond), latencyText(l.Mean), latencyText(l.P50), latencyText(l.P90), latencyText(l.P99), latencyText(l.P999),
 			latencyText(l.P9999), latencyText(l.Max), someText(k.Failed), someText(k.Stale), someText(k.Asked), oldest)
 		for _, f := range k.Failures {
-			why.row(strconv.FormatUint(f.Count, 10), k.Kind, f.Reason, f.Name)
+			why.Row(strconv.FormatUint(f.Count, 10), k.Kind, f.Reason, f.Name)
 		}
 		for _, detail := range sortedKeys(k.StaleBy) {
-			stale.row(strconv.FormatUint(k.StaleBy[detail], 10), k.Kind, detail)
+			stale.Row(strconv.FormatUint(k.StaleBy[detail], 10), k.Kind, detail)
 		}
 	}
-	for _, t := range []*table{t, why, stale} {
-		if len(t.rows) > 0 {
-			if err := t.print(g.stdout); err != nil {
+	for _, t := range []*term.Table{t, why, stale} {
+		if t.Len() > 0 {
+			if err := t.Print(g.stdout); err != nil {
 				return err
 			}
 			fmt.Fprintln(g.stdout)
@@ -140,7 +141,7 @@ func (g *globals) printLoadTables(r *load.Result) error {
 	}
 	g.plotLoad(r)
 	if r.Unanswered > int64(r.All.Count/100) { // fewer are under way whenever somebody interrupts a test
-		fmt.Fprintf(g.stdout, "%s had no answer when the test ended: the server is slower than the rate\n", plural(int(r.Unanswered), "request"))
+		fmt.Fprintf(g.stdout, "%s had no answer when the test ended: the server is slower than the rate\n", term.Plural(int(r.Unanswered), "request"))
 	}
 	if r.Busy > 0.9*float64(r.Threads) {
 		fmt.Fprintf(g.stdout, "the load test itself used %.2f processors, which may have been the limit; see --threads\n", r.Busy)
@@ -164,7 +165,7 @@ func (g *globals) plotLoad(r *load.Result) {
 	if l.P50 <= 0 {
 		return
 	}
-	columns, _ := terminalSize(g.stdout)
+	columns, _ := term.Size(g.stdout)
 	const before = 20
 	width := float64(max(10, min(cmp.Or(columns, 80), 120)-before))
 	for _, p := range []struct {
@@ -186,19 +187,19 @@ func (g *globals) plotLoad(r *load.Result) {
 
 func (g *globals) printVerdicts(verdicts []load.Verdict, differences []string) error {
 	fmt.Fprintln(g.stdout)
-	t := newTable("FIGURE", "BEFORE", "NOW", "VERDICT")
+	t := term.NewTable("FIGURE", "BEFORE", "NOW", "VERDICT")
 	for _, v := range verdicts {
 		text := latencyText
 		if v.Figure == "rate" {
 			text = countText
 		}
-		t.row(v.Figure, text(v.Old), text(v.New), v.Change)
+		t.Row(v.Figure, text(v.Old), text(v.New), v.Change)
 	}
-	if err := t.print(g.stdout); err != nil {
+	if err := t.Print(g.stdout); err != nil {
 		return err
 	}
 	for _, d := range differences {
-		fmt.Fprintln(g.stdout, "not the same test:", clean(d))
+		fmt.Fprintln(g.stdout, "not the same test:", term.Clean(d))
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/internal/term"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -24,12 +25,12 @@ func membersCommand(g *globals) *cobra.Command {
 				if g.output == "json" {
 					return g.printJSON(map[string]any{"members": members})
 				}
-				t := newTable("NAME", "STATE", "ADDRESS", "ZONE", "VERSION", "SYNCED", "LAG", "DELAY", "ID", "PROBLEM")
+				t := term.NewTable("NAME", "STATE", "ADDRESS", "ZONE", "VERSION", "SYNCED", "LAG", "DELAY", "ID", "PROBLEM")
 				for _, m := range members {
 					synced, lag, delay := progress(&m)
-					t.row(m.Name, m.State, m.Address, m.Zone, m.Version, synced, lag, delay, m.ID, m.Problem)
+					t.Row(m.Name, m.State, m.Address, m.Zone, m.Version, synced, lag, delay, m.ID, m.Problem)
 				}
-				return t.print(g.stdout)
+				return t.Print(g.stdout)
 			})
 		},
 	}
@@ -43,7 +44,7 @@ func progress(m *registry.MemberStatus) (synced, lag, delay string) {
 	if m.State == "left" || m.State == "expelled" {
 		return "-", "-", "-"
 	}
-	return yesNo(m.Synced), strconv.FormatUint(m.Lag, 10), milliseconds(m.DelayMS)
+	return yesNo(m.Synced), strconv.FormatUint(m.Lag, 10), term.Milliseconds(m.DelayMS)
 }
 
 func expelCommand(g *globals) *cobra.Command {
@@ -58,7 +59,7 @@ func expelCommand(g *globals) *cobra.Command {
 			"  edgecache keyring use FILE\n" +
 			"  edgecache keyring remove OLD\n" +
 			"  edgecache keyring list",
-		Args: usageArgs(cobra.ExactArgs(1)),
+		Args: term.Args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return g.ask(func(c *client.Client) error {
 				if err := c.Expel(cmd.Context(), args[0]); err != nil {
@@ -67,7 +68,7 @@ func expelCommand(g *globals) *cobra.Command {
 				if g.output == "json" {
 					return g.printJSON(map[string]string{"expelled": args[0]})
 				}
-				fmt.Fprintln(g.stdout, clean(args[0])+" is expelled; it knows the cluster's key: change that, see edgecache keyring --help")
+				fmt.Fprintln(g.stdout, term.Clean(args[0])+" is expelled; it knows the cluster's key: change that, see edgecache keyring --help")
 				return nil
 			})
 		},

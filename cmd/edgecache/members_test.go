@@ -6,12 +6,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
 func TestMembersCommands(t *testing.T) {
 	secret := filepath.Join(t.TempDir(), "secret")
-	writeFile(t, secret, "the first key of a cluster\n")
+	testkit.WriteFile(t, secret, "the first key of a cluster\n")
 	admin := runNode(t, fmt.Sprintf(keyringText, t.TempDir(), secret), nil)
 	eventually(t, func() string { // the node enters the cluster a moment after it begins to serve
 		if code, out, errs := command(t, admin, "members"); code != exitDone || !strings.Contains(out, "alive") {

@@ -7,13 +7,14 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 func TestServeCollectsGarbageBeforeTheMemoryEnds(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("this system does not tell how much memory a process may use")
 	}
-	config := files(t, "edgecache.yaml", twoPorts+"registries: [{name: files, type: file, path: DIR/web.yaml}]\n", "web.yaml", webFile)
+	config := testkit.Files(t, "edgecache.yaml", twoPorts+"registries: [{name: files, type: file, path: DIR/web.yaml}]\n", "web.yaml", webFile)
 	for _, row := range []struct {
 		variable string
 		below    uint64

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/internal/term"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -66,20 +67,20 @@ func printStatus(w io.Writer, s registry.NodeStatus) {
 	if !s.Ready {
 		state = "not ready"
 	}
-	fmt.Fprintf(w, "%s  edgecache %s, %s, up %s\n", clean(s.Node), s.Version, state, short(time.Duration(s.UptimeMS)*time.Millisecond))
+	fmt.Fprintf(w, "%s  edgecache %s, %s, up %s\n", term.Clean(s.Node), s.Version, state, term.Short(time.Duration(s.UptimeMS)*time.Millisecond))
 	for _, why := range s.Degraded {
-		writeWrapped(w, "degraded: "+clean(reason("", why)))
+		term.WriteWrapped(w, "degraded: "+term.Clean(reason("", why)))
 	}
-	fmt.Fprintf(w, "memory: %s, %s of %s\n", plural(s.Memory.Entries, "entry"), bytesText(s.Memory.Bytes), bytesText(s.Memory.Limit))
+	fmt.Fprintf(w, "memory: %s, %s of %s\n", term.Plural(s.Memory.Entries, "entry"), term.Bytes(s.Memory.Bytes), term.Bytes(s.Memory.Limit))
 	if s.Store != nil {
-		fmt.Fprintf(w, "store: %s, %s, %s of %s, %s in the journal\n", clean(s.Store.State), plural(int(s.Store.Entries), "entry"),
-			bytesText(s.Store.Bytes), bytesText(s.Store.Limit), plural(int(s.Store.Journal), "invalidation"))
+		fmt.Fprintf(w, "store: %s, %s, %s of %s, %s in the journal\n", term.Clean(s.Store.State), term.Plural(int(s.Store.Entries), "entry"),
+			term.Bytes(s.Store.Bytes), term.Bytes(s.Store.Limit), term.Plural(int(s.Store.Journal), "invalidation"))
 		if s.Store.Error != "" && !told(s.Degraded, s.Store.Error) {
-			writeWrapped(w, "store error: "+clean(s.Store.Error))
+			term.WriteWrapped(w, "store error: "+term.Clean(s.Store.Error))
 		}
 	}
-	fmt.Fprintf(w, "lookups: %s, %d stale, %s, %d negative, %s\n", plural(int(s.Lookups.Hits), "hit"), s.Lookups.Stale,
-		plural(int(s.Lookups.Misses), "miss"), s.Lookups.Negative, plural(int(s.Lookups.Errors), "error"))
+	fmt.Fprintf(w, "lookups: %s, %d stale, %s, %d negative, %s\n", term.Plural(int(s.Lookups.Hits), "hit"), s.Lookups.Stale,
+		term.Plural(int(s.Lookups.Misses), "miss"), s.Lookups.Negative, term.Plural(int(s.Lookups.Errors), "error"))
 }
 
 // told reports whether one of the reasons contains an error already.
@@ -88,20 +89,20 @@ func told(reasons []string, wrong string) bool {
 }
 
 func printRegistries(w io.Writer, registries []registry.RegistryStatus) error {
-	t := newTable("REGISTRY", "TYPE", "KIND", "STATE", "BREAKER", "ENTRIES", "WATCHES", "CALLS", "FAILURES", "LAST OK", "LAST ERROR")
+	t := term.NewTable("REGISTRY", "TYPE", "KIND", "STATE", "BREAKER", "ENTRIES", "WATCHES", "CALLS", "FAILURES", "LAST OK", "LAST ERROR")
 	for _, r := range registries {
 		last := ""
 		if r.LastOK != nil {
-			last = short(max(time.Since(*r.LastOK), 0)) + " ago"
+			last = term.Short(max(time.Since(*r.LastOK), 0)) + " ago"
 		}
 		problem := ""
 		if r.State == "down" { // an error from before the registry recovered would only confuse
 			problem = reason(r.Name, r.LastError)
 		}
-		t.row(r.Name, r.Type, string(r.Kind), r.State, r.Breaker, strconv.Itoa(r.Services), strconv.Itoa(r.Watch.Live),
+		t.Row(r.Name, r.Type, string(r.Kind), r.State, r.Breaker, strconv.Itoa(r.Services), strconv.Itoa(r.Watch.Live),
 			strconv.FormatUint(r.Calls, 10), strconv.FormatUint(r.Failures, 10), last, problem)
 	}
-	return t.print(w)
+	return t.Print(w)
 }
 
 // printFlaws prints what is left out of the registries' data. If that concerns
@@ -111,9 +112,9 @@ func printFlaws(w io.Writer, registries []registry.RegistryStatus) {
 		if r.LeftOut < 2 {
 			continue
 		}
-		fmt.Fprintf(w, "\nregistry %s: something of %d services cannot be read and is left out:\n", clean(r.Name), r.LeftOut)
+		fmt.Fprintf(w, "\nregistry %s: something of %d services cannot be read and is left out:\n", term.Clean(r.Name), r.LeftOut)
 		for _, flaw := range r.Flaws.List() {
-			writeWrapped(w, "  "+clean(flaw))
+			term.WriteWrapped(w, "  "+term.Clean(flaw))
 		}
 		if more := r.LeftOut - len(r.Flaws.List()); more > 0 {
 			fmt.Fprintf(w, "  and %d more\n", more)
@@ -126,31 +127,31 @@ func printFeeds(w io.Writer, feeds []registry.FeedStatus) error {
 		return nil
 	}
 	fmt.Fprintln(w)
-	t := newTable("FEED", "STATE", "CHANGES", "SKIPPED", "LOST", "DELAY", "LAST OK", "LAST ERROR")
+	t := term.NewTable("FEED", "STATE", "CHANGES", "SKIPPED", "LOST", "DELAY", "LAST OK", "LAST ERROR")
 	for _, f := range feeds {
 		last, delay := "", ""
 		if f.LastOK != nil {
-			last = short(max(time.Since(*f.LastOK), 0)) + " ago"
+			last = term.Short(max(time.Since(*f.LastOK), 0)) + " ago"
 		}
 		if f.Changes > 0 {
-			delay = short(time.Duration(f.DelayMS) * time.Millisecond)
+			delay = term.Short(time.Duration(f.DelayMS) * time.Millisecond)
 		}
-		t.row(f.Name, f.State, strconv.FormatUint(f.Changes, 10), strconv.FormatUint(f.Skipped, 10), strconv.FormatUint(f.Lost, 10),
+		t.Row(f.Name, f.State, strconv.FormatUint(f.Changes, 10), strconv.FormatUint(f.Skipped, 10), strconv.FormatUint(f.Lost, 10),
 			delay, last, reason(f.Name, f.LastError))
 	}
-	return t.print(w)
+	return t.Print(w)
 }
 
 func printPlugins(w io.Writer, plugins []registry.PluginStatus) error {
 	fmt.Fprintln(w)
-	t := newTable("PLUGIN", "KIND", "RUNS", "SHA256", "GENERATION", "STATE", "BREAKER", "CALLS", "KEPT", "FAILURES", "LAST ERROR")
+	t := term.NewTable("PLUGIN", "KIND", "RUNS", "SHA256", "GENERATION", "STATE", "BREAKER", "CALLS", "KEPT", "FAILURES", "LAST ERROR")
 	for _, p := range plugins {
 		failures := uint64(0)
 		for _, n := range p.Failures {
 			failures += n
 		}
-		t.row(p.Name, p.Kind, p.Plugin, p.SHA256[:min(12, len(p.SHA256))], strconv.Itoa(p.Generation), p.State, p.Breaker,
+		t.Row(p.Name, p.Kind, p.Plugin, p.SHA256[:min(12, len(p.SHA256))], strconv.Itoa(p.Generation), p.State, p.Breaker,
 			strconv.FormatUint(p.Calls, 10), strconv.FormatUint(p.Memoized, 10), strconv.FormatUint(failures, 10), reason(p.Name, p.Problem()))
 	}
-	return t.print(w)
+	return t.Print(w)
 }

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 const oddServices = `services:
@@ -14,9 +16,9 @@ const oddServices = `services:
 `
 
 func TestWhatIsLeftOutIsSeenByOperatorsOnly(t *testing.T) {
-	s := startServe(t, "--config", files(t, "edgecache.yaml", twoPorts+"registries: [{name: files, type: file, path: DIR/services.yaml, warm: all}]\n",
+	s := startServe(t, "--config", testkit.Files(t, "edgecache.yaml", twoPorts+"registries: [{name: files, type: file, path: DIR/services.yaml, warm: all}]\n",
 		"services.yaml", oddServices))
-	waitUntil(t, "ready", func() bool { status, _ := s.request("GET", s.data+"/readyz"); return status == 200 })
+	testkit.Until(t, "ready", func() bool { status, _ := s.request("GET", s.data+"/readyz"); return status == 200 })
 	for name, want := range map[string]string{"web": "10.0.0.1:8080", "db": "10.0.0.5:5432", "cart": "10.0.0.6:80"} {
 		if status, body := s.request("GET", s.data+"/v1/services/"+name+"?view=addresses"); status != 200 || strings.TrimSpace(body) != want {
 			t.Errorf("%s: %d %q, want %s", name, status, body, want)
@@ -37,11 +39,11 @@ func TestWhatIsLeftOutIsSeenByOperatorsOnly(t *testing.T) {
 }
 
 func TestABrokenInstanceIsSeenThoughNothingElseChanged(t *testing.T) {
-	config := files(t, "edgecache.yaml", twoPorts+"registries: [{name: files, type: file, path: DIR/services.yaml}]\n", "services.yaml", "services: []")
+	config := testkit.Files(t, "edgecache.yaml", twoPorts+"registries: [{name: files, type: file, path: DIR/services.yaml}]\n", "services.yaml", "services: []")
 	services := filepath.Join(filepath.Dir(config), "services.yaml")
 	put := func(more string) {
 		t.Helper()
-		writeFile(t, services+".new", "services: [{name: web, instances: [{address: 10.0.9.1, port: 80}"+more+"]}]")
+		testkit.WriteFile(t, services+".new", "services: [{name: web, instances: [{address: 10.0.9.1, port: 80}"+more+"]}]")
 		if err := os.Rename(services+".new", services); err != nil {
 			t.Fatal(err)
 		}
@@ -57,7 +59,7 @@ func TestABrokenInstanceIsSeenThoughNothingElseChanged(t *testing.T) {
 		if status, body := s.request("GET", s.data+"/v1/services/web"); status != 200 || !strings.Contains(body, "10.0.9.1") {
 			t.Fatalf("%d %s", status, body)
 		}
-		waitUntil(t, "left out: "+row.metric, func() bool {
+		testkit.Until(t, "left out: "+row.metric, func() bool {
 			_, metrics := s.request("GET", s.base+"/metrics")
 			_, ready := s.request("GET", s.data+"/readyz")
 			return strings.Contains(metrics, `edgecache_registry_left_out{registry="files"} `+row.metric) &&

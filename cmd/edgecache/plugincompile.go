@@ -5,17 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"runtime"
 	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/plugins/guest"
 )
 
@@ -30,16 +27,6 @@ const (
 // compileCommandName is the name of the command that the node runs as a child
 // process.
 const compileCommandName = "plugin-compile"
-
-// pluginOptions returns options with which a child process compiles the
-// modules. If the node has a data directory, the results are kept there.
-func pluginOptions(cfg *Config, log *slog.Logger) plugins.HostOptions {
-	o := plugins.HostOptions{Options: cfg.Plugins, Logger: log, Compile: compileInChild}
-	if cfg.Node.DataDir != "" {
-		o.Dir, o.Values = filepath.Join(cfg.Node.DataDir, "plugins"), filepath.Join(cfg.Node.DataDir, "plugin-values")
-	}
-	return o
-}
 
 // compileInChild is a [guest.Compiler] that runs this program in a child
 // process.

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/internal/term"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -51,7 +52,7 @@ func refreshCommand(g *globals) *cobra.Command {
 // for kind mcp if there are any.
 func (g *globals) refreshKind(cmd *cobra.Command, c *client.Client, sel client.Selectors, names []string, kind registry.Kind, timeout time.Duration) error {
 	if _, err := registry.ParseKind(string(kind)); err != nil {
-		return usageError(cmd, fmt.Errorf("--%w", err))
+		return term.Usage(cmd, fmt.Errorf("--%w", err))
 	}
 	all, err := c.Registries(cmd.Context())
 	if err != nil {
@@ -106,7 +107,7 @@ func (g *globals) printReport(r registry.Report, columns []string) error {
 	case r.Running:
 		outcome = &exitError{code: exitUnconfirmed, err: fmt.Errorf("refresh %s is still running and continues on the node", r.ID)}
 	case counts["failed"] > 0:
-		outcome = fmt.Errorf("refresh: %d of %s failed; what was known of them is kept", counts["failed"], plural(len(r.Services), "service"))
+		outcome = fmt.Errorf("refresh: %d of %s failed; what was known of them is kept", counts["failed"], term.Plural(len(r.Services), "service"))
 	}
 	if g.output == "json" {
 		if r.Services == nil {
@@ -118,7 +119,7 @@ func (g *globals) printReport(r registry.Report, columns []string) error {
 	slices.SortStableFunc(rows, func(a, b registry.ReportItem) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Registry, b.Registry))
 	})
-	t := newTable(columns...)
+	t := term.NewTable(columns...)
 	for _, s := range rows {
 		retries := ""
 		if s.Retries > 0 {
@@ -128,12 +129,12 @@ func (g *globals) printReport(r registry.Report, columns []string) error {
 		if columns[0] == serverReport[0] {
 			cells = []string{s.Name, s.Result, s.Transport}
 		}
-		t.row(append(cells, milliseconds(s.ElapsedMS), retries, reason(s.Registry, s.Error))...)
+		t.Row(append(cells, term.Milliseconds(s.ElapsedMS), retries, reason(s.Registry, s.Error))...)
 	}
-	if err := t.print(g.stdout); err != nil {
+	if err := t.Print(g.stdout); err != nil {
 		return err
 	}
-	summary := plural(len(rows), "service") + " in " + milliseconds(r.ElapsedMS)
+	summary := term.Plural(len(rows), "service") + " in " + term.Milliseconds(r.ElapsedMS)
 	for _, result := range []string{"changed", "unchanged", "absent", "kept", "failed"} {
 		if n := counts[result]; n > 0 {
 			summary += fmt.Sprintf(", %d %s", n, result)

@@ -10,6 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/edgecache/edgecache/internal/node"
+	"github.com/edgecache/edgecache/internal/plugincmd"
+	"github.com/edgecache/edgecache/internal/term"
 	"github.com/edgecache/edgecache/textfile"
 )
 
@@ -37,7 +40,7 @@ func rootCommand(g *globals) *cobra.Command {
 		Short:         "A clustered edge cache for registry lookups",
 		SilenceErrors: true,
 		SilenceUsage:  true,
-		Args:          usageArgs(noCommand),
+		Args:          term.Args(noCommand),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if printVersion {
 				return g.printVersion()
@@ -50,8 +53,8 @@ func rootCommand(g *globals) *cobra.Command {
 	root.Flags().BoolVarP(&printVersion, "version", "v", false, "version for edgecache")
 	root.SetOut(g.stdout)
 	root.SetErr(g.stderr)
-	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error { return usageError(cmd, err) })
-	root.AddCommand(serveCommand(g), checkCommand(g), doctorCommand(g), pluginCommand(g), compileCommand(), versionCommand(g), auditCommand(g), demoCommand(g))
+	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error { return term.Usage(cmd, err) })
+	root.AddCommand(serveCommand(g), checkCommand(g), doctorCommand(g), plugincmd.Command(g.stdout, g.stderr), compileCommand(), versionCommand(g), auditCommand(g), demoCommand(g))
 	for _, c := range clientCommands(g) {
 		g.clientFlags(c)
 		root.AddCommand(c)
@@ -89,7 +92,7 @@ func (g *globals) clientFlags(c *cobra.Command) {
 		return nil
 	}
 	if c.Args != nil {
-		c.Args = usageArgs(c.Args)
+		c.Args = term.Args(c.Args)
 	}
 }
 
@@ -104,9 +107,9 @@ func (g *globals) warnOfToken(address, key string) {
 // resolve completes the client flags from the environment and from files.
 func (g *globals) resolve(cmd *cobra.Command) error {
 	if !slices.Contains(outputs, g.output) {
-		return usageError(cmd, fmt.Errorf("--output %s: table or json expected", g.output))
+		return term.Usage(cmd, fmt.Errorf("--output %s: table or json expected", g.output))
 	}
-	g.token = withoutCR(os.Getenv("EDGECACHE_TOKEN"))
+	g.token = node.WithoutCR(os.Getenv("EDGECACHE_TOKEN"))
 	if g.tokenFile != "" {
 		token, err := textfile.ReadSecret(g.tokenFile)
 		if err != nil {
@@ -114,16 +117,11 @@ func (g *globals) resolve(cmd *cobra.Command) error {
 		}
 		g.token = token
 	}
-	g.address = strings.TrimRight(cmp.Or(g.address, withoutCR(os.Getenv("EDGECACHE_ADDR")), defaultAddress), "/")
+	g.address = strings.TrimRight(cmp.Or(g.address, node.WithoutCR(os.Getenv("EDGECACHE_ADDR")), defaultAddress), "/")
 	if !strings.Contains(g.address, "://") {
 		g.address = g.scheme(g.address) + "://" + g.address
 	}
 	return nil
-}
-
-// usageError returns an error for a mistake in the command line.
-func usageError(cmd *cobra.Command, err error) error {
-	return &exitError{code: exitUsage, err: fmt.Errorf("%w; see %s --help", err, cmd.CommandPath())}
 }
 
 // noArguments returns an error if there is an argument. For `serve` and
@@ -138,11 +136,10 @@ func noArguments(cmd *cobra.Command, args []string) error {
 	return fmt.Errorf("%q: no argument expected", args[0])
 }
 
-func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
-	return func(cmd *cobra.Command, args []string) error {
-		if err := check(cmd, args); err != nil {
-			return usageError(cmd, err)
-		}
-		return nil
+// clientCommands returns the commands that ask a running node.
+func clientCommands(g *globals) []*cobra.Command {
+	return []*cobra.Command{
+		getCommand(g), listCommand(g), toolsCommand(g), watchCommand(g), invalidateCommand(g), refreshCommand(g),
+		membersCommand(g), forgetCommand(g), keyringCommand(g), statusCommand(g), topCommand(g), loadCommand(g),
 	}
 }

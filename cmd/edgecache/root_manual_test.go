@@ -2,8 +2,6 @@ package main
 
 import (
 	"maps"
-	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -19,65 +17,8 @@ import (
 	"github.com/edgecache/edgecache/http/face"
 	"github.com/edgecache/edgecache/http/mcp"
 	"github.com/edgecache/edgecache/http/prometheus"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
-
-// manualRows returns the rows of all tables on a page of the manual that have
-// this heading.
-func manualRows(t *testing.T, page, heading string) (rows [][]string) {
-	t.Helper()
-	text, err := os.ReadFile("../../docs/" + page)
-	if err != nil {
-		t.Fatal(err)
-	}
-	inside := false
-	for line := range strings.Lines(string(text)) {
-		switch line = strings.TrimSpace(line); {
-		case !strings.HasPrefix(line, "|"):
-			inside = false
-		case line == heading:
-			inside = true
-		case inside && !strings.HasPrefix(line, "|---"):
-			cells := strings.Split(strings.ReplaceAll(strings.Trim(line, "|"), `\|`, "¦"), "|")
-			for i := range cells {
-				cells[i] = strings.ReplaceAll(strings.TrimSpace(cells[i]), "¦", "|")
-			}
-			rows = append(rows, cells)
-		}
-	}
-	if len(rows) == 0 {
-		t.Fatalf("docs/%s has no table %q", page, heading)
-	}
-	return rows
-}
-
-var codeSpan = regexp.MustCompile("`([^`]+)`")
-
-// codeSpans returns the texts between backquotes in a cell.
-func codeSpans(cell string) (spans []string) {
-	for _, found := range codeSpan.FindAllStringSubmatch(cell, -1) {
-		spans = append(spans, found[1])
-	}
-	return spans
-}
-
-// sameWords reports words that only the program has, and words that only the
-// manual has.
-func sameWords(t *testing.T, what string, program, manual []string) {
-	t.Helper()
-	for _, word := range program {
-		if !slices.Contains(manual, word) {
-			t.Errorf("the manual lacks %s %s", what, word)
-		}
-	}
-	for i, word := range manual {
-		if !slices.Contains(program, word) {
-			t.Errorf("the manual has %s %s, which does not exist", what, word)
-		}
-		if slices.Contains(manual[:i], word) {
-			t.Errorf("the manual has %s %s twice", what, word)
-		}
-	}
-}
 
 const (
 	commandTable = "| command | meaning |"
@@ -119,27 +60,27 @@ func TestTheManualHasEveryCommandAndFlag(t *testing.T) {
 
 	var namedCommands, namedFlags []string
 	for _, page := range []string{"reference/api.md", "reference/configuration.md"} {
-		for _, row := range manualRows(t, page, commandTable) {
-			for _, span := range codeSpans(row[0]) {
+		for _, row := range testkit.ManualRows(t, page, commandTable) {
+			for _, span := range testkit.CodeSpans(row[0]) {
 				namedCommands = append(namedCommands, withoutArguments(span))
 			}
 		}
-		for _, row := range manualRows(t, page, flagTable) {
-			of := codeSpans(row[1])
+		for _, row := range testkit.ManualRows(t, page, flagTable) {
+			of := testkit.CodeSpans(row[1])
 			if row[1] == allClients {
 				for _, c := range clients {
 					of = append(of, c.Name())
 				}
 			}
-			for _, flag := range codeSpans(row[0]) {
+			for _, flag := range testkit.CodeSpans(row[0]) {
 				for _, command := range of {
 					namedFlags = append(namedFlags, command+" "+flag)
 				}
 			}
 		}
 	}
-	sameWords(t, "the command", commands, namedCommands)
-	sameWords(t, "the flag", flags, namedFlags)
+	testkit.SameWords(t, "the command", commands, namedCommands)
+	testkit.SameWords(t, "the flag", flags, namedFlags)
 }
 
 // withoutArguments returns the name of a command. Its arguments are in capitals
@@ -173,25 +114,25 @@ func TestTheManualHasEveryRoute(t *testing.T) {
 		}
 	}
 	var data, admin []string
-	for _, row := range manualRows(t, "reference/api.md", "| request | answer |") {
-		data = append(data, codeSpans(row[0])...)
+	for _, row := range testkit.ManualRows(t, "reference/api.md", "| request | answer |") {
+		data = append(data, testkit.CodeSpans(row[0])...)
 	}
-	for _, row := range manualRows(t, "reference/api.md", "| request | scope | answer |") {
-		for _, route := range codeSpans(row[0]) {
-			admin = append(admin, route+" "+strings.Join(codeSpans(row[1]), " "))
+	for _, row := range testkit.ManualRows(t, "reference/api.md", "| request | scope | answer |") {
+		for _, route := range testkit.CodeSpans(row[0]) {
+			admin = append(admin, route+" "+strings.Join(testkit.CodeSpans(row[1]), " "))
 		}
 	}
-	sameWords(t, "the data port's", program[false], data)
-	sameWords(t, "the admin port's", program[true], admin)
+	testkit.SameWords(t, "the data port's", program[false], data)
+	testkit.SameWords(t, "the admin port's", program[true], admin)
 }
 
 // TestTheManualHasEveryRouteOfOtherProtocols compares the routes of the faces
 // with docs/openapi.yaml, and that with the table of the manual.
 func TestTheManualHasEveryRouteOfOtherProtocols(t *testing.T) {
 	manual := map[string][]string{}
-	for _, row := range manualRows(t, "reference/api.md", "| request | protocol | answer |") {
-		of := codeSpans(row[1])[0]
-		manual[of] = append(manual[of], codeSpans(row[0])...)
+	for _, row := range testkit.ManualRows(t, "reference/api.md", "| request | protocol | answer |") {
+		of := testkit.CodeSpans(row[1])[0]
+		manual[of] = append(manual[of], testkit.CodeSpans(row[0])...)
 	}
 	var names []string
 	for _, f := range []face.Face{a2a.Face(), catalog.Face(), consul.New(consul.Options{}), mcp.New(""), prometheus.Face()} {
@@ -204,7 +145,7 @@ func TestTheManualHasEveryRouteOfOtherProtocols(t *testing.T) {
 		for _, p := range spec.Paths {
 			declared = append(declared, "GET "+p.Template)
 		}
-		sameWords(t, "the route of "+f.Name, declared, manual[f.Name])
+		testkit.SameWords(t, "the route of "+f.Name, declared, manual[f.Name])
 		for _, r := range f.Routes {
 			// The face of MCP registries divides the rest of a path itself, and has
 			// the same routes under /v0.
@@ -216,7 +157,7 @@ func TestTheManualHasEveryRouteOfOtherProtocols(t *testing.T) {
 			}
 		}
 	}
-	sameWords(t, "the protocol", httpd.FaceNames, names)
+	testkit.SameWords(t, "the protocol", httpd.FaceNames, names)
 }
 
 // TestTheManualHasEveryFieldAndError compares more tables with
@@ -231,26 +172,26 @@ func TestTheManualHasEveryFieldAndError(t *testing.T) {
 		return components[schema].(map[string]any)["properties"].(map[string]any)
 	}
 	first := func(heading string) (words []string) {
-		for _, row := range manualRows(t, "reference/api.md", heading) {
-			words = append(words, codeSpans(row[0])...)
+		for _, row := range testkit.ManualRows(t, "reference/api.md", heading) {
+			words = append(words, testkit.CodeSpans(row[0])...)
 		}
 		return words
 	}
 	for _, schema := range []string{"Service", "Instance", "Endpoint", "Version"} {
 		program := slices.Collect(maps.Keys(properties(schema)))
-		sameWords(t, "the field of "+schema, program, first("| "+strings.ToLower(schema)+" | meaning |"))
+		testkit.SameWords(t, "the field of "+schema, program, first("| "+strings.ToLower(schema)+" | meaning |"))
 	}
 	var errs, parameters []string
 	for _, word := range properties("Problem")["type"].(map[string]any)["enum"].([]any) {
 		errs = append(errs, strings.TrimPrefix(word.(string), "urn:edgecache:"))
 	}
-	sameWords(t, "the error", errs, first("| type | status | meaning |"))
+	testkit.SameWords(t, "the error", errs, first("| type | status | meaning |"))
 	for _, p := range spec.Parameters(spec.Find("/v1/services/web").Operation("GET")) {
 		if p["in"] == "query" {
 			parameters = append(parameters, p["name"].(string))
 		}
 	}
-	sameWords(t, "the parameter", parameters, first("| parameter | selects |"))
+	testkit.SameWords(t, "the parameter", parameters, first("| parameter | selects |"))
 }
 
 // scopesOf returns the scopes that allow an operation, apart from admin.

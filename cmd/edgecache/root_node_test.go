@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -14,6 +15,8 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/internal/node"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 const twoServices = `services:
@@ -42,36 +45,36 @@ registries: [{name: files, type: file, path: %s, warm: all}]
 func realNode(t *testing.T) (admin, path string) {
 	t.Helper()
 	path = filepath.Join(t.TempDir(), "services.yaml")
-	writeFile(t, path, twoServices)
+	testkit.WriteFile(t, path, twoServices)
 	return runNode(t, fmt.Sprintf(nodeText, t.TempDir(), path), nil), path
 }
 
 // runNode runs a node until the test ends, and returns the URL of its admin
 // port. change may edit the configuration, or be nil.
-func runNode(t testing.TB, text string, change func(*Config)) (admin string) {
+func runNode(t testing.TB, text string, change func(*node.Config)) (admin string) {
 	t.Helper()
 	checkLeaks := leaks(t)
-	cfg, _, err := configSource{}.parse([]byte(text))
+	cfg, _, err := node.Source{}.Parse([]byte(text))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if change != nil {
 		change(cfg)
 	}
-	n, err := newNode(cfg, configSource{}, newLogHandler(io.Discard, cfg.Log))
+	n, err := node.New(cfg, node.Options{Version: version(), Compile: compileInChild})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if err := n.close(); err != nil {
+		if err := n.Close(); err != nil {
 			t.Errorf("close: %v", err)
 		}
 		checkLeaks()
 	})
-	if err := n.open(); err != nil {
+	if err := n.Open(); err != nil {
 		t.Fatal(err)
 	}
-	return "http://" + n.server.AdminAddr()
+	return "http://" + n.Addrs().Admin
 }
 
 // leaks returns a function that fails the test if there are goroutines that do
@@ -86,34 +89,6 @@ func leaks(t testing.TB) func() {
 		}
 		goleak.VerifyNone(t, before, goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1"),
 			goleak.IgnoreAnyFunction("github.com/hashicorp/memberlist.(*Memberlist).probeNode"))
-	}
-}
-
-// writeFile replaces a file in one step, as editors do.
-func writeFile(t testing.TB, path, text string) {
-	t.Helper()
-	if err := os.WriteFile(path+".new", []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Rename(path+".new", path); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// eventually calls look until it returns "". The test fails if that takes too
-// long.
-func eventually(t *testing.T, look func() string) {
-	t.Helper()
-	deadline := time.Now().Add(time.Minute)
-	for {
-		wrong := look()
-		if wrong == "" {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatal(wrong)
-		}
-		<-time.After(10 * time.Millisecond)
 	}
 }
 
@@ -170,7 +145,7 @@ func TestWatchSeesAFileChange(t *testing.T) {
 	out := &cancelAt{text: "+web-3", cancel: cancel}
 	changed := make(chan struct{})
 	out.on = map[string]func(){"changes follow": func() {
-		writeFile(t, path, strings.ReplaceAll(twoServices, "web-1", "web-3"))
+		testkit.WriteFile(t, path, strings.ReplaceAll(twoServices, "web-1", "web-3"))
 		close(changed)
 	}}
 	if code := run(ctx, []string{"watch", "--prefix", "", "--address", admin}, out, io.Discard); code != 0 {
@@ -205,7 +180,7 @@ func TestGetWaitsForAServiceToAppear(t *testing.T) {
 		code, out, errs := command(t, admin, "get", "later", "--wait", "20s", "-o", "json")
 		done <- result{code, out, errs}
 	}()
-	writeFile(t, path, twoServices+"  - name: later\n    instances: [{id: later-1, address: 10.0.0.9, port: 1}]\n")
+	testkit.WriteFile(t, path, twoServices+"  - name: later\n    instances: [{id: later-1, address: 10.0.0.9, port: 1}]\n")
 	r := <-done
 	var got struct{ Name string }
 	if err := json.Unmarshal([]byte(r.out), &got); err != nil || r.code != 0 || got.Name != "later" {
@@ -255,8 +230,19 @@ func TestTheClientAgainstARealNode(t *testing.T) {
 	if same, err := c.Wait(ctx, "web", client.Query{}, web.Index, 50*time.Millisecond); err != nil || same.Index != web.Index {
 		t.Errorf("Wait without a change = %+v, %v", same, err)
 	}
-	writeFile(t, path, strings.ReplaceAll(twoServices, "web-1", "web-7"))
+	testkit.WriteFile(t, path, strings.ReplaceAll(twoServices, "web-1", "web-7"))
 	if next, err := c.Wait(ctx, "web", client.Query{}, web.Index, 10*time.Second); err != nil || next.Index == web.Index || next.Instances[0].ID != "web-7" {
 		t.Errorf("Wait over a change = %+v, %v", next, err)
 	}
+}
+
+// eventually waits until look finds nothing wrong, and returns "".
+func eventually(t *testing.T, look func() string) {
+	t.Helper()
+	testkit.Eventually(t, "as expected", func() error {
+		if wrong := look(); wrong != "" {
+			return errors.New(wrong)
+		}
+		return nil
+	})
 }

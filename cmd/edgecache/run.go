@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+
+	"github.com/edgecache/edgecache/internal/term"
 )
 
 // These are the exit codes.
@@ -35,8 +37,8 @@ func (e *exitError) Unwrap() error { return e.err }
 
 // run runs a command until it ends or ctx does, and returns the exit code.
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
-	out, errs := &quotingWriter{w: stdout}, &quotingWriter{w: stderr}
-	defer func() { _ = errors.Join(out.flush(), errs.flush()) }() // nobody is left who could be told of an error
+	out, errs := &term.QuotingWriter{W: stdout}, &term.QuotingWriter{W: stderr}
+	defer func() { _ = errors.Join(out.Flush(), errs.Flush()) }() // nobody is left who could be told of an error
 	root := rootCommand(&globals{stdout: out, stderr: errs, unquoted: stdout})
 	root.SetArgs(args)
 	err := root.ExecuteContext(ctx)
@@ -46,6 +48,9 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	exit, coded := errors.AsType[*exitError](err)
 	if !coded {
 		exit = &exitError{code: exitFailed, err: err}
+	}
+	if _, usage := errors.AsType[*term.UsageError](err); usage {
+		exit.code = exitUsage
 	}
 	if exit.err != nil {
 		fmt.Fprintln(errs, "edgecache:", exit.err)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/http/apitest"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 const contractConfig = twoPorts + `
@@ -34,8 +35,8 @@ func TestServedAnswersAreAsDescribed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := startServe(t, "--config", files(t, "edgecache.yaml", strings.Replace(contractConfig, "GONE", deadURL(t), 1), "web.yaml", contractServices))
-	waitUntil(t, "ready", func() bool { status, _ := s.request("GET", s.data+"/readyz"); return status == 200 })
+	s := startServe(t, "--config", testkit.Files(t, "edgecache.yaml", strings.Replace(contractConfig, "GONE", deadURL(t), 1), "web.yaml", contractServices))
+	testkit.Until(t, "ready", func() bool { status, _ := s.request("GET", s.data+"/readyz"); return status == 200 })
 	index, etag := "", ""
 	for _, c := range []struct {
 		target string // on the admin port, which has all routes

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/internal/term"
 )
 
 func toolsCommand(g *globals) *cobra.Command {
@@ -40,26 +41,26 @@ func (g *globals) tools(cmd *cobra.Command, c *client.Client, q client.ToolsQuer
 		return g.printJSON(all)
 	}
 	found := 0
-	t := newTable("TOOL", "SERVER", "STATE", "AGE", "DESCRIPTION")
+	t := term.NewTable("TOOL", "SERVER", "STATE", "AGE", "DESCRIPTION")
 	for _, s := range all.Servers {
 		age := ""
 		if s.State != "unknown" {
-			age = short(s.Age())
+			age = term.Short(s.Age())
 		}
 		if len(s.Tools) == 0 {
-			t.row("", s.Name, s.State, age, reasonForNone(s))
+			t.Row("", s.Name, s.State, age, reasonForNone(s))
 		}
 		for _, tool := range s.Tools {
 			found++
-			t.row(tool.Name, s.Name, s.State, age, firstLine(tool))
+			t.Row(tool.Name, s.Name, s.State, age, firstLine(tool))
 		}
 	}
-	if err := t.print(g.stdout); err != nil {
+	if err := t.Print(g.stdout); err != nil {
 		return err
 	}
-	note := plural(found, "tool") + " of " + plural(len(all.Servers), "server")
+	note := term.Plural(found, "tool") + " of " + term.Plural(len(all.Servers), "server")
 	if all.Unknown > 0 {
-		note += fmt.Sprintf("; %s may have others: not answered yet, or private", plural(all.Unknown, "server"))
+		note += fmt.Sprintf("; %s may have others: not answered yet, or private", term.Plural(all.Unknown, "server"))
 	}
 	if !all.Complete {
 		note += "; not complete: the node may not know all servers yet"
@@ -85,5 +86,5 @@ func firstLine(t client.Tool) string {
 	if line == "" {
 		line = t.Title
 	}
-	return clip(line, 100)
+	return term.Clip(line, 100)
 }

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // toolsText is the configuration of a node with a catalogue of MCP servers, and
@@ -47,7 +49,7 @@ func weatherServer(t *testing.T) string {
 func TestToolsOfACatalogueAreFound(t *testing.T) {
 	url := weatherServer(t)
 	catalogue := t.TempDir() + "/servers.yaml"
-	writeFile(t, catalogue, fmt.Sprintf(`services:
+	testkit.WriteFile(t, catalogue, fmt.Sprintf(`services:
   - {name: io.github.x/weather, instances: [{id: remote, protocol: streamable-http, url: "%s/mcp"}]}
   - {name: io.github.x/payroll, instances: [{id: remote, protocol: streamable-http, url: "%s/closed"}]}
 `, url, url))
@@ -85,14 +87,5 @@ func TestToolsOfACatalogueAreFound(t *testing.T) {
 	}
 	if wrong := holds(ask("get", "io.github.x/weather", "--view", "document", "--kind", "tools"), `"tools":[{`, `"inputSchema"`); wrong != "" {
 		t.Error(wrong)
-	}
-}
-
-func TestToolsNeedARegistryOfMCPServers(t *testing.T) {
-	for from, want := range map[string]string{"nobody": `there is no registry "nobody"`, "services": `"services" serves kind service`} {
-		text := "registries:\n  - {name: services, type: file, path: x.yaml}\n  - {name: tools, type: tools, from: " + from + "}\n"
-		if _, _, err := (configSource{}).parse([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("from: %s: %v, want %q", from, err, want)
-		}
 	}
 }

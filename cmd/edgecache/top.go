@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -16,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/internal/term"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -35,12 +35,12 @@ func topCommand(g *globals) *cobra.Command {
 		Args:  noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if interval < 100*time.Millisecond {
-				return usageError(cmd, fmt.Errorf("--interval %s: 100ms or more expected", interval))
+				return term.Usage(cmd, fmt.Errorf("--interval %s: 100ms or more expected", interval))
 			}
 			if rows < 0 {
-				return usageError(cmd, fmt.Errorf("--rows %d: 0 or more expected", rows))
+				return term.Usage(cmd, fmt.Errorf("--rows %d: 0 or more expected", rows))
 			}
-			live := !once && g.output == "table" && isTerminal(g.unquoted)
+			live := !once && g.output == "table" && term.IsTerminal(g.unquoted)
 			if live && !cmd.Flags().Changed("rows") {
 				rows = asManyAsFit
 			}
@@ -83,7 +83,7 @@ func (g *globals) entriesShown(rows int) int {
 	if rows != asManyAsFit {
 		return rows
 	}
-	_, height := terminalSize(g.unquoted)
+	_, height := term.Size(g.unquoted)
 	return cmp.Or(height, defaultRows)
 }
 
@@ -167,8 +167,8 @@ func (g *globals) printFrame(f topFrame, live bool) error {
 	if g.output == "json" {
 		return json.NewEncoder(g.stdout).Encode(f)
 	}
-	b := &pane{}
-	b.columns, b.rows = terminalSize(g.unquoted)
+	b := &term.Pane{}
+	b.Columns, b.Rows = term.Size(g.unquoted)
 	if err := f.write(b); err != nil {
 		return err
 	}
@@ -178,7 +178,7 @@ func (g *globals) printFrame(f topFrame, live bool) error {
 	}
 	// Each line overwrites the old one. If the screen were cleared first, it
 	// would flicker.
-	text := string(quote([]byte(b.visible()), isObeyed))
+	text := term.Quote(b.Visible())
 	_, err := io.WriteString(g.unquoted, "\x1b[H"+strings.ReplaceAll(text, "\n", "\x1b[K\n")+"\x1b[J")
 	return err
 }
@@ -190,46 +190,20 @@ func (f *topFrame) write(w io.Writer) error {
 	if err := printRegistries(w, f.Registries); err != nil {
 		return err
 	}
-	t := newTable("NAME", "REGISTRY", "STATE", "TIER", "AGE", "TTL", "BYTES", "HITS", "HITS/S")
+	t := term.NewTable("NAME", "REGISTRY", "STATE", "TIER", "AGE", "TTL", "BYTES", "HITS", "HITS/S")
 	for _, e := range f.Entries {
-		t.row(clip(e.Name, 40), e.Registry, e.State, e.Tier, short(time.Duration(e.AgeMS)*time.Millisecond),
-			short(time.Duration(e.TTLMS)*time.Millisecond), bytesText(uint64(max(e.Bytes, 0))),
+		t.Row(term.Clip(e.Name, 40), e.Registry, e.State, e.Tier, term.Short(time.Duration(e.AgeMS)*time.Millisecond),
+			term.Short(time.Duration(e.TTLMS)*time.Millisecond), term.Bytes(uint64(max(e.Bytes, 0))),
 			strconv.FormatUint(e.Hits, 10), rateText(e.Rate))
 	}
 	fmt.Fprintln(w)
-	if err := t.print(w); err != nil {
+	if err := t.Print(w); err != nil {
 		return err
 	}
 	if f.Truncated {
 		fmt.Fprintf(w, "(the busiest of the first %d entries)\n", maxTopEntries)
 	}
 	return nil
-}
-
-// A pane is a buffer with the size of a terminal, or of a part of one. 0 means
-// any size.
-type pane struct {
-	bytes.Buffer
-	columns, rows int
-}
-
-func (p *pane) size() (columns, rows int) { return p.columns, p.rows }
-
-// visible returns the text that fits on the terminal. It leaves out the last
-// row, where the cursor is.
-func (p *pane) visible() string {
-	lines := strings.SplitAfter(p.String(), "\n")
-	if p.rows > 0 {
-		lines = lines[:min(len(lines), p.rows-1)]
-	}
-	if p.columns > 0 {
-		for i, line := range lines {
-			if text := strings.TrimSuffix(line, "\n"); textWidth(text) > p.columns {
-				lines[i] = cutWidth(text, p.columns) + "\n"
-			}
-		}
-	}
-	return strings.Join(lines, "")
 }
 
 // rateText returns a rate per second as text: 0, 0.4, 12, 3400.

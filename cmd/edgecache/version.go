@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/edgecache/edgecache/internal/term"
 )
 
 // release is set by the linker in released builds.
@@ -55,7 +57,7 @@ func versionCommand(g *globals) *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
 		Short: "Print the version",
-		Args:  usageArgs(noArguments),
+		Args:  term.Args(noArguments),
 		RunE:  func(*cobra.Command, []string) error { return g.printVersion() },
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/internal/term"
 )
 
 func watchCommand(g *globals) *cobra.Command {
@@ -30,7 +31,7 @@ func watchCommand(g *globals) *cobra.Command {
 				q.Prefix = &prefix
 			}
 			if len(args) == 0 && q.Prefix == nil {
-				return usageError(cmd, errors.New("a NAME or --prefix expected (--prefix '' is all)"))
+				return term.Usage(cmd, errors.New("a NAME or --prefix expected (--prefix '' is all)"))
 			}
 			return g.watch(cmd.Context(), q)
 		},
@@ -78,9 +79,9 @@ func (g *globals) printEvent(e client.Event, known map[string]*client.Service) e
 	case client.Reset:
 		clear(known)
 	case client.Upsert:
-		text = plural(len(e.Service.Instances), "instance") + difference(known[e.Name], e.Service)
+		text = term.Plural(len(e.Service.Instances), "instance") + difference(known[e.Name], e.Service)
 		if e.Service.Freshness.Stale {
-			text += ", " + freshness(e.Service.Freshness.Age, true)
+			text += ", " + term.Freshness(e.Service.Freshness.Age, true)
 		}
 		known[e.Name] = e.Service
 	case client.Delete:
@@ -88,10 +89,10 @@ func (g *globals) printEvent(e client.Event, known map[string]*client.Service) e
 	case client.Unavailable:
 		text = e.Problem.Error()
 	case client.Synced:
-		text = plural(len(known), "service") + ", changes follow"
+		text = term.Plural(len(known), "service") + ", changes follow"
 	}
 	line := fmt.Sprintf("%s  %-11s  %-20s  %s", time.Now().Format("15:04:05.000"), e.Kind, e.Name, text)
-	_, err := fmt.Fprintln(g.stdout, clean(strings.TrimRight(line, " ")))
+	_, err := fmt.Fprintln(g.stdout, term.Clean(strings.TrimRight(line, " ")))
 	return err
 }
 

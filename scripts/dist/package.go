@@ -63,7 +63,7 @@ func (r *release) contents(b *build) (files.Contents, error) {
 	all := files.Contents{
 		{Source: b.program, Destination: "/usr/bin/edgecache", FileInfo: &files.ContentFileInfo{Mode: 0o755}},
 		{Source: "files/edgecache.yaml", Destination: "/etc/edgecache/edgecache.yaml", Type: files.TypeConfigNoReplace},
-		{Source: filepath.Join(r.repository, "cmd/edgecache/services.sample.yaml"), Destination: "/etc/edgecache/services.yaml", Type: files.TypeConfigNoReplace},
+		{Source: filepath.Join(r.repository, "internal/node/services.sample.yaml"), Destination: "/etc/edgecache/services.yaml", Type: files.TypeConfigNoReplace},
 		{Source: "files/edgecache.service", Destination: "/usr/lib/systemd/system/edgecache.service"},
 		{Source: "files/sysusers.conf", Destination: "/usr/lib/sysusers.d/edgecache.conf"},
 		{Source: filepath.Join(r.repository, "LICENSE"), Destination: doc + "copyright"},

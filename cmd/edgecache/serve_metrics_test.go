@@ -1,0 +1,52 @@
+package main
+
+import (
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
+)
+
+func TestAScrapeShowsEveryMetric(t *testing.T) {
+	config := testkit.Files(t, "edgecache.yaml", twoPorts+"registries: [{name: files, type: file, path: DIR/web.yaml, warm: all}]\n"+
+		"feeds: [{name: changes, type: kafka, address: \"127.0.0.1:1\", topic: changes}]\n"+
+		"filters: ["+brokenFilter("broken", "trap-unreachable", "open")+"]\n", "web.yaml", webFile)
+	s := startServe(t, "--config", config)
+	testkit.Until(t, "a hit", func() bool {
+		_, _ = s.request("GET", s.data+"/v1/services/web")
+		_, body := s.request("GET", s.base+"/metrics")
+		return regexp.MustCompile(`edgecache_cache_lookups_total\{outcome="hit"\} [1-9]`).MatchString(body)
+	})
+	status, body := s.request("GET", s.base+"/metrics")
+	if status != 200 {
+		t.Fatalf("metrics: %d %s", status, body)
+	}
+	for _, row := range testkit.ManualRows(t, "reference/metrics.md", "| name | type | labels | meaning |") {
+		if name := strings.Trim(row[0], "`"); !strings.Contains(body, "\n# TYPE "+name+" ") {
+			t.Errorf("%s is not in the scrape", name)
+		}
+	}
+	for _, path := range []string{"alerts.yaml", "board.json"} {
+		text, err := os.ReadFile("../../deploy/monitoring/" + path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		names := regexp.MustCompile(`\bedgecache_\w+`).FindAllString(string(text), -1)
+		if len(names) < 10 {
+			t.Errorf("%s names only %d metrics", path, len(names))
+		}
+		for _, name := range names {
+			if !strings.Contains(body, "\n"+name+"{") && !strings.Contains(body, "\n"+name+" ") {
+				t.Errorf("%s names %s, which is not in the scrape", path, name)
+			}
+		}
+	}
+	for _, want := range []string{"go_goroutines ", "process_open_fds ", `edgecache_node_info{node="edge-1"`, "edgecache_http_request_seconds_bucket"} {
+		if !strings.Contains(body, want) {
+			t.Errorf("%s is missing", want)
+		}
+	}
+	s.end(0)
+}

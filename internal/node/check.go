@@ -1,0 +1,60 @@
+package node
+
+import (
+	"fmt"
+	"path/filepath"
+
+	"github.com/edgecache/edgecache/gossip"
+)
+
+// Check returns the mistakes in a configuration that only show when a node
+// starts.
+func Check(cfg *Config, o Options) error {
+	n, err := Try(cfg, o)
+	if err != nil {
+		return err
+	}
+	if err := n.Close(); err != nil || !cfg.Clustered() {
+		return err
+	}
+	return cfg.Gossip.Check()
+}
+
+// Try makes a node that the caller closes and never opens. Another one may be
+// running with the same data directory and listeners, so this one has no disk and
+// no cluster. It logs nothing.
+func Try(cfg *Config, o Options) (*Node, error) {
+	tried := *cfg
+	tried.Node.DataDir, tried.Gossip = "", gossip.Defaults()
+	o.Log = nil
+	return New(&tried, o)
+}
+
+// OpenAdapter opens another adapter for a registry, which the node itself does
+// not use. The caller closes it.
+func (n *Node) OpenAdapter(r *RegistryConfig) (Adapter, error) {
+	opened, err := n.buildOne(n.config, r)
+	if err != nil {
+		return nil, err
+	}
+	adapter, ok := opened.Source.(Adapter)
+	if !ok {
+		return nil, fmt.Errorf("registry %s: type %s has no adapter", r.Name, r.Type)
+	}
+	return adapter, nil
+}
+
+// UnwritableDirs returns a warning for each directory of the node to which this
+// user cannot write.
+func (c *Config) UnwritableDirs() (warnings []string) {
+	logs := ""
+	if c.Audit.Path != "" {
+		logs = filepath.Dir(c.Audit.Path)
+	}
+	for _, w := range []string{warnOfDirectory("node.data_dir", c.Node.DataDir), warnOfDirectory("audit.path", logs)} {
+		if w != "" {
+			warnings = append(warnings, w)
+		}
+	}
+	return warnings
+}

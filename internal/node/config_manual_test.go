@@ -1,0 +1,79 @@
+package node
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	httpd "github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/plugins/filter"
+	"github.com/edgecache/edgecache/strictyaml"
+)
+
+// TestTheManualHasEveryKeyWithItsDefault compares the tables of keys in the
+// manual with the configuration. The keys of the types of registries are in
+// docs/connect/registries.md, and those of the types of feeds in docs/connect/feeds.md.
+func TestTheManualHasEveryKeyWithItsDefault(t *testing.T) {
+	program := map[string]string{}
+	add := func(path string, v reflect.Value) {
+		value, err := (&Config{}).valueText(leaf{path: path, value: v})
+		if err != nil {
+			t.Fatal(err)
+		}
+		program[path] = strings.Trim(strings.ReplaceAll(value, `"`, ""), "[]{}")
+		if v.Kind() == reflect.String { // without quotes, because ask contains braces
+			program[path] = value
+		}
+	}
+	entry := func(list string, fields []strictyaml.Field) {
+		for _, f := range fields {
+			if f.Value.Kind() != reflect.Pointer { // otherwise, it is also a key of the section cache
+				add(list+"[]."+f.Key, f.Value)
+			}
+		}
+	}
+	for _, l := range Defaults().leaves() {
+		if l.path != "registries" && l.path != "feeds" && l.path != "filters" {
+			add(l.path, l.value)
+		}
+	}
+	entry("tokens", strictyaml.Fields(reflect.ValueOf(&httpd.Token{}).Elem()))
+	entry("roles", strictyaml.Fields(reflect.ValueOf(&httpd.Role{}).Elem()))
+	filters := filter.Defaults()
+	entry("filters", strictyaml.Fields(reflect.ValueOf(&filters).Elem()))
+	feed := defaultFeed("")
+	entry("feeds", feed.fields())
+	registry := defaultRegistry("", registryType{options: func() any { return nil }}, "")
+	entry("registries", registry.fields())
+
+	manual := map[string]string{}
+	for _, row := range testkit.ManualRows(t, "reference/configuration.md", "| key | default | meaning |") {
+		key := testkit.CodeSpans(row[0])[0]
+		if _, twice := manual[key]; twice {
+			t.Errorf("docs/reference/configuration.md has %s twice", key)
+		}
+		manual[key] = strings.Trim(row[1], "`")
+	}
+	for key, value := range program {
+		if said, ok := manual[key]; !ok {
+			t.Errorf("docs/reference/configuration.md lacks %s", key)
+		} else if said != value {
+			t.Errorf("docs/reference/configuration.md gives %s the default %q, it is %q", key, said, value)
+		}
+	}
+	for key := range manual {
+		if _, ok := program[key]; !ok {
+			t.Errorf("docs/reference/configuration.md has %s, which does not exist", key)
+		}
+	}
+}
+
+func TestTheManualSaysWhatAReloadChanges(t *testing.T) {
+	var manual []string
+	for _, row := range testkit.ManualRows(t, "reference/configuration.md", "| section | keys |") {
+		manual = append(manual, testkit.CodeSpans(row[1])...)
+	}
+	testkit.SameWords(t, "the reloadable key", slices.Clone(liveKeys), manual)
+}

@@ -1,0 +1,335 @@
+package node
+
+import (
+	"io"
+	"math"
+	"net/http"
+	"slices"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/prometheus/common/expfmt"
+
+	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/dns"
+	"github.com/edgecache/edgecache/gossip"
+	httpd "github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A family is one metric, with the function that reads its values from a
+// snapshot.
+type family struct {
+	name   string
+	kind   prometheus.ValueType
+	help   string
+	labels []string
+	read   func(s *snapshot, emit emit)
+}
+
+type emit func(value float64, labels ...string)
+
+// A snapshot has the state of all packages at one scrape.
+type snapshot struct {
+	node       *Node
+	cache      cache.Stats
+	memory     registry.MemoryStatus
+	store      *storeSnapshot // nil: the node has no disk
+	members    []registry.MemberStatus
+	mesh       gossip.MeshStats
+	registries []registry.RegistryStatus
+	feeds      []registry.FeedStatus
+	plugins    []registry.PluginStatus
+	http       httpd.Stats
+	dns        dns.Stats
+	ready      bool
+}
+
+const (
+	counter = prometheus.CounterValue
+	gauge   = prometheus.GaugeValue
+)
+
+// These are the names of the histograms.
+const (
+	requestSeconds = "edgecache_http_request_seconds"
+	delaySeconds   = "edgecache_gossip_delay_seconds"
+)
+
+// families returns all metrics, except for the histograms and those of the Go
+// runtime and the process.
+func families() []family {
+	return slices.Concat(cacheFamilies(), persistFamilies(), storeFamilies(), gossipFamilies(), registryFamilies(), feedFamilies(), pluginFamilies(), httpFamilies(), dnsFamilies(), auditFamilies(), nodeFamilies())
+}
+
+func cacheFamilies() []family {
+	return []family{
+		{"edgecache_cache_lookups_total", counter, "Lookups by outcome.", []string{"outcome"}, func(s *snapshot, e emit) {
+			l := s.cache.Lookups
+			e(float64(l.Hits), "hit")
+			e(float64(l.Stale), "stale")
+			e(float64(l.Misses), "miss")
+			e(float64(l.Negative), "negative")
+			e(float64(l.Errors), "error")
+		}},
+		{"edgecache_cache_fills_total", counter, "Fetches that ended, by result.", []string{"result"}, func(s *snapshot, e emit) {
+			e(max(float64(s.cache.Fills)-float64(s.cache.Unchanged), 0), "answered") // the counters are not read at the same moment
+			e(float64(s.cache.Unchanged), "unchanged")
+			e(float64(s.cache.FillErrors), "failed")
+		}},
+		one("edgecache_cache_late_total", counter, "Calls of registries not made: at their rate they would have come too late.", func(s *snapshot) float64 { return float64(s.cache.Late) }),
+		one("edgecache_cache_refreshes_total", counter, "Fetches begun in the background.", func(s *snapshot) float64 { return float64(s.cache.Refreshes) }),
+		one("edgecache_cache_invalidations_total", counter, "Invalidations applied.", func(s *snapshot) float64 { return float64(s.cache.Invalidations) }),
+		one("edgecache_cache_copies_total", counter, "Copies of entries that peers gave.", func(s *snapshot) float64 { return float64(s.cache.Copied) }),
+		{"edgecache_cache_samples_total", counter, "Answers of peers that were looked at after an invalidation.", []string{"result"}, func(s *snapshot, e emit) {
+			e(float64(s.cache.Verified), "verified")
+			e(float64(s.cache.Violated), "violated")
+		}},
+		one("edgecache_cache_voided_total", counter, "Flights that an invalidation overtook.", func(s *snapshot) float64 { return float64(s.cache.Voided) }),
+		one("edgecache_cache_watch_events_total", counter, "Events of upstream watches.", func(s *snapshot) float64 { return float64(s.cache.WatchEvents) }),
+		one("edgecache_cache_flights", gauge, "Flights under way.", func(s *snapshot) float64 { return float64(s.cache.Flights) }),
+		one("edgecache_cache_watches", gauge, "Upstream watches that run.", func(s *snapshot) float64 { return float64(s.cache.Watches) }),
+		one("edgecache_cache_subscriptions", gauge, "Subscriptions of blocking lookups and watches.", func(s *snapshot) float64 { return float64(s.cache.Subscriptions) }),
+		one("edgecache_cache_position", gauge, "Position of the newest invalidation.", func(s *snapshot) float64 { return float64(s.cache.Position) }),
+		one("edgecache_cache_entries", gauge, "Entries in memory.", func(s *snapshot) float64 { return float64(s.memory.Entries) }),
+		one("edgecache_cache_memory_bytes", gauge, "Bytes of the memory budget in use.", func(s *snapshot) float64 { return float64(s.memory.Bytes) }),
+		one("edgecache_cache_memory_limit_bytes", gauge, "The memory budget.", func(s *snapshot) float64 { return float64(s.memory.Limit) }),
+	}
+}
+
+func registryFamilies() []family {
+	return []family{
+		each("edgecache_registry_up", gauge, "1 while the registry is up.", func(r *registry.RegistryStatus) (float64, bool) {
+			return truth(r.State == "up" || r.State == "degraded"), true
+		}),
+		each("edgecache_registry_breaker_open", gauge, "1 while the breaker is open or half-open.", func(r *registry.RegistryStatus) (float64, bool) {
+			return truth(r.Breaker == "open" || r.Breaker == "half-open"), true
+		}),
+		each("edgecache_registry_calls_total", counter, "Calls to the registry.", func(r *registry.RegistryStatus) (float64, bool) { return float64(r.Calls), true }),
+		each("edgecache_registry_failures_total", counter, "Calls that failed.", func(r *registry.RegistryStatus) (float64, bool) { return float64(r.Failures), true }),
+		each("edgecache_registry_left_out", gauge, "Services of which something cannot be read and is left out.", func(r *registry.RegistryStatus) (float64, bool) {
+			return float64(r.LeftOut), true
+		}),
+		each("edgecache_registry_entries", gauge, "Entries of the registry in memory.", func(r *registry.RegistryStatus) (float64, bool) { return float64(r.Services), true }),
+		each("edgecache_registry_watches", gauge, "Live watches on the registry.", func(r *registry.RegistryStatus) (float64, bool) { return float64(r.Watch.Live), true }),
+		each("edgecache_registry_last_ok_timestamp_seconds", gauge, "When the registry last answered.", func(r *registry.RegistryStatus) (float64, bool) {
+			if r.LastOK == nil {
+				return 0, false
+			}
+			return float64(r.LastOK.UnixMilli()) / 1000, true
+		}),
+	}
+}
+
+func feedFamilies() []family {
+	of := func(name string, kind prometheus.ValueType, help string, value func(*registry.FeedStatus) float64) family {
+		return family{name, kind, help, []string{"feed"}, func(s *snapshot, e emit) {
+			for i := range s.feeds {
+				e(value(&s.feeds[i]), s.feeds[i].Name)
+			}
+		}}
+	}
+	return []family{
+		of("edgecache_feed_following", gauge, "1 while this node follows the feed.", func(f *registry.FeedStatus) float64 { return truth(f.State == "following") }),
+		of("edgecache_feed_down", gauge, "1 while this node should follow the feed and cannot.", func(f *registry.FeedStatus) float64 { return truth(f.State == "down") }),
+		of("edgecache_feed_changes_total", counter, "Changes applied.", func(f *registry.FeedStatus) float64 { return float64(f.Changes) }),
+		of("edgecache_feed_skipped_total", counter, "Messages that fit no mapping.", func(f *registry.FeedStatus) float64 { return float64(f.Skipped) }),
+		of("edgecache_feed_lost_total", counter, "How often the feed could not tell what had changed.", func(f *registry.FeedStatus) float64 { return float64(f.Lost) }),
+		of("edgecache_feed_delay_seconds", gauge, "Age of the last change when it was applied, by its writer's clock.", func(f *registry.FeedStatus) float64 {
+			return float64(f.DelayMS) / 1000
+		}),
+	}
+}
+
+func httpFamilies() []family {
+	return []family{
+		{"edgecache_http_requests_total", counter, "Requests by route and class of status.", []string{"route", "status"}, func(s *snapshot, e emit) {
+			for _, r := range s.http.Requests {
+				e(float64(r.Count), r.Route, strconv.Itoa(r.Status)+"xx")
+			}
+		}},
+		one("edgecache_http_malformed_total", counter, "Requests that could not be read; each ended its connection.", func(s *snapshot) float64 { return float64(s.http.Malformed) }),
+		one("edgecache_http_limited_total", counter, "Requests answered 429.", func(s *snapshot) float64 { return float64(s.http.Limited) }),
+		one("edgecache_http_refused_total", counter, "Connections refused for their number.", func(s *snapshot) float64 { return float64(s.http.Refused) }),
+		one("edgecache_http_panics_total", counter, "Handlers that panicked.", func(s *snapshot) float64 { return float64(s.http.Panics) }),
+		one("edgecache_http_connections", gauge, "Open connections, both ports.", func(s *snapshot) float64 { return float64(s.http.Connections) }),
+		one("edgecache_http_waiters", gauge, "Blocking lookups and watches.", func(s *snapshot) float64 { return float64(s.http.Waiters) }),
+		one("edgecache_http_watches", gauge, "Watches of clients.", func(s *snapshot) float64 { return float64(s.http.Watches) }),
+	}
+}
+
+func dnsFamilies() []family {
+	return []family{
+		{"edgecache_dns_queries_total", counter, "DNS queries.", nil, func(s *snapshot, e emit) { e(float64(s.dns.Queries)) }},
+		{"edgecache_dns_failed_total", counter, "DNS queries answered with SERVFAIL.", nil, func(s *snapshot, e emit) { e(float64(s.dns.Failed)) }},
+		{"edgecache_dns_refused_total", counter, "DNS queries and connections dropped, because too many waited.", nil, func(s *snapshot, e emit) { e(float64(s.dns.Refused)) }},
+	}
+}
+
+func auditFamilies() []family {
+	return []family{
+		one("edgecache_audit_lines_total", counter, "Lines written to the audit log.", func(s *snapshot) float64 { return float64(s.node.audit.Stats().Written) }),
+		one("edgecache_audit_lost_total", counter, "Lines lost, because the disk was full, broken or too slow.", func(s *snapshot) float64 { return float64(s.node.audit.Stats().Lost) }),
+	}
+}
+
+func nodeFamilies() []family {
+	return []family{
+		{"edgecache_node_info", gauge, "Always 1.", []string{"node", "version"}, func(s *snapshot, e emit) { e(1, s.node.options.Name, s.node.version) }},
+		one("edgecache_node_ready", gauge, "1 once the node is ready.", func(s *snapshot) float64 { return truth(s.ready) }),
+		one("edgecache_node_uptime_seconds", gauge, "Time since the start.", func(s *snapshot) float64 { return time.Since(s.node.started).Seconds() }),
+		{"edgecache_node_certificate_end_timestamp_seconds", gauge, "When the certificate of a port ends; +Inf without TLS.", []string{"port"}, func(s *snapshot, e emit) {
+			e(ending(s.http.DataCertificate), "data")
+			e(ending(s.http.AdminCertificate), "admin")
+			peers := time.Time{}
+			if s.node.gossip != nil {
+				peers = s.node.gossip.CertificateEnd()
+			}
+			e(ending(peers), "peers")
+		}},
+		one("edgecache_node_oidc_failing", gauge, "1 while the keys of the OIDC issuer cannot be renewed.", func(s *snapshot) float64 {
+			return truth(s.node.verifier != nil && s.node.verifier.Fault() != "")
+		}),
+		{"edgecache_node_reloads_total", counter, "Reloads of the configuration by result.", []string{"result"}, func(s *snapshot, e emit) {
+			e(float64(s.node.reloads.done.Load()), "done")
+			e(float64(s.node.reloads.refused.Load()), "refused")
+		}},
+	}
+}
+
+// ending returns the Unix time at which something ends; zero: never.
+func ending(at time.Time) float64 {
+	if at.IsZero() {
+		return math.Inf(1)
+	}
+	return float64(at.Unix())
+}
+
+// reloads counts reloads by result.
+type reloads struct{ done, refused atomic.Uint64 }
+
+// one returns a metric that has a single value.
+func one(name string, kind prometheus.ValueType, help string, value func(*snapshot) float64) family {
+	return family{name, kind, help, nil, func(s *snapshot, e emit) { e(value(s)) }}
+}
+
+// each returns a metric that has a value for each registry.
+func each(name string, kind prometheus.ValueType, help string, value func(*registry.RegistryStatus) (float64, bool)) family {
+	return family{name, kind, help, []string{"registry"}, func(s *snapshot, e emit) {
+		for i := range s.registries {
+			if v, ok := value(&s.registries[i]); ok {
+				e(v, s.registries[i].Name)
+			}
+		}
+	}}
+}
+
+func truth(b bool) float64 {
+	if b {
+		return 1
+	}
+	return 0
+}
+
+// A metrics is a Prometheus collector, which reads the statistics of all
+// packages.
+type metrics struct {
+	node     *Node
+	families []family
+	descs    []*prometheus.Desc
+	latency  *prometheus.Desc
+	delay    *prometheus.Desc
+	gatherer *prometheus.Registry
+}
+
+func newMetrics(n *Node) *metrics {
+	m := &metrics{node: n, families: families(), gatherer: prometheus.NewRegistry()}
+	for _, f := range m.families {
+		m.descs = append(m.descs, prometheus.NewDesc(f.name, f.help, f.labels, nil))
+	}
+	m.latency = prometheus.NewDesc(requestSeconds, "Time of handlers, waiting included, of one request in 64.", nil, nil)
+	m.delay = prometheus.NewDesc(delaySeconds, "Time until a member had logged a record of this node and said so.", nil, nil)
+	m.gatherer.MustRegister(m, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	return m
+}
+
+// Describe implements prometheus.Collector.
+func (m *metrics) Describe(out chan<- *prometheus.Desc) {
+	for _, d := range m.descs {
+		out <- d
+	}
+	out <- m.latency
+	out <- m.delay
+}
+
+// Collect implements prometheus.Collector.
+func (m *metrics) Collect(out chan<- prometheus.Metric) {
+	s := &snapshot{
+		node: m.node, cache: m.node.cache.Stats(), memory: m.node.cache.Memory(),
+		members: m.node.Members(), mesh: m.node.mesh(), registries: m.node.cache.Registries(), feeds: m.node.feeds.status(), plugins: m.node.plugins.Status(), http: m.node.server.Stats(),
+	}
+	s.ready, _ = m.node.cache.Ready()
+	if m.node.dns != nil {
+		s.dns = m.node.dns.Stats()
+	}
+	if disk := m.node.disk; disk != nil {
+		s.store = &storeSnapshot{disk.Status(), disk.Stats()}
+	}
+	for i, f := range m.families {
+		f.read(s, func(value float64, labels ...string) {
+			out <- prometheus.MustNewConstMetric(m.descs[i], f.kind, value, labels...)
+		})
+	}
+	out <- m.node.tracing.lookups.attach(histogram(m.latency, s.http.Latency))
+	delays := gossip.Delays{}
+	if m.node.gossip != nil {
+		delays = m.node.gossip.Delays()
+	}
+	out <- prometheus.MustNewConstHistogram(m.delay, delays.Count, delays.Sum, delays.Buckets)
+}
+
+// histogram converts buckets, of which the first ends at 1 µs and each other at
+// twice the time of the one before, to Prometheus' cumulative ones.
+func histogram(desc *prometheus.Desc, l httpd.Latency) prometheus.Metric {
+	buckets, total := map[float64]uint64{}, uint64(0)
+	for i, n := range l.Buckets {
+		total += n
+		if i < len(l.Buckets)-1 {
+			buckets[math.Ldexp(1e-6, i)] = total
+		}
+	}
+	return prometheus.MustNewConstHistogram(desc, total, l.Sum.Seconds(), buckets)
+}
+
+// textFormat is what every scraper reads.
+const textFormat = "text/plain; version=0.0.4; charset=utf-8"
+
+// write writes all metrics, and returns their media type. That is OpenMetrics if
+// the header Accept asks for it and lookups are traced, because only that has
+// exemplars, and otherwise the text format of Prometheus.
+func (m *metrics) write(w io.Writer, accept string) (mediaType string, err error) {
+	gathered, err := m.gatherer.Gather()
+	if err != nil {
+		return "", err
+	}
+	format := expfmt.Format(textFormat)
+	if m.node.tracing.trace != nil {
+		asked := expfmt.NegotiateAccept(http.Header{"Accept": {accept}}, expfmt.DefaultOpenMetricsAcceptedFormats()...)
+		if asked.FormatType() == expfmt.TypeOpenMetrics {
+			format = asked
+		}
+	}
+	e := expfmt.NewEncoder(w, format)
+	for _, f := range gathered {
+		if err := e.Encode(f); err != nil {
+			return "", err
+		}
+	}
+	if c, ok := e.(expfmt.Closer); ok { // OpenMetrics has a last line
+		err = c.Close()
+	}
+	return string(format), err
+}

@@ -1,0 +1,213 @@
+package node
+
+import (
+	"cmp"
+	"errors"
+	"io"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/dns"
+	"github.com/edgecache/edgecache/gossip"
+	httpd "github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/http/audit"
+	"github.com/edgecache/edgecache/http/consul"
+	"github.com/edgecache/edgecache/oidc"
+	"github.com/edgecache/edgecache/plugins"
+	"github.com/edgecache/edgecache/plugins/guest"
+	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/registry/feed"
+	"github.com/edgecache/edgecache/store"
+)
+
+// Options are what a node needs beside its configuration.
+type Options struct {
+	Source  Source // where a reload reads the configuration
+	Version string
+	Log     io.Writer      // nil: the log is discarded
+	Compile guest.Compiler // compiles plugins in another process; nil: they are compiled in this one
+}
+
+// A Node is one edgecache with all its parts.
+type Node struct {
+	source   Source
+	version  string
+	compile  guest.Compiler
+	closers  []func() error // of the parts that were made, in that order
+	handler  *logHandler
+	log      *slog.Logger
+	tracing  *tracing
+	disk     *store.Store // nil: the node has no disk
+	gossip   *gossip.Node // nil: the node is not in a cluster
+	cache    *cache.Cache
+	feeds    feeds
+	topics   []feed.Options // the feeds to follow once the node is open
+	plugins  *plugins.Host
+	verifier *oidc.Verifier // nil: there is no issuer
+	server   *httpd.Server
+	dns      *dns.Server // nil: it is off
+	metrics  *metrics
+	audit    *audit.Log // nil: it is off
+	heard    heard
+	started  time.Time
+	options  nodeOptions
+	policy   registry.Unsynced
+	upstream atomic.Pointer[consul.Upstream] // answers what clients of Consul want beyond lookups; nil: nobody does
+	names    atomic.Pointer[[]string]        // of the registries, in the order of the configuration
+	draining atomic.Bool
+	reloads  reloads
+	leaving  func() // makes the process end after the node has left the cluster; nil: that is not possible
+	left     atomic.Bool
+
+	reloading sync.Mutex // held during a reload, so that there is one at a time; protects config
+	config    *Config
+}
+
+// New makes all parts of a node. Before [Node.Open] is called, only the store and
+// the plugins run. The caller must close the node.
+func New(cfg *Config, o Options) (*Node, error) {
+	handler := newLogHandler(cmp.Or(o.Log, io.Discard), cfg.Log)
+	n := &Node{
+		source: o.Source, version: o.Version, compile: o.Compile, handler: handler, log: slog.New(shortHandler{handler}),
+		started: time.Now(), options: cfg.Node, config: cfg, policy: cfg.Gossip.Unsynced,
+	}
+	n.setNames(cfg)
+	n.audit = newAudit(cfg, n.log)
+	for _, step := range []func(*Config) error{n.newBase, n.newEngine, n.newServers} {
+		if err := step(cfg); err != nil {
+			return nil, errors.Join(err, n.Close())
+		}
+	}
+	n.metrics = newMetrics(n)
+	return n, nil
+}
+
+// newBase makes the parts that registries and the cache use.
+func (n *Node) newBase(cfg *Config) (err error) {
+	if n.tracing, err = newTracing(cfg.Tracing, cfg.Node.Name, n.version, n.log); err != nil {
+		return err
+	}
+	n.onClose(n.tracing.close)
+	if n.disk, err = openDisk(cfg, n.log); err != nil {
+		return err
+	}
+	if n.disk != nil {
+		n.closers = append(n.closers, n.disk.Close)
+	}
+	if n.plugins, err = plugins.NewHost(cfg.Filters, n.pluginOptions(cfg)); err != nil {
+		return err
+	}
+	n.onClose(n.plugins.Close)
+	return nil
+}
+
+// newEngine makes the cache, and the parts that feed it with records and changes.
+func (n *Node) newEngine(cfg *Config) error {
+	regs, err := n.build(cfg)
+	if err != nil {
+		return err
+	}
+	n.plugins.Prune()
+	if n.gossip, err = n.newGossip(cfg); err == nil {
+		n.cache, err = cache.New(n.cacheOptions(cfg, regs))
+	}
+	if err != nil {
+		return errors.Join(err, closeSources(regs)) // once there is a cache, it closes them
+	}
+	n.closers = append(n.closers, n.cache.Close)
+	n.onClose(n.endAudit)
+	if n.gossip != nil {
+		n.closers = append(n.closers, n.gossip.Close)
+	}
+	n.onClose(func() { n.feeds.replace(nil) })
+	n.topics, err = n.openFeeds(cfg, regs)
+	return err
+}
+
+// newServers makes the parts that answer clients.
+func (n *Node) newServers(cfg *Config) error {
+	through, err := newUpstream(cfg)
+	if err != nil {
+		return err
+	}
+	n.useUpstream(through)
+	n.onClose(func() { n.useUpstream(nil) })
+	if n.verifier, err = n.newVerifier(cfg); err != nil {
+		return err
+	}
+	if n.verifier != nil {
+		n.onClose(n.verifier.Close)
+	}
+	if n.server, err = httpd.New(cfg.HTTP, cfg.Admin, n.deps()); err != nil {
+		return err
+	}
+	n.closers = append(n.closers, n.server.Close)
+	if n.dns, err = n.newDNS(cfg); err != nil {
+		return err
+	}
+	if n.dns != nil {
+		n.closers = append(n.closers, n.dns.Close)
+	}
+	return nil
+}
+
+// onClose makes Close call a function that cannot fail.
+func (n *Node) onClose(f func()) {
+	n.closers = append(n.closers, func() error { f(); return nil })
+}
+
+// Open starts the cache and then the listeners.
+func (n *Node) Open() error {
+	if err := n.cache.Open(); err != nil {
+		return err
+	}
+	if n.gossip != nil {
+		if err := n.gossip.Open(n.cache); err != nil {
+			return err
+		}
+	}
+	n.feeds.replace(n.topics)
+	if n.verifier != nil {
+		n.verifier.Open()
+	}
+	if n.dns != nil {
+		if err := explainListen(n.dns.Open()); err != nil {
+			return err
+		}
+	}
+	n.audit.Add(audit.Entry{What: "start", Via: "node", Detail: "edgecache " + n.version})
+	if err := explainListen(n.server.Open()); err != nil {
+		return err
+	}
+	n.audit.Open() // not before, because another node that has these ports may write to the same file
+	return nil
+}
+
+// Close closes all parts, the last one first, and waits for them.
+func (n *Node) Close() error {
+	var errs []error
+	for _, closer := range slices.Backward(n.closers) {
+		errs = append(errs, closer())
+	}
+	n.closers = nil
+	return errors.Join(errs...)
+}
+
+// Addrs are the addresses at which an open node listens. What is off has none.
+type Addrs struct{ HTTP, Admin, DNS, Peer string }
+
+// Addrs returns the addresses with the ports that the system has chosen.
+func (n *Node) Addrs() Addrs {
+	a := Addrs{HTTP: n.server.Addr(), Admin: n.server.AdminAddr()}
+	if n.dns != nil {
+		a.DNS = n.dns.Addr()
+	}
+	if n.gossip != nil {
+		a.Peer = n.gossip.Address()
+	}
+	return a
+}

@@ -1,0 +1,147 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/coreos/go-systemd/v22/daemon"
+
+	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/plugins/filter"
+)
+
+// liveKeys are the keys that a reload can change, together with all keys below
+// them.
+var liveKeys = []string{
+	"registries", "feeds", "filters", "cache", "log", "admin.tokens", "oidc.roles", "oidc.name_claim",
+	"http.tokens", "http.cors", "http.zones", "http.limits", "http.max_age",
+}
+
+// reload reads the configuration again, and applies it as a whole. If it
+// returns an error, nothing has changed.
+func (n *Node) reload(ctx context.Context) error {
+	n.reloading.Lock()
+	defer n.reloading.Unlock()
+	n.tellSystemd(reloadingState())
+	defer n.tellSystemd(daemon.SdNotifyReady)
+	defer n.tellPlugins(n.plugins.Status())
+	if err := n.swap(ctx); err != nil {
+		n.reloads.refused.Add(1)
+		return err
+	}
+	n.reloads.done.Add(1)
+	return nil
+}
+
+// swap prepares all parts of the new configuration before it applies any.
+func (n *Node) swap(ctx context.Context) error {
+	cfg, warnings, err := n.source.Load()
+	if err != nil {
+		return err
+	}
+	if err := refuseChanges(n.config, cfg); err != nil {
+		return err
+	}
+	regs, err := n.build(cfg)
+	if err != nil {
+		return err
+	}
+	topics, err := n.openFeeds(cfg, regs)
+	if err != nil {
+		return errors.Join(err, closeSources(regs))
+	}
+	filters, err := n.plugins.Prepare(cfg.Filters)
+	if err != nil {
+		return errors.Join(err, closeSources(regs))
+	}
+	through, err := newUpstream(cfg)
+	if err == nil {
+		err = n.takeOver(ctx, cfg, regs)
+	}
+	if err != nil {
+		filters.Abandon()
+		return errors.Join(err, closeSources(regs))
+	}
+	n.useUpstream(through)
+	n.feeds.replace(topics)
+	filters.Commit()
+	n.handler.apply(cfg.Log)
+	n.config = cfg
+	n.setNames(cfg)
+	for _, w := range warnings {
+		n.log.Warn(w)
+	}
+	return nil
+}
+
+// takeOver applies a configuration to the server and the cache, or to neither.
+func (n *Node) takeOver(ctx context.Context, cfg *Config, regs []cache.Registry) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	if err := n.server.SetLive(cfg.HTTP, cfg.Admin); err != nil {
+		return err
+	}
+	if err := n.cache.Reload(regs, cfg.Cache); err != nil {
+		return errors.Join(err, n.server.SetLive(n.config.HTTP, n.config.Admin))
+	}
+	return nil
+}
+
+// reloadPlugin makes a plugin run the module that is now at its path. If that
+// is an adapter, its records may be different now, and it may support other
+// things. So its registry is replaced, and its entries are fetched again.
+func (n *Node) reloadPlugin(name string) error {
+	n.reloading.Lock()
+	defer n.reloading.Unlock()
+	defer n.tellPlugins(n.plugins.Status())
+	if err := n.plugins.Reload(name); err != nil {
+		return err
+	}
+	if slices.ContainsFunc(n.config.Filters, func(f filter.Options) bool { return f.Name == name }) {
+		return nil // a filter with this name wins over an adapter
+	}
+	i := slices.IndexFunc(n.config.Registries, func(r RegistryConfig) bool { return r.Name == name && r.Type == "wasm" })
+	if i < 0 {
+		return nil
+	}
+	reg, err := n.buildOne(n.config, &n.config.Registries[i])
+	if err != nil {
+		return err
+	}
+	if err := n.cache.Replace(reg); err != nil {
+		return errors.Join(err, closeSources([]cache.Registry{reg}))
+	}
+	return nil
+}
+
+// refuseChanges returns an error that names each changed key that only a
+// restart can change.
+func refuseChanges(old, next *Config) error {
+	was := map[string]any{}
+	for _, l := range old.leaves() {
+		if !isLive(l.path) {
+			was[l.path] = plain(l.value)
+		}
+	}
+	var errs []error
+	for _, l := range next.leaves() {
+		if isLive(l.path) {
+			continue
+		}
+		if is := plain(l.value); !reflect.DeepEqual(was[l.path], is) {
+			errs = append(errs, fmt.Errorf("%s: changed from %v to %v; this needs a restart", l.path, was[l.path], is))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func isLive(path string) bool {
+	return slices.ContainsFunc(liveKeys, func(live string) bool {
+		return path == live || strings.HasPrefix(path, live+".")
+	})
+}

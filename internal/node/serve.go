@@ -1,0 +1,101 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"os"
+	"strings"
+	"syscall"
+
+	"github.com/coreos/go-systemd/v22/daemon"
+)
+
+// Serve runs a node with the configuration of o.Source until ctx ends, or the
+// node leaves its cluster. Then it drains and closes the node. Each signal on
+// hangups reloads the configuration.
+func Serve(ctx context.Context, o Options, hangups <-chan os.Signal) error {
+	cfg, warnings, err := o.Source.Load()
+	if err != nil {
+		return err
+	}
+	log := slog.New(newLogHandler(cmp.Or(o.Log, io.Discard), cfg.Log))
+	for _, w := range warnings {
+		log.Warn(w)
+	}
+	if cfg.UsesServicesFile() {
+		log.Info(provideServices(ServicesFile))
+		if _, err := os.Stat(configFile); err == nil && o.Source.File == "" {
+			log.Warn("there is a file " + configFile + ", which is not in use; to use it, give --config " + configFile)
+		}
+	}
+	n, err := New(cfg, o)
+	if err != nil {
+		return err
+	}
+	ctx, n.leaving = context.WithCancel(ctx)
+	defer n.leaving()
+	if err := n.Open(); err != nil {
+		return errors.Join(err, n.Close())
+	}
+	n.log.Info("serving", "node", cfg.Node.Name, "version", n.version,
+		"http", n.server.Addr(), "admin", n.server.AdminAddr(), "registries", len(cfg.Registries))
+	n.tellSystemd(daemon.SdNotifyReady)
+	defer n.reassureSystemd(cfg.HTTP.TLS.Cert != "")()
+	n.follow(ctx, hangups)
+	n.tellSystemd(daemon.SdNotifyStopping)
+	err = errors.Join(n.drain(), n.Close())
+	n.log.Info("stopped")
+	return err
+}
+
+// drain makes the node report that it is not ready for http.drain, and then lets
+// the requests under way end.
+func (n *Node) drain() error {
+	n.draining.Store(true)
+	err := n.server.Drain(context.Background())
+	if n.left.Load() {
+		n.leave()
+	}
+	return err
+}
+
+// follow reloads the configuration after each SIGHUP, until ctx ends.
+func (n *Node) follow(ctx context.Context, hangups <-chan os.Signal) {
+	for {
+		select {
+		case <-hangups:
+			err := n.reload(ctx)
+			n.audit.Add(hangup(err))
+			if err != nil {
+				n.log.Error("configuration not reloaded; nothing changed", "err", err)
+				continue
+			}
+			n.log.Info("configuration reloaded")
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// explainListen adds advice to the error of a listener. The error must begin
+// with the listener's key in the configuration.
+func explainListen(err error) error {
+	if err == nil {
+		return nil
+	}
+	key, _, _ := strings.Cut(err.Error(), ":")
+	switch {
+	case errors.Is(err, syscall.EADDRINUSE):
+		return fmt.Errorf("%w; another process has it: set %s to a free one", err, key)
+	case errors.Is(err, syscall.EADDRNOTAVAIL):
+		return fmt.Errorf("%w; this host does not have it: change %s", err, key)
+	case errors.Is(err, fs.ErrPermission):
+		return fmt.Errorf("%w; set %s to a port above 1023", err, key)
+	}
+	return err
+}

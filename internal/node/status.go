@@ -1,0 +1,53 @@
+package node
+
+import (
+	"time"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+// Status returns the state of the node, for operators.
+func (n *Node) Status() registry.NodeStatus {
+	ready, degraded := n.ready()
+	if degraded == nil {
+		degraded = []string{}
+	}
+	s := registry.NodeStatus{
+		Node: n.options.Name, Version: n.version, UptimeMS: time.Since(n.started).Milliseconds(),
+		Ready: ready && !n.draining.Load(), Degraded: degraded, Synced: n.synced(),
+		Memory: n.cache.Memory(), Lookups: n.cache.Lookups(), Feeds: n.feeds.status(),
+	}
+	if n.disk != nil {
+		disk := n.disk.Status()
+		s.Store = &disk
+	}
+	return s
+}
+
+// Registries returns the state of each registry, for operators.
+func (n *Node) Registries() []registry.RegistryStatus { return n.cache.Registries() }
+
+// Plugins returns the state of each plugin, for operators.
+func (n *Node) Plugins() []registry.PluginStatus { return n.plugins.Status() }
+
+// ready reports whether the node wants to get lookups. It also returns what is
+// wrong with the node. A fault of a registry or of the disk does not make the
+// node unready.
+func (n *Node) ready() (ready bool, degraded []string) {
+	ready, degraded = n.cache.Ready()
+	degraded = append(degraded, n.feeds.degraded()...)
+	if n.verifier != nil {
+		if fault := n.verifier.Fault(); fault != "" {
+			degraded = append(degraded, "oidc: "+fault)
+		}
+	}
+	if n.disk != nil {
+		degraded = append(degraded, n.disk.Degraded()...)
+	}
+	degraded = append(degraded, n.audit.Degraded()...)
+	if n.gossip != nil {
+		degraded = append(degraded, n.gossip.Degraded()...)
+		ready = ready && (n.policy != registry.UnsyncedRefuse || n.gossip.Synced())
+	}
+	return ready, degraded
+}

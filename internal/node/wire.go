@@ -1,0 +1,80 @@
+package node
+
+import (
+	"io"
+	"net/netip"
+
+	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/dns"
+	httpd "github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/http/a2a"
+	"github.com/edgecache/edgecache/http/catalog"
+	"github.com/edgecache/edgecache/http/consul"
+	"github.com/edgecache/edgecache/http/face"
+	"github.com/edgecache/edgecache/http/mcp"
+	"github.com/edgecache/edgecache/http/prometheus"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// newDNS returns the DNS server, or nil if the configuration has none.
+func (n *Node) newDNS(cfg *Config) (*dns.Server, error) {
+	o := cfg.DNS
+	if o.Listen == "" {
+		return nil, nil //nolint:nilnil // there is none
+	}
+	o.Datacenter, o.Timeout, o.Zone, o.Logger = cfg.Consul.Datacenter, cfg.HTTP.Timeout, n.server.ZoneOf, n.log
+	o.Answerer = &registry.Answerer{Engine: n.cache, Filters: n.plugins.Filters}
+	o.Read = func(client netip.Addr, service registry.Key) { n.server.Read("dns", client, service) }
+	return dns.New(o)
+}
+
+func (n *Node) cacheOptions(cfg *Config, regs []cache.Registry) cache.Options {
+	o := cfg.Cache
+	o.Registries, o.Node, o.ReadyAfter = regs, cfg.Node.Name, cfg.Node.ReadyAfter
+	o.Logger, o.Trace = n.log, n.tracing.trace
+	if n.disk != nil {
+		o.Store, o.Journal, o.Clock = n.disk, n.disk, n.disk.Clock()
+	}
+	if n.gossip != nil {
+		o.Cluster, o.Unsynced = n.gossip, cfg.Gossip.Unsynced
+	}
+	return o
+}
+
+// deps returns the functions of the node that the server calls.
+func (n *Node) deps() httpd.Deps {
+	d := httpd.Deps{
+		Answerer: &registry.Answerer{Engine: n.cache, Filters: n.plugins.Filters},
+		Control:  n.cache,
+		Node:     n.options.Name, Version: n.version, Zone: n.options.Zone, Durable: n.disk != nil,
+		RegistryNames: func() []string { return *n.names.Load() },
+		Status:        n.Status,
+		Lookups:       n.cache.Lookups,
+		Members:       n.Members,
+		Registries:    n.cache.Registries,
+		Plugins:       n.plugins.Status,
+		ReloadPlugin:  n.reloadPlugin,
+		Ready:         n.ready,
+		Reload:        n.reload,
+		Metrics:       func(w io.Writer, accept string) (string, error) { return n.metrics.write(w, accept) },
+		Faces:         []face.Face{a2a.Face(), catalog.Face(), mcp.New(n.version), prometheus.Face(), consul.New(n.consulFace())},
+		Trace:         n.tracing.trace,
+		Logger:        n.log,
+	}
+	if n.audit != nil {
+		d.Audit = n.audit.Add
+	}
+	if n.verifier != nil {
+		d.Verify = n.verifier.Verify
+	}
+	if n.gossip != nil {
+		d.Forget, d.Expel, d.Keyring, d.Rotate = n.forget, n.gossip.Expel, n.gossip.Keyring, n.gossip.Rotate
+	}
+	return d
+}
+
+func (n *Node) consulFace() consul.Options {
+	o := n.config.Consul
+	o.Node, o.Version, o.Upstream = n.options.Name, n.version, n.upstream.Load
+	return o
+}

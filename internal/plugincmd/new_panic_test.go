@@ -1,0 +1,46 @@
+package plugincmd
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// panics has, for each language, a change to the template of a filter that
+// makes the filter panic, and the error that its author must read.
+var panics = map[string]struct{ at, with, want string }{
+	"go": {"	keep := call.Keep()\n", "	keep := call.Keep()\n	if list := []string{}; tier == \"gold\" {\n		tier = list[call.Count()]\n	}\n",
+		"panic: runtime error: index out of range [3] with length 0, at doomed/doomed.go:22"},
+	"rust": {"    let mut keep = call.keep();\n", "    let mut keep = call.keep();\n    assert!(tier != b\"gold\", \"no {} today\", \"gold\");\n", "doomed.rs:26:5"},
+	"c":    {"	ec_keep_clear();\n", "	EC_ASSERT(!EC_IS(tier, \"gold\"));\n", `doomed.c:13: !EC_IS(tier, "gold")`},
+	"as":   {"  keep.clear();\n", "  if (equal(tier, call.at(0).meta(META_TIER))) throw new Error(\"no gold today\");\n", "no gold today, at "},
+}
+
+func TestAPanicIsToldWithItsPlace(t *testing.T) {
+	withToolchains(t)
+	for lang, row := range panics {
+		t.Run(lang, func(t *testing.T) {
+			t.Chdir(t.TempDir())
+			if code, _, errs := plugin(t, "new", "--lang", lang, "doomed"); code != 0 {
+				t.Fatal(errs)
+			}
+			source := (&pluginPlan{name: "doomed", lang: lang}).source()
+			text, err := os.ReadFile(filepath.Join("doomed", source))
+			if err != nil || !strings.Contains(string(text), row.at) {
+				t.Fatalf("%v; the template has no %q", err, row.at)
+			}
+			if err := os.WriteFile(filepath.Join("doomed", source), []byte(strings.Replace(string(text), row.at, row.with, 1)), 0o644); err != nil {
+				t.Fatal(err)
+			}
+			if code, _, errs := plugin(t, "build", "doomed"); code != 0 && lang != "go" && (strings.Contains(errs, "is not installed here") || strings.Contains(errs, rustTarget)) {
+				t.Skipf("%s: %s", lang, errs)
+			} else if code != 0 {
+				t.Fatal(errs)
+			}
+			if code, out, errs := plugin(t, "test", "doomed"); code == 0 || !strings.Contains(out, row.want) {
+				t.Errorf("%d %s%s, want %s", code, out, errs, row.want)
+			}
+		})
+	}
+}
