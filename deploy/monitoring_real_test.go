@@ -8,50 +8,17 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"testing"
-	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
-// launch runs a program until the test ends or kill is called. It gets none of the
-// user's variables. If the test fails, it shows the end of what the program wrote.
-func launch(t *testing.T, program string, args ...string) (kill func()) {
-	t.Helper()
-	home := t.TempDir()
-	log, err := os.Create(filepath.Join(home, "log"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer log.Close()
-	command := exec.Command(program, args...)
-	command.Env, command.Dir, command.Stdout, command.Stderr = []string{"HOME=" + home}, home, log, log
-	if err := command.Start(); err != nil {
-		t.Fatal(err)
-	}
-	kill = func() {
-		_ = command.Process.Kill()
-		_ = command.Wait() // returns an error, because the process was killed
-	}
-	t.Cleanup(func() {
-		kill()
-		if text, _ := os.ReadFile(log.Name()); t.Failed() {
-			t.Logf("%s ends with:\n%s", filepath.Base(program), text[max(0, len(text)-3000):])
-		}
-	})
-	return kill
-}
-
 func addresses(t *testing.T, count int) (list []string) {
 	t.Helper()
-	ports, err := registrytest.FreePorts(count)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, port := range ports {
+	for _, port := range testkit.Ports(t, count) {
 		list = append(list, "127.0.0.1:"+port)
 	}
 	return list
@@ -89,11 +56,11 @@ func TestAnAlertFiresWhileARegistryIsDead(t *testing.T) {
 	dir, at := t.TempDir(), addresses(t, 4)
 	data, admin, registry, watcher := at[0], at[1], at[2], at[3]
 	node := filepath.Join(dir, "edgecache")
-	if out, err := exec.Command("go", "build", "-o", node, "../cmd/edgecache").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+	if err := testkit.BuildNode(node); err != nil {
+		t.Fatal(err)
 	}
 	endRegistry := serveRegistry(t, registry)
-	endNode := launch(t, node, "serve", "--config", write(t, filepath.Join(dir, "edgecache.yaml"), fmt.Sprintf(`http: {listen: %q}
+	running := testkit.Start(t, node, "serve", "--config", write(t, filepath.Join(dir, "edgecache.yaml"), fmt.Sprintf(`http: {listen: %q}
 admin: {listen: %q}
 store: {min_free: 0%%}
 cache: {ttl: 1s, recheck: {max: 1s}}
@@ -105,7 +72,7 @@ registries: [{name: versions, type: httpjson, address: "http://%s", path: "/{nam
 		t.Fatal(err)
 	}
 	write(t, filepath.Join(dir, "alerts.yaml"), regexp.MustCompile(`(?m)^( +for:) .*$`).ReplaceAllString(string(rules), "$1 1s"))
-	launch(t, prometheus, "--storage.tsdb.path", filepath.Join(dir, "tsdb"), "--web.listen-address", watcher,
+	testkit.Start(t, prometheus, "--storage.tsdb.path", filepath.Join(dir, "tsdb"), "--web.listen-address", watcher,
 		"--config.file", write(t, filepath.Join(dir, "prometheus.yml"), fmt.Sprintf(`global: {scrape_interval: 1s, scrape_timeout: 1s, evaluation_interval: 1s}
 rule_files: [alerts.yaml]
 scrape_configs: [{job_name: edgecache, static_configs: [{targets: [%q]}]}]
@@ -114,25 +81,21 @@ scrape_configs: [{job_name: edgecache, static_configs: [{targets: [%q]}]}]
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	until := func(up, alert string) {
 		t.Helper()
-		var err error
-		for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
+		testkit.Eventually(t, fmt.Sprintf("the registry is %q and the alert is %q", up, alert), func() error {
 			for i := range 10 { // the node only asks the registry if somebody asks the node
 				if res, err := client.Get(fmt.Sprintf("http://%s/v1/services/web-%d", data, i)); err == nil {
 					_ = res.Body.Close()
 				}
 			}
-			if err = errors.Join(sees(client, watcher, up), fires(client, watcher, alert)); err == nil {
-				return
-			}
-		}
-		t.Fatal(err)
+			return errors.Join(sees(client, watcher, up), fires(client, watcher, alert))
+		})
 	}
 	until("1", "")
 	endRegistry()
 	until("0", "EdgecacheRegistryDown")
 	serveRegistry(t, registry)
 	until("1", "")
-	endNode()
+	running.Kill()
 	until("", "EdgecacheDown")
 }
 

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // A polledRegistry is a registry for the echo adapter in
@@ -114,7 +116,7 @@ func poller(t *testing.T, all []*node) (at int) {
 	t.Helper()
 	const times = 5
 	before := make([]uint64, len(all))
-	eventually(t, "one node polls", func() error {
+	testkit.Eventually(t, "one node polls", func() error {
 		most, idle := uint64(0), 0
 		for i, n := range all {
 			made := n.requests() - before[i]
@@ -146,7 +148,7 @@ func TestAnAdapterPollsOnOneNodeAndAnotherTakesOver(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ports := freePorts(t, 12)
+	ports := testkit.Ports(t, 12)
 	var all []*node
 	for i := range 3 {
 		all = append(all, launch(t, program, configure(t, fmt.Sprintf(`node: {name: edge-%d, data_dir: data}

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // auditOf returns the path of a node's audit log.
@@ -28,7 +30,7 @@ func TestTheAuditLogGoesOnAfterAKill(t *testing.T) {
 	for round := range 3 {
 		first := fmt.Sprintf("first-%d", round)
 		n.invalidates(object{"tags": []string{first}})
-		eventually(t, "the invalidation is in the audit log", written(first))
+		testkit.Eventually(t, "the invalidation is in the audit log", written(first))
 		var clients sync.WaitGroup
 		for range 4 {
 			clients.Go(func() {
@@ -39,7 +41,7 @@ func TestTheAuditLogGoesOnAfterAKill(t *testing.T) {
 				}
 			})
 		}
-		eventually(t, "the invalidations are in the audit log", func() error {
+		testkit.Eventually(t, "the invalidations are in the audit log", func() error {
 			full, err := filepath.Glob(auditOf(n) + ".*")
 			if err == nil && len(full) <= round {
 				err = errors.New("no file is full yet")

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync"
 	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // waiter sends a request in the background. Its answer arrives on the channel.
@@ -27,7 +29,7 @@ func (n *node) waiter(path string) <-chan *answer {
 // waiting waits until this number of requests wait on the node for a change.
 func (n *node) waiting(want int) {
 	n.t.Helper()
-	eventually(n.t, "all wait", func() error {
+	testkit.Eventually(n.t, "all wait", func() error {
 		if got := n.metric("edgecache_http_waiters"); int(got) != want {
 			return fmt.Errorf("%v waiters, want %d", got, want)
 		}

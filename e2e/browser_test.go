@@ -15,6 +15,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // chromium returns a command that runs Chromium without a window. In this
@@ -24,7 +26,7 @@ func chromium(ctx context.Context, t *testing.T, args ...string) (cmd *exec.Cmd,
 	t.Helper()
 	path, err := exec.LookPath("chromium")
 	if err != nil {
-		t.Skip("no chromium on the PATH; scripts/install-chromium installs it")
+		testkit.Missing(t, "no chromium on the PATH; scripts/install-chromium installs it")
 	}
 	profile, err := os.MkdirTemp("", "edgecache-chromium-")
 	if err != nil {
@@ -44,7 +46,7 @@ func chromium(ctx context.Context, t *testing.T, args ...string) (cmd *exec.Cmd,
 		if cmd.Process != nil {
 			_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // processes that Chromium may have left behind
 		}
-		eventually(t, "Chromium leaves its profile", func() error { return os.RemoveAll(profile) })
+		testkit.Eventually(t, "Chromium leaves its profile", func() error { return os.RemoveAll(profile) })
 	}
 }
 

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // A node whose directory fails goes on in a fresh one, in which the journal's
@@ -32,7 +34,7 @@ func TestAFreshDirectoryAcknowledgesNothingThatOthersLack(t *testing.T) {
 		}
 		return *a.Store, nil
 	}
-	eventually(t, "the directory dies", func() error {
+	testkit.Eventually(t, "the directory dies", func() error {
 		for range 100 {
 			filling.leave(0)
 			if _, err := f.invalidate(0, "s", "verify", "local", deadline); err != nil {
@@ -42,7 +44,7 @@ func TestAFreshDirectoryAcknowledgesNothingThatOthersLack(t *testing.T) {
 		return errors.New("what is written to a full disk is acknowledged")
 	})
 	filling.free()
-	eventually(t, "a fresh directory is in use", func() error {
+	testkit.Eventually(t, "a fresh directory is in use", func() error {
 		d, err := state()
 		if err == nil && d.State != "ok" {
 			err = fmt.Errorf("the store is %+v", d)

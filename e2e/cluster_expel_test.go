@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 const (
@@ -35,7 +37,7 @@ registries:
 // the ports on which they listen for each other.
 func sealedCluster(t *testing.T, size int) (all []*node, ports []string) {
 	t.Helper()
-	ports = freePorts(t, size)
+	ports = testkit.Ports(t, size)
 	for i, port := range ports {
 		all = append(all, launch(t, program, sealedMember(t, fmt.Sprintf("edge-%d", i+1), port, leakedKey, ports[:2]...)))
 	}
@@ -53,7 +55,7 @@ func sealedCluster(t *testing.T, size int) (all []*node, ports []string) {
 // confirm an invalidation that the node took.
 func (n *node) counts(members int) {
 	n.t.Helper()
-	eventually(n.t, fmt.Sprintf("%d members confirm", members), func() error {
+	testkit.Eventually(n.t, fmt.Sprintf("%d members confirm", members), func() error {
 		if c, a := n.invalidateAll("web"); a.status != http.StatusOK || len(c.Confirmed) != members || c.Members != members {
 			return fmt.Errorf("%v", a)
 		}
@@ -98,7 +100,7 @@ func TestALeakedKeyIsChangedAndWhoCameWithItStaysOut(t *testing.T) {
 
 	must(t, "members", "expel", "edge-4", "--address", at.admin)
 	thief.says("expelled from the cluster")
-	stranger := freePorts(t, 1)[0]
+	stranger := testkit.Ports(t, 1)[0]
 	disguised := startAt(t, program, sealedMember(t, "edge-5", stranger, leakedKey, ports[:3]...))
 	disguised.says("give it a newer key")
 	its := filepath.Join(files, "its")

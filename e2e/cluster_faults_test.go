@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 var (
@@ -290,7 +292,7 @@ func TestNothingAcknowledgedIsLostByFiveNodes(t *testing.T) {
 	defer tr.end()
 	tb.last(*clusterFor)
 	healed := time.Now()
-	eventually(t, "all nodes are synced, under load", tb.f.synced)
+	testkit.Eventually(t, "all nodes are synced, under load", tb.f.synced)
 	took := time.Since(healed)
 	tr.end()
 	tb.f.sameInTheEnd([]string{tr.service(tb.random), "new"})

@@ -18,6 +18,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // A versions is a registry in which each service has a version, which is 0 at
@@ -131,7 +133,7 @@ cache: {ttl: 10m, refresh_ahead: 0%%, recheck: {min: 100ms, max: 500ms}}
 	for _, n := range f.nodes {
 		n.serves()
 	}
-	eventually(t, "all nodes are synced", f.synced)
+	testkit.Eventually(t, "all nodes are synced", f.synced)
 	return f
 }
 
@@ -296,10 +298,10 @@ func (f *fleet) settled() error {
 // newest version.
 func (f *fleet) sameInTheEnd(services []string) {
 	f.t.Helper()
-	eventually(f.t, "all nodes have the same", f.settled)
+	testkit.Eventually(f.t, "all nodes have the same", f.settled)
 	for _, service := range services {
 		var version int
-		eventually(f.t, service+" is invalidated, with all nodes well", func() error {
+		testkit.Eventually(f.t, service+" is invalidated, with all nodes well", func() error {
 			version = f.versions.next(service)
 			c, err := f.invalidate(0, service, "verify", "all", deadline)
 			if err != nil { // perhaps because a disk is slow; the answer then asks the client to repeat the request
@@ -311,7 +313,7 @@ func (f *fleet) sameInTheEnd(services []string) {
 			return nil
 		})
 		for i := range f.sites {
-			eventually(f.t, service+" is fresh again", func() error {
+			testkit.Eventually(f.t, service+" is fresh again", func() error {
 				switch got, fresh, err := f.lookup(i, service, patience); {
 				case err != nil:
 					return err

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry/mcp/mcptest"
 )
 
@@ -100,7 +101,7 @@ func TestANodeRestartsWhileTheMCPRegistryIsDown(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.Put(mcptest.Entry{Name: "example/server-0", Version: "2.0.0"})
-	eventually(t, "the registry is asked again", func() error {
+	testkit.Eventually(t, "the registry is asked again", func() error {
 		if a := all[0].ask(http.MethodPost, "/v1/invalidate", `{"all":true,"wait":"all"}`); a.status != http.StatusOK {
 			return errors.New(a.String())
 		}

@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 var clusterApart = flag.Duration("cluster.apart", 10*time.Second, "how long one node of three is cut off under load")
@@ -128,7 +130,7 @@ func TestAPartitionUnderLoadCostsNoMemory(t *testing.T) {
 	}
 	f.network.heal()
 	healed := time.Now()
-	eventually(t, "all nodes have the same", f.settled)
+	testkit.Eventually(t, "all nodes have the same", f.settled)
 	took := time.Since(healed)
 	if took > 10*time.Second {
 		t.Errorf("they have the same %s after the network was healed, want at most 10 s", took)

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // A balancer is a load balancer. It sends requests only to nodes that report
@@ -106,7 +108,7 @@ func TestARollingRestartFailsNoRequest(t *testing.T) {
 	goesOn := func() {
 		t.Helper()
 		more := b.lookups.Load() + 50
-		eventually(t, "requests go on", func() error {
+		testkit.Eventually(t, "requests go on", func() error {
 			if got := b.lookups.Load(); got < more {
 				return fmt.Errorf("%d lookups", got)
 			}
@@ -118,8 +120,8 @@ func TestARollingRestartFailsNoRequest(t *testing.T) {
 		f.nodes[i].stop()
 		goesOn()
 		f.restart(i)
-		eventually(t, "all nodes have the same under load", f.synced)
-		eventually(t, "the balancer sends it requests", func() error {
+		testkit.Eventually(t, "all nodes have the same under load", f.synced)
+		testkit.Eventually(t, "the balancer sends it requests", func() error {
 			if !b.ready[i].Load() {
 				return fmt.Errorf("edge-%d is not ready", i+1)
 			}

@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // A confirmation is the answer of POST /v1/invalidate.
@@ -28,7 +30,7 @@ func startCluster(t *testing.T, l *ledger, n int) []*node {
 // the first two. rest is the remainder of their configuration.
 func startNodes(t *testing.T, n int, rest string) []*node {
 	t.Helper()
-	ports := freePorts(t, 4*n)
+	ports := testkit.Ports(t, 4*n)
 	join := fmt.Sprintf(`["127.0.0.1:%s", "127.0.0.1:%s"]`, ports[0], ports[1])
 	var all []*node
 	for i := range n {
@@ -52,7 +54,7 @@ gossip: {peer_listen: "127.0.0.1:%s", listen: "127.0.0.1:%s", join: %s}
 // synced may not have heard of those who came last.
 func (n *node) sees(members int) {
 	n.t.Helper()
-	eventually(n.t, "the node knows all members", func() error {
+	testkit.Eventually(n.t, "the node knows all members", func() error {
 		if alive := strings.Count(string(n.ask(http.MethodGet, "/v1/members", "").body), `"state":"alive"`); alive != members {
 			return fmt.Errorf("it knows %d of %d", alive, members)
 		}
@@ -71,7 +73,7 @@ func (n *node) warm(names []string) {
 // isSynced waits until the node reports itself as synced.
 func (n *node) isSynced() {
 	n.t.Helper()
-	eventually(n.t, "the node is synced", func() error {
+	testkit.Eventually(n.t, "the node is synced", func() error {
 		a, err := try(http.MethodGet, n.admin+"/v1/status", "")
 		if err != nil {
 			return err
@@ -183,7 +185,7 @@ func TestOfTwoNodesTheSurvivorServesAndSaysSo(t *testing.T) {
 	if code != 0 || !strings.Contains(out, "edge-2") || !strings.Contains(out, "left") {
 		t.Errorf("members: %d\n%s", code, out)
 	}
-	eventually(t, "it is fresh again", func() error {
+	testkit.Eventually(t, "it is fresh again", func() error {
 		time.Sleep(20 * time.Millisecond)
 		if a := survivor.get("/v1/services/" + name); a.Stale || a.detail("unsynced") {
 			return fmt.Errorf("%v", a)
@@ -199,7 +201,7 @@ func TestANodeThatIsToldToForgetItselfLeaves(t *testing.T) {
 	if code, _, errs := command(t, "forget", "edge-3", "--address", leaver.admin); code != 0 {
 		t.Fatalf("forget: %d %s", code, errs)
 	}
-	eventually(t, "the process ends", func() error {
+	testkit.Eventually(t, "the process ends", func() error {
 		if !leaver.gone() {
 			return errors.New("it runs")
 		}

@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // command runs the program with these arguments. It returns the exit code and
@@ -110,7 +112,7 @@ func TestTheCommandsOfAClient(t *testing.T) {
 			}
 		})
 	}
-	code, _, errs := command(t, "status", "--address", "127.0.0.1:"+freePorts(t, 1)[0])
+	code, _, errs := command(t, "status", "--address", "127.0.0.1:"+testkit.Ports(t, 1)[0])
 	if code != 1 || !strings.Contains(errs, "edgecache serve") {
 		t.Errorf("without a node: %d %s", code, errs)
 	}
@@ -132,7 +134,7 @@ func TestTheWatchCommandFollowsUntilInterrupted(t *testing.T) {
 	}
 	told := func(what string, words ...string) {
 		t.Helper()
-		eventually(t, what, func() error {
+		testkit.Eventually(t, what, func() error {
 			for line := range strings.Lines(out.String()) {
 				if !json.Valid([]byte(line)) {
 					return errors.New("not JSON: " + line)
@@ -167,7 +169,7 @@ func TestTheWatchCommandFollowsUntilInterrupted(t *testing.T) {
 func TestTheDemoShowsWhatItClaims(t *testing.T) {
 	t.Parallel()
 	started := time.Now()
-	code, out, errs := command(t, "demo", "--exit", "--listen", "127.0.0.1:"+freePorts(t, 1)[0], "--admin", "127.0.0.1:"+freePorts(t, 1)[0])
+	code, out, errs := command(t, "demo", "--exit", "--listen", "127.0.0.1:"+testkit.Ports(t, 1)[0], "--admin", "127.0.0.1:"+testkit.Ports(t, 1)[0])
 	if code != 0 || !strings.Contains(out, "stale-if-error") {
 		t.Errorf("the tour ended with %d after %s:\n%s%s", code, time.Since(started), out, errs)
 	}

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // files returns the files in a store's directory that match the pattern. There
@@ -232,7 +234,7 @@ func TestADirectoryThatIsDamagedWhileInUse(t *testing.T) {
 					t.Fatalf("%s: %v, %v", name(i), a, err)
 				}
 			}
-			eventually(t, "the damage is found", func() error {
+			testkit.Eventually(t, "the damage is found", func() error {
 				if len(dirs(t, n.dataDir())) < 2 {
 					return errors.New("the damaged directory is still in use")
 				}

@@ -18,6 +18,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // kill ends the node with SIGKILL, as in a crash.
@@ -50,7 +52,7 @@ func (n *node) stored() *diskState {
 // awaitStored waits until ok accepts the state of the store.
 func (n *node) awaitStored(what string, ok func(*diskState) bool) {
 	n.t.Helper()
-	eventually(n.t, what, func() error {
+	testkit.Eventually(n.t, what, func() error {
 		if d := n.stored(); !ok(d) {
 			return fmt.Errorf("the store is %+v", *d)
 		}
@@ -71,7 +73,7 @@ func (n *node) invalidates(body object) {
 // client to repeat it.
 func (n *node) invalidatesAtLast(body object) {
 	n.t.Helper()
-	eventually(n.t, "invalidate "+text(body), func() error {
+	testkit.Eventually(n.t, "invalidate "+text(body), func() error {
 		switch a := n.ask(http.MethodPost, "/v1/invalidate", text(body)); a.status {
 		case http.StatusOK:
 			return nil
@@ -118,7 +120,7 @@ func newLedger(t *testing.T) *ledger {
 func (l *ledger) up() {
 	l.t.Helper()
 	var listener net.Listener
-	eventually(l.t, "the registry listens", func() (err error) {
+	testkit.Eventually(l.t, "the registry listens", func() (err error) {
 		listener, err = net.Listen("tcp", l.address)
 		return err
 	})
@@ -245,7 +247,7 @@ func (n *node) fills(names []string) {
 // at least this number of entries.
 func (n *node) awaitWritten(entries int) {
 	n.t.Helper()
-	eventually(n.t, "all are on disk", func() error {
+	testkit.Eventually(n.t, "all are on disk", func() error {
 		if wait, d := n.metric("edgecache_cache_disk_pending"), n.stored(); wait > 0 || d.Entries < entries {
 			return fmt.Errorf("%v wait, and the store is %+v", wait, *d)
 		}

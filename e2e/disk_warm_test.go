@@ -113,7 +113,7 @@ func TestWarmBeforeARealConsul(t *testing.T) {
 	for i := range services {
 		c.register(fmt.Sprintf("web-%d", i), fmt.Sprintf("id-%d", i), 80+i)
 	}
-	n := start(t, loopback+quick+`registries: [{name: consul, type: consul, address: ["`+c.url()+`"], timeout: 1s, retries: 0}]
+	n := start(t, loopback+quick+`registries: [{name: consul, type: consul, address: ["`+c.URL()+`"], timeout: 1s, retries: 0}]
 `)
 	began := time.Now()
 	for i := range services {
@@ -121,7 +121,7 @@ func TestWarmBeforeARealConsul(t *testing.T) {
 	}
 	n.awaitWritten(services)
 	n.kill()
-	c.kill()
+	c.Kill()
 	gone := time.Now()
 	n = n.again()
 	for i := range services {
@@ -134,7 +134,7 @@ func TestWarmBeforeARealConsul(t *testing.T) {
 	if least, most := time.Since(gone).Milliseconds()-100, time.Since(began).Milliseconds()+2000; a.AgeMS < least || a.AgeMS > most {
 		t.Errorf("age %d ms, want %d to %d", a.AgeMS, least, most)
 	}
-	c.start()
+	c.Start()
 	for i := range services {
 		c.register(fmt.Sprintf("web-%d", i), fmt.Sprintf("new-%d", i), 80+i)
 	}

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 var (
@@ -106,8 +108,8 @@ func (f *fleet) roll(ctx context.Context, b *balancer) (restarts int) {
 		i := 1 + restarts%(len(f.sites)-1)
 		f.nodes[i].stop()
 		f.restart(i)
-		eventually(f.t, "all nodes have the same under load", f.synced)
-		eventually(f.t, "the balancer sends it requests", func() error {
+		testkit.Eventually(f.t, "all nodes have the same under load", f.synced)
+		testkit.Eventually(f.t, "the balancer sends it requests", func() error {
 			if !b.ready[i].Load() {
 				return fmt.Errorf("edge-%d is not ready", i+1)
 			}

@@ -7,8 +7,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
-	"os/exec"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
@@ -20,8 +18,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/redis/rueidis"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry/feed/nats/natstest"
-	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
 var feedWrites = flag.Int("feed.writes", 6000, "how many values two writers write to Redis while nodes follow what they tell")
@@ -39,18 +37,11 @@ const (
 // startRedis starts a real Redis at a host until the test ends.
 func startRedis(t *testing.T, host string) (client rueidis.Client, address string) {
 	t.Helper()
-	program := filepath.Join(registrytest.Installed(t, "redis"), "redis-server")
-	port := freePorts(t, 1)[0]
+	program := testkit.Installed(t, "redis", "redis-server")
+	port := testkit.Ports(t, 1)[0]
 	address = net.JoinHostPort(host, port)
-	server := exec.Command(program, "--bind", host, "--port", port, "--protected-mode", "no", "--save", "", "--dir", t.TempDir())
-	if err := server.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = server.Process.Kill()
-		_ = server.Wait()
-	})
-	eventually(t, "Redis answers", func() (err error) {
+	server := testkit.Start(t, program, "--bind", host, "--port", port, "--protected-mode", "no", "--save", "")
+	server.Await("Redis answers", func() (err error) {
 		client, err = rueidis.NewClient(rueidis.ClientOption{InitAddress: []string{address}, DisableCache: true})
 		return err
 	})
@@ -247,7 +238,7 @@ func testDrift(t *testing.T, kind string) {
 	tb := &trouble{f: d.fleet, random: rand.New(rand.NewPCG(seed, 0)), down: map[int]bool{}, counts: map[string]int{}}
 	d.trouble(tb, func() bool { return w.meeting.Load() == 0 })
 	wrote := time.Since(began)
-	eventually(t, "all nodes are synced", d.synced)
+	testkit.Eventually(t, "all nodes are synced", d.synced)
 	d.mustAgree(ctx, topic, w)
 	t.Logf("%d values written in %s, %d messages sent again, %d lookups, faults: %v", w.written.Load(), wrote.Round(time.Second), w.again.Load(), lookups.Load(), tb.counts)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/feed/kafka/kafkatest"
 	"github.com/edgecache/edgecache/registry/registrytest"
@@ -70,7 +71,7 @@ func changeClusterByTopic(t *testing.T, b *kafkatest.Broker) {
 	}
 	remembered := func() {
 		t.Helper()
-		eventually(t, "all messages are read and remembered", func() error {
+		testkit.Eventually(t, "all messages are read and remembered", func() error {
 			lags, err := kadm.NewClient(writer).Lag(t.Context(), "edgecache-events")
 			if lag := lags["edgecache-events"]; err == nil && (lag.Error() != nil || len(lag.Lag["users"]) != 4 || lag.Lag.Total() != 0) {
 				err = fmt.Errorf("%+v", lag)
@@ -109,7 +110,7 @@ func changeClusterByTopic(t *testing.T, b *kafkatest.Broker) {
 		n.serves()
 	}
 	// Which node leads may change until all of them know each other.
-	eventually(t, "the messages from while all nodes were down are read", func() error {
+	testkit.Eventually(t, "the messages from while all nodes were down are read", func() error {
 		var sum registry.FeedStatus
 		for _, n := range nodes {
 			f, err := n.feed()
@@ -142,7 +143,7 @@ func (n *node) feed() (registry.FeedStatus, error) {
 // follower waits until exactly one of the nodes follows the feed, and returns it.
 func follower(t *testing.T, nodes []*node) (found *node) {
 	t.Helper()
-	eventually(t, "one node follows the feed", func() error {
+	testkit.Eventually(t, "one node follows the feed", func() error {
 		var states []string
 		for _, n := range nodes {
 			f, err := n.feed()

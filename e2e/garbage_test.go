@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // rss returns the largest amount of memory that the node has had so far, in
@@ -112,7 +114,7 @@ registries:
 			if a := n.get("/v1/services/api"); a.status != 200 || a.ids() != "api-1" {
 				t.Errorf("the other registry: %v", a)
 			}
-			eventually(t, "the error is told", func() error {
+			testkit.Eventually(t, "the error is told", func() error {
 				for _, r := range n.ask(http.MethodGet, "/v1/registries", "").Registries {
 					if r.Name == "bad" && r.LastError == "" || r.Name == "good" && (r.State != "up" || r.LastError != "") {
 						return errors.New(fmt.Sprint(r))

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // wakes returns how often the threads of a process have gone to sleep so far.
@@ -45,7 +47,7 @@ func TestAnIdleNodeRarelyWakes(t *testing.T) {
 			writeFile(t, filepath.Join(filepath.Dir(config), "services.yaml"), "services: [{name: web}]\n")
 			n := startAt(t, shipped(t), config)
 			const span = 2 * time.Second
-			eventually(t, "the node is idle", func() error {
+			testkit.Eventually(t, "the node is idle", func() error {
 				before := n.wakes()
 				<-time.After(span)
 				if often := float64(n.wakes()-before) / span.Seconds(); often > c.most {

@@ -1,30 +1,36 @@
 package e2e_test
 
 import (
+	"flag"
 	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
+	"runtime"
+	"strconv"
 	"sync"
 	"testing"
-	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // deadline limits how long a test waits for something that must happen. Nothing
 // should take nearly as long.
-const deadline = time.Minute
+const deadline = testkit.Patience
 
-// program is the path of the node, built with the race detector. If a process
-// has seen a race, it exits with a special code, and the test fails.
+// program is the path of the node. If the tests run with the race detector, so does
+// the node: a process that has seen a race exits with a special code, and the test fails.
 var program string
 
 // plain builds the node without the race detector, once, and returns its path.
 var plain = sync.OnceValues(func() (string, error) {
+	if !testkit.Race {
+		return program, nil
+	}
 	path := program + "-plain"
-	return path, build(path)
+	return path, testkit.BuildNode(path)
 })
 
 // browser is the HTTP client that the tests use.
@@ -34,6 +40,12 @@ var browser = &http.Client{
 }
 
 func TestMain(m *testing.M) {
+	// These tests wait most of the time. The command line, which is parsed later, may
+	// set another number.
+	if err := flag.Set("test.parallel", strconv.Itoa(4*runtime.GOMAXPROCS(0))); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
 	if err := os.Setenv("GORACE", "atexit_sleep_ms=0"); err != nil { // otherwise each process with the race detector sleeps for a second before it exits
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
@@ -44,7 +56,7 @@ func TestMain(m *testing.M) {
 		os.Exit(1)
 	}
 	program = filepath.Join(dir, "edgecache")
-	if err := build(program, "-race"); err != nil {
+	if err := testkit.BuildNode(program, fmt.Sprint("-race=", testkit.Race)); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
@@ -55,15 +67,6 @@ func TestMain(m *testing.M) {
 		}
 		os.Exit(code)
 	}))
-}
-
-// build builds the node to path.
-func build(path string, flags ...string) error {
-	args := append([]string{"build", "-o", path}, flags...)
-	if out, err := exec.Command("go", append(args, "../cmd/edgecache")...).CombinedOutput(); err != nil {
-		return fmt.Errorf("go %s: %w\n%s", args, err, out)
-	}
-	return nil
 }
 
 // shipped returns the path of the node, built as users get it.

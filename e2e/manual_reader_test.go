@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // A reader follows a page of the manual, in a folder and a shell of its own.
@@ -65,7 +67,7 @@ func (r *reader) choosePorts(steps []step) {
 	slices.Sort(used)
 	used = slices.Compact(used)
 	r.ports, r.pages = map[string]string{}, map[string]string{}
-	for i, free := range freePorts(r.t, len(used)) {
+	for i, free := range testkit.Ports(r.t, len(used)) {
 		r.ports[used[i]], r.pages[free] = free, used[i]
 	}
 }
@@ -86,7 +88,7 @@ func (r *reader) openShell(steps []step) {
 	bin := r.t.TempDir()
 	programs := map[string]string{"edgecache": shipped(r.t)}
 	if slices.ContainsFunc(steps, func(s step) bool { return strings.HasPrefix(s.command, "consul ") }) {
-		programs["consul"] = consulBinary(r.t)
+		programs["consul"] = testkit.Installed(r.t, "consul", "usr/bin/consul")
 	}
 	for name, program := range programs {
 		if err := os.Symlink(program, filepath.Join(bin, name)); err != nil {
@@ -139,7 +141,7 @@ func (r *reader) take(s step) error {
 	if command, ok := strings.CutSuffix(command, " &"); ok {
 		log := filepath.Join(r.logs, fmt.Sprint(s.line))
 		r.run(command + " >" + log + " 2>&1 &")
-		eventually(r.t, fmt.Sprintf("%s, line %d", r.page, s.line), func() error {
+		testkit.Eventually(r.t, fmt.Sprintf("%s, line %d", r.page, s.line), func() error {
 			text, err := os.ReadFile(log)
 			return errors.Join(err, r.compare(s, string(text), true))
 		})

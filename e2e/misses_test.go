@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry/consul/consultest"
 )
 
@@ -76,7 +77,7 @@ registries:
 `
 	c.SetFault(g.pass)
 	n := start(t, config, "--set", "http.timeout=20s", "--set", "http.limits.read=1m")
-	eventually(t, "the first list of names ended", func() error {
+	testkit.Eventually(t, "the first list of names ended", func() error {
 		if g.count(g.lookups, "/v1/catalog/services") == 0 || n.metric(`edgecache_cache_flights`) > 0 {
 			return fmt.Errorf("not yet")
 		}
@@ -89,7 +90,7 @@ registries:
 	if n := g.count(g.lookups, "/v1/health/service/web"); n > 2 { // the second call begins the watch
 		t.Errorf("%d calls for web, want one and that of its watch", n)
 	}
-	eventually(t, "one watch follows web", func() error {
+	testkit.Eventually(t, "one watch follows web", func() error {
 		if live := n.metric("edgecache_cache_watches"); live != 1 || g.count(g.followers, "/v1/health/service/web") == 0 {
 			return fmt.Errorf("%v watches", live)
 		}

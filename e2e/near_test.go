@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // Two nodes are killed in turn, while the values change and a process goes on
@@ -25,7 +26,7 @@ func TestNearCacheOutlivesKilledNodes(t *testing.T) {
 		writeFile(t, path, text.String())
 	}
 	write(0)
-	ports := freePorts(t, 4)
+	ports := testkit.Ports(t, 4)
 	var addresses, configs []string
 	for i := range 2 {
 		addresses = append(addresses, "127.0.0.1:"+ports[2*i])
@@ -40,7 +41,7 @@ func TestNearCacheOutlivesKilledNodes(t *testing.T) {
 	defer users.Close()
 	reach := func(what string, round int, stale bool) {
 		t.Helper()
-		eventually(t, what, func() error {
+		testkit.Eventually(t, what, func() error {
 			for i := range names {
 				u, fresh, err := users.Get(t.Context(), fmt.Sprintf("user:%d", i))
 				if err != nil || fresh.Stale != stale || u.Round != round {

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/edgecache/edgecache/registry/registrytest"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // A node is a process of edgecache that a test has started.
@@ -114,7 +114,7 @@ func launch(t *testing.T, binary, config string, args ...string) *node {
 // serves waits until the node serves, and reads from its log on which ports.
 func (n *node) serves() {
 	n.t.Helper()
-	eventually(n.t, "the node serves", func() error {
+	testkit.Eventually(n.t, "the node serves", func() error {
 		if n.gone() {
 			n.t.Fatalf("the node ended with %d:\n%s", n.code, n.log)
 		}
@@ -282,7 +282,7 @@ func (n *node) ask(method, path, body string) *answer {
 func (n *node) awaits(what, path string, ok func(a *answer) bool) *answer {
 	n.t.Helper()
 	var a *answer
-	eventually(n.t, what, func() error {
+	testkit.Eventually(n.t, what, func() error {
 		var err error
 		if a, err = try(http.MethodGet, n.data+path, ""); err != nil {
 			return err
@@ -309,13 +309,6 @@ func (n *node) metric(line string) (value float64) {
 	return value
 }
 
-// eventually repeats check until it returns no error. After deadline, the test
-// fails.
-func eventually(t *testing.T, what string, check func() error) {
-	t.Helper()
-	within(t, deadline, what, check)
-}
-
 func within(t *testing.T, limit time.Duration, what string, check func() error) {
 	t.Helper()
 	end := time.Now().Add(limit)
@@ -340,14 +333,4 @@ func writeFile(t *testing.T, path, text string) {
 	if err := os.Rename(next, path); err != nil {
 		t.Fatal(err)
 	}
-}
-
-// freePorts returns ports on which nobody listens at the moment.
-func freePorts(t testing.TB, n int) []string {
-	t.Helper()
-	ports, err := registrytest.FreePorts(n)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return ports
 }

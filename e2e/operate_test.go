@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // A load is a group of callers that look up a service without a pause.
@@ -50,7 +52,7 @@ func underLoad(n *node, path string, ok func(a *answer, err error) bool) *load {
 func (l *load) goOn(t *testing.T) {
 	t.Helper()
 	more := l.answered.Load() + 50
-	eventually(t, "the load goes on", func() error {
+	testkit.Eventually(t, "the load goes on", func() error {
 		if got := l.answered.Load(); got < more {
 			return fmt.Errorf("%d answered", got)
 		}
@@ -87,7 +89,7 @@ func TestReloadUnderLoad(t *testing.T) {
 		"by signal": func() *answer {
 			before := n.metric(`edgecache_node_reloads_total{result="done"}`) + n.metric(`edgecache_node_reloads_total{result="refused"}`)
 			n.signal(syscall.SIGHUP)
-			eventually(t, "the signal is heeded", func() error {
+			testkit.Eventually(t, "the signal is heeded", func() error {
 				if n.metric(`edgecache_node_reloads_total{result="done"}`)+n.metric(`edgecache_node_reloads_total{result="refused"}`) == before {
 					return errors.New("no reload counted")
 				}
@@ -115,7 +117,7 @@ func TestReloadUnderLoad(t *testing.T) {
 				}
 				return strings.TrimPrefix(n.log.String(), text)
 			}
-			eventually(t, "all mistakes are told", func() error {
+			testkit.Eventually(t, "all mistakes are told", func() error {
 				for _, want := range []string{"tll", "ttl", "soon"} {
 					if !strings.Contains(told(), want) {
 						return fmt.Errorf("no %q in %s", want, told())
@@ -134,7 +136,7 @@ func TestReloadUnderLoad(t *testing.T) {
 			text = n.log.String()
 			writeFile(t, n.config, strings.Replace(first, "drain: 0s", "drain: 3s", 1))
 			bad = reload()
-			eventually(t, "the key is named", func() error {
+			testkit.Eventually(t, "the key is named", func() error {
 				if !strings.Contains(told(), "http.drain") || !strings.Contains(told(), "restart") {
 					return errors.New(told())
 				}
@@ -181,7 +183,7 @@ func TestTerminationUnderLoadFailsNobody(t *testing.T) {
 	defer l.stop()
 	l.goOn(t)
 	n.signal(syscall.SIGTERM)
-	eventually(t, "unready", func() error {
+	testkit.Eventually(t, "unready", func() error {
 		a, err := try(http.MethodGet, n.data+"/readyz", "")
 		if err != nil {
 			t.Fatalf("gone before it was unready: %v", err)
@@ -221,7 +223,7 @@ func TestAPauseOfTheProcessCountsAsAge(t *testing.T) {
 	}
 	from := time.Now()
 	n.signal(syscall.SIGSTOP)
-	eventually(t, "the process is stopped", func() error {
+	testkit.Eventually(t, "the process is stopped", func() error {
 		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", n.cmd.Process.Pid))
 		if err != nil {
 			return err

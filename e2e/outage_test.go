@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // quick has times that are short enough for a test to wait for their end.
@@ -55,18 +57,18 @@ func TestConsulKilledAndBackWithoutItsCatalog(t *testing.T) {
 	n := start(t, loopback+quick+fmt.Sprintf(`registries:
   - {name: consul, type: consul, address: ["%s"], timeout: 1s, retries: 0}
   - {name: files, type: file, path: %s}
-`, c.url(), path))
+`, c.URL(), path))
 	for _, name := range []string{"web", "lost", "static"} {
 		n.awaits(name+" is served", "/v1/services/"+name, func(a *answer) bool { return a.ids() == name+"-1" && !a.Stale })
 	}
-	eventually(t, "both are watched", func() error {
+	testkit.Eventually(t, "both are watched", func() error {
 		if _, _, live := n.registryState("consul"); live < 2 {
 			return fmt.Errorf("%d watches live", live)
 		}
 		return nil
 	})
 
-	c.kill()
+	c.Kill()
 	first := n.awaits("stale, for the registry is down", "/v1/services/web", func(a *answer) bool {
 		return a.Stale && a.detail("stale-if-error")
 	})
@@ -87,7 +89,7 @@ func TestConsulKilledAndBackWithoutItsCatalog(t *testing.T) {
 
 	gone := make(chan bool, 1) // begun first, since Consul may answer the node long before start returns
 	go func() { gone <- n.unconfirmedBeforeGone("lost") }()
-	c.start()
+	c.Start()
 	if !<-gone {
 		t.Error("lost was not served unconfirmed and then given up")
 	}
@@ -95,7 +97,7 @@ func TestConsulKilledAndBackWithoutItsCatalog(t *testing.T) {
 	back := n.awaits("web is fresh again", "/v1/services/web", func(a *answer) bool { return !a.Stale && a.ids() == "web-2" })
 	n.awaits("the node is whole again", "/readyz", func(a *answer) bool { return len(a.Degraded) == 0 })
 
-	eventually(t, "web is watched again", func() error {
+	testkit.Eventually(t, "web is watched again", func() error {
 		if _, _, live := n.registryState("consul"); live < 1 {
 			return fmt.Errorf("%d watches live", live)
 		}
@@ -163,12 +165,12 @@ func TestADeregisteredServiceIsGoneAtOnce(t *testing.T) {
 	// With the rule for empty answers alone, the node would keep the service
 	// for an hour.
 	n := start(t, loopback+`cache: {empty: {confirm: 3, grace: 1h}}
-registries: [{name: consul, type: consul, address: ["`+c.url()+`"]}]
+registries: [{name: consul, type: consul, address: ["`+c.URL()+`"]}]
 `)
 	n.awaits("web is served", "/v1/services/web", func(a *answer) bool { return a.ids() == "web-1" })
 	s := follow(t, n.data+"/v1/watch?service=web", "")
 	s.until("synced", "")
-	eventually(t, "web is watched", func() error {
+	testkit.Eventually(t, "web is watched", func() error {
 		if _, _, live := n.registryState("consul"); live < 1 {
 			return fmt.Errorf("%d watches live", live)
 		}

@@ -27,7 +27,7 @@ func TestThreeRegistriesInOrder(t *testing.T) {
   - {name: consul, type: consul, address: ["%s"]}
   - {name: files, type: file, path: %s}
   - {name: catalog, type: httpjson, address: "%s", path: "/s/{name}", list: /names}
-`, c.url(), path, u.URL)
+`, c.URL(), path, u.URL)
 
 	t.Run("each answers for its own", func(t *testing.T) {
 		n := start(t, loopback+registries)

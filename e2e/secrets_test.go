@@ -17,6 +17,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // planted are the secrets of the node in this test. No two have a part in
@@ -76,7 +78,7 @@ func TestNoSecretLeavesANode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, ports := planted, freePorts(t, 2)
+	s, ports := planted, testkit.Ports(t, 2)
 	config := configure(t, fmt.Sprintf(`node: {name: edge-1}
 http: {listen: "127.0.0.1:0", drain: 0s}
 admin:

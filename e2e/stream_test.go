@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // An sse is a client that reads a node's event stream.
@@ -336,7 +338,7 @@ func TestAReaderLearnsOfANameThatCameBeforeIt(t *testing.T) {
 	s.close()
 	u.set("newer", "one")
 	polls := u.count("/all")
-	eventually(t, "the registry was polled", func() error {
+	testkit.Eventually(t, "the registry was polled", func() error {
 		if u.count("/all") < polls+4 {
 			return fmt.Errorf("%d times", u.count("/all"))
 		}

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // A tab is a page in Chromium that a test uses like a person, by its keyboard.
@@ -150,7 +152,7 @@ func (b *tab) reads(expression string) string {
 // shows waits until the page shows all these texts.
 func (b *tab) shows(texts ...string) {
 	b.t.Helper()
-	eventually(b.t, "the page is right", func() error {
+	testkit.Eventually(b.t, "the page is right", func() error {
 		page := b.reads("document.body.innerText")
 		for _, text := range texts {
 			if !strings.Contains(page, text) {

@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // wallOffset is a file in the node's working directory. It says by how many
@@ -41,7 +43,9 @@ static int tell(clockid_t clock, struct timespec *now) {
 
 static void *teller(void) { return tell; }
 */
-import "C"
+import (
+	"C"
+)
 
 import (
 	"fmt"
@@ -93,7 +97,7 @@ var buildJumping = sync.OnceValues(func() (string, error) {
 	if err := errors.Join(os.WriteFile(path+".go", []byte(jumps), 0o600), os.WriteFile(path+".json", overlay, 0o600)); err != nil {
 		return "", err
 	}
-	return path, build(path, "-overlay", path+".json", "-ldflags=-checklinkname=0")
+	return path, testkit.BuildNode(path, "-overlay", path+".json", "-ldflags=-s -w -checklinkname=0")
 })
 
 // jumping returns the path of a node whose wall clock can be made to jump.
@@ -134,7 +138,7 @@ registries: [{name: catalog, type: httpjson, address: "`+u.URL+`", path: "/s/{na
 		off    time.Duration
 	}{{syscall.SIGUSR1, time.Hour}, {syscall.SIGUSR2, 0}, {syscall.SIGUSR2, -time.Hour}} {
 		n.signal(to.signal)
-		eventually(t, "the clock jumped", func() error {
+		testkit.Eventually(t, "the clock jumped", func() error {
 			if off := time.Until(wall()); off < to.off-time.Minute || off > to.off+time.Minute {
 				return fmt.Errorf("it is off by %s, want %s", off, to.off)
 			}

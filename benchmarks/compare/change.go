@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
@@ -74,11 +74,8 @@ func consulChange(ctx context.Context, b *bench) (result, error) {
 // startConsul runs a development agent, which keeps everything in memory, and
 // returns its address.
 func (b *bench) startConsul(ctx context.Context) (string, error) {
-	program, err := filepath.Abs("../.tools/consul/usr/bin/consul")
+	program, err := testkit.Find("consul", "usr/bin/consul")
 	if err != nil {
-		return "", err
-	}
-	if _, err := os.Stat(program); err != nil {
 		return "", missing("Consul", "scripts/install-consul installs it")
 	}
 	ports, err := registrytest.FreePorts(4)

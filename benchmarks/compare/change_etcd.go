@@ -7,10 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
 	"path/filepath"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
@@ -78,11 +78,8 @@ func etcdChange(ctx context.Context, b *bench) (result, error) {
 
 // startEtcd runs a member without peers, and returns its URL.
 func (b *bench) startEtcd(ctx context.Context) (string, error) {
-	program, err := filepath.Abs("../.tools/etcd/usr/bin/etcd")
+	program, err := testkit.Find("etcd", "usr/bin/etcd")
 	if err != nil {
-		return "", err
-	}
-	if _, err := os.Stat(program); err != nil {
 		return "", missing("etcd", "scripts/install-etcd installs it")
 	}
 	ports, err := registrytest.FreePorts(2)

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -16,6 +15,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -129,12 +129,8 @@ func (t *told) changes() (n uint64, err error) {
 
 // startNATS runs a server that scripts/install-nats has installed.
 func (b *bench) startNATS(ctx context.Context, label string) (address string, err error) {
-	cache, err := os.UserCacheDir()
+	program, err := testkit.Find("nats", "nats-server")
 	if err != nil {
-		return "", err
-	}
-	program := filepath.Join(cache, "edgecache", "nats", "nats-server")
-	if _, err := os.Stat(program); err != nil {
 		return "", missing("NATS", "scripts/install-nats installs it")
 	}
 	ports, err := registrytest.FreePorts(1)

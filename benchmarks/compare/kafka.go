@@ -9,12 +9,12 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry/feed/kafka/kafkatest"
 )
 
@@ -35,12 +35,8 @@ const kafkaFeed = "feeds: [{name: events, type: kafka, address: %q, topic: event
 // startKafka runs a real broker on the load's core, and returns a client of it
 // that writes to a new topic.
 func (b *bench) startKafka(ctx context.Context, linger time.Duration) (*kgo.Client, *kafkatest.Broker, error) {
-	cache, err := os.UserCacheDir()
+	jars, err := testkit.Find("kafka")
 	if err != nil {
-		return nil, nil, err
-	}
-	jars := filepath.Join(cache, "edgecache", "kafka")
-	if _, err := os.Stat(jars); err != nil {
 		return nil, nil, missing("Kafka", "scripts/install-kafka installs it")
 	}
 	dir, err := os.MkdirTemp(b.dir, "kafka")

@@ -6,11 +6,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strconv"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/kubernetes/kubernetestest"
 )
@@ -31,12 +30,8 @@ const kubeRegistry = `  - {name: kubernetes, type: kubernetes, address: %q, toke
 // startKubernetes starts a real API server, which runs until the bench is closed.
 func (b *bench) startKubernetes() (*kubernetestest.Cluster, error) {
 	return once(b, "kubernetes", func() (*kubernetestest.Cluster, error) {
-		cache, err := os.UserCacheDir()
+		programs, err := testkit.Find("kubernetes")
 		if err != nil {
-			return nil, err
-		}
-		programs := filepath.Join(cache, "edgecache", "kubernetes")
-		if _, err := os.Stat(programs); err != nil {
 			return nil, missing("the API server of Kubernetes", "run scripts/install-kubernetes")
 		}
 		c, err := kubernetestest.Open(programs)

@@ -8,6 +8,8 @@ import (
 	"runtime"
 	"strings"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // writeReport writes the results of a full run and returns the file's path.
@@ -81,7 +83,8 @@ func setting(b *bench) []string {
 			b.rounds, b.duration, b.cores.server, b.cores.load, connections),
 	}
 	var peers []string
-	for _, p := range [][]string{{"nginx", "-v"}, {"varnishd", "-V"}, {"redis-server", "--version"}, {"wrk", "-v"}, {"../.tools/consul/usr/bin/consul", "version"}} {
+	consul, _ := testkit.Find("consul", "usr/bin/consul") // a peer that is missing prints no version
+	for _, p := range [][]string{{"nginx", "-v"}, {"varnishd", "-V"}, {"redis-server", "--version"}, {"wrk", "-v"}, {consul, "version"}} {
 		if line := firstLine(ctx, p[0], p[1:]...); line != "" {
 			peers = append(peers, strings.TrimPrefix(line, "nginx version: "))
 		}

@@ -6,62 +6,13 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/edgecache/edgecache/registry/registrytest"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
-
-// agent starts a real Consul and returns its URL. If there is none, it skips the
-// test, or fails it in CI.
-func agent(t testing.TB) string {
-	t.Helper()
-	path, err := filepath.Abs("../../.tools/consul/usr/bin/consul")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := os.Stat(path); err != nil {
-		const why = "no Consul in .tools/consul: run scripts/install-consul"
-		if os.Getenv("CI") != "" {
-			t.Fatal(why)
-		}
-		t.Skip(why)
-	}
-	ports, err := registrytest.FreePorts(4)
-	if err != nil {
-		t.Fatal(err)
-	}
-	cmd := exec.Command(path, "agent", "-dev", "-bind", "127.0.0.1", "-node", "real", "-http-port", ports[0], "-server-port", ports[1],
-		"-serf-lan-port", ports[2], "-serf-wan-port", ports[3], "-dns-port", "-1", "-grpc-port", "-1")
-	cmd.Env = append(os.Environ(), "CHECKPOINT_DISABLE=1") // it must not look for newer versions
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait() // returns an error, because the process was killed
-	})
-	url := "http://127.0.0.1:" + ports[0]
-	for end := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
-		if resp, err := http.Get(url + "/v1/health/service/consul"); err == nil {
-			var list []any
-			err = json.NewDecoder(resp.Body).Decode(&list)
-			_ = resp.Body.Close()
-			if err == nil && len(list) > 0 {
-				return url
-			}
-		}
-		if time.Now().After(end) {
-			t.Fatal("Consul does not come up")
-		}
-	}
-}
 
 // put registers something in the catalog.
 func put(t testing.TB, url string, body any) {
@@ -93,7 +44,7 @@ var filters = []string{
 // TestFiftyServicesOfARealConsul compares each field of the answers of a real
 // Consul and of a node in front of it.
 func TestFiftyServicesOfARealConsul(t *testing.T) {
-	real := agent(t)
+	real := testkit.StartConsul(t).URL()
 	for i := range 50 {
 		name, node := fmt.Sprintf("svc-%02d", i), fmt.Sprintf("node-%d", i%7)
 		for j := range i%3 + 1 {

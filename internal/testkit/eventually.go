@@ -1,5 +1,3 @@
-// Package testkit has what the tests of several packages need: waiting for a
-// condition, certificates, and real servers.
 package testkit
 
 import (

@@ -32,8 +32,8 @@ func startGuarded(t testing.TB) *guarded {
 		t.Fatal(err)
 	}
 	g := &guarded{agent: newAgent(t, "-dev", "-node", "real", "-config-file", config)}
-	g.token = masterToken
-	g.start()
+	g.Token = masterToken
+	g.Start()
 	var made struct{ ID string }
 	if err := json.Unmarshal(g.send("/v1/acl/policy", map[string]string{"Name": "edge", "Rules": readNodes + readServices}), &made); err != nil {
 		t.Fatal(err)

@@ -14,7 +14,7 @@ import (
 func TestTwoSourcesLeaveARealAgentToOtherProgramsToo(t *testing.T) {
 	const services = 150
 	a := startAgent(t)
-	p := &proxy{t: t, to: "127.0.0.1:" + a.ports[0], addr: "127.0.0.1:0"}
+	p := &proxy{t: t, to: a.HTTP, addr: "127.0.0.1:0"}
 	p.start()
 	defer p.cut()
 	name := func(n int) string { return fmt.Sprintf("s%d", n) }
@@ -46,7 +46,7 @@ func TestTwoSourcesLeaveARealAgentToOtherProgramsToo(t *testing.T) {
 		open, _ := p.connections()
 		return open >= 66
 	})
-	defer otherPrograms(t, a.url(), 90)() // the agent accepts 200 connections
+	defer otherPrograms(t, a.URL(), 90)() // the agent accepts 200 connections
 	for n := 0; n < services; n += 10 {
 		put(n, 81)
 	}

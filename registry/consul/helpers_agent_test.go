@@ -8,50 +8,23 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/consul"
-	"github.com/edgecache/edgecache/registry/registrytest"
 )
-
-// binary returns the path of a real Consul. If there is none, it skips the
-// test, or fails it in CI.
-func binary(t testing.TB) string {
-	t.Helper()
-	path, err := filepath.Abs("../../.tools/consul/usr/bin/consul")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := os.Stat(path); err == nil {
-		return path
-	}
-	const why = "no Consul in .tools/consul: run scripts/install-consul"
-	if os.Getenv("CI") != "" {
-		t.Fatal(why)
-	}
-	t.Skip(why)
-	return ""
-}
 
 // An agent is a real Consul. In development mode it is a server as well, and
 // keeps its catalog in memory only.
 type agent struct {
-	t     testing.TB
-	path  string
-	args  []string
-	token string   // sent with each request; "": none
-	ports []string // http, server, serf lan, serf wan
-	log   *os.File
-	cmd   *exec.Cmd
-	http  http.Client
+	*testkit.Consul
+	t    testing.TB
+	http http.Client
 
 	mu       sync.Mutex                     // protects the fields below
 	services map[string][]registry.Instance // what the suite has put
@@ -61,7 +34,7 @@ type agent struct {
 func startAgent(t testing.TB, args ...string) *agent {
 	t.Helper()
 	a := newAgent(t, append([]string{"-dev", "-node", "real"}, args...)...)
-	a.start()
+	a.Start()
 	// So the index is always lower after a restart than before.
 	for n := range 40 {
 		a.register(registration{"Node": "bump", "Address": "10.1.1.1", "NodeMeta": map[string]string{"n": fmt.Sprint(n)}})
@@ -72,62 +45,12 @@ func startAgent(t testing.TB, args ...string) *agent {
 // newAgent returns an agent that has not been started.
 func newAgent(t testing.TB, args ...string) *agent {
 	t.Helper()
-	log, err := os.Create(filepath.Join(t.TempDir(), "consul.log"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	a := &agent{t: t, path: binary(t), args: args, ports: freePorts(t, 4), log: log, services: map[string][]registry.Instance{},
+	return &agent{Consul: testkit.NewConsul(t, args...), t: t, services: map[string][]registry.Instance{},
 		http: http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: deadline}}
-	t.Cleanup(func() {
-		a.kill()
-		if t.Failed() {
-			text, _ := os.ReadFile(log.Name())
-			t.Logf("Consul's log ends with:\n%s", text[max(0, len(text)-2000):])
-		}
-		_ = log.Close()
-	})
-	return a
 }
-
-func freePorts(t testing.TB, n int) []string {
-	t.Helper()
-	ports, err := registrytest.FreePorts(n)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return ports
-}
-
-func (a *agent) start() {
-	a.t.Helper()
-	a.cmd = exec.Command(a.path, append([]string{"agent", "-bind", "127.0.0.1", "-http-port", a.ports[0], "-server-port", a.ports[1],
-		"-serf-lan-port", a.ports[2], "-serf-wan-port", a.ports[3], "-dns-port", "-1", "-grpc-port", "-1"}, a.args...)...)
-	a.cmd.Stdout, a.cmd.Stderr = a.log, a.log
-	if err := a.cmd.Start(); err != nil {
-		a.t.Fatal(err)
-	}
-	for end := time.Now().Add(3 * deadline); ; time.Sleep(20 * time.Millisecond) {
-		if body, err := a.call(http.MethodGet, "/v1/health/service/consul", nil); err == nil && bytes.Contains(body, []byte("serfHealth")) {
-			return
-		}
-		if time.Now().After(end) {
-			a.t.Fatal("Consul does not come up")
-		}
-	}
-}
-
-func (a *agent) kill() {
-	if a.cmd == nil {
-		return // it never started
-	}
-	_ = a.cmd.Process.Kill()
-	_ = a.cmd.Wait() // returns an error, because the process was killed
-}
-
-func (a *agent) url() string { return "http://127.0.0.1:" + a.ports[0] }
 
 func (a *agent) options() consul.Options {
-	return consul.Options{Name: "consul", Address: registry.Strings{a.url()}, Timeout: deadline}
+	return consul.Options{Name: "consul", Address: registry.Strings{a.URL()}, Timeout: deadline}
 }
 
 // call sends a request to the API, and returns the body of its answer.
@@ -136,11 +59,11 @@ func (a *agent) call(method, path string, body any) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	req, err := http.NewRequest(method, a.url()+path, bytes.NewReader(data))
+	req, err := http.NewRequest(method, a.URL()+path, bytes.NewReader(data))
 	if err != nil {
 		return nil, err
 	}
-	req.Header.Set("X-Consul-Token", a.token)
+	req.Header.Set("X-Consul-Token", a.Token)
 	res, err := a.http.Do(req)
 	if err != nil {
 		return nil, err
@@ -221,11 +144,11 @@ func (a *agent) restoreLocked() {
 func (a *agent) reset(remove ...string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.kill()
+	a.Kill()
 	for _, name := range remove {
 		delete(a.services, name)
 	}
-	a.start()
+	a.Start()
 	a.restoreLocked()
 }
 

@@ -31,7 +31,7 @@ func TestConformsOverRealConsul(t *testing.T) {
 	a := startAgent(t)
 	registrytest.Run(t, registrytest.Harness{Deadline: 30 * time.Second, Alive: 3 * time.Second, Open: func(t testing.TB) registrytest.Upstream {
 		a.clear()
-		p := &proxy{t: t, to: "127.0.0.1:" + a.ports[0], addr: "127.0.0.1:0"}
+		p := &proxy{t: t, to: a.HTTP, addr: "127.0.0.1:0"}
 		p.start()
 		o := a.options()
 		o.Address, o.Wait, o.Documents = registry.Strings{"http://" + p.addr}, time.Second, true
@@ -106,11 +106,11 @@ func TestKilledRealConsulReturnsWithAnotherEpoch(t *testing.T) {
 	src := open(t, a.options())
 	r := watch(t, src, registry.Revision{}, "web")
 	old := r.kinds(registry.EventUpsert, registry.EventSynced)[0].Record
-	a.kill()
+	a.Kill()
 	fails(t, r.failure(), "")
 	_, err := lookup(t, src, "web", old)
 	fails(t, err, "refused")
-	a.start()
+	a.Start()
 	if _, err := lookup(t, src, "web", old); !errors.Is(err, registry.ErrNotFound) {
 		t.Errorf("ErrNotFound expected, found %v", err)
 	}
@@ -163,7 +163,7 @@ func TestMetaOnlyChangeOfServiceWithoutChecksIsSeen(t *testing.T) {
 }
 
 func (a *agent) checksIndex() string {
-	res, err := a.http.Get(a.url() + "/v1/health/state/any")
+	res, err := a.http.Get(a.URL() + "/v1/health/state/any")
 	if err != nil {
 		a.t.Fatal(err)
 	}

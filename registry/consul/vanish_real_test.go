@@ -15,9 +15,9 @@ import (
 func TestServicesOfARealAgentThatLostItsDataAreNotDeletedDeliberately(t *testing.T) {
 	server := startAgent(t)
 	data := filepath.Join(t.TempDir(), "data")
-	host := newAgent(t, "-node", "host", "-data-dir", data, "-retry-join", "127.0.0.1:"+server.ports[2],
+	host := newAgent(t, "-node", "host", "-data-dir", data, "-retry-join", server.Serf,
 		"-node-id", "aaaaaaaa-bbbb-cccc-dddd-eeeeeeeeeeee") // the agent keeps its id after the loss, as if the id was configured
-	host.start()
+	host.Start()
 	names := []string{"web", "db", "cart"}
 	for _, name := range names {
 		host.send("/v1/agent/service/register", map[string]any{"Name": name, "Port": 80})
@@ -34,11 +34,11 @@ func TestServicesOfARealAgentThatLostItsDataAreNotDeletedDeliberately(t *testing
 		r.kinds(registry.EventUpsert, registry.EventSynced)
 		all = append(all, r)
 	}
-	host.kill()
+	host.Kill()
 	if err := os.RemoveAll(data); err != nil {
 		t.Fatal(err)
 	}
-	host.start()
+	host.Start()
 	for i, r := range all {
 		events := r.await("delete of "+names[i], func(all []registry.Event) bool { return all[len(all)-1].Kind == registry.EventDelete })
 		if events[len(events)-1].Deliberate {

@@ -33,7 +33,7 @@ func TestAClusterMayLoseMembers(t *testing.T) {
 	put := func(address string) {
 		t.Helper()
 		for _, m := range members {
-			if m.cmd == nil {
+			if !m.Running() {
 				continue
 			}
 			c := m.writer()
@@ -47,11 +47,11 @@ func TestAClusterMayLoseMembers(t *testing.T) {
 	source := members["a"].open(func(o *etcd.Options) { o.Address, o.Timeout = addresses, time.Second })
 	v := watch(t, source)
 	v.until("the first address", func() bool { return v.services["web"] == "a=10.0.0.1:80" })
-	leaderOf(t, members).kill()
+	leaderOf(t, members).Kill()
 	put("10.0.0.2:80")
 	v.until("the change after the leader was killed", func() bool { return v.services["web"] == "a=10.0.0.2:80" })
 
-	leaderOf(t, members).kill()
+	leaderOf(t, members).Kill()
 	eventually(t, "the missing leader is reported", func() error {
 		_, err := source.Lookup(registry.ReadThrough(t.Context()), "web", nil)
 		if err == nil || !strings.Contains(err.Error(), "no leader") {
@@ -66,7 +66,7 @@ func leaderOf(t testing.TB, members map[string]*server) *server {
 	t.Helper()
 	return do(t, func(ctx context.Context) (*server, error) {
 		for _, m := range members {
-			if m.cmd == nil {
+			if !m.Running() {
 				continue
 			}
 			c := m.writer()

@@ -130,7 +130,7 @@ func TestAnOutageIsDescribed(t *testing.T) {
 		}
 		return 0, err
 	})
-	s.kill()
+	s.Kill()
 	address := strings.TrimPrefix(s.client, "http://")
 	eventually(t, "the outage is noticed", func() error {
 		_, err := source.Lookup(t.Context(), "web", nil)

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -22,6 +21,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/etcd"
 	"github.com/edgecache/edgecache/registry/registrytest"
@@ -30,35 +30,15 @@ import (
 // patience is how long a test waits for something that should take milliseconds.
 const patience = 30 * time.Second
 
-// binary returns the path of a real etcd. If there is none, it skips the test,
-// or fails it in CI.
-func binary(t testing.TB) string {
-	t.Helper()
-	path, err := filepath.Abs("../../.tools/etcd/usr/bin/etcd")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := os.Stat(path); err == nil {
-		return path
-	}
-	const why = "no etcd in .tools/etcd: run scripts/install-etcd"
-	if os.Getenv("CI") != "" {
-		t.Fatal(why)
-	}
-	t.Skip(why)
-	return ""
-}
-
 // A server is a real member of an etcd cluster.
 type server struct {
+	*testkit.Process
 	t      testing.TB
 	name   string
 	dir    string // of its data
 	client string // its URLs
 	peer   string
 	args   []string
-	log    *os.File
-	cmd    *exec.Cmd // nil: it does not run
 }
 
 // startServer starts a cluster of one member.
@@ -72,46 +52,27 @@ func startServer(t testing.TB, args ...string) *server {
 
 func newServer(t testing.TB, name string, args ...string) *server {
 	t.Helper()
-	ports, err := registrytest.FreePorts(2)
-	if err != nil {
-		t.Fatal(err)
-	}
-	log, err := os.Create(filepath.Join(t.TempDir(), "etcd.log"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	s := &server{
-		t: t, name: name, dir: filepath.Join(t.TempDir(), "data"), args: args, log: log,
+	p, ports := testkit.NewProcess(t, testkit.Installed(t, "etcd", "usr/bin/etcd")), testkit.Ports(t, 2)
+	return &server{
+		Process: p, t: t, name: name, dir: filepath.Join(p.Dir, "data"), args: args,
 		client: "http://127.0.0.1:" + ports[0], peer: "http://127.0.0.1:" + ports[1],
 	}
-	t.Cleanup(func() {
-		s.kill()
-		if t.Failed() {
-			text, _ := os.ReadFile(log.Name())
-			t.Logf("etcd's log ends with:\n%s", text[max(0, len(text)-2000):])
-		}
-		_ = log.Close()
-	})
-	return s
 }
 
 // start starts the member with the data that it has. cluster are all members.
 func (s *server) start(cluster string) {
 	s.t.Helper()
-	s.cmd = exec.Command(binary(s.t), append([]string{
+	s.Args = append([]string{
 		"--name", s.name, "--data-dir", s.dir, "--initial-cluster", cluster, "--listen-client-urls", s.client, "--advertise-client-urls", s.client,
 		"--listen-peer-urls", s.peer, "--initial-advertise-peer-urls", s.peer, "--heartbeat-interval", "20", "--election-timeout", "200",
-	}, s.args...)...)
-	s.cmd.Stdout, s.cmd.Stderr = s.log, s.log
-	if err := s.cmd.Start(); err != nil {
-		s.t.Fatal(err)
-	}
+	}, s.args...)
+	s.Start()
 }
 
 // ready waits until the server answers, whoever may ask it.
 func (s *server) ready() {
 	s.t.Helper()
-	eventually(s.t, "etcd is up", func() error {
+	s.Await("etcd is up", func() error {
 		conn, err := net.Dial("tcp", strings.TrimPrefix(strings.TrimPrefix(s.client, "http://"), "https://"))
 		if err != nil {
 			return err
@@ -120,18 +81,9 @@ func (s *server) ready() {
 	})
 }
 
-func (s *server) kill() {
-	if s.cmd == nil {
-		return
-	}
-	_ = s.cmd.Process.Kill()
-	_ = s.cmd.Wait() // returns an error, because the process was killed
-	s.cmd = nil
-}
-
 func (s *server) restart() {
 	s.t.Helper()
-	s.kill()
+	s.Kill()
 	s.start(s.name + "=" + s.peer)
 	s.ready()
 }
@@ -139,7 +91,7 @@ func (s *server) restart() {
 // wipe restarts the server without its data.
 func (s *server) wipe() {
 	s.t.Helper()
-	s.kill()
+	s.Kill()
 	if err := os.RemoveAll(s.dir); err != nil {
 		s.t.Fatal(err)
 	}
@@ -149,20 +101,16 @@ func (s *server) wipe() {
 // pause stops the server without ending it, and returns once it stands still.
 func (s *server) pause() {
 	s.t.Helper()
-	if err := s.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
-		s.t.Fatal(err)
-	}
+	s.Signal(syscall.SIGSTOP)
 	var status syscall.WaitStatus
-	if _, err := syscall.Wait4(s.cmd.Process.Pid, &status, syscall.WUNTRACED, nil); err != nil || !status.Stopped() {
+	if _, err := syscall.Wait4(s.Pid(), &status, syscall.WUNTRACED, nil); err != nil || !status.Stopped() {
 		s.t.Fatalf("etcd has not stopped: %v, %v", status, err)
 	}
 }
 
 func (s *server) resume() {
 	s.t.Helper()
-	if err := s.cmd.Process.Signal(syscall.SIGCONT); err != nil {
-		s.t.Fatal(err)
-	}
+	s.Signal(syscall.SIGCONT)
 }
 
 // writer returns a client that writes to etcd as other programs do.

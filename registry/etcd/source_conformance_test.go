@@ -30,7 +30,7 @@ func TestConformance(t *testing.T) {
 		}
 		return registrytest.Upstream{
 			Source: source, Put: u.put, Remove: func(name string) { u.put(name) },
-			Break:  func() { u.down = true; s.kill() },
+			Break:  func() { u.down = true; s.Kill() },
 			Hang:   func() { u.hangs = true; s.pause() },
 			Repair: u.repair, Reset: u.reset,
 			Close: func() {

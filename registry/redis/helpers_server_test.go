@@ -4,51 +4,26 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/redis/rueidis"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/redis"
-	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
 // deadline is how long anything may take on a busy machine.
 const deadline = time.Minute
 
-// binary returns the command of a real server, as scripts/install-redis prints
-// it. If there is none, it skips the test, or fails it in CI.
-func binary(t testing.TB) string {
-	t.Helper()
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		t.Fatal(err)
-	}
-	path := filepath.Join(cache, "edgecache", "redis", "redis-server")
-	if _, err := os.Stat(path); err == nil {
-		return path
-	}
-	const why = "no Redis: run scripts/install-redis"
-	if os.Getenv("CI") != "" {
-		t.Fatal(why)
-	}
-	t.Skip(why)
-	return ""
-}
-
 // A server is a real Redis that keeps its data in a directory.
 type server struct {
+	*testkit.Process
 	t       testing.TB
-	path    string
-	args    []string
 	address string
-	log     *os.File
-	cmd     *exec.Cmd
 	client  rueidis.Client // of the test; nil: the server is down
 	secret  string         // the password of the default user
 }
@@ -56,50 +31,24 @@ type server struct {
 // start starts a server that writes each change to the disk before it answers.
 func start(t testing.TB, args ...string) *server {
 	t.Helper()
-	s := prepare(t, binary(t), append([]string{"--appendonly", "yes", "--appendfsync", "always"}, args...)...)
+	s := prepare(t, testkit.Installed(t, "redis", "redis-server"), append([]string{"--appendonly", "yes", "--appendfsync", "always"}, args...)...)
 	s.start()
 	return s
 }
 
 func prepare(t testing.TB, path string, args ...string) *server {
 	t.Helper()
-	port := freePorts(t, 1)[0]
-	dir := t.TempDir()
-	log, err := os.Create(filepath.Join(dir, "log"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	s := &server{t: t, path: path, address: "127.0.0.1:" + port, log: log,
-		args: append([]string{"--port", port, "--bind", "127.0.0.1", "--dir", dir, "--save", ""}, args...)}
-	t.Cleanup(func() {
-		s.kill()
-		if t.Failed() {
-			text, _ := os.ReadFile(log.Name())
-			t.Logf("the log of %s ends with:\n%s", s.address, text[max(0, len(text)-2000):])
-		}
-		_ = log.Close()
-	})
+	port := testkit.Ports(t, 1)[0]
+	s := &server{Process: testkit.NewProcess(t, path), t: t, address: "127.0.0.1:" + port}
+	s.Args = append([]string{"--port", port, "--bind", "127.0.0.1", "--dir", s.Dir, "--save", ""}, args...)
+	t.Cleanup(s.kill)
 	return s
-}
-
-func freePorts(t testing.TB, n int) []string {
-	t.Helper()
-	ports, err := registrytest.FreePorts(n)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return ports
 }
 
 func (s *server) start() {
 	s.t.Helper()
-	s.cmd = exec.Command(s.path, s.args...)
-	s.cmd.Stdout, s.cmd.Stderr = s.log, s.log
-	s.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := s.cmd.Start(); err != nil {
-		s.t.Fatal(err)
-	}
-	eventually(s.t, "the server answers", func() bool {
+	s.Start()
+	s.Await("the server answers", func() error {
 		client, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: []string{s.address}, ForceSingleClient: true,
 			DisableCache: true, Password: s.secret, AlwaysPipelining: true})
 		if err == nil {
@@ -110,7 +59,7 @@ func (s *server) start() {
 		} else if client != nil {
 			client.Close()
 		}
-		return err == nil
+		return err
 	})
 }
 
@@ -121,22 +70,14 @@ func (s *server) kill() {
 	}
 	s.client.Close()
 	s.client = nil
-	_ = s.cmd.Process.Kill()
-	_ = s.cmd.Wait()
+	s.Kill()
 }
 
 // killEmpty does the same, and then loses the data.
 func (s *server) killEmpty() {
 	s.t.Helper()
 	s.kill()
-	if err := os.RemoveAll(filepath.Join(filepath.Dir(s.log.Name()), "appendonlydir")); err != nil {
-		s.t.Fatal(err)
-	}
-}
-
-func (s *server) signal(sig syscall.Signal) {
-	s.t.Helper()
-	if err := s.cmd.Process.Signal(sig); err != nil {
+	if err := os.RemoveAll(filepath.Join(s.Dir, "appendonlydir")); err != nil {
 		s.t.Fatal(err)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/redis"
 	"github.com/edgecache/edgecache/registry/registrytest"
@@ -23,7 +24,7 @@ func startCluster(t *testing.T, path string) (masters []*server, replica *server
 	args := []string{"--cluster-enabled", "yes", "--cluster-node-timeout", "1000", "--cluster-require-full-coverage", "no", "--repl-diskless-sync-delay", "0"}
 	for range 4 {
 		s := prepare(t, path, args...)
-		s.args = append(s.args, "--cluster-port", freePorts(t, 1)[0])
+		s.Args = append(s.Args, "--cluster-port", testkit.Ports(t, 1)[0])
 		s.start()
 		masters = append(masters, s)
 	}
@@ -33,7 +34,7 @@ func startCluster(t *testing.T, path string) (masters []*server, replica *server
 	}
 	for _, s := range masters[1:] {
 		host, port, _ := net.SplitHostPort(masters[0].address)
-		s.do("CLUSTER MEET", host, port, masters[0].args[len(masters[0].args)-1])
+		s.do("CLUSTER MEET", host, port, masters[0].Args[len(masters[0].Args)-1])
 	}
 	masters, replica = masters[:3], masters[3]
 	id := masters[0].do("CLUSTER MYID")
@@ -115,7 +116,7 @@ func TestSentinels(t *testing.T) {
 	for range 3 {
 		config := write(t, filepath.Join(t.TempDir(), "sentinel.conf"), fmt.Sprintf("sentinel monitor users %s %s 2\nsentinel down-after-milliseconds users 500\nsentinel failover-timeout users 3000\n", host, port))
 		s := prepare(t, path)
-		s.args = append([]string{config, "--sentinel"}, s.args[:6]...)
+		s.Args = append([]string{config, "--sentinel"}, s.Args[:6]...)
 		s.start()
 		sentinels, addresses = append(sentinels, s), append(addresses, s.address)
 	}

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/redis"
 )
@@ -41,7 +42,7 @@ func certificate(t testing.TB) (cert, key string) {
 
 func TestWaysToAServer(t *testing.T) {
 	cert, key := certificate(t)
-	ports := freePorts(t, 1)
+	ports := testkit.Ports(t, 1)
 	socket := filepath.Join(t.TempDir(), "socket")
 	s := start(t, "--unixsocket", socket, "--tls-port", ports[0], "--tls-cert-file", cert, "--tls-key-file", key, "--tls-auth-clients", "no")
 	s.do("SET k in-0")

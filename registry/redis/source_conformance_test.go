@@ -43,13 +43,13 @@ func openUpstream(t testing.TB) registrytest.Upstream {
 		Break:    s.kill,
 		Garble:   func() { between.set("garble") },
 		Truncate: func() { between.set("truncate") },
-		Hang:     func() { s.signal(syscall.SIGSTOP) },
+		Hang:     func() { s.Signal(syscall.SIGSTOP) },
 		Repair: func() {
 			between.set("")
 			if s.client == nil {
 				s.start()
 			}
-			s.signal(syscall.SIGCONT)
+			s.Signal(syscall.SIGCONT)
 			for _, f := range later {
 				f()
 			}

@@ -1,17 +1,17 @@
 package registrytest
 
 import (
-	"os"
-	"path/filepath"
 	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // Servers is the environment variable that says which real servers tests use:
 // all of them, as `make servers` does, or only those that are installed.
 const (
-	Servers   = "EDGECACHE_TEST_SERVERS"
-	All       = "all"
-	AsPresent = "installed"
+	Servers   = testkit.Servers
+	All       = testkit.All
+	AsPresent = testkit.AsPresent
 )
 
 // Installed returns the directory into which scripts/install-NAME puts a real
@@ -19,25 +19,13 @@ const (
 // them run with `make servers` only. There, each server must be installed.
 func Installed(t testing.TB, name string) string {
 	t.Helper()
-	if which := os.Getenv(Servers); which != All && which != AsPresent {
-		t.Skip("`make servers` runs this test, with a real " + name)
-	}
-	return Present(t, name)
+	testkit.Slow(t, name)
+	return testkit.Installed(t, name)
 }
 
 // Present is Installed for servers that start at once. Quick tests with them run
-// wherever the server is installed.
+// wherever the server is installed. In CI, it must be.
 func Present(t testing.TB, name string) string {
 	t.Helper()
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		t.Fatal(err)
-	}
-	dir := filepath.Join(cache, "edgecache", name)
-	if _, err := os.Stat(dir); err != nil && os.Getenv(Servers) == All {
-		t.Fatalf("run scripts/install-%s first: %v", name, err)
-	} else if err != nil {
-		t.Skipf("run scripts/install-%s first: %v", name, err)
-	}
-	return dir
+	return testkit.Installed(t, name)
 }

@@ -10,29 +10,12 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/edgecache/edgecache/registry/registrytest"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
-
-// etcdBinary returns the path of a real etcd, or ends the test.
-func etcdBinary(t testing.TB) string {
-	t.Helper()
-	path, err := filepath.Abs("../../.tools/etcd/usr/bin/etcd")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := os.Stat(path); err == nil {
-		return path
-	}
-	t.Skip("no etcd in .tools/etcd: run scripts/install-etcd")
-	return ""
-}
 
 // An etcd is a real one, of one member.
 type etcd struct {
@@ -40,57 +23,20 @@ type etcd struct {
 	url    string
 	dir    string // for whatever a test keeps
 	client http.Client
-	cmd    *exec.Cmd
-	log    bytes.Buffer
 }
 
 func startEtcd(t testing.TB) *etcd {
 	t.Helper()
-	path, dir, ports := etcdBinary(t), t.TempDir(), freePorts(t, 2)
+	path, ports := testkit.Installed(t, "etcd", "usr/bin/etcd"), testkit.Ports(t, 2)
 	client, peer := "http://127.0.0.1:"+ports[0], "http://127.0.0.1:"+ports[1]
 	e := &etcd{t: t, url: client, dir: t.TempDir(), client: http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 10 * time.Second}}
-	e.cmd = exec.Command(path, "--data-dir", dir, "--listen-client-urls", client, "--advertise-client-urls", client,
+	p := testkit.Start(t, path, "--data-dir", "data", "--listen-client-urls", client, "--advertise-client-urls", client,
 		"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", "default="+peer)
-	e.cmd.Stdout, e.cmd.Stderr = &e.log, &e.log
-	if err := e.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = e.cmd.Process.Kill()
-		_ = e.cmd.Wait() // reports the kill
-		if t.Failed() {
-			text := e.log.String()
-			t.Logf("etcd's log ends with:\n%s", text[max(0, len(text)-1500):])
-		}
-	})
-	eventually(t, "etcd is up", func() error {
+	p.Await("etcd is up", func() error {
 		_, err := e.try("kv/range", object{"key": "AA=="})
 		return err
 	})
 	return e
-}
-
-func eventually(t testing.TB, what string, check func() error) {
-	t.Helper()
-	for end := time.Now().Add(time.Minute); ; {
-		err := check()
-		if err == nil {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatalf("%s: not within a minute: %v", what, err)
-		}
-		<-time.After(20 * time.Millisecond)
-	}
-}
-
-func freePorts(t testing.TB, n int) []string {
-	t.Helper()
-	ports, err := registrytest.FreePorts(n)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return ports
 }
 
 type object = map[string]any

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/plugins/adapter"
 	"github.com/edgecache/edgecache/registry"
@@ -170,7 +171,7 @@ func addresses(r *registry.Record) string {
 // shows waits until the follower has exactly this of a name; "": that it is gone.
 func (f *follower) shows(t *testing.T, name, want string) {
 	t.Helper()
-	eventually(t, fmt.Sprintf("%s is %q", name, want), func() error {
+	testkit.Eventually(t, fmt.Sprintf("%s is %q", name, want), func() error {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		if got := f.records[name]; got != want {

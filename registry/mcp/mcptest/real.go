@@ -16,8 +16,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
@@ -26,13 +26,10 @@ const namespace = "io.modelcontextprotocol.anonymous/"
 
 // A Real is the official registry with a PostgreSQL of its own.
 type Real struct {
-	t        testing.TB
-	program  string
-	address  string
-	database string
-	seed     string
-	token    string
-	running  *exec.Cmd
+	t       testing.TB
+	address string
+	token   string
+	process *testkit.Process
 }
 
 // OpenReal starts the official registry, which lists the given servers at first.
@@ -42,42 +39,37 @@ func OpenReal(t testing.TB, seed []map[string]any) *Real {
 	programs, _ := filepath.Glob(filepath.Join(registrytest.Installed(t, "mcp-registry"), "registry-*"))
 	postgres, _ := filepath.Glob("/usr/lib/postgresql/*/bin")
 	if len(programs) == 0 || len(postgres) == 0 {
-		t.Fatal("run scripts/install-mcp-registry first")
+		testkit.Missing(t, "no MCP registry with PostgreSQL: run scripts/install-mcp-registry")
 	}
-	r := &Real{t: t, program: programs[len(programs)-1], address: freeAddress(t), seed: filepath.Join(t.TempDir(), "seed.json")}
+	r := &Real{t: t, address: freeAddress(t)}
+	seedFile := filepath.Join(t.TempDir(), "seed.json")
 	list, err := json.Marshal(seed)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(r.seed, list, 0o600); err != nil {
+	if err := os.WriteFile(seedFile, list, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	r.startDatabase(postgres[len(postgres)-1])
+	database := r.startDatabase(postgres[len(postgres)-1])
+	r.process = testkit.NewProcess(t, programs[len(programs)-1])
+	r.process.Env = append(r.process.Env, "MCP_REGISTRY_SERVER_ADDRESS="+r.address, "MCP_REGISTRY_DATABASE_URL="+database,
+		"MCP_REGISTRY_DATABASE_MIN_CONNECTIONS=1", "MCP_REGISTRY_DATABASE_MAX_CONNECTIONS=10",
+		"MCP_REGISTRY_ENABLE_REGISTRY_VALIDATION=false", "MCP_REGISTRY_MALWARE_CHECK_MODE=off", // they ask other hosts
+		"MCP_REGISTRY_ALLOW_PRIVATE_REMOTE_URLS=true", "MCP_REGISTRY_SEED_FROM="+seedFile, "MCP_REGISTRY_ENABLE_ANONYMOUS_AUTH=true",
+		"MCP_REGISTRY_JWT_PRIVATE_KEY="+strings.Repeat("0", 63)+"1")
 	r.Start()
-	t.Cleanup(func() {
-		if r.running != nil {
-			r.Kill()
-		}
-	})
+	r.process.Env = append(r.process.Env, "MCP_REGISTRY_SEED_FROM=") // the last value counts, and only the first start seeds
 	return r
 }
 
 // URL returns the base URL.
 func (r *Real) URL() string { return "http://" + r.address }
 
-func freeAddress(t testing.TB) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
-}
+func freeAddress(t testing.TB) string { return "127.0.0.1:" + testkit.Ports(t, 1)[0] }
 
-// startDatabase starts PostgreSQL, which refuses to run as root. There it runs
-// as the user that its package made.
-func (r *Real) startDatabase(programs string) {
+// startDatabase starts PostgreSQL and returns its URL. PostgreSQL refuses to run as
+// root, so there it runs as the user that its package made.
+func (r *Real) startDatabase(programs string) string {
 	r.t.Helper()
 	dir, err := os.MkdirTemp("", "mcptest")
 	if err != nil {
@@ -88,7 +80,7 @@ func (r *Real) startDatabase(programs string) {
 	if os.Getuid() == 0 {
 		u, err := user.Lookup("postgres")
 		if err != nil {
-			r.t.Skipf("no real MCP registry: %v", err)
+			testkit.Missing(r.t, "no user for PostgreSQL: "+err.Error())
 		}
 		uid, _ := strconv.Atoi(u.Uid) // numbers on every system that has PostgreSQL's package
 		gid, _ := strconv.Atoi(u.Gid)
@@ -117,38 +109,25 @@ func (r *Real) startDatabase(programs string) {
 		_ = db.Process.Signal(syscall.SIGQUIT) // ends at once
 		_ = db.Wait()
 	})
-	r.poll("PostgreSQL", func() error {
+	testkit.Eventually(r.t, "PostgreSQL is up", func() error {
 		out, err := command("createdb", "-h", "127.0.0.1", "-p", port, "-U", "mcp", "registry").CombinedOutput()
 		if err != nil {
 			return fmt.Errorf("%w: %s", err, out)
 		}
 		return nil
 	})
-	r.database = "postgres://mcp@" + address + "/registry?sslmode=disable"
+	return "postgres://mcp@" + address + "/registry?sslmode=disable"
 }
 
 // Start starts the registry again after Kill, with what it had.
 func (r *Real) Start() {
 	r.t.Helper()
-	c := exec.Command(r.program)
-	c.Env = append(os.Environ(), "MCP_REGISTRY_SERVER_ADDRESS="+r.address, "MCP_REGISTRY_DATABASE_URL="+r.database,
-		"MCP_REGISTRY_DATABASE_MIN_CONNECTIONS=1", "MCP_REGISTRY_DATABASE_MAX_CONNECTIONS=10",
-		"MCP_REGISTRY_ENABLE_REGISTRY_VALIDATION=false", "MCP_REGISTRY_MALWARE_CHECK_MODE=off", // they ask other hosts
-		"MCP_REGISTRY_ALLOW_PRIVATE_REMOTE_URLS=true", "MCP_REGISTRY_SEED_FROM="+r.seed, "MCP_REGISTRY_ENABLE_ANONYMOUS_AUTH=true",
-		"MCP_REGISTRY_JWT_PRIVATE_KEY="+strings.Repeat("0", 63)+"1")
-	if err := c.Start(); err != nil {
-		r.t.Fatal(err)
-	}
-	r.running, r.seed = c, ""
-	r.poll("the registry", func() error { _, err := r.call(http.MethodGet, "/v0.1/health", nil); return err })
+	r.process.Start()
+	r.process.Await("the registry is up", func() error { _, err := r.call(http.MethodGet, "/v0.1/health", nil); return err })
 }
 
 // Kill ends the registry without a warning.
-func (r *Real) Kill() {
-	_ = r.running.Process.Kill()
-	_ = r.running.Wait()
-	r.running = nil
-}
+func (r *Real) Kill() { r.process.Kill() }
 
 // Publish publishes a version of a server. It returns the server's name, which
 // gets a namespace.
@@ -223,18 +202,4 @@ func (r *Real) call(method, path string, body map[string]any) ([]byte, error) {
 		err = fmt.Errorf("%s %s: %s: %s", method, path, resp.Status, answer)
 	}
 	return answer, err
-}
-
-// poll calls try until it succeeds.
-func (r *Real) poll(what string, try func() error) {
-	r.t.Helper()
-	for end := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
-		err := try()
-		if err == nil {
-			return
-		}
-		if time.Now().After(end) {
-			r.t.Fatalf("%s does not start: %v", what, err)
-		}
-	}
 }

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	edgecache "github.com/edgecache/edgecache/pdk/go/adapter"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -21,11 +22,11 @@ import (
 // installed returns where Java, the jars of a server and its properties are.
 func installed(t *testing.T) (java, jars, properties string) {
 	t.Helper()
+	jars = registrytest.Installed(t, "eureka")
 	java, err := exec.LookPath("java")
 	if err != nil {
-		t.Skip("no real Eureka: no Java is installed (Debian package default-jre-headless)")
+		testkit.Missing(t, "no real Eureka: no Java is installed (Debian package default-jre-headless)")
 	}
-	jars = registrytest.Installed(t, "eureka")
 	if properties, err = filepath.Abs("../server/application.properties"); err != nil {
 		t.Fatal(err)
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
@@ -14,7 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/edgecache/edgecache/registry/registrytest"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // A Server is a NATS server with JetStream, and the connection of an
@@ -23,34 +22,26 @@ type Server struct {
 	jetstream.JetStream
 
 	t       testing.TB
-	program string
 	address string
 	dir     string
 	admin   []nats.Option
-	running *exec.Cmd
+	process *testkit.Process
 	conn    *nats.Conn
 }
 
-// Open starts a server until the test ends. It skips the test if none is
-// installed. The settings are added to the server's configuration. If they ask
+// Open starts a server until the test ends. It leaves the test to `make
+// servers`. The settings are added to the server's configuration. If they ask
 // for a login, admin says how the administrator does it.
 func Open(t testing.TB, settings string, admin ...nats.Option) *Server {
 	t.Helper()
-	program := filepath.Join(registrytest.Present(t, "nats"), "nats-server")
-	ports, err := registrytest.FreePorts(1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	s := &Server{t: t, program: program, address: net.JoinHostPort("127.0.0.1", ports[0]), dir: t.TempDir(), admin: admin}
+	testkit.Slow(t, "nats")
+	p := testkit.NewProcess(t, testkit.Installed(t, "nats", "nats-server"), "-c", "nats.conf")
+	s := &Server{t: t, process: p, address: net.JoinHostPort("127.0.0.1", testkit.Ports(t, 1)[0]), dir: p.Dir, admin: admin}
 	config := fmt.Sprintf("listen: %q\njetstream: {store_dir: %q}\n%s\n", s.address, filepath.Join(s.dir, "data"), settings)
 	if err := os.WriteFile(filepath.Join(s.dir, "nats.conf"), []byte(config), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() {
-		if s.running != nil {
-			s.Kill()
-		}
-	})
+	t.Cleanup(s.Kill)
 	s.Start()
 	return s
 }
@@ -61,26 +52,8 @@ func (s *Server) URL() string { return "nats://" + s.address }
 // Start starts the server again after Kill, with what it had.
 func (s *Server) Start() {
 	s.t.Helper()
-	log, err := os.Create(filepath.Join(s.dir, "log"))
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	defer log.Close()
-	s.running = exec.Command(s.program, "-c", filepath.Join(s.dir, "nats.conf"))
-	s.running.Stdout, s.running.Stderr = log, log
-	if err := s.running.Start(); err != nil {
-		s.t.Fatal(err)
-	}
-	for end := time.Now().Add(30 * time.Second); ; {
-		if err = s.connect(); err == nil {
-			return
-		}
-		if time.Now().After(end) {
-			said, _ := os.ReadFile(log.Name())
-			s.t.Fatalf("NATS does not start: %v\n%s", err, said)
-		}
-		<-time.After(20 * time.Millisecond)
-	}
+	s.process.Start()
+	s.process.Await("NATS is up", s.connect)
 }
 
 // connect connects the administrator, once JetStream answers.
@@ -106,9 +79,7 @@ func (s *Server) connect() error {
 // Kill ends the server without a warning.
 func (s *Server) Kill() {
 	s.conn.Close()
-	_ = s.running.Process.Kill()
-	_ = s.running.Wait()
-	s.running = nil
+	s.process.Kill()
 }
 
 // Wipe removes everything that the server has stored. It must have been killed.

@@ -1,15 +1,20 @@
-package registrytest_test
+package testkit_test
 
 import (
+	"fmt"
 	"net"
+	"os"
+	"os/exec"
+	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
-	"github.com/edgecache/edgecache/registry/registrytest"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 func TestFreePortsAreFreeAndDiffer(t *testing.T) {
-	next, err := registrytest.FreePorts(1)
+	next, err := testkit.FreePorts(1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -21,7 +26,7 @@ func TestFreePortsAreFreeAndDiffer(t *testing.T) {
 	if l, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", taken)); err == nil {
 		defer l.Close()
 	}
-	ports, err := registrytest.FreePorts(50)
+	ports, err := testkit.FreePorts(50)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -55,4 +60,27 @@ func listens(network, address string) error {
 		return err
 	}
 	return l.Close()
+}
+
+// The child is this test again. Two processes that chose their ports without
+// regard to each other would share some of these.
+func TestAnotherProcessGetsOtherPorts(t *testing.T) {
+	const count, variable = 3000, "EDGECACHE_TEST_PRINT_PORTS"
+	ours := testkit.Ports(t, count)
+	if os.Getenv(variable) != "" {
+		fmt.Println(strings.Join(ours, " "))
+		return
+	}
+	child := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
+	child.Env = append(os.Environ(), variable+"=1")
+	out, err := child.Output()
+	theirs := strings.Fields(string(out))
+	if err != nil || len(theirs) < count {
+		t.Fatalf("%v: %s", err, out)
+	}
+	for _, port := range theirs {
+		if slices.Contains(ours, port) {
+			t.Fatalf("both have port %s", port)
+		}
+	}
 }

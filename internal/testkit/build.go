@@ -1,0 +1,41 @@
+package testkit
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+)
+
+// BuildNode builds edgecache to path, with these flags of `go build`. Without flags
+// it needs only what `make build` has compiled. It leaves out the debug information,
+// which takes most of the linker's time, and does not ask git, which refuses a
+// checkout of another user.
+func BuildNode(path string, flags ...string) error {
+	source, err := nodeSource()
+	if err != nil {
+		return err
+	}
+	args := append([]string{"build", "-C", source, "-buildvcs=false", "-ldflags=-s -w", "-o", path}, flags...)
+	if out, err := exec.Command("go", args...).CombinedOutput(); err != nil {
+		return fmt.Errorf("go %s: %w\n%s", args, err, out)
+	}
+	return nil
+}
+
+// nodeSource looks for the program above the working directory, since a test may
+// belong to another module of the repository.
+func nodeSource() (string, error) {
+	dir, err := os.Getwd()
+	if err != nil {
+		return "", err
+	}
+	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		source := filepath.Join(dir, "cmd", "edgecache")
+		if _, err := os.Stat(source); err == nil {
+			return source, nil
+		}
+	}
+	return "", errors.New("no cmd/edgecache above the working directory: run the test in its package")
+}

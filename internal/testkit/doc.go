@@ -1,0 +1,10 @@
+// Package testkit has what the tests of several packages need.
+//
+//   - [Eventually] and [Until] wait for a condition.
+//   - [NewAuthority] makes certificates.
+//   - [Installed] finds a real server, [Ports] gives it ports, and [Start] runs it.
+//     [StartConsul] does all three for Consul.
+//   - [BuildNode] builds the program.
+//
+// The package imports only the standard library, so every test may import it.
+package testkit

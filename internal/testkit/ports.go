@@ -1,0 +1,86 @@
+package testkit
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"strconv"
+	"sync"
+	"testing"
+)
+
+// These ports lie below those that systems choose for outgoing connections
+// (from 32768 on Linux, and from 49152 elsewhere). An outgoing connection could
+// otherwise take the port of a process that is about to start.
+const (
+	leastPort = 10_000
+	portLimit = 32_768
+	blockSize = 128
+	blocks    = (portLimit - leastPort) / blockSize
+)
+
+// owned are the blocks of ports that this process gives out. It listens on the first
+// port of each until it ends. The tests of other packages, which run at the same
+// time, therefore never get the port of a server that is down for a moment.
+var owned struct {
+	sync.Mutex // protects the fields below
+	claims     []net.Listener
+	next, end  int // the unused ports of the newest block
+}
+
+// Ports is [FreePorts] for a test.
+func Ports(t testing.TB, n int) []string {
+	t.Helper()
+	ports, err := FreePorts(n)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return ports
+}
+
+// FreePorts returns ports of the loopback that are free for TCP and UDP. No other
+// call gets them while this process runs, in this process or in another.
+func FreePorts(n int) ([]string, error) {
+	owned.Lock()
+	defer owned.Unlock()
+	var ports []string
+	for len(ports) < n {
+		if owned.next == owned.end {
+			if err := claimBlockLocked(); err != nil {
+				return nil, fmt.Errorf("%d free ports of the loopback not found: %w", n, err)
+			}
+		}
+		if unused(owned.next) == nil {
+			ports = append(ports, strconv.Itoa(owned.next))
+		}
+		owned.next++
+	}
+	return ports, nil
+}
+
+func claimBlockLocked() (err error) {
+	for _, block := range rand.Perm(blocks) {
+		first := leastPort + block*blockSize
+		var claim net.Listener
+		if claim, err = net.Listen("tcp", loopback(first)); err == nil {
+			owned.claims, owned.next, owned.end = append(owned.claims, claim), first+1, first+blockSize
+			return nil
+		}
+	}
+	return err
+}
+
+func unused(port int) error {
+	l, err := net.Listen("tcp", loopback(port))
+	if err != nil {
+		return err
+	}
+	p, err := net.ListenPacket("udp", loopback(port))
+	if err != nil {
+		return errors.Join(err, l.Close())
+	}
+	return errors.Join(l.Close(), p.Close())
+}
+
+func loopback(port int) string { return "127.0.0.1:" + strconv.Itoa(port) }

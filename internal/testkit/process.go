@@ -1,0 +1,112 @@
+package testkit
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+)
+
+// shownOfLog is how many bytes from the end of a log a failed test shows.
+const shownOfLog = 3000
+
+// A Process is a program that a test starts, kills and starts again. It is killed
+// when the test ends, and a test that fails shows the end of its output. It has no
+// goroutine, so a test that looks for leaks may restart it.
+type Process struct {
+	// Args and Env may be changed before each start. Env has none of the user's
+	// variables but PATH, because they could lead the program to other servers.
+	Args, Env []string
+	// Dir is the program's working directory and its home. It lasts until the test ends.
+	Dir string
+
+	t    testing.TB
+	path string
+	cmd  *exec.Cmd // nil before the first start and after Kill
+}
+
+// Start runs a program until the test ends.
+func Start(t testing.TB, path string, args ...string) *Process {
+	t.Helper()
+	p := NewProcess(t, path, args...)
+	p.Start()
+	return p
+}
+
+// NewProcess returns a process that has not been started. Directories that the
+// program writes to must be made before, so that they are removed after its end.
+func NewProcess(t testing.TB, path string, args ...string) *Process {
+	t.Helper()
+	dir := t.TempDir()
+	p := &Process{Args: args, Env: []string{"HOME=" + dir, "PATH=" + os.Getenv("PATH")}, Dir: dir, t: t, path: path}
+	t.Cleanup(func() {
+		p.Kill()
+		if t.Failed() {
+			text := p.Output()
+			t.Logf("the output of %s ends with:\n%s", filepath.Base(path), text[max(0, len(text)-shownOfLog):])
+		}
+	})
+	return p
+}
+
+// Start starts the program for the first time, or again after Kill.
+func (p *Process) Start() {
+	p.t.Helper()
+	if p.cmd != nil {
+		p.t.Fatalf("%s is started twice: call Kill first", p.path)
+	}
+	log, err := os.OpenFile(p.logFile(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	defer log.Close()
+	cmd := exec.Command(p.path, p.Args...)
+	cmd.Env, cmd.Dir, cmd.Stdout, cmd.Stderr = p.Env, p.Dir, log, log
+	endWithParent(cmd)
+	if err := cmd.Start(); err != nil {
+		p.t.Fatal(err)
+	}
+	p.cmd = cmd
+}
+
+// Await is [Eventually], but fails at once if the program ends.
+func (p *Process) Await(what string, check func() error) {
+	p.t.Helper()
+	Eventually(p.t, what, func() error {
+		if !p.Running() {
+			p.t.Fatalf("%s: %s is not running", what, filepath.Base(p.path))
+		}
+		return check()
+	})
+}
+
+// Running reports whether the program was started and has not ended.
+func (p *Process) Running() bool { return p.cmd != nil && !hasEnded(p.Pid()) }
+
+// Kill ends the program as a crash would, if it is running, and waits for its end.
+func (p *Process) Kill() {
+	if p.cmd != nil {
+		_ = p.cmd.Process.Kill() // the program may have ended by itself
+		_ = p.cmd.Wait()         // the error says that it was killed
+		p.cmd = nil
+	}
+}
+
+// Signal sends a signal to the running program.
+func (p *Process) Signal(s os.Signal) {
+	p.t.Helper()
+	if err := p.cmd.Process.Signal(s); err != nil {
+		p.t.Fatal(err)
+	}
+}
+
+// Pid returns the process id of the running program.
+func (p *Process) Pid() int { return p.cmd.Process.Pid }
+
+// Output returns what the program has written in all its starts.
+func (p *Process) Output() string {
+	text, _ := os.ReadFile(p.logFile()) // there is no file before the first start
+	return string(text)
+}
+
+func (p *Process) logFile() string { return filepath.Join(p.Dir, "output.log") }
