@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/edgecache/edgecache/client/grpcresolver"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // instanceOf is a server as a node describes it.
@@ -47,7 +48,7 @@ func TestCallersLearnWhyThereIsNoInstance(t *testing.T) {
 	cc := dial(t, "edgecache:///web", "pick_first", grpc.WithResolvers(at(n)))
 	fails := func(why string) {
 		t.Helper()
-		eventually(t, why, func() error {
+		testkit.Eventually(t, why, func() error {
 			if err := call(t.Context(), cc); status.Code(err) != codes.Unavailable || !strings.Contains(err.Error(), why) {
 				return fmt.Errorf("got %w", err)
 			}
@@ -58,7 +59,7 @@ func TestCallersLearnWhyThereIsNoInstance(t *testing.T) {
 	n.answers(problem(404, "not-found", "no registry has web"))
 	fails("no registry has web")
 	n.answers(web(0, instanceOf(a, "")))
-	eventually(t, "the service appears", func() error { return call(t.Context(), cc) })
+	testkit.Eventually(t, "the service appears", func() error { return call(t.Context(), cc) })
 	n.answers(web(0))
 	fails("web has no instances that are healthy")
 

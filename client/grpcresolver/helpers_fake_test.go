@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/serviceconfig"
 
 	"github.com/edgecache/edgecache/client/grpcresolver"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // A fakeNode answers blocking lookups as a node does, with what a test wants. A real
@@ -123,7 +124,7 @@ func (l *listener) ParseServiceConfig(string) *serviceconfig.ParseResult { retur
 // contain why.
 func (l *listener) sees(t *testing.T, addresses, why string) {
 	t.Helper()
-	eventually(t, "addresses "+addresses, func() error {
+	testkit.Eventually(t, "addresses "+addresses, func() error {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		got := "unknown"

@@ -13,6 +13,8 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/health"
 	"google.golang.org/grpc/health/grpc_health_v1"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // A server is an instance of the service, which counts its calls.
@@ -86,7 +88,7 @@ func reaches(t *testing.T, what string, servers ...*server) {
 	t.Helper()
 	for _, s := range servers {
 		before := s.calls.Load()
-		eventually(t, what, func() error {
+		testkit.Eventually(t, what, func() error {
 			if s.calls.Load() == before {
 				return fmt.Errorf("no call reaches %s", s.address)
 			}

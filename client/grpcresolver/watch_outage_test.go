@@ -5,11 +5,11 @@ import (
 	"testing"
 
 	_ "github.com/edgecache/edgecache/client/grpcresolver"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // The only node is killed and comes back, while calls go on and instances move.
 func TestCallsGoOnWhileTheNodeIsKilled(t *testing.T) {
-	needsNode(t)
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "services.yaml")
 	a, b, c, d := startServer(t), startServer(t), startServer(t), startServer(t)
@@ -23,7 +23,7 @@ func TestCallsGoOnWhileTheNodeIsKilled(t *testing.T) {
 	reaches(t, "a new instance", c)
 	getsNothing(t, a, b, c)
 
-	n.kill()
+	n.Kill()
 	reaches(t, "the last list, without a node", b, c)
 	writeFile(t, file, services(c, d))
 	reaches(t, "the last list, without a node", b, c)
@@ -36,7 +36,6 @@ func TestCallsGoOnWhileTheNodeIsKilled(t *testing.T) {
 // Two nodes are killed in turn. Calls go on, and the node that is left reports
 // changes.
 func TestAnotherNodeTakesOver(t *testing.T) {
-	needsNode(t)
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "services.yaml")
 	a, b := startServer(t), startServer(t)
@@ -47,7 +46,7 @@ func TestAnotherNodeTakesOver(t *testing.T) {
 	reaches(t, "the first list", a)
 	for round := range 4 {
 		killed := nodes[round%2]
-		killed.kill()
+		killed.Kill()
 		writeFile(t, file, services(b))
 		reaches(t, "a new instance, through the other node", b)
 		getsNothing(t, a, b)
@@ -60,7 +59,7 @@ func TestAnotherNodeTakesOver(t *testing.T) {
 // the others get many.
 func getsNothing(t *testing.T, removed *server, others ...*server) {
 	t.Helper()
-	eventually(t, "no call reaches the removed instance", func() error {
+	testkit.Eventually(t, "no call reaches the removed instance", func() error {
 		before := removed.calls.Load()
 		for range 20 {
 			reaches(t, "the others", others...)

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"google.golang.org/grpc/resolver"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 func TestAServiceHasNoAddressesOnlyIfANodeSaysSo(t *testing.T) {
@@ -49,7 +51,7 @@ func TestAFailureLeavesTheAddressesAsTheyAre(t *testing.T) {
 			l.sees(t, "10.0.0.1:1", "")
 			before := len(n.requests())
 			n.answers(failure)
-			eventually(t, "further requests", func() error {
+			testkit.Eventually(t, "further requests", func() error {
 				if len(n.requests()) < before+2 {
 					return errNotYet
 				}
@@ -71,7 +73,7 @@ func TestANodeThatKnowsLessDoesNotBringOldInstancesBack(t *testing.T) {
 	l.sees(t, "10.0.0.2:2", "")
 	fresh.CloseClientConnections()
 	fresh.Close()
-	eventually(t, "the other node is asked twice", func() error {
+	testkit.Eventually(t, "the other node is asked twice", func() error {
 		if len(old.requests()) < 2 {
 			return errNotYet
 		}
@@ -91,7 +93,7 @@ func TestALostConnectionMakesTheNodeAskTheRegistry(t *testing.T) {
 	for range 100 {
 		r.ResolveNow(resolver.ResolveNowOptions{})
 	}
-	eventually(t, "a lookup with an age", func() error {
+	testkit.Eventually(t, "a lookup with an age", func() error {
 		for _, asked := range n.requests() {
 			if asked.URL.Query().Get("max_age") == "5s" {
 				return nil

@@ -115,7 +115,7 @@ func TestConsulWatches(t *testing.T) {
 	const third = "      - {id: web-3, address: 10.0.0.3, node: host-3, port: 80, tags: [new, host-3], health: passing}\n"
 	n.put(t, twoInstances+third)
 	show("after a change", "host-3")
-	n.kill()
+	n.Kill()
 	n.put(t, twoInstances+strings.ReplaceAll(third, "3", "4"))
 	n.restart()
 	show("after a change that came while the node was dead", "host-4")

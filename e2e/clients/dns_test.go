@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/consul/api"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // The configurations of resolvers that forward one domain to a node. They ask
@@ -90,7 +92,7 @@ func TestResolvers(t *testing.T) {
 	} {
 		t.Run(program, func(t *testing.T) {
 			t.Parallel()
-			path := installed(t, "resolvers", filepath.Join("resolvers", program))
+			path := testkit.Installed(t, "resolvers", program)
 			if program == "resolved" && os.Getuid() != 0 {
 				t.Skip("only root can give systemd-resolved the directories that it needs")
 			}
@@ -100,9 +102,9 @@ func TestResolvers(t *testing.T) {
 			if err := os.WriteFile(config, fmt.Appendf(nil, c.config, own, upstream), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			launch(t, path, append(c.args, config)...)
+			testkit.Start(t, path, append(c.args, config)...)
 			r := through(own)
-			eventually(t, "the resolver finds a service", func() error { return finds(r, "web.service.consul.") })
+			testkit.Eventually(t, "the resolver finds a service", func() error { return finds(r, "web.service.consul.") })
 			for _, name := range []string{"Web.SERVICE.consul.", "v1.web.service.consul.", "shop.cart.service.dc1.consul.", "legacy.service.consul."} {
 				if err := finds(r, name); err != nil {
 					t.Error(err)
@@ -119,14 +121,14 @@ func TestResolvers(t *testing.T) {
 				t.Errorf("a service that does not exist: %v", err)
 			}
 
-			n.kill()
+			n.Kill()
 			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 			defer cancel()
 			if hosts, err := r.LookupHost(ctx, "web.service.consul."); err == nil {
 				t.Errorf("without a node, and a TTL of 0: %v", hosts)
 			}
-			n.start()
-			eventually(t, "the resolver finds it again", func() error { return finds(r, "web.service.consul.") })
+			n.Start()
+			testkit.Eventually(t, "the resolver finds it again", func() error { return finds(r, "web.service.consul.") })
 		})
 	}
 }
@@ -149,13 +151,13 @@ func TestDNSFindsWhatConsulFinds(t *testing.T) {
 	dir, dns := t.TempDir(), freeAddress(t)
 	config := filepath.Join(dir, "edgecache.yaml")
 	text := fmt.Appendf(nil, "node: {data_dir: %q}\nhttp: {listen: %q, drain: 0s}\nadmin: {listen: %q}\ndns: {listen: %q}\n"+
-		"registries: [{name: consul, type: consul, address: \"http://%s\"}]\n", filepath.Join(dir, "data"), freeAddress(t), freeAddress(t), dns, c.address)
+		"registries: [{name: consul, type: consul, address: \"http://%s\"}]\n", filepath.Join(dir, "data"), freeAddress(t), freeAddress(t), dns, c.HTTP)
 	if err := os.WriteFile(config, text, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	launch(t, binary, "serve", "--config", config)
-	consul, node := through(c.dns), through(strconv.Itoa(port(t, dns)))
-	eventually(t, "the node answers", func() error { return finds(node, "web.service.consul.") })
+	testkit.Start(t, binary, "serve", "--config", config)
+	consul, node := through(strconv.Itoa(port(t, c.DNS))), through(strconv.Itoa(port(t, dns)))
+	testkit.Eventually(t, "the node answers", func() error { return finds(node, "web.service.consul.") })
 	for _, name := range []string{"web.service", "WEB.service.dc1", "v1.web.service", "blue.web.service", "_web._tcp.service", "alias.service",
 		"alias-of-alias.service", "local.service", "six.service", "real.node", "Real.node.dc1", "0a000001.addr.dc1", "none.service", "none.node"} {
 		want, _ := consul.LookupHost(t.Context(), name+".consul.") // no address is an answer, too
@@ -187,7 +189,7 @@ func through(port string) *net.Resolver {
 }
 
 // startDNS starts a node with a DNS server, and returns the port of that.
-func startDNS(t *testing.T) (*process, string) {
+func startDNS(t *testing.T) (*testkit.Process, string) {
 	t.Helper()
 	dir := t.TempDir()
 	services := `services:
@@ -211,5 +213,5 @@ func startDNS(t *testing.T) (*process, string) {
 			t.Fatal(err)
 		}
 	}
-	return launch(t, binary, "serve", "--config", config), strconv.Itoa(port(t, dns))
+	return testkit.Start(t, binary, "serve", "--config", config), strconv.Itoa(port(t, dns))
 }

@@ -8,6 +8,8 @@ import (
 
 	"github.com/hashicorp/consul/api"
 	"github.com/hashicorp/consul/api/watch"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // The frameworks are not modules that this one could have, so these tests make the
@@ -102,7 +104,7 @@ func TestKratos(t *testing.T) {
 	// It takes a list only if that has instances, and another index than the last one.
 	follow := func(when string, want int) {
 		t.Helper()
-		eventually(t, when, func() error {
+		testkit.Eventually(t, when, func() error {
 			list, next, err := ask(index)
 			if err != nil {
 				return err

@@ -4,7 +4,13 @@ module github.com/edgecache/edgecache/e2e/clients
 
 go 1.26.7
 
+replace github.com/edgecache/edgecache => ../../
+
+// Consul's client needs the package compat, which the node's version no longer has.
+replace github.com/hashicorp/go-metrics => github.com/hashicorp/go-metrics v0.6.0
+
 require (
+	github.com/edgecache/edgecache v0.0.0-00010101000000-000000000000
 	github.com/hashicorp/consul/api v1.34.5
 	github.com/hashicorp/consul/api/v2 v2.0.0
 	github.com/hashicorp/go-hclog v1.6.3
@@ -17,7 +23,7 @@ require (
 	github.com/hashicorp/errwrap v1.1.0 // indirect
 	github.com/hashicorp/go-cleanhttp v0.5.2 // indirect
 	github.com/hashicorp/go-immutable-radix v1.3.1 // indirect
-	github.com/hashicorp/go-metrics v0.6.0 // indirect
+	github.com/hashicorp/go-metrics v0.7.0 // indirect
 	github.com/hashicorp/go-multierror v1.1.1 // indirect
 	github.com/hashicorp/go-rootcerts v1.0.2 // indirect
 	github.com/hashicorp/golang-lru v1.0.2 // indirect
@@ -26,5 +32,5 @@ require (
 	github.com/mattn/go-isatty v0.0.22 // indirect
 	github.com/mitchellh/go-homedir v1.1.0 // indirect
 	golang.org/x/exp v0.0.0-20260218203240-3dfff04db8fa // indirect
-	golang.org/x/sys v0.48.0 // indirect
+	golang.org/x/sys v0.50.0 // indirect
 )

@@ -5,11 +5,12 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strconv"
 	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // binary is the node that TestMain builds.
@@ -24,9 +25,7 @@ func run(m *testing.M) int {
 	}
 	defer os.RemoveAll(dir)
 	binary = filepath.Join(dir, "edgecache")
-	build := exec.Command("go", "build", "-o", binary, "./cmd/edgecache")
-	build.Dir, build.Stderr = "../..", os.Stderr
-	if err := build.Run(); err != nil {
+	if err := testkit.BuildNode(binary); err != nil {
 		panic(err)
 	}
 	return m.Run()
@@ -34,7 +33,7 @@ func run(m *testing.M) int {
 
 // A node is a running node in front of a file, and perhaps of a Consul.
 type node struct {
-	*process
+	*testkit.Process
 	address string
 	admin   string
 	file    string
@@ -58,28 +57,26 @@ func startBefore(t *testing.T, c *consul, services string) *node {
 	n.put(t, services)
 	text := fmt.Sprintf(nodeConfig, filepath.Join(dir, "data"), n.address, n.admin, n.file)
 	if c != nil {
-		text += fmt.Sprintf("  - {name: consul, type: consul, address: %q}\n", "http://"+c.address)
+		text += fmt.Sprintf("  - {name: consul, type: consul, address: %q}\n", "http://"+c.HTTP)
 	}
 	config := filepath.Join(dir, "edgecache.yaml")
 	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	n.process = launch(t, binary, "serve", "--config", config)
+	n.Process = testkit.Start(t, binary, "serve", "--config", config)
 	n.wait()
 	return n
 }
 
 // restart kills the node, as a crash would, and starts it again.
 func (n *node) restart() {
-	n.t.Helper()
-	n.kill()
-	n.process.start()
+	n.Kill()
+	n.Start()
 	n.wait()
 }
 
 func (n *node) wait() {
-	n.t.Helper()
-	eventually(n.t, "the node answers", func() error { return answers("http://" + n.address + "/v1/agent/self") })
+	n.Await("the node answers", func() error { return answers("http://" + n.address + "/v1/agent/self") })
 }
 
 // asked returns nil once the process has had so many requests in other protocols.

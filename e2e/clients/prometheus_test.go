@@ -13,15 +13,17 @@ import (
 	"testing"
 
 	"github.com/hashicorp/consul/api"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // The ways in which a Prometheus can find its targets through a node, and who can.
 // A real Consul lists itself as a service, which has no metrics, so only services
 // with a tag are wanted.
-var discoveries = []struct{ program, config string }{
-	{"prometheus/usr/bin/prometheus", `http_sd_configs: [{url: "http://%s/sd/prometheus?tag=metrics", refresh_interval: 1s}]
+var discoveries = []struct{ name, program, config string }{
+	{"prometheus", "usr/bin/prometheus", `http_sd_configs: [{url: "http://%s/sd/prometheus?tag=metrics", refresh_interval: 1s}]
     relabel_configs: [{source_labels: [__meta_edgecache_service], target_label: service}]`},
-	{"prometheus-consul/bin/prometheus", `consul_sd_configs: [{server: "%s", tags: [metrics], refresh_interval: 1s}]
+	{"prometheus-consul", "bin/prometheus", `consul_sd_configs: [{server: "%s", tags: [metrics], refresh_interval: 1s}]
     relabel_configs: [{source_labels: [__meta_consul_service], target_label: service}]`},
 }
 
@@ -33,13 +35,13 @@ func TestPrometheus(t *testing.T) {
 	n := startBefore(t, c, "services: []\n")
 	var all []*prometheus
 	for _, d := range discoveries {
-		all = append(all, startPrometheus(t, installed(t, "prometheus", d.program), fmt.Sprintf(d.config, n.address)))
+		all = append(all, startPrometheus(t, testkit.Installed(t, d.name, d.program), fmt.Sprintf(d.config, n.address)))
 	}
 	want := map[string]string{} // addresses by service
 	scraped := func(when string) {
 		t.Helper()
 		for _, p := range all {
-			eventually(t, when, func() error { return p.scrapes(want) })
+			testkit.Eventually(t, when, func() error { return p.scrapes(want) })
 		}
 	}
 	register := func(name, address string) {
@@ -54,7 +56,7 @@ func TestPrometheus(t *testing.T) {
 	register("more", serve(t, metrics))
 	scraped("with a new service")
 
-	c.kill()
+	c.Kill()
 	want["file"] = serve(t, metrics)
 	service := func(name string) string {
 		return fmt.Sprintf("{name: %s, instances: [{id: %[1]s-1, address: 127.0.0.1, port: %d, tags: [metrics]}]}", name, port(t, want[name]))
@@ -63,13 +65,13 @@ func TestPrometheus(t *testing.T) {
 	scraped("with a service from elsewhere while Consul is dead")
 
 	n.restart()
-	eventually(t, "the new process is asked for targets", func() error { return n.asked(5) })
+	testkit.Eventually(t, "the new process is asked for targets", func() error { return n.asked(5) })
 	scraped("with a node that has not seen Consul alive")
 	want["other"] = serve(t, metrics)
 	n.put(t, fmt.Sprintf("services: [%s, %s]\n", service("file"), service("other")))
 	scraped("with another service from elsewhere, although the new process cannot ask Consul")
 
-	c.restart()
+	c.Start()
 	register("late", serve(t, metrics))
 	scraped("with a new service after all are back")
 }
@@ -78,12 +80,12 @@ func TestPrometheus(t *testing.T) {
 // traced.
 func TestPrometheusKeepsExemplars(t *testing.T) {
 	t.Parallel()
-	program := installed(t, "prometheus", "prometheus/usr/bin/prometheus")
+	program := testkit.Installed(t, "prometheus", "usr/bin/prometheus")
 	n := start(t, "services: []\n")
-	n.args = append(n.args, "--set", "tracing.sample=100%", "--set", "tracing.endpoint=http://"+freeAddress(t)) // nobody listens there: only the names of the traces matter
+	n.Args = append(n.Args, "--set", "tracing.sample=100%", "--set", "tracing.endpoint=http://"+freeAddress(t)) // nobody listens there: only the names of the traces matter
 	n.restart()
 	p := startPrometheus(t, program, fmt.Sprintf("static_configs: [{targets: [%q]}]", n.admin))
-	eventually(t, "Prometheus has an exemplar", func() error {
+	testkit.Eventually(t, "Prometheus has an exemplar", func() error {
 		for _, url := range []string{"http://" + n.address + "/v1/services/web", "http://" + p.address + "/api/v1/query_exemplars?query=edgecache_http_request_seconds_bucket&start=0&end=9999999999"} {
 			res, err := http.Get(url)
 			if err != nil {
@@ -115,7 +117,7 @@ func startPrometheus(t *testing.T, program, discovery string) *prometheus {
 		t.Fatal(err)
 	}
 	p := &prometheus{t: t, address: freeAddress(t)}
-	launch(t, program, "--config.file", config, "--storage.tsdb.path", t.TempDir(), "--web.listen-address", p.address, "--enable-feature", "exemplar-storage")
+	testkit.Start(t, program, "--config.file", config, "--storage.tsdb.path", t.TempDir(), "--web.listen-address", p.address, "--enable-feature", "exemplar-storage")
 	return p
 }
 

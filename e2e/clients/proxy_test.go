@@ -4,27 +4,25 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
-	"net"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/consul/api"
 	"github.com/hashicorp/consul/api/watch"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // TestProgramsThatWriteUseNodesAsTheirAgent registers services through three
 // nodes in front of a real Consul. Each change must be seen on all nodes as soon as
 // the call that made it has returned.
 func TestProgramsThatWriteUseNodesAsTheirAgent(t *testing.T) {
-	consul := startRealConsul(t)
+	consul := testkit.StartConsul(t)
 	nodes := startProxies(t, consul)
 	for _, step := range []struct {
 		name string
@@ -243,21 +241,21 @@ func follow(t *testing.T, nodes []*api.Client) {
 	ok(t, <-done)
 }
 
-func outage(t *testing.T, consul *realConsul, nodes []*api.Client) {
+func outage(t *testing.T, consul *testkit.Consul, nodes []*api.Client) {
 	ok(t, nodes[0].Agent().ServiceRegister(&api.AgentServiceRegistration{Name: "kept", Port: 1}))
 	seen(t, nodes, "kept", "kept:1 passing")
-	consul.kill()
+	consul.Kill()
 	_, err := nodes[0].KV().Put(&api.KVPair{Key: "a"}, nil)
 	if said, failed := errors.AsType[api.StatusError](err); !failed || said.Code != 500 || !strings.Contains(said.Body, "Consul does not answer") {
 		t.Errorf("got %v", err)
 	}
 	seen(t, nodes, "kept", "kept:1 passing")
-	consul.start(t)
+	consul.Start()
 	_, err = nodes[1].KV().Put(&api.KVPair{Key: "a"}, nil)
 	ok(t, err)
 	ok(t, nodes[2].Agent().ServiceRegister(&api.AgentServiceRegistration{Name: "kept", Port: 2}))
 	for _, n := range nodes {
-		becomes(t, "the node has found Consul again", func() bool {
+		testkit.Until(t, "the node has found Consul again", func() bool {
 			list, meta, err := n.Health().Service("kept", "", false, nil)
 			old := err == nil && len(list) == 1 && list[0].Service.Port == 1
 			if old && meta.KnownLeader {
@@ -269,86 +267,27 @@ func outage(t *testing.T, consul *realConsul, nodes []*api.Client) {
 	seen(t, nodes, "kept", "kept:2 passing")
 }
 
-// A realConsul is a Consul in development mode. It forgets everything when it
-// ends.
-type realConsul struct {
-	path  string
-	ports []int
-	cmd   *exec.Cmd
-}
-
-func startRealConsul(t *testing.T) *realConsul {
-	t.Helper()
-	if os.Getenv("EDGECACHE_TEST_SERVERS") == "" {
-		t.Skip("EDGECACHE_TEST_SERVERS is not set: run make servers")
-	}
-	path, err := filepath.Abs("../../.tools/consul/usr/bin/consul")
-	ok(t, err)
-	if _, err := os.Stat(path); err != nil {
-		const why = "no Consul in .tools/consul: run scripts/install-consul"
-		if os.Getenv("EDGECACHE_TEST_SERVERS") == "all" {
-			t.Fatal(why)
-		}
-		t.Skip(why)
-	}
-	c := &realConsul{path: path, ports: unusedPorts(t, 4)}
-	c.start(t)
-	t.Cleanup(c.kill)
-	return c
-}
-
-func (c *realConsul) start(t *testing.T) {
-	t.Helper()
-	c.cmd = exec.Command(c.path, "agent", "-dev", "-node", "real", "-bind", "127.0.0.1", "-dns-port", "-1", "-grpc-port", "-1",
-		"-http-port", strconv.Itoa(c.ports[0]), "-server-port", strconv.Itoa(c.ports[1]),
-		"-serf-lan-port", strconv.Itoa(c.ports[2]), "-serf-wan-port", strconv.Itoa(c.ports[3]))
-	c.cmd.Env = append(os.Environ(), "CHECKPOINT_DISABLE=1") // it must not look for newer versions
-	ok(t, c.cmd.Start())
-	client := clientOf(t, c.ports[0])
-	becomes(t, "Consul is up", func() bool {
-		list, _, err := client.Catalog().Service("consul", "", nil)
-		return err == nil && len(list) > 0
-	})
-}
-
-func (c *realConsul) kill() {
-	_ = c.cmd.Process.Kill()
-	_ = c.cmd.Wait() // returns an error, because the process was killed
-}
-
 // startProxies starts a cluster of three nodes in front of Consul.
-func startProxies(t *testing.T, consul *realConsul) []*api.Client {
+func startProxies(t *testing.T, consul *testkit.Consul) []*api.Client {
 	t.Helper()
-	ports := unusedPorts(t, 12)
+	ports := testkit.Ports(t, 12)
 	var nodes []*api.Client
 	for i := range 3 {
 		dir := t.TempDir()
 		config := filepath.Join(dir, "edgecache.yaml")
 		ok(t, os.WriteFile(config, fmt.Appendf(nil, `node: {name: edge-%d, data_dir: %s/data}
-http: {listen: "127.0.0.1:%d", drain: 0s}
-admin: {listen: "127.0.0.1:%d"}
-gossip: {peer_listen: "127.0.0.1:%d", listen: "127.0.0.1:%d", join: ["127.0.0.1:%d", "127.0.0.1:%d"]}
+http: {listen: "127.0.0.1:%s", drain: 0s}
+admin: {listen: "127.0.0.1:%s"}
+gossip: {peer_listen: "127.0.0.1:%s", listen: "127.0.0.1:%s", join: ["127.0.0.1:%s", "127.0.0.1:%s"]}
 consul: {proxy: on}
-registries: [{name: consul, type: consul, address: "http://127.0.0.1:%d"}]
-`, i+1, dir, ports[i], ports[3+i], ports[6+i], ports[9+i], ports[6], ports[7], consul.ports[0]), 0o600))
-		log, err := os.Create(filepath.Join(dir, "log"))
-		ok(t, err)
-		cmd := exec.Command(binary, "serve", "--config", config)
-		cmd.Stderr = log
-		ok(t, cmd.Start())
-		t.Cleanup(func() {
-			_ = cmd.Process.Kill()
-			_ = cmd.Wait() // returns an error, because the process was killed
-			if text, err := os.ReadFile(log.Name()); t.Failed() && err == nil {
-				t.Logf("the log of node %d ends with:\n%s", i+1, text[max(0, len(text)-2000):])
-			}
-			_ = log.Close()
-		})
-		nodes = append(nodes, clientOf(t, ports[i]))
+registries: [{name: consul, type: consul, address: "http://%s"}]
+`, i+1, dir, ports[i], ports[3+i], ports[6+i], ports[9+i], ports[6], ports[7], consul.HTTP), 0o600))
+		testkit.Start(t, binary, "serve", "--config", config)
+		nodes = append(nodes, newClient(t, "127.0.0.1:"+ports[i]))
 	}
 	for i := range nodes {
-		becomes(t, "each node knows all members", func() bool {
-			resp, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/v1/members", ports[3+i]))
+		testkit.Until(t, "each node knows all members", func() bool {
+			resp, err := http.Get(fmt.Sprintf("http://127.0.0.1:%s/v1/members", ports[3+i]))
 			if err != nil {
 				return false
 			}
@@ -358,39 +297,4 @@ registries: [{name: consul, type: consul, address: "http://127.0.0.1:%d"}]
 		})
 	}
 	return nodes
-}
-
-func clientOf(t *testing.T, port int) *api.Client {
-	t.Helper()
-	c, err := api.NewClient(&api.Config{Address: "127.0.0.1:" + strconv.Itoa(port)})
-	ok(t, err)
-	return c
-}
-
-// becomes waits until holds returns true.
-func becomes(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for end := time.Now().Add(time.Minute); !holds(); <-time.After(20 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("%s: not within a minute", what)
-		}
-	}
-}
-
-// unusedPorts returns ports on which nobody listens. They lie below those that the
-// system gives to connections, so that a server can come back on its port.
-func unusedPorts(t *testing.T, n int) []int {
-	t.Helper()
-	const first, count = 21000, 500
-	var ports []int
-	for at := rand.N(count); len(ports) < n; at++ {
-		port := first + at%count
-		l, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port))
-		if err != nil {
-			continue
-		}
-		defer l.Close() // only at the end, so that no port is found twice
-		ports = append(ports, port)
-	}
-	return ports
 }

@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // rendered is a template as people write them for a load balancer, and a list of
@@ -23,7 +25,7 @@ upstream canary {
 
 // TestConsulTemplate lets a real consul-template write a file from what a node knows.
 func TestConsulTemplate(t *testing.T) {
-	program := installed(t, "consul-template", "consul-template/consul-template")
+	program := testkit.Installed(t, "consul-template", "consul-template")
 	services := func(health string) string {
 		return fmt.Sprintf(`services:
   - name: web
@@ -44,10 +46,10 @@ func TestConsulTemplate(t *testing.T) {
 	if err := os.WriteFile(source, []byte(rendered), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	launch(t, program, "-consul-addr", n.address, "-consul-retry-attempts", "0", "-template", source+":"+target)
+	testkit.Start(t, program, "-consul-addr", n.address, "-consul-retry-attempts", "0", "-template", source+":"+target)
 	has := func(when, want string) {
 		t.Helper()
-		eventually(t, when, func() error {
+		testkit.Eventually(t, when, func() error {
 			text, err := os.ReadFile(target)
 			if err == nil && string(text) != want {
 				err = fmt.Errorf("got:\n%s\nwant:\n%s", text, want)
@@ -58,7 +60,7 @@ func TestConsulTemplate(t *testing.T) {
 	has("at the start", file(passing, "", "critical"))
 	n.put(t, services("warning"))
 	has("after a change", file(passing, second, "warning"))
-	n.kill()
+	n.Kill()
 	n.put(t, services("passing"))
 	n.restart()
 	has("after a change that came while the node was dead", file(passing+second, second, "passing"))

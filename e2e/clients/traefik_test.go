@@ -7,12 +7,14 @@ import (
 	"testing"
 
 	"github.com/hashicorp/consul/api"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // TestTraefik sends requests through a real Traefik, which finds the services behind
 // it through a node. Traefik asks in two ways.
 func TestTraefik(t *testing.T) {
-	program := installed(t, "traefik", "traefik/bin/traefik")
+	program := testkit.Installed(t, "traefik", "bin/traefik")
 	for way, watch := range map[string]string{"asks": "false", "watches": "true"} {
 		t.Run("that "+way, func(t *testing.T) {
 			t.Parallel()
@@ -32,24 +34,24 @@ func TestTraefik(t *testing.T) {
 				pass(id)
 			}
 			register("one")
-			launch(t, program, "--global.checknewversion=false", "--global.sendanonymoususage=false", "--entrypoints.web.address="+address,
+			testkit.Start(t, program, "--global.checknewversion=false", "--global.sendanonymoususage=false", "--entrypoints.web.address="+address,
 				"--providers.providersthrottleduration=100ms", "--providers.consulcatalog.endpoint.address="+n.address,
 				"--providers.consulcatalog.exposedbydefault=false", "--providers.consulcatalog.refreshinterval=500ms", "--providers.consulcatalog.watch="+watch)
 			reaches := func(when string, want ...string) {
 				t.Helper()
-				eventually(t, when, func() error { return reached("http://"+address+"/who", want...) })
+				testkit.Eventually(t, when, func() error { return reached("http://"+address+"/who", want...) })
 			}
 			reaches("one instance", "one")
 			register("two")
 			reaches("a second instance", "one", "two")
 
-			c.kill()
+			c.Kill()
 			n.restart()
-			eventually(t, "Traefik asks the new process", func() error { return n.asked(3) })
+			testkit.Eventually(t, "Traefik asks the new process", func() error { return n.asked(3) })
 			if err := reached("http://"+address+"/who", "one", "two"); err != nil {
 				t.Errorf("with a node that has not seen Consul alive: %v", err)
 			}
-			c.restart()
+			c.Start()
 			pass("two")
 			if err := c.client.Agent().ServiceDeregister("one"); err != nil {
 				t.Fatal(err)
