@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -230,18 +231,17 @@ func TestSlowAndHugeBodiesAreRefused(t *testing.T) {
 func TestOneProfileAtATime(t *testing.T) {
 	n := newContractNode()
 	srv := openServer(t, n, func(*http.Options, *http.AdminOptions) {})
-	w := dial(t, srv.AdminAddr())
-	w.send(t, "GET /debug/pprof/mutex?seconds=2 HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
-	eventually(t, "the profile runs", func() bool { return strings.Contains(n.log.String(), "profile taken") })
 	url := "http://" + srv.AdminAddr() + "/debug/pprof/"
+	if resp, answer := request(t, "GET", url+"mutex?seconds=1", "", ""); resp.StatusCode != 200 {
+		t.Errorf("the first profile: %d %.100q", resp.StatusCode, answer)
+	}
+	dial(t, srv.AdminAddr()).send(t, "GET /debug/pprof/mutex?seconds=120 HTTP/1.1\r\nHost: localhost\r\n\r\n")
+	testkit.Until(t, "the next profile runs", func() bool { return strings.Count(n.log.String(), "profile taken") == 2 })
 	if resp, answer := request(t, "GET", url+"block?seconds=1", "", ""); resp.StatusCode != 429 || resp.Header.Get("Retry-After") == "" {
 		t.Errorf("a second profile meanwhile: %d %s, want 429", resp.StatusCode, answer)
 	}
 	if resp, _ := request(t, "GET", url+"heap", "", ""); resp.StatusCode != 200 {
 		t.Errorf("a snapshot meanwhile: %d, want 200", resp.StatusCode)
-	}
-	if first, err := io.ReadAll(w.r); err != nil || !bytes.HasPrefix(first, []byte("HTTP/1.1 200 ")) {
-		t.Errorf("the first profile: %v %.100q", err, first)
 	}
 }
 
@@ -250,13 +250,12 @@ func TestCloseEndsAProfile(t *testing.T) {
 	srv := openServer(t, n, func(*http.Options, *http.AdminOptions) {})
 	w := dial(t, srv.AdminAddr())
 	w.send(t, "GET /debug/pprof/profile?seconds=120 HTTP/1.1\r\nHost: localhost\r\n\r\n")
-	eventually(t, "the profile runs", func() bool { return strings.Contains(n.log.String(), "profile taken") })
-	start := time.Now()
-	if err := srv.Close(); err != nil {
+	testkit.Until(t, "the profile runs", func() bool { return strings.Contains(n.log.String(), "profile taken") })
+	closed := make(chan error, 1)
+	go func() { closed <- srv.Close() }()
+	testkit.Until(t, "Close returns while the profile has a minute left", func() bool { return len(closed) > 0 })
+	if err := <-closed; err != nil {
 		t.Error(err)
-	}
-	if took := time.Since(start); took > 20*time.Second {
-		t.Errorf("Close took %s with a profile of two minutes running", took)
 	}
 }
 

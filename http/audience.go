@@ -57,7 +57,7 @@ func (w *stream) joins() bool {
 		w.sub.Close() // the other stream hears of all further changes
 	}
 	a.seats[t], t.audience = struct{}{}, a
-	t.found = s.present.watch(t.conn, t.gone)
+	t.found = t.conn.onGone(t.gone)
 	return true
 }
 
@@ -82,7 +82,7 @@ func (as *audiences) leave(t *seat) bool {
 // only its own side.
 func (t *seat) gone() {
 	if t.conn.port.server.audiences.leave(t) {
-		writeAtOnce(t.conn.Conn, lastChunk)
+		t.conn.tryWrite(lastChunk)
 		t.end()
 		_ = t.conn.Close()
 	}
@@ -134,7 +134,7 @@ func (a *audience) send() {
 	}
 	as := &s.audiences
 	lowprio.ForEach(&s.fanOuts, slices.Values(as.present(a)), func(t *seat) {
-		if sent := writeAtOnce(t.conn.Conn, chunk); sent < len(chunk) && as.leave(t) {
+		if sent := t.conn.tryWrite(chunk); sent < len(chunk) && as.leave(t) {
 			a.apart(t, chunk[sent:])
 		}
 	})

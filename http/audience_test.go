@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -33,7 +34,7 @@ func TestClientsThatWatchTheSameShareAStream(t *testing.T) {
 	join("Last-Event-ID: " + last.id) // a client that was there before hears nothing that it knows
 	shared := func() {
 		t.Helper()
-		eventually(t, "one stream is left", func() bool { return e.subscriptions() == 1 })
+		testkit.Until(t, "one stream is left", func() bool { return e.subscriptions() == 1 })
 	}
 	shared()
 	before := lookups(e)
@@ -81,14 +82,14 @@ func TestOneSlowReaderDoesNotHoldUpAnAudience(t *testing.T) {
 	slow, quick := follow(t, s.Addr(), "/v1/watch?service=web"), follow(t, s.Addr(), "/v1/watch?service=web")
 	slow.expect("reset", "upsert web", "synced")
 	quick.expect("reset", "upsert web", "synced")
-	eventually(t, "one stream is left", func() bool { return e.subscriptions() == 1 })
+	testkit.Until(t, "one stream is left", func() bool { return e.subscriptions() == 1 })
 	slow.readsLittle(t)
 	long := slices.Repeat([]string{strings.Repeat("z", 1000)}, 100)
 	for range 150 { // together more than the kernel keeps for a client
 		e.set("web", long...)
 		quick.expect("upsert web")
 	}
-	eventually(t, "the slow reader has a stream of its own", func() bool { return e.subscriptions() == 2 })
+	testkit.Until(t, "the slow reader has a stream of its own", func() bool { return e.subscriptions() == 2 })
 	e.set("web", "last")
 	if got := quick.expect("upsert web"); !strings.Contains(got.data, `"last"`) {
 		t.Errorf("the quick reader got %.200s", got.data)
@@ -98,7 +99,7 @@ func TestOneSlowReaderDoesNotHoldUpAnAudience(t *testing.T) {
 			t.Fatal("the slow reader was owed events, not names")
 		}
 	}
-	eventually(t, "both share a stream again", func() bool { return e.subscriptions() == 1 })
+	testkit.Until(t, "both share a stream again", func() bool { return e.subscriptions() == 1 })
 }
 
 // Once a filter looks at addresses, each client must get its own events. The clients come
@@ -114,7 +115,7 @@ func TestAnAudienceEndsWhenAnswersBecomePersonal(t *testing.T) {
 	first, second := follow(t, s.Addr(), "/v1/watch?service=web"), follow(t, s.Addr(), "/v1/watch?service=web")
 	last := first.expect("reset", "upsert web", "synced")
 	second.expect("reset", "upsert web", "synced")
-	eventually(t, "one stream is left", func() bool { return e.subscriptions() == 1 })
+	testkit.Until(t, "one stream is left", func() bool { return e.subscriptions() == 1 })
 	keep := func(registry.Attrs, *registry.Record, *registry.Selection) error { return nil }
 	filters.Store(&[]registry.NamedFilter{{Name: "own", Filter: registry.FilterFunc(keep), Private: true}})
 	e.set("web", "b")

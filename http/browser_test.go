@@ -9,6 +9,7 @@ import (
 )
 
 func TestAdminHostMustBeLoopbackOrConfigured(t *testing.T) {
+	t.Parallel()
 	url := openAdmin(t, newContractNode(), func(_ *http.Options, a *http.AdminOptions) {
 		a.Hosts = []string{"Edge.example.com", "10.0.0.7:7401"}
 	})
@@ -81,6 +82,7 @@ func TestForeignPagesAreRefusedOnTheAdminPort(t *testing.T) {
 }
 
 func TestDataPortOfThisMachineAnswersToNoMadeUpHost(t *testing.T) {
+	t.Parallel()
 	addresses := []string{"127.0.0.1:7400", "localhost", "LocalHost:7400", "[::1]:7400", "10.0.0.7", "[2001:db8::7]:80", "203.0.113.9:7400"}
 	private := []string{"edge", "edge:7400", "host.docker.internal", "web.default.svc.cluster.local:7400", "printer.local.", "web.localhost"}
 	public := []string{"evil.example", "evil.example:7400", "EVIL.example.", "127.0.0.1.evil.example", "localhost.evil.example", "local.example", "internal.example:80"}

@@ -30,33 +30,16 @@ const longWrite = 64 << 10
 type conn struct {
 	net.Conn
 	port    *port
-	engine  *engine
 	addr    netip.Addr
 	client  *clientlimit.Client
 	crowd   *crowd      // for which the node asks itself; nil: the client is another
-	taken   func()      // answers on it without fasthttp, until it is closed; nil: fasthttp answers
 	closing atomic.Bool // nothing is read after the server's lastRead
 	once    sync.Once
-
-	// Of the one goroutine that reads:
-	opening         uint8 // deadlines that fasthttp still sets before the first request, or before the handshake
-	silent          bool  // nothing came since the last of them
-	between         bool  // with rest: fasthttp is between two requests, and not in one
-	deaf            bool  // nothing that the client sends is read
-	over            bool  // the request in unread has waited long enough
-	long            bool  // an answer was long: the socket keeps less of what is unsent
-	wanted, readSet time.Time
-	unread          []byte // is read before anything that the client sends
-	rest            pieces // of a long answer, to be sent before anything else; nil: none
-	tail            *tail  // a body that leaves with its headers; nil: there was none yet
-	writeSet        int64  // coarse clock, when the write deadline was set
-
-	hand  func()            // called instead of the next Close, with which fasthttp hands the connection over
-	waits func(failed bool) // lets the last request wait once fasthttp has returned; failed: the client is gone
+	connState
 }
 
 func (p *port) newConn(raw net.Conn, addr netip.Addr, owner *clientlimit.Client, e *engine) *conn {
-	return &conn{Conn: raw, port: p, engine: e, addr: addr, client: owner, opening: e.opening}
+	return &conn{Conn: raw, port: p, addr: addr, client: owner, connState: connState{engine: e, opening: e.opening}}
 }
 
 // serve answers requests until the connection ends, or something else answers on it. With
@@ -64,18 +47,12 @@ func (p *port) newConn(raw net.Conn, addr netip.Addr, owner *clientlimit.Client,
 func (c *conn) serve(served net.Conn) {
 	for {
 		err := c.engine.ServeConn(served) // how a connection ended is the client's affair
-		switch {
-		case c.waits != nil:
-			waits := c.waits
-			c.waits = nil
-			waits(err != nil)
+		if then := c.afterServe; then != nil {
+			c.afterServe = nil
+			then(err)
 			return
-		case c.taken != nil:
-			if err != nil {
-				c.taken() // an earlier answer failed, so fasthttp has closed the connection; this notices that, and ends
-			}
-			return
-		case !c.goOn():
+		}
+		if !c.goOn() {
 			_ = c.Close()
 			return
 		}
@@ -110,7 +87,7 @@ func (c *conn) Read(b []byte) (int, error) {
 			c.unread = c.unread[n:]
 			return n, nil
 		}
-		c.unread, c.over = nil, false
+		c.unread, c.replayed = nil, false
 	}
 	if c.deaf {
 		return 0, io.EOF
@@ -190,12 +167,12 @@ func (c *conn) expire() {
 	_ = c.Conn.SetReadDeadline(c.port.server.lastRead) // fails only on a closed connection
 }
 
-// Close does nothing while a long answer is not sent: fasthttp also calls it after
-// the last request.
+// Close does nothing while a long answer is not sent, or when fasthttp lets go of a
+// detached connection: fasthttp calls it whenever it has done with a connection.
 func (c *conn) Close() error {
-	if hand := c.hand; hand != nil {
-		c.hand = nil
-		hand()
+	if released := c.released; released != nil {
+		c.released = nil
+		close(released)
 		return nil
 	}
 	if c.crowd != nil || c.rest != nil {

@@ -12,6 +12,7 @@ import (
 
 // Browsers open connections before they need them.
 func TestANewConnectionMayBeSilentAsLongAsAnIdleOne(t *testing.T) {
+	t.Parallel()
 	ca, files := testkit.NewAuthority(t, "ca"), tlsFiles(t)
 	writeIssued(t, ca, files, "node")
 	for name, o := range map[string]http.TLSOptions{"plain": {}, "TLS": files} {
@@ -24,7 +25,7 @@ func TestANewConnectionMayBeSilentAsLongAsAnIdleOne(t *testing.T) {
 				t.Fatal(err)
 			}
 			t.Cleanup(func() { _ = c.Close() })
-			_ = c.SetDeadline(time.Now().Add(patience))
+			_ = c.SetDeadline(time.Now().Add(testkit.Patience))
 			return &wire{c, bufio.NewReader(c)}
 		}
 		patient := serve(t, newMemoryEngine(), func(all *http.Options, _ *http.Deps) {

@@ -40,7 +40,7 @@ func (cs *crowds) join(m *parked, q question) {
 	}
 	c.members[m] = struct{}{}
 	m.crowd = c
-	m.found = s.present.watch(m.conn, m.late)
+	m.found = m.conn.onGone(m.late)
 	m.timer = time.AfterFunc(time.Until(m.until), m.late)
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -44,7 +45,7 @@ func TestClientsWithTheSameRequestWaitTogether(t *testing.T) {
 	}
 	apart := dial(t, s.Addr())
 	apart.send(t, blocking(t, s, "1m", "User-Agent: another"))
-	eventually(t, "all wait", func() bool { return s.Stats().Waiters == clients+1 && e.subscriptions() == 2 })
+	testkit.Until(t, "all wait", func() bool { return s.Stats().Waiters == clients+1 && e.subscriptions() == 2 })
 	before, count := lookups(e), answered(s, "lookup")
 	e.set("web", "b")
 	for i, w := range append(all, apart) {
@@ -80,7 +81,7 @@ func TestAClientMayPauseAfterItHasWaited(t *testing.T) {
 	s := serve(t, e, func(o *http.Options, _ *http.Deps) { o.Limits.Read = 50 * time.Millisecond })
 	w := dial(t, s.Addr())
 	w.send(t, blocking(t, s, "1m"))
-	eventually(t, "it waits", func() bool { return s.Stats().Waiters == 1 })
+	testkit.Until(t, "it waits", func() bool { return s.Stats().Waiters == 1 })
 	e.set("web", "b")
 	if r, err := w.read(); err != nil || r.status != 200 {
 		t.Fatal(r, err)
@@ -104,7 +105,7 @@ func TestAClientThatClosesItsOwnSideGetsAnAnswer(t *testing.T) {
 	} {
 		w := dial(t, s.Addr())
 		w.send(t, "GET "+target+" HTTP/1.1\r\nHost: x\r\n\r\n")
-		eventually(t, "it waits", func() bool { return s.Stats().Waiters == 1 })
+		testkit.Until(t, "it waits", func() bool { return s.Stats().Waiters == 1 })
 		if err := w.Conn.(*net.TCPConn).CloseWrite(); err != nil {
 			t.Fatal(err)
 		}
@@ -131,7 +132,7 @@ func TestAWaitThatEndsCountsOnce(t *testing.T) {
 	if n := answered(s, "lookup"); n != 4 {
 		t.Errorf("%d answers are counted, want 4", n)
 	}
-	eventually(t, "nobody asks any more", func() bool { return e.subscriptions() == 0 })
+	testkit.Until(t, "nobody asks any more", func() bool { return e.subscriptions() == 0 })
 }
 
 // Two clients may get different answers to the same request if a filter looks at their
@@ -160,12 +161,12 @@ func TestPersonalAnswersAreNotShared(t *testing.T) {
 				t.Skipf("this system has only one address for itself: %v", err)
 			}
 			defer c.Close()
-			_ = c.SetDeadline(time.Now().Add(patience))
+			_ = c.SetDeadline(time.Now().Add(testkit.Patience))
 			w := &wire{c, bufio.NewReader(c)}
 			w.send(t, request)
 			all = append(all, w)
 		}
-		eventually(t, "all wait", func() bool { return s.Stats().Waiters == 3 })
+		testkit.Until(t, "all wait", func() bool { return s.Stats().Waiters == 3 })
 		filters.Store(&[]registry.NamedFilter{{Name: "own", Filter: registry.FilterFunc(own), Private: true}})
 		e.set("web", "0", "1", "2", "3", "4")
 		for i, w := range all {

@@ -11,6 +11,8 @@
 //   - stream.go sends the events of a watch.
 //   - crowd.go lets clients with the same request wait for one answer, and
 //     audience.go lets them watch one stream.
+//   - conn.go is a client's connection, and conn_state.go has the few ways to take
+//     it from fasthttp and give it back.
 //   - forward.go lets another server answer, for a face.
 //   - problem.go has the one table from errors to status codes.
 //   - meter.go limits what the parameter filter may cost, on all routes.

@@ -1,5 +1,10 @@
 package http
 
+import "time"
+
+// SetTick sets how often the server looks for clients that are gone, before it is open.
+func (s *Server) SetTick(d time.Duration) { s.tick = d }
+
 // A Route is a route of a port.
 type Route struct{ Method, Pattern string }
 

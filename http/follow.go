@@ -21,29 +21,21 @@ func (c *call) follow(send func(io.Writer) (stays bool)) {
 		c.stream(func(out *bufio.Writer) { _ = send(flushed{out}) })
 		return
 	}
-	s, ctx := c.port.server, c.ctx
+	s, h := c.port.server, &c.ctx.Response.Header
+	c.keepPrivate()        // the head is written down now
+	h.SetContentLength(-1) // the body comes in chunks
+	h.SetConnectionClose()
+	head := slices.Clone(h.Header())
 	s.wg.Add(1)
-	run := func(to net.Conn, head []byte) {
+	run := func(to net.Conn) {
 		defer s.wg.Done()
-		begin := send
-		send = nil // the connection must not keep it
-		s.sendChunks(to, head, begin)
+		s.sendChunks(to, head, send)
 	}
-	if inner := connOf(ctx); inner != nil {
-		inner.taken = func() { run(inner, nil) }
+	if plain, ok := c.ctx.Conn().(*conn); ok {
+		plain.detach(c.ctx, func(error) { go run(plain) }) // a new goroutine has a small stack
+	} else {
+		connOf(c.ctx).hijack(c.ctx, run)
 	}
-	ctx.HijackSetNoResponse(true)
-	ctx.Hijack(func(handed net.Conn) {
-		h := &ctx.Response.Header
-		h.SetContentLength(-1) // the body comes in chunks
-		h.SetConnectionClose()
-		head := slices.Clone(h.Header())
-		if plain, ok := ctx.Conn().(*conn); ok {
-			plain.hand = func() { go run(plain, head) }
-			return
-		}
-		run(handed, head)
-	})
 }
 
 // sendChunks writes head, and then all that send writes, in chunks.

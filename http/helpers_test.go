@@ -252,6 +252,7 @@ func serve(t testing.TB, e *memoryEngine, change func(*http.Options, *http.Deps)
 	if err != nil {
 		t.Fatal(err)
 	}
+	s.SetTick(10 * time.Millisecond)
 	if err := s.Open(); err != nil {
 		t.Fatal(err)
 	}
@@ -261,22 +262,6 @@ func serve(t testing.TB, e *memoryEngine, change func(*http.Options, *http.Deps)
 		}
 	})
 	return s
-}
-
-// eventually waits until ok returns true. The test fails if that takes longer
-// than 5 s.
-// patience is how long tests wait for what happens at once on an idle machine.
-const patience = time.Minute
-
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(patience)
-	for !ok() {
-		if time.Now().After(deadline) {
-			t.Fatalf("after %v still not: %s", patience, what)
-		}
-		time.Sleep(time.Millisecond)
-	}
 }
 
 var (

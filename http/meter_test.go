@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // costly is a filter that takes seconds for a service of long zones, and minutes
@@ -50,7 +51,7 @@ func TestJudgingEndsWithTheClient(t *testing.T) {
 		w.send(t, "GET /v1/services/web?filter="+costly+" HTTP/1.1\r\nHost: x\r\n\r\n")
 		clients = append(clients, w)
 	}
-	eventually(t, "all are judged", func() bool { return lookups(e) == len(clients) })
+	testkit.Until(t, "all are judged", func() bool { return lookups(e) == len(clients) })
 	for _, w := range clients {
 		w.Close()
 	}

@@ -2,8 +2,6 @@ package http
 
 import (
 	"errors"
-	"io"
-	"net"
 	"strconv"
 	"time"
 
@@ -41,33 +39,14 @@ func (c *call) waitsWithOthers(to registry.Subscribe) bool {
 	}
 	m := &parked{conn: plain, class: c.class, until: time.Now().Add(c.wait), forget: c.waits(to)}
 	c.away = true
-	handed := make(chan struct{})
-	plain.waits = func(failed bool) {
-		if failed {
+	plain.detach(c.ctx, func(err error) {
+		if err != nil {
 			m.end()
 			return
 		}
-		<-handed
 		plain.port.server.crowds.join(m, q)
-	}
-	c.ctx.HijackSetNoResponse(true)
-	c.ctx.Hijack(func(from net.Conn) {
-		plain.unread = buffered(from, plain)
-		plain.hand = func() { close(handed) }
 	})
 	return true
-}
-
-// buffered returns what fasthttp has read of further requests.
-func buffered(from io.Reader, c *conn) []byte {
-	c.deaf = true
-	defer func() { c.deaf = false }()
-	var next [1]byte
-	if n, _ := from.Read(next[:]); n == 0 {
-		return nil
-	}
-	more, _ := io.ReadAll(from) // the error is that the connection is deaf
-	return append(next[:], more...)
 }
 
 // late is called when the client does not want to wait any longer, or has closed the
@@ -80,8 +59,8 @@ func (m *parked) late() {
 
 // again lets the connection read the request once more, which is then answered at once.
 func (m *parked) again() {
-	m.conn.unread, m.conn.over = append([]byte(m.crowd.request), m.conn.unread...), true
-	m.goOn()
+	m.end()
+	m.conn.resume(m.crowd.request)
 }
 
 // answer sends the answer, as far as the client takes it at once. If the node could not ask
@@ -90,23 +69,20 @@ func (m *parked) answer(text []byte) {
 	const line = "HTTP/1.1 200"
 	c := m.conn
 	if len(text) < len(line) {
-		_ = c.Conn.Close()
+		c.abort()
 		return
 	}
 	status, _ := strconv.Atoi(string(text[len(line)-3 : len(line)]))
 	c.port.server.shards[0].count(m.class, status)
-	if sent := writeAtOnce(c.Conn, text); sent < len(text) {
-		c.rest, c.between = onePiece(asString(text[sent:])), false
+	if sent := c.tryWrite(text); sent < len(text) {
+		c.sendLater(onePiece(asString(text[sent:])))
 	}
 }
 
 // goOn sends what is left of the answer, and lets the connection read the next request.
 func (m *parked) goOn() {
 	m.end()
-	c := m.conn
-	c.engine = c.port.sparing.Load() // most clients that have waited will wait again
-	c.opening = c.engine.opening
-	c.port.server.wg.Go(func() { c.serve(c) })
+	m.conn.resume("")
 }
 
 // end gives back what the client took up because it waited.

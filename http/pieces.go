@@ -119,6 +119,7 @@ func (c *call) stream(send func(*bufio.Writer)) {
 	if c.ctx.Request.Header.IsHTTP11() {
 		c.ctx.SetBodyStreamWriter(guarded)
 	} else {
+		c.keepPrivate() // the head is written down now
 		streamUntilClosed(c.ctx, guarded)
 	}
 }
@@ -135,11 +136,7 @@ func streamUntilClosed(ctx *fasthttp.RequestCtx, send func(*bufio.Writer)) {
 		}
 	}
 	head = append(head, "\r\n"...)
-	if c := connOf(ctx); c != nil {
-		c.taken = func() { send(bufio.NewWriter(c)) }
-	}
-	ctx.HijackSetNoResponse(true)
-	ctx.Hijack(func(conn net.Conn) {
+	connOf(ctx).hijack(ctx, func(conn net.Conn) {
 		out := bufio.NewWriter(conn)
 		_, _ = out.Write(head) // if the client is gone, send will notice that
 		send(out)

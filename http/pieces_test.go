@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // zones returns zones for n instances, with names so long that the service has
@@ -44,7 +46,7 @@ func TestSlowReadersOfALongAnswerShareIt(t *testing.T) {
 				w.send(t, raw+"\r\nHost: x\r\n\r\n")
 				all = append(all, w)
 			}
-			eventually(t, "all wait", func() bool { return s.Stats().Waiters == readers })
+			testkit.Until(t, "all wait", func() bool { return s.Stats().Waiters == readers })
 			before := heap()
 			e.set("big", zones(1000)...)
 			for _, w := range all {

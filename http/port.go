@@ -103,7 +103,11 @@ func (p *port) setLimits(l Limits) {
 }
 
 func (p *port) newEngine(l Limits, sparing bool) *engine {
-	e := &engine{opening: 2, Server: &fasthttp.Server{
+	opening := uint8(2)
+	if sparing { // it reads the first byte before it sets the second deadline
+		opening = 1
+	}
+	e := &engine{opening: opening, Server: &fasthttp.Server{
 		Handler: p.serve, ErrorHandler: p.malformed,
 		Concurrency:     1 << 30, // counted at accept
 		ReadBufferSize:  int(l.Header),
@@ -117,9 +121,6 @@ func (p *port) newEngine(l Limits, sparing bool) *engine {
 		Logger:                       quiet{p.server.deps.Logger},
 		ReduceMemoryUsage:            sparing,
 	}}
-	if sparing {
-		e.opening = 1
-	}
 	if l.Idle == 0 {
 		e.IdleTimeout = never
 	}
@@ -182,8 +183,7 @@ func (p *port) take(raw net.Conn) {
 	s.remember(c)
 	var served net.Conn = c
 	if p.certs != nil {
-		c.opening++ // for the handshake
-		served = tls.Server(c, p.tls)
+		served = c.overTLS(p.tls)
 	}
 	s.wg.Go(func() { c.serve(served) })
 }

@@ -2,6 +2,7 @@ package http_test
 
 import (
 	"crypto/tls"
+	"fmt"
 	"io"
 	"net"
 	"strconv"
@@ -13,17 +14,15 @@ import (
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
-// gone waits until only left connections and requests remain. That takes some
-// seconds, because it takes the server so long to notice that a client is gone.
+// gone waits until only left connections and requests remain.
 func gone(t *testing.T, what string, s *http.Server, left int64) {
 	t.Helper()
-	deadline := time.Now().Add(30 * time.Second)
-	for s.Stats().Connections != left || s.Stats().Waiters != left {
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: %d connections and %d waiters are left, want %d", what, s.Stats().Connections, s.Stats().Waiters, left)
+	testkit.Eventually(t, what, func() error {
+		if now := s.Stats(); now.Connections != left || now.Waiters != left {
+			return fmt.Errorf("%d connections and %d waiters are left, want %d", now.Connections, now.Waiters, left)
 		}
-		time.Sleep(10 * time.Millisecond)
-	}
+		return nil
+	})
 }
 
 // requestsThatWait returns requests that are not answered as long as nothing
@@ -46,7 +45,7 @@ func TestClientsThatVanishWhileTheyWaitGiveTheirPlaceBack(t *testing.T) {
 	e.set("web", "a")
 	s := serve(t, e, nil)
 	requests := requestsThatWait(t, s)
-	eventually(t, "the first clients have left", func() bool { return s.Stats().Connections == 0 })
+	testkit.Until(t, "the first clients have left", func() bool { return s.Stats().Connections == 0 })
 	silent := dial(t, s.Addr())
 	silent.send(t, requests["lookup"])
 	for name, raw := range requests {
@@ -54,7 +53,7 @@ func TestClientsThatVanishWhileTheyWaitGiveTheirPlaceBack(t *testing.T) {
 			closed, reset := dial(t, s.Addr()), dial(t, s.Addr())
 			closed.send(t, raw+further)
 			reset.send(t, raw+further)
-			eventually(t, name+" waits", func() bool { return s.Stats().Waiters == 3 })
+			testkit.Until(t, name+" waits", func() bool { return s.Stats().Waiters == 3 })
 			closed.Close()
 			if err := reset.Conn.(*net.TCPConn).SetLinger(0); err != nil {
 				t.Fatal(err)
@@ -63,7 +62,7 @@ func TestClientsThatVanishWhileTheyWaitGiveTheirPlaceBack(t *testing.T) {
 			gone(t, name, s, 1)
 		}
 	}
-	_ = silent.SetDeadline(time.Now().Add(patience)) // the others took long to notice
+	_ = silent.SetDeadline(time.Now().Add(testkit.Patience)) // a busy machine took long for the others
 	e.set("web", "b")
 	if r, err := silent.read(); err != nil || r.status != 200 || !strings.Contains(r.body, `"zone":"b"`) {
 		t.Errorf("the client that stayed: %d %s %v, want the change", r.status, r.body, err)
@@ -87,7 +86,7 @@ func TestClientsThatVanishBehindTLSGiveTheirPlaceBack(t *testing.T) {
 		if _, err := io.WriteString(c, "GET "+target+" HTTP/1.1\r\nHost: x\r\n\r\n"); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, "it waits", func() bool { return s.Stats().Waiters == 1 })
+		testkit.Until(t, "it waits", func() bool { return s.Stats().Waiters == 1 })
 		c.Close()
 		gone(t, target, s, 0)
 	}
@@ -107,7 +106,7 @@ func TestClientsThatVanishDuringALookupAreNotWaitedFor(t *testing.T) {
 		before := lookups(e)
 		w := dial(t, s.Addr())
 		w.send(t, raw)
-		eventually(t, name+" is in flight", func() bool { return lookups(e) > before })
+		testkit.Until(t, name+" is in flight", func() bool { return lookups(e) > before })
 		w.Close()
 		gone(t, name, s, 0)
 	}
@@ -122,7 +121,7 @@ func TestWatchesOfClientsThatVanishedBeforeTheyBeganEnd(t *testing.T) {
 		before, release := lookups(e), e.holdLookups()
 		w := dial(t, s.Addr())
 		w.send(t, "GET /v1/services/web HTTP/1.1\r\nHost: x\r\n\r\nGET /v1/watch?service=web "+protocol+"\r\nHost: x\r\n\r\n")
-		eventually(t, "the lookup is in flight", func() bool { return lookups(e) > before })
+		testkit.Until(t, "the lookup is in flight", func() bool { return lookups(e) > before })
 		if err := w.Conn.(*net.TCPConn).SetLinger(0); err != nil {
 			t.Fatal(err)
 		}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -103,5 +104,5 @@ func TestAListChangesForALimitedTokenWithItsNamesOnly(t *testing.T) {
 		t.Errorf("a name that the token may not read changed the list from %s to %s", before, after)
 	}
 	refresh("open-2")
-	eventually(t, "the list has changed", func() bool { return list() != before })
+	testkit.Until(t, "the list has changed", func() bool { return list() != before })
 }

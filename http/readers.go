@@ -74,7 +74,7 @@ func (c *call) noteReadings(keys []registry.Key) {
 	if t.looks.Load() == nil || c.port == c.port.server.admin || c.waited {
 		return
 	}
-	if from := connOf(c.ctx); from != nil && (from.over || from.crowd != nil) {
+	if connOf(c.ctx).repeats() {
 		return // noted when the request came
 	}
 	r := c.reader()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/http/face"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -113,7 +114,7 @@ func TestReadersOfAServiceAreTold(t *testing.T) {
 			w := dial(t, s.Addr())
 			headers := fmt.Sprintf(" HTTP/1.1\r\nHost: x\r\n%s\r\nX-Forwarded-For: 10.1.0.7\r\nContent-Type: application/json\r\n", shop)
 			raw := fmt.Sprintf("%s %s%sContent-Length: %d\r\n\r\n%s", c.method, c.target, headers, len(c.body), c.body)
-			eventually(t, name, func() bool {
+			testkit.Until(t, name, func() bool {
 				r := readersDuring(t, s, "service=web&address=10.1.0.7", func() {
 					for _, request := range []string{raw, "GET /v1/services/db" + headers + "\r\n"} {
 						w.send(t, request)
@@ -145,8 +146,8 @@ func TestReadersOfAServiceAreTold(t *testing.T) {
 			waiting = append(waiting, w)
 		}
 		const want = "2001:db8::9 ci watch /db 2 wait\n2001:db8::9 ci watch /d* 1 wait\n2001:db8::9 ci blocking /db 1 wait\n"
-		eventually(t, "all clients that wait are told", func() bool { return askReaders(t, s, "service=db&token=ci").text() == want })
-		eventually(t, "a client's services are told", func() bool {
+		testkit.Until(t, "all clients that wait are told", func() bool { return askReaders(t, s, "service=db&token=ci").text() == want })
+		testkit.Until(t, "a client's services are told", func() bool {
 			return strings.Contains(askReaders(t, s, "address=2001:db8::9").text(), "2001:db8::9 ci watch /web 1 wait\n")
 		})
 		for _, w := range waiting {
@@ -172,7 +173,7 @@ func TestTooManyReadersAreCutOff(t *testing.T) {
 		dial(t, s.Addr()).send(t, "POST /v1/watch HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer ci-secret\r\nContent-Type: application/json\r\n"+
 			fmt.Sprintf("Content-Length: %d\r\n\r\n%s", len(body), body))
 	}
-	eventually(t, "2000 names are watched", func() bool {
+	testkit.Until(t, "2000 names are watched", func() bool {
 		r := askReaders(t, s, "token=ci")
 		return len(r.Readers) == 1000 && !r.Complete
 	})
@@ -181,7 +182,7 @@ func TestTooManyReadersAreCutOff(t *testing.T) {
 func TestFewMayLookForReadersAtTheSameTime(t *testing.T) {
 	t.Parallel()
 	s, _ := readersServer(t)
-	eventually(t, "one more is refused", func() bool {
+	testkit.Until(t, "one more is refused", func() bool {
 		dial(t, s.AdminAddr()).send(t, "GET /v1/readers?service=web&for=10s HTTP/1.1\r\nHost: localhost\r\n\r\n")
 		r := get(t, s.AdminAddr(), "/v1/readers?service=web&for=10ms")
 		return r.status == 429 && strings.Contains(r.body, "16 requests already look for readers")

@@ -27,7 +27,7 @@ func (r *longReader) WriteTo(w io.Writer) (int64, error) {
 		return 0, err
 	}
 	if c, plain := r.conn.(*conn); plain {
-		c.rest, c.between = r.pieces, false
+		c.sendLater(r.pieces)
 		return r.size, nil
 	}
 	// TLS has to encrypt the body before anything that follows, so it is sent now, and
@@ -37,26 +37,6 @@ func (r *longReader) WriteTo(w io.Writer) (int64, error) {
 	err := sendPieces(r.conn, r.pieces)
 	*out = *bufio.NewWriterSize(r.conn, size)
 	return r.size, err
-}
-
-// goOn sends the rest of a long answer after fasthttp has returned. It reports whether
-// the connection has to be served again.
-func (c *conn) goOn() bool {
-	if c.rest == nil {
-		return false
-	}
-	again := c.between
-	c.opening = c.engine.opening
-	return c.sendRest() == nil && again
-}
-
-// sendRest sends the rest of a long answer, which comes before everything else that is
-// written.
-func (c *conn) sendRest() (err error) {
-	rest := c.rest
-	c.rest, err = nil, errPanicked // the error stays if a piece panics
-	defer c.port.server.guardWorker()
-	return sendPieces(c, rest)
 }
 
 // sendPieces writes pieces to a connection. It gathers short ones, so that they do not

@@ -81,7 +81,7 @@ func TestLongAnswersOverTLS(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	_ = c.SetDeadline(time.Now().Add(patience))
+	_ = c.SetDeadline(time.Now().Add(testkit.Patience))
 	w := &wire{c, bufio.NewReader(c)}
 	for range 2 {
 		w.send(t, "GET /v1/services/big HTTP/1.1\r\nHost: x\r\n\r\nGET /v1/services/web HTTP/1.1\r\nHost: x\r\n\r\n")
@@ -120,5 +120,5 @@ func TestASlowReaderCostsLittle(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	eventually(t, "each reader costs less than 6 KB", func() bool { return heap()-before < readers*6000 })
+	testkit.Until(t, "each reader costs less than 6 KB", func() bool { return heap()-before < readers*6000 })
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/http/apitest"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // A contractRow is one request, with what the API promises about the answer.
@@ -254,7 +255,7 @@ func (row *contractRow) compare(t *testing.T, resp *nethttp.Response, answer []b
 var contractClient = &nethttp.Client{
 	Transport:     &nethttp.Transport{DisableCompression: true, DisableKeepAlives: true},
 	CheckRedirect: func(*nethttp.Request, []*nethttp.Request) error { return nethttp.ErrUseLastResponse },
-	Timeout:       20 * time.Second,
+	Timeout:       testkit.Patience,
 }
 
 // exchange sends the request, and reads the answer. It reads a watch only until

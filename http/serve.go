@@ -159,7 +159,7 @@ func (p *port) authorize(c *call, scope string) error {
 // allowed counts the request towards the client's rate, and reports whether the
 // rate allows it.
 func (p *port) allowed(c *call) bool {
-	if again := connOf(c.ctx); again != nil && (again.over || again.crowd != nil) {
+	if connOf(c.ctx).repeats() {
 		return true // it was counted when it came
 	}
 	return p.clientOf(c).Allow()

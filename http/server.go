@@ -37,6 +37,7 @@ type Server struct {
 	builders  builders
 	buffers   *sync.Pool // of event writers
 	present   presence
+	tick      time.Duration // between two rounds of housekeep; tests shorten it
 	crowds    crowds        // of clients that wait for an answer
 	audiences audiences     // of clients that watch
 	fanOuts   lowprio.Loops // that send one answer or event to many clients
@@ -74,7 +75,7 @@ func New(o Options, a AdminOptions, d Deps) (*Server, error) {
 	s := &Server{
 		deps: d, reader: read, options: o, admins: a, timeout: o.Timeout, public: strings.TrimRight(o.PublicURL, "/"),
 		shards: make([]shard, max(4, runtime.GOMAXPROCS(0))), drained: make(chan struct{}),
-		conns: map[*conn]struct{}{},
+		conns: map[*conn]struct{}{}, tick: time.Second,
 		turns: newTurns(), buffers: newBuffers(), strangers: newStrangers(),
 	}
 	s.crowds.byQuestion, s.audiences.byQuestion = map[question]*crowd{}, map[question]*audience{}
@@ -152,7 +153,7 @@ func (s *Server) Open() error {
 // housekeep regularly updates the clock, checks which clients are gone, and
 // forgets unused addresses.
 func (s *Server) housekeep() {
-	tick := time.NewTicker(time.Second)
+	tick := time.NewTicker(s.tick)
 	defer tick.Stop()
 	for n := 1; ; n++ {
 		select {
@@ -251,7 +252,7 @@ func (s *Server) Close() error {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		for c := range s.conns {
-			_ = c.Conn.Close() // the goroutine of the connection closes it again, and forgets it
+			c.abort()
 		}
 	})
 	defer grace.Stop()

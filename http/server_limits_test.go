@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // Some servers and proxies read these requests differently. None may succeed,
@@ -109,8 +110,9 @@ func TestSizesAreLimited(t *testing.T) {
 }
 
 func TestSlowClientsLoseTheirConnection(t *testing.T) {
+	t.Parallel()
 	s := serve(t, newMemoryEngine(), func(o *http.Options, _ *http.Deps) {
-		o.Limits.Read, o.Limits.Idle = 200*time.Millisecond, 300*time.Millisecond
+		o.Limits.Read, o.Limits.Idle = 200*time.Millisecond, time.Hour
 	})
 	for name, raw := range map[string]string{
 		"half a request line": "GET /v1/serv",
@@ -123,13 +125,24 @@ func TestSlowClientsLoseTheirConnection(t *testing.T) {
 			t.Errorf("%s: %d %v, want 408 and a closed connection", name, r.status, err)
 		}
 	}
-	w := dial(t, s.Addr())
-	w.send(t, "GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n")
-	if r, err := w.read(); err != nil || r.status != 200 || !w.closed() {
-		t.Errorf("idle: %d %v, want 200 and then a quiet end", r.status, err)
-	}
 	if s.Stats().Malformed != 3 {
 		t.Errorf("%d counted, want 3", s.Stats().Malformed)
+	}
+}
+
+func TestIdleClientsLoseTheirConnectionQuietly(t *testing.T) {
+	s := serve(t, newMemoryEngine(), func(o *http.Options, _ *http.Deps) {
+		o.Limits.Read, o.Limits.Idle = time.Hour, 100*time.Millisecond
+	})
+	var w *wire
+	testkit.Until(t, "a request comes before its connection counts as idle", func() bool {
+		w = dial(t, s.Addr())
+		w.send(t, "GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n")
+		r, err := w.read()
+		return err == nil && r.status == 200
+	})
+	if !w.closed() || s.Stats().Malformed != 0 {
+		t.Errorf("the connection goes on, or %d requests count as malformed", s.Stats().Malformed)
 	}
 }
 
@@ -155,7 +168,7 @@ func TestConnectionsAreLimited(t *testing.T) {
 				t.Errorf("refused %d, want 1", s.Stats().Refused)
 			}
 			first.Close()
-			eventually(t, "a place is free", func() bool { return s.Stats().Connections == 1 })
+			testkit.Until(t, "a place is free", func() bool { return s.Stats().Connections == 1 })
 			if r := get(t, s.Addr(), "/healthz"); r.status != 200 {
 				t.Errorf("after one left: %d, want 200", r.status)
 			}
@@ -167,21 +180,13 @@ func TestRequestRateIsLimited(t *testing.T) {
 	e := newMemoryEngine()
 	e.set("web", "a")
 	s := serve(t, e, func(o *http.Options, _ *http.Deps) {
-		o.Limits.RequestsPerSecond, o.TrustedProxies = 5, []string{"127.0.0.1"}
+		o.Limits.RequestsPerSecond, o.TrustedProxies = 1, []string{"127.0.0.1"}
 	})
-	limited := 0
-	for range 10 {
-		if r := get(t, s.Addr(), "/v1/services/web"); r.status == 429 {
-			limited++
-		}
-	}
-	if limited == 0 {
-		t.Error("10 requests at once, none was limited to 5 a second")
-	}
+	testkit.Until(t, "a request is limited", func() bool { return get(t, s.Addr(), "/v1/services/web").status == 429 })
 	if r := get(t, s.Addr(), "/v1/services/web", "X-Forwarded-For: 192.0.2.1"); r.status != 200 {
 		t.Errorf("another client behind a trusted proxy: %d, want 200", r.status)
 	}
-	if s.Stats().Limited != uint64(limited) {
-		t.Errorf("counted %d, want %d", s.Stats().Limited, limited)
+	if s.Stats().Limited != 1 {
+		t.Errorf("counted %d, want 1", s.Stats().Limited)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -62,7 +63,7 @@ func TestDrainIsUnreadyThenCloses(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error)
 	go func() { done <- s.Drain(ctx) }()
-	eventually(t, "it is not ready", func() bool { return get(t, s.Addr(), "/readyz").status == 503 })
+	testkit.Until(t, "it is not ready", func() bool { return get(t, s.Addr(), "/readyz").status == 503 })
 	r := get(t, s.Addr(), "/v1/services/web")
 	if r.status != 200 || r.header["connection"] != "close" {
 		t.Errorf("lookup while draining: %d %v, want 200 and Connection: close", r.status, r.header)
@@ -89,10 +90,10 @@ func TestCloseLetsRequestsFinish(t *testing.T) {
 	defer release()
 	done := make(chan reply)
 	go func() { done <- get(t, s.Addr(), "/v1/services/web") }()
-	eventually(t, "the lookup is in flight", func() bool { e.mu.Lock(); defer e.mu.Unlock(); return e.lookups == 1 })
+	testkit.Until(t, "the lookup is in flight", func() bool { e.mu.Lock(); defer e.mu.Unlock(); return e.lookups == 1 })
 	closed := make(chan error)
 	go func() { closed <- s.Close() }()
-	eventually(t, "nothing listens", func() bool { return s.Stats().Connections == 1 })
+	testkit.Until(t, "nothing listens", func() bool { return s.Stats().Connections == 1 })
 	release()
 	if r := <-done; r.status != 200 {
 		t.Errorf("in flight: %d, want 200", r.status)
@@ -121,7 +122,7 @@ func TestARequestUnderWayWhenTheListenerClosesIsAnswered(t *testing.T) {
 		_, _ = io.Copy(io.Discard, res.Body)
 		closed := make(chan error, 1)
 		go func() { closed <- s.Close() }()
-		eventually(t, "the listener is closed", func() bool {
+		testkit.Until(t, "the listener is closed", func() bool {
 			probe, err := net.Dial("tcp", s.Addr())
 			if err == nil {
 				probe.Close()
@@ -143,12 +144,13 @@ func TestARequestUnderWayWhenTheListenerClosesIsAnswered(t *testing.T) {
 }
 
 func TestCloseEndsRequestsThatHang(t *testing.T) {
+	t.Parallel()
 	e := newMemoryEngine()
 	s := serve(t, e, nil)
 	defer e.holdLookups()()
 	w := dial(t, s.Addr())
 	w.send(t, "GET /v1/services/web HTTP/1.1\r\nHost: x\r\n\r\n")
-	eventually(t, "the lookup is in flight", func() bool { e.mu.Lock(); defer e.mu.Unlock(); return e.lookups == 1 })
+	testkit.Until(t, "the lookup is in flight", func() bool { e.mu.Lock(); defer e.mu.Unlock(); return e.lookups == 1 })
 	if err := s.Close(); err != nil {
 		t.Error(err)
 	}

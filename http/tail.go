@@ -36,10 +36,7 @@ func (c *call) tail(size int) *tail {
 	if !plain || size <= shortBody || size >= longWrite {
 		return nil
 	}
-	if to.tail == nil {
-		to.tail = &tail{conn: to}
-	}
-	return to.tail
+	return to.ownTail()
 }
 
 // raw answers with bytes that do not change afterwards.

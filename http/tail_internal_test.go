@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // portOf returns a port whose only record has so many instances, in three zones.
@@ -50,7 +52,7 @@ func connected(t *testing.T) (client net.Conn, server *socket) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = client.Close() })
-	_ = client.SetDeadline(time.Now().Add(20 * time.Second))
+	_ = client.SetDeadline(time.Now().Add(testkit.Patience))
 	accepted, err := listener.Accept()
 	if err != nil {
 		t.Fatal(err)

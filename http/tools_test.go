@@ -11,6 +11,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -66,7 +67,7 @@ func TestSearchFindsToolsByAllWords(t *testing.T) {
 	putTools(tools, "odd", `[{"name":"a","title":7},"b"]`)
 	putTools(tools, "private", `null`)
 	c, s := serveTools(t, servers, tools)
-	eventually(t, "the load", func() bool { ready, _ := c.Ready(); return ready })
+	testkit.Until(t, "the load", func() bool { ready, _ := c.Ready(); return ready })
 	for query, want := range map[string]string{
 		"":                              "io.github.x/weather fresh: forecast radar tides, maps fresh: route weather_map, odd fresh: a, private fresh:; unknown 0",
 		"?search=weather":               "io.github.x/weather fresh: forecast, maps fresh: weather_map; unknown 0",
@@ -90,7 +91,7 @@ func TestToolsAreFoundWhileTheirServersAreDown(t *testing.T) {
 	servers, tools := registrytest.NewFake("mcp"), registrytest.NewFake("tools")
 	putTools(tools, "weather", `[{"name":"forecast"}]`)
 	c, s := serveTools(t, servers, tools)
-	eventually(t, "the load", func() bool { ready, _ := c.Ready(); return ready })
+	testkit.Until(t, "the load", func() bool { ready, _ := c.Ready(); return ready })
 	tools.SetError(&registry.UpstreamError{NameOnly: true, Err: errors.New("connection refused")})
 	if _, err := c.Refresh(t.Context(), []registry.Selector{{Key: registry.Key{Registry: "tools"}}}); err != nil {
 		t.Fatal(err)
@@ -108,7 +109,7 @@ func TestServerThatNeverAnsweredIsUnknownWithTheReason(t *testing.T) {
 	tools := registrytest.NewFake("tools")
 	putTools(tools, "weather", `[{"name":"forecast"}]`)
 	c, s := serveTools(t, registrytest.NewFake("mcp"), listOnly{tools})
-	eventually(t, "the load", func() bool { ready, _ := c.Ready(); return ready })
+	testkit.Until(t, "the load", func() bool { ready, _ := c.Ready(); return ready })
 	if got := found(t, s, "?search=forecast"); got != "; unknown 1" {
 		t.Error(got)
 	}
@@ -142,8 +143,8 @@ func TestHiddenServerHidesItsTools(t *testing.T) {
 					}
 					return nil
 				})})
-			eventually(t, "the load", func() bool { ready, _ := c.Ready(); return ready })
-			eventually(t, "the allowed servers alone", func() bool {
+			testkit.Until(t, "the load", func() bool { ready, _ := c.Ready(); return ready })
+			testkit.Until(t, "the allowed servers alone", func() bool {
 				got := found(t, s, "")
 				if strings.Contains(got, "secret") {
 					t.Fatalf("%s", got)

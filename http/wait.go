@@ -63,7 +63,7 @@ func (c *call) unchanged(err error) bool {
 // ctx: a client that closed only its own side has its answer then.
 func (s *Server) await(ctx context.Context, c *call, to registry.Subscribe, look func() (unchanged bool, err error)) error {
 	switch from := connOf(c.ctx); {
-	case from != nil && from.over:
+	case from != nil && from.replayed:
 		_, err := look()
 		return err
 	case from != nil && from.crowd != nil:

@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -141,8 +141,8 @@ func TestWatchListsAndThenFollows(t *testing.T) {
 	e.resetAll()
 	f.expect("reset", "upsert web", "upsert none")
 	f.Close()
-	eventually(t, "the subscription is closed", func() bool { e.set("web", "c"); return e.subscriptions() == 0 })
-	eventually(t, "nobody waits", func() bool { return s.Stats().Waiters == 0 && s.Stats().Watches == 0 })
+	testkit.Until(t, "the subscription is closed", func() bool { e.set("web", "c"); return e.subscriptions() == 0 })
+	testkit.Until(t, "nobody waits", func() bool { return s.Stats().Waiters == 0 && s.Stats().Watches == 0 })
 }
 
 func TestWatchDeletesWhatParametersHide(t *testing.T) {
@@ -236,6 +236,7 @@ func TestWatchSlowReaderGetsTheNewestState(t *testing.T) {
 }
 
 func TestUnavailableBecomesUpsert(t *testing.T) {
+	t.Parallel()
 	e := newMemoryEngine()
 	e.fail("web", errUpstream)
 	s := serve(t, e, nil)
@@ -293,7 +294,7 @@ func TestBlockingLookup(t *testing.T) {
 		go func() {
 			done <- get(t, s.Addr(), "/v1/services/"+name+"?index="+before.header["edgecache-index"]+"&wait=1m")
 		}()
-		eventually(t, "the lookup waits", func() bool { return e.subscriptions() == 1 })
+		testkit.Until(t, "the lookup waits", func() bool { return e.subscriptions() == 1 })
 		change(name)
 		if r := <-done; r.status != 200 || r.header["edgecache-index"] == before.header["edgecache-index"] {
 			t.Errorf("%s: %d index %s, want 200 and a new index", name, r.status, r.header["edgecache-index"])
@@ -311,7 +312,7 @@ func TestBlockingList(t *testing.T) {
 	before := get(t, s.Addr(), "/v1/services")
 	done := make(chan reply)
 	go func() { done <- get(t, s.Addr(), "/v1/services?wait=1m&index="+before.header["edgecache-index"]) }()
-	eventually(t, "the list waits", func() bool { return e.subscriptions() == 1 })
+	testkit.Until(t, "the list waits", func() bool { return e.subscriptions() == 1 })
 	e.set("web", "b") // this does not change the list of names
 	e.set("db", "a")
 	if r := <-done; !strings.Contains(r.body, `"db"`) {
@@ -325,20 +326,16 @@ func TestTooManyWaitersAreRefused(t *testing.T) {
 	s := serve(t, e, func(o *http.Options, _ *http.Deps) { o.Limits.Waiters = 1 })
 	index := get(t, s.Addr(), "/v1/services/web").header["edgecache-index"]
 	done := make(chan reply)
-	go func() { done <- get(t, s.Addr(), "/v1/services/web?wait=1m&index="+index) }()
-	eventually(t, "one waits", func() bool { return s.Stats().Waiters == 1 })
+	go func() { done <- get(t, s.Addr(), "/v1/services/web?wait=10m&index="+index) }() // outlasts the client's patience
+	testkit.Until(t, "one waits", func() bool { return s.Stats().Waiters == 1 })
 	if r := get(t, s.Addr(), "/v1/services/web?wait=1m&index="+index); r.status != 429 || r.header["retry-after"] == "" {
 		t.Errorf("second: %d %v, want 429 with Retry-After", r.status, r.header)
 	}
-	start := time.Now()
 	if err := s.Close(); err != nil {
 		t.Error(err)
 	}
 	if r := <-done; r.status != 200 || r.header["connection"] != "close" {
 		t.Errorf("at close: %d %v, want the waiter answered", r.status, r.header)
-	}
-	if took := time.Since(start); took > 10*time.Second {
-		t.Errorf("closing took %s", took)
 	}
 	if s.Stats().Waiters != 0 {
 		t.Error("a waiter is left")

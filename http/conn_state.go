@@ -1,0 +1,141 @@
+package http
+
+import (
+	"crypto/tls"
+	"io"
+	"net"
+	"time"
+
+	"github.com/valyala/fasthttp"
+)
+
+// connState is what changes while a connection is served. It belongs to one
+// goroutine at a time, and only the methods of conn assign it; a test checks that.
+//
+// Much of it counts on calls that fasthttp makes without promising them. Each such
+// assumption has a test whose name begins with TestFasthttp.
+type connState struct {
+	engine          *engine
+	opening         uint8 // deadlines that fasthttp still sets before the first request, or before the handshake
+	silent          bool  // nothing came since the last of them
+	between         bool  // with rest: fasthttp is between two requests, and not in one
+	deaf            bool  // nothing that the client sends is read
+	replayed        bool  // the request in unread has waited long enough
+	long            bool  // an answer was long: the socket keeps less of what is unsent
+	wanted, readSet time.Time
+	writeSet        int64  // coarse clock, when the write deadline was set
+	unread          []byte // is read before anything that the client sends
+	rest            pieces // of a long answer, to be sent before anything else; nil: none
+	tail            *tail  // a body that leaves with its headers; nil: there was none yet
+
+	afterServe func(err error) // goes on when fasthttp has returned from a hijacked connection
+	released   chan struct{}   // closed instead of the connection when fasthttp lets go of it
+}
+
+// overTLS returns the connection within this one.
+func (c *conn) overTLS(config *tls.Config) net.Conn {
+	c.opening++ // for the handshake
+	return tls.Server(c, config)
+}
+
+// detach takes a connection without TLS from fasthttp, which sends no answer to the
+// request and gives back its buffers. After that, detach calls then, which has to
+// resume or close the connection. An error says that the client is gone.
+func (c *conn) detach(ctx *fasthttp.RequestCtx, then func(err error)) {
+	released := make(chan struct{})
+	c.afterServe = func(err error) {
+		if err == nil {
+			<-released
+		}
+		then(err)
+	}
+	ctx.HijackSetNoResponse(true)
+	ctx.Hijack(func(from net.Conn) { c.unread, c.released = c.buffered(from), released })
+}
+
+// buffered returns what fasthttp has read of further requests.
+func (c *conn) buffered(from io.Reader) []byte {
+	c.deaf = true
+	defer func() { c.deaf = false }()
+	var next [1]byte
+	if n, _ := from.Read(next[:]); n == 0 {
+		return nil
+	}
+	more, _ := io.ReadAll(from) // the error is that the connection is deaf
+	return append(next[:], more...)
+}
+
+// hijack lets answer write the last answer of a connection, with or without TLS.
+// fasthttp keeps its buffers meanwhile. answer is called even if the client is gone,
+// so that it can give back what it holds. c is nil in tests without a connection.
+func (c *conn) hijack(ctx *fasthttp.RequestCtx, answer func(to net.Conn)) {
+	if c != nil {
+		c.afterServe = func(err error) {
+			if err != nil { // fasthttp has closed the connection, and will not call answer
+				answer(c)
+				_ = c.Close()
+			}
+		}
+	}
+	ctx.HijackSetNoResponse(true)
+	ctx.Hijack(answer)
+}
+
+// resume gives a detached connection back to fasthttp. If replay is a request,
+// fasthttp reads it first, and that request does not wait again.
+func (c *conn) resume(replay string) {
+	if replay != "" {
+		c.unread, c.replayed = append([]byte(replay), c.unread...), true
+	}
+	c.engine = c.port.sparing.Load() // most clients that have waited will wait again
+	c.opening = c.engine.opening
+	c.port.server.wg.Go(func() { c.serve(c) })
+}
+
+// sendLater keeps the rest of an answer. The connection sends it before it reads
+// or writes anything else.
+func (c *conn) sendLater(rest pieces) { c.rest, c.between = rest, false }
+
+// goOn sends the rest of a long answer after fasthttp has returned. It reports whether
+// the connection has to be served again.
+func (c *conn) goOn() bool {
+	if c.rest == nil {
+		return false
+	}
+	again := c.between
+	c.opening = c.engine.opening
+	return c.sendRest() == nil && again
+}
+
+// sendRest sends the rest of a long answer, which comes before everything else that is
+// written.
+func (c *conn) sendRest() (err error) {
+	rest := c.rest
+	c.rest, err = nil, errPanicked // the error stays if a piece panics
+	defer c.port.server.guardWorker()
+	return sendPieces(c, rest)
+}
+
+// ownTail returns the tail that all answers of the connection use in turn.
+func (c *conn) ownTail() *tail {
+	if c.tail == nil {
+		c.tail = &tail{conn: c}
+	}
+	return c.tail
+}
+
+// tryWrite writes what a detached connection takes without waiting, and returns
+// how much that was.
+func (c *conn) tryWrite(b []byte) int { return writeAtOnce(c.Conn, b) }
+
+// onGone calls f once the client has closed or reset the connection, until stop is
+// called.
+func (c *conn) onGone(f func()) (stop func()) { return c.port.server.present.watch(c, f) }
+
+// abort closes the socket, from any goroutine. Whoever serves the connection
+// notices that, and calls Close.
+func (c *conn) abort() { _ = c.Conn.Close() }
+
+// repeats reports whether the request is one that came before, and was counted
+// then: the node replays it, or asks it for a crowd. c may be nil.
+func (c *conn) repeats() bool { return c != nil && (c.replayed || c.crowd != nil) }
