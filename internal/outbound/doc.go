@@ -1,0 +1,9 @@
+// Package outbound has the rules by which a node reaches other servers, so that
+// all types of registries and feeds follow the same ones.
+//
+//   - A [Secret] is a token or a password, given as text or as a file.
+//   - [TLS] is the section `tls` of a registry or a feed.
+//   - [Transport] makes HTTP connections, and may check each address first.
+//     [ThirdParty] is the transport for URLs that the operator did not write.
+//   - [Identity] is the digest of a registry's options.
+package outbound
