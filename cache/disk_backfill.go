@@ -1,6 +1,10 @@
 package cache
 
-import "time"
+import (
+	"time"
+
+	"github.com/edgecache/edgecache/internal/retry"
+)
 
 const (
 	// backfillEvery is the time between two passes over memory.
@@ -19,13 +23,13 @@ const (
 // fresh directory, and entries that a watch confirmed, since a watch queues no
 // write for that.
 func (d *disk) backfill() {
-	for pause(d.ctx, backfillEvery) {
+	for retry.Sleep(d.ctx, backfillEvery) == nil {
 		noted := 0
 		for _, e := range d.mem.records.All() {
 			if !d.queueWriteAgain(e) {
 				continue
 			}
-			if noted++; noted%backfillKeys == 0 && !pause(d.ctx, backfillPause) {
+			if noted++; noted%backfillKeys == 0 && retry.Sleep(d.ctx, backfillPause) != nil {
 				return
 			}
 		}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/retry"
 )
 
 // The lists of names are on disk as well, so that a node can say which services
@@ -32,7 +34,7 @@ type keptList struct {
 func (d *disk) keepLists() {
 	kept := map[string]keptList{}
 	for goesOn := true; goesOn; {
-		goesOn = pause(d.ctx, keepListsEvery)
+		goesOn = retry.Sleep(d.ctx, keepListsEvery) == nil
 		for _, u := range d.ups.Load().all {
 			if !u.can.List || u.merges() {
 				continue

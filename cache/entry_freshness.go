@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/retry"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -130,17 +131,12 @@ func (u *upstream) absence() windows {
 	return windows{ttl: ttl, swr: ttl, sie: ttl}
 }
 
-// jittered returns d shortened by up to a fifth at random, so that calls that
-// failed together are not repeated together.
-func jittered(d time.Duration) time.Duration {
-	return d - time.Duration(float64(d)*0.2*rand.Float64())
-}
+// retryJitter is the share by which a pause before another try may be shorter.
+const retryJitter = 0.2
+
+func jittered(d time.Duration) time.Duration { return retry.Jitter(d, retryJitter) }
 
 // backoff returns how long to wait after this number of failures in a row.
 func backoff(r Recheck, fails int) time.Duration {
-	d := r.Min
-	for i := 1; i < fails && d < r.Max; i++ {
-		d *= 2
-	}
-	return jittered(min(d, r.Max))
+	return retry.Backoff{Min: r.Min, Max: r.Max, Jitter: retryJitter}.After(fails)
 }

@@ -3,6 +3,7 @@ package cache
 import (
 	"time"
 
+	"github.com/edgecache/edgecache/internal/retry"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -42,7 +43,7 @@ func (f *fence) sweepGenerations() {
 		}
 	} else {
 		f.opts.Logger.Warn("entries on disk not marked as invalidated", "err", err)
-		pause(f.ctx, sweepPause)
+		_ = retry.Sleep(f.ctx, sweepPause)
 	}
 	f.order.Lock()
 	f.sweeping = false

@@ -7,6 +7,7 @@ import (
 	"runtime/debug"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/retry"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -51,11 +52,7 @@ func (fs *fills) askWithRetries(ctx context.Context, f *flight, have *registry.R
 		if r.err == nil || try == u.Retries || !transient(r.err) || ctx.Err() != nil {
 			return r
 		}
-		pause := time.NewTimer(jittered(retryPause << try))
-		select {
-		case <-pause.C:
-		case <-ctx.Done():
-			pause.Stop()
+		if retry.Sleep(ctx, jittered(retryPause<<try)) != nil {
 			return r
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/edgecache/edgecache/internal/retry"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -62,7 +63,7 @@ func (l *loads) firstList(ctx context.Context, of string) (all []target) {
 			}
 			return all
 		}
-		if !pause(ctx, backoff(u.policy.Recheck, fails)) {
+		if retry.Sleep(ctx, backoff(u.policy.Recheck, fails)) != nil {
 			return nil
 		}
 	}

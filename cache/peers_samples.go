@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/retry"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -58,7 +59,7 @@ func (ps *peers) noteSample(inv *registry.Invalidation, at time.Duration) {
 
 // takeSamples takes the samples when they are due, until the cache closes.
 func (ps *peers) takeSamples() {
-	for pause(ps.ctx, sampleEvery) {
+	for retry.Sleep(ps.ctx, sampleEvery) == nil {
 		ps.sampler.mu.Lock()
 		s := ps.sampler.sample
 		if s != nil && ps.now()-s.at >= sampleAfter {

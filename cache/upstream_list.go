@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/retry"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -133,7 +134,7 @@ func (ls *lists) followList(u *upstream) {
 	watcher := u.Source.(registry.ListWatcher)
 	for fails := 0; u.ctx.Err() == nil; {
 		if in := u.guard.retryIn(ls.now()); in > 0 {
-			if !pause(u.ctx, in+jittered(u.policy.Recheck.Min)) {
+			if retry.Sleep(u.ctx, in+jittered(u.policy.Recheck.Min)) != nil {
 				return
 			}
 		}
@@ -160,7 +161,7 @@ func (ls *lists) followList(u *upstream) {
 		}
 		fails++
 		u.list.ailment.note(u.watchFailed(ls.now(), err))
-		if !pause(u.ctx, backoff(u.policy.Recheck, fails)) {
+		if retry.Sleep(u.ctx, backoff(u.policy.Recheck, fails)) != nil {
 			return
 		}
 	}

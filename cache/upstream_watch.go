@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/retry"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -137,7 +138,7 @@ func (ws *watches) runWatch(ctx context.Context, w *watch) {
 		if in := u.guard.retryIn(ws.now()); in > 0 {
 			// While the breaker is open, a single call probes the registry. A
 			// lookup makes it, or the first watch that wakes up.
-			if !pause(ctx, in+jittered(u.policy.Recheck.Min)) {
+			if retry.Sleep(ctx, in+jittered(u.policy.Recheck.Min)) != nil {
 				return
 			}
 		}
@@ -165,7 +166,7 @@ func (ws *watches) runWatch(ctx context.Context, w *watch) {
 		}
 		fails++
 		w.ailment.note(u.watchFailed(ws.now(), err))
-		if !pause(ctx, backoff(u.policy.Recheck, fails)) {
+		if retry.Sleep(ctx, backoff(u.policy.Recheck, fails)) != nil {
 			return
 		}
 	}
@@ -179,16 +180,4 @@ func (u *upstream) watchFailed(now time.Duration, err error) *registry.UpstreamE
 	failed := u.failure(u.ctx, err)
 	u.guard.done(now, "", failed)
 	return failed
-}
-
-// pause waits for a time, and reports whether it passed before ctx ended.
-func pause(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -3,13 +3,14 @@ package cache
 import (
 	"time"
 
+	"github.com/edgecache/edgecache/internal/retry"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // endIdleWatches ends the watches of names that nobody has asked for in
 // Policy.Idle, and forgets the flaws of such names.
 func (ws *watches) endIdleWatches() {
-	for pause(ws.ctx, ws.idleCheckEvery()) {
+	for retry.Sleep(ws.ctx, ws.idleCheckEvery()) == nil {
 		now := ws.now()
 		for _, u := range ws.ups.Load().all {
 			u.mu.Lock()
@@ -66,7 +67,7 @@ const ownersEvery = 500 * time.Millisecond
 // followOwnership begins watches of names that this node has come to own, and
 // ends those of names that it no longer owns.
 func (ws *watches) followOwnership() {
-	for pause(ws.ctx, ownersEvery) {
+	for retry.Sleep(ws.ctx, ownersEvery) == nil {
 		for _, u := range ws.ups.Load().all {
 			if u.merges() || !u.Watch || !u.can.Watch {
 				continue

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/retry"
 )
 
 const (
@@ -207,7 +209,7 @@ func (n *near) renewSoon(name string) {
 		return
 	}
 	n.wg.Go(func() {
-		_ = pause(n.ctx, gatherFor) // after close, nothing is begun
+		_ = retry.Sleep(n.ctx, gatherFor) // after close, nothing is begun
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		n.renewLocked(n.later)

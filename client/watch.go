@@ -12,6 +12,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/retry"
 )
 
 // A WatchQuery says what a watch follows: single names, all names with a
@@ -114,7 +116,7 @@ type watch struct {
 // events until the connection ends.
 func (w *watch) follow(whole context.Context) error {
 	if w.failures > 0 {
-		if err := pause(whole, w.backoff()); err != nil {
+		if err := retry.Sleep(whole, w.backoff()); err != nil {
 			return err
 		}
 	}
@@ -143,10 +145,7 @@ func (w *watch) follow(whole context.Context) error {
 // it is random, so that the clients of a restarting node do not all come back
 // at once.
 func (w *watch) backoff() time.Duration {
-	d := w.retry << min(w.failures-1, 10)
-	if d > lastRetry || d <= 0 {
-		d = lastRetry
-	}
+	d := retry.Backoff{Min: w.retry, Max: lastRetry}.After(w.failures)
 	return max(d/2, w.after) + rand.N(d/2+1)
 }
 
@@ -263,16 +262,4 @@ func (n *noisyReader) Read(p []byte) (int, error) {
 		n.heard()
 	}
 	return count, err
-}
-
-// pause waits for d or until ctx ends.
-func pause(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-t.C:
-		return nil
-	}
 }

@@ -23,7 +23,7 @@ type dialer struct {
 // start begins to dial. The dialer's goroutines end when the node is closed.
 func (d *dialer) start() {
 	for _, address := range d.opts.Join {
-		d.seeds = append(d.seeds, &seed{address: address, wait: dialEvery})
+		d.seeds = append(d.seeds, &seed{address: address})
 	}
 	for _, s := range d.seeds {
 		d.wg.Go(func() { d.seek(s) })

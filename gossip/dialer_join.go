@@ -2,11 +2,12 @@ package gossip
 
 import (
 	"context"
-	"math/rand/v2"
 	"net"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/retry"
 )
 
 // seekMost is the longest pause between two tries at an address in gossip.join.
@@ -19,21 +20,14 @@ type seed struct {
 	address string
 	found   atomic.Pointer[[]string] // the addresses of its host; nil: not looked up yet
 
-	lookedUp time.Time     // when found was set; only seek uses this and wait
-	wait     time.Duration // until the next try
+	lookedUp time.Time // when found was set; only seek uses this and misses
+	misses   int       // how many tries in a row found that a stream is missing
 }
 
 // seek dials the addresses of a seed until the node is closed.
 func (d *dialer) seek(s *seed) {
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	for {
-		select {
-		case <-timer.C:
-		case <-d.ctx.Done():
-			return
-		}
-		timer.Reset(d.seekOnce(s))
+	for pause := time.Duration(0); retry.Sleep(d.ctx, pause) == nil; {
+		pause = d.seekOnce(s)
 	}
 }
 
@@ -55,19 +49,10 @@ func (d *dialer) seekOnce(s *seed) (pause time.Duration) {
 		}
 		dialing.Wait()
 	}
-	pause, s.wait = backoff(s.wait, len(missing) == 0)
-	return pause
-}
-
-// backoff returns how long to wait now, with jitter, and how long the next
-// time. The time doubles as long as a stream is missing.
-func backoff(wait time.Duration, met bool) (now, next time.Duration) {
-	if met {
-		wait, next = dialEvery, dialEvery
-	} else {
-		next = min(2*wait, seekMost)
+	if s.misses++; len(missing) == 0 {
+		s.misses = 0
 	}
-	return wait*3/4 + rand.N(wait/2), next
+	return retry.Backoff{Min: dialEvery, Max: seekMost, Jitter: 0.4}.After(s.misses)
 }
 
 // missing returns the addresses of a seed to which there is no stream. known is

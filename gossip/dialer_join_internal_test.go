@@ -8,21 +8,7 @@ import (
 )
 
 // within reports whether a pause is the given wait with its jitter.
-func within(pause, wait time.Duration) bool { return pause >= wait*3/4 && pause < wait*5/4 }
-
-func TestBackoff(t *testing.T) {
-	wait := dialEvery
-	for i, want := range []time.Duration{250, 500, 1000, 2000, 4000, 4000, 4000} {
-		now, next := backoff(wait, false)
-		if want *= time.Millisecond; wait != want || !within(now, want) {
-			t.Errorf("wait %d is %s, waited %s; want %s", i, wait, now, want)
-		}
-		wait = next
-	}
-	if now, next := backoff(wait, true); !within(now, dialEvery) || next != dialEvery {
-		t.Errorf("once all are met: %s, then %s", now, next)
-	}
-}
+func within(pause, wait time.Duration) bool { return pause >= wait*3/5 && pause <= wait }
 
 // An address that is not reached is tried at longer and longer intervals. Once
 // a node there is connected, no matter who dialed, and is then lost, the
@@ -30,7 +16,7 @@ func TestBackoff(t *testing.T) {
 func TestSeekingBeginsAnewOnceAllAreMet(t *testing.T) {
 	d := &dialer{Node: &Node{peers: newPeers()}}
 	d.Isolate(true) // so that it dials nobody
-	s := &seed{address: "192.0.2.1:7402", wait: dialEvery}
+	s := &seed{address: "192.0.2.1:7402"}
 	seek := func(what string, waits ...time.Duration) {
 		t.Helper()
 		for _, want := range waits {
@@ -39,7 +25,7 @@ func TestSeekingBeginsAnewOnceAllAreMet(t *testing.T) {
 			}
 		}
 	}
-	seek("at first", dialEvery, 2*dialEvery, 4*dialEvery)
+	seek("at first", dialEvery, 2*dialEvery, 4*dialEvery, 8*dialEvery, seekMost, seekMost)
 	peer := protocol.Hello{Node: 2, Address: s.address}
 	d.peers.countLocked(peer, 1)
 	d.peers.countLocked(peer, 1) // both nodes dialed

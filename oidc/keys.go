@@ -13,6 +13,8 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 	"golang.org/x/time/rate"
+
+	"github.com/edgecache/edgecache/internal/retry"
 )
 
 const (
@@ -194,9 +196,7 @@ func (k *keys) keepRenewing() {
 		if k.fault() != "" {
 			wait = retryEvery
 		}
-		select {
-		case <-time.After(wait):
-		case <-k.base.Done():
+		if retry.Sleep(k.base, wait) != nil {
 			return
 		}
 	}

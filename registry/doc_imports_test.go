@@ -89,8 +89,8 @@ func mayImport(pkg, dep string) bool {
 	switch {
 	case slices.Contains(program, pkg):
 		return !strings.HasPrefix(dep, "cmd/")
-	case isRule(dep):
-		return pkg != "registry"
+	case isRule(dep): // the resolver is a module of its own, and must build with other versions of this one
+		return pkg != "registry" && pkg != "client/grpcresolver"
 	case dep == "internal/testkit": // only for packages that serve tests
 		return strings.HasSuffix(pkg, "test") || strings.HasPrefix(pkg, "internal/testkit/")
 	case dep == "wasm-examples": // the files of the built-in plugins
@@ -145,7 +145,7 @@ func TestRulesOfImports(t *testing.T) {
 		{"cache", "internal/retry", true}, {"registry", "internal/retry", false}, {"internal/retry", "cache", false}, {"internal/expr", "registry", true},
 		{"internal/node", "http", true}, {"http", "internal/node", false}, {"internal/node", "cmd/edgecache/load", false}, {"cache", "internal/testkit", false},
 		{"internal/builtin", "wasm-examples", true}, {"plugins/guest", "wasm-examples", false},
-		{"client", "registry", true}, {"client", "cache", false}, {"client/grpcresolver", "client", true},
+		{"client", "registry", true}, {"client", "cache", false}, {"client/grpcresolver", "client", true}, {"client/grpcresolver", "internal/retry", false},
 	} {
 		if got := mayImport(rule.pkg, rule.dep); got != rule.want {
 			t.Errorf("%s may import %s: %v, want %v", rule.pkg, rule.dep, got, rule.want)

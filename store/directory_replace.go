@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/edgecache/edgecache/internal/retry"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -221,8 +222,9 @@ func (s *Store) replaceDead() {
 // beginUntilItWorks tries to begin a directory until that succeeds. It returns
 // false if the store is closed before.
 func (s *Store) beginUntilItWorks(dead *directory) bool {
-	for delay := s.opts.Reopen; ; delay = min(2*delay, max(reopenMost, s.opts.Reopen)) {
-		if !s.awaitRetry(delay) {
+	backoff := retry.Backoff{Min: s.opts.Reopen, Max: max(reopenMost, s.opts.Reopen)}
+	for failures := 1; ; failures++ {
+		if !s.awaitRetry(backoff.After(failures)) {
 			return false
 		}
 		number, err := s.nextNumber()
@@ -237,7 +239,7 @@ func (s *Store) beginUntilItWorks(dead *directory) bool {
 			s.deleteOldDirectories(number)
 			return true
 		}
-		s.log.Warn("store: cannot begin a new directory, trying again", "err", err, "next", min(2*delay, reopenMost))
+		s.log.Warn("store: cannot begin a new directory, trying again", "err", err, "next", backoff.After(failures+1))
 	}
 }
 

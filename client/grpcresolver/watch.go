@@ -218,6 +218,8 @@ func oneLine(errs []error) error {
 	return all
 }
 
+// sleep cannot be that of the main module's internal packages, because users build
+// the resolver with the version in its go.mod, which has none.
 func sleep(ctx context.Context, d time.Duration) {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

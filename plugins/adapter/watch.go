@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/retry"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -47,8 +48,8 @@ func (a *Adapter) Watch(ctx context.Context, _ registry.Revision, names []string
 		if err != nil {
 			return a.failure(ctx, guest.ExportPoll, err)
 		}
-		if err := pause(ctx, min(max(wait, leastPoll), a.options.Poll)); err != nil {
-			return a.failure(ctx, guest.ExportPoll, err)
+		if retry.Sleep(ctx, min(max(wait, leastPoll), a.options.Poll)) != nil {
+			return a.failure(ctx, guest.ExportPoll, context.Cause(ctx))
 		}
 	}
 }
@@ -66,17 +67,6 @@ func (a *Adapter) join() (*generation, error) {
 	}
 	g.polled.Add(1)
 	return g, nil
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }
 
 // A watch is one call of Watch that is under way.

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/retry"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -137,10 +138,8 @@ func (s *Source) WatchList(ctx context.Context, emit func(names []string)) error
 		} else {
 			emit(nil)
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(s.options.Poll + rand.N(s.options.Poll/10+1)):
+		if err := retry.Sleep(ctx, s.options.Poll+rand.N(s.options.Poll/10+1)); err != nil {
+			return err
 		}
 	}
 }

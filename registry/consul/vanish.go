@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/retry"
 )
 
 const (
@@ -26,7 +28,7 @@ func (f *follower) vanished(ctx context.Context, a *answer) error {
 	meant := a.rev.Order > f.known.Order && !(a.denies && *f.s.token.Load() == "")
 	var before string
 	for look := 0; meant && look < 2; look++ {
-		if err := pause(ctx, vanishPause); err != nil {
+		if err := retry.Sleep(ctx, vanishPause); err != nil {
 			return err
 		}
 		b, rec, err := f.ask(ctx, false)
@@ -44,17 +46,6 @@ func (f *follower) vanished(ctx context.Context, a *answer) error {
 		before = rest
 	}
 	return f.gone(ctx, a, meant)
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
 
 // rest returns which services are left on nodes that lost one. It returns "" if

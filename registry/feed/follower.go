@@ -5,12 +5,12 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/retry"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -84,10 +84,11 @@ func (f *Follower) Close() {
 }
 
 func (f *Follower) run(ctx context.Context) {
-	for pause := firstPause; ctx.Err() == nil; {
+	backoff := retry.Backoff{Min: firstPause, Max: lastPause, Jitter: 0.5}
+	for failures := 0; ctx.Err() == nil; {
 		if !f.o.Leads() {
 			f.note(func() { f.leading, f.heard, f.err, f.trouble = false, time.Time{}, nil, nil })
-			wait(ctx, judgeEvery)
+			_ = retry.Sleep(ctx, judgeEvery)
 			continue
 		}
 		f.note(func() { f.leading = true })
@@ -97,7 +98,7 @@ func (f *Follower) run(ctx context.Context) {
 			continue
 		}
 		if f.batches.Load() > before {
-			pause = firstPause
+			failures = 0
 		}
 		f.note(func() {
 			if f.err == nil {
@@ -105,8 +106,8 @@ func (f *Follower) run(ctx context.Context) {
 			}
 			f.heard, f.err = time.Time{}, err
 		})
-		wait(ctx, pause/2+rand.N(pause))
-		pause = min(2*pause, lastPause)
+		failures++
+		_ = retry.Sleep(ctx, backoff.After(failures))
 	}
 }
 
@@ -117,7 +118,7 @@ func (f *Follower) follow(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	var judge sync.WaitGroup
 	judge.Go(func() {
-		for wait(ctx, judgeEvery) {
+		for retry.Sleep(ctx, judgeEvery) == nil {
 			if !f.o.Leads() {
 				cancel(errDeposed)
 			}
@@ -215,18 +216,6 @@ func (f *Follower) note(change func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	change()
-}
-
-// wait waits for a time, and reports whether it passed before ctx ended.
-func wait(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 // Status returns the state of the feed.

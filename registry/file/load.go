@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/retry"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -86,12 +87,8 @@ func (s *Source) settle(ctx context.Context, files stamp, wrong map[string]error
 		pause, most = restInPlace, restlessInPlace
 	}
 	for waited := time.Duration(0); waited < most; waited += pause {
-		timer := time.NewTimer(pause)
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			timer.Stop()
-			return nil, nil, ctx.Err()
+		if err := retry.Sleep(ctx, pause); err != nil {
+			return nil, nil, err
 		}
 		again, wrongNow := find(s.o.Path)
 		rested := again.equal(files)

@@ -16,7 +16,7 @@ import (
 
 const (
 	alive  = 10 * time.Second       // the longest time between two signs of life
-	retry  = time.Second            // between two looks at files with errors
+	relook = time.Second            // between two looks at files with errors
 	grace  = 500 * time.Millisecond // how long files may have errors before the watch reports them, because somebody may still be writing
 	gather = 5 * time.Millisecond   // file events come in groups, and one look is enough for each
 )
@@ -103,7 +103,7 @@ func (s *Source) follow(ctx context.Context, wrong func(error), step func(*snaps
 		}
 		wait := min(alive, s.o.Poll)
 		if n.blind {
-			wait = min(retry, s.o.Poll)
+			wait = min(relook, s.o.Poll)
 		} else if s.blind.Swap(false) {
 			s.o.Logger.Info("file changes are watched again", "registry", s.o.Name)
 		}
@@ -116,7 +116,7 @@ func (s *Source) follow(ctx context.Context, wrong func(error), step func(*snaps
 			}
 		case !told: // nothing has been reported yet, so wait for valid files
 			wrong(st.err)
-			wait = min(retry, s.o.Poll)
+			wait = min(relook, s.o.Poll)
 		case wrongSince.IsZero():
 			wrongSince, wait = time.Now(), grace
 		case time.Since(wrongSince) >= grace:

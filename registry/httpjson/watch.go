@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/retry"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -29,10 +30,8 @@ func (s *Source) Watch(ctx context.Context, _ registry.Revision, names []string,
 			emit(registry.Event{Kind: registry.EventAlive})
 		}
 		pause := s.options.Poll*9/10 + rand.N(s.options.Poll/5+1)
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(pause):
+		if err := retry.Sleep(ctx, pause); err != nil {
+			return err
 		}
 	}
 }
@@ -93,10 +92,8 @@ func (s *Source) WatchList(ctx context.Context, emit func(names []string)) error
 		} else {
 			emit(nil)
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(s.options.Poll * 6 / 5): // Watch, if the engine runs it, has polled by then
+		if err := retry.Sleep(ctx, s.options.Poll*6/5); err != nil { // Watch, if the engine runs it, has polled by then
+			return err
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/retry"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -47,8 +48,8 @@ type feed struct {
 
 // run works until ctx ends.
 func (d *feed) run(ctx context.Context) {
-	pause := firstPause
-	for ctx.Err() == nil {
+	backoff := retry.Backoff{Min: firstPause, Max: longestPause, Jitter: 0.5}
+	for failures := 0; ctx.Err() == nil; {
 		began := time.Now()
 		err := d.turn(ctx)
 		if ctx.Err() != nil {
@@ -58,31 +59,20 @@ func (d *feed) run(ctx context.Context) {
 			d.version, err = "", nil
 		}
 		if err == nil && time.Since(began) >= shortWatch {
-			pause = firstPause
+			failures = 0
 			continue
 		}
-		wait := pause/2 + rand.N(pause)
+		failures++
+		wait := backoff.After(failures)
 		if up, ok := errors.AsType[*registry.UpstreamError](err); ok {
 			wait = max(wait, up.RetryAfter)
 		}
 		if d.f.failed(d, err) {
 			wait = refusedPause
 		}
-		pause = min(2*pause, longestPause)
-		if !sleep(ctx, wait) {
+		if retry.Sleep(ctx, wait) != nil {
 			return
 		}
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }
 

@@ -2,10 +2,10 @@ package mcp
 
 import (
 	"errors"
-	"math/rand/v2"
 	"sync"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/retry"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -92,15 +92,15 @@ func (st *state) done(which int, err error, pause time.Duration) {
 	defer st.mu.Unlock()
 	t, now := &st.tasks[which], time.Now()
 	if err == nil {
-		*t = task{at: now.Add(pause - time.Duration(float64(pause)*0.1*rand.Float64()))}
+		*t = task{at: now.Add(retry.Jitter(pause, 0.1))}
 		st.limit = min(2*st.limit, mostEntries)
 	} else {
 		if t.fails == 0 {
 			t.failed = now
 		}
 		t.err = err
-		again := min(pause, firstPause<<min(t.fails, 10), longestPause)
 		t.fails++
+		again := retry.Backoff{Min: firstPause, Max: min(pause, longestPause)}.After(t.fails)
 		up, _ := errors.AsType[*registry.UpstreamError](err)
 		if up != nil {
 			again = max(again, up.RetryAfter)

@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 
+	"github.com/edgecache/edgecache/internal/retry"
 	"github.com/edgecache/edgecache/registry/nacos/rpc"
 )
 
@@ -102,10 +103,8 @@ func (cn *conn) open(ctx, life context.Context, namespace string) error {
 		if r, refused := errors.AsType[*refusal](err); !refused || r.code != codeUnregistered {
 			return err
 		}
-		select { // the server reads the setup beside other requests
-		case <-time.After(registerPause):
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := retry.Sleep(ctx, registerPause); err != nil { // the server reads the setup beside other requests
+			return err
 		}
 	}
 }

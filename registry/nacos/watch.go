@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/retry"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -126,7 +126,7 @@ func (w *watch) poll(ctx context.Context) error {
 // rest waits until the next poll, or until wake is closed. Polls that began
 // together drift apart.
 func (s *Source) rest(ctx context.Context, wake <-chan struct{}) error {
-	timer := time.NewTimer(s.options.Poll - rand.N(s.options.Poll/8))
+	timer := time.NewTimer(retry.Jitter(s.options.Poll, 0.125))
 	defer timer.Stop()
 	select {
 	case <-ctx.Done():

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/edgecache/edgecache/internal/retry"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -63,7 +64,7 @@ func (f *follower) run(ctx context.Context) {
 		if errors.Is(err, registry.ErrNotFound) {
 			f.c.Errorf("Watch ends with ErrNotFound: %v", err)
 		}
-		sleep(ctx, restartPause)
+		_ = retry.Sleep(ctx, restartPause)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/retry"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -108,7 +109,7 @@ func (c *checker) followList() *listFollower {
 			if ctx.Err() == nil && err == nil {
 				c.Errorf("WatchList returns nil before its context ended")
 			}
-			sleep(ctx, restartPause)
+			_ = retry.Sleep(ctx, restartPause)
 		}
 	})
 	return f
@@ -181,14 +182,6 @@ func checkWatchListOutage(c *checker) {
 		if !slices.Contains(names, "web") {
 			c.Errorf("a list without a name that was never removed: %q", names)
 		}
-	}
-}
-
-// sleep waits for d or the end of ctx.
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/paging"
+	"github.com/edgecache/edgecache/internal/retry"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -149,19 +150,7 @@ func awaitChange(ctx context.Context, wake <-chan struct{}, alive func()) bool {
 		case <-ticker.C:
 			alive()
 		case <-wake:
-			return pause(ctx, settle)
+			return retry.Sleep(ctx, settle) == nil
 		}
-	}
-}
-
-// pause waits for a time, and reports whether it passed before ctx ended.
-func pause(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }

@@ -3,10 +3,10 @@ package tools
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
 	"net/http"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/retry"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -34,13 +34,13 @@ func (s *Source) Watch(ctx context.Context, _ registry.Revision, names []string,
 		if time.Since(began) > retryMax {
 			fails = 0
 		}
-		wait := min(retryMin<<min(fails, 20), retryMax)
+		fails++
+		wait := retry.Backoff{Min: retryMin, Max: retryMax}.After(fails)
 		if errors.Is(err, errSilent) {
 			wait = silentFor
 		}
-		fails++
-		if !pause(ctx, wait-time.Duration(0.2*rand.Float64()*float64(wait))) {
-			return ctx.Err()
+		if err := retry.Sleep(ctx, retry.Jitter(wait, 0.2)); err != nil {
+			return err
 		}
 	}
 }
