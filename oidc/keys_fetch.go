@@ -13,6 +13,7 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/textfile"
 )
 
@@ -24,16 +25,16 @@ const (
 
 // newClient returns a client that asks only over HTTPS, or on this machine.
 func newClient(caFile string) (*http.Client, error) {
-	transport := http.DefaultTransport.(*http.Transport).Clone()
+	var o outbound.TransportOptions
 	if caFile != "" {
 		authorities, err := textfile.ReadAuthorities(caFile)
 		if err != nil {
 			return nil, fmt.Errorf("ca_file: %w", err)
 		}
-		transport.TLSClientConfig = &tls.Config{RootCAs: authorities, MinVersion: tls.VersionTLS12}
+		o.TLS = &tls.Config{RootCAs: authorities, MinVersion: tls.VersionTLS12}
 	}
 	return &http.Client{
-		Transport: transport, Timeout: fetchTimeout,
+		Transport: outbound.Transport(o), Timeout: fetchTimeout,
 		CheckRedirect: func(r *http.Request, via []*http.Request) error {
 			if len(via) >= 5 {
 				return errors.New("more than 5 redirects")

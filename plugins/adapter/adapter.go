@@ -92,7 +92,7 @@ func (a *Adapter) fallBack(refused error) (*generation, error) {
 
 // build compiles a module and starts its first instances.
 func (a *Adapter) build(m *guest.Module) (*generation, error) {
-	out, err := newOutbound(&m.Manifest, &a.options, &a.stats)
+	out, err := newSender(&m.Manifest, &a.options, &a.stats)
 	if err != nil {
 		return nil, err
 	}

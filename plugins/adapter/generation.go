@@ -16,7 +16,7 @@ import (
 type generation struct {
 	*guest.Program
 	options *Options
-	out     *outbound
+	out     *sender
 	kept    *keep // nil: the module may keep no values
 	lists   bool  // the module exports ec_list
 	polls   bool  // the module exports ec_poll
@@ -34,7 +34,7 @@ type generation struct {
 type instance struct {
 	guest.Instance
 	lookup, list, poll api.Function // list and poll are nil if the module does not export them
-	out                *outbound
+	out                *sender
 	kept               *keep  // nil: the module may keep no values
 	call               *call  // the call under way; nil: none
 	spent              int64  // the fuel that the last call used
@@ -42,7 +42,7 @@ type instance struct {
 }
 
 // newGeneration compiles a module and starts its first instances.
-func newGeneration(o *Options, m *guest.Module, out *outbound, k *keep, logger *slog.Logger, s *guest.Stats) (g *generation, err error) {
+func newGeneration(o *Options, m *guest.Module, out *sender, k *keep, logger *slog.Logger, s *guest.Stats) (g *generation, err error) {
 	if err := m.CheckKind(guest.KindAdapter); err != nil {
 		return nil, err
 	}
@@ -65,7 +65,7 @@ func newGeneration(o *Options, m *guest.Module, out *outbound, k *keep, logger *
 
 // runs reports whether the generation was made from these files.
 func (g *generation) runs(f *files) bool {
-	return g.Module.Same(f.module) && g.out.roots.text == f.roots.text
+	return g.Module.Same(f.module) && g.out.tls.RootCAs.Equal(f.tls.RootCAs)
 }
 
 func (g *generation) instantiate() (*instance, error) {

@@ -1,10 +1,7 @@
 package adapter
 
 import (
-	"crypto/sha256"
-	"crypto/x509"
-	"encoding/hex"
-	"encoding/json"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -14,10 +11,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/origin"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 // Options configure a registry whose adapter is a plugin. The fields with a
@@ -43,32 +40,12 @@ type Options struct {
 	interpreted bool // run on wazero's interpreter, see Trial
 }
 
-// TLS names a PEM file with certificate authorities. Certificates of https
-// origins must come from these, and no longer from those of the system.
-type TLS struct {
-	CA string `yaml:"ca,omitempty"`
-}
+// TLS has the fields of TLS in package registry/fetch. They apply to all origins in
+// Allow, which are the only ones that the plugin can reach. The plugin never sees
+// the key.
+type TLS outbound.TLS
 
-// roots are the certificate authorities in a file.
-type roots struct {
-	text string
-	pool *x509.CertPool // nil: the system's
-}
-
-func (t *TLS) load() (r roots, err error) {
-	if t.CA == "" {
-		return r, nil
-	}
-	pem, err := textfile.ReadPEM(t.CA)
-	if err != nil {
-		return r, fmt.Errorf("tls.ca: %w", err)
-	}
-	r = roots{string(pem), x509.NewCertPool()}
-	if !r.pool.AppendCertsFromPEM(pem) {
-		return r, fmt.Errorf("tls.ca: %s holds no PEM certificate", t.CA)
-	}
-	return r, nil
-}
+func (t TLS) load() (*tls.Config, error) { return outbound.TLS(t).Config(outbound.CAReplace) }
 
 // A Secret is a file whose text the host puts into headers of requests to some
 // origins.
@@ -137,9 +114,7 @@ func (o *Options) same(p *Options) bool {
 // identity returns a hash of everything on which the records depend: the module
 // and its configuration.
 func (o *Options) identity(m *guest.Module) string {
-	text, _ := json.Marshal([]any{m.SHA256, o.Config, o.Allow, o.Secrets, o.TLS, o.Documents}) // these values came from YAML, so they can be marshalled
-	sum := sha256.Sum256(text)
-	return "wasm:" + hex.EncodeToString(sum[:16])
+	return "wasm:" + outbound.Identity(m.SHA256, o.Config, o.Allow, o.Secrets, outbound.TLS(o.TLS).ShortIdentity(), o.Documents)
 }
 
 // warm returns how many instances are started before they are needed.

@@ -1,7 +1,6 @@
 package adapter
 
 import (
-	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -10,21 +9,18 @@ import (
 	"net/url"
 	"regexp"
 	"strings"
-	"syscall"
-	"time"
 
-	"golang.org/x/net/http/httpguts"
-
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/origin"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/textfile"
 )
 
-// An outbound sends a plugin's HTTP requests.
-type outbound struct {
+// A sender sends a plugin's HTTP requests.
+type sender struct {
 	rules     *origin.Rules // nil: a fixture answers and nothing leaves the process, so all requests are allowed, and secrets are not filled in
 	secrets   map[string]secret
-	roots     roots
+	tls       *tls.Config
 	transport http.RoundTripper
 	reads     func(answer *http.Response, name, value string) // called with each header that the guest reads; may be nil
 	stats     *guest.Stats
@@ -36,10 +32,10 @@ type secret struct {
 	to   []origin.Grant
 }
 
-func newOutbound(m *guest.Manifest, o *Options, s *guest.Stats) (*outbound, error) {
-	out := &outbound{secrets: map[string]secret{}, stats: s}
+func newSender(m *guest.Manifest, o *Options, s *guest.Stats) (*sender, error) {
+	out := &sender{secrets: map[string]secret{}, stats: s}
 	var err error
-	if out.roots, err = o.TLS.load(); err != nil {
+	if out.tls, err = o.TLS.load(); err != nil {
 		return nil, err
 	}
 	granted, err := origin.ParseList("allow", o.Allow)
@@ -59,34 +55,22 @@ func newOutbound(m *guest.Manifest, o *Options, s *guest.Stats) (*outbound, erro
 		}
 		out.secrets[name] = secret{s.File, to}
 	}
-	out.transport = out.over(&net.Dialer{Timeout: 30 * time.Second, KeepAlive: 30 * time.Second})
+	out.transport = out.over(nil)
 	return out, nil
 }
 
-// over returns a transport that connects with a dialer, but only to addresses
-// that the rules allow.
-func (o *outbound) over(dialer *net.Dialer) *http.Transport {
-	return &http.Transport{
-		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
-			d := *dialer
-			// This runs right before each connection, with the address to
-			// connect to. So a name that resolves to another address the next
-			// time cannot get past the rules.
-			d.ControlContext = func(_ context.Context, _, at string, _ syscall.RawConn) error {
-				return o.rules.AllowAddress(address, at)
-			}
-			return d.DialContext(ctx, network, address)
-		},
-		TLSClientConfig:   &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: o.roots.pool},
-		ForceAttemptHTTP2: true, MaxIdleConnsPerHost: 16, IdleConnTimeout: 90 * time.Second,
-		TLSHandshakeTimeout: 10 * time.Second, MaxResponseHeaderBytes: maxHead,
-	}
+// over returns a transport that connects only to addresses that the rules allow. A
+// nil resolver is that of the system.
+func (o *sender) over(resolver *net.Resolver) *http.Transport {
+	t := outbound.Transport(outbound.TransportOptions{TLS: o.tls, Resolver: resolver, Admit: o.rules.AllowAddress})
+	t.MaxIdleConnsPerHost, t.MaxResponseHeaderBytes = usualPool, maxHead
+	return t
 }
 
 var placeholder = regexp.MustCompile(`\$\{secret\.([^}]*)\}`)
 
 // fill replaces ${secret.NAME} in the value of a header by the secrets.
-func (o *outbound) fill(value string, u *url.URL) (string, error) {
+func (o *sender) fill(value string, u *url.URL) (string, error) {
 	if o.rules == nil || !strings.Contains(value, "${secret.") {
 		return value, nil
 	}
@@ -100,7 +84,7 @@ func (o *outbound) fill(value string, u *url.URL) (string, error) {
 	return filled, failed
 }
 
-func (o *outbound) secret(name string, u *url.URL) (string, error) {
+func (o *sender) secret(name string, u *url.URL) (string, error) {
 	s, ok := o.secrets[name]
 	if !ok {
 		return "", origin.Denial(fmt.Sprintf("there is no secret %q: secrets: {%[1]q: {file: /path/of/its/file, to: [%q]}} would give one", name, origin.Of(u)))
@@ -112,14 +96,11 @@ func (o *outbound) secret(name string, u *url.URL) (string, error) {
 	if err != nil {
 		return "", origin.Denial(fmt.Sprintf("secret %s: %v", name, err))
 	}
-	if !httpguts.ValidHeaderFieldValue(value) {
-		return "", origin.Denial(fmt.Sprintf("secret %s: its file has what no header may have", name))
-	}
 	return value, nil
 }
 
 // close closes idle connections.
-func (o *outbound) close() {
+func (o *sender) close() {
 	if t, ok := o.transport.(*http.Transport); ok {
 		t.CloseIdleConnections()
 	}

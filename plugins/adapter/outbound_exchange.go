@@ -95,7 +95,7 @@ func parseHead(head string, body []byte) (*http.Request, error) {
 // send makes a request, if the rules allow it, and returns once the headers of
 // the answer have arrived. timeout limits the whole exchange, including the
 // body. 0 means that only ctx limits it.
-func (o *outbound) send(ctx context.Context, head string, body []byte, timeout time.Duration) (*exchange, error) {
+func (o *sender) send(ctx context.Context, head string, body []byte, timeout time.Duration) (*exchange, error) {
 	r, err := parseHead(head, body)
 	if err != nil {
 		return nil, err
@@ -140,7 +140,7 @@ func within(ctx context.Context, timeout time.Duration) (context.Context, contex
 // failed returns the error for a request without an answer. It names only the
 // origin, because paths and queries may contain secrets, which must not get
 // into logs.
-func (o *outbound) failed(ctx context.Context, r *http.Request, err error) error {
+func (o *sender) failed(ctx context.Context, r *http.Request, err error) error {
 	err = fmt.Errorf("%s %s://%s: %w", r.Method, r.URL.Scheme, r.URL.Host, err)
 	if _, denied := errors.AsType[origin.Denial](err); denied {
 		o.stats.Denied.Add(1)

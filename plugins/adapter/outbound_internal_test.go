@@ -73,11 +73,11 @@ func TestNamesThatRebind(t *testing.T) {
 		return []netip.Addr{netip.MustParseAddr("127.0.0.1")}
 	})
 	ask := func(allow ...string) error {
-		out, err := newOutbound(&guest.Manifest{HTTP: []string{origin.Any}}, &Options{Allow: allow}, &guest.Stats{})
+		out, err := newSender(&guest.Manifest{HTTP: []string{origin.Any}}, &Options{Allow: allow}, &guest.Stats{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		out.transport = out.over(&net.Dialer{Resolver: resolver})
+		out.transport = out.over(resolver)
 		defer out.close()
 		e, err := out.send(t.Context(), "GET "+grant+"/\n", nil, 10*time.Second)
 		if err == nil {

@@ -1,6 +1,7 @@
 package adapter
 
 import (
+	"crypto/tls"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -67,12 +68,12 @@ func (s *Set) Open(o Options) (*Adapter, error) {
 // files are the files that the options of an adapter name.
 type files struct {
 	module *guest.Module
-	roots  roots
+	tls    *tls.Config
 }
 
 func (s *Set) read(o *Options) (f *files, err error) {
 	f = &files{}
-	if f.roots, err = o.TLS.load(); err != nil {
+	if f.tls, err = o.TLS.load(); err != nil {
 		return nil, err
 	}
 	f.module, err = s.cache.Load(o.Plugin, o.Manifest, o.SHA256)

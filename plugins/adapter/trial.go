@@ -34,7 +34,7 @@ func NewTrial(m *guest.Module, f *Fixture, interpreted bool, logger *slog.Logger
 	o.Name, o.Config, o.Pool, o.interpreted = "fixture", f.Config, 1, interpreted
 	s := &script{exchanges: f.Exchanges}
 	counts := &guest.Stats{}
-	out := &outbound{transport: s, stats: counts}
+	out := &sender{transport: s, stats: counts}
 	var kept *keep
 	if m.Manifest.KV {
 		kept = openKeep("", "", logger)

@@ -13,7 +13,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -23,6 +22,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/origin"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/textfile"
@@ -66,29 +66,12 @@ func (a *Agent) UnmarshalYAML(unmarshal func(any) error) error {
 	return unmarshal((*plain)(a))
 }
 
-// TLS names a PEM file with certificate authorities. Agents and catalogues may
-// have certificates from these, besides those from the system's authorities.
-type TLS struct {
-	CA string `yaml:"ca,omitempty"`
-}
+// TLS has the fields of fetch.TLS, but CAMode is "add" by default, because agents
+// are often public. Cert, Key and ServerName apply to the URLs in Agents and
+// Catalogs and to the origins in Allow, and not to others that catalogues name.
+type TLS outbound.TLS
 
-func (t TLS) load() (*tls.Config, error) {
-	cfg := &tls.Config{MinVersion: tls.VersionTLS12}
-	if t.CA == "" {
-		return cfg, nil
-	}
-	pem, err := textfile.ReadPEM(t.CA)
-	if err != nil {
-		return nil, fmt.Errorf("tls.ca: %w", err)
-	}
-	if cfg.RootCAs, err = x509.SystemCertPool(); err != nil {
-		cfg.RootCAs = x509.NewCertPool() // this system has none
-	}
-	if !cfg.RootCAs.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf("tls.ca: %s holds no PEM certificate", t.CA)
-	}
-	return cfg, nil
-}
+func (t TLS) load() (*tls.Config, error) { return outbound.TLS(t).Config(outbound.CAAdd) }
 
 func (o Options) withDefaults() Options {
 	o.Name = cmp.Or(o.Name, "a2a")
@@ -98,7 +81,7 @@ func (o Options) withDefaults() Options {
 }
 
 // Validate returns all mistakes at once. Each begins with its configuration
-// key. Validate also reads the file that TLS names.
+// key. Validate also reads the files that TLS names.
 func (o Options) Validate() error {
 	_, agentsErr := o.agents()
 	_, catalogsErr := o.catalogs()

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/origin"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
@@ -38,15 +39,16 @@ func (p place) shown() string {
 	return p.asked()
 }
 
-// An outbound makes all requests of a source. Those to an origin that the
+// transports make all requests of a source. Those to an origin that the
 // operator named go there directly. All others are checked, also those that
 // follow a redirect.
-type outbound struct {
-	rules           *origin.Rules
-	direct, guarded *http.Transport
+type transports struct {
+	rules   *origin.Rules
+	direct  *http.Transport
+	guarded *outbound.ThirdParty
 }
 
-func newOutbound(o *Options) (*outbound, error) {
+func newTransports(o *Options) (*transports, error) {
 	granted, err := origin.ParseList("allow", o.Allow)
 	if err != nil {
 		return nil, err
@@ -55,20 +57,22 @@ func newOutbound(o *Options) (*outbound, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := &outbound{rules: origin.Public(granted), direct: fetch.Plain(maxConns)}
-	out.direct.TLSClientConfig = cfg
-	out.guarded = fetch.Guarded(maxConns, cfg.Clone(), o.Resolver, out.rules.AllowAddress)
-	return out, nil
+	rules := origin.Public(granted)
+	return &transports{
+		rules:   rules,
+		direct:  outbound.Transport(outbound.TransportOptions{TLS: cfg, Conns: maxConns}),
+		guarded: outbound.NewThirdParty(outbound.TransportOptions{TLS: cfg, Conns: maxConns, Resolver: o.Resolver, Admit: rules.AllowAddress}, granted),
+	}, nil
 }
 
-func (o *outbound) close() {
-	o.direct.CloseIdleConnections()
-	o.guarded.CloseIdleConnections()
+func (t *transports) close() {
+	t.direct.CloseIdleConnections()
+	t.guarded.CloseIdleConnections()
 }
 
 // A route sends one request and the redirects that follow it.
 type route struct {
-	*outbound
+	*transports
 	from place
 }
 
@@ -90,7 +94,7 @@ func (r route) RoundTrip(req *http.Request) (*http.Response, error) {
 func (s *Source) get(ctx context.Context, at place, limit int64, r fetch.Request) (*fetch.Response, error) {
 	base := url.URL{Scheme: at.url.Scheme, User: at.url.User, Host: at.url.Host}
 	c, err := fetch.New(fetch.Options{
-		Registry: s.options.Name, Address: []string{base.String()}, MaxBytes: limit, Transport: route{s.outbound, at},
+		Registry: s.options.Name, Address: []string{base.String()}, MaxBytes: limit, Transport: route{s.transports, at},
 		Trace: s.options.Trace, Inject: s.options.Inject, Logger: s.options.Logger,
 	})
 	if err != nil {

@@ -2,9 +2,6 @@ package a2a
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -13,16 +10,17 @@ import (
 	"sync"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/internal/retry"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // A Source reads the cards of agents. It is safe for concurrent use.
 type Source struct {
-	options   Options
-	agents    map[string]*agent // those that the operator names
-	directory directory
-	outbound  *outbound
+	options    Options
+	agents     map[string]*agent // those that the operator names
+	directory  directory
+	transports *transports
 
 	wholeEvery time.Duration // see the constant
 	whole      sync.Map      // from the name of an agent to the time at which it last sent its whole card, if its ETag is weak
@@ -43,7 +41,7 @@ func New(o Options) (*Source, error) {
 	if s.directory.roots, err = o.catalogs(); err != nil {
 		return nil, err
 	}
-	if s.outbound, err = newOutbound(&o); err != nil {
+	if s.transports, err = newTransports(&o); err != nil {
 		return nil, err
 	}
 	return s, nil
@@ -58,17 +56,12 @@ func (s *Source) Can() registry.Capabilities {
 // from a source with another identity are stale.
 func (s *Source) Identity() string {
 	o := &s.options
-	text, err := json.Marshal([]any{mappingVersion, o.Agents, o.Catalogs, o.Allow, o.TLS, o.Documents})
-	if err != nil {
-		panic(err) // strings always marshal
-	}
-	sum := sha256.Sum256(text)
-	return hex.EncodeToString(sum[:16])
+	return outbound.Identity(mappingVersion, o.Agents, o.Catalogs, o.Allow, outbound.TLS(o.TLS).ShortIdentity(), o.Documents)
 }
 
 // Close closes idle connections. Running lookups end with their context.
 func (s *Source) Close() error {
-	s.outbound.close()
+	s.transports.close()
 	return nil
 }
 

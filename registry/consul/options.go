@@ -3,9 +3,6 @@ package consul
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -13,9 +10,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 const defaultAddress = "http://127.0.0.1:8500"
@@ -98,12 +95,7 @@ func (o Options) Validate() error {
 	default:
 		bad("consistency: %q: stale, default or consistent expected", o.Consistency)
 	}
-	if o.Token != "" && o.TokenFile != "" {
-		bad("token_file: given beside token; one of them expected")
-	}
-	if _, err := o.Secret(); err != nil {
-		errs = append(errs, err)
-	}
+	errs = append(errs, o.token().Check())
 	for i, tag := range o.Tags {
 		if tag == "" {
 			bad("tags[%d]: empty; a tag expected", i)
@@ -130,16 +122,9 @@ func (o Options) Validate() error {
 }
 
 // Secret returns the token to send, or "" if there is none.
-func (o *Options) Secret() (string, error) {
-	if o.TokenFile == "" {
-		return o.Token, nil
-	}
-	token, err := textfile.ReadSecret(o.TokenFile)
-	if err != nil {
-		return "", fmt.Errorf("token_file: %w", err)
-	}
-	return token, nil
-}
+func (o *Options) Secret() (string, error) { return o.token().Get() }
+
+func (o *Options) token() outbound.Secret { return outbound.Token("token", o.Token, o.TokenFile) }
 
 func (o *Options) fetch() fetch.Options {
 	return fetch.Options{
@@ -162,13 +147,8 @@ const mapping = 2
 // identity returns a digest of everything that decides what the registry
 // answers, and what record that makes.
 func (o *Options) identity(token string) string {
-	data, err := json.Marshal([]any{
+	return outbound.Identity(
 		mapping, o.Address, token, o.TLS, o.Datacenter, o.Namespace, o.Partition,
 		o.Tags, o.NodeMeta, o.Near, o.Documents,
-	})
-	if err != nil {
-		panic(err) // strings and maps of strings always marshal
-	}
-	sum := sha256.Sum256(data)
-	return hex.EncodeToString(sum[:16])
+	)
 }

@@ -75,6 +75,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
 )
@@ -86,7 +87,7 @@ type Source struct {
 	clock    *registry.Clock
 	identity string
 	epoch    atomic.Uint64 // the epoch of new revisions
-	token    atomic.Pointer[string]
+	token    *outbound.Renewed
 	all      *rate.Limiter           // limits the calls of all watches together
 	led      atomic.Int64            // when a server last showed that it has a leader, in Unix ns
 	listing  atomic.Pointer[listing] // the last list of services; nil: none yet
@@ -115,20 +116,19 @@ func New(o Options) (*Source, error) {
 		return nil, err
 	}
 	o = o.withDefaults()
-	token, err := o.Secret()
+	token, err := o.token().Renewed(o.Logger.With("registry", o.Name))
 	if err != nil {
 		return nil, err
 	}
 	blocking := cmp.Or(o.Blocking, ownWatches)
 	s := &Source{
-		options: o, clock: registry.NewClock(nil, 0), identity: o.identity(token),
+		options: o, clock: registry.NewClock(nil, 0), token: token, identity: o.identity(token.Last()),
 		all: rate.NewLimiter(rate.Inf, 0), broken: map[string]registry.Revision{},
 		turn: newSlots(1, 1), watches: newSlots(blocking, blocking), lookups: newSlots(ownLookups, ownLookups),
 	}
 	if o.Rate > 0 {
 		s.all = rate.NewLimiter(rate.Limit(o.Rate), max(1, int(o.Rate)))
 	}
-	s.token.Store(&token)
 	fo := o.fetch()
 	fo.Header = s.authorize
 	s.agents = agents.join(o.Address)
@@ -158,23 +158,10 @@ func (s *Source) Close() error {
 	return nil
 }
 
-// authorize adds the token to a request. If the token file cannot be read, the
-// last token stays in use, because the file may just be being renewed.
+// authorize adds the token to a request.
 func (s *Source) authorize(h http.Header) {
-	last := s.token.Load()
-	if s.options.TokenFile != "" {
-		token, err := s.options.Secret()
-		switch {
-		case err != nil:
-			s.options.Logger.Warn("consul token not renewed", "registry", s.options.Name, "error", err)
-		case token != *last:
-			s.options.Logger.Info("consul token renewed", "registry", s.options.Name)
-			s.token.Store(&token)
-			last = &token
-		}
-	}
-	if *last != "" {
-		h.Set("X-Consul-Token", *last)
+	if token := s.token.Get(); token != "" {
+		h.Set("X-Consul-Token", token)
 	}
 }
 

@@ -25,7 +25,7 @@ const (
 // vanished handles the first answer without a service that was there before. If
 // the service comes back within the pauses, it was never gone.
 func (f *follower) vanished(ctx context.Context, a *answer) error {
-	meant := a.rev.Order > f.known.Order && !(a.denies && *f.s.token.Load() == "")
+	meant := a.rev.Order > f.known.Order && !(a.denies && f.s.token.Last() == "")
 	var before string
 	for look := 0; meant && look < 2; look++ {
 		if err := retry.Sleep(ctx, vanishPause); err != nil {

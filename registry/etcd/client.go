@@ -105,7 +105,7 @@ func (c *client) connect(ctx context.Context) (*clientv3.Client, error) {
 
 // login makes a connection. Without a user, it does not wait for that.
 func (c *client) login(ctx context.Context) (*clientv3.Client, error) {
-	password, err := c.options.password()
+	password, err := c.options.password().Get()
 	if err != nil {
 		return nil, err
 	}

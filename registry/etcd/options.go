@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
 	"github.com/edgecache/edgecache/registry/jsonfields"
@@ -77,17 +78,7 @@ func (o Options) Validate() error {
 	if strings.ContainsFunc(o.Prefix, func(r rune) bool { return r < 0x20 || r == 0x7f }) {
 		bad("prefix: %q has a control character", o.Prefix)
 	}
-	switch {
-	case o.Password != "" && o.PasswordFile != "":
-		bad("password_file: given beside password; one of them expected")
-	case o.Username == "" && (o.Password != "" || o.PasswordFile != ""):
-		bad("username: missing; a password needs its user")
-	case o.Username != "" && o.Password == "" && o.PasswordFile == "":
-		bad("password: missing; the user %q needs one, here or in password_file", o.Username)
-	}
-	if _, err := o.password(); err != nil {
-		errs = append(errs, err)
-	}
+	errs = append(errs, outbound.CheckLogin(o.Username, o.password()))
 	if o.Timeout < 0 {
 		bad("timeout: %s is negative", o.Timeout)
 	}
@@ -129,16 +120,8 @@ func (o *Options) layout() *layout {
 	return l
 }
 
-// password returns the password to log in with, or "" if there is none.
-func (o *Options) password() (string, error) {
-	if o.PasswordFile == "" {
-		return o.Password, nil
-	}
-	password, err := textfile.ReadSecret(o.PasswordFile)
-	if err != nil {
-		return "", fmt.Errorf("password_file: %w", err)
-	}
-	return password, nil
+func (o *Options) password() outbound.Secret {
+	return outbound.Password("password", o.Password, o.PasswordFile)
 }
 
 // endpoints returns the addresses in the form that the client needs, and whether

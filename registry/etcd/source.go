@@ -29,13 +29,11 @@
 package etcd
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
-	"encoding/json"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -101,10 +99,5 @@ const mapping = 1
 // identity returns a digest of everything that decides what etcd answers, and
 // what record that makes.
 func (o *Options) identity() string {
-	data, err := json.Marshal([]any{mapping, o.Address, o.Username, o.TLS, o.Layout, o.Prefix, o.Fields, o.HealthValues, o.Documents})
-	if err != nil {
-		panic(err) // strings and maps of strings always marshal
-	}
-	sum := sha256.Sum256(data)
-	return hex.EncodeToString(sum[:16])
+	return outbound.Identity(mapping, o.Address, o.Username, o.TLS, o.Layout, o.Prefix, o.Fields, o.HealthValues, o.Documents)
 }

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -40,12 +41,11 @@ func New(o Options) (*Client, error) {
 	}
 	cfg := o.Config
 	if cfg == nil {
-		if cfg, err = o.TLS.load(); err != nil {
+		if cfg, err = o.TLS.Config(); err != nil {
 			return nil, err
 		}
 	}
-	t := newTransport(cfg)
-	t.MaxConnsPerHost = o.MaxConns
+	t := outbound.Transport(outbound.TransportOptions{TLS: cfg, Conns: o.MaxConns})
 	if o.Proxy != nil {
 		t.Proxy = o.Proxy
 	}
@@ -190,7 +190,7 @@ func (c *Client) request(ctx context.Context, r *Request, a address) (*http.Requ
 	if r.Form != nil {
 		method, body = http.MethodPost, strings.NewReader(r.Form.Encode())
 	}
-	req, err := http.NewRequestWithContext(context.WithValue(ctx, callerKey{}, ctx), method, u.String(), body)
+	req, err := http.NewRequestWithContext(outbound.WithDials(ctx), method, u.String(), body)
 	if err != nil {
 		return nil, err
 	}

@@ -15,21 +15,22 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/textfile"
 )
 
 const defaultMaxBytes = 32 << 20
 
-// TLS names the PEM files of a client's TLS settings. All are optional. The
-// client reads the certificate and its key at each handshake, so that they can
-// be renewed in place. It reads the CA once.
-type TLS struct {
-	CA         string `yaml:"ca,omitempty"`
-	Cert       string `yaml:"cert,omitempty"`
-	Key        string `yaml:"key,omitempty"`
-	ServerName string `yaml:"server_name,omitempty"`
-}
+// TLS has a client's TLS settings. All its fields are optional strings:
+//
+//   - CA is a PEM file with certificate authorities. It is read once.
+//   - CAMode says whether these "replace" those of the system, which is the
+//     default, or "add" to them.
+//   - Cert and Key are the PEM files of a client certificate. They are read at each
+//     handshake, so that they can be renewed in place.
+//   - ServerName is the name in the server's certificate, if that is not its host.
+type TLS outbound.TLS
 
 // Options configure a Client.
 type Options struct {
@@ -106,7 +107,7 @@ func (o Options) withDefaults() Options {
 // key. Validate also reads the files that TLS names.
 func (o Options) Validate() error {
 	_, addrErr := parseAddresses(o.Address)
-	_, tlsErr := o.TLS.load()
+	_, tlsErr := o.TLS.Config()
 	var capErr error
 	if o.MaxBytes < 0 {
 		capErr = fmt.Errorf("max_bytes: %d is negative", o.MaxBytes)
@@ -161,32 +162,4 @@ func parseAddress(s string) (address, error) {
 
 // Config reads the files and returns the settings, for connections that are not
 // made by a [Client].
-func (t TLS) Config() (*tls.Config, error) { return t.load() }
-
-// load reads the files and returns the client's TLS settings.
-func (t TLS) load() (*tls.Config, error) {
-	cfg := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: t.ServerName}
-	var errs []error
-	if t.CA != "" {
-		var err error
-		if cfg.RootCAs, err = textfile.ReadAuthorities(t.CA); err != nil {
-			errs = append(errs, fmt.Errorf("tls.ca: %w", err))
-		}
-	}
-	switch {
-	case t.Cert == "" && t.Key == "":
-	case t.Key == "":
-		errs = append(errs, errors.New("tls.key: missing; tls.cert needs its key"))
-	case t.Cert == "":
-		errs = append(errs, errors.New("tls.cert: missing; tls.key needs its certificate"))
-	default:
-		if _, err := textfile.ReadKeyPair(t.Cert, t.Key); err != nil {
-			errs = append(errs, fmt.Errorf("tls.cert: %w", err))
-		}
-		cfg.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-			pair, err := textfile.ReadKeyPair(t.Cert, t.Key)
-			return &pair, err
-		}
-	}
-	return cfg, errors.Join(errs...)
-}
+func (t TLS) Config() (*tls.Config, error) { return outbound.TLS(t).Config(outbound.CAReplace) }

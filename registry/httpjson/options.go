@@ -7,9 +7,6 @@ package httpjson
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -19,6 +16,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
 	"github.com/edgecache/edgecache/registry/jsonfields"
@@ -92,10 +90,7 @@ func (o *Options) native() bool { return o.Format == "" && o.Fields == (Fields{}
 // key. Validate also reads the files that the options name.
 func (o Options) Validate() error {
 	o = o.withDefaults()
-	errs := []error{o.fetch().Validate(), o.checkRequest(), o.checkMapping()}
-	if _, err := o.token(); err != nil {
-		errs = append(errs, err)
-	}
+	errs := []error{o.fetch().Validate(), o.checkRequest(), o.checkMapping(), o.token().Check()}
 	if o.Timeout < 0 {
 		errs = append(errs, fmt.Errorf("timeout: %s is negative", o.Timeout))
 	}
@@ -106,18 +101,8 @@ func (o Options) Validate() error {
 func (o *Options) checkRequest() error {
 	var errs []error
 	bad := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
-	if o.Token != "" && o.TokenFile != "" {
-		bad("token_file: given beside token; one of them expected")
-	}
 	for name, value := range o.Headers {
-		switch {
-		case slices.Contains(refusedHeaders, http.CanonicalHeaderKey(name)):
-			bad("headers: %s cannot be set", name)
-		case name == "" || strings.ContainsFunc(name, notInToken):
-			bad("headers: %q is not the name of a header", name)
-		case !oneLine(value):
-			bad("headers: the value of %s has a control character", name)
-		}
+		errs = append(errs, outbound.CheckHeader(name, value, refusedHeaders...))
 	}
 	if o.Path == "" && o.List == "" {
 		bad("path: missing; path (like /services/{name}) or list (like /services) expected")
@@ -177,20 +162,7 @@ func (o *Options) checkMapping() error {
 	return errors.Join(append(errs, o.Fields.Validate(o.HealthValues))...)
 }
 
-// token returns the token for requests, or "" if there is none.
-func (o *Options) token() (string, error) {
-	if o.TokenFile == "" {
-		if !oneLine(o.Token) {
-			return "", errors.New("token: one line expected")
-		}
-		return o.Token, nil
-	}
-	token, err := textfile.ReadSecret(o.TokenFile)
-	if err != nil {
-		return "", fmt.Errorf("token_file: %w", err)
-	}
-	return token, nil
-}
+func (o *Options) token() outbound.Secret { return outbound.Token("token", o.Token, o.TokenFile) }
 
 func (o *Options) fetch() fetch.Options {
 	return fetch.Options{
@@ -217,28 +189,11 @@ func (o Options) withoutCredentials() *Options {
 // It is a part of each revision, because an ETag that was received under
 // another mapping must not confirm a record.
 func (o *Options) meaning() string {
-	return digest(mappingVersion, o.Address, o.Path, o.List, o.Format, o.Items, o.ItemName, o.Next, o.NextParam,
+	return outbound.Identity(mappingVersion, o.Address, o.Path, o.List, o.Format, o.Items, o.ItemName, o.Next, o.NextParam,
 		o.Instances, o.Fields, o.HealthValues, o.Documents)
-}
-
-func digest(parts ...any) string {
-	data, err := json.Marshal(parts)
-	if err != nil {
-		panic(err) // strings, numbers and maps of strings always marshal
-	}
-	sum := sha256.Sum256(data)
-	return hex.EncodeToString(sum[:16])
-}
-
-func oneLine(s string) bool {
-	return !strings.ContainsFunc(s, func(r rune) bool { return r < 0x20 && r != '\t' || r == 0x7f })
 }
 
 func isPath(s string) bool {
 	u, err := url.Parse(strings.ReplaceAll(s, "{name}", "x"))
 	return err == nil && u.Fragment == "" && !strings.ContainsAny(s, " #\t")
-}
-
-func notInToken(r rune) bool {
-	return r <= ' ' || r >= 0x7f || strings.ContainsRune(`()<>@,;:\"/[]?={}`, r)
 }

@@ -11,9 +11,9 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
 )
@@ -26,9 +26,6 @@ type Source struct {
 	meaning  string // see Options.meaning; it contains no credentials, because clients can see it in each revision
 	identity string
 	list     lister
-
-	token     atomic.Pointer[string] // the last token that could be read
-	tokenLost atomic.Bool            // whether the last attempt to read the token file failed
 }
 
 // New returns a source, or an error that names all mistakes in o. It opens no
@@ -38,16 +35,15 @@ func New(o Options) (*Source, error) {
 		return nil, err
 	}
 	o = o.withDefaults()
-	token, err := o.token()
+	token, err := o.token().Renewed(o.Logger.With("registry", o.Name))
 	if err != nil {
 		return nil, err
 	}
 	s := &Source{options: o, mapping: newMapping(&o), meaning: o.withoutCredentials().meaning()}
-	s.identity = digest(o.meaning(), o.Token, o.TokenFile, o.Headers, o.TLS)
-	s.token.Store(&token)
+	s.identity = outbound.Identity(o.meaning(), o.Token, o.TokenFile, o.Headers, o.TLS)
 	s.list = lister{turn: make(chan struct{}, 1)}
 	f := o.fetch()
-	f.Header = s.credentials
+	f.Header = func(h http.Header) { outbound.Authorize(h, o.Headers, token.Get()) }
 	if s.client, err = fetch.New(f); err != nil {
 		return nil, err
 	}
@@ -155,30 +151,6 @@ func (s *Source) request(ctx context.Context, path, name string) fetch.Request {
 		h.Set("Cache-Control", "no-cache")
 	}
 	return fetch.Request{Path: path, Name: name, Header: h}
-}
-
-// credentials sets the configured headers and the token. If the token file
-// cannot be read, the last token stays in use, because somebody may be renewing
-// the file at this moment.
-func (s *Source) credentials(h http.Header) {
-	for name, value := range s.options.Headers {
-		h.Set(name, value)
-	}
-	token := s.token.Load()
-	if s.options.TokenFile != "" {
-		now, err := s.options.token()
-		if lost := s.tokenLost.Swap(err != nil); err != nil && !lost {
-			s.options.Logger.Warn("token not renewed", "registry", s.options.Name, "error", err)
-		}
-		if err == nil && now != *token {
-			token = &now
-			s.token.Store(token)
-			s.options.Logger.Info("token renewed", "registry", s.options.Name)
-		}
-	}
-	if *token != "" {
-		h.Set("Authorization", "Bearer "+*token)
-	}
 }
 
 // The token of a revision consists of the meaning, one of these kinds, and the

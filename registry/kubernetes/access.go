@@ -52,7 +52,7 @@ func (o *Options) accessOfAddress() (*access, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &access{origin: "the configuration", address: o.Address, tls: cfg, login: &login{token: o.Token, file: o.TokenFile, key: "token_file"}}, nil
+	return &access{origin: "the configuration", address: o.Address, tls: cfg, login: &login{token: o.token().Get}}, nil
 }
 
 // isPod reports whether the process runs in a pod that may use the API.
@@ -72,7 +72,7 @@ func (o *Options) accessOfPod() (*access, error) {
 	return &access{
 		origin: "the service account of this pod", address: []string{"https://" + host},
 		tls: &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: authorities}, namespace: strings.TrimSpace(string(namespace)),
-		login: &login{file: filepath.Join(o.Pod, "token"), key: "the service account of this pod"},
+		login: &login{token: tokenOf("the service account of this pod", "", filepath.Join(o.Pod, "token"))},
 	}, nil
 }
 

@@ -265,7 +265,11 @@ func (u *configUser) apply(a *access) error {
 	if pair != nil {
 		a.tls.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return u.certificate() }
 	}
-	a.login = &login{token: u.Token, file: u.TokenFile, key: "kubeconfig: tokenFile", user: u.Username, password: u.Password}
+	key := "kubeconfig: token"
+	if u.TokenFile != "" {
+		key += "File"
+	}
+	a.login = &login{token: tokenOf(key, u.Token, u.TokenFile), user: u.Username, password: u.Password}
 	if u.Exec == nil || u.Token != "" || u.TokenFile != "" {
 		return nil
 	}

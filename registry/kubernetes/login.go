@@ -7,28 +7,42 @@ import (
 	"net/http"
 	"sync/atomic"
 
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/textfile"
 )
 
 // A login has the credentials for an API server. At most one of its kinds is
 // set. Client certificates are in the TLS settings instead.
 type login struct {
-	token          string
-	file           string // with the token; read before each request, because Kubernetes renews it
+	token          func() (string, error) // called before each request, because Kubernetes renews its file; nil: none
 	user, password string
 	plugin         *plugin
-	key            string // that of the file, for errors
 
 	header atomic.Pointer[string] // the value of Authorization; nil: none
 }
 
+// tokenOf returns the token of a pod or a kubeconfig. As for kubectl, a file goes
+// before a text. Errors begin with where.
+func tokenOf(where, text, file string) func() (string, error) {
+	if file == "" {
+		return outbound.Token(where, text, "").Get
+	}
+	return func() (string, error) {
+		token, err := textfile.ReadSecret(file)
+		if err != nil {
+			return "", fmt.Errorf("%s: %w", where, err)
+		}
+		return token, nil
+	}
+}
+
 // read returns the value of the header Authorization, unless a plugin makes it.
 func (l *login) read() (string, error) {
-	token := l.token
-	if l.file != "" {
+	var token string
+	if l.token != nil {
 		var err error
-		if token, err = textfile.ReadSecret(l.file); err != nil {
-			return "", fmt.Errorf("%s: %w", l.key, err)
+		if token, err = l.token(); err != nil {
+			return "", err
 		}
 	}
 	switch {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
 )
@@ -66,12 +67,10 @@ func (o Options) Validate() error {
 	if len(o.Address) > 0 && (len(o.Kubeconfig) > 0 || o.Context != "") {
 		bad("address: given beside kubeconfig or context, which name the API server, too; one of them expected")
 	}
-	if len(o.Address) == 0 && (o.Token != "" || o.TokenFile != "" || o.TLS != fetch.TLS{}) {
+	if len(o.Address) == 0 && (o.token().Given() || o.TLS != fetch.TLS{}) {
 		bad("address: missing; token, token_file and tls belong to an address like https://10.0.0.1:6443")
 	}
-	if o.Token != "" && o.TokenFile != "" {
-		bad("token_file: given beside token; one of them expected")
-	}
+	errs = append(errs, o.token().Check())
 	for i, namespace := range o.Namespaces {
 		if !namespaceForm.MatchString(namespace) {
 			bad("namespaces[%d]: %q: the name of a namespace expected, of lower-case letters, digits and -", i, namespace)
@@ -80,8 +79,8 @@ func (o Options) Validate() error {
 	if err := checkSelector(o.Selector); err != nil {
 		bad("selector: %w", err)
 	}
-	if len(errs) > 0 {
-		return errors.Join(errs...)
+	if err := errors.Join(errs...); err != nil {
+		return err
 	}
 	a, err := o.access()
 	if errors.Is(err, errNowhere) {
@@ -92,6 +91,8 @@ func (o Options) Validate() error {
 	}
 	return err
 }
+
+func (o *Options) token() outbound.Secret { return outbound.Token("token", o.Token, o.TokenFile) }
 
 // checkSelector finds mistakes that people make in a selector. The API server
 // checks the rest.

@@ -26,11 +26,9 @@
 package kubernetes
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
-	"encoding/json"
 	"sync/atomic"
 
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -94,12 +92,7 @@ func (s *Source) Identity() string {
 	if access, _, err := s.api.connect(); err == nil {
 		address = access.address
 	}
-	data, err := json.Marshal([]any{mapping, address, s.o.Namespaces, s.o.Selector, s.o.Documents})
-	if err != nil {
-		panic(err) // strings and lists of strings always marshal
-	}
-	sum := sha256.Sum256(data)
-	return hex.EncodeToString(sum[:16])
+	return outbound.Identity(mapping, address, s.o.Namespaces, s.o.Selector, s.o.Documents)
 }
 
 // Close closes idle connections. Watches end with their context.

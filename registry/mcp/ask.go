@@ -107,27 +107,6 @@ func parse(body []byte) (*answer, error) {
 	return a, nil
 }
 
-// credentials sets the configured headers and the token. If the token file
-// cannot be read, the last token stays in use, because somebody may be renewing
-// the file at this moment.
-func (s *Source) credentials(h http.Header) {
-	for name, value := range s.o.Headers {
-		h.Set(name, value)
-	}
-	token, err := s.o.token()
-	if lost := s.tokenLost.Swap(err != nil); err != nil && !lost {
-		s.o.Logger.Warn("token not renewed", "registry", s.o.Name, "error", err)
-	}
-	if err == nil {
-		s.token.Store(&token)
-	} else {
-		token = *s.token.Load()
-	}
-	if token != "" {
-		h.Set("Authorization", "Bearer "+token)
-	}
-}
-
 // fail wraps err as a failure of this registry.
 func (s *Source) fail(err error) error {
 	return &registry.UpstreamError{Registry: s.o.Name, Timeout: errors.Is(err, context.DeadlineExceeded),

@@ -3,9 +3,6 @@ package mcp
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -14,9 +11,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 // official is the address of the official registry.
@@ -77,21 +74,10 @@ func (o Options) withDefaults() Options {
 func (o Options) Validate() error {
 	o = o.withDefaults()
 	f := o.fetch()
-	errs := []error{f.Validate()}
+	errs := []error{f.Validate(), o.token().Check()}
 	bad := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
-	if o.Token != "" && o.TokenFile != "" {
-		bad("token_file: given beside token; one of them expected")
-	}
-	if _, err := o.token(); err != nil {
-		errs = append(errs, err)
-	}
 	for name, value := range o.Headers {
-		if name == "" || strings.ContainsFunc(name, func(r rune) bool { return r <= ' ' || r >= 0x7f || r == ':' }) {
-			bad("headers: %q is not the name of a header", name)
-		}
-		if strings.ContainsFunc(value, isControl) {
-			bad("headers: the value of %s has a control character", name)
-		}
+		errs = append(errs, outbound.CheckHeader(name, value))
 	}
 	for _, d := range []struct {
 		key   string
@@ -107,22 +93,7 @@ func (o Options) Validate() error {
 	return errors.Join(errs...)
 }
 
-func isControl(r rune) bool { return r < 0x20 && r != '\t' || r == 0x7f }
-
-// token returns the token for requests, or "" if there is none.
-func (o *Options) token() (string, error) {
-	if o.TokenFile == "" {
-		if strings.ContainsFunc(o.Token, isControl) {
-			return "", errors.New("token: one line expected")
-		}
-		return o.Token, nil
-	}
-	token, err := textfile.ReadSecret(o.TokenFile)
-	if err != nil {
-		return "", fmt.Errorf("token_file: %w", err)
-	}
-	return token, nil
-}
+func (o *Options) token() outbound.Secret { return outbound.Token("token", o.Token, o.TokenFile) }
 
 // maxPage is the limit of the size of one answer.
 const maxPage = 32 << 20
@@ -134,10 +105,5 @@ func (o *Options) fetch() fetch.Options {
 // identity returns a digest of all options on which depends what the registry
 // answers.
 func (o *Options) identity() string {
-	data, err := json.Marshal([]any{o.Address, o.Token, o.TokenFile, o.Headers, o.TLS})
-	if err != nil {
-		panic(err) // texts and maps of texts always marshal
-	}
-	sum := sha256.Sum256(data)
-	return hex.EncodeToString(sum[:16])
+	return outbound.Identity(o.Address, o.Token, o.TokenFile, o.Headers, o.TLS)
 }

@@ -23,10 +23,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
 )
@@ -40,9 +42,7 @@ type Source struct {
 	state   *state
 	told    told
 
-	api       atomic.Pointer[string] // the version of the API that the registry has; nil: not known yet
-	token     atomic.Pointer[string] // the last token that could be read
-	tokenLost atomic.Bool            // whether the last attempt to read it failed
+	api atomic.Pointer[string] // the version of the API that the registry has; nil: not known yet
 
 	restore sync.Once     // reads the journal
 	taking  sync.Mutex    // puts answers into the copy and the journal in the same order; protects journal
@@ -69,18 +69,17 @@ func New(o Options) (*Source, error) {
 		return nil, err
 	}
 	o = o.withDefaults()
-	token, err := o.token()
+	token, err := o.token().Renewed(o.Logger.With("registry", o.Name))
 	if err != nil {
 		return nil, err
 	}
 	s := &Source{o: o, servers: newServers(int64(o.MaxBytes)), state: newState(),
 		single: make(chan struct{}, mostSingle), asking: make(chan struct{}, 1), following: make(chan struct{}, 1), cursors: map[string]bool{}}
-	s.token.Store(&token)
 	if o.Directory != "" {
 		s.journal = &journal{dir: o.Directory, of: o.identity()}
 	}
 	f := o.fetch()
-	f.Header = s.credentials
+	f.Header = func(h http.Header) { outbound.Authorize(h, o.Headers, token.Get()) }
 	s.client, err = fetch.New(f)
 	return s, err
 }

@@ -144,7 +144,7 @@ func (c *client) login(ctx context.Context) (*session, error) {
 
 // newSession sends the password to the first login that the server has.
 func (c *client) newSession(ctx context.Context) (*session, error) {
-	password, err := c.options.password()
+	password, err := c.options.password().Get()
 	if err != nil {
 		return nil, &registry.UpstreamError{Registry: c.options.Name, Err: err}
 	}

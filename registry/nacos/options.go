@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
 	"github.com/edgecache/edgecache/textfile"
@@ -103,17 +104,7 @@ func (o Options) Validate() error {
 	default:
 		bad("transport: %q: auto, grpc or http expected", o.Transport)
 	}
-	switch {
-	case o.Password != "" && o.PasswordFile != "":
-		bad("password_file: given beside password; one of them expected")
-	case o.Username == "" && (o.Password != "" || o.PasswordFile != ""):
-		bad("username: missing; a password needs its user")
-	case o.Username != "" && o.Password == "" && o.PasswordFile == "":
-		bad("password: missing; the user %q needs one, here or in password_file", o.Username)
-	}
-	if _, err := o.password(); err != nil {
-		errs = append(errs, err)
-	}
+	errs = append(errs, outbound.CheckLogin(o.Username, o.password()))
 	if o.Group != allGroups && strings.Contains(o.Group, "@@") {
 		bad("group: %q: a group without @@ expected", o.Group)
 	}
@@ -134,16 +125,8 @@ func (o Options) Validate() error {
 	return errors.Join(errs...)
 }
 
-// password returns the password to log in with, or "" if there is none.
-func (o *Options) password() (string, error) {
-	if o.PasswordFile == "" {
-		return o.Password, nil
-	}
-	password, err := textfile.ReadSecret(o.PasswordFile)
-	if err != nil {
-		return "", fmt.Errorf("password_file: %w", err)
-	}
-	return password, nil
+func (o *Options) password() outbound.Secret {
+	return outbound.Password("password", o.Password, o.PasswordFile)
 }
 
 func (o *Options) fetch(servers []server) fetch.Options {

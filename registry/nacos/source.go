@@ -30,11 +30,9 @@
 package nacos
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
-	"encoding/json"
 	"sync/atomic"
 
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -99,12 +97,7 @@ const mapping = 1
 // identity returns a digest of everything that decides what the registry
 // answers, and what record that makes.
 func (o *Options) identity() string {
-	data, err := json.Marshal([]any{
+	return outbound.Identity(
 		mapping, o.Kind, o.Address, o.Namespace, o.Group, o.Clusters, o.Username, o.TLS, o.Documents,
-	})
-	if err != nil {
-		panic(err) // strings and lists of strings always marshal
-	}
-	sum := sha256.Sum256(data)
-	return hex.EncodeToString(sum[:16])
+	)
 }

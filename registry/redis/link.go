@@ -164,11 +164,11 @@ func (o *Options) client() (co rueidis.ClientOption, err error) {
 	if o.Sentinel.Master != "" {
 		co.Sentinel = rueidis.SentinelOption{MasterSet: o.Sentinel.Master, Username: o.Sentinel.Username, ClientName: "edgecache",
 			Dialer: dialer, TLSConfig: co.TLSConfig, TopologyRefreshInterval: lookAround}
-		if co.Sentinel.Password, err = secret("sentinel.password", o.Sentinel.Password, o.Sentinel.PasswordFile); err != nil {
+		if co.Sentinel.Password, err = o.Sentinel.password().Get(); err != nil {
 			return co, err
 		}
 	}
-	co.Password, err = secret("password", o.Password, o.PasswordFile)
+	co.Password, err = o.password().Get()
 	return co, err
 }
 

@@ -2,9 +2,6 @@ package redis
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -13,9 +10,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 // Options configure a Source. The fields with a yaml key are keys of the
@@ -116,31 +113,19 @@ func (o *Options) Validate() error {
 }
 
 func (o *Options) checkCredentials() (errs []error) {
-	if _, err := secret("password", o.Password, o.PasswordFile); err != nil {
-		errs = append(errs, err)
-	}
-	if _, err := secret("sentinel.password", o.Sentinel.Password, o.Sentinel.PasswordFile); err != nil {
-		errs = append(errs, err)
-	}
+	errs = []error{o.password().Check(), o.Sentinel.password().Check()}
 	if o.Sentinel.Master == "" && o.Sentinel != (Sentinel{}) {
 		errs = append(errs, errors.New("sentinel.master: missing; the name of the master expected, as in `sentinel monitor NAME …`"))
 	}
 	return errs
 }
 
-// secret returns the secret of a key that may be given as text or as a file.
-func secret(key, text, file string) (string, error) {
-	switch {
-	case file == "":
-		return text, nil
-	case text != "":
-		return "", fmt.Errorf("%s_file: given beside %s; one of them expected", key, key[strings.LastIndexByte(key, '.')+1:])
-	}
-	text, err := textfile.ReadSecret(file)
-	if err != nil {
-		return "", fmt.Errorf("%s_file: %w", key, err)
-	}
-	return text, nil
+func (o *Options) password() outbound.Secret {
+	return outbound.Password("password", o.Password, o.PasswordFile)
+}
+
+func (s *Sentinel) password() outbound.Secret {
+	return outbound.Password("sentinel.password", s.Password, s.PasswordFile)
 }
 
 // prefixes returns the prefixes without those that begin with another one,
@@ -163,10 +148,5 @@ const mapping = 1
 // identity returns a digest of everything that decides what the registry
 // answers, and what record that makes.
 func (o *Options) identity() string {
-	data, err := json.Marshal([]any{mapping, o.Address, o.Sentinel.Master, o.Database, o.Username, o.Prefix, o.MediaType, o.Kind, o.Documents})
-	if err != nil {
-		panic(err) // strings and numbers always marshal
-	}
-	sum := sha256.Sum256(data)
-	return hex.EncodeToString(sum[:16])
+	return outbound.Identity(mapping, o.Address, o.Sentinel.Master, o.Database, o.Username, o.Prefix, o.MediaType, o.Kind, o.Documents)
 }

@@ -6,8 +6,7 @@ import (
 	"os"
 	"regexp"
 
-	"golang.org/x/net/http/httpguts"
-
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/textfile"
 )
 
@@ -25,6 +24,8 @@ func fill(value string) (string, error) {
 		case "env.":
 			if text = os.Getenv(part[2]); text == "" {
 				err = fmt.Errorf("the environment has no variable %s", part[2])
+			} else {
+				text, err = outbound.Token("the variable "+part[2], text, "").Get()
 			}
 		case "file.":
 			text, err = textfile.ReadSecret(part[2])
@@ -36,29 +37,28 @@ func fill(value string) (string, error) {
 		}
 		return text
 	})
-	if failed == nil && !httpguts.ValidHeaderFieldValue(filled) {
-		failed = fmt.Errorf("the value has a character that no header may have")
-	}
 	return filled, failed
 }
 
 // credentials returns the headers with which a server is asked. It reads the
 // secrets anew each time, so that they can be renewed in place.
 func (s *Server) credentials() (http.Header, error) {
-	h := http.Header{}
+	filled := make(map[string]string, len(s.Headers))
 	for name, value := range s.Headers {
-		filled, err := fill(value)
-		if err != nil {
+		var err error
+		if filled[name], err = fill(value); err != nil {
 			return nil, fmt.Errorf("headers: %s: %w", name, err)
 		}
-		h.Set(name, filled)
 	}
-	if s.TokenFile != "" {
-		token, err := textfile.ReadSecret(s.TokenFile)
-		if err != nil {
-			return nil, fmt.Errorf("token_file: %w", err)
-		}
-		h.Set("Authorization", "Bearer "+token)
+	token, err := s.token().Get()
+	if err != nil {
+		return nil, err
 	}
+	h := http.Header{}
+	outbound.Authorize(h, filled, token)
 	return h, nil
+}
+
+func (s *Server) token() outbound.Secret {
+	return outbound.Token("token", "", s.TokenFile)
 }

@@ -10,9 +10,7 @@ package tools
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
-	"encoding/json"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net/http"
@@ -21,11 +19,9 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/net/http/httpguts"
-
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/origin"
 	"github.com/edgecache/edgecache/registry"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 // Options configure a Source. The fields with a yaml key are keys of the
@@ -56,11 +52,11 @@ type Server struct {
 	Headers   map[string]string `yaml:"headers,omitempty"`    // ${env.NAME} and ${file./path} in a value stand for secrets
 }
 
-// TLS names a PEM file with certificate authorities. Certificates of servers
-// must come from these, and no longer from those of the system.
-type TLS struct {
-	CA string `yaml:"ca,omitempty"`
-}
+// TLS has the fields of fetch.TLS. Cert, Key and ServerName apply to Servers and to
+// the origins in Allow, and not to other servers of From.
+type TLS outbound.TLS
+
+func (t TLS) load() (*tls.Config, error) { return outbound.TLS(t).Config(outbound.CAReplace) }
 
 // These are the values of Server.Transport, which are also protocols of
 // endpoints.
@@ -108,10 +104,8 @@ func (o *Options) Validate() error {
 	if len(o.Allow) > 0 && o.From == "" {
 		bad("allow: it is about the servers of from, which is missing")
 	}
-	if o.TLS.CA != "" {
-		if _, err := textfile.ReadAuthorities(o.TLS.CA); err != nil {
-			bad("tls.ca: %w", err)
-		}
+	if _, err := o.TLS.load(); err != nil {
+		errs = append(errs, err)
 	}
 	if o.Connections < 1 || o.Connections > 1000 {
 		bad("connections: %d: 1 to 1000 expected", o.Connections)
@@ -137,23 +131,16 @@ func (s *Server) mistakes() (errs []error) {
 		bad("transport: %q: auto, streamable-http or sse expected", s.Transport)
 	}
 	for name, value := range s.Headers {
-		switch {
-		case slices.Contains(refusedHeaders, http.CanonicalHeaderKey(name)):
-			bad("headers: %s cannot be set", name)
-		case !httpguts.ValidHeaderFieldName(name):
-			bad("headers: %q is not the name of a header", name)
-		case s.TokenFile != "" && http.CanonicalHeaderKey(name) == "Authorization":
+		if err := outbound.CheckHeader(name, value, refusedHeaders...); err != nil {
+			errs = append(errs, err)
+		} else if s.TokenFile != "" && http.CanonicalHeaderKey(name) == "Authorization" {
 			bad("headers: Authorization is given beside token_file; one of them expected")
-		default:
-			if _, err := fill(value); err != nil {
-				bad("headers: %s: %w", name, err)
-			}
+		} else if _, err := fill(value); err != nil {
+			bad("headers: %s: %w", name, err)
 		}
 	}
-	if s.TokenFile != "" {
-		if _, err := textfile.ReadSecret(s.TokenFile); err != nil {
-			bad("token_file: %w", err)
-		}
+	if err := s.token().Check(); err != nil {
+		errs = append(errs, err)
 	}
 	return errs
 }
@@ -180,12 +167,7 @@ const documentVersion = 1
 // identity returns a digest of everything that decides which servers are asked,
 // and with which credentials.
 func (o *Options) identity() string {
-	data, err := json.Marshal([]any{documentVersion, o.Servers, o.From, o.Allow, o.TLS})
-	if err != nil {
-		panic(err) // strings and maps of strings always marshal
-	}
-	sum := sha256.Sum256(data)
-	return hex.EncodeToString(sum[:16])
+	return outbound.Identity(documentVersion, o.Servers, o.From, o.Allow, outbound.TLS(o.TLS).ShortIdentity())
 }
 
 // usualTTL is how long a list of tools is fresh if the server does not say.

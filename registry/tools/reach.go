@@ -1,19 +1,14 @@
 package tools
 
 import (
-	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"net/netip"
 	"net/url"
-	"syscall"
-	"time"
 
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/origin"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 // A reach has the HTTP clients. Servers that the operator names are asked
@@ -26,12 +21,7 @@ type reach struct {
 	rules  *origin.Rules // of the same grants
 }
 
-const (
-	connectTimeout = 5 * time.Second
-	idleTimeout    = 30 * time.Second
-	maxHeaderBytes = 64 << 10
-	maxRedirects   = 3
-)
+const maxRedirects = 3
 
 func newReach(o *Options) (*reach, error) {
 	r := &reach{}
@@ -42,45 +32,15 @@ func newReach(o *Options) (*reach, error) {
 	if r.rules, err = origin.NewRules(nil, r.grants); err != nil {
 		return nil, err
 	}
-	cfg := &tls.Config{MinVersion: tls.VersionTLS12}
-	if o.TLS.CA != "" {
-		if cfg.RootCAs, err = textfile.ReadAuthorities(o.TLS.CA); err != nil {
-			return nil, fmt.Errorf("tls.ca: %w", err)
-		}
+	cfg, err := o.TLS.load()
+	if err != nil {
+		return nil, err
 	}
-	named := newTransport(cfg, o.Connections)
-	named.Proxy = http.ProxyFromEnvironment
-	named.DialContext = dialer(nil).DialContext
-	// A proxy would hide the server's address, so there is none here.
-	listed := newTransport(cfg.Clone(), o.Connections)
-	listed.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
-		return dialer(func(at string) error { return r.checkAddress(address, at) }).DialContext(ctx, network, address)
-	}
-	r.named = &http.Client{Transport: named, CheckRedirect: checkRedirect}
-	r.listed = &http.Client{Transport: listed, CheckRedirect: checkRedirect}
+	options := outbound.TransportOptions{TLS: cfg, Idle: o.Connections} // there may be thousands of servers
+	r.named = &http.Client{Transport: outbound.Transport(options), CheckRedirect: checkRedirect}
+	options.Admit = r.checkAddress
+	r.listed = &http.Client{Transport: outbound.NewThirdParty(options, r.grants), CheckRedirect: checkRedirect}
 	return r, nil
-}
-
-func newTransport(cfg *tls.Config, connections int) *http.Transport {
-	return &http.Transport{
-		TLSClientConfig: cfg, TLSHandshakeTimeout: connectTimeout, ForceAttemptHTTP2: true,
-		MaxIdleConns: connections, MaxIdleConnsPerHost: connections, IdleConnTimeout: idleTimeout,
-		MaxResponseHeaderBytes: maxHeaderBytes,
-	}
-}
-
-// dialer returns a dialer that calls check with each address right before it
-// connects to it. So a name that resolves to another address the next time
-// cannot get past the check. check may be nil.
-func dialer(check func(at string) error) *net.Dialer {
-	d := &net.Dialer{
-		Timeout:         connectTimeout,
-		KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: 30 * time.Second, Interval: 10 * time.Second, Count: 4},
-	}
-	if check != nil {
-		d.ControlContext = func(_ context.Context, _, at string, _ syscall.RawConn) error { return check(at) }
-	}
-	return d
 }
 
 // client returns the client for a server, or an error if the server must not be

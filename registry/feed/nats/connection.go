@@ -67,11 +67,11 @@ func (o *Options) connect(ctx context.Context) (*connection, error) {
 
 // login returns the options that prove who edgecache is, and who the server is.
 func (o *Options) login() (list []nats.Option, err error) {
-	password, err := secret("password", o.Password, o.PasswordFile)
+	password, err := o.password().Get()
 	if err != nil {
 		return nil, err
 	}
-	token, err := secret("token", o.Token, o.TokenFile)
+	token, err := o.token().Get()
 	if err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/nats-io/nkeys"
 
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/feed"
 	"github.com/edgecache/edgecache/registry/fetch"
@@ -113,7 +114,7 @@ func (o *Options) checkLogin() error {
 		key   string
 		given bool
 	}{
-		{"username", o.Username != ""}, {"token", o.Token != "" || o.TokenFile != ""},
+		{"username", o.Username != ""}, {"token", o.token().Given()},
 		{"nkey_file", o.NKeyFile != ""}, {"credentials_file", o.CredentialsFile != ""},
 	} {
 		if way.given {
@@ -123,28 +124,18 @@ func (o *Options) checkLogin() error {
 	if len(ways) > 1 {
 		errs = append(errs, fmt.Errorf("%s: given beside %s; one way to log in expected", ways[1], ways[0]))
 	}
-	if o.Username == "" && (o.Password != "" || o.PasswordFile != "") {
+	if o.Username == "" && o.password().Given() {
 		errs = append(errs, errors.New("username: missing beside a password"))
 	}
-	_, passwordErr := secret("password", o.Password, o.PasswordFile)
-	_, tokenErr := secret("token", o.Token, o.TokenFile)
-	return errors.Join(append(errs, passwordErr, tokenErr, checkSeed("nkey_file", o.NKeyFile), checkSeed("credentials_file", o.CredentialsFile))...)
+	return errors.Join(append(errs, o.password().Check(), o.token().Check(), checkSeed("nkey_file", o.NKeyFile), checkSeed("credentials_file", o.CredentialsFile))...)
 }
 
-// secret returns a secret that is given as it is or by a file.
-func secret(key, value, file string) (string, error) {
-	if file == "" {
-		return value, nil
-	}
-	if value != "" {
-		return "", fmt.Errorf("%s_file: given beside %[1]s; one of them expected", key)
-	}
-	text, err := textfile.ReadSecret(file)
-	if err != nil {
-		return "", fmt.Errorf("%s_file: %w", key, err)
-	}
-	return text, nil
+func (o *Options) password() outbound.Secret {
+	return outbound.Password("password", o.Password, o.PasswordFile)
 }
+
+// token is a password without a user: NATS allows any character in it.
+func (o *Options) token() outbound.Secret { return outbound.Password("token", o.Token, o.TokenFile) }
 
 // checkSeed returns an error if a file does not have the seed of a user.
 func checkSeed(key, file string) error {

@@ -1,4 +1,4 @@
-package fetch
+package outbound
 
 import (
 	"syscall"
@@ -8,7 +8,7 @@ import (
 
 // setUserTimeout ignores errors: if the kernel refuses the option, keepalives
 // still end a dead idle connection.
-func setUserTimeout(_, _ string, conn syscall.RawConn) error {
+func setUserTimeout(conn syscall.RawConn) error {
 	return conn.Control(func(fd uintptr) {
 		_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(userTimeout.Milliseconds()))
 	})

@@ -1,16 +1,15 @@
-package fetch
+package outbound
 
 import (
 	"context"
 	"errors"
 	"fmt"
 	"net"
+	"net/http"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/edgecache/edgecache/registry"
 )
 
 // full returns the address of a listener whose backlog is full. A connection to
@@ -41,27 +40,27 @@ func full(t *testing.T) string {
 	return ""
 }
 
+// A dial that ended by its own time limit would not report a cancellation.
 func TestADialThatHangsEndsWithItsCaller(t *testing.T) {
-	c, err := New(Options{Registry: "reg", Address: []string{"http://" + full(t)}})
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	transport := Transport(TransportOptions{Admit: func(string, string) error { cancel(); return nil }})
+	ended := make(chan error, 1)
+	under := transport.DialContext
+	transport.DialContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		conn, err := under(ctx, network, addr)
+		ended <- err
+		return conn, err
+	}
+	req, err := http.NewRequestWithContext(WithDials(ctx), http.MethodGet, "http://"+full(t), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer c.Close()
-	ended := make(chan struct{})
-	under := c.transport.DialContext
-	c.transport.DialContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
-		defer close(ended)
-		return under(ctx, network, addr)
+	if _, err := transport.RoundTrip(req); !errors.Is(err, context.Canceled) {
+		t.Fatalf("the request ended with %v", err)
 	}
-	began := time.Now()
-	_, err = c.Get(t.Context(), Request{Path: "/", Timeout: 50 * time.Millisecond})
-	var up *registry.UpstreamError
-	if !errors.As(err, &up) || !up.Timeout {
-		t.Fatalf("got %v, want a timeout", err)
-	}
-	<-ended
-	if took := time.Since(began); took >= connectTimeout {
-		t.Errorf("the dial went on for %s after its caller had gone", took)
+	if err := <-ended; !errors.Is(err, context.Canceled) {
+		t.Errorf("the dial ended with %v, and not with its caller", err)
 	}
 }
 
@@ -71,7 +70,7 @@ func TestConnectionsHaveAUserTimeout(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	conn, err := newTransport(nil).DialContext(t.Context(), "tcp", l.Addr().String())
+	conn, err := Transport(TransportOptions{}).DialContext(t.Context(), "tcp", l.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}

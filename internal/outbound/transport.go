@@ -1,0 +1,124 @@
+package outbound
+
+import (
+	"context"
+	"crypto/tls"
+	"net"
+	"net/http"
+	"syscall"
+	"time"
+
+	"github.com/edgecache/edgecache/origin"
+)
+
+const (
+	connectTimeout = 5 * time.Second
+	// userTimeout is how long a peer may acknowledge nothing before the
+	// connection ends. Without this limit, a long poll on a half-open
+	// connection would wait for ever.
+	userTimeout       = 30 * time.Second
+	idleTimeout       = 90 * time.Second
+	maxIdlePerAddress = 512 // one connection for each long poll
+	maxHeaderBytes    = 64 << 10
+)
+
+// TransportOptions configure a [Transport].
+type TransportOptions struct {
+	TLS      *tls.Config   // nil: the defaults
+	Conns    int           // the most connections to one host, whether in use or idle; 0: unlimited
+	Idle     int           // the most idle connections to all hosts together; 0: unlimited
+	Resolver *net.Resolver // nil: the system's
+
+	// Admit is called right before each connection, which is made only if it
+	// returns nil. So a name that resolves to another address the next time cannot
+	// get past it. It gets the host of the request and the address to which that
+	// resolved, both with a port. nil admits all.
+	Admit func(host, address string) error
+}
+
+// Transport returns a transport that shares nothing. The caller must close its
+// idle connections. It takes proxies from the environment, except with Admit,
+// because a proxy would resolve the host itself.
+func Transport(o TransportOptions) *http.Transport {
+	t := &http.Transport{
+		DialContext:            o.dial,
+		TLSClientConfig:        o.TLS.Clone(), // the transport writes its protocols into it
+		TLSHandshakeTimeout:    connectTimeout,
+		ForceAttemptHTTP2:      true,
+		HTTP2:                  &http.HTTP2Config{SendPingTimeout: 10 * time.Second, PingTimeout: 15 * time.Second},
+		MaxConnsPerHost:        o.Conns,
+		MaxIdleConns:           o.Idle,
+		MaxIdleConnsPerHost:    maxIdlePerAddress,
+		IdleConnTimeout:        idleTimeout,
+		MaxResponseHeaderBytes: maxHeaderBytes,
+	}
+	if o.Admit == nil {
+		t.Proxy = http.ProxyFromEnvironment
+	}
+	return t
+}
+
+type callerKey struct{}
+
+// WithDials returns a context for a request whose dials end with ctx. Otherwise a
+// transport goes on dialing in a goroutine that nobody waits for.
+func WithDials(ctx context.Context) context.Context {
+	return context.WithValue(ctx, callerKey{}, ctx)
+}
+
+func (o TransportOptions) dial(ctx context.Context, network, host string) (net.Conn, error) {
+	if caller, ok := ctx.Value(callerKey{}).(context.Context); ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithCancel(ctx)
+		defer cancel()
+		defer context.AfterFunc(caller, cancel)()
+	}
+	d := net.Dialer{
+		Timeout:         connectTimeout,
+		KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: 10 * time.Second, Interval: 5 * time.Second, Count: 4},
+		Resolver:        o.Resolver,
+		Control: func(_, address string, conn syscall.RawConn) error {
+			if o.Admit != nil {
+				if err := o.Admit(host, address); err != nil {
+					return err
+				}
+			}
+			return setUserTimeout(conn)
+		},
+	}
+	return d.DialContext(ctx, network, host)
+}
+
+// A ThirdParty is the transport for URLs that somebody else than the operator
+// wrote, such as those in a catalogue.
+//
+// The client certificate and the server name apply only to origins that the
+// operator has granted. Otherwise whoever writes the catalogue could learn who the
+// node is, and could have it log in wherever its certificate is accepted.
+type ThirdParty struct {
+	grants          []origin.Grant
+	granted, others *http.Transport
+}
+
+// NewThirdParty returns a transport for the grants of the key `allow`. o must have
+// TLS and Admit.
+func NewThirdParty(o TransportOptions, grants []origin.Grant) *ThirdParty {
+	t := &ThirdParty{grants: grants, granted: Transport(o)}
+	o.TLS = &tls.Config{MinVersion: o.TLS.MinVersion, RootCAs: o.TLS.RootCAs}
+	t.others = Transport(o)
+	return t
+}
+
+// RoundTrip implements [http.RoundTripper].
+func (t *ThirdParty) RoundTrip(req *http.Request) (*http.Response, error) {
+	if origin.Covered(t.grants, req.URL) {
+		return t.granted.RoundTrip(req)
+	}
+	return t.others.RoundTrip(req)
+}
+
+// CloseIdleConnections closes the connections that are not in use.
+func (t *ThirdParty) CloseIdleConnections() {
+	t.granted.CloseIdleConnections()
+	t.others.CloseIdleConnections()
+}
