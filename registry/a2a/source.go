@@ -12,6 +12,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/internal/retry"
+	"github.com/edgecache/edgecache/internal/watch"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -118,19 +119,14 @@ func (s *Source) List(ctx context.Context) ([]string, error) {
 // WatchList implements [registry.ListWatcher] by reading the catalogues every
 // Poll or a little later.
 func (s *Source) WatchList(ctx context.Context, emit func(names []string)) error {
-	var told []string
-	for first := true; ; first = false {
+	put := watch.Lists(emit)
+	for {
 		names, err := s.List(ctx)
 		if err != nil {
 			return err
 		}
 		slices.Sort(names)
-		if first || !slices.Equal(names, told) {
-			told = names
-			emit(append([]string{}, names...)) // the receiver owns the list, and nil would be a sign of life
-		} else {
-			emit(nil)
-		}
+		put(names)
 		if err := retry.Sleep(ctx, s.options.Poll+rand.N(s.options.Poll/10+1)); err != nil {
 			return err
 		}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgecache/edgecache/internal/jsonarray"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -19,7 +20,7 @@ import (
 // the body.
 func parseHealth(body []byte, name string) (*registry.Record, error) {
 	rec := &registry.Record{Key: registry.Key{Name: name}, Wishes: registry.NoWishes}
-	err := eachElement(body, func(i int, at span, e *element, wrong error) {
+	err := jsonarray.Each(body, func(i int, at registry.Span, e *element, wrong error) {
 		in, flaws, err := registry.Instance{}, []registry.Flaw(nil), wrong
 		if err == nil {
 			in, flaws, err = e.instance(name)
@@ -27,7 +28,7 @@ func parseHealth(body []byte, name string) (*registry.Record, error) {
 		if err != nil {
 			flaws = []registry.Flaw{{Err: err}}
 		} else {
-			in.Raw = registry.Span{Off: uint32(at.from), Len: uint32(at.to - at.from)}
+			in.Raw = at
 			rec.Instances = append(rec.Instances, in)
 		}
 		for _, f := range flaws {

@@ -3,12 +3,12 @@ package consul
 import (
 	"context"
 	"errors"
-	"slices"
 	"sync"
 	"time"
 
 	"golang.org/x/time/rate"
 
+	"github.com/edgecache/edgecache/internal/watch"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -134,7 +134,7 @@ func (s *Source) remember(followers []follower) {
 // WatchList follows the names of all services with one blocking query.
 func (s *Source) WatchList(ctx context.Context, emit func(names []string)) error {
 	limit := newLimit()
-	var last []string
+	put := watch.Lists(emit)
 	s.want(1)
 	defer s.want(-1)
 	r := read{path: catalogPath, watch: true}
@@ -154,11 +154,7 @@ func (s *Source) WatchList(ctx context.Context, emit func(names []string)) error
 		if err != nil {
 			return err
 		}
-		if r.block && slices.Equal(l.names, last) {
-			emit(nil)
-		} else {
-			emit(append([]string{}, l.names...)) // the receiver owns the list; nil would mean that nothing has changed
-		}
-		last, r.known, r.block = l.names, a.rev, true
+		put(l.names)
+		r.known, r.block = a.rev, true
 	}
 }

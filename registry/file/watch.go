@@ -4,13 +4,12 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"maps"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/fsnotify/fsnotify"
 
+	"github.com/edgecache/edgecache/internal/watch"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -26,60 +25,34 @@ const (
 // read. If they cannot be read at its start, it reports the reason and waits
 // until they can, so that the engine hears at once when they are valid again.
 func (s *Source) Watch(ctx context.Context, _ registry.Revision, names []string, emit func(registry.Event)) error {
-	told := map[string]registry.Revision{}
-	synced := false
-	wrong := func(err error) { emit(registry.Event{Kind: registry.EventUnreadable, Err: err}) }
-	return s.follow(ctx, wrong, func(snap *snapshot) {
-		for _, name := range slices.Sorted(maps.Keys(told)) {
-			if snap.records[name] == nil && snap.unread[name] == nil {
-				delete(told, name)
-				emit(registry.Event{Kind: registry.EventDelete, Name: name, Deliberate: true})
+	t := watch.New(names, emit)
+	return s.follow(ctx, t.Fail, func(snap *snapshot) {
+		for _, name := range snap.names {
+			if err := snap.unread[name]; err != nil {
+				t.Unreadable(name, s.unreadable(err))
+			} else if rec := snap.records[name]; rec != nil && t.Needs(name, rec.Revision) {
+				t.Put(name, clone(rec))
 			}
 		}
-		for _, name := range wanted(snap, names) {
-			rec := snap.records[name]
-			switch {
-			case snap.unread[name] != nil: // reported after each look, because the service stays in doubt for so long
-				told[name] = registry.Revision{}
-				emit(registry.Event{Kind: registry.EventUnreadable, Name: name, Err: s.unreadable(snap.unread[name])})
-			case rec != nil && told[name] != rec.Revision:
-				told[name] = rec.Revision
-				emit(registry.Event{Kind: registry.EventUpsert, Name: name, Record: clone(rec)})
-			}
-		}
-		switch {
-		case synced && snap.other == nil:
-			emit(registry.Event{Kind: registry.EventAlive})
-		case !synced && snap.unknown == nil: // otherwise a name that is missing may be in the file that was never read
-			synced = true
-			emit(registry.Event{Kind: registry.EventSynced})
+		t.Sweep(true)
+		// A name that is missing from the first state may be in a file that was never
+		// read. Later, a sign of life would say that the error is over.
+		if !t.Synced() && snap.unknown == nil || t.Synced() && snap.other == nil {
+			t.End(ctx)
 		}
 		if snap.other != nil {
-			wrong(snap.other)
+			t.Fail(snap.other)
 		}
 	})
 }
 
-func wanted(snap *snapshot, names []string) []string {
-	if len(names) == 0 {
-		return snap.names
-	}
-	return names
-}
-
 // WatchList implements registry.ListWatcher. It waits and ends like Watch.
 func (s *Source) WatchList(ctx context.Context, emit func(names []string)) error {
-	var last []string
+	put := watch.Lists(emit)
 	return s.follow(ctx, func(error) {}, func(snap *snapshot) {
-		if snap.unknown != nil {
-			return
+		if snap.unknown == nil {
+			put(snap.names)
 		}
-		if last != nil && slices.Equal(last, snap.names) {
-			emit(nil)
-			return
-		}
-		last = append([]string{}, snap.names...)
-		emit(slices.Clone(last))
 	})
 }
 

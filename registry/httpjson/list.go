@@ -60,29 +60,28 @@ func (s *Source) lookupInList(ctx context.Context, name string, have *registry.R
 	if err != nil {
 		return nil, err
 	}
-	parts := l.items[name]
-	if parts == nil {
+	if l.items[name] == nil {
 		return nil, fmt.Errorf("registry %s: not in the list: %w", s.options.Name, registry.ErrNotFound)
 	}
-	rec, err := s.recordOf(l, name, have)
-	if err == nil && rec == nil {
+	revision := s.revisionIn(l, name)
+	if have != nil && have.Revision == revision {
 		return nil, &registry.NotModified{Wishes: l.wishes}
 	}
-	return rec, err
+	return s.recordOf(l, name, revision)
 }
 
-// recordOf returns the record of a name in the list, or nil if that equals
-// have.
-func (s *Source) recordOf(l *listing, name string, have *registry.Record) (*registry.Record, error) {
-	parts := l.items[name]
-	content := make([][]byte, len(parts))
-	for i, part := range parts {
+// revisionIn returns the revision of a name in the list.
+func (s *Source) revisionIn(l *listing, name string) registry.Revision {
+	content := make([][]byte, len(l.items[name]))
+	for i, part := range l.items[name] {
 		content[i] = part
 	}
-	revision := s.hash(content...)
-	if have != nil && have.Revision == revision {
-		return nil, nil
-	}
+	return s.hash(content...)
+}
+
+// recordOf returns the record of a name in the list.
+func (s *Source) recordOf(l *listing, name string, revision registry.Revision) (*registry.Record, error) {
+	parts := l.items[name]
 	rec, err := s.mapping.record(name, parts)
 	if err != nil {
 		return nil, s.unreadable(name, err)

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/edgecache/edgecache/internal/watch"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -75,15 +76,10 @@ func (s *Source) WatchList(ctx context.Context, emit func(names []string)) error
 	}
 	s.names.coming.Store(f)
 	defer s.names.coming.CompareAndSwap(f, nil)
-	var last []string
+	put := watch.Lists(emit)
 	err = f.run(ctx, func([]string) {
 		s.names.mirror.Store(f.mirror)
-		if names := f.mirror.list(); last == nil || !slices.Equal(last, names) {
-			last = names
-			emit(slices.Clone(names))
-			return
-		}
-		emit(nil)
+		put(f.mirror.list())
 	})
 	s.names.mirror.CompareAndSwap(f.mirror, nil)
 	if ctx.Err() != nil {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/watch"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -56,19 +57,14 @@ func wanted(names []string, name string) bool { return len(names) == 0 || slices
 
 // WatchList implements [registry.ListWatcher]. It waits and ends like Watch.
 func (s *Source) WatchList(ctx context.Context, emit func(names []string)) error {
-	var last []string
+	put := watch.Lists(emit)
 	var contacts uint64
 	return s.follow(ctx, func(v view) {
 		if v.contacts == contacts || !v.complete {
 			return
 		}
 		contacts = v.contacts
-		if names := s.servers.names(); last == nil || !slices.Equal(last, names) {
-			last = names
-			emit(slices.Clone(names))
-			return
-		}
-		emit(nil)
+		put(s.servers.names())
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/watch"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -39,7 +40,7 @@ func (c *Catalog) List(ctx context.Context) ([]string, error) {
 // WatchList implements [registry.ListWatcher]. It lists the names at regular
 // times.
 func (c *Catalog) WatchList(ctx context.Context, emit func(names []string)) error {
-	var last []string
+	put := watch.Lists(emit)
 	for {
 		l, err := c.listed(ctx, time.Now())
 		switch {
@@ -47,12 +48,8 @@ func (c *Catalog) WatchList(ctx context.Context, emit func(names []string)) erro
 			return ctx.Err()
 		case err != nil:
 			return err
-		case last != nil && slices.Equal(last, l.names):
-			emit(nil)
-		default:
-			emit(append([]string{}, l.names...)) // the receiver owns the list; nil would mean that nothing has changed
 		}
-		last = l.names
+		put(l.names)
 		if err := c.source.rest(ctx, nil); err != nil {
 			return err
 		}

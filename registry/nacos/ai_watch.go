@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/edgecache/edgecache/internal/watch"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -14,9 +15,8 @@ const anew = 30
 // A poller follows names for one caller of Watch.
 type poller struct {
 	catalog *Catalog
-	emit    func(registry.Event)
-	shown   map[string]string    // the revision's token of each name that the caller knows
-	known   map[string][]edition // what Nacos said about each
+	tracker *watch.Tracker
+	known   map[string][]edition // what Nacos said about each name
 }
 
 // Watch follows names, at least one, by asking for them at regular times. An
@@ -25,27 +25,21 @@ func (c *Catalog) Watch(ctx context.Context, _ registry.Revision, names []string
 	if len(names) == 0 {
 		return c.client.upstream(ctx, errors.New("watch without names: Nacos tells no changes of all at once"))
 	}
-	p := &poller{catalog: c, emit: emit, shown: map[string]string{}, known: map[string][]edition{}}
+	p := &poller{catalog: c, tracker: watch.New(names, emit), known: map[string][]edition{}}
 	for polls := 0; ; polls++ {
 		if polls%anew == 0 {
 			clear(p.known)
 		}
-		told := false
 		for _, name := range names {
-			one, err := p.poll(ctx, name, polls == 0)
+			err := p.poll(ctx, name)
 			switch {
 			case ctx.Err() != nil:
 				return ctx.Err()
 			case err != nil:
 				return err
 			}
-			told = told || one
 		}
-		if polls == 0 {
-			emit(registry.Event{Kind: registry.EventSynced})
-		} else if !told {
-			emit(registry.Event{Kind: registry.EventAlive})
-		}
+		p.tracker.End(ctx)
 		if err := c.source.rest(ctx, nil); err != nil {
 			return err
 		}
@@ -55,32 +49,20 @@ func (c *Catalog) Watch(ctx context.Context, _ registry.Revision, names []string
 
 // poll asks for a name and reports it if it has changed. That a name is gone is
 // never sure: a server that has just started may not have read its data yet.
-func (p *poller) poll(ctx context.Context, name string, first bool) (told bool, err error) {
+func (p *poller) poll(ctx context.Context, name string) error {
 	rec, editions, err := p.catalog.read(ctx, name, p.known[name])
-	last, known := p.shown[name]
 	up, broken := errors.AsType[*registry.UpstreamError](err)
-	event := registry.Event{Name: name}
 	switch {
 	case errors.Is(err, registry.ErrNotFound):
-		if !known {
-			return false, nil
-		}
-		delete(p.shown, name)
 		delete(p.known, name)
-		event.Kind = registry.EventDelete
+		p.tracker.Delete(name, false)
 	case broken && up.NameOnly:
-		p.shown[name] = ""
-		event.Kind, event.Err = registry.EventUnreadable, err
+		p.tracker.Unreadable(name, err)
 	case err != nil:
-		return false, err
+		return err
 	default:
 		p.known[name] = editions
-		if known && last == rec.Revision.Token && !first {
-			return false, nil
-		}
-		p.shown[name] = rec.Revision.Token
-		event.Kind, event.Record = registry.EventUpsert, rec
+		p.tracker.Put(name, rec)
 	}
-	p.emit(event)
-	return true, nil
+	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/edgecache/edgecache/internal/jsonarray"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -44,7 +45,7 @@ func (e *unreadableError) Unwrap() error { return e.error }
 func parse(st state, name string) (*registry.Record, error) {
 	rec := &registry.Record{Key: registry.Key{Name: name}, Wishes: registry.NoWishes}
 	var raws []string
-	err := eachElement(st.hosts, func(i int, at registry.Span, h *host, wrong error) {
+	err := jsonarray.Each(st.hosts, func(i int, at registry.Span, h *host, wrong error) {
 		raws = append(raws, string(st.hosts[at.Off:at.Off+at.Len]))
 		where := fmt.Sprintf("hosts[%d]", i)
 		if h.IP != "" {

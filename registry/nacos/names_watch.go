@@ -2,11 +2,12 @@ package nacos
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"time"
 
 	"golang.org/x/time/rate"
+
+	"github.com/edgecache/edgecache/internal/watch"
 )
 
 // If names come and go all the time, they are listed listBurst times at once,
@@ -21,7 +22,7 @@ const (
 // would not do, because a server limits how many services they cover.
 func (s *Source) WatchList(ctx context.Context, emit func(names []string)) error {
 	limit := rate.NewLimiter(rate.Every(listEvery), listBurst)
-	var last []string
+	put := watch.Lists(emit)
 	for {
 		changed := s.changed.wait()
 		if err := limit.Wait(ctx); err != nil {
@@ -34,12 +35,7 @@ func (s *Source) WatchList(ctx context.Context, emit func(names []string)) error
 		if err != nil {
 			return err
 		}
-		if last != nil && slices.Equal(l.names, last) {
-			emit(nil)
-		} else {
-			emit(append([]string{}, l.names...)) // the receiver owns the list; nil would mean that nothing has changed
-		}
-		last = l.names
+		put(l.names)
 		s.hearOfNames(ctx)
 		if err := s.rest(ctx, changed); err != nil {
 			return err

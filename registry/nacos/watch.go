@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/retry"
+	"github.com/edgecache/edgecache/internal/watch"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -26,7 +27,7 @@ func (s *Source) Watch(ctx context.Context, _ registry.Revision, names []string,
 	if len(names) == 0 {
 		return s.client.upstream(ctx, errors.New("watch without names: Nacos has no subscription for all services"))
 	}
-	w := &watch{s: s, names: map[service]string{}, emit: emit, shown: map[service]string{}, idle: map[service]state{}}
+	w := &watcher{s: s, names: map[service]string{}, tracker: watch.New(names, emit), idle: map[service]state{}}
 	for _, name := range names {
 		if srv, ok := s.options.service(name); ok {
 			w.names[srv] = name
@@ -46,19 +47,18 @@ func (s *Source) Watch(ctx context.Context, _ registry.Revision, names []string,
 	}
 }
 
-// A watch follows services for one caller of Watch.
-type watch struct {
-	s     *Source
-	names map[service]string
-	emit  func(registry.Event)
-	shown map[service]string // the revision's token of each service that the caller knows
-	idle  map[service]state  // services without instances, which may be deleted without a push
-	asked time.Time          // when the idle services were last looked for
+// A watcher follows services for one caller of Watch.
+type watcher struct {
+	s       *Source
+	names   map[service]string
+	tracker *watch.Tracker
+	idle    map[service]state // services without instances, which may be deleted without a push
+	asked   time.Time         // when the idle services were last looked for
 }
 
 // follow subscribes the services, and reports what the server pushes until the
 // connection ends.
-func (w *watch) follow(ctx context.Context) error {
+func (w *watcher) follow(ctx context.Context) error {
 	cn, err := w.s.client.connection(ctx)
 	if err != nil {
 		return err
@@ -93,7 +93,7 @@ func (w *watch) follow(ctx context.Context) error {
 
 // lost returns errAgain with the reason if the connection was lost, and err if
 // it was not.
-func (w *watch) lost(cn *conn, err error) error {
+func (w *watcher) lost(cn *conn, err error) error {
 	if why := cn.why(); why != nil {
 		return fmt.Errorf("%w: %w", errAgain, why)
 	}
@@ -101,7 +101,7 @@ func (w *watch) lost(cn *conn, err error) error {
 }
 
 // poll asks for the services at regular times, until the servers speak gRPC.
-func (w *watch) poll(ctx context.Context) error {
+func (w *watcher) poll(ctx context.Context) error {
 	for whole := true; ; whole = false {
 		states := make(map[service]state, len(w.names))
 		for srv := range w.names {
@@ -141,61 +141,47 @@ func (s *Source) rest(ctx context.Context, wake <-chan struct{}) error {
 
 // show reports states to the caller. If they are all services of the watch, it
 // reports also those that have not changed.
-func (w *watch) show(ctx context.Context, states map[service]state, whole bool) error {
-	changed := whole
+func (w *watcher) show(ctx context.Context, states map[service]state, whole bool) error {
+	if whole {
+		w.tracker.Reset()
+	}
 	for srv, st := range states {
-		reported, err := w.showOne(ctx, srv, st, whole)
-		if err != nil {
+		if err := w.showOne(ctx, srv, st); err != nil {
 			return err
 		}
-		changed = changed || reported
 	}
-	switch {
-	case whole:
-		w.emit(registry.Event{Kind: registry.EventSynced})
-	case !changed:
-		w.emit(registry.Event{Kind: registry.EventAlive})
-	}
+	w.tracker.End(ctx)
 	return nil
 }
 
 // showOne reports one state, unless nothing has changed since the last report.
 // A deletion never counts as deliberate: Nacos also removes an instance when it
 // misses heartbeats or loses the connection, and then the empty service.
-func (w *watch) showOne(ctx context.Context, srv service, st state, always bool) (reported bool, err error) {
+func (w *watcher) showOne(ctx context.Context, srv service, st state) error {
 	name := w.names[srv]
 	rec, err := w.s.record(ctx, st, name, time.Now())
 	if up, ok := errors.AsType[*registry.UpstreamError](err); ok && up.NameOnly {
-		w.shown[srv] = ""
-		w.emit(registry.Event{Kind: registry.EventUnreadable, Name: name, Err: err})
-		return true, nil
+		w.tracker.Unreadable(name, err)
+		return nil
 	}
 	if err != nil {
-		return false, err
+		return err
 	}
 	delete(w.idle, srv)
 	if rec == nil || len(rec.Instances) == 0 {
 		w.idle[srv] = st
 	}
-	last, known := w.shown[srv]
-	switch {
-	case rec == nil && !known:
-		return false, nil
-	case rec == nil:
-		delete(w.shown, srv)
-		w.emit(registry.Event{Kind: registry.EventDelete, Name: name})
-		return true, nil
-	case known && last == rec.Revision.Token && !always:
-		return false, nil
+	if rec == nil {
+		w.tracker.Delete(name, false)
+	} else {
+		w.tracker.Put(name, rec)
 	}
-	w.shown[srv] = rec.Revision.Token
-	w.emit(registry.Event{Kind: registry.EventUpsert, Name: name, Record: rec})
-	return true, nil
+	return nil
 }
 
 // lookForIdle gives a sign of life. From time to time it looks whether services
 // without instances still exist, because their end is not pushed.
-func (w *watch) lookForIdle(ctx context.Context) error {
+func (w *watcher) lookForIdle(ctx context.Context) error {
 	states := map[service]state{}
 	if time.Since(w.asked) >= w.s.options.Poll {
 		w.asked = time.Now()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/paging"
 	"github.com/edgecache/edgecache/internal/retry"
+	"github.com/edgecache/edgecache/internal/watch"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -122,6 +123,7 @@ func (s *Source) WatchList(ctx context.Context, emit func([]string)) error {
 		defer changes.Close()
 		wake = changes.Wake()
 	}
+	put := watch.Lists(emit)
 	for {
 		if changes != nil {
 			changes.Take(nil)
@@ -130,7 +132,7 @@ func (s *Source) WatchList(ctx context.Context, emit func([]string)) error {
 		if err != nil {
 			return &registry.UpstreamError{Registry: s.options.Name, Harmless: true, Err: err}
 		}
-		emit(names)
+		put(names)
 		if !awaitChange(ctx, wake, func() { emit(nil) }) {
 			return ctx.Err()
 		}

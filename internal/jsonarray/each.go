@@ -1,4 +1,6 @@
-package nacos
+// Package jsonarray reads a JSON array element by element, so that one odd element
+// costs only itself.
+package jsonarray
 
 import (
 	"bytes"
@@ -10,14 +12,14 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// eachElement calls yield for each element of a JSON array that fills the data.
-// If an element is not a T, wrong says why. eachElement returns an error if the
-// data are not such an array, or are cut short.
-func eachElement[T any](data []byte, yield func(i int, at registry.Span, e *T, wrong error)) error {
+// Each calls yield for each element of a JSON array that fills the data. If an
+// element is not a T, wrong says why. Each returns an error if the data are not
+// such an array, or are cut short.
+func Each[T any](data []byte, yield func(i int, at registry.Span, e *T, wrong error)) error {
 	dec := json.NewDecoder(bytes.NewReader(data))
 	t, err := dec.Token()
 	if err != nil {
-		return cut(err)
+		return fmt.Errorf("a JSON array expected: %w", cut(err))
 	}
 	if t != json.Delim('[') {
 		return fmt.Errorf("a JSON array expected, found %.40v", t)
@@ -30,10 +32,8 @@ func eachElement[T any](data []byte, yield func(i int, at registry.Span, e *T, w
 			return fmt.Errorf("element %d: %w", i, cut(err))
 		}
 		to := dec.InputOffset()
-		for from < to && bytes.IndexByte([]byte(" \t\r\n,"), data[from]) >= 0 {
-			from++
-		}
-		yield(i, registry.Span{Off: uint32(from), Len: uint32(to - from)}, &e, err)
+		length := len(bytes.TrimLeft(data[from:to], " \t\r\n,"))
+		yield(i, registry.Span{Off: uint32(int(to) - length), Len: uint32(length)}, &e, err)
 	}
 	if _, err := dec.Token(); err != nil {
 		return cut(err)
