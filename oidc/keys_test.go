@@ -13,6 +13,7 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/oidc"
 	"github.com/edgecache/edgecache/oidc/oidctest"
 )
@@ -58,7 +59,7 @@ func TestKeysOutliveTheIssuerAndTheProcess(t *testing.T) {
 	if !valid(second, token) {
 		t.Error("the token is not valid after a restart during the outage")
 	}
-	eventually(t, "the fault is told", func() bool { return strings.Contains(second.Fault(), i.URL) })
+	testkit.Until(t, "the fault is told", func() bool { return strings.Contains(second.Fault(), i.URL) })
 
 	i.Rotate(t)
 	i.Up(t)
@@ -142,7 +143,7 @@ func TestKeysWithoutADiscoveryDocument(t *testing.T) {
 		t.Error("the token is not valid")
 	}
 	v := open(t, i, nil)
-	eventually(t, "the missing document is told", func() bool {
+	testkit.Until(t, "the missing document is told", func() bool {
 		return strings.Contains(v.Fault(), "/.well-known/openid-configuration answers 404")
 	})
 }

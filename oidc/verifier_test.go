@@ -31,15 +31,6 @@ func open(t *testing.T, i *oidctest.Issuer, change func(*oidc.Options)) *oidc.Ve
 	return v
 }
 
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(time.Minute); !ok(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("not within 20s: %s", what)
-		}
-	}
-}
-
 func TestATokenOfTheIssuerIsValid(t *testing.T) {
 	t.Parallel()
 	i := oidctest.New(t)

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -232,11 +233,7 @@ func TestLookupsWaitForAnInstance(t *testing.T) {
 	for range 4 {
 		wg.Go(func() { _, _ = a.Lookup(ctx, "hang", nil) })
 	}
-	for until := time.Now().Add(20 * time.Second); now.Load() < 4; time.Sleep(time.Millisecond) {
-		if time.Now().After(until) {
-			t.Fatal("not all four work")
-		}
-	}
+	testkit.Until(t, "all four work", func() bool { return now.Load() >= 4 })
 	short, end := context.WithTimeout(t.Context(), 10*time.Millisecond)
 	defer end()
 	_, err := a.Lookup(short, "web", nil)

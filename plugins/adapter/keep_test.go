@@ -8,8 +8,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/plugins/adapter"
 	"github.com/edgecache/edgecache/registry"
@@ -48,14 +48,10 @@ func TestWhatAdaptersKeep(t *testing.T) {
 	pairOf(t, a, "x-keep:b=two", "kept")
 	pairOf(t, a, "x-forget:b", "forgot")
 	pairOf(t, a, "x-brief:c=three", "kept")
-	for until := time.Now().Add(10 * time.Second); ; time.Sleep(time.Millisecond) { // until the value has expired, after a millisecond
-		if _, err := a.Lookup(t.Context(), "x-kept:c", nil); errors.Is(err, registry.ErrNotFound) {
-			break
-		}
-		if time.Now().After(until) {
-			t.Fatal("what is over is kept")
-		}
-	}
+	testkit.Until(t, "the value expires", func() bool {
+		_, err := a.Lookup(t.Context(), "x-kept:c", nil)
+		return errors.Is(err, registry.ErrNotFound)
+	})
 	if s := a.Status(); s.Kept == 0 {
 		t.Errorf("status %+v", s)
 	}

@@ -1,73 +1,27 @@
 package adapter_test
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
-	"crypto/x509"
-	"crypto/x509/pkix"
 	"encoding/pem"
 	"io"
 	"log"
-	"math/big"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/registry"
 )
 
-// An authority issues certificates for 127.0.0.1.
-type authority struct {
-	pem  string
-	cert *x509.Certificate
-	key  *ecdsa.PrivateKey
-}
-
-func newAuthority(t *testing.T) *authority {
+// serveTLS answers requests at 127.0.0.1 with a certificate of an authority. auth
+// says whether clients need one, too.
+func serveTLS(t *testing.T, ca *testkit.Certificate, auth tls.ClientAuthType) string {
 	t.Helper()
-	a := &authority{}
-	a.cert = &x509.Certificate{Subject: pkix.Name{CommonName: "authority"}, IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}
-	issued := a.issue(t, a.cert)
-	a.key = issued.PrivateKey.(*ecdsa.PrivateKey)
-	a.pem = string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: issued.Certificate[0]}))
-	var err error
-	if a.cert, err = x509.ParseCertificate(issued.Certificate[0]); err != nil {
-		t.Fatal(err)
-	}
-	return a
-}
-
-func (a *authority) issue(t *testing.T, template *x509.Certificate) tls.Certificate {
-	t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	template.SerialNumber = big.NewInt(time.Now().UnixNano())
-	template.NotBefore, template.NotAfter = time.Now().Add(-time.Hour), time.Now().Add(time.Hour)
-	signer := a.key
-	if signer == nil {
-		signer = key
-	}
-	der, err := x509.CreateCertificate(rand.Reader, template, a.cert, &key.PublicKey, signer)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}
-}
-
-// serve answers requests at 127.0.0.1 over TLS.
-func (a *authority) serve(t *testing.T, handler http.HandlerFunc) string {
-	t.Helper()
-	s := httptest.NewUnstartedServer(handler)
-	s.TLS = &tls.Config{Certificates: []tls.Certificate{a.issue(t, &x509.Certificate{IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}})}}
+	s := httptest.NewUnstartedServer(http.HandlerFunc(empty))
+	s.TLS = &tls.Config{Certificates: []tls.Certificate{ca.Issue(t, "server").TLS}, ClientAuth: auth, ClientCAs: ca.Pool()}
 	s.EnableHTTP2 = true
 	s.Config.ErrorLog = log.New(io.Discard, "", 0) // some handshakes are meant to fail
 	s.StartTLS()
@@ -76,32 +30,44 @@ func (a *authority) serve(t *testing.T, handler http.HandlerFunc) string {
 }
 
 func TestHTTPSOfAnAuthorityOfTheOperators(t *testing.T) {
-	ours, theirs := newAuthority(t), newAuthority(t)
-	o := echoOptions(ours.serve(t, empty))
+	ours, theirs := testkit.NewAuthority(t, "ours"), testkit.NewAuthority(t, "theirs")
+	o := echoOptions(serveTLS(t, ours, tls.NoClientCert))
 	const unknown = "UNAVAILABLE: GET https://127.0.0.1:"
 	fails(t, openEcho(t, o, plugins.HostOptions{}), "web", "guest", unknown)
-	o.TLS.CA = writing(t, "ca.pem", theirs.pem)
+	o.TLS.CA = theirs.CertFile
 	fails(t, openEcho(t, o, plugins.HostOptions{}), "web", "guest", "certificate signed by unknown authority")
-	for _, text := range [...]string{ours.pem, theirs.pem + ours.pem} {
+	for _, text := range [...]string{string(ours.CertPEM), string(theirs.CertPEM) + string(ours.CertPEM)} {
 		o.TLS.CA = writing(t, "ca.pem", text)
 		if _, err := openEcho(t, o, plugins.HostOptions{}).Lookup(t.Context(), "web", nil); err != nil {
 			t.Error(err)
 		}
 	}
-	o.Config["url"], o.Allow = theirs.serve(t, empty), registry.Strings{"https://127.0.0.1:1"}
+	o.Config["url"], o.Allow = serveTLS(t, theirs, tls.NoClientCert), registry.Strings{"https://127.0.0.1:1"}
 	o.Allow = append(o.Allow, o.Config["url"].(string))
-	o.TLS.CA = writing(t, "ca.pem", ours.pem)
+	o.TLS.CA = ours.CertFile
 	fails(t, openEcho(t, o, plugins.HostOptions{}), "web", "guest", "certificate signed by unknown authority")
+}
+
+func TestAServerThatDemandsAClientCertificate(t *testing.T) {
+	ca := testkit.NewAuthority(t, "ca")
+	o := echoOptions(serveTLS(t, ca, tls.RequireAndVerifyClientCert))
+	o.TLS.CA = ca.CertFile
+	fails(t, openEcho(t, o, plugins.HostOptions{}), "web", "guest", "UNAVAILABLE: GET https://127.0.0.1:")
+	node := ca.Issue(t, "node")
+	o.TLS.Cert, o.TLS.Key = node.CertFile, node.KeyFile
+	if _, err := openEcho(t, o, plugins.HostOptions{}).Lookup(t.Context(), "web", nil); err != nil {
+		t.Error(err)
+	}
 }
 
 // A reload must read the file with certificate authorities again, even if the
 // module has not changed.
 func TestAuthoritiesAreReadAgain(t *testing.T) {
-	ours := newAuthority(t)
+	ours := testkit.NewAuthority(t, "ours")
 	h := adapterHost(t, plugins.HostOptions{})
 	defer h.Close()
-	o := echoOptions(ours.serve(t, empty))
-	o.TLS.CA = writing(t, "ca.pem", newAuthority(t).pem)
+	o := echoOptions(serveTLS(t, ours, tls.NoClientCert))
+	o.TLS.CA = testkit.NewAuthority(t, "theirs").CertFile
 	a, err := h.OpenAdapter(o)
 	if err != nil {
 		t.Fatal(err)
@@ -112,7 +78,7 @@ func TestAuthoritiesAreReadAgain(t *testing.T) {
 	if err := h.Reload("echo"); err == nil || !strings.Contains(err.Error(), "tls.ca: "+o.TLS.CA+" holds no PEM certificate") {
 		t.Error(err)
 	}
-	overwrite(t, o.TLS.CA, ours.pem)
+	overwrite(t, o.TLS.CA, string(ours.CertPEM))
 	if err := h.Reload("echo"); err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/plugins/adapter"
 	"github.com/edgecache/edgecache/registry"
@@ -20,7 +21,7 @@ func TestAnAdapterThatDidNotChangeIsKept(t *testing.T) {
 	o := echoOptions(serve(t, empty))
 	o.Pool, o.Plugin, o.Manifest = 1, copied(t, "echo"), manifest(t, "http: [\"*\"]\n")
 	o.Secrets = map[string]adapter.Secret{"KEY": {File: writing(t, "key", "one"), To: o.Allow}}
-	o.TLS.CA = writing(t, "ca.pem", newAuthority(t).pem)
+	o.TLS.CA = testkit.NewAuthority(t, "ca").CertFile
 	open := func(o adapter.Options) *adapter.Adapter {
 		t.Helper()
 		o.Config = maps.Clone(o.Config) // a copy, as if the configuration had been read again
@@ -63,7 +64,7 @@ func TestAnAdapterThatDidNotChangeIsKept(t *testing.T) {
 		"name":      func(o *adapter.Options) { o.Name = "other" },
 		"manifest":  func(o *adapter.Options) { o.Manifest = manifest(t, "http: [\"*\"]\n") },
 		"the file of authorities": func(o *adapter.Options) {
-			overwrite(t, o.TLS.CA, newAuthority(t).pem)
+			overwrite(t, o.TLS.CA, string(testkit.NewAuthority(t, "other").CertPEM))
 		},
 		"the manifest's text": func(o *adapter.Options) {
 			overwrite(t, o.Manifest, "name: echo\nkind: adapter\nabi: \"1.0\"\nhttp: [\"*\"]\nlimits: {fuel: 1000000}\n")

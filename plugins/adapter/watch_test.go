@@ -10,8 +10,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/plugins/adapter"
 	"github.com/edgecache/edgecache/registry"
@@ -223,11 +223,7 @@ func TestWatchesEnd(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error, 1)
 		go func() { done <- a.Watch(ctx, registry.Revision{}, nil, func(registry.Event) {}) }()
-		for until := time.Now().Add(20 * time.Second); a.Status().Requests == 0; time.Sleep(time.Millisecond) {
-			if time.Now().After(until) {
-				t.Fatal("it does not poll")
-			}
-		}
+		testkit.Until(t, "it polls", func() bool { return a.Status().Requests > 0 })
 		if how == "context" {
 			cancel()
 		} else if err := a.Close(); err != nil {

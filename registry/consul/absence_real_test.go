@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -73,7 +74,7 @@ func TestServiceThatRealConsulHidesIsNotAbsent(t *testing.T) {
 	settled := func(src registry.Source, why string) {
 		t.Helper()
 		var err error
-		eventually(t, why, func() bool {
+		testkit.Until(t, why, func() bool {
 			_, err = lookup(t, src, "web", nil)
 			return (err == nil) == (why == "")
 		})

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -42,7 +43,7 @@ func TestTwoSourcesLeaveARealAgentToOtherProgramsToo(t *testing.T) {
 	if _, most := p.connections(); most > 67 {
 		t.Errorf("%d connections of a process that just began; at most 67 expected", most)
 	}
-	eventually(t, "all places for watches in use", func() bool {
+	testkit.Until(t, "all places for watches in use", func() bool {
 		open, _ := p.connections()
 		return open >= 66
 	})

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/consul"
 	"github.com/edgecache/edgecache/registry/consul/consultest"
@@ -74,7 +75,7 @@ func TestQueriesThatAreGivenUpKeepTheirPlace(t *testing.T) {
 	first, second := open(t, o), open(t, o) // the second source keeps the agent in the table when the first is closed
 	for range 4 {
 		all := follow(t, s, first, 20)
-		eventually(t, "a blocking query", func() bool { return s.Waiting() > 0 })
+		testkit.Until(t, "a blocking query", func() bool { return s.Waiting() > 0 })
 		for _, r := range all {
 			r.close()
 		}
@@ -114,7 +115,7 @@ func TestLookupsAreNotBehindWatches(t *testing.T) {
 	s := startServer(t)
 	src := open(t, to(s))
 	all := follow(t, s, src, 80)
-	eventually(t, "as many blocking queries as may be", func() bool { return s.Waiting() >= 33 })
+	testkit.Until(t, "as many blocking queries as may be", func() bool { return s.Waiting() >= 33 })
 	s.SetFault(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 		if r.URL.Path != "/v1/health/service/s1" {
 			<-r.Context().Done() // from now on watches get no answers
@@ -145,7 +146,7 @@ func TestLookupThatFindsNoPlaceSaysNothingOfTheRegistry(t *testing.T) {
 	for range 24 {
 		hung.Go(func() { _, _ = src.Lookup(ctx, "web", nil) })
 	}
-	eventually(t, "all places for lookups in use", func() bool { return s.Calls() == calls+24 })
+	testkit.Until(t, "all places for lookups in use", func() bool { return s.Calls() == calls+24 })
 	short, end := context.WithTimeout(ctx, 20*time.Millisecond)
 	defer end()
 	_, err := src.Lookup(short, "web", nil)

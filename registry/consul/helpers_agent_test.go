@@ -240,13 +240,3 @@ func (p *proxy) cut() {
 func names(list []string) []string {
 	return slices.DeleteFunc(list, func(n string) bool { return n == "consul" || strings.HasPrefix(n, "bump") })
 }
-
-// eventually waits until ok.
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(3 * deadline); !ok(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("%s: not seen", what)
-		}
-	}
-}

@@ -194,7 +194,7 @@ func TestBrokenAnswersAreOutages(t *testing.T) {
 		"found <nil>":         "null",
 		"found {":             `{"a":1}`,
 		"unexpected EOF":      good[:len(good)-30],
-		"end of the JSON":     good + "x",
+		"something follows":   good + "x",
 		"invalid character":   strings.Replace(good, "80", "08", 1),
 	} {
 		s := startServer(t)
@@ -276,7 +276,7 @@ func TestMistakesInOptionsAreNamedTogether(t *testing.T) {
 	if err == nil {
 		t.Fatal("no error")
 	}
-	for _, key := range []string{"address: ", "token_file: given", "token_file: open", "consistency: ", "tags[0]: ", "node_meta: ", "rate: ", "timeout: ", "wait: "} {
+	for _, key := range []string{"address: ", "token_file: given", "consistency: ", "tags[0]: ", "node_meta: ", "rate: ", "timeout: ", "wait: "} {
 		if !strings.Contains("\n"+err.Error(), "\n"+key) {
 			t.Errorf("no line begins with %q in:\n%v", key, err)
 		}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/consul"
 	"github.com/edgecache/edgecache/registry/registrytest"
@@ -55,7 +56,7 @@ func TestAgentOfRealConsulIsFollowed(t *testing.T) {
 	a := startAgent(t)
 	src := open(t, a.options())
 	a.send("/v1/agent/service/register", map[string]any{"Name": "other"})
-	eventually(t, "the agent has registered its node, and what it has", func() bool {
+	testkit.Until(t, "the agent has registered its node, and what it has", func() bool {
 		_, err := lookup(t, src, "other", nil)
 		return err == nil
 	})

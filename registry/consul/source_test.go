@@ -12,6 +12,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/consul"
 	"github.com/edgecache/edgecache/registry/consul/consultest"
@@ -170,17 +171,17 @@ func (r *recorder) failure() error {
 // await waits until ok accepts the events so far, and returns them.
 func (r *recorder) await(what string, ok func([]registry.Event) bool) []registry.Event {
 	r.t.Helper()
-	for end := time.Now().Add(3 * deadline); ; time.Sleep(time.Millisecond) {
+	var events []registry.Event
+	testkit.Eventually(r.t, what, func() error {
 		r.mu.Lock()
-		events := slices.Clone(r.events)
+		events = slices.Clone(r.events)
 		r.mu.Unlock()
-		if ok(events) {
-			return events
+		if !ok(events) {
+			return fmt.Errorf("events: %s", describe(events))
 		}
-		if time.Now().After(end) {
-			r.t.Fatalf("%s: not seen; events: %s", what, describe(events))
-		}
-	}
+		return nil
+	})
+	return events
 }
 
 // kinds waits until the watch has emitted events of exactly these kinds. Signs

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -25,7 +26,7 @@ func TestServicesOfARealAgentThatLostItsDataAreNotDeletedDeliberately(t *testing
 	src := open(t, server.options())
 	var all []*recorder
 	for _, name := range names {
-		eventually(t, name+" in the catalog", func() bool {
+		testkit.Until(t, name+" in the catalog", func() bool {
 			_, err := lookup(t, src, name, nil)
 			return err == nil
 		})

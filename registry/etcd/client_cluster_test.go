@@ -9,6 +9,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/etcd"
 )
@@ -52,7 +53,7 @@ func TestAClusterMayLoseMembers(t *testing.T) {
 	v.until("the change after the leader was killed", func() bool { return v.services["web"] == "a=10.0.0.2:80" })
 
 	leaderOf(t, members).Kill()
-	eventually(t, "the missing leader is reported", func() error {
+	testkit.Eventually(t, "the missing leader is reported", func() error {
 		_, err := source.Lookup(registry.ReadThrough(t.Context()), "web", nil)
 		if err == nil || !strings.Contains(err.Error(), "no leader") {
 			return fmt.Errorf("lookup without a leader: %w", err)

@@ -11,6 +11,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/etcd"
 )
@@ -109,14 +110,14 @@ func TestATokenAndAPasswordAreRenewed(t *testing.T) {
 	if _, err := root.UserChangePassword(t.Context(), "reader", "new"); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the old password is refused", func() error {
+	testkit.Eventually(t, "the old password is refused", func() error {
 		if lookup() == nil {
 			return errors.New("the old login still works")
 		}
 		return nil
 	})
 	write("new")
-	eventually(t, "the new password is read", lookup)
+	testkit.Eventually(t, "the new password is read", lookup)
 }
 
 func TestAnOutageIsDescribed(t *testing.T) {
@@ -132,7 +133,7 @@ func TestAnOutageIsDescribed(t *testing.T) {
 	})
 	s.Kill()
 	address := strings.TrimPrefix(s.client, "http://")
-	eventually(t, "the outage is noticed", func() error {
+	testkit.Eventually(t, "the outage is noticed", func() error {
 		_, err := source.Lookup(t.Context(), "web", nil)
 		if err == nil || err.Error() != "registry etcd: dial tcp "+address+": connect: connection refused" {
 			return err

@@ -145,7 +145,7 @@ func (s *server) open(change ...func(*etcd.Options)) *etcd.Source {
 func do[T any](t testing.TB, call func(ctx context.Context) (T, error)) T {
 	t.Helper()
 	var answer T
-	eventually(t, "etcd answers", func() (err error) {
+	testkit.Eventually(t, "etcd answers", func() (err error) {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
 		answer, err = call(ctx)
@@ -162,21 +162,6 @@ func put(t testing.TB, c *clientv3.Client, pairs ...string) {
 		ops = append(ops, clientv3.OpPut(pairs[i], pairs[i+1]))
 	}
 	do(t, func(ctx context.Context) (*clientv3.TxnResponse, error) { return c.Txn(ctx).Then(ops...).Commit() })
-}
-
-// eventually waits until check returns no error.
-func eventually(t testing.TB, what string, check func() error) {
-	t.Helper()
-	for end := time.Now().Add(patience); ; {
-		err := check()
-		if err == nil {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatalf("%s: not within %s: %v", what, patience, err)
-		}
-		<-time.After(5 * time.Millisecond)
-	}
 }
 
 // micro returns the key and the value that go-micro writes for a node.

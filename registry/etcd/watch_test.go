@@ -12,6 +12,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/etcd"
 )
@@ -69,7 +70,7 @@ func (v *view) count(kind registry.EventKind) (n int) {
 
 func (v *view) until(what string, ok func() bool) {
 	v.t.Helper()
-	eventually(v.t, what, func() error {
+	testkit.Eventually(v.t, what, func() error {
 		v.mu.Lock()
 		defer v.mu.Unlock()
 		if !ok() {

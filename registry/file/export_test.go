@@ -1,6 +1,13 @@
 package file
 
-import "github.com/edgecache/edgecache/registry"
+import (
+	"time"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+// NeverLook keeps watches from looking at the files without a file event.
+func (s *Source) NeverLook() { s.alive = time.Hour }
 
 // Parse reads one file and returns what it holds as records.
 func Parse(data []byte, format string) ([]*registry.Record, error) {

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/file"
@@ -87,11 +86,9 @@ func TestFilesThatGrowWhenReadAreRefused(t *testing.T) {
 		"keys":     strings.Repeat("? ", 1<<20),
 		"json":     strings.Repeat(`{"a":`, 1<<20),
 	} {
-		began := time.Now()
 		if _, err := file.Parse([]byte(text), file.FormatAuto); err == nil {
 			t.Errorf("%s: no error", name)
 		}
-		t.Logf("%s: %v", name, time.Since(began))
 	}
 }
 

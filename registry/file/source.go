@@ -94,7 +94,8 @@ func (o Options) Validate() error {
 
 // A Source answers lookups from files. It is safe for concurrent use.
 type Source struct {
-	o Options
+	o     Options
+	alive time.Duration // see the constant
 
 	// turn holds a token while a caller reads the files, and protects looked.
 	// It is a channel and not a mutex, so that a waiting caller can give up.
@@ -120,7 +121,7 @@ func New(o Options) (*Source, error) {
 	if err := o.Validate(); err != nil {
 		return nil, err
 	}
-	return &Source{o: o.withDefaults(), turn: make(chan struct{}, 1)}, nil
+	return &Source{o: o.withDefaults(), alive: alive, turn: make(chan struct{}, 1)}, nil
 }
 
 // Can implements registry.Source. Revisions of files are content hashes, so

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/file"
 )
@@ -21,6 +22,7 @@ func nameOnly(err error) bool {
 }
 
 func TestABrokenFileCostsItsOwnServicesAlone(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	write(t, filepath.Join(dir, "a.yaml"), web(1))
 	write(t, filepath.Join(dir, "b.yaml"), named("db"))
@@ -28,13 +30,12 @@ func TestABrokenFileCostsItsOwnServicesAlone(t *testing.T) {
 	p := watch(t, s)
 	p.until(t, "db:80 web:1")
 	replace(t, filepath.Join(dir, "b.yaml"), []byte("services: ["))
-	for end := time.Now().Add(deadline); ; time.Sleep(time.Millisecond) {
-		if _, err := s.Lookup(t.Context(), "db", nil); nameOnly(err) && strings.Contains(err.Error(), "b.yaml") {
-			break
-		} else if time.Now().After(end) {
-			t.Fatalf("db: %v, want a failure of its own that names the file", err)
+	testkit.Eventually(t, "db", func() error {
+		if _, err := s.Lookup(t.Context(), "db", nil); !nameOnly(err) || !strings.Contains(err.Error(), "b.yaml") {
+			return fmt.Errorf("%v, want a failure of its own that names the file", err)
 		}
-	}
+		return nil
+	})
 	replace(t, filepath.Join(dir, "a.yaml"), web(2))
 	p.until(t, "db:80 web:2")
 	if _, err := s.Lookup(t.Context(), "none", nil); !errors.Is(err, registry.ErrNotFound) {
@@ -59,6 +60,7 @@ func TestABrokenFileCostsItsOwnServicesAlone(t *testing.T) {
 }
 
 func TestAMissingPathCostsItsOwnServicesAlone(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	a, b := filepath.Join(dir, "a.yaml"), filepath.Join(dir, "more")
 	write(t, a, web(1))
@@ -84,6 +86,7 @@ func TestAMissingPathCostsItsOwnServicesAlone(t *testing.T) {
 // The file is valid YAML after most of its lines, so a reader may take a part
 // of it for the whole.
 func TestAScriptThatWritesInPlaceTakesNothingAway(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "services.yaml")
 	const services = 12
 	var lines []string
@@ -115,14 +118,11 @@ func TestAScriptThatWritesInPlaceTakesNothingAway(t *testing.T) {
 			}
 		}
 	}
-	for end := time.Now().Add(deadline); !gone(); time.Sleep(10 * time.Millisecond) { // in the end the service must be gone
-		if time.Now().After(end) {
-			t.Fatalf("%s is never believed to be gone", last)
-		}
-	}
+	testkit.Until(t, last+" is believed to be gone", gone)
 }
 
 func TestGroupsAreNamedByLabelOptionOrFile(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	write(t, filepath.Join(dir, "node.yml"), []byte("- targets: ['10.0.0.1:9100']\n  labels: {env: prod}\n- targets: ['10.0.0.2:1']\n  labels: {job: db}\n"))
 	for service, want := range map[string]string{"": "db node", "hosts": "db hosts"} {
@@ -137,6 +137,7 @@ func TestGroupsAreNamedByLabelOptionOrFile(t *testing.T) {
 }
 
 func TestASwappedLinkAboveTheFileIsSeen(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	for i, release := range []string{"v1", "v2"} {
 		if err := os.Mkdir(filepath.Join(dir, release), 0o700); err != nil {
@@ -157,6 +158,7 @@ func TestASwappedLinkAboveTheFileIsSeen(t *testing.T) {
 }
 
 func TestFilesAreFoundByAnyEndingAndDepth(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	if err := os.MkdirAll(filepath.Join(dir, "sub", "sub"), 0o700); err != nil {
 		t.Fatal(err)
@@ -176,6 +178,7 @@ func TestFilesAreFoundByAnyEndingAndDepth(t *testing.T) {
 }
 
 func TestFlawsAloneAreAChange(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	s := source(t, dir)
 	var p *ports
@@ -208,20 +211,15 @@ func TestFlawsAloneAreAChange(t *testing.T) {
 // tells waits until the watch has told so many times of a service.
 func (p *ports) tells(t *testing.T, service string, times int) {
 	t.Helper()
-	for end := time.Now().Add(deadline); ; time.Sleep(time.Millisecond) {
+	testkit.Until(t, fmt.Sprintf("the watch tells %d times of %s", times, service), func() bool {
 		p.mu.Lock()
+		defer p.mu.Unlock()
 		told := 0
 		for _, said := range p.log {
 			if said == service {
 				told++
 			}
 		}
-		p.mu.Unlock()
-		if told >= times {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatalf("the watch told %d times of %s, want %d", told, service, times)
-		}
-	}
+		return told >= times
+	})
 }

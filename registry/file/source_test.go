@@ -14,13 +14,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/file"
 )
-
-// deadline is shorter than the time between two polls, so that a test passes
-// only if file events work.
-const deadline = 8 * time.Second
 
 // source returns a source that never polls, and so depends on file events.
 func source(t *testing.T, paths ...string) *file.Source {
@@ -29,6 +26,7 @@ func source(t *testing.T, paths ...string) *file.Source {
 	if err != nil {
 		t.Fatal(err)
 	}
+	s.NeverLook()
 	return s
 }
 
@@ -87,21 +85,19 @@ func (p *ports) emit(e registry.Event) {
 // until waits until the watch shows "name:port …".
 func (p *ports) until(t *testing.T, want string) {
 	t.Helper()
-	var got string
-	for end := time.Now().Add(deadline); time.Now().Before(end); time.Sleep(time.Millisecond) {
+	testkit.Eventually(t, "the watch", func() error {
 		p.mu.Lock()
+		defer p.mu.Unlock()
 		var all []string
 		for name, port := range p.now {
 			all = append(all, fmt.Sprintf("%s:%d", name, port))
 		}
-		synced := p.synced
-		p.mu.Unlock()
 		slices.Sort(all)
-		if got = strings.Join(all, " "); got == want && synced > 0 {
-			return
+		if got := strings.Join(all, " "); got != want || p.synced == 0 {
+			return fmt.Errorf("it shows %q, want %q; it ended with %v", got, want, p.ends)
 		}
-	}
-	t.Fatalf("the watch shows %q, not %q", got, want)
+		return nil
+	})
 }
 
 func write(t *testing.T, path string, content []byte) {
@@ -112,6 +108,7 @@ func write(t *testing.T, path string, content []byte) {
 }
 
 func TestChangesOfOneFileAreSeenWithoutPolling(t *testing.T) {
+	t.Parallel()
 	for name, change := range map[string]func(testing.TB, string, []byte){
 		"in place":  overwrite,
 		"by rename": replace,
@@ -141,6 +138,7 @@ func TestChangesOfOneFileAreSeenWithoutPolling(t *testing.T) {
 }
 
 func TestFilesComeAndGoInADirectoryAndAGlob(t *testing.T) {
+	t.Parallel()
 	for name, pattern := range map[string]string{"directory": "", "glob": "*.yaml", "glob of directories": "../*/[a-z].yaml"} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
@@ -160,6 +158,7 @@ func TestFilesComeAndGoInADirectoryAndAGlob(t *testing.T) {
 }
 
 func TestLinkToAFileElsewhere(t *testing.T) {
+	t.Parallel()
 	target := filepath.Join(t.TempDir(), "real.yaml")
 	write(t, target, web(1))
 	link := filepath.Join(t.TempDir(), "services.yaml")
@@ -173,6 +172,7 @@ func TestLinkToAFileElsewhere(t *testing.T) {
 }
 
 func TestBadContentEndsTheWatchAndGoodContentIsSeenAtOnce(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "services.yaml")
 	write(t, path, web(1))
 	s := source(t, path)
@@ -185,15 +185,11 @@ func TestBadContentEndsTheWatchAndGoodContentIsSeenAtOnce(t *testing.T) {
 		func() { _ = os.Remove(path) },
 	} {
 		break_()
-		ended := false
-		for end := time.Now().Add(deadline); !ended && time.Now().Before(end); time.Sleep(time.Millisecond) {
+		testkit.Until(t, fmt.Sprintf("round %d: the watch ends", round), func() bool {
 			p.mu.Lock()
-			ended = len(p.ends) == round+1
-			p.mu.Unlock()
-		}
-		if !ended {
-			t.Fatalf("round %d: the watch does not end", round)
-		}
+			defer p.mu.Unlock()
+			return len(p.ends) == round+1
+		})
 		p.until(t, fmt.Sprintf("web:%d", round+1)) // the watch must not show an older state again
 		if _, err := s.Lookup(t.Context(), "web", nil); !isUpstream(err) {
 			t.Fatalf("round %d: lookup: %v", round, err)
@@ -212,6 +208,7 @@ func isUpstream(err error) bool {
 }
 
 func TestASlowWriterIsWaitedFor(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "services.yaml")
 	write(t, path, web(1))
 	p := watch(t, source(t, path))
@@ -244,6 +241,7 @@ func TestASlowWriterIsWaitedFor(t *testing.T) {
 }
 
 func TestANameInTwoFilesIsAnErrorThatNamesBoth(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	write(t, filepath.Join(dir, "a.yaml"), named("größe"))
 	write(t, filepath.Join(dir, "b.json"), []byte(`{"services":[{"name":"größe"}]}`))
@@ -254,6 +252,7 @@ func TestANameInTwoFilesIsAnErrorThatNamesBoth(t *testing.T) {
 }
 
 func TestPrometheusJobsMaySpreadOverFiles(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	write(t, filepath.Join(dir, "a.json"), []byte(`[{"targets":["10.0.0.1:1"],"labels":{"job":"node"}}]`))
 	write(t, filepath.Join(dir, "b.yml"), []byte("- targets: ['10.0.0.2:2']\n  labels: {job: node}\n"))
@@ -264,6 +263,7 @@ func TestPrometheusJobsMaySpreadOverFiles(t *testing.T) {
 }
 
 func TestUnicodeAndSlashedNames(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "dienste.yaml")
 	names := []string{"größe", "サービス", "team/web", "a b", "x:y", "🙂"}
 	var b strings.Builder
@@ -285,6 +285,7 @@ func TestUnicodeAndSlashedNames(t *testing.T) {
 }
 
 func TestWhatIsNoFileIsAnError(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	huge := filepath.Join(dir, "huge.yaml")
 	write(t, huge, nil)
@@ -307,6 +308,7 @@ func TestWhatIsNoFileIsAnError(t *testing.T) {
 }
 
 func TestAWishAloneIsAChange(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "services.yaml")
 	write(t, path, []byte("services: [{name: web, ttl_ms: 1000}]"))
 	s := source(t, path)
@@ -321,6 +323,7 @@ func TestAWishAloneIsAChange(t *testing.T) {
 }
 
 func TestOneErrorIsLoggedOnce(t *testing.T) {
+	t.Parallel()
 	var mu sync.Mutex
 	var log strings.Builder
 	path := filepath.Join(t.TempDir(), "services.yaml")
@@ -353,6 +356,7 @@ type writerFunc func(p []byte) (int, error)
 func (f writerFunc) Write(p []byte) (int, error) { return f(p) }
 
 func TestOptionsNameAllMistakes(t *testing.T) {
+	t.Parallel()
 	_, err := file.New(file.Options{Format: "toml", Poll: -1})
 	if err == nil {
 		t.Fatal("no error")

@@ -74,7 +74,7 @@ func (s *Source) follow(ctx context.Context, wrong func(error), step func(*snaps
 		if err != nil {
 			return err
 		}
-		wait := min(alive, s.o.Poll)
+		wait := min(s.alive, s.o.Poll)
 		if n.blind {
 			wait = min(relook, s.o.Poll)
 		} else if s.blind.Swap(false) {

@@ -1,6 +1,7 @@
 package file
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"sync"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/fsnotify/fsnotify"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -65,11 +67,7 @@ func TestChangesAreWatchedAgainAfterALackOfDescriptors(t *testing.T) {
 	watch.Go(func() { _ = s.Watch(t.Context(), registry.Revision{}, nil, func(registry.Event) {}) })
 	blind := func(want bool) {
 		t.Helper()
-		for end := time.Now().Add(20 * time.Second); s.blind.Load() != want; time.Sleep(time.Millisecond) {
-			if time.Now().After(end) {
-				t.Fatalf("changes are polled: %v, want %v", !want, want)
-			}
-		}
+		testkit.Until(t, fmt.Sprint("changes are polled: ", want), func() bool { return s.blind.Load() == want })
 	}
 	blind(true)
 	if err := restore(); err != nil {

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/httpjson"
 )
@@ -221,7 +222,7 @@ func TestOneFetchServesAllThatBeganBeforeIt(t *testing.T) {
 		for range late {
 			callers.Go(ask)
 		}
-		waitUntil(t, func() bool { return httpjson.Arrived(s) >= late+2 }) // two of the first
+		testkit.Until(t, "the calls arrive", func() bool { return httpjson.Arrived(s) >= late+2 }) // two of the first
 		g.goOn <- status
 		<-g.held
 		g.goOn <- status
@@ -270,7 +271,7 @@ func TestACancelledFetchHarmsNobody(t *testing.T) {
 	<-fetching
 	ask("a")
 	ask("b")
-	waitUntil(t, func() bool { return httpjson.Arrived(s) >= 4 })
+	testkit.Until(t, "the calls arrive", func() bool { return httpjson.Arrived(s) >= 4 })
 	g.goOn <- 200
 	leader := <-fetching // for both
 	cancels[leader]()
@@ -305,13 +306,4 @@ func TestOneWhoWaitsForTheListEndsWithItsContext(t *testing.T) {
 	}
 	g.goOn <- 200
 	first.Wait()
-}
-
-func waitUntil(t *testing.T, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(10 * time.Second); !ok(); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("not within 10 s")
-		}
-	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry/kubernetes/kubernetestest"
 )
 
@@ -40,7 +41,7 @@ func TestAWatchGoesOnFromWhereItWas(t *testing.T) {
 		api.Break(fault)
 		api.Put(kubernetestest.Slices, "shop", "a", slice("web", 80+int(fault), "10.0.0.1"))
 		if fault == kubernetestest.Hang { // the connection stays, and nothing comes over it
-			eventually(t, "end of the silent watch", func() bool { return v.last() != nil })
+			testkit.Until(t, "end of the silent watch", func() bool { return v.last() != nil })
 			fails(t, v.last())
 		}
 		api.Break(kubernetestest.None)
@@ -70,7 +71,7 @@ func TestAClusterThatLostEverythingIsNotBelieved(t *testing.T) {
 	v := view(t, open(t, options(api)))
 	v.has("shop/web", "10.0.0.1:80")
 	api.Restore(kubernetestest.Services, "", nil)
-	eventually(t, "the reason", func() bool { return v.last() != nil })
+	testkit.Until(t, "the reason", func() bool { return v.last() != nil })
 	fails(t, v.last(), "lists no Service any more")
 	v.has("shop/web", "10.0.0.1:80")
 }
@@ -96,7 +97,7 @@ func TestEachFailureOfTheAPIIsToldClearly(t *testing.T) {
 			v := view(t, s)
 			v.has("shop/web", "10.0.0.1:80")
 			api.Fail(kubernetestest.Slices, "", row.failure)
-			eventually(t, "the end of the watch", func() bool { return v.last() != nil })
+			testkit.Until(t, "the end of the watch", func() bool { return v.last() != nil })
 			fails(t, v.last(), row.want...)
 			_, err := lookup(t, s, "shop/none")
 			fails(t, err, row.want...)

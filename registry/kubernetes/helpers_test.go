@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/kubernetes"
 	"github.com/edgecache/edgecache/registry/kubernetes/kubernetestest"
@@ -47,15 +48,6 @@ func lookup(t testing.TB, s registry.Source, name string) (*registry.Record, err
 	ctx, cancel := context.WithTimeout(context.Background(), deadline)
 	defer cancel()
 	return s.Lookup(ctx, name, nil)
-}
-
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(deadline); !ok(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("%s: not within %s", what, deadline)
-		}
-	}
 }
 
 // fails expects an UpstreamError whose text contains all of want.
@@ -216,7 +208,7 @@ func addresses(rec *registry.Record) string {
 // has waits until a service has exactly these addresses.
 func (v *viewer) has(name, want string) {
 	v.t.Helper()
-	eventually(v.t, fmt.Sprintf("%s at %q", name, want), func() bool {
+	testkit.Until(v.t, fmt.Sprintf("%s at %q", name, want), func() bool {
 		v.mu.Lock()
 		defer v.mu.Unlock()
 		got, known := v.shown[name]
@@ -226,7 +218,7 @@ func (v *viewer) has(name, want string) {
 
 func (v *viewer) lacks(name string) {
 	v.t.Helper()
-	eventually(v.t, "absence of "+name, func() bool {
+	testkit.Until(v.t, "absence of "+name, func() bool {
 		v.mu.Lock()
 		defer v.mu.Unlock()
 		_, known := v.shown[name]

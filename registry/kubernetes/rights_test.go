@@ -10,6 +10,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/kubernetes/kubernetestest"
 )
@@ -33,7 +34,7 @@ func TestServicesThatCannotBeReadAreDoneWithout(t *testing.T) {
 			_ = s.WatchList(ctx, func(names []string) { listed <- names })
 		}
 	})
-	eventually(t, "the name in the list", func() bool {
+	testkit.Until(t, "the name in the list", func() bool {
 		select {
 		case names := <-listed:
 			return slices.Equal(names, []string{"shop/web"})

@@ -11,6 +11,7 @@ import (
 
 	"github.com/goccy/go-yaml"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/kubernetes"
 	"github.com/edgecache/edgecache/registry/kubernetes/kubernetestest"
@@ -132,12 +133,12 @@ func TestAKilledStoreOfARealClusterIsNoticed(t *testing.T) {
 	v := view(t, source)
 	v.has(s.name+"/web", "10.0.0.1:80")
 	s.cluster.KillStore()
-	eventually(t, "the end of the watch", func() bool { return v.last() != nil })
+	testkit.Until(t, "the end of the watch", func() bool { return v.last() != nil })
 	fails(t, v.last())
 	t.Log(v.last())
 	v.has(s.name+"/web", "10.0.0.1:80")
 	s.must(s.cluster.StartStore())
-	eventually(t, "a change", func() bool {
+	testkit.Until(t, "a change", func() bool {
 		return s.cluster.Put(kubernetestest.Slices, s.name, "web-0", slice("web", 81, "10.0.0.1")) == nil
 	})
 	v.has(s.name+"/web", "10.0.0.1:81")

@@ -2,29 +2,16 @@ package mcp_test
 
 import (
 	"context"
-	"errors"
+	"fmt"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/mcp"
 	"github.com/edgecache/edgecache/registry/mcp/mcptest"
 )
-
-// eventually waits until check returns "".
-func eventually(t testing.TB, what string, check func() string) {
-	t.Helper()
-	for end := time.Now().Add(30 * time.Second); ; time.Sleep(2 * time.Millisecond) {
-		wrong := check()
-		if wrong == "" {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatalf("%s: %s", what, wrong)
-		}
-	}
-}
 
 // start returns a registry in memory with some servers, which ends with the
 // test.
@@ -111,13 +98,13 @@ func (f *follower) record(name string) *registry.Record {
 
 func (f *follower) untilSynced(t testing.TB) {
 	t.Helper()
-	eventually(t, "the watch is in step", func() string {
+	testkit.Eventually(t, "the watch is in step", func() error {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		if f.synced > 0 {
-			return ""
+			return nil
 		}
-		return "not yet; the last error: " + errors.Join(f.err, errors.New("end")).Error()
+		return fmt.Errorf("not yet; the last error: %v", f.err)
 	})
 }
 

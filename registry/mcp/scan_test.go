@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/mcp"
 	"github.com/edgecache/edgecache/registry/mcp/mcptest"
@@ -39,14 +40,14 @@ func TestNamesAreServedDuringTheFirstScan(t *testing.T) {
 	s.SetFault(secondPages(func(w http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
 	source := open(t, s.URL(), "", func(o *mcp.Options) { o.Interval = time.Hour })
 	follow(t, source)
-	eventually(t, "the first page", func() string {
+	testkit.Eventually(t, "the first page", func() error {
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		defer cancel()
 		names, err := source.List(ctx)
 		if len(names) == 100 && errors.Is(err, registry.ErrIncomplete) {
-			return ""
+			return nil
 		}
-		return fmt.Sprint(len(names), " names, ", err)
+		return fmt.Errorf("%d names, %v", len(names), err)
 	})
 	for _, name := range []string{"a.b/server-0001", "a.b/server-0149"} {
 		if rec, err := source.Lookup(t.Context(), name, nil); err != nil || rec.Latest() != "1.0.0" {
@@ -165,11 +166,11 @@ func TestServersThatVanishTogetherAreDoubted(t *testing.T) {
 	if f.record("a.b/server-0000") == nil {
 		t.Error("a single scan that lacks 150 servers removes them")
 	}
-	eventually(t, "a second scan", func() string {
+	testkit.Eventually(t, "a second scan", func() error {
 		if names, err := source.List(t.Context()); len(names) != 1 || f.record("a.b/server-0000") != nil {
-			return fmt.Sprint(len(names), " names, ", err)
+			return fmt.Errorf("%d names, %v", len(names), err)
 		}
-		return ""
+		return nil
 	})
 }
 

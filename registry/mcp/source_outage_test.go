@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/mcp"
 	"github.com/edgecache/edgecache/registry/mcp/mcptest"
@@ -77,12 +78,12 @@ func TestANodeServesTheWholeCopyDuringAnOutage(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.Put(mcptest.Entry{Name: "a.b/server-0140", Version: "2.0.0"})
-	eventually(t, "the registry is back", func() string {
+	testkit.Eventually(t, "the registry is back", func() error {
 		a, err := look(t, c, "a.b/server-0140")
 		if err == nil && !a.Stale && a.Record.Latest() == "2.0.0" {
-			return ""
+			return nil
 		}
-		return fmt.Sprintf("stale %t, %v", a.Stale, err)
+		return fmt.Errorf("stale %t, %v", a.Stale, err)
 	})
 }
 

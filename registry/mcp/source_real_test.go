@@ -3,9 +3,11 @@ package mcp_test
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/mcp/mcptest"
 )
@@ -64,10 +66,10 @@ func TestTheRealRegistryIsMirrored(t *testing.T) {
 // the same as the record.
 func seen(t *testing.T, f *follower, name, want string) {
 	t.Helper()
-	eventually(t, name, func() string {
+	testkit.Eventually(t, name, func() error {
 		rec := f.record(name)
 		if rec == nil {
-			return "no record"
+			return errors.New("no record")
 		}
 		got := ""
 		for i, v := range rec.Versions {
@@ -84,8 +86,8 @@ func seen(t *testing.T, f *follower, name, want string) {
 			}
 		}
 		if got == want {
-			return ""
+			return nil
 		}
-		return got + "; want " + want
+		return fmt.Errorf("%s; want %s", got, want)
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/mcp"
 	"github.com/edgecache/edgecache/registry/mcp/mcptest"
@@ -17,11 +18,11 @@ import (
 // listAll lists the names until the list is whole.
 func listAll(t *testing.T, source *mcp.Source, want int) {
 	t.Helper()
-	eventually(t, "a whole list", func() string {
+	testkit.Eventually(t, "a whole list", func() error {
 		if names, err := source.List(t.Context()); err != nil || len(names) != want {
-			return fmt.Sprint(len(names), " names, ", err)
+			return fmt.Errorf("%d names, %v", len(names), err)
 		}
-		return ""
+		return nil
 	})
 }
 
@@ -91,11 +92,11 @@ func TestAScanEndsAlthoughTheRegistryFailsForOneServer(t *testing.T) {
 		next.ServeHTTP(w, r)
 	})
 	s.Remove("a.b/broken")
-	eventually(t, "another scan confirms that the server is gone", func() string {
+	testkit.Eventually(t, "another scan confirms that the server is gone", func() error {
 		if f.record("a.b/broken") != nil {
-			return "it is still there"
+			return errors.New("it is still there")
 		}
-		return ""
+		return nil
 	})
 }
 

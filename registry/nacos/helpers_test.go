@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/nacos"
 )
@@ -43,15 +44,6 @@ func fails(t testing.TB, err error, want ...string) {
 	for _, text := range want {
 		if !strings.Contains(err.Error(), text) {
 			t.Errorf("got %q, want %q in it", err, text)
-		}
-	}
-}
-
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(deadline); !ok(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("%s: not within %s", what, deadline)
 		}
 	}
 }
@@ -113,7 +105,7 @@ func (v *viewer) see(e registry.Event) {
 // has waits until the name has instances with exactly these ports.
 func (v *viewer) has(name string, ports ...uint16) {
 	v.t.Helper()
-	eventually(v.t, fmt.Sprintf("%s with the ports %d", name, ports), func() bool {
+	testkit.Until(v.t, fmt.Sprintf("%s with the ports %d", name, ports), func() bool {
 		v.mu.Lock()
 		defer v.mu.Unlock()
 		seen, exists := v.ports[name]

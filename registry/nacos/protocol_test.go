@@ -3,6 +3,7 @@ package nacos_test
 import (
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry/nacos/nacostest"
 )
 
@@ -22,7 +23,7 @@ func TestPollsEndWhenTheServersSpeakGRPC(t *testing.T) {
 		t.Errorf("got %d connections over gRPC, want none before the next attempt", n)
 	}
 	s.RetryRPC()
-	eventually(t, "a subscription", func() bool { return server.Subscriptions() == 1 })
+	testkit.Until(t, "a subscription", func() bool { return server.Subscriptions() == 1 })
 	server.Put(inGroup("web"), at(82))
 	v.has("web", 82)
 }

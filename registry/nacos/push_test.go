@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/nacos"
 	"github.com/edgecache/edgecache/registry/nacos/nacostest"
@@ -25,7 +26,7 @@ func TestAThousandServicesShareOneConnection(t *testing.T) {
 	for i := range services {
 		views[i] = view(t, s, fmt.Sprint("svc-", i))
 	}
-	eventually(t, "all subscriptions", func() bool { return server.Subscriptions() == services })
+	testkit.Until(t, "all subscriptions", func() bool { return server.Subscriptions() == services })
 	if n := server.Connections(); n != 1 {
 		t.Errorf("got %d connections, want 1", n)
 	}

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/nacos"
 	"github.com/edgecache/edgecache/registry/registrytest"
@@ -77,7 +78,7 @@ func (g *realGroup) remove(service string) {
 	g.put(service)
 	delete(g.addrs, service)
 	form := url.Values{"groupName": {g.name}, "serviceName": {service}}
-	eventually(g.t, "removal of "+service, func() bool {
+	testkit.Until(g.t, "removal of "+service, func() bool {
 		_, err := g.server.send(http.MethodDelete, "/v3/admin/ns/service", form)
 		return err == nil
 	})
@@ -165,7 +166,7 @@ func TestKilledRealNacosIsFollowedAgain(t *testing.T) {
 	v := view(t, s, "web", "cart")
 	v.has("web", 80)
 	g.server.kill()
-	eventually(t, "a failed lookup", func() bool {
+	testkit.Until(t, "a failed lookup", func() bool {
 		_, err := lookup(t, s, "web")
 		if err != nil {
 			fails(t, err)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/feed"
 	"github.com/edgecache/edgecache/registry/redis"
@@ -47,7 +48,7 @@ func newNode(t testing.TB, src *redis.Source) *node {
 
 func (n *node) follows() {
 	n.t.Helper()
-	eventually(n.t, "the node follows the changes", func() bool { return n.follower.Status().State == "following" })
+	testkit.Until(n.t, "the node follows the changes", func() bool { return n.follower.Status().State == "following" })
 }
 
 // get returns the value of a key, "" if there is none, or the error.
@@ -69,7 +70,7 @@ func (n *node) until(name, want string) registry.Answer {
 	n.t.Helper()
 	var got string
 	var a registry.Answer
-	eventually(n.t, name+" is "+want, func() bool {
+	testkit.Until(n.t, name+" is "+want, func() bool {
 		got, a = n.get(name)
 		return got == want
 	})
@@ -104,7 +105,7 @@ func TestNothingIsMissedWhileTheConnectionIsLost(t *testing.T) {
 	s.do("SET a 1")
 	n.until("a", "1")
 	s.kill()
-	eventually(t, "the feed is lost", func() bool { return n.follower.Status().State == "down" })
+	testkit.Until(t, "the feed is lost", func() bool { return n.follower.Status().State == "down" })
 	s.start()
 	s.do("SET a 2")
 	n.follows()
@@ -165,7 +166,7 @@ func record(t testing.TB, src *redis.Source) *recorder {
 		}
 	})
 	t.Cleanup(func() { cancel(); following.Wait() })
-	eventually(t, "the source follows", func() bool { _, lost := r.names(); return lost == 1 })
+	testkit.Until(t, "the source follows", func() bool { _, lost := r.names(); return lost == 1 })
 	return r
 }
 
@@ -176,7 +177,7 @@ func TestOnlyKeysThatCanBeNamesAreReported(t *testing.T) {
 		s.do("SET", key, "1")
 	}
 	var names []string
-	eventually(t, "the last key is reported", func() bool { names, _ = r.names(); return slices.Contains(names, "user:last") })
+	testkit.Until(t, "the last key is reported", func() bool { names, _ = r.names(); return slices.Contains(names, "user:last") })
 	if want := []string{"team:1", "user:admin:1", "user:last"}; !slices.Equal(names, want) {
 		t.Errorf("reported %q, want %q", names, want)
 	}
@@ -189,7 +190,7 @@ func TestChangesThatComeTogetherAreOneBatch(t *testing.T) {
 	s := start(t)
 	r := record(t, s.open(nil))
 	s.do("MSET a 1 b 1 c 1")
-	eventually(t, "all are reported", func() bool { names, _ := r.names(); return len(names) == 3 })
+	testkit.Until(t, "all are reported", func() bool { names, _ := r.names(); return len(names) == 3 })
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if n := len(r.batches); n != 2 {

@@ -109,15 +109,6 @@ func (s *server) says(command, text string) bool {
 	return strings.Contains(answer, text)
 }
 
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(deadline); !ok(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("%s: not within %v", what, deadline)
-		}
-	}
-}
-
 // open returns a source for the server. change may be nil.
 func (s *server) open(change func(o *redis.Options)) *redis.Source {
 	s.t.Helper()

@@ -38,15 +38,15 @@ func startCluster(t *testing.T, path string) (masters []*server, replica *server
 	}
 	masters, replica = masters[:3], masters[3]
 	id := masters[0].do("CLUSTER MYID")
-	eventually(t, "the replica knows its master", func() bool { return replica.says("CLUSTER NODES", id) })
+	testkit.Until(t, "the replica knows its master", func() bool { return replica.says("CLUSTER NODES", id) })
 	replica.do("CLUSTER REPLICATE " + id)
 	for _, s := range append(masters, replica) {
-		eventually(t, "the cluster is complete", func() bool {
+		testkit.Until(t, "the cluster is complete", func() bool {
 			nodes := s.do("CLUSTER NODES")
 			return strings.Contains(s.do("CLUSTER INFO"), "cluster_state:ok") && strings.Count(nodes, "connected") == 4 && strings.Contains(nodes, "slave "+id)
 		})
 	}
-	eventually(t, "the replica follows", func() bool { return replica.says("INFO replication", "master_link_status:up") })
+	testkit.Until(t, "the replica follows", func() bool { return replica.says("INFO replication", "master_link_status:up") })
 	return masters, replica
 }
 
@@ -79,7 +79,7 @@ func TestACluster(t *testing.T) {
 				}
 			}
 			masters[0].kill() // its replica takes over
-			eventually(t, "the replica is the master", func() bool { return replica.says("INFO replication", "role:master") })
+			testkit.Until(t, "the replica is the master", func() bool { return replica.says("INFO replication", "role:master") })
 			for i, key := range keys {
 				if text, _ := n.get(key); text != "2" {
 					t.Errorf("%s of master %d is %q during the failover", key, i, text)
@@ -91,7 +91,7 @@ func TestACluster(t *testing.T) {
 			replica.do("DEL", keys[0])
 			n.until(keys[0], "")
 			masters[1].kill() // nobody takes over, and the others go on
-			eventually(t, "the loss is noticed", func() bool { return n.follower.Status().State == "down" })
+			testkit.Until(t, "the loss is noticed", func() bool { return n.follower.Status().State == "down" })
 			n.follows()
 			n.get(keys[2])
 			masters[2].do("SET", keys[2], "3")
@@ -110,7 +110,7 @@ func TestSentinels(t *testing.T) {
 	host, port, _ := net.SplitHostPort(master.address)
 	replica := prepare(t, path, "--replicaof", host+" "+port)
 	replica.start()
-	eventually(t, "the replica follows", func() bool { return replica.says("INFO replication", "master_link_status:up") })
+	testkit.Until(t, "the replica follows", func() bool { return replica.says("INFO replication", "master_link_status:up") })
 	var sentinels []*server
 	var addresses registry.Strings
 	for range 3 {
@@ -121,7 +121,7 @@ func TestSentinels(t *testing.T) {
 		sentinels, addresses = append(sentinels, s), append(addresses, s.address)
 	}
 	for _, s := range sentinels {
-		eventually(t, "the sentinels know each other", func() bool { return s.says("INFO sentinel", "slaves=1,sentinels=3") })
+		testkit.Until(t, "the sentinels know each other", func() bool { return s.says("INFO sentinel", "slaves=1,sentinels=3") })
 	}
 	for _, at := range []registry.Strings{addresses, addresses[:1]} {
 		if _, err := lookup(t, master.open(func(o *redis.Options) { o.Address = at }), "a", nil); err == nil || !strings.Contains(err.Error(), "set sentinel.master") {
@@ -134,9 +134,9 @@ func TestSentinels(t *testing.T) {
 	n := newNode(t, master.open(func(o *redis.Options) { asUser(o); o.Prefix, o.Address, o.Sentinel.Master = nil, addresses, "users" }))
 	master.do("SET a 1")
 	n.until("a", "1")
-	eventually(t, "the replica has the key", func() bool { return replica.do("GET a") == "1" })
+	testkit.Until(t, "the replica has the key", func() bool { return replica.do("GET a") == "1" })
 	master.kill()
-	eventually(t, "the replica is the master", func() bool { return replica.says("INFO replication", "role:master") })
+	testkit.Until(t, "the replica is the master", func() bool { return replica.says("INFO replication", "role:master") })
 	if text, _ := n.get("a"); text != "1" {
 		t.Errorf("got %q during the failover", text)
 	}

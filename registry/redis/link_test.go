@@ -88,7 +88,7 @@ func TestAPasswordCanBeRenewed(t *testing.T) {
 	}
 	s.do("ACL SETUSER edgecache resetpass >second")
 	s.do("CLIENT KILL USER edgecache")
-	eventually(t, "the old password is refused", func() bool {
+	testkit.Until(t, "the old password is refused", func() bool {
 		_, err := lookup(t, src, "k", nil)
 		if err != nil && strings.Contains(err.Error(), "first") {
 			t.Fatalf("the error has the password: %v", err)
@@ -103,7 +103,7 @@ func TestAPasswordCanBeRenewed(t *testing.T) {
 	if err := follow(t, follower); err != nil {
 		t.Errorf("the follower with the new password: %v", err)
 	}
-	eventually(t, "the new password is read", func() bool {
+	testkit.Until(t, "the new password is read", func() bool {
 		_, err := lookup(t, src, "k", nil)
 		return err == nil
 	})
@@ -116,14 +116,14 @@ func TestAReplicaThatIsCutOffSaysHowOldItsAnswerIs(t *testing.T) {
 	host, port, _ := strings.Cut(master.address, ":")
 	replica := start(t, "--replicaof", host+" "+port)
 	src := replica.open(nil)
-	eventually(t, "the replica has the data", func() bool {
+	testkit.Until(t, "the replica has the data", func() bool {
 		_, err := lookup(t, src, "k", nil)
 		return err == nil
 	})
 	master.kill()
 	ctx, cancel := context.WithTimeout(context.Background(), deadline)
 	defer cancel()
-	eventually(t, "the answer is old", func() bool {
+	testkit.Until(t, "the answer is old", func() bool {
 		call, age := registry.Aging(ctx)
 		rec, err := src.Lookup(call, "k", nil)
 		return err == nil && string(rec.Document) == "v" && age() >= time.Second

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/redis"
 )
@@ -53,14 +54,14 @@ func TestAServerThatLostItsDataTakesNothingFromTheNodes(t *testing.T) {
 		n.until(name, "old")
 	}
 	s.killEmpty()
-	eventually(t, "the feed is lost", func() bool { return n.follower.Status().State == "down" })
+	testkit.Until(t, "the feed is lost", func() bool { return n.follower.Status().State == "down" })
 	s.start()
 	n.follows()
 	if text, a := n.get("a"); text != "old" || !a.Stale {
 		t.Errorf("got %q, stale %v; want the old value, as stale", text, a.Stale)
 	}
 	s.do("SET b new") // the data is restored
-	eventually(t, "the restored value is there, and fresh", func() bool {
+	testkit.Until(t, "the restored value is there, and fresh", func() bool {
 		text, a := n.get("b")
 		return text == "new" && !a.Stale
 	})
@@ -85,7 +86,7 @@ func TestAServerThatIsLoadingIsAnOutage(t *testing.T) {
 	loading := make(chan error, 1)
 	other := s.another()
 	go func() { loading <- other("DEBUG", "RELOAD") }()
-	eventually(t, "the server says that it is loading", func() bool {
+	testkit.Until(t, "the server says that it is loading", func() bool {
 		_, err := lookup(t, src, "a", nil)
 		if errors.Is(err, registry.ErrNotFound) {
 			t.Fatal("a key is gone because the server is loading")

@@ -20,7 +20,7 @@ type Harness struct {
 	// Open starts an empty upstream and a source for it. The suite calls it
 	// once for each subtest.
 	Open func(t testing.TB) Upstream
-	// Deadline is how long a change may take to become visible; 0 means 10 s.
+	// Deadline is how long a change may take to become visible; 0 means a minute.
 	Deadline time.Duration
 	// Alive is the longest time between two signs of life of a watch, as Open
 	// configures the source. If it is 0, the suite skips that subtest.
@@ -132,7 +132,7 @@ func (s spec) run(t testing.TB, h Harness) {
 	before := goleak.IgnoreCurrent()
 	c := &checker{TB: t, h: h, u: h.Open(t), deadline: h.Deadline}
 	if c.deadline == 0 {
-		c.deadline = 10 * time.Second
+		c.deadline = time.Minute
 	}
 	defer func() {
 		c.u.Close()

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 	"github.com/edgecache/edgecache/registry/tools"
@@ -54,19 +55,6 @@ func local(url string) func(*tools.Options) {
 	return func(o *tools.Options) { o.Allow = registry.Strings{strings.TrimSuffix(url, "/mcp") + " 127.0.0.0/8"} }
 }
 
-// eventually waits until f returns the wanted text.
-func eventually(t testing.TB, want string, f func() string) {
-	t.Helper()
-	last := ""
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); {
-		if last = f(); last == want {
-			return
-		}
-		<-time.After(5 * time.Millisecond)
-	}
-	t.Fatalf("%q, want %q", last, want)
-}
-
 // held returns the tools of a server that are in memory.
 func held(t testing.TB, c *cache.Cache, name string) string {
 	a, err := c.Lookup(context.Background(), &registry.Query{Registry: "tools", Name: name, MaxAge: -1, OnlyCached: true})
@@ -76,6 +64,17 @@ func held(t testing.TB, c *cache.Cache, name string) string {
 	return names(read(t, a.Record))
 }
 
+// holds waits until the tools of a server that are in memory are the wanted ones.
+func holds(t testing.TB, c *cache.Cache, name, want string) {
+	t.Helper()
+	testkit.Eventually(t, name, func() error {
+		if got := held(t, c, name); got != want {
+			return fmt.Errorf("%q, want %q", got, want)
+		}
+		return nil
+	})
+}
+
 func TestServersOfARegistryAreAskedWithoutALookup(t *testing.T) {
 	url := serve(t, answer(map[string]string{"server/discover": discovered, "tools/list": `{"tools":[{"name":"a"}]}`}))
 	servers := registrytest.NewFake("mcp")
@@ -83,17 +82,17 @@ func TestServersOfARegistryAreAskedWithoutALookup(t *testing.T) {
 	servers.Put("io.github.x/local")
 	servers.Put("com.example/other", remote("streamable-http", url))
 	c := node(t, servers, func(o *tools.Options) { local(url)(o); o.Services = []string{"io.github.x/*"} })
-	eventually(t, "a", func() string { return held(t, c, "io.github.x/first") })
+	holds(t, c, "io.github.x/first", "a")
 
 	servers.Put("io.github.x/second", remote("streamable-http", url))
-	eventually(t, "a", func() string { return held(t, c, "io.github.x/second") })
+	holds(t, c, "io.github.x/second", "a")
 	list, err := c.Names(t.Context(), &registry.NamesQuery{Kind: registry.KindTools, Limit: 10})
 	if err != nil || !list.Complete || fmt.Sprint(list.Rows) != "[{io.github.x/first tools tools} {io.github.x/second tools tools}]" {
 		t.Errorf("%v %v", list, err)
 	}
 
 	servers.Remove("io.github.x/first")
-	eventually(t, "not found", func() string { return held(t, c, "io.github.x/first") })
+	holds(t, c, "io.github.x/first", "not found")
 }
 
 func TestRegistryCannotLeadToPrivateAddresses(t *testing.T) {
@@ -124,7 +123,7 @@ func TestServerOfTheOperatorReplacesThatOfTheRegistry(t *testing.T) {
 	servers := registrytest.NewFake("mcp")
 	servers.Put("w", remote("streamable-http", serve(t, http.NotFoundHandler())))
 	c := node(t, servers, func(o *tools.Options) { o.Servers = []tools.Server{{Name: "w", URL: url}} })
-	eventually(t, "a", func() string { return held(t, c, "w") })
+	holds(t, c, "w", "a")
 }
 
 func TestToolsStayWhileTheirServerIsDown(t *testing.T) {
@@ -144,7 +143,7 @@ func TestToolsStayWhileTheirServerIsDown(t *testing.T) {
 	servers := registrytest.NewFake("mcp")
 	servers.Put("w", remote("streamable-http", url))
 	c := node(t, servers, local(url))
-	eventually(t, "a", func() string { return held(t, c, "w") })
+	holds(t, c, "w", "a")
 	mu <- struct{}{}
 	down = true
 	<-mu
@@ -176,14 +175,13 @@ func TestAServerThatMovesIsFollowed(t *testing.T) {
 		local(before)(o)
 		o.Allow = append(o.Allow, strings.TrimSuffix(after, "/mcp")+" 127.0.0.0/8")
 	})
-	at := func() string {
-		a, err := c.Lookup(t.Context(), &registry.Query{Registry: "tools", Name: "w", MaxAge: 0, Timeout: 5 * time.Second})
-		if err != nil {
-			return err.Error()
-		}
-		return a.Record.Instances[0].Main().URL
+	awaitAt := func(url string) {
+		testkit.Until(t, "the server is at "+url, func() bool {
+			a, err := c.Lookup(t.Context(), &registry.Query{Registry: "tools", Name: "w", MaxAge: 0, Timeout: 5 * time.Second})
+			return err == nil && a.Record.Instances[0].Main().URL == url
+		})
 	}
-	eventually(t, before, at)
+	awaitAt(before)
 	servers.Put("w", remote("streamable-http", after))
-	eventually(t, after, at)
+	awaitAt(after)
 }

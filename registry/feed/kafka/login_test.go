@@ -2,23 +2,16 @@ package kafka_test
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
-	"crypto/x509"
-	"encoding/pem"
-	"math/big"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/feed/kafka"
 	"github.com/edgecache/edgecache/registry/feed/kafka/kafkatest"
@@ -34,28 +27,10 @@ func writeTemp(t *testing.T, name, text string) string {
 	return path
 }
 
-// authority returns a certificate for the loopback that signs itself, and its
-// PEM file.
-func authority(t *testing.T) (tls.Certificate, string) {
-	t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	template := &x509.Certificate{SerialNumber: big.NewInt(1), NotAfter: time.Now().Add(time.Hour), IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
-		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageDigitalSignature}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key},
-		writeTemp(t, "ca.pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})))
-}
-
 func TestLoginsOverTLS(t *testing.T) {
 	t.Parallel()
-	certificate, ca := authority(t)
-	b, err := kafkatest.InMemory(t.TempDir(), kfake.TLS(&tls.Config{Certificates: []tls.Certificate{certificate}}), kfake.SeedTopics(1, "users"), kfake.EnableSASL(),
+	ca := testkit.NewAuthority(t, "broker")
+	b, err := kafkatest.InMemory(t.TempDir(), kfake.TLS(&tls.Config{Certificates: []tls.Certificate{ca.TLS}}), kfake.SeedTopics(1, "users"), kfake.EnableSASL(),
 		kfake.Superuser("PLAIN", "reader", "pass"), kfake.Superuser("SCRAM-SHA-256", "reader-256", "pass"), kfake.Superuser("SCRAM-SHA-512", "reader-512", "pass"))
 	if err != nil {
 		t.Fatal(err)
@@ -74,7 +49,7 @@ func TestLoginsOverTLS(t *testing.T) {
 		{"none", kafka.Options{}, "is SASL missing?"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			c.o.Topic, c.o.Name, c.o.TLS.CA = registry.Strings{"users"}, c.name, ca
+			c.o.Topic, c.o.Name, c.o.TLS.CA = registry.Strings{"users"}, c.name, ca.CertFile
 			r := follow(t, b, c.o)
 			if c.want == "" {
 				r.lives(t)
