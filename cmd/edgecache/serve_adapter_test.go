@@ -258,7 +258,7 @@ func TestCheckReadsAuthoritiesOfAdapters(t *testing.T) {
 	}
 	for _, want := range []string{
 		":2:53: registries[0].tls.ca: ", "text.pem holds no PEM certificate", ":3:53: registries[1].tls.ca: ", "no such file or directory",
-		"registries[1].tls.cert: unknown key; known here: ca", `registries[2].allow[1]: "http://0x7f.1:80": an address in its usual form, which is 127.0.0.1, expected`,
+		"registries[1].tls.key: missing; tls.cert needs its key", `registries[2].allow[1]: "http://0x7f.1:80": an address in its usual form, which is 127.0.0.1, expected`,
 	} {
 		if !strings.Contains(errs.String(), want) {
 			t.Errorf("%s\ndoes not have %s", errs.String(), want)
