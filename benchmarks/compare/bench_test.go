@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -168,6 +169,7 @@ func TestOriginCanGoAwayAndComeBack(t *testing.T) {
 }
 
 func TestProcessesEndWithTheBench(t *testing.T) {
+	t.Parallel()
 	if _, err := exec.LookPath("taskset"); err != nil {
 		t.Skip("no taskset here: install util-linux")
 	}
@@ -202,16 +204,7 @@ func TestProcessesEndWithTheBench(t *testing.T) {
 		fields := strings.Fields(string(text))
 		return len(fields) > 2 && fields[2] != "Z" && fields[2] != "X"
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-	defer cancel()
-	if err := poll(ctx, func() error {
-		if syscall.Kill(group, 0) == nil || running() {
-			return errors.New("still running")
-		}
-		return nil
-	}); err != nil {
-		t.Errorf("process %d and its child %s: %v", group, child, err)
-	}
+	testkit.Until(t, "the process and its child end", func() bool { return syscall.Kill(group, 0) != nil && !running() })
 }
 
 func TestBareHandlerRepeatsAnAnswer(t *testing.T) {
@@ -233,9 +226,7 @@ func TestBareHandlerRepeatsAnAnswer(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- serveBare(ctx, []string{path}) }()
-	limited, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-	defer cancel()
-	err = poll(limited, func() error {
+	testkit.Eventually(t, "the handler answers", func() error {
 		body, header, err := get("http://127.0.0.1:" + ports[0] + "/")
 		if _, refused := errors.AsType[*net.OpError](err); refused {
 			return err
@@ -246,7 +237,7 @@ func TestBareHandlerRepeatsAnAnswer(t *testing.T) {
 		return nil
 	})
 	stop()
-	if err := errors.Join(err, <-ended); err != nil {
+	if err := <-ended; err != nil {
 		t.Error(err)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -28,6 +29,7 @@ func testCluster(t *testing.T, count, records int) cluster {
 }
 
 func TestMembersOfOneProcessConfirm(t *testing.T) {
+	t.Parallel()
 	c := testCluster(t, 3, 0)
 	for i := range 5 {
 		if err := c.tell(t.Context(), i); err != nil {
@@ -49,6 +51,7 @@ func TestMembersOfOneProcessConfirm(t *testing.T) {
 }
 
 func TestHealingIsMeasuredUntilAllHaveTheSame(t *testing.T) {
+	t.Parallel()
 	c := testCluster(t, 3, 0)
 	const count = 50
 	took, err := c.heal(t.Context(), count)
@@ -77,6 +80,7 @@ func TestHealingIsMeasuredUntilAllHaveTheSame(t *testing.T) {
 }
 
 func TestWhatIsMissedIsPulledOrStoodFor(t *testing.T) {
+	t.Parallel()
 	c := testCluster(t, 3, 200)
 	r, err := c.miss(t.Context(), 60)
 	if err != nil || r.All || r.Pulled != 60 || r.Synced > r.Took {
@@ -89,6 +93,7 @@ func TestWhatIsMissedIsPulledOrStoodFor(t *testing.T) {
 }
 
 func TestStockNodesForwardWhatTheyHear(t *testing.T) {
+	t.Parallel()
 	s, err := openStock(t.Context(), 4)
 	if err != nil {
 		t.Fatal(err)
@@ -124,7 +129,9 @@ func TestStockNodesForwardWhatTheyHear(t *testing.T) {
 	<-m.all
 }
 
-func TestOneCallDoesNotWaitForAnother(t *testing.T) {
+func TestOneCallDoesNotWaitForAnother(t *testing.T) { synctest.Test(t, oneCallDoesNotWaitForAnother) }
+
+func oneCallDoesNotWaitForAnother(t *testing.T) {
 	const count = 4
 	all := make(chan struct{})
 	r, err := tell(t.Context(), count, func(ctx context.Context, i int) error {

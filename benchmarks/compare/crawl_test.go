@@ -7,11 +7,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/valyala/fasthttp"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -70,20 +72,22 @@ func TestAQuickOriginSaysTheSame(t *testing.T) {
 }
 
 func TestASlowFileSystemDelaysFiles(t *testing.T) {
-	const delay = 20 * time.Millisecond
-	fs := slowFS(delay)
-	began := time.Now()
-	f, err := fs.Create(filepath.Join(t.TempDir(), "file"), vfs.WriteCategoryUnspecified)
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, err = f.Write([]byte("text"))
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		t.Fatal(err)
-	}
-	if took := time.Since(began); took < 3*delay {
-		t.Errorf("create, write and fsync took %s, each %s", took, delay)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		const delay = 20 * time.Millisecond
+		fs := slowFS(delay)
+		began := time.Now()
+		f, err := fs.Create(filepath.Join(t.TempDir(), "file"), vfs.WriteCategoryUnspecified)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = f.Write([]byte("text"))
+		if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
+			t.Fatal(err)
+		}
+		if took := time.Since(began); took < 3*delay {
+			t.Errorf("create, write and fsync took %s, each %s", took, delay)
+		}
+	})
 }
 
 func TestABuiltNodeWritesWhatComesToDisk(t *testing.T) {
@@ -105,13 +109,7 @@ func TestABuiltNodeWritesWhatComesToDisk(t *testing.T) {
 	if err != nil || !a.Hit || string(a.Record.Document) != document || len(a.Record.Instances) != 6 {
 		t.Fatalf("%+v, %v", a, err)
 	}
-	limit := time.Now().Add(10 * time.Second)
-	for c.store.Status().Entries == 0 {
-		if time.Now().After(limit) {
-			t.Fatal("nothing reached the store")
-		}
-		pause(t.Context(), time.Millisecond)
-	}
+	testkit.Until(t, "the entry reaches the store", func() bool { return c.store.Status().Entries > 0 })
 	before := time.Now()
 	if err := c.Invalidate(t.Context(), &registry.Invalidation{Mode: registry.ModeHard, Selectors: []registry.Selector{{All: true}}}); err != nil {
 		t.Fatal(err)

@@ -72,7 +72,7 @@ func (f *fed) load(ctx context.Context) (sample, error) {
 // get them.
 func (f *fed) note(r result) (result, error) {
 	came, disk := median(f.rates), median(f.disk)
-	r.note = fmt.Sprintf("%.0f entries a second came as a feed brings them, %.0f were on disk at the end of a round", came, disk)
+	r.note = fmt.Sprintf("%.0f entries a second came by Cache.Upsert, %.0f were on disk at the end of a round", came, disk)
 	if came < 0.9*newEntries || disk < 0.8*newEntries {
 		return r, errors.New(r.note)
 	}

@@ -23,6 +23,9 @@ const (
 	dnsQueries   = dnsName + " A\n" + dnsName + " SRV\n"
 )
 
+// dnsUnderWay is how many queries the load has sent and not had answered.
+const dnsUnderWay = "100"
+
 // A dnsServer is a way to start a server. It returns the port.
 type dnsServer struct {
 	name  string
@@ -35,7 +38,7 @@ func dnsPeers() []dnsServer {
 
 // dnsRate compares how many queries a second the servers answer.
 func dnsRate(ctx context.Context, b *bench) (result, error) {
-	return b.dnsVersus(ctx, func(s sample) float64 { return s.rate }, "-q", "100")
+	return b.dnsVersus(ctx, func(s sample) float64 { return s.rate }, "-q", dnsUnderWay)
 }
 
 // dnsP99 compares the 99th percentiles of their times, at a rate that each of them

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 )
 
 // A figure is one number that a run measures.
@@ -42,8 +41,7 @@ func missing(what, how string) error { return fmt.Errorf("%s is %w: %s", what, e
 type outcome struct {
 	figure
 	result
-	err  error
-	took time.Duration
+	err error
 }
 
 func (o *outcome) failed() bool { return o.err != nil && !errors.Is(o.err, errMissing) }

@@ -16,7 +16,7 @@ var extismZone []byte
 
 // BenchmarkCalls is a call of the zone filter over 20 instances, by language and
 // by how its CPU is bounded, and what Extism's Go SDK takes for the same job in
-// C. docs/reference/benchmarks.md has the results.
+// C.
 func BenchmarkCalls(b *testing.B) {
 	program, err := filepath.Abs("../../bin/edgecache")
 	if err != nil {

@@ -51,19 +51,24 @@ func hitFasthttp(ctx context.Context, b *bench) (result, error) {
 	return b.versus(ctx, b.lookup("edgecache", url), contender{"bare fasthttp", b.wrk(bare)})
 }
 
-// hitDocument compares hits of the document with hits of a peer. It starts the
-// peer after the node has shown that it serves the origin's bytes.
+// documentURL returns where a node has shown that it serves the origin's bytes.
+func (b *bench) documentURL(ctx context.Context) (string, error) {
+	n, err := b.plain(ctx)
+	if err != nil {
+		return "", err
+	}
+	url := n.service(name) + "?view=document"
+	return url, serves(url)()
+}
+
+// hitDocument compares hits of the document with hits of a peer.
 func hitDocument(ctx context.Context, b *bench, peer func(*origin) (contender, error)) (result, error) {
 	o, err := b.origin()
 	if err != nil {
 		return result{}, err
 	}
-	n, err := b.plain(ctx)
+	url, err := b.documentURL(ctx)
 	if err != nil {
-		return result{}, err
-	}
-	url := n.service(name) + "?view=document"
-	if err := serves(url)(); err != nil {
 		return result{}, err
 	}
 	theirs, err := peer(o)

@@ -191,8 +191,8 @@ var parsed = func() *registry.Record {
 	return rec
 }()
 
-// A feeder puts new entries into a cache at a given rate, as a feed of changes
-// would.
+// A feeder puts new entries into a cache at a given rate. It calls Upsert, which
+// no node does, so that the cost of a fetch does not hide that of the disk.
 type feeder struct {
 	cache durable
 	rate  atomic.Int64 // a second; 0: none

@@ -1,13 +1,14 @@
 // Command compare measures edgecache against the programs that do a part of
 // what it does, on this machine, and prints one line per figure:
 //
-//	RATIO name value    the figure; docs/reference/benchmarks.md says what each compares
+//	RATIO name value    the figure; figure.go says what each compares
 //	SKIP name why       a peer is missing
 //	FAIL name why       it could not be measured; the exit code is then 1
 //
 // Each figure comes from rounds in which both sides run in turn, the servers
 // on one core and the load on another. A run of at least nine rounds of all
-// figures is written to benchmarks/results/<date>.md.
+// figures is written to benchmarks/results/<date>.md. With -page, the run
+// rewrites the figures of the manual. benchmarks/README.md has the methods.
 package main
 
 import (
@@ -18,6 +19,7 @@ import (
 	"os"
 	"os/signal"
 	"path"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -31,6 +33,8 @@ const (
 
 type options struct {
 	only     string
+	page     bool
+	against  string
 	rounds   int
 	duration time.Duration
 	entries  int
@@ -47,22 +51,44 @@ func main() {
 			exit(child(ctx, os.Args[2:]))
 		}
 	}
-	var o options
-	flag.StringVar(&o.only, "only", "", "figures to measure, by name or pattern (hit/*), with commas")
-	flag.IntVar(&o.rounds, "rounds", fullRounds, "rounds per figure")
-	flag.DurationVar(&o.duration, "duration", 3*time.Second, "of each side of a round")
-	flag.IntVar(&o.entries, "entries", fullEntries, "of the figures restart and bytes-per-entry, and in proportion of missed; fewer for a quick look")
-	flag.DurationVar(&o.limit, "limit", 40*time.Minute, "of the whole run")
-	flag.StringVar(&o.program, "edgecache", "../bin/edgecache", "the program to measure")
-	flag.StringVar(&o.results, "results", "results", "directory of the results of full runs")
-	flag.Parse()
-	if o.rounds < 1 || o.duration <= 0 || o.entries < 1 || flag.NArg() > 0 {
-		fmt.Fprintln(os.Stderr, "compare: at least one round and entry, a positive duration and no arguments expected")
+	o, err := parseOptions(flag.CommandLine, os.Args[1:])
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "compare:", err)
 		os.Exit(2)
 	}
 	ctx, cancel := context.WithTimeout(ctx, o.limit)
 	defer cancel()
 	exit(run(ctx, o))
+}
+
+func parseOptions(flags *flag.FlagSet, args []string) (o options, err error) {
+	flags.StringVar(&o.only, "only", "", "figures to measure, by name or pattern (hit/*), with commas")
+	flags.BoolVar(&o.page, "page", false, fmt.Sprintf("measure the figures of %s, by default in %d rounds of %s, and write its tables and its chart", pagePath, pageRounds, pageDuration))
+	flags.StringVar(&o.against, "against", "", "another build of edgecache to compare hits and DNS answers with")
+	flags.IntVar(&o.rounds, "rounds", fullRounds, "rounds per figure")
+	flags.DurationVar(&o.duration, "duration", 3*time.Second, "of each side of a round")
+	flags.IntVar(&o.entries, "entries", fullEntries, "of the figures restart and bytes-per-entry, and in proportion of missed; fewer for a quick look")
+	flags.DurationVar(&o.limit, "limit", 40*time.Minute, "of the whole run")
+	flags.StringVar(&o.program, "edgecache", "../bin/edgecache", "the program to measure")
+	flags.StringVar(&o.results, "results", "results", "directory of the results of full runs")
+	if err := flags.Parse(args); err != nil {
+		return o, err
+	}
+	given := map[string]bool{}
+	flags.Visit(func(f *flag.Flag) { given[f.Name] = true })
+	if o.page && !given["rounds"] {
+		o.rounds = pageRounds
+	}
+	if o.page && !given["duration"] {
+		o.duration = pageDuration
+	}
+	switch {
+	case o.rounds < 1 || o.duration <= 0 || o.entries < 1 || flags.NArg() > 0:
+		return o, errors.New("at least one round and entry, a positive duration and no arguments expected")
+	case o.page && (o.only != "" || o.against != ""):
+		return o, errors.New("-page measures all figures of the page in one run; leave out -only and -against")
+	}
+	return o, nil
 }
 
 // children are the subcommands that compare runs as child processes, by their
@@ -84,10 +110,21 @@ func exit(err error) {
 	os.Exit(0)
 }
 
-// run measures the chosen figures, prints them, and writes a report of a full
-// run.
+// run measures the chosen figures and prints them. Then it writes the page, or
+// the report of a full run.
 func run(ctx context.Context, o options) (err error) {
-	chosen, err := choose(figures(), o.only)
+	all := figures()
+	var p *page
+	switch {
+	case o.against != "":
+		all = againstFigures()
+	case o.page:
+		if p, err = openPage(pagePath, o.entries); err != nil {
+			return err
+		}
+		o.only = p.names()
+	}
+	chosen, err := choose(all, o.only)
 	if err != nil {
 		return err
 	}
@@ -96,33 +133,42 @@ func run(ctx context.Context, o options) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, b.close()) }()
-	var outcomes []outcome
-	failed := 0
-	for _, f := range chosen {
-		began := time.Now()
-		fmt.Fprintf(os.Stderr, "%s: %s\n", f.name, f.what)
-		r, err := f.measure(ctx, b)
-		if ctx.Err() != nil {
-			return fmt.Errorf("%s: %w", f.name, context.Cause(ctx))
-		}
-		out := outcome{figure: f, result: r, err: err, took: time.Since(began)}
-		if out.failed() {
-			failed++
-		}
-		fmt.Println(out.line())
-		outcomes = append(outcomes, out)
+	outcomes, err := b.measure(ctx, chosen)
+	if err != nil {
+		return err
 	}
-	if o.only == "" && o.rounds >= fullRounds && o.entries >= fullEntries {
+	if o.page {
+		return p.write(time.Now().Format(time.DateOnly), setting(b), outcomes)
+	}
+	if o.only == "" && o.against == "" && o.rounds >= fullRounds && o.entries >= fullEntries {
 		path, err := writeReport(b, outcomes)
 		if err != nil {
 			return err
 		}
-		fmt.Fprintln(os.Stderr, "written to", path)
+		b.progress("written to %s", path)
 	}
-	if failed > 0 {
-		return fmt.Errorf("%d of %d figures could not be measured", failed, len(chosen))
+	if failed := slices.DeleteFunc(outcomes, func(o outcome) bool { return !o.failed() }); len(failed) > 0 {
+		return fmt.Errorf("%d of %d figures could not be measured", len(failed), len(chosen))
 	}
 	return nil
+}
+
+// measure prints the outcome of each figure as soon as it has it.
+func (b *bench) measure(ctx context.Context, chosen []figure) ([]outcome, error) {
+	var outcomes []outcome
+	for _, f := range chosen {
+		began := time.Now()
+		b.progress("%s: %s", f.name, f.what)
+		r, err := f.measure(ctx, b)
+		if ctx.Err() != nil {
+			return nil, fmt.Errorf("%s: %w", f.name, context.Cause(ctx))
+		}
+		b.progress("  took %s", time.Since(began).Round(time.Second))
+		out := outcome{figure: f, result: r, err: err}
+		fmt.Println(out.line())
+		outcomes = append(outcomes, out)
+	}
+	return outcomes, nil
 }
 
 // choose returns the figures that match a list of names and patterns, in the

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"strings"
 	"time"
@@ -77,17 +78,29 @@ func setting(b *bench) []string {
 	kernel, _ := os.ReadFile("/proc/sys/kernel/osrelease") // only Linux has the file; without it the version stays empty
 	commit := firstLine(ctx, "git", "describe", "--tags", "--always", "--dirty")
 	lines := []string{
-		fmt.Sprintf("machine: %s, %d cores, %s, Linux %s", processor(), runtime.NumCPU(), memory(), strings.TrimSpace(string(kernel))),
+		fmt.Sprintf("machine: %s, %d cores, %s, Linux %s", processor(), runtime.NumCPU(), memory(), versionNumber.Find(kernel)),
 		fmt.Sprintf("edgecache: commit %s, %s", commit, runtime.Version()),
 		fmt.Sprintf("method: %d rounds of %s a side, in turn; servers on core %d, load on core %d, clusters on both; %d connections; the ratio is taken within each round",
 			b.rounds, b.duration, b.cores.server, b.cores.load, connections),
 	}
+	return append(lines, "peers: "+peerVersions(ctx))
+}
+
+var versionNumber = regexp.MustCompile(`\d+(\.\d+)+`)
+
+// peerVersions lists the peers and load generators that are installed.
+func peerVersions(ctx context.Context) string {
 	var peers []string
 	consul, _ := testkit.Find("consul", "usr/bin/consul") // a peer that is missing prints no version
-	for _, p := range [][]string{{"nginx", "-v"}, {"varnishd", "-V"}, {"redis-server", "--version"}, {"wrk", "-v"}, {consul, "version"}} {
-		if line := firstLine(ctx, p[0], p[1:]...); line != "" {
-			peers = append(peers, strings.TrimPrefix(line, "nginx version: "))
+	etcd, _ := testkit.Find("etcd", "usr/bin/etcd")
+	for _, p := range [][3]string{
+		{"nginx", "nginx", "-v"}, {"Varnish", "varnishd", "-V"}, {"Redis", "redis-server", "--version"},
+		{"Consul", consul, "version"}, {"etcd", etcd, "--version"},
+		{"unbound", "unbound", "-V"}, {"dnsmasq", "dnsmasq", "--version"}, {"CoreDNS", "coredns", "-version"}, {"wrk", "wrk", "-v"},
+	} {
+		if version := versionNumber.FindString(firstLine(ctx, p[1], p[2])); version != "" {
+			peers = append(peers, p[0]+" "+version)
 		}
 	}
-	return append(lines, "peers: "+strings.Join(peers, "; "))
+	return strings.Join(peers, ", ")
 }

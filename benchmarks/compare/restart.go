@@ -16,7 +16,8 @@ import (
 type restarted struct {
 	seconds []float64 // from exec to the first 200
 	before  footing   // the first process, with all entries in memory
-	after   footing   // the last process, once all entries were looked up
+	node    *node     // killed
+	config  string
 }
 
 // A footing is the memory of a process, in bytes.
@@ -38,9 +39,17 @@ func restartMemory(ctx context.Context, b *bench) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
+	if _, err := b.exec(ctx, f.node, f.config, "/v1/services/"+crawlName(0)); err != nil {
+		return result{}, err
+	}
+	err = b.crawl(ctx, f.node, "read back")
+	after, footingErr := f.node.footing()
+	if err := errors.Join(err, footingErr, f.node.stop()); err != nil {
+		return result{}, err
+	}
 	r := result{note: fmt.Sprintf("resident: %.0f MiB before the kill, %.0f after the restart; live heap: %.0f and %.0f MiB",
-		f.before.resident/(1<<20), f.after.resident/(1<<20), f.before.heap/(1<<20), f.after.heap/(1<<20))}
-	r.summarise([]float64{f.after.resident / f.before.resident})
+		f.before.resident/(1<<20), after.resident/(1<<20), f.before.heap/(1<<20), after.heap/(1<<20))}
+	r.summarise([]float64{after.resident / f.before.resident})
 	b.progress("  %s", r.note)
 	return r, nil
 }
@@ -87,11 +96,8 @@ func (b *bench) restarts(ctx context.Context) (restarted, error) {
 			f.seconds = append(f.seconds, took.Seconds())
 			b.progress("  %d/%d first answer after %s", round+1, b.rounds, took.Round(time.Millisecond))
 		}
-		if err := b.crawl(ctx, n, "read back"); err != nil {
-			return f, err
-		}
-		f.after, err = n.footing()
-		return f, errors.Join(err, n.stop())
+		f.node, f.config = n, config
+		return f, n.kill()
 	})
 }
 
