@@ -4,7 +4,8 @@
 // A filter is a program that a client wrote, so three limits hold for it:
 //
 //   - [Parse] refuses a long text, and reads each byte only a few times.
-//   - Parse also refuses a regular expression that compiles to too many steps.
+//   - Parse also refuses regular expressions that take long to compile, or compile
+//     to too many steps.
 //   - Whoever evaluates the tree counts the work on the request's [Meter], which
 //     ends it when the time is over or the client has left.
 //

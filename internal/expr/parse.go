@@ -26,10 +26,8 @@ func Parse(text, example string) (grammar.Expression, error) {
 	if err != nil {
 		return nil, fmt.Errorf("byte %d: %w, as in %s", p.at+1, err, example)
 	}
-	for _, m := range p.patterns {
-		if m.Value.Converted, err = compilePattern(m.Value.Raw); err != nil {
-			return nil, errorAt(text, m.Selector, err)
-		}
+	if err := compilePatterns(text, p.patterns); err != nil {
+		return nil, err
 	}
 	return e, nil
 }

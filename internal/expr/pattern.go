@@ -1,10 +1,12 @@
 package expr
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"regexp"
 	"regexp/syntax"
+	"strconv"
 	"unicode/utf8"
 
 	"github.com/hashicorp/go-bexpr/grammar"
@@ -21,6 +23,12 @@ const (
 	// maxQuick is up to how many steps package regexp has quicker ways to match a
 	// text than one character after the other.
 	maxQuick = 500
+	// maxFolded limits the characters in the ranges of all patterns of a filter that
+	// ignore case. Package regexp looks up the cases of each character when it
+	// compiles, which no meter can interrupt. This many take about 50 ms.
+	maxFolded = 1 << 19
+	// lastCased is above all characters that have another case.
+	lastCased = 0x1ffff
 )
 
 // A pattern is a regular expression with its number of steps, from which the
@@ -28,6 +36,41 @@ const (
 type pattern struct {
 	*regexp.Regexp
 	steps int
+}
+
+// compilePatterns compiles the values of some comparisons in the filter text.
+func compilePatterns(text string, all []*grammar.MatchExpression) (err error) {
+	folded := 0
+	for _, m := range all {
+		if folded += foldedRunes(m.Value.Raw); folded > maxFolded {
+			return errorAt(text, m.Selector, errors.New(`too many wide ranges of characters ignore case; use a class such as \pL, or leave out (?i)`))
+		}
+		if m.Value.Converted, err = compilePattern(m.Value.Raw); err != nil {
+			return errorAt(text, m.Selector, err)
+		}
+	}
+	return nil
+}
+
+var (
+	ignoresCase = regexp.MustCompile(`\(\?[msU]*i`)
+	rangeEnd    = regexp.MustCompile(`-(?:\\x\{([[:xdigit:]]+)\}|([^[:ascii:]]))`)
+)
+
+// foldedRunes returns a bound on the characters in the wide ranges of a pattern that
+// ignores case. It reads the text, because parsing is the work to be limited.
+func foldedRunes(pattern string) (count int) {
+	if !ignoresCase.MatchString(pattern) {
+		return 0
+	}
+	for _, end := range rangeEnd.FindAllStringSubmatch(pattern, -1) {
+		last, _ := strconv.ParseInt(end[1], 16, 32) // 0 if the end is not an escape
+		if end[2] != "" {
+			last = int64([]rune(end[2])[0])
+		}
+		count += int(min(last, lastCased))
+	}
+	return count
 }
 
 // compilePattern compiles a regular expression. It refuses an expensive one
