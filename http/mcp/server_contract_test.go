@@ -2,6 +2,7 @@ package mcp_test
 
 import (
 	"errors"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -55,9 +56,9 @@ func TestContract(t *testing.T) {
 }
 
 // TestTheOfficialDescriptionHolds checks answers against the official description
-// of the API.
+// of the API, which scripts/install-mcp-registry takes from the registry's module.
 func TestTheOfficialDescriptionHolds(t *testing.T) {
-	spec, err := apitest.Load("testdata/official/openapi.yaml")
+	spec, err := apitest.Load(filepath.Join(registrytest.Installed(t, "mcp-registry"), "openapi.yaml"))
 	if err != nil {
 		t.Fatal(err)
 	}
