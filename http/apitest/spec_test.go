@@ -20,6 +20,10 @@ func TestCheckFindsWhatIsNotDeclared(t *testing.T) {
 		}
 		return h
 	}
+	s, err := apitest.Load("../../docs/openapi.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
 	const ready = `{"ready":true,"degraded":[]}`
 	for name, c := range map[string]struct {
 		x    apitest.Exchange
@@ -42,10 +46,6 @@ func TestCheckFindsWhatIsNotDeclared(t *testing.T) {
 		"a field of a body":  {apitest.Exchange{Method: "POST", Target: "/v1/invalidate", Status: 200, Header: header(), RequestBody: []byte(`{"x":1}`)}, "field x"},
 		"a body's own value": {apitest.Exchange{Method: "POST", Target: "/v1/invalidate", Status: 200, Header: header(), RequestBody: []byte(`{"mode":"x"}`)}, "x is none of"},
 	} {
-		s, err := apitest.Load("../../docs/openapi.yaml")
-		if err != nil {
-			t.Fatal(err)
-		}
 		got := errors.Join(s.Check(c.x)...)
 		if c.want == "" && got != nil || c.want != "" && (got == nil || !strings.Contains(got.Error(), c.want)) {
 			t.Errorf("%s: %v, want an error with %q", name, got, c.want)

@@ -19,6 +19,7 @@ import (
 	"github.com/edgecache/edgecache/http/consul"
 	"github.com/edgecache/edgecache/http/face"
 	"github.com/edgecache/edgecache/http/face/facetest"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -137,19 +138,31 @@ func TestWhatDoesNotGoThrough(t *testing.T) {
 	}
 }
 
+// An impatient call notes how long a face wants to wait, and waits for a moment only.
+type impatient struct {
+	face.Call
+	wanted *atomic.Int64
+}
+
+func (c impatient) Await(to registry.Subscribe, wait time.Duration, look func() (bool, error)) error {
+	c.wanted.Store(int64(wait))
+	return c.Call.Await(to, time.Millisecond, look)
+}
+
 // TestWhoFollowsAKeyWaits asks for keys as fabio does, which sends the index of the last
 // answer, and takes a missing key for a valid answer.
 func TestWhoFollowsAKeyWaits(t *testing.T) {
-	n := through(t, nil, nil)
-	const wait = 50 * time.Millisecond
-	for _, row := range []struct {
-		parameters string
-		least      time.Duration
-	}{{"recurse=", 0}, {"recurse=&consistent=&index=1&wait=50ms", wait}, {"index=532&wait=50ms", wait}} {
-		began := time.Now()
-		r := n.Get(t, "/v1/kv/fabio/config?"+row.parameters)
-		if took := time.Since(began); r.Status != 404 || r.Header.Get("X-Consul-Index") != "1" || took < row.least {
-			t.Errorf("%s: %d %v after %v", row.parameters, r.Status, r.Header, took)
+	var waited atomic.Int64
+	f := consul.New(consul.Defaults())
+	rest := f.Rest.Serve
+	f.Rest.Serve = func(c face.Call) error { return rest(impatient{c, &waited}) }
+	n := facetest.Serve(t, []face.Face{f}, nil)
+	for parameters, least := range map[string]time.Duration{
+		"recurse=": 0, "recurse=&consistent=&index=1&wait=1m": time.Minute, "index=532&wait=1m": time.Second,
+	} {
+		r := n.Get(t, "/v1/kv/fabio/config?"+parameters)
+		if wait := time.Duration(waited.Swap(0)); r.Status != 404 || r.Header.Get("X-Consul-Index") != "1" || wait < least || wait > 2*least {
+			t.Errorf("%s: %d %v with a wait of %v", parameters, r.Status, r.Header, wait)
 		}
 	}
 	if status, said := send(t, n, "GET /v1/kv/a?index=x", ""); status != 400 {
@@ -212,6 +225,7 @@ func TestAPortsOwnTokenDoesNotGoThrough(t *testing.T) {
 }
 
 func TestAnAnswerGoesThroughPieceByPiece(t *testing.T) {
+	t.Parallel()
 	more, ended := make(chan bool), make(chan bool)
 	n := through(t, func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.WriteString(w, "first")
@@ -235,7 +249,7 @@ func TestAnAnswerGoesThroughPieceByPiece(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, _ = fmt.Fprintf(conn, "GET /v1/agent/monitor HTTP/%s\r\nHost: localhost\r\n\r\n", version)
-		_ = conn.SetReadDeadline(time.Now().Add(30 * time.Second))
+		_ = conn.SetReadDeadline(time.Now().Add(testkit.Patience))
 		got := ""
 		read := func(until string) {
 			for buf := make([]byte, 1000); !strings.Contains(got, until); {

@@ -6,13 +6,13 @@ import (
 	"io"
 	"net/http"
 	"testing"
-	"time"
 
 	"github.com/edgecache/edgecache/cache"
 	httpd "github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/http/consul"
 	"github.com/edgecache/edgecache/http/face"
 	"github.com/edgecache/edgecache/http/face/facetest"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	upstream "github.com/edgecache/edgecache/registry/consul"
 	"github.com/edgecache/edgecache/registry/consul/consultest"
@@ -25,7 +25,7 @@ func faces() []face.Face {
 // before starts a node in front of a Consul.
 func before(t testing.TB, address string) *facetest.Node {
 	t.Helper()
-	source, err := upstream.New(upstream.Options{Name: "consul", Address: registry.Strings{address}, Documents: true, Timeout: 5 * time.Second})
+	source, err := upstream.New(upstream.Options{Name: "consul", Address: registry.Strings{address}, Documents: true, Timeout: testkit.Patience})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,7 +37,7 @@ func before(t testing.TB, address string) *facetest.Node {
 // get returns the status, the headers and the decoded body at a URL.
 func get(t testing.TB, url string) (int, http.Header, any) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {

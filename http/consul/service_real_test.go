@@ -44,6 +44,7 @@ var filters = []string{
 // TestFiftyServicesOfARealConsul compares each field of the answers of a real
 // Consul and of a node in front of it.
 func TestFiftyServicesOfARealConsul(t *testing.T) {
+	t.Parallel()
 	real := testkit.StartConsul(t).URL()
 	for i := range 50 {
 		name, node := fmt.Sprintf("svc-%02d", i), fmt.Sprintf("node-%d", i%7)

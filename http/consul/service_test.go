@@ -15,6 +15,7 @@ import (
 	"github.com/edgecache/edgecache/cache"
 	httpd "github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/http/face/facetest"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/consul/consultest"
 )
@@ -97,10 +98,10 @@ func TestABlockingQueryReturnsWithTheChange(t *testing.T) {
 		index := header.Get("X-Consul-Index")
 		done := make(chan string, 1)
 		go func() {
-			_, header, body := get(t, n.URL+path+"wait=60s&index="+index)
+			_, header, body := get(t, n.URL+path+"wait=5m&index="+index)
 			done <- fmt.Sprint(header.Get("X-Consul-Index") != index, strings.Contains(fmt.Sprint(body), path))
 		}()
-		for end := time.After(20 * time.Second); ; {
+		for end := time.After(testkit.Patience); ; {
 			s.Put(consultest.Instance{ID: "web-3", Name: "web", Address: "10.0.0.3", Port: 80, Tags: []string{fmt.Sprint(time.Now().UnixNano())}})
 			select {
 			case got := <-done:

@@ -13,6 +13,7 @@ import (
 	"github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/http/face"
 	"github.com/edgecache/edgecache/http/mcp"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 	"github.com/edgecache/edgecache/registry/serverjson"
@@ -65,17 +66,8 @@ func start(t testing.TB, change func(*cache.Options, *http.Options, *http.Deps),
 			t.Error(err)
 		}
 	})
-	eventually(t, "the node is ready", func() bool { ready, _ := c.Ready(); return ready })
+	testkit.Until(t, "the node is ready", func() bool { ready, _ := c.Ready(); return ready })
 	return n
-}
-
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !ok(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("after 10 s still not: %s", what)
-		}
-	}
 }
 
 type reply struct {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/mcp"
 	"github.com/edgecache/edgecache/registry/mcp/mcptest"
@@ -53,7 +54,7 @@ func TestTheOfficialRegistryAnswersTheSame(t *testing.T) {
 	real.SetStatus(gone, "1.0.0", "deleted")
 	real.Publish("half", "1.0.0")
 	real.SetStatus(real.Publish("half", "1.1.0"), "1.1.0", "deleted")
-	eventually(t, "the node has all changes", func() bool {
+	testkit.Until(t, "the node has all changes", func() bool {
 		return reflect.DeepEqual(n.all(t, "&include_deleted=true"), theirs.all(t, "&include_deleted=true"))
 	})
 

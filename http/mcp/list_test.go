@@ -9,6 +9,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -109,7 +110,7 @@ func TestACursorOutlivesItsRow(t *testing.T) {
 		t.Fatalf("the first page has %s", rows)
 	}
 	f.Remove("io.x/alpha")
-	eventually(t, "the server is gone", func() bool { return n.get(t, "/v0.1/servers/io.x%2Falpha/versions").status == 404 })
+	testkit.Until(t, "the server is gone", func() bool { return n.get(t, "/v0.1/servers/io.x%2Falpha/versions").status == 404 })
 	other := start(t, nil, catalogue(t))
 	if rows, _ = n.rows(t, "/v0.1/servers?cursor="+next); rows != "io.x/beta@1.0.0" {
 		t.Errorf("after the row is gone, the next page has %s", rows)

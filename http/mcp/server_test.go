@@ -8,6 +8,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -78,7 +79,7 @@ func TestAnOutageLeavesStaleEntriesThatSayIt(t *testing.T) {
 	fresh := entry("io.x/srv", "1.0.0", "active", 1, true)
 	for _, path := range []string{"/v0.1/servers/io.x%2Fsrv/versions/latest", "/v0.1/servers/io.x%2Fsrv/versions", "/v0.1/servers", "/v0.1/servers?search=srv"} {
 		var r reply
-		eventually(t, path+" is stale", func() bool {
+		testkit.Until(t, path+" is stale", func() bool {
 			r = n.get(t, path, "Cache-Control: no-cache")
 			return strings.Contains(r.body, `"_meta": {"io.github.edgecache/cache":{"stale":true,"confirmedAt":"20`)
 		})
