@@ -2,13 +2,13 @@ package mcp_test
 
 import (
 	"errors"
-	"path/filepath"
 	"testing"
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/http/apitest"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
@@ -58,7 +58,8 @@ func TestContract(t *testing.T) {
 // TestTheOfficialDescriptionHolds checks answers against the official description
 // of the API, which scripts/install-mcp-registry takes from the registry's module.
 func TestTheOfficialDescriptionHolds(t *testing.T) {
-	spec, err := apitest.Load(filepath.Join(registrytest.Installed(t, "mcp-registry"), "openapi.yaml"))
+	testkit.Slow(t, "mcp-registry")
+	spec, err := apitest.Load(testkit.Installed(t, "mcp-registry", "openapi.yaml"))
 	if err != nil {
 		t.Fatal(err)
 	}
