@@ -88,7 +88,7 @@ func (n *node) says(what string) {
 	n.awaits("it says "+what, "/readyz", func(a *answer) bool { return strings.Contains(string(a.body), what) })
 }
 
-// The steps are those that docs/operate/cluster.md gives for a leaked key.
+// The steps are those that docs/operate/security.md gives for a leaked key.
 func TestALeakedKeyIsChangedAndWhoCameWithItStaysOut(t *testing.T) {
 	t.Parallel()
 	all, ports := sealedCluster(t, 4)

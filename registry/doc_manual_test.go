@@ -20,7 +20,7 @@ var (
 
 func TestDocumentsNameWhatIsThere(t *testing.T) {
 	sources, tests := sourcesAndTests(t)
-	for _, document := range []string{"ARCHITECTURE.md", "CONTRIBUTING.md", "README.md", "RATIONALE.md", "docs/operate/reliability.md"} {
+	for _, document := range []string{"ARCHITECTURE.md", "CONTRIBUTING.md", "README.md", "RATIONALE.md", "TESTING.md"} {
 		b, err := os.ReadFile(filepath.Join("..", document))
 		if err != nil {
 			t.Fatal(err)

@@ -105,7 +105,7 @@ func (p *patient) lookAtDisk(_ context.Context, n *doctor.Notes) {
 		return
 	}
 	if p.running != nil && p.running.Store != nil && p.running.Store.State != "ok" {
-		n.Wrong("see what happens when a disk fails, in docs/operate/reliability.md", "the running node calls its disk %s: %s", p.running.Store.State, p.running.Store.Error)
+		n.Wrong("see what happens when a disk fails, in docs/operate/troubleshooting.md", "the running node calls its disk %s: %s", p.running.Store.State, p.running.Store.Error)
 	}
 	at, _, err := node.ExistingDir(dir)
 	if err != nil {

@@ -59,23 +59,22 @@ func TestTheManualHasEveryCommandAndFlag(t *testing.T) {
 	clients := clientCommands(g)
 
 	var namedCommands, namedFlags []string
-	for _, page := range []string{"reference/api.md", "reference/configuration.md"} {
-		for _, row := range testkit.ManualRows(t, page, commandTable) {
-			for _, span := range testkit.CodeSpans(row[0]) {
-				namedCommands = append(namedCommands, withoutArguments(span))
+	const page = "reference/cli.md"
+	for _, row := range testkit.ManualRows(t, page, commandTable) {
+		for _, span := range testkit.CodeSpans(row[0]) {
+			namedCommands = append(namedCommands, withoutArguments(span))
+		}
+	}
+	for _, row := range testkit.ManualRows(t, page, flagTable) {
+		of := testkit.CodeSpans(row[1])
+		if row[1] == allClients {
+			for _, c := range clients {
+				of = append(of, c.Name())
 			}
 		}
-		for _, row := range testkit.ManualRows(t, page, flagTable) {
-			of := testkit.CodeSpans(row[1])
-			if row[1] == allClients {
-				for _, c := range clients {
-					of = append(of, c.Name())
-				}
-			}
-			for _, flag := range testkit.CodeSpans(row[0]) {
-				for _, command := range of {
-					namedFlags = append(namedFlags, command+" "+flag)
-				}
+		for _, flag := range testkit.CodeSpans(row[0]) {
+			for _, command := range of {
+				namedFlags = append(namedFlags, command+" "+flag)
 			}
 		}
 	}

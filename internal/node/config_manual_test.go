@@ -8,13 +8,12 @@ import (
 
 	httpd "github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/internal/testkit"
-	"github.com/edgecache/edgecache/plugins/filter"
 	"github.com/edgecache/edgecache/strictyaml"
 )
 
 // TestTheManualHasEveryKeyWithItsDefault compares the tables of keys in the
-// manual with the configuration. The keys of the types of registries are in
-// docs/connect/registries.md, and those of the types of feeds in docs/connect/feeds.md.
+// manual with the configuration. Registries, feeds and filters have their tables
+// on their own pages, and a test of their own.
 func TestTheManualHasEveryKeyWithItsDefault(t *testing.T) {
 	program := map[string]string{}
 	add := func(path string, v reflect.Value) {
@@ -23,15 +22,10 @@ func TestTheManualHasEveryKeyWithItsDefault(t *testing.T) {
 			t.Fatal(err)
 		}
 		program[path] = strings.Trim(strings.ReplaceAll(value, `"`, ""), "[]{}")
-		if v.Kind() == reflect.String { // without quotes, because ask contains braces
-			program[path] = value
-		}
 	}
 	entry := func(list string, fields []strictyaml.Field) {
 		for _, f := range fields {
-			if f.Value.Kind() != reflect.Pointer { // otherwise, it is also a key of the section cache
-				add(list+"[]."+f.Key, f.Value)
-			}
+			add(list+"[]."+f.Key, f.Value)
 		}
 	}
 	for _, l := range Defaults().leaves() {
@@ -41,12 +35,6 @@ func TestTheManualHasEveryKeyWithItsDefault(t *testing.T) {
 	}
 	entry("tokens", strictyaml.Fields(reflect.ValueOf(&httpd.Token{}).Elem()))
 	entry("roles", strictyaml.Fields(reflect.ValueOf(&httpd.Role{}).Elem()))
-	filters := filter.Defaults()
-	entry("filters", strictyaml.Fields(reflect.ValueOf(&filters).Elem()))
-	feed := defaultFeed("")
-	entry("feeds", feed.fields())
-	registry := defaultRegistry("", registryType{options: func() any { return nil }}, "")
-	entry("registries", registry.fields())
 
 	manual := map[string]string{}
 	for _, row := range testkit.ManualRows(t, "reference/configuration.md", "| key | default | meaning |") {
