@@ -6,11 +6,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"go.uber.org/goleak"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -34,7 +36,7 @@ func gathered(t *testing.T, s *Store, n int, call func(i int) error) {
 			}
 		})
 	}
-	poll(t, "all calls are queued", func() bool { return s.Stats().Queued == n })
+	testkit.Until(t, "all calls are queued", func() bool { return s.Stats().Queued == n })
 	close(release)
 	wg.Wait()
 	if after := s.Stats(); after.Commits-before.Commits > 2 {
@@ -43,6 +45,7 @@ func gathered(t *testing.T, s *Store, n int, call func(i int) error) {
 }
 
 func TestInvalidationsShareOneSync(t *testing.T) {
+	t.Parallel()
 	s := mustOpen(t, memOptions(vfs.NewMem()))
 	before := s.Stats().Syncs
 	gathered(t, s, 50, func(i int) error {
@@ -60,13 +63,14 @@ func TestInvalidationsShareOneSync(t *testing.T) {
 }
 
 func TestAnOpAloneReadsWhatItChanges(t *testing.T) {
+	t.Parallel()
 	s := mustOpen(t, memOptions(vfs.NewMem()))
 	release, held := make(chan struct{}), make(chan struct{})
 	var wg sync.WaitGroup
 	wg.Go(func() { _ = s.commitAlone(func(*round) error { close(held); <-release; return nil }) })
 	<-held
 	wg.Go(func() { _ = s.Write(1, []*registry.Stored{stored("web", "a", 1, 1)}, nil, nil) })
-	poll(t, "the write is queued", func() bool { return s.Stats().Queued == 1 })
+	testkit.Until(t, "the write is queued", func() bool { return s.Stats().Queued == 1 })
 	seen := make(chan bool, 1)
 	wg.Go(func() {
 		err := s.commitAlone(func(r *round) error {
@@ -78,7 +82,7 @@ func TestAnOpAloneReadsWhatItChanges(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	poll(t, "the op is queued", func() bool { return s.Stats().Queued == 2 })
+	testkit.Until(t, "the op is queued", func() bool { return s.Stats().Queued == 2 })
 	close(release)
 	if !<-seen {
 		t.Error("an op does not see what was queued before it")
@@ -87,6 +91,7 @@ func TestAnOpAloneReadsWhatItChanges(t *testing.T) {
 }
 
 func TestAnOpThatFailsChangesNothing(t *testing.T) {
+	t.Parallel()
 	s := mustOpen(t, memOptions(vfs.NewMem()))
 	errTest := errors.New("refused by a test")
 	if err := s.commitAlone(func(*round) error { return errTest }); !errors.Is(err, errTest) {
@@ -116,11 +121,11 @@ func TestADeathAnswersAllWhoWait(t *testing.T) {
 			errs <- s.Append(context.Background(), inv, registry.Applied{Position: uint64(i), Keys: keys})
 		}()
 	}
-	poll(t, "a commit hangs", func() bool { return g.waiting() > 0 })
+	testkit.Until(t, "a commit hangs", func() bool { return g.waiting() > 0 })
 	go func() { errs <- s.Write(1, []*registry.Stored{stored("web", "a", 1, 1)}, nil, nil) }()
 	go func() { errs <- s.Mark([]registry.Key{testKey("web")}, registry.ModeHard, 3) }()
 	d := s.dir.Load()
-	poll(t, "the rest waits", func() bool { return s.Stats().Queued >= 2 })
+	testkit.Until(t, "the rest waits", func() bool { return s.Stats().Queued >= 2 })
 	s.failDirectory(d, errors.New("reported by a test"))
 	for range 12 {
 		if err := <-errs; !errors.Is(err, errDead) || !strings.Contains(err.Error(), "reported by a test") {
@@ -146,7 +151,13 @@ func TestADeathAnswersAllWhoWait(t *testing.T) {
 	closePebble(d.db) // so that no goroutine is left; the store itself may have closed it before
 }
 
+// In a bubble, a commit stalls only at the gate, and not because the machine is busy.
 func TestAStallIsNotWaitedFor(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, stallIsNotWaitedFor)
+}
+
+func stallIsNotWaitedFor(t *testing.T) {
 	g := &gatedFS{FS: vfs.NewMem()}
 	o := memOptions(g)
 	o.Stall = 50 * time.Millisecond
@@ -158,7 +169,7 @@ func TestAStallIsNotWaitedFor(t *testing.T) {
 	if !errors.Is(err, registry.ErrNotDurable) {
 		t.Errorf("Append while a commit stalls: %v", err)
 	}
-	poll(t, "the store is slow", func() bool { return s.Status().State == stateSlow })
+	testkit.Until(t, "the store is slow", func() bool { return s.Status().State == stateSlow })
 	if got := s.Degraded(); len(got) != 1 || !strings.HasPrefix(got[0], "store slow: a commit takes") {
 		t.Errorf("degraded: %q", got)
 	}
@@ -172,7 +183,7 @@ func TestAStallIsNotWaitedFor(t *testing.T) {
 		t.Errorf("sequences %d and %d", inv.Seq, inv2.Seq)
 	}
 	g.open()
-	poll(t, "the store is well again", func() bool { return s.Status().State == stateOK && s.Stats().Queued == 0 })
+	testkit.Until(t, "the store is well again", func() bool { return s.Status().State == stateOK && s.Stats().Queued == 0 })
 	appendName(t, s, registry.ModeHard, 3, "third")
 	var seqs []uint64
 	if err := s.Range(s.Node(), s.Epoch(), 1, func(seq uint64, _ []byte) bool { seqs = append(seqs, seq); return true }); err != nil || len(seqs) != 3 {
@@ -181,6 +192,7 @@ func TestAStallIsNotWaitedFor(t *testing.T) {
 }
 
 func TestAppendWaitsNoLongerThanItsContext(t *testing.T) {
+	t.Parallel()
 	g := &gatedFS{FS: vfs.NewMem()}
 	o := memOptions(g)
 	o.Stall = time.Hour
@@ -193,7 +205,7 @@ func TestAppendWaitsNoLongerThanItsContext(t *testing.T) {
 		inv, keys := byName(registry.ModeHard, "web")
 		done <- s.Append(ctx, inv, registry.Applied{Position: 1, Keys: keys})
 	}()
-	poll(t, "the commit hangs", func() bool { return g.waiting() > 0 })
+	testkit.Until(t, "the commit hangs", func() bool { return g.waiting() > 0 })
 	cancel()
 	if err := <-done; !errors.Is(err, registry.ErrNotDurable) || !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v", err)
@@ -201,6 +213,7 @@ func TestAppendWaitsNoLongerThanItsContext(t *testing.T) {
 }
 
 func TestADirectoryTooFarBehindIsGivenUp(t *testing.T) {
+	t.Parallel()
 	g := &gatedFS{FS: vfs.NewMem()}
 	o := memOptions(g)
 	o.Stall, o.Reopen = time.Millisecond, -1

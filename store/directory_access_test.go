@@ -11,6 +11,7 @@ import (
 )
 
 func TestADataDirectoryIsClosedToOtherUsers(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		mode, want, parts fs.FileMode // modes of the directory before and after a start, and of store-000001 and LOCK after it
 		beside            string      // what else is in the directory
@@ -68,6 +69,7 @@ func TestADataDirectoryIsClosedToOtherUsers(t *testing.T) {
 }
 
 func TestADataDirectoryThatCannotBeClosedIsTold(t *testing.T) {
+	t.Parallel()
 	o := Defaults()
 	o.Dir = t.TempDir()
 	if err := os.WriteFile(filepath.Join(o.Dir, "of-somebody-else"), nil, 0o600); err != nil {

@@ -13,6 +13,7 @@ import (
 )
 
 func TestADataDirectoryIsLockedOnce(t *testing.T) {
+	t.Parallel()
 	for name, disk := range map[string]struct {
 		fs  vfs.FS
 		dir string
@@ -38,7 +39,22 @@ func TestADataDirectoryIsLockedOnce(t *testing.T) {
 	}
 }
 
+// dirError has nothing but the text to go by.
+func TestPebbleSaysLockHeldIfThisProcessHasTheLock(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), lockName)
+	lock, err := vfs.Default.Lock(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer lock.Close()
+	if _, err := vfs.Default.Lock(path); err == nil || !errors.Is(dirError(path, err), errUnusable) {
+		t.Errorf("%v is not recognised", err)
+	}
+}
+
 func TestADataDirectoryThatIsAFileIsForTheOperator(t *testing.T) {
+	t.Parallel()
 	file := filepath.Join(t.TempDir(), "data")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
@@ -51,6 +67,7 @@ func TestADataDirectoryThatIsAFileIsForTheOperator(t *testing.T) {
 }
 
 func TestADataDirectoryThatIsNotPermittedIsForTheOperator(t *testing.T) {
+	t.Parallel()
 	err := dirError("/data", &os.PathError{Op: "open", Path: "/data/LOCK", Err: os.ErrPermission})
 	if !errors.Is(err, errUnusable) || !errors.Is(err, fs.ErrPermission) {
 		t.Errorf("got %v; want errUnusable and fs.ErrPermission", err)
@@ -58,6 +75,7 @@ func TestADataDirectoryThatIsNotPermittedIsForTheOperator(t *testing.T) {
 }
 
 func TestNewestDirectory(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		have   []string
 		number uint32
@@ -92,6 +110,7 @@ func TestNewestDirectory(t *testing.T) {
 }
 
 func TestOnlyTheNewestBrokenDirectoryIsKept(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		noted []uint32
 		kept  uint32
@@ -130,6 +149,7 @@ func TestOnlyTheNewestBrokenDirectoryIsKept(t *testing.T) {
 }
 
 func TestANoteSaysWhy(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	if err := quarantine(vfs.Default, dir, 7, errors.New("checksum mismatch")); err != nil {
 		t.Fatal(err)

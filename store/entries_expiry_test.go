@@ -34,6 +34,7 @@ func expiringAt(name string, at int64) *registry.Stored {
 }
 
 func TestListsOfWhatExpiresAreShortAndComplete(t *testing.T) {
+	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		left := map[registry.Key]int64{}
 		var all []expiry
@@ -70,6 +71,7 @@ func TestListsOfWhatExpiresAreShortAndComplete(t *testing.T) {
 }
 
 func TestAListIsLookedAtWhenTheLastOfItExpires(t *testing.T) {
+	t.Parallel()
 	s := openOn(t, vfs.NewMem(), testDir)
 	var list []*registry.Stored
 	for i := range 100 {
@@ -94,6 +96,7 @@ func TestAListIsLookedAtWhenTheLastOfItExpires(t *testing.T) {
 // No matter how often an entry is written and confirmed, the index has it about
 // once.
 func TestTheExpiryIndexDoesNotGrowWithWrites(t *testing.T) {
+	t.Parallel()
 	s := openOn(t, vfs.NewMem(), testDir)
 	for i := range int64(20) {
 		e := expiringAt("web", 10_000+i*5_000)
@@ -115,6 +118,7 @@ func TestTheExpiryIndexDoesNotGrowWithWrites(t *testing.T) {
 }
 
 func TestTheExpiryIndexOfOlderProgramsIsSwept(t *testing.T) {
+	t.Parallel()
 	s := openOn(t, vfs.NewMem(), testDir)
 	d := s.dir.Load()
 	var confirm []registry.Confirmed

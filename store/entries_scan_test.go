@@ -11,6 +11,7 @@ import (
 )
 
 func TestScanGoesThroughOneRegistryInOrder(t *testing.T) {
+	t.Parallel()
 	s := mustOpen(t, memOptions(vfs.NewMem()))
 	var want []string
 	for i := range 3*scanPage + 5 {
@@ -49,6 +50,7 @@ func TestScanGoesThroughOneRegistryInOrder(t *testing.T) {
 }
 
 func TestIdentitiesAreKept(t *testing.T) {
+	t.Parallel()
 	mem := vfs.NewCrashableMem()
 	s := mustOpen(t, memOptions(mem))
 	if id, err := s.Identity("consul"); id != "" || err != nil {

@@ -10,10 +10,12 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
 func TestAnEntryComesBackAsItWasWritten(t *testing.T) {
+	t.Parallel()
 	mem := vfs.NewCrashableMem()
 	s := mustOpen(t, memOptions(mem))
 	want := stored("web", "web-1", 7, 3)
@@ -37,6 +39,7 @@ func TestAnEntryComesBackAsItWasWritten(t *testing.T) {
 }
 
 func TestWhatIsConfirmedIsOfItsRecordOnly(t *testing.T) {
+	t.Parallel()
 	s := mustOpen(t, memOptions(vfs.NewMem()))
 	old, changed := stored("web", "web-1", 7, 3), stored("web", "web-2", 8, 5)
 	c := confirmed(old, 4)
@@ -82,6 +85,7 @@ func TestWhatIsConfirmedIsOfItsRecordOnly(t *testing.T) {
 // TestTheModeIsRightInEveryOrder writes an entry, its confirmation, a newer
 // entry and marks in every order in which they can reach the disk.
 func TestTheModeIsRightInEveryOrder(t *testing.T) {
+	t.Parallel()
 	mem := vfs.NewMem()
 	s := mustOpen(t, memOptions(mem))
 	type state struct {
@@ -180,6 +184,7 @@ func permutations(list []int) func(func([]int) bool) {
 }
 
 func TestAWriteForAnotherDirectoryIsRefused(t *testing.T) {
+	t.Parallel()
 	s := mustOpen(t, memOptions(vfs.NewMem()))
 	for _, number := range []uint32{2, 77} {
 		err := s.Write(number, []*registry.Stored{stored("web", "a", 1, 1)}, nil, nil)
@@ -196,12 +201,13 @@ func TestAWriteForAnotherDirectoryIsRefused(t *testing.T) {
 }
 
 func TestAFullStoreConfirmsAndDeletes(t *testing.T) {
+	t.Parallel()
 	mem := vfs.NewMem()
 	s := mustOpen(t, memOptions(mem))
 	a, b := stored("a", "a", 1, 1), stored("b", "b", 2, 1)
 	mustWrite(t, s, []*registry.Stored{a, b}, nil)
 	setFree(mem, 1)
-	poll(t, "the store is full", func() bool { return s.Status().State == stateFull })
+	testkit.Until(t, "the store is full", func() bool { return s.Status().State == stateFull })
 	err := s.Write(1, []*registry.Stored{stored("c", "c", 3, 1)}, []registry.Confirmed{confirmed(a, 9)}, []registry.Key{b.Key})
 	if !errors.Is(err, errFull) || !strings.Contains(err.Error(), "free") {
 		t.Errorf("Write on a full disk: %v; want an error that says why", err)
@@ -222,6 +228,7 @@ func TestAFullStoreConfirmsAndDeletes(t *testing.T) {
 }
 
 func TestEntriesAreCounted(t *testing.T) {
+	t.Parallel()
 	mem := vfs.NewCrashableMem()
 	s := mustOpen(t, memOptions(mem))
 	there := map[string]bool{}
@@ -261,6 +268,7 @@ func TestEntriesAreCounted(t *testing.T) {
 }
 
 func TestConcurrentWritesAreCountedOnce(t *testing.T) {
+	t.Parallel()
 	s := mustOpen(t, memOptions(vfs.NewMem()))
 	gathered(t, s, 8, func(i int) error {
 		return s.Write(1, []*registry.Stored{stored("same", "a", 1, 1), stored(fmt.Sprint(i), "a", 1, 1)}, nil, nil)
@@ -275,6 +283,7 @@ func TestConcurrentWritesAreCountedOnce(t *testing.T) {
 }
 
 func TestWhatCannotBeReadIsAnErrorAndCounted(t *testing.T) {
+	t.Parallel()
 	s := mustOpen(t, memOptions(vfs.NewMem()))
 	mustWrite(t, s, []*registry.Stored{stored("a", "a", 1, 1), stored("b", "b", 2, 1), stored("c", "c", 3, 1)}, nil)
 	err := s.commitAlone(func(r *round) error {

@@ -10,12 +10,13 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
 func memOptions(fs vfs.FS) Options {
 	o := Defaults()
-	o.Dir, o.FS = "/data", fs
+	o.Dir, o.FS, o.Stall = "/data", fs, testkit.Patience // a busy machine is no stalled disk
 	return o
 }
 
@@ -47,15 +48,6 @@ func afterCrash(mem *vfs.MemFS, rng *rand.Rand) *vfs.MemFS {
 		return mem.CrashClone(vfs.CrashCloneCfg{})
 	}
 	return mem.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: rng.IntN(101), RNG: rng})
-}
-
-func poll(tb testing.TB, what string, done func() bool) {
-	tb.Helper()
-	for deadline := time.Now().Add(20 * time.Second); !done(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			tb.Fatalf("not within 20 s: %s", what)
-		}
-	}
 }
 
 func testKey(name string) registry.Key { return registry.Key{Registry: "consul", Name: name} }

@@ -37,6 +37,7 @@ func epochOf(t *testing.T, s *Store, origin, epoch uint64) (found EpochState) {
 }
 
 func TestWhatPeersSentOutlivesACrash(t *testing.T) {
+	t.Parallel()
 	mem := vfs.NewCrashableMem()
 	s := mustOpen(t, memOptions(mem))
 	list := received(1, 50)
@@ -64,6 +65,7 @@ func TestWhatPeersSentOutlivesACrash(t *testing.T) {
 }
 
 func TestRecordsThatAreNoInvalidationsHaveIdsOfTheSameEpoch(t *testing.T) {
+	t.Parallel()
 	mem := vfs.NewCrashableMem()
 	s := mustOpen(t, memOptions(mem))
 	appendWide(t, s, registry.ModeSoft, 5, registry.Selector{Tag: "x"})
@@ -84,6 +86,7 @@ func TestRecordsThatAreNoInvalidationsHaveIdsOfTheSameEpoch(t *testing.T) {
 }
 
 func TestWhatEverythingWasRaisedForIsNotExpectedAgain(t *testing.T) {
+	t.Parallel()
 	mem := vfs.NewCrashableMem()
 	s := mustOpen(t, memOptions(mem))
 	if err := s.Records(t.Context(), received(3, 2)); err != nil { // sequences 1 and 2 are missing
@@ -116,6 +119,7 @@ func TestWhatEverythingWasRaisedForIsNotExpectedAgain(t *testing.T) {
 }
 
 func TestMembersAndIdentityOutliveACrash(t *testing.T) {
+	t.Parallel()
 	mem := vfs.NewCrashableMem()
 	s := mustOpen(t, memOptions(mem))
 	if s.Members() != nil {

@@ -12,10 +12,12 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
 func TestAppendGivesContiguousIDs(t *testing.T) {
+	t.Parallel()
 	s := mustOpen(t, memOptions(vfs.NewMem()))
 	for want := uint64(1); want <= 3; want++ {
 		inv := appendName(t, s, registry.ModeSoft, registry.Position(want), "web")
@@ -28,6 +30,7 @@ func TestAppendGivesContiguousIDs(t *testing.T) {
 // TestAcknowledgedInvalidationsSurviveACrash appends from many goroutines.
 // Meanwhile it copies the disk again and again, as a crash would leave it.
 func TestAcknowledgedInvalidationsSurviveACrash(t *testing.T) {
+	t.Parallel()
 	mem := vfs.NewCrashableMem()
 	s := mustOpen(t, memOptions(mem))
 	var mu sync.Mutex
@@ -52,7 +55,7 @@ func TestAcknowledgedInvalidationsSurviveACrash(t *testing.T) {
 	}
 	rng := rand.New(rand.NewPCG(1, 2))
 	for crash := range 12 {
-		poll(t, "more is acknowledged", func() bool {
+		testkit.Until(t, "more is acknowledged", func() bool {
 			mu.Lock()
 			defer mu.Unlock()
 			return len(acknowledged) >= crash*100
@@ -123,6 +126,7 @@ func epochsOf(tb testing.TB, s *Store) map[EpochState]bool {
 }
 
 func TestGenerationsAreTheNewestOfEachMode(t *testing.T) {
+	t.Parallel()
 	mem := vfs.NewCrashableMem()
 	s := mustOpen(t, memOptions(mem))
 	consul := registry.Key{Registry: "consul"}
@@ -145,6 +149,7 @@ func TestGenerationsAreTheNewestOfEachMode(t *testing.T) {
 }
 
 func TestForgetLeavesWhatWasRaisedSince(t *testing.T) {
+	t.Parallel()
 	mem := vfs.NewCrashableMem()
 	s := mustOpen(t, memOptions(mem))
 	a, b, c := registry.Selector{Tag: "a"}, registry.Selector{Prefix: "b"}, registry.Selector{Tag: "c"}
@@ -165,7 +170,7 @@ func TestForgetLeavesWhatWasRaisedSince(t *testing.T) {
 		if i == 0 {
 			return s.Forget([]registry.Selector{c}, 5)
 		}
-		poll(t, "it is forgotten", func() bool { return generationsOf(t, s)[fmt.Sprintf("%+v soft", c)] == 0 })
+		testkit.Until(t, "it is forgotten", func() bool { return generationsOf(t, s)[fmt.Sprintf("%+v soft", c)] == 0 })
 		return s.Append(t.Context(), &registry.Invalidation{Mode: registry.ModeVerify, Selectors: []registry.Selector{c}},
 			registry.Applied{Position: 8, Wide: []registry.Selector{c}})
 	})
@@ -179,6 +184,7 @@ func TestForgetLeavesWhatWasRaisedSince(t *testing.T) {
 }
 
 func TestRecordsOfPeersKeepTheirIDs(t *testing.T) {
+	t.Parallel()
 	mem := vfs.NewCrashableMem()
 	s := mustOpen(t, memOptions(mem))
 	record := func(seq uint64, name string) []byte {
@@ -223,6 +229,7 @@ func TestRecordsOfPeersKeepTheirIDs(t *testing.T) {
 }
 
 func TestAClosedStoreRefusesAll(t *testing.T) {
+	t.Parallel()
 	s := mustOpen(t, memOptions(vfs.NewMem()))
 	mustClose(t, s)
 	inv, keys := byName(registry.ModeHard, "web")

@@ -20,6 +20,7 @@ var day = flag.Duration("day", 0, "of peers' invalidations, at 1000 a second of 
 // truncated. Then one member is silent, so the limit on records has to take
 // effect.
 func TestADayOfInvalidations(t *testing.T) {
+	t.Parallel()
 	const rate, origins, names = 1000, 3, 10_000
 	seconds := int(day.Seconds())
 	o := Defaults()

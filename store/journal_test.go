@@ -30,6 +30,7 @@ func countKeys(tb testing.TB, s *Store, family byte) (n int) {
 // TestTheJournalIsCapped appends a thousandth of a day's invalidations. Every
 // seventh is hard.
 func TestTheJournalIsCapped(t *testing.T) {
+	t.Parallel()
 	const records, total, callers = 1000, 86_400, 16
 	mem := vfs.NewMem()
 	o := memOptions(mem)
@@ -97,6 +98,7 @@ func only(t *testing.T, s *Store) (own EpochState) {
 }
 
 func TestTheLastHardOneBelowTheStartIsKnown(t *testing.T) {
+	t.Parallel()
 	mem := vfs.NewMem()
 	o := memOptions(mem)
 	o.Records = 50
@@ -122,6 +124,7 @@ func TestTheLastHardOneBelowTheStartIsKnown(t *testing.T) {
 // TestTheCapTakesTheOldestOfAllEpochs appends records of three epochs, first
 // one epoch after the other and then in turns.
 func TestTheCapTakesTheOldestOfAllEpochs(t *testing.T) {
+	t.Parallel()
 	o := memOptions(vfs.NewMem())
 	o.Records = 30
 	s := mustOpen(t, o)
@@ -171,6 +174,7 @@ func TestTheCapTakesTheOldestOfAllEpochs(t *testing.T) {
 }
 
 func TestTruncateRemovesWhatIsBelow(t *testing.T) {
+	t.Parallel()
 	mem := vfs.NewMem()
 	o := memOptions(mem)
 	s := mustOpen(t, o)
@@ -226,6 +230,7 @@ func TestTruncateRemovesWhatIsBelow(t *testing.T) {
 // TestACountThatIsWrongEndsWithItsRecords opens a directory that claims to hold
 // more records than it does, as if some had been lost.
 func TestACountThatIsWrongEndsWithItsRecords(t *testing.T) {
+	t.Parallel()
 	o := memOptions(vfs.NewMem())
 	o.Records = 100
 	s := mustOpen(t, o)
@@ -247,6 +252,7 @@ func TestACountThatIsWrongEndsWithItsRecords(t *testing.T) {
 }
 
 func TestTruncateLeavesRoomForWhatIsToCome(t *testing.T) {
+	t.Parallel()
 	s := mustOpen(t, memOptions(vfs.NewMem()))
 	for i := range 3 {
 		appendName(t, s, registry.ModeHard, registry.Position(i+1), "web")
@@ -269,6 +275,7 @@ func TestTruncateLeavesRoomForWhatIsToCome(t *testing.T) {
 }
 
 func TestARecordThatNeverCameMayHaveBeenHard(t *testing.T) {
+	t.Parallel()
 	s := mustOpen(t, memOptions(vfs.NewMem()))
 	for _, seq := range []uint64{1, 2, 5, 6} {
 		inv := &registry.Invalidation{Origin: 77, Epoch: 5, Seq: seq, Mode: registry.ModeSoft, Selectors: []registry.Selector{{All: true}}}
@@ -287,6 +294,7 @@ func TestARecordThatNeverCameMayHaveBeenHard(t *testing.T) {
 }
 
 func TestRangeEndsWhenYieldSaysSo(t *testing.T) {
+	t.Parallel()
 	s := mustOpen(t, memOptions(vfs.NewMem()))
 	for i := range 2*rangePage + 3 {
 		appendName(t, s, registry.ModeSoft, registry.Position(i+1), fmt.Sprint(i))

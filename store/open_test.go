@@ -16,6 +16,7 @@ import (
 
 // TestWhatCannotBeReadRaisesEverything loses tables that contain generations.
 func TestWhatCannotBeReadRaisesEverything(t *testing.T) {
+	t.Parallel()
 	mem := vfs.NewMem()
 	s := mustOpen(t, memOptions(mem))
 	appendWide(t, s, registry.ModeHard, 3*positionBlock, registry.Selector{Tag: "payments"})
@@ -62,6 +63,7 @@ func TestWhatCannotBeReadRaisesEverything(t *testing.T) {
 // TestAFreshDirectoryHasWhatWasRaisedWithoutOne appends invalidations and sets
 // identities while there is no directory.
 func TestAFreshDirectoryHasWhatWasRaisedWithoutOne(t *testing.T) {
+	t.Parallel()
 	mem := vfs.NewCrashableMem()
 	o := memOptions(mem)
 	o.Reopen = -1 // the test begins one itself, below
@@ -111,6 +113,7 @@ func TestAFreshDirectoryHasWhatWasRaisedWithoutOne(t *testing.T) {
 
 // A directory may die while it is being read for the first time.
 func TestADirectoryIsClosedAfterItsReader(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := mustOpen(t, memOptions(vfs.NewCrashableMem()))
 		d := newDirectory(2, directoryPath(s.opts.Dir, 2))

@@ -85,7 +85,35 @@ func mustBeFound(t *testing.T, mem *vfs.MemFS, damage string) {
 	}
 }
 
+// Pebble documents neither the names of its WALs nor all of their format as stable.
+// If logFile could not read them, it would take a whole log for one that a crash has
+// cut short, and notice no damage.
+func TestPebbleWritesItsLogsInChunksThatSayHowFarTheyWereSynced(t *testing.T) {
+	t.Parallel()
+	left := killedWith(t, 0, false)
+	wal := newestFile(t, left, "", ".log")
+	for name, l := range map[string]logFile{
+		"WAL": {wal, binary.LittleEndian.Uint32(wal[7:])}, "MANIFEST": {newestFile(t, left, "MANIFEST-", ""), 0},
+	} {
+		var last chunk
+		for {
+			c, ok, _ := l.next(l.start(last.end))
+			if !ok {
+				break
+			}
+			last = c
+		}
+		if last.end == 0 || last.end != len(l.data) || name == "WAL" && last.synced == 0 {
+			t.Errorf("%s: the last chunk that can be read is %+v, of %d bytes", name, last, len(l.data))
+		}
+	}
+	if _, err := left.Stat(left.PathJoin(directoryPath("/data", 1), fmt.Sprintf("%06d.log", binary.LittleEndian.Uint32(wal[7:])))); err != nil {
+		t.Errorf("the WAL is not named after the number in its chunks: %v", err)
+	}
+}
+
 func TestOneWrongBitInTheWALIsFound(t *testing.T) {
+	t.Parallel()
 	for _, reopened := range []bool{false, true} {
 		left := killedWith(t, 0, reopened)
 		length := len(newestFile(t, left, "", ".log"))
@@ -101,6 +129,7 @@ func TestOneWrongBitInTheWALIsFound(t *testing.T) {
 
 // This checks many more bits, but does not open the directory.
 func TestOneWrongBitAnywhereInTheWALIsDamage(t *testing.T) {
+	t.Parallel()
 	left := killedWith(t, 0, false)
 	data := newestFile(t, left, "", ".log")
 	l := logFile{data, binary.LittleEndian.Uint32(data[7:])}
@@ -122,6 +151,7 @@ func TestOneWrongBitAnywhereInTheWALIsDamage(t *testing.T) {
 }
 
 func TestOneWrongBitInTheMANIFESTIsFound(t *testing.T) {
+	t.Parallel()
 	left := killedWith(t, 5, true)
 	length := len(newestFile(t, left, "MANIFEST-", ""))
 	for at := 0; at < length; at += 7 {
@@ -134,6 +164,7 @@ func TestOneWrongBitInTheMANIFESTIsFound(t *testing.T) {
 // If opening fails while a compaction runs, Pebble frees memory that the
 // compaction uses.
 func TestADirectoryThatOpensNotToTheEndEndsNoProcess(t *testing.T) {
+	t.Parallel()
 	left := killedWith(t, 1, true)
 	for range 20 {
 		mem := left.CrashClone(vfs.CrashCloneCfg{})

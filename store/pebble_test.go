@@ -17,6 +17,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -144,7 +145,7 @@ func TestWhatFailsAfterAFlushAtOpeningParks(t *testing.T) {
 			_ = closePebble(db)
 			continue
 		}
-		poll(t, name+": whoever opens is blocked", func() bool { return blockedGoroutines() > blockedBefore })
+		testkit.Until(t, name+": whoever opens is blocked", func() bool { return blockedGoroutines() > blockedBefore })
 		if err := <-died; !strings.HasPrefix(err.Error(), name+" of ") {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -93,6 +94,13 @@ func flip(from, to float64) func([]byte) []byte {
 }
 
 func TestADamagedDirectoryIsReplaced(t *testing.T) {
+	t.Parallel()
+	// A directory takes hundreds of fsyncs to make, so the cases damage copies.
+	whole, nodes := map[bool]string{}, map[bool]uint64{}
+	for _, tables := range []bool{false, true} {
+		whole[tables] = t.TempDir()
+		nodes[tables] = closedStore(t, whole[tables], tables, damagedTags)
+	}
 	for _, c := range []struct {
 		name     string
 		tables   bool
@@ -148,8 +156,10 @@ func TestADamagedDirectoryIsReplaced(t *testing.T) {
 		{"the WAL is corrupt at its beginning", false, func(t *testing.T, dir string) { rewrite(t, files(t, dir, "*.log")[0], flip(0, 0.001)) }, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			dir := t.TempDir()
-			node := closedStore(t, dir, c.tables, damagedTags)
+			dir, node := t.TempDir(), nodes[c.tables]
+			if err := os.CopyFS(directoryPath(dir, 1), os.DirFS(directoryPath(whole[c.tables], 1))); err != nil {
+				t.Fatal(err)
+			}
 			c.damage(t, dir)
 			s := openOn(t, vfs.Default, dir)
 			if err := state(s, stateOK, "")(); err != nil || s.Directory() != 2 {
@@ -191,6 +201,7 @@ func remove(t *testing.T, paths ...string) {
 }
 
 func TestACorruptTableOfEntriesIsFoundAndReplaced(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	closedStore(t, dir, true, damagedTags)
 	// In the order of keys, entries come before invalidations.
@@ -208,7 +219,7 @@ func TestACorruptTableOfEntriesIsFoundAndReplaced(t *testing.T) {
 	if failed == 0 {
 		t.Fatal("nothing was corrupt")
 	}
-	eventually(t, "it is in a fresh directory", state(s, stateOK, ""))
+	testkit.Eventually(t, "it is in a fresh directory", state(s, stateOK, ""))
 	if s.Directory() != 2 {
 		t.Errorf("directory %d, want 2", s.Directory())
 	}
@@ -221,6 +232,7 @@ func TestACorruptTableOfEntriesIsFoundAndReplaced(t *testing.T) {
 // The tables of a directory are cut short while it is in use. Then entries are
 // read from it.
 func TestATableThatIsCutShortIsFoundAndReplaced(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	closedStore(t, dir, true, 100)
 	s := openOn(t, vfs.Default, dir)
@@ -232,13 +244,14 @@ func TestATableThatIsCutShortIsFoundAndReplaced(t *testing.T) {
 	if err := s.Scan("consul", "", func(*registry.Stored) bool { return true }); err == nil {
 		t.Error("all was read")
 	}
-	eventually(t, "it is in a fresh directory", state(s, stateOK, ""))
+	testkit.Eventually(t, "it is in a fresh directory", state(s, stateOK, ""))
 	if s.Directory() != 2 {
 		t.Errorf("directory %d, want 2", s.Directory())
 	}
 }
 
 func TestACorruptBlockOfInvalidationsShowsAtOnce(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	closedStore(t, dir, true, 0)
 	for _, path := range files(t, dir, "*.sst") {
@@ -252,6 +265,7 @@ func TestACorruptBlockOfInvalidationsShowsAtOnce(t *testing.T) {
 }
 
 func TestATornWALIsNoDamage(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(20) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 0))
@@ -282,6 +296,7 @@ func TestATornWALIsNoDamage(t *testing.T) {
 }
 
 func TestADirectoryWhoseBeginningWasCutShortIsNotBelieved(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	node := closedStore(t, dir, false, damagedTags)
 	if err := quarantine(vfs.Default, dir, 1, errors.New("it broke")); err != nil {
@@ -308,6 +323,7 @@ func TestADirectoryWhoseBeginningWasCutShortIsNotBelieved(t *testing.T) {
 }
 
 func TestTheJournalOfABrokenDirectoryGoesOn(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	closedStore(t, dir, true, damagedTags)
 	before := journalOf(t, openOn(t, vfs.Default, dir))

@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"go.uber.org/goleak"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -31,7 +32,7 @@ func TestCloseCommitsWhatIsQueued(t *testing.T) {
 	}
 	closed := make(chan error)
 	go func() { closed <- s.Close() }()
-	poll(t, "Close has begun", func() bool { return s.closed.Load() })
+	testkit.Until(t, "Close has begun", func() bool { return s.closed.Load() })
 	g.open()
 	if err := <-closed; err != nil {
 		t.Fatal(err)
@@ -44,6 +45,7 @@ func TestCloseCommitsWhatIsQueued(t *testing.T) {
 }
 
 func TestCloseDoesNotWaitForADiskThatHangs(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g := &gatedFS{FS: vfs.NewMem()}
 		s, err := open(memOptions(g), time.Now)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
-	"runtime"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -17,6 +16,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -65,7 +65,7 @@ func syncs() []errorfs.OpKind {
 
 func openOn(t *testing.T, disk vfs.FS, dir string) *Store {
 	t.Helper()
-	return openWith(t, disk, dir, 5*time.Second)
+	return openWith(t, disk, dir, testkit.Patience/2)
 }
 
 func openWith(t *testing.T, disk vfs.FS, dir string, stall time.Duration) *Store {
@@ -81,7 +81,6 @@ func openWith(t *testing.T, disk vfs.FS, dir string, stall time.Duration) *Store
 		if err := s.Close(); err != nil {
 			t.Errorf("close: %v", err)
 		}
-		noneLeft(t)
 	})
 	return s
 }
@@ -96,37 +95,6 @@ func (w testWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// noneLeft fails the test if goroutines of the store are left. It allows those
-// that wait for ever in a dead directory, either blocked by the guard or inside
-// Pebble.
-func noneLeft(t *testing.T) {
-	t.Helper()
-	eventually(t, "no goroutine of the store is left", func() error {
-		stacks := make([]byte, 4<<20)
-		stacks = stacks[:runtime.Stack(stacks, true)]
-		for i, stack := range strings.Split(string(stacks), "\n\n") {
-			if i > 0 && strings.Contains(stack, "edgecache/store.") && !strings.Contains(stack, blockedIn) &&
-				!strings.Contains(stack, "pebble/v2.(*DB)") && !strings.Contains(stack, "testing.tRunner") {
-				return errors.New(stack)
-			}
-		}
-		return nil
-	})
-}
-
-// eventually waits until check returns nil.
-func eventually(t *testing.T, what string, check func() error) {
-	t.Helper()
-	var err error
-	for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); {
-		if err = check(); err == nil {
-			return
-		}
-		<-time.After(5 * time.Millisecond)
-	}
-	t.Fatalf("%s: not after 30 s: %v", what, err)
-}
-
 // promptly returns what f returns, and fails the test if it hangs.
 func promptly(t *testing.T, what string, f func() error) error {
 	t.Helper()
@@ -135,7 +103,7 @@ func promptly(t *testing.T, what string, f func() error) error {
 	select {
 	case err := <-done:
 		return err
-	case <-time.After(10 * time.Second):
+	case <-time.After(testkit.Patience):
 		t.Fatalf("%s hangs", what)
 		return nil
 	}
@@ -222,6 +190,7 @@ func fillMemory(t *testing.T, s *Store) error {
 }
 
 func TestADirectoryThatDiesIsReplaced(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name, cause string
 		rule        func(errorfs.Op) error
@@ -251,7 +220,7 @@ func TestADirectoryThatDiesIsReplaced(t *testing.T) {
 			if err := invalidate(t, s, "during", 20); err == nil && !c.flush {
 				t.Error("an invalidation was acknowledged though it cannot be durable")
 			}
-			eventually(t, "it is dead", state(s, stateDead, c.cause))
+			testkit.Eventually(t, "it is dead", state(s, stateDead, c.cause))
 			if err := invalidate(t, s, "dead", 30); !errors.Is(err, registry.ErrNotDurable) {
 				t.Errorf("Append to a dead store: %v, want registry.ErrNotDurable", err)
 			}
@@ -265,7 +234,7 @@ func TestADirectoryThatDiesIsReplaced(t *testing.T) {
 				t.Errorf("Degraded = %q, want the cause %q", got, c.cause)
 			}
 			f.off()
-			eventually(t, "it is in a fresh directory", state(s, stateOK, ""))
+			testkit.Eventually(t, "it is in a fresh directory", state(s, stateOK, ""))
 			goesOn(t, s, disk, node, c.cause)
 		})
 	}
@@ -291,7 +260,7 @@ func goesOn(t *testing.T, s *Store, disk vfs.FS, node uint64, cause string) {
 	if !strings.Contains(note, cause) {
 		t.Errorf("note beside the dead directory: %q, want the cause %q", note, cause)
 	}
-	eventually(t, "only it, the dead one and its note are left", func() error {
+	testkit.Eventually(t, "only it, the dead one and its note are left", func() error {
 		names, err := disk.List(testDir)
 		slices.Sort(names)
 		want := []string{lockName, "store-000001", "store-000001" + noteSuffix, fmt.Sprintf("store-%06d", fresh)}

@@ -13,6 +13,7 @@ import (
 // If the clock is ahead when something is written, that seems younger than it
 // is after a restart.
 func TestNowIsNotAheadAfterOpeningTookLong(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		o := Defaults()
 		o.Dir, o.FS = "data", vfs.NewMem()

@@ -20,6 +20,7 @@ func (w *wallClock) now() time.Time { return time.Now().Add(time.Duration(w.ahea
 // TestNumbersRiseOverRestarts lets a store live for random times. Each life
 // ends with a crash, and between lives the wall clock is set back or ahead.
 func TestNumbersRiseOverRestarts(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		rng := rand.New(rand.NewPCG(3, 4))
 		mem := vfs.NewCrashableMem()
@@ -107,6 +108,7 @@ func crashed(t *testing.T, mem *vfs.MemFS, rng *rand.Rand, used registry.Positio
 // changes. After a crash, with the clock set back, the next index must still be
 // greater.
 func TestIndexesRiseAfterIdleTimeAndACrash(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		mem := vfs.NewCrashableMem()
 		var wall wallClock
@@ -138,6 +140,7 @@ func TestIndexesRiseAfterIdleTimeAndACrash(t *testing.T) {
 }
 
 func TestNowGoesOnWithTime(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var wall wallClock
 		s, err := open(memOptions(vfs.NewMem()), wall.now)

@@ -17,10 +17,12 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
 func TestADiskThatIsFullKeepsEntriesOutAndInvalidationsIn(t *testing.T) {
+	t.Parallel()
 	var f faults
 	disk := vfs.NewMem()
 	setFree(disk, 500)
@@ -40,7 +42,7 @@ func TestADiskThatIsFullKeepsEntriesOutAndInvalidationsIn(t *testing.T) {
 			t.Fatal("no flush failed")
 		}
 	}
-	eventually(t, "it is full", state(s, stateFull, ""))
+	testkit.Eventually(t, "it is full", state(s, stateFull, ""))
 	if got := s.Degraded(); len(got) != 1 || !strings.Contains(got[0], "full") {
 		t.Errorf("Degraded = %q, want that it is full", got)
 	}
@@ -55,7 +57,7 @@ func TestADiskThatIsFullKeepsEntriesOutAndInvalidationsIn(t *testing.T) {
 	}
 	f.off()
 	setFree(disk, 500)
-	eventually(t, "it takes entries again", func() error { return errors.Join(state(s, stateOK, "")(), tryPut(t, s, testEntry("b", 11, 10))) })
+	testkit.Eventually(t, "it takes entries again", func() error { return errors.Join(state(s, stateOK, "")(), tryPut(t, s, testEntry("b", 11, 10))) })
 	if s.Directory() != 1 {
 		t.Errorf("directory %d, want 1: nothing of it broke", s.Directory())
 	}
@@ -63,12 +65,13 @@ func TestADiskThatIsFullKeepsEntriesOutAndInvalidationsIn(t *testing.T) {
 }
 
 func TestTheBallastOutlivesAFullDisk(t *testing.T) {
+	t.Parallel()
 	var f faults
 	disk := vfs.NewMem()
 	setFree(disk, 500)
 	s := openOn(t, f.over(disk), testDir)
 	ballast := func() error { _, err := disk.Stat(testDir + "/" + ballastName); return err }
-	eventually(t, "there is a ballast", ballast)
+	testkit.Eventually(t, "there is a ballast", ballast)
 	var failed atomic.Int64
 	f.on(func(op errorfs.Op) error {
 		if err := failing(syscall.ENOSPC, ".log")(op); err != nil && ballast() == nil {
@@ -86,10 +89,11 @@ func TestTheBallastOutlivesAFullDisk(t *testing.T) {
 	if err := state(s, stateOK, "")(); err == nil {
 		t.Error("nothing says that the disk was full")
 	}
-	eventually(t, "it is well again", state(s, stateOK, ""))
+	testkit.Eventually(t, "it is well again", state(s, stateOK, ""))
 }
 
 func TestAStoreThatOpensOnABrokenDiskIsDeadUntilItWorks(t *testing.T) {
+	t.Parallel()
 	for name, rule := range map[string]func(errorfs.Op) error{
 		"nothing can be written":        failing(syscall.ENOSPC, ""),
 		"the disk is read-only":         failing(syscall.EROFS, ""),
@@ -110,7 +114,7 @@ func TestAStoreThatOpensOnABrokenDiskIsDeadUntilItWorks(t *testing.T) {
 			}
 			dead := s.Position() + 1
 			f.off()
-			eventually(t, "it has a directory", state(s, stateOK, ""))
+			testkit.Eventually(t, "it has a directory", state(s, stateOK, ""))
 			if err := errors.Join(invalidate(t, s, "after", dead+1), tryPut(t, s, testEntry("a", dead+2, 10)), s.Close()); err != nil {
 				t.Errorf("writing once the disk works: %v", err)
 			}
@@ -149,7 +153,13 @@ func (g *gate) pass() {
 	}
 }
 
+// In a bubble, a commit stalls only at the gate, and not because the machine is busy.
 func TestADiskThatBlocksIsSlowAndNothingWaitsForIt(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, nothingWaitsForADiskThatBlocks)
+}
+
+func nothingWaitsForADiskThatBlocks(t *testing.T) {
 	var f faults
 	var g gate
 	disk := vfs.NewMem()
@@ -171,7 +181,7 @@ func TestADiskThatBlocksIsSlowAndNothingWaitsForIt(t *testing.T) {
 			t.Errorf("Append %d: %v, want registry.ErrNotDurable", i, err)
 		}
 	}
-	eventually(t, "it is slow", state(s, stateSlow, "commit"))
+	testkit.Eventually(t, "it is slow", state(s, stateSlow, "commit"))
 	if got := s.Degraded(); len(got) == 0 || !strings.Contains(got[0], "slow") {
 		t.Errorf("Degraded = %q, want that it is slow", got)
 	}
@@ -180,7 +190,7 @@ func TestADiskThatBlocksIsSlowAndNothingWaitsForIt(t *testing.T) {
 	}
 	g.open()
 	f.off()
-	eventually(t, "it is well again", state(s, stateOK, ""))
+	testkit.Eventually(t, "it is well again", state(s, stateOK, ""))
 	if err := invalidate(t, s, "after", 20); err != nil || s.Directory() != 1 {
 		t.Errorf("Append: %v, directory %d; want nil, and 1", err, s.Directory())
 	}
@@ -192,6 +202,7 @@ func TestADiskThatBlocksIsSlowAndNothingWaitsForIt(t *testing.T) {
 }
 
 func TestADiskThatIsSlowInAllThingsWorks(t *testing.T) {
+	t.Parallel()
 	var f faults
 	s := openOn(t, f.over(vfs.NewMem()), testDir)
 	f.on(func(errorfs.Op) error { <-time.After(10 * time.Millisecond); return nil })
@@ -209,6 +220,7 @@ func TestADiskThatIsSlowInAllThingsWorks(t *testing.T) {
 }
 
 func TestOpenDoesNotWaitForADiskThatHangs(t *testing.T) {
+	t.Parallel()
 	for name, hangs := range map[string]func(op errorfs.Op) bool{
 		"in its lock":       func(op errorfs.Op) bool { return op.Kind == errorfs.OpLock },
 		"in its directory":  func(op errorfs.Op) bool { return op.Kind == errorfs.OpMkdirAll },
@@ -280,6 +292,7 @@ func opensInTime(t *testing.T, disk vfs.FS, hangs func(op errorfs.Op) bool) {
 const lockedDir = "EDGECACHE_TEST_LOCKED_DIR"
 
 func TestAnotherProcessHasTheLock(t *testing.T) {
+	t.Parallel()
 	if dir := os.Getenv(lockedDir); dir != "" {
 		o := Defaults()
 		o.Dir = dir
@@ -301,6 +314,7 @@ func TestAnotherProcessHasTheLock(t *testing.T) {
 }
 
 func TestADataDirectoryThatIsAFileIsRefused(t *testing.T) {
+	t.Parallel()
 	file := filepath.Join(t.TempDir(), "data")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)

@@ -47,6 +47,7 @@ func (f *swollenFS) Stat(path string) (vfs.FileInfo, error) {
 }
 
 func TestADiskIsFullBelowMinFreeAndForAMarginAbove(t *testing.T) {
+	t.Parallel()
 	h, mem := newTestHeadroom(t)
 	for _, c := range []struct {
 		free   uint64 // in MiB; min_free amounts to 50
@@ -67,6 +68,7 @@ func TestADiskIsFullBelowMinFreeAndForAMarginAbove(t *testing.T) {
 }
 
 func TestADirectoryIsFullAboveMaxBytes(t *testing.T) {
+	t.Parallel()
 	h, mem := newTestHeadroom(t)
 	fs := &swollenFS{MemFS: mem}
 	h.fs = fs
@@ -100,6 +102,7 @@ func TestADirectoryIsFullAboveMaxBytes(t *testing.T) {
 }
 
 func TestTheBallastGoesWhenTheDiskIsFullAndComesBack(t *testing.T) {
+	t.Parallel()
 	h, mem := newTestHeadroom(t)
 	ballast := func() int64 {
 		info, err := mem.Stat("/data/" + ballastName)
@@ -129,6 +132,7 @@ func TestTheBallastGoesWhenTheDiskIsFullAndComesBack(t *testing.T) {
 }
 
 func TestAFileSystemThatSaysNothingOfItsSpaceIsNotFull(t *testing.T) {
+	t.Parallel()
 	h, mem := newTestHeadroom(t)
 	mem.TestingSetDiskUsage(vfs.DiskUsage{})
 	h.check(1)

@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -38,6 +39,7 @@ func keys(t *testing.T, s *Store, family byte) (n int) {
 }
 
 func TestEntriesGoOnceTheyExpired(t *testing.T) {
+	t.Parallel()
 	s := openOn(t, vfs.NewMem(), testDir)
 	expired, kept, later := expiring("expired", -time.Second, 10), expiring("kept", time.Hour, 10), expiring("later", -time.Second, 10)
 	if err := tryPut(t, s, expired, kept, later); err != nil {
@@ -76,6 +78,7 @@ func TestEntriesGoOnceTheyExpired(t *testing.T) {
 }
 
 func TestAnEntryWrittenAgainIsNotSweptForItsOldTime(t *testing.T) {
+	t.Parallel()
 	s := openOn(t, vfs.NewMem(), testDir)
 	if err := errors.Join(tryPut(t, s, expiring("a", -time.Second, 10)), tryPut(t, s, expiring("a", time.Hour, 10)), s.expire(s.dir.Load())); err != nil {
 		t.Fatal(err)
@@ -89,6 +92,7 @@ func TestAnEntryWrittenAgainIsNotSweptForItsOldTime(t *testing.T) {
 }
 
 func TestAMarkOutlivesItsEntryForOnePass(t *testing.T) {
+	t.Parallel()
 	s := openOn(t, vfs.NewMem(), testDir)
 	d := s.dir.Load()
 	needed, covered, gone := expiring("needed", time.Hour, 10), expiring("older", time.Hour, 10), expiring("gone", -time.Second, 10)
@@ -123,6 +127,7 @@ func TestAMarkOutlivesItsEntryForOnePass(t *testing.T) {
 }
 
 func TestEvictionTakesWhatExpiresFirstAndNoInvalidation(t *testing.T) {
+	t.Parallel()
 	o := Defaults()
 	o.Dir, o.MaxBytes = t.TempDir(), 16*mib
 	s, err := Open(o)
@@ -149,7 +154,7 @@ func TestEvictionTakesWhatExpiresFirstAndNoInvalidation(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	eventually(t, "nothing more has to go", func() error {
+	testkit.Eventually(t, "nothing more has to go", func() error {
 		s.room.check(d.number)
 		if n := s.room.excess(); n > 0 {
 			return fmt.Errorf("%d bytes too many", n)
@@ -179,6 +184,7 @@ func TestEvictionTakesWhatExpiresFirstAndNoInvalidation(t *testing.T) {
 }
 
 func TestTheStoreSweepsByItself(t *testing.T) {
+	t.Parallel()
 	disk := vfs.NewMem()
 	setFree(disk, 500)
 	s := openOn(t, disk, testDir)
@@ -188,7 +194,7 @@ func TestTheStoreSweepsByItself(t *testing.T) {
 		}
 	}
 	setFree(disk, 1)
-	eventually(t, "entries go", func() error {
+	testkit.Eventually(t, "entries go", func() error {
 		if n := s.Status().Entries; n > 0 {
 			return fmt.Errorf("%d entries", n)
 		}
