@@ -54,7 +54,7 @@ func (t *Transport) handshake(ctx context.Context, raw net.Conn, dialed bool) (*
 	stop := context.AfterFunc(ctx, func() { raw.Close() })
 	stopClosed := context.AfterFunc(t.ctx, func() { raw.Close() })
 	defer stopClosed()
-	raw.SetDeadline(time.Now().Add(patience))
+	raw.SetDeadline(time.Now().Add(t.handshakeLimit))
 	conn, err := t.welcome(raw, dialed)
 	switch {
 	case !stop():

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // A peer that was let in must say hello and open a stream. Otherwise its
@@ -13,7 +15,7 @@ import (
 func TestNoHello(t *testing.T) {
 	t.Parallel()
 	server, dialer := opened(t), opened(t)
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 	defer cancel()
 	raw, err := dialer.connect(ctx, server.Addr().String())
 	if err != nil {
@@ -48,7 +50,7 @@ func TestNoHello(t *testing.T) {
 	if err := link.RecvMsg(&frames); err == nil || ctx.Err() != nil {
 		t.Errorf("without a hello: %v, want an error within %v", err, patience)
 	}
-	mute.SetReadDeadline(time.Now().Add(15 * time.Second))
+	mute.SetReadDeadline(time.Now().Add(testkit.Patience))
 	if _, err := io.Copy(io.Discard, mute); err != nil && strings.Contains(err.Error(), "timeout") {
 		t.Error("a connection without a stream stays open")
 	}

@@ -17,13 +17,14 @@ import (
 
 // A Transport keeps streams to peers, and accepts streams from them.
 type Transport struct {
-	options      Options
-	certificates func() *certs.Bundle
-	server       *grpc.Server
-	listener     net.Listener
-	ctx          context.Context // ends with Close
-	stop         context.CancelFunc
-	handshakes   atomic.Int64 // under way on accepted connections
+	options        Options
+	certificates   func() *certs.Bundle
+	server         *grpc.Server
+	listener       net.Listener
+	ctx            context.Context // ends with Close
+	stop           context.CancelFunc
+	handshakes     atomic.Int64  // under way on accepted connections
+	handshakeLimit time.Duration // patience, unless a test needs a handshake that does not end
 
 	mu      sync.Mutex // protects the fields below
 	closed  bool
@@ -45,10 +46,11 @@ func New(o Options) (*Transport, error) {
 		return nil, err
 	}
 	t := &Transport{
-		options:      o,
-		certificates: certificates,
-		streams:      map[*Stream]struct{}{},
-		refused:      map[string]time.Time{},
+		options:        o,
+		certificates:   certificates,
+		handshakeLimit: patience,
+		streams:        map[*Stream]struct{}{},
+		refused:        map[string]time.Time{},
 	}
 	t.ctx, t.stop = context.WithCancel(context.Background())
 	return t, nil
@@ -88,7 +90,7 @@ func (t *Transport) Open() error {
 		grpc.ForceServerCodecV2(codec{}),
 		grpc.MaxRecvMsgSize(maxMessage),
 		grpc.MaxConcurrentStreams(1),
-		grpc.ConnectionTimeout(patience+time.Second), // longer than the handshake's own limit, which says why it ends
+		grpc.ConnectionTimeout(t.handshakeLimit+time.Second), // longer than the handshake's own limit, which says why it ends
 		grpc.KeepaliveParams(keepalive.ServerParameters{
 			MaxConnectionIdle: patience, // for connections without a stream
 			Time:              2 * time.Second,

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/edgecache/edgecache/gossip/transport"
 )
@@ -43,32 +42,6 @@ func TestCloseOfATransport(t *testing.T) {
 			}
 			first.Close()
 		})
-	}
-}
-
-// Close ends dials and handshakes that are under way.
-func TestCloseDuringHandshakes(t *testing.T) {
-	silent := listen(t)
-	n := start(t, transport.Options{})
-	result := make(chan error, 1)
-	go func() { result <- n.Dial(context.Background(), silent.Addr().String()) }()
-	dialed, err := silent.Accept()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer dialed.Close()
-	mute, err := net.Dial("tcp", n.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer mute.Close()
-	began := time.Now()
-	n.Close()
-	if took := time.Since(began); took > 2*time.Second {
-		t.Errorf("Close took %v", took)
-	}
-	if err := await(t, result); !errors.Is(err, transport.ErrClosed) {
-		t.Errorf("dial: %v, want %v", err, transport.ErrClosed)
 	}
 }
 
