@@ -44,13 +44,19 @@ func (l *meshLog) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
+// These are the beginnings of warnings that are counted.
+const (
+	queueFull   = "handler queue full"
+	badChecksum = "Got invalid checksum"
+)
+
 // harmless has the beginnings of warnings about peers that did nothing wrong.
 var harmless = []string{"Got ping for unexpected node", "Failed to send", "Failed to forward", "Failed to push", "Failed push"}
 
 // count counts messages that memberlist has refused or dropped. Memberlist
 // reports them only in its log.
 func (l *meshLog) count(text string) {
-	if strings.HasPrefix(text, "handler queue full") {
+	if strings.HasPrefix(text, queueFull) {
 		l.dropped.Add(1)
 		return
 	}
@@ -59,7 +65,7 @@ func (l *meshLog) count(text string) {
 			return
 		}
 	}
-	if strings.Contains(text, "from=") || strings.HasPrefix(text, "Got invalid checksum") {
+	if strings.Contains(text, "from=") || strings.HasPrefix(text, badChecksum) {
 		l.refused.Add(1)
 	}
 }

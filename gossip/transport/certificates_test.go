@@ -10,8 +10,9 @@ import (
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
-// The end that accepts also refuses a certificate of another CA.
-func TestListenerVerifiesTheCertificate(t *testing.T) {
+// The end that accepts also refuses a certificate of another CA. explain has only
+// the text of that alert to go by.
+func TestListenerVerifiesTheCertificateAndGoCallsThatARemoteError(t *testing.T) {
 	ours, theirs := testkit.NewAuthority(t, "ours"), testkit.NewAuthority(t, "theirs")
 	listener := filesOf(t, ours, t.TempDir())
 	dialer := filesOf(t, theirs, t.TempDir())
