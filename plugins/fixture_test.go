@@ -2,49 +2,58 @@ package plugins_test
 
 import (
 	"log/slog"
+	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/builtin"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/plugins/guest"
 )
 
-// TestExamples runs the fixtures of each example with those of its modules that
-// are built.
+// TestExamples runs the fixtures of each example with its built-in module, and
+// with its committed modules in other languages. TestGoGuest of package filter has
+// the one that is not committed.
 func TestExamples(t *testing.T) {
-	manifests, err := filepath.Glob("../wasm-examples/*/*.yaml")
-	if err != nil || len(manifests) == 0 {
+	list, err := builtin.List()
+	if err != nil || len(list) == 0 {
 		t.Fatal("no examples: ", err)
 	}
-	for _, manifest := range manifests {
-		example := filepath.Dir(manifest)
-		fixtures, _ := filepath.Glob(example + "/tests/*.yaml")
-		modules, _ := filepath.Glob(example + "/*/*.wasm")
-		modules = slices.DeleteFunc(modules, func(path string) bool { return strings.Contains(path, "/go/") }) // TestGoGuest tests the modules of Go
-		if goOnly, _ := filepath.Glob(example + "/go/*.go"); len(goOnly) > 0 && len(modules) == 0 {
-			continue
+	for _, p := range list {
+		example := filepath.Join("../wasm-examples", p.Name)
+		t.Run(p.Name, func(t *testing.T) { passesFixtures(t, example, builtin.Prefix+p.Name, "") })
+		for _, language := range p.Languages[1:] {
+			if language != "go" {
+				t.Run(p.Name+" in "+language, func(t *testing.T) {
+					passesFixtures(t, example, filepath.Join(example, language, p.Stem+".wasm"), filepath.Join(example, p.Stem+".yaml"))
+				})
+			}
 		}
-		if len(fixtures) == 0 || len(modules) == 0 {
-			t.Errorf("%s: %d fixtures, %d modules", example, len(fixtures), len(modules))
+	}
+}
+
+func passesFixtures(t *testing.T, example, module, manifest string) {
+	t.Parallel()
+	m, err := guest.Load(module, manifest, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	// With Go's runtime in the module, the fixtures of one example take ten seconds.
+	if m.Size > 1<<20 && os.Getenv("EDGECACHE_TEST_TOOLCHAINS") == "" {
+		t.Skip("the module is valid, and scripts/wasm runs its fixtures")
+	}
+	defer m.Keep()()
+	fixtures, err := filepath.Glob(example + "/tests/*.yaml")
+	if err != nil || len(fixtures) == 0 {
+		t.Fatal("no fixtures: ", err)
+	}
+	for _, fixture := range fixtures {
+		f, err := plugins.ReadTest(m, fixture)
+		if err != nil {
+			t.Fatal(err)
 		}
-		for _, path := range modules {
-			t.Run(path, func(t *testing.T) {
-				m, err := guest.Load(path, manifest, "")
-				if err != nil {
-					t.Fatal(err)
-				}
-				for _, fixture := range fixtures {
-					f, err := plugins.ReadTest(m, fixture)
-					if err != nil {
-						t.Fatal(err)
-					}
-					for _, err := range f.Run(m, slog.New(slog.DiscardHandler)) {
-						t.Errorf("%s: %v", fixture, err)
-					}
-				}
-			})
+		for _, err := range f.Run(m, slog.New(slog.DiscardHandler)) {
+			t.Errorf("%s: %v", fixture, err)
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/edgecache/edgecache/plugins/filter"
@@ -157,7 +158,10 @@ func TestAGuestThatScribblesHarmsItselfOnly(t *testing.T) {
 	}
 }
 
-func TestALogFloodIsCut(t *testing.T) {
+// The clock stands, or a slow machine would be allowed more lines.
+func TestALogFloodIsCut(t *testing.T) { synctest.Test(t, logFloodIsCut) }
+
+func logFloodIsCut(t *testing.T) {
 	var lines countingHandler
 	f, err := filter.New(hostile("logflood"), slog.New(&lines))
 	if err != nil {
@@ -194,7 +198,9 @@ func TestAServiceThatIsTooLargeOpensNoBreaker(t *testing.T) {
 	}
 }
 
-func TestTheBreakerOpensAndRecovers(t *testing.T) {
+func TestTheBreakerOpensAndRecovers(t *testing.T) { synctest.Test(t, breakerOpensAndRecovers) }
+
+func breakerOpensAndRecovers(t *testing.T) {
 	f := newFilter(t, hostile("moody"))
 	call := func(n int) error { return f.Filter(&request{}, sealed(n), &registry.Selection{All: true}) }
 	for i := range 5 {
@@ -209,16 +215,13 @@ func TestTheBreakerOpensAndRecovers(t *testing.T) {
 	if s := f.Status(); s.Breaker != "open" || s.Calls != 5 || s.Skipped != 1 {
 		t.Errorf("status %+v", s)
 	}
-	deadline := time.Now().Add(time.Minute)
-	for f.Status().Calls == 5 && time.Now().Before(deadline) {
-		_ = call(3)
-	}
+	time.Sleep(time.Minute) // on the fake clock; longer than the pause
+	_ = call(3)
 	if s := f.Status(); s.Calls != 6 || s.Breaker != "open" {
 		t.Errorf("status after a call was tried and failed: %+v", s)
 	}
-	for f.Status().Calls == 6 && time.Now().Before(deadline) {
-		_ = call(2)
-	}
+	time.Sleep(time.Minute)
+	_ = call(2)
 	if s := f.Status(); s.Calls != 7 || s.Breaker != "closed" {
 		t.Errorf("status after a call was tried and did not fail: %+v", s)
 	}

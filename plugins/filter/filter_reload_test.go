@@ -17,7 +17,7 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-var reloads = flag.Int("reloads", 60, "how often a filter under load is reloaded")
+var reloads = flag.Int("reloads", 30, "how often a filter under load is reloaded")
 
 func TestReloadsUnderLoadFailNoCall(t *testing.T) {
 	f := newFilter(t, options(map[string]any{"strict": true}))

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/plugins/guest"
 )
 
@@ -78,11 +79,9 @@ func TestAColdRecordHoldsNoGeneration(t *testing.T) {
 		<-g.over
 		runtime.AddCleanup(g, func(int) { gone.Store(true) }, 0)
 	}()
-	for deadline := time.Now().Add(10 * time.Second); !gone.Load() && time.Now().Before(deadline); {
+	testkit.Until(t, "the generation is collected", func() bool {
 		runtime.GC()
-	}
-	if !gone.Load() {
-		t.Error("the generation is still there")
-	}
+		return gone.Load()
+	})
 	runtime.KeepAlive(rec)
 }

@@ -5,9 +5,6 @@ import (
 	"errors"
 	"log/slog"
 	"net/netip"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -23,24 +20,11 @@ import (
 	"github.com/edgecache/edgecache/registry/serverjson"
 )
 
-// hosted builds the module and runs it as a node does.
+// hosted runs the built-in module as a node does.
 func hosted(t *testing.T, config map[string]any) *plugins.Host {
 	t.Helper()
-	kit, _ := filepath.Glob("../../../pdk/go/*.go")
-	own, _ := filepath.Glob("*.go")
-	for _, path := range append(kit, own...) { // go test remembers results by what the test itself opened
-		if _, err := os.ReadFile(path); err != nil {
-			t.Fatal(err)
-		}
-	}
-	module := filepath.Join(t.TempDir(), "allow-list.wasm")
-	build := exec.Command("go", "build", "-buildvcs=false", "-trimpath", "-buildmode=c-shared", "-ldflags=-s -w", "-o", module, ".")
-	build.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm", "GOFLAGS=", "GOWORK=off", "GOTOOLCHAIN=local", "GOPROXY=off", "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("go build: %v\n%s", err, out)
-	}
 	o := filter.Defaults()
-	o.Name, o.Plugin, o.Manifest, o.Config = "allow-list", module, "../allow-list.yaml", config
+	o.Name, o.Plugin, o.Config = "allow-list", "builtin:allow-list", config
 	o.May, o.OnFailure, o.Pool = []guest.May{guest.MayDeny, guest.MayRewrite}, "closed", 1
 	host, err := plugins.NewHost([]filter.Options{o}, plugins.HostOptions{Logger: slog.New(slog.NewTextHandler(t.Output(), nil))})
 	if err != nil {

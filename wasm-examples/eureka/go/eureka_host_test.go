@@ -2,43 +2,29 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"testing"
 	"time"
 
+	edgecache "github.com/edgecache/edgecache/pdk/go/adapter"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/plugins/adapter"
 	"github.com/edgecache/edgecache/registry"
 )
 
-// hosted builds the module and opens it as a node does.
+// hosted opens the built-in module as a node does.
 func hosted(t *testing.T, base string) *adapter.Adapter {
 	t.Helper()
-	kit, _ := filepath.Glob("../../../pdk/go/adapter/*.go")
-	own, _ := filepath.Glob("*.go")
-	for _, path := range append(kit, own...) { // go test remembers results by what the test itself opened
-		if _, err := os.ReadFile(path); err != nil {
-			t.Fatal(err)
-		}
-	}
-	module := filepath.Join(t.TempDir(), "eureka.wasm")
-	build := exec.Command("go", "build", "-buildvcs=false", "-trimpath", "-buildmode=c-shared", "-ldflags=-s -w", "-o", module, ".")
-	build.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm", "GOFLAGS=", "GOWORK=off", "GOTOOLCHAIN=local", "GOPROXY=off", "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("go build: %v\n%s", err, out)
-	}
 	host, err := plugins.NewHost(nil, plugins.HostOptions{Logger: slog.New(slog.NewTextHandler(t.Output(), nil))})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(host.Close)
 	o := adapter.Defaults()
-	o.Name, o.Plugin, o.Manifest = "eureka", module, "../eureka.yaml"
+	o.Name, o.Plugin = "eureka", "builtin:eureka"
 	o.Config, o.Allow, o.Poll, o.Pool, o.Timeout = map[string]any{"url": base}, registry.Strings{base[:len(base)-len("/eureka")]}, 100*time.Millisecond, 1, time.Minute
 	a, err := host.OpenAdapter(o)
 	if err != nil {
@@ -126,4 +112,35 @@ func toldBy(e registry.Event) string {
 		text += fmt.Sprintf(" %s=%s", in.ID, in.Health)
 	}
 	return text
+}
+
+// accepted fails the test if a node could not read a record.
+func accepted(t *testing.T, text string) {
+	t.Helper()
+	if _, err := registry.ParseRecord([]byte(text)); err != nil {
+		t.Fatalf("%v in %s", err, text)
+	}
+}
+
+func FuzzAnswers(f *testing.F) {
+	f.Add([]byte(all(1, "UP_1_", app("WEB", one("a", "UP")))))
+	f.Add([]byte(`{"application":` + app("WEB", one("a", "UP", `"metadata":{"a":[1]}`)) + `}`))
+	f.Add([]byte(`{"application":` + app("WEB", full) + `}`))
+	f.Fuzz(func(t *testing.T, answer []byte) {
+		if err := edgecache.Start(url); err != nil {
+			t.Fatal(err)
+		}
+		edgecache.Exchanges(at("/apps/WEB", string(answer)), at("/apps", string(answer)), at("/apps/delta", string(answer)))
+		if r := edgecache.Lookup("web", ""); r.NotFound || r.Code == 0 && !json.Valid([]byte(r.Record)) {
+			t.Errorf("%q is %+v", answer, r)
+		} else if r.Code == 0 {
+			accepted(t, r.Record)
+		}
+		cursor := edgecache.Follow("").Cursor
+		for _, e := range edgecache.Follow(cursor).Emits {
+			if e.Op == "upsert" {
+				accepted(t, e.Record)
+			}
+		}
+	})
 }

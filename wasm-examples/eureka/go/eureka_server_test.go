@@ -161,7 +161,7 @@ func TestARealServer(t *testing.T) {
 	}
 
 	for _, name := range []string{"web", "WEB", "Web"} {
-		const want = ` {"id":"web-1","address":"10.0.0.1","port":8080,"url":"http://web-1.example:8080/","health":"passing","weight":1,"zone":"eu-1a",` +
+		const want = ` {"id":"web-1","address":"10.0.0.1","port":8080,"url":"http://web-1.example:8080/","health":"passing","zone":"eu-1a",` +
 			`"node":"web-1.example","metadata":{"color":"blue","vipAddress":"v","zone":"eu-1a"},"registered":"`
 		if got := got(t, edgecache.Lookup(name, "")); !strings.HasPrefix(got, name+want) || !strings.Contains(got, `"health":"maintenance"`) {
 			t.Errorf("%s is\n%s, want\n%s%s", name, got, name, want)

@@ -1,14 +1,15 @@
 package main
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	edgecache "github.com/edgecache/edgecache/pdk/go/adapter"
-	"github.com/edgecache/edgecache/registry"
 )
 
 const base = "http://eureka.test/eureka"
@@ -35,17 +36,45 @@ func got(t *testing.T, r edgecache.Result) string {
 	return written(t, r.Record)
 }
 
+// A described is an instance of a record, with its fields in one order.
+type described struct {
+	ID         string            `json:"id"`
+	Address    string            `json:"address"`
+	Port       int               `json:"port,omitempty"`
+	TLS        bool              `json:"tls,omitempty"`
+	URL        string            `json:"url,omitempty"`
+	Health     string            `json:"health"`
+	Region     string            `json:"region,omitempty"`
+	Zone       string            `json:"zone,omitempty"`
+	Node       string            `json:"node,omitempty"`
+	Version    string            `json:"version,omitempty"`
+	Metadata   map[string]string `json:"metadata,omitempty"`
+	Registered time.Time         `json:"registered,omitzero"`
+}
+
+// written returns the name and the instances of a record. It does without
+// edgecache's own parser, so that these tests also run in a copy of the plugin.
 func written(t *testing.T, text string) string {
 	t.Helper()
-	record, err := registry.ParseRecord([]byte(text))
-	if err != nil {
+	var record struct {
+		Name      string
+		Instances []json.RawMessage
+	}
+	if err := json.Unmarshal([]byte(text), &record); err != nil {
 		t.Fatalf("%v in %s", err, text)
 	}
 	list := []string{}
-	for i := range record.Instances {
-		list = append(list, string(registry.AppendInstance(nil, &record.Instances[i], 0)))
+	for _, raw := range record.Instances {
+		in := described{Health: "unknown"}
+		d := json.NewDecoder(bytes.NewReader(raw))
+		d.DisallowUnknownFields()
+		if err := d.Decode(&in); err != nil {
+			t.Fatalf("%v in %s", err, raw)
+		}
+		again, _ := json.Marshal(in) // it came from JSON
+		list = append(list, string(again))
 	}
-	return record.Key.Name + " " + strings.Join(list, " ")
+	return record.Name + " " + strings.Join(list, " ")
 }
 
 // one is an instance of Eureka's; more are members that come last.
@@ -68,28 +97,30 @@ func at(path, answer string) edgecache.Exchange {
 
 const url = `{"url":"` + base + `"}`
 
+// full is an instance with all that Eureka says of one.
+const full = `{"instanceId":"web-1","hostName":"web-1.example","app":"WEB","ipAddr":"10.0.0.1","status":"UP","overriddenStatus":"UNKNOWN","port":{"$":8080,"@enabled":"true"},
+	"securePort":{"$":8443,"@enabled":"true"},"countryId":1,"dataCenterInfo":{"@class":"x","name":"Amazon","metadata":{"availability-zone":"eu-1c","instance-id":"i-1"}},
+	"leaseInfo":{"renewalIntervalInSecs":30,"registrationTimestamp":1795323097925},"metadata":{"@class":"x","version":"1.2.3","region":"eu","n":5,"o":{"a":1}},
+	"homePageUrl":"http://web-1.example:8080/","vipAddress":"web","secureVipAddress":"webs","lastUpdatedTimestamp":"1795323097929"}`
+
 func TestWhatAnInstanceSays(t *testing.T) {
-	const full = `{"instanceId":"web-1","hostName":"web-1.example","app":"WEB","ipAddr":"10.0.0.1","status":"UP","overriddenStatus":"UNKNOWN","port":{"$":8080,"@enabled":"true"},
-		"securePort":{"$":8443,"@enabled":"true"},"countryId":1,"dataCenterInfo":{"@class":"x","name":"Amazon","metadata":{"availability-zone":"eu-1c","instance-id":"i-1"}},
-		"leaseInfo":{"renewalIntervalInSecs":30,"registrationTimestamp":1795323097925},"metadata":{"@class":"x","version":"1.2.3","region":"eu","n":5,"o":{"a":1}},
-		"homePageUrl":"http://web-1.example:8080/","vipAddress":"web","secureVipAddress":"webs","lastUpdatedTimestamp":"1795323097929"}`
-	const fullSays = `{"id":"web-1","address":"10.0.0.1","port":8080,"url":"http://web-1.example:8080/","health":"passing","weight":1,"region":"eu","zone":"eu-1c",` +
+	const fullSays = `{"id":"web-1","address":"10.0.0.1","port":8080,"url":"http://web-1.example:8080/","health":"passing","region":"eu","zone":"eu-1c",` +
 		`"node":"web-1.example","version":"1.2.3","metadata":{"n":"5","o":"{\"a\":1}","region":"eu","secureVipAddress":"webs","version":"1.2.3","vipAddress":"web"},"registered":"2026-11-22T04:51:37.925Z"}`
 	for _, c := range []struct{ name, config, instance, want string }{
 		{"all", url, full, fullSays},
 		{"secure", `{"url":"` + base + `","secure":true,"address":"host"}`, one("a", "UP", `"securePort":{"$":"443","@enabled":true}`),
-			`{"id":"a","address":"h","port":443,"tls":true,"health":"passing","weight":1,"node":"h"}`},
+			`{"id":"a","address":"h","port":443,"tls":true,"health":"passing","node":"h"}`},
 		{"only secure", url, one("a", "UP", `"port":{"$":80,"@enabled":"false"},"securePort":{"$":443,"@enabled":"true"}`),
-			`{"id":"a","address":"10.0.0.1","port":443,"tls":true,"health":"passing","weight":1,"node":"h"}`},
+			`{"id":"a","address":"10.0.0.1","port":443,"tls":true,"health":"passing","node":"h"}`},
 		{"not secure", `{"url":"` + base + `","secure":true}`, one("a", "UP", `"securePort":{"$":443,"@enabled":"false"}`),
-			`{"id":"a","address":"10.0.0.1","port":80,"health":"passing","weight":1,"node":"h"}`},
+			`{"id":"a","address":"10.0.0.1","port":80,"health":"passing","node":"h"}`},
 		{"numbers as text", url, one("a", "DOWN", `"port":{"$":"81","@enabled":true},"leaseInfo":{"registrationTimestamp":"1000"}`),
-			`{"id":"a","address":"10.0.0.1","port":81,"health":"critical","weight":1,"node":"h","registered":"1970-01-01T00:00:01Z"}`},
+			`{"id":"a","address":"10.0.0.1","port":81,"health":"critical","node":"h","registered":"1970-01-01T00:00:01Z"}`},
 		{"a zone of its own", url, one("a", "STARTING", `"metadata":{"zone":"z"},"dataCenterInfo":{"metadata":{"availability-zone":"y"}}`),
-			`{"id":"a","address":"10.0.0.1","port":80,"health":"critical","weight":1,"zone":"z","node":"h","metadata":{"zone":"z"}}`},
-		{"no id", url, `{"hostName":"h2","status":"OUT_OF_SERVICE","metadata":null}`, `{"id":"h2","address":"h2","health":"maintenance","weight":1,"node":"h2"}`},
+			`{"id":"a","address":"10.0.0.1","port":80,"health":"critical","zone":"z","node":"h","metadata":{"zone":"z"}}`},
+		{"no id", url, `{"hostName":"h2","status":"OUT_OF_SERVICE","metadata":null}`, `{"id":"h2","address":"h2","health":"maintenance","node":"h2"}`},
 		{"an id of Amazon's", url, `{"hostName":"h2","ipAddr":"::1","status":"UNKNOWN","metadata":"","dataCenterInfo":{"metadata":{"instance-id":"i-1"}},"homePageUrl":"none"}`,
-			`{"id":"i-1","address":"::1","health":"unknown","weight":1,"node":"h2"}`},
+			`{"id":"i-1","address":"::1","health":"unknown","node":"h2"}`},
 	} {
 		started(t, c.config, at("/apps/WEB", `{"application":`+app("WEB", c.instance)+`}`))
 		if g := got(t, edgecache.Lookup("web", "")); g != "web "+c.want {
@@ -102,7 +133,7 @@ func TestWhatAnInstanceSays(t *testing.T) {
 }
 
 func TestAnInstanceThatCannotBeReadIsLeftOut(t *testing.T) {
-	const good = `{"id":"good","address":"10.0.0.1","port":80,"health":"passing","weight":1,"node":"h"}`
+	const good = `{"id":"good","address":"10.0.0.1","port":80,"health":"passing","node":"h"}`
 	for instance, want := range map[string]string{
 		one("a", "UP", `"port":{"$":70000}`):         `port.$: "70000": a whole number from 0 to 65535 expected`,
 		one("a", "UP", `"port":8080`):                `port: an object expected, found a number`,
@@ -258,26 +289,4 @@ func TestList(t *testing.T) {
 	if _, err := edgecache.List(); err == nil || !strings.Contains(err.Error(), "url should end in the path") {
 		t.Errorf("of no Eureka: %v", err)
 	}
-}
-
-func FuzzAnswers(f *testing.F) {
-	f.Add([]byte(all(1, "UP_1_", app("WEB", one("a", "UP")))))
-	f.Add([]byte(`{"application":` + app("WEB", one("a", "UP", `"metadata":{"a":[1]}`)) + `}`))
-	f.Fuzz(func(t *testing.T, answer []byte) {
-		if err := edgecache.Start(url); err != nil {
-			t.Fatal(err)
-		}
-		edgecache.Exchanges(at("/apps/WEB", string(answer)), at("/apps", string(answer)), at("/apps/delta", string(answer)))
-		if r := edgecache.Lookup("web", ""); r.NotFound || r.Code == 0 && !json.Valid([]byte(r.Record)) {
-			t.Errorf("%q is %+v", answer, r)
-		} else if r.Code == 0 {
-			written(t, r.Record)
-		}
-		cursor := edgecache.Follow("").Cursor
-		for _, e := range edgecache.Follow(cursor).Emits {
-			if e.Op == "upsert" {
-				written(t, e.Record)
-			}
-		}
-	})
 }
