@@ -18,7 +18,7 @@ import (
 	"github.com/goccy/go-yaml"
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/internal/suggest"
 	examples "github.com/edgecache/edgecache/wasm-examples"
 )
 
@@ -117,11 +117,11 @@ func Find(name, kind string) (Plugin, error) {
 // first word of a name, such as zone.
 func nearest(name string, names []string) string {
 	for _, n := range names {
-		if strings.HasPrefix(n, name+"-") || registry.EditDistance(name, n) <= len(n)/4 {
+		if strings.HasPrefix(n, name+"-") {
 			return n
 		}
 	}
-	return ""
+	return suggest.Nearest(name, names)
 }
 
 // Files returns the plugin's folder, as [examples.Files] describes it.

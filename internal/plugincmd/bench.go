@@ -24,8 +24,10 @@ func pluginBenchCommand(std streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "bench [MODULE.wasm]",
 		Short: "Measure the calls of a plugin's fixtures: time, fuel, memory",
-		Long:  "Measure the calls of a plugin's fixtures: time, fuel, memory. " + defaultModule,
-		Args:  term.Args(cobra.MaximumNArgs(1)),
+		Long:  "Measure the calls of a plugin's fixtures: time, fuel, memory. " + defaultModule + orBuiltin,
+		Example: "  edgecache plugin bench mine --time 1s\n" +
+			"  edgecache plugin bench builtin:zone-affinity",
+		Args: term.Args(cobra.MaximumNArgs(1)),
 		RunE: func(_ *cobra.Command, args []string) error {
 			m, fixtures, err := files.read(hereOr(args))
 			if err != nil {

@@ -9,10 +9,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/edgecache/edgecache/internal/builtin"
 	"github.com/edgecache/edgecache/internal/term"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/textfile"
@@ -70,8 +72,10 @@ func pluginBuildCommand(std streams) *cobra.Command {
 		Use:   "build [DIR]",
 		Short: "Build the plugin in a directory with its language's toolchain",
 		Long: "Build the plugin in a directory, or the current one: one source file of Rust, C or AssemblyScript, or a Go package, becomes\n" +
-			"a module of the same name (of Go: of the directory's, or of its one file). With a Cargo.toml in it Cargo builds it, with its\n" +
+			"a module of the same name (of Go: of the file that has a manifest). With a Cargo.toml in it Cargo builds it, with its\n" +
 			"crates. The command is printed.",
+		Example: "  edgecache plugin build mine\n" +
+			"  edgecache plugin build mine -o /tmp/mine.wasm",
 		Args: term.Args(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			b.dir = hereOr(args)
@@ -135,7 +139,7 @@ func buildPlugin(cmd *cobra.Command, std streams, b *pluginBuild) error {
 // checkManifest returns what is wrong with the manifest that a module is to have. It may
 // have none yet, or bring its own.
 func checkManifest(module string) error {
-	path := cmp.Or((&pluginFiles{}).manifestOf(module), strings.TrimSuffix(module, ".wasm")+".yaml")
+	path := manifestPath(module)
 	text, err := textfile.Read(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -209,6 +213,9 @@ func (b *pluginBuild) abort() string {
 
 // find returns the toolchain for the source files in the directory.
 func (b *pluginBuild) find() (*toolchain, error) {
+	if builtin.Is(b.dir) {
+		return nil, fmt.Errorf("%s is built already; edgecache plugin new --from %s makes a copy to change and build", b.dir, strings.TrimPrefix(b.dir, builtin.Prefix))
+	}
 	entries, err := os.ReadDir(b.dir)
 	if err != nil {
 		return nil, err
@@ -227,10 +234,22 @@ func (b *pluginBuild) find() (*toolchain, error) {
 		case len(found) > 1 && t.language != "Go":
 			return nil, fmt.Errorf("%s has %d files of %s, one expected: %s", b.dir, len(found), t.language, strings.Join(found, ", "))
 		}
-		b.source = found[0]
+		b.source = found[max(0, slices.IndexFunc(found, hasManifest))]
 		return t, nil
 	}
 	return nil, errors.New(b.dir + ": no source of a plugin: a file .go, .rs, .c or .ts expected")
+}
+
+// hasManifest reports whether a manifest is named after a source file. Of the files of
+// a Go package, that one names the module.
+func hasManifest(source string) bool {
+	_, err := os.Stat(manifestPath(strings.TrimSuffix(source, filepath.Ext(source)) + ".wasm"))
+	return err == nil
+}
+
+// manifestPath returns where the manifest of a module is, or would be.
+func manifestPath(module string) string {
+	return cmp.Or((&pluginFiles{}).manifestOf(module), strings.TrimSuffix(module, ".wasm")+".yaml")
 }
 
 // above returns the nearest directory with this name, in dir or in the

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/edgecache/edgecache/internal/builtin"
 	"github.com/edgecache/edgecache/internal/term"
 	"github.com/edgecache/edgecache/pdk"
 )
@@ -22,6 +23,7 @@ import (
 type pluginPlan struct {
 	name, lang, kind string
 	dir              string
+	original         *builtin.Plugin // what it is a copy of; nil: it begins as a template
 }
 
 // A language has the texts about a language that go into the templates.
@@ -45,13 +47,25 @@ var newPluginName = regexp.MustCompile(`^[a-z][a-z0-9-]{0,62}$`)
 
 func pluginNewCommand(std streams) *cobra.Command {
 	var p pluginPlan
+	from := ""
 	c := &cobra.Command{
-		Use:   "new NAME",
+		Use:   "new [NAME]",
 		Short: "Begin a plugin: a folder with its source, manifest, tests and kit",
-		Args:  term.Args(cobra.ExactArgs(1)),
+		Long: "Begin a plugin: a folder with its source, manifest, tests and kit. With --from it is a copy of a built-in plugin,\n" +
+			"which also gives the name and the language, unless you do.",
+		Example: "  edgecache plugin new mine\n" +
+			"  edgecache plugin new shop --kind adapter --lang rust\n" +
+			"  edgecache plugin new mine --from tenant",
+		Args: term.Args(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			p.name = args[0]
-			if err := p.validate(); err != nil {
+			var err error
+			if len(args) > 0 {
+				p.name = args[0]
+			}
+			if cmd.Flags().Changed("from") {
+				err = p.follow(from, cmd.Flags().Changed)
+			}
+			if err := cmp.Or(err, p.validate()); err != nil {
 				return term.Usage(cmd, err)
 			}
 			return newPlugin(std, &p)
@@ -59,6 +73,7 @@ func pluginNewCommand(std streams) *cobra.Command {
 	}
 	c.Flags().StringVar(&p.lang, "lang", "go", "go, rust, as (AssemblyScript) or c")
 	c.Flags().StringVar(&p.kind, "kind", "filter", "filter or adapter")
+	c.Flags().StringVar(&from, "from", "", "the built-in plugin to copy; see plugin list --builtin")
 	c.Flags().StringVar(&p.dir, "dir", "", "the folder (default: NAME)")
 	return c
 }
@@ -66,6 +81,8 @@ func pluginNewCommand(std streams) *cobra.Command {
 func (p *pluginPlan) validate() error {
 	_, known := languages[p.lang]
 	switch {
+	case p.name == "":
+		return errors.New("the plugin's name expected, or --from with that of a built-in plugin")
 	case !newPluginName.MatchString(p.name):
 		return fmt.Errorf("%q: a letter of a-z, then up to 62 of a-z 0-9 - expected", p.name)
 	case !known:
@@ -84,7 +101,7 @@ func newPlugin(std streams, p *pluginPlan) error {
 	} else if err != nil {
 		return err
 	}
-	if err := p.write(lang); err != nil {
+	if err := p.write(); err != nil {
 		return errors.Join(err, os.RemoveAll(p.dir)) // leave nothing behind
 	}
 	fmt.Fprintf(std.out, "%s: %s in %s. Edit %s, then:\n", p.dir, article(p.kind), lang.name, filepath.Join(p.dir, p.source()))
@@ -106,22 +123,35 @@ func (p *pluginPlan) source() string {
 func (p *pluginPlan) module() string { return filepath.Join(p.dir, p.name+".wasm") }
 
 // write writes all files of the new plugin.
-func (p *pluginPlan) write(lang language) error {
-	kind := path.Join("new", p.kind)
-	for from, to := range map[string]string{"manifest.yaml": p.name + ".yaml", "first.yaml": "tests/first.yaml", "README.md": "README.md"} {
-		if err := p.copy(path.Join(kind, from), to, lang); err != nil {
+func (p *pluginPlan) write() error {
+	write := p.writeTemplate
+	if p.original != nil {
+		write = p.writeCopy
+	}
+	if err := write(); err != nil {
+		return err
+	}
+	if p.lang == "go" {
+		if err := p.create("go.mod", "module "+p.name+"\n\ngo 1.24\n"); err != nil {
 			return err
 		}
 	}
-	if err := p.copyTree(path.Join(kind, p.lang), "", lang); err != nil {
-		return err
+	return p.copyTree(p.lang, path.Join("pdk", p.lang))
+}
+
+func (p *pluginPlan) writeTemplate() error {
+	kind := path.Join("new", p.kind)
+	for from, to := range map[string]string{"manifest.yaml": p.name + ".yaml", "first.yaml": "tests/first.yaml", "README.md": "README.md"} {
+		if err := p.copy(path.Join(kind, from), to); err != nil {
+			return err
+		}
 	}
-	return p.copyTree(p.lang, path.Join("pdk", p.lang), lang)
+	return p.copyTree(path.Join(kind, p.lang), "")
 }
 
 // copyTree copies a directory of the kits. Of the kit itself it copies only the
 // files that the plugin needs, and not the kit's own tests.
-func (p *pluginPlan) copyTree(from, to string, lang language) error {
+func (p *pluginPlan) copyTree(from, to string) error {
 	return fs.WalkDir(pdk.Files, from, func(name string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
@@ -130,7 +160,7 @@ func (p *pluginPlan) copyTree(from, to string, lang language) error {
 		if to != "" && (p.kitTest(path.Base(name)) || !p.needs(rel)) {
 			return nil
 		}
-		return p.copy(name, path.Join(to, strings.ReplaceAll(rel, "NAME", p.name)), lang)
+		return p.copy(name, path.Join(to, strings.ReplaceAll(rel, "NAME", p.name)))
 	})
 }
 
@@ -154,19 +184,32 @@ func (p *pluginPlan) kitTest(base string) bool {
 	return slices.Contains([]string{"edgecache_test.rs", "adapter_test.rs"}, base) || strings.HasSuffix(base, "_test.c") || strings.HasSuffix(base, "_test.go") || strings.HasSuffix(base, ".test.ts")
 }
 
-func (p *pluginPlan) copy(from, to string, lang language) error {
+// copy copies a file of the kit as it is, or fills in a template.
+func (p *pluginPlan) copy(from, to string) error {
 	text, err := fs.ReadFile(pdk.Files, from)
 	if err != nil {
 		return err
 	}
-	out := string(text)
-	if !strings.HasPrefix(to, "pdk/") {
-		out = strings.NewReplacer("{{name}}", p.name, "{{language}}", lang.name, "{{build}}", lang.builds,
-			"{{native}}", strings.ReplaceAll(lang.tests, "{{name}}", p.name)).Replace(out)
+	if strings.HasPrefix(to, "pdk/") {
+		return p.create(to, string(text))
 	}
-	to = filepath.Join(p.dir, filepath.FromSlash(strings.TrimSuffix(to, ".tmpl")))
+	return p.create(strings.TrimSuffix(to, ".tmpl"), p.fill(string(text)))
+}
+
+func (p *pluginPlan) fill(template string) string {
+	lang := languages[p.lang]
+	return strings.NewReplacer("{{name}}", p.name, "{{language}}", lang.name, "{{build}}", lang.builds,
+		"{{native}}", strings.ReplaceAll(lang.tests, "{{name}}", p.name)).Replace(template)
+}
+
+// create writes a new file below the plugin's folder.
+func (p *pluginPlan) create(name, text string) error {
+	to := filepath.Join(p.dir, filepath.FromSlash(name))
 	if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
 		return err
 	}
-	return os.WriteFile(to, []byte(out), 0o644)
+	if _, err := os.Stat(to); err == nil {
+		return fmt.Errorf("%q: the plugin has another file %s; another name expected", p.name, name)
+	}
+	return os.WriteFile(to, []byte(text), 0o644)
 }

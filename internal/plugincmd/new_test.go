@@ -42,7 +42,13 @@ func newWorks(t *testing.T, kind, lang string) {
 	if files, err := filepath.Glob(filepath.Join(name, "pdk", lang, "*adapter*")); err != nil || len(files) > 0 != (kind == "adapter") {
 		t.Errorf("of the kit for adapters it has %q, %v", files, err)
 	}
-	code, out, errs = plugin(t, "build", name)
+	buildsAndPasses(t, name, lang)
+}
+
+// buildsAndPasses takes the plugin in the folder with its name through the commands
+// of its README.
+func buildsAndPasses(t *testing.T, name, lang string) {
+	code, out, errs := plugin(t, "build", name)
 	if code != 0 && lang != "go" && (strings.Contains(errs, "is not installed here") || strings.Contains(errs, "wasm32-unknown-unknown") ||
 		strings.Contains(errs, "rustup")) { // rustup may be installed without a toolchain
 		t.Skipf("%s: %s", lang, errs)
@@ -138,7 +144,12 @@ func TestMistakesOfPluginNew(t *testing.T) {
 		{[]string{"x", "--kind", "proxy"}, "filter or adapter expected"},
 		{[]string{"taken"}, "taken is there already"},
 		{[]string{"x", "--dir", "missing/x"}, "no such file"},
-		{nil, "accepts 1 arg"},
+		{nil, "the plugin's name expected, or --from"},
+		{[]string{"--from", "zone"}, `--from: no built-in plugin "zone" (did you mean zone-affinity?)`},
+		{[]string{"x", "--from", ""}, "the built-in plugins are allow-list, "},
+		{[]string{"--from", "tenant", "--lang", "go"}, "--lang go: tenant is written in c"},
+		{[]string{"--from", "tenant", "--kind", "adapter"}, "--kind adapter: tenant is a filter"},
+		{[]string{"fetch", "--from", "eureka"}, "the plugin has another file fetch.go; another name expected"},
 	} {
 		code, out, errs := plugin(t, append([]string{"new"}, c.args...)...)
 		if code == 0 || !strings.Contains(errs, c.want) || out != "" {

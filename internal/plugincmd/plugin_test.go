@@ -34,6 +34,37 @@ func TestAPluginIsInspectedTestedAndMeasured(t *testing.T) {
 	}
 }
 
+func TestCommandsTakeABuiltInPlugin(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := os.Mkdir("tests", 0o755); err != nil { // not the plugin's
+		t.Fatal(err)
+	}
+	for want, args := range map[string][]string{
+		"  - {name: tenant, plugin: builtin:tenant, may: [drop, deny], on_failure: closed}\n": {"inspect", "builtin:tenant"},
+		"  - {name: zone, plugin: builtin:zone-affinity}\n":                                   {"inspect", "builtin:zone-affinity"},
+		"type: wasm, plugin: builtin:npm, ":                                                   {"inspect", "builtin:npm"},
+		"ok      tests/deny.yaml ":                                                            {"test", "builtin:tenant"},
+		"ok      tests/lookup.yaml ":                                                          {"test", "builtin:npm"},
+		"next: edgecache plugin inspect builtin:tenant\n":                                     {"bench", "--time", "1ms", "builtin:tenant"},
+	} {
+		if code, out, errs := plugin(t, args...); code != 0 || !strings.Contains(out, want) {
+			t.Errorf("%q: %d %s\n%s\nwant %s", args, code, errs, out, want)
+		}
+	}
+}
+
+func TestAGoPackageIsNamedAfterItsManifest(t *testing.T) {
+	b := pluginBuild{dir: t.TempDir()}
+	for _, name := range []string{"api.go", "shop.go", "shop.yaml"} {
+		if err := os.WriteFile(filepath.Join(b.dir, name), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, err := b.find(); err != nil || filepath.Base(b.source) != "shop.go" {
+		t.Errorf("%s, %v, want shop.go", b.source, err)
+	}
+}
+
 func TestAPluginIsThatOfTheDirectoryItIsAskedIn(t *testing.T) {
 	above := t.TempDir()
 	dir := filepath.Join(above, "c")
@@ -143,7 +174,9 @@ func TestMistakesOfPluginCommands(t *testing.T) {
 		args []string
 		want string
 	}{
-		{[]string{"fly"}, `"fly": new, build, test, record, bench, inspect, sign or keygen expected`},
+		{[]string{"fly"}, `"fly": list, new, build, test, record, bench, inspect, sign or keygen expected`},
+		{[]string{"inspect", "builtin:zone"}, "(did you mean zone-affinity?); the built-in plugins are allow-list, "},
+		{[]string{"build", "builtin:tenant"}, "edgecache plugin new --from tenant makes a copy"},
 		{[]string{"inspect", "nowhere.wasm"}, "nowhere.wasm: no such file"},
 		{[]string{"inspect", "../../go.mod"}, "no manifest: ../../go.mod.yaml"},
 		{[]string{"inspect", "--manifest", zoneManifest, "../../go.mod"}, "not a WebAssembly module of version 1"},

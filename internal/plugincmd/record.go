@@ -28,9 +28,10 @@ type recording struct {
 func pluginRecordCommand(std streams) *cobra.Command {
 	var r recording
 	c := &cobra.Command{
-		Use:   "record [MODULE.wasm] --allow ORIGIN --lookup NAME",
-		Short: "Have an adapter ask its real registry, and write a fixture of it",
-		Args:  term.Args(cobra.MaximumNArgs(1)),
+		Use:     "record [MODULE.wasm] --allow ORIGIN --lookup NAME",
+		Short:   "Have an adapter ask its real registry, and write a fixture of it",
+		Example: "  edgecache plugin record shop --config '{\"url\": \"http://127.0.0.1:8080\"}' --allow http://127.0.0.1:8080 --lookup web",
+		Args:    term.Args(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			cases := r.cases()
 			if len(cases) == 0 {

@@ -24,10 +24,11 @@ const pemKey = "PRIVATE KEY"
 
 func pluginKeygenCommand(std streams) *cobra.Command {
 	return &cobra.Command{
-		Use:   "keygen FILE",
-		Short: "Make a key that signs plugins",
-		Long:  "Make a private key that signs plugins, in a new file that only you can read, and tell what nodes need to know of it.",
-		Args:  term.Args(cobra.ExactArgs(1)),
+		Use:     "keygen FILE",
+		Short:   "Make a key that signs plugins",
+		Long:    "Make a private key that signs plugins, in a new file that only you can read, and tell what nodes need to know of it.",
+		Example: "  edgecache plugin keygen plugins.key",
+		Args:    term.Args(cobra.ExactArgs(1)),
 		RunE: func(_ *cobra.Command, args []string) error {
 			_, key, err := ed25519.GenerateKey(rand.Reader)
 			if err != nil {
@@ -51,7 +52,8 @@ func pluginSignCommand(std streams) *cobra.Command {
 		Short: "Sign a plugin, so that nodes know whose it is",
 		Long: "Write the signature of a plugin beside it, by an ed25519 key that plugin keygen or openssl genpkey made. The signature covers\n" +
 			"the module and its manifest. " + defaultModule,
-		Args: term.Args(cobra.MaximumNArgs(1)),
+		Example: "  edgecache plugin sign mine --key plugins.key",
+		Args:    term.Args(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if path == "" {
 				return term.Usage(cmd, errors.New("--key FILE expected; edgecache plugin keygen FILE makes one"))

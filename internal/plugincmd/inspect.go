@@ -1,0 +1,113 @@
+package plugincmd
+
+import (
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/edgecache/edgecache/internal/builtin"
+	"github.com/edgecache/edgecache/internal/term"
+	"github.com/edgecache/edgecache/plugins/filter"
+	"github.com/edgecache/edgecache/plugins/guest"
+)
+
+func pluginInspectCommand(std streams) *cobra.Command {
+	var files pluginFiles
+	c := &cobra.Command{
+		Use:   "inspect [MODULE.wasm]",
+		Short: "Tell what a plugin is: its hash, imports, exports, manifest and limits",
+		Long:  "Tell what a plugin is: its hash, imports, exports, manifest and limits. " + defaultModule + orBuiltin,
+		Example: "  edgecache plugin inspect mine/mine.wasm\n" +
+			"  edgecache plugin inspect builtin:eureka",
+		Args: term.Args(cobra.MaximumNArgs(1)),
+		RunE: func(_ *cobra.Command, args []string) error {
+			m, err := files.load(hereOr(args))
+			if err != nil {
+				return err
+			}
+			inspectPlugin(std.out, m)
+			return nil
+		},
+	}
+	files.flags(c, false)
+	return c
+}
+
+func inspectPlugin(w io.Writer, m *guest.Module) {
+	n, l := &m.Manifest.Needs, &m.Manifest.Limits
+	may := make([]string, len(m.Manifest.May))
+	for i, what := range m.Manifest.May {
+		may[i] = string(what)
+	}
+	if m.Manifest.KV {
+		may = append(may, "keep values on the node's disk")
+	}
+	limits := fmt.Sprintf("%d KiB of memory, fuel %d", l.MemoryPages*64, l.Fuel)
+	if l.FuelPerInstance > 0 {
+		limits += fmt.Sprintf(" and %d for each instance", l.FuelPerInstance)
+	}
+	for _, line := range [...]struct {
+		key    string
+		values []string
+	}{
+		{"plugin", []string{strings.TrimSpace(m.Manifest.Name + " " + m.Manifest.Version)}},
+		{"kind", []string{m.Manifest.Kind + ", ABI " + m.Manifest.ABI}},
+		{"file", []string{fmt.Sprintf("%s, %d bytes", m.Path, m.Size)}},
+		{"sha256", []string{m.SHA256}},
+		{"may", may},
+		{"needs", slices.Concat(prefixed("header ", n.Headers), prefixed("parameter ", n.Query), n.Attrs, prefixed("metadata ", n.Meta), prefixed("instance ", n.Instance), prefixed("HTTP ", m.Manifest.HTTP))},
+		{"limits", []string{limits}},
+		{"imports", m.Imports},
+		{"exports", m.Exports},
+	} {
+		text := strings.Join(line.values, ", ")
+		if text == "" {
+			text = "nothing"
+		}
+		fmt.Fprintf(w, "%-8s %s\n", line.key, term.Clean(text))
+	}
+	fmt.Fprintf(w, "next, in the configuration of a node:\n%s", configurationOf(m))
+}
+
+// configurationOf returns the lines with which a node's configuration names the
+// plugin.
+func configurationOf(m *guest.Module) string {
+	path, err := filepath.Abs(m.Path)
+	if err != nil || builtin.Is(m.Path) {
+		path = m.Path
+	}
+	if m.Manifest.Kind == guest.KindFilter {
+		return fmt.Sprintf("filters:\n  - {name: %s, plugin: %s%s}\n", m.Manifest.Name, path, grantsOf(m.Manifest.May))
+	}
+	allow := ""
+	if len(m.Manifest.HTTP) > 0 {
+		allow = `, allow: ["` + strings.Join(m.Manifest.HTTP, `", "`) + `"]`
+		allow = strings.ReplaceAll(allow, `"*"`, `"http://…"`)
+	}
+	return fmt.Sprintf("registries:\n  - {name: %s, type: wasm, plugin: %s, config: {…}%s}\n", m.Manifest.Name, path, allow)
+}
+
+// grantsOf returns the keys that a filter's configuration needs beyond their defaults.
+func grantsOf(asked []guest.May) string {
+	usual := filter.Defaults().May
+	if !slices.ContainsFunc(asked, func(may guest.May) bool { return !slices.Contains(usual, may) }) {
+		return ""
+	}
+	keys := ", may: [" + guest.Joined(asked) + "]"
+	if slices.Contains(asked, guest.MayDeny) {
+		keys += ", on_failure: closed"
+	}
+	return keys
+}
+
+func prefixed(prefix string, list []string) []string {
+	out := make([]string, len(list))
+	for i, s := range list {
+		out[i] = prefix + s
+	}
+	return out
+}
