@@ -135,10 +135,12 @@ func unless(wanted bool, err error) error {
 // repeat calls f for a time. It returns the average time of a call, in
 // nanoseconds.
 func repeat(f func() error, d time.Duration) (string, error) {
-	const step = 64
+	// Reading the clock costs as much as a quick call, and a slow call takes a second.
+	// So the batches between two readings begin small.
+	const largestBatch = 64
 	calls, took := 0, time.Duration(0)
-	for began := time.Now(); took < d; took = time.Since(began) {
-		for range step {
+	for began := time.Now(); calls == 0 || took < d; took = time.Since(began) {
+		for range min(calls+1, largestBatch) {
 			if err := f(); err != nil {
 				return "", fmt.Errorf("after %s: %w", term.Plural(calls, "call"), err)
 			}

@@ -43,10 +43,15 @@ func newWorks(t *testing.T, kind, lang string) {
 		t.Errorf("of the kit for adapters it has %q, %v", files, err)
 	}
 	buildsAndPasses(t, name, lang)
+	for _, args := range [][]string{{"bench", "--time", "1ms", name}, {"inspect", name}} {
+		if code, out, errs := plugin(t, args...); code != 0 {
+			t.Errorf("%s: %d %s%s", args[0], code, out, errs)
+		}
+	}
 }
 
-// buildsAndPasses takes the plugin in the folder with its name through the commands
-// of its README.
+// buildsAndPasses builds the plugin in the folder with its name, and runs its fixtures
+// and native tests.
 func buildsAndPasses(t *testing.T, name, lang string) {
 	code, out, errs := plugin(t, "build", name)
 	if code != 0 && lang != "go" && (strings.Contains(errs, "is not installed here") || strings.Contains(errs, "wasm32-unknown-unknown") ||
@@ -56,11 +61,8 @@ func buildsAndPasses(t *testing.T, name, lang string) {
 	if code != 0 {
 		t.Fatalf("build: %d %s%s", code, out, errs)
 	}
-	module := filepath.Join(name, name+".wasm")
-	for _, args := range [][]string{{"test", module}, {"bench", "--time", "1ms", module}, {"inspect", module}} {
-		if code, out, errs := plugin(t, args...); code != 0 {
-			t.Errorf("%s: %d %s%s", args[0], code, out, errs)
-		}
+	if code, out, errs := plugin(t, "test", filepath.Join(name, name+".wasm")); code != 0 {
+		t.Errorf("test: %d %s%s", code, out, errs)
 	}
 	readme, err := os.ReadFile(filepath.Join(name, "README.md"))
 	native := strings.ReplaceAll(languages[lang].tests, "{{name}}", name)
