@@ -48,11 +48,15 @@ func (b *bench) blockingRounds(ctx context.Context) (*blockingCost, error) {
 	if cost.clients, err = halfOfDescriptors(); err != nil {
 		return nil, err
 	}
-	for round := range b.rounds {
+	rounds := b.rounds
+	if b.page {
+		rounds = min(rounds, pageCrowds)
+	}
+	for round := range rounds {
 		if err := b.blockingRound(ctx, n, cost, "mark-"+strconv.Itoa(round)); err != nil {
 			return nil, err
 		}
-		b.progress("  %d/%d query %.1f KB  apart %.1f KB  stream %.1f KB  change %.0f ms  gone %.1f s", round+1, b.rounds,
+		b.progress("  %d/%d query %.1f KB  apart %.1f KB  stream %.1f KB  change %.0f ms  gone %.1f s", round+1, rounds,
 			cost.queries[round], cost.apart[round], cost.streams[round], cost.change[round], cost.gone[round])
 	}
 	return cost, nil

@@ -63,7 +63,7 @@ func main() {
 
 func parseOptions(flags *flag.FlagSet, args []string) (o options, err error) {
 	flags.StringVar(&o.only, "only", "", "figures to measure, by name or pattern (hit/*), with commas")
-	flags.BoolVar(&o.page, "page", false, fmt.Sprintf("measure the figures of %s, by default in %d rounds of %s, and write its tables and its chart", pagePath, pageRounds, pageDuration))
+	flags.BoolVar(&o.page, "page", false, fmt.Sprintf("measure the figures of %s, by default in %d rounds of %s with %d entries, and write its tables and its chart", pagePath, pageRounds, pageDuration, pageEntries))
 	flags.StringVar(&o.against, "against", "", "another build of edgecache to compare hits and DNS answers with")
 	flags.IntVar(&o.rounds, "rounds", fullRounds, "rounds per figure")
 	flags.DurationVar(&o.duration, "duration", 3*time.Second, "of each side of a round")
@@ -81,6 +81,9 @@ func parseOptions(flags *flag.FlagSet, args []string) (o options, err error) {
 	}
 	if o.page && !given["duration"] {
 		o.duration = pageDuration
+	}
+	if o.page && !given["entries"] {
+		o.entries = pageEntries
 	}
 	switch {
 	case o.rounds < 1 || o.duration <= 0 || o.entries < 1 || flags.NArg() > 0:

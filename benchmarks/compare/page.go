@@ -19,11 +19,13 @@ const (
 	pageEnd   = "<!-- to here -->\n"
 )
 
-// Many short rounds let fewer changes of the machine's speed into a ratio than
-// a few long ones, and the page takes less than ten minutes.
+// With these settings, the page takes less than ten minutes. Many short rounds
+// let fewer changes of the machine's speed into a ratio than a few long ones.
 const (
 	pageRounds   = 7
 	pageDuration = time.Second
+	pageEntries  = 250_000
+	pageCrowds   = 3 // rounds of blocking/*, which are long, and whose memory hardly varies
 )
 
 // A page is the manual's page, without the figures of the run before.

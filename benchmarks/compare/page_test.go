@@ -98,7 +98,7 @@ func TestAPageWithoutMarkersIsRefused(t *testing.T) {
 
 func TestThePageHasDefaultsOfItsOwn(t *testing.T) {
 	parse := func(args ...string) (options, error) { return parseOptions(new(flag.FlagSet), args) }
-	if o, err := parse("-page"); err != nil || o.rounds != pageRounds || o.duration != pageDuration {
+	if o, err := parse("-page"); err != nil || o.rounds != pageRounds || o.duration != pageDuration || o.entries != pageEntries {
 		t.Errorf("-page: %+v, %v", o, err)
 	}
 	if o, err := parse("-page", "-rounds", "9", "-duration", "3s"); err != nil || o.rounds != 9 || o.duration != 3*time.Second {
