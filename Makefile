@@ -14,8 +14,8 @@ help: ## list the targets
 build: ## build bin/edgecache
 	go build -ldflags "-X main.release=$(VERSION)" -o bin/edgecache ./cmd/edgecache
 
-run: build ## build and run the demo; Ctrl-C ends it
-	bin/edgecache demo
+run: build ## build and run the demo; Ctrl-C ends it; ARGS=--detail gives a longer tour
+	bin/edgecache demo $(ARGS)
 
 test: ## run all tests with the race detector, after installing what they need
 	scripts/test

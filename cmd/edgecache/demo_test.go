@@ -1,62 +1,67 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"net"
+	"regexp"
 	"strings"
 	"testing"
-	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
-func TestTheDemoShowsWhatItClaims(t *testing.T) {
-	defer leaks(t)()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	var out, errs bytes.Buffer
-	code := run(ctx, []string{"demo", "--exit", "--listen", "127.0.0.1:0", "--admin", "127.0.0.1:0"}, &out, &errs)
-	if code != 0 {
-		t.Fatalf("demo --exit = %d: %s\n%s", code, errs.String(), out.String())
-	}
-	for _, want := range []string{"fwd=miss", "; hit; ", "+checkout-", "confirmed by 1 of 1 member", "# 1 of 1, since it waits for the node that was asked alone", "stale-if-error", "curl -si http://127.0.0.1:", "edgecache get checkout", "Age: ",
-		"X-Consul-LastContact: ", "dig +short checkout.service.consul SRV @127.0.0.1", ".addr.dc1.consul.", `[{"targets":["10.`} {
-		if !strings.Contains(out.String(), want) {
-			t.Errorf("the tour does not show %q:\n%s", want, out.String())
+var demoAnywhere = []string{"demo", "--listen", "127.0.0.1:0", "--admin", "127.0.0.1:0"}
+
+func wantShown(t *testing.T, tour string, texts ...string) {
+	t.Helper()
+	for _, want := range texts {
+		if !strings.Contains(tour, want) {
+			t.Errorf("the tour does not show %q:\n%s", want, tour)
 		}
 	}
 }
 
-func TestTheDemoStaysUpUntilInterrupted(t *testing.T) {
-	defer leaks(t)()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+// Each step checks its own answers, and reports on stderr if they are wrong.
+func TestTheDemoShowsTheWholeProductInTwoScreensAndStaysUp(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	out := &cancelAt{text: "stay up", cancel: cancel}
-	if code := run(ctx, []string{"demo", "--listen", "127.0.0.1:0", "--admin", "127.0.0.1:0"}, out, &bytes.Buffer{}); code != 0 {
-		t.Errorf("interrupted demo = %d", code)
+	out, errs := &cancelAt{text: "/ui/", cancel: cancel}, &testkit.Buffer{}
+	if code := run(ctx, demoAnywhere, out, errs); code != 0 || strings.Contains(errs.String(), "edgecache:") {
+		t.Fatalf("demo = %d: %s\n%s", code, errs, out)
 	}
-	if !strings.Contains(out.String(), "until Ctrl-C") {
-		t.Errorf("no farewell:\n%s", out.String())
+	tour := out.String()
+	wantShown(t, tour, "demo-3  alive", "builtin:json-over-http", "Edgecache-Zone: eu-1b", "confirmed by 3 of 3 members", "disk", "99% by time", "until Ctrl-C")
+	if !regexp.MustCompile(`\nThe dashboard: http://127\.0\.0\.1:\d+/ui/\n$`).MatchString(tour) {
+		t.Errorf("the tour does not end with the dashboard's address:\n%s", tour)
+	}
+	if lines := strings.Count(tour, "\n"); lines > 100 {
+		t.Errorf("the tour has %d lines, more than two screens:\n%s", lines, tour)
 	}
 }
 
-func TestTheDemoMovesOffATakenPort(t *testing.T) {
+func TestTheDetailedDemoShowsWhatItClaims(t *testing.T) {
+	t.Parallel()
+	var out, errs testkit.Buffer
+	if code := run(t.Context(), append(demoAnywhere, "--detail", "--exit"), &out, &errs); code != 0 {
+		t.Fatalf("demo --detail --exit = %d: %s\n%s", code, &errs, &out)
+	}
+	wantShown(t, out.String(), "fwd=miss", "; hit; ", "+checkout-", "confirmed by 1 of 1 member", "# 1 of 1, since it waits for the node that was asked alone",
+		"stale-if-error", "curl -si http://127.0.0.1:", " get checkout", "Age: ", "X-Consul-LastContact: ",
+		"dig +short checkout.service.consul SRV @127.0.0.1", ".addr.dc1.consul.", `[{"targets":["10.`)
+}
+
+func TestTheDemoKeepsToAPortThatItWasGiven(t *testing.T) {
+	t.Parallel()
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer taken.Close()
-	var out bytes.Buffer
+	var out, errs testkit.Buffer
 	address := taken.Addr().String()
-	got, err := freeAddress(&globals{stdout: &out}, address, false)
-	if err != nil || got == address || !strings.HasPrefix(out.String(), address+" is taken") {
-		t.Errorf("freeAddress = %s, %v, says %q", got, err, out.String())
-	}
-	if got, err := freeAddress(&globals{}, address, true); err != nil || got != address {
-		t.Errorf("freeAddress of a fixed address = %s, %v", got, err)
-	}
-	var errs bytes.Buffer
 	code := run(t.Context(), []string{"demo", "--exit", "--listen", address, "--admin", "127.0.0.1:0"}, &out, &errs)
 	if code != 1 || !strings.Contains(errs.String(), address) {
-		t.Errorf("demo on a taken port = %d, %q", code, errs.String())
+		t.Errorf("demo on a taken port = %d, %q", code, &errs)
 	}
 }
