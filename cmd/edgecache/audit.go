@@ -41,6 +41,8 @@ func auditCommand(g *globals) *cobra.Command {
 		Short: "Show who changed what, from the files of a node's audit log",
 		Long: "Show who changed what, from the files of a node's audit log, in any order.\n" +
 			"Exit code 1 says that a line was changed, or that lines are missing.",
+		Example: "  edgecache audit audit.jsonl --since 1h --what invalidate\n" +
+			"  edgecache audit audit.jsonl* --verify",
 		Args: term.Args(func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return errors.New("a FILE expected, the audit.path of a node")

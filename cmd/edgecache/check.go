@@ -19,9 +19,10 @@ func configFlags(c *cobra.Command, s *node.Source) {
 func checkCommand(g *globals) *cobra.Command {
 	var source node.Source
 	c := &cobra.Command{
-		Use:   "check",
-		Short: "Validate the configuration and print it as it takes effect, secrets masked",
-		Args:  term.Args(noArguments),
+		Use:     "check",
+		Short:   "Validate the configuration and print it as it takes effect, secrets masked",
+		Example: "  edgecache check --config edgecache.yaml",
+		Args:    term.Args(noArguments),
 		RunE: func(*cobra.Command, []string) error {
 			source.Environ = os.Environ()
 			return check(g, source)

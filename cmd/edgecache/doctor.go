@@ -23,7 +23,8 @@ func doctorCommand(g *globals) *cobra.Command {
 		Short: "Find what keeps a node from working, and say how to mend it",
 		Long: "Find what keeps a node from working, and say how to mend it, before its first start or while it runs.\n" +
 			"This changes nothing, and asks only addresses that the configuration names. The exit code is 1 if something is wrong.",
-		Args: term.Args(noArguments),
+		Example: "  edgecache doctor --config edgecache.yaml",
+		Args:    term.Args(noArguments),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := g.resolve(cmd); err != nil {
 				return err

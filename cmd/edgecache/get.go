@@ -58,8 +58,11 @@ func getCommand(g *globals) *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "get NAME",
-		Short: "Look a service up",
-		Args:  oneName,
+		Short: "Look up a service",
+		Example: "  edgecache get web\n" +
+			"  edgecache get web --zone eu-1a --view addresses\n" +
+			"  edgecache get web --max-age 0s -o json",
+		Args: oneName,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			q := flags.resolve()
 			if q.MaxAge = maxAge; cmd.Flags().Changed("max-age") && maxAge == 0 {

@@ -43,12 +43,14 @@ func invalidateCommand(g *globals) *cobra.Command {
 	var timeout time.Duration
 	cmd := &cobra.Command{
 		Use:   "invalidate [NAME…]",
-		Short: "Make the node forget services",
-		Long: "Make the node forget services. What may still be served of them:\n" +
+		Short: "Invalidate services on all nodes",
+		Long: "Invalidate services on all nodes. --mode says what may still be served of them:\n" +
 			"  soft    the old answer, stale, while it is fetched\n" +
 			"  verify  the old answer only if the registry cannot be reached\n" +
 			"  hard    nothing old\n\n" +
 			"Exit code 4 says that it was not confirmed in time; it goes on all the same.",
+		Example: "  edgecache invalidate web --wait all\n" +
+			"  edgecache invalidate --prefix team/ --mode hard",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			sel, err := flags.resolve(cmd, args)
 			if err != nil {

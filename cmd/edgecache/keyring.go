@@ -26,6 +26,9 @@ func keyringCommand(g *globals) *cobra.Command {
 			"  remove   the old one: peers with nothing else are refused from now on\n\n" +
 			"Each node writes its gossip.secret_file. Keys are shown by their fingerprints only. Exit code 4\n" +
 			"says that a node did not confirm; repeat the step.",
+		Example: "  edgecache keyring install new.key\n" +
+			"  edgecache keyring use new.key\n" +
+			"  edgecache keyring remove old.key",
 		Args: noSubcommand,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -46,9 +49,10 @@ func noSubcommand(_ *cobra.Command, args []string) error {
 
 func keyringListCommand(g *globals) *cobra.Command {
 	return &cobra.Command{
-		Use:   "list",
-		Short: "List the keys of all nodes by their fingerprints",
-		Args:  term.Args(cobra.NoArgs),
+		Use:     "list",
+		Short:   "List the keys of all nodes by their fingerprints",
+		Example: "  edgecache keyring list",
+		Args:    term.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return g.ask(func(c *client.Client) error {
 				report, err := c.Keyring(cmd.Context())
@@ -63,10 +67,11 @@ func keyringListCommand(g *globals) *cobra.Command {
 
 func rotateCommand(g *globals, step registry.KeyringStep, short string) *cobra.Command {
 	return &cobra.Command{
-		Use:   string(step) + " FILE",
-		Short: short,
-		Long:  short + ". FILE has the key on one line of 16 characters or more; - is the standard input.",
-		Args:  term.Args(cobra.ExactArgs(1)),
+		Use:     string(step) + " FILE",
+		Short:   short,
+		Long:    short + ". FILE has the key on one line of 16 characters or more; - is the standard input.",
+		Example: "  edgecache keyring " + string(step) + " cluster.key",
+		Args:    term.Args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			key, err := readKey(cmd.InOrStdin(), args[0])
 			if err != nil {

@@ -14,9 +14,10 @@ func listCommand(g *globals) *cobra.Command {
 	var q client.ListQuery
 	var kind string
 	cmd := &cobra.Command{
-		Use:   "list",
-		Short: "List the names of services",
-		Args:  noArguments,
+		Use:     "list",
+		Short:   "List the names of services",
+		Example: "  edgecache list --prefix team/",
+		Args:    noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			q.Kind, q.Limit = registry.Kind(kind), 1000
 			return g.ask(func(c *client.Client) error { return g.list(cmd, c, q) })

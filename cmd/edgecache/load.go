@@ -41,11 +41,13 @@ func loadCommand(g *globals) *cobra.Command {
 	f := &loadFlags{}
 	cmd := &cobra.Command{
 		Use:   "load",
-		Short: "Test how fast a node answers, by a steady load",
+		Short: "Load-test a node over HTTP, and plot the latencies",
 		Long: "Send requests at a steady rate, and measure the answers. The latency of an answer\n" +
 			"counts from when its request was due, so that a stall shows in all requests that\n" +
 			"it delays. Ctrl-C ends the test with the result so far.\n\n" +
 			"Exit code 5 says that a --fail came true, or that --compare found the node worse.",
+		Example: "  edgecache load --data 127.0.0.1:7400 --rate 2000 --for 10s --svg load.svg\n" +
+			"  edgecache load --rate 2000 --fail 'p99>5ms' --save new.json --compare old.json",
 		Args: noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error { return g.load(cmd, f) },
 	}

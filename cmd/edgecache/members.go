@@ -13,9 +13,10 @@ import (
 
 func membersCommand(g *globals) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "members",
-		Short: "List the nodes of the cluster, or expel one",
-		Args:  cobra.NoArgs,
+		Use:     "members",
+		Short:   "List the nodes of the cluster, or expel one",
+		Example: "  edgecache members --address 10.0.0.1:7401",
+		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return g.ask(func(c *client.Client) error {
 				members, err := c.Members(cmd.Context())
@@ -59,7 +60,8 @@ func expelCommand(g *globals) *cobra.Command {
 			"  edgecache keyring use FILE\n" +
 			"  edgecache keyring remove OLD\n" +
 			"  edgecache keyring list",
-		Args: term.Args(cobra.ExactArgs(1)),
+		Example: "  edgecache members expel edge-3",
+		Args:    term.Args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return g.ask(func(c *client.Client) error {
 				if err := c.Expel(cmd.Context(), args[0]); err != nil {
@@ -78,12 +80,13 @@ func expelCommand(g *globals) *cobra.Command {
 func forgetCommand(g *globals) *cobra.Command {
 	return &cobra.Command{
 		Use:   "forget NODE",
-		Short: "Remove a dead node from the cluster, or have the asked one leave",
+		Short: "Remove a dead node from the cluster, or make a node leave",
 		Long: "Remove a dead node from the cluster, by its name or id: nobody waits for it any more, and it does not\n" +
 			"count in majorities. It must be gone for good: if it comes back, it enters anew.\n" +
 			"The node that is asked itself drains, leaves the cluster and ends. One that lives on and does not\n" +
 			"want to go is expelled, see edgecache members expel.",
-		Args: cobra.ExactArgs(1),
+		Example: "  edgecache forget edge-3",
+		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return g.ask(func(c *client.Client) error { return c.Forget(cmd.Context(), args[0]) })
 		},

@@ -25,8 +25,10 @@ type nodeState struct {
 func statusCommand(g *globals) *cobra.Command {
 	return &cobra.Command{
 		Use:   "status",
-		Short: "Tell how the node and its registries are",
-		Args:  noArguments,
+		Short: "Show the state of a node, its registries and its plugins",
+		Example: "  edgecache status\n" +
+			"  edgecache status -o json --token-file admin.token",
+		Args: noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return g.ask(func(c *client.Client) error {
 				status, err := c.Status(cmd.Context())

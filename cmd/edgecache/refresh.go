@@ -22,6 +22,8 @@ func refreshCommand(g *globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "refresh [NAME…]",
 		Short: "Make the node fetch services anew, and print the report",
+		Example: "  edgecache refresh web\n" +
+			"  edgecache refresh --registry consul",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if kind != "" {
 				return g.ask(func(c *client.Client) error {

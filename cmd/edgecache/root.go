@@ -36,8 +36,16 @@ const defaultAddress = "http://127.0.0.1:7401"
 func rootCommand(g *globals) *cobra.Command {
 	printVersion := false
 	root := &cobra.Command{
-		Use:           "edgecache",
-		Short:         "A clustered edge cache for registry lookups",
+		Use:   "edgecache",
+		Short: "A WebAssembly-extensible edge cache for registry lookups",
+		Long: "edgecache answers lookups of services, MCP servers and agents from memory, also while their registry is down.\n" +
+			"Its nodes form a gossip cluster, keep their entries on disk, and run WASM plugins as adapters and filters.",
+		Example: "  edgecache demo                              # a tour with three nodes\n" +
+			"  edgecache serve --config edgecache.yaml     # run a node\n" +
+			"  edgecache get web                           # look up a service\n" +
+			"  edgecache invalidate web --wait all         # return once all nodes have applied it\n" +
+			"  edgecache plugin new mine --from tenant     # copy a built-in plugin\n" +
+			"  edgecache load --rate 2000 --for 10s        # load-test a node",
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		Args:          term.Args(noCommand),
@@ -59,8 +67,28 @@ func rootCommand(g *globals) *cobra.Command {
 		g.clientFlags(c)
 		root.AddCommand(c)
 	}
+	group(root)
 	g.complete(root)
 	return root
+}
+
+// group puts the commands below headings in the help.
+func group(root *cobra.Command) {
+	for _, g := range []struct{ title, commands string }{
+		{"Run a node:", "check demo doctor serve"},
+		{"Look up:", "get list tools watch"},
+		{"Invalidate:", "invalidate refresh"},
+		{"Manage the cluster:", "forget keyring members"},
+		{"Observe and load-test:", "audit load status top"},
+		{"Extend with WebAssembly:", "plugin"},
+	} {
+		root.AddGroup(&cobra.Group{ID: g.title, Title: g.title})
+		for _, c := range root.Commands() {
+			if slices.Contains(strings.Fields(g.commands), c.Name()) {
+				c.GroupID = g.title
+			}
+		}
+	}
 }
 
 // noCommand returns an error for a command that does not exist. It suggests

@@ -19,6 +19,8 @@ func serveCommand(g *globals) *cobra.Command {
 		Short: "Run a node",
 		Long: "Run a node until SIGTERM or Ctrl-C; a second signal ends it at once. SIGHUP reloads the configuration.\n" +
 			"Every key can be set by --set, or by the environment: http.listen is EDGECACHE_HTTP_LISTEN.",
+		Example: "  edgecache serve\n" +
+			"  edgecache serve --config edgecache.yaml --set node.name=edge-2",
 		Args: term.Args(noArguments),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			source.Environ = os.Environ()

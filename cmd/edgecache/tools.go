@@ -13,8 +13,9 @@ import (
 func toolsCommand(g *globals) *cobra.Command {
 	q := client.ToolsQuery{Limit: 1000}
 	cmd := &cobra.Command{
-		Use:   "tools [WORD…]",
-		Short: "Find the MCP servers that have a tool",
+		Use:     "tools [WORD…]",
+		Short:   "Find the MCP servers that have a tool",
+		Example: "  edgecache tools weather forecast",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			q.Search = strings.Join(args, " ")
 			return g.ask(func(c *client.Client) error { return g.tools(cmd, c, q) })

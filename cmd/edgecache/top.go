@@ -30,9 +30,10 @@ func topCommand(g *globals) *cobra.Command {
 	var interval time.Duration
 	var rows int
 	cmd := &cobra.Command{
-		Use:   "top",
-		Short: "Show registries, lookup rates and the busiest entries, live",
-		Args:  noArguments,
+		Use:     "top",
+		Short:   "Show registries, lookup rates and the busiest entries, live",
+		Example: "  edgecache top --interval 2s",
+		Args:    noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if interval < 100*time.Millisecond {
 				return term.Usage(cmd, fmt.Errorf("--interval %s: 100ms or more expected", interval))

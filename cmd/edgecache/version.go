@@ -55,10 +55,11 @@ func versionLine() string {
 
 func versionCommand(g *globals) *cobra.Command {
 	return &cobra.Command{
-		Use:   "version",
-		Short: "Print the version",
-		Args:  term.Args(noArguments),
-		RunE:  func(*cobra.Command, []string) error { return g.printVersion() },
+		Use:     "version",
+		Short:   "Print the version",
+		Example: "  edgecache version",
+		Args:    term.Args(noArguments),
+		RunE:    func(*cobra.Command, []string) error { return g.printVersion() },
 	}
 }
 

@@ -25,6 +25,8 @@ func watchCommand(g *globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "watch NAME…",
 		Short: "Print changes of services as they happen, until Ctrl-C",
+		Example: "  edgecache watch web payments\n" +
+			"  edgecache watch --prefix ''",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			q := client.WatchQuery{Services: args, Query: flags.resolve()}
 			if cmd.Flags().Changed("prefix") {
