@@ -4,10 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/x509"
-	"encoding/pem"
 	"io"
-	"net/http/httptest"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -51,24 +48,6 @@ func TestATokenDoesNotLeaveTheMachineUnencrypted(t *testing.T) {
 	}
 }
 
-// certificateFiles writes a certificate for 127.0.0.1, which is also its own
-// authority.
-func certificateFiles(t *testing.T) (cert, key string) {
-	t.Helper()
-	s := httptest.NewTLSServer(nil)
-	defer s.Close()
-	pair := s.TLS.Certificates[0]
-	private, err := x509.MarshalPKCS8PrivateKey(pair.PrivateKey)
-	if err != nil {
-		t.Fatal(err)
-	}
-	dir := t.TempDir()
-	cert, key = filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
-	testkit.WriteFile(t, cert, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: pair.Certificate[0]})))
-	testkit.WriteFile(t, key, string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})))
-	return cert, key
-}
-
 func TestTheWrongSchemeIsNamed(t *testing.T) {
 	cert, key := certificateFiles(t)
 	says := func(t *testing.T, address, want string) {
@@ -93,4 +72,12 @@ func TestTheWrongSchemeIsNamed(t *testing.T) {
 		http := runNode(t, twoPorts, func(c *node.Config) { c.Node.DataDir = "" })
 		says(t, "https://"+strings.TrimPrefix(http, "http://"), "does not speak TLS; --address "+http)
 	})
+}
+
+// certificateFiles writes a certificate for 127.0.0.1, which is also its own
+// authority.
+func certificateFiles(t *testing.T, change ...func(*x509.Certificate)) (cert, key string) {
+	t.Helper()
+	c := testkit.NewAuthority(t, "edge-1", change...)
+	return c.CertFile, c.KeyFile
 }

@@ -10,7 +10,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // A fakeNode has a fixed answer for each "METHOD /path".
@@ -200,7 +201,7 @@ func TestWatchPrintsChangesUntilInterrupted(t *testing.T) {
 		{"table", []string{"upsert       web", "2 instances, stale 3m", "1 service, changes follow", "+web-3, ~web-long-2 passing, -web-1", "delete       web"}},
 		{"json", []string{`{"event":"reset"}`, `"service":{"age_ms":180500,"stale":true,"name":"web"`, `{"event":"delete","id":"3","name":"web","registry":"consul","index":43}`}},
 	} {
-		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 		out := &cancelAt{text: "delete", cancel: cancel}
 		code := run(ctx, []string{"watch", "web", "--address", node.URL, "-o", tc.output}, out, io.Discard)
 		cancel()

@@ -140,7 +140,7 @@ func TestCommandsAgainstARealNode(t *testing.T) {
 
 func TestWatchSeesAFileChange(t *testing.T) {
 	admin, path := realNode(t)
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 	defer cancel()
 	out := &cancelAt{text: "+web-3", cancel: cancel}
 	changed := make(chan struct{})
@@ -231,7 +231,7 @@ func TestTheClientAgainstARealNode(t *testing.T) {
 		t.Errorf("Wait without a change = %+v, %v", same, err)
 	}
 	testkit.WriteFile(t, path, strings.ReplaceAll(twoServices, "web-1", "web-7"))
-	if next, err := c.Wait(ctx, "web", client.Query{}, web.Index, 10*time.Second); err != nil || next.Index == web.Index || next.Instances[0].ID != "web-7" {
+	if next, err := c.Wait(ctx, "web", client.Query{}, web.Index, testkit.Patience); err != nil || next.Index == web.Index || next.Instances[0].ID != "web-7" {
 		t.Errorf("Wait over a change = %+v, %v", next, err)
 	}
 }

@@ -13,7 +13,6 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/edgecache/edgecache/internal/testkit"
 )
@@ -214,7 +213,7 @@ func TestMistakesInFilters(t *testing.T) {
 func TestFiltersApplyToBatchesAndWatches(t *testing.T) {
 	ask := func(s *served, method, url, body string) string {
 		t.Helper()
-		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 		defer cancel()
 		req, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
 		if err != nil {
@@ -278,7 +277,7 @@ func TestAFilterReadsAParameter(t *testing.T) {
 		"/v1/services?v=1":                       `unknown parameter \"v\"`,
 		"/v1/watch?service=web&v=^2":             `"id":"w2"`,
 	} {
-		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 		req, err := http.NewRequestWithContext(ctx, http.MethodGet, s.data+url, nil)
 		if err != nil {
 			t.Fatal(err)

@@ -54,7 +54,7 @@ func startServe(t *testing.T, args ...string) *served {
 func newServed(t *testing.T) *served {
 	return &served{
 		t: t, log: &testkit.Buffer{}, exit: make(chan int, 1),
-		http: &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 10 * time.Second},
+		http: &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: testkit.Patience},
 	}
 }
 
@@ -84,7 +84,7 @@ func (s *served) end(want int) {
 			s.t.Errorf("serve returned %d, want %d; log:\n%s", code, want, s.log)
 		}
 		s.exit <- code
-	case <-time.After(20 * time.Second):
+	case <-time.After(testkit.Patience):
 		s.t.Fatalf("serve did not end; log:\n%s", s.log)
 	}
 }

@@ -1,80 +1,26 @@
 package doctor_test
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/x509"
-	"encoding/pem"
 	"fmt"
-	"math/big"
-	"os"
-	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
 )
 
-// An issued certificate has its key, and can sign others.
-type issued struct {
-	*x509.Certificate
-	key *ecdsa.PrivateKey
-}
-
-// issue makes a certificate for edge-1. by is nil for one that signs itself.
-func issue(t *testing.T, by *issued, uses ...x509.ExtKeyUsage) *issued {
-	t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	template := &x509.Certificate{SerialNumber: big.NewInt(1), DNSNames: []string{"edge-1"}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(1, 0, 0),
-		ExtKeyUsage: uses, IsCA: by == nil, BasicConstraintsValid: true}
-	if by == nil {
-		by = &issued{template, key}
-	}
-	der, err := x509.CreateCertificate(rand.Reader, template, by.Certificate, &key.PublicKey, by.key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	cert, err := x509.ParseCertificate(der)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return &issued{cert, key}
-}
-
-// write writes a chain and the key of its first certificate.
-func write(t *testing.T, chain ...*issued) (cert, key string) {
-	t.Helper()
-	var text []byte
-	for _, c := range chain {
-		text = append(text, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw})...)
-	}
-	der, err := x509.MarshalPKCS8PrivateKey(chain[0].key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	dir := t.TempDir()
-	cert, key = filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
-	for path, text := range map[string][]byte{cert: text, key: pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})} {
-		if err := os.WriteFile(path, text, 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return cert, key
-}
-
 func TestCertificates(t *testing.T) {
-	both := []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
-	ca, other := issue(t, nil), issue(t, nil)
-	node, server := issue(t, ca, both...), issue(t, ca, x509.ExtKeyUsageServerAuth)
-	authority, _ := write(t, ca)
-	stranger, _ := write(t, other)
-	cert, key := write(t, node, ca)
-	serverCert, serverKey := write(t, server)
-	disorder, disorderKey := write(t, node, other)
+	ca, other := testkit.NewAuthority(t, "ours"), testkit.NewAuthority(t, "other")
+	node := ca.Issue(t, "edge-1", func(c *x509.Certificate) { c.DNSNames = []string{"edge-1"} })
+	server := ca.Issue(t, "edge-1", func(c *x509.Certificate) { c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth} })
+	authority, stranger := ca.CertFile, other.CertFile
+	cert, key := testkit.Files(t, "chain.pem", ""), node.KeyFile
+	testkit.WriteFile(t, cert, string(node.CertPEM)+string(ca.CertPEM))
+	serverCert, serverKey := server.CertFile, server.KeyFile
+	disorder, disorderKey := testkit.Files(t, "chain.pem", ""), node.KeyFile
+	testkit.WriteFile(t, disorder, string(node.CertPEM)+string(other.CertPEM))
 	for _, tc := range []struct {
 		what  string
 		c     doctor.Certificate

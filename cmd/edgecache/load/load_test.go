@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/load"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // serve runs a server with and one without TLS, since they are asked in
@@ -34,7 +35,7 @@ func serve(t *testing.T, answer http.HandlerFunc, test func(t *testing.T, o load
 			}
 			defer server.Close()
 			test(t, load.Options{
-				URL: server.URL + "/" + load.Placeholder, Names: []string{"a", "b<i>"}, Connections: 4, For: 100 * time.Millisecond,
+				URL: server.URL + "/" + load.Placeholder, Names: []string{"a", "b<i>"}, Connections: 4, For: 100 * time.Millisecond, Timeout: testkit.Patience,
 				TLS: &tls.Config{InsecureSkipVerify: true},
 			})
 		})
