@@ -13,6 +13,8 @@ import (
 
 func TestReadmesCommandsPrintWhatItSays(t *testing.T) { followFile(t, "README.md") }
 
+func TestTheFirstStepsPrintWhatTheirPageSays(t *testing.T) { followFile(t, "docs/start/first-steps.md") }
+
 func TestThePluginsTutorialsCommandsPrintWhatItSays(t *testing.T) {
 	followFile(t, "docs/extend/plugins-tutorial.md")
 }
