@@ -6,9 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/testkit"
-
 	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 func TestCertificates(t *testing.T) {

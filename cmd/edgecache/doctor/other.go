@@ -7,7 +7,7 @@ package doctor
 
 func kernelClock() (synchronised, known bool) { return false, false }
 
-func holderOf(string, string) Holder { return Holder{} }
+func holderOf(string, string, *Holder) Holder { return Holder{} }
 
 func lockedBy(string) (by Holder, locked bool) { return Holder{}, false }
 

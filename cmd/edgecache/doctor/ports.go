@@ -58,7 +58,7 @@ func (p Port) try(n *Notes, network string, own *Holder) (well bool) {
 	case err == nil:
 		return true
 	case errors.Is(err, syscall.EADDRINUSE):
-		holder := holderOf(network, p.Address)
+		holder := holderOf(network, p.Address, own)
 		if own != nil && (holder.PID == own.PID || holder.PID == 0 || own.PID == 0) {
 			return true
 		}
@@ -90,4 +90,4 @@ func listen(network, address string) error {
 }
 
 // HolderOf returns the process that listens at a TCP port.
-func HolderOf(address string) Holder { return holderOf("tcp", address) }
+func HolderOf(address string) Holder { return holderOf("tcp", address, nil) }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -15,8 +16,9 @@ import (
 var listening = map[string]string{"tcp": "0A", "udp": "07"}
 
 // holderOf returns the process that listens at a port, whatever its address. It
-// is zero if nobody is found.
-func holderOf(network, address string) Holder {
+// is zero if nobody is found. It looks at the likely process first, if there is one,
+// because a search of all processes can take seconds on a busy machine.
+func holderOf(network, address string, likely *Holder) Holder {
 	_, service, err := net.SplitHostPort(address)
 	if err != nil {
 		return Holder{}
@@ -37,17 +39,20 @@ func holderOf(network, address string) Holder {
 			}
 		}
 	}
-	return owner(sockets)
+	return owner(sockets, likely)
 }
 
 // owner returns the process that has one of these sockets open.
-func owner(sockets map[string]bool) Holder {
+func owner(sockets map[string]bool, likely *Holder) Holder {
 	if len(sockets) == 0 {
 		return Holder{}
 	}
 	all, err := procfs.AllProcs()
 	if err != nil {
 		return Holder{}
+	}
+	if i := slices.IndexFunc(all, func(p procfs.Proc) bool { return likely != nil && p.PID == likely.PID }); i > 0 {
+		all[0], all[i] = all[i], all[0]
 	}
 	for _, p := range all {
 		files, err := p.FileDescriptorTargets()
