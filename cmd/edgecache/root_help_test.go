@@ -1,6 +1,7 @@
 package main
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -24,6 +25,8 @@ func TestHelpHasGroups(t *testing.T) {
 	}
 }
 
+var shellWord = regexp.MustCompile(`'[^']*'|\S+`)
+
 func TestEachCommandHasExamplesThatItAccepts(t *testing.T) {
 	t.Parallel()
 	var walk func(c *cobra.Command)
@@ -36,7 +39,7 @@ func TestEachCommandHasExamplesThatItAccepts(t *testing.T) {
 		}
 		for line := range strings.Lines(c.Example) {
 			line, _, _ = strings.Cut(line, "#")
-			if words := strings.Fields(line); len(words) > 0 && words[0] == "edgecache" {
+			if words := shellWord.FindAllString(line, -1); len(words) > 0 && words[0] == "edgecache" {
 				if err := accepts(words[1:]); err != nil {
 					t.Errorf("%s: %v", strings.TrimSpace(line), err)
 				}
