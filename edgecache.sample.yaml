@@ -206,7 +206,7 @@ registries:
 #    config: {url: "https://agents.example.com"}
 #    allow: ["https://agents.example.com"]    # "http://agents.internal:8080 10.0.0.0/8" for private addresses
 #    secrets: {API_KEY: {file: ./key}}        # for ${secret.API_KEY} in headers
-#    tls: {ca: ""}                            # PEM file of the authorities for https; "": the system's
+#    tls: {ca: "", cert: "", key: ""}         # PEM files for https; without ca, the system's authorities
 #    poll: 10s
 #    pool: 16
 #  - name: mcp-registry

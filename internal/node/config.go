@@ -120,7 +120,7 @@ func (s Source) Parse(text []byte) (*Config, []string, error) {
 	if cfg.Consul.Proxy != consul.ProxyOff && len(cfg.Filters) > 0 {
 		warnings = append(warnings, "consul.proxy: filters do not see what Consul itself answers")
 	}
-	return cfg, warnings, nil
+	return cfg, append(warnings, cfg.secretWarnings()...), nil
 }
 
 // complete sets the values that depend on this machine or on other sections.

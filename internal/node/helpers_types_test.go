@@ -1,0 +1,124 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/retry"
+	"github.com/edgecache/edgecache/plugins"
+	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/strictyaml"
+)
+
+// samples has, for each type of registry or feed, the least keys with which it
+// asks the server at ADDR for the name web, beginning with a TLS handshake. The
+// types that make no connections have "".
+var samples = map[string]string{
+	"a2a":        `agents: [{name: web, url: "https://ADDR"}]`,
+	"consul":     `address: "https://ADDR"`,
+	"etcd":       `address: "https://ADDR", layout: kratos`,
+	"file":       "",
+	"httpjson":   `address: "https://ADDR", path: "/{name}"`,
+	"kafka":      `address: "tls://ADDR", topic: changes`,
+	"kubernetes": `address: "https://ADDR"`,
+	"mcp":        `address: "https://ADDR"`,
+	"merge":      "",
+	"nacos":      `address: "https://ADDR", transport: http`,
+	"nats":       `address: "wss://ADDR", stream: changes`,
+	"redis":      `address: "ADDR"`,
+	"tools":      `servers: [{name: web, url: "https://ADDR"}]`,
+	"wasm":       `plugin: ../../plugins/testdata/adapter/echo.wasm, config: {url: "https://ADDR"}, allow: "https://ADDR"`,
+}
+
+// A sample is a type of registry or feed that makes connections.
+type sample struct {
+	typ, list string // list is registries or feeds
+	fields    []strictyaml.Field
+}
+
+// eachSample runs a subtest for each such type in the program's tables.
+func eachSample(t *testing.T, test func(t *testing.T, s sample)) {
+	all := map[string]sample{}
+	for typ, r := range registryTypes() {
+		all[typ] = sample{typ, "registries", strictyaml.Fields(reflect.ValueOf(r.options()).Elem())}
+	}
+	for typ, f := range feedTypes() {
+		all[typ] = sample{typ, "feeds", strictyaml.Fields(reflect.ValueOf(f.options()).Elem())}
+	}
+	for _, typ := range slices.Sorted(maps.Keys(all)) {
+		if keys, known := samples[typ]; !known {
+			t.Errorf("the type %s needs an entry in samples", typ)
+		} else if keys != "" {
+			t.Run(typ, func(t *testing.T) { test(t, all[typ]) })
+		}
+	}
+}
+
+// parse reads a configuration with one entry of this type, and more keys in it.
+func (s sample) parse(address, more string) (*Config, []string, error) {
+	keys := strings.ReplaceAll(samples[s.typ], "ADDR", address)
+	return Source{File: "edgecache.yaml"}.Parse(fmt.Appendf(nil, "%s: [{name: it, type: %s, %s, %s}]", s.list, s.typ, keys, more))
+}
+
+// keepAsking makes an entry of this type ask its server until the test ends.
+func (s sample) keepAsking(t *testing.T, address, more string) {
+	t.Helper()
+	cfg, _, err := s.parse(address, more)
+	if err != nil {
+		t.Fatal(err)
+	}
+	open := openSampleRegistry
+	if s.list == "feeds" {
+		open = openSampleFeed
+	}
+	ask := open(t, cfg)
+	var asking sync.WaitGroup
+	t.Cleanup(asking.Wait)
+	asking.Go(func() {
+		for pause := time.Duration(0); retry.Sleep(t.Context(), pause) == nil; pause = 100 * time.Millisecond {
+			ask(t.Context())
+		}
+	})
+}
+
+func openSampleRegistry(t *testing.T, cfg *Config) (ask func(context.Context)) {
+	host, err := plugins.NewHost(nil, plugins.HostOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(host.Close)
+	r := &cfg.Registries[0]
+	source, err := registryTypes()[r.Type].open(r, parts{log: slog.New(slog.DiscardHandler), plugins: host})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = source.Close() })
+	return func(ctx context.Context) {
+		for _, name := range []string{"web", "default/web"} { // some types have namespaces
+			_, _ = source.Lookup(ctx, name, nil)
+		}
+	}
+}
+
+func openSampleFeed(t *testing.T, cfg *Config) (ask func(context.Context)) {
+	f := &cfg.Feeds[0]
+	mapper, err := f.Compile()
+	if err != nil {
+		t.Fatal(err)
+	}
+	feed, err := feedTypes()[f.Type].open(f, mapper, parts{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return func(ctx context.Context) {
+		_ = feed.Follow(ctx, func(registry.Batch) (bool, error) { return true, nil })
+	}
+}

@@ -1,0 +1,46 @@
+package node
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/edgecache/edgecache/strictyaml"
+)
+
+// secretsIn returns the keys that may also be given as a file, including those in
+// sections, whose keys then have dots.
+func secretsIn(fields []strictyaml.Field) (found []strictyaml.Field) {
+	for _, f := range fields {
+		if slices.ContainsFunc(fields, func(other strictyaml.Field) bool { return other.Key == f.Key+"_file" }) {
+			found = append(found, f)
+		} else if f.Value.Kind() == reflect.Struct {
+			for _, inner := range secretsIn(strictyaml.Fields(f.Value)) {
+				inner.Key = f.Key + "." + inner.Key
+				found = append(found, inner)
+			}
+		}
+	}
+	return found
+}
+
+// secretWarnings names the passwords that end in a line break. That is probably a
+// mistake, but no error, because the server may have been given the same text.
+func (c *Config) secretWarnings() (warnings []string) {
+	look := func(at, typ string, fields []strictyaml.Field) {
+		for _, f := range secretsIn(fields) {
+			asWritten := f.Key != "token" || typ == "nats" // whose token is a password without a user
+			if asWritten && strings.HasSuffix(f.Value.String(), "\n") {
+				warnings = append(warnings, fmt.Sprintf("%s.%s: its final line break is sent as a part of it; in YAML, |- leaves that out", at, f.Key))
+			}
+		}
+	}
+	for i := range c.Registries {
+		look(fmt.Sprintf("registries[%d]", i), c.Registries[i].Type, c.Registries[i].fields())
+	}
+	for i := range c.Feeds {
+		look(fmt.Sprintf("feeds[%d]", i), c.Feeds[i].Type, c.Feeds[i].fields())
+	}
+	return warnings
+}
