@@ -12,7 +12,8 @@ import (
 func TestAdapterConforms(t *testing.T) {
 	const poll = 100 * time.Millisecond
 	registrytest.Run(t, registrytest.Harness{
-		Alive: 2 * poll,
+		Concurrent: true,
+		Alive:      2 * poll,
 		Open: func(t testing.TB) registrytest.Upstream {
 			s := newEchoServer(t)
 			h := adapterHost(t, plugins.HostOptions{})

@@ -39,6 +39,7 @@ func openBeside(t *testing.T, o adapter.Options) (a, beside *adapter.Adapter) {
 // These guests fail in different ways. Each must return its own kind of
 // failure. An instance that cannot be trusted any more must be replaced.
 func TestHowAdaptersFailAndWhatTheirAuthorReads(t *testing.T) {
+	t.Parallel()
 	o := echoOptions(serve(t, empty))
 	o.Pool = 1
 	o.Manifest = manifest(t, "http: [\"*\"]\nkv: true\nlimits: {fuel: 20000000}\n")
@@ -99,6 +100,7 @@ func TestHowAdaptersFailAndWhatTheirAuthorReads(t *testing.T) {
 // This guest does not import the function that gives more fuel. So it fails if
 // it runs for long without calling the host.
 func TestASpinWithoutCallsOfTheHost(t *testing.T) {
+	t.Parallel()
 	o := echoOptions(serve(t, empty))
 	o.Plugin, o.Pool = "../testdata/adapter/bare.wasm", 1
 	a, beside := openBeside(t, o)
@@ -120,6 +122,7 @@ func TestASpinWithoutCallsOfTheHost(t *testing.T) {
 
 // A guest does not notice when it gets the next slice of its fuel.
 func TestAdaptersWorkInSlices(t *testing.T) {
+	t.Parallel()
 	a := openEcho(t, echoOptions(serve(t, empty)), plugins.HostOptions{})
 	pairOf(t, a, "x-work:3000000", "fuel")
 }
@@ -159,6 +162,7 @@ func TestCollectionsBesideASpin(t *testing.T) {
 
 // A call ends when its time is up, whether the guest waits or runs in a loop.
 func TestCallsEndWithTheirTime(t *testing.T) {
+	t.Parallel()
 	o := echoOptions(serve(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
 	o.Pool, o.Timeout = 1, 50*time.Millisecond
 	o.Manifest = manifest(t, "http: [\"*\"]\nkv: true\nlimits: {fuel: 2000000000}\n")
@@ -193,6 +197,7 @@ func TestCallsEndWithTheirTime(t *testing.T) {
 // If a request exceeds its own timeout, only the request fails, and not the
 // call.
 func TestRequestsHaveATimeoutOfTheirOwn(t *testing.T) {
+	t.Parallel()
 	a := openEcho(t, echoOptions(serve(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/body" {
 			w.WriteHeader(http.StatusOK)
@@ -211,6 +216,7 @@ func TestRequestsHaveATimeoutOfTheirOwn(t *testing.T) {
 
 // ec_init may make no requests, and has a limited amount of fuel.
 func TestWhatAdaptersDoAtFirst(t *testing.T) {
+	t.Parallel()
 	h := adapterHost(t, plugins.HostOptions{})
 	defer h.Close()
 	for _, plugin := range [...]string{"echo", "bare"} {
@@ -237,6 +243,7 @@ func TestWhatAdaptersDoAtFirst(t *testing.T) {
 }
 
 func TestLogFloodsAreCut(t *testing.T) {
+	t.Parallel()
 	a := openEcho(t, echoOptions(serve(t, empty)), plugins.HostOptions{})
 	pairOf(t, a, "x-log", "done")
 	if s := a.Status(); s.LogDropped < 9000 {

@@ -34,6 +34,7 @@ func switched(t *testing.T, path, name string) {
 // An adapter is reloaded under load. No lookup may fail. A watch ends, and the
 // next one reports all names again.
 func TestAdaptersReloadUnderLoad(t *testing.T) {
+	t.Parallel()
 	s := newEchoServer(t)
 	defer s.stop()
 	s.put("web", registry.Instance{ID: "a", Endpoints: []registry.Endpoint{{Address: "10.0.0.1", Port: 80}}})
@@ -131,6 +132,7 @@ func TestAdaptersReloadUnderLoad(t *testing.T) {
 // A lookup that takes long must hold up neither a reload nor the status, and
 // must still succeed.
 func TestAReloadBesideALookupThatHangs(t *testing.T) {
+	t.Parallel()
 	arrived, answer := make(chan struct{}), make(chan struct{})
 	url := serve(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/s/slow" {
@@ -188,6 +190,7 @@ func TestAReloadBesideALookupThatHangs(t *testing.T) {
 
 // A hundred lookups share four instances, and wait for each other.
 func TestLookupsWaitForAnInstance(t *testing.T) {
+	t.Parallel()
 	var now, most atomic.Int64
 	all := make(chan struct{})
 	url := serve(t, func(w http.ResponseWriter, r *http.Request) {

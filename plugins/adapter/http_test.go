@@ -18,6 +18,7 @@ import (
 // written. The test only uses its own server. Other addresses are tested in
 // package origin, without connections.
 func TestHostsThatAreNotGranted(t *testing.T) {
+	t.Parallel()
 	var reached atomic.Int64
 	server := serve(t, func(http.ResponseWriter, *http.Request) { reached.Add(1) })
 	at, err := url.Parse(server)
@@ -55,6 +56,7 @@ func TestHostsThatAreNotGranted(t *testing.T) {
 // names the entry for allow that would grant it. With that entry, the request
 // must work.
 func TestAddressesInUnusualForms(t *testing.T) {
+	t.Parallel()
 	var reached atomic.Int64
 	server := serve(t, func(http.ResponseWriter, *http.Request) { reached.Add(1) })
 	at, err := url.Parse(server)
@@ -94,6 +96,7 @@ func TestAddressesInUnusualForms(t *testing.T) {
 // If a granted name resolves to an address that is not public, the address must
 // be granted, too.
 func TestNamesOfThisHostAreReachedIfSaidSo(t *testing.T) {
+	t.Parallel()
 	server := strings.Replace(serve(t, empty), "127.0.0.1", "localhost", 1)
 	o := echoOptions(server)
 	fails(t, openEcho(t, o, plugins.HostOptions{}), "web", "guest", "DENIED: GET "+server+": dial tcp")
@@ -108,6 +111,7 @@ func TestNamesOfThisHostAreReachedIfSaidSo(t *testing.T) {
 }
 
 func TestRedirectsAreNotFollowed(t *testing.T) {
+	t.Parallel()
 	var reached atomic.Int64
 	elsewhere := serve(t, func(http.ResponseWriter, *http.Request) { reached.Add(1) })
 	var to string
@@ -130,6 +134,7 @@ func TestRedirectsAreNotFollowed(t *testing.T) {
 
 // The head of a request must have the right form.
 func TestHeadsThatAreRefused(t *testing.T) {
+	t.Parallel()
 	var seen atomic.Pointer[http.Request]
 	server := serve(t, func(_ http.ResponseWriter, r *http.Request) { seen.Store(r) })
 	a := openEcho(t, echoOptions(server), plugins.HostOptions{})
@@ -183,6 +188,7 @@ func TestHeadsThatAreRefused(t *testing.T) {
 
 // An answer may only have a limited size, and take a limited time.
 func TestAnswersWithoutEnd(t *testing.T) {
+	t.Parallel()
 	server := serve(t, func(w http.ResponseWriter, r *http.Request) {
 		body := io.Writer(w)
 		switch r.URL.Path {
@@ -221,6 +227,7 @@ func TestAnswersWithoutEnd(t *testing.T) {
 
 // If a guest does not close an answer, the end of the call does.
 func TestAnswersThatAreLeftOpen(t *testing.T) {
+	t.Parallel()
 	ended := make(chan struct{}, 3)
 	a := openEcho(t, echoOptions(serve(t, func(w http.ResponseWriter, r *http.Request) {
 		for chunk := make([]byte, 64<<10); r.Context().Err() == nil; {
@@ -242,6 +249,7 @@ func TestAnswersThatAreLeftOpen(t *testing.T) {
 
 // The error for a registry that is down must be UNAVAILABLE, and not a timeout.
 func TestARegistryThatIsDown(t *testing.T) {
+	t.Parallel()
 	s := newEchoServer(t)
 	s.stop()
 	up := fails(t, openEcho(t, echoOptions(s.url()), plugins.HostOptions{}), "web", "guest", "UNAVAILABLE: GET "+s.url()+": dial tcp "+s.address+": ")

@@ -40,6 +40,7 @@ func forgotten(t *testing.T, a *adapter.Adapter, key string) {
 }
 
 func TestWhatAdaptersKeep(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "values")
 	o := echoOptions("http://registry.test")
 	a, end := keeping(t, dir, o)
@@ -82,6 +83,7 @@ func TestWhatAdaptersKeep(t *testing.T) {
 // Kept values belong to one module. After a reload with another module, there
 // are none. A module that is refused must not change them.
 func TestAReloadAndWhatIsKept(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "values")
 	o := echoOptions("http://registry.test")
 	o.Plugin = copied(t, "echo")
@@ -142,6 +144,7 @@ func copied(t *testing.T, name string) string {
 }
 
 func TestADamagedFileIsToldAndForgotten(t *testing.T) {
+	t.Parallel()
 	for _, text := range [...]string{"", "{", "\x00\x01", `{"version":2}`, `{"version":1,"of":"x","values":[{"key":7}]}`} {
 		dir := t.TempDir()
 		if err := os.WriteFile(filepath.Join(dir, "echo.json"), []byte(text), 0o600); err != nil {
@@ -167,6 +170,7 @@ func TestADamagedFileIsToldAndForgotten(t *testing.T) {
 }
 
 func TestFloodsOfWhatIsKept(t *testing.T) {
+	t.Parallel()
 	a, end := keeping(t, t.TempDir(), echoOptions("http://registry.test"))
 	defer end()
 	pairOf(t, a, "x-keep:a=one", "kept")
@@ -187,6 +191,7 @@ func TestFloodsOfWhatIsKept(t *testing.T) {
 }
 
 func TestKeepingIsAskedFor(t *testing.T) {
+	t.Parallel()
 	o := echoOptions("http://registry.test")
 	o.Manifest = manifest(t, "http: [\"*\"]\n")
 	a, end := keeping(t, t.TempDir(), o)
@@ -195,6 +200,7 @@ func TestKeepingIsAskedFor(t *testing.T) {
 }
 
 func TestKeepingFromManyInstances(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	a, end := keeping(t, dir, echoOptions("http://registry.test"))
 	var wg sync.WaitGroup

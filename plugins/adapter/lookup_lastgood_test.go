@@ -67,6 +67,7 @@ func refreshed(t *testing.T, c *cache.Cache, name string) registry.ReportItem {
 // record, as stale. The status must show the reason, and the other registry
 // must not be affected.
 func TestTheLastGoodRecordIsKept(t *testing.T) {
+	t.Parallel()
 	many := make([]string, registry.MaxInstances+1)
 	for i := range many {
 		many[i] = fmt.Sprintf(`{"id":"%d","address":"a"}`, i)

@@ -28,6 +28,7 @@ func downFor(lookups int, s *pollScript) http.HandlerFunc {
 }
 
 func TestNamesThatChangedAreLookedUpAgain(t *testing.T) {
+	t.Parallel()
 	s := &pollScript{answers: []string{
 		up("web", "a") + "C 1\n",
 		"I flaky\nI absent\nI second\nC 2\n", // the first lookup gets no answer, so the others are not made in this poll
@@ -45,6 +46,7 @@ func TestNamesThatChangedAreLookedUpAgain(t *testing.T) {
 }
 
 func TestAListWithoutANameThatIsNotAnsweredIsNone(t *testing.T) {
+	t.Parallel()
 	s := &pollScript{answers: []string{up("web", "a") + "I flaky\nC 1\n"}}
 	server := httptest.NewServer(downFor(1, s))
 	defer server.Close()
@@ -57,6 +59,7 @@ func TestAListWithoutANameThatIsNotAnsweredIsNone(t *testing.T) {
 }
 
 func TestAConfigurationThatDoesNotPoll(t *testing.T) {
+	t.Parallel()
 	s := &pollScript{answers: []string{"X code:8\n", "X code:8\n"}}
 	server := httptest.NewServer(s.handler())
 	defer server.Close()

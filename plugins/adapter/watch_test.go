@@ -83,6 +83,7 @@ func watchOf(t *testing.T, s *pollScript, o func(*adapter.Options), names ...str
 }
 
 func TestWhatPollsTell(t *testing.T) {
+	t.Parallel()
 	s := &pollScript{answers: []string{
 		up("web", "a") + up("db", "b") + "C 1\nW 1\n",
 		"W 1\n", // the poll returns no cursor
@@ -118,6 +119,7 @@ func TestWhatPollsTell(t *testing.T) {
 }
 
 func TestPollsOfSomeNames(t *testing.T) {
+	t.Parallel()
 	s := &pollScript{answers: []string{up("web", "a") + up("db", "b") + "I cart\nC 1\nW 1\n", up("db", "c") + "D web\nC 2\nW 1\n"}}
 	_, events, _ := watchOf(t, s, nil, "web", "none")
 	if want := []string{"upsert web a", "synced", "delete web true", "alive"}; !slices.Equal(events, want) {
@@ -129,6 +131,7 @@ func TestPollsOfSomeNames(t *testing.T) {
 }
 
 func TestANameThatAPollTellsWrongCostsItselfAlone(t *testing.T) {
+	t.Parallel()
 	for answer, want := range map[string]string{
 		"U web {\n":                    "emit of web: JSON: line 1, column 1: unexpected end of JSON input",
 		"U web {\"name\":\"db\"}\n":    `emit of web: name: "db", and "web" was asked`,
@@ -145,6 +148,7 @@ func TestANameThatAPollTellsWrongCostsItselfAlone(t *testing.T) {
 // If a poll breaks the ABI, the watch must end with an error, and without
 // events of this poll.
 func TestHowPollsFail(t *testing.T) {
+	t.Parallel()
 	for _, row := range [...]struct{ answer, kind, want string }{
 		{"U a//b {}\n", "output", `emit of "a//b": name has an empty segment`},
 		{"D \n", "output", `emit of "": name is empty`},
@@ -178,6 +182,7 @@ func TestHowPollsFail(t *testing.T) {
 // The limit of a poll counts a least size for each instance, because a record
 // takes more memory than its text.
 func TestPollsThatTellTooMuch(t *testing.T) {
+	t.Parallel()
 	list := make([]string, registry.MaxInstances)
 	for i := range list {
 		list[i] = fmt.Sprintf(`{"address":"%d"}`, i)
@@ -193,6 +198,7 @@ func TestPollsThatTellTooMuch(t *testing.T) {
 // If the memory of an instance has grown, another instance goes on polling from
 // the cursor. The events must not show that.
 func TestANewInstanceInTheMiddle(t *testing.T) {
+	t.Parallel()
 	s := &pollScript{answers: []string{
 		up("web", "a") + "X keep:k=v\nC 1\nW 1\n",
 		"X grow\nX forget:k\nC 2\nW 1\n", up("web", "b") + "X grow\nC 3\nW 1\n", "X grow\nC 4\nW 1\n", "X grow\nC 5\nW 1\n", up("web", "c") + "C 6\nW 1\n",
@@ -213,6 +219,7 @@ func TestANewInstanceInTheMiddle(t *testing.T) {
 
 // A poll that waits for a change ends with its watch, and with the adapter.
 func TestWatchesEnd(t *testing.T) {
+	t.Parallel()
 	url := serve(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
 	for _, how := range [...]string{"context", "close"} {
 		h := adapterHost(t, plugins.HostOptions{})

@@ -66,6 +66,7 @@ func (g *guarded) put(port int) {
 }
 
 func TestServiceThatRealConsulHidesIsNotAbsent(t *testing.T) {
+	t.Parallel()
 	g := startGuarded(t)
 	g.put(80)
 	g.register(registration{"Node": "ext", "Address": "10.9.9.9", "Service": map[string]any{"Service": "other"}})
@@ -111,6 +112,7 @@ func TestServiceThatRealConsulHidesIsNotAbsent(t *testing.T) {
 }
 
 func TestReaderWithAllRightsSeesADeregistrationInRealConsul(t *testing.T) {
+	t.Parallel()
 	g := startGuarded(t)
 	g.put(80)
 	g.register(registration{"Node": "ext", "Address": "10.9.9.9", "Service": map[string]any{"Service": "other"}})

@@ -13,6 +13,7 @@ import (
 )
 
 func TestTwoSourcesLeaveARealAgentToOtherProgramsToo(t *testing.T) {
+	t.Parallel()
 	const services = 150
 	a := startAgent(t)
 	p := &proxy{t: t, to: a.HTTP, addr: "127.0.0.1:0"}

@@ -67,6 +67,7 @@ func follow(t testing.TB, s *consultest.Server, src *consul.Source, n int) []*re
 }
 
 func TestQueriesThatAreGivenUpKeepTheirPlace(t *testing.T) {
+	t.Parallel()
 	s := startServer(t)
 	var l load
 	s.SetFault(l.fault)
@@ -93,6 +94,7 @@ func TestQueriesThatAreGivenUpKeepTheirPlace(t *testing.T) {
 }
 
 func TestBlockingBoundsTheWatchesOfASource(t *testing.T) {
+	t.Parallel()
 	s := startServer(t)
 	var l load
 	s.SetFault(l.fault)
@@ -112,6 +114,7 @@ func TestBlockingBoundsTheWatchesOfASource(t *testing.T) {
 }
 
 func TestLookupsAreNotBehindWatches(t *testing.T) {
+	t.Parallel()
 	s := startServer(t)
 	src := open(t, to(s))
 	all := follow(t, s, src, 80)
@@ -137,6 +140,7 @@ func TestLookupsAreNotBehindWatches(t *testing.T) {
 }
 
 func TestLookupThatFindsNoPlaceSaysNothingOfTheRegistry(t *testing.T) {
+	t.Parallel()
 	s := startServer(t)
 	s.SetFault(consultest.Hang())
 	src := open(t, to(s))

@@ -9,6 +9,7 @@ import (
 
 // Consul accepts all of these registrations.
 func TestOddInstancesInRealConsulCostThemselvesAlone(t *testing.T) {
+	t.Parallel()
 	a := startAgent(t)
 	src := open(t, a.options())
 	for name, more := range map[string]map[string]any{

@@ -53,6 +53,7 @@ func TestConformsOverRealConsul(t *testing.T) {
 }
 
 func TestAgentOfRealConsulIsFollowed(t *testing.T) {
+	t.Parallel()
 	a := startAgent(t)
 	src := open(t, a.options())
 	a.send("/v1/agent/service/register", map[string]any{"Name": "other"})
@@ -99,6 +100,7 @@ func TestAgentOfRealConsulIsFollowed(t *testing.T) {
 }
 
 func TestKilledRealConsulReturnsWithAnotherEpoch(t *testing.T) {
+	t.Parallel()
 	a := startAgent(t)
 	put := func(port uint16) {
 		a.set("web", []registry.Instance{{ID: "i", Endpoints: []registry.Endpoint{{Address: "10.0.0.1", Port: port}}}})
@@ -127,6 +129,7 @@ func TestKilledRealConsulReturnsWithAnotherEpoch(t *testing.T) {
 
 // This shows what a single query on all checks would miss, see Watch.
 func TestMetaOnlyChangeOfServiceWithoutChecksIsSeen(t *testing.T) {
+	t.Parallel()
 	const services, changed = 300, 217
 	a := startAgent(t)
 	name := func(n int) string { return fmt.Sprintf("svc-%03d", n) }
@@ -178,6 +181,7 @@ func (a *agent) checksIndex() string {
 // This logs how long it takes from the start of a write until a watch reports
 // the change. It fails only if a change is not reported.
 func TestEveryChangeInRealConsulIsSeen(t *testing.T) {
+	t.Parallel()
 	const services, rounds = 60, 4
 	a := startAgent(t)
 	port := func(name string, port uint16) {

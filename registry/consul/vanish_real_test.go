@@ -14,6 +14,7 @@ import (
 // An agent that comes back without its data deregisters the services that it
 // had registered, although these are still running.
 func TestServicesOfARealAgentThatLostItsDataAreNotDeletedDeliberately(t *testing.T) {
+	t.Parallel()
 	server := startAgent(t)
 	data := filepath.Join(t.TempDir(), "data")
 	host := newAgent(t, "-node", "host", "-data-dir", data, "-retry-join", server.Serf,

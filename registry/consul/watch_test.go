@@ -14,6 +14,7 @@ import (
 )
 
 func TestDeregistrationIsADeliberateDelete(t *testing.T) {
+	t.Parallel()
 	s := startServer(t)
 	s.Put(web("web-1", 80), consultest.Instance{Name: "other"})
 	r := watch(t, open(t, to(s)), registry.Revision{}, "web")
@@ -38,6 +39,7 @@ func TestDeregistrationIsADeliberateDelete(t *testing.T) {
 }
 
 func TestServiceThatIsLostWithTheIndexIsNotDeletedDeliberately(t *testing.T) {
+	t.Parallel()
 	s := startServer(t)
 	s.Put(web("web-1", 80))
 	o := to(s)
@@ -56,6 +58,7 @@ func TestServiceThatIsLostWithTheIndexIsNotDeletedDeliberately(t *testing.T) {
 }
 
 func TestAnswersThatRepeatAreSignsOfLife(t *testing.T) {
+	t.Parallel()
 	s := startServer(t)
 	s.Put(web("web-1", 80))
 	o := to(s)
@@ -71,6 +74,7 @@ func TestAnswersThatRepeatAreSignsOfLife(t *testing.T) {
 }
 
 func TestServerThatNeverBlocksIsNotAskedInALoop(t *testing.T) {
+	t.Parallel()
 	s := startServer(t)
 	s.Put(web("web-1", 80))
 	s.SetFault(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
@@ -89,6 +93,7 @@ func TestServerThatNeverBlocksIsNotAskedInALoop(t *testing.T) {
 }
 
 func TestRateBoundsAllWatchesTogether(t *testing.T) {
+	t.Parallel()
 	s := startServer(t)
 	o := to(s)
 	o.Rate = 20
@@ -131,6 +136,7 @@ func TestWatchEndsWithTheErrorOfItsServer(t *testing.T) {
 }
 
 func TestServiceThatCannotBeReadLeavesTheOtherWatchesAlone(t *testing.T) {
+	t.Parallel()
 	s := startServer(t)
 	s.Put(web("web-1", 80), consultest.Instance{Name: "db", Port: 5432})
 	r := watch(t, open(t, to(s)), registry.Revision{}, "web", "db")
@@ -157,6 +163,7 @@ func TestServiceThatCannotBeReadLeavesTheOtherWatchesAlone(t *testing.T) {
 }
 
 func TestResetIsNoticedThatHappenedWhileNobodyWatched(t *testing.T) {
+	t.Parallel()
 	for _, known := range []bool{true, false} { // whether the caller passes the revision that it has
 		s := startServer(t)
 		for port := uint16(80); port < 90; port++ {
@@ -185,6 +192,7 @@ func TestResetIsNoticedThatHappenedWhileNobodyWatched(t *testing.T) {
 }
 
 func TestLaggingServerDoesNotRewindAWatch(t *testing.T) {
+	t.Parallel()
 	s := startServer(t)
 	s.Put(web("web-1", 80))
 	lag := s.Lagging()
@@ -201,6 +209,7 @@ func TestLaggingServerDoesNotRewindAWatch(t *testing.T) {
 }
 
 func TestListWatchShowsNamesOnlyWhenTheyChange(t *testing.T) {
+	t.Parallel()
 	s := startServer(t)
 	s.Put(web("web-1", 80))
 	o := to(s)

@@ -80,11 +80,11 @@ func TestFilesThatGrowWhenReadAreRefused(t *testing.T) {
 	}
 	for name, text := range map[string]string{
 		"aliases":  bomb.String(),
-		"brackets": strings.Repeat("[", 1<<20),
-		"dashes":   strings.Repeat("- ", 1<<20),
+		"brackets": strings.Repeat("[", 1<<15),
+		"dashes":   strings.Repeat("- ", 1<<15),
 		"maps":     strings.Repeat("{a: ", 2000),
-		"keys":     strings.Repeat("? ", 1<<20),
-		"json":     strings.Repeat(`{"a":`, 1<<20),
+		"keys":     strings.Repeat("? ", 1<<15),
+		"json":     strings.Repeat(`{"a":`, 1<<15),
 	} {
 		if _, err := file.Parse([]byte(text), file.FormatAuto); err == nil {
 			t.Errorf("%s: no error", name)

@@ -40,7 +40,8 @@ func TestConformance(t *testing.T) {
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			registrytest.Run(t, registrytest.Harness{
-				OwnIDs: row.ownIDs, Alive: row.alive,
+				Concurrent: true,
+				OwnIDs:     row.ownIDs, Alive: row.alive,
 				Open: func(t testing.TB) registrytest.Upstream {
 					s := newServer(t)
 					row.server(s)

@@ -32,7 +32,7 @@ func spread(service string, instances []registry.Instance) (list []object) {
 func TestConforms(t *testing.T) {
 	for _, services := range []bool{true, false} {
 		t.Run(fmt.Sprintf("may read Services %t", services), func(t *testing.T) {
-			registrytest.Run(t, registrytest.Harness{OwnIDs: true, Alive: time.Second, Open: func(t testing.TB) registrytest.Upstream {
+			registrytest.Run(t, registrytest.Harness{Concurrent: true, OwnIDs: true, Alive: time.Second, Open: func(t testing.TB) registrytest.Upstream {
 				api := kubernetestest.Start()
 				if !services {
 					api.Fail(kubernetestest.Services, "", kubernetestest.Error{Status: 403, Message: "services is forbidden"})

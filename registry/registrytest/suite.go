@@ -7,6 +7,8 @@
 package registrytest
 
 import (
+	"cmp"
+	"sync"
 	"testing"
 	"time"
 
@@ -32,6 +34,10 @@ type Harness struct {
 	// instance. An instance that nobody can connect to is then no flaw, and the
 	// suite skips the subtests that expect one.
 	Documents bool
+	// Concurrent runs all subtests at the same time, which is much faster if they
+	// mostly wait. Open must then be safe for concurrent use, and its upstreams
+	// must share nothing.
+	Concurrent bool
 }
 
 // An Upstream is a running upstream with a source for it. A nil function means
@@ -69,8 +75,40 @@ type Upstream struct {
 
 // Run runs the suite.
 func Run(t *testing.T, h Harness) {
+	if h.Concurrent {
+		runConcurrently(t, h)
+		return
+	}
 	for _, s := range suite {
 		t.Run(s.name, func(t *testing.T) { s.run(t, h) })
+	}
+}
+
+// runConcurrently does not use t.Parallel, which would run only as many subtests
+// as there are processors. It looks for leaks once, after all of them.
+func runConcurrently(t *testing.T, h Harness) {
+	defer findLeaks(t, goleak.IgnoreCurrent())
+	var opening, running sync.WaitGroup
+	opening.Add(len(suite))
+	for _, s := range suite {
+		running.Go(func() {
+			opened := sync.OnceFunc(opening.Done)
+			defer opened() // the subtest may be filtered out, or fail before
+			t.Run(s.name, func(t *testing.T) {
+				u := h.Open(t)
+				// An upstream that starts late could take the port of one in an outage.
+				opened()
+				opening.Wait()
+				s.runOn(t, h, u)
+			})
+		})
+	}
+	running.Wait()
+}
+
+func findLeaks(t testing.TB, before goleak.Option) {
+	if err := goleak.Find(before); err != nil {
+		t.Errorf("goroutines are left after Close: %v", err)
 	}
 }
 
@@ -129,17 +167,14 @@ type checker struct {
 
 func (s spec) run(t testing.TB, h Harness) {
 	t.Helper()
-	before := goleak.IgnoreCurrent()
-	c := &checker{TB: t, h: h, u: h.Open(t), deadline: h.Deadline}
-	if c.deadline == 0 {
-		c.deadline = time.Minute
-	}
-	defer func() {
-		c.u.Close()
-		if err := goleak.Find(before); err != nil {
-			t.Errorf("goroutines are left after Close: %v", err)
-		}
-	}()
+	defer findLeaks(t, goleak.IgnoreCurrent())
+	s.runOn(t, h, h.Open(t))
+}
+
+func (s spec) runOn(t testing.TB, h Harness, u Upstream) {
+	t.Helper()
+	defer u.Close()
+	c := &checker{TB: t, h: h, u: u, deadline: cmp.Or(h.Deadline, time.Minute)}
 	if s.missing != nil {
 		if why := s.missing(c); why != "" {
 			t.Skipf("left out: %s", why)
