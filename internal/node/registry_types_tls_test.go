@@ -2,6 +2,7 @@ package node
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"net"
 	"os"
@@ -95,6 +96,7 @@ func TestEveryTypeHasTheSameSectionTLS(t *testing.T) {
 	}
 	ca := testkit.NewAuthority(t, "ca")
 	node := ca.Issue(t, "node")
+	named := ca.Issue(t, "server", func(c *x509.Certificate) { c.DNSNames, c.IPAddresses = []string{"other.test"}, nil })
 	mutual := fmt.Sprintf("cert: %q, key: %q", node.CertFile, node.KeyFile)
 	ours := fmt.Sprintf("%s, ca: %q", mutual, ca.CertFile)
 	eachSample(t, func(t *testing.T, s sample) {
@@ -114,6 +116,7 @@ func TestEveryTypeHasTheSameSectionTLS(t *testing.T) {
 			{"the system's, replaced", system, ours + ", ca_mode: replace", distrusted},
 			{"the system's, added to", system, ours + ", ca_mode: add", "node"},
 			{"own authority, added", ca.TLS, ours + ", ca_mode: add", "node"},
+			{"its server name", named.TLS, ours + ", server_name: other.test", "node"},
 			{"another server name", ca.TLS, ours + ", server_name: other.test", distrusted},
 		} {
 			t.Run(c.name, func(t *testing.T) {

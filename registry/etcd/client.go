@@ -121,7 +121,7 @@ func (c *client) login(ctx context.Context) (*clientv3.Client, error) {
 		DialOptions: []grpc.DialOption{grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second},
 			MinConnectTimeout: 5 * time.Second,
-		})},
+		}), grpc.WithAuthority(tls.ServerName)}, // otherwise the client replaces the name by the member's host
 	})
 	if err == nil && !stopped() {
 		_ = conn.Close()
