@@ -29,7 +29,11 @@ func TestAClusterMayLoseMembers(t *testing.T) {
 		m.start(strings.Join(all, ","))
 	}
 	for _, m := range members {
+		// A member listens before it has joined, and cannot join once the others are dead.
 		m.ready()
+		c := m.writer()
+		do(t, func(ctx context.Context) (*clientv3.GetResponse, error) { return c.Get(ctx, "any") })
+		_ = c.Close() // it says only that its context has ended
 	}
 	put := func(address string) {
 		t.Helper()
