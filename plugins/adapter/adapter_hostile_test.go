@@ -129,7 +129,7 @@ func TestAdaptersWorkInSlices(t *testing.T) {
 
 // A guest must never hold up the garbage collector of this process.
 func TestCollectionsBesideASpin(t *testing.T) {
-	for _, name := range [...]string{"x-spin", "x-spin-slow", "x-log"} {
+	for name, tries := range map[string]int{"x-spin": 100, "x-spin-slow": 100, "x-log": 3} {
 		o := echoOptions(serve(t, empty))
 		o.Manifest = manifest(t, "http: [\"*\"]\nkv: true\nlimits: {fuel: 2000000000}\n")
 		a, _ := openBeside(t, o)
@@ -145,7 +145,7 @@ func TestCollectionsBesideASpin(t *testing.T) {
 			runtime.Gosched()
 		}
 		within := false // two collections began and ended during one call; if they took long, a call would have time for fewer
-		for n := 0; n < 100 && !within; n++ {
+		for n := 0; n < tries && !within; n++ {
 			before := a.Status().Calls
 			runtime.GC()
 			runtime.GC()
