@@ -134,8 +134,8 @@ plugins:              # which modules may run
 # Live. WebAssembly modules that decide which instances an answer holds, in this order. See docs/extend/plugins.md.
 filters:
 #  - name: zone
-#    plugin: wasm-examples/zone-affinity/c/zone.wasm
-#    manifest: wasm-examples/zone-affinity/zone.yaml  # "": zone.yaml beside the module, or inside it
+#    plugin: builtin:zone-affinity  # or the path of a module; edgecache plugin list --builtin has the names
+#    manifest: ""        # "": the built-in one; of x.wasm, x.yaml beside it or a section inside it
 #    sha256: ""          # hash that the module must have
 #    registries: ["*"]   # globs
 #    services: ["*"]     # globs

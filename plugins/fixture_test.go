@@ -38,7 +38,7 @@ func passesFixtures(t *testing.T, example, module, manifest string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// With Go's runtime in the module, the fixtures of one example take ten seconds.
+	// With Go's runtime in the module, the fixtures of one example take five seconds.
 	if m.Size > 1<<20 && os.Getenv("EDGECACHE_TEST_TOOLCHAINS") == "" {
 		t.Skip("the module is valid, and scripts/wasm runs its fixtures")
 	}

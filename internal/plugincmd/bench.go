@@ -33,6 +33,7 @@ func pluginBenchCommand(std streams) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			defer m.Keep()()
 			return benchPlugin(std.out, m, fixtures, duration)
 		},
 	}

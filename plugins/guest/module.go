@@ -28,11 +28,11 @@ type Module struct {
 	Imports  []string
 	Exports  []string
 
-	binary []byte                  // the rewritten module; without the code of its functions if code is set
-	code   string                  // the directory of wazero's cache that has the machine code; "": none
-	kept   wazero.CompilationCache // keeps what wazero compiles, see Keep; nil: nothing is kept
-	renew  func() error            // compiles the module again if the machine code in the directory cannot be used; nil: it was compiled just now
-	files  map[string][]byte       // the files to keep if the module runs, see last.go; nil: none
+	binary []byte            // the rewritten module; without the code of its functions if code is set
+	code   string            // the directory of wazero's cache that has the machine code; "": none
+	kept   *keptRuntimes     // keeps what wazero compiles, see Keep; nil: nothing is kept
+	renew  func() error      // compiles the module again if the machine code in the directory cannot be used; nil: it was compiled just now
+	files  map[string][]byte // the files to keep if the module runs, see last.go; nil: none
 }
 
 // Budget returns the fuel for a call. For a filter, n is the number of
@@ -44,17 +44,6 @@ func (m *Module) Budget(n int) int32 {
 		most = mostAdapterFuel
 	}
 	return int32(min(int64(l.Fuel)+int64(n)*int64(l.FuelPerInstance), most))
-}
-
-// Keep makes wazero keep what it compiles of the module until done is called.
-// That saves time if there are many trials of one module.
-func (m *Module) Keep() (done func()) {
-	kept := wazero.NewCompilationCache()
-	m.kept = kept
-	return func() {
-		m.kept = nil
-		_ = kept.Close(context.Background())
-	}
 }
 
 // Same reports whether two modules have the same binary and manifest.

@@ -53,10 +53,14 @@ func NewProgram(m *Module, o ProgramOptions) (p *Program, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("config: %w", err)
 	}
-	err = p.compile(&o)
+	compile := p.compile
+	if kept := m.kept; kept != nil {
+		compile = func(o *ProgramOptions) error { return kept.lend(p, o) }
+	}
+	err = compile(&o)
 	if errors.Is(err, errElsewhere) && m.renew != nil {
 		if err = m.renew(); err == nil {
-			err = p.compile(&o)
+			err = compile(&o)
 		}
 	}
 	if err != nil {
@@ -91,10 +95,6 @@ func (p *Program) compile(o *ProgramOptions) (err error) {
 	ctx, m := context.Background(), p.Module
 	engine := runtimeConfig(o.Interpreted, m.Manifest.Limits.MemoryPages)
 	var code codeFile
-	if m.kept != nil {
-		engine = engine.WithCompilationCache(m.kept)
-		p.kept = true
-	}
 	if m.code != "" {
 		if code, err = codeIn(m.code); err != nil {
 			return err
@@ -131,12 +131,19 @@ func imports(m wazero.CompiledModule, what fuel.Import) bool {
 	})
 }
 
-// Free frees everything that wazero holds for the program. With a compilation
-// cache, closing the runtime does not free the machine code, so the module is
-// closed too.
+// Free frees everything that wazero holds for the program, unless the module keeps
+// it.
 func (p *Program) Free() {
+	if !p.kept {
+		p.closeRuntime()
+	}
+}
+
+// closeRuntime closes the compiled module too, because with a compilation cache the
+// runtime would leave the machine code.
+func (p *Program) closeRuntime() {
 	ctx := context.Background()
-	if p.compiled != nil && !p.kept {
+	if p.compiled != nil {
 		_ = p.compiled.Close(ctx)
 	}
 	_ = p.runtime.Close(ctx)

@@ -12,7 +12,6 @@ import (
 	"net/url"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/edgecache/edgecache/internal/testkit"
 )
@@ -29,7 +28,7 @@ func startEtcd(t testing.TB) *etcd {
 	t.Helper()
 	path, ports := testkit.Installed(t, "etcd", "usr/bin/etcd"), testkit.Ports(t, 2)
 	client, peer := "http://127.0.0.1:"+ports[0], "http://127.0.0.1:"+ports[1]
-	e := &etcd{t: t, url: client, dir: t.TempDir(), client: http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 10 * time.Second}}
+	e := &etcd{t: t, url: client, dir: t.TempDir(), client: http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: testkit.Patience}}
 	p := testkit.Start(t, path, "--data-dir", "data", "--listen-client-urls", client, "--advertise-client-urls", client,
 		"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", "default="+peer)
 	p.Await("etcd is up", func() error {

@@ -30,10 +30,10 @@ func open(t testing.TB, e *etcd, url, prefix, token string) (*adapter.Adapter, f
 		t.Fatal(err)
 	}
 	o := adapter.Defaults()
-	o.Name, o.Plugin, o.Manifest = "etcd", "c/skydns-etcd.wasm", "skydns-etcd.yaml"
+	o.Name, o.Plugin = "etcd", "builtin:skydns-etcd"
 	o.Config = map[string]any{"url": url, "prefix": prefix}
 	o.Allow = registry.Strings{url}
-	o.Poll, o.Timeout = every, 5*time.Second
+	o.Poll, o.Timeout = every, testkit.Patience
 	if token != "" {
 		o.Config["token"] = "${secret.etcd}"
 		o.Secrets = map[string]adapter.Secret{"etcd": {File: token}}
@@ -182,6 +182,7 @@ func (f *follower) shows(t *testing.T, name, want string) {
 }
 
 func TestAThousandKeysAreRead(t *testing.T) {
+	t.Parallel()
 	e := startEtcd(t)
 	for i := range 25 { // 2 500 keys: three pages, of lookups and of polls
 		var ops []object
@@ -220,6 +221,7 @@ func TestAThousandKeysAreRead(t *testing.T) {
 }
 
 func TestOneBadValueHidesNoOthers(t *testing.T) {
+	t.Parallel()
 	e := startEtcd(t)
 	e.txn(put("/bad/web/a", object{"host": "10.0.0.1"}), put("/bad/web/b", "nonsense"), put("/bad/db/a", object{"host": 7}))
 	a, end := open(t, e, e.url, "/bad", "")
@@ -246,6 +248,7 @@ func TestOneBadValueHidesNoOthers(t *testing.T) {
 }
 
 func TestATokenOpensEtcd(t *testing.T) {
+	t.Parallel()
 	e := startEtcd(t)
 	e.txn(put("/skydns/web/a", object{"host": "10.0.0.1"}))
 	for _, step := range []struct {

@@ -193,13 +193,7 @@ func TestARealServerThatForgets(t *testing.T) {
 	begin(t, base)
 	first := edgecache.Follow("")
 	register(t, base, "DB", "db-1", "10.0.0.2")
-	deadline := time.Now().Add(time.Minute)
-	for strings.Contains(does(t, "GET", base+"/apps/delta", ""), "db-1") {
-		if time.Now().After(deadline) {
-			t.Fatal("it does not forget within a minute")
-		}
-		time.Sleep(50 * time.Millisecond) // so that it is not asked all the time
-	}
+	testkit.Until(t, "it forgets", func() bool { return !strings.Contains(does(t, "GET", base+"/apps/delta", ""), "db-1") })
 	if got := heard(t, edgecache.Follow(first.Cursor)); got != "again ; upsert db db-1=passing; upsert web web-1=passing; 2" {
 		t.Errorf("it told %s", got)
 	}
