@@ -3,6 +3,7 @@ package plugincmd
 import (
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -12,7 +13,7 @@ import (
 
 // eachCopy copies each example in each of its languages to a folder outside of the
 // repository, under a name that sorts after the original's files.
-func eachCopy(t *testing.T, check func(t *testing.T, original builtin.Plugin, lang, dir string)) {
+func eachCopy(t *testing.T, check func(t *testing.T, lang, dir string)) {
 	list, err := builtin.List()
 	if err != nil || len(list) == 0 {
 		t.Fatal("no examples: ", err)
@@ -24,14 +25,14 @@ func eachCopy(t *testing.T, check func(t *testing.T, original builtin.Plugin, la
 				if code, out, errs := plugin(t, "new", "yours", "--from", original.Name, "--lang", lang, "--dir", dir); code != 0 {
 					t.Fatalf("new: %d %s%s", code, out, errs)
 				}
-				check(t, original, lang, dir)
+				check(t, lang, dir)
 			})
 		}
 	}
 }
 
 func TestACopyNeedsNothingOfTheRepository(t *testing.T) {
-	eachCopy(t, func(t *testing.T, _ builtin.Plugin, lang, dir string) {
+	eachCopy(t, func(t *testing.T, lang, dir string) {
 		files := os.DirFS(dir)
 		for name, want := range map[string]string{
 			"yours.yaml": "\nname: yours\n", "README.md": "    plugin: yours.wasm\n", (&pluginPlan{name: "yours", lang: lang}).source(): "edgecache",
@@ -61,19 +62,31 @@ func TestACopyNeedsNothingOfTheRepository(t *testing.T) {
 	})
 }
 
-// TestACopyWorks builds the copies, and runs their fixtures and native tests. Without
-// EDGECACHE_TEST_TOOLCHAINS it takes only the filters in C, which cost little.
+// TestACopyWorks builds each copy, and runs its fixtures and native tests.
 func TestACopyWorks(t *testing.T) {
-	all := os.Getenv("EDGECACHE_TEST_TOOLCHAINS") != ""
-	if all {
-		withToolchains(t)
-	}
-	eachCopy(t, func(t *testing.T, original builtin.Plugin, lang, dir string) {
-		if all || lang == "c" && original.Kind == "filter" {
-			t.Chdir(filepath.Dir(dir))
-			buildsAndPasses(t, "yours", lang)
-		}
+	withToolchains(t)
+	eachCopy(t, func(t *testing.T, lang, dir string) {
+		t.Chdir(filepath.Dir(dir))
+		buildsAndPasses(t, "yours", lang)
 	})
+}
+
+// A filter in C costs so little that every run of the tests can build one.
+func TestACopyInCWorks(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := os.WriteFile("empty.c", nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if code, _, errs := plugin(t, "build"); code != 0 {
+		t.Skipf("no C compiler for WebAssembly: %s", errs)
+	}
+	if _, err := exec.LookPath("cc"); err != nil {
+		t.Skip(err)
+	}
+	if code, out, errs := plugin(t, "new", "--from", "tenant"); code != 0 {
+		t.Fatalf("new: %d %s%s", code, out, errs)
+	}
+	buildsAndPasses(t, "tenant", "c")
 }
 
 func TestACopyHasTheNameAndLanguageOfItsOriginal(t *testing.T) {
