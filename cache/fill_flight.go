@@ -77,7 +77,7 @@ func (fs *fills) join(ctx context.Context, u *upstream, name string, w wanted) (
 	}
 	if held := fs.mem.peek(key); w.seen != mustFetch && held != nil && held != w.seen && w.notBefore == 0 && fs.freshLocked(held) {
 		f = &flight{up: u, key: held.key, done: make(chan struct{}), waiters: 1, direct: true, cancel: func() {}, out: outcome{entry: held}}
-		close(f.done) // it looks like a flight that ended after the caller had looked
+		close(f.done) // another flight ended after the caller had looked, so the registry is not asked twice
 		return f, true, true
 	}
 	key.Name = strings.Clone(name)

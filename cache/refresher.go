@@ -43,6 +43,8 @@ type dueItem struct {
 	key registry.Key
 }
 
+// A dueHeap orders the visits by time. A timer for each entry would cost memory,
+// and a scan of all entries CPU time, even for entries that nobody asks for.
 type dueHeap []dueItem
 
 func (h dueHeap) Len() int           { return len(h) }

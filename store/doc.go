@@ -35,6 +35,9 @@
 //	i registry                     the registry's identity
 //	n name                         numbers: position, clock, wall, node, format, entries
 //
+// A confirmation has a key of its own, because a typical entry is confirmed far
+// more often than it changes, and its record need not be written again.
+//
 // Marks, generations, and the numbers position, clock and wall only grow.
 // Writes of them are merged, and the greatest value wins. So an entry and the
 // invalidation that covers it may reach the disk in any order, and whatever can

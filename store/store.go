@@ -178,7 +178,9 @@ func (s *Store) Clock() *registry.Clock { return s.clock }
 // Position implements cache.Journal.
 func (s *Store) Position() registry.Position { return s.position }
 
-// Now implements cache.Store.
+// Now implements cache.Store. It runs on the monotonic clock, and begins no earlier
+// than the last time on disk, so a wall clock that is set back makes no entry look
+// younger.
 func (s *Store) Now() int64 { return s.base + time.Since(s.start).Milliseconds() }
 
 // elapsed returns the time since the store was opened; it is never 0.
