@@ -101,7 +101,7 @@ store:                # entries and invalidations on disk, in node.data_dir
 gossip:               # the cluster; with these defaults the node is alone
   peer_listen: ""     # host:port for other nodes; ":7402" if another key here is set
   advertise: ""       # host:port by which other nodes reach peer_listen; "": found by itself
-  listen: ""          # host:port of the second path, UDP and TCP; ":7403" in a cluster with a secret
+  listen: ""          # host:port for memberlist gossip, UDP and TCP; ":7403" in a cluster with a secret
   join: []            # host:port of some members
   label: ""           # nodes with different labels never form a cluster
   secret_file: ""     # keys of 16 characters or more, one a line, the key in use first; changes are noticed

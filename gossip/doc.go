@@ -14,7 +14,7 @@
 //   - dialer opens streams to members, and to the addresses in gossip.join.
 //   - peers says which nodes are at the other ends of streams, and members says
 //     who belongs to the cluster.
-//   - mesh is a second path for invalidations, over UDP. An invalidation that
+//   - mesh spreads invalidations by memberlist gossip. An invalidation that
 //     arrives on it is a hint: it makes answers stale, but confirms nothing.
 //   - keyring has the keys of gossip.secret_file, and changes them on all
 //     members.

@@ -30,7 +30,7 @@ func gossipFamilies() []family {
 			}
 			e(float64(most))
 		}},
-		{"edgecache_gossip_messages_total", counter, "Messages of the second path, by what became of them.", []string{"outcome"}, func(s *snapshot, e emit) {
+		{"edgecache_gossip_messages_total", counter, "Messages of memberlist gossip, by what became of them.", []string{"outcome"}, func(s *snapshot, e emit) {
 			m := s.mesh
 			e(float64(m.Received-m.Bad), "received")
 			e(float64(m.Bad), "bad")
