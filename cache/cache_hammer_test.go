@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -198,7 +199,7 @@ func TestSubscribersLoseNoChange(t *testing.T) {
 					seen[name(i)] = ids(a)
 				}
 			}
-			deadline := time.After(20 * time.Second)
+			deadline := time.After(testkit.Patience)
 			for {
 				done := 0
 				for _, id := range seen {

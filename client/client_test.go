@@ -188,7 +188,7 @@ func TestAnAnswerThatIsNotTheNodesIsAnError(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			c := serve(t, func(w http.ResponseWriter, r *http.Request) {
-				w.Header().Set("Location", "http://198.51.100.1/")
+				w.Header().Set("Location", "http://127.0.0.1:1/")
 				w.WriteHeader(tc.status)
 				io.WriteString(w, tc.body)
 			})

@@ -1,15 +1,14 @@
 package client_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/client"
 	httpd "github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -44,7 +43,7 @@ func startNode(t testing.TB, addr string, users registry.Source, change func(*ca
 	if err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, s.Open) // the port of an earlier node may still be in use
+	testkit.Eventually(t, "the node listens", s.Open) // the port of an earlier node may still be in use
 	n := &realNode{c, s, s.Addr()}
 	t.Cleanup(n.stop)
 	return n
@@ -63,26 +62,6 @@ func (n *realNode) invalidate(t testing.TB, mode registry.Mode, selectors ...reg
 	t.Helper()
 	if err := n.cache.Invalidate(t.Context(), &registry.Invalidation{Mode: mode, Selectors: selectors}); err != nil {
 		t.Fatal(err)
-	}
-}
-
-// eventually calls try until it returns nil.
-func eventually(t testing.TB, try func() error) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	tick := time.NewTicker(2 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		err := try()
-		if err == nil {
-			return
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			t.Fatal(err)
-		}
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/client"
 	httpd "github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -22,6 +23,6 @@ func TestNearSeesAnUnreportedChangeWhenTheTimeIsOver(t *testing.T) {
 	n := openNear[user](t, node.addr, client.NearOptions{})
 	for visit := 1; visit < 5; visit++ {
 		putUser(f, "user:1", visit)
-		eventually(t, gets(n, "user:1", visit))
+		testkit.Eventually(t, "the value is fresh", gets(n, "user:1", visit))
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/client"
 	httpd "github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -153,7 +154,7 @@ func TestNearNeverGoesBack(t *testing.T) {
 	}
 	for _, n := range caches {
 		for i := range names {
-			eventually(t, gets(n, name(i), newest[i]))
+			testkit.Eventually(t, "the value is fresh", gets(n, name(i), newest[i]))
 		}
 	}
 	close(done)
@@ -176,7 +177,7 @@ func TestNearMemoryIsBounded(t *testing.T) {
 			}
 		}
 	}
-	eventually(t, func() error { // eviction is a little late
+	testkit.Eventually(t, "the caches keep their bounds", func() error { // eviction is a little late
 		if a, b := few.Stats(), small.Stats(); a.Entries > 40 || b.Bytes > 20_000 || a.Entries < 20 || b.Bytes < 10_000 {
 			return fmt.Errorf("%+v, want at most 40 entries; %+v, want at most 20,000 bytes", a, b)
 		}

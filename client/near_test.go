@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -41,17 +42,17 @@ func TestNearFollowsChanges(t *testing.T) {
 	}
 	for visit := 2; visit < 50; visit++ {
 		putUser(f, "user:42", visit)
-		eventually(t, gets(n, "user:42", visit))
+		testkit.Eventually(t, "the value is fresh", gets(n, "user:42", visit))
 	}
 	f.Remove("user:42")
-	eventually(t, func() error {
+	testkit.Eventually(t, "the value is gone", func() error {
 		if _, _, err := n.Get(t.Context(), "user:42"); !errors.Is(err, client.ErrNotFound) {
 			return fmt.Errorf("after the deletion: %w", err)
 		}
 		return nil
 	})
 	putUser(f, "user:42", 99)
-	eventually(t, gets(n, "user:42", 99))
+	testkit.Eventually(t, "the value is fresh", gets(n, "user:42", 99))
 }
 
 func TestNearFollowsInvalidations(t *testing.T) {
@@ -70,7 +71,7 @@ func TestNearFollowsInvalidations(t *testing.T) {
 			visit := 10*i + int(mode) + 2
 			put(f, "user:1", fmt.Sprintf(`{"Name":"user:1","Visit":%d}`, visit), "eu")
 			node.invalidate(t, mode, s)
-			eventually(t, gets(n, "user:1", visit))
+			testkit.Eventually(t, "the value is fresh", gets(n, "user:1", visit))
 		}
 	}
 }

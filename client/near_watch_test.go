@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -36,7 +37,7 @@ func TestNearOutlivesItsNodes(t *testing.T) {
 		}
 	}
 	node.stop()
-	eventually(t, isStale(t, n, "user:7", 1))
+	testkit.Eventually(t, "the value is stale", isStale(t, n, "user:7", 1))
 	for i := range names {
 		if err := isStale(t, n, fmt.Sprintf("user:%d", i), 1)(); err != nil {
 			t.Fatal(err)
@@ -50,7 +51,7 @@ func TestNearOutlivesItsNodes(t *testing.T) {
 	}
 	startNode(t, node.addr, f, nil)
 	for i := range names {
-		eventually(t, gets(n, fmt.Sprintf("user:%d", i), 2))
+		testkit.Eventually(t, "the value is fresh", gets(n, fmt.Sprintf("user:%d", i), 2))
 	}
 }
 
@@ -64,12 +65,12 @@ func TestNearMovesToAnotherNode(t *testing.T) {
 	}
 	first.stop()
 	putUser(f, "user:1", 2)
-	eventually(t, gets(n, "user:1", 2))
+	testkit.Eventually(t, "the value is fresh", gets(n, "user:1", 2))
 	if !n.Stats().Connected {
 		t.Error("no node reports changes")
 	}
 	putUser(f, "user:1", 3)
-	eventually(t, gets(n, "user:1", 3))
+	testkit.Eventually(t, "the value is fresh", gets(n, "user:1", 3))
 }
 
 func TestNearOpensWithoutANode(t *testing.T) {
@@ -82,7 +83,7 @@ func TestNearOpensWithoutANode(t *testing.T) {
 		t.Errorf("Get without a node: %v", err)
 	}
 	startNode(t, node.addr, f, nil)
-	eventually(t, gets(n, "user:1", 1))
+	testkit.Eventually(t, "the value is fresh", gets(n, "user:1", 1))
 }
 
 // While the registry is down, the node says how old its answer is, and so does
@@ -101,16 +102,16 @@ func TestNearOutlivesItsRegistry(t *testing.T) {
 	f.SetError(errors.New("down"))
 	node.invalidate(t, registry.ModeVerify, registry.Selector{Key: registry.Key{Name: "user:1"}})
 	node.invalidate(t, registry.ModeHard, registry.Selector{Key: registry.Key{Name: "user:2"}})
-	eventually(t, isStale(t, n, "user:1", 1))
-	eventually(t, func() error {
+	testkit.Eventually(t, "the value is stale", isStale(t, n, "user:1", 1))
+	testkit.Eventually(t, "the value is withheld", func() error {
 		if u, _, err := n.Get(t.Context(), "user:2"); err == nil || errors.Is(err, client.ErrNotFound) {
 			return fmt.Errorf("after a hard invalidation: %+v, %w, want an outage", u, err)
 		}
 		return nil
 	})
 	f.SetError(nil)
-	eventually(t, gets(n, "user:1", 1))
-	eventually(t, gets(n, "user:2", 1))
+	testkit.Eventually(t, "the value is fresh", gets(n, "user:1", 1))
+	testkit.Eventually(t, "the value is fresh", gets(n, "user:2", 1))
 }
 
 func TestNearAgeIsBounded(t *testing.T) {
@@ -122,7 +123,7 @@ func TestNearAgeIsBounded(t *testing.T) {
 		t.Fatal(err)
 	}
 	node.stop()
-	eventually(t, func() error {
+	testkit.Eventually(t, "the value is too old", func() error {
 		_, fresh, err := n.Get(t.Context(), "user:1")
 		if err == nil {
 			return fmt.Errorf("a value of age %s is still returned", fresh.Age)

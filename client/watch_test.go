@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 const oneLine = `{"age_ms":1,"stale":false,"name":"web","registry":"consul","kind":"service","index":%d,"instances":[]}`
@@ -51,7 +52,7 @@ const reset, synced = "event: reset\n\n", "event: synced\ndata: {\"index\":10}\n
 // collect runs a watch until it has returned n events.
 func collect(t *testing.T, c *client.Client, q client.WatchQuery, n int) []client.Event {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 	defer cancel()
 	var events []client.Event
 	for event, err := range c.Watch(ctx, q) {

@@ -6,14 +6,15 @@ import (
 	"fmt"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/edgecache/edgecache/gossip"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // Clients that give up on a node without a majority leave nothing behind.
 func TestWhoGaveUpIsForgotten(t *testing.T) {
+	t.Parallel()
 	all := cluster(t, "edge-1", "edge-2")
 	m := all[0]
 	m.node.Isolate(true)
@@ -35,7 +36,7 @@ func TestWhoGaveUpIsForgotten(t *testing.T) {
 	}
 	wait := func(want int) {
 		t.Helper()
-		eventually(t, fmt.Sprintf("%d wait", want), func() error {
+		testkit.Eventually(t, fmt.Sprintf("%d wait", want), func() error {
 			if callers, core := gossip.Waiting(m.node); callers != want || core != want {
 				return fmt.Errorf("%d callers and %d of the core wait", callers, core)
 			}
@@ -47,7 +48,7 @@ func TestWhoGaveUpIsForgotten(t *testing.T) {
 	waiting.Wait()
 	wait(0)
 	m.node.Isolate(false)
-	if c, err := m.invalidate(registry.LevelAll, 20*time.Second); err != nil || len(c.Confirmed) != 2 {
+	if c, err := m.invalidate(registry.LevelAll); err != nil || len(c.Confirmed) != 2 {
 		t.Errorf("%+v, %v; want two that confirmed", c, err)
 	}
 	wait(0)

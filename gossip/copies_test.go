@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/gossip"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -19,7 +20,7 @@ import (
 func mustOwn(t *testing.T, all []*member) {
 	t.Helper()
 	for _, m := range all {
-		eventually(t, m.name+" knows the owners", func() error {
+		testkit.Eventually(t, m.name+" knows the owners", func() error {
 			if n := gossip.Owners(m.node); n != len(all) {
 				return fmt.Errorf("%d of %d", n, len(all))
 			}
@@ -32,7 +33,7 @@ func mustOwn(t *testing.T, all []*member) {
 }
 
 func (m *member) get(name string) (registry.Answer, error) {
-	return m.cache.Lookup(m.t.Context(), &registry.Query{Name: name, MaxAge: -1, Timeout: 10 * time.Second, Select: registry.DefaultSelect})
+	return m.cache.Lookup(m.t.Context(), &registry.Query{Name: name, MaxAge: -1, Timeout: testkit.Patience, Select: registry.DefaultSelect})
 }
 
 func instance(version int) registry.Instance {
@@ -60,7 +61,7 @@ func TestTheClusterAsksOncePerName(t *testing.T) {
 			}
 		}
 	}
-	eventually(t, "the registry is asked for all names", func() error {
+	testkit.Eventually(t, "the registry is asked for all names", func() error {
 		for i := range names {
 			if fake.Calls(fmt.Sprintf("name-%d", i)) == 0 {
 				return fmt.Errorf("not for %d", i)
@@ -87,7 +88,7 @@ func TestAnUnchangedAnswerAfterAnInvalidationIsAskedForOnce(t *testing.T) {
 		}
 	}
 	calls := all[0].fake.Calls("web")
-	if _, err := all[0].invalidate(registry.LevelAll, 10*time.Second); err != nil {
+	if _, err := all[0].invalidate(registry.LevelAll); err != nil {
 		t.Fatal(err)
 	}
 	for _, m := range all {
@@ -101,6 +102,7 @@ func TestAnUnchangedAnswerAfterAnInvalidationIsAskedForOnce(t *testing.T) {
 }
 
 func TestAPeersCopyAnswersWhileTheRegistryIsDown(t *testing.T) {
+	t.Parallel()
 	all := cluster(t, "edge-1", "edge-2", "edge-3")
 	mustOwn(t, all)
 	fake := all[0].fake
@@ -130,6 +132,7 @@ func TestAPeersCopyAnswersWhileTheRegistryIsDown(t *testing.T) {
 // nodes at once. Once all nodes have confirmed a version, nobody may read an
 // older one.
 func TestNoCopyIsOlderThanAnInvalidation(t *testing.T) {
+	t.Parallel()
 	all := cluster(t, "edge-1", "edge-2", "edge-3")
 	mustOwn(t, all)
 	fake := all[0].fake
@@ -207,7 +210,7 @@ func TestOneNodeWatchesForAll(t *testing.T) {
 		all = append(all, m)
 	}
 	mustOwn(t, all)
-	eventually(t, "one watch", func() error {
+	testkit.Eventually(t, "one watch", func() error {
 		if n := fake.Watches(); n != 1 {
 			return fmt.Errorf("%d watches", n)
 		}
@@ -221,7 +224,7 @@ func TestOneNodeWatchesForAll(t *testing.T) {
 	change := func(v int) {
 		fake.Put("web", instance(v))
 		for _, m := range all {
-			eventually(t, m.name+" has the change", func() error {
+			testkit.Eventually(t, m.name+" has the change", func() error {
 				a, err := m.lookup()
 				if err != nil || a.Record.Instances[0].ID != strconv.Itoa(v) || a.Stale {
 					return fmt.Errorf("want %d: %+v, stale: %v, %v", v, a.Record, a.Stale, err)
@@ -241,6 +244,7 @@ func TestOneNodeWatchesForAll(t *testing.T) {
 }
 
 func TestSamplesVerifyWhatPeersServe(t *testing.T) {
+	t.Parallel()
 	all := cluster(t, "edge-1", "edge-2", "edge-3")
 	mustOwn(t, all)
 	for _, m := range all {
@@ -249,7 +253,7 @@ func TestSamplesVerifyWhatPeersServe(t *testing.T) {
 		}
 	}
 	all[0].fake.Put("web", instance(1)) // the cache would ask again soon if the record were the same as before
-	if _, err := all[0].invalidate(registry.LevelAll, 10*time.Second); err != nil {
+	if _, err := all[0].invalidate(registry.LevelAll); err != nil {
 		t.Fatal(err)
 	}
 	for _, m := range all {
@@ -257,7 +261,7 @@ func TestSamplesVerifyWhatPeersServe(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	eventually(t, "two peers are asked", func() error {
+	testkit.Eventually(t, "two peers are asked", func() error {
 		s := all[0].cache.Stats()
 		if s.Violated != 0 {
 			t.Fatalf("%d violations", s.Violated)

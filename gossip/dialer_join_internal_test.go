@@ -16,7 +16,7 @@ func within(pause, wait time.Duration) bool { return pause >= wait*3/5 && pause 
 func TestSeekingBeginsAnewOnceAllAreMet(t *testing.T) {
 	d := &dialer{Node: &Node{peers: newPeers()}}
 	d.Isolate(true) // so that it dials nobody
-	s := &seed{address: "192.0.2.1:7402"}
+	s := &seed{address: "127.0.0.1:1"}
 	seek := func(what string, waits ...time.Duration) {
 		t.Helper()
 		for _, want := range waits {

@@ -9,10 +9,12 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/gossip"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
 func TestAJoinAddressWhereNobodyAnswersIsToldOf(t *testing.T) {
+	t.Parallel()
 	fake := registrytest.NewFake("r")
 	nobody := unusedAddresses(t, 1)[0]
 	m := newMember(t, "edge-1", fake, func(o *gossip.Options) {
@@ -28,7 +30,7 @@ func TestAJoinAddressWhereNobodyAnswersIsToldOf(t *testing.T) {
 	}
 	other := newMember(t, "edge-2", fake, func(o *gossip.Options) { o.Join = []string{m.node.Address()} })
 	other.start()
-	eventually(t, "they met", func() error {
+	testkit.Eventually(t, "they met", func() error {
 		if told() {
 			return fmt.Errorf("degraded: %q", m.node.Degraded())
 		}
@@ -37,6 +39,7 @@ func TestAJoinAddressWhereNobodyAnswersIsToldOf(t *testing.T) {
 }
 
 func TestAJoinAddressWhereNobodyAnswersIsTriedAgain(t *testing.T) {
+	t.Parallel()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -67,6 +70,7 @@ func TestAJoinAddressWhereNobodyAnswersIsTriedAgain(t *testing.T) {
 // An address in gossip.join needs no stream of its own if a connected node
 // gives it as its address, even if that node dialed.
 func TestWhoSaysToHaveAJoinAddressNeedNotBeDialed(t *testing.T) {
+	t.Parallel()
 	addresses := unusedAddresses(t, 2)
 	one, other := addresses[0], addresses[1]
 	fake := registrytest.NewFake("r")
@@ -83,10 +87,7 @@ func TestWhoSaysToHaveAJoinAddressNeedNotBeDialed(t *testing.T) {
 // unusedAddresses returns addresses where nobody listens.
 func unusedAddresses(t *testing.T, n int) []string {
 	t.Helper()
-	ports, err := registrytest.FreePorts(n)
-	if err != nil {
-		t.Fatal(err)
-	}
+	ports := testkit.Ports(t, n)
 	for i := range ports {
 		ports[i] = "127.0.0.1:" + ports[i]
 	}

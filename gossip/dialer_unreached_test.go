@@ -11,9 +11,11 @@ import (
 	"github.com/edgecache/edgecache/gossip"
 	"github.com/edgecache/edgecache/gossip/protocol"
 	"github.com/edgecache/edgecache/gossip/transport"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 func TestARefusalIsLoggedOnceThoughNobodyAnsweredBefore(t *testing.T) {
+	t.Parallel()
 	member := sealedCluster(t, "edge-1")[0]
 	log := &logBuffer{}
 	joiner(t, "edge-2", member, secondKey, func(o *gossip.Options) {
@@ -22,7 +24,7 @@ func TestARefusalIsLoggedOnceThoughNobodyAnsweredBefore(t *testing.T) {
 	})
 	says := func(what string) (lines []string) {
 		t.Helper()
-		eventually(t, what, func() error {
+		testkit.Eventually(t, what, func() error {
 			lines = nil
 			for line := range strings.Lines(log.String()) {
 				if strings.Contains(line, what) {
@@ -46,6 +48,7 @@ func TestARefusalIsLoggedOnceThoughNobodyAnsweredBefore(t *testing.T) {
 // A node that finds nobody begins a cluster. One that is refused does not, and
 // says why until it is let in.
 func TestWhoIsRefusedWaitsToBeLetIn(t *testing.T) {
+	t.Parallel()
 	const alone = 3 * time.Second
 	first := sealedCluster(t, "edge-1")[0]
 	newer := newerNode(t)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/gossip"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -20,7 +21,7 @@ import (
 // expel makes a member expel another one.
 func (m *member) expel(name string) {
 	m.t.Helper()
-	ctx, cancel := context.WithTimeout(m.t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(m.t.Context(), testkit.Patience)
 	defer cancel()
 	if err := m.node.Expel(ctx, name); err != nil {
 		m.t.Fatalf("%s expels %s: %v", m.name, name, err)
@@ -31,13 +32,14 @@ func (m *member) expel(name string) {
 // itself. From then on it cannot change anything on the others, and learns
 // nothing from them, even after all nodes restart.
 func TestAnExpelledMemberStaysOut(t *testing.T) {
+	t.Parallel()
 	all := sealedCluster(t, "edge-1", "edge-2", "edge-3", "edge-4")
 	a, b, away, out := all[0], all[1], all[2], all[3]
 	for _, m := range all {
 		m.meets(3)
 	}
 	before := out.issue("before")
-	eventually(t, "what it sent before is taken", func() error {
+	testkit.Eventually(t, "what it sent before is taken", func() error {
 		if got := a.logged(out); got < before.Seq {
 			return fmt.Errorf("up to %d", got)
 		}
@@ -73,7 +75,7 @@ func TestAnExpelledMemberStaysOut(t *testing.T) {
 	a.mustSync(true)
 	a.mustCall("edge-4", "expelled")
 	out.mustSay("was expelled from the cluster")
-	conf, err := a.invalidate(registry.LevelAll, 20*time.Second)
+	conf, err := a.invalidate(registry.LevelAll)
 	if err != nil || slices.Contains(conf.Confirmed, "edge-4") || len(conf.Confirmed) != 3 {
 		t.Errorf("%+v, %v; want the other three to confirm", conf, err)
 	}
@@ -106,6 +108,7 @@ func (m *member) has(origin, epoch uint64) (start, last uint64) {
 // disk or an empty one; with the new key, if it gets to know that; and on a
 // copy of a member's disk.
 func TestNoWayBackForWhoWasExpelled(t *testing.T) {
+	t.Parallel()
 	all := sealedCluster(t, "edge-1", "edge-2", "edge-3")
 	a, b, out := all[0], all[1], all[2]
 	a.expel("edge-3")
@@ -163,7 +166,7 @@ func TestNoWayBackForWhoWasExpelled(t *testing.T) {
 
 	anew := joiner(t, "edge-3", a, secondKey, func(*gossip.Options) {})
 	anew.mustSync(true)
-	conf, err := a.invalidate(registry.LevelAll, 20*time.Second)
+	conf, err := a.invalidate(registry.LevelAll)
 	if err != nil || !slices.Equal(conf.Confirmed, []string{"edge-1", "edge-2", "edge-3"}) && len(conf.Confirmed) != 3 {
 		t.Errorf("with the new key and an empty disk it is no member: %+v, %v", conf, err)
 	}
@@ -173,6 +176,7 @@ func TestNoWayBackForWhoWasExpelled(t *testing.T) {
 // itself be the one that was cut off. An operator who knows better forgets the
 // silent one first.
 func TestASilentMemberIsForgottenAndThenExpelled(t *testing.T) {
+	t.Parallel()
 	all := sealedCluster(t, "edge-1", "edge-2")
 	a, b := all[0], all[1]
 	id := registry.NodeID(b.store.Node()).String()

@@ -7,6 +7,7 @@ import (
 	"github.com/edgecache/edgecache/gossip"
 	"github.com/edgecache/edgecache/gossip/protocol"
 	"github.com/edgecache/edgecache/gossip/transport"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
@@ -14,6 +15,7 @@ import (
 // is a copy of another member's. The peer still knows the stream by the old id,
 // so the node must not say anything on it.
 func TestAStreamIsNotUsedUnderAnotherID(t *testing.T) {
+	t.Parallel()
 	m := newMember(t, "edge-1", registrytest.NewFake("r"), nil)
 	m.start()
 	said := make(chan string, 64)
@@ -54,7 +56,7 @@ func TestAStreamIsNotUsedUnderAnotherID(t *testing.T) {
 		if what != "the end" {
 			t.Errorf("the peer gets %s from a node that it takes for another", what)
 		}
-	case <-time.After(20 * time.Second):
+	case <-time.After(testkit.Patience):
 		t.Error("the stream stays open")
 	}
 }

@@ -36,7 +36,7 @@ func Owners(n *Node) int {
 }
 
 // AcceptWithin changes how long the owner of a key may take to answer, until
-// restore is called.
+// restore is called. That holds for all nodes, so the test must not be parallel.
 func AcceptWithin(d time.Duration) (restore func()) {
 	old := acceptWithin
 	acceptWithin = d

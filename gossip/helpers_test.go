@@ -16,6 +16,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/gossip"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 	"github.com/edgecache/edgecache/store"
@@ -37,10 +38,7 @@ type member struct {
 }
 
 func newMember(t testing.TB, name string, fake *registrytest.Fake, change func(*gossip.Options)) *member {
-	ports, err := registrytest.FreePorts(1) // for as long as the test runs, since a restart listens at the same address
-	if err != nil {
-		t.Fatal(err)
-	}
+	ports := testkit.Ports(t, 1) // for as long as the test runs, since a restart listens at the same address
 	o := gossip.Defaults()
 	o.PeerListen, o.Listen, o.Name, o.ReadyAfter = "127.0.0.1:"+ports[0], "127.0.0.1:0", name, time.Minute
 	if change != nil {
@@ -88,40 +86,25 @@ func (m *member) stop() {
 }
 
 func (m *member) lookup() (registry.Answer, error) {
-	return m.cache.Lookup(m.t.Context(), &registry.Query{Name: "web", MaxAge: -1, Timeout: 5 * time.Second, Select: registry.DefaultSelect})
+	return m.cache.Lookup(m.t.Context(), &registry.Query{Name: "web", MaxAge: -1, Timeout: testkit.Patience, Select: registry.DefaultSelect})
 }
 
 // invalidate invalidates a name, and returns who has confirmed that at the
 // given level.
-func (m *member) invalidate(level registry.Level, limit time.Duration) (registry.Confirmation, error) {
+func (m *member) invalidate(level registry.Level) (registry.Confirmation, error) {
 	m.t.Helper()
 	inv := &registry.Invalidation{Mode: registry.ModeVerify, Selectors: []registry.Selector{{Key: registry.Key{Name: "web"}}}}
 	if err := m.cache.Invalidate(m.t.Context(), inv); err != nil {
 		m.t.Fatalf("%s: %v", m.name, err)
 	}
-	ctx, cancel := context.WithTimeout(m.t.Context(), limit)
+	ctx, cancel := context.WithTimeout(m.t.Context(), testkit.Patience)
 	defer cancel()
 	return m.cache.Await(ctx, inv.ID(), level)
 }
 
-func eventually(t testing.TB, what string, check func() error) {
-	t.Helper()
-	end := time.Now().Add(time.Minute) // a loaded machine takes long
-	for {
-		err := check()
-		if err == nil {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatalf("%s: %v", what, err)
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
-}
-
 func (m *member) mustSync(want bool) {
 	m.t.Helper()
-	eventually(m.t, fmt.Sprintf("%s: synced %t", m.name, want), func() error {
+	testkit.Eventually(m.t, fmt.Sprintf("%s: synced %t", m.name, want), func() error {
 		if m.node.Synced() != want {
 			return errors.New("not yet")
 		}
@@ -154,7 +137,7 @@ func clusterWith(t testing.TB, change func(*gossip.Options), names ...string) []
 		all = append(all, m)
 	}
 	for _, m := range all {
-		eventually(t, m.name+" knows all", func() error {
+		testkit.Eventually(t, m.name+" knows all", func() error {
 			if list := m.node.Members(t.Context()); len(list) != len(names) {
 				return fmt.Errorf("members %v", list)
 			}
@@ -192,7 +175,7 @@ func secretFile(t testing.TB, keys ...string) string {
 // meets waits until a node's mesh knows a number of other nodes.
 func (m *member) meets(others int) {
 	m.t.Helper()
-	eventually(m.t, m.name+" meets the others", func() error {
+	testkit.Eventually(m.t, m.name+" meets the others", func() error {
 		if n := m.node.Met(); n != others {
 			return fmt.Errorf("it knows %d, want %d", n, others)
 		}
@@ -249,7 +232,7 @@ func stranger(t *testing.T, label string, key []byte) *memberlist.Memberlist {
 // mustCallID waits until a node reports a state for the member with an id.
 func (m *member) mustCallID(id, state string) {
 	m.t.Helper()
-	eventually(m.t, fmt.Sprintf("%s calls %s %q", m.name, id, state), func() error {
+	testkit.Eventually(m.t, fmt.Sprintf("%s calls %s %q", m.name, id, state), func() error {
 		list := m.node.Members(m.t.Context())
 		for _, one := range list {
 			if one.ID == id && one.State == state {
@@ -264,7 +247,7 @@ func (m *member) mustCallID(id, state string) {
 // answer.
 func (m *member) mustFail(name string) {
 	m.t.Helper()
-	eventually(m.t, fmt.Sprintf("%s misses %s", m.name, name), func() error {
+	testkit.Eventually(m.t, fmt.Sprintf("%s misses %s", m.name, name), func() error {
 		list := m.node.Members(m.t.Context())
 		for _, one := range list {
 			if one.Name == name && one.State == "failed" {
@@ -278,7 +261,7 @@ func (m *member) mustFail(name string) {
 // mustBeWell waits until a node reports no problems.
 func (m *member) mustBeWell() {
 	m.t.Helper()
-	eventually(m.t, m.name+" is well", func() error {
+	testkit.Eventually(m.t, m.name+" is well", func() error {
 		if list := m.node.Degraded(); len(list) > 0 {
 			return fmt.Errorf("it says %q", list)
 		}
@@ -289,7 +272,7 @@ func (m *member) mustBeWell() {
 // mustSay waits until a text is among the problems that a node reports.
 func (m *member) mustSay(what string) {
 	m.t.Helper()
-	eventually(m.t, m.name+" says "+what, func() error {
+	testkit.Eventually(m.t, m.name+" says "+what, func() error {
 		if list := m.node.Degraded(); !strings.Contains(strings.Join(list, "\n"), what) {
 			return fmt.Errorf("it says %q", list)
 		}
@@ -310,7 +293,7 @@ func (m *member) states() map[string]string {
 // mustCall waits until a node reports a state for a member with this name.
 func (m *member) mustCall(other, state string) {
 	m.t.Helper()
-	eventually(m.t, fmt.Sprintf("%s calls %s %q", m.name, other, state), func() error {
+	testkit.Eventually(m.t, fmt.Sprintf("%s calls %s %q", m.name, other, state), func() error {
 		if is := m.states(); is[other] != state {
 			return fmt.Errorf("it has %v", is)
 		}

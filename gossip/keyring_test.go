@@ -15,6 +15,7 @@ import (
 
 	"github.com/edgecache/edgecache/gossip"
 	"github.com/edgecache/edgecache/gossip/transport"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -22,7 +23,7 @@ import (
 // rotate does one step of a key's rotation, which every member must confirm.
 func (m *member) rotate(step registry.KeyringStep, key string) registry.KeyringReport {
 	m.t.Helper()
-	ctx, cancel := context.WithTimeout(m.t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(m.t.Context(), testkit.Patience)
 	defer cancel()
 	r, err := m.node.Rotate(ctx, step, key)
 	if err != nil || !r.Done {
@@ -41,13 +42,14 @@ func (m *member) secrets() []string {
 }
 
 func TestAKeyIsRotatedUnderLoad(t *testing.T) {
+	t.Parallel()
 	all := sealedCluster(t, "edge-1", "edge-2", "edge-3")
 	ctx, stop := context.WithCancel(t.Context())
 	var load sync.WaitGroup
 	done := 0
 	load.Go(func() {
 		for ; ctx.Err() == nil; done++ {
-			conf, err := all[1].invalidate(registry.LevelAll, 20*time.Second)
+			conf, err := all[1].invalidate(registry.LevelAll)
 			if err != nil || len(conf.Confirmed) != 3 {
 				t.Errorf("invalidation %d during the rotation: %+v, %v; want all three to confirm", done, conf, err)
 				return
@@ -86,7 +88,7 @@ func TestAKeyIsRotatedUnderLoad(t *testing.T) {
 	old := joiner(t, "edge-5", all[0], firstKey, func(o *gossip.Options) {
 		o.Logger = slog.New(slog.NewTextHandler(said, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	})
-	eventually(t, "an old key is refused", func() error {
+	testkit.Eventually(t, "an old key is refused", func() error {
 		if text := said.String(); !strings.Contains(text, transport.ErrKeys.Error()) {
 			return errors.New(text)
 		}
@@ -137,6 +139,7 @@ func (b *logBuffer) String() string {
 }
 
 func TestAStepThatAMemberMissesIsNotBegunOrRepeated(t *testing.T) {
+	t.Parallel()
 	all := sealedCluster(t, "edge-1", "edge-2", "edge-3")
 	all[0].meets(2)
 	away := all[2]
@@ -164,6 +167,7 @@ func TestAStepThatAMemberMissesIsNotBegunOrRepeated(t *testing.T) {
 }
 
 func TestAKeyringFileThatCannotBeWrittenIsSaid(t *testing.T) {
+	t.Parallel()
 	m := sealedCluster(t, "edge-1")[0]
 	if err := os.RemoveAll(filepath.Dir(m.options.SecretFile)); err != nil {
 		t.Fatal(err)
@@ -175,6 +179,7 @@ func TestAKeyringFileThatCannotBeWrittenIsSaid(t *testing.T) {
 }
 
 func TestAChangedSecretFileIsReadAgain(t *testing.T) {
+	t.Parallel()
 	m := sealedCluster(t, "edge-1")[0]
 	write := func(text string) {
 		t.Helper()
@@ -190,7 +195,7 @@ func TestAChangedSecretFileIsReadAgain(t *testing.T) {
 		for i := range keys {
 			keys[i] = gossip.Fingerprint([]byte(keys[i]))
 		}
-		eventually(t, "the keys are taken over", func() error {
+		testkit.Eventually(t, "the keys are taken over", func() error {
 			r, err := m.node.Keyring(t.Context())
 			if err != nil || len(r.Members) != 1 || !slices.Equal(r.Members[0].Keys, keys) {
 				return fmt.Errorf("%+v, %v; want %v", r, err, keys)
@@ -207,6 +212,7 @@ func TestAChangedSecretFileIsReadAgain(t *testing.T) {
 }
 
 func TestMistakesOfAKeyring(t *testing.T) {
+	t.Parallel()
 	m := sealedCluster(t, "edge-1")[0]
 	for _, c := range []struct {
 		step      registry.KeyringStep

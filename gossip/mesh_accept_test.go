@@ -7,11 +7,13 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/gossip"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
 // If a node's gossip.join leads to another node's gossip port, both report it.
 func TestJoiningTheGossipPortIsSaidAtBothEnds(t *testing.T) {
+	t.Parallel()
 	for _, row := range []struct {
 		name  string
 		label string
@@ -29,7 +31,7 @@ func TestJoiningTheGossipPortIsSaidAtBothEnds(t *testing.T) {
 			here := member("edge-1", func(*gossip.Options) {})
 			wrong := member("edge-2", func(o *gossip.Options) { o.Join = []string{here.node.GossipAddress()} })
 			wrong.mustSay("this is a node's gossip port; set gossip.join to the other node's gossip.peer_listen")
-			eventually(t, "the joined one says it too", func() error {
+			testkit.Eventually(t, "the joined one says it too", func() error {
 				text := said.String()
 				if !strings.Contains(text, "correct its gossip.join") || !strings.Contains(text, "join="+here.node.Address()) {
 					return errors.New(text)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/edgecache/edgecache/gossip"
 	"github.com/edgecache/edgecache/gossip/protocol"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -15,6 +16,7 @@ import (
 // receiver never issued, means that the machine was copied. On the mesh it
 // means nothing, because anybody with the key can forge it.
 func TestForgedMessagesChangeNothing(t *testing.T) {
+	t.Parallel()
 	all := sealedCluster(t, "edge-1", "edge-2")
 	victim := all[1]
 	victim.meets(1)
@@ -47,13 +49,13 @@ func TestForgedMessagesChangeNothing(t *testing.T) {
 			}
 		}
 	}
-	eventually(t, "forged messages are counted", func() error {
+	testkit.Eventually(t, "forged messages are counted", func() error {
 		if s := victim.node.Mesh(); s.Bad != 3 || s.Received < 5 {
 			return fmt.Errorf("%+v", s)
 		}
 		return nil
 	})
-	if conf, err := all[0].invalidate(registry.LevelAll, 10e9); err != nil || len(conf.Confirmed) != 2 {
+	if conf, err := all[0].invalidate(registry.LevelAll); err != nil || len(conf.Confirmed) != 2 {
 		t.Errorf("%+v, %v; want both", conf, err)
 	}
 	_ = victim.store.Epochs(func(e registry.EpochState) bool {

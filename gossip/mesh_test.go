@@ -10,16 +10,18 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/edgecache/edgecache/gossip"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 func TestGossipCarriesWhatStreamsDoNot(t *testing.T) {
+	t.Parallel()
 	all := sealedCluster(t, "edge-1", "edge-2", "edge-3")
 	for _, m := range all {
 		m.meets(2)
 	}
 	far := all[2]
 	far.node.CutStreams()
-	eventually(t, "edge-3 is suspect: streams are silent, gossip is not", func() error {
+	testkit.Eventually(t, "edge-3 is suspect: streams are silent, gossip is not", func() error {
 		for _, s := range all[0].node.Members(t.Context()) {
 			if s.Name == far.name && s.State == "suspect" {
 				return nil
@@ -29,7 +31,7 @@ func TestGossipCarriesWhatStreamsDoNot(t *testing.T) {
 	})
 	applied := far.cache.Stats().Invalidations
 	inv := all[0].issue("edge")
-	eventually(t, "edge-3 applies it", func() error {
+	testkit.Eventually(t, "edge-3 applies it", func() error {
 		if far.cache.Stats().Invalidations == applied {
 			return errors.New("not yet")
 		}
@@ -42,18 +44,19 @@ func TestGossipCarriesWhatStreamsDoNot(t *testing.T) {
 }
 
 func TestGossipOfALongRecordIsItsID(t *testing.T) {
+	t.Parallel()
 	all := sealedCluster(t, "edge-1", "edge-2")
 	for _, m := range all {
 		m.meets(1)
 	}
 	inv := all[0].issue(strings.Repeat("x", 700), strings.Repeat("y", 700))
-	eventually(t, "edge-2 has it", func() error {
+	testkit.Eventually(t, "edge-2 has it", func() error {
 		if all[1].logged(all[0]) < inv.Seq {
 			return errors.New("not yet")
 		}
 		return nil
 	})
-	eventually(t, "edge-2 was told", func() error {
+	testkit.Eventually(t, "edge-2 was told", func() error {
 		if s := all[1].node.Mesh(); s.Received == 0 || s.Bad > 0 {
 			return fmt.Errorf("%+v", s)
 		}
@@ -62,6 +65,7 @@ func TestGossipOfALongRecordIsItsID(t *testing.T) {
 }
 
 func TestGossipRefusesStrangers(t *testing.T) {
+	t.Parallel()
 	m := sealedCluster(t, "edge-1")[0]
 	at := m.node.GossipAddress()
 	right := gossip.MeshKey([]byte(firstKey))
@@ -73,7 +77,7 @@ func TestGossipRefusesStrangers(t *testing.T) {
 		if _, err := s.Join([]string{at}); err == nil {
 			t.Errorf("%s: joined", name)
 		}
-		eventually(t, name+" is counted", func() error {
+		testkit.Eventually(t, name+" is counted", func() error {
 			if m.node.Mesh().Refused == before {
 				return errors.New("not yet")
 			}
@@ -86,6 +90,7 @@ func TestGossipRefusesStrangers(t *testing.T) {
 }
 
 func TestGarbageIsCountedAndIgnored(t *testing.T) {
+	t.Parallel()
 	m := sealedCluster(t, "edge-1")[0]
 	conn, err := net.Dial("udp", m.node.GossipAddress())
 	if err != nil {
@@ -97,7 +102,7 @@ func TestGarbageIsCountedAndIgnored(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	eventually(t, "garbage is counted", func() error {
+	testkit.Eventually(t, "garbage is counted", func() error {
 		if s := m.node.Mesh(); s.Refused == 0 || s.Received != 0 {
 			return fmt.Errorf("%+v", s)
 		}

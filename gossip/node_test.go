@@ -8,10 +8,12 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/gossip"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
 func TestAnInvalidationReachesEveryMember(t *testing.T) {
+	t.Parallel()
 	all := cluster(t, "edge-1", "edge-2", "edge-3")
 	for _, m := range all {
 		if a, err := m.lookup(); err != nil || a.Stale {
@@ -20,7 +22,7 @@ func TestAnInvalidationReachesEveryMember(t *testing.T) {
 	}
 	fake := all[0].fake
 	fake.Put("web", registry.Instance{ID: "b", Endpoints: []registry.Endpoint{{Address: "10.0.0.2", Port: 80}}})
-	conf, err := all[1].invalidate(registry.LevelAll, 10*time.Second)
+	conf, err := all[1].invalidate(registry.LevelAll)
 	if err != nil || len(conf.Confirmed) != 3 || len(conf.Pending)+len(conf.Fenced) != 0 {
 		t.Fatalf("%+v, %v; want three that confirmed", conf, err)
 	}
@@ -33,20 +35,21 @@ func TestAnInvalidationReachesEveryMember(t *testing.T) {
 }
 
 func TestADeadMemberIsFencedAndCatchesUp(t *testing.T) {
+	t.Parallel()
 	all := cluster(t, "edge-1", "edge-2", "edge-3")
 	dead := all[2]
 	dead.stop()
-	conf, err := all[0].invalidate(registry.LevelQuorum, 10*time.Second)
+	conf, err := all[0].invalidate(registry.LevelQuorum)
 	if err != nil || !slices.Contains(conf.Pending, "edge-3") || len(conf.Confirmed) != 2 {
 		t.Fatalf("quorum: %+v, %v", conf, err)
 	}
-	conf, err = all[0].invalidate(registry.LevelAll, 20*time.Second)
+	conf, err = all[0].invalidate(registry.LevelAll)
 	if err != nil || !slices.Equal(conf.Fenced, []string{"edge-3"}) {
 		t.Fatalf("all: %+v, %v; want edge-3 fenced", conf, err)
 	}
 	dead.start()
 	dead.mustSync(true)
-	eventually(t, "edge-3 lacks nothing", func() error {
+	testkit.Eventually(t, "edge-3 lacks nothing", func() error {
 		for _, m := range all[0].node.Members(t.Context()) {
 			if m.State != "alive" || m.Lag != 0 {
 				return fmt.Errorf("%+v", m)
@@ -54,12 +57,13 @@ func TestADeadMemberIsFencedAndCatchesUp(t *testing.T) {
 		}
 		return nil
 	})
-	if conf, err := all[0].invalidate(registry.LevelAll, 10*time.Second); err != nil || len(conf.Confirmed) != 3 {
+	if conf, err := all[0].invalidate(registry.LevelAll); err != nil || len(conf.Confirmed) != 3 {
 		t.Errorf("%+v, %v", conf, err)
 	}
 }
 
 func TestOfTwoTheSurvivorIsUnsyncedUntilTheOtherIsForgotten(t *testing.T) {
+	t.Parallel()
 	all := cluster(t, "edge-1", "edge-2")
 	survivor := all[0]
 	if _, err := survivor.lookup(); err != nil {
@@ -90,21 +94,23 @@ func TestOfTwoTheSurvivorIsUnsyncedUntilTheOtherIsForgotten(t *testing.T) {
 }
 
 func TestALeavingMemberIsNotWaitedFor(t *testing.T) {
+	t.Parallel()
 	all := cluster(t, "edge-1", "edge-2", "edge-3")
 	if !all[2].node.Leave(t.Context()) {
 		t.Fatal("leave: still a member")
 	}
 	all[2].stop()
-	conf, err := all[0].invalidate(registry.LevelAll, 3*time.Second)
-	if err != nil || conf.Members != 2 || len(conf.Confirmed) != 2 {
-		t.Errorf("%+v, %v; want two members", conf, err)
+	conf, err := all[0].invalidate(registry.LevelAll)
+	if err != nil || conf.Members != 2 || len(conf.Confirmed) != 2 || len(conf.Fenced) > 0 {
+		t.Errorf("%+v, %v; want two members, and nobody fenced", conf, err)
 	}
 }
 
 func TestASilentMemberIsForgottenInTime(t *testing.T) {
+	t.Parallel()
 	all := clusterWith(t, func(o *gossip.Options) { o.Forget = 10 * time.Second }, "edge-1", "edge-2", "edge-3")
 	all[2].stop()
-	eventually(t, "edge-3 is forgotten", func() error {
+	testkit.Eventually(t, "edge-3 is forgotten", func() error {
 		for _, m := range all[0].node.Members(t.Context()) {
 			if m.Name == "edge-3" && m.State != "left" {
 				return errors.New(m.State)
@@ -114,8 +120,8 @@ func TestASilentMemberIsForgottenInTime(t *testing.T) {
 	})
 	// The others wait for it at first, because it may be alive without their
 	// knowing.
-	eventually(t, "edge-3 is waited for no more", func() error {
-		conf, err := all[0].invalidate(registry.LevelAll, 10*time.Second)
+	testkit.Eventually(t, "edge-3 is waited for no more", func() error {
+		conf, err := all[0].invalidate(registry.LevelAll)
 		if err != nil || len(conf.Confirmed) != 2 {
 			t.Fatalf("%+v, %v; want the two that are left", conf, err)
 		}
