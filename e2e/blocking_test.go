@@ -55,7 +55,7 @@ func TestWaitingFor(t *testing.T) {
 		if index == "" || index == "0" {
 			t.Fatalf("a 404 without an index: %v", absent.header)
 		}
-		wake := n.waiter("/v1/services/later?wait=20s&index=" + index)
+		wake := n.waiter("/v1/services/later?wait=60s&index=" + index)
 		n.waiting(1)
 		writeServices(t, path, map[string][]string{"web": {"web-1"}, "later": {"later-1"}})
 		if a := <-wake; a.status != 200 || a.ids() != "later-1" || fmt.Sprint(a.Index) == index {
@@ -72,7 +72,7 @@ func TestWaitingFor(t *testing.T) {
 	t.Run("a new name in the list", func(t *testing.T) {
 		n, path := withFile(t, map[string][]string{"web": {"web-1"}}, "")
 		list := n.awaits("the list", "/v1/services", func(a *answer) bool { return a.Complete && len(a.Services) == 1 })
-		wake := n.waiter(fmt.Sprintf("/v1/services?wait=20s&index=%d", list.Index))
+		wake := n.waiter(fmt.Sprintf("/v1/services?wait=60s&index=%d", list.Index))
 		n.waiting(1)
 		writeServices(t, path, map[string][]string{"web": {"web-1"}, "api": {"api-1"}})
 		if a := <-wake; rows(a) != "api/files web/files" || a.Index <= list.Index {

@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/edgecache/edgecache/internal/testkit"
 )
@@ -21,10 +20,7 @@ import (
 // at the time.
 func TestAFreshDirectoryAcknowledgesNothingThatOthersLack(t *testing.T) {
 	t.Parallel()
-	disk, err := tinyDisk(t, 192<<20)
-	if err != nil {
-		t.Skip("no small file system here to fill, mounting one needs root: ", err)
-	}
+	disk := needSmallDisk(t, 192<<20)
 	filling := newFiller(t, disk)
 	f := newFleet(t, outfit{nodes: 3, binary: program, dirs: map[int]string{0: filepath.Join(disk, "data")}})
 	state := func() (d diskState, err error) {
@@ -34,15 +30,7 @@ func TestAFreshDirectoryAcknowledgesNothingThatOthersLack(t *testing.T) {
 		}
 		return *a.Store, nil
 	}
-	testkit.Eventually(t, "the directory dies", func() error {
-		for range 100 {
-			filling.leave(0)
-			if _, err := f.invalidate(0, "s", "verify", "local", deadline); err != nil {
-				return nil
-			}
-		}
-		return errors.New("what is written to a full disk is acknowledged")
-	})
+	filling.exhaust(f.nodes[0])
 	filling.free()
 	testkit.Eventually(t, "a fresh directory is in use", func() error {
 		d, err := state()
@@ -53,9 +41,8 @@ func TestAFreshDirectoryAcknowledgesNothingThatOthersLack(t *testing.T) {
 	})
 	f.pause(1)
 	defer f.goOn(1)
-	began := time.Now()
-	c, err := f.invalidate(0, "s", "verify", "all", 8*time.Second)
+	c, err := f.invalidate(0, "s", "verify", "all", deadline/2)
 	if err != nil || slices.Contains(c.Confirmed, "edge-2") || !slices.Contains(c.Fenced, "edge-2") {
-		t.Errorf("after %s: %+v, %v; and edge-2 stood still", time.Since(began).Round(time.Millisecond), c, err)
+		t.Errorf("%+v, %v; and edge-2 stood still", c, err)
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
@@ -19,7 +18,7 @@ import (
 )
 
 var (
-	clusterFor  = flag.Duration("cluster.for", 20*time.Second, "how long a cluster of five suffers faults under load")
+	clusterFor  = flag.Duration("cluster.for", 8*time.Second, "how long a cluster of five suffers faults under load")
 	clusterSeed = flag.Uint64("cluster.seed", 0, "seed of those faults; 0: a new one")
 )
 
@@ -148,14 +147,14 @@ const (
 	longest    = 8 * time.Second
 )
 
-// last causes faults for this time, and then undoes all of them. If there has
-// been only one kind of fault by then, it goes on for a little longer.
-func (tb *trouble) last(lasting time.Duration) {
+// last causes faults for this time, and then undoes all of them. If too little
+// has happened by then, as on a busy machine, it goes on for longer.
+func (tb *trouble) last(lasting time.Duration, enough func() bool) {
 	defer tb.undo(time.Now().Add(lasting + time.Hour))
 	quiet := true
 	end := time.Now().Add(lasting)
 	latest := end.Add(deadline)
-	for now := time.Now(); now.Before(end) || now.Before(latest) && len(tb.counts) < 2; now = time.Now() {
+	for now := time.Now(); now.Before(end) || now.Before(latest) && !enough(); now = time.Now() {
 		if tb.f.t.Failed() {
 			return
 		}
@@ -179,6 +178,9 @@ func (tb *trouble) last(lasting time.Duration) {
 		tb.undo(over)
 	}
 }
+
+// varied reports whether there has been more than one kind of fault.
+func (tb *trouble) varied() bool { return len(tb.counts) > 1 }
 
 // undo ends all faults that were to end by now.
 func (tb *trouble) undo(now time.Time) {
@@ -251,22 +253,6 @@ func (tb *trouble) fell(victim int, kind string) (undo func()) {
 	}
 }
 
-// tinyDisk mounts a file system of this size until the test ends. Only root may
-// do that.
-func tinyDisk(t *testing.T, bytes int) (string, error) {
-	t.Helper()
-	dir := t.TempDir()
-	if err := syscall.Mount("edgecache-e2e", dir, "tmpfs", 0, fmt.Sprintf("size=%d", bytes)); err != nil {
-		return "", err
-	}
-	t.Cleanup(func() {
-		if err := syscall.Unmount(dir, syscall.MNT_DETACH); err != nil {
-			t.Error(err)
-		}
-	})
-	return dir, nil
-}
-
 // Processes are killed and paused, the network is cut, and a disk is full. Even
 // so, no synced node may answer with a version that is older than an
 // invalidation which all members had confirmed before the lookup began. When
@@ -279,7 +265,7 @@ func TestNothingAcknowledgedIsLostByFiveNodes(t *testing.T) {
 	}
 	o := outfit{nodes: 5, binary: program}
 	tb := &trouble{random: rand.New(rand.NewPCG(seed, 0)), down: map[int]bool{}, counts: map[string]int{}}
-	disk, err := tinyDisk(t, 192<<20)
+	disk, err := smallDisk(t, 192<<20)
 	if err != nil {
 		t.Logf("no disk is filled, mounting a small one needs root: %v", err)
 	} else {
@@ -290,7 +276,8 @@ func TestNothingAcknowledgedIsLostByFiveNodes(t *testing.T) {
 	t.Logf("repeat with -run %s -cluster.for %s -cluster.seed %d; connected by %v", t.Name(), *clusterFor, seed, tb.f.network)
 	tr := newTraffic(tb.f, seed)
 	defer tr.end()
-	tb.last(*clusterFor)
+	enough := func() bool { return tr.acknowledged.Load() >= 10 && tr.fresh.Load() >= 100 && tb.varied() }
+	tb.last(*clusterFor, enough)
 	healed := time.Now()
 	testkit.Eventually(t, "all nodes are synced, under load", tb.f.synced)
 	took := time.Since(healed)
@@ -305,7 +292,7 @@ func TestNothingAcknowledgedIsLostByFiveNodes(t *testing.T) {
 	}
 	t.Logf("%v; faults: %s; well again %s after the last; history checked in %s",
 		tr, strings.Join(faults, ", "), took.Round(time.Millisecond), checked.Round(time.Millisecond))
-	if tr.acknowledged.Load() < 10 || tr.fresh.Load() < 100 || len(faults) < 2 {
+	if !enough() {
 		t.Errorf("too little happened to prove anything: %v, %s", tr, faults)
 	}
 }

@@ -79,6 +79,7 @@ func (v *versions) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // are restarted.
 type fleet struct {
 	t        *testing.T
+	drain    time.Duration
 	network  network
 	sites    []site
 	versions *versions
@@ -100,14 +101,14 @@ type outfit struct {
 // newFleet starts a cluster and waits until all nodes are synced.
 func newFleet(t *testing.T, o outfit) *fleet {
 	t.Helper()
-	f := &fleet{t: t, network: newNetwork(t, o.nodes), client: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 64}}}
+	f := &fleet{t: t, drain: o.drain, network: newNetwork(t, o.nodes), client: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 64}}}
 	t.Cleanup(f.client.CloseIdleConnections)
 	t.Cleanup(f.tellTroubles)
 	f.sites = f.network.sites()
 	if o.registries == nil {
 		f.versions = newVersions(t, f.network.outside())
 		o.registries = func(*fleet, int) string {
-			return fmt.Sprintf(`registries: [{name: versions, type: httpjson, address: "http://%s", path: "/{name}", rate: 0, retries: 0, timeout: 2s}]`, f.versions.address)
+			return fmt.Sprintf(`registries: [{name: versions, type: httpjson, address: "http://%s", path: "/{name}", rate: 0, retries: 0, timeout: 30s}]`, f.versions.address)
 		}
 	}
 	var join []string
@@ -121,7 +122,7 @@ func newFleet(t *testing.T, o outfit) *fleet {
 		}
 		host, _, _ := net.SplitHostPort(s.admin)
 		config := configure(t, fmt.Sprintf(`node: {name: edge-%d, data_dir: %q}
-http: {listen: %q, drain: %s}
+http: {listen: %q, drain: %s, timeout: 30s}
 admin: {listen: %q, hosts: [%q], insecure: true}
 gossip: {peer_listen: %q, advertise: %q, join: [%s], insecure: true}
 cache: {ttl: 10m, refresh_ahead: 0%%, recheck: {min: 100ms, max: 500ms}}
@@ -157,7 +158,7 @@ func (f *fleet) tellTroubles() {
 // synced returns an error if a node is not synced, or does not answer.
 func (f *fleet) synced() error {
 	for i, s := range f.sites {
-		a, err := f.send(patience, http.MethodGet, s.admin+"/v1/status", nil)
+		a, err := f.send(deadline, http.MethodGet, s.admin+"/v1/status", nil)
 		if err != nil {
 			return err
 		}
@@ -262,7 +263,7 @@ func (f *fleet) invalidate(i int, service, mode, wait string, limit time.Duratio
 // node lacks any records. Otherwise the error says what is missing.
 func (f *fleet) settled() error {
 	for i, s := range f.sites {
-		a, err := f.send(patience, http.MethodGet, s.admin+"/v1/members", nil)
+		a, err := f.send(deadline, http.MethodGet, s.admin+"/v1/members", nil)
 		if err != nil {
 			return err
 		}
@@ -314,7 +315,7 @@ func (f *fleet) sameInTheEnd(services []string) {
 		})
 		for i := range f.sites {
 			testkit.Eventually(f.t, service+" is fresh again", func() error {
-				switch got, fresh, err := f.lookup(i, service, patience); {
+				switch got, fresh, err := f.lookup(i, service, deadline); {
 				case err != nil:
 					return err
 				case !fresh:

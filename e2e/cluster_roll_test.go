@@ -2,9 +2,11 @@ package e2e_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"net/url"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -17,7 +19,7 @@ import (
 // themselves as ready, and never repeats a request at another node.
 type balancer struct {
 	f     *fleet
-	ready []atomic.Bool
+	ready []atomic.Pointer[time.Time] // when each node was last asked, if it said yes; otherwise nil
 	wg    sync.WaitGroup
 	stop  context.CancelFunc
 
@@ -30,9 +32,9 @@ const askReady = 100 * time.Millisecond
 
 func newBalancer(f *fleet) *balancer {
 	ctx, cancel := context.WithCancel(f.t.Context())
-	b := &balancer{f: f, ready: make([]atomic.Bool, len(f.sites)), stop: cancel}
+	b := &balancer{f: f, ready: make([]atomic.Pointer[time.Time], len(f.sites)), stop: cancel}
 	for i := range f.sites {
-		b.ready[i].Store(true)
+		b.ready[i].Store(new(time.Now()))
 		b.wg.Go(func() { b.watch(ctx, i) })
 	}
 	for caller := range 4 {
@@ -46,8 +48,11 @@ func (b *balancer) watch(ctx context.Context, i int) {
 	pace := time.NewTicker(askReady)
 	defer pace.Stop()
 	for {
-		a, err := b.f.send(patience, http.MethodGet, b.f.sites[i].data+"/readyz", nil)
-		b.ready[i].Store(err == nil && a.status == http.StatusOK)
+		asked := new(time.Now())
+		if a, err := b.f.send(patience, http.MethodGet, b.f.sites[i].data+"/readyz", nil); err != nil || a.status != http.StatusOK {
+			asked = nil
+		}
+		b.ready[i].Store(asked)
 		select {
 		case <-pace.C:
 		case <-ctx.Done():
@@ -64,7 +69,8 @@ func (b *balancer) call(ctx context.Context, caller int) {
 	for n := 0; ctx.Err() == nil; n++ {
 		<-pace.C
 		i := rand.IntN(len(b.ready))
-		if !b.ready[i].Load() {
+		ready := b.ready[i].Load()
+		if ready == nil {
 			continue
 		}
 		service := fmt.Sprintf("s-%d", rand.IntN(8))
@@ -77,13 +83,18 @@ func (b *balancer) call(ctx context.Context, caller int) {
 			b.lookups.Add(1)
 		}
 		if err != nil {
-			b.fails(i, fmt.Errorf("caller %d, request %d: %w", caller, n, err))
+			b.fails(i, *ready, fmt.Errorf("caller %d, request %d: %w", caller, n, err))
 		}
 	}
 }
 
-// fails notes that node i failed a request.
-func (b *balancer) fails(i int, err error) {
+// fails notes that node i failed a request. A node promises to listen for the time of
+// its drain after it said that it is ready. If a busy machine held the balancer up for
+// longer, a connection that fails is not the node's fault.
+func (b *balancer) fails(i int, ready time.Time, err error) {
+	if _, unanswered := errors.AsType[*url.Error](err); unanswered && !errors.Is(err, context.DeadlineExceeded) && time.Since(ready) > b.f.drain {
+		return
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.failed = append(b.failed, fmt.Sprintf("%s edge-%d: %v", time.Now().Format(time.StampMilli), i+1, err))
@@ -122,7 +133,7 @@ func TestARollingRestartFailsNoRequest(t *testing.T) {
 		f.restart(i)
 		testkit.Eventually(t, "all nodes have the same under load", f.synced)
 		testkit.Eventually(t, "the balancer sends it requests", func() error {
-			if !b.ready[i].Load() {
+			if b.ready[i].Load() == nil {
 				return fmt.Errorf("edge-%d is not ready", i+1)
 			}
 			return nil

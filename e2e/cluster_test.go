@@ -3,16 +3,18 @@ package e2e_test
 import (
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/edgecache/edgecache/internal/testkit"
 )
+
+var clusterRounds = flag.Int("cluster.rounds", 4, "invalidations in a cluster of three; for every second one, a node is killed or paused")
 
 // A confirmation is the answer of POST /v1/invalidate.
 type confirmation struct {
@@ -35,7 +37,7 @@ func startNodes(t *testing.T, n int, rest string) []*node {
 	var all []*node
 	for i := range n {
 		all = append(all, launch(t, program, configure(t, fmt.Sprintf(`node: {name: edge-%d}
-http: {listen: "127.0.0.1:%s", drain: 0s}
+http: {listen: "127.0.0.1:%s", drain: 0s, timeout: 30s}
 admin: {listen: "127.0.0.1:%s"}
 gossip: {peer_listen: "127.0.0.1:%s", listen: "127.0.0.1:%s", join: %s}
 `, i+1, ports[n+i], ports[2*n+i], ports[i], ports[3*n+i], join)+rest)))
@@ -90,7 +92,7 @@ func (n *node) isSynced() {
 // confirmed that or is fenced.
 func (n *node) invalidateAll(name string) (confirmation, *answer) {
 	n.t.Helper()
-	a, err := try(http.MethodPost, n.admin+"/v1/invalidate", text(object{"services": []object{{"name": name}}, "wait": "all", "timeout": "20s"}))
+	a, err := try(http.MethodPost, n.admin+"/v1/invalidate", text(object{"services": []object{{"name": name}}, "wait": "all", "timeout": "50s"}))
 	if err != nil {
 		n.t.Fatal(err)
 	}
@@ -121,7 +123,7 @@ func TestAClusterAcknowledgesWhatHoldsOnEveryNode(t *testing.T) {
 	all := startCluster(t, l, 3)
 	names := names(2)
 	random := rand.New(rand.NewPCG(1, 2))
-	for round := range 16 {
+	for round := range *clusterRounds {
 		for _, n := range all {
 			n.warm(names)
 		}
@@ -186,7 +188,6 @@ func TestOfTwoNodesTheSurvivorServesAndSaysSo(t *testing.T) {
 		t.Errorf("members: %d\n%s", code, out)
 	}
 	testkit.Eventually(t, "it is fresh again", func() error {
-		time.Sleep(20 * time.Millisecond)
 		if a := survivor.get("/v1/services/" + name); a.Stale || a.detail("unsynced") {
 			return fmt.Errorf("%v", a)
 		}

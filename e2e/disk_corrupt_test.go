@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/edgecache/edgecache/internal/testkit"
 )
@@ -139,7 +138,7 @@ func TestADamagedDirectory(t *testing.T) {
 			l.down()
 			n = n.again()
 			for _, name := range all {
-				question{l, name, newest, newest}.fromDisk(n, 2*time.Second)
+				question{l, name, newest, newest}.fromDisk(n)
 			}
 		})
 	}
@@ -249,7 +248,7 @@ func TestADirectoryThatIsDamagedWhileInUse(t *testing.T) {
 			l.down()
 			n = n.again()
 			for _, name := range few {
-				question{l, name, newest, -1}.fromDisk(n, 2*time.Second)
+				question{l, name, newest, -1}.fromDisk(n)
 			}
 			if a := n.get("/v1/services/" + name(10)); a.status != http.StatusBadGateway {
 				t.Errorf("invalidated before the damage: %v", a)

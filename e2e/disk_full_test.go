@@ -9,22 +9,31 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 )
 
-// smallDisk mounts a file system of this size until the test ends. If that is
-// impossible, it skips the test.
-func smallDisk(t *testing.T, bytes int) string {
+// smallDisk mounts a file system of this size until the test ends. Only root may
+// do that.
+func smallDisk(t *testing.T, bytes int) (string, error) {
 	t.Helper()
 	dir := t.TempDir()
 	if err := syscall.Mount("edgecache-e2e", dir, "tmpfs", 0, fmt.Sprintf("size=%d", bytes)); err != nil {
-		t.Skip("no small file system here to fill, mounting one needs root: ", err)
+		return "", err
 	}
 	t.Cleanup(func() {
 		if err := syscall.Unmount(dir, syscall.MNT_DETACH); err != nil {
 			t.Error(err)
 		}
 	})
+	return dir, nil
+}
+
+// needSmallDisk is smallDisk for a test that is skipped without one.
+func needSmallDisk(t *testing.T, bytes int) string {
+	t.Helper()
+	dir, err := smallDisk(t, bytes)
+	if err != nil {
+		t.Skip("no small file system here to fill, mounting one needs root: ", err)
+	}
 	return dir
 }
 
@@ -80,15 +89,24 @@ func (f *filler) free() {
 	f.size = 0
 }
 
-// hit checks that a name which is in memory gets a fresh answer, without a long
-// wait for the disk.
-func (n *node) hit(name string) {
-	n.t.Helper()
-	asked := time.Now()
-	a := n.get("/v1/services/" + name)
-	if took := time.Since(asked); a.status != http.StatusOK || a.Stale || took > 5*time.Second {
-		n.t.Errorf("%s, which is in memory: %v after %s", name, a, took)
+// exhaust sends invalidations to a node whose disk it keeps full, until the node refuses
+// one. They are large, so that the room which the node's log has set aside is soon used up.
+func (f *filler) exhaust(n *node) {
+	f.t.Helper()
+	for i := range 2000 {
+		var services []object
+		for j := range 50 {
+			services = append(services, object{"name": fmt.Sprintf("l-%d-%0200d", i, j)})
+		}
+		f.leave(0)
+		switch a := n.ask(http.MethodPost, "/v1/invalidate", text(object{"services": services, "mode": "hard", "wait": "local", "timeout": "50s"})); {
+		case a.status == http.StatusServiceUnavailable && a.Type == "urn:edgecache:not-durable":
+			return
+		case a.status != http.StatusOK:
+			f.t.Fatalf("invalidation %d on a disk without room: %v", i, a)
+		}
 	}
+	f.t.Fatal("20 MB of invalidations on a disk without room were acknowledged")
 }
 
 // degraded returns the problems that the node reports in /readyz. The node must
@@ -105,7 +123,7 @@ func (n *node) degraded() string {
 func TestAFullDisk(t *testing.T) {
 	t.Parallel()
 	const size = 192 << 20
-	disk := smallDisk(t, size)
+	disk := needSmallDisk(t, size)
 	f := newFiller(t, disk)
 	l := newLedger(t)
 	dataDir := filepath.Join(disk, "data")
@@ -120,28 +138,22 @@ func TestAFullDisk(t *testing.T) {
 	if said := n.degraded(); !strings.Contains(said, "full") {
 		t.Errorf("degraded: %q, and the disk is full", said)
 	}
+	// The disk stays full, so a lookup that waited for it would not be answered.
+	asked := l.last()
 	for _, name := range all[1:] {
-		n.hit(name)
+		if a := n.get("/v1/services/" + name); a.status != http.StatusOK || a.Stale || l.last() != asked {
+			t.Errorf("%s, which is in memory: %v after %d more calls of the registry", name, a, l.last()-asked)
+		}
 	}
 	if a := n.get("/v1/services/l0-new"); a.status != 200 || a.Stale {
 		t.Errorf("a new name while the disk is full: %v", a)
 	}
 	n.invalidates(object{"services": []object{{"name": "l0-1"}}, "mode": "hard"})
 
-	refused := 0
-	for i := 0; refused == 0; i++ {
-		if i == 20_000 {
-			t.Fatal("20 000 invalidations on a disk without room were acknowledged")
-		}
-		f.leave(0)
-		name := all[10+i%30]
-		switch a := n.ask(http.MethodPost, "/v1/invalidate", text(object{"services": []object{{"name": name}}, "mode": "hard"})); {
-		case a.status == http.StatusServiceUnavailable && a.Type == "urn:edgecache:not-durable":
-			refused++
-		case a.status != http.StatusOK:
-			t.Fatalf("invalidation %d on a disk without room: %v", i, a)
-		}
+	for _, name := range all[10:] { // these have to be fetched again while nothing can be written
+		n.invalidates(object{"services": []object{{"name": name}}, "mode": "hard"})
 	}
+	f.exhaust(n)
 	f.leave(0)
 	for _, name := range all[2:] {
 		if a := n.get("/v1/services/" + name); a.status != 200 || a.Stale {
@@ -166,7 +178,7 @@ func TestAFullDisk(t *testing.T) {
 	l.down()
 	n = n.again()
 	for _, name := range all {
-		question{l, name, newest, newest}.fromDisk(n, 2*time.Second)
+		question{l, name, newest, newest}.fromDisk(n)
 	}
 }
 

@@ -3,7 +3,6 @@ package e2e_test
 import (
 	"net/http"
 	"testing"
-	"time"
 )
 
 // An invalidating is the body of an invalidation, as a client sends it, and
@@ -68,12 +67,12 @@ func TestAnAcknowledgedInvalidationOutlivesTheProcess(t *testing.T) {
 								t.Errorf("by %s: %s: %v, want 502", inv.by, name, a)
 							}
 						case covered:
-							a := question{l, name, newest, -1}.fromDisk(n, 2*time.Second)
+							a := question{l, name, newest, -1}.fromDisk(n)
 							if !a.detail("invalidated") {
 								t.Errorf("by %s: %s: %v, want it said to be invalidated", inv.by, name, a)
 							}
 						default:
-							a := question{l, name, -1, -1}.fromDisk(n, 2*time.Second)
+							a := question{l, name, -1, -1}.fromDisk(n)
 							if a.detail("invalidated") {
 								t.Errorf("by %s: %s: %v, and it is not covered", inv.by, name, a)
 							}

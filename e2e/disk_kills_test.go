@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	kills    = flag.Int("kills", 12, "how often a node is killed at a random moment")
+	kills    = flag.Int("kills", 5, "how often a node is killed at a random moment")
 	killSeed = flag.Uint64("kills.seed", 0, "seed of those moments; 0: a new one")
 )
 

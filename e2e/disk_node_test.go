@@ -101,7 +101,8 @@ func text(o object) string {
 type ledger struct {
 	t       *testing.T
 	address string
-	padding int // number of random characters in each record
+	began   time.Time // no node has asked it before
+	padding int       // number of random characters in each record
 
 	mu     sync.Mutex // protects the fields below
 	server *http.Server
@@ -110,7 +111,7 @@ type ledger struct {
 
 func newLedger(t *testing.T) *ledger {
 	t.Helper()
-	l := &ledger{t: t, address: "127.0.0.1:0"}
+	l := &ledger{t: t, address: "127.0.0.1:" + testkit.Ports(t, 1)[0], began: time.Now()}
 	l.up()
 	t.Cleanup(l.down)
 	return l
@@ -119,15 +120,14 @@ func newLedger(t *testing.T) *ledger {
 // up starts the registry, always on the same address.
 func (l *ledger) up() {
 	l.t.Helper()
-	var listener net.Listener
-	testkit.Eventually(l.t, "the registry listens", func() (err error) {
-		listener, err = net.Listen("tcp", l.address)
-		return err
-	})
+	listener, err := net.Listen("tcp", l.address)
+	if err != nil {
+		l.t.Fatal(err)
+	}
 	server := &http.Server{Handler: l}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.address, l.server = listener.Addr().String(), server
+	l.server = server
 	go func() { _ = server.Serve(listener) }() // ends with down
 }
 
@@ -211,7 +211,7 @@ func (a *answer) number() (int, error) {
 // only after an invalidation.
 func (l *ledger) ledgers() string {
 	const one = `
-  - {name: %[1]s, type: httpjson, address: "http://%[2]s", path: "/%[1]s/{name}", services: ["%[3]s*"], rate: 0, retries: 0, timeout: 2s}`
+  - {name: %[1]s, type: httpjson, address: "http://%[2]s", path: "/%[1]s/{name}", services: ["%[3]s*"], rate: 0, retries: 0, timeout: 30s}`
 	return loopback + "cache: {ttl: 10m, refresh_ahead: 0%, recheck: {min: 100ms, max: 500ms}}\nregistries:" +
 		fmt.Sprintf(one, "left", l.address, "l") + fmt.Sprintf(one, "right", l.address, "r") + "\n"
 }

@@ -9,20 +9,23 @@ import (
 	"time"
 )
 
+// restartSlack is by how much a restart may make an entry older than it is.
+const restartSlack = 2 * time.Second
+
 // fromDisk looks the name up while no registry can be asked, and checks that
 // the node serves what it has stored. The answer must be stale and say that it
-// comes from disk. Its age may be higher than the real age, but by late at
-// most.
-func (q question) fromDisk(n *node, late time.Duration) *answer {
+// comes from disk. Its age counts from the start of the fetch, which only the node
+// knows, but no fetch began before the ledger did.
+func (q question) fromDisk(n *node) *answer {
 	n.t.Helper()
-	a, number, err := q.put(n)
+	a, _, err := q.put(n)
 	switch {
 	case err != nil:
 		n.t.Fatalf("%s: %v", q.name, err)
 	case a.status != http.StatusOK || !a.Stale || !a.detail("disk"):
 		n.t.Fatalf("%s: %v, want it from disk", q.name, a)
 	default:
-		if most := time.Since(q.l.at(number)) + late; a.AgeMS > most.Milliseconds() {
+		if most := time.Since(q.l.began) + restartSlack; a.AgeMS > most.Milliseconds() {
 			n.t.Errorf("%s: age %d ms, and it was fetched less than %s ago", q.name, a.AgeMS, most)
 		}
 	}
@@ -54,10 +57,10 @@ func TestWarmAfterTheProcessEnded(t *testing.T) {
 			n = n.again()
 			ready := n.awaits("ready without any registry", "/readyz", func(a *answer) bool { return a.status == 200 })
 			for _, name := range all {
-				question{l, name, -1, -1}.fromDisk(n, 2*time.Second)
+				question{l, name, -1, -1}.fromDisk(n)
 			}
 			for _, name := range all { // the entries are in memory now
-				question{l, name, l.last(), -1}.fromDisk(n, 2*time.Second)
+				question{l, name, l.last(), -1}.fromDisk(n)
 			}
 			if a := n.get("/v1/services/l-never"); a.status != 502 && a.status != 504 {
 				t.Errorf("a name that nobody asked for before: %v", a)
@@ -82,27 +85,20 @@ func TestWarmBeforeARegistryThatHangs(t *testing.T) {
 	t.Parallel()
 	u := newUpstream(t)
 	u.set("web", "web-1")
-	n := start(t, loopback+`registries: [{name: catalog, type: httpjson, address: "`+u.URL+`", path: "/s/{name}", timeout: 10s}]
-`)
+	// Nothing times out while the test runs, so a node that waited for the registry
+	// would not answer.
+	n := start(t, loopback+`registries: [{name: catalog, type: httpjson, address: "`+u.URL+`", path: "/s/{name}", timeout: 10m}]
+`, "--set", "http.timeout=10m")
 	n.awaits("web is served", "/v1/services/web", func(a *answer) bool { return a.ids() == "web-1" })
 	n.awaitWritten(1)
 	n.kill()
-	u.setFault(func(_ http.ResponseWriter, r *http.Request) {
-		select {
-		case <-r.Context().Done():
-		case <-time.After(deadline):
-		}
-	})
+	release := u.holdAfter(0)
 	n = n.again()
-	asked := time.Now()
 	a := n.get("/v1/services/web")
 	if a.status != 200 || !a.Stale || !a.detail("disk") || a.ids() != "web-1" {
 		t.Errorf("while the registry is being asked: %v", a)
 	}
-	if took := time.Since(asked); took > 5*time.Second {
-		t.Errorf("the answer from disk waited %s for the registry", took)
-	}
-	u.setFault(nil)
+	release()
 	n.awaits("fresh again", "/v1/services/web", func(a *answer) bool { return a.ids() == "web-1" && !a.Stale })
 }
 
@@ -130,8 +126,9 @@ func TestWarmBeforeARealConsul(t *testing.T) {
 			t.Fatalf("web-%d without Consul: %v", i, a)
 		}
 	}
+	least := time.Since(gone).Milliseconds() - agePrecision
 	a := n.get("/v1/services/web-0")
-	if least, most := time.Since(gone).Milliseconds()-100, time.Since(began).Milliseconds()+2000; a.AgeMS < least || a.AgeMS > most {
+	if most := (time.Since(began) + restartSlack).Milliseconds(); a.AgeMS < least || a.AgeMS > most {
 		t.Errorf("age %d ms, want %d to %d", a.AgeMS, least, most)
 	}
 	c.Start()
@@ -147,22 +144,22 @@ func TestWarmBeforeARealConsul(t *testing.T) {
 
 func TestAPauseAfterARestartCountsAsAge(t *testing.T) {
 	t.Parallel()
-	const pause = 3 * time.Second
+	const pause = time.Second
 	l := newLedger(t)
 	n := start(t, l.ledgers())
 	n.fills([]string{"l0-0", "l0-1"})
 	l.down()
 	n.kill()
 	n = n.again()
-	before := question{l, "l0-0", -1, -1}.fromDisk(n, 2*time.Second)
+	before := question{l, "l0-0", -1, -1}.fromDisk(n)
 	n.signal(syscall.SIGSTOP)
 	<-time.After(pause)
 	n.signal(syscall.SIGCONT)
-	after := question{l, "l0-0", -1, -1}.fromDisk(n, 2*time.Second)
+	after := question{l, "l0-0", -1, -1}.fromDisk(n)
 	if after.AgeMS < before.AgeMS+pause.Milliseconds() {
 		t.Errorf("age %d ms before and %d ms after a pause of %s", before.AgeMS, after.AgeMS, pause)
 	}
-	question{l, "l0-1", -1, -1}.fromDisk(n, 2*time.Second) // this entry is read from disk only now
+	question{l, "l0-1", -1, -1}.fromDisk(n) // this entry is read from disk only now
 }
 
 func TestOneDataDirectoryIsForOneProcess(t *testing.T) {

@@ -55,11 +55,12 @@ func (s swarm) call(ctx context.Context, rate float64) (asked int64) {
 			}
 		}
 		i := rand.IntN(len(s.b.ready))
-		if !s.b.ready[i].Load() {
+		ready := s.b.ready[i].Load()
+		if ready == nil {
 			continue
 		}
 		if err := s.look(i, fmt.Sprintf("s-%d", rand.IntN(swarmNames))); err != nil {
-			s.b.fails(i, err)
+			s.b.fails(i, *ready, err)
 		}
 		asked++
 	}
@@ -110,7 +111,7 @@ func (f *fleet) roll(ctx context.Context, b *balancer) (restarts int) {
 		f.restart(i)
 		testkit.Eventually(f.t, "all nodes have the same under load", f.synced)
 		testkit.Eventually(f.t, "the balancer sends it requests", func() error {
-			if !b.ready[i].Load() {
+			if b.ready[i].Load() == nil {
 				return fmt.Errorf("edge-%d is not ready", i+1)
 			}
 			return nil

@@ -33,16 +33,19 @@ func (n *node) wakes() (sum int) {
 	return sum
 }
 
-// Each look at a clock that finds nothing to do wakes a few threads.
+// Each look at a clock that finds nothing to do wakes a few threads. Pebble's
+// scheduler of compactions looks ten times a second, which is about 100 wakes.
 func TestAnIdleNodeRarelyWakes(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name, more string
 		most       float64 // wakes a second
 	}{
-		{"alone", "", 50},
-		{"in a cluster", `gossip: {peer_listen: "127.0.0.1:0", listen: "127.0.0.1:0", insecure: true}` + "\n", 300},
+		{"alone", "", 150},
+		{"in a cluster", `gossip: {peer_listen: "127.0.0.1:0", listen: "127.0.0.1:0", insecure: true}` + "\n", 400},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
 			config := configure(t, loopback+c.more+"registries: [{name: services, type: file, path: ./services.yaml}]\n")
 			writeFile(t, filepath.Join(filepath.Dir(config), "services.yaml"), "services: [{name: web}]\n")
 			n := startAt(t, shipped(t), config)

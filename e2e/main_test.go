@@ -1,13 +1,12 @@
 package e2e_test
 
 import (
-	"flag"
 	"fmt"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
-	"runtime"
-	"strconv"
+	"strings"
 	"sync"
 	"testing"
 
@@ -40,12 +39,7 @@ var browser = &http.Client{
 }
 
 func TestMain(m *testing.M) {
-	// These tests wait most of the time. The command line, which is parsed later, may
-	// set another number.
-	if err := flag.Set("test.parallel", strconv.Itoa(4*runtime.GOMAXPROCS(0))); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
+	testkit.MostlyWaiting()
 	if err := os.Setenv("GORACE", "atexit_sleep_ms=0"); err != nil { // otherwise each process with the race detector sleeps for a second before it exits
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
@@ -56,7 +50,7 @@ func TestMain(m *testing.M) {
 		os.Exit(1)
 	}
 	program = filepath.Join(dir, "edgecache")
-	if err := testkit.BuildNode(program, fmt.Sprint("-race=", testkit.Race)); err != nil {
+	if err := buildLikeTheTests(program); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
@@ -67,6 +61,19 @@ func TestMain(m *testing.M) {
 		}
 		os.Exit(code)
 	}))
+}
+
+// buildLikeTheTests builds the node with the flags that `make test` or `make race` uses,
+// so that no package is compiled a second time.
+func buildLikeTheTests(path string) error {
+	if !testkit.Race {
+		return testkit.BuildNode(path)
+	}
+	flags, err := exec.Command("../scripts/race-flags").Output()
+	if err != nil {
+		return err
+	}
+	return testkit.BuildNode(path, strings.Fields(string(flags))...)
 }
 
 // shipped returns the path of the node, built as users get it.

@@ -71,12 +71,12 @@ func TestAThousandFirstLookupsAreOneCall(t *testing.T) {
 	}
 	t.Cleanup(c.Stop)
 	g := &gate{lookups: map[string]int{}, followers: map[string]int{}, delay: 2 * time.Second}
-	config := loopback + `cache: {negative_ttl: 20s}
+	config := loopback + `cache: {negative_ttl: 10m}
 registries:
-  - {name: consul, type: consul, address: ["` + c.URL() + `"], timeout: 10s, services: ["web", "ghost"]}
+  - {name: consul, type: consul, address: ["` + c.URL() + `"], timeout: 1m, services: ["web", "ghost"]}
 `
 	c.SetFault(g.pass)
-	n := start(t, config, "--set", "http.timeout=20s", "--set", "http.limits.read=1m")
+	n := start(t, config, "--set", "http.timeout=1m", "--set", "http.limits.read=1m")
 	testkit.Eventually(t, "the first list of names ended", func() error {
 		if g.count(g.lookups, "/v1/catalog/services") == 0 || n.metric(`edgecache_cache_flights`) > 0 {
 			return fmt.Errorf("not yet")
@@ -122,9 +122,9 @@ func TestAThousandLookupsOfNothingAreOneCall(t *testing.T) {
 		time.Sleep(2 * time.Second) // the registry is slow
 		u.answer(w, r)
 	})
-	n := start(t, loopback+`cache: {negative_ttl: 12s, jitter: 0%}
-registries: [{name: catalog, type: httpjson, address: "`+u.URL+`", path: "/s/{name}", timeout: 10s}]
-`, "--set", "http.timeout=20s", "--set", "http.limits.read=1m")
+	n := start(t, loopback+`cache: {negative_ttl: 10m}
+registries: [{name: catalog, type: httpjson, address: "`+u.URL+`", path: "/s/{name}", timeout: 1m}]
+`, "--set", "http.timeout=1m", "--set", "http.limits.read=1m")
 	if got := crowd(t, callers, n.data+"/v1/services/ghost"); got[404] != callers || u.count("/s/ghost") != 1 {
 		t.Errorf("statuses %v after %d calls, want %d times 404 after one", got, u.count("/s/ghost"), callers)
 	}
@@ -134,8 +134,18 @@ registries: [{name: catalog, type: httpjson, address: "`+u.URL+`", path: "/s/{na
 	}
 	u.set("ghost", "ghost-1")
 	u.setFault(nil)
-	n.awaits("the negative answer has passed", "/v1/services/ghost", func(a *answer) bool { return a.ids() == "ghost-1" })
+	n.invalidates(object{"services": []object{{"name": "ghost"}}})
+	n.awaits("the name is found", "/v1/services/ghost", func(a *answer) bool { return a.ids() == "ghost-1" })
 	if got := crowd(t, callers, n.data+"/v1/services/ghost"); got[200] != callers {
 		t.Errorf("statuses %v, want %d times 200", got, callers)
 	}
+}
+
+func TestANegativeAnswerEnds(t *testing.T) {
+	t.Parallel()
+	u := newUpstream(t)
+	n := start(t, loopback+quick+`registries: [{name: catalog, type: httpjson, address: "`+u.URL+`", path: "/s/{name}"}]`+"\n")
+	n.awaits("the name is unknown", "/v1/services/ghost", func(a *answer) bool { return a.status == 404 && a.detail("negative") })
+	u.set("ghost", "ghost-1")
+	n.awaits("the negative answer has passed", "/v1/services/ghost", func(a *answer) bool { return a.ids() == "ghost-1" })
 }

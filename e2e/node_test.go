@@ -54,9 +54,9 @@ func (l *logBuffer) String() string {
 }
 
 // loopback is the part of a configuration that gives a node free ports on the
-// loopback.
+// loopback, and the patience that a busy machine needs.
 const loopback = `node: {name: edge-1}
-http: {listen: "127.0.0.1:0", drain: 0s}
+http: {listen: "127.0.0.1:0", drain: 0s, timeout: 30s}
 admin: {listen: "127.0.0.1:0"}
 `
 

@@ -162,7 +162,7 @@ func TestReloadUnderLoad(t *testing.T) {
 
 func TestTerminationUnderLoadFailsNobody(t *testing.T) {
 	t.Parallel()
-	n, _ := withFile(t, map[string][]string{"web": {"web-1"}}, "", "--set", "http.drain=1s")
+	n, _ := withFile(t, map[string][]string{"web": {"web-1"}}, "", "--set", "http.drain=4s")
 	// No request may fail while the listener is open. After that, a connection
 	// is refused, or it is cut off if the node had not accepted it yet.
 	var unready atomic.Bool
@@ -213,7 +213,7 @@ func TestTerminationUnderLoadFailsNobody(t *testing.T) {
 
 func TestAPauseOfTheProcessCountsAsAge(t *testing.T) {
 	t.Parallel()
-	const pause = 5 * time.Second
+	const pause = 2 * time.Second
 	u := newUpstream(t)
 	u.set("web", "web-1")
 	n := start(t, loopback+"cache: {refresh_ahead: 0%}\nregistries: [{name: catalog, type: httpjson, address: \""+u.URL+"\", path: \"/s/{name}\"}]\n")
@@ -221,7 +221,6 @@ func TestAPauseOfTheProcessCountsAsAge(t *testing.T) {
 	if before.status != 200 {
 		t.Fatal(before)
 	}
-	from := time.Now()
 	n.signal(syscall.SIGSTOP)
 	testkit.Eventually(t, "the process is stopped", func() error {
 		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", n.cmd.Process.Pid))
@@ -234,11 +233,11 @@ func TestAPauseOfTheProcessCountsAsAge(t *testing.T) {
 		return nil
 	})
 	waiting := n.waiter("/v1/services/web") // the process is stopped when this request arrives
-	<-time.After(time.Until(from.Add(pause)))
+	<-time.After(pause)
 	n.signal(syscall.SIGCONT)
 	for _, a := range []*answer{<-waiting, n.get("/v1/services/web")} {
-		if a.status != 200 || u.count("/s/web") != 1 || a.AgeMS < (pause-500*time.Millisecond).Milliseconds() {
-			t.Errorf("after the pause: %v with %d calls, want an age of about %s", a, u.count("/s/web"), pause)
+		if a.status != 200 || u.count("/s/web") != 1 || a.AgeMS < pause.Milliseconds() {
+			t.Errorf("after the pause: %v with %d calls, want an age of at least %s", a, u.count("/s/web"), pause)
 		}
 	}
 }

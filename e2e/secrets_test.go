@@ -55,7 +55,7 @@ func (r *talkative) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	case "names":
 		fmt.Fprint(w, `["web", "moved", "broken"]`)
 	case "moved":
-		http.Redirect(w, req, "http://elsewhere.test"+req.URL.RequestURI(), http.StatusFound)
+		http.Redirect(w, req, "http://127.0.0.1:1"+req.URL.RequestURI(), http.StatusFound)
 	case "none":
 		http.NotFound(w, req)
 	default:

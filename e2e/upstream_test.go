@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 )
 
@@ -54,6 +55,23 @@ func (u *upstream) setFault(f func(http.ResponseWriter, *http.Request)) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.fault = f
+}
+
+// holdAfter lets the registry give this number of answers, and makes further requests
+// wait until release is called.
+func (u *upstream) holdAfter(answers int64) (release func()) {
+	var asked atomic.Int64
+	released := make(chan struct{})
+	u.setFault(func(w http.ResponseWriter, r *http.Request) {
+		if asked.Add(1) > answers {
+			select {
+			case <-released:
+			case <-r.Context().Done():
+			}
+		}
+		u.answer(w, r)
+	})
+	return func() { close(released) }
 }
 
 // count returns how often a path was asked for.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"sync"
 	"syscall"
@@ -103,6 +104,9 @@ var buildJumping = sync.OnceValues(func() (string, error) {
 // jumping returns the path of a node whose wall clock can be made to jump.
 func jumping(t *testing.T) string {
 	t.Helper()
+	if cgo, err := exec.Command("go", "env", "CGO_ENABLED").Output(); err == nil && string(cgo) != "1\n" {
+		testkit.Missing(t, "the clock that jumps is written in C: install gcc and libc6-dev")
+	}
 	path, err := buildJumping()
 	if err != nil {
 		t.Fatal(err)
