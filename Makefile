@@ -6,7 +6,7 @@ WRITES    ?= 100000
 SEED      ?= 0
 
 .DEFAULT_GOAL := help
-.PHONY: help build run test servers lint fuzz torture endure bench compare peers wasm dist clean
+.PHONY: help build run test race servers lint fuzz torture endure bench compare peers wasm dist clean
 
 help: ## list the targets
 	@sed -n 's/^\([a-z]*\):.*## \(.*\)/\1\t\2/p' $(MAKEFILE_LIST) | expand -t 10
@@ -17,8 +17,11 @@ build: ## build bin/edgecache
 run: build ## build and run the demo; Ctrl-C ends it; ARGS=--detail gives a longer tour
 	bin/edgecache demo $(ARGS)
 
-test: ## run all tests with the race detector, after installing what they need
+test: ## run the tests, after installing what they need
 	scripts/test
+
+race: ## run the same tests with the race detector
+	scripts/race
 
 servers: ## run the tests with real servers that take minutes to install, after installing them
 	scripts/test-servers
@@ -32,7 +35,7 @@ fuzz: ## run each fuzz target for FUZZTIME (10s)
 torture: ## crash, starve and damage disks under nodes, then simulated clusters, then real ones, each for FOR (60s), then WRITES (100000) crossing writes to Redis, and nodes that follow a Kafka that dies; SEED=… repeats what one did
 	go test ./torture -count=1 -v -timeout 24h -for=$(FOR) -seed=$(SEED)
 	go test ./gossip/simulator -count=1 -v -timeout 24h -run 'TestSeeds|Deliberate' -for=$(FOR) -seed=$(SEED)
-	go test ./cache -count=1 -v -timeout 24h -run TestModel -model-steps=10000 -seed=$(SEED)
+	go test ./cache -count=1 -v -timeout 24h -run 'TestModel|NoStaleSet' -model-steps=10000 -schedules=20000 -seed=$(SEED)
 	go test ./e2e -count=1 -v -timeout 24h -run 'ByFiveNodes|APartitionUnder|ARolling' -cluster.for=$(FOR) -cluster.seed=$(SEED) -cluster.apart=$(FOR)
 	scripts/install-redis
 	EDGECACHE_TEST_SERVERS=installed go test ./e2e -count=1 -v -timeout 24h -run Drifts -feed.writes=$(WRITES) -cluster.seed=$(SEED)
