@@ -10,9 +10,9 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/edgecache/edgecache/http/audit"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -63,16 +63,6 @@ func read(t *testing.T, path string) (entries []*audit.Entry, cut int) {
 		}
 	}
 	return entries, cut
-}
-
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !ok(); {
-		if time.Now().After(deadline) {
-			t.Fatal("it never happened: " + what)
-		}
-		<-time.After(time.Millisecond)
-	}
 }
 
 func TestTheChainGoesOnAfterARestart(t *testing.T) {
@@ -138,7 +128,7 @@ func TestAFileThatIsTakenAwayIsReplaced(t *testing.T) {
 	o := options(filepath.Join(t.TempDir(), "audit.jsonl"))
 	l := open(o)
 	l.Add(audit.Entry{What: "first"})
-	eventually(t, "the first line is written", func() bool { return l.Stats().Written == 1 })
+	testkit.Until(t, "the first line is written", func() bool { return l.Stats().Written == 1 })
 	if err := os.Rename(o.Path, o.Path+".0"); err != nil {
 		t.Fatal(err)
 	}
@@ -202,11 +192,11 @@ func TestLinesWaitForADiskThatFails(t *testing.T) {
 	}
 	l := open(options(filepath.Join(dir, "audit.jsonl")))
 	l.Add(audit.Entry{What: "first"})
-	eventually(t, "the status names the fault", func() bool { return strings.Contains(strings.Join(l.Degraded(), ""), "not a directory") })
+	testkit.Until(t, "the status names the fault", func() bool { return strings.Contains(strings.Join(l.Degraded(), ""), "not a directory") })
 	if err := os.Remove(dir); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the log is well", func() bool { return l.Degraded() == nil && l.Stats().Written == 1 })
+	testkit.Until(t, "the log is well", func() bool { return l.Degraded() == nil && l.Stats().Written == 1 })
 	mustClose(t, l)
 	if entries, _ := read(t, filepath.Join(dir, "audit.jsonl")); len(entries) != 1 {
 		t.Errorf("%d entries, want the one from before", len(entries))
