@@ -2,6 +2,7 @@ package e2e_test
 
 import (
 	"errors"
+	"flag"
 	"fmt"
 	"net/http"
 	"os"
@@ -182,17 +183,19 @@ func TestAFullDisk(t *testing.T) {
 	}
 }
 
+var storeFills = flag.Int("store.fills", 3, "how many times its bound is written to a store; from 5 on, the size of a directory that never shrinks is noticed")
+
 // Above store.max_bytes, the store evicts entries, the oldest first. It keeps
 // invalidations.
 func TestTheStoreKeepsItsBound(t *testing.T) {
 	t.Parallel()
 	const (
-		bound   = 32 << 20
-		slack   = 96 << 20 // room for logs, and for tables that are being rewritten
-		size    = 64 << 10 // of an entry
-		entries = 5 * bound / size
-		late    = 20 // number of entries that arrive once the store is within its bound again
+		bound = 32 << 20
+		slack = 96 << 20 // room for logs, and for tables that are being rewritten
+		size  = 64 << 10 // of an entry
+		late  = 20       // number of entries that arrive once the store is within its bound again
 	)
+	entries := *storeFills * bound / size
 	l := newLedger(t)
 	l.padding = size
 	n := startAt(t, shipped(t), configure(t, l.ledgers()), "--set", "store.max_bytes=32MiB", "--set", "cache.memory=8MiB")

@@ -141,7 +141,8 @@ func (r *reader) take(s step) error {
 	if command, ok := strings.CutSuffix(command, " &"); ok {
 		log := filepath.Join(r.logs, fmt.Sprint(s.line))
 		r.run(command + " >" + log + " 2>&1 &")
-		testkit.Eventually(r.t, fmt.Sprintf("%s, line %d", r.page, s.line), func() error {
+		// A node compiles its plugins before it serves.
+		within(r.t, 5*deadline, fmt.Sprintf("%s, line %d", r.page, s.line), func() error {
 			text, err := os.ReadFile(log)
 			return errors.Join(err, r.compare(s, string(text), true))
 		})

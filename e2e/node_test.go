@@ -309,6 +309,7 @@ func (n *node) metric(line string) (value float64) {
 	return value
 }
 
+// within is testkit.Eventually for what takes long on a quiet machine too.
 func within(t *testing.T, limit time.Duration, what string, check func() error) {
 	t.Helper()
 	end := time.Now().Add(limit)
@@ -320,7 +321,7 @@ func within(t *testing.T, limit time.Duration, what string, check func() error) 
 		if time.Now().After(end) {
 			t.Fatalf("%s: not within %s: %v", what, limit, err)
 		}
-		<-time.After(20 * time.Millisecond)
+		<-time.After(100 * time.Millisecond)
 	}
 }
 

@@ -41,8 +41,9 @@ func TestConsulKilledAndBackWithoutItsCatalog(t *testing.T) {
   - {name: consul, type: consul, address: ["%s"], timeout: 1s, retries: 0}
   - {name: files, type: file, path: %s}
 `, c.URL(), path)
-	// The grace for an empty answer lasts until the test has seen it, however long that takes.
-	n := start(t, strings.Replace(config, "grace: 1500ms", "grace: 1h", 1))
+	// The grace for an empty answer is long at first, so that a slow test does not miss it.
+	// The node spreads its confirmations over the grace, so there are many of them.
+	n := start(t, strings.Replace(config, "confirm: 3, grace: 1500ms", "confirm: 200, grace: 1m", 1))
 	for _, name := range []string{"web", "lost", "static"} {
 		n.awaits(name+" is served", "/v1/services/"+name, func(a *answer) bool { return a.ids() == name+"-1" && !a.Stale })
 	}
