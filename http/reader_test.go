@@ -6,6 +6,7 @@ import (
 	nethttp "net/http"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -166,5 +167,23 @@ func TestALimitedTokenReadsNothingElse(t *testing.T) {
 		if !seen[pattern] {
 			t.Errorf("%s shows no name to a token without rules, so this test says nothing about it", pattern)
 		}
+	}
+}
+
+// The head of a stream for HTTP/1.0 is written before the handler returns.
+func TestAStreamForALimitedTokenIsPrivateInBothVersionsOfHTTP(t *testing.T) {
+	t.Parallel()
+	e := newMemoryEngine()
+	e.set("open-1", zones(1000)[:3]...)
+	s := serve(t, e, func(o *http.Options, _ *http.Deps) { o.Tokens = []http.Token{limited()} })
+	body := `{"services":[` + strings.Repeat(`{"name":"open-1"},`, 299) + `{"name":"open-1"}]}`
+	for _, version := range []string{"HTTP/1.1", "HTTP/1.0"} {
+		w := dial(t, s.Addr())
+		w.send(t, "POST /v1/lookup "+version+"\r\nHost: x\r\nAuthorization: Bearer limited-secret\r\nContent-Type: application/json\r\n"+
+			"Content-Length: "+strconv.Itoa(len(body))+"\r\n\r\n"+body)
+		if r, err := w.head(); err != nil || r.header["content-length"] != "" || r.header["cache-control"] != "private, no-cache" {
+			t.Errorf("%s: %d %v, %v; want a private answer of no stated length", version, r.status, r.header, err)
+		}
+		w.Close()
 	}
 }
