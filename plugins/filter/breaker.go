@@ -1,10 +1,11 @@
 package filter
 
 import (
-	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/retry"
 )
 
 const (
@@ -24,7 +25,7 @@ type breaker struct {
 
 	mu     sync.Mutex // protects the fields below
 	until  time.Time
-	pause  time.Duration
+	trips  int // how often it has opened since the last success
 	trying bool
 	since  time.Time // when the present span began, see breakerSpan
 	calls  uint64    // calls before the span
@@ -58,7 +59,7 @@ func (b *breaker) succeeded(trial bool) {
 	if trial {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		b.pause, b.trying, b.since, b.count = 0, false, time.Time{}, 0
+		b.trips, b.trying, b.since, b.count = 0, false, time.Time{}, 0
 		b.opened.Store(false)
 	}
 }
@@ -91,8 +92,8 @@ func (b *breaker) failed(calls uint64, trial bool) bool {
 	if !was && row < breakerRow && (within < breakerLeast || 2*b.count <= within) {
 		return false
 	}
-	b.pause = min(max(2*b.pause, breakerPause), breakerLonger)
-	b.until = now.Add(b.pause*3/4 + rand.N(b.pause/2))
+	b.trips++
+	b.until = now.Add(retry.Backoff{Min: breakerPause, Max: breakerLonger, Jitter: 0.25}.After(b.trips))
 	b.trying = false
 	b.opened.Store(true)
 	return !was
