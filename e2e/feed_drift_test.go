@@ -152,7 +152,7 @@ func (d *drift) trouble(tb *trouble, ended func() bool) {
 	for began := time.Now(); !d.t.Failed() && (!ended() || time.Since(began) < shortest); {
 		i := tb.random.IntN(len(d.relays))
 		d.relays[i].cut(true)
-		tb.last(3 * time.Second, tb.varied)
+		tb.last(3*time.Second, tb.varied)
 		d.relays[i].cut(false)
 		d.broker.Kill()
 		tb.last(time.Second, tb.varied)

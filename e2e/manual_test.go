@@ -13,7 +13,9 @@ import (
 
 func TestReadmesCommandsPrintWhatItSays(t *testing.T) { followFile(t, "README.md") }
 
-func TestTheFirstStepsPrintWhatTheirPageSays(t *testing.T) { followFile(t, "docs/start/first-steps.md") }
+func TestTheFirstStepsPrintWhatTheirPageSays(t *testing.T) {
+	followFile(t, "docs/start/first-steps.md")
+}
 
 func TestThePluginsTutorialsCommandsPrintWhatItSays(t *testing.T) {
 	followFile(t, "docs/extend/plugins-tutorial.md")
