@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/builtin"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/strictyaml"
 )
@@ -42,7 +43,7 @@ type mergeOptions struct {
 }
 
 // laterTypes are types that are planned, and that this version does not have.
-var laterTypes = []string{"eureka", "zookeeper", "dns"}
+var laterTypes = []string{"zookeeper", "dns"}
 
 // defaultRegistry returns the defaults of a type for a kind. An empty kind means
 // that of the type.
@@ -100,6 +101,9 @@ func (r *RegistryConfig) Choose(texts map[string]string) ([]strictyaml.Field, er
 }
 
 func unknownType(name string, types []string) string {
+	if p, err := builtin.Find(name, "adapter"); err == nil {
+		return fmt.Sprintf("%s is a built-in plugin; type: wasm, plugin: %s%[1]s expected", p.Name, builtin.Prefix)
+	}
 	if slices.Contains(laterTypes, name) {
 		return fmt.Sprintf("%s is not in this version; one of %s expected", name, strings.Join(types, ", "))
 	}

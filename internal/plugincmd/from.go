@@ -93,6 +93,11 @@ const buildSection = "## Build and test\n"
 // manualLink matches a link from an example's README to a file of the repository.
 var manualLink = regexp.MustCompile(`\[[^]]*\]\(\.\./\.\./\.\./([^)#]*)[^)]*\)`)
 
+// withoutLinks names the files to which a README links, for readers without a clone.
+func withoutLinks(readme string) string {
+	return manualLink.ReplaceAllString(readme, "`$1` in edgecache's repository")
+}
+
 func (p *pluginPlan) copyREADME(text string) error {
 	build, err := fs.ReadFile(pdk.Files, "new/copy.md")
 	if err != nil {
@@ -101,6 +106,6 @@ func (p *pluginPlan) copyREADME(text string) error {
 	_, text, _ = strings.Cut(text, "\n") // the title
 	text, _, _ = strings.Cut(text, buildSection)
 	text = strings.NewReplacer(builtin.Prefix+p.original.Name, p.name+".wasm", "`"+p.original.Stem+".yaml`", "`"+p.name+".yaml`").Replace(text)
-	text = manualLink.ReplaceAllString(text, "`$1` in edgecache's repository")
+	text = withoutLinks(text)
 	return p.create("README.md", "# "+p.name+"\n"+text+buildSection+"\n"+p.fill(string(build)))
 }

@@ -96,3 +96,13 @@ func TestACopyHasTheNameAndLanguageOfItsOriginal(t *testing.T) {
 		t.Errorf("%d %s%s, want %s", code, out, errs, want)
 	}
 }
+
+func TestTheFoldersAboveANewPluginAreCreated(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, dir := range []string{"a/b/c", "d/e/"} {
+		code, out, errs := plugin(t, "new", "--from", "tenant", "--dir", dir)
+		if _, err := os.Stat(filepath.Join(dir, "tenant.c")); code != 0 || err != nil {
+			t.Errorf("%s: %d %s%s, %v", dir, code, out, errs, err)
+		}
+	}
+}

@@ -1,8 +1,10 @@
 package plugincmd
 
 import (
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -17,14 +19,21 @@ import (
 
 func pluginInspectCommand(std streams) *cobra.Command {
 	var files pluginFiles
+	readme := false
 	c := &cobra.Command{
 		Use:   "inspect [MODULE.wasm]",
 		Short: "Tell what a plugin is: its hash, imports, exports, manifest and limits",
 		Long:  "Tell what a plugin is: its hash, imports, exports, manifest and limits. " + defaultModule + orBuiltin,
 		Example: "  edgecache plugin inspect mine/mine.wasm\n" +
-			"  edgecache plugin inspect builtin:eureka",
+			"  edgecache plugin inspect --readme builtin:eureka",
 		Args: term.Args(cobra.MaximumNArgs(1)),
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if readme {
+				if !builtin.Is(hereOr(args)) {
+					return term.Usage(cmd, errors.New("--readme: builtin:NAME expected; see plugin list --builtin"))
+				}
+				return printREADME(std.out, hereOr(args))
+			}
 			m, err := files.load(hereOr(args))
 			if err != nil {
 				return err
@@ -34,7 +43,27 @@ func pluginInspectCommand(std streams) *cobra.Command {
 		},
 	}
 	files.flags(c, false)
+	c.Flags().BoolVar(&readme, "readme", false, "print the README of a built-in plugin, which explains its settings")
 	return c
+}
+
+// printREADME prints what a built-in plugin's README tells those who run it.
+func printREADME(w io.Writer, name string) error {
+	p, err := builtin.Find(name, "")
+	if err != nil {
+		return err
+	}
+	files, err := p.Files()
+	if err != nil {
+		return err
+	}
+	readme, err := fs.ReadFile(files, p.Languages[0]+"/README.md")
+	if err != nil {
+		return err
+	}
+	text, _, _ := strings.Cut(string(readme), buildSection)
+	_, err = fmt.Fprintln(w, strings.TrimSpace(withoutLinks(text)))
+	return err
 }
 
 func inspectPlugin(w io.Writer, m *guest.Module) {
@@ -71,6 +100,9 @@ func inspectPlugin(w io.Writer, m *guest.Module) {
 		fmt.Fprintf(w, "%-8s %s\n", line.key, term.Clean(text))
 	}
 	fmt.Fprintf(w, "next, in the configuration of a node:\n%s", configurationOf(m))
+	if builtin.Is(m.Path) {
+		fmt.Fprintf(w, "to read about its settings: edgecache plugin inspect --readme %s\n", m.Path)
+	}
 }
 
 // configurationOf returns the lines with which a node's configuration names the

@@ -96,6 +96,9 @@ func (p *pluginPlan) validate() error {
 func newPlugin(std streams, p *pluginPlan) error {
 	lang := languages[p.lang]
 	p.dir = cmp.Or(p.dir, p.name)
+	if err := os.MkdirAll(filepath.Dir(filepath.Clean(p.dir)), 0o755); err != nil {
+		return err
+	}
 	if err := os.Mkdir(p.dir, 0o755); errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("%s is there already; another name, or --dir, expected", p.dir)
 	} else if err != nil {

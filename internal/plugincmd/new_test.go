@@ -145,7 +145,6 @@ func TestMistakesOfPluginNew(t *testing.T) {
 		{[]string{"x", "--lang", "cobol"}, "go, rust, as or c expected"},
 		{[]string{"x", "--kind", "proxy"}, "filter or adapter expected"},
 		{[]string{"taken"}, "taken is there already"},
-		{[]string{"x", "--dir", "missing/x"}, "no such file"},
 		{nil, "the plugin's name expected, or --from"},
 		{[]string{"--from", "zone"}, `--from: no built-in plugin "zone" (did you mean zone-affinity?)`},
 		{[]string{"x", "--from", ""}, "the built-in plugins are allow-list, "},

@@ -43,9 +43,11 @@ func TestCommandsTakeABuiltInPlugin(t *testing.T) {
 		"  - {name: tenant, plugin: builtin:tenant, may: [drop, deny], on_failure: closed}\n": {"inspect", "builtin:tenant"},
 		"  - {name: zone, plugin: builtin:zone-affinity}\n":                                   {"inspect", "builtin:zone-affinity"},
 		"type: wasm, plugin: builtin:npm, ":                                                   {"inspect", "builtin:npm"},
-		"ok      tests/deny.yaml ":                                                            {"test", "builtin:tenant"},
-		"ok      tests/lookup.yaml ":                                                          {"test", "builtin:npm"},
-		"next: edgecache plugin inspect builtin:tenant\n":                                     {"bench", "--time", "1ms", "builtin:tenant"},
+		"its settings: edgecache plugin inspect --readme builtin:canary\n":                    {"inspect", "builtin:canary"},
+		"health_values":                                   {"inspect", "--readme", "builtin:json-over-http"},
+		"ok      tests/deny.yaml ":                        {"test", "builtin:tenant"},
+		"ok      tests/lookup.yaml ":                      {"test", "builtin:npm"},
+		"next: edgecache plugin inspect builtin:tenant\n": {"bench", "--time", "1ms", "builtin:tenant"},
 	} {
 		if code, out, errs := plugin(t, args...); code != 0 || !strings.Contains(out, want) {
 			t.Errorf("%q: %d %s\n%s\nwant %s", args, code, errs, out, want)
@@ -177,6 +179,8 @@ func TestMistakesOfPluginCommands(t *testing.T) {
 		{[]string{"fly"}, `"fly": list, new, build, test, record, bench, inspect, sign or keygen expected`},
 		{[]string{"inspect", "builtin:zone"}, "(did you mean zone-affinity?); the built-in plugins are allow-list, "},
 		{[]string{"build", "builtin:tenant"}, "edgecache plugin new --from tenant makes a copy"},
+		{[]string{"inspect", "zone-affinity"}, "(did you mean builtin:zone-affinity?)"},
+		{[]string{"inspect", "--readme", zoneModule}, "--readme: builtin:NAME expected"},
 		{[]string{"inspect", "nowhere.wasm"}, "nowhere.wasm: no such file"},
 		{[]string{"inspect", "../../go.mod"}, "no manifest: ../../go.mod.yaml"},
 		{[]string{"inspect", "--manifest", zoneManifest, "../../go.mod"}, "not a WebAssembly module of version 1"},

@@ -133,7 +133,7 @@ fn answers_that_are_none() {
     h.exchange(exchange("GET http://r.test/latin").answer(b"ab\xff"));
     h.exchange(exchange("GET http://r.test/large").answer(vec![b' '; http::MOST + 1]));
     let get = |path: &str| http::request("GET", &format!("http://r.test/{}", path)).send().and_then(|mut a| a.text()).unwrap_err();
-    assert_eq!(get("denied").code, Code::Denied);
+    assert_eq!(get("denied"), Error::new(Code::Denied, "GET http://r.test/denied: not sent"));
     assert_eq!((get("half").code, get("large").code), (Code::Unavailable, Code::TooLarge));
     assert_eq!(get("latin"), Error::new(Code::Invalid, "GET http://r.test/latin: the answer is not UTF-8 at byte 2"));
     assert_eq!(h.open(), 0);

@@ -272,6 +272,11 @@ pub fn config<'a>(pointer: &str, buffer: &'a mut [u8]) -> Option<&'a [u8]> {
     buffer.get(..n as usize)
 }
 
+/// Whether the configuration has a value at a JSON pointer, however long it is.
+pub fn configured(pointer: &str) -> bool {
+    host::config(pointer, &mut []) >= 0
+}
+
 /// What start returns: the error says why the configuration does not do.
 pub type Started = Result<(), &'static str>;
 

@@ -55,6 +55,13 @@ func TestGoGuest(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		if f.Init != "" {
+			_, err := filter.NewTrial(m, f.Config, true, slog.New(slog.DiscardHandler))
+			if wrong := guest.WantError(err, f.Init); wrong != nil {
+				t.Errorf("%s: %v", path, wrong)
+			}
+			continue
+		}
 		config := fmt.Sprint(f.Config)
 		if trials[config] == nil {
 			if trials[config], err = filter.NewTrial(m, f.Config, len(trials)%2 == 1, slog.New(slog.DiscardHandler)); err != nil {

@@ -25,6 +25,8 @@ type Manifest struct {
 	ABI     string `yaml:"abi"`  // "1.0", or a later one if the module uses something that only that has
 	Limits  Limits `yaml:"limits"`
 
+	Settings []string `yaml:"settings"` // the keys that the plugin's configuration may have; none: any
+
 	// These are for filters.
 	Needs Needs `yaml:"needs"`
 	May   []May `yaml:"may"`

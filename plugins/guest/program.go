@@ -50,6 +50,9 @@ func NewProgram(m *Module, o ProgramOptions) (p *Program, err error) {
 	if err == nil {
 		p.settings, err = readSettings(text)
 	}
+	if err == nil {
+		err = m.Manifest.checkSettings(o.Config)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("config: %w", err)
 	}

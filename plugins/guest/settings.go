@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -13,6 +15,20 @@ type setting struct {
 	text   []byte // the text of a string, or the JSON of any other value
 	fields map[string]*setting
 	items  []*setting
+}
+
+// checkSettings refuses keys that the manifest does not name. A guest asks only
+// for the keys that it knows, so it would not notice a misspelled one.
+func (m *Manifest) checkSettings(config map[string]any) error {
+	unknown := slices.DeleteFunc(slices.Sorted(maps.Keys(config)), func(key string) bool { return slices.Contains(m.Settings, key) })
+	if len(m.Settings) == 0 || len(unknown) == 0 {
+		return nil
+	}
+	known := strings.Join(m.Settings, ", ")
+	if len(m.Settings) > 1 {
+		known = "one of " + known
+	}
+	return fmt.Errorf("%s: unknown; %s expected (see settings in the plugin's manifest)", strings.Join(unknown, ", "), known)
 }
 
 // readSettings reads a configuration in JSON. The result shares its memory.

@@ -40,6 +40,9 @@ func readModule(path string) ([]byte, error) {
 	}
 	info, err := os.Stat(path)
 	if err != nil {
+		if _, unknown := builtin.Find(path, ""); unknown == nil {
+			return nil, fmt.Errorf("%w (did you mean %s%s?)", err, builtin.Prefix, path)
+		}
 		return nil, err
 	}
 	if info.IsDir() {

@@ -5,4 +5,5 @@ kind: filter
 abi: "1.0"
 needs: {headers: [x-canary, x-user-id], attrs: [client.ip], meta: [canary]}
 may: [drop]
+settings: [percent, by]
 limits: {memory_pages: 64}

@@ -5,4 +5,5 @@ kind: filter
 abi: "1.0"
 needs: {headers: [x-tenant], meta: [tenant]}
 may: [drop, deny]
+settings: [missing]
 limits: {memory_pages: 64}

@@ -89,7 +89,7 @@ fn failure(what: &str, code: i64) -> Error {
     let why = match code {
         Code::Unavailable => "no connection, or it broke",
         Code::Timeout => "no answer in time",
-        Code::Denied => "the operator does not allow this origin, its address, or the secret",
+        Code::Denied => "not sent", // the host adds the reason
         Code::Invalid => "the host refuses the request",
         Code::TooLarge => "too large, or too many requests",
         Code::RateLimited => "too often",

@@ -47,7 +47,7 @@ cases:
   - {name: moved, lookup: moved, error: "status 301 to http://other.test/: redirects are not followed"}
   - {name: refused, lookup: refused, error: "no connection"}
   - {name: late, lookup: late, error: "no answer in time"}
-  - {name: denied, lookup: denied, error: "DENIED"}
+  - {name: denied, lookup: denied, error: "DENIED: GET http://registry.test/v1/services/denied: not sent"}
   - {name: a page instead, lookup: html, error: 'JSON expected, found markup of type "text/html"'}
   - {name: half an answer, lookup: half, error: "a quote expected, found the end"}
   - {name: another shape, lookup: other, error: "instances (/data/instances): a list expected, found nothing"}

@@ -19,7 +19,7 @@ use core::cmp::Ordering;
 use core::mem::MaybeUninit;
 use core::slice;
 use core::sync::atomic::{AtomicBool, Ordering::Relaxed};
-use edgecache::{config, Call, Started, Verdict};
+use edgecache::{config, configured, Call, Started, Verdict};
 use version::{Range, Version};
 
 // The manifest's needs.
@@ -35,8 +35,9 @@ edgecache::filter!(start, decide);
 fn start() -> Started {
     let newest = match config("/newest_first", &mut [0; 64]) {
         Some(b"true") => true,
-        Some(b"false") | None => false,
-        Some(_) => return Err("newest_first: true or false expected"),
+        Some(b"false") => false,
+        None if !configured("/newest_first") => false,
+        _ => return Err("newest_first: true or false expected"),
     };
     NEWEST_FIRST.store(newest, Relaxed);
     Ok(())

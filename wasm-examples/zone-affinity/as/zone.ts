@@ -2,7 +2,7 @@
 //
 // Configuration: {"strict": true} drops the others where there are any in the
 // zone; otherwise they follow.
-import { CACHEABLE, PASS, Verdict, call, config, filter, keep } from "../../../pdk/as/edgecache";
+import { CACHEABLE, PASS, Verdict, call, config, error, filter, keep } from "../../../pdk/as/edgecache";
 export { ec_abi, ec_arena, ec_filter, ec_init, ec_room, edgecache_abi_v1 } from "../../../pdk/as/edgecache";
 
 // The manifest's needs.
@@ -13,8 +13,11 @@ let strict = false;
 filter(start, decide);
 
 function start(): bool {
-  strict = config("/strict") == "true";
-  return true;
+  const value = config("/strict");
+  strict = value == "true";
+  if (value === null || strict || value == "false") return true;
+  error("strict: true or false expected");
+  return false;
 }
 
 function decide(): Verdict {

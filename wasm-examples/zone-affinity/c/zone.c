@@ -11,8 +11,11 @@ static int strict;
 static int32_t ec_start(void) {
 	char text[8];
 	int32_t n = EC_CONFIG("/strict", text);
-	strict = n == 4 && text[0] == 't';
-	return 0;
+	ec_string value = {text, n < 0 ? 0 : (uint32_t)n};
+	strict = EC_IS(value, "true");
+	if (n == -1 || strict || EC_IS(value, "false")) return 0;
+	EC_ERROR_TEXT("strict: true or false expected");
+	return 1;
 }
 
 static int near(const ec_instance *in, const void *zone) { return ec_zone_place(in) == *(const ec_place *)zone; }

@@ -4,7 +4,11 @@
 // zone; otherwise they follow.
 package main
 
-import edgecache "github.com/edgecache/edgecache/pdk/go"
+import (
+	"errors"
+
+	edgecache "github.com/edgecache/edgecache/pdk/go"
+)
 
 // zone is its place in the manifest's needs.
 const zone = 0
@@ -14,8 +18,11 @@ var strict bool
 func init() { edgecache.Filter(start, decide) }
 
 func start() error {
-	value, _ := edgecache.Config("/strict")
+	value, given := edgecache.Config("/strict")
 	strict = value == "true"
+	if given && !strict && value != "false" {
+		return errors.New("strict: true or false expected")
+	}
 	return nil
 }
 

@@ -8,7 +8,7 @@
 mod edgecache;
 
 use core::sync::atomic::{AtomicBool, Ordering::Relaxed};
-use edgecache::{config, Call, Started, Verdict};
+use edgecache::{config, configured, Call, Started, Verdict};
 
 // The manifest's needs.
 const ZONE: usize = 0;
@@ -18,7 +18,13 @@ static STRICT: AtomicBool = AtomicBool::new(false);
 edgecache::filter!(start, decide);
 
 fn start() -> Started {
-    STRICT.store(config("/strict", &mut [0; 8]) == Some(b"true"), Relaxed);
+    let strict = match config("/strict", &mut [0; 8]) {
+        Some(b"true") => true,
+        Some(b"false") => false,
+        None if !configured("/strict") => false,
+        _ => return Err("strict: true or false expected"),
+    };
+    STRICT.store(strict, Relaxed);
     Ok(())
 }
 

@@ -1,0 +1,3 @@
+config: {mising: 1}
+init: "config: mising: unknown; missing expected"
+service: {name: web, instances: []}
