@@ -1,6 +1,8 @@
 package main
 
 import (
+	"fmt"
+	"net"
 	"os"
 	"os/signal"
 	"syscall"
@@ -23,6 +25,11 @@ func demoCommand(g *globals) *cobra.Command {
 			"  edgecache demo --detail --exit",
 		Args: term.Args(noArguments),
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			for flag, address := range map[string]string{"--listen": o.Listen, "--admin": o.Admin} {
+				if _, _, err := net.SplitHostPort(address); address != "" && err != nil {
+					return term.Usage(cmd, fmt.Errorf("%s %s: host:port expected, such as 127.0.0.1:8400", flag, address))
+				}
+			}
 			pipe := make(chan os.Signal, 1) // with this, writing to a closed pipe returns an error, and does not kill the process
 			signal.Notify(pipe, syscall.SIGPIPE)
 			defer signal.Stop(pipe)

@@ -65,3 +65,11 @@ func TestTheDemoKeepsToAPortThatItWasGiven(t *testing.T) {
 		t.Errorf("demo on a taken port = %d, %q", code, &errs)
 	}
 }
+
+func TestTheDemoNamesTheFlagOfAWrongAddress(t *testing.T) {
+	t.Parallel()
+	var errs testkit.Buffer
+	if code := run(t.Context(), []string{"demo", "--listen", "8400"}, &errs, &errs); code != exitUsage || !strings.Contains(errs.String(), "--listen 8400: host:port expected") {
+		t.Errorf("demo --listen 8400 = %d, %q", code, &errs)
+	}
+}

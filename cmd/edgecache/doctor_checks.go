@@ -35,6 +35,9 @@ func (p *patient) lookAtNode(_ context.Context, n *doctor.Notes) {
 		}
 	case p.process != nil:
 		n.Doubt("give a token with --token-file or EDGECACHE_TOKEN, and the authorities with --ca", "the node runs, but does not say how it is: %v", p.silent)
+	case p.other != "":
+		n.Doubt("if that is the node you mean, give doctor the same --config, --set and environment, such as --set node.name="+p.other,
+			"node %s answers at admin.listen, but this configuration is that of node %s", p.other, p.cfg.Node.Name)
 	default:
 		n.Saw("it does not run, or not with this admin.listen")
 	}

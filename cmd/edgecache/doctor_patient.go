@@ -26,6 +26,7 @@ type patient struct {
 	members []registry.MemberStatus
 	silent  error          // why a running node does not tell
 	process *doctor.Holder // of the running node; nil: it does not run
+	other   string         // the name of another node that answers at admin.listen; "": there is none
 
 	dates doctor.Offsets
 	asked chan struct{} // closed when the registries have been asked
@@ -97,7 +98,8 @@ func (p *patient) askNode(ctx context.Context, g *globals) {
 	defer c.Close()
 	var s nodeState
 	if s.NodeStatus, err = c.Status(ctx); err == nil && s.Node != p.cfg.Node.Name {
-		return // the check of the ports tells whose it is
+		p.other = s.Node
+		return
 	}
 	if err == nil {
 		s.Registries, err = c.Registries(ctx)

@@ -191,6 +191,14 @@ func TestDoctorTellsWhoHoldsAPort(t *testing.T) {
 	}
 }
 
+func TestDoctorNoticesANodeThatWasStartedWithAnotherName(t *testing.T) {
+	t.Parallel()
+	config, _ := withPorts(t, portsFile+oneFile)
+	startProcess(t, "--config", config, "--set", "node.name=edge-9")
+	_, found := diagnose(t, config)
+	expectFinding(t, found, "node", false, "node edge-9 answers at admin.listen", "--set node.name=edge-9")
+}
+
 func TestDoctorFindsALowLimitOfFiles(t *testing.T) {
 	t.Parallel()
 	config, _ := withPorts(t, portsFile+oneFile)

@@ -80,9 +80,9 @@ func byRegistry(p *client.Problem) error {
 var (
 	// This is an excerpt of a file in an error, with the mark below it.
 	excerptLine = regexp.MustCompile(`\n\s+(\d+ \||\^)[^\n]*`)
-	// This is a URL in an error, the text that Go's packages add to it, and the
-	// cause.
-	addressFirst = regexp.MustCompile(`(https?://[^\s]+): (?:(?:dial|read|write) tcp \S+: (?:connect: |read: |write: )?|http: |tls: )?([^;]+)$`)
+	// This is a URL in an error, perhaps with a method, the text that Go's packages
+	// add to it, and the cause.
+	addressFirst = regexp.MustCompile(`((?:\b[A-Z]+ )?https?://[^\s]+): (?:(?:dial|read|write) tcp \S+: (?:connect: |read: |write: )?|http: |tls: )?([^;]+)$`)
 )
 
 // reason shortens the error of a registry for a place where the registry is

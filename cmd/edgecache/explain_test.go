@@ -52,6 +52,7 @@ func TestAReasonBeginsWithItsCause(t *testing.T) {
 		"registry a: https://a.test: tls: failed to verify certificate: x509: certificate signed by unknown authority":            "failed to verify certificate: x509: certificate signed by unknown authority (https://a.test)",
 		"registry a: not asked: it failed too often lately; the last error: registry a: http://b.test:80: status 500: {\"e\": 1}": "not asked: it failed too often lately; the last error: status 500: {\"e\": 1} (http://b.test:80)",
 		"registry a: s.yaml: YAML: line 3, column 28: no '}'\n    3 |   - {name: x\n              ^":                              "s.yaml: YAML: line 3, column 28: no '}'",
+		"registry a: DENIED: GET https://a.test/x: status 401":                                                                    "DENIED: status 401 (GET https://a.test/x)",
 		"connection\n refused":   "connection refused",
 		"registry b: of another": "registry b: of another",
 	} {

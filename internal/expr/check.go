@@ -188,7 +188,7 @@ func convertValue(t fieldType, value string) (converted any, err error) {
 		converted = value
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%q is not a value of a %s", value, t.kind)
+		return nil, fmt.Errorf("%q is not a valid %s", value, t.kind)
 	}
 	return converted, nil
 }

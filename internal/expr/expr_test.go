@@ -87,8 +87,8 @@ func TestExprErrorsSayWhereAndWhatIsRight(t *testing.T) {
 	for text, want := range map[string]string{
 		`zonee == "a"`:                      `byte 1: zonee: no field "zonee"; did you mean "zone"?`,
 		`id == "x" and quux == 1`:           `byte 15: quux: no field "quux"; there are address`,
-		`port == "many"`:                    `byte 1: port: "many" is not a value of a integer`,
-		`tls == maybe`:                      `is not a value of a boolean`,
+		`port == "many"`:                    `byte 1: port: "many" is not a valid integer`,
+		`tls == maybe`:                      `is not a valid boolean`,
 		`tags == "v1"`:                      `the operator "equal" does not go with a list`,
 		`port matches "8.*"`:                `does not go with a integer`,
 		`id matches "("`:                    `missing closing )`,

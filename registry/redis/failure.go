@@ -15,7 +15,7 @@ import (
 // with.
 var hints = []struct{ word, hint string }{
 	{"NOAUTH", "the server wants a password: set username and password_file"},
-	{"WRONGPASS", "the server refuses username and password_file"},
+	{"WRONGPASS", "the server refuses the username or the password"},
 	{"NOPERM", "give the user this right with ACL SETUSER"},
 	{"LOADING", "the server has started and is reading its data"},
 	{"MASTERDOWN", "the replica has lost its master"},

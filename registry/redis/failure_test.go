@@ -15,7 +15,7 @@ func TestErrorsOfTheServerSayWhatHelps(t *testing.T) {
 		"ERR unknown command `MULTI`, with args beginning with: ":                          "set sentinel.master",
 		"ERR unknown command 'SELECT', with args beginning with: '1' ":                     "set sentinel.master",
 		"ERR SELECT is not allowed in cluster mode":                                        "clusters have only database 0",
-		"WRONGPASS invalid username-password pair or user is disabled.":                    "the server refuses username and password_file",
+		"WRONGPASS invalid username-password pair or user is disabled.":                    "the server refuses the username or the password",
 	} {
 		client, err := say(t, "-"+text+"\r\n")
 		if err == nil {

@@ -93,7 +93,7 @@ func TestAPasswordCanBeRenewed(t *testing.T) {
 		if err != nil && strings.Contains(err.Error(), "first") {
 			t.Fatalf("the error has the password: %v", err)
 		}
-		return err != nil && strings.Contains(err.Error(), "the server refuses username and password_file")
+		return err != nil && strings.Contains(err.Error(), "the server refuses the username or the password")
 	})
 	follower := s.open(func(o *redis.Options) { o.Username, o.PasswordFile = "edgecache", file })
 	if err := follow(t, follower); err == nil {
