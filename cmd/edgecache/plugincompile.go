@@ -20,8 +20,9 @@ import (
 // how much a module needs. If it is too much, the child process ends, and not
 // the node.
 const (
-	compileTime   = time.Minute
-	compileMemory = 4 << 30 // bytes of address space
+	compileCPU    = time.Minute     // only Linux limits this
+	compileTime   = 5 * time.Minute // by the clock, which leaves room for a busy or throttled machine
+	compileMemory = 4 << 30         // bytes of address space
 )
 
 // compileCommandName is the name of the command that the node runs as a child
@@ -43,11 +44,19 @@ func compileInChild(module, cacheDir string, pages uint32) error {
 	switch err := child.Run(); {
 	case ctx.Err() != nil:
 		return fmt.Errorf("it did not end within %s", compileTime)
+	case err != nil && usedUp(child.ProcessState):
+		return fmt.Errorf("it needed more than %s of processor time", compileCPU)
 	case err != nil:
 		first, _, _ := bytes.Cut(bytes.TrimSpace(said.Bytes()), []byte("\n"))
 		return fmt.Errorf("%w: %s", err, first)
 	}
 	return nil
+}
+
+// usedUp reports whether a process ended at its limit of processor time. The kernel
+// counts that a little differently from what it reports.
+func usedUp(p *os.ProcessState) bool {
+	return p != nil && p.UserTime()+p.SystemTime() > compileCPU-time.Second
 }
 
 // executable returns the path of the program that is running, even if the file
@@ -70,7 +79,7 @@ func compileCommand() *cobra.Command {
 			if err != nil {
 				return errors.New("PAGES: a number expected")
 			}
-			if err := limitSelf(compileMemory, compileTime); err != nil {
+			if err := limitSelf(compileMemory, compileCPU); err != nil {
 				return err
 			}
 			return guest.Compile(args[0], args[1], uint32(pages))
