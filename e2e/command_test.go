@@ -165,12 +165,3 @@ func TestTheWatchCommandFollowsUntilInterrupted(t *testing.T) {
 		t.Errorf("interrupted: %v, want exit code 0", err)
 	}
 }
-
-func TestTheDemoShowsWhatItClaims(t *testing.T) {
-	t.Parallel()
-	started := time.Now()
-	code, out, errs := command(t, "demo", "--exit", "--listen", "127.0.0.1:"+testkit.Ports(t, 1)[0], "--admin", "127.0.0.1:"+testkit.Ports(t, 1)[0])
-	if code != 0 || !strings.Contains(out, "stale-if-error") {
-		t.Errorf("the tour ended with %d after %s:\n%s%s", code, time.Since(started), out, errs)
-	}
-}

@@ -263,7 +263,7 @@ func everyCommand(t *testing.T, n *node, out io.Writer) {
 		"demo":  nil, // runs a node of its own, which has none of these secrets
 	}
 	_, help, _ := commandOf(t, n.binary, "--help")
-	_, help, _ = strings.Cut(help, "Available Commands:")
+	_, help, _ = strings.Cut(help, "Run a node:") // the first group of commands
 	help, _, _ = strings.Cut(help, "Flags:")
 	listed := commandRow.FindAllStringSubmatch(help, -1)
 	if len(listed) < 15 {

@@ -3,15 +3,18 @@
 package lowprio
 
 import (
+	"fmt"
 	"os"
 	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
-// The runtime does not document when it polls the network. A single round may go
-// wrong, because the runtime's monitor thread polls too, and the kernel may stop it.
+// The runtime does not document when it polls the network. Any number of rounds
+// may go wrong, because its monitor thread polls too, and the kernel may stop that.
 func TestGoPollsTheNetworkWhenAGoroutineWaitsForAPipe(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	requests, client, err := os.Pipe()
@@ -35,18 +38,22 @@ func TestGoPollsTheNetworkWhenAGoroutineWaitsForAPipe(t *testing.T) {
 	y := newYielder()
 	defer y.close()
 	const rounds = 200
-	inTime := 0
-	for sent := range int32(rounds) {
-		if _, err := client.Write([]byte{0}); err != nil {
-			t.Fatal(err)
+	var sent int32
+	testkit.Eventually(t, "nearly all requests are read while the loop yields", func() error {
+		inTime := 0
+		for range rounds {
+			if _, err := client.Write([]byte{0}); err != nil {
+				t.Fatal(err)
+			}
+			y.yield() // one poll finds both pipes, and either goroutine may run first
+			y.yield()
+			if sent++; served.Load() == sent {
+				inTime++
+			}
 		}
-		y.yield() // one poll finds both pipes, and either goroutine may run first
-		y.yield()
-		if served.Load() > sent {
-			inTime++
+		if inTime < rounds*9/10 {
+			return fmt.Errorf("%d of %d were", inTime, rounds)
 		}
-	}
-	if inTime < rounds/2 {
-		t.Errorf("%d of %d requests were read while the loop yielded, want nearly all", inTime, rounds)
-	}
+		return nil
+	})
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -14,6 +15,8 @@ import (
 // A source is a Fake with one or more methods replaced by wrong ones.
 type source struct {
 	*registrytest.Fake
+	testEnded <-chan struct{}
+
 	lookup func(ctx context.Context, name string, have *registry.Record) (*registry.Record, error)
 	list   func(ctx context.Context) ([]string, error)
 	watch  func(ctx context.Context, names []string, emit func(registry.Event)) error
@@ -75,10 +78,14 @@ func (s *source) upstream() registrytest.Upstream {
 
 // failures runs the suite, or one subtest, over a Fake that wrong made wrong.
 func failures(t *testing.T, only string, wrong func(s *source, u *registrytest.Upstream)) map[string][]string {
+	deadline := 300 * time.Millisecond // a wrong source lets it pass
+	if only == "" {
+		deadline = testkit.Patience
+	}
 	return registrytest.Failures(t, registrytest.Harness{
-		Deadline: 300 * time.Millisecond, Alive: 10 * time.Millisecond,
+		Deadline: deadline, Alive: 10 * time.Millisecond,
 		Open: func(testing.TB) registrytest.Upstream {
-			s := &source{Fake: registrytest.NewFake("fake")}
+			s := &source{Fake: registrytest.NewFake("fake"), testEnded: t.Context().Done()}
 			s.Alive = 10 * time.Millisecond
 			u := s.upstream()
 			wrong(s, &u)
@@ -119,7 +126,7 @@ var bugs = []struct {
 	}},
 	{"goroutines leak", "lookup finds what was put", func(s *source, _ *registrytest.Upstream) {
 		s.lookup = func(ctx context.Context, name string, have *registry.Record) (*registry.Record, error) {
-			go func() { time.Sleep(700 * time.Millisecond) }()
+			go func() { <-s.testEnded }()
 			return s.Fake.Lookup(ctx, name, have)
 		}
 	}},

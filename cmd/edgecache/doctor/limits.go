@@ -42,7 +42,7 @@ func (l Limits) Look(n *Notes) {
 }
 
 // MemoryLimit returns how many bytes of memory this process may use at most, with
-// the limits of its control group and the size of the machine, or 0 if that is
+// the limits of its cgroup and the size of the machine, or 0 if that is
 // not known.
 func MemoryLimit() uint64 {
 	most, _ := memoryLimit()

@@ -35,7 +35,7 @@ func memoryLimit() (most uint64, where string) {
 			continue
 		}
 		if n, err := strconv.ParseUint(string(bytes.TrimSpace(text)), 10, 64); err == nil && (most == 0 || n < most) { // without a limit, the text is max, or the number is huge
-			most, where = n, "its control group"
+			most, where = n, "its cgroup"
 		}
 	}
 	return most, where
@@ -44,7 +44,7 @@ func memoryLimit() (most uint64, where string) {
 const groups = "/sys/fs/cgroup"
 
 // groupFiles returns the files that may limit the memory: those of this process's
-// control group, of all above it, and that of the older interface.
+// cgroup, of all above it, and that of the older interface.
 func groupFiles() []string {
 	files := []string{groups + "/memory/memory.limit_in_bytes"}
 	text, err := os.ReadFile("/proc/self/cgroup")
