@@ -88,7 +88,7 @@ func (c *Cache) makeParts() {
 	c.fence = &fence{core: core, journal: journal, disk: c.disk, peers: c.peers, entries: c.entries, fills: c.fills}
 	c.loads = &loads{core: core, disk: c.disk, fills: c.fills, lists: c.lists}
 
-	c.refresher.fetch = c.fills.fetchSoon
+	c.refresher.fetch, c.refresher.asksOwner = c.fills.fetchSoon, c.peers.asksOwner
 	c.fills.announce = c.watches.announce
 	c.peers.log = c.fence.log
 }

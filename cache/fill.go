@@ -84,14 +84,17 @@ func (fs *fills) runFlight(ctx context.Context, f *flight, h holding) {
 	} else {
 		r, asOf = fs.askSource(ctx, f, h.have)
 	}
+	askedPeers := !f.direct
 	if r.err != nil && !h.known && !isLate(r.err) {
+		askedPeers = fs.opts.Cluster != nil
 		if copy, known, ok := fs.peers.askAny(ctx, f); ok {
 			r, asOf = copy, known
-		} else if fs.opts.Cluster != nil && r.err.Harmless && ctx.Err() == nil {
-			inVain := *r.err // so that the back-off applies, and not each lookup asks all peers again
-			inVain.Harmless = false
-			r.err = &inVain
 		}
+	}
+	if askedPeers && r.err != nil && r.err.Harmless && !isLate(r.err) && ctx.Err() == nil {
+		inVain := *r.err // so that the back-off applies, and not each lookup asks the peers again
+		inVain.Harmless = false
+		r.err, r.received = &inVain, fs.now()
 	}
 	r.searched = f.disk == diskNothing
 	fs.storeReply(f, r, h.have, asOf)
@@ -101,6 +104,20 @@ func (fs *fills) runFlight(ctx context.Context, f *flight, h holding) {
 		end(nil)
 	}
 	close(f.done)
+	if copied {
+		fs.probe(ctx, f, h.have)
+	}
+}
+
+// probe calls a registry that counts as down, if the breaker allows it, although
+// the owner has answered the flight. A node that owns none of the names in use
+// makes no other call, and so would never learn that the registry is back. Only
+// the guard takes note of the result.
+func (fs *fills) probe(ctx context.Context, f *flight, have *registry.Record) {
+	if s := f.up.guard.status(); s.down() {
+		fs.askOnce(ctx, f, have)
+		f.up.flaws.forget(f.key.Name)
+	}
 }
 
 // A holding is what memory held of a key before it was fetched.

@@ -90,7 +90,7 @@ func (fs *fills) join(ctx context.Context, u *upstream, name string, w wanted) (
 		return f, false, true
 	}
 	u, f.up = current, current // the caller may have found u before a reload
-	f.direct = w.direct || w.notBefore > 0 || fs.opts.Cluster == nil || !fs.opts.Cluster.Synced() || fs.peers.owns(u, name)
+	f.direct = w.direct || w.notBefore > 0 || !fs.peers.asksOwner(u, name)
 	u.calls.Add(1)
 	h := fs.holdingLocked(f)
 	f.turn.client = w.client

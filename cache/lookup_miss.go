@@ -116,7 +116,7 @@ func (c *Cache) answerUnasked(u *upstream, q *registry.Query, e *entry, usable b
 		f.tooOld(usable)
 		return true
 	}
-	if in := u.guard.retryIn(now); in > time.Millisecond && (usable || c.opts.Cluster == nil || e != nil && e.known()) {
+	if in := u.guard.retryIn(now); in > time.Millisecond && (usable || c.opts.Cluster == nil || e != nil && e.known() && !c.peers.asksOwner(u, q.Name)) {
 		f.fail(u.notAsked(in), in)
 		f.tooOld(usable)
 		return true

@@ -23,8 +23,8 @@ func (c *Cache) answerStale(ctx context.Context, u *upstream, q *registry.Query,
 		f.serveStale(e, st, age, now, registry.DetailSIE)
 		return
 	case u.guard.open.Load():
-		if u.guard.retryIn(now) <= time.Millisecond {
-			c.fills.fetchSoon(u, e.key.Name, mustFetch) // the breaker lets one call through, to see whether the registry is back
+		if u.guard.retryIn(now) <= time.Millisecond || c.peers.asksOwner(u, e.key.Name) {
+			c.fills.fetchSoon(u, e.key.Name, mustFetch) // the breaker lets one call through for each pause, to see whether the registry is back
 		}
 		f.serveStale(e, st, age, now, registry.DetailSIE)
 		return

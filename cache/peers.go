@@ -34,6 +34,13 @@ func (ps *peers) owns(u *upstream, name string) bool {
 	return ps.opts.Cluster == nil || u.can.Replica || ps.opts.Cluster.Owns(ps.ownedKey(u, name))
 }
 
+// asksOwner reports whether a fetch of a name goes to another node first. The
+// breaker does not hold up such a fetch, since the owner may reach a registry
+// that this node does not.
+func (ps *peers) asksOwner(u *upstream, name string) bool {
+	return !ps.owns(u, name) && ps.opts.Cluster.Synced()
+}
+
 func (ps *peers) ownedKey(u *upstream, name string) registry.Key {
 	if u.can.WatchAll && u.Watch {
 		name = allNames

@@ -2,7 +2,11 @@ package cache_test
 
 import (
 	"context"
+	"fmt"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/registry"
@@ -83,4 +87,127 @@ func TestAnOwnerThatLacksAnInvalidationIsNotBelieved(t *testing.T) {
 	if a, err = c.Lookup(t.Context(), query("web")); err != nil || a.Stale || ids(a) != "new" {
 		t.Errorf("%s, stale %t, %v; want what the registry says", ids(a), a.Stale, err)
 	}
+}
+
+// A cacheOwner is a cluster in which another cache owns all names.
+type cacheOwner struct {
+	laggingOwner
+	other    *cache.Cache
+	position atomic.Uint64 // of the asking node, up to which other has all invalidations
+	asked    atomic.Int64
+}
+
+func (p *cacheOwner) Fetch(ctx context.Context, a registry.Ask) (registry.Copy, registry.Position, bool) {
+	p.asked.Add(1)
+	position := registry.Position(p.position.Load())
+	if cp, ok := p.other.Copy(a); !a.Any && !(ok && cp.Suits(a)) {
+		p.other.Fill(ctx, a)
+	}
+	cp, ok := p.other.Copy(a)
+	return cp, position, ok && cp.Fresh
+}
+
+// An outage is a node that owns no name, after its registry has failed. own is
+// the registry as this node sees it, and owners as the owner does.
+type outage struct {
+	*cache.Cache
+	cluster     *cacheOwner
+	own, owners *registrytest.Fake
+	names       int
+}
+
+func beginOutage(t *testing.T, names int) *outage {
+	o := &outage{own: registrytest.NewFake("r"), owners: registrytest.NewFake("r"), names: names}
+	o.cluster = &cacheOwner{other: open(t, nil, unwatched("r", o.owners))}
+	o.Cache = open(t, func(opts *cache.Options) { opts.Cluster = o.cluster }, unwatched("r", o.own))
+	o.change("old")
+	o.lookUp(t)
+	o.own.SetError(failWith(503))
+	o.owners.SetError(failWith(503))
+	o.change("unseen")
+	o.lookUp(t)
+	if state := o.Registries()[0].State; state != "down" {
+		t.Fatalf("the registry is %s during the outage", state)
+	}
+	return o
+}
+
+// change gives all names another instance, and invalidates them on both nodes.
+func (o *outage) change(id string) {
+	for i := range o.names {
+		o.own.Put(fmt.Sprint("n", i), instance(id))
+		o.owners.Put(fmt.Sprint("n", i), instance(id))
+	}
+	inv := &registry.Invalidation{Mode: registry.ModeVerify, Selectors: []registry.Selector{{All: true}}}
+	o.cluster.other.Apply(inv)
+	applied := o.Apply(inv)
+	o.cluster.position.Store(uint64(applied.PositionTaken()))
+}
+
+// lookUp looks up all names, and counts the fresh answers by their instance.
+func (o *outage) lookUp(t *testing.T) map[string]int {
+	fresh := map[string]int{}
+	for i := range o.names {
+		if a, err := o.Lookup(t.Context(), query(fmt.Sprint("n", i))); err == nil && !a.Stale {
+			fresh[ids(a)]++
+		}
+		synctest.Wait()
+	}
+	return fresh
+}
+
+// use looks up all names each second for two minutes.
+func (o *outage) use(t *testing.T) {
+	for range 120 {
+		time.Sleep(time.Second)
+		o.lookUp(t)
+	}
+}
+
+func TestANodeThatOwnsNoNameRecoversWithItsRegistry(t *testing.T) {
+	for _, names := range []int{1, 10} { // one name leaves the breaker closed, and ten open it
+		t.Run(fmt.Sprint(names, " names"), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				o := beginOutage(t, names)
+				o.owners.SetError(nil)
+				o.use(t) // the owner notices first, and answers all questions from then on
+				o.own.SetError(nil)
+				calls := o.own.Calls("")
+				o.use(t)
+				if s := o.Registries()[0]; s.State != "up" || s.Breaker != "closed" {
+					t.Errorf("the registry is %s, and its breaker %s", s.State, s.Breaker)
+				}
+				o.change("new")
+				if fresh := o.lookUp(t); fresh["new"] != names {
+					t.Errorf("the fresh answers after an invalidation are %v", fresh)
+				}
+				if n := o.own.Calls("") - calls; n < 1 || n > names {
+					t.Errorf("%d calls of the registry; want a probe, and then none", n)
+				}
+			})
+		})
+	}
+}
+
+func TestAnOpenBreakerDoesNotKeepANodeFromAskingTheOwner(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := beginOutage(t, 10)
+		o.use(t)
+		asked := o.cluster.asked.Load()
+		o.use(t)
+		if n := o.cluster.asked.Load() - asked; n > 100 {
+			t.Errorf("the owner was asked %d times for 1200 lookups in an outage; want a back-off", n)
+		}
+		o.owners.SetError(nil) // only the owner reaches the registry
+		calls := o.own.Calls("")
+		o.use(t)
+		o.change("new")
+		o.lookUp(t)
+		if fresh := o.lookUp(t); fresh["new"] != 10 {
+			t.Errorf("the fresh answers are %v, want all from the owner", fresh)
+		}
+		if n := o.own.Calls("") - calls; breaker(o.Cache) != "open" || n > 6 {
+			t.Errorf("the breaker is %s after %d calls; want it open, and one probe for each pause", breaker(o.Cache), n)
+		}
+	})
 }

@@ -14,7 +14,8 @@ import (
 // be confirmed.
 type refresher struct {
 	*core
-	fetch func(u *upstream, name string, seen *entry) // starts a flight and does not wait, see fills.fetchSoon
+	fetch     func(u *upstream, name string, seen *entry) // starts a flight and does not wait, see fills.fetchSoon
+	asksOwner func(u *upstream, name string) bool         // see peers.asksOwner
 
 	wake chan struct{} // holds one value: the earliest time changed
 
@@ -238,7 +239,7 @@ func (r *refresher) wanted(u *upstream, item dueItem, now time.Duration) bool {
 		r.putLocked(e, now+max(e.ttl, e.watch.interval()))
 		return false
 	}
-	if in := u.guard.retryIn(now); in > time.Millisecond {
+	if in := u.guard.retryIn(now); in > time.Millisecond && !r.asksOwner(u, item.key.Name) {
 		r.putLocked(e, now+max(in, jittered(u.policy.Recheck.Min)))
 		return false
 	}
