@@ -65,6 +65,10 @@ func faultyNode(t *testing.T, f *faultyDisk, stall time.Duration) *client.Client
 		t.Fatal(err)
 	}
 	t.Cleanup(c.Close)
+	testkit.Until(t, "ready", func() bool {
+		r, err := c.Ready(t.Context())
+		return err == nil && r.Ready
+	})
 	if _, err := c.Lookup(t.Context(), "web", client.Query{}); err != nil {
 		t.Fatal(err)
 	}
