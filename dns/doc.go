@@ -15,8 +15,9 @@
 // NXDOMAIN means that every registry said no. If nobody can know at the moment,
 // the answer is SERVFAIL.
 //
-// Most queries are answered on the goroutine that reads the socket, without any
-// allocation: socket.go reads them, question.go parses them, name.go finds out
-// what they ask for, and reply.go writes the answer. A query for which a registry
-// must be asked gets a goroutine of its own.
+// Most queries are answered on the goroutine that reads the socket: socket.go
+// reads them, question.go parses them, name.go finds out what they ask for, and
+// reply.go writes the answer. None of these allocates; x/net does for the
+// client's address. A query for which a registry must be asked gets a goroutine
+// of its own.
 package dns

@@ -15,7 +15,7 @@ func AddSocket(s *Server, udp *net.UDPConn) (serve func(batches bool), err error
 	c, err := newSocket(udp)
 	return func(batches bool) {
 		if batches {
-			s.running.Go(func() { s.serve(c) })
+			s.running.Go(func() { s.serveBatches(c) })
 		} else {
 			s.running.Go(func() { s.serveSingly(c) })
 		}

@@ -3,6 +3,7 @@ package dns
 import (
 	"net"
 	"net/netip"
+	"runtime"
 
 	"golang.org/x/net/ipv4"
 	"golang.org/x/net/ipv6"
@@ -14,6 +15,10 @@ const longestQuery = 4096
 // A socket receives queries over UDP. One goroutine reads it, and any may send.
 type socket struct {
 	*net.UDPConn
+	batches interface { // ipv4.Message and ipv6.Message are the same type
+		ReadBatch([]ipv4.Message, int) (int, error)
+		WriteBatch([]ipv4.Message, int) (int, error)
+	}
 	controlSize int     // of the control message that comes with a query; 0: none comes
 	sources     sources // belongs to the goroutine that reads
 }
@@ -30,14 +35,17 @@ type returnPath struct {
 // newSocket returns an error and a socket that works otherwise.
 func newSocket(udp *net.UDPConn) (c *socket, err error) {
 	c = &socket{UDPConn: udp, sources: sources{}}
-	switch local := udp.LocalAddr().(*net.UDPAddr).IP; {
-	case !local.IsUnspecified():
-	case local.To4() != nil:
-		c.controlSize = len(ipv4.NewControlMessage(ipv4.FlagDst))
-		err = ipv4.NewPacketConn(udp).SetControlMessage(ipv4.FlagDst, true)
-	default: // a dual-stack socket reports addresses of IPv4 in this way, too
-		c.controlSize = len(ipv6.NewControlMessage(ipv6.FlagDst))
-		err = ipv6.NewPacketConn(udp).SetControlMessage(ipv6.FlagDst, true)
+	local := udp.LocalAddr().(*net.UDPAddr).IP
+	if local.To4() != nil {
+		v4 := ipv4.NewPacketConn(udp)
+		if c.batches = v4; local.IsUnspecified() {
+			c.controlSize, err = len(ipv4.NewControlMessage(ipv4.FlagDst)), v4.SetControlMessage(ipv4.FlagDst, true)
+		}
+		return c, err
+	}
+	v6 := ipv6.NewPacketConn(udp)
+	if c.batches = v6; local.IsUnspecified() {
+		c.controlSize, err = len(ipv6.NewControlMessage(ipv6.FlagDst)), v6.SetControlMessage(ipv6.FlagDst, true)
 	}
 	return c, err
 }
@@ -52,6 +60,16 @@ func (c *socket) send(reply []byte, back returnPath) {
 		}
 	}
 	_, _ = c.WriteToUDPAddrPort(reply, back.client)
+}
+
+// serve answers the datagrams of a socket. Only Linux has system calls for
+// batches.
+func (s *Server) serve(c *socket) {
+	if runtime.GOOS == "linux" {
+		s.serveBatches(c)
+	} else {
+		s.serveSingly(c)
+	}
 }
 
 // serveSingly answers the datagrams of a socket, one after another.

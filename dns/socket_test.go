@@ -83,7 +83,8 @@ func onBothPaths(t *testing.T, test func(t *testing.T, batches bool)) {
 	t.Run("singly", func(t *testing.T) { test(t, false) })
 }
 
-// This also shows that Linux takes a control message of IPv4 on a dual-stack socket.
+// On a dual-stack socket this also shows that Linux takes what x/net writes for
+// an IPv4 client: an address and a control message of IPv4.
 func TestAReplyComesFromTheAddressThatWasAsked(t *testing.T) {
 	resolver := start(t, func(o *dns.Options, _ *cache.Options) { o.Domains = []string{"example.com."} })
 	resolver.from.Put("www", instance("a", "192.0.2.1", 80))
@@ -152,27 +153,4 @@ func TestAServerOnAllAddressesAnswersOnASecondOne(t *testing.T) {
 	if got := describe(n.ask(t, "udp", "0a000001.addr.consul", miekg.TypeA, nil)); got != "10.0.0.1" {
 		t.Errorf("got %s", got)
 	}
-}
-
-// The count is that of the whole process, and includes the client.
-func TestAHitOverUDPAllocatesNothing(t *testing.T) {
-	onBothPaths(t, func(t *testing.T, batches bool) {
-		asked := netip.MustParseAddr("127.0.0.2")
-		n, client := start(t, nil), clientOf(t, asked)
-		port, serve := n.wildcard(t, "udp")
-		serve(batches)
-		raw, reply := query(t, "0a000001.addr.consul", miekg.TypeA), make([]byte, 512)
-		allocations := testing.AllocsPerRun(50, func() {
-			_, err := client.WriteToUDPAddrPort(raw, netip.AddrPortFrom(asked, port))
-			if err == nil {
-				_, err = client.Read(reply)
-			}
-			if err != nil {
-				t.Fatal(err)
-			}
-		})
-		if allocations != 0 {
-			t.Errorf("%v allocations for a query, want 0", allocations)
-		}
-	})
 }

@@ -12,6 +12,3 @@ func listen(address string) ([]*net.UDPConn, error) {
 	}
 	return []*net.UDPConn{c.(*net.UDPConn)}, nil
 }
-
-// serve answers the datagrams of a socket. Only Linux has system calls for batches.
-func (s *Server) serve(c *socket) { s.serveSingly(c) }
