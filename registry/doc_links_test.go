@@ -112,7 +112,7 @@ func textFiles(t *testing.T) map[string]string {
 		if err != nil {
 			return err
 		}
-		if entry.IsDir() && (slices.Contains([]string{".git", ".tools", "bin", "data", "dist"}, name) ||
+		if entry.IsDir() && (slices.Contains([]string{".git", "bin", "data", "dist"}, name) ||
 			slices.Contains([]string{"node_modules", "target"}, entry.Name())) {
 			return fs.SkipDir
 		}

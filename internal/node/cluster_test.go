@@ -9,7 +9,7 @@ import (
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
-func TestTheSecondPathListensWhereItMay(t *testing.T) {
+func TestMemberlistListensWhereItMay(t *testing.T) {
 	dir := t.TempDir()
 	secret := filepath.Join(dir, "secret")
 	testkit.WriteFile(t, secret, "a key of a cluster\n")
