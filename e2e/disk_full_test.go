@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // smallDisk mounts a file system of this size until the test ends. Only root may
@@ -188,6 +190,7 @@ var storeFills = flag.Int("store.fills", 3, "how many times its bound is written
 // Above store.max_bytes, the store evicts entries, the oldest first. It keeps
 // invalidations.
 func TestTheStoreKeepsItsBound(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	const (
 		bound = 32 << 20

@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 func TestReadmesCommandsPrintWhatItSays(t *testing.T) { followFile(t, "README.md") }
@@ -18,10 +20,12 @@ func TestTheFirstStepsPrintWhatTheirPageSays(t *testing.T) {
 }
 
 func TestThePluginsTutorialsCommandsPrintWhatItSays(t *testing.T) {
+	testkit.Costly(t)
 	followFile(t, "docs/extend/plugins-tutorial.md")
 }
 
 func TestTheAdapterTutorialsCommandsPrintWhatItSays(t *testing.T) {
+	testkit.Costly(t)
 	followFile(t, "docs/extend/adapter-tutorial.md")
 }
 
@@ -95,6 +99,7 @@ func TestASampleOfAPage(t *testing.T) {
 // TestTheTutorialsFilterInEachLanguage builds the filter of docs/extend/plugins-tutorial.md from
 // each of the sources that the page has, and runs the page's fixture.
 func TestTheTutorialsFilterInEachLanguage(t *testing.T) {
+	testkit.Costly(t)
 	t.Parallel()
 	page, err := os.ReadFile("../docs/extend/plugins-tutorial.md")
 	if err != nil {

@@ -85,6 +85,9 @@ func TestCheckSaysOfTheDocumentsWhatServeWould(t *testing.T) {
 			} else if strings.Contains(settings, "type: kubernetes") && !strings.Contains(settings, "address:") && !strings.Contains(settings, "kind: ConfigMap") {
 				t.Fatal("name the address in this block: without one, the node would ask the cluster of whoever runs this test")
 			}
+			if strings.Contains(text, "builtin:eureka") || strings.Contains(text, "builtin:allow-list") {
+				testkit.Costly(t) // these modules are in Go, and large
+			}
 			if text = harmless(strings.ReplaceAll(text, "/etc/edgecache/", ""), ports[0]); strings.HasPrefix(text, "- ") {
 				text = "registries:\n" + text
 			}
