@@ -20,7 +20,7 @@ run: build ## build and run the demo; Ctrl-C ends it; ARGS=--detail gives a long
 test: ## run the tests, after installing what they need
 	scripts/test
 
-race: ## run the same tests with the race detector
+race: ## run all tests with the race detector, also the costly ones
 	scripts/race
 
 servers: ## run the tests with real servers that take minutes to install, after installing them
