@@ -13,9 +13,6 @@ import (
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
-// deadline limits how long a test waits for something that must happen.
-const deadline = testkit.Patience
-
 // A node is a process of edgecache in front of a file.
 type node struct {
 	*testkit.Process
