@@ -43,7 +43,8 @@ func newWorks(t *testing.T, kind, lang string) {
 		t.Errorf("of the kit for adapters it has %q, %v", files, err)
 	}
 	buildsAndPasses(t, name, lang)
-	for _, args := range [][]string{{"bench", "--time", "1ms", name}, {"inspect", name}} {
+	module := filepath.Join(name, name+".wasm") // the native tests of AssemblyScript leave another one
+	for _, args := range [][]string{{"bench", "--time", "1ms", module}, {"inspect", module}} {
 		if code, out, errs := plugin(t, args...); code != 0 {
 			t.Errorf("%s: %d %s%s", args[0], code, out, errs)
 		}
