@@ -55,7 +55,7 @@ func Decode(m *Mistakes, text []byte, dst any) {
 }
 
 func decodeText(m *Mistakes, text []byte, v reflect.Value, path string) {
-	d, err := Parse(text, maxFile)
+	d, err := parse(text, maxFile, 0)
 	for _, e := range errorsOf(err) {
 		m.at(joinPath(path, e.Path), position{e.Line, e.Column}, "%s", e.Err)
 	}

@@ -4,6 +4,6 @@
 // of them at once. Each report has the line, and says what would be right.
 //
 // [Read] reads a file into a struct. [Parse] reads a text whose structure is
-// not known. Mistakes never show the values of a configuration, because these
-// may be secrets.
+// not known, and reads long lists in pieces (piece.go). Mistakes never show the
+// values of a configuration, because these may be secrets.
 package strictyaml

@@ -6,16 +6,10 @@ import (
 	"unicode"
 )
 
-// excerpt returns the line of a place with a caret below it, or "" if there is
-// no such line.
-func excerpt(text string, at position) string {
-	line := []rune(lineOf(text, at.line))
-	return pointAt(line, max(at.column-1, 0), at.line)
-}
-
-// excerptOfKeys does the same as excerpt, but hides the values. Mistakes in a
-// configuration end up in logs and at clients. If a line is not as it should
-// be, nobody can tell which of its values is a secret.
+// excerptOfKeys returns the line of a place with a caret below it, or "" if there
+// is no such line. It hides the values, because mistakes in a configuration end
+// up in logs and at clients. If a line is not as it should be, nobody can tell
+// which of its values is a secret.
 func excerptOfKeys(text string, at position) string {
 	h := hider{line: []rune(lineOf(text, at.line)), column: max(at.column-1, 0)}
 	h.run()
@@ -168,5 +162,5 @@ func lineOf(text string, number int) string {
 		text = rest
 	}
 	text, _, _ = strings.Cut(text, "\n")
-	return strings.TrimRight(text, "\r")
+	return text
 }

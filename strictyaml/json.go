@@ -16,7 +16,7 @@ func (d *Document) JSON(most int) ([]byte, error) {
 	if d.root == nil {
 		return []byte("null"), nil
 	}
-	w := &jsonWriter{most: most, out: make([]byte, 0, min(len(d.text)+len(d.text)/4, most))}
+	w := &jsonWriter{d: d, most: most, out: make([]byte, 0, min(len(d.text)+len(d.text)/4, most))}
 	if d.root.leastBytes(most) > most || !w.write(d.root) {
 		return nil, fmt.Errorf("with its aliases expanded, the document has more than %d bytes", most)
 	}
@@ -32,8 +32,10 @@ func (n *node) leastBytes(most int) int {
 		return n.least
 	}
 	sum := max(len(n.text), 1)
-	for _, item := range n.items {
-		sum = min(sum+1+item.leastBytes(most), most+1)
+	for i, item := range n.items {
+		if item.startsAt(i) {
+			sum = min(sum+1+item.leastBytes(most), most+1)
+		}
 	}
 	for _, p := range n.pairs {
 		sum = min(sum+len(p.key)+4+p.value.leastBytes(most), most+1)
@@ -42,7 +44,12 @@ func (n *node) leastBytes(most int) int {
 	return sum
 }
 
+// startsAt reports whether n is an item of its own at this index of a list, or
+// stands there for the first item of a piece.
+func (n *node) startsAt(index int) bool { return n.kind != kindPiece || n.piece.first == index }
+
 type jsonWriter struct {
+	d    *Document
 	out  []byte
 	most int
 }
@@ -65,15 +72,15 @@ func (w *jsonWriter) write(n *node) bool {
 		w.out = append(w.out, '}')
 	case kindList:
 		w.out = append(w.out, '[')
-		for i, item := range n.items {
-			if i > 0 {
-				w.out = append(w.out, ',')
-			}
-			if !w.write(item) {
-				return false
-			}
+		if !w.items(n.items) {
+			return false
 		}
 		w.out = append(w.out, ']')
+	case kindPiece:
+		if n.piece.json == nil {
+			return w.items(w.d.itemsOf(n.piece))
+		}
+		w.out = append(w.out, n.piece.json...)
 	case kindNull:
 		w.out = append(w.out, "null"...)
 	case kindBool, kindNumber:
@@ -86,6 +93,22 @@ func (w *jsonWriter) write(n *node) bool {
 		w.text(n.text)
 	}
 	return len(w.out) <= w.most
+}
+
+// items appends the items of a list, with commas between them.
+func (w *jsonWriter) items(items []*node) bool {
+	for i, item := range items {
+		if !item.startsAt(i) {
+			continue
+		}
+		if i > 0 {
+			w.out = append(w.out, ',')
+		}
+		if !w.write(item) {
+			return false
+		}
+	}
+	return true
 }
 
 func (w *jsonWriter) text(s string) {
@@ -103,13 +126,15 @@ func (d *Document) Locate(err error) error {
 	}
 	n, where := d.root, d.root.position
 	for _, step := range steps(path) {
-		next, at := n.part(step)
+		next, at := d.part(n, step)
 		if next == nil {
 			break
 		}
 		n, where = next, at
 	}
-	return &Error{Line: where.line, Column: where.column, Path: path, Err: errors.New(rest), text: d.text}
+	located := d.errorIn(where, errors.New(rest))
+	located.Path = path
+	return located
 }
 
 // steps splits a path into its steps.
@@ -131,12 +156,16 @@ func steps(path string) []step {
 
 // part returns a part of n, and the place where it begins. It returns nil if
 // there is no such part.
-func (n *node) part(s step) (*node, position) {
+func (d *Document) part(n *node, s step) (*node, position) {
 	if s.key == "" {
-		if s.item < len(n.items) {
-			return n.items[s.item], n.items[s.item].position
+		if s.item < 0 || s.item >= len(n.items) {
+			return nil, position{}
 		}
-		return nil, position{}
+		item := n.items[s.item]
+		if item.kind == kindPiece {
+			return d.part(&node{items: d.itemsOf(item.piece)}, step{item: s.item - item.piece.first})
+		}
+		return item, item.position
 	}
 	for _, p := range n.pairs {
 		if p.key == s.key {

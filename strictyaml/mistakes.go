@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/textfile"
 )
 
 // Mistakes collects everything that is wrong with a document, so that one
@@ -31,7 +32,7 @@ type mistake struct {
 // NewMistakes returns an empty list of mistakes in a file with this text.
 func NewMistakes(file string, text []byte) *Mistakes {
 	return &Mistakes{
-		file: file, text: string(text),
+		file: file, text: string(textfile.LineFeeds(text)),
 		keys: map[string]position{}, from: map[string]string{},
 	}
 }

@@ -16,7 +16,8 @@ type node struct {
 	position        // the place where it begins
 	items    []*node
 	pairs    []pair
-	least    int // the result of leastBytes; 0: not known yet
+	piece    *piece // of kindPiece
+	least    int    // the result of leastBytes; 0: not known yet
 }
 
 type kind uint8
@@ -28,6 +29,7 @@ const (
 	kindText // anything else, and everything in quotes
 	kindList
 	kindMap
+	kindPiece // stands for each item of a piece in its list
 )
 
 // A pair is a key and its value.
@@ -55,8 +57,9 @@ func (n *node) describe() string {
 	return "a text"
 }
 
-// maxMerged bounds how many pairs all merge keys of a document may add.
-const maxMerged = 100_000
+// maxMerged returns how many pairs all merge keys of the document may add. The
+// limit grows with the text, so that each item of a long list may have defaults.
+func (d *Document) maxMerged() int { return max(100_000, len(d.text)/4) }
 
 // A builder makes nodes out of the parser's tree.
 type builder struct {
@@ -64,12 +67,37 @@ type builder struct {
 	anchors map[string]anchor
 	merged  int
 	path    []step // leads to the value that is being read
-	wrong   func(*Error)
+	errs    []error
+
+	pieces []*piece // those that are still to come
+	within *piece   // the one that is being read
+	room   int      // how many more bytes of JSON the pieces may keep
+	unfit  bool     // a piece is not what it seemed to be
+}
+
+func (d *Document) newBuilder(pieces []*piece) *builder {
+	return &builder{d: d, anchors: map[string]anchor{}, pieces: pieces, room: d.most}
+}
+
+// document returns the root of the document. A second document is a mistake.
+func (b *builder) document(docs []*ast.DocumentNode) (root *node) {
+	for _, doc := range docs {
+		switch {
+		case doc.Body == nil || doc.Body.Type() == ast.CommentType:
+		case root != nil:
+			b.errorAt(tokenOf(doc.Body), "only one document is allowed, a second one begins here")
+			b.skipPieces(positionOf(tokenOf(doc.Body)).line)
+		default:
+			root = b.build(doc.Body)
+		}
+	}
+	return root
 }
 
 type anchor struct {
-	value *node // nil after a mistake
-	open  bool  // its value is still being read
+	value *node  // nil after a mistake
+	open  bool   // its value is still being read
+	in    *piece // nil: in the outline
 }
 
 // A step leads from a value to one of its parts: the value of a key or, if key
@@ -88,7 +116,7 @@ func (b *builder) errorAt(t *token.Token, format string, args ...any) {
 			err.Path += fmt.Sprintf("[%d]", s.item)
 		}
 	}
-	b.wrong(err)
+	b.errs = append(b.errs, err)
 }
 
 // part builds the node of a part.
@@ -104,13 +132,16 @@ func (b *builder) build(n ast.Node) *node {
 	switch n := n.(type) {
 	case *ast.AnchorNode:
 		name := n.Name.GetToken().Value
-		b.anchors[name] = anchor{open: true}
+		b.anchors[name] = anchor{open: true, in: b.within}
 		value := b.build(n.Value)
-		b.anchors[name] = anchor{value: value}
+		b.anchors[name] = anchor{value: value, in: b.within}
 		return value
 	case *ast.AliasNode:
 		name := n.Value.GetToken().Value
 		target, known := b.anchors[name]
+		if known && b.within != nil && target.in != b.within {
+			b.within.borrowed[name] = target
+		}
 		switch {
 		case !known:
 			b.errorAt(n.GetToken(), "there is no such anchor above; a text that begins with * needs quotes")
@@ -125,15 +156,27 @@ func (b *builder) build(n ast.Node) *node {
 	case *ast.MappingValueNode:
 		return b.mapping(n, n.MapRange())
 	case *ast.SequenceNode:
-		list := &node{kind: kindList, position: positionOf(tokenOf(n)), items: make([]*node, 0, len(n.Values))}
-		for i, item := range n.Values {
-			if value := b.part(step{item: i}, item); value != nil {
-				list.items = append(list.items, value)
-			}
-		}
+		list := b.list(n.Values, 0)
+		list.position = positionOf(tokenOf(n))
 		return list
 	}
 	return scalarOf(n)
+}
+
+// list reads items, of which the first has the given index.
+func (b *builder) list(items []ast.Node, index int) *node {
+	list := &node{kind: kindList, items: make([]*node, 0, len(items))}
+	for _, item := range items {
+		if !b.unfit && b.within == nil && len(b.pieces) > 0 && isStandIn(item, b.pieces[0].line) {
+			index += b.piece(list, index)
+			continue
+		}
+		if value := b.part(step{item: index}, item); value != nil {
+			list.items = append(list.items, value)
+		}
+		index++
+	}
+	return list
 }
 
 // scalarOf returns the node of a value that has no parts.
@@ -210,10 +253,13 @@ func (b *builder) mapping(n ast.Node, it *ast.MapNodeIter) *node {
 func (b *builder) merge(m *node, seen map[string]bool, from *node, at *token.Token) {
 	switch {
 	case from == nil:
+	case from.kind == kindPiece: // its nodes are gone
+		b.unfit = true
 	case from.kind == kindMap:
-		if b.merged += len(from.pairs); b.merged > maxMerged {
-			if b.merged-len(from.pairs) <= maxMerged {
-				b.errorAt(at, "merge keys (<<) repeat more than %d values", maxMerged)
+		most := b.d.maxMerged()
+		if b.merged += len(from.pairs); b.merged > most {
+			if b.merged-len(from.pairs) <= most {
+				b.errorAt(at, "merge keys (<<) repeat more than %d values", most)
 			}
 			return
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"strings"
 	"unicode"
 )
@@ -55,24 +56,8 @@ func ParseSecret(text []byte) (string, error) {
 	return lines[0].Text, nil
 }
 
-// A Line is a line that is not blank, without the spaces around it.
-type Line struct {
-	Number int
-	Text   string
-}
-
 // Lines returns the lines of a text that are not blank.
-func Lines(text []byte) []Line {
-	var lines []Line
-	number := 0
-	for line := range strings.Lines(string(text)) {
-		number++
-		if line = strings.TrimSpace(line); line != "" {
-			lines = append(lines, Line{number, line})
-		}
-	}
-	return lines
-}
+func Lines(text []byte) []Line { return slices.Collect(EachLine(text)) }
 
 // CheckSecret returns an error if a secret contains characters that nobody can
 // see. What looks like the secret would then be something else.

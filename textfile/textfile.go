@@ -26,14 +26,22 @@ func Read(path string) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, MaxBytes+1))
-	switch {
-	case err != nil:
+	info, err := f.Stat()
+	if err != nil {
 		return nil, err
-	case len(data) > MaxBytes:
+	}
+	var all bytes.Buffer
+	if info.Size() <= MaxBytes { // a pipe has no size, and a file may grow, so the reader has a limit too
+		all.Grow(int(info.Size()) + bytes.MinRead)
+		if _, err := all.ReadFrom(io.LimitReader(f, MaxBytes+1)); err != nil {
+			return nil, err
+		}
+	}
+	if info.Size() > MaxBytes || all.Len() > MaxBytes {
 		return nil, fmt.Errorf("%s: more than %d MiB", path, MaxBytes>>20)
 	}
-	if data, err = Decode(data); err != nil {
+	data, err := Decode(all.Bytes())
+	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	return data, nil
@@ -135,3 +143,13 @@ func firstInvalid(data []byte) int {
 }
 
 func lineOf(data []byte, at int) int { return bytes.Count(data[:at], []byte("\n")) + 1 }
+
+// Lenient is [Decode] for JSON from a server, whose parser refuses a byte order mark
+// but accepts a few bytes of another encoding. It returns data itself if that is not a
+// text.
+func Lenient(data []byte) []byte {
+	if text, err := Decode(data); err == nil {
+		return text
+	}
+	return data
+}
