@@ -34,6 +34,11 @@ type Answer struct {
 	Fwd       Forward // of a miss: why a registry was asked
 	FwdStatus int     // of a miss: the registry's HTTP-like status, 0 unknown
 	Details   Details
+
+	// Limited says that the registry itself allows nobody to use the answer for
+	// longer than Left, even as a stale one.
+	Limited bool
+	Left    time.Duration
 }
 
 // Forward says why a registry was asked, in the words of RFC 9211.

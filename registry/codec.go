@@ -52,10 +52,7 @@ func appendRecord(dst []byte, r *Record) []byte {
 	dst = binary.AppendUvarint(dst, r.Revision.Epoch)
 	dst = binary.AppendUvarint(dst, r.Revision.Order)
 	dst = appendText(dst, r.Revision.Token)
-	dst = binary.AppendVarint(dst, int64(r.Wishes.TTL))
-	dst = binary.AppendVarint(dst, int64(r.Wishes.StaleWhileRevalidate))
-	dst = binary.AppendVarint(dst, int64(r.Wishes.StaleIfError))
-	dst = append(dst, byte(boolBit(r.Wishes.NoStore)))
+	dst = appendFreshness(dst, r.Wishes)
 	raws := 0
 	for i := range r.Instances {
 		if r.Instances[i].Raw != (Span{}) {
@@ -116,9 +113,7 @@ func ParseEntry(data []byte) (*Entry, error) {
 func parseRecord(d *decoder, text []byte) *Record {
 	index := d.uvarint()
 	r := &Record{Revision: d.revision()}
-	r.Wishes = Freshness{
-		TTL: d.duration(), StaleWhileRevalidate: d.duration(), StaleIfError: d.duration(), NoStore: d.bool(),
-	}
+	r.Wishes = d.freshness()
 	type raw struct {
 		instance uint64
 		span     Span

@@ -12,6 +12,7 @@ type Copy struct {
 	// Provisional says that the registry gave the same answer after an
 	// invalidation as before, so that the sender will soon ask again.
 	Provisional bool
+	From        string // the name of the node that sent it; the receiver sets it
 }
 
 // A PeerCopy is the copy of one peer.

@@ -1,52 +1,114 @@
 package registry
 
-import "sync/atomic"
+import (
+	"slices"
+	"sync/atomic"
+)
 
 // An Owner keeps a value with each of several records. A value is computed from
-// its record, and lives as long as that.
+// its record, and lives at most as long as that.
 type Owner struct{ gone atomic.Bool }
 
 // Retire says that the owner no longer needs its values. A value is dropped
-// when another owner adds one to the same record, or with the record.
+// when another owner adds one to the same record, when its memory is needed, or
+// with the record.
 func (o *Owner) Retire() { o.gone.Store(true) }
 
-// A derived value is an element of a linked list, newest first. Readers take no
-// lock, so the list is never changed, only replaced.
+// A derived value is kept with a record.
 type derived struct {
 	owner *Owner
 	value any
-	next  *derived
+	used  atomic.Bool // somebody has read it since the budget last looked
+
+	// The other fields are set only for a record that a budget holds.
+	budget     *Budget
+	of         *Record
+	records    []*Record    // those in the value, which the budget holds for as long as the value
+	size       atomic.Int64 // bytes charged; 0: it is not kept
+	prev, next *derived     // in the budget's ring
 }
 
-// Derived returns the value that an owner keeps with the record, or nil.
-func (r *Record) Derived(o *Owner) any {
-	for d := r.derived.Load(); d != nil; d = d.next {
-		if d.owner == o {
-			return d.value
+// A derivedSet has the values of one record. Readers take no lock, so a set is
+// never changed, only replaced.
+type derivedSet struct {
+	budget *Budget // nil: none has held the record yet
+	values []*derived
+}
+
+func (s *derivedSet) find(o *Owner) *derived {
+	if s != nil {
+		for _, d := range s.values {
+			if d.owner == o {
+				return d
+			}
 		}
 	}
 	return nil
 }
 
+// Derived returns the value that an owner keeps with the record, or nil. It takes
+// no lock.
+func (r *Record) Derived(o *Owner) any {
+	d := r.derived.Load().find(o)
+	if d == nil {
+		return nil
+	}
+	if !d.used.Load() { // a store for each read would make processors fight for the cache line
+		d.used.Store(true)
+	}
+	return d.value
+}
+
 // Derive keeps a value with the record and returns it. If the owner keeps a
-// value already, it returns that one. Size does not count the value, so the
-// owner must bound it.
+// value already, it returns that one.
+//
+// If a [Budget] holds the record, it is charged what [SizeOf] finds in the value,
+// apart from the record's own documents. It may drop the value at any time, so
+// the owner must be able to compute it again. The value must not refer to anything
+// that others change. If it grows later, it needs a [Growth].
 func (r *Record) Derive(o *Owner, value any) any {
+	d := &derived{owner: o, value: value}
 	for {
 		old := r.derived.Load()
-		next := &derived{owner: o, value: value}
-		tail := &next.next
-		for d := old; d != nil; d = d.next {
-			switch {
-			case d.owner == o:
-				return d.value
-			case !d.owner.gone.Load():
-				*tail = &derived{owner: d.owner, value: d.value}
-				tail = &(*tail).next
+		if kept := old.find(o); kept != nil {
+			return kept.value
+		}
+		next := &derivedSet{values: []*derived{d}}
+		if old != nil {
+			if old.budget != nil {
+				return old.budget.keep(r, d)
 			}
+			next.values = slices.DeleteFunc(append(next.values, old.values...), func(e *derived) bool { return e != d && e.owner.gone.Load() })
 		}
 		if r.derived.CompareAndSwap(old, next) {
 			return value
+		}
+	}
+}
+
+// budget returns the budget that holds the record or once held it, or nil.
+func (r *Record) budget() *Budget {
+	if s := r.derived.Load(); s != nil {
+		return s.budget
+	}
+	return nil
+}
+
+// A Growth is a field of a derived value that fills after [Record.Derive], which
+// finds the field and connects it to the budget. Until then, Add does nothing.
+type Growth struct{ of *derived }
+
+// Add charges more bytes for the value, or fewer if the number is negative.
+func (g *Growth) Add(bytes int) {
+	for d := g.of; d != nil && bytes != 0; {
+		size := d.size.Load()
+		if size == 0 {
+			return
+		}
+		if next := max(size+int64(bytes), 1); d.size.CompareAndSwap(size, next) {
+			d.budget.bytes.Add(next - size)
+			d.budget.changed()
+			return
 		}
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 var (
@@ -25,6 +27,7 @@ var (
 )
 
 func TestLinksOfAllDocumentsLeadSomewhere(t *testing.T) {
+	testkit.WithoutRace(t)
 	links := 0
 	for name, text := range textFiles(t) {
 		if path.Ext(name) != ".md" {
@@ -51,6 +54,7 @@ func TestLinksOfAllDocumentsLeadSomewhere(t *testing.T) {
 }
 
 func TestPagesThatCodeAndMessagesNameExist(t *testing.T) {
+	testkit.WithoutRace(t)
 	pages := 0
 	for name, text := range textFiles(t) {
 		if !strings.Contains(text, "docs/") {

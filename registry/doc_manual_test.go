@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // These find the names of sources and tests in code spans. A source may stand
@@ -19,6 +21,7 @@ var (
 )
 
 func TestDocumentsNameWhatIsThere(t *testing.T) {
+	testkit.WithoutRace(t)
 	sources, tests := sourcesAndTests(t)
 	for _, document := range []string{"ARCHITECTURE.md", "CONTRIBUTING.md", "README.md", "RATIONALE.md", "TESTING.md"} {
 		b, err := os.ReadFile(filepath.Join("..", document))

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // TestTestsAreFoundByTheirSource checks that each test file is named after its
@@ -13,6 +15,7 @@ import (
 // for a single aspect. Tests of several sources disk_*.go may be in
 // disk_test.go.
 func TestTestsAreFoundByTheirSource(t *testing.T) {
+	testkit.WithoutRace(t)
 	folders := map[string][2][]string{} // sources and tests, by name without ending
 	err := filepath.WalkDir("..", func(path string, entry fs.DirEntry, err error) error {
 		if err != nil {

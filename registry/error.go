@@ -11,6 +11,10 @@ var (
 	// ErrNotFound means that the registry answered and has no such name. A
 	// source never returns it for an outage.
 	ErrNotFound = errors.New("not found")
+	// ErrDeleted is an ErrNotFound for a name that somebody deleted or turned
+	// off. The engine believes it at once, while it waits for several answers
+	// before it believes that a name has just vanished.
+	ErrDeleted = fmt.Errorf("%w: it was withdrawn", ErrNotFound)
 	// ErrNotModified means that the registry confirmed the caller's record.
 	ErrNotModified = errors.New("not modified")
 	// ErrIncomplete comes with a list that has only some of the names.

@@ -3,6 +3,7 @@ package registry
 import (
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // Health is the registry's opinion of an instance. The order of its values is
@@ -29,13 +30,14 @@ func (h Health) String() string {
 	return fmt.Sprintf("health(%d)", uint8(h))
 }
 
-// ParseHealth returns the health with the given name. An empty name means
-// unknown.
+// ParseHealth returns the health with the given name, in any case. An empty name
+// means unknown.
 func ParseHealth(s string) (Health, error) {
-	if s == "" {
+	name := strings.ToLower(strings.TrimSpace(s))
+	if name == "" {
 		return HealthUnknown, nil
 	}
-	if i := slices.Index(healthNames[:], s); i >= 0 {
+	if i := slices.Index(healthNames[:], name); i >= 0 {
 		return Health(i), nil
 	}
 	return 0, fmt.Errorf("health %q: one of %v expected", s, healthNames)

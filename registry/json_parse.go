@@ -314,8 +314,9 @@ func (p *parser) version() (v Version, err error) {
 			if v.Status, err = p.string(); err != nil {
 				return err
 			}
-			switch v.Status {
+			switch status := strings.ToLower(strings.TrimSpace(v.Status)); status {
 			case "", "active", "deprecated", "deleted":
+				v.Status = status
 			default:
 				err = p.errorf("%q: active, deprecated or deleted expected", v.Status)
 			}

@@ -86,7 +86,12 @@ const (
 	KindValue   Kind = "value" // values of any format, which are the documents of their records
 )
 
-// Kinds returns all kinds.
+// KindKeys is the kind of the registry that a node adds for the keys of a Consul.
+// Keys may be secrets, so only lookups and subscriptions that name this kind get
+// them. [Kinds] and [ParseKind] do not know it, so that no client can name it.
+const KindKeys Kind = "keys"
+
+// Kinds returns all kinds that a configuration or a client may name.
 func Kinds() []Kind { return []Kind{KindService, KindAgent, KindMCP, KindTools, KindValue} }
 
 // ParseKind returns the kind with the given name. An empty name is an error.

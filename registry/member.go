@@ -12,4 +12,5 @@ type MemberStatus struct {
 	Lag     uint64  `json:"lag"`
 	DelayMS float64 `json:"delay_ms"`
 	Problem string  `json:"problem,omitempty"` // a text for people: what is wrong with a member that is alive
+	Warning bool    `json:"warning,omitempty"` // the problem may be intended, or other members make up for it
 }

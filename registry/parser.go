@@ -37,19 +37,6 @@ func newParser(data []byte) (*parser, error) {
 	return p, nil
 }
 
-func syntaxError(data []byte) error {
-	var v json.RawMessage
-	err := json.Unmarshal(data, &v)
-	var syntax *json.SyntaxError
-	if !errors.As(err, &syntax) {
-		return fmt.Errorf("JSON: %w", err)
-	}
-	read := string(data[:min(max(syntax.Offset, 0), int64(len(data)))])
-	line := strings.Count(read, "\n") + 1
-	column := utf8.RuneCountInString(read[strings.LastIndexByte(read, '\n')+1:])
-	return fmt.Errorf("JSON: line %d, column %d: %w", line, max(column, 1), err)
-}
-
 func (p *parser) errorf(format string, args ...any) error {
 	err := fmt.Errorf(format, args...)
 	if len(p.path) == 0 {

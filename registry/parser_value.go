@@ -2,6 +2,7 @@ package registry
 
 import (
 	"math"
+	"strings"
 	"time"
 )
 
@@ -49,15 +50,55 @@ func (p *parser) milliseconds() (time.Duration, error) {
 	return time.Duration(v) * time.Millisecond, err
 }
 
-// time reads an RFC 3339 time as Unix ms.
+// time reads a time as Unix ms. A time only informs, so a lax parser leaves out
+// one that it cannot read, and keeps the instance.
 func (p *parser) time() (int64, error) {
+	if c := p.peek(); p.lax && (c == '{' || c == '[') {
+		p.note(p.mismatch("a string"))
+		p.raw()
+		return 0, nil
+	}
 	s, err := p.string()
-	if err != nil || s == "" {
+	if err != nil || strings.TrimSpace(s) == "" {
 		return 0, err
 	}
-	t, err := time.Parse(time.RFC3339, s)
-	if err != nil || t.UnixMilli() <= 0 || t.UnixMilli() > maxTime {
-		return 0, p.errorf("%q: an RFC 3339 time expected, as in 2026-01-31T12:00:00Z", s)
+	t, ok := parseTime(s)
+	switch ms := t.UnixMilli(); {
+	case ok && (t.IsZero() || ms == 0): // programs write these for "not set"
+		return 0, nil
+	case ok && ms > 0 && ms <= maxTime:
+		return ms, nil
 	}
-	return t.UnixMilli(), nil
+	if err = p.errorf("%q: an RFC 3339 time expected, as in 2026-01-31T12:00:00Z", s); p.lax {
+		p.note(err)
+		return 0, nil
+	}
+	return 0, err
+}
+
+// note adds a flaw that costs only the current value.
+func (p *parser) note(err error) { p.flaws = append(p.flaws, flawOf(err, string(p.path))) }
+
+// timeLayouts are RFC 3339 and the forms of date, databases and Go that are as
+// certain, because they have a zone. Seconds may have a fraction in each.
+var timeLayouts = []string{
+	"2006-01-02T15:04:05Z07:00", "2006-01-02T15:04:05Z0700", "2006-01-02T15:04:05Z07",
+	"2006-01-02T15:04:05 Z07:00", "2006-01-02T15:04:05 Z0700", "2006-01-02T15:04:05 Z07",
+	"2006-01-02T15:04:05 UTC", "2006-01-02T15:04:05 GMT", "2006-01-02T15:04Z07:00", "2006-01-02T15:04Z0700",
+}
+
+func parseTime(s string) (time.Time, bool) {
+	s = strings.ToUpper(strings.TrimSpace(s))
+	if date := len(time.DateOnly); len(s) > date && s[date] == ' ' {
+		s = s[:date] + "T" + s[date+1:]
+	}
+	if strings.Count(s, " ") == 2 && (strings.Contains(s, " +") || strings.Contains(s, " -")) {
+		s = s[:strings.LastIndexByte(s, ' ')] // Go writes the name of the zone after its offset
+	}
+	for _, layout := range timeLayouts {
+		if t, err := time.Parse(layout, s); err == nil {
+			return t, true
+		}
+	}
+	return time.Time{}, false
 }

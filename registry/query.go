@@ -16,6 +16,7 @@ type Query struct {
 	MaxAge     time.Duration // the greatest age of an answer; < 0: any age
 	OnlyCached bool          // return ErrNotCached instead of asking a registry
 	Aside      bool          // the lookup is one of many for one request, and is not counted
+	Tentative  bool          // the caller will look up again unless the answer is fresh or an absence, and only such an answer is counted
 	Timeout    time.Duration // for all fetches of this lookup together; 0: only ctx bounds them
 	Select     Select
 	Reads      *Reads // what the caller may read; a registry is not asked for anything else

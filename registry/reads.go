@@ -2,6 +2,7 @@ package registry
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -57,6 +58,18 @@ func (r *Reads) allow(registry, name string) bool {
 		}
 	}
 	return false
+}
+
+// AllowKey reports whether the caller may read a key in a registry of kind
+// [KindKeys]. Only rules that spell out the registry's name count, because a rule
+// like */web* was written for services.
+func (r *Reads) AllowKey(registry, key string) bool {
+	return r == nil || slices.ContainsFunc(r.rules, func(rule readRule) bool { return rule.registry == registry && Match(rule.names, key) })
+}
+
+// ReachKeys reports whether [Reads.AllowKey] may allow any key of a registry.
+func (r *Reads) ReachKeys(registry string) bool {
+	return r == nil || slices.ContainsFunc(r.rules, func(rule readRule) bool { return rule.registry == registry })
 }
 
 // Reach reports whether the caller may read any name in a registry.

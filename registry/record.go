@@ -23,11 +23,16 @@ type Record struct {
 	Wishes    Freshness
 	Flaws     []Flaw // parts that were left out, for operators; Seal drops them
 
-	hash      uint64 // content hash
-	size      uint32 // see Size
+	// Deliberate says of a record without instances that somebody removed them
+	// or turned them off. The engine believes that at once, see [ErrDeleted].
+	Deliberate bool
+
 	servable  bool   // whether the default selection keeps every instance
+	holders   uint16 // see Budget.Hold; the budget's mutex protects it
+	size      uint32 // see Size
+	hash      uint64 // content hash
 	fragments atomic.Pointer[Fragments]
-	derived   atomic.Pointer[derived]
+	derived   atomic.Pointer[derivedSet]
 }
 
 // A Revision identifies one state of a record in its registry. Revisions can be
@@ -78,6 +83,12 @@ const Unsaid time.Duration = -1
 type Freshness struct {
 	TTL, StaleWhileRevalidate, StaleIfError time.Duration
 	NoStore                                 bool // the answer is for the callers that wait for it, and must not be stored
+
+	// Expires is the age at which the value ends, like a key with a TTL in Redis;
+	// 0: it does not. That is a limit and no wish: no setting extends it. An
+	// older answer is served only while the registry fails, and StaleIfError is
+	// then a limit too.
+	Expires time.Duration
 }
 
 // Renewed returns f with the wishes of a newer answer. A wish that the newer
@@ -89,6 +100,9 @@ func (f Freshness) Renewed(by Freshness) Freshness {
 		if *d.said != Unsaid {
 			*d.old = *d.said
 		}
+	}
+	if by.Expires > 0 {
+		f.Expires = by.Expires
 	}
 	return f
 }

@@ -14,18 +14,22 @@ func (r *Record) Size() int { return int(r.size) }
 // measure returns the size of a record that p has packed. It leaves out Key and
 // Kind, which belong to the engine.
 func (r *Record) measure(p *packer) uint32 {
-	n := allocated(int(unsafe.Sizeof(*r))) +
+	n := r.sizeOwn() +
 		allocated(len(r.Instances)*int(unsafe.Sizeof(Instance{}))) +
 		allocated(len(r.Versions)*int(unsafe.Sizeof(Version{}))) +
 		allocated(p.endpoints.count*int(unsafe.Sizeof(Endpoint{}))) +
 		allocated(p.texts.count*int(unsafe.Sizeof(""))) +
 		allocated(p.pairs.count*int(unsafe.Sizeof(Pair{}))) +
-		allocated(p.length) + allocated(cap(r.Document)) +
-		allocated(int(unsafe.Sizeof(Fragments{}))) + allocated(r.sizeFragments())
+		allocated(p.length) + allocated(cap(r.Document))
 	for i := range r.Versions {
 		n += allocated(cap(r.Versions[i].Document))
 	}
 	return uint32(min(n, math.MaxUint32))
+}
+
+// sizeOwn returns the size of what a record does not share with its copies.
+func (r *Record) sizeOwn() int {
+	return allocated(int(unsafe.Sizeof(*r))) + allocated(int(unsafe.Sizeof(Fragments{}))) + allocated(r.sizeFragments())
 }
 
 // allocated returns about how much memory the allocator takes for n bytes. Its

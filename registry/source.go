@@ -16,8 +16,11 @@ import (
 // ends, starts no goroutine that outlives the call, and does not retry, because
 // the engine does.
 //
-// A source that answers from a copy of its own says how old that is, see
-// [Aged].
+// An absence or an empty record that cannot be an accident of the registry is
+// [ErrDeleted], or has Record.Deliberate.
+//
+// A source that answers from a copy of its own, or from another cache, says how
+// old the answer is, see [Attest] and [Aged].
 //
 // The record's Key.Name is the requested name. The engine sets Key.Registry.
 //
@@ -42,7 +45,7 @@ type Capabilities struct {
 	FoldCase  bool // names that differ only in case are the same name
 	Local     bool // Lookup and List make no calls over a network, so no rate limit applies
 	Replica   bool // the source has a copy of the whole registry on each node, so each node asks its own and none asks another
-	Keep      bool // if the registry is warmed whole, its entries are renewed although nobody asks for them, and new names are fetched
+	Keep      bool // has no effect: the engine keeps the names of every registry that is warmed
 
 	// Parallel is how many names the first load and a refresh ask for at the
 	// same time; 0 means 16.
@@ -84,7 +87,8 @@ type RestrictedLister interface {
 // A ListWatcher follows the list of names. It calls emit with each complete
 // list, beginning with the current one, and with nil as a sign of life. All
 // calls come from one goroutine. When ctx ends or the connection is lost, it
-// returns the reason.
+// returns the reason. Each call counts as the registry's confirmation of that
+// moment, unless the watcher has called [Attest] before it.
 type ListWatcher interface {
 	WatchList(ctx context.Context, emit func(names []string)) error
 }
@@ -129,6 +133,8 @@ type Event struct {
 	Err        error // of EventUnreadable
 
 	// Asked is when a source asked for what it now reports from a copy of its
-	// own. It is zero if the registry has just said so.
+	// own. It is zero if the registry has just said so. That holds for events of
+	// all kinds: EventSynced and EventAlive confirm every name as of that time.
+	// [Attest] says the same for all events of a round.
 	Asked time.Time
 }

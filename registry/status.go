@@ -26,6 +26,7 @@ type FeedStatus struct {
 	Changes   uint64     `json:"changes"`              // applied by this node
 	Skipped   uint64     `json:"skipped"`              // messages that fit no mapping
 	Lost      uint64     `json:"lost"`                 // how often the feed could not tell what had changed
+	LastName  string     `json:"last_name,omitempty"`  // the name in the last change
 }
 
 // A MemoryStatus is the memory that entries take, and its limit, in bytes.

@@ -15,8 +15,13 @@ const maxText = 1 << 10
 // The parser of go-bexpr itself needs time that grows exponentially with nested
 // parentheses, does not accept \" in strings, and reads the value "/a" as "a".
 func Parse(text, example string) (grammar.Expression, error) {
-	if len(text) > maxText {
-		return nil, fmt.Errorf("the expression has %d bytes, the most is %d", len(text), maxText)
+	return ParseUpTo(maxText, text, example)
+}
+
+// ParseUpTo is [Parse] with another limit on the bytes of the text.
+func ParseUpTo(most int, text, example string) (grammar.Expression, error) {
+	if len(text) > most {
+		return nil, fmt.Errorf("the expression has %d bytes, the most is %d", len(text), most)
 	}
 	p := &parser{text: text}
 	e, err := p.or()

@@ -2,6 +2,9 @@
 // all types of registries and feeds follow the same ones.
 //
 //   - A [Secret] is a token or a password, given as text or as a file.
+//   - [Redact] hides every secret that was read, in errors, logs and the status.
+//     [WithoutEcho] hides the credentials of a request in its answer.
+//     [IsSecretName] recognizes secrets in the data of plugins.
 //   - [TLS] is the section `tls` of a registry or a feed.
 //   - [Transport] makes HTTP connections, and may check each address first.
 //     [ThirdParty] is the transport for URLs that the operator did not write.

@@ -6,15 +6,14 @@ import (
 	"log/slog"
 	"strings"
 	"sync/atomic"
-
-	"github.com/edgecache/edgecache/textfile"
 )
 
 // A Secret is given as text under a key of the configuration, or as a file under
 // that key with _file. Its errors begin with the key, and never quote the secret.
 //
 // A text is sent as it is written, wherever the protocol can carry it. A file is
-// read by [textfile.ReadSecret] at each use, so that it can be renewed.
+// read by [ReadSecret] at each use, so that it can be renewed. Once a secret has been
+// read, [Redact] hides it.
 type Secret struct {
 	key, text, file string
 	inHeader        bool
@@ -37,19 +36,29 @@ func (s Secret) Get() (string, error) {
 	case s.file != "" && s.text != "":
 		return "", fmt.Errorf("%s_file: given beside %s; one of them expected", s.key, s.key[strings.LastIndexByte(s.key, '.')+1:])
 	case s.file != "":
-		text, err := textfile.ReadSecret(s.file)
+		text, err := ReadSecret(s.file)
 		if err != nil {
 			return "", fmt.Errorf("%s_file: %w", s.key, err)
 		}
 		return text, nil
 	case !s.inHeader:
+		remember(s.text)
 		return s.text, nil
 	}
 	text, ok := HeaderValue(s.text)
 	if !ok {
 		return "", fmt.Errorf("%s: one line expected, without control characters", s.key)
 	}
+	remember(text)
 	return text, nil
+}
+
+// remember adds secrets of the configuration. Each is its own source, because it stays
+// in use however many others follow.
+func remember(secrets ...string) {
+	for _, secret := range secrets {
+		process.Remember("text "+secret, secret)
+	}
 }
 
 // Check returns the error of [Secret.Get].

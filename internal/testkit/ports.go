@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
@@ -26,7 +27,8 @@ const (
 var owned struct {
 	sync.Mutex // protects the fields below
 	claims     []net.Listener
-	next, end  int // the unused ports of the newest block
+	next, end  int          // the unused ports of the newest block
+	beside     map[int]bool // the ports that FreePortWith has given out, and the first ones of their blocks
 }
 
 // Ports is [FreePorts] for a test.
@@ -51,12 +53,49 @@ func FreePorts(n int) ([]string, error) {
 				return nil, fmt.Errorf("%d free ports of the loopback not found: %w", n, err)
 			}
 		}
-		if unused(owned.next) == nil {
+		if Unused(owned.next) == nil {
 			ports = append(ports, strconv.Itoa(owned.next))
 		}
 		owned.next++
 	}
 	return ports, nil
+}
+
+// FreePortWith is [FreePorts] for a server that also listens at fixed distances
+// from its port. No other call gets those ports either.
+func FreePortWith(distances ...int) (int, error) {
+	for {
+		ports, err := FreePorts(1)
+		if err != nil {
+			return 0, err
+		}
+		port, _ := strconv.Atoi(ports[0]) // it was made of a number
+		if !slices.ContainsFunc(distances, func(d int) bool { return !claimBeside(port + d) }) {
+			return port, nil
+		}
+	}
+}
+
+// claimBeside claims one port, in a block from which FreePorts gives out none.
+func claimBeside(port int) bool {
+	owned.Lock()
+	defer owned.Unlock()
+	first := port - (port-leastPort)%blockSize
+	if port < leastPort || port >= leastPort+blocks*blockSize || port == first || owned.beside[port] {
+		return false
+	}
+	if !owned.beside[first] {
+		claim, err := net.Listen("tcp", loopback(first))
+		if err != nil {
+			return false
+		}
+		owned.claims = append(owned.claims, claim)
+	}
+	if owned.beside == nil {
+		owned.beside = map[int]bool{}
+	}
+	owned.beside[first], owned.beside[port] = true, true
+	return Unused(port) == nil
 }
 
 func claimBlockLocked() (err error) {
@@ -71,7 +110,8 @@ func claimBlockLocked() (err error) {
 	return err
 }
 
-func unused(port int) error {
+// Unused returns an error if something has a port of the loopback, for TCP or UDP.
+func Unused(port int) error {
 	l, err := net.Listen("tcp", loopback(port))
 	if err != nil {
 		return err

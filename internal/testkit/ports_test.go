@@ -84,3 +84,20 @@ func TestAnotherProcessGetsOtherPorts(t *testing.T) {
 		}
 	}
 }
+
+func TestPortsAtADistanceAreClaimedToo(t *testing.T) {
+	seen := map[int]bool{}
+	for range 20 {
+		port, err := testkit.FreePortWith(1000, 1001)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, p := range []int{port, port + 1000, port + 1001} {
+			first := p - (p-10_000)%128
+			if seen[p] || testkit.Unused(first) == nil {
+				t.Errorf("port %d was returned before, or another process could claim its block at %d", p, first)
+			}
+			seen[p] = true
+		}
+	}
+}

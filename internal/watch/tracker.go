@@ -5,6 +5,7 @@ package watch
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/edgecache/edgecache/registry"
@@ -13,6 +14,9 @@ import (
 // A Tracker turns what one call of Watch sees into events. The adapter works in
 // rounds: it reports names, and then calls [Tracker.End]. The first round must
 // report the whole state.
+//
+// The events of a round are as old as the worst that was attested in it, see
+// [registry.Attest].
 //
 // A tracker tells changes by the revisions of records, so a changed record must
 // have another revision. It is not safe for concurrent use.
@@ -71,8 +75,27 @@ func (t *Tracker) Unreadable(name string, err error) {
 	}
 }
 
+// Report reports the result of a lookup of a name. Only the registry's word that
+// there is no such name deletes it. If the registry failed, Report emits nothing
+// and returns the error: the round is not complete then, and the caller must
+// neither sweep nor end it.
+func (t *Tracker) Report(name string, rec *registry.Record, err error, deliberate bool) error {
+	up, _ := errors.AsType[*registry.UpstreamError](err)
+	switch {
+	case err == nil:
+		t.Put(name, rec)
+	case up == nil && errors.Is(err, registry.ErrNotFound):
+		t.Delete(name, deliberate)
+	case up != nil && up.NameOnly:
+		t.Unreadable(name, err)
+	default:
+		return err
+	}
+	return nil
+}
+
 // Fail reports an error that concerns no single name. It holds until the next
-// call of [Tracker.End].
+// call of [Tracker.End], and confirms nothing.
 func (t *Tracker) Fail(err error) {
 	t.failing = true
 	t.emit(registry.Event{Kind: registry.EventUnreadable, Err: err})
@@ -116,6 +139,7 @@ func (t *Tracker) End(ctx context.Context) {
 	case !t.changed || t.failing:
 		t.emit(registry.Event{Kind: registry.EventAlive})
 	}
+	registry.EndRound(ctx)
 	t.synced, t.changed, t.failing = true, false, false
 }
 

@@ -128,3 +128,26 @@ func TestAfterAResetTheWholeStateComesAgain(t *testing.T) {
 	w.Delete("b", false)
 	w.end("+a -b synced")
 }
+
+func TestOnlyTheRegistrysWordDeletesAName(t *testing.T) {
+	w := newWatched(t)
+	w.put("web", "1")
+	w.end("+web synced")
+	outage := &registry.UpstreamError{Err: registry.ErrNotFound} // such as that of the list
+	if err := w.Report("web", nil, outage, true); err != outage {
+		t.Errorf("got %v, want the outage", err)
+	}
+	if err := errors.Join(w.Report("web", nil, &registry.UpstreamError{NameOnly: true}, true), w.Report("web", nil, registry.ErrNotFound, true)); err != nil {
+		t.Error(err)
+	}
+	w.end("?web -web!")
+}
+
+func TestEvidenceEndsWithItsRound(t *testing.T) {
+	ctx, meter := registry.MeterAge(t.Context())
+	w := newWatched(t)
+	registry.Attest(ctx, registry.Evidence{Stale: true})
+	if w.End(ctx); meter.Read().Stale {
+		t.Error("the next round begins stale")
+	}
+}

@@ -35,6 +35,11 @@ func (c *Client) ask(ctx context.Context, r *Request, a address) (*Response, err
 	if resp.Body, err = c.body(res); err != nil {
 		return nil, c.failed(fmt.Errorf("%s: body: %w", resp.Address, err))
 	}
+	if r.Check != nil {
+		if err := r.Check(resp); err != nil {
+			return nil, c.failed(errUnreached{fmt.Errorf("%s: %w", resp.Address, err)})
+		}
+	}
 	return resp, nil
 }
 
@@ -51,12 +56,18 @@ func (c *Client) send(ctx context.Context, r *Request, a address) (*Response, *h
 		return nil, nil, c.failed(unreached(a, err))
 	}
 	tellDate(ctx, sent, res.Header)
+	if r.LongPoll {
+		sent = time.Now()
+	}
 	resp := &Response{
 		Status: res.StatusCode, Header: res.Header,
 		ETag: res.Header.Get("ETag"), LastModified: res.Header.Get("Last-Modified"),
 		MediaType: mediaType(res.Header.Get("Content-Type")),
-		Wishes:    wishes(res.Header),
-		Address:   a.url.String(), URL: res.Request.URL.String(),
+		Wishes:    wishes(res.Header), Evidence: EvidenceOf(res.Header, sent),
+		Address: a.url.String(), URL: res.Request.URL.String(),
+	}
+	if r.Name == "" { // a partial list lacks names, but those that it has are whole
+		resp.Evidence.Partial = false
 	}
 	if res.StatusCode == http.StatusOK {
 		return resp, res, nil
@@ -69,15 +80,33 @@ func (c *Client) send(ctx context.Context, r *Request, a address) (*Response, *h
 		}
 		return resp, nil, fmt.Errorf("registry %s: %w", c.options.Registry, &registry.NotModified{Wishes: resp.Wishes})
 	case http.StatusNotFound, http.StatusGone:
+		if res.Header.Get("Retry-After") != "" && resp.MediaType == "application/problem+json" {
+			break // it cannot say now; the face for MCP clients answers so
+		}
 		drain(res.Body)
+		if r.Exists {
+			return nil, nil, c.status(res, errUnreached{fmt.Errorf("%s has nothing at %s", resp.Address, excerpt([]byte(req.URL.EscapedPath())))})
+		}
 		return resp, nil, fmt.Errorf("registry %s: HTTP status %d: %w", c.options.Registry, res.StatusCode, registry.ErrNotFound)
 	}
-	said := c.reason(withoutSecrets(drain(res.Body), r, req, a))
+	body := drain(res.Body)
+	said := c.reason(withoutSecrets(body, r, req, a))
 	err = fmt.Errorf("%s: %s", resp.Address, said)
+	if isTooOld(resp, body) {
+		err = errTooOld{err}
+	}
 	if c.options.Final != nil && c.options.Final(res.StatusCode, said) {
 		err = errFinal{err}
 	}
 	return nil, nil, c.status(res, err)
+}
+
+// attest tells the caller of the adapter if an answer came from a cache in
+// between, so that no adapter can forget it.
+func attest(ctx context.Context, resp *Response) {
+	if resp != nil && resp.Evidence.Relayed {
+		registry.Attest(ctx, resp.Evidence)
+	}
 }
 
 // reason returns what the body of an error says, as one line.
@@ -140,7 +169,7 @@ func readAll(body io.Reader, limit int64) ([]byte, error) {
 			}
 			return data, nil
 		case err != nil:
-			return nil, fmt.Errorf("after %d bytes: %w", size, err)
+			return nil, errUnreached{fmt.Errorf("after %d bytes: %w", size, err)}
 		}
 	}
 }
@@ -184,7 +213,8 @@ func (c *Client) status(res *http.Response, err error) error {
 	}
 }
 
-// errUnreached marks errors that came before the registry answered anything.
+// errUnreached marks errors in which the registry gave no answer, or only a
+// part of one.
 type errUnreached struct{ error }
 
 func (e errUnreached) Unwrap() error { return e.error }
@@ -218,7 +248,7 @@ func movesOn(err error) bool {
 		return false
 	}
 	_, unreached := errors.AsType[errUnreached](up.Err)
-	return up.Timeout || up.Status >= 500 || up.Status == http.StatusTooManyRequests || unreached
+	return up.Timeout || up.Status >= 500 || up.Status == http.StatusNotFound || up.Status == http.StatusTooManyRequests || unreached
 }
 
 // united returns the last error with the texts of the earlier ones added. It

@@ -82,7 +82,10 @@ func (c *Client) Address() string { return c.addresses[c.first.Load()].url.Strin
 
 // Get asks the addresses in turn until one answers, and begins with the last
 // one that worked. It goes on to the next address after a connection error, a
-// timeout, a 429, or a status from 500 on.
+// timeout, a body that is cut short, a 429, or a status from 500 on. If the
+// answer came from a cache in between, Get attests its age to the caller of the
+// adapter, see [registry.Attest]. If a node of edgecache has nothing as young as
+// the request's Cache-Control demands, Get takes what that node holds.
 //
 // The error matches [registry.ErrNotModified] for a 304 and
 // [registry.ErrNotFound] for a 404 or 410. With these errors Get also returns a
@@ -93,7 +96,8 @@ func (c *Client) Address() string { return c.addresses[c.first.Load()].url.Strin
 func (c *Client) Get(ctx context.Context, r Request) (*Response, error) {
 	key := registry.Key{Registry: c.options.Registry, Name: r.Name}
 	ctx, end := c.options.Trace.Start(ctx, "upstream", key)
-	resp, err := c.get(ctx, &r)
+	resp, err := c.getOrHeld(ctx, &r)
+	attest(ctx, resp)
 	if resp != nil {
 		end(nil)
 	} else {

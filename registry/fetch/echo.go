@@ -1,16 +1,13 @@
 package fetch
 
 import (
-	"bytes"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
-)
 
-// leastSecret is the length of the shortest text that counts as a secret. A
-// shorter one could occur in any sentence.
-const leastSecret = 4
+	"github.com/edgecache/edgecache/internal/outbound"
+)
 
 // withoutSecrets hides the request's credentials in a registry's answer,
 // because some registries repeat a key that they refuse.
@@ -19,7 +16,7 @@ func withoutSecrets(said []byte, r *Request, req *http.Request, a address) []byt
 	for name, values := range req.Header {
 		if _, harmless := r.Header[name]; !harmless {
 			for _, v := range values {
-				secrets = append(secrets, append(strings.Fields(v), v)...)
+				secrets = append(append(secrets, v), outbound.HeaderParts(name, v)...)
 			}
 		}
 	}
@@ -36,12 +33,6 @@ func withoutSecrets(said []byte, r *Request, req *http.Request, a address) []byt
 	for _, list := range r.Form {
 		secrets = append(secrets, list...)
 	}
-	// Replace the longest first, because a shorter secret may be a part of it.
-	slices.SortFunc(secrets, func(a, b string) int { return len(b) - len(a) })
-	for _, s := range secrets {
-		if len(s) >= leastSecret && s != r.Name {
-			said = bytes.ReplaceAll(said, []byte(s), []byte("***"))
-		}
-	}
-	return said
+	secrets = slices.DeleteFunc(secrets, func(s string) bool { return s == r.Name })
+	return []byte(outbound.WithoutEcho(string(said), secrets))
 }

@@ -10,13 +10,13 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// wishes reads Cache-Control as a shared cache does. It ignores must-revalidate
-// and proxy-revalidate on purpose: many frameworks send them by default, and
-// they would forbid any answer during an outage. A registry that wants that
-// sends stale-if-error=0.
+// wishes reads Cache-Control as a shared cache does. must-revalidate and its like
+// forbid stale answers only while the registry works: many frameworks send them
+// by default, and they would forbid any answer during an outage. A registry that
+// wants that sends stale-if-error=0.
 func wishes(h http.Header) registry.Freshness {
 	w := registry.NoWishes
-	shared, noCache := registry.Unsaid, false
+	shared, noCache, revalidate := registry.Unsaid, false, false
 	for _, line := range h.Values("Cache-Control") {
 		for line != "" {
 			var name, value string
@@ -32,6 +32,8 @@ func wishes(h http.Header) registry.Freshness {
 				first(&w.StaleIfError, value)
 			case "no-cache":
 				noCache = true
+			case "must-revalidate", "proxy-revalidate":
+				revalidate = true
 			case "no-store", "private":
 				w.NoStore = true
 			}
@@ -45,6 +47,9 @@ func wishes(h http.Header) registry.Freshness {
 	}
 	if noCache {
 		w.TTL = 0
+	}
+	if noCache || revalidate {
+		w.StaleWhileRevalidate = 0
 	}
 	return w
 }

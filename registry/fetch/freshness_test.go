@@ -32,8 +32,8 @@ func TestCacheControlBecomesWishes(t *testing.T) {
 		{"S-MaxAge = 10 ,MAX-AGE=60", "", wish(10*s, none, none)},
 		{"max-age=60, stale-while-revalidate=5, stale-if-error=3600", "", wish(60*s, 5*s, 3600*s)},
 		{"stale-if-error=0", "", wish(none, none, 0)},
-		{"no-cache", "", wish(0, none, none)},
-		{"no-cache, max-age=60", "", wish(0, none, none)},
+		{"no-cache", "", wish(0, 0, none)},
+		{"no-cache, max-age=60", "", wish(0, 0, none)},
 		{"no-store", "", private},
 		{"private", "", private},
 		{`private="x, max-age=5", public`, "", private},
@@ -47,7 +47,8 @@ func TestCacheControlBecomesWishes(t *testing.T) {
 		{"max-age=5, max-age=500", "", wish(5*s, none, none)},
 		{"max-age=99999999999999999999999", "", wish(math.MaxInt32*s, none, none)},
 		{",,, ,max-age=5,", "", wish(5*s, none, none)},
-		{"must-revalidate, max-age=5", "", wish(5*s, none, none)},
+		{"must-revalidate, max-age=5", "", wish(5*s, 0, none)},
+		{"proxy-revalidate, stale-while-revalidate=9", "", wish(none, 0, none)},
 	} {
 		h := http.Header{}
 		if row.header != "" {

@@ -48,8 +48,8 @@ type Options struct {
 	Plain http.RoundTripper
 	// Transport makes all requests, in place of connections of the client's
 	// own. It also decides where redirects may lead, because the client then
-	// follows them to other origins, too. Header must be nil, or its
-	// credentials would get there. Without a Transport, the client follows
+	// follows them to other origins, too. It must keep the credentials of
+	// Header from getting there. Without a Transport, the client follows
 	// redirects within the same origin only. See [Guarded].
 	Transport http.RoundTripper
 	// Final reports whether every address would answer with the same error. If
@@ -80,7 +80,14 @@ type Request struct {
 	// first address that accepts a connection then gets the whole Timeout.
 	// Otherwise each address gets an equal share.
 	LongPoll bool
-	Name     string // of the service, for traces; may be empty
+	// Exists says that the path is not that of a name, but of something that
+	// every such registry has, like its list. Status 404 or 410 is then a
+	// failure, after which the next address is asked.
+	Exists bool
+	// Check says why an answer with status 200 is not one of the registry, such as
+	// the error page of a proxy. Get then asks the next address. nil: all are.
+	Check func(*Response) error
+	Name  string // of the service, for traces; may be empty
 }
 
 // A Response is an answer with status 200 and its whole body. A Response beside
@@ -93,6 +100,7 @@ type Response struct {
 	ETag         string
 	LastModified string
 	Wishes       registry.Freshness // from Cache-Control
+	Evidence     registry.Evidence  // when the registry confirmed the answer; whoever keeps or shares the answer attests this with it
 	Address      string             // the base URL that answered, without credentials
 	URL          string             // the URL after redirects, without credentials
 }
@@ -147,11 +155,11 @@ func parseAddress(s string) (address, error) {
 	}
 	switch {
 	case u.Scheme != "http" && u.Scheme != "https":
-		return address{}, fmt.Errorf("%q: scheme http:// or https:// expected", textfile.WithoutCredentials(s))
+		return address{}, fmt.Errorf("%q: scheme http:// or https:// expected", textfile.WithoutLogin(s))
 	case u.Hostname() == "":
-		return address{}, fmt.Errorf("%q has no host", textfile.WithoutCredentials(s))
+		return address{}, fmt.Errorf("%q has no host", textfile.WithoutLogin(s))
 	case u.RawQuery != "" || u.ForceQuery || u.Fragment != "":
-		return address{}, fmt.Errorf("%q: a base URL without query and fragment expected", textfile.WithoutCredentials(s))
+		return address{}, fmt.Errorf("%q: a base URL without query and fragment expected", textfile.WithoutLogin(s))
 	}
 	a := address{url: u, user: u.User}
 	u.User = nil

@@ -13,6 +13,7 @@ import (
 func (c *Client) Stream(ctx context.Context, r Request) (*Response, io.ReadCloser, error) {
 	at := c.first.Load()
 	resp, res, err := c.send(ctx, &r, c.addresses[at])
+	attest(ctx, resp)
 	if res != nil {
 		return resp, res.Body, nil
 	}

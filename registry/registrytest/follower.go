@@ -103,8 +103,10 @@ func (f *follower) emit(e registry.Event) {
 	case registry.EventAlive:
 		f.alive++
 	case registry.EventUnreadable:
-		f.listed[e.Name] = true
-		f.checkNameLocked(e.Name)
+		if e.Name != "" {
+			f.listed[e.Name] = true
+			f.checkNameLocked(e.Name)
+		}
 		if e.Err == nil {
 			f.c.Errorf("Watch does not say why %q cannot be read", e.Name)
 		}

@@ -129,6 +129,7 @@ var suite = []spec{
 	{"absent name is not found", nil, checkAbsent},
 	{"service without instances is not absent", needsEmpty, checkEmpty},
 	{"outage is not absence", needsBreak, checkOutage},
+	{"nothing is confirmed in an outage", needsBreak, checkAgeInOutage},
 	{"garbage is an upstream error", needsGarble, checkGarbage},
 	{"half an answer is an upstream error", needsTruncate, checkHalf},
 	{"lookup ends with its context", needsHang, checkSlow},

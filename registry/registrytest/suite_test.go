@@ -121,6 +121,15 @@ var bugs = []struct {
 			return names, ctx.Err()
 		}
 	}},
+	{"a new watch is synced from memory", "nothing is confirmed in an outage", func(s *source, _ *registrytest.Upstream) {
+		s.watch = func(ctx context.Context, names []string, emit func(registry.Event)) error {
+			err := s.Fake.Watch(ctx, registry.Revision{}, names, emit)
+			if ctx.Err() == nil {
+				emit(registry.Event{Kind: registry.EventSynced})
+			}
+			return err
+		}
+	}},
 	{"deletes are dropped", "watch sees changes and deletes", func(s *source, _ *registrytest.Upstream) {
 		s.watch = s.only(func(e registry.Event) bool { return e.Kind != registry.EventDelete })
 	}},

@@ -1,0 +1,82 @@
+package duty
+
+import (
+	"slices"
+	"time"
+)
+
+// An Announcement is what a member says about itself. Nobody changes one that
+// others may see.
+type Announcement struct {
+	Registries []Duty // without merges
+	Feeds      []Duty
+	Plugins    []Plugin // plugins, filters and whatever else should be the same on all nodes
+	Draining   bool     // the node is about to stop, so others should take its work
+}
+
+// A Duty is a registry or a feed of a member.
+type Duty struct {
+	Name string
+	// Fingerprint is the same on nodes that can stand in for each other.
+	Fingerprint string
+	// Reaches is false from when the node has lost the registry or the broker
+	// until it has reached it again.
+	Reaches bool
+
+	Watches bool // of a registry: the node is configured to watch it, and its type can
+	Whole   bool // of a registry: one watch covers all names, so one node owns them all
+	// Term is another number whenever the node's promises to watch names of the
+	// registry have ended.
+	Term uint64
+
+	Follows bool   // of a feed: the node reads it, and has had a sign of life lately
+	Trouble string // what does not work, for operators; "": everything does
+}
+
+// A Plugin is a part of the configuration that only has to be compared.
+type Plugin struct{ Name, Fingerprint string }
+
+// Equal reports whether two announcements say the same.
+func (a *Announcement) Equal(b *Announcement) bool {
+	return a.Draining == b.Draining && slices.Equal(a.Registries, b.Registries) &&
+		slices.Equal(a.Feeds, b.Feeds) && slices.Equal(a.Plugins, b.Plugins)
+}
+
+// A Member is a node that is heard, with what it has announced.
+type Member struct {
+	ID     uint64
+	Node   string // its name
+	Self   bool
+	Synced bool          // only a synced member works for others
+	Said   *Announcement // nil: its version is too old to announce anything
+}
+
+// A Request asks the owner of some names to watch them. The name "" stands for
+// the whole registry.
+type Request struct {
+	Registry, Fingerprint string
+	Names                 []string
+}
+
+// A Reply answers a Request. It leaves out the names that the node does not own.
+type Reply struct {
+	Registry, Fingerprint string
+	Term                  uint64 // the promises hold as long as the node announces this term
+	Promises              []Promise
+}
+
+// A Promise says that a name is watched, or why its watch fails.
+type Promise struct {
+	Name    string
+	For     time.Duration // how long ago the watch began; 0: it is still starting, or fails
+	Trouble string        // why the watch fails; "": it does not
+}
+
+// A Lease says who follows the changes of a name, by a watch or by a feed.
+type Lease struct {
+	Feed     string // "": the registry's own watch
+	Registry string // of a feed: what its messages are about; "": all registries
+	Node     string // the name of the node that follows, or should; "": none can
+	Alive    bool   // changes arrive
+	Trouble  string // why they do not; "": they do, or following has only just begun
+}

@@ -1,0 +1,151 @@
+package outbound
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+)
+
+var secretName = regexp.MustCompile(`^(auth|pass|sig)$|(password|passwd|pwd|passphrase|secret|secretid|token|credential|` +
+	`authorization|cookie|signature|jwt|bearer|assertion|` +
+	`(api|access|secret|private|app|auth|license|subscription|signing|client|account|master|shared|consumer)key)s?$`)
+
+// IsSecretName reports whether a setting, header, parameter or field is named like a
+// secret, as api_key and X-Auth-Token are. It is for data whose form only a plugin
+// knows.
+func IsSecretName(name string) bool {
+	return secretName.MatchString(strings.Map(func(r rune) rune {
+		if !unicode.IsLetter(r) {
+			return -1
+		}
+		return unicode.ToLower(r)
+	}, name))
+}
+
+// isSecretSetting also counts "key". In requests and answers, that is rather a name.
+func isSecretSetting(name string) bool { return IsSecretName(name) || strings.EqualFold(name, "key") }
+
+// ReplaceSecrets returns a copy of a plugin's configuration. It replaces each text and
+// number below a key that is named like a secret.
+func ReplaceSecrets(config map[string]any, replace func(secret string) string) map[string]any {
+	return replaceSecrets(config, false, isSecretSetting, replace).(map[string]any)
+}
+
+func replaceSecrets(value any, secret bool, named func(string) bool, replace func(string) string) any {
+	switch v := value.(type) {
+	case map[string]any:
+		out := make(map[string]any, len(v))
+		for key := range v {
+			out[key] = replaceSecrets(v[key], secret || named(key), named, replace)
+		}
+		return out
+	case []any:
+		out := make([]any, len(v))
+		for i := range v {
+			out[i] = replaceSecrets(v[i], secret, named, replace)
+		}
+		return out
+	case nil, bool:
+		return value
+	case float64:
+		if secret {
+			return replace(strconv.FormatFloat(v, 'f', -1, 64))
+		}
+	default:
+		if secret && value != "" {
+			return replace(fmt.Sprint(value))
+		}
+	}
+	return value
+}
+
+// SecretsOfConfig returns the secrets that [ReplaceSecrets] would replace.
+func SecretsOfConfig(config map[string]any) []string { return secretsOf(config, isSecretSetting) }
+
+func secretsOf(value any, named func(string) bool) (secrets []string) {
+	replaceSecrets(value, false, named, func(secret string) string {
+		secrets = append(secrets, secret)
+		return secret
+	})
+	return secrets
+}
+
+// SecretsOfBody returns the values that are named like secrets in JSON or in a form.
+func SecretsOfBody(body string) (secrets []string) {
+	var value any
+	if json.Unmarshal([]byte(body), &value) == nil {
+		return secretsOf(value, IsSecretName)
+	}
+	form, _ := url.ParseQuery(body) // the pairs that can be read are enough
+	for name, values := range form {
+		if IsSecretName(name) {
+			secrets = append(secrets, values...)
+		}
+	}
+	return secrets
+}
+
+// SecretsOfHeader returns the secrets in the headers that are named like secrets.
+func SecretsOfHeader(h http.Header) (secrets []string) {
+	for name, values := range h {
+		if IsSecretName(name) {
+			for _, value := range values {
+				secrets = append(secrets, HeaderParts(name, value)...)
+			}
+		}
+	}
+	return secrets
+}
+
+// HeaderParts returns the parts of a header's value that a server may repeat by
+// themselves: a token without its scheme, a password, or the values of cookies.
+func HeaderParts(name, value string) (parts []string) {
+	if strings.HasSuffix(strings.ToLower(name), "cookie") {
+		for pair := range strings.SplitSeq(value, ";") {
+			_, content, _ := strings.Cut(pair, "=")
+			if parts = append(parts, content); strings.EqualFold(name, "Set-Cookie") {
+				break // attributes follow
+			}
+		}
+		return parts
+	}
+	words := strings.Fields(value)
+	if len(words) < 2 {
+		return words
+	}
+	if login, err := base64.StdEncoding.DecodeString(words[1]); err == nil && strings.EqualFold(words[0], "Basic") {
+		_, password, _ := strings.Cut(string(login), ":")
+		words = append(words, password)
+	}
+	return words[1:]
+}
+
+// ReplaceTexts returns a copy of a decoded JSON or YAML value, in which each text but
+// the keys is replaced.
+func ReplaceTexts(value any, replace func(text string) string) any {
+	switch v := value.(type) {
+	case map[string]any:
+		out := maps.Clone(v)
+		for key := range v {
+			out[key] = ReplaceTexts(v[key], replace)
+		}
+		return out
+	case []any:
+		out := slices.Clone(v)
+		for i := range v {
+			out[i] = ReplaceTexts(v[i], replace)
+		}
+		return out
+	case string:
+		return replace(v)
+	}
+	return value
+}
