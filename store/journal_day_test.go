@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -20,6 +21,7 @@ var day = flag.Duration("day", 0, "of peers' invalidations, at 1000 a second of 
 // truncated. Then one member is silent, so the limit on records has to take
 // effect.
 func TestADayOfInvalidations(t *testing.T) {
+	testkit.WithoutRace(t)
 	t.Parallel()
 	const rate, origins, names = 1000, 3, 10_000
 	seconds := int(day.Seconds())

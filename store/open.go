@@ -29,6 +29,7 @@ func open(o Options, wall func() time.Time) (*Store, error) {
 		deaths: make(chan *directory, 1), unsynced: make(chan struct{}, 1),
 	}
 	s.ctx, s.stop = context.WithCancel(context.Background())
+	s.room.closing = s.ctx.Done()
 	number, broken, err := s.findNewest()
 	switch {
 	case errors.Is(err, errUnusable):

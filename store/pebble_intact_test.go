@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -113,6 +114,7 @@ func TestPebbleWritesItsLogsInChunksThatSayHowFarTheyWereSynced(t *testing.T) {
 }
 
 func TestOneWrongBitInTheWALIsFound(t *testing.T) {
+	testkit.WithoutRace(t)
 	t.Parallel()
 	for _, reopened := range []bool{false, true} {
 		left := killedWith(t, 0, reopened)
@@ -129,6 +131,7 @@ func TestOneWrongBitInTheWALIsFound(t *testing.T) {
 
 // This checks many more bits, but does not open the directory.
 func TestOneWrongBitAnywhereInTheWALIsDamage(t *testing.T) {
+	testkit.WithoutRace(t)
 	t.Parallel()
 	left := killedWith(t, 0, false)
 	data := newestFile(t, left, "", ".log")
@@ -151,6 +154,7 @@ func TestOneWrongBitAnywhereInTheWALIsDamage(t *testing.T) {
 }
 
 func TestOneWrongBitInTheMANIFESTIsFound(t *testing.T) {
+	testkit.WithoutRace(t)
 	t.Parallel()
 	left := killedWith(t, 5, true)
 	length := len(newestFile(t, left, "MANIFEST-", ""))

@@ -50,6 +50,8 @@ type Store struct {
 	generations map[registry.Selector]registry.Generation
 	identities  map[string]string
 
+	keptAbove sync.Map // the position by registry, see KeepMarks
+
 	deaths   chan *directory // holds the newest death that replaceDead has not handled
 	unsynced chan struct{}   // holds one token if a commit was not synced, see syncRegularly
 	ctx      context.Context // ends when Close begins

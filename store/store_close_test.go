@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"go.uber.org/goleak"
 
 	"github.com/edgecache/edgecache/internal/testkit"
@@ -65,6 +66,31 @@ func TestCloseDoesNotWaitForADiskThatHangs(t *testing.T) {
 			t.Errorf("Close took %s, want %s at most", took, closeLimit)
 		}
 		g.open() // everything that is still waiting can now end
+	})
+}
+
+func TestCloseDoesNotWaitForTheBallast(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var f faults
+		disk := vfs.NewMem()
+		setFree(disk, 0)
+		s := mustOpen(t, memOptions(f.over(disk)))
+		writing := make(chan struct{})
+		began := sync.OnceFunc(func() { close(writing) })
+		f.on(func(op errorfs.Op) error {
+			if op.Kind == errorfs.OpFileWrite && strings.HasSuffix(op.Path, ballastName) {
+				began()
+				time.Sleep(closeLimit / 2)
+			}
+			return nil
+		})
+		setFree(disk, 500)
+		<-writing
+		mustClose(t, s)
+		if _, err := disk.Stat("/data/" + ballastName); !isNotExist(err) {
+			t.Errorf("a part of the ballast is left: %v", err)
+		}
 	})
 }
 

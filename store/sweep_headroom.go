@@ -44,7 +44,8 @@ type headroom struct {
 	min float64 // the share of the file system that must be free
 	log *slog.Logger
 
-	failing rarely // limits how often failures are logged
+	failing rarely          // limits how often failures are logged
+	closing <-chan struct{} // closed when the store is
 
 	mu      sync.Mutex // protects the fields below; never held over a call of fs
 	used    uint64     // bytes of the directory in use
@@ -192,10 +193,12 @@ func (h *headroom) makeBallast() {
 	h.mu.Unlock()
 	f, err := h.fs.Create(h.ballastPath(), vfs.WriteCategoryUnspecified)
 	if err == nil {
-		err = errors.Join(fill(f, size), f.Sync(), f.Close())
+		err = errors.Join(h.fill(f, size), f.Close())
 	}
 	if err != nil {
-		h.log.Warn("store: the reserve file for a full disk cannot be written", "err", err)
+		if !errors.Is(err, errClosed) {
+			h.log.Warn("store: the reserve file for a full disk cannot be written", "err", err)
+		}
 		if err := h.fs.Remove(h.ballastPath()); err != nil && !isNotExist(err) {
 			h.log.Warn("store: the incomplete reserve file cannot be deleted", "err", err)
 		}
@@ -206,20 +209,26 @@ func (h *headroom) makeBallast() {
 	h.mu.Unlock()
 }
 
-// fill makes an empty file take up size bytes on the disk.
-func fill(f vfs.File, size uint64) error {
+// fill makes an empty file take up size bytes on the disk. Writing them may take
+// longer than Close waits, so it gives up when the store is closed.
+func (h *headroom) fill(f vfs.File, size uint64) error {
 	if f.Fd() != vfs.InvalidFd && f.Preallocate(0, int64(size)) == nil {
-		return nil
+		return f.Sync()
 	}
 	zeros := make([]byte, 1<<20)
 	for size > 0 {
+		select {
+		case <-h.closing:
+			return errClosed
+		default:
+		}
 		n, err := f.Write(zeros[:min(size, uint64(len(zeros)))])
 		if err != nil {
 			return err
 		}
 		size -= uint64(n)
 	}
-	return nil
+	return f.Sync()
 }
 
 // directoryBytes returns the size of the files in a directory. It leaves out

@@ -21,7 +21,7 @@ type orphan struct {
 // pass may delete.
 func (s *Store) sweepMarks(d *directory, seen map[registry.Key]registry.Position) (map[registry.Key]registry.Position, error) {
 	next := map[registry.Key]registry.Position{}
-	after := []byte{familyMark}
+	after, kept := []byte{familyMark}, map[string]int{}
 	for {
 		began := s.elapsed()
 		orphans, last, err := s.orphanMarks(d, after)
@@ -30,6 +30,9 @@ func (s *Store) sweepMarks(d *directory, seen map[registry.Key]registry.Position
 		}
 		var gone []orphan
 		for _, o := range orphans {
+			if s.keeps(o, kept) {
+				continue
+			}
 			if seen[o.key] == o.newest {
 				gone = append(gone, o)
 			} else if len(next) < maxSeenMarks {
