@@ -22,7 +22,7 @@ func (o Options) Check() error {
 // transport returns one that is not open, with the keys and certificates of o.
 func (o Options) transport() (*transport.Transport, error) {
 	log := cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
-	keys, err := openKeyring(o.SecretFile, log)
+	keys, err := o.peekKeyring()
 	if err != nil {
 		return nil, fmt.Errorf("gossip.secret_file: %w", err)
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
+	"github.com/edgecache/edgecache/internal/duty"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -25,8 +26,8 @@ func (n *Node) Owns(k registry.Key) bool {
 
 // Fetch implements cache.Cluster.
 func (n *Node) Fetch(ctx context.Context, a registry.Ask) (cp registry.Copy, began registry.Position, ok bool) {
-	of := n.owner(a.Owner)
-	if !a.Any && (of == 0 || of == n.self()) {
+	of := n.peerToAsk(a.Owner)
+	if !a.Any && of == 0 {
 		return cp, 0, false
 	}
 	since := time.Now()
@@ -53,7 +54,7 @@ func (n *Node) fetchFrom(ctx context.Context, of protocol.NodeID, a registry.Ask
 	accept := time.NewTimer(acceptWithin)
 	defer accept.Stop()
 	late := accept.C
-	if a.Any {
+	if a.Any || duty.IsPatient(ctx) {
 		late = nil
 	}
 	for {
@@ -65,7 +66,7 @@ func (n *Node) fetchFrom(ctx context.Context, of protocol.NodeID, a registry.Ask
 			case answer.filling:
 				late = nil
 			default:
-				return answer.copy, answer.began, true, false
+				return answer.copyAt(n.now()), answer.began, true, false
 			}
 		case <-late:
 			return cp, 0, false, false
@@ -77,13 +78,19 @@ func (n *Node) fetchFrom(ctx context.Context, of protocol.NodeID, a registry.Ask
 	}
 }
 
-// beginAsk sends a question. The caller must call done when it no longer waits
-// for answers.
+// beginAsk begins a question for the copy of a record.
 func (n *Node) beginAsk(of protocol.NodeID, a registry.Ask) (q *question, done func()) {
-	q = &question{conns: map[protocol.Conn]bool{}, answers: make(chan copyAnswer, mostAnswers)}
+	q = &question{ofAll: a.Any, frame: func(number uint64) []byte { return appendAsk(nil, number, a) }}
+	return q, n.begin(q, of)
+}
+
+// begin sends a question. The caller must call done when it no longer waits for
+// answers.
+func (n *Node) begin(q *question, of protocol.NodeID) (done func()) {
+	q.conns, q.answers = map[protocol.Conn]bool{}, make(chan copyAnswer, mostAnswers)
 	var number uint64 // used by the driver's goroutine only
-	n.onDriver(func(d *driver) { number = d.ask(q, of, a) })
-	return q, func() { n.onDriver(func(d *driver) { delete(d.questions.open, number) }) }
+	n.onDriver(func(d *driver) { number = d.ask(q, of) })
+	return func() { n.onDriver(func(d *driver) { delete(d.questions.open, number) }) }
 }
 
 // Copies implements cache.Cluster.
@@ -97,7 +104,9 @@ func (n *Node) Copies(ctx context.Context, a registry.Ask) []registry.PeerCopy {
 			if !open {
 				return list
 			}
-			list = append(list, registry.PeerCopy{Name: n.members.nameOf(answer.peer), Copy: answer.copy})
+			if !answer.filling {
+				list = append(list, registry.PeerCopy{Name: n.members.nameOf(answer.peer), Copy: answer.copyAt(n.now())})
+			}
 		case <-ctx.Done():
 			return list
 		case <-n.ctx.Done():

@@ -140,12 +140,19 @@ func TestNoCopyIsOlderThanAnInvalidation(t *testing.T) {
 	var acknowledged [names]atomic.Int64
 	var done atomic.Bool
 	var readers, writers sync.WaitGroup
-	var reads, copies atomic.Int64
+	var reads atomic.Int64
+	copies := func() (n uint64) {
+		for _, m := range all {
+			n += m.cache.Stats().Copied
+		}
+		return n
+	}
+	enough := func() bool { return reads.Load() >= 100 && copies() >= 20 }
 	for i := range names {
 		name := fmt.Sprintf("name-%d", i)
 		fake.Put(name, instance(0))
 		writers.Go(func() {
-			for v := 1; v <= rounds; v++ {
+			for v := 1; v <= rounds || v <= 10*rounds && !enough(); v++ { // on a busy machine, few copies come in time
 				fake.Put(name, instance(v))
 				m := all[rand.IntN(len(all))]
 				inv := &registry.Invalidation{Mode: registry.Mode(1 + v%3), Selectors: []registry.Selector{{Key: registry.Key{Name: name}}}}
@@ -183,13 +190,10 @@ func TestNoCopyIsOlderThanAnInvalidation(t *testing.T) {
 	writers.Wait()
 	done.Store(true)
 	readers.Wait()
-	for _, m := range all {
-		copies.Add(int64(m.cache.Stats().Copied))
+	if !enough() {
+		t.Error("too few reads or copies to say anything")
 	}
-	if reads.Load() < 100 || copies.Load() < 20 {
-		t.Errorf("%d reads and %d copies: too few to say anything", reads.Load(), copies.Load())
-	}
-	t.Logf("%d reads, %d copies, %d calls of the registry", reads.Load(), copies.Load(), fake.Calls(""))
+	t.Logf("%d reads, %d copies, %d calls of the registry", reads.Load(), copies(), fake.Calls(""))
 }
 
 func TestOneNodeWatchesForAll(t *testing.T) {
@@ -226,8 +230,11 @@ func TestOneNodeWatchesForAll(t *testing.T) {
 		for _, m := range all {
 			testkit.Eventually(t, m.name+" has the change", func() error {
 				a, err := m.lookup()
-				if err != nil || a.Record.Instances[0].ID != strconv.Itoa(v) || a.Stale {
-					return fmt.Errorf("want %d: %+v, stale: %v, %v", v, a.Record, a.Stale, err)
+				if err != nil {
+					return err
+				}
+				if id := a.Record.Instances[0].ID; id != strconv.Itoa(v) || a.Stale {
+					return fmt.Errorf("want %d: %s, stale: %v", v, id, a.Stale)
 				}
 				return nil
 			})

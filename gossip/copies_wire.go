@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/edgecache/edgecache/gossip/protocol"
 	"github.com/edgecache/edgecache/gossip/wire"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -17,8 +18,19 @@ import (
 //	ask     = number, bits (1 any), younger (ns, plus one; 0: any age), source, registry, name
 //	filling = number
 //	none    = number
-//	copy    = number, bits (2 fresh, 4 provisional), age (ns), source, registry, name, entry
+//	copy    = number, bits (2 fresh, 4 provisional), age (ns), source, registry, name, entry;
+//	          from minor 5 on: read
 //	push    = as copy; number is 0
+//
+// These kinds exist from minor 5 on:
+//
+//	stamp   = the time on the sender's clock (ns)
+//	head    = as copy or push, with an empty entry, which follows in pieces
+//	piece   = how many bytes follow in further pieces, bytes
+//
+// read is a time on the receiver's clock, see [peerClock]. A piece belongs to
+// the oldest head whose entry is not complete. If the pieces of an entry have no
+// bytes, the copy is withdrawn.
 //
 // A newer version may add fields at the end, which older nodes skip.
 const (
@@ -27,6 +39,9 @@ const (
 	kindNone
 	kindCopy
 	kindPush
+	kindStamp
+	kindHead
+	kindPiece
 
 	kindCopiesEnd
 )
@@ -48,6 +63,8 @@ type copyFrame struct {
 	number uint64
 	ask    registry.Ask // in a copy or push, only the source and the key
 	copy   registry.Copy
+	read   protocol.Time // 0: unknown
+	piece  []byte
 }
 
 func appendAsk(dst []byte, number uint64, a registry.Ask) []byte {
@@ -68,8 +85,19 @@ func appendNone(dst []byte, number uint64) []byte {
 	return binary.AppendUvarint(append(dst, kindNone), number)
 }
 
-func appendCopy(dst []byte, kind byte, number uint64, cp registry.Copy, source string) []byte {
-	dst = binary.AppendUvarint(append(dst, kind), number)
+func appendStamp(dst []byte, now protocol.Time) []byte {
+	return binary.AppendUvarint(append(dst, kindStamp), uint64(now))
+}
+
+func appendPiece(dst []byte, following uint64, piece []byte) []byte {
+	dst = binary.AppendUvarint(append(dst, kindPiece), following)
+	return append(binary.AppendUvarint(dst, uint64(len(piece))), piece...)
+}
+
+// appendCopy appends a copy, a push or a head.
+func appendCopy(dst []byte, f *copyFrame) []byte {
+	cp := &f.copy
+	dst = binary.AppendUvarint(append(dst, f.kind), f.number)
 	bits := byte(0)
 	if cp.Fresh {
 		bits |= bitFresh
@@ -78,17 +106,21 @@ func appendCopy(dst []byte, kind byte, number uint64, cp registry.Copy, source s
 		bits |= bitProvisional
 	}
 	dst = binary.AppendUvarint(append(dst, bits), uint64(max(cp.Age, 0)))
-	dst = appendKey(dst, source, cp.Key)
-	entry := registry.AppendEntry(nil, &cp.Entry)
-	return append(binary.AppendUvarint(dst, uint64(len(entry))), entry...)
+	dst = appendKey(dst, f.ask.Source, f.ask.Key)
+	var entry []byte
+	if f.kind != kindHead {
+		entry = registry.AppendEntry(nil, &cp.Entry)
+	}
+	dst = append(binary.AppendUvarint(dst, uint64(len(entry))), entry...)
+	return binary.AppendUvarint(dst, uint64(f.read))
 }
 
 func appendKey(dst []byte, source string, k registry.Key) []byte {
 	return wire.AppendText(wire.AppendText(wire.AppendText(dst, source), k.Registry), k.Name)
 }
 
-// parseCopyFrame reads a frame of any of these kinds. The result does not refer
-// to data.
+// parseCopyFrame reads a frame of any of these kinds. Only the piece in the
+// result refers to data.
 func parseCopyFrame(data []byte) (f copyFrame, err error) {
 	r := wire.Read(data)
 	f.kind, f.number = r.Byte(), r.Uvarint()
@@ -97,29 +129,41 @@ func parseCopyFrame(data []byte) (f copyFrame, err error) {
 		f.ask.Any = r.Byte()&bitAny != 0
 		f.ask.Younger = readDuration(&r) - 1
 		f.ask.Source, f.ask.Key = readKey(&r)
-	case kindCopy, kindPush:
+	case kindPiece:
+		f.piece = r.Next(r.Count("bytes of a piece", 1))
+	case kindCopy, kindPush, kindHead:
 		bits := r.Byte()
 		f.copy.Fresh, f.copy.Provisional = bits&bitFresh != 0, bits&bitProvisional != 0
 		f.copy.Age = readDuration(&r)
 		f.ask.Source, f.ask.Key = readKey(&r)
 		entry := r.Next(r.Count("bytes of an entry", 1))
-		if r.Err != nil {
+		if r.Left() > 0 {
+			f.read = protocol.Time(readDuration(&r))
+		}
+		if r.Err != nil || f.kind == kindHead {
 			break
 		}
-		e, err := registry.ParseEntry(bytes.Clone(entry))
-		switch {
-		case err != nil:
+		if err := f.setEntry(bytes.Clone(entry)); err != nil {
 			r.Fail("%w", err)
-		case e.Key != f.ask.Key:
-			r.Fail("a copy of %s in place of %s", e.Key, f.ask.Key)
-		default:
-			f.copy.Entry = *e
 		}
 	}
 	if r.Err != nil {
 		return copyFrame{}, r.Failed(fmt.Sprintf("frame of kind %#x", f.kind))
 	}
 	return f, nil
+}
+
+// setEntry decodes the entry of a copy. The entry keeps data.
+func (f *copyFrame) setEntry(data []byte) error {
+	e, err := registry.ParseEntry(data)
+	if err != nil {
+		return err
+	}
+	if e.Key != f.ask.Key {
+		return fmt.Errorf("a copy of %s in place of %s", e.Key, f.ask.Key)
+	}
+	f.copy.Entry = *e
+	return nil
 }
 
 const longest = 100 * 365 * 24 * time.Hour

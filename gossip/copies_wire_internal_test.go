@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/gossip/protocol"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -15,12 +16,15 @@ func copyFrames() [][]byte {
 		Instances: []registry.Instance{{ID: "a", Endpoints: []registry.Endpoint{{Address: "10.0.0.1", Port: 80}}}}}
 	rec.Seal(7)
 	full := registry.Copy{Entry: registry.Entry{Key: k, Record: rec, Mode: registry.ModeSoft, Empties: 1}, Age: time.Second, Fresh: true, Provisional: true}
+	ask := registry.Ask{Key: k, Source: "print"}
 	return [][]byte{
 		appendAsk(nil, 1, registry.Ask{Key: k, Source: "print", Younger: -1}),
 		appendAsk(nil, 1<<60, registry.Ask{Key: k, Source: "print", Younger: time.Minute, Any: true}),
 		appendFilling(nil, 2), appendNone(nil, 3),
-		appendCopy(nil, kindCopy, 4, full, "print"),
-		appendCopy(nil, kindPush, 0, registry.Copy{Entry: registry.Entry{Key: k}}, "print"),
+		appendCopy(nil, &copyFrame{kind: kindCopy, number: 4, ask: ask, copy: full, read: 9}),
+		appendCopy(nil, &copyFrame{kind: kindPush, ask: ask, copy: registry.Copy{Entry: registry.Entry{Key: k}}}),
+		appendCopy(nil, &copyFrame{kind: kindHead, number: 5, ask: ask, copy: full, read: 9}),
+		appendPiece(nil, 3, []byte("piece")), appendStamp(nil, 1<<40),
 	}
 }
 
@@ -33,8 +37,12 @@ func encode(f copyFrame) []byte {
 		return appendFilling(nil, f.number)
 	case kindNone:
 		return appendNone(nil, f.number)
+	case kindStamp:
+		return appendStamp(nil, protocol.Time(f.number))
+	case kindPiece:
+		return appendPiece(nil, f.number, f.piece)
 	}
-	return appendCopy(nil, f.kind, f.number, f.copy, f.ask.Source)
+	return appendCopy(nil, &f)
 }
 
 func TestCopyFramesSurviveTheirForm(t *testing.T) {
@@ -48,6 +56,12 @@ func TestCopyFramesSurviveTheirForm(t *testing.T) {
 		}
 		if newer, err := parseCopyFrame(append(bytes.Clone(data), 1, 2, 3)); err != nil || newer.number != f.number || !reflect.DeepEqual(newer.ask, f.ask) {
 			t.Errorf("frame %d of a newer version: %+v, %v", i, newer, err)
+		}
+		if f.kind == kindCopy || f.kind == kindPush || f.kind == kindHead {
+			data = data[:len(data)-1]
+			if older, err := parseCopyFrame(data); err != nil || older.read != 0 || older.copy.Age != f.copy.Age {
+				t.Errorf("frame %d of an older version: %+v, %v", i, older, err)
+			}
 		}
 		for n := range data {
 			if _, err := parseCopyFrame(data[:n]); err == nil {

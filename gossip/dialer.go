@@ -13,26 +13,19 @@ const (
 	dialLimit = 2 * time.Second
 )
 
-// A dialer keeps streams to all nodes that this one has heard of, and to the
-// addresses in gossip.join.
-type dialer struct {
-	*Node
-	seeds []*seed // one for each address of gossip.join
-}
+// A dialer keeps streams to all members, and to the addresses
+// in gossip.join.
+type dialer struct{ *Node }
 
 // start begins to dial. The dialer's goroutines end when the node is closed.
 func (d *dialer) start() {
-	for _, address := range d.opts.Join {
-		d.seeds = append(d.seeds, &seed{address: address})
-	}
 	for _, s := range d.seeds {
 		d.wg.Go(func() { d.seek(s) })
 	}
 	d.wg.Go(d.redial)
 }
 
-// redial dials the members, and the nodes that the mesh knows, whenever there
-// is no stream to them.
+// redial dials the members whenever there is no stream to them.
 func (d *dialer) redial() {
 	tick := time.NewTicker(dialEvery)
 	defer tick.Stop()
@@ -49,7 +42,7 @@ func (d *dialer) redial() {
 				continue
 			}
 			all = false
-			if d.streamless() {
+			if d.streamless() || d.strangers.at(address) {
 				continue
 			}
 			if a == nil {
@@ -57,7 +50,7 @@ func (d *dialer) redial() {
 				a.ctx, a.stop = context.WithCancel(d.ctx)
 				dialing[address] = a
 			}
-			if a.running.Load() < mostAttempts {
+			if a.running.Load() < mostAttempts && !d.transport.Opening(address) {
 				a.running.Add(1)
 				d.wg.Go(func() { defer a.running.Add(-1); d.dial(a.ctx, address) })
 			}
@@ -73,7 +66,8 @@ func (d *dialer) redial() {
 
 // attempts has the attempts under way at one address. If the first packet of an
 // attempt is lost, it takes a second to notice. The next attempt begins without
-// waiting for that.
+// waiting for that. None begins while another has connected: on a busy node, each
+// further handshake would slow the others down, until none ends within dialLimit.
 type attempts struct {
 	ctx     context.Context
 	stop    context.CancelFunc
@@ -93,8 +87,8 @@ func (d *dialer) dial(ctx context.Context, address string) {
 	}
 }
 
-// addresses returns the addresses of the members, and of the nodes that the
-// mesh knows.
+// addresses returns the addresses of the members, including the new ones that
+// only the mesh knows.
 func (d *dialer) addresses() []string {
 	self := d.self()
 	seen := map[string]bool{}

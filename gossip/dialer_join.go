@@ -3,6 +3,7 @@ package gossip
 import (
 	"context"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -22,6 +23,14 @@ type seed struct {
 
 	lookedUp time.Time // when found was set; only seek uses this and misses
 	misses   int       // how many tries in a row found that a stream is missing
+}
+
+// joins reports whether an address is one at which gossip.join looks for nodes.
+func (n *Node) joins(address string) bool {
+	return slices.ContainsFunc(n.seeds, func(s *seed) bool {
+		found := s.found.Load()
+		return found != nil && slices.Contains(*found, address)
+	})
 }
 
 // seek dials the addresses of a seed until the node is closed.

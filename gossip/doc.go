@@ -12,14 +12,20 @@
 //   - driver runs the protocol's core, and has everything that only its
 //     goroutine uses.
 //   - dialer opens streams to members, and to the addresses in gossip.join.
+//     Only the latter may lead to nodes that are not members yet.
 //   - peers says which nodes are at the other ends of streams, and members says
 //     who belongs to the cluster.
 //   - mesh spreads invalidations by memberlist gossip. An invalidation that
 //     arrives on it is a hint: it makes answers stale, but confirms nothing.
 //   - keyring has the keys of gossip.secret_file, and changes them on all
-//     members.
+//     members. Members that have certificates and no such file agree on a key
+//     for the mesh over their streams.
 //   - copies lets nodes ask each other for records, so that only the owner of a
-//     key asks the registry.
+//     key asks the registry. Copies wait beside a stream until it has room, and
+//     long ones travel in pieces.
+//   - lists does the same for lists of names, which travel in pages.
+//   - owners exchanges what the members can do for each other, from which
+//     package duty chooses who owns a name.
 //   - journal gives the protocol access to the log on disk.
 //
 // # Goroutines

@@ -1,7 +1,6 @@
 package gossip
 
 import (
-	"slices"
 	"time"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
@@ -26,10 +25,14 @@ type driver struct {
 
 	waiters    waiters
 	questions  questions
+	links      map[protocol.Conn]*link
 	memberFile memberFile
 	unlogged   unlogged
 
 	keyComparison keyComparison
+	keySharing    keySharing
+	syncedLog     syncedLog
+	announcements announcements
 
 	silentSince map[protocol.NodeID]time.Time // since when members do not answer, see forgetSilent
 	expelled    bool                          // it was logged that this node is expelled
@@ -37,7 +40,8 @@ type driver struct {
 
 func newDriver(n *Node) *driver {
 	return &driver{Node: n, streams: map[protocol.Conn]*transport.Stream{}, silentSince: map[protocol.NodeID]time.Time{},
-		waiters: waiters{byToken: map[uint64]*waiter{}}, questions: questions{open: map[uint64]*question{}}}
+		waiters: waiters{byToken: map[uint64]*waiter{}}, questions: questions{open: map[uint64]*question{}},
+		links: map[protocol.Conn]*link{}, announcements: newAnnouncements(), keySharing: keySharing{}}
 }
 
 const (
@@ -75,11 +79,14 @@ func (d *driver) drive() {
 			d.forgetSilent()
 			d.findUnlogged()
 			d.noteProblems()
+			d.sendStamps()
 		case <-check.C:
 			d.step(protocol.Tick{})
 			d.followJournal()
 			d.noteOwners()
 			d.noteExpelled()
+			d.logSynced()
+			d.shareKey()
 		case e := <-d.events:
 			d.handle(e)
 		}
@@ -147,21 +154,4 @@ func (d *driver) runAsync(run func(n *Node) protocol.Event) {
 			n.enqueue(driverEvent{event: e, life: life})
 		}
 	})
-}
-
-func (d *driver) noteSynced(until protocol.Time) {
-	was := d.Synced()
-	d.synced.Store(int64(until))
-	if now := d.Synced(); now != was {
-		d.log.Info("gossip: synced", "synced", now)
-	}
-}
-
-// noteOwners notes which nodes may own keys: those that are synced, as far as
-// this node hears.
-func (d *driver) noteOwners() {
-	list := d.core.SyncedMembers()
-	if old := d.owners.Load(); old == nil || !slices.Equal(*old, list) {
-		d.owners.Store(&list)
-	}
 }

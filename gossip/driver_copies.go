@@ -29,34 +29,42 @@ type questions struct {
 
 // A question is one that not all peers have answered yet.
 type question struct {
+	frame func(number uint64) []byte
+	ofAll bool
+	list  *arrivingList // nil: the question is for a record
+
 	conns   map[protocol.Conn]bool // the streams of peers that have not answered
-	answers chan copyAnswer        // closed when no more answers will come
-	lost    bool                   // a stream ended before its answer, or was not ready; read this only after answers is closed
+	asked   protocol.Time
+	answers chan copyAnswer // closed when no more answers will come
+	lost    bool            // a stream ended before its answer, or was not ready; read this only after answers is closed
 }
 
-// A copyAnswer says that the peer is asking the registry, or has a copy.
+// A copyAnswer says that the peer is asking the registry or sending a long
+// copy, or it has the copy.
 type copyAnswer struct {
 	peer    protocol.NodeID
 	filling bool
 	copy    registry.Copy
 	began   registry.Position
+	read    protocol.Time // on this node's clock; the peer read the copy no earlier
 }
 
-// ask sends a question to one node, or to all if a.Any is set.
-func (d *driver) ask(q *question, of protocol.NodeID, a registry.Ask) (number uint64) {
+// ask sends a question to one node, or to all if q.ofAll is set.
+func (d *driver) ask(q *question, of protocol.NodeID) (number uint64) {
 	d.questions.last++
-	number = d.questions.last
+	number, q.asked = d.questions.last, d.now()
 	if len(d.questions.open) < mostQuestions {
-		for conn, s := range d.streams {
+		for conn, l := range d.links {
 			peer, ready := d.core.Peer(conn)
-			if !a.Any && peer != of {
+			if !q.ofAll && peer != of {
 				continue
 			}
 			if !ready {
 				q.lost = true
 				continue
 			}
-			if s.Send(appendAsk(nil, number, a)) {
+			if len(l.exchange) < mostWaiting {
+				d.sendSoon(l, outgoing{frame: q.frame(number)})
 				q.conns[conn] = true
 			}
 		}
@@ -69,9 +77,20 @@ func (d *driver) ask(q *question, of protocol.NodeID, a registry.Ask) (number ui
 	return number
 }
 
+// pass passes on a peer's answer to a question.
+func (all *questions) pass(number uint64, conn protocol.Conn, answer copyAnswer) {
+	if q := all.open[number]; q != nil && q.conns[conn] {
+		select {
+		case q.answers <- answer:
+		default: // the queue is full, so the caller has enough answers
+		}
+	}
+}
+
 // answered notes that no further answer to a question will come on a stream.
-func (all *questions) answered(number uint64, q *question, conn protocol.Conn) {
-	if !q.conns[conn] {
+func (all *questions) answered(number uint64, conn protocol.Conn) {
+	q := all.open[number]
+	if q == nil || !q.conns[conn] {
 		return
 	}
 	if delete(q.conns, conn); len(q.conns) == 0 {
@@ -84,26 +103,26 @@ func (all *questions) answered(number uint64, q *question, conn protocol.Conn) {
 func (all *questions) streamEnded(conn protocol.Conn) {
 	for number, q := range all.open {
 		q.lost = q.lost || q.conns[conn]
-		all.answered(number, q, conn)
+		all.answered(number, conn)
 	}
 }
 
 // answerPeer answers a peer's question: at once if this node has a suitable
 // copy, and otherwise when the registry has answered.
-func (d *driver) answerPeer(conn protocol.Conn, number uint64, a registry.Ask) {
-	if d.sendCopy(conn, number, a) {
-		return
+func (d *driver) answerPeer(l *link, number uint64, a registry.Ask) {
+	if len(l.exchange) >= mostWaiting {
+		return // the peer reads nothing, and gives up after acceptWithin
 	}
-	s := d.streams[conn]
-	if s == nil {
+	if cp, ok := d.local.Copy(a); ok && cp.Suits(a) {
+		d.sendSoon(l, outgoing{kind: kindCopy, number: number, ask: a})
 		return
 	}
 	if a.Any || d.questions.fills >= mostFills || !d.Synced() {
-		s.Send(appendNone(nil, number))
+		d.sendSoon(l, outgoing{frame: appendNone(nil, number)})
 		return
 	}
 	d.questions.fills++
-	s.Send(appendFilling(nil, number))
+	d.sendSoon(l, outgoing{frame: appendFilling(nil, number)})
 	n := d.Node
 	n.wg.Go(func() {
 		ctx, cancel := context.WithTimeout(n.ctx, fillLimit)
@@ -112,42 +131,23 @@ func (d *driver) answerPeer(conn protocol.Conn, number uint64, a registry.Ask) {
 		n.onDriver(func(d *driver) {
 			d.questions.fills--
 			a.Younger = -1 // whatever the registry has just said is young enough
-			if s := d.streams[conn]; s != nil && !d.sendCopy(conn, number, a) {
-				s.Send(appendNone(nil, number))
-			}
+			d.sendSoon(l, outgoing{kind: kindCopy, number: number, ask: a})
 		})
 	})
 }
 
-// sendCopy sends a peer this node's copy of a key, if it suits the question.
-// Before that it shows the peer what this node has logged, because the receiver
-// needs that to judge the copy.
-func (d *driver) sendCopy(conn protocol.Conn, number uint64, a registry.Ask) bool {
-	if _, ok := d.local.Copy(a); !ok {
-		return false
-	}
-	d.step(protocol.Show{Conn: conn})
-	cp, ok := d.local.Copy(a)
-	if !ok || !cp.Suits(a) {
-		return false
-	}
-	cp.Fresh = cp.Fresh && d.Synced()
-	s := d.streams[conn]
-	return s != nil && s.Send(appendCopy(nil, kindCopy, number, cp, a.Source))
-}
-
-// push sends all peers the fresh copies of some keys, in the same way as
-// sendCopy.
+// push sends all peers the fresh copies of some keys. A peer that gets none has
+// the invalidation of the key nevertheless, and asks. A peer that sends no
+// stamps is of a version that could not tell the age of a pushed copy.
 func (d *driver) push(asks []registry.Ask) {
-	for conn, s := range d.streams {
-		if _, ok := d.core.Peer(conn); !ok {
+	for conn, l := range d.links {
+		if _, ready := d.core.Peer(conn); !ready || l.clock.stamp == 0 {
 			continue
 		}
-		d.step(protocol.Show{Conn: conn})
-		for _, a := range asks {
-			if cp, ok := d.local.Copy(a); ok && cp.Fresh && d.streams[conn] == s {
-				s.Send(appendCopy(nil, kindPush, 0, cp, a.Source))
-			}
+		for _, a := range asks[:min(len(asks), mostWaiting-len(l.pushes))] {
+			a.Younger, a.Any = -1, false
+			l.pushes = append(l.pushes, outgoing{kind: kindPush, ask: a})
 		}
+		d.sendWaiting(l)
 	}
 }

@@ -26,7 +26,7 @@ func (d *driver) begin() error {
 	core, instead, lost := d.core.Successor(d.now(), config)
 	d.core = core
 	d.synced.Store(0)
-	d.owners.Store(nil)
+	d.owners.table.Store(nil)
 	d.members.set(members)
 	if lost {
 		d.raise(instead)

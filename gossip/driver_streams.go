@@ -17,6 +17,7 @@ func (d *driver) openStream(conn protocol.Conn, s *transport.Stream, said, heard
 		return
 	}
 	e := protocol.Connected{Conn: conn, Peer: heard, Dialed: s.Dialed(), Keys: keyIDs(s.Keys())}
+	e.Redialed = e.Dialed && !d.joins(s.Address())
 	switch {
 	case heard.Number == 0:
 	case e.Dialed:
@@ -25,12 +26,14 @@ func (d *driver) openStream(conn protocol.Conn, s *transport.Stream, said, heard
 		e.Number = heard.Number
 	}
 	d.streams[conn] = s
+	d.openLink(conn, s)
 	d.step(e)
 }
 
 // dropStream forgets a stream, and the questions that were asked on it.
 func (d *driver) dropStream(conn protocol.Conn) {
 	delete(d.streams, conn)
+	delete(d.links, conn)
 	d.questions.streamEnded(conn)
 }
 
@@ -42,6 +45,11 @@ func (d *driver) closeStream(e protocol.Close) {
 		return
 	}
 	d.dropStream(e.Conn)
+	if e.Reason == protocol.ReasonStranger {
+		d.noteStranger(s)
+		s.Close()
+		return
+	}
 	said := e.Reason != protocol.ReasonSelf && e.Reason != protocol.ReasonReplaced
 	if e.Reason == protocol.ReasonExpelled || e.Reason == protocol.ReasonBarred || e.Reason == protocol.ReasonVersion {
 		of, _ := d.peers.of(s)

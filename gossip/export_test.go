@@ -28,11 +28,13 @@ func (n *Node) MessageOf(r protocol.Record) []byte {
 func (n *Node) Met() int { return n.mesh.Load().others() }
 
 // Owners returns how many nodes may own keys.
-func Owners(n *Node) int {
-	if list := n.owners.Load(); list != nil {
-		return len(*list)
+func Owners(n *Node) (count int) {
+	for _, m := range n.Duties().Members() {
+		if m.Synced {
+			count++
+		}
 	}
-	return 0
+	return count
 }
 
 // AcceptWithin changes how long the owner of a key may take to answer, until
@@ -75,4 +77,14 @@ func Ready(n *Node) (ready, streams int) {
 	})
 	<-done
 	return ready, streams
+}
+
+// AgreedKeys returns the keys that open packets of the node's mesh, the one in
+// use first.
+func (n *Node) AgreedKeys() [][]byte { return n.agreed.ring.GetKeys() }
+
+// JoinMesh makes the node's mesh exchange its state with the one at an address,
+// as it does with a member whose death it has not noticed.
+func (n *Node) JoinMesh(address string) (int, error) {
+	return n.mesh.Load().list.Join([]string{address})
 }

@@ -30,11 +30,13 @@ const (
 // A keyring has the keys of secret_file, the one in use first. A peer that has
 // any of them is let in. This node seals its own messages with the one in use.
 type keyring struct {
-	path string // "": there is no file, and there are no keys
-	log  *slog.Logger
-	ring *memberlist.Keyring // the same keys, for memberlist; nil: there are none
+	path   string // "": there is no file, and there are no keys
+	keptAt string // the file of [keptKeys]; "": there is no place for them
+	log    *slog.Logger
+	ring   *memberlist.Keyring // the same keys, for memberlist; nil: there are none
 
-	changing sync.Mutex  // held during a change of the keys and the file; protects lastRead
+	changing sync.Mutex  // held during a change of the keys and the file; protects lastRead and inFile
+	inFile   [][]byte    // the keys that the file had when it was last read or written
 	lastRead fs.FileInfo // the file when it was last read; nil: it was not there
 
 	mu   sync.Mutex // protects keys; not held during disk access, because handshakes need it
@@ -47,7 +49,7 @@ func openKeyring(path string, log *slog.Logger) (*keyring, error) {
 		return nil, err
 	}
 	keys := file.keys
-	k := &keyring{path: path, log: log, keys: keys}
+	k := &keyring{path: path, log: log, inFile: keys, keys: keys}
 	if len(keys) == 0 {
 		return k, nil
 	}
@@ -141,8 +143,8 @@ func (k *keyring) useLocked(keys [][]byte) error {
 	return nil
 }
 
-// step does one step of a key's rotation, and writes the file. It is no error
-// if the step was done before. If the file cannot be written, step returns an
+// step does one step of a key's rotation, and saves the keys. It is no error
+// if the step was done before. If the keys cannot be saved, step returns an
 // error, but the step stays in force until the node restarts.
 func (k *keyring) step(s registry.KeyringStep, key []byte) error {
 	k.changing.Lock()
@@ -154,16 +156,7 @@ func (k *keyring) step(s registry.KeyringStep, key []byte) error {
 	if err := k.useLocked(keys); err != nil {
 		return err
 	}
-	written, err := readKeys(k.path)
-	if err == nil && slices.EqualFunc(written.keys, keys, bytes.Equal) {
-		return nil
-	}
-	written.keys = keys
-	if err := written.write(k.path); err != nil {
-		return fmt.Errorf("the step is in force, but secret_file could not be written, so a restart undoes it: %w", err)
-	}
-	k.lastRead, _ = os.Stat(k.path)
-	return nil
+	return k.saveLocked(keys)
 }
 
 // rotated returns the keys after a step.
@@ -221,8 +214,12 @@ func (k *keyring) readAgain() {
 		return
 	}
 	keys := read.keys
-	if slices.EqualFunc(keys, k.all(), bytes.Equal) {
-		return
+	if slices.EqualFunc(keys, k.inFile, bytes.Equal) {
+		return // a file that was only touched does not undo a rotation
+	}
+	k.inFile = keys
+	if err := k.dropKeptLocked(); err != nil {
+		k.log.Warn("gossip: outdated keys cannot be removed from the data directory", "err", err)
 	}
 	if err := k.useLocked(keys); err != nil {
 		k.log.Error("gossip: the new keys of secret_file are in use on gossip.peer_listen, but not on gossip.listen", "err", err)

@@ -113,6 +113,11 @@ func replaceFile(path string, data []byte) (err error) {
 	if path, err = filepath.EvalSymlinks(path); err != nil {
 		return err
 	}
+	return writeFile(path, data)
+}
+
+// writeFile does the same for a path that is no link, and need not exist.
+func writeFile(path string, data []byte) (err error) {
 	dir := filepath.Dir(path)
 	f, err := os.CreateTemp(dir, filepath.Base(path)+".*")
 	if err != nil {

@@ -48,12 +48,23 @@ type keyringAnswer struct {
 	from protocol.NodeID
 }
 
-var errNoKeyring = errors.New("this node has no keys: set gossip.secret_file")
+var (
+	errNoKeyring = errors.New("this node has no keys: set gossip.secret_file")
+	errAgreedKey = errors.New("this node has no keys to manage: without gossip.secret_file, the members agree on a gossip key by themselves, and change it when one is expelled")
+)
+
+// noKeyring returns why a node without secret_file cannot list or change keys.
+func (n *Node) noKeyring() error {
+	if n.agreed != nil {
+		return errAgreedKey
+	}
+	return errNoKeyring
+}
 
 // Keyring returns the fingerprints of all members' keys.
 func (n *Node) Keyring(ctx context.Context) (registry.KeyringReport, error) {
 	if n.keys.path == "" {
-		return registry.KeyringReport{}, errNoKeyring
+		return registry.KeyringReport{}, n.noKeyring()
 	}
 	return n.askMembers(ctx, keyringAsk{}), nil
 }
@@ -64,7 +75,7 @@ func (n *Node) Keyring(ctx context.Context) (registry.KeyringReport, error) {
 // not come back.
 func (n *Node) Rotate(ctx context.Context, s registry.KeyringStep, key string) (registry.KeyringReport, error) {
 	if n.keys.path == "" {
-		return registry.KeyringReport{}, errNoKeyring
+		return registry.KeyringReport{}, n.noKeyring()
 	}
 	key = strings.TrimSpace(key)
 	if err := checkStep(s, key); err != nil {

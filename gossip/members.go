@@ -2,6 +2,8 @@ package gossip
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
 	"slices"
 	"sync"
 
@@ -15,19 +17,31 @@ type members struct {
 	mu          sync.Mutex        // protects the fields below
 	list        []protocol.Member // by id
 	names       map[protocol.NodeID]string
-	hasExpelled bool // one of list was expelled
+	hasExpelled bool              // one of list was expelled
+	expelledSum [sha256.Size]byte // see expelledDigest
 	described   described
 }
 
 func (m *members) set(list []protocol.Member) {
 	names := make(map[protocol.NodeID]string, len(list))
+	var expelled []byte
 	for _, one := range list {
-		names[one.ID] = one.Name
+		if names[one.ID] = one.Name; one.Expelled {
+			expelled = binary.BigEndian.AppendUint64(expelled, uint64(one.ID))
+		}
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.list, m.names, m.described = list, names, described{}
-	m.hasExpelled = slices.ContainsFunc(list, func(one protocol.Member) bool { return one.Expelled })
+	m.hasExpelled, m.expelledSum = len(expelled) > 0, sha256.Sum256(expelled)
+}
+
+// expelledDigest returns a digest that is the same on nodes that know of the
+// same expulsions.
+func (m *members) expelledDigest() [sha256.Size]byte {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.expelledSum
 }
 
 // anyExpelled reports whether anybody was expelled.

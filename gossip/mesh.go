@@ -35,6 +35,7 @@ type mesh struct {
 	recent     recentRecords
 	unreadable sync.Once
 	ended      sync.Once
+	unmet      sync.Once
 	misled     atomic.Bool // a node was logged that took the port for another, see mistaken
 
 	received, bad, refused, dropped atomic.Uint64
@@ -65,11 +66,36 @@ const (
 	leaveTimeout  = 200 * time.Millisecond
 )
 
+// startMesh starts the mesh, if the node is to have one. A node with only
+// certificates starts even if it cannot listen at gossip.listen, because
+// earlier versions did not need that port. It takes any free port then, of
+// which peers are told.
+func (n *Node) startMesh() error {
+	if n.opts.Listen == "" {
+		return nil
+	}
+	m, err := n.openMesh(n.opts.Listen)
+	if err != nil && n.agreed != nil {
+		host, _, _ := net.SplitHostPort(n.opts.Listen)
+		var again error
+		if m, again = n.openMesh(net.JoinHostPort(host, "0")); again != nil {
+			n.log.Warn("gossip: gossip.listen cannot be used: this node works with its streams alone", "err", err)
+			return nil
+		}
+		n.log.Warn("gossip: gossip.listen cannot be used: this node gossips on another port", "at", m.at, "err", err)
+	} else if err != nil {
+		return err
+	}
+	n.mesh.Store(m)
+	n.wg.Go(m.joinPeers)
+	return nil
+}
+
 // openMesh opens the sockets of the mesh and joins memberlist.
-func (n *Node) openMesh() (*mesh, error) {
+func (n *Node) openMesh(address string) (*mesh, error) {
 	m := &mesh{node: n, log: n.log, alive: map[string]protocol.Hello{}}
 	logger := log.New(&meshLog{log: n.log, refused: &m.refused, dropped: &m.dropped}, "", 0)
-	sockets, err := listenMesh(n.opts.Listen, logger)
+	sockets, err := listenMesh(address, logger)
 	if err != nil {
 		return nil, err
 	}
@@ -83,10 +109,13 @@ func (n *Node) openMesh() (*mesh, error) {
 	c.Transport, c.Logger, c.Label = sockets, logger, n.opts.Label
 	c.AdvertiseAddr, c.AdvertisePort = n.meshHost(sockets), sockets.GetAutoBindPort()
 	m.at = net.JoinHostPort(c.AdvertiseAddr, strconv.Itoa(c.AdvertisePort))
-	c.Keyring = n.keys.ring
+	if c.Keyring = n.keys.ring; n.agreed != nil {
+		c.Keyring = n.agreed.ring
+	}
 	c.Delegate, c.Events, c.Alive = m, m, m
 	c.GossipInterval, c.GossipNodes, c.RetransmitMult = gossipEvery, gossipNodes, retransmits
 	c.ProbeInterval, c.ProbeTimeout, c.PushPullInterval, c.TCPTimeout = probeEvery, probeTimeout, pushPullEvery, meshTimeout
+	c.GossipToTheDeadTime = 0 // the address may be a stranger's by now, and joinPeers finds a member that is back
 	c.UDPBufferSize, c.EnableCompression = packetBytes, false
 	m.queue.RetransmitMult = retransmits
 	m.queue.NumNodes = func() int { return m.others() + 1 }

@@ -13,15 +13,22 @@ import (
 const (
 	joinEvery = 500 * time.Millisecond
 	joinAgain = 3 * time.Second // then an address that failed is tried again
+	joinTries = 3               // after so many failures in a row, the port counts as closed
 )
 
-// joinPeers adds the peers of streams to the mesh if the mesh does not know
+// A joinTry is the last try to reach the mesh at an address.
+type joinTry struct {
+	at     time.Time
+	failed int // tries in a row
+}
+
+// joinPeers adds connected members to the mesh if the mesh does not know
 // them. It ends when the node is closed.
 func (m *mesh) joinPeers() {
 	n := m.node
 	tick := time.NewTicker(joinEvery)
 	defer tick.Stop()
-	tried := map[string]time.Time{}
+	tried := map[string]joinTry{}
 	for {
 		for _, h := range n.peers.connected() {
 			if n.isolated.Load() || n.ctx.Err() != nil {
@@ -37,19 +44,28 @@ func (m *mesh) joinPeers() {
 	}
 }
 
-func (m *mesh) join(h protocol.Hello, tried map[string]time.Time) {
-	if h.Node == m.node.self() || m.knows(h) {
+func (m *mesh) join(h protocol.Hello, tried map[string]joinTry) {
+	n := m.node
+	if h.Node == n.self() || !n.members.stays(h.Node) || n.agreed != nil && !n.agreed.isSharedBy(h.Node) || m.knows(h) {
 		return
 	}
 	if _, err := netip.ParseAddrPort(h.Gossip); err != nil {
 		return // the peer has no mesh
 	}
-	if last, ok := tried[h.Gossip]; ok && time.Since(last) < joinAgain {
+	last := tried[h.Gossip]
+	if time.Since(last.at) < joinAgain {
 		return
 	}
-	tried[h.Gossip] = time.Now()
+	try := joinTry{at: time.Now()}
 	if _, err := m.list.Join([]string{h.Gossip}); err != nil {
+		try.failed = last.failed + 1
 		m.log.Debug("gossip: peer not met", "peer", h.Name, "address", h.Gossip, "err", err)
+	}
+	if tried[h.Gossip] = try; try.failed == joinTries {
+		m.unmet.Do(func() {
+			m.log.Warn("gossip: a member's gossip.listen is not reached, so only streams carry invalidations to it: open that port for TCP and UDP; further ones are not logged",
+				"member", h.Name, "address", h.Gossip)
+		})
 	}
 }
 

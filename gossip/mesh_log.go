@@ -34,6 +34,9 @@ func (l *meshLog) Write(line []byte) (int, error) {
 		level, text = slog.LevelWarn, word+" "+text
 	}
 	text = strings.TrimPrefix(text, "memberlist: ")
+	if strings.HasSuffix(text, errNoMember.Error()) {
+		level = slog.LevelDebug // gossip often tells of a new member before the streams do
+	}
 	if level == slog.LevelWarn {
 		l.count(text)
 		if l.again(text) {
@@ -74,7 +77,7 @@ func (l *meshLog) count(text string) {
 func (l *meshLog) again(text string) bool {
 	kind := text
 	if i := strings.IndexAny(text, ":'\"(0123456789"); i > 0 {
-		kind = text[:i]
+		kind = strings.TrimRight(text[:i], "abcdef") // a node's name is hexadecimal
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -29,15 +29,18 @@ type Node struct {
 	mesh        atomic.Pointer[mesh] // nil: there is none
 	keys        *keyring
 	keyringAsks keyringAsks
+	agreed      *agreedKey // nil: the mesh has the keys of keys, or none
 
 	hellos  atomic.Uint64 // how many this node has said
 	events  chan driverEvent
 	members members
 	peers   *peers
-	owners  atomic.Pointer[[]protocol.NodeID] // the nodes that may own keys
-	synced  atomic.Int64                      // until when the node is synced, in the core's time; see Synced
+	owners  owners
+	synced  atomic.Int64 // until when the node is synced, in the core's time; see Synced
 	delays  delays
 
+	seeds     []*seed // one for each address of gossip.join
+	strangers strangers
 	refusals  refusals
 	unreached unreached
 	problems  atomic.Pointer[problems]
@@ -60,6 +63,9 @@ func New(o Options) (*Node, error) {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	n := &Node{opts: o, log: o.Logger, start: time.Now(), journal: journal{o.Log, o.Logger},
 		events: make(chan driverEvent, eventsQueued), peers: newPeers(), left: make(chan bool, 1)}
+	for _, address := range o.Join {
+		n.seeds = append(n.seeds, &seed{address: address})
+	}
 	n.ctx, n.stop = context.WithCancel(context.Background())
 	return n, nil
 }
@@ -70,6 +76,14 @@ func (n *Node) Open(local Local) error {
 	var err error
 	if n.keys, err = openKeyring(n.opts.SecretFile, n.log); err != nil {
 		return fmt.Errorf("gossip.secret_file: %w", err)
+	}
+	if err := n.keys.resume(n.opts.KeptKeys); err != nil {
+		return fmt.Errorf("gossip.secret_file: %w", err)
+	}
+	if n.opts.AgreesOnKey() {
+		if n.agreed, err = newAgreedKey(); err != nil {
+			return fmt.Errorf("gossip: %w", err)
+		}
 	}
 	n.transport, err = transport.New(transport.Options{
 		Listen: n.opts.PeerListen, Label: n.opts.Label, Insecure: n.opts.Insecure, Logger: n.log,
@@ -88,13 +102,8 @@ func (n *Node) Open(local Local) error {
 	if err := d.begin(); err != nil {
 		return err
 	}
-	if n.opts.Listen != "" {
-		m, err := n.openMesh()
-		if err != nil {
-			return fmt.Errorf("gossip.listen: %w", err)
-		}
-		n.mesh.Store(m)
-		n.wg.Go(m.joinPeers)
+	if err := n.startMesh(); err != nil {
+		return fmt.Errorf("gossip.listen: %w", err)
 	}
 	n.wg.Go(d.drive)
 	(&dialer{Node: n}).start()

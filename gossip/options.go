@@ -32,6 +32,7 @@ type Options struct {
 	Zone       string        `yaml:"-"`
 	Version    string        `yaml:"-"`
 	ReadyAfter time.Duration `yaml:"-"` // if no other node was found by then, this one begins a cluster alone
+	KeptKeys   string        `yaml:"-"` // the file for changed keys if SecretFile cannot be written; "": none
 	Log        Log           `yaml:"-"`
 	Logger     *slog.Logger  `yaml:"-"` // nil: discard
 }
@@ -77,8 +78,7 @@ func Defaults() Options {
 
 // WithListeners returns o with defaults for the listeners that it does not
 // name. On loopback the mesh gets any free port, since peers are told which one
-// it is. There is no mesh if peers are protected by TLS alone, because the mesh
-// cannot use TLS.
+// it is.
 func (o Options) WithListeners() Options {
 	o.PeerListen = cmp.Or(o.PeerListen, ":7402")
 	host, _, err := net.SplitHostPort(o.PeerListen)
@@ -86,11 +86,18 @@ func (o Options) WithListeners() Options {
 	case o.Listen != "" || err != nil:
 	case transport.IsLoopback(host):
 		o.Listen = net.JoinHostPort(host, "0")
-	case o.SecretFile != "" || o.Insecure:
+	case o.protected():
 		o.Listen = net.JoinHostPort(host, "7403")
 	}
 	return o
 }
+
+// protected reports whether the node may listen beyond the loopback.
+func (o Options) protected() bool { return o.SecretFile != "" || o.TLS != (TLS{}) || o.Insecure }
+
+// AgreesOnKey reports whether the members agree on the key of the mesh over
+// their streams, because they have certificates and no secret_file.
+func (o Options) AgreesOnKey() bool { return o.SecretFile == "" && o.TLS != (TLS{}) }
 
 // leastForget is longer than a node needs to restart.
 const leastForget = 10 * time.Second
@@ -105,13 +112,13 @@ func (o Options) Validate() error {
 	host, _, err := net.SplitHostPort(o.PeerListen)
 	if err != nil {
 		bad("peer_listen: %q: host:port expected, for example :7402", o.PeerListen)
-	} else if !o.Insecure && o.SecretFile == "" && o.TLS == (TLS{}) && !transport.IsLoopback(host) {
+	} else if !o.protected() && !transport.IsLoopback(host) {
 		bad("peer_listen: %s can be reached from other machines: set secret_file or tls, or insecure: true", o.PeerListen)
 	}
 	if host, _, err := net.SplitHostPort(o.Listen); o.Listen != "" && err != nil {
 		bad("listen: %q: host:port expected, for example :7403", o.Listen)
-	} else if o.Listen != "" && !o.Insecure && o.SecretFile == "" && !transport.IsLoopback(host) {
-		bad("listen: %s can be reached from other machines: set secret_file, or insecure: true", o.Listen)
+	} else if o.Listen != "" && !o.protected() && !transport.IsLoopback(host) {
+		bad("listen: %s can be reached from other machines: set secret_file or tls, or insecure: true", o.Listen)
 	}
 	for i, address := range o.Join {
 		if _, port, err := net.SplitHostPort(address); err != nil || port == "" {

@@ -1,37 +1,90 @@
 package gossip
 
 import (
-	"encoding/binary"
-	"hash/fnv"
+	"sync"
+	"sync/atomic"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
+	"github.com/edgecache/edgecache/internal/duty"
 	"github.com/edgecache/edgecache/registry"
 )
 
-// owner returns the node that owns a key, or 0 if no node is known to be
-// synced. It uses rendezvous hashing (Thaler, Ravishankar: Using name-based
-// mappings to increase hit rates, 1998): when a node comes or goes, only the
-// keys of that node move.
-func (n *Node) owner(k registry.Key) (owner protocol.NodeID) {
-	list := n.owners.Load()
-	if list == nil {
-		return 0
-	}
-	most := uint64(0)
-	for _, id := range *list {
-		if w := weight(id, k); owner == 0 || w > most || w == most && id < owner {
-			owner, most = id, w
-		}
-	}
-	return owner
+// owners has what this node announces, and what follows from the announcements
+// of all members.
+type owners struct {
+	table atomic.Pointer[duty.Table]        // only the driver sets it
+	own   atomic.Pointer[duty.Announcement] // nil: nothing was announced yet
+	mu    sync.Mutex                        // held while own is replaced
 }
 
-// weight must return the same on all nodes.
-func weight(id protocol.NodeID, k registry.Key) uint64 {
-	h := fnv.New64a()
-	h.Write(binary.LittleEndian.AppendUint64(nil, uint64(id)))
-	h.Write([]byte(k.Registry))
-	h.Write([]byte{0})
-	h.Write([]byte(k.Name))
-	return protocol.Mix(h.Sum64()) // FNV spreads the last bytes over the low bits only
+// Announce changes what this node says about itself. change gets a copy of the
+// present announcement, and may replace its lists, but not their elements. It
+// must not wait. The members hear of the result within 100 ms.
+func (n *Node) Announce(change func(*duty.Announcement)) {
+	n.owners.mu.Lock()
+	defer n.owners.mu.Unlock()
+	was := n.announced()
+	next := *was
+	if change(&next); !next.Equal(was) {
+		n.owners.own.Store(&next)
+	}
+}
+
+var nothingAnnounced = new(duty.Announcement)
+
+func (n *Node) announced() *duty.Announcement {
+	if a := n.owners.own.Load(); a != nil {
+		return a
+	}
+	return nothingAnnounced
+}
+
+// Duties returns who fetches, watches and follows what, and what the members
+// have announced. It takes no lock.
+func (n *Node) Duties() *duty.Table { return n.owners.table.Load() }
+
+// owner returns the node that owns a key, or 0 if there is none.
+func (n *Node) owner(k registry.Key) protocol.NodeID {
+	t := n.Duties()
+	g := t.Registry(k.Registry)
+	if g == nil {
+		return protocol.NodeID(t.OwnerAmongAll(k.Registry, k.Name))
+	}
+	if w, ok := g.Owner(k.Name); ok {
+		return protocol.NodeID(w.ID)
+	}
+	return 0
+}
+
+// peerToAsk returns the node that fetches a key for this one, or 0 if there is
+// none. For a key that this node owns, that is its deputy.
+func (n *Node) peerToAsk(k registry.Key) protocol.NodeID {
+	owner := n.owner(k)
+	if owner != n.self() {
+		return owner
+	}
+	if w, ok := n.Duties().Registry(k.Registry).Deputy(k.Name); ok {
+		return protocol.NodeID(w.ID)
+	}
+	return 0
+}
+
+// AskToWatch asks a member to watch some names. It does not wait for the reply,
+// and the request may be lost.
+func (n *Node) AskToWatch(member uint64, r duty.Request) {
+	frame := appendRequest(nil, r)
+	n.onDriver(func(d *driver) {
+		for conn, l := range d.links {
+			if peer, ready := d.core.Peer(conn); ready && uint64(peer) == member {
+				d.sendSoon(l, outgoing{frame: frame})
+			}
+		}
+	})
+}
+
+// A watcher is a [Local] that watches names for other nodes, and relies on
+// theirs. Its methods must not wait.
+type watcher interface {
+	WatchFor(r duty.Request) duty.Reply
+	Promised(member uint64, r duty.Reply)
 }

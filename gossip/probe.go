@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"context"
+	"errors"
 	"io"
 	"log"
 	"net"
@@ -28,9 +29,13 @@ func (o Options) Probe(ctx context.Context, addresses []string) ([]error, error)
 }
 
 // ProbeMesh finds out whether the mesh of another node answers, first by TCP and
-// then by UDP. It does not join the mesh.
+// then by UDP. It does not join the mesh. It fails if the members agree on
+// their key, because only they have it.
 func (o Options) ProbeMesh(ctx context.Context, address string) (tcp, udp bool, err error) {
-	keys, err := openKeyring(o.SecretFile, nil)
+	if o.AgreesOnKey() {
+		return false, false, errors.New("only members have the key of the mesh")
+	}
+	keys, err := o.peekKeyring()
 	if err != nil {
 		return false, false, err
 	}

@@ -41,6 +41,18 @@ func (n *Node) received(s *transport.Stream, data []byte) {
 		n.onDriver(func(d *driver) { d.receiveCopyFrame(from.conn, data) })
 		return
 	}
+	if aboutLists(data) {
+		n.onDriver(func(d *driver) { d.receiveListFrame(from.conn, data) })
+		return
+	}
+	if aboutDuties(data) {
+		n.onDriver(func(d *driver) { d.receiveDutyFrame(from.conn, data) })
+		return
+	}
+	if len(data) > 0 && data[0] == kindAgreedKey {
+		n.onDriver(func(d *driver) { d.receiveKey(from.conn, data[1:]) })
+		return
+	}
 	if isKeyring(data) {
 		n.onDriver(func(d *driver) { d.receiveKeyring(from.conn, data) })
 		return

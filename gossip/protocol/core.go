@@ -16,12 +16,11 @@ const (
 	reachWindow = 3800 * Millisecond
 	fenceAfter  = 4 * Second
 
-	pullAfter   = 50 * Millisecond  // then a missing record is requested
-	pullAgain   = 500 * Millisecond // then another node is asked
-	pullMost    = 4096              // records in one answer
-	holeAllowed = Second            // a node with an older hole is not synced
-	goneAfter   = Second            // everything is raised in place of truncated records
-	lostAfter   = 30 * Second       // everything is raised in place of records that nobody has
+	pullAfter = 50 * Millisecond  // then a missing record is requested
+	pullAgain = 500 * Millisecond // then another node is asked
+	pullMost  = 4096              // records in one answer
+	goneAfter = Second            // then records that no peer can send are set aside, or raised if they were truncated
+	lostAfter = 30 * Second       // then everything is raised in place of records that their origin does not have
 
 	truncateEvery = 10 * Second
 	truncateLeast = 1024 // records that are truncated at once, at least
@@ -55,6 +54,7 @@ type Core struct {
 	issued      uint64 // the last sequence in own
 	epochs      map[EpochID]*epoch
 	withHoles   map[EpochID]*epoch
+	withAside   map[EpochID]*epoch
 	lastChanged *epoch // the end of the list that noteChange keeps
 
 	members        map[NodeID]Member
@@ -96,7 +96,8 @@ type Core struct {
 // New returns the core of a node that starts now.
 func New(now Time, config Config) *Core {
 	c := &Core{config: config, start: now, now: now, truncatedAt: now,
-		epochs: map[EpochID]*epoch{}, withHoles: map[EpochID]*epoch{}, members: map[NodeID]Member{}, partings: partings{of: map[NodeID]*parting{}},
+		epochs: map[EpochID]*epoch{}, withHoles: map[EpochID]*epoch{}, withAside: map[EpochID]*epoch{},
+		members: map[NodeID]Member{}, partings: partings{of: map[NodeID]*parting{}},
 		peers: map[Conn]*peer{}, streams: map[NodeID]*peer{}, nodes: map[NodeID]*node{},
 		reach: reach{unreached: map[*node]bool{}}}
 	for _, m := range config.Marks {
@@ -108,6 +109,7 @@ func New(now Time, config Config) *Core {
 		c.noteChange(e)
 	}
 	c.own = c.epoch(EpochID{Origin: config.Self.Node, Epoch: config.Self.Epoch})
+	c.own.issuedHere = true
 	if c.config.Raise == 0 {
 		c.config.Raise = Second
 	}
@@ -145,7 +147,7 @@ func (c *Core) Step(now Time, e Event) []Effect {
 			c.receive(p, e.Frame)
 		}
 	case Shown:
-		c.noteExists(e.ID)
+		c.noteHint(e.ID)
 	case Issued:
 		c.sendIssued(e)
 	case Logged:
@@ -192,6 +194,7 @@ func (c *Core) tick() {
 		c.checkStreams()
 	}
 	c.fillHoles()
+	c.replaceLost()
 	c.truncate()
 	c.endPartings()
 	c.waits.recheck = c.waits.recheck || c.waits.timed

@@ -17,9 +17,13 @@
 //
 // Nodes send each other states, which show what they have logged, that is,
 // written to disk. From states an origin learns who has confirmed its records,
-// and every node learns what it lacks. If nobody can send a record any more,
+// and every node learns what it lacks. Records that no peer can send now are
+// set aside until one shows them. If no member can ever send a record again,
 // the node invalidates everything in its place. The code calls this to raise
 // everything.
+//
+// A hint says outside of the streams that a record exists. It proves nothing,
+// so it starts a pull and never leads to a raise.
 //
 // # Synced
 //
@@ -33,7 +37,8 @@
 // reachWindow ago. It then has every record that a majority had confirmed by
 // that moment, because two majorities share a member. After a majority has
 // confirmed a record, its origin waits for fenceAfter, which is longer. From
-// then on no node without the record is synced. Such a node is fenced.
+// then on no node without the record is synced. Such a node is fenced. Holes
+// as such do not count against synced, so one sick member costs only itself.
 //
 // # Members
 //
@@ -44,7 +49,8 @@
 // that it was shown have logged its entry, and it has what they had logged by
 // then. So every majority that forms without the newcomer contains a member
 // that knows of it. When nodes with different lists of members meet, they merge
-// the lists.
+// the lists. Nodes of two clusters meet only if one looks for a cluster at the
+// other's address. A node that dials a member and finds a stranger hangs up.
 //
 // A member that is out because another node said so may not know that yet, and
 // may still be synced. [LevelAll] waits for such a member until a majority

@@ -12,11 +12,15 @@ type epoch struct {
 	newest      uint64      // the greatest sequence of have that may belong to a hard invalidation
 	logged      Ranges      // on this node's disk, or everything was raised in their place
 	have        Ranges      // logged, or applied and not yet on disk
-	givenUp     Ranges      // nobody can send them, and this node does not wait for them
-	greatest    uint64      // the greatest sequence that is known to exist
+	aside       Ranges      // no peer can send them, so they are no holes until one shows them
+	lost        Ranges      // those of aside in whose place everything was raised
+	asideAt     Time        // when aside last grew
+	proven      uint64      // the greatest sequence that the journal or a stream has shown to exist
+	greatest    uint64      // as proven, but hints count too
 	milestones  []milestone // when greatest rose, oldest first
 	pulling     pull
 	hasHoles    bool
+	issuedHere  bool // this process issued the records, and so has applied even those that have lacks
 
 	change       uint64 // rises over all epochs: when this one last changed
 	older, newer *epoch // neighbours in the list of epochs, which is in the order of their last change
@@ -31,9 +35,8 @@ type milestone struct {
 
 // A pull is the last request for an epoch's records.
 type pull struct {
-	conn  Conn // where the request is under way; 0: nowhere
-	time  Time
-	tries int
+	conn Conn // where the request is under way; 0: nowhere
+	time Time
 }
 
 const (
@@ -52,6 +55,12 @@ func (c *Core) epoch(id EpochID) *epoch {
 
 // noteExists notes that sequences up to seq exist.
 func (e *epoch) noteExists(seq uint64, now Time) {
+	e.proven = max(e.proven, seq)
+	e.noteMayExist(seq, now)
+}
+
+// noteMayExist makes holes of the missing sequences up to seq.
+func (e *epoch) noteMayExist(seq uint64, now Time) {
 	if seq <= e.greatest {
 		return
 	}
@@ -84,7 +93,7 @@ func (e *epoch) existsSince(seq uint64) Time {
 
 // hole returns the first range of missing sequences, and whether there is one.
 func (e *epoch) hole() (Range, bool) {
-	r := e.have.Missing(e.givenUp, e.greatest)
+	r := e.have.Missing(e.aside, e.greatest)
 	return r, r.From <= r.To
 }
 
@@ -92,7 +101,6 @@ func (e *epoch) hole() (Range, bool) {
 // no hole needs.
 func (c *Core) checkHoles(e *epoch) {
 	hole, ok := e.hole()
-	c.recheckSynced = c.recheckSynced || ok || e.hasHoles
 	if !ok {
 		e.milestones = e.milestones[:0]
 		if e.hasHoles {
@@ -107,23 +115,6 @@ func (c *Core) checkHoles(e *epoch) {
 	if !e.hasHoles {
 		e.hasHoles = true
 		c.withHoles[e.EpochID] = e
-	}
-}
-
-// noteFound notes that another node has logged records. If this node had given
-// up any of them, it asks for them again.
-func (c *Core) noteFound(e *epoch, logged Ranges) {
-	if len(e.givenUp) == 0 {
-		return
-	}
-	left := e.givenUp.Minus(logged)
-	if slices.Equal(left, e.givenUp) {
-		return
-	}
-	e.givenUp = left
-	c.lackAgain(e)
-	if len(e.milestones) == 0 {
-		e.milestones = append(e.milestones, milestone{e.greatest, c.now})
 	}
 }
 

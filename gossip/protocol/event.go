@@ -24,11 +24,12 @@ type (
 
 	// Connected comes when a stream is up and its peer has said hello.
 	Connected struct {
-		Conn   Conn
-		Peer   Hello
-		Dialed bool     // this node dialed the peer
-		Number uint64   // the number of the hello that the node which dialed said on this stream; 0: one of the two says no numbers
-		Keys   []NodeID // the ids of the keys that both ends have; empty: this node uses no keys
+		Conn     Conn
+		Peer     Hello
+		Dialed   bool     // this node dialed the peer
+		Redialed bool     // it dialed the address of a member, and not one at which it looks for a cluster
+		Number   uint64   // the number of the hello that the node which dialed said on this stream; 0: one of the two says no numbers
+		Keys     []NodeID // the ids of the keys that both ends have; empty: this node uses no keys
 	}
 
 	// Disconnected says that nothing more will arrive on a stream.
@@ -44,8 +45,8 @@ type (
 		Frame Frame
 	}
 
-	// Shown says that a record of another node exists. Whoever said so need not
-	// be a known peer.
+	// Shown brings a hint that a record of another node exists. Whoever said so
+	// need not be a known peer, so the core only tries to pull the record.
 	Shown struct{ ID RecordID }
 
 	// Issued brings records to which this node's journal has given their ids.

@@ -4,7 +4,7 @@ package protocol
 // other: older nodes skip what a newer minor version adds.
 const (
 	Major = 1
-	Minor = 4
+	Minor = 5
 )
 
 // A Hello is the first message on a stream, in both directions.
@@ -34,12 +34,13 @@ type Records struct{ Records []Record }
 
 // A State shows what the sender has logged, and proves that it is alive.
 type State struct {
-	Beacon  uint64 // rises with each beacon; 0: the sender expects no answer
-	Echo    uint64 // the newest beacon that the sender got from the receiver
-	Full    bool   // the first state on this stream, or after an overflow: Marks are complete
-	Entered bool   // the sender counts itself among the members
-	Marks   []Mark // those that changed since the last state on this stream; Newest is sent since minor version 2
-	Members []Member
+	Beacon   uint64 // rises with each beacon; 0: the sender expects no answer
+	Echo     uint64 // the newest beacon that the sender got from the receiver
+	Full     bool   // the first state on this stream, or after an overflow: Marks are complete
+	Entered  bool   // the sender counts itself among the members
+	Unsynced bool   // the sender says that it is not synced; since minor version 5
+	Marks    []Mark // those that changed since the last state on this stream; Newest is sent since minor version 2
+	Members  []Member
 }
 
 // A Pull requests records of an epoch.
@@ -82,6 +83,7 @@ const (
 	ReasonSilent                      // nothing arrived from the node for too long
 	ReasonExpelled                    // the node was expelled
 	ReasonBarred                      // the node is no member, and all its keys are barred
+	ReasonStranger                    // the node is of another cluster, and neither end wants to join the other; never sent
 )
 
 func (r Reason) String() string {
@@ -104,6 +106,8 @@ func (r Reason) String() string {
 		return "it was expelled from the cluster"
 	case ReasonBarred:
 		return "it is not a member, and an expelled member knew all its keys: give it a newer key"
+	case ReasonStranger:
+		return "an address of a dead member is in use again, in the other cluster"
 	}
 	return "unknown"
 }

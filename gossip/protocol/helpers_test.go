@@ -226,19 +226,25 @@ func newCrowd(peers int) *crowd {
 
 func (c *crowd) step(e protocol.Event) (states int) {
 	for _, e := range c.core.Step(c.now, e) {
-		switch e := e.(type) {
-		case protocol.Send:
-			if s, ok := e.Frame.(protocol.State); ok {
-				states++
-				if s.Beacon != 0 {
-					c.asked[e.Conn-1] = s.Beacon
-				}
-			}
-		case protocol.Synced:
-			c.synced = e.Until
-		}
+		states += c.take(e)
 	}
 	return states
+}
+
+// take takes over an effect. It returns 1 if the effect sends a state.
+func (c *crowd) take(e protocol.Effect) (states int) {
+	switch e := e.(type) {
+	case protocol.Send:
+		if s, ok := e.Frame.(protocol.State); ok {
+			if s.Beacon != 0 && int(e.Conn) <= len(c.asked) {
+				c.asked[e.Conn-1] = s.Beacon
+			}
+			return 1
+		}
+	case protocol.Synced:
+		c.synced = e.Until
+	}
+	return 0
 }
 
 // state makes a peer send a state, which answers the last beacon that the peer

@@ -26,11 +26,7 @@ func (c *Core) enter() {
 		me := c.members[c.config.Self.Node]
 		me.In = true
 		c.mergeMember(me)
-		for _, p := range c.peersInOrder {
-			if p.accepted {
-				c.sendState(p, false)
-			}
-		}
+		c.sendStates()
 		c.replaceNamesakes()
 	}
 }
@@ -89,7 +85,7 @@ func (c *Core) mayBegin() bool {
 	}
 	waited := c.now - max(c.start, c.lastRefused)
 	for _, p := range c.peers {
-		if p.accepted && (!p.receivedFull || p.hello.Node < c.config.Self.Node) {
+		if p.screened || p.accepted && (!p.receivedFull || p.hello.Node < c.config.Self.Node) {
 			return false
 		}
 	}

@@ -127,7 +127,8 @@ func TestARefusalTellsOfTheExpulsion(t *testing.T) {
 // Nobody waits for records that only an expelled node has.
 func TestARecordThatNobodyHasOfWhoWasExpelledIsGivenUp(t *testing.T) {
 	c := expelling(t)
-	c.step(protocol.Shown{ID: protocol.RecordID{EpochID: protocol.EpochID{Origin: 5, Epoch: 5}, Seq: 1}})
+	afterHole := invalidation(protocol.RecordID{EpochID: protocol.EpochID{Origin: 5, Epoch: 5}, Seq: 2}, "web")
+	c.step(protocol.Received{Conn: 1, Frame: protocol.Records{Records: []protocol.Record{afterHole}}})
 	for range 30 {
 		c.now += second / 10
 		for peer := range 3 {

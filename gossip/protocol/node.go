@@ -13,6 +13,8 @@ type node struct {
 	asked       Time             // as heard, but only for answers in which it said that it has entered
 	reached     Time             // this node has everything that the other one had logged at this time; 0: never
 	goal        *goal            // the records that are missing before reached can advance
+	pulled      Time             // when it was last asked for records, if it has sent none since; 0: it has
+	unsynced    bool             // it says that it is not synced
 	entered     bool             // it says that it has entered
 	admission   *goal            // what it had logged when it first showed this node's entry
 	admits      bool             // this node has logged all of admission

@@ -25,7 +25,8 @@ type peer struct {
 	rival     *peer  // a stream from the same id and another epoch; it takes over if this one is silent
 	challenge uint64 // the beacon that this stream has to answer
 
-	twin bool // the other end has this node's id
+	screened bool // it waits for its first state, see screen
+	twin     bool // the other end has this node's id
 }
 
 type beacon struct {
@@ -44,7 +45,7 @@ func (p *peer) sendAllAgain() {
 // sendState shows a peer what changed since the last state on this stream. With
 // ask, the state carries a beacon, which the peer has to answer.
 func (c *Core) sendState(p *peer, ask bool) {
-	s := State{Echo: p.echo, Full: !p.sentFull, Entered: c.entry.done, Marks: c.marks(p.sentChanges)}
+	s := State{Echo: p.echo, Full: !p.sentFull, Entered: c.entry.done, Unsynced: c.synced == 0, Marks: c.marks(p.sentChanges)}
 	if ask {
 		c.lastBeacon++
 		s.Beacon, p.askedAt = c.lastBeacon, c.now
@@ -59,6 +60,15 @@ func (c *Core) sendState(p *peer, ask bool) {
 	}
 	p.sentFull, p.sentChanges = true, c.lastChange()
 	c.do(Send{p.conn, s})
+}
+
+// sendStates sends all peers a state without a beacon.
+func (c *Core) sendStates() {
+	for _, p := range c.peersInOrder {
+		if p.accepted {
+			c.sendState(p, false)
+		}
+	}
 }
 
 // show sends a state only if something changed since the last one.

@@ -5,32 +5,39 @@ import (
 	"slices"
 )
 
-// connect begins to use a new stream, or refuses it, or lets it wait as the
-// rival of the stream in use.
+// connect begins to use a new stream, or refuses it, or lets it wait.
 func (c *Core) connect(e Connected) {
 	self := c.config.Self
 	p := &peer{conn: e.Conn, hello: e.Peer, dialed: e.Dialed, number: e.Number, receivedAt: c.now, keys: e.Keys}
 	c.peers[e.Conn] = p
 	i, _ := slices.BinarySearchFunc(c.peersInOrder, p.conn, byConn)
 	c.peersInOrder = slices.Insert(slices.Clone(c.peersInOrder), i, p)
+	_, known := c.members[e.Peer.Node]
 	switch {
 	case e.Peer.Major > Major:
 		c.close(p, ReasonVersion)
-		return
 	case e.Peer.Node == self.Node && e.Peer.Epoch == self.Epoch:
 		c.close(p, ReasonSelf)
-		return
+	case !known && e.Redialed && e.Peer.Node != self.Node:
+		c.closeStranger(p)
 	case c.closeBarred(p):
-		return
 	case e.Peer.Node == self.Node:
 		c.meetTwin(p)
-		return
+	case !known && !e.Dialed && e.Peer.Minor < avoidsStrangers:
+		p.screened = true
+	default:
+		c.use(p)
 	}
-	old := c.streams[e.Peer.Node]
+}
+
+// use begins to use a stream, unless another one to the same node stays in
+// use. Then the new stream is closed, or waits as the rival.
+func (c *Core) use(p *peer) {
+	old := c.streams[p.hello.Node]
 	switch {
 	case old == nil:
 		c.accept(p)
-	case old.hello.Epoch == e.Peer.Epoch:
+	case old.hello.Epoch == p.hello.Epoch:
 		if c.replaces(p, old) {
 			if old.rival != nil {
 				c.contest(p, old.rival)

@@ -8,6 +8,9 @@ func (c *Core) receive(p *peer, f Frame) {
 		c.receiveRefused(p, r.Reason)
 		return
 	}
+	if s, ok := f.(State); ok && p.screened {
+		c.screen(p, s)
+	}
 	if !p.accepted {
 		return // a rival has to wait until it replaces the stream in use
 	}
@@ -88,7 +91,7 @@ func (c *Core) receiveState(p *peer, s State) {
 	if len(s.Members) > 0 {
 		c.notePartings(p.hello.Node, s.Members)
 	}
-	if n.entered = s.Entered; !n.entered {
+	if n.entered, n.unsynced = s.Entered, s.Unsynced; !n.entered {
 		c.forgetReached(n)
 	}
 	if m, ok := c.members[p.hello.Node]; ok && s.Entered && !m.Out && !m.In {

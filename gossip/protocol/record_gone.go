@@ -34,6 +34,9 @@ func (c *Core) truncatedAbove(e *epoch, hole Range) (upto, hard uint64, heard bo
 	return upto, hard, heard
 }
 
+// mayRaise reports whether the last raise is long enough ago.
+func (c *Core) mayRaise() bool { return !c.raised || c.now-c.raisedAt >= c.config.Raise }
+
 // raise raises everything in place of records that are gone.
 func (c *Core) raise(r Raise) {
 	c.raisedAt, c.raised = c.now, true
@@ -78,7 +81,7 @@ func (c *Core) truncate() {
 				low = min(low, n.shown[e.EpochID].Logged.Upto())
 			}
 		}
-		if low >= e.start+truncateLeast || low >= e.start && low == e.greatest && e != c.own && low > 0 && !c.mayIssueMore(e) {
+		if low >= e.start+truncateLeast || low >= e.start && low == e.proven && e != c.own && low > 0 && !c.mayIssueMore(e) {
 			c.do(Truncate{EpochID: e.EpochID, Below: low + 1})
 		}
 	}

@@ -87,13 +87,13 @@ func inSequence(list []Record) []Record {
 	return list
 }
 
-// noteExists notes that a record of another node exists. Until the record
-// arrives, it is a hole.
-func (c *Core) noteExists(id RecordID) {
+// noteHint notes that a record of another node is said to exist. Until the
+// record arrives or is set aside, it is a hole.
+func (c *Core) noteHint(id RecordID) {
 	if c.leave.frozen() || id.Seq == 0 || id.EpochID == c.own.EpochID {
 		return
 	}
 	e := c.epoch(id.EpochID)
-	e.noteExists(id.Seq, c.now)
+	e.noteMayExist(id.Seq, c.now)
 	c.checkHoles(e)
 }

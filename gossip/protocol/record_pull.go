@@ -1,18 +1,12 @@
 package protocol
 
-import (
-	"cmp"
-	"slices"
-)
-
-// fillHoles requests missing records. If they are gone, it raises everything in
-// their place.
+// fillHoles requests missing records. If they were truncated, it raises
+// everything in their place. If no peer has them, it sets them aside.
 func (c *Core) fillHoles() {
 	if len(c.withHoles) == 0 || c.leave.frozen() {
 		return
 	}
-	raise := Raise{}
-	lost := false
+	raise := Raise{Mode: ModeVerify}
 	for _, e := range inOrder(c.withHoles) {
 		hole, ok := e.hole()
 		if !ok {
@@ -22,65 +16,78 @@ func (c *Core) fillHoles() {
 		if age < pullAfter || e.pulling.conn != 0 && c.now-e.pulling.time < pullAgain {
 			continue
 		}
-		if c.pull(e, hole) {
+		offered := c.pull(e, hole)
+		if offered == hole.From || age < goneAfter {
 			continue
 		}
-		upto, hard, heard := c.truncatedAbove(e, hole)
-		switch {
-		case !heard || c.raised && c.now-c.raisedAt < c.config.Raise:
-		case upto > 0 && age >= goneAfter:
+		switch upto, hard, heard := c.truncatedAbove(e, hole); {
+		case !heard:
+		case upto == 0:
+			c.setAside(e, Range{hole.From, min(hole.To, offered-1)})
+		case c.mayRaise():
 			raise.Adopt = append(raise.Adopt, Adoption{EpochID: e.EpochID, Upto: upto, Hard: hard})
 			if hard >= hole.From {
 				raise.Mode = ModeHard
 			}
-		case upto == 0 && age >= lostAfter:
-			e.givenUp.Add(hole.From, hole.To)
-			c.checkHoles(e)
-			lost = true
-		case upto == 0 && age >= goneAfter && c.isExpelled(e.Origin):
-			e.givenUp.Add(hole.From, hole.To) // only the origin has them, and nobody accepts streams from an expelled node
-			c.checkHoles(e)
 		}
 	}
-	if len(raise.Adopt) > 0 || lost {
-		raise.Mode = max(raise.Mode, ModeVerify)
+	if len(raise.Adopt) > 0 {
 		c.raise(raise)
 	}
 }
 
-// pull requests the records of a hole, first from their origin and then from
-// the other peers in turn. It reports whether there was a peer to ask.
-func (c *Core) pull(e *epoch, hole Range) bool {
-	var from []*peer
+// pull requests missing records of an epoch, whose first hole is given. It
+// returns the lowest missing sequence that a peer offers, or one above all
+// sequences if there is none.
+//
+// It asks the origin first, and peers that owe an answer last. Each peer is
+// asked for what it has itself. So a member that does not answer cannot keep
+// this node from getting what the other members have.
+func (c *Core) pull(e *epoch, hole Range) (offered uint64) {
+	var from *peer
+	var want Range
+	offered = 1<<64 - 1
 	for _, p := range c.peersInOrder {
-		if !p.accepted || !p.receivedFull {
+		r, ok := c.offer(p, e, hole)
+		if !ok {
 			continue
 		}
-		m, shown := p.node.shown[e.EpochID]
-		// The origin may have the record without having shown it yet.
-		origin := p.hello.Node == e.Origin && p.hello.Epoch == e.Epoch && (!shown || m.Logged.Max() < hole.From)
-		if origin || shown && hole.From >= m.Start && m.Logged.Contains(hole.From) {
-			from = append(from, p)
+		offered = min(offered, r.From)
+		if from == nil || p.node.pulled < from.node.pulled || p.node.pulled == from.node.pulled && p.hello.Node == e.Origin {
+			from, want = p, r
 		}
 	}
-	if len(from) == 0 {
+	if from == nil {
 		e.pulling = pull{}
-		return false
+		return offered
 	}
-	slices.SortStableFunc(from, func(a, b *peer) int {
-		rank := func(p *peer) int {
-			if p.hello.Node == e.Origin {
-				return 0
-			}
-			return 1
-		}
-		return cmp.Compare(rank(a), rank(b))
-	})
-	p := from[e.pulling.tries%len(from)]
-	e.pulling = pull{conn: p.conn, time: c.now, tries: e.pulling.tries + 1}
-	hole.To = min(hole.To, hole.From+pullMost-1)
-	c.do(Send{p.conn, Pull{EpochID: e.EpochID, Range: hole}})
-	return true
+	e.pulling, from.node.pulled = pull{conn: from.conn, time: c.now}, c.now
+	want.To = min(want.To, want.From+pullMost-1)
+	c.do(Send{from.conn, Pull{EpochID: e.EpochID, Range: want}})
+	return offered
+}
+
+// offer returns the first missing records of an epoch that a peer can be asked
+// for.
+func (c *Core) offer(p *peer, e *epoch, hole Range) (Range, bool) {
+	if !p.accepted || !p.receivedFull {
+		return Range{}, false
+	}
+	m := p.node.shown[e.EpochID]
+	origin := p.hello.Node == e.Origin && p.hello.Epoch == e.Epoch
+	switch {
+	case m.Start > hole.From:
+		return Range{}, false
+	case m.Logged.Contains(hole.From):
+		return hole, true
+	case m.Logged.Max() < hole.From:
+		// The origin may have the record without having shown it yet.
+		return hole, origin && c.now-e.existsSince(hole.From) < goneAfter
+	}
+	if missing := c.missing(p.node, e).Minus(e.aside); len(missing) > 0 {
+		return missing[0], true
+	}
+	return Range{}, false
 }
 
 // receivePulled takes over the answer to a pull, and requests what is still
@@ -93,12 +100,14 @@ func (c *Core) receivePulled(p *peer, f Pulled) {
 		m.Logged = m.Logged.Clone()
 		m.Logged.Add(1, f.Start-1)
 		c.noteShown(n, m)
+		c.noteFound(e, m.Logged)
+		c.checkHoles(e)
 	}
 	if e.pulling.conn == p.conn {
 		e.pulling.conn = 0
-		if len(f.Records) > 0 {
-			e.pulling.tries = 0
-		}
+	}
+	if len(f.Records) > 0 {
+		n.pulled = 0
 	}
 	c.acceptRecords(f.Records)
 	if c.renewed || len(f.Records) == 0 {

@@ -1,6 +1,10 @@
 package protocol
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/edgecache/edgecache/internal/duty"
+)
 
 // With at most directPeers streams, the origin sends its records on all of
 // them. With more, it sends them to fanOut peers, and each node that receives a
@@ -55,10 +59,4 @@ func (c *Core) receivers(records []Record, but *peer) []*peer {
 
 // Mix spreads the differences between numbers over all bits. It is the last
 // step of MurmurHash3.
-func Mix(x uint64) uint64 {
-	x ^= x >> 33
-	x *= 0xff51afd7ed558ccd
-	x ^= x >> 33
-	x *= 0xc4ceb9fe1a85ec53
-	return x ^ x>>33
-}
+func Mix(x uint64) uint64 { return duty.Mix(x) }

@@ -13,7 +13,15 @@ func (c *Core) Successor(now Time, config Config) (next *Core, instead Raise, lo
 	}
 	config.Applied = c.Unlogged(config.Marks)
 	instead, lost = c.RaiseFor(config.Marks)
-	return New(now, config), instead, lost
+	next = New(now, config)
+	for id, e := range c.epochs {
+		if e.issuedHere {
+			next.epoch(id).issuedHere = true
+		} else if e.greatest > e.proven { // the caller has applied hints, so LoggedBy has to excuse them again
+			next.noteHint(RecordID{EpochID: id, Seq: e.greatest})
+		}
+	}
+	return next, instead, lost
 }
 
 // Unlogged returns the records that this core and earlier ones in the process

@@ -7,8 +7,8 @@ import (
 	"github.com/edgecache/edgecache/gossip/protocol"
 )
 
-// This process applied records that its journal then lost, and that were given
-// up later. A peer that lacks these records may hold older copies, so it must
+// This process applied records that its journal then lost, and that were set
+// aside later. A peer that lacks these records may hold older copies, so it must
 // not count as having everything.
 func TestWhatWasAppliedAndIsLostIsNotExcused(t *testing.T) {
 	epoch := protocol.EpochID{Origin: 3, Epoch: 3}
@@ -24,9 +24,9 @@ func TestWhatWasAppliedAndIsLostIsNotExcused(t *testing.T) {
 	for seq := uint64(1); seq <= 9; seq++ {
 		b.step(protocol.Shown{ID: protocol.RecordID{EpochID: epoch, Seq: seq}})
 	}
-	c.run(31 * second)
-	if b.until <= c.now {
-		t.Fatal("not synced: it was not given up")
+	c.run(2 * second)
+	if !b.core.Rests() {
+		t.Fatal("the records were not set aside")
 	}
 	if upto := b.core.LoggedBy(a.self.Node, epoch); upto != 0 {
 		t.Errorf("the other one, which lacks the first, has all up to %d", upto)

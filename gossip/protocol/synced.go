@@ -26,17 +26,7 @@ func (c *Core) notApplied(n *node) map[EpochID]Ranges {
 }
 
 func (c *Core) missing(n *node, e *epoch) Ranges {
-	return n.shown[e.EpochID].Logged.Minus(e.have).Minus(e.givenUp)
-}
-
-// lackAgain notes which nodes have records of an epoch that this node lacks. It
-// is called when records that were given up turn out to exist.
-func (c *Core) lackAgain(e *epoch) {
-	for _, n := range c.nodes {
-		if len(c.missing(n, e)) > 0 {
-			n.noteLack(e.EpochID)
-		}
-	}
+	return n.shown[e.EpochID].Logged.Minus(e.have)
 }
 
 // notLogged returns the records that a node shows and this one has not logged.
@@ -44,7 +34,7 @@ func (c *Core) notLogged(n *node) map[EpochID]Ranges {
 	lack := map[EpochID]Ranges{}
 	for id, m := range n.shown {
 		e := c.epoch(id)
-		if missing := m.Logged.Minus(e.logged).Minus(e.givenUp); len(missing) > 0 {
+		if missing := m.Logged.Minus(e.logged); len(missing) > 0 {
 			lack[id] = missing
 		}
 	}
@@ -61,7 +51,7 @@ func (c *Core) isReached(g *goal, onDisk bool) bool {
 		if onDisk {
 			here = e.logged
 		}
-		if lack = lack.Minus(here).Minus(e.givenUp); len(lack) == 0 {
+		if lack = lack.Minus(here); len(lack) == 0 {
 			delete(g.lack, id)
 		} else {
 			g.lack[id] = lack
@@ -139,22 +129,24 @@ func (c *Core) tellSynced() {
 	}
 	c.recheckSynced, c.reach.advanced = false, false
 	if until := c.syncedUntil(); until != c.synced || !c.syncedTold {
+		changed := (until == 0) != (c.synced == 0)
 		c.synced, c.syncedTold = until, true
 		c.do(Synced{until})
+		if changed {
+			c.sendStates()
+		}
 	}
 }
 
-// syncedUntil returns until when the node is synced, or 0 if it is not.
+// syncedUntil returns until when the node is synced, or 0 if it is not. Holes
+// do not count: if a majority has a missing record, this node reaches no
+// majority without it. Otherwise one member that announces records and cannot
+// send them would make all others unsynced.
 func (c *Core) syncedUntil() Time {
 	if !c.entry.done || c.leave.frozen() {
 		return 0
 	}
 	until := c.reachedByMajority()
-	for _, e := range c.withHoles {
-		if hole, ok := e.hole(); ok {
-			until = min(until, e.existsSince(hole.From)+holeAllowed)
-		}
-	}
 	if until <= c.now {
 		return 0
 	}

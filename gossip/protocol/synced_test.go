@@ -1,6 +1,7 @@
 package protocol_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
@@ -29,5 +30,20 @@ func TestSyncedAsOfTheMajority(t *testing.T) {
 		if c.synced <= first+4*second {
 			t.Errorf("%d peers: with a majority synced until %d ms", peers, c.synced/millisecond)
 		}
+	}
+}
+
+// A member that reaches only a minority still answers that minority.
+func TestAMemberThatSaysItIsUnsyncedIsNotTakenForSynced(t *testing.T) {
+	c, a, b := pair(t)
+	if !slices.Contains(a.core.SyncedMembers(), b.self.Node) {
+		t.Fatal("a synced member is not taken for synced")
+	}
+	others := []protocol.Member{{ID: 8, Entry: 1, In: true}, {ID: 9, Entry: 1, In: true}}
+	for conn := range b.streams {
+		b.step(protocol.Received{Conn: conn, Frame: protocol.State{Entered: true, Members: others}})
+	}
+	if c.run(0); slices.Contains(a.core.SyncedMembers(), b.self.Node) {
+		t.Error("a member without a majority is taken for synced")
 	}
 }

@@ -7,7 +7,7 @@ type MemberView struct {
 	Member
 	Self   bool
 	Heard  bool   // it answers beacons
-	Synced bool   // this node: it is synced; another: it answers, and says that it has entered
+	Synced bool   // this node: it is synced; another: it answers, has entered, and does not say that it is unsynced
 	Lag    uint64 // how many records it has not logged that this node has
 	Delay  Time   // how long it took to log a record from this node, when that was last measured
 }
@@ -38,7 +38,7 @@ func (c *Core) View() []MemberView {
 			v.Synced = c.isSynced()
 		case n != nil:
 			v.Heard = c.hears(n)
-			v.Synced = v.Heard && n.entered
+			v.Synced = c.takesForSynced(n)
 			v.Delay = n.delay
 			for id, e := range c.epochs {
 				for _, r := range e.logged.Minus(n.shown[id].Logged) {
@@ -54,14 +54,17 @@ func (c *Core) View() []MemberView {
 // hears reports whether a node has answered a recent beacon.
 func (c *Core) hears(n *node) bool { return n.heard > 0 && c.now-n.heard <= heardWithin }
 
-// SyncedMembers returns the ids of the synced members, sorted. Another member
-// counts as synced if it answers and says that it has entered.
+// takesForSynced reports whether another node counts as synced. One that reaches
+// only a minority answers that minority, but must not get its work.
+func (c *Core) takesForSynced(n *node) bool { return n.entered && !n.unsynced && c.hears(n) }
+
+// SyncedMembers returns the ids of the synced members, sorted.
 func (c *Core) SyncedMembers() []NodeID {
 	var list []NodeID
 	for _, m := range c.members {
 		n := c.nodes[m.ID]
 		self := m.ID == c.config.Self.Node
-		if m.Counts() && (self && c.isSynced() || !self && n != nil && n.entered && c.hears(n)) {
+		if m.Counts() && (self && c.isSynced() || !self && n != nil && c.takesForSynced(n)) {
 			list = append(list, m.ID)
 		}
 	}
@@ -91,17 +94,12 @@ func (c *Core) Has(id RecordID) bool {
 }
 
 // LoggedBy returns the sequence up to which a node has shown that it has logged
-// all records of an epoch. Records that nobody has any more are left out of
-// account, unless this process has applied them: then copies from other nodes
-// may be older than the record.
+// all records of an epoch. Records that this process has not applied, and does
+// not expect soon, are left out of account.
 func (c *Core) LoggedBy(id NodeID, of EpochID) uint64 {
 	n := c.nodes[id]
 	if n == nil {
 		return 0
 	}
-	var givenUp Ranges
-	if e := c.epochs[of]; e != nil {
-		givenUp = e.givenUp.Minus(c.config.Applied[of])
-	}
-	return n.shown[of].Logged.Missing(givenUp, 1<<62).From - 1
+	return n.shown[of].Logged.Missing(c.excused(c.epochs[of]), 1<<62).From - 1
 }

@@ -15,8 +15,8 @@ import (
 //	          from minor 1 on: gossip, zone, version; from minor 4 on: number
 //	frame   = kind (1 byte), then one of
 //	records = list of records
-//	state   = bits (1 full, 2 entered, 4 newest), beacon, echo, list of marks, list of
-//	          members; with bit 4, from minor 2 on: newest of each mark
+//	state   = bits (1 full, 2 entered, 4 newest, 8 unsynced), beacon, echo, list of marks,
+//	          list of members; with bit 4, from minor 2 on: newest of each mark
 //	pull    = origin, epoch, range
 //	pulled  = origin, epoch, range, start, hard, list of records
 //	refused = reason (1 byte)
@@ -42,6 +42,7 @@ const (
 	bitFull = 1 << iota
 	bitEntered
 	bitNewest
+	bitUnsynced
 )
 
 // numbersHellos is the first minor version whose hellos have a number.
@@ -149,7 +150,7 @@ func ParseFrame(data []byte) (Frame, error) {
 }
 
 func appendState(dst []byte, s State) []byte {
-	dst = append(dst, bit(bitFull, s.Full)|bit(bitEntered, s.Entered)|bitNewest)
+	dst = append(dst, bit(bitFull, s.Full)|bit(bitEntered, s.Entered)|bitNewest|bit(bitUnsynced, s.Unsynced))
 	dst = binary.AppendUvarint(dst, s.Beacon)
 	dst = binary.AppendUvarint(dst, s.Echo)
 	dst = binary.AppendUvarint(dst, uint64(len(s.Marks)))
@@ -168,7 +169,8 @@ func appendState(dst []byte, s State) []byte {
 
 func (d *decoder) state() State {
 	bits := d.Byte()
-	s := State{Full: bits&bitFull != 0, Entered: bits&bitEntered != 0, Beacon: d.Uvarint(), Echo: d.Uvarint()}
+	s := State{Full: bits&bitFull != 0, Entered: bits&bitEntered != 0, Unsynced: bits&bitUnsynced != 0,
+		Beacon: d.Uvarint(), Echo: d.Uvarint()}
 	if n := d.Count("marks", leastMark); n > 0 {
 		s.Marks = make([]Mark, n)
 	}

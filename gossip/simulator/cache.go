@@ -135,6 +135,9 @@ func (s *sim) read(n *node, name string) {
 
 // fetch asks the registry.
 func (s *sim) fetch(n *node, name string, began protocol.Time) {
+	if n.registry.lost {
+		return
+	}
 	process, position := n.process, n.cache.position
 	s.after(s.upTo(20*protocol.Millisecond), func() {
 		e := entry{version: s.registry[name], applied: n.cache.applied, fetched: position}

@@ -200,6 +200,7 @@ func (s *sim) audit() {
 	s.acks = slices.DeleteFunc(s.acks, func(a *ack) bool {
 		return a.at != 0 && s.now-a.at > 60*protocol.Second && s.everyoneHas(a)
 	})
+	s.checkHealthy()
 	for _, n := range s.nodes {
 		if !n.up || !s.trusted(n) || n.paused {
 			continue

@@ -23,15 +23,17 @@ const (
 	Joins
 	Leaves
 	Forgets
-	Copies      // a data directory is copied and used twice
-	Restores    // a data directory is set back to an earlier state
-	Clocks      // clocks run at different and changing rates
-	FreshDirs   // the directory of a running node fails, and another replaces it
-	StalledLogs // a node learns only seconds later what is on its disk
-	OldAnswers  // the registry answers as if its last change had not happened
-	Versions    // some nodes are older, and some records have parts that these do not know
-	PeerCopies  // nodes ask each other for records
-	Expels      // a node in the wrong hands is expelled and the key changed, and the node tries to come back
+	Copies       // a data directory is copied and used twice
+	Restores     // a data directory is set back to an earlier state
+	Clocks       // clocks run at different and changing rates
+	FreshDirs    // the directory of a running node fails, and another replaces it
+	StalledLogs  // a node learns only seconds later what is on its disk
+	OldAnswers   // the registry answers as if its last change had not happened
+	Versions     // some nodes are older, and some records have parts that these do not know
+	PeerCopies   // nodes ask each other for records
+	Expels       // a node in the wrong hands is expelled and the key changed, and the node tries to come back
+	SickMembers  // one member at a time loses streams, large frames or one direction; hints may still arrive
+	RegistryCuts // members lose only the registry, and some have another one
 
 	allKinds = iota
 	All      = Faults(1<<allKinds - 1)
@@ -40,7 +42,7 @@ const (
 var faultNames = [allKinds]string{"kill", "pause", "partition", "one-way partition", "slow link", "loss", "slow disk", "dead disk",
 
 	"journal cap", "join", "leave", "forget", "copied directory", "restored directory", "clock rate",
-	"fresh directory", "stalled log", "old answers", "mixed versions", "copy from a peer", "expel"}
+	"fresh directory", "stalled log", "old answers", "mixed versions", "copy from a peer", "expel", "sick member", "registry cut"}
 
 // standing has the kinds that are in effect for the whole run.
 const standing = Caps | Versions | PeerCopies
@@ -126,6 +128,10 @@ func (s *sim) fault(kind Faults) bool {
 		return s.forget(n)
 	case Expels:
 		return s.expel(n)
+	case RegistryCuts:
+		s.cutRegistry(n)
+	case SickMembers:
+		return s.sicken(n, length)
 	case Copies:
 		return s.copy(n)
 	case Restores:
@@ -250,7 +256,7 @@ func (s *sim) calmDown() {
 	s.trace("calm")
 	s.calm = true
 	for _, l := range s.links {
-		l.cut, l.slow, l.lossy = false, 0, 1
+		*l = link{lossy: 1}
 	}
 	for _, n := range s.nodes {
 		s.replaceDisk(n)

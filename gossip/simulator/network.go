@@ -4,14 +4,19 @@ import (
 	"slices"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
+	"github.com/edgecache/edgecache/internal/duty"
 )
 
 // A link is one direction of the connection between two nodes.
 type link struct {
-	cut   bool
-	slow  protocol.Time // added to the delay of everything that it carries
-	lossy float64       // percent of datagrams lost
+	cut    bool
+	noTCP  bool          // streams are cut, and datagrams pass
+	narrow bool          // a stream gets stuck at a large frame, as in an MTU black hole
+	slow   protocol.Time // added to the delay of everything that it carries
+	lossy  float64       // percent of datagrams lost
 }
+
+func (l *link) blocksStreams() bool { return l.cut || l.noTCP }
 
 func (s *sim) link(from, to *node) *link {
 	at := [2]int{from.number, to.number}
@@ -25,15 +30,17 @@ func (s *sim) link(from, to *node) *link {
 
 // A stream is one end of a connection. Its frames arrive in order.
 type stream struct {
-	number  protocol.Conn
-	from    *node // the end that sends on it
-	life    int   // the life of from in which the stream began
-	peer    *stream
-	line    []func()      // what is under way, in order
-	planned int           // how many arrivals are scheduled; each delivers what is then first in line
-	last    protocol.Time // when the last of them is due
-	closed  bool
-	lost    bool // nothing that is under way will arrive
+	number      protocol.Conn
+	from        *node // the end that sends on it
+	life        int   // the life of from in which the stream began
+	peer        *stream
+	line        []func()           // what is under way, in order
+	planned     int                // how many arrivals are scheduled; each delivers what is then first in line
+	last        protocol.Time      // when the last of them is due
+	told, heard *duty.Announcement // the last ones sent and received at this end
+	closed      bool
+	stuck       bool // nothing that is sent from now on will arrive
+	lost        bool // nothing that is under way will arrive
 }
 
 const mostStuck = 200 // how many frames wait on a cut link before the stream drops the next
@@ -44,7 +51,7 @@ func (s *sim) dial(from, to *node) {
 		return
 	}
 	s.after(s.delay(from, to), func() {
-		if !from.up || !to.up || s.link(from, to).cut || s.link(to, from).cut || from.paused || to.paused {
+		if !from.up || !to.up || s.link(from, to).blocksStreams() || s.link(to, from).blocksStreams() || from.paused || to.paused {
 			return
 		}
 		keys := common(from, to)
@@ -78,6 +85,7 @@ func (s *sim) delay(from, to *node) protocol.Time {
 // send delivers a frame to the other end, after the frames sent before.
 func (s *sim) send(a *stream, f protocol.Frame) {
 	b := a.peer
+	a.stuck = a.stuck || s.link(a.from, b.from).narrow && s.isLarge(f)
 	f = a.from.written(s.coded(f))
 	arrive := func() {
 		if n := b.from; n.up && n.life == b.life && !b.closed && !a.lost {
@@ -88,13 +96,14 @@ func (s *sim) send(a *stream, f protocol.Frame) {
 }
 
 // written returns a frame as the node's program would write it. An older
-// program does not say which records may be hard, and who was expelled.
+// program does not say which records may be hard, who was expelled, and whether
+// it is synced.
 func (n *node) written(f protocol.Frame) protocol.Frame {
 	state, ok := f.(protocol.State)
-	if !ok || !n.older {
+	if !ok || !n.older && n.s.Break != BreakUnsyncedUntold {
 		return f
 	}
-	state.Marks = slices.Clone(state.Marks)
+	state.Unsynced, state.Marks = false, slices.Clone(state.Marks)
 	for i := range state.Marks {
 		state.Marks[i].Newest = state.Marks[i].Logged.Max()
 	}
@@ -108,7 +117,10 @@ func (n *node) written(f protocol.Frame) protocol.Frame {
 // transmit delivers something after everything that is already under way. On a
 // cut link it waits until the link heals, unless the stream is closed before.
 func (s *sim) transmit(a *stream, arrive func()) {
-	cut := s.link(a.from, a.peer.from).cut
+	if a.stuck {
+		return
+	}
+	cut := s.link(a.from, a.peer.from).blocksStreams()
 	if cut && len(a.line) >= mostStuck {
 		s.result.Faults["queue full"]++
 		a.from.step(protocol.Overflowed{Conn: a.number})
@@ -126,7 +138,7 @@ func (s *sim) plan(a *stream) {
 	a.planned++
 	a.last = max(a.last+1, s.now+s.delay(a.from, b.from))
 	s.after(a.last-s.now, func() {
-		if a.planned--; s.link(a.from, b.from).cut {
+		if a.planned--; s.link(a.from, b.from).blocksStreams() {
 			return
 		}
 		arrive := a.line[0]

@@ -141,6 +141,8 @@ type node struct {
 	confirms     map[uint64]*ack // by token
 	gaveUp       map[uint64]bool // by token: the clients that gave up
 	cache        cache
+	syncedAt     protocol.Time // when it was last seen to be synced, see auditOwners
+	registry     access
 }
 
 // A batch is written with one fsync.
@@ -156,6 +158,7 @@ func (s *sim) addNode() *node {
 	n.disk = newDisk(protocol.NodeID(s.rng.Uint64()))
 	n.older = s.Faults&Versions != 0 && s.chance(50)
 	n.keys = s.keys
+	n.registry.other = s.Faults&RegistryCuts != 0 && s.chance(25)
 	s.nodes = append(s.nodes, n)
 	return n
 }
@@ -205,6 +208,7 @@ func (s *sim) boot(n *node) {
 	redial = func() {
 		if n.up && n.process == process {
 			n.redial()
+			n.announce()
 			s.after(250*protocol.Millisecond, redial)
 		}
 	}

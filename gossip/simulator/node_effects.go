@@ -66,6 +66,7 @@ func (n *node) hint(r protocol.Record) {
 	}
 	n.cache.hint(r)
 	n.step(protocol.Shown{ID: r.ID})
+	n.breakAfterHint(r.ID)
 }
 
 // log applies records, and then writes them to disk.
@@ -166,10 +167,13 @@ func (n *node) serve(e protocol.Serve) {
 func (n *node) raise(e protocol.Raise) {
 	n.s.result.Faults["raised all"]++
 	if len(e.Adopt) == 0 {
-		n.s.result.Faults["given up"]++
+		n.s.result.Faults["lost for good"]++
 	}
 	n.s.trace("%s raises everything for %v", n.name, e.Adopt)
 	n.checkRaise(e)
+	if n.s.onlySickness() {
+		n.s.violated("%s invalidates everything, though no record is lost", n.name)
+	}
 	n.cache.raiseAll(e.Adopt)
 	for _, a := range n.s.acks { // everything that is fetched from now on is newer than these
 		n.cache.applied.instead[a.id] = n.cache.position

@@ -31,6 +31,11 @@ const (
 	BreakIgnoreGeneration       // a hit is served without looking for invalidations
 	BreakCopyUnchecked          // a peer's copy counts as fetched here and now
 	BreakKeysUnseen             // a node is let in with any key, even a barred one
+	BreakHintUnsyncs            // a node is not synced while it lacks a record of which it had a hint
+	BreakHintRaises             // a node raises everything in place of a record of which it had only a hint
+	BreakReachUntold            // a node does not announce that it has lost the registry
+	BreakOneFingerprint         // all nodes announce the same fingerprint
+	BreakUnsyncedUntold         // a node does not tell its peers that it is unsynced
 )
 
 // A Result says what happened in a run.
@@ -59,6 +64,8 @@ type sim struct {
 	frames   uint64
 	oldUntil protocol.Time     // until then, the registry may give old answers
 	keys     []protocol.NodeID // those that are in use, the newest last
+	sick     *node             // the member that is sick or recovers; nil: none
+	sickAt   protocol.Time     // when its sickness began
 	calm     bool              // there are no more faults
 	result   Result
 }
@@ -104,6 +111,7 @@ func Run(o Options) Result {
 	s.after(10*protocol.Second, s.makeFaults)
 	s.after(10*protocol.Second, s.audit)
 	s.after(10*protocol.Second, s.operate)
+	s.after(10*protocol.Second, s.auditOwners)
 	s.runUntil(o.Length)
 	s.calmDown()
 	s.runUntil(s.now + healLength)
@@ -114,6 +122,7 @@ func Run(o Options) Result {
 	}
 	if len(s.result.Violations) == 0 {
 		s.checkHealed()
+		s.checkOwners()
 	}
 	return s.result
 }

@@ -24,11 +24,20 @@ func TestDeliberateBreaksAreCaught(t *testing.T) {
 		{"a generation is ignored", simulator.BreakIgnoreGeneration, simulator.All},
 		{"a peer's record is not checked", simulator.BreakCopyUnchecked, simulator.All},
 		{"a key that an expelled node knows is good", simulator.BreakKeysUnseen, simulator.Expels | simulator.Joins},
+		{"a hint makes a node unsynced", simulator.BreakHintUnsyncs, simulator.SickMembers},
+		{"a hint ends in invalidating everything", simulator.BreakHintRaises, simulator.SickMembers},
+		{"a node that lost the registry keeps its names", simulator.BreakReachUntold, simulator.RegistryCuts},
+		{"a node with another fingerprint owns names", simulator.BreakOneFingerprint, simulator.RegistryCuts},
+		{"an unsynced node keeps its names", simulator.BreakUnsyncedUntold, simulator.SickMembers | simulator.RegistryCuts},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			t.Parallel()
+			nodes := 3
+			if row.broken == simulator.BreakUnsyncedUntold {
+				nodes = 4 // of three, whoever reaches one other has a majority
+			}
 			for seed := uint64(1); seed <= 200; seed++ {
-				r := simulator.Run(simulator.Options{Seed: seed, Nodes: 3, Length: 60 * protocol.Second, Faults: row.faults, Break: row.broken})
+				r := simulator.Run(simulator.Options{Seed: seed, Nodes: nodes, Length: 60 * protocol.Second, Faults: row.faults, Break: row.broken})
 				if len(r.Violations) > 0 {
 					t.Logf("seed %d: %s", seed, r.Violations[0])
 					return

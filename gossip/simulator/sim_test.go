@@ -66,11 +66,15 @@ func (t *total) String() string {
 }
 
 // optionsOf returns the options of a seed's run. Unless nodes is set, the
-// number of nodes depends on the seed. One seed in forty gets a longer run.
+// number of nodes depends on the seed. One seed in forty gets a longer run. One
+// in ten has only the faults under which healthy members must not suffer.
 func optionsOf(seed uint64, nodes int) simulator.Options {
 	o := simulator.Options{Seed: seed, Nodes: nodes, Length: 30 * protocol.Second, Faults: simulator.Faults(*faults)}
 	if seed%40 == 0 {
 		o.Length = 120 * protocol.Second
+	}
+	if seed%10 == 5 && o.Faults == simulator.All {
+		o.Faults = simulator.SickMembers | simulator.RegistryCuts | simulator.PeerCopies | simulator.Versions
 	}
 	if o.Nodes == 0 {
 		o.Nodes = 1 + int(seed%7)

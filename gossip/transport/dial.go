@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -50,6 +51,9 @@ func (t *Transport) run(ctx context.Context, address string, opened chan<- error
 		return err
 	}
 	defer raw.Close()
+	t.countOpening(address, 1)
+	settled := sync.OnceFunc(func() { t.countOpening(address, -1) })
+	defer settled()
 	conn, err := t.handshake(ctx, raw, true)
 	if err != nil {
 		return err
@@ -80,9 +84,26 @@ func (t *Transport) run(ctx context.Context, address string, opened chan<- error
 	}
 	late.Stop()
 	stop()
+	settled()
 	opened <- nil
 	s.serve()
 	return nil
+}
+
+// Opening reports whether a call of [Transport.Dial] has connected to an address,
+// and still waits for the handshake or the hello.
+func (t *Transport) Opening(address string) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.opening[address] > 0
+}
+
+func (t *Transport) countOpening(address string, by int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.opening[address] += by; t.opening[address] == 0 {
+		delete(t.opening, address)
+	}
 }
 
 // Probe finds out whether there is a peer at an address, and whether both ends

@@ -27,6 +27,9 @@
 // which begins with the first frame that Send refused. A stream that breaks
 // also loses the frames that were under way.
 //
+// A caller sends frames that can wait only while [Stream.HasRoom], and cuts long
+// ones into pieces. Then they cause no gap, and hardly delay the others.
+//
 // # Dead peers
 //
 // If nothing arrives for 2 s on an accepted connection, gRPC sends a ping. On a

@@ -32,6 +32,7 @@ type Stream struct {
 		RecvMsg(m any) error
 	}
 	wake    chan struct{} // signals that there is something for the writer
+	shrunk  chan struct{} // signals that the writer has sent something
 	ended   chan struct{} // closed when nothing more will be received
 	written chan struct{} // closed when the writer has ended
 	long    sync.Once     // so that only the first frame that is too long is logged
@@ -53,6 +54,7 @@ func (t *Transport) newStream(remote net.Addr, address string, kill func()) *Str
 		address:   address,
 		kill:      kill,
 		wake:      make(chan struct{}, 1),
+		shrunk:    make(chan struct{}, 1),
 		ended:     make(chan struct{}),
 		written:   make(chan struct{}),
 	}

@@ -30,6 +30,7 @@ type Transport struct {
 	closed  bool
 	streams map[*Stream]struct{}
 	refused map[string]time.Time // when a refusal was last logged, by address
+	opening map[string]int       // dials that have connected and have no stream yet, by address
 
 	live sync.WaitGroup // counts streams; added to under mu, and never once closed is set
 	wg   sync.WaitGroup // counts goroutines, apart from the gRPC server's; added to in the same way
@@ -51,6 +52,7 @@ func New(o Options) (*Transport, error) {
 		handshakeLimit: patience,
 		streams:        map[*Stream]struct{}{},
 		refused:        map[string]time.Time{},
+		opening:        map[string]int{},
 	}
 	t.ctx, t.stop = context.WithCancel(context.Background())
 	return t, nil

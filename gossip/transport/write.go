@@ -62,5 +62,9 @@ func (s *Stream) sent(frames, bytes int) bool {
 	if drained {
 		s.dropping = false
 	}
+	select {
+	case s.shrunk <- struct{}{}:
+	default:
+	}
 	return drained
 }

@@ -1,0 +1,51 @@
+package gossip_test
+
+import (
+	"bytes"
+	"fmt"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/edgecache/edgecache/gossip"
+	"github.com/edgecache/edgecache/gossip/transport"
+	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// ownedBy returns a name that a member owns, and that begins with prefix.
+func ownedBy(m *member, prefix string) string {
+	for i := 0; ; i++ {
+		if name := fmt.Sprint(prefix, "-", i); m.node.Owns(registry.Key{Registry: "r", Name: name}) {
+			return name
+		}
+	}
+}
+
+func TestABurstOfLongCopiesArrives(t *testing.T) {
+	t.Cleanup(gossip.AcceptWithin(time.Minute))
+	all := cluster(t, "edge-1", "edge-2")
+	mustOwn(t, all)
+	fake, document := all[0].fake, make([]byte, transport.MaxFrame+100)
+	for i := range document {
+		document[i] = byte(i % 251)
+	}
+	const names = 5 // together more than a stream's queue holds
+	release := fake.Hold()
+	var wg sync.WaitGroup
+	for i := range names {
+		name := ownedBy(all[0], fmt.Sprint("long", i))
+		fake.PutRecord(&registry.Record{Key: registry.Key{Name: name}, Wishes: registry.NoWishes, Document: document[i:], Instances: []registry.Instance{instance(i)}})
+		wg.Go(func() {
+			if a, err := all[1].get(name); err != nil || a.Stale || !bytes.Equal(a.Record.Document, document[i:]) {
+				t.Errorf("%s: not the fresh document: %v", name, err)
+			}
+		})
+	}
+	testkit.Until(t, "the owner asks for all names", func() bool { return fake.Calls("") >= names })
+	release()
+	wg.Wait()
+	if calls, copies := fake.Calls(""), all[1].cache.Stats().Copied; calls != names || copies != names {
+		t.Errorf("%d calls and %d copies of %d names", calls, copies, names)
+	}
+}

@@ -1,0 +1,89 @@
+package gossip
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/edgecache/edgecache/gossip/protocol"
+	"github.com/edgecache/edgecache/internal/duty"
+)
+
+// announcements has what was said on each stream. An announcement is sent when
+// it changes, and holds as long as its stream lives and its sender answers
+// beacons. So the beacons renew all leases, and an idle cluster sends nothing
+// more.
+type announcements struct {
+	heard map[protocol.Conn]*duty.Announcement
+	told  map[protocol.Conn]*duty.Announcement
+}
+
+func newAnnouncements() announcements {
+	return announcements{heard: map[protocol.Conn]*duty.Announcement{}, told: map[protocol.Conn]*duty.Announcement{}}
+}
+
+// noteOwners sends this node's announcement to the peers that lack it, and makes
+// a new table if anything has changed.
+func (d *driver) noteOwners() {
+	a, own, synced := &d.announcements, d.announced(), d.core.SyncedMembers()
+	member := func(id protocol.NodeID, name string, said *duty.Announcement) duty.Member {
+		_, is := slices.BinarySearch(synced, id)
+		return duty.Member{ID: uint64(id), Node: name, Self: id == d.identity.Node, Synced: is, Said: said}
+	}
+	members := append(make([]duty.Member, 0, 1+len(d.streams)), member(d.identity.Node, d.opts.Name, own))
+	var frame []byte
+	for conn, s := range d.streams {
+		id, ready := d.core.Peer(conn)
+		of, known := d.peers.of(s)
+		if !ready || !known {
+			continue
+		}
+		announces := of.hello.Minor >= announcesDuties
+		if announces && a.told[conn] != own {
+			if frame == nil {
+				frame = appendAnnouncement(nil, own)
+			}
+			if s.Send(frame) {
+				a.told[conn] = own
+			}
+		}
+		if said := a.heard[conn]; said != nil || !announces {
+			members = append(members, member(id, of.hello.Name, said))
+		}
+	}
+	closed := func(conn protocol.Conn, _ *duty.Announcement) bool { return d.streams[conn] == nil }
+	maps.DeleteFunc(a.heard, closed)
+	maps.DeleteFunc(a.told, closed)
+	slices.SortFunc(members, func(a, b duty.Member) int { return cmp.Compare(a.ID, b.ID) })
+	if !slices.Equal(d.Duties().Members(), members) {
+		d.owners.table.Store(duty.Choose(members))
+	}
+}
+
+// receiveDutyFrame handles a frame about duties.
+func (d *driver) receiveDutyFrame(conn protocol.Conn, data []byte) {
+	s := d.streams[conn]
+	if s == nil {
+		return
+	}
+	frame, err := parseDutyFrame(data)
+	if err != nil {
+		d.log.Warn("gossip: a peer breaks the protocol: its stream is closed", "peer", s.RemoteAddr(), "err", err)
+		s.Close()
+		return
+	}
+	peer, ready := d.core.Peer(conn)
+	local, watches := d.local.(watcher)
+	switch f := frame.(type) {
+	case *duty.Announcement:
+		d.announcements.heard[conn] = f
+	case duty.Request:
+		if l := d.links[conn]; l != nil && ready && watches {
+			d.sendSoon(l, outgoing{frame: appendReply(nil, local.WatchFor(f))})
+		}
+	case duty.Reply:
+		if ready && watches {
+			local.Promised(uint64(peer), f)
+		}
+	}
+}

@@ -1,0 +1,87 @@
+package gossip
+
+import (
+	"encoding/binary"
+	"fmt"
+	"time"
+
+	"github.com/edgecache/edgecache/gossip/wire"
+	"github.com/edgecache/edgecache/internal/duty"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// The binary form of the frames about lists of names, which exist since minor
+// version 5. The first byte is the kind. Numbers are varints. Strings and lists
+// are preceded by their length.
+//
+//	list ask = number, bits (1 watches, 2 poll), held (ns), younger (ns), registry, fingerprint, have
+//	page     = number, bits (1 more, 2 same, 4 partial, 8 fresh), age (ns), watched (ns), list of names
+//
+// The answer is pages, or the frame "none" of copies. Only the names and "more"
+// count in pages after the first. The age is the one at the arrival of the
+// question, so the asker can count from when it asked.
+//
+// A newer version may add bits, and fields at the end of a frame.
+const (
+	kindListAsk = 0x60 + iota
+	kindListPage
+
+	kindListsEnd
+)
+
+// aboutLists reports whether a frame is of one of the kinds above.
+func aboutLists(data []byte) bool {
+	return len(data) > 0 && data[0] >= kindListAsk && data[0] < kindListsEnd
+}
+
+// A listFrame is a frame of either kind.
+type listFrame struct {
+	kind    byte
+	number  uint64
+	request duty.ListRequest
+	page    duty.List
+	more    bool // further pages follow
+}
+
+func appendDuration(dst []byte, d time.Duration) []byte {
+	return binary.AppendUvarint(dst, uint64(min(max(d, 0), longest)))
+}
+
+func appendListAsk(dst []byte, number uint64, r duty.ListRequest) []byte {
+	dst = append(binary.AppendUvarint(append(dst, kindListAsk), number), packBits(r.Watches, r.Poll))
+	dst = appendDuration(appendDuration(dst, r.Held), r.Younger)
+	return wire.AppendText(appendPair(dst, r.Registry, r.Fingerprint), r.Have)
+}
+
+// appendListPage appends a page with the first names of a list, and returns the
+// other names.
+func appendListPage(dst []byte, number uint64, l duty.List) (frame []byte, rest []string) {
+	n := 0
+	for size := 0; n < len(l.Names) && size < pieceBytes; n++ {
+		size += 1 + len(l.Names[n])
+	}
+	dst = append(binary.AppendUvarint(append(dst, kindListPage), number), packBits(n < len(l.Names), l.Same, l.Partial, l.Fresh))
+	dst = appendDuration(appendDuration(dst, l.Age), l.Watched)
+	return appendList(dst, l.Names[:n], wire.AppendText), l.Names[n:]
+}
+
+// parseListFrame reads a frame of either kind. The result does not refer to data.
+func parseListFrame(data []byte) (f listFrame, err error) {
+	r := wire.Read(data)
+	f.kind, f.number = r.Byte(), r.Uvarint()
+	if f.kind == kindListAsk {
+		q := &f.request
+		unpackBits(r.Byte(), &q.Watches, &q.Poll)
+		q.Held, q.Younger = readDuration(&r), readDuration(&r)
+		q.Registry, q.Fingerprint, q.Have = readText(&r), readText(&r), readText(&r)
+	} else {
+		p := &f.page
+		unpackBits(r.Byte(), &f.more, &p.Same, &p.Partial, &p.Fresh)
+		p.Age, p.Watched = readDuration(&r), readDuration(&r)
+		p.Names = readList(&r, "names", 2, func(r *wire.Reader) string { return r.Text(registry.MaxName) })
+	}
+	if r.Err != nil {
+		return listFrame{}, r.Failed(fmt.Sprintf("frame of kind %#x", f.kind))
+	}
+	return f, nil
+}

@@ -1,0 +1,137 @@
+package gossip
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"github.com/edgecache/edgecache/gossip/wire"
+	"github.com/edgecache/edgecache/internal/duty"
+)
+
+// The binary form of the frames about duties, which exist since minor version
+// 5. The first byte is the kind. Numbers are varints. Strings and lists are
+// preceded by their length.
+//
+//	announcement = bits (1 draining), list of duties (registries), list of duties (feeds), list of plugins
+//	duty         = name, fingerprint, bits (1 reaches, 2 watches, 4 whole, 8 follows), term, trouble
+//	plugin       = name, fingerprint
+//	request      = registry, fingerprint, list of names
+//	reply        = registry, fingerprint, term, list of promises
+//	promise      = name, for (ns), trouble
+//
+// A newer version may add bits, and fields at the end of a frame.
+const (
+	kindAnnouncement = 0x58 + iota
+	kindRequest
+	kindReply
+
+	kindDutiesEnd
+)
+
+// announcesDuties is the first minor version that has these frames.
+const announcesDuties = 5
+
+// The fewest bytes that an element of a list can take.
+const (
+	leastDuty    = 5
+	leastPlugin  = 2
+	leastPromise = 3
+)
+
+// aboutDuties reports whether a frame is of one of the kinds above.
+func aboutDuties(data []byte) bool {
+	return len(data) > 0 && data[0] >= kindAnnouncement && data[0] < kindDutiesEnd
+}
+
+// packBits returns a byte whose lowest bit is the first argument.
+func packBits(bits ...bool) (b byte) {
+	for i, on := range bits {
+		if on {
+			b |= 1 << i
+		}
+	}
+	return b
+}
+
+func unpackBits(b byte, bits ...*bool) {
+	for i, on := range bits {
+		*on = b&(1<<i) != 0
+	}
+}
+
+func appendList[T any](dst []byte, list []T, one func([]byte, T) []byte) []byte {
+	dst = binary.AppendUvarint(dst, uint64(len(list)))
+	for _, element := range list {
+		dst = one(dst, element)
+	}
+	return dst
+}
+
+func readList[T any](r *wire.Reader, what string, least int, one func(*wire.Reader) T) (list []T) {
+	for n := r.Count(what, least); n > 0 && r.Err == nil; n-- {
+		list = append(list, one(r))
+	}
+	return list
+}
+
+func appendPair(dst []byte, a, b string) []byte { return wire.AppendText(wire.AppendText(dst, a), b) }
+
+func readText(r *wire.Reader) string { return r.Text(r.Left()) }
+
+func appendAnnouncement(dst []byte, a *duty.Announcement) []byte {
+	dst = append(dst, kindAnnouncement, packBits(a.Draining))
+	dst = appendList(appendList(dst, a.Registries, appendDuty), a.Feeds, appendDuty)
+	return appendList(dst, a.Plugins, func(dst []byte, p duty.Plugin) []byte { return appendPair(dst, p.Name, p.Fingerprint) })
+}
+
+func appendDuty(dst []byte, d duty.Duty) []byte {
+	dst = append(appendPair(dst, d.Name, d.Fingerprint), packBits(d.Reaches, d.Watches, d.Whole, d.Follows))
+	return wire.AppendText(binary.AppendUvarint(dst, d.Term), d.Trouble)
+}
+
+func readDuty(r *wire.Reader) duty.Duty {
+	d := duty.Duty{Name: readText(r), Fingerprint: readText(r)}
+	unpackBits(r.Byte(), &d.Reaches, &d.Watches, &d.Whole, &d.Follows)
+	d.Term, d.Trouble = r.Uvarint(), readText(r)
+	return d
+}
+
+func appendRequest(dst []byte, r duty.Request) []byte {
+	return appendList(appendPair(append(dst, kindRequest), r.Registry, r.Fingerprint), r.Names, wire.AppendText)
+}
+
+func appendReply(dst []byte, r duty.Reply) []byte {
+	dst = binary.AppendUvarint(appendPair(append(dst, kindReply), r.Registry, r.Fingerprint), r.Term)
+	return appendList(dst, r.Promises, func(dst []byte, p duty.Promise) []byte {
+		return wire.AppendText(binary.AppendUvarint(wire.AppendText(dst, p.Name), uint64(max(p.For, 0))), p.Trouble)
+	})
+}
+
+// parseDutyFrame reads a frame of any of these kinds. It returns a
+// *duty.Announcement, a duty.Request or a duty.Reply, which does not refer to
+// data.
+func parseDutyFrame(data []byte) (frame any, err error) {
+	r := wire.Read(data)
+	kind := r.Byte()
+	switch kind {
+	case kindAnnouncement:
+		a := &duty.Announcement{}
+		unpackBits(r.Byte(), &a.Draining)
+		a.Registries, a.Feeds = readList(&r, "registries", leastDuty, readDuty), readList(&r, "feeds", leastDuty, readDuty)
+		a.Plugins = readList(&r, "plugins", leastPlugin, func(r *wire.Reader) duty.Plugin {
+			return duty.Plugin{Name: readText(r), Fingerprint: readText(r)}
+		})
+		frame = a
+	case kindRequest:
+		frame = duty.Request{Registry: readText(&r), Fingerprint: readText(&r), Names: readList(&r, "names", 1, readText)}
+	case kindReply:
+		frame = duty.Reply{Registry: readText(&r), Fingerprint: readText(&r), Term: r.Uvarint(),
+			Promises: readList(&r, "promises", leastPromise, func(r *wire.Reader) duty.Promise {
+				return duty.Promise{Name: readText(r), For: readDuration(r), Trouble: readText(r)}
+			})}
+	}
+	if r.Err != nil {
+		return nil, r.Failed(fmt.Sprintf("frame of kind %#x", kind))
+	}
+	return frame, nil
+}
