@@ -60,14 +60,14 @@ func New(o Options) (*Cache, error) {
 		return nil, fmt.Errorf("memory tier: %w", err)
 	}
 	var all []*upstream
-	for _, r := range o.Registries {
+	for _, r := range withWarmParts(o.Registries) {
 		all = append(all, c.newUpstream(r, o.Policy))
 	}
 	c.setRegistries(assemble(all), &o)
 	return c, nil
 }
 
-// makeParts makes the parts and gives each one those that it calls. Three calls
+// makeParts makes the parts and gives each one those that it calls. Some calls
 // go from an earlier part to a later one, so they are set as functions at the
 // end.
 func (c *Cache) makeParts() {
@@ -83,14 +83,16 @@ func (c *Cache) makeParts() {
 	c.peers = newPeers(core, c.disk)
 	c.entries = &entries{core: core, disk: c.disk}
 	c.fills = &fills{core: core, disk: c.disk, peers: c.peers, entries: c.entries, refresher: c.refresher, idle: make(chan func())}
-	c.watches = &watches{core: core, peers: c.peers, entries: c.entries, fills: c.fills, refresher: c.refresher}
 	c.lists = &lists{core: core, fills: c.fills}
+	c.lists.cluster, _ = core.opts.Cluster.(listCluster)
+	c.watches = &watches{core: core, peers: c.peers, entries: c.entries, fills: c.fills, lists: c.lists, refresher: c.refresher, unsettled: make(chan struct{}, 1)}
 	c.fence = &fence{core: core, journal: journal, disk: c.disk, peers: c.peers, entries: c.entries, fills: c.fills}
 	c.loads = &loads{core: core, disk: c.disk, fills: c.fills, lists: c.lists}
 
 	c.refresher.fetch, c.refresher.asksOwner = c.fills.fetchSoon, c.peers.asksOwner
 	c.fills.announce = c.watches.announce
-	c.peers.log = c.fence.log
+	c.entries.tell = c.watches.withdrawLocked
+	c.peers.log, c.peers.push = c.fence.log, c.pushChanged
 }
 
 // setRegistries makes us the current registries, and divides the memory between
@@ -99,6 +101,7 @@ func (c *Cache) setRegistries(us *upstreams, o *Options) {
 	derives := len(us.order) > 1 || len(us.order) != len(us.all)
 	c.mem.resize(o.Memory, o.NegativeShare, c.derived.enable(derives, o.Memory))
 	c.ups.Store(us)
+	c.mem.changes.Add(1)
 }
 
 // Open restores what the journal and the store kept, and starts the first load,
@@ -110,9 +113,9 @@ func (c *Cache) Open() error {
 	c.wg.Go(func() { c.times.follow(c.ctx) })
 	c.wg.Go(c.refresher.run)
 	c.wg.Go(c.watches.endIdleWatches)
+	c.wg.Go(c.watches.settle)
 	if c.opts.Cluster != nil {
 		c.wg.Go(c.peers.publishChanges)
-		c.wg.Go(c.watches.followOwnership)
 		c.wg.Go(c.peers.takeSamples)
 	}
 	if c.disk != nil {
@@ -123,6 +126,7 @@ func (c *Cache) Open() error {
 		c.wg.Go(c.disk.backfill)
 	}
 	c.startFollowing(c.ups.Load().all)
+	c.startKeeping(c.ups.Load().all, true)
 	c.loads.first()
 	return nil
 }
@@ -130,15 +134,30 @@ func (c *Cache) Open() error {
 // startFollowing starts the watches that need no lookup to begin: those of
 // whole registries, and those of name lists.
 func (c *Cache) startFollowing(all []*upstream) {
+	c.peers.announceRegistries()
 	for _, u := range all {
 		if u.merges() || !u.Watch {
 			continue
 		}
-		if u.can.WatchAll && c.peers.owns(u, allNames) {
-			c.watches.watchAll(u)
+		if u.can.WatchAll {
+			c.watches.need(u, allNames)
 		}
 		if u.can.WatchList {
 			c.spawn(func() { c.lists.followList(u) })
+		}
+		if u.can.WatchList && c.lists.cluster != nil {
+			c.spawn(func() { c.lists.followPeer(u) })
+		}
+	}
+}
+
+// startKeeping begins to keep the names that are to be warm, which at the start
+// the first load fetches.
+func (c *Cache) startKeeping(all []*upstream, start bool) {
+	for _, u := range all {
+		if u.warms() {
+			c.spawn(func() { c.loads.keepWarm(u) })
+			c.spawn(func() { c.loads.sweepWarm(u, start) })
 		}
 	}
 }
@@ -170,6 +189,11 @@ func (c *Cache) Close() error {
 	return errors.Join(errs...)
 }
 
+// NextIndex returns an index above those of all answers so far, and below those of
+// all that this node fetches later. It is for changes that the cache does not see,
+// such as those of filters.
+func (c *Cache) NextIndex() uint64 { return c.clock.Next(0) }
+
 func closeSource(s registry.Source) error {
 	if closer, ok := s.(interface{ Close() error }); ok {
 		return closer.Close()
@@ -181,11 +205,7 @@ func closeSource(s registry.Source) error {
 // several registries may know a name, its answer may change with that, so all
 // subscribers look again.
 func (c *Cache) registryChanged(u *upstream, up bool) {
-	if up {
-		c.opts.Logger.Info("registry up", "registry", u.Name)
-	} else {
-		c.opts.Logger.Warn("registry down", "registry", u.Name, "err", u.guard.status().lastErr)
-	}
+	c.watches.noteState(u)
 	if len(c.ups.Load().order) > 1 || len(u.Of) > 0 {
 		c.subs.notifyAll()
 	}

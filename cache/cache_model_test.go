@@ -13,12 +13,13 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 	"github.com/edgecache/edgecache/store"
 )
 
-var modelSteps = flag.Int("model-steps", 1_000, "steps of the model test")
+var modelSteps = flag.Int("model-steps", testkit.Rounds(1_000), "steps of the model test")
 
 // A model knows what one registry said and when: the versions of each name,
 // each with the time at which it held. It also knows the invalidations that
@@ -247,6 +248,9 @@ func (m *model) check(name string, a registry.Answer, err error, began, hard tim
 		}
 	default:
 		confirmed := now.Add(-a.Age)
+		if a.Details&registry.DetailDisk != 0 { // the store's clock has whole milliseconds
+			confirmed = confirmed.Truncate(time.Millisecond)
+		}
 		id := ids(a)
 		switch {
 		case !m.heldSince(name, id, confirmed):

@@ -35,6 +35,8 @@ type core struct {
 	flights map[registry.Key]*flight
 	closed  bool
 
+	spellings spellings
+
 	ctx  context.Context // ends with Close
 	stop context.CancelFunc
 	wg   sync.WaitGroup

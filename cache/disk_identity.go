@@ -1,7 +1,6 @@
 package cache
 
 import (
-	"crypto/sha256"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,16 +13,13 @@ import (
 // name, because it has a slash.
 const registriesName = "/registries"
 
-// fingerprintOf returns a hash of a registry's type and identity. The identity
-// may hold credentials, so it is never stored or sent itself.
-func fingerprintOf(r *Registry) string {
-	sum := sha256.Sum256([]byte(r.Type + "\x00" + r.Identity))
-	return fmt.Sprintf("%x", sum[:16])
-}
-
 // compareIdentities finds out which registries are no longer those that the
 // entries on disk came from. Revisions of different registries cannot be
 // compared, so it gives each of these a new identitySince.
+//
+// That includes all registries after an upgrade from 08b8249 and on the way
+// back, because that release does not note the whole shape. Their entries stay,
+// and each is fetched in full once.
 func (d *disk) compareIdentities() {
 	directory := d.store.Directory()
 	same := directory != 0
@@ -36,12 +32,12 @@ func (d *disk) compareIdentities() {
 			continue
 		}
 		was, err := d.store.Identity(u.Name)
-		fingerprint, since := "", registry.Position(0)
+		shape, since := "", registry.Position(0)
 		if err == nil {
-			fmt.Sscanf(was, "%s %d", &fingerprint, &since)
+			fmt.Sscanf(was, "%s %d", &shape, &since)
 		}
 		d.order.Lock()
-		if fingerprint == u.fingerprint {
+		if shape == u.shape {
 			u.identitySince = since
 		} else {
 			u.identitySince, same = d.gens.next(), false
@@ -57,9 +53,9 @@ func (d *disk) compareIdentities() {
 	}
 }
 
-// writeIdentities writes the fingerprint of each registry to a directory,
+// writeIdentities writes the shape of each registry to a directory,
 // unless it has them. That is done before any entry is written there, and again
-// after a reload. Each fingerprint is followed by identitySince.
+// after a reload. Each shape is followed by identitySince.
 func (d *disk) writeIdentities(directory uint32) error {
 	type identity struct{ name, text string }
 	d.order.Lock()
@@ -73,7 +69,7 @@ func (d *disk) writeIdentities(directory uint32) error {
 		if u.merges() {
 			continue
 		}
-		list = append(list, identity{u.Name, fmt.Sprintf("%s %d", u.fingerprint, u.identitySince)})
+		list = append(list, identity{u.Name, fmt.Sprintf("%s %d", u.shape, u.identitySince)})
 		if !slices.Contains(d.known, u.Name) {
 			d.known = append(d.known, u.Name)
 		}

@@ -30,14 +30,17 @@ type keptList struct {
 	confirmed time.Duration
 }
 
-// keepLists writes the lists until the cache closes, and once more then.
+// keepLists writes the lists and the timelines until the cache closes, and once more then.
 func (d *disk) keepLists() {
-	kept := map[string]keptList{}
+	kept, timelines := map[string]keptList{}, map[string]keptTimeline{}
 	for goesOn := true; goesOn; {
 		goesOn = retry.Sleep(d.ctx, keepListsEvery) == nil
 		for _, u := range d.ups.Load().all {
-			if !u.can.List || u.merges() {
+			if u.merges() {
 				continue
+			}
+			if err := d.keepTimeline(u, timelines); err != nil {
+				d.warn("times of invalidations not written to disk", err)
 			}
 			if err := d.keepList(u, kept); err != nil {
 				d.warn("list of names not written to disk", err)
@@ -48,16 +51,16 @@ func (d *disk) keepLists() {
 
 func (d *disk) keepList(u *upstream, kept map[string]keptList) error {
 	s := u.list.newest.Load()
-	if s == nil || s.partial || s.restored {
+	if !u.can.List || s == nil || s.partial || s.restored {
 		return nil
 	}
 	m := d.moment()
-	age, _ := u.list.age(s, 0, m.cache)
+	age, _ := u.listAge(s, 0, m.cache)
 	now, last := keptList{&u.list, s.index, m.cache - age}, kept[u.Name]
 	if last.list == now.list && last.index == now.index && now.confirmed-last.confirmed < confirmListsEvery {
 		return nil
 	}
-	text := fmt.Sprintf("%s %d\n%s", u.fingerprint, m.ms(now.confirmed), strings.Join(s.names, "\n"))
+	text := fmt.Sprintf("%s %d %s\n%s", u.released, m.ms(now.confirmed), u.shape, strings.Join(s.names, "\n"))
 	if len(text) > mostListBytes {
 		text = ""
 	}
@@ -78,9 +81,8 @@ func (d *disk) restoreLists() {
 		if err != nil || !ok || !u.can.List || u.merges() {
 			continue
 		}
-		var fingerprint string
-		var at int64
-		if _, err := fmt.Sscanf(head, "%s %d", &fingerprint, &at); err != nil || fingerprint != u.fingerprint {
+		released, at, shape := "", int64(0), u.shape // 08b8249 neither writes nor reads the shape
+		if n, _ := fmt.Sscanf(head, "%s %d %s", &released, &at, &shape); n < 2 || released != u.released || shape != u.shape {
 			continue
 		}
 		s := &nameSnapshot{restored: true, foldCase: u.can.FoldCase, confirmed: m.at(at)}

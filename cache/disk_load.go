@@ -18,6 +18,7 @@ const loadFill = 0.95
 // from before the restart must have been restored, because entries from disk
 // are compared with them.
 func (d *disk) start() {
+	d.restoreTimelines()
 	d.compareIdentities()
 	d.restoreLists()
 	d.order.Lock()

@@ -244,6 +244,7 @@ func (d *disk) putInMemoryLocked(u *upstream, held *entry, s *registry.Stored, m
 		n.empties, n.emptySince = int(s.Empties), at.cache
 	}
 	n.takeFailure(held)
+	d.noteSpellingLocked(held, n.key)
 	d.mem.putLocked(held, n)
 	if saved == 0 {
 		d.enqueueLocked(n.key, n, n.confirmed)
@@ -275,6 +276,7 @@ func (d *disk) putBackLocked(w *write) *entry {
 	held := d.mem.peek(w.key)
 	n.takeFailure(held)
 	d.stats.found.Add(1)
+	d.noteSpellingLocked(held, n.key)
 	d.mem.putLocked(held, n)
 	e.flags.Or(replaced) // so that the writer notes in n, too, that the record is on disk
 	return n

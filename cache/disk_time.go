@@ -8,13 +8,23 @@ import (
 
 // A moment is one moment on two clocks: cache time, and the store's wall clock.
 // With it, ages in memory become times on disk, and back. The store's clock
-// never goes back, so an entry is never younger after a restart than before.
+// never goes back, so an entry is never younger after a restart than before, in
+// whole milliseconds.
 type moment struct {
 	cache time.Duration
 	wall  int64 // Unix ms, from Store.Now
 }
 
-func (d *disk) moment() moment { return moment{d.now(), d.store.Now()} }
+// moment reads the clocks again if the goroutine was held up between them, since
+// that time would be missing from an age.
+func (d *disk) moment() (m moment) {
+	for range 3 {
+		if m = (moment{d.now(), d.store.Now()}); d.now()-m.cache < time.Millisecond {
+			break
+		}
+	}
+	return m
+}
 
 // ms returns the wall clock's time at a cache time. It rounds down, so that no
 // age shrinks.

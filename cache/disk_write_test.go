@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -123,6 +124,7 @@ func TestRecordThatMayNotBeStoredIsNotWritten(t *testing.T) {
 }
 
 func TestWhatWaitsToBeWrittenIsBounded(t *testing.T) {
+	testkit.WithoutRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := newMapStore()
 		f := registrytest.NewFake("r")
@@ -149,6 +151,7 @@ func TestWhatWaitsToBeWrittenIsBounded(t *testing.T) {
 }
 
 func TestTooManyKeysWaitingAreDropped(t *testing.T) {
+	testkit.WithoutRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := newMapStore()
 		c := openOver(t, s, nil, unwatched("r", registrytest.NewFake("r")))

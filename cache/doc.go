@@ -23,6 +23,8 @@
 //     cover it. With the mark soft, the old answer is served while the cache
 //     fetches the entry again. With verify, it is served only if the registry
 //     cannot be reached, and with hard, never.
+//   - An answer may be old when it comes. Its evidence says when the registry
+//     confirmed it, and the timeline which invalidations came after that.
 //   - Cache time is the time since the cache was made, see [timekeeper].
 //
 // # Parts
@@ -35,10 +37,14 @@
 //   - lookup.go and lookup_*.go answer lookups.
 //   - memory.go holds the entries in memory. Type entries, in entry_*.go,
 //     decides what a registry's reply means for the entry that memory holds.
+//     memory_extras.go counts what others keep with records and beside them.
 //   - Type fills, in fill*.go, runs the flights.
 //   - upstream.go and upstream_*.go have what belongs to one registry. A
 //     guard stops calls while the registry fails, and turns keep them to its
 //     rate. Types watches and lists follow changes of records and of names.
+//     Watches also see to it that some node follows each name that is held,
+//     and shorten its freshness while none does. Lists come from a peer while
+//     the registry is not reached.
 //   - Type refresher fetches entries in the background before they go stale.
 //   - Type fence, in fence*.go, applies invalidations.
 //   - Type disk, in disk*.go, reads entries from the store and writes them
@@ -47,7 +53,10 @@
 //     nodes.
 //   - Type loads, in load*.go, runs the first load, and refreshes that
 //     somebody asked for.
+//   - The warm files keep the names that nobody asks for.
+//   - explanation.go says why an entry is fresh or stale.
 //   - subscriptions.go wakes the clients that follow names.
+//   - spellings.go relates the names of a registry that ignores case.
 //   - reload.go replaces registries while the cache runs.
 //
 // # Order

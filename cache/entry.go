@@ -23,6 +23,7 @@ type entry struct {
 
 	windows
 	confirmed time.Duration // when the last fetch that confirmed the entry began
+	by        *provenance   // of that confirmation
 	watch     *watch        // confirms the entry while it is live; nil: none
 
 	*doubts // what speaks against the entry; never nil
@@ -38,7 +39,9 @@ type entry struct {
 const (
 	refreshBegun = 1 << iota // a refresh ahead of the end of the TTL was started
 	unpublished              // the content came by a fetch or from a peer, and no watch has told the other nodes of it
+	unfollowed               // its TTL was shortened, because nobody followed its name
 	replaced                 // another entry took its place in memory
+	passing                  // the entry is not stored, and nobody else may store its answer
 )
 
 // doubts speak against an entry. Most entries have none, so these share one
@@ -51,7 +54,11 @@ type doubts struct {
 	disk        bool          // the entry came from disk, and nothing has confirmed it since
 	learned     bool          // a feed said so, and the registry has not confirmed it
 	searched    bool          // only of a failure: the disk has nothing of the key
+	calledStale bool          // the cache in between that gave it says that it is not fresh
+	partial     bool          // that cache lacked the word of one of its registries
 	behindSince time.Duration // since when the registry gives older answers than this one; 0: it does not
+
+	passed *passed // what is left of an answer that must not be stored; nil: there was none
 
 	failure  *registry.UpstreamError // why the last fetch failed; nil: it succeeded
 	fails    int                     // how many fetches in a row failed
@@ -108,10 +115,10 @@ func (e *entry) touch(now time.Duration) {
 // place of e.
 func (e *entry) clone() *entry {
 	n := &entry{key: e.key, rec: e.rec, index: e.index, asOf: e.asOf, size: e.size, windows: e.windows,
-		confirmed: e.confirmed, watch: e.watch, doubts: e.doubts}
+		confirmed: e.confirmed, by: e.by, watch: e.watch, doubts: e.doubts}
 	n.mark.Store(e.mark.Load())
 	n.markedUpTo.Store(e.markedUpTo.Load())
-	n.flags.Store(e.flags.Load() & unpublished)
+	n.flags.Store(e.flags.Load() & (unpublished | unfollowed))
 	n.takeUse(e)
 	return n
 }
@@ -139,7 +146,7 @@ func (e *entry) confirmedAt() time.Duration {
 }
 
 const (
-	entryOverhead   = 360 // bytes of the entry itself, its node in memory and its place in the refresher
+	entryOverhead   = 384 // bytes of the entry itself, its node in memory and its place in the refresher
 	maxEntryCharged = 1<<32 - 1
 )
 

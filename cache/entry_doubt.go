@@ -1,7 +1,6 @@
 package cache
 
 import (
-	"errors"
 	"time"
 
 	"github.com/edgecache/edgecache/registry"
@@ -16,8 +15,11 @@ var provisionalPauses = [...]time.Duration{time.Second, 2 * time.Second, 4 * tim
 // whether n is older by the registry's own revision. If held was invalidated,
 // and n has the same content, it makes n provisional.
 func (es *entries) compareHeldLocked(u *upstream, n, held *entry, r *reply) (older bool) {
-	cmp, comparable := n.rec.Revision.Compare(held.rec.Revision)
-	comparable = comparable && held.asOf >= u.identitySince
+	cmp, comparable := compareRevisions(n.rec.Revision, held.rec.Revision)
+	if r.copied && n.rec.Hash() != held.rec.Hash() && es.modeOfLocked(held) == registry.ModeNone {
+		cmp, comparable = n.rec.Revision.Compare(held.rec.Revision) // no change was announced, so the peer may have missed a reset
+	}
+	comparable = comparable && !u.reshaped(held)
 	if comparable && cmp < 0 {
 		if held.behindSince > 0 && r.received-held.behindSince >= u.policy.Empty.Grace {
 			return false // the registry has been behind for so long that it must have been reset: believe it
@@ -27,7 +29,7 @@ func (es *entries) compareHeldLocked(u *upstream, n, held *entry, r *reply) (old
 	if r.copied {
 		return false // the node that asked the registry has compared already
 	}
-	invalidated := es.modeOfLocked(held) > registry.ModeNone
+	invalidated := !r.ownChange && es.modeOfLocked(held) > registry.ModeNone
 	unchanged := n.rec.Hash() == held.rec.Hash()
 	if unchanged && !held.learned && (invalidated || held.provisional > 0) && !(comparable && cmp > 0) {
 		step := held.provisional
@@ -39,19 +41,12 @@ func (es *entries) compareHeldLocked(u *upstream, n, held *entry, r *reply) (old
 	return false
 }
 
-// rest keeps an entry from being fetched again before a TTL has passed. Its
-// source had only an old copy of it, and would give the same one again.
-func (e *entry) rest(u *upstream, now time.Duration) {
-	e.ownDoubts()
-	e.failure = &registry.UpstreamError{Registry: u.Name, Err: errors.New("its copy is too old, and the registry cannot be asked")}
-	e.fails, e.failedAt, e.nextTry = 1, now, now+u.policy.TTL
-}
-
 // onProbation makes e provisional, so that the registry is asked again after
 // provisionalPauses[step]. If there is no such pause, e is believed and stays
-// as it is.
+// as it is. So it does if a watch keeps the source's own copy in step: each
+// further fetch would only read that copy again, and find it older than its TTL.
 func (e *entry) onProbation(step int) {
-	if step < len(provisionalPauses) {
+	if step < len(provisionalPauses) && (e.watch == nil || !e.watch.up.can.Replica) {
 		e.ownDoubts()
 		e.provisional = step + 1
 		e.ttl = min(e.ttl, time.Second)
@@ -62,7 +57,7 @@ func (e *entry) onProbation(step int) {
 // answered and said something else than e.
 func (e *entry) unconfirmed() *entry {
 	n := e.clone()
-	n.confirmed, n.watch = e.confirmedAt(), nil
+	n.confirmed, n.by, n.watch = e.confirmedAt(), e.confirmedBy(), nil
 	n.ownDoubts()
 	n.failure, n.fails = nil, 0
 	return n
@@ -96,7 +91,7 @@ func (es *entries) mustConfirmLocked(u *upstream, held *entry, now time.Duration
 	if held.deleted || es.modeOfLocked(held) >= registry.ModeVerify {
 		return false
 	}
-	if now-held.confirmedAt() > held.sie {
+	if age := now - held.confirmedAt(); age > held.sie || held.ended(age) {
 		return false // held may not be served any more
 	}
 	empty := u.policy.Empty
@@ -108,7 +103,7 @@ func (es *entries) mustConfirmLocked(u *upstream, held *entry, now time.Duration
 // that answer. asOf is the position before the answer was fetched.
 func (es *entries) keepLocked(u *upstream, held *entry, r reply, asOf registry.Position) outcome {
 	n := held.unconfirmed()
-	if held.asOf >= u.identitySince {
+	if !u.reshaped(held) {
 		n.asOf = max(held.asOf, asOf)
 		n.mark.Store(uint32(es.gens.worstModeSince(held.key, held.rec.Tags, n.asOf)))
 	}

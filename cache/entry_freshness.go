@@ -1,7 +1,6 @@
 package cache
 
 import (
-	"math/rand/v2"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/retry"
@@ -23,7 +22,10 @@ const (
 type windows struct {
 	ttl time.Duration // fresh up to this age, which the jitter has shortened
 	swr time.Duration // stale up to this age
-	sie time.Duration // fallback up to this age
+	sie time.Duration // fallback up to this age; no answer is older
+
+	onError time.Duration // served up to this age while the registry fails; 0: up to sie
+	ends    time.Duration // the value ends at this age, and is a fallback at best from then on; 0: it does not
 }
 
 // A condition is everything that the state of an entry depends on.
@@ -34,8 +36,9 @@ type condition struct {
 	live   bool          // a live watch confirms it
 	absent bool          // the entry proves an absence: it is fresh or expired, never stale
 	kept   bool          // the registry gave empty answers, which are not confirmed yet
-	behind bool          // the registry has given an older answer than this one
+	behind bool          // the registry has given an older answer than this one, or a cache in between calls this one stale
 	disk   bool          // the entry came from disk, and nothing has confirmed it since: it is never fresh
+	failed bool          // the registry fails, for this name or for all
 }
 
 // state returns the state of an entry in this condition.
@@ -44,13 +47,13 @@ func (c *condition) state() state {
 	case c.mode == registry.ModeHard:
 		return stateExpired
 	case c.absent:
-		if c.mode == registry.ModeNone && c.age <= c.ttl {
+		if c.mode == registry.ModeNone && c.age <= c.ttl && !c.behind {
 			return stateFresh
 		}
 		return stateExpired
-	case c.age > c.sie && !c.live:
+	case !c.live && (c.age > c.sie || c.failed && c.forbidsOnError(c.age)):
 		return stateExpired
-	case c.mode == registry.ModeVerify:
+	case c.mode == registry.ModeVerify, c.ended(c.age):
 		return stateFallback
 	case c.mode == registry.ModeSoft, c.kept, c.behind:
 		return stateStale
@@ -75,12 +78,13 @@ func (c *core) stateOf(u *upstream, e *entry, now time.Duration) (state, time.Du
 		return stateExpired, 0
 	}
 	cond := condition{windows: e.windows, mode: e.mode(), absent: e.rec == nil,
-		kept: e.empties > 0, behind: e.behindSince > 0, disk: e.disk, age: now - e.confirmed}
+		kept: e.empties > 0, behind: e.behindSince > 0 || e.disowned(), disk: e.disk, age: now - e.confirmed}
 	if e.watch != nil {
 		cond.age = now - e.confirmedAt()
 		cond.live = e.confirmedLive(now)
 	}
 	cond.age = max(cond.age, 0)
+	cond.failed = e.onError > 0 && u.failing(e)
 	return cond.state(), cond.age
 }
 
@@ -88,47 +92,6 @@ func (c *core) stateOf(u *upstream, e *entry, now time.Duration) (state, time.Du
 // entry, also of those that its mark does not consider yet.
 func (c *core) modeOfLocked(e *entry) registry.Mode {
 	return max(e.mode(), c.gens.modeSince(e.key, tagsOf(e.rec), e.asOf))
-}
-
-// These bound the windows that a registry may ask for in its answers.
-const (
-	minWish = time.Second
-	maxWish = 24 * time.Hour
-)
-
-// wish returns a window. That is the one that the configuration sets for the
-// registry, if any. Otherwise it is the one that the answer asked for, said,
-// within bounds. If the answer did not ask, said is negative, and the default
-// counts.
-func wish(set *time.Duration, said, def time.Duration, least time.Duration) time.Duration {
-	switch {
-	case set != nil:
-		return *set
-	case said >= 0:
-		return min(max(said, least), maxWish)
-	}
-	return def
-}
-
-// windowsOf returns the windows of an answer that asked for the freshness w.
-// All three are ages. Stale-while-revalidate begins where the TTL ends, but
-// stale-if-error counts from age 0, because it is the operator's bound on the
-// age of an answer.
-func (u *upstream) windowsOf(w registry.Freshness) windows {
-	o, p := &u.Overrides, &u.policy
-	ttl := wish(o.TTL, w.TTL, p.TTL, minWish)
-	ttl -= time.Duration(float64(ttl) * float64(p.Jitter) * rand.Float64())
-	swr := ttl + wish(o.StaleWhileRevalidate, w.StaleWhileRevalidate, p.StaleWhileRevalidate, 0)
-	sie := wish(o.StaleIfError, w.StaleIfError, p.StaleIfError, 0)
-	return windows{ttl: ttl, swr: swr, sie: max(sie, swr)}
-}
-
-// absence returns the windows of a proof of absence, which is never served
-// stale.
-func (u *upstream) absence() windows {
-	ttl := u.policy.NegativeTTL
-	ttl -= time.Duration(float64(ttl) * float64(u.policy.Jitter) * rand.Float64())
-	return windows{ttl: ttl, swr: ttl, sie: ttl}
 }
 
 // retryJitter is the share by which a pause before another try may be shorter.

@@ -1,12 +1,17 @@
 package cache
 
-import "github.com/edgecache/edgecache/registry"
+import (
+	"github.com/edgecache/edgecache/internal/addresses"
+	"github.com/edgecache/edgecache/registry"
+)
 
 // entries decide what a reply means for the entry that memory holds of its key.
 // They store the result in memory, and queue it for the disk.
 type entries struct {
 	*core
 	disk *disk // nil: no store
+	// tell is watches.withdrawLocked.
+	tell func(key registry.Key, tags []string, asOf registry.Position, m registry.Mode) registry.Position
 }
 
 // putLocked replaces the entry of e.key in memory, and queues e for the disk.
@@ -18,6 +23,7 @@ func (es *entries) replaceLocked(held, e *entry) {
 	if es.disk != nil {
 		es.disk.queueWriteLocked(held, e)
 	}
+	es.noteSpellingLocked(held, e.key)
 	es.mem.putLocked(held, e)
 }
 
@@ -53,9 +59,23 @@ func (es *entries) storeLocked(u *upstream, key registry.Key, held *entry, r rep
 	case r.absent:
 		return es.storeAbsenceLocked(u, key, held, r, asOf)
 	}
-	rec := r.rec
-	if len(rec.Instances) == 0 && !tooOld && es.mustConfirmLocked(u, held, r.received) {
+	rec, before := r.rec, (*registry.Record)(nil)
+	if held != nil {
+		before = held.rec
+	}
+	switch {
+	case r.evidence.Partial && !tooOld && es.outranksPartialLocked(u, held, &r):
+		return es.keepWholeLocked(u, held, &r)
+	case tooOld || !addresses.Vanished(before, rec):
+	case rec.Deliberate && !r.copied:
+		if held == nil || held.rec == nil || len(held.rec.Instances) > 0 {
+			asOf = es.tell(key, rec.Tags, asOf, registry.ModeVerify)
+		}
+	case es.mustConfirmLocked(u, held, r.received):
 		return es.keepLocked(u, held, r, asOf)
+	}
+	if !r.copied {
+		rec.Wishes = u.settled(rec.Wishes)
 	}
 	rec = es.indexedLocked(held, r)
 	return es.storeRecordLocked(u, key, held, r, rec, asOf)
@@ -73,6 +93,8 @@ func (es *entries) indexedLocked(held *entry, r reply) *registry.Record {
 		return rec.WithIndex(held.rec.Index)
 	case same:
 		rec.SealHashed(held.rec.Index, r.hash)
+	case !r.copied && held != nil && held.passed != nil && held.passed.hash == r.hash:
+		rec.SealHashed(held.index, r.hash)
 	case r.copied && rec.Index > es.mem.forgotten.Load() && (held == nil || rec.Index > held.index):
 		// The copy's index is above all that clients have seen here, so it can
 		// stay.
@@ -87,37 +109,20 @@ func (es *entries) indexedLocked(held *entry, r reply) *registry.Record {
 // storeRecordLocked stores a sealed record, unless an invalidation or a newer
 // answer forbids that.
 func (es *entries) storeRecordLocked(u *upstream, key registry.Key, held *entry, r reply, rec *registry.Record, asOf registry.Position) outcome {
-	wishes := rec.Wishes
 	if r.wishes != nil {
-		wishes = wishes.Renewed(*r.wishes)
-		if r.wishes.NoStore && !rec.Wishes.NoStore { // it was kept, and nobody may keep it any longer
-			rec = rec.WithIndex(rec.Index)
-			rec.Wishes.NoStore = true
-		}
+		rec = u.renewed(rec, *r.wishes)
 	}
-	n := &entry{doubts: &noDoubts, key: key, rec: rec, index: rec.Index, asOf: asOf, size: charge(key, rec),
-		windows: u.windowsOf(wishes), confirmed: r.asked - r.age}
+	n := es.entryOfLocked(u, key, held, &r, rec, asOf)
 	out := outcome{entry: n, result: "changed", fwdStatus: 200}
 	if r.unchanged {
 		out.fwdStatus = 304
-	}
-	mode := max(es.gens.worstModeSince(key, rec.Tags, asOf), r.mode)
-	n.mark.Store(uint32(mode))
-	n.markedUpTo.Store(u.newestWide.Load())
-	n.watch = u.confirms(key.Name, r)
-	n.used.Store(int64(r.received))
-	if r.age > 0 && r.age >= n.ttl-u.ahead(n.ttl) && n.watch == nil { // the refresher would ask again at once
-		n.rest(u, r.received)
-	}
-	if held != nil {
-		n.takeUse(held)
 	}
 	if held != nil && held.rec != nil && held.rec.Index == rec.Index {
 		out.result = "unchanged"
 	}
 	n.noteUnpublished(held, &r, out.result == "unchanged")
 	switch {
-	case mode == registry.ModeHard:
+	case n.mode() == registry.ModeHard:
 		return outcome{result: "failed", fwdStatus: out.fwdStatus}
 	case fetchTooOld(held, asOf):
 		n.raise(registry.ModeSoft)
@@ -127,9 +132,11 @@ func (es *entries) storeRecordLocked(u *upstream, key registry.Key, held *entry,
 		return out
 	case held != nil && held.rec != nil && es.compareHeldLocked(u, n, held, &r):
 		return es.keepNewerLocked(held, out, r.received)
-	case rec.Wishes.NoStore && u.Overrides.TTL == nil:
+	case u.passes(rec):
+		es.passLocked(u, held, n, &r)
 		return out
 	}
+	out.current = r.age <= n.ttl && (!r.copied || r.received-n.confirmed <= n.ttl)
 	if r.provisional {
 		n.onProbation(0)
 	}
@@ -142,6 +149,38 @@ func (es *entries) storeRecordLocked(u *upstream, key registry.Key, held *entry,
 	return out
 }
 
+// entryOfLocked makes the entry of a reply that has or confirms rec.
+func (es *entries) entryOfLocked(u *upstream, key registry.Key, held *entry, r *reply, rec *registry.Record, asOf registry.Position) *entry {
+	n := &entry{doubts: &noDoubts, key: key, rec: rec, index: rec.Index, asOf: asOf, size: charge(key, rec),
+		windows: u.windowsOf(rec.Wishes), confirmed: r.asked - r.age, by: r.provenance()}
+	n.mark.Store(uint32(max(es.gens.worstModeSince(key, rec.Tags, asOf), r.mode)))
+	n.markedUpTo.Store(u.newestWide.Load())
+	if n.ends == 0 { // the end counts from the fetch, so no watch may make the entry younger
+		n.watch = u.confirms(key.Name, *r)
+	}
+	n.used.Store(int64(r.received))
+	n.limitIfUnfollowed(u)
+	n.takeAge(u, held, r)
+	n.notePartial(held, r)
+	u.noteAge(n, r)
+	if held != nil {
+		n.takeUse(held)
+	}
+	return n
+}
+
+// renewed returns a record that the registry has confirmed, with the wishes that
+// it has now. The record carries them to the disk and to peers.
+func (u *upstream) renewed(rec *registry.Record, said registry.Freshness) *registry.Record {
+	w := u.settled(rec.Wishes.Renewed(said))
+	w.NoStore = w.NoStore || said.NoStore
+	if w != rec.Wishes {
+		rec = rec.WithIndex(rec.Index)
+		rec.Wishes = w
+	}
+	return rec
+}
+
 // noteUnpublished notes whether the entry's content came by a fetch or from a
 // peer. If so, a watch on this node that later sees the same content has yet to
 // tell the other nodes of it.
@@ -149,9 +188,9 @@ func (e *entry) noteUnpublished(held *entry, r *reply, unchanged bool) {
 	switch {
 	case r.watch != nil:
 	case unchanged:
-		e.flags.Store(held.flags.Load() & unpublished)
+		e.flags.Or(held.flags.Load() & unpublished)
 	default:
-		e.flags.Store(unpublished)
+		e.flags.Or(unpublished)
 	}
 }
 
@@ -162,7 +201,7 @@ func (u *upstream) confirms(name string, r reply) *watch {
 	if r.watch != nil {
 		return r.watch
 	}
-	if w := u.watchOf(name); w != nil && w.syncedBefore(r.asked) {
+	if w := u.watchOf(name); w != nil && w.confirmsReply(&r) {
 		return w
 	}
 	return nil
@@ -177,11 +216,16 @@ func (es *entries) storeAbsenceLocked(u *upstream, key registry.Key, held *entry
 		out.fwdStatus = 404
 		return out
 	}
-	n := &entry{doubts: &noDoubts, key: key, asOf: asOf, size: charge(key, nil), windows: u.absence(), confirmed: r.asked - r.age}
+	if r.deliberate && r.watch == nil && !tooOld && (held == nil || !held.absent()) { // a watch has told of it already
+		asOf = es.tell(key, nil, asOf, registry.ModeVerify)
+	}
+	n := &entry{doubts: &noDoubts, key: key, asOf: asOf, size: charge(key, nil), windows: u.absence(), confirmed: r.asked - r.age, by: r.provenance()}
 	out := outcome{entry: n, result: "absent", fwdStatus: 404}
 	n.mark.Store(uint32(max(es.gens.worstModeSince(key, nil, asOf), r.mode)))
 	n.markedUpTo.Store(u.newestWide.Load())
 	n.watch = u.confirms(key.Name, r)
+	n.limitIfUnfollowed(u)
+	n.takeAge(u, held, &r)
 	if held != nil {
 		n.takeUse(held)
 	}

@@ -15,6 +15,7 @@ import (
 // marks the entries that it covers.
 type fence struct {
 	*core
+	recent  recent
 	journal Journal
 	disk    *disk // nil: no store
 	peers   *peers
@@ -42,19 +43,27 @@ func (f *fence) apply(inv *registry.Invalidation, from origin) (a registry.Appli
 	us := f.ups.Load()
 	position := f.gens.next()
 	a.Position = uint64(position)
+	f.recent.note(inv, position, f.now())
 	if f.opts.Cluster != nil && from == originSelf {
 		f.peers.history.begin(position)
 	} else if from >= originPeer {
 		f.peers.history.note(position, inv)
 	}
 	for i, s := range inv.Selectors {
+		if from >= originPeer && f.peers.foreignChange(us.byName[s.Key.Registry], inv) {
+			continue
+		}
 		if i < len(inv.Versions) && inv.Mode == registry.ModeSoft && f.confirmVersionLocked(us, s, inv.Versions[i], position) {
 			continue
 		}
 		f.raiseLocked(us, s, inv.Mode, &a)
+		if len(inv.Versions) == 0 { // each spelling has a watch of its own
+			f.raiseSpellingsLocked(us, s, inv.Mode, &a)
+		}
 		for _, u := range us.all {
 			if us.selects(s, u) {
 				u.list.lastInvalidation.Store(position)
+				u.invalidations.note(position, f.now())
 			}
 		}
 	}
@@ -64,23 +73,23 @@ func (f *fence) apply(inv *registry.Invalidation, from origin) (a registry.Appli
 	}
 	f.sweepIfFullLocked()
 	overfull := f.sweeping && f.gens.overfull()
+	f.mem.changes.Add(1)
 	f.order.Unlock()
 	f.stats.invalidations.Add(1)
 	if overfull {
 		f.forgetEarly()
 	}
-	f.notifyFollowers(us, inv)
+	told := inv.Selectors
+	if from >= originPeer {
+		told = f.peers.tellable(us, inv)
+	}
+	f.notifyFollowers(us, inv, told)
 	return a, directory
 }
 
 // raiseLocked raises the generation of one selector to a.Position, and adds to
 // a what the journal must keep of that.
 func (f *fence) raiseLocked(us *upstreams, s registry.Selector, m registry.Mode, a *registry.Applied) {
-	for _, u := range us.all {
-		if us.selects(s, u) {
-			u.invalidations.note(a.PositionTaken(), f.now())
-		}
-	}
 	if s.ByKey() {
 		f.raiseKeyLocked(us, s, m, a)
 	} else {
@@ -130,6 +139,7 @@ func (f *fence) raiseWideLocked(us *upstreams, s registry.Selector, m registry.M
 	for _, u := range us.all {
 		if s.Key.Registry == "" || s.Key.Registry == u.Name {
 			u.newestWide.Store(max(u.newestWide.Load(), a.PositionTaken()))
+			u.invalidations.needed = u.invalidations.needed || m == registry.ModeHard
 		}
 	}
 }
@@ -143,7 +153,7 @@ func (f *fence) confirmVersionLocked(us *upstreams, s registry.Selector, seen re
 		return false
 	}
 	held := f.mem.peek(s.Key)
-	if held == nil || held.rec == nil || held.rec.Revision != seen || f.flights[s.Key] != nil ||
+	if held == nil || held.rec == nil || held.rec.Revision != seen || u.reshaped(held) || f.flights[s.Key] != nil ||
 		f.modeOfLocked(held) > registry.ModeNone {
 		return false
 	}
@@ -154,9 +164,10 @@ func (f *fence) confirmVersionLocked(us *upstreams, s registry.Selector, seen re
 	return true
 }
 
-// notifyFollowers wakes the clients that follow a name which inv covers.
-func (f *fence) notifyFollowers(us *upstreams, inv *registry.Invalidation) {
-	for _, s := range inv.Selectors {
+// notifyFollowers wakes the clients that follow a name which inv covers. The caches
+// of clients hear of the selectors in told.
+func (f *fence) notifyFollowers(us *upstreams, inv *registry.Invalidation, told []registry.Selector) {
+	for _, s := range told {
 		f.notices.add(registry.Notice{Selector: s, Mode: inv.Mode})
 	}
 	f.subs.notifyCovered(func(parts map[string]bool, name string) bool {

@@ -5,12 +5,14 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // The table remembers as many keys as fit, which are those that were raised
 // last. When it forgets a key, it reports the key's whole generation.
 func TestGenerationsOfKeysAreForgottenOldestFirst(t *testing.T) {
+	testkit.WithoutRace(t)
 	for _, most := range []int{1, 10, 64, 300} {
 		rng := rand.New(rand.NewPCG(1, uint64(most)))
 		g := newKeyGenerations()

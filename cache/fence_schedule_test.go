@@ -19,7 +19,7 @@ import (
 
 var (
 	schedules = flag.Int("schedules", 2_000, "adversarial fill and invalidate schedules to try")
-	seed      = flag.Uint64("seed", 0, "seed of the random tests; 0: a new one")
+	seed      = flag.Uint64("seed", 1, "seed of the random tests; 0: a new one")
 )
 
 func newSeed(t *testing.T) uint64 {

@@ -78,11 +78,14 @@ func (fs *fills) runFlight(ctx context.Context, f *flight, h holding) {
 	if h.invalidated > registry.ModeNone {
 		ctx = fs.readThrough(ctx, f.up, time.Duration(f.since.Load()))
 	}
-	r, asOf, copied := fs.peers.askOwner(ctx, f, h)
+	r, asOf, copied := fs.askOwnerOrSource(ctx, f, h)
+	if r.err != nil {
+		if other, known, ok := fs.askDeputy(ctx, f, h, r.err); ok {
+			r, asOf, copied = other, known, true
+		}
+	}
 	if copied {
 		f.up.flaws.forget(f.key.Name) // the owner reports the flaws of this name
-	} else {
-		r, asOf = fs.askSource(ctx, f, h.have)
 	}
 	askedPeers := !f.direct
 	if r.err != nil && !h.known && !isLate(r.err) {
@@ -104,20 +107,6 @@ func (fs *fills) runFlight(ctx context.Context, f *flight, h holding) {
 		end(nil)
 	}
 	close(f.done)
-	if copied {
-		fs.probe(ctx, f, h.have)
-	}
-}
-
-// probe calls a registry that counts as down, if the breaker allows it, although
-// the owner has answered the flight. A node that owns none of the names in use
-// makes no other call, and so would never learn that the registry is back. Only
-// the guard takes note of the result.
-func (fs *fills) probe(ctx context.Context, f *flight, have *registry.Record) {
-	if s := f.up.guard.status(); s.down() {
-		fs.askOnce(ctx, f, have)
-		f.up.flaws.forget(f.key.Name)
-	}
 }
 
 // A holding is what memory held of a key before it was fetched.
@@ -136,8 +125,8 @@ func (fs *fills) holdingLocked(f *flight) (h holding) {
 	}
 	h.known, h.age = held.known(), max(fs.now()-held.confirmedAt(), 0)
 	h.invalidated = fs.modeOfLocked(held)
-	if h.invalidated < registry.ModeHard && held.asOf >= f.up.identitySince {
-		h.have = held.rec
+	if h.invalidated < registry.ModeHard && !f.up.reshaped(held) {
+		h.have = held.confirmable()
 	}
 	return h
 }

@@ -23,14 +23,17 @@ type reply struct {
 	err        *registry.UpstreamError
 	asked      time.Duration // when the call began
 	age        time.Duration // how old the answer was already when the registry gave it
+	evidence   registry.Evidence
 	received   time.Duration
 	retries    int
+	ownChange  bool          // nothing has invalidated the entry that is held but the change that this reply itself tells of
 	searched   bool          // the disk has nothing of the key
 	copied     bool          // a peer gave its copy, and asked is when the registry had confirmed that
 	mode       registry.Mode // only if copied: the strictest invalidation that covers the peer's copy
 
-	provisional bool // only if copied: the entry is provisional on the peer
-	learned     bool // a feed brought the record, and the registry has not confirmed it
+	from        string // only if copied: the name of the peer
+	provisional bool   // only if copied: the entry is provisional on the peer
+	learned     bool   // a feed brought the record, and the registry has not confirmed it
 }
 
 // setKey gives the record its key, and hashes its content. That takes time, so
@@ -79,7 +82,7 @@ func (fs *fills) askOnce(ctx context.Context, f *flight, have *registry.Record) 
 	call, cancel := context.WithTimeout(ctx, u.Timeout) // Timeout counts from here, not from the wait for the turn
 	defer cancel()
 	call, spared := registry.Sparing(call)
-	call, age := registry.Aging(call)
+	call, meter := registry.MeterAge(call)
 	r.asked = fs.now()
 	rec, err := callSource(fs.core, u, func() (*registry.Record, error) {
 		return u.Source.Lookup(call, u.upstreamName(name), have)
@@ -96,11 +99,12 @@ func (fs *fills) askOnce(ctx context.Context, f *flight, have *registry.Record) 
 			r.wishes = &said.Wishes
 		}
 	case errors.Is(err, registry.ErrNotFound):
-		r.absent = true
+		r.absent, r.deliberate = true, errors.Is(err, registry.ErrDeleted)
 	default:
 		r.err = u.failure(call, err)
 	}
-	r.received, r.age = fs.now(), age()
+	r.received = fs.now()
+	r.weigh(meter.Read(), r.received)
 	if spared() {
 		u.guard.turns.giveBack()
 	}
@@ -165,7 +169,8 @@ func (u *upstream) failure(call context.Context, err error) *registry.UpstreamEr
 		out = *up
 	}
 	out.Registry = u.Name
-	if errors.Is(call.Err(), context.DeadlineExceeded) || errors.Is(err, context.DeadlineExceeded) {
+	unasked := out.Timeout && out.Harmless // the time ran out while the call waited in the adapter
+	if !unasked && (errors.Is(call.Err(), context.DeadlineExceeded) || errors.Is(err, context.DeadlineExceeded)) {
 		out.Timeout, out.Harmless = true, false
 	}
 	if errors.Is(call.Err(), context.Canceled) {

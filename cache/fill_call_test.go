@@ -103,6 +103,9 @@ func TestTheAgeOfASourcesCopyCounts(t *testing.T) {
 			if !registry.IsReadThrough(ctx) && !registry.Aged(ctx, time.Hour) {
 				t.Error("the cache does not say that it takes ages into account")
 			}
+			if registry.IsReadThrough(ctx) && name != "other" && name != "reachable" {
+				return nil, &registry.UpstreamError{Status: 403, Err: errors.New("refused")}
+			}
 			if name == "none" {
 				return nil, registry.ErrNotFound
 			}
@@ -119,6 +122,7 @@ func TestTheAgeOfASourcesCopyCounts(t *testing.T) {
 			{"web", 2 * time.Hour, "r: a stale age=1h0m0s hit stale-if-error"}, // the source would give the same copy again
 			{"other", time.Minute, "r: a age=0s"},                              // the copy is too old, so the registry is asked
 			{"other", -1, "r: a age=0s hit"},
+			{"reachable", -1, "r: a age=0s"}, // the copy is older than the TTL
 		} {
 			q := query(row.name)
 			q.MaxAge = row.maxAge
@@ -131,4 +135,24 @@ func TestTheAgeOfASourcesCopyCounts(t *testing.T) {
 			t.Errorf("the list is %+v, %v; want the whole one, an hour old", page, err)
 		}
 	})
+}
+
+func TestAWaitInTheAdapterIsNoFailureOfTheRegistry(t *testing.T) {
+	for harmless, want := range map[bool]int{true: 0, false: 1} {
+		synctest.Test(t, func(t *testing.T) {
+			source := registry.SourceFunc(func(ctx context.Context, _ string, _ *registry.Record) (*registry.Record, error) {
+				<-ctx.Done()
+				return nil, &registry.UpstreamError{Timeout: true, Harmless: harmless, Err: ctx.Err()}
+			})
+			c := open(t, nil, cache.Registry{Name: "r", Kind: registry.KindService, Source: source, Timeout: time.Second})
+			for i := range 20 {
+				if _, err := c.Lookup(t.Context(), query(fmt.Sprint("s", i))); err == nil {
+					t.Fatal("a lookup has succeeded")
+				}
+			}
+			if _, degraded := c.Ready(); len(degraded) != want {
+				t.Errorf("harmless %t: degraded is %q", harmless, degraded)
+			}
+		})
+	}
 }

@@ -2,87 +2,122 @@ package cache
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/edgecache/edgecache/registry"
 )
 
-// Some sources answer from a copy of their own, which may be older than an
-// invalidation. The fetch of such an answer began when the registry confirmed
-// the copy, not when the source was asked. So the cache must know which
-// invalidations came after a given time.
-
-// A timeline has the invalidations of a registry in their order. The order lock
-// protects it.
-type timeline []stretch
-
-// A stretch stands for one invalidation, or for several in a row.
-type stretch struct {
-	first registry.Position // of the first of them
-	last  time.Duration     // cache time of the last of them
-}
-
-// mostStretches bounds a timeline. What is older becomes less exact, and counts
-// as later than it was.
-const mostStretches = 64
-
-func (t *timeline) note(position registry.Position, now time.Duration) {
-	if len(*t) == mostStretches {
-		for i := range mostStretches / 2 {
-			(*t)[i] = stretch{(*t)[2*i].first, (*t)[2*i+1].last}
-		}
-		*t = (*t)[:mostStretches/2]
-	}
-	*t = append(*t, stretch{position, now})
-}
-
-// asOf returns the position of what a registry said at a cache time, or newest
-// if no invalidation came after that.
-func (t timeline) asOf(at time.Duration, newest registry.Position) registry.Position {
-	for _, s := range t {
-		if s.last >= at {
-			return min(s.first-1, newest)
-		}
-	}
-	return newest
-}
-
-// newest returns the cache time of the newest invalidation, or 0.
-func (t timeline) newest() time.Duration {
-	if len(t) == 0 {
-		return 0
-	}
-	return t[len(t)-1].last
-}
-
 // askSource asks the registry, and returns the position of its answer. If the
-// source answers from a copy that is older than an invalidation, or than a
-// caller accepts, it is asked for a newer answer.
+// answer is from a copy that is older than an invalidation, than a caller
+// accepts, or than its TTL, the source is asked once more, for a newer one.
 func (fs *fills) askSource(ctx context.Context, f *flight, have *registry.Record) (reply, registry.Position) {
 	r := fs.askWithRetries(ctx, f, have)
-	if r.err != nil || r.age <= 0 {
+	if r.err != nil {
 		return r, f.asOf
 	}
-	tags := tagsOf(r.rec)
-	if r.unchanged {
-		tags = tagsOf(have)
+	if !r.aged() {
+		return r, fs.place(f.up, &r, f.asOf)
 	}
-	fs.order.Lock()
-	asOf := f.up.invalidations.asOf(r.asked-r.age, f.asOf)
-	mode := fs.gens.modeSince(f.key, tags, asOf)
-	fs.order.Unlock()
-	since := time.Duration(f.since.Load())
-	if mode == registry.ModeNone {
-		asOf = f.asOf
-		if since == 0 || r.asked-r.age >= since {
-			return r, asOf
+	v := fs.judge(f, &r, have)
+	if v.again && !(r.evidence.Relayed && (r.evidence.Stale || registry.IsReadThrough(ctx))) { // that cache is doing what it can
+		latest := fs.askWithRetries(fs.readThrough(ctx, f.up, v.since), f, have)
+		switch {
+		case latest.err == nil && !latest.aged():
+			return latest, fs.place(f.up, &latest, f.asOf)
+		case latest.err == nil:
+			r, v = latest, fs.judge(f, &latest, have)
+		case v.useless != nil:
+			return latest, f.asOf
 		}
 	}
-	latest := fs.askWithRetries(fs.readThrough(ctx, f.up, since), f, have)
-	if latest.err == nil || mode == registry.ModeHard {
-		return latest, f.asOf
+	if v.useless != nil {
+		return reply{asked: r.asked, received: r.received, retries: r.retries,
+			err: &registry.UpstreamError{Registry: f.up.Name, Err: v.useless}}, f.asOf
 	}
-	return r, asOf
+	return r, v.asOf
+}
+
+// A verdict says what an answer is good for that was old when it came.
+type verdict struct {
+	asOf    registry.Position
+	again   bool          // a newer answer is wanted
+	since   time.Duration // that is one from after this cache time, and after the newest invalidation
+	useless error         // why the answer may not be served at all
+}
+
+func (fs *fills) judge(f *flight, r *reply, have *registry.Record) (v verdict) {
+	u, rec := f.up, r.rec
+	if r.unchanged {
+		rec = have
+	}
+	var mode registry.Mode
+	fs.order.Lock()
+	v.asOf, mode = fs.asOfLocked(u, f.key, tagsOf(rec), r, f.asOf)
+	held := fs.mem.peek(f.key)
+	if mode > registry.ModeNone && r.evidence.Relayed && repeats(rec, held) && fs.modeOfLocked(held) == registry.ModeNone {
+		v.asOf, mode = f.asOf, registry.ModeNone // the registry has said the same since the invalidation
+	}
+	fs.order.Unlock()
+	age := r.received - r.confirmedAt()
+	v.since = time.Duration(f.since.Load())
+	v.again = mode > registry.ModeNone || v.since != 0 && v.since > r.confirmedAt()
+	w := u.watchOf(f.key.Name)
+	live := w != nil && w.confirmsReply(r) && w.live(r.received)
+	windows := u.stretched(u.windowsOfReply(r, rec), r)
+	if !live && age > windows.ttl && !u.can.Replica { // a replica keeps itself as young as it can
+		v.again, v.since = true, max(v.since, r.received-windows.ttl/2)
+	}
+	switch {
+	case mode == registry.ModeHard:
+		v.useless = errors.New("its answer is from before a hard invalidation")
+	case rec == nil && !u.proves(r, age, windows.ttl):
+		v.again, v.useless = true, errUnproven
+		v.since = max(v.since, r.received-windows.ttl/2)
+	case !live && rec != nil && (age > windows.sie || windows.forbidsOnError(age)):
+		v.useless = fmt.Errorf("its answer is %s old, which is more than stale_if_error allows", age.Round(time.Second))
+	case r.undoes(held, rec):
+		v.again, v.useless = true, errors.New("a cache in between answers with an older state than the one that is held")
+	}
+	return v
+}
+
+// errUnproven takes the place of an absence that rests on something stale. A
+// parent node leaves out of its lists what it cannot get, and a copy lacks what
+// was added during an outage.
+var errUnproven = errors.New("the name is missing from an old copy, or from a stale or partial answer of a cache in between, so it may exist")
+
+// proves reports whether an absence of this age and TTL counts. The copy of a
+// replica proves one for as long as a list of names would, also after a restart.
+func (u *upstream) proves(r *reply, age, ttl time.Duration) bool {
+	if !u.can.Replica || r.evidence.Stale && r.evidence.Relayed {
+		return !r.evidence.Stale
+	}
+	return age <= max(2*u.can.Interval, listInterval, ttl)
+}
+
+// undoes reports whether a reply from a cache in between would replace what the
+// registry has said later. Ages come in whole seconds, so it allows for that.
+func (r *reply) undoes(held *entry, rec *registry.Record) bool {
+	return r.evidence.Relayed && held != nil && held.rec != nil && !repeats(rec, held) && held.confirmedAt() >= r.confirmedAt()+2*time.Second
+}
+
+// repeats reports whether a record has the revision of the one that is held.
+func repeats(rec *registry.Record, held *entry) bool {
+	return rec != nil && held != nil && held.rec != nil && rec.Revision == held.rec.Revision && rec.Revision != (registry.Revision{})
+}
+
+// windowsOfReply returns the windows of a reply that confirms rec, which is nil
+// for an absence.
+func (u *upstream) windowsOfReply(r *reply, rec *registry.Record) windows {
+	switch {
+	case rec == nil:
+		return u.absence()
+	case r.wishes != nil:
+		return u.windowsOf(rec.Wishes.Renewed(*r.wishes))
+	}
+	return u.windowsOf(rec.Wishes)
 }
 
 // readThrough returns a context for a call that needs what the registry has

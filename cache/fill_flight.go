@@ -24,6 +24,9 @@ type flight struct {
 	until   atomic.Int64 // the cache time until which somebody wants the result; written under the order lock
 	since   atomic.Int64 // the cache time from which somebody wants the registry's state; 0: any will do; written under the order lock
 
+	forPeer   bool        // the flight must not ask another node
+	delegated atomic.Bool // it asks another node after all, see askDeputy
+
 	// The order lock protects the fields below until done is closed.
 	disk    diskAnswer
 	direct  bool // the flight asks the registry itself, and not the node that owns the key
@@ -40,6 +43,7 @@ type outcome struct {
 	retries   int
 	stored    bool // the fetch changed the entry in memory
 	copied    bool // a peer gave the answer
+	current   bool // the answer was fresh when it was given, so those who waited get it however short its windows are
 	fwdStatus int
 }
 
@@ -90,7 +94,8 @@ func (fs *fills) join(ctx context.Context, u *upstream, name string, w wanted) (
 		return f, false, true
 	}
 	u, f.up = current, current // the caller may have found u before a reload
-	f.direct = w.direct || w.notBefore > 0 || !fs.peers.asksOwner(u, name)
+	f.forPeer = w.direct
+	f.direct = w.direct || w.notBefore > 0 && u.reaches() || !fs.peers.asksOwner(u, name)
 	u.calls.Add(1)
 	h := fs.holdingLocked(f)
 	f.turn.client = w.client

@@ -6,19 +6,22 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// row describes an entry. It returns false if the entry may no longer be
+// row describes an entry as a lookup would get it. It returns false if the entry may no longer be
 // served.
 func (c *core) row(u *upstream, e *entry, now time.Duration) (registry.EntryRow, bool) {
 	st, age := c.stateOf(u, e, now)
+	if st == stateExpired {
+		return registry.EntryRow{}, false
+	}
+	var f found
+	f.serve(e, st, age)
 	row := registry.EntryRow{Name: e.key.Name, Registry: e.key.Registry, State: "fresh", Tier: "memory",
-		AgeMS: age.Milliseconds(), TTLMS: (e.ttl - age).Milliseconds(), Index: e.index, Bytes: int(e.size), Hits: e.hits.Load()}
+		AgeMS: age.Milliseconds(), TTLMS: f.ttl.Milliseconds(), Index: e.index, Bytes: int(e.size), Hits: e.hits.Load()}
 	switch {
-	case st == stateExpired:
-		return row, false
 	case e.rec == nil:
 		row.State = "negative"
-	case st != stateFresh:
-		row.State = "stale"
+	case f.stale || !c.synced():
+		row.State, row.TTLMS = "stale", min(row.TTLMS, 0)
 	}
 	return row, true
 }
@@ -35,13 +38,25 @@ func (c *Cache) Registries() []registry.RegistryStatus {
 		leftOut, shown := u.flaws.status()
 		s.LeftOut, s.Flaws = leftOut, registry.JoinLines(shown)
 		ails := u.ails()
+		beyond, down := u.beyond(now)
 		switch {
 		case g.down():
 			s.State = "down"
+		case down:
+			s.State, s.LastError = "down", beyond
+			if g.lastOK = time.Duration(u.old.newest.Load()); g.lastOK == 0 { // the guard has only heard the adapter
+				g.lastOK = -1
+			}
+		case beyond != "":
+			s.State, s.LastError = "degraded", beyond
+		case !u.reaches():
+			s.State, s.LastError = "down", u.unreached()
 		case ails != "":
 			s.State, s.LastError = "degraded", ails
 		case s.LeftOut > 0:
 			s.State, s.LastError = "degraded", shown[0]
+		case u.fallbackReason() != "":
+			s.State, s.LastError = "degraded", u.fallbackReason()
 		}
 		if g.breaker != "closed" {
 			next := c.times.wall(g.next).UTC()

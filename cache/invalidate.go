@@ -30,10 +30,13 @@ func (c *Cache) Invalidate(ctx context.Context, inv *registry.Invalidation) erro
 		has = c.unlogged
 	}
 	c.confirmations.put(inv, has, began, c.now())
+	c.order.Lock()
+	c.fence.recent.name(a.PositionTaken(), inv)
 	if c.opts.Cluster != nil {
-		c.order.Lock()
 		c.peers.history.name(a.PositionTaken(), inv)
-		c.order.Unlock()
+	}
+	c.order.Unlock()
+	if c.opts.Cluster != nil {
 		c.opts.Cluster.Publish(inv, err == nil)
 		if err == nil {
 			c.peers.noteSample(inv, began)
@@ -58,7 +61,8 @@ func (c *Cache) Upsert(_ context.Context, rec *registry.Record) error {
 	if err := registry.CheckName(rec.Key.Name); err != nil {
 		return fmt.Errorf("upsert: %w", err)
 	}
-	c.watches.storeUpsert(u, nil, rec.Key.Name, rec, c.now(), c.position())
+	now := c.now()
+	c.watches.storeUpsert(u, rec.Key.Name, reply{rec: rec, asked: now, received: now}, c.position())
 	return nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -48,7 +49,7 @@ type load struct {
 func (l *loads) first() {
 	warms := false
 	for _, u := range l.ups.Load().all {
-		warms = warms || u.WarmAll || len(u.Warm) > 0 || u.WarmWatched && l.disk != nil
+		warms = warms || u.warms() || u.WarmWatched && l.disk != nil
 	}
 	l.mu.Lock()
 	l.started, l.loaded = l.now(), !warms
@@ -153,6 +154,7 @@ func (l *loads) load(ctx context.Context, since time.Duration, targets func(ctx 
 		ln := lanes[t.u]
 		if ln == nil {
 			ln = &lane{most: cmp.Or(t.u.can.Parallel, perRegistry)}
+			ln.foreign = func(name string) bool { return since == 0 && l.fills.peers.asksOwner(t.u, name) }
 			lanes[t.u] = ln
 		}
 		ln.add(t.name, func(name string) {
@@ -167,17 +169,21 @@ func (l *loads) load(ctx context.Context, since time.Duration, targets func(ctx 
 }
 
 // refreshNow fetches one key, even if its entry is fresh, and returns a report
-// on it. Any fetch that began after the given cache time will do.
+// on it. Any fetch that began after the given cache time will do. If that is 0,
+// so will the copy of the node that owns the name.
 func (l *loads) refreshNow(ctx context.Context, u *upstream, name string, since time.Duration) registry.ReportItem {
 	began := l.now()
 	item := registry.ReportItem{Name: name, Registry: u.Name}
-	out, _, ended := l.fills.fetchNow(ctx, u, name, wanted{notBefore: since, direct: true, seen: mustFetch}, began+keyPatience)
+	out, _, ended := l.fills.fetchNow(ctx, u, name, wanted{notBefore: since, direct: since != 0, seen: mustFetch}, began+keyPatience)
 	item.ElapsedMS = milliseconds(l.now() - began)
+	if u.keeps(name) {
+		u.warm.done(name, l.now())
+	}
 	switch {
 	case !ended:
 		item.Result, item.Error = "failed", "no answer in time"
 	case out.err != nil:
-		item.Result, item.Error, item.Retries = "failed", out.err.Error(), out.retries
+		item.Result, item.Error, item.Retries = "failed", outbound.Redact(out.err.Error()), out.retries
 	default:
 		item.Result, item.Retries = out.result, out.retries
 	}
@@ -192,18 +198,19 @@ func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 
 // A lane fetches the names of one registry, a few at a time. So no registry
 // holds up another, and none gets too many calls at once.
 type lane struct {
-	most int // how many workers there may be
-	wg   sync.WaitGroup
+	most    int                    // how many workers there may be
+	foreign func(name string) bool // see nameQueue
+	wg      sync.WaitGroup
 
 	mu      sync.Mutex // protects the fields below
-	names   []string   // waiting
+	names   nameQueue
 	workers int
 }
 
 func (l *lane) add(name string, do func(name string)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.names = append(l.names, name)
+	l.names.push(name)
 	if l.workers < l.most {
 		l.workers++
 		l.wg.Go(func() { l.work(do) })
@@ -213,13 +220,12 @@ func (l *lane) add(name string, do func(name string)) {
 func (l *lane) work(do func(name string)) {
 	for {
 		l.mu.Lock()
-		if len(l.names) == 0 {
+		name, ok := l.names.pop(l.foreign)
+		if !ok {
 			l.workers--
 			l.mu.Unlock()
 			return
 		}
-		name := l.names[0]
-		l.names = l.names[1:]
 		l.mu.Unlock()
 		do(name)
 	}

@@ -21,7 +21,9 @@ type target struct {
 func (l *loads) warmTargets(ctx context.Context, yield func(target)) {
 	for _, u := range l.ups.Load().all {
 		for _, name := range u.Warm {
-			yield(target{u, name})
+			if u.warms() && u.warm.names[name] {
+				yield(target{u, name})
+			}
 		}
 	}
 	if l.disk != nil && l.disk.waitLoaded() {
@@ -34,7 +36,7 @@ func (l *loads) warmTargets(ctx context.Context, yield func(target)) {
 	lists := make(chan []target)
 	waiting := 0
 	for _, u := range l.ups.Load().all {
-		if u.WarmAll && u.can.List && l.spawn(func() { lists <- l.firstList(ctx, u.Name) }) {
+		if u.warmsList() && l.spawn(func() { lists <- l.firstList(ctx, u.Name) }) {
 			waiting++
 		}
 	}
@@ -51,14 +53,14 @@ func (l *loads) warmTargets(ctx context.Context, yield func(target)) {
 func (l *loads) firstList(ctx context.Context, of string) (all []target) {
 	for fails := 1; ; fails++ {
 		u := l.ups.Load().byName[of]
-		if u == nil || !u.WarmAll || !u.can.List {
+		if u == nil || !u.warmsList() {
 			return nil
 		}
 		if u.list.listed() == nil {
 			l.lists.loadList(ctx, u, l.now()+u.fillBudget())
 		}
-		if s := u.list.listed(); s != nil {
-			for _, name := range s.names {
+		if u.list.listed() != nil {
+			for _, name := range u.warmNames() {
 				all = append(all, target{u, name})
 			}
 			return all

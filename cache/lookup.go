@@ -10,12 +10,20 @@ import (
 )
 
 // Lookup implements [registry.Engine].
-func (c *Cache) Lookup(ctx context.Context, q *registry.Query) (registry.Answer, error) {
-	if c.opts.Cluster != nil && !c.opts.Cluster.Synced() {
-		return c.lookupUnsynced(ctx, q)
+func (c *Cache) Lookup(ctx context.Context, q *registry.Query) (a registry.Answer, err error) {
+	if c.synced() {
+		a, err = c.lookup(ctx, q)
+	} else {
+		a, err = c.lookupUnsynced(ctx, q)
 	}
-	return c.lookup(ctx, q)
+	if !q.Aside && (!q.Tentative || err == nil && !a.Stale || errors.Is(err, registry.ErrNotFound)) {
+		c.stats.count(&a, err)
+	}
+	return a, err
 }
+
+// synced reports whether this node has all invalidations that it should have.
+func (c *core) synced() bool { return c.opts.Cluster == nil || c.opts.Cluster.Synced() }
 
 func (c *Cache) lookup(ctx context.Context, q *registry.Query) (registry.Answer, error) {
 	now := c.now()
@@ -45,14 +53,12 @@ const maxLookup = time.Minute
 
 // lookupIn answers a lookup in a single registry that is not a merge.
 func (c *Cache) lookupIn(ctx context.Context, u *upstream, q *registry.Query, now, until time.Duration) (registry.Answer, error) {
-	if !u.covers(q.Kind, q.Name) || !q.Reads.Allow(u.Name, q.Name) {
-		c.stats.negative.Add(1)
+	if !u.answers(q) {
 		return registry.Answer{Hit: true, Kind: u.Kind}, &registry.LookupError{Name: q.Name, Err: registry.ErrNotFound}
 	}
 	var f found
 	c.lookupOne(ctx, u, q, now, until, &f)
 	a := f.answer(u)
-	c.stats.count(q, &f)
 	if f.class == classFound {
 		return a, nil
 	}
@@ -61,12 +67,17 @@ func (c *Cache) lookupIn(ctx context.Context, u *upstream, q *registry.Query, no
 }
 
 // lookupOne finds out what one registry that is not a merge knows of the name,
-// and stores that in f. The caller counts the lookup.
+// and stores that in f.
 func (c *Cache) lookupOne(ctx context.Context, u *upstream, q *registry.Query, now, until time.Duration, f *found) {
 	e := c.mem.get(registry.Key{Registry: u.Name, Name: q.Name})
 	if e == nil {
-		c.answerMiss(ctx, u, q, nil, stateExpired, now, until, f)
+		if c.answerMiss(ctx, u, q, nil, stateExpired, now, until, f); !q.Aside && f.rec != nil {
+			u.watchOf(q.Name).noteUse(now)
+		}
 		return
+	}
+	if !q.Aside {
+		e.watch.noteUse(now)
 	}
 	st, age := c.stateOf(u, e, now)
 	if st == stateFresh && (q.MaxAge < 0 || age <= q.MaxAge && q.MaxAge > 0) {
@@ -108,8 +119,6 @@ func (c *Cache) lookupUnsynced(ctx context.Context, q *registry.Query) (registry
 	a, err := c.lookup(ctx, q)
 	a.Details |= registry.DetailUnsynced
 	a.Stale = a.Stale || err == nil
-	if a.Stale {
-		a.TTL = min(a.TTL, 0)
-	}
+	a.TTL = min(a.TTL, 0)
 	return a, err
 }

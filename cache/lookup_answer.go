@@ -24,6 +24,8 @@ type found struct {
 	rec       *registry.Record // for classFound
 	index     uint64
 	age, ttl  time.Duration
+	left      time.Duration // see registry.Answer
+	limited   bool
 	stale     bool
 	hit       bool
 	stored    bool
@@ -33,6 +35,7 @@ type found struct {
 	details   registry.Details
 	err       error // for classDown: an *UpstreamError or a sentinel of package registry
 	retryIn   time.Duration
+	withheld  bool // for classDown: only the query keeps the registry's record out, so no answer without it will do
 }
 
 // serve fills f from an entry whose state allows it to be served.
@@ -43,18 +46,22 @@ func (f *found) serve(e *entry, st state, age time.Duration) {
 	if now := e.confirmedAt() + age; !f.stale && e.rec != nil && e.confirmedLive(now) { // an absence ends with its TTL, even if a watch is live
 		f.ttl = max(f.ttl, e.watch.left(now))
 	}
+	f.left, f.limited = e.left(age, f.ttl)
 	if e.rec == nil {
 		f.class = classAbsent
 		f.details |= registry.DetailNegative
 	}
-	if f.stale && f.ttl > 0 {
-		f.ttl = 0 // an invalidation made the entry stale, not its age
+	if f.ttl > 0 && (f.stale || e.flags.Load()&passing != 0) {
+		f.ttl = 0 // whatever its age, nobody may take the answer for fresh later
 	}
 	if e.mode() > registry.ModeNone {
 		f.details |= registry.DetailInvalidated
 	}
 	if e.empties > 0 {
 		f.details |= registry.DetailEmptyUnconfirmed
+	}
+	if e.partial {
+		f.details |= registry.DetailPartial
 	}
 	if e.disk {
 		f.details |= registry.DetailDisk
@@ -65,7 +72,7 @@ func (f *found) serve(e *entry, st state, age time.Duration) {
 // fresh, so f gets the greater age and the lesser TTL.
 func (f *found) share(other *found) {
 	if other.class == classAbsent {
-		f.age, f.ttl = max(f.age, other.age), min(f.ttl, other.ttl)
+		f.age, f.ttl, f.stale = max(f.age, other.age), min(f.ttl, other.ttl), f.stale || other.stale
 	}
 }
 
@@ -73,18 +80,26 @@ func (f *found) fail(err error, retryIn time.Duration) {
 	f.class, f.err, f.retryIn = classDown, err, max(retryIn, 0)
 }
 
-// tooOld notes, if usable is set, that the cache has an answer, but an older
-// one than the query allows.
-func (f *found) tooOld(usable bool) {
+// tooOld notes, if usable is set, that e may be served, but is older than the
+// query allows.
+func (f *found) tooOld(e *entry, usable bool) {
 	if usable {
-		f.err = errors.Join(registry.ErrTooOld, f.err)
+		f.err, f.withheld = errors.Join(registry.ErrTooOld, f.err), e.rec != nil
 	}
+}
+
+// notCached notes that the query forbids the fetch which an answer needs. A
+// caller who will ask again gets a whole answer then, unless the registry is down.
+func (f *found) notCached(u *upstream, q *registry.Query) {
+	f.fail(registry.ErrNotCached, 0)
+	f.withheld = q.Tentative && !u.guard.open.Load()
 }
 
 // answer returns f as the answer to a lookup in registry u.
 func (f *found) answer(u *upstream) registry.Answer {
 	return registry.Answer{Record: f.rec, Kind: u.Kind, Index: f.index, Age: f.age, TTL: f.ttl, Stale: f.stale,
-		Hit: f.hit, Stored: f.stored, Collapsed: f.collapsed, Fwd: f.fwd, FwdStatus: f.fwdStatus, Details: f.details}
+		Hit: f.hit, Stored: f.stored, Collapsed: f.collapsed, Fwd: f.fwd, FwdStatus: f.fwdStatus, Details: f.details,
+		Limited: f.limited, Left: f.left}
 }
 
 // outcome returns what the registry said, for the details of a LookupError.

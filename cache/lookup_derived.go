@@ -3,6 +3,7 @@ package cache
 import (
 	"slices"
 	"strings"
+	"unsafe"
 
 	"github.com/maypok86/otter/v2"
 
@@ -12,10 +13,34 @@ import (
 // A derived answer is computed from entries: it is the union of several, or the
 // record of one under another index. Each lookup still judges the entries
 // themselves, so a derived answer need not be invalidated.
+//
+// It refers to no record of an entry, which it would keep alive after an eviction.
 type derived struct {
-	parts []*registry.Record // the records that it was computed from; nil: absence
-	rec   *registry.Record   // nil: absence
 	index uint64
+	size  uint32 // bytes charged in memory
+
+	parts []identity       // of a union
+	rec   *registry.Record // the union
+
+	registry string         // of the record that gets another index; "": absence, or a union
+	hash     uint64         // of that record
+	copies   registry.Owner // keeps with that record its copy under the index
+}
+
+// An identity tells a record from others. A later record may have the same address,
+// but then not the same content and index too.
+type identity struct {
+	address     uintptr
+	hash, index uint64
+}
+
+func identityOf(rec *registry.Record) identity {
+	return identity{uintptr(unsafe.Pointer(rec)), rec.Hash(), rec.Index}
+}
+
+// unites reports whether v is the union of these records.
+func (v *derived) unites(parts []*registry.Record) bool {
+	return slices.EqualFunc(v.parts, parts, func(id identity, rec *registry.Record) bool { return id == identityOf(rec) })
 }
 
 // A derivedTable keeps derived answers within a share of the memory budget.
@@ -33,20 +58,31 @@ func newDerivedTable(c *core) (*derivedTable, error) {
 	var err error
 	d.table, err = otter.New(&otter.Options[registry.Key, *derived]{
 		MaximumWeight: 1,
-		Weigher: func(k registry.Key, v *derived) uint32 {
-			n := 200 + len(k.Name)
-			if len(v.parts) > 1 && v.rec != nil {
-				n += v.rec.Size()
-			}
-			return uint32(min(n, maxEntryCharged))
-		},
+		Weigher:       func(_ registry.Key, v *derived) uint32 { return v.size },
 		OnAtomicDeletion: func(e otter.DeletionEvent[registry.Key, *derived]) {
+			e.Value.copies.Retire()
+			c.mem.extras.release(&c.mem.extras.others, e.Value.rec, e.Value.size)
 			if e.WasEvicted() {
 				c.mem.noteForgotten(e.Value.index)
 			}
 		},
 	})
 	return d, err
+}
+
+// derivedOverhead is the bytes of a derived answer itself and of its node in the table.
+const derivedOverhead = 200
+
+// charged returns v, which is about to be stored, after it has been counted.
+func (d *derivedTable) charged(k registry.Key, v *derived) *derived {
+	n := derivedOverhead + len(k.Name) + cap(v.parts)*int(unsafe.Sizeof(identity{}))
+	if v.rec != nil {
+		n += v.rec.Size()
+	}
+	v.size = uint32(min(n, maxEntryCharged))
+	d.mem.extras.hold(&d.mem.extras.others, v.rec, v.size)
+	d.mem.balance()
+	return v
 }
 
 // enable reserves a share of the memory budget for derived answers, or nothing
@@ -65,34 +101,42 @@ func (d *derivedTable) enable(on bool, memory registry.Size) (reserved uint64) {
 // registry, because the next lookup may find the name in another registry. As
 // long as the index of rec is greater than all before, that is rec itself.
 func (d *derivedTable) indexed(scope, name string, rec *registry.Record) *registry.Record {
-	if v, ok := d.table.GetIfPresent(registry.Key{Registry: scope, Name: name}); ok && len(v.parts) == 1 && v.parts[0] == rec {
-		return v.rec
+	v, ok := d.table.GetIfPresent(registry.Key{Registry: scope, Name: name})
+	if !ok || !v.describes(rec) {
+		v = d.indexAnew(registry.Key{Registry: scope, Name: strings.Clone(name)}, rec)
 	}
-	key := registry.Key{Registry: scope, Name: strings.Clone(name)}
+	if v.index == rec.Index {
+		return rec
+	}
+	if kept, ok := rec.Derived(&v.copies).(*registry.Record); ok {
+		return kept
+	}
+	return rec.Derive(&v.copies, rec.WithIndex(v.index)).(*registry.Record)
+}
+
+// describes reports whether the name had this content, so that it keeps its index.
+func (v *derived) describes(rec *registry.Record) bool {
+	return v.hash == rec.Hash() && v.registry == rec.Key.Registry
+}
+
+func (d *derivedTable) indexAnew(key registry.Key, rec *registry.Record) *derived {
 	v, _ := d.table.Compute(key, func(old *derived, exists bool) (*derived, otter.ComputeOp) {
-		if exists && len(old.parts) == 1 && old.parts[0] == rec {
+		if exists && old.describes(rec) {
 			return old, otter.CancelOp
 		}
-		n := &derived{parts: []*registry.Record{rec}, rec: rec}
-		switch {
-		case exists && old.rec != nil && old.rec.Hash() == rec.Hash() && old.rec.Key == rec.Key:
-			// The content is the same, so the name keeps its index.
-			if old.index != rec.Index {
-				n.rec = rec.WithIndex(old.index)
-			}
-		case exists && old.index >= rec.Index, !exists && rec.Index <= d.mem.forgotten.Load():
-			n.rec = rec.WithIndex(d.clock.Next(rec.Hash()))
+		n := &derived{registry: rec.Key.Registry, hash: rec.Hash(), index: rec.Index}
+		if exists && old.index >= rec.Index || !exists && rec.Index <= d.mem.forgotten.Load() {
+			n.index = d.clock.Next(rec.Hash())
 		}
-		n.index = n.rec.Index
-		return n, otter.WriteOp
+		return d.charged(key, n), otter.WriteOp
 	})
-	return v.rec
+	return v
 }
 
 // absence returns the index of a name that no registry has. last is the index
 // of the absence in the last registry that was asked.
 func (d *derivedTable) absence(scope, name string, last uint64) uint64 {
-	if v, ok := d.table.GetIfPresent(registry.Key{Registry: scope, Name: name}); ok && v.rec == nil {
+	if v, ok := d.table.GetIfPresent(registry.Key{Registry: scope, Name: name}); ok && v.registry == "" {
 		return v.index
 	}
 	if last > d.mem.forgotten.Load() {
@@ -102,10 +146,10 @@ func (d *derivedTable) absence(scope, name string, last uint64) uint64 {
 	}
 	key := registry.Key{Registry: scope, Name: strings.Clone(name)}
 	v, _ := d.table.Compute(key, func(old *derived, exists bool) (*derived, otter.ComputeOp) {
-		if exists && old.rec == nil {
+		if exists && old.registry == "" {
 			return old, otter.CancelOp
 		}
-		return &derived{index: d.clock.Next(0)}, otter.WriteOp
+		return d.charged(key, &derived{index: d.clock.Next(0)}), otter.WriteOp
 	})
 	return v.index
 }
@@ -113,7 +157,7 @@ func (d *derivedTable) absence(scope, name string, last uint64) uint64 {
 // merged returns the union of the parts. It is computed again only when one of
 // them has changed.
 func (d *derivedTable) merged(u *upstream, name string, parts []*registry.Record) *registry.Record {
-	if v, ok := d.table.GetIfPresent(registry.Key{Registry: u.Name, Name: name}); ok && slices.Equal(v.parts, parts) {
+	if v, ok := d.table.GetIfPresent(registry.Key{Registry: u.Name, Name: name}); ok && v.unites(parts) {
 		return v.rec
 	}
 	return d.mergeAnew(u, strings.Clone(name), slices.Clone(parts))
@@ -123,7 +167,7 @@ func (d *derivedTable) mergeAnew(u *upstream, name string, parts []*registry.Rec
 	key := registry.Key{Registry: u.Name, Name: name}
 	made, leftOut := false, ""
 	v, _ := d.table.Compute(key, func(old *derived, exists bool) (*derived, otter.ComputeOp) {
-		if exists && slices.Equal(old.parts, parts) {
+		if exists && old.unites(parts) {
 			return old, otter.CancelOp
 		}
 		rec := unite(key, u.Kind, parts)
@@ -133,7 +177,11 @@ func (d *derivedTable) mergeAnew(u *upstream, name string, parts []*registry.Rec
 		} else {
 			rec.Seal(d.clock.Next(h))
 		}
-		return &derived{parts: parts, rec: rec, index: rec.Index}, otter.WriteOp
+		n := &derived{rec: rec, index: rec.Index}
+		for _, part := range parts {
+			n.parts = append(n.parts, identityOf(part))
+		}
+		return d.charged(key, n), otter.WriteOp
 	})
 	if made {
 		u.flaws.note(name, leftOut)

@@ -12,7 +12,8 @@ import (
 // lookupMerged answers from a merge: it unites the records of the merge's
 // parts. The answer is as old as the oldest of them, and stale if one of them
 // is. A part that does not have the name adds nothing. A part that is down
-// makes the answer partial.
+// makes the answer partial if the cache holds nothing of it. If the cache holds
+// a record that is too old for the query, so is the merge.
 func (c *Cache) lookupMerged(ctx context.Context, u *upstream, q *registry.Query, now, until time.Duration, f *found) {
 	var (
 		records [8]*registry.Record
@@ -32,7 +33,7 @@ func (c *Cache) lookupMerged(ctx context.Context, u *upstream, q *registry.Query
 		united.hit = united.hit && (p.hit || p.class == classDown && p.fwdStatus == 0)
 		switch p.class {
 		case classDown:
-			if !isDown {
+			if !isDown || p.withheld && !down.withheld {
 				down, isDown = p, true
 			}
 		case classAbsent:
@@ -46,7 +47,7 @@ func (c *Cache) lookupMerged(ctx context.Context, u *upstream, q *registry.Query
 		now = c.now()
 	}
 	switch {
-	case len(parts) > 0:
+	case len(parts) > 0 && !down.withheld:
 		if isDown {
 			united.details |= registry.DetailPartial
 		}
@@ -67,45 +68,22 @@ func (c *Cache) lookupMerged(ctx context.Context, u *upstream, q *registry.Query
 func (f *found) add(p *found) {
 	f.stale = f.stale || p.stale
 	f.age, f.ttl = max(f.age, p.age), min(f.ttl, p.ttl)
+	if p.limited && (!f.limited || p.left < f.left) {
+		f.limited, f.left = true, p.left
+	}
 	f.details |= p.details
 	f.stored, f.collapsed = f.stored || p.stored, f.collapsed || p.collapsed
 	f.fwd, f.fwdStatus = max(f.fwd, p.fwd), max(f.fwdStatus, p.fwdStatus)
 	f.entry = p.entry
 }
 
-// unite makes one record of several. The ids of instances get the name of their
-// part as a prefix. If several parts have an instance with the same address and
-// port, or a value for the same metadata key, the earlier part wins. The
-// document comes from one part, and so do the versions. If there are more
-// instances than a record may have, the last ones are left out and noted as a
-// flaw.
+// unite makes one record of several. If several parts have a value for the same
+// metadata key, the earlier part wins. The document comes from one part, and so do
+// the versions.
 func unite(key registry.Key, kind registry.Kind, parts []*registry.Record) *registry.Record {
 	out := &registry.Record{Key: key, Kind: kind, Wishes: registry.NoWishes}
-	type place struct {
-		address string
-		port    uint16
-	}
-	taken := map[place]bool{}
 	tags, metadata := map[string]bool{}, map[string]string{}
-	tooMany := 0
 	for _, p := range parts {
-		for i := range p.Instances {
-			in := p.Instances[i]
-			if main := in.Main(); main.Address != "" {
-				at := place{main.Address, main.Port}
-				if taken[at] {
-					continue
-				}
-				taken[at] = true
-			}
-			if len(out.Instances) == registry.MaxInstances {
-				tooMany++
-				continue
-			}
-			in.ID = p.Key.Registry + "/" + in.ID
-			in.Raw = registry.Span{}
-			out.Instances = append(out.Instances, in)
-		}
 		for k, v := range p.Metadata.All() {
 			if _, taken := metadata[k]; !taken {
 				metadata[k] = v
@@ -129,8 +107,46 @@ func unite(key registry.Key, kind registry.Kind, parts []*registry.Record) *regi
 		out.Revision.Token += strconv.FormatUint(p.Hash(), 16)
 	}
 	out.Metadata = registry.MetadataOf(metadata)
+	uniteInstances(out, parts)
+	return out
+}
+
+// uniteInstances gives out the instances of the parts. Their ids get the name of
+// their part as a prefix. Of those with the same address and port, the earliest
+// wins. If there are more than a record may have, the last ones are left out and
+// noted as a flaw.
+func uniteInstances(out *registry.Record, parts []*registry.Record) {
+	type place struct {
+		address string
+		port    uint16
+	}
+	var documented *registry.Record // the part whose document out has, in which its spans stay valid
+	taken, tooMany := map[place]bool{}, 0
+	for _, p := range parts {
+		if documented == nil && p.Document != nil {
+			documented = p
+		}
+		for i := range p.Instances {
+			in := p.Instances[i]
+			if main := in.Main(); main.Address != "" {
+				at := place{main.Address, main.Port}
+				if taken[at] {
+					continue
+				}
+				taken[at] = true
+			}
+			if len(out.Instances) == registry.MaxInstances {
+				tooMany++
+				continue
+			}
+			in.ID = p.Key.Registry + "/" + in.ID
+			if p != documented {
+				in.Raw = registry.Span{}
+			}
+			out.Instances = append(out.Instances, in)
+		}
+	}
 	if tooMany > 0 {
 		out.Flaws = []registry.Flaw{{Where: "instances", Err: fmt.Errorf("the last %d: a service has %d at most, also in a merge", tooMany, registry.MaxInstances)}}
 	}
-	return out
 }

@@ -1,10 +1,12 @@
 package cache_test
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/registry"
@@ -43,5 +45,47 @@ func TestAMergeHasNoMoreInstancesThanAnyRegistry(t *testing.T) {
 		if _, degraded := c.Ready(); len(degraded) != 0 {
 			t.Errorf("mended, and degraded: %q", degraded)
 		}
+	})
+}
+
+// twoRegistries runs a test with a merge of two registries that have web, and
+// with the same two in a row. whole is the answer while both work.
+func twoRegistries(t *testing.T, test func(t *testing.T, c *cache.Cache, first *registrytest.Fake, whole string)) {
+	for whole, merge := range map[string][]cache.Registry{
+		"a: x":          nil,
+		"both: a/x,b/y": {{Name: "both", Type: "merge", Kind: registry.KindService, Of: []string{"a", "b"}}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			a, b := registrytest.NewFake("a"), registrytest.NewFake("b")
+			other := instance("y")
+			other.Endpoints = []registry.Endpoint{{Address: "10.9.9.9", Port: 80}}
+			a.Put("web", instance("x"))
+			b.Put("web", other)
+			test(t, open(t, nil, append([]cache.Registry{unwatched("a", a), unwatched("b", b)}, merge...)...), a, whole)
+		})
+	}
+}
+
+func TestARecordThatIsTooOldForTheQueryIsNotLeftOut(t *testing.T) {
+	twoRegistries(t, func(t *testing.T, c *cache.Cache, first *registrytest.Fake, whole string) {
+		beginsWith(t, whole)(c.Lookup(t.Context(), query("web")))
+		first.SetError(errors.New("down"))
+		time.Sleep(time.Second)
+		for range 2 { // the second lookup comes in the pause after the failure
+			beginsWith(t, registry.ErrTooOld.Error())(c.Lookup(t.Context(), now("web")))
+		}
+		beginsWith(t, whole)(c.Lookup(t.Context(), query("web")))
+	})
+}
+
+func TestATentativeLookupLeavesOutNoRegistryThatWorks(t *testing.T) {
+	twoRegistries(t, func(t *testing.T, c *cache.Cache, _ *registrytest.Fake, whole string) {
+		q := query("web")
+		q.Registry = "b"
+		beginsWith(t, "b: y")(c.Lookup(t.Context(), q))
+		q.Registry, q.OnlyCached, q.Tentative = "", true, true
+		beginsWith(t, registry.ErrNotCached.Error())(c.Lookup(t.Context(), q))
+		beginsWith(t, whole)(c.Lookup(t.Context(), query("web")))
+		beginsWith(t, whole)(c.Lookup(t.Context(), q))
 	})
 }

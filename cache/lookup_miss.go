@@ -2,7 +2,6 @@ package cache
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/edgecache/edgecache/registry"
@@ -41,17 +40,16 @@ func (c *Cache) answerMiss(ctx context.Context, u *upstream, q *registry.Query, 
 	switch {
 	case (!ended || out.err != nil) && disk == diskLate && c.answerFromLateDisk(ctx, u, q, until, f):
 	case !ended && out.err == nil:
-		err := &registry.UpstreamError{Registry: u.Name, Timeout: true, Err: errors.New("no answer within the lookup's time")}
-		f.fail(err, 0)
-		f.tooOld(usable)
+		f.fail(u.tooSlow(), 0)
+		f.tooOld(e, usable)
 	case out.err != nil:
 		f.fwdStatus = out.err.Status
 		f.fail(out.err, out.err.RetryAfter)
-		f.tooOld(usable)
+		f.tooOld(e, usable)
 	case c.answerFromFetch(u, out, f):
 		f.collapsed = collapsed
 		if q.MaxAge >= 0 && f.age > c.now()-notBefore {
-			*f = found{fwd: f.fwd, fwdStatus: f.fwdStatus} // the entry was kept although the registry gave another answer
+			*f = found{fwd: f.fwd, fwdStatus: f.fwdStatus, withheld: f.rec != nil} // the entry was kept although the registry gave another answer
 			f.fail(registry.ErrTooOld, 0)
 		}
 	default:
@@ -86,7 +84,7 @@ func (c *Cache) answerFromLateDisk(ctx context.Context, u *upstream, q *registry
 	}
 	now := c.now()
 	st, age := c.stateOf(u, e, now)
-	if st == stateExpired || q.MaxAge == 0 || q.MaxAge > 0 && age > q.MaxAge {
+	if st == stateExpired || e.forbidsOnError(age) || q.MaxAge == 0 || q.MaxAge > 0 && age > q.MaxAge {
 		return false
 	}
 	f.serveStale(e, st, age, now, registry.DetailSIE)
@@ -96,8 +94,8 @@ func (c *Cache) answerFromLateDisk(ctx context.Context, u *upstream, q *registry
 // answerUnasked answers a miss if the registry need not be asked, or must not
 // be. It reports whether it did.
 func (c *Cache) answerUnasked(u *upstream, q *registry.Query, e *entry, usable bool, now time.Duration, f *found) bool {
-	if !usable && u.lacks(q.Name, now) {
-		f.class, f.hit, f.index, f.ttl = classAbsent, true, u.list.indexNow(), u.list.left(now)
+	if age := max(now-time.Duration(u.list.heardAt.Load()), 0); !usable && u.lacks(q.Name, now) && (q.MaxAge < 0 || age <= q.MaxAge && q.MaxAge > 0) {
+		f.class, f.hit, f.index, f.age, f.ttl = classAbsent, true, u.list.indexNow(), age, max(u.listLeft(now), 0)
 		if e != nil {
 			f.index = max(f.index, e.index)
 		}
@@ -107,19 +105,37 @@ func (c *Cache) answerUnasked(u *upstream, q *registry.Query, e *entry, usable b
 	switch {
 	case q.OnlyCached && usable:
 		f.fail(registry.ErrTooOld, 0)
+		f.withheld = e.rec != nil
 		return true
 	case q.OnlyCached:
-		f.fail(registry.ErrNotCached, 0)
+		f.notCached(u, q)
 		return true
-	case u.backingOff(e, now):
-		f.fail(e.failure, e.nextTry-now)
-		f.tooOld(usable)
+	case u.backingOff(e, now) && c.answerBackingOff(u, q, e, usable, now, f):
 		return true
 	}
-	if in := u.guard.retryIn(now); in > time.Millisecond && (usable || c.opts.Cluster == nil || e != nil && e.known() && !c.peers.asksOwner(u, q.Name)) {
+	if in := u.guard.retryIn(now); in > time.Millisecond && !c.peers.ownerReaches(u, q.Name) &&
+		(usable || c.opts.Cluster == nil || e != nil && e.known() && !c.peers.asksOwner(u, q.Name)) {
 		f.fail(u.notAsked(in), in)
-		f.tooOld(usable)
+		f.tooOld(e, usable)
 		return true
 	}
 	return false
+}
+
+// answerBackingOff answers a miss during the pause before the next fetch of e, and
+// reports whether it did. If no fetch has failed, e is an absence that was old
+// when it came. The source would give the same one again, so that is the answer,
+// unless the caller or an invalidation wants a newer one.
+func (c *Cache) answerBackingOff(u *upstream, q *registry.Query, e *entry, usable bool, now time.Duration, f *found) bool {
+	if e.failure != nil {
+		f.fail(e.failure, e.nextTry-now)
+		f.tooOld(e, usable)
+		return true
+	}
+	st, age := c.stateOf(u, e, now)
+	if e.mode() > registry.ModeNone || q.MaxAge >= 0 && age > q.MaxAge {
+		return false
+	}
+	f.serveStale(e, st, age, now, 0)
+	return true
 }

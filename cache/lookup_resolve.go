@@ -13,7 +13,8 @@ import (
 // first that has the name, even if that record is stale. If a registry does not
 // have the name, or is down, it asks the next one. A registry that is down
 // makes the answer partial or, if it is configured with FailOnDown, ends the
-// lookup. resolve answers "not found" only if every registry says so.
+// lookup. So does one whose record is only too old for the query. resolve
+// answers "not found" only if every registry says so.
 func (c *Cache) resolve(ctx context.Context, order []*upstream, q *registry.Query, now, until time.Duration) (registry.Answer, error) {
 	var (
 		f, failed, absent found
@@ -27,17 +28,11 @@ func (c *Cache) resolve(ctx context.Context, order []*upstream, q *registry.Quer
 			continue
 		}
 		if !q.Reads.Allow(u.Name, q.Name) {
-			// Other callers may get the name from this registry. So they share no
-			// index with this one.
-			shared = nil
+			shared = nil // other callers may get the name from here, so they share no index with this one
 			continue
 		}
 		f = found{}
-		if u.merges() {
-			c.lookupMerged(ctx, u, q, now, until, &f)
-		} else {
-			c.lookupOne(ctx, u, q, now, until, &f)
-		}
+		c.lookupEither(ctx, u, q, now, until, &f)
 		hit = hit && (f.hit || f.class == classDown && f.entry == nil && f.fwdStatus == 0)
 		switch f.class {
 		case classFound:
@@ -47,11 +42,7 @@ func (c *Cache) resolve(ctx context.Context, order []*upstream, q *registry.Quer
 			f.hit = f.hit && hit
 			return c.answerFound(shared, u, q, &f), nil
 		case classDown:
-			if !partial {
-				failed = f
-			} else if f.retryIn > 0 && f.retryIn < failed.retryIn {
-				failed.retryIn = f.retryIn
-			}
+			failed.noteDown(&f, !partial || f.withheld)
 			partial = true
 		case classAbsent:
 			f.share(&absent)
@@ -61,7 +52,7 @@ func (c *Cache) resolve(ctx context.Context, order []*upstream, q *registry.Quer
 			outcomes = slices.Grow(outcomes, len(order)) // once, as there may be a thousand
 		}
 		outcomes = append(outcomes, f.outcome(u.Name))
-		if f.class == classDown && u.FailOnDown {
+		if f.class == classDown && (u.FailOnDown || f.withheld) {
 			break
 		}
 		now = c.now()
@@ -72,19 +63,36 @@ func (c *Cache) resolve(ctx context.Context, order []*upstream, q *registry.Quer
 	return c.answerAbsent(shared, q, f, slices.Clone(outcomes))
 }
 
+// lookupEither asks a registry that may be a merge.
+func (c *Cache) lookupEither(ctx context.Context, u *upstream, q *registry.Query, now, until time.Duration, f *found) {
+	if u.merges() {
+		c.lookupMerged(ctx, u, q, now, until, f)
+	} else {
+		c.lookupOne(ctx, u, q, now, until, f)
+	}
+}
+
+// noteDown keeps in f the first failure of a lookup, with the shortest pause that
+// any of them asks for.
+func (f *found) noteDown(other *found, first bool) {
+	if first {
+		*f = *other
+	} else if other.retryIn > 0 && other.retryIn < f.retryIn {
+		f.retryIn = other.retryIn
+	}
+}
+
 // answerDown returns the error of a lookup that found nothing, while at least
 // one registry was down.
 func (c *Cache) answerDown(q *registry.Query, failed found, outcomes []registry.Outcome) (registry.Answer, error) {
-	c.stats.count(q, &found{class: classDown})
 	err := &registry.LookupError{Name: strings.Clone(q.Name), Err: failed.sentinel(), RetryAfter: failed.retryIn, Registries: outcomes}
 	return registry.Answer{Hit: failed.hit, Fwd: failed.fwd, FwdStatus: failed.fwdStatus, Details: failed.details}, err
 }
 
 // answerAbsent returns the error of a lookup for a name that no registry has.
 func (c *Cache) answerAbsent(order []*upstream, q *registry.Query, f found, outcomes []registry.Outcome) (registry.Answer, error) {
-	c.stats.count(q, &found{class: classAbsent})
 	err := &registry.LookupError{Name: strings.Clone(q.Name), Err: registry.ErrNotFound, Registries: outcomes}
-	a := registry.Answer{Hit: f.hit || f.class != classAbsent, Index: f.index, Age: f.age, TTL: f.ttl,
+	a := registry.Answer{Hit: f.hit || f.class != classAbsent, Index: f.index, Age: f.age, TTL: f.ttl, Stale: f.stale,
 		Fwd: f.fwd, FwdStatus: f.fwdStatus, Stored: f.stored, Collapsed: f.collapsed, Details: f.details | registry.DetailNegative}
 	if len(order) > 1 {
 		a.Index = c.derived.absence(scope(q.Kind), q.Name, f.index)
@@ -95,7 +103,6 @@ func (c *Cache) answerAbsent(order []*upstream, q *registry.Query, f found, outc
 // answerFound returns the answer of registry u. Its index belongs to the name,
 // so it also rises when another registry becomes the one that answers.
 func (c *Cache) answerFound(order []*upstream, u *upstream, q *registry.Query, f *found) registry.Answer {
-	c.stats.count(q, f)
 	if len(order) > 1 {
 		f.rec = c.derived.indexed(scope(q.Kind), q.Name, f.rec)
 		f.index = f.rec.Index

@@ -13,6 +13,9 @@ import (
 // background, or starts none.
 func (c *Cache) answerStale(ctx context.Context, u *upstream, q *registry.Query, e *entry, st state, age, now, until time.Duration, f *found) {
 	switch {
+	case q.OnlyCached && e.ended(age) && !u.failing(e):
+		f.notCached(u, q)
+		return
 	case q.OnlyCached:
 		f.serveStale(e, st, age, now, 0)
 		return
@@ -22,7 +25,7 @@ func (c *Cache) answerStale(ctx context.Context, u *upstream, q *registry.Query,
 	case u.backingOff(e, now):
 		f.serveStale(e, st, age, now, registry.DetailSIE)
 		return
-	case u.guard.open.Load():
+	case u.guard.open.Load() && !c.peers.ownerReaches(u, e.key.Name):
 		if u.guard.retryIn(now) <= time.Millisecond || c.peers.asksOwner(u, e.key.Name) {
 			c.fills.fetchSoon(u, e.key.Name, mustFetch) // the breaker lets one call through for each pause, to see whether the registry is back
 		}
@@ -44,11 +47,11 @@ func (c *Cache) answerStale(ctx context.Context, u *upstream, q *registry.Query,
 	case ended && out.err == nil && c.answerFromFetch(u, out, f):
 		f.collapsed, f.fwd = collapsed, registry.ForwardStale
 	case !late:
-		c.fallBack(u, e, registry.DetailSIE, out.err, f)
+		c.fallBack(u, e, now-age, registry.DetailSIE, out.err, f)
 	case st == stateStale:
-		c.fallBack(u, e, registry.DetailSWR|registry.DetailVerifyTimeout, out.err, f)
+		c.fallBack(u, e, now-age, registry.DetailSWR|registry.DetailVerifyTimeout, out.err, f)
 	default:
-		c.fallBack(u, e, registry.DetailSIE|registry.DetailVerifyTimeout, out.err, f)
+		c.fallBack(u, e, now-age, registry.DetailSIE|registry.DetailVerifyTimeout, out.err, f)
 	}
 }
 
@@ -61,15 +64,20 @@ func (f *found) serveStale(e *entry, st state, age, now time.Duration, d registr
 }
 
 // fallBack answers from e after a fetch that brought nothing in time. It looks
-// at the state of e again, since a hard invalidation may have come meanwhile.
-func (c *Cache) fallBack(u *upstream, e *entry, d registry.Details, err *registry.UpstreamError, f *found) {
+// at the state of e again, since a hard invalidation may have come meanwhile. The
+// age still counts from confirmed, because a watch that has replaced e meanwhile
+// confirms only the new entry.
+func (c *Cache) fallBack(u *upstream, e *entry, confirmed time.Duration, d registry.Details, err *registry.UpstreamError, f *found) {
 	now := c.now()
 	st, age := c.stateOf(u, e, now)
+	age = max(age, now-confirmed)
 	switch {
-	case st < stateExpired:
+	case st < stateExpired && c.mayFallBack(u, e, age, err):
 		f.serveStale(e, st, age, now, d)
 	case err != nil:
 		f.fail(err, err.RetryAfter)
+	case e.mode() < registry.ModeHard:
+		f.fail(u.tooSlow(), 0)
 	default:
 		f.fail(&registry.UpstreamError{Registry: u.Name, Err: errOverrun}, 0)
 	}
@@ -96,7 +104,7 @@ func (c *Cache) answerFromFetch(u *upstream, out outcome, f *found) bool {
 			}
 		}
 	}
-	if st == stateExpired && (e.rec != nil || e.mode() == registry.ModeHard) {
+	if st == stateExpired && (e.rec != nil && !out.current || e.mode() == registry.ModeHard) {
 		return false
 	}
 	e.touch(now)

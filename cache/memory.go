@@ -17,7 +17,12 @@ type memory struct {
 	records   *otter.Cache[registry.Key, *entry]
 	negatives *otter.Cache[registry.Key, *entry]
 	limit     atomic.Uint64 // the whole budget
+	extras    extras        // what is kept with and beside the records
 	counts    sync.Map      // from the name of a registry to an *atomic.Int64: how many records there are
+
+	// changes rises after each event that may change an answer, and before any client
+	// hears of it, see Cache.Edition.
+	changes atomic.Uint64
 
 	// forgotten is the highest index of all entries that were evicted. If one
 	// of them is fetched again, its index must be above this one, because a
@@ -33,6 +38,7 @@ type memory struct {
 // newMemory returns a memory tier that holds nothing until resize.
 func newMemory() (*memory, error) {
 	m := &memory{}
+	m.extras.values = registry.NewBudget(m.balance)
 	build := func() (*otter.Cache[registry.Key, *entry], error) {
 		return otter.New(&otter.Options[registry.Key, *entry]{
 			MaximumWeight:    1,
@@ -54,10 +60,11 @@ func (m *memory) resize(limit registry.Size, negativeShare registry.Share, reser
 	negative := uint64(float64(limit) * float64(negativeShare))
 	m.limit.Store(uint64(limit))
 	m.negatives.SetMaximum(negative)
-	m.records.SetMaximum(uint64(limit) - negative - reserved)
+	m.setRecordShare(int64(uint64(limit) - negative - reserved))
 }
 
 func (m *memory) noteDeleted(e otter.DeletionEvent[registry.Key, *entry]) {
+	m.extras.release(m.extras.tierOf(e.Value), e.Value.rec, e.Value.size)
 	if e.Value.rec != nil && e.Cause != otter.CauseReplacement {
 		m.count(e.Key.Registry).Add(-1)
 	}
@@ -123,9 +130,12 @@ func (m *memory) putLocked(held, e *entry) {
 	if e.rec == nil {
 		tier, other = other, tier
 	}
+	m.extras.hold(m.extras.tierOf(e), e.rec, e.size)
 	if _, added := tier.Set(e.key, e); added && e.rec != nil {
 		m.count(e.key.Registry).Add(1)
 	}
+	m.balance()
+	defer m.changes.Add(1)
 	if held == nil {
 		return
 	}
@@ -139,6 +149,7 @@ func (m *memory) putLocked(held, e *entry) {
 func (m *memory) drop(k registry.Key) {
 	m.records.Invalidate(k)
 	m.negatives.Invalidate(k)
+	m.changes.Add(1)
 }
 
 // all yields every entry, in no order. Entries that come or go meanwhile may be
@@ -183,7 +194,7 @@ func (m *memory) entries() int { return m.records.EstimatedSize() + m.negatives.
 func (m *memory) status() registry.MemoryStatus {
 	return registry.MemoryStatus{
 		Entries: m.entries(),
-		Bytes:   m.records.WeightedSize() + m.negatives.WeightedSize(),
+		Bytes:   m.records.WeightedSize() + m.negatives.WeightedSize() + m.extras.bytes(),
 		Limit:   m.limit.Load(),
 	}
 }

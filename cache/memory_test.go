@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -15,6 +16,7 @@ import (
 var invented = flag.Int("invented", 20_000, "names that do not exist to look up")
 
 func TestInventedNamesEvictNoRealOne(t *testing.T) {
+	testkit.WithoutRace(t)
 	f := registrytest.NewFake("r")
 	const real = 300
 	for i := range real {

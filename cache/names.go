@@ -11,32 +11,22 @@ import (
 
 // Names implements [registry.Engine].
 func (c *Cache) Names(ctx context.Context, q *registry.NamesQuery) (registry.NamesPage, error) {
-	us := c.ups.Load()
-	order := us.order
-	if q.Registry != "" {
-		u := us.byName[q.Registry]
-		if u == nil || !q.Reads.Reach(u.Name) {
-			return registry.NamesPage{}, us.unknown(q.Registry, q.Reads)
-		}
-		order = []*upstream{u}
+	order, err := c.ups.Load().listedBy(q)
+	if err != nil {
+		return registry.NamesPage{}, err
 	}
 	until := c.now() + maxLookup
 	if d, ok := ctx.Deadline(); ok {
 		until = c.now() + time.Until(d)
 	}
-	page := registry.NamesPage{Complete: true}
+	page := registry.NamesPage{Complete: true, Stale: !c.synced()}
 	lists := 0 // that have rows
-	asked, loaded := false, false
+	loaded := false
 	var listed []listedNames // of a caller who may read only some names
 	for _, u := range order {
-		if q.Kind != "" && q.Kind != u.Kind || q.Registry == "" && !u.joins(q.Kind) || !q.Reads.Reach(u.Name) {
-			continue
-		}
-		asked = true
 		sources := u.parts
 		if !u.merges() {
-			sources = order[:0:0]
-			sources = append(sources, u)
+			sources = u.self[:]
 		}
 		for _, s := range sources {
 			names, ok := c.lists.namesOf(ctx, s, &page, until)
@@ -51,7 +41,7 @@ func (c *Cache) Names(ctx context.Context, q *registry.NamesQuery) (registry.Nam
 			}
 		}
 	}
-	if asked && !loaded { // no registry of that kind: the list is empty and complete
+	if len(order) > 0 && !loaded { // no registry of that kind: the list is empty and complete
 		return registry.NamesPage{}, registry.ErrNotReady
 	}
 	if q.Reads != nil {
@@ -65,6 +55,21 @@ func (c *Cache) Names(ctx context.Context, q *registry.NamesQuery) (registry.Nam
 		page.Rows, page.More = page.Rows[:q.Limit], true
 	}
 	return page, nil
+}
+
+// listedBy returns the registries whose names q asks for, in their order.
+func (us *upstreams) listedBy(q *registry.NamesQuery) ([]*upstream, error) {
+	order := us.order
+	if q.Registry != "" {
+		u := us.byName[q.Registry]
+		if u == nil || !q.Reads.Reach(u.Name) {
+			return nil, us.unknown(q.Registry, q.Reads)
+		}
+		order = u.self[:]
+	}
+	return slices.DeleteFunc(slices.Clone(order), func(u *upstream) bool {
+		return q.Kind != "" && q.Kind != u.Kind || u.closedTo(q.Kind) || q.Registry == "" && !u.joins(q.Kind) || !q.Reads.Reach(u.Name)
+	}), nil
 }
 
 // appendRows appends the names that q asks for. It appends at most one more than
@@ -100,7 +105,7 @@ func (ls *lists) namesOf(ctx context.Context, u *upstream, page *registry.NamesP
 	s := l.newest.Load()
 	fresh := false
 	if s != nil {
-		_, fresh = l.age(s, u.policy.TTL, ls.now())
+		_, fresh = u.listAge(s, u.listTTL(), ls.now())
 	}
 	if !fresh {
 		wait := until
@@ -111,16 +116,16 @@ func (ls *lists) namesOf(ctx context.Context, u *upstream, page *registry.NamesP
 		s = l.newest.Load()
 	}
 	if s != nil {
-		if age, fresh := l.age(s, u.policy.TTL, ls.now()); !fresh && age > max(u.policy.StaleIfError, u.policy.TTL) {
+		if age, fresh := u.listAge(s, u.listTTL(), ls.now()); !fresh && age > max(u.policy.StaleIfError, u.policy.TTL) {
 			s = nil // no answer may be older
 		}
 	}
-	if s == nil || s.restored && !ls.fills.disk.isLoaded() {
-		page.Complete = false
+	if s == nil || s.partial && len(s.names) == 0 || s.restored && !ls.fills.disk.isLoaded() {
 		names = ls.namesInMemory(u)
+		page.Complete, page.Stale = false, page.Stale || len(names) > 0 // nobody knows how old these are as a list
 		return names, len(names) > 0
 	}
-	age, fresh := l.age(s, u.policy.TTL, ls.now())
+	age, fresh := u.listAge(s, u.listTTL(), ls.now())
 	page.Complete = page.Complete && !s.partial
 	page.Index = max(page.Index, s.index)
 	page.Age = max(page.Age, age)

@@ -1,6 +1,8 @@
 package cache_test
 
 import (
+	"context"
+	"errors"
 	"testing"
 
 	"github.com/edgecache/edgecache/registry"
@@ -12,5 +14,21 @@ func TestNoRegistryOfAKindIsACompleteEmptyList(t *testing.T) {
 	page, err := c.Names(t.Context(), &registry.NamesQuery{Kind: registry.KindAgent, Limit: 10})
 	if err != nil || len(page.Rows) != 0 || !page.Complete {
 		t.Errorf("Names = %+v, %v; want an empty complete list", page, err)
+	}
+}
+
+// A beginner has found no name yet, because its registry is down.
+type beginner struct{ servers }
+
+func (*beginner) List(context.Context) ([]string, error) { return nil, registry.ErrIncomplete }
+
+func TestAnIncompleteListWithoutNamesIsNoList(t *testing.T) {
+	c := open(t, nil, unwatched("r", new(beginner)))
+	if page, err := c.Names(t.Context(), &registry.NamesQuery{Limit: 10}); !errors.Is(err, registry.ErrNotReady) {
+		t.Errorf("Names = %+v, %v; want ErrNotReady", page, err)
+	}
+	_, _ = c.Lookup(t.Context(), query("1"))
+	if page, err := c.Names(t.Context(), &registry.NamesQuery{Limit: 10}); err != nil || len(page.Rows) != 1 || page.Complete || !page.Stale {
+		t.Errorf("Names = %+v, %v; want the name that is held, in a stale and incomplete list", page, err)
 	}
 }

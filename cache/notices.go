@@ -140,6 +140,9 @@ func (r *noticeReader) concerns(us *upstreams, s registry.Selector) bool {
 		return false
 	}
 	from := us.byName[s.Key.Registry]
+	if from != nil && from.closedTo(r.to.Kind) {
+		return false
+	}
 	if r.to.Registry == "" {
 		return from == nil || from.joins(r.to.Kind)
 	}

@@ -40,6 +40,7 @@ type Policy struct {
 	StaleWhileRevalidate time.Duration  `yaml:"stale_while_revalidate"`
 	StaleIfError         time.Duration  `yaml:"stale_if_error"` // the greatest age of any answer, unless TTL is longer
 	NegativeTTL          time.Duration  `yaml:"negative_ttl"`
+	FallbackTTL          time.Duration  `yaml:"fallback_ttl"`  // bounds the TTL while a watch or a feed is not followed; 0: 5 s
 	Verify               time.Duration  `yaml:"verify"`        // how long a lookup waits for the refresh of a stale answer; 0: not at all
 	RefreshAhead         registry.Share `yaml:"refresh_ahead"` // an answer in use is refreshed when this part of its TTL is left
 	Idle                 time.Duration  `yaml:"idle"`          // a watch ends when nobody has asked for its name for this long
@@ -70,7 +71,7 @@ func Defaults() Options {
 		Policy: Policy{
 			TTL: 30 * time.Second, Jitter: 0.10,
 			StaleWhileRevalidate: 5 * time.Minute, StaleIfError: 24 * time.Hour,
-			NegativeTTL: 5 * time.Second, Verify: 50 * time.Millisecond,
+			NegativeTTL: 5 * time.Second, FallbackTTL: defaultFallbackTTL, Verify: 50 * time.Millisecond,
 			RefreshAhead: 0.10, Idle: time.Hour,
 			Recheck: Recheck{Min: time.Second, Max: 30 * time.Second},
 			Empty:   Empty{Confirm: 3, Grace: 30 * time.Second},
@@ -87,6 +88,7 @@ type Overrides struct {
 	StaleWhileRevalidate *time.Duration  `yaml:"stale_while_revalidate,omitempty"`
 	StaleIfError         *time.Duration  `yaml:"stale_if_error,omitempty"`
 	NegativeTTL          *time.Duration  `yaml:"negative_ttl,omitempty"`
+	FallbackTTL          *time.Duration  `yaml:"fallback_ttl,omitempty"`
 	Verify               *time.Duration  `yaml:"verify,omitempty"`
 	RefreshAhead         *registry.Share `yaml:"refresh_ahead,omitempty"`
 	Idle                 *time.Duration  `yaml:"idle,omitempty"`
@@ -100,6 +102,7 @@ func (o Overrides) over(p Policy) Policy {
 	set(&p.StaleWhileRevalidate, o.StaleWhileRevalidate)
 	set(&p.StaleIfError, o.StaleIfError)
 	set(&p.NegativeTTL, o.NegativeTTL)
+	set(&p.FallbackTTL, o.FallbackTTL)
 	set(&p.Verify, o.Verify)
 	set(&p.RefreshAhead, o.RefreshAhead)
 	set(&p.Idle, o.Idle)
@@ -124,7 +127,7 @@ func (p Policy) Validate() error {
 	for _, d := range []struct {
 		key   string
 		value time.Duration
-	}{{"stale_while_revalidate", p.StaleWhileRevalidate}, {"stale_if_error", p.StaleIfError}, {"verify", p.Verify}} {
+	}{{"stale_while_revalidate", p.StaleWhileRevalidate}, {"stale_if_error", p.StaleIfError}, {"verify", p.Verify}, {"fallback_ttl", p.FallbackTTL}} {
 		if d.value < 0 {
 			bad(d.key, "%s is negative", d.value)
 		}
@@ -175,6 +178,8 @@ type Registry struct {
 	Source      registry.Source // nil for a merge
 	Of          []string        // the registries that a merge unites; the earlier ones win
 	Identity    string          // address, credentials and mapping; when it changes, all entries become stale
+	Shape       string          // the other options that decide which record a name gets; a change counts like one of Identity
+	Scope       string          // what else must be equal for nodes to share records, such as the machine of a loopback address
 	Services    []string        // patterns of the names that the registry may have; nil: all names
 	Ask         string          // the name to ask the registry for, in which {name} stands for the name of the lookup; "": the same name
 	WarmAll     bool            // warm: at the start, load all names that the registry lists

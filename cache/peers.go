@@ -10,10 +10,13 @@ import (
 // cluster, this node owns every name and tells nobody.
 type peers struct {
 	*core
-	disk *disk // nil: no store
+	disk   *disk       // nil: no store
+	duties dutyCluster // nil: no cluster, or one without announcements
 	// log gives an invalidation that was applied on this node its id, and
 	// returns once it is durable.
 	log func(ctx context.Context, inv *registry.Invalidation, a registry.Applied, directory uint32) error
+	// push sends the other nodes the records of keys that have changed.
+	push func(keys []registry.Key)
 
 	queued  chan struct{} // holds one value: changes is not empty
 	sampler sampler
@@ -24,14 +27,15 @@ type peers struct {
 }
 
 func newPeers(c *core, d *disk) *peers {
-	return &peers{core: c, disk: d, queued: make(chan struct{}, 1), history: newHistory()}
+	duties, _ := c.opts.Cluster.(dutyCluster)
+	return &peers{core: c, disk: d, duties: duties, queued: make(chan struct{}, 1), history: newHistory()}
 }
 
 // owns reports whether this node owns a name, and so asks the registry for it
 // and watches it. If a registry is watched as a whole, one node owns all its
-// names. Every node owns what it has a whole copy of.
+// names. Every node owns what it has a whole copy of, and its own files.
 func (ps *peers) owns(u *upstream, name string) bool {
-	return ps.opts.Cluster == nil || u.can.Replica || ps.opts.Cluster.Owns(ps.ownedKey(u, name))
+	return ps.opts.Cluster == nil || u.can.Replica || u.private() || ps.opts.Cluster.Owns(ps.ownedKey(u, name))
 }
 
 // asksOwner reports whether a fetch of a name goes to another node first. The

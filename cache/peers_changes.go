@@ -14,7 +14,7 @@ type change struct {
 	key      registry.Key
 	position registry.Position // the position that the change took
 	revision registry.Revision // the revision that was seen; zero: the name is gone, or its revision is not known
-	meant    bool              // the name was deleted on purpose
+	mode     registry.Mode     // of the invalidation that tells of it
 }
 
 const (
@@ -27,14 +27,14 @@ const (
 
 // queueChangeLocked queues a change of which the other nodes are to be told.
 func (ps *peers) queueChangeLocked(key registry.Key, position registry.Position, seen registry.Revision) {
-	if ps.opts.Cluster == nil {
+	if ps.opts.Cluster == nil || ps.watchesAlone(key.Registry) {
 		return
 	}
 	ps.history.begin(position)
 	if len(ps.changes) >= maxChanges {
 		ps.gatherChangesLocked()
 	}
-	ps.changes = append(ps.changes, change{key: key, position: position, revision: seen})
+	ps.changes = append(ps.changes, change{key: key, position: position, revision: seen, mode: registry.ModeSoft})
 	select {
 	case ps.queued <- struct{}{}:
 	default: // a wake-up is pending already
@@ -44,13 +44,21 @@ func (ps *peers) queueChangeLocked(key registry.Key, position registry.Position,
 // noteMeantLocked notes whether the change that was queued last is a deliberate
 // deletion.
 func (ps *peers) noteMeantLocked(meant bool) {
-	if n := len(ps.changes); n > 0 {
-		ps.changes[n-1].meant = meant
+	if meant {
+		ps.noteModeLocked(registry.ModeVerify) // so that the other nodes believe at once that the name is gone
+	}
+}
+
+// noteModeLocked sets the mode of the change that has just taken its position,
+// if that was queued.
+func (ps *peers) noteModeLocked(m registry.Mode) {
+	if n := len(ps.changes); n > 0 && ps.changes[n-1].position == ps.gens.position {
+		ps.changes[n-1].mode = m
 	}
 }
 
 // maxAnnounced bounds the names of which the other nodes are told when a watch
-// begins. The nodes hold entries of the remaining names until their TTL ends.
+// begins. The nodes shorten the freshness of the rest, see [Cache.Promised].
 const maxAnnounced = 16384
 
 // isNewsLocked reports whether the other nodes must be told what a watch says
@@ -73,6 +81,37 @@ func (ps *peers) isNewsLocked(w *watch, held *entry) bool {
 	return held != nil && held.flags.And(^uint32(unpublished))&unpublished != 0
 }
 
+// foreignChange reports whether an invalidation is a change that a peer saw in a
+// registry which only has the name of u: its own file, or one with another
+// fingerprint. If u is not watched, such a change still serves as a hint, unless
+// it would delete the entry. u may be nil.
+func (ps *peers) foreignChange(u *upstream, inv *registry.Invalidation) bool {
+	if inv.Versions == nil || u == nil || !u.watched() && inv.Mode < registry.ModeHard {
+		return false
+	}
+	return ps.differsAtOrigin(u, inv)
+}
+
+func (ps *peers) differsAtOrigin(u *upstream, inv *registry.Invalidation) bool {
+	return u.private() || ps.table().Differs(uint64(inv.EpochID().Origin), u.Name, u.fingerprint)
+}
+
+// tellable returns the selectors of a peer's invalidation of which clients may hear.
+// A peer with other credentials sees changes of names that this node must not know.
+func (ps *peers) tellable(us *upstreams, inv *registry.Invalidation) []registry.Selector {
+	if inv.Versions == nil {
+		return inv.Selectors
+	}
+	return slices.DeleteFunc(slices.Clone(inv.Selectors), func(s registry.Selector) bool {
+		u := us.byName[s.Key.Registry]
+		if u == nil || !s.ByKey() || !ps.differsAtOrigin(u, inv) {
+			return u == nil
+		}
+		held := ps.mem.peek(s.Key)
+		return held == nil || held.rec == nil
+	})
+}
+
 // gatherChangesLocked replaces the changes that wait by one change for each of
 // their registries, at the position of the first.
 func (ps *peers) gatherChangesLocked() {
@@ -86,7 +125,7 @@ func (ps *peers) gatherChangesLocked() {
 	ps.history.unnamed = slices.DeleteFunc(ps.history.unnamed, func(p registry.Position) bool { return gathered[p] })
 	ps.changes = nil
 	for _, name := range slices.Sorted(maps.Keys(registries)) {
-		ps.changes = append(ps.changes, change{key: registry.Key{Registry: name}, position: first})
+		ps.changes = append(ps.changes, change{key: registry.Key{Registry: name}, position: first, mode: registry.ModeSoft})
 	}
 }
 
@@ -102,7 +141,7 @@ func (ps *peers) publishChanges() {
 		for {
 			ps.order.Lock()
 			n := 0
-			for n < min(len(ps.changes), maxBatch) && ps.changes[n].meant == ps.changes[0].meant { // an invalidation has one mode
+			for n < min(len(ps.changes), maxBatch) && ps.changes[n].mode == ps.changes[0].mode { // an invalidation has one mode
 				n++
 			}
 			list := ps.changes[:n:n]
@@ -119,14 +158,11 @@ func (ps *peers) publishChanges() {
 }
 
 func (ps *peers) publishBatch(list []change) {
-	inv := &registry.Invalidation{Mode: registry.ModeSoft, At: time.Now().UnixMilli()}
-	if list[0].meant {
-		inv.Mode = registry.ModeVerify // so that the other nodes believe at once that the name is gone
-	}
-	var of []registry.Ask
+	inv := &registry.Invalidation{Mode: list[0].mode, At: time.Now().UnixMilli()}
+	var keys []registry.Key
 	for _, change := range list {
-		if u := ps.ups.Load().byName[change.key.Registry]; u != nil && change.key.Name != "" {
-			of = append(of, registry.Ask{Key: change.key, Source: u.fingerprint})
+		if change.key.Name != "" {
+			keys = append(keys, change.key)
 		}
 		inv.Selectors = append(inv.Selectors, registry.Selector{Key: change.key})
 		inv.Versions = append(inv.Versions, change.revision)
@@ -144,5 +180,5 @@ func (ps *peers) publishBatch(list []change) {
 	}
 	ps.order.Unlock()
 	ps.opts.Cluster.Publish(inv, err == nil)
-	ps.opts.Cluster.Push(of)
+	ps.push(keys)
 }

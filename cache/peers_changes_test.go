@@ -95,6 +95,9 @@ func TestTheOthersAreToldOfAChangeThatAFetchFoundFirst(t *testing.T) {
 		if told, want := cluster.take(), fmt.Sprintf("[web@%d]", revision(t, c, "web")); told != want {
 			t.Errorf("told %s, want %s", told, want)
 		}
+		if a, err := cached(c, "web"); err != nil || a.TTL <= time.Second {
+			t.Errorf("ttl=%s, %v; want the watch's: a node does not doubt what it has told the others itself", a.TTL, err)
+		}
 
 		w.back <- struct{}{}
 		f.Remove("web")

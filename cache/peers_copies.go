@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/duty"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -23,7 +24,7 @@ func (c *Cache) Copy(a registry.Ask) (cp registry.Copy, ok bool) {
 		return cp, false
 	}
 	e := c.mem.peek(a.Key)
-	if e == nil || !e.known() {
+	if e == nil || !e.known() || u.reshaped(e) || e.partial { // a copy cannot say that it is partial
 		return cp, false
 	}
 	st, age := c.stateOf(u, e, c.now())
@@ -37,10 +38,10 @@ func (c *Cache) Copy(a registry.Ask) (cp registry.Copy, ok bool) {
 }
 
 // sameRegistry returns the registry that a peer asks for, or nil if this node
-// does not have it with the same identity.
+// does not have it with the same fingerprint, or shares no records of it.
 func (ps *peers) sameRegistry(a registry.Ask) *upstream {
 	u := ps.ups.Load().byName[a.Registry]
-	if u == nil || u.merges() || u.fingerprint != a.Source || !u.covers("", a.Name) || registry.CheckName(a.Name) != nil {
+	if u == nil || u.merges() || u.private() || u.fingerprint != a.Source || !u.covers("", a.Name) || registry.CheckName(a.Name) != nil {
 		return nil
 	}
 	return u
@@ -58,11 +59,12 @@ const peerPatience = 50 * time.Millisecond
 func (c *Cache) Fill(ctx context.Context, a registry.Ask) bool {
 	u := c.peers.sameRegistry(a)
 	if u == nil || c.ctx.Err() != nil {
+		c.followForReleased(a)
 		return false
 	}
 	f, _, _ := c.fills.join(ctx, u, a.Name, wanted{direct: true, seen: c.unsuitable(a), client: anyPeer, until: c.now() + peerPatience})
 	defer c.fills.leave(f)
-	if !f.direct {
+	if !f.direct || f.delegated.Load() {
 		return false // that flight asks a peer in turn
 	}
 	select {
@@ -71,6 +73,20 @@ func (c *Cache) Fill(ctx context.Context, a registry.Ask) bool {
 	case <-ctx.Done():
 		return false
 	}
+}
+
+// followForReleased has a name watched for a node of 08b8249. Such a node gets
+// no copies, since its `ask` is unknown. But it leaves the watching to the node
+// that it takes for the owner, and only a name that is in use is watched.
+func (c *Cache) followForReleased(a registry.Ask) {
+	u := c.ups.Load().byName[a.Registry]
+	if u == nil || u.released != a.Source || u.merges() || !u.watched() || !u.covers("", a.Name) || registry.CheckName(a.Name) != nil {
+		return
+	}
+	if e := c.mem.peek(a.Key); e != nil {
+		e.used.Store(int64(c.now()))
+	}
+	c.fills.fetchSoon(u, a.Name, nil)
 }
 
 // unsuitable returns the value of wanted.seen with which join fetches a key
@@ -100,8 +116,8 @@ func (c *Cache) Began(upto func(origin, epoch uint64) uint64) (asOf registry.Pos
 	return min(first-1, c.gens.position), true
 }
 
-// Offer stores a copy that a peer sends unasked, if this node holds the key, is
-// fetching it, or has a client that follows it.
+// Offer stores a copy that a peer sends unasked, if this node holds the key, keeps
+// it warm, is fetching it, or has a client that follows it.
 func (c *Cache) Offer(cp registry.Copy, source string, asOf registry.Position) {
 	u := c.peers.sameRegistry(registry.Ask{Key: cp.Key, Source: source})
 	if u == nil {
@@ -113,7 +129,7 @@ func (c *Cache) Offer(cp registry.Copy, source string, asOf registry.Position) {
 	}
 	c.order.Lock()
 	held := c.mem.peek(cp.Key)
-	if c.retiredLocked(u) || held == nil && c.flights[cp.Key] == nil && !c.subs.follows(cp.Key) {
+	if c.retiredLocked(u) || held == nil && !u.keeps(cp.Key.Name) && c.flights[cp.Key] == nil && !c.subs.follows(cp.Key) {
 		c.order.Unlock()
 		return
 	}
@@ -129,16 +145,26 @@ func (c *Cache) Offer(cp registry.Copy, source string, asOf registry.Position) {
 
 var errForeign = errors.New("a peer sent a record of another registry or kind")
 
+var errOverkept = errors.New("only the peer's own settings have let it keep its copy")
+
+// takes reports whether this node's own settings would let it serve a record that
+// a peer has kept for so long. Each node may set other windows on a registry.
+func (u *upstream) takes(rec *registry.Record, age time.Duration) bool {
+	return !u.passes(rec) && (u.watched() || age <= u.windowsOf(rec.Wishes).sie)
+}
+
 // replyFromCopy turns a copy into the reply that the registry gave when it last
 // confirmed the copy.
 func (ps *peers) replyFromCopy(u *upstream, cp registry.Copy) reply {
 	now := ps.now()
-	r := reply{copied: true, rec: cp.Record, absent: cp.Record == nil, mode: cp.Mode, provisional: cp.Provisional,
-		asked: now - cp.Age, received: now}
+	r := reply{copied: true, rec: cp.Record, absent: cp.Record == nil, mode: cp.Mode, provisional: cp.Provisional, from: cp.From,
+		asked: now - cp.Age, received: now, evidence: registry.Evidence{Stale: !cp.Fresh && cp.Mode == registry.ModeNone}}
 	switch {
 	case cp.Record == nil:
 	case cp.Record.Key != cp.Key || cp.Record.Kind != u.Kind:
 		r.err = &registry.UpstreamError{Registry: u.Name, Err: errForeign, Harmless: true}
+	case !u.takes(cp.Record, cp.Age):
+		r.err = &registry.UpstreamError{Registry: u.Name, Err: errOverkept, Harmless: true}
 	default:
 		r.hash = cp.Record.Hash()
 		ps.clock.Observe(cp.Record.Index)
@@ -150,17 +176,28 @@ func (ps *peers) replyFromCopy(u *upstream, cp registry.Copy) reply {
 // the registry must be asked instead.
 func (ps *peers) askOwner(ctx context.Context, f *flight, h holding) (r reply, asOf registry.Position, ok bool) {
 	a := registry.Ask{Key: f.key, Owner: ps.ownedKey(f.up, f.key.Name), Source: f.up.fingerprint, Younger: -1}
-	if f.direct {
-		return r, 0, false
-	}
 	if h.known && h.invalidated == registry.ModeNone {
 		a.Younger = h.age / 2
+	}
+	if since := time.Duration(f.since.Load()); since > 0 && (a.Younger < 0 || ps.now()-since < a.Younger) {
+		a.Younger = max(ps.now()-since, 0)
+	}
+	needy := f.delegated.Load() || !f.up.reaches() && ps.ownerReaches(f.up, f.key.Name)
+	if needy {
+		ctx = duty.Patiently(ctx)
 	}
 	ctx, cancel := context.WithTimeout(ctx, f.up.fillBudget())
 	defer cancel()
 	for range ownerTries {
 		position := ps.position()
 		r, asOf, ok = ps.askPeers(ctx, f.up, a)
+		if ttl := f.up.outlived(f.key.Name, &r); ok && ttl > 0 && (a.Younger < 0 || a.Younger > ttl) {
+			younger := a
+			younger.Younger = ttl
+			if again, known, got := ps.askPeers(ctx, f.up, younger); got || !needy {
+				r, asOf, ok = again, known, got
+			}
+		}
 		if !ok || !ps.invalidated(f.key, &r, asOf) {
 			return r, asOf, ok
 		}
@@ -169,6 +206,19 @@ func (ps *peers) askOwner(ctx context.Context, f *flight, h holding) (r reply, a
 		}
 	}
 	return r, 0, false
+}
+
+// outlived returns this node's TTL for a copy if the copy is older than that, and
+// otherwise 0. The owner may call it fresh because it has a longer one, or a watch.
+func (u *upstream) outlived(name string, r *reply) time.Duration {
+	ttl := u.windowsOfReply(r, r.rec).ttl
+	if u.unfollowed(name) {
+		ttl = min(ttl, u.fallbackTTL())
+	}
+	if r.received-r.confirmedAt() > ttl {
+		return ttl
+	}
+	return 0
 }
 
 // ownerTries is how often the owner is asked if an invalidation covers each
@@ -188,7 +238,7 @@ const anyCopyWithin = 300 * time.Millisecond
 
 // askAny asks all peers for a copy, after the registry could not answer.
 func (ps *peers) askAny(ctx context.Context, f *flight) (r reply, asOf registry.Position, ok bool) {
-	if ps.opts.Cluster == nil {
+	if ps.opts.Cluster == nil || f.up.private() {
 		return r, 0, false
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), anyCopyWithin)
@@ -203,5 +253,8 @@ func (ps *peers) askPeers(ctx context.Context, u *upstream, a registry.Ask) (r r
 	}
 	r = ps.replyFromCopy(u, cp)
 	ps.stats.copied.Add(1)
+	if w := u.windowsOfReply(&r, r.rec); a.Any && w.forbidsOnError(cp.Age) {
+		return r, 0, false
+	}
 	return r, asOf, r.err == nil
 }

@@ -3,6 +3,7 @@ package cache_test
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -171,8 +172,9 @@ func TestANodeThatOwnsNoNameRecoversWithItsRegistry(t *testing.T) {
 				o := beginOutage(t, names)
 				o.owners.SetError(nil)
 				o.use(t) // the owner notices first, and answers all questions from then on
-				o.own.SetError(nil)
+				synctest.Wait()
 				calls := o.own.Calls("")
+				o.own.SetError(nil)
 				o.use(t)
 				if s := o.Registries()[0]; s.State != "up" || s.Breaker != "closed" {
 					t.Errorf("the registry is %s, and its breaker %s", s.State, s.Breaker)
@@ -181,8 +183,8 @@ func TestANodeThatOwnsNoNameRecoversWithItsRegistry(t *testing.T) {
 				if fresh := o.lookUp(t); fresh["new"] != names {
 					t.Errorf("the fresh answers after an invalidation are %v", fresh)
 				}
-				if n := o.own.Calls("") - calls; n < 1 || n > names {
-					t.Errorf("%d calls of the registry; want a probe, and then none", n)
+				if n := o.own.Calls("") - calls; n > names {
+					t.Errorf("%d calls of the registry; want a probe at most, and then none", n)
 				}
 			})
 		})
@@ -208,6 +210,55 @@ func TestAnOpenBreakerDoesNotKeepANodeFromAskingTheOwner(t *testing.T) {
 		}
 		if n := o.own.Calls("") - calls; breaker(o.Cache) != "open" || n > 6 {
 			t.Errorf("the breaker is %s after %d calls; want it open, and one probe for each pause", breaker(o.Cache), n)
+		}
+	})
+}
+
+func TestANodeTakesNoCopyThatOnlyThePeersTTLHasKept(t *testing.T) {
+	hour := time.Hour
+	brief := registry.NoWishes
+	brief.TTL = time.Minute
+	for _, wishes := range []registry.Freshness{noStore(), brief} {
+		synctest.Test(t, func(t *testing.T) {
+			s := new(scripted).gives("old", wishes)
+			crew := newCrew(t, false,
+				func(r *cache.Registry) { *r = unwatched("r", s); r.Overrides.TTL = &hour },
+				func(r *cache.Registry) { *r = unwatched("r", s) })
+			crew.mates[0].answers(asked)
+			s.gives("new", wishes)
+			time.Sleep(2 * time.Minute)
+			if got := crew.mates[1].answers(asked); !strings.HasPrefix(got, "new") || strings.Contains(got, "old") {
+				t.Errorf("with %+v, the node without a ttl answers %q", wishes, got)
+			}
+		})
+	}
+}
+
+func TestACopyThatOnlyTheOwnersWatchKeepsFreshIsRenewed(t *testing.T) {
+	inBothWays(t, func(t *testing.T, whole bool) {
+		ttl := 10 * time.Second
+		quiet := func(r *cache.Registry) {
+			f := r.Source.(*registrytest.Fake)
+			f.Caps.Interval, f.Alive, r.Overrides.TTL = time.Minute, time.Minute, &ttl
+		}
+		c := newCrew(t, whole, quiet, quiet)
+		owner := c.anOwner()
+		owner.answers(asked)
+		time.Sleep(3 * ttl)
+		if got := owner.others()[0].answers(asked); got != "1" {
+			t.Errorf("%q", got)
+		}
+	})
+}
+
+func TestANodeThatPollsTakesNoCopyOlderThanItsFallbackTTL(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCrew(t, true, alike, func(r *cache.Registry) { r.Watch = false })
+		cuts["refused"](c.mates[0])
+		c.mates[1].answers(asked)
+		time.Sleep(time.Minute)
+		if got := c.mates[0].answers(asked); got != "1" {
+			t.Errorf("%q", got)
 		}
 	})
 }

@@ -16,7 +16,7 @@ const (
 	sampleEvery = time.Second
 	sampleFor   = 500 * time.Millisecond // how long a peer may take to answer
 	// sampleSlack is how much too great the age in a peer's answer may be. The
-	// answer took time to arrive, and the peer's clock may run faster.
+	// time on the way is an upper bound, and the peer's clock may run faster.
 	sampleSlack = 200 * time.Millisecond
 )
 
@@ -81,8 +81,9 @@ func (ps *peers) takeSample(s *sample) {
 	}
 	ctx, cancel := context.WithTimeout(ps.ctx, sampleFor)
 	defer cancel()
+	copies := ps.opts.Cluster.Copies(ctx, registry.Ask{Key: s.key, Source: u.fingerprint, Younger: -1, Any: true})
 	since := ps.now() - s.at // a fresh answer must be younger than this
-	for _, peer := range ps.opts.Cluster.Copies(ctx, registry.Ask{Key: s.key, Source: u.fingerprint, Younger: -1, Any: true}) {
+	for _, peer := range copies {
 		switch {
 		case !peer.Fresh:
 		case peer.Age > since+sampleSlack:

@@ -153,11 +153,13 @@ func (r *refresher) dueAt(u *upstream, e *entry) time.Duration {
 	case e.fails > 0, e.empties > 0, e.behindSince > 0:
 		return e.nextTry
 	case e.provisional > 0:
-		return e.confirmed + provisionalPauses[e.provisional-1]
+		return max(e.confirmed, e.nextTry) + provisionalPauses[e.provisional-1]
 	case e.mode() > registry.ModeNone:
 		return 0 // an invalidation came while the entry was fetched
 	case e.watch != nil && e.watch.live(r.now()):
 		return e.confirmed + max(e.ttl, e.watch.interval())
+	case e.nextTry > 0: // it was old when it came, see takeAge
+		return e.nextTry
 	case e.rec == nil:
 		return e.confirmed + e.ttl
 	}
@@ -215,7 +217,8 @@ func (r *refresher) visit(item dueItem, now time.Duration) {
 }
 
 // wanted reports whether the item's entry is to be fetched now. It puts the
-// entry back on the list if that is to be looked at later.
+// entry back on the list if that is to be looked at later, and queues it if it
+// is only kept warm.
 func (r *refresher) wanted(u *upstream, item dueItem, now time.Duration) bool {
 	r.order.Lock()
 	defer r.order.Unlock()
@@ -231,7 +234,9 @@ func (r *refresher) wanted(u *upstream, item dueItem, now time.Duration) bool {
 	// served, there is nothing to protect.
 	unsettled := (e.empties > 0 || e.behindSince > 0 || e.provisional > 0) && now-e.confirmedAt() <= e.sie
 	inUse := e.rec != nil && u.policy.RefreshAhead > 0 && now-time.Duration(e.used.Load()) <= e.ttl
-	if !unsettled && !inUse && !r.subs.follows(item.key) && !(u.keeps() && !e.absent()) {
+	kept := u.renews(e)
+	asked := unsettled || inUse && (!kept || e.hits.Load() > 0) || r.subs.follows(item.key)
+	if !asked && !kept {
 		e.due.Store(0)
 		return false
 	}
@@ -244,5 +249,9 @@ func (r *refresher) wanted(u *upstream, item dueItem, now time.Duration) bool {
 		return false
 	}
 	e.due.Store(0)
-	return true
+	if !asked {
+		r.stats.refreshes.Add(1)
+		u.warm.add(item.key.Name)
+	}
+	return asked
 }

@@ -104,25 +104,3 @@ func TestFollowedNameOfARegistryWithoutWatchIsPolled(t *testing.T) {
 		}
 	})
 }
-
-func TestWarmNamesAreKeptIfTheSourceWantsIt(t *testing.T) {
-	for _, keep := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
-			f := fill(registrytest.NewFake("r"))
-			f.Caps = registry.Capabilities{List: true, WatchList: true, Keep: keep}
-			r := watched("r", f)
-			r.WarmAll = true
-			c := open(t, nil, r)
-			time.Sleep(2 * time.Minute) // nobody asks, so usually nothing is renewed any more
-			f.Put("web", instance("b"))
-			f.Put("late", instance("c"))
-			time.Sleep(31 * time.Second)
-			synctest.Wait()
-			web, _ := cached(c, "web")
-			late, _ := cached(c, "late")
-			if got, want := ids(web)+ids(late), map[bool]string{false: "a-", true: "bc"}[keep]; got != want {
-				t.Errorf("keep=%t: memory has %s, want %s", keep, got, want)
-			}
-		})
-	}
-}

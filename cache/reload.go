@@ -26,13 +26,15 @@ func (c *Cache) Reload(list []Registry, o Options) error {
 	}
 	old := c.ups.Load()
 	var all []*upstream
-	for _, r := range list {
+	for _, r := range withWarmParts(list) {
 		all = append(all, c.newUpstream(r, o.Policy))
 	}
 	us := assemble(all)
 	c.replaceRegistries(old, us, func() { c.setRegistries(us, &o) })
 	c.renewWindows(us)
 	c.startFollowing(us.all)
+	c.startKeeping(us.all, false)
+	c.watches.resume(us.all)
 	c.subs.notifyAll()
 	c.notices.add(registry.Notice{Selector: registry.Selector{All: true}})
 	return nil
@@ -53,8 +55,13 @@ func (c *Cache) Replace(r Registry) error {
 	if was == nil || was.merges() || r.Source == nil {
 		return fmt.Errorf("a registry with a source expected: %w", old.unknown(r.Name, nil))
 	}
+	for _, m := range old.all {
+		if m.has(was) {
+			r.warmFor(&m.Registry)
+		}
+	}
 	u := c.newUpstream(r, was.policy)
-	if was.sameAs(u) && was.can == u.can {
+	if was.sameAs(u) && was.fingerprint == u.fingerprint && was.can == u.can {
 		u.stop()
 		c.closeRetired(u)
 		return nil
@@ -62,6 +69,8 @@ func (c *Cache) Replace(r Registry) error {
 	us := c.withReplaced(old, was, u)
 	c.replaceRegistries(old, us, func() { c.ups.Store(us) })
 	c.startFollowing([]*upstream{u})
+	c.startKeeping([]*upstream{u}, false)
+	c.watches.resume([]*upstream{u})
 	c.subs.notifyAll()
 	c.notices.add(registry.Notice{Selector: registry.Selector{All: true}})
 	return nil
@@ -108,7 +117,7 @@ func (c *Cache) replaceRegistries(old, us *upstreams, use func()) {
 // sameAs reports whether two upstreams ask the same registry, so that their
 // revisions can be compared.
 func (u *upstream) sameAs(o *upstream) bool {
-	return u.Identity == o.Identity && u.Type == o.Type && slices.Equal(u.Of, o.Of)
+	return u.shape == o.shape && slices.Equal(u.Of, o.Of)
 }
 
 // install makes the new registries the current ones, and gives them what their
@@ -125,11 +134,15 @@ func (c *Cache) install(old, us *upstreams, use func()) (changed []*upstream) {
 			continue
 		}
 		u.newestWide.Store(was.newestWide.Load())
-		u.invalidations = was.invalidations
+		u.invalidations = was.invalidations.clone()
+		u.lapsedFeed.Store(was.lapsedFeed.Load())
 		if was.sameAs(u) {
 			u.identitySince = was.identitySince
 			u.guard.inherit(was.guard)
+			u.prober.inherit(&was.prober)
+			u.lost.Store(was.lost.Load())
 			u.list.inherit(&was.list)
+			u.warm.inherit(was.warm)
 		} else {
 			u.identitySince = c.gens.next()
 			changed = append(changed, u)
@@ -141,7 +154,7 @@ func (c *Cache) install(old, us *upstreams, use func()) (changed []*upstream) {
 }
 
 // retire stops the watches and lists of the registries that were replaced, and
-// drops the entries of those that were removed.
+// drops the entries that no registry covers any more.
 func (c *Cache) retire(old, us *upstreams) {
 	var gone []*upstream
 	for _, u := range old.all {
@@ -164,7 +177,8 @@ func (c *Cache) retire(old, us *upstreams) {
 		}
 	}
 	for e := range c.mem.all() {
-		if us.byName[e.key.Registry] == nil {
+		// A fetch of a name that its registry no longer covers would store an absence.
+		if u := us.byName[e.key.Registry]; u == nil || !u.covers(u.Kind, e.key.Name) {
 			c.mem.drop(e.key)
 		}
 	}
@@ -200,6 +214,9 @@ func (c *Cache) renewWindows(us *upstreams) {
 				n.windows = u.windowsOf(held.rec.Wishes)
 			} else {
 				n.windows = u.absence()
+			}
+			if n.flags.Load()&unfollowed != 0 {
+				n.fallBack(u)
 			}
 			c.entries.putLocked(n)
 		}

@@ -1,6 +1,7 @@
 package cache
 
 import (
+	"errors"
 	"sync/atomic"
 
 	"github.com/edgecache/edgecache/registry"
@@ -61,20 +62,19 @@ type Persisted struct {
 	Loaded       uint64 // entries that were loaded after the restart
 }
 
-// count counts a lookup by its outcome.
-func (s *counters) count(q *registry.Query, f *found) {
+// count counts a lookup by what its caller gets.
+func (s *counters) count(a *registry.Answer, err error) {
 	switch {
-	case q.Aside:
-	case f.class == classDown:
-		s.errors.Add(1)
-	case f.class == classAbsent:
-		s.negative.Add(1)
-	case f.stale:
+	case err == nil && a.Stale:
 		s.stale.Add(1)
-	case f.hit:
+	case err == nil && a.Hit:
 		s.hits.Add(1)
-	default:
+	case err == nil:
 		s.misses.Add(1)
+	case errors.Is(err, registry.ErrNotFound):
+		s.negative.Add(1)
+	case !errors.Is(err, registry.ErrNoRegistry):
+		s.errors.Add(1)
 	}
 }
 
@@ -116,7 +116,9 @@ func (c *Cache) Lookups() registry.LookupStatus {
 
 // Memory returns the use of the memory budget.
 func (c *Cache) Memory() registry.MemoryStatus {
-	return c.mem.status()
+	s := c.mem.status()
+	s.Bytes += c.derived.table.WeightedSize()
+	return s
 }
 
 func (s *counters) countFill(r *reply) {

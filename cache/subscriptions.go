@@ -59,6 +59,7 @@ func (c *Cache) Subscribe(spec registry.Subscribe) registry.Subscription {
 	if spec.Registry != "" {
 		s.parts = map[string]bool{spec.Registry: true}
 		if u := c.ups.Load().byName[spec.Registry]; u != nil {
+			s.parts[u.Name] = !u.closedTo(spec.Kind)
 			for _, part := range u.Of {
 				s.parts[part] = true
 			}

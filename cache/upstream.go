@@ -7,22 +7,34 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/duty"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // An upstream is one configured registry at run time.
 type upstream struct {
 	Registry
-	policy      Policy
-	can         registry.Capabilities
-	fingerprint string       // identifies the registry without its credentials, see fingerprintOf
-	parts       []*upstream  // of a merge; the earlier ones win
-	self        [1]*upstream // this upstream alone, as the order for a lookup that names it
-	guard       *guard
-	flaws       flaws
-	list        nameList
+	digests
+	policy Policy
+	can    registry.Capabilities
+	parts  []*upstream  // of a merge; the earlier ones win
+	self   [1]*upstream // this upstream alone, as the order for a lookup that names it
+	guard  *guard
+	flaws  flaws
+	list   nameList
+	tags   listedTags
+	warm   *warmSet
+	old    oldAnswers
+	prober prober
+
+	lost    atomic.Pointer[string] // why the other nodes do this one's work for the registry; nil: they do not
+	movedAt atomic.Int64           // the cache time at which the owners of its names last changed
+
+	lapsedFeed atomic.Pointer[duty.Lease] // a feed of the registry that nobody follows; nil: there is none
+	fellBack   atomic.Bool                // freshness is shortened, at least for some names
 
 	// newestWide is the position of the newest wide invalidation that may cover
 	// an entry of this registry. It is written under the order lock.
@@ -39,6 +51,7 @@ type upstream struct {
 
 	mu      sync.Mutex // protects the fields below
 	watches map[string]*watch
+	needs   needs
 	closed  bool // a reload has replaced the upstream, and no more watches may begin
 
 	ctx  context.Context // ends when the cache closes or a reload replaces the upstream
@@ -52,7 +65,7 @@ func (c *Cache) newUpstream(r Registry, p Policy) *upstream {
 	if r.Source != nil {
 		u.can = r.Source.Can()
 	}
-	u.fingerprint = fingerprintOf(&u.Registry)
+	u.digests = digestsOf(&u.Registry)
 	if u.Timeout <= 0 {
 		u.Timeout = defaultTimeout
 	}
@@ -62,7 +75,8 @@ func (c *Cache) newUpstream(r Registry, p Policy) *upstream {
 		perSecond, u.policy.Recheck.Max = 0, u.policy.Recheck.Min
 	}
 	u.list.interval = max(listInterval, 2*u.can.Interval)
-	u.guard = newGuard(u.policy.Recheck, perSecond, func(up bool) { c.registryChanged(u, up) })
+	u.guard = newGuard(u.policy.Recheck, perSecond, func(up bool) { c.registryChanged(u, up) }, c.watches.wakeSettler)
+	u.warm = newWarmSet(&r)
 	return u
 }
 
@@ -74,15 +88,23 @@ func (u *upstream) covers(kind registry.Kind, name string) bool {
 	return len(u.Services) == 0 || registry.MatchAny(u.Services, name)
 }
 
+// answers reports whether the registry takes part in a lookup that may name it.
+func (u *upstream) answers(q *registry.Query) bool {
+	return u.covers(q.Kind, q.Name) && !u.closedTo(q.Kind) && q.Reads.Allow(u.Name, q.Name)
+}
+
+// closedTo reports whether the registry has keys, and the caller asks for something
+// else. Naming the registry is not enough then, see [registry.KindKeys].
+func (u *upstream) closedTo(kind registry.Kind) bool {
+	return u.Kind == registry.KindKeys && kind != u.Kind
+}
+
 // joins reports whether the registry takes part in a lookup or list through all
 // registries. One of kind tools must be asked for: its records have the names of
 // MCP servers, and would hide those.
 func (u *upstream) joins(kind registry.Kind) bool {
-	return kind == u.Kind || kind == "" && u.Kind != registry.KindTools
+	return kind == u.Kind || kind == "" && u.Kind != registry.KindTools && !u.closedTo(kind)
 }
-
-// keeps reports whether memory is to have all names of the registry at any time.
-func (u *upstream) keeps() bool { return u.can.Keep && u.WarmAll }
 
 // merges reports whether the upstream unites others.
 func (u *upstream) merges() bool { return len(u.parts) > 0 }
@@ -145,6 +167,11 @@ func (u *upstream) calledLate(in time.Duration) *registry.UpstreamError {
 	return &registry.UpstreamError{Registry: u.Name, Err: err, RetryAfter: in, Harmless: true}
 }
 
+// tooSlow returns the error of a lookup whose time ended before its fetch did.
+func (u *upstream) tooSlow() *registry.UpstreamError {
+	return &registry.UpstreamError{Registry: u.Name, Timeout: true, Err: errors.New("no answer within the lookup's time")}
+}
+
 // isLate reports whether err is one of calledLate. Then the registry itself has
 // not failed. err may be nil.
 func isLate(err *registry.UpstreamError) bool {
@@ -152,15 +179,15 @@ func isLate(err *registry.UpstreamError) bool {
 }
 
 // backingOff reports whether no fetch may begin yet for the key of e, because
-// the last one failed. If the registry has come back since that failure, a
-// fetch may begin at once.
+// the last one failed. If the registry has come back since that failure, or
+// the owners have changed, a fetch may begin at once.
 func (u *upstream) backingOff(e *entry, now time.Duration) bool {
-	return e != nil && e.fails > 0 && now < e.nextTry && e.failedAt > time.Duration(u.guard.closedAt.Load())
+	return e != nil && e.fails > 0 && now < e.nextTry && e.failedAt > time.Duration(max(u.guard.closedAt.Load(), u.movedAt.Load()-1))
 }
 
 // upstreams are the registries of one configuration.
 type upstreams struct {
-	order  []*upstream // the registries that a lookup asks, in this order; the parts of a merge are not among them
+	order  []*upstream // the registries that a lookup asks, in this order; the parts of a merge and registries of keys are not among them
 	all    []*upstream // all registries, in the order of the configuration
 	byName map[string]*upstream
 }
@@ -238,7 +265,7 @@ func assemble(all []*upstream) *upstreams {
 		for _, part := range u.Of {
 			u.parts = append(u.parts, us.byName[part])
 		}
-		if !merged[u.Name] {
+		if !merged[u.Name] && u.Kind != registry.KindKeys {
 			us.order = append(us.order, u)
 		}
 	}

@@ -1,6 +1,7 @@
 package cache
 
 import (
+	"cmp"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -53,16 +54,29 @@ func (u *upstream) degraded(now time.Duration) (reasons []string) {
 		reasons = append(reasons, "registry "+u.Name+fmt.Sprintf(format, args...))
 	}
 	ails := u.ails()
-	if ails != "" {
-		ails = ": " + ails
-	}
+	beyond, down := u.beyond(now)
 	switch s := u.guard.status(); {
 	case s.down() && s.lastOK >= 0:
-		say(" down %s%s", (now - s.lastOK).Round(time.Second), ails)
+		say(" down %s: %s", (now - s.streak.began).Round(time.Second), cmp.Or(ails, u.unreached()))
 	case s.down():
-		say(" down%s", ails)
+		say(" down: %s", cmp.Or(ails, u.unreached()))
+	case down:
+		say(" down: %s", beyond)
+	case beyond != "":
+		say(": %s", beyond)
+	case !u.reaches():
+		say(" down: %s", u.unreached())
 	case ails != "":
-		say("%s", ails)
+		say(": %s", ails)
+	}
+	if n := u.warm.lacking(); n > 0 {
+		say(": cache.memory has no room for %d of the names to keep warm", n)
+	}
+	if err := u.crowded(); err != nil {
+		say(": %v", err)
+	}
+	if why := u.fallbackReason(); why != "" {
+		say(": %s, so answers are fresh for at most %s", why, u.fallbackTTL())
 	}
 	switch n, shown := u.flaws.status(); n {
 	case 0:

@@ -2,56 +2,94 @@ package cache
 
 import (
 	"errors"
-	"time"
 
 	"github.com/edgecache/edgecache/registry"
 )
 
-// applyEvent applies one event of a watch.
-func (ws *watches) applyEvent(w *watch, ev registry.Event) {
-	u := w.up
+// applyEvent applies one event of a watch, which rests on the given evidence.
+func (ws *watches) applyEvent(w *watch, ev registry.Event, e registry.Evidence) {
 	ws.stats.watchEvents.Add(1)
+	if ofAll(ev) { // a failure confirms nothing
+		w.ailment.note(w.up.failure(w.up.ctx, ev.Err))
+		w.asOf = ws.position()
+		return
+	}
 	now := ws.now()
+	r := reply{asked: now, received: now, watch: w}
+	r.weigh(e, now)
 	asOf := w.asOf
-	if !ev.Asked.IsZero() {
-		ws.order.Lock()
-		asOf = u.invalidations.asOf(now-time.Since(ev.Asked), asOf)
-		ws.order.Unlock()
+	if ev.Kind == registry.EventSynced || ev.Kind == registry.EventAlive {
+		ws.place(w.up, &r, asOf) // notes how far the source's copy has come
+	}
+	if e.Stale {
+		w.calledStale.Store(true)
 	}
 	switch ev.Kind {
 	case registry.EventUpsert, registry.EventDelete, registry.EventUnreadable:
-		if ofAll(ev) {
-			w.ailment.note(u.failure(u.ctx, ev.Err))
-			break
-		}
-		name, ok := u.localName(ev.Name)
-		if !ok || w.name != allNames && name != w.name {
+		if !ws.applyToName(w, ev, r, asOf) {
 			return
 		}
-		if ev.Kind == registry.EventDelete {
-			u.flaws.note(name, "")
-			ws.storeDelete(w, name, ev.Deliberate, now, asOf)
-			break
-		}
-		w.seen[name] = struct{}{}
-		if ev.Record != nil {
-			ev.Err = u.check(ev.Record)
-		}
-		if ev.Err != nil {
-			ws.storeUnreadable(u, name, ev.Err)
-			break
-		}
-		ws.storeUpsert(u, w, name, ev.Record, now, asOf)
 	case registry.EventSynced:
-		w.ailment.note(nil)
-		ws.endList(w, now, asOf)
+		w.ailment.note(w.up.ailmentOf(e))
+		ws.endList(w, r, asOf)
 	case registry.EventAlive:
-		w.ailment.note(nil)
+		w.ailment.note(w.up.ailmentOf(e))
 	}
 	if w.synced.Load() > 0 {
-		w.heardAt.Store(int64(now))
+		w.heardAt.Store(int64(r.confirmedAt()))
+		w.calledStale.Store(e.Stale)
 	}
 	w.asOf = ws.position()
+}
+
+// applyToName applies an event about one name, and reports whether the watch
+// follows that name. r has the times of the event.
+func (ws *watches) applyToName(w *watch, ev registry.Event, r reply, asOf registry.Position) bool {
+	u := w.up
+	name, ok := u.localName(ev.Name)
+	if !ok || w.name != allNames && name != w.name {
+		return false
+	}
+	if ev.Kind == registry.EventDelete {
+		u.flaws.note(name, "")
+		ws.storeDelete(name, ev.Deliberate, r, asOf)
+		return true
+	}
+	if _, again := w.seen[name]; !again && w.synced.Load() == 0 && ev.Record != nil {
+		asOf = ws.listedAsOf(w, registry.Key{Registry: u.Name, Name: name}, ev.Record.Tags, asOf)
+	}
+	w.seen[name] = struct{}{}
+	if ev.Record != nil {
+		ev.Err = u.check(ev.Record)
+	}
+	if r.rec = ev.Record; ev.Err != nil {
+		ws.storeUnreadable(u, name, ev.Err)
+	} else {
+		ws.storeUpsert(u, name, r, asOf)
+	}
+	return true
+}
+
+// listedAsOf returns the position of a record in a watch's first list. After a hard
+// invalidation it is that of the watch's beginning, so the old record does not come
+// back. Other modes allow the probation to settle it, which saves a fetch for each name.
+func (ws *watches) listedAsOf(w *watch, key registry.Key, tags []string, asOf registry.Position) registry.Position {
+	ws.order.Lock()
+	defer ws.order.Unlock()
+	if ws.gens.worstModeSince(key, tags, w.beganAsOf) == registry.ModeHard {
+		return w.beganAsOf
+	}
+	return asOf
+}
+
+// confirmsReply reports whether the watch has seen all changes since the
+// registry confirmed a reply. A source's own copy is the one that its watch
+// keeps in step, so it is enough that the watch was gap-free when that was read.
+func (w *watch) confirmsReply(r *reply) bool {
+	if r.evidence.Stale || w.calledStale.Load() {
+		return false
+	}
+	return w.syncedBefore(r.asked) && (!r.evidence.Relayed || w.up.can.Replica || w.syncedBefore(r.confirmedAt()))
 }
 
 // ofAll reports whether an event says that something cannot be read which
@@ -60,36 +98,37 @@ func ofAll(ev registry.Event) bool { return ev.Kind == registry.EventUnreadable 
 
 // endList is called when the watch has reported all names that exist. It
 // handles the others as deleted. From now on, the watch is gap-free.
-func (ws *watches) endList(w *watch, now time.Duration, asOf registry.Position) {
+func (ws *watches) endList(w *watch, r reply, asOf registry.Position) {
 	u := w.up
 	seen := w.seen
+	deliberate := u.can.PushEmpty && !r.evidence.Stale
 	w.seen = map[string]struct{}{} // after a reset, the watch reports all names again
 	switch {
 	case w.name != allNames:
 		if _, ok := seen[w.name]; !ok {
-			ws.storeDelete(w, w.name, u.can.PushEmpty, now, asOf)
+			ws.storeDelete(w.name, deliberate, r, asOf)
 		}
 	default:
 		for e := range ws.mem.all() {
 			if _, ok := seen[e.key.Name]; !ok && e.key.Registry == u.Name && e.rec != nil {
-				ws.storeDelete(w, e.key.Name, u.can.PushEmpty, now, asOf)
+				ws.storeDelete(e.key.Name, deliberate, r, asOf)
 			}
 		}
 	}
-	w.heardAt.Store(int64(now))
-	w.synced.Store(int64(max(now, 1)))
+	w.heardAt.Store(int64(r.confirmedAt()))
+	w.synced.Store(int64(max(r.received, 1)))
 }
 
 // storeUpsert stores a record that a watch saw, unless it is older than held. A
 // changed record takes a position, so that a fetch which began before cannot
 // bring the old content back.
-func (ws *watches) storeUpsert(u *upstream, w *watch, name string, rec *registry.Record, now time.Duration, asOf registry.Position) {
+func (ws *watches) storeUpsert(u *upstream, name string, r reply, asOf registry.Position) {
+	w, rec := r.watch, r.rec
 	if rec == nil {
 		return
 	}
 	key := registry.Key{Registry: u.Name, Name: name}
 	u.flaws.note(name, describeFlaws(rec.Flaws))
-	r := reply{rec: rec, asked: now, received: now, watch: w}
 	r.setKey(u, key)
 	ws.order.Lock()
 	held := ws.mem.peek(key)
@@ -97,7 +136,8 @@ func (ws *watches) storeUpsert(u *upstream, w *watch, name string, rec *registry
 		ws.order.Unlock()
 		return
 	}
-	if held == nil && w != nil && w.name == allNames && !u.WarmAll && ws.flights[key] == nil && !ws.subs.follows(key) {
+	asOf, _ = ws.asOfLocked(u, key, rec.Tags, &r, asOf)
+	if held == nil && w != nil && w.name == allNames && !u.keeps(name) && ws.flights[key] == nil && !ws.subs.follows(key) {
 		if ws.peers.isNewsLocked(w, nil) {
 			ws.takeChangeLocked(key, rec.Tags, rec.Revision, asOf)
 		}
@@ -106,8 +146,9 @@ func (ws *watches) storeUpsert(u *upstream, w *watch, name string, rec *registry
 		return // nobody has asked for the name on this node, and a lookup would fetch it
 	}
 	changed := held == nil || held.rec == nil || held.rec.Hash() != r.hash
-	older := held != nil && held.rec != nil && held.asOf >= u.identitySince && olderThan(rec, held.rec)
+	older := held != nil && held.rec != nil && !u.reshaped(held) && olderThan(rec, held.rec)
 	if !older && (changed || ws.peers.isNewsLocked(w, held)) {
+		r.ownChange = !changed && ws.modeOfLocked(held) == registry.ModeNone
 		asOf = ws.takeChangeLocked(key, rec.Tags, rec.Revision, asOf)
 	}
 	out := ws.entries.storeLocked(u, key, held, r, nil, asOf)
@@ -175,14 +216,14 @@ func (ws *watches) storeUnreadable(u *upstream, name string, err error) {
 }
 
 func olderThan(rec, held *registry.Record) bool {
-	cmp, ok := rec.Revision.Compare(held.Revision)
+	cmp, ok := compareRevisions(rec.Revision, held.Revision)
 	return ok && cmp < 0
 }
 
 // storeDelete handles a name that a watch no longer sees. If the deletion was
 // not deliberate, it must be confirmed like an empty answer.
-func (ws *watches) storeDelete(w *watch, name string, deliberate bool, now time.Duration, asOf registry.Position) {
-	u := w.up
+func (ws *watches) storeDelete(name string, deliberate bool, r reply, asOf registry.Position) {
+	w, u := r.watch, r.watch.up
 	key := registry.Key{Registry: u.Name, Name: name}
 	ws.order.Lock()
 	held := ws.mem.peek(key)
@@ -190,6 +231,7 @@ func (ws *watches) storeDelete(w *watch, name string, deliberate bool, now time.
 		ws.order.Unlock()
 		return
 	}
+	asOf, _ = ws.asOfLocked(u, key, nil, &r, asOf)
 	if held == nil || held.rec == nil {
 		if ws.flights[key] != nil || ws.peers.isNewsLocked(w, held) {
 			ws.takeChangeLocked(key, nil, registry.Revision{}, asOf) // the flight may have read the deleted record
@@ -199,11 +241,16 @@ func (ws *watches) storeDelete(w *watch, name string, deliberate bool, now time.
 		ws.noteUnheld(w, key)
 		return
 	}
+	if r.evidence.Stale && !deliberate { // see errUnproven
+		ws.contradictLocked(held, false)
+		ws.order.Unlock()
+		return
+	}
 	if deliberate {
 		asOf = ws.takeChangeLocked(key, held.rec.Tags, registry.Revision{}, asOf)
 		ws.peers.noteMeantLocked(true)
 	}
-	r := reply{absent: true, deliberate: deliberate, asked: now, received: now, watch: w}
+	r.absent, r.deliberate = true, deliberate
 	out := ws.entries.storeAbsenceLocked(u, key, held, r, asOf)
 	ws.refresher.scheduleLocked(u, out)
 	if !out.stored {
@@ -231,6 +278,10 @@ func (ws *watches) announce(u *upstream, key registry.Key, held *entry, out outc
 		if !u.can.List && (held == nil || held.rec == nil) != (out.entry.rec == nil) {
 			ws.noteNamesChanged(u)
 		}
+		u.noteSighting(out.entry)
+	}
+	if out.err == nil {
+		u.prober.noteAnswered(out.entry.key.Name)
 	}
 	if out.entry.rec != nil {
 		ws.watchName(u, out.entry)

@@ -213,3 +213,26 @@ func TestDeliberateDeletionIsBelievedWhicheverWatchTellsFirst(t *testing.T) {
 		})
 	}
 }
+
+func TestAFirstListDoesNotUndoAHardInvalidation(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := fill(registrytest.NewFake("r"))
+		f.Caps = registry.Capabilities{Watch: true, WatchAll: true}
+		f.Put("api", instance("a"))
+		w := &lateWatch{f, make(chan struct{}, 1)}
+		r := watched("r", f)
+		r.Source, r.WarmAll = w, true
+		w.back <- struct{}{}
+		c := open(t, nil, r)
+		synctest.Wait() // the watch has read both names, and reported none
+		f.SetError(errors.New("down"))
+		invalidate(t, c, registry.ModeHard, registry.Selector{All: true})
+		<-w.back
+		synctest.Wait()
+		for _, name := range []string{"api", "web"} {
+			if a, err := asked(c, name); err == nil {
+				t.Errorf("%s: %s", name, describe(a, err))
+			}
+		}
+	})
+}

@@ -3,12 +3,14 @@ package cache
 import (
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -27,8 +29,11 @@ type flaws struct {
 
 // A flaw describes what is wrong with the data of a name.
 type flaw struct {
-	wrong string
-	noted time.Duration // cache time at which it was last seen
+	failed    bool // a fetch of the name failed, so it may not even exist
+	unreached bool // the server of the name was not reached
+	harmless  bool // the failure ends by itself, and only a lookup would notice that
+	wrong     string
+	noted     time.Duration // cache time at which it was last seen
 }
 
 // These stand in place of a name, for flaws that concern none.
@@ -43,6 +48,10 @@ const (
 	shownFlaws  = 10     // the greatest number of flaws in the status
 	flawLength  = 300    // the greatest length of one flaw, in characters
 )
+
+// harmlessLasts is how long a harmless failure of a name is reported after the last
+// lookup that met it.
+const harmlessLasts = 30 * time.Second
 
 // note sets what is wrong with a name now, or "" if nothing is. It logs a
 // change.
@@ -74,9 +83,9 @@ func (f *flaws) keep(name, wrong string) (names int, changed bool) {
 	case wrong == "":
 		delete(f.byName, name)
 	case f.byName == nil:
-		f.byName = map[string]flaw{name: {wrong, f.now()}}
+		f.byName = map[string]flaw{name: {wrong: wrong, noted: f.now()}}
 	default:
-		f.byName[name] = flaw{wrong, f.now()}
+		f.byName[name] = flaw{wrong: wrong, noted: f.now()}
 	}
 	f.any.Store(len(f.byName) > 0)
 	return len(f.byName), old.wrong != wrong
@@ -109,6 +118,18 @@ func (f *flaws) forget(name string) {
 	f.any.Store(len(f.byName) > 0)
 }
 
+// forgetAbsent drops the failures of names that have turned out not to exist.
+// Nobody fetches these again.
+func (f *flaws) forgetAbsent(absent func(name string) bool) {
+	if !f.any.Load() {
+		return
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	maps.DeleteFunc(f.byName, func(name string, old flaw) bool { return old.failed && absent(name) })
+	f.any.Store(len(f.byName) > 0)
+}
+
 // noteReply sets the flaws of a name after a fetch.
 func (f *flaws) noteReply(name string, r *reply) {
 	switch {
@@ -118,6 +139,7 @@ func (f *flaws) noteReply(name string, r *reply) {
 		f.note(name, "")
 	case r.err != nil && ofName(r.err):
 		f.note(name, clipped(r.err.Err.Error()))
+		f.noteFailed(name, r.err)
 	}
 }
 
@@ -132,7 +154,7 @@ func describeFlaws(list []registry.Flaw) string {
 }
 
 func clipped(text string) string {
-	text, _, _ = strings.Cut(text, "\n") // the lines that follow are an excerpt of the source
+	text, _, _ = strings.Cut(outbound.Redact(text), "\n") // the lines that follow are an excerpt of the source
 	if r := []rune(text); len(r) > flawLength {
 		return string(r[:flawLength]) + "…"
 	}
@@ -143,6 +165,9 @@ func clipped(text string) string {
 func (f *flaws) status() (names int, shown []string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	now := f.now()
+	maps.DeleteFunc(f.byName, func(_ string, old flaw) bool { return old.harmless && now-old.noted > harmlessLasts })
+	f.any.Store(len(f.byName) > 0)
 	for name, known := range f.byName {
 		shown = append(shown, name+": "+known.wrong)
 	}

@@ -86,6 +86,21 @@ func TestARegistryThatFailsForAllNamesIsLeftAlone(t *testing.T) {
 	})
 }
 
+func TestAHarmlessFailureIsNotToldLongAfterTheLastLookup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := registrytest.NewFake("r")
+		f.SetError(&registry.UpstreamError{NameOnly: true, Harmless: true, Err: errors.New("the key may come back")})
+		c := open(t, nil, unwatched("r", f))
+		if _, err := c.Lookup(t.Context(), query("web")); err == nil || c.Registries()[0].LeftOut != 1 {
+			t.Errorf("%v, %+v; want a failure that is told", err, c.Registries()[0])
+		}
+		time.Sleep(40 * time.Second)
+		if s := c.Registries()[0]; s.LeftOut != 0 {
+			t.Errorf("%+v", s)
+		}
+	})
+}
+
 func TestAnOddInstanceIsLeftOutAndTold(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := registrytest.NewFake("r")

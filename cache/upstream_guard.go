@@ -1,11 +1,13 @@
 package cache
 
 import (
+	"cmp"
 	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -24,7 +26,9 @@ type guard struct {
 	recheck Recheck
 	turns   *turns        // nil: the rate is not limited
 	changed func(up bool) // called when the breaker closes (true) or opens; mu is not held
+	failing func()        // called when a streak begins; mu is not held
 
+	logged   atomic.Bool  // the log says that the registry is down
 	open     atomic.Bool  // the breaker is open; lookups read this without a lock
 	closedAt atomic.Int64 // the cache time at which the breaker last closed; failures of names from before no longer hold up fetches
 	calls    atomic.Uint64
@@ -40,6 +44,15 @@ type guard struct {
 	probing time.Duration         // a probe is under way, and its result is awaited until then; 0: none is
 	lastOK  time.Duration
 	lastErr string
+	streak  streak
+}
+
+// A streak is a row of calls that failed.
+type streak struct {
+	fails           int
+	probed          bool          // probes have failed too, so the registry counts as down
+	began, lastCall time.Duration // when the first and the last of them failed
+	failed          string        // the name of the last one that concerned a single name
 }
 
 type bucket struct {
@@ -47,8 +60,8 @@ type bucket struct {
 	calls, failed int
 }
 
-func newGuard(recheck Recheck, perSecond float64, changed func(bool)) *guard {
-	g := &guard{recheck: recheck, turns: newTurns(perSecond), changed: changed, lastOK: -1}
+func newGuard(recheck Recheck, perSecond float64, changed func(bool), failing func()) *guard {
+	g := &guard{recheck: recheck, turns: newTurns(perSecond), changed: changed, failing: failing, lastOK: -1}
 	g.closedAt.Store(-1)
 	return g
 }
@@ -102,6 +115,7 @@ func (g *guard) succeeded(now time.Duration, name string) {
 	g.mu.Lock()
 	g.inARow, g.answers, g.probing, g.lastOK = 0, 0, 0, now
 	delete(g.sick, name)
+	g.streak = streak{}
 	g.bucketLocked(now).calls++
 	closed := g.open.Load()
 	if closed {
@@ -118,8 +132,14 @@ func (g *guard) succeeded(now time.Duration, name string) {
 
 func (g *guard) failed(now time.Duration, name string, err *registry.UpstreamError) {
 	g.mu.Lock()
-	g.lastErr = err.Error()
+	g.lastErr = outbound.Redact(err.Error())
 	g.countLocked(now, name, err)
+	first := g.streak.fails == 0
+	if g.streak.fails++; first {
+		g.streak.began = now
+	}
+	g.streak.lastCall = now
+	g.streak.failed = cmp.Or(name, g.streak.failed)
 	g.probing = 0
 	opened := false
 	switch {
@@ -135,6 +155,9 @@ func (g *guard) failed(now time.Duration, name string, err *registry.UpstreamErr
 	g.mu.Unlock()
 	if opened {
 		g.changed(false)
+	}
+	if first {
+		g.failing()
 	}
 }
 
@@ -204,7 +227,15 @@ func (g *guard) heard(now time.Duration) {
 	}
 	g.mu.Lock()
 	g.inARow, g.answers, g.lastOK = 0, 0, now
+	g.streak = streak{}
 	g.mu.Unlock()
+}
+
+// noteSilent notes that the probes have failed, unless a call has succeeded since.
+func (g *guard) noteSilent() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.streak.probed = g.streak.fails > 0
 }
 
 // A guardStatus describes the guard for operators. Times are cache time. lastOK
@@ -214,12 +245,13 @@ type guardStatus struct {
 	lastOK, next    time.Duration
 	lastErr         string
 	calls, failures uint64
+	streak          streak
 }
 
 func (g *guard) status() guardStatus {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	s := guardStatus{breaker: "closed", lastOK: g.lastOK, lastErr: g.lastErr, calls: g.calls.Load(), failures: g.failures.Load()}
+	s := guardStatus{breaker: "closed", lastOK: g.lastOK, lastErr: g.lastErr, calls: g.calls.Load(), failures: g.failures.Load(), streak: g.streak}
 	if g.open.Load() {
 		s.breaker, s.next = "open", g.next
 		if g.probing > 0 {
@@ -229,11 +261,12 @@ func (g *guard) status() guardStatus {
 	return s
 }
 
-// down reports whether the registry does not answer: its breaker is not closed,
-// or all calls so far have failed.
-func (s *guardStatus) down() bool {
-	return s.breaker != "closed" || s.lastOK < 0 && s.failures > 0
-}
+// silent reports whether the breaker or a probe has shown that the registry does
+// not answer.
+func (s *guardStatus) silent() bool { return s.breaker != "closed" || s.streak.probed }
+
+// down reports whether that is so, or all calls so far have failed.
+func (s *guardStatus) down() bool { return s.silent() || s.lastOK < 0 && s.failures > 0 }
 
 // inherit copies the state of the guard that this one replaces.
 func (g *guard) inherit(old *guard) {
@@ -241,6 +274,8 @@ func (g *guard) inherit(old *guard) {
 	defer old.mu.Unlock()
 	g.inARow, g.buckets, g.opened, g.next = old.inARow, old.buckets, old.opened, old.next
 	g.lastOK, g.lastErr = old.lastOK, old.lastErr
+	g.streak = old.streak
+	g.logged.Store(old.logged.Load())
 	g.open.Store(old.open.Load())
 	g.closedAt.Store(old.closedAt.Load())
 	g.calls.Store(old.calls.Load())

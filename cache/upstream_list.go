@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,7 +15,8 @@ import (
 // lists load and follow the lists of names that registries have.
 type lists struct {
 	*core
-	fills *fills
+	fills   *fills
+	cluster listCluster // nil: no cluster, or one whose members share no lists
 }
 
 // A nameList is the list of names of one registry.
@@ -24,46 +24,24 @@ type nameList struct {
 	newest           atomic.Pointer[nameSnapshot] // nil: there was no list yet
 	heardAt          atomic.Int64                 // cache time of the last sign of life of the watch that follows the list
 	live             atomic.Bool                  // that watch is gap-free
+	doubted          atomic.Bool                  // the registry was found to be down since that sign of life
+	calledStale      atomic.Bool                  // a cache in between says that the newest list is not fresh
 	ailment          ailment                      // what is wrong with that watch
 	interval         time.Duration                // how long that watch counts as live after its last sign of life
 	lastInvalidation atomicPosition               // the position of the newest invalidation that concerns the registry
 	listedAsOf       atomicPosition               // the position before the newest list was asked for
+	missed           atomic.Pointer[sighting]     // the last record that came of a name which the list lacked; nil: none
 
 	mu           sync.Mutex    // protects the fields below
 	loading      chan struct{} // closed when the load under way ends; nil: there is none
+	copying      chan struct{} // the same for the question to a peer
+	nextCopy     time.Duration // before this cache time, no peer is asked for a client
 	empties      int           // how many empty lists in a row came, against which the old one is kept
 	since        time.Duration // when the first of them came
 	nextTry      time.Duration
 	fails        int
 	aged         bool   // the newest list was an old copy already, and the source would give the same one again
 	changedIndex uint64 // when a name last appeared or vanished, in a registry that cannot list
-}
-
-// A nameSnapshot is one list. It never changes.
-type nameSnapshot struct {
-	partial   bool     // the registry may have further names
-	restored  bool     // it comes from before a restart, and the registry has not confirmed it
-	foldCase  bool     // set holds the names in lower case
-	names     []string // in byte order
-	set       map[string]struct{}
-	index     uint64
-	confirmed time.Duration
-}
-
-// lacks reports whether the list proves that a name does not exist. It must be
-// complete, and a live watch must follow it.
-func (l *nameList) lacks(name string, now time.Duration) bool {
-	if !l.live.Load() || l.lastInvalidation.Load() > l.listedAsOf.Load() || now-time.Duration(l.heardAt.Load()) > l.interval {
-		return false
-	}
-	s := l.newest.Load()
-	return s != nil && !s.partial && !s.has(name)
-}
-
-// lacks does the same, but a list that may hide names from this node's
-// credentials proves nothing.
-func (u *upstream) lacks(name string, now time.Duration) bool {
-	return u.list.lacks(name, now) && u.restriction() == ""
 }
 
 // restriction returns why the list may lack names that exist, or "".
@@ -74,30 +52,6 @@ func (u *upstream) restriction() string {
 		}
 	}
 	return ""
-}
-
-// left returns how much longer the list proves anything, if the watch gives no
-// further sign of life.
-func (l *nameList) left(now time.Duration) time.Duration {
-	return time.Duration(l.heardAt.Load()) + l.interval - now
-}
-
-func (s *nameSnapshot) setNames(names []string) {
-	s.names, s.set = names, make(map[string]struct{}, len(names))
-	for _, name := range names {
-		if s.foldCase {
-			name = strings.ToLower(name)
-		}
-		s.set[name] = struct{}{}
-	}
-}
-
-func (s *nameSnapshot) has(name string) bool {
-	if s.foldCase {
-		name = strings.ToLower(name)
-	}
-	_, ok := s.set[name]
-	return ok
 }
 
 // listInterval is the least value of nameList.interval.
@@ -118,16 +72,6 @@ func (l *nameList) indexNow() uint64 {
 	return 0
 }
 
-// age returns how old the list is, and whether it is fresh.
-func (l *nameList) age(s *nameSnapshot, ttl, now time.Duration) (time.Duration, bool) {
-	confirmedAt := s.confirmed
-	live := l.live.Load() && now-time.Duration(l.heardAt.Load()) <= l.interval
-	if live {
-		confirmedAt = max(confirmedAt, time.Duration(l.heardAt.Load()))
-	}
-	return max(now-confirmedAt, 0), (live || now-confirmedAt <= ttl) && !s.restored && l.lastInvalidation.Load() <= l.listedAsOf.Load()
-}
-
 // followList runs the watch of a registry's list until the cache closes or a
 // reload replaces the registry.
 func (ls *lists) followList(u *upstream) {
@@ -142,19 +86,36 @@ func (ls *lists) followList(u *upstream) {
 			continue
 		}
 		asOf := ls.position()
+		call, meter := registry.MeterAge(u.ctx)
+		var last []string
 		emit := func(names []string) {
 			now := ls.now()
+			r := reply{asked: now, received: now}
+			r.weigh(meter.Take(), now)
+			asOf = ls.place(u, &r, asOf)
 			fails = 0
 			u.guard.heard(now)
 			u.list.ailment.note(nil)
-			u.list.heardAt.Store(int64(now))
+			u.list.heardAt.Store(int64(r.confirmedAt()))
+			u.list.doubted.Store(false)
+			if wasStale := u.list.calledStale.Swap(r.evidence.Stale); wasStale && !r.evidence.Stale && names == nil {
+				names = last // only now does it prove that the other names are gone
+			}
+			if names == nil && u.list.loadedBy(r.confirmedAt()) {
+				names = last
+			}
 			u.flaws.note(ofList, u.restriction())
+			ls.noteTags(u, r.confirmedAt())
 			if names != nil {
-				u.list.live.Store(ls.storeList(u, names, false, now, asOf))
+				last = slices.Clone(names)
+				u.list.live.Store(ls.storeList(u, u.localNames(names), nil, r.confirmedAt(), asOf))
+			}
+			if u.restriction() == "" {
+				u.flaws.forgetAbsent(func(name string) bool { return u.listLacks(name, now) })
 			}
 			asOf = ls.position()
 		}
-		_, err := callSource(ls.core, u, func() (struct{}, error) { return struct{}{}, watcher.WatchList(u.ctx, emit) })
+		_, err := callSource(ls.core, u, func() (struct{}, error) { return struct{}{}, watcher.WatchList(call, emit) })
 		u.list.live.Store(false)
 		if u.ctx.Err() != nil {
 			return
@@ -167,15 +128,21 @@ func (ls *lists) followList(u *upstream) {
 	}
 }
 
-// storeList stores a list, and reports whether it believes it. A partial list
-// only adds names to those that are known, because it cannot prove that any is
-// gone.
-func (ls *lists) storeList(u *upstream, asked []string, partial bool, now time.Duration, asOf registry.Position) bool {
-	names := u.localNames(asked)
+// storeList stores a list, and reports whether it believes it. A partial or
+// stale list only adds names to those that are known, because it cannot prove
+// that any is gone. load is nil for a list of the watch. It keeps names.
+func (ls *lists) storeList(u *upstream, names []string, load *listLoad, now time.Duration, asOf registry.Position) bool {
 	l := &u.list
 	l.mu.Lock()
-	old := l.newest.Load()
-	if partial && old != nil {
+	old, partial := l.newest.Load(), load != nil && load.partial
+	if load != nil {
+		if load.overtakenBy(old) || load.copy != nil && u.undoneBy(old, names, now, asOf) {
+			l.mu.Unlock()
+			return false
+		}
+		l.calledStale.Store(load.stale)
+	}
+	if (partial || l.calledStale.Load()) && old != nil {
 		names = append(names, old.names...)
 	}
 	slices.Sort(names)
@@ -185,13 +152,19 @@ func (ls *lists) storeList(u *upstream, asked []string, partial bool, now time.D
 		return false
 	}
 	l.empties = 0
-	n := &nameSnapshot{partial: partial, foldCase: u.can.FoldCase, confirmed: now}
+	n := &nameSnapshot{partial: partial, loaded: load != nil, foldCase: u.can.FoldCase, confirmed: now}
 	changed := old == nil || !slices.Equal(old.names, names)
+	if load != nil {
+		n.copy = load.copy
+	}
 	if changed {
 		n.setNames(names)
 		n.index = ls.clock.Next(uint64(len(names)))
 	} else {
-		n.names, n.set, n.index = old.names, old.set, old.index
+		n.nameSet, n.index = old.nameSet, old.index
+	}
+	if !changed && n.copy != nil && !old.restored { // the peer's confirmation may be the older one
+		n.confirmed = max(now, u.list.confirmedAt(old))
 	}
 	l.newest.Store(n)
 	l.listedAsOf.Store(max(asOf, l.listedAsOf.Load()))
@@ -228,6 +201,9 @@ func (ls *lists) listChanged(u *upstream, old, n *nameSnapshot) {
 			}
 		}
 	}
+	if old != nil && u.can.FoldCase {
+		ls.recheckSpellings(u, old, n)
+	}
 	ls.subs.notifyList(u.Name)
 }
 
@@ -243,11 +219,14 @@ func (ls *lists) recheckName(u *upstream, name string, gone bool) {
 	}
 	if contradicted {
 		held.raise(registry.ModeSoft)
+		ls.mem.changes.Add(1)
 	}
 	ls.order.Unlock()
 	follows := ls.subs.follows(key)
-	if contradicted && (follows || held.rec != nil) || held == nil && !gone && u.keeps() {
+	if contradicted && (follows || held.rec != nil) {
 		ls.fills.fetchSoon(u, name, mustFetch)
+	} else if (contradicted || held == nil) && !gone && u.keeps(name) {
+		u.warm.add(name)
 	}
 	if contradicted || held == nil {
 		ls.notices.changed(key, 0)
@@ -257,9 +236,9 @@ func (ls *lists) recheckName(u *upstream, name string, gone bool) {
 	}
 }
 
-// loadList loads the list, unless a load is under way, and waits for that until
-// the given cache time.
-func (ls *lists) loadList(ctx context.Context, u *upstream, until time.Duration) {
+// loadFromSource loads the list, unless a load is under way, and waits for that
+// until the given cache time.
+func (ls *lists) loadFromSource(ctx context.Context, u *upstream, until time.Duration) {
 	l := &u.list
 	l.mu.Lock()
 	done, begins := l.loading, l.loading == nil
@@ -281,8 +260,10 @@ func (ls *lists) loadList(ctx context.Context, u *upstream, until time.Duration)
 func (ls *lists) runListLoad(u *upstream, done chan struct{}) {
 	l := &u.list
 	asOf := ls.position()
-	asked := ls.now()
-	names, age, partial, err := ls.askList(u)
+	r, before := reply{asked: ls.now()}, l.newest.Load()
+	names, e, partial, err := ls.askList(u)
+	r.received = ls.now()
+	r.weigh(e, r.received)
 	l.mu.Lock()
 	l.loading = nil
 	if err != nil {
@@ -290,31 +271,30 @@ func (ls *lists) runListLoad(u *upstream, done chan struct{}) {
 		l.nextTry = ls.now() + max(backoff(u.policy.Recheck, l.fails), err.RetryAfter)
 	} else {
 		l.fails = 0
-		if l.aged = age > u.policy.TTL; l.aged {
+		if l.aged = r.age > u.policy.TTL; l.aged {
 			l.nextTry = ls.now() + u.policy.TTL
+		} else if l.aged = e.Stale; l.aged {
+			l.nextTry = ls.now() + u.policy.Recheck.Min
 		}
 	}
 	l.mu.Unlock()
 	if err == nil {
-		if age > 0 {
-			ls.order.Lock()
-			asOf = u.invalidations.asOf(asked-age, asOf)
-			ls.order.Unlock()
-		}
-		ls.storeList(u, names, partial, asked-age, asOf)
+		asOf = ls.place(u, &r, asOf)
+		ls.noteTags(u, r.confirmedAt())
+		ls.storeList(u, u.localNames(names), &listLoad{before: before, partial: partial, stale: e.Stale}, r.confirmedAt(), asOf)
 	}
 	close(done)
 }
 
 // askList makes one call for the list, if the guard allows it. It also returns
 // how old the list was already when it came.
-func (ls *lists) askList(u *upstream) (names []string, age time.Duration, partial bool, up *registry.UpstreamError) {
+func (ls *lists) askList(u *upstream) (names []string, e registry.Evidence, partial bool, up *registry.UpstreamError) {
 	if up := ls.fills.awaitCall(ls.ctx, u, &turn{}, u.fillBudget); up != nil {
-		return nil, 0, false, up
+		return nil, e, false, up
 	}
 	ctx, cancel := context.WithTimeout(ls.ctx, u.Timeout)
 	defer cancel()
-	ctx, said := registry.Aging(ctx)
+	ctx, meter := registry.MeterAge(ctx)
 	if u.list.lastInvalidation.Load() > u.list.listedAsOf.Load() {
 		ctx = ls.readThrough(ctx, u, 0)
 	}
@@ -328,5 +308,5 @@ func (ls *lists) askList(u *upstream) (names []string, age time.Duration, partia
 	}
 	u.flaws.note(ofList, lacks)
 	u.guard.done(ls.now(), "", up)
-	return names, said(), partial, up
+	return names, meter.Read(), partial, up
 }

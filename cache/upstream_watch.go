@@ -1,6 +1,7 @@
 package cache
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync/atomic"
@@ -17,7 +18,11 @@ type watches struct {
 	peers     *peers
 	entries   *entries
 	fills     *fills
+	lists     *lists
 	refresher *refresher
+
+	feeds     feedLeases
+	unsettled chan struct{} // holds one value: the next round of settle is due
 }
 
 // A watch follows one name of a registry, or all of them.
@@ -29,9 +34,15 @@ type watch struct {
 	heardAt atomic.Int64 // cache time of the last sign of life
 	synced  atomic.Int64 // the cache time since which the watch has missed no change; 0: it may miss some
 	ailment ailment
+	began   atomic.Int64 // the cache time at which the watch last connected
+	silent  atomic.Bool  // its sign of life is overdue
+
+	usedUntil   atomic.Int64 // cache time up to which the name counts as in use, see withUse
+	calledStale atomic.Bool  // a cache in between says that what the watch last saw is not fresh
 
 	// Only the goroutine that runs the watch uses these.
 	asOf      registry.Position   // what the watch reports next may be older than an invalidation above this position
+	beganAsOf registry.Position   // the same for the first list, which the source may have read at once
 	seen      map[string]struct{} // the names that were reported since the last complete list
 	announced int                 // how many unchanged names the other nodes were told of, before the first complete list
 }
@@ -65,6 +76,39 @@ func (w *watch) syncedBefore(at time.Duration) bool {
 	return s > 0 && s <= at
 }
 
+// startsWithin is how long the watch of a name counts as starting. Some never
+// claim to be gap-free, and work all the same.
+const startsWithin = 5 * time.Second
+
+// progress returns how far the watch is, and why it fails. w may be nil.
+func (w *watch) progress(now time.Duration) (p progress, trouble string) {
+	if w == nil {
+		return watchFails, ""
+	}
+	if trouble = w.ailment.String(); trouble != "" {
+		return watchFails, trouble
+	}
+	since, synced := now-time.Duration(w.began.Load()), w.synced.Load() > 0
+	switch {
+	case w.silent.Load(), !synced && w.name == allNames && since > 2*w.interval() && !w.up.declinesWatch():
+		return watchFails, "the watch gives no sign of life"
+	case synced:
+		return watchWorks, ""
+	case !w.up.reaches():
+		return watchFails, cmp.Or(w.up.unreached(), errBreakerOpen.Error())
+	case w.name != allNames && since >= startsWithin, w.up.declinesWatch():
+		return watchWorks, ""
+	}
+	return watchStarts, ""
+}
+
+// declinesWatch reports whether the source has found out that it has nothing to
+// watch with. Its answers then keep their TTL, as without a watch.
+func (u *upstream) declinesWatch() bool {
+	s, ok := u.Source.(interface{ DeclinesWatch() bool })
+	return ok && s.DeclinesWatch()
+}
+
 const allNames = ""
 
 // watchOf returns the watch that covers a name, or nil.
@@ -74,10 +118,7 @@ func (u *upstream) watchOf(name string) *watch {
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if u.can.WatchAll {
-		name = allNames
-	}
-	return u.watches[name]
+	return u.watches[u.watchedName(name)]
 }
 
 func (u *upstream) watchCount() int {
@@ -86,25 +127,66 @@ func (u *upstream) watchCount() int {
 	return len(u.watches)
 }
 
-// watchName begins to watch the name of an entry, if the registry can do that
-// and this node owns the name. If a watch exists, it does nothing.
-func (ws *watches) watchName(u *upstream, e *entry) {
-	if !u.can.Watch || !u.Watch || u.can.WatchAll || !ws.peers.owns(u, e.key.Name) {
-		return
+// watchedName returns the name of the watch that would cover a name.
+func (u *upstream) watchedName(name string) string {
+	if u.can.WatchAll {
+		return allNames
 	}
-	ws.startWatch(u, e.key.Name)
+	return name
 }
 
-func (ws *watches) watchAll(u *upstream) { ws.startWatch(u, allNames) }
+// watchName has the name of an entry watched, if the registry watches single
+// names.
+func (ws *watches) watchName(u *upstream, e *entry) {
+	if u.watched() && !u.can.WatchAll {
+		ws.need(u, e.key.Name)
+	}
+}
+
+// need has a name watched from now on: at once if this node owns it, and
+// otherwise by its owner.
+func (ws *watches) need(u *upstream, name string) {
+	u.mu.Lock()
+	_, added := u.needLocked(name)
+	u.mu.Unlock()
+	if !added {
+		return
+	}
+	if ws.peers.owns(u, name) {
+		ws.startWatch(u, name)
+	}
+	ws.wakeSettler()
+}
+
+// resume has the names watched that were in use before a reload.
+func (ws *watches) resume(all []*upstream) {
+	ws.wakeSettler()
+	byName := map[string]*upstream{}
+	for _, u := range all {
+		if u.watched() && !u.can.WatchAll {
+			byName[u.Name] = u
+		}
+	}
+	if len(byName) == 0 {
+		return
+	}
+	now := ws.now()
+	for e := range ws.mem.all() {
+		if u := byName[e.key.Registry]; u != nil && e.rec != nil && !e.disk && !ws.isIdle(u, e.key.Name, now) {
+			ws.need(u, e.key.Name)
+		}
+	}
+}
 
 func (ws *watches) startWatch(u *upstream, name string) {
 	u.mu.Lock()
-	if u.watches[name] != nil || u.closed {
+	if u.watches[name] != nil || u.needs.byName[name] == nil || u.closed {
 		u.mu.Unlock()
 		return
 	}
 	ctx, cancel := context.WithCancel(u.ctx)
 	w := &watch{up: u, name: name, cancel: cancel}
+	w.began.Store(int64(ws.now()))
 	u.watches[name] = w
 	u.mu.Unlock()
 	started := ws.spawn(func() {
@@ -112,28 +194,28 @@ func (ws *watches) startWatch(u *upstream, name string) {
 		ws.runWatch(ctx, w)
 	})
 	if !started {
-		u.endWatch(w)
+		ws.endWatch(w)
 	}
 }
 
-// endWatch ends a watch for good. Its entries stay fresh until their TTL ends.
-func (u *upstream) endWatch(w *watch) {
+// endWatch ends a watch for good. If its name is still needed, the next round
+// sees to that.
+func (ws *watches) endWatch(w *watch) {
+	u := w.up
 	u.mu.Lock()
-	delete(u.watches, w.name)
+	if u.watches[w.name] == w {
+		delete(u.watches, w.name)
+	}
 	u.mu.Unlock()
 	w.synced.Store(0)
 	w.cancel()
+	ws.watchChanged(w, false)
 }
 
 // runWatch runs a watch until ctx ends. If the watch ends before, it starts it
 // again after a pause.
 func (ws *watches) runWatch(ctx context.Context, w *watch) {
 	u := w.up
-	watcher := u.Source.(registry.Watcher)
-	var names []string
-	if w.name != allNames {
-		names = []string{u.upstreamName(w.name)}
-	}
 	for fails := 0; ctx.Err() == nil; {
 		if in := u.guard.retryIn(ws.now()); in > 0 {
 			// While the breaker is open, a single call probes the registry. A
@@ -145,18 +227,8 @@ func (ws *watches) runWatch(ctx context.Context, w *watch) {
 		if ok, _ := u.guard.allow(ws.now()); !ok {
 			continue
 		}
-		w.seen = map[string]struct{}{}
-		w.asOf, w.announced = ws.position(), 0
 		started := ws.now()
-		emit := func(ev registry.Event) {
-			if !ofAll(ev) || w.synced.Load() > 0 {
-				u.guard.heard(ws.now())
-			}
-			ws.applyEvent(w, ev)
-		}
-		_, err := callSource(ws.core, u, func() (struct{}, error) {
-			return struct{}{}, watcher.Watch(ctx, registry.Revision{}, names, emit)
-		})
+		err := ws.watchOnce(ctx, w)
 		lasted := w.synced.Swap(0) > 0
 		if ctx.Err() != nil {
 			return
@@ -166,10 +238,48 @@ func (ws *watches) runWatch(ctx context.Context, w *watch) {
 		}
 		fails++
 		w.ailment.note(u.watchFailed(ws.now(), err))
+		ws.watchChanged(w, false)
 		if retry.Sleep(ctx, backoff(u.policy.Recheck, fails)) != nil {
 			return
 		}
 	}
+}
+
+// watchOnce calls the source's watch, and returns why that ended.
+func (ws *watches) watchOnce(ctx context.Context, w *watch) error {
+	u := w.up
+	var names []string
+	if w.name != allNames {
+		names = []string{u.upstreamName(w.name)}
+	}
+	w.seen = map[string]struct{}{}
+	w.asOf, w.announced = ws.position(), 0
+	w.beganAsOf = w.asOf
+	w.began.Store(int64(ws.now()))
+	silence := time.AfterFunc(forever, func() {
+		w.silent.Store(true)
+		ws.watchChanged(w, false)
+	})
+	defer silence.Stop()
+	call, meter := registry.MeterAge(ws.withUse(ctx, w))
+	emit := func(ev registry.Event) {
+		was, _ := w.progress(ws.now())
+		if !ofAll(ev) || w.synced.Load() > 0 {
+			u.guard.heard(ws.now())
+		}
+		ws.applyEvent(w, ev, meter.Of(ev))
+		if w.synced.Load() > 0 {
+			silence.Reset(2 * w.interval())
+			w.silent.Store(false)
+		}
+		if is, _ := w.progress(ws.now()); is != was {
+			ws.watchChanged(w, is != watchFails)
+		}
+	}
+	_, err := callSource(ws.core, u, func() (struct{}, error) {
+		return struct{}{}, u.Source.(registry.Watcher).Watch(call, registry.Revision{}, names, emit)
+	})
+	return err
 }
 
 // watchFailed tells the guard that a watch has ended, and returns the reason.

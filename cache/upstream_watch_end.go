@@ -13,19 +13,36 @@ func (ws *watches) endIdleWatches() {
 	for retry.Sleep(ws.ctx, ws.idleCheckEvery()) == nil {
 		now := ws.now()
 		for _, u := range ws.ups.Load().all {
-			u.mu.Lock()
-			var idle []*watch
-			for name, w := range u.watches {
-				if name != allNames && ws.isIdle(u, name, now) {
-					idle = append(idle, w)
-				}
-			}
-			u.mu.Unlock()
-			for _, w := range idle {
-				u.endWatch(w)
-			}
+			ws.dropIdleNeeds(u, now)
 			ws.forgetIdleFlaws(u, now)
 		}
+	}
+}
+
+// dropIdleNeeds forgets the names that neither this node nor a peer needs. An
+// old promise is revoked first: a peer that still needs it asks again at once.
+func (ws *watches) dropIdleNeeds(u *upstream, now time.Duration) {
+	var idle []string
+	var ended []*watch
+	u.mu.Lock()
+	for name, n := range u.needs.byName {
+		switch {
+		case name == allNames || n.promisedAt != 0 && now-n.promisedAt < u.policy.Idle || !ws.isIdle(u, name, now):
+		case n.promisedAt != 0:
+			u.needs.revoke(n, now)
+		case n.revokedAt == 0 || now-n.revokedAt >= promiseWithin:
+			u.needs.drop(name)
+			if idle = append(idle, name); u.watches[name] != nil {
+				ended = append(ended, u.watches[name])
+			}
+		}
+	}
+	u.mu.Unlock()
+	for _, w := range ended {
+		ws.endWatch(w)
+	}
+	for _, name := range idle { // so that the next lookup fetches it, and has it watched again
+		ws.shortenName(u, name)
 	}
 }
 
@@ -45,7 +62,7 @@ func (ws *watches) forgetIdleFlaws(u *upstream, now time.Duration) {
 func (ws *watches) isIdle(u *upstream, name string, now time.Duration) bool {
 	key := registry.Key{Registry: u.Name, Name: name}
 	e := ws.mem.peek(key)
-	if e != nil && now-time.Duration(e.used.Load()) < u.policy.Idle {
+	if e != nil && (u.renews(e) || now-time.Duration(e.used.Load()) < u.policy.Idle) {
 		return false
 	}
 	return !ws.subs.follows(key)
@@ -59,33 +76,4 @@ func (ws *watches) idleCheckEvery() time.Duration {
 		every = min(every, max(u.policy.Idle/2, 10*time.Millisecond))
 	}
 	return every
-}
-
-// ownersEvery is the pause between two checks of which node owns what.
-const ownersEvery = 500 * time.Millisecond
-
-// followOwnership begins watches of names that this node has come to own, and
-// ends those of names that it no longer owns.
-func (ws *watches) followOwnership() {
-	for retry.Sleep(ws.ctx, ownersEvery) == nil {
-		for _, u := range ws.ups.Load().all {
-			if u.merges() || !u.Watch || !u.can.Watch {
-				continue
-			}
-			if u.can.WatchAll && ws.peers.owns(u, allNames) {
-				ws.watchAll(u)
-			}
-			u.mu.Lock()
-			var lost []*watch
-			for name, w := range u.watches {
-				if !ws.peers.owns(u, name) {
-					lost = append(lost, w)
-				}
-			}
-			u.mu.Unlock()
-			for _, w := range lost {
-				u.endWatch(w)
-			}
-		}
-	}
 }

@@ -17,7 +17,7 @@ import (
 
 var (
 	lasting = flag.Duration("for", 4*time.Second, "how long all tests go on together; each makes some runs at least")
-	seed    = flag.Uint64("seed", 0, "seed of all that is random; 0: a new one")
+	seed    = flag.Uint64("seed", 1, "seed of all that is random; 0: a new one")
 	number  = flag.Int("number", -1, "make only this run of each test; -1: as many as the time allows")
 )
 

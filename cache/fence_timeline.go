@@ -1,0 +1,150 @@
+package cache
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+// Some answers are old when they come, and may be older than an invalidation.
+// The fetch of such an answer began when the registry confirmed it, not when the
+// source was asked. So the cache must know which invalidations came after a given
+// time.
+
+// A timeline has the invalidations of a registry in their order. The order lock
+// protects it.
+type timeline struct {
+	stretches []stretch
+	copy      ownCopy
+	needed    bool   // after a restart, an answer may have to be judged by it
+	changes   uint64 // rises with each change
+}
+
+// A stretch stands for one invalidation, or for several in a row.
+type stretch struct {
+	first       registry.Position // of the first of them
+	began, last time.Duration     // cache times of the first and of the last of them
+}
+
+// An ownCopy is the newest state that a source's copy of the whole registry is
+// known to have reached. When the source has read that copy from its disk, it has
+// only the wall clock to tell how old it is. That may have been set meanwhile, so
+// it does not decide what came first.
+type ownCopy struct {
+	stamp     int64 // when the source says that it asked, in Unix ms; 0: nothing is known
+	confirmed time.Duration
+	asOf      registry.Position
+}
+
+// mostStretches bounds a timeline. What is older becomes less exact, and counts
+// as later than it was.
+const mostStretches = 64
+
+func (t *timeline) note(position registry.Position, now time.Duration) {
+	n := len(t.stretches)
+	if n > 0 && t.stretches[n-1].first == position { // another selector of the same invalidation
+		return
+	}
+	if n >= mostStretches {
+		t.join(now)
+	}
+	t.stretches = append(t.stretches, stretch{position, now, now})
+	t.changes++
+}
+
+// join makes one of the two neighbours that are shortest for their age.
+func (t *timeline) join(now time.Duration) {
+	s, at, least := t.stretches, 0, math.Inf(1)
+	for i := range len(s) - 1 {
+		if share := float64(s[i+1].last-s[i].began) / float64(now-s[i+1].last+time.Millisecond); share < least {
+			at, least = i, share
+		}
+	}
+	s[at].last = s[at+1].last
+	t.stretches = slices.Delete(s, at+1, at+2)
+}
+
+// asOf returns the position of what a registry said at a cache time, or newest
+// if no invalidation came after that.
+func (t *timeline) asOf(at time.Duration, newest registry.Position) registry.Position {
+	for _, s := range t.stretches {
+		if s.last >= at {
+			return min(s.first-1, newest)
+		}
+	}
+	return newest
+}
+
+// newest returns the cache time of the newest invalidation, or 0.
+func (t *timeline) newest() time.Duration {
+	if len(t.stretches) == 0 {
+		return 0
+	}
+	return t.stretches[len(t.stretches)-1].last
+}
+
+func (t *timeline) clone() timeline {
+	n := *t
+	n.stretches = slices.Clone(t.stretches)
+	return n
+}
+
+// horizon returns the cache time before which no invalidation counts against an
+// old answer. Only a cache in between has older answers served, and one that
+// ignores every request for a newer answer would be refused for ever.
+func (u *upstream) horizon(now time.Duration) time.Duration {
+	return now - max(u.policy.StaleIfError, 24*time.Hour)
+}
+
+// placeLocked returns the position at which the registry confirmed a reply. Its
+// source was asked at the given one.
+func (c *core) placeLocked(u *upstream, r *reply, asked registry.Position) registry.Position {
+	t, e := &u.invalidations, &r.evidence
+	stamp := e.Asked.UnixMilli()
+	// A lookup through a cache in between may have brought one name alone.
+	whole := u.can.Replica && !e.Asked.IsZero() && (!e.Relayed || r.watch != nil)
+	if whole && !e.Stale && stamp != t.copy.stamp && (t.copy.stamp == 0 || r.confirmedAt() > t.copy.confirmed) {
+		t.copy = ownCopy{stamp, r.confirmedAt(), t.asOf(r.confirmedAt(), c.gens.position)}
+		t.changes++
+	}
+	if !r.aged() {
+		return asked
+	}
+	t.needed = t.needed || e.Relayed || !u.can.Watch
+	switch {
+	case e.Relayed:
+		return t.asOf(max(r.confirmedAt(), u.horizon(r.received)), asked)
+	case !u.can.Replica || !e.Stale:
+		return t.asOf(r.confirmedAt(), asked)
+	case stamp < t.copy.stamp: // the copy is from disk, and has lost its newest part
+		return 0
+	case stamp == t.copy.stamp:
+		r.age = max(r.age, r.asked-t.copy.confirmed)
+	}
+	return min(t.copy.asOf, asked)
+}
+
+// place is placeLocked for a caller without the order lock.
+func (c *core) place(u *upstream, r *reply, asked registry.Position) registry.Position {
+	if r.evidence == (registry.Evidence{}) {
+		return asked
+	}
+	c.order.Lock()
+	defer c.order.Unlock()
+	return c.placeLocked(u, r, asked)
+}
+
+// asOfLocked returns the position with which a reply about a key is stored, and
+// the strictest mode of the invalidations that came between the registry's
+// confirmation and the question to the source. Without any, the reply is as good
+// as one from the time of the question.
+func (c *core) asOfLocked(u *upstream, key registry.Key, tags []string, r *reply, asked registry.Position) (registry.Position, registry.Mode) {
+	if asOf := c.placeLocked(u, r, asked); asOf < asked {
+		if mode := c.gens.worstModeSince(key, tags, asOf); mode > registry.ModeNone {
+			return asOf, mode
+		}
+	}
+	return asked, registry.ModeNone
+}

@@ -1,0 +1,283 @@
+package cache_test
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/duty"
+	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/registry/registrytest"
+)
+
+// A crew is a cluster of caches in a synctest bubble. Each has its own way to the
+// registry, so that a test can cut it for one node.
+type crew struct {
+	t     *testing.T
+	whole bool // the registry is watched as a whole
+
+	mu    sync.Mutex // protects the fields below, and those of the mates
+	mates []*mate
+	ids   []string // of the instances that all names have had, so that a new node gets the same revisions
+}
+
+// A mate is one node of a crew. It is the cache's Cluster.
+type mate struct {
+	*cache.Cache
+	crew  *crew
+	id    uint64
+	fake  *registrytest.Fake
+	reg   cache.Registry
+	said  *duty.Announcement
+	table *duty.Table
+	heard bool
+
+	behind   bool // the others lack every invalidation that this node has applied
+	listAsks int  // how often the node has asked for a list
+
+	announcing sync.Mutex // allows one change of said at a time
+}
+
+var crewNames = strings.Fields("a b c d e f g h i j k l m n o p")
+
+// newCrew starts nodes whose TTL is an hour. Each change is that of one node.
+func newCrew(t *testing.T, whole bool, changes ...func(*cache.Registry)) *crew {
+	c := &crew{t: t, whole: whole, ids: []string{"1"}}
+	for _, change := range changes {
+		c.join(change)
+	}
+	time.Sleep(2 * time.Second)
+	return c
+}
+
+func alike(*cache.Registry) {}
+
+func (c *crew) join(change func(*cache.Registry)) *mate {
+	m := &mate{crew: c, id: uint64(len(c.mates) + 1), fake: registrytest.NewFake("r"), said: &duty.Announcement{}}
+	m.fake.Caps = registry.Capabilities{Watch: true, WatchAll: c.whole, PushEmpty: true}
+	for _, id := range c.ids {
+		for _, name := range crewNames {
+			m.fake.Put(name, instance(id))
+		}
+	}
+	m.reg = watched("r", m.fake)
+	change(&m.reg)
+	m.Cache = open(c.t, func(o *cache.Options) { o.TTL, o.Cluster, o.Node = time.Hour, m, fmt.Sprint("n", m.id) }, m.reg)
+	c.change(func() { c.mates, m.heard = append(c.mates, m), true })
+	return m
+}
+
+// change changes the crew, and gives each node its new table.
+func (c *crew) change(do func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	do()
+	for _, self := range c.mates {
+		var members []duty.Member
+		for _, m := range c.mates {
+			if m == self || m.heard && self.heard {
+				members = append(members, duty.Member{ID: m.id, Node: fmt.Sprint("n", m.id), Self: m == self, Synced: true, Said: m.said})
+			}
+		}
+		self.table = duty.Choose(members)
+	}
+}
+
+// put gives all names another instance, as every node's registry has it.
+func (c *crew) put(id string) {
+	c.ids = append(c.ids, id)
+	for _, m := range c.mates {
+		for _, name := range crewNames {
+			m.fake.Put(name, instance(id))
+		}
+	}
+}
+
+// answers returns the different answers that the node gives for all names.
+func (m *mate) answers(get func(*cache.Cache, string) (registry.Answer, error)) string {
+	var list []string
+	for _, name := range crewNames {
+		switch a, err := get(m.Cache, name); {
+		case err != nil:
+			list = append(list, "error")
+		case a.Stale:
+			list = append(list, ids(a)+" stale")
+		default:
+			list = append(list, ids(a))
+		}
+	}
+	slices.Sort(list)
+	return strings.Join(slices.Compact(list), ", ")
+}
+
+func asked(c *cache.Cache, name string) (registry.Answer, error) {
+	return c.Lookup(context.Background(), query(name))
+}
+
+func (m *mate) degraded() string {
+	_, list := m.Ready()
+	return strings.Join(list, "; ")
+}
+
+func (m *mate) others() (list []*mate) {
+	m.crew.mu.Lock()
+	defer m.crew.mu.Unlock()
+	for _, o := range m.crew.mates {
+		if o != m && o.heard && m.heard {
+			list = append(list, o)
+		}
+	}
+	return list
+}
+
+func (m *mate) Announce(change func(*duty.Announcement)) {
+	m.announcing.Lock()
+	defer m.announcing.Unlock()
+	next := *m.said
+	change(&next) // takes locks whose holders ask for the table, so the crew's lock must be free
+	m.crew.change(func() { m.said = &next })
+}
+
+func (m *mate) Duties() *duty.Table {
+	m.crew.mu.Lock()
+	defer m.crew.mu.Unlock()
+	return m.table
+}
+
+func (m *mate) AskToWatch(member uint64, r duty.Request) {
+	for _, o := range m.others() {
+		if o.id == member {
+			m.Promised(member, o.WatchFor(r))
+		}
+	}
+}
+
+func (m *mate) Owns(k registry.Key) bool {
+	w, ok := m.Duties().Registry(k.Registry).Owner(k.Name)
+	return !ok || w.Self
+}
+
+func everythingLogged(_, _ uint64) uint64 { return math.MaxUint64 / 2 }
+
+func (m *mate) Fetch(ctx context.Context, a registry.Ask) (cp registry.Copy, asOf registry.Position, ok bool) {
+	w, able := m.Duties().Registry(a.Owner.Registry).Deputy(a.Owner.Name)
+	for _, o := range m.others() {
+		if cp, ok := o.Copy(a); ok && a.Any {
+			asOf, _ = m.Began(everythingLogged)
+			return cp, asOf, true
+		}
+		if a.Any || !able || o.id != w.ID {
+			continue
+		}
+		if cp, ok = o.Copy(a); !ok || !cp.Suits(a) {
+			o.Fill(ctx, a)
+			cp, ok = o.Copy(a)
+		}
+		asOf, _ = m.Began(everythingLogged)
+	}
+	return cp, asOf, ok && cp.Fresh
+}
+
+func (m *mate) FetchList(ctx context.Context, member uint64, r duty.ListRequest) (list duty.List, asOf registry.Position, ok bool) {
+	m.crew.mu.Lock()
+	m.listAsks++
+	behind := m.behind
+	m.crew.mu.Unlock()
+	for _, o := range m.others() {
+		if o.id == member {
+			o.FillList(ctx, r)
+			list, ok = o.CopyList(r)
+		}
+	}
+	if !behind {
+		asOf, _ = m.Began(everythingLogged)
+	}
+	return list, asOf, ok
+}
+
+func (m *mate) Publish(inv *registry.Invalidation, _ bool) {
+	for _, o := range m.others() {
+		o.Hint(inv)
+	}
+}
+
+func (m *mate) Push(of []registry.Ask) {
+	for _, o := range m.others() {
+		for _, a := range of {
+			if cp, ok := m.Copy(a); ok && cp.Fresh {
+				asOf, _ := o.Began(everythingLogged)
+				o.Offer(cp, a.Source, asOf)
+			}
+		}
+	}
+}
+
+func (m *mate) Synced() bool                                             { return true }
+func (m *mate) Copies(context.Context, registry.Ask) []registry.PeerCopy { return nil }
+func (m *mate) Confirmation(*registry.Invalidation) registry.Confirmation {
+	return registry.Confirmation{}
+}
+
+func (m *mate) Await(context.Context, *registry.Invalidation, registry.Level) (registry.Confirmation, error) {
+	return registry.Confirmation{}, nil
+}
+
+// inBothWays runs a test for a registry whose names are watched one by one, and
+// for one that is watched as a whole.
+func inBothWays(t *testing.T, test func(t *testing.T, whole bool)) {
+	for name, whole := range map[string]bool{"by name": false, "as a whole": true} {
+		t.Run(name, func(t *testing.T) { synctest.Test(t, func(t *testing.T) { test(t, whole) }) })
+	}
+}
+
+// mustFollow changes all names, and demands that the nodes know of it at once.
+// A node may have to fetch the new record, if the owner does not hold it.
+func (c *crew) mustFollow(id string, mates ...*mate) {
+	c.t.Helper()
+	c.put(id)
+	time.Sleep(10 * time.Millisecond)
+	for _, m := range mates {
+		got := m.answers(cached)
+		if again := m.answersAgain(); outdated(got, id) || again != id {
+			c.t.Errorf("n%d has %q and then %q after the change to %s", m.id, got, again, id)
+		}
+	}
+}
+
+// outdated reports whether one of some answers is fresh, and not the given one.
+func outdated(answers, id string) bool {
+	return slices.ContainsFunc(strings.Split(answers, ", "), func(s string) bool { return s != id && !strings.HasSuffix(s, "stale") })
+}
+
+// answersAgain returns the answers after the fetches that lookups start.
+func (m *mate) answersAgain() string {
+	m.answers(asked)
+	time.Sleep(10 * time.Millisecond)
+	return m.answers(cached)
+}
+
+func (c *crew) watches() (n int) {
+	for _, m := range c.mates {
+		n += m.fake.Watches()
+	}
+	return n
+}
+
+// oneWatchEach demands that no name is watched twice.
+func (c *crew) oneWatchEach() {
+	c.t.Helper()
+	want := len(crewNames)
+	if c.whole {
+		want = 1
+	}
+	if got := c.watches(); got != want {
+		c.t.Errorf("%d watches, want %d", got, want)
+	}
+}

@@ -1,0 +1,43 @@
+package cache_test
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/retry"
+	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/registry/registrytest"
+)
+
+func TestALookupGetsTheFirstAnswerOfOwnerAndRegistry(t *testing.T) {
+	for _, c := range []struct {
+		owner, source time.Duration // how long each takes, of a lookup's second
+		want          string
+		calls         int
+	}{
+		{400 * time.Millisecond, 0, "owner", 0},
+		{time.Hour, 400 * time.Millisecond, "source", 1},
+		{900 * time.Millisecond, 900 * time.Millisecond, "owner", 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f := registrytest.NewFake("r")
+			f.Put("web", instance("source"))
+			f.SetDelay(c.source)
+			rec := &registry.Record{Key: registry.Key{Registry: "r", Name: "web"}, Kind: registry.KindService, Wishes: registry.NoWishes,
+				Instances: []registry.Instance{instance("owner")}}
+			rec.Seal(1)
+			owner := &busyOwner{fetch: func(ctx context.Context) (registry.Copy, registry.Position, bool) {
+				return registry.Copy{Entry: registry.Entry{Key: rec.Key, Record: rec}, Fresh: true}, 0, retry.Sleep(ctx, c.owner) == nil
+			}}
+			q := query("web")
+			q.Timeout = time.Second
+			a, err := open(t, func(o *cache.Options) { o.Cluster = owner }, unwatched("r", f)).Lookup(t.Context(), q)
+			if err != nil || ids(a) != c.want || f.Calls("") != c.calls {
+				t.Errorf("%+v: %s after %d calls", c, describe(a, err), f.Calls(""))
+			}
+		})
+	}
+}

@@ -1,0 +1,151 @@
+package cache
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+// spellings relate the entries of registries whose names ignore case. Each spelling
+// that somebody asks for has an entry of its own, and a change concerns all of them.
+// The order lock protects the table.
+type spellings struct {
+	capitals map[registry.Key]map[string]struct{} // names with capitals, by their key in lower case
+	added    int                                  // since the last sweep
+	kept     int                                  // by the last sweep
+}
+
+// leastSweep is how many names are added at least between two sweeps.
+const leastSweep = 1024
+
+// noteSpellingLocked notes a key that is about to get into memory, in place of held.
+func (c *core) noteSpellingLocked(held *entry, key registry.Key) {
+	if held != nil {
+		return
+	}
+	if u := c.ups.Load().byName[key.Registry]; u == nil || !u.can.FoldCase {
+		return
+	}
+	s, lower := &c.spellings, registry.Key{Registry: key.Registry, Name: strings.ToLower(key.Name)}
+	if lower == key {
+		return
+	}
+	if s.added++; s.added > max(s.kept, leastSweep) {
+		c.sweepSpellingsLocked()
+	}
+	if s.capitals == nil {
+		s.capitals = map[registry.Key]map[string]struct{}{}
+	}
+	if s.capitals[lower] == nil {
+		s.capitals[lower] = map[string]struct{}{}
+	}
+	s.capitals[lower][key.Name] = struct{}{}
+}
+
+// sweepSpellingsLocked forgets the names that memory no longer has.
+func (c *core) sweepSpellingsLocked() {
+	s := &c.spellings
+	s.added, s.kept = 0, 0
+	for lower, names := range s.capitals {
+		for name := range names {
+			if c.mem.peek(registry.Key{Registry: lower.Registry, Name: name}) == nil {
+				delete(names, name)
+			}
+		}
+		if s.kept += len(names); len(names) == 0 {
+			delete(s.capitals, lower)
+		}
+	}
+}
+
+// otherSpellingsLocked returns those of a name that are held or being fetched.
+func (c *core) otherSpellingsLocked(u *upstream, name string) []string {
+	lower := registry.Key{Registry: u.Name, Name: strings.ToLower(name)}
+	var others []string
+	if c.mem.peek(lower) != nil {
+		others = append(others, lower.Name)
+	}
+	for other := range c.spellings.capitals[lower] {
+		others = append(others, other)
+	}
+	for key := range c.flights {
+		if key.Registry == u.Name && strings.EqualFold(key.Name, name) {
+			others = append(others, key.Name)
+		}
+	}
+	slices.Sort(others)
+	return slices.DeleteFunc(slices.Compact(others), func(other string) bool { return other == name })
+}
+
+// raiseSpellingsLocked invalidates the other spellings of a name.
+func (f *fence) raiseSpellingsLocked(us *upstreams, s registry.Selector, m registry.Mode, a *registry.Applied) {
+	for _, u := range us.all {
+		if !u.can.FoldCase || !s.ByKey() || !us.selects(s, u) {
+			continue
+		}
+		for _, name := range f.otherSpellingsLocked(u, s.Key.Name) {
+			f.raiseKeyLocked(us, registry.Selector{Key: registry.Key{Registry: u.Name, Name: name}}, m, a)
+		}
+	}
+}
+
+// recheckSpellings does for other spellings what listChanged does for the names as
+// the registry lists them. It covers those that clients follow, too, because a name
+// that the list lacked has no entry.
+func (ls *lists) recheckSpellings(u *upstream, old, n *nameSnapshot) {
+	var others []string
+	for _, name := range slices.Concat(old.names, n.names) {
+		if old.has(name) != n.has(name) {
+			ls.order.Lock()
+			others = append(others, ls.otherSpellingsLocked(u, name)...)
+			ls.order.Unlock()
+		}
+	}
+	for _, name := range ls.subs.names() {
+		_, was := slices.BinarySearch(old.names, name)
+		_, is := slices.BinarySearch(n.names, name)
+		if !was && !is && old.has(name) != n.has(name) {
+			others = append(others, name)
+		}
+	}
+	slices.Sort(others)
+	for _, name := range slices.Compact(others) {
+		ls.recheckName(u, name, !n.has(name))
+	}
+}
+
+// Respelled reports whether a key is only another spelling of a name that its
+// registry lists. Such a key is no service of its own.
+func (c *Cache) Respelled(key registry.Key) bool {
+	u := c.ups.Load().byName[key.Registry]
+	if u == nil {
+		return false
+	}
+	parts, listed := u.parts, false
+	if !u.merges() {
+		parts = []*upstream{u}
+	}
+	for _, part := range parts {
+		list := part.list.newest.Load()
+		if list == nil {
+			return false
+		}
+		if _, exactly := slices.BinarySearch(list.names, key.Name); exactly {
+			return false
+		}
+		listed = listed || list.has(key.Name)
+	}
+	return listed
+}
+
+// names returns the single names that clients follow.
+func (ss *subscriptions) names() []string {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	names := make([]string, 0, len(ss.byName))
+	for name := range ss.byName {
+		names = append(names, name)
+	}
+	return names
+}

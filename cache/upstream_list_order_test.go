@@ -1,0 +1,107 @@
+package cache_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/registry/registrytest"
+)
+
+// A toldLists is a source whose calls for the list, and whose watch of it, give
+// what a test sends them.
+type toldLists struct {
+	registry.Source
+	loads, watch chan []string
+}
+
+func (toldLists) Can() registry.Capabilities {
+	return registry.Capabilities{List: true, WatchList: true}
+}
+
+func (s toldLists) List(ctx context.Context) ([]string, error) {
+	select {
+	case names := <-s.loads:
+		return names, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+func (s toldLists) WatchList(ctx context.Context, emit func([]string)) error {
+	for {
+		select {
+		case names := <-s.watch:
+			emit(names)
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+func followLists(t *testing.T) (*cache.Cache, toldLists) {
+	s := toldLists{registrytest.NewFake("r"), make(chan []string), make(chan []string)}
+	r := unwatched("r", s)
+	r.Watch = true
+	return open(t, nil, r), s
+}
+
+func wantFreshList(t *testing.T, c *cache.Cache, want string) {
+	t.Helper()
+	synctest.Wait()
+	page, err := c.Names(t.Context(), &registry.NamesQuery{Limit: 10})
+	var names []string
+	for _, row := range page.Rows {
+		names = append(names, row.Name)
+	}
+	if got := strings.Join(names, " "); err != nil || page.Stale || got != want {
+		t.Errorf("%q, stale: %t, %v; want %q, fresh", got, page.Stale, err, want)
+	}
+}
+
+func TestASlowCallForTheListDoesNotUndoWhatTheWatchBrought(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, s := followLists(t)
+		go c.Names(t.Context(), &registry.NamesQuery{Limit: 10})
+		synctest.Wait()
+		s.watch <- []string{"new", "old"}
+		synctest.Wait()
+		s.loads <- []string{"old"}
+		wantFreshList(t, c, "new old")
+	})
+}
+
+func TestASignOfLifeConfirmsOnlyTheListOfTheWatch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, s := followLists(t)
+		s.watch <- []string{"new", "old"}
+		synctest.Wait()
+		invalidate(t, c, registry.ModeSoft, web)
+		go c.Names(t.Context(), &registry.NamesQuery{Limit: 10})
+		s.loads <- []string{"old"} // from a server that lags
+		time.Sleep(time.Second)
+		s.watch <- nil
+		wantFreshList(t, c, "new old")
+	})
+}
+
+func TestAListIsLoadedAgainWhenANameThatItLacksIsFound(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := registrytest.NewFake("r")
+		f.Caps = registry.Capabilities{List: true}
+		c := open(t, nil, unwatched("r", f))
+		wantFreshList(t, c, "")
+		time.Sleep(time.Second)
+		f.Put("web", instance("a"))
+		beginsWith(t, "r: a")(c.Lookup(t.Context(), query("web")))
+		wantFreshList(t, c, "web")
+		wantFreshList(t, c, "web")
+		if got := f.Lists(); got != 2 {
+			t.Errorf("%d calls for the list, want 2", got)
+		}
+	})
+}

@@ -1,0 +1,196 @@
+package cache
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/duty"
+	"github.com/edgecache/edgecache/internal/retry"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A node that does not get a list from its registry takes a copy from a peer with
+// the same fingerprint. A peer gives only what the registry has told it, and asks
+// no other node on behalf of a peer, so no question can go round in a circle.
+
+// A listCluster is a [Cluster] whose members give each other lists of names.
+type listCluster interface {
+	// FetchList asks a member. The list's times count from no earlier than the
+	// call, and asOf is as for the copy of a record.
+	FetchList(ctx context.Context, member uint64, r duty.ListRequest) (list duty.List, asOf registry.Position, ok bool)
+}
+
+const (
+	// pollPeerEvery is how often a node asks for a list that it cannot watch.
+	pollPeerEvery = time.Second
+	// peerWatchLasts is how long a peer's word that it watches a list counts.
+	peerWatchLasts = 3 * pollPeerEvery
+	// listTravels is the time that the pages of a list get, besides its load.
+	listTravels = 10 * time.Second
+)
+
+// A listCopy is what is known of a list that came from a peer.
+type listCopy struct {
+	fresh        bool          // the peer called it so
+	watchedUntil time.Duration // up to this cache time, the peer's watch confirms it
+}
+
+// loadList gets the list from the registry or from a peer, and waits for that
+// until the given cache time.
+func (ls *lists) loadList(ctx context.Context, u *upstream, until time.Duration) {
+	reaches := u.reaches()
+	if !reaches && ls.awaitCopy(ctx, u, until) {
+		return
+	}
+	ls.loadFromSource(ctx, u, until)
+	u.list.mu.Lock()
+	failed := u.list.fails > 0
+	u.list.mu.Unlock()
+	if reaches && failed { // it takes some seconds until the registry counts as lost
+		ls.awaitCopy(ctx, u, until)
+	}
+}
+
+// lender returns the peer to ask for a list. A source on this machine answers
+// lookups by itself, and would not know the names of another's list.
+func (ls *lists) lender(u *upstream) (member uint64, ok bool) {
+	if ls.cluster == nil || u.can.Local || u.can.Replica {
+		return 0, false
+	}
+	w, ok := ls.fills.peers.table().Registry(u.Name).Deputy(allNames)
+	if !ok {
+		return 0, false
+	}
+	return w.ID, true
+}
+
+// awaitCopy asks a peer for the list, unless that is under way, and waits until
+// the given cache time. It returns false if no copy is to be expected.
+func (ls *lists) awaitCopy(ctx context.Context, u *upstream, until time.Duration) bool {
+	member, ok := ls.lender(u)
+	if !ok {
+		return false
+	}
+	l := &u.list
+	refused := func() bool {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		return ls.now() < l.nextCopy
+	}
+	if refused() {
+		return false
+	}
+	l.mu.Lock()
+	done, begins := l.copying, l.copying == nil
+	if begins {
+		done = make(chan struct{})
+		l.copying = done
+	}
+	l.mu.Unlock()
+	ask := func() {
+		defer close(done)
+		got := ls.copyList(u, member, false)
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if l.copying = nil; !got {
+			l.nextCopy = ls.now() + pollPeerEvery
+		}
+	}
+	if begins && !ls.spawn(ask) {
+		return false // closed
+	}
+	ls.awaitDone(ctx, done, until)
+	return !refused()
+}
+
+// followPeer stands in for the watch of a list, from when the registry is not
+// reached until the registry gives a list again.
+func (ls *lists) followPeer(u *upstream) {
+	for retry.Sleep(u.ctx, pollPeerEvery) == nil {
+		if s := u.list.newest.Load(); u.reaches() && (s == nil || s.copy == nil) {
+			continue
+		}
+		if member, ok := ls.lender(u); ok {
+			ls.copyList(u, member, true)
+		}
+	}
+}
+
+// copyList asks a member for the list, and reports whether it stored the answer.
+func (ls *lists) copyList(u *upstream, member uint64, poll bool) bool {
+	asked, held := ls.now(), u.list.newest.Load()
+	r := duty.ListRequest{Registry: u.Name, Fingerprint: u.fingerprint, Held: forever, Younger: u.listTTL() / 2,
+		Watches: u.Watch && u.can.WatchList, Poll: poll}
+	if held != nil {
+		r.Have = held.digest
+		r.Held, _ = u.listAge(held, 0, asked)
+		if u.list.misses(held) {
+			r.Younger = min(r.Younger, asked-u.list.missed.Load().at)
+		}
+	}
+	ctx, cancel := context.WithTimeout(u.ctx, u.fillBudget()+listTravels)
+	defer cancel()
+	list, asOf, ok := ls.cluster.FetchList(ctx, member, r)
+	if list.Same && held != nil {
+		list.Names = held.names
+	} else if list.Same || slices.ContainsFunc(list.Names, func(name string) bool { return registry.CheckName(name) != nil }) {
+		return false
+	}
+	cp := &listCopy{fresh: list.Fresh}
+	if r.Watches && list.Watched > 0 {
+		cp.watchedUntil = asked + min(list.Watched, peerWatchLasts)
+	}
+	return ok && ls.storeList(u, slices.Clone(list.Names), &listLoad{before: held, partial: list.Partial, copy: cp}, asked-list.Age, asOf)
+}
+
+// listFor returns the registry whose list a peer asks for, or nil if this node
+// does not share it with that peer, or does not reach it.
+func (ls *lists) listFor(r duty.ListRequest) *upstream {
+	u := ls.ups.Load().byName[r.Registry]
+	if u == nil || u.merges() || u.private() || !u.can.List || u.fingerprint != r.Fingerprint || !u.reaches() {
+		return nil
+	}
+	return u
+}
+
+// FillList loads a list from the registry, unless this node has one that suits a
+// peer's request.
+func (c *Cache) FillList(ctx context.Context, r duty.ListRequest) {
+	u := c.lists.listFor(r)
+	if u == nil {
+		return
+	}
+	if list, ok := u.ownList(r, c.now()); ok && (list.Age <= r.Younger || r.Watches && list.Watched > 0) {
+		if list.Same && r.Poll || list.Fresh && (list.Same || list.Age <= r.Held) {
+			return
+		}
+	}
+	c.lists.loadFromSource(ctx, u, c.now()+u.fillBudget())
+}
+
+// CopyList returns this node's list of a registry, for a peer. It does not wait.
+// ok is false if there is none, or nothing that a poll could learn from it.
+func (c *Cache) CopyList(r duty.ListRequest) (list duty.List, ok bool) {
+	u := c.lists.listFor(r)
+	if u == nil {
+		return list, false
+	}
+	list, ok = u.ownList(r, c.now())
+	return list, ok && (list.Fresh || !list.Same || !r.Poll)
+}
+
+// ownList returns the list that the registry has given to this node. One that is
+// too long for a peer counts as none.
+func (u *upstream) ownList(r duty.ListRequest, now time.Duration) (list duty.List, ok bool) {
+	s := u.list.listed()
+	if s == nil || s.copy != nil || len(s.names) > duty.MostListNames || s.bytes > duty.MostListBytes {
+		return list, false
+	}
+	list = duty.List{Same: s.digest == r.Have, Partial: s.partial, Watched: max(u.listLeft(now), 0)}
+	if !list.Same {
+		list.Names = s.names
+	}
+	list.Age, list.Fresh = u.listAge(s, u.listTTL(), now)
+	return list, u.list.newest.Load() == s // otherwise the age may be that of a newer list
+}

@@ -1,0 +1,204 @@
+package cache
+
+import (
+	"cmp"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+// The breaker cannot tell whether a registry answers: it needs failures of several
+// names, and a watch may be silent for minutes. So the node finds out by itself,
+// with one probe at a time.
+
+const (
+	// While no call succeeds after a failure, the node probes at this pace.
+	silentAfter = 2 * time.Second
+	// A node with peers must hand its work over within seconds. It checks the
+	// registry after each failure, and at this pace while it watches or has lost it.
+	checkEvery = 3 * time.Second
+	// A node without peers checks a registry that it watches and has not heard of for
+	// so long. Consul and etcd give signs of life more often, and so get no checks.
+	quietFor = 12 * time.Second
+	// The registry does not answer when checks have failed so often in a row. A node
+	// with peers also takes it for lost when they have brought no answer for so long.
+	lostAfterChecks = 2
+	lostAfter       = 4 * time.Second
+	// probedNames is how many names the probes take turns with, because the
+	// server of one name may be down alone.
+	probedNames = 4
+	anyName     = "edgecache-check" // for a registry of which no name is known
+)
+
+// A prober decides when to probe one registry, and what the result means.
+type prober struct {
+	mu       sync.Mutex // protects the fields below
+	names    []string   // names for which there was an answer lately
+	busy     bool
+	last     time.Duration // when the last probe ended, plus the pause that the registry asked for
+	doubted  time.Duration // when the first probe since the last success began; 0: there is none
+	took     time.Duration // how long the last successful probe took
+	decided  time.Duration // when the last decisive probe ended
+	fails    int           // checks in a row
+	failures uint64        // those that the guard had counted when the last probe ended
+}
+
+// A probe is a call that shows whether a registry answers. Unless it is decisive,
+// it is a check, which no cache in between may answer.
+type probe struct {
+	name     string // "": the list of names
+	decisive bool   // other calls have failed before, so the registry is down if this one fails too
+	shared   bool   // peers can take over the work for the registry
+}
+
+// noteAnswered notes a name that a probe may ask for.
+func (p *prober) noteAnswered(name string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if slices.Contains(p.names, name) {
+		return
+	}
+	if len(p.names) == probedNames {
+		p.names = slices.Delete(p.names, 0, 1)
+	}
+	p.names = append(p.names, name)
+}
+
+// inherit copies what was known of the registry before a reload.
+func (p *prober) inherit(old *prober) {
+	old.mu.Lock()
+	defer old.mu.Unlock()
+	p.names, p.took, p.fails, p.failures = slices.Clone(old.names), old.took, old.fails, old.failures
+}
+
+// probeIfDue begins a probe if one is due, and notices one that hangs. It returns
+// how soon a node without a cluster must call it again.
+func (ws *watches) probeIfDue(u *upstream, shared bool, now time.Duration) (again time.Duration) {
+	p, s := &u.prober, u.guard.status()
+	shared = shared && !u.can.Local || u.lost.Load() != nil
+	watches, reaches := u.watchesUnseen(), u.reaches()
+	p.mu.Lock()
+	hangs := shared && p.doubted != 0 && (p.busy || s.breaker != "closed") && now-p.doubted >= max(lostAfter, 2*p.took)
+	again = forever
+	if watches && !shared && len(p.names) > 0 {
+		again = max(s.lastOK, p.last) + quietFor - now
+	}
+	idle := now - p.last
+	check := reaches && (p.fails > 0 && idle >= 0 || again <= 0) ||
+		shared && (idle >= checkEvery && (watches || !reaches) || reaches && s.failures != p.failures && idle >= settleEvery)
+	next := probe{decisive: p.decisiveLocked(&s, u.policy.Recheck, now), shared: shared}
+	due := (next.decisive || check) && !p.busy
+	if due {
+		next.name, p.busy, p.doubted = p.nameLocked(u, &s, next.decisive), true, cmp.Or(p.doubted, now)
+	}
+	if p.busy || p.fails > 0 || s.streak.fails > 0 || u.guard.logged.Load() {
+		again = 0
+	}
+	p.mu.Unlock()
+	if hangs {
+		ws.loseRegistry(u, hangsReason)
+	}
+	if due {
+		ws.spawn(func() { ws.probe(u, next) })
+	}
+	return max(again, settleEvery)
+}
+
+// decisiveLocked reports whether failed calls leave it open for too long whether
+// the registry is down, or whether it is back. Checks that fail settle that anyway.
+func (p *prober) decisiveLocked(s *guardStatus, r Recheck, now time.Duration) bool {
+	if s.streak.fails == 0 || p.fails > 0 || now-s.streak.began < silentAfter || now-p.decided < max(silentAfter, r.Min) {
+		return false
+	}
+	return s.streak.fails > 1 && !s.silent() || now-s.streak.lastCall > 2*r.Max
+}
+
+// nameLocked returns what to ask for. A name that works is best, since it tells a
+// broken name from a broken registry. The list does too, but costs more.
+func (p *prober) nameLocked(u *upstream, s *guardStatus, decisive bool) string {
+	failed := s.streak.failed
+	switch others := slices.DeleteFunc(slices.Clone(p.names), func(name string) bool { return name == failed }); {
+	case len(others) > 0:
+		return others[p.fails%len(others)]
+	case decisive && (failed == "" || u.can.List && s.breaker == "closed"):
+		return ""
+	case decisive || len(p.names) > 0:
+		return failed
+	}
+	return anyName
+}
+
+// probe asks the registry, and acts on the result.
+func (ws *watches) probe(u *upstream, pr probe) {
+	r := reply{asked: ws.now()}
+	switch {
+	case !pr.decisive:
+		r = ws.check(u, pr.name)
+	case pr.name != "" && u.lost.Load() != nil && ws.peers.ownerReaches(u, pr.name):
+		r = ws.check(u, pr.name) // lookups would share a fetch and wait for it, although the owner has the answer
+	case pr.name != "":
+		out, _, _ := ws.fills.fetchNow(u.ctx, u, pr.name, wanted{direct: true, seen: mustFetch}, r.asked+u.fillBudget())
+		r.err = out.err
+	case u.can.List: // otherwise only a watch has failed, and it tries again by itself
+		_, _, _, r.err = ws.lists.askList(u)
+	}
+	u.noteStillLost(r.err)
+	switch answered, down := u.prober.note(pr, &r, ws.now(), u.guard.failures.Load()); {
+	case down && pr.shared && !pr.decisive:
+		ws.loseRegistry(u, clipped(r.err.Err.Error()))
+	case down:
+		u.guard.noteSilent()
+	case answered && u.lost.Swap(nil) != nil:
+		ws.opts.Logger.Info("registry reached again: this node takes its work back", "registry", u.Name)
+	}
+	ws.wakeSettler()
+}
+
+// check looks a name up. The answer is not stored.
+func (ws *watches) check(u *upstream, name string) reply {
+	f := &flight{up: u, key: registry.Key{Registry: u.Name, Name: name}}
+	f.until.Store(int64(ws.now() + u.fillBudget()))
+	ws.order.Lock()
+	if ws.retiredLocked(u) {
+		ws.order.Unlock()
+		return reply{err: &registry.UpstreamError{Err: errClosed, Harmless: true}}
+	}
+	have := ws.fills.holdingLocked(f).have
+	u.calls.Add(1)
+	ws.order.Unlock()
+	defer u.calls.Done()
+	r := ws.fills.askOnce(registry.ReadThrough(u.ctx), f, have)
+	if name == anyName || r.err == nil && !ws.peers.owns(u, name) { // a name that fails concerns the clients of this node too
+		u.flaws.forget(name)
+	}
+	return r
+}
+
+// note notes how a probe ended. A call that was not made says nothing.
+func (p *prober) note(pr probe, r *reply, now time.Duration, failures uint64) (answered, down bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.busy, p.last, p.failures = false, now, failures
+	switch err := r.err; {
+	case pr.decisive: // a peer may have answered, so only the guard knows whether the registry has
+		p.decided, p.doubted = now, 0
+		return false, err == nil || !err.Harmless
+	case err == nil || err.NameOnly:
+	case err.Harmless:
+		if isLate(err) { // the rate is used up, so the wait was not the registry's
+			p.doubted = 0
+		}
+		return false, false
+	case pr.shared && (!ofName(err) || len(p.names) >= lostAfterChecks) || !pr.shared && noAnswer(err):
+		p.fails++
+		p.last += err.RetryAfter
+		if down = p.fails >= lostAfterChecks; down && !pr.shared { // from here on, any call that succeeds ends the outage
+			p.fails, p.doubted = 0, 0
+		}
+		return false, down
+	}
+	p.fails, p.doubted, p.took = 0, 0, now-r.asked
+	return true, false
+}

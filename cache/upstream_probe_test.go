@@ -1,0 +1,142 @@
+package cache_test
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/registry/registrytest"
+)
+
+func TestARegistryWithOneNameInUseIsDownWhileItFails(t *testing.T) {
+	for name, fail := range map[string]func(*registrytest.Fake){
+		"refused": func(f *registrytest.Fake) { f.SetError(errIO) },
+		"500":     func(f *registrytest.Fake) { f.SetError(failWith(500)) },
+		"hanging": func(f *registrytest.Fake) { f.SetDelay(time.Hour) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := fill(registrytest.NewFake("r"))
+				c := open(t, nil, unwatched("r", f))
+				wantAnswer(t, c, query("web"), "a")
+				fail(f)
+				c.Lookup(t.Context(), now("web"))
+				time.Sleep(10 * time.Second)
+				if _, degraded := c.Ready(); c.Registries()[0].State != "down" || len(degraded) == 0 {
+					t.Errorf("the registry is %s, and degraded is %q", c.Registries()[0].State, degraded)
+				}
+				time.Sleep(10 * time.Minute) // nobody asks any more
+				f.SetError(nil)
+				f.SetDelay(0)
+				time.Sleep(2 * time.Minute)
+				if state := c.Registries()[0].State; state == "down" {
+					t.Error("the registry is still down")
+				}
+			})
+		})
+	}
+}
+
+func TestOneNameThatFailsDoesNotMakeItsRegistryDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := open(t, nil, unwatched("r", registry.SourceFunc(func(_ context.Context, name string, _ *registry.Record) (*registry.Record, error) {
+			if name == "broken" {
+				return nil, errIO
+			}
+			return nil, registry.ErrNotFound
+		})))
+		c.Lookup(t.Context(), query("good"))
+		for range 60 {
+			c.Lookup(t.Context(), query("broken"))
+			time.Sleep(time.Second)
+			if state := c.Registries()[0].State; state == "down" {
+				t.Fatal("the registry is down")
+			}
+		}
+	})
+}
+
+func TestAnOutageCountsFromItsFirstFailureAndHasAReason(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := fill(registrytest.NewFake("r"))
+		c := open(t, nil, unwatched("r", f))
+		wantAnswer(t, c, query("web"), "a")
+		time.Sleep(time.Hour)
+		f.SetError(errIO)
+		c.Lookup(t.Context(), now("web"))
+		time.Sleep(10 * time.Second)
+		if _, degraded := c.Ready(); len(degraded) != 1 || degraded[0] != "registry r down 10s: "+errIO.Error() {
+			t.Errorf("degraded is %q", degraded)
+		}
+	})
+}
+
+func TestANodeWithoutPeersChecksAWatchedRegistryOnlyWhenItIsQuiet(t *testing.T) {
+	for alive, want := range map[time.Duration]int{10 * time.Second: 0, time.Hour: 4} {
+		inBothWays(t, func(t *testing.T, whole bool) {
+			f := fill(registrytest.NewFake("r"))
+			f.Caps.WatchAll, f.Caps.Interval, f.Alive = whole, time.Hour, alive
+			c := open(t, hourly, watched("r", f))
+			asked(c, "web")
+			time.Sleep(time.Second)
+			before := f.Calls("")
+			time.Sleep(50 * time.Second)
+			if got := f.Calls("") - before; got != want {
+				t.Errorf("with a sign of life every %s: %d checks, want %d", alive, got, want)
+			}
+		})
+	}
+}
+
+func TestANodeWithoutPeersNoticesAWatchThatHangs(t *testing.T) {
+	inBothWays(t, func(t *testing.T, whole bool) {
+		f := fill(registrytest.NewFake("r"))
+		f.Caps.WatchAll, f.Alive = whole, time.Minute
+		c := open(t, hourly, watched("r", f))
+		asked(c, "web")
+		time.Sleep(time.Second)
+		mend := f.Hold()
+		time.Sleep(16 * time.Second)
+		if state := c.Registries()[0].State; state != "down" {
+			t.Errorf("the registry is %s", state)
+		}
+		time.Sleep(4 * time.Second)
+		if a, err := cached(c, "web"); !a.Stale {
+			t.Errorf("while it hangs: %s", describe(a, err))
+		}
+		mend()
+		time.Sleep(time.Second)
+		if state := c.Registries()[0].State; state == "down" {
+			t.Error("the registry is still down")
+		}
+	})
+}
+
+func TestACheckThatIsRefusedEndsNoWatchOfANodeWithoutPeers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := fill(registrytest.NewFake("r"))
+		f.Alive = 40 * time.Second
+		r := watched("r", f)
+		r.Source = refusesChecks{f}
+		c := open(t, hourly, r)
+		asked(c, "web")
+		for range 600 {
+			time.Sleep(200 * time.Millisecond)
+			if s := c.Registries()[0]; s.State == "down" || s.Watch.Live != 1 {
+				t.Fatalf("%+v", s)
+			}
+		}
+	})
+}
+
+// refusesChecks is a registry that allows no read past its caches.
+type refusesChecks struct{ *registrytest.Fake }
+
+func (f refusesChecks) Lookup(ctx context.Context, name string, have *registry.Record) (*registry.Record, error) {
+	if registry.IsReadThrough(ctx) {
+		return nil, failWith(403)
+	}
+	return f.Fake.Lookup(ctx, name, have)
+}

@@ -1,0 +1,249 @@
+package cache
+
+import (
+	"time"
+
+	"github.com/edgecache/edgecache/internal/duty"
+)
+
+// A node makes sure that somebody watches each name that it holds. The owner
+// does, once it has promised to. Until then a watch that runs here goes on, so a
+// hand-over has no gap. If no promise comes, the node watches the name itself,
+// and if that fails too, it shortens the name's freshness.
+
+const (
+	// promiseWithin is how long a node waits for the owner before it watches a
+	// name itself.
+	promiseWithin = 2 * time.Second
+	// followWithin is how long nobody may follow a name before its freshness is
+	// shortened. A new connection or a hand-over takes less.
+	followWithin = 3 * time.Second
+	// The pause between two requests for one name grows between these bounds.
+	askSoonest, askLatest = 400 * time.Millisecond, 10 * time.Second
+)
+
+// needs are the names of one registry that must be watched, for this node or for
+// its peers. upstream.mu protects them.
+type needs struct {
+	byName map[string]*need    // "": all names
+	open   map[string]struct{} // those that have to be looked at again
+	short  int                 // how many of them have short set
+	able   []promiser          // the possible owners when the needs were last looked at
+	cutOff bool                // this node did not reach the registry when the needs were last looked at
+	term   uint64              // see duty.Duty; 0: this node has broken a promise, and must announce a new term
+}
+
+// A promiser is a member during one of its terms.
+type promiser struct{ id, term uint64 }
+
+// A need is one name that must be watched. Times are cache time.
+type need struct {
+	promisedAt time.Duration // when this node last promised a peer to watch the name; 0: no promise holds
+	relied     bool          // a peer was told that the watch works or starts; one that was told otherwise asks again anyway
+	revokedAt  time.Duration // when the last promise ended; 0: there was none
+
+	by       promiser      // who has last replied to this node's request
+	reply    progress      // what it replied
+	refusal  string        // why its watch fails
+	began    time.Duration // when its watch began
+	waiting  time.Duration // since when this node waits for a promise; 0: it does not
+	nextAsk  time.Duration
+	lapsed   time.Duration // since when nobody follows the name; 0: somebody does
+	trouble  string        // why nobody does
+	followed bool          // a watch has worked at some time
+	short    bool          // the name's freshness is shortened
+	unableAt time.Duration // since when this node's own watch fails; 0: it does not
+}
+
+// A progress says how far a watch is.
+type progress uint8
+
+const (
+	watchFails progress = iota // or there is none
+	watchStarts
+	watchWorks
+)
+
+// needLocked returns the need of a name, and adds it if it is new. The lock is
+// u.mu.
+func (u *upstream) needLocked(name string) (n *need, added bool) {
+	if n = u.needs.byName[name]; n != nil {
+		return n, false
+	}
+	if u.needs.byName == nil {
+		u.needs.byName = map[string]*need{}
+	}
+	n = &need{}
+	u.needs.byName[name] = n
+	u.needs.reopen(name)
+	return n, true
+}
+
+func (ns *needs) reopen(name string) {
+	if ns.open == nil {
+		ns.open = map[string]struct{}{}
+	}
+	ns.open[name] = struct{}{}
+}
+
+func (ns *needs) drop(name string) {
+	ns.setShort(ns.byName[name], false)
+	delete(ns.byName, name)
+	delete(ns.open, name)
+}
+
+// setShort reports whether that changes the need.
+func (ns *needs) setShort(n *need, short bool) (changed bool) {
+	switch changed = n.short != short; {
+	case changed && short:
+		ns.short++
+	case changed:
+		ns.short--
+	}
+	n.short = short
+	return changed
+}
+
+// revoke ends this node's promise to watch a name. The new term makes the peers
+// ask again for all that they need.
+func (ns *needs) revoke(n *need, now time.Duration) {
+	if n.promisedAt == 0 {
+		return
+	}
+	if n.promisedAt, n.revokedAt = 0, now; n.relied {
+		n.relied, ns.term = false, 0
+	}
+}
+
+// noteAble opens all needs if the possible owners, or their terms, have changed.
+// It reports whether the owners have.
+func (ns *needs) noteAble(g *duty.Group) (others bool) {
+	var able []duty.Worker
+	if g != nil {
+		able = g.Able
+	}
+	others = len(able) != len(ns.able)
+	changed := others
+	for i := 0; i < len(able) && !others; i++ {
+		others = able[i].ID != ns.able[i].id
+		changed = changed || others || able[i].Term != ns.able[i].term && !able[i].Self
+	}
+	if !changed {
+		return false
+	}
+	ns.able = ns.able[:0]
+	for _, w := range able {
+		ns.able = append(ns.able, promiser{w.ID, w.Term})
+	}
+	for name, n := range ns.byName {
+		n.nextAsk = 0
+		ns.reopen(name)
+	}
+	return others
+}
+
+// progressOf returns how far the owner's watch of the name is, as far as this
+// node knows. A reply may be faster than the announcement of its term. A node
+// that has given up watching announces no term, and all its promises are void.
+func (n *need) progressOf(owner duty.Worker) (p progress, trouble string) {
+	switch {
+	case owner.Watches && n.by.id == owner.ID && n.by.term >= owner.Term && (owner.Reaches || n.reply == watchWorks):
+		return n.reply, n.refusal
+	case !owner.Reaches:
+		return watchFails, owner.Trouble
+	}
+	return watchFails, ""
+}
+
+// A plan is what has to be done for the needs of one registry once its lock is
+// released.
+type plan struct {
+	start   []string
+	end     []*watch
+	ask     map[uint64][]string // by the ids of members
+	shorten []string
+}
+
+// settleLocked decides who watches a name, and reports whether that is final
+// until something changes. The lock is u.mu.
+func (ws *watches) settleLocked(u *upstream, g *duty.Group, name string, now time.Duration, p *plan) (final bool) {
+	n, w := u.needs.byName[name], u.watches[name]
+	own, trouble := w.progress(now)
+	if w == nil || own != watchFails {
+		n.unableAt = 0
+	} else if n.unableAt == 0 {
+		n.unableAt = now
+	}
+	best, watchHere := own, true
+	if final = ws.peers.owns(u, name); final {
+		n.waiting = 0
+	} else {
+		u.needs.revoke(n, now)
+		theirs, why := ws.awaitOwner(n, g, name, now, p)
+		if best = max(own, theirs); trouble == "" {
+			trouble = why
+		}
+		final = theirs == watchWorks
+		watchHere = !final && now-n.waiting >= promiseWithin && u.reaches()
+		// A failing watch of all names goes on, to show when this node can own
+		// them again.
+		if final && w != nil && (name != allNames || own != watchFails || !u.reaches()) {
+			p.end = append(p.end, w)
+		}
+	}
+	if watchHere && w == nil {
+		p.start = append(p.start, name)
+		final = false
+	}
+	if n.follow(best, trouble, now); u.needs.setShort(n, n.overdue(now) && !u.can.Local) && n.short {
+		p.shorten = append(p.shorten, name)
+	}
+	return final && (best == watchWorks || best == watchFails && n.overdue(now))
+}
+
+// awaitOwner returns how far the owner's watch of a name is, and plans to ask
+// for it unless it works.
+func (ws *watches) awaitOwner(n *need, g *duty.Group, name string, now time.Duration, p *plan) (progress, string) {
+	owner, ok := g.Owner(name)
+	theirs, why := watchFails, ""
+	switch {
+	case ws.peers.duties == nil:
+		theirs = watchWorks
+	case ok:
+		theirs, why = n.progressOf(owner)
+	}
+	if theirs == watchWorks {
+		n.waiting = 0
+		return theirs, ""
+	}
+	if n.waiting == 0 || theirs == watchStarts {
+		n.waiting = now
+	}
+	if ok && owner.Reaches && owner.Watches && now >= n.nextAsk {
+		n.nextAsk = now + min(max((now-n.waiting)/2, askSoonest), askLatest)
+		if p.ask == nil {
+			p.ask = map[uint64][]string{}
+		}
+		p.ask[owner.ID] = append(p.ask[owner.ID], name)
+	}
+	return theirs, why
+}
+
+// follow notes how far the best watch of the name is. The first one is given its
+// time to start. A later one is not, or each node of a cluster would take its turn
+// at a registry that hangs.
+func (n *need) follow(best progress, trouble string, now time.Duration) {
+	switch {
+	case best == watchWorks:
+		n.lapsed, n.trouble, n.followed = 0, "", true
+	case best == watchFails || n.followed:
+		if n.trouble = trouble; n.lapsed == 0 {
+			n.lapsed = now
+		}
+	case !n.short && n.trouble == "":
+		n.lapsed = 0
+	}
+}
+
+// overdue reports whether nobody has followed the name for too long.
+func (n *need) overdue(now time.Duration) bool { return n.lapsed != 0 && now-n.lapsed >= followWithin }
