@@ -8,12 +8,14 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"net/url"
 	"strings"
 	"time"
 
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/agentcard"
 	"github.com/edgecache/edgecache/registry/fetch"
+	"github.com/edgecache/edgecache/textfile"
 )
 
 const (
@@ -29,62 +31,29 @@ const (
 	mappingVersion = 1
 )
 
-// fetched returns the record of an agent whose card is at one of its places. The
-// place of the caller's record is asked first, and the others only if there is
-// nothing any more.
-func (s *Source) fetched(ctx context.Context, a *agent, have *registry.Record) (*registry.Record, error) {
-	if at, ok := a.lastPlace(have); ok {
-		rec, err := s.cardAt(ctx, a, at, have)
-		if up, failed := errors.AsType[*registry.UpstreamError](err); !failed || up.Status != http.StatusNotFound {
-			return rec, err
-		}
-	}
-	var other *registry.Record // a card that may be another agent's
-	var wrong *registry.UpstreamError
-	var asked []string
-	for _, at := range a.places {
-		asked = append(asked, at.shown())
-		rec, err := s.cardAt(ctx, a, at, nil)
-		if up, failed := errors.AsType[*registry.UpstreamError](err); failed {
-			if wrong == nil || wrong.Status == http.StatusNotFound {
-				wrong = up // what says most is the first failure that is no 404
-			}
-			continue
-		}
-		if a.is(rec, at) {
-			return rec, nil
-		}
-		if other == nil {
-			other = rec
-		}
-	}
-	if other != nil {
-		return other, nil
-	}
-	if wrong.Status == http.StatusNotFound {
-		wrong.Err = fmt.Errorf("there is no agent card at %s", strings.Join(asked, " or "))
-	}
-	return nil, wrong
-}
+// A noCard is the error of an answer that came whole, and is something else than a
+// card.
+type noCard struct{ error }
 
-// cardAt returns the record of a card. Its error is a [registry.NotModified] or
-// a [registry.UpstreamError].
-func (s *Source) cardAt(ctx context.Context, a *agent, at place, have *registry.Record) (*registry.Record, error) {
+// cardAt asks for the card at one place. The error of the result is a
+// [registry.NotModified] or a [registry.UpstreamError].
+func (s *Source) cardAt(ctx context.Context, a *agent, at place, have *registry.Record) result {
 	meaning := s.meaning(a, at)
 	r := fetch.Request{Name: a.name, Header: http.Header{"Accept": {agentcard.MediaType}}}
 	if !restsOnWeakTag(have) || s.sentLately(ctx, a) {
 		revalidate(&r, meaning, have)
 	}
-	resp, err := s.get(ctx, at, maxCard, r)
+	ctx, meter := registry.MeterAge(ctx) // only the age of the place that is chosen counts
+	resp, err := s.get(ctx, at, a.credentials, maxCard, r)
 	switch {
 	case errors.Is(err, registry.ErrNotModified):
-		return nil, err
+		return result{have, err, meter.Read()}
 	case err != nil:
-		return nil, s.ofOne(at, err)
+		return result{err: s.ofOne(at, err)}
 	}
-	rec, err := s.record(a, at.shown(), resp.Body)
+	rec, err := s.record(a, at.shown(), resp.URL, resp.Body)
 	if err != nil {
-		return nil, s.ofOne(at, fmt.Errorf("%s: %w", at.shown(), err))
+		return result{err: s.ofOne(at, noCard{fmt.Errorf("%s: %w", at.shown(), err)})}
 	}
 	rec.Wishes = resp.Wishes
 	if rec.Wishes.TTL == registry.Unsaid {
@@ -94,7 +63,7 @@ func (s *Source) cardAt(ctx context.Context, a *agent, at place, have *registry.
 	if restsOnWeakTag(rec) {
 		s.whole.Store(a.name, time.Now())
 	}
-	return unlessHeld(rec, have)
+	return unlessHeld(rec, have, meter.Read())
 }
 
 // restsOnWeakTag reports whether a record is a signed card with a weak ETag.
@@ -113,31 +82,36 @@ func (s *Source) sentLately(ctx context.Context, a *agent) bool {
 }
 
 // embedded returns the record of an agent whose card is in its catalogue.
-func (s *Source) embedded(a *agent, have *registry.Record) (*registry.Record, error) {
-	rec, err := s.record(a, "", a.card)
+func (s *Source) embedded(a *agent, have *registry.Record) result {
+	rec, err := s.record(a, "", a.from.url, a.card)
 	if err != nil {
-		return nil, &registry.UpstreamError{Registry: s.options.Name, NameOnly: true, Err: fmt.Errorf("%s: in its catalogue: %w", a.name, err)}
+		return result{err: &registry.UpstreamError{Registry: s.options.Name, NameOnly: true, Err: fmt.Errorf("%s: in its catalogue: %w", a.name, err)}}
 	}
 	rec.Wishes.TTL = s.options.Poll
 	rec.Revision = revision(s.meaning(a, place{}), a.card, "")
-	return unlessHeld(rec, have)
+	return unlessHeld(rec, have, a.from.evidence)
 }
 
-func unlessHeld(rec, have *registry.Record) (*registry.Record, error) {
+func unlessHeld(rec, have *registry.Record, e registry.Evidence) result {
 	if have != nil && have.Revision == rec.Revision && !rec.Wishes.Withdraws(have.Wishes) {
-		return nil, &registry.NotModified{Wishes: rec.Wishes}
+		return result{have, &registry.NotModified{Wishes: rec.Wishes}, e}
 	}
-	return rec, nil
+	return result{rec, nil, e}
 }
 
-// record makes the record of an agent from its card, which was read at a URL.
-func (s *Source) record(a *agent, url string, card []byte) (*registry.Record, error) {
-	rec, err := agentcard.Record(a.name, card)
+// record makes the record of an agent from its card. The card was asked for at
+// shown, and came from base.
+func (s *Source) record(a *agent, shown, base string, card []byte) (*registry.Record, error) {
+	at, err := url.Parse(base)
+	if err != nil {
+		return nil, errors.New("its URL is not understood")
+	}
+	rec, err := agentcard.RecordAt(a.name, textfile.Lenient(card), at)
 	if err != nil {
 		return nil, err
 	}
 	m := maps.Collect(rec.Metadata.All())
-	for key, value := range map[string]string{agentcard.URL: url, agentcard.Identifier: a.identifier} {
+	for key, value := range map[string]string{agentcard.URL: shown, agentcard.Identifier: a.identifier} {
 		if value != "" {
 			m[key] = value
 		}

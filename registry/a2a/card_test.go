@@ -1,6 +1,7 @@
 package a2a_test
 
 import (
+	"encoding/json"
 	"errors"
 	"net/http"
 	"slices"
@@ -43,7 +44,7 @@ func TestACardIsFoundWhereAgentsHaveIt(t *testing.T) {
 		// One host can have several agents, and its root the card of another one.
 		{map[string]string{newPath: "/other", "/trip" + newPath: "/v1"}, "/trip", "/trip" + newPath, 3},
 		{map[string]string{newPath: "/trips", "/trip" + newPath: "/v1"}, "/trip", "/trip" + newPath, 3},
-		{map[string]string{newPath: "/other"}, "/trip", newPath, 4},
+		{map[string]string{"/a2a/v1/card": "/a2a"}, "/a2a/v1/card", "/a2a/v1/card", 5},
 	} {
 		for path, url := range row.pages {
 			s.put(path, cardOf("Trip", s.URL+url))
@@ -169,7 +170,7 @@ func TestAnAgentWithoutACardCostsItselfAlone(t *testing.T) {
 	s.page("/down.json", page{status: hangUp})
 	s.put("/huge.json", `{"name": "`+strings.Repeat("x", 5<<20)+`"}`)
 	s.page("/broken.json", page{status: 500, body: "out of order"})
-	s.put("/unusable.json", cardOf("Unusable", "/a2a"))
+	s.put("/unusable.json", cardOf("Unusable", "example.com/a2a"))
 	refused(t, source, "none", "404", "no agent card at "+s.URL+newPath+" or "+s.URL+oldPath+" or "+s.URL+"/none"+newPath)
 	refused(t, source, "html", s.URL+"/html.json: no agent card: a JSON object expected")
 	refused(t, source, "huge", "larger than the cap of 1MiB")
@@ -183,4 +184,36 @@ func TestAnAgentWithoutACardCostsItselfAlone(t *testing.T) {
 		t.Errorf("a name that is not configured: %v", err)
 	}
 	listed(t, source, "broken", "down", "good", "html", "huge", "none", "unusable")
+}
+
+func TestAByteOrderMarkIsLeftOut(t *testing.T) {
+	s := newSite(t, false)
+	card := cardOf("Trip", s.URL)
+	s.put(newPath, "\ufeff"+card)
+	s.put("/catalogue", "\ufeff"+catalogueOf(embeddedItem("hotel", card)))
+	source := open(t, a2a.Options{Agents: []a2a.Agent{{Name: "trip", URL: s.URL}}, Catalogs: registry.Strings{s.URL + "/catalogue"}})
+	if rec := found(t, source, "trip"); string(rec.Document) != card {
+		t.Errorf("%q", rec.Document)
+	}
+	found(t, source, "hotel")
+}
+
+func embeddedItem(identifier, card string) item {
+	return item{"identifier": identifier, "type": "application/a2a-agent-card+json", "data": json.RawMessage(card)}
+}
+
+func TestARelativeURLIsResolvedWhereTheCardWasRead(t *testing.T) {
+	s := newSite(t, false)
+	signed := strings.Replace(cardOf("Trip", "/a2a"), "{", `{"signatures": [{"signature": "AA"}], `, 1)
+	for _, row := range []struct{ card, url, document string }{
+		{cardOf("Trip", "/a2a"), "/a2a", cardOf("Trip", s.URL+"/a2a")},
+		{cardOf("Trip", "rpc"), "/cards/rpc", cardOf("Trip", s.URL+"/cards/rpc")},
+		{signed, "/a2a", signed},
+	} {
+		s.put("/cards/trip.json", row.card)
+		rec := found(t, sourceOf(t, "trip", strings.Replace(s.URL, "//", "//me:secret@", 1)+"/cards/trip.json?key=secret"), "trip")
+		if rec.Instances[0].Main().URL != s.URL+row.url || string(rec.Document) != row.document {
+			t.Errorf("%s: %s in %s", row.card, rec.Instances[0].Main().URL, rec.Document)
+		}
+	}
 }

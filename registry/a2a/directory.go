@@ -26,11 +26,13 @@ type directory struct {
 // A listing has the agents in all catalogues. It is not changed once it is
 // complete.
 type listing struct {
-	began   time.Time
-	agents  map[string]*agent
-	missing []error // why there may be other agents: catalogues that cannot be read at the moment
-	leftOut []error // entries that nobody can read, as far as maxLeftOut allows
-	number  int     // of all such entries
+	began    time.Time
+	oldest   time.Time         // when the catalogue was asked for that was asked for longest ago
+	evidence registry.Evidence // of the worst catalogue that has entries
+	agents   map[string]*agent
+	missing  []error // why there may be other agents: catalogues that cannot be read at the moment
+	leftOut  []error // entries that nobody can read, as far as maxLeftOut allows
+	number   int     // of all such entries
 }
 
 const maxLeftOut = 5
@@ -44,10 +46,7 @@ func (l *listing) leaveOut(where place, f registry.Flaw) {
 // current reports whether the listing is recent enough for a caller who came at
 // a time and needs what was true since another.
 func (l *listing) current(came, since time.Time) bool {
-	if l != nil && len(l.missing) > 0 {
-		since = later(since, came.Add(-retryPause))
-	}
-	return l != nil && !l.began.Before(since)
+	return l != nil && !l.oldest.Before(since) && (len(l.missing) == 0 || came.Sub(l.began) <= retryPause)
 }
 
 func later(a, b time.Time) time.Time {
@@ -103,24 +102,23 @@ func (s *Source) find(ctx context.Context, name string) (*agent, error) {
 	var known *agent
 	if held := s.directory.newest.Load(); held != nil {
 		known = held.agents[name]
-		if known != nil && !registry.IsReadThrough(ctx) && time.Since(held.began) < s.options.Poll {
+		if known != nil && !known.from.stale && !registry.IsReadThrough(ctx) && time.Since(held.oldest) < s.options.Poll {
 			return known, nil // even if other catalogues are missing
 		}
 	}
-	if deadline, ok := ctx.Deadline(); ok { // leave some time for the card
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
-		defer cancel()
-	}
-	l, err := s.listing(ctx)
+	share, cancel := half(ctx) // leave some time for the card
+	defer cancel()
+	l, err := s.listing(share)
 	switch {
 	case err != nil && known != nil:
-		return known, nil
+		return known.unconfirmed(), nil
 	case err != nil:
 		return nil, err
 	case l.agents[name] == nil && len(l.missing) > 0:
 		return nil, &registry.UpstreamError{Registry: s.options.Name, NameOnly: true,
 			Err: fmt.Errorf("%s may be in a catalogue that cannot be read: %w", name, l.missing[0])}
+	case l.agents[name] == nil:
+		registry.Attest(ctx, l.evidence)
 	}
 	return l.agents[name], nil
 }

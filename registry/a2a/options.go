@@ -54,10 +54,28 @@ func Defaults() Options { return Options{Poll: defaultPoll} }
 // An Agent is one that the operator names. In YAML it may be its URL alone.
 type Agent struct {
 	Name string `yaml:"name,omitempty"` // "": the host and port in the URL
-	URL  string `yaml:"url"`            // of the agent, or of its card if it ends in .json
+	URL  string `yaml:"url"`            // of the agent, or of its card
+
+	TokenFile string `yaml:"token_file,omitempty" json:",omitempty"` // has the bearer token, and is read for each request
+	// Headers are sent with each request. ${env.NAME} and ${file./path} in a value
+	// stand for secrets. It is a pointer, so that agents can be compared.
+	Headers *map[string]string `yaml:"headers,omitempty" json:",omitempty"`
 }
 
-// UnmarshalYAML reads a URL, or an object with the keys name and url.
+// refusedHeaders cannot be configured, because the client sets them itself or would
+// not work with them.
+var refusedHeaders = []string{"Accept-Encoding", "Connection", "Content-Length", "Host", "If-Modified-Since",
+	"If-None-Match", "Range", "Transfer-Encoding"}
+
+func (a *Agent) credentials() outbound.Credentials {
+	c := outbound.Credentials{TokenFile: a.TokenFile}
+	if a.Headers != nil {
+		c.Headers = *a.Headers
+	}
+	return c
+}
+
+// UnmarshalYAML reads a URL, or an object with the keys of an agent.
 func (a *Agent) UnmarshalYAML(unmarshal func(any) error) error {
 	if unmarshal(&a.URL) == nil {
 		return nil
@@ -123,8 +141,12 @@ func (o *Options) agents() (map[string]*agent, error) {
 			errs = append(errs, fmt.Errorf("agents[%d]: the name %q is taken by agents[%d]; {name: …, url: …} with another name expected", i, name, first))
 			continue
 		}
+		for _, err := range said.credentials().Mistakes(refusedHeaders...) {
+			errs = append(errs, fmt.Errorf("agents[%d].%w", i, err))
+		}
 		at[name] = i
 		agents[name] = agentAt(name, u)
+		agents[name].credentials = said.credentials()
 	}
 	return agents, errors.Join(errs...)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 
@@ -73,28 +74,41 @@ func (t *transports) close() {
 // A route sends one request and the redirects that follow it.
 type route struct {
 	*transports
-	from place
+	from   place
+	secret http.Header // the credentials for the origin of from
+	left   bool        // a redirect has led to another origin, which may lead back to any path
 }
 
 // RoundTrip implements [http.RoundTripper].
-func (r route) RoundTrip(req *http.Request) (*http.Response, error) {
-	if r.from.ours && origin.Same(req.URL, r.from.url) {
+func (r *route) RoundTrip(req *http.Request) (*http.Response, error) {
+	home := origin.Same(req.URL, r.from.url)
+	req = req.Clone(req.Context())
+	if r.left = r.left || !home; r.left {
+		req.Header.Del("Authorization")
+		for name := range r.secret {
+			req.Header.Del(name)
+		}
+	}
+	if r.from.ours && home {
 		return r.direct.RoundTrip(req)
 	}
-	u := *req.URL
-	if err := r.rules.AllowRequest(&u); err != nil {
+	if err := r.rules.AllowRequest(req.URL); err != nil {
 		return nil, err
 	}
-	checked := req.Clone(req.Context())
-	checked.URL, checked.Host = &u, u.Host
-	return r.guarded.RoundTrip(checked)
+	req.Host = req.URL.Host
+	return r.guarded.RoundTrip(req)
 }
 
 // get asks for the document at a place.
-func (s *Source) get(ctx context.Context, at place, limit int64, r fetch.Request) (*fetch.Response, error) {
+func (s *Source) get(ctx context.Context, at place, credentials outbound.Credentials, limit int64, r fetch.Request) (*fetch.Response, error) {
+	secret, err := credentials.Header()
+	if err != nil {
+		return nil, err
+	}
 	base := url.URL{Scheme: at.url.Scheme, User: at.url.User, Host: at.url.Host}
 	c, err := fetch.New(fetch.Options{
-		Registry: s.options.Name, Address: []string{base.String()}, MaxBytes: limit, Transport: route{s.transports, at},
+		Registry: s.options.Name, Address: []string{base.String()}, MaxBytes: limit,
+		Transport: &route{transports: s.transports, from: at, secret: secret}, Header: func(h http.Header) { maps.Copy(h, secret) },
 		Trace: s.options.Trace, Inject: s.options.Inject, Logger: s.options.Logger,
 	})
 	if err != nil {

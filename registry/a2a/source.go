@@ -60,6 +60,15 @@ func (s *Source) Identity() string {
 	return outbound.Identity(mappingVersion, o.Agents, o.Catalogs, o.Allow, outbound.TLS(o.TLS).ShortIdentity(), o.Documents)
 }
 
+// Resolved returns the values of the agents' headers, with the secrets that they
+// refer to. Nodes with different values may get different cards.
+func (s *Source) Resolved() (values []string) {
+	for _, a := range s.options.Agents {
+		values = append(values, a.credentials().Resolved()...)
+	}
+	return values
+}
+
 // Close closes idle connections. Running lookups end with their context.
 func (s *Source) Close() error {
 	s.transports.close()
@@ -79,15 +88,27 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 	ctx, cancel := s.bounded(ctx)
 	defer cancel()
 	a, err := s.find(ctx, name)
+	var r result
 	switch {
 	case err != nil:
 		return nil, err
 	case a == nil:
 		return nil, fmt.Errorf("registry %s: no such agent: %w", s.options.Name, registry.ErrNotFound)
 	case a.card != nil:
-		return s.embedded(a, have)
+		r = s.embedded(a, have)
+	default:
+		r = s.fetched(ctx, a, have)
 	}
-	return s.fetched(ctx, a, have)
+	if a.from.stale { // the catalogue may have withdrawn the agent, or name another card
+		r.evidence = r.evidence.And(a.from.evidence)
+	}
+	if r.failure() == nil {
+		registry.Attest(ctx, r.evidence)
+	}
+	if r.err != nil {
+		return nil, r.err
+	}
+	return r.rec, nil
 }
 
 // List implements [registry.Lister]. If a catalogue cannot be read, the list has
@@ -103,6 +124,7 @@ func (s *Source) List(ctx context.Context) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	registry.Attest(ctx, l.evidence)
 	for name := range l.agents {
 		names = append(names, name)
 	}

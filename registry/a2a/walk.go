@@ -9,9 +9,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/origin"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
+	"github.com/edgecache/edgecache/textfile"
 )
 
 // These bound what catalogues can make a node do.
@@ -27,8 +29,10 @@ const (
 // A document is a catalogue at one place, with its last good content.
 type document struct {
 	at         place
-	asked      time.Time // when the newest request with a result began
-	err        error     // that result; nil: the content is current
+	asked      time.Time         // when the newest request with a result began
+	evidence   registry.Evidence // of the content
+	base       string            // the URL from which the content came, after redirects
+	err        error             // that result; nil: the content is current
 	etag, date string
 	size       int64
 	entries    []entry
@@ -38,21 +42,24 @@ type document struct {
 // absent reports whether the newest answer was that there is nothing.
 func (d *document) absent() bool {
 	up, ok := errors.AsType[*registry.UpstreamError](d.err)
-	return ok && (up.Status == http.StatusNotFound || up.Status == http.StatusGone)
+	return ok && isAbsence(up)
 }
 
 // A walk reads all catalogues once, beginning with those of the operator.
 type walk struct {
 	*listing
 	source  *Source
-	since   time.Time            // catalogues that were asked for since then are not asked for again
-	reached map[string]*document // by URL
-	size    atomic.Int64         // bytes of all catalogues
+	since   time.Time                    // catalogues that were asked for since then are not asked for again
+	reached map[string]*document         // by URL
+	behind  map[string]registry.Evidence // by URL, for catalogues that a stale one names: the evidence for that one
+	size    atomic.Int64                 // bytes of all catalogues
 }
 
 // walk needs the turn of the directory.
 func (s *Source) walk(ctx context.Context, since time.Time) *listing {
-	w := walk{source: s, since: since, reached: map[string]*document{}, listing: &listing{began: time.Now(), agents: map[string]*agent{}}}
+	w := walk{source: s, since: since, reached: map[string]*document{}, behind: map[string]registry.Evidence{},
+		listing: &listing{began: time.Now(), agents: map[string]*agent{}}}
+	w.oldest = w.began
 	level := s.directory.roots
 	for depth := 0; len(level) > 0; depth++ {
 		found := w.read(ctx, level)
@@ -96,6 +103,9 @@ func (w *walk) read(ctx context.Context, level [][]place) [][]*document {
 				due = later(due, w.began.Add(-retryPause))
 			}
 			if !d.asked.Before(due) {
+				if d.asked.Before(w.oldest) {
+					w.oldest = d.asked
+				}
 				w.size.Add(d.size)
 				continue
 			}
@@ -113,7 +123,8 @@ func (w *walk) read(ctx context.Context, level [][]place) [][]*document {
 // content.
 func (w *walk) ask(ctx context.Context, d *document) {
 	asked := time.Now()
-	resp, err := w.source.get(ctx, d.at, maxCatalogue, fetch.Request{
+	call, _ := registry.MeterAge(ctx) // the evidence stays with the document, for the callers whom it concerns
+	resp, err := w.source.get(call, d.at, outbound.Credentials{}, maxCatalogue, fetch.Request{
 		ETag: d.etag, LastModified: d.date, Header: http.Header{"Accept": {typeCatalogue + ", application/json"}},
 	})
 	if errors.Is(ctx.Err(), context.Canceled) {
@@ -125,13 +136,16 @@ func (w *walk) ask(ctx context.Context, d *document) {
 	case err != nil:
 		d.err = w.source.ofOne(d.at, err)
 	default:
-		entries, flaws, err := parseCatalogue(resp.Body)
+		entries, flaws, err := parseCatalogue(textfile.Lenient(resp.Body))
 		if err != nil {
 			d.err = w.source.ofOne(d.at, fmt.Errorf("%s: %w", d.at.shown(), err))
 			break
 		}
 		d.entries, d.flaws, d.size = entries, flaws, int64(len(resp.Body))
-		d.etag, d.date = resp.ETag, changedAt(resp)
+		d.etag, d.date, d.base = resp.ETag, changedAt(resp), resp.URL
+	}
+	if d.err == nil {
+		d.evidence = resp.Evidence
 	}
 	if w.size.Add(d.size) > maxAll {
 		d.err = w.source.ofOne(d.at, fmt.Errorf("%s: all catalogues together are larger than %s", d.at.shown(), registry.Size(maxAll)))
@@ -168,17 +182,22 @@ func (w *walk) add(d *document, depth int) (nested [][]place) {
 	for _, f := range d.flaws {
 		w.leaveOut(d.at, f)
 	}
+	from := w.sighting(d)
+	w.evidence = w.evidence.And(from.evidence)
 	for i := range d.entries {
 		e := &d.entries[i]
 		at, err := e.at(d.at.url)
 		switch {
 		case err != nil:
 		case e.Type == typeAgentCard:
-			err = w.addAgent(e, at)
+			err = w.addAgent(e, at, from)
 		case depth == maxDepth:
 			err = errTooDeep
 		default:
 			nested = append(nested, []place{at})
+			if from.stale {
+				w.behind[at.asked()] = from.evidence
+			}
 		}
 		if err != nil {
 			w.leaveOut(d.at, registry.Flaw{Where: e.where, Err: err})
@@ -187,8 +206,14 @@ func (w *walk) add(d *document, depth int) (nested [][]place) {
 	return nested
 }
 
-func (w *walk) addAgent(e *entry, at place) error {
-	a := &agent{name: nameOf(e, at), identifier: e.Identifier, card: e.Data, updated: e.updated}
+// sighting returns what holds for all agents in a catalogue.
+func (w *walk) sighting(d *document) sighting {
+	outer, behind := w.behind[d.at.asked()]
+	return sighting{url: d.base, evidence: d.evidence.And(outer), stale: behind || d.err != nil || d.evidence.Stale}
+}
+
+func (w *walk) addAgent(e *entry, at place, from sighting) error {
+	a := &agent{name: nameOf(e, at), identifier: e.Identifier, card: e.Data, updated: e.updated, from: from}
 	if a.card == nil {
 		a.places = []place{at}
 	}

@@ -1,6 +1,7 @@
 package consul
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ var (
 	errFiltered = errors.New("the answer was emptied by Consul's ACLs: use a token with service:read and node:read")
 	errHidden   = errors.New("the service is listed, but its instances are hidden: use a token with node:read")
 	errNames    = errors.New("services may be hidden from the token: Consul's ACLs shortened the list")
+	errStale    = errors.New("a cache in between has only a stale answer without instances")
 	errNothing  = errors.New("no service is listed, not even Consul's own: use a token with service:read and node:read")
 )
 
@@ -44,6 +46,9 @@ func (s *Source) record(ctx context.Context, r read, a *answer) (*registry.Recor
 	}
 	if a.filtered {
 		return nil, s.unreadableName(r.name, errFiltered)
+	}
+	if a.evidence.Stale {
+		return nil, s.upstream(errStale)
 	}
 	listed, err := s.listed(ctx, r, a)
 	if err != nil || !listed {
@@ -77,9 +82,11 @@ const catalogPath = "/v1/catalog/services"
 type listing struct {
 	rev    registry.Revision
 	names  []string
-	began  time.Time // when the request was sent
-	leader bool      // the leader has answered
-	hides  bool      // ACLs hide names from the token
+	tags   map[string][]string // of all instances, by name
+	began  time.Time           // when the request was sent
+	came   time.Time           // when the answer came
+	leader bool                // the leader has answered
+	hides  bool                // ACLs hide names from the token
 }
 
 // Restricted implements [registry.RestrictedLister]. Consul says so from version
@@ -128,7 +135,7 @@ func (s *Source) listed(ctx context.Context, r read, a *answer) (bool, error) {
 // for. Consul always lists its own service. So if the list is empty, the token
 // may not see the names, unless the options narrow the list.
 func (s *Source) list(ctx context.Context, a *answer, began time.Time) (*listing, error) {
-	names, err := parseNames(a.body)
+	names, tags, err := parseNames(a.body)
 	if err != nil {
 		return nil, s.unreadable(fmt.Errorf("list of services: %w", err))
 	}
@@ -142,7 +149,24 @@ func (s *Source) list(ctx context.Context, a *answer, began time.Time) (*listing
 	}
 	names = slices.DeleteFunc(names, func(n string) bool { return registry.CheckName(n) != nil })
 	slices.Sort(names)
-	l := &listing{a.rev, names, began, registry.IsReadThrough(ctx), a.filtered}
+	l := &listing{a.rev, names, tags, began, time.Now(), registry.IsReadThrough(ctx), a.filtered}
 	s.listing.Store(l)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if old := s.tagged; old == nil || cmp.Or(cmp.Compare(l.rev.Epoch, old.rev.Epoch), cmp.Compare(l.rev.Order, old.rev.Order)) >= 0 || began.After(old.came) {
+		s.tagged = l
+	}
 	return l, nil
+}
+
+// ListedTags returns the tags of each service as the newest list has them, which
+// nobody may change. With Options.Tags it returns nil, because that list also has
+// the tags of instances that are left out.
+func (s *Source) ListedTags() map[string][]string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.tagged == nil || len(s.options.Tags) > 0 {
+		return nil
+	}
+	return s.tagged.tags
 }

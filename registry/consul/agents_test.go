@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -91,6 +92,19 @@ func TestQueriesThatAreGivenUpKeepTheirPlace(t *testing.T) {
 	if most := l.most.Load(); most > 33 {
 		t.Errorf("%d blocking queries at a time, as the agent counts; at most 33 expected", most)
 	}
+}
+
+func TestAWatchPollsWhileQueriesThatWereGivenUpHoldThePlaces(t *testing.T) {
+	t.Parallel()
+	s := startServer(t)
+	src := open(t, to(s))
+	consul.HoldPlaces(src)
+	r := follow(t, s, src, 1)[0]
+	defer r.close()
+	s.Put(consultest.Instance{Name: "s0", Port: 81})
+	r.await("the change", func(all []registry.Event) bool {
+		return slices.ContainsFunc(all[2:], func(e registry.Event) bool { return e.Kind == registry.EventUpsert })
+	})
 }
 
 func TestBlockingBoundsTheWatchesOfASource(t *testing.T) {

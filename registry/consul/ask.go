@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/edgecache/edgecache/registry"
@@ -20,6 +21,10 @@ import (
 // maxLag is how long a server may have been without contact to the leader, and
 // still be believed.
 const maxLag = 2 * time.Second
+
+// neverLed is the least lag of a server that has had no leader since its start.
+// It counts from the year 1 then, and nobody knows how old its data is.
+const neverLed = 10 * 365 * 24 * time.Hour
 
 // A read is one GET of Consul's API.
 type read struct {
@@ -36,11 +41,13 @@ type read struct {
 type answer struct {
 	rev      registry.Revision
 	body     []byte
-	filtered bool          // ACLs removed instances or names from it
-	denies   bool          // ACLs hide everything that no policy allows
-	leader   bool          // the server has a leader
-	lag      time.Duration // since the server last heard of the leader
-	streamed bool          // the agent answered from a stream of changes, see readHeader
+	filtered bool              // ACLs removed instances or names from it
+	denies   bool              // ACLs hide everything that no policy allows
+	leader   bool              // the server has a leader
+	lag      time.Duration     // since the server last heard of the leader
+	evidence registry.Evidence // set only if a cache in between gave the answer, or the server is doubted
+	cached   bool              // a cache gave it, which does not end a blocking query when its answer goes stale
+	streamed bool              // the agent answered from a stream of changes, see readHeader
 }
 
 // doubtful returns why the answer may be older than what is known, or "" if it
@@ -48,6 +55,7 @@ type answer struct {
 func (a *answer) doubtful(known registry.Revision) string {
 	order, ordered := a.rev.Compare(known)
 	switch {
+	case a.evidence.Stale: // a cache in between is trying to renew it, and there is no leader behind that to ask
 	case !a.leader:
 		return "server without a leader"
 	case a.lag > maxLag:
@@ -56,6 +64,11 @@ func (a *answer) doubtful(known registry.Revision) string {
 		return fmt.Sprintf("server at index %d, below %d", a.rev.Order, known.Order)
 	}
 	return ""
+}
+
+// doubt makes the answer stale, and as old as its server's last contact.
+func (a *answer) doubt() {
+	a.evidence = a.evidence.And(registry.Evidence{Asked: time.Now().Add(-a.lag), Relayed: true, Stale: true})
 }
 
 // ask returns Consul's answer or, if that is doubtful, the leader's. If the
@@ -81,7 +94,12 @@ func (s *Source) ask(ctx context.Context, r read) (*answer, error) {
 	r.block = false
 	b, err := s.get(ctx, r, modeConsistent)
 	if err != nil {
+		a.doubt()
 		return a, s.upstream(fmt.Errorf("the answer came from a %s, and the leader cannot be asked: %w", why, err))
+	}
+	if !b.leader || b.evidence.Stale { // a node of edgecache that has nothing newer
+		b.doubt()
+		return b, nil
 	}
 	if order, ordered := b.rev.Compare(r.known); ordered && order < 0 && b.rev.Epoch == r.known.Epoch {
 		b.rev.Epoch = s.reset(b.rev.Epoch)
@@ -98,52 +116,89 @@ func (s *Source) suffices(a *answer, known registry.Revision) bool {
 	return a.rev.Order > known.Order || time.Since(time.Unix(0, s.led.Load())) < s.options.Wait*5/4
 }
 
-// get sends one request, when it is its turn.
+// modeRenewed takes the place of modeConsistent for a node of edgecache, which
+// then asks its own registry.
+const modeRenewed = "renewed"
+
+// get makes a read in a mode, or in the nearest one that the server has.
 func (s *Source) get(ctx context.Context, r read, mode string) (*answer, error) {
+	a, err := s.send(ctx, r, mode)
+	if up, ok := errors.AsType[*registry.UpstreamError](err); ok && mode == modeConsistent &&
+		up.Status == http.StatusBadRequest && strings.Contains(up.Error(), "consistent: this node answers from memory") {
+		return s.send(ctx, r, modeRenewed)
+	}
+	return a, err
+}
+
+// send sends one request, when it is its turn.
+func (s *Source) send(ctx context.Context, r read, mode string) (*answer, error) {
 	if r.watch {
 		if err := s.all.Wait(ctx); err != nil {
 			return nil, s.busy(err)
 		}
 	}
 	a := s.agents[hostPort(s.client.Address())]
+	came := time.Now()
 	leave, err := s.enter(ctx, r, a)
+	if errors.Is(err, errPlacesHeld) {
+		r.block = false
+		leave, err = s.enter(ctx, r, a)
+	}
 	if err != nil {
 		return nil, err
 	}
-	req := fetch.Request{Path: r.path, Name: r.name, Query: s.query(r, mode), Timeout: s.options.Timeout}
+	req := fetch.Request{Path: r.path, Name: r.name, Query: s.query(r, mode), Timeout: s.options.Timeout, Exists: !s.ofKeys}
+	if mode == modeRenewed {
+		req.Header = http.Header{"Cache-Control": {"no-cache"}}
+	}
 	var ends time.Time // when the server ends a blocking query
 	if r.block {
-		wait := s.wait(a)
-		if r.wait > 0 {
-			wait = min(wait, r.wait)
-		}
-		wait -= rand.N(wait/8 + 1) // so that watches that began together drift apart
-		req.Query.Set("index", strconv.FormatUint(r.known.Order, 10))
-		req.Query.Set("wait", strconv.FormatInt(max(1, wait.Milliseconds()), 10)+"ms")
-		wait += wait / 16 // a server adds up to a sixteenth
-		ends = time.Now().Add(wait)
-		req.Timeout, req.LongPoll = wait+5*time.Second, true
+		ends = s.block(&req, r, a)
 	}
 	// Read the epoch before the request: an answer from before a reset must
 	// keep its old epoch.
 	epoch := s.epoch.Load()
-	resp, err := s.client.Get(ctx, req)
+	call, _ := registry.MeterAge(ctx) // of several answers, only the one that is used counts
+	sent := time.Now()
+	resp, err := s.client.Get(call, req)
 	if err != nil && ctx.Err() != nil {
 		leave(time.Until(ends))
 	} else {
 		leave(0)
 	}
-	return s.answer(r, resp, err, epoch)
+	if resp != nil && resp.Status == http.StatusNotFound { // no such keys, if the headers are Consul's
+		resp.Body, err = []byte("[]"), nil
+	}
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) && sent.Sub(came) > time.Since(sent) {
+		return nil, s.busy(ctx.Err()) // the wait for a place took most of the time
+	}
+	return s.answer(resp, err, epoch)
+}
+
+// block makes a request a blocking query, and returns when the server ends it.
+func (s *Source) block(req *fetch.Request, r read, a *agent) time.Time {
+	wait := s.wait(a)
+	if r.wait > 0 {
+		wait = min(wait, r.wait)
+	}
+	wait -= rand.N(wait/8 + 1) // so that watches that began together drift apart
+	req.Query.Set("index", strconv.FormatUint(r.known.Order, 10))
+	req.Query.Set("wait", strconv.FormatInt(max(1, wait.Milliseconds()), 10)+"ms")
+	wait += wait / 16 // a server adds up to a sixteenth
+	req.Timeout, req.LongPoll = wait+5*time.Second, true
+	return time.Now().Add(wait)
 }
 
 // answer turns a response into an answer. If there is no response, it returns
 // the reason.
-func (s *Source) answer(r read, resp *fetch.Response, err error, epoch uint64) (*answer, error) {
-	switch {
-	case errors.Is(err, registry.ErrNotFound), errors.Is(err, registry.ErrNotModified):
-		// Consul never answers these reads like this, so it is another server.
-		return nil, &registry.UpstreamError{Registry: s.options.Name, Status: resp.Status,
-			Err: fmt.Errorf("%s%s is not Consul's API", resp.Address, r.path)}
+func (s *Source) answer(resp *fetch.Response, err error, epoch uint64) (*answer, error) {
+	switch up, failed := errors.AsType[*registry.UpstreamError](err); {
+	case failed && (up.Status == http.StatusNotFound || up.Status == http.StatusGone):
+		return nil, &registry.UpstreamError{Registry: s.options.Name, Status: up.Status, Err: fmt.Errorf("%w, so it is not Consul's API", up.Err)}
+	case failed && up.Status == http.StatusInternalServerError && failedBeyond(up.Err.Error()):
+		outage := *up
+		outage.Status = http.StatusBadGateway // with 500, it would count as a flaw of this name
+		return nil, &outage
 	case err != nil:
 		return nil, err
 	}
@@ -151,7 +206,10 @@ func (s *Source) answer(r read, resp *fetch.Response, err error, epoch uint64) (
 	if err != nil {
 		return nil, s.unreadable(err)
 	}
-	if !a.streamed && a.leader && a.lag <= maxLag {
+	if resp.Evidence.Relayed {
+		a.evidence = resp.Evidence
+	}
+	if !a.streamed && a.leader && a.lag <= maxLag && !a.evidence.Stale {
 		s.led.Store(time.Now().UnixNano())
 	}
 	// The token also depends on the identity. Under another identity the same
@@ -161,6 +219,12 @@ func (s *Source) answer(r read, resp *fetch.Response, err error, epoch uint64) (
 	sum.Write(resp.Body)
 	a.body, a.rev.Epoch, a.rev.Token = resp.Body, epoch, base64.RawURLEncoding.EncodeToString(sum.Sum(nil)[:12])
 	return a, nil
+}
+
+// failedBeyond reports whether a node of edgecache says that its own registry
+// does not answer. In Consul's API, it has only status 500 for that.
+func failedBeyond(said string) bool {
+	return strings.Contains(said, ": "+registry.ErrRegistryFailed.Error()) || strings.Contains(said, ": "+registry.ErrRegistryTimeout.Error())
 }
 
 func (s *Source) query(r read, mode string) url.Values {
@@ -176,7 +240,7 @@ func (s *Source) query(r read, mode string) url.Values {
 	for k, v := range s.options.NodeMeta {
 		q.Add("node-meta", k+":"+v)
 	}
-	if mode != modeDefault {
+	if mode != modeDefault && mode != modeRenewed {
 		q.Set(mode, "")
 	}
 	return q
@@ -196,6 +260,7 @@ func readHeader(h http.Header) (*answer, error) {
 		// With an index of 0, the next query would not block. 1 is always safe.
 		rev:      registry.Revision{Order: max(1, index)},
 		streamed: streamed,
+		cached:   h.Get("Cache-Status") != "",
 		leader:   streamed || h.Get("X-Consul-KnownLeader") != "false",
 		denies:   h.Get("X-Consul-Default-ACL-Policy") == "deny",
 		filtered: h.Get("X-Consul-Results-Filtered-By-ACLs") == "true",
@@ -205,7 +270,7 @@ func readHeader(h http.Header) (*answer, error) {
 		if err != nil {
 			return nil, fmt.Errorf("header X-Consul-LastContact: milliseconds expected, found %.40q", v)
 		}
-		a.lag = time.Duration(min(ms, uint64(time.Hour/time.Millisecond))) * time.Millisecond
+		a.lag = time.Duration(min(ms, uint64(neverLed/time.Millisecond))) * time.Millisecond
 	}
 	return a, nil
 }

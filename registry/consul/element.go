@@ -3,6 +3,7 @@ package consul
 import (
 	"encoding/json"
 	"errors"
+	"slices"
 
 	"github.com/edgecache/edgecache/internal/jsonarray"
 	"github.com/edgecache/edgecache/registry"
@@ -50,20 +51,26 @@ type locality struct{ Region, Zone string }
 
 type check struct{ CheckID, Status string }
 
-// parseNames returns the keys of /v1/catalog/services, never nil.
-func parseNames(body []byte) ([]string, error) {
-	var list map[string]json.RawMessage // the tags do not matter
+// parseNames returns the keys of /v1/catalog/services, never nil, and the sorted
+// tags of those names whose tags can be read.
+func parseNames(body []byte) (names []string, tags map[string][]string, err error) {
+	var list map[string]json.RawMessage
 	if err := json.Unmarshal(body, &list); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if list == nil {
-		return nil, errors.New("JSON object expected, found null")
+		return nil, nil, errors.New("JSON object expected, found null")
 	}
-	names := make([]string, 0, len(list))
-	for name := range list {
+	names, tags = make([]string, 0, len(list)), make(map[string][]string, len(list))
+	for name, raw := range list {
 		names = append(names, name)
+		var of []string
+		if json.Unmarshal(raw, &of) == nil {
+			slices.Sort(of)
+			tags[name] = slices.Compact(of)
+		}
 	}
-	return names, nil
+	return names, tags, nil
 }
 
 // parseRows returns the number of rows of /v1/catalog/service.

@@ -11,8 +11,15 @@ import (
 )
 
 // recheck is how long the query blocks for a service that cannot be read. If a
-// token gets its rights back, that does not wake the query.
+// token gets its rights back, that does not wake the query, and neither does an
+// answer of a cache in between that becomes stale or fresh.
 const recheck = 10 * time.Second
+
+// A sighting is an event with the evidence of the answer that brought it.
+type sighting struct {
+	event    registry.Event
+	evidence registry.Evidence
+}
 
 // A follower runs the blocking queries for one name.
 type follower struct {
@@ -23,7 +30,9 @@ type follower struct {
 	err     error             // why the last answer cannot be read
 	nodes   []string          // the nodes of the last instances
 	past    history
-	events  chan<- registry.Event
+	rests   registry.Evidence // of the last answer
+	cached  bool              // a cache in between gave it
+	events  chan<- sighting
 	limit   *rate.Limiter
 }
 
@@ -105,7 +114,7 @@ func (f *follower) gone(ctx context.Context, a *answer, meant bool) error {
 
 // take notes the last answer.
 func (f *follower) take(a *answer, err error) {
-	f.known, f.err = a.rev, err
+	f.known, f.err, f.rests, f.cached = a.rev, err, a.evidence, a.cached || a.evidence.Relayed
 	f.past.add(a.rev.Order, time.Now())
 }
 
@@ -118,7 +127,7 @@ func (f *follower) ask(ctx context.Context, block bool) (*answer, *registry.Reco
 	}
 	r := f.s.healthRead(f.name, f.known)
 	r.watch, r.block = true, block
-	if f.err != nil {
+	if f.err != nil || f.cached {
 		r.wait = recheck
 	}
 	a, err := f.s.ask(ctx, r)
@@ -136,7 +145,7 @@ func (f *follower) ask(ctx context.Context, block bool) (*answer, *registry.Reco
 
 func (f *follower) send(ctx context.Context, e registry.Event) error {
 	select {
-	case f.events <- e:
+	case f.events <- sighting{e, f.rests}:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()

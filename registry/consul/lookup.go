@@ -24,8 +24,9 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 		if a == nil || have != nil {
 			return nil, err
 		}
-		return s.lastResort(a, name, err)
+		return s.lastResort(ctx, a, name, err)
 	}
+	registry.Attest(ctx, a.evidence)
 	if have != nil && len(have.Instances) > 0 && a.rev == known {
 		return nil, registry.ErrNotModified
 	}
@@ -41,11 +42,12 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 
 // lastResort makes a record of an answer that may be old, for callers that have
 // nothing else. Such an answer never proves that a name does not exist.
-func (s *Source) lastResort(a *answer, name string, err error) (*registry.Record, error) {
+func (s *Source) lastResort(ctx context.Context, a *answer, name string, err error) (*registry.Record, error) {
 	rec, bad := s.parse(a, name)
-	if bad != nil || len(rec.Instances) == 0 {
+	if bad != nil || len(rec.Instances) == 0 || a.lag >= neverLed {
 		return nil, err
 	}
+	registry.Attest(ctx, a.evidence)
 	rec.Wishes.NoStore = true
 	return rec, nil
 }
@@ -93,5 +95,6 @@ func (s *Source) List(ctx context.Context) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	registry.Attest(ctx, a.evidence)
 	return slices.Clone(l.names), nil // the caller owns it
 }

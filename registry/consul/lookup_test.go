@@ -133,6 +133,11 @@ func TestEmptyAnswerOfDoubtfulServerIsNoAbsence(t *testing.T) {
 			if !rec.Wishes.NoStore {
 				t.Errorf("an answer that may be old may be kept")
 			}
+			ctx, meter := registry.MeterAge(t.Context())
+			_, err = src.Lookup(ctx, "web", nil)
+			if e := meter.Read(); err != nil || !e.Stale || name == "old contact" && e.Age() < 2500*time.Millisecond {
+				t.Errorf("%+v, %v; want it stale, and as old as the server's last contact", e, err)
+			}
 			_, err = lookup(t, src, "web", rec)
 			fails(t, err, "the leader cannot be asked")
 			r := watch(t, src, registry.Revision{}, "web")

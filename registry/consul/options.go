@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/consulkv"
 	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
@@ -41,6 +42,8 @@ type Options struct {
 	Partition  string            `yaml:"partition,omitempty"` // Consul Enterprise
 	Tags       []string          `yaml:"tags,omitempty"`      // only instances that have all of these
 	NodeMeta   map[string]string `yaml:"node_meta,omitempty"` // only nodes that have all of these
+	// KV are the prefixes of the keys that are cached, see [Keys].
+	KV []string `yaml:"kv,omitempty"`
 	// Consistency says which server may answer: stale (any server, the
 	// default), default (the leader) or consistent (the leader, after a round
 	// with its peers).
@@ -80,6 +83,12 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
+// OfKeys returns the options without those that select and map services.
+func (o Options) OfKeys() Options {
+	o.Tags, o.NodeMeta, o.Near, o.Documents = nil, nil, "", false
+	return o
+}
+
 // Addresses returns the base URLs of the agents, in the order in which they are
 // tried.
 func (o Options) Addresses() []string { return o.withDefaults().Address }
@@ -99,6 +108,11 @@ func (o Options) Validate() error {
 	for i, tag := range o.Tags {
 		if tag == "" {
 			bad("tags[%d]: empty; a tag expected", i)
+		}
+	}
+	for i, prefix := range o.KV {
+		if err := consulkv.CheckPrefix(prefix); err != nil {
+			bad("kv[%d]: %w", i, err)
 		}
 	}
 	for key := range o.NodeMeta {

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/watch"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -19,18 +20,30 @@ const (
 	// when there are more watches than places. Then the watches take turns.
 	scarceWait = 10 * time.Second
 	turnWait   = time.Second
+
+	// A watch polls this often while queries that were given up hold its place. A
+	// reload gives up all of them, and they may last for a minute.
+	pollEvery = turnWait / 2
 )
 
-// slots are places for queries under way. The query that has waited longest
-// gets the next free place.
+var errPlacesHeld = errors.New("queries that were given up hold the places")
+
+// slots are places for queries under way. The query that has waited longest gets
+// the next free place, but those for names in use go first.
 type slots struct {
-	free chan struct{}
-	size atomic.Int64
+	free     chan struct{}
+	first    chan struct{} // hands a place to a query for a name in use that is waiting
+	size     atomic.Int64
+	released atomic.Uint64
 }
+
+// One of fairTurn places goes to the query that has waited longest, so that names
+// in use cannot keep all others from being watched.
+const fairTurn = 4
 
 // newSlots returns a number of slots, which may grow to most.
 func newSlots(most, now int) *slots {
-	s := &slots{free: make(chan struct{}, most)}
+	s := &slots{free: make(chan struct{}, most), first: make(chan struct{})}
 	s.add(now)
 	return s
 }
@@ -43,19 +56,34 @@ func (s *slots) add(n int) {
 }
 
 func (s *slots) acquire(ctx context.Context) error {
+	var first chan struct{}
+	if watch.InUse(ctx) {
+		first = s.first
+	}
 	select {
 	case <-s.free:
+		return nil
+	case <-first:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 }
 
-func (s *slots) release() { s.free <- struct{}{} }
+func (s *slots) release() {
+	if s.released.Add(1)%fairTurn != 0 {
+		select {
+		case s.first <- struct{}{}:
+			return
+		default:
+		}
+	}
+	s.free <- struct{}{}
+}
 
 // enter waits until the query has its places. leave gives them back. If a query
 // was given up, the agent may still work on it, so its place at the agent stays
-// taken for a while.
+// taken for a while. A blocking query may get errPlacesHeld.
 func (s *Source) enter(ctx context.Context, r read, a *agent) (leave func(after time.Duration), err error) {
 	own := s.lookups
 	if r.block {
@@ -75,9 +103,17 @@ func (s *Source) enter(ctx context.Context, r read, a *agent) (leave func(after 
 	case r.watch:
 		shared = a.reads
 	}
-	if err := shared.acquire(ctx); err != nil {
+	if r.block && a.wanted.Load() <= maxWatches { // with more watches, all queries are short, and polls would be many
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, pollEvery, errPlacesHeld)
+		defer cancel()
+	}
+	if shared.acquire(ctx) != nil {
 		own.release()
-		return nil, s.busy(err)
+		if errors.Is(context.Cause(ctx), errPlacesHeld) {
+			return nil, errPlacesHeld
+		}
+		return nil, s.busy(ctx.Err())
 	}
 	return func(after time.Duration) {
 		own.release()
@@ -90,7 +126,8 @@ func (s *Source) enter(ctx context.Context, r read, a *agent) (leave func(after 
 }
 
 // busy returns the error of a call that got no place before its context ended.
-// The call was not made, so the error says nothing about the registry.
+// The call was not made, or had too little time left, so the error says nothing
+// about the registry.
 func (s *Source) busy(err error) error {
 	return &registry.UpstreamError{
 		Registry: s.options.Name, Timeout: errors.Is(err, context.DeadlineExceeded), Harmless: true,
@@ -116,4 +153,30 @@ func (s *Source) wait(a *agent) time.Duration {
 
 func crowding(wanted *atomic.Int64, places *slots) float64 {
 	return float64(wanted.Load()) / float64(places.size.Load())
+}
+
+// Crowded returns why changes may be late if the watches take turns, or nil.
+func (s *Source) Crowded() error {
+	const turns = "%d watches take turns at %d places, so changes can be %d s late; names in use go first; %s"
+	tell := func(wanted *atomic.Int64, places *slots, advice string) error {
+		if n, most := int(wanted.Load()), cap(places.free); n > most {
+			return fmt.Errorf(turns, n, most, (n-1)/most*int(turnWait/time.Second), advice)
+		}
+		return nil
+	}
+	if a := s.agents[hostPort(s.client.Address())]; a != nil && cap(a.watches.free) < cap(s.watches.free) {
+		return tell(&a.wanted, a.watches, "use an https address")
+	}
+	return tell(&s.watching, s.watches, "raise blocking")
+}
+
+// logCrowding logs when the watches begin to take turns, and when that ends.
+func (s *Source) logCrowding() {
+	err := s.Crowded()
+	switch was := s.crowded.Swap(err != nil); {
+	case err != nil && !was:
+		s.options.Logger.Warn("watches take turns, so changes can be late", "registry", s.options.Name, "because", err)
+	case err == nil && was:
+		s.options.Logger.Info("watches no longer take turns", "registry", s.options.Name)
+	}
 }

@@ -7,8 +7,9 @@
 //
 // The files are lookup.go, ask.go (requests, and which answers are believed),
 // absence.go (whether a name is gone), element.go and mapping.go (how JSON
-// becomes a record), watch.go, follow.go and vanish.go (watches), and agents.go
-// and slots.go (how many queries may run at the same time).
+// becomes a record), watch.go, follow.go and vanish.go (watches), agents.go
+// and slots.go (how many queries may run at the same time), and datacenter.go.
+// [Keys], in keys.go, is a second adapter, for prefixes of the KV store.
 //
 // # Absence
 //
@@ -59,12 +60,16 @@
 // instead, with a consistent read. If the leader also gives a lower index,
 // Consul was restored or begun anew, and a new epoch of [registry.Revision]
 // begins. A query that blocks above a restored index is answered only at the
-// end of its wait, so a reset between two queries is noticed after 55 s at
-// most.
+// end of its wait. That is 10 s for a short list of names, and 55 s at most.
+// Then all watches begin again.
 //
 // If there is no leader to ask, the old answer is an error. Only a lookup that
-// has nothing better returns it, with the wish that it is not stored (NoStore).
-// Lookups under [registry.ReadThrough] ask the leader at once.
+// has nothing better returns it: stale, as old as the server's last contact, and
+// with the wish that it is not stored (NoStore). Lookups under
+// [registry.ReadThrough] ask the leader at once.
+//
+// The server may also be a node of edgecache. Its answers are as old and as stale
+// as it says, and it is asked with no-cache where Consul's leader would be.
 package consul
 
 import (
@@ -86,6 +91,7 @@ type Source struct {
 	client   *fetch.Client
 	clock    *registry.Clock
 	identity string
+	ofKeys   bool          // it reads for [Keys]
 	epoch    atomic.Uint64 // the epoch of new revisions
 	token    *outbound.Renewed
 	all      *rate.Limiter           // limits the calls of all watches together
@@ -95,10 +101,13 @@ type Source struct {
 
 	watches, lookups *slots
 	watching         atomic.Int64 // how many blocking queries the watches want
+	crowded          atomic.Bool  // the log says that they take turns
 	agents           routes       // those that are asked over plain HTTP
 	leave            sync.Once    // so that Close leaves agents only once
 
-	mu     sync.Mutex                   // protects broken
+	mu     sync.Mutex                   // protects the fields below
+	tagged *listing                     // the newest of the lists, whose answers may overtake each other; nil: none yet
+	resets chan struct{}                // closed at the next reset
 	broken map[string]registry.Revision // the last revision of each name in watches that ended with an error
 }
 
@@ -123,7 +132,7 @@ func New(o Options) (*Source, error) {
 	blocking := cmp.Or(o.Blocking, ownWatches)
 	s := &Source{
 		options: o, clock: registry.NewClock(nil, 0), token: token, identity: o.identity(token.Last()),
-		all: rate.NewLimiter(rate.Inf, 0), broken: map[string]registry.Revision{},
+		all: rate.NewLimiter(rate.Inf, 0), broken: map[string]registry.Revision{}, resets: make(chan struct{}),
 		turn: newSlots(1, 1), watches: newSlots(blocking, blocking), lookups: newSlots(ownLookups, ownLookups),
 	}
 	if o.Rate > 0 {
@@ -185,8 +194,21 @@ func (s *Source) adopt(r registry.Revision) {
 func (s *Source) reset(old uint64) uint64 {
 	next := s.clock.Next(0)
 	if s.epoch.CompareAndSwap(old, next) {
-		s.options.Logger.Warn("Consul's index went back: it was restored or reset", "registry", s.options.Name)
+		if !s.ofKeys { // the index of a prefix also goes back when Consul forgets deleted keys
+			s.options.Logger.Warn("Consul's index went back: it was restored or reset", "registry", s.options.Name)
+		}
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		close(s.resets)
+		s.resets = make(chan struct{})
 		return next
 	}
 	return s.epoch.Load()
+}
+
+// nextReset returns a channel that is closed when the next reset is noticed.
+func (s *Source) nextReset() <-chan struct{} {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.resets
 }

@@ -20,6 +20,8 @@ const (
 	loopEvery = 200 * time.Millisecond
 
 	maxBroken = 1 << 16
+
+	listBytes = 4 << 10 // what the watch of an unchanged list may read in a second
 )
 
 var errReset = errors.New("index went back")
@@ -49,7 +51,7 @@ func (s *Source) Watch(ctx context.Context, from registry.Revision, names []stri
 	s.want(len(names))
 	defer s.want(-len(names))
 	for {
-		err := round(ctx, followers, emit)
+		err := s.round(ctx, followers, emit)
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
@@ -70,16 +72,17 @@ func (s *Source) want(n int) {
 
 // round lists all names and then follows them, until one query fails or the
 // index goes back.
-func round(ctx context.Context, followers []follower, emit func(registry.Event)) error {
+func (s *Source) round(ctx context.Context, followers []follower, emit func(registry.Event)) error {
+	reset := s.nextReset()
 	ctx, cancel := context.WithCancel(ctx)
-	events, failed := make(chan registry.Event), make(chan error, len(followers))
+	events, failed := make(chan sighting), make(chan error, len(followers))
 	var running sync.WaitGroup
 	for i := range followers {
 		f := &followers[i]
 		f.events = events
 		running.Go(func() { failed <- f.run(ctx) })
 	}
-	err := pass(len(followers), events, failed, emit)
+	err := pass(ctx, len(followers), events, failed, reset, emit)
 	cancel()
 	running.Wait()
 	return err
@@ -87,18 +90,23 @@ func round(ctx context.Context, followers []follower, emit func(registry.Event))
 
 func newLimit() *rate.Limiter { return rate.NewLimiter(rate.Every(loopEvery), loopBurst) }
 
-// pass emits the followers' events until one of them fails. When every follower
-// has sent its mark, pass emits a single Synced.
-func pass(names int, events <-chan registry.Event, failed <-chan error, emit func(registry.Event)) error {
+// pass emits the followers' events until one of them fails, or any query has
+// shown a reset. When every follower has sent its mark, pass emits a single Synced.
+func pass(ctx context.Context, names int, events <-chan sighting, failed <-chan error, reset <-chan struct{}, emit func(registry.Event)) error {
 	for listed := 0; ; {
 		select {
 		case e := <-events:
-			if e.Kind == registry.EventSynced {
+			registry.Attest(ctx, e.evidence)
+			if e.event.Kind == registry.EventSynced {
 				if listed++; listed < names {
 					continue
 				}
 			}
-			emit(e)
+			if emit(e.event); listed >= names {
+				registry.EndRound(ctx)
+			}
+		case <-reset:
+			return errReset
 		case err := <-failed:
 			return err
 		}
@@ -154,7 +162,11 @@ func (s *Source) WatchList(ctx context.Context, emit func(names []string)) error
 		if err != nil {
 			return err
 		}
+		registry.Attest(ctx, a.evidence)
 		put(l.names)
-		r.known, r.block = a.rev, true
+		s.logCrowding() // not for each watch, because all of them end and begin again in an outage
+		// Only the end of a query shows that Consul was restored, so this one is
+		// short, unless its answer is long.
+		r.known, r.block, r.wait = a.rev, true, recheck+time.Duration(len(a.body)/listBytes)*time.Second
 	}
 }

@@ -16,12 +16,13 @@ import (
 
 // TestAClusterMayLoseMembers kills the leader of three members, and then another
 // one, so that the last has no leader.
-func TestAClusterMayLoseMembers(t *testing.T) {
-	t.Parallel()
+func TestAClusterMayLoseMembers(t *testing.T) { eachVersion(t, loseMembers) }
+
+func loseMembers(t *testing.T, program string) {
 	members := map[string]*server{}
 	var all, addresses []string
 	for _, name := range []string{"a", "b", "c"} {
-		m := newServer(t, name)
+		m := newServer(t, program, name)
 		members[name] = m
 		all, addresses = append(all, name+"="+m.peer), append(addresses, m.client)
 	}

@@ -40,7 +40,7 @@ func pems(t testing.TB) (certificate, key string) {
 func TestTLSNeedsTheRightAuthority(t *testing.T) {
 	t.Parallel()
 	certificate, key := pems(t)
-	s := newServer(t, "only", "--cert-file", certificate, "--key-file", key)
+	s := newServer(t, oldest(t), "only", "--cert-file", certificate, "--key-file", key)
 	s.client = "https" + strings.TrimPrefix(s.client, "http")
 	s.start("only=" + s.peer)
 	s.ready()

@@ -119,3 +119,17 @@ func (d *directory) with(updates []update) []pair {
 	}
 	return pairs
 }
+
+// isListed reports whether a key is directly in the directory. Only a nested layout
+// has others: single keys, and directories that have nothing but directories. They
+// can be looked up, but in a list of services they would repeat each instance.
+func (d *directory) isListed() bool {
+	from := uint32(0)
+	for _, s := range d.slots {
+		if s.id > from && !strings.Contains(d.ids[from:s.id], "/") {
+			return true
+		}
+		from = s.id
+	}
+	return false
+}

@@ -26,5 +26,5 @@ var ErrAgain = errAgain
 
 // Follow follows the changes from a revision on, until that fails.
 func (s *Source) Follow(ctx context.Context, from int64) error {
-	return s.client.follow(ctx, s.layout.prefix, from, func(*etcdserverpb.WatchResponse) error { return nil })
+	return s.client.stream(ctx, s.layout.prefix, from, make(chan *etcdserverpb.WatchResponse, 100))
 }

@@ -41,18 +41,40 @@ type server struct {
 	args   []string
 }
 
+// oldest returns the oldest etcd that the manual names.
+func oldest(t testing.TB) string { return testkit.Installed(t, "etcd", "usr/bin/etcd") }
+
+// eachVersion runs a test with the oldest and the newest etcd, side by side.
+func eachVersion(t *testing.T, test func(t *testing.T, program string)) {
+	t.Parallel()
+	t.Run("oldest", func(t *testing.T) {
+		t.Parallel()
+		test(t, oldest(t))
+	})
+	t.Run("newest", func(t *testing.T) {
+		testkit.Slow(t, "etcd of the newest version")
+		t.Parallel()
+		test(t, testkit.Installed(t, "etcd-newest", "bin/etcd"))
+	})
+}
+
 // startServer starts a cluster of one member.
 func startServer(t testing.TB, args ...string) *server {
 	t.Helper()
-	s := newServer(t, "only", args...)
+	return startProgram(t, oldest(t), args...)
+}
+
+func startProgram(t testing.TB, program string, args ...string) *server {
+	t.Helper()
+	s := newServer(t, program, "only", args...)
 	s.start("only=" + s.peer)
 	s.ready()
 	return s
 }
 
-func newServer(t testing.TB, name string, args ...string) *server {
+func newServer(t testing.TB, program, name string, args ...string) *server {
 	t.Helper()
-	p, ports := testkit.NewProcess(t, testkit.Installed(t, "etcd", "usr/bin/etcd")), testkit.Ports(t, 2)
+	p, ports := testkit.NewProcess(t, program), testkit.Ports(t, 2)
 	return &server{
 		Process: p, t: t, name: name, dir: filepath.Join(p.Dir, "data"), args: args,
 		client: "http://127.0.0.1:" + ports[0], peer: "http://127.0.0.1:" + ports[1],

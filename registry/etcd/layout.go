@@ -26,6 +26,12 @@ type layout struct {
 	nameIn func(directory string, value []byte) string
 	// read returns what a value says. id is the last part of its key.
 	read func(id string, value []byte) (announcement, error)
+	// nested says that a service has all keys below its directory, at any depth.
+	// If there are none, it has the key that is named like the directory.
+	nested bool
+	// edition is part of the revisions of records. It must change when the same keys
+	// make another record than before, so that stored records are replaced.
+	edition string
 }
 
 // An announcement is what one value says about a service.
@@ -44,9 +50,9 @@ func layouts() []*layout {
 		{name: "go-micro", prefix: "/micro/registry/", directory: withoutSlashes, service: same, nameIn: microName, read: readGoMicro},
 		{name: "go-zero", directory: same, service: same, read: readGoZero},
 		{name: "grpc", directory: same, service: same, read: readGRPC},
-		{name: "kitex", prefix: "kitex/registry-etcd/", directory: same, service: same, read: readKitex},
-		{name: "kratos", prefix: "/microservices/", directory: same, service: same, read: readKratos},
-		{name: "skydns", prefix: "/skydns/", directory: pathOfDomain, service: domainOfPath, read: readSkyDNS},
+		{name: "kitex", prefix: "kitex/registry-etcd/", directory: same, service: same, read: readKitex, edition: "-2"},
+		{name: "kratos", prefix: "/microservices/", directory: same, service: same, read: readKratos, edition: "-2"},
+		{name: "skydns", prefix: "/skydns/", directory: pathOfDomain, service: domainOfPath, read: readSkyDNS, nested: true},
 	}
 }
 
@@ -63,6 +69,32 @@ func (l *layout) split(key string) (directory, id string, ok bool) {
 	}
 	directory, id = key[:at], key[at+1:]
 	return directory, id, registry.CheckName(l.service(directory)) == nil
+}
+
+// A place is a directory that has a key, and the id of the key there. The id is
+// empty if the key is named like the directory.
+type place struct{ path, id string }
+
+// places returns the places of a key without its prefix, or none if it belongs to
+// no service.
+func (l *layout) places(key string) []place {
+	path, id, ok := l.split(key)
+	if !ok {
+		return nil
+	}
+	places := []place{{path, id}}
+	if !l.nested {
+		return places
+	}
+	for at := range len(path) {
+		if path[at] == '/' {
+			places = append(places, place{key[:at], key[at+1:]})
+		}
+	}
+	if registry.CheckName(l.service(key)) == nil {
+		places = append(places, place{path: key})
+	}
+	return places
 }
 
 // endpointOf reads an address of the form host:port.

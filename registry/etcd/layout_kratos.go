@@ -69,7 +69,10 @@ func endpointOfURL(text string) (registry.Endpoint, error) {
 	if err != nil {
 		return e, err
 	}
-	e.Name, e.Protocol = u.Scheme, strings.TrimSuffix(u.Scheme, "s")
-	e.TLS = u.Scheme == "https" || u.Scheme == "grpcs" || u.Query().Get("isSecure") == "true"
+	e.Name, e.Protocol, e.TLS = u.Scheme, u.Scheme, u.Query().Get("isSecure") == "true"
+	switch u.Scheme {
+	case "https", "grpcs", "wss":
+		e.Protocol, e.TLS = strings.TrimSuffix(u.Scheme, "s"), true
+	}
 	return e, nil
 }

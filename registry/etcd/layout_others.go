@@ -80,7 +80,7 @@ const kitexWeight = 10
 func readKitex(id string, value []byte) (announcement, error) {
 	var said struct {
 		Network, Address string
-		Weight           *int64
+		Weight           int64
 		Tags             map[string]string
 	}
 	if err := json.Unmarshal(value, &said); err != nil {
@@ -90,9 +90,9 @@ func readKitex(id string, value []byte) (announcement, error) {
 		ID: id, Weight: registry.DefaultWeight, Metadata: registry.MetadataOf(said.Tags),
 		Endpoints: []registry.Endpoint{{Protocol: said.Network}},
 	}
-	if said.Weight != nil {
+	if said.Weight > 0 { // the resolver of Kitex takes any other for the normal weight
 		var err error
-		if in.Weight, err = weightOf(*said.Weight, kitexWeight); err != nil {
+		if in.Weight, err = weightOf(said.Weight, kitexWeight); err != nil {
 			return announcement{}, err
 		}
 	}

@@ -5,9 +5,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/naming/endpoints"
 
 	"github.com/edgecache/edgecache/registry"
@@ -154,6 +156,54 @@ func TestWhatCannotBeReadCostsItselfAlone(t *testing.T) {
 	names, err := source.List(t.Context())
 	if got := fmt.Sprint(sorted(names)); err != nil || got != "[/micro/registry/note web web2]" {
 		t.Errorf("names %s, %v", got, err)
+	}
+}
+
+func TestSkyDNSIsReadAsCoreDNSReadsIt(t *testing.T) {
+	t.Parallel()
+	s := startServer(t)
+	c := s.writer()
+	defer c.Close()
+	host := func(n int) string { return fmt.Sprintf(`{"host":"10.0.0.%d","port":80}`, n) }
+	put(t, c, "/skydns/test/www", host(1), "/skydns/test/db", host(2), "/skydns/test/db/east/1", host(3), "/skydns/test/db/west/1", host(4))
+	sky := func(o *etcd.Options) { o.Layout = "skydns" }
+	source, v := s.open(sky), watch(t, s.open(sky))
+	check := func(name, want string) {
+		t.Helper()
+		if got := describe(source.Lookup(t.Context(), name, nil)); got != want {
+			t.Errorf("%s: %s, want %s", name, got, want)
+		}
+		v.until(name+" is "+want, func() bool { return v.services[name] == want })
+	}
+	check("www.test", "www=10.0.0.1:80")
+	check("db.test", "east/1=10.0.0.3:80 west/1=10.0.0.4:80")
+	check("1.east.db.test", "1=10.0.0.3:80")
+	for _, whole := range []bool{false, true} {
+		names, err := s.open(sky, func(o *etcd.Options) { o.Whole = whole }).List(t.Context())
+		if got := fmt.Sprint(slices.Compact(sorted(names))); err != nil || got != "[east.db.test test west.db.test]" {
+			t.Errorf("names %s, %v", got, err)
+		}
+	}
+	if _, err := c.Delete(t.Context(), "/skydns/test/db/", clientv3.WithPrefix()); err != nil {
+		t.Fatal(err)
+	}
+	check("db.test", "db=10.0.0.2:80")
+	v.until("the deleted key is gone", func() bool { return v.services["1.east.db.test"] == "" })
+}
+
+func TestAKitexInstanceWithoutAWeightGetsTraffic(t *testing.T) {
+	rec := etcd.Read("kitex", "echo", map[string][]byte{"a": []byte(`{"address":"10.0.0.1:80","weight":0}`)})
+	if len(rec.Instances) != 1 || rec.Instances[0].Weight != registry.DefaultWeight {
+		t.Errorf("got %+v", rec.Instances)
+	}
+}
+
+func TestTheSchemeOfAKratosEndpointTellsItsProtocol(t *testing.T) {
+	for scheme, want := range map[string]string{"ws": "ws false", "wss": "ws true", "grpcs": "grpc true", "nats": "nats false"} {
+		rec := etcd.Read("kratos", "chat", map[string][]byte{"a": fmt.Appendf(nil, `{"endpoints":["%s://10.0.0.1:80"]}`, scheme)})
+		if e := rec.Instances[0].Main(); fmt.Sprint(e.Protocol, " ", e.TLS) != want {
+			t.Errorf("%s: %+v, want %s", scheme, e, want)
+		}
 	}
 }
 

@@ -17,14 +17,14 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 		s.order.adopt(have.Revision)
 	}
 	path := s.layout.directory(name)
-	d, err := s.directory(ctx, path)
+	d, err := s.directory(ctx, path, have)
 	if err != nil {
 		return nil, err
 	}
 	if d == nil || s.layout.service(path) == "" {
 		return nil, s.notFound(name)
 	}
-	if have != nil && have.Revision.Token == d.revision.Token {
+	if have != nil && have.Revision.Token == d.revision.Token+s.layout.edition {
 		return nil, registry.ErrNotModified
 	}
 	for _, rec := range s.records(d) {
@@ -40,20 +40,43 @@ func (s *Source) notFound(name string) error {
 }
 
 // directory returns the present state of a directory, or nil if it has no keys.
-func (s *Source) directory(ctx context.Context, path string) (*directory, error) {
+func (s *Source) directory(ctx context.Context, path string, have *registry.Record) (*directory, error) {
 	if r, ok := s.current(ctx); ok {
-		if d := r.directory(path); d != nil || r.watched {
+		if d := r.directory(path); (d != nil || r.watched) && !isBehind(r, d, have) {
 			registry.Spare(ctx)
 			return d, nil
 		}
 		registry.Aged(ctx, 0)
 	}
+	d, err := s.read(ctx, path, scan{prefix: s.layout.prefix + path + "/"})
+	if d == nil && err == nil && s.layout.nested {
+		return s.read(ctx, path, scan{prefix: s.layout.prefix + path, single: true})
+	}
+	return d, err
+}
+
+// isBehind reports whether the caller may know a later state than the directory d
+// of a replica. Only etcd can tell, and whether it was restored in between.
+func isBehind(r *replica, d *directory, have *registry.Record) bool {
+	if have == nil || d != nil && strings.HasPrefix(have.Revision.Token, d.revision.Token) {
+		return false
+	}
+	if d == nil {
+		return have.Revision.Epoch > r.epoch || have.Revision.Epoch == r.epoch && int64(have.Revision.Order) > r.revision
+	}
+	order, _ := have.Revision.Compare(d.revision)
+	return order > 0
+}
+
+// read returns the directory that the keys of a scan make, or nil if it has none.
+func (s *Source) read(ctx context.Context, path string, sc scan) (*directory, error) {
 	var pairs []pair
-	prefix := s.layout.prefix + path + "/"
-	epoch, revision, err := scan{prefix: prefix}.run(ctx, s, func(kvs []*mvccpb.KeyValue) error {
+	epoch, revision, err := sc.run(ctx, s, func(kvs []*mvccpb.KeyValue) error {
 		for _, kv := range kvs {
-			if id := string(kv.Key[len(prefix):]); id != "" && !strings.Contains(id, "/") { // others belong to directories below
-				pairs = append(pairs, pair{id, kv.Value, kv.Lease})
+			for _, at := range s.layout.places(string(kv.Key[len(s.layout.prefix):])) {
+				if at.path == path {
+					pairs = append(pairs, pair{at.id, kv.Value, kv.Lease})
+				}
 			}
 		}
 		return nil

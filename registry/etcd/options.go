@@ -44,7 +44,7 @@ type Options struct {
 	Documents bool           `yaml:"-"` // keep the values
 	Whole     bool           `yaml:"-"` // every service is looked up after the first list, so lists bring what lookups need
 	Timeout   time.Duration  `yaml:"-"` // of one call; 0: only the call's context limits it
-	Alive     time.Duration  `yaml:"-"` // the longest time between two signs of life of a watch; 0: 5 s
+	Alive     time.Duration  `yaml:"-"` // the time between two signs of life of a watch; 0: 1 s
 	Logger    *slog.Logger   `yaml:"-"` // nil: discard
 	Trace     registry.Trace `yaml:"-"` // nil: off
 }
@@ -54,7 +54,7 @@ func (o Options) withDefaults() Options {
 		o.Address = registry.Strings{defaultAddress}
 	}
 	o.Name = cmp.Or(o.Name, "etcd")
-	o.Alive = cmp.Or(o.Alive, 5*time.Second)
+	o.Alive = cmp.Or(o.Alive, time.Second)
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	return o
 }
@@ -150,10 +150,10 @@ func readAddress(address string) (*url.URL, error) {
 	}
 	u, err := url.Parse(address)
 	if err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" {
-		return nil, fmt.Errorf("%q: a member like 10.0.0.1:2379 or https://etcd.example.com:2379 expected", textfile.WithoutCredentials(address))
+		return nil, fmt.Errorf("%q: a member like 10.0.0.1:2379 or https://etcd.example.com:2379 expected", textfile.WithoutLogin(address))
 	}
 	if u.User != nil {
-		return nil, fmt.Errorf("%q: no user expected here, but in username and password", textfile.WithoutCredentials(address))
+		return nil, fmt.Errorf("%q: no user expected here, but in username and password", textfile.WithoutLogin(address))
 	}
 	if u.Port() == "" {
 		u.Host = net.JoinHostPort(u.Hostname(), defaultPort)

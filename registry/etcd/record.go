@@ -1,8 +1,11 @@
 package etcd
 
 import (
+	"cmp"
 	"fmt"
+	"path"
 	"slices"
+	"strings"
 
 	"github.com/edgecache/edgecache/registry"
 )
@@ -12,9 +15,12 @@ import (
 const maxDocument = 32 << 20
 
 // records returns the records of all services that a directory has. That is one,
-// unless several names share the directory.
+// unless several names share the directory. d may be nil.
 func (s *Source) records(d *directory) []*registry.Record {
 	names := s.namesIn(d)
+	if len(names) > 0 && len(d.slots) > 1 && d.slots[0].id == 0 { // the keys below a key hide it
+		d = newDirectory(d.path, d.pairs()[1:], d.revision.Epoch, int64(d.revision.Order))
+	}
 	if len(names) == 1 {
 		return []*registry.Record{s.record(names[0], d)}
 	}
@@ -29,8 +35,12 @@ func (s *Source) records(d *directory) []*registry.Record {
 	return records
 }
 
-// namesIn returns the names of the services that a directory has, at least one.
+// namesIn returns the names of the services that a directory has. It has none if
+// it is nil, or a whole zone of DNS that is too large for a service.
 func (s *Source) namesIn(d *directory) (names []string) {
+	if d == nil || len(d.slots) > registry.MaxInstances && !d.isListed() {
+		return nil
+	}
 	for i := 0; i < len(d.slots) && s.layout.nameIn != nil; i++ {
 		p, _ := d.pair(i)
 		if name := s.layout.nameIn(d.path, p.value); name != "" && s.layout.directory(name) == d.path && !slices.Contains(names, name) {
@@ -46,6 +56,7 @@ func (s *Source) namesIn(d *directory) (names []string) {
 // record returns the record of a service that has the directory for itself.
 func (s *Source) record(name string, d *directory) *registry.Record {
 	rec := &registry.Record{Key: registry.Key{Name: name}, Revision: d.revision, Wishes: registry.NoWishes}
+	rec.Revision.Token += s.layout.edition
 	if len(d.document) > maxDocument {
 		rec.Flaws = []registry.Flaw{{Err: fmt.Errorf("its values have %d bytes; at most %d expected", len(d.document), maxDocument)}}
 		return rec
@@ -56,12 +67,12 @@ func (s *Source) record(name string, d *directory) *registry.Record {
 	rec.Instances = make([]registry.Instance, 0, len(d.slots))
 	for i := range d.slots {
 		p, at := d.pair(i)
-		said, err := s.layout.read(p.id, p.value)
+		said, err := s.layout.read(cmp.Or(p.id, path.Base(d.path)), p.value)
 		if err == nil && said.service != "" && said.service != name {
 			err = fmt.Errorf("it is about the service %q, whose keys are elsewhere", short(said.service))
 		}
 		if err != nil {
-			rec.Flaws = append(rec.Flaws, registry.Flaw{Where: "key " + short(s.layout.prefix+d.path+"/"+p.id), Err: err})
+			rec.Flaws = append(rec.Flaws, registry.Flaw{Where: "key " + short(strings.TrimSuffix(s.layout.prefix+d.path+"/"+p.id, "/")), Err: err})
 			continue
 		}
 		rec.Flaws = append(rec.Flaws, said.flaws...)

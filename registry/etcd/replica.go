@@ -102,12 +102,13 @@ func (r *replica) read(ctx context.Context, s *Source) (err error) {
 	pairs := map[string][]pair{}
 	r.epoch, r.revision, err = scan{prefix: s.layout.prefix}.run(ctx, s, func(kvs []*mvccpb.KeyValue) error {
 		for _, kv := range kvs {
-			path, id, ok := s.layout.split(string(kv.Key[len(s.layout.prefix):]))
-			if !ok {
+			places := s.layout.places(string(kv.Key[len(s.layout.prefix):]))
+			if len(places) == 0 {
 				r.strays[string(kv.Key)] = struct{}{}
-				continue
 			}
-			pairs[path] = append(pairs[path], pair{id, kv.Value, kv.Lease})
+			for _, at := range places {
+				pairs[at.path] = append(pairs[at.path], pair{at.id, kv.Value, kv.Lease})
+			}
 		}
 		return nil
 	})
@@ -119,8 +120,9 @@ func (r *replica) read(ctx context.Context, s *Source) (err error) {
 }
 
 // current returns the newest copy. ok is false if the caller has to ask etcd,
-// because there is no copy, or because the caller needs the newest state. A copy
-// that no watch keeps up to date says nothing about what it does not have.
+// because there is no copy, because its confirmation is overdue, or because the
+// caller needs the newest state. A copy that no watch keeps up to date says nothing
+// about what it does not have.
 func (s *Source) current(ctx context.Context) (r *replica, ok bool) {
 	if r = s.replica.Load(); r == nil || registry.IsReadThrough(ctx) {
 		return nil, false
@@ -128,7 +130,7 @@ func (s *Source) current(ctx context.Context) (r *replica, ok bool) {
 	r.mu.Lock()
 	age := time.Since(r.heard)
 	r.mu.Unlock()
-	if !registry.Aged(ctx, age) {
+	if r.watched && age > s.Can().Interval || !registry.Aged(ctx, age) {
 		return nil, false
 	}
 	return r, true
@@ -147,7 +149,9 @@ func (r *replica) names(s *Source) []string {
 	defer r.mu.Unlock()
 	names := []string{}
 	for _, d := range r.directories {
-		names = append(names, s.namesIn(d)...)
+		if d.isListed() {
+			names = append(names, s.namesIn(d)...)
+		}
 	}
 	for key := range r.strays {
 		names = append(names, s.stray(key)...)
@@ -172,11 +176,13 @@ func (r *replica) apply(s *Source, events []*mvccpb.Event) (before map[string]*d
 	defer r.mu.Unlock()
 	for _, e := range events {
 		gone := e.Type == mvccpb.Event_DELETE
-		path, id, ok := s.layout.split(string(e.Kv.Key[len(s.layout.prefix):]))
+		places := s.layout.places(string(e.Kv.Key[len(s.layout.prefix):]))
+		for _, at := range places {
+			updates[at.path] = append(updates[at.path], update{pair{at.id, e.Kv.Value, e.Kv.Lease}, gone})
+			newest[at.path] = e.Kv.ModRevision
+		}
 		switch {
-		case ok:
-			updates[path] = append(updates[path], update{pair{id, e.Kv.Value, e.Kv.Lease}, gone})
-			newest[path] = e.Kv.ModRevision
+		case len(places) > 0:
 		case gone:
 			delete(r.strays, string(e.Kv.Key))
 		default:
@@ -197,9 +203,9 @@ func (r *replica) apply(s *Source, events []*mvccpb.Event) (before map[string]*d
 	return before
 }
 
-// hear notes a sign of life.
-func (r *replica) hear() {
+// confirm notes that the replica has all changes that etcd had made at a time.
+func (r *replica) confirm(at time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.heard = time.Now()
+	r.heard = at
 }

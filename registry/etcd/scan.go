@@ -26,6 +26,7 @@ const (
 type scan struct {
 	prefix   string
 	keysOnly bool
+	single   bool // only the key that equals prefix
 }
 
 // run calls page with the keys in order, and returns their epoch and revision.
@@ -34,6 +35,9 @@ func (sc scan) run(ctx context.Context, s *Source, page func([]*mvccpb.KeyValue)
 	next, end := []byte(sc.prefix), []byte(clientv3.GetPrefixRangeEnd(sc.prefix))
 	if sc.prefix == "" {
 		next, end = []byte{0}, []byte{0} // all keys
+	}
+	if sc.single {
+		end = nil
 	}
 	for limit := int64(firstPage); ; {
 		resp, err := s.page(ctx, &etcdserverpb.RangeRequest{

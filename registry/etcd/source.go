@@ -4,16 +4,17 @@
 //
 // The files are client.go (the connection, logins and errors), scan.go (reads),
 // layout.go and layout_*.go (what clients write), directory.go and record.go (how
-// keys and values become a record), lookup.go, replica.go, watch.go and stream.go
-// (a copy of all services, and how it follows their changes), and order.go
-// (revisions).
+// keys and values become a record), lookup.go, replica.go, watch.go, follow.go and
+// stream.go (a copy of all services, and how it follows their changes), and
+// order.go (revisions).
 //
 // # Watching
 //
 // A watch lists all keys below the prefix at one revision, and then follows
 // every change after that revision. Only one node of a cluster watches. While it
 // does, it answers lookups and lists from the watch's copy, unless the caller needs
-// something newer.
+// something newer. Each second, a linearizable read confirms that the copy is
+// current. After five seconds without a confirmation, the watch ends.
 //
 // The watch of the official client is not used, because it resumes by itself
 // after a lost connection. If etcd has lost its data meanwhile, it would wait for
@@ -31,7 +32,6 @@ package etcd
 import (
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/registry"
@@ -45,6 +45,8 @@ type Source struct {
 	client   *client
 	order    *order
 	replica  atomic.Pointer[replica] // the newest copy of all services; nil: there is none
+
+	hasProgress atomic.Bool // a stream has reported its progress, so a silent one is broken
 
 	running sync.WaitGroup
 	mu      sync.Mutex // protects copying
@@ -73,7 +75,7 @@ func New(o Options) (*Source, error) {
 
 // Can returns what the source can do.
 func (s *Source) Can() registry.Capabilities {
-	return registry.Capabilities{List: true, Watch: true, WatchAll: true, Ordered: true, Interval: s.options.Alive + 5*time.Second}
+	return registry.Capabilities{List: true, Watch: true, WatchAll: true, Ordered: true, Interval: s.options.Alive + lateness}
 }
 
 // Identity returns a text that changes with the address, the user, the selection
@@ -92,8 +94,8 @@ func (s *Source) Close() error {
 	return nil
 }
 
-// mapping is part of the identity. It must rise when the same keys make another
-// record than before.
+// mapping is part of the identity, so nodes with another value share no records.
+// For a correction of one layout, raise [layout.edition] instead.
 const mapping = 1
 
 // identity returns a digest of everything that decides what etcd answers, and

@@ -12,10 +12,9 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// follow calls apply with each answer of a watch on the keys that begin with
-// prefix, from a revision on, until that ends or apply returns an error. At least every Options.Alive there
-// is one, which may have no changes.
-func (c *client) follow(ctx context.Context, prefix string, from int64, apply func(*etcdserverpb.WatchResponse) error) error {
+// stream passes on the changes of the keys that begin with prefix, from a revision
+// on, and etcd's reports of progress. It returns why the stream has ended.
+func (c *client) stream(ctx context.Context, prefix string, from int64, answers chan<- *etcdserverpb.WatchResponse) error {
 	conn, err := c.connect(ctx)
 	if err != nil {
 		return c.upstream(ctx, conn, err, []byte(prefix))
@@ -32,7 +31,7 @@ func (c *client) follow(ctx context.Context, prefix string, from int64, apply fu
 	if err != nil {
 		return c.upstream(ctx, conn, err, []byte(prefix))
 	}
-	asking.Go(func() { c.askForLife(ctx, stream) })
+	asking.Go(func() { c.askForProgress(ctx, stream) })
 	for {
 		answer, err := stream.Recv()
 		switch {
@@ -42,9 +41,13 @@ func (c *client) follow(ctx context.Context, prefix string, from int64, apply fu
 			return errAgain
 		case answer.Canceled:
 			return c.upstream(ctx, conn, c.canceled(answer.CancelReason, prefix), []byte(prefix))
+		case answer.Created:
+			continue
 		}
-		if err := apply(answer); err != nil {
-			return err
+		select {
+		case answers <- answer:
+		case <-ctx.Done():
+			return c.upstream(ctx, conn, ctx.Err(), []byte(prefix))
 		}
 	}
 }
@@ -59,9 +62,9 @@ func watchRequest(prefix string, from int64) *etcdserverpb.WatchRequest {
 	return &etcdserverpb.WatchRequest{RequestUnion: &etcdserverpb.WatchRequest_CreateRequest{CreateRequest: create}}
 }
 
-// askForLife asks etcd at regular times to answer although nothing has changed.
-// By itself it does so every ten minutes.
-func (c *client) askForLife(ctx context.Context, stream etcdserverpb.Watch_WatchClient) {
+// askForProgress asks etcd at regular times which revision the stream has reached.
+// By itself it says so every ten minutes.
+func (c *client) askForProgress(ctx context.Context, stream etcdserverpb.Watch_WatchClient) {
 	ticker := time.NewTicker(c.options.Alive)
 	defer ticker.Stop()
 	for {

@@ -6,8 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/edgecache/edgecache/internal/watch"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -16,96 +17,94 @@ var errAgain = errors.New("etcd has deleted the history that the watch needs")
 
 // Watch follows names, or all services if there are none. It reports the whole
 // state again after it has lost its stream, or if etcd has deleted the history
-// that it needs. It ends if a stream breaks before a sign of life was due, and the
-// caller begins it again with backoff.
-func (s *Source) Watch(ctx context.Context, _ registry.Revision, names []string, emit func(registry.Event)) error {
-	w := &watch{s: s, only: names, emit: emit, shown: map[string][]string{}}
+// that it needs. Its records are ordered after from. It ends if etcd does not
+// confirm the stream, or if a stream breaks before its first confirmation. The
+// caller then begins it again with backoff.
+func (s *Source) Watch(ctx context.Context, from registry.Revision, names []string, emit func(registry.Event)) error {
+	s.order.adopt(from)
+	w := &watcher{s: s, tracker: watch.New(names, emit)}
 	for {
-		began := time.Now()
 		err := w.round(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case errors.Is(err, errAgain):
 			s.options.Logger.Info("etcd was compacted or reset, and its services are listed again", "registry", s.options.Name)
-		case time.Since(began) < s.options.Alive || s.client.ctx.Err() != nil:
+		case !w.healthy || s.client.ctx.Err() != nil:
 			return err
 		}
 	}
 }
 
-// A watch reports the changes of services to one caller of Watch.
-type watch struct {
-	s     *Source
-	only  []string // the names to report; none: all
-	emit  func(registry.Event)
-	shown map[string][]string // the names that the caller knows, by directory
+// A watcher reports the changes of services to one caller of Watch.
+type watcher struct {
+	s       *Source
+	tracker *watch.Tracker
+	shown   map[string]*directory // what the caller knows
+	healthy bool                  // the last round was confirmed until its stream broke
 }
 
 // round lists all services, and then follows their changes until the stream
 // ends.
-func (w *watch) round(ctx context.Context) error {
+func (w *watcher) round(ctx context.Context) error {
+	w.healthy = false
 	r, err := w.s.copyAll(ctx, false)
 	if err != nil {
 		return err
 	}
 	r = r.followed()
-	for path := range w.shown {
-		if r.directories[path] == nil {
-			w.show(path, nil, registry.Event{})
-		}
+	registry.Attest(ctx, registry.Evidence{Asked: r.heard})
+	w.tracker.Reset()
+	for path, old := range w.shown {
+		w.deleted(old, r.directories[path], func() bool { return false })
 	}
-	for path, d := range r.directories {
-		w.show(path, d, registry.Event{})
+	for _, d := range r.directories {
+		w.put(d)
 	}
-	w.emit(registry.Event{Kind: registry.EventSynced})
+	w.shown = r.directories
 	w.s.replica.Store(r)
 	defer w.s.replica.CompareAndSwap(r, nil)
-	return w.s.client.follow(ctx, w.s.layout.prefix, r.revision+1, func(answer *etcdserverpb.WatchResponse) error {
-		if answer.Created {
-			return w.s.sameHistory(ctx, r, answer.Header.Revision)
-		}
-		r.hear()
-		if w.changed(ctx, r, answer) == 0 {
-			w.emit(registry.Event{Kind: registry.EventAlive})
-		}
-		return nil
-	})
-}
-
-// sameHistory returns errAgain if etcd has lost its data since the list. The
-// stream would then wait for a revision that lies far ahead. reached is that of
-// the member that has the stream, which may also lag behind the others.
-func (s *Source) sameHistory(ctx context.Context, r *replica, reached int64) error {
-	if reached >= r.revision {
-		return nil
+	w.tracker.End(ctx)
+	f := &follower{s: w.s, r: r}
+	f.changed = func(events []*mvccpb.Event) { w.changed(ctx, r, events) }
+	f.confirmed = func(asked time.Time) {
+		w.healthy = true
+		r.confirm(asked)
+		registry.Attest(ctx, registry.Evidence{Asked: asked})
+		w.tracker.End(ctx)
 	}
-	sent := s.order.now()
-	answer, err := s.page(ctx, &etcdserverpb.RangeRequest{Key: []byte(s.layout.prefix + "\x00"), Limit: 1, KeysOnly: true})
-	if err == nil && s.order.place(sent, answer.Header.Revision) != r.epoch {
-		err = errAgain
-	}
+	err = f.run(ctx)
+	w.healthy = w.healthy && time.Now().Before(f.deadline)
 	return err
 }
 
-// changed applies the changes of an answer, and reports them. It returns how many
-// names it reported.
-func (w *watch) changed(ctx context.Context, r *replica, answer *etcdserverpb.WatchResponse) (reported int) {
-	if len(answer.Events) == 0 {
-		return 0
-	}
-	newest := registry.Revision{Epoch: r.epoch, Order: uint64(answer.Events[len(answer.Events)-1].Kv.ModRevision)}
-	w.s.order.adopt(newest)
+// changed applies the changes of one answer, and reports them.
+func (w *watcher) changed(ctx context.Context, r *replica, events []*mvccpb.Event) {
+	w.s.order.adopt(registry.Revision{Epoch: r.epoch, Order: uint64(events[len(events)-1].Kv.ModRevision)})
 	leases := map[int64]bool{}
-	for path, old := range r.apply(w.s, answer.Events) {
+	for path, old := range r.apply(w.s, events) {
 		d := r.directory(path)
-		gone := registry.Event{Revision: newest}
-		if d == nil && old != nil && w.wantsAny(w.shown[path]) {
-			gone.Deliberate = w.s.deliberate(ctx, old, leases)
-		}
-		reported += w.show(path, d, gone)
+		w.put(d)
+		w.deleted(old, d, func() bool { return d == nil && w.s.deliberate(ctx, old, leases) })
 	}
-	return reported
+}
+
+// put reports the services of a directory, which may be nil.
+func (w *watcher) put(d *directory) {
+	for _, rec := range w.s.records(d) {
+		w.tracker.Put(rec.Key.Name, rec)
+	}
+}
+
+// deleted reports the services that a directory no longer has. Either state may
+// be nil.
+func (w *watcher) deleted(old, d *directory, deliberate func() bool) {
+	names := w.s.namesIn(d)
+	for _, name := range w.s.namesIn(old) {
+		if !slices.Contains(names, name) {
+			w.tracker.Delete(name, deliberate())
+		}
+	}
 }
 
 // deliberate reports whether somebody has deleted the last key of a service. Etcd
@@ -123,34 +122,3 @@ func (s *Source) deliberate(ctx context.Context, old *directory, known map[int64
 	}
 	return lives
 }
-
-// show reports the services of a directory, and those that it no longer has.
-// gone has what to say of these.
-func (w *watch) show(path string, d *directory, gone registry.Event) (reported int) {
-	var names []string
-	if d != nil {
-		for _, rec := range w.s.records(d) {
-			names = append(names, rec.Key.Name)
-			if w.wants(rec.Key.Name) {
-				w.emit(registry.Event{Kind: registry.EventUpsert, Name: rec.Key.Name, Record: rec, Revision: rec.Revision})
-				reported++
-			}
-		}
-	}
-	for _, name := range w.shown[path] {
-		if !slices.Contains(names, name) && w.wants(name) {
-			gone.Kind, gone.Name = registry.EventDelete, name
-			w.emit(gone)
-			reported++
-		}
-	}
-	w.shown[path] = names
-	if names == nil {
-		delete(w.shown, path)
-	}
-	return reported
-}
-
-func (w *watch) wants(name string) bool { return len(w.only) == 0 || slices.Contains(w.only, name) }
-
-func (w *watch) wantsAny(names []string) bool { return slices.ContainsFunc(names, w.wants) }

@@ -119,9 +119,10 @@ func TestAllKeysOfALeaseVanishTogether(t *testing.T) {
 
 func pairOf(key, value string) []string { return []string{key, value} }
 
-func TestADeregisteredServiceIsGoneDeliberately(t *testing.T) {
-	t.Parallel()
-	s := startServer(t)
+func TestADeregisteredServiceIsGoneDeliberately(t *testing.T) { eachVersion(t, deregister) }
+
+func deregister(t *testing.T, program string) {
+	s := startProgram(t, program)
 	c := s.writer()
 	defer c.Close()
 	id := lease(t, c)
@@ -147,9 +148,10 @@ func TestADeregisteredServiceIsGoneDeliberately(t *testing.T) {
 
 // TestAMissedDeletionIsReported blocks the way of a watch while a service is
 // deleted and the history is compacted. The watch then goes on by itself.
-func TestAMissedDeletionIsReported(t *testing.T) {
-	t.Parallel()
-	s := startServer(t)
+func TestAMissedDeletionIsReported(t *testing.T) { eachVersion(t, missADeletion) }
+
+func missADeletion(t *testing.T, program string) {
+	s := startProgram(t, program)
 	c := s.writer()
 	defer c.Close()
 	var all []string

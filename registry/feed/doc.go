@@ -1,11 +1,11 @@
 // Package feed applies what feeds report: topics of messages, and registries
 // that tell which of their names change. See [registry.Feed].
 //
-// In a cluster, one node follows each feed for all nodes. If that node fails,
-// another takes over. The cache makes an invalidation of each batch, which
-// reaches every node, also one that is down now. Only when the invalidation is
-// on disk does the feed remember its place, so no message is lost. Some may be
-// applied twice, which does no harm.
+// In a cluster, one node follows each feed for all nodes. If that node dies or
+// loses the feed, another takes over, see follower_lease.go. The cache makes an
+// invalidation of each batch, which reaches every node, also one that is down
+// now. Only when the invalidation is on disk does the feed remember its place,
+// so no message is lost. Some may be applied twice, which does no harm.
 //
 // Nothing here compares times. A feed's own order decides which of two messages
 // is newer, and the registry decides what is true.

@@ -10,7 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/retry"
+	"github.com/edgecache/edgecache/internal/duty"
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -21,7 +22,7 @@ type Learner interface {
 	Learn(ctx context.Context, inv *registry.Invalidation, records []*registry.Record) error
 }
 
-// Options configure a Follower. Only Logger may be left out.
+// Options configure a Follower.
 type Options struct {
 	Name     string        // of the feed
 	Registry string        // the changes are about this registry; "": about all
@@ -29,7 +30,17 @@ type Options struct {
 	Feed     registry.Feed
 	Cache    Learner
 
-	// Leads reports whether this node follows the feed for the cluster.
+	// Duties returns what the members of the cluster have announced, from which
+	// the reader is chosen. nil: Leads decides.
+	Duties      func() *duty.Table
+	Node        string // the name of this node
+	Fingerprint string // nodes with the same one read the feed for each other
+	// Report is called when what this node has to announce changes, or who follows
+	// the feed. nil: nobody is told, and no lease runs out.
+	Report func(own duty.Duty, l duty.Lease)
+
+	// Leads reports whether this node follows the feed for the cluster. nil: it
+	// does.
 	Leads func() bool
 	// Synced reports whether what this node applies reaches the other nodes. A
 	// node that is cut off follows the feed for itself, and the others read the
@@ -40,7 +51,7 @@ type Options struct {
 	// this node. nil: there are no other nodes.
 	Spread func(ctx context.Context, id string) bool
 
-	Logger *slog.Logger
+	Logger *slog.Logger // nil: discard
 }
 
 // A Follower follows one feed, and starts again when it is lost.
@@ -51,19 +62,19 @@ type Follower struct {
 
 	changes, batches, skipped, lost atomic.Uint64
 
+	unconfirmed unconfirmed // only the goroutine that follows uses it
+
 	mu      sync.Mutex // protects the fields below
 	leading bool
+	own     duty.Duty     // as it was last reported
+	lease   duty.Lease    // likewise
+	renewed time.Time     // when reading began or last got on; zero: this node does not read
 	heard   time.Time     // the last sign of life; zero: none since the feed was last followed
 	delay   time.Duration // how old the last change was when it was applied
 	err     error         // why the feed cannot be followed; nil: it can
+	last    string        // the name in the last change
 	trouble error         // what does not work while the feed is followed; nil: everything works
 }
-
-const (
-	judgeEvery = 100 * time.Millisecond // how often to see whether this node leads
-	firstPause = 100 * time.Millisecond
-	lastPause  = 5 * time.Second
-)
 
 // Start begins to follow a feed.
 func Start(o Options) *Follower {
@@ -83,72 +94,18 @@ func (f *Follower) Close() {
 	<-f.done
 }
 
-func (f *Follower) run(ctx context.Context) {
-	backoff := retry.Backoff{Min: firstPause, Max: lastPause, Jitter: 0.5}
-	for failures := 0; ctx.Err() == nil; {
-		if !f.o.Leads() {
-			f.note(func() { f.leading, f.heard, f.err, f.trouble = false, time.Time{}, nil, nil })
-			_ = retry.Sleep(ctx, judgeEvery)
-			continue
-		}
-		f.note(func() { f.leading = true })
-		before := f.batches.Load()
-		err := f.follow(ctx)
-		if ctx.Err() != nil || errors.Is(err, errDeposed) {
-			continue
-		}
-		if f.batches.Load() > before {
-			failures = 0
-		}
-		f.note(func() {
-			if f.err == nil {
-				f.o.Logger.Warn("feed lost", "feed", f.o.Name, "err", err)
-			}
-			f.heard, f.err = time.Time{}, err
-		})
-		failures++
-		_ = retry.Sleep(ctx, backoff.After(failures))
-	}
-}
-
-var errDeposed = errors.New("another node follows the feed")
-
-// follow follows the feed until it is lost, or until another node leads.
-func (f *Follower) follow(ctx context.Context) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	var judge sync.WaitGroup
-	judge.Go(func() {
-		for retry.Sleep(ctx, judgeEvery) == nil {
-			if !f.o.Leads() {
-				cancel(errDeposed)
-			}
-		}
-	})
-	defer judge.Wait()
-	defer cancel(nil)
-	err := f.o.Feed.Follow(ctx, func(b registry.Batch) (bool, error) { return f.apply(ctx, b) })
-	if errors.Is(context.Cause(ctx), errDeposed) {
-		return errDeposed
-	}
-	return cmp.Or(err, errors.New("the feed ended"))
-}
-
 // apply applies a batch. It reports whether the feed may remember its place.
 func (f *Follower) apply(ctx context.Context, b registry.Batch) (remember bool, err error) {
 	list := newest(b.Changes, f.o.Registry)
 	if b.Lost {
 		f.lost.Add(1)
 		f.o.Logger.Warn("changes may have been missed, so everything is invalidated", "feed", f.o.Name, "err", b.Flaw)
-		all := registry.Selector{Key: registry.Key{Registry: f.o.Registry}, All: f.o.Registry == ""}
-		list = slices.Insert(list, 0, registry.Change{Selector: all})
+		list = slices.Insert(list, 0, f.everything())
 	}
-	var applied []string // the ids of the invalidations
 	for part := range slices.Chunk(list, maxSelectors) {
-		id, err := f.learn(ctx, part)
-		if err != nil {
+		if err := f.learn(ctx, part); err != nil {
 			return false, err
 		}
-		applied = append(applied, id)
 	}
 	if b.Skipped > 0 && f.skipped.Add(uint64(b.Skipped)) == uint64(b.Skipped) {
 		f.o.Logger.Warn("message skipped; the metrics count further ones", "feed", f.o.Name, "err", b.Flaw)
@@ -156,11 +113,7 @@ func (f *Follower) apply(ctx context.Context, b registry.Batch) (remember bool, 
 	f.changes.Add(uint64(len(b.Changes)))
 	f.batches.Add(1)
 	f.noteBatch(b)
-	remember = f.o.Synced()
-	for _, id := range applied {
-		remember = remember && (f.o.Spread == nil || f.o.Spread(ctx, id))
-	}
-	return remember, nil
+	return f.spread(ctx)
 }
 
 func (f *Follower) noteBatch(b registry.Batch) {
@@ -170,9 +123,12 @@ func (f *Follower) noteBatch(b registry.Batch) {
 		f.o.Logger.Info("feed is back", "feed", f.o.Name)
 	}
 	if b.Trouble != nil && (f.trouble == nil || b.Trouble.Error() != f.trouble.Error()) {
-		f.o.Logger.Warn("a part of the feed does not work", "feed", f.o.Name, "err", b.Trouble)
+		f.o.Logger.Warn("a part of the feed does not work", "feed", f.o.Name, "err", errors.Join(b.Trouble, b.Flaw))
 	}
-	f.heard, f.err, f.trouble = time.Now(), nil, b.Trouble
+	f.heard, f.renewed, f.err, f.trouble = time.Now(), time.Now(), nil, b.Trouble
+	if n := len(b.Changes); n > 0 {
+		f.last = b.Changes[n-1].Selector.Key.Name
+	}
 	if !b.Made.IsZero() {
 		f.delay = f.heard.Sub(b.Made)
 	}
@@ -181,8 +137,8 @@ func (f *Follower) noteBatch(b registry.Batch) {
 // maxSelectors bounds an invalidation, as it does for those of administrators.
 const maxSelectors = 1000
 
-// learn makes an invalidation of some changes, and returns its id.
-func (f *Follower) learn(ctx context.Context, list []registry.Change) (id string, err error) {
+// learn makes an invalidation of some changes.
+func (f *Follower) learn(ctx context.Context, list []registry.Change) error {
 	inv := &registry.Invalidation{Mode: f.o.Mode, Selectors: make([]registry.Selector, len(list))}
 	var records []*registry.Record
 	for i, c := range list {
@@ -192,8 +148,12 @@ func (f *Follower) learn(ctx context.Context, list []registry.Change) (id string
 			records = append(records, c.Record)
 		}
 	}
-	err = f.o.Cache.Learn(ctx, inv, records)
-	return inv.ID(), err
+	if err := f.o.Cache.Learn(ctx, inv, records); err != nil {
+		return err
+	}
+	f.unconfirmed.add(inv.ID())
+	f.note(func() { f.renewed = time.Now() })
+	return nil
 }
 
 // newest returns the last change of each selector, in the registry of the feed.
@@ -223,21 +183,23 @@ func (f *Follower) Status() registry.FeedStatus {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	s := registry.FeedStatus{Name: f.o.Name, State: "standby", DelayMS: f.delay.Milliseconds(),
-		Changes: f.changes.Load(), Skipped: f.skipped.Load(), Lost: f.lost.Load()}
+		Changes: f.changes.Load(), Skipped: f.skipped.Load(), Lost: f.lost.Load(), LastName: f.last}
 	if !f.heard.IsZero() {
 		at := f.heard
 		s.LastOK = &at
 	}
 	switch {
+	case !f.leading && f.lease.Trouble != "":
+		s.LastError = "on " + f.lease.Node + ": " + f.lease.Trouble
 	case !f.leading:
 	case f.err != nil:
-		s.State, s.LastError = "down", f.err.Error()
+		s.State, s.LastError = "down", outbound.Redact(f.err.Error())
 	case f.heard.IsZero():
 		s.State = "starting"
 	default:
 		s.State = "following"
 		if f.trouble != nil {
-			s.LastError = f.trouble.Error()
+			s.LastError = outbound.Redact(f.trouble.Error())
 		}
 	}
 	return s

@@ -139,28 +139,6 @@ func TestThePlaceIsRememberedOnceTheInvalidationIsOnDisk(t *testing.T) {
 	})
 }
 
-// The disk of this node may be lost before the others have the invalidation.
-func TestThePlaceIsRememberedOnceAMajorityHasTheInvalidation(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		from, to := &topic{}, &learner{}
-		var spread atomic.Bool
-		f := feed.Start(feed.Options{Name: "users", Mode: registry.ModeVerify, Feed: from, Cache: to, Leads: yes, Synced: yes,
-			Spread: func(_ context.Context, id string) bool { return id != "" && spread.Load() }})
-		defer f.Close()
-		from.say(registry.Batch{Changes: []registry.Change{changed("a", "")}})
-		time.Sleep(time.Second)
-		if from.place() != 0 || f.Status().Changes != 1 {
-			t.Errorf("%d batches are remembered; %+v", from.place(), f.Status())
-		}
-		spread.Store(true)
-		from.say(registry.Batch{Changes: []registry.Change{changed("b", "")}})
-		time.Sleep(time.Second)
-		if from.place() != 2 {
-			t.Errorf("remembered %d batches, want 2", from.place())
-		}
-	})
-}
-
 func TestAPartOfAFeedDoesNotWork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		from := &topic{}

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/edgecache/edgecache/registry"
@@ -19,12 +20,13 @@ import (
 // the message's own key for the name that has changed. For the places see
 // docs/connect/feeds.md.
 type Mapping struct {
-	Key     registry.Strings  `yaml:"key"`     // where the key is; the first place that has something counts
+	Key     registry.Strings  `yaml:"key"`     // where the keys are; every place counts
 	Name    string            `yaml:"changes"` // the name that has changed, as in user:{key}
 	Action  string            `yaml:"action"`  // where the action is; "": every message says that something changed
 	Actions map[string]string `yaml:"actions"` // what the words of the topic mean
 	Value   string            `yaml:"value"`   // where the new content is; "": it is not read
 	Time    string            `yaml:"time"`    // where the time of the change is; "": the one that the broker gives
+	Match   string            `yaml:"match"`   // the part of a key that counts, as in objects/{key}; "": all of it
 }
 
 const keyVariable = "{key}"
@@ -49,9 +51,14 @@ func (m Mapping) Validate() error { _, err := m.Compile(); return err }
 // A Mapper turns messages into changes.
 type Mapper struct {
 	keys                []place
-	before, after       string // of the key in the name
+	name                template
+	match               *template
 	action, value, time *place
 	actions             map[string]string
+
+	// matched says that some key has fit match. From then on, keys that do not are
+	// about other things. Until then, match may be wrong, and they count as skipped.
+	matched atomic.Bool
 }
 
 // Compile checks the mapping, and prepares it for messages.
@@ -71,10 +78,15 @@ func (m Mapping) Compile() (*Mapper, error) {
 	for _, text := range m.Key {
 		out.keys = append(out.keys, *read("key", text))
 	}
-	if strings.Count(m.Name, keyVariable) != 1 {
+	var ok bool
+	if out.name, ok = parseTemplate(m.Name); !ok {
 		errs = append(errs, fmt.Errorf("changes: %q: a name with {key} in it expected, as in user:{key}", m.Name))
 	}
-	out.before, out.after, _ = strings.Cut(m.Name, keyVariable)
+	if match, ok := parseTemplate(m.Match); ok {
+		out.match = &match
+	} else if m.Match != "" {
+		errs = append(errs, fmt.Errorf("match: %q: a text with {key} in it expected, as in objects/{key}", m.Match))
+	}
 	for _, f := range []struct {
 		field, text string
 		to          **place
@@ -100,14 +112,15 @@ func (m *Mapper) Batch(messages []Message) registry.Batch {
 	b := registry.Batch{Changes: make([]registry.Change, 0, len(messages))}
 	var last *Message
 	for i := range messages {
-		c, ok, err := m.Change(&messages[i])
-		if err != nil {
+		before := len(b.Changes)
+		var err error
+		if b.Changes, err = m.appendChanges(b.Changes, &messages[i]); err != nil {
 			if b.Skipped++; b.Flaw == nil {
 				b.Flaw = err
 			}
 		}
-		if ok && err == nil {
-			b.Changes, last = append(b.Changes, c), &messages[i]
+		if len(b.Changes) > before {
+			last = &messages[i]
 		}
 	}
 	if last != nil {
@@ -116,30 +129,42 @@ func (m *Mapper) Batch(messages []Message) registry.Batch {
 	return b
 }
 
-// Change returns what a message says. If ok is false, it says nothing about any
-// name. An error says why nobody can tell what the message means.
+// Change returns the first change that a message tells of; [Mapper.Batch] returns
+// all. If ok is false, it says nothing about any name. An error says why nobody can
+// tell what the message means.
 func (m *Mapper) Change(msg *Message) (c registry.Change, ok bool, err error) {
+	changes, err := m.appendChanges(nil, msg)
+	if len(changes) == 0 {
+		return c, false, err
+	}
+	return changes[0], true, nil
+}
+
+func (m *Mapper) appendChanges(changes []registry.Change, msg *Message) ([]registry.Change, error) {
+	all := registry.Change{Selector: registry.Selector{All: true}}
 	action, err := m.actionOf(msg)
 	if err != nil || action == actionIgnore {
-		return c, false, err
+		return changes, err
 	}
 	if action == actionAll {
-		return registry.Change{Selector: registry.Selector{All: true}}, true, nil
+		return append(changes, all), nil
 	}
-	name, err := m.nameOf(msg)
-	if err != nil {
-		return c, false, err
+	names, single, err := m.namesOf(msg)
+	if errors.Is(err, errTooMany) {
+		return append(changes, all), nil
 	}
-	c.Selector.Key.Name = name
-	if m.value == nil || action == actionDelete {
-		return c, true, nil
+	first := len(changes)
+	for _, name := range names {
+		changes = append(changes, registry.Change{Selector: registry.Selector{Key: registry.Key{Name: name}}})
 	}
-	value, err := m.value.bytes(msg)
-	if err == nil {
+	if !single || m.value == nil || action == actionDelete {
+		return changes, err
+	}
+	if value, err := m.value.bytes(msg); err == nil {
 		value = bytes.Clone(value) // otherwise it would keep all messages in memory that came with it
-		c.Record = &registry.Record{Document: value, MediaType: mediaTypeOf(value), Wishes: registry.NoWishes}
+		changes[first].Record = &registry.Record{Document: value, MediaType: mediaTypeOf(value), Wishes: registry.NoWishes}
 	} // a message without a value still says that the name has changed
-	return c, true, nil
+	return changes, nil
 }
 
 func (m *Mapper) actionOf(msg *Message) (string, error) {
@@ -163,25 +188,6 @@ func (m *Mapper) actionOf(msg *Message) (string, error) {
 		return word, nil
 	}
 	return "", fmt.Errorf("action: %q is not in actions", clipped(word))
-}
-
-func (m *Mapper) nameOf(msg *Message) (string, error) {
-	var first error
-	for _, p := range m.keys {
-		key, err := p.text(msg)
-		if err != nil {
-			if first == nil {
-				first = err
-			}
-			continue
-		}
-		name := m.before + key + m.after
-		if err := registry.CheckName(name); err != nil {
-			return "", fmt.Errorf("key: %q: %w", clipped(key), err)
-		}
-		return name, nil
-	}
-	return "", fmt.Errorf("key: %w", first)
 }
 
 func clipped(text string) string {

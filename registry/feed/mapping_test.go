@@ -33,7 +33,7 @@ func TestMessages(t *testing.T) {
 		{"the key is the name", "user:42", `{"any": 1}`, plain, "user:42"},
 		{"a tombstone", "user:42", "", plain, "user:42"},
 		{"no key", "", "x", plain, "key: key: there is nothing"},
-		{"a key that is no name", "a//b", "x", plain, `key: "a//b": name has an empty segment; write it without a leading, trailing or doubled /`},
+		{"a key that is no name", "a//b", "x", plain, `key: "a//b": name has an empty segment; write it without a leading, trailing or doubled /; match can take a part of it`},
 		{"an update", `{"id":42}`, `{"op":"u","before":{"id":42},"after":{"id":42,"name":"Jo"},"ts_ms":1766500000000}`, debezium(), `user:42={"id":42,"name":"Jo"}`},
 		{"a deletion", `{"id":42}`, `{"op":"d","before":{"id":42},"after":null}`, debezium(), "user:42"},
 		{"its tombstone", `{"id":42}`, "", debezium(), "user:42"},
@@ -90,9 +90,10 @@ func TestTimesInMessages(t *testing.T) {
 }
 
 func TestMistakesInAMapping(t *testing.T) {
-	m := feed.Mapping{Key: registry.Strings{"id"}, Name: "user", Actions: map[string]string{"d": "remove"}}
+	m := feed.Mapping{Key: registry.Strings{"id"}, Name: "user", Match: "objects/", Actions: map[string]string{"d": "remove"}}
 	const want = `key: "id": key, key/…, header/NAME, body, or a JSON pointer into the body such as /after/id expected
 changes: "user": a name with {key} in it expected, as in user:{key}
+match: "objects/": a text with {key} in it expected, as in objects/{key}
 actions: they need a place in action
 actions.d: "remove": one of change, delete, ignore, all expected`
 	if err := m.Validate(); err == nil || err.Error() != want {
@@ -103,6 +104,7 @@ actions.d: "remove": one of change, delete, ignore, all expected`
 func FuzzChange(f *testing.F) {
 	f.Add([]byte(`{"id":42}`), []byte(`{"op":"u","after":{"id":42}}`))
 	f.Add([]byte("user:42"), []byte(nil))
+	f.Add([]byte(`"{\"id\":[1,2]}"`), []byte("\x00\x00\x00\x00\x01"+`{"op":"u","after":{"id":["a",[]]}}`))
 	mapper, err := debezium().Compile()
 	if err != nil {
 		f.Fatal(err)

@@ -12,24 +12,28 @@ type Message struct {
 	Header func(name string) string // "" if there is none
 	Sent   time.Time                // when the broker or the sender says that it was sent; for people only
 
-	keyIs, bodyIs syntax // found out once, since several places may lie in one part
+	keyJSON, bodyJSON document // found out once, since several places may lie in one part
 }
 
-// A syntax says whether a part of a message is JSON.
-type syntax uint8
+// A document is the JSON in a part of a message.
+type document struct {
+	read bool
+	json []byte // nil: the part is not JSON
+}
 
-const (
-	unread syntax = iota
-	isJSON
-	isOther
-)
+// schemaID is the length of what the serializers of Confluent's schema registry
+// write before a value: a zero and a number.
+const schemaID = 5
 
-// of returns the syntax of data. Only the first call reads it.
-func (s *syntax) of(data []byte) syntax {
-	if *s == unread {
-		if *s = isOther; json.Valid(data) {
-			*s = isJSON
+// of returns the JSON in data, or nil. Only the first call reads it.
+func (d *document) of(data []byte) []byte {
+	if !d.read {
+		if len(data) > schemaID && data[0] == 0 {
+			data = data[schemaID:]
+		}
+		if d.read = true; json.Valid(data) {
+			d.json = data
 		}
 	}
-	return *s
+	return d.json
 }

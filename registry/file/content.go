@@ -48,6 +48,7 @@ func readContent(f found, o *Options, before *content) *content {
 		}
 		for _, rec := range c.records {
 			rec.Revision = registry.Revision{Token: token(rec)}
+			rec.Instances = slices.Clone(rec.Instances) // the parser leaves room for more, which would double the copy
 		}
 		c.nameGroups(o.Service)
 		c.names = c.parsed.services()

@@ -164,15 +164,10 @@ func hidden(name string) bool {
 func directories(paths []string, files stamp) []string {
 	var dirs []string
 	for _, path := range paths {
-		if info, err := os.Stat(path); err == nil && info.IsDir() {
-			dirs = append(dirs, filepath.Clean(path))
+		dir := rootOf(path)
+		if dirs = append(dirs, dir); dir == filepath.Clean(path) {
 			continue
 		}
-		dir := filepath.Dir(path)
-		for isGlob(dir) {
-			dir = filepath.Dir(dir)
-		}
-		dirs = append(dirs, dir)
 		if strings.Contains(path, "**") {
 			dirs = append(dirs, below(dir)...)
 		}

@@ -2,7 +2,6 @@ package file
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -53,9 +52,10 @@ func (s *Source) lookInTurn(ctx context.Context, came time.Time, force bool) (ol
 		return old, old, nil
 	}
 	began := time.Now()
+	roots := rootsOf(s.o.Path)
 	files, wrong := find(s.o.Path)
 	if old != nil && !force && old.current(files, wrong) {
-		s.looked = began
+		s.looked, s.roots = began, roots
 		return old, old, nil
 	}
 	if files, wrong, err = s.settle(ctx, files, wrong, old); err != nil {
@@ -66,15 +66,20 @@ func (s *Source) lookInTurn(ctx context.Context, came time.Time, force bool) (ol
 		next.snapshot = old.snapshot
 	}
 	s.state.Store(next)
-	s.looked = began
+	s.looked, s.roots = began, roots
 	return old, next, nil
 }
 
 // current reports whether the files are unchanged since the state was read.
 func (st *state) current(files stamp, wrong map[string]error) bool {
 	same := func(a, b error) bool { return a.Error() == b.Error() }
-	return st.stamp.equal(files) && maps.EqualFunc(st.wrong, wrong, same) &&
-		(st.snapshot == nil || st.snapshot.until.IsZero() || time.Now().Before(st.snapshot.until))
+	return st.stamp.equal(files) && maps.EqualFunc(st.wrong, wrong, same) && !st.expired()
+}
+
+// expired reports whether the snapshot must be made again, even if no file has
+// changed.
+func (st *state) expired() bool {
+	return st.snapshot != nil && !st.snapshot.until.IsZero() && !time.Now().Before(st.snapshot.until)
 }
 
 // settle waits until the files stay unchanged.
@@ -127,15 +132,18 @@ func (s *Source) read(files stamp, wrong map[string]error, old *state, force boo
 		}
 		keep(readContent(f, &s.o, before))
 	}
-	for _, name := range slices.Sorted(maps.Keys(wrong)) {
-		known := false
-		for _, path := range slices.Sorted(maps.Keys(old.contents)) {
-			if c := old.contents[path]; (c.path == name || c.of == name) && next.contents[path] == nil {
+	known := map[string]bool{}
+	for _, path := range slices.Sorted(maps.Keys(old.contents)) {
+		c := old.contents[path]
+		for _, name := range []string{c.of, c.path} {
+			if wrong[name] != nil && next.contents[path] == nil {
 				keep(c.failed(found{path: path, of: c.of}, wrong[name])) // the empty stamp makes sure that the next file with this name is read
-				known = true
+				known[name] = true
 			}
 		}
-		if !known {
+	}
+	for _, name := range slices.Sorted(maps.Keys(wrong)) {
+		if !known[name] {
 			keep(&content{found: found{path: name, of: name}, err: wrong[name]})
 		}
 	}
@@ -145,10 +153,10 @@ func (s *Source) read(files stamp, wrong map[string]error, old *state, force boo
 		for _, c := range contents {
 			errs = append(errs, c.err)
 		}
-		next.err = s.fail(errors.Join(errs...))
+		next.err = s.fail(joinFirst(errs))
 		return next
 	}
-	next.snapshot = combine(contents, s.o.Documents)
+	next.snapshot, next.holders = combine(contents, s.o.Documents), holders(contents)
 	return next
 }
 

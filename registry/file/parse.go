@@ -5,10 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
 
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/targets"
 	"github.com/edgecache/edgecache/strictyaml"
+	"github.com/edgecache/edgecache/textfile"
 )
 
 var errEmpty = errors.New("the file is empty; write services: [] if no services are meant")
@@ -31,10 +33,10 @@ func parse(text []byte, format string) (p parsed, err error) {
 	}
 	locate := func(err error) error { return err }
 	if !json.Valid(data) { // JSON is not converted, so that documents keep their bytes
-		if looksLikeJSON(data) {
+		if jsonStart.Match(data) {
 			// YAML in flow style begins like JSON. But the text is more likely
 			// JSON with a mistake, so report an error in terms of JSON.
-			_, err := registry.ParseRecords(data)
+			_, err := registry.ParseRecords(textfile.LineFeeds(text))
 			return p, err
 		}
 		doc, err := strictyaml.Parse(text, maxBytes)
@@ -83,15 +85,11 @@ func (p *parsed) locate(locate func(error) error) {
 	}
 }
 
-// looksLikeJSON reports whether the first key or element is in double quotes,
-// as JSON requires.
-func looksLikeJSON(text []byte) bool {
-	if text[0] != '{' && text[0] != '[' {
-		return false
-	}
-	text = bytes.TrimLeft(text, "{[ \t\r\n")
-	return len(text) > 0 && text[0] == '"'
-}
+// jsonStart matches a text whose first key or element is in double quotes, as
+// JSON requires. Comments that JSON does not allow may come before that.
+var jsonStart = regexp.MustCompile(`^(?:` + comment + `|\s)*[{\[](?:` + comment + `|[{\[\s])*"`)
+
+const comment = `//[^\r\n]*[\r\n]|/\*(?s:.*?)\*/`
 
 // detect returns the format of a JSON file, judged by its first element.
 func detect(data []byte) string {

@@ -58,6 +58,8 @@ func TestErrorsShowLineAndCaret(t *testing.T) {
 		{"services:\n  - name: web\n    name: db\n", "services[0].name", "twice"},
 		{"services: &a [*a]\n", "line 1", "contains itself"},
 		{`{"services":[{"name":"web",]}`, "JSON: line 1, column", ""},
+		{"\n// all\n{\"services\": []}", "line 2, column 1: JSON has no comments", ""},
+		{"{ /* all */ \"services\": []}", "line 1, column 3: JSON has no comments", ""},
 	} {
 		_, err := file.Parse([]byte(c.text), file.FormatAuto)
 		switch {

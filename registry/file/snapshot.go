@@ -24,6 +24,19 @@ type snapshot struct {
 	flaws   []registry.Flaw  // of all files
 	other   error            // the flaws that belong to no single service
 	until   time.Time        // from then on the snapshot must be made again, even if no file changes; zero: never
+
+	unknowns, others []error // what unknown and other are made of
+}
+
+// mostJoined is how many errors an error lists, because each lookup may repeat it.
+const mostJoined = 10
+
+// joinFirst joins the first errors, and counts the others.
+func joinFirst(errs []error) error {
+	if len(errs) > mostJoined {
+		errs = append(errs[:mostJoined:mostJoined], fmt.Errorf("and %d more", len(errs)-mostJoined))
+	}
+	return errors.Join(errs...)
 }
 
 // combine makes one snapshot of all files. If one file's part of a service
@@ -67,6 +80,7 @@ func combine(contents []*content, documents bool) *snapshot {
 		rec.Revision = registry.Revision{Token: token(rec)}
 		add(rec, service[0].file)
 	}
+	s.unknown, s.other = joinFirst(s.unknowns), joinFirst(s.others)
 	s.keepGone(contents)
 	for name := range s.unread {
 		delete(s.records, name)
@@ -82,7 +96,7 @@ func combine(contents []*content, documents bool) *snapshot {
 func (s *snapshot) doubt(name string, err error) {
 	s.flaws = append(s.flaws, registry.Flaw{Err: err})
 	if name == "" {
-		s.other = errors.Join(s.other, err)
+		s.others = append(s.others, err)
 	} else if s.unread[name] == nil {
 		s.unread[name] = err
 	}
@@ -91,10 +105,10 @@ func (s *snapshot) doubt(name string, err error) {
 func (s *snapshot) broken(c *content) {
 	s.flaws = append(s.flaws, registry.Flaw{Err: c.err})
 	if len(c.names) == 0 {
-		s.other = errors.Join(s.other, c.err)
+		s.others = append(s.others, c.err)
 	}
 	if !c.read {
-		s.unknown = errors.Join(s.unknown, c.err)
+		s.unknowns = append(s.unknowns, c.err)
 	}
 	for _, name := range c.names {
 		if s.unread[name] == nil {

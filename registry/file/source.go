@@ -97,10 +97,11 @@ type Source struct {
 	o     Options
 	alive time.Duration // see the constant
 
-	// turn holds a token while a caller reads the files, and protects looked.
+	// turn holds a token while a caller reads the files, and protects looked and roots.
 	// It is a channel and not a mutex, so that a waiting caller can give up.
 	turn   chan struct{}
 	looked time.Time             // the time at which the look that led to state began
+	roots  stamp                 // the directories of the paths at that time
 	state  atomic.Pointer[state] // nil before the first look
 	blind  atomic.Bool           // whether the log says already that changes cannot be watched
 }
@@ -111,6 +112,7 @@ type state struct {
 	wrong    map[string]error    // errors of paths and files that could not be found or opened
 	contents map[string]*content // by path
 	files    map[string]bool     // names of the files and their link targets, without directories
+	holders  map[string]stamp    // the files that have each name; nil: lookups check all files
 	snapshot *snapshot           // nil if err is set
 	err      error               // set if no file can be read
 	dirs     []string            // directories to watch
@@ -141,7 +143,8 @@ func (s *Source) Identity() string {
 func (s *Source) Close() error { return nil }
 
 // Lookup implements registry.Source. It checks whether the files have changed,
-// and reads them if they have.
+// and reads them if they have. Among many files, it may check only those of the name,
+// and then attests when it last checked the others.
 func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record) (*registry.Record, error) {
 	snap, err := s.traced(ctx, name)
 	if err != nil {
@@ -175,7 +178,14 @@ func (s *Source) List(ctx context.Context) ([]string, error) {
 
 func (s *Source) traced(ctx context.Context, name string) (*snapshot, error) {
 	ctx, end := s.o.Trace.Start(ctx, "upstream", registry.Key{Registry: s.o.Name, Name: name})
-	st, err := s.look(ctx, false)
+	var st *state
+	var err error
+	if name != "" {
+		st = s.glance(ctx, name)
+	}
+	if st == nil {
+		st, err = s.look(ctx, false)
+	}
 	if err == nil {
 		err = st.err
 	}

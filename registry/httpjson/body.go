@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/edgecache/edgecache/registry/fetch"
 	"github.com/edgecache/edgecache/textfile"
 )
 
@@ -25,4 +26,15 @@ func checkJSON(body []byte, mediaType string) (json.RawMessage, error) {
 		return nil, fmt.Errorf("body of type %q is not JSON: %w", mediaType, err)
 	}
 	return body, nil
+}
+
+// A notJSON is the error of [isJSON].
+type notJSON struct{ error }
+
+// isJSON returns an error unless the body of an answer is JSON.
+func isJSON(resp *fetch.Response) error {
+	if _, err := checkJSON(resp.Body, resp.MediaType); err != nil {
+		return notJSON{err}
+	}
+	return nil
 }

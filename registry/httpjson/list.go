@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -17,7 +18,6 @@ import (
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
 	"github.com/edgecache/edgecache/registry/jsonfields"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 const (
@@ -49,6 +49,7 @@ type listing struct {
 	sum          [sha256.Size]byte // of the body of the first page
 	pages        int
 	wishes       registry.Freshness
+	evidence     registry.Evidence // of the worst page
 	skipped      int
 	skippedFirst error
 }
@@ -67,6 +68,9 @@ func (s *Source) listing(ctx context.Context) (*listing, error) {
 	defer func() { <-l.turn }()
 	if l.began > came && (l.through || !registry.IsReadThrough(ctx)) {
 		registry.Spare(ctx)
+		if l.err == nil {
+			registry.Attest(ctx, l.good.evidence)
+		}
 		return l.good, l.err
 	}
 	began, at := l.sequence.Add(1), time.Now()
@@ -102,16 +106,13 @@ func (s *Source) fetchList(ctx context.Context, good *listing) (*listing, error)
 			req.ETag, req.LastModified = good.etag, good.date
 		}
 		resp, err := s.client.Get(ctx, req)
-		switch {
+		switch up, _ := errors.AsType[*registry.UpstreamError](err); {
 		case errors.Is(err, registry.ErrNotModified):
 			same := *good
-			same.wishes = same.wishes.Renewed(resp.Wishes)
+			same.wishes, same.evidence = same.wishes.Renewed(resp.Wishes), resp.Evidence
 			return &same, nil
-		case errors.Is(err, registry.ErrNotFound):
-			// A 404 for the list is not an empty list, because it says nothing
-			// about any name.
-			return nil, &registry.UpstreamError{Registry: s.options.Name, Status: resp.Status,
-				Err: fmt.Errorf("there is no list at %s", jsonfields.Short(textfile.WithoutCredentials(resp.URL)))}
+		case up != nil && (up.Status == http.StatusNotFound || up.Status == http.StatusGone):
+			return nil, &registry.UpstreamError{Registry: s.options.Name, Status: up.Status, Err: fmt.Errorf("there is no list: %w", up.Err)}
 		case err != nil:
 			return nil, err
 		}
@@ -121,8 +122,10 @@ func (s *Source) fetchList(ctx context.Context, good *listing) (*listing, error)
 		if good != nil && s.options.Next == "" && sha256.Sum256(resp.Body) == good.sum {
 			same := *good
 			same.validate(resp)
+			same.evidence = resp.Evidence
 			return &same, nil
 		}
+		got.evidence = got.evidence.And(resp.Evidence)
 		if path, err = s.page(got, resp); err != nil {
 			return nil, s.unreadable("", fmt.Errorf("list: %w", err))
 		}

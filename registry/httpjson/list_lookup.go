@@ -34,7 +34,7 @@ func (s *Source) revisionIn(l *listing, name string) registry.Revision {
 // recordOf returns the record of a name in the list.
 func (s *Source) recordOf(l *listing, name string, revision registry.Revision) (*registry.Record, error) {
 	parts := l.items[name]
-	rec, err := s.mapping.record(name, parts)
+	rec, err := s.recordOrValue(name, parts, parts[0], mediaTypeJSON)
 	if err != nil {
 		return nil, s.unreadable(name, err)
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/jsonfields"
@@ -54,10 +55,8 @@ func (m *mapping) record(name string, parts []json.RawMessage) (*registry.Record
 }
 
 func nativeRecord(name string, parts []json.RawMessage) (*registry.Record, error) {
-	for _, part := range parts[1:] {
-		if !bytes.Equal(part, parts[0]) {
-			return nil, fmt.Errorf("name %q comes twice, with different content", name)
-		}
+	if !allEqual(parts) {
+		return nil, fmt.Errorf("name %q comes twice, with different content", name)
 	}
 	rec, err := registry.ReadRecord("", parts[0])
 	if err != nil {
@@ -67,6 +66,10 @@ func nativeRecord(name string, parts []json.RawMessage) (*registry.Record, error
 		return nil, fmt.Errorf("name: %q, which was not asked for", rec.Key.Name)
 	}
 	return rec, nil
+}
+
+func allEqual(parts []json.RawMessage) bool {
+	return !slices.ContainsFunc(parts[1:], func(part json.RawMessage) bool { return !bytes.Equal(part, parts[0]) })
 }
 
 // part adds the instances of one part to the record. An instance that cannot be

@@ -1,7 +1,8 @@
 // Package httpjson is the adapter for any HTTP endpoint that answers with JSON:
 // one document for each name, a list of all names, or both. JSON pointers say
 // where the JSON has the services and the fields of their instances. Without
-// pointers, the JSON must be in edgecache's own form.
+// pointers, the JSON must be in edgecache's own form. A registry of the kind
+// value takes any other document too, as it is.
 package httpjson
 
 import (
@@ -58,6 +59,7 @@ type Options struct {
 	HealthValues map[string]string `yaml:"health_values,omitempty"` // the registry's word to ours; * stands for all others
 
 	Name      string                                   `yaml:"-"` // of the registry, in errors
+	Kind      registry.Kind                            `yaml:"-"` // value: a document need not describe a service
 	Documents bool                                     `yaml:"-"` // keep the registry's own JSON
 	Timeout   time.Duration                            `yaml:"-"` // of one lookup or list; 0: its context alone bounds it
 	Logger    *slog.Logger                             `yaml:"-"` // nil: discard
@@ -77,6 +79,7 @@ var refusedHeaders = []string{"Accept-Encoding", "Connection", "Content-Length",
 func (o Options) withDefaults() Options {
 	o.Name = cmp.Or(o.Name, "httpjson")
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	o.Documents = o.Documents || o.Kind == registry.KindValue // a value is nothing but its document
 	if o.Instances != "" && o.Fields == (Fields{}) {
 		o.Fields = jsonfields.OwnNames()
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -57,6 +56,10 @@ func (s *Source) Can() registry.Capabilities {
 	return registry.Capabilities{List: s.options.List != "", Watch: polls, WatchAll: polls, WatchList: polls}
 }
 
+// Polls tells the cache that the watch makes calls of its own, and so needs no
+// check beside them.
+func (s *Source) Polls() bool { return true }
+
 // Identity identifies the address, the credentials and the mapping. Records
 // from a source with another identity are stale.
 func (s *Source) Identity() string { return s.identity }
@@ -77,18 +80,16 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 	req := s.request(ctx, s.path(name), name)
 	s.revalidate(&req, have)
 	resp, err := s.client.Get(ctx, req)
-	if err != nil {
+	if wrong, ok := errors.AsType[notJSON](err); ok {
+		return nil, s.unreadable(name, wrong)
+	} else if err != nil {
 		return nil, err
 	}
 	revision := s.revision(resp)
 	if isHash(revision) && have != nil && have.Revision == revision && have.Wishes == resp.Wishes {
 		return nil, &registry.NotModified{Wishes: resp.Wishes}
 	}
-	data, err := checkJSON(resp.Body, resp.MediaType)
-	if err != nil {
-		return nil, s.unreadable(name, err)
-	}
-	rec, err := s.mapping.record(name, []json.RawMessage{data})
+	rec, err := s.recordIn(resp, name, have)
 	if err != nil {
 		return nil, s.unreadable(name, err)
 	}
@@ -145,12 +146,18 @@ func (s *Source) path(name string) string {
 	return path
 }
 
+// request returns the request for the document of a name, or ("") for the list.
 func (s *Source) request(ctx context.Context, path, name string) fetch.Request {
-	h := http.Header{"Accept": {"application/json"}}
-	if registry.IsReadThrough(ctx) {
-		h.Set("Cache-Control", "no-cache")
+	r := fetch.Request{Path: path, Name: name, Exists: name == "", Header: http.Header{"Accept": {"application/json"}}}
+	if name != "" && s.options.anyDocument() {
+		r.Header.Set("Accept", "application/json, */*;q=0.8")
+	} else if len(s.options.Address) > 1 {
+		r.Check = isJSON
 	}
-	return fetch.Request{Path: path, Name: name, Header: h}
+	if registry.IsReadThrough(ctx) {
+		r.Header.Set("Cache-Control", "no-cache")
+	}
+	return r
 }
 
 // The token of a revision consists of the meaning, one of these kinds, and the

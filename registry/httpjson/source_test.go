@@ -268,3 +268,11 @@ func sound(t *testing.T, rec *registry.Record, form, body string) {
 		t.Fatalf("%s: %q gives the record %+v", form, body, rec)
 	}
 }
+
+func TestAnAddressWithoutTheListOrWithAWebPageIsPassedOver(t *testing.T) {
+	good := answering(t, map[string]string{"/all": `[{"name": "web"}]`, "/web": `{"name": "web"}`})
+	page := answering(t, map[string]string{"/all": "<html>", "/web": "<html>"})
+	found(t, open(t, httpjson.Options{Address: registry.Strings{answering(t, nil), page, good}, List: "/all"}), "web")
+	found(t, open(t, httpjson.Options{Address: registry.Strings{page, good}, Path: "/{name}"}), "web")
+	refusedAs(t, open(t, httpjson.Options{Address: registry.Strings{page, page}, Path: "/{name}"}), "web", "not JSON")
+}

@@ -82,6 +82,7 @@ func (s *Source) listedSince(ctx context.Context, after time.Time) (*listing, er
 	good, recent := l.good, l.err == nil && !after.IsZero() && l.at.After(after)
 	<-l.turn
 	if recent {
+		registry.Attest(ctx, good.evidence)
 		return good, nil
 	}
 	return s.listing(ctx)

@@ -18,13 +18,18 @@ import (
 
 // An access says where the API of a cluster is, and how to log in there.
 type access struct {
-	origin      string // where these settings come from, for people
-	address     []string
-	tls         *tls.Config
-	proxy       func(*http.Request) (*url.URL, error) // nil: as the environment says
-	namespace   string                                // of the pod or the context
-	authorities []byte                                // in PEM, for credential plugins
-	login       *login
+	origin    string // where these settings come from, for people
+	address   []string
+	tls       *tls.Config
+	proxy     func(*http.Request) (*url.URL, error) // nil: as the environment says
+	namespace string                                // of the pod or the context
+	login     *login
+
+	// The fields below are of kubeconfigs.
+	paths   []string
+	read    *kubeconfig // what the files had
+	context string
+	cluster map[string]any // for credential plugins
 }
 
 // errNowhere means that there is no cluster to be found without settings.

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -23,9 +24,11 @@ import (
 type api struct {
 	o *Options
 
-	mu     sync.Mutex // protects the fields below
-	access *access
-	client *fetch.Client
+	mu      sync.Mutex // protects the fields below
+	access  *access
+	client  *fetch.Client
+	retired *fetch.Client // the one before client; nil: none
+	stalls  int           // how often a server did not answer; the next client begins with the next address
 }
 
 // connect returns the access and the client for it. It opens no connection.
@@ -39,19 +42,72 @@ func (a *api) connect() (*access, *fetch.Client, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	a.client, err = fetch.New(fetch.Options{
-		Registry: a.o.Name, Address: access.address, Config: access.tls, Proxy: access.proxy, Header: access.login.set, Explain: explain,
+	err = a.useLocked(access)
+	return a.access, a.client, err
+}
+
+// useLocked makes a client for an access.
+func (a *api) useLocked(access *access) error {
+	first := a.stalls % len(access.address)
+	client, err := fetch.New(fetch.Options{
+		Registry: a.o.Name, Address: slices.Concat(access.address[first:], access.address[:first]),
+		Config: access.tls, Proxy: access.proxy, Header: access.login.set, Explain: explain,
 		Trace: a.o.Trace, Inject: a.o.Inject, Logger: a.o.Logger,
 	})
-	a.access = access
-	return a.access, a.client, err
+	if err == nil {
+		a.access, a.client = access, client
+	}
+	return err
+}
+
+// replace gives up a client for one with the given access, unless somebody has done
+// so already. Requests under way go on, so the client is closed only the next time.
+func (a *api) replace(old *fetch.Client, access *access, stalled bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.client != old {
+		return
+	}
+	if stalled {
+		a.stalls++
+	}
+	before := a.access
+	if a.useLocked(access) != nil {
+		return
+	}
+	if before != access {
+		before.login.plugin.close()
+	}
+	if a.retired != nil {
+		a.retired.Close()
+	}
+	a.retired = old
+}
+
+// login waits for credentials, and returns the access and the client that have them.
+func (a *api) login(ctx context.Context) (*access, *fetch.Client, error) {
+	access, client, err := a.connect()
+	if err != nil {
+		return nil, nil, a.failed(err)
+	}
+	if err := access.login.prepare(ctx); err != nil {
+		if edited := access.edited(); edited != nil { // somebody may have corrected the plugin
+			a.replace(client, edited, false)
+		}
+		return nil, nil, a.failed(err)
+	}
+	return access, client, nil
 }
 
 func (a *api) close() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.client != nil {
+		a.access.login.plugin.close()
 		a.client.Close()
+	}
+	if a.retired != nil {
+		a.retired.Close()
 	}
 }
 
@@ -73,27 +129,39 @@ type status struct {
 }
 
 // get sends a request, and returns the body of the answer, which the caller must
-// close. If the credentials are refused and a plugin gives others, it tries them
-// as well.
+// close. If the credentials are refused and others can be had, it tries them as
+// well.
 func (a *api) get(ctx context.Context, path string, query url.Values, accept string) (io.ReadCloser, error) {
-	access, client, err := a.connect()
-	if err != nil {
-		return nil, a.failed(err)
-	}
 	for again := false; ; again = true {
-		if err := access.login.prepare(ctx); err != nil {
-			return nil, a.failed(err)
+		access, client, err := a.login(ctx)
+		if err != nil {
+			return nil, err
 		}
 		resp, body, err := client.Stream(ctx, fetch.Request{Path: path, Query: query, Header: http.Header{"Accept": {accept}}})
-		if statusOf(err) == http.StatusUnauthorized && !again && access.login.refused() {
-			client.Close() // a connection keeps its client certificate
-			continue
-		}
-		if err != nil {
+		switch {
+		case err == nil:
+			return body, nil
+		case again || resp != nil || ctx.Err() != nil || !a.renew(access, client, statusOf(err)):
 			return nil, a.refused(access, resp, err)
 		}
-		return body, nil
 	}
+}
+
+// renew looks for other credentials after a request has failed with a status, and
+// reports whether there may be any. A refused certificate gives no status.
+func (a *api) renew(access *access, client *fetch.Client, status int) bool {
+	if status != 0 && status != http.StatusUnauthorized && status != http.StatusForbidden {
+		return false
+	}
+	if edited := access.edited(); edited != nil {
+		a.replace(client, edited, false)
+		return true
+	}
+	if status != http.StatusUnauthorized || !access.login.refused() {
+		return false
+	}
+	client.Close() // a connection keeps its client certificate
+	return true
 }
 
 func statusOf(err error) int {

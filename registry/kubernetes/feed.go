@@ -41,7 +41,7 @@ type feed struct {
 	whole   bool   // the next list must come as one page, because the API forgot the place of the next one
 
 	// The lock of the follower protects the fields below.
-	heard  time.Time // when the API last confirmed what the mirror has; zero: not since the follower runs
+	heard  time.Time // when the API last confirmed what the mirror has; zero: not since the follower runs, or the feed broke
 	err    error     // why it does not at the moment
 	failed time.Time // since when
 }
@@ -56,6 +56,7 @@ func (d *feed) run(ctx context.Context) {
 			return
 		}
 		if errors.Is(err, errExpired) {
+			d.f.lapsed(d)
 			d.version, err = "", nil
 		}
 		if err == nil && time.Since(began) >= shortWatch {

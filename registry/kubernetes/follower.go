@@ -54,9 +54,12 @@ func (s *Source) follower(ctx context.Context, bare bool) (*follower, error) {
 		f.blind[namespace] = s.rights.blind(namespace)
 		if bare && !f.blind[namespace] {
 			// Kubernetes makes these slices for Services, whose names are known.
-			slices.selector = joined(s.o.Selector, "endpointslice.kubernetes.io/managed-by!=endpointslice-controller.k8s.io")
+			slices.selector = joined(s.o.Selector, notManaged)
 		}
 		f.feeds = append(f.feeds, slices, &feed{resource: services(), f: f, namespace: namespace, selector: s.o.Selector})
+		if !bare && s.o.Selector != "" {
+			f.feeds = append(f.feeds, &feed{resource: customSlices(), f: f, namespace: namespace, selector: notManaged})
+		}
 	}
 	return f, nil
 }
@@ -103,9 +106,15 @@ func (f *follower) run(ctx context.Context, show func(names []string)) error {
 		case heard.IsZero():
 			continue // some feed has not confirmed its part yet
 		case last.IsZero():
+			if !f.bare { // every node follows the names, which would multiply the pings
+				feeds.Go(func() { f.ping(ctx) })
+			}
 			names = f.mirror.list()
 		case len(names) == 0 && !heard.After(last):
 			continue
+		}
+		if last.IsZero() || len(names) == 0 { // only a change is as young as this moment
+			registry.Attest(ctx, registry.Evidence{Asked: heard})
 		}
 		last = heard
 		f.mirror.confirm(heard)
@@ -179,6 +188,14 @@ func (f *follower) confirmed(d *feed, at time.Time) {
 	f.ring()
 }
 
+// lapsed notes that a feed has lost its place. Each change confirms the whole
+// mirror, so the follower shows none until this feed is in step again.
+func (f *follower) lapsed(d *feed) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	d.heard = time.Time{}
+}
+
 // listed notes that a feed has listed its resource.
 func (f *follower) listed(d *feed) {
 	if d.plural == services().plural {
@@ -208,6 +225,7 @@ func (f *follower) failed(d *feed, err error) (refused bool) {
 	defer f.mu.Unlock()
 	if err != nil {
 		f.settle()
+		d.heard = time.Time{} // see lapsed
 		if d.err == nil {
 			d.failed = time.Now()
 		}

@@ -43,6 +43,20 @@ func newSpace(t testing.TB) *realSpace {
 	return s
 }
 
+// oldestSpace is a namespace in a cluster of its own, of the oldest version that the
+// manual names.
+func oldestSpace(t testing.TB) *realSpace {
+	t.Helper()
+	cluster, err := kubernetestest.Open(registrytest.Installed(t, "kubernetes-oldest"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(cluster.Close)
+	s := &realSpace{t: t, cluster: cluster, name: "shop"}
+	s.must(cluster.AddNamespace(s.name))
+	return s
+}
+
 func (s *realSpace) must(err error) {
 	s.t.Helper()
 	if err != nil {

@@ -4,18 +4,19 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/goccy/go-yaml"
 
+	"github.com/edgecache/edgecache/strictyaml"
 	"github.com/edgecache/edgecache/textfile"
 )
 
@@ -44,30 +45,22 @@ type configCluster struct {
 	Insecure      bool   `yaml:"insecure-skip-tls-verify"`
 	ServerName    string `yaml:"tls-server-name"`
 	Proxy         string `yaml:"proxy-url"`
+	Extensions    []struct {
+		Name      string
+		Extension any
+	}
 }
 
-type configUser struct {
-	Certificate     string `yaml:"client-certificate"`
-	CertificateData string `yaml:"client-certificate-data"`
-	Key             string `yaml:"client-key"`
-	KeyData         string `yaml:"client-key-data"`
-	Token           string
-	TokenFile       string `yaml:"tokenFile"`
-	Username        string
-	Password        string
-	As              string
-	Exec            *configExec
-	AuthProvider    any `yaml:"auth-provider"`
-}
-
-type configExec struct {
-	APIVersion         string `yaml:"apiVersion"`
-	Command            string
-	Args               []string
-	Env                []struct{ Name, Value string }
-	InstallHint        string `yaml:"installHint"`
-	InteractiveMode    string `yaml:"interactiveMode"`
-	ProvideClusterInfo bool   `yaml:"provideClusterInfo"`
+// info returns what a credential plugin is told of the cluster.
+func (c *configCluster) info(authorities []byte) map[string]any {
+	info := map[string]any{"server": c.Server, "certificate-authority-data": authorities,
+		"tls-server-name": c.ServerName, "insecure-skip-tls-verify": c.Insecure, "proxy-url": c.Proxy}
+	for _, e := range c.Extensions {
+		if e.Name == "client.authentication.k8s.io/exec" {
+			info["config"] = e.Extension
+		}
+	}
+	return info
 }
 
 type configContext struct{ Cluster, User, Namespace string }
@@ -105,8 +98,37 @@ func readKubeconfig(paths []string, context string) (*access, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w (in %s)", err, where)
 	}
-	a.origin = "the kubeconfig " + where
+	a.origin, a.paths, a.read = "the kubeconfig "+where, paths, &all
 	return a, nil
+}
+
+// edited reads the kubeconfig of an access again. It returns nil unless that has
+// changed, and still names the same server. The context stays the same too, because
+// a node must not follow `kubectl config use-context` to another cluster or user.
+func (a *access) edited() *access {
+	if a.read == nil {
+		return nil
+	}
+	now, err := readKubeconfig(a.paths, a.context)
+	if err != nil || reflect.DeepEqual(now.read, a.read) || !slices.Equal(now.address, a.address) {
+		return nil
+	}
+	return now
+}
+
+// decodeKubeconfig is strict only about the syntax, because other programs define
+// the fields.
+func decodeKubeconfig(text []byte) (*kubeconfig, error) {
+	if doc, err := strictyaml.Parse(text, textfile.MaxBytes); doc == nil {
+		return nil, err
+	}
+	k := &kubeconfig{}
+	err := yaml.Unmarshal(text, k)
+	if e, ok := errors.AsType[yaml.Error](err); ok {
+		at := e.GetToken().Position
+		return nil, strictyaml.Explain(text, at.Line, at.Column, e.GetMessage())
+	}
+	return k, err
 }
 
 // parseKubeconfig reads one file. Paths in it are relative to its directory.
@@ -115,17 +137,19 @@ func parseKubeconfig(path string) (*kubeconfig, error) {
 	if err != nil {
 		return nil, err
 	}
-	k := &kubeconfig{}
-	if err := yaml.Unmarshal(text, k); err != nil {
-		var at yaml.Error
-		if errors.As(err, &at) { // the full text would quote the file, which has secrets
-			return nil, fmt.Errorf("%s: line %d: %s", path, at.GetToken().Position.Line, at.GetMessage())
-		}
+	k, err := decodeKubeconfig(textfile.LineFeeds(text))
+	if e, ok := errors.AsType[*strictyaml.Error](err); ok && e.Line > 0 { // the full text would quote the file, which has secrets
+		return nil, fmt.Errorf("%s: line %d: %w", path, e.Line, e.Err)
+	} else if err != nil {
 		return nil, fmt.Errorf("%s is no kubeconfig", path)
+	}
+	dir, err := filepath.Abs(filepath.Dir(path)) // otherwise ./plugin would become a name to search on the PATH
+	if err != nil {
+		return nil, err
 	}
 	beside := func(name *string) {
 		if *name != "" && !filepath.IsAbs(*name) {
-			*name = filepath.Join(filepath.Dir(path), *name)
+			*name = filepath.Join(dir, *name)
 		}
 	}
 	for i := range k.Clusters {
@@ -160,7 +184,7 @@ func (k *kubeconfig) access(name string) (*access, error) {
 		return nil, fmt.Errorf("context: there is no %q; one of %q expected", name, names)
 	}
 	context := k.Contexts[at].Context
-	a := &access{namespace: context.Namespace, login: &login{}}
+	a := &access{context: name, namespace: context.Namespace, login: &login{}}
 	for i := range k.Clusters {
 		if c := &k.Clusters[i]; c.Name == context.Cluster {
 			if err := c.Cluster.apply(a); err != nil {
@@ -198,7 +222,7 @@ func (c *configCluster) apply(a *access) error {
 	if err != nil {
 		return err
 	}
-	if a.authorities = pem; pem != nil {
+	if a.cluster = c.info(pem); pem != nil {
 		a.tls.RootCAs = x509.NewCertPool()
 		if !a.tls.RootCAs.AppendCertsFromPEM(pem) {
 			return errors.New("certificate-authority holds no PEM certificate")
@@ -232,74 +256,4 @@ func inline(field, data, path string) ([]byte, error) {
 		return nil, fmt.Errorf("%s: %w", field, err)
 	}
 	return text, nil
-}
-
-// certificate returns the user's client certificate, or nil if there is none.
-func (u *configUser) certificate() (*tls.Certificate, error) {
-	cert, err := inline("client-certificate", u.CertificateData, u.Certificate)
-	if err != nil {
-		return nil, err
-	}
-	key, err := inline("client-key", u.KeyData, u.Key)
-	if err != nil || cert == nil && key == nil {
-		return nil, err
-	}
-	pair, err := tls.X509KeyPair(cert, key)
-	if err != nil {
-		return nil, fmt.Errorf("client-certificate: %w", err)
-	}
-	return &pair, nil
-}
-
-func (u *configUser) apply(a *access) error {
-	switch {
-	case u.AuthProvider != nil:
-		return errors.New("auth-provider is not supported, nor is it by kubectl from 1.26 on; use exec")
-	case u.As != "":
-		return errors.New("as is not supported; use the credentials of a user who may read EndpointSlices")
-	}
-	pair, err := u.certificate()
-	if err != nil {
-		return err
-	}
-	if pair != nil {
-		a.tls.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return u.certificate() }
-	}
-	key := "kubeconfig: token"
-	if u.TokenFile != "" {
-		key += "File"
-	}
-	a.login = &login{token: tokenOf(key, u.Token, u.TokenFile), user: u.Username, password: u.Password}
-	if u.Exec == nil || u.Token != "" || u.TokenFile != "" {
-		return nil
-	}
-	if a.login.plugin, err = u.Exec.plugin(a); err == nil && pair == nil {
-		a.tls.GetClientCertificate = a.login.plugin.certificate
-	}
-	return err
-}
-
-func (e *configExec) plugin(a *access) (*plugin, error) {
-	const api = "client.authentication.k8s.io/"
-	switch {
-	case e.Command == "":
-		return nil, errors.New("exec: command is missing")
-	case e.APIVersion != api+"v1" && e.APIVersion != api+"v1beta1":
-		return nil, fmt.Errorf("exec: apiVersion %q: %sv1 or %sv1beta1 expected", e.APIVersion, api, api)
-	case e.InteractiveMode == "Always":
-		return nil, errors.New("exec: the plugin always asks at a terminal, which a node does not have; use another user")
-	}
-	p := &plugin{turn: make(chan struct{}, 1), command: e.Command, args: e.Args, version: e.APIVersion, hint: e.InstallHint}
-	for _, v := range e.Env {
-		p.env = append(p.env, v.Name+"="+v.Value)
-	}
-	if e.ProvideClusterInfo {
-		info, err := json.Marshal(map[string]any{"server": a.address[0], "certificate-authority-data": a.authorities,
-			"tls-server-name": a.tls.ServerName, "insecure-skip-tls-verify": a.tls.InsecureSkipVerify})
-		if err != nil {
-			return nil, err
-		}
-		p.cluster = info
-	}
-	return p, nil
 }

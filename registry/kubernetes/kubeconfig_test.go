@@ -1,6 +1,7 @@
 package kubernetes_test
 
 import (
+	"context"
 	"encoding/base64"
 	"fmt"
 	"io"
@@ -10,7 +11,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/kubernetes"
 	"github.com/edgecache/edgecache/registry/kubernetes/kubernetestest"
@@ -49,6 +52,7 @@ echo '{"kind": "ExecCredential", "apiVersion": "client.authentication.k8s.io/v1"
 `
 	for name, user := range map[string]string{
 		"token":       "{token: secret}",
+		"OIDC":        "{auth-provider: {name: oidc, config: {client-id: a, id-token: secret}}}",
 		"token file":  "{tokenFile: ./token}",
 		"exec plugin": "{exec: {apiVersion: client.authentication.k8s.io/v1, command: ./plugin, args: [get-token], env: [{name: SHAPE, value: round}]}}",
 	} {
@@ -94,6 +98,66 @@ func TestRefusedCredentialsOfAPluginAreRenewed(t *testing.T) {
 	}
 }
 
+func TestAnEditedKubeconfigIsReadAfterARefusal(t *testing.T) {
+	api, other := start(t), start(t)
+	api.Want("second")
+	path := filepath.Join(t.TempDir(), "config")
+	edit := func(address, token string) {
+		text := "current-context: main\n" + cluster(address) + "users: [{name: me, user: {token: " + token + "}}]\n"
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	edit(api.Address(), "first")
+	s := configured(t, path)
+	_, err := s.List(t.Context())
+	fails(t, err, "Unauthorized")
+	edit(other.Address(), "second") // another cluster needs a reload, which checks the held records
+	_, err = s.List(t.Context())
+	fails(t, err, "Unauthorized")
+	edit(api.Address(), "second")
+	if _, err := s.List(t.Context()); err != nil {
+		t.Error(err)
+	}
+}
+
+const printToken = `echo '{"kind": "ExecCredential", "status": {"token": "secret"}}'`
+
+func TestAPluginBesideTheKubeconfigGetsTheExtensionOfTheCluster(t *testing.T) {
+	api := start(t)
+	api.Want("secret")
+	extension := "extensions: [{name: client.authentication.k8s.io/exec, extension: {audience: a}}], server:"
+	t.Chdir(files(t, "plugin", "#!/bin/sh\n"+`case $KUBERNETES_EXEC_INFO in *'"config":{"audience":"a"}'*) `+printToken+"; esac",
+		"config", "current-context: main\n"+strings.Replace(cluster(api.Address()), "server:", extension, 1)+
+			"users: [{name: me, user: {exec: {apiVersion: client.authentication.k8s.io/v1, command: ./plugin, provideClusterInfo: true}}}]\n"))
+	if _, err := configured(t, "./config").List(t.Context()); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestASlowPluginOutlivesTheLookupThatStartedIt(t *testing.T) {
+	api := start(t)
+	api.Want("secret")
+	// A second run would fail, because the directory is there.
+	dir := files(t, "plugin", "#!/bin/sh\nmkdir \"$0.began\" || exit 1\nuntil [ -e \"$0.go\" ]; do sleep 0.02; done\n"+printToken,
+		"config", "current-context: main\n"+cluster(api.Address())+"users: [{name: me, user: {exec: {apiVersion: client.authentication.k8s.io/v1, command: ./plugin}}}]\n")
+	s := configured(t, filepath.Join(dir, "config"))
+	testkit.Until(t, "the plugin runs", func() bool {
+		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
+		defer cancel()
+		_, err := s.Lookup(ctx, "shop/web", nil)
+		fails(t, err, "the credential plugin", "it has not answered yet")
+		_, err = os.Stat(filepath.Join(dir, "plugin.began"))
+		return err == nil
+	})
+	if err := os.WriteFile(filepath.Join(dir, "plugin.go"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := s.List(t.Context()); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestTheAuthorityOfTheKubeconfigCounts(t *testing.T) {
 	server := httptest.NewUnstartedServer(nil)
 	server.Config.ErrorLog = log.New(io.Discard, "", 0) // it would log the refused certificate
@@ -111,12 +175,15 @@ func TestMistakesInAKubeconfigAreNamed(t *testing.T) {
 	}
 	for _, row := range []struct{ name, text, context, want string }{
 		{"no YAML", "clusters: [", "", "line 1"},
+		{"a no-break space", "kind: Config\ncurrent-context:\u00a0a\nusers: []\n", "", "line 2: U+00A0"},
+		{"a comment in JSON", "{\n// ours\n\"current-context\": \"a\"}", "", "line 2: JSON has no comments"},
 		{"no contexts", "clusters: []", "", "context: missing, and the kubeconfig has no current one"},
 		{"unknown context", user("{}"), "other", `context: there is no "other"; one of ["main"] expected`},
 		{"no user", "current-context: main\n" + cluster("https://127.0.0.1:1"), "", `names the user "me", which is missing`},
 		{"no cluster", "current-context: c\ncontexts: [{name: c, context: {cluster: x}}]", "", `names the cluster "x", which is missing`},
 		{"no server", "current-context: main\n" + cluster(""), "", "server: \"\": a URL like"},
-		{"old provider", user("{auth-provider: {name: gcp}}"), "", "auth-provider is not supported"},
+		{"old provider", user("{auth-provider: {name: gcp}}"), "", `auth-provider "gcp" is not supported`},
+		{"no token of OIDC", user("{auth-provider: {name: oidc}}"), "", "has no id-token"},
 		{"impersonation", user("{as: root}"), "", "as is not supported"},
 		{"interactive plugin", user("{exec: {apiVersion: client.authentication.k8s.io/v1, command: x, interactiveMode: Always}}"), "", "asks at a terminal"},
 		{"old plugin", user("{exec: {apiVersion: client.authentication.k8s.io/v1alpha1, command: x}}"), "", "v1beta1 expected"},

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 
 	"github.com/edgecache/edgecache/internal/outbound"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 // A login has the credentials for an API server. At most one of its kinds is
@@ -28,7 +27,7 @@ func tokenOf(where, text, file string) func() (string, error) {
 		return outbound.Token(where, text, "").Get
 	}
 	return func() (string, error) {
-		token, err := textfile.ReadSecret(file)
+		token, err := outbound.ReadSecret(file)
 		if err != nil {
 			return "", fmt.Errorf("%s: %w", where, err)
 		}

@@ -1,6 +1,7 @@
 package kubernetes
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -36,9 +37,9 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 		return s.record(m, name, have)
 	}
 	// A copy whose watch has failed is better than nothing, if the caller sees how
-	// old it is.
+	// old it is. It proves no absence, and may be older than what the caller has.
 	old := s.full.mirror.Load()
-	if old == nil || registry.IsReadThrough(ctx) || ctx.Err() != nil || !registry.Aged(ctx, old.age()) {
+	if old == nil || have != nil || old.state(name) == nil || registry.IsReadThrough(ctx) || ctx.Err() != nil || !registry.Aged(ctx, old.age()) {
 		return nil, err
 	}
 	return s.record(old, name, have)
@@ -95,8 +96,8 @@ func (s *Source) ask(ctx context.Context, namespace, service string) (*mirror, e
 	m := newMirror()
 	blind := s.rights.blind(namespace)
 	m.see(namespace, !blind)
-	var both sync.WaitGroup
-	var errs [2]error
+	var requests sync.WaitGroup
+	var errs [3]error
 	get := func(r *resource, q url.Values, err *error) {
 		objects, _, failed := s.page(ctx, r, namespace, q, false)
 		for _, o := range objects {
@@ -105,7 +106,7 @@ func (s *Source) ask(ctx context.Context, namespace, service string) (*mirror, e
 		*err = failed
 	}
 	if !blind {
-		both.Go(func() {
+		requests.Go(func() {
 			q := url.Values{"fieldSelector": {"metadata.name=" + service}}
 			if s.o.Selector != "" {
 				q.Set("labelSelector", s.o.Selector)
@@ -113,16 +114,18 @@ func (s *Source) ask(ctx context.Context, namespace, service string) (*mirror, e
 			get(services(), q, &errs[1])
 		})
 	}
+	if !blind && s.o.Selector != "" {
+		requests.Go(func() {
+			get(customSlices(), url.Values{"labelSelector": {joined(notManaged, "kubernetes.io/service-name="+service)}}, &errs[2])
+		})
+	}
 	get(endpointSlices(), url.Values{"labelSelector": {joined(s.o.Selector, "kubernetes.io/service-name="+service)}}, &errs[0])
-	both.Wait()
+	requests.Wait()
 	if statusOf(errs[1]) == http.StatusForbidden {
 		m.see(namespace, false)
 		errs[1] = nil
 	}
-	err := errs[0]
-	if err == nil {
-		err = errs[1]
-	}
+	err := cmp.Or(errs[:]...)
 	if up, ok := errors.AsType[*registry.UpstreamError](err); ok && up.Status == http.StatusForbidden {
 		hidden := *up // the account may read other namespaces
 		hidden.NameOnly = true
@@ -164,10 +167,21 @@ var errStuck = errors.New("the API server does not answer")
 
 // pageWithin is page with a time limit, for callers without one.
 func (s *Source) pageWithin(ctx context.Context, most time.Duration, r *resource, namespace string, q url.Values, bare bool) ([]*object, listHead, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, min(most, 10*s.o.Window), errStuck)
+	return s.pageUntil(ctx, min(most, 10*s.o.Window), r, namespace, q, bare)
+}
+
+// pageUntil gives the API server a certain time for a page. A credential plugin has
+// a limit of its own.
+func (s *Source) pageUntil(ctx context.Context, most time.Duration, r *resource, namespace string, q url.Values, bare bool) ([]*object, listHead, error) {
+	access, client, err := s.api.login(ctx)
+	if err != nil {
+		return nil, listHead{}, err
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, most, errStuck)
 	defer cancel()
 	objects, head, err := s.page(ctx, r, namespace, q, bare)
 	if err != nil && errors.Is(context.Cause(ctx), errStuck) {
+		s.api.replace(client, access, true) // HTTP/2 would go on using the silent connection
 		err = &registry.UpstreamError{Registry: s.o.Name, Timeout: true, Err: fmt.Errorf("%w for a list of %s; perhaps its store has failed", errStuck, r.plural)}
 	}
 	return objects, head, err

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,9 +15,13 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// mapping is part of the identity. It must rise when the same objects make
-// another record than before.
-const mapping = 1
+const (
+	// mapping is part of the identity, so nodes with another value share no records.
+	mapping = 1
+	// edition is part of each revision. It must change when the same objects make
+	// another record than before, so that stored records are replaced.
+	edition = "2"
+)
 
 // An endpointSlice is what the source reads of an EndpointSlice.
 type endpointSlice struct {
@@ -47,17 +52,22 @@ type builder struct {
 	instances map[string]int    // positions in the record, by what tells endpoints apart
 	ids       map[string]bool   // those that are taken
 	protocols map[string]string // of ports whose application protocol has no name here
+	ranks     map[string]int    // the positions of the Service's ports, by name, from 1 on
+	shared    map[string]bool   // see sharedAddresses
 }
 
 // record returns the record of a state, which is not nil. Its error means that
 // nothing of the service can be read.
 func (st *state) record(name string, documents bool) (*registry.Record, error) {
-	b := &builder{instances: map[string]int{}, ids: map[string]bool{}, protocols: map[string]string{},
+	b := &builder{instances: map[string]int{}, ids: map[string]bool{}, protocols: map[string]string{}, ranks: map[string]int{},
 		rec: &registry.Record{Key: registry.Key{Name: name}, Wishes: registry.NoWishes, Revision: st.revision()}}
 	ipv6 := false
 	if st.service != nil {
 		b.note("Service "+st.service.name, st.service.wrong)
 		ipv6 = st.service.ipv6
+		for i, name := range st.service.ports {
+			b.ranks[name] = i + 1
+		}
 	}
 	list := make([]*parsedSlice, 0, len(st.slices))
 	for _, o := range st.slices {
@@ -73,6 +83,7 @@ func (st *state) record(name string, documents bool) (*registry.Record, error) {
 		}
 		return byVersion(y.Metadata.ResourceVersion, x.Metadata.ResourceVersion)
 	})
+	b.shared = sharedAddresses(list)
 	for _, s := range list {
 		for i := range s.Endpoints {
 			b.add(s, &s.Endpoints[i])
@@ -94,6 +105,7 @@ func (st *state) record(name string, documents bool) (*registry.Record, error) {
 // its newest EndpointSlice is deleted.
 func (st *state) revision() registry.Revision {
 	h := xxhash.New()
+	_, _ = h.WriteString(edition)
 	for _, o := range append([]*object{st.service}, st.slices...) {
 		if o != nil {
 			_, _ = fmt.Fprintf(h, "%s %x ", o.name, o.sum) // a hash takes everything
@@ -186,7 +198,11 @@ func (b *builder) add(s *parsedSlice, e *endpoint) {
 		b.note("EndpointSlice "+s.name, errors.New("an endpoint has no address"))
 		return
 	}
-	key := e.Addresses[0]
+	place := e.Addresses[0]
+	if b.shared[place] && len(s.ways) > 0 {
+		place = net.JoinHostPort(place, strconv.Itoa(int(s.ways[0].Port)))
+	}
+	key := place
 	if e.TargetRef.Kind == "Pod" {
 		key = "pod " + e.TargetRef.Name + " " + e.TargetRef.UID
 	}
@@ -195,7 +211,7 @@ func (b *builder) add(s *parsedSlice, e *endpoint) {
 		at = len(b.rec.Instances)
 		b.instances[key] = at
 		b.rec.Instances = append(b.rec.Instances, registry.Instance{
-			ID: b.id(e), Weight: registry.DefaultWeight, Health: e.health(), Version: s.Metadata.Labels.Version,
+			ID: b.id(e, place), Weight: registry.DefaultWeight, Health: e.health(), Version: s.Metadata.Labels.Version,
 			Node: e.NodeName, Zone: e.Zone, Metadata: e.metadata(),
 		})
 	}
@@ -213,12 +229,15 @@ func (b *builder) add(s *parsedSlice, e *endpoint) {
 			in.Endpoints = append(in.Endpoints, way)
 		}
 	}
+	if known {
+		b.order(in.Endpoints)
+	}
 }
 
-// id returns the name of the pod, or else the address. A pod that has the name of
+// id returns the name of the pod, or else the place. A pod that has the name of
 // another one, whose end it does not wait for, also gets its address.
-func (b *builder) id(e *endpoint) string {
-	id := e.Addresses[0]
+func (b *builder) id(e *endpoint, place string) string {
+	id := place
 	if e.TargetRef.Kind == "Pod" && e.TargetRef.Name != "" {
 		id = e.TargetRef.Name
 	}

@@ -12,6 +12,7 @@ import (
 type mirror struct {
 	mu       sync.RWMutex // protects the fields below, and is held for moments only
 	slices   map[string]held
+	custom   map[string]held // see customSlices
 	services map[string]held
 	byName   map[string]*state // the same objects, by the service that they describe
 	blind    map[string]bool   // namespaces whose Services cannot be read; "": all
@@ -31,16 +32,20 @@ type held struct {
 type state struct {
 	service *object   // nil: there is none, or it cannot be read
 	slices  []*object // by name
+	custom  []*object // by name; see customSlices
 }
 
 func newMirror() *mirror {
-	return &mirror{slices: map[string]held{}, services: map[string]held{}, byName: map[string]*state{}, blind: map[string]bool{}}
+	return &mirror{slices: map[string]held{}, custom: map[string]held{}, services: map[string]held{}, byName: map[string]*state{}, blind: map[string]bool{}}
 }
 
 // objectsLocked returns the objects of a resource.
 func (m *mirror) objectsLocked(r *resource) map[string]held {
-	if r.plural == services().plural {
+	switch {
+	case r.plural == services().plural:
 		return m.services
+	case r.custom:
+		return m.custom
 	}
 	return m.slices
 }
@@ -106,20 +111,17 @@ func (m *mirror) changeLocked(old, o *object) []string {
 	var next state
 	before := m.byName[of.service]
 	if before != nil {
-		next = state{before.service, slices.Clone(before.slices)}
+		next = *before
 	}
-	if of.isService {
+	switch {
+	case of.isService:
 		next.service = o
-	} else {
-		at, found := slices.BinarySearchFunc(next.slices, of.name, func(s *object, name string) int { return strings.Compare(s.name, name) })
-		if found {
-			next.slices = slices.Delete(next.slices, at, at+1)
-		}
-		if o != nil {
-			next.slices = slices.Insert(next.slices, at, o)
-		}
+	case of.custom:
+		next.custom = replaced(next.custom, of.name, o)
+	default:
+		next.slices = replaced(next.slices, of.name, o)
 	}
-	if m.byName[of.service] = &next; next.service == nil && len(next.slices) == 0 {
+	if m.byName[of.service] = &next; next.service == nil && len(next.slices)+len(next.custom) == 0 {
 		delete(m.byName, of.service)
 	}
 	blind := m.blindLocked(of.service)
@@ -127,6 +129,19 @@ func (m *mirror) changeLocked(old, o *object) []string {
 		m.names = nil
 	}
 	return []string{of.service}
+}
+
+// replaced returns a copy of a sorted list, in which o has replaced the object with
+// a name. o may be nil.
+func replaced(list []*object, name string, o *object) []*object {
+	at, found := slices.BinarySearchFunc(list, name, func(s *object, name string) int { return strings.Compare(s.name, name) })
+	if list = slices.Clone(list); found {
+		list = slices.Delete(list, at, at+1)
+	}
+	if o != nil {
+		list = slices.Insert(list, at, o)
+	}
+	return list
 }
 
 // see says whether the Services of a namespace, or of all, can be read. It
@@ -152,7 +167,18 @@ func (m *mirror) blindLocked(name string) bool { return m.blind[""] || m.blind[n
 func (m *mirror) state(name string) *state {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	return m.byName[name].existing(m.blindLocked(name))
+	return m.byName[name].existing(m.blindLocked(name)).merged()
+}
+
+// merged returns a state whose slices include the custom ones of its Service. st may
+// be nil.
+func (st *state) merged() *state {
+	if st == nil || st.service == nil || len(st.custom) == 0 {
+		return st
+	}
+	all := slices.Concat(st.slices, st.custom)
+	slices.SortStableFunc(all, func(x, y *object) int { return strings.Compare(x.name, y.name) })
+	return &state{service: st.service, slices: slices.CompactFunc(all, func(x, y *object) bool { return x.name == y.name })}
 }
 
 // existing returns the part of a state that counts, or nil if nothing does. An

@@ -17,6 +17,7 @@ type resource struct {
 	api, plural string
 	kind        string // begins an object in a watch; in a list, the API leaves it out
 	read        func(raw []byte, o *object)
+	custom      bool // see customSlices
 }
 
 func (r *resource) path(namespace string) string {
@@ -29,6 +30,18 @@ func (r *resource) path(namespace string) string {
 func endpointSlices() *resource {
 	return &resource{api: "/apis/discovery.k8s.io/v1", plural: "endpointslices", read: readSlice,
 		kind: `{"kind":"EndpointSlice","apiVersion":"discovery.k8s.io/v1",`}
+}
+
+// notManaged selects the EndpointSlices that people or other controllers have made.
+const notManaged = "endpointslice.kubernetes.io/managed-by!=endpointslice-controller.k8s.io"
+
+// customSlices are those that notManaged selects. They need not have the labels of
+// their Service, so they are read beside those that the configured selector gives.
+// They count only for a Service that it gives.
+func customSlices() *resource {
+	r := endpointSlices()
+	r.custom = true
+	return r
 }
 
 func services() *resource {
@@ -44,13 +57,15 @@ type object struct {
 	wrong   error  // what cannot be read, apart from endpoints; nil: nothing
 
 	// The fields below are of EndpointSlices.
+	custom   bool   // it was read as one of customSlices
 	owned    bool   // it goes with its Service
 	document []byte // a list with this slice alone
 
 	// The fields below are of Services.
 	isService bool
 	metadata  registry.Metadata
-	ipv6      bool // its main addresses are of IPv6
+	ipv6      bool     // its main addresses are of IPv6
+	ports     []string // their names, in the order of the Service
 }
 
 func (o *object) isOwned() bool { return o.owned }
@@ -86,7 +101,7 @@ func (r *resource) parse(raw []byte, bare bool) (*object, error) {
 	if m.Metadata.Name == "" || m.Metadata.Namespace == "" {
 		return nil, cmp.Or(err, errors.New("metadata.name and metadata.namespace expected"))
 	}
-	o := &object{name: m.Metadata.Namespace + "/" + m.Metadata.Name, sum: xxhash.Sum64(raw), wrong: err}
+	o := &object{name: m.Metadata.Namespace + "/" + m.Metadata.Name, sum: xxhash.Sum64(raw), wrong: err, custom: r.custom}
 	if service := m.Metadata.Labels.Service; service != "" {
 		o.service = m.Metadata.Namespace + "/" + service
 	}
@@ -141,6 +156,7 @@ func readService(raw []byte, o *object) {
 		Spec     struct {
 			Type, ClusterIP, ExternalName string
 			IPFamilies                    []string
+			Ports                         []struct{ Name string }
 		}
 	}
 	if err := json.Unmarshal(raw, &s); err != nil {
@@ -159,6 +175,9 @@ func readService(raw []byte, o *object) {
 		if value != "" {
 			about[key] = value
 		}
+	}
+	for _, p := range s.Spec.Ports {
+		o.ports = append(o.ports, p.Name)
 	}
 	o.metadata = registry.MetadataOf(about)
 	o.ipv6 = len(s.Spec.IPFamilies) > 0 && strings.EqualFold(s.Spec.IPFamilies[0], "IPv6")

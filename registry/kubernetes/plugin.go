@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -30,9 +31,21 @@ type plugin struct {
 	hint    string   // how to install the program
 	cluster json.RawMessage
 
-	turn  chan struct{} // holds a value while somebody uses the fields below, or runs the program
+	mu     sync.Mutex // protects the fields below
+	given  credential
+	held   bool
+	took   time.Duration // to get given
+	call   *pluginCall   // the one under way; nil: there is none
+	closed bool
+}
+
+// A pluginCall is one run of the program. It goes on if those who wait for it give
+// up, because a plugin may need longer than a lookup has.
+type pluginCall struct {
+	stop  context.CancelFunc
+	done  chan struct{} // closed at the end; then the fields below are set
 	given credential
-	held  bool
+	err   error
 }
 
 // A credential is what a plugin prints in the field status.
@@ -64,42 +77,80 @@ func (p *plugin) certificate(r *tls.CertificateRequestInfo) (*tls.Certificate, e
 }
 
 // credential returns credentials that are still good, and runs the program if
-// there are none.
+// there are none, or if they would end before it can give others.
 func (p *plugin) credential(ctx context.Context) (credential, error) {
+	p.mu.Lock()
+	given := p.given
+	lasts := func(d time.Duration) bool {
+		return p.held && (given.ExpirationTimestamp.IsZero() || time.Until(given.ExpirationTimestamp) > d)
+	}
+	if !lasts(pluginEarly+p.took) && p.call == nil && !p.closed {
+		p.startLocked()
+	}
+	good, call := lasts(pluginEarly), p.call
+	p.mu.Unlock()
+	switch {
+	case good:
+		return given, nil
+	case call == nil:
+		return credential{}, context.Canceled
+	}
+	var err error
 	select {
-	case p.turn <- struct{}{}:
-		defer func() { <-p.turn }()
+	case <-call.done:
+		given, err = call.given, call.err
 	case <-ctx.Done():
-		return credential{}, ctx.Err()
+		err = fmt.Errorf("it has not answered yet: %w", ctx.Err())
 	}
-	if ends := p.given.ExpirationTimestamp; p.held && (ends.IsZero() || time.Until(ends) > pluginEarly) {
-		return p.given, nil
-	}
-	c, err := p.run(ctx)
 	if err != nil {
-		return c, fmt.Errorf("the credential plugin %s: %w", p.command, err)
+		return credential{}, fmt.Errorf("the credential plugin %s: %w", p.command, err)
 	}
-	p.given, p.held = c, true
-	return c, nil
+	return given, nil
+}
+
+func (p *plugin) startLocked() {
+	ctx, stop := context.WithTimeout(context.Background(), pluginTime)
+	call := &pluginCall{stop: stop, done: make(chan struct{})}
+	p.call = call
+	go func() {
+		defer close(call.done)
+		defer stop()
+		began := time.Now()
+		call.given, call.err = p.run(ctx)
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if p.call = nil; call.err == nil {
+			p.given, p.held, p.took = call.given, true, time.Since(began)
+		}
+	}()
 }
 
 // forget drops credentials that were refused. It reports whether others may be
 // had.
 func (p *plugin) forget() bool {
-	select {
-	case p.turn <- struct{}{}:
-		defer func() { <-p.turn }()
-	default:
-		return true // somebody is getting them
-	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	held := p.held
 	p.held = false
-	return held
+	return held || p.call != nil
+}
+
+// close ends the program if it runs, and waits for that. p may be nil.
+func (p *plugin) close() {
+	if p == nil {
+		return
+	}
+	p.mu.Lock()
+	call := p.call
+	p.closed = true
+	p.mu.Unlock()
+	if call != nil {
+		call.stop()
+		<-call.done
+	}
 }
 
 func (p *plugin) run(ctx context.Context) (credential, error) {
-	ctx, cancel := context.WithTimeout(ctx, pluginTime)
-	defer cancel()
 	spec := map[string]any{"interactive": false}
 	if p.cluster != nil {
 		spec["cluster"] = p.cluster

@@ -1,8 +1,10 @@
 package kubernetes
 
 import (
+	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/edgecache/edgecache/registry"
@@ -34,7 +36,38 @@ func (b *builder) ways(s *parsedSlice) []registry.Endpoint {
 		way.Protocol, way.TLS = b.protocol(&p)
 		list = append(list, way)
 	}
+	b.order(list)
 	return list
+}
+
+// order puts ports into the order of the Service, so that its first one is the main
+// port. The order in an EndpointSlice means nothing. Other ports come last.
+func (b *builder) order(ways []registry.Endpoint) {
+	slices.SortStableFunc(ways, func(x, y registry.Endpoint) int {
+		return cmp.Compare(cmp.Or(b.ranks[x.Name], math.MaxInt), cmp.Or(b.ranks[y.Name], math.MaxInt))
+	})
+}
+
+// sharedAddresses returns the addresses of endpoints without a pod that have one
+// port under several numbers. Such a host runs several instances.
+func sharedAddresses(list []*parsedSlice) map[string]bool {
+	shared, numbers := map[string]bool{}, map[[2]string]uint16{}
+	for _, s := range list {
+		for i := range s.Endpoints {
+			e := &s.Endpoints[i]
+			if e.TargetRef.Kind == "Pod" || len(e.Addresses) == 0 {
+				continue
+			}
+			for _, way := range s.ways {
+				key := [2]string{e.Addresses[0], way.Name}
+				if number, known := numbers[key]; known && number != way.Port {
+					shared[e.Addresses[0]] = true
+				}
+				numbers[key] = way.Port
+			}
+		}
+	}
+	return shared
 }
 
 // protocol returns the application protocol of a port if that has a name here, or

@@ -1,11 +1,11 @@
 // Package kubernetes answers lookups from the EndpointSlices of a Kubernetes
 // cluster. A service has the name namespace/service.
 //
-// The files are options.go, access.go, kubeconfig.go, login.go and plugin.go
+// The files are options.go, access.go, kubeconfig*.go, login.go and plugin.go
 // (which cluster, and the credentials for it), api.go and decode.go (requests),
-// object.go and mapping.go (how objects become a record), mirror.go, feed.go and
-// follower.go (a copy of the cluster that is kept in step), and lookup.go,
-// watch.go and rights.go.
+// object.go and mapping.go (how objects become a record), mirror.go, feed.go,
+// follower.go and pulse.go (a copy of the cluster that is kept in step), and
+// lookup.go, watch.go and rights.go.
 //
 // # The copy
 //

@@ -144,3 +144,33 @@ func TestAKilledStoreOfARealClusterIsNoticed(t *testing.T) {
 	v.has(s.name+"/web", "10.0.0.1:81")
 	s.cluster.Rest()
 }
+
+func TestTheOldestAndTheNewestServerAreFollowed(t *testing.T) {
+	t.Parallel()
+	for version, space := range map[string]func(testing.TB) *realSpace{"oldest": oldestSpace, "newest": newSpace} {
+		t.Run(version, func(t *testing.T) {
+			t.Parallel()
+			s := space(t)
+			defer s.cluster.Rest()
+			name := s.name + "/db"
+			s.must(s.cluster.Put(kubernetestest.Services, s.name, "db", object{
+				"metadata": map[string]any{"labels": map[string]string{"team": "a"}}, "spec": object{"ports": []any{object{"port": 80}}}}))
+			s.must(s.cluster.Put(kubernetestest.Slices, s.name, "db-0", slice("db", 80, "10.0.0.1")))
+			o := s.options()
+			o.Selector = "team=a"
+			source := open(t, o)
+			if rec, err := lookup(t, source, name); err != nil || addresses(rec) != "10.0.0.1:80" {
+				t.Errorf("got %v, %v", rec, err)
+			}
+			if names, err := source.List(t.Context()); err != nil || !slices.Contains(names, name) {
+				t.Errorf("got %q, %v", names, err)
+			}
+			v := view(t, source)
+			v.has(name, "10.0.0.1:80")
+			s.must(s.cluster.Put(kubernetestest.Slices, s.name, "db-0", slice("db", 81, "10.0.0.1")))
+			v.has(name, "10.0.0.1:81")
+			s.remove("db")
+			v.lacks(name)
+		})
+	}
+}

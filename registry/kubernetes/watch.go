@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"slices"
 
 	"github.com/edgecache/edgecache/internal/watch"
 	"github.com/edgecache/edgecache/registry"
@@ -23,27 +22,15 @@ func (s *Source) Watch(ctx context.Context, _ registry.Revision, names []string,
 	}
 	s.full.coming.Store(f)
 	defer s.full.coming.CompareAndSwap(f, nil)
-	first := true
+	tracker := watch.New(names, emit)
 	err := f.run(ctx, func(changed []string) {
 		s.full.mirror.Store(f.mirror)
-		shown := false
 		for _, name := range changed {
-			if len(names) > 0 && !slices.Contains(names, name) {
-				continue
+			if ctx.Err() == nil {
+				s.report(tracker, name, f.mirror.state(name))
 			}
-			if ctx.Err() != nil {
-				return // to go on to EventSynced would say that the other names are gone
-			}
-			shown = true
-			emit(s.event(f.mirror, name))
 		}
-		switch {
-		case first:
-			emit(registry.Event{Kind: registry.EventSynced})
-		case !shown:
-			emit(registry.Event{Kind: registry.EventAlive})
-		}
-		first = false
+		tracker.End(ctx)
 	})
 	if ctx.Err() != nil { // another node may own the registry now, and this one needs no copy
 		s.full.mirror.CompareAndSwap(f.mirror, nil)
@@ -55,17 +42,17 @@ func (s *Source) Watch(ctx context.Context, _ registry.Revision, names []string,
 	return err
 }
 
-// event returns what the mirror says of a name.
-func (s *Source) event(m *mirror, name string) registry.Event {
-	st := m.state(name)
+// report reports the state of a name, which is nil if there is no such service.
+func (s *Source) report(tracker *watch.Tracker, name string, st *state) {
 	if st == nil {
-		return registry.Event{Kind: registry.EventDelete, Name: name, Deliberate: true}
+		tracker.Delete(name, true)
+	} else if tracker.Needs(name, st.revision()) {
+		if rec, err := st.record(name, s.o.Documents); err != nil {
+			tracker.Unreadable(name, err)
+		} else {
+			tracker.Put(name, rec)
+		}
 	}
-	rec, err := st.record(name, s.o.Documents)
-	if err != nil {
-		return registry.Event{Kind: registry.EventUnreadable, Name: name, Err: err}
-	}
-	return registry.Event{Kind: registry.EventUpsert, Name: name, Record: rec}
 }
 
 // WatchList implements [registry.ListWatcher].

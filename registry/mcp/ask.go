@@ -1,6 +1,7 @@
 package mcp
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -25,15 +26,27 @@ type answer struct {
 	elements []serverjson.Element
 	next     string // cursor of the next page; "" after the last
 	body     []byte
-	sent     time.Time // when the request was sent
-	date     time.Time // the registry's time at the answer
-	broken   []error   // why entries of the list were left out
+	proof
+	broken []error // why entries of the list were left out
+}
+
+// A proof says how new an answer, or the copy, is.
+type proof struct {
+	registry.Evidence
+	date time.Time // the registry's own time at Asked
+}
+
+// and returns the proof for what was made of two answers.
+func (p proof) and(other proof) proof {
+	if p.date.IsZero() || other.date.Before(p.date) {
+		p.date = other.date
+	}
+	return proof{p.And(other.Evidence), p.date}
 }
 
 // get asks for a list below the path of the API. It returns an error that
 // matches [registry.ErrNotFound] if the registry has nothing there.
 func (s *Source) get(ctx context.Context, name, path string, query url.Values) (*answer, error) {
-	sent := time.Now()
 	header := http.Header{"Accept": {"application/json"}}
 	if registry.IsReadThrough(ctx) {
 		header.Set("Cache-Control", "no-cache")
@@ -45,7 +58,8 @@ func (s *Source) get(ctx context.Context, name, path string, query url.Values) (
 			continue
 		}
 		var resp *fetch.Response
-		resp, err = s.client.Get(ctx, fetch.Request{Path: api + path, Query: query, Header: header, Timeout: s.o.PageTimeout, Name: name})
+		resp, err = s.client.Get(ctx, fetch.Request{Path: api + path, Query: query, Header: header, Timeout: s.o.PageTimeout, Name: name,
+			Exists: known != nil && name == ""})
 		if errors.Is(err, registry.ErrNotFound) {
 			continue
 		}
@@ -60,9 +74,9 @@ func (s *Source) get(ctx context.Context, name, path string, query url.Values) (
 			return nil, s.fail(fmt.Errorf("%s%s%s: %w", resp.Address, api, path, err))
 		}
 		s.api.Store(&api)
-		a.sent, a.date = sent, sent
+		a.proof = proof{resp.Evidence, resp.Evidence.Asked}
 		if date, err := http.ParseTime(resp.Header.Get("Date")); err == nil {
-			a.date = date
+			a.date = date.Add(-resp.Evidence.Age())
 		}
 		return a, nil
 	}
@@ -86,6 +100,7 @@ func parse(body []byte) (*answer, error) {
 		Servers  list `json:"servers"`
 		Metadata struct {
 			NextCursor string `json:"nextCursor"`
+			OldCursor  string `json:"next_cursor"` // its name until September 2025
 		} `json:"metadata"`
 	}
 	if err := json.Unmarshal(body, &page); err != nil {
@@ -94,7 +109,7 @@ func parse(body []byte) (*answer, error) {
 	if !page.Servers.given {
 		return nil, errors.New(`a list of MCP servers expected, as in {"servers": […]}`)
 	}
-	a := &answer{next: page.Metadata.NextCursor, body: body}
+	a := &answer{next: cmp.Or(page.Metadata.NextCursor, page.Metadata.OldCursor), body: body}
 	for i, raw := range page.Servers.entries {
 		e, err := serverjson.Parse(raw)
 		if err != nil {
@@ -104,7 +119,18 @@ func parse(body []byte) (*answer, error) {
 		a.elements = append(a.elements, e)
 		runtime.Gosched() // lookups must not wait until a whole page is read
 	}
+	if len(a.elements) == 0 && len(a.broken) > 0 && isFlat(page.Servers.entries[0]) {
+		return nil, errors.New(`entries as in {"server": {"name": …}} expected; these have the flat form that the API gave up in September 2025`)
+	}
 	return a, nil
+}
+
+func isFlat(entry json.RawMessage) bool {
+	var e struct {
+		Name   string
+		Server json.RawMessage
+	}
+	return json.Unmarshal(entry, &e) == nil && e.Name != "" && e.Server == nil
 }
 
 // fail wraps err as a failure of this registry.

@@ -30,14 +30,15 @@ const (
 // A note describes an answer of the registry. In the journal, a line with the
 // note stands before the answer's body.
 type note struct {
-	Of   string `json:"of,omitempty"` // the registry's identity, in the first note of a file
-	Kind string `json:"kind"`
-	Name string `json:"name,omitempty"` // of the one server
-	Next string `json:"next,omitempty"` // the cursor of the next page; "" after the last
-	Sent int64  `json:"sent"`           // Unix ms: when the first page was asked for
-	Date int64  `json:"date"`           // the registry's time at the first page, in Unix ms
-	Size int    `json:"size"`           // of the body; 0 if it brought nothing new
-	Sum  uint32 `json:"sum"`            // of the body
+	Of    string `json:"of,omitempty"` // the registry's identity, in the first note of a file
+	Kind  string `json:"kind"`
+	Name  string `json:"name,omitempty"`  // of the one server
+	Next  string `json:"next,omitempty"`  // the cursor of the next page; "" after the last
+	Sent  int64  `json:"sent"`            // Unix ms: when the first page was asked for
+	Date  int64  `json:"date"`            // the registry's time at the first page, in Unix ms
+	Stale bool   `json:"stale,omitempty"` // a cache in between called one of the pages so
+	Size  int    `json:"size"`            // of the body; 0 if it brought nothing new
+	Sum   uint32 `json:"sum"`             // of the body
 }
 
 // A journal keeps the answers of a registry on disk, as they came. Reading them

@@ -70,7 +70,7 @@ func (s *Source) logBroken(broken []error) {
 
 func (s *Source) logScan(lacked int) {
 	s.state.mu.Lock()
-	began := s.state.began
+	began := s.state.scanned.Asked
 	s.state.mu.Unlock()
 	s.o.Logger.Info("MCP registry read", "registry", s.o.Name, "servers", len(s.servers.names()), "took", time.Since(began).Round(time.Millisecond))
 	if lacked > 0 {

@@ -2,6 +2,7 @@ package mcp
 
 import (
 	"context"
+	"fmt"
 	"net/url"
 	"slices"
 	"strconv"
@@ -33,7 +34,7 @@ func (s *Source) scanPage(ctx context.Context) (time.Duration, error) {
 		query.Set("include_deleted", "true")
 	}
 	if cursor == "" {
-		s.cursors = map[string]bool{}
+		s.pages = pages{}
 	} else {
 		query.Set("cursor", cursor)
 	}
@@ -52,11 +53,14 @@ func (s *Source) scanPage(ctx context.Context) (time.Duration, error) {
 	case err != nil:
 		return s.o.Interval, s.noList(err)
 	}
-	if err := s.turnPage(a, s.cursors); err != nil {
-		s.restartScan()
-		return s.o.Interval, err
+	if err = s.pages.turn(a); err == nil && a.next == "" && s.pages.unread != nil {
+		err = fmt.Errorf("no entry of the registry can be read: %w", s.pages.unread)
 	}
-	if err := s.take(note{Kind: kindScan, Next: a.next}, a, a); err != nil {
+	if err != nil {
+		s.restartScan()
+		return s.o.Interval, s.fail(err)
+	}
+	if err := s.take(note{Kind: kindScan, Next: a.next}, a, a.proof); err != nil {
 		return s.o.Interval, err
 	}
 	if a.next != "" {
@@ -90,9 +94,8 @@ func (s *Source) endScan(ctx context.Context, missing []string) (time.Duration, 
 	lacked, ask := map[string]bool{}, len(missing) <= mostAsked
 	for _, name := range missing {
 		if s.lacked[name] {
-			now := time.Now()
-			a := &answer{body: []byte(`{"servers":[]}`), sent: now, date: now}
-			if err := s.take(note{Kind: kindServer, Name: name}, a, a); err != nil {
+			a := &answer{body: []byte(`{"servers":[]}`)}
+			if err := s.take(note{Kind: kindServer, Name: name}, a, proof{}); err != nil {
 				return s.o.Interval, err
 			}
 			continue
@@ -113,13 +116,13 @@ func (s *Source) endScan(ctx context.Context, missing []string) (time.Duration, 
 	s.lacked = lacked
 	s.state.mu.Lock()
 	s.state.missing = nil
-	plain := s.state.plain
+	soon := s.state.plain || s.state.scanned.Stale || len(lacked) > 0
 	s.state.mu.Unlock()
 	s.taking.Lock()
 	s.logDisk(s.journal.finish())
 	s.taking.Unlock()
 	s.logScan(len(lacked))
-	if plain || len(lacked) > 0 {
+	if soon {
 		return s.o.Interval, nil
 	}
 	return s.o.Rescan, nil

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -59,6 +60,66 @@ func TestNamesAreServedDuringTheFirstScan(t *testing.T) {
 	}
 	if slices.ContainsFunc(s.Calls(), func(c string) bool { return strings.Contains(c, "server-0001") }) {
 		t.Error("the registry was asked for a name that the first page had")
+	}
+}
+
+// heldScan returns a source whose watch has got as far as the second page of the
+// first scan, and a function that lets the registry give that page.
+func heldScan(t *testing.T) (source *mcp.Source, f *follower, release func()) {
+	s, asked, released := start(t, many(150)...), make(chan struct{}), make(chan struct{})
+	arrive := sync.OnceFunc(func() { close(asked) })
+	s.SetFault(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+		if r.URL.Query().Has("cursor") {
+			arrive()
+			select {
+			case <-released:
+			case <-r.Context().Done():
+			}
+		}
+		next.ServeHTTP(w, r)
+	})
+	source = open(t, s.URL(), "", func(o *mcp.Options) { o.Interval = time.Hour })
+	f = follow(t, source)
+	<-asked
+	return source, f, func() { close(released) }
+}
+
+// A waiting context calls a function when somebody first waits for its end.
+type waiting struct {
+	context.Context
+	then func()
+}
+
+func (c waiting) Done() <-chan struct{} {
+	c.then()
+	return c.Context.Done()
+}
+
+func TestAListWaitsForTheFirstScan(t *testing.T) {
+	for _, ends := range []bool{false, true} {
+		source, f, release := heldScan(t)
+		ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
+		defer cancel()
+		names, err := source.List(waiting{ctx, sync.OnceFunc(func() {
+			if ends {
+				f.stop()
+			}
+			release()
+		})})
+		if len(names) != 150 || err != nil {
+			t.Errorf("the watch ends meanwhile: %v; %d names, %v; want all", ends, len(names), err)
+		}
+	}
+}
+
+func TestOnlyOneListWaitsForALongFirstScan(t *testing.T) {
+	source, _, release := heldScan(t)
+	short, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+	defer cancel()
+	for _, ctx := range []context.Context{short, waiting{t.Context(), sync.OnceFunc(release)}} {
+		if names, err := source.List(ctx); len(names) != 100 || !errors.Is(err, registry.ErrIncomplete) {
+			t.Errorf("%d names, %v; want the first page", len(names), err)
+		}
 	}
 }
 

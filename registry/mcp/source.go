@@ -15,8 +15,8 @@
 // While the registry answers, lookups come from the copy, whose age is at most
 // twice Options.Interval. During the first scan, the registry is asked for a name
 // that the copy lacks. If the registry fails, the source answers from the copy
-// only if the caller takes the age of that into account, see [registry.Aged].
-// After a restart, the copy on disk is as good as the one in memory was.
+// only if the caller takes the age of that into account, see [registry.Attest].
+// After a restart, the copy on disk is stale until the registry confirms it.
 package mcp
 
 import (
@@ -54,9 +54,10 @@ type Source struct {
 	askedErr error         // its result
 
 	following chan struct{}   // holds a value while somebody keeps the copy in step; protects the fields below
-	cursors   map[string]bool // those of the scan under way
+	pages     pages           // of the scan under way
 	lacked    map[string]bool // names that the last scan had not seen, and that stayed
 	followers atomic.Int32    // number of watches
+	longScan  atomic.Bool     // the first scan takes longer than a list may wait
 }
 
 // mostSingle is how many single servers are asked for at the same time.
@@ -74,7 +75,7 @@ func New(o Options) (*Source, error) {
 		return nil, err
 	}
 	s := &Source{o: o, servers: newServers(int64(o.MaxBytes)), state: newState(),
-		single: make(chan struct{}, mostSingle), asking: make(chan struct{}, 1), following: make(chan struct{}, 1), cursors: map[string]bool{}}
+		single: make(chan struct{}, mostSingle), asking: make(chan struct{}, 1), following: make(chan struct{}, 1), pages: pages{read: true}}
 	if o.Directory != "" {
 		s.journal = &journal{dir: o.Directory, of: o.identity()}
 	}
@@ -116,32 +117,34 @@ func (s *Source) open() {
 					return // it could be read before
 				}
 			}
-			_, _ = s.learn(n, a.elements, time.UnixMilli(n.Sent)) // if there is too much, the next scan says so
+			p := proof{registry.Evidence{Asked: time.UnixMilli(n.Sent), Stale: n.Stale}, time.UnixMilli(n.Date)}
+			_, _ = s.learn(n, a.elements, p) // if there is too much, the next scan says so
 		}))
 		st := s.state
 		st.mu.Lock()
 		defer st.mu.Unlock()
-		st.contacts = 0
+		st.contacts, st.confirmed.Stale = 0, !st.confirmed.Asked.IsZero()
+		if now := time.Now(); st.scanned.Asked.After(now) { // the wall clock was set back
+			st.scanned.Asked = now
+		}
 		if st.complete && !st.scanning && len(st.missing) == 0 {
-			st.tasks[taskScan].at = st.began.Add(s.o.Rescan)
+			st.tasks[taskScan].at = st.scanned.Asked.Add(s.o.Rescan)
 		}
 	})
 }
 
 // Lookup implements [registry.Source].
 func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record) (*registry.Record, error) {
-	came := time.Now()
-	age, err := s.current(ctx, name)
-	age = sinceThen(age, came)
-	if err != nil && (registry.IsReadThrough(ctx) || age == longAgo || !registry.Aged(ctx, age)) {
+	v, single, err := s.current(ctx, name)
+	if err != nil && (registry.IsReadThrough(ctx) || v.age == longAgo) {
 		return nil, err
 	}
-	if err == nil {
-		registry.Aged(ctx, age)
+	if !single && !registry.Attest(ctx, v.evidence) && err != nil {
+		return nil, err
 	}
 	rec, found := s.servers.record(name, have)
 	switch {
-	case !found && err != nil && !s.state.view().complete:
+	case !found && err != nil && !v.complete:
 		return nil, err
 	case !found:
 		return nil, fmt.Errorf("registry %s: %s: %w", s.o.Name, name, registry.ErrNotFound)
@@ -151,46 +154,52 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 	return nil, registry.ErrNotModified
 }
 
-// sinceThen returns how old something was at a time in the past, if it has the
-// given age now.
-func sinceThen(age time.Duration, then time.Time) time.Duration { return max(age-time.Since(then), 0) }
-
 // late reports whether the copy is older than a caller accepts who knows when
 // the registry last changed.
 func (s *Source) late(ctx context.Context) bool {
 	since := registry.WantedSince(ctx)
 	most := time.Since(since) // before the copy's age is read, so that no older copy will do
-	return !since.IsZero() && s.state.view().age > most
+	v := s.state.view()
+	return !since.IsZero() && (v.age > most || v.evidence.Stale)
 }
 
-// current makes sure that the copy may answer for a name, and returns how old
-// it is. With an error, the copy is as it was.
-func (s *Source) current(ctx context.Context, name string) (time.Duration, error) {
+// current makes sure that the copy may answer for a name, and returns its state.
+// single says that the registry was just asked for this name alone. With an
+// error, the copy is as it was.
+func (s *Source) current(ctx context.Context, name string) (v view, single bool, err error) {
 	s.open()
 	late, v := s.late(ctx), s.state.view()
 	fresh := !late && (registry.IsReadThrough(ctx) || s.followers.Load() > 0 && v.age <= 2*s.o.Interval)
 	switch {
+	case v.evidence.Stale && v.evidence.Relayed && !s.servers.has(name): // a parent node may know more of one name than its list says
 	case fresh && (v.complete || s.servers.has(name)):
-		return v.age, nil
+		return v, false, nil
 	case v.complete && !v.plain:
-		err := s.changes(ctx)
-		if v = s.state.view(); err != nil || !v.plain { // the answer may have shown that the registry is plain
-			return v.age, err
+		err := s.changes(forCopy(ctx))
+		// The answer may have shown that the registry is plain. A cache in between
+		// may renew one name on demand, and not its list.
+		if v = s.state.view(); err != nil || !v.plain && !(v.evidence.Relayed && s.late(ctx)) {
+			return v, false, err
 		}
 	}
-	if err := s.askServer(ctx, name); err != nil {
-		return v.age, err
-	}
-	return 0, nil
+	err = s.askServer(ctx, name)
+	return v, err == nil, err
 }
 
-// List implements [registry.Lister]. During the first scan, the list has the
-// names found so far.
+// forCopy returns a context for questions whose answers go into the copy. The
+// caller is told the age of the copy, and not that of each answer.
+func forCopy(ctx context.Context) context.Context {
+	ctx, _ = registry.MeterAge(ctx)
+	return ctx
+}
+
+// List implements [registry.Lister]. If the first scan fails or does not end in
+// time, the list has the names found so far.
 func (s *Source) List(ctx context.Context) ([]string, error) {
 	s.open()
-	came := time.Now()
-	err := s.catchUp(ctx)
+	err := s.catchUp(forCopy(ctx))
 	v := s.state.view()
+	attested := registry.Attest(ctx, v.evidence)
 	switch {
 	case !v.complete && err == nil:
 		err = errors.New("the first scan goes on")
@@ -198,16 +207,36 @@ func (s *Source) List(ctx context.Context) ([]string, error) {
 	case !v.complete:
 		names := s.servers.names()
 		return names, fmt.Errorf("%w: %d servers are known so far: %w", registry.ErrIncomplete, len(names), err)
-	case !registry.Aged(ctx, sinceThen(v.age, came)) && err != nil:
+	case !attested && err != nil:
 		return nil, err
 	}
 	return s.servers.names(), nil
 }
 
+// awaitFirstScan waits while a watch makes the first scan, and reports whether
+// there is a watch. A scan may take hours, so once a caller has waited in vain,
+// the next ones do not.
+func (s *Source) awaitFirstScan(ctx context.Context) (v view, followed bool) {
+	for {
+		v, followed = s.state.view(), s.followers.Load() > 0
+		if !followed || v.complete || v.err != nil || s.longScan.Load() {
+			return v, followed
+		}
+		select {
+		case <-v.news:
+		case <-ctx.Done():
+			if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+				s.longScan.Store(true)
+			}
+			return v, followed
+		}
+	}
+}
+
 // catchUp brings the copy up to date, unless a watch keeps it in step.
 func (s *Source) catchUp(ctx context.Context) error {
-	v := s.state.view()
-	if s.followers.Load() > 0 && (!v.complete || v.plain || v.age <= 2*s.o.Interval && !s.late(ctx)) {
+	v, followed := s.awaitFirstScan(ctx)
+	if followed && (!v.complete || v.plain || v.age <= 2*s.o.Interval && !s.late(ctx)) {
 		return v.err
 	}
 	if v.complete && !v.plain {
@@ -220,6 +249,9 @@ func (s *Source) catchUp(ctx context.Context) error {
 		defer func() { <-s.following }()
 	case <-ctx.Done():
 		return s.fail(ctx.Err())
+	}
+	if !v.complete && s.state.view().complete { // somebody else has made the first scan meanwhile
+		return nil
 	}
 	for before := s.state.view().contacts; ; {
 		if err := s.scan(ctx); err != nil {

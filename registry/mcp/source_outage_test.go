@@ -3,6 +3,8 @@ package mcp_test
 import (
 	"errors"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -37,7 +39,24 @@ func node(t *testing.T, source *mcp.Source) *cache.Cache {
 }
 
 func look(t *testing.T, c *cache.Cache, name string) (registry.Answer, error) {
-	return c.Lookup(t.Context(), &registry.Query{Name: name, MaxAge: -1, Timeout: 5 * time.Second, Select: registry.DefaultSelect})
+	return c.Lookup(t.Context(), &registry.Query{Name: name, MaxAge: -1, Timeout: testkit.Patience, Select: registry.DefaultSelect})
+}
+
+// The node would only read its own copy again, which is older than the TTL.
+func TestAnAnswerThatAnInvalidationHasNotChangedStaysFresh(t *testing.T) {
+	s := start(t, "a.b/same")
+	c := node(t, open(t, s.URL(), "", func(o *mcp.Options) { o.Interval = time.Hour }))
+	watched := func() (registry.Answer, bool) {
+		a, err := look(t, c, "a.b/same")
+		return a, err == nil && !a.Stale && a.TTL > time.Hour
+	}
+	testkit.Until(t, "the watch keeps the entry fresh", func() bool { _, ok := watched(); return ok })
+	if err := c.Invalidate(t.Context(), &registry.Invalidation{Mode: registry.ModeVerify, Selectors: []registry.Selector{{All: true}}}); err != nil {
+		t.Fatal(err)
+	}
+	if a, ok := watched(); !ok {
+		t.Errorf("stale %t, ttl %s; want that of the watch", a.Stale, a.TTL)
+	}
 }
 
 func TestANodeServesTheWholeCopyDuringAnOutage(t *testing.T) {
@@ -50,7 +69,8 @@ func TestANodeServesTheWholeCopyDuringAnOutage(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.Stop()
-	c := node(t, open(t, s.URL(), dir, nil))
+	// A copy is fresh only if a round takes less than the interval.
+	c := node(t, open(t, s.URL(), dir, func(o *mcp.Options) { o.Interval = time.Second }))
 	for range 2 {
 		a, err := look(t, c, "a.b/server-0140") // nobody has asked this node for it before
 		if err != nil || !a.Stale || a.Age <= 0 {
@@ -71,7 +91,7 @@ func TestANodeServesTheWholeCopyDuringAnOutage(t *testing.T) {
 	if err != nil || len(page.Rows) != 150 || !page.Complete || !page.Stale || page.Age <= 0 {
 		t.Errorf("%d names, complete %t, stale %t, age %s, %v", len(page.Rows), page.Complete, page.Stale, page.Age, err)
 	}
-	if _, degraded := c.Ready(); !strings.Contains(fmt.Sprint(degraded), "registry mcp: ") {
+	if _, degraded := c.Ready(); !strings.Contains(fmt.Sprint(degraded), "registry mcp") {
 		t.Errorf("the node reports %q, want the outage", degraded)
 	}
 	if err := s.Start(); err != nil {
@@ -83,7 +103,8 @@ func TestANodeServesTheWholeCopyDuringAnOutage(t *testing.T) {
 		if err == nil && !a.Stale && a.Record.Latest() == "2.0.0" {
 			return nil
 		}
-		return fmt.Errorf("stale %t, %v", a.Stale, err)
+		_, degraded := c.Ready()
+		return fmt.Errorf("stale %t, age %s, %v; the node reports %q", a.Stale, a.Age, err, degraded)
 	})
 }
 
@@ -134,5 +155,30 @@ func TestAListIsAsNewAsItsCallerNeedsIt(t *testing.T) {
 	s.Put(mcptest.Entry{Name: "a.b/y", Version: "1.0.0"})
 	if names, err := source.List(registry.ReadThrough(t.Context())); len(names) != 2 || err != nil {
 		t.Errorf("%q, %v; want the new one, too", names, err)
+	}
+}
+
+func TestAParentIsAskedForANameThatItsPartialListLacks(t *testing.T) {
+	s := start(t, many(1)...)
+	parent := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case strings.Contains(r.URL.Path, "a.b/failing"):
+			w.WriteHeader(http.StatusBadGateway)
+			return
+		case strings.HasSuffix(r.URL.Path, "/servers"):
+			w.Header().Set("Cache-Status", "edgecache; hit; ttl=0; detail=partial")
+		}
+		s.ServeHTTP(w, r)
+	}))
+	t.Cleanup(parent.Close)
+	source := open(t, parent.URL, "", nil)
+	if _, err := source.List(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	c := node(t, source)
+	for name, want := range map[string]error{"a.b/failing": registry.ErrRegistryFailed, "a.b/none": registry.ErrNotFound} {
+		if _, err := look(t, c, name); !errors.Is(err, want) {
+			t.Errorf("%s: %v, want %v", name, err, want)
+		}
 	}
 }

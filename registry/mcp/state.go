@@ -16,15 +16,15 @@ type state struct {
 
 	complete bool // a scan has ended, so a name that the copy lacks does not exist
 	scanning bool
-	next     string    // cursor of the next page of the scan; "": the first page
-	scan     uint32    // number of the scan under way, or else of the last one
-	began    time.Time // when that began
-	date     time.Time // the registry's own time of that
-	missing  []string  // names that the last scan has not seen, until somebody has found out why
+	next     string   // cursor of the next page of the scan; "": the first page
+	scan     uint32   // number of the scan under way, or else of the last one
+	scanned  proof    // of its oldest page
+	missing  []string // names that the last scan has not seen, until somebody has found out why
 
-	// confirmed is when the registry was last asked for changes: the copy is as
-	// the registry was then, or newer. since is the registry's own time of that.
-	confirmed, since time.Time
+	// confirmed is of the last question for changes: the copy is as the registry
+	// was then, or newer. After a restart it is stale, because the wall clock may
+	// have been set since.
+	confirmed proof
 
 	// The fields below are not restored after a restart.
 	plain    bool   // the registry cannot say what changed, so only a scan can tell
@@ -58,28 +58,30 @@ const (
 
 func newState() *state { return &state{limit: mostEntries, news: make(chan struct{})} }
 
-// confirmLocked notes that the copy has all that the registry had at a time.
-func (st *state) confirmLocked(sent, date time.Time) {
-	if sent.After(st.confirmed) {
-		st.confirmed, st.since = sent, date
+// confirmLocked notes that the copy has all that the registry had at a time. An
+// answer that is called stale may lack changes from before that.
+func (st *state) confirmLocked(p proof) {
+	switch {
+	case p.Stale && !st.confirmed.Asked.IsZero():
+		st.confirmed.Stale, st.confirmed.Relayed = true, p.Relayed
+	case p.Asked.After(st.confirmed.Asked) || st.confirmed.Stale:
+		st.confirmed = p
 	}
 }
 
-// ageLocked returns how long ago the copy was confirmed. The monotonic clock
-// stops while the machine sleeps, and the wall clock may be set back, so the
-// greater age counts.
+// ageLocked returns how long ago the copy was confirmed.
 func (st *state) ageLocked() time.Duration {
-	if st.confirmed.IsZero() {
+	if st.confirmed.Asked.IsZero() {
 		return longAgo
 	}
-	return max(time.Since(st.confirmed), time.Since(st.confirmed.Round(0)), 0)
+	return st.confirmed.Age()
 }
 
 // due returns the task that is due first, and when.
 func (st *state) due() (which int, at time.Time) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	if !st.plain && !st.since.IsZero() && !st.tasks[taskChanges].at.After(st.tasks[taskScan].at) {
+	if !st.plain && !st.confirmed.date.IsZero() && !st.tasks[taskChanges].at.After(st.tasks[taskScan].at) {
 		return taskChanges, st.tasks[taskChanges].at
 	}
 	return taskScan, st.tasks[taskScan].at
@@ -113,7 +115,13 @@ func (st *state) done(which int, err error, pause time.Duration) {
 	st.announceLocked()
 }
 
-// announceLocked wakes all watches.
+// announce wakes all who wait for news.
+func (st *state) announce() {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	st.announceLocked()
+}
+
 func (st *state) announceLocked() {
 	close(st.news)
 	st.news = make(chan struct{})
@@ -132,6 +140,7 @@ func (st *state) pausing(which int) error {
 // A view is what a state says at one moment.
 type view struct {
 	complete, plain bool
+	evidence        registry.Evidence
 	age             time.Duration
 	contacts        uint64
 	failed          time.Time // since when the registry cannot be asked; zero: it can
@@ -142,7 +151,7 @@ type view struct {
 func (st *state) view() view {
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	v := view{complete: st.complete, plain: st.plain, age: st.ageLocked(), contacts: st.contacts, news: st.news}
+	v := view{complete: st.complete, plain: st.plain, evidence: st.confirmed.Evidence, age: st.ageLocked(), contacts: st.contacts, news: st.news}
 	t := &st.tasks[taskChanges]
 	if st.plain || !st.complete && t.fails == 0 {
 		t = &st.tasks[taskScan]

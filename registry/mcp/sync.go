@@ -17,8 +17,7 @@ const (
 	// changes. The registry sets the time of a change before others can see it,
 	// and its clocks may differ.
 	overlap   = 5 * time.Minute
-	mostPages = 20_000 // of one scan, or of the changes
-	mostAsked = 100    // how many single servers are asked for in a row
+	mostAsked = 100 // how many single servers are asked for in a row
 )
 
 // work waits for the task that is due next, and does it. If there is news
@@ -87,33 +86,31 @@ func notAsked(err error) error {
 
 func (s *Source) askChanges(ctx context.Context) error {
 	s.state.mu.Lock()
-	since, limit := s.state.since.Add(-overlap).Truncate(time.Second), s.state.limit
+	since, limit := s.state.confirmed.date.Add(-overlap).Truncate(time.Second), s.state.limit
 	s.state.mu.Unlock()
 	query := url.Values{"limit": {strconv.Itoa(limit)}, "updated_since": {since.UTC().Format(time.RFC3339)}}
-	seen := map[string]bool{}
-	var first *answer
+	var list pages
+	var all proof
 	for {
 		a, err := s.get(ctx, "", "/servers", query)
 		if err != nil {
-			if refused(err) && first == nil {
+			if refused(err) && all.date.IsZero() {
 				s.setPlain()
 				return nil
 			}
 			return s.noList(err)
 		}
-		if first == nil {
-			first = a
-		}
+		all = all.and(a.proof)
 		for _, e := range a.elements {
 			if e.Updated < since.UnixMilli() { // the registry lists more than was asked for
 				s.setPlain()
 				return nil
 			}
 		}
-		if err := s.turnPage(a, seen); err != nil {
-			return err
+		if err := list.turn(a); err != nil {
+			return s.fail(err)
 		}
-		if err := s.take(note{Kind: kindChanges, Next: a.next}, a, first); err != nil {
+		if err := s.take(note{Kind: kindChanges, Next: a.next}, a, all); err != nil {
 			return err
 		}
 		if a.next == "" {
@@ -123,23 +120,6 @@ func (s *Source) askChanges(ctx context.Context) error {
 		query.Set("limit", strconv.Itoa(limit))
 		query.Set("cursor", a.next)
 	}
-}
-
-// turnPage checks the cursor of the next page. Some registries give one on the
-// last page, too, and then an empty page.
-func (s *Source) turnPage(a *answer, seen map[string]bool) error {
-	switch {
-	case len(a.elements)+len(a.broken) == 0:
-		a.next = ""
-	case a.next == "":
-	case seen[a.next]:
-		return s.fail(fmt.Errorf("the registry leads in a circle: the cursor %.80q came twice", a.next))
-	case len(seen) >= mostPages:
-		return s.fail(fmt.Errorf("the registry's list has no end: there is more after %d pages", mostPages))
-	default:
-		seen[a.next] = true
-	}
-	return nil
 }
 
 // refused reports whether the registry does not understand a question.
@@ -165,19 +145,21 @@ func (s *Source) noList(err error) error {
 		Err: fmt.Errorf("no MCP registry at %s: it has neither %s/servers nor %s/servers", s.client.Address(), apis[0], apis[1])}
 }
 
-// take adds an answer to the copy and to the journal. first is the answer that
-// began the pages to which it belongs.
-func (s *Source) take(n note, a, first *answer) error {
+// take adds an answer to the copy and to the journal. p is the proof of all pages
+// so far.
+func (s *Source) take(n note, a *answer, p proof) error {
 	s.taking.Lock()
 	defer s.taking.Unlock()
-	n.Sent, n.Date = first.sent.UnixMilli(), first.date.UnixMilli()
+	if n.Kind != kindServer { // one server says nothing of the copy's age
+		n.Sent, n.Date, n.Stale = p.Asked.UnixMilli(), p.date.UnixMilli(), p.Stale
+	}
 	s.state.mu.Lock()
 	begins := n.Kind == kindScan && !s.state.scanning
 	s.state.mu.Unlock()
 	if begins {
 		s.logDisk(s.journal.begin())
 	}
-	changed, err := s.learn(n, a.elements, first.sent)
+	changed, err := s.learn(n, a.elements, p)
 	if err != nil {
 		return s.fail(err)
 	}
@@ -192,15 +174,19 @@ func (s *Source) take(n note, a, first *answer) error {
 }
 
 // learn adds an answer to the copy, and reports whether anything changed.
-func (s *Source) learn(n note, elements []serverjson.Element, sent time.Time) (changed bool, err error) {
-	st, date := s.state, time.UnixMilli(n.Date)
+func (s *Source) learn(n note, elements []serverjson.Element, p proof) (changed bool, err error) {
+	st := s.state
 	st.mu.Lock()
 	if n.Kind == kindScan && !st.scanning {
-		st.scanning, st.began, st.date = true, sent, date
+		st.scanning, st.scanned = true, proof{}
 		st.scan++
-		if st.confirmed.IsZero() {
-			st.confirmLocked(sent, date)
+		if st.confirmed.Asked.IsZero() {
+			st.confirmLocked(p)
 		}
+	}
+	if n.Kind == kindScan {
+		st.scanned = st.scanned.and(p)
+		p = st.scanned
 	}
 	scan := st.scan
 	st.mu.Unlock()
@@ -217,19 +203,19 @@ func (s *Source) learn(n note, elements []serverjson.Element, sent time.Time) (c
 		changed = s.servers.keep(n.Name, func(v *version) bool { return listed[v.name] }) || changed
 		s.servers.settle(n.Name)
 		return changed, nil
-	case n.Kind == kindScan && n.Next == "":
+	case n.Kind == kindScan && n.Next == "" && !p.Stale: // a stale list proves no absence
 		missing = s.servers.unseen(scan)
 	}
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	if n.Kind == kindScan {
-		st.next, sent, date = n.Next, st.began, st.date
+		st.next = n.Next
 	}
 	if n.Next == "" {
 		if n.Kind == kindScan {
 			st.scanning, st.complete, st.missing = false, true, missing
 		}
-		st.confirmLocked(sent, date)
+		st.confirmLocked(p)
 		st.contacts++
 	}
 	return changed, nil
@@ -250,8 +236,7 @@ func (s *Source) askServer(ctx context.Context, name string) error {
 	}
 	a, err := s.get(ctx, name, "/servers/"+url.PathEscape(name)+"/versions", query)
 	if errors.Is(err, registry.ErrNotFound) {
-		now := time.Now()
-		a, err = &answer{sent: now, date: now}, nil
+		a, err = &answer{}, nil
 	}
 	if err != nil {
 		return err
@@ -264,7 +249,7 @@ func (s *Source) askServer(ctx context.Context, name string) error {
 			return &registry.UpstreamError{Registry: s.o.Name, NameOnly: true, Err: fmt.Errorf("the registry answers with the server %q", e.Name)}
 		}
 	}
-	return s.take(note{Kind: kindServer, Name: name}, a, a)
+	return s.take(note{Kind: kindServer, Name: name}, a, proof{})
 }
 
 func (s *Source) isBare() bool {
@@ -284,8 +269,6 @@ func (s *Source) settleDoubts(ctx context.Context) {
 		}
 	}
 	if len(names) > 0 {
-		s.state.mu.Lock()
-		s.state.announceLocked()
-		s.state.mu.Unlock()
+		s.state.announce()
 	}
 }

@@ -2,7 +2,6 @@ package mcp
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/watch"
@@ -17,53 +16,52 @@ const grace = 30 * time.Second
 // watch begins with the current state. It waits until the registry has confirmed
 // the copy, and ends when the registry fails for a while.
 func (s *Source) Watch(ctx context.Context, _ registry.Revision, names []string, emit func(registry.Event)) error {
-	var count, contacts uint64
+	var count uint64
+	var asked time.Time
+	t := watch.New(names, func(ev registry.Event) {
+		ev.Asked = asked
+		emit(ev)
+	})
 	return s.follow(ctx, func(v view) {
-		if v.contacts == 0 || !v.complete { // no record may count as confirmed yet
+		if !v.inStep() {
 			if v.err != nil {
-				emit(registry.Event{Kind: registry.EventUnreadable, Err: v.err})
+				t.Fail(v.err)
 			}
 			return
 		}
-		asked := time.Now().Add(-v.age)
+		asked = v.evidence.Asked
+		registry.Attest(ctx, v.evidence)
 		changed, gone, now := s.servers.since(count)
 		for _, name := range gone {
-			if count > 0 && wanted(names, name) {
-				emit(registry.Event{Kind: registry.EventDelete, Name: name, Deliberate: true, Asked: asked})
-			}
+			t.Delete(name, true)
 		}
 		for _, name := range changed {
-			if ctx.Err() != nil {
-				return // to go on to EventSynced would say that the other names are gone
-			}
-			if !wanted(names, name) {
+			if ctx.Err() != nil || !t.Needs(name, registry.Revision{}) {
 				continue
 			}
 			if rec, _ := s.servers.record(name, nil); rec != nil {
-				emit(registry.Event{Kind: registry.EventUpsert, Name: name, Record: rec, Asked: asked})
+				t.Put(name, rec)
 			}
 		}
-		switch count = now; {
-		case contacts == 0:
-			emit(registry.Event{Kind: registry.EventSynced})
-		case v.contacts > contacts:
-			emit(registry.Event{Kind: registry.EventAlive})
-		}
-		contacts = v.contacts
+		count = now
+		t.End(ctx)
 	})
 }
 
-func wanted(names []string, name string) bool { return len(names) == 0 || slices.Contains(names, name) }
+// inStep reports whether the copy is whole, and the registry has answered the
+// last question for it.
+func (v *view) inStep() bool { return v.contacts > 0 && v.complete && v.err == nil }
 
 // WatchList implements [registry.ListWatcher]. It waits and ends like Watch.
 func (s *Source) WatchList(ctx context.Context, emit func(names []string)) error {
 	put := watch.Lists(emit)
 	var contacts uint64
 	return s.follow(ctx, func(v view) {
-		if v.contacts == contacts || !v.complete {
+		if v.contacts == contacts || !v.inStep() {
 			return
 		}
 		contacts = v.contacts
+		registry.Attest(ctx, v.evidence)
 		put(s.servers.names())
 	})
 }
@@ -74,6 +72,7 @@ func (s *Source) WatchList(ctx context.Context, emit func(names []string)) error
 func (s *Source) follow(ctx context.Context, step func(view)) error {
 	s.open()
 	s.followers.Add(1)
+	defer s.state.announce() // to a list that waits for this watch
 	defer s.followers.Add(-1)
 	met := false
 	for {
@@ -83,11 +82,11 @@ func (s *Source) follow(ctx context.Context, step func(view)) error {
 		}
 		if v.err == nil || !met {
 			step(v)
-			met = met || v.contacts > 0 && v.complete
+			met = met || v.inStep()
 		}
 		select {
 		case s.following <- struct{}{}:
-			s.work(ctx, v.news)
+			s.work(forCopy(ctx), v.news)
 			<-s.following
 		case <-v.news:
 		case <-ctx.Done():

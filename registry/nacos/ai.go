@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	"github.com/edgecache/edgecache/internal/addresses"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -48,6 +49,9 @@ type catalogKind struct {
 	editions func(c *Catalog, ctx context.Context, name string, latest json.RawMessage) ([]edition, error)
 	// record makes a record of versions, which are at least one.
 	record func(name string, editions []edition) (*registry.Record, error)
+	// registers reports whether a version has addresses that come and go without a
+	// new time of change.
+	registers func(body []byte) bool
 }
 
 // catalogKinds has the kinds of catalogs, by the kind of their registry.
@@ -56,12 +60,12 @@ func catalogKinds() map[registry.Kind]catalogKind {
 		registry.KindMCP: {
 			noun: "MCP server", request: "QueryMcpServerRequest", nameKey: "mcpName",
 			admin: "/v3/admin/ai/mcp", client: "/v3/client/ai/mcp", search: "/v3/client/ai/mcp/search",
-			editions: (*Catalog).serverEditions, record: serverRecord,
+			editions: (*Catalog).serverEditions, record: serverRecord, registers: serverRegisters,
 		},
 		registry.KindAgent: {
 			noun: "agent", request: "QueryAgentCardRequest", nameKey: "agentName",
 			admin: "/v3/admin/ai/a2a", search: "/v3/client/ai/agents/search",
-			editions: (*Catalog).agentEditions, record: agentRecord,
+			editions: (*Catalog).agentEditions, record: agentRecord, registers: agentRegisters,
 		},
 	}
 }
@@ -72,6 +76,8 @@ type edition struct {
 	updated string          // the time of its last change, as Nacos writes it; "": unknown
 	latest  bool            // clients get it if they name no version
 	body    json.RawMessage // what Nacos says about it; nil: not asked yet
+
+	unregistered bool // of an agent: no address is registered, so its card has the published ones
 }
 
 // NewCatalog returns a source of the MCP servers or agents, depending on
@@ -92,7 +98,7 @@ func NewCatalog(o Options) (*Catalog, error) {
 // Can returns what the source can do. An empty list is not taken for the truth,
 // because a server that has just started may not have read its data yet.
 func (c *Catalog) Can() registry.Capabilities {
-	return registry.Capabilities{List: true, Watch: true, WatchList: true, Interval: c.options.Poll + beatTimeout}
+	return registry.Capabilities{List: true, Watch: true, WatchList: true, Interval: c.options.Poll + pollTime}
 }
 
 // Identity returns a text that changes with everything that decides what the
@@ -118,7 +124,7 @@ func (c *Catalog) Lookup(ctx context.Context, name string, have *registry.Record
 // read asks for all versions of a name, apart from those that are known and have
 // not changed since, and makes a record of them.
 func (c *Catalog) read(ctx context.Context, name string, known []edition) (*registry.Record, []edition, error) {
-	latest, err := c.ask(ctx, name, "")
+	latest, err := c.ask(ctx, subject{name: name})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -154,6 +160,7 @@ func (c *Catalog) read(ctx context.Context, name string, known []edition) (*regi
 func fingerprint(rec *registry.Record) string {
 	h := sha256.New()
 	h.Write(rec.Document)
+	h.Write([]byte(addresses.Of(rec)))
 	for _, v := range rec.Versions {
 		fmt.Fprintf(h, "%q %d %q %d ", v.Version, v.Updated, v.Labels, len(v.Document))
 		h.Write(v.Document)
@@ -182,6 +189,14 @@ func newest(editions []edition) []edition {
 // unreadable is the error for an answer that came and makes no sense.
 func (c *Catalog) unreadable(name string, err error) error {
 	return &registry.UpstreamError{Registry: c.options.Name, NameOnly: true, Err: fmt.Errorf("%s %q: %w", c.kind.noun, name, err)}
+}
+
+// ofOne returns an error as one of a single name, unless the server is out of order.
+func (c *Catalog) ofOne(name string, err error) error {
+	if isVerdict(err) {
+		return c.unreadable(name, reason(err))
+	}
+	return err
 }
 
 func (c *Catalog) notFound(name string) error {

@@ -5,11 +5,12 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"net/http"
 	"net/url"
 	"slices"
-	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/addresses"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/agentcard"
 )
@@ -21,25 +22,29 @@ const versionsPause = 5 * time.Minute
 // agentEditions returns the versions of an agent. Only the admin API lists them.
 // Users without a right to it get the latest.
 func (c *Catalog) agentEditions(ctx context.Context, name string, latest json.RawMessage) ([]edition, error) {
-	var card struct{ Version string }
+	var card agentCard
 	if err := unmarshal(latest, &card); err != nil {
 		return nil, c.unreadable(name, err)
 	}
-	own := edition{version: card.Version, latest: true, body: latest}
+	unregistered, err := c.unregistered(ctx, name, &card, latest)
+	if err != nil {
+		return nil, c.ofOne(name, err)
+	}
+	own := edition{version: card.Version, latest: true, body: latest, unregistered: unregistered}
 	if time.Now().UnixNano() < c.versionsAt.Load() {
 		return []edition{own}, nil
 	}
 	var listed []struct{ Version, UpdatedAt string }
 	query := url.Values{"namespaceId": {c.options.Namespace}, c.kind.nameKey: {name}}
-	err := c.client.getJSON(ctx, c.kind.admin+"/version/list", query, true, &listed)
+	err = c.client.getJSON(ctx, c.kind.admin+"/version/list", query, true, &listed)
 	switch {
 	case isForbidden(err):
 		c.versionsAt.Store(time.Now().Add(versionsPause).UnixNano())
 		return []edition{own}, nil
-	case errors.Is(err, registry.ErrNotFound) || isVerdict(err):
+	case errors.Is(err, registry.ErrNotFound) || refusesName(err):
 		return []edition{own}, nil
 	case err != nil:
-		return nil, err
+		return nil, c.ofOne(name, err)
 	}
 	var editions []edition
 	for _, v := range listed {
@@ -55,7 +60,8 @@ func withLatest(editions []edition, latest edition) []edition {
 	if at < 0 {
 		return append(editions, latest)
 	}
-	editions[at].latest, editions[at].body = true, latest.body
+	latest.updated = editions[at].updated
+	editions[at] = latest
 	return editions
 }
 
@@ -65,7 +71,7 @@ func agentRecord(name string, editions []edition) (*registry.Record, error) {
 	var rec *registry.Record
 	var versions []registry.Version
 	for _, e := range slices.Backward(editions) {
-		card := cardOf(e.body)
+		card := cardOf(e)
 		v := registry.Version{Version: e.version, Document: card, MediaType: agentcard.MediaType}
 		if at, err := time.Parse(time.RFC3339, e.updated); err == nil {
 			v.Updated = at.UnixMilli()
@@ -76,6 +82,11 @@ func agentRecord(name string, editions []edition) (*registry.Record, error) {
 			if rec, err = agentcard.Record(name, card); err != nil {
 				return nil, err
 			}
+			if e.unregistered {
+				addresses.Fallback.Set(rec)
+			} else if agentRegisters(e.body) {
+				addresses.Registered.Set(rec)
+			}
 		}
 		if e.version != "" {
 			versions = append(versions, v)
@@ -85,43 +96,39 @@ func agentRecord(name string, editions []edition) (*registry.Record, error) {
 	return rec, nil
 }
 
-// cardOf returns an agent's card without what Nacos adds to it.
-//
-// Nacos can also write the addresses that an agent registers into its card. It
-// then calls another of them the main one in each answer. Here that is always the
-// same, so that a card changes only when the agent does.
-func cardOf(body []byte) []byte {
-	var said struct {
-		RegistrationType     string
-		PreferredTransport   string
-		AdditionalInterfaces []json.RawMessage
-	}
-	registered := unmarshal(body, &said) == nil && said.RegistrationType == "SERVICE" && len(said.AdditionalInterfaces) > 0
-	slices.SortFunc(said.AdditionalInterfaces, func(a, b json.RawMessage) int { return bytes.Compare(a, b) })
-	return edited(body, func(key string, value []byte) []byte {
-		switch {
-		case key == "registrationType", key == "latestVersion":
-			return nil
-		case key == "additionalInterfaces" && registered:
-			if sorted, err := marshal(said.AdditionalInterfaces); err == nil {
-				return withoutNulls(sorted)
-			}
-		case key == "url" && registered:
-			return firstURL(said.AdditionalInterfaces, said.PreferredTransport, value)
-		}
-		return value
-	})
+// agentRegisters reports whether a version of an agent has addresses that its
+// instances register.
+func agentRegisters(body []byte) bool {
+	var card agentCard
+	return unmarshal(body, &card) == nil && card.RegistrationType == registrationService
 }
 
-// firstURL returns the URL of the first interface with the given transport, as
-// JSON, or other if there is none.
-func firstURL(interfaces []json.RawMessage, transport string, other []byte) []byte {
-	for _, raw := range interfaces {
-		var i struct{ URL, Transport json.RawMessage }
-		var name string
-		if unmarshal(raw, &i) == nil && json.Unmarshal(i.Transport, &name) == nil && strings.EqualFold(name, transport) && i.URL != nil {
-			return i.URL
-		}
+// endpointGroup has a service for each version of an agent, with its addresses.
+const endpointGroup = "agent-endpoints"
+
+// unregistered reports whether an agent should have registered addresses and has
+// none, as after a restart of Nacos. Nacos then gives the card as it was published,
+// and does not say so.
+func (c *Catalog) unregistered(ctx context.Context, name string, card *agentCard, body []byte) (bool, error) {
+	if !card.mayBeRegistered() {
+		return card.RegistrationType == registrationService, nil
 	}
-	return other
+	published, err := c.ask(ctx, subject{name: name, version: card.Version, published: true})
+	if err != nil || !bytes.Equal(withoutNulls(published), withoutNulls(body)) {
+		return false, unlessUnsupported(err)
+	}
+	// The only instance may have registered the address that it has published.
+	st, err := c.source.ask(ctx, service{endpointGroup, name + "::" + card.Version})
+	var hosts []json.RawMessage
+	return err == nil && json.Unmarshal(st.hosts, &hosts) == nil && len(hosts) == 0, unlessUnsupported(err)
+}
+
+// unlessUnsupported returns nil if an error says that the server does not have what
+// was asked for, or not for this user.
+func unlessUnsupported(err error) error {
+	up, ok := errors.AsType[*registry.UpstreamError](err)
+	if errors.Is(err, registry.ErrNotFound) || isForbidden(err) || refusesName(err) || ok && up.Status == http.StatusNotFound {
+		return nil
+	}
+	return err
 }

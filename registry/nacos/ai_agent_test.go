@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/addresses"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -46,4 +48,28 @@ func TestAnAgentWhoseVersionsMayNotBeListedHasItsLatest(t *testing.T) {
 	if rec := find(t, c, "trip"); len(rec.Versions) != 1 || rec.Latest() != "1.0.0" || string(rec.Document) != trip {
 		t.Errorf("the versions are %+v", rec.Versions)
 	}
+}
+
+// Nacos gives the published interfaces while no address is registered, and does not
+// say so.
+func TestAPublishedAddressIsAFallbackUntilItIsRegistered(t *testing.T) {
+	s := useServer(t)
+	const at = `"url":"https://10.2.3.1:81/a2a"`
+	s.publishAgent(t, http.MethodPost, "SERVICE", `{"name":"taxi","version":"1.0.0","protocolVersion":"0.3.0","preferredTransport":"JSONRPC",`+
+		at+`,"additionalInterfaces":[{`+at+`,"transport":"JSONRPC"}]}`)
+	t.Cleanup(func() { s.removeAgent(t, "taxi") })
+	marked := func(want addresses.Mark) {
+		for _, transport := range []string{"grpc", "http"} {
+			o := s.options()
+			o.Transport = transport
+			c := openCatalog(t, registry.KindAgent, o)
+			testkit.Until(t, "the mark over "+transport+" is "+string(want), func() bool { return addresses.Of(find(t, c, "taxi")) == want })
+		}
+	}
+	marked(addresses.Fallback)
+	s.does(t, http.MethodPost, "/v3/client/ns/instance", url.Values{
+		"serviceName": {"taxi::1.0.0"}, "groupName": {"agent-endpoints"}, "ip": {"10.2.3.1"}, "port": {"81"}, "ephemeral": {"false"},
+		"metadata": {`{"__nacos.agent.endpoint.path__":"/a2a","__nacos.agent.endpoint.transport__":"JSONRPC","__nacos.agent.endpoint.supportTls__":"true"}`},
+	})
+	marked(addresses.Registered)
 }

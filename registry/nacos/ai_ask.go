@@ -17,12 +17,13 @@ import (
 const askAtOnce = 8
 
 // complete asks for the versions that have no body yet and are not known with
-// the same time of change. A version that is gone meanwhile is left out, and one
-// that Nacos itself cannot read becomes a flaw.
+// the same time of change. That time does not confirm registered addresses. A version
+// that is gone meanwhile is left out, and one that Nacos itself cannot read becomes a
+// flaw.
 func (c *Catalog) complete(ctx context.Context, name string, editions, known []edition) ([]edition, []registry.Flaw, error) {
 	bodies := map[[2]string]json.RawMessage{}
 	for _, k := range known {
-		if k.updated != "" {
+		if k.updated != "" && !c.kind.registers(k.body) {
 			bodies[[2]string{k.version, k.updated}] = k.body
 		}
 	}
@@ -37,7 +38,7 @@ func (c *Catalog) complete(ctx context.Context, name string, editions, known []e
 					e.body = bodies[[2]string{e.version, e.updated}]
 				}
 				if e.body == nil {
-					e.body, errs[i] = c.ask(ctx, name, e.version)
+					e.body, errs[i] = c.ask(ctx, subject{name: name, version: e.version})
 				}
 			}
 		})
@@ -63,44 +64,62 @@ func (c *Catalog) complete(ctx context.Context, name string, editions, known []e
 // asked for. An outage and a lack of rights are something else.
 func isVerdict(err error) bool {
 	if r, ok := errors.AsType[*refusal](err); ok {
-		return r.code >= http.StatusBadRequest && r.code != codeForbidden
+		return r.code >= http.StatusBadRequest && r.code != codeForbidden && !r.outOfOrder()
 	}
 	up, ok := errors.AsType[*registry.UpstreamError](err)
 	return ok && (up.Status == http.StatusBadRequest || up.Status == http.StatusInternalServerError)
 }
 
-// ask returns what Nacos says about a version, "" being the latest.
-func (c *Catalog) ask(ctx context.Context, name, version string) (body json.RawMessage, err error) {
+// A subject is what a request asks for.
+type subject struct {
+	name      string
+	version   string // "": the latest
+	published bool   // an agent's card without the registered addresses
+}
+
+func (c *Catalog) query(of subject) url.Values {
+	query := url.Values{"namespaceId": {c.options.Namespace}, c.kind.nameKey: {of.name}}
+	if of.version != "" {
+		query.Set("version", of.version)
+	}
+	if of.published {
+		query.Set("registrationType", "URL")
+	}
+	return query
+}
+
+// ask returns what Nacos says about a version.
+func (c *Catalog) ask(ctx context.Context, of subject) (body json.RawMessage, err error) {
 	err = c.source.choose(ctx, func(ctx context.Context) error {
-		body, err = c.askRPC(ctx, name, version)
+		body, err = c.askRPC(ctx, of)
 		if r, ok := errors.AsType[*refusal](err); ok && r.code == codeNoHandler { // Nacos 3.0
-			body, err = c.askHTTP(ctx, name, version)
+			body, err = c.askHTTP(ctx, of)
 		} else if refusesName(err) {
-			body, err = c.askByID(ctx, name, version)
+			body, err = c.askByID(ctx, of)
 		}
 		return err
 	}, func(ctx context.Context) error {
-		body, err = c.askHTTP(ctx, name, version)
+		body, err = c.askHTTP(ctx, of)
 		return err
 	})
 	return body, err
 }
 
-func (c *Catalog) askRPC(ctx context.Context, name, version string) (json.RawMessage, error) {
-	request := map[string]string{"namespaceId": c.options.Namespace, c.kind.nameKey: name}
-	if version != "" {
-		request["version"] = version
+func (c *Catalog) askRPC(ctx context.Context, of subject) (json.RawMessage, error) {
+	request := map[string]string{}
+	for key, values := range c.query(of) {
+		request[key] = values[0]
 	}
 	var answer struct{ McpServerDetailInfo, AgentCardDetailInfo json.RawMessage }
 	err := c.client.call(ctx, c.kind.request, request, &answer)
 	if r, ok := errors.AsType[*refusal](err); ok && r.code == http.StatusNotFound {
-		return nil, c.notFound(name)
+		return nil, c.notFound(of.name)
 	}
 	if err != nil {
 		return nil, err
 	}
 	if answer.McpServerDetailInfo == nil && answer.AgentCardDetailInfo == nil {
-		return nil, c.unreadable(name, errors.New("the answer has no description of it"))
+		return nil, c.unreadable(of.name, errors.New("the answer has no description of it"))
 	}
 	return append(answer.McpServerDetailInfo, answer.AgentCardDetailInfo...), nil // one of them is empty
 }
@@ -108,11 +127,8 @@ func (c *Catalog) askRPC(ctx context.Context, name, version string) (json.RawMes
 // askHTTP is ask for servers without gRPC. They answer 404 for a name that they
 // do not have, and also for an API that they do not have, so the list of names
 // decides what it means.
-func (c *Catalog) askHTTP(ctx context.Context, name, version string) (body json.RawMessage, err error) {
-	query := url.Values{"namespaceId": {c.options.Namespace}, c.kind.nameKey: {name}}
-	if version != "" {
-		query.Set("version", version)
-	}
+func (c *Catalog) askHTTP(ctx context.Context, of subject) (body json.RawMessage, err error) {
+	query := c.query(of)
 	for _, path := range []string{c.kind.client, c.kind.admin} {
 		if path == "" {
 			continue
@@ -122,10 +138,10 @@ func (c *Catalog) askHTTP(ctx context.Context, name, version string) (body json.
 			return body, err
 		}
 	}
-	if version != "" && errors.Is(err, registry.ErrNotFound) {
+	if (of.version != "" || of.published) && errors.Is(err, registry.ErrNotFound) {
 		return nil, err // the name was found before, so only the version is gone
 	}
-	return c.askByID(ctx, name, version)
+	return c.askByID(ctx, of)
 }
 
 // refusesName reports whether a server has refused a request for what it asks.
@@ -139,28 +155,28 @@ func refusesName(err error) bool {
 
 // askByID is ask for names that Nacos lists and refuses in requests: in version
 // 3.1, those of MCP servers with a slash.
-func (c *Catalog) askByID(ctx context.Context, name, version string) (body json.RawMessage, err error) {
+func (c *Catalog) askByID(ctx context.Context, of subject) (body json.RawMessage, err error) {
 	began := time.Now()
 	for l := c.listing.Load(); ; l = nil {
-		known := l != nil && l.ids[name] != ""
+		known := l != nil && l.ids[of.name] != ""
 		if !known {
 			if l, err = c.listed(ctx, began); err != nil {
 				return nil, err
 			}
 		}
-		id, listed := l.ids[name]
+		id, listed := l.ids[of.name]
 		switch {
 		case !listed:
-			return nil, c.notFound(name)
+			return nil, c.notFound(of.name)
 		case id == "":
-			return nil, c.unreadable(name, errors.New("it is listed, and has no description"))
+			return nil, c.unreadable(of.name, errors.New("it is listed, and has no description"))
 		}
 		query := url.Values{"namespaceId": {c.options.Namespace}, "mcpId": {id}}
-		if version != "" {
-			query.Set("version", version)
+		if of.version != "" {
+			query.Set("version", of.version)
 		}
 		err = c.client.getJSON(ctx, c.kind.admin, query, true, &body)
-		if !known || version != "" || !errors.Is(err, registry.ErrNotFound) {
+		if !known || of.version != "" || !errors.Is(err, registry.ErrNotFound) {
 			return body, err
 		}
 		// It may have been published anew since the list was read, under another id.

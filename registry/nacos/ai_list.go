@@ -23,9 +23,10 @@ const (
 
 // A roll is the list of all names at one moment.
 type roll struct {
-	names []string          // sorted
-	ids   map[string]string // Nacos's own id of each name; "" if it gives none
-	began time.Time
+	names    []string          // sorted
+	ids      map[string]string // Nacos's own id of each name; "" if it gives none
+	began    time.Time
+	evidence registry.Evidence // for the callers that share it
 }
 
 // List implements [registry.Lister].
@@ -64,14 +65,18 @@ func (c *Catalog) listed(ctx context.Context, began time.Time) (*roll, error) {
 	}
 	defer c.listings.give()
 	if l := c.listing.Load(); l != nil && !l.began.Before(began) {
+		registry.Attest(ctx, l.evidence)
 		return l, nil
 	}
 	l := &roll{began: time.Now()}
+	call, meter := registry.MeterAge(ctx)
 	var denied error
 	for _, path := range []string{c.kind.admin + "/list", c.kind.search} {
-		ids, err := c.steady(ctx, path)
+		ids, err := c.steady(call, path)
 		if err == nil {
 			l.ids, l.names = ids, append([]string{}, slices.Sorted(maps.Keys(ids))...)
+			l.evidence = meter.Read()
+			registry.Attest(ctx, l.evidence)
 			c.listing.Store(l)
 			return l, nil
 		}

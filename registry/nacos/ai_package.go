@@ -2,10 +2,13 @@ package nacos
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
+	"strings"
 )
 
 // A localConfig says how clients start an MCP server on their own machine, in
@@ -34,8 +37,11 @@ type (
 		Type string `json:"type"`
 	}
 	argument struct {
-		Type  string `json:"type"`
-		Value string `json:"value"`
+		Type       string `json:"type"`
+		Name       string `json:"name,omitempty"`
+		Value      string `json:"value,omitempty"`
+		ValueHint  string `json:"valueHint,omitempty"`
+		IsRequired bool   `json:"isRequired,omitempty"`
 	}
 	variable struct {
 		Name string `json:"name"`
@@ -102,8 +108,27 @@ func packageOf(command string, args []string) *serverPackage {
 	if p.Version != "" && (p.Version[0] < '0' || p.Version[0] > '9') {
 		p.Version = "" // latest and other tags are no versions
 	}
-	for _, value := range args[1:] {
-		p.Arguments = append(p.Arguments, argument{"positional", value})
-	}
+	p.Arguments = argumentsOf(args[1:])
 	return p
+}
+
+// option matches the name of an option, and the sign that joins a value to it.
+var option = regexp.MustCompile(`^(-[A-Za-z]|--[A-Za-z][A-Za-z0-9_.-]*)(=|$)`)
+
+// argumentsOf returns the arguments of a command line without their values, which are
+// often secret. Clients have to give their own. Only the names of options stay.
+func argumentsOf(args []string) (list []argument) {
+	hint := ""
+	for i, text := range args {
+		switch found := option.FindStringSubmatch(text); {
+		case found == nil:
+			list = append(list, argument{Type: "positional", ValueHint: cmp.Or(hint, "argument_"+strconv.Itoa(i+1)), IsRequired: true})
+			hint = ""
+		case found[2] == "=":
+			list, hint = append(list, argument{Type: "named", Name: found[1], IsRequired: true}), ""
+		default:
+			list, hint = append(list, argument{Type: "positional", Value: text}), strings.TrimLeft(text, "-")
+		}
+	}
+	return list
 }

@@ -12,24 +12,26 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/addresses"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/serverjson"
 )
 
 // An mcpServer is Nacos's description of one version of an MCP server.
 type mcpServer struct {
-	Description       string
-	Protocol          string // of the server itself
-	FrontProtocol     string // of the addresses for clients; "": the same
-	Repository        json.RawMessage
-	Packages          []json.RawMessage
-	Version           string
-	LocalServerConfig localConfig
-	Enabled           *bool
-	Status            string
-	FrontendEndpoints []mcpEndpoint // of gateways in front of the server
-	BackendEndpoints  []mcpEndpoint
-	AllVersions       []struct {
+	Description        string
+	Protocol           string // of the server itself
+	FrontProtocol      string // of the addresses for clients; "": the same
+	Repository         json.RawMessage
+	Packages           []json.RawMessage
+	Version            string
+	LocalServerConfig  localConfig
+	Enabled            *bool
+	Status             string
+	FrontendEndpoints  []mcpEndpoint // of gateways in front of the server
+	BackendEndpoints   []mcpEndpoint
+	RemoteServerConfig struct{ FrontEndpointConfigList []json.RawMessage }
+	AllVersions        []struct {
 		Version     string
 		ReleaseDate string `json:"release_date"`
 	}
@@ -68,6 +70,7 @@ func (c *Catalog) serverEditions(_ context.Context, name string, latest json.Raw
 // for them, so the documents are made from it.
 func serverRecord(name string, editions []edition) (*registry.Record, error) {
 	var elements []serverjson.Element
+	bypassed := map[string]bool{} // the versions whose gateways have no address
 	for _, e := range editions {
 		var s mcpServer
 		if err := unmarshal(e.body, &s); err != nil {
@@ -82,8 +85,21 @@ func serverRecord(name string, editions []edition) (*registry.Record, error) {
 			return nil, err
 		}
 		elements = append(elements, element)
+		bypassed[e.version] = len(s.RemoteServerConfig.FrontEndpointConfigList) > 0 && len(s.FrontendEndpoints) == 0
 	}
-	return serverjson.Record(name, elements), nil
+	rec := serverjson.Record(name, elements)
+	rec.Deliberate = serverjson.Latest(elements) < 0 // somebody has turned all versions off
+	if len(rec.Instances) > 0 && bypassed[rec.Latest()] {
+		addresses.Fallback.Set(rec)
+	}
+	return rec, nil
+}
+
+// serverRegisters reports whether a version of an MCP server has addresses, which
+// are the instances of a service.
+func serverRegisters(body []byte) bool {
+	var s mcpServer
+	return unmarshal(body, &s) == nil && s.Protocol != protocolStdio
 }
 
 // A listElement is an element of the list of an MCP registry.
@@ -117,7 +133,7 @@ type remote struct {
 func (s *mcpServer) element(name string, e edition) ([]byte, error) {
 	var out listElement
 	srv, official := &out.Server, &out.Meta.Official
-	srv.Name, srv.Description, srv.Version = name, s.Description, e.version
+	srv.Name, srv.Description, srv.Version = name, cmp.Or(s.Description, name), e.version // clients refuse a page with an empty description
 	if len(s.Repository) > 0 && s.Repository[0] == '{' {
 		srv.Repository = withoutNulls(s.Repository)
 	}

@@ -116,7 +116,7 @@ func TestALocalMCPServerHasThePackageThatItsCommandNames(t *testing.T) {
 	t.Cleanup(func() { s.remove(t, "files") })
 	rec := find(t, c, "files")
 	const want = `"packages":[{"registryType":"npm","identifier":"@example/files","version":"1.2.3","runtimeHint":"npx","transport":{"type":"stdio"},` +
-		`"packageArguments":[{"type":"positional","value":"/tmp"}],"environmentVariables":[{"name":"KEY"}]}]`
+		`"packageArguments":[{"type":"positional","valueHint":"argument_1","isRequired":true}],"environmentVariables":[{"name":"KEY"}]}]`
 	if !strings.Contains(string(rec.Document), want) {
 		t.Errorf("the document is\n%s, without\n%s", rec.Document, want)
 	}

@@ -3,13 +3,14 @@ package nacos
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/edgecache/edgecache/internal/watch"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // anew is the number of polls after which a watch asks again for versions that
-// have not changed: Nacos gives no sign when only an address of theirs has.
+// have not changed. Their times count whole seconds, and may hide a second change.
 const anew = 30
 
 // A poller follows names for one caller of Watch.
@@ -30,6 +31,7 @@ func (c *Catalog) Watch(ctx context.Context, _ registry.Revision, names []string
 		if polls%anew == 0 {
 			clear(p.known)
 		}
+		registry.Attest(ctx, registry.Evidence{Asked: time.Now()}) // the round confirms no more than its first answer does
 		for _, name := range names {
 			err := p.poll(ctx, name)
 			switch {
@@ -40,7 +42,7 @@ func (c *Catalog) Watch(ctx context.Context, _ registry.Revision, names []string
 			}
 		}
 		p.tracker.End(ctx)
-		if err := c.source.rest(ctx, nil); err != nil {
+		if err := c.source.rest(ctx, c.client.lost()); err != nil {
 			return err
 		}
 		c.source.leaveHTTP(ctx)
@@ -51,18 +53,10 @@ func (c *Catalog) Watch(ctx context.Context, _ registry.Revision, names []string
 // never sure: a server that has just started may not have read its data yet.
 func (p *poller) poll(ctx context.Context, name string) error {
 	rec, editions, err := p.catalog.read(ctx, name, p.known[name])
-	up, broken := errors.AsType[*registry.UpstreamError](err)
-	switch {
-	case errors.Is(err, registry.ErrNotFound):
-		delete(p.known, name)
-		p.tracker.Delete(name, false)
-	case broken && up.NameOnly:
-		p.tracker.Unreadable(name, err)
-	case err != nil:
-		return err
-	default:
+	if err == nil {
 		p.known[name] = editions
-		p.tracker.Put(name, rec)
+	} else {
+		delete(p.known, name)
 	}
-	return nil
+	return p.tracker.Report(name, rec, err, false)
 }

@@ -3,6 +3,7 @@ package nacos
 import (
 	"encoding/json"
 	"fmt"
+	"net/http"
 
 	"github.com/edgecache/edgecache/registry/nacos/rpc"
 )
@@ -10,6 +11,7 @@ import (
 // The codes of Nacos's answers that the source distinguishes.
 const (
 	codeSuccess      = 200
+	codeStarting     = 300 // the server is not ready
 	codeUnregistered = 301 // the server does not know this connection
 	codeNoHandler    = 302 // the server does not know this request
 	codeForbidden    = 403
@@ -30,6 +32,12 @@ type refusal struct {
 
 func (r *refusal) Error() string {
 	return fmt.Sprintf("refused with code %d: %s", r.code, excerpt(r.said))
+}
+
+// outOfOrder reports whether the refusal is about the server, so that another one may
+// do what it was asked.
+func (r *refusal) outOfOrder() bool {
+	return r.code == codeStarting || r.code == http.StatusTooManyRequests || r.code >= http.StatusBadGateway && r.code <= http.StatusGatewayTimeout
 }
 
 // readAnswer reads an answer into response. If the server refused, it returns a

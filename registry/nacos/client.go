@@ -98,6 +98,15 @@ func (c *client) call(ctx context.Context, kind string, request, response any) e
 	}
 }
 
+// lost returns a channel that is closed when the open connection ends, or nil if none
+// is open.
+func (c *client) lost() <-chan struct{} {
+	if cn := c.rpc.Load(); cn != nil && !cn.isLost() {
+		return cn.lost
+	}
+	return nil
+}
+
 // callOn is call over the given connection, for requests whose effect belongs to
 // a connection.
 func (c *client) callOn(ctx context.Context, cn *conn, kind string, request, response any) error {
@@ -112,7 +121,11 @@ func (c *client) callOn(ctx context.Context, cn *conn, kind string, request, res
 		if token != "" {
 			p.Headers = map[string]string{"accessToken": token}
 		}
-		return c.upstream(ctx, cn.ask(ctx, &p, response))
+		err := cn.ask(ctx, &p, response)
+		if r, ok := errors.AsType[*refusal](err); ok && r.outOfOrder() && len(c.servers) > 1 {
+			cn.end(err) // the next connection goes to the next server
+		}
+		return c.upstream(ctx, err)
 	})
 }
 

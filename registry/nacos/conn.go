@@ -26,11 +26,14 @@ import (
 const (
 	// beat is the time between two signs of life that a connection asks for.
 	// Nacos allows gRPC's own pings only every 5 min.
-	beat = 5 * time.Second
+	beat = 1500 * time.Millisecond
 
-	// beatTimeout is how long a server may take for a sign of life. It is
-	// generous, because a server may pause to collect garbage.
-	beatTimeout = 2 * beat
+	// beatTimeout is how long a server may take for a sign of life. So a silent
+	// server is noticed within 5 s, which leaves time to hand the work to another node.
+	beatTimeout = 3500 * time.Millisecond
+
+	// pollTime is how long a poll may take, beside the pause before it.
+	pollTime = 10 * time.Second
 
 	registerPause = 5 * time.Millisecond // between two questions whether the connection is registered
 	maxAnswer     = 32 << 20
@@ -187,6 +190,8 @@ func (cn *conn) receive() {
 	}
 }
 
+var errSilent = errors.New("no sign of life")
+
 // stayAlive asks the server for a sign of life at regular times.
 func (cn *conn) stayAlive(ctx context.Context) {
 	tick := time.NewTicker(beat)
@@ -201,7 +206,7 @@ func (cn *conn) stayAlive(ctx context.Context) {
 		err := cn.ask(asked, &rpc.Payload{Kind: "HealthCheckRequest", Body: []byte("{}")}, nil)
 		cancel()
 		if err != nil {
-			cn.end(fmt.Errorf("no sign of life: %w", err))
+			cn.end(fmt.Errorf("%w: %w", errSilent, err))
 			return
 		}
 		cn.mu.Lock()

@@ -1,15 +1,18 @@
 package nacos_test
 
 import (
+	"context"
 	"crypto/tls"
 	"encoding/pem"
 	"errors"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/nacos/nacostest"
 )
@@ -62,4 +65,23 @@ func TestASilentServerIsATimeout(t *testing.T) {
 	if !ok || !up.Timeout {
 		t.Errorf("got %#v, want a timeout", err)
 	}
+}
+
+func TestAWatchEndsWhenItsServerFallsSilent(t *testing.T) {
+	t.Parallel()
+	server, o := start(t, nacostest.Options{Major: 3})
+	t.Cleanup(server.Close)
+	other, second := start(t, nacostest.Options{Major: 3})
+	t.Cleanup(other.Close)
+	server.Put(inGroup("web"), at(80))
+	o.Address, o.Transport = append(o.Address, second.Address...), "grpc"
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
+	defer cancel()
+	hang := sync.OnceValue(func() error { return server.Break(nacostest.Hang) })
+	err := open(t, o).Watch(ctx, registry.Revision{}, []string{"web"}, func(ev registry.Event) {
+		if ev.Kind == registry.EventAlive && hang() != nil {
+			t.Error(hang())
+		}
+	})
+	fails(t, err, "no sign of life")
 }

@@ -2,10 +2,8 @@ package nacos_test
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -16,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/nacos"
 	"github.com/edgecache/edgecache/registry/registrytest"
@@ -71,38 +70,14 @@ func newServer(jars string) (*realServer, error) {
 		return nil, err
 	}
 	s := &realServer{jars: jars, home: home, client: http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: time.Minute}}
-	if s.port, err = freePorts(); err == nil {
+	// Nacos derives further ports: gRPC for clients, gRPC for servers, and Raft.
+	if s.port, err = testkit.FreePortWith(1000, 1001, -1000); err == nil {
 		err = s.start()
 	}
 	if err == nil {
 		err = s.addReader()
 	}
 	return s, err
-}
-
-// freePorts returns a port that is free together with those that Nacos derives
-// from it: gRPC for clients, gRPC for servers, and Raft.
-func freePorts() (int, error) {
-	for range 100 {
-		ports, err := registrytest.FreePorts(1)
-		if err != nil {
-			return 0, err
-		}
-		port, err := strconv.Atoi(ports[0])
-		if err != nil {
-			return 0, err
-		}
-		// Those from 32768 on may be taken by an outgoing connection at any time.
-		if port+1001 < 32_768 && isFree(port+1000) && isFree(port+1001) && isFree(port-1000) {
-			return port, nil
-		}
-	}
-	return 0, errors.New("there are no four free ports that belong together")
-}
-
-func isFree(port int) bool {
-	l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
-	return err == nil && l.Close() == nil
 }
 
 // start starts the server with the data that it has, and waits until it answers.

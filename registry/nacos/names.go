@@ -21,8 +21,9 @@ const (
 
 // A listing is the list of all names at one moment.
 type listing struct {
-	names []string // sorted, without repetitions
-	began time.Time
+	names    []string // sorted, without repetitions
+	began    time.Time
+	evidence registry.Evidence // for the callers that share it
 }
 
 // List returns the names of all services in the group, or in all groups.
@@ -52,10 +53,12 @@ func (s *Source) listed(ctx context.Context, began time.Time) (*listing, error) 
 	}
 	defer s.listings.give()
 	if l := s.listing.Load(); l != nil && !l.began.Before(began) {
+		registry.Attest(ctx, l.evidence)
 		return l, nil
 	}
 	l := &listing{began: time.Now()}
-	err := s.choose(ctx, func(ctx context.Context) (err error) {
+	call, meter := registry.MeterAge(ctx)
+	err := s.choose(call, func(ctx context.Context) (err error) {
 		if s.options.Group == allGroups { // over gRPC, each list is of one group
 			l.names, err = s.pages(ctx, s.pageHTTP)
 			return err
@@ -69,31 +72,56 @@ func (s *Source) listed(ctx context.Context, began time.Time) (*listing, error) 
 	if err != nil {
 		return nil, err
 	}
+	l.evidence = meter.Read()
+	registry.Attest(ctx, l.evidence)
 	s.listing.Store(l)
 	return l, nil
 }
 
-// pages reads all pages of a list. The function page returns the services of a
-// page, and how many there are on all pages.
-func (s *Source) pages(ctx context.Context, page func(ctx context.Context, number int) ([]service, int, error)) ([]string, error) {
-	names := []string{}
-	for read, number := 0, 1; ; number++ {
-		services, all, err := page(ctx, number)
+// A pager returns the services of a page, and how many there are on all pages.
+type pager func(ctx context.Context, number int) ([]service, int, error)
+
+// pages reads all pages of a list. If services come or go meanwhile, others move to
+// pages that were read already, so it begins again.
+func (s *Source) pages(ctx context.Context, page pager) ([]string, error) {
+	for range rollTries {
+		services, whole, err := s.pagesOnce(ctx, page)
 		if err != nil {
 			return nil, err
 		}
-		for _, srv := range services {
+		if !whole {
+			continue
+		}
+		names := []string{}
+		for srv := range services {
 			if name, covered := s.options.nameOf(srv); covered {
 				names = append(names, name)
 			}
 		}
-		read += len(services)
-		switch {
+		slices.Sort(names)
+		return slices.Compact(names), nil
+	}
+	return nil, s.client.upstream(ctx, errors.New("the list of services changes while it is read, or its pages repeat"))
+}
+
+func (s *Source) pagesOnce(ctx context.Context, page pager) (found map[service]bool, whole bool, err error) {
+	found = map[service]bool{}
+	for read, total, number := 0, 0, 1; ; number++ {
+		services, all, err := page(ctx, number)
+		if err != nil {
+			return nil, false, err
+		}
+		if number > 1 && all != total || slices.ContainsFunc(services, func(srv service) bool { return found[srv] }) {
+			return nil, false, nil
+		}
+		for _, srv := range services {
+			found[srv] = true
+		}
+		switch read, total = read+len(services), all; {
 		case read >= all:
-			slices.Sort(names)
-			return slices.Compact(names), nil
+			return found, true, nil
 		case len(services) == 0, number == maxPages:
-			return nil, s.client.upstream(ctx, errors.New("the list of services ended before all of them"))
+			return nil, false, s.client.upstream(ctx, errors.New("the list of services ended before all of them"))
 		}
 	}
 }

@@ -58,3 +58,21 @@ func TestNamesThatNacosCannotHaveAreNotFound(t *testing.T) {
 		t.Errorf("without a group: got %v, want ErrNotFound", err)
 	}
 }
+
+func TestPagesThatShiftOrRepeatAreNoList(t *testing.T) {
+	const path = "/v3/admin/ns/service/list?pageNo=%d&pageSize=20000"
+	page := func(total int, name string) string {
+		return fmt.Sprintf(`{"code":0,"data":{"totalCount":%d,"pageItems":[{"name":%q,"groupName":"DEFAULT_GROUP"}]}}`, total, name)
+	}
+	for name, row := range map[string]struct {
+		first, second string
+		whole         bool
+	}{
+		"two pages": {page(2, "a"), page(2, "b"), true}, "shifted": {page(3, "a"), page(2, "c"), false}, "repeated": {page(2, "a"), page(2, "a"), false},
+	} {
+		s := open(t, scripted(t, map[string]string{fmt.Sprintf(path, 1): row.first, fmt.Sprintf(path, 2): row.second}))
+		if names, err := s.List(t.Context()); (err == nil) != row.whole {
+			t.Errorf("%s: %q, %v", name, names, err)
+		}
+	}
+}

@@ -166,10 +166,10 @@ func readServer(address string, rpcPort int) (server, error) {
 	u, err := url.Parse(address)
 	if err != nil || u.Hostname() == "" {
 		return server{}, fmt.Errorf("%q: a server like 10.0.0.1:8848 or https://nacos.example.com:8848/nacos expected",
-			textfile.WithoutCredentials(address))
+			textfile.WithoutLogin(address))
 	}
 	if u.User != nil {
-		return server{}, fmt.Errorf("%q: no user expected here, but in username and password", textfile.WithoutCredentials(address))
+		return server{}, fmt.Errorf("%q: no user expected here, but in username and password", textfile.WithoutLogin(address))
 	}
 	if u.Port() == "" {
 		u.Host = net.JoinHostPort(u.Hostname(), defaultPort)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"strings"
 	"sync"
 	"time"
@@ -122,7 +123,7 @@ func (b *board) take(f *follower) map[service]state {
 
 // pushed handles what the server sends by itself. It runs on the goroutine that
 // reads the connection.
-func (s *Source) pushed(_ *conn, p *rpc.Payload) {
+func (s *Source) pushed(cn *conn, p *rpc.Payload) {
 	switch p.Kind {
 	case "NotifySubscriberRequest":
 		var push struct{ ServiceInfo *serviceInfo }
@@ -133,6 +134,9 @@ func (s *Source) pushed(_ *conn, p *rpc.Payload) {
 		}
 		if err != nil {
 			s.options.Logger.Warn("a push of Nacos cannot be read", "registry", s.options.Name, "error", err)
+			if push.ServiceInfo != nil { // a service has changed, and signs of life must not confirm its old state
+				cn.end(fmt.Errorf("a push cannot be read: %w", err))
+			}
 			return
 		}
 		s.board.post(push.ServiceInfo.service(), st)

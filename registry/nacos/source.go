@@ -8,7 +8,8 @@
 // The files are client.go (calls over both protocols), login.go, dial.go,
 // conn.go and answer.go (the gRPC connection), protocol.go (the choice between
 // the two), lookup.go, element.go and mapping.go (how JSON becomes a record),
-// names.go (the list of services), and watch.go and push.go (watches).
+// names.go (the list of services), watch.go and push.go (watches), and ai*.go
+// ([Catalog], the adapter for MCP servers and agents).
 //
 // # Absence
 //
@@ -75,7 +76,7 @@ func New(o Options) (*Source, error) {
 func (s *Source) Can() registry.Capabilities {
 	return registry.Capabilities{
 		List: true, Watch: true, WatchList: true,
-		Interval: max(beat, s.options.Poll) + beatTimeout,
+		Interval: max(beat, s.options.Poll) + pollTime,
 	}
 }
 

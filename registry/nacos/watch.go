@@ -7,6 +7,8 @@ import (
 	"maps"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/edgecache/edgecache/internal/retry"
 	"github.com/edgecache/edgecache/internal/watch"
 	"github.com/edgecache/edgecache/registry"
@@ -41,7 +43,7 @@ func (s *Source) Watch(ctx context.Context, _ registry.Revision, names []string,
 			return ctx.Err()
 		case !errors.Is(err, errAgain):
 			return err
-		case time.Since(began) < steady:
+		case time.Since(began) < steady, errors.Is(err, errSilent): // the next server may be silent too, and the caller must not wait for that
 			return s.client.upstream(ctx, err)
 		}
 	}
@@ -63,7 +65,7 @@ func (w *watcher) follow(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	f := newFollower()
+	f, listings := newFollower(), rate.NewLimiter(rate.Every(listEvery), listBurst)
 	for srv := range w.names {
 		defer w.s.unsubscribe(cn, srv, f)
 		if err := w.s.subscribe(ctx, cn, srv, f); err != nil {
@@ -82,6 +84,9 @@ func (w *watcher) follow(ctx context.Context) error {
 			return w.lost(cn, nil)
 		case <-f.news:
 			err = w.show(ctx, w.s.board.take(f), false)
+			if err == nil && len(w.idle) > 0 { // each push without instances costs a list of all names
+				err = listings.Wait(ctx)
+			}
 		case <-alive:
 			err = w.lookForIdle(ctx)
 		}
@@ -103,6 +108,7 @@ func (w *watcher) lost(cn *conn, err error) error {
 // poll asks for the services at regular times, until the servers speak gRPC.
 func (w *watcher) poll(ctx context.Context) error {
 	for whole := true; ; whole = false {
+		registry.Attest(ctx, registry.Evidence{Asked: time.Now()}) // the round confirms no more than its first answer does
 		states := make(map[service]state, len(w.names))
 		for srv := range w.names {
 			st, err := w.s.askHTTP(ctx, srv)

@@ -58,7 +58,7 @@ func parseAddress(text, port string) (address, error) {
 		return address{network: "unix", at: rest}, nil
 	}
 	if scheme != "redis" && scheme != "rediss" {
-		return address{}, fmt.Errorf("%q: host:port, the path of a socket, redis:// or rediss:// expected", textfile.WithoutCredentials(text))
+		return address{}, fmt.Errorf("%q: host:port, the path of a socket, redis:// or rediss:// expected", textfile.WithoutLogin(text))
 	}
 	u, err := url.Parse("redis://" + rest)
 	switch {
@@ -67,9 +67,9 @@ func parseAddress(text, port string) (address, error) {
 	case u.User != nil:
 		return address{}, errors.New("it has a user or a password; these belong in username and password_file")
 	case u.Path != "" && u.Path != "/":
-		return address{}, fmt.Errorf("%q: host:port expected; the number of a database belongs in database", textfile.WithoutCredentials(text))
+		return address{}, fmt.Errorf("%q: host:port expected; the number of a database belongs in database", textfile.WithoutLogin(text))
 	case u.Hostname() == "" || strings.ContainsAny(u.Host, " ,"):
-		return address{}, fmt.Errorf("%q: host:port expected, as in 127.0.0.1:6379", textfile.WithoutCredentials(text))
+		return address{}, fmt.Errorf("%q: host:port expected, as in 127.0.0.1:6379", textfile.WithoutLogin(text))
 	}
 	if u.Port() != "" {
 		if n, err := strconv.ParseUint(u.Port(), 10, 16); err != nil || n == 0 {

@@ -12,18 +12,27 @@ const BelievedAfter = believedAfter
 // Histories and its methods are those that a source uses.
 type Histories struct{ histories }
 
-func (h *Histories) Lost(info, had string) time.Duration { return h.lost(parseServer(info), had) }
+func (h *Histories) Lost(info, token string) time.Duration { return h.lost(parseServer(info), token) }
+
+// Age returns how old the data of a server count as, and why it is cut off.
+func (h *Histories) Age(info string) (time.Duration, error) {
+	s := parseServer(info)
+	return h.note(s).age(s), s.detached()
+}
 
 // Wish returns what a source with these options makes of the wishes of an
 // answer.
 func Wish(o Options, said registry.Freshness, left time.Duration, heard bool) registry.Freshness {
-	(&Source{options: o}).wish(&said, left, heard)
+	(&Source{options: o}).wish(&said, left, 0, heard)
 	return said
 }
 
 func Explain(err error) error { return explain(err) }
 
-func NewGuard(c net.Conn) net.Conn { return newGuard(c) }
+func NewGuard(c net.Conn) net.Conn { return newGuard(c, leastPassed) }
+
+// NewTrimmingGuard returns a guard that passes on most bytes of the texts of an answer.
+func NewTrimmingGuard(c net.Conn, most int64) net.Conn { return newGuard(c, most) }
 
 // CountMessages counts the answers in a text that arrives in pieces.
 func CountMessages(text string, size int) (messages int, err error) {

@@ -11,11 +11,14 @@ import (
 
 	"github.com/redis/rueidis"
 
+	"github.com/edgecache/edgecache/internal/retry"
 	"github.com/edgecache/edgecache/registry"
 )
 
-// pulse is the time between two signs of life.
-const pulse = 5 * time.Second
+const (
+	pulse    = time.Second     // the time between two signs of life
+	pingTime = 3 * time.Second // how long a server may take to answer a ping
+)
 
 // Follow implements [registry.Feed]. It has each master report the keys that
 // change, over a connection of its own. Nobody knows what changed before that,
@@ -31,8 +34,10 @@ func (s *Source) Follow(ctx context.Context, apply func(registry.Batch) (remembe
 	if err := f.open(ctx); err != nil {
 		return explain(s.check(client, err))
 	}
-	f.running.Go(func() { f.watch(ctx) })
+	f.running.Go(func() { f.every(ctx, pulse, f.beat) })
+	f.running.Go(func() { f.every(ctx, lookEvery(client), f.sameMasters) })
 	for b := (registry.Batch{Lost: true}); ; {
+		b.Trouble = f.missing
 		if _, err := apply(b); err != nil {
 			return err
 		}
@@ -59,6 +64,7 @@ type follower struct {
 	source    *Source
 	client    rueidis.Client
 	masters   []string // their addresses
+	missing   error    // why the changes of a further server are not heard; nil: all are
 	listeners []*listener
 	in        *inbox
 	alive     chan struct{} // gets a value after each successful check
@@ -73,6 +79,7 @@ func (f *follower) open(ctx context.Context) error {
 	}
 	if missing != nil { // until it is back, and is found by a check
 		f.source.options.Logger.Warn("redis: changes of one server are not heard", "registry", f.source.options.Name, "error", missing)
+		f.missing = fmt.Errorf("changes of one server are not heard: %w", missing)
 	}
 	f.masters = slices.Sorted(maps.Keys(masters))
 	for _, at := range f.masters {
@@ -82,7 +89,7 @@ func (f *follower) open(ctx context.Context) error {
 		}
 		f.listeners = append(f.listeners, l)
 	}
-	return nil
+	return f.ping(ctx)
 }
 
 func (f *follower) close() {
@@ -93,41 +100,61 @@ func (f *follower) close() {
 	}
 }
 
-// watch checks from time to time whether the servers are still there, and still
-// the masters. It does not hold up the changes.
-func (f *follower) watch(ctx context.Context) {
-	beat := time.NewTicker(pulse)
-	defer beat.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-beat.C:
-		}
-		err := f.ping(ctx)
-		if err == nil {
-			masters, _ := mastersOf(ctx, f.client, f.source.options.Timeout)
-			if !slices.Equal(slices.Sorted(maps.Keys(masters)), f.masters) {
-				err = errors.New("other servers have become masters")
-			}
-		}
-		if err != nil {
+// every runs a check from time to time, and ends the follower if it fails. It does
+// not hold up the changes.
+func (f *follower) every(ctx context.Context, interval time.Duration, check func(context.Context) error) {
+	for retry.Sleep(ctx, interval) == nil {
+		if err := check(ctx); err != nil {
 			f.end(err)
 			return
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case f.alive <- struct{}{}:
 		}
 	}
 }
 
+// lookEvery returns how often to look for other masters. In a cluster that takes a
+// command for each server. Otherwise the client knows already.
+func lookEvery(c rueidis.Client) time.Duration {
+	if c.Mode() == rueidis.ClientModeCluster {
+		return lookAround
+	}
+	return pulse
+}
+
+func (f *follower) sameMasters(ctx context.Context) error {
+	masters, _ := mastersOf(ctx, f.client, f.source.options.Timeout)
+	if !slices.Equal(slices.Sorted(maps.Keys(masters)), f.masters) {
+		return errors.New("other servers have become masters")
+	}
+	return nil
+}
+
+// beat gives a sign of life if all servers answer.
+func (f *follower) beat(ctx context.Context) error {
+	err := f.ping(ctx)
+	if err == nil {
+		select {
+		case f.alive <- struct{}{}:
+		default: // a batch is being applied, which is a sign of life too
+		}
+	}
+	return err
+}
+
+// ping returns an error unless each server answers, and still learns of changes.
 func (f *follower) ping(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, f.source.options.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, pingTime)
 	defer cancel()
 	for _, l := range f.listeners {
-		if err := l.conn.Do(ctx, l.conn.B().Ping().Build()).Error(); err != nil {
+		b := l.conn.B()
+		results := l.conn.DoMulti(ctx, b.Ping().Build(), b.Info().Section("replication").Build())
+		err := results[0].Error()
+		if err == nil || begins(err, "MISCONF") { // a server that cannot save refuses only writes and PING
+			info, _ := results[1].ToString() // the user may lack the right to it
+			said := parseServer(info)
+			f.source.histories.note(said)
+			err = said.detached()
+		}
+		if err != nil {
 			return fmt.Errorf("%s: %w", l.at, err)
 		}
 	}

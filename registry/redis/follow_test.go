@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -77,8 +78,10 @@ func (n *node) until(name, want string) registry.Answer {
 	return a
 }
 
-func TestAChangeReachesTheCacheThatHasTheOldValue(t *testing.T) {
-	s := start(t)
+func TestAChangeReachesTheCacheThatHasTheOldValue(t *testing.T) { eachVersion(t, changeKeys) }
+
+func changeKeys(t *testing.T, start func(...string) *server) {
+	s := start()
 	n := newNode(t, s.open(func(o *redis.Options) { o.Prefix = registry.Strings{"user:"} }))
 	for _, step := range []struct{ command, name, want string }{
 		{"SET user:1 a", "user:1", "a"},
@@ -193,7 +196,41 @@ func TestChangesThatComeTogetherAreOneBatch(t *testing.T) {
 	testkit.Until(t, "all are reported", func() bool { names, _ := r.names(); return len(names) == 3 })
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if n := len(r.batches); n != 2 {
+	signOfLife := func(b registry.Batch) bool { return !b.Lost && len(b.Changes) == 0 }
+	if n := len(slices.DeleteFunc(slices.Clone(r.batches), signOfLife)); n != 2 {
 		t.Errorf("%d batches, want 2: one at the start, and one for the three keys", n)
+	}
+}
+
+// The timeout of lookups is far away, so only the pings can end the feed.
+func TestAFeedEndsIfItsServerFallsSilent(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	src := s.open(func(o *redis.Options) { o.Timeout = time.Hour })
+	ctx, cancel := context.WithTimeout(t.Context(), deadline)
+	defer cancel()
+	err := src.Follow(ctx, func(registry.Batch) (bool, error) {
+		s.Signal(syscall.SIGSTOP)
+		return true, nil
+	})
+	s.Signal(syscall.SIGCONT)
+	if ctx.Err() != nil || !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("the feed ended with %v; the test's own deadline: %v", err, ctx.Err())
+	}
+}
+
+func TestAFeedEndsIfItsReplicaLosesTheMaster(t *testing.T) {
+	t.Parallel()
+	master := start(t, "--repl-diskless-sync-delay", "0")
+	replica := start(t, "--replicaof", strings.Replace(master.address, ":", " ", 1))
+	testkit.Until(t, "the replica follows", func() bool { return replica.says("INFO replication", "master_link_status:up") })
+	ctx, cancel := context.WithTimeout(t.Context(), deadline)
+	defer cancel()
+	err := replica.open(nil).Follow(ctx, func(registry.Batch) (bool, error) {
+		master.kill()
+		return true, nil
+	})
+	if !strings.Contains(err.Error(), "the replica lost its master") {
+		t.Errorf("the feed ended with %v", err)
 	}
 }

@@ -17,9 +17,14 @@ type guard struct {
 	answered int64        // of those; only Read uses it
 	sent     frames
 	received frames
+	unread   []byte // what has been received and not read yet
+	failed   error  // follows unread
 }
 
-func newGuard(c net.Conn) *guard { return &guard{Conn: c} }
+// newGuard returns a guard that trims answers with more than most bytes of texts.
+func newGuard(c net.Conn, most int64) *guard {
+	return &guard{Conn: c, received: frames{trim: &trimmer{most: most}}}
+}
 
 // Write implements [net.Conn]. The commands count before they are sent, so
 // that no answer can be faster.
@@ -34,20 +39,40 @@ func (g *guard) Write(b []byte) (int, error) {
 
 // Read implements [net.Conn].
 func (g *guard) Read(b []byte) (int, error) {
-	n, err := g.Conn.Read(b)
+	for len(b) > 0 && len(g.unread) == 0 {
+		if err := g.failed; err != nil {
+			g.failed = nil // the connection may go on after a timeout
+			return 0, err
+		}
+		g.failed = g.receive(b)
+	}
+	n := copy(b, g.unread)
+	g.unread = g.unread[n:]
+	return n, nil
+}
+
+// receive reads once from the server, with b as its buffer, and sets unread.
+func (g *guard) receive(b []byte) error {
+	n, err := g.Conn.Read(b[:min(len(b), mostAtOnce)])
+	trim := g.received.trim
+	trim.out = trim.out[:0]
 	answers, wrong := g.received.count(b[:n])
 	g.answered += int64(answers)
 	if wrong == nil && g.answered > g.asked.Load() {
 		wrong = errors.New("it answers what nobody asked")
 	}
 	if wrong != nil {
-		return 0, fmt.Errorf("this is no Redis: %w", wrong)
+		return fmt.Errorf("this is no Redis: %w", wrong)
 	}
-	return n, err
+	g.unread = trim.out
+	return err
 }
 
+// mostAtOnce bounds the buffer that a connection keeps.
+const mostAtOnce = 64 << 10
+
 // These bound what one message may announce. The first is the greatest length
-// of a value in Redis.
+// of a value in Redis. The second is also the limit of a hash, set or list.
 const (
 	mostBytes    = 512 << 20
 	mostElements = 4 << 20
@@ -74,6 +99,9 @@ type frames struct {
 	skip int     // how many bytes of a text are still to come, with its line end
 	open []int64 // how many elements are missing of each list around the next message
 	push bool    // the outermost list is news, and no answer
+
+	trim *trimmer // gets the stream; nil: nobody does
+	drop bool     // the trimmer does not want the current text
 }
 
 // count takes the next bytes of the stream. It returns how many messages end
@@ -82,6 +110,9 @@ func (f *frames) count(b []byte) (messages int, err error) {
 	for len(b) > 0 {
 		if f.skip > 0 {
 			n := min(f.skip, len(b))
+			if !f.drop {
+				f.trim.text(b[:n])
+			}
 			f.skip, b = f.skip-n, b[n:]
 			if f.skip == 0 {
 				messages += f.end()
@@ -123,14 +154,11 @@ func (f *frames) begin(line []byte) (int, error) {
 		return 0, fmt.Errorf("it says %q", line)
 	}
 	kind, text := line[0], line[1:len(line)-1]
+	if kind == '$' || kind == '=' || kind == '!' {
+		return f.beginText(line, text)
+	}
+	f.trim.line(line)
 	switch kind {
-	case '$', '=', '!':
-		n, err := length(text, mostBytes)
-		if err != nil || n < 0 {
-			return f.end(), err
-		}
-		f.skip = int(n) + len("\r\n")
-		return 0, nil
 	case '*', '~', '>', '%':
 		n, err := length(text, mostElements)
 		if kind == '%' {
@@ -151,6 +179,25 @@ func (f *frames) begin(line []byte) (int, error) {
 	return f.end(), nil
 }
 
+// beginText is begin for a line that announces the size of a text.
+func (f *frames) beginText(line, size []byte) (int, error) {
+	n, err := length(size, mostBytes)
+	if err != nil {
+		return 0, err
+	}
+	if n < 0 || f.push || len(f.open) == 0 { // only a list in an answer may have more than was asked for
+		f.trim.line(line)
+		f.drop = false
+	} else {
+		f.drop = f.trim.announce(line, n, f.open[len(f.open)-1] == 1)
+	}
+	if n < 0 {
+		return f.end(), nil
+	}
+	f.skip = int(n) + len("\r\n")
+	return 0, nil
+}
+
 // end notes that a message has ended, and with it each list whose last element
 // it was. It returns 1 if that was a whole answer, and 0 otherwise.
 func (f *frames) end() int {
@@ -160,6 +207,7 @@ func (f *frames) end() int {
 		}
 		f.open = f.open[:i]
 	}
+	f.trim.end()
 	if f.push {
 		f.push = false
 		return 0

@@ -36,6 +36,25 @@ func start(t testing.TB, args ...string) *server {
 	return s
 }
 
+// eachVersion runs a test with the oldest Redis that reports changes, the one of the
+// other tests, and the newest, side by side.
+func eachVersion(t *testing.T, test func(t *testing.T, start func(args ...string) *server)) {
+	t.Parallel()
+	for name, file := range map[string]string{"redis-oldest": "bin/redis-server", "redis": "redis-server", "redis-newest": "bin/redis-server"} {
+		t.Run(name, func(t *testing.T) {
+			if name != "redis" {
+				testkit.Slow(t, "Redis of another version")
+			}
+			t.Parallel()
+			test(t, func(args ...string) *server {
+				s := prepare(t, testkit.Installed(t, name, file), args...)
+				s.start()
+				return s
+			})
+		})
+	}
+}
+
 func prepare(t testing.TB, path string, args ...string) *server {
 	t.Helper()
 	port := testkit.Ports(t, 1)[0]

@@ -144,7 +144,7 @@ func (o *Options) client() (co rueidis.ClientOption, err error) {
 	dialer := net.Dialer{Timeout: o.Timeout, KeepAlive: keepAlive}
 	co = rueidis.ClientOption{
 		Username: o.Username, SelectDB: o.Database, ClientName: "edgecache",
-		Dialer: dialer, DialCtxFn: dial, ConnWriteTimeout: max(o.Timeout, keepAlive),
+		Dialer: dialer, DialCtxFn: o.dial, ConnWriteTimeout: max(o.Timeout, keepAlive),
 		ReadBufferEachConn: 64 << 10, WriteBufferEachConn: 64 << 10,
 		ClientSetInfo: rueidis.DisableClientSetInfo,
 		DisableCache:  true, // the cache of this program takes its place
@@ -173,7 +173,7 @@ func (o *Options) client() (co rueidis.ClientOption, err error) {
 }
 
 // dial connects to a server, or to a socket if the address is a path.
-func dial(ctx context.Context, to string, d *net.Dialer, secure *tls.Config) (net.Conn, error) {
+func (o *Options) dial(ctx context.Context, to string, d *net.Dialer, secure *tls.Config) (net.Conn, error) {
 	network := "tcp"
 	if to[0] == '/' {
 		network, secure = "unix", nil
@@ -182,8 +182,9 @@ func dial(ctx context.Context, to string, d *net.Dialer, secure *tls.Config) (ne
 	if err != nil {
 		return nil, err
 	}
+	most := passedBytes(int64(o.MaxBytes))
 	if secure == nil {
-		return newGuard(conn), nil
+		return newGuard(conn, most), nil
 	}
 	if secure.ServerName == "" {
 		secure = secure.Clone()
@@ -193,5 +194,5 @@ func dial(ctx context.Context, to string, d *net.Dialer, secure *tls.Config) (ne
 	if err := wrapped.HandshakeContext(ctx); err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
-	return newGuard(wrapped), nil
+	return newGuard(wrapped, most), nil
 }

@@ -48,9 +48,13 @@ func (s *Source) List(ctx context.Context) ([]string, error) {
 func scan(ctx context.Context, c rueidis.Client, prefix string, names []string) ([]string, error) {
 	for cursor := uint64(0); ; {
 		command := c.B().Scan().Cursor(cursor).Match(literal(prefix) + "*").Count(scanned).Build()
-		page, err := c.Do(ctx, command).AsScanEntry()
+		answer := c.Do(ctx, command)
+		page, err := answer.AsScanEntry()
 		if err != nil {
 			return nil, err
+		}
+		if parts, _ := answer.ToArray(); trimmed(parts[1]) { // AsScanEntry has found both parts
+			return nil, fmt.Errorf("the names of %d keys have more bytes than max_bytes", len(page.Elements))
 		}
 		names = append(names, page.Elements...)
 		if cursor = page.Cursor; cursor == 0 || len(names) > mostNames {

@@ -23,22 +23,23 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 	heard := s.trial.heard(ctx, s, client, name)
 	v, err := read(ctx, client, name, int64(s.options.MaxBytes))
 	if large, ok := errors.AsType[errTooLarge](err); ok {
-		return nil, s.unreadable("%s has about %d bytes; the most is max_bytes, which is %s", v.kind, large.bytes, s.options.MaxBytes)
+		return nil, s.unreadable("%s", large.explain(v.kind, s.options.MaxBytes))
 	} else if err != nil {
 		return nil, s.failed(ctx, s.check(client, err))
 	}
-	if v.server.cutOff > 0 && !registry.Aged(ctx, v.server.cutOff) {
-		return nil, s.failed(ctx, errors.New("the replica lost its master "+v.server.cutOff.String()+" ago"))
+	said := s.histories.identify(ctx, client, name, v.server)
+	age := said.age(v.server)
+	if err := v.server.detached(); err != nil && (v.server.unsynced || !registry.Aged(ctx, age)) {
+		return nil, s.failed(ctx, err)
 	}
 	if v.kind == kindNone {
 		return nil, s.absent(v, have)
 	}
-	s.histories.note(v.server)
-	rec, err := s.record(name, v)
+	rec, err := s.record(name, v, said)
 	if err != nil {
 		return nil, s.unreadable("%w", err)
 	}
-	s.wish(&rec.Wishes, v.left, heard)
+	s.wish(&rec.Wishes, v.left, age, heard)
 	if have != nil && have.Revision == rec.Revision && !rec.Wishes.Withdraws(have.Wishes) {
 		return nil, &registry.NotModified{Wishes: rec.Wishes}
 	}
@@ -55,20 +56,17 @@ func (s *Source) covers(name string) bool {
 // the key may come back at any time.
 func (s *Source) absent(v *value, have *registry.Record) error {
 	if have != nil {
-		had, _, _ := strings.Cut(have.Revision.Token, "-")
-		had = had[strings.LastIndexByte(had, ' ')+1:] // the engine marks records with flaws
-		if wait := s.histories.lost(v.server, had); wait > 0 {
+		if wait := s.histories.lost(v.server, have.Revision.Token); wait > 0 {
 			return &registry.UpstreamError{Registry: s.options.Name, NameOnly: true, Harmless: true,
 				Err: errors.New("the server began without its data, and lacks this key; that counts as deleted in " + wait.Round(time.Second).String())}
 		}
 	}
-	s.histories.note(v.server)
 	return registry.ErrNotFound
 }
 
 // record makes a record of a value. Its revision consists of the history of the
 // data set and a hash of the content.
-func (s *Source) record(name string, v *value) (rec *registry.Record, err error) {
+func (s *Source) record(name string, v *value, said history) (rec *registry.Record, err error) {
 	if !readable(v.kind) {
 		return nil, errors.New("the key has the type " + v.kind + ", which is not read; a string, hash, set or list expected")
 	}
@@ -85,32 +83,19 @@ func (s *Source) record(name string, v *value) (rec *registry.Record, err error)
 		return nil, err
 	}
 	rec.Document, rec.MediaType = doc, mediaType
-	rec.Revision = registry.Revision{Token: v.server.history + "-" + v.hash()}
+	rec.Revision = registry.Revision{Token: said.token(v.server, v.hash())}
 	return rec, nil
 }
 
-// leastKept is the shortest TTL of an answer in the cache.
-const leastKept = time.Second
-
-// wish sets how long an answer may be served whose key expires after left, or
-// never if that is negative. Once the key has expired, the answer is served
-// only while the server is down. The usual windows are never exceeded.
-func (s *Source) wish(w *registry.Freshness, left time.Duration, heard bool) {
-	usual := s.options.Usual
-	if !heard {
-		usual.TTL = min(usual.TTL, s.options.Poll)
-		if w.TTL < 0 || w.TTL > usual.TTL {
-			w.TTL = usual.TTL
-		}
+// wish says when the value ends. Its key has the TTL left, or none if that is
+// negative, and the answer is age old already. A value whose changes the node
+// does not hear of is asked for at each poll.
+func (s *Source) wish(w *registry.Freshness, left, age time.Duration, heard bool) {
+	if !heard && (w.TTL < 0 || w.TTL > s.options.Poll) {
+		w.TTL = s.options.Poll
 	}
-	if left < 0 {
-		return
+	if left >= 0 {
+		w.Expires = max(age+left, time.Millisecond)
+		w.StaleIfError = w.Expires + s.options.Expired
 	}
-	if w.TTL < 0 {
-		w.TTL = usual.TTL
-	}
-	w.TTL = min(w.TTL, left)
-	w.NoStore = w.NoStore || left < leastKept
-	w.StaleIfError = min(usual.StaleIfError, left+s.options.Expired)
-	w.StaleWhileRevalidate = min(usual.StaleWhileRevalidate, max(w.StaleIfError-w.TTL, 0))
 }

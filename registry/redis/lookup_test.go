@@ -91,8 +91,8 @@ func TestAKeyThatLosesItsTTLGetsTheUsualWindowsBack(t *testing.T) {
 	src := s.open(nil)
 	s.do("SET k v EX 10")
 	rec, err := lookup(t, src, "k", nil)
-	if err != nil || rec.Wishes.TTL < 0 {
-		t.Fatalf("%+v, %v; want a TTL", rec, err)
+	if err != nil || rec.Wishes.Expires == 0 {
+		t.Fatalf("%+v, %v; want an end", rec, err)
 	}
 	if _, err := lookup(t, src, "k", rec); !errors.Is(err, registry.ErrNotModified) {
 		t.Errorf("without a change: %v", err)
@@ -103,11 +103,13 @@ func TestAKeyThatLosesItsTTLGetsTheUsualWindowsBack(t *testing.T) {
 	}
 }
 
-func TestAKeyWithATTLShortensTheWindows(t *testing.T) {
+func TestTheTTLOfAKeyIsTheEndOfItsValue(t *testing.T) {
 	const unsaid = registry.Unsaid
 	o := redis.Defaults()
 	o.Expired, o.Poll = time.Minute, 5*time.Second
-	o.Usual = redis.Windows{TTL: 30 * time.Second, StaleWhileRevalidate: 5 * time.Minute, StaleIfError: time.Hour}
+	ending := func(ttl, end time.Duration) registry.Freshness {
+		return registry.Freshness{TTL: ttl, StaleWhileRevalidate: unsaid, StaleIfError: end + o.Expired, Expires: end}
+	}
 	own := registry.NoWishes
 	own.TTL = 10 * time.Second // of a service in edgecache's own form
 	for _, c := range []struct {
@@ -119,12 +121,10 @@ func TestAKeyWithATTLShortensTheWindows(t *testing.T) {
 	}{
 		{"no TTL", registry.NoWishes, -1, true, registry.NoWishes},
 		{"no TTL, and no changes", registry.NoWishes, -1, false, registry.Freshness{TTL: 5 * time.Second, StaleWhileRevalidate: unsaid, StaleIfError: unsaid}},
-		{"a day", registry.NoWishes, 24 * time.Hour, true, registry.Freshness{TTL: 30 * time.Second, StaleWhileRevalidate: 5 * time.Minute, StaleIfError: time.Hour}},
-		{"a day, and no changes", registry.NoWishes, 24 * time.Hour, false, registry.Freshness{TTL: 5 * time.Second, StaleWhileRevalidate: 5 * time.Minute, StaleIfError: time.Hour}},
-		{"20 s", registry.NoWishes, 20 * time.Second, true, registry.Freshness{TTL: 20 * time.Second, StaleWhileRevalidate: time.Minute, StaleIfError: 80 * time.Second}},
-		{"20 s, and a shorter wish", own, 20 * time.Second, true, registry.Freshness{TTL: 10 * time.Second, StaleWhileRevalidate: 70 * time.Second, StaleIfError: 80 * time.Second}},
-		{"less than the cache can keep", registry.NoWishes, 900 * time.Millisecond, true,
-			registry.Freshness{TTL: 900 * time.Millisecond, StaleWhileRevalidate: time.Minute, StaleIfError: time.Minute + 900*time.Millisecond, NoStore: true}},
+		{"20 s", registry.NoWishes, 20 * time.Second, true, ending(unsaid, 20*time.Second)},
+		{"20 s, and no changes", registry.NoWishes, 20 * time.Second, false, ending(5*time.Second, 20*time.Second)},
+		{"20 s, and a shorter wish", own, 20 * time.Second, true, ending(10*time.Second, 20*time.Second)},
+		{"its last moment", registry.NoWishes, 0, true, ending(unsaid, time.Millisecond)},
 	} {
 		if got := redis.Wish(o, c.said, c.left, c.heard); got != c.want {
 			t.Errorf("%s: got %+v, want %+v", c.name, got, c.want)
@@ -137,7 +137,7 @@ func TestTheTTLOfAKeyIsReadWithItsValue(t *testing.T) {
 	src := s.open(nil)
 	s.do("SET k v EX 20")
 	rec, err := lookup(t, src, "k", nil)
-	if err != nil || rec.Wishes.TTL <= 0 || rec.Wishes.TTL > 20*time.Second {
+	if err != nil || rec.Wishes.Expires <= 0 || rec.Wishes.Expires > 20*time.Second {
 		t.Errorf("got %+v, %v", rec, err)
 	}
 }

@@ -37,12 +37,12 @@ type Options struct {
 	Kind      registry.Kind `yaml:"-"` // value or service; "": value
 	Documents bool          `yaml:"-"` // keep the documents of services; those of values are always kept
 	Timeout   time.Duration `yaml:"-"` // of connecting; 0: 2 s
-	Usual     Windows       `yaml:"-"` // what an answer gets whose key has no TTL; zero: the defaults of the cache
+	Usual     Windows       `yaml:"-"` // has no effect
 	Logger    *slog.Logger  `yaml:"-"` // nil: discard
 }
 
-// Windows are the ages up to which the cache serves an answer if the source has
-// no wish. A key with a TTL only shortens them.
+// Windows is the type of Options.Usual, which has no effect: the cache itself
+// ends its windows with the TTL of a key.
 type Windows struct{ TTL, StaleWhileRevalidate, StaleIfError time.Duration }
 
 // Sentinel tells how to find the server through sentinels, whose addresses are
@@ -66,7 +66,6 @@ func (o Options) withDefaults() Options {
 	o.Name = cmp.Or(o.Name, "redis")
 	o.Kind = cmp.Or(o.Kind, registry.KindValue)
 	o.Timeout = cmp.Or(o.Timeout, 2*time.Second)
-	o.Usual = cmp.Or(o.Usual, Windows{30 * time.Second, 5 * time.Minute, 24 * time.Hour})
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	return o
 }

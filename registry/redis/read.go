@@ -3,9 +3,12 @@ package redis
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/redis/rueidis"
+
+	"github.com/edgecache/edgecache/registry"
 )
 
 // A value is what a key had at one moment.
@@ -30,24 +33,39 @@ const (
 // tell how large the whole is.
 const sampled = 1000
 
-// errTooLarge says that a value is above the limit. It was not loaded.
-type errTooLarge struct{ bytes int64 }
+// errTooLarge says that a value is above a limit. No more than the limit was loaded.
+type errTooLarge struct {
+	bytes    int64 // 0: not known
+	elements int64 // set if these are too many
+}
 
 func (errTooLarge) Error() string { return "too large" }
 
-// read reads a key. Short strings take one round trip. For all others the first
-// one tells the type and the size, so that nothing is loaded that is too large,
-// and a second one reads the value.
+// explain says by how much a value of this kind is too large.
+func (e errTooLarge) explain(kind string, most registry.Size) string {
+	switch {
+	case e.elements > 0:
+		return fmt.Sprintf("%s has %d elements; the most is %d, so spread them over several keys", kind, e.elements, mostElements)
+	case e.bytes > 0:
+		return fmt.Sprintf("%s has about %d bytes; the most is max_bytes, which is %s", kind, e.bytes, most)
+	}
+	return fmt.Sprintf("%s has more bytes than max_bytes, which is %s", kind, most)
+}
+
+// read reads a key. Short strings take one round trip. For all others it first
+// asks for the type and the size, so that nothing is loaded that is too large.
 func read(ctx context.Context, c rueidis.Client, key string, most int64) (*value, error) {
 	for range mostChanges {
 		v, size, err := readShort(ctx, c, key)
 		switch {
+		case errors.Is(err, errChanged):
+			continue
 		case err != nil:
-			return nil, err
+			return v, err
 		case v.text != nil || !readable(v.kind):
 			return v, nil
 		case size > most:
-			return v, errTooLarge{size}
+			return v, errTooLarge{bytes: size}
 		}
 		v, err = readLong(ctx, c, key, v.kind, most)
 		if !errors.Is(err, errChanged) {
@@ -69,38 +87,64 @@ func readable(kind string) bool {
 // readShort reads the type and the size of a key, and a string if it is short.
 func readShort(ctx context.Context, c rueidis.Client, key string) (v *value, size int64, err error) {
 	b := c.B()
-	v, got, err := transact(ctx, c, key,
-		b.Strlen().Key(key).Build(),
-		b.Getrange().Key(key).Start(0).End(leastBytes-1).Build(),
-		b.MemoryUsage().Key(key).Samples(sampled).Build())
-	if err != nil {
-		return nil, 0, err
-	}
-	if v.kind != kindString {
-		size, _ = got[2].AsInt64() // nil if there is no such key
-		return v, size, nil
+	v, got, err := transact(ctx, c, key, func() []rueidis.Completed {
+		return []rueidis.Completed{b.Strlen().Key(key).Build(), b.Getrange().Key(key).Start(0).End(leastBytes - 1).Build()}
+	})
+	switch {
+	case err != nil || !readable(v.kind):
+		return v, 0, err
+	case v.kind != kindString:
+		size, err = measure(ctx, c, key, v.kind)
+		return v, size, err
 	}
 	if size, err = got[0].AsInt64(); err == nil && size <= leastBytes {
-		v.text, err = textOf(got[1])
+		if v.text, err = textOf(got[1]); err == nil && int64(len(v.text)) != size {
+			err = errChanged // it was read without a transaction
+		}
 	}
 	return v, size, err
+}
+
+// leastElement is about the least memory that an element of a large hash, set or
+// list takes once it is loaded.
+const leastElement = 16
+
+// measure returns about how many bytes a hash, set or list has. Some providers
+// turn off the command MEMORY. Then the number of elements gives a lower bound.
+func measure(ctx context.Context, c rueidis.Client, key, kind string) (int64, error) {
+	b := c.B()
+	command := map[string]string{kindHash: "HLEN", kindSet: "SCARD", kindList: "LLEN"}[kind]
+	got := c.DoMulti(ctx, b.MemoryUsage().Key(key).Samples(sampled).Build(), b.Arbitrary(command).Keys(key).Build())
+	count, uncounted := got[1].AsInt64()
+	if count > mostElements {
+		return 0, errTooLarge{elements: count}
+	}
+	size, err := got[0].AsInt64()
+	if rueidis.IsRedisNil(err) {
+		return 0, nil // the key is gone, and the next read finds that out
+	} else if _, refused := errors.AsType[*rueidis.RedisError](err); !refused {
+		return size, err
+	}
+	if begins(uncounted, "WRONGTYPE") {
+		return 0, errChanged
+	}
+	return count * leastElement, uncounted
 }
 
 // readLong reads the whole of a key that has the given type.
 func readLong(ctx context.Context, c rueidis.Client, key, kind string, most int64) (*value, error) {
 	b := c.B()
-	var command rueidis.Completed
-	switch kind {
-	case kindString:
-		command = b.Getrange().Key(key).Start(0).End(most).Build()
-	case kindHash:
-		command = b.Hgetall().Key(key).Build()
-	case kindSet:
-		command = b.Smembers().Key(key).Build()
-	case kindList:
-		command = b.Lrange().Key(key).Start(0).Stop(-1).Build()
-	}
-	v, got, err := transact(ctx, c, key, command)
+	v, got, err := transact(ctx, c, key, func() []rueidis.Completed {
+		switch kind {
+		case kindString:
+			return []rueidis.Completed{b.Getrange().Key(key).Start(0).End(most).Build()}
+		case kindHash:
+			return []rueidis.Completed{b.Hgetall().Key(key).Build()}
+		case kindSet:
+			return []rueidis.Completed{b.Smembers().Key(key).Build()}
+		}
+		return []rueidis.Completed{b.Lrange().Key(key).Start(0).Stop(-1).Build()}
+	})
 	switch {
 	case err != nil:
 		return nil, err
@@ -108,6 +152,8 @@ func readLong(ctx context.Context, c rueidis.Client, key, kind string, most int6
 		return v, nil
 	case v.kind != kind:
 		return nil, errChanged
+	case trimmed(got[0]):
+		return v, errTooLarge{}
 	}
 	switch kind {
 	case kindString:
@@ -118,7 +164,7 @@ func readLong(ctx context.Context, c rueidis.Client, key, kind string, most int6
 		v.members, err = got[0].AsStrSlice()
 	}
 	if size := v.size(); err == nil && size > most {
-		return v, errTooLarge{size}
+		return v, errTooLarge{bytes: size}
 	}
 	return v, err
 }
@@ -141,41 +187,4 @@ func (v *value) size() int64 {
 		n += len(text)
 	}
 	return int64(n)
-}
-
-// transact runs commands on a key together with TYPE and PTTL, so that all
-// answers are about the same moment. The commands may fail because the key has
-// another type.
-func transact(ctx context.Context, c rueidis.Client, key string, commands ...rueidis.Completed) (*value, []rueidis.RedisMessage, error) {
-	b := c.B()
-	// INFO stays outside: the user may lack the right to it, which would end the
-	// transaction.
-	list := []rueidis.Completed{b.Info().Section("replication").Build(), b.Multi().Build(),
-		b.Type().Key(key).Build(), b.Pttl().Key(key).Build()}
-	list = append(append(list, commands...), b.Exec().Build())
-	results := c.DoMulti(ctx, list...)
-	for _, r := range results[1:] { // the first error is the reason for that of EXEC
-		if err := r.Error(); err != nil {
-			return nil, nil, err
-		}
-	}
-	got, err := results[len(results)-1].ToArray()
-	if err != nil {
-		return nil, nil, err
-	}
-	if len(got) != len(commands)+2 {
-		return nil, nil, errors.New("the answer is not complete")
-	}
-	v := &value{}
-	if v.kind, err = got[0].ToString(); err != nil {
-		return nil, nil, err
-	}
-	left, err := got[1].AsInt64()
-	if err != nil {
-		return nil, nil, err
-	}
-	v.left = time.Duration(left) * time.Millisecond
-	info, _ := results[0].ToString()
-	v.server = parseServer(info)
-	return v, got[2:], nil
 }

@@ -1,25 +1,34 @@
 package redis
 
 import (
+	"errors"
+	"fmt"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 )
 
-// A server is what the section "replication" of INFO says of a server. All
-// fields are zero if the user may not read it.
+// A server is what INFO says of a server. All fields are zero if the user may not
+// read it.
 type server struct {
 	// history names the data set. A server that starts without its data begins
 	// another history, and so does a replica of it. A replica that becomes the
 	// master continues the earlier one.
 	history, earlier string
+	run              string // names the process
+	identified       bool   // the server was asked for run
 	replica          bool
-	cutOff           time.Duration // how long a replica has not heard from its master
+	cutOff           time.Duration // how long a replica has not heard from its master, if that is unusual
+	unsynced         bool          // a replica has not reached its master since it became one, or started
 }
 
-// historyLength is how much of a history's name is kept, in characters.
+// historyLength is how much of the name of a history or a process is kept, in
+// characters.
 const historyLength = 16
+
+// usualSilence is how long a replica may hear nothing from a master to which nobody
+// writes. By default, a master pings every 10 s.
+const usualSilence = 12 * time.Second
 
 func parseServer(info string) (s server) {
 	for line := range strings.Lines(info) {
@@ -27,59 +36,39 @@ func parseServer(info string) (s server) {
 		switch key {
 		case "role":
 			s.replica = text != "master"
+		case "run_id":
+			s.run = text[:min(len(text), historyLength)]
 		case "master_replid":
 			s.history = text[:min(len(text), historyLength)]
 		case "master_replid2":
 			s.earlier = text[:min(len(text), historyLength)]
-		case "master_link_down_since_seconds":
-			if n, err := strconv.ParseInt(text, 10, 32); err == nil {
-				s.cutOff = time.Duration(max(n, 1)) * time.Second
+		case "master_last_io_seconds_ago": // the link counts as up until repl-timeout, a minute
+			if silence := seconds(text); silence > usualSilence {
+				s.cutOff = silence
 			}
+		case "master_link_down_since_seconds":
+			s.cutOff, s.unsynced = max(seconds(text), time.Second), seconds(text) < 0
 		}
 	}
 	return s
 }
 
-// believedAfter is how long a new history must be known before a key counts as
-// gone that an earlier history had. Until then, somebody may still be restoring
-// the data.
-const believedAfter = 30 * time.Second
-
-// histories remember when the source first saw each history.
-type histories struct {
-	mu    sync.Mutex // protects the field below
-	since map[string]time.Time
+// seconds returns a negative time for a text that is no number.
+func seconds(text string) time.Duration {
+	n, err := strconv.ParseInt(text, 10, 32)
+	if err != nil {
+		return -1
+	}
+	return time.Duration(n) * time.Second
 }
 
-// mostHistories bounds the memory. A cluster has one for each of its masters.
-const mostHistories = 10_000
-
-// note notes the history of a server that has answered, and returns for how long
-// it has been known.
-func (h *histories) note(s server) time.Duration {
-	if s.history == "" {
-		return 0
+// detached returns why a replica gets no changes from its master, or nil.
+func (s server) detached() error {
+	switch {
+	case s.unsynced:
+		return errors.New("the replica has not reached its master yet, so the age of its data is unknown")
+	case s.cutOff > 0:
+		return fmt.Errorf("the replica lost its master %s ago", s.cutOff)
 	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	at, known := h.since[s.history]
-	if !known {
-		if h.since == nil || len(h.since) >= mostHistories {
-			h.since = map[string]time.Time{}
-		}
-		at = time.Now()
-		h.since[s.history] = at
-	}
-	return time.Since(at)
-}
-
-// lost returns how long somebody must still wait before a missing key of an
-// earlier history counts as gone, or 0 if it is gone. If the server still has
-// that history, or says nothing of histories, somebody has deleted the key.
-func (h *histories) lost(s server, had string) time.Duration {
-	known := h.note(s)
-	if s.history == "" || had == "" || had == s.history || had == s.earlier {
-		return 0
-	}
-	return max(believedAfter-known, 0)
+	return nil
 }

@@ -28,6 +28,9 @@ func TestAMissingKeyIsLostOnlyIfANewHistoryHasBegun(t *testing.T) {
 		{"a new history", history(b, none), a, 0, redis.BelievedAfter},
 		{"a new history for a while", history(b, none), a, 10 * time.Second, redis.BelievedAfter - 10*time.Second},
 		{"a new history for long", history(b, none), a, time.Hour, 0},
+		{"the same process", history(b, none) + "run_id:p\r\n", a + "-hash-p", 0, 0},
+		{"another process", history(b, none) + "run_id:q\r\n", a + "-hash-p", 0, redis.BelievedAfter},
+		{"the same process as a replica of an empty master", history(b, none) + "role:slave\r\nrun_id:p\r\n", a + "-hash-p", 0, redis.BelievedAfter},
 		{"no right to INFO", "", a, 0, 0},
 		{"no right to INFO before", history(b, none), "", 0, 0},
 	} {
@@ -99,4 +102,62 @@ func TestAServerThatIsLoadingIsAnOutage(t *testing.T) {
 	if _, err := lookup(t, src, "a", nil); err != nil {
 		t.Error(err)
 	}
+}
+
+func TestAReplicaIsAsOldAsItsLastContactWithItsMaster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var h redis.Histories
+		for _, step := range []struct {
+			after time.Duration
+			says  string
+			want  time.Duration
+		}{
+			{0, "master_last_io_seconds_ago:9", 0},
+			{41 * time.Second, "master_last_io_seconds_ago:50", 50 * time.Second},
+			{15 * time.Second, "master_last_io_seconds_ago:-1\r\nmaster_link_down_since_seconds:5", 65 * time.Second},
+			{time.Second, "master_last_io_seconds_ago:0", 0},
+		} {
+			time.Sleep(step.after)
+			if age, err := h.Age("role:slave\r\nmaster_replid:a\r\n" + step.says); age != step.want || (err == nil) != (age == 0) {
+				t.Errorf("%q: %v old, %v; want %v", step.says, age, err, step.want)
+			}
+		}
+	})
+}
+
+func TestAReplicaThatNeverReachedItsMasterIsAnOutage(t *testing.T) {
+	eachVersion(t, func(t *testing.T, start func(...string) *server) {
+		s := start()
+		s.do("SET a old")
+		s.do("REPLICAOF 127.0.0.1", testkit.Ports(t, 1)[0])
+		src := s.open(nil)
+		for _, name := range []string{"a", "missing"} {
+			ctx, _ := registry.Aging(t.Context())
+			if _, err := src.Lookup(ctx, name, nil); err == nil || !strings.Contains(err.Error(), "has not reached its master") {
+				t.Errorf("%s: %v", name, err)
+			}
+		}
+		if err := follow(t, src); err == nil || !strings.Contains(err.Error(), "has not reached its master") {
+			t.Errorf("follow: %v", err)
+		}
+	})
+}
+
+func TestADeletionIsBelievedAfterTheFirstReplicaCame(t *testing.T) {
+	eachVersion(t, func(t *testing.T, start func(...string) *server) {
+		master := start("--repl-diskless-sync-delay", "0")
+		master.do("SET a 1")
+		src := master.open(nil)
+		have, err := lookup(t, src, "a", nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		replica := start()
+		replica.do("REPLICAOF " + strings.Replace(master.address, ":", " ", 1))
+		testkit.Until(t, "the replica follows", func() bool { return replica.says("INFO replication", "master_link_status:up") })
+		master.do("DEL a")
+		if _, err := lookup(t, src, "a", have); !errors.Is(err, registry.ErrNotFound) {
+			t.Error(err)
+		}
+	})
 }

@@ -67,16 +67,19 @@ func (v *value) elements() []element {
 // gather makes a record of elements. It leaves out those that cannot be read.
 func gather(name string, list []element) (*registry.Record, error) {
 	rec := &registry.Record{Key: registry.Key{Name: name}, Wishes: registry.NoWishes}
-	for _, e := range list {
-		in, err := e.instance()
-		if err == nil && len(rec.Instances) == registry.MaxInstances {
-			err = fmt.Errorf("a service has at most %d instances", registry.MaxInstances)
+	for i, e := range list {
+		if len(rec.Instances) == registry.MaxInstances {
+			err := fmt.Errorf("a service has at most %d instances, so the last %d are left out", registry.MaxInstances, len(list)-i)
+			rec.Flaws = append(rec.Flaws, registry.Flaw{Where: e.where, Err: err})
+			break
 		}
+		in, err := e.instance()
 		if err != nil {
 			rec.Flaws = append(rec.Flaws, registry.Flaw{Where: e.where, Err: err})
-			continue
 		}
-		rec.Instances = append(rec.Instances, in)
+		if in != nil {
+			rec.Instances = append(rec.Instances, *in)
+		}
 	}
 	if len(rec.Instances) == 0 && len(rec.Flaws) > 0 {
 		return nil, fmt.Errorf("%s; no instance can be read", rec.Flaws[0])
@@ -84,25 +87,34 @@ func gather(name string, list []element) (*registry.Record, error) {
 	return rec, nil
 }
 
-// instance reads an element. Without an id of its own, an address is its id.
-func (e element) instance() (registry.Instance, error) {
+// instance reads an element. Without an id of its own, an address is its id. It
+// returns both an instance and an error if only a field that informs is wrong.
+func (e element) instance() (*registry.Instance, error) {
 	text := strings.TrimSpace(e.text)
 	if !utf8.ValidString(e.id) || !utf8.ValidString(text) {
-		return registry.Instance{}, errors.New("it is not UTF-8")
+		return nil, errors.New("it is not UTF-8")
 	}
 	if !strings.HasPrefix(text, "{") {
 		to, err := targets.Endpoint(text)
-		return registry.Instance{ID: cmp.Or(e.id, text), Endpoints: []registry.Endpoint{to}, Weight: registry.DefaultWeight}, err
+		if err != nil {
+			return nil, err
+		}
+		return &registry.Instance{ID: cmp.Or(e.id, text), Endpoints: []registry.Endpoint{to}, Weight: registry.DefaultWeight}, nil
 	}
 	if !json.Valid([]byte(text)) {
-		return registry.Instance{}, errors.New("it begins like JSON, and is none")
+		return nil, errors.New("it begins like JSON, and is none")
 	}
-	rec, err := registry.ParseRecordOf("x", []byte(`{"instances":[`+text+`]}`))
-	if err != nil {
-		_, reason, _ := strings.Cut(err.Error(), "instances[0]")
-		return registry.Instance{}, errors.New(strings.TrimLeft(reason, ".: "))
+	data := []byte(`{"instances":[` + text + `]}`)
+	rec, flaw := registry.ParseRecordOf("x", data)
+	if flaw != nil {
+		_, reason, _ := strings.Cut(flaw.Error(), "instances[0]")
+		flaw = errors.New(strings.TrimLeft(reason, ".: "))
+		var err error
+		if rec, err = registry.ReadRecord("x", data); err != nil {
+			return nil, flaw
+		}
 	}
-	in := rec.Instances[0]
+	in := &rec.Instances[0]
 	in.ID = cmp.Or(e.id, in.ID)
-	return in, nil
+	return in, flaw
 }

@@ -94,3 +94,17 @@ func FuzzInstances(f *testing.F) {
 		}
 	})
 }
+
+func TestAWrongTimeDoesNotCostAnInstanceOfAHash(t *testing.T) {
+	rec, err := redis.Instances(`{"address": "10.0.0.1", "registered": "today"}`, true)
+	if err != nil || len(rec.Instances) != 1 || len(rec.Flaws) != 1 || !strings.Contains(rec.Flaws[0].String(), `registered: "today"`) {
+		t.Errorf("%+v, %v", rec, err)
+	}
+}
+
+func TestAllInstancesAboveTheLimitAreOneFlaw(t *testing.T) {
+	rec, err := redis.Instances("["+strings.Repeat(`"h",`, registry.MaxInstances+2)+`"h"]`, false)
+	if err != nil || len(rec.Instances) != registry.MaxInstances || len(rec.Flaws) != 1 || !strings.Contains(rec.Flaws[0].String(), "the last 3") {
+		t.Errorf("%.200v", err)
+	}
+}

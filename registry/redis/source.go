@@ -4,11 +4,12 @@
 // The name of a record is a key. Depending on the kind of the registry, the
 // value is a document, or has the instances of a service.
 //
-// The files are lookup.go, read.go (the commands), document.go and service.go
-// (how a value becomes a record), server.go (whether a missing key was deleted
-// or lost), follow.go, listen.go and inbox.go (changes), trial.go (whether the
-// server reports any), list.go, link.go and address.go (connections), guard.go
-// and failure.go.
+// The files are lookup.go, read.go and transact.go (the commands), document.go and
+// service.go (how a value becomes a record), server.go (what INFO says), history.go
+// (whether a missing key was deleted or lost), follow.go, listen.go and inbox.go
+// (changes), trial.go (whether the server reports any), list.go, link.go and
+// address.go (connections), guard.go, trim.go (answers that are too large) and
+// failure.go.
 //
 // # Changes
 //
@@ -22,9 +23,10 @@
 // A server without its data says of every key that it does not exist, so
 // absence alone proves nothing. Each record has the server's name for the
 // history of its data set. If a key is gone, and the server has begun another
-// history since, the key may be lost. The source then reports a failure for
-// half a minute, and the engine goes on with the old record. In any other case
-// the key has been deleted, has expired or was evicted.
+// history since, the key may be lost, unless the same process has been the master
+// all the time. The source then reports a failure for half a minute, and the
+// engine goes on with the old record. In any other case the key has been deleted,
+// has expired or was evicted.
 package redis
 
 import (

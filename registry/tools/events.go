@@ -40,6 +40,8 @@ type event struct {
 	data []byte
 }
 
+var errStreamEnded = errors.New("the server ended its stream of events")
+
 // events reads a stream of server-sent events.
 type events struct {
 	r *bufio.Reader
@@ -69,7 +71,7 @@ func (e *events) next() (event, error) {
 		}
 		field, value, _ := bytes.Cut(line, []byte(":"))
 		value = bytes.TrimPrefix(value, []byte(" "))
-		switch string(field) {
+		switch string(bytes.TrimPrefix(field, []byte("\ufeff"))) { // a stream may begin with a byte order mark
 		case "event":
 			ev.kind = string(value)
 		case "data":
@@ -92,7 +94,7 @@ func (e *events) line() ([]byte, error) {
 			return bytes.TrimRight(line, "\r\n"), nil
 		case errors.Is(err, bufio.ErrBufferFull):
 		case errors.Is(err, io.EOF):
-			return nil, errors.New("the server ended its stream of events")
+			return nil, errStreamEnded
 		default:
 			return nil, err
 		}

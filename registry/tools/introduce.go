@@ -6,9 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"mime"
+	"net"
 	"net/http"
 	"net/url"
 	"slices"
+	"time"
 
 	"github.com/edgecache/edgecache/origin"
 )
@@ -48,43 +50,98 @@ func waysOf(transport string, last way) []way {
 // errOtherWay is the error of a server that answers, but not to this way.
 var errOtherWay = errors.New("the server does not speak this version")
 
-// tryOther reports whether a server may understand another way after this error.
-func tryOther(err error) bool {
+// unsupported reports whether a server has answered that it does not know a request.
+func unsupported(err error) bool {
 	if refused, ok := errors.AsType[*refusal](err); ok {
-		return !slices.Contains([]int{http.StatusUnauthorized, http.StatusForbidden, http.StatusProxyAuthRequired,
-			http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout}, refused.status)
+		return refused.status != http.StatusInternalServerError && !refusesAll(err)
 	}
 	_, refused := errors.AsType[*rpcError](err)
 	return refused || errors.Is(err, errOtherWay)
 }
 
-// begin starts a talk with a server, in the first way that the server
-// understands. The caller must close the talk.
-func (s *Source) begin(ctx context.Context, to *target, may *allowance) (*talk, hello, way, error) {
-	var first error
-	for _, w := range waysOf(to.Transport, s.memory.of(to.Name).way) {
-		t, err := s.newTalk(ctx, to, may)
-		if err != nil {
-			return nil, hello{}, 0, err
-		}
-		h, err := t.introduce(ctx, w)
-		if err == nil {
-			h.Transport = w.transport()
-			return t, h, w, nil
-		}
-		t.close(ctx)
-		if first == nil || w == wayInitialize { // this refusal says most, because every server with sessions knows the request
-			first = err
-		}
-		if !tryOther(err) {
-			return nil, hello{}, 0, err
-		}
+// refusesAll reports whether any other request would fail as well.
+func refusesAll(err error) bool {
+	if refused, ok := errors.AsType[*refusal](err); ok {
+		return slices.Contains([]int{http.StatusUnauthorized, http.StatusForbidden, http.StatusProxyAuthRequired,
+			http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout}, refused.status)
 	}
-	return nil, hello{}, 0, first
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && op.Op == "dial"
 }
 
-func (s *Source) newTalk(ctx context.Context, to *target, may *allowance) (*talk, error) {
-	u, err := url.Parse(to.URL)
+// begin starts a talk with a server, at the first address that answers. The caller
+// must have the turn of the line, and must close the talk.
+func (s *Source) begin(ctx context.Context, to *target, l *line) (*talk, error) {
+	remotes := slices.Clone(to.remotes)
+	slices.SortStableFunc(remotes, func(a, b remote) int { return l.rank(a) - l.rank(b) })
+	var attempts []attempt
+	for _, at := range remotes {
+		var known way
+		if at.URL == l.url {
+			known = l.way
+		}
+		attempts = append(attempts, func(ctx context.Context) (*talk, error) { return s.beginAt(ctx, to, at, known) })
+	}
+	headStart := s.options.Timeout / time.Duration(len(remotes)+1)
+	t, errs := race(ctx, attempts, headStart, func(int, error) bool { return true })
+	if t == nil {
+		l.url = ""
+		return nil, errs[0]
+	}
+	l.url, l.way, l.announces = t.remote.URL, t.way, t.hello.announces
+	return t, nil
+}
+
+// beginAt starts a talk in the first way that the server understands. Older servers
+// meet server/discover with all kinds of errors, or with silence. But a server that
+// has spoken a way before must refuse it, because another way gives another document.
+func (s *Source) beginAt(ctx context.Context, to *target, at remote, known way) (*talk, error) {
+	ways := waysOf(at.Transport, known)
+	var attempts []attempt
+	for _, w := range ways {
+		attempts = append(attempts, func(ctx context.Context) (*talk, error) {
+			t, err := s.newTalk(ctx, to, at, w)
+			if err != nil {
+				return nil, err
+			}
+			if t.hello, err = t.introduce(ctx); err != nil {
+				t.close(ctx)
+				return nil, err
+			}
+			t.hello.Transport = w.transport()
+			return t, nil
+		})
+	}
+	headStart := s.options.Timeout / 3
+	if known != 0 {
+		headStart = 2 * s.options.Timeout // longer than any attempt
+	}
+	t, errs := race(ctx, attempts, headStart, func(i int, err error) bool {
+		_, refused := errors.AsType[*refusal](err)
+		return unsupported(err) || ways[i] != known && (refused || ways[i] == wayDiscover) && !refusesAll(err)
+	})
+	if t != nil {
+		return t, nil
+	}
+	return nil, mostTelling(ways, errs)
+}
+
+// mostTelling returns the error that says most about a server. A failure says more
+// than a refusal of the way. Every server with sessions knows initialize, so its
+// error says more than another of the same sort.
+func mostTelling(ways []way, errs []error) error {
+	best := 0
+	for i, err := range errs {
+		was, is := unsupported(errs[best]), unsupported(err)
+		if was && !is || was == is && ways[i] == wayInitialize {
+			best = i
+		}
+	}
+	return errs[best]
+}
+
+func (s *Source) newTalk(ctx context.Context, to *target, at remote, w way) (*talk, error) {
+	u, err := url.Parse(at.URL)
 	if err != nil {
 		return nil, errors.New("the URL is not understood")
 	}
@@ -92,7 +149,17 @@ func (s *Source) newTalk(ctx context.Context, to *target, may *allowance) (*talk
 	if err != nil {
 		return nil, err
 	}
-	header, err := to.credentials()
+	header, err := s.header(ctx, to)
+	if err != nil {
+		return nil, err
+	}
+	return &talk{http: client, header: header, url: at.URL, remote: at, listed: to.listed, way: w,
+		may: newAllowance(s.options.MaxBytes), limit: s.options.Timeout, last: new(int)}, nil
+}
+
+// header returns the headers with which a server is asked now.
+func (s *Source) header(ctx context.Context, to *target) (http.Header, error) {
+	header, err := to.credentials().Header()
 	if err != nil {
 		return nil, err
 	}
@@ -100,13 +167,13 @@ func (s *Source) newTalk(ctx context.Context, to *target, may *allowance) (*talk
 	if s.options.Inject != nil {
 		s.options.Inject(ctx, header)
 	}
-	return &talk{http: client, header: header, url: to.URL, may: may, limit: s.options.Timeout}, nil
+	return header, nil
 }
 
 // introduce makes client and server known to each other.
-func (t *talk) introduce(ctx context.Context, w way) (hello, error) {
+func (t *talk) introduce(ctx context.Context) (hello, error) {
 	client := map[string]string{"name": "edgecache", "version": "1"}
-	switch w {
+	switch t.way {
 	case wayDiscover:
 		return t.discover(ctx, client)
 	case waySSE:
@@ -152,14 +219,14 @@ func (t *talk) initialize(ctx context.Context, client map[string]string) (hello,
 
 // ask sends the first request. It notes the session that the server begins.
 func (t *talk) ask(ctx context.Context, method string, params map[string]any) (*introduction, error) {
-	t.last++
-	res, err := t.send(ctx, method, "1", params)
+	id := t.nextID()
+	res, err := t.send(ctx, method, id, params)
 	if err != nil {
 		return nil, err
 	}
 	defer res.Body.Close()
 	t.session = res.Header.Get(headerSession)
-	m, err := t.answer(res, "1")
+	m, err := t.answer(ctx, res, id)
 	if err != nil {
 		return nil, err
 	}
@@ -181,6 +248,7 @@ func (t *talk) listen(ctx context.Context) error {
 		return err
 	}
 	t.body, t.stream = res.Body, newEvents(res.Body, t.may)
+	t.await = func(_ context.Context, id string) (*message, error) { return t.stream.await(id) }
 	for {
 		ev, err := t.stream.next()
 		if err != nil {
@@ -191,7 +259,7 @@ func (t *talk) listen(ctx context.Context) error {
 		}
 		to, err := res.Request.URL.Parse(string(ev.data))
 		if err != nil || origin.Of(to) != origin.Of(res.Request.URL) {
-			return fmt.Errorf("the server wants requests at another place, which is refused: %s", excerpt(string(ev.data)))
+			return fmt.Errorf("the server wants requests at another place, which is refused: %s", excerpt(t.withoutEcho(string(ev.data))))
 		}
 		t.url = to.String()
 		return nil

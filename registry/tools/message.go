@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"strings"
 	"unicode"
+
+	"github.com/edgecache/edgecache/internal/outbound"
 )
 
 // A message is a JSON-RPC message that a server sends.
@@ -29,17 +31,30 @@ func (e *rpcError) Error() string {
 }
 
 // answers reports whether the message is the answer to the request with this
-// id.
-func (m *message) answers(id string) bool { return m.Method == "" && string(m.ID) == id }
+// id. A server that cannot read a request refuses it without its id.
+func (m *message) answers(id string) bool {
+	return m.Method == "" && (string(m.ID) == id || m.Error != nil && string(m.ID) == "null")
+}
 
 // parseMessage reads one JSON-RPC message.
 func parseMessage(data []byte) (*message, error) {
 	m := &message{}
 	if err := json.Unmarshal(data, m); err != nil {
-		return nil, fmt.Errorf("no JSON-RPC message: %w: %s", err, excerpt(string(data)))
+		return nil, &garbled{err, string(data[:min(len(data), errorBytes)])}
 	}
 	return m, nil
 }
+
+// A garbled is an answer that is no JSON-RPC message.
+type garbled struct {
+	err  error
+	said string // its beginning
+}
+
+func (e *garbled) Error() string {
+	return fmt.Sprintf("no JSON-RPC message: %v: %s", e.err, excerpt(e.said))
+}
+func (e *garbled) Unwrap() error { return e.err }
 
 // A hello is what a server says of itself.
 type hello struct {
@@ -96,7 +111,8 @@ const scopePrivate = "private"
 // A page is the result of tools/list.
 type page struct {
 	Tools      []json.RawMessage `json:"tools"`
-	NextCursor string            `json:"nextCursor"`
+	NextCursor *string           `json:"nextCursor"`
+	ResultType string            `json:"resultType"`
 	TTL        *float64          `json:"ttlMs"`
 	CacheScope string            `json:"cacheScope"`
 }
@@ -106,6 +122,9 @@ func parsePage(data []byte) (*page, error) {
 	p := &page{}
 	if err := json.Unmarshal(data, p); err != nil {
 		return nil, fmt.Errorf("tools/list: %w", err)
+	}
+	if p.ResultType != "" && p.ResultType != "complete" {
+		return nil, fmt.Errorf("tools/list: the result is of the type %q; complete expected", excerpt(p.ResultType))
 	}
 	return p, nil
 }
@@ -124,9 +143,10 @@ func checkTool(raw json.RawMessage) error {
 	return nil
 }
 
-// excerpt returns the beginning of a text as one printable line.
+// excerpt returns the beginning of a text as one printable line without secrets.
 func excerpt(text string) string {
 	const most = 120
+	text = outbound.Redact(text[:min(len(text), errorBytes)])
 	text = strings.Map(func(r rune) rune {
 		if !unicode.IsPrint(r) {
 			return ' '

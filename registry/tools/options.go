@@ -5,6 +5,9 @@
 // The operator names the servers, or a registry of kind mcp that lists them. A
 // server from a registry is asked only over https and only at a public address,
 // unless the operator allows more.
+//
+// One caller at a time talks to a server. While a watch holds a session with it,
+// lookups read the list in that session.
 package tools
 
 import (
@@ -130,19 +133,11 @@ func (s *Server) mistakes() (errs []error) {
 	if !slices.Contains([]string{"", transportAuto, transportStreamable, transportSSE}, s.Transport) {
 		bad("transport: %q: auto, streamable-http or sse expected", s.Transport)
 	}
-	for name, value := range s.Headers {
-		if err := outbound.CheckHeader(name, value, refusedHeaders...); err != nil {
-			errs = append(errs, err)
-		} else if s.TokenFile != "" && http.CanonicalHeaderKey(name) == "Authorization" {
-			bad("headers: Authorization is given beside token_file; one of them expected")
-		} else if _, err := fill(value); err != nil {
-			bad("headers: %s: %w", name, err)
-		}
-	}
-	if err := s.token().Check(); err != nil {
-		errs = append(errs, err)
-	}
-	return errs
+	return append(errs, s.credentials().Mistakes(refusedHeaders...)...)
+}
+
+func (s *Server) credentials() outbound.Credentials {
+	return outbound.Credentials{TokenFile: s.TokenFile, Headers: s.Headers}
 }
 
 // checkURL returns an error unless a server can be asked at this URL. The error

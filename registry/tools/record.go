@@ -1,14 +1,15 @@
 package tools
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/edgecache/edgecache/registry"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 // maxPages bounds the pages of one list.
@@ -22,35 +23,55 @@ type listing struct {
 	private bool
 }
 
+// codeInvalidParams is the error of JSON-RPC with which a server refuses a cursor.
+const codeInvalidParams = -32602
+
 // list reads all pages of the server's list.
+//
+// Since versionStateless, an empty cursor leads to a page like any other. Older
+// servers end their list with it. So do some newer ones, which then refuse the
+// cursor, or take it for none and begin again.
 func (t *talk) list(ctx context.Context) (*listing, error) {
 	l := &listing{ttl: registry.Unsaid}
 	seen := map[string]bool{}
-	for cursor, n := "", 0; ; n++ {
-		params := map[string]any{}
-		if cursor != "" {
-			params["cursor"] = cursor
+	for params := map[string]any{}; ; {
+		p, err := t.page(ctx, params)
+		refused, _ := errors.AsType[*rpcError](err)
+		if params["cursor"] == "" && (refused != nil && refused.Code == codeInvalidParams || err == nil && l.endsBefore(p)) {
+			return l, nil
 		}
-		result, err := t.call(ctx, "tools/list", params)
-		if err != nil {
-			return nil, err
-		}
-		p, err := parsePage(result)
 		if err != nil {
 			return nil, err
 		}
 		l.add(p)
-		cursor = p.NextCursor
 		switch {
-		case cursor == "":
+		case p.NextCursor == nil, *p.NextCursor == "" && t.hello.ProtocolVersion < versionStateless:
 			return l, nil
-		case seen[cursor]:
+		case seen[*p.NextCursor]:
 			return nil, errors.New("tools/list: its pages repeat, so the list has no end")
-		case n+1 == maxPages:
+		case len(seen)+1 == maxPages:
 			return nil, fmt.Errorf("tools/list: more than %d pages", maxPages)
 		}
-		seen[cursor] = true
+		seen[*p.NextCursor] = true
+		params = map[string]any{"cursor": *p.NextCursor}
 	}
+}
+
+func (t *talk) page(ctx context.Context, params map[string]any) (*page, error) {
+	result, err := t.call(ctx, "tools/list", params)
+	if err != nil {
+		return nil, err
+	}
+	return parsePage(result)
+}
+
+// endsBefore reports whether the page behind an empty cursor is no part of the list:
+// it begins with a tool that the list has, or has nothing but that cursor again.
+func (l *listing) endsBefore(p *page) bool {
+	if len(p.Tools) == 0 {
+		return p.NextCursor != nil && *p.NextCursor == ""
+	}
+	return slices.ContainsFunc(l.tools, func(tool json.RawMessage) bool { return bytes.Equal(tool, p.Tools[0]) })
 }
 
 func (l *listing) add(p *page) {
@@ -72,8 +93,8 @@ func (l *listing) add(p *page) {
 }
 
 // record asks for the tools, and returns the record of the server.
-func (t *talk) record(ctx context.Context, to *target, h hello) (*registry.Record, error) {
-	l := &listing{ttl: registry.Unsaid}
+func (t *talk) record(ctx context.Context, name string) (*registry.Record, error) {
+	h, l := t.hello, &listing{ttl: registry.Unsaid}
 	if h.tools {
 		var err error
 		if l, err = t.list(ctx); err != nil {
@@ -89,10 +110,10 @@ func (t *talk) record(ctx context.Context, to *target, h hello) (*registry.Recor
 		return nil, err
 	}
 	rec := &registry.Record{
-		Key: registry.Key{Name: to.Name}, Document: doc, MediaType: typeJSON, Wishes: registry.NoWishes, Flaws: l.flaws,
+		Key: registry.Key{Name: name}, Document: doc, MediaType: typeJSON, Wishes: registry.NoWishes, Flaws: l.flaws,
 		Instances: []registry.Instance{{
 			ID: h.Transport, Version: h.Version, Weight: registry.DefaultWeight,
-			Endpoints: []registry.Endpoint{{Protocol: h.Transport, URL: textfile.WithoutCredentials(to.URL)}},
+			Endpoints: []registry.Endpoint{{Protocol: h.Transport, URL: t.shownURL()}},
 		}},
 	}
 	if rec.Wishes.TTL = l.ttl; l.ttl == registry.Unsaid {

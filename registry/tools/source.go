@@ -5,7 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
+	"slices"
 	"time"
 
 	"github.com/edgecache/edgecache/registry"
@@ -17,7 +17,7 @@ type Source struct {
 	reach   *reach
 	slots   chan struct{} // has a value for each server that is being asked
 	streams chan struct{} // has a value for each server that may announce changes
-	memory  memory
+	lines   lines
 }
 
 // New returns a source, or an error that names all mistakes in o. It opens no
@@ -32,7 +32,7 @@ func New(o Options) (*Source, error) {
 		return nil, err
 	}
 	return &Source{
-		options: o, reach: r, memory: memory{manners: map[string]manner{}},
+		options: o, reach: r, lines: lines{byName: map[string]*line{}},
 		slots: make(chan struct{}, o.Connections), streams: make(chan struct{}, o.Streams),
 	}, nil
 }
@@ -41,8 +41,12 @@ func New(o Options) (*Source, error) {
 // operator or by the registry that lists the servers, and never by an outage.
 func (s *Source) Can() registry.Capabilities {
 	return registry.Capabilities{List: true, WatchList: true, Watch: s.options.Streams > 0, PushEmpty: true,
-		Keep: true, Parallel: s.options.Connections}
+		Parallel: s.options.Connections}
 }
+
+// Polls tells the cache that freshness rests on calls and not on the watch, so
+// the servers need no further checks.
+func (s *Source) Polls() bool { return true }
 
 // Identity identifies the servers and the credentials.
 func (s *Source) Identity() string { return s.options.identity() }
@@ -57,6 +61,8 @@ func (s *Source) Close() error {
 func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record) (*registry.Record, error) {
 	to, err := s.find(ctx, name)
 	if errors.Is(err, registry.ErrNotFound) {
+		s.lines.forget(name)
+		registry.Attest(ctx, to.evidence)
 		return nil, err
 	} else if err != nil {
 		return nil, s.failed(ctx, fmt.Errorf("%s: %w", s.options.From, err))
@@ -65,6 +71,7 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 	if err != nil {
 		return nil, s.failed(ctx, err)
 	}
+	registry.Attest(ctx, to.evidence)
 	if have != nil && !have.Revision.Incomplete() && len(rec.Flaws) == 0 && bytes.Equal(have.Document, rec.Document) &&
 		len(have.Instances) == 1 && have.Instances[0].Main().URL == rec.Instances[0].Main().URL { // the server may have moved
 		return nil, &registry.NotModified{Wishes: rec.Wishes}
@@ -76,20 +83,49 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 func (s *Source) ask(ctx context.Context, to *target) (*registry.Record, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.options.Timeout)
 	defer cancel()
+	l := s.lines.of(to.Name)
+	if err := l.take(ctx); err != nil {
+		return nil, err
+	}
+	defer l.give()
 	select {
 	case s.slots <- struct{}{}:
 		defer func() { <-s.slots }()
 	case <-ctx.Done():
 		return nil, fmt.Errorf("not asked: all %d connections are in use; raise connections: %w", s.options.Connections, ctx.Err())
 	}
-	t, h, w, err := s.begin(ctx, to, newAllowance(s.options.MaxBytes))
+	if l.open != nil {
+		rec, err := s.askIn(ctx, l.open, to)
+		if err == nil || errors.Is(ctx.Err(), context.Canceled) {
+			return rec, err
+		}
+		l.open.close() // the server may have forgotten the session, and the watch begins another
+		if l.open = nil; ctx.Err() != nil {
+			return nil, err
+		}
+	}
+	t, err := s.begin(ctx, to, l)
 	if err != nil {
-		s.memory.forget(to.Name)
 		return nil, err
 	}
 	defer t.close(ctx)
-	s.memory.note(to.Name, manner{w, h.announces})
-	return t.record(ctx, to, h)
+	rec, err := t.record(ctx, to.Name)
+	if err != nil {
+		l.shunned = t.remote.URL
+	}
+	return rec, err
+}
+
+// askIn asks for the tools in the session that is open.
+func (s *Source) askIn(ctx context.Context, open *session, to *target) (*registry.Record, error) {
+	if !slices.Contains(to.remotes, open.talk.remote) {
+		return nil, errors.New("the server has moved")
+	}
+	header, err := s.header(ctx, to)
+	if err != nil {
+		return nil, err
+	}
+	return open.borrow(header).record(ctx, to.Name)
 }
 
 // failed returns the error for a server that could not be asked. The engine does
@@ -106,33 +142,11 @@ func (s *Source) failed(ctx context.Context, err error) error {
 	return up
 }
 
-// A manner is how a server was last talked to.
-type manner struct {
-	way       way
-	announces bool // it announces changes of its list
-}
-
-// A memory has the manner of each server that answered, so that the next talk
-// begins in the right way.
-type memory struct {
-	mu      sync.Mutex // protects the field below
-	manners map[string]manner
-}
-
-func (m *memory) of(name string) manner {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.manners[name]
-}
-
-func (m *memory) note(name string, how manner) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.manners[name] = how
-}
-
-func (m *memory) forget(name string) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	delete(m.manners, name)
+// Resolved returns the values of the servers' headers, with the secrets that
+// they refer to. Nodes with different values may get different tools.
+func (s *Source) Resolved() (values []string) {
+	for _, server := range s.options.Servers {
+		values = append(values, server.credentials().Resolved()...)
+	}
+	return values
 }

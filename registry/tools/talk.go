@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/origin"
+	"github.com/edgecache/edgecache/textfile"
 )
 
 // These are the protocol versions that the client asks for. From the first on,
@@ -39,6 +40,10 @@ type talk struct {
 	http   *http.Client
 	header http.Header // the credentials, and what the transport needs
 	url    string      // where requests are sent
+	remote remote
+	listed bool // a registry names the server, and not the operator
+	way    way
+	hello  hello
 	may    *allowance
 	limit  time.Duration // of the answer to a ping
 
@@ -46,7 +51,15 @@ type talk struct {
 	session string         // "": the server has none
 	stream  *events        // of the older SSE transport, on which all answers come; nil: each comes with its request
 	body    io.Closer      // of stream
-	last    int            // the id of the last request
+	last    *int           // the id of the last request; the talks of one session share it
+
+	await   func(ctx context.Context, id string) (*message, error) // takes an answer from stream
+	release []context.CancelFunc                                   // end the contexts of the talk
+}
+
+func (t *talk) nextID() string {
+	*t.last++
+	return strconv.Itoa(*t.last)
 }
 
 // A refusal is an HTTP status that is no success.
@@ -69,30 +82,41 @@ func (e *refusal) Error() string {
 
 // call sends a request and returns the result.
 func (t *talk) call(ctx context.Context, method string, params map[string]any) (json.RawMessage, error) {
-	t.last++
-	id := strconv.Itoa(t.last)
+	id := t.nextID()
 	res, err := t.send(ctx, method, id, params)
 	if err != nil {
 		return nil, err
 	}
 	defer res.Body.Close()
-	m, err := t.answer(res, id)
+	m, err := t.answer(ctx, res, id)
 	switch {
 	case err != nil:
 		return nil, err
 	case m.Error != nil:
 		return nil, m.Error
-	case m.Result == nil:
+	case m.Result == nil, string(m.Result) == "null":
 		return nil, fmt.Errorf("%s: neither a result nor an error came", method)
 	}
 	return m.Result, nil
 }
 
-// answer reads the answer to the request with this id.
-func (t *talk) answer(res *http.Response, id string) (*message, error) {
+// answer reads the answer to the request with this id. Neither its error nor a refusal in
+// it repeats a credential.
+func (t *talk) answer(ctx context.Context, res *http.Response, id string) (*message, error) {
+	m, err := t.receive(ctx, res, id)
+	if g, ok := errors.AsType[*garbled](err); ok {
+		return nil, &garbled{g.err, t.withoutEcho(g.said)}
+	}
+	if err == nil && m.Error != nil {
+		m.Error.Message = t.withoutEcho(m.Error.Message)
+	}
+	return m, err
+}
+
+func (t *talk) receive(ctx context.Context, res *http.Response, id string) (*message, error) {
 	if t.stream != nil {
 		drain(res.Body)
-		return t.stream.await(id)
+		return t.await(ctx, id)
 	}
 	switch media, _, _ := mime.ParseMediaType(res.Header.Get("Content-Type")); media {
 	case typeEvents:
@@ -102,7 +126,7 @@ func (t *talk) answer(res *http.Response, id string) (*message, error) {
 		if err != nil {
 			return nil, err
 		}
-		m, err := parseMessage(data)
+		m, err := parseMessage(textfile.Lenient(data))
 		if err == nil && !m.answers(id) {
 			err = errors.New("the answer belongs to another request")
 		}
@@ -196,7 +220,7 @@ func (t *talk) do(req *http.Request) (*http.Response, error) {
 		return res, nil
 	}
 	defer res.Body.Close()
-	refused := &refusal{status: res.StatusCode, said: saidBy(drain(res.Body))}
+	refused := &refusal{status: res.StatusCode, said: saidBy([]byte(t.withoutEcho(string(drain(res.Body)))))}
 	if seconds, err := strconv.ParseUint(strings.TrimSpace(res.Header.Get("Retry-After")), 10, 16); err == nil {
 		refused.retryAfter = time.Duration(seconds) * time.Second
 	}
@@ -220,6 +244,9 @@ func drain(body io.Reader) []byte {
 
 // close ends the talk. It tells a server that keeps a session to forget it.
 func (t *talk) close(ctx context.Context) {
+	for _, cancel := range t.release {
+		defer cancel()
+	}
 	if t.body != nil {
 		_ = t.body.Close()
 	}

@@ -1,9 +1,11 @@
 package tools
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -17,51 +19,76 @@ import (
 // A target is a server to ask.
 type target struct {
 	Server
-	listed bool // a registry names it, and not the operator
+	remotes  []remote          // where it can be asked, the preferred one first
+	listed   bool              // a registry names it, and not the operator
+	evidence registry.Evidence // of that registry's answer, if it is stale
 }
 
+// A remote is one address of a server.
+type remote struct{ URL, Transport string }
+
 // find returns the server with this name. Its error matches
-// registry.ErrNotFound if there is none, or none that can be asked.
+// registry.ErrNotFound if there is none, or none that can be asked. Then the target
+// has only evidence.
 func (s *Source) find(ctx context.Context, name string) (*target, error) {
-	for i := range s.options.Servers {
-		if s.options.Servers[i].Name == name {
-			return &target{Server: s.options.Servers[i]}, nil
+	for _, own := range s.options.Servers {
+		if own.Name == name {
+			return &target{Server: own, remotes: []remote{{own.URL, own.Transport}}}, nil
 		}
 	}
 	if s.options.From == "" {
-		return nil, registry.ErrNotFound
+		return &target{}, registry.ErrNotFound
 	}
-	rec, err := s.listedServer(ctx, name)
-	if err != nil {
+	return s.findListed(ctx, name)
+}
+
+// findListed is find for the servers of Options.From.
+func (s *Source) findListed(ctx context.Context, name string) (*target, error) {
+	a, err := s.options.Engine().Lookup(ctx, &registry.Query{Registry: s.options.From, Name: name, MaxAge: -1, Select: registry.DefaultSelect})
+	to := &target{Server: Server{Name: name}, listed: true, evidence: evidenceOf(a.Stale, a.Age)}
+	switch {
+	case errors.Is(err, registry.ErrNotFound):
+		to.evidence.Stale = false // the engine says so only with a proof, however old
+		return to, registry.ErrNotFound
+	case err != nil:
 		return nil, err
 	}
-	remote, ok := remoteOf(rec)
-	if !ok {
-		return nil, registry.ErrNotFound
+	if to.remotes = remotesOf(a.Record); len(to.remotes) == 0 {
+		return to, registry.ErrNotFound
 	}
-	return &target{Server: Server{Name: name, URL: remote.URL, Transport: remote.Protocol}, listed: true}, nil
+	return to, nil
 }
 
-// listedServer returns what the registry of Options.From says of a server.
-func (s *Source) listedServer(ctx context.Context, name string) (*registry.Record, error) {
-	a, err := s.options.Engine().Lookup(ctx, &registry.Query{Registry: s.options.From, Name: name, MaxAge: -1, Select: registry.DefaultSelect})
-	if errors.Is(err, registry.ErrNotFound) {
-		return nil, registry.ErrNotFound
+// evidenceOf returns the evidence for what rests on an answer of Options.From. If that
+// is stale, a server may have moved or been withdrawn since.
+func evidenceOf(stale bool, age time.Duration) registry.Evidence {
+	if !stale {
+		return registry.Evidence{}
 	}
-	return a.Record, err
+	return registry.Evidence{Asked: time.Now().Add(-age), Stale: true}
 }
 
-// remoteOf returns the endpoint at which a server can be asked. A server that
-// runs on the client's machine has none.
-func remoteOf(rec *registry.Record) (registry.Endpoint, bool) {
-	for _, protocol := range []string{transportStreamable, transportSSE} {
+// maxRemotes is how many addresses of one server are tried.
+const maxRemotes = 8
+
+// remotesOf returns the addresses at which a server can be asked. A server that
+// runs on the client's machine has none. Of each transport, only replicas of the
+// first address count: another path or query may have other tools.
+func remotesOf(rec *registry.Record) (remotes []remote) {
+	for _, transport := range []string{transportStreamable, transportSSE} {
+		first := ""
 		for i := range rec.Instances {
-			if e := rec.Instances[i].Main(); e.Protocol == protocol && checkURL(e.URL) == nil {
-				return e, true
+			e := rec.Instances[i].Main()
+			if e.Protocol != transport || checkURL(e.URL) != nil || len(remotes) == maxRemotes {
+				continue
+			}
+			u, _ := url.Parse(e.URL) // checkURL has parsed it
+			if first = cmp.Or(first, u.RequestURI()); u.RequestURI() == first {
+				remotes = append(remotes, remote{e.URL, transport})
 			}
 		}
 	}
-	return registry.Endpoint{}, false
+	return remotes
 }
 
 // List implements [registry.Lister]. It leaves out servers that run on the
@@ -79,6 +106,7 @@ func (s *Source) List(ctx context.Context) ([]string, error) {
 		if err != nil {
 			return names, fmt.Errorf("%w: %s: %w", registry.ErrIncomplete, s.options.From, err)
 		}
+		registry.Attest(ctx, evidenceOf(page.Stale, page.Age))
 		for _, row := range page.Rows {
 			if s.canAsk(ctx, row.Name) {
 				names = append(names, strings.Clone(row.Name))
@@ -100,12 +128,8 @@ func (s *Source) canAsk(ctx context.Context, name string) bool {
 	if ctx.Err() != nil || slices.ContainsFunc(s.options.Servers, func(own Server) bool { return own.Name == name }) {
 		return true
 	}
-	rec, err := s.listedServer(ctx, name)
-	if err != nil {
-		return !errors.Is(err, registry.ErrNotFound)
-	}
-	_, ok := remoteOf(rec)
-	return ok
+	_, err := s.findListed(ctx, name)
+	return !errors.Is(err, registry.ErrNotFound)
 }
 
 const (
@@ -133,10 +157,26 @@ func (s *Source) WatchList(ctx context.Context, emit func([]string)) error {
 			return &registry.UpstreamError{Registry: s.options.Name, Harmless: true, Err: err}
 		}
 		put(names)
-		if !awaitChange(ctx, wake, func() { emit(nil) }) {
+		alive := func() {
+			if s.confirmList(ctx) {
+				emit(nil)
+			}
+		}
+		if !awaitChange(ctx, wake, alive) {
 			return ctx.Err()
 		}
 	}
+}
+
+// confirmList attests how old the list of Options.From is, and reports whether that is
+// known.
+func (s *Source) confirmList(ctx context.Context) bool {
+	if s.options.From == "" {
+		return true
+	}
+	page, err := s.options.Engine().Names(ctx, &registry.NamesQuery{Registry: s.options.From, Limit: 1})
+	registry.Attest(ctx, evidenceOf(page.Stale, page.Age))
+	return err == nil
 }
 
 // awaitChange returns a moment after something came from wake, so that changes

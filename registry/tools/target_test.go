@@ -185,3 +185,49 @@ func TestAServerThatMovesIsFollowed(t *testing.T) {
 	servers.Put("w", remote("streamable-http", after))
 	awaitAt(after)
 }
+
+func TestAnotherAddressOfAServerIsTried(t *testing.T) {
+	listing := func(tool string) string {
+		return serve(t, answer(map[string]string{"server/discover": discovered, "tools/list": `{"tools":[{"name":"` + tool + `"}]}`}))
+	}
+	urls := []string{serve(t, http.NotFoundHandler()), listing("of another path") + "/readonly", listing("a")}
+	var remotes []registry.Instance
+	var allow registry.Strings
+	for i, url := range urls {
+		remotes = append(remotes, remote("streamable-http", url))
+		remotes[i].ID = url
+		allow = append(allow, url[:strings.Index(url, "/mcp")]+" 127.0.0.0/8")
+	}
+	servers := registrytest.NewFake("mcp")
+	servers.Put("w", remotes...)
+	holds(t, node(t, servers, func(o *tools.Options) { o.Allow = allow }), "w", "a")
+}
+
+// An aging engine answers each lookup with one record that is an hour old.
+type aging struct {
+	registry.Engine
+	rec   *registry.Record
+	stale bool
+}
+
+func (e aging) Lookup(context.Context, *registry.Query) (registry.Answer, error) {
+	return registry.Answer{Record: e.rec, Age: time.Hour, Stale: e.stale}, nil
+}
+
+func TestToolsAreNoYoungerThanAStaleEntryOfTheirServer(t *testing.T) {
+	url := serve(t, transports["streamable HTTP with sessions"](server(nil, "a")))
+	rec := &registry.Record{Instances: []registry.Instance{remote("streamable-http", url)}}
+	for _, stale := range []bool{false, true} {
+		s := open(t, func(o *tools.Options) {
+			local(url)(o)
+			o.From, o.Engine = "mcp", func() registry.Engine { return aging{rec: rec, stale: stale} }
+		})
+		ctx, age := registry.Aging(t.Context())
+		if _, err := s.Lookup(ctx, "w", nil); err != nil || age() >= time.Hour != stale {
+			t.Errorf("stale: %t: the lookup is %s old, %v", stale, age(), err)
+		}
+		if ev := <-follow(t, s, "w"); time.Since(ev.Asked) >= time.Hour != stale {
+			t.Errorf("stale: %t: the event is of %s", stale, ev.Asked)
+		}
+	}
+}

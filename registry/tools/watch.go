@@ -1,6 +1,7 @@
 package tools
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"net/http"
@@ -11,10 +12,15 @@ import (
 )
 
 const (
-	retryMin   = time.Second
-	retryMax   = 5 * time.Minute
-	silentFor  = 10 * time.Minute // how long a server that announces nothing is left alone
-	changedOne = "notifications/tools/list_changed"
+	retryMin  = time.Second
+	retryMax  = 5 * time.Minute
+	silentFor = 10 * time.Minute // how long a server that announces nothing is left alone
+
+	// After a list, announcements are gathered for at least gatherMin. The time
+	// grows up to gatherMax while they bring nothing new, because some servers
+	// announce a change whenever they are listed.
+	gatherMin = 500 * time.Millisecond
+	gatherMax = 5 * time.Second
 )
 
 // Watch implements [registry.Watcher]. It brings the new list when a server
@@ -36,7 +42,7 @@ func (s *Source) Watch(ctx context.Context, _ registry.Revision, names []string,
 		}
 		fails++
 		wait := retry.Backoff{Min: retryMin, Max: retryMax}.After(fails)
-		if errors.Is(err, errSilent) {
+		if errors.Is(err, errSilent) || errors.Is(err, registry.ErrNotFound) {
 			wait = silentFor
 		}
 		if err := retry.Sleep(ctx, retry.Jitter(wait, 0.2)); err != nil {
@@ -51,9 +57,6 @@ var errSilent = errors.New("the server announces no changes")
 // follow listens to one server until the connection ends. It waits for a turn if
 // too many others are followed.
 func (s *Source) follow(ctx context.Context, name string, emit func(registry.Event)) error {
-	if how := s.memory.of(name); how.way != 0 && !how.announces {
-		return errSilent
-	}
 	select {
 	case s.streams <- struct{}{}:
 		defer func() { <-s.streams }()
@@ -61,85 +64,110 @@ func (s *Source) follow(ctx context.Context, name string, emit func(registry.Eve
 		return ctx.Err()
 	}
 	to, err := s.find(ctx, name)
-	if errors.Is(err, registry.ErrNotFound) {
-		return errSilent
-	} else if err != nil {
-		return err
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	patience := time.AfterFunc(s.options.Timeout, cancel) // only the beginning has a time limit, and not the stream
-	t, changes, err := s.listenTo(ctx, to)
 	if err != nil {
 		return err
 	}
-	defer t.close(context.WithoutCancel(ctx)) // a server that is not told keeps the session
-	if !patience.Stop() {
-		return context.DeadlineExceeded
+	l := s.lines.of(name)
+	open, err := s.listenTo(ctx, to, l)
+	if err != nil {
+		return err
 	}
-	for { // the list may have changed before the stream began, so it is asked for first
+	defer func() {
+		_ = l.take(context.WithoutCancel(ctx)) // whoever has the turn has a time limit
+		defer l.give()
+		open.close()
+		if l.open == open {
+			l.open = nil
+		}
+	}()
+	return s.relay(ctx, name, open, emit)
+}
+
+// relay emits the list after each announcement. The list may have changed before the
+// stream began, so it is asked for first.
+func (s *Source) relay(ctx context.Context, name string, open *session, emit func(registry.Event)) error {
+	var last []byte
+	for same := 0; ; same++ {
+		asked := time.Now()
+		to, err := s.find(ctx, name) // the server may have moved, or may be gone
+		if err != nil {
+			return err
+		}
 		rec, err := s.ask(ctx, to)
 		if err != nil {
 			return err
 		}
-		emit(registry.Event{Kind: registry.EventUpsert, Name: name, Record: rec})
-		if err := t.awaitAnnouncement(ctx, changes); err != nil {
+		if !bytes.Equal(rec.Document, last) {
+			last, same = rec.Document, 0
+		}
+		registry.Attest(ctx, to.evidence)
+		emit(registry.Event{Kind: registry.EventUpsert, Name: name, Record: rec, Asked: to.evidence.And(registry.Evidence{Asked: asked}).Asked})
+		registry.EndRound(ctx)
+		next := time.Now().Add(retry.Backoff{Min: gatherMin, Max: gatherMax}.After(same))
+		select {
+		case <-open.changed:
+		case <-open.ended:
+			return errStreamEnded
+		}
+		if err := retry.Sleep(ctx, time.Until(next)); err != nil {
 			return err
+		}
+		if len(open.changed) > 0 { // the next list answers these announcements too
+			<-open.changed
 		}
 	}
 }
 
 // listenTo opens the stream on which a server announces changes. The caller must
-// close the talk, which ends the stream.
-func (s *Source) listenTo(ctx context.Context, to *target) (*talk, *events, error) {
-	t, h, w, err := s.begin(ctx, to, newAllowance(s.options.MaxBytes))
+// close the session, which also ends with ctx.
+func (s *Source) listenTo(ctx context.Context, to *target, l *line) (*session, error) {
+	if err := l.take(ctx); err != nil {
+		return nil, err
+	}
+	defer l.give()
+	if l.url != "" && !l.announces {
+		return nil, errSilent
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer time.AfterFunc(s.options.Timeout, cancel).Stop() // only the beginning has a time limit, and not the stream
+	t, err := s.begin(ctx, to, l)
 	if err != nil {
-		return nil, nil, err
+		cancel()
+		return nil, err
 	}
-	s.memory.note(to.Name, manner{w, h.announces})
-	if !h.announces {
-		t.close(ctx)
-		return nil, nil, errSilent
-	}
-	if w == waySSE {
-		return t, t.stream, nil
-	}
-	var res *http.Response
-	if w == wayDiscover {
-		res, err = t.send(ctx, "subscriptions/listen", "2", map[string]any{"notifications": map[string]bool{"toolsListChanged": true}})
-	} else {
-		res, err = t.events(ctx)
-	}
+	stream, err := t.announcements(ctx)
 	if err != nil {
 		t.close(ctx)
-		if tryOther(err) { // the server has no such stream
-			err = errSilent
-		}
-		return nil, nil, err
+		cancel()
+		return nil, err
 	}
-	t.body = res.Body
-	return t, newEvents(res.Body, t.may), nil
+	open := newSession(ctx, cancel, t, stream)
+	if t.way != wayDiscover { // that way has no sessions, and each list says anew what the server is
+		l.open = open
+	}
+	return open, nil
 }
 
-// awaitAnnouncement returns when the server says that its list changed. The
-// server may send any number of events, but none that is larger than a whole
-// list may be.
-func (t *talk) awaitAnnouncement(ctx context.Context, changes *events) error {
-	for {
-		t.may.left = int64(t.may.limit)
-		ev, err := changes.next()
-		if err != nil {
-			return err
-		}
-		m, err := parseMessage(ev.data)
-		switch {
-		case err != nil: // it is no message for this client
-		case m.Method == changedOne:
-			return nil
-		case m.Method == "ping": // a server ends a session whose client does not answer
-			if err := t.pong(ctx, m.ID); err != nil {
-				return err
-			}
-		}
+// announcements returns the stream on which the server announces changes.
+func (t *talk) announcements(ctx context.Context) (*events, error) {
+	var res *http.Response
+	var err error
+	switch {
+	case !t.hello.announces:
+		return nil, errSilent
+	case t.way == waySSE:
+		return t.stream, nil
+	case t.way == wayDiscover:
+		res, err = t.send(ctx, "subscriptions/listen", t.nextID(), map[string]any{"notifications": map[string]bool{"toolsListChanged": true}})
+	default:
+		res, err = t.events(ctx)
 	}
+	switch {
+	case err == nil:
+		t.body = res.Body
+		return newEvents(res.Body, t.may), nil
+	case unsupported(err): // the server has no such stream
+		return nil, errSilent
+	}
+	return nil, err
 }

@@ -4,11 +4,14 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/tools"
 )
@@ -109,5 +112,90 @@ func TestServerThatLeavesAnAnswerHangingIsFollowedAnew(t *testing.T) {
 		case <-time.After(10 * time.Second):
 			t.Fatal("the watch hangs")
 		}
+	}
+}
+
+func TestAServerWithRoomForOneSessionIsFollowed(t *testing.T) {
+	t.Parallel()
+	for _, way := range []string{"streamable HTTP with sessions", "SSE"} {
+		weather := server(nil, "forecast")
+		var sessions atomic.Int32
+		weather.AddReceivingMiddleware(counting("initialize", &sessions))
+		s := open(t, func(o *tools.Options) { o.Timeout = testkit.Patience }, tools.Server{Name: "weather", URL: serve(t, transports[way](weather))})
+		events := follow(t, s, "weather")
+		awaitTools(t, events, "forecast")
+		addTool(weather, "radar")
+		awaitTools(t, events, "forecast radar")
+		if rec, err := lookup(t, s, "weather"); err != nil || names(read(t, rec)) != "forecast radar" || sessions.Load() != 1 {
+			t.Errorf("%s: %v in %d sessions", way, err, sessions.Load())
+		}
+	}
+}
+
+// counting counts the requests with a method.
+func counting(counted string, n *atomic.Int32) mcp.Middleware {
+	return func(next mcp.MethodHandler) mcp.MethodHandler {
+		return func(ctx context.Context, method string, req mcp.Request) (mcp.Result, error) {
+			if method == counted {
+				n.Add(1)
+			}
+			return next(ctx, method, req)
+		}
+	}
+}
+
+func TestALookupOutlivesTheSessionOfAWatch(t *testing.T) {
+	var handler atomic.Value
+	start := func(tool string) {
+		weather := server(nil, tool)
+		handler.Store(transports["streamable HTTP with sessions"](weather))
+		t.Cleanup(func() {
+			for session := range weather.Sessions() {
+				_ = session.Close()
+			}
+		})
+	}
+	start("before")
+	url := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { handler.Load().(http.Handler).ServeHTTP(w, r) }))
+	s := open(t, func(o *tools.Options) { o.Timeout = testkit.Patience }, tools.Server{Name: "weather", URL: url})
+	awaitTools(t, follow(t, s, "weather"), "before")
+	start("after")
+	if rec, err := lookup(t, s, "weather"); err != nil || names(read(t, rec)) != "after" {
+		t.Errorf("after the server has forgotten the session: %v", err)
+	}
+}
+
+func TestAnnouncementsAreGathered(t *testing.T) {
+	t.Parallel()
+	var lists atomic.Int32
+	announced := make(chan struct{})
+	url := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		tool := "before"
+		switch r.Header.Get("Mcp-Method") {
+		case "subscriptions/listen":
+			w.Header().Set("Content-Type", "text/event-stream")
+			fmt.Fprint(w, strings.Repeat("data: {\"method\":\"notifications/tools/list_changed\"}\n\n", 200), "data: {\"id\":1,\"method\":\"ping\"}\n\n")
+			_ = http.NewResponseController(w).Flush()
+			<-r.Context().Done()
+			return
+		case "": // the answer to the ping shows that all announcements were read
+			close(announced)
+			return
+		case "tools/list":
+			<-announced
+			if lists.Add(1) > 1 {
+				tool = "after"
+			}
+		}
+		answer(map[string]string{"tools/list": `{"tools":[{"name":"` + tool + `"}]}`,
+			"server/discover": `{"supportedVersions":["2026-07-28"],"capabilities":{"tools":{"listChanged":true}}}`}).ServeHTTP(w, r)
+	}))
+	s := open(t, func(o *tools.Options) { o.Timeout = testkit.Patience }, tools.Server{Name: "w", URL: url})
+	events := follow(t, s, "w")
+	awaitTools(t, events, "after")
+	select {
+	case <-events:
+		t.Errorf("one burst of announcements has cost %d lists", lists.Load()-1)
+	case <-time.After(time.Second): // twice the pause after a list
 	}
 }

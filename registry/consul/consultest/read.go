@@ -143,6 +143,7 @@ func (s *Server) routes() {
 	s.mux.HandleFunc("GET /v1/agent/self", func(w http.ResponseWriter, r *http.Request) {
 		answer(w, r, map[string]any{"Config": map[string]any{"Datacenter": Datacenter, "NodeName": LocalNode, "Server": true, "Version": "1.8.7"}})
 	})
+	s.mux.HandleFunc("GET /v1/catalog/datacenters", func(w http.ResponseWriter, r *http.Request) { answer(w, r, []string{Datacenter}) })
 	s.mux.HandleFunc("GET /v1/status/leader", func(w http.ResponseWriter, r *http.Request) { answer(w, r, "127.0.0.1:8300") })
 	s.mux.HandleFunc("PUT /v1/agent/service/register", s.register)
 	s.mux.HandleFunc("PUT /v1/agent/service/deregister/", s.deregister)

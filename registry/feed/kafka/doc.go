@@ -8,7 +8,8 @@
 //
 // A [Feed] works in sessions. For each session, start decides where each
 // partition goes on, and whether messages were lost before that. The session ends
-// when the partitions change, and the next one begins. Two goroutines share a
-// session: one reads messages and applies them, the other asks the brokers once a
-// second whether the partitions are still the same, and commits offsets.
+// when the partitions change, and the next one begins. Three goroutines share a
+// session. One reads messages and applies them. One asks the brokers whether the
+// partitions are still the same, and commits offsets. One measures whether reading
+// keeps up with the ends of the partitions.
 package kafka

@@ -38,8 +38,11 @@ func (s *session) keep(ctx context.Context) error {
 		if time.Since(renew) > renewEvery {
 			committed, renew = nil, time.Now()
 		}
-		committed = s.commit(ctx, committed)
-		if err := s.changed(ctx, time.Since(began) > retryEvery); err != nil {
+		round, cancel := context.WithTimeout(ctx, callTimeout)
+		committed = s.commit(round, committed)
+		err := s.changed(round, time.Since(began) > retryEvery)
+		cancel()
+		if err != nil {
 			return err
 		}
 	}
@@ -48,8 +51,6 @@ func (s *session) keep(ctx context.Context) error {
 // changed returns an error if the session must end: the partitions are others,
 // or no broker answers.
 func (s *session) changed(ctx context.Context, retry bool) error {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
 	topics, err := s.f.list(ctx, s.brokers)
 	if err != nil {
 		return err

@@ -30,7 +30,7 @@ func (s *session) stepOver(ctx context.Context, y *yield) error {
 			}
 		}
 		if at.next--; at.next > from {
-			y.skip(int(at.next-from), fmt.Errorf("topic %s, partition %d, offset %d: larger than max_bytes, %s", p.topic, p.partition, from, s.f.o.MaxBytes))
+			y.lost = fmt.Errorf("%s, offset %d: larger than max_bytes, %s", p, from, s.f.o.MaxBytes)
 			y.next[p], y.moved = at, true
 		}
 	}

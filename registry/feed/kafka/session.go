@@ -42,6 +42,7 @@ type session struct {
 	settled bool  // the places may be committed
 	missing error // what cannot be read; nil: everything can
 	refused error // why the places cannot be committed; nil: they can
+	behind  error // where messages wait to be read; nil: nowhere
 }
 
 // follow reads messages until the session ends.
@@ -59,6 +60,7 @@ func (s *session) follow(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	var keeper sync.WaitGroup
 	keeper.Go(func() { cancel(s.keep(ctx)) })
+	keeper.Go(func() { s.measure(ctx) })
 	defer keeper.Wait()
 	defer cancel(nil)
 	for {
@@ -103,11 +105,7 @@ func (s *session) read(ctx context.Context, polled kgo.Fetches) error {
 			return err
 		}
 	}
-	batch := s.f.mapper.Batch(y.messages)
-	if batch.Skipped += y.skipped; batch.Flaw == nil {
-		batch.Flaw = y.flaw
-	}
-	if err := s.apply(batch, y.next); err != nil {
+	if err := s.apply(s.f.mapper.Batch(y.messages), y.next); err != nil {
 		return err
 	}
 	if y.moved {
@@ -119,7 +117,7 @@ func (s *session) read(ctx context.Context, polled kgo.Fetches) error {
 // apply applies a batch. After it, reading goes on at the next places.
 func (s *session) apply(b registry.Batch, next map[part]place) error {
 	s.mu.Lock()
-	b.Trouble = errors.Join(s.missing, s.refused)
+	b.Trouble = errors.Join(s.missing, s.refused, s.behind)
 	s.mu.Unlock()
 	remember, err := s.sink(b)
 	if err != nil {

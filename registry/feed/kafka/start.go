@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -18,17 +17,13 @@ type part struct {
 	partition int32
 }
 
+func (p part) String() string { return fmt.Sprintf("topic %s, partition %d", p.topic, p.partition) }
+
 // A place is where to go on in a partition.
 type place struct {
 	next  int64  // the offset of the next message
 	epoch int32  // of the leader that wrote the message before; -1: not known
 	topic string // the id of the topic, which changes when it is deleted and created anew; "": not known
-}
-
-// A span is what a partition has.
-type span struct {
-	first, end int64
-	settled    int64 // where transactions that are not finished begin; else end
 }
 
 // start finds out where each partition goes on. The places are those of earlier
@@ -55,10 +50,11 @@ func (f *Feed) start(ctx context.Context, client *kgo.Client, places map[part]pl
 		return nil, err
 	}
 	maps.Copy(known, places)
-	spans, err := spansOf(ctx, brokers, slices.Collect(maps.Keys(s.topics)))
-	if err != nil {
+	spans, err := spansOf(ctx, client, topics)
+	if len(spans) == 0 && err != nil {
 		return nil, err
 	}
+	s.missing = errors.Join(s.missing, err)
 	read := map[string]bool{}
 	for p := range known {
 		read[p.topic] = true
@@ -67,7 +63,7 @@ func (f *Feed) start(ctx context.Context, client *kgo.Client, places map[part]pl
 		at, lost := f.begin(known, p, s.topics[p.topic].id, has, read[p.topic])
 		s.places[p] = at
 		if lost != nil && s.lost == nil {
-			s.lost = fmt.Errorf("topic %s, partition %d: %w", p.topic, p.partition, lost)
+			s.lost = fmt.Errorf("%s: %w", p, lost)
 		}
 	}
 	return s, nil
@@ -141,49 +137,28 @@ func (f *Feed) remembered(ctx context.Context, brokers *kadm.Client) (map[part]p
 	return places, nil
 }
 
-func spansOf(ctx context.Context, brokers *kadm.Client, topics []string) (map[part]span, error) {
-	spans := map[part]span{}
-	for _, list := range []struct {
-		offsets func(context.Context, ...string) (kadm.ListedOffsets, error)
-		set     func(s *span, offset int64)
-	}{
-		// What is missing from the list of first offsets would count as lost, so
-		// the end is asked for last: it only grows.
-		{brokers.ListStartOffsets, func(s *span, offset int64) { s.first = offset }},
-		{brokers.ListCommittedOffsets, func(s *span, offset int64) { s.settled = offset }},
-		{brokers.ListEndOffsets, func(s *span, offset int64) { s.end = offset }},
-	} {
-		listed, err := list.offsets(ctx, topics...)
-		if err == nil {
-			err = listed.Error()
-		}
-		if err != nil {
-			return nil, explain(err)
-		}
-		listed.Each(func(o kadm.ListedOffset) {
-			p := part{o.Topic, o.Partition}
-			has := spans[p]
-			list.set(&has, o.Offset)
-			spans[p] = has
-		})
-	}
-	return spans, nil
-}
-
-// A topicState changes when partitions are added, and when a topic is deleted or
-// created anew.
+// A topicState changes when partitions are added, lose their leader or get one again,
+// and when a topic is deleted or created anew.
 type topicState struct {
 	id         string
 	partitions int
+	leaderless int
 }
 
 // stateOf returns the state of the topics that can be read.
 func stateOf(topics kadm.TopicDetails) map[string]topicState {
 	states := map[string]topicState{}
 	for name, t := range topics {
-		if t.Err == nil {
-			states[name] = topicState{t.ID.String(), len(t.Partitions)}
+		if t.Err != nil {
+			continue
 		}
+		state := topicState{id: t.ID.String(), partitions: len(t.Partitions)}
+		for _, p := range t.Partitions {
+			if p.Leader < 0 {
+				state.leaderless++
+			}
+		}
+		states[name] = state
 	}
 	return states
 }

@@ -1,11 +1,15 @@
 package kafka_test
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/edgecache/edgecache/registry"
@@ -98,7 +102,20 @@ func TestATopicIsCreatedAnewWhileItIsRead(t *testing.T) {
 		r.reads(t, "a")
 		recreate(t, writer, name)
 		write(t, writer, name, "b")
-		r.reads(t, "a", "!", "b")
+		again := sync.OnceFunc(func() {
+			if err := r.stop(); !errors.Is(err, kerr.UnknownTopicOrPartition) {
+				t.Fatalf("the feed ended with %v", err)
+			}
+			r.follow(t, b, kafka.Options{Topic: registry.Strings{name}, Begin: "oldest"})
+		})
+		r.await(t, "a loss, and b", func(r *reader) bool {
+			select {
+			case <-r.done: // the feed has looked while there was no topic, and a node begins again then
+				again()
+			default:
+			}
+			return slices.Equal(slices.Compact(slices.Clone(r.names)), []string{"a", "!", "b"})
+		})
 	})
 }
 

@@ -15,12 +15,10 @@ import (
 type yield struct {
 	messages   []feed.Message
 	next       map[part]place // behind the messages
-	skipped    int
-	flaw       error // why, of the first skipped message
-	lost       error // why changes may have been missed; nil: none were
-	unreadable error // why a partition cannot be read; nil: all can
-	oversized  bool  // a batch is larger than the client accepts; nobody knows which
-	moved      bool  // the session must end
+	lost       error          // why changes may have been missed; nil: none were
+	unreadable error          // why a partition cannot be read; nil: all can
+	oversized  bool           // a batch is larger than the client accepts; nobody knows which
+	moved      bool           // the session must end
 }
 
 // add adds what came of a partition.
@@ -28,7 +26,7 @@ func (y *yield) add(p part, places map[part]place, fetched kgo.FetchPartition) {
 	at := places[p]
 	if n := len(fetched.Records); n > 0 {
 		if fetched.LogStartOffset > at.next {
-			y.lost = fmt.Errorf("topic %s, partition %d: %w", p.topic, p.partition, deleted(at.next, fetched.LogStartOffset))
+			y.lost = fmt.Errorf("%s: %w", p, deleted(at.next, fetched.LogStartOffset))
 		}
 		for _, r := range fetched.Records {
 			if !r.Attrs.IsControl() { // a control record ends a transaction
@@ -46,7 +44,7 @@ func (y *yield) add(p part, places map[part]place, fetched kgo.FetchPartition) {
 // fail notes an error. at is the place behind the messages that came before it.
 func (y *yield) fail(p part, at place, err error) {
 	if large, ok := errors.AsType[*kgo.ErrDecompressTooLarge](err); ok {
-		y.skip(int(large.NextOffset-large.Offset), fmt.Errorf("topic %s, partition %d, offset %d: larger than max_bytes after decompression", p.topic, p.partition, large.Offset))
+		y.lost = fmt.Errorf("%s, offset %d: larger than max_bytes after decompression", p, large.Offset)
 		at.next, at.epoch = large.NextOffset, large.Epoch
 		y.next[p], y.moved = at, true
 		return
@@ -65,13 +63,7 @@ func (y *yield) fail(p part, at place, err error) {
 	case p.topic == "":
 		y.unreadable = err
 	default:
-		y.unreadable = fmt.Errorf("topic %s, partition %d: %w", p.topic, p.partition, explain(err))
-	}
-}
-
-func (y *yield) skip(n int, why error) {
-	if y.skipped += n; y.flaw == nil {
-		y.flaw = why
+		y.unreadable = fmt.Errorf("%s: %w", p, explain(err))
 	}
 }
 

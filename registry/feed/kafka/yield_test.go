@@ -58,7 +58,7 @@ func TestOnlyCommittedTransactionsAreRead(t *testing.T) {
 	})
 }
 
-// A message that nobody can read costs itself alone.
+// A message that says nothing costs itself alone. One that is too large may say anything.
 func TestMessagesThatCannotBeRead(t *testing.T) {
 	withBrokers(t, func(t *testing.T, b *kafkatest.Broker) {
 		name, writer := topic(t, b, 1)
@@ -66,19 +66,17 @@ func TestMessagesThatCannotBeRead(t *testing.T) {
 		for _, bad := range []struct {
 			record *kgo.Record
 			flaw   string
+			reads  []string
 		}{
-			{&kgo.Record{Value: []byte("no key")}, "key: key: there is nothing"},
-			{&kgo.Record{Key: []byte("zeros"), Value: make([]byte, 20<<20)}, "larger than max_bytes after decompression"},
+			{&kgo.Record{Value: []byte("no key")}, "key: key: there is nothing", []string{"next"}},
+			{&kgo.Record{Key: []byte("zeros"), Value: make([]byte, 20<<20)}, "larger than max_bytes after decompression", []string{"next", "!", "next"}},
 		} {
 			bad.record.Topic = name
-			r.mu.Lock()
-			before := r.skipped
-			r.mu.Unlock()
 			send(t, writer, bad.record)
 			write(t, writer, name, "next")
-			r.await(t, "a message skipped", func(r *reader) bool { return r.skipped == before+1 && strings.Contains(r.flaw, bad.flaw) })
+			r.await(t, bad.flaw, func(r *reader) bool { return r.skipped == 1 && strings.Contains(r.flaw, bad.flaw) })
+			r.reads(t, bad.reads...)
 		}
-		r.reads(t, "next", "next")
 		lag(t, writer, name, 0)
 	})
 }

@@ -53,14 +53,18 @@ func (o *Options) connect(ctx context.Context) (*connection, error) {
 	}
 	login, err := o.login()
 	if err == nil {
-		c.Conn, err = nats.Connect(strings.Join(o.Address, ","), append(options, login...)...)
+		c.Conn, err = nats.Connect(strings.Join(o.servers(), ","), append(options, login...)...)
 	}
 	if errors.Is(err, nats.ErrNoServers) && dialer.err != nil {
 		err = dialer.err
 	}
 	if err != nil {
 		c.cancel(err)
-		return nil, fmt.Errorf("%s: %w", textfile.WithoutCredentials(strings.Join(o.Address, ", ")), err)
+		shown := o.servers()
+		for i := range shown {
+			shown[i] = textfile.WithoutLogin(shown[i])
+		}
+		return nil, fmt.Errorf("%s: %w", strings.Join(shown, ", "), err)
 	}
 	return c, nil
 }

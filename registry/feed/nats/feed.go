@@ -13,6 +13,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/edgecache/edgecache/internal/backlog"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -67,6 +68,9 @@ func (r *reader) open() error {
 		return r.conn.explain("stream "+o.Stream, err)
 	}
 	info := r.stream.CachedInfo()
+	if err := o.checkStream(&info.Config); err != nil {
+		return err
+	}
 	r.keepsNewest = info.Config.MaxMsgsPerSubject > 0
 	r.whole = o.Subject == ">" || len(info.Config.Subjects) == 1 && info.Config.Subjects[0] == o.Subject
 	if r.bookmark, err = openBookmark(ctx, js, o, info.Config.Replicas); err != nil {
@@ -107,6 +111,9 @@ func (r *reader) begin(info *jetstream.StreamInfo) error {
 
 // tell applies a batch.
 func (r *reader) tell(b registry.Batch) (err error) {
+	if r.backlog.Behind(int64(r.delivered), int64(r.delivered+r.pending)) {
+		b.Trouble = fmt.Errorf("stream %s: messages wait for more than %s to be read", r.feed.o.Stream, backlog.Limit)
+	}
 	if r.mayRemember, err = r.apply(b); err != nil {
 		return fmt.Errorf("not applied: %w", err)
 	}

@@ -215,3 +215,19 @@ func TestTwoClustersWithOneGroupAreTold(t *testing.T) {
 	}
 	t.Error("nobody says that two clusters share a group")
 }
+
+func TestASubjectThatTheStreamDoesNotHaveIsReported(t *testing.T) {
+	t.Parallel()
+	s := natstest.Open(t, "")
+	s.Stream(jetstream.StreamConfig{Name: "USERS", Subjects: []string{"users.*.changed", "users"}})
+	for _, subject := range []string{"user.>", "users.*", "users.1.changed.>"} {
+		o := options(s)
+		o.Subject = subject
+		listen(t, o).says("subject: the stream USERS has no " + subject + "; it has users.*.changed, users")
+	}
+	for i, subject := range []string{">", "*", "*.1.>", "users.1.changed"} {
+		o := options(s)
+		o.Subject, o.Group = subject, strconv.Itoa(i)
+		listen(t, o).hears("lost")
+	}
+}

@@ -63,10 +63,10 @@ var (
 func (o Options) Validate() error {
 	var errs []error
 	bad := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
-	if len(o.Address) == 0 {
+	if len(o.servers()) == 0 {
 		bad("address: missing; one like nats://127.0.0.1:4222 expected")
 	}
-	for _, a := range o.Address {
+	for _, a := range o.servers() {
 		if err := checkAddress(a); err != nil {
 			bad("address: %w", err)
 		}
@@ -89,6 +89,16 @@ func (o Options) Validate() error {
 	return errors.Join(append(errs, o.checkLogin(), tlsErr)...)
 }
 
+// servers returns the addresses as the client reads them: it splits each at commas.
+func (o *Options) servers() (list []string) {
+	for address := range strings.SplitSeq(strings.Join(o.Address, ","), ",") {
+		if address = strings.TrimSpace(address); address != "" {
+			list = append(list, address)
+		}
+	}
+	return list
+}
+
 // checkAddress never quotes what may be a password.
 func checkAddress(text string) error {
 	if !strings.Contains(text, "://") {
@@ -99,9 +109,9 @@ func checkAddress(text string) error {
 	case err != nil:
 		return errors.New("not a URL; one like nats://127.0.0.1:4222 expected")
 	case !slices.Contains([]string{"nats", "tls", "ws", "wss"}, u.Scheme):
-		return fmt.Errorf("%q: scheme nats://, tls://, ws:// or wss:// expected", textfile.WithoutCredentials(text))
+		return fmt.Errorf("%q: scheme nats://, tls://, ws:// or wss:// expected", textfile.WithoutLogin(text))
 	case u.Hostname() == "":
-		return fmt.Errorf("%q has no host", textfile.WithoutCredentials(text))
+		return fmt.Errorf("%q has no host", textfile.WithoutLogin(text))
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package nats_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/edgecache/edgecache/registry"
@@ -29,5 +30,14 @@ token_file: given beside token; one of them expected
 nkey_file: options_test.go has no seed of a user, which begins with SU`
 	if err := o.Validate(); err == nil || err.Error() != want {
 		t.Errorf("got %v\nwant %s", err, want)
+	}
+}
+
+// The client splits addresses at commas, and its error would quote half of the password.
+func TestAPasswordWithACommaIsRefusedAndNotQuoted(t *testing.T) {
+	o := nats.Defaults()
+	o.Stream, o.Address = "USERS", registry.Strings{"app:hush,hush@127.0.0.1:4222"}
+	if err := o.Validate(); err == nil || strings.Contains(err.Error(), "hush") {
+		t.Error(err)
 	}
 }

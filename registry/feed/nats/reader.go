@@ -7,6 +7,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/edgecache/edgecache/internal/backlog"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/feed"
 )
@@ -24,7 +25,9 @@ type reader struct {
 	keepsNewest bool // the stream deletes messages when there are newer ones with the same subject
 
 	delivered   uint64 // how many messages the consumer has sent
-	mayRemember bool   // what the last call of apply returned
+	pending     uint64 // how many more it had when it last said so
+	backlog     backlog.Meter
+	mayRemember bool // what the last call of apply returned
 
 	looked time.Time // when the stream was last looked at, see look
 	read   uint64    // how far it had been read then
@@ -81,6 +84,7 @@ func (r *reader) rest(silent bool) error {
 	if info.Delivered.Consumer != r.delivered {
 		return errMissed
 	}
+	r.pending = info.NumPending
 	if !r.whole && info.NumPending == 0 { // up to the end that the stream had earlier, all else is for others
 		r.feed.at.Sequence = max(r.feed.at.Sequence, r.end)
 	}
@@ -134,7 +138,7 @@ func (r *reader) take(list []jetstream.Msg) error {
 			return errMissed
 		}
 		gap = gap || meta.Sequence.Stream != at+1
-		at = meta.Sequence.Stream
+		at, r.pending = meta.Sequence.Stream, meta.NumPending
 		messages[i] = feed.Message{Key: []byte(keyOf(r.feed.o.Subject, m.Subject())), Value: m.Data(), Header: m.Headers().Get, Sent: meta.Timestamp}
 	}
 	b := r.feed.o.Mapper.Batch(messages)
@@ -155,6 +159,9 @@ func (r *reader) look() error {
 	info, err := r.stream.Info(r.conn.ctx)
 	if err != nil {
 		return r.conn.explain("stream "+r.feed.o.Stream, err)
+	}
+	if err := r.feed.o.checkStream(&info.Config); err != nil {
+		return err
 	}
 	if r.gap && !r.whole && !r.keepsNewest && info.State.FirstSeq > r.read+1 {
 		lost := fmt.Errorf("messages %d to %d: %w", r.read+1, info.State.FirstSeq-1, errDeleted)

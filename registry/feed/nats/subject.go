@@ -2,7 +2,10 @@ package nats
 
 import (
 	"fmt"
+	"slices"
 	"strings"
+
+	"github.com/nats-io/nats.go/jetstream"
 )
 
 // checkSubject returns an error unless text can select subjects.
@@ -22,6 +25,32 @@ func checkSubject(text string) error {
 		}
 	}
 	return nil
+}
+
+// checkStream returns an error if no message of a stream can have the subject. The
+// server would accept the consumer, and never send anything.
+func (o *Options) checkStream(c *jetstream.StreamConfig) error {
+	elsewhere := c.Mirror != nil || len(c.Sources) > 0 || c.SubjectTransform != nil // its messages have other subjects
+	if elsewhere || slices.ContainsFunc(c.Subjects, func(has string) bool { return overlap(has, o.Subject) }) {
+		return nil
+	}
+	return fmt.Errorf("subject: the stream %s has no %s; it has %s", o.Stream, o.Subject, strings.Join(c.Subjects, ", "))
+}
+
+// overlap reports whether some subject fits both patterns.
+func overlap(a, b string) bool {
+	for a != "" && b != "" {
+		var x, y string
+		x, a, _ = strings.Cut(a, ".")
+		y, b, _ = strings.Cut(b, ".")
+		if x == ">" || y == ">" {
+			return true
+		}
+		if x != y && x != "*" && y != "*" {
+			return false
+		}
+	}
+	return a == b
 }
 
 // keyOf returns what a subject has in place of the wildcards. If there are

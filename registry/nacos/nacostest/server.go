@@ -8,7 +8,6 @@ import (
 	"io"
 	"log"
 	"maps"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"slices"
@@ -19,6 +18,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry/nacos/rpc"
 )
 
@@ -98,8 +98,10 @@ func (s *Server) Address() string {
 func (s *Server) listen() (web, rpc net.Listener, err error) {
 	for end := time.Now().Add(5 * time.Second); ; {
 		port := s.port
-		if port == 0 { // below the ports that systems choose for outgoing connections
-			port = 10_000 + rand.IntN(21_000)
+		if port == 0 {
+			if port, err = testkit.FreePortWith(1000); err != nil {
+				return nil, nil, err
+			}
 		}
 		if web, err = net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port)); err == nil {
 			if rpc, err = net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port+1000)); err == nil {

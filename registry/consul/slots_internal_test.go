@@ -1,0 +1,52 @@
+package consul
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/edgecache/edgecache/internal/watch"
+	"github.com/edgecache/edgecache/registry"
+)
+
+func TestNamesInUseGoFirstButLeaveOthersATurn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const waiting = "..UUUUU"
+		s, served := newSlots(1, 0), make(chan rune)
+		for _, kind := range waiting {
+			go func() {
+				if s.acquire(watch.WithUse(context.Background(), func() bool { return kind == 'U' })) == nil {
+					served <- kind
+				}
+			}()
+			synctest.Wait()
+		}
+		order := ""
+		for range waiting {
+			s.release()
+			order += string(<-served)
+		}
+		if order != "UUU.UU." {
+			t.Errorf("the order is %s", order)
+		}
+	})
+}
+
+func TestTakingTurnsIsTold(t *testing.T) {
+	for address, want := range map[string]string{"http://127.0.0.1:1": "use an https address", "https://127.0.0.1:1": "raise blocking"} {
+		s, err := New(Options{Name: "consul", Address: registry.Strings{address}, Blocking: 100})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if s.want(maxWatches); s.Crowded() != nil {
+			t.Errorf("%s, while each watch has a place: %v", address, s.Crowded())
+		}
+		if s.want(1000); s.Crowded() == nil || !strings.Contains(s.Crowded().Error(), want) {
+			t.Errorf("%s: %v, want %q", address, s.Crowded(), want)
+		}
+		if err := s.Close(); err != nil {
+			t.Error(err)
+		}
+	}
+}

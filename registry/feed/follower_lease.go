@@ -1,0 +1,190 @@
+package feed
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/duty"
+	"github.com/edgecache/edgecache/internal/outbound"
+	"github.com/edgecache/edgecache/internal/retry"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// One node reads a feed for all. It holds a lease, which each batch renews. A
+// node that loses the feed says so, and the next one is chosen. It goes on trying
+// to connect, and takes the feed back when it can. A reader stops only when its
+// successor follows, so no message waits for a hand-over.
+
+const (
+	judgeEvery = 100 * time.Millisecond // how often to see who should read
+	firstPause = 100 * time.Millisecond
+	lastPause  = 5 * time.Second
+
+	// leaseFor is how long a batch renews the lease. Feeds give a sign of life at
+	// least every five seconds.
+	leaseFor = 8 * time.Second
+
+	longestTrouble = 512 // bytes that the other nodes are told
+)
+
+var (
+	errDeposed = errors.New("another node follows the feed")
+	errStuck   = errors.New("no sign of life for " + leaseFor.String())
+)
+
+// A role is what this node is to do with the feed.
+type role struct {
+	chosen bool // it is the one that should read
+	spare  bool // it need not read even if it does so already
+	reader duty.Worker
+	other  duty.Worker // another node that follows the feed; the zero value: none does
+}
+
+func (f *Follower) role() (r role) {
+	if f.o.Duties == nil {
+		leads := f.o.Leads == nil || f.o.Leads()
+		return role{chosen: leads, spare: !leads}
+	}
+	t := f.o.Duties()
+	g := t.Feed(f.o.Name)
+	if t == nil {
+		return role{chosen: true}
+	}
+	if g == nil || g.Own.Fingerprint != f.o.Fingerprint { // the table is older than this follower
+		return r
+	}
+	reader, ok := g.Reader()
+	r.reader, r.chosen = reader, !ok || reader.Self
+	for _, w := range g.All {
+		if !w.Self && w.Follows && (r.other.Member == nil || w.ID == reader.ID) {
+			r.other = w
+		}
+	}
+	r.spare = !r.chosen && reader.Follows
+	return r
+}
+
+func (f *Follower) run(ctx context.Context) {
+	backoff := retry.Backoff{Min: firstPause, Max: lastPause, Jitter: 0.5}
+	var next time.Time // no try begins before this
+	for failures := 0; ctx.Err() == nil; {
+		r := f.judge()
+		switch wait := time.Until(next); {
+		case !r.chosen && !f.onTrial():
+			f.standBy()
+			_ = retry.Sleep(ctx, judgeEvery)
+			continue
+		case wait > 0:
+			_ = retry.Sleep(ctx, min(wait, judgeEvery))
+			continue
+		}
+		f.note(func() { f.leading, f.renewed = true, time.Now() })
+		before := f.batches.Load()
+		err := f.follow(ctx)
+		if ctx.Err() != nil || errors.Is(err, errDeposed) {
+			f.standBy()
+			next = time.Now().Add(judgeEvery)
+			continue
+		}
+		if f.batches.Load() > before {
+			failures = 0
+		}
+		f.note(func() { f.loseLocked(err) })
+		failures++
+		next = time.Now().Add(backoff.After(failures))
+	}
+}
+
+// onTrial reports whether this node has lost the feed, and has to show that it
+// can read it before the others choose it again.
+func (f *Follower) onTrial() (lost bool) {
+	f.note(func() { lost = f.err != nil && f.o.Duties != nil })
+	return lost
+}
+
+func (f *Follower) standBy() {
+	f.note(func() {
+		f.leading, f.heard, f.renewed, f.err, f.trouble = false, time.Time{}, time.Time{}, nil, nil
+	})
+}
+
+func (f *Follower) loseLocked(err error) {
+	if f.err == nil {
+		f.o.Logger.Warn("feed lost", "feed", f.o.Name, "err", err)
+	}
+	f.heard, f.renewed, f.err = time.Time{}, time.Time{}, err
+}
+
+// follow follows the feed until it is lost, or until another node does instead.
+func (f *Follower) follow(ctx context.Context) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	var judge sync.WaitGroup
+	judge.Go(func() {
+		for retry.Sleep(ctx, judgeEvery) == nil {
+			if f.judge().spare && !f.onTrial() {
+				cancel(errDeposed)
+			}
+		}
+	})
+	defer judge.Wait()
+	defer cancel(nil)
+	err := f.o.Feed.Follow(ctx, func(b registry.Batch) (bool, error) {
+		if f.onTrial() && f.role().spare { // it has passed, and will begin at the other node's place
+			f.o.Logger.Info("feed is back", "feed", f.o.Name)
+			cancel(errDeposed)
+			return false, errDeposed
+		}
+		remember, err := f.apply(ctx, b)
+		return remember && (f.o.Duties == nil || f.o.Duties().KeepsPlace(f.o.Name)), err
+	})
+	if errors.Is(context.Cause(ctx), errDeposed) {
+		return errDeposed
+	}
+	return cmp.Or(err, errors.New("the feed ended"))
+}
+
+// judge ends a lease that has run out, reports what has changed, and returns this
+// node's role.
+func (f *Follower) judge() role {
+	r := f.role()
+	if f.o.Report == nil {
+		return r
+	}
+	f.mu.Lock()
+	if !f.renewed.IsZero() && f.err == nil && time.Since(f.renewed) > leaseFor {
+		f.loseLocked(errStuck)
+	}
+	own := duty.Duty{Name: f.o.Name, Fingerprint: f.o.Fingerprint, Reaches: f.err == nil, Follows: !f.heard.IsZero()}
+	if err := cmp.Or(f.err, f.trouble); err != nil {
+		text := outbound.Redact(err.Error())
+		own.Trouble = strings.ToValidUTF8(text[:min(len(text), longestTrouble)], "")
+	}
+	lease := f.leaseOf(own, r)
+	changed := own != f.own || lease != f.lease
+	if !f.leading && lease.Trouble != "" && f.lease.Trouble == "" {
+		f.o.Logger.Warn("the node that reads the feed has trouble", "feed", f.o.Name, "node", lease.Node, "err", lease.Trouble)
+	}
+	f.own, f.lease = own, lease
+	f.mu.Unlock()
+	if changed {
+		f.o.Report(own, lease)
+	}
+	return r
+}
+
+// leaseOf returns who follows the feed for this node.
+func (f *Follower) leaseOf(own duty.Duty, r role) duty.Lease {
+	node, d := f.o.Node, own
+	switch {
+	case own.Follows:
+	case r.other.Member != nil:
+		node, d = r.other.Node, *r.other.Duty
+	case !r.chosen && r.reader.Member != nil && r.reader.Reaches:
+		node, d = r.reader.Node, *r.reader.Duty
+	}
+	return duty.Lease{Feed: f.o.Name, Registry: f.o.Registry, Node: node, Alive: d.Follows && d.Trouble == "", Trouble: d.Trouble}
+}

@@ -1,0 +1,94 @@
+package feed
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/registry/jsonfields"
+)
+
+// mostNames bounds the changes that one message becomes. One with more names counts
+// as a change of everything.
+const mostNames = 10_000
+
+var (
+	errTooMany = errors.New("too many names")
+	errNoMatch = errors.New("it does not fit match")
+)
+
+// namesOf returns the names at all places of the key, each once. A value belongs to
+// the first of them if single is true: its place has no other. An error is returned
+// only if no place says anything.
+func (m *Mapper) namesOf(msg *Message) (names []string, single bool, err error) {
+	seen, understood := map[string]bool{}, false
+	for _, p := range m.keys {
+		before := len(names)
+		failed := p.each(msg, func(key string) error {
+			name, bad := m.nameOf(key)
+			switch {
+			case bad != nil:
+				err = cmp.Or(err, bad)
+				understood = understood || errors.Is(bad, errNoMatch) && m.matched.Load()
+			case len(names) == mostNames:
+				return errTooMany
+			case !seen[name]:
+				seen[name], names = true, append(names, name)
+			}
+			return nil
+		})
+		if errors.Is(failed, errTooMany) {
+			return nil, false, failed
+		}
+		if before == 0 {
+			single = len(names) == 1
+		}
+		if failed != nil {
+			err = cmp.Or(err, fmt.Errorf("key: %w", failed))
+		}
+	}
+	if len(names) > 0 || understood {
+		err = nil
+	}
+	return names, single, err
+}
+
+// nameOf returns the name that a key stands for.
+func (m *Mapper) nameOf(key string) (string, error) {
+	part := key
+	switch {
+	case m.match != nil:
+		rest, begins := strings.CutPrefix(key, m.match.before)
+		rest, ends := strings.CutSuffix(rest, m.match.after)
+		if !begins || !ends {
+			return "", fmt.Errorf("key: %q: %w", clipped(key), errNoMatch)
+		}
+		m.matched.Store(true)
+		part = rest
+	case isStructure(key):
+		return "", fmt.Errorf("key: %q is JSON and no name; a place within it expected, such as key/id or /id/$oid", clipped(key))
+	}
+	name := m.name.before + part + m.name.after
+	if err := registry.CheckName(name); err != nil {
+		return "", fmt.Errorf("key: %q: %w; match can take a part of it", clipped(key), err)
+	}
+	return name, nil
+}
+
+// isStructure reports whether a text is a JSON object or list. Redis's hash tags, as
+// in {user}:1, are not.
+func isStructure(text string) bool {
+	kind := jsonfields.KindOf([]byte(text))
+	return (kind == '{' || kind == '[') && json.Valid([]byte(text))
+}
+
+// A template is a text with {key} in it.
+type template struct{ before, after string }
+
+func parseTemplate(text string) (t template, ok bool) {
+	t.before, t.after, _ = strings.Cut(text, keyVariable)
+	return t, strings.Count(text, keyVariable) == 1
+}

@@ -1,0 +1,89 @@
+package feed_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/registry/feed"
+)
+
+// said returns the changes in messages, and why the first skipped one was.
+func said(t *testing.T, m feed.Mapping, messages ...feed.Message) string {
+	t.Helper()
+	m.Name = "{key}"
+	mapper, err := m.Compile()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var words []string
+	b := mapper.Batch(messages)
+	for _, c := range b.Changes {
+		switch {
+		case c.Selector.All:
+			words = append(words, "all")
+		case c.Record != nil:
+			words = append(words, c.Selector.Key.Name+"="+string(c.Record.Document))
+		default:
+			words = append(words, c.Selector.Key.Name)
+		}
+	}
+	if b.Flaw != nil {
+		words = append(words, fmt.Sprintf("(%d skipped: %v)", b.Skipped, b.Flaw))
+	}
+	return strings.Join(words, " ")
+}
+
+func TestEveryNameInAMessageCounts(t *testing.T) {
+	const rows = `{"data":[{"id":"1"},{"id":2},{},{"id":"3"}],"old":[{"id":"4"}]}`
+	const framed = "\x00\x00\x00\x00\x02"
+	var many strings.Builder
+	for i := range 10_000 {
+		fmt.Fprintf(&many, "%d,", i)
+	}
+	for _, c := range []struct{ name, places, value, key, body, want string }{
+		{"Canal's rows", "/data/*/id /old/*/id", "", "", rows, "1 2 3 4"},
+		{"the first row stands for all", "/data/0/id", "/data/0", "", rows, "1 2 3"},
+		{"another row stands for itself", "/data/1/id", "", "", rows, "2"},
+		{"one row has its value", "/old/*/id", "/old/0", "", rows, `4={"id":"4"}`},
+		{"no row has the field", "/data/*/name", "", "", rows, "(1 skipped: key: /data/*/name: there is nothing)"},
+		{"a list of keys", "/keys", "", "", `{"keys":["a","b","a"]}`, "a b"},
+		{"the body is a list", "body", "", "", `["a","b"]`, "a b"},
+		{"an element of a command", "/0", "", "", `["a","its value"]`, "a"},
+		{"an empty list", "/keys", "", "", `{"keys":[]}`, ""},
+		{"one that no lookup can have", "/keys", "", "", `{"keys":["a//b",null,"c"]}`, "c"},
+		{"a member that is called *", "/*/id", "", "", `{"*":{"id":1},"b":{"id":2}}`, "1"},
+		{"too many", "body", "", "", "[" + many.String() + `"more"]`, "all"},
+		{"a new name", "/after/n /before/n", "/after", "", `{"before":{"n":"cart"},"after":{"n":"basket"}}`, `basket={"n":"basket"} cart`},
+		{"the same name", "/after/n /before/n key", "", "cart", `{"before":{"n":"cart"},"after":{"n":"cart"}}`, "cart"},
+		{"an object", "key", "", `{"id":150}`, "", `(1 skipped: key: "{\"id\":150}" is JSON and no name; a place within it expected, such as key/id or /id/$oid)`},
+		{"an object in a text", "key/id", "", `{"id":"{\"$oid\":\"5f\"}"}`, "", `(1 skipped: key: "{\"$oid\":\"5f\"}" is JSON and no name; a place within it expected, such as key/id or /id/$oid)`},
+		{"MongoDB's id", "key/id/$oid", "", `{"id":"{\"$oid\":\"5f\"}"}`, "", "5f"},
+		{"a hash tag", "key", "", `{user}:1`, "", "{user}:1"},
+		{"brackets", "key", "", `[eu]web`, "", "[eu]web"},
+		{"behind the id of a schema", "/after/id key", "/after", framed + `"k"`, framed + `{"after":{"id":120}}`, `120={"id":120} k`},
+		{"Avro", "/id", "", "", framed + "\x06web", "(1 skipped: key: /id: the body is not JSON)"},
+	} {
+		m := feed.Mapping{Key: strings.Fields(c.places), Value: c.value}
+		if got := said(t, m, feed.Message{Key: []byte(c.key), Value: []byte(c.body)}); got != c.want {
+			t.Errorf("%s: got %s, want %s", c.name, got, c.want)
+		}
+	}
+}
+
+func TestAPartOfAKeyIsTheName(t *testing.T) {
+	for _, c := range []struct{ match, keys, want string }{
+		{"/blobs/{key}.json", "/blobs/web.json /logs/1 /blobs/eu/db.json", "web eu/db"},
+		{"objects/{key}", "/blobs/web", `(1 skipped: key: "/blobs/web": it does not fit match)`},
+		{"{key}", `{"id":150}`, `{"id":150}`},
+	} {
+		var messages []feed.Message
+		for key := range strings.FieldsSeq(c.keys) {
+			messages = append(messages, feed.Message{Key: []byte(key)})
+		}
+		if got := said(t, feed.Mapping{Key: registry.Strings{"key"}, Match: c.match}, messages...); got != c.want {
+			t.Errorf("%s: got %s, want %s", c.match, got, c.want)
+		}
+	}
+}
