@@ -13,6 +13,7 @@ const (
 	outputNames   = 1
 	outputCursor  = 2
 	outputVersion = 3
+	outputExpiry  = 4
 
 	emitUpsert     = 0
 	emitDelete     = 1
@@ -28,6 +29,7 @@ const (
 	maxEmitted   = 64 << 20 // bytes that one poll may emit, where each instance and version counts
 	leastCharged = 128      // at least this
 	maxCursor    = 64 << 10 // bytes of a cursor or a version
+	maxDigits    = 20       // bytes of an expiry
 	maxHead      = 64 << 10 // bytes of the head of a request or an answer
 	maxHeaders   = 32       // headers of a request
 	maxSent      = 1 << 20  // bytes of a request's body

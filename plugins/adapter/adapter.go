@@ -113,6 +113,14 @@ func (a *Adapter) Can() registry.Capabilities {
 	return registry.Capabilities{List: g.lists, Watch: g.polls, WatchAll: g.polls, Interval: a.options.Poll + pollTime}
 }
 
+// Polls tells the cache that the watch makes calls of its own, and so needs no
+// check beside them.
+func (a *Adapter) Polls() bool { return true }
+
+// DeclinesWatch tells the cache that the watch is silent because the module's
+// configuration has no polls, which is no fault.
+func (a *Adapter) DeclinesWatch() bool { return a.current.Load().declines.Load() }
+
 // Identity identifies everything that the adapter's records depend on, apart
 // from the registry itself.
 func (a *Adapter) Identity() string { return a.options.identity(a.current.Load().Module) }

@@ -26,12 +26,19 @@ type call struct {
 	listed   int // how many bytes names has
 	next     *string
 	version  *string
+	expiry   expiry // of the record, or of the next one that is emitted
 	emits    []emitted
 	emitted  int   // how many bytes emits has, as maxEmitted counts them
 	polls    bool  // the guest may call emit
 	recorded bool  // emits keep the text of their records
 	trouble  error // the last error of a host function
 	fault    error // the call fails with this, whatever the guest returns
+
+	answered bool  // the registry has answered a request
+	outage   error // why it has not answered one
+	recalled bool  // the guest has read a value that it had kept
+
+	asSent, asCame registry.Evidence // of a poll's answers, counted from their requests and from their arrivals
 
 	exchanges map[int64]*exchange
 	handles   int64 // how many handles were given out
@@ -41,11 +48,12 @@ type call struct {
 
 // An emitted is one call of emit: what a poll says of a name.
 type emitted struct {
-	op   uint32
-	name string
-	rec  *registry.Record // of an upsert
-	text []byte           // of an upsert: the record as the guest wrote it, if recorded is set
-	err  error            // of an upsert: why the record cannot be read
+	op     uint32
+	name   string
+	rec    *registry.Record // of an upsert
+	expiry expiry           // of an upsert
+	text   []byte           // of an upsert: the record as the guest wrote it, if recorded is set
+	err    error            // of an upsert: why the record cannot be read
 }
 
 // do calls an export of the guest, and returns its code. If do returns an

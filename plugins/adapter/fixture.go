@@ -248,6 +248,7 @@ func (c *Case) judgeRecord(rec *registry.Record) error {
 func alike(got, want *registry.Record) error {
 	for _, rec := range [...]*registry.Record{got, want} {
 		rec.Document = canonical(rec.Document)
+		rec.Wishes.Expires = 0 // it depends on the time, so a fixture does not state it
 		for i := range rec.Versions {
 			rec.Versions[i].Document = canonical(rec.Versions[i].Document)
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 
 	"github.com/tetratelabs/wazero/api"
 
@@ -20,6 +21,8 @@ type generation struct {
 	kept    *keep // nil: the module may keep no values
 	lists   bool  // the module exports ec_list
 	polls   bool  // the module exports ec_poll
+
+	declines atomic.Bool // ec_poll has said that this configuration supports no polls
 
 	ending context.Context // ends when another generation has taken over, or the adapter is closed
 	end    context.CancelFunc
@@ -47,7 +50,8 @@ func newGeneration(o *Options, m *guest.Module, out *sender, k *keep, logger *sl
 		return nil, err
 	}
 	g = &generation{options: o, out: out, kept: k, places: make(chan struct{}, o.pool())}
-	if g.Program, err = guest.NewProgram(m, guest.ProgramOptions{Name: o.Name, Config: o.Config, Interpreted: o.interpreted, Calls: hostCalls, Logger: logger, Stats: s}); err != nil {
+	run := guest.ProgramOptions{Name: o.Name, Config: o.Config, Interpreted: o.interpreted, Calls: hostCalls, Logger: logger, Stats: s, Secrets: out.known}
+	if g.Program, err = guest.NewProgram(m, run); err != nil {
 		return nil, err
 	}
 	g.ending, g.end = context.WithCancel(context.Background())

@@ -102,6 +102,8 @@ func (i *instance) setOutput(stack []uint64) {
 		limit = maxNames - c.listed
 	case outputCursor, outputVersion:
 		limit = maxCursor
+	case outputExpiry:
+		limit = maxDigits
 	default:
 		stack[0] = api.EncodeI32(guest.CodeInvalid)
 		return
@@ -117,6 +119,8 @@ func (i *instance) setOutput(stack []uint64) {
 		c.record = append([]byte{}, b...)
 	case outputNames:
 		stack[0] = c.addNames(string(b))
+	case outputExpiry:
+		stack[0] = c.setExpiry(string(b))
 	default:
 		text := string(b)
 		if !utf8.ValidString(text) {
@@ -167,6 +171,7 @@ func (i *instance) emit(stack []uint64) {
 	}
 	e := emitted{op: op, name: name}
 	if size := uint32(stack[4]); op == emitUpsert {
+		e.expiry, c.expiry = c.expiry, expiry{}
 		if c.emitted += int(size) + len(name); size > maxOutput || c.emitted > maxEmitted {
 			stack[0] = c.ends("output", guest.CodeTooLarge, "emit of %s: %d bytes, at most %d expected, and %d of a poll", name, size, maxOutput, maxEmitted)
 			return

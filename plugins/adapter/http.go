@@ -41,7 +41,9 @@ func (i *instance) sendHTTP(stack []uint64) {
 	}
 	c.requests++
 	head, body := string(i.Bytes(stack[0], stack[1])), append([]byte(nil), i.Bytes(stack[2], stack[3])...)
+	sent := time.Now()
 	e, err := i.out.send(c.ctx, head, body, time.Duration(uint32(stack[4]))*time.Millisecond)
+	c.noteRequest(sent, e, err)
 	if err != nil {
 		stack[0] = wide(c.code(err))
 		return

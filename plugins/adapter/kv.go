@@ -30,6 +30,9 @@ func (i *instance) getKV(stack []uint64) {
 		stack[0] = api.EncodeI32(guest.CodeNotFound)
 		return
 	}
+	if i.call != nil {
+		i.call.recalled = true
+	}
 	stack[0] = i.give(string(value), stack[2], stack[3])
 }
 

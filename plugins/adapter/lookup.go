@@ -52,6 +52,9 @@ const hashed = "sha256:"
 // lookUp makes the guest look up a name.
 func (i *instance) lookUp(ctx context.Context, name string, have *registry.Record) (*registry.Record, error) {
 	c := &call{ctx: ctx, name: name, most: maxRequests}
+	if have != nil && have.Wishes.Expires > 0 {
+		have = nil // a mere confirmation would give the value all its time again
+	}
 	if have != nil && have.Revision.Token != "" && !strings.HasPrefix(have.Revision.Token, hashed) && !have.Revision.Incomplete() {
 		c.have = &have.Revision.Token
 	}
@@ -62,10 +65,12 @@ func (i *instance) lookUp(ctx context.Context, name string, have *registry.Recor
 		return nil, err
 	case c.fault != nil:
 		return nil, c.fault
+	case c.unanswered() != nil && (code == guest.CodeNotFound || code == guest.CodeNotModified || code == guest.CodeOK && c.recalled):
+		return nil, c.unanswered()
 	case code == guest.CodeNotFound:
 		return nil, registry.ErrNotFound
 	case code == guest.CodeNotModified && c.have != nil:
-		return nil, registry.ErrNotModified
+		return nil, c.notModified()
 	case code == guest.CodeNotModified:
 		return nil, guest.Fail("output", errors.New("it returned NOT_MODIFIED, and no version was held"))
 	case code != guest.CodeOK:
@@ -83,14 +88,14 @@ func (c *call) found(name string, have *registry.Record) (*registry.Record, erro
 	} else {
 		sum := sha256.Sum256(c.record)
 		if token = hashed + hex.EncodeToString(sum[:]); have != nil && have.Revision.Token == token {
-			return nil, registry.ErrNotModified
+			return nil, c.notModified()
 		}
 	}
 	rec, err := readRecord(name, c.record)
 	if err != nil {
 		return nil, guest.Fail("output", err)
 	}
-	rec.Revision.Token = token
+	rec.Revision.Token, rec.Wishes.Expires = token, c.expiry.in
 	return rec, nil
 }
 
@@ -126,6 +131,8 @@ func (i *instance) listAll(ctx context.Context) (names []string, err error) {
 			return nil, c.fault
 		case code != guest.CodeOK:
 			return nil, c.failed(i.Said, code)
+		case c.unanswered() != nil:
+			return nil, c.unanswered()
 		}
 		names = append(names, c.names...)
 		if c.next == nil {

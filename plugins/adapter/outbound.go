@@ -13,13 +13,13 @@ import (
 	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/origin"
 	"github.com/edgecache/edgecache/plugins/guest"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 // A sender sends a plugin's HTTP requests.
 type sender struct {
 	rules     *origin.Rules // nil: a fixture answers and nothing leaves the process, so all requests are allowed, and secrets are not filled in
 	secrets   map[string]secret
+	known     *outbound.Redactor // the secrets that the guest may repeat; nil: its words stay as they are
 	tls       *tls.Config
 	transport http.RoundTripper
 	reads     func(answer *http.Response, name, value string) // called with each header that the guest reads; may be nil
@@ -33,7 +33,10 @@ type secret struct {
 }
 
 func newSender(m *guest.Manifest, o *Options, s *guest.Stats) (*sender, error) {
-	out := &sender{secrets: map[string]secret{}, stats: s}
+	out := &sender{secrets: map[string]secret{}, known: &outbound.Redactor{}, stats: s}
+	for _, secret := range outbound.SecretsOfConfig(o.Config) {
+		out.known.Remember("config "+secret, secret)
+	}
 	var err error
 	if out.tls, err = o.TLS.load(); err != nil {
 		return nil, err
@@ -92,7 +95,7 @@ func (o *sender) secret(name string, u *url.URL) (string, error) {
 	if !origin.Covered(s.to, u) {
 		return "", origin.Denial(fmt.Sprintf("secret %s is not for %s: to: [%[2]q] of it would let it go there", name, origin.Of(u)))
 	}
-	value, err := textfile.ReadSecret(s.file) // read each time, so that the file can be replaced
+	value, err := outbound.ReadSecret(s.file) // read each time, so that the file can be replaced
 	if err != nil {
 		return "", origin.Denial(fmt.Sprintf("secret %s: %v", name, err))
 	}

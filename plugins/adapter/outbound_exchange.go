@@ -17,6 +17,7 @@ import (
 
 	"github.com/edgecache/edgecache/origin"
 	"github.com/edgecache/edgecache/plugins/guest"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // An exchange is a request whose answer has begun: its status and headers are
@@ -117,6 +118,12 @@ func (o *sender) send(ctx context.Context, head string, body []byte, timeout tim
 				return nil, &httpError{guest.CodeDenied, err}
 			}
 		}
+	}
+	if o.known != nil {
+		o.known.Remember("requests", secretsOf(r, string(body))...)
+	}
+	if _, set := r.Header["Cache-Control"]; !set && registry.IsReadThrough(ctx) {
+		r.Header.Set("Cache-Control", "no-cache")
 	}
 	ctx, cancel := within(ctx, timeout)
 	o.stats.Requests.Add(1)

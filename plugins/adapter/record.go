@@ -22,8 +22,8 @@ import (
 
 // Record runs an adapter against its real registry. It returns a fixture with
 // the requests, the answers, and the results of the calls. Of the cases, only
-// the calls count, and not their expected results. The fixture contains no
-// secrets, because the headers of requests are not recorded.
+// the calls count, and not their expected results. The headers of requests are
+// not recorded, and placeholders replace all values that are named like secrets.
 func Record(ctx context.Context, m *guest.Module, o Options, cases []Case, logger *slog.Logger) (*Fixture, error) {
 	if err := o.Validate(); err != nil {
 		return nil, err
@@ -36,6 +36,7 @@ func Record(ctx context.Context, m *guest.Module, o Options, cases []Case, logge
 	}
 	r := &recorder{inner: out.transport, answers: map[*http.Response]int{}}
 	out.transport, out.reads = r, r.reads
+	out.known = nil // expected errors need placeholders, like the rest of the fixture
 	g, err := newGeneration(&o, m, out, openKeep("", "", logger), logger, counts)
 	if err != nil {
 		return nil, err
@@ -51,6 +52,7 @@ func Record(ctx context.Context, m *guest.Module, o Options, cases []Case, logge
 		f.Cases = append(f.Cases, c)
 	}
 	f.Exchanges = r.exchanges
+	f.redact(r.secrets)
 	return f, nil
 }
 
@@ -143,6 +145,7 @@ type recorder struct {
 
 	mu        sync.Mutex // protects the fields below
 	exchanges []Exchange
+	secrets   []string               // of the requests
 	answers   map[*http.Response]int // the index in exchanges of each answer
 	err       error                  // why the exchanges cannot be written to a fixture
 }
@@ -168,9 +171,10 @@ func (r *recorder) failed() error {
 // RoundTrip implements [http.RoundTripper].
 func (r *recorder) RoundTrip(req *http.Request) (*http.Response, error) {
 	e := Exchange{Request: req.Method + " " + req.URL.String()}
+	text := ""
 	if req.Body != nil {
 		body, _ := io.ReadAll(req.Body) // of bytes
-		text := string(body)
+		text = string(body)
 		e.Body, req.Body = &text, io.NopCloser(bytes.NewReader(body))
 	}
 	res, err := r.inner.RoundTrip(req)
@@ -189,6 +193,7 @@ func (r *recorder) RoundTrip(req *http.Request) (*http.Response, error) {
 	case !utf8.ValidString(e.Answer):
 		r.err = fmt.Errorf("%s: the answer is not UTF-8, which a fixture cannot have", e.Request)
 	}
+	r.secrets = append(r.secrets, secretsOf(req, text)...)
 	r.answers[res] = len(r.exchanges)
 	r.exchanges = append(r.exchanges, e)
 	return res, err

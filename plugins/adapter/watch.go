@@ -42,6 +42,7 @@ func (a *Adapter) Watch(ctx context.Context, _ registry.Revision, names []string
 	for {
 		wait, err := w.poll(ctx)
 		if said, ok := errors.AsType[*codeError](err); ok && said.code == guest.CodeUnsupported {
+			g.declines.Store(true)
 			<-ctx.Done() // the configured plugin does not poll: the watch never becomes live, but must not be started again and again
 			err = context.Cause(ctx)
 		}
@@ -80,6 +81,8 @@ type watch struct {
 
 	changed map[string]struct{} // names that were reported since the last complete list
 	due     []emitted           // names whose lookup failed and must be repeated
+
+	confirmed time.Time // the date of the last poll after which nothing was due
 }
 
 // poll makes one call of ec_poll and passes on its events. It returns how long
@@ -97,9 +100,16 @@ func (w *watch) poll(ctx context.Context) (time.Duration, error) {
 		return 0, c.fault
 	case wait < 0:
 		return 0, c.failed(i.Said, wait)
+	case c.unanswered() != nil && (len(c.emits) == 0 || c.recalled):
+		return 0, c.unanswered()
 	}
+	evidence := c.pollEvidence(wait)
+	registry.Attest(ctx, evidence)
 	if err := w.pass(ctx, c); err != nil {
 		return 0, err
+	}
+	if len(w.due) == 0 {
+		w.confirmed = evidence.Asked
 	}
 	w.adapter.stats.Well()
 	if w.cursor = c.next; w.cursor == nil {
@@ -142,16 +152,16 @@ func (w *watch) pass(ctx context.Context, c *call) error {
 		if len(w.names) > 0 && !slices.Contains(w.names, e.name) {
 			continue
 		}
-		event := registry.Event{Kind: registry.EventDelete, Name: e.name, Deliberate: true}
 		if e.op == emitInvalidate {
 			if len(w.due) > 0 && len(w.due) < mostDue && !whole {
 				w.due = append(w.due, e) // a lookup has just failed, so leave the others for the next poll
 				continue
 			}
+			asked := time.Now()
 			rec, err := w.adapter.Lookup(ctx, e.name, nil)
 			switch {
 			case err == nil:
-				e.rec = rec
+				e.rec, e.expiry = rec, expiry{in: rec.Wishes.Expires, said: asked}
 			case errors.Is(err, registry.ErrNotFound):
 			case isOfName(err):
 				e.err = err
@@ -162,13 +172,7 @@ func (w *watch) pass(ctx context.Context, c *call) error {
 				continue
 			}
 		}
-		switch {
-		case e.err != nil:
-			event = registry.Event{Kind: registry.EventUnreadable, Name: e.name, Err: e.err}
-		case e.rec != nil:
-			event.Kind, event.Record = registry.EventUpsert, e.rec
-		}
-		w.emit(event)
+		w.emit(e.event())
 		w.changed[e.name] = struct{}{}
 	}
 	kind := registry.EventAlive
@@ -176,8 +180,23 @@ func (w *watch) pass(ctx context.Context, c *call) error {
 		kind = registry.EventSynced
 		clear(w.changed)
 	}
+	if len(w.due) > 0 { // these names have changed, so the poll does not confirm them
+		registry.Attest(ctx, registry.Evidence{Asked: w.confirmed})
+	}
 	w.emit(registry.Event{Kind: kind})
 	return nil
+}
+
+// event returns what the cache is told of the name.
+func (e *emitted) event() registry.Event {
+	switch {
+	case e.err != nil:
+		return registry.Event{Kind: registry.EventUnreadable, Name: e.name, Err: e.err}
+	case e.rec != nil:
+		e.rec.Wishes.Expires = e.expiry.left()
+		return registry.Event{Kind: registry.EventUpsert, Name: e.name, Record: e.rec}
+	}
+	return registry.Event{Kind: registry.EventDelete, Name: e.name, Deliberate: true}
 }
 
 // isOfName reports whether a failure concerns one name alone.

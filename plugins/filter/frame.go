@@ -27,6 +27,7 @@ type entryFrame struct {
 
 	offsets []uint32              // for a record that needs a room, where part contains offsets; see room.go
 	moved   atomic.Pointer[moved] // for such a record, part with the offsets for the last room
+	growth  registry.Growth       // by moved
 }
 
 // A zoneAt tells where a frame has the name of a zone. If the client is in the

@@ -3,13 +3,17 @@ package filter
 import (
 	"slices"
 	"sync/atomic"
+	"unsafe"
+
+	"github.com/edgecache/edgecache/registry"
 )
 
 // A memo keeps some verdicts about a record. The guest has said that these
 // depend only on the record and the attributes.
 type memo struct {
-	ways [memoWays]atomic.Pointer[memoized]
-	next atomic.Uint32
+	ways   [memoWays]atomic.Pointer[memoized]
+	next   atomic.Uint32
+	growth registry.Growth
 }
 
 const memoWays = 4
@@ -33,7 +37,20 @@ func (m *memo) get(k key) *decision {
 
 func (m *memo) put(k key, d decision) {
 	d.picks = slices.Clone(d.picks)
-	m.ways[m.next.Add(1)%memoWays].Store(&memoized{k, d})
+	next := &memoized{k, d}
+	old := m.ways[m.next.Add(1)%memoWays].Swap(next)
+	m.growth.Add(next.size() - old.size())
+}
+
+func (m *memoized) size() int {
+	if m == nil {
+		return 0
+	}
+	size := int(unsafe.Sizeof(*m)) + 4*cap(m.decision.picks)
+	if m.decision.deny != nil {
+		size += registry.SizeOf(m.decision.deny)
+	}
+	return size
 }
 
 // recent has the last requests about which an instance was asked, each as a

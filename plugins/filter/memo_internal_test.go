@@ -3,6 +3,8 @@ package filter
 import (
 	"slices"
 	"testing"
+
+	"github.com/edgecache/edgecache/registry"
 )
 
 func TestWhatCameOnceIsNotRemembered(t *testing.T) {
@@ -11,6 +13,20 @@ func TestWhatCameOnceIsNotRemembered(t *testing.T) {
 	k := keyStart.string("eu-1a")
 	if r.again(k, e) || !r.again(k, e) || r.again(k, other) {
 		t.Error("a request is remembered the first time, or not the second, or for another record")
+	}
+}
+
+func TestWhatAFrameKeepsLaterIsChargedOnce(t *testing.T) {
+	b, rec := registry.NewBudget(func() {}), new(registry.Record)
+	b.Hold(rec)
+	e := rec.Derive(new(registry.Owner), &entryFrame{part: make([]byte, 4096)}).(*entryFrame)
+	before := b.Bytes()
+	for i := range uint32(3 * memoWays) {
+		e.memo.put(keyStart, decision{picks: make([]int32, 1024)})
+		e.partAt(i)
+	}
+	if grown, want := b.Bytes()-before, int64(memoWays+1)*4096; grown < want || grown > want+1024 {
+		t.Errorf("%d more bytes are charged, want about %d", grown, want)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"sync/atomic"
+	"unsafe"
 
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
@@ -13,8 +14,9 @@ import (
 
 // A documents keeps with a record what a filter has made of its documents.
 type documents struct {
-	entry *entryFrame                 // the record without its instances
-	kept  []atomic.Pointer[rewritten] // documentWays for each document, the record's own first
+	entry  *entryFrame                 // the record without its instances
+	kept   []atomic.Pointer[rewritten] // documentWays for each document, the record's own first
+	growth registry.Growth             // by kept
 }
 
 const documentWays = 4
@@ -23,6 +25,7 @@ const documentWays = 4
 type rewritten struct {
 	key      key    // of the request
 	from, to []byte // the same slice if the document stays as it is
+	size     int    // bytes charged; those that results share count for each
 }
 
 // Rewrite implements [registry.Rewriter]. Its error is a [*guest.Failure].
@@ -55,8 +58,12 @@ func (g *generation) rewrite(attrs registry.Attrs, rec *registry.Record, version
 			return r.to, nil
 		}
 	}
+	own := rec.Document
+	if version != registry.OwnDocument {
+		own = rec.Versions[version].Document
+	}
 	if isSigned(doc) {
-		keep(kept, &rewritten{key, doc, doc})
+		d.keep(kept, &rewritten{key: key, from: doc, to: doc}, own)
 		return doc, nil
 	}
 	if refused := g.refusesDocument(d.entry, doc); refused != nil {
@@ -73,7 +80,7 @@ func (g *generation) rewrite(attrs registry.Attrs, rec *registry.Record, version
 	next, cacheable, err := g.edit(d.entry, attrs, doc)
 	g.settle(err, trial)
 	if err == nil && cacheable {
-		next = keep(kept, &rewritten{key, doc, next})
+		next = d.keep(kept, &rewritten{key: key, from: doc, to: next}, own)
 	}
 	return next, err
 }
@@ -84,7 +91,7 @@ func (g *generation) documentsOf(rec *registry.Record) *documents {
 		return d.(*documents)
 	}
 	bare := &registry.Record{Key: rec.Key, Kind: rec.Kind, Metadata: rec.Metadata, Tags: rec.Tags}
-	d := &documents{newFrame(bare, &g.Module.Manifest.Needs, false), make([]atomic.Pointer[rewritten], documentWays*(1+len(rec.Versions)))}
+	d := &documents{entry: newFrame(bare, &g.Module.Manifest.Needs, false), kept: make([]atomic.Pointer[rewritten], documentWays*(1+len(rec.Versions)))}
 	return rec.Derive(g.rewrites, d).(*documents)
 }
 
@@ -92,8 +99,8 @@ func (g *generation) documentsOf(rec *registry.Record) *documents {
 func same(a, b []byte) bool { return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0]) }
 
 // keep keeps a result, and returns its document. Requests whose documents are
-// equal share the bytes.
-func keep(kept []atomic.Pointer[rewritten], r *rewritten) []byte {
+// equal share the bytes. own is the document as the record has it.
+func (d *documents) keep(kept []atomic.Pointer[rewritten], r *rewritten, own []byte) []byte {
 	at := r.key[1] % documentWays
 	for way := range kept {
 		switch other := kept[way].Load(); {
@@ -103,7 +110,18 @@ func keep(kept []atomic.Pointer[rewritten], r *rewritten) []byte {
 			r.to = other.to
 		}
 	}
-	kept[at].Store(r)
+	r.size = int(unsafe.Sizeof(*r))
+	if !same(r.from, own) { // an earlier filter has made it
+		r.size += cap(r.from)
+	}
+	if !same(r.to, r.from) {
+		r.size += cap(r.to)
+	}
+	grown := r.size
+	if old := kept[at].Swap(r); old != nil {
+		grown -= old.size
+	}
+	d.growth.Add(grown)
 	return r.to
 }
 

@@ -83,6 +83,18 @@ func TestADocumentIsRewritten(t *testing.T) {
 	}
 }
 
+func TestARewrittenDocumentIsCharged(t *testing.T) {
+	const size = 16 << 10
+	f, rec, b := rewriting(t), documented(`{"a":"`+strings.Repeat("b", size)+`"}`, 0), registry.NewBudget(func() {})
+	b.Hold(rec)
+	if _, err := f.Rewrite(edits(cacheable), rec, registry.OwnDocument, rec.Document); err != nil || b.Bytes() > size/8 {
+		t.Errorf("%d bytes for a document that stays as it is, %v", b.Bytes(), err)
+	}
+	if _, err := f.Rewrite(edits(4|cacheable|1<<32, 6, 7, 0, 0), rec, registry.OwnDocument, rec.Document); err != nil || b.Bytes() < size {
+		t.Errorf("%d bytes for a changed document of %d, %v", b.Bytes(), size, err)
+	}
+}
+
 func TestASignedDocumentIsNeverRewritten(t *testing.T) {
 	f, anew := rewriting(t), edits(4|1<<32, 0, 1, 65536+16, 2, ' '|'{'<<8)
 	for doc, signed := range map[string]bool{

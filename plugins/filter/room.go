@@ -32,7 +32,9 @@ func (e *entryFrame) partAt(by uint32) []byte {
 	for _, at := range e.offsets {
 		binary.LittleEndian.PutUint32(m.part[at:], binary.LittleEndian.Uint32(m.part[at:])+by)
 	}
-	e.moved.Store(m)
+	if e.moved.Swap(m) == nil {
+		e.growth.Add(cap(m.part))
+	}
 	return m.part
 }
 

@@ -166,11 +166,7 @@ func agree(t testing.TB, choices []byte, a, b uint64) {
 }
 
 func TestRewrittenProgramsDoTheSame(t *testing.T) {
-	programs := 300
-	if testing.Short() {
-		programs = 50
-	}
-	for seed := range uint64(programs) {
+	for seed := range uint64(300) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		choices := make([]byte, 50+rng.IntN(500))
 		for i := range choices {

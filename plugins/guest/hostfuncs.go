@@ -124,7 +124,7 @@ func beyond(at, length uint64) error {
 
 func (i *Instance) setError(stack []uint64) {
 	text := i.Bytes(stack[0], stack[1])
-	i.Said = Printable(text[:min(len(text), maxErrorText)])
+	i.Said = Printable(i.redacted(text, maxErrorText))
 }
 
 var logLevels = [...]slog.Level{slog.LevelDebug, slog.LevelDebug, slog.LevelInfo, slog.LevelWarn, slog.LevelError}
@@ -140,7 +140,7 @@ func (i *Instance) say(level slog.Level, line []byte) {
 		i.Program.Stats.logDropped.Add(1)
 		return
 	}
-	i.Program.Logger.Log(context.Background(), level, "plugin: "+Printable(line[:min(len(line), maxLogLine)]))
+	i.Program.Logger.Log(context.Background(), level, "plugin: "+Printable(i.redacted(line, maxLogLine)))
 }
 
 // getConfig copies the configuration, or the part that a JSON pointer names,

@@ -13,6 +13,7 @@ import (
 	"github.com/tetratelabs/wazero/api"
 	"golang.org/x/time/rate"
 
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/plugins/fuel"
 )
 
@@ -24,6 +25,7 @@ type Program struct {
 	settings *setting // the plugin's configuration
 	Logger   *slog.Logger
 	Stats    *Stats
+	secrets  *outbound.Redactor
 	lines    *rate.Limiter // limits how much the plugin may log
 	runtime  wazero.Runtime
 	code     wazero.CompilationCache // wazero's cache in the directory Module.code; nil: none
@@ -41,11 +43,12 @@ type ProgramOptions struct {
 	Calls       map[string]HostCall // host functions that only this kind of plugin may import
 	Logger      *slog.Logger
 	Stats       *Stats
+	Secrets     *outbound.Redactor // hides secrets in what the guest says; may be nil
 }
 
 // NewProgram compiles a module, or takes its machine code from the cache.
 func NewProgram(m *Module, o ProgramOptions) (p *Program, err error) {
-	p = &Program{Name: o.Name, Module: m, Logger: o.Logger.With(m.Manifest.Kind, o.Name), Stats: o.Stats, lines: rate.NewLimiter(logRate, logRate)}
+	p = &Program{Name: o.Name, Module: m, Logger: o.Logger.With(m.Manifest.Kind, o.Name), Stats: o.Stats, secrets: o.Secrets, lines: rate.NewLimiter(logRate, logRate)}
 	text, err := configJSON(o.Config)
 	if err == nil {
 		p.settings, err = readSettings(text)

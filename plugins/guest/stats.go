@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -135,7 +136,7 @@ func (c *Stats) Report(s *registry.PluginStatus) {
 	c.mu.Lock()
 	s.Failures = maps.Clone(c.failures)
 	if c.last != nil {
-		text := c.last.Kind + ": " + strings.TrimPrefix(Printable([]byte(c.last.Error())), c.last.Kind+": ")
+		text := c.last.Kind + ": " + strings.TrimPrefix(Printable([]byte(outbound.Redact(c.last.Error()))), c.last.Kind+": ")
 		s.LastFailure = strings.ToValidUTF8(text[:min(len(text), mostTold)], "")
 	}
 	c.mu.Unlock()

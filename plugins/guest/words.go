@@ -32,6 +32,15 @@ func Printable(b []byte) string {
 	return strings.TrimSpace(out.String())
 }
 
+// redacted returns up to limit bytes of a guest's text, without secrets. It looks a
+// little beyond the limit, so that it recognizes a secret that the limit would cut.
+func (i *Instance) redacted(text []byte, limit int) []byte {
+	if secrets := i.Program.secrets; secrets != nil {
+		text = []byte(secrets.Redact(string(text[:min(len(text), limit+maxErrorText)])))
+	}
+	return text[:min(len(text), limit)]
+}
+
 // printed handles text that a guest printed. Runtimes print a line in several
 // pieces, so it is logged when it ends. The beginning of the text is also kept,
 // for the error that may follow.
@@ -67,7 +76,7 @@ func (i *Instance) lastWords() error {
 	if i.Said != "" {
 		return fmt.Errorf("it said: %s", i.Said)
 	}
-	lines := slices.DeleteFunc(strings.Split(string(i.output), "\n"), func(line string) bool { return strings.TrimSpace(line) == "" })
+	lines := slices.DeleteFunc(strings.Split(string(i.redacted(i.output, maxErrorText)), "\n"), func(line string) bool { return strings.TrimSpace(line) == "" })
 	if len(lines) == 0 {
 		return nil
 	}

@@ -28,6 +28,7 @@ type Exchange struct {
 type Result struct {
 	Record, Version       string
 	NotModified, NotFound bool
+	ExpiresIn             time.Duration // 0: the value does not end
 	Code                  Code
 	Error                 string
 }
@@ -43,6 +44,8 @@ type Followed struct {
 	Wait   time.Duration
 	Code   Code
 	Error  string
+
+	ExpiresIn map[string]time.Duration // by name, of the upserts whose values end
 }
 
 var native struct {
@@ -55,12 +58,13 @@ var native struct {
 	requested []string
 	live      func(head string, body []byte, timeout time.Duration) (*answer, Code)
 
-	inputs  map[int32]string
-	outputs map[int32]string
-	emits   []Emit
-	open    map[int64]*answer
-	handles int64
-	kept    map[string]kept
+	inputs   map[int32]string
+	outputs  map[int32]string
+	emits    []Emit
+	expiries map[string]time.Duration
+	open     map[int64]*answer
+	handles  int64
+	kept     map[string]kept
 }
 
 const alone = false // other goroutines may use the package's variables at the same time
@@ -100,6 +104,7 @@ func Lookup(name, held string) (r Result) {
 	begin(map[int32]string{inputName: name, inputVersion: held})
 	code := doLookup()
 	end()
+	r.ExpiresIn = takeExpiry()
 	switch code {
 	case 0:
 		r.Record, r.Version = native.outputs[outputRecord], native.outputs[outputVersion]
@@ -141,7 +146,8 @@ func Follow(cursor string) (f Followed) {
 	if wait < 0 {
 		return Followed{Code: Code(wait), Error: native.said}
 	}
-	return Followed{Emits: native.emits, Cursor: native.outputs[outputCursor], Wait: time.Duration(wait) * time.Millisecond}
+	return Followed{Emits: native.emits, Cursor: native.outputs[outputCursor], Wait: time.Duration(wait) * time.Millisecond,
+		ExpiresIn: native.expiries}
 }
 
 // Logged returns what the adapter wrote to the log since Start.
@@ -152,7 +158,17 @@ func Requested() []string { return native.requested }
 
 func begin(inputs map[int32]string) {
 	native.said, native.inputs, native.outputs, native.emits = "", inputs, map[int32]string{}, nil
-	native.open = map[int64]*answer{}
+	native.open, native.expiries = map[int64]*answer{}, nil
+}
+
+// takeExpiry returns what ExpiresIn has said last, as the host reads it, or 0.
+func takeExpiry() time.Duration {
+	d, err := time.ParseDuration(native.outputs[outputExpiry] + "ms")
+	if err != nil {
+		return 0
+	}
+	delete(native.outputs, outputExpiry)
+	return max(d, time.Millisecond)
 }
 
 // end closes the answers that the call has left open.
@@ -199,6 +215,12 @@ func hostOutput(kind int32, value []byte) int32 {
 func hostEmit(op int32, name string, record []byte) int32 {
 	if name == "" && op != 3 || op == 0 && !json.Valid(record) {
 		return int32(ErrInvalid)
+	}
+	if op == 0 && native.outputs[outputExpiry] != "" {
+		if native.expiries == nil {
+			native.expiries = map[string]time.Duration{}
+		}
+		native.expiries[name] = takeExpiry()
 	}
 	names := [...]string{"upsert", "delete", "invalidate", "again"}
 	native.emits = append(native.emits, Emit{names[op], name, string(record)})

@@ -1,0 +1,64 @@
+package adapter
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/edgecache/edgecache/plugins/guest"
+	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/registry/fetch"
+)
+
+// A guest cannot say how old its answer is. The host sees all its requests, and
+// says it in its place.
+
+// noteRequest notes how a request of the guest ended that was sent at the given
+// time. If a cache in between answered, the result of the call is as old as that
+// says.
+func (c *call) noteRequest(sent time.Time, e *exchange, err error) {
+	if err != nil {
+		// Some registries end a long poll only when they have news.
+		if said, ok := errors.AsType[*httpError](err); ok && (said.code == guest.CodeUnavailable || said.code == guest.CodeTimeout && !c.polls) {
+			c.outage = err
+		}
+		return
+	}
+	var header http.Header // of an answer that a cache in between may have kept
+	switch status := e.answer.StatusCode; status {
+	case http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
+		c.outage = fmt.Errorf("HTTP status %d", status)
+		return
+	case http.StatusOK, http.StatusNoContent, http.StatusNotModified, http.StatusNotFound, http.StatusGone:
+		header = e.answer.Header
+	}
+	c.answered = true
+	evidence := fetch.EvidenceOf(header, sent)
+	switch {
+	case c.polls:
+		c.asSent, c.asCame = c.asSent.And(evidence), c.asCame.And(fetch.EvidenceOf(header, time.Now()))
+	case evidence.Relayed:
+		registry.Attest(c.ctx, evidence)
+	}
+}
+
+// pollEvidence returns on what a poll rests that ended with this wish to wait. The
+// registry may have hung at any point of it, so its first request counts. A guest
+// that wants no pause has waited in that request, whose answer counts then.
+func (c *call) pollEvidence(wait int32) registry.Evidence {
+	e := c.asSent
+	if wait == 0 {
+		e = c.asCame
+	}
+	return e.And(registry.Evidence{Asked: time.Now()})
+}
+
+// unanswered returns an error if the guest has made requests in this call, and the
+// registry has answered none. What the guest says then confirms nothing.
+func (c *call) unanswered() error {
+	if c.answered || c.outage == nil {
+		return nil
+	}
+	return guest.Fail("guest", &codeError{guest.CodeUnavailable, "UNAVAILABLE: it answered although the registry did not: " + c.outage.Error()})
+}

@@ -1,0 +1,34 @@
+package adapter
+
+import (
+	"os"
+	"strings"
+	"testing"
+)
+
+func TestAFixtureHasOnePlaceholderForEachSecret(t *testing.T) {
+	f := &Fixture{
+		Config: map[string]any{"url": "http://h/admin", "api_key": "MADE/UP", "login": map[string]any{"password": "admin"}},
+		Exchanges: []Exchange{
+			{Request: "POST http://h/admin/login", Body: new(`{"password": "admin"}`), Answer: `{"access_token":"MADE-UP-1","session":"MADE-UP-2"}`,
+				AnswerHeaders: map[string]string{"Set-Cookie": "id=MADE-UP-3; Path=/admin"}},
+			{Request: "GET http://h/admin/web?k=MADE%2FUP&p=admin", Answer: `{"Key":"web"}`},
+		},
+		Cases: []Case{{Name: "web", Lookup: "web", Error: "refused: MADE-UP-1"}},
+	}
+	f.redact([]string{"MADE-UP-2"})
+	path := t.TempDir() + "/f.yaml"
+	if err := f.Write(path); err != nil {
+		t.Fatal(err)
+	}
+	if text, err := os.ReadFile(path); err != nil || strings.Contains(string(text), "MADE") {
+		t.Errorf("%s, %v", text, err)
+	}
+	key, password := f.Config["api_key"].(string), f.Config["login"].(map[string]any)["password"].(string)
+	if e := f.Exchanges[1]; e.Request != "GET http://h/admin/web?k="+key+"&p="+password || e.Answer != `{"Key":"web"}` || key == password {
+		t.Errorf("%+v with %v", e, f.Config)
+	}
+	if body := *f.Exchanges[0].Body; body != `{"password": "`+password+`"}` || f.Config["url"] != "http://h/admin" {
+		t.Errorf("%s with %v", body, f.Config)
+	}
+}

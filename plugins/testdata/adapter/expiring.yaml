@@ -1,0 +1,3 @@
+name: expiring
+kind: adapter
+abi: "1.0"
