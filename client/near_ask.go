@@ -25,6 +25,7 @@ type askedFor struct {
 	Document json.RawMessage `json:"document"`
 	Other    []byte          `json:"document_base64"`
 	TTLMS    int64           `json:"ttl_ms"`
+	GraceMS  *int64          `json:"grace_ms"`
 
 	AgeMS    int64    `json:"age_ms"`
 	Stale    bool     `json:"stale"`
@@ -114,6 +115,9 @@ func (n *near) hold(a *askedFor, f *fetch, asked time.Duration) (*held, error) {
 	}
 	ttl := time.Duration(a.TTLMS) * time.Millisecond
 	h.confirmed = asked - time.Duration(a.AgeMS)*time.Millisecond
+	if a.GraceMS != nil {
+		h.limited, h.ends = true, asked+ttl+time.Duration(*a.GraceMS)*time.Millisecond
+	}
 	if h.stale = a.Stale; ttl > 0 && !h.stale {
 		h.until = min(asked+ttl, h.confirmed+n.o.MaxAge)
 		h.ahead = h.until - (h.until-asked)/5

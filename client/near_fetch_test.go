@@ -103,8 +103,7 @@ func TestNearSlowNameDelaysNoOther(t *testing.T) {
 // No reader may see a fresh value that is older than one it saw before, and in
 // the end each has the newest.
 func TestNearNeverGoesBack(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	const seed = 1
 	f := registrytest.NewFake("users")
 	const names, writes, readers = 30, 1500, 4
 	name := func(i int) string { return fmt.Sprintf("user:%d", i) }

@@ -151,7 +151,7 @@ func (n *near) getLate(ctx context.Context, name string, old *held, now time.Dur
 		return nil, false, err
 	}
 	var enough <-chan time.Time
-	usable := old != nil && old.err == nil && now-old.confirmed <= n.o.MaxAge
+	usable := old != nil && old.err == nil && now-old.confirmed <= n.o.MaxAge && (!old.limited || now+verifyFor < old.ends)
 	if usable {
 		old.use()
 		if !n.worthWaiting(name, old, now) {

@@ -30,6 +30,8 @@ type held struct {
 	confirmed time.Duration // when the registry last confirmed it
 	until     time.Duration // it is fresh until then; 0: it must be asked for again
 	ahead     time.Duration // from then on, it is fetched anew if it is in use
+	ends      time.Duration // only if limited: it is not served from then on, not even as stale
+	limited   bool          // the registry has set such an end
 	stale     bool          // the node has called it stale
 
 	changed  atomic.Bool  // a node has told of a change since

@@ -3,6 +3,7 @@ package dns
 import (
 	"encoding/binary"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"golang.org/x/net/dns/dnsmessage"
@@ -11,55 +12,49 @@ import (
 // mostAliases is how many aliases in a row are followed.
 const mostAliases = 8
 
-// alias answers with the name that one of the n selected instances has instead of
-// an address. A name has either one alias or records of its own, whatever type is
-// asked for. So there is an alias only if no instance has an address.
-func (w *worker) alias(begin, n int, ttl uint32) bool {
-	if w.q.kind == typeSRV {
-		return false
-	}
-	r, rec, selected := &w.r, w.result.Record, &w.result.Selection
-	for i := range n {
-		at := (begin + i) % n
-		if !selected.All {
-			at = int(selected.Picks[at])
-		}
-		e := rec.Instances[at].Main()
-		if e.Protocol == "unix" || strings.Contains(e.Address, "/") {
-			continue
-		}
-		before := len(r.data)
-		data := r.record(headerLength, typeCNAME, ttl)
-		if !r.host(e.Address) {
-			r.data = r.data[:before]
-			continue
-		}
-		r.end(data)
-		r.count(answers)
-		r.alias = true
-		w.target = append(w.target[:0], r.data[data:]...)
-		return true
-	}
-	return false
+// alias answers with a host name that stands in place of an address. A name has
+// either one alias or records of its own, whatever type is asked for.
+func (w *worker) alias(host string, ttl uint32) {
+	r, before := &w.r, w.r.length()
+	data := r.record(headerLength, typeCNAME, ttl)
+	r.host(host)
+	r.end(data)
+	w.target, r.alias = host, r.keep(before)
 }
 
 // follow adds the addresses of the name that an alias stands for. Resolvers would
 // ask for them, but programs that ask this server directly, or through dnsmasq, do
-// not. Without an answer, the alias remains.
-func (w *worker) follow() {
-	if w.aliases == mostAliases || w.q.kind != typeA && w.q.kind != typeAAAA {
-		return
+// not. It returns false if that name is one of this server's and has no answer at
+// the moment. For any other name the alias remains, since the client may have a
+// resolver that knows more.
+func (w *worker) follow() bool {
+	aliases := append(slices.Clip(w.aliases), string(w.q.text))
+	if len(aliases) > mostAliases || slices.Contains(aliases, canonical(w.target)) {
+		return true
 	}
-	query := append([]byte{0, 0, flagRecursion, 0, 0, 1, 0, 0, 0, 0, 0, 0}, w.target...)
-	binary.BigEndian.PutUint16(query, uint16(w.random.Uint32()))
-	query = binary.BigEndian.AppendUint16(query, w.q.kind)
-	query = binary.BigEndian.AppendUint16(query, classINET)
+	head := reply{data: []byte{0, 0, flagRecursion, 0, 0, 1, 0, 0, 0, 0, 0, 0}}
+	head.host(w.target)
+	query := binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(head.data, w.q.kind), classINET)
 	next := w.s.newWorker()
-	next.aliases = w.aliases + 1
+	next.aliases = aliases
 	reply, what := next.answer(nil, query, w.client.addr, longestReply, true)
-	if what == foreign {
-		reply = w.s.forward(nil, query, "udp")
+	if to := w.s.forwarderFor(what); to != nil {
+		if reply = to.forward(nil, query, "udp", plainSize); reply[2]&flagTruncated != 0 {
+			reply = to.forward(nil, query, "tcp", longestReply)
+		}
 	}
+	if what != foreign && len(reply) >= headerLength && reply[3]&15 == codeFailure {
+		return false
+	}
+	w.copyAnswers(reply)
+	return true
+}
+
+// canonical returns a name as the text of a question has it.
+func canonical(name string) string { return strings.ToLower(strings.TrimSuffix(name, ".")) }
+
+// copyAnswers appends the addresses and aliases of another reply.
+func (w *worker) copyAnswers(reply []byte) {
 	var p dnsmessage.Parser
 	if _, err := p.Start(reply); err != nil || p.SkipAllQuestions() != nil {
 		return
@@ -70,14 +65,9 @@ func (w *worker) follow() {
 			return // there is no other
 		}
 		before := w.r.length()
-		if !w.r.copy(&record) {
-			continue
-		}
-		if !w.r.fits(before) {
-			w.r.truncate()
+		if w.r.copy(&record) && !w.r.keep(before) {
 			return
 		}
-		w.r.count(answers)
 	}
 }
 

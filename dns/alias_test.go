@@ -1,12 +1,15 @@
 package dns_test
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	miekg "github.com/miekg/dns"
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/dns"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // Programs that ask this server directly do not follow aliases on their own.
@@ -45,7 +48,46 @@ func TestAliasesAreFollowed(t *testing.T) {
 			}
 		}
 	}
-	if r := n.ask(t, "udp", "loop.service.consul", miekg.TypeA, nil); len(r.Answer) == 0 || len(r.Answer) > 10 {
+	if r := n.ask(t, "udp", "loop.service.consul", miekg.TypeA, nil); len(r.Answer) != 1 {
 		t.Errorf("an alias of itself: %v", r)
+	}
+}
+
+func TestAnAliasOfWhatNobodyKnowsIsAFailure(t *testing.T) {
+	n := start(t, staleAtOnce)
+	n.from.Put("near", instance("a", "web.service.consul", 80))
+	n.from.Put("web", instance("a", "10.0.0.1", 80))
+	n.expect(t, "near.service.consul", miekg.TypeCNAME, "web.service.consul.")
+	n.fail()
+	n.expect(t, "near.service.consul", miekg.TypeA, "SERVFAIL, web.service.consul.")
+}
+
+func TestAnAliasGetsAllAddressesOfALongAnswer(t *testing.T) {
+	resolver := serveDNS(t, func(w miekg.ResponseWriter, q *miekg.Msg) {
+		m := replyTo(q, manyAddresses(100)...)
+		if w.LocalAddr().Network() == "udp" {
+			m.Truncate(512)
+		}
+		_ = w.WriteMsg(m)
+	})
+	n := start(t, func(o *dns.Options, _ *cache.Options) { o.Forward, o.Timeout = []string{resolver}, testkit.Patience })
+	n.from.Put("db", instance("a", "db.example.com", 80))
+	if m := n.ask(t, "tcp", "db.service.consul", miekg.TypeA, nil); len(m.Answer) != 101 {
+		t.Errorf("%d records, want the alias and 100 addresses", len(m.Answer))
+	}
+}
+
+func manyAddresses(n int) (records []string) {
+	for i := range n {
+		records = append(records, fmt.Sprint("A 192.0.2.", i))
+	}
+	return records
+}
+
+func TestAnAliasThatDoesNotFitIsTruncated(t *testing.T) {
+	n, long := start(t, nil), strings.Repeat(strings.Repeat("x", 57)+".", 4)
+	n.from.Put("db", instance("a", long+"long.example.com", 80, long[:len(long)-1]))
+	if m := n.ask(t, "udp", long+"db.service.consul", miekg.TypeA, nil); !m.Truncated || len(m.Answer)+len(m.Ns) > 0 {
+		t.Errorf("got %v", m)
 	}
 }

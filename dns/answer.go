@@ -4,8 +4,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"math/rand/v2"
+	"net"
 	"net/netip"
-	"time"
+	"runtime/debug"
 
 	"github.com/edgecache/edgecache/registry"
 )
@@ -21,10 +22,18 @@ type worker struct {
 	tags   [1]string
 	client client
 	random *rand.Rand
-	seen   []netip.Addr // the addresses in the reply
+	view   *view  // in which the name is looked up
+	nested []byte // shop/web for a question about shop.web; empty without a tag
 
-	target  []byte // the name that r.alias stands for, as a question has it
-	aliases int    // that led to this question
+	patient    bool // the answer may wait for a registry
+	lastResort bool // there is no place for waiting, so a stale answer is better than none
+
+	written marks        // the hosts and instances in the reply
+	extras  []netip.Addr // the addresses that SRV records in the reply point to
+	suffix  []byte       // of their names: addr and the datacenter
+
+	target  string   // the name that r.alias stands for
+	aliases []string // the names that led to this question
 }
 
 // A client is what filters may know of it.
@@ -56,15 +65,31 @@ const (
 	dropped                 // there must be no reply
 	later                   // a registry must be asked, which may take long
 	foreign                 // the name belongs to somebody else
+	passedOn                // Consul must answer
 )
 
 // answer appends the reply to a query. limit is the most bytes that it may have,
 // or 0 if the client says that. If patient is false, answer asks no registry.
-func (w *worker) answer(dst, query []byte, from netip.Addr, limit int, patient bool) ([]byte, outcome) {
+func (w *worker) answer(dst, query []byte, from netip.Addr, limit int, patient bool) (reply []byte, what outcome) {
+	defer func() { // as over HTTP, a panic costs one query and not the node
+		if cause := recover(); cause != nil {
+			w.s.o.Logger.Error("dns: a query panicked", "panic", cause, "stack", string(debug.Stack()))
+			w.r.start(dst, query, &w.q, w.r.limit, len(w.s.o.Forward) > 0)
+			reply, what = w.r.finish(codeFailure), answered
+		}
+	}()
+	w.patient = patient
+	if reply, what = w.dispatch(dst, query, from, limit); what != answered {
+		reply = dst
+	}
+	return reply, what
+}
+
+func (w *worker) dispatch(dst, query []byte, from netip.Addr, limit int) ([]byte, outcome) {
 	q, r := &w.q, &w.r
 	code := q.parse(query)
 	if code == codeNoAnswer {
-		return dst, dropped
+		return nil, dropped
 	}
 	if limit == 0 {
 		limit = datagram(q, from)
@@ -78,8 +103,8 @@ func (w *worker) answer(dst, query []byte, from netip.Addr, limit int, patient b
 		if len(w.s.o.Forward) == 0 {
 			return r.finish(codeRefused), answered
 		}
-		if w.s.forwards.serves(from) {
-			return dst, foreign
+		if w.s.guests.serves(from) {
+			return nil, foreign
 		}
 		r.explains = explainProhibited
 		return r.finish(codeRefused), answered
@@ -89,26 +114,65 @@ func (w *worker) answer(dst, query []byte, from netip.Addr, limit int, patient b
 	}
 	r.domain = headerLength + q.offset(q.labels-domain)
 	w.client.addr = from
-	t := q.target(domain, w.s.o.Datacenter)
+	return w.own(q.between(q.labels-domain, q.labels), domain)
+}
+
+// own answers for a name below a domain of this server, which has so many labels.
+func (w *worker) own(domain []byte, labels int) ([]byte, outcome) {
+	datacenters := w.s.o.Datacenters()
+	// Consul would take edgecache. for a domain of the Internet.
+	passesOn := len(w.s.o.Consul) > 0 && string(domain) != "edgecache"
+	t := w.q.target(labels, datacenters, passesOn)
 	switch t.what {
-	case nothing:
-		return w.none(codeNoName), answered
-	case ofConsul: // a missing name would keep clients from asking Consul
-		r.explains = explainNotSupported
-		return r.finish(codeRefused), answered
-	case above:
-		return w.none(codeOK), answered
 	case apex:
 		return w.apex(), answered
+	case above:
+		return w.none(codeOK), answered
+	case ofServer:
+		return w.server()
 	case ofAddress:
-		return w.addresses(t.address), answered
+		w.addresses(w.s.ttl, t.address)
+		return w.finishOrNone(w.s.ttl), answered
+	case ofService:
+		return w.service(&t)
 	case ofNode:
-		if !patient {
-			return dst, later
+		return w.node(&t, datacenters.HasConsul(), passesOn)
+	case ofConsul:
+		return w.leaveToConsul(passesOn)
+	case elsewhere:
+		if !passesOn && !datacenters.Complete() {
+			return w.failure(nil), answered
 		}
-		return w.node(string(t.service)), answered
+		if passesOn || datacenters.HasConsul() {
+			return w.leaveToConsul(passesOn)
+		}
 	}
-	return w.service(dst, &t, patient)
+	return w.none(codeNoName), answered
+}
+
+// leaveToConsul deals with a name that only Consul can know. To call it missing
+// would keep clients from asking there.
+func (w *worker) leaveToConsul(passesOn bool) ([]byte, outcome) {
+	if passesOn {
+		return nil, passedOn
+	}
+	w.r.explains = explainNotSupported
+	return w.r.finish(codeRefused), answered
+}
+
+// mustWait reports whether a lookup that asked no registry leaves the query to a
+// patient worker. A partial answer has passed over a registry that may have the name.
+func (w *worker) mustWait(a *registry.Answer, err error) bool {
+	return err != nil || !w.lastResort && (a.Stale || a.Details&registry.DetailPartial != 0)
+}
+
+// failure answers that the node cannot know at the moment. err may be nil.
+func (w *worker) failure(err error) []byte {
+	w.r.explains = explainUnreachable
+	if errors.Is(err, registry.ErrRegistryFailed) {
+		w.r.explains = explainNetwork
+	}
+	return w.r.finish(codeFailure)
 }
 
 // datagram returns how long a reply over UDP may be. Programs on this machine get
@@ -140,20 +204,57 @@ func (w *worker) apex() []byte {
 	return r.finish(codeOK)
 }
 
-// addresses answers with those addresses that have the type of the question.
-func (w *worker) addresses(list ...netip.Addr) []byte {
-	r, found := &w.r, false
+// server answers with the address at which the client reaches this server.
+func (w *worker) server() ([]byte, outcome) {
+	if !w.patient {
+		return nil, later
+	}
+	at := w.s.bound
+	if at.IsUnspecified() { // connecting sends nothing, and lets the kernel choose
+		c, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(netip.AddrPortFrom(w.client.addr, 53)))
+		if err != nil {
+			return w.failure(nil), answered
+		}
+		defer c.Close()
+		at = addrOf(c.LocalAddr())
+	}
+	w.addresses(w.s.ttl, at)
+	return w.finishOrNone(w.s.ttl), answered
+}
+
+// addresses writes those addresses that have the type of the question.
+func (w *worker) addresses(ttl uint32, list ...netip.Addr) {
 	for _, a := range list {
-		if w.wants(a) {
-			r.address(headerLength, a, w.s.ttl)
-			r.count(answers)
-			found = true
+		if !w.wants(a) {
+			continue
+		}
+		before := w.r.length()
+		w.r.address(headerLength, a, ttl)
+		if !w.r.keep(before) {
+			return
 		}
 	}
-	if !found {
-		return w.none(codeOK)
+}
+
+// finishOrNone ends a reply about a name that exists, which may have no records.
+func (w *worker) finishOrNone(ttl uint32) []byte {
+	if w.r.length() == w.q.end && !w.r.truncated() {
+		w.r.soa(ttl, w.s.serial)
+		w.r.count(authority)
 	}
-	return r.finish(codeOK)
+	return w.r.finish(codeOK)
+}
+
+// finishRecords does the same for a reply that may be an alias.
+func (w *worker) finishRecords(ttl uint32) ([]byte, outcome) {
+	switch {
+	case !w.r.alias || w.q.kind != typeA && w.q.kind != typeAAAA:
+	case !w.patient:
+		return nil, later
+	case !w.follow():
+		return w.failure(nil), answered
+	}
+	return w.finishOrNone(ttl), answered
 }
 
 // none answers that there is no such name, or no such record of a name, and for
@@ -167,47 +268,3 @@ func (w *worker) none(code int) []byte {
 func (w *worker) wants(a netip.Addr) bool {
 	return w.q.kind == typeANY || w.q.kind == typeA && a.Is4() || w.q.kind == typeAAAA && !a.Is4()
 }
-
-// service answers a question about a service.
-func (w *worker) service(dst []byte, t *target, patient bool) ([]byte, outcome) {
-	err := w.find(asString(t.service), t.tag, patient)
-	if errors.Is(err, registry.ErrNotFound) && len(t.tag) > 0 && patient {
-		// web.shop.service may be the service shop/web, as Kubernetes names are.
-		if other := w.find(string(t.tag)+"/"+string(t.service), nil, patient); other == nil || !errors.Is(other, registry.ErrNotFound) {
-			err = other
-		}
-	}
-	r := &w.r
-	if known := err == nil && !w.result.Stale || errors.Is(err, registry.ErrDenied) || errors.Is(err, registry.ErrNotFound) && len(t.tag) == 0; !patient && !known {
-		return dst, later
-	}
-	switch {
-	case errors.Is(err, registry.ErrNotFound) && len(t.tag) == 0 && (t.service[0] == '_' || w.s.spellings.above(asString(t.service))):
-		return w.none(codeOK), answered
-	case errors.Is(err, registry.ErrNotFound):
-		return w.none(codeNoName), answered
-	case errors.Is(err, registry.ErrDenied):
-		return r.finish(codeRefused), answered
-	case err != nil:
-		r.explains = explainUnreachable
-		if errors.Is(err, registry.ErrRegistryFailed) {
-			r.explains = explainNetwork
-		}
-		return r.finish(codeFailure), answered
-	}
-	ttl := min(w.s.ttl, uint32(max(w.result.TTL, 0)/time.Second))
-	if w.result.Stale {
-		ttl, r.explains = staleTTL, explainStale
-	}
-	w.instances(ttl)
-	if r.alias {
-		if !patient {
-			return dst, later
-		}
-		w.follow()
-	}
-	return r.finish(codeOK), answered
-}
-
-// staleTTL is what RFC 8767 says for stale answers.
-const staleTTL = 30

@@ -1,11 +1,14 @@
 package dns_test
 
 import (
+	"context"
 	"testing"
 
 	miekg "github.com/miekg/dns"
 
+	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/dns"
+	"github.com/edgecache/edgecache/registry"
 )
 
 func query(t testing.TB, name string, kind uint16) []byte {
@@ -42,7 +45,8 @@ func TestAHitAllocatesNothing(t *testing.T) {
 func FuzzAnswer(f *testing.F) {
 	n := start(f, nil)
 	fill(n)
-	for _, name := range []string{"web.service.consul", "_web._v1.service.dc1.consul", "host-a.node.consul", "0a000001.addr.consul", "consul", "example.com"} {
+	for _, name := range []string{"web.service.consul", "_web._v1.service.dc1.consul", "host-a.node.consul", "0a000001.addr.consul", "consul", "example.com",
+		"shop.cart.service.dc1.dc.consul", "web.service.east.peer.consul", "_web._tcp.dc1.consul"} {
 		f.Add(query(f, name, miekg.TypeSRV))
 	}
 	w := dns.NewWorker(n.server)
@@ -74,5 +78,27 @@ func BenchmarkAnswer(b *testing.B) {
 				w.Answer(buffer, raw)
 			}
 		})
+	}
+}
+
+// A brokenEngine panics in each lookup of the name "bad".
+type brokenEngine struct{ registry.Engine }
+
+func (e brokenEngine) Lookup(ctx context.Context, q *registry.Query) (registry.Answer, error) {
+	if q.Name == "bad" {
+		panic("broken")
+	}
+	return e.Engine.Lookup(ctx, q)
+}
+
+func TestAPanicCostsOneQuery(t *testing.T) {
+	var answerer *registry.Answerer
+	n := start(t, func(o *dns.Options, _ *cache.Options) { answerer = o.Answerer })
+	fill(n)
+	answerer.Engine = brokenEngine{answerer.Engine}
+	w := dns.NewWorker(n.server)
+	var m miekg.Msg
+	if err := m.Unpack(w.Answer(nil, query(t, "bad.service.consul", miekg.TypeA))); err != nil || m.Rcode != miekg.RcodeServerFailure {
+		t.Errorf("%s, %v; want SERVFAIL", describe(&m), err)
 	}
 }

@@ -9,15 +9,17 @@
 //	host-1.node               the address of a machine on which instances run
 //	0a000001.addr             10.0.0.1, for the targets of SRV records
 //
-// Each may end in a datacenter: web.service.dc1.
+// Each may end in a datacenter, as web.service.dc2 does, and then only the
+// registries of that datacenter answer. Names that only Consul knows are passed on
+// to it, or refused.
 //
-// An answer says what the node knows. A stale one has a TTL of 30 s (RFC 8767).
+// An answer says what the node knows. In an outage it has a TTL of 30 s (RFC 8767).
 // NXDOMAIN means that every registry said no. If nobody can know at the moment,
 // the answer is SERVFAIL.
 //
 // Most queries are answered on the goroutine that reads the socket: socket.go
-// reads them, question.go parses them, name.go finds out what they ask for, and
-// reply.go writes the answer. None of these allocates; x/net does for the
-// client's address. A query for which a registry must be asked gets a goroutine
-// of its own.
+// reads them, question.go parses them, name.go finds out what they ask for,
+// service.go and nodes.go look that up, and reply.go writes the answer. None of
+// these allocates; x/net does for the client's address. A query for which a
+// registry or another server (forward.go) must be asked gets a goroutine of its own.
 package dns

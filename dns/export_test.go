@@ -25,6 +25,43 @@ func AddSocket(s *Server, udp *net.UDPConn) (serve func(batches bool), err error
 // MostStreams is how many connections over TCP there may be.
 const MostStreams = mostStreams
 
+// TakePlaces takes all places for queries that wait for registries, or else for
+// resolvers, as a silent one does.
+func TakePlaces(s *Server, registries bool) {
+	places := s.resolvers.places
+	if registries {
+		places = s.slow
+	}
+	for range cap(places) {
+		places <- struct{}{}
+	}
+}
+
+// ExpireLists makes the server read its lists of services and machines again.
+func ExpireLists(s *Server) {
+	for _, v := range *s.views.Load() {
+		if old := v.spellings.list.Load(); old != nil {
+			list := *old
+			list.until = time.Time{}
+			v.spellings.list.Store(&list)
+		}
+		v.nodes.last.Store(nil)
+	}
+}
+
+// Joined returns how many queries wait for the exchange of another with a resolver.
+func Joined(s *Server) (n int) {
+	s.resolvers.mu.Lock()
+	defer s.resolvers.mu.Unlock()
+	for _, f := range s.resolvers.flights {
+		n += f.users - 1
+	}
+	return n
+}
+
+// InDoubt reports whether a stale answer gets the short TTL.
+var InDoubt = inDoubt
+
 // A Worker answers single queries, for tests.
 type Worker struct{ w *worker }
 

@@ -3,26 +3,155 @@ package dns
 import (
 	"context"
 	"encoding/binary"
-	"errors"
-	"io"
-	"net"
-	"net/netip"
+	"sync"
+	"sync/atomic"
 	"time"
 )
 
-// forward asks the resolvers in turn, and appends the first answer. One that fails
-// or refuses counts only if no other resolver has a better one, as in the C library.
-// The next query begins with the resolver that answered, so that a dead one holds up
+const (
+	mostForwarded = 2048 // queries over UDP that wait for one forwarder at a time
+	forwardedSize = 8192 // of a reply over UDP, for which each of them may hold a buffer
+	optionSubnet  = 8    // of EDNS: the network of the client (RFC 7871)
+)
+
+// A forwarder passes queries on to other servers. Equal queries share one exchange,
+// so a query that comes back through a loop of forwarders goes no further.
+type forwarder struct {
+	s       *Server
+	servers []string
+	first   atomic.Int32  // the position of the server that answered last
+	places  chan struct{} // has an element for each query over UDP that waits
+
+	mu      sync.Mutex // protects flights
+	flights map[flightKey]*flight
+}
+
+type flightKey struct{ network, query string }
+
+// A flight is a query under way.
+type flight struct {
+	done  chan struct{} // closed once reply is set
+	reply []byte        // nil: no server answered
+	users int           // how many queries wait for it; forwarder.mu protects this
+}
+
+func newForwarder(s *Server, servers []string) *forwarder {
+	return &forwarder{s: s, servers: servers, places: make(chan struct{}, mostForwarded), flights: map[flightKey]*flight{}}
+}
+
+// forwarderFor returns who must answer a query with this outcome, or nil.
+func (s *Server) forwarderFor(what outcome) *forwarder {
+	switch what {
+	case foreign:
+		return s.resolvers
+	case passedOn:
+		return s.consul
+	}
+	return nil
+}
+
+// forward appends the answer to a sound query, which has at most limit bytes.
+func (f *forwarder) forward(dst, query []byte, network string, limit int) []byte {
+	var q question
+	q.parse(query)
+	if network == "udp" {
+		limit = min(limit, forwardedSize)
+	}
+	answer := f.share(network, outgoing(query, &q, limit), q.end, limit)
+	if answer != nil && len(answer) <= limit {
+		begin := len(dst)
+		dst = append(dst, answer...)
+		copy(dst[begin:], query[:2])
+		if hasQuestion(answer) { // as the client has spelled it
+			copy(dst[begin+headerLength:], query[headerLength:q.end])
+		}
+		return dst
+	}
+	var r reply
+	r.start(dst, query, &q, limit, len(f.s.o.Forward) > 0)
+	r.data[r.begin+2] &^= flagAuthority
+	if answer != nil {
+		r.truncate()
+		return r.finish(codeOK)
+	}
+	r.explains = explainNetwork
+	return r.finish(codeFailure)
+}
+
+// outgoing returns a query without what differs among clients that ask the same:
+// the ID, the case of the name, and the options of EDNS that are for one hop only
+// (RFC 6891, section 6.1.1), such as cookies. A signed query keeps all but its ID.
+func outgoing(query []byte, q *question, limit int) []byte {
+	if q.signed {
+		return append([]byte{0, 0}, query[2:]...)
+	}
+	out := append([]byte{0, 0, query[2], query[3], 0, 1, 0, 0, 0, 0, 0, 0}, query[headerLength:q.end]...)
+	for i := headerLength; i < q.end-4; i++ {
+		out[i] = lower(out[i])
+	}
+	if !q.edns {
+		return out
+	}
+	subnet, flags := option(q.options, optionSubnet), byte(0)
+	if q.secure {
+		flags = 0x80
+	}
+	out[11] = 1
+	out = append(out, 0, 0, typeOPT, byte(limit>>8), byte(limit), 0, 0, flags, 0)
+	return append(binary.BigEndian.AppendUint16(out, uint16(len(subnet))), subnet...)
+}
+
+// option returns an option of EDNS with its code and its length, or nil.
+func option(options []byte, code uint16) []byte {
+	for len(options) >= 4 {
+		end := 4 + int(binary.BigEndian.Uint16(options[2:]))
+		if end > len(options) {
+			break
+		}
+		if binary.BigEndian.Uint16(options) == code {
+			return options[:end]
+		}
+		options = options[end:]
+	}
+	return nil
+}
+
+// share returns the answer to a query whose question ends at end, or nil. Other
+// callers may get the same bytes.
+func (f *forwarder) share(network string, query []byte, end, limit int) []byte {
+	key := flightKey{network, string(query)}
+	f.mu.Lock()
+	under := f.flights[key]
+	if under == nil {
+		under = &flight{done: make(chan struct{})}
+		f.flights[key] = under
+	}
+	under.users++
+	joins := under.users > 1
+	f.mu.Unlock()
+	if joins {
+		<-under.done
+		return under.reply
+	}
+	under.reply = f.ask(&exchange{network: network, query: query, end: end, limit: limit})
+	f.mu.Lock()
+	delete(f.flights, key)
+	f.mu.Unlock()
+	close(under.done)
+	return under.reply
+}
+
+// ask asks the servers in turn, and returns the first answer. One that fails or
+// refuses counts only if no other server has a better one, as in the C library.
+// The next query begins with the server that answered, so that a dead one holds up
 // only the first.
-func (s *Server) forward(dst, query []byte, network string) []byte {
-	ctx, cancel := context.WithTimeout(s.ctx, s.o.Timeout)
-	defer cancel()
-	begin, n := int(s.resolver.Load()), len(s.o.Forward)
-	within := s.o.Timeout / time.Duration(n)
-	var worst []byte
+func (f *forwarder) ask(e *exchange) (worst []byte) {
+	begin, n := int(f.first.Load()), len(f.servers)
 	for i := range n {
 		at := (begin + i) % n
-		reply, err := exchange(ctx, network, s.o.Forward[at], query, within)
+		ctx, cancel := context.WithTimeout(f.s.ctx, f.s.o.Timeout/time.Duration(n))
+		reply, err := e.with(ctx, f.servers[at])
+		cancel()
 		if err != nil {
 			continue
 		}
@@ -30,75 +159,8 @@ func (s *Server) forward(dst, query []byte, network string) []byte {
 			worst = reply
 			continue
 		}
-		s.resolver.Store(int32(at))
-		return append(dst, reply...)
+		f.first.Store(int32(at))
+		return reply
 	}
-	if worst != nil {
-		return append(dst, worst...)
-	}
-	var q question
-	var r reply
-	q.parse(query)
-	r.start(dst, query, &q, q.size, true)
-	r.data[r.begin+2] &^= flagAuthority
-	r.explains = explainNetwork
-	return r.finish(codeFailure)
-}
-
-// exchange sends a query to a resolver, from a port that nobody can guess, and
-// returns the answer to that query.
-func exchange(ctx context.Context, network, at string, query []byte, within time.Duration) ([]byte, error) {
-	dialer := net.Dialer{Timeout: within}
-	c, err := dialer.DialContext(ctx, network, at)
-	if err != nil {
-		return nil, err
-	}
-	defer c.Close()
-	if err := c.SetDeadline(time.Now().Add(within)); err != nil {
-		return nil, err
-	}
-	if network == "tcp" {
-		if _, err := c.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(query))), query...)); err != nil {
-			return nil, err
-		}
-		head := make([]byte, 2)
-		if _, err := io.ReadFull(c, head); err != nil {
-			return nil, err
-		}
-		reply := make([]byte, binary.BigEndian.Uint16(head))
-		if _, err := io.ReadFull(c, reply); err != nil {
-			return nil, err
-		}
-		if !isAnswer(reply, query) {
-			return nil, errNoAnswer
-		}
-		return reply, nil
-	}
-	if _, err := c.Write(query); err != nil {
-		return nil, err
-	}
-	reply := make([]byte, longestReply)
-	for {
-		n, err := c.Read(reply)
-		if err != nil {
-			return nil, err
-		}
-		if isAnswer(reply[:n], query) {
-			return reply[:n], nil
-		}
-	}
-}
-
-var errNoAnswer = errors.New("the resolver sent something else than an answer")
-
-func isAnswer(reply, query []byte) bool {
-	return len(reply) >= headerLength && reply[0] == query[0] && reply[1] == query[1] && reply[2]&flagReply != 0
-}
-
-func addrOf(a net.Addr) netip.Addr {
-	at, err := netip.ParseAddrPort(a.String())
-	if err != nil {
-		return netip.Addr{}
-	}
-	return at.Addr().Unmap()
+	return worst
 }

@@ -1,9 +1,12 @@
 package dns_test
 
 import (
+	"errors"
+	"net"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	miekg "github.com/miekg/dns"
 
@@ -78,6 +81,68 @@ func (n *node) ask(t testing.TB, network, name string, kind uint16, change func(
 		t.Fatalf("%s %s: %v", name, miekg.TypeToString[kind], err)
 	}
 	return r
+}
+
+// expect asks over UDP and TCP, and compares the description of each answer.
+func (n *node) expect(t testing.TB, name string, kind uint16, want string) {
+	t.Helper()
+	for _, network := range []string{"udp", "tcp"} {
+		if got := describe(n.ask(t, network, name, kind, nil)); got != want {
+			t.Errorf("%s %s over %s: got %s, want %s", name, miekg.TypeToString[kind], network, got, want)
+		}
+	}
+}
+
+func withEDNS(m *miekg.Msg) { m.SetEdns0(1232, false) }
+
+// staleAtOnce makes each lookup ask the registry, and wait for it.
+func staleAtOnce(o *dns.Options, c *cache.Options) {
+	c.Registries[0].Source.(*registrytest.Fake).Caps = registry.Capabilities{List: true}
+	c.TTL, c.NegativeTTL, c.Jitter, c.Verify, o.Timeout = 1, 1, 0, 20*time.Second, testkit.Patience
+}
+
+// fail begins an outage of the registry.
+func (n *node) fail() {
+	n.from.SetError(&registry.UpstreamError{Registry: "r", Err: errors.New("refused")})
+}
+
+// serveDNS starts another server on UDP and TCP, and returns its address.
+func serveDNS(t testing.TB, handler miekg.HandlerFunc) string {
+	t.Helper()
+	var tcp net.Listener
+	var udp net.PacketConn
+	testkit.Eventually(t, "a port is free for both", func() (err error) {
+		if tcp, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
+			return err
+		}
+		if udp, err = net.ListenPacket("udp", tcp.Addr().String()); err != nil {
+			_ = tcp.Close()
+		}
+		return err
+	})
+	for _, s := range []*miekg.Server{{Listener: tcp}, {PacketConn: udp}} {
+		started := make(chan struct{})
+		s.Handler, s.NotifyStartedFunc = handler, func() { close(started) }
+		go func() { _ = s.ActivateAndServe() }()
+		<-started
+		t.Cleanup(func() { _ = s.Shutdown() })
+	}
+	return tcp.Addr().String()
+}
+
+// replyTo returns a reply with records like "A 192.0.2.1".
+func replyTo(q *miekg.Msg, records ...string) *miekg.Msg {
+	m := new(miekg.Msg).SetReply(q)
+	m.Compress = true
+	for _, text := range records {
+		rr, _ := miekg.NewRR(q.Question[0].Name + " " + text) // a mistake shows in the answer
+		m.Answer = append(m.Answer, rr)
+	}
+	return m
+}
+
+func answerWith(records ...string) miekg.HandlerFunc {
+	return func(w miekg.ResponseWriter, q *miekg.Msg) { _ = w.WriteMsg(replyTo(q, records...)) }
 }
 
 // describe returns the code and the records of an answer.

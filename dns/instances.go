@@ -2,121 +2,104 @@ package dns
 
 import (
 	"encoding/binary"
-	"math"
 	"net/netip"
-
-	"github.com/edgecache/edgecache/registry"
+	"slices"
 )
 
+// marks is a set of small numbers that is reused.
+type marks []uint64
+
+// reset empties the set, and makes room for the numbers below n.
+func (m *marks) reset(n int) {
+	*m = slices.Grow((*m)[:0], n/64+1)[:n/64+1]
+	clear(*m)
+}
+
+// add reports whether the number is new.
+func (m marks) add(i int32) bool {
+	word, bit := &m[i/64], uint64(1)<<(i%64)
+	isNew := *word&bit == 0
+	*word |= bit
+	return isNew
+}
+
 // instances writes the records of the selected instances, beginning with a
-// random one, so that clients that take the first spread over all.
-func (w *worker) instances(ttl uint32) {
-	r, rec, selected := &w.r, w.result.Record, &w.result.Selection
-	n := selected.Len(rec)
-	w.seen = w.seen[:0]
-	addresses := w.s.addressesOf(rec)
-	begin := 0
-	if n > 1 {
-		begin = w.random.IntN(n)
+// random one, so that clients that take the first spread over all. No record comes
+// twice (RFC 2181, section 5).
+func (w *worker) instances(datacenter string, ttl uint32) {
+	rec, selected := w.result.Record, &w.result.Selection
+	l, n := w.s.layoutOf(rec), selected.Len(rec)
+	if n == 0 {
+		return
 	}
-	named := true // no instance has an address
-	for i := range n {
+	w.written.reset(len(l.hosts) + len(l.places))
+	if w.q.kind == typeSRV {
+		w.prepareTargets(datacenter)
+	}
+	name, addressed := "", false
+	for i, begin := 0, w.random.IntN(n); i < n && !w.r.truncated(); i++ {
 		at := (begin + i) % n
 		if !selected.All {
 			at = int(selected.Picks[at])
 		}
-		named = named && !addresses[at].IsValid()
-		before := r.length()
-		if !w.instance(&rec.Instances[at], addresses[at], ttl) {
+		p := &l.places[at]
+		if w.q.kind == typeSRV {
+			w.srv(l, p, ttl)
 			continue
 		}
-		if !r.fits(before) {
-			r.truncate()
-			return
+		for _, h := range [...]int32{p.v4, p.v6} {
+			if h != 0 && w.written.add(h) {
+				addressed = true
+				w.addresses(ttl, l.hosts[h].address)
+			}
 		}
-		r.count(answers)
-	}
-	switch {
-	case r.length() == w.q.end && !(named && w.alias(begin, n, ttl)):
-		r.soa(ttl, w.s.serial)
-		r.count(authority)
-	case w.q.kind == typeSRV:
-		w.extra(ttl)
-	}
-}
-
-// addressesOf returns the address of each instance, which is not valid if the
-// instance has a name instead. The record keeps them for the next query,
-// which takes a small part of its own size.
-func (s *Server) addressesOf(rec *registry.Record) []netip.Addr {
-	if kept, ok := rec.Derived(&s.read).([]netip.Addr); ok {
-		return kept
-	}
-	list := make([]netip.Addr, len(rec.Instances))
-	for i := range rec.Instances {
-		if a, err := netip.ParseAddr(rec.Instances[i].Main().Address); err == nil {
-			list[i] = a.Unmap()
+		if name == "" {
+			name = l.hosts[p.host].name
 		}
-	}
-	return rec.Derive(&s.read, list).([]netip.Addr)
-}
-
-// instance writes the record of an instance with an address, if it has one of the
-// type that is asked for.
-func (w *worker) instance(in *registry.Instance, a netip.Addr, ttl uint32) bool {
-	r, e := &w.r, in.Main()
-	if w.lookup.Select.Port != "" || e.Protocol == "unix" {
-		return false
 	}
 	if w.q.kind == typeSRV {
-		return w.srv(in, &e, a, ttl)
+		w.extra(ttl)
+	} else if name != "" && !addressed {
+		w.alias(name, ttl)
 	}
-	if !a.IsValid() || !w.wants(a) {
-		return false
+}
+
+// prepareTargets sets what follows the address in the target of an SRV record. The
+// datacenter only informs, so it is left out if DNS cannot carry it.
+func (w *worker) prepareTargets(datacenter string) {
+	const longestAddress = 1 + 32
+	r := reply{data: append(w.suffix[:0], "\x04addr"...)}
+	if longestAddress+len(r.data)+1+len(datacenter)+len(w.domainName()) <= longestName && r.host(datacenter) {
+		r.data = r.data[:len(r.data)-1] // the domain follows
 	}
-	for _, seen := range w.seen {
-		if seen == a {
-			return false // another instance on the same machine
-		}
-	}
-	w.seen = append(w.seen, a)
-	r.address(headerLength, a, ttl)
-	return true
+	w.suffix, w.extras = r.data, w.extras[:0]
 }
 
 // srv writes where an instance is. An address stands there as a name, whose
-// addresses come with the answer.
-func (w *worker) srv(in *registry.Instance, e *registry.Endpoint, a netip.Addr, ttl uint32) bool {
-	r := &w.r
-	if e.Port == 0 {
-		return false
+// addresses come with the answer. As in Consul, the port is 0 if there is none.
+func (w *worker) srv(l *layout, p *place, ttl uint32) {
+	if p.host == 0 || !w.written.add(int32(len(l.hosts))+p.twin) {
+		return
 	}
-	begin := len(r.data)
+	r, h := &w.r, &l.hosts[p.host]
+	before := r.length()
 	data := r.record(headerLength, typeSRV, ttl)
-	weight := uint16(min(in.Weight/registry.DefaultWeight, math.MaxUint16))
-	if in.Weight > 0 {
-		weight = max(weight, 1)
+	r.data = append(r.data, byte(p.priority>>8), byte(p.priority), byte(p.weight>>8), byte(p.weight), byte(p.port>>8), byte(p.port))
+	if h.name != "" {
+		r.host(h.name)
+	} else {
+		w.addressName(h.address)
+		r.data = append(r.data, w.domainName()...)
 	}
-	priority := min(uint32(in.Priority)+1, math.MaxUint16) // Consul begins with 1
-	r.data = append(r.data, byte(priority>>8), byte(priority), byte(weight>>8), byte(weight), byte(e.Port>>8), byte(e.Port))
-	if !a.IsValid() {
-		if !r.host(e.Address) {
-			r.data = r.data[:begin]
-			return false
-		}
-		r.end(data)
-		return true
-	}
-	length := len(r.data)
-	r.data = append(r.data, 0)
-	r.data = appendHex(r.data, a)
-	r.data[length] = byte(len(r.data) - length - 1)
-	r.data = append(r.data, "\x04addr"...)
-	r.data = append(r.data, w.s.center...)
-	r.data = append(r.data, w.domainName()...)
 	r.end(data)
-	w.seen = append(w.seen, a)
-	return true
+	if r.keep(before) && h.name == "" && len(w.extras) < mostExtra && w.written.add(p.host) {
+		w.extras = append(w.extras, h.address)
+	}
+}
+
+// addressName writes the name that stands for an address, up to the domain.
+func (w *worker) addressName(a netip.Addr) {
+	w.r.data = append(appendHex(append(w.r.data, byte(a.BitLen()/4)), a), w.suffix...)
 }
 
 // domainName returns the domain of the question, as it stands there.
@@ -127,19 +110,11 @@ func (w *worker) domainName() []byte {
 // extra adds the addresses of the names in SRV records, as far as there is room.
 func (w *worker) extra(ttl uint32) {
 	r := &w.r
-	for i, a := range w.seen {
-		if i >= mostExtra {
-			return
-		}
+	for _, a := range w.extras {
 		before := r.length()
 		// The name is written out, because the one in the record may be too far
 		// away for a pointer.
-		length := len(r.data)
-		r.data = append(r.data, 0)
-		r.data = appendHex(r.data, a)
-		r.data[length] = byte(len(r.data) - length - 1)
-		r.data = append(r.data, "\x04addr"...)
-		r.data = append(r.data, w.s.center...)
+		w.addressName(a)
 		r.data = binary.BigEndian.AppendUint16(r.data, uint16(pointer|r.domain))
 		r.bare(a, ttl)
 		if !r.fits(before) {

@@ -2,29 +2,23 @@ package dns
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
-	"iter"
-	"net/netip"
-	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/paging"
 	"github.com/edgecache/edgecache/registry"
 )
 
-// nodes knows the addresses of the machines on which instances run. Registries
-// list services, so it looks through all that this node holds, from time to
-// time. It asks registries for the rest only if a machine is not among those, and
-// if the rest is small: with a search domain, any mistyped name is that of a machine.
+// nodes knows the machines on which instances run. Registries list services, so it
+// looks through all that this node holds, from time to time. It asks registries for
+// the rest only if a machine is not among those, and if the rest is small: with a
+// search domain, any mistyped name is that of a machine.
 type nodes struct {
-	mu    sync.Mutex // protects the fields below; it is held while the services are read, so that one query reads them for all
-	read  time.Time
-	asked time.Time // when registries were asked for what this node did not hold
-	machines
+	last atomic.Pointer[machines]
+
+	mu        sync.Mutex // protects the fields below; it is held while the services are read, so that one query reads them for all
+	asked     time.Time  // when registries were asked for what this node did not hold
+	corrected time.Time  // when a reading was replaced before its time
 }
 
 // machines are those that one reading found.
@@ -32,13 +26,8 @@ type machines struct {
 	of      map[string]*machine
 	missing int  // services that could not be read
 	all     bool // each registry has listed its services
-}
-
-// A machine has the address that its registry gives it, or else those of the
-// instances on it.
-type machine struct {
-	own       bool
-	addresses []netip.Addr
+	read    time.Time
+	size    int // bytes charged to the engine
 }
 
 const (
@@ -48,58 +37,110 @@ const (
 )
 
 // node answers a question about a machine. The addresses are the same for all
-// clients, so nobody gets them while filters decide who may see what.
-func (w *worker) node(name string) []byte {
+// clients, so nobody gets them while filters decide who may see what. Consul also
+// has machines without services, which no list of services shows.
+func (w *worker) node(t *target, hasConsul, passesOn bool) ([]byte, outcome) {
 	if filters := w.s.o.Answerer.Filters; filters != nil && len(filters()) > 0 {
-		return w.r.finish(codeRefused)
+		return w.r.finish(codeRefused), answered
 	}
-	m, all := w.s.machine(name, &w.client)
+	name, all := asString(t.service), true
+	for _, of := range t.registries {
+		w.view = w.s.viewOf(of)
+		found := w.machines(name)
+		if found == nil {
+			return nil, later
+		}
+		if m := found.of[name]; m != nil {
+			if reply, what, ok := w.confirmed(name, m); ok {
+				return reply, what
+			}
+		}
+		all = all && found.all && found.missing == 0
+	}
 	switch {
-	case m != nil:
-		return w.addresses(m.addresses...)
-	case all:
-		return w.none(codeNoName)
+	case passesOn:
+		return nil, passedOn
+	case all && !hasConsul:
+		return w.none(codeNoName), answered
+	case all: // after REFUSED, the C library would not try its next search domain
+		w.r.explains = explainNotSupported
+		return w.r.finish(codeFailure), answered
 	}
-	w.r.explains = explainUnreachable
-	return w.r.finish(codeFailure)
+	return w.failure(nil), answered
 }
 
-// machine returns nil if no machine of that name is known. If all is true, there is
-// none.
-func (s *Server) machine(name string, c *client) (m *machine, all bool) {
-	n := &s.nodes
+// confirmed answers for a machine with the freshness of a service on it. A reading
+// refreshes nothing, but this lookup does. ok is false if the machine turns out to
+// be gone.
+func (w *worker) confirmed(name string, m *machine) (reply []byte, what outcome, ok bool) {
+	w.lookup = registry.Query{Registry: m.service.Registry, Name: m.service.Name, Kind: registry.KindService, MaxAge: -1,
+		OnlyCached: !w.patient, Aside: true, Timeout: w.s.o.Timeout, Attrs: &w.client}
+	a, err := w.s.o.Answerer.Engine.Lookup(w.s.ctx, &w.lookup)
+	changed := err != nil || a.Record.Hash() != m.hash
+	switch {
+	case !w.patient && (changed && m.stale || w.mustWait(&a, err)):
+		return nil, later, true
+	case err != nil && !isAbsent(err):
+		return w.failure(err), answered, true
+	case err != nil || changed && m.stale:
+		if m = w.view.correct(name, m, &w.client); m == nil {
+			return nil, answered, false
+		}
+	}
+	ttl := w.ttlOf(&a)
+	if changed {
+		ttl = min(w.s.ttl, ttl, doubtTTL)
+	}
+	w.machine(m, ttl)
+	reply, what = w.finishRecords(ttl)
+	return reply, what, true
+}
+
+// machines returns a reading in which to look for a machine, or nil if that takes
+// a patient worker.
+func (w *worker) machines(name string) *machines {
+	n := &w.view.nodes
+	found := n.last.Load()
+	if found != nil && found.of[name] != nil && (w.lastResort || time.Since(found.read) <= nodesKept) {
+		return found
+	}
+	if !w.patient {
+		return nil
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if time.Since(n.read) > nodesKept {
-		n.machines = s.machines(c, true)
-		n.read = time.Now()
+	if found = n.last.Load(); found == nil || time.Since(found.read) > nodesKept {
+		found = w.view.readMachines(&w.client, true)
 	}
-	if n.of[name] == nil && n.missing > 0 && n.missing <= mostMissing && time.Since(n.asked) > nodesKept {
-		n.machines = s.machines(c, false)
-		n.read, n.asked = time.Now(), time.Now()
+	if found.of[name] == nil && found.missing > 0 && found.missing <= mostMissing && time.Since(n.asked) > nodesKept {
+		found = w.view.readMachines(&w.client, false)
+		n.asked = time.Now()
 	}
-	return n.of[name], n.all && n.missing == 0
+	return found
 }
 
-// servicePages returns the names of all services.
-func (s *Server) servicePages(ctx context.Context) iter.Seq2[registry.NamesPage, error] {
-	return paging.Names(registry.NamesQuery{Kind: registry.KindService}, func(q *registry.NamesQuery) (registry.NamesPage, error) {
-		return s.o.Answerer.Engine.Names(ctx, q)
-	})
+// correct reads the services again for a machine that is outdated, but at most once
+// a second. It returns nil if the machine is gone.
+func (v *view) correct(name string, outdated *machine, c *client) *machine {
+	n := &v.nodes
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.last.Load().of[name] == outdated && time.Since(n.corrected) > time.Second {
+		v.readMachines(c, true)
+		n.corrected = time.Now()
+	}
+	return n.last.Load().of[name]
 }
 
-// machines looks through all services.
-func (s *Server) machines(c *client, onlyCached bool) machines {
-	ctx, cancel := context.WithTimeout(s.ctx, s.o.Timeout)
+// readMachines looks through all services, and keeps the result. The caller holds
+// the lock of the nodes.
+func (v *view) readMachines(c *client, onlyCached bool) *machines {
+	ctx, cancel := context.WithTimeout(v.s.ctx, v.s.o.Timeout)
 	defer cancel()
-	found := machines{of: map[string]*machine{}, all: true}
+	found := &machines{of: map[string]*machine{}, all: true}
 	var mu sync.Mutex // protects found
-	for page, err := range s.servicePages(ctx) {
-		if err != nil {
-			found.all = false
-			return found
-		}
-		found.all = found.all && page.Complete
+	for page, err := range v.servicePages(ctx) {
+		found.all = found.all && err == nil && page.Complete
 		var next atomic.Int64
 		var workers sync.WaitGroup
 		for range readAtOnce {
@@ -108,11 +149,11 @@ func (s *Server) machines(c *client, onlyCached bool) machines {
 					row := page.Rows[i]
 					lookup := registry.Query{Registry: row.Registry, Name: row.Name, Kind: registry.KindService, MaxAge: -1, OnlyCached: onlyCached,
 						Aside: true, Select: registry.Select{Health: registry.HealthMaintenance}, Attrs: c}
-					answer, err := s.o.Answerer.Engine.Lookup(ctx, &lookup)
+					answer, err := v.s.o.Answerer.Engine.Lookup(ctx, &lookup)
 					mu.Lock()
 					if err == nil {
-						add(found.of, answer.Record)
-					} else if !errors.Is(err, registry.ErrNotFound) {
+						addMachines(found.of, &answer, v.s.o.Datacenters())
+					} else if !isAbsent(err) {
 						found.missing++
 					}
 					mu.Unlock()
@@ -121,42 +162,19 @@ func (s *Server) machines(c *client, onlyCached bool) machines {
 		}
 		workers.Wait()
 	}
+	found.read = time.Now()
+	v.keep(found)
 	return found
 }
 
-// add notes the machines on which a service runs.
-func add(of map[string]*machine, rec *registry.Record) {
-	for i := range rec.Instances {
-		in := &rec.Instances[i]
-		name := strings.ToLower(in.Node)
-		if name == "" {
-			continue
-		}
-		m := of[name]
-		if m == nil {
-			m = &machine{}
-			if a, ok := ownAddress(rec, in); ok {
-				m.own, m.addresses = true, []netip.Addr{a}
-			}
-			of[name] = m
-		}
-		if a, err := netip.ParseAddr(in.Main().Address); err == nil && !m.own && !slices.Contains(m.addresses, a.Unmap()) {
-			m.addresses = append(m.addresses, a.Unmap())
-		}
+// keep replaces the last reading, and lets the engine's memory pay for the new one.
+func (v *view) keep(found *machines) {
+	found.size = registry.SizeOf(found.of)
+	more := found.size
+	if old := v.nodes.last.Swap(found); old != nil {
+		more -= old.size
 	}
-}
-
-// ownAddress returns the address of the machine itself, which Consul tells with
-// each instance. That of a container, for example, is another.
-func ownAddress(rec *registry.Record, in *registry.Instance) (netip.Addr, bool) {
-	end := int(in.Raw.Off) + int(in.Raw.Len)
-	if in.Raw.Len == 0 || end > len(rec.Document) {
-		return netip.Addr{}, false
+	if engine, ok := v.s.o.Answerer.Engine.(registry.Charger); ok {
+		engine.Charge(more)
 	}
-	var of struct{ Node struct{ Address string } }
-	if json.Unmarshal(rec.Document[in.Raw.Off:end], &of) != nil {
-		return netip.Addr{}, false
-	}
-	a, err := netip.ParseAddr(of.Node.Address)
-	return a.Unmap(), err == nil
 }

@@ -2,10 +2,13 @@ package dns_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	miekg "github.com/miekg/dns"
 
+	"github.com/edgecache/edgecache/dns"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -38,5 +41,57 @@ func TestAMachineHasItsOwnAddress(t *testing.T) {
 		if got := describe(n.ask(t, "udp", name+".node.consul", miekg.TypeA, nil)); got != want {
 			t.Errorf("%s: got %s, want %s", name, got, want)
 		}
+	}
+}
+
+// putElement registers a service with one instance, as Consul describes it.
+func (n *node) putElement(name string, in registry.Instance, element string) {
+	in.Raw = registry.Span{Off: 1, Len: uint32(len(element))}
+	n.from.PutRecord(&registry.Record{Key: registry.Key{Name: name}, Instances: []registry.Instance{in}, Document: []byte("[" + element + "]"), Wishes: registry.NoWishes})
+}
+
+func TestAMachineHasConsulsRecords(t *testing.T) {
+	n, long := start(t, nil), strings.Repeat("x", 300)
+	n.putElement("web", instance("a", "10.9.0.1", 80), `{"Node": {"Address": "10.9.0.1", "TaggedAddresses": {"lan_ipv6": "2001:db8::9", "wan": "192.0.2.1"},
+		"Meta": {"rack": "a", "rfc1035-spf": "v=spf1", "long": "`+long+`"}}, "Service": {"Address": ""}}`)
+	n.putElement("box", instance("a", "172.17.0.2", 80), `{"Node": {"Address": "10.9.0.1", "TaggedAddresses": {"lan_ipv6": "2001:db8::9"},
+		"Meta": {"rack": "a", "rfc1035-spf": "v=spf1", "long": "`+long+`"}}, "Service": {"Address": "172.17.0.2"}}`)
+	n.putElement("db", instance("b", "web.service.consul", 80), `{"Node": {"Address": "web.service.consul"}, "Service": {}}`)
+	n.putElement("self", instance("c", "self.service.consul", 80), `{"Node": {"Address": "10.9.0.3"}, "Service": {"Address": "self.service.consul"}}`)
+	n.expect(t, "self.service.consul", miekg.TypeA, "10.9.0.3")
+	n.expect(t, "host-a.node.consul", miekg.TypeA, "10.9.0.1")
+	n.expect(t, "host-a.node.consul", miekg.TypeAAAA, "2001:db8::9")
+	n.expect(t, "host-a.node.consul", miekg.TypeTXT, `"long=`+long[:250]+`" "`+long[250:]+`", "rack=a", "v=spf1"`)
+	n.expect(t, "host-b.node.consul", miekg.TypeA, "10.9.0.1, web.service.consul.")
+	n.expect(t, "web.service.consul", miekg.TypeAAAA, "2001:db8::9")
+	n.expect(t, "box.service.consul", miekg.TypeAAAA, "NOERROR") // the machine's address is not the container's
+}
+
+func TestAMachineWithManyAddressesIsTruncated(t *testing.T) {
+	n := start(t, nil)
+	var list []registry.Instance
+	for i := range 100 {
+		list = append(list, instance(fmt.Sprint(i), fmt.Sprint("10.1.0.", i), 80))
+		list[i].Node = "big"
+	}
+	n.from.Put("web", list...)
+	if m := n.ask(t, "udp", "big.node.consul", miekg.TypeA, nil); !m.Truncated || len(m.Answer) == 0 { // this client reads no more than 512 bytes
+		t.Errorf("got %v", m)
+	}
+}
+
+func TestAMachineIsAsFreshAsItsService(t *testing.T) {
+	n := start(t, staleAtOnce)
+	n.from.Put("web", instance("a", "10.0.0.1", 80))
+	n.expect(t, "host-a.node.consul", miekg.TypeA, "10.0.0.1")
+	n.from.Put("web", instance("a", "10.0.0.2", 80))
+	testkit.Until(t, "the machine has moved, although nobody asks for its service", func() bool {
+		dns.ExpireLists(n.server)
+		return describe(n.ask(t, "udp", "host-a.node.consul", miekg.TypeA, nil)) == "10.0.0.2"
+	})
+	n.fail()
+	dns.ExpireLists(n.server)
+	if m := n.ask(t, "udp", "host-a.node.consul", miekg.TypeA, withEDNS); describe(m) != "10.0.0.2" || explains(m) != miekg.ExtendedErrorCodeStaleAnswer {
+		t.Errorf("in an outage: %v", m)
 	}
 }

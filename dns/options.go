@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/datacenter"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -21,12 +22,14 @@ type Options struct {
 	OnlyPassing bool          `yaml:"only_passing"` // answers leave out instances whose checks warn; the key is also Consul's
 	Forward     []string      `yaml:"forward"`      // host:port of resolvers for all other names; none: those are refused
 	ForwardFor  []string      `yaml:"forward_for"`  // networks of clients for whom names are forwarded, besides those of this machine
+	Consul      []string      `yaml:"consul"`       // host:port of Consul's DNS, for the names that only Consul knows; none: those are refused
 
-	Datacenter string                         `yaml:"-"`
-	Timeout    time.Duration                  `yaml:"-"` // for one query
-	Answerer   *registry.Answerer             `yaml:"-"`
-	Zone       func(client netip.Addr) string `yaml:"-"` // of a client, for filters; nil: not known
-	Logger     *slog.Logger                   `yaml:"-"` // nil: discard
+	Datacenter  string                         `yaml:"-"`
+	Datacenters func() *datacenter.Map         `yaml:"-"` // at the moment; nil: there is only Datacenter
+	Timeout     time.Duration                  `yaml:"-"` // for one query
+	Answerer    *registry.Answerer             `yaml:"-"`
+	Zone        func(client netip.Addr) string `yaml:"-"` // of a client, for filters; nil: not known
+	Logger      *slog.Logger                   `yaml:"-"` // nil: discard
 
 	// Read is called for each service that a client has asked for, or is nil. The
 	// key is only valid during the call.
@@ -60,8 +63,15 @@ func (o Options) Validate() error {
 		bad("ttl: %s: 0 to %s expected", o.TTL, mostTTL)
 	}
 	for i, at := range o.Forward {
-		if host, port, err := net.SplitHostPort(at); err != nil || net.ParseIP(host) == nil || port == "" {
+		if !isAddress(at) {
 			bad("forward[%d]: %q: the address of a resolver expected, as in 192.0.2.53:53", i, at)
+		}
+	}
+	for i, at := range o.Consul {
+		if !isAddress(at) {
+			bad("consul[%d]: %q: the address of Consul's DNS port expected, as in 127.0.0.1:8600", i, at)
+		} else if at == o.Listen {
+			bad("consul[%d]: %q is dns.listen; the address of Consul's DNS port expected", i, at)
 		}
 	}
 	for i, n := range o.ForwardFor {
@@ -70,6 +80,11 @@ func (o Options) Validate() error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+func isAddress(at string) bool {
+	host, port, err := net.SplitHostPort(at)
+	return err == nil && net.ParseIP(host) != nil && port != ""
 }
 
 // Warning says who can use this server to reach other resolvers, if that may

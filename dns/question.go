@@ -8,6 +8,7 @@ const (
 	typeNS    = 2
 	typeCNAME = 5
 	typeSOA   = 6
+	typeTXT   = 16
 	typeAAAA  = 28
 	typeSRV   = 33
 	typeOPT   = 41
@@ -46,6 +47,8 @@ type question struct {
 	class   uint16
 	edns    bool
 	secure  bool                   // the bit DNSSEC OK, which a reply must repeat
+	options []byte                 // of EDNS; a part of the query
+	signed  bool                   // the query has other records than that for EDNS, such as a signature
 	size    int                    // the most bytes that the client takes over UDP
 	text    []byte                 // the name in lower case, without a dot at the end
 	strange bool                   // a label has a character that no name of ours has
@@ -56,6 +59,7 @@ type question struct {
 // parse reads a query. The code is not codeOK if that is the whole answer.
 func (q *question) parse(query []byte) (code int) {
 	q.text, q.labels, q.end, q.strange, q.edns, q.secure, q.size = q.text[:0], 0, 0, false, false, false, plainSize
+	q.options, q.signed = nil, false
 	if len(query) < headerLength || query[2]&0x80 != 0 { // an answer must never get one, or two servers could go on for ever
 		return codeNoAnswer
 	}
@@ -95,15 +99,19 @@ func (q *question) name(query []byte, at int) (end int, ok bool) {
 		q.starts[q.labels] = uint8(len(q.text))
 		q.labels++
 		for _, c := range query[at : at+n] {
-			if c >= 'A' && c <= 'Z' {
-				c += 'a' - 'A'
-			}
 			q.strange = q.strange || c <= ' ' || c == '.' || c >= 0x7f
-			q.text = append(q.text, c)
+			q.text = append(q.text, lower(c))
 		}
 		at += n
 	}
 	return 0, false
+}
+
+func lower(c byte) byte {
+	if c >= 'A' && c <= 'Z' {
+		return c + 'a' - 'A'
+	}
+	return c
 }
 
 // extra reads the records after the question, of which only that for EDNS
@@ -132,8 +140,14 @@ func (q *question) extra(query []byte, records int) (code int) {
 				return codeVersion
 			}
 		}
-		if at += 10 + int(binary.BigEndian.Uint16(query[at+8:])); at > len(query) {
+		data := at + 10
+		if at = data + int(binary.BigEndian.Uint16(query[at+8:])); at > len(query) {
 			return codeFormat
+		}
+		if kind == typeOPT && root {
+			q.options = query[data:at]
+		} else {
+			q.signed = true
 		}
 	}
 	return codeOK

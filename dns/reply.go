@@ -88,6 +88,17 @@ func (r *reply) fits(length int) bool {
 	return false
 }
 
+// keep counts the answer that begins at a length. If that does not fit, keep takes
+// it back, marks the reply as truncated, and returns false.
+func (r *reply) keep(length int) bool {
+	if !r.fits(length) {
+		r.truncate()
+		return false
+	}
+	r.count(answers)
+	return true
+}
+
 func (r *reply) length() int { return len(r.data) - r.begin }
 
 // count adds a record to one of the counters in the header.
@@ -102,6 +113,8 @@ const (
 )
 
 func (r *reply) truncate() { r.data[r.begin+2] |= flagTruncated }
+
+func (r *reply) truncated() bool { return r.data[r.begin+2]&flagTruncated != 0 }
 
 // record begins a record about the name at an offset. The caller appends what it
 // says, and then calls end.
@@ -170,6 +183,17 @@ func (r *reply) host(name string) bool {
 		r.data = append(r.data, 0)
 	}
 	return true
+}
+
+// text appends a TXT record, whose strings have at most 255 bytes each.
+func (r *reply) text(name int, text string, ttl uint32) {
+	data := r.record(name, typeTXT, ttl)
+	for more := true; more; more = text != "" {
+		n := min(len(text), 255)
+		r.data = append(append(r.data, byte(n)), text[:n]...)
+		text = text[n:]
+	}
+	r.end(data)
 }
 
 // soa appends the record that says for how long a client may remember that

@@ -8,12 +8,14 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"net/netip"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 	"unsafe"
 
+	"github.com/edgecache/edgecache/internal/datacenter"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -22,26 +24,26 @@ type Server struct {
 	o       Options
 	ttl     uint32
 	serial  uint32
-	center  []byte          // the datacenter as a label
 	worst   registry.Health // of the instances in answers
 	domains []domain
-	nodes   nodes
+	views   atomic.Pointer[map[string]*view] // by registry; the map is replaced, never changed
+	read    registry.Owner                   // of the layout that is kept with each record
 
-	read      registry.Owner // of the addresses that are kept with each record
-	spellings spellings
-	forwards  guests
-	resolver  atomic.Int32 // the position in Options.Forward of the one that answered last
+	guests    guests
+	resolvers *forwarder // for names outside of the domains
+	consul    *forwarder // for names that only Consul knows
 
 	ctx     context.Context // ends with Close
 	stop    context.CancelFunc
 	running sync.WaitGroup
-	slow    chan struct{} // has an element for each query that waits for a registry or a resolver
+	slow    chan struct{} // has an element for each query that waits for a registry
 	streams atomic.Int64  // open connections over TCP
 	idle    time.Duration // how long one of them may be idle
 	crowded time.Duration // the same once there are many
 
 	closers []io.Closer
 	addr    string
+	bound   netip.Addr // the host of addr
 	stats   counters
 }
 
@@ -61,7 +63,7 @@ type Stats struct {
 }
 
 const (
-	mostSlow    = 4096 // queries that wait at a time
+	mostSlow    = 4096 // queries that wait for registries at a time
 	mostStreams = 1024
 	idleStream  = 10 * time.Second // how long a client may keep a connection without a query, while there are few
 	idleCrowded = time.Second      // the same once half of the connections are taken, so that idle clients lock out nobody for long
@@ -75,8 +77,13 @@ func New(o Options) (*Server, error) {
 	}
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	o.Timeout = cmp.Or(o.Timeout, 2*time.Second)
+	if o.Datacenters == nil {
+		fixed := datacenter.New(o.Datacenter, "")
+		o.Datacenters = func() *datacenter.Map { return fixed }
+	}
 	s := &Server{o: o, ttl: uint32(o.TTL / time.Second), serial: uint32(time.Now().Unix()), slow: make(chan struct{}, mostSlow), idle: idleStream, crowded: idleCrowded}
-	s.center = append([]byte{byte(len(o.Datacenter))}, o.Datacenter...)
+	s.views.Store(&map[string]*view{})
+	s.resolvers, s.consul = newForwarder(s, o.Forward), newForwarder(s, o.Consul)
 	s.worst = registry.HealthWarning
 	if o.OnlyPassing {
 		s.worst = registry.HealthPassing
@@ -85,26 +92,25 @@ func New(o Options) (*Server, error) {
 		text := strings.ToLower(strings.Trim(d, "."))
 		s.domains = append(s.domains, domain{text, strings.Count(text, ".") + 1})
 	}
-	s.forwards.named = networksOf(o.ForwardFor)
+	s.guests.named = networksOf(o.ForwardFor)
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	return s, nil
 }
 
 // Open binds the address, and begins to answer.
 func (s *Server) Open() error {
-	l, err := net.Listen("tcp", s.o.Listen)
+	l, sockets, err := bind(s.o.Listen)
+	if _, port, _ := net.SplitHostPort(s.o.Listen); port == "0" {
+		for tries := 0; err != nil && tries < 8; tries++ { // a port that is free for TCP may be taken for UDP
+			l, sockets, err = bind(s.o.Listen)
+		}
+	}
 	if err != nil {
 		return fmt.Errorf("dns.listen: %w", err)
 	}
-	s.closers, s.addr = append(s.closers, l), l.Addr().String()
-	sockets, err := listen(s.addr)
-	for _, c := range sockets {
-		s.closers = append(s.closers, c)
-	}
-	if err != nil {
-		return errors.Join(fmt.Errorf("dns.listen: %w", err), s.Close())
-	}
+	s.closers, s.addr, s.bound = append(s.closers, l), l.Addr().String(), addrOf(l.Addr())
 	for i, udp := range sockets {
+		s.closers = append(s.closers, udp)
 		c, err := newSocket(udp)
 		if err != nil && i == 0 {
 			s.o.Logger.Warn("dns: a reply may come from another address than was asked; name one address in dns.listen", "listen", s.addr, "error", err)
@@ -113,6 +119,22 @@ func (s *Server) Open() error {
 	}
 	s.running.Go(func() { s.accept(l) })
 	return nil
+}
+
+// bind opens the same port for TCP and UDP, or nothing.
+func bind(address string) (net.Listener, []*net.UDPConn, error) {
+	l, err := net.Listen("tcp", address)
+	if err != nil {
+		return nil, nil, err
+	}
+	sockets, err := listen(l.Addr().String())
+	if err != nil {
+		for _, c := range sockets {
+			err = errors.Join(err, c.Close())
+		}
+		return nil, nil, errors.Join(err, l.Close())
+	}
+	return l, sockets, nil
 }
 
 // Addr returns the address of the open server.
@@ -200,8 +222,8 @@ func (s *Server) stream(c net.Conn) {
 		s.stats.queries.Add(1)
 		var what outcome
 		reply, what = w.answer(append(reply[:0], 0, 0), query, from, longestReply, true)
-		if what == foreign {
-			reply, what = s.forward(append(reply[:0], 0, 0), query, "tcp"), answered
+		if to := s.forwarderFor(what); to != nil {
+			reply = to.forward(reply, query, "tcp", longestReply)
 		}
 		if what == dropped || len(reply) <= 2 {
 			return
@@ -221,4 +243,12 @@ func (s *Server) note(reply []byte) {
 	if reply[3]&15 == codeFailure {
 		s.stats.failed.Add(1)
 	}
+}
+
+func addrOf(a net.Addr) netip.Addr {
+	at, err := netip.ParseAddrPort(a.String())
+	if err != nil {
+		return netip.Addr{}
+	}
+	return at.Addr().Unmap()
 }

@@ -61,7 +61,8 @@ func TestAnswers(t *testing.T) {
 		{"host-a.node.consul", miekg.TypeA, "10.0.0.1"},
 		{"host-x.node.consul", miekg.TypeA, "NXDOMAIN"},
 		{"consul", miekg.TypeNS, "ns.consul."},
-		{"ns.consul", miekg.TypeA, "NOERROR"}, // these names have others below them, or no records of this type
+		{"ns.consul", miekg.TypeA, "127.0.0.1"},
+		{"ns.consul", miekg.TypeAAAA, "NOERROR"}, // these names have others below them, or no records of this type
 		{"service.consul", miekg.TypeA, "NOERROR"},
 		{"dc1.consul", miekg.TypeA, "NOERROR"},
 		{"service.dc1.consul", miekg.TypeA, "NOERROR"},
@@ -94,6 +95,16 @@ func TestInstancesThatWarn(t *testing.T) {
 		if got := describe(n.ask(t, "udp", "web.service.consul", miekg.TypeSRV, nil)); got != want {
 			t.Errorf("only_passing %v: got %s, want %s", only, got, want)
 		}
+	}
+}
+
+func TestNoTTLOutlastsAValueThatExpires(t *testing.T) {
+	n := start(t, nil)
+	w := registry.NoWishes
+	w.Expires = 1 // it is stale when it comes
+	n.from.PutRecord(&registry.Record{Key: registry.Key{Name: "web"}, Instances: []registry.Instance{instance("a", "10.0.0.1", 80)}, Wishes: w})
+	if m := n.ask(t, "udp", "web.service.consul", miekg.TypeA, nil); len(m.Answer) != 1 || m.Answer[0].Header().Ttl != 0 {
+		t.Errorf("got %v", m)
 	}
 }
 
@@ -281,10 +292,10 @@ func TestGoFindsServices(t *testing.T) {
 }
 
 func TestMistakes(t *testing.T) {
-	o := dns.Options{Listen: "7453", Domains: []string{"*.consul"}, TTL: -1, Forward: []string{"dns.example"}}
+	o := dns.Options{Listen: "7453", Domains: []string{"*.consul"}, TTL: -1, Forward: []string{"dns.example"}, Consul: []string{"127.0.0.1"}}
 	err := o.Validate()
 	for _, want := range []string{`listen: "7453": host:port expected`, `domains[0]: "*.consul": a domain expected`, "ttl: -1ns: 0 to 1h0m0s expected",
-		`forward[0]: "dns.example": the address of a resolver expected`} {
+		`forward[0]: "dns.example": the address of a resolver expected`, `consul[0]: "127.0.0.1": the address of Consul's DNS port expected`} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %s", err, want)
 		}

@@ -4,6 +4,7 @@ import (
 	"net"
 	"net/netip"
 	"runtime"
+	"slices"
 
 	"golang.org/x/net/ipv4"
 	"golang.org/x/net/ipv6"
@@ -94,37 +95,49 @@ func (w *worker) respond(buffer, query []byte, c *socket, back returnPath) []byt
 	w.s.stats.queries.Add(1)
 	from := back.client.Addr().Unmap().WithZone("")
 	reply, what := w.answer(buffer, query, from, 0, false)
-	switch what {
-	case answered:
-		w.s.note(reply)
-		return reply
-	case later, foreign:
-		w.s.slowly(query, from, what, func(reply []byte) { c.send(reply, back) })
+	if what != answered && what != dropped && !w.s.slowly(query, from, datagram(&w.q, from), what, c, back) {
+		w.lastResort = true
+		reply, what = w.answer(buffer, query, from, 0, false)
+		w.lastResort = false
+		if what != answered { // the client tries again
+			w.s.stats.refused.Add(1)
+		}
 	}
-	return buffer
+	if what == answered {
+		w.s.note(reply)
+	}
+	return reply
 }
 
-// slowly answers a datagram on a goroutine of its own, and sends the reply. If
-// too many wait already, the client gets none, and tries again.
-func (s *Server) slowly(query []byte, from netip.Addr, what outcome, send func(reply []byte)) {
-	query = append([]byte(nil), query...)
-	select {
-	case s.slow <- struct{}{}:
-	default:
-		s.stats.refused.Add(1)
-		return
+// slowly answers a datagram on a goroutine of its own, and sends a reply of at most
+// limit bytes. It returns false if too many queries wait already. Registries,
+// resolvers and Consul each have places of their own, so that one that is silent
+// holds up only its own names.
+func (s *Server) slowly(query []byte, from netip.Addr, limit int, what outcome, c *socket, back returnPath) bool {
+	places, to := s.slow, s.forwarderFor(what)
+	if to != nil {
+		places = to.places
 	}
+	select {
+	case places <- struct{}{}:
+	default:
+		return false
+	}
+	kept := slices.Clone(query)
 	s.running.Go(func() {
-		defer func() { <-s.slow }()
-		var reply []byte
-		if what == foreign {
-			reply = s.forward(nil, query, "udp")
+		defer func() { <-places }()
+		reply, next := []byte(nil), answered
+		if to != nil {
+			reply = to.forward(nil, kept, "udp", limit)
 		} else {
-			reply, _ = s.newWorker().answer(nil, query, from, 0, true)
+			reply, next = s.newWorker().answer(nil, kept, from, limit, true)
 		}
-		if len(reply) > 0 {
+		if next == answered {
 			s.note(reply)
-			send(reply)
+			c.send(reply, back)
+		} else if next != passedOn || !s.slowly(kept, from, limit, next, c, back) {
+			s.stats.refused.Add(1)
 		}
 	})
+	return true
 }

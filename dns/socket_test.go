@@ -153,4 +153,35 @@ func TestAServerOnAllAddressesAnswersOnASecondOne(t *testing.T) {
 	if got := describe(n.ask(t, "udp", "0a000001.addr.consul", miekg.TypeA, nil)); got != "10.0.0.1" {
 		t.Errorf("got %s", got)
 	}
+	n.expect(t, "ns.consul", miekg.TypeA, "127.0.0.1")
+}
+
+func TestASilentResolverHoldsUpOnlyItsOwnNames(t *testing.T) {
+	consul := serveDNS(t, answerWith("A 192.0.2.1"))
+	n := start(t, func(o *dns.Options, _ *cache.Options) {
+		o.Forward, o.Consul, o.Timeout = []string{consul}, []string{consul}, testkit.Patience
+	})
+	fill(n)
+	dns.TakePlaces(n.server, false)
+	server := netip.MustParseAddrPort(n.address)
+	sendQuery(t, clientOf(t, server.Addr()), server, "www.example.com")
+	testkit.Until(t, "the query is dropped", func() bool { return n.server.Stats().Refused == 1 })
+	n.expect(t, "shop.cart.service.consul", miekg.TypeA, "10.0.0.9")
+	n.expect(t, "host-a.node.consul", miekg.TypeA, "10.0.0.1")
+	n.expect(t, "best.query.consul", miekg.TypeA, "192.0.2.1")
+}
+
+func TestHeldNamesAreAnsweredWhenTooManyWaitForARegistry(t *testing.T) {
+	n := start(t, staleAtOnce)
+	fill(n)
+	n.from.Put("BILLING", instance("f", "10.0.0.8", 80))
+	held := map[string]string{"web.service": "10.0.0.1", "billing.service": "10.0.0.8", "shop.cart.service": "10.0.0.9", "host-a.node": "10.0.0.1"}
+	for name, want := range held {
+		n.expect(t, name+".consul", miekg.TypeA, want)
+	}
+	n.fail()
+	dns.TakePlaces(n.server, true)
+	for name, want := range held {
+		n.expect(t, name+".consul", miekg.TypeA, want)
+	}
 }

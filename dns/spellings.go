@@ -2,13 +2,11 @@ package dns
 
 import (
 	"context"
-	"errors"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/edgecache/edgecache/registry"
 )
 
 // spellings knows the services that a question does not name as their registry
@@ -16,143 +14,87 @@ import (
 // question is taken in lower case, and these are the names with capitals.
 type spellings struct {
 	reading sync.Mutex // held while the list of services is read, so that one query reads it for all
-	list    atomic.Pointer[spelled]
+	list    atomic.Pointer[serviceList]
 }
 
-// spelled is what one reading found.
-type spelled struct {
-	names map[string]string // by the name in lower case, if no service has exactly that; "": there are only names like shop/web for web
-	index uint64            // of the list
-	until time.Time
+// A serviceList is what one reading found. nil is an empty list that is not current.
+type serviceList struct {
+	names    []string          // in byte order
+	capitals map[string]string // by the name in lower case, if no service has exactly that
+	parents  map[string]bool   // has web for shop/web
+	complete bool              // each registry has listed its services, if only before an outage
+	index    uint64
+	until    time.Time
 }
 
-// spellingsKept is how long a list counts as known. One that took long to read
+// spellingsKept is how long a list counts as current. One that took long to read
 // counts for longer.
 const spellingsKept = 5 * time.Second
 
-// known reports whether the list need not be read anew.
-func (s *spellings) known() bool {
-	l := s.list.Load()
-	return l != nil && time.Now().Before(l.until)
-}
+func (l *serviceList) current() bool { return l != nil && time.Now().Before(l.until) }
 
-// of returns the spelling of a service with capitals, or "" if none is known.
-func (s *spellings) of(name string) string {
-	l := s.list.Load()
+// spelling returns the name with capitals that a name in lower case stands for, or "".
+func (l *serviceList) spelling(name string) string {
 	if l == nil {
 		return ""
 	}
-	spelling := l.names[name]
-	if spelling == "" || !s.known() {
-		return ""
-	}
-	return spelling
+	return l.capitals[name]
 }
 
-// above reports whether there are services below a name, like shop/web for web.
-func (s *spellings) above(name string) bool {
-	l := s.list.Load()
+// has reports whether a service has this name in any spelling.
+func (l *serviceList) has(name string) bool {
 	if l == nil {
 		return false
 	}
-	_, ok := l.names[name]
-	return ok
+	_, found := slices.BinarySearch(l.names, name)
+	return found || l.capitals[name] != ""
 }
 
-// errUnread means that it takes the list of services to know the answer.
-var errUnread = errors.New("the list of services must be read")
+// above reports whether there are services below a name, like shop/web for web.
+func (l *serviceList) above(name string) bool { return l != nil && l.parents[name] }
 
-// find looks up a service and its instances with a tag, however the registry
-// spells them. The result is in w.result.
-func (w *worker) find(name string, tag []byte, patient bool) error {
-	spelled := w.s.spellings.of(name)
-	if spelled == "" {
-		err := w.findExactly(name, tag, patient)
-		if !errors.Is(err, registry.ErrNotFound) {
-			return err
-		}
-		if !w.s.spellings.known() {
-			if !patient {
-				return errUnread
-			}
-			w.s.spellings.read(w.s)
-		}
-		if spelled = w.s.spellings.of(name); spelled == "" {
-			return err
-		}
+// readList returns a current list, for which it waits no longer than within.
+func (v *view) readList(within time.Duration) *serviceList {
+	v.spellings.reading.Lock()
+	defer v.spellings.reading.Unlock()
+	old := v.spellings.list.Load()
+	if old.current() {
+		return old // another query has read it
 	}
-	return w.findExactly(spelled, tag, patient)
-}
-
-// findExactly looks up the service of exactly this name. If none of its instances
-// has the tag, another spelling of the tag counts.
-func (w *worker) findExactly(name string, tag []byte, patient bool) error {
-	err := w.ask(name, asString(tag), patient)
-	if err != nil || len(tag) == 0 || w.result.Selection.Len(w.result.Record) > 0 {
-		return err
-	}
-	for i := range w.result.Record.Instances {
-		for _, t := range w.result.Record.Instances[i].Tags {
-			if t != string(tag) && len(t) == len(tag) && strings.EqualFold(t, asString(tag)) {
-				return w.ask(name, t, patient)
-			}
-		}
-	}
-	return nil
-}
-
-func (w *worker) ask(name, tag string, patient bool) error {
-	w.lookup = registry.Query{Name: name, Kind: registry.KindService, MaxAge: -1, OnlyCached: !patient, Timeout: w.s.o.Timeout, Select: registry.Select{Health: w.s.worst}}
-	if tag != "" {
-		w.tags[0] = tag
-		w.lookup.Select.Tags = w.tags[:]
-	}
-	err := w.s.o.Answerer.Answer(context.Background(), &w.lookup, &w.client, &w.result)
-	if w.s.o.Read != nil && err == nil {
-		w.s.o.Read(w.client.addr, w.result.Record.Key)
-	}
-	return err
-}
-
-// read reads the names of all services, if they have changed.
-func (s *spellings) read(from *Server) {
-	s.reading.Lock()
-	defer s.reading.Unlock()
-	if s.known() {
-		return // by another query
-	}
-	ctx, cancel := context.WithTimeout(from.ctx, from.o.Timeout)
+	ctx, cancel := context.WithTimeout(v.s.ctx, within)
 	defer cancel()
-	began, old := time.Now(), s.list.Load()
-	l := &spelled{names: map[string]string{}}
-	for page, err := range from.servicePages(ctx) {
-		if err != nil {
-			break // the registry has said that there is no such name, and this list cannot say more
+	l := &serviceList{capitals: map[string]string{}, parents: map[string]bool{}, complete: true}
+	var began time.Time // after the first page, because waiting for a registry is no work
+	for page, err := range v.servicePages(ctx) {
+		if began.IsZero() {
+			began = time.Now()
 		}
-		if l.index = page.Index; old != nil && old.index == l.index && page.Complete {
-			l.names = old.names
+		if old != nil && (err != nil || page.Complete && old.complete && old.index == page.Index) {
+			*l = *old
+			l.complete = err == nil
 			break
 		}
+		l.index, l.complete = page.Index, l.complete && page.Complete
 		for _, row := range page.Rows {
 			l.add(row.Name)
 		}
 	}
 	l.until = time.Now().Add(max(spellingsKept, 50*time.Since(began)))
-	s.list.Store(l)
+	v.spellings.list.Store(l)
+	return l
 }
 
 // add notes a service. The names come in byte order, in which web stands after
 // WEB and Web. So web counts, and without it the first of the others.
-func (l *spelled) add(name string) {
+func (l *serviceList) add(name string) {
+	l.names = append(l.names, name)
 	lower := strings.ToLower(name)
 	if lower == name {
-		delete(l.names, lower)
-	} else if l.names[lower] == "" {
-		l.names[lower] = name
+		delete(l.capitals, lower)
+	} else if l.capitals[lower] == "" {
+		l.capitals[lower] = name
 	}
 	if _, last, ok := strings.Cut(lower, "/"); ok {
-		if _, ok := l.names[last]; !ok {
-			l.names[last] = ""
-		}
+		l.parents[last] = true
 	}
 }

@@ -34,6 +34,15 @@ func (c *call) fix() *fixedAttrs {
 	return a
 }
 
+// rezoned returns the attributes with the zone that is configured for the client now.
+func (a *fixedAttrs) rezoned(s *Server) *fixedAttrs {
+	now := *a
+	if now.zone = a.headers["edgecache-zone"]; now.zone == "" {
+		now.zone = s.ZoneOf(a.addr)
+	}
+	return &now
+}
+
 // Header returns the first header with this name.
 func (a *fixedAttrs) Header(name string) (string, bool) {
 	v, ok := a.headers[strings.ToLower(name)]

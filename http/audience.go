@@ -40,17 +40,20 @@ const mostUnsent = 64 << 10
 // joins lets another stream send the further events of this client, or this one those of
 // others. It does nothing and returns false if the client does not know the present state.
 func (w *stream) joins() bool {
-	if w.seat == nil || len(w.sub.Wake()) > 0 || len(w.failed) > 0 {
+	if w.seat == nil || len(w.failed) > 0 {
 		return false
 	}
 	s, t := w.server, w.seat
 	s.audiences.mu.Lock()
 	defer s.audiences.mu.Unlock()
+	if len(w.sub.Wake()) > 0 || w.filters.outdated() || w.ctx.Err() != nil {
+		return false
+	}
 	a := s.audiences.byQuestion[w.question]
-	if a == nil {
+	if a == nil || a.stream.ctx.Err() != nil {
 		a = &audience{question: w.question, stream: w, seats: map[*seat]struct{}{}}
 		s.audiences.byQuestion[a.question] = a
-		w.ctx, a.leave = context.WithCancel(s.base)
+		w.ctx, a.leave = context.WithCancel(w.question.grant.ctx)
 		w.eventWriter, w.audience, w.seat, w.judged.conn = &eventWriter{to: a, buffers: s.buffers}, a, nil, nil
 		s.wg.Go(a.follow)
 	} else {
@@ -71,7 +74,9 @@ func (as *audiences) leave(t *seat) bool {
 	}
 	delete(a.seats, t)
 	if len(a.seats) == 0 {
-		delete(as.byQuestion, a.question)
+		if as.byQuestion[a.question] == a {
+			delete(as.byQuestion, a.question)
+		}
 		a.leave()
 	}
 	t.found()
@@ -88,7 +93,7 @@ func (t *seat) gone() {
 	}
 }
 
-// follow sends events until nobody is left or the server closes.
+// follow sends events until nobody is left, the grant ends, or the server closes.
 func (a *audience) follow() {
 	s := a.port.server
 	defer s.guardWorker()
@@ -149,7 +154,7 @@ func (a *audience) apart(t *seat, rest []byte) {
 	w.audience, w.seat, w.judged.conn = nil, &seat{conn: t.conn, end: t.end}, t.conn
 	s.wg.Go(func() {
 		var done func()
-		w.ctx, done = s.present.whileThere(s.base, t.conn)
+		w.ctx, done = a.grant.whileThere(t.conn)
 		defer done()
 		s.sendChunks(t.conn, rest, func(out io.Writer) bool {
 			return w.sendTo(&eventWriter{to: out, buffers: s.buffers}, t.end)

@@ -2,11 +2,9 @@ package http
 
 import (
 	"cmp"
-	"fmt"
 	"strings"
-	"sync/atomic"
 
-	"golang.org/x/time/rate"
+	"github.com/valyala/fasthttp"
 
 	"github.com/edgecache/edgecache/http/audit"
 	"github.com/edgecache/edgecache/textfile"
@@ -47,11 +45,13 @@ func (s *Server) audit(c *call) {
 	}
 	if c.token != nil {
 		e.Who = c.token.name
-	} else if !s.strangers.limit.Allow() {
-		s.strangers.unsaid.Add(1)
-		return
-	} else if unsaid := s.strangers.unsaid.Swap(0); unsaid > 0 {
-		e.Detail = fmt.Sprintf("%d more refused attempts without a token since the last such line", unsaid)
+	}
+	if c.token == nil || c.ctx.Response.StatusCode() == fasthttp.StatusForbidden {
+		earlier, ok := s.refusals.allow(e.Who)
+		if !ok {
+			return
+		}
+		e.Detail = cmp.Or(earlier, e.Detail)
 	}
 	e.From, e.Via, e.Began = c.ClientIP().String(), cmp.Or(c.protocol, c.port.name), c.ctx.Time()
 	e.Request = harmless(cmp.Or(e.Request, c.Method()+" "+path))
@@ -63,21 +63,6 @@ func (s *Server) audit(c *call) {
 	e.Name = harmless(e.Name)
 	e.Status, e.Problem = c.ctx.Response.StatusCode(), c.problem
 	s.deps.Audit(*e)
-}
-
-// strangers bounds the lines about attempts without a valid token. Otherwise anybody
-// who reaches the port could fill the files, until those with other lines are deleted.
-type strangers struct {
-	limit  *rate.Limiter
-	unsaid atomic.Uint64 // attempts without a line of their own since the last line
-}
-
-// strangersAtOnce is how many attempts have a line each before the limit of one a
-// second begins.
-const strangersAtOnce = 100
-
-func newStrangers() *strangers {
-	return &strangers{limit: rate.NewLimiter(1, strangersAtOnce)}
 }
 
 // action returns the name for what a route does. It consists of the fixed parts of

@@ -6,34 +6,46 @@ import (
 	"crypto/subtle"
 	"encoding/hex"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/edgecache/edgecache/registry"
 )
 
-// A tokenSet has the valid bearer tokens of a port, with what they may do. If
-// it is empty, everybody may use the port. A reload replaces all tokens at
-// once.
-type tokenSet struct {
-	entries atomic.Pointer[[]tokenEntry]
-	issued  atomic.Pointer[issuedTokens] // nil: no issuer's tokens are valid
+// A tokenSet has the valid bearer tokens of a port, with what they may do. Only
+// holders of Server.mu change it.
+type tokenSet struct{ current atomic.Pointer[access] }
+
+// An access is one generation of a port's tokens. It never changes.
+type access struct {
+	entries []tokenEntry
+	issued  *issuedTokens // nil: no issuer's tokens are valid
+	// guarded says that callers need a token. It stays set when a reload removes the
+	// last one, because that is how an operator revokes a token that has leaked.
+	guarded bool
 }
+
+type tokenSum = [sha256.Size]byte
 
 type tokenEntry struct {
 	name       string
-	sum        [sha256.Size]byte
+	sum        tokenSum
 	scopes     []string
 	registries []string // the registries that the token may invalidate and refresh; nil: all
 	reads      *registry.Reads
+	expires    time.Time // zero: it is not an issuer's
 }
+
+func (e *tokenEntry) expired() bool { return !e.expires.IsZero() && !time.Now().Before(e.expires) }
 
 // anyone stands for all callers on a port without tokens.
 var anyone = &tokenEntry{name: "anonymous", scopes: []string{scopeAdmin}}
 
-// replace replaces all tokens, and forgets which ones of an issuer were valid. If
-// one of the new tokens is invalid, the old ones stay. issued may be nil.
+// replace replaces all tokens. If one of the new tokens is invalid, the old ones
+// stay. issued may be nil.
 func (t *tokenSet) replace(tokens []Token, issued *issuedTokens) error {
 	entries := make([]tokenEntry, len(tokens))
 	for i, token := range tokens {
@@ -48,45 +60,65 @@ func (t *tokenSet) replace(tokens []Token, issued *issuedTokens) error {
 			return fmt.Errorf("token %s: read: %w", token.Name, err)
 		}
 	}
-	t.entries.Store(&entries)
-	t.issued.Store(issued)
+	old := t.now()
+	if issued != nil && old.issued != nil && reflect.DeepEqual(issued.claims, old.issued.claims) {
+		issued = old.issued // no signature has to be checked again
+	}
+	t.current.Store(&access{entries: entries, issued: issued, guarded: old.guarded || len(entries) > 0 || issued != nil})
 	return nil
 }
 
-// some reports whether the port has tokens.
-func (t *tokenSet) some() bool {
-	p := t.entries.Load()
-	return p != nil && len(*p) > 0 || t.issued.Load() != nil
+// forgetIssued forgets which tokens of an issuer were valid.
+func (t *tokenSet) forgetIssued() {
+	if next := *t.now(); next.issued != nil {
+		next.issued = &issuedTokens{deps: next.issued.deps, claims: next.issued.claims}
+		t.current.Store(&next)
+	}
 }
+
+// now returns the present generation.
+func (t *tokenSet) now() *access { return t.current.Load() }
+
+// some reports whether the port demands a token.
+func (t *tokenSet) some() bool { return t.now().guarded }
+
+// closed reports whether the port demands a token, and has none.
+func (a *access) closed() bool { return a.guarded && len(a.entries) == 0 && a.issued == nil }
+
+func (a *access) endsAtExpiry() bool { return a.issued != nil && a.issued.claims.EndAtExpiry }
 
 // check returns the token in an Authorization header. On a port without tokens
 // it returns anyone, who may do everything. It takes the same time for each
 // wrong token. So the time does not reveal how much of a token was right, or
-// which token matched. The error is a problem for the client.
-func (t *tokenSet) check(header []byte) (*tokenEntry, error) {
-	if !t.some() {
+// which token matched. issued checks an issuer's token. The error is a problem for
+// the client.
+func (a *access) check(header []byte, issued func(*issuedTokens, []byte, tokenSum) (*tokenEntry, error)) (*tokenEntry, error) {
+	switch {
+	case !a.guarded:
 		return anyone, nil
-	}
-	if !isBearer(header) {
+	case a.closed():
+		return nil, unauthenticated.because("%s", portClosed)
+	case !isBearer(header):
 		return nil, unauthenticated.because(needsToken)
 	}
 	token := bytes.TrimSpace(header[len(bearerScheme):])
 	sum := sha256.Sum256(token)
 	var found *tokenEntry
-	entries := *t.entries.Load()
-	for i := range entries {
-		if subtle.ConstantTimeCompare(sum[:], entries[i].sum[:]) == 1 {
-			found = &entries[i]
+	for i := range a.entries {
+		if subtle.ConstantTimeCompare(sum[:], a.entries[i].sum[:]) == 1 {
+			found = &a.entries[i]
 		}
 	}
 	if found != nil {
 		return found, nil
 	}
-	if issued := t.issued.Load(); issued != nil && isIssued(asString(token)) {
-		return issued.check(token, &sum)
+	if a.issued != nil && isIssued(asString(token)) {
+		return issued(a.issued, token, sum)
 	}
 	return nil, unauthenticated.because(needsToken).challenging("invalid_token")
 }
+
+const portClosed = "a reload has removed the last token, and the port stays closed; add a token and reload, or restart the node to open the port to all"
 
 const bearerScheme = "bearer "
 

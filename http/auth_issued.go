@@ -1,7 +1,6 @@
 package http
 
 import (
-	"crypto/sha256"
 	"encoding/binary"
 	"strings"
 	"sync/atomic"
@@ -19,19 +18,14 @@ const (
 // valid, so that only the first request with a token has to check its signature.
 // Looking one up takes no lock and allocates nothing.
 type issuedTokens struct {
-	verify func(token string) (claims map[string]any, expires time.Time, err error)
+	deps   *Deps
 	claims Claims
-	known  [issuedSets][issuedWays]atomic.Pointer[issuedToken]
-}
-
-type issuedToken struct {
-	tokenEntry
-	expires time.Time
+	known  [issuedSets][issuedWays]atomic.Pointer[tokenEntry]
 }
 
 // check returns what a token allows. sum is its hash. The error is a problem that
 // says what is wrong with the token.
-func (t *issuedTokens) check(token []byte, sum *[sha256.Size]byte) (*tokenEntry, error) {
+func (t *issuedTokens) check(token []byte, sum tokenSum) (*tokenEntry, error) {
 	now := time.Now()
 	set := &t.known[binary.LittleEndian.Uint16(sum[:])%issuedSets]
 	free := int(sum[2]) % issuedWays
@@ -40,14 +34,34 @@ func (t *issuedTokens) check(token []byte, sum *[sha256.Size]byte) (*tokenEntry,
 		switch {
 		case known == nil || !now.Before(known.expires):
 			free = i
-		case known.sum == *sum:
-			return &known.tokenEntry, nil
+		case known.sum == sum:
+			return known, nil
 		}
 	}
-	claims, expires, err := t.verify(string(token))
+	claims, expires, err := t.deps.Verify(string(token))
 	if err != nil {
 		return nil, unauthenticated.because("%v", err).challenging("invalid_token")
 	}
+	entry, err := t.entryOf(claims)
+	if err != nil {
+		return nil, err
+	}
+	entry.sum, entry.expires = sum, expires
+	set[free].Store(entry)
+	return entry, nil
+}
+
+// recheck returns what a token allows now that was valid when its request began.
+func (t *issuedTokens) recheck(token []byte) (*tokenEntry, error) {
+	claims, err := t.deps.Reverify(string(token))
+	if err != nil {
+		return nil, err
+	}
+	return t.entryOf(claims)
+}
+
+// entryOf returns what the roles allow a token with these claims.
+func (t *issuedTokens) entryOf(claims map[string]any) (*tokenEntry, error) {
 	name := t.claims.nameOf(claims)
 	role := t.claims.roleOf(claims)
 	if role == nil {
@@ -57,9 +71,7 @@ func (t *issuedTokens) check(token []byte, sum *[sha256.Size]byte) (*tokenEntry,
 	if err != nil { // never happens, because the configuration was checked
 		return nil, err
 	}
-	entry := &issuedToken{tokenEntry{name: name, sum: *sum, scopes: role.Scopes, registries: role.Registries, reads: reads}, expires}
-	set[free].Store(entry)
-	return &entry.tokenEntry, nil
+	return &tokenEntry{name: name, scopes: role.Scopes, registries: role.Registries, reads: reads}, nil
 }
 
 // isIssued reports whether a token has the form of a signed JSON Web Token.

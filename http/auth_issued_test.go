@@ -98,3 +98,23 @@ func TestAReloadChangesTheRolesOfKnownTokens(t *testing.T) {
 		t.Errorf("after the role was taken away: %d, want 403", got)
 	}
 }
+
+func TestRolesMatchNumbersByTheirDigits(t *testing.T) {
+	t.Parallel()
+	claims := &http.Claims{Name: "sub"}
+	for _, value := range []string{"42", "12345678901", "9007199254740992", "true"} {
+		claims.Roles = append(claims.Roles, http.Role{Claim: "id", Value: value, Scopes: []string{"read"}})
+	}
+	issuer, srv := openIssued(t, newContractNode(), claims)
+	for want, ids := range map[int][]any{
+		200: {42, int64(12345678901), int64(1 << 53), []int{7, 42}, []bool{true}},
+		403: {43, 42.5, int64(1<<53 + 1), []int{7}, nil, map[string]int{"id": 42}},
+	} {
+		for _, id := range ids {
+			header := bearer + issuer.Sign(t, map[string]any{"id": id})
+			if resp, answer := request(t, "GET", "http://"+srv.Addr()+"/v1/services/web", header, ""); resp.StatusCode != want {
+				t.Errorf("id %v: %d %s, want %d", id, resp.StatusCode, answer, want)
+			}
+		}
+	}
+}

@@ -35,16 +35,37 @@ func newBrowserGate(hosts []string) *browserGate {
 // newDataGate returns the gate of the data port, or nil if it needs none. If
 // http.hosts is set, there always is a gate. Otherwise, none is needed if other
 // machines can reach the port anyway, or if the configuration lets every page
-// read it. Nor is one needed if a page cannot use the port, because it has no
-// token, or because the certificate does not have the page's name.
+// read it. Nor is one needed if the certificate does not have the page's name.
 func newDataGate(o Options) *browserGate {
-	private := isLoopback(o.Listen) && o.TLS.Cert == "" && len(o.Tokens) == 0 && o.Issued == nil && !slices.Contains(o.CORS, "*")
+	private := isLoopback(o.Listen) && o.TLS.Cert == "" && !slices.Contains(o.CORS, "*")
 	if len(o.Hosts) == 0 && !private {
 		return nil
 	}
 	g := newBrowserGate(o.Hosts)
 	g.admin = false
 	return g
+}
+
+// setDataGates gives the data port its gate. A page has no token. So on a port with
+// tokens the gate is only for the faces that need none, unless http.hosts is set.
+func (p *port) setDataGates(o Options) {
+	gate := newDataGate(o)
+	p.anonymousGate.Store(gate)
+	if p.tokens.some() && len(o.Hosts) == 0 {
+		gate = nil
+	}
+	p.gate.Store(gate)
+}
+
+// check returns an error if the gate refuses a request. g may be nil.
+func (g *browserGate) check(ctx *fasthttp.RequestCtx) error {
+	if g == nil {
+		return nil
+	}
+	if why := g.refuse(ctx); why != "" {
+		return forbidden.because("%s", why)
+	}
+	return nil
 }
 
 // refuse returns why a request is refused, or "" if it is not.

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/http/face"
+	"github.com/edgecache/edgecache/http/mcp"
 )
 
 func TestAdminHostMustBeLoopbackOrConfigured(t *testing.T) {
@@ -138,5 +140,41 @@ func TestAdminPortAnswersNoPreflight(t *testing.T) {
 	resp, _ := request(t, "OPTIONS", url+invalidateURL, "Origin: http://evil.example\nAccess-Control-Request-Method: POST", "")
 	if resp.StatusCode != 403 || resp.Header.Get("Access-Control-Allow-Origin") != "" {
 		t.Errorf("%d %v, want 403 without CORS headers", resp.StatusCode, resp.Header)
+	}
+}
+
+func TestAnAnonymousFaceAnswersToNoMadeUpHost(t *testing.T) {
+	t.Parallel()
+	n := openLive(t, func(o *http.Options, _ *http.Deps) {
+		o.Tokens, o.Anonymous = []http.Token{readToken("reader")}, []string{"consul"}
+	})
+	for headers, want := range map[string]int{
+		"Host: localhost": 200, "Host: page.example": 403,
+		"Host: page.example\n" + bearer + "wrong": 403, "Host: page.example\n" + bearer + "reader": 200,
+	} {
+		if resp, answer := request(t, "GET", "http://"+n.Addr()+"/v1/health/service/web", headers, ""); resp.StatusCode != want {
+			t.Errorf("%q: %d %s, want %d", headers, resp.StatusCode, answer, want)
+		}
+	}
+}
+
+func TestCORSCanCloseThePublicFaces(t *testing.T) {
+	t.Parallel()
+	n := openLive(t, func(_ *http.Options, d *http.Deps) { d.Faces = []face.Face{mcp.New("1")} })
+	for _, cors := range [][]string{nil, {"none"}} {
+		n.options.CORS = cors
+		n.reload(t)
+		for _, method := range []string{"GET", "OPTIONS"} {
+			for _, origin := range []string{"https://page.example", "none"} {
+				r := ask(t, n.Addr(), method, "/v0.1/servers", "", "Origin: "+origin, "Access-Control-Request-Method: GET")
+				if allowed := r.header["access-control-allow-origin"]; (allowed == "") != (cors != nil) {
+					t.Errorf("cors %v: %s from %s is allowed for %q", cors, method, origin, allowed)
+				}
+			}
+		}
+	}
+	n.options.CORS = []string{"none", "*"}
+	if err := n.options.Validate(); err == nil || !strings.Contains(err.Error(), "cors[0]: none must be the only entry") {
+		t.Errorf("none beside another entry: %v", err)
 	}
 }

@@ -18,14 +18,19 @@ import (
 // later requests. So nobody may keep a call, or a string from it, after the
 // handler has returned.
 type call struct {
-	ctx   *fasthttp.RequestCtx
-	port  *port
-	live  *live       // the configuration when the request came
-	token *tokenEntry // the caller's token; nil on routes that need none
-	shard *shard      // the counters for this call
-	class class
-	seen  headerSet
-	tick  uint32 // how many requests this call has answered; each 64th is timed
+	ctx     *fasthttp.RequestCtx
+	port    *port
+	live    *live       // the configuration when the request came
+	token   *tokenEntry // the caller's token; nil on routes that need none
+	access  *access     // the tokens by which it was judged
+	scope   string      // what it was judged for
+	refusal error       // why it may not go on, if its rights were taken while it waited
+	shard   *shard      // the counters for this call
+	class   class
+	seen    headerSet
+	tick    uint32 // how many requests this call has answered; each 64th is timed
+
+	filterSet *filterSet // the filters when the request came
 
 	registry string // the parameter {registry} of the path
 	name     string // the last parameter of the path
@@ -36,6 +41,7 @@ type call struct {
 	late     string          // the scope that the caller needs to wait, if the route has checked none
 	selects  registry.Select // of the lookups of a face
 	waited   bool            // a face waits for a change: its further lookups are not noted as reads
+	stale    bool            // one of the lists or of the many lookups of a face was stale
 	away     bool            // the request waits without its handler
 	judged   judgement       // the value of query.Select.Expr, if there is one; not cleared after the request
 	result   registry.Result
@@ -57,7 +63,7 @@ type call struct {
 
 func (s *Server) acquireCall(ctx *fasthttp.RequestCtx, p *port) *call {
 	c := s.calls.Get().(*call)
-	c.ctx, c.port, c.live = ctx, p, s.live.Load()
+	c.ctx, c.port, c.live, c.filterSet = ctx, p, s.live.Load(), s.reader.filterSet.Load()
 	return c
 }
 
@@ -69,8 +75,9 @@ func (c *call) release(s *Server) {
 		c.scratch = nil
 	}
 	c.ctx, c.port, c.live, c.token = nil, nil, nil, nil
+	c.filterSet, c.access, c.scope, c.refusal = nil, nil, "", nil
 	c.registry, c.name, c.search, c.class = "", "", nil, classOther
-	c.protocol, c.late, c.waited, c.away = "", "", false, false
+	c.protocol, c.late, c.waited, c.away, c.stale = "", "", false, false, false
 	c.view, c.wait, c.index, c.hasIndex, c.params = viewRecord, -1, 0, false, c.params[:0]
 	c.query = registry.Query{}
 	c.result.Answer = registry.Answer{}

@@ -1,7 +1,10 @@
 package http
 
 import (
+	"encoding/json"
 	"fmt"
+	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 
@@ -13,6 +16,8 @@ import (
 type Claims struct {
 	Name  string `yaml:"name_claim"` // the claim that names the caller; sub if a token lacks it
 	Roles []Role `yaml:"roles"`      // the first one that matches counts
+	// EndAtExpiry ends watches and other open requests when their token expires.
+	EndAtExpiry bool `yaml:"end_at_expiry"`
 }
 
 // A Role gives rights to the tokens in which a claim has a value.
@@ -69,19 +74,25 @@ func claimOf(claims map[string]any, name string) any {
 }
 
 func matchesClaim(pattern string, value any) bool {
-	switch value := value.(type) {
-	case string:
-		return registry.Match(pattern, value)
-	case bool:
-		return registry.Match(pattern, fmt.Sprint(value))
-	case []any:
-		for _, one := range value {
-			if text, ok := one.(string); ok && registry.Match(pattern, text) {
-				return true
-			}
-		}
+	list, ok := value.([]any)
+	if !ok {
+		list = []any{value}
 	}
-	return false
+	return slices.ContainsFunc(list, func(one any) bool {
+		text, ok := claimText(one)
+		return ok && registry.Match(pattern, text)
+	})
+}
+
+// claimText returns a string, a number or a boolean as text.
+func claimText(value any) (text string, ok bool) {
+	switch value := value.(type) {
+	case string, bool, json.Number:
+		return fmt.Sprint(value), true
+	case float64:
+		return strconv.FormatFloat(value, 'f', -1, 64), true
+	}
+	return "", false
 }
 
 // mostName is how many characters of a claim become part of a name.
@@ -90,7 +101,7 @@ const mostName = 100
 // nameOf returns the name of the caller for the log, filters and so on. Its colon
 // tells it from the names of hashed tokens.
 func (o *Claims) nameOf(claims map[string]any) string {
-	name, ok := claimOf(claims, o.Name).(string)
+	name, ok := claimText(claimOf(claims, o.Name))
 	if !ok {
 		name, _ = claims["sub"].(string)
 	}

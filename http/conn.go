@@ -87,7 +87,7 @@ func (c *conn) Read(b []byte) (int, error) {
 			c.unread = c.unread[n:]
 			return n, nil
 		}
-		c.unread, c.replayed = nil, false
+		c.unread, c.replayed, c.earlier = nil, false, nil
 	}
 	if c.deaf {
 		return 0, io.EOF

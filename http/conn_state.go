@@ -25,6 +25,7 @@ type connState struct {
 	wanted, readSet time.Time
 	writeSet        int64  // coarse clock, when the write deadline was set
 	unread          []byte // is read before anything that the client sends
+	earlier         *grant // of the replayed request
 	rest            pieces // of a long answer, to be sent before anything else; nil: none
 	tail            *tail  // a body that leaves with its headers; nil: there was none yet
 
@@ -81,12 +82,28 @@ func (c *conn) hijack(ctx *fasthttp.RequestCtx, answer func(to net.Conn)) {
 	ctx.Hijack(answer)
 }
 
-// resume gives a detached connection back to fasthttp. If replay is a request,
-// fasthttp reads it first, and that request does not wait again.
-func (c *conn) resume(replay string) {
-	if replay != "" {
-		c.unread, c.replayed = append([]byte(replay), c.unread...), true
+// replay is like resume, but fasthttp first reads a request that came before under
+// the grant g. That request does not wait again.
+func (c *conn) replay(request string, g *grant) {
+	c.unread, c.replayed, c.earlier = append([]byte(request), c.unread...), true, g
+	c.resume()
+}
+
+// earlierGrant returns the grant of a request that came before, or nil. It does so
+// once, because further requests may follow the replayed one. c may be nil.
+func (c *conn) earlierGrant() (g *grant) {
+	switch {
+	case c == nil:
+	case c.crowd != nil:
+		g = c.crowd.grant
+	case c.replayed:
+		g, c.earlier = c.earlier, nil
 	}
+	return g
+}
+
+// resume gives a detached connection back to fasthttp.
+func (c *conn) resume() {
 	c.engine = c.port.sparing.Load() // most clients that have waited will wait again
 	c.opening = c.engine.opening
 	c.port.server.wg.Go(func() { c.serve(c) })

@@ -53,9 +53,6 @@ func TestClientsWithTheSameRequestWaitTogether(t *testing.T) {
 			t.Fatalf("client %d: %d %s %v, want the change", i, r.status, r.body, err)
 		}
 	}
-	if n := lookups(e) - before; n > 2+clients { // each further request is one
-		t.Errorf("%d lookups for two questions", n)
-	}
 	if n := answered(s, "lookup") - count; n != clients+1 {
 		t.Errorf("%d answers are counted, want %d", n, clients+1)
 	}
@@ -64,14 +61,17 @@ func TestClientsWithTheSameRequestWaitTogether(t *testing.T) {
 			w.send(t, next)
 		}
 		for range max(1, i%3) {
+			before++ // each further request is a lookup
 			if r, err := w.read(); err != nil || r.status != 404 {
 				t.Fatalf("client %d: %d %v after the change, want 404", i, r.status, err)
 			}
 		}
 	}
-	if n := s.Stats().Waiters; n != 0 {
-		t.Errorf("%d clients still wait", n)
+	// A client counts as waiting a moment before it has joined the others.
+	if n := lookups(e) - before; n > clients/4 {
+		t.Errorf("%d lookups for two questions", n)
 	}
+	testkit.Until(t, "nobody waits any more", func() bool { return s.Stats().Waiters == 0 })
 }
 
 // The time for a request begins with its first byte, also after a wait.

@@ -2,6 +2,7 @@ package http
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"runtime"
 	"runtime/pprof"
@@ -56,18 +57,23 @@ func (s *Server) pprof(c *call) error {
 	}
 	defer s.profiling.Unlock()
 	s.logChange(c, "profile taken", "profile", q.name, "seconds", q.seconds)
+	return c.whileAllowed(func(ctx context.Context) error { return takeProfile(ctx, c, q) })
+}
+
+// takeProfile records a profile for some seconds, or until ctx ends.
+func takeProfile(ctx context.Context, c *call, q profileQuery) error {
 	switch q.name {
 	case "profile":
-		return s.cpuProfile(c, q)
+		return cpuProfile(ctx, c, q)
 	case "trace":
-		return s.executionTrace(c, q)
+		return executionTrace(ctx, c, q)
 	case "block":
 		runtime.SetBlockProfileRate(1)
 		defer runtime.SetBlockProfileRate(0)
 	case "mutex":
 		defer runtime.SetMutexProfileFraction(runtime.SetMutexProfileFraction(1))
 	}
-	s.pause(q.seconds, nil)
+	pause(ctx, q.seconds, nil)
 	return writeSnapshot(c, q)
 }
 
@@ -114,24 +120,24 @@ func parseProfile(c *call) (profileQuery, error) {
 }
 
 // cpuProfile records for some seconds what uses the CPU.
-func (s *Server) cpuProfile(c *call, q profileQuery) error {
+func cpuProfile(ctx context.Context, c *call, q profileQuery) error {
 	var out bytes.Buffer
 	if err := pprof.StartCPUProfile(&out); err != nil {
 		return rateLimited.because("no CPU profile now: %v", err)
 	}
-	s.pause(q.seconds, nil)
+	pause(ctx, q.seconds, nil)
 	pprof.StopCPUProfile()
 	c.ctx.Response.SetBodyRaw(out.Bytes())
 	return nil
 }
 
 // executionTrace records for some seconds what the scheduler does.
-func (s *Server) executionTrace(c *call, q profileQuery) error {
+func executionTrace(ctx context.Context, c *call, q profileQuery) error {
 	out := &traceBuffer{full: make(chan struct{})}
 	if err := trace.Start(out); err != nil {
 		return rateLimited.because("no trace now: %v", err)
 	}
-	s.pause(q.seconds, out.full)
+	pause(ctx, q.seconds, out.full)
 	trace.Stop()
 	c.ctx.Response.SetBodyRaw(out.Bytes())
 	return nil
@@ -154,15 +160,15 @@ func (b *traceBuffer) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// pause waits for some seconds. It returns earlier if early is closed, or the
-// server is.
-func (s *Server) pause(seconds int, early <-chan struct{}) {
+// pause waits for some seconds. It returns earlier if early is closed, or ctx
+// ends.
+func pause(ctx context.Context, seconds int, early <-chan struct{}) {
 	timer := time.NewTimer(time.Duration(seconds) * time.Second)
 	defer timer.Stop()
 	select {
 	case <-timer.C:
 	case <-early:
-	case <-s.base.Done():
+	case <-ctx.Done():
 	}
 }
 

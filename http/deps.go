@@ -66,12 +66,22 @@ type Deps struct {
 	// Verify returns the claims of a token of an issuer, and when it expires. The
 	// client gets the text of the error. nil: there is no issuer.
 	Verify func(token string) (claims map[string]any, expires time.Time, err error)
-	Logger *slog.Logger // nil: discard
+	// Reverify returns the claims of a token that Verify has accepted before, if the
+	// issuer still has its key. It does not wait, and ignores the expiry. nil: Verify
+	// does this, too.
+	Reverify func(token string) (claims map[string]any, err error)
+	Logger   *slog.Logger // nil: discard
 }
 
 func (d Deps) withDefaults() Deps {
 	if d.Logger == nil {
 		d.Logger = slog.New(slog.DiscardHandler)
+	}
+	if verify := d.Verify; d.Reverify == nil {
+		d.Reverify = func(token string) (map[string]any, error) {
+			claims, _, err := verify(token)
+			return claims, err
+		}
 	}
 	if d.Lookups == nil {
 		d.Lookups = func() registry.LookupStatus { return registry.LookupStatus{} }

@@ -6,11 +6,14 @@
 //     they answer.
 //   - serve.go does what comes before each handler: it checks the form of the
 //     request, the limits and the token.
+//   - grant.go judges open requests again when tokens or keys change, and filters.go
+//     makes them look again when filters do.
 //   - write.go writes the answer to a lookup. pieces.go writes long answers without
 //     a copy for each client.
 //   - stream.go sends the events of a watch.
 //   - crowd.go lets clients with the same request wait for one answer, and
 //     audience.go lets them watch one stream.
+//   - port.go accepts connections, and port_workers.go has the goroutines that serve them.
 //   - conn.go is a client's connection, and conn_state.go has the few ways to take
 //     it from fasthttp and give it back.
 //   - forward.go lets another server answer, for a face.

@@ -53,16 +53,24 @@ func versionOf(rec *registry.Record, want string) (int, error) {
 // inert answers with bytes that come from a registry, or with status 304 if the
 // client has them. The bytes must not change afterwards.
 func (c *call) inert(media string, etag, doc []byte) error {
+	if c.inertHead(media, etag) {
+		c.raw(doc)
+	}
+	return nil
+}
+
+// inertHead sets the headers of such an answer, and reports whether it needs a body.
+func (c *call) inertHead(media string, etag []byte) bool {
 	c.setHeader(fasthttp.HeaderXContentTypeOptions, "nosniff")
 	if media != typeInert {
 		c.setHeader(fasthttp.HeaderContentSecurityPolicy, sandbox)
 		media = inertType(media)
 	}
-	if !c.matched(etag) {
-		c.ctx.Response.Header.SetContentType(media)
-		c.raw(doc)
+	if c.matched(etag) {
+		return false
 	}
-	return nil
+	c.ctx.Response.Header.SetContentType(media)
+	return true
 }
 
 // typeInert is the media type of most documents. No browser runs scripts in it.

@@ -18,3 +18,10 @@ func (s *Server) Routes() (data, admin []Route) {
 	}
 	return of(s.data), of(s.admin)
 }
+
+// Grants returns how many grants are held.
+func (s *Server) Grants() int {
+	s.grants.mu.Lock()
+	defer s.grants.mu.Unlock()
+	return len(s.grants.byTerms)
+}

@@ -185,6 +185,9 @@ func (c *call) LookupAll(kind registry.Kind, keys []registry.Key) []face.Found {
 		})
 	}
 	workers.Wait()
+	for i := range found {
+		c.stale = c.stale || found[i].Err == nil && found[i].Result.Stale
+	}
 	c.noteReadings(keys)
 	return found
 }
@@ -196,7 +199,9 @@ func (c *call) Names(q *registry.NamesQuery) (registry.NamesPage, error) {
 	s := c.port.server
 	ctx, cancel := context.WithTimeout(s.base, s.timeout)
 	defer cancel()
-	return s.reader.names(ctx, *q, c)
+	page, err := s.reader.names(ctx, *q, c)
+	c.stale = c.stale || page.Stale
+	return page, err
 }
 
 // Await implements [face.Call].
@@ -214,6 +219,7 @@ func (c *call) Await(to registry.Subscribe, wait time.Duration, look func() (cha
 	}
 	c.waited = true
 	return s.await(ctx, c, to, func() (unchanged bool, err error) {
+		c.stale = false
 		changed, err := look()
 		return !changed && (err == nil || errors.Is(err, registry.ErrNotFound)), err
 	})
@@ -263,10 +269,22 @@ func (c *call) Write(out *registry.Answer, mediaType string, body []byte) error 
 
 // WriteBody implements [face.Call].
 func (c *call) WriteBody(out *registry.Answer, mediaType string, body face.Body) error {
+	c.setHeader(headerCacheControl, "no-cache")
 	if out != nil {
 		c.freshness(out)
+		if passing(out) {
+			c.setHeader(headerCacheControl, "no-store")
+		}
 	}
-	c.setHeader(headerCacheControl, "no-cache")
+	if c.stale && (out == nil || out.Record == nil && !out.Stale) { // no face can forget that of a view
+		c.viewStatus(true)
+	}
+	if body.Packed != nil {
+		if c.inertHead(mediaType, c.tag(`"b`, body.Hash)) {
+			c.unpacked(body.Packed)
+		}
+		return nil
+	}
 	if size := len(body.Bytes); body.Gzip != nil && size >= gzipFrom && size <= gzipTo {
 		c.vary(fasthttp.HeaderAcceptEncoding)
 		if acceptsGzip(c.ctx.Request.Header.Peek(fasthttp.HeaderAcceptEncoding)) {

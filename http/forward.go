@@ -3,6 +3,7 @@ package http
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -37,12 +38,14 @@ func (c *call) Forward(send func(*http.Request) (*http.Response, error)) error {
 		return err
 	}
 	p, relaying := c.port, false
-	ctx, gone := p.server.present.whileThere(p.server.base, connOf(c.ctx))
+	g := c.hold()
+	ctx, gone := g.whileThere(connOf(c.ctx))
 	ctx, cancel := context.WithCancel(ctx)
 	end := sync.OnceFunc(func() {
 		cancel()
 		gone()
 		p.leaveWait()
+		g.release()
 	})
 	defer func() {
 		if !relaying {
@@ -55,6 +58,9 @@ func (c *call) Forward(send func(*http.Request) (*http.Response, error)) error {
 	}
 	resp, err := send(req)
 	if err != nil {
+		if g.revoked() {
+			return cmp.Or(c.authorizeAgain(), err)
+		}
 		return err
 	}
 	relaying = true

@@ -62,7 +62,8 @@ func FuzzQuery(f *testing.F) {
 		if err != nil {
 			return // the standard library does not accept a semicolon, but here it is an ordinary character
 		}
-		if values.Get("zone") != c.query.Select.Zone || !slices.Equal(values["tag"], c.query.Select.Tags) {
+		tags := slices.Compact(slices.Sorted(slices.Values(values["tag"]))) // a repeated tag counts once
+		if values.Get("zone") != c.query.Select.Zone || !slices.Equal(tags, slices.Sorted(slices.Values(c.query.Select.Tags))) {
 			t.Errorf("%q: zone %q tags %q, want %v", search, c.query.Select.Zone, c.query.Select.Tags, values)
 		}
 	})

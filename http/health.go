@@ -21,6 +21,9 @@ func (s *Server) readyz(c *call) error {
 	if s.draining.Load() {
 		ready, degraded = false, append([]string{"draining"}, degraded...)
 	}
+	if len(degraded) > 0 && !s.mayReadStatus(c) {
+		degraded = kindsOf(degraded)
+	}
 	status := fasthttp.StatusOK
 	if !ready {
 		status = fasthttp.StatusServiceUnavailable
@@ -29,4 +32,17 @@ func (s *Server) readyz(c *call) error {
 		Ready    bool     `json:"ready"`
 		Degraded []string `json:"degraded"`
 	}{ready, orEmpty(degraded)})
+}
+
+// mayReadStatus reports whether the caller may read all names on its port, and would
+// get the status on the admin port.
+func (s *Server) mayReadStatus(c *call) bool {
+	readsAll := func(p *port) bool {
+		token, err := p.tokens.now().check(c.credential(), (*issuedTokens).check)
+		return err == nil && token.allows(scopeRead) && token.reads == nil
+	}
+	if s.admin.tokens.some() && !c.port.tokens.some() {
+		return false // an open port must not tell whether a token of the admin port is valid
+	}
+	return readsAll(c.port) && readsAll(s.admin)
 }

@@ -168,7 +168,7 @@ func pageHash(page *registry.NamesPage) uint64 {
 func (c *call) listHeaders(page *registry.NamesPage) {
 	c.setNumber(headerAge, uint64(max(page.Age, 0)/time.Second))
 	c.setNumber(headerIndex, page.Index)
-	c.setHeader(headerCacheStatus, "edgecache; hit")
+	c.viewStatus(page.Stale)
 	c.setHeader(headerCacheControl, "no-cache")
 	c.vary(fasthttp.HeaderAcceptEncoding)
 }

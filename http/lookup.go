@@ -24,13 +24,20 @@ func (s *Server) value(c *call) error {
 		return err
 	}
 	c.view, c.query.Kind = viewDocument, registry.KindValue
-	if from, ok := c.Query("registry"); ok {
-		if err := c.checkRegistry(from); err != nil {
-			return err
-		}
-		c.query.Registry = from
+	if err := c.readRegistry(); err != nil {
+		return err
 	}
 	return s.lookUp(c)
+}
+
+// readRegistry narrows the query to the parameter registry, if there is one.
+func (c *call) readRegistry() error {
+	from, ok := c.Query("registry")
+	if !ok {
+		return nil
+	}
+	c.query.Registry = from
+	return c.checkRegistry(from)
 }
 
 // readLookup checks the name and makes the query.

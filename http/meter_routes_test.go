@@ -135,10 +135,14 @@ func TestEveryRouteReadsAFilterAlike(t *testing.T) {
 	e.set("web", "a")
 	s := serveFilters(t, e, time.Hour)
 	for _, r := range filterRoutes(t) {
+		most := "the most is 1024"
+		if r.field != "zone" { // one of Consul's routes
+			most = "the most is 4096"
+		}
 		for filter, want := range map[string]string{
 			strings.Repeat("(", 40) + "FIELD != x" + strings.Repeat(")", 40): "HTTP/1.1 200",
 			`FIELD matches "(b?){1000}c"`:                                    "more than 1024 steps",
-			`FIELD != "` + strings.Repeat("x", 1024) + `"`:                   "the most is 1024",
+			`FIELD != "` + strings.Repeat("x", 4096) + `"`:                   most,
 			`FIELD != x nad`: "and, or, or the end expected",
 		} {
 			got := r.answer(t, s, filter)
@@ -188,7 +192,7 @@ func TestOnEveryRouteAFilterEndsWithItsClient(t *testing.T) {
 	for _, r := range routes {
 		query := ""
 		if r.blocks {
-			query = "&wait=10m&index=" + indexIn(t, r.answer(t, s, "FIELD != x"))
+			query = "&wait=10m&index=" + indexIn(t, r.answer(t, s, costlyFilter))
 		} else if r.path != "/v1/watch" {
 			continue
 		}

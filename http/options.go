@@ -27,7 +27,7 @@ type Options struct {
 	Anonymous      []string            `yaml:"anonymous"`       // those of Faces that need no token
 	PublicURL      string              `yaml:"public_url"`      // the beginning of links to this node
 	Hosts          []string            `yaml:"hosts"`           // values of the header Host that are accepted, besides addresses and localhost
-	CORS           []string            `yaml:"cors"`            // origins whose pages may read the data port; "*": all
+	CORS           []string            `yaml:"cors"`            // origins whose pages may read the data port; "*": all; "none": not even the public faces
 	MaxAge         time.Duration       `yaml:"max_age"`         // how long clients may cache an answer, within its TTL; 0: not at all
 	Timeout        time.Duration       `yaml:"timeout"`         // the time limit for all fetches of one request together
 	Drain          time.Duration       `yaml:"drain"`           // how long the node reports that it is not ready before it closes
@@ -88,6 +88,9 @@ const (
 	scopeAdmin      = "admin"
 )
 
+// corsNone is the entry of Options.CORS with which no web page may read an answer.
+const corsNone = "none"
+
 // Defaults returns the default configuration of the data port.
 func Defaults() Options {
 	return Options{
@@ -117,8 +120,12 @@ func (o Options) Validate() error {
 	m.hosts(o.Hosts)
 	for i, origin := range o.CORS {
 		u, err := url.Parse(origin)
-		if origin != "*" && (err != nil || u.Scheme == "" || u.Host == "" || origin != u.Scheme+"://"+u.Host) {
-			m.add(fmt.Sprintf("cors[%d]", i), "%q: an origin like https://app.example.com or * expected", textfile.WithoutCredentials(origin))
+		if origin == corsNone {
+			if len(o.CORS) > 1 {
+				m.add(fmt.Sprintf("cors[%d]", i), "%s must be the only entry", corsNone)
+			}
+		} else if origin != "*" && (err != nil || u.Scheme == "" || u.Host == "" || origin != u.Scheme+"://"+u.Host) {
+			m.add(fmt.Sprintf("cors[%d]", i), "%q: an origin like https://app.example.com or * expected, or none", textfile.WithoutCredentials(origin))
 		}
 	}
 	m.notNegative("max_age", o.MaxAge)

@@ -12,6 +12,7 @@ import (
 type parked struct {
 	conn   *conn
 	crowd  *crowd
+	grant  *grant
 	class  class
 	until  time.Time
 	timer  *time.Timer
@@ -24,9 +25,9 @@ var errAway = errors.New("the request waits for a change")
 
 // waitsWithOthers lets the request wait in a crowd, after its handler has returned. It does
 // nothing and returns false if the wait is over already, or if the connection is needed for
-// something else.
-func (c *call) waitsWithOthers(to registry.Subscribe) bool {
-	q, ok := c.question()
+// something else. Otherwise it takes over the grant.
+func (c *call) waitsWithOthers(to registry.Subscribe, g *grant) bool {
+	q, ok := c.question(g)
 	if !ok || c.ctx.Request.Header.ConnectionClose() {
 		return false
 	}
@@ -37,7 +38,7 @@ func (c *call) waitsWithOthers(to registry.Subscribe) bool {
 	if !to.Lists {
 		c.noteReading()
 	}
-	m := &parked{conn: plain, class: c.class, until: time.Now().Add(c.wait), forget: c.waits(to)}
+	m := &parked{conn: plain, grant: g, class: c.class, until: time.Now().Add(c.wait), forget: c.waits(to)}
 	c.away = true
 	plain.detach(c.ctx, func(err error) {
 		if err != nil {
@@ -60,7 +61,7 @@ func (m *parked) late() {
 // again lets the connection read the request once more, which is then answered at once.
 func (m *parked) again() {
 	m.end()
-	m.conn.resume(m.crowd.request)
+	m.conn.replay(m.crowd.request, m.grant)
 }
 
 // answer sends the answer, as far as the client takes it at once. If the node could not ask
@@ -82,7 +83,7 @@ func (m *parked) answer(text []byte) {
 // goOn sends what is left of the answer, and lets the connection read the next request.
 func (m *parked) goOn() {
 	m.end()
-	m.conn.resume("")
+	m.conn.resume()
 }
 
 // end gives back what the client took up because it waited.
@@ -92,5 +93,6 @@ func (m *parked) end() {
 		m.found()
 	}
 	m.forget()
+	m.grant.release()
 	m.conn.port.leaveWait()
 }

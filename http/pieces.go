@@ -11,6 +11,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/edgecache/edgecache/http/face"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -67,6 +68,18 @@ func (c *call) piecewise(mediaType []byte, p pieces) {
 	} else {
 		c.body(mediaType, appendPieces(c.buffer(), p))
 	}
+}
+
+// unpacked answers with a body that is decompressed while it is sent.
+func (c *call) unpacked(body *face.Packed) {
+	p := func(yield func(string) bool) {
+		for piece := range body.Pieces() {
+			if !yield(asString(piece)) {
+				return
+			}
+		}
+	}
+	c.ctx.Response.SetBodyStream(&longReader{conn: c.ctx.Conn(), pieces: p, size: int64(body.Len())}, body.Len())
 }
 
 func appendPieces(b []byte, p pieces) []byte {

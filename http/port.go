@@ -21,9 +21,11 @@ type port struct {
 	name   string
 	table  *table
 	tokens tokenSet
-	gate   atomic.Pointer[browserGate] // of the admin port
+	gate   atomic.Pointer[browserGate] // for all requests; nil: none
 	certs  *certs.Reloader             // nil: no TLS
 	tls    *tls.Config                 // the same; it keeps the keys of session tickets
+
+	anonymousGate atomic.Pointer[browserGate] // for requests that pass without a token although the port has some; nil: none
 
 	listener net.Listener
 	current  atomic.Pointer[engine] // serves new connections
@@ -57,6 +59,7 @@ type engine struct {
 
 func newPort(s *Server, name string, routes []route, perSecond int) *port {
 	p := &port{server: s, name: name, table: newTable(routes)}
+	p.tokens.current.Store(&access{})
 	p.clients = clientlimit.NewTable(perSecond)
 	return p
 }
@@ -144,6 +147,8 @@ func (q quiet) Printf(format string, args ...any) {
 
 // accept takes connections until the listener is closed.
 func (p *port) accept() {
+	workers := newWorkers(&p.server.wg, (*conn).serve)
+	defer workers.close()
 	for failing := false; ; {
 		raw, err := p.listener.Accept()
 		if errors.Is(err, net.ErrClosed) {
@@ -161,12 +166,12 @@ func (p *port) accept() {
 			}
 			continue
 		}
-		p.take(raw)
+		p.take(raw, workers)
 	}
 }
 
 // take serves a connection, or refuses it for its number.
-func (p *port) take(raw net.Conn) {
+func (p *port) take(raw net.Conn, workers *workers) {
 	s := p.server
 	limits := &s.live.Load().limits
 	addr := addrOf(raw.RemoteAddr())
@@ -185,7 +190,7 @@ func (p *port) take(raw net.Conn) {
 	if p.certs != nil {
 		served = c.overTLS(p.tls)
 	}
-	s.wg.Go(func() { c.serve(served) })
+	workers.take(accepted{c, served})
 }
 
 // refuse answers 429 without reading, as far as the socket takes it at once.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/edgecache/edgecache/registry"
 )
@@ -18,13 +19,35 @@ type caller interface {
 // A reader is the only way from a request to what the node holds. It tells the
 // engine what the caller may read, so that no handler and no face can forget it.
 type reader struct {
-	answerer *registry.Answerer
-	control  Control
+	answerer  *registry.Answerer
+	control   Control
+	filterSet *atomic.Pointer[filterSet] // only holders of Server.mu change it
+	nextIndex func() uint64
+}
+
+func newReader(answerer *registry.Answerer, control Control) reader {
+	r := reader{answerer: answerer, control: control, filterSet: new(atomic.Pointer[filterSet])}
+	r.filterSet.Store(&filterSet{replaced: make(chan struct{})})
+	if engine, ok := answerer.Engine.(indexer); ok {
+		r.nextIndex = engine.NextIndex
+		r.renewFilters(false) // records on the disk may have been served with other filters
+		return r
+	}
+	clock := registry.NewClock(nil, 0)
+	r.nextIndex = func() uint64 { return clock.Next(0) }
+	r.filterSet.Load().filters = statesOf(r.filters())
+	return r
 }
 
 func (r reader) answer(ctx context.Context, q *registry.Query, by caller, out *registry.Result) error {
-	q.Reads = by.reads()
-	return r.answerer.Answer(ctx, q, by, out)
+	q.Reads = readsOf(q.Kind, by)
+	filters := r.filterSet.Load() // first, or the verdict of an old filter could get the new index
+	err := r.answerer.Answer(ctx, q, by, out)
+	filters.raise(&out.Answer)
+	if err != nil {
+		return readableError(err, by.reads())
+	}
+	return nil
 }
 
 func (r reader) document(by caller, rec *registry.Record, version int) (document []byte, mediaType string, err error) {
@@ -37,13 +60,34 @@ func (r reader) names(ctx context.Context, q registry.NamesQuery, by caller) (re
 }
 
 func (r reader) subscribe(to registry.Subscribe, by caller) registry.Subscription {
-	to.Reads = by.reads()
+	to.Reads = readsOf(to.Kind, by)
 	return r.answerer.Engine.Subscribe(to)
+}
+
+// respelled reports whether a key is only another spelling of a listed name, as
+// anybody can make one by asking a registry that ignores case.
+func (r reader) respelled(key registry.Key) bool {
+	engine, ok := r.answerer.Engine.(interface{ Respelled(registry.Key) bool })
+	return ok && engine.Respelled(key)
 }
 
 func (r reader) notices(to registry.Subscribe, by caller) registry.Notices {
 	to.Reads = by.reads()
 	return r.control.Notices(to)
+}
+
+// explain returns what the node holds of the name in q. found is the record that
+// the lookup gave, or nil.
+func (r reader) explain(q *registry.Query, found *registry.Record, by caller) []registry.Account {
+	x, ok := r.control.(explainer)
+	if !ok {
+		return []registry.Account{}
+	}
+	q.Reads = by.reads()
+	if found == nil {
+		return x.Explain(q, "")
+	}
+	return x.Explain(q, found.Key.Registry)
 }
 
 // entries returns a page of cached entries. For a caller who may read only some, it
@@ -96,7 +140,13 @@ func (c *call) readable(all []registry.ReportItem) []registry.ReportItem {
 	if may == nil {
 		return all
 	}
-	return slices.DeleteFunc(slices.Clone(all), func(one registry.ReportItem) bool { return !may.Allow(one.Registry, one.Name) })
+	some := slices.DeleteFunc(slices.Clone(all), func(one registry.ReportItem) bool { return !may.Allow(one.Registry, one.Name) })
+	for i := range some {
+		if some[i].Error != "" {
+			some[i].Error = withheld
+		}
+	}
+	return some
 }
 
 // registryNames returns the registries of which the caller may read anything.
@@ -118,6 +168,10 @@ func (c *call) checkWhole(r *route) error {
 	if c.reads() == nil || r.class != classAdmin || slices.Contains(ofNames, r.pattern) {
 		return nil
 	}
+	return c.notWhole()
+}
+
+func (c *call) notWhole() error {
 	return forbidden.because("token %s may read only some names, and this is about the whole node", c.token.name)
 }
 

@@ -2,6 +2,7 @@ package http
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -344,8 +345,14 @@ func (s *Server) listReaders(c *call) error {
 		return rateLimited.because("%d requests already look for readers, no more can; retry in a few seconds", maxLooks)
 	}
 	start := time.Now()
-	s.settle(wait)
+	err = c.whileAllowed(func(ctx context.Context) error {
+		s.settle(ctx, wait)
+		return nil
+	})
 	s.readers.end(l)
+	if err != nil {
+		return err
+	}
 	elapsed := time.Since(start)
 	rows, complete := s.readers.rows(l, elapsed)
 	return writeJSON(c, fasthttp.StatusOK, struct {

@@ -28,8 +28,9 @@ type results struct {
 	*batchBody
 	attrs caller
 	conn  *conn
-	ctx   context.Context // ends when the client has closed its connection
-	done  func()          // releases ctx
+	grant *grant
+	ctx   context.Context // ends with the grant, or when the client has closed its connection
+	done  func()          // releases ctx and the grant
 	left  time.Duration   // the time that is left for lookups; the time in which the client reads does not count
 	from  int             // the index in keys of the first result in ahead
 	ahead []item
@@ -46,7 +47,12 @@ type item struct {
 
 func (s *Server) newResults(c *call, b *batchBody) *results {
 	r := &results{server: s, batchBody: b, attrs: c.fix(), conn: connOf(c.ctx), left: s.timeout}
-	r.ctx, r.done = s.present.whileThere(s.base, r.conn)
+	r.grant = c.hold()
+	ctx, done := r.grant.whileThere(r.conn)
+	r.ctx, r.done = ctx, func() {
+		done()
+		r.grant.release()
+	}
 	return r
 }
 
@@ -103,6 +109,9 @@ func (r *results) look() {
 func (r *results) lookOne(ctx context.Context, query *registry.Query, one *item) int64 {
 	one.err = r.server.resolve(ctx, query, r.attrs, &one.result)
 	one.looked = true
+	if r.grant.revoked() {
+		one.result, one.err = registry.Result{}, forbidden.because("%v; send it again", errRevoked)
+	}
 	switch {
 	case one.err != nil:
 		return 0

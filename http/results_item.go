@@ -18,8 +18,11 @@ func (o *item) pieces(yield func(string) bool) bool {
 		o.err = internalFailure.because("the error is in the log")
 	}
 	end := "}"
-	if left := o.result.TTL.Milliseconds(); left > 0 && !o.passing() {
+	if left := o.result.TTL.Milliseconds(); left > 0 {
 		end = `,"ttl_ms":` + strconv.FormatInt(left, 10) + "}"
+	}
+	if o.result.Limited {
+		end = `,"grace_ms":` + strconv.FormatInt(max(o.result.Left-max(o.result.TTL, 0), 0).Milliseconds(), 10) + end
 	}
 	if o.err != nil {
 		p := problemOf(o.err)
@@ -44,8 +47,7 @@ func (o *item) pieces(yield func(string) bool) bool {
 
 // passing reports whether the registry wants nobody to keep the answer. The node
 // keeps it all the same if its configuration says for how long.
-func (o *item) passing() bool {
-	a := &o.result.Answer
+func passing(a *registry.Answer) bool {
 	return a.Record != nil && a.Record.Wishes.NoStore && !a.Hit && !a.Stored
 }
 

@@ -21,6 +21,7 @@ var nativeRoutes = []route{
 	{"GET", "/v1/services/{name}", scopeRead, classLookup, (*Server).lookup},
 	{"GET", "/v1/registries/{registry}/services/{name}", scopeRead, classLookup, (*Server).lookup},
 	{"GET", "/v1/values/{name}", scopeRead, classLookup, (*Server).value},
+	{"GET", "/v1/explanations/{name}", scopeRead, classLookup, (*Server).explain},
 	{"GET", "/v1/services", scopeRead, classList, (*Server).list},
 	{"GET", "/v1/registries/{registry}/services", scopeRead, classList, (*Server).list},
 	{"GET", "/v1/tools", scopeRead, classList, (*Server).tools},

@@ -37,6 +37,18 @@ var contractLookups = slices.Concat(lookupRows("/v1/services"), lookupRows(inCon
 	{at: "cors/data", target: lookupWeb, header: "Origin: https://evil.example.com", status: 200, want: "!Access-Control-Allow-Origin"},
 	{at: "open/data", target: lookupWeb, header: "Origin: https://app.example.com", status: 200, want: "!Access-Control-Allow-Origin"},
 
+	// These rows are for explanations.
+	{at: "open/data", target: "/v1/explanations/web?registry=consul&kind=service&max_age=10s", header: "Cache-Control: max-age=60", status: 200,
+		want: "Cache-Control: no-cache", match: `"outcome":"fresh"`},
+	{at: "open/data", target: "/v1/explanations/stale", status: 200, match: `"outcome":"stale"` + "\n" + `["stale-if-error","partial"]`},
+	{at: "open/data", target: "/v1/explanations/none", status: 200, match: `"outcome":"absent"`},
+	{at: "open/admin", target: "/v1/explanations/broken", status: 200, match: `"outcome":"failed"`},
+	{at: "open/data", target: "/v1/explanations/web?view=record", status: 400, word: "bad-request"},
+	{at: "tokens/data", target: "/v1/explanations/web", status: 401, word: "unauthenticated"},
+	{at: "open/data", target: "/v1/explanations/web", header: "X-Case: denied", status: 403, word: "denied"},
+	{at: "open/data", target: "/v1/explanations/web?registry=nomad", status: 404, word: "no-such-registry"},
+	{at: "tight/data", target: "/v1/explanations/web", status: 429, word: "rate-limited"},
+
 	// These rows are for batches.
 	{at: "open/data", target: lookupURL, header: jsonType, status: 200, want: "Cache-Control: no-cache",
 		body:  `{"services":[{"name":"web"},{"name":"none"},{"name":"web","registry":"consul"},{"name":"broken"}]}`,

@@ -94,10 +94,8 @@ func (p *port) handle(c *call) error {
 	if err := p.checkShape(c); err != nil {
 		return err
 	}
-	if gate := p.gate.Load(); gate != nil {
-		if why := gate.refuse(c.ctx); why != "" {
-			return forbidden.because("%s", why)
-		}
+	if err := p.gate.Load().check(c.ctx); err != nil {
+		return err
 	}
 	if c.live.limits.RequestsPerSecond > 0 && !p.allowed(c) {
 		return rateLimited.because("more than %d requests a second from your address", c.live.limits.RequestsPerSecond)
@@ -125,35 +123,10 @@ func (p *port) handle(c *call) error {
 			return err
 		}
 	}
-	return r.handle(p.server, c)
-}
-
-// authorize checks whether the caller's token has one of the scopes.
-func (p *port) authorize(c *call, scope string) error {
-	var header []byte
-	if c.seen&seenAuthorization != 0 {
-		header = c.ctx.Request.Header.Peek(fasthttp.HeaderAuthorization)
-	}
-	if p.tokens.some() && !isBearer(header) {
-		if token := c.ctx.Request.Header.Peek("X-Consul-Token"); len(token) > 0 { // Consul's clients send it so, perhaps beside a user and password
-			header = append([]byte("Bearer "), token...)
-		}
-	}
-	token, err := p.tokens.check(header)
-	if scope == scopeAnyone {
-		if c.token = anyone; err == nil && token.allows(scopeRead) {
-			c.token = token
-		}
-		return nil
-	}
-	if err != nil {
+	if err := r.handle(p.server, c); c.refusal == nil {
 		return err
 	}
-	c.token = token // also if it is refused, so that the audit log names it
-	if !token.allows(scope) {
-		return forbidden.because("token %s does not have the scope %s", token.name, scope).challenging("insufficient_scope")
-	}
-	return nil
+	return c.refusal
 }
 
 // allowed counts the request towards the client's rate, and reports whether the
@@ -252,7 +225,7 @@ func (p *port) cors(c *call) bool {
 	if !c.live.corsAny {
 		c.vary(fasthttp.HeaderOrigin)
 	}
-	if len(origin) == 0 || !c.live.corsAny && !slices.Contains(c.live.cors, asString(origin)) {
+	if len(origin) == 0 || asString(origin) == corsNone || !c.live.corsAny && !slices.Contains(c.live.cors, asString(origin)) {
 		return false
 	}
 	if c.live.corsAny {

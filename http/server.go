@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/http/face"
 	"github.com/edgecache/edgecache/internal/expr"
 	"github.com/edgecache/edgecache/internal/lowprio"
 	"github.com/edgecache/edgecache/registry"
@@ -42,7 +43,9 @@ type Server struct {
 	audiences audiences     // of clients that watch
 	fanOuts   lowprio.Loops // that send one answer or event to many clients
 	past      history
-	strangers *strangers
+	refusals  refusals
+	grants    grants
+	views     *face.Views
 	readers   readers
 	toolIndex registry.Owner // keeps a toolsearch.Index with each record of kind tools
 	profiling sync.Mutex     // held while a profile is taken, so that there is one at a time
@@ -70,15 +73,17 @@ func New(o Options, a AdminOptions, d Deps) (*Server, error) {
 	if err := errors.Join(d.validate(), prefixed("http", o.Validate()), prefixed("admin", a.Validate())); err != nil {
 		return nil, err
 	}
-	read := reader{d.Answerer, d.Control}
+	read := newReader(d.Answerer, d.Control)
 	d.Answerer = nil
 	s := &Server{
 		deps: d, reader: read, options: o, admins: a, timeout: o.Timeout, public: strings.TrimRight(o.PublicURL, "/"),
 		shards: make([]shard, max(4, runtime.GOMAXPROCS(0))), drained: make(chan struct{}),
 		conns: map[*conn]struct{}{}, tick: time.Second,
-		turns: newTurns(), buffers: newBuffers(), strangers: newStrangers(),
+		turns: newTurns(), buffers: newBuffers(),
 	}
 	s.crowds.byQuestion, s.audiences.byQuestion = map[question]*crowd{}, map[question]*audience{}
+	s.views = face.NewViews(s.reader.answerer)
+	s.grants.byTerms, s.refusals.byWho = map[terms]*grant{}, map[string]*refused{}
 	s.lookups, s.watches = &queue{turns: s.turns, wg: &s.wg}, &queue{turns: s.turns, wg: &s.wg}
 	s.calls.New = func() any { return &call{shard: &s.shards[int(s.turn.Add(1))%len(s.shards)]} }
 	s.base, s.stop = context.WithCancel(context.Background())
@@ -112,9 +117,19 @@ func (s *Server) configure(o Options, a AdminOptions) error {
 	if (o.Issued != nil || a.Issued != nil) && s.deps.Verify == nil {
 		return errors.New("tokens of an issuer need Deps.Verify")
 	}
-	s.data.gate.Store(newDataGate(o))
+	err := errors.Join(s.data.setTokens("http", o.Tokens, o.Issued), s.admin.setTokens("admin", a.Tokens, a.Issued))
+	s.data.setDataGates(o)
 	s.admin.gate.Store(newBrowserGate(a.Hosts))
-	return errors.Join(s.data.tokens.replace(o.Tokens, s.issued(o.Issued)), s.admin.tokens.replace(a.Tokens, s.issued(a.Issued)))
+	return err
+}
+
+// setTokens replaces the tokens of a port. section is its part of the configuration.
+func (p *port) setTokens(section string, tokens []Token, claims *Claims) error {
+	err := p.tokens.replace(tokens, p.server.issued(claims))
+	if p.tokens.now().closed() {
+		p.server.deps.Logger.Warn(section + ".tokens: " + portClosed)
+	}
+	return err
 }
 
 // issued returns what recognises the issuer's tokens, or nil if they are not
@@ -123,7 +138,7 @@ func (s *Server) issued(claims *Claims) *issuedTokens {
 	if claims == nil {
 		return nil
 	}
-	return &issuedTokens{verify: s.deps.Verify, claims: *claims}
+	return &issuedTokens{deps: &s.deps, claims: *claims}
 }
 
 // Open listens on both ports, and serves until [Server.Close]. If a port is
@@ -150,8 +165,8 @@ func (s *Server) Open() error {
 	return nil
 }
 
-// housekeep regularly updates the clock, checks which clients are gone, and
-// forgets unused addresses.
+// housekeep regularly updates the clock, checks which tokens have expired and which
+// clients are gone, and forgets unused addresses and views.
 func (s *Server) housekeep() {
 	tick := time.NewTicker(s.tick)
 	defer tick.Stop()
@@ -161,10 +176,12 @@ func (s *Server) housekeep() {
 			return
 		case now := <-tick.C:
 			s.clock.Store(now.UnixNano())
+			s.endExpired()
 			s.present.look()
 			if n%10 == 0 {
 				s.data.clients.Sweep(now)
 				s.admin.clients.Sweep(now)
+				s.views.Sweep(now)
 			}
 		}
 	}
@@ -180,11 +197,13 @@ func (s *Server) AdminAddr() string { return s.admin.addr() }
 // zones, trusted_proxies, limits and max_age of `http`, and tokens and hosts of
 // `admin`. It also reads the certificates again. If it returns an error,
 // nothing has changed. New limits for sizes and times only apply to new
-// connections.
+// connections. Open requests end if their token no longer allows the same. A port
+// that has had tokens stays closed without any.
 func (s *Server) SetLive(o Options, a AdminOptions) error {
 	if err := errors.Join(prefixed("http", o.Validate()), prefixed("admin", a.Validate())); err != nil {
 		return err
 	}
+	defer s.judgeGrants() // without the lock, which new connections need
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := errors.Join(s.data.reloadCertificate(), s.admin.reloadCertificate()); err != nil {
@@ -197,7 +216,9 @@ func (s *Server) SetLive(o Options, a AdminOptions) error {
 	s.options.Tokens, s.options.Issued, s.options.CORS, s.options.Zones = o.Tokens, o.Issued, o.CORS, o.Zones
 	s.options.Limits, s.options.MaxAge, s.options.TrustedProxies = o.Limits, o.MaxAge, o.TrustedProxies
 	s.admins.Tokens, s.admins.Issued, s.admins.Hosts = a.Tokens, a.Issued, a.Hosts
-	s.live.Store(newLive(s.options))
+	if was := s.live.Swap(newLive(s.options)); !slices.Equal(was.zones, s.live.Load().zones) {
+		s.reader.renewFilters(true)
+	}
 	if old != o.Limits {
 		for _, p := range []*port{s.data, s.admin} {
 			p.clients.SetRate(o.Limits.RequestsPerSecond)

@@ -3,6 +3,7 @@ package http
 import (
 	"context"
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -19,18 +20,19 @@ import (
 // a name become one event with its newest state.
 type stream struct {
 	*eventWriter
-	server *Server
-	port   *port
-	ctx    context.Context // ends when the client has closed its connection
-	to     registry.Subscribe
-	query  registry.Query
-	judged judgement // the value of query.Select.Expr, if there is one
-	attrs  caller
-	sub    registry.Subscription
-	names  []string
-	failed map[string]bool // names whose last event was eventUnavailable
-	sent   map[string]told // the last event of each name, for up to maxTold names
-	token  string          // a client that knows it has heard of all before; "": it has to hear all again
+	server  *Server
+	port    *port
+	ctx     context.Context // ends with the grant, or when the client has closed its connection
+	to      registry.Subscribe
+	query   registry.Query
+	judged  judgement // the value of query.Select.Expr, if there is one
+	attrs   *fixedAttrs
+	filters *filterSet // under which the client has heard all
+	sub     registry.Subscription
+	names   []string
+	failed  map[string]bool // names whose last event was eventUnavailable
+	sent    map[string]told // the last event of each name, for up to maxTold names
+	token   string          // a client that knows it has heard of all before; "": it has to hear all again
 
 	question question
 	seat     *seat     // of the client, if others may send its events
@@ -79,6 +81,10 @@ func (w *stream) goOn() (stays bool) {
 		case <-w.sub.Wake():
 			w.server.watches.after(0, &judgement{}, func() {}) // the turn ends before anything is written, because the client may read slowly
 			w.changes()
+		case <-w.filters.replaced:
+			w.server.watches.after(0, &judgement{}, func() {})
+			w.filters, w.attrs = w.server.reader.filterSet.Load(), w.attrs.rezoned(w.server)
+			w.list()
 		case <-ping.C:
 			w.write(": ping\n\n")
 		case <-retry.C:
@@ -126,12 +132,15 @@ func (w *stream) changes() {
 	w.each(names, func(i int, e event) {
 		id := ""
 		if i == len(names)-1 {
-			id = token
+			id = w.id(token)
 		}
 		w.send(e, id)
 	})
 	w.token = token
 }
+
+// id returns the id of the event after which the client has heard of all before token.
+func (w *stream) id(token string) string { return w.filters.suffix(w.attrs.may).id(token) }
 
 // retry looks up the names again that could not be loaded, and sends the events
 // of those that now can be.
@@ -162,13 +171,13 @@ func (w *stream) list() {
 		w.write("event: reset\ndata: {}\n\n")
 		w.flush()
 		index, err := w.listAll()
-		if err == nil {
-			w.event("synced", token, onePiece(`{"index":`+strconv.FormatUint(index, 10)+`}`))
+		if err == nil && !w.ended() { // or the list is not complete
+			w.event("synced", w.id(token), onePiece(`{"index":`+strconv.FormatUint(index, 10)+`}`))
 			w.token = token
 			w.flush()
 			return
 		}
-		if !w.server.settle(time.Second) { // there is no list of names yet; the services that the client named were sent
+		if !w.server.settle(w.ctx, time.Second) { // there is no list of names yet; the services that the client named were sent
 			return
 		}
 	}
@@ -229,6 +238,7 @@ type event struct {
 	index      uint64
 	data       pieces
 	lasting    bool // trying again is useless until the service changes
+	respelled  bool // the prefix covers it, but the registry spells the name otherwise
 }
 
 // each looks up names, several at the same time, and calls send with their
@@ -250,6 +260,9 @@ func (w *stream) each(names []string, send func(i int, e event)) {
 			}
 			workers.Wait()
 		}
+		if w.ctx.Err() != nil { // the rights may have changed during the lookups
+			return
+		}
 		for i := range chunk {
 			send(from+i, events[i])
 		}
@@ -270,6 +283,7 @@ func (w *stream) look(name string) event {
 	err := w.server.resolve(w.ctx, &q, w.attrs, &result)
 	w.server.builders.build(&result.Answer)
 	e := event{name: name, index: result.Index}
+	e.respelled = err == nil && w.to.Prefix != nil && w.server.reader.respelled(result.Record.Key) && !slices.Contains(w.to.Names, name)
 	switch {
 	case err == nil && (result.Selection.Len(result.Record) > 0 || len(result.Record.Instances) == 0):
 		e.kind = eventUpsert
@@ -292,8 +306,12 @@ func (w *stream) look(name string) event {
 	return e
 }
 
-// send writes an event, unless it is a repetition.
+// send writes an event, unless it is a repetition or of no service of its own.
 func (w *stream) send(e event, id string) {
+	if e.respelled && w.sent[e.name].kind != eventUpsert { // a client that has got it before it was listed must hear of its changes
+		delete(w.failed, e.name)
+		return
+	}
 	if e.kind == eventUnavailable {
 		if e.data == nil {
 			e.data = onePiece(asString(internalFailure.because("the error is in the log").append(nil)))

@@ -19,8 +19,10 @@ const atOnce = time.Nanosecond
 
 // A toolSearch is a request for tools, and the answer as far as it is written.
 type toolSearch struct {
-	words  []string // in lower case; a tool must have all of them
-	server string   // a pattern of names; "": all
+	stale  bool          // one of the servers in the answer is
+	age    time.Duration // of the oldest of them
+	words  []string      // in lower case; a tool must have all of them
+	server string        // a pattern of names; "": all
 	names  registry.NamesQuery
 	limit  int // of servers
 
@@ -62,7 +64,9 @@ func (s *Server) tools(c *call) error {
 		t.names.After = t.last
 		next = page.More && !t.more
 	}
+	t.page.Age = max(t.page.Age, t.age)
 	c.listHeaders(&t.page)
+	c.viewStatus(t.page.Stale || t.stale)
 	if t.vary != "" {
 		c.vary(t.vary)
 	}
@@ -177,8 +181,9 @@ func (t *toolSearch) add(row *registry.NameRow, index *toolsearch.Index) {
 	}
 	state := "fresh"
 	if t.result.Stale {
-		state = "stale"
+		state, t.stale = "stale", true
 	}
+	t.age = max(t.age, t.result.Age)
 	t.begin(row, state)
 	t.body = strconv.AppendInt(append(t.body, `,"age_ms":`...), max(t.result.Age.Milliseconds(), 0), 10)
 	t.body = append(t.body, index.Server...)

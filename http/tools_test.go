@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"io"
 	nethttp "net/http"
+	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/http"
@@ -190,4 +192,29 @@ func (f fewAnswer) Lookup(ctx context.Context, name string, have *registry.Recor
 		return nil, &registry.UpstreamError{NameOnly: true, Status: 403, Err: errors.New("connection refused")}
 	}
 	return f.Fake.Lookup(ctx, name, have)
+}
+
+// An agedSource answers from a copy that is ten seconds old.
+type agedSource struct{ registry.Source }
+
+func (s agedSource) List(ctx context.Context) ([]string, error) {
+	return s.Source.(registry.Lister).List(ctx)
+}
+
+func (s agedSource) Lookup(ctx context.Context, name string, have *registry.Record) (*registry.Record, error) {
+	registry.Aged(ctx, 10*time.Second)
+	return s.Source.Lookup(ctx, name, have)
+}
+
+func TestAListOfToolsIsAsOldAsItsOldestServer(t *testing.T) {
+	tools := registrytest.NewFake("tools")
+	tools.Caps = registry.Capabilities{List: true}
+	putTools(tools, "a/b", `[{"name":"x"}]`)
+	c, s := serveTools(t, registrytest.NewFake("mcp"), agedSource{tools})
+	if _, err := c.Lookup(t.Context(), &registry.Query{Registry: "tools", Name: "a/b", MaxAge: -1}); err != nil {
+		t.Fatal(err)
+	}
+	if age, _ := strconv.Atoi(get(t, s.Addr(), "/v1/tools").header["age"]); age < 10 {
+		t.Errorf("Age: %d, want that of the server", age)
+	}
 }

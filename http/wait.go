@@ -62,39 +62,64 @@ func (c *call) unchanged(err error) bool {
 // last error of look is returned. The wait ends early when the server drains, or
 // ctx: a client that closed only its own side has its answer then.
 func (s *Server) await(ctx context.Context, c *call, to registry.Subscribe, look func() (unchanged bool, err error)) error {
-	switch from := connOf(c.ctx); {
-	case from != nil && from.replayed:
+	from := connOf(c.ctx)
+	if from != nil && from.replayed {
 		_, err := look()
 		return err
-	case from != nil && from.crowd != nil:
-		c.wait = never // the crowd has limits of its own
-	default:
+	}
+	g := c.hold()
+	if from != nil && from.crowd != nil {
+		if c.wait = never; from.crowd.outdated() { // the crowd has limits of its own
+			c.wait = 0
+		}
+	} else {
 		if err := c.port.enterWait(); err != nil {
+			g.release()
 			return err
 		}
-		if c.waitsWithOthers(to) {
+		if c.waitsWithOthers(to, g) {
 			return errAway
 		}
 		defer c.port.leaveWait()
 		defer c.waits(to)()
 	}
-	sub := s.reader.subscribe(to, c)
+	defer g.release()
+	err := s.lookUntilChanged(ctx, c, g, to, look)
+	if g.revoked() { // nothing that was read under the old rights goes out
+		c.result.Answer = registry.Answer{}
+		if err = c.authorizeAgain(); err == nil {
+			_, err = look()
+		}
+	}
+	return err
+}
+
+// lookUntilChanged is the part of await that waits. It also returns when the grant
+// ends.
+func (s *Server) lookUntilChanged(ctx context.Context, c *call, g *grant, to registry.Subscribe, look func() (unchanged bool, err error)) error {
+	sub, filters := s.reader.subscribe(to, c), s.reader.filterSet.Load()
 	defer sub.Close()
 	over := time.NewTimer(c.wait)
 	defer over.Stop()
 	var names []string
 	// Looked up after subscribing: a change in between is not missed.
 	unchanged, err := look()
+	again := func() {
+		names, _, _ = sub.Take(names[:0])
+		unchanged, err = look()
+	}
 	for unchanged {
 		select {
 		case <-sub.Wake():
-			s.lookups.after(gather, &c.judged, func() {
-				names, _, _ = sub.Take(names[:0])
-				unchanged, err = look()
-			})
+			s.lookups.after(gather, &c.judged, again)
+			continue
+		case <-filters.replaced:
+			filters, c.zoned = s.reader.filterSet.Load(), false
+			s.lookups.after(gather, &c.judged, again)
 			continue
 		case <-over.C:
 		case <-ctx.Done():
+		case <-g.ctx.Done():
 		case <-s.drained:
 		}
 		_, err = look() // once more: the age is that of now
@@ -103,13 +128,15 @@ func (s *Server) await(ctx context.Context, c *call, to registry.Subscribe, look
 	return err
 }
 
-// settle waits for d; false: the server drains.
-func (s *Server) settle(d time.Duration) bool {
+// settle waits for d; false: the server drains, or ctx has ended.
+func (s *Server) settle(ctx context.Context, d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
 	case <-timer.C:
 		return true
+	case <-ctx.Done():
+		return false
 	case <-s.drained:
 		return false
 	}

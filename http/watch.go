@@ -33,16 +33,17 @@ func (s *Server) watch(c *call) error {
 	if err := port.enterWait(); err != nil {
 		return err
 	}
-	to.Resume = string(c.ctx.Request.Header.Peek("Last-Event-Id"))
-	ctx, done := s.present.whileThere(s.base, connOf(c.ctx))
+	g := c.hold()
+	ctx, done := g.whileThere(connOf(c.ctx))
 	forget := c.waits(to)
 	s.counters.watches.Add(1)
 	end := func() {
 		forget()
 		s.counters.watches.Add(-1)
 		port.leaveWait()
+		g.release()
 	}
-	run := s.streamOf(c, ctx, to, end)
+	run := s.streamOf(c, ctx, g, to, end)
 	h := &c.ctx.Response.Header
 	h.SetContentType("text/event-stream")
 	h.Set(headerCacheControl, "no-store")
@@ -56,22 +57,24 @@ func (s *Server) watch(c *call) error {
 
 // streamOf returns the function that sends the events of a watch. It calls end if the client
 // does not stay.
-func (s *Server) streamOf(c *call, ctx context.Context, to registry.Subscribe, end func()) func(*eventWriter) (stays bool) {
+func (s *Server) streamOf(c *call, ctx context.Context, g *grant, to registry.Subscribe, end func()) func(*eventWriter) (stays bool) {
+	filters, may := s.reader.filterSet.Load(), c.reads()
+	to.Resume = filters.suffix(may).token(string(c.ctx.Request.Header.Peek("Last-Event-Id")))
 	if c.view == viewNames {
 		notices := s.reader.notices(to, c)
 		return func(out *eventWriter) bool {
 			defer end()
 			defer notices.Close()
-			s.sendNotices(ctx, out, notices)
+			s.sendNotices(ctx, out, notices, filters, may)
 			return false
 		}
 	}
 	w := &stream{
-		server: s, port: c.port, ctx: ctx, to: to, query: c.query, judged: c.judged, attrs: c.fix(),
+		server: s, port: c.port, ctx: ctx, to: to, query: c.query, judged: c.judged, attrs: c.fix(), filters: filters,
 		sub: s.reader.subscribe(to, c), failed: map[string]bool{}, sent: map[string]told{},
 	}
 	w.query.Select.Tags = slices.Clone(w.query.Select.Tags)
-	if q, ok := c.question(); ok {
+	if q, ok := c.question(g); ok {
 		w.question, w.seat = q.without("Last-Event-Id"), &seat{conn: connOf(c.ctx), end: end}
 	}
 	return func(out *eventWriter) bool { return w.sendTo(out, end) }

@@ -17,19 +17,26 @@ const (
 	lookEvery = time.Second
 )
 
-// sendNotices sends what may have changed, until the client is gone or the
-// server closes. It looks nothing up, so it is cheap for the node, and an event
+// sendNotices sends what may have changed, until ctx ends or the server
+// closes. It looks nothing up, so it is cheap for the node, and an event
 // is on its way before anybody has asked for the new answer.
-func (s *Server) sendNotices(ctx context.Context, out *eventWriter, from registry.Notices) {
+func (s *Server) sendNotices(ctx context.Context, out *eventWriter, from registry.Notices, filters *filterSet, may *registry.Reads) {
 	look := time.NewTicker(lookEvery)
 	defer look.Stop()
 	out.write("retry: 1000\n\n")
 	reset, synced := !from.Resumed(), false
 	var said time.Time // when the client last heard that the watch is complete
 	var notices []registry.Notice
-	for out.err == nil {
+	for suffix := filters.suffix(may); out.err == nil; {
+		if filters.outdated() {
+			filters = s.reader.filterSet.Load()
+			reset, suffix = true, filters.suffix(may)
+		}
 		taken, token, missed := from.Take(notices[:0])
-		notices = taken
+		if ctx.Err() != nil {
+			return
+		}
+		notices, token = taken, suffix.id(token)
 		whole := from.Synced()
 		if reset || missed || synced && !whole {
 			out.event("reset", "", onePiece("{}"))
@@ -54,8 +61,8 @@ func (s *Server) sendNotices(ctx context.Context, out *eventWriter, from registr
 		select {
 		case <-from.Wake():
 		case <-look.C:
+		case <-filters.replaced:
 		case <-ctx.Done():
-			return
 		case <-s.drained:
 			return
 		}

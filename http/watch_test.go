@@ -109,6 +109,26 @@ func (f *follower) expect(want ...string) (last sse) {
 	return last
 }
 
+// A respellingEngine lists its names in lower case.
+type respellingEngine struct{ *memoryEngine }
+
+func (respellingEngine) Respelled(key registry.Key) bool {
+	return key.Name != strings.ToLower(key.Name)
+}
+
+func TestAWatchOfAPrefixHasAnotherSpellingOnlyIfItNamesThat(t *testing.T) {
+	e := newMemoryEngine()
+	e.set("pAY", "a")
+	s := serve(t, e, func(_ *http.Options, d *http.Deps) { d.Answerer.Engine = respellingEngine{e} })
+	f := follow(t, s.Addr(), "/v1/watch?service=pAY&prefix=p")
+	f.expect("reset", "upsert pAY", "synced")
+	e.set("pAy", "a")
+	for _, name := range []string{"pay", "post"} { // the second comes after all that came with the first
+		e.set(name, "a")
+		f.expect("upsert " + name)
+	}
+}
+
 func TestWatchListsAndThenFollows(t *testing.T) {
 	e := newMemoryEngine()
 	e.set("web", "a")

@@ -78,11 +78,20 @@ func (c *call) freshness(a *registry.Answer) {
 	}
 }
 
+// viewStatus writes Cache-Status for an answer that is made of many, and so has
+// no TTL of its own.
+func (c *call) viewStatus(stale bool) {
+	if stale {
+		c.setHeader(headerCacheStatus, "edgecache; hit; ttl=-1")
+	} else {
+		c.setHeader(headerCacheStatus, "edgecache; hit")
+	}
+}
+
 // appendCacheStatus appends the value of the header Cache-Status (RFC 9211).
 func appendCacheStatus(dst []byte, a *registry.Answer) []byte {
 	if a.Hit {
-		dst = append(dst, "edgecache; hit; ttl="...)
-		dst = strconv.AppendInt(dst, floorSeconds(a.TTL), 10)
+		dst = append(dst, "edgecache; hit"...)
 	} else {
 		dst = append(dst, "edgecache; fwd="...)
 		dst = append(dst, a.Fwd.String()...)
@@ -96,6 +105,12 @@ func appendCacheStatus(dst []byte, a *registry.Answer) []byte {
 		if a.Collapsed {
 			dst = append(dst, "; collapsed"...)
 		}
+	}
+	switch {
+	case a.Stale: // clients tell a stale answer by its negative TTL, whatever has made it stale
+		dst = strconv.AppendInt(append(dst, "; ttl="...), min(floorSeconds(a.TTL), -1), 10)
+	case a.Hit:
+		dst = strconv.AppendInt(append(dst, "; ttl="...), floorSeconds(a.TTL), 10)
 	}
 	if a.Details == 0 {
 		return dst
@@ -138,6 +153,8 @@ func (c *call) cacheability(out *registry.Result) {
 	}
 	left := min(c.live.maxAge, out.TTL) / time.Second
 	switch {
+	case passing(&out.Answer):
+		c.setHeader(headerCacheControl, "no-store")
 	case left <= 0 && !out.Private:
 		c.setHeader(headerCacheControl, "no-cache")
 	case left <= 0:

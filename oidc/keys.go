@@ -156,17 +156,24 @@ func (k *keys) renewLocked() <-chan struct{} {
 // are new.
 func (k *keys) use(set *keySet) {
 	old := *k.current.Swap(&set.keys)
-	same := slices.EqualFunc(old, set.keys, func(a, b jose.JSONWebKey) bool {
-		x, errX := a.MarshalJSON()
-		y, errY := b.MarshalJSON()
-		return errX == nil && errY == nil && string(x) == string(y)
+	withdrawn := slices.ContainsFunc(old, func(key jose.JSONWebKey) bool {
+		return !slices.ContainsFunc(set.keys, func(other jose.JSONWebKey) bool { return sameKey(key, other) })
 	})
-	if same || k.options.File == "" {
+	if withdrawn && k.options.Withdrawn != nil {
+		k.options.Withdrawn()
+	}
+	if slices.EqualFunc(old, set.keys, sameKey) || k.options.File == "" {
 		return
 	}
 	if err := k.keep(set); err != nil {
 		k.log.Warn("oidc: the issuer's keys could not be kept for the next start", "err", err)
 	}
+}
+
+func sameKey(a, b jose.JSONWebKey) bool {
+	x, errX := a.MarshalJSON()
+	y, errY := b.MarshalJSON()
+	return errX == nil && errY == nil && string(x) == string(y)
 }
 
 // ended notes how a request to the issuer went. It logs when that has changed.

@@ -24,6 +24,9 @@ type Options struct {
 
 	File   string       `yaml:"-"` // keeps the keys for the next start; "": none
 	Logger *slog.Logger `yaml:"-"` // nil: discard
+	// Withdrawn is called when a key is no longer valid. Whoever remembers the results
+	// of [Verifier.Verify] must forget them then. It may be nil.
+	Withdrawn func() `yaml:"-"`
 }
 
 // Defaults returns the default configuration, in which no issuer is set.

@@ -9,12 +9,14 @@ package oidc
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
 	"time"
 
 	"github.com/coreos/go-oidc/v3/oidc"
+	"github.com/go-jose/go-jose/v4"
 )
 
 // leeway is how far the clocks of the issuer and of this machine may differ.
@@ -55,7 +57,8 @@ func (v *Verifier) Close() { v.keys.close() }
 
 // Verify returns the claims of a token, and when it expires. The error says what
 // is wrong, and may be told to whoever sent the token. Verify waits a short time
-// for the issuer if the token is signed with a key that is not known yet.
+// for the issuer if the token is signed with a key that is not known yet. Numbers
+// are float64, or json.Number from 2^53 on.
 func (v *Verifier) Verify(token string) (claims map[string]any, expires time.Time, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
@@ -63,12 +66,20 @@ func (v *Verifier) Verify(token string) (claims map[string]any, expires time.Tim
 	if err != nil {
 		return nil, expires, errors.New(strings.TrimPrefix(err.Error(), "oidc: "))
 	}
-	if err := verified.Claims(&claims); err != nil {
+	var payload json.RawMessage
+	if err = verified.Claims(&payload); err == nil {
+		claims, err = parseClaims(payload)
+	}
+	if err != nil {
 		return nil, expires, fmt.Errorf("the claims are not a JSON object: %w", err)
 	}
 	now := v.now()
 	expires = verified.Expiry
-	switch begins, ok := claims["nbf"].(float64); {
+	begins, ok := claims["nbf"].(float64)
+	if _, far := claims["nbf"].(json.Number); far {
+		return nil, expires, errors.New("the time at which the token begins to be valid (nbf) is out of range")
+	}
+	switch {
 	case expires.IsZero():
 		return nil, expires, errors.New("token has no time at which it expires (exp)")
 	case !now.Before(expires.Add(leeway)):
@@ -77,6 +88,20 @@ func (v *Verifier) Verify(token string) (claims map[string]any, expires time.Tim
 		return nil, expires, fmt.Errorf("token is not valid before %s", text(time.Unix(int64(begins), 0)))
 	}
 	return claims, expires.Add(leeway), nil
+}
+
+// Reverify returns the claims of a token that [Verifier.Verify] has accepted before,
+// if the issuer still has its key. It does not ask the issuer, and ignores the expiry.
+func (v *Verifier) Reverify(token string) (claims map[string]any, err error) {
+	signed, err := jose.ParseSignedCompact(token, v.keys.algorithms)
+	if err != nil {
+		return nil, err
+	}
+	payload, err := v.keys.verify(signed)
+	if err != nil {
+		return nil, err
+	}
+	return parseClaims(payload)
 }
 
 func text(t time.Time) string { return t.UTC().Format(time.RFC3339) }

@@ -5,6 +5,9 @@
 //	edgecache://10.0.0.1:7400,10.0.0.2:7400/web          the first of these nodes that works
 //	edgecache:///web?tag=v2&zone=eu-1&port=grpc          some of the instances
 //
+// Without the parameter port, the resolver takes the endpoint of an instance whose
+// protocol or name is grpc, or else its main one.
+//
 // For nodes that want a token or TLS, give [New] a client, and pass the result to
 // [google.golang.org/grpc.WithResolvers].
 //

@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/url"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -63,6 +64,23 @@ func endpoint(in *client.Instance, address string, instances int) resolver.Endpo
 	}
 	hundredths := min(math.Round(w*100), float64(math.MaxUint32/instances))
 	return weight.Set(e, weight.EndpointInfo{Weight: uint32(max(hundredths, 1))})
+}
+
+// preferGRPC makes an endpoint for gRPC the main one of an instance. Kratos, for
+// example, may list its HTTP server first. Many registries give only names to ports.
+func preferGRPC(in *client.Instance) {
+	at := slices.IndexFunc(in.Endpoints, func(e client.Endpoint) bool { return e.Protocol == "grpc" })
+	if at < 0 {
+		at = slices.IndexFunc(in.Endpoints, func(e client.Endpoint) bool { return e.Name == "grpc" })
+	}
+	if at < 0 || in.Protocol == "grpc" {
+		return
+	}
+	e := in.Endpoints[at]
+	if e.Address != "" || e.URL != "" {
+		in.Address = e.Address
+	}
+	in.Port, in.Protocol, in.TLS, in.URL = e.Port, e.Protocol, e.TLS, e.URL
 }
 
 // addressOf returns the address that gRPC can connect to, or "" if the registry

@@ -44,8 +44,9 @@ func errorText(err error) string {
 // order has the random order of instances in this process.
 var order = maphash.MakeSeed()
 
-// stateOf returns the state that a node's answer stands for.
-func stateOf(s *client.Service) state {
+// stateOf returns the state that a node's answer stands for. With anyPort, the
+// target names no port.
+func stateOf(s *client.Service, anyPort bool) state {
 	out := state{known: true, confirmed: time.Now().Add(-s.Freshness.Age)}
 	instances := slices.Clone(s.Instances)
 	slices.SortFunc(instances, func(a, b client.Instance) int {
@@ -55,6 +56,9 @@ func stateOf(s *client.Service) state {
 	seen := make(map[string]bool, len(instances))
 	for i := range instances {
 		in := &instances[i]
+		if anyPort {
+			preferGRPC(in)
+		}
 		address := addressOf(in)
 		if address == "" || seen[address] || in.Weight != nil && *in.Weight == 0 {
 			continue

@@ -38,3 +38,19 @@ func TestEndpointsHaveWhatBalancersChooseBy(t *testing.T) {
 		t.Errorf("the instance is %+v", in)
 	}
 }
+
+func TestAnEndpointForGRPCIsPreferredUnlessTheTargetNamesAPort(t *testing.T) {
+	t.Parallel()
+	n := startFake(t, web(0,
+		`{"id":"a","address":"10.0.0.1","port":80,"endpoints":[{"name":"http","port":80},{"name":"rpc","protocol":"grpc","port":90}]}`,
+		`{"id":"b","address":"10.0.0.2","port":80,"priority":1,"endpoints":[{"port":80},{"name":"grpc","address":"10.0.1.2","port":90}]}`,
+		`{"id":"c","address":"10.0.0.3","port":80,"priority":2}`))
+	for target, want := range map[string]string{
+		"edgecache:///web":           "10.0.0.1:90 10.0.1.2:90 10.0.0.3:80",
+		"edgecache:///web?port=http": "10.0.0.1:80 10.0.0.2:80 10.0.0.3:80",
+	} {
+		l, r := resolve(t, at(n), target)
+		l.sees(t, want, "")
+		r.Close()
+	}
+}

@@ -134,7 +134,7 @@ func (w *watch) ask(ctx context.Context, node *client.Client, index uint64) (sta
 	var s state
 	var next uint64
 	if err == nil {
-		s, next = stateOf(service), service.Index
+		s, next = stateOf(service, w.target.query.Port == ""), service.Index
 	} else if p, ok := errors.AsType[*client.Problem](err); ok && (p.Kind() == "not-found" || p.Kind() == "denied") {
 		s, next = state{known: true, reason: p, confirmed: time.Now().Add(-p.Freshness.Age)}, p.Index
 	} else {

@@ -2,6 +2,7 @@ package a2a_test
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
 	"github.com/edgecache/edgecache/cache"
@@ -67,7 +68,7 @@ func TestACardOutlivesItsAgent(t *testing.T) {
 	if r := n.Get(t, path); r.Status != 200 || r.Body != card {
 		t.Errorf("with the agent down: %d %s", r.Status, r.Body)
 	}
-	if r := n.Get(t, "/a2a/other/.well-known/agent-card.json"); r.Status != 502 {
+	if r := n.Get(t, "/a2a/other/.well-known/agent-card.json"); r.Status != 502 || strings.Contains(r.Body, `"name"`) {
 		t.Errorf("an agent that was never seen, with its registry down: %d, want 502", r.Status)
 	}
 }

@@ -63,7 +63,7 @@ func (f format) serve(c face.Call) error {
 	if err != nil {
 		return err
 	}
-	w := &writer{format: f, call: c, origin: c.Origin(), seen: map[string]bool{}}
+	w := &writer{format: f, call: c, origin: c.Origin(), answer: answer, seen: map[string]bool{}}
 	w.begin()
 	for _, kind := range kinds {
 		if list := names[kind]; len(list) > most && p.of == 1 {
@@ -115,9 +115,9 @@ func (p part) names(c face.Call) (map[registry.Kind][]registry.Key, *registry.An
 			failed = err
 			continue
 		}
-		known, names[kind] = true, list
+		known, names[kind] = known || len(list) > 0, list
 	}
-	if !known {
+	if failed != nil && !known { // an empty catalogue would say that there is nothing
 		return nil, nil, failed
 	}
 	if failed != nil {

@@ -1,11 +1,13 @@
 package catalog_test
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/edgecache/edgecache/cache"
 	httpd "github.com/edgecache/edgecache/http"
@@ -54,6 +56,28 @@ func server(name string) func() *registry.Record {
 }
 
 var faces = []face.Face{a2a.Face(), catalog.Face()}
+
+// An agedEngine has not heard of the agent "old" for an hour.
+type agedEngine struct{ registry.Engine }
+
+func (e agedEngine) Lookup(ctx context.Context, q *registry.Query) (registry.Answer, error) {
+	a, err := e.Engine.Lookup(ctx, q)
+	if q.Name == "old" {
+		a.Age, a.Stale = time.Hour, true
+	}
+	return a, err
+}
+
+func TestACatalogueIsAsOldAsItsOldestEntry(t *testing.T) {
+	var aged *registry.Answerer
+	n := facetest.Serve(t, faces, func(_ *cache.Options, _ *httpd.Options, a *registry.Answerer) { aged = a })
+	aged.Engine = agedEngine{aged.Engine}
+	n.Set(registry.KindAgent, "old", agent("old", nil))
+	n.Set(registry.KindAgent, "young", agent("young", nil))
+	if r := n.Get(t, "/.well-known/ard.json"); r.Header.Get("Age") != "3600" {
+		t.Errorf("%d %v, want the age of the old agent", r.Status, r.Header)
+	}
+}
 
 func TestBothCataloguesListAgentsAndServers(t *testing.T) {
 	n := facetest.Serve(t, faces, func(_ *cache.Options, o *httpd.Options, _ *registry.Answerer) { o.PublicURL = "https://edge.test/" })
@@ -192,4 +216,23 @@ func TestContract(t *testing.T) {
 			facetest.Row{Node: down, Target: path, Status: 503})
 	}
 	facetest.Contract(t, "../../docs/openapi.yaml", "catalog", rows)
+}
+
+// A blindEngine has no list of MCP servers yet.
+type blindEngine struct{ registry.Engine }
+
+func (e blindEngine) Names(ctx context.Context, q *registry.NamesQuery) (registry.NamesPage, error) {
+	if q.Kind == registry.KindMCP {
+		return registry.NamesPage{}, registry.ErrNotReady
+	}
+	return e.Engine.Names(ctx, q)
+}
+
+func TestACatalogueThatKnowsNothingIsNotEmpty(t *testing.T) {
+	var blind *registry.Answerer
+	n := facetest.Serve(t, faces, func(_ *cache.Options, _ *httpd.Options, a *registry.Answerer) { blind = a })
+	blind.Engine = blindEngine{blind.Engine}
+	if r := n.Get(t, "/.well-known/ard.json"); r.Status != 503 {
+		t.Errorf("%d %s, want 503", r.Status, r.Body)
+	}
 }

@@ -15,6 +15,7 @@ type writer struct {
 	format
 	call   face.Call
 	origin string
+	answer *registry.Answer // of the whole catalogue, which is as old as its oldest entry
 	body   []byte
 	seen   map[string]bool // identifiers, each of which may occur once
 	lacks  bool            // an entry could not be had
@@ -58,6 +59,7 @@ func (w *writer) entries(kind registry.Kind, names []registry.Key) {
 			}
 			if e.url != "" {
 				w.add(e)
+				w.answer.Age, w.answer.Stale = max(w.answer.Age, found.Result.Age), w.answer.Stale || found.Result.Stale
 			}
 		}
 	}

@@ -1,25 +1,27 @@
 // Package consul is the face for clients of Consul's HTTP API, which find
 // services through this node as through a Consul agent. It has the parts of the
-// API that read services and their health. If there is an [Upstream], that
-// answers all other requests, and the face invalidates what they change.
+// API that read services, their health, and the keys of each [KeyStore]. If there
+// is an [Upstream], that answers all other requests, and the face invalidates what
+// they change.
 //
 // An instance that comes from Consul is served as Consul described it, byte for
 // byte. From other registries, the face makes such a description.
 //
 // Consul's clients take an empty list for the truth, and some delete what it
-// lacks. So the face answers with status 500 and a reason if it cannot know. A
-// stale answer has the header X-Consul-LastContact with its age, for which
-// clients have a limit.
+// lacks. So the face answers with status 500 and a reason if it cannot know, and for
+// keys with 424. A stale answer has the header X-Consul-LastContact with its age, for
+// which clients have a limit. Each answer has Age, as those from an agent's cache do.
 package consul
 
 import (
 	"errors"
 	"fmt"
 	"net/http"
-	"regexp"
+	"sync/atomic"
 	"time"
 
 	"github.com/edgecache/edgecache/http/face"
+	"github.com/edgecache/edgecache/internal/datacenter"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -34,6 +36,11 @@ type Options struct {
 	Node     string           `yaml:"-"` // the node's name
 	Version  string           `yaml:"-"` // of the program
 	Upstream func() *Upstream `yaml:"-"` // the Consul that Proxy means at the moment; nil, or returns nil: the node only reads
+	// Datacenters returns those that the node answers for at the moment. If it is nil,
+	// that is Datacenter alone.
+	Datacenters func() *datacenter.Map `yaml:"-"`
+	// KeyStores returns the keys that the node caches at the moment; nil: none.
+	KeyStores func() []KeyStore `yaml:"-"`
 }
 
 // These values of Options.Proxy are not names of registries.
@@ -43,16 +50,12 @@ const (
 )
 
 // Defaults returns the options of a configuration that does not mention them.
-func Defaults() Options { return Options{Datacenter: "dc1", Proxy: ProxyOff} }
-
-// datacenters are the names that Consul allows, and some that only edgecache has
-// always allowed.
-var datacenters = regexp.MustCompile(`^[a-z0-9._-]{1,63}$`)
+func Defaults() Options { return Options{Datacenter: datacenter.Default, Proxy: ProxyOff} }
 
 // Validate returns an error if the datacenter cannot have its name.
 func (o Options) Validate() error {
-	if !datacenters.MatchString(o.Datacenter) {
-		return fmt.Errorf("datacenter: %q: 1 to 63 characters of a-z, 0-9, '-' and '_' expected", o.Datacenter)
+	if err := datacenter.Check(o.Datacenter); err != nil {
+		return fmt.Errorf("datacenter: %w", err)
 	}
 	return nil
 }
@@ -60,11 +63,16 @@ func (o Options) Validate() error {
 // An api serves the routes.
 type api struct {
 	Options
-	made registry.Owner // of the elements that the face has made
+	snapshots registry.Owner // keeps the parsed keys with their record
+	made      atomic.Pointer[maker]
 }
 
 // New returns the face.
 func New(o Options) face.Face {
+	if o.Datacenters == nil {
+		only := datacenter.New(o.Datacenter, "")
+		o.Datacenters = func() *datacenter.Map { return only }
+	}
 	a := &api{Options: o}
 	f := face.Face{Name: "consul", Rest: face.Route{Pattern: "/v1/{rest}", Serve: a.rest}}
 	for _, r := range []struct {
@@ -78,8 +86,8 @@ func New(o Options) face.Face {
 		{"/v1/catalog/services", a.services},
 		{"/v1/catalog/nodes", a.nodes},
 		{"/v1/catalog/node/{node}", a.node},
-		{"/v1/catalog/datacenters", a.agentOr(a.constant([]string{o.Datacenter}))},
-		{"/v1/agent/self", a.agentOr(a.constant(a.self()))},
+		{"/v1/catalog/datacenters", a.agentOr(a.datacenters)},
+		{"/v1/agent/self", a.agentOr(a.self)},
 		{"/v1/agent/host", a.agentOr(a.constant(map[string]any{"Host": map[string]any{"hostname": o.Node}}))},
 		{"/v1/status/leader", a.agentOr(a.constant("127.0.0.1:8300"))},
 		{"/v1/status/peers", a.agentOr(a.constant([]string{"127.0.0.1:8300"}))},
@@ -87,13 +95,6 @@ func New(o Options) face.Face {
 		f.Routes = append(f.Routes, face.Route{Method: "GET", Pattern: r.pattern, Serve: a.orForward(r.serve)})
 	}
 	return f
-}
-
-func (a *api) self() any {
-	return map[string]any{
-		"Config": map[string]any{"Datacenter": a.Datacenter, "PrimaryDatacenter": a.Datacenter, "NodeName": a.Node, "Server": false, "Version": a.Version},
-		"Member": map[string]any{"Name": a.Node, "Status": 1}, "Meta": map[string]string{},
-	}
 }
 
 // constant serves the same answer each time.
@@ -111,13 +112,13 @@ const mediaTypeJSON = "application/json"
 // the official client refuses the answer. from is nil if the answer does not
 // come from a registry.
 func contact(c face.Call, index uint64, from *registry.Answer) {
-	age, leader := time.Duration(0), "true"
+	age := time.Duration(0)
 	if from != nil && from.Stale {
-		age, leader = from.Age, "false"
+		age = max(from.Age, time.Millisecond)
 	}
 	c.SetNumber("X-Consul-Index", max(index, 1))
-	c.SetNumber("X-Consul-Lastcontact", uint64(max(age.Milliseconds(), 0)))
-	c.SetHeader("X-Consul-Knownleader", leader)
+	c.SetNumber("X-Consul-Lastcontact", uint64(age.Milliseconds()))
+	c.SetHeader("X-Consul-Knownleader", "true") // as from an agent's cache; some clients discard other answers
 	c.SetHeader("X-Consul-Effective-Consistency", "stale")
 	c.SetHeader("X-Cache", "HIT")
 }

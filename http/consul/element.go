@@ -4,11 +4,15 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"net"
 	"net/netip"
-	"net/url"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/edgecache/edgecache/http/face"
+	"github.com/edgecache/edgecache/internal/addresses"
+	"github.com/edgecache/edgecache/internal/weights"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -36,7 +40,7 @@ type service struct {
 	Meta                     map[string]string
 	Port                     int
 	SocketPath               string `json:",omitempty"`
-	Weights                  weights
+	Weights                  serviceWeights
 	EnableTagOverride        bool
 	Proxy                    proxy   `json:",omitzero"`
 	Connect                  connect `json:",omitzero"`
@@ -48,6 +52,35 @@ type proxy struct {
 	DestinationServiceName, DestinationServiceID string
 	LocalServiceAddress                          string
 	LocalServicePort                             int
+	LocalServiceSocketPath, Mode                 string
+	Upstreams                                    []proxyUpstream
+	MeshGateway                                  meshGateway
+	Expose                                       expose
+	TransparentProxy                             transparentProxy
+}
+
+type proxyUpstream struct {
+	DestinationType, DestinationName, Datacenter                string
+	DestinationNamespace, DestinationPartition, DestinationPeer string
+	LocalBindAddress, LocalBindSocketPath, LocalBindSocketMode  string
+	LocalBindPort                                               int
+	MeshGateway                                                 meshGateway
+}
+
+type meshGateway struct{ Mode string }
+
+type expose struct {
+	Checks bool
+	Paths  []struct {
+		Path, Protocol              string
+		ListenerPort, LocalPathPort int
+		ParsedFromCheck             bool
+	}
+}
+
+type transparentProxy struct {
+	OutboundListenerPort int
+	DialedDirectly       bool
 }
 
 type connect struct{ Native bool }
@@ -61,7 +94,7 @@ type row struct {
 	ServiceTaggedAddresses                 map[string]taggedAddress
 	ServiceTags                            []string
 	ServicePort                            int
-	ServiceWeights                         weights
+	ServiceWeights                         serviceWeights
 	ServiceEnableTagOverride               bool
 	ServiceProxy                           proxy
 	ServiceConnect                         connect
@@ -73,7 +106,7 @@ type taggedAddress struct {
 	Port    int
 }
 
-type weights struct{ Passing, Warning int }
+type serviceWeights struct{ Passing, Warning int }
 
 type check struct {
 	Node, CheckID, Name, Status, Notes, Output string
@@ -98,36 +131,60 @@ func encode(value any) []byte {
 type elements struct {
 	list [][]byte
 	body face.Body // all of them as a JSON list
+	bare bool      // an instance comes from Consul, but the node has not kept what that says of its machine
 }
 
-// maxKept bounds what the face keeps with a record. It makes the elements of
-// larger services anew for each request.
-const maxKept = 256 << 10
+// A maker describes instances for one name of the node's datacenter. It owns the
+// elements that the face keeps with records.
+type maker struct {
+	registry.Owner
+	datacenter string
+}
+
+// maker returns the maker for the name that the node's datacenter has now.
+func (a *api) maker() *maker {
+	for {
+		old, name := a.made.Load(), a.Datacenters().Local()
+		if old != nil && old.datacenter == name {
+			return old
+		}
+		if a.made.CompareAndSwap(old, &maker{datacenter: name}) && old != nil {
+			old.Retire()
+		}
+	}
+}
 
 // elements returns those of a record. Consul's own come out as they came in.
 func (a *api) elements(rec *registry.Record) *elements {
-	if kept, ok := rec.Derived(&a.made).(*elements); ok {
+	m := a.maker()
+	if kept, ok := rec.Derived(&m.Owner).(*elements); ok {
 		return kept
 	}
 	e := &elements{list: make([][]byte, len(rec.Instances))}
-	original := len(rec.Instances) > 0 && isElement(rawOf(rec, 0))
+	first := slices.IndexFunc(rec.Instances, func(in registry.Instance) bool { return in.Raw.Len > 0 })
+	ofConsul := first >= 0 && isElement(rawOf(rec, first))
+	original, scale, known := ofConsul, weights.Of(rec.Instances), a.Datacenters()
 	for i := range rec.Instances {
-		if raw := rawOf(rec, i); original && len(raw) > 0 {
+		if raw := rawOf(rec, i); ofConsul && len(raw) > 0 {
 			e.list[i] = raw
-		} else {
-			e.list[i] = encode(a.describe(rec, &rec.Instances[i]))
+			continue
 		}
+		in := &rec.Instances[i]
+		part, _, merged := strings.Cut(in.ID, "/")
+		e.bare = e.bare || known.IsConsul(rec.Key.Registry) || merged && known.IsConsul(part)
+		e.list[i], original = encode(m.describe(rec, in, scale)), false
 	}
 	if original {
 		e.body = face.NewBody(rec.Document)
 	} else {
 		e.body = face.NewBody(join(e.list))
+		rest := e.body.Bytes
+		for i, raw := range e.list { // the list shares the bytes of the body
+			e.list[i], rest = rest[1:1+len(raw):1+len(raw)], rest[1+len(raw):]
+		}
 	}
-	if original || len(e.body.Bytes) <= maxKept {
-		e.body.Gzip = new(face.Gzip)
-		return rec.Derive(&a.made, e).(*elements)
-	}
-	return e
+	e.body.Gzip = new(face.Gzip)
+	return rec.Derive(&m.Owner, e).(*elements)
 }
 
 // rawOf returns what the registry wrote of an instance, or nothing.
@@ -146,22 +203,22 @@ func isElement(raw []byte) bool {
 }
 
 // describe describes an instance that does not come from Consul.
-func (a *api) describe(rec *registry.Record, in *registry.Instance) element {
-	main := placed(in.Main())
+func (m *maker) describe(rec *registry.Record, in *registry.Instance, scale weights.Scale) element {
+	main := addresses.FromURL(in.Main())
 	name, at := cmp.Or(in.Node, main.Address, in.ID), main.Address
 	if _, err := netip.ParseAddr(at); err != nil && main.Protocol == "unix" {
 		at = "127.0.0.1"
 	}
 	s := service{
-		ID: in.ID, Service: rec.Key.Name, Tags: append([]string{}, in.Tags...), Address: at, Port: int(main.Port),
-		Meta: map[string]string{}, Weights: weights{int(max(in.Weight/100, min(in.Weight, 1))), 1},
+		ID: idOf(rec, in), Service: rec.Key.Name, Tags: append([]string{}, in.Tags...), Address: at, Port: int(main.Port),
+		Meta: map[string]string{}, Weights: serviceWeights{int(scale.Whole(in.Weight)), 1},
 		CreateIndex: rec.Index, ModifyIndex: rec.Index,
 	}
 	if main.Protocol == "unix" {
 		s.SocketPath = main.Address
 	}
 	for _, more := range in.Endpoints[min(1, len(in.Endpoints)):] {
-		if more = placed(more); more.Name != "" && more.Address != "" {
+		if more = addresses.FromURL(more); more.Name != "" && more.Address != "" {
 			if s.TaggedAddresses == nil {
 				s.TaggedAddresses = map[string]taggedAddress{}
 			}
@@ -177,36 +234,36 @@ func (a *api) describe(rec *registry.Record, in *registry.Instance) element {
 		s.Meta[key] = value
 	}
 	return element{
-		Node: node{Node: name, Address: at, Datacenter: a.Datacenter, TaggedAddresses: map[string]string{}, Meta: map[string]string{},
+		Node: node{Node: name, Address: at, Datacenter: m.datacenter, Meta: map[string]string{},
 			CreateIndex: rec.Index, ModifyIndex: rec.Index},
-		Service: s, Checks: checksOf(rec, in, name, s.Tags),
+		Service: s, Checks: checksOf(rec, in, name, &s),
 	}
 }
 
-// placed returns an endpoint with an address and a port if it has only a URL.
-// Consul's clients know no URLs.
-func placed(e registry.Endpoint) registry.Endpoint {
-	u, err := url.Parse(e.URL)
-	if e.Address != "" || err != nil {
-		return e
+// idOf returns the id of an instance, which in Consul is unique on its machine. An
+// id that only repeats the address is shared by all services at that address, so it
+// gets the name of the service.
+func idOf(rec *registry.Record, in *registry.Instance) string {
+	main := in.Main()
+	for _, place := range []string{net.JoinHostPort(main.Address, strconv.Itoa(int(main.Port))), main.Address, main.URL} {
+		if place != "" && (in.ID == place || strings.HasSuffix(in.ID, "/"+place)) { // a merge puts the name of its part first
+			return rec.Key.Name + ":" + in.ID
+		}
 	}
-	port := cmp.Or(u.Port(), map[string]string{"http": "80", "https": "443"}[u.Scheme])
-	number, _ := strconv.ParseUint(port, 10, 16) // 0: there is none
-	e.Address, e.Port = u.Hostname(), uint16(number)
-	return e
+	return in.ID
 }
 
 // checksOf returns the checks that stand for the health of an instance.
-func checksOf(rec *registry.Record, in *registry.Instance, node string, tags []string) []check {
-	c := check{Node: node, CheckID: "service:" + in.ID, Name: "Health in registry " + rec.Key.Registry, Status: "passing",
-		ServiceID: in.ID, ServiceName: rec.Key.Name, ServiceTags: tags, CreateIndex: rec.Index, ModifyIndex: rec.Index}
+func checksOf(rec *registry.Record, in *registry.Instance, node string, s *service) []check {
+	c := check{Node: node, CheckID: "service:" + s.ID, Name: "Health in registry " + rec.Key.Registry, Status: "passing",
+		ServiceID: s.ID, ServiceName: s.Service, ServiceTags: s.Tags, CreateIndex: rec.Index, ModifyIndex: rec.Index}
 	switch in.Health {
 	case registry.HealthWarning, registry.HealthDraining:
 		c.Status = "warning"
 	case registry.HealthCritical:
 		c.Status = "critical"
 	case registry.HealthMaintenance:
-		c.CheckID, c.Status = "_service_maintenance:"+in.ID, "critical"
+		c.CheckID, c.Status = "_service_maintenance:"+s.ID, "critical"
 	}
 	return []check{{Node: node, CheckID: "serfHealth", Name: "Serf Health Status", Status: "passing", ServiceTags: []string{},
 		CreateIndex: rec.Index, ModifyIndex: rec.Index}, c}
@@ -214,5 +271,16 @@ func checksOf(rec *registry.Record, in *registry.Instance, node string, tags []s
 
 // join returns a JSON list of the values.
 func join(list [][]byte) []byte {
-	return append(append([]byte{'['}, bytes.Join(list, []byte{','})...), ']')
+	size := len("[]")
+	for _, value := range list {
+		size += len(value) + len(",")
+	}
+	dst := append(make([]byte, 0, size), '[')
+	for i, value := range list {
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+		dst = append(dst, value...)
+	}
+	return append(dst, ']')
 }

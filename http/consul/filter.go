@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"reflect"
+	"regexp"
 	"time"
 
 	"github.com/hashicorp/go-bexpr/grammar"
@@ -14,17 +15,25 @@ import (
 
 // An expression is the filter of one request.
 type expression struct {
-	tree  grammar.Expression
-	call  face.Call
-	meter expr.Meter // nil until the first item, so that the wait of a blocking query does not count
+	tree      grammar.Expression
+	ofMachine bool // it asks about more of a machine than its name
+	call      face.Call
+	meter     expr.Meter // nil until the first item, so that the wait of a blocking query does not count
 }
 
+// maxFilter is how many bytes a filter may have. Programs write filters that name
+// many machines or services.
+const maxFilter = 4 << 10
+
+// machineFields finds the selectors that only Consul's own JSON can answer.
+var machineFields = regexp.MustCompile(`\bNode(\.?Meta|\.Address|\.TaggedAddresses)\b`)
+
 func parseFilter(c face.Call, text string) (*expression, error) {
-	tree, err := expr.Parse(text, `Service.Port == 80 and "v1" in Service.Tags`)
+	tree, err := expr.ParseUpTo(maxFilter, text, `Service.Port == 80 and "v1" in Service.Tags`)
 	if err != nil {
 		return nil, refuse(http.StatusBadRequest, "Failed to parse filter: %v", err)
 	}
-	return &expression{tree: tree, call: c}, nil
+	return &expression{tree: tree, ofMachine: machineFields.MatchString(text), call: c}, nil
 }
 
 // fallbackTimeout is the time for a filter if the call has no meter. Those of

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -28,26 +27,39 @@ func (a *api) rest(c face.Call) error {
 	family, _, _ := strings.Cut(c.Name(), "/")
 	u := a.upstream()
 	reads := c.Method() == http.MethodGet || c.Method() == http.MethodHead || c.Method() == http.MethodOptions
+	if keys, ok := c.(face.KeysCall); ok && family == "kv" {
+		_, consistent := c.Query("consistent")
+		if q, cached := a.cachedKeys(c); cached && (u == nil || !consistent) {
+			return a.key(keys, &q)
+		}
+	}
 	switch {
 	case !slices.Contains(families, family):
 		return face.ErrNoRoute
 	case u != nil:
 		return u.forward(c)
-	case reads:
-		if family == "kv" {
-			if err := a.noKey(c); err != nil {
-				return err
-			}
-		}
-		// Clients take this for a key or a feature that does not exist.
-		return fmt.Errorf("%w, because this node only reads services; to let it pass this on to Consul, set consul.proxy", face.ErrNoRoute)
+	case !reads:
+		return needsProxy("this node only reads")
+	case a.Datacenters().HasConsul() && family == "kv":
+		return notCached(c) // Spring Cloud Consul takes a status from 500 on for "no keys", but not this
+	case a.Datacenters().HasConsul():
+		return needsProxy("this node only reads services")
+	case family == "kv":
+		return a.noKey(c)
 	}
-	return refuse(http.StatusForbidden, "Endpoint is blocked by agent configuration: this node only reads; to let it pass this on to Consul, set consul.proxy")
+	// Clients take this for a feature that does not exist.
+	return fmt.Errorf("%w, because this node only reads services; to let it pass this on to Consul, set consul.proxy", face.ErrNoRoute)
 }
 
-// noKey lets clients that follow a key wait as behind Consul, although it will
-// never exist. For them, a missing key is no error, so without an index and the
-// wait they would ask again at once, thousands of times a second.
+// needsProxy refuses a request that only Consul can answer.
+func needsProxy(why string) error {
+	return refuse(http.StatusForbidden, "Endpoint is blocked by agent configuration: %s; to let it pass this on to Consul, set consul.proxy", why)
+}
+
+// noKey answers for a key if there is no Consul. As in Consul, the answer has no
+// body, which Spring Cloud Consul would try to read as keys. Clients that follow the
+// key wait. For them, a missing key is no error, so without an index and the wait
+// they would ask again at once, thousands of times a second.
 func (a *api) noKey(c face.Call) error {
 	var q query
 	if err := q.block(c); err != nil {
@@ -59,7 +71,7 @@ func (a *api) noKey(c face.Call) error {
 		}
 	}
 	contact(c, 1, nil)
-	return nil
+	return refuse(http.StatusNotFound, "")
 }
 
 func (a *api) upstream() *Upstream {
@@ -70,7 +82,7 @@ func (a *api) upstream() *Upstream {
 }
 
 // orForward returns a handler that lets Consul answer what serve cannot: requests
-// that want the leader's answer, or that of another datacenter.
+// that want the leader's answer, or that of a datacenter that no registry covers.
 func (a *api) orForward(serve func(face.Call) error) func(face.Call) error {
 	return func(c face.Call) error {
 		if u := a.upstream(); u != nil && a.beyond(c) {
@@ -83,8 +95,8 @@ func (a *api) orForward(serve func(face.Call) error) func(face.Call) error {
 // agentOr returns a handler that lets the agent behind the node describe itself and
 // its cluster. Programs that use the node in place of this agent look for its name
 // in the catalog, and for its ports and version. own answers if the agent does not,
-// or if it is in another datacenter than the node: clients then name that in their
-// lookups, which the node could no longer answer.
+// or if no registry covers its datacenter: clients then name that in their lookups,
+// which the node could no longer answer.
 //
 // But the node never takes the place of an agent that is down. Some programs ask
 // once and believe the answer until they end: Nomad would go on taking the node's
@@ -95,7 +107,7 @@ func (a *api) agentOr(own func(face.Call) error) func(face.Call) error {
 		if u == nil {
 			return own(c)
 		}
-		err := c.Forward(func(req *http.Request) (*http.Response, error) { return u.describe(req, a.Datacenter) })
+		err := c.Forward(func(req *http.Request) (*http.Response, error) { return u.describe(req, a.Datacenters()) })
 		if err == nil {
 			return nil
 		}
@@ -111,7 +123,7 @@ func (a *api) beyond(c face.Call) bool {
 	if _, ok := c.Query("consistent"); ok {
 		return true
 	}
-	if dc, _ := c.Query("dc"); dc != "" && dc != a.Datacenter {
+	if dc, _ := c.Query("dc"); a.Datacenters().Registries(dc) == nil {
 		return true
 	}
 	return slices.ContainsFunc(partitions, func(key string) bool {
@@ -146,7 +158,7 @@ func (u *Upstream) forward(c face.Call) error {
 			}
 			wait = 0
 		}
-		changed := u.changedBy(req)
+		changed := append(u.changedBy(req), keysChangedBy(req, u.KeyStores)...)
 		resp, err := u.ask(req, wait)
 		if len(changed) == 0 && err == nil && resp.StatusCode < 400 && isHeartbeat(c.Name()) {
 			c.Audit("")
@@ -201,15 +213,11 @@ func waitHere(req *http.Request, pause time.Duration) error {
 	return nil
 }
 
-// leastOwnIndex lies below all indexes that a node gives, see [registry.Clock], and
-// above those that a Consul reaches.
-const leastOwnIndex = 1 << 45
-
 // forgetOwnIndex removes an index that comes from a node's own answer. Consul counts
 // its changes, and would wait until there are as many.
 func forgetOwnIndex(req *http.Request) {
 	q := req.URL.Query()
-	if index, err := strconv.ParseUint(q.Get("index"), 10, 64); err == nil && index >= leastOwnIndex {
+	if index, _, ok := parseIndex(q.Get("index")); ok && index >= leastOwnIndex {
 		q.Del("index")
 		req.URL.RawQuery = q.Encode()
 	}

@@ -129,7 +129,7 @@ func TestWhatDoesNotGoThrough(t *testing.T) {
 		{open, "POST /v1/invalidate", "", 404, "there is nothing at this path"},
 		{off, "PUT /v1/kv/a", "", 403, "Endpoint is blocked by agent configuration: this node only reads; to let it pass this on to Consul, set consul.proxy"},
 		{off, "PUT /v1/agent/service/register", "", 403, "set consul.proxy"},
-		{off, "GET /v1/kv/a", "", 404, "set consul.proxy"},
+		{off, "GET /v1/session/list", "", 404, "set consul.proxy"},
 		{off, "GET /v1/health/service/web?consistent", "", 400, "set consul.proxy"},
 	} {
 		if status, said := send(t, row.node, row.request, "", row.with); status != row.status || !strings.Contains(said, row.want) {

@@ -21,11 +21,15 @@ const (
 
 // A query has the parameters that Consul's routes share.
 type query struct {
-	index  uint64 // 0: the client does not wait
-	wait   time.Duration
-	filter *expression // nil: none
-	tags   []string    // an instance must have all of them
-	meta   map[string]string
+	index      uint64 // 0: the client does not wait
+	slack      uint64 // by how much the client may have rounded the index
+	refiltered uint64 // the index of the last change of a filter
+	wait       time.Duration
+	maxStale   time.Duration // 0: any age will do
+	filter     *expression   // nil: none
+	tags       []string      // an instance must have all of them
+	meta       map[string]string
+	from       []string // the registries of the datacenter that the client asks about; "" stands for all
 }
 
 // partitions are the parameters that name a part of Consul which the node does not
@@ -37,10 +41,13 @@ var partitions = []string{"ns", "partition", "peer", "sg"}
 // the face does anyway, and `near`, which is a wish.
 func (a *api) read(c face.Call) (q query, err error) {
 	if _, ok := c.Query("consistent"); ok {
-		return q, refuse(http.StatusBadRequest, "consistent: this node answers from memory; leave that out, ask Consul itself, or set consul.proxy")
+		return q, errConsistent()
 	}
-	if dc, _ := c.Query("dc"); dc != "" && dc != a.Datacenter {
-		return q, refuse(http.StatusInternalServerError, "No path to datacenter: this node answers for %s, which consul.datacenter can change", a.Datacenter)
+	dc, _ := c.Query("dc")
+	known := a.Datacenters()
+	if q.from = known.Registries(dc); q.from == nil {
+		return q, refuse(http.StatusInternalServerError, "No path to datacenter: this node answers for %s; add a registry with that datacenter, or set consul.proxy",
+			strings.Join(known.Names(), ", "))
 	}
 	for _, key := range partitions {
 		if value, _ := c.Query(key); value != "" && value != "default" {
@@ -48,6 +55,12 @@ func (a *api) read(c face.Call) (q query, err error) {
 		}
 	}
 	if err := q.block(c); err != nil {
+		return q, err
+	}
+	if f, ok := c.(interface{ FiltersIndex() uint64 }); ok {
+		q.refiltered = f.FiltersIndex()
+	}
+	if err := q.staleness(c); err != nil {
 		return q, err
 	}
 	for _, pair := range c.Values("node-meta") {
@@ -63,10 +76,36 @@ func (a *api) read(c face.Call) (q query, err error) {
 	return q, err
 }
 
+func errConsistent() error {
+	return refuse(http.StatusBadRequest, "consistent: this node answers from memory; leave that out, ask Consul itself, or set consul.proxy")
+}
+
+// staleness reads how stale an answer may be.
+func (q *query) staleness(c face.Call) (err error) {
+	if text, _ := c.Query("max_stale"); text != "" {
+		if q.maxStale, err = time.ParseDuration(text); err != nil {
+			return refuse(http.StatusBadRequest, "Invalid max_stale value %q", text)
+		}
+	}
+	if _, cached := c.Query("cached"); cached {
+		q.maxStale = 0 // an agent's cache ignores it too
+	}
+	return nil
+}
+
+// tolerates returns an error if an answer is staler than the client allows.
+func (q *query) tolerates(a *registry.Answer) error {
+	if q.maxStale > 0 && a.Stale && a.Age > q.maxStale {
+		return refuse(http.StatusInternalServerError, "the registry last confirmed this answer %s ago, and max_stale is %s", a.Age.Round(time.Millisecond), q.maxStale)
+	}
+	return nil
+}
+
 // block reads the parameters of blocking queries.
 func (q *query) block(c face.Call) (err error) {
 	if text, _ := c.Query("index"); text != "" {
-		if q.index, err = strconv.ParseUint(text, 10, 64); err != nil {
+		var ok bool
+		if q.index, q.slack, ok = parseIndex(text); !ok {
 			return refuse(http.StatusBadRequest, "Invalid index")
 		}
 	}
@@ -83,17 +122,20 @@ func (q *query) block(c face.Call) (err error) {
 	return nil
 }
 
+// A narrowing says which parameters a route heeds. Consul ignores the others.
+type narrowing struct{ tag, passing bool }
+
 // narrow notes the tags that an instance must have, and tells the lookups which
 // health counts. The lookups do not look at tags, because Consul ignores their
 // case.
-func (q *query) narrow(c face.Call) error {
+func (q *query) narrow(c face.Call, by narrowing) error {
 	for _, tag := range c.Values("tag") {
-		if !hasTag(q.tags, tag) { // each one is looked for in each instance
+		if by.tag && !hasTag(q.tags, tag) { // each one is looked for in each instance
 			q.tags = append(q.tags, tag)
 		}
 	}
 	s := registry.Select{Health: registry.HealthMaintenance}
-	if text, ok := c.Query("passing"); ok {
+	if text, ok := c.Query("passing"); ok && by.passing {
 		passing, err := strconv.ParseBool(text)
 		if text != "" && err != nil {
 			return refuse(http.StatusBadRequest, "Invalid value for ?passing")
@@ -146,28 +188,4 @@ func (q *query) onNode(raw []byte) (bool, error) {
 		}
 	}
 	return true, nil
-}
-
-// contentBits are the bits of an index that are a hash of the content, see
-// [registry.Clock]. They are equal on all nodes.
-const contentBits = 1<<12 - 1
-
-// foreignWait is how long a client waits whose index comes from another node, if
-// there may be nothing new for it here. Without the wait, it would ask again at
-// once, and so on behind a load balancer.
-const foreignWait = time.Second
-
-// patience returns how long a client may wait for a change, if this is the index
-// of what the node has. 0 means that the client gets that at once.
-func (q *query) patience(index uint64) time.Duration {
-	index = max(index, 1)
-	switch {
-	case index == q.index:
-		return q.wait
-	case q.index > index, q.index > 0 && q.index&contentBits == index&contentBits:
-		// Another node told the client what this one has not heard of yet, or what
-		// seems to be the same.
-		return min(q.wait, foreignWait)
-	}
-	return 0
 }

@@ -13,7 +13,7 @@ import (
 
 // health answers GET /v1/health/service/{name}.
 func (a *api) health(c face.Call) error {
-	return a.service(c, func(e *elements, picked [][]byte, q query) (face.Body, error) {
+	return a.service(c, narrowing{tag: true, passing: true}, func(e *elements, picked [][]byte, q query) (face.Body, error) {
 		picked, err := filter[element](q, picked)
 		if len(picked) == len(e.list) {
 			return e.body, err
@@ -25,7 +25,7 @@ func (a *api) health(c face.Call) error {
 // rows answers GET /v1/catalog/service/{name}, which has the same instances in
 // another form.
 func (a *api) rows(c face.Call) error {
-	return a.service(c, func(_ *elements, picked [][]byte, q query) (face.Body, error) {
+	return a.service(c, narrowing{tag: true}, func(_ *elements, picked [][]byte, q query) (face.Body, error) {
 		list, err := rowsOf(picked, q)
 		return face.NewBody(join(list)), err
 	})
@@ -45,7 +45,7 @@ func rowsOf(elements [][]byte, q query) ([][]byte, error) {
 
 // checks answers GET /v1/health/checks/{name}.
 func (a *api) checks(c face.Call) error {
-	return a.service(c, func(_ *elements, picked [][]byte, q query) (face.Body, error) {
+	return a.service(c, narrowing{}, func(_ *elements, picked [][]byte, q query) (face.Body, error) {
 		list := [][]byte{}
 		for _, raw := range picked {
 			of, err := checksIn(raw)
@@ -65,28 +65,33 @@ func (a *api) checks(c face.Call) error {
 
 // service answers a request about one service. It waits for a change if the
 // client knows the present state.
-func (a *api) service(c face.Call, write func(e *elements, picked [][]byte, q query) (face.Body, error)) error {
+func (a *api) service(c face.Call, by narrowing, write func(e *elements, picked [][]byte, q query) (face.Body, error)) error {
 	q, err := a.read(c)
 	if err == nil {
-		err = q.narrow(c)
+		err = q.narrow(c, by)
 	}
 	if err != nil {
 		return err
 	}
-	out, err := c.Lookup(registry.KindService, "", c.Name())
-	if err == nil || errors.Is(err, registry.ErrNotFound) {
-		if wait := q.patience(out.Index); wait > 0 {
-			out, err = a.await(c, out.Index, wait)
+	out, err := lookup(c, q.from, c.Name())
+	if answered(err) {
+		known := q.serviceIndex(out.Index, err == nil)
+		if wait := q.patience(known); wait > 0 {
+			out, err = await(c, q, known, wait)
 		}
 	}
-	if errors.Is(err, registry.ErrNotFound) {
-		contact(c, out.Index, &out.Answer)
-		return c.Write(nil, mediaTypeJSON, []byte("[]"))
-	} else if err != nil {
+	if !answered(err) {
 		if wrong := registry.CheckName(c.Name()); wrong != nil {
 			err = refuse(http.StatusBadRequest, "Invalid service: %v", wrong)
 		}
 		return failure(err)
+	}
+	if old := q.tolerates(&out.Answer); old != nil {
+		return old
+	}
+	if err != nil {
+		contact(c, q.serviceIndex(out.Index, false), &out.Answer)
+		return c.Write(&out.Answer, mediaTypeJSON, []byte("[]"))
 	}
 	e := a.elements(out.Record)
 	picked, err := pick(e, out, &q)
@@ -97,21 +102,42 @@ func (a *api) service(c face.Call, write func(e *elements, picked [][]byte, q qu
 	if err != nil {
 		return failure(err)
 	}
-	contact(c, out.Index, &out.Answer)
+	contact(c, q.serviceIndex(out.Index, true), &out.Answer)
 	return c.WriteBody(&out.Answer, mediaTypeJSON, body)
 }
 
-func (a *api) await(c face.Call, known uint64, wait time.Duration) (out *registry.Result, err error) {
+// answered reports whether a lookup found a service, or that there is none.
+func answered(err error) bool { return err == nil || errors.Is(err, registry.ErrNotFound) }
+
+// lookup asks the registries in their order, until one does not deny that the
+// service exists. An absence has the highest of their indexes.
+func lookup(c face.Call, from []string, name string) (out *registry.Result, err error) {
+	index := uint64(0)
+	for _, registryName := range from {
+		if out, err = c.Lookup(registry.KindService, registryName, name); !errors.Is(err, registry.ErrNotFound) {
+			return out, err
+		}
+		index = max(index, out.Index)
+	}
+	out.Index = index
+	return out, err
+}
+
+func await(c face.Call, q query, known uint64, wait time.Duration) (out *registry.Result, err error) {
 	to := registry.Subscribe{Names: []string{strings.Clone(c.Name())}, Kind: registry.KindService}
 	err = c.Await(to, wait, func() (changed bool, err error) {
-		out, err = c.Lookup(registry.KindService, "", to.Names[0])
-		return out.Index != known, err
+		out, err = lookup(c, q.from, to.Names[0])
+		return answered(err) && q.serviceIndex(out.Index, err == nil) != known, err
 	})
 	return out, err
 }
 
 // pick returns the elements that the selection and the query keep.
 func pick(e *elements, out *registry.Result, q *query) ([][]byte, error) {
+	if e.bare && (len(q.meta) > 0 || q.filter != nil && q.filter.ofMachine) {
+		return nil, refuse(http.StatusBadRequest, "service %s: this node does not hold the machines of all its instances; "+
+			"set documents: true on its registry, or put that first in its merge", out.Record.Key.Name)
+	}
 	if out.Selection.All && len(q.tags) == 0 && len(q.meta) == 0 {
 		return e.list, nil
 	}
@@ -163,8 +189,8 @@ func rowOf(raw []byte) ([]byte, error) {
 
 // A rawCheck is a check as Consul wrote it, with what the face reads of it.
 type rawCheck struct {
-	Node, CheckID, Status, ServiceID string
-	raw                              []byte
+	Node, CheckID, Status, ServiceID, ServiceName string
+	raw                                           []byte
 }
 
 func checksIn(element []byte) ([]rawCheck, error) {

@@ -39,6 +39,8 @@ var filters = []string{
 	`"a" not in Service.Meta`, `Service.Meta is not empty`, `"V2" in Service.Tags`, `Service.Tags contains "v2"`, `Service.Port == 7`, `Service.Port != 7`,
 	`Service.Connect.Native == false and Service.Proxy.DestinationServiceName == ""`, `Service.EnableTagOverride == true`,
 	`Service.ID matches "[1]$" or (Node.Node == "node-1" and Service.ID not matches "2")`, `"/odd" in Service.ID`,
+	`Service.Proxy.Upstreams is empty`, `Service.Proxy.Upstreams.DestinationName == "db"`, `Service.Proxy.MeshGateway.Mode == "" and Service.Proxy.Expose.Paths is empty`,
+	strings.Repeat(`Node.Node == "no such machine" or `, 40) + `Node.Node == "node-1"`,
 }
 
 // TestFiftyServicesOfARealConsul compares each field of the answers of a real
@@ -66,8 +68,11 @@ func TestFiftyServicesOfARealConsul(t *testing.T) {
 		"Service": object{"ID": "odd-2", "Service": "odd", "Port": 7, "Tags": []string{"V2"}, "Meta": object{"a": "b"}, "TaggedAddresses": object{"lan": object{"Address": "10.1.1.1"}}},
 		"Checks":  []object{{"Node": "node-1", "CheckID": "a", "ServiceID": "odd-2", "Status": "passing"}, {"Node": "node-1", "CheckID": "b", "ServiceID": "odd-2", "Status": "critical"}}})
 	put(t, real, object{"Node": "node-2", "SkipNodeUpdate": true, "Address": "10.0.0.2", "Service": object{"ID": "odd-3", "Service": "odd", "Tags": []string{"v3"}}})
+	put(t, real, object{"Node": "node-3", "SkipNodeUpdate": true, "Address": "10.0.0.3", "Service": object{"ID": "odd-4", "Service": "odd", "Kind": "connect-proxy", "Port": 9,
+		"Proxy": object{"DestinationServiceName": "web", "Upstreams": []object{{"DestinationName": "db", "LocalBindPort": 9191}}}}})
 	n := before(t, real)
 	paths := []string{"/v1/catalog/services?node-meta=rack:1", "/v1/health/service/odd?tag=v2&tag=V2", "/v1/catalog/service/odd?tag=v2", "/v1/health/service/odd?tag=v1",
+		"/v1/catalog/service/odd?passing", "/v1/health/checks/odd?tag=x&passing", "/v1/catalog/node/NODE-3",
 		"/v1/catalog/service/odd", "/v1/catalog/service/odd?filter=" + url.QueryEscape(`ServiceTaggedAddresses.lan.Address == "10.1.1.1" or ServiceConnect.Native == true`),
 		"/v1/catalog/services", "/v1/health/state/any", "/v1/health/state/critical", "/v1/catalog/node/node-3", "/v1/catalog/datacenters",
 		"/v1/health/service/svc-05?filter=%22t1%22%20in%20Service.Tags", "/v1/health/service/svc-05?node-meta=rack:5", "/v1/health/service/svc-05?node-meta=rack:6"}

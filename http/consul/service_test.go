@@ -102,7 +102,8 @@ func TestABlockingQueryReturnsWithTheChange(t *testing.T) {
 			done <- fmt.Sprint(header.Get("X-Consul-Index") != index, strings.Contains(fmt.Sprint(body), path))
 		}()
 		for end := time.After(testkit.Patience); ; {
-			s.Put(consultest.Instance{ID: "web-3", Name: "web", Address: "10.0.0.3", Port: 80, Tags: []string{fmt.Sprint(time.Now().UnixNano())}})
+			s.Put(consultest.Instance{ID: "web-3", Name: "web", Address: "10.0.0.3", Port: 80, Tags: []string{fmt.Sprint(time.Now().UnixNano())},
+				Check: &consultest.Check{Name: "alive", Status: consultest.Passing, Output: fmt.Sprint(time.Now().UnixNano())}})
 			select {
 			case got := <-done:
 				if got != "true false" {
@@ -145,7 +146,7 @@ func TestWhatAFaceCannotDoIsRefused(t *testing.T) {
 	}
 	for query, want := range map[string]string{
 		"consistent": "400 consistent: this node answers from memory; leave that out, ask Consul itself, or set consul.proxy",
-		"dc=mars":    "500 No path to datacenter: this node answers for dc1, which consul.datacenter can change", "index=x": "400 Invalid index", "wait=x": "400 Invalid wait time",
+		"dc=mars":    "500 No path to datacenter: this node answers for dc1; add a registry with that datacenter, or set consul.proxy", "index=x": "400 Invalid index", "wait=x": "400 Invalid wait time",
 		"ns=a": `400 Invalid query parameter: "ns" - this node has none`, "passing=maybe": "400 Invalid value for ?passing",
 	} {
 		status, header, body := get(t, n.URL+"/v1/health/service/web?"+query)
@@ -206,13 +207,10 @@ func TestContract(t *testing.T) {
 	n, down := before(t, server(t).URL()), facetest.Serve(t, faces(), nil)
 	down.Break(registry.KindService, &registry.UpstreamError{Registry: "service", Err: errors.New("refused")})
 	var rows []facetest.Row
-	const query = "?dc=dc1&index=1&wait=1ms&node-meta=a:b&filter=Node+is+empty"
+	const query = "?dc=dc1&max_stale=1h&index=1&wait=1ms&node-meta=a:b&filter=Node+is+empty"
 	for _, path := range []string{"/v1/health/service/web", "/v1/health/checks/web", "/v1/health/state/any", "/v1/catalog/service/web", "/v1/catalog/services",
 		"/v1/catalog/nodes", "/v1/catalog/node/" + consultest.LocalNode} {
-		one := ""
-		if strings.HasSuffix(path, "/web") {
-			one = "&tag=v1&passing=1"
-		}
+		one := map[string]string{"/v1/health/service/web": "&tag=v1&passing=1", "/v1/catalog/service/web": "&tag=v1"}[path]
 		rows = append(rows, facetest.Row{Node: n, Target: path + query + one, Status: 200},
 			facetest.Row{Node: n, Target: path, Status: 200}, facetest.Row{Node: n, Target: path + "?index=x", Status: 400},
 			facetest.Row{Node: down, Target: path, Status: 500})

@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/datacenter"
 	"github.com/edgecache/edgecache/registry/fetch"
 )
 
@@ -41,6 +42,8 @@ type Upstream struct {
 	// Name turns the name of a service in Consul into the one that lookups use.
 	// It returns false if no lookup leads to that service.
 	Name func(service string) (name string, ok bool)
+	// KeyStores are the cached keys, which a request may change.
+	KeyStores []KeyStore
 
 	conns   *http.Transport
 	waiting atomic.Int64 // requests that Consul answers when something changes
@@ -107,8 +110,8 @@ func (u *Upstream) ask(req *http.Request, wait time.Duration) (*http.Response, e
 const selfTimeout = 2 * time.Second
 
 // describe returns what the agent says of itself and its cluster, or an error
-// unless it is in this datacenter.
-func (u *Upstream) describe(req *http.Request, datacenter string) (*http.Response, error) {
+// if the node does not answer for the agent's datacenter.
+func (u *Upstream) describe(req *http.Request, known *datacenter.Map) (*http.Response, error) {
 	ctx, cancel := context.WithTimeout(req.Context(), selfTimeout)
 	defer cancel()
 	req.Header.Del("Accept-Encoding")
@@ -131,8 +134,8 @@ func (u *Upstream) describe(req *http.Request, datacenter string) (*http.Respons
 		return nil, fmt.Errorf("status %d", resp.StatusCode)
 	case ofSelf:
 		var said struct{ Config struct{ Datacenter string } }
-		if json.Unmarshal(body, &said) != nil || said.Config.Datacenter != datacenter {
-			return nil, fmt.Errorf("no agent in %s: %.100q", datacenter, body)
+		if json.Unmarshal(body, &said) != nil || known.Complete() && known.Registries(said.Config.Datacenter) == nil {
+			return nil, fmt.Errorf("no agent in %s: %.100q", known.Local(), body)
 		}
 		u.selves.keep(req, body)
 	}

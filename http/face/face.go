@@ -4,10 +4,12 @@
 // A face turns a request into lookups and writes the result in its protocol's
 // own words. It holds no data, and it decides nothing about freshness. Package
 // http does what all protocols need: limits, tokens, time limits, panics,
-// counters and tracing.
+// counters and tracing. A body that is made of all services comes from [ViewOf],
+// which shares it between requests.
 //
 // An answer is stale rather than missing: a face answers with what the node
-// holds, says how old it is, and fails only if the node holds nothing.
+// holds, says how old it is, and fails only if the node holds nothing. [List] has
+// that rule for lists of many names.
 package face
 
 import (
@@ -129,20 +131,27 @@ type Body struct {
 	Bytes []byte
 	Hash  uint64
 	Gzip  *Gzip // nil: the face does not keep the body, so clients get it as it is
+	// Packed takes the place of Bytes in a long body that a [Buffer] has made.
+	Packed *Packed
 }
 
 // NewBody returns a body with its hash.
 func NewBody(b []byte) Body { return Body{Bytes: b, Hash: xxhash.Sum64(b)} }
 
 // A Gzip has a kept body in compressed form, once somebody has asked for that.
+// In a value of [registry.Record.Derive], that counts towards the memory of the cache.
 type Gzip struct {
-	once  sync.Once
-	bytes []byte
+	once   sync.Once
+	bytes  []byte
+	growth registry.Growth
 }
 
 // Of returns what pack makes of the body, which it calls once.
 func (g *Gzip) Of(body []byte, pack func([]byte) []byte) []byte {
-	g.once.Do(func() { g.bytes = pack(body) })
+	g.once.Do(func() {
+		g.bytes = pack(body)
+		g.growth.Add(cap(g.bytes))
+	})
 	return g.bytes
 }
 

@@ -36,10 +36,12 @@ type walk struct {
 	call  face.Call
 	names *names
 	query
-	rows  []row
-	asks  int             // how many names a registry was asked for
-	next  cursor          // where the next page begins if this one ends early
-	state registry.Answer // the age and the freshness of the page
+	rows   []row
+	asks   int             // how many names a registry was asked for
+	found  bool            // a name had a record
+	failed error           // why a name may have one that cannot be served
+	next   cursor          // where the next page begins if this one ends early
+	state  registry.Answer // the age and the freshness of the page
 }
 
 type row struct {
@@ -112,9 +114,13 @@ func (w *walk) look(keys []registry.Key) {
 			w.asks++
 		}
 		if f.Err != nil {
-			w.include(0, false, errors.Is(f.Err, registry.ErrNotFound) || errors.Is(f.Err, registry.ErrDenied))
+			known := errors.Is(f.Err, registry.ErrNotFound) || errors.Is(f.Err, registry.ErrDenied)
+			if w.include(0, false, known); !known {
+				w.failed = f.Err
+			}
 			continue
 		}
+		w.found = true
 		rec := f.Result.Record
 		versions = w.versions(versions[:0], rec)
 		slices.SortFunc(versions, func(a, b int) int { return strings.Compare(rec.Versions[a].Version, rec.Versions[b].Version) })
@@ -133,6 +139,9 @@ func (w *walk) include(age time.Duration, stale, complete bool) {
 }
 
 func (w *walk) write() error {
+	if w.failed != nil && !w.found && w.search == "" && w.after.name == "" { // an empty list would say that there is no server
+		return &face.Failure{Status: http.StatusServiceUnavailable, Detail: w.failed.Error(), RetryAfter: time.Second}
+	}
 	next := ""
 	if w.next.name != "" {
 		next = w.next.String()

@@ -54,6 +54,7 @@ func TestTheOfficialRegistryAnswersTheSame(t *testing.T) {
 	real.SetStatus(gone, "1.0.0", "deleted")
 	real.Publish("half", "1.0.0")
 	real.SetStatus(real.Publish("half", "1.1.0"), "1.1.0", "deleted")
+	testkit.Until(t, "the node has a list", func() bool { return n.get(t, "/v0.1/servers").status == 200 })
 	testkit.Until(t, "the node has all changes", func() bool {
 		return reflect.DeepEqual(n.all(t, "&include_deleted=true"), theirs.all(t, "&include_deleted=true"))
 	})

@@ -1,6 +1,8 @@
 package mcp_test
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"net/url"
 	"strings"
@@ -12,6 +14,7 @@ import (
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
+	"github.com/edgecache/edgecache/registry/serverjson"
 )
 
 func catalogue(t testing.TB) *registrytest.Fake {
@@ -44,6 +47,19 @@ func TestAListHasWhatItsParametersSay(t *testing.T) {
 	}
 	if rows, _ := n.rows(t, "/v0.1/servers/"); !strings.HasPrefix(rows, "IO.y/Alphabet@0.1.0") {
 		t.Errorf("with a slash at the end: %s", rows)
+	}
+}
+
+// A mirror that asks for changes would otherwise never see those of a file.
+func TestAVersionWithoutATimeCountsAsChanged(t *testing.T) {
+	element, err := serverjson.Parse([]byte(`{"server":{"name":"io.x/timeless","version":"1.0.0"}}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := catalogue(t)
+	f.PutRecord(serverjson.Record("io.x/timeless", []serverjson.Element{element}))
+	if rows, _ := start(t, nil, f).rows(t, "/v0.1/servers?updated_since=2027-01-01T00:00:00Z"); rows != "io.x/timeless@1.0.0" {
+		t.Errorf("the changes are %q", rows)
 	}
 }
 
@@ -185,4 +201,21 @@ func TestAFilterThatDeniesMostLeavesNoEmptyPage(t *testing.T) {
 	if rows, next = n.rows(t, "/v0.1/servers?limit=1&cursor="+next); rows != "io.z/srv-1499@1.0.0" || next != "" {
 		t.Errorf("the second page has %s and the cursor %q", rows, next)
 	}
+}
+
+func TestAListOfWhichNothingCanBeServedIsNotEmpty(t *testing.T) {
+	f := catalogue(t)
+	n := start(t, nil, unreadable{f})
+	if r := n.get(t, "/v0.1/servers"); r.status != 503 {
+		t.Errorf("%+v; want 503", r)
+	}
+}
+
+// An unreadable registry lists names, and fails for each of them.
+type unreadable struct{ *registrytest.Fake }
+
+func (unreadable) Can() registry.Capabilities { return registry.Capabilities{List: true} }
+
+func (unreadable) Lookup(context.Context, string, *registry.Record) (*registry.Record, error) {
+	return nil, &registry.UpstreamError{Status: 403, Err: errors.New("refused")}
 }

@@ -33,8 +33,27 @@ func (p *page) add(c face.Call, a *registry.Answer, version int) {
 	if a.Stale {
 		p.body = appendStale(p.body, document, a.Age)
 	} else {
-		p.body = append(p.body, document...)
+		p.body = appendFresh(p.body, document)
 	}
+}
+
+// lacksMeta reports whether an entry is an object without _meta, as entries in files can
+// be. VS Code fails on such an entry.
+func lacksMeta(entry []byte) bool {
+	entry = bytes.TrimSpace(entry)
+	return bytes.HasPrefix(entry, []byte("{")) && bytes.HasSuffix(entry, []byte("}")) && metaOf(entry) < 0
+}
+
+// appendFresh appends an entry, with an empty _meta if it has none.
+func appendFresh(dst, entry []byte) []byte {
+	if !lacksMeta(entry) {
+		return append(dst, entry...)
+	}
+	members := bytes.TrimRight(entry[:bytes.LastIndexByte(entry, '}')], " \t\r\n")
+	if dst = append(dst, members...); members[len(members)-1] != '{' {
+		dst = append(dst, ',')
+	}
+	return append(dst, `"_meta":{}}`...)
 }
 
 // finish returns the whole body. The last page has an empty cursor.

@@ -33,9 +33,23 @@ func FuzzParseCursor(f *testing.F) {
 	f.Add(cursor{"io.x/srv", "1.0.0", "srv"}.String())
 	f.Add("")
 	f.Add("AAAA")
+	f.Add(cursor{name: "a"}.String() + "\n")
 	f.Fuzz(func(t *testing.T, text string) {
 		if c, err := parseCursor(text); err == nil && c.String() != text {
 			t.Fatalf("%q is read as %+v, which is written as %q", text, c, c.String())
 		}
 	})
+}
+
+func TestEachEntryHasMeta(t *testing.T) {
+	for entry, want := range map[string]string{
+		`{"server":{"_meta":{}}}`:         `{"server":{"_meta":{}},"_meta":{}}`,
+		"{ }\n":                           `{"_meta":{}}`,
+		`{"_meta": {"a":1}, "server":{}}`: `{"_meta": {"a":1}, "server":{}}`,
+		`"no object"`:                     `"no object"`,
+	} {
+		if got := string(appendFresh(nil, []byte(entry))); got != want {
+			t.Errorf("%s: %s, want %s", entry, got, want)
+		}
+	}
 }

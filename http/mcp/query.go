@@ -47,7 +47,8 @@ func (c cursor) String() string {
 func parseCursor(text string) (cursor, error) {
 	raw, err := base64.RawURLEncoding.Strict().DecodeString(text)
 	parts := strings.Split(string(raw), "\x00")
-	if err != nil || len(parts) != 3 || registry.CheckName(parts[0]) != nil {
+	// The decoder passes over line breaks.
+	if err != nil || strings.ContainsAny(text, "\r\n") || len(parts) != 3 || registry.CheckName(parts[0]) != nil {
 		return cursor{}, face.Fail(http.StatusBadRequest, "cursor: %q is none; give the nextCursor of the page before, or none for the first page", text)
 	}
 	return cursor{parts[0], parts[1], parts[2]}, nil
@@ -134,10 +135,11 @@ func (q *query) versions(dst []int, rec *registry.Record) []int {
 
 // has reports whether the list has a version, if the client wants versions of
 // this text. Records have whole milliseconds, so a version of the very
-// millisecond of updated_since may come once more rather than never.
+// millisecond of updated_since may come once more rather than never. So does a
+// version without a time, which may have changed at any moment.
 func (q *query) has(rec *registry.Record, i int) bool {
 	v := &rec.Versions[i]
 	return (q.deleted || v.Status != serverjson.StatusDeleted) &&
-		(q.since == 0 || v.Updated >= q.since) &&
+		(q.since == 0 || v.Updated == 0 || v.Updated >= q.since) &&
 		(rec.Key.Name != q.after.name || q.after.version != "" && v.Version > q.after.version)
 }

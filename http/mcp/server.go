@@ -77,7 +77,7 @@ func writeVersion(c face.Call, out *registry.Result, version string, deleted boo
 	if i < 0 {
 		return registry.ErrNotFound
 	}
-	if !out.Stale {
+	if !out.Stale && !lacksMeta(out.Record.Versions[i].Document) {
 		return c.WriteDocument(out, i, "")
 	}
 	document, mediaType, err := c.Document(out.Record, i)
@@ -85,6 +85,9 @@ func writeVersion(c face.Call, out *registry.Result, version string, deleted boo
 		return err
 	}
 	c.SetHeader("Edgecache-Registry", out.Record.Key.Registry)
+	if !out.Stale {
+		return c.Write(&out.Answer, mediaType, appendFresh(nil, document))
+	}
 	return c.Write(&out.Answer, mediaType, appendStale(nil, document, out.Age))
 }
 

@@ -2,19 +2,18 @@
 // lists the instances of services as targets.
 //
 // Prometheus drops the targets that a list lacks, and keeps the ones that it
-// has while the list cannot be had. So the face answers with status 503 rather
-// than with a list that may lack something.
+// has while the list cannot be had. So the face answers with status 503 while
+// the node is loading services, or holds none. In an outage it lists what the node
+// holds.
 package prometheus
 
 import (
 	"errors"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/edgecache/edgecache/http/face"
-	"github.com/edgecache/edgecache/internal/paging"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -29,29 +28,24 @@ func targets(c face.Call) error {
 	if err != nil {
 		return err
 	}
-	keys, err := services(c)
+	q, err := services(c)
 	if err != nil {
 		return err
 	}
-	c.Select(selected)
-	w := writer{port: selected.Port}
-	for _, found := range c.LookupAll(registry.KindService, keys) {
-		switch {
-		case found.Err == nil:
-			w.add(&found.Result)
-		case !isAbout(found.Err):
-			return incomplete("service %s: %v", found.Key, found.Err)
-		}
+	q.Select, q.New = selected, func() face.Builder { return &writer{port: selected.Port} }
+	v, err := face.ViewOf(c, q)
+	switch _, loading := errors.AsType[face.IncompleteError](err); {
+	case loading:
+		return incomplete("%v", err)
+	case errors.Is(err, face.ErrUnlisted):
+		return incomplete("%v; name one that can with registry=…, or the services with service=…", err)
+	case err != nil:
+		return err
+	case v.From.Stale:
+		return c.WriteBody(&v.From, "application/json", v.Body)
 	}
-	return c.Write(nil, "application/json", w.finish())
-}
-
-// isAbout reports whether an error is about the service alone, so that the
-// service can be left out: it does not exist, a filter denies it, or its data
-// cannot be read. Otherwise nobody knows at the moment which instances it has.
-func isAbout(err error) bool {
-	up, failed := errors.AsType[*registry.UpstreamError](err)
-	return errors.Is(err, registry.ErrNotFound) || errors.Is(err, registry.ErrDenied) || failed && up.NameOnly
+	c.SetNumber("Age", uint64(v.From.Age/time.Second))
+	return c.WriteBody(nil, "application/json", v.Body)
 }
 
 func incomplete(format string, args ...any) error {
@@ -79,32 +73,18 @@ func selection(c face.Call) (s registry.Select, err error) {
 	return s, nil
 }
 
-// services returns the services that the parameters name or, if they name none,
-// all of them.
-func services(c face.Call) (keys []registry.Key, err error) {
+// services returns the query for the services that the parameters name or, if they
+// name none, for all of them.
+func services(c face.Call) (*face.ViewQuery, error) {
 	of, _ := c.Query("registry")
-	for _, name := range c.Values("service") {
+	q := &face.ViewQuery{Key: "prometheus", From: []string{of}, Names: c.Values("service")}
+	q.Prefix, _ = c.Query("prefix")
+	for _, name := range q.Names {
 		if err := registry.CheckName(name); err != nil {
 			return nil, face.Fail(http.StatusBadRequest, "service: %v", err)
 		}
-		keys = append(keys, registry.Key{Registry: of, Name: name})
 	}
-	if len(keys) > 0 {
-		slices.SortFunc(keys, func(a, b registry.Key) int { return strings.Compare(a.Name, b.Name) })
-		return slices.Compact(keys), nil
-	}
-	q := registry.NamesQuery{Registry: of, Kind: registry.KindService}
-	q.Prefix, _ = c.Query("prefix")
-	for page, err := range paging.Names(q, c.Names) {
-		if err != nil {
-			return nil, err
-		}
-		if !page.Complete {
-			return nil, incomplete("a registry has not listed its services yet, or cannot; name one that can with registry=…, or the services with service=…")
-		}
-		for _, row := range page.Rows {
-			keys = append(keys, registry.Key{Registry: row.Registry, Name: row.Name})
-		}
-	}
-	return keys, nil
+	slices.Sort(q.Names)
+	q.Names = slices.Compact(q.Names)
+	return q, nil
 }

@@ -1,6 +1,7 @@
 package prometheus_test
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/edgecache/edgecache/cache"
 	httpd "github.com/edgecache/edgecache/http"
@@ -124,6 +126,19 @@ func TestNoListRatherThanHalfOfOne(t *testing.T) {
 	}
 }
 
+func TestEveryStaleViewSaysSo(t *testing.T) {
+	n := node(t)
+	for _, stale := range []bool{false, true} {
+		for _, path := range []string{"/sd/prometheus", "/v1/services?kind=service", "/v1/services/web?view=addresses"} {
+			if r := n.Get(t, path); r.Status != 200 || strings.Contains(r.Header.Get("Cache-Status"), "ttl=-") != stale {
+				t.Errorf("stale %t: %s has the status %d and %q", stale, path, r.Status, r.Header.Get("Cache-Status"))
+			}
+		}
+		n.Break(registry.KindService, errors.New("down"))
+		n.Cache.Apply(&registry.Invalidation{Mode: registry.ModeVerify, Selectors: []registry.Selector{{All: true}}})
+	}
+}
+
 func TestWhatAFilterDeniesIsLeftOut(t *testing.T) {
 	deny := registry.FilterFunc(func(_ registry.Attrs, rec *registry.Record, _ *registry.Selection) error {
 		if rec.Key.Name == "web" {
@@ -152,4 +167,27 @@ func TestContract(t *testing.T) {
 		{Node: n, Target: "/sd/prometheus?health=good", Status: 400},
 		{Node: down, Target: "/sd/prometheus?service=web", Status: 503},
 	})
+}
+
+// An agedEngine has not heard of the service "db" for an hour.
+type agedEngine struct{ registry.Engine }
+
+func (e agedEngine) Lookup(ctx context.Context, q *registry.Query) (registry.Answer, error) {
+	a, err := e.Engine.Lookup(ctx, q)
+	if q.Name == "db" {
+		a.Age = time.Hour
+	}
+	return a, err
+}
+
+func TestTheTargetsAreAsOldAsTheOldestService(t *testing.T) {
+	var aged *registry.Answerer
+	n := facetest.Serve(t, faces, func(_ *cache.Options, _ *httpd.Options, a *registry.Answerer) { aged = a })
+	aged.Engine = agedEngine{aged.Engine}
+	for _, name := range []string{"db", "web"} {
+		n.Set(registry.KindService, name, service(name, instance("10.0.0.1", 80, nil)))
+	}
+	if r := n.Get(t, "/sd/prometheus"); r.Header.Get("Age") != "3600" {
+		t.Errorf("%d %v, want the age of db", r.Status, r.Header)
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/edgecache/edgecache/http/face"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -14,23 +15,19 @@ const meta = "__meta_edgecache_"
 // A writer writes groups of targets. Each instance is a group of its own, since
 // all targets of a group have the same labels.
 type writer struct {
-	port string // the name of the endpoint that is the target; "": the main one
-	body []byte
+	port  string // the name of the endpoint that is the target; "": the main one
+	list  face.Buffer
+	group []byte // the last one that was added to the list
 }
 
-// add adds the selected instances of a service. Those without a host and a port
+// Add adds the selected instances of a service. Those without a host and a port
 // are no targets.
-func (w *writer) add(out *registry.Result) {
-	rec := out.Record
-	if out.Selection.All {
-		for i := range rec.Instances {
-			w.instance(rec, &rec.Instances[i])
-		}
-		return
-	}
+func (w *writer) Add(out *registry.Result) error {
+	out.Selection.Expand(out.Record)
 	for _, i := range out.Selection.Picks {
-		w.instance(rec, &rec.Instances[i])
+		w.instance(out.Record, &out.Record.Instances[i])
 	}
+	return nil
 }
 
 func (w *writer) instance(rec *registry.Record, in *registry.Instance) {
@@ -44,11 +41,13 @@ func (w *writer) instance(rec *registry.Record, in *registry.Instance) {
 	if target == "" {
 		return
 	}
-	if len(w.body) > 0 {
-		w.body = append(w.body, ',')
+	before := byte(',')
+	if w.group == nil {
+		before = '['
 	}
-	w.body = registry.AppendString(append(w.body, `{"targets":[`...), target)
-	w.body = registry.AppendString(append(w.body, `],"labels":{"`+meta+`service":`...), rec.Key.Name)
+	w.group = append(w.group[:0], before)
+	w.group = registry.AppendString(append(w.group, `{"targets":[`...), target)
+	w.group = registry.AppendString(append(w.group, `],"labels":{"`+meta+`service":`...), rec.Key.Name)
 	w.label("registry", rec.Key.Registry)
 	w.label("id", in.ID)
 	w.label("health", in.Health.String())
@@ -67,18 +66,30 @@ func (w *writer) instance(rec *registry.Record, in *registry.Instance) {
 			w.label(name, value)
 		}
 	}
-	w.body = append(w.body, "}}"...)
+	w.group = append(w.group, "}}"...)
+	w.list.Add(w.group)
 }
 
 // label adds a label. An empty one would be the same as none.
 func (w *writer) label(name, value string) {
 	if value != "" {
-		w.body = append(w.body, `,"`+meta+name+`":`...)
-		w.body = registry.AppendString(w.body, value)
+		w.group = append(w.group, `,"`+meta+name+`":`...)
+		w.group = registry.AppendString(w.group, value)
 	}
 }
 
-func (w *writer) finish() []byte { return append(append([]byte{'['}, w.body...), ']') }
+// Finish returns the list.
+func (w *writer) Finish(gaps *face.Gaps) (face.Body, uint64, error) {
+	if gaps.Empty != nil {
+		return face.Body{}, 0, incomplete("%v", gaps.Empty)
+	}
+	if w.group == nil {
+		w.list.Add([]byte("["))
+	}
+	w.list.Add([]byte("]"))
+	body := w.list.Body()
+	return body, body.Hash, nil
+}
 
 // targetOf returns host:port, or "" if the endpoint has none.
 func targetOf(e *registry.Endpoint) string {

@@ -16,7 +16,7 @@ export interface Status {
 
 export interface Member {
   id?: string; name: string; state: string; address: string; zone: string; version: string;
-  synced: boolean; lag: number; delay_ms: number; problem?: string;
+  synced: boolean; lag: number; delay_ms: number; problem?: string; warning?: boolean;
 }
 
 export interface Registry {

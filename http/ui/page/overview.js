@@ -12,7 +12,7 @@ import { Traffic } from "./traffic.js";
 function memberState(m) {
   if (m.state === "left" || m.state === "expelled") return ["idle", m.state];
   if (m.state !== "alive") return [m.state === "suspect" ? "warn" : "bad", m.state];
-  if (m.problem) return ["bad", "alive, with a problem"];
+  if (m.problem && !m.warning) return ["bad", "alive, with a problem"];
   if (!m.synced) return ["warn", "not in sync"];
   return m.lag > 0 ? ["warn", "behind"] : ["good", "in sync"];
 }

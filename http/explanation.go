@@ -1,0 +1,81 @@
+package http
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+var explanationParameters = parameterSet{once: []string{"registry", "kind", "max_age"}, filtered: true}
+
+// An explainer is a [Control] that can say what it holds of a name.
+type explainer interface {
+	Explain(q *registry.Query, last string) []registry.Account
+}
+
+// explain answers GET /v1/explanations/{name}. It makes the lookup, and says why
+// its answer is as it is. An absence and a failure are explained too, with
+// status 200.
+func (s *Server) explain(c *call) error {
+	if err := c.readLookup(&explanationParameters); err != nil {
+		return err
+	}
+	if err := c.readRegistry(); err != nil {
+		return err
+	}
+	err := s.resolve(s.base, &c.query, c, &c.result)
+	if errors.Is(err, registry.ErrDenied) || errors.Is(err, registry.ErrNoRegistry) {
+		return err
+	}
+	c.noteReading()
+	x := explanationOf(c.name, &c.result.Answer, err)
+	// Whoever gets the list of members may learn who does what.
+	whole := c.port == s.admin && c.reads() == nil
+	// No filter has judged a lookup that failed, and one may have denied it.
+	if whole || x.Outcome != "failed" || len(s.filters()) == 0 {
+		x.Accounts = s.reader.explain(&c.query, c.result.Record, c)
+	}
+	if !whole {
+		for i := range x.Accounts {
+			conceal(&x.Accounts[i])
+		}
+	}
+	return writeJSON(c, fasthttp.StatusOK, x)
+}
+
+func explanationOf(name string, a *registry.Answer, err error) *registry.Explanation {
+	x := &registry.Explanation{Name: name, Outcome: "fresh", AgeMS: max(a.Age, 0).Milliseconds(), Details: []string{}, Accounts: []registry.Account{}}
+	for bit, detail := range registry.DetailNames {
+		if a.Details&(1<<bit) != 0 {
+			x.Details = append(x.Details, detail)
+		}
+	}
+	switch {
+	case errors.Is(err, registry.ErrNotFound):
+		x.Outcome = "absent"
+	case err != nil:
+		x.Outcome, x.Error = "failed", problemOf(err).Detail
+	case a.Stale:
+		x.Outcome = "stale"
+	}
+	return x
+}
+
+// conceal removes what only the routes about the whole node tell otherwise: the
+// names of nodes and feeds, errors, and what else an invalidation was about.
+func conceal(a *registry.Account) {
+	a.Error = ""
+	if a.Confirmed != nil {
+		a.Confirmed.Peer = ""
+	}
+	if a.Invalidation != nil {
+		a.Invalidation = &registry.Covering{Mode: a.Invalidation.Mode}
+	}
+	for i, f := range a.Followers {
+		a.Followers[i] = registry.Follower{Kind: f.Kind, Live: f.Live}
+	}
+	a.Followers = slices.Compact(a.Followers)
+}

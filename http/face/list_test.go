@@ -1,0 +1,50 @@
+package face_test
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/edgecache/edgecache/http/face"
+	"github.com/edgecache/edgecache/registry"
+)
+
+func TestOneNameCostsOnlyItself(t *testing.T) {
+	failed := func(sentinel error, causes ...error) error {
+		err := &registry.LookupError{Err: sentinel, Registries: []registry.Outcome{{Outcome: "absent"}}}
+		for _, cause := range causes {
+			err.Registries = append(err.Registries, registry.Outcome{Outcome: "down", Err: cause})
+		}
+		return err
+	}
+	odd, down := &registry.UpstreamError{NameOnly: true, Err: errors.New("odd")}, &registry.UpstreamError{Err: errors.New("refused")}
+	slow := failed(registry.ErrRegistryTimeout, down)
+	for name, row := range map[string]struct {
+		errs   []error
+		outage bool
+		want   string // how many are found and unknown, whether the list lacks something, and whether that makes it useless
+	}{
+		"absent or denied":       {errs: []error{nil, failed(registry.ErrNotFound), &registry.Deny{}}, want: "1 0 false false"},
+		"unreadable":             {errs: []error{failed(registry.ErrRegistryFailed, odd), nil}, want: "1 0 false false"},
+		"unreadable, or unknown": {errs: []error{nil, failed(registry.ErrRegistryFailed, odd, down)}, want: "1 1 true false"},
+		"a filter fails":         {errs: []error{nil, failed(registry.ErrFilterFailed)}, want: "1 0 true false"},
+		"nothing is held":        {errs: []error{failed(registry.ErrRegistryFailed, down)}, want: "0 1 true true"},
+		"one name hangs":         {errs: []error{nil, slow}, want: "1 1 true false"},
+		"the registry hangs":     {errs: []error{nil, slow, slow}, outage: true, want: "1 2 true false"},
+		"loading is slow":        {errs: []error{nil, slow, slow}, want: "error"},
+		"loading is limited":     {errs: []error{nil, failed(registry.ErrRateLimited, down)}, want: "error"},
+		"the node is unsynced":   {errs: []error{failed(registry.ErrUnsynced)}, want: "error"},
+	} {
+		var results []face.Found
+		for _, err := range row.errs {
+			results = append(results, face.Found{Err: err})
+		}
+		got := "error"
+		if l, err := face.NewList(results, row.outage); err == nil {
+			got = fmt.Sprint(len(l.Found), len(l.Unknown), l.Lack != nil, l.Empty() != nil)
+		}
+		if got != row.want {
+			t.Errorf("%s: %s, want %s", name, got, row.want)
+		}
+	}
+}

@@ -1,0 +1,270 @@
+package face
+
+import (
+	"container/list"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+// An Engine can do what views need beyond [registry.Engine]. The cache is one.
+type Engine interface {
+	registry.Charger
+	// Edition returns a number that changes when any answer may have changed or gone
+	// stale before the end of its TTL.
+	Edition() uint64
+	// ListedTags returns the tags that a registry's list of names gives a service,
+	// and the index of their last change. They are as old as that list.
+	ListedTags(key registry.Key) (tags []string, index uint64, ok bool)
+	// MemoryLimit returns cache.memory.
+	MemoryLimit() int
+	// Full reports whether a new record evicts another one.
+	Full() bool
+}
+
+// An Audience are the callers who may share a view.
+type Audience struct {
+	Views    *Views
+	Key      string // their rights, the generation of the filters, and what these read of a request
+	Filtered bool   // filters judge their lookups
+	Noted    bool   // each request must make lookups of its own, because somebody wants to know who reads
+	Index    uint64 // of the last change of a filter
+}
+
+// ViewOf returns the present state of a view. Calls of package http share views. Any
+// other call gets one of its own.
+func ViewOf(c Call, q *ViewQuery) (View, error) {
+	if member, ok := c.(interface{ Audience() Audience }); ok {
+		a := member.Audience()
+		return a.Views.get(c, q, &a)
+	}
+	return NewViews(&registry.Answerer{}).get(c, q, &Audience{Filtered: true})
+}
+
+const (
+	buildsAtOnce  = 2
+	shareOfMemory = 4    // views keep at most this part of cache.memory
+	viewOverhead  = 1024 // bytes of a view apart from its key and its body
+	defaultMemory = 64 << 20
+	// costlyWait is how long a build with an expression waits for a place. A slow
+	// expression keeps its place for seconds, and takes turns with others anyway.
+	costlyWait = time.Second
+	// keptIdle is longer than a blocking request waits, whose index would move if
+	// its view were dropped.
+	keptIdle = 15 * time.Minute
+	// contentBits are the bits of an index that are a hash of the content, see
+	// [registry.Clock].
+	contentBits = 1<<12 - 1
+)
+
+// Views keep the bodies that are made of many services. A request costs one of
+// three things:
+//
+//   - nothing, while all parts are fresh and the engine's edition is the same,
+//   - a survey, which looks up each service and finds that none has changed,
+//   - a survey and a build.
+//
+// Equal requests that come meanwhile share the next survey. Only under filters,
+// whose verdicts may depend on anything, each request makes its own.
+type Views struct {
+	answerer       *registry.Answerer
+	builds, costly chan struct{} // places for builds
+
+	mu    sync.Mutex // protects the fields below, and those of each kept view that say so
+	byKey map[string]*kept
+	idle  list.List // of the views that no request uses, the one that was used last in front
+	bytes int       // charged to the engine
+}
+
+// A kept view serves the requests with one key.
+type kept struct {
+	key      string
+	updating sync.Mutex // held during a survey and its build
+	state    atomic.Pointer[viewState]
+
+	// Views.mu protects these.
+	users, size int
+	used        time.Time
+	place       *list.Element // in Views.idle
+}
+
+// A viewState is the outcome of one survey. It never changes.
+type viewState struct {
+	View
+	built             bool // the view has its body; after a failure, it is the last one
+	content           uint64
+	records, selected digest
+
+	err     error // why the survey failed
+	began   time.Time
+	fresh   time.Duration
+	edition uint64
+}
+
+// NewViews returns the views of a server.
+func NewViews(a *registry.Answerer) *Views {
+	return &Views{answerer: a, byKey: map[string]*kept{}, builds: make(chan struct{}, buildsAtOnce), costly: make(chan struct{}, buildsAtOnce)}
+}
+
+// engine returns nil if the engine is only a [registry.Engine].
+func (vs *Views) engine() Engine {
+	e, _ := vs.answerer.Engine.(Engine)
+	return e
+}
+
+func (vs *Views) get(c Call, q *ViewQuery, a *Audience) (View, error) {
+	came, shares := time.Now(), !a.Filtered && !a.Noted
+	s := &q.Select
+	k := vs.acquire(fmt.Sprintf("%q %q %q %q %q %d %q %q %q %q", a.Key, q.Key, q.From, q.Prefix, q.Names, s.Health, s.Tags, s.Version, s.Zone, s.Port))
+	defer vs.release(k)
+	if last := k.state.Load(); shares && vs.holds(last) {
+		return last.now()
+	}
+	k.updating.Lock()
+	defer k.updating.Unlock()
+	last := k.state.Load()
+	if shares && (last.began.After(came) || vs.holds(last)) {
+		return last.now()
+	}
+	next, err := vs.update(walk{call: c, query: q, engine: vs.engine(), filtered: a.Filtered}, last, a.Index)
+	if err != nil {
+		return View{}, err
+	}
+	k.state.Store(next)
+	return next.now()
+}
+
+// holds reports whether a survey would find the same again.
+func (vs *Views) holds(s *viewState) bool {
+	e := vs.engine()
+	return e != nil && s.fresh > 0 && time.Since(s.began) < s.fresh && e.Edition() == s.edition
+}
+
+// now returns the view with its present age.
+func (s *viewState) now() (View, error) {
+	if s.err != nil {
+		return View{}, s.err
+	}
+	v := s.View
+	v.From.Age += time.Since(s.began)
+	return v, nil
+}
+
+// update surveys a view, and builds it if it has changed. An error of the survey is
+// a part of the state. One of the build concerns only this request, whose client may
+// have left.
+func (vs *Views) update(start walk, last *viewState, leastIndex uint64) (*viewState, error) {
+	next := *last
+	if next.began = time.Now(); start.engine != nil {
+		next.edition = start.engine.Edition()
+	}
+	w := start
+	if next.err = w.run(); next.err != nil {
+		next.fresh = 0
+		return &next, nil
+	}
+	if !last.built || w.records != last.records || w.selected != last.selected {
+		start.known = w.held
+		w = start
+		var err error
+		if next.Body, next.content, err = vs.build(&w); err != nil {
+			return nil, err
+		}
+		// Filters that pick by chance do not move the index, or no client could wait.
+		if last.Index == 0 || next.content != last.content && w.records != last.records {
+			next.Index = max(w.index, leastIndex, last.Index+contentBits+1)&^contentBits | next.content&contentBits
+		}
+	}
+	next.built, next.records, next.selected, next.fresh = true, w.records, w.selected, w.fresh
+	next.From, next.Lack, next.Listed = w.from, w.Lack, w.lookups == 0 && w.services > 0
+	return &next, nil
+}
+
+func (vs *Views) build(w *walk) (body Body, content uint64, err error) {
+	places, impatient := vs.builds, (<-chan time.Time)(nil)
+	if w.query.Costly {
+		places, impatient = vs.costly, time.After(costlyWait)
+	}
+	select {
+	case places <- struct{}{}:
+		defer func() { <-places }()
+	case <-impatient:
+	}
+	w.builder = w.query.New()
+	if err := w.run(); err != nil {
+		return Body{}, 0, err
+	}
+	return w.builder.Finish(&w.Gaps)
+}
+
+func hashOf(text string) uint64 { return xxhash.Sum64String(text) }
+
+// acquire returns the view of a key, which stays until the caller releases it.
+func (vs *Views) acquire(key string) *kept {
+	vs.mu.Lock()
+	defer vs.mu.Unlock()
+	k := vs.byKey[key]
+	switch {
+	case k == nil:
+		k = &kept{key: key}
+		k.state.Store(&viewState{})
+		vs.byKey[key] = k
+	case k.users == 0:
+		vs.idle.Remove(k.place)
+	}
+	k.users++
+	return k
+}
+
+// release charges what a view has grown by, and drops idle views beyond the limit.
+func (vs *Views) release(k *kept) {
+	limit := defaultMemory
+	if e := vs.engine(); e != nil {
+		limit = e.MemoryLimit()
+	}
+	limit /= shareOfMemory
+	vs.mu.Lock()
+	defer vs.mu.Unlock()
+	if k.users--; k.users > 0 {
+		return
+	}
+	last := k.state.Load()
+	size := last.Body.memory()
+	if size > limit { // it would push out all others; only its index stays
+		last = &viewState{View: View{Index: last.Index}, content: last.content, records: last.records}
+		k.state.Store(last)
+		size = 0
+	}
+	k.used, k.place = time.Now(), vs.idle.PushFront(k)
+	vs.chargeLocked(k, viewOverhead+len(k.key)+size)
+	vs.dropLocked(func(*kept) bool { return vs.bytes > limit })
+}
+
+// Sweep drops the views that nobody has asked for in a long time.
+func (vs *Views) Sweep(now time.Time) {
+	vs.mu.Lock()
+	defer vs.mu.Unlock()
+	vs.dropLocked(func(k *kept) bool { return now.Sub(k.used) > keptIdle })
+}
+
+// dropLocked drops the view that was idle longest, for as long as due says so.
+func (vs *Views) dropLocked(due func(*kept) bool) {
+	for vs.idle.Len() > 0 && due(vs.idle.Back().Value.(*kept)) {
+		k := vs.idle.Remove(vs.idle.Back()).(*kept)
+		delete(vs.byKey, k.key)
+		vs.chargeLocked(k, 0)
+	}
+}
+
+func (vs *Views) chargeLocked(k *kept, size int) {
+	more := size - k.size
+	k.size, vs.bytes = size, vs.bytes+more
+	if e := vs.engine(); e != nil && more != 0 {
+		e.Charge(more)
+	}
+}

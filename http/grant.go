@@ -1,0 +1,179 @@
+package http
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+)
+
+// A grant is the right of requests to stay open. Whatever outlasts a lookup holds
+// one: watches, blocking requests, long batches, profiles, and requests that a face
+// passes on. When tokens, roles or keys change, each grant is judged again, and
+// revoked unless its credential still allows the same.
+type grant struct {
+	terms
+	token *tokenEntry
+	// issued is what last confirmed an issuer's token. While the port has the same,
+	// the signature needs no further check.
+	issued  atomic.Pointer[issuedTokens]
+	ctx     context.Context // ends with the revocation, the last holder, or the server
+	end     context.CancelCauseFunc
+	holders int // protected by grants.mu
+}
+
+// terms are what requests have in common that share a grant.
+type terms struct {
+	port              *port
+	credential, scope string
+	name, reads       string // of the token
+}
+
+var errRevoked = errors.New("the rights of the request have changed")
+
+// grants are those of a server that are held and not revoked.
+type grants struct {
+	mu      sync.Mutex // protects the field below, and the holders of each grant
+	byTerms map[terms]*grant
+}
+
+// hold returns the grant of a request. The caller must release it.
+func (c *call) hold() *grant {
+	s, gs := c.port.server, &c.port.server.grants
+	t := terms{c.port, string(c.credential()), c.scope, c.token.name, c.reads().String()}
+	gs.mu.Lock()
+	g := gs.byTerms[t]
+	if g == nil {
+		g = &grant{terms: t, token: c.token}
+		g.issued.Store(c.access.issued)
+		g.ctx, g.end = context.WithCancelCause(s.base)
+		gs.byTerms[t] = g
+	}
+	g.holders++
+	gs.mu.Unlock()
+	if c.access != c.port.tokens.now() { // the change may have been judged before the grant was there
+		g.judge()
+	}
+	return g
+}
+
+func (g *grant) release() {
+	gs := &g.port.server.grants
+	gs.mu.Lock()
+	defer gs.mu.Unlock()
+	if g.holders--; g.holders == 0 {
+		gs.endLocked(g, nil)
+	}
+}
+
+func (gs *grants) endLocked(g *grant, cause error) {
+	if gs.byTerms[g.terms] == g {
+		delete(gs.byTerms, g.terms)
+	}
+	g.end(cause)
+}
+
+// whileThere returns a context that ends with the grant, and also when the client
+// closes its connection. The caller must call done.
+func (g *grant) whileThere(c *conn) (_ context.Context, done func()) {
+	return g.port.server.present.whileThere(g.ctx, c)
+}
+
+func (g *grant) revoked() bool { return errors.Is(context.Cause(g.ctx), errRevoked) }
+
+// judge revokes the grant unless it stands.
+func (g *grant) judge() {
+	if g.stands() {
+		return
+	}
+	gs := &g.port.server.grants
+	gs.mu.Lock()
+	defer gs.mu.Unlock()
+	gs.endLocked(g, errRevoked)
+}
+
+// stands reports whether the credential allows now what it allowed then. Wider
+// rules count as a change too, because the client lacks the names that they add.
+func (g *grant) stands() bool {
+	now := g.port.tokens.now()
+	token, err := now.check([]byte(g.credential), g.recheck)
+	token, err = admit(token, err, g.scope)
+	if err != nil || token.name != g.name || token.reads.String() != g.reads {
+		return false
+	}
+	g.issued.Store(now.issued)
+	return true
+}
+
+// recheck is the check of an issuer's token for a request that has begun.
+func (g *grant) recheck(t *issuedTokens, token []byte, _ tokenSum) (*tokenEntry, error) {
+	switch {
+	case g.token.expires.IsZero(): // the issuer's token was not what let the request in
+		return nil, errRevoked
+	case t.claims.EndAtExpiry && g.token.expired():
+		return nil, errRevoked
+	case t == g.issued.Load():
+		return g.token, nil
+	}
+	return t.recheck(token)
+}
+
+// judgeAll judges the grants for which due returns true.
+func (gs *grants) judgeAll(due func(*grant) bool) {
+	gs.mu.Lock()
+	all := slices.Collect(maps.Values(gs.byTerms))
+	gs.mu.Unlock()
+	for _, g := range all {
+		if due(g) {
+			g.judge()
+		}
+	}
+}
+
+// judgeGrants is called after each change of what tokens allow.
+func (s *Server) judgeGrants() { s.grants.judgeAll(func(*grant) bool { return true }) }
+
+// endExpired revokes the grants of expired tokens, if the configuration asks for it.
+func (s *Server) endExpired() {
+	if s.data.tokens.now().endsAtExpiry() || s.admin.tokens.now().endsAtExpiry() {
+		s.grants.judgeAll(func(g *grant) bool { return g.token.expired() })
+	}
+}
+
+// KeysWithdrawn must be called after the issuer has withdrawn a key, once
+// Deps.Verify knows that. The server forgets which tokens were valid, and ends the
+// open requests whose token that key has signed.
+func (s *Server) KeysWithdrawn() {
+	s.mu.Lock()
+	s.data.tokens.forgetIssued()
+	s.admin.tokens.forgetIssued()
+	s.mu.Unlock()
+	s.judgeGrants()
+}
+
+// authorizeAgain gives a request whose grant was revoked the rights of now. If it
+// has none, the client gets that error, whatever a face makes of it.
+func (c *call) authorizeAgain() error {
+	c.refusal = c.port.authorize(c, c.scope)
+	return c.refusal
+}
+
+// whileAllowed calls work with a context that ends when the rights of the request
+// change. It returns an error if the caller may no longer read about the whole node.
+func (c *call) whileAllowed(work func(ctx context.Context) error) error {
+	g := c.hold()
+	defer g.release()
+	err := work(g.ctx)
+	if !g.revoked() {
+		return err
+	}
+	if err := c.authorizeAgain(); err != nil {
+		return err
+	}
+	if c.reads() != nil {
+		return c.notWhole()
+	}
+	return err
+}
