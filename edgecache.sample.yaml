@@ -18,13 +18,15 @@ http:                 # the data port, which answers lookups and changes nothing
     cert: ""
     key: ""
     client_ca: ""     # if set, clients must show a certificate of one of these authorities
-  # live; if empty, anybody may read. {name: ci, sha256: "…", scopes: [read], read: ["consul/team-a/*"]}
+  # live; if empty at the start, anybody may read. {name: ci, sha256: "…", scopes: [read], read: ["consul/team-a/*"]}
   tokens: []
   faces: [a2a, catalog, consul, mcp, prometheus] # other protocols that the port speaks
   anonymous: []       # those of faces that need no token
   public_url: ""      # how clients reach this node, for links in catalogues
   hosts: []           # names by which clients reach this port; needed behind a proxy on the same machine
-  cors: []            # live; origins whose web pages may read answers, like https://app.example.com
+  # live; origins whose web pages may read answers, like https://app.example.com. If empty, any page may read
+  # the faces mcp, a2a and catalog; [none] closes them
+  cors: []
   max_age: 0s         # live; clients may cache answers for this long
   timeout: 5s         # the longest time that one request waits for registries
   drain: 5s           # after SIGTERM, /readyz answers 503 for this long before the node closes
@@ -61,11 +63,12 @@ oidc:                 # tokens that an issuer of OpenID Connect signs, beside th
   algorithms: [RS256, ES256]
   ports: [http, admin] # the ports that accept these tokens, and then need one
   name_claim: sub     # live; the claim that names the caller in the log
+  end_at_expiry: false # live; end watches and blocking requests when their token expires
   # live; the first role that matches counts: {claim: groups, value: sre, scopes: [admin]}
   roles: []
 
 consul:               # for clients of Consul's API
-  datacenter: dc1
+  datacenter: ""      # empty: that of the node's Consul, or else dc1
   proxy: off          # the registry whose Consul answers what the node does not, like registrations; on: the only one
 
 dns:
@@ -73,6 +76,7 @@ dns:
   domains: [consul., edgecache.] # web.service.consul is the service web
   ttl: 5s             # of fresh answers
   only_passing: false # leave out instances whose checks warn; the key is also Consul's
+  consul: []          # Consul's DNS port, like 127.0.0.1:8600, for prepared queries and other names that only Consul knows
   forward: []         # resolvers for all other names, like 192.0.2.53:53; none: those are refused
   forward_for: []     # networks of clients for whom names are forwarded, besides those of this machine
 
@@ -84,6 +88,7 @@ cache:                # live; each registry may set these keys for itself, excep
   stale_while_revalidate: 5m  # after the TTL, the old answer may be served for this long while a new one is fetched
   stale_if_error: 24h         # greatest age of an answer (or ttl + stale_while_revalidate, if that is longer)
   negative_ttl: 5s            # how long the node remembers that a name does not exist
+  fallback_ttl: 5s            # replaces a longer TTL while nobody follows a watch or a feed
   verify: 50ms                # a lookup of a stale answer waits this long for the new one
   refresh_ahead: 10%          # an answer in use is fetched again when this share of its TTL is left
   idle: 1h                    # the node stops watching a name that nobody asked for in this time
@@ -101,7 +106,7 @@ store:                # entries and invalidations on disk, in node.data_dir
 gossip:               # the cluster; with these defaults the node is alone
   peer_listen: ""     # host:port for other nodes; ":7402" if another key here is set
   advertise: ""       # host:port by which other nodes reach peer_listen; "": found by itself
-  listen: ""          # host:port for memberlist gossip, UDP and TCP; ":7403" in a cluster with a secret
+  listen: ""          # host:port for memberlist gossip, UDP and TCP; ":7403" in a cluster
   join: []            # host:port of some members
   label: ""           # nodes with different labels never form a cluster
   secret_file: ""     # keys of 16 characters or more, one a line, the key in use first; changes are noticed
@@ -188,6 +193,7 @@ registries:
 #    token_file: ""                      # or token
 #    tls: {ca: "", cert: "", key: ""}
 #    warm: watched                       # load at the start: all, watched (in use before the restart), or names
+#    kv: [config/]                       # prefixes of the keys to cache
 #    ttl: 60s                            # any key of cache
 #  - name: kubernetes
 #    type: kubernetes                    # in a pod this is all, see docs/connect/kubernetes.md

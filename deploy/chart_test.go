@@ -199,3 +199,41 @@ func TestTheOnlyNodeOfAClientIsAskedUntilItEnds(t *testing.T) {
 		}
 	}
 }
+
+func TestTheChartShowsAndGrantsNoMoreThanItMust(t *testing.T) {
+	t.Parallel()
+	for _, row := range []struct{ config, want, not string }{
+		{`{"registries":[{"name":"k","type":"kubernetes","namespaces":["shop","pay"]},{"name":"l","type":"kubernetes","namespaces":"shop"}]}`,
+			"ConfigMap Role Role RoleBinding RoleBinding", "ClusterRole"},
+		{`{"registries":[{"name":"k","type":"kubernetes","namespaces":["shop"]},{"name":"l","type":"kubernetes"}]}`,
+			"ClusterRole ClusterRoleBinding ConfigMap", "kind: Role"},
+		{`{"registries":[{"name":"r","type":"redis","password":"made-up"}]}`, "Secret", "configMap"},
+		{`{"registries":[{"name":"r","type":"redis"}],"feeds":[{"name":"n","type":"nats","address":["app:made-up@nats:4222"]}]}`, "Secret", "configMap"},
+		{`{"registries":[{"name":"r","type":"redis","password_file":"/etc/edgecache/redis/password"}]}`, "ConfigMap", "stringData"},
+	} {
+		manifests, err := render(t, "--set-json", "config="+row.config)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var kinds []string
+		for _, o := range objects(t, manifests) {
+			if strings.Contains(o.Kind, "Role") || o.Kind == "ConfigMap" || o.Kind == "Secret" {
+				kinds = append(kinds, o.Kind)
+			}
+		}
+		if slices.Sort(kinds); strings.Join(kinds, " ") != row.want || strings.Contains(manifests, row.not) {
+			t.Errorf("%s: %v, want %s and no %s", row.config, kinds, row.want, row.not)
+		}
+	}
+}
+
+func TestAnIssuerGuardsTheAdminPortLikeTokens(t *testing.T) {
+	t.Parallel()
+	const issuer = `config.oidc={"issuer":"https://login.example.com","roles":[{"claim":"groups","value":"sre","scopes":["admin"]}]}`
+	if _, err := render(t, "--set", "admin=true,tlsSecret=tls", "--set-json", issuer); err != nil {
+		t.Error(err)
+	}
+	if _, err := render(t, "--set", "admin=true", "--set-json", issuer); err == nil {
+		t.Error("the admin port is opened without TLS")
+	}
+}

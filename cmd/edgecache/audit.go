@@ -87,9 +87,26 @@ func (g *globals) audit(r *auditReader, paths []string) error {
 	if len(r.broken) > 0 {
 		return fmt.Errorf("the chain of lines is broken:\n%w", errors.Join(r.broken...))
 	}
-	if last, hash := r.chain.Last(); r.verify {
-		fmt.Fprintf(g.stdout, "%s, numbers %d to %d, none changed or missing; the last has the hash %s\n", term.Plural(r.lines, "line"), r.first, last, hash)
+	if r.verify {
+		return r.verdict(g.stdout)
 	}
+	return nil
+}
+
+// verdict says how far an unbroken chain reaches. A missing beginning is no error,
+// because the node deletes its oldest files.
+func (r *auditReader) verdict(to io.Writer) error {
+	if r.lines == 0 {
+		return errors.New("there is no line to verify; a node writes one when it starts, so all lines are missing")
+	}
+	found := "none changed or missing"
+	if r.first == 2 {
+		found = "none changed, but line 1 is not in these files"
+	} else if r.first > 2 {
+		found = fmt.Sprintf("none changed, but lines 1 to %d are not in these files", r.first-1)
+	}
+	last, hash := r.chain.Last()
+	fmt.Fprintf(to, "%s, numbers %d to %d, %s; the last has the hash %s\n", term.Plural(r.lines, "line"), r.first, last, found, hash)
 	return nil
 }
 

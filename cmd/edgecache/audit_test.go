@@ -67,6 +67,9 @@ func TestTheAuditCommandChoosesLines(t *testing.T) {
 	if _, out, _ := audited(t, append(all, "--verify")...); !strings.HasPrefix(out, "6 lines, numbers 1 to 6, none changed or missing; the last has the hash ") {
 		t.Errorf("audit --verify: %s", out)
 	}
+	if code, out, _ := audited(t, all[0], "--verify"); code != 0 || !strings.Contains(out, "none changed, but lines 1 to 4 are not in these files") {
+		t.Errorf("audit --verify without the older files = %d: %s", code, out)
+	}
 }
 
 func TestTheAuditCommandSaysWhatIsWrong(t *testing.T) {
@@ -75,6 +78,8 @@ func TestTheAuditCommandSaysWhatIsWrong(t *testing.T) {
 	changed, cut := newest+".changed", newest+".cut"
 	testkit.WriteFile(t, changed, strings.Replace(text, `"who":"ci"`, `"who":"me"`, 1))
 	testkit.WriteFile(t, cut, text+`{"n":7,"ti`)
+	empty := newest + ".empty"
+	testkit.WriteFile(t, empty, "")
 	other := filepath.Join(t.TempDir(), "edgecache.yaml")
 	testkit.WriteFile(t, other, "http: {listen: \":7400\"}\n")
 	for _, row := range []struct {
@@ -84,6 +89,7 @@ func TestTheAuditCommandSaysWhatIsWrong(t *testing.T) {
 	}{
 		{[]string{changed}, exitFailed, fmt.Sprintf("broken:\n%s:2: it does not have the hash of the line before", changed)},
 		{[]string{"--verify", all[0], all[1]}, exitFailed, fmt.Sprintf("%s:1: lines with the numbers 3 to 4 are missing before it", newest)},
+		{[]string{"--verify", empty}, exitFailed, "there is no line to verify"},
 		{[]string{cut}, exitDone, cut + ":3: this line was cut off"},
 		{[]string{newest + ".none"}, exitFailed, "no such file"},
 		{[]string{newest, other}, exitFailed, other + " is no audit log"},

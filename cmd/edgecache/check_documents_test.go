@@ -86,7 +86,7 @@ func TestCheckSaysOfTheDocumentsWhatServeWould(t *testing.T) {
 				t.Fatal("name the address in this block: without one, the node would ask the cluster of whoever runs this test")
 			}
 			if strings.Contains(text, "builtin:eureka") || strings.Contains(text, "builtin:allow-list") {
-				testkit.Costly(t) // these modules are in Go, and large
+				testkit.WithoutRace(t) // these modules are in Go, and large
 			}
 			if text = harmless(strings.ReplaceAll(text, "/etc/edgecache/", ""), ports[0]); strings.HasPrefix(text, "- ") {
 				text = "registries:\n" + text

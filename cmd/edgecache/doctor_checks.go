@@ -94,11 +94,15 @@ func (p *patient) lookAtPorts(_ context.Context, n *doctor.Notes) {
 	}
 	if c.Clustered() {
 		ports = append(ports, doctor.Port{Key: "gossip.peer_listen", Address: c.Gossip.PeerListen, TCP: true})
-		if c.Gossip.Listen != "" {
+		if c.Gossip.Listen != "" && !c.Gossip.AgreesOnKey() { // such a node takes another port if it has to
 			ports = append(ports, doctor.Port{Key: "gossip.listen", Address: c.Gossip.Listen, TCP: true, UDP: true})
 		}
 	}
 	doctor.LookAtPorts(n, ports, p.process)
+	if faces := c.OpenToPages(); len(faces) > 0 {
+		n.Doubt("set http.cors to the origins that may, or to [none]",
+			"http.cors is empty, so any web page in a browser that reaches this node may read what it serves as %s", strings.Join(faces, ", "))
+	}
 }
 
 func (p *patient) lookAtDisk(_ context.Context, n *doctor.Notes) {

@@ -79,6 +79,10 @@ func (p *patient) lookAtMembers(n *doctor.Notes) {
 		switch what, mend, _ := strings.Cut(m.Problem, ": "); {
 		case m.State == "failed" || m.State == "suspect":
 			n.Wrong("start it, or if it is gone for good: edgecache forget "+m.Name, "member %s does not answer the running node", m.Name)
+		case m.Warning:
+			alive++
+			n.Doubt("give all nodes the same registries, feeds and plugins, unless they differ on purpose; `edgecache doctor` on that node checks what it reaches",
+				"member %s: %s", m.Name, m.Problem)
 		case m.Problem != "":
 			n.Wrong(mend, "member %s: %s", m.Name, what)
 		case m.State == "alive":

@@ -25,13 +25,14 @@ func (p *patient) lookAtRegistries(ctx context.Context, n *doctor.Notes) {
 		return
 	}
 	var asking sync.WaitGroup
-	errs := make([]error, len(p.cfg.Registries))
-	for i := range p.cfg.Registries {
-		asking.Go(func() { errs[i] = p.askRegistry(ctx, &p.cfg.Registries[i]) })
+	all := p.cfg.AllRegistries()
+	errs := make([]error, len(all))
+	for i := range all {
+		asking.Go(func() { errs[i] = p.askRegistry(ctx, &all[i]) })
 	}
 	asking.Wait()
 	for i, err := range errs {
-		r := &p.cfg.Registries[i]
+		r := &all[i]
 		if err == nil {
 			err = p.toldOf(r.Name)
 		}
@@ -73,6 +74,9 @@ func (p *patient) askRegistry(ctx context.Context, r *node.RegistryConfig) error
 	}
 	defer src.Close()
 	ctx = fetch.WithDate(ctx, func(sent, came, date time.Time) { p.dates.Note(r.Name, sent, came, date) })
+	if r.Kind == registry.KindKeys {
+		return askPrefixes(ctx, r, src)
+	}
 	name, err := sampleName(ctx, r, src)
 	if err != nil {
 		return err
@@ -88,6 +92,19 @@ func (p *patient) askRegistry(ctx context.Context, r *node.RegistryConfig) error
 	}
 	if r.Watch && !src.Can().Local {
 		return followOnce(ctx, src, name)
+	}
+	return nil
+}
+
+// askPrefixes reads each prefix of keys, because each has rights and a size of its own.
+func askPrefixes(ctx context.Context, r *node.RegistryConfig, src node.Adapter) error {
+	for _, name := range r.Warm {
+		limited, cancel := context.WithTimeout(ctx, r.Timeout)
+		_, err := src.Lookup(limited, name, nil)
+		cancel()
+		if err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -142,16 +159,19 @@ var refusals = []string{"status 401", "status 403", "acl", "permission", "noperm
 func mendRegistry(r *node.RegistryConfig, err error) string {
 	key := r.AddressKey()
 	text := strings.ToLower(err.Error())
+	if strings.Contains(text, "larger than the cap") && r.Kind == registry.KindKeys {
+		return "name longer prefixes in registries." + r.ConfiguredName() + ".kv"
+	}
 	for _, part := range refusals {
 		if strings.Contains(text, part) {
-			return fmt.Sprintf("give the account of registry %s the rights that the manual lists for type %s, or correct its credentials", r.Name, r.Type)
+			return fmt.Sprintf("give the account of registry %s the rights that the manual lists for type %s, or correct its credentials", r.ConfiguredName(), r.Type)
 		}
 	}
 	if _, ok := errors.AsType[*net.DNSError](err); ok {
 		return "correct the host in " + key + ", or this machine's DNS"
 	}
 	if strings.Contains(text, "x509") || strings.Contains(text, "tls:") {
-		return "name the authorities that sign the registry's certificate in registries." + r.Name + ".tls.ca, or renew that certificate"
+		return "name the authorities that sign the registry's certificate in registries." + r.ConfiguredName() + ".tls.ca, or renew that certificate"
 	}
 	return "start the registry or open the way to it, or correct " + key
 }

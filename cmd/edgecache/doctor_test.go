@@ -237,7 +237,18 @@ func TestDoctorFindsPeersThatAreGoneOrMistaken(t *testing.T) {
 	expectWell(t, second)
 	expectWell(t, first)
 
-	_, found := diagnose(t, join(ports["GOSSIP"], ""))
+	// The two files have different paths, which may be on purpose.
+	testkit.Until(t, "a member that differs", func() bool {
+		_, body := two.request("GET", two.base+"/v1/members")
+		return strings.Contains(body, `"problem":"registry files differs from edge-2","warning":true`)
+	})
+	if _, body := two.request("GET", two.base+"/readyz"); strings.Contains(body, "differs") {
+		t.Errorf("a difference makes the node degraded: %s", body)
+	}
+	_, found := diagnose(t, second)
+	expectFinding(t, found, "peers", false, "member edge-1: registry files differs from edge-2", "on purpose")
+
+	_, found = diagnose(t, join(ports["GOSSIP"], ""))
 	expectFinding(t, found, "peers", true, "this is a node's gossip port", "gossip.peer_listen, not its gossip.listen")
 	_, found = diagnose(t, join(ports["PEER"], ", label: other"))
 	expectFinding(t, found, "peers", true, "another label", "the same gossip.label")

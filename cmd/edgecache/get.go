@@ -48,52 +48,66 @@ func oneName(_ *cobra.Command, args []string) error {
 	return nil
 }
 
+// getFlags are the flags of get.
+type getFlags struct {
+	lookupFlags
+	view            string
+	maxAge, wait    time.Duration
+	index           uint64
+	explain, asJSON bool
+}
+
 func getCommand(g *globals) *cobra.Command {
-	var (
-		flags  lookupFlags
-		view   string
-		maxAge time.Duration
-		index  uint64
-		wait   time.Duration
-	)
+	var f getFlags
 	cmd := &cobra.Command{
 		Use:   "get NAME",
 		Short: "Look up a service",
 		Example: "  edgecache get web\n" +
 			"  edgecache get web --zone eu-1a --view addresses\n" +
-			"  edgecache get web --max-age 0s -o json",
+			"  edgecache get web --max-age 0s -o json\n" +
+			"  edgecache get web --explain",
 		Args: oneName,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			q := flags.resolve()
-			if q.MaxAge = maxAge; cmd.Flags().Changed("max-age") && maxAge == 0 {
-				q.MaxAge = -1
-			}
-			return g.ask(func(c *client.Client) error {
-				switch view {
-				case "record":
-				case "document", "addresses":
-					if cmd.Flags().Changed("index") || wait > 0 {
-						return term.Usage(cmd, fmt.Errorf("--wait and --index need --view record"))
-					}
-					return g.view(cmd.Context(), c, view, args[0], q)
-				default:
-					return term.Usage(cmd, fmt.Errorf("--view %s: record, document or addresses expected", view))
-				}
-				s, err := lookup(cmd.Context(), c, args[0], q, index, wait)
-				if err != nil {
-					return err
-				}
-				return g.printService(s)
-			})
+			return g.ask(func(c *client.Client) error { return g.get(cmd, c, args[0], &f) })
 		},
 	}
-	flags.add(cmd)
-	cmd.Flags().StringVar(&view, "view", "record", "record, document (the registry's own bytes) or addresses")
-	cmd.Flags().DurationVar(&maxAge, "max-age", 0, "do not use an older answer; 0s always asks the registry")
-	cmd.Flags().BoolVar(&flags.query.OnlyCached, "only-cached", false, "ask no registry")
-	cmd.Flags().DurationVar(&wait, "wait", 0, "wait up to this long for the next change")
-	cmd.Flags().Uint64Var(&index, "index", 0, "with --wait: for a change of what had this index")
+	f.add(cmd)
+	cmd.Flags().StringVar(&f.view, "view", "record", "record, document (the registry's own bytes) or addresses")
+	cmd.Flags().DurationVar(&f.maxAge, "max-age", 0, "do not use an older answer; 0s always asks the registry")
+	cmd.Flags().BoolVar(&f.query.OnlyCached, "only-cached", false, "ask no registry")
+	cmd.Flags().DurationVar(&f.wait, "wait", 0, "wait up to this long for the next change")
+	cmd.Flags().Uint64Var(&f.index, "index", 0, "with --wait: for a change of what had this index")
+	cmd.Flags().BoolVar(&f.explain, "explain", false, "say why the answer is fresh or stale, instead of printing it")
+	cmd.Flags().BoolVar(&f.asJSON, "json", false, "the same as --output json")
 	return cmd
+}
+
+func (g *globals) get(cmd *cobra.Command, c *client.Client, name string, f *getFlags) error {
+	q := f.resolve()
+	if q.MaxAge = f.maxAge; cmd.Flags().Changed("max-age") && f.maxAge == 0 {
+		q.MaxAge = -1
+	}
+	if f.asJSON {
+		g.output = "json"
+	}
+	waits := cmd.Flags().Changed("index") || f.wait > 0
+	switch {
+	case f.view != "record" && f.view != "document" && f.view != "addresses":
+		return term.Usage(cmd, fmt.Errorf("--view %s: record, document or addresses expected", f.view))
+	case f.explain && waits:
+		return term.Usage(cmd, errors.New("--explain does not wait; leave out --wait and --index"))
+	case f.explain:
+		return g.getExplanation(cmd.Context(), c, name, q)
+	case f.view != "record" && waits:
+		return term.Usage(cmd, errors.New("--wait and --index need --view record"))
+	case f.view != "record":
+		return g.view(cmd.Context(), c, f.view, name, q)
+	}
+	s, err := lookup(cmd.Context(), c, name, q, f.index, f.wait)
+	if err != nil {
+		return err
+	}
+	return g.printService(s)
 }
 
 // lookup looks up a name. If wait is set, it returns when the content has

@@ -29,7 +29,8 @@ func TestKeyringCommands(t *testing.T) {
 	secret := file("secret", "the first key of a cluster\n")
 	first, second := file("first", "the first key of a cluster\n"), file("second", "  the second key of a cluster\n")
 	short, two, empty := file("short", "short"), file("two", "a key of one line\nand of another\n"), file("empty", "\n")
-	admin := runNode(t, fmt.Sprintf(keyringText, t.TempDir(), secret), nil)
+	data := t.TempDir()
+	admin := runNode(t, fmt.Sprintf(keyringText, data, secret), nil)
 	for _, tc := range []struct {
 		args []string
 		code int
@@ -68,8 +69,18 @@ func TestKeyringCommands(t *testing.T) {
 	}
 	again := filepath.Join(t.TempDir(), "again")
 	testkit.WriteFile(t, again, "the third key of a cluster\n")
+	kept := filepath.Join(data, "gossip-keys.json")
+	if err := os.MkdirAll(filepath.Join(kept, "in the way"), 0o700); err != nil {
+		t.Fatal(err)
+	}
 	if code, out, errs := command(t, admin, "keyring", "install", again); code != exitUnconfirmed || !strings.Contains(errs, "not confirmed in time by test: ") {
-		t.Errorf("a file that cannot be written = %d\n%s%s", code, out, errs)
+		t.Errorf("no file can be written = %d\n%s%s", code, out, errs)
+	}
+	if err := os.RemoveAll(kept); err != nil {
+		t.Fatal(err)
+	}
+	if code, out, errs := command(t, admin, "keyring", "install", again); code != 0 {
+		t.Errorf("only the data directory can be written = %d\n%s%s", code, out, errs)
 	}
 }
 

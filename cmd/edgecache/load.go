@@ -185,6 +185,24 @@ func authorities(file string) (*tls.Config, error) {
 	return &tls.Config{RootCAs: pool}, nil
 }
 
+// namesIn returns the names in a file, which has one in each line.
+func namesIn(path string) (names []string, err error) {
+	text, err := textfile.Read(path)
+	if err != nil {
+		return nil, err
+	}
+	for line := range textfile.EachLine(textfile.LineFeeds(text)) {
+		if len(names) == mostNames {
+			return nil, fmt.Errorf("%s: line %d: more than %d names; keep the most wanted ones", path, line.Number, mostNames)
+		}
+		names = append(names, line.Text)
+	}
+	if len(names) == 0 {
+		return nil, fmt.Errorf("%s: no names; one in each line expected", path)
+	}
+	return names, nil
+}
+
 // readNames gets the names from the file, or else from the node.
 func (f *loadFlags) readNames(ctx context.Context, g *globals) error {
 	o := &f.options
@@ -192,15 +210,9 @@ func (f *loadFlags) readNames(ctx context.Context, g *globals) error {
 		return nil
 	}
 	if f.from != "" {
-		text, err := textfile.Read(f.from)
-		if err != nil {
+		var err error
+		if o.Names, err = namesIn(f.from); err != nil {
 			return fmt.Errorf("--from: %w", err)
-		}
-		for _, line := range textfile.Lines(text) {
-			o.Names = append(o.Names, line.Text)
-		}
-		if len(o.Names) == 0 || len(o.Names) > mostNames {
-			return fmt.Errorf("--from %s: %s, 1 to %d expected", f.from, term.Plural(len(o.Names), "name"), mostNames)
 		}
 		return nil
 	}

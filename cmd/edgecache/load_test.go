@@ -133,3 +133,15 @@ func TestTheTokenGoesToTheNodeAlone(t *testing.T) {
 		}
 	}
 }
+
+func TestAFileOfNamesIsReadUpToTheLimit(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "names")
+	testkit.WriteFile(t, path, "web\rdb\r\n\nshop/cart\r")
+	if names, err := namesIn(path); err != nil || strings.Join(names, " ") != "web db shop/cart" {
+		t.Errorf("%q, %v", names, err)
+	}
+	testkit.WriteFile(t, path, strings.Repeat("a\n", mostNames+5))
+	if _, err := namesIn(path); err == nil || !strings.Contains(err.Error(), "line 1000001: more than 1000000 names") {
+		t.Error(err)
+	}
+}

@@ -70,7 +70,7 @@ func expelCommand(g *globals) *cobra.Command {
 				if g.output == "json" {
 					return g.printJSON(map[string]string{"expelled": args[0]})
 				}
-				fmt.Fprintln(g.stdout, term.Clean(args[0])+" is expelled; it knows the cluster's key: change that, see edgecache keyring --help")
+				fmt.Fprintln(g.stdout, term.Clean(args[0])+" is expelled; if there is a gossip.secret_file, change its key: see edgecache keyring --help")
 				return nil
 			})
 		},

@@ -1,21 +1,94 @@
 package main
 
 import (
+	"math"
 	"os"
+	"runtime"
 	"runtime/debug"
+	"runtime/metrics"
+	"sync"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
 )
 
-// heapPercent is Go's share of the memory that the process may use. The rest is for
-// the pages of the program itself and for compiled plugins.
-const heapPercent = 90
+const (
+	// heapPercent is Go's share of the memory that the process may use. The rest is for
+	// the pages of the program itself and for compiled plugins.
+	heapPercent = 90
+	// baseMemory is what Go may take beyond twice cache.memory. The manual allows the
+	// process 256 MiB, of which the rest is for the same things.
+	baseMemory = 160 << 20
+	// runtimeMemory is about what Go needs to manage a heap.
+	runtimeMemory = 32 << 20
+)
 
-// heedMemoryLimit makes Go collect garbage early when the process nears the memory
-// that it may use. Otherwise Go lets the heap double, and the system kills the node
-// for garbage. The variable GOMEMLIMIT wins.
-func heedMemoryLimit() {
-	if most := doctor.MemoryLimit(); most > 0 && os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(int64(most / 100 * heapPercent))
+// A memoryLimit makes Go collect garbage early when the process nears its budget, or
+// the memory that it may use. Otherwise Go lets the heap double, and the system kills
+// the node for garbage.
+type memoryLimit struct {
+	mu     sync.Mutex // protects the fields below
+	off    bool
+	system uint64 // Go's share of the machine or the cgroup
+	budget uint64 // 0: there is none
+}
+
+// heedMemoryLimit keeps Go's limit up to date until stop. The variable GOMEMLIMIT wins.
+func heedMemoryLimit() *memoryLimit {
+	l := &memoryLimit{off: os.Getenv("GOMEMLIMIT") != "", system: math.MaxInt64}
+	if most := doctor.MemoryLimit(); most > 0 {
+		l.system = most / 100 * heapPercent
 	}
+	l.follow()
+	return l
+}
+
+// setCacheMemory derives the budget from cache.memory, unless the operator has chosen
+// with GOGC how much garbage there may be.
+func (l *memoryLimit) setCacheMemory(bytes uint64) {
+	if os.Getenv("GOGC") == "" {
+		l.mu.Lock()
+		l.budget = 2*bytes + baseMemory
+		l.mu.Unlock()
+		l.adjust()
+	}
+}
+
+// stop leaves Go with the limit of the system, which needs no adjusting.
+func (l *memoryLimit) stop() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.off {
+		debug.SetMemoryLimit(int64(l.system))
+	}
+	l.off = true
+}
+
+// follow adjusts the limit now and after each collection, which runs the cleanup of
+// an object that nothing refers to.
+func (l *memoryLimit) follow() {
+	if l.adjust() {
+		runtime.AddCleanup(new(*byte), (*memoryLimit).follow, l)
+	}
+}
+
+// adjust sets Go's limit, and reports whether that is still its job.
+func (l *memoryLimit) adjust() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.off {
+		inUse := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}, {Name: "/memory/classes/heap/unused:bytes"}}
+		metrics.Read(inUse)
+		debug.SetMemoryLimit(int64(l.limitFor(inUse[0].Value.Uint64(), inUse[1].Value.Uint64()+inUse[2].Value.Uint64())))
+	}
+	return !l.off
+}
+
+// limitFor returns the limit for a live heap, and other memory that no collection
+// frees. The budget gives way to data that it does not count, such as that of very
+// many clients: with no room for garbage, Go would collect all the time.
+func (l *memoryLimit) limitFor(live, other uint64) uint64 {
+	if l.budget == 0 {
+		return l.system
+	}
+	return min(l.system, max(l.budget, live+live/4+other+runtimeMemory))
 }

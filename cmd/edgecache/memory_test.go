@@ -16,17 +16,49 @@ func TestServeCollectsGarbageBeforeTheMemoryEnds(t *testing.T) {
 	}
 	config := testkit.Files(t, "edgecache.yaml", twoPorts+"registries: [{name: files, type: file, path: DIR/web.yaml}]\n", "web.yaml", webFile)
 	for _, row := range []struct {
-		variable string
-		below    uint64
+		variable, percent string
+		below             uint64
 	}{
-		{"", doctor.MemoryLimit()},
-		{"off", math.MaxInt64 + 1}, // Go itself has read the variable
+		{"", "100", doctor.MemoryLimit()},
+		{"off", "", math.MaxInt64 + 1}, // Go itself has read the variable
 	} {
-		t.Setenv("GOMEMLIMIT", row.variable)
-		before := debug.SetMemoryLimit(math.MaxInt64)
-		startServe(t, "--config", config)
-		if got := uint64(debug.SetMemoryLimit(before)); got >= row.below || got < row.below/2 {
-			t.Errorf("GOMEMLIMIT=%s: Go's limit is %d, want a little below %d", row.variable, got, row.below)
+		t.Run("GOMEMLIMIT="+row.variable, func(t *testing.T) {
+			t.Setenv("GOMEMLIMIT", row.variable)
+			t.Setenv("GOGC", row.percent)
+			before := debug.SetMemoryLimit(math.MaxInt64)
+			startServe(t, "--config", config)
+			if got := uint64(debug.SetMemoryLimit(before)); got >= row.below || got < row.below/2 {
+				t.Errorf("GOMEMLIMIT=%s: Go's limit is %d, want a little below %d", row.variable, got, row.below)
+			}
+		})
+	}
+}
+
+func TestGoKeepsToTheBudgetOfCacheMemory(t *testing.T) {
+	t.Setenv("GOMEMLIMIT", "")
+	t.Setenv("GOGC", "")
+	before := debug.SetMemoryLimit(math.MaxInt64)
+	t.Cleanup(func() { debug.SetMemoryLimit(before) })
+	startServe(t, "--config", testkit.Files(t, "edgecache.yaml",
+		twoPorts+"cache: {memory: 1GiB}\nregistries: [{name: files, type: file, path: DIR/web.yaml}]\n", "web.yaml", webFile))
+	want := int64(2<<30 + baseMemory)
+	if most := doctor.MemoryLimit(); most > 0 {
+		want = min(want, int64(most/100*heapPercent))
+	}
+	for _, when := range []string{"at the start", "after a collection"} {
+		testkit.Until(t, "Go has its limit "+when, func() bool {
+			runtime.GC()
+			return debug.SetMemoryLimit(math.MaxInt64) == want
+		})
+	}
+}
+
+func TestTheBudgetGivesWayToLiveData(t *testing.T) {
+	const mib = 1 << 20
+	l := &memoryLimit{system: 1000 * mib, budget: 300 * mib}
+	for live, want := range map[uint64]uint64{100: 300, 400: 540, 900: 1000} {
+		if got := l.limitFor(live*mib, 8*mib); got != want*mib {
+			t.Errorf("%d MiB are live: the limit is %d MiB, want %d", live, got/mib, want)
 		}
 	}
 }

@@ -129,7 +129,7 @@ func printFeeds(w io.Writer, feeds []registry.FeedStatus) error {
 		return nil
 	}
 	fmt.Fprintln(w)
-	t := term.NewTable("FEED", "STATE", "CHANGES", "SKIPPED", "LOST", "DELAY", "LAST OK", "LAST ERROR")
+	t := term.NewTable("FEED", "STATE", "CHANGES", "SKIPPED", "LOST", "DELAY", "LAST OK", "LAST NAME", "LAST ERROR")
 	for _, f := range feeds {
 		last, delay := "", ""
 		if f.LastOK != nil {
@@ -139,7 +139,7 @@ func printFeeds(w io.Writer, feeds []registry.FeedStatus) error {
 			delay = term.Short(time.Duration(f.DelayMS) * time.Millisecond)
 		}
 		t.Row(f.Name, f.State, strconv.FormatUint(f.Changes, 10), strconv.FormatUint(f.Skipped, 10), strconv.FormatUint(f.Lost, 10),
-			delay, last, reason(f.Name, f.LastError))
+			delay, last, f.LastName, reason(f.Name, f.LastError))
 	}
 	return t.Print(w)
 }

@@ -106,6 +106,8 @@ func TestCommandsAgainstARealNode(t *testing.T) {
 		want []string
 	}{
 		{[]string{"get", "web"}, 0, []string{"web  service of files, 1 instance, age ", "web-1  10.0.0.1:8080  passing  eu-1a  1.4.2"}},
+		{[]string{"get", "web", "--explain"}, 0, []string{"web  fresh, age ", "files: fresh", "confirmed  ", "invalidation  none"}},
+		{[]string{"get", "none", "--explain", "--json"}, 0, []string{`"outcome": "absent"`, `"registry": "files"`}},
 		{[]string{"get", "web", "--health", "any"}, 0, []string{"2 instances", "critical"}},
 		{[]string{"get", "web", "--zone", "eu-1b"}, 0, []string{"0 instances"}},
 		{[]string{"get", "web", "--health", "any", "--filter", `zone == "eu-1b"`, "--view", "addresses"}, 0, []string{"10.0.0.2:8080"}},

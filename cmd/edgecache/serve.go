@@ -36,8 +36,10 @@ func serve(ctx context.Context, g *globals, source node.Source) error {
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP)
 	defer signal.Stop(hangups)
-	heedMemoryLimit()
-	return node.Serve(ctx, g.nodeOptions(source), hangups)
+	limit, o := heedMemoryLimit(), g.nodeOptions(source)
+	defer limit.stop()
+	o.Budget = limit.setCacheMemory
+	return node.Serve(ctx, o, hangups)
 }
 
 // nodeOptions returns the options of a node that runs in this program.

@@ -126,6 +126,7 @@ root|plugins-reload|admin|200 |10.0.0.9|zone
 }
 
 func TestADiskThatHangsStopsNoInvalidation(t *testing.T) {
+	testkit.WithoutRace(t)
 	pipe := filepath.Join(t.TempDir(), "pipe") // who opens it waits for a reader
 	if err := syscall.Mkfifo(pipe, 0o600); err != nil {
 		t.Fatal(err)

@@ -333,3 +333,25 @@ func TestAnAdaptersModuleIsNoFilter(t *testing.T) {
 	}
 	s.end(0)
 }
+
+func TestAReloadThatChangesAFilterRaisesTheIndex(t *testing.T) {
+	config := withFilters(t, zoneFilter(true))
+	s := startServe(t, "--config", config)
+	waitForWeb(t, s)
+	indexAfter := func(reload string) string {
+		if status, body := s.request("POST", s.base+reload); status != 200 {
+			t.Fatalf("%s: %d %s", reload, status, body)
+		}
+		_, h, _ := lookupIn(t, s, "eu-1a")
+		return h.Get("Edgecache-Index")
+	}
+	before := indexAfter("/v1/config/reload")
+	if same := indexAfter("/v1/plugins/zone/reload"); same != before {
+		t.Errorf("the same module has changed the index from %s to %s", before, same)
+	}
+	testkit.WriteFile(t, config, strings.Replace(readText(t, config), "strict: true", "strict: false", 1))
+	if after := indexAfter("/v1/config/reload"); after <= before { // both have the same number of digits
+		t.Errorf("the index went from %s to %s, want a higher one", before, after)
+	}
+	s.end(0)
+}

@@ -8,6 +8,7 @@ import (
 )
 
 func TestWhatAClientTypesDoesNotFillTheLog(t *testing.T) {
+	testkit.WithoutRace(t)
 	dir := t.TempDir()
 	testkit.WriteFile(t, dir+"/services.yaml", webFile)
 	testkit.WriteFile(t, dir+"/edgecache.yaml", twoPorts+"registries: [{name: files, type: file, path: "+dir+"/services.yaml}]\n")

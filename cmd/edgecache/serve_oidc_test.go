@@ -90,3 +90,18 @@ func TestAReloadChangesRolesAndNotTheIssuer(t *testing.T) {
 		t.Errorf("after the role was taken away: %d %s", status, answer)
 	}
 }
+
+func TestATokenInUseEndsWithItsKey(t *testing.T) {
+	issuer := oidctest.New(t)
+	s := startServe(t, "--config", oidcNode(t, issuer))
+	accepts := func(token string) bool {
+		return run(t.Context(), []string{"status", "--address", s.base, "--token-file", token}, io.Discard, io.Discard) == 0
+	}
+	old := testkit.Files(t, "token", issuer.Sign(t, nil))
+	testkit.Until(t, "the node has the first key", func() bool { return accepts(old) })
+	issuer.Rotate(t)
+	fresh := testkit.Files(t, "token", issuer.Sign(t, nil))
+	testkit.Until(t, "the node has the second key", func() bool { return accepts(fresh) })
+	testkit.Until(t, "the old token is refused", func() bool { return !accepts(old) })
+	s.end(0)
+}

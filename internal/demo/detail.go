@@ -2,6 +2,7 @@ package demo
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -115,6 +116,7 @@ func (t *tour) invalidation(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	began := time.Now()
 	if err := t.edgecache(ctx, "invalidate", invalidatedService); err != nil {
 		return err
 	}
@@ -123,8 +125,16 @@ func (t *tour) invalidation(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return expect(a.status == 200 && !strings.Contains(a.body, `"stale":true`) && strings.Contains(a.cacheStatus(), "fwd="), a,
-		"a fresh answer that the registry was asked for")
+	var answer struct {
+		Stale bool
+		AgeMS int64 `json:"age_ms"`
+	}
+	fresh := json.Unmarshal([]byte(a.body), &answer) == nil && a.status == 200 && !answer.Stale
+	if fresh && !a.has("fwd=") && answer.AgeMS <= time.Since(began).Milliseconds() {
+		t.say("this time the node's own refresh came first: the registry confirmed the answer %d ms ago", answer.AgeMS)
+		return nil
+	}
+	return expect(fresh && a.has("fwd="), a, "a fresh answer that the registry was asked for")
 }
 
 func (t *tour) outage(ctx context.Context) error {

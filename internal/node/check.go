@@ -3,8 +3,10 @@ package node
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 
 	"github.com/edgecache/edgecache/gossip"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // Check returns the mistakes in a configuration that only show when a node
@@ -42,6 +44,26 @@ func (n *Node) OpenAdapter(r *RegistryConfig) (Adapter, error) {
 		return nil, fmt.Errorf("registry %s: type %s has no adapter", r.Name, r.Type)
 	}
 	return adapter, nil
+}
+
+// OpenToPages returns the public faces from which any web page can read the records
+// of a registry, although http.cors does not say so.
+func (c *Config) OpenToPages() (faces []string) {
+	if len(c.HTTP.CORS) > 0 {
+		return nil
+	}
+	has := func(kind registry.Kind) bool {
+		return slices.ContainsFunc(c.Registries, func(r RegistryConfig) bool { return r.Kind == kind })
+	}
+	agents, servers := has(registry.KindAgent), has(registry.KindMCP)
+	serves := map[string]bool{"a2a": agents, "catalog": agents || servers, "mcp": servers}
+	guarded := len(c.HTTP.Tokens) > 0 || c.HTTP.Issued != nil
+	for _, name := range c.HTTP.Faces {
+		if serves[name] && (!guarded || slices.Contains(c.HTTP.Anonymous, name)) {
+			faces = append(faces, name)
+		}
+	}
+	return faces
 }
 
 // UnwritableDirs returns a warning for each directory of the node to which this

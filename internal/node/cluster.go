@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/gossip"
+	"github.com/edgecache/edgecache/internal/duty"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -35,7 +36,15 @@ func (n *Node) Members() []registry.MemberStatus {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), membersLimit)
 	defer cancel()
-	return n.gossip.Members(ctx)
+	return withFindings(n.gossip.Members(ctx), n.gossip.Duties().Members())
+}
+
+// announce changes what the node tells the other members about itself, if there
+// are any.
+func (n *Node) announce(change func(*duty.Announcement)) {
+	if n.gossip != nil {
+		n.gossip.Announce(change)
+	}
 }
 
 // synced reports whether the node is sure to have all invalidations. A node

@@ -18,7 +18,7 @@ func TestMemberlistListensWhereItMay(t *testing.T) {
 		`secret_file: ` + secret:                                             ":7403",
 		`{peer_listen: "10.0.0.1:7500", insecure: true}`:                     "10.0.0.1:7403",
 		`{secret_file: ` + secret + `, listen: "[::]:7000"}`:                 "[::]:7000",
-		`{peer_listen: ":7402", tls: {cert: c.pem, key: k.pem, ca: ca.pem}}`: "",
+		`{peer_listen: ":7402", tls: {cert: c.pem, key: k.pem, ca: ca.pem}}`: ":7403",
 		`{label: a, peer_listen: "[::1]:7402"}`:                              "[::1]:0",
 	} {
 		if !strings.HasPrefix(text, "{") {
@@ -29,13 +29,16 @@ func TestMemberlistListensWhereItMay(t *testing.T) {
 			t.Errorf("%s: listens at %q, want %q", text, cfg.Gossip.Listen, want)
 		}
 	}
+	taken := fmt.Sprintf("node: {data_dir: %s}\nadmin: {listen: \"127.0.0.1:7403\"}\ngossip: {tls: {cert: c.pem, key: k.pem, ca: ca.pem}}\n", dir)
+	if cfg, _ := parse(t, taken, nil, nil); cfg.Gossip.Listen != ":0" {
+		t.Errorf("beside an admin port 7403: listens at %q, want any free port", cfg.Gossip.Listen)
+	}
 	if cfg, _ := parse(t, "", nil, nil); cfg.Gossip.Listen != "" || cfg.Clustered() {
 		t.Errorf("a node without gossip: %+v", cfg.Gossip)
 	}
 	for text, want := range map[string]string{
-		`{peer_listen: "127.0.0.1:7402", listen: ":7403"}`:              "gossip.listen: :7403 can be reached from other machines: set secret_file, or insecure: true",
-		`{peer_listen: "127.0.0.1:7402", listen: "7403"}`:               `gossip.listen: "7403": host:port expected, for example :7403`,
-		`{listen: ":7403", tls: {cert: c.pem, key: k.pem, ca: ca.pem}}`: "gossip.listen: :7403 can be reached",
+		`{peer_listen: "127.0.0.1:7402", listen: ":7403"}`: "gossip.listen: :7403 can be reached from other machines: set secret_file or tls, or insecure: true",
+		`{peer_listen: "127.0.0.1:7402", listen: "7403"}`:  `gossip.listen: "7403": host:port expected, for example :7403`,
 	} {
 		if got := refused(t, fmt.Sprintf("node: {data_dir: %s}\ngossip: %s\n", dir, text), nil, nil); !strings.Contains(got, want) {
 			t.Errorf("%s: %s, want %q", text, got, want)

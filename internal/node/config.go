@@ -63,7 +63,7 @@ func Defaults() *Config {
 		HTTP:    httpd.Defaults(),
 		Admin:   httpd.AdminDefaults(),
 		OIDC:    defaultOIDC(),
-		Consul:  consul.Defaults(),
+		Consul:  consul.Options{Proxy: consul.ProxyOff}, // without a datacenter, which Consul then names
 		DNS:     dns.Defaults(),
 		Gossip:  gossip.Defaults(),
 		Cache:   cache.Defaults(),
@@ -117,9 +117,7 @@ func (s Source) Parse(text []byte) (*Config, []string, error) {
 	if w := cfg.DNS.Warning(); w != "" {
 		warnings = append(warnings, w)
 	}
-	if cfg.Consul.Proxy != consul.ProxyOff && len(cfg.Filters) > 0 {
-		warnings = append(warnings, "consul.proxy: filters do not see what Consul itself answers")
-	}
+	warnings = append(warnings, cfg.consulWarnings()...)
 	return cfg, append(warnings, cfg.secretWarnings()...), nil
 }
 
@@ -133,7 +131,7 @@ func (c *Config) complete(m *strictyaml.Mistakes) {
 	}
 	c.HTTP.Issued, c.Admin.Issued = c.OIDC.claimsOn(portHTTP), c.OIDC.claimsOn(portAdmin)
 	if c.Clustered() {
-		c.Gossip = c.Gossip.WithListeners()
+		c.completeGossip()
 	}
 	if c.Node.Name == "" {
 		host, _ := os.Hostname() // if there is no name, the node is called "local"
@@ -184,7 +182,9 @@ func (c *Config) validate(m *strictyaml.Mistakes) {
 	m.Section("http", c.HTTP.Validate())
 	m.Section("admin", c.Admin.Validate())
 	m.Section("oidc", c.OIDC.Validate())
-	m.Section("consul", c.Consul.Validate())
+	if c.Consul.Datacenter != "" {
+		m.Section("consul", c.Consul.Validate())
+	}
 	m.Section("dns", c.DNS.Validate())
 	if c.Clustered() {
 		m.Section("gossip", c.Gossip.Validate())
@@ -201,6 +201,7 @@ func (c *Config) validate(m *strictyaml.Mistakes) {
 	m.Section("admin.tls", validateCertificate(c.Admin.TLS))
 	c.validateRegistries(m)
 	c.validateProxy(m)
+	c.validateKeys(m)
 	c.validateFeeds(m)
 	c.validateFilters(m)
 	m.Section("plugins", c.Plugins.Validate())
@@ -223,7 +224,7 @@ func (c *Config) validate(m *strictyaml.Mistakes) {
 // validateNames checks that the registries exist.
 func (c *Config) validateNames(m *strictyaml.Mistakes, key string, names []string) {
 	for _, name := range names {
-		if !slices.ContainsFunc(c.Registries, func(r RegistryConfig) bool { return r.Name == name }) {
+		if !slices.ContainsFunc(c.AllRegistries(), func(r RegistryConfig) bool { return r.Name == name }) {
 			m.Add(key, "there is no registry %q", name)
 		}
 	}
@@ -233,7 +234,9 @@ func (c *Config) validateNames(m *strictyaml.Mistakes, key string, names []strin
 func (c *Config) validateReads(m *strictyaml.Mistakes, key string, rules []string) {
 	for _, rule := range rules {
 		may, err := registry.ParseReads([]string{rule})
-		if err == nil && !slices.ContainsFunc(c.Registries, func(r RegistryConfig) bool { return may.Reach(r.Name) }) {
+		if err == nil && !slices.ContainsFunc(c.AllRegistries(), func(r RegistryConfig) bool {
+			return may.ReachKeys(r.Name) || r.Kind != registry.KindKeys && may.Reach(r.Name)
+		}) {
 			m.Add(key, "%q: there is no such registry", rule)
 		}
 	}

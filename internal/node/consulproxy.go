@@ -79,7 +79,8 @@ func newUpstream(cfg *Config) (*face.Upstream, error) {
 		return nil, err
 	}
 	o := r.options.(*consul.Options)
-	u := &face.Upstream{Registry: r.Name, Address: o.Addresses(), TLS: o.TLS, Query: url.Values{}, Token: o.Secret, Name: askedFor(r.Ask)}
+	u := &face.Upstream{Registry: r.Name, Address: o.Addresses(), TLS: o.TLS, Query: url.Values{}, Token: o.Secret, Name: askedFor(r.Ask),
+		KeyStores: cfg.keyStores()}
 	for key, value := range map[string]string{"dc": o.Datacenter, "ns": o.Namespace, "partition": o.Partition} {
 		if value != "" {
 			u.Query.Set(key, value)

@@ -1,12 +1,15 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/duty"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/feed"
 )
@@ -16,6 +19,13 @@ import (
 type feeds struct {
 	mu   sync.Mutex // protects list
 	list []*feed.Follower
+
+	// tell gets what all followers have last reported.
+	tell func(own []duty.Duty, leases []duty.Lease)
+
+	reporting sync.Mutex // protects the fields below, and is held while tell runs
+	own       []duty.Duty
+	leases    []duty.Lease
 }
 
 // replace ends the followers, and starts others. A topic remembers its place, so
@@ -27,9 +37,47 @@ func (fs *feeds) replace(by []feed.Options) {
 		f.Close()
 	}
 	fs.list = fs.list[:0]
-	for _, o := range by {
+	fs.reset(by)
+	for i, o := range by {
+		o.Report = func(own duty.Duty, l duty.Lease) { fs.report(i, own, l) }
 		fs.list = append(fs.list, feed.Start(o))
 	}
+}
+
+// reset tells of followers that have not begun.
+func (fs *feeds) reset(by []feed.Options) {
+	fs.reporting.Lock()
+	defer fs.reporting.Unlock()
+	own, leases := make([]duty.Duty, len(by)), make([]duty.Lease, len(by))
+	for i, o := range by {
+		own[i] = duty.Duty{Name: o.Name, Fingerprint: o.Fingerprint, Reaches: true}
+		leases[i] = duty.Lease{Feed: o.Name, Registry: o.Registry}
+	}
+	fs.own, fs.leases = own, leases
+	fs.tell(slices.Clone(own), slices.Clone(leases))
+}
+
+func (fs *feeds) report(i int, own duty.Duty, l duty.Lease) {
+	fs.reporting.Lock()
+	defer fs.reporting.Unlock()
+	fs.own[i], fs.leases[i] = own, l
+	fs.tell(slices.Clone(fs.own), slices.Clone(fs.leases))
+}
+
+// tellOfFeeds tells the other members what this node can read, and the cache who
+// reads for it.
+func (n *Node) tellOfFeeds(own []duty.Duty, leases []duty.Lease) {
+	n.announce(func(a *duty.Announcement) { a.Feeds = own })
+	n.cache.SetFeeds(leases)
+}
+
+// startFeeds replaces the node's followers. The feed of a registry has the
+// fingerprint of that registry, so the cache must have it by now.
+func (n *Node) startFeeds(list []feed.Options) {
+	for i, o := range list {
+		list[i].Fingerprint = cmp.Or(o.Fingerprint, n.cache.Fingerprint(o.Registry))
+	}
+	n.feeds.replace(list)
 }
 
 // status returns the state of all feeds.
@@ -79,7 +127,7 @@ func (n *Node) openFeeds(cfg *Config, regs []cache.Registry) ([]feed.Options, er
 		if err != nil {
 			return nil, fmt.Errorf("feed %s: %w", f.Name, err)
 		}
-		list = append(list, n.feed(feed.Options{Name: f.Name, Registry: f.Registry, Mode: mode, Feed: opened}))
+		list = append(list, n.feed(feed.Options{Name: f.Name, Fingerprint: f.fingerprint(), Registry: f.Registry, Mode: mode, Feed: feed.Topic(opened)}))
 	}
 	return list, nil
 }
@@ -95,15 +143,12 @@ func (n *Node) alone() string {
 
 // feed completes the options of a feed with what all of them share.
 func (n *Node) feed(o feed.Options) feed.Options {
-	// No registry has an entry of this name, so the key stands for the feed alone.
-	key := registry.Key{Registry: o.Name, Name: "/feed"}
-	o.Leads = func() bool { return n.gossip == nil || n.gossip.Owns(key) }
-	o.Cache, o.Synced, o.Logger = n.cache, n.synced, n.log
+	o.Node, o.Cache, o.Synced, o.Logger = n.options.Name, n.cache, n.synced, n.log
 	if n.audit != nil {
 		o.Cache = heardFeed{n.cache, o.Name, n}
 	}
 	if n.gossip != nil {
-		o.Spread = n.spread
+		o.Spread, o.Duties = n.spread, n.gossip.Duties
 	}
 	return o
 }

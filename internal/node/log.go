@@ -8,7 +8,7 @@ import (
 	"log/slog"
 	"sync/atomic"
 
-	"github.com/edgecache/edgecache/textfile"
+	"github.com/edgecache/edgecache/internal/outbound"
 )
 
 // logOptions are the section `log` of the configuration.
@@ -51,7 +51,7 @@ func newLogHandler(w io.Writer, o logOptions) *logHandler {
 	return h
 }
 
-// hideCredentials hides the credentials in URLs, in every attribute. The errors
+// hideCredentials hides secrets in the message and in every attribute. The errors
 // of an HTTP client contain the URL, for example.
 func hideCredentials(_ []string, a slog.Attr) slog.Attr {
 	var text string
@@ -63,7 +63,7 @@ func hideCredentials(_ []string, a slog.Attr) slog.Attr {
 	default:
 		return a
 	}
-	if shown := textfile.WithoutCredentials(text); shown != text {
+	if shown := outbound.Redact(text); shown != text {
 		a.Value = slog.StringValue(shown)
 	}
 	return a

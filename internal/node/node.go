@@ -30,6 +30,8 @@ type Options struct {
 	Version string
 	Log     io.Writer      // nil: the log is discarded
 	Compile guest.Compiler // compiles plugins in another process; nil: they are compiled in this one
+	// Budget is told cache.memory at the start and after each reload; nil: nobody is.
+	Budget func(cacheMemory uint64)
 }
 
 // A Node is one edgecache with all its parts.
@@ -37,6 +39,7 @@ type Node struct {
 	source   Source
 	version  string
 	compile  guest.Compiler
+	budget   func(cacheMemory uint64)
 	closers  []func() error // of the parts that were made, in that order
 	handler  *logHandler
 	log      *slog.Logger
@@ -63,6 +66,9 @@ type Node struct {
 	leaving  func() // makes the process end after the node has left the cluster; nil: that is not possible
 	left     atomic.Bool
 
+	datacenters *datacenters
+	keyStores   atomic.Pointer[[]consul.KeyStore]
+
 	reloading sync.Mutex // held during a reload, so that there is one at a time; protects config
 	config    *Config
 }
@@ -72,18 +78,26 @@ type Node struct {
 func New(cfg *Config, o Options) (*Node, error) {
 	handler := newLogHandler(cmp.Or(o.Log, io.Discard), cfg.Log)
 	n := &Node{
-		source: o.Source, version: o.Version, compile: o.Compile, handler: handler, log: slog.New(shortHandler{handler}),
+		source: o.Source, version: o.Version, compile: o.Compile, budget: o.Budget, handler: handler, log: slog.New(shortHandler{handler}),
 		started: time.Now(), options: cfg.Node, config: cfg, policy: cfg.Gossip.Unsynced,
 	}
 	n.setNames(cfg)
+	n.tellBudget(cfg)
 	n.audit = newAudit(cfg, n.log)
 	for _, step := range []func(*Config) error{n.newBase, n.newEngine, n.newServers} {
 		if err := step(cfg); err != nil {
 			return nil, errors.Join(err, n.Close())
 		}
 	}
+	n.announcePlugins()
 	n.metrics = newMetrics(n)
 	return n, nil
+}
+
+func (n *Node) tellBudget(cfg *Config) {
+	if n.budget != nil {
+		n.budget(uint64(cfg.Cache.Memory))
+	}
 }
 
 // newBase makes the parts that registries and the cache use.
@@ -123,6 +137,7 @@ func (n *Node) newEngine(cfg *Config) error {
 	if n.gossip != nil {
 		n.closers = append(n.closers, n.gossip.Close)
 	}
+	n.feeds.tell = n.tellOfFeeds
 	n.onClose(func() { n.feeds.replace(nil) })
 	n.topics, err = n.openFeeds(cfg, regs)
 	return err
@@ -136,6 +151,8 @@ func (n *Node) newServers(cfg *Config) error {
 	}
 	n.useUpstream(through)
 	n.onClose(func() { n.useUpstream(nil) })
+	n.datacenters = newDatacenters(cfg, n.log)
+	n.onClose(n.datacenters.close)
 	if n.verifier, err = n.newVerifier(cfg); err != nil {
 		return err
 	}
@@ -162,6 +179,7 @@ func (n *Node) onClose(f func()) {
 
 // Open starts the cache and then the listeners.
 func (n *Node) Open() error {
+	named := n.datacenters.follow(n.config)
 	if err := n.cache.Open(); err != nil {
 		return err
 	}
@@ -170,9 +188,13 @@ func (n *Node) Open() error {
 			return err
 		}
 	}
-	n.feeds.replace(n.topics)
+	n.startFeeds(n.topics)
 	if n.verifier != nil {
 		n.verifier.Open()
+	}
+	select {
+	case <-named:
+	case <-time.After(datacenterPatience):
 	}
 	if n.dns != nil {
 		if err := explainListen(n.dns.Open()); err != nil {

@@ -65,6 +65,7 @@ func (n *Node) newVerifier(cfg *Config) (*oidc.Verifier, error) {
 	if o.Logger = n.log; cfg.Node.DataDir != "" {
 		o.File = filepath.Join(cfg.Node.DataDir, "oidc", "keys.json")
 	}
+	o.Withdrawn = func() { n.server.KeysWithdrawn() } // the server is made before the verifier is opened
 	v, err := oidc.New(o)
 	if err != nil {
 		return nil, fmt.Errorf("oidc: %w", err)

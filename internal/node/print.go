@@ -10,13 +10,15 @@ import (
 
 	"github.com/goccy/go-yaml"
 
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/internal/term"
+	"github.com/edgecache/edgecache/registry/tools"
 	"github.com/edgecache/edgecache/strictyaml"
 	"github.com/edgecache/edgecache/textfile"
 )
 
 // masked stands for a secret.
-const masked = "***"
+const masked = outbound.Masked
 
 // Effective returns the configuration as YAML. If a node reads that, it gets
 // the same configuration, apart from the secrets, which are masked.
@@ -33,6 +35,13 @@ func plain(v reflect.Value) any {
 	}
 	if n, ok := v.Interface().(strictyaml.Number); ok {
 		return n
+	}
+	if server, ok := v.Interface().(tools.Server); ok {
+		server.URL = server.Redacted()
+		return plainObject(strictyaml.Fields(reflect.ValueOf(&server).Elem()))
+	}
+	if config, ok := v.Interface().(map[string]any); ok { // of a plugin
+		return outbound.ReplaceTexts(outbound.ReplaceSecrets(config, func(string) string { return masked }), textfile.WithoutCredentials)
 	}
 	if entry, ok := v.Addr().Interface().(interface{ fields() []strictyaml.Field }); ok { // a registry or a feed
 		return plainObject(entry.fields())
@@ -76,15 +85,32 @@ func plainObject(fields []strictyaml.Field) yaml.MapSlice {
 	for _, f := range fields {
 		switch {
 		case f.Quiet && f.Value.IsZero():
-		case f.Value.Kind() == reflect.Map && slices.Contains(secrets, f.Key):
-			out = append(out, yaml.MapItem{Key: f.Key, Value: maskedMap(f.Value)})
+		case reflect.Indirect(f.Value).Kind() == reflect.Map && slices.Contains(secrets, f.Key):
+			out = append(out, yaml.MapItem{Key: f.Key, Value: maskedMap(reflect.Indirect(f.Value))})
 		case keys[f.Key+"_file"] && !f.Value.IsZero(): // a value that may also come from a file is a secret
 			out = append(out, yaml.MapItem{Key: f.Key, Value: masked})
+		case f.Key == "address":
+			out = append(out, yaml.MapItem{Key: f.Key, Value: plainAddresses(f.Value)})
 		default:
 			out = append(out, yaml.MapItem{Key: f.Key, Value: plain(f.Value)})
 		}
 	}
 	return out
+}
+
+// plainAddresses converts an address or a list of them, without their logins.
+func plainAddresses(v reflect.Value) any {
+	switch v.Kind() {
+	case reflect.String:
+		return textfile.WithoutLogin(v.String())
+	case reflect.Slice:
+		list := make([]any, v.Len())
+		for i := range list {
+			list[i] = plainAddresses(v.Index(i))
+		}
+		return list
+	}
+	return plain(v)
 }
 
 func maskedMap(v reflect.Value) map[string]any {

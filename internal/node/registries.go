@@ -7,25 +7,27 @@ import (
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/registry/redis"
 )
 
 // build opens the registries of a configuration.
 func (n *Node) build(cfg *Config) ([]cache.Registry, error) {
-	regs := make([]cache.Registry, 0, len(cfg.Registries))
-	for i := range cfg.Registries {
-		reg, err := n.buildOne(cfg, &cfg.Registries[i])
+	var regs []cache.Registry
+	for _, r := range cfg.AllRegistries() {
+		reg, err := n.buildOne(cfg, &r)
 		if err != nil {
 			return nil, errors.Join(err, closeSources(regs))
 		}
 		regs = append(regs, reg)
 	}
+	inheritShapes(cfg, regs)
 	return regs, nil
 }
 
 func (n *Node) buildOne(cfg *Config, r *RegistryConfig) (cache.Registry, error) {
 	reg := r.registry()
 	if open := registryTypes()[r.Type].open; open != nil {
-		p := parts{log: n.log, trace: n.tracing.trace, inject: n.tracing.inject, plugins: n.plugins, policy: cfg.Cache.Policy,
+		p := parts{log: n.log, trace: n.tracing.trace, inject: n.tracing.inject, plugins: n.plugins,
 			engine: func() registry.Engine { return n.cache }}
 		if n.config.Node.DataDir != "" {
 			p.dir = filepath.Join(n.config.Node.DataDir, "registries", r.Name)
@@ -34,17 +36,18 @@ func (n *Node) buildOne(cfg *Config, r *RegistryConfig) (cache.Registry, error) 
 		if err != nil {
 			return reg, fmt.Errorf("registry %s: %w", r.Name, err)
 		}
-		reg.Source, reg.Identity = src, src.Identity()
+		reg.Source, reg.Identity, reg.Scope = src, src.Identity(), scopeOf(r, src, cfg.Cache.Policy, thisMachine)
 	}
 	return reg, nil
 }
 
 func (n *Node) setNames(cfg *Config) {
-	names := make([]string, len(cfg.Registries))
-	for i := range cfg.Registries {
-		names[i] = cfg.Registries[i].Name
+	var names []string
+	for _, r := range cfg.AllRegistries() {
+		names = append(names, r.Name)
 	}
 	n.names.Store(&names)
+	n.keyStores.Store(new(cfg.keyStores()))
 }
 
 // closeSources closes the sources of registries that no cache owns yet.
@@ -61,7 +64,7 @@ func closeSources(regs []cache.Registry) error {
 // registry returns the options of the cache for this entry, without the source.
 func (r *RegistryConfig) registry() cache.Registry {
 	reg := cache.Registry{
-		Name: r.Name, Type: r.Type, Kind: r.Kind, Services: r.Services, Ask: r.Ask,
+		Name: r.Name, Type: r.Type, Kind: r.Kind, Services: r.Services, Ask: r.Ask, Shape: r.shape(),
 		Watch: r.Watch, Timeout: r.Timeout, Retries: r.Retries, Rate: r.Rate,
 		FailOnDown: r.OnDown == "fail", Overrides: r.Overrides,
 	}
@@ -72,6 +75,9 @@ func (r *RegistryConfig) registry() cache.Registry {
 		reg.WarmWatched = true
 	default:
 		reg.Warm = r.Warm
+	}
+	if o, ok := r.options.(*redis.Options); ok && r.FallbackTTL == nil {
+		reg.Overrides.FallbackTTL = &o.Poll
 	}
 	if merge, ok := r.options.(*mergeOptions); ok {
 		reg.Of = merge.Of

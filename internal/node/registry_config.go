@@ -75,7 +75,7 @@ func (r *RegistryConfig) fields() []strictyaml.Field {
 // AddressKey returns the key that says where the registry is, as --set takes it.
 // If the entry sets none, it returns the key of the entry itself.
 func (r *RegistryConfig) AddressKey() string {
-	key := "registries." + r.Name
+	key := "registries." + r.ConfiguredName()
 	for _, f := range r.fields() {
 		if (f.Key == "address" || f.Key == "path" || f.Key == "agents") && !f.Value.IsZero() {
 			return key + "." + f.Key

@@ -6,9 +6,9 @@ import (
 	"log/slog"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/plugins/adapter"
 	"github.com/edgecache/edgecache/registry"
@@ -87,7 +87,6 @@ type parts struct {
 	inject  func(context.Context, http.Header)
 	plugins *plugins.Host
 	dir     string                 // the registry's own directory, which does not exist yet; "": the node has no disk
-	policy  cache.Policy           // of the section cache
 	engine  func() registry.Engine // for sources that look up what another registry has; it must not be called before the node is open
 	alone   string                 // of a feed: what follows its name where nodes remember their places; "": all nodes of the cluster share one
 }
@@ -103,6 +102,9 @@ func openConsul(r *RegistryConfig, p parts) (Adapter, error) {
 	o := *r.options.(*consul.Options)
 	o.Name, o.Documents, o.Timeout, o.Rate = r.Name, r.Documents, r.Timeout, r.Rate
 	o.Logger, o.Trace, o.Inject = p.log, p.trace, p.inject
+	if r.Kind == registry.KindKeys {
+		return consul.NewKeys(o)
+	}
 	return consul.New(o)
 }
 
@@ -125,7 +127,7 @@ func openFile(r *RegistryConfig, p parts) (Adapter, error) {
 
 func openHTTPJSON(r *RegistryConfig, p parts) (Adapter, error) {
 	o := *r.options.(*httpjson.Options)
-	o.Name, o.Documents, o.Timeout = r.Name, r.Documents, r.Timeout
+	o.Name, o.Kind, o.Documents, o.Timeout = r.Name, r.Kind, r.Documents, r.Timeout
 	o.Logger, o.Trace, o.Inject = p.log, p.trace, p.inject
 	return httpjson.New(o)
 }
@@ -155,8 +157,7 @@ func openNacos(r *RegistryConfig, p parts) (Adapter, error) {
 func openRedis(r *RegistryConfig, p parts) (Adapter, error) {
 	o := *r.options.(*redis.Options)
 	o.Name, o.Kind, o.Documents, o.Timeout, o.Logger = r.Name, r.Kind, r.Documents, r.Timeout, p.log
-	o.List = o.List || slices.Contains(r.Warm, "all")
-	o.Usual = redis.Windows{TTL: p.policy.TTL, StaleWhileRevalidate: p.policy.StaleWhileRevalidate, StaleIfError: p.policy.StaleIfError}
+	o.List = o.List || slices.ContainsFunc(r.Warm, func(w string) bool { return w == "all" || strings.ContainsAny(w, "*?") })
 	return redis.New(o)
 }
 

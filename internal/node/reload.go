@@ -17,7 +17,7 @@ import (
 // liveKeys are the keys that a reload can change, together with all keys below
 // them.
 var liveKeys = []string{
-	"registries", "feeds", "filters", "cache", "log", "admin.tokens", "oidc.roles", "oidc.name_claim",
+	"registries", "feeds", "filters", "cache", "log", "admin.tokens", "oidc.roles", "oidc.name_claim", "oidc.end_at_expiry",
 	"http.tokens", "http.cors", "http.zones", "http.limits", "http.max_age",
 }
 
@@ -29,6 +29,7 @@ func (n *Node) reload(ctx context.Context) error {
 	n.tellSystemd(reloadingState())
 	defer n.tellSystemd(daemon.SdNotifyReady)
 	defer n.tellPlugins(n.plugins.Status())
+	defer n.announcePlugins()
 	if err := n.swap(ctx); err != nil {
 		n.reloads.refused.Add(1)
 		return err
@@ -67,11 +68,14 @@ func (n *Node) swap(ctx context.Context) error {
 		return errors.Join(err, closeSources(regs))
 	}
 	n.useUpstream(through)
-	n.feeds.replace(topics)
+	n.datacenters.follow(cfg)
+	n.startFeeds(topics)
 	filters.Commit()
+	n.server.FiltersChanged()
 	n.handler.apply(cfg.Log)
 	n.config = cfg
 	n.setNames(cfg)
+	n.tellBudget(cfg)
 	for _, w := range warnings {
 		n.log.Warn(w)
 	}
@@ -99,10 +103,12 @@ func (n *Node) reloadPlugin(name string) error {
 	n.reloading.Lock()
 	defer n.reloading.Unlock()
 	defer n.tellPlugins(n.plugins.Status())
+	defer n.announcePlugins()
 	if err := n.plugins.Reload(name); err != nil {
 		return err
 	}
 	if slices.ContainsFunc(n.config.Filters, func(f filter.Options) bool { return f.Name == name }) {
+		n.server.FiltersChanged()
 		return nil // a filter with this name wins over an adapter
 	}
 	i := slices.IndexFunc(n.config.Registries, func(r RegistryConfig) bool { return r.Name == name && r.Type == "wasm" })

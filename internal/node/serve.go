@@ -13,6 +13,8 @@ import (
 	"syscall"
 
 	"github.com/coreos/go-systemd/v22/daemon"
+
+	"github.com/edgecache/edgecache/internal/duty"
 )
 
 // Serve runs a node with the configuration of o.Source until ctx ends, or the
@@ -57,6 +59,7 @@ func Serve(ctx context.Context, o Options, hangups <-chan os.Signal) error {
 // the requests under way end.
 func (n *Node) drain() error {
 	n.draining.Store(true)
+	n.announce(func(a *duty.Announcement) { a.Draining = true })
 	err := n.server.Drain(context.Background())
 	if n.left.Load() {
 		n.leave()

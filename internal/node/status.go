@@ -3,6 +3,7 @@ package node
 import (
 	"time"
 
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -48,6 +49,9 @@ func (n *Node) ready() (ready bool, degraded []string) {
 	if n.gossip != nil {
 		degraded = append(degraded, n.gossip.Degraded()...)
 		ready = ready && (n.policy != registry.UnsyncedRefuse || n.gossip.Synced())
+	}
+	for i := range degraded {
+		degraded[i] = outbound.Redact(degraded[i])
 	}
 	return ready, degraded
 }

@@ -20,6 +20,7 @@ import (
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/trace"
 
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/textfile"
 )
@@ -118,7 +119,7 @@ func startSpan(ctx context.Context, tracer trace.Tracer, name string, key regist
 		attribute.String("edgecache.registry", key.Registry)))
 	return ctx, func(err error) {
 		if err != nil && !errors.Is(err, registry.ErrNotFound) && !errors.Is(err, registry.ErrNotModified) {
-			span.SetStatus(codes.Error, err.Error())
+			span.SetStatus(codes.Error, outbound.Redact(err.Error()))
 		}
 		span.End()
 	}

@@ -22,7 +22,7 @@ func (n *Node) newDNS(cfg *Config) (*dns.Server, error) {
 	if o.Listen == "" {
 		return nil, nil //nolint:nilnil // there is none
 	}
-	o.Datacenter, o.Timeout, o.Zone, o.Logger = cfg.Consul.Datacenter, cfg.HTTP.Timeout, n.server.ZoneOf, n.log
+	o.Datacenters, o.Timeout, o.Zone, o.Logger = n.datacenters.current.Load, cfg.HTTP.Timeout, n.server.ZoneOf, n.log
 	o.Answerer = &registry.Answerer{Engine: n.cache, Filters: n.plugins.Filters}
 	o.Read = func(client netip.Addr, service registry.Key) { n.server.Read("dns", client, service) }
 	return dns.New(o)
@@ -65,7 +65,7 @@ func (n *Node) deps() httpd.Deps {
 		d.Audit = n.audit.Add
 	}
 	if n.verifier != nil {
-		d.Verify = n.verifier.Verify
+		d.Verify, d.Reverify = n.verifier.Verify, n.verifier.Reverify
 	}
 	if n.gossip != nil {
 		d.Forget, d.Expel, d.Keyring, d.Rotate = n.forget, n.gossip.Expel, n.gossip.Keyring, n.gossip.Rotate
@@ -76,5 +76,7 @@ func (n *Node) deps() httpd.Deps {
 func (n *Node) consulFace() consul.Options {
 	o := n.config.Consul
 	o.Node, o.Version, o.Upstream = n.options.Name, n.version, n.upstream.Load
+	o.Datacenters = n.datacenters.current.Load
+	o.KeyStores = func() []consul.KeyStore { return *n.keyStores.Load() }
 	return o
 }

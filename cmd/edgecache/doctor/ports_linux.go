@@ -1,7 +1,9 @@
 package doctor
 
 import (
+	"bufio"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"slices"
@@ -29,17 +31,31 @@ func holderOf(network, address string, likely *Holder) Holder {
 	}
 	sockets := map[string]bool{}
 	for _, table := range []string{network, network + "6"} {
-		text, _ := os.ReadFile("/proc/net/" + table) // without the one, the other is still worth a look
-		for line := range strings.Lines(string(text)) {
-			// The columns are number, local address, remote address and state, and the
-			// tenth is the inode.
-			row := strings.Fields(line)
-			if len(row) > 9 && row[3] == listening[network] && strings.HasSuffix(row[1], fmt.Sprintf(":%04X", port)) {
-				sockets["socket:["+row[9]+"]"] = true
-			}
+		if f, err := os.Open("/proc/net/" + table); err == nil { // without the one, the other is still worth a look
+			addListeners(sockets, f, network, port)
+			_ = f.Close()
 		}
 	}
 	return owner(sockets, likely)
+}
+
+// addListeners adds the sockets of a table that listen at a port. The kernel takes
+// seconds to list many connections of TCP. They follow the listeners, and are left unread.
+func addListeners(sockets map[string]bool, table io.Reader, network string, port uint64) {
+	rows := bufio.NewScanner(table)
+	rows.Scan() // the heading
+	for rows.Scan() {
+		// The columns are number, local address, remote address and state, and the
+		// tenth is the inode.
+		row := strings.Fields(rows.Text())
+		waits := len(row) > 9 && row[3] == listening[network]
+		if waits && strings.HasSuffix(row[1], fmt.Sprintf(":%04X", port)) {
+			sockets["socket:["+row[9]+"]"] = true
+		}
+		if !waits && network == "tcp" && len(sockets) > 0 {
+			return
+		}
+	}
 }
 
 // owner returns the process that has one of these sockets open.

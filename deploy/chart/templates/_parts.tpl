@@ -22,6 +22,18 @@ labels:
 {{- end }}
 {{- end }}
 
+{{/* The namespaces that such registries read, separated by spaces. "*" stands for all. */}}
+{{- define "edgecache.namespaces" -}}
+{{- range .Values.config.registries }}
+{{- if and (eq .type "kubernetes") (not .address) (not .kubeconfig) }} {{ .namespaces | default "*" | join " " }}{{ end }}
+{{- end }}
+{{- end }}
+
+{{/* Contains "true" if the configuration has headers, a login in an address, or a key that is named like a secret. */}}
+{{- define "edgecache.confidential" -}}
+{{- if regexMatch `(?im)^[ -]*\S*(password|passwd|token|secret|key|credentials|headers):|^[ -]*((address|url|endpoint): +)?\S+@\S+$|[?&]\w+=` (toYaml (pick .Values.config "registries" "feeds" "filters" "tracing")) }}true{{ end }}
+{{- end }}
+
 {{/* Refuses values that would contradict what the chart sets. */}}
 {{- define "edgecache.refuse" -}}
 {{- range list "node.name" "node.data_dir" "http.listen" "http.drain" "http.tls" "admin.listen" "admin.tls" "dns.listen" "gossip.peer_listen" "gossip.listen" "gossip.secret_file" }}
@@ -41,8 +53,8 @@ labels:
 {{- end }}
 {{- end }}
 {{- $admin := .Values.config.admin | default dict }}
-{{- if and .Values.admin (not $admin.insecure) (not (and .Values.tlsSecret $admin.tokens)) }}
-{{- fail "admin: whoever reaches the admin port can change the cluster: set tlsSecret and config.admin.tokens, or config.admin.insecure: true" }}
+{{- if and .Values.admin (not $admin.insecure) (not (and .Values.tlsSecret (or $admin.tokens (.Values.config.oidc | default dict).issuer))) }}
+{{- fail "admin: whoever reaches the admin port can change the cluster: set tlsSecret and config.admin.tokens, or config.admin.insecure: true; config.oidc can replace the tokens" }}
 {{- end }}
 {{- end }}
 

@@ -9,24 +9,36 @@ metadata:
   {{- end }}
 automountServiceAccountToken: false
 {{- if and $reads .Values.serviceAccount.role }}
+{{- $namespaces := include "edgecache.namespaces" . | trim | splitList " " | uniq }}
+{{- $all := has "*" $namespaces }}
+{{- $kind := ternary "ClusterRole" "Role" $all }}
+{{- $name := printf "%s-%s" .Release.Namespace (include "edgecache.name" .) }}
+{{- range ternary (list "") $namespaces $all }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRole
+kind: {{ $kind }}
 metadata:
-  name: {{ .Release.Namespace }}-{{ include "edgecache.name" . }}
+  name: {{ $name }}
+  {{- with . }}
+  namespace: {{ quote . }}
+  {{- end }}
   labels:
-    {{- include "edgecache.selector" . | nindent 4 }}
+    {{- include "edgecache.selector" $ | nindent 4 }}
 rules:
   - {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list, watch]}
   - {apiGroups: [""], resources: [services], verbs: [list, watch]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRoleBinding
+kind: {{ $kind }}Binding
 metadata:
-  name: {{ .Release.Namespace }}-{{ include "edgecache.name" . }}
+  name: {{ $name }}
+  {{- with . }}
+  namespace: {{ quote . }}
+  {{- end }}
   labels:
-    {{- include "edgecache.selector" . | nindent 4 }}
-roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ .Release.Namespace }}-{{ include "edgecache.name" . }}}
+    {{- include "edgecache.selector" $ | nindent 4 }}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: {{ $kind }}, name: {{ $name }}}
 subjects:
-  - {kind: ServiceAccount, name: {{ include "edgecache.name" . }}, namespace: {{ .Release.Namespace }}}
+  - {kind: ServiceAccount, name: {{ include "edgecache.name" $ }}, namespace: {{ $.Release.Namespace }}}
+{{- end }}
 {{- end }}

@@ -1,7 +1,8 @@
+{{- $confidential := include "edgecache.confidential" . -}}
 apiVersion: v1
-kind: ConfigMap
+kind: {{ if $confidential }}Secret{{ else }}ConfigMap{{ end }}
 metadata:
   {{- include "edgecache.metadata" . | nindent 2 }}
-data:
+{{ if $confidential }}stringData{{ else }}data{{ end }}:
   edgecache.yaml: |
     {{- include "edgecache.config" . | nindent 4 }}

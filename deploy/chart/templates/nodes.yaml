@@ -115,7 +115,11 @@ spec:
             {{- end }}
       volumes:
         - name: config
+          {{- if include "edgecache.confidential" . }}
+          secret: {secretName: {{ $name }}, defaultMode: 0440}
+          {{- else }}
           configMap: {name: {{ $name }}}
+          {{- end }}
         - name: gossip
           secret: {secretName: {{ .Values.gossipSecret }}, defaultMode: 0440}
         {{- if .Values.tlsSecret }}

@@ -1,0 +1,57 @@
+package node
+
+import (
+	"reflect"
+	"slices"
+
+	"github.com/edgecache/edgecache/gossip/protocol"
+	"github.com/edgecache/edgecache/internal/duty"
+	"github.com/edgecache/edgecache/internal/outbound"
+	"github.com/edgecache/edgecache/plugins/filter"
+	"github.com/edgecache/edgecache/plugins/guest"
+	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/strictyaml"
+)
+
+// notCompared lists the keys of a filter in which members may differ unnoticed.
+// The hash of the module that runs stands for its path.
+var notCompared = []string{"plugin", "manifest", "sha256", "pool"}
+
+// announcePlugins tells the other members the fingerprints of this node's plugins
+// and merges. The caller holds n.reloading, or the node does not run yet.
+func (n *Node) announcePlugins() {
+	list := n.pluginFingerprints()
+	n.announce(func(a *duty.Announcement) { a.Plugins = list })
+}
+
+func (n *Node) pluginFingerprints() (list []duty.Plugin) {
+	for _, p := range n.plugins.Status() {
+		options := ""
+		if i := slices.IndexFunc(n.config.Filters, func(f filter.Options) bool { return f.Name == p.Name }); i >= 0 && p.Kind == guest.KindFilter {
+			options = digestOf("", optionsOf(strictyaml.Fields(reflect.ValueOf(n.config.Filters[i]))), notCompared)
+		}
+		list = append(list, duty.Plugin{Name: "plugin " + p.Name, Fingerprint: outbound.Identity(p.SHA256, options)})
+	}
+	for i := range n.config.Registries {
+		if r := &n.config.Registries[i]; r.Type == "merge" {
+			list = append(list, duty.Plugin{Name: "registry " + r.Name, Fingerprint: outbound.Identity(r.Kind, r.Services, r.shape())})
+		}
+	}
+	return list
+}
+
+// withFindings gives each member without another problem a warning if it differs
+// from the others, or cannot reach a registry. The node is not degraded by that,
+// since nodes may differ on purpose, and each reports its own outages.
+func withFindings(list []registry.MemberStatus, heard []duty.Member) []registry.MemberStatus {
+	found := map[string]string{}
+	for id, text := range duty.Findings(heard) {
+		found[protocol.NodeID(id).String()] = text
+	}
+	for i := range list {
+		if m := &list[i]; m.State == "alive" && m.Problem == "" && found[m.ID] != "" {
+			m.Problem, m.Warning = found[m.ID], true
+		}
+	}
+	return list
+}

@@ -1,0 +1,100 @@
+package node
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/outbound"
+	"github.com/edgecache/edgecache/registry/tools"
+	"github.com/edgecache/edgecache/strictyaml"
+)
+
+// notInShape lists the keys that the shape of a registry leaves out, for all
+// types or as TYPE:KEY for one. Every other key counts, so a new option is safe
+// until somebody lists it here: nodes that differ in it do not share records.
+var notInShape = []string{
+	// These decide when and how a registry is asked, and not what it answers.
+	"warm", "watch", "timeout", "retries", "rate", "on_down", "max_bytes",
+	"a2a:poll", "consul:blocking", "file:poll", "httpjson:poll", "mcp:interval", "mcp:rescan", "mcp:page_timeout",
+	"nacos:poll", "nacos:transport", "nacos:grpc_port", "redis:list", "tools:connections", "tools:streams", "wasm:poll", "wasm:pool",
+	// This makes another registry.
+	"consul:kv",
+	// Each node applies these to a record itself.
+	"ttl", "jitter", "stale_while_revalidate", "stale_if_error", "negative_ttl", "verify", "refresh_ahead", "idle", "recheck", "empty",
+	// These prove who a user or a server is.
+	"password", "password_file", "tls.ca", "tls.ca_mode", "tls.cert", "tls.key",
+	"redis:sentinel.username", "redis:sentinel.password", "redis:sentinel.password_file",
+	// The adapter's identity has what these stand for, however it is spelled.
+	"address", "kubernetes:kubeconfig", "wasm:plugin", "wasm:manifest", "wasm:sha256",
+	// The cache and scopeOf consider these.
+	"name", "type", "kind", "ask", "services", "token", "token_file",
+}
+
+// An option is a value that is set in an entry of the configuration.
+type option struct {
+	key   string // as in servers.url
+	path  string // as in servers[1].url
+	value any
+}
+
+// optionsOf returns the values that are not zero, including those in sections
+// and lists. So a key that a later version adds changes no digest until it is
+// used.
+func optionsOf(fields []strictyaml.Field) (list []option) {
+	var walk func(key, path string, v reflect.Value)
+	walk = func(key, path string, v reflect.Value) {
+		switch {
+		case v.IsZero():
+		case v.Kind() == reflect.Struct && !strictyaml.IsScalar(v.Type()):
+			for _, f := range strictyaml.Fields(v) {
+				walk(key+"."+f.Key, path+"."+f.Key, f.Value)
+			}
+		case v.Kind() == reflect.Slice:
+			for i := range v.Len() {
+				walk(key, fmt.Sprintf("%s[%d]", path, i), v.Index(i))
+			}
+		case v.Kind() == reflect.Map && v.Type().Elem().Kind() == reflect.Struct:
+			for name, element := range v.Seq2() {
+				walk(key, fmt.Sprintf("%s[%q]", path, name), element)
+			}
+		case v.Kind() != reflect.Map || v.Len() > 0:
+			list = append(list, option{key, path, v.Interface()})
+		}
+	}
+	for _, f := range fields {
+		walk(f.Key, f.Key, f.Value)
+	}
+	return list
+}
+
+// digestOf returns a digest of the options whose keys are not listed in except.
+func digestOf(typ string, options []option, except []string) string {
+	values := map[string]any{}
+	for _, o := range options {
+		if !slices.Contains(except, o.key) && !slices.Contains(except, typ+":"+o.key) {
+			values[o.path] = o.value
+		}
+	}
+	return outbound.Identity(values)
+}
+
+// shape returns the value of cache.Registry.Shape.
+func (r *RegistryConfig) shape() string { return digestOf(r.Type, optionsOf(r.fields()), notInShape) }
+
+// inheritShapes makes each registry of type tools depend on the registry that
+// names its servers. regs has the registries of cfg in their order.
+func inheritShapes(cfg *Config, regs []cache.Registry) {
+	for i := range cfg.Registries {
+		o, ok := cfg.Registries[i].options.(*tools.Options)
+		if !ok {
+			continue
+		}
+		if at := slices.IndexFunc(regs, func(r cache.Registry) bool { return r.Name == o.From }); at >= 0 {
+			from := &regs[at]
+			regs[i].Shape = outbound.Identity(regs[i].Shape, from.Type, from.Identity, from.Shape, from.Ask, from.Services)
+			regs[i].Scope = outbound.Identity(regs[i].Scope, from.Scope)
+		}
+	}
+}
