@@ -6,13 +6,13 @@ WRITES    ?= 100000
 SEED      ?= 0
 
 .DEFAULT_GOAL := help
-.PHONY: help build run test race servers lint fuzz torture endure bench compare peers wasm dist clean
+.PHONY: help build run test race servers promises lint fuzz torture endure bench compare peers wasm dist clean
 
 help: ## list the targets
 	@sed -n 's/^\([a-z]*\):.*## \(.*\)/\1\t\2/p' $(MAKEFILE_LIST) | expand -t 10
 
 build: ## build bin/edgecache
-	go build -ldflags "-X main.release=$(VERSION)" -o bin/edgecache ./cmd/edgecache
+	GOGC=400 go build -ldflags "-X main.release=$(VERSION)" -o bin/edgecache ./cmd/edgecache
 
 run: build ## build and run the demo; Ctrl-C ends it; ARGS=--detail gives a longer tour
 	bin/edgecache demo $(ARGS)
@@ -20,11 +20,16 @@ run: build ## build and run the demo; Ctrl-C ends it; ARGS=--detail gives a long
 test: ## run the tests, after installing what they need
 	scripts/test
 
-race: ## run all tests with the race detector, also the costly ones
+race: ## run the tests with the race detector, also the costly ones
 	scripts/race
 
 servers: ## run the tests with real servers that take minutes to install, after installing them
 	scripts/test-servers
+
+promises: ## hold every registry, protocol, shape of cluster and fault to the promises; FOR=1h goes on with random cases, SEED=… repeats them, CASE=… picks one
+	for server in consul etcd "etcd newest" redis "redis newest" nats; do scripts/install-$$server >/dev/null || [ -z "$$CI" ] || exit 1; done
+	EDGECACHE_TEST_SERVERS=installed go test ./e2e/promises -vet=off -count=1 -v -timeout 24h -run '^TestPromises$$' -promises \
+		-for=$(if $(filter file,$(origin FOR)),0s,$(FOR)) -seed=$(SEED) -case=$(CASE) $(ARGS)
 
 lint: ## vet, staticcheck, gofmt, tidy go.mod, known vulnerabilities
 	scripts/lint

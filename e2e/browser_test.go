@@ -51,14 +51,18 @@ func chromium(ctx context.Context, t *testing.T, args ...string) (cmd *exec.Cmd,
 }
 
 // open loads a URL in Chromium, and returns the page after its scripts have run.
-func open(t *testing.T, url string) string {
+// They may also reach the other URLs.
+func open(t *testing.T, url string, others ...string) string {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 3*deadline)
 	defer cancel()
 	var page, said bytes.Buffer
 	cmd, end := chromium(ctx, t, "--dump-dom", url)
 	cmd.Stdout, cmd.Stderr = &page, &said
-	err := cmd.Run()
+	err := startApart(t, cmd, append(others, url)...)
+	if err == nil {
+		err = cmd.Wait()
+	}
 	end()
 	if err != nil || page.Len() == 0 {
 		t.Fatalf("chromium %s: %v\n%s", url, err, &said)
@@ -76,6 +80,8 @@ func TestADocumentRunsNothingInABrowser(t *testing.T) {
 	}))
 	t.Cleanup(registry.Close)
 	n := start(t, loopback+fmt.Sprintf(`registries: [{name: apps, type: httpjson, address: %q, path: "/{name}"}]`, registry.URL))
+	// While Chromium starts, a fetch may not end in time.
+	testkit.Until(t, "the node holds the document", func() bool { return n.get("/v1/services/web").status == http.StatusOK })
 	for port, url := range map[string]string{"data": n.data, "admin": n.admin} {
 		page := open(t, url+"/v1/services/web?view=document")
 		if !strings.Contains(page, html.EscapeString(script[:8])) || strings.Contains(page, "it ran</title>") {
@@ -159,7 +165,7 @@ func TestAPageOfAnotherSiteReadsNothing(t *testing.T) {
 			writeFile(t, strings.TrimSuffix(config, "edgecache.yaml")+"services.yaml", services)
 			n := startAt(t, program, config)
 			target.Store(n)
-			page := open(t, origin+"/")
+			page := open(t, origin+"/", n.data, n.admin)
 			if tried, read := strings.Count(page, "T "), strings.Count(page, `: 200 {`); tried < 7 || read != c.read || strings.Count(page, `"10.0.0.1"`) != c.read {
 				t.Errorf("it read %d of %d, want %d: %s", read, tried, c.read, page)
 			}

@@ -39,6 +39,14 @@ func TestAFreshDirectoryAcknowledgesNothingThatOthersLack(t *testing.T) {
 		}
 		return err
 	})
+	// If the journal lost records, the node enters under a new id. It needs both others for that.
+	testkit.Eventually(t, "the node is the only member of its name", func() error {
+		c, err := f.invalidate(0, "s", "verify", "all", deadline/2)
+		if err == nil && (len(c.Confirmed) != 3 || c.Members != 3) {
+			err = fmt.Errorf("%+v", c)
+		}
+		return err
+	})
 	f.pause(1)
 	defer f.goOn(1)
 	c, err := f.invalidate(0, "s", "verify", "all", deadline/2)

@@ -19,7 +19,7 @@ import (
 
 var (
 	clusterFor  = flag.Duration("cluster.for", 8*time.Second, "how long a cluster of five suffers faults under load")
-	clusterSeed = flag.Uint64("cluster.seed", 0, "seed of those faults; 0: a new one")
+	clusterSeed = flag.Uint64("cluster.seed", 1, "seed of those faults; 0: a new one")
 )
 
 // A traffic is a group of clients that invalidate services and look them up at

@@ -2,17 +2,12 @@ package e2e_test
 
 import (
 	"context"
-	"encoding/binary"
-	"errors"
 	"fmt"
 	"net"
-	"os"
-	"path/filepath"
 	"sync"
-	"syscall"
 	"testing"
 
-	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/internal/testkit/relay"
 )
 
 // A proxies is a network on the loopback. Each node advertises the address of a
@@ -37,6 +32,7 @@ type proxies struct {
 
 func newProxies(t *testing.T, n int) *proxies {
 	t.Helper()
+	relay.NeedDialer(t)
 	ctx, stop := context.WithCancel(context.Background())
 	p := &proxies{t: t, ctx: ctx, pids: make([]int, n), changed: make(chan struct{})}
 	hosts := claimLoopback(t)
@@ -50,9 +46,6 @@ func newProxies(t *testing.T, n int) *proxies {
 			t.Fatal(err)
 		}
 		context.AfterFunc(ctx, func() { l.Close() })
-		if _, err := inodeOf(l.Addr().(*net.TCPAddr).Port, 0); err != nil {
-			testkit.Missing(t, "the kernel does not tell who owns a socket (sock_diag): "+err.Error())
-		}
 		p.wg.Go(func() { p.accept(l, i) })
 		host := fmt.Sprintf("%s.%d", hosts, i+1)
 		p.list = append(p.list, site{data: host + ":7400", admin: host + ":7401", peer: host + ":7402", advertise: l.Addr().String()})
@@ -129,8 +122,8 @@ func (p *proxies) accept(l net.Listener, to int) {
 // carry forwards a connection to the node for which it is meant.
 func (p *proxies) carry(c net.Conn, to int) {
 	defer c.Close()
-	from, err := p.dialer(c)
-	if err != nil || !p.pass(from, to) {
+	from := p.dialer(c)
+	if from < 0 || !p.pass(from, to) {
 		return // the node that connected is gone, or the test has ended
 	}
 	d, err := net.Dial("tcp", p.list[to].peer)
@@ -167,58 +160,10 @@ func (p *proxies) pump(dst, src net.Conn, from, to int) {
 	}
 }
 
-// dialer returns the node whose process has the other end of a connection open.
-func (p *proxies) dialer(c net.Conn) (int, error) {
-	inode, err := inodeOf(c.RemoteAddr().(*net.TCPAddr).Port, c.LocalAddr().(*net.TCPAddr).Port)
-	if err != nil {
-		return 0, err
-	}
+// dialer returns the node whose process has the other end of a connection open,
+// or -1.
+func (p *proxies) dialer(c net.Conn) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for i, pid := range p.pids {
-		files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid))
-		for _, file := range files {
-			if target, err := os.Readlink(file); err == nil && target == fmt.Sprintf("socket:[%d]", inode) {
-				return i, nil
-			}
-		}
-	}
-	return 0, fmt.Errorf("no node has socket %d", inode)
-}
-
-// inodeOf returns the inode of the TCP socket with these two ports of 127.0.0.1. It asks
-// for this one socket, as sock_diag(7) describes. On a busy machine, reading all of
-// /proc/net/tcp takes longer than a node waits for its handshake.
-func inodeOf(local, remote int) (uint32, error) {
-	const sockDiagByFamily, inodeAt = 20, 68
-	loopback := [16]byte{127, 0, 0, 1}
-	request := struct {
-		syscall.NlMsghdr
-		family, protocol, _, _ uint8
-		states                 uint32
-		ports                  [4]byte
-		source, destination    [16]byte
-		_                      uint32
-		cookie                 int64
-	}{family: syscall.AF_INET, protocol: syscall.IPPROTO_TCP, source: loopback, destination: loopback, cookie: -1}
-	request.NlMsghdr = syscall.NlMsghdr{Len: uint32(binary.Size(request)), Type: sockDiagByFamily, Flags: syscall.NLM_F_REQUEST}
-	binary.BigEndian.PutUint32(request.ports[:], uint32(local<<16|remote))
-
-	fd, err := syscall.Socket(syscall.AF_NETLINK, syscall.SOCK_DGRAM|syscall.SOCK_CLOEXEC, syscall.NETLINK_INET_DIAG)
-	if err != nil {
-		return 0, err
-	}
-	kernel := os.NewFile(uintptr(fd), "sock_diag")
-	defer kernel.Close()
-	if err := binary.Write(kernel, binary.NativeEndian, request); err != nil {
-		return 0, err
-	}
-	reply := make([]byte, 1024)
-	if _, err := kernel.Read(reply); err != nil {
-		return 0, err
-	}
-	if binary.NativeEndian.Uint16(reply[4:]) != sockDiagByFamily {
-		return 0, errors.New("no such socket")
-	}
-	return binary.NativeEndian.Uint32(reply[syscall.NLMSG_HDRLEN+inodeAt:]), nil
+	return relay.Dialer(c, p.pids)
 }

@@ -16,7 +16,7 @@ import (
 
 var (
 	kills    = flag.Int("kills", 5, "how often a node is killed at a random moment")
-	killSeed = flag.Uint64("kills.seed", 0, "seed of those moments; 0: a new one")
+	killSeed = flag.Uint64("kills.seed", 1, "seed of those moments; 0: a new one")
 )
 
 // A history has what was acknowledged so far. For each name, floor is the

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// A relay is the way from one node to the broker. It can be cut.
-type relay struct {
+// A brokerLink is the way from one node to the broker. It can be cut.
+type brokerLink struct {
 	address string
 	to      string
 
@@ -18,14 +18,14 @@ type relay struct {
 	open map[net.Conn]bool
 }
 
-// newRelay listens at a host until the test ends.
-func newRelay(t *testing.T, host, to string) *relay {
+// newBrokerLink listens at a host until the test ends.
+func newBrokerLink(t *testing.T, host, to string) *brokerLink {
 	t.Helper()
 	l, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &relay{address: l.Addr().String(), to: to, open: map[net.Conn]bool{}}
+	r := &brokerLink{address: l.Addr().String(), to: to, open: map[net.Conn]bool{}}
 	r.wg.Go(func() {
 		for {
 			c, err := l.Accept()
@@ -44,7 +44,7 @@ func newRelay(t *testing.T, host, to string) *relay {
 }
 
 // cut ends all connections, and refuses others until it is called with false.
-func (r *relay) cut(shut bool) {
+func (r *brokerLink) cut(shut bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.shut = shut
@@ -55,8 +55,8 @@ func (r *relay) cut(shut bool) {
 	}
 }
 
-// admit notes a connection, or closes it if the relay is cut.
-func (r *relay) admit(c net.Conn) bool {
+// admit notes a connection, or closes it if the link is cut.
+func (r *brokerLink) admit(c net.Conn) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.shut {
@@ -67,14 +67,14 @@ func (r *relay) admit(c net.Conn) bool {
 	return true
 }
 
-func (r *relay) drop(c net.Conn) {
+func (r *brokerLink) drop(c net.Conn) {
 	c.Close()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.open, c)
 }
 
-func (r *relay) carry(from net.Conn) {
+func (r *brokerLink) carry(from net.Conn) {
 	if !r.admit(from) {
 		return
 	}

@@ -79,7 +79,7 @@ func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 type drift struct {
 	*fleet
 	broker *natstest.Server
-	relays []*relay
+	links  []*brokerLink
 	redis  rueidis.Client
 	keys   []string
 	params string // of a lookup
@@ -102,8 +102,8 @@ func newDrift(t *testing.T, kind string) *drift {
 			d.redis, address = startRedis(t, f.network.outside())
 			users = d.registry(t, kind, address)
 		}
-		d.relays = append(d.relays, newRelay(t, f.network.outside(), strings.TrimPrefix(d.broker.URL(), "nats://")))
-		return users + "\n" + fmt.Sprintf(usersFeed, d.relays[i].address)
+		d.links = append(d.links, newBrokerLink(t, f.network.outside(), strings.TrimPrefix(d.broker.URL(), "nats://")))
+		return users + "\n" + fmt.Sprintf(usersFeed, d.links[i].address)
 	}
 	d.fleet = newFleet(t, o)
 	for i := range writtenKeys {
@@ -150,10 +150,10 @@ func (d *drift) keepHot(ctx context.Context, lookups *atomic.Int64) {
 // the broker, until the writers have ended.
 func (d *drift) trouble(tb *trouble, ended func() bool) {
 	for began := time.Now(); !d.t.Failed() && (!ended() || time.Since(began) < shortest); {
-		i := tb.random.IntN(len(d.relays))
-		d.relays[i].cut(true)
+		i := tb.random.IntN(len(d.links))
+		d.links[i].cut(true)
 		tb.last(3*time.Second, tb.varied)
-		d.relays[i].cut(false)
+		d.links[i].cut(false)
 		d.broker.Kill()
 		tb.last(time.Second, tb.varied)
 		d.broker.Start()

@@ -17,29 +17,14 @@ import (
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
-func TestATopicInMemoryChangesACluster(t *testing.T) {
-	t.Parallel()
-	b, err := kafkatest.InMemory(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { b.Kill() })
-	changeClusterByTopic(t, b)
-}
-
+// Messages change names, while nodes and the broker are killed. The nodes would keep
+// each answer for ten minutes otherwise.
 func TestATopicOfARealKafkaChangesACluster(t *testing.T) {
 	b, err := kafkatest.Real(registrytest.Installed(t, "kafka"), t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { b.Kill() })
-	changeClusterByTopic(t, b)
-}
-
-// changeClusterByTopic changes names by messages, while nodes and the broker are
-// killed. The nodes would keep each answer for ten minutes otherwise.
-func changeClusterByTopic(t *testing.T, b *kafkatest.Broker) {
-	t.Helper()
 	writer, err := kgo.NewClient(kgo.SeedBrokers(b.Address), kgo.DefaultProduceTopic("users"))
 	if err != nil {
 		t.Fatal(err)

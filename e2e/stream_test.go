@@ -221,6 +221,8 @@ func TestAReaderResumesOnItsNodeAndStartsAnewOnAnother(t *testing.T) {
 	config := loopback + fmt.Sprintf(polled, u.URL)
 	n := start(t, config)
 	n.awaits("all names are listed", "/v1/services", func(a *answer) bool { return len(a.Services) == 20 })
+	// A stream may repeat what changes while it begins, so nothing does.
+	n.awaits("all names are loaded", "/readyz", func(a *answer) bool { return a.Ready })
 	s := follow(t, n.data+"/v1/watch?prefix=s-", "")
 	last := s.until("synced", "").id
 	u.set("s-05", "one", "two")
@@ -230,10 +232,14 @@ func TestAReaderResumesOnItsNodeAndStartsAnewOnAnother(t *testing.T) {
 		last = e.id
 	}
 	s.close()
+	testkit.Until(t, "the node has ended the stream", func() bool { return n.metric("edgecache_cache_subscriptions") == 0 })
 	u.set("s-06", "one", "two")
 	u.remove("s-07")
 	u.set("s-20", "one")
-	n.awaits("the node has seen it", "/v1/services/s-20", func(a *answer) bool { return a.status == 200 })
+	n.awaits("the node has seen the change", "/v1/services/s-06", func(a *answer) bool { return len(a.Instances) == 2 })
+	n.awaits("the node has seen the deletion", "/v1/services/s-07", func(a *answer) bool { return a.status == 404 })
+	n.awaits("the node has seen the new name", "/v1/services/s-20", func(a *answer) bool { return a.status == 200 })
+	n.awaits("the node lists it", "/v1/services?prefix=s-20", func(a *answer) bool { return len(a.Services) == 1 })
 
 	s = follow(t, n.data+"/v1/watch?prefix=s-", last)
 	missing := map[string]string{"s-06": "upsert", "s-07": "delete", "s-20": "upsert"}

@@ -48,7 +48,7 @@ func openTab(t *testing.T, url string) *tab {
 	ctx, cancel := context.WithCancel(context.Background())
 	cmd, end := chromium(ctx, t, "--remote-debugging-pipe", "about:blank")
 	cmd.ExtraFiles = []*os.File{in, out} // Chromium expects them as 3 and 4
-	if err := cmd.Start(); err != nil {
+	if err := startApart(t, cmd, url); err != nil {
 		t.Fatal(err)
 	}
 	_, _ = in.Close(), out.Close()

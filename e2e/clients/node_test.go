@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/edgecache/edgecache/internal/testkit"
@@ -49,15 +50,16 @@ registries:
 // start starts a node whose file has these services.
 func start(t *testing.T, services string) *node { return startBefore(t, nil, services) }
 
-// startBefore starts a node that also reads a Consul.
-func startBefore(t *testing.T, c *consul, services string) *node {
+// startBefore starts a node that also reads a Consul, with further options of that
+// registry.
+func startBefore(t *testing.T, c *consul, services string, options ...string) *node {
 	t.Helper()
 	dir := t.TempDir()
 	n := &node{address: freeAddress(t), admin: freeAddress(t), file: filepath.Join(dir, "services.yaml")}
 	n.put(t, services)
 	text := fmt.Sprintf(nodeConfig, filepath.Join(dir, "data"), n.address, n.admin, n.file)
 	if c != nil {
-		text += fmt.Sprintf("  - {name: consul, type: consul, address: %q}\n", "http://"+c.HTTP)
+		text += fmt.Sprintf("  - {name: consul, type: consul, address: %q, %s}\n", "http://"+c.HTTP, strings.Join(options, ", "))
 	}
 	config := filepath.Join(dir, "edgecache.yaml")
 	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {

@@ -258,7 +258,7 @@ func outage(t *testing.T, consul *testkit.Consul, nodes []*api.Client) {
 		testkit.Until(t, "the node has found Consul again", func() bool {
 			list, meta, err := n.Health().Service("kept", "", false, nil)
 			old := err == nil && len(list) == 1 && list[0].Service.Port == 1
-			if old && meta.KnownLeader {
+			if old && meta.LastContact == 0 {
 				t.Fatal("an old answer is called fresh")
 			}
 			return !old

@@ -15,7 +15,7 @@ import (
 // installed has the files that users and other programs rely on, with their modes.
 var installed = map[string]string{
 	"/usr/bin/edgecache":                                  "-rwxr-xr-x",
-	"/etc/edgecache/edgecache.yaml":                       "-rw-r--r--",
+	"/etc/edgecache/edgecache.yaml":                       "-rw-r-----",
 	"/etc/edgecache/services.yaml":                        "-rw-r--r--",
 	"/usr/lib/systemd/system/edgecache.service":           "-rw-r--r--",
 	"/usr/lib/sysusers.d/edgecache.conf":                  "-rw-r--r--",
@@ -137,5 +137,13 @@ func TestTheServiceRunsOnlyWhatEachSystemHas(t *testing.T) {
 		if c[1] != "/usr/bin/edgecache" && c[1] != "/bin/sh" {
 			t.Errorf("the service needs %s, which may not be installed", c[1])
 		}
+	}
+}
+
+// Without /proc/meminfo, the node cannot keep its heap below the size of the memory.
+func TestTheServiceSeesTheSizeOfTheMemory(t *testing.T) {
+	unit, err := os.ReadFile("files/edgecache.service")
+	if err != nil || regexp.MustCompile(`(?m)^ProcSubset=pid`).Match(unit) {
+		t.Errorf("the unit hides /proc/meminfo, or cannot be read: %v", err)
 	}
 }

@@ -5,6 +5,13 @@ set -e
 
 systemd-sysusers edgecache.conf
 
+# The configuration may hold secrets, so only root and the service read it. The group
+# does not exist yet when the file is unpacked. A group that the administrator chose stays.
+config=/etc/edgecache/edgecache.yaml
+if [ -f $config ] && [ ! -L $config ] && [ "$(stat -c %G $config)" = root ]; then
+	chgrp edgecache $config || :
+fi
+
 # deb-systemd-helper remembers whether the administrator has disabled the service.
 deb-systemd-helper unmask edgecache.service >/dev/null || true
 if deb-systemd-helper --quiet was-enabled edgecache.service; then

@@ -1,0 +1,21 @@
+// Package promises holds every type of registry, every protocol and every shape of
+// cluster to the same promises. `make promises` runs it. Without the flag -promises,
+// only the tests of the checker, of the plan and of the tables run.
+//
+// A case starts a registry and real nodes, and knows the nodes only by their ports.
+// It writes numbered versions into the registry while faults come and go, and reads
+// them from each node in every protocol. All of that goes into a history, which the
+// checker judges.
+//
+// Each dimension is a table:
+//
+//   - drivers (driver_test.go) write to a type of registry, and say what its page
+//     in the manual promises.
+//   - protocols (protocol_test.go) read from a node.
+//   - overviews (overview_test.go) show all names of a node at once.
+//   - shapes (shape_test.go) configure the nodes.
+//   - faults (fault_test.go) tell what happens, and what must be true meanwhile.
+//
+// plan_test.go combines them, and check_test.go has the demands. rights_test.go
+// changes tokens and filters under open requests.
+package promises

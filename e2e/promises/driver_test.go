@@ -1,0 +1,118 @@
+//go:build linux
+
+package promises_test
+
+import (
+	"encoding/json"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit/relay"
+	"github.com/edgecache/edgecache/registry"
+)
+
+type object = map[string]any
+
+// text returns JSON, which is YAML too.
+func text(v any) string {
+	b, err := json.Marshal(v)
+	if err != nil {
+		panic(err) // the tests pass only maps, lists, texts and numbers
+	}
+	return string(b)
+}
+
+const (
+	poll     = time.Second // of all types that poll
+	shortTTL = 2 * time.Second
+	longTTL  = time.Hour       // with which only a watch or a feed brings a change
+	fallback = 5 * time.Second // the TTL while nobody follows a watch or a feed
+	rescan   = 4 * time.Second
+)
+
+// A driver runs one type of registry, and has what the manual promises of it.
+type driver struct {
+	name     string
+	registry string // the type
+	kind     registry.Kind
+	feed     string // the type; "": none
+	open     func(r *run) *server
+
+	follows     bool          // a watch or a feed brings changes, whatever the TTL is
+	listFollows bool          // and new names too
+	arrival     time.Duration // how long that takes
+	alive       time.Duration // for how long a watch's sign of life keeps answers fresh
+	vanish      time.Duration // how much longer a removal takes
+
+	fixedNames bool // the configuration has the names
+	plainNames bool // a name can have no capital and no further slash
+	ownCopy    bool // nodes take no records from each other
+	local      bool // no network lies between a node and the registry
+	fragile    bool // a record that cannot be read ends its watch, as its page says
+	login      bool // the server can refuse the nodes' credentials
+}
+
+// A server is a registry that runs.
+type server struct {
+	addresses []string                         // for each of which a node gets a relay
+	entry     func(w way) object               // returns the type's own keys
+	put       func(name, address string) error // gives a name one instance, or content that has the address
+	reset     func()                           // restarts it without its data
+	refuse    func(on bool)                    // of a driver with login
+	hide      func(on bool)                    // of a local driver: the outage
+
+	folder string       // what all names begin with
+	beside object       // a second registry, with which a merge unites the first
+	broker *relay.Relay // of a feed
+	feed   object       // the feed's own keys
+}
+
+// A way is how a node gets to the registry.
+type way struct {
+	addresses []string
+	secret    string
+}
+
+func (w way) url() string { return "http://" + w.addresses[0] }
+
+const (
+	service = registry.KindService
+	agent   = registry.KindAgent
+	mcp     = registry.KindMCP
+	tools   = registry.KindTools
+	value   = registry.KindValue
+)
+
+// drivers needs a row for each type of registry with each of its kinds, and for each
+// type of feed. The times are those of docs/start/freshness.md.
+var drivers = []*driver{
+	{name: "a2a", registry: "a2a", kind: agent, open: openA2A, fixedNames: true, login: true},
+	{name: "consul", registry: "consul", kind: service, open: openConsul, follows: true, listFollows: true, alive: 2 * time.Minute},
+	{name: "etcd", registry: "etcd", kind: service, open: openEtcd, follows: true, alive: 20 * time.Second},
+	{name: "file", registry: "file", kind: service, open: openFile, follows: true, listFollows: true, alive: 2 * time.Minute, local: true},
+	{name: "httpjson", registry: "httpjson", kind: service, open: openHTTPJSON, login: true},
+	{name: "httpjson-poll", registry: "httpjson", kind: service, open: openPolledJSON, follows: true, listFollows: true, arrival: poll, alive: 2 * time.Minute, login: true},
+	{name: "kafka", registry: "httpjson", feed: "kafka", kind: service, open: openKafka, follows: true},
+	{name: "kubernetes", registry: "kubernetes", kind: service, open: openKubernetes, plainNames: true, follows: true, listFollows: true, alive: 80 * time.Second, login: true},
+	{name: "mcp", registry: "mcp", kind: mcp, open: openMCP, alive: 2 * poll, vanish: rescan, ownCopy: true, login: true},
+	{name: "merge", registry: "merge", kind: service, open: openMerge, follows: true, listFollows: true, arrival: poll, alive: 2 * time.Minute, login: true},
+	{name: "nacos", registry: "nacos", kind: service, open: openNacos, follows: true, listFollows: true, arrival: poll, alive: 40 * time.Second},
+	{name: "nacos-agent", registry: "nacos", kind: agent, open: openNacosAgents, follows: true, listFollows: true, arrival: poll, alive: 40 * time.Second},
+	{name: "nacos-mcp", registry: "nacos", kind: mcp, open: openNacosServers, follows: true, listFollows: true, arrival: poll, alive: 40 * time.Second},
+	{name: "nats", registry: "httpjson", feed: "nats", kind: service, open: openNATS, follows: true},
+	{name: "redis", registry: "redis", kind: value, open: openRedis, follows: true, login: true},
+	{name: "redis-service", registry: "redis", kind: service, open: openRedis, follows: true, login: true},
+	{name: "tools", registry: "tools", kind: tools, open: openTools, fixedNames: true, login: true},
+	{name: "wasm", registry: "wasm", kind: service, open: openWASM, fragile: true, follows: true, arrival: poll, alive: 2 * time.Minute, login: true},
+}
+
+// promise returns what a node with this TTL owes.
+func (d *driver) promise(ttl time.Duration, watches bool) promise {
+	p := promise{arrival: ttl, lists: ttl, vanish: d.vanish, freshFor: max(ttl, d.alive)}
+	if watches && d.follows {
+		p.arrival = d.arrival
+	}
+	if watches && d.listFollows {
+		p.lists = d.arrival
+	}
+	return p
+}

@@ -1,0 +1,235 @@
+//go:build linux
+
+package promises_test
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/internal/testkit/relay"
+)
+
+var (
+	enabled  = flag.Bool("promises", false, "run the cases, which takes minutes")
+	only     = flag.String("case", "", "run only these cases, with commas between them; the start of a name stands for the planned cases that begin so")
+	goOnFor  = flag.Duration("for", 0, "go on with random cases until this time has passed")
+	seed     = flag.Uint64("seed", 0, "of the random cases and of the choices within a case; 0: fixed, or with -for a new one")
+	atOnce   = flag.Int("cases", min(8*runtime.NumCPU(), 32), "how many cases run at a time")
+	program  = flag.String("program", "", "test this edgecache, and build none")
+	older    = flag.String("release", "", "take this edgecache for the old nodes, and build none")
+	patience = flag.Duration("patience", testkit.Patience, "how long a case waits for what must come")
+	keep     = flag.String("keep", "", "a directory for the logs and the whole history of each failed case")
+)
+
+// release is the commit of the old nodes in a mixed cluster.
+const release = "08b8249"
+
+// A lab is what all cases share.
+type lab struct {
+	program, resolver string
+	oldProgram        func() (string, error)
+	seed              uint64
+	machine           *machine
+	door              sync.Mutex // is held by the case that begins next
+	running           atomic.Int32
+
+	mu     sync.Mutex // protects the fields below
+	ports  []string   // that cases have given back
+	counts counts
+}
+
+func TestPromises(t *testing.T) {
+	if !*enabled {
+		t.Skip("`make promises` runs this test")
+	}
+	relay.NeedDialer(t)
+	l := newLab(t)
+	cases, began := chosen(t), now()
+	t.Logf("seed %d, %d planned cases", l.seed, len(cases))
+	queue := make(chan scenario)
+	var workers sync.WaitGroup
+	for range *atOnce {
+		workers.Go(func() {
+			for s := range queue {
+				l.try(t, s)
+			}
+		})
+	}
+	for random := rand.New(rand.NewPCG(l.seed, 0)); len(cases) > 0 || now()-began < *goOnFor; cases = cases[1:] {
+		if len(cases) == 0 {
+			cases = append(cases, draw(random))
+		}
+		queue <- cases[0]
+	}
+	close(queue)
+	workers.Wait()
+	fmt.Print(l.summary(now() - began))
+}
+
+// try runs a case, and again if the machine had no time for it, or another program
+// took one of its ports.
+func (l *lab) try(t *testing.T, s scenario) {
+	const tries = 3
+	for try := range tries {
+		starved := false
+		l.admit(try > 0)
+		t.Run(s.String(), func(t *testing.T) { l.play(t, s, &starved) })
+		l.running.Add(-1)
+		if !starved {
+			return
+		}
+	}
+	t.Errorf("%s: the machine stood still, or a port was taken, in all %d tries; run fewer cases at a time, as with ARGS=-cases=2", s, tries)
+}
+
+// admit lets one case begin each second. Stalls widen all allowances, so on a busy
+// machine more cases at a time would show less. A case that begins anew waits
+// until the machine has time or no other case runs.
+func (l *lab) admit(anew bool) {
+	l.door.Lock()
+	defer l.door.Unlock()
+	for l.running.Load() > 0 {
+		<-time.After(time.Second)
+		if !anew && int(l.running.Load()) < *atOnce/4 || !l.machine.busy() {
+			break
+		}
+	}
+	l.running.Add(1)
+}
+
+// planned returns the cases of CI, the longest first.
+func planned() []scenario {
+	cases := plan(rand.New(rand.NewPCG(1, 1)))
+	slices.SortStableFunc(cases, func(a, b scenario) int { return len(b.faults) - len(a.faults) })
+	return cases
+}
+
+func chosen(t *testing.T) (cases []scenario) {
+	all := planned()
+	if *only == "" {
+		return all
+	}
+	for name := range strings.SplitSeq(*only, ",") {
+		s, err := parse(name)
+		if err == nil {
+			cases = append(cases, s)
+			continue
+		}
+		some := slices.DeleteFunc(slices.Clone(all), func(s scenario) bool { return !strings.HasPrefix(s.String(), name) })
+		if len(some) == 0 {
+			t.Fatal(err)
+		}
+		cases = append(cases, some...)
+	}
+	return cases
+}
+
+func newLab(t *testing.T) *lab {
+	dir := t.TempDir()
+	l := &lab{program: *program, resolver: filepath.Join(dir, "resolve"), seed: cmp.Or(*seed, 1), oldProgram: sync.OnceValues(buildRelease)}
+	if *seed == 0 && *goOnFor > 0 {
+		l.seed = uint64(time.Now().Unix())
+	}
+	if l.program == "" {
+		l.program = filepath.Join(dir, "edgecache")
+		if err := testkit.BuildNode(l.program); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := build("../../client/grpcresolver", "./testdata/resolve", l.resolver); err != nil {
+		t.Fatal(err)
+	}
+	if *only == "" {
+		_, _ = l.oldProgram() // the compiler would stall the first cases; those that need it report the error
+	}
+	l.machine = watchMachine(t)
+	return l
+}
+
+func command(args ...string) error {
+	if out, err := exec.Command(args[0], args[1:]...).CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w: %s", args, err, out)
+	}
+	return nil
+}
+
+func build(module, pkg, to string) error {
+	return command("go", "build", "-C", module, "-buildvcs=false", "-ldflags=-s -w", "-o", to, pkg)
+}
+
+// buildRelease returns the released program, which it builds once for all clones.
+func buildRelease() (string, error) {
+	if *older != "" {
+		return *older, nil
+	}
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return "", err
+	}
+	path := filepath.Join(cache, "edgecache", "release-"+release, "edgecache")
+	if _, err := os.Stat(path); err == nil {
+		return path, nil
+	}
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return "", err
+	}
+	source, err := os.MkdirTemp(filepath.Dir(path), "source-")
+	if err != nil {
+		return "", err
+	}
+	defer os.RemoveAll(source)
+	archive, built := filepath.Join(source, "release.tar"), filepath.Join(source, "built")
+	if err := command("git", "-C", "../..", "archive", "-o", archive, release); err != nil {
+		return "", fmt.Errorf("reading the release %s, which a shallow clone gets with git fetch --unshallow: %w", release, err)
+	}
+	if err := command("tar", "-x", "-f", archive, "-C", source); err != nil {
+		return "", err
+	}
+	if err := build(source, "./cmd/edgecache", built); err != nil {
+		return "", err
+	}
+	return path, os.Rename(built, path)
+}
+
+func (l *lab) release(t *testing.T) string {
+	path, err := l.oldProgram()
+	if err != nil {
+		testkit.Missing(t, err.Error())
+	}
+	return path
+}
+
+// port lends a port until the test ends. A long run would use up new ones.
+func (l *lab) port(t *testing.T) (port string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for port == "" && len(l.ports) >= 200 { // so a port rests before another case gets it
+		if number, _ := strconv.Atoi(l.ports[0]); testkit.Unused(number) == nil { // another program may have taken it
+			port = l.ports[0]
+		}
+		l.ports = l.ports[1:]
+	}
+	if port == "" {
+		port = testkit.Ports(t, 1)[0]
+	}
+	t.Cleanup(func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.ports = append(l.ports, port)
+	})
+	return port
+}

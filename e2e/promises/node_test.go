@@ -1,0 +1,203 @@
+//go:build linux
+
+package promises_test
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/internal/testkit/relay"
+	"github.com/edgecache/edgecache/registry"
+)
+
+const (
+	planted     = "planted5ecret" // is part of every secret
+	readerToken = planted + "-reader"
+	guestToken  = planted + "-guest"  // which a fault withdraws
+	tenantToken = planted + "-tenant" // which a fault narrows
+)
+
+// A node is a process of edgecache.
+type node struct {
+	run     *run
+	name    string
+	process *testkit.Process
+
+	data, admin, dns, peer, gossip string       // its addresses
+	front                          *relay.Relay // before peer; nil: no fault needs one
+
+	old     bool // it is the release, whose answers are not judged
+	way     int  // to the registry
+	colour  string
+	ttl     time.Duration
+	watches bool
+	parent  *node // which it reads in place of the registry
+	retries int
+	strict  bool   // the guest's token is withdrawn, and the tenant's is narrowed
+	filter  object // nil: none
+
+	ctx      context.Context // ends its readers
+	token    string          // with which it is read
+	followed string          // the name for which blocking requests wait
+	near     func(ctx context.Context, name string) ([]byte, client.Freshness, error)
+
+	mu     sync.Mutex                  // protects the fields below
+	views  map[string]map[string]stamp // what the readers of streams were last told, by protocol and name
+	newest map[string]int              // the highest version of the followed name that each stream has ever told
+}
+
+// add starts the next node of the shape.
+func (r *run) add() *node {
+	i := len(r.nodes)
+	n := &node{run: r, name: fmt.Sprint("edge-", i+1), ttl: r.ttl, watches: true, views: map[string]map[string]stamp{},
+		newest: map[string]int{}, ctx: r.ctx, token: readerToken, followed: lastName,
+		data: r.address(), admin: r.address(), dns: r.address(), peer: r.address(), gossip: r.address()}
+	if r.shape.vary != nil {
+		r.shape.vary(n, i)
+	}
+	if r.has("tcp") {
+		n.front = relay.Start(r.t, r.address(), n.peer)
+	}
+	program := r.lab.program
+	if n.old {
+		program = r.lab.release(r.t)
+	}
+	r.nodes = append(r.nodes, n)
+	r.record(func() { r.promises[n.name] = n.promise() })
+	n.process = testkit.NewProcess(r.t, program, "serve", "--config", "edgecache.yaml")
+	testkit.WriteFile(r.t, filepath.Join(n.process.Dir, "secret"), planted+"-key-of-the-cluster")
+	n.configure()
+	n.start()
+	return n
+}
+
+func (n *node) advertised() string {
+	if n.front != nil {
+		return n.front.Address
+	}
+	return n.peer
+}
+
+func token(name, secret string, reads ...string) object {
+	return object{"name": name, "sha256": fmt.Sprintf("%x", sha256.Sum256([]byte(secret))), "scopes": []string{"read"}, "read": reads}
+}
+
+func (n *node) tokens() []object {
+	usual := []string{"r/n0*", "r/m*", "r/" + badName, "r/consul"}
+	reader := token("reader", readerToken, usual...)
+	if n.strict {
+		return []object{reader, token("tenant", tenantToken, "r/"+names[0], "r/"+badName)}
+	}
+	return []object{reader, token("tenant", tenantToken, usual...), token("guest", guestToken, usual...)}
+}
+
+// anonymous returns the faces that need no token.
+func (r *run) anonymous() []string {
+	if r.shape.name == "behind" {
+		return []string{"a2a"} // a registry of that type sends no token
+	}
+	return []string{}
+}
+
+// configure writes the node's file.
+func (n *node) configure() {
+	r := n.run
+	port := object{"listen": n.data, "drain": "0s", "timeout": "3s", "tokens": n.tokens(), "anonymous": r.anonymous()}
+	config := object{
+		"node": object{"name": n.name, "data_dir": "data", "ready_after": "2s"}, "store": object{"min_free": "0%"},
+		"http": port, "admin": object{"listen": n.admin}, "dns": object{"listen": n.dns},
+		"cache": object{"ttl": n.ttl.String(), "negative_ttl": "1s", "recheck": object{"min": "250ms", "max": "1s"},
+			"empty": object{"confirm": 2, "grace": "1s"}},
+		"registries": n.registries(),
+	}
+	if n.filter != nil {
+		config["filters"] = []object{n.filter}
+	}
+	if r.server.feed != nil && n.parent == nil {
+		config["feeds"] = []object{with(r.server.feed, object{"name": "changes", "type": r.driver.feed, "registry": "r"})}
+	}
+	if r.shape.cluster {
+		gossip := object{"peer_listen": n.peer, "advertise": n.advertised(), "listen": n.gossip, "secret_file": "secret"}
+		if first := r.nodes[0]; n != first {
+			gossip["join"] = []string{first.advertised()}
+		}
+		config["gossip"] = gossip
+	}
+	testkit.WriteFile(r.t, filepath.Join(n.process.Dir, "edgecache.yaml"), text(config))
+}
+
+func (n *node) start() {
+	n.run.note("%s starts", n.name)
+	n.process.Start()
+	n.run.await(recovers, n.name+" serves", func() error {
+		if !n.process.Running() {
+			if strings.Contains(n.process.Output(), "address already in use") {
+				*n.run.starved = true
+				n.run.t.Skipf("another program has taken a port of %s, so the case begins anew", n.name)
+			}
+			n.run.t.Fatalf("%s has ended", n.name)
+		}
+		return n.manage(http.MethodGet, "/healthz", nil, nil)
+	})
+}
+
+func (n *node) kill() {
+	n.run.note("%s is killed", n.name)
+	n.process.Kill()
+}
+
+func (n *node) reload() {
+	n.run.note("%s reloads", n.name)
+	n.configure()
+	n.run.must(n.manage(http.MethodPost, "/v1/config/reload", nil, nil))
+}
+
+// manage asks the admin port.
+func (n *node) manage(method, path string, body, into any) error {
+	return n.run.call(method, "http://"+n.admin+path, body, into)
+}
+
+// holdHidden makes the node hold the name that readers must not see.
+func (n *node) holdHidden() {
+	_ = n.manage(http.MethodGet, fmt.Sprintf(n.lookup(), hiddenName), nil, nil) // a child does not get it
+}
+
+// degraded returns the faults that the node reports.
+func (n *node) degraded() ([]string, error) {
+	var ready client.Readiness
+	err := n.manage(http.MethodGet, "/readyz", nil, &ready)
+	return ready.Degraded, err
+}
+
+// inStep returns an error unless the node knows all others as alive and synced.
+func (n *node) inStep() error {
+	var list struct{ Members []registry.MemberStatus }
+	if err := n.manage(http.MethodGet, "/v1/members", nil, &list); err != nil {
+		return err
+	}
+	good := 0
+	for _, m := range list.Members {
+		if m.State == "alive" && m.Synced {
+			good++
+		}
+	}
+	if good != len(n.run.nodes) {
+		return fmt.Errorf("%s has the members %+v", n.name, list.Members)
+	}
+	return nil
+}
+
+// follows reports whether the node reads a feed for the others.
+func (n *node) follows() bool {
+	var status registry.NodeStatus
+	n.run.must(n.manage(http.MethodGet, "/v1/status", nil, &status))
+	return len(status.Feeds) > 0 && status.Feeds[0].State == "following"
+}
