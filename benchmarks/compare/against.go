@@ -7,13 +7,14 @@ import (
 	"path/filepath"
 )
 
-// againstFigures compare two builds of edgecache under the loads of hit/nginx
-// and dns/unbound. The builds take turns with each other, so that no peer adds
-// its noise.
+// againstFigures compare two builds of edgecache under the loads of hit/nginx,
+// dns/unbound and disk-fill/hit. The builds take turns with each other, so that
+// no peer adds its noise.
 func againstFigures() []figure {
 	return []figure{
 		{"hit/against", "the hits of hit/nginx against those of the other program", "≥ 0.95", atLeast(0.95), hitAgainst},
 		{"dns/against", "the answers of dns/unbound against those of the other program", "≥ 0.95", atLeast(0.95), dnsAgainst},
+		{"disk-fill/against", "the hits of disk-fill/hit, while new names come, against those of the other program", "≥ 0.95", atLeast(0.95), diskFillAgainst},
 	}
 }
 
@@ -32,6 +33,28 @@ func dnsAgainst(ctx context.Context, b *bench) (result, error) {
 		port, err := startNodeForDNS(ctx, b)
 		return b.dnsperf(port, "-q", dnsUnderWay), err
 	})
+}
+
+// diskFillAgainst also notes what disk-fill/hit is for each program.
+func diskFillAgainst(ctx context.Context, b *bench) (result, error) {
+	var nodes []*filling
+	r, err := b.versusOther(ctx, func(b *bench) (func(context.Context) (sample, error), error) {
+		f, err := b.startFilling(ctx)
+		nodes = append(nodes, f)
+		return f.besideHitsAlone, err
+	})
+	if err != nil {
+		return r, err
+	}
+	for i, f := range nodes {
+		note, err := f.check()
+		if err != nil {
+			return r, fmt.Errorf("%s: %w", r.sides[i].name, err)
+		}
+		q := quantiles(f.shares[1:], 0.25, 0.5, 0.75) // the first round warms up
+		b.progress("  %s: disk-fill/hit %.2f, quartiles %.2f and %.2f; %s", r.sides[i].name, q[1], q[0], q[2], note)
+	}
+	return r, nil
 }
 
 // versusOther lets start run a node of each program, and compares the rates of

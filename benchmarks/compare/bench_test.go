@@ -55,7 +55,7 @@ func TestErrorsUnderLoadAreNoSample(t *testing.T) {
 			t.Errorf("%q gave %+v, an error expected", bad, s)
 		}
 	}
-	for _, cut := range []string{"", wrkReport[:200]} {
+	for _, cut := range []string{"", wrkReport[:200], strings.Replace(wrkReport, "130561.93", "0.00", 1)} {
 		if s, err := parseWrk(cut); err == nil {
 			t.Errorf("%q gave %+v, an error expected", cut, s)
 		}

@@ -103,7 +103,11 @@ func register(ctx context.Context, consul, name, mark string) error {
 
 // put registers an instance with a Consul agent.
 func put(ctx context.Context, consul, instance string) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPut, "http://"+consul+"/v1/agent/service/register", strings.NewReader(instance))
+	return putAt(ctx, "http://"+consul+"/v1/agent/service/register", instance)
+}
+
+func putAt(ctx context.Context, url, body string) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodPut, url, strings.NewReader(body))
 	if err != nil {
 		return err
 	}

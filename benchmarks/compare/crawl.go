@@ -7,6 +7,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -22,17 +23,20 @@ const quickRegistry = `  - {name: origin, type: httpjson, address: "http://%s", 
 type quickOrigin struct {
 	address string
 	server  *fasthttp.Server
+	etag    string       // of all answers; "": they have none
+	calls   atomic.Int64 // so far
 }
 
 // newQuickOrigin starts a quickOrigin, which runs until down is called or the
 // bench is closed.
-func (b *bench) newQuickOrigin() (*quickOrigin, error) {
+func (b *bench) newQuickOrigin(etag string) (*quickOrigin, error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, err
 	}
 	before, after, _ := strings.Cut(document, `"web"`)
-	o := &quickOrigin{address: listener.Addr().String(), server: &fasthttp.Server{
+	o := &quickOrigin{address: listener.Addr().String(), etag: etag}
+	o.server = &fasthttp.Server{
 		NoDefaultServerHeader: true,
 		Handler: func(ctx *fasthttp.RequestCtx) {
 			asked, ok := strings.CutPrefix(string(ctx.Path()), originPath)
@@ -40,15 +44,32 @@ func (b *bench) newQuickOrigin() (*quickOrigin, error) {
 				ctx.NotFound()
 				return
 			}
+			o.calls.Add(1)
+			if o.confirms(ctx) {
+				return
+			}
 			ctx.SetContentType("application/json")
 			body := append(ctx.Response.SwapBody(nil)[:0], before...)
 			body = fmt.Appendf(body, "%q", asked)
 			ctx.Response.SwapBody(append(body, after...))
 		},
-	}}
+	}
 	go func() { _ = o.server.Serve(listener) }() // Serve returns when down is called
 	b.stops = append(b.stops, o.down)
 	return o, nil
+}
+
+// confirms answers 304 if the caller has the document, and reports whether it did.
+func (o *quickOrigin) confirms(ctx *fasthttp.RequestCtx) bool {
+	if o.etag == "" {
+		return false
+	}
+	ctx.Response.Header.Set("ETag", o.etag)
+	if string(ctx.Request.Header.Peek("If-None-Match")) != o.etag {
+		return false
+	}
+	ctx.SetStatusCode(fasthttp.StatusNotModified)
+	return true
 }
 
 // down closes all connections and refuses new ones.
@@ -73,10 +94,7 @@ type crawl struct {
 // run returns how many names were answered before ctx ended. Each caller stops
 // at its first error.
 func (c crawl) run(ctx context.Context) (done int, err error) {
-	client := &fasthttp.HostClient{
-		Addr: strings.TrimPrefix(c.url, "http://"), MaxConns: c.callers, ReadTimeout: startLimit, NoDefaultUserAgentHeader: true,
-		Dial: func(addr string) (net.Conn, error) { return net.Dial("tcp", addr) }, // fasthttp's own dialer has a data race
-	}
+	client := newHostClient(c.url, c.callers)
 	defer client.CloseIdleConnections()
 	counts, errs := make([]int, c.callers), make([]error, c.callers)
 	began := time.Now()
@@ -113,6 +131,14 @@ func (c crawl) run(ctx context.Context) (done int, err error) {
 	return done, errors.Join(errs...)
 }
 
+// newHostClient returns a client that keeps a connection open for each caller.
+func newHostClient(url string, callers int) *fasthttp.HostClient {
+	return &fasthttp.HostClient{
+		Addr: strings.TrimPrefix(url, "http://"), MaxConns: callers, ReadTimeout: startLimit, NoDefaultUserAgentHeader: true,
+		Dial: func(addr string) (net.Conn, error) { return net.Dial("tcp", addr) }, // fasthttp's own dialer has a data race
+	}
+}
+
 // pause waits for d, and returns false if ctx ended first.
 func pause(ctx context.Context, d time.Duration) bool {
 	if d <= 0 {
@@ -128,4 +154,6 @@ func pause(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-func crawlName(i int) string { return fmt.Sprintf("service-%07d", i) }
+const crawlFormat = "service-%07d"
+
+func crawlName(i int) string { return fmt.Sprintf(crawlFormat, i) }

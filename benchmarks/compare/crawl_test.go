@@ -55,7 +55,7 @@ func TestACrawlAsksForEachNameOnce(t *testing.T) {
 
 func TestAQuickOriginSaysTheSame(t *testing.T) {
 	b := &bench{}
-	o, err := b.newQuickOrigin()
+	o, err := b.newQuickOrigin("")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,23 +11,8 @@ import (
 // newEntries is how many entries are written to disk in a second.
 const newEntries = 10_000
 
-// diskFillHit compares hits while new entries come and are written to disk
-// with hits alone.
-func diskFillHit(ctx context.Context, b *bench) (result, error) {
-	n, err := b.startBuilt(ctx, "disk-fill", built{Dir: filepath.Join(b.dir, "disk-fill")})
-	if err != nil {
-		return result{}, err
-	}
-	f := &fed{n: n, hits: b.wrk(n.service(name))}
-	r, err := b.versus(ctx, contender{"new entries to disk", f.load}, contender{"hits alone", f.hits})
-	if err != nil {
-		return r, err
-	}
-	return f.note(r)
-}
-
-// diskFillDisk compares with a node that gets the same entries and has no disk.
-// The ratio shows what the disk alone costs.
+// diskFillDisk compares hits on two nodes that get the same new entries. One of
+// them has no disk, so the ratio shows what the disk alone costs.
 func diskFillDisk(ctx context.Context, b *bench) (result, error) {
 	with, err := b.startBuilt(ctx, "disk-with", built{Dir: filepath.Join(b.dir, "disk-with")})
 	if err != nil {

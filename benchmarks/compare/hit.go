@@ -80,7 +80,7 @@ func hitDocument(ctx context.Context, b *bench, peer func(*origin) (contender, e
 
 func hitNginx(ctx context.Context, b *bench) (result, error) {
 	return hitDocument(ctx, b, func(o *origin) (contender, error) {
-		url, err := b.startNginx(ctx, o)
+		url, err := b.nginxDocument(ctx, nginxSetup{label: "nginx", origin: o.address, directives: sendfile})
 		return contender{"nginx", b.wrk(url)}, err
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -25,13 +26,19 @@ type sample struct {
 // wrk returns a load of a URL for the duration of one side. It passes further
 // arguments to the program wrk.
 func (b *bench) wrk(url string, more ...string) func(context.Context) (sample, error) {
+	return b.wrkWith(append(slices.Clip(more), url)...)
+}
+
+// wrkWith is like wrk, but the URL is among the arguments, so that those of a
+// script can follow it.
+func (b *bench) wrkWith(more ...string) func(context.Context) (sample, error) {
 	return func(ctx context.Context) (sample, error) {
 		if err := b.need("wrk", "wrk"); err != nil {
 			return sample{}, err
 		}
 		seconds := strconv.Itoa(max(1, int(b.duration.Round(time.Second)/time.Second))) + "s"
 		args := append([]string{"-t", "1", "-c", strconv.Itoa(connections), "-d", seconds, "--timeout", "5s", "--latency"}, more...)
-		return b.observe(ctx, parseWrk, "wrk", append(args, url)...)
+		return b.observe(ctx, parseWrk, "wrk", args...)
 	}
 }
 
@@ -98,6 +105,9 @@ func parseWrk(out string) (sample, error) {
 	var err error
 	if s.rate, err = strconv.ParseFloat(rate[1], 64); err != nil {
 		return sample{}, err
+	}
+	if s.rate == 0 {
+		return sample{}, errors.New("no request was answered")
 	}
 	s.p99, err = time.ParseDuration(p99[1])
 	return s, err

@@ -64,7 +64,7 @@ func main() {
 func parseOptions(flags *flag.FlagSet, args []string) (o options, err error) {
 	flags.StringVar(&o.only, "only", "", "figures to measure, by name or pattern (hit/*), with commas")
 	flags.BoolVar(&o.page, "page", false, fmt.Sprintf("measure the figures of %s, by default in %d rounds of %s with %d entries, and write its tables and its chart", pagePath, pageRounds, pageDuration, pageEntries))
-	flags.StringVar(&o.against, "against", "", "another build of edgecache to compare hits and DNS answers with")
+	flags.StringVar(&o.against, "against", "", "another build of edgecache to compare hits, DNS answers and hits during writes to disk with")
 	flags.IntVar(&o.rounds, "rounds", fullRounds, "rounds per figure")
 	flags.DurationVar(&o.duration, "duration", 3*time.Second, "of each side of a round")
 	flags.IntVar(&o.entries, "entries", fullEntries, "of the figures restart and bytes-per-entry, and in proportion of missed; fewer for a quick look")

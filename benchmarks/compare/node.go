@@ -92,7 +92,16 @@ var local = &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{D
 
 // get returns the body and the headers of a 200.
 func get(url string) ([]byte, http.Header, error) {
-	resp, err := local.Get(url)
+	resp, body, err := getWith(local, url)
+	if resp == nil {
+		return nil, nil, err
+	}
+	return body, resp.Header, err
+}
+
+// getWith is like get with another client. It returns the whole response.
+func getWith(client *http.Client, url string) (*http.Response, []byte, error) {
+	resp, err := client.Get(url)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -101,5 +110,5 @@ func get(url string) ([]byte, http.Header, error) {
 	if err == nil && resp.StatusCode != http.StatusOK {
 		err = fmt.Errorf("%s: status %d: %s", url, resp.StatusCode, body)
 	}
-	return body, resp.Header, err
+	return resp, body, err
 }

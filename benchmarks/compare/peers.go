@@ -6,83 +6,12 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
-
-// nginxConfig follows nginx's guide to content caching. nginx keeps its
-// connections to the origin and the cache's files open, may serve stale
-// answers, fills one entry at a time, and logs no requests.
-const nginxConfig = `%[1]s
-daemon off;
-worker_processes 1;
-pid %[2]s/nginx.pid;
-error_log stderr crit;
-events { worker_connections 4096; multi_accept on; }
-http {
-	access_log off;
-	server_tokens off;
-	sendfile on;
-	tcp_nopush on;
-	tcp_nodelay on;
-	keepalive_timeout 75s;
-	keepalive_requests 100000000;
-	open_file_cache max=10000 inactive=1h;
-	open_file_cache_valid 1m;
-	open_file_cache_min_uses 1;
-	client_body_temp_path %[2]s/body;
-	proxy_temp_path %[2]s/temp;
-	fastcgi_temp_path %[2]s/fastcgi;
-	uwsgi_temp_path %[2]s/uwsgi;
-	scgi_temp_path %[2]s/scgi;
-	proxy_cache_path %[2]s/cache levels=1:2 keys_zone=edge:16m max_size=1g inactive=24h use_temp_path=off;
-	upstream origin { server %[4]s; keepalive 16; }
-	server {
-		listen 127.0.0.1:%[3]s;
-		location / {
-			proxy_pass http://origin;
-			proxy_http_version 1.1;
-			proxy_set_header Connection "";
-			proxy_cache edge;
-			proxy_cache_valid 200 1h;
-			proxy_cache_use_stale error timeout updating http_500 http_502 http_503 http_504;
-			proxy_cache_background_update on;
-			proxy_cache_revalidate on;
-			proxy_cache_lock on;
-		}
-	}
-}
-`
-
-// startNginx runs nginx and returns the URL of its copy of the document.
-func (b *bench) startNginx(ctx context.Context, o *origin) (string, error) {
-	if err := b.need("nginx", "nginx-light"); err != nil {
-		return "", err
-	}
-	ports, err := registrytest.FreePorts(1)
-	if err != nil {
-		return "", err
-	}
-	dir := filepath.Join(b.dir, "nginx")
-	if err := os.Mkdir(dir, 0o755); err != nil {
-		return "", err
-	}
-	user := ""
-	if os.Geteuid() == 0 {
-		user = "user root;" // its workers could not write to this program's directory otherwise
-	}
-	config, err := b.write("nginx.conf", fmt.Sprintf(nginxConfig, user, dir, ports[0], o.address))
-	if err != nil {
-		return "", err
-	}
-	url := "http://127.0.0.1:" + ports[0] + originPath + name
-	_, err = b.start(ctx, serves(url), "nginx", "-p", dir, "-c", config)
-	return url, err
-}
 
 const varnishConfig = `vcl 4.1;
 backend origin { .host = "%s"; .port = "%s"; }
@@ -121,6 +50,18 @@ func serves(url string) func() error {
 			err = fmt.Errorf("%s: other bytes than the origin's: %q", url, body)
 		}
 		return err
+	}
+}
+
+// accepts returns a function that checks whether something listens at an
+// address.
+func accepts(address string) func() error {
+	return func() error {
+		conn, err := net.Dial("tcp", address)
+		if err != nil {
+			return err
+		}
+		return conn.Close()
 	}
 }
 

@@ -60,7 +60,7 @@ const roomy = "cache: {memory: 64GiB}"
 // restarts fills a node, and then kills and starts it again in each round.
 func (b *bench) restarts(ctx context.Context) (restarted, error) {
 	return once(b, "restart", func() (f restarted, err error) {
-		o, err := b.newQuickOrigin()
+		o, err := b.newQuickOrigin("")
 		if err != nil {
 			return f, err
 		}
@@ -200,7 +200,7 @@ func (n *node) footing() (f footing, err error) {
 	return f, err
 }
 
-// metric returns the value of a metric without labels.
+// metric returns the value of a metric. The name includes the labels, if it has any.
 func (n *node) metric(name string) (float64, error) {
 	text, _, err := get(n.admin + "/metrics")
 	if err != nil {
