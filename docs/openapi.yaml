@@ -18,8 +18,8 @@ info:
     answered with 400, 408, 413, 414 or 431, and the connection is closed.
 
     The admin port answers 403 if `Host` is neither a loopback name nor in `admin.hosts`, and if a web page of another
-    site asks. It sends no CORS headers. A data port on the loopback without TLS and tokens answers 403 if `Host` is a
-    name that somebody could register, unless `http.hosts` lists the name.
+    site asks. It sends no CORS headers. A data port on the loopback without TLS answers 403 to a client that needs no
+    token if `Host` is a name that somebody could register, unless `http.hosts` lists the name.
 servers:
   - {url: "http://127.0.0.1:7400", description: data port}
   - {url: "http://127.0.0.1:7401", description: admin port}
@@ -122,6 +122,36 @@ paths:
         - *client_zone
         - *origin
       responses: *lookup_responses
+  /v1/explanations/{name}:
+    get:
+      tags: [lookup]
+      operationId: explain
+      summary: Say why the answer for a name is fresh or stale
+      description: |
+        Makes the lookup, and describes what the node holds from each registry that was asked. A name that does not exist
+        and a lookup that fails get 200 too. Names of nodes and feeds, errors of fetches, and all of an invalidation but
+        its mode are told only on the admin port, to a caller who may read all names.
+      parameters:
+        - *name
+        - name: registry
+          in: query
+          description: Only this registry.
+          schema: {type: string}
+          example: consul
+        - *kind
+        - *max_age
+        - *request_cache_control
+      responses:
+        "200":
+          description: The explanation.
+          headers:
+            Cache-Control: {$ref: "#/components/headers/Cache-Control"}
+          content: {application/json: {schema: {$ref: "#/components/schemas/Explanation"}}}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/LookupForbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "429": {$ref: "#/components/responses/RateLimited"}
   /v1/services:
     get:
       tags: [lookup]
@@ -345,7 +375,8 @@ paths:
       summary: Whether the node wants traffic
       description: |
         A registry, disk or peer that is down is listed in `degraded`, but the node stays ready: otherwise one outage would
-        remove all nodes from the load balancer. A node that is stopping is not ready.
+        remove all nodes from the load balancer. A node that is stopping is not ready. A caller who may not read
+        `/v1/status` gets only the kinds of faults, such as `registry down`.
       security: []
       responses:
         "200":
@@ -953,26 +984,28 @@ paths:
         - {name: service, in: path, required: true, schema: {type: string}}
         - &consul_index {name: index, in: query, description: "The `X-Consul-Index` of the last answer. The answer comes when there is another one, or after `wait`.", schema: {type: integer, minimum: 0}}
         - &consul_wait {name: wait, in: query, description: "Such as `10s`; 5 minutes by default, at most 10.", schema: {type: string}}
-        - &consul_passing {name: passing, in: query, description: Only instances that pass all checks., schema: {type: string}}
+        - {name: passing, in: query, description: Only instances that pass all checks., schema: {type: string}}
         - &consul_tag {name: tag, in: query, description: "Only instances with this tag. If repeated, with all of them.", schema: {type: string}}
-        - &consul_filter {name: filter, in: query, description: "An expression in Consul's language over the fields of the answer. Its patterns may compile to 1024 steps. A filter that takes longer than `http.timeout` is refused.", schema: {type: string, maxLength: 1024}}
+        - &consul_filter {name: filter, in: query, description: "An expression in Consul's language over the fields of the answer. Its patterns may compile to 1024 steps. A filter that takes longer than `http.timeout` is refused.", schema: {type: string, maxLength: 4096}}
         - &consul_meta {name: node-meta, in: query, description: "`key:value` in the metadata of the node. May be repeated.", schema: {type: string}}
-        - &consul_dc {name: dc, in: query, description: "`consul.datacenter`, or nothing. With `consul.proxy`, Consul answers for others.", schema: {type: string}}
+        - &consul_max_stale {name: max_stale, in: query, description: "Such as `5s`. A stale answer that is older gets status 500, unless the request has `cached`.", schema: {type: string}}
+        - &consul_dc {name: dc, in: query, description: "The node's datacenter, or one that a registry covers. With `consul.proxy`, Consul answers for others.", schema: {type: string}}
       responses:
         "200":
           description: As Consul answers.
           headers: &consul_one
-            <<: &consul_headers
-              X-Consul-Index: {schema: {type: integer, minimum: 1}}
-              X-Consul-Lastcontact: {description: The age of a stale answer in milliseconds; 0 for a fresh one., schema: {type: integer, minimum: 0}}
-              X-Consul-Knownleader: {description: "`false`: the answer is stale.", schema: {type: string, enum: ["true", "false"]}}
-              X-Consul-Effective-Consistency: {schema: {type: string, enum: [stale]}}
-              X-Cache: {schema: {type: string, enum: [HIT]}}
-              Cache-Control: {$ref: "#/components/headers/Cache-Control"}
-              ETag: {$ref: "#/components/headers/ETag"}
-              X-Content-Type-Options: {schema: {type: string, enum: [nosniff]}}
-            Age: {$ref: "#/components/headers/Age"}
-            Cache-Status: {$ref: "#/components/headers/Cache-Status"}
+            <<: &consul_many
+              <<: &consul_headers
+                X-Consul-Index: {schema: {type: integer, minimum: 1}}
+                X-Consul-Lastcontact: {description: The age of a stale answer in milliseconds; 0 for a fresh one., schema: {type: integer, minimum: 0}}
+                X-Consul-Knownleader: {schema: {type: string, enum: ["true"]}}
+                X-Consul-Effective-Consistency: {schema: {type: string, enum: [stale]}}
+                X-Cache: {schema: {type: string, enum: [HIT]}}
+                Cache-Control: {$ref: "#/components/headers/Cache-Control"}
+                ETag: {$ref: "#/components/headers/ETag"}
+                X-Content-Type-Options: {schema: {type: string, enum: [nosniff]}}
+              Age: {$ref: "#/components/headers/Age"}
+              Cache-Status: {$ref: "#/components/headers/Cache-Status"}
             Edgecache-Index: {$ref: "#/components/headers/Edgecache-Index"}
           content: {application/json: {schema: {type: array}}}
         "400": &consul_failed
@@ -989,10 +1022,9 @@ paths:
         - {name: service, in: path, required: true, schema: {type: string}}
         - *consul_index
         - *consul_wait
-        - *consul_passing
-        - *consul_tag
         - *consul_filter
         - *consul_meta
+        - *consul_max_stale
         - *consul_dc
       responses:
         "200": {description: As Consul answers., headers: *consul_one, content: {application/json: {schema: {type: array}}}}
@@ -1010,9 +1042,10 @@ paths:
         - *consul_wait
         - *consul_filter
         - *consul_meta
+        - *consul_max_stale
         - *consul_dc
       responses:
-        "200": {description: As Consul answers., headers: *consul_headers, content: {application/json: {schema: {type: array}}}}
+        "200": {description: As Consul answers., headers: *consul_many, content: {application/json: {schema: {type: array}}}}
         "400": *consul_failed
         "500": *consul_failed
   /v1/catalog/service/{service}:
@@ -1025,10 +1058,10 @@ paths:
         - {name: service, in: path, required: true, schema: {type: string}}
         - *consul_index
         - *consul_wait
-        - *consul_passing
         - *consul_tag
         - *consul_filter
         - *consul_meta
+        - *consul_max_stale
         - *consul_dc
       responses:
         "200": {description: As Consul answers., headers: *consul_one, content: {application/json: {schema: {type: array}}}}
@@ -1045,9 +1078,10 @@ paths:
         - *consul_wait
         - *consul_filter
         - *consul_meta
+        - *consul_max_stale
         - *consul_dc
       responses:
-        "200": {description: As Consul answers., headers: *consul_headers, content: {application/json: {schema: {type: object}}}}
+        "200": {description: As Consul answers., headers: *consul_many, content: {application/json: {schema: {type: object}}}}
         "400": *consul_failed
         "500": *consul_failed
   /v1/catalog/nodes:
@@ -1061,9 +1095,10 @@ paths:
         - *consul_wait
         - *consul_filter
         - *consul_meta
+        - *consul_max_stale
         - *consul_dc
       responses:
-        "200": {description: As Consul answers., headers: *consul_headers, content: {application/json: {schema: {type: array}}}}
+        "200": {description: As Consul answers., headers: *consul_many, content: {application/json: {schema: {type: array}}}}
         "400": *consul_failed
         "500": *consul_failed
   /v1/catalog/node/{node}:
@@ -1078,9 +1113,10 @@ paths:
         - *consul_wait
         - *consul_filter
         - *consul_meta
+        - *consul_max_stale
         - *consul_dc
       responses:
-        "200": {description: "As Consul answers: `null` if there is no such node.", headers: *consul_headers, content: {application/json: {schema: {}}}}
+        "200": {description: "As Consul answers: `null` if there is no such node.", headers: *consul_many, content: {application/json: {schema: {}}}}
         "400": *consul_failed
         "500": *consul_failed
   /v1/catalog/datacenters:
@@ -1088,7 +1124,7 @@ paths:
     get:
       tags: [consul]
       operationId: consulDatacenters
-      summary: Name the datacenter or, with consul.proxy, all that Consul knows
+      summary: Name the datacenters that the node answers for or, with consul.proxy, all that Consul knows
       responses:
         "200": {description: As Consul answers., headers: *consul_headers, content: {application/json: {schema: {type: array}}}}
   /v1/agent/self:
@@ -1143,6 +1179,7 @@ paths:
         "200":
           description: All targets, each in a group of its own.
           headers:
+            Age: {$ref: "#/components/headers/Age"}
             Cache-Control: {$ref: "#/components/headers/Cache-Control"}
             ETag: {$ref: "#/components/headers/ETag"}
             X-Content-Type-Options: {schema: {type: string, enum: [nosniff]}}
@@ -1177,7 +1214,7 @@ paths:
         - {name: cursor, in: query, description: The `nextCursor` of the page before. It keeps the search., schema: {type: string}}
         - {name: search, in: query, description: "A part of the name, in upper or lower case.", schema: {type: string, minLength: 3}}
         - {name: version, in: query, description: "`latest`, or the version.", schema: {type: string}}
-        - {name: updated_since, in: query, description: "Only versions that have changed since then, also deleted ones.", schema: {type: string, format: date-time}}
+        - {name: updated_since, in: query, description: "Only versions that have changed since then, also deleted ones, and those without a time of change.", schema: {type: string, format: date-time}}
         - &include_deleted {name: include_deleted, in: query, schema: {type: boolean, default: false}}
       responses:
         "200": &mcp_list
@@ -1528,7 +1565,7 @@ components:
       example: zone=applied, canary=skipped
     Cache-Control:
       required: true
-      description: "`no-cache`, or `max-age` if `http.max_age` is set; `private` if a filter read the client's address."
+      description: "`no-cache`, or `max-age` if `http.max_age` is set; `no-store` if the registry says so; `private` if a filter read the client's address."
       schema: {type: string}
     Vary:
       description: The request headers that the answer depends on.
@@ -1574,7 +1611,7 @@ components:
         X-Content-Type-Options: {schema: {type: string}}
         X-Frame-Options: {schema: {type: string}}
     AgentCard:
-      description: The card as the agent sent it, byte for byte.
+      description: The card as the agent sent it. An unsigned card has absolute URLs, and a replica for this client if several have registered.
       headers: &card_headers
         <<: *face_headers
         Vary: {$ref: "#/components/headers/Vary"}
@@ -2012,6 +2049,7 @@ components:
               service: {$ref: "#/components/schemas/Service"}
               problem: {$ref: "#/components/schemas/Problem"}
               ttl_ms: {type: integer, minimum: 1, description: How much longer the answer is fresh. Left out if it is not.}
+              grace_ms: {type: integer, minimum: 0, description: For how long after ttl_ms the registry allows the use of the answer as a stale one. Left out if it sets no limit.}
               document: {description: "With `view=document`: the registry's own bytes, which are JSON."}
               document_base64: {type: string, description: "The same if they are something else than JSON, or have spaces around it."}
               media_type: {type: string, description: Of the document.}
@@ -2154,6 +2192,7 @@ components:
               changes: {type: integer, minimum: 0}
               skipped: {type: integer, minimum: 0, description: Messages that nobody can read.}
               lost: {type: integer, minimum: 0, description: How often the feed could not tell what had changed.}
+              last_name: {type: string, description: The name in the last change.}
     History:
       type: object
       description: The lists have the number of lookups in each step, the oldest first.
@@ -2211,7 +2250,8 @@ components:
               synced: {type: boolean}
               lag: {type: integer, minimum: 0}
               delay_ms: {type: number, minimum: 0}
-              problem: {type: string, description: "What is wrong with the name, keys or version of a member that is alive."}
+              problem: {type: string, description: "What is wrong with the name, keys or version of a member that is alive. Otherwise, which of its registries, feeds or plugins differ from those of other members, and which it cannot reach."}
+              warning: {type: boolean, description: "The problem is a difference or a lost registry, and does not make this node degraded."}
     Keyring:
       type: object
       required: [done, members]
@@ -2272,7 +2312,7 @@ components:
             properties:
               name: {type: string}
               type: {type: string}
-              kind: {$ref: "#/components/schemas/Kind"}
+              kind: {type: string, enum: [service, agent, mcp, tools, value, keys], description: "`keys`: the cached keys of a Consul."}
               state: {type: string, enum: [up, degraded, down, disabled], description: "degraded: the registry answers, but some of it cannot be read."}
               breaker: {type: string, enum: [closed, open, half-open]}
               watch:
@@ -2314,6 +2354,75 @@ components:
               bytes: {type: integer, minimum: 0}
               hits: {type: integer, minimum: 0}
         cursor: {type: string, description: For the next page. The last page has none.}
+    Explanation:
+      type: object
+      required: [name, outcome, age_ms, details, registries]
+      additionalProperties: false
+      properties:
+        name: {type: string}
+        outcome: {type: string, enum: [fresh, stale, absent, failed]}
+        error: {type: string, description: Why the lookup failed.}
+        age_ms: {type: integer, minimum: 0}
+        details: {type: array, items: {type: string}, description: As in Cache-Status.}
+        registries: {type: array, items: {$ref: "#/components/schemas/Account"}}
+    Account:
+      type: object
+      description: What the node holds of the name from one registry.
+      required: [state, followers]
+      additionalProperties: false
+      properties:
+        registry: {type: string, description: Left out for a part of a merge that the caller may not read by itself.}
+        merge: {type: string, description: The merge that the registry is a part of.}
+        state: {type: string, enum: [fresh, stale, expired, absent, not-stored, failed, unknown]}
+        because: {type: string, description: Why it is not fresh. The text is for people.}
+        confirmed:
+          type: object
+          description: When the registry last confirmed it, and how the node learned of that.
+          required: [at, age_ms, means]
+          additionalProperties: false
+          properties:
+            at: {type: string, format: date-time}
+            age_ms: {type: integer, minimum: 0}
+            means: {type: string, enum: [fetch, not-modified, watch, list, adapter-copy, relay, feed, peer, disk]}
+            peer: {type: string, description: The node that gave its copy.}
+        fresh: {$ref: "#/components/schemas/Bound"}
+        served: {$ref: "#/components/schemas/Bound"}
+        followers:
+          type: array
+          description: The watches and feeds that report changes of the name.
+          items:
+            type: object
+            required: [kind, live]
+            additionalProperties: false
+            properties:
+              kind: {type: string, enum: [watch, feed]}
+              feed: {type: string}
+              node: {type: string}
+              self: {type: boolean, description: The node is the one that answers.}
+              live: {type: boolean}
+              trouble: {type: string}
+        invalidation:
+          type: object
+          description: The strictest invalidation that covers it. A node remembers more than the mode of the last 1024 selectors.
+          required: [mode]
+          additionalProperties: false
+          properties:
+            mode: {type: string, enum: [soft, verify, hard]}
+            selector: {type: string}
+            id: {type: string}
+            at: {type: string, format: date-time}
+            change: {type: boolean, description: A member has sent it because the registry has changed.}
+        error: {type: string, description: Of the last fetch.}
+        next_try: {type: string, format: date-time}
+    Bound:
+      type: object
+      description: The end of freshness (`fresh`) or of answers during an outage (`served`), and what sets it.
+      required: [until, left_ms, by]
+      additionalProperties: false
+      properties:
+        until: {type: string, format: date-time}
+        left_ms: {type: integer, description: Negative once it has passed.}
+        by: {type: string, enum: [ttl, negative_ttl, stale_if_error, wish, expiry, watch, unfollowed, provisional]}
     Readiness:
       type: object
       required: [ready, degraded]
