@@ -19,30 +19,49 @@ func checkImports(m wazero.CompiledModule, kind string) error {
 			errs = append(errs, errors.New("and others"))
 			break
 		}
-		from, name, _ := f.Import()
-		from, name = brief(from), brief(name)
-		switch from {
-		case moduleHost:
-			known, ok := hostFuncsOf(kind)[name]
-			_, adapters := adapterFuncs[name]
-			switch {
-			case !ok && adapters:
-				errs = append(errs, fmt.Errorf("import %s.%s: it is for adapters, and the manifest says kind: %s", from, name, kind))
-			case !ok:
-				errs = append(errs, fmt.Errorf("import %s.%s: this host, of ABI %d.%d, has no such function", from, name, abiMajor, abiMinor))
-			case !slices.Equal(f.ParamTypes(), known.params) || !slices.Equal(f.ResultTypes(), known.results):
-				errs = append(errs, fmt.Errorf("import %s.%s: it is %s, and the module expects %s", from, name,
-					signature(known.params, known.results), signature(f.ParamTypes(), f.ResultTypes())))
-			}
-		case moduleWASI:
-			if _, ok := wasiFuncs[name]; !ok {
-				errs = append(errs, fmt.Errorf("import %s.%s: plugins have no files, sockets or processes", from, name))
-			}
-		default:
-			errs = append(errs, fmt.Errorf("import %s.%s: only %s and %s can be imported", from, name, moduleHost, moduleWASI))
+		if err := checkImport(f, kind); err != nil {
+			from, name, _ := f.Import()
+			errs = append(errs, fmt.Errorf("import %s.%s: %w", brief(from), brief(name), err))
 		}
 	}
 	return errors.Join(errs...)
+}
+
+func checkImport(f api.FunctionDefinition, kind string) error {
+	from, name, _ := f.Import()
+	var known hostFunc
+	var ok bool
+	switch from {
+	case moduleHost:
+		if known, ok = hostFuncsOf(kind)[name]; ok {
+			break
+		}
+		if _, adapters := adapterFuncs[name]; adapters {
+			return fmt.Errorf("it is for adapters, and the manifest says kind: %s", kind)
+		}
+		return fmt.Errorf("this host, of ABI %d.%d, has no such function", abiMajor, abiMinor)
+	case moduleWASI:
+		if known, ok = wasiFuncs[name]; !ok {
+			return errors.New("WASI preview 1 has no such function; leave out the library that was written for another host")
+		}
+	default:
+		return fmt.Errorf("only %s and %s can be imported; %s", moduleHost, moduleWASI, adviceFor(from))
+	}
+	if !slices.Equal(f.ParamTypes(), known.params) || !slices.Equal(f.ResultTypes(), known.results) {
+		return fmt.Errorf("it is %s, and the module expects %s", signature(known.params, known.results), signature(f.ParamTypes(), f.ResultTypes()))
+	}
+	return nil
+}
+
+// adviceFor says how to get rid of the imports from a module that no host has.
+func adviceFor(module string) string {
+	switch {
+	case module == "env":
+		return "define this function in the plugin, or link the library that has it"
+	case module == "gojs", strings.HasPrefix(module, "wasi"):
+		return "build for WASI preview 1 (wasip1), as edgecache plugin build does"
+	}
+	return "leave out the library that was written for another host"
 }
 
 // maxMistakes is how many wrong imports an error names.

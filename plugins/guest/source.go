@@ -49,7 +49,7 @@ func readModule(path string) ([]byte, error) {
 		return nil, fmt.Errorf("%s is a folder: a module in it expected, a .wasm", path)
 	}
 	if info.Size() > maxBinary {
-		return nil, fmt.Errorf("%s: %d bytes, at most %d expected", path, info.Size(), maxBinary)
+		return nil, fmt.Errorf("%s: %d bytes, at most %d expected: strip its symbols, as edgecache plugin build does, or leave out a large library", path, info.Size(), maxBinary)
 	}
 	return os.ReadFile(path)
 }

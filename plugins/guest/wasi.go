@@ -5,39 +5,77 @@ import (
 	"encoding/binary"
 	"fmt"
 	"time"
+
+	"github.com/tetratelabs/wazero/api"
 )
 
-// wasiFuncs has the functions of WASI preview 1 that toolchains link into
-// modules. None gives a guest access to anything outside. There are no files,
-// arguments or environment variables, a sleep ends at once, and printed text
+// wasiFuncs has all functions of WASI preview 1, because ordinary libraries link
+// them even if they never call them. None gives a guest access to anything outside.
+// There are no files, sockets, arguments or environment variables, and printed text
 // goes to the log. wazero has such functions, too, but these also charge the
 // guest for the bytes that they copy.
 var wasiFuncs = map[string]hostFunc{
-	"args_get":            {types(i32, i32), types(i32), wasiSays(0)},
-	"args_sizes_get":      {types(i32, i32), types(i32), wasiNone},
-	"environ_get":         {types(i32, i32), types(i32), wasiSays(0)},
-	"environ_sizes_get":   {types(i32, i32), types(i32), wasiNone},
-	"clock_res_get":       {types(i32, i32), types(i32), wasiResolution},
-	"clock_time_get":      {types(i32, i64, i32), types(i32), wasiTime},
-	"fd_close":            {types(i32), types(i32), wasiSays(wasiBadFile)},
-	"fd_fdstat_get":       {types(i32, i32), types(i32), wasiSays(wasiBadFile)},
-	"fd_fdstat_set_flags": {types(i32, i32), types(i32), wasiSays(wasiBadFile)},
-	"fd_prestat_dir_name": {types(i32, i32, i32), types(i32), wasiSays(wasiBadFile)},
-	"fd_prestat_get":      {types(i32, i32), types(i32), wasiSays(wasiBadFile)},
-	"fd_read":             {types(i32, i32, i32, i32), types(i32), wasiSays(wasiBadFile)},
-	"fd_seek":             {types(i32, i64, i32, i32), types(i32), wasiSays(wasiBadFile)},
-	"fd_write":            {types(i32, i32, i32, i32), types(i32), wasiWrite},
-	"poll_oneoff":         {types(i32, i32, i32, i32), types(i32), wasiPoll},
-	"proc_exit":           {types(i32), nil, wasiExit},
-	"random_get":          {types(i32, i32), types(i32), wasiRandom},
-	"sched_yield":         {nil, types(i32), wasiSays(0)},
+	"args_get":          {types(i32, i32), types(i32), wasiSays(0)},
+	"args_sizes_get":    {types(i32, i32), types(i32), wasiNone},
+	"environ_get":       {types(i32, i32), types(i32), wasiSays(0)},
+	"environ_sizes_get": {types(i32, i32), types(i32), wasiNone},
+	"clock_res_get":     {types(i32, i32), types(i32), wasiResolution},
+	"clock_time_get":    {types(i32, i64, i32), types(i32), wasiTime},
+	"fd_write":          {types(i32, i32, i32, i32), types(i32), wasiWrite},
+	"poll_oneoff":       {types(i32, i32, i32, i32), types(i32), wasiPoll},
+	"proc_exit":         {types(i32), nil, wasiExit},
+	"proc_raise":        {types(i32), types(i32), wasiSays(wasiNoSuchCall)},
+	"random_get":        {types(i32, i32), types(i32), wasiRandom},
+	"sched_yield":       {nil, types(i32), wasiSays(0)},
+
+	"fd_advise":               wasiOfFile(i32, i64, i64, i32),
+	"fd_allocate":             wasiOfFile(i32, i64, i64),
+	"fd_close":                wasiOfFile(i32),
+	"fd_datasync":             wasiOfFile(i32),
+	"fd_fdstat_get":           wasiOfFile(i32, i32),
+	"fd_fdstat_set_flags":     wasiOfFile(i32, i32),
+	"fd_fdstat_set_rights":    wasiOfFile(i32, i64, i64),
+	"fd_filestat_get":         wasiOfFile(i32, i32),
+	"fd_filestat_set_size":    wasiOfFile(i32, i64),
+	"fd_filestat_set_times":   wasiOfFile(i32, i64, i64, i32),
+	"fd_pread":                wasiOfFile(i32, i32, i32, i64, i32),
+	"fd_prestat_dir_name":     wasiOfFile(i32, i32, i32),
+	"fd_prestat_get":          wasiOfFile(i32, i32),
+	"fd_pwrite":               wasiOfFile(i32, i32, i32, i64, i32),
+	"fd_read":                 wasiOfFile(i32, i32, i32, i32),
+	"fd_readdir":              wasiOfFile(i32, i32, i32, i64, i32),
+	"fd_renumber":             wasiOfFile(i32, i32),
+	"fd_seek":                 wasiOfFile(i32, i64, i32, i32),
+	"fd_sync":                 wasiOfFile(i32),
+	"fd_tell":                 wasiOfFile(i32, i32),
+	"path_create_directory":   wasiOfFile(i32, i32, i32),
+	"path_filestat_get":       wasiOfFile(i32, i32, i32, i32, i32),
+	"path_filestat_set_times": wasiOfFile(i32, i32, i32, i32, i64, i64, i32),
+	"path_link":               wasiOfFile(i32, i32, i32, i32, i32, i32, i32),
+	"path_open":               wasiOfFile(i32, i32, i32, i32, i32, i64, i64, i32, i32),
+	"path_readlink":           wasiOfFile(i32, i32, i32, i32, i32, i32),
+	"path_remove_directory":   wasiOfFile(i32, i32, i32),
+	"path_rename":             wasiOfFile(i32, i32, i32, i32, i32, i32),
+	"path_symlink":            wasiOfFile(i32, i32, i32, i32, i32),
+	"path_unlink_file":        wasiOfFile(i32, i32, i32),
+	"sock_accept":             wasiOfFile(i32, i32, i32),
+	"sock_recv":               wasiOfFile(i32, i32, i32, i32, i32, i32),
+	"sock_send":               wasiOfFile(i32, i32, i32, i32, i32),
+	"sock_shutdown":           wasiOfFile(i32, i32),
 }
 
 // These are error numbers of WASI.
 const (
-	wasiBadFile = 8
-	wasiInvalid = 28
+	wasiBadFile    = 8
+	wasiInvalid    = 28
+	wasiNoSuchCall = 52
 )
+
+// wasiOfFile returns a function that needs the descriptor of a file, a directory
+// or a socket. A guest has none.
+func wasiOfFile(params ...api.ValueType) hostFunc {
+	return hostFunc{params, types(i32), wasiSays(wasiBadFile)}
+}
 
 func wasiSays(errno uint64) func(*Instance, []uint64) {
 	return func(_ *Instance, stack []uint64) { stack[0] = errno }
@@ -79,25 +117,6 @@ func wasiWrite(i *Instance, stack []uint64) {
 	}
 	binary.LittleEndian.PutUint32(i.Bytes(stack[3], 4), written)
 	i.printed(line)
-	stack[0] = 0
-}
-
-// wasiPoll ends all sleeps at once, because a guest that sleeps would block its
-// instance.
-func wasiPoll(i *Instance, stack []uint64) {
-	const most, subscription, event = 16, 48, 32
-	count := uint64(uint32(stack[2]))
-	if count == 0 || count > most {
-		stack[0] = wasiInvalid
-		return
-	}
-	for n := range count {
-		from, to := i.Bytes(stack[0]+subscription*n, subscription), i.Bytes(stack[1]+event*n, event)
-		clear(to)
-		copy(to[:8], from[:8]) // the caller's own data
-		to[10] = from[8]       // the type of the event
-	}
-	binary.LittleEndian.PutUint32(i.Bytes(stack[3], 4), uint32(count))
 	stack[0] = 0
 }
 

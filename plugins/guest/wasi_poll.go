@@ -1,0 +1,77 @@
+package guest
+
+import (
+	"encoding/binary"
+	"math"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/retry"
+)
+
+// A subscription is something for which a guest waits in poll_oneoff.
+type subscription struct {
+	userdata uint64
+	kind     byte          // 0: a clock; otherwise a descriptor
+	in       time.Duration // when it happens; a descriptor is ready at once, and its use fails
+}
+
+// wasiPoll waits for the first of the guest's subscriptions, and returns an event
+// for each that has happened by then.
+func wasiPoll(i *Instance, stack []uint64) {
+	const most, subscriptionSize, eventSize = 16, 48, 32
+	count := uint64(uint32(stack[2]))
+	if count == 0 || count > most {
+		stack[0] = wasiInvalid
+		return
+	}
+	var all [most]subscription
+	first := time.Duration(math.MaxInt64)
+	for n := range count {
+		all[n] = i.subscription(i.Bytes(stack[0]+subscriptionSize*n, subscriptionSize))
+		first = min(first, all[n].in)
+	}
+	i.sleep(first)
+	events := uint64(0)
+	for _, s := range all[:count] {
+		if s.in == first {
+			event := i.Bytes(stack[1]+eventSize*events, eventSize)
+			clear(event)
+			binary.LittleEndian.PutUint64(event, s.userdata)
+			event[10] = s.kind
+			events++
+		}
+	}
+	binary.LittleEndian.PutUint32(i.Bytes(stack[3], 4), uint32(events))
+	stack[0] = 0
+}
+
+// subscription reads a subscription in the layout of WASI.
+func (i *Instance) subscription(b []byte) subscription {
+	s := subscription{userdata: binary.LittleEndian.Uint64(b), kind: b[8]}
+	if s.kind != 0 {
+		return s
+	}
+	s.in = time.Duration(min(binary.LittleEndian.Uint64(b[24:]), math.MaxInt64))
+	if absolute := b[40]&1 != 0; absolute {
+		s.in = max(0, s.in-time.Duration(i.Program.Now())*time.Millisecond)
+	}
+	return s
+}
+
+// sleep waits without using fuel. If the time of the call ends first, it panics,
+// which ends the call. A call without a budget has no deadline that would end a
+// sleep, so it does not wait at all.
+func (i *Instance) sleep(d time.Duration) {
+	if i.budget == nil || d == 0 {
+		return
+	}
+	// The guest's clock must have moved afterwards, or the guest sleeps again.
+	d = max(d, time.Millisecond)
+	if stands := &i.Program.stands; stands.Load() != 0 {
+		stands.Add(d.Milliseconds())
+		return
+	}
+	if retry.Sleep(i.budget.ctx, d) != nil {
+		panic(errOutOfTime)
+	}
+}
