@@ -19,7 +19,7 @@
 //     checked at the start of the function, in loop headers, and after each call.
 //
 // Instructions that move memory or tables are charged by the length that they
-// move, and checked, just before they run.
+// move, and checked, just before they run. So is memory.grow, at a fixed price.
 //
 // A guest can use a little more fuel than it has, but less than two function
 // bodies cost. To see this, consider the charges after the last check that

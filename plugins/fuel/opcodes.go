@@ -27,7 +27,6 @@ const (
 	opI32GeS       = 0x4e
 	opI32Add       = 0x6a
 	opI32Sub       = 0x6b
-	opI32Shl       = 0x74
 	opI32ShrU      = 0x76
 	opMisc         = 0xfc // an instruction in misc follows
 	opVector       = 0xfd // an instruction in vector follows
@@ -89,13 +88,17 @@ const (
 	localsShare  = 4   // so many locals cost one unit at the start of a function
 )
 
+// weightGrow is the cost of memory.grow, however many pages it adds. An allocator
+// grows the memory for many calls to come, so the one call in which that happens must
+// not pay for the pages. They are bounded without fuel, because a memory has a limit
+// and never shrinks. It is charged like a length, only when the instruction runs.
+const weightGrow = 1024
+
 // Moving memory or a table also costs fuel for its length. Each item, which is
-// a byte, an element or a page, costs 1 >> shift.
+// a byte or an element, costs 1 >> shift.
 const (
 	memoryShift = 5 // 32 bytes a unit
 	tableShift  = 2
-	growShift   = 12 // a page of a memory that grows costs 4096: it may be copied
-	pagesMost   = 1 << 16
 )
 
 var instructions = func() (t [256]instruction) {

@@ -9,7 +9,7 @@ import (
 
 // Version is the version of the rewriter. Modules that other versions wrote
 // cannot be used.
-const Version = 3
+const Version = 4
 
 // A rewritten module has these exports in addition to its own.
 const (
@@ -26,15 +26,15 @@ const Most = 1 << 30
 // its basic blocks times its variables, and wazero cannot interrupt that. A
 // module of 74 KB can take 35 s.
 const (
-	maxBody    = 1 << 20   // bytes of a function
-	maxLocals  = 1_000     // locals of a function, including its parameters
-	maxMutable = 64        // mutable globals, each of which is a variable in each function
-	maxNesting = 10_000    // nested blocks
-	maxFuncs   = 50_000    // functions that are not imported
-	maxLabels  = 10_000    // labels of a br_table
-	maxTable   = 65_536    // elements of a table
-	maxScore   = 250_000   // basic blocks × (locals + mutable globals) of one function
-	maxScores  = 5_000_000 // the same for all functions together
+	maxBody    = 1 << 20    // bytes of a function
+	maxLocals  = 1_000      // locals of a function, including its parameters
+	maxMutable = 64         // mutable globals, each of which is a variable in each function
+	maxNesting = 10_000     // nested blocks
+	maxFuncs   = 50_000     // functions that are not imported
+	maxLabels  = 10_000     // labels of a br_table
+	maxTable   = 65_536     // elements of a table
+	maxScore   = 250_000    // basic blocks × (locals + mutable globals) of one function
+	maxScores  = 15_000_000 // the same for all functions together
 
 	looked = 2 // how many basic blocks a check adds
 )
@@ -191,11 +191,11 @@ func (w *writer) function(dst, code []byte, params int) ([]byte, error) {
 	blocks := s.branches()
 	score := blocks * (s.locals + w.m.mutable)
 	if w.score += score; score > maxScore {
-		return nil, fmt.Errorf("it would take long to compile: %d basic blocks and %d variables; at most %d are expected as their product",
+		return nil, fmt.Errorf("it would take long to compile: %d basic blocks and %d variables; at most %d are expected as their product: split it, or optimize with less inlining",
 			blocks, s.locals+w.m.mutable, maxScore)
 	}
 	if w.score > maxScores {
-		return nil, fmt.Errorf("the module would take long to compile: up to here, basic blocks times variables are more than %d", maxScores)
+		return nil, fmt.Errorf("the module would take long to compile: up to here, basic blocks times variables are more than %d; leave out a large library (in Go, go list -deps names them)", maxScores)
 	}
 	dst = append(dst, code[:first]...)
 	if len(s.lengths) > 0 {
@@ -260,8 +260,8 @@ func (w *writer) chargeLength(dst []byte, s site, local int) []byte {
 	}
 	charge := slices.Clone(w.get)
 	switch s.length {
-	case opMemoryGrow: // by the size of the memory after it has grown
-		charge = append(clamped(append(charge, opMemorySize, 0), pagesMost), opI32Add, opI32Const, growShift, opI32Shl)
+	case opMemoryGrow:
+		charge = appendSigned(append(charge, opI32Const), weightGrow)
 	case miscTableGrow:
 		size := binary.AppendUvarint([]byte{opMisc, miscTableSize}, uint64(s.table))
 		charge = append(clamped(append(charge, size...), maxTable), opI32Add, opI32Const, tableShift, opI32ShrU)

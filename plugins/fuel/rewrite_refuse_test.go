@@ -95,8 +95,15 @@ func TestWhatIsRefusedAndWhy(t *testing.T) {
 			t.Errorf("%s: %v, want %q", what, err, c.want)
 		}
 	}
-	many := append(uleb(30), repeat(sized(ifs(100, 900)), 30)...)
-	if _, err := fuel.Rewrite(wasm(nil, map[byte][]byte{3: append(uleb(30), repeat([]byte{0}, 30)...), 10: many})); err == nil || !strings.Contains(err.Error(), "the module would take long") {
+	many := func(n int) error { // each function has a score of 181 101
+		functions, code := repeat([]byte{0}, n), repeat(sized(ifs(100, 900)), n)
+		_, err := fuel.Rewrite(wasm(nil, map[byte][]byte{3: append(uleb(uint64(n)), functions...), 10: append(uleb(uint64(n)), code...)}))
+		return err
+	}
+	if err := many(50); err != nil {
+		t.Errorf("as much code as a module of Go with net/http: %v", err)
+	}
+	if err := many(90); err == nil || !strings.Contains(err.Error(), "the module would take long") {
 		t.Errorf("many functions of a size that is allowed: %v", err)
 	}
 }
@@ -137,8 +144,8 @@ func TestWhatACallCosts(t *testing.T) {
 		"half of an if":        {body(append(append([]byte{0x41, 0, 0x04, 0x40}, constants(50)...), 0x0b)...), 16 + 2 + 100}, // a region pays for both branches
 		"br_table in a loop":   {body(loop(7, 0, branches)...), 16 + 2 + 7*(3+5)},                                            // a block pays only for itself, and the first one is skipped
 		"memory.fill":          {body(0x41, 0, 0x41, 0, 0x41, 0x80, 0x08, 0xfc, 11, 0), 16 + 3 + 8 + 1024/32},
-		"memory.grow":          {body(0x41, 2, 0x40, 0, 0x1a), 16 + 2 + 8 + 3*4096},
-		"memory.grow, too far": {body(0x41, 0x7f, 0x40, 0, 0x1a), 16 + 2 + 8 + 65537*4096},
+		"memory.grow":          {body(0x41, 2, 0x40, 0, 0x1a), 16 + 2 + 8 + 1024},
+		"memory.grow, too far": {body(0x41, 0x7f, 0x40, 0, 0x1a), 16 + 2 + 8 + 1024},
 		"division":             {body(0x41, 1, 0x41, 1, 0x6d, 0x1a), 16 + 3 + 8},
 		"call":                 {body(0x20, 0, 0x04, 0x40, 0x10, 0, 0x0b), 16 + 2 + 8},
 	} {

@@ -85,7 +85,7 @@ func TestGuestsThatWouldRunForEverStop(t *testing.T) {
 					t.Fatalf("ended with %v, want a trap", err)
 				}
 				least := int32(-10_000)
-				if strings.HasPrefix(name, "grow") || name == "bulk" {
+				if name == "growtable" || name == "bulk" {
 					least = -1 << 29 // the cost of one instruction with a length
 				}
 				if n := left(m); n >= 0 || n < least {
