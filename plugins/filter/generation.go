@@ -71,7 +71,7 @@ func newGeneration(o *Options, m *guest.Module, logger *slog.Logger, s *guest.St
 	for range min(runtime.GOMAXPROCS(0), o.pool()) {
 		i, err := g.another()
 		if err != nil {
-			g.Free()
+			g.close()
 			return nil, err
 		}
 		g.pool.put(i)

@@ -41,6 +41,7 @@ type Cache struct {
 	logger  *slog.Logger
 	options Options // who must vouch for a module
 	keeps   bool    // the directory outlives the process
+	engines engines
 
 	mu        sync.Mutex // also held during a compilation, so that there is one at a time; protects the fields below, and dir
 	ready     bool       // the directory exists, and its owner was checked

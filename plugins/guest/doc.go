@@ -5,7 +5,8 @@
 //     a file, or is built into the program: see [Source].
 //   - A [Cache] loads modules, checks who vouches for them, and keeps what was
 //     compiled.
-//   - A [Program] is a module with its configuration.
+//   - A [Program] is a module with its configuration. The programs of a module
+//     share its machine code.
 //   - An [Instance] is one run of a program, with its own memory. Only one goroutine
 //     at a time may use it.
 //

@@ -30,9 +30,10 @@ type Module struct {
 
 	binary []byte            // the rewritten module; without the code of its functions if code is set
 	code   string            // the directory of wazero's cache that has the machine code; "": none
-	kept   *keptRuntimes     // keeps what wazero compiles, see Keep; nil: nothing is kept
 	renew  func() error      // compiles the module again if the machine code in the directory cannot be used; nil: it was compiled just now
 	files  map[string][]byte // the files to keep if the module runs, see last.go; nil: none
+
+	engines *engines // of the cache that loaded the module
 }
 
 // Budget returns the fuel for a call. For a filter, n is the number of
@@ -75,7 +76,7 @@ func (c *Cache) Load(path, manifest, pin string) (*Module, error) {
 		return nil, err
 	}
 	sum := sha256.Sum256(binary)
-	m := &Module{Path: path, SHA256: hex.EncodeToString(sum[:]), Size: len(binary)}
+	m := &Module{Path: path, SHA256: hex.EncodeToString(sum[:]), Size: len(binary), engines: &c.engines}
 	if pin != "" && !strings.EqualFold(pin, m.SHA256) {
 		return nil, fmt.Errorf("%s: its sha256 is %s, and %s is expected", path, m.SHA256, pin)
 	}
