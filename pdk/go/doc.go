@@ -14,6 +14,6 @@
 // On all other platforms the same code compiles without a host, so that go test
 // can test it: see [Request] and [Sample].
 //
-// decide must not allocate. What it allocates is collected only while the host
-// has no calls for the filter, and the memory of a module never shrinks.
+// decide may allocate, but is faster if it does not: when garbage has filled the
+// module's memory, a request waits while the host starts a fresh instance.
 package edgecache

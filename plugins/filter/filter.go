@@ -205,6 +205,10 @@ func (g *generation) consult(e *entryFrame, key key, attrs registry.Attrs, rec *
 		return err
 	}
 	verdict, n, err := g.timed(i, e, rec, sel, attrs)
+	if fresh := g.afresh(i, err); fresh != nil {
+		i = fresh
+		verdict, n, err = g.timed(i, e, rec, sel, attrs)
+	}
 	if err != nil {
 		g.drop(i)
 		return g.lastWords(err, e, rec, sel, attrs)

@@ -19,6 +19,7 @@ type instance struct {
 	filter api.Function
 	memory api.Memory
 	arena  uint32
+	began  uint32           // the size of the memory before the first call
 	size   uint32           // the size of the memory when view was taken
 	view   []byte           // the arena
 	head   [headerSize]byte // the part of the header that all frames of last share
@@ -46,6 +47,7 @@ func (g *generation) instantiate() (*instance, error) {
 	}
 	i.filter, i.memory = i.Guest.ExportedFunction(guest.ExportFilter), i.Guest.Memory()
 	i.look()
+	i.began = i.size
 	g.starts.Store(int64(time.Since(began)))
 	return i, nil
 }

@@ -86,6 +86,13 @@ func (p *pool) settle(i *instance, at int) {
 	p.places[at].instance = i
 }
 
+// replace gives the place of an instance to another one, which the caller has for
+// itself.
+func (p *pool) replace(old, fresh *instance) {
+	p.places[old.at].word.Store(2 * (old.before + old.Calls))
+	p.settle(fresh, old.at)
+}
+
 // leave frees a place. It may never have had an instance.
 func (p *pool) leave(at int) {
 	place := &p.places[at]

@@ -160,6 +160,10 @@ func (g *generation) edit(e *entryFrame, attrs registry.Attrs, doc []byte) (next
 		return nil, false, err
 	}
 	verdict, err := i.askToRewrite(e, attrs, doc)
+	if fresh := g.afresh(i, err); fresh != nil {
+		i = fresh
+		verdict, err = i.askToRewrite(e, attrs, doc)
+	}
 	if err == nil {
 		if next, err = i.edited(verdict, doc); err != nil {
 			err = verdictFailure(err)

@@ -62,7 +62,11 @@ func (t *Trial) Call(rec *registry.Record, attrs registry.Attrs) (Outcome, error
 		t.gen.Stand(now)
 		t.now = now
 	}
-	verdict, n, err := i.ask(e, rec, &sel, attrs)
+	verdict, n, err := t.gen.timed(i, e, rec, &sel, attrs)
+	if fresh := t.gen.afresh(i, err); fresh != nil {
+		i, t.instance = fresh, fresh
+		verdict, n, err = t.gen.timed(i, e, rec, &sel, attrs)
+	}
 	out.Fuel, out.Memory = t.gen.budget(n)-i.Left(), i.Guest.Memory().Size()
 	var d decision
 	if err == nil {

@@ -1,0 +1,7 @@
+  (memory (export "memory") 2 3)
+  (func (export "ec_init") (result i32) i32.const 0)
+  (func (export "ec_arena") (param i32) (result i32) i32.const 1024)
+  (func (export "ec_room") (param i32) (result i32) i32.const 65536)
+  (func (export "ec_filter") (export "ec_rewrite") (param i32) (result i64)
+    (if (i32.lt_s (memory.grow (i32.const 1)) (i32.const 0)) (then unreachable))
+    (i64.const 0))
