@@ -81,7 +81,7 @@ func (fs *fills) askOnce(ctx context.Context, f *flight, have *registry.Record) 
 	}
 	call, cancel := context.WithTimeout(ctx, u.Timeout) // Timeout counts from here, not from the wait for the turn
 	defer cancel()
-	call, spared := registry.Sparing(call)
+	call, spared := registry.Sparing(u.guard.pacing(call, &f.turn))
 	call, meter := registry.MeterAge(call)
 	r.asked = fs.now()
 	rec, err := callSource(fs.core, u, func() (*registry.Record, error) {

@@ -2,6 +2,7 @@ package cache
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"sync"
 	"sync/atomic"
@@ -64,6 +65,16 @@ func newGuard(recheck Recheck, perSecond float64, changed func(bool), failing fu
 	g := &guard{recheck: recheck, turns: newTurns(perSecond), changed: changed, failing: failing, lastOK: -1}
 	g.closedAt.Store(-1)
 	return g
+}
+
+// pacing returns a context in which a source can count further requests of the call
+// that had this turn, see [registry.Pace].
+func (g *guard) pacing(ctx context.Context, t *turn) context.Context {
+	return registry.Pacing(ctx, func(ctx context.Context, patience time.Duration) {
+		if g.turns.another(ctx, t, patience); ctx.Err() == nil {
+			g.calls.Add(1)
+		}
+	})
 }
 
 // errBreakerOpen is why a call was not made.

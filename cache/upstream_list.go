@@ -294,7 +294,7 @@ func (ls *lists) askList(u *upstream) (names []string, e registry.Evidence, part
 	}
 	ctx, cancel := context.WithTimeout(ls.ctx, u.Timeout)
 	defer cancel()
-	ctx, meter := registry.MeterAge(ctx)
+	ctx, meter := registry.MeterAge(u.guard.pacing(ctx, &turn{}))
 	if u.list.lastInvalidation.Load() > u.list.listedAsOf.Load() {
 		ctx = ls.readThrough(ctx, u, 0)
 	}

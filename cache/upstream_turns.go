@@ -87,6 +87,29 @@ func (ts *turns) await(ctx context.Context, t *turn, patience func() time.Durati
 	return in, !ts.leave(t)
 }
 
+// another takes a further turn for the client of a turn, and waits for it as long as
+// patience. After that the turn stays in its line, where it delays that client's next
+// calls and nobody else's.
+func (ts *turns) another(ctx context.Context, of *turn, patience time.Duration) {
+	if ts == nil {
+		return
+	}
+	ts.mu.Lock()
+	t := &turn{client: of.client}
+	ts.mu.Unlock()
+	if ts.enter(t); patience <= 0 {
+		return
+	}
+	timer := time.NewTimer(patience)
+	defer timer.Stop()
+	select {
+	case <-t.come:
+	case <-timer.C:
+	case <-ctx.Done():
+		ts.leave(t)
+	}
+}
+
 // giveBack returns the turn of a lookup that made no call to the registry after
 // all.
 func (ts *turns) giveBack() {

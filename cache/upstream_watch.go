@@ -261,7 +261,7 @@ func (ws *watches) watchOnce(ctx context.Context, w *watch) error {
 		ws.watchChanged(w, false)
 	})
 	defer silence.Stop()
-	call, meter := registry.MeterAge(ws.withUse(ctx, w))
+	call, meter := registry.MeterAge(u.guard.pacing(ws.withUse(ctx, w), &turn{}))
 	emit := func(ev registry.Event) {
 		was, _ := w.progress(ws.now())
 		if !ofAll(ev) || w.synced.Load() > 0 {

@@ -1,0 +1,25 @@
+package registry
+
+import (
+	"context"
+	"time"
+)
+
+type paceKey struct{}
+
+// Pacing returns a context for a call of a source, in which [Pace] calls pace.
+func Pacing(ctx context.Context, pace func(ctx context.Context, patience time.Duration)) context.Context {
+	return context.WithValue(ctx, paceKey{}, pace)
+}
+
+// Pace counts a request against the registry's rate, and among its calls. The engine
+// counts a lookup or a list as one request, so a source calls Pace only before further
+// ones, and before those of a watch.
+//
+// Pace returns when the request's turn has come, after patience, or when ctx ends. A
+// request that goes ahead of its turn still uses it up, so that later ones wait longer.
+func Pace(ctx context.Context, patience time.Duration) {
+	if pace, ok := ctx.Value(paceKey{}).(func(context.Context, time.Duration)); ok {
+		pace(ctx, patience)
+	}
+}
