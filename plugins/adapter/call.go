@@ -43,7 +43,8 @@ type call struct {
 	exchanges map[int64]*exchange
 	handles   int64 // how many handles were given out
 	requests  int
-	most      int // how many requests the call may make
+	most      int  // how many requests the call may make
+	paced     bool // the next request needs a turn of its own at the registry's rate
 }
 
 // An emitted is one call of emit: what a poll says of a name.
@@ -94,6 +95,21 @@ type codeError struct {
 }
 
 func (e *codeError) Error() string { return e.text }
+
+// pace counts a request against the registry's rate. The first one has the turn for
+// which the call has waited. A wait must not make the call time out, since that would
+// look like a failure of the registry. So only a poll waits, in the first half of its
+// time. Other requests go ahead, and delay later calls.
+func (c *call) pace() {
+	switch {
+	case !c.paced:
+		c.paced = true
+	case c.polls:
+		registry.Pace(c.ctx, c.left()-pollTime/2)
+	default:
+		registry.Pace(c.ctx, 0)
+	}
+}
 
 // left returns how much time the call has left.
 func (c *call) left() time.Duration {

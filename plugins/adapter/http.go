@@ -41,8 +41,14 @@ func (i *instance) sendHTTP(stack []uint64) {
 	}
 	c.requests++
 	head, body := string(i.Bytes(stack[0], stack[1])), append([]byte(nil), i.Bytes(stack[2], stack[3])...)
+	r, err := i.out.request(head, body)
+	if err != nil {
+		stack[0] = wide(c.code(err))
+		return
+	}
+	c.pace()
 	sent := time.Now()
-	e, err := i.out.send(c.ctx, head, body, time.Duration(uint32(stack[4]))*time.Millisecond)
+	e, err := i.out.send(c.ctx, r, time.Duration(uint32(stack[4]))*time.Millisecond)
 	c.noteRequest(sent, e, err)
 	if err != nil {
 		stack[0] = wide(c.code(err))

@@ -17,6 +17,9 @@ import (
 
 // Lookup implements [registry.Source].
 func (a *Adapter) Lookup(ctx context.Context, name string, have *registry.Record) (rec *registry.Record, err error) {
+	if placeholderStart.MatchString(name) {
+		return nil, &registry.UpstreamError{Registry: a.options.Name, NameOnly: true, Err: errInName}
+	}
 	ctx, cancel := within(ctx, a.options.Timeout)
 	defer cancel()
 	ctx, end := a.options.Trace.Start(ctx, "upstream", registry.Key{Registry: a.options.Name, Name: name})
@@ -122,7 +125,7 @@ func (i *instance) listAll(ctx context.Context) (names []string, err error) {
 	}
 	listed, from := 0, (*string)(nil)
 	for range maxPages {
-		c := &call{ctx: ctx, from: from, listed: listed, most: maxRequests}
+		c := &call{ctx: ctx, from: from, listed: listed, most: maxRequests, paced: from != nil}
 		code, err := i.timed(i.list, c)
 		switch {
 		case err != nil:

@@ -72,6 +72,18 @@ func (o *sender) over(resolver *net.Resolver) *http.Transport {
 
 var placeholder = regexp.MustCompile(`\$\{secret\.([^}]*)\}`)
 
+// placeholderStart matches what is a placeholder, or becomes one if a guest decodes it,
+// changes its case, or puts a $ before it.
+var placeholderStart = regexp.MustCompile(`(?i)(\{|%7b)secret\.`)
+
+// The host cannot tell who wrote a placeholder. A client chooses the name, and a guest
+// may copy that into a header, so no guest gets a name with a placeholder. A secret in
+// a URL or a body could come back in the answer, or end up in the registry's log.
+var (
+	errInName        = errors.New("a plugin is not asked for a name that contains \"{secret.\"")
+	errOutsideHeader = errors.New("${secret.NAME} is filled in only in headers: send the secret in a header, or give it to the plugin in config")
+)
+
 // fill replaces ${secret.NAME} in the value of a header by the secrets.
 func (o *sender) fill(value string, u *url.URL) (string, error) {
 	if o.rules == nil || !strings.Contains(value, "${secret.") {

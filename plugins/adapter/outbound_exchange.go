@@ -93,10 +93,9 @@ func parseHead(head string, body []byte) (*http.Request, error) {
 	return r, nil
 }
 
-// send makes a request, if the rules allow it, and returns once the headers of
-// the answer have arrived. timeout limits the whole exchange, including the
-// body. 0 means that only ctx limits it.
-func (o *sender) send(ctx context.Context, head string, body []byte, timeout time.Duration) (*exchange, error) {
+// request returns the request that a guest wants to send, with its secrets, if the
+// rules allow it.
+func (o *sender) request(head string, body []byte) (*http.Request, error) {
 	r, err := parseHead(head, body)
 	if err != nil {
 		return nil, err
@@ -111,6 +110,9 @@ func (o *sender) send(ctx context.Context, head string, body []byte, timeout tim
 	if r.URL.User != nil {
 		return nil, &httpError{guest.CodeInvalid, fmt.Errorf("%s: no user in a URL; a header expected", r.URL.Redacted())}
 	}
+	if placeholderStart.MatchString(r.URL.RequestURI()) || placeholderStart.Match(body) {
+		return nil, &httpError{guest.CodeInvalid, errOutsideHeader}
+	}
 	for _, values := range r.Header {
 		for i, value := range values {
 			if values[i], err = o.fill(value, r.URL); err != nil {
@@ -122,6 +124,13 @@ func (o *sender) send(ctx context.Context, head string, body []byte, timeout tim
 	if o.known != nil {
 		o.known.Remember("requests", secretsOf(r, string(body))...)
 	}
+	return r, nil
+}
+
+// send makes a request, and returns once the headers of the answer have arrived.
+// timeout limits the whole exchange, including the body. 0 means that only ctx
+// limits it.
+func (o *sender) send(ctx context.Context, r *http.Request, timeout time.Duration) (*exchange, error) {
 	if _, set := r.Header["Cache-Control"]; !set && registry.IsReadThrough(ctx) {
 		r.Header.Set("Cache-Control", "no-cache")
 	}

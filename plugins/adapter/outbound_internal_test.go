@@ -79,7 +79,11 @@ func TestNamesThatRebind(t *testing.T) {
 		}
 		out.transport = out.over(resolver)
 		defer out.close()
-		e, err := out.send(t.Context(), "GET "+grant+"/\n", nil, 10*time.Second)
+		r, err := out.request("GET "+grant+"/\n", nil)
+		if err != nil {
+			return err
+		}
+		e, err := out.send(t.Context(), r, 10*time.Second)
 		if err == nil {
 			e.close()
 		}

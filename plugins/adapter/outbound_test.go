@@ -1,17 +1,15 @@
 package adapter_test
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/plugins/adapter"
 	"github.com/edgecache/edgecache/registry"
-	"github.com/edgecache/edgecache/strictyaml"
 )
 
 // If a manifest asks for origins that are not granted, the module is refused,
@@ -56,79 +54,29 @@ func TestManifestsThatAskForMoreThanIsGranted(t *testing.T) {
 	}
 }
 
-// A secret is only sent to the origins for which it is configured, and the
-// guest never sees it.
-func TestSecrets(t *testing.T) {
-	const text = "hunter2-hunter2"
-	var got string
-	server := serve(t, func(w http.ResponseWriter, r *http.Request) { got = r.Header.Get("Authorization") })
-	var said strings.Builder
+// The guest copies the name into the head of its request, as a careless adapter does.
+func TestAClientCannotPutAPlaceholderIntoARequest(t *testing.T) {
+	server := serve(t, func(_ http.ResponseWriter, r *http.Request) { t.Errorf("the registry got %v", r.Header) })
 	o := echoOptions(server)
-	o.Allow = append(o.Allow, "http://other.test")
-	o.Secrets = map[string]adapter.Secret{
-		"bound":   {File: writing(t, "bound", text+"\n"), To: registry.Strings{server}},
-		"other":   {File: writing(t, "other", text), To: registry.Strings{"http://other.test"}},
-		"absent":  {File: filepath.Join(t.TempDir(), "absent"), To: registry.Strings{server}},
-		"unclean": {File: writing(t, "unclean", text+"\r\nHost: evil\n"+text), To: registry.Strings{server}},
-	}
-	o.Logger = lineLog(&said)
-	a := openEcho(t, o, plugins.HostOptions{Logger: o.Logger})
-	send := func(value, want string) {
-		t.Helper()
-		got = ""
-		up := fails(t, a, "x-head:GET "+server+"/\nAuthorization: "+value, "guest", want)
-		said.WriteString(up.Error())
-	}
-	send("Bearer ${secret.bound}, ${secret.bound}", "status 200")
-	if want := "Bearer " + text + ", " + text; got != want {
-		t.Errorf("sent %q", got)
-	}
-	for value, want := range map[string]string{
-		"${secret.other}":   "DENIED: secret other is not for " + server,
-		"${secret.none}":    `DENIED: there is no secret "none"`,
-		"${secret.}":        `DENIED: there is no secret ""`,
-		"${secret.absent}":  "DENIED: secret absent: open ",
-		"${secret.unclean}": "secret unclean: ",
-	} {
-		if send(value, want); got != "" {
-			t.Errorf("%s: sent %q", value, got)
+	o.Secrets = map[string]adapter.Secret{"key": {File: writing(t, "key", "hunter2-hunter2")}}
+	a := openEcho(t, o, plugins.HostOptions{})
+	for _, text := range []string{"${secret.key}", "{SECRET.key}", "%24%7bsecret.key%7d"} {
+		_, err := a.Lookup(t.Context(), "x-head:GET "+server+"/\nX-Service: "+text, nil)
+		if up, ok := errors.AsType[*registry.UpstreamError](err); !ok || !up.NameOnly || !strings.Contains(err.Error(), "not asked for a name") {
+			t.Errorf("%s: %v", text, err)
 		}
 	}
-	send("${secret.bound", "status 200")
-	if got != "${secret.bound" {
-		t.Errorf("sent %q", got)
-	}
-	up := fails(t, a, "x-config", "guest", "INTERNAL: {")
-	if all := said.String() + up.Error() + fmt.Sprint(a.Status()); strings.Contains(all, text) {
-		t.Errorf("the secret is told: %s", all)
-	}
-	if err := os.WriteFile(o.Secrets["bound"].File, []byte("renewed"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if send("${secret.bound}", "status 200"); got != "renewed" {
-		t.Errorf("sent %q", got)
+	if s := a.Status(); s.Calls != 0 || s.State != registry.PluginOK {
+		t.Errorf("status %+v", s)
 	}
 }
 
-// If an error suggests how to configure a secret, that must work.
-func TestTheHintForASecretWorksAsItIs(t *testing.T) {
-	var got string
-	server := serve(t, func(_ http.ResponseWriter, r *http.Request) { got = r.Header.Get("Authorization") })
-	o := echoOptions(server)
-	o.Allow = append(o.Allow, "http://other.test")
-	const ask = "\nAuthorization: Bearer ${secret.NOMAD}"
-	said := fails(t, openEcho(t, o, plugins.HostOptions{}), "x-head:GET "+server+"/"+ask, "guest", "there is no secret").Error()
-	_, hint, _ := strings.Cut(said, `there is no secret "NOMAD": `)
-	hint, _, _ = strings.Cut(hint, " would give one")
-	var pasted struct {
-		Secrets map[string]adapter.Secret `yaml:"secrets"`
-	}
-	if err := strictyaml.Unmarshal([]byte(strings.Replace(hint, "/path/of/its/file", writing(t, "nomad", "hunter2"), 1)), &pasted); err != nil {
-		t.Fatalf("%s: %v", hint, err)
-	}
-	o.Secrets = pasted.Secrets
-	fails(t, openEcho(t, o, plugins.HostOptions{}), "x-head:GET "+server+"/"+ask, "guest", "status 200")
-	if got != "Bearer hunter2" {
-		t.Errorf("sent %q", got)
+func TestTheGuestDoesNotSeeASecret(t *testing.T) {
+	const text = "hunter2-hunter2"
+	o := echoOptions("http://127.0.0.1:1")
+	o.Secrets = map[string]adapter.Secret{"key": {File: writing(t, "key", text)}}
+	a := openEcho(t, o, plugins.HostOptions{})
+	if all := fmt.Sprint(fails(t, a, "x-config", "guest", "INTERNAL: {"), a.Status()); strings.Contains(all, text) {
+		t.Errorf("the secret is told: %s", all)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -88,6 +89,9 @@ type watch struct {
 // poll makes one call of ec_poll and passes on its events. It returns how long
 // the guest wants to wait.
 func (w *watch) poll(ctx context.Context) (time.Duration, error) {
+	if err := awaitTurn(ctx); err != nil {
+		return 0, err
+	}
 	polling, cancel := context.WithTimeout(ctx, pollTime)
 	defer cancel()
 	i := w.instance
@@ -124,6 +128,13 @@ func (w *watch) poll(ctx context.Context) (time.Duration, error) {
 	return time.Duration(wait) * time.Millisecond, nil
 }
 
+// awaitTurn waits until the registry's rate allows a call of the guest. The cache
+// does that for its own lookups and lists, but does not see the calls of a watch.
+func awaitTurn(ctx context.Context) error {
+	registry.Pace(ctx, math.MaxInt64)
+	return context.Cause(ctx)
+}
+
 // mostDue bounds the names whose lookup is repeated after the next poll.
 const mostDue = 1000
 
@@ -156,6 +167,9 @@ func (w *watch) pass(ctx context.Context, c *call) error {
 			if len(w.due) > 0 && len(w.due) < mostDue && !whole {
 				w.due = append(w.due, e) // a lookup has just failed, so leave the others for the next poll
 				continue
+			}
+			if err := awaitTurn(ctx); err != nil {
+				return err
 			}
 			asked := time.Now()
 			rec, err := w.adapter.Lookup(ctx, e.name, nil)
