@@ -73,7 +73,7 @@ func pluginBuildCommand(std streams) *cobra.Command {
 		Short: "Build the plugin in a directory with its language's toolchain",
 		Long: "Build the plugin in a directory, or the current one: one source file of Rust, C or AssemblyScript, or a Go package, becomes\n" +
 			"a module of the same name (of Go: of the file that has a manifest). With a Cargo.toml in it Cargo builds it, with its\n" +
-			"crates. The command is printed.",
+			"crates. The command is printed. The manifest is copied into the module, so that a node needs only that file.",
 		Example: "  edgecache plugin build mine\n" +
 			"  edgecache plugin build mine -o /tmp/mine.wasm",
 		Args: term.Args(cobra.MaximumNArgs(1)),
@@ -92,16 +92,15 @@ func buildPlugin(cmd *cobra.Command, std streams, b *pluginBuild) error {
 	if err != nil {
 		return err
 	}
-	if b.module == "" {
-		b.module = strings.TrimSuffix(b.source, t.source) + ".wasm"
-		if t.source == cargoFile {
-			b.module = b.crate() + ".wasm"
-		}
+	usual := strings.TrimSuffix(b.source, t.source) + ".wasm"
+	if t.source == cargoFile {
+		usual = b.crate() + ".wasm"
 	}
-	if b.module, err = filepath.Abs(b.module); err != nil {
+	if b.module, err = filepath.Abs(cmp.Or(b.module, usual)); err != nil {
 		return err
 	}
-	if err := checkManifest(b.module); err != nil {
+	manifest, err := readManifest(usual, b.module)
+	if err != nil {
 		return err
 	}
 	if b.kit == "" {
@@ -128,29 +127,43 @@ func buildPlugin(cmd *cobra.Command, std streams, b *pluginBuild) error {
 			return err
 		}
 	}
-	info, err := os.Stat(b.module)
+	size, err := putManifest(b.module, manifest)
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(std.out, "%s, %d bytes; next: edgecache plugin test %s\n", b.module, info.Size(), b.module)
+	fmt.Fprintf(std.out, "%s, %d bytes; next: edgecache plugin test %s\n", b.module, size, b.module)
 	return nil
 }
 
-// checkManifest returns what is wrong with the manifest that a module is to have. It may
-// have none yet, or bring its own.
-func checkManifest(module string) error {
-	path := manifestPath(module)
-	text, err := textfile.Read(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
+// readManifest returns the manifest of the first of these modules that has one, or what
+// is wrong with it. A plugin may have none yet, or bring its own; then the text is nil.
+func readManifest(modules ...string) ([]byte, error) {
+	for _, module := range modules {
+		path := manifestPath(module)
+		text, err := textfile.Read(path)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		if _, err := guest.ParseManifest(text); err != nil {
+			return nil, fmt.Errorf("%s: %w", path, err)
+		}
+		return text, nil
 	}
-	if err != nil {
-		return err
+	return nil, nil
+}
+
+// putManifest puts a manifest into the module at a path, so that the plugin is one file.
+// It returns the size of the module.
+func putManifest(path string, manifest []byte) (size int, err error) {
+	module, err := os.ReadFile(path)
+	if err != nil || manifest == nil {
+		return len(module), err
 	}
-	if _, err := guest.ParseManifest(text); err != nil {
-		return fmt.Errorf("%s: %w", path, err)
-	}
-	return nil
+	module = guest.WithManifest(module, manifest)
+	return len(module), os.WriteFile(path, module, 0o644)
 }
 
 // program returns the first of the toolchain's programs that can build for

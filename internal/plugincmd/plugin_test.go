@@ -3,7 +3,6 @@ package plugincmd
 import (
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -198,12 +197,13 @@ func TestMistakesOfPluginCommands(t *testing.T) {
 }
 
 func TestAPluginIsBuilt(t *testing.T) {
+	const manifest = "name: guest\nkind: filter\nabi: \"1.0\"\n"
 	module := filepath.Join(t.TempDir(), "x.wasm")
 	source := filepath.Join(t.TempDir(), "guest")
 	if err := os.Mkdir(source, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	for name, text := range map[string]string{"go.mod": "module guest\n\ngo 1.24\n", "main.go": "package main\n\n//go:wasmexport edgecache_abi_v1\nfunc marker() {}\n\nfunc main() {}\n"} {
+	for name, text := range map[string]string{"go.mod": "module guest\n\ngo 1.24\n", "main.go": "package main\n\n//go:wasmexport edgecache_abi_v1\nfunc marker() {}\n\nfunc main() {}\n", "auth.go": "package main\n", "main.yaml": manifest} {
 		if err := os.WriteFile(filepath.Join(source, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -212,13 +212,8 @@ func TestAPluginIsBuilt(t *testing.T) {
 	if code != 0 || !strings.Contains(out, "GOOS=wasip1 GOARCH=wasm") || !strings.Contains(out, "next: edgecache plugin test") {
 		t.Fatalf("%d %s\n%s", code, out, errs)
 	}
-	f, err := os.Open(module)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	magic := make([]byte, 4)
-	if _, err := io.ReadFull(f, magic); err != nil || string(magic) != "\x00asm" {
-		t.Errorf("%q, %v", magic, err)
+	built, err := os.ReadFile(module)
+	if err != nil || !strings.HasPrefix(string(built), "\x00asm") || !strings.HasSuffix(string(built), "edgecache.manifest"+manifest) {
+		t.Errorf("%d bytes, %v; want a module with its manifest", len(built), err)
 	}
 }

@@ -101,10 +101,6 @@ const (
 
 var fields = []string{FieldNode, FieldRegion, FieldRegistered, FieldTags}
 
-// manifestSection is the name of the custom section that may contain the
-// manifest.
-const manifestSection = "edgecache.manifest"
-
 const (
 	maxManifest = 64 << 10
 
@@ -309,35 +305,4 @@ func Joined(list []May) string {
 		text[i] = string(m)
 	}
 	return strings.Join(text, ", ")
-}
-
-// customSection returns the content of a custom section. It returns nil if
-// there is none, or if the binary is malformed.
-func customSection(binary []byte, name string) []byte {
-	uvarint := func(b []byte) (n int, rest []byte) {
-		for shift := 0; len(b) > 0 && shift < 35; shift += 7 {
-			c := b[0]
-			n, b = n|int(c&0x7f)<<shift, b[1:]
-			if c < 0x80 {
-				return n, b
-			}
-		}
-		return -1, nil
-	}
-	for b := binary[min(8, len(binary)):]; len(b) > 0; {
-		id := b[0]
-		size, rest := uvarint(b[1:])
-		if size < 0 || size > len(rest) {
-			return nil
-		}
-		content := rest[:size]
-		b = rest[size:]
-		if id != 0 {
-			continue
-		}
-		if n, rest := uvarint(content); n >= 0 && n <= len(rest) && string(rest[:n]) == name {
-			return rest[n:]
-		}
-	}
-	return nil
 }
