@@ -12,10 +12,10 @@ import (
 const MaxBody = 8 << 20
 
 // A Request is an HTTP request. It is sent only if both the manifest and the
-// operator allow its target. The host does not follow redirects. In the value
-// of a header, the host replaces "${secret.NAME}" by the secret with this name,
-// if the operator has bound the secret to the host in the URL. The adapter
-// never sees the secret.
+// operator allow its target. The host does not follow redirects. In the value of a
+// header, the host replaces "${secret.NAME}" by the secret with this name, if the
+// operator has bound the secret to the host in the URL. The adapter never sees the
+// secret. The host refuses a request with such a placeholder in its URL or body.
 type Request struct {
 	head    string // its lines, each with a line feed
 	line    int    // the length of the first line
@@ -85,8 +85,8 @@ func (r *Request) Body(body []byte) *Request {
 	return r
 }
 
-// Timeout sets how long the host waits for the head of the answer. 0 means
-// until the call's deadline.
+// Timeout limits the whole exchange, including the reading of the answer's body,
+// as in http.Client. 0 means until the call's deadline.
 func (r *Request) Timeout(d time.Duration) *Request {
 	r.timeout = d
 	return r
