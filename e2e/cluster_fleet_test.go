@@ -195,7 +195,7 @@ func (f *fleet) launched(i int, n *node) {
 }
 
 // pause stops a node's process without ending it, until goOn is called.
-func (f *fleet) pause(i int) { f.nodes[i].signal(syscall.SIGSTOP) }
+func (f *fleet) pause(i int) { f.nodes[i].pause() }
 func (f *fleet) goOn(i int)  { f.nodes[i].signal(syscall.SIGCONT) }
 
 // send sends a request to a node. If body is not nil, it is sent as JSON. The

@@ -145,7 +145,7 @@ func TestAClusterAcknowledgesWhatHoldsOnEveryNode(t *testing.T) {
 				}
 			}
 		case 3:
-			victim.signal(syscall.SIGSTOP)
+			victim.pause()
 			undo = func() { victim.signal(syscall.SIGCONT) }
 		}
 		newest := l.last()

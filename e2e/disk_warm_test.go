@@ -41,7 +41,7 @@ func TestWarmAfterTheProcessEnded(t *testing.T) {
 		"by SIGKILL": (*node).kill,
 		"by SIGTERM": (*node).stop,
 		"by SIGKILL while it stands still": func(n *node) {
-			n.signal(syscall.SIGSTOP)
+			n.pause()
 			n.kill()
 		},
 	} {
@@ -152,7 +152,7 @@ func TestAPauseAfterARestartCountsAsAge(t *testing.T) {
 	n.kill()
 	n = n.again()
 	before := question{l, "l0-0", -1, -1}.fromDisk(n)
-	n.signal(syscall.SIGSTOP)
+	n.pause()
 	<-time.After(pause)
 	n.signal(syscall.SIGCONT)
 	after := question{l, "l0-0", -1, -1}.fromDisk(n)
@@ -169,7 +169,7 @@ func TestOneDataDirectoryIsForOneProcess(t *testing.T) {
 	n.fills(names(2))
 	for _, state := range []string{"running", "standing still"} {
 		if state == "standing still" {
-			n.signal(syscall.SIGSTOP)
+			n.pause()
 		}
 		second := launch(t, n.binary, n.config)
 		second.end()

@@ -143,6 +143,9 @@ func (n *node) signal(s syscall.Signal) {
 	}
 }
 
+// pause stops the node until it gets SIGCONT.
+func (n *node) pause() { testkit.Pause(n.t, n.cmd.Process.Pid) }
+
 // stop ends the node with SIGTERM, as an operator does. The exit code must be
 // 0.
 func (n *node) stop() {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -221,17 +220,7 @@ func TestAPauseOfTheProcessCountsAsAge(t *testing.T) {
 	if before.status != 200 {
 		t.Fatal(before)
 	}
-	n.signal(syscall.SIGSTOP)
-	testkit.Eventually(t, "the process is stopped", func() error {
-		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", n.cmd.Process.Pid))
-		if err != nil {
-			return err
-		}
-		if fields := strings.Fields(string(stat)); fields[2] != "T" {
-			return fmt.Errorf("state %s", fields[2])
-		}
-		return nil
-	})
+	n.pause()
 	waiting := n.waiter("/v1/services/web") // the process is stopped when this request arrives
 	<-time.After(pause)
 	n.signal(syscall.SIGCONT)

@@ -120,15 +120,7 @@ func (s *server) wipe() {
 	s.restart()
 }
 
-// pause stops the server without ending it, and returns once it stands still.
-func (s *server) pause() {
-	s.t.Helper()
-	s.Signal(syscall.SIGSTOP)
-	var status syscall.WaitStatus
-	if _, err := syscall.Wait4(s.Pid(), &status, syscall.WUNTRACED, nil); err != nil || !status.Stopped() {
-		s.t.Fatalf("etcd has not stopped: %v, %v", status, err)
-	}
-}
+func (s *server) pause() { testkit.Pause(s.t, s.Pid()) }
 
 func (s *server) resume() {
 	s.t.Helper()

@@ -210,7 +210,7 @@ func TestAFeedEndsIfItsServerFallsSilent(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), deadline)
 	defer cancel()
 	err := src.Follow(ctx, func(registry.Batch) (bool, error) {
-		s.Signal(syscall.SIGSTOP)
+		s.pause()
 		return true, nil
 	})
 	s.Signal(syscall.SIGCONT)

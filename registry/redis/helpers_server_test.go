@@ -28,6 +28,8 @@ type server struct {
 	secret  string         // the password of the default user
 }
 
+func (s *server) pause() { testkit.Pause(s.t, s.Pid()) }
+
 // start starts a server that writes each change to the disk before it answers.
 func start(t testing.TB, args ...string) *server {
 	t.Helper()

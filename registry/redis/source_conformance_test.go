@@ -43,7 +43,7 @@ func openUpstream(t testing.TB) registrytest.Upstream {
 		Break:    s.kill,
 		Garble:   func() { between.set("garble") },
 		Truncate: func() { between.set("truncate") },
-		Hang:     func() { s.Signal(syscall.SIGSTOP) },
+		Hang:     func() { s.pause() },
 		Repair: func() {
 			between.set("")
 			if s.client == nil {
