@@ -204,7 +204,10 @@ func TestAnOpenBreakerDoesNotKeepANodeFromAskingTheOwner(t *testing.T) {
 		calls := o.own.Calls("")
 		o.use(t)
 		o.change("new")
-		o.lookUp(t)
+		for range 3 { // a name for which a probe has just failed waits out its back-off
+			o.lookUp(t)
+			time.Sleep(time.Second)
+		}
 		if fresh := o.lookUp(t); fresh["new"] != 10 {
 			t.Errorf("the fresh answers are %v, want all from the owner", fresh)
 		}

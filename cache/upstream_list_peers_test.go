@@ -58,6 +58,7 @@ func TestANodeWithoutItsRegistryFollowsThePeersList(t *testing.T) {
 		cut.mustList("new", "has it")
 		cut.mustList("a", "lacks it")
 
+		peer.mustList("new", "has it") // loads the list once, if the invalidations of the changes came after it
 		loads := peer.fake.Lists()
 		time.Sleep(20 * time.Second)
 		if own, theirs := cut.mustList("new", "has it"), peer.mustList("new", "has it"); own.Age < theirs.Age {
