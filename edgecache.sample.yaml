@@ -213,6 +213,7 @@ registries:
 #    allow: ["https://agents.example.com"]    # "http://agents.internal:8080 10.0.0.0/8" for private addresses
 #    secrets: {API_KEY: {file: ./key}}        # for ${secret.API_KEY} in headers
 #    tls: {ca: "", cert: "", key: ""}         # PEM files for https; without ca, the system's authorities
+#    proxy: ""                           # http://HOST:PORT
 #    poll: 10s
 #    pool: 16
 #  - name: mcp-registry

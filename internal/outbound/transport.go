@@ -34,6 +34,10 @@ type TransportOptions struct {
 	// get past it. It gets the host of the request and the address to which that
 	// resolved, both with a port. nil admits all.
 	Admit func(host, address string) error
+
+	// Tunnel is the host and port of an HTTP proxy through which all connections go,
+	// to addresses that Admit has seen. It needs Admit. "": none.
+	Tunnel string
 }
 
 // Transport returns a transport that shares nothing. The caller must close its
@@ -78,13 +82,16 @@ func (o TransportOptions) dial(ctx context.Context, network, host string) (net.C
 		KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: 10 * time.Second, Interval: 5 * time.Second, Count: 4},
 		Resolver:        o.Resolver,
 		Control: func(_, address string, conn syscall.RawConn) error {
-			if o.Admit != nil {
+			if o.Admit != nil && o.Tunnel == "" { // the operator chose the proxy, and tunnel checks what lies behind it
 				if err := o.Admit(host, address); err != nil {
 					return err
 				}
 			}
 			return setUserTimeout(conn)
 		},
+	}
+	if o.Tunnel != "" {
+		return o.tunnel(ctx, &d, host)
 	}
 	return d.DialContext(ctx, network, host)
 }

@@ -28,8 +28,9 @@ type Options struct {
 	Allow    registry.Strings  `yaml:"allow,omitempty"`    // origins that the plugin may reach, as in "http://eureka.internal:8761 10.0.0.0/8"
 	Secrets  map[string]Secret `yaml:"secrets,omitempty"`  // by name; each replaces ${secret.NAME} in headers of requests
 	TLS      TLS               `yaml:"tls,omitempty"`
-	Poll     time.Duration     `yaml:"poll"`           // the longest time between two calls of ec_poll
-	Pool     int               `yaml:"pool,omitempty"` // the greatest number of instances for lookups; 0: 16
+	Proxy    string            `yaml:"proxy,omitempty"` // the URL of an HTTP proxy for all requests; "": none
+	Poll     time.Duration     `yaml:"poll"`            // the longest time between two calls of ec_poll
+	Pool     int               `yaml:"pool,omitempty"`  // the greatest number of instances for lookups; 0: 16
 
 	Name      string         `yaml:"-"` // the registry's name
 	Documents bool           `yaml:"-"` // keep the documents of records and versions
@@ -83,6 +84,9 @@ func (o *Options) Validate() error {
 	}
 	if _, err := o.TLS.load(); err != nil {
 		errs = append(errs, err)
+	}
+	if _, err := outbound.ProxyAddress(o.Proxy); err != nil {
+		add("proxy: %w", err)
 	}
 	if o.Poll < leastPoll {
 		add("poll: %s: %s or more expected", o.Poll, leastPoll)

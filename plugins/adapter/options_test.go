@@ -14,6 +14,7 @@ func TestMistakesOfAdapterOptionsAreToldAllAtOnce(t *testing.T) {
 	o.SHA256, o.Poll, o.Pool = "abc", time.Millisecond, 5000
 	o.Allow = registry.Strings{"127.0.0.1:1", "https://good.example.com", "http://x/path", "http://x 10.0.0.0/99", "ftp://x", "http://a.*.b", ""}
 	o.Secrets = map[string]adapter.Secret{"A": {To: registry.Strings{"nowhere"}}, "B": {File: "./b"}}
+	o.Proxy = "http://user:hunter2@proxy.test:3128"
 	err := o.Validate()
 	if err == nil {
 		t.Fatal("they are taken")
@@ -26,13 +27,13 @@ func TestMistakesOfAdapterOptionsAreToldAllAtOnce(t *testing.T) {
 		`allow[5]: "http://a.*.b": a * stands for names at the beginning only`, "allow[6]: empty; an origin",
 		"secrets.A.file: the path of a file expected", `secrets.A.to[0]: "nowhere": `,
 		"secrets.B.to: allow has 7 entries; the origins that may see the secret expected",
-		"poll: 1ms: 100ms or more expected", "pool: 5000: 1 to 1024 expected",
+		"poll: 1ms: 100ms or more expected", "pool: 5000: 1 to 1024 expected", "proxy: http://HOST:PORT expected, without a user or a path",
 	} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("%v\ndoes not have %s", err, want)
 		}
 	}
-	if strings.Contains(err.Error(), "allow[1]") {
+	if strings.Contains(err.Error(), "allow[1]") || strings.Contains(err.Error(), "hunter2") {
 		t.Error(err)
 	}
 }

@@ -21,6 +21,7 @@ type sender struct {
 	secrets   map[string]secret
 	known     *outbound.Redactor // the secrets that the guest may repeat; nil: its words stay as they are
 	tls       *tls.Config
+	proxy     string // its host and port; "": none
 	transport http.RoundTripper
 	reads     func(answer *http.Response, name, value string) // called with each header that the guest reads; may be nil
 	stats     *guest.Stats
@@ -39,6 +40,9 @@ func newSender(m *guest.Manifest, o *Options, s *guest.Stats) (*sender, error) {
 	}
 	var err error
 	if out.tls, err = o.TLS.load(); err != nil {
+		return nil, err
+	}
+	if out.proxy, err = outbound.ProxyAddress(o.Proxy); err != nil {
 		return nil, err
 	}
 	granted, err := origin.ParseList("allow", o.Allow)
@@ -65,7 +69,7 @@ func newSender(m *guest.Manifest, o *Options, s *guest.Stats) (*sender, error) {
 // over returns a transport that connects only to addresses that the rules allow. A
 // nil resolver is that of the system.
 func (o *sender) over(resolver *net.Resolver) *http.Transport {
-	t := outbound.Transport(outbound.TransportOptions{TLS: o.tls, Resolver: resolver, Admit: o.rules.AllowAddress})
+	t := outbound.Transport(outbound.TransportOptions{TLS: o.tls, Resolver: resolver, Admit: o.rules.AllowAddress, Tunnel: o.proxy})
 	t.MaxIdleConnsPerHost, t.MaxResponseHeaderBytes = usualPool, maxHead
 	return t
 }
