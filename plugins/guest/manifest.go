@@ -56,7 +56,7 @@ type Needs struct {
 
 // Limits are what a plugin needs, within the limits of the host.
 type Limits struct {
-	MemoryPages     uint32 `yaml:"memory_pages"`      // of 64 KiB each; 0: 64 for a filter, and 256 for an adapter
+	MemoryPages     uint32 `yaml:"memory_pages"`      // of 64 KiB each; 0: 256
 	Fuel            int32  `yaml:"fuel"`              // for a call; 0: 150 000 for a filter, and 500 000 000 for an adapter
 	FuelPerInstance int32  `yaml:"fuel_per_instance"` // for a filter: additional fuel for each instance in the frame; 0: 500
 }
@@ -104,10 +104,9 @@ var fields = []string{FieldNode, FieldRegion, FieldRegistered, FieldTags}
 const (
 	maxManifest = 64 << 10
 
-	filterPages      = 256 // the most that a filter may have: 16 MiB
-	usualFilterPages = 64
-	adapterPages     = 1024 // the most that an adapter may have: 64 MiB
-	usualPages       = 256
+	filterPages  = 256  // the most that a filter may have: 16 MiB
+	adapterPages = 1024 // the most that an adapter may have: 64 MiB
+	usualPages   = 256  // Go with net/http does not even start in 64
 )
 
 // manifestText returns the manifest of a module, and where it was found. If given is a
@@ -157,11 +156,11 @@ func ParseManifest(text []byte) (*Manifest, error) {
 
 // complete sets the limits that the manifest leaves out.
 func (l *Limits) complete(adapter bool) {
-	pages, fuel, each := uint32(usualFilterPages), int32(callFuel), int32(InstanceFuel)
+	fuel, each := int32(callFuel), int32(InstanceFuel)
 	if adapter {
-		pages, fuel, each = usualPages, adapterFuel, 0
+		fuel, each = adapterFuel, 0
 	}
-	l.MemoryPages = cmp.Or(l.MemoryPages, pages)
+	l.MemoryPages = cmp.Or(l.MemoryPages, usualPages)
 	l.Fuel = cmp.Or(l.Fuel, fuel)
 	l.FuelPerInstance = cmp.Or(l.FuelPerInstance, each)
 }

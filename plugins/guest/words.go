@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"log/slog"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -70,6 +71,10 @@ func (i *Instance) forget() {
 // mostPrinted is how many printed lines the error of a call contains.
 const mostPrinted = 4
 
+// goOutOfMemory matches the line with which Go's runtime gives up when memory.grow
+// fails. The stack trace after it says nothing about the reason.
+var goOutOfMemory = regexp.MustCompile(`^fatal error: .*(out of memory|cannot allocate memory)`)
+
 // lastWords returns what the guest said or printed before it failed, as an
 // error, or nil.
 func (i *Instance) lastWords() error {
@@ -79,6 +84,9 @@ func (i *Instance) lastWords() error {
 	lines := slices.DeleteFunc(strings.Split(string(i.redacted(i.output, maxErrorText)), "\n"), func(line string) bool { return strings.TrimSpace(line) == "" })
 	if len(lines) == 0 {
 		return nil
+	}
+	if at := slices.IndexFunc(lines, goOutOfMemory.MatchString); at >= 0 {
+		return fmt.Errorf("it printed: %s; limits.memory_pages of the manifest allows it %d pages of 64 KiB", Printable([]byte(lines[at])), i.Program.Module.Manifest.Limits.MemoryPages)
 	}
 	if at := slices.IndexFunc(lines, func(line string) bool { return strings.HasPrefix(line, "goroutine ") }); at > 0 {
 		return fmt.Errorf("it printed: %s%s", Printable([]byte(strings.Join(lines[:at], "\n"))), placeIn(lines[at:]))

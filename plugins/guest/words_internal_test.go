@@ -45,3 +45,12 @@ func TestTheLastWordsOfAGuest(t *testing.T) {
 		}
 	}
 }
+
+func TestAGuestOfGoThatIsOutOfMemoryHearsOfTheLimit(t *testing.T) {
+	i := started(t)
+	i.printed([]byte("fatal error: runtime: cannot allocate memory\n\nruntime stack:\nruntime.throw()\n\ngoroutine 1 [running]:\n"))
+	const want = "it printed: fatal error: runtime: cannot allocate memory; limits.memory_pages of the manifest allows it 256 pages of 64 KiB"
+	if err := i.lastWords(); err == nil || err.Error() != want {
+		t.Errorf("%v\nwant %s", err, want)
+	}
+}
