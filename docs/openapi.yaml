@@ -2282,10 +2282,29 @@ components:
         sha256: {type: string}
         abi: {type: string}
         generation: {type: integer, description: "Rises with each new module or configuration."}
-        state: {type: string, enum: [ok, failing], description: "State of the module that runs. failing: its last call failed, or a service is too large for it."}
+        state: {type: string, enum: [ok, failing], description: "State of the module that runs. failing: a call has failed within the last minute, or a breaker is open. A failure of an adapter's registry counts only until the next call succeeds."}
         error: {type: string, description: "Why the node refuses the module at the plugin's path and runs an older one."}
-        last_failure: {type: string, description: "Kind and cause of the last call that failed."}
-        breaker: {type: string, enum: [closed, open, half-open]}
+        last_failure: {type: string, description: "Kind, cause, service and version of the last call that failed."}
+        recent_failures:
+          type: array
+          maxItems: 20
+          description: The newest first. An item stands for all failures of one kind that one version had for one service.
+          items:
+            type: object
+            additionalProperties: false
+            required: [at, count, kind, registry, plugin, sha256, error]
+            properties:
+              at: {type: string, format: date-time, description: Of the last failure.}
+              count: {type: integer, minimum: 1}
+              kind: {type: string}
+              registry: {type: string}
+              service: {type: string, description: Left out for a list or a poll.}
+              plugin: {type: string}
+              sha256: {type: string}
+              error: {type: string}
+        breaker: {type: string, enum: [closed, open, half-open], description: "Of a filter, the worst of its breakers."}
+        open_for: {type: array, items: {type: string}, description: "The services whose breaker is not closed. Left out if `breaker` is about all services."}
+        unfiltered: {type: integer, description: "Answers that went out without the filter, because it failed."}
         calls: {type: integer}
         memoized: {type: integer, description: Requests answered by a remembered verdict.}
         skipped: {type: integer, description: Requests while the breaker was open.}

@@ -17,6 +17,7 @@ var faultKinds = []struct {
 	{regexp.MustCompile(`^registry `), "registry degraded"},
 	{regexp.MustCompile(`^feed [^ :]+ down\b`), "feed down"},
 	{regexp.MustCompile(`^feed `), "feed degraded"},
+	{regexp.MustCompile(`^filter `), "filter degraded"},
 	{regexp.MustCompile(`^store slow\b`), "store slow"},
 	{regexp.MustCompile(`^store full\b`), "store full"},
 	{regexp.MustCompile(`^no store `), "store down"},

@@ -3,6 +3,7 @@ package http
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -49,7 +50,11 @@ func (s *Server) reloadPlugin(c *call) error {
 		s.logChange(c, "plugin reload refused", "plugin", name, "error", err)
 		return badConfig.because("nothing changed: %v", err)
 	}
-	s.logChange(c, "plugin reloaded", "plugin", name)
+	plugins, sha256 := s.deps.Plugins(), ""
+	if i := slices.IndexFunc(plugins, func(p registry.PluginStatus) bool { return p.Name == name }); i >= 0 {
+		sha256 = plugins[i].SHA256
+	}
+	s.logChange(c, "plugin reloaded", "plugin", name, "sha256", sha256)
 	return writeJSON(c, fasthttp.StatusOK, struct {
 		Reloaded string `json:"reloaded"`
 	}{name})

@@ -144,6 +144,10 @@ func (h *Host) Status() []registry.PluginStatus {
 	return append(append(list, h.filters.Status()...), h.adapters.Status()...)
 }
 
+// Degraded returns a line for each filter whose breaker is open. Adapters have the
+// breakers of their registries.
+func (h *Host) Degraded() []string { return h.filters.Degraded() }
+
 // Close waits for the calls under way, and closes all filters. The adapters
 // must be closed before.
 func (h *Host) Close() {

@@ -1,6 +1,9 @@
 package registry
 
-import "errors"
+import (
+	"errors"
+	"time"
+)
 
 // ErrMinKeep is returned by a filter that has done its work, but would have
 // left fewer instances than the operator wants to keep. The selection then
@@ -19,15 +22,20 @@ type PluginStatus struct {
 	SHA256     string            `json:"sha256"`
 	ABI        string            `json:"abi"`
 	Generation int               `json:"generation"`
-	State      string            `json:"state"`           // of the running module: ok, or failing if its last call failed
+	State      string            `json:"state"`           // of the running module: ok, or failing if calls have lately failed
 	Error      string            `json:"error,omitempty"` // why an older module runs, and not the one at the configured path
-	Breaker    string            `json:"breaker"`         // closed, open, half-open
+	Breaker    string            `json:"breaker"`         // closed, open, half-open; of a filter the worst of its breakers
 	Calls      uint64            `json:"calls"`           // of guests
 	Memoized   uint64            `json:"memoized"`        // requests that got a remembered verdict
 	Skipped    uint64            `json:"skipped"`         // requests while the breaker was open
 	Failures   map[string]uint64 `json:"failures"`        // by kind
 
-	LastFailure string `json:"last_failure,omitempty"` // kind and reason of the last failed call
+	LastFailure    string          `json:"last_failure,omitempty"`    // kind, reason, service and version of the last failed call
+	RecentFailures []PluginFailure `json:"recent_failures,omitempty"` // the newest first
+
+	// The fields below are of filters only.
+	Unfiltered uint64   `json:"unfiltered,omitempty"` // answers that went out without the filter
+	OpenFor    []string `json:"open_for,omitempty"`   // the only services for which Breaker is not closed; empty: it is about all
 
 	Recycled   uint64  `json:"recycled"`    // instances that were replaced because their memory had grown
 	LogDropped uint64  `json:"log_dropped"` // log lines that were dropped because there were too many
@@ -39,6 +47,19 @@ type PluginStatus struct {
 	Requests uint64 `json:"requests,omitempty"` // HTTP requests
 	Denied   uint64 `json:"denied,omitempty"`   // HTTP requests that the operator does not allow, and that were not made
 	Kept     uint64 `json:"kept,omitempty"`     // bytes of its key-value data on this node
+}
+
+// A PluginFailure stands for the failures of one kind that one version of a plugin
+// has had for one service.
+type PluginFailure struct {
+	At       time.Time `json:"at"` // of the last one
+	Count    uint64    `json:"count"`
+	Kind     string    `json:"kind"`
+	Registry string    `json:"registry"`
+	Service  string    `json:"service,omitempty"` // "": the call was about no single service
+	Plugin   string    `json:"plugin"`            // as in PluginStatus
+	SHA256   string    `json:"sha256"`
+	Error    string    `json:"error"` // of the last one
 }
 
 // Problem returns a text for operators, or "" if all is well. It says why calls

@@ -37,6 +37,7 @@ func (n *Node) Plugins() []registry.PluginStatus { return n.plugins.Status() }
 func (n *Node) ready() (ready bool, degraded []string) {
 	ready, degraded = n.cache.Ready()
 	degraded = append(degraded, n.feeds.degraded()...)
+	degraded = append(degraded, n.plugins.Degraded()...)
 	if n.verifier != nil {
 		if fault := n.verifier.Fault(); fault != "" {
 			degraded = append(degraded, "oidc: "+fault)

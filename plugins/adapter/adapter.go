@@ -175,12 +175,12 @@ func (a *Adapter) Status() registry.PluginStatus {
 	a.mu.Lock()
 	s := registry.PluginStatus{Name: a.options.Name, Kind: guest.KindAdapter, Generation: a.generations, State: registry.PluginOK, Error: a.failed}
 	a.mu.Unlock()
-	if a.stats.Failing() {
+	g := a.current.Load()
+	if a.stats.Failing() || g.failures.Failing() {
 		s.State = registry.PluginFailing
 	}
 	s.Breaker = "closed" // the registry has a breaker in package cache, and the adapter needs none
 	a.stats.Report(&s)
-	g := a.current.Load()
 	g.Module.Report(&s)
 	s.Instances, s.Requests, s.Denied = g.live(), a.stats.Requests.Load(), a.stats.Denied.Load()
 	if g.kept != nil {

@@ -22,6 +22,7 @@ type generation struct {
 	lists   bool  // the module exports ec_list
 	polls   bool  // the module exports ec_poll
 
+	failures guest.FailureLog
 	declines atomic.Bool // ec_poll has said that this configuration supports no polls
 
 	ending context.Context // ends when another generation has taken over, or the adapter is closed

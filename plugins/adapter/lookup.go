@@ -29,7 +29,7 @@ func (a *Adapter) Lookup(ctx context.Context, name string, have *registry.Record
 		return err
 	})
 	if err != nil {
-		return nil, a.failure(ctx, guest.ExportLookup, err)
+		return nil, a.failureOf(ctx, guest.ExportLookup, name, err)
 	}
 	a.stats.Well()
 	a.strip(rec)
@@ -162,6 +162,11 @@ func (i *instance) timed(f api.Function, c *call) (int32, error) {
 // failure counts an error of a call, and turns it into one that the cache
 // understands.
 func (a *Adapter) failure(ctx context.Context, export string, err error) error {
+	return a.failureOf(ctx, export, "", err)
+}
+
+// failureOf is failure for a call about one name.
+func (a *Adapter) failureOf(ctx context.Context, export, name string, err error) error {
 	if errors.Is(err, registry.ErrNotFound) || errors.Is(err, registry.ErrNotModified) {
 		a.stats.Well()
 		return fmt.Errorf("registry %s: %w", a.options.Name, err)
@@ -171,10 +176,10 @@ func (a *Adapter) failure(ctx context.Context, export string, err error) error {
 	}
 	f := guest.Fail("broken", err)
 	errors.As(err, &f)
-	if n := a.stats.Failed(f); n == 1 {
-		a.logger.Warn("plugins: an adapter failed", "registry", a.options.Name, "export", export, "kind", f.Kind, "err", f.Err)
-	}
 	said, ok := errors.AsType[*codeError](err)
+	if g := a.current.Load(); g.failures.Note(g.Program, f, registry.Key{Registry: a.options.Name, Name: name}, isAnswer(f.Kind, said)) {
+		a.logger.Warn("plugins: an adapter failed", "registry", a.options.Name, "service", name, "version", g.Module.Version(), "export", export, "kind", f.Kind, "err", f.Err)
+	}
 	return &registry.UpstreamError{
 		Registry: a.options.Name, Timeout: errors.Is(ctx.Err(), context.DeadlineExceeded) || ok && said.code == guest.CodeTimeout,
 		NameOnly: export == guest.ExportLookup && isAnswer(f.Kind, said),

@@ -9,11 +9,12 @@ import (
 )
 
 const (
-	breakerRow    = 5                // the breaker opens after this number of failures in a row
-	breakerSpan   = 10 * time.Second // it also opens if more than half of the calls within this time have failed,
-	breakerLeast  = 20               // but only if there were at least this number of calls
+	breakerRow    = 5                // the breaker of a name opens after this number of failures in a row
+	breakerSpan   = 10 * time.Second // a breaker also opens if more than half of the calls within this time have failed,
+	breakerLeast  = 4                // but only if there were this many times the calls of a row
 	breakerPause  = time.Second      // the pause before a trial call; it doubles each time, up to breakerLonger
 	breakerLonger = time.Minute
+	breakerQuiet  = 2 * breakerLonger // without a failure for so long, a breaker is forgotten
 )
 
 // A breaker stops the calls to a guest that fails too often. After a pause it
@@ -21,11 +22,13 @@ const (
 // long.
 type breaker struct {
 	opened atomic.Bool
-	row    atomic.Int32 // failures since the last success
+	row    atomic.Int32  // failures since the last success
+	made   atomic.Uint64 // calls, counted only by the breaker of a name
 
 	mu     sync.Mutex // protects the fields below
 	until  time.Time
-	trips  int // how often it has opened since the last success
+	last   time.Time // of the last failure
+	trips  int       // how often it has opened since the last success
 	trying bool
 	since  time.Time // when the present span began, see breakerSpan
 	calls  uint64    // calls before the span
@@ -73,13 +76,15 @@ func (b *breaker) abstained(trial bool) {
 	}
 }
 
-// failed reports that a call failed. calls is the number of all calls so far.
-// It returns true if the breaker has opened because of that.
-func (b *breaker) failed(calls uint64, trial bool) bool {
+// failed reports that a call failed. calls is the number of all calls so far,
+// and most that of the failures in a row that open the breaker. It returns true if
+// the breaker has opened because of this call.
+func (b *breaker) failed(calls uint64, most int32, trial bool) bool {
 	row := b.row.Add(1)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	now := time.Now()
+	b.last = now
 	if now.Sub(b.since) > breakerSpan {
 		b.since, b.calls, b.count = now, calls-1, 0
 	}
@@ -89,7 +94,7 @@ func (b *breaker) failed(calls uint64, trial bool) bool {
 		return false
 	}
 	within := calls - b.calls
-	if !was && row < breakerRow && (within < breakerLeast || 2*b.count <= within) {
+	if !was && row < most && (within < breakerLeast*uint64(most) || 2*b.count <= within) {
 		return false
 	}
 	b.trips++
@@ -99,8 +104,12 @@ func (b *breaker) failed(calls uint64, trial bool) bool {
 	return !was
 }
 
-// failing reports whether the last call failed.
-func (b *breaker) failing() bool { return b.opened.Load() || b.row.Load() != 0 }
+// quiet reports whether the last failure is so long ago that it says nothing.
+func (b *breaker) quiet() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return time.Since(b.last) > breakerQuiet
+}
 
 // state returns the state of the breaker for the status: closed, open or
 // half-open.

@@ -14,7 +14,7 @@ func TestOnlyTheCallThatIsTriedClosesABreaker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var b breaker
 		for range breakerRow {
-			b.failed(breakerRow, false)
+			b.failed(breakerRow, breakerRow, false)
 		}
 		b.succeeded(false) // a call that began before the breaker opened
 		if allowed, _ := b.allows(); allowed {
@@ -28,7 +28,7 @@ func TestOnlyTheCallThatIsTriedClosesABreaker(t *testing.T) {
 		if again, _ := b.allows(); again {
 			t.Error("two are tried at a time")
 		}
-		b.failed(breakerRow+1, false) // another such call
+		b.failed(breakerRow+1, breakerRow, false) // another such call
 		b.succeeded(false)
 		if again, _ := b.allows(); again {
 			t.Error("a straggler decided about the one that is tried")
@@ -63,7 +63,7 @@ func TestARememberedVerdictAndTheBreaker(t *testing.T) {
 			t.Errorf("what is known: %v", err)
 		}
 	}
-	if state := g.breaker.state(); state != "open" {
+	if state, _ := g.breakers.state(); state != "open" {
 		t.Errorf("it is %s after %d failures and what was remembered between", state, breakerRow)
 	}
 	if err := g.pass(even); err != nil {
@@ -89,7 +89,7 @@ func TestCallsOfTheOldModuleOpenNoBreakerOfTheNewOne(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range breakerRow {
-		old.failed(guest.Fail("trap", errors.New("late")), false)
+		old.failed(&old.breakers.common, benchRecord(1).Key, guest.Fail("trap", errors.New("late")), false)
 	}
 	old.drop(i)
 	if s := f.Status(); s.Breaker != "closed" {

@@ -1,10 +1,12 @@
 package filter
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync/atomic"
 
 	"github.com/edgecache/edgecache/plugins/guest"
@@ -148,6 +150,27 @@ func (c *Chain) Status() (list []registry.PluginStatus) {
 		list = append(list, f.Status())
 	}
 	return list
+}
+
+// Degraded returns a line for each filter whose breaker is open.
+func (c *Chain) Degraded() (lines []string) {
+	const mostNamed = 3
+	for _, f := range *c.runs.Load() {
+		g := f.current.Load()
+		if g == nil {
+			continue
+		}
+		state, names := g.breakers.state()
+		if state == "closed" {
+			continue
+		}
+		services := cmp.Or(strings.Join(names[:min(len(names), mostNamed)], ", "), "all services")
+		if len(names) > mostNamed {
+			services += fmt.Sprintf(" and %d more", len(names)-mostNamed)
+		}
+		lines = append(lines, fmt.Sprintf("filter %s: its breaker is open for %s, so answers are %s", f.name, services, g.answers()))
+	}
+	return lines
 }
 
 // CleanUp lets one instance of each filter clean up.

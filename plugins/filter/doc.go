@@ -6,7 +6,7 @@
 // while the old one still runs, and then takes over at once. The old one ends
 // after its last call.
 //
-// A generation has a pool of instances and a breaker. For each call, it writes
+// A generation has a pool of instances, and breakers. For each call, it writes
 // a frame into the guest's memory: the record and the attributes of the
 // request. The guest returns a verdict. If the guest says that the verdict
 // depends on the frame alone, the verdict is kept with the record, and the

@@ -1,6 +1,7 @@
 package filter
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
 	"sync"
@@ -86,6 +87,7 @@ func (c *change) commit() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.options = c.options
+	cmp.Or(c.next, f.current.Load()).failsOpen.Store(c.options.OnFailure != "closed")
 	if c.next == nil {
 		return
 	}
@@ -155,10 +157,7 @@ func (f *Filter) Filter(attrs registry.Attrs, rec *registry.Record, sel *registr
 func (g *generation) run(attrs registry.Attrs, rec *registry.Record, sel *registry.Selection) error {
 	e := g.frameOf(rec)
 	if refused := g.refuses(e); refused != nil {
-		g.passesBy(rec, refused)
-		err := guest.Fail("frame", refused)
-		g.failed(err, false)
-		return err
+		return g.report(guest.Fail("frame", refused), rec.Key)
 	}
 	if attrs == nil {
 		attrs = nothing{}
@@ -171,31 +170,16 @@ func (g *generation) run(attrs registry.Attrs, rec *registry.Record, sel *regist
 	return g.ask(e, key, attrs, rec, sel)
 }
 
-// errBroken is the error of a call that the breaker does not allow.
-var errBroken = guest.Fail("broken", errors.New("its breaker is open: too many calls failed"))
-
 // ask asks the guest, if the breaker allows it.
 func (g *generation) ask(e *entryFrame, key key, attrs registry.Attrs, rec *registry.Record, sel *registry.Selection) error {
-	allowed, trial := g.breaker.allows()
+	b := g.breakers.of(&rec.Key)
+	allowed, trial := b.allows()
 	if !allowed {
-		g.Stats.Broken.Add(1)
-		return errBroken
+		return g.skip()
 	}
 	err := g.consult(e, key, attrs, rec, sel)
-	g.settle(err, trial)
+	g.settle(b, &rec.Key, err, trial)
 	return err
-}
-
-// settle reports the result of a call to the breaker, and counts a failure.
-func (g *generation) settle(err error, trial bool) {
-	switch e, failed := err.(*guest.Failure); { //nolint:errorlint // callers do not wrap it
-	case err == guest.ErrOver: //nolint:errorlint // likewise
-		g.breaker.abstained(trial)
-	case failed:
-		g.failed(e, trial)
-	default:
-		g.breaker.succeeded(trial)
-	}
 }
 
 // consult calls an instance, and applies its verdict.
@@ -253,19 +237,6 @@ func (g *generation) lastWords(err error, e *entryFrame, rec *registry.Record, s
 	return err
 }
 
-// failed counts a failure, and logs the first of each kind.
-func (g *generation) failed(e *guest.Failure, trial bool) {
-	n, opened := g.Stats.Failed(e), false
-	if e.Kind == "frame" || e.Kind == "busy" { // the guest was not called
-		g.breaker.abstained(trial)
-	} else {
-		opened = g.breaker.failed(g.Stats.Called(), trial)
-	}
-	if opened || n == 1 {
-		g.Logger.Warn("plugins: a filter failed", "kind", e.Kind, "err", e.Err, "breaker open", opened)
-	}
-}
-
 // sampled is how many calls an instance makes for each one that is timed.
 // Reading the clock twice costs as much as a call.
 const sampled = 64
@@ -296,8 +267,8 @@ func (f *Filter) Status() registry.PluginStatus {
 	s.Breaker = "closed"
 	f.stats.Report(&s)
 	if g := f.current.Load(); g != nil {
-		s.Breaker = g.breaker.state()
-		if passed, ok := f.stats.Since("frame"); g.breaker.failing() || ok && passed < time.Minute { // the answers for some service are not filtered
+		s.Breaker, s.OpenFor = g.breakers.state()
+		if s.Breaker != "closed" || g.failures.Failing() {
 			s.State = registry.PluginFailing
 		}
 		g.Module.Report(&s)

@@ -18,24 +18,25 @@ import (
 // that run it. The configuration of a generation never changes.
 type generation struct {
 	*guest.Program
-	may      []guest.May
-	reorders bool // may has MayReorder
-	slots    []slot
-	keySlots []slot // the slots on which verdicts depend
-	least    int    // how many instances a mask must leave, see Options.MinKeep
-	fuel     int32
-	perEach  int32
-	owner    *registry.Owner // of the frames that records keep; separate, so that unused records do not keep the generation in memory
-	rewrites *registry.Owner // of the documents that records keep, see rewrite.go; nil: the filter rewrites none
-	breaker  breaker
-	clock    clock
-	pool     *pool
-	closed   atomic.Bool
-	heard    atomic.Bool // a call that ran out of fuel was repeated, see lastWords
+	may       []guest.May
+	reorders  bool // may has MayReorder
+	slots     []slot
+	keySlots  []slot // the slots on which verdicts depend
+	least     int    // how many instances a mask must leave, see Options.MinKeep
+	fuel      int32
+	perEach   int32
+	owner     *registry.Owner // of the frames that records keep; separate, so that unused records do not keep the generation in memory
+	rewrites  *registry.Owner // of the documents that records keep, see rewrite.go; nil: the filter rewrites none
+	breakers  breakers
+	failures  guest.FailureLog
+	failsOpen atomic.Bool // answers go out without the filter if it fails; a reload may change that
+	clock     clock
+	pool      *pool
+	closed    atomic.Bool
+	heard     atomic.Bool // a call that ran out of fuel was repeated, see lastWords
 
 	rooms  bool          // the module exports ec_room
 	noRoom atomic.Uint32 // the size of a room that the guest did not give; 0: there was none
-	passed sync.Map      // the keys of the records that are answered without the filter
 
 	ending sync.Once
 	over   chan struct{} // closed after the last instance has ended
@@ -192,6 +193,7 @@ func (g *generation) drain() {
 // idle lets one instance clean up, if one has worked since it last did. If all
 // others are busy meanwhile, and the pool is full, a request fails as busy.
 func (g *generation) idle() {
+	g.breakers.forget()
 	if !g.Exports(guest.ExportIdle) {
 		return
 	}

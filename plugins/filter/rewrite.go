@@ -67,18 +67,15 @@ func (g *generation) rewrite(attrs registry.Attrs, rec *registry.Record, version
 		return doc, nil
 	}
 	if refused := g.refusesDocument(d.entry, doc); refused != nil {
-		g.passesBy(rec, refused)
-		err := guest.Fail("frame", refused)
-		g.failed(err, false)
-		return nil, err
+		return nil, g.report(guest.Fail("frame", refused), rec.Key)
 	}
-	allowed, trial := g.breaker.allows()
+	b := g.breakers.of(&rec.Key)
+	allowed, trial := b.allows()
 	if !allowed {
-		g.Stats.Broken.Add(1)
-		return nil, errBroken
+		return nil, g.skip()
 	}
 	next, cacheable, err := g.edit(d.entry, attrs, doc)
-	g.settle(err, trial)
+	g.settle(b, &rec.Key, err, trial)
 	if err == nil && cacheable {
 		next = d.keep(kept, &rewritten{key: key, from: doc, to: next}, own)
 	}

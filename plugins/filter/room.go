@@ -114,11 +114,3 @@ func unlessRooms(rooms bool) string {
 	}
 	return fmt.Sprintf("; built anew with the kit of ABI 1.1 it is asked about %d", registry.MaxInstances)
 }
-
-// passesBy logs that a record is answered without the filter, once for each
-// record.
-func (g *generation) passesBy(rec *registry.Record, why error) {
-	if _, told := g.passed.LoadOrStore(rec.Key, nil); !told {
-		g.Logger.Warn("plugins: a filter is not asked about a service", "service", rec.Key.Name, "registry", rec.Key.Registry, "err", why)
-	}
-}

@@ -22,15 +22,15 @@ func (f *Failure) Unwrap() error { return f.Err }
 // explain returns the error of a call, in words for the plugin's author.
 func (i *Instance) explain(err error, budget int32) error {
 	if e, ok := errors.AsType[exit](err); ok {
-		return Fail("exit", errors.Join(e, i.lastWords()))
+		return Fail("exit", withWords(e, i.lastWords()))
 	}
 	left := i.Left()
 	if left < 0 && (budget == initFuel || budget == idleFuel) {
-		return Fail("fuel", errors.Join(fmt.Errorf("out of fuel: %d used of %d, which nothing raises", int64(budget)-int64(left), budget), i.lastWords()))
+		return Fail("fuel", withWords(fmt.Errorf("out of fuel: %d used of %d, which nothing raises", int64(budget)-int64(left), budget), i.lastWords()))
 	}
 	if left < 0 {
 		text := fmt.Errorf("out of fuel: %d used of %d; limits.fuel and limits.fuel_per_instance of the manifest raise it, to %d and %d for each instance at most", int64(budget)-int64(left), budget, MostFuel, InstanceFuel)
-		return Fail("fuel", errors.Join(text, i.lastWords()))
+		return Fail("fuel", withWords(text, i.lastWords()))
 	}
 	lines := strings.Split(err.Error(), "\n")
 	reason := strings.TrimSuffix(strings.TrimPrefix(lines[0], "wasm error: "), " (recovered by wazero)")
@@ -40,8 +40,19 @@ func (i *Instance) explain(err error, budget int32) error {
 			trace = append(trace, line)
 		}
 	}
-	text := fmt.Errorf("trap: %s, in %s", reason, strings.Join(trace, " < "))
-	return Fail("trap", errors.Join(text, i.lastWords()))
+	place := strings.Join(trace, " < ")
+	if words := i.lastWords(); words != nil { // before the place, because a status shows only the beginning of the first line
+		return Fail("trap", fmt.Errorf("trap: %s; %w; in %s", reason, words, place))
+	}
+	return Fail("trap", fmt.Errorf("trap: %s, in %s", reason, place))
+}
+
+// withWords adds a guest's last words, which may be nil, to the line of an error.
+func withWords(err, words error) error {
+	if words == nil {
+		return err
+	}
+	return fmt.Errorf("%w; %w", err, words)
 }
 
 // WordsOf returns the text that a guest gave for its failure, or says that

@@ -3,12 +3,10 @@ package guest
 import (
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -17,6 +15,7 @@ type Stats struct {
 	Calls      striped // calls of guests; for filters, only those of pools that were removed
 	Memoized   striped // answers with a verdict that was kept
 	Broken     atomic.Uint64
+	Unfiltered atomic.Uint64 // answers that went out without a filter, because it failed or was not called
 	Recycled   atomic.Uint64
 	logDropped atomic.Uint64
 	Requests   atomic.Uint64 // HTTP requests of adapters
@@ -26,11 +25,12 @@ type Stats struct {
 
 	row atomic.Uint32 // failures since the last success; filters have a breaker that counts them
 
-	mu       sync.Mutex // protects the fields below
-	failures map[string]uint64
-	last     *Failure
-	lastAt   time.Time
-	pools    []Counter // the pools of filters, which count their own calls
+	mu        sync.Mutex // protects the fields below
+	failures  map[string]uint64
+	last      *Failure
+	lastAt    time.Time
+	incidents []incident // the newest first
+	pools     []Counter  // the pools of filters, which count their own calls
 }
 
 // A Counter returns how many calls have ended.
@@ -103,9 +103,6 @@ func (s *Stats) Since(kind string) (ago time.Duration, ok bool) {
 	return time.Since(s.lastAt), true
 }
 
-// mostTold is the greatest length of a failure's text in the status, in bytes.
-const mostTold = 1 << 10
-
 // A striped counter has several parts, so that processors do not wait for each
 // other when they count.
 type striped [stripes]struct {
@@ -135,11 +132,9 @@ func (c *Stats) Report(s *registry.PluginStatus) {
 	}
 	c.mu.Lock()
 	s.Failures = maps.Clone(c.failures)
-	if c.last != nil {
-		text := c.last.Kind + ": " + strings.TrimPrefix(Printable([]byte(outbound.Redact(c.last.Error()))), c.last.Kind+": ")
-		s.LastFailure = strings.ToValidUTF8(text[:min(len(text), mostTold)], "")
-	}
 	c.mu.Unlock()
+	s.Unfiltered = c.Unfiltered.Load()
+	c.reportIncidents(s)
 	if s.Failures == nil {
 		s.Failures = map[string]uint64{}
 	}
