@@ -32,6 +32,7 @@ const (
 
 // The info codes that this package uses.
 const (
+	explainOther        = 0x100 // code 0, since only the low byte is sent, and 0 stands for no error here
 	explainStale        = 3
 	explainProhibited   = 18
 	explainNotSupported = 21

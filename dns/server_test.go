@@ -322,3 +322,15 @@ func TestEachAnswerTellsWhoReadWhat(t *testing.T) {
 		t.Errorf("%q was read too", <-read)
 	}
 }
+
+func TestAnUnfilteredAnswerHasAnExtendedError(t *testing.T) {
+	fails := registry.FilterFunc(func(registry.Attrs, *registry.Record, *registry.Selection) error { return errors.New("trap") })
+	n := start(t, func(o *dns.Options, _ *cache.Options) {
+		o.Answerer.Filters = func() []registry.NamedFilter { return []registry.NamedFilter{{Name: "zone", Filter: fails}} }
+	})
+	fill(n)
+	m := n.ask(t, "udp", "web.service.consul", miekg.TypeA, func(m *miekg.Msg) { m.SetEdns0(1232, false) })
+	if len(m.Answer) == 0 || len(m.IsEdns0().Option) != 1 || explains(m) != miekg.ExtendedErrorCodeOther {
+		t.Errorf("got %v", m)
+	}
+}

@@ -30,6 +30,9 @@ func (w *worker) service(t *target) ([]byte, outcome) {
 	case err != nil:
 		return w.failure(err), answered
 	}
+	if w.result.Unfiltered() != nil {
+		w.r.explains = explainOther
+	}
 	ttl := w.ttlOf(&w.result.Answer)
 	w.instances(t.datacenter, ttl)
 	return w.finishRecords(ttl)

@@ -1560,7 +1560,7 @@ components:
       description: The registry that answered.
       schema: {type: string}
     Edgecache-Filter:
-      description: "What each filter did. `applied`: it selected the instances. `min_keep`: its selection was ignored, because it left too few instances. `skipped`: it failed."
+      description: "What each filter did. `applied`: it selected the instances. `min_keep`: its selection was ignored, because it left too few instances. `skipped`: it failed. If a filter was skipped, `/v1/tools` and the routes of all other protocols also send this header, with only those filters."
       schema: {type: string}
       example: zone=applied, canary=skipped
     Cache-Control:
@@ -1884,6 +1884,7 @@ components:
       properties:
         age_ms: {type: integer, minimum: 0}
         stale: {type: boolean}
+        unfiltered: {type: array, items: {type: string}, description: "Only in a watch: the filters that failed, so that the service goes out without them."}
         name: {type: string}
         registry: {type: string}
         kind: {$ref: "#/components/schemas/Kind"}
@@ -2048,6 +2049,7 @@ components:
               status: {type: integer}
               service: {$ref: "#/components/schemas/Service"}
               problem: {$ref: "#/components/schemas/Problem"}
+              unfiltered: {type: array, items: {type: string}, description: "The filters that failed, so that the result goes out without them."}
               ttl_ms: {type: integer, minimum: 1, description: How much longer the answer is fresh. Left out if it is not.}
               grace_ms: {type: integer, minimum: 0, description: For how long after ttl_ms the registry allows the use of the answer as a stale one. Left out if it sets no limit.}
               document: {description: "With `view=document`: the registry's own bytes, which are JSON."}
@@ -2384,6 +2386,19 @@ components:
         age_ms: {type: integer, minimum: 0}
         details: {type: array, items: {type: string}, description: As in Cache-Status.}
         registries: {type: array, items: {$ref: "#/components/schemas/Account"}}
+        filters:
+          type: array
+          description: What each filter did. `dropped`, `reordered` and `error` need the admin port and the scope `admin`.
+          items:
+            type: object
+            required: [filter, outcome]
+            additionalProperties: false
+            properties:
+              filter: {type: string}
+              outcome: {type: string, enum: [applied, min_keep, skipped, failed]}
+              dropped: {type: array, items: {type: string}, description: IDs of instances.}
+              reordered: {type: boolean}
+              error: {type: string}
     Account:
       type: object
       description: What the node holds of the name from one registry.

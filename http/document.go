@@ -27,7 +27,7 @@ func (c *call) document(rec *registry.Record) error {
 	if version != registry.OwnDocument {
 		opening += url.QueryEscape(rec.Versions[version].Version) + "-"
 	}
-	doc, media, err := c.port.server.reader.document(c, rec, version)
+	doc, media, err := c.Document(rec, version)
 	if err != nil {
 		return err
 	}

@@ -26,12 +26,18 @@ func (s *Server) explain(c *call) error {
 	if err := c.readRegistry(); err != nil {
 		return err
 	}
-	err := s.resolve(s.base, &c.query, c, &c.result)
+	var steps []registry.FilterStep
+	err := s.reader.observed(&steps).answer(s.base, &c.query, c, &c.result)
 	if errors.Is(err, registry.ErrDenied) || errors.Is(err, registry.ErrNoRegistry) {
 		return err
 	}
 	c.noteReading()
 	x := explanationOf(c.name, &c.result.Answer, err)
+	if x.Filters = steps; !c.administers() {
+		for i, step := range steps {
+			steps[i] = registry.FilterStep{Filter: step.Filter, Outcome: step.Outcome}
+		}
+	}
 	// Whoever gets the list of members may learn who does what.
 	whole := c.port == s.admin && c.reads() == nil
 	// No filter has judged a lookup that failed, and one may have denied it.

@@ -149,6 +149,7 @@ func (c *call) Lookup(kind registry.Kind, registryName, name string) (*registry.
 		err = s.resolve(s.base, &c.query, c, &c.result)
 	}
 	c.noteReading()
+	c.tellUnfiltered(c.result.Unfiltered())
 	return &c.result, err
 }
 
@@ -187,6 +188,7 @@ func (c *call) LookupAll(kind registry.Kind, keys []registry.Key) []face.Found {
 	workers.Wait()
 	for i := range found {
 		c.stale = c.stale || found[i].Err == nil && found[i].Result.Stale
+		c.tellUnfiltered(found[i].Result.Unfiltered())
 	}
 	c.noteReadings(keys)
 	return found
@@ -220,6 +222,7 @@ func (c *call) Await(to registry.Subscribe, wait time.Duration, look func() (cha
 	c.waited = true
 	return s.await(ctx, c, to, func() (unchanged bool, err error) {
 		c.stale = false
+		c.ctx.Response.Header.Del(headerFilter)
 		changed, err := look()
 		return !changed && (err == nil || errors.Is(err, registry.ErrNotFound)), err
 	})
@@ -227,7 +230,9 @@ func (c *call) Await(to registry.Subscribe, wait time.Duration, look func() (cha
 
 // Document implements [face.Call].
 func (c *call) Document(rec *registry.Record, version int) (document []byte, mediaType string, err error) {
-	return c.port.server.reader.document(c, rec, version)
+	document, mediaType, unfiltered, err := c.port.server.reader.document(c, rec, version)
+	c.tellUnfiltered(unfiltered)
+	return document, mediaType, err
 }
 
 // SetHeader implements [face.Call].

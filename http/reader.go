@@ -50,8 +50,12 @@ func (r reader) answer(ctx context.Context, q *registry.Query, by caller, out *r
 	return nil
 }
 
-func (r reader) document(by caller, rec *registry.Record, version int) (document []byte, mediaType string, err error) {
-	return r.answerer.Document(by, rec, version)
+func (r reader) document(by caller, rec *registry.Record, version int) (document []byte, mediaType string, unfiltered []string, err error) {
+	document, mediaType, unfiltered, err = r.answerer.Rewritten(by, rec, version)
+	if err != nil {
+		return nil, "", nil, readableError(err, by.reads())
+	}
+	return document, mediaType, unfiltered, nil
 }
 
 func (r reader) names(ctx context.Context, q registry.NamesQuery, by caller) (registry.NamesPage, error) {

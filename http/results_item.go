@@ -28,7 +28,7 @@ func (o *item) pieces(yield func(string) bool) bool {
 		p := problemOf(o.err)
 		return yield(`{"status":`+strconv.Itoa(p.Status)+`,"problem":`) && yield(asString(p.append(nil))) && yield(end)
 	}
-	if !yield(`{"status":` + strconv.Itoa(fasthttp.StatusOK)) {
+	if !yield(`{` + unfilteredField(o.result.Unfiltered()) + `"status":` + strconv.Itoa(fasthttp.StatusOK)) {
 		return false
 	}
 	if o.doc != nil {

@@ -41,8 +41,9 @@ type stream struct {
 
 // told is the last event of a name. With it, a stream recognises a repetition.
 type told struct {
-	kind  string
-	index uint64
+	kind       string
+	index      uint64
+	unfiltered bool
 }
 
 // maxTold bounds the names of which a stream remembers the last event. For
@@ -238,6 +239,7 @@ type event struct {
 	index      uint64
 	data       pieces
 	lasting    bool // trying again is useless until the service changes
+	unfiltered bool // a filter has failed, and the service is sent again when it works
 	respelled  bool // the prefix covers it, but the registry spells the name otherwise
 }
 
@@ -288,6 +290,9 @@ func (w *stream) look(name string) event {
 	case err == nil && (result.Selection.Len(result.Record) > 0 || len(result.Record.Instances) == 0):
 		e.kind = eventUpsert
 		e.data = registry.AnswerPieces(result.Record, &result.Selection, result.Age, result.Stale)
+		if field := unfilteredField(result.Unfiltered()); field != "" {
+			e.data, e.unfiltered = withField(field, e.data), true
+		}
 	case err == nil || errors.Is(err, registry.ErrNotFound):
 		e.kind = eventDelete
 		from := w.to.Registry
@@ -323,8 +328,10 @@ func (w *stream) send(e event, id string) {
 		}
 		delete(w.sent, e.name)
 	} else {
-		delete(w.failed, e.name)
-		now := told{e.kind, e.index}
+		if delete(w.failed, e.name); e.unfiltered {
+			w.failed[strings.Clone(e.name)] = true
+		}
+		now := told{e.kind, e.index, e.unfiltered}
 		if w.sent[e.name] == now {
 			return // nothing has changed; if the connection breaks here, the name is sent again
 		}

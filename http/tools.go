@@ -141,6 +141,7 @@ func (s *Server) searchPage(c *call, t *toolSearch) error {
 		case err != nil:
 			t.addUnknown(row, err)
 		default:
+			c.tellUnfiltered(t.result.Unfiltered())
 			t.add(row, s.toolIndexOf(t.result.Record))
 		}
 	}
@@ -166,6 +167,7 @@ func (s *Server) hides(c *call, name string) bool {
 	var out registry.Result
 	q := registry.Query{Kind: registry.KindMCP, Name: name, MaxAge: -1, Timeout: atOnce, Select: registry.DefaultSelect, Aside: true}
 	err := s.reader.answer(s.base, &q, c, &out)
+	c.tellUnfiltered(out.Unfiltered())
 	return err != nil && !errors.Is(err, registry.ErrNotFound)
 }
 

@@ -150,6 +150,17 @@ type Result struct {
 	Private   bool
 }
 
+// Unfiltered returns the filters that have failed, so that the answer goes out
+// without them. It allocates nothing if there are none.
+func (r *Result) Unfiltered() (filters []string) {
+	for i := range r.Filters {
+		if r.Filters[i].Outcome == "skipped" {
+			filters = append(filters, r.Filters[i].Filter)
+		}
+	}
+	return filters
+}
+
 // A FilterOutcome is the outcome of one filter: "applied"; "min_keep" if the
 // filter would have left too few instances, so that all of them stay; or
 // "skipped" if it failed and the answer goes out without it.

@@ -19,12 +19,19 @@ const OwnDocument = -1
 // document, the error matches [ErrNoDocument]. attrs may be nil if there are no
 // filters.
 func (a *Answerer) Document(attrs Attrs, rec *Record, version int) (doc []byte, mediaType string, err error) {
+	doc, mediaType, _, err = a.Rewritten(attrs, rec, version)
+	return doc, mediaType, err
+}
+
+// Rewritten is [Answerer.Document], and also returns the filters that have failed,
+// so that the document goes out without them.
+func (a *Answerer) Rewritten(attrs Attrs, rec *Record, version int) (doc []byte, mediaType string, unfiltered []string, err error) {
 	doc, mediaType = rec.documentOf(version)
 	if doc == nil {
-		return nil, "", &LookupError{Name: strings.Clone(rec.Key.Name), Err: ErrNoDocument}
+		return nil, "", nil, &LookupError{Name: strings.Clone(rec.Key.Name), Err: ErrNoDocument}
 	}
 	if a.Filters == nil {
-		return doc, mediaType, nil
+		return doc, mediaType, nil, nil
 	}
 	filters := a.Filters()
 	for i := range filters {
@@ -37,10 +44,12 @@ func (a *Answerer) Document(attrs Attrs, rec *Record, version int) (doc []byte, 
 		case err == nil:
 			doc = next
 		case f.FailClosed:
-			return nil, "", &LookupError{Name: strings.Clone(rec.Key.Name), Err: errors.Join(ErrFilterFailed, err)}
+			return nil, "", nil, &LookupError{Name: strings.Clone(rec.Key.Name), Err: errors.Join(ErrFilterFailed, err)}
+		default:
+			unfiltered = append(unfiltered, f.Name)
 		}
 	}
-	return doc, mediaType, nil
+	return doc, mediaType, unfiltered, nil
 }
 
 // DocumentHash returns a hash for the ETag of a document that

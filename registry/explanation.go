@@ -7,12 +7,24 @@ import "time"
 
 // An Explanation says why the answer to a lookup is fresh or stale.
 type Explanation struct {
-	Name     string    `json:"name"`
-	Outcome  string    `json:"outcome"`         // fresh, stale, absent or failed
-	Error    string    `json:"error,omitempty"` // why it failed
-	AgeMS    int64     `json:"age_ms"`
-	Details  []string  `json:"details"` // as in Cache-Status
-	Accounts []Account `json:"registries"`
+	Name     string       `json:"name"`
+	Outcome  string       `json:"outcome"`         // fresh, stale, absent or failed
+	Error    string       `json:"error,omitempty"` // why it failed
+	AgeMS    int64        `json:"age_ms"`
+	Details  []string     `json:"details"` // as in Cache-Status
+	Accounts []Account    `json:"registries"`
+	Filters  []FilterStep `json:"filters,omitempty"` // in the order in which they ran
+}
+
+// A FilterStep says what one filter did to an answer.
+type FilterStep struct {
+	Filter  string `json:"filter"`
+	Outcome string `json:"outcome"` // as in [FilterOutcome], or failed if the lookup fails with the filter
+
+	// The fields below are only for callers with the scope admin.
+	Dropped   []string `json:"dropped,omitempty"` // IDs of instances
+	Reordered bool     `json:"reordered,omitempty"`
+	Error     string   `json:"error,omitempty"`
 }
 
 // An Account says what a node holds of a name from one registry.

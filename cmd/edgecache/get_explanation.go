@@ -38,6 +38,12 @@ func (g *globals) getExplanation(ctx context.Context, c *client.Client, name str
 	for i := range x.Accounts {
 		lines = append(append(lines, ""), accountLines(&x.Accounts[i])...)
 	}
+	if len(x.Filters) > 0 {
+		lines = append(lines, "")
+	}
+	for _, f := range x.Filters {
+		lines = append(lines, filterLine(&f))
+	}
 	for _, line := range lines {
 		fmt.Fprintln(g.stdout, term.Clean(line))
 	}
@@ -157,4 +163,18 @@ func clockText(t time.Time) string {
 		return t.Format(time.DateTime)
 	}
 	return t.Format(time.TimeOnly)
+}
+
+func filterLine(f *registry.FilterStep) string {
+	line := "filter " + f.Filter + "  " + f.Outcome
+	if len(f.Dropped) > 0 {
+		line += ", dropped " + strings.Join(f.Dropped, " ")
+	}
+	if f.Reordered {
+		line += ", changed the order"
+	}
+	if f.Error != "" {
+		line += ": " + f.Error
+	}
+	return line
 }
