@@ -508,6 +508,8 @@ paths:
       summary: Read the configuration again
       description: The node takes over the new configuration as a whole, or refuses it and changes nothing.
       security: [{}, {token: [admin]}]
+      parameters:
+        - &force {name: force, in: query, description: New versions of plugins take over without a trial., schema: {type: boolean, default: false}}
       requestBody:
         required: false
         content:
@@ -738,10 +740,11 @@ paths:
       tags: [change]
       operationId: reloadPlugin
       summary: Load the module that is now at a plugin's path
-      description: The node validates, compiles and starts the new module beside the old one. If that succeeds, new calls use the new module. Otherwise nothing changes.
+      description: The node validates, compiles and starts the new module beside the old one, and tries it on names that it holds. If that succeeds, new calls use the new module. Otherwise nothing changes.
       security: [{}, {token: [admin]}]
       parameters:
         - {name: name, in: path, required: true, description: The name of the filter or registry in the configuration., schema: {type: string}}
+        - *force
       requestBody:
         required: false
         content:

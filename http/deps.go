@@ -57,6 +57,10 @@ type Deps struct {
 	Plugins       func() []registry.PluginStatus  // nil: there are none
 	ReloadPlugin  func(name string) error         // returns registry.ErrNotFound if there is no such plugin; nil: there are none
 	Reload        func(ctx context.Context) error // reads the configuration again; after an error, the old one stays
+	// ForcePlugin and ForceReload do the same without a trial of new versions of
+	// plugins. nil: there is no trial.
+	ForcePlugin func(name string) error
+	ForceReload func(ctx context.Context) error
 	// Metrics writes the metrics in a format that the header Accept asks for, and
 	// returns its media type.
 	Metrics func(w io.Writer, accept string) (mediaType string, err error)

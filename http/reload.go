@@ -14,17 +14,34 @@ import (
 
 const reloadTimeout = time.Minute
 
+var reloadParameters = parameterSet{once: []string{"force"}}
+
+// readReload checks a request for a reload, and reports whether it asks to skip the
+// trial of plugins.
+func (c *call) readReload() (force bool, err error) {
+	if err := c.parse(&reloadParameters); err != nil {
+		return false, err
+	}
+	value, given := c.Query("force")
+	if given && value != "true" && value != "false" {
+		return false, badRequest("force", "force: %q: true or false expected", value)
+	}
+	return value == "true", emptyBody(c)
+}
+
 // reload answers POST /v1/config/reload. The body is empty or {}.
 func (s *Server) reload(c *call) error {
-	if err := noParameters(c); err != nil {
+	force, err := c.readReload()
+	if err != nil {
 		return err
 	}
-	if err := emptyBody(c); err != nil {
-		return err
+	reload := s.deps.Reload
+	if force && s.deps.ForceReload != nil {
+		reload = s.deps.ForceReload
 	}
 	work, cancel := context.WithTimeout(s.base, reloadTimeout)
 	defer cancel()
-	if err := s.deps.Reload(work); err != nil {
+	if err := reload(work); err != nil {
 		s.logChange(c, "configuration reload refused", "error", err)
 		return badConfig.because("nothing changed: %v", err)
 	}
@@ -36,14 +53,16 @@ func (s *Server) reload(c *call) error {
 
 // reloadPlugin answers POST /v1/plugins/{name}/reload. The body is empty or {}.
 func (s *Server) reloadPlugin(c *call) error {
-	if err := noParameters(c); err != nil {
+	force, err := c.readReload()
+	if err != nil {
 		return err
 	}
-	if err := emptyBody(c); err != nil {
-		return err
+	reload := s.deps.ReloadPlugin
+	if force && s.deps.ForcePlugin != nil {
+		reload = s.deps.ForcePlugin
 	}
 	name := strings.Clone(c.name)
-	switch err := s.deps.ReloadPlugin(name); {
+	switch err := reload(name); {
 	case errors.Is(err, registry.ErrNotFound):
 		return noSuchPlugin.because("there is no plugin %q", name)
 	case err != nil:

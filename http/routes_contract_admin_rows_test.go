@@ -46,7 +46,7 @@ var contractChanges = slices.Concat(selectorRows(invalidateURL), selectorRows(re
 	{at: "tokens/admin", target: "/v1/report", header: bearer + "metrics-secret", status: 403, word: "forbidden"},
 
 	{at: "open/admin", method: "POST", target: "/v1/config/reload", status: 200, match: `{"reloaded":true}`},
-	{at: "open/admin", target: "/v1/config/reload", header: jsonType, body: "{}", status: 200},
+	{at: "open/admin", target: "/v1/config/reload?force=true", header: jsonType, body: "{}", status: 200},
 	{at: "cold/admin", method: "POST", target: "/v1/config/reload", status: 422, word: "bad-config",
 		match: `http.listen: cannot change while running\nregistries[0].type: \"consull\": did you mean`},
 	{at: "open/admin", target: "/v1/config/reload", header: jsonType, body: `{"force":true}`, status: 400, word: "bad-request"},
@@ -71,6 +71,7 @@ var contractChanges = slices.Concat(selectorRows(invalidateURL), selectorRows(re
 	{at: "tokens/admin", method: "POST", target: "/v1/members/edge-2/forget", status: 401, word: "unauthenticated"},
 	{at: "tokens/admin", method: "POST", target: "/v1/members/edge-2/forget", header: bearer + "ci-secret", status: 403, word: "forbidden"},
 	{at: "open/admin", method: "POST", target: "/v1/plugins/zone/reload", status: 200, match: `{"reloaded":"zone"}`},
+	{at: "open/admin", method: "POST", target: "/v1/plugins/zone/reload?force=true", status: 200},
 	{at: "open/admin", method: "POST", target: "/v1/plugins/none/reload", status: 404, word: "not-found", match: `there is no plugin`},
 	{at: "open/admin", method: "POST", target: "/v1/plugins/broken/reload", status: 422, word: "bad-config", match: `nothing changed: export ec_filter`},
 	{at: "open/admin", method: "POST", target: "/v1/plugins/zone/reload?x=1", status: 400, word: "bad-request"},

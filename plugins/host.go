@@ -28,6 +28,7 @@ type Host struct {
 	cache    *guest.Cache
 	filters  *filter.Chain
 	adapters *adapter.Set
+	logger   *slog.Logger
 
 	closing      sync.Once
 	ended, idled chan struct{} // closed by Close, and by idle when it ends
@@ -49,7 +50,7 @@ func NewHost(list []filter.Options, o HostOptions) (*Host, error) {
 	c := guest.NewCache(o.Dir, o.Compile, o.Options, o.Logger)
 	h := &Host{
 		cache: c, filters: filter.NewChain(c, o.Logger), adapters: adapter.NewSet(c, o.Values, o.Logger),
-		ended: make(chan struct{}), idled: make(chan struct{}),
+		logger: o.Logger, ended: make(chan struct{}), idled: make(chan struct{}),
 	}
 	p, err := h.filters.Prepare(list)
 	if err != nil {

@@ -184,7 +184,11 @@ func validateFrom(r *RegistryConfig, byName map[string]*RegistryConfig) error {
 }
 
 func openWASM(r *RegistryConfig, p parts) (Adapter, error) {
+	return p.plugins.OpenAdapter(wasmOptions(r, p))
+}
+
+func wasmOptions(r *RegistryConfig, p parts) adapter.Options {
 	o := *r.options.(*adapter.Options)
 	o.Name, o.Documents, o.Timeout, o.Logger, o.Trace = r.Name, r.Documents, r.Timeout, p.log, p.trace
-	return p.plugins.OpenAdapter(o)
+	return o
 }

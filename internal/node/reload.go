@@ -11,6 +11,8 @@ import (
 	"github.com/coreos/go-systemd/v22/daemon"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/plugins"
+	"github.com/edgecache/edgecache/plugins/adapter"
 	"github.com/edgecache/edgecache/plugins/filter"
 )
 
@@ -23,14 +25,17 @@ var liveKeys = []string{
 
 // reload reads the configuration again, and applies it as a whole. If it
 // returns an error, nothing has changed.
-func (n *Node) reload(ctx context.Context) error {
+func (n *Node) reload(ctx context.Context) error { return n.reloadAll(ctx, false) }
+
+// reloadAll is reload. With force, new versions of plugins take over without a trial.
+func (n *Node) reloadAll(ctx context.Context, force bool) error {
 	n.reloading.Lock()
 	defer n.reloading.Unlock()
 	n.tellSystemd(reloadingState())
 	defer n.tellSystemd(daemon.SdNotifyReady)
 	defer n.tellPlugins(n.plugins.Status())
 	defer n.announcePlugins()
-	if err := n.swap(ctx); err != nil {
+	if err := n.swap(ctx, force); err != nil {
 		n.reloads.refused.Add(1)
 		return err
 	}
@@ -39,7 +44,7 @@ func (n *Node) reload(ctx context.Context) error {
 }
 
 // swap prepares all parts of the new configuration before it applies any.
-func (n *Node) swap(ctx context.Context) error {
+func (n *Node) swap(ctx context.Context, force bool) error {
 	cfg, warnings, err := n.source.Load()
 	if err != nil {
 		return err
@@ -47,16 +52,18 @@ func (n *Node) swap(ctx context.Context) error {
 	if err := refuseChanges(n.config, cfg); err != nil {
 		return err
 	}
+	filters, err := n.preparePlugins(ctx, cfg, force)
+	if err != nil {
+		return err
+	}
 	regs, err := n.build(cfg)
 	if err != nil {
+		filters.Abandon()
 		return err
 	}
 	topics, err := n.openFeeds(cfg, regs)
 	if err != nil {
-		return errors.Join(err, closeSources(regs))
-	}
-	filters, err := n.plugins.Prepare(cfg.Filters)
-	if err != nil {
+		filters.Abandon()
 		return errors.Join(err, closeSources(regs))
 	}
 	through, err := newUpstream(cfg)
@@ -82,6 +89,27 @@ func (n *Node) swap(ctx context.Context) error {
 	return nil
 }
 
+// preparePlugins builds the filters of a configuration, and tries the new versions of
+// all plugins. That must come before the registries are opened, because an adapter that
+// opens replaces the copy of its module on the disk.
+func (n *Node) preparePlugins(ctx context.Context, cfg *Config, force bool) (*plugins.Plan, error) {
+	plan, err := n.plugins.Prepare(cfg.Filters)
+	if err != nil || force {
+		return plan, err
+	}
+	var adapters []adapter.Options
+	for _, r := range cfg.AllRegistries() {
+		if r.Type == "wasm" {
+			adapters = append(adapters, wasmOptions(&r, parts{}))
+		}
+	}
+	if err := plan.Try(ctx, adapters, n.cache); err != nil {
+		plan.Abandon()
+		return nil, err
+	}
+	return plan, nil
+}
+
 // takeOver applies a configuration to the server and the cache, or to neither.
 func (n *Node) takeOver(ctx context.Context, cfg *Config, regs []cache.Registry) error {
 	if err := ctx.Err(); err != nil {
@@ -99,12 +127,17 @@ func (n *Node) takeOver(ctx context.Context, cfg *Config, regs []cache.Registry)
 // reloadPlugin makes a plugin run the module that is now at its path. If that
 // is an adapter, its records may be different now, and it may support other
 // things. So its registry is replaced, and its entries are fetched again.
-func (n *Node) reloadPlugin(name string) error {
+func (n *Node) reloadPlugin(name string, force bool) (err error) {
 	n.reloading.Lock()
 	defer n.reloading.Unlock()
 	defer n.tellPlugins(n.plugins.Status())
 	defer n.announcePlugins()
-	if err := n.plugins.Reload(name); err != nil {
+	if force {
+		err = n.plugins.Reload(name)
+	} else {
+		err = n.plugins.ReloadAfterTrial(context.Background(), name, n.cache)
+	}
+	if err != nil {
 		return err
 	}
 	if slices.ContainsFunc(n.config.Filters, func(f filter.Options) bool { return f.Name == name }) {

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"io"
 	"net/netip"
 
@@ -53,9 +54,11 @@ func (n *Node) deps() httpd.Deps {
 		Members:       n.Members,
 		Registries:    n.cache.Registries,
 		Plugins:       n.plugins.Status,
-		ReloadPlugin:  n.reloadPlugin,
+		ReloadPlugin:  func(name string) error { return n.reloadPlugin(name, false) },
+		ForcePlugin:   func(name string) error { return n.reloadPlugin(name, true) },
 		Ready:         n.ready,
 		Reload:        n.reload,
+		ForceReload:   func(ctx context.Context) error { return n.reloadAll(ctx, true) },
 		Metrics:       func(w io.Writer, accept string) (string, error) { return n.metrics.write(w, accept) },
 		Faces:         []face.Face{a2a.Face(), catalog.Face(), mcp.New(n.version), prometheus.Face(), consul.New(n.consulFace())},
 		Trace:         n.tracing.trace,

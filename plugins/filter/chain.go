@@ -101,18 +101,36 @@ func (c *Changes) Abandon() {
 // Reload makes one filter run the module that is now at its path. If there is
 // no filter with this name, it returns [registry.ErrNotFound].
 func (c *Chain) Reload(name string) error {
+	changes, err := c.PrepareOne(name)
+	if err == nil {
+		changes.Commit()
+	}
+	return err
+}
+
+// PrepareOne builds the module that is now at the path of one filter. If there is
+// no filter with this name, it returns [registry.ErrNotFound].
+func (c *Chain) PrepareOne(name string) (*Changes, error) {
 	f := c.find(name)
 	if f == nil {
-		return registry.ErrNotFound
+		return nil, registry.ErrNotFound
 	}
-	f.mu.Lock()
-	o := f.options
-	f.mu.Unlock()
-	if err := f.Reload(o); err != nil {
-		return err
+	change, err := f.prepare(f.options)
+	if err != nil {
+		return nil, err
 	}
-	c.publish()
-	return nil
+	next := c.Unchanged()
+	next.list[slices.Index(c.filters, f)] = change
+	return next, nil
+}
+
+// Unchanged returns changes that leave all filters as they are.
+func (c *Chain) Unchanged() *Changes {
+	next := &Changes{chain: c}
+	for _, f := range c.filters {
+		next.list = append(next.list, &change{filter: f, options: f.options})
+	}
+	return next
 }
 
 // publish updates the lists that are read without a lock.

@@ -83,6 +83,11 @@ func (o *Options) same(p *Options) bool {
 	return reflect.DeepEqual(a, b)
 }
 
+// sameSettings reports whether two options tell a module to do the same.
+func (o *Options) sameSettings(p *Options) bool {
+	return o.MinKeep == p.MinKeep && reflect.DeepEqual(o.Config, p.Config)
+}
+
 func (o *Options) source() guest.Source {
 	return guest.Source{Kind: guest.KindFilter, Name: o.Name, Plugin: o.Plugin, Manifest: o.Manifest, SHA256: o.SHA256}
 }

@@ -87,9 +87,13 @@ func (g *generation) documentsOf(rec *registry.Record) *documents {
 	if d := rec.Derived(g.rewrites); d != nil {
 		return d.(*documents)
 	}
-	bare := &registry.Record{Key: rec.Key, Kind: rec.Kind, Metadata: rec.Metadata, Tags: rec.Tags}
-	d := &documents{entry: newFrame(bare, &g.Module.Manifest.Needs, false), kept: make([]atomic.Pointer[rewritten], documentWays*(1+len(rec.Versions)))}
+	d := &documents{entry: g.bareFrame(rec), kept: make([]atomic.Pointer[rewritten], documentWays*(1+len(rec.Versions)))}
 	return rec.Derive(g.rewrites, d).(*documents)
+}
+
+// bareFrame returns the frame of a record without its instances.
+func (g *generation) bareFrame(rec *registry.Record) *entryFrame {
+	return newFrame(&registry.Record{Key: rec.Key, Kind: rec.Kind, Metadata: rec.Metadata, Tags: rec.Tags}, &g.Module.Manifest.Needs, false)
 }
 
 // same reports whether two slices are the same bytes in memory.

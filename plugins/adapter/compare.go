@@ -1,0 +1,168 @@
+package adapter
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"strings"
+
+	"github.com/edgecache/edgecache/plugins/guest"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// mostUnanswered ends a trial: after so many names for which both versions have
+// failed, the registry is taken to be down.
+const mostUnanswered = 2
+
+// Options returns the options of the running adapter with this name.
+func (s *Set) Options(name string) (o Options, ok bool) {
+	if a := s.running()[name]; a != nil {
+		return a.options, true
+	}
+	return o, false
+}
+
+// Compare tries the version that some options stand for on names that the node holds.
+// That version runs only for the trial, and the values that it keeps are dropped. ok is
+// false if it would replace no other, or cannot run, which is for Open to report.
+func (s *Set) Compare(ctx context.Context, o Options, held guest.Held) (c guest.Comparison, ok bool) {
+	running := s.running()[o.Name]
+	if running == nil || o.Validate() != nil {
+		return c, false
+	}
+	f, err := s.read(&o)
+	if err != nil {
+		return c, false
+	}
+	old := running.current.Load()
+	if old.runs(f) && running.Identity() == o.identity(f.module) {
+		return c, false
+	}
+	records := held.Sample(guest.TrialNames, func(k registry.Key) bool { return k.Registry == o.Name })
+	if len(records) == 0 {
+		return c, false
+	}
+	discard := slog.New(slog.DiscardHandler)
+	next := &Adapter{set: NewSet(s.cache, "", discard), options: o, logger: discard}
+	g, err := next.build(f.module)
+	if err != nil {
+		return c, false
+	}
+	defer g.close()
+	next.current.Store(g)
+	ctx, cancel := context.WithTimeout(ctx, guest.TrialTime)
+	defer cancel()
+	t := &comparing{Comparison: guest.Comparison{Kind: guest.KindAdapter, Name: o.Name, Running: old.Module.Version(), New: g.Module.Version()}, running: running, next: next, held: held}
+	for _, rec := range records {
+		if !t.compare(ctx, rec) {
+			break
+		}
+	}
+	return t.Comparison, true
+}
+
+// Replaced reports whether the module that was compared is no longer at its path.
+func (s *Set) Replaced(o Options, c *guest.Comparison) bool {
+	f, err := s.read(&o)
+	return err == nil && f.module.Version() != c.New
+}
+
+// Refuse makes the status of an adapter say why its new version does not take over.
+func (s *Set) Refuse(name string, why error) {
+	if a := s.running()[name]; a != nil {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		a.failed = why.Error()
+	}
+}
+
+// A comparing is a trial of a new version that is under way.
+type comparing struct {
+	guest.Comparison
+	running, next *Adapter
+	held          guest.Held
+	unanswered    int
+}
+
+// A probed is the answer of one version for one name.
+type probed struct {
+	text   string
+	change guest.Change // what it would be if the other version had instances
+}
+
+// compare tries one name, and reports whether the trial goes on. To spare the registry,
+// it asks the running version only if the new one does not confirm the held record.
+func (t *comparing) compare(ctx context.Context, held *registry.Record) (goOn bool) {
+	is, ok := t.ask(ctx, t.next, held)
+	if !ok {
+		return false
+	}
+	was := found(held, held)
+	if is != was {
+		if was, ok = t.ask(ctx, t.running, held); !ok {
+			return false
+		}
+	}
+	if was.change == guest.ChangeUnreached {
+		t.Unsteady = true
+		t.unanswered++
+		return t.unanswered < mostUnanswered
+	}
+	if was.change != guest.ChangeDiffers {
+		return true
+	}
+	if is.change != guest.ChangeDiffers { // the registry may have changed or recovered between the two calls
+		if is, ok = t.ask(ctx, t.next, held); !ok {
+			return false
+		}
+	}
+	if t.Compared++; is != was {
+		t.Differences = append(t.Differences, guest.Difference{Key: held.Key, Change: is.change, Running: was.text, New: is.text})
+	}
+	return true
+}
+
+// ask looks up the name of a record, and does not count a failure. It returns false if
+// the time of the trial is over, or the registry is down.
+func (t *comparing) ask(trial context.Context, a *Adapter, held *registry.Record) (p probed, ok bool) {
+	ctx, ok := t.held.AwaitTurn(trial, a.options.Name)
+	if !ok {
+		return p, false
+	}
+	ctx, cancel := within(ctx, a.options.Timeout)
+	defer cancel()
+	var rec *registry.Record
+	err := a.with(ctx, func(i *instance) (err error) {
+		rec, err = i.lookUp(ctx, held.Key.Name, nil)
+		return err
+	})
+	switch {
+	case err == nil:
+		return found(rec, held), true
+	case errors.Is(err, registry.ErrNotFound):
+		return probed{"not found", guest.ChangeVanishes}, true
+	}
+	f := guest.Fail("broken", err)
+	errors.As(err, &f)
+	p = probed{f.Kind + ": " + f.Reason(), guest.ChangeUnreached}
+	if said, _ := errors.AsType[*codeError](err); isAnswer(f.Kind, said) {
+		p.change = guest.ChangeFails
+	}
+	return p, trial.Err() == nil
+}
+
+// found describes a record by its instances. One that has lost all those of the held
+// record is as good as not found.
+func found(rec, held *registry.Record) probed {
+	ids := make([]string, len(rec.Instances))
+	for i := range rec.Instances {
+		ids[i] = rec.Instances[i].ID
+	}
+	slices.Sort(ids)
+	p := probed{"instances [" + strings.Join(ids, " ") + "]", guest.ChangeDiffers}
+	if len(ids) == 0 && len(held.Instances) > 0 {
+		p.change = guest.ChangeVanishes
+	}
+	return p
+}

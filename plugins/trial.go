@@ -1,0 +1,87 @@
+package plugins
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/edgecache/edgecache/plugins/adapter"
+	"github.com/edgecache/edgecache/plugins/guest"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// Compare tries the new versions of the plan's filters, and those of adapters with
+// these options, beside the ones that run. Nothing of that is served or stored.
+func (p *Plan) Compare(ctx context.Context, adapters []adapter.Options, held guest.Held) []guest.Comparison {
+	each := make([]*guest.Comparison, len(adapters))
+	var trials sync.WaitGroup
+	for i, o := range adapters {
+		trials.Go(func() {
+			if c, ok := p.host.adapters.Compare(ctx, o, held); ok {
+				each[i] = &c
+			}
+		})
+	}
+	bounded, cancel := context.WithTimeout(ctx, guest.TrialTime)
+	defer cancel()
+	list := p.filters.Compare(bounded, held)
+	trials.Wait()
+	for _, c := range each {
+		if c != nil {
+			list = append(list, *c)
+		}
+	}
+	return list
+}
+
+var errReplaced = errors.New("its module was replaced during the trial; reload again")
+
+// Try is [Plan.Compare] for a reload. It returns an error that names each new version
+// that must not take over, and the status of these plugins says the same.
+func (p *Plan) Try(ctx context.Context, adapters []adapter.Options, held guest.Held) error {
+	var errs []error
+	for _, c := range p.Compare(ctx, adapters, held) {
+		err := c.Refusal()
+		if c.Kind == guest.KindAdapter && slices.ContainsFunc(adapters, func(o adapter.Options) bool { return o.Name == c.Name && p.host.adapters.Replaced(o, &c) }) {
+			err = errReplaced // the adapter reads its module again when it opens
+		}
+		switch {
+		case err == nil:
+			c.Log(p.host.logger)
+		case c.Kind == guest.KindFilter:
+			p.filters.Refuse(c.Name, err)
+			errs = append(errs, fmt.Errorf("filter %s: %w", c.Name, err))
+		default:
+			p.host.adapters.Refuse(c.Name, err)
+			errs = append(errs, fmt.Errorf("registry %s: %w", c.Name, err))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// ReloadAfterTrial is [Host.Reload] for a version that passes [Plan.Try].
+func (h *Host) ReloadAfterTrial(ctx context.Context, name string, held guest.Held) error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	changes, err := h.filters.PrepareOne(name)
+	var adapters []adapter.Options
+	if o, ok := h.adapters.Options(name); ok && errors.Is(err, registry.ErrNotFound) {
+		adapters = append(adapters, o)
+		changes, err = h.filters.Unchanged(), nil
+	}
+	if err != nil {
+		return err
+	}
+	if err = (&Plan{h, changes}).Try(ctx, adapters, held); err == nil && adapters != nil {
+		err = h.adapters.Reload(name)
+	}
+	if err != nil {
+		changes.Abandon()
+		return err
+	}
+	changes.Commit()
+	h.prune()
+	return nil
+}
