@@ -148,12 +148,8 @@ func printPlugins(w io.Writer, plugins []registry.PluginStatus) error {
 	fmt.Fprintln(w)
 	t := term.NewTable("PLUGIN", "KIND", "RUNS", "SHA256", "GENERATION", "STATE", "BREAKER", "CALLS", "KEPT", "FAILURES", "LAST ERROR")
 	for _, p := range plugins {
-		failures := uint64(0)
-		for _, n := range p.Failures {
-			failures += n
-		}
 		t.Row(p.Name, p.Kind, p.Plugin, p.SHA256[:min(12, len(p.SHA256))], strconv.Itoa(p.Generation), p.State, p.Breaker,
-			strconv.FormatUint(p.Calls, 10), strconv.FormatUint(p.Memoized, 10), strconv.FormatUint(failures, 10), reason(p.Name, p.Problem()))
+			strconv.FormatUint(p.Calls, 10), strconv.FormatUint(p.Memoized, 10), strconv.FormatUint(failuresOf(&p), 10), reason(p.Name, p.Problem()))
 	}
 	return t.Print(w)
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/internal/node"
-	"github.com/edgecache/edgecache/internal/plugincmd"
 	"github.com/edgecache/edgecache/internal/term"
 	"github.com/edgecache/edgecache/textfile"
 )
@@ -62,7 +61,7 @@ func rootCommand(g *globals) *cobra.Command {
 	root.SetOut(g.stdout)
 	root.SetErr(g.stderr)
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error { return term.Usage(cmd, err) })
-	root.AddCommand(serveCommand(g), checkCommand(g), doctorCommand(g), plugincmd.Command(g.stdout, g.stderr), compileCommand(), versionCommand(g), auditCommand(g), demoCommand(g))
+	root.AddCommand(serveCommand(g), checkCommand(g), doctorCommand(g), pluginCommand(g), compileCommand(), versionCommand(g), auditCommand(g), demoCommand(g))
 	for _, c := range clientCommands(g) {
 		g.clientFlags(c)
 		root.AddCommand(c)

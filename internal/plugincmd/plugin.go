@@ -20,7 +20,7 @@ import (
 // streams are where the commands write.
 type streams struct{ out, err io.Writer }
 
-// Command returns the command `plugin` with its subcommands.
+// Command returns the command `plugin` with the subcommands that need no node.
 func Command(stdout, stderr io.Writer) *cobra.Command {
 	std := streams{stdout, stderr}
 	cmd := &cobra.Command{
@@ -33,14 +33,14 @@ func Command(stdout, stderr io.Writer) *cobra.Command {
 		Args: noPluginCommand,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(pluginListCommand(std), pluginNewCommand(std), pluginBuildCommand(std), pluginTestCommand(std), pluginRecordCommand(std), pluginBenchCommand(std), pluginInspectCommand(std),
+	cmd.AddCommand(pluginNewCommand(std), pluginBuildCommand(std), pluginTestCommand(std), pluginRecordCommand(std), pluginBenchCommand(std), pluginInspectCommand(std),
 		pluginSignCommand(std), pluginKeygenCommand(std))
 	return cmd
 }
 
 func noPluginCommand(_ *cobra.Command, args []string) error {
 	if len(args) > 0 {
-		return fmt.Errorf("%q: list, new, build, test, record, bench, inspect, sign or keygen expected", args[0])
+		return fmt.Errorf("%q: list, failures, new, build, test, record, bench, inspect, sign or keygen expected", args[0])
 	}
 	return nil
 }
