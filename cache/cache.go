@@ -96,9 +96,12 @@ func (c *Cache) makeParts() {
 }
 
 // setRegistries makes us the current registries, and divides the memory between
-// entries and derived answers.
+// entries and derived answers. Once the cache is in use, it needs the order lock.
 func (c *Cache) setRegistries(us *upstreams, o *Options) {
 	derives := len(us.order) > 1 || len(us.order) != len(us.all)
+	if c.disk != nil {
+		c.mem.resetReceiptsLocked()
+	}
 	c.mem.resize(o.Memory, o.NegativeShare, c.derived.enable(derives, o.Memory))
 	c.ups.Store(us)
 	c.mem.changes.Add(1)

@@ -222,12 +222,13 @@ func (d *disk) judgeStoredLocked(u *upstream, s *registry.Stored, asOf registry.
 }
 
 // putInMemoryLocked puts an entry from disk into memory. If memory holds a
-// failure of the key, the new entry carries that too. It is not fresh until a
-// fetch or a watch confirms it.
+// failure of the key, the new entry carries that too. Without a receipt, it is
+// not fresh until a fetch or a watch confirms it.
 func (d *disk) putInMemoryLocked(u *upstream, held *entry, s *registry.Stored, m registry.Mode, directory uint32) *entry {
 	at := d.moment()
 	rec, saved := s.Record, directory
-	if rec.Index <= d.mem.unsaved.Load() {
+	receipt, newest := d.mem.receiptLocked(s.Key, rec, s.AsOf())
+	if !newest && rec.Index <= d.mem.unsaved.Load() {
 		// A newer record may have been served, and lost before it was written.
 		// The index that clients see must not fall, so this record gets a new
 		// one.
@@ -243,21 +244,30 @@ func (d *disk) putInMemoryLocked(u *upstream, held *entry, s *registry.Stored, m
 		n.ownDoubts()
 		n.empties, n.emptySince = int(s.Empties), at.cache
 	}
-	n.takeFailure(held)
-	d.noteSpellingLocked(held, n.key)
-	d.mem.putLocked(held, n)
+	n.noteSaved(saved, n.confirmed)
+	d.admitLocked(u, held, n, receipt)
 	if saved == 0 {
 		d.enqueueLocked(n.key, n, n.confirmed)
-	} else {
-		n.noteSaved(saved, n.confirmed)
 	}
 	return n
 }
 
+// admitLocked puts n, which comes from the disk or its queue, in the place of held.
+func (d *disk) admitLocked(u *upstream, held, n *entry, r receipt) {
+	n.takeFailure(held)
+	fresh := d.redeemLocked(u, n, r)
+	d.noteSpellingLocked(held, n.key)
+	d.mem.putLocked(held, n)
+	if fresh { // no fetch follows, which would do this
+		n.due.Store(0)
+		d.refresher.scheduleLocked(u, outcome{entry: n, stored: true})
+	}
+}
+
 // putBackLocked puts an entry back into memory that was evicted before it was
 // written. It returns nil if the key is to be deleted, or the entry may not be
-// served. The entry is not fresh, because events may have been missed since it
-// was evicted.
+// served. Without a receipt the entry is not fresh, because events may have been
+// missed since it was evicted.
 func (d *disk) putBackLocked(w *write) *entry {
 	e := w.entry
 	u := d.ups.Load().byName[w.key.Registry]
@@ -273,11 +283,9 @@ func (d *disk) putBackLocked(w *write) *entry {
 		n.disk = true
 	}
 	n.noteSaved(e.savedIn.Load(), time.Duration(e.savedAt.Load()))
-	held := d.mem.peek(w.key)
-	n.takeFailure(held)
 	d.stats.found.Add(1)
-	d.noteSpellingLocked(held, n.key)
-	d.mem.putLocked(held, n)
+	receipt, _ := d.mem.receiptLocked(n.key, n.rec, n.asOf)
+	d.admitLocked(u, d.mem.peek(w.key), n, receipt)
 	e.flags.Or(replaced) // so that the writer notes in n, too, that the record is on disk
 	return n
 }

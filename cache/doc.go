@@ -85,8 +85,9 @@
 // Without an entry that may be served, Cache.answerMiss first checks whether a
 // complete list of names proves that the name does not exist. If not, it waits
 // for the disk, usually for at most 25 ms. An entry from the disk is stale
-// until the registry confirms it. If the disk has none, the lookup waits for a
-// fetch.
+// until the registry confirms it, unless memory has kept a receipt that shows
+// it to be fresh, see disk_receipts.go. If the disk has none, the lookup waits
+// for a fetch.
 //
 // A flight asks the node that owns the key. The owner asks the registry. Then,
 // under the order lock, entries decides what the reply means: a new record, a

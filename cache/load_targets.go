@@ -90,6 +90,13 @@ func (l *loads) refreshTargets(ctx context.Context, selectors []registry.Selecto
 	if !wide {
 		return
 	}
+	l.order.Lock()
+	for _, u := range us.all {
+		if slices.ContainsFunc(selectors, func(s registry.Selector) bool { return !s.ByKey() && us.selects(s, u) }) {
+			l.voidReceiptsLocked(u)
+		}
+	}
+	l.order.Unlock()
 	covered := func(u *upstream, name string, tags []string) bool {
 		return slices.ContainsFunc(selectors, func(s registry.Selector) bool {
 			return us.covers(s, registry.Key{Registry: u.Name, Name: name}, tags)

@@ -20,6 +20,8 @@ type memory struct {
 	extras    extras        // what is kept with and beside the records
 	counts    sync.Map      // from the name of a registry to an *atomic.Int64: how many records there are
 
+	receipts receipts
+
 	// changes rises after each event that may change an answer, and before any client
 	// hears of it, see Cache.Edition.
 	changes atomic.Uint64
@@ -130,6 +132,7 @@ func (m *memory) putLocked(held, e *entry) {
 	if e.rec == nil {
 		tier, other = other, tier
 	}
+	m.noteReceiptLocked(e)
 	m.extras.hold(m.extras.tierOf(e), e.rec, e.size)
 	if _, added := tier.Set(e.key, e); added && e.rec != nil {
 		m.count(e.key.Registry).Add(1)

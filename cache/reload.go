@@ -133,6 +133,7 @@ func (c *Cache) install(old, us *upstreams, use func()) (changed []*upstream) {
 		if was == nil || was == u {
 			continue
 		}
+		c.voidReceiptsLocked(u)
 		u.newestWide.Store(was.newestWide.Load())
 		u.invalidations = was.invalidations.clone()
 		u.lapsedFeed.Store(was.lapsedFeed.Load())

@@ -45,7 +45,9 @@ type upstream struct {
 	// registry.
 	identitySince registry.Position
 
-	invalidations timeline // those that concern the registry; the order lock protects it
+	// The order lock protects these two.
+	invalidations timeline          // those that concern the registry
+	receiptsFrom  registry.Position // receipts of fetches below this position make nothing fresh
 
 	calls sync.WaitGroup // the flights of this upstream; only added to under the order lock, while the upstream is current
 

@@ -67,8 +67,14 @@ func (ws *watches) shortenName(u *upstream, name string) {
 // shortenAll does so for the entries of some registries that were confirmed
 // before a cache time.
 func (ws *watches) shortenAll(registries map[string]bool, before time.Duration) {
-	ws.position() // an entry that is being stored with the long TTL is in memory after this
+	ws.order.Lock() // an entry that is being stored with the long TTL is in memory after this
 	us, shortened := ws.ups.Load(), map[string]bool{}
+	for _, u := range us.all {
+		if registries[u.Name] {
+			ws.voidReceiptsLocked(u)
+		}
+	}
+	ws.order.Unlock()
 	for e := range ws.mem.all() {
 		if ws.ctx.Err() != nil {
 			return

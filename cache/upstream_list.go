@@ -213,6 +213,9 @@ func (ls *lists) recheckName(u *upstream, name string, gone bool) {
 	key := registry.Key{Registry: u.Name, Name: name}
 	ls.order.Lock()
 	held := ls.mem.peek(key)
+	if held == nil {
+		ls.mem.dropReceiptLocked(key)
+	}
 	contradicted := held != nil && (held.rec != nil) == gone
 	if contradicted || ls.flights[key] != nil {
 		ls.fills.noteChangeLocked(key, registry.Revision{})
