@@ -1,6 +1,8 @@
 package store
 
 import (
+	"cmp"
+	"io"
 	"sync/atomic"
 	"time"
 
@@ -130,6 +132,15 @@ func newFinder(db *pebble.DB) (finder, error) {
 func (f finder) has(key []byte) (bool, error) {
 	there := f.it.SeekPrefixGE(key)
 	return there, f.it.Error()
+}
+
+// Get is like DB.Get, but the value is valid only until the next call.
+func (f finder) Get(key []byte) ([]byte, io.Closer, error) {
+	if there, err := f.has(key); !there || err != nil {
+		return nil, nil, cmp.Or(err, pebble.ErrNotFound)
+	}
+	value, err := f.it.ValueAndErr()
+	return value, io.NopCloser(nil), err
 }
 
 func (f finder) close() error { return f.it.Close() }

@@ -22,28 +22,31 @@ func (s *Store) Get(k registry.Key) (e *registry.Stored, err error) {
 		return nil, err
 	}
 	defer s.endRead(d, &err)
-	// The mark is read both before and after the entry. Between the two reads,
-	// the sweep may remove both the entry and the mark, or an invalidation may
-	// set the mark.
-	var before, mark registry.Generation
-	if err := getMark(d.db, k, &before); err != nil {
+	// One iterator sees entry and mark at one moment, whatever the sweep removes
+	// meanwhile. Unlike DB.Get, it also uses the filters of the lowest level.
+	find, err := newFinder(d.db)
+	if err != nil {
 		return nil, err
 	}
-	e, err = getEntry(d.db, k)
-	if e == nil || err != nil {
+	var mark registry.Generation
+	if e, err = getEntry(find, k); e != nil && err == nil {
+		err = getMark(find, k, &mark)
+	}
+	if err = errors.Join(err, find.close()); e == nil || err != nil {
 		return nil, err
 	}
-	if err := getMark(d.db, k, &mark); err != nil {
-		return nil, err
-	}
-	mark.Merge(before)
 	e.Mode = max(e.Mode, mark.ModeSince(e.AsOf()))
 	return e, nil
 }
 
+// A getter is a DB or a finder.
+type getter interface {
+	Get(key []byte) ([]byte, io.Closer, error)
+}
+
 // getEntry returns the entry of a key, updated by its last confirmation. It
 // returns nil if there is none.
-func getEntry(db *pebble.DB, k registry.Key) (*registry.Stored, error) {
+func getEntry(db getter, k registry.Key) (*registry.Stored, error) {
 	var key [64]byte
 	var e *registry.Stored
 	found, err := get(db, appendKey(key[:0], familyEntry, k), func(value []byte) (err error) {
@@ -66,7 +69,7 @@ func getEntry(db *pebble.DB, k registry.Key) (*registry.Stored, error) {
 	return e, err
 }
 
-func getMark(db *pebble.DB, k registry.Key, gen *registry.Generation) error {
+func getMark(db getter, k registry.Key, gen *registry.Generation) error {
 	var key [64]byte
 	_, err := get(db, appendKey(key[:0], familyMark, k), func(value []byte) (err error) {
 		*gen, err = parseGeneration(value)
@@ -76,7 +79,7 @@ func getMark(db *pebble.DB, k registry.Key, gen *registry.Generation) error {
 }
 
 // get calls use with the value under key, if there is one.
-func get(db *pebble.DB, key []byte, use func(value []byte) error) (found bool, err error) {
+func get(db getter, key []byte, use func(value []byte) error) (found bool, err error) {
 	value, closer, err := db.Get(key)
 	if errors.Is(err, pebble.ErrNotFound) {
 		return false, nil
