@@ -16,7 +16,7 @@ type fills struct {
 	peers     *peers
 	entries   *entries
 	refresher *refresher
-	idle      chan func() // a flight for a goroutine that waits for one, see run
+	workers   workers
 	// announce tells subscribers that a flight ended, and begins a watch if
 	// needed.
 	announce func(u *upstream, key registry.Key, held *entry, out outcome)

@@ -105,7 +105,7 @@ func (fs *fills) join(ctx context.Context, u *upstream, name string, w wanted) (
 	unhook := context.AfterFunc(fs.ctx, cancel)
 	f.cancel = cancel
 	fs.flights[key] = f
-	fs.run(func() {
+	fs.workers.run(func() {
 		defer func() { unhook(); cancel(); u.calls.Done() }()
 		fs.runFlight(flying, f, h)
 	})
@@ -166,34 +166,4 @@ func (fs *fills) voidFlightLocked(key registry.Key, f *flight) {
 	if f.waiters == 0 {
 		f.cancel()
 	}
-}
-
-// idleFor is how long a goroutine waits for another flight.
-const idleFor = time.Second
-
-// run runs a flight in a goroutine. When the flight has ended, the goroutine
-// waits for another one, because its stack has grown to what a call needs. To
-// grow it takes a third of the time of a flight that the registry answers at
-// once, and a lookup may need a flight for each of a thousand registries.
-func (fs *fills) run(flight func()) {
-	select {
-	case fs.idle <- flight:
-		return
-	default:
-	}
-	fs.wg.Go(func() {
-		idle := time.NewTimer(idleFor)
-		defer idle.Stop()
-		for {
-			flight()
-			idle.Reset(idleFor)
-			select {
-			case flight = <-fs.idle:
-			case <-idle.C:
-				return
-			case <-fs.ctx.Done():
-				return
-			}
-		}
-	})
 }
