@@ -17,7 +17,7 @@ import (
 
 // Lookup implements [registry.Source].
 func (a *Adapter) Lookup(ctx context.Context, name string, have *registry.Record) (rec *registry.Record, err error) {
-	if placeholderStart.MatchString(name) {
+	if nearPlaceholder.MatchString(name) {
 		return nil, &registry.UpstreamError{Registry: a.options.Name, NameOnly: true, Err: errInName}
 	}
 	ctx, cancel := within(ctx, a.options.Timeout)

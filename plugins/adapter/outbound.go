@@ -76,9 +76,12 @@ func (o *sender) over(resolver *net.Resolver) *http.Transport {
 
 var placeholder = regexp.MustCompile(`\$\{secret\.([^}]*)\}`)
 
-// placeholderStart matches what is a placeholder, or becomes one if a guest decodes it,
+// placeholderStart matches the beginning of a placeholder, also a percent-encoded one.
+var placeholderStart = regexp.MustCompile(`(\$|%24)(\{|%7[Bb])secret\.`)
+
+// nearPlaceholder matches what is a placeholder, or becomes one if a guest decodes it,
 // changes its case, or puts a $ before it.
-var placeholderStart = regexp.MustCompile(`(?i)(\{|%7b)secret\.`)
+var nearPlaceholder = regexp.MustCompile(`(?i)(\{|%7b)secret\.`)
 
 // The host cannot tell who wrote a placeholder. A client chooses the name, and a guest
 // may copy that into a header, so no guest gets a name with a placeholder. A secret in

@@ -107,7 +107,7 @@ func TestAPlaceholderOutsideOfAHeaderIsRefused(t *testing.T) {
 				t.Errorf("%s, %v: %v", who, c, err)
 			}
 		}
-		if _, err := out.request("POST "+registryOrigin+"/secret.json", []byte(`{"secret.name":"${name}"}`)); err != nil {
+		if _, err := out.request("POST "+registryOrigin+"/secret.json", []byte(`{"secret.name":"${name} {secret.name}"}`)); err != nil {
 			t.Errorf("%s, without a placeholder: %v", who, err)
 		}
 	}

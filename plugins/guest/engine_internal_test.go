@@ -2,14 +2,16 @@ package guest
 
 import (
 	"log/slog"
+	"os"
+	"path/filepath"
 	"testing"
 )
 
 func TestProgramsOfAModuleShareItsCodeUntilTheLastIsFreed(t *testing.T) {
 	c := NewCache("", Compile, Defaults(), slog.New(slog.DiscardHandler))
 	defer c.Close()
-	program := func(name string) *Program {
-		m, err := c.Load("../testdata/hostile/"+name+".wasm", "../testdata/hostile/hostile.yaml", "")
+	program := func(name, manifest string) *Program {
+		m, err := c.Load("../testdata/hostile/"+name+".wasm", manifest, "")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -19,7 +21,15 @@ func TestProgramsOfAModuleShareItsCodeUntilTheLastIsFreed(t *testing.T) {
 		}
 		return p
 	}
-	first, second, other := program("moody"), program("moody"), program("leak")
+	usual, small := "../testdata/hostile/hostile.yaml", filepath.Join(t.TempDir(), "small.yaml")
+	if err := os.WriteFile(small, []byte("name: small\nkind: filter\nabi: \"1.0\"\nlimits: {memory_pages: 8}\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	first, second, other, limited := program("moody", usual), program("moody", usual), program("leak", usual), program("moody", small)
+	if limited.runtime == first.runtime {
+		t.Error("programs with different limits of memory share a runtime, which has only one")
+	}
+	limited.Free()
 	if first.compiled != second.compiled || first.compiled == other.compiled {
 		t.Error("programs share code if and only if they have the same module")
 	}
