@@ -21,6 +21,7 @@ const (
 	recovers                      // a lasting fault shows in degraded and goes with it; then all nodes agree with the registry
 	discreet                      // no output has a secret, or a name that its token may not read
 	current                       // rights and filters are those of now, also for what is open, shared or remembered
+	bounded                       // all work has a budget, and all that is kept is counted
 )
 
 // A violation is the breach of a demand.

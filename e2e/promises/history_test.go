@@ -173,7 +173,7 @@ type history struct {
 	leeways       []leeway
 	stalls        []span
 	notes         []note
-	violations    []violation // of the demands 4 to 7, which are found while the case runs
+	violations    []violation // of the demands 4 to 8, which are found while the case runs
 }
 
 func newHistory() *history {

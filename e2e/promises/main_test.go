@@ -111,11 +111,12 @@ func (l *lab) admit(anew bool) {
 	l.running.Add(1)
 }
 
-// planned returns the cases of CI, the longest first.
+// planned returns the cases of CI, the longest first. Before them comes budget, which
+// needs a processor, and so stalls the fewest others.
 func planned() []scenario {
 	cases := plan(rand.New(rand.NewPCG(1, 1)))
 	slices.SortStableFunc(cases, func(a, b scenario) int { return len(b.faults) - len(a.faults) })
-	return cases
+	return slices.Insert(cases, 0, budget)
 }
 
 func chosen(t *testing.T) (cases []scenario) {

@@ -56,6 +56,15 @@ type node struct {
 
 // add starts the next node of the shape.
 func (r *run) add() *node {
+	n := r.newNode()
+	r.record(func() { r.promises[n.name] = n.promise() })
+	n.configure()
+	n.start()
+	return n
+}
+
+// newNode returns the next node of the shape, which has no configuration yet.
+func (r *run) newNode() *node {
 	i := len(r.nodes)
 	n := &node{run: r, name: fmt.Sprint("edge-", i+1), ttl: r.ttl, watches: true, views: map[string]map[string]stamp{},
 		newest: map[string]int{}, ctx: r.ctx, token: readerToken, followed: lastName,
@@ -71,11 +80,8 @@ func (r *run) add() *node {
 		program = r.lab.release(r.t)
 	}
 	r.nodes = append(r.nodes, n)
-	r.record(func() { r.promises[n.name] = n.promise() })
 	n.process = testkit.NewProcess(r.t, program, "serve", "--config", "edgecache.yaml")
 	testkit.WriteFile(r.t, filepath.Join(n.process.Dir, "secret"), planted+"-key-of-the-cluster")
-	n.configure()
-	n.start()
 	return n
 }
 
@@ -131,7 +137,11 @@ func (n *node) configure() {
 		}
 		config["gossip"] = gossip
 	}
-	testkit.WriteFile(r.t, filepath.Join(n.process.Dir, "edgecache.yaml"), text(config))
+	n.save(config)
+}
+
+func (n *node) save(config object) {
+	testkit.WriteFile(n.run.t, filepath.Join(n.process.Dir, "edgecache.yaml"), text(config))
 }
 
 func (n *node) start() {

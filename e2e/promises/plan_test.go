@@ -26,6 +26,9 @@ var ttlNames = map[time.Duration]string{shortTTL: "short", longTTL: "long"}
 
 // String returns the name of the case, such as consul/alike/long/dead+join.
 func (s scenario) String() string {
+	if s.driver == budget.driver {
+		return s.driver.name
+	}
 	var all []string
 	for _, f := range s.faults {
 		all = append(all, f.name)
@@ -64,6 +67,9 @@ func settings() (all []scenario) {
 
 // parse returns the case of a name, which need not be in the plan.
 func parse(name string) (scenario, error) {
+	if name == budget.String() {
+		return budget, nil
+	}
 	for _, s := range settings() {
 		rest, ok := strings.CutPrefix(name, s.String())
 		if !ok {

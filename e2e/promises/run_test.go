@@ -48,6 +48,10 @@ func (l *lab) play(t *testing.T, s scenario, starved *bool) {
 	r := &run{scenario: s, history: newHistory(), t: t, lab: l, starved: starved, ctx: ctx, random: rand.New(rand.NewPCG(l.seed, name.Sum64())),
 		client: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 8}}, relays: map[int][]*relay.Relay{}, latest: map[key]int{}}
 	defer r.finish(stop)
+	if s.driver == budget.driver {
+		r.spend()
+		return
+	}
 	r.server = s.driver.open(r)
 	r.fill()
 	for range s.shape.nodes {

@@ -3,10 +3,13 @@
 package promises_test
 
 import (
+	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	httpd "github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/http/apitest"
 	edgecache "github.com/edgecache/edgecache/internal/node"
 )
 
@@ -35,6 +38,29 @@ func TestEveryFaceIsRead(t *testing.T) {
 		}
 		if !slices.ContainsFunc(protocols, read) {
 			t.Errorf("the face %s needs a row in protocols, and a driver of its kind", name)
+		}
+	}
+}
+
+func TestTheBudgetIsTestedOnEveryRoute(t *testing.T) {
+	// These build nothing from records: a value is served as it came.
+	plain := regexp.MustCompile(`^/(healthz|readyz|v0.1/(health|ping|version)|v1/(values/.*|agent/.*|status/.*|catalog/datacenters))$`)
+	for _, face := range append([]string{""}, httpd.FaceNames...) {
+		spec, err := apitest.LoadFace("../../docs/openapi.yaml", face)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i, p := range spec.Paths {
+			for _, method := range p.Methods() {
+				filters := slices.Contains(spec.Inputs(p.Operation(method)), "filter")
+				used := slices.ContainsFunc(routes, func(ro route) bool {
+					path, _, _ := strings.Cut(ro.target, "?")
+					return ro.method() == method && spec.Find(path) == &spec.Paths[i] && filters == (ro.field != "")
+				})
+				if !used && method != "HEAD" && !p.AdminOnly() && !plain.MatchString(p.Template) {
+					t.Errorf("%s %s needs a row in routes, with a field if it takes a filter", method, p.Template)
+				}
+			}
 		}
 	}
 }
