@@ -99,9 +99,14 @@ func openMerge(r *run) *server {
 	return s
 }
 
-// openWASM takes the adapter in Rust, because each node would compile one in Go for
+func openWASM(r *run) *server { return serveWASM(r, object{"poll_ms": poll.Milliseconds()}) }
+
+// openUnpolledWASM configures an adapter that can poll so that it does not.
+func openUnpolledWASM(r *run) *server { return serveWASM(r, object{"lookup": "{url}/services/{name}"}) }
+
+// serveWASM takes the adapter in Rust, because each node would compile one in Go for
 // seconds.
-func openWASM(r *run) *server {
+func serveWASM(r *run, config object) *server {
 	dir, plugin := r.t.TempDir(), object{"plugin": "builtin:json-over-http"}
 	if r.shape.name == "mixed" { // the release has no built-in plugins
 		example, err := filepath.Abs("../../wasm-examples/json-over-http")
@@ -112,8 +117,8 @@ func openWASM(r *run) *server {
 		file := filepath.Join(dir, w.secret[len(w.secret)-1:])
 		testkit.WriteFile(r.t, file, w.secret)
 		return with(plugin, object{"allow": []string{w.url()}, "poll": poll.String(), "secrets": object{"key": object{"file": file}},
-			"config": object{"url": w.url(), "list": "{url}/services", "instances": "/instances", "poll_ms": poll.Milliseconds(),
-				"headers": object{"Authorization": "Bearer ${secret.key}"}}})
+			"config": with(config, object{"url": w.url(), "list": "{url}/services", "instances": "/instances",
+				"headers": object{"Authorization": "Bearer ${secret.key}"}})})
 	})
 }
 

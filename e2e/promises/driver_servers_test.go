@@ -35,6 +35,17 @@ func openConsul(r *run) *server {
 	}
 }
 
+// openConsulKeys writes each name as a key below a folder.
+func openConsulKeys(r *run) *server {
+	s := openConsul(r)
+	s.folder = "app/"
+	s.put = func(name, address string) error {
+		set := object{"Verb": "set", "Key": s.folder + name, "Value": []byte(address)}
+		return r.call(http.MethodPut, "http://"+s.addresses[0]+"/v1/txn", []object{{"KV": set}}, nil)
+	}
+	return s
+}
+
 // machineOf returns the machine of a name in Consul, which has the name's address.
 func machineOf(name string) string { return "host-" + strings.ReplaceAll(name, "/", "-") }
 

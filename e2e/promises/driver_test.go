@@ -37,6 +37,10 @@ type driver struct {
 	feed     string // the type; "": none
 	open     func(r *run) *server
 
+	// few are the driver's cases in the plan, without its name. It meets the other
+	// combinations only in random cases. nil: the plan has all pairs.
+	few []string
+
 	follows     bool          // a watch or a feed brings changes, whatever the TTL is
 	listFollows bool          // and new names too
 	arrival     time.Duration // how long that takes
@@ -48,6 +52,7 @@ type driver struct {
 	ownCopy    bool // nodes take no records from each other
 	local      bool // no network lies between a node and the registry
 	fragile    bool // a record that cannot be read ends its watch, as its page says
+	declines   bool // it has a watch, which its configuration turns off
 	login      bool // the server can refuse the nodes' credentials
 }
 
@@ -80,6 +85,7 @@ const (
 	mcp     = registry.KindMCP
 	tools   = registry.KindTools
 	value   = registry.KindValue
+	keys    = registry.KindKeys
 )
 
 // drivers needs a row for each type of registry with each of its kinds, and for each
@@ -87,6 +93,8 @@ const (
 var drivers = []*driver{
 	{name: "a2a", registry: "a2a", kind: agent, open: openA2A, fixedNames: true, login: true},
 	{name: "consul", registry: "consul", kind: service, open: openConsul, follows: true, listFollows: true, alive: 2 * time.Minute},
+	{name: "consul-keys", registry: "consul", kind: keys, open: openConsulKeys, follows: true, listFollows: true, alive: 2 * time.Minute,
+		few: []string{"one/short/dead+verify+empty", "alike/long/reload+kill+hard", "behind/long/dead+restored"}},
 	{name: "etcd", registry: "etcd", kind: service, open: openEtcd, follows: true, alive: 20 * time.Second},
 	{name: "file", registry: "file", kind: service, open: openFile, follows: true, listFollows: true, alive: 2 * time.Minute, local: true},
 	{name: "httpjson", registry: "httpjson", kind: service, open: openHTTPJSON, login: true},
@@ -103,6 +111,8 @@ var drivers = []*driver{
 	{name: "redis-service", registry: "redis", kind: service, open: openRedis, follows: true, login: true},
 	{name: "tools", registry: "tools", kind: tools, open: openTools, fixedNames: true, login: true},
 	{name: "wasm", registry: "wasm", kind: service, open: openWASM, fragile: true, follows: true, arrival: poll, alive: 2 * time.Minute, login: true},
+	{name: "wasm-unpolled", registry: "wasm", kind: service, open: openUnpolledWASM, declines: true, login: true,
+		few: []string{"one/short/mute+dead+refused"}}, // with three faults it begins early, and ends long before the plan
 }
 
 // promise returns what a node with this TTL owes.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/edgecache/edgecache/client"
@@ -59,9 +60,9 @@ func (r *run) anyNode() *node {
 // each protocol would cost more than all else.
 func (r *run) sample(p *protocol, n *node, wanted []string) []string {
 	switch {
-	case p.name == "list" && !n.hasMarkers():
+	case p.lists && !n.hasMarkers():
 		return []string{fixedList}
-	case p.name == "list":
+	case p.lists:
 		return []string{listName}
 	case p.single:
 		return []string{n.followed}
@@ -132,10 +133,13 @@ func (r *run) complain(insist bool, nodes ...*node) {
 	for _, n := range nodes {
 		r.await(recovers, "the fault shows in degraded", func() error {
 			reasons, err := n.degraded()
+			if r.driver.kind == keys { // the registry of the services fails too
+				reasons = slices.DeleteFunc(reasons, func(reason string) bool { return strings.HasPrefix(reason, "registry r ") })
+			}
 			if err != nil || len(reasons) > 0 || n.parent != nil { // the parent is the child's registry, and works
 				return err
 			}
-			if insist {
+			if insist && r.driver.kind != keys { // Consul's API cannot demand that, and the queries of keys are short
 				_, _ = n.ask(http.MethodPost, "/v1/lookup", readerToken, object{"services": client.Names(names...), "kind": r.driver.kind, "max_age": "1ms"}) // it is meant to fail
 			}
 			return fmt.Errorf("%s reports nothing", n.name)

@@ -25,9 +25,10 @@ var faults = []*fault{
 	{name: "hung", fits: func(d *driver, _ *shape) bool { return !d.local }, play: (*run).hung},
 	{name: "refused", fits: func(d *driver, _ *shape) bool { return d.login }, play: (*run).refused},
 	{name: "idle", play: (*run).idle},
+	{name: "mute", fits: func(d *driver, _ *shape) bool { return d.declines }, play: (*run).mute},
 	{name: "empty", play: (*run).empty},
 	{name: "restored", play: (*run).restored},
-	{name: "bad", play: (*run).bad},
+	{name: "bad", fits: func(d *driver, _ *shape) bool { return d.kind != keys }, play: (*run).bad},
 	{name: "lost", fits: func(d *driver, s *shape) bool { return !d.local && s.cluster }, moves: true, play: (*run).lost},
 	{name: "broker", fits: func(d *driver, _ *shape) bool { return d.feed != "" }, moves: true, play: (*run).noBroker},
 	{name: "join", fits: inCluster, moves: true, play: (*run).join},
@@ -94,6 +95,10 @@ func (r *run) idle() {
 	r.rest(3 * shortTTL)
 	r.agree(r.judged(nil)...)
 }
+
+// mute lasts until a watch that has never said anything would count as failed. That
+// is after two polls, each of which may take a minute.
+func (r *run) mute() { r.rest(2*(poll+time.Minute) + slack) }
 
 // wipe restarts the registry without its data, while the nodes cannot reach it.
 func (r *run) wipe() {
@@ -306,10 +311,18 @@ func (r *run) glance(wanted []string) {
 // all nodes crash. Then it invalidates everything while the registry works.
 func (r *run) invalidateAndRestart(mode string) {
 	covered, spared := names[:4], names[4:]
+	selectors := object{"services": client.Names(covered[1:]...), "prefixes": covered[:1]}
+	if r.driver.kind == keys { // one entry has all keys of a prefix
+		var entries []string
+		for _, n := range r.nodes {
+			entries = append(entries, n.entry(covered[0]))
+		}
+		covered, spared, selectors = names, nil, object{"services": client.Names(entries...)}
+	}
 	r.cut("dead", relay.Dead)
 	r.change(names...)
 	r.rest(slack + pace)
-	r.invalidate(mode, object{"services": client.Names(covered[1:]...), "prefixes": covered[:1]}, covered)
+	r.invalidate(mode, selectors, covered)
 	r.rest(poll + pace) // the nodes ask again meanwhile
 	for _, n := range r.nodes {
 		n.kill()
@@ -322,7 +335,9 @@ func (r *run) invalidateAndRestart(mode string) {
 	if mode != "hard" {
 		spared = names
 	}
-	r.serve(spared, r.judged(nil)...)
+	if spared != nil {
+		r.serve(spared, r.judged(nil)...)
+	}
 	r.repair()
 	r.recover()
 	r.rest(slack + pace)

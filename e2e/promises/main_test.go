@@ -57,8 +57,9 @@ func TestPromises(t *testing.T) {
 		t.Skip("`make promises` runs this test")
 	}
 	relay.NeedDialer(t)
-	l := newLab(t)
-	cases, began := chosen(t), now()
+	cases := chosen(t)
+	l := newLab(t, cases)
+	began := now()
 	t.Logf("seed %d, %d planned cases", l.seed, len(cases))
 	queue := make(chan scenario)
 	var workers sync.WaitGroup
@@ -114,7 +115,7 @@ func (l *lab) admit(anew bool) {
 // planned returns the cases of CI, the longest first. Before them comes budget, which
 // needs a processor, and so stalls the fewest others.
 func planned() []scenario {
-	cases := plan(rand.New(rand.NewPCG(1, 1)))
+	cases := append(picked(), plan(rand.New(rand.NewPCG(1, 1)))...)
 	slices.SortStableFunc(cases, func(a, b scenario) int { return len(b.faults) - len(a.faults) })
 	return slices.Insert(cases, 0, budget)
 }
@@ -139,7 +140,7 @@ func chosen(t *testing.T) (cases []scenario) {
 	return cases
 }
 
-func newLab(t *testing.T) *lab {
+func newLab(t *testing.T, cases []scenario) *lab {
 	dir := t.TempDir()
 	l := &lab{program: *program, resolver: filepath.Join(dir, "resolve"), seed: cmp.Or(*seed, 1), oldProgram: sync.OnceValues(buildRelease)}
 	if *seed == 0 && *goOnFor > 0 {
@@ -151,8 +152,10 @@ func newLab(t *testing.T) *lab {
 			t.Fatal(err)
 		}
 	}
-	if err := build("../../client/grpcresolver", "./testdata/resolve", l.resolver); err != nil {
-		t.Fatal(err)
+	if slices.ContainsFunc(cases, func(s scenario) bool { return s.driver.kind == service }) || *goOnFor > 0 {
+		if err := build("../../client/grpcresolver", "./testdata/resolve", l.resolver); err != nil {
+			t.Fatal(err)
+		}
 	}
 	if *only == "" {
 		_, _ = l.oldProgram() // the compiler would stall the first cases; those that need it report the error

@@ -23,6 +23,7 @@ const (
 	readerToken = planted + "-reader"
 	guestToken  = planted + "-guest"  // which a fault withdraws
 	tenantToken = planted + "-tenant" // which a fault narrows
+	childToken  = planted + "-child"  // of a node that caches the keys of another, and so must read all of them
 )
 
 // A node is a process of edgecache.
@@ -97,12 +98,16 @@ func token(name, secret string, reads ...string) object {
 }
 
 func (n *node) tokens() []object {
-	usual := []string{"r/n0*", "r/m*", "r/" + badName, "r/consul"}
-	reader := token("reader", readerToken, usual...)
-	if n.strict {
-		return []object{reader, token("tenant", tenantToken, "r/"+names[0], "r/"+badName)}
+	in, all := "r/", []object{}
+	if n.run.driver.kind == keys {
+		in, all = keysRegistry+"/"+n.prefix(), append(all, token("child", childToken, "r/consul", keysRegistry))
 	}
-	return []object{reader, token("tenant", tenantToken, usual...), token("guest", guestToken, usual...)}
+	usual := []string{in + "n0*", in + "m*", in + badName, "r/consul"}
+	all = append(all, token("reader", readerToken, usual...))
+	if n.strict {
+		return append(all, token("tenant", tenantToken, in+names[0], in+badName))
+	}
+	return append(all, token("tenant", tenantToken, usual...), token("guest", guestToken, usual...))
 }
 
 // anonymous returns the faces that need no token.

@@ -84,7 +84,7 @@ func (r *run) witness() func() {
 	}
 	for _, name := range odd {
 		r.await(served, "a node gets an odd name", func() error {
-			if n.version(protocols[0], name) == 0 {
+			if n.version(n.protocols()[0], name) == 0 {
 				return fmt.Errorf("%s gives no %s", n.name, name)
 			}
 			return nil

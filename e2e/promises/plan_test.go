@@ -65,6 +65,11 @@ func settings() (all []scenario) {
 	return all
 }
 
+// paired returns the settings of the drivers for which the plan has all pairs.
+func paired() []scenario {
+	return slices.DeleteFunc(settings(), func(s scenario) bool { return s.driver.few != nil })
+}
+
 // parse returns the case of a name, which need not be in the plan.
 func parse(name string) (scenario, error) {
 	if name == budget.String() {
@@ -109,7 +114,7 @@ func (s scenario) covers() []string {
 // wanted returns all that some case can cover.
 func wanted() map[string]bool {
 	all := map[string]bool{}
-	for _, s := range settings() {
+	for _, s := range paired() {
 		s.faults = s.possible()
 		for _, pair := range s.covers() {
 			all[pair] = true
@@ -129,7 +134,7 @@ func plan(random *rand.Rand) (cases []scenario) {
 		}
 		return n
 	}
-	for all := settings(); len(open) > 0; {
+	for all := paired(); len(open) > 0; {
 		var best scenario
 		most := 0
 		for _, i := range random.Perm(len(all)) {
@@ -141,6 +146,20 @@ func plan(random *rand.Rand) (cases []scenario) {
 			delete(open, pair)
 		}
 		cases = append(cases, best)
+	}
+	return cases
+}
+
+// picked returns the cases that drivers name themselves.
+func picked() (cases []scenario) {
+	for _, d := range drivers {
+		for _, name := range d.few {
+			s, err := parse(d.name + "/" + name)
+			if err != nil {
+				panic(err) // the table is wrong
+			}
+			cases = append(cases, s)
+		}
 	}
 	return cases
 }

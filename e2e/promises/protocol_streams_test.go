@@ -61,6 +61,15 @@ func (n *node) clientOptions() client.Options {
 	return client.Options{Address: n.data, Token: n.token}
 }
 
+// watched returns the names that a stream of many names must tell.
+func (n *node) watched() []string {
+	all := slices.Concat(names, n.run.odd())
+	if !slices.Contains(all, n.followed) {
+		all = append(all, n.followed)
+	}
+	return all
+}
+
 func followWatch(n *node) {
 	c, err := client.New(n.clientOptions())
 	if err != nil {
@@ -68,11 +77,8 @@ func followWatch(n *node) {
 		return
 	}
 	defer c.Close()
-	prefix, watched := "n", slices.Concat(names, n.run.odd())
-	if !slices.Contains(watched, n.followed) {
-		watched = append(watched, n.followed)
-	}
-	for e, err := range c.Watch(n.ctx, client.WatchQuery{Services: watched, Prefix: &prefix, Query: client.Query{Kind: n.run.driver.kind}}) {
+	prefix := "n"
+	for e, err := range c.Watch(n.ctx, client.WatchQuery{Services: n.watched(), Prefix: &prefix, Query: client.Query{Kind: n.run.driver.kind}}) {
 		if err != nil {
 			return
 		}
@@ -97,21 +103,31 @@ func followWatch(n *node) {
 }
 
 func followLookup(n *node) {
-	n.block("blocking", "Edgecache-Index", func(wait string) (answer, *response, error) { return n.one(n.lookup()+wait, n.followed) })
+	n.block("blocking", "Edgecache-Index", func(wait string) ([]answer, *response, error) {
+		return alone(n.one(n.lookup()+wait, n.followed))
+	})
 }
 
 func followConsul(n *node) {
-	n.block("consul-blocking", "X-Consul-Index", func(wait string) (answer, *response, error) { return n.health("?stale"+wait, n.followed) })
+	n.block("consul-blocking", "X-Consul-Index", func(wait string) ([]answer, *response, error) {
+		return alone(n.health("?stale"+wait, n.followed))
+	})
 }
 
-// block waits for changes of the followed name, for longer than any may take.
-func (n *node) block(protocol, indexHeader string, ask func(wait string) (answer, *response, error)) {
+func alone(a answer, res *response, err error) ([]answer, *response, error) {
+	return []answer{a}, res, err
+}
+
+// block waits for changes, for longer than any may take.
+func (n *node) block(protocol, indexHeader string, ask func(wait string) ([]answer, *response, error)) {
 	for wait := ""; ; {
-		a, res, err := ask(wait)
+		answers, res, err := ask(wait)
 		if err != nil || res.status != http.StatusOK {
 			return
 		}
-		n.told(protocol, a)
+		for _, a := range answers {
+			n.told(protocol, a)
+		}
 		wait = "&wait=2m&index=" + res.header.Get(indexHeader)
 	}
 }

@@ -24,9 +24,10 @@ import (
 type protocol struct {
 	name   string
 	face   string          // as in http.faces; "": none
-	kinds  []registry.Kind // nil: all
+	kinds  []registry.Kind // nil: all but keys
 	many   bool            // one request has all names
 	single bool            // it has only the name that the client follows
+	lists  bool            // it has the list of names, and no content
 	public bool            // it has no tokens
 	keeps  bool            // the client's library goes on with its last answer when it is refused
 	// read returns an answer for each of the names of which the node has said
@@ -35,11 +36,12 @@ type protocol struct {
 	follow func(n *node) // of a stream: fills the node's view, until the stream ends
 }
 
-// protocols needs a row for each face. The first is the cheapest way to all names.
+// protocols needs a row for each face. The first that serves a kind is its cheapest way
+// to all names.
 var protocols = []*protocol{
 	{name: "batch", many: true, read: readBatch},
 	{name: "lookup", read: each(readLookup)},
-	{name: "list", many: true, read: readList},
+	{name: "list", many: true, lists: true, read: readList},
 	{name: "watch", many: true, read: viewOf("watch"), follow: followWatch},
 	{name: "blocking", single: true, read: viewOf("blocking"), follow: followLookup},
 	{name: "near", keeps: true, read: each(readNear)},
@@ -54,10 +56,16 @@ var protocols = []*protocol{
 	{name: "catalog", face: "catalog", kinds: []registry.Kind{agent, mcp}, many: true, read: readAll("/.well-known/ard.json")},
 	{name: "a2a", face: "a2a", kinds: []registry.Kind{agent}, read: each(readOne("/a2a/%s/.well-known/agent-card.json"))},
 	{name: "tools", kinds: []registry.Kind{tools}, many: true, read: readTools},
+	{name: "kv-recurse", face: "consul", kinds: []registry.Kind{keys}, many: true, read: readTree},
+	{name: "kv", face: "consul", kinds: []registry.Kind{keys}, read: each(readKey)},
+	{name: "kv-raw", face: "consul", kinds: []registry.Kind{keys}, read: each(readRaw)},
+	{name: "kv-keys", face: "consul", kinds: []registry.Kind{keys}, many: true, lists: true, read: readKeyList},
+	{name: "kv-blocking", face: "consul", kinds: []registry.Kind{keys}, single: true, read: viewOf("kv-blocking"), follow: followKey},
+	{name: "kv-tree", face: "consul", kinds: []registry.Kind{keys}, many: true, read: viewOf("kv-tree"), follow: followTree},
 }
 
 func (p *protocol) serves(kind registry.Kind) bool {
-	return p.kinds == nil || slices.Contains(p.kinds, kind)
+	return p.kinds == nil && kind != keys || slices.Contains(p.kinds, kind)
 }
 
 // each makes a protocol of a function that reads one name.
@@ -116,6 +124,12 @@ func (res *response) aged(a answer) answer {
 	return a
 }
 
+// contacted adds what the headers of Consul's API say of an answer.
+func (res *response) contacted(a answer) answer {
+	a.claim = claimOf(res.header.Get("X-Consul-Lastcontact") != "0")
+	return res.aged(a)
+}
+
 // one asks for a path that has one name, and leaves the claim to the caller.
 func (n *node) one(format, name string) (answer, *response, error) {
 	res, err := n.get(fmt.Sprintf(format, url.PathEscape(name)))
@@ -140,6 +154,9 @@ func (n *node) documents() bool { return n.run.driver.kind == value || n.run.dri
 
 // lookup returns the path of a lookup, with a verb for the name.
 func (n *node) lookup() string {
+	if n.run.driver.kind == keys {
+		return "/v1/kv/" + n.prefix() + "%s"
+	}
 	return "/v1/services/%s?kind=" + string(n.run.driver.kind) + map[bool]string{true: "&view=document"}[n.documents()]
 }
 
@@ -168,7 +185,7 @@ func (n *node) health(query, name string) (answer, *response, error) {
 	if res.status == http.StatusOK && string(bytes.TrimSpace(res.body)) == "[]" {
 		return res.aged(n.absent(res.span, name)), res, nil
 	} else if err == nil {
-		a.claim = claimOf(res.header.Get("X-Consul-Lastcontact") != "0")
+		a = res.contacted(a)
 	}
 	return a, res, err
 }
@@ -222,14 +239,18 @@ func readList(n *node, _ []string) ([]answer, error) {
 	}
 	a := n.absent(res.span, listName)
 	for _, row := range page.Services {
-		if marker, err := strconv.Atoi(strings.TrimPrefix(row.Name, "m")); err == nil && n.hasMarkers() {
-			a.got.version = max(a.got.version, marker)
-		}
+		a.got.version = max(a.got.version, markerIn(row.Name))
 	}
 	if !n.hasMarkers() {
-		a.asked.name, a.got.key.name = fixedList, fixedList
+		a = n.absent(res.span, fixedList)
 	}
 	return []answer{freshness{page.AgeMS, page.Stale}.of(a)}, nil
+}
+
+// markerIn returns the version of the list that a name stands for, or 0.
+func markerIn(name string) int {
+	version, _ := strconv.Atoi(strings.TrimPrefix(name, "m")) // other names give 0
+	return version
 }
 
 // readAll reads a document that has all names, and one age for them.

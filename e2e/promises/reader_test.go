@@ -172,9 +172,10 @@ func (n *node) read() {
 
 // follow opens the near cache and the streams. A stream that ends is opened again.
 func (n *node) follow() {
-	if r := n.run; n.documents() {
+	switch r := n.run; {
+	case n.documents():
 		r.closers = append(r.closers, openNear[string](n))
-	} else {
+	case r.driver.kind != keys:
 		r.closers = append(r.closers, openNear[client.Service](n))
 	}
 	for _, p := range n.protocols() {

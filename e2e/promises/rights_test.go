@@ -113,7 +113,7 @@ func (r *run) reload() {
 // restricted holds clients to the new tokens. The guest and the tenant have had open
 // requests since the version allowed, and late asks the same as the tenant, but anew.
 func (r *run) restricted(allowed int, guest, tenant, late *node) {
-	watch := protocols[slices.IndexFunc(protocols, func(p *protocol) bool { return p.name == "watch" })]
+	watch := late.protocols()[slices.IndexFunc(late.protocols(), func(p *protocol) bool { return p.many && p.follow != nil })]
 	for range 2 { // after the first change, a new watch shares the stream of equal ones
 		r.change(lastName, names[0])
 		r.await(current, "a watch has what the narrowed token may still read", func() error {
@@ -165,7 +165,7 @@ func (r *run) filter(n *node) {
 		}
 		client.gets()
 		shown() // so that shared bodies have the name
-		apply(module, badName)
+		apply(module, n.entry(badName))
 		if where := shown(); len(where) > 0 {
 			r.violate(current, "%s shows %s in %v in spite of a filter", n.name, badName, where)
 		}

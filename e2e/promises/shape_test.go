@@ -37,10 +37,12 @@ var shapes = []*shape{
 			n.parent, n.ttl = n.run.nodes[0], shortTTL
 		}
 	}},
-	{name: "mixed", nodes: 3, cluster: true, equal: true, vary: func(n *node, i int) { n.old = i == 1 }},
+	{name: "mixed", nodes: 3, cluster: true, equal: true, fits: released, vary: func(n *node, i int) { n.old = i == 1 }},
 }
 
 func remote(d *driver) bool { return !d.local }
+
+func released(d *driver) bool { return d.kind != keys }
 
 // colours returns the prefixes under which the registry has each name.
 func (r *run) colours() []string {
@@ -61,10 +63,16 @@ func (n *node) registries() []object {
 	if d.registry != "mcp" { // its interval says how long an answer is fresh
 		entry["ttl"] = n.ttl.String()
 	}
+	if d.kind == keys {
+		entry = with(entry, object{"kind": service, "kv": []string{n.prefix()}})
+	}
 	if n.parent != nil {
 		return []object{with(entry, n.behind())}
 	}
-	entry = with(with(entry, object{"watch": n.watches, "ask": s.folder + n.colour + "{name}"}), s.entry(n.run.way(n.way)))
+	if d.kind != keys {
+		entry["ask"] = n.prefix() + "{name}"
+	}
+	entry = with(with(entry, object{"watch": n.watches}), s.entry(n.run.way(n.way)))
 	if s.beside != nil {
 		return []object{with(entry, object{"name": "first"}), with(s.beside, object{"name": "second"}), {"name": "r", "type": d.registry, "of": []string{"first", "second"}}}
 	}
@@ -84,11 +92,16 @@ func (n *node) behind() object {
 			agents = append(agents, object{"name": name, "url": parent + "/a2a/" + url.PathEscape(name) + "/.well-known/agent-card.json"})
 		}
 		return object{"type": "a2a", "agents": agents}
+	case d.kind == keys:
+		return object{"type": "consul", "address": parent, "token": childToken}
 	case d.registry == "consul":
 		return object{"type": "consul", "address": parent, "token": readerToken}
 	}
 	return object{"type": "httpjson", "address": parent, "token": readerToken, "path": "/v1/services/{name}", "list": "/v1/services", "items": "/services"}
 }
+
+// prefix returns what the registry has before each name that the node's clients use.
+func (n *node) prefix() string { return n.run.server.folder + n.colour }
 
 // promise returns what the node owes. Behind another node, the delays add up.
 func (n *node) promise() promise {
