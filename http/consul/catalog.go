@@ -3,7 +3,6 @@ package consul
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -79,7 +78,7 @@ func (a *api) all(c face.Call, route string, begin func(listing) face.Builder) (
 	}
 	expression, _ := c.Query("filter")
 	wanted := &face.ViewQuery{
-		Key: fmt.Sprintf("consul %q %q %q %q", route, a.Datacenters().Local(), c.Values("node-meta"), expression), From: q.from,
+		Key: face.KeyOf("consul", route, a.Datacenters().Local(), face.KeyOf(c.Values("node-meta")...), expression), From: q.from,
 		Select: registry.Select{Health: registry.HealthMaintenance}, Costly: q.filter != nil, Tags: route == "services" && !q.narrowed(),
 		New: func() face.Builder {
 			if q.filter != nil {

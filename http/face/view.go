@@ -13,8 +13,8 @@ import (
 
 // A ViewQuery asks for one body that is made of many services.
 type ViewQuery struct {
-	// Key has whatever else the builder depends on. Queries with equal fields share
-	// a body.
+	// Key has whatever else the builder depends on, see [KeyOf]. Queries with equal
+	// fields share a body.
 	Key    string
 	From   []string // registries, of which the first that lists a name counts; "" stands for all
 	Prefix string

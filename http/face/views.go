@@ -2,7 +2,8 @@ package face
 
 import (
 	"container/list"
-	"fmt"
+	"encoding/binary"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -44,6 +45,15 @@ func ViewOf(c Call, q *ViewQuery) (View, error) {
 		return a.Views.get(c, q, &a)
 	}
 	return NewViews(&registry.Answerer{}).get(c, q, &Audience{Filtered: true})
+}
+
+// KeyOf joins texts so that no other list of texts gives the same key.
+func KeyOf(parts ...string) string {
+	key := make([]byte, 0, 256)
+	for _, part := range parts {
+		key = append(binary.AppendUvarint(key, uint64(len(part))), part...)
+	}
+	return string(key)
 }
 
 const (
@@ -120,7 +130,8 @@ func (vs *Views) engine() Engine {
 func (vs *Views) get(c Call, q *ViewQuery, a *Audience) (View, error) {
 	came, shares := time.Now(), !a.Filtered && !a.Noted
 	s := &q.Select
-	k := vs.acquire(fmt.Sprintf("%q %q %q %q %q %d %q %q %q %q", a.Key, q.Key, q.From, q.Prefix, q.Names, s.Health, s.Tags, s.Version, s.Zone, s.Port))
+	k := vs.acquire(KeyOf(a.Key, q.Key, KeyOf(q.From...), q.Prefix, KeyOf(q.Names...),
+		strconv.Itoa(int(s.Health)), KeyOf(s.Tags...), s.Version, s.Zone, s.Port))
 	defer vs.release(k)
 	if last := k.state.Load(); shares && vs.holds(last) {
 		return last.now()

@@ -191,3 +191,14 @@ func TestAViewThatCannotBeLoadedNamesAFullMemory(t *testing.T) {
 		}
 	}
 }
+
+func TestDifferentTextsGiveDifferentKeys(t *testing.T) {
+	seen := map[string][]string{}
+	for _, parts := range [][]string{{}, {""}, {"", ""}, {"ab"}, {"a", "b"}, {"ab", ""}, {"\x01a\x01b"}, {face.KeyOf("a"), "b"}} {
+		key := face.KeyOf(parts...)
+		if other, ok := seen[key]; ok {
+			t.Errorf("%q and %q have the same key", other, parts)
+		}
+		seen[key] = parts
+	}
+}
