@@ -87,6 +87,7 @@ func startReaders(t *testing.T) *readers {
 // reader returns the one node that follows, and demands that all know of it.
 func (r *readers) reader(t *testing.T) int {
 	t.Helper()
+	synctest.Wait() // a node may be changing its role at this very moment
 	var following []int
 	for i, f := range r.followers {
 		if f.Status().State == "following" {
