@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/edgecache/edgecache/internal/workers"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -82,7 +83,7 @@ func (c *Cache) makeParts() {
 	}
 	c.peers = newPeers(core, c.disk)
 	c.entries = &entries{core: core, disk: c.disk}
-	c.fills = &fills{core: core, disk: c.disk, peers: c.peers, entries: c.entries, refresher: c.refresher, workers: newWorkers(&c.wg, c.ctx.Done())}
+	c.fills = &fills{core: core, disk: c.disk, peers: c.peers, entries: c.entries, refresher: c.refresher, workers: workers.New(&c.wg, c.ctx.Done())}
 	c.lists = &lists{core: core, fills: c.fills}
 	c.lists.cluster, _ = core.opts.Cluster.(listCluster)
 	c.watches = &watches{core: core, peers: c.peers, entries: c.entries, fills: c.fills, lists: c.lists, refresher: c.refresher, unsettled: make(chan struct{}, 1)}

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/workers"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -28,7 +29,7 @@ type disk struct {
 	quit    chan struct{}  // closed by Close, once nothing more is queued
 	done    chan struct{}  // closed when the writer ends; nil: it was not started
 	running sync.WaitGroup // goroutines that may be stuck in the store
-	readers workers        // some of these
+	readers *workers.Pool  // some of these
 
 	loaded  chan struct{}  // closed once the entries from before the restart are in memory
 	inUse   []registry.Key // the loaded keys that were in use before the restart; only read it after loaded is closed
@@ -63,7 +64,7 @@ type write struct {
 func newDisk(c *core, r *refresher, s Store) *disk {
 	d := &disk{core: c, refresher: r, store: s, wake: make(chan struct{}, 1), quit: make(chan struct{}), loaded: make(chan struct{}),
 		pending: map[registry.Key]*write{}, writing: map[registry.Key]*write{}, readsByKey: map[registry.Key]*diskRead{}}
-	d.readers = newWorkers(&d.running, c.ctx.Done())
+	d.readers = workers.New(&d.running, c.ctx.Done())
 	return d
 }
 

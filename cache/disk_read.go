@@ -99,7 +99,7 @@ func (d *disk) joinRead(key registry.Key) (*diskRead, *entry, diskAnswer) {
 		if d.reads++; d.reads == 1 {
 			d.lastRead = r.started
 		}
-		d.readers.run(func() { d.readAll(r) })
+		d.readers.Go(func() { d.readAll(r) })
 	case len(d.waiting) < maxWaiting && r.started-d.lastRead < readHangs:
 		d.waiting = append(d.waiting, r)
 	default:

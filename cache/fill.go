@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/workers"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -16,7 +17,7 @@ type fills struct {
 	peers     *peers
 	entries   *entries
 	refresher *refresher
-	workers   workers
+	workers   *workers.Pool
 	// announce tells subscribers that a flight ended, and begins a watch if
 	// needed.
 	announce func(u *upstream, key registry.Key, held *entry, out outcome)

@@ -105,7 +105,7 @@ func (fs *fills) join(ctx context.Context, u *upstream, name string, w wanted) (
 	unhook := context.AfterFunc(fs.ctx, cancel)
 	f.cancel = cancel
 	fs.flights[key] = f
-	fs.workers.run(func() {
+	fs.workers.Go(func() {
 		defer func() { unhook(); cancel(); u.calls.Done() }()
 		fs.runFlight(flying, f, h)
 	})

@@ -13,7 +13,7 @@
 //   - stream.go sends the events of a watch.
 //   - crowd.go lets clients with the same request wait for one answer, and
 //     audience.go lets them watch one stream.
-//   - port.go accepts connections, and port_workers.go has the goroutines that serve them.
+//   - port.go accepts connections.
 //   - conn.go is a client's connection, and conn_state.go has the few ways to take
 //     it from fasthttp and give it back.
 //   - forward.go lets another server answer, for a face.

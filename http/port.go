@@ -13,6 +13,7 @@ import (
 
 	"github.com/edgecache/edgecache/http/internal/clientlimit"
 	"github.com/edgecache/edgecache/internal/certs"
+	"github.com/edgecache/edgecache/internal/workers"
 )
 
 // A port is one listener, its routes and who may use them.
@@ -147,8 +148,9 @@ func (q quiet) Printf(format string, args ...any) {
 
 // accept takes connections until the listener is closed.
 func (p *port) accept() {
-	workers := newWorkers(&p.server.wg, (*conn).serve)
-	defer workers.close()
+	closed := make(chan struct{})
+	defer close(closed)
+	pool := workers.New(&p.server.wg, closed)
 	for failing := false; ; {
 		raw, err := p.listener.Accept()
 		if errors.Is(err, net.ErrClosed) {
@@ -166,12 +168,12 @@ func (p *port) accept() {
 			}
 			continue
 		}
-		p.take(raw, workers)
+		p.take(raw, pool)
 	}
 }
 
 // take serves a connection, or refuses it for its number.
-func (p *port) take(raw net.Conn, workers *workers) {
+func (p *port) take(raw net.Conn, pool *workers.Pool) {
 	s := p.server
 	limits := &s.live.Load().limits
 	addr := addrOf(raw.RemoteAddr())
@@ -190,7 +192,7 @@ func (p *port) take(raw net.Conn, workers *workers) {
 	if p.certs != nil {
 		served = c.overTLS(p.tls)
 	}
-	workers.take(accepted{c, served})
+	pool.Go(func() { c.serve(served) })
 }
 
 // refuse answers 429 without reading, as far as the socket takes it at once.
