@@ -77,6 +77,9 @@ func (d *disk) queueWriteLocked(held, e *entry) {
 	}
 	switch {
 	case e.rec != nil:
+		if r := d.readsByKey[e.key]; r != nil {
+			r.withdrawn = nil
+		}
 		if held != nil && held.rec == e.rec {
 			e.savedIn.Store(held.savedIn.Load())
 			e.savedAt.Store(held.savedAt.Load())
@@ -92,18 +95,6 @@ func (d *disk) queueWriteLocked(held, e *entry) {
 		if !d.enqueueLocked(e.key, nil, 0) {
 			d.mem.noteUnsaved(held.index)
 		}
-	}
-}
-
-// outdateLocked is called for a proof of absence with that index, when memory
-// held no record of the key but the disk may have one. It keeps that record
-// from being served under an index below the one of the absence. If the
-// registry was asked about a record, have, the key is deleted on disk. If have
-// is nil, or the deletion cannot be queued, memory notes the index, and records
-// that are read from disk get a higher one.
-func (d *disk) outdateLocked(k registry.Key, have *registry.Record, index uint64) {
-	if have == nil || !d.enqueueLocked(k, nil, 0) {
-		d.mem.noteUnsaved(index)
 	}
 }
 

@@ -29,7 +29,9 @@ type diskRead struct {
 	started time.Duration     // cache time
 	done    chan struct{}     // closed after the entry was stored in memory
 
-	superseded bool // a newer answer came before the read ended; the order lock protects it
+	// The order lock protects these two.
+	superseded bool        // a newer answer came before the read ended
+	withdrawn  *withdrawal // that answer has no record to take the place of the stored one; nil: there was no such answer
 
 	// These are set before done is closed.
 	entry  *entry // what is known of the key; nil: nothing, and answer tells why
@@ -90,8 +92,14 @@ func (d *disk) joinRead(key registry.Key) (*diskRead, *entry, diskAnswer) {
 	if w := d.findLocked(key); w != nil {
 		return nil, d.putBackLocked(w), diskNothing
 	}
+	r, answer := d.beginReadLocked(key)
+	return r, nil, answer
+}
+
+// beginReadLocked starts the read of a key, or returns why it cannot.
+func (d *disk) beginReadLocked(key registry.Key) (*diskRead, diskAnswer) {
 	if !d.open || d.store.Directory() == 0 {
-		return nil, nil, diskUnasked
+		return nil, diskUnasked
 	}
 	r := &diskRead{key: key, asOf: d.marks.knownUpToLocked(d.gens.position), started: d.now(), done: make(chan struct{})}
 	switch {
@@ -104,10 +112,10 @@ func (d *disk) joinRead(key registry.Key) (*diskRead, *entry, diskAnswer) {
 		d.waiting = append(d.waiting, r)
 	default:
 		d.stats.skipped.Add(1)
-		return nil, nil, diskLate
+		return nil, diskLate
 	}
 	d.readsByKey[key] = r
-	return r, nil, diskUnasked
+	return r, diskUnasked
 }
 
 // readAll does one read, and then those that wait, until there are none left.
@@ -157,6 +165,9 @@ func (d *disk) finishReadLocked(r *diskRead, directory uint32, s *registry.Store
 	known := held != nil && held.known()
 	if s != nil && (known || r.superseded) && (held == nil || held.rec == nil) {
 		d.mem.noteUnsaved(s.Record.Index) // memory had an absence, which is never on disk: s is older than it
+	}
+	if s != nil && r.withdrawn != nil && r.withdrawn.ends(max(s.Mode, d.gens.modeSince(s.Key, s.Record.Tags, s.AsOf()))) {
+		d.enqueueLocked(r.key, nil, 0)
 	}
 	switch {
 	case known:

@@ -51,7 +51,6 @@ func (es *entries) passLocked(u *upstream, held, n *entry, r *reply) {
 		left.asOf = es.tell(n.key, n.rec.Tags, n.asOf, registry.ModeHard)
 	}
 	if had && es.disk != nil {
-		es.disk.supersedeLocked(n.key)
 		es.disk.outdateLocked(n.key, held.rec, n.index)
 	}
 	es.mem.putLocked(held, left)

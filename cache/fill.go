@@ -144,8 +144,8 @@ func (fs *fills) storeReply(f *flight, r reply, have *registry.Record, asOf regi
 	}
 	held := fs.mem.peek(f.key)
 	f.out = fs.entries.storeLocked(u, f.key, held, r, have, asOf)
-	if fs.disk != nil && f.out.stored && f.out.entry.absent() && (held == nil || held.rec == nil) && f.disk != diskNothing {
-		fs.disk.outdateLocked(f.key, have, f.out.entry.index)
+	if fs.disk != nil && (held == nil || held.rec == nil) && f.disk != diskNothing {
+		fs.disk.outdateUnheldLocked(u, held, &r, have, f.out)
 	}
 	f.out.retries, f.out.copied = r.retries, r.copied
 	fs.refresher.scheduleLocked(u, f.out)
