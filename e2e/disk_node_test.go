@@ -120,10 +120,11 @@ func newLedger(t *testing.T) *ledger {
 // up starts the registry, always on the same address.
 func (l *ledger) up() {
 	l.t.Helper()
-	listener, err := net.Listen("tcp", l.address)
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	var listener net.Listener
+	testkit.Eventually(l.t, "the registry listens", func() (err error) { // a child that is just starting may hold the old listener
+		listener, err = net.Listen("tcp", l.address)
+		return err
+	})
 	server := &http.Server{Handler: l}
 	l.mu.Lock()
 	defer l.mu.Unlock()

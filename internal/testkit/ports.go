@@ -112,6 +112,7 @@ func claimBlockLocked() (err error) {
 
 // Unused returns an error if something has a port of the loopback, for TCP or UDP.
 func Unused(port int) error {
+	defer holdForks()()
 	l, err := net.Listen("tcp", loopback(port))
 	if err != nil {
 		return err
