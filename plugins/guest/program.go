@@ -28,7 +28,7 @@ type Program struct {
 	lines    *rate.Limiter  // limits how much the plugin may log
 	runtime  wazero.Runtime // of the engine
 	compiled wazero.CompiledModule
-	leave    func()       // leaves the engine
+	leave    *func()      // leaves the engine; a pointer, so that a Program stays comparable
 	refills  bool         // the module imports importFuel, and so gets its fuel in slices
 	stands   atomic.Int64 // the time that guests get, in Unix ms; 0: that of the machine
 }
@@ -62,7 +62,7 @@ func NewProgram(m *Module, o ProgramOptions) (p *Program, err error) {
 		leave()
 		return nil, err
 	}
-	p.runtime, p.compiled, p.leave = e.runtime, e.compiled, leave
+	p.runtime, p.compiled, p.leave = e.runtime, e.compiled, &leave
 	p.refills = m.Manifest.Kind == KindAdapter && imports(p.compiled, importFuel)
 	return p, nil
 }
@@ -95,4 +95,4 @@ func imports(m wazero.CompiledModule, what fuel.Import) bool {
 
 // Free frees the machine code, unless another program runs the same module. Close
 // the program's instances before.
-func (p *Program) Free() { p.leave() }
+func (p *Program) Free() { (*p.leave)() }
