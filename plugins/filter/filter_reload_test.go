@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/plugins/filter"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
@@ -83,9 +84,7 @@ func TestReloadsLeaveNothingBehind(t *testing.T) {
 	if grown := int64(after.HeapAlloc) - int64(before.HeapAlloc); grown > 8<<20 {
 		t.Errorf("the heap has grown by %d bytes in 40 reloads", grown)
 	}
-	if n := runtime.NumGoroutine(); n > goroutines {
-		t.Errorf("%d goroutines, before there were %d", n, goroutines)
-	}
+	testkit.Until(t, "the goroutines of the old versions have ended", func() bool { return runtime.NumGoroutine() <= goroutines })
 }
 
 func TestAReloadThatFailsKeepsTheOldGeneration(t *testing.T) {
