@@ -19,6 +19,7 @@ type Rules struct {
 	wanted  []Grant // the manifest's origins
 	any     bool    // everything that the operator grants is wanted
 	public  bool    // https origins at public addresses need no grant
+	routed  bool    // some grant is limited to a method and a path
 
 	mu      sync.Mutex        // protects the field below
 	allowed map[target]string // the targets that were allowed before, with the usual form of their host
@@ -41,6 +42,7 @@ func (d Denial) Error() string { return string(d) }
 // operator does not grant.
 func NewRules(wanted []string, granted []Grant) (*Rules, error) {
 	r := &Rules{granted: granted, allowed: map[target]string{}}
+	r.routed = slices.ContainsFunc(granted, func(g Grant) bool { return g.route.method != "" })
 	var errs []error
 	add := func(origin string) {
 		errs = append(errs, fmt.Errorf("its manifest asks for http: %q, which the configuration does not grant: allow", origin))

@@ -9,4 +9,9 @@
 // published documents, [Public] rules need no entry if they are https.
 // [Rules.AllowAddress] checks the address to which the host resolved, right
 // before the connection to it.
+//
+// A plugin's grants can be limited to methods and paths, which [Rules.AllowRoute]
+// checks, and [Via] names the origins that are Unix sockets.
+//
+// A [Network] makes the same checks for a plugin's sockets and DNS queries.
 package origin

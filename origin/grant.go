@@ -20,6 +20,7 @@ type Grant struct {
 	host   string         // a name in lower case, which may begin with "*.", or an address
 	port   string         // never empty
 	nets   []netip.Prefix // where the host's address must be; none: it must be public
+	route  route          // only [ParseAllow] sets it
 }
 
 // Parse reads an origin, which may be followed by networks. Examples are

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // A settings has a field of each type that documents are read into.
@@ -102,6 +104,7 @@ func TestAllMistakesAreToldInTheirOrder(t *testing.T) {
 }
 
 func TestHostileDocumentsAreRefusedCheaply(t *testing.T) {
+	testkit.WithoutRace(t)
 	for name, text := range map[string]string{
 		"deep":     "a: " + strings.Repeat("[", 100_000),
 		"big":      strings.Repeat("#", maxFile+1),

@@ -71,22 +71,21 @@ func (m *Mistakes) at(key string, where position, format string, args ...any) {
 // concerns the whole document.
 func (m *Mistakes) Add(key, format string, args ...any) {
 	where := position{}
-	for k := key; k != ""; {
-		if source, ok := m.from[k]; ok {
-			key = source + ": " + key
+	for k := key; k != ""; k = k[:max(0, strings.LastIndexAny(k, ".["))] {
+		if source, ok := m.from[k]; ok { // it has replaced what the file says of the parts of k, too
+			key, where = source+": "+key, position{}
 			break
 		}
-		if p := m.keys[k]; p.line > 0 {
-			where = p
-			break
+		if where.line == 0 {
+			where = m.keys[k]
 		}
-		cut := strings.LastIndexAny(k, ".[")
-		if cut < 0 {
-			break
-		}
-		k = k[:cut]
 	}
 	m.found = append(m.found, mistake{key, fmt.Sprintf(format, args...), where})
+}
+
+// Ignore drops the mistakes that the document has in a key and in its parts.
+func (m *Mistakes) Ignore(key string) {
+	m.found = slices.DeleteFunc(m.found, func(e mistake) bool { return within(e.key, key) })
 }
 
 // seen notes where the value of a key is.

@@ -6,6 +6,7 @@ package certs
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/pem"
 	"fmt"
 	"log/slog"
 	"os"
@@ -44,6 +45,32 @@ type Reloader struct {
 
 // A stamp tells whether the files have changed.
 type stamp [3]struct{ modified, size int64 }
+
+// CheckPair returns an error if a certificate and its key cannot be used. The
+// error begins with the setting that is at fault, cert or key.
+func CheckPair(cert, key string) error {
+	if _, err := ReadLeaf(cert); err != nil {
+		return fmt.Errorf("cert: %w", err)
+	}
+	if _, err := textfile.ReadKeyPair(cert, key); err != nil {
+		return fmt.Errorf("key: %w", err)
+	}
+	return nil
+}
+
+// ReadLeaf returns the first certificate in a PEM file.
+func ReadLeaf(file string) (*x509.Certificate, error) {
+	text, err := textfile.ReadPEM(file)
+	if err != nil {
+		return nil, err
+	}
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		if block.Type == "CERTIFICATE" {
+			return x509.ParseCertificate(block.Bytes)
+		}
+	}
+	return nil, fmt.Errorf("%s holds no PEM certificate", file)
+}
 
 // Load reads the files for the first time.
 func Load(o Options) (*Reloader, error) {

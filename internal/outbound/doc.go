@@ -9,4 +9,6 @@
 //   - [Transport] makes HTTP connections, and may check each address first.
 //     [ThirdParty] is the transport for URLs that the operator did not write.
 //   - [Identity] is the digest of a registry's options.
+//
+// Package login, below this one, has the section `auth`.
 package outbound

@@ -30,13 +30,13 @@ func IsSecretName(name string) bool {
 	}, name))
 }
 
-// isSecretSetting also counts "key". In requests and answers, that is rather a name.
-func isSecretSetting(name string) bool { return IsSecretName(name) || strings.EqualFold(name, "key") }
+// IsSecretSetting also counts "key". In requests and answers, that is rather a name.
+func IsSecretSetting(name string) bool { return IsSecretName(name) || strings.EqualFold(name, "key") }
 
 // ReplaceSecrets returns a copy of a plugin's configuration. It replaces each text and
 // number below a key that is named like a secret.
 func ReplaceSecrets(config map[string]any, replace func(secret string) string) map[string]any {
-	return replaceSecrets(config, false, isSecretSetting, replace).(map[string]any)
+	return replaceSecrets(config, false, IsSecretSetting, replace).(map[string]any)
 }
 
 func replaceSecrets(value any, secret bool, named func(string) bool, replace func(string) string) any {
@@ -68,7 +68,7 @@ func replaceSecrets(value any, secret bool, named func(string) bool, replace fun
 }
 
 // SecretsOfConfig returns the secrets that [ReplaceSecrets] would replace.
-func SecretsOfConfig(config map[string]any) []string { return secretsOf(config, isSecretSetting) }
+func SecretsOfConfig(config map[string]any) []string { return secretsOf(config, IsSecretSetting) }
 
 func secretsOf(value any, named func(string) bool) (secrets []string) {
 	replaceSecrets(value, false, named, func(secret string) string {

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -36,6 +37,9 @@ func ReadSecret(path string) (string, error) {
 	process.Remember("file "+path, secret)
 	return secret, err
 }
+
+// Remember has [Redact] hide secrets that a server has issued. See [Redactor.Remember].
+func Remember(source string, secrets ...string) { process.Remember(source, secrets...) }
 
 // A Redactor hides the secrets that it was told. The zero value knows none. It is
 // safe for concurrent use.
@@ -114,13 +118,19 @@ func IsDistinctive(secret string) bool {
 	return len(secret) >= leastWord || len(secret) >= leastRemembered && !isWord
 }
 
-// Spellings returns a secret as it is, and as URLs and JSON have it.
-func Spellings(secret string) []string {
-	quoted, _ := json.Marshal(secret) // every string has a form in JSON
-	inJSON := string(quoted[1 : len(quoted)-1])
-	list := []string{
-		secret, url.QueryEscape(secret), url.PathEscape(secret), inJSON,
-		strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(secret), strings.ReplaceAll(inJSON, "/", `\/`),
+// Spellings returns a secret as it is, and as URLs, JSON and Go's %q have it. It escapes
+// up to twice, because messages quote requests in which the secret is escaped already.
+func Spellings(secret string) []string { return withEscaped(withEscaped([]string{secret})) }
+
+var quotesEscaped = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
+
+func withEscaped(texts []string) (list []string) {
+	for _, text := range texts {
+		inJSON, _ := json.Marshal(text) // every string has a form in JSON
+		inGo := strconv.Quote(text)
+		inner := string(inJSON[1 : len(inJSON)-1])
+		list = append(list, text, url.QueryEscape(text), url.PathEscape(text), inGo[1:len(inGo)-1],
+			quotesEscaped.Replace(text), inner, strings.ReplaceAll(inner, "/", `\/`))
 	}
 	slices.Sort(list)
 	return slices.Compact(list)

@@ -1,7 +1,9 @@
 package outbound_test
 
 import (
+	"encoding/json"
 	"fmt"
+	"net/url"
 	"strings"
 	"testing"
 
@@ -42,6 +44,24 @@ func TestARedactorHidesWholeSecretsAndNoWords(t *testing.T) {
 	} {
 		if got := r.Redact(text); got != want {
 			t.Errorf("%q: %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestASecretIsHiddenInAQuotedRequest(t *testing.T) {
+	const secret = "MADE\"u\\p<&>/ \x01é"
+	inJSON := func(text string) string {
+		b, _ := json.Marshal(text)
+		return string(b)
+	}
+	escapes := []func(string) string{inJSON, url.QueryEscape, url.PathEscape, func(text string) string { return fmt.Sprintf("%q", text) }}
+	var r outbound.Redactor
+	r.Remember("a", secret)
+	for _, inner := range escapes {
+		for _, outer := range escapes {
+			if got := r.Redact(outer(inner(secret))); strings.Contains(got, "MADE") {
+				t.Error(got)
+			}
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/edgecache/edgecache/internal/certs"
 	"github.com/edgecache/edgecache/textfile"
 )
 
@@ -41,8 +42,8 @@ func (t TLS) Config(defaultMode string) (*tls.Config, error) {
 	case t.Cert == "":
 		errs = append(errs, errors.New("tls.cert: missing; tls.key needs its certificate"))
 	default:
-		if _, err := textfile.ReadKeyPair(t.Cert, t.Key); err != nil {
-			errs = append(errs, fmt.Errorf("tls.cert: %w", err))
+		if err := certs.CheckPair(t.Cert, t.Key); err != nil {
+			errs = append(errs, fmt.Errorf("tls.%w", err))
 		}
 		cfg.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 			pair, err := textfile.ReadKeyPair(t.Cert, t.Key)

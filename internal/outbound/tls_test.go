@@ -17,7 +17,8 @@ func TestMistakesInTheSectionTLS(t *testing.T) {
 		"holds no PEM certificate":                     {CA: ca.KeyFile, CAMode: outbound.CAAdd},
 		"tls.key: missing":                             {Cert: ca.CertFile},
 		"tls.cert: missing":                            {Key: ca.KeyFile},
-		"tls.cert: tls: private key does not match":    {Cert: ca.CertFile, Key: other.KeyFile},
+		"tls.key: open ":                               {Cert: ca.CertFile, Key: ca.KeyFile + ".none"},
+		"tls.key: tls: private key does not match":     {Cert: ca.CertFile, Key: other.KeyFile},
 	} {
 		if _, err := section.Config(outbound.CAReplace); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)

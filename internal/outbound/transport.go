@@ -70,6 +70,11 @@ func WithDials(ctx context.Context) context.Context {
 	return context.WithValue(ctx, callerKey{}, ctx)
 }
 
+// Dial opens a TCP connection as a [Transport] with these options would, without TLS.
+func Dial(ctx context.Context, o TransportOptions, host string) (net.Conn, error) {
+	return o.dial(ctx, "tcp", host)
+}
+
 func (o TransportOptions) dial(ctx context.Context, network, host string) (net.Conn, error) {
 	if caller, ok := ctx.Value(callerKey{}).(context.Context); ok {
 		var cancel context.CancelFunc

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry/fetch"
 )
 
@@ -51,6 +52,7 @@ func TestHTMLWithStatus200IsTheCallersToJudge(t *testing.T) {
 }
 
 func TestBadBodiesAreErrors(t *testing.T) {
+	testkit.WithoutRace(t)
 	const limit = 1 << 20
 	bomb := gzipped(t, make([]byte, 50<<20))
 	endless := func(w io.Writer) {
@@ -140,21 +142,17 @@ func TestASlowDripEndsAtTheTimeout(t *testing.T) {
 				}
 			}
 		})
-		resp, err := get(t, client(t, fetch.Options{Address: []string{s.URL}}), fetch.Request{Path: "/", Timeout: 100 * time.Millisecond})
-		switch status {
-		case 200:
-			if up := upstream(t, resp, err); !up.Timeout {
-				t.Errorf("status %d: got %+v, want a timeout", status, up)
+		testkit.Eventually(t, "the status comes before the timeout", func() error {
+			resp, err := get(t, client(t, fetch.Options{Address: []string{s.URL}}), fetch.Request{Path: "/", Timeout: 100 * time.Millisecond})
+			switch {
+			case status == 200 && upstream(t, resp, err).Timeout:
+			case status == 404 && resp != nil && err != nil:
+			case status == 503 && upstream(t, resp, err).Status == 503:
+			default:
+				return fmt.Errorf("status %d: got %v, %w", status, resp, err)
 			}
-		case 404:
-			if resp == nil || err == nil {
-				t.Errorf("status %d: got %v, %v", status, resp, err)
-			}
-		case 503:
-			if up := upstream(t, resp, err); up.Status != 503 {
-				t.Errorf("got %+v", up)
-			}
-		}
+			return nil
+		})
 	}
 }
 

@@ -56,6 +56,9 @@ func New(o Options) (*Client, error) {
 		options: o, addresses: addresses, transport: t,
 		http: http.Client{Transport: t, CheckRedirect: checkRedirect},
 	}
+	if o.Wrap != nil {
+		c.http.Transport = o.Wrap(t)
+	}
 	t.DialContext = counted(t.DialContext, &c.open)
 	return c, nil
 }

@@ -52,6 +52,9 @@ type Options struct {
 	// Header from getting there. Without a Transport, the client follows
 	// redirects within the same origin only. See [Guarded].
 	Transport http.RoundTripper
+	// Wrap returns what makes the requests through the client's own connections, such
+	// as a login. It does not apply to Transport. nil: nothing is in between.
+	Wrap func(http.RoundTripper) http.RoundTripper
 	// Final reports whether every address would answer with the same error. If
 	// it is nil, the client tries the next address after a 429 and after a
 	// status from 500 on.

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/outbound"
+	"github.com/edgecache/edgecache/internal/outbound/login"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
 	"github.com/edgecache/edgecache/registry/jsonfields"
@@ -42,6 +43,7 @@ type Options struct {
 	Token     string            `yaml:"token,omitempty"`
 	TokenFile string            `yaml:"token_file,omitempty"` // read before each request, so that it can be renewed
 	Headers   map[string]string `yaml:"headers,omitempty"`
+	Auth      Auth              `yaml:"auth,omitempty"`
 	TLS       fetch.TLS         `yaml:"tls,omitempty"`
 	MaxBytes  registry.Size     `yaml:"max_bytes,omitempty"` // of one answer, or of all pages of a list; 0: 32MiB
 
@@ -66,6 +68,9 @@ type Options struct {
 	Trace     registry.Trace                           `yaml:"-"` // nil: off
 	Inject    func(ctx context.Context, h http.Header) `yaml:"-"` // adds trace headers; nil: none
 }
+
+// Auth says how the node logs in: by OAuth2 or by SigV4.
+type Auth = login.Options
 
 // Fields are JSON pointers to the fields of an instance. If Instances is set and no
 // field is, each field is expected under its own name.
@@ -93,7 +98,7 @@ func (o *Options) native() bool { return o.Format == "" && o.Fields == (Fields{}
 // key. Validate also reads the files that the options name.
 func (o Options) Validate() error {
 	o = o.withDefaults()
-	errs := []error{o.fetch().Validate(), o.checkRequest(), o.checkMapping(), o.token().Check()}
+	errs := []error{o.fetch().Validate(), o.checkRequest(), o.checkMapping(), o.token().Check(), o.checkAuth()}
 	if o.Timeout < 0 {
 		errs = append(errs, fmt.Errorf("timeout: %s is negative", o.Timeout))
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/outbound"
+	"github.com/edgecache/edgecache/internal/outbound/login"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
 )
@@ -21,6 +22,7 @@ import (
 type Source struct {
 	options  Options
 	client   *fetch.Client
+	login    *login.Login // nil: none
 	mapping  *mapping
 	meaning  string // see Options.meaning; it contains no credentials, because clients can see it in each revision
 	identity string
@@ -39,10 +41,16 @@ func New(o Options) (*Source, error) {
 		return nil, err
 	}
 	s := &Source{options: o, mapping: newMapping(&o), meaning: o.withoutCredentials().meaning()}
-	s.identity = outbound.Identity(o.meaning(), o.Token, o.TokenFile, o.Headers, o.TLS)
+	s.identity = o.Auth.Identity(outbound.Identity(o.meaning(), o.Token, o.TokenFile, o.Headers, o.TLS))
 	s.list = lister{turn: make(chan struct{}, 1)}
 	f := o.fetch()
 	f.Header = func(h http.Header) { outbound.Authorize(h, o.Headers, token.Get()) }
+	if o.Auth.Given() {
+		if s.login, err = o.login(); err != nil {
+			return nil, err
+		}
+		f.Wrap = s.login.Over
+	}
 	if s.client, err = fetch.New(f); err != nil {
 		return nil, err
 	}
@@ -66,6 +74,9 @@ func (s *Source) Identity() string { return s.identity }
 
 // Close closes idle connections. Running lookups end with their context.
 func (s *Source) Close() error {
+	if s.login != nil {
+		s.login.Close()
+	}
 	s.client.Close()
 	return nil
 }
