@@ -3,6 +3,7 @@ package plugins
 import (
 	"errors"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -33,9 +34,10 @@ type Host struct {
 	closing      sync.Once
 	ended, idled chan struct{} // closed by Close, and by idle when it ends
 
-	mu       sync.Mutex // held during a change, so that there is one at a time; protects the fields below
-	runsNow  []string   // the cache keys of the modules that run
-	previous []string   // the cache keys of those that ran before the last change
+	mu       sync.Mutex          // held during a change, so that there is one at a time; protects the fields below
+	runsNow  []string            // the cache keys of the modules that run
+	previous []string            // the cache keys of those that ran before the last change
+	staged   map[string][]string // by plugin, the keys of the last staged version and of the one to go back to
 }
 
 // NewHost loads and runs the filters of a configuration. The caller closes the
@@ -50,7 +52,7 @@ func NewHost(list []filter.Options, o HostOptions) (*Host, error) {
 	c := guest.NewCache(o.Dir, o.Compile, o.Options, o.Logger)
 	h := &Host{
 		cache: c, filters: filter.NewChain(c, o.Logger), adapters: adapter.NewSet(c, o.Values, o.Logger),
-		logger: o.Logger, ended: make(chan struct{}), idled: make(chan struct{}),
+		logger: o.Logger, staged: map[string][]string{}, ended: make(chan struct{}), idled: make(chan struct{}),
 	}
 	p, err := h.filters.Prepare(list)
 	if err != nil {
@@ -135,7 +137,7 @@ func (h *Host) prune() {
 	if !slices.Equal(keys, h.runsNow) {
 		h.previous, h.runsNow = h.runsNow, keys
 	}
-	h.cache.Prune(slices.Concat(h.runsNow, h.previous))
+	h.cache.Prune(slices.Concat(append(slices.Collect(maps.Values(h.staged)), h.runsNow, h.previous)...))
 }
 
 // Status describes the plugins: first the filters in the order of the

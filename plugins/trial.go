@@ -41,6 +41,9 @@ var errReplaced = errors.New("its module was replaced during the trial; reload a
 // Try is [Plan.Compare] for a reload. It returns an error that names each new version
 // that must not take over, and the status of these plugins says the same.
 func (p *Plan) Try(ctx context.Context, adapters []adapter.Options, held guest.Held) error {
+	if err := p.host.download(adapters); err != nil {
+		return err
+	}
 	var errs []error
 	for _, c := range p.Compare(ctx, adapters, held) {
 		err := c.Refusal()

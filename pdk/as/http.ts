@@ -116,7 +116,7 @@ export class Response extends Source {
   /** Its status; 0: there is no answer. */
   status: i32 = 0;
 
-  constructor(private handle: i64) {
+  constructor(readonly handle: i64) {
     super();
     if (handle > 0) this.status = hostStatus(handle);
     else this.code = handle == 0 ? <i32>Code.Internal : <i32>handle;

@@ -1,4 +1,4 @@
-//! The plugin kit for adapters in Rust, of ABI 1.0 (docs/extend/plugin-abi.md): without
+//! The plugin kit for adapters in Rust, of ABI 1.3 (docs/extend/plugin-abi.md): without
 //! dependencies, and with std, for an adapter needs String and Vec, which no_std does not
 //! have before Rust 1.68.
 //!
@@ -8,20 +8,24 @@
 //! ```text
 //! #[path = "…/pdk/rust/adapter.rs"]
 //! mod edgecache;
-//! edgecache::adapter!(start, lookup, list, poll);
+//! edgecache::adapter!(start, lookup, list, poll, watch);
 //!
 //! fn start() -> Started<Registry>
 //! fn lookup(r: &mut Registry, name: &str, held: Option<&str>) -> Answer
 //! fn list(r: &mut Registry, cursor: Option<&str>) -> Result<Names, Error>
 //! fn poll(r: &mut Registry, poll: &mut Poll) -> Result<u32, Error>
+//! fn watch(r: &mut Registry, watch: &mut Watch) -> Result<(), Error>
 //! ```
 //!
 //! What start returns is handed to the others. `_` stands for a function that there is
-//! not; poll, or list and poll, may be left out.
+//! not, and the last ones may be left out. A module imports only what it uses: without a
+//! watch, sockets, DNS and secret, it runs on hosts of ABI 1.0.
 //!
 //! Elsewhere it compiles as it is, for `rustc --test`: see `testing`.
 #![allow(dead_code, unused_imports, unused_macros)]
 
+#[path = "adapter/dns.rs"]
+pub mod dns;
 #[path = "adapter/error.rs"]
 mod error;
 #[path = "adapter/host.rs"]
@@ -41,12 +45,17 @@ mod put;
 mod record;
 #[path = "adapter/serve.rs"]
 pub mod serve;
+#[path = "adapter/socket.rs"]
+pub mod socket;
 #[cfg(not(target_arch = "wasm32"))]
 #[path = "adapter/testing.rs"]
 pub mod testing;
+#[path = "adapter/watch.rs"]
+mod watch;
 
 pub use error::{failed, Code, Error};
 pub use record::{record, rfc3339, Endpoint, Instance, Record, Version};
+pub use watch::Watch;
 
 /// What start returns: the error says why the configuration does not do.
 pub type Started<T> = Result<T, String>;
@@ -146,6 +155,32 @@ pub fn config(pointer: &str) -> Option<String> {
     host::read(|buffer| host::config_get(pointer, buffer)).map(host::text)
 }
 
+/// A secret that the configuration reveals (ABI 1.3); None: it has none of that name.
+/// Its file may change, so read it at each login.
+pub fn secret(name: &str) -> Result<Option<String>, Error> {
+    let code = std::cell::Cell::new(0);
+    let value = host::read(|buffer| {
+        code.set(host::secret_get(name, buffer));
+        code.get()
+    });
+    if code.get() < -1 {
+        return failed(Code::of(code.get() as i64), format!("the secret {} needs reveal: true, and must be readable", name));
+    }
+    Ok(value.map(host::text))
+}
+
+/// Says, before a call fails, for how many milliseconds the registry asks to be left
+/// alone. Hosts before ABI 1.3 ignore it.
+pub fn retry_after(ms: u64) {
+    host::output_set(host::RETRY_AFTER, &ms.to_string());
+}
+
+/// Says in how many milliseconds the registry itself ends the answer of this lookup, or
+/// the next record of a poll or watch.
+pub fn expires_in(ms: u64) {
+    host::output_set(host::EXPIRES, &ms.to_string());
+}
+
 /// The time, in milliseconds since 1970 UTC.
 pub fn now() -> u64 {
     host::now_ms() as u64
@@ -156,7 +191,7 @@ pub fn deadline() -> u32 {
     host::deadline_ms().max(0) as u32
 }
 
-/// Exports an adapter: start, lookup, and list and poll where they are given.
+/// Exports an adapter: start, lookup, and list, poll and watch where they are given.
 macro_rules! adapter {
     (@list $start:expr, _) => {};
     (@list $start:expr, $list:expr) => {
@@ -171,6 +206,17 @@ macro_rules! adapter {
         pub extern "C" fn ec_poll() -> i32 {
             $crate::edgecache::serve::poll($start, $poll)
         }
+    };
+    (@watch $start:expr, _) => {};
+    (@watch $start:expr, $watch:expr) => {
+        #[no_mangle]
+        pub extern "C" fn ec_watch() -> i32 {
+            $crate::edgecache::serve::watch($start, $watch)
+        }
+    };
+    ($start:expr, $lookup:expr, $list:tt, $poll:tt, $watch:tt) => {
+        $crate::edgecache::adapter!($start, $lookup, $list, $poll);
+        $crate::edgecache::adapter!(@watch $start, $watch);
     };
     ($start:expr, $lookup:expr) => { $crate::edgecache::adapter!($start, $lookup, _, _); };
     ($start:expr, $lookup:expr, $list:tt) => { $crate::edgecache::adapter!($start, $lookup, $list, _); };

@@ -58,6 +58,7 @@ func (a *Adapter) reload() error {
 // take makes g the generation that runs, and ends the old one. mu must be held.
 func (a *Adapter) take(g *generation) {
 	a.generations++
+	g.before = a.stats.Called()
 	if old := a.current.Swap(g); old != nil {
 		old.end() // from here on, no watch begins with it
 		a.ending.Go(old.close)
@@ -145,9 +146,9 @@ func (a *Adapter) Close() error {
 
 // with calls use with an instance that is free, and returns the error of use.
 func (a *Adapter) with(ctx context.Context, use func(*instance) error) error {
-	for {
+	for repeated := false; ; {
 		g := a.current.Load()
-		i, err := g.acquire(ctx)
+		i, err := g.acquireAs(ctx, repeated)
 		if errors.Is(err, guest.ErrOver) {
 			if a.current.Load() != g {
 				continue
@@ -157,10 +158,50 @@ func (a *Adapter) with(ctx context.Context, use func(*instance) error) error {
 		if err != nil {
 			return err
 		}
-		err = use(i)
-		g.release(i, survives(err))
-		return err
+		err = g.sign(i, use(i))
+		spoiled := i.spoiled(err)
+		repeat := spoiled && i.reused && !repeated
+		g.release(i, survives(err) && !spoiled)
+		if !repeat {
+			return err
+		}
+		// A guest stands still between calls, so servers close its connections.
+		f, _ := errors.AsType[*guest.Failure](err)
+		if said, _ := errors.AsType[*codeError](err); !isAnswer(f.Kind, said) {
+			g.dropConnected() // what broke this one has probably broken the others
+		}
+		if ctx.Err() != nil {
+			return err
+		}
+		repeated = true
 	}
+}
+
+// spoiled reports whether a call that returned err may have left a socket broken, or
+// with the rest of an answer that the next call would take for its own.
+func (i *instance) spoiled(err error) bool {
+	f, failed := errors.AsType[*guest.Failure](err)
+	return failed && f.Kind != "output" && i.touched
+}
+
+// A signed is the error of a call, with the generation that made it. Another one may
+// have taken over before the error is counted.
+type signed struct {
+	error
+	gen  *generation
+	tape *tape // nil: the guest was not called
+}
+
+func (s *signed) Unwrap() error { return s.error }
+
+// sign returns the error of an instance's call, which may be nil, as one of this
+// generation. It takes the tape of the call from the instance.
+func (g *generation) sign(i *instance, err error) error {
+	t := i.tape
+	if i.tape = nil; err == nil {
+		return nil
+	}
+	return &signed{err, g, t}
 }
 
 // survives reports whether an instance may be used again after a call that
@@ -174,8 +215,9 @@ func survives(err error) bool {
 func (a *Adapter) Status() registry.PluginStatus {
 	a.mu.Lock()
 	s := registry.PluginStatus{Name: a.options.Name, Kind: guest.KindAdapter, Generation: a.generations, State: registry.PluginOK, Error: a.failed}
-	a.mu.Unlock()
 	g := a.current.Load()
+	s.Running = g.failures.Counts(a.stats.Called() - g.before)
+	a.mu.Unlock()
 	if a.stats.Failing() || g.failures.Failing() {
 		s.State = registry.PluginFailing
 	}

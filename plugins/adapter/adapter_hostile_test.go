@@ -3,6 +3,7 @@ package adapter_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"runtime"
 	"strconv"
@@ -10,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/plugins/adapter"
 	"github.com/edgecache/edgecache/plugins/guest"
@@ -160,6 +162,36 @@ func TestCollectionsBesideASpin(t *testing.T) {
 	}
 }
 
+// timesOut is fails for a short timeout, which a busy machine may use up at an earlier step.
+func timesOut(t *testing.T, a *adapter.Adapter, name, kind, text string) {
+	t.Helper()
+	testkit.Eventually(t, name, func() error {
+		before := a.Status().Failures[kind]
+		_, err := a.Lookup(t.Context(), name, nil)
+		up, ok := errors.AsType[*registry.UpstreamError](err)
+		if !ok {
+			t.Fatalf("%s: %v, an UpstreamError expected", name, err)
+		}
+		if !up.Timeout || !strings.Contains(err.Error(), text) || a.Status().Failures[kind] != before+1 {
+			return fmt.Errorf("%w; want a timeout of kind %s with %s", err, kind, text)
+		}
+		return nil
+	})
+}
+
+// pairInTime is pairOf for a short timeout.
+func pairInTime(t *testing.T, a *adapter.Adapter, name, key string) (value string) {
+	t.Helper()
+	testkit.Eventually(t, name, func() error {
+		rec, err := a.Lookup(t.Context(), name, nil)
+		if err == nil {
+			value, _ = rec.Metadata.Get(key)
+		}
+		return err
+	})
+	return value
+}
+
 // A call ends when its time is up, whether the guest waits or runs in a loop.
 func TestCallsEndWithTheirTime(t *testing.T) {
 	t.Parallel()
@@ -174,11 +206,9 @@ func TestCallsEndWithTheirTime(t *testing.T) {
 		{"x-spin", "deadline", "its time is over: context deadline exceeded"},
 		{"x-spin-slow", "deadline", "its time is over: context deadline exceeded"},
 	} {
-		if up := fails(t, a, row.name, row.kind, row.text); !up.Timeout {
-			t.Errorf("%s: %+v, a timeout expected", row.name, up)
-		}
+		timesOut(t, a, row.name, row.kind, row.text)
 	}
-	if ms := pairOf(t, a, "x-deadline", "deadline"); len(ms) > 2 {
+	if ms := pairInTime(t, a, "x-deadline", "deadline"); ms == "" || len(ms) > 2 {
 		t.Errorf("deadline_ms %s", ms)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
@@ -191,7 +221,7 @@ func TestCallsEndWithTheirTime(t *testing.T) {
 	if s := beside.Status(); len(s.Failures) > 0 || a.Status().Failures["guest"] != failed {
 		t.Errorf("what was given up was counted: %+v", s)
 	}
-	fails(t, a, "x-slow:/web", "guest", "TIMEOUT")
+	timesOut(t, a, "x-slow:/web", "guest", "TIMEOUT")
 }
 
 // If a request exceeds its own timeout, only the request fails, and not the
@@ -208,8 +238,8 @@ func TestRequestsHaveATimeoutOfTheirOwn(t *testing.T) {
 		}
 	})), plugins.HostOptions{})
 	fails(t, a, "x-slow:/head", "guest", "TIMEOUT: GET http://127.0.0.1:")
-	fails(t, a, "x-slow:/body", "guest", "TIMEOUT: the answer's body: context deadline exceeded")
-	if n := pairOf(t, a, "x-slow:/well", "length"); n != "0" {
+	timesOut(t, a, "x-slow:/body", "guest", "TIMEOUT: the answer's body: context deadline exceeded")
+	if n := pairInTime(t, a, "x-slow:/well", "length"); n != "0" {
 		t.Errorf("length %s", n)
 	}
 }

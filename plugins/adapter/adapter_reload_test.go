@@ -241,7 +241,7 @@ func TestLookupsWaitForAnInstance(t *testing.T) {
 	defer end()
 	_, err := a.Lookup(short, "web", nil)
 	up, ok := errors.AsType[*registry.UpstreamError](err)
-	if !ok || !up.Timeout || !strings.Contains(err.Error(), "registry echo: plugin echo, ec_lookup: all its 4 instances are busy: context deadline exceeded") {
+	if !ok || !up.Timeout || !up.Harmless || !strings.Contains(err.Error(), "registry echo: plugin echo, ec_lookup: all its 4 instances are busy: context deadline exceeded") {
 		t.Errorf("%v", err)
 	}
 	if s := a.Status(); s.Failures["busy"] != 1 {
@@ -249,4 +249,37 @@ func TestLookupsWaitForAnInstance(t *testing.T) {
 	}
 	cancel()
 	wg.Wait()
+}
+
+func TestAVersionCountsOnlyItsOwnCalls(t *testing.T) {
+	h := adapterHost(t, plugins.HostOptions{})
+	defer h.Close()
+	asked, answer := make(chan struct{}), make(chan struct{})
+	o := echoOptions(serve(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/s/late" {
+			close(asked)
+			<-answer
+		}
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}))
+	o.Plugin = copied(t, "echo")
+	a, err := h.OpenAdapter(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer a.Close()
+	var late sync.WaitGroup
+	late.Go(func() { _, _ = a.Lookup(t.Context(), "late", nil) })
+	<-asked
+	switched(t, o.Plugin, "bare")
+	err = h.Reload(o.Name)
+	close(answer)
+	if late.Wait(); err != nil {
+		t.Fatal(err)
+	}
+	fails(t, a, "x-trap", "trap", "")
+	fails(t, a, "web", "guest", "")
+	if s := a.Status(); s.Running != (registry.PluginCounts{Calls: 2, Failed: 2, Own: 1}) || s.Calls != 3 {
+		t.Errorf("of %d calls, the running version has %+v", s.Calls, s.Running)
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/plugins/guest"
+	"github.com/edgecache/edgecache/plugins/internal/descriptor"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
 )
@@ -33,7 +34,7 @@ func (c *call) noteRequest(sent time.Time, e *exchange, err error) {
 	case http.StatusOK, http.StatusNoContent, http.StatusNotModified, http.StatusNotFound, http.StatusGone:
 		header = e.answer.Header
 	}
-	c.answered = true
+	c.answered, c.heard = true, time.Now()
 	evidence := fetch.EvidenceOf(header, sent)
 	switch {
 	case c.polls:
@@ -43,6 +44,41 @@ func (c *call) noteRequest(sent time.Time, e *exchange, err error) {
 	}
 }
 
+// noteAnswer notes that a query has been answered which was sent at the given time.
+func (c *call) noteAnswer(sent time.Time) {
+	c.answered, c.heard = true, time.Now()
+	c.asSent, c.asCame = c.asSent.And(registry.Evidence{Asked: sent}), c.asCame.And(registry.Evidence{Asked: sent})
+}
+
+// noteBroken notes that a socket could not be opened or has failed, and returns err.
+func (c *call) noteBroken(err error) error {
+	if e, ok := errors.AsType[*httpError](err); ok {
+		c.broken, c.outage = e, err
+	}
+	return err
+}
+
+// noteSockets notes what the guest has done with its descriptors since the last note.
+func (c *call) noteSockets(i *instance) {
+	use := i.Descriptors.Use
+	i.Descriptors.Use = descriptor.Use{}
+	c.touched, c.reused = c.touched || use != descriptor.Use{}, c.reused || use.Reused
+	c.answered = c.answered || !use.Answered.IsZero()
+	came := registry.Evidence{Asked: use.Answered}
+	c.asSent, c.asCame = c.asSent.And(came).And(registry.Evidence{Asked: use.Asked}), c.asCame.And(came)
+	if i.Descriptors.Heard.After(c.heard) {
+		c.heard = i.Descriptors.Heard
+	}
+	if use.Err != nil {
+		_ = c.noteBroken(i.out.coded(c.ctx, fmt.Errorf("its connection has ended: %w", use.Err)))
+	}
+}
+
+// forgetRequests begins the next round of a watch.
+func (c *call) forgetRequests() {
+	c.answered, c.outage, c.broken, c.asSent, c.asCame = false, nil, nil, registry.Evidence{}, registry.Evidence{}
+}
+
 // pollEvidence returns on what a poll rests that ended with this wish to wait. The
 // registry may have hung at any point of it, so its first request counts. A guest
 // that wants no pause has waited in that request, whose answer counts then.
@@ -50,6 +86,9 @@ func (c *call) pollEvidence(wait int32) registry.Evidence {
 	e := c.asSent
 	if wait == 0 {
 		e = c.asCame
+	}
+	if c.touched && !c.answered { // silence on a socket may be that of a registry that hangs
+		e = e.And(registry.Evidence{Asked: c.heard})
 	}
 	return e.And(registry.Evidence{Asked: time.Now()})
 }

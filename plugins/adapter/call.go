@@ -34,15 +34,28 @@ type call struct {
 	trouble  error // the last error of a host function
 	fault    error // the call fails with this, whatever the guest returns
 
+	pause time.Duration // output: how long the registry asks to be left alone
+
 	answered bool  // the registry has answered a request
 	outage   error // why it has not answered one
 	recalled bool  // the guest has read a value that it had kept
 
 	asSent, asCame registry.Evidence // of a poll's answers, counted from their requests and from their arrivals
 
+	heard   time.Time  // when the registry last sent something that the guest has read
+	broken  *httpError // why a socket failed
+	touched bool       // the guest has used a socket
+	reused  bool       // it has used one of an earlier call
+
+	// These are set in a call of ec_watch.
+	commit func(complete bool) error
+	due    *time.Time    // of the next commit
+	beat   time.Duration // how often the guest should get a sign of life
+
 	exchanges map[int64]*exchange
 	handles   int64 // how many handles were given out
 	requests  int
+	queries   int  // of the DNS
 	most      int  // how many requests the call may make
 	paced     bool // the next request needs a turn of its own at the registry's rate
 }
@@ -61,19 +74,26 @@ type emitted struct {
 // error, which is a [*Failure], the instance must not be used again.
 func (i *instance) do(f api.Function, c *call) (code int32, err error) {
 	i.call = c
+	i.begin(c)
 	defer func() {
-		i.call = nil
+		i.tape.drains = i.tape.drains || err != nil || code < guest.CodeNotFound && code != guest.CodeUnsupported
 		for _, e := range c.exchanges {
-			e.close()
+			i.drop(e)
 		}
+		i.call = nil
 	}()
 	code, i.spent, err = i.CallWithin(c.ctx, f)
+	c.noteSockets(i)
+	i.touched, i.reused = i.touched || c.touched, i.reused || c.reused
 	return code, err
 }
 
 // failed returns the error for a negative code, with the text that the guest
 // gave for it.
 func (c *call) failed(said string, code int32) error {
+	if code == guest.CodeInternal && c.broken != nil && !c.answered {
+		code, c.trouble = c.broken.code, c.broken // a library's error has no code, and an outage must not pass for the fault of one name
+	}
 	name, ok := codeNames[code]
 	if !ok {
 		return guest.Fail("output", fmt.Errorf("it returned %d, which is no code", code))
@@ -85,7 +105,7 @@ func (c *call) failed(said string, code int32) error {
 		}
 		words += e.Error()
 	}
-	return guest.Fail("guest", &codeError{code, fmt.Sprintf("%s: %s", name, guest.WordsOf(words))})
+	return guest.Fail("guest", c.paused(&codeError{code, fmt.Sprintf("%s: %s", name, guest.WordsOf(words))}))
 }
 
 // A codeError is an error for which a guest returned a code.
@@ -95,6 +115,18 @@ type codeError struct {
 }
 
 func (e *codeError) Error() string { return e.text }
+
+// count returns an error if the call may make no further request.
+func (c *call) count(function string) error {
+	switch {
+	case c.requests >= c.most:
+		return &httpError{guest.CodeRateLimited, fmt.Errorf("%s: that were all requests that a call may make", function)}
+	case c.ctx.Err() != nil:
+		return &httpError{guest.CodeTimeout, fmt.Errorf("%s: the call's time is over", function)}
+	}
+	c.requests++
+	return nil
+}
 
 // pace counts a request against the registry's rate. The first one has the turn for
 // which the call has waited. A wait must not make the call time out, since that would
@@ -113,6 +145,9 @@ func (c *call) pace() {
 
 // left returns how much time the call has left.
 func (c *call) left() time.Duration {
+	if c.due != nil {
+		return max(0, time.Until(*c.due))
+	}
 	deadline, ok := c.ctx.Deadline()
 	if !ok {
 		return time.Hour

@@ -43,23 +43,27 @@ func (s *Set) Compare(ctx context.Context, o Options, held guest.Held) (c guest.
 	if len(records) == 0 {
 		return c, false
 	}
-	discard := slog.New(slog.DiscardHandler)
-	next := &Adapter{set: NewSet(s.cache, "", discard), options: o, logger: discard}
-	g, err := next.build(f.module)
+	next, err := s.scratch(o, f.module)
 	if err != nil {
 		return c, false
 	}
-	defer g.close()
-	next.current.Store(g)
-	ctx, cancel := context.WithTimeout(ctx, guest.TrialTime)
-	defer cancel()
-	t := &comparing{Comparison: guest.Comparison{Kind: guest.KindAdapter, Name: o.Name, Running: old.Module.Version(), New: g.Module.Version()}, running: running, next: next, held: held}
-	for _, rec := range records {
-		if !t.compare(ctx, rec) {
-			break
-		}
-	}
+	defer next.current.Load().close()
+	t := newComparing(running, next, held)
+	t.compareAll(ctx, records)
 	return t.Comparison, true
+}
+
+// scratch builds an adapter for a trial, whose values are dropped. The caller closes its generation.
+func (s *Set) scratch(o Options, m *guest.Module) (*Adapter, error) {
+	discard := slog.New(slog.DiscardHandler)
+	o.Trace = nil
+	a := &Adapter{set: NewSet(s.cache, "", discard), options: o, logger: discard}
+	g, err := a.build(m)
+	if err != nil {
+		return nil, err
+	}
+	a.current.Store(g)
+	return a, nil
 }
 
 // Replaced reports whether the module that was compared is no longer at its path.
@@ -83,12 +87,38 @@ type comparing struct {
 	running, next *Adapter
 	held          guest.Held
 	unanswered    int
+	whole         bool // records with the same instances are compared too
+}
+
+func newComparing(running, next *Adapter, held guest.Held) *comparing {
+	return &comparing{running: running, next: next, held: held, Comparison: guest.Comparison{
+		Kind: guest.KindAdapter, Name: next.options.Name, Running: running.current.Load().Module.Version(), New: next.current.Load().Module.Version()}}
+}
+
+func (t *comparing) compareAll(ctx context.Context, records []*registry.Record) {
+	ctx, cancel := context.WithTimeout(ctx, guest.TrialTime)
+	defer cancel()
+	for _, rec := range records {
+		if !t.compare(ctx, rec) {
+			return
+		}
+	}
+}
+
+// differ describes two answers, and reports whether they differ.
+func (t *comparing) differ(a, b probed) (inA, inB string, differ bool) {
+	if a.text != b.text || !t.whole || a.rec == nil || b.rec == nil {
+		return a.text, b.text, a.text != b.text
+	}
+	inA, inB = firstDifference(a.rec, b.rec)
+	return inA, inB, inA != inB
 }
 
 // A probed is the answer of one version for one name.
 type probed struct {
 	text   string
-	change guest.Change // what it would be if the other version had instances
+	change guest.Change     // what it would be if the other version had instances
+	rec    *registry.Record // nil: it has none
 }
 
 // compare tries one name, and reports whether the trial goes on. To spare the registry,
@@ -99,7 +129,7 @@ func (t *comparing) compare(ctx context.Context, held *registry.Record) (goOn bo
 		return false
 	}
 	was := found(held, held)
-	if is != was {
+	if _, _, differ := t.differ(was, is); differ {
 		if was, ok = t.ask(ctx, t.running, held); !ok {
 			return false
 		}
@@ -117,8 +147,9 @@ func (t *comparing) compare(ctx context.Context, held *registry.Record) (goOn bo
 			return false
 		}
 	}
-	if t.Compared++; is != was {
-		t.Differences = append(t.Differences, guest.Difference{Key: held.Key, Change: is.change, Running: was.text, New: is.text})
+	t.Compared++
+	if before, after, differ := t.differ(was, is); differ {
+		t.Differences = append(t.Differences, guest.Difference{Key: held.Key, Change: is.change, Running: before, New: after})
 	}
 	return true
 }
@@ -139,13 +170,14 @@ func (t *comparing) ask(trial context.Context, a *Adapter, held *registry.Record
 	})
 	switch {
 	case err == nil:
+		a.strip(rec)
 		return found(rec, held), true
 	case errors.Is(err, registry.ErrNotFound):
-		return probed{"not found", guest.ChangeVanishes}, true
+		return probed{"not found", guest.ChangeVanishes, nil}, true
 	}
 	f := guest.Fail("broken", err)
 	errors.As(err, &f)
-	p = probed{f.Kind + ": " + f.Reason(), guest.ChangeUnreached}
+	p = probed{f.Kind + ": " + f.Reason(), guest.ChangeUnreached, nil}
 	if said, _ := errors.AsType[*codeError](err); isAnswer(f.Kind, said) {
 		p.change = guest.ChangeFails
 	}
@@ -160,7 +192,7 @@ func found(rec, held *registry.Record) probed {
 		ids[i] = rec.Instances[i].ID
 	}
 	slices.Sort(ids)
-	p := probed{"instances [" + strings.Join(ids, " ") + "]", guest.ChangeDiffers}
+	p := probed{"instances [" + strings.Join(ids, " ") + "]", guest.ChangeDiffers, rec}
 	if len(ids) == 0 && len(held.Instances) > 0 {
 		p.change = guest.ChangeVanishes
 	}

@@ -2,9 +2,9 @@
 // [Adapter] is a [registry.Source]. It also lists names and watches changes, if
 // its module can.
 //
-// An adapter asks its registry over HTTP. Package origin decides where the
-// requests may go. The host puts secrets into their headers, so the guest never
-// sees them. An adapter can also keep values on this node, in a file of its
+// An adapter asks its registry over HTTP, sockets or the DNS. Package origin
+// decides what it may reach. The host puts secrets into headers, so the guest
+// need not see them. An adapter can also keep values on this node, in a file of its
 // own.
 //
 // A [Set] has all adapters of a node. If a reload does not change an adapter,

@@ -1,7 +1,6 @@
 package adapter
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -22,11 +21,16 @@ import (
 // registry, and some cases with their expected results. The cases run one after
 // the other.
 type Fixture struct {
-	Path      string         `yaml:"-"`
-	Config    map[string]any `yaml:"config,omitempty"`
-	Init      string         `yaml:"init,omitempty"` // the configuration must be refused with an error that contains this
-	Exchanges []Exchange     `yaml:"exchanges,omitempty"`
-	Cases     []Case         `yaml:"cases,omitempty"`
+	Path      string            `yaml:"-"`
+	Config    map[string]any    `yaml:"config,omitempty"`
+	Secrets   map[string]string `yaml:"secrets,omitempty"` // what secret_get returns, by name
+	Init      string            `yaml:"init,omitempty"`    // the configuration must be refused with an error that contains this
+	Values    map[string]string `yaml:"values,omitempty"`  // what the module has kept before the first case
+	Seed      string            `yaml:"seed,omitempty"`    // of the module's random bytes; "": they differ in each run
+	Exchanges []Exchange        `yaml:"exchanges,omitempty"`
+	Sockets   []Socket          `yaml:"sockets,omitempty"`
+	DNS       []Query           `yaml:"dns,omitempty"`
+	Cases     []Case            `yaml:"cases,omitempty"`
 }
 
 // An Exchange is a request and its answer. If several exchanges have the same
@@ -43,7 +47,13 @@ type Exchange struct {
 	File          string            `yaml:"file,omitempty"`  // a file beside the fixture with the answer's body, instead of Answer
 	Cut           *int              `yaml:"cut,omitempty"`   // the connection breaks after this many bytes of the body
 	Error         string            `yaml:"error,omitempty"` // unavailable, timeout or denied, instead of an answer
+
+	Chunks    []Step `yaml:"chunks,omitempty"`     // further parts of the body, after Answer
+	StaysOpen bool   `yaml:"stays_open,omitempty"` // the body never ends
 }
+
+// streams reports whether the body takes time.
+func (e *Exchange) streams() bool { return len(e.Chunks) > 0 || e.StaysOpen }
 
 // broken is the rest of a body whose connection broke.
 type broken struct{ err error }
@@ -69,10 +79,16 @@ type Case struct {
 	Cursor *string `yaml:"cursor,omitempty"`
 	WaitMS *int64  `yaml:"wait_ms,omitempty"`
 
-	Error string `yaml:"error,omitempty"` // the call must fail with an error that contains this
+	Watch      time.Duration `yaml:"watch,omitempty"`      // how long ec_watch runs, on the guest's clock
+	Commits    []Commit      `yaml:"commits,omitempty"`    // all that have emits or are complete
+	Heartbeats int           `yaml:"heartbeats,omitempty"` // the least number of others that follow a word of the registry
+
+	Succeeds bool   `yaml:"succeeds,omitempty"` // any result will do, but no failure
+	Error    string `yaml:"error,omitempty"`    // the call must fail with an error that contains this
 
 	record *registry.Record
 	now    int64 // Now in Unix ms; 0: not set
+	cause  string
 }
 
 // An Emit is one event that a poll must emit. One of its fields is set.
@@ -96,6 +112,16 @@ func ReadFixture(path string) (*Fixture, error) {
 			return nil, fmt.Errorf("%s: exchanges[%d]: %w", path, i, err)
 		}
 	}
+	for i := range f.Sockets {
+		if err := f.Sockets[i].read(); err != nil {
+			return nil, fmt.Errorf("%s: sockets[%d]: %w", path, i, err)
+		}
+	}
+	for i := range f.DNS {
+		if err := f.DNS[i].read(); err != nil {
+			return nil, fmt.Errorf("%s: dns[%d]: %w", path, i, err)
+		}
+	}
 	for i := range f.Cases {
 		if err := f.Cases[i].read(); err != nil {
 			return nil, fmt.Errorf("%s: case %q: %w", path, f.Cases[i].Name, err)
@@ -105,10 +131,14 @@ func ReadFixture(path string) (*Fixture, error) {
 }
 
 func (e *Exchange) read(dir string) error {
-	switch e.Error {
-	case "", "unavailable", "timeout", "denied":
-	default:
-		return fmt.Errorf("error: %q: unavailable, timeout or denied expected", e.Error)
+	if err := errors.Join(checkOutcome(e.Error), readSteps("chunks", e.Chunks)); err != nil {
+		return err
+	}
+	if slices.ContainsFunc(e.Chunks, func(s Step) bool { return len(s.request) > 0 }) {
+		return errors.New("chunks: a chunk has no request")
+	}
+	if e.Cut != nil && e.streams() {
+		return errors.New("cut: with chunks or stays_open, a last chunk with cut: true expected")
 	}
 	if _, err := parseHead(e.Request, nil); err != nil {
 		return fmt.Errorf("request: %w", err)
@@ -139,22 +169,31 @@ func (c *Case) read() (err error) {
 		return err
 	}
 	kinds := 0
-	for _, is := range [...]bool{c.Lookup != "", c.List != nil, c.Poll != nil} {
+	for _, is := range [...]bool{c.Lookup != "", c.List != nil, c.Poll != nil, c.Watch > 0} {
 		if is {
 			kinds++
 		}
 	}
 	if kinds != 1 {
-		return errors.New("one of lookup, list and poll expected")
+		return errors.New("one of lookup, list, poll and watch expected")
 	}
-	if c.Lookup != "" && c.Record == nil && !c.NotFound && !c.NotModified && c.Error == "" {
+	if c.Lookup != "" && c.Record == nil && !c.NotFound && !c.NotModified && c.Error == "" && !c.Succeeds {
 		return errors.New("one of record, not_found, not_modified and error expected")
 	}
 	if c.record, err = recordOf(c.Record); err != nil {
 		return fmt.Errorf("record: %w", err)
 	}
-	for i := range c.Emits {
-		e := &c.Emits[i]
+	for i := range c.Commits {
+		if err := readEmits(c.Commits[i].Emits); err != nil {
+			return fmt.Errorf("commits[%d].%w", i, err)
+		}
+	}
+	return readEmits(c.Emits)
+}
+
+func readEmits(list []Emit) (err error) {
+	for i := range list {
+		e := &list[i]
 		if e.record, err = recordOf(e.Upsert); err != nil {
 			return fmt.Errorf("emits[%d].upsert: %w", i, err)
 		}
@@ -200,115 +239,15 @@ func (f *Fixture) Run(m *guest.Module, logger *slog.Logger) []error {
 		for i := range f.Cases {
 			c := &f.Cases[i]
 			out, err := t.Call(c)
-			if err := errors.Join(t.script.fault(), c.judge(out, err)); err != nil {
+			fault, wrong := t.script.fault(), c.judge(out, err)
+			if fault == nil && wrong != nil && t.script.clock != nil && (err != nil || len(out.watched.commits) < len(c.Commits)) {
+				fault = t.script.clock.stalled
+			}
+			if err := errors.Join(fault, wrong); err != nil {
 				add(fmt.Errorf("%s: %w", c.Name, err))
 			}
 		}
 		t.Close()
 	}
 	return errs
-}
-
-// judge returns an error if the result of a case was not expected.
-func (c *Case) judge(out Outcome, err error) error {
-	switch {
-	case c.Error != "":
-		if wrong := guest.WantError(err, c.Error); wrong != nil {
-			return fmt.Errorf("it ended with %w", wrong)
-		}
-		return nil
-	case c.NotFound && errors.Is(err, registry.ErrNotFound) || c.NotModified && errors.Is(err, registry.ErrNotModified):
-		return nil
-	case err != nil:
-		return err
-	case c.Lookup != "":
-		return c.judgeRecord(out.Record)
-	case c.List != nil:
-		got, want := slices.Sorted(slices.Values(out.Names)), slices.Sorted(slices.Values(*c.List))
-		if !slices.Equal(slices.Compact(got), want) {
-			return fmt.Errorf("it lists %q, want %q", got, want)
-		}
-		return nil
-	}
-	return c.judgePoll(out.polled)
-}
-
-func (c *Case) judgeRecord(rec *registry.Record) error {
-	switch {
-	case c.NotFound || c.NotModified:
-		return errors.New("it found a record, want that it does not")
-	case c.Version != "" && rec.Revision.Token != c.Version:
-		return fmt.Errorf("its version is %q, want %q", rec.Revision.Token, c.Version)
-	}
-	return alike(rec, c.record)
-}
-
-// alike returns an error that describes how a record differs from the expected
-// one.
-func alike(got, want *registry.Record) error {
-	for _, rec := range [...]*registry.Record{got, want} {
-		rec.Document = canonical(rec.Document)
-		rec.Wishes.Expires = 0 // it depends on the time, so a fixture does not state it
-		for i := range rec.Versions {
-			rec.Versions[i].Document = canonical(rec.Versions[i].Document)
-		}
-	}
-	if got.ContentHash() == want.ContentHash() && got.Wishes == want.Wishes {
-		return nil
-	}
-	text := func(r *registry.Record) string {
-		r.Seal(1)
-		return fmt.Sprintf("%s, document %.200q, wishes %+v", registry.AppendAnswer(nil, r, &registry.Selection{All: true}, 0, false), r.Document, r.Wishes)
-	}
-	return fmt.Errorf("it is\n  %s\nwant\n  %s", text(got), text(want))
-}
-
-// canonical rewrites JSON so that equal values have equal texts.
-func canonical(text []byte) []byte {
-	var value any
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.UseNumber()
-	if len(text) == 0 || d.Decode(&value) != nil {
-		return text
-	}
-	out, err := json.Marshal(value)
-	if err != nil {
-		return text
-	}
-	return out
-}
-
-func (c *Case) judgePoll(p polled) error {
-	if len(p.emits) != len(c.Emits) {
-		return fmt.Errorf("it emits %s, want %d", p.emits, len(c.Emits))
-	}
-	for i, e := range p.emits {
-		want := &c.Emits[i]
-		op, name := uint32(emitUpsert), ""
-		switch {
-		case want.Again:
-			op = emitAnew
-		case want.Delete != "":
-			op, name = emitDelete, want.Delete
-		case want.Invalidate != "":
-			op, name = emitInvalidate, want.Invalidate
-		case want.record != nil:
-			name = want.record.Key.Name
-		}
-		if e.op != op || e.name != name {
-			return fmt.Errorf("emit %d is %s, want operation %d of %s", i, e, op, name)
-		}
-		if e.op == emitUpsert {
-			if err := alike(e.rec, want.record); err != nil {
-				return fmt.Errorf("emit %d: %w", i, err)
-			}
-		}
-	}
-	if c.Cursor != nil && p.cursor != *c.Cursor {
-		return fmt.Errorf("its cursor is %q, want %q", p.cursor, *c.Cursor)
-	}
-	if c.WaitMS != nil && p.wait != time.Duration(*c.WaitMS)*time.Millisecond {
-		return fmt.Errorf("it wants to wait %s, want %v ms", p.wait, *c.WaitMS)
-	}
-	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -20,9 +21,10 @@ type generation struct {
 	out     *sender
 	kept    *keep // nil: the module may keep no values
 	lists   bool  // the module exports ec_list
-	polls   bool  // the module exports ec_poll
+	polls   bool  // the module exports ec_poll or ec_watch
 
 	failures guest.FailureLog
+	before   uint64      // how many calls earlier generations have made; the adapter's mu protects it
 	declines atomic.Bool // ec_poll has said that this configuration supports no polls
 
 	ending context.Context // ends when another generation has taken over, or the adapter is closed
@@ -37,12 +39,14 @@ type generation struct {
 // An instance is one run of an adapter's guest.
 type instance struct {
 	guest.Instance
-	lookup, list, poll api.Function // list and poll are nil if the module does not export them
-	out                *sender
-	kept               *keep  // nil: the module may keep no values
-	call               *call  // the call under way; nil: none
-	spent              int64  // the fuel that the last call used
-	answer             []byte // the record that the last lookup set
+	lookup, list, poll, watch api.Function // all but lookup are nil if the module does not export them
+	out                       *sender
+	kept                      *keep  // nil: the module may keep no values
+	call                      *call  // the call under way; nil: none
+	tape                      *tape  // of the call under way, or of the last one
+	spent                     int64  // the fuel that the last call used
+	answer                    []byte // the record that the last lookup set
+	touched, reused           bool   // since it was acquired, it has used a socket; one of an earlier call
 }
 
 // newGeneration compiles a module and starts its first instances.
@@ -56,7 +60,7 @@ func newGeneration(o *Options, m *guest.Module, out *sender, k *keep, logger *sl
 		return nil, err
 	}
 	g.ending, g.end = context.WithCancel(context.Background())
-	g.lists, g.polls = g.Exports(guest.ExportList), g.Exports(guest.ExportPoll)
+	g.lists, g.polls = g.Exports(guest.ExportList), g.Exports(guest.ExportPoll) || g.Exports(guest.ExportWatch)
 	for range o.warm() {
 		i, err := g.instantiate()
 		if err != nil {
@@ -75,16 +79,23 @@ func (g *generation) runs(f *files) bool {
 
 func (g *generation) instantiate() (*instance, error) {
 	i := &instance{out: g.out, kept: g.kept}
-	i.Outer = i
+	i.Outer, i.Descriptors.Tap, i.Random = i, i.tap, g.out.chance.source()
+	if g.out.clock != nil {
+		i.Descriptors.Script = g.out.clock
+	}
 	if err := g.Start(&i.Instance); err != nil {
 		return nil, err
 	}
 	i.lookup, i.list, i.poll = i.Guest.ExportedFunction(guest.ExportLookup), i.Guest.ExportedFunction(guest.ExportList), i.Guest.ExportedFunction(guest.ExportPoll)
+	i.watch = i.Guest.ExportedFunction(guest.ExportWatch)
 	return i, nil
 }
 
 // acquire returns an instance that is free. While all are working, it waits.
-func (g *generation) acquire(ctx context.Context) (*instance, error) {
+func (g *generation) acquire(ctx context.Context) (*instance, error) { return g.acquireAs(ctx, false) }
+
+// acquireAs is like acquire. With fresh, it starts a new instance.
+func (g *generation) acquireAs(ctx context.Context, fresh bool) (*instance, error) {
 	select {
 	case g.places <- struct{}{}:
 	case <-ctx.Done():
@@ -96,8 +107,10 @@ func (g *generation) acquire(ctx context.Context) (*instance, error) {
 		<-g.places
 		return nil, guest.ErrOver
 	}
-	if i := g.take(); i != nil {
-		return i, nil
+	if !fresh {
+		if i := g.take(); i != nil {
+			return i, nil
+		}
 	}
 	i, err := g.instantiate()
 	if err != nil {
@@ -117,7 +130,24 @@ func (g *generation) take() *instance {
 	}
 	i := g.idle[n-1]
 	g.idle = g.idle[:n-1]
+	i.touched, i.reused = false, false
 	return i
+}
+
+// dropConnected closes the idle instances that have sockets open.
+func (g *generation) dropConnected() {
+	var connected []*instance
+	g.mu.Lock()
+	g.idle = slices.DeleteFunc(g.idle, func(i *instance) bool {
+		if i.Descriptors.Len() > 0 {
+			connected = append(connected, i)
+		}
+		return i.Descriptors.Len() > 0
+	})
+	g.mu.Unlock()
+	for _, i := range connected {
+		i.Close()
+	}
 }
 
 // release returns an instance after a call. If the call broke it, or its memory

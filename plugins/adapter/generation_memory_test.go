@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/plugins"
 )
 
@@ -14,6 +15,7 @@ var hostCalls = flag.Int("adapter_calls", 2000, "how often an adapter is called 
 // replaced before they are out of memory, and the host's memory must not grow
 // either.
 func TestTheMemoryOfAnAdapterThatLeaks(t *testing.T) {
+	testkit.WithoutRace(t)
 	const pages = 64
 	o := echoOptions(serve(t, empty))
 	o.Pool = 2

@@ -3,6 +3,7 @@ package adapter
 import (
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -24,8 +25,17 @@ var hostCalls = map[string]guest.HostCall{
 	"http_header": inCall((*instance).headerHTTP),
 	"http_read":   inCall((*instance).readHTTP),
 	"http_close":  inCall((*instance).closeHTTP),
+	"http_fd":     inCall((*instance).descriptorHTTP),
+	"sock_open":   inCall((*instance).openSocket),
+	"sock_tls":    inCall((*instance).secureSocket),
+	"sock_read":   inCall((*instance).readSocket),
+	"sock_write":  inCall((*instance).writeSocket),
+	"sock_close":  always((*instance).closeSocket),
+	"commit":      inCall((*instance).commit),
+	"dns_lookup":  inCall((*instance).lookUpDNS),
 	"kv_get":      always((*instance).getKV),
 	"kv_set":      always((*instance).setKV),
+	"secret_get":  always((*instance).getSecret),
 	"kv_del":      always((*instance).delKV),
 	"now_ms":      func(i *guest.Instance, stack []uint64) { stack[0] = uint64(i.Program.Now()) },
 	"deadline_ms": always((*instance).deadline),
@@ -36,8 +46,8 @@ func always(f func(*instance, []uint64)) guest.HostCall {
 	return func(i *guest.Instance, stack []uint64) { f(i.Outer.(*instance), stack) }
 }
 
-// inCall does the same for a function that works only during a lookup, a list
-// or a poll. At other times, the guest gets "unsupported".
+// inCall does the same for a function that works only during a lookup, a list,
+// a poll or a watch. At other times, the guest gets "unsupported".
 func inCall(f func(*instance, []uint64)) guest.HostCall {
 	return always(func(i *instance, stack []uint64) {
 		if i.call == nil {
@@ -59,7 +69,9 @@ func (i *instance) give(value string, at, capacity uint64) uint64 {
 
 func (i *instance) deadline(stack []uint64) {
 	stack[0] = 0
-	if i.call != nil {
+	if i.call != nil && i.out.clock != nil {
+		stack[0] = uint64(i.out.clock.left().Milliseconds())
+	} else if i.call != nil {
 		stack[0] = uint64(min(i.call.left(), time.Hour).Milliseconds())
 	}
 }
@@ -75,6 +87,10 @@ func (i *instance) getInput(stack []uint64) {
 		value = c.have
 	case inputCursor:
 		value = c.from
+	case inputBeat:
+		if c.commit != nil {
+			value = new(strconv.FormatInt(min(c.beat, streamSilence/3).Milliseconds(), 10))
+		}
 	}
 	if value == nil {
 		stack[0] = api.EncodeI32(guest.CodeNotFound)
@@ -102,7 +118,7 @@ func (i *instance) setOutput(stack []uint64) {
 		limit = maxNames - c.listed
 	case outputCursor, outputVersion:
 		limit = maxCursor
-	case outputExpiry:
+	case outputExpiry, outputPause:
 		limit = maxDigits
 	default:
 		stack[0] = api.EncodeI32(guest.CodeInvalid)
@@ -121,6 +137,8 @@ func (i *instance) setOutput(stack []uint64) {
 		stack[0] = c.addNames(string(b))
 	case outputExpiry:
 		stack[0] = c.setExpiry(string(b))
+	case outputPause:
+		stack[0] = c.setPause(string(b))
 	default:
 		text := string(b)
 		if !utf8.ValidString(text) {

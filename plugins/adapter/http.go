@@ -2,6 +2,8 @@ package adapter
 
 import (
 	"errors"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -25,6 +27,12 @@ func wide(code uint64) uint64 { return uint64(int64(int32(uint32(code)))) }
 
 func (i *instance) sendHTTP(stack []uint64) {
 	c := i.call
+	for handle, e := range c.exchanges {
+		if e.fd != 0 && i.Descriptors.Get(e.fd) == nil { // the guest has closed its descriptor
+			delete(c.exchanges, handle)
+			e.close()
+		}
+	}
 	switch {
 	case uint32(stack[1]) > maxHead || uint32(stack[3]) > maxSent:
 		stack[0] = wide(c.code(&httpError{guest.CodeTooLarge, errors.New("http_send: at most 64 KiB of head and 1 MiB of body expected")}))
@@ -32,24 +40,25 @@ func (i *instance) sendHTTP(stack []uint64) {
 	case len(c.exchanges) >= maxHandles:
 		stack[0] = wide(c.code(&httpError{guest.CodeTooLarge, errors.New("http_send: 4 answers are open; http_close expected")}))
 		return
-	case c.requests >= c.most:
-		stack[0] = wide(c.code(&httpError{guest.CodeRateLimited, errors.New("http_send: that were all requests that a call may make")}))
-		return
-	case c.ctx.Err() != nil:
-		stack[0] = wide(c.code(&httpError{guest.CodeTimeout, errors.New("http_send: the call's time is over")}))
+	}
+	if err := c.count("http_send"); err != nil {
+		stack[0] = wide(c.code(err))
 		return
 	}
-	c.requests++
 	head, body := string(i.Bytes(stack[0], stack[1])), append([]byte(nil), i.Bytes(stack[2], stack[3])...)
 	r, err := i.out.request(head, body)
 	if err != nil {
+		i.tellHTTP(head, time.Now(), nil, err)
+		i.tape.sent(head, body, nil, nil, err)
 		stack[0] = wide(c.code(err))
 		return
 	}
 	c.pace()
-	sent := time.Now()
-	e, err := i.out.send(c.ctx, r, time.Duration(uint32(stack[4]))*time.Millisecond)
+	sent, timeout := time.Now(), time.Duration(uint32(stack[4]))*time.Millisecond
+	e, err := i.out.send(c.ctx, r, timeout)
 	c.noteRequest(sent, e, err)
+	i.tellHTTP(head, sent, e, err)
+	i.tape.sent(head, body, r, e, err)
 	if err != nil {
 		stack[0] = wide(c.code(err))
 		return
@@ -57,6 +66,7 @@ func (i *instance) sendHTTP(stack []uint64) {
 	if c.exchanges == nil {
 		c.exchanges = map[int64]*exchange{}
 	}
+	e.limitScripted(timeout)
 	c.handles++
 	c.exchanges[c.handles] = e
 	stack[0] = uint64(c.handles)
@@ -88,16 +98,31 @@ func (i *instance) headerHTTP(stack []uint64) {
 		return
 	}
 	name := string(i.Bytes(stack[1], stack[2]))
+	if name == "" {
+		stack[0] = i.give(i.allHeaders(e), stack[3], stack[4])
+		return
+	}
 	values := e.answer.Header.Values(name)
 	if len(values) == 0 {
 		stack[0] = api.EncodeI32(guest.CodeNotFound)
 		return
 	}
 	value := strings.Join(values, "\n")
-	if i.out.reads != nil {
-		i.out.reads(e.answer, name, value)
-	}
+	i.tape.header(e, name, value)
 	stack[0] = i.give(value, stack[3], stack[4])
+}
+
+// allHeaders returns a line for each value of each header of an answer.
+func (i *instance) allHeaders(e *exchange) string {
+	answer := e.answer
+	var lines strings.Builder
+	for _, name := range slices.Sorted(maps.Keys(answer.Header)) {
+		for _, value := range answer.Header[name] {
+			lines.WriteString(name + ": " + value + "\n")
+		}
+		i.tape.header(e, name, strings.Join(answer.Header[name], "\n"))
+	}
+	return lines.String()
 }
 
 func (i *instance) readHTTP(stack []uint64) {
@@ -105,11 +130,18 @@ func (i *instance) readHTTP(stack []uint64) {
 	if e == nil {
 		return
 	}
-	n, err := e.receive(i.Buffer(stack[1], stack[2]))
+	if e.fd != 0 {
+		stack[0] = i.call.code(&httpError{guest.CodeInvalid, errors.New("http_read: the body has a descriptor; sock_read expected")})
+		return
+	}
+	n, err := i.receive(e, i.Buffer(stack[1], stack[2]))
 	i.Charge(n)
 	if err != nil {
 		stack[0] = i.call.code(err)
 		return
+	}
+	if n > 0 {
+		i.call.heard = time.Now()
 	}
 	stack[0] = uint64(n)
 }
@@ -120,6 +152,13 @@ func (i *instance) closeHTTP(stack []uint64) {
 		return
 	}
 	delete(i.call.exchanges, int64(stack[0]))
-	e.close()
+	i.drop(e)
 	stack[0] = guest.CodeOK
+}
+
+// drop closes an exchange, and its descriptor if it has one.
+func (i *instance) drop(e *exchange) {
+	i.drain(e)
+	i.Descriptors.Close(e.fd)
+	e.close()
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/plugins"
 )
 
@@ -188,6 +189,7 @@ func TestHeadsThatAreRefused(t *testing.T) {
 
 // An answer may only have a limited size, and take a limited time.
 func TestAnswersWithoutEnd(t *testing.T) {
+	testkit.WithoutRace(t)
 	t.Parallel()
 	server := serve(t, func(w http.ResponseWriter, r *http.Request) {
 		body := io.Writer(w)

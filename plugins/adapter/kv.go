@@ -26,6 +26,7 @@ func (i *instance) getKV(stack []uint64) {
 		return
 	}
 	value, ok := i.kept.get(key)
+	i.tapeValue(key, value)
 	if !ok {
 		stack[0] = api.EncodeI32(guest.CodeNotFound)
 		return
@@ -50,6 +51,7 @@ func (i *instance) setKV(stack []uint64) {
 		i.Charge(maxKeys) // all keys were checked for expired values
 		stack[0] = api.EncodeI32(guest.CodeTooLarge)
 	default:
+		i.tapeValue(key, nil)
 		stack[0] = guest.CodeOK
 	}
 }

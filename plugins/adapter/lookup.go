@@ -177,13 +177,21 @@ func (a *Adapter) failureOf(ctx context.Context, export, name string, err error)
 	f := guest.Fail("broken", err)
 	errors.As(err, &f)
 	said, ok := errors.AsType[*codeError](err)
-	if g := a.current.Load(); g.failures.Note(g.Program, f, registry.Key{Registry: a.options.Name, Name: name}, isAnswer(f.Kind, said)) {
+	g := a.current.Load()
+	if s, ok := errors.AsType[*signed](err); ok {
+		if g = s.gen; s.tape != nil {
+			f = f.With(s.tape.replay(g.options))
+		}
+	}
+	if g.failures.Note(g.Program, f, registry.Key{Registry: a.options.Name, Name: name}, isAnswer(f.Kind, said)) {
 		a.logger.Warn("plugins: an adapter failed", "registry", a.options.Name, "service", name, "version", g.Module.Version(), "export", export, "kind", f.Kind, "err", f.Err)
 	}
 	return &registry.UpstreamError{
 		Registry: a.options.Name, Timeout: errors.Is(ctx.Err(), context.DeadlineExceeded) || ok && said.code == guest.CodeTimeout,
-		NameOnly: export == guest.ExportLookup && isAnswer(f.Kind, said),
-		Err:      fmt.Errorf("plugin %s, %s: %w", a.current.Load().Module.Manifest.Name, export, err),
+		Harmless:   f.Kind == "busy", // the registry was not asked; if it hangs, the calls that hold the instances say so
+		RetryAfter: pauseOf(err),
+		NameOnly:   export == guest.ExportLookup && isAnswer(f.Kind, said),
+		Err:        fmt.Errorf("plugin %s, %s: %w", g.Module.Manifest.Name, export, err),
 	}
 }
 

@@ -24,13 +24,18 @@ type Options struct {
 	Plugin   string            `yaml:"plugin"`             // path of the module, or builtin:NAME
 	Manifest string            `yaml:"manifest,omitempty"` // path of its manifest; "": the file beside the module, or a section in it
 	SHA256   string            `yaml:"sha256,omitempty"`   // the hash that the module must have; "": any
+	Managed  bool              `yaml:"managed,omitempty"`  // it follows edgecache plugin deploy
 	Config   map[string]any    `yaml:"config,omitempty"`   // the plugin's own configuration
 	Allow    registry.Strings  `yaml:"allow,omitempty"`    // origins that the plugin may reach, as in "http://eureka.internal:8761 10.0.0.0/8"
+	Via      map[string]string `yaml:"via,omitempty"`      // by origin, the Unix socket that carries its requests
 	Secrets  map[string]Secret `yaml:"secrets,omitempty"`  // by name; each replaces ${secret.NAME} in headers of requests
+	Auth     Auth              `yaml:"auth,omitempty"`
 	TLS      TLS               `yaml:"tls,omitempty"`
 	Proxy    string            `yaml:"proxy,omitempty"` // the URL of an HTTP proxy for all requests; "": none
 	Poll     time.Duration     `yaml:"poll"`            // the longest time between two calls of ec_poll
 	Pool     int               `yaml:"pool,omitempty"`  // the greatest number of instances for lookups; 0: 16
+
+	Resolvers registry.Strings `yaml:"resolvers,omitempty"` // the servers that dns_lookup asks; none: those of the system
 
 	Name      string         `yaml:"-"` // the registry's name
 	Documents bool           `yaml:"-"` // keep the documents of records and versions
@@ -49,10 +54,12 @@ type TLS outbound.TLS
 func (t TLS) load() (*tls.Config, error) { return outbound.TLS(t).Config(outbound.CAReplace) }
 
 // A Secret is a file whose text the host puts into headers of requests to some
-// origins.
+// origins, or gives to the module.
 type Secret struct {
 	File string           `yaml:"file"`
 	To   registry.Strings `yaml:"to,omitempty"` // origins that may see the secret; none: the one entry of allow
+
+	Reveal bool `yaml:"reveal,omitempty" json:",omitempty"` // the module may read the secret with secret_get
 }
 
 // Defaults returns the options of an adapter without any configuration.
@@ -67,9 +74,16 @@ const (
 func (o *Options) Validate() error {
 	errs := []error{o.source().Validate()}
 	add := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
-	if _, err := origin.ParseList("allow", o.Allow); err != nil {
-		errs = append(errs, err)
+	for i, server := range o.Resolvers {
+		if _, _, err := parseResolver(server); err != nil {
+			add("resolvers[%d]: %w", i, err)
+		}
 	}
+	granted, _, err := origin.ParseAllow("allow", o.Allow)
+	if err == nil {
+		_, err = origin.ParseVia("via", o.Via, granted)
+	}
+	errs = append(errs, err)
 	for _, name := range slices.Sorted(maps.Keys(o.Secrets)) {
 		s := o.Secrets[name]
 		if s.File == "" {
@@ -78,10 +92,11 @@ func (o *Options) Validate() error {
 		if _, err := origin.ParseList("secrets."+name+".to", s.To); err != nil {
 			errs = append(errs, err)
 		}
-		if len(s.To) == 0 && len(o.Allow) > 1 {
-			add("secrets.%s.to: allow has %d entries; the origins that may see the secret expected", name, len(o.Allow))
+		if len(s.To) == 0 && !s.Reveal && len(granted) > 1 {
+			add("secrets.%s.to: allow has %d origins; those that may see the secret expected", name, len(granted))
 		}
 	}
+	errs = append(errs, o.checkAuth())
 	if _, err := o.TLS.load(); err != nil {
 		errs = append(errs, err)
 	}
@@ -118,7 +133,14 @@ func (o *Options) same(p *Options) bool {
 // identity returns a hash of everything on which the records depend: the module
 // and its configuration.
 func (o *Options) identity(m *guest.Module) string {
-	return "wasm:" + outbound.Identity(m.SHA256, o.Config, o.Allow, o.Secrets, outbound.TLS(o.TLS).ShortIdentity(), o.Documents)
+	parts := []any{m.SHA256, o.Config, o.Allow, o.Secrets, outbound.TLS(o.TLS).ShortIdentity(), o.Documents}
+	if len(o.Via) > 0 { // identities from before this key are on disk
+		parts = append(parts, o.Via)
+	}
+	if len(o.Resolvers) > 0 {
+		parts = append(parts, o.Resolvers)
+	}
+	return "wasm:" + o.Auth.Identity(outbound.Identity(parts...))
 }
 
 // warm returns how many instances are started before they are needed.

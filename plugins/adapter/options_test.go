@@ -12,7 +12,8 @@ import (
 func TestMistakesOfAdapterOptionsAreToldAllAtOnce(t *testing.T) {
 	o := adapter.Defaults()
 	o.SHA256, o.Poll, o.Pool = "abc", time.Millisecond, 5000
-	o.Allow = registry.Strings{"127.0.0.1:1", "https://good.example.com", "http://x/path", "http://x 10.0.0.0/99", "ftp://x", "http://a.*.b", ""}
+	o.Allow = registry.Strings{"127.0.0.1:1", "https://good.example.com", "http://x/path", "http://x 10.0.0.0/99", "ftp://x", "http://a.*.b", "", "https://other.example.com", "tcp://zk:1"}
+	o.Resolvers = registry.Strings{"10.0.0.2", "ns.example.com"}
 	o.Secrets = map[string]adapter.Secret{"A": {To: registry.Strings{"nowhere"}}, "B": {File: "./b"}}
 	o.Proxy = "http://user:hunter2@proxy.test:3128"
 	err := o.Validate()
@@ -26,7 +27,7 @@ func TestMistakesOfAdapterOptionsAreToldAllAtOnce(t *testing.T) {
 		`allow[3]: "10.0.0.0/99": a network as in 10.0.0.0/8 expected`, `allow[4]: "ftp://x": scheme, host and port`,
 		`allow[5]: "http://a.*.b": a * stands for names at the beginning only`, "allow[6]: empty; an origin",
 		"secrets.A.file: the path of a file expected", `secrets.A.to[0]: "nowhere": `,
-		"secrets.B.to: allow has 7 entries; the origins that may see the secret expected",
+		"secrets.B.to: allow has 2 origins; those that may see the secret expected", `resolvers[1]: "ns.example.com": an IP address`,
 		"poll: 1ms: 100ms or more expected", "pool: 5000: 1 to 1024 expected", "proxy: http://HOST:PORT expected, without a user or a path",
 	} {
 		if !strings.Contains(err.Error(), want) {

@@ -1,6 +1,7 @@
 package adapter
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -10,27 +11,44 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/miekg/dns"
+
 	"github.com/edgecache/edgecache/internal/outbound"
+	"github.com/edgecache/edgecache/internal/outbound/login"
 	"github.com/edgecache/edgecache/origin"
 	"github.com/edgecache/edgecache/plugins/guest"
 )
 
-// A sender sends a plugin's HTTP requests.
+// A sender sends a plugin's HTTP requests and DNS queries, and opens its sockets.
 type sender struct {
 	rules     *origin.Rules // nil: a fixture answers and nothing leaves the process, so all requests are allowed, and secrets are not filled in
 	secrets   map[string]secret
-	known     *outbound.Redactor // the secrets that the guest may repeat; nil: its words stay as they are
+	shown     func(name, text string) // called with each secret that the guest reads; may be nil
+	standIns  map[string]string       // what the guest of a fixture reads as its secrets
+	known     *outbound.Redactor      // the secrets that the guest may repeat; nil: its words stay as they are
 	tls       *tls.Config
 	proxy     string // its host and port; "": none
+	via       origin.Via
 	transport http.RoundTripper
-	reads     func(answer *http.Response, name, value string) // called with each header that the guest reads; may be nil
+	login     *login.Login // nil: none
 	stats     *guest.Stats
+
+	manifest *guest.Manifest
+	network  *origin.Network                                   // nil: as for rules
+	dial     func(context.Context, *url.URL) (net.Conn, error) // without TLS
+	query    func(context.Context, *dns.Msg) (*dns.Msg, error)
+
+	tape  *tape  // of all calls, in a recording; nil: each call has its own
+	clock *clock // of a fixture; nil: time is real
+
+	chance chance // of a recording or a fixture
 }
 
 // A secret replaces ${secret.NAME} in the values of headers.
 type secret struct {
-	file string
-	to   []origin.Grant
+	file   string
+	to     []origin.Grant
+	reveal bool // the guest may read it
 }
 
 func newSender(m *guest.Manifest, o *Options, s *guest.Stats) (*sender, error) {
@@ -45,8 +63,15 @@ func newSender(m *guest.Manifest, o *Options, s *guest.Stats) (*sender, error) {
 	if out.proxy, err = outbound.ProxyAddress(o.Proxy); err != nil {
 		return nil, err
 	}
-	granted, err := origin.ParseList("allow", o.Allow)
+	granted, network, err := origin.ParseAllow("allow", o.Allow)
+	if err == nil {
+		err = checkNetwork(m, network)
+	}
 	if err != nil {
+		return nil, err
+	}
+	out.manifest, out.network, out.dial, out.query = m, network, out.dialer(nil), querier(o.Resolvers)
+	if out.via, err = origin.ParseVia("via", o.Via, granted); err != nil {
 		return nil, err
 	}
 	if out.rules, err = origin.NewRules(m.HTTP, granted); err != nil {
@@ -60,10 +85,10 @@ func newSender(m *guest.Manifest, o *Options, s *guest.Stats) (*sender, error) {
 		if len(to) == 0 {
 			to = granted
 		}
-		out.secrets[name] = secret{s.File, to}
+		out.secrets[name] = secret{s.File, to, s.Reveal}
 	}
 	out.transport = out.over(nil)
-	return out, nil
+	return out, out.logIn(o, granted)
 }
 
 // over returns a transport that connects only to addresses that the rules allow. A
@@ -71,6 +96,7 @@ func newSender(m *guest.Manifest, o *Options, s *guest.Stats) (*sender, error) {
 func (o *sender) over(resolver *net.Resolver) *http.Transport {
 	t := outbound.Transport(outbound.TransportOptions{TLS: o.tls, Resolver: resolver, Admit: o.rules.AllowAddress, Tunnel: o.proxy})
 	t.MaxIdleConnsPerHost, t.MaxResponseHeaderBytes = usualPool, maxHead
+	divert(t, o.via)
 	return t
 }
 
@@ -121,9 +147,12 @@ func (o *sender) secret(name string, u *url.URL) (string, error) {
 	return value, nil
 }
 
-// close closes idle connections.
+// close ends a login under way, and closes idle connections.
 func (o *sender) close() {
-	if t, ok := o.transport.(*http.Transport); ok {
+	if o.login != nil {
+		o.login.Close()
+	}
+	if t, ok := o.transport.(interface{ CloseIdleConnections() }); ok {
 		t.CloseIdleConnections()
 	}
 }

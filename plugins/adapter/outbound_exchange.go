@@ -2,6 +2,7 @@ package adapter
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/net/http/httpguts"
@@ -24,7 +26,8 @@ import (
 // here, and its body can be read.
 type exchange struct {
 	answer *http.Response
-	read   int64 // how many bytes of the body were read
+	read   atomic.Int64 // how many bytes of the body were read, in a watch since the last commit
+	fd     int32        // the descriptor of the body; 0: none
 	cancel context.CancelFunc
 }
 
@@ -101,7 +104,7 @@ func (o *sender) request(head string, body []byte) (*http.Request, error) {
 		return nil, err
 	}
 	if o.rules != nil {
-		if err := o.rules.AllowRequest(r.URL); err != nil {
+		if err := cmp.Or(o.rules.AllowRequest(r.URL), o.rules.AllowRoute(r)); err != nil {
 			o.stats.Denied.Add(1)
 			return nil, &httpError{guest.CodeDenied, err}
 		}
@@ -157,7 +160,14 @@ func within(ctx context.Context, timeout time.Duration) (context.Context, contex
 // origin, because paths and queries may contain secrets, which must not get
 // into logs.
 func (o *sender) failed(ctx context.Context, r *http.Request, err error) error {
-	err = fmt.Errorf("%s %s://%s: %w", r.Method, r.URL.Scheme, r.URL.Host, err)
+	return o.coded(ctx, fmt.Errorf("%s %s://%s: %w", r.Method, r.URL.Scheme, r.URL.Host, err))
+}
+
+// coded adds the code for the guest to an error of the network.
+func (o *sender) coded(ctx context.Context, err error) error {
+	if e, ok := errors.AsType[*httpError](err); ok {
+		return &httpError{e.code, err}
+	}
 	if _, denied := errors.AsType[origin.Denial](err); denied {
 		o.stats.Denied.Add(1)
 		return &httpError{guest.CodeDenied, err}
@@ -173,10 +183,9 @@ func (o *sender) failed(ctx context.Context, r *http.Request, err error) error {
 func (e *exchange) receive(b []byte) (int, error) {
 	for {
 		n, err := e.answer.Body.Read(b)
-		e.read += int64(n)
 		var timeout interface{ Timeout() bool }
 		switch {
-		case e.read > maxReceived:
+		case e.read.Add(int64(n)) > maxReceived:
 			return 0, &httpError{guest.CodeTooLarge, fmt.Errorf("the answer's body is larger than %d bytes", maxReceived)}
 		case n > 0:
 			return n, nil

@@ -1,21 +1,17 @@
 package adapter
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
-	"net/http"
+	"math"
 	"os"
-	"sync"
-	"unicode/utf8"
+	"slices"
 
-	"github.com/goccy/go-yaml"
-
-	"github.com/edgecache/edgecache/origin"
+	"github.com/edgecache/edgecache/internal/recording"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -34,31 +30,59 @@ func Record(ctx context.Context, m *guest.Module, o Options, cases []Case, logge
 	if err != nil {
 		return nil, err
 	}
-	r := &recorder{inner: out.transport, answers: map[*http.Response]int{}}
-	out.transport, out.reads = r, r.reads
+	out.tape = newTape(math.MaxInt)
+	out.tape.drains, out.chance.seed = true, rand.Text()
 	out.known = nil // expected errors need placeholders, like the rest of the fixture
+	f := &Fixture{Config: o.Config, Secrets: map[string]string{}}
+	out.shown = func(name, text string) { f.Secrets[name] = text }
 	g, err := newGeneration(&o, m, out, openKeep("", "", logger), logger, counts)
 	if err != nil {
 		return nil, err
 	}
-	t := &Trial{gen: g}
+	t := &Trial{gen: g, made: new([]*Case)}
 	defer t.Close()
-	f := &Fixture{Config: o.Config}
 	for _, c := range cases {
 		out, err := t.call(ctx, &c)
-		if err := errors.Join(r.failed(), c.expect(out, err)); err != nil {
+		if err := c.expect(out, err); err != nil {
 			return nil, fmt.Errorf("%s: %w", c.Name, err)
+		}
+		if said, ok := errors.AsType[*codeError](err); ok && t.gen.out.tape.troubled() {
+			c.Error = codeNames[said.code] // the words of the network are not in the fixture
+			c.cause = lastOutcome(counts)
 		}
 		f.Cases = append(f.Cases, c)
 	}
-	f.Exchanges = r.exchanges
-	f.redact(r.secrets)
+	if out.chance.used {
+		f.Seed = out.chance.seed
+	}
+	out.tape.fill(f)
 	return f, nil
+}
+
+// lastOutcome returns how the guest's last request ended, in the host's words, which have
+// no secrets.
+func lastOutcome(s *guest.Stats) string {
+	for _, line := range slices.Backward(s.Log(0).Lines) {
+		if line.Outcome != "" {
+			return line.Outcome
+		}
+	}
+	return ""
+}
+
+// Cause returns what the network said when a recorded call failed, or "". Its fixture
+// expects only the code.
+func (c *Case) Cause() string { return c.cause }
+
+// troubled reports whether a request had no answer, or a stream broke.
+func (t *tape) troubled() bool {
+	return slices.ContainsFunc(t.tracks, func(k *track) bool { return k.outcome != "" || k.end != nil && !errors.Is(k.end, io.EOF) }) ||
+		slices.ContainsFunc(t.queries, func(q Query) bool { return q.Error != "" })
 }
 
 // Write writes the fixture to a file.
 func (f *Fixture) Write(path string) error {
-	text, err := yaml.Marshal(f)
+	text, err := recording.YAML(f)
 	if err != nil {
 		return err
 	}
@@ -67,6 +91,13 @@ func (f *Fixture) Write(path string) error {
 
 // expect sets the result of a case as the expected one.
 func (c *Case) expect(out Outcome, err error) error {
+	for _, got := range out.watched.commits {
+		list, err := got.emits.expected()
+		if err != nil {
+			return err
+		}
+		c.Commits = append(c.Commits, Commit{Complete: got.complete, Emits: list})
+	}
 	switch {
 	case errors.Is(err, registry.ErrNotFound):
 		c.NotFound = true
@@ -80,16 +111,22 @@ func (c *Case) expect(out Outcome, err error) error {
 		return err
 	case c.List != nil:
 		c.List = &out.Names
-	default:
+	case c.Poll != nil:
 		return c.expectPoll(out.polled)
 	}
 	return nil
 }
 
-func (c *Case) expectPoll(p polled) error {
+func (c *Case) expectPoll(p polled) (err error) {
 	wait := p.wait.Milliseconds()
 	c.Cursor, c.WaitMS = &p.cursor, &wait
-	for _, e := range p.emits {
+	c.Emits, err = p.emits.expected()
+	return err
+}
+
+// expected returns the emits as a fixture has them.
+func (e emits) expected() (list []Emit, err error) {
+	for _, e := range e {
 		var said Emit
 		switch e.op {
 		case emitAnew:
@@ -99,119 +136,20 @@ func (c *Case) expectPoll(p polled) error {
 		case emitInvalidate:
 			said.Invalidate = e.name
 		default:
-			var err error
 			if said.Upsert, err = formOf(e.text, e.name); err != nil {
-				return err
+				return nil, err
 			}
 		}
-		c.Emits = append(c.Emits, said)
+		list = append(list, said)
 	}
-	return nil
+	return list, nil
 }
 
 // formOf reads the JSON form of a record. In a fixture, the record must have
 // its name, which the guest's answer may leave out.
 func formOf(text []byte, name string) (form map[string]any, err error) {
-	if err := json.Unmarshal(text, &form); err != nil {
-		return nil, err
+	if form, err = recording.Form(text); err == nil {
+		form["name"] = name
 	}
-	form["name"] = name
-	return whole(form).(map[string]any), nil
-}
-
-// whole turns numbers without a fraction into integers, so that YAML writes
-// them without a decimal point.
-func whole(value any) any {
-	switch v := value.(type) {
-	case map[string]any:
-		for key := range v {
-			v[key] = whole(v[key])
-		}
-	case []any:
-		for i := range v {
-			v[i] = whole(v[i])
-		}
-	case float64:
-		if n := int64(v); float64(n) == v {
-			return n
-		}
-	}
-	return value
-}
-
-// A recorder forwards requests, and keeps them with their answers.
-type recorder struct {
-	inner http.RoundTripper
-
-	mu        sync.Mutex // protects the fields below
-	exchanges []Exchange
-	secrets   []string               // of the requests
-	answers   map[*http.Response]int // the index in exchanges of each answer
-	err       error                  // why the exchanges cannot be written to a fixture
-}
-
-// reads adds a header that the guest reads to the recorded answer.
-func (r *recorder) reads(answer *http.Response, name, value string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	e := &r.exchanges[r.answers[answer]]
-	if !utf8.ValidString(value) {
-		r.err = fmt.Errorf("%s: the answer's header %s is not UTF-8, which a fixture cannot have", e.Request, name)
-		return
-	}
-	e.AnswerHeaders[http.CanonicalHeaderKey(name)] = value
-}
-
-func (r *recorder) failed() error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.err
-}
-
-// RoundTrip implements [http.RoundTripper].
-func (r *recorder) RoundTrip(req *http.Request) (*http.Response, error) {
-	e := Exchange{Request: req.Method + " " + req.URL.String()}
-	text := ""
-	if req.Body != nil {
-		body, _ := io.ReadAll(req.Body) // of bytes
-		text = string(body)
-		e.Body, req.Body = &text, io.NopCloser(bytes.NewReader(body))
-	}
-	res, err := r.inner.RoundTrip(req)
-	if err == nil {
-		err = e.take(res)
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	switch _, denied := errors.AsType[origin.Denial](err); {
-	case denied:
-		e.Error = "denied"
-	case req.Context().Err() != nil:
-		e.Error = "timeout"
-	case err != nil:
-		e.Error = "unavailable"
-	case !utf8.ValidString(e.Answer):
-		r.err = fmt.Errorf("%s: the answer is not UTF-8, which a fixture cannot have", e.Request)
-	}
-	r.secrets = append(r.secrets, secretsOf(req, text)...)
-	r.answers[res] = len(r.exchanges)
-	r.exchanges = append(r.exchanges, e)
-	return res, err
-}
-
-// take reads the whole answer into the exchange, and replaces its body, so that
-// the guest can read it again.
-func (e *Exchange) take(res *http.Response) error {
-	body, broke := io.ReadAll(io.LimitReader(res.Body, maxReceived+1))
-	_ = res.Body.Close()
-	if broke != nil {
-		if res.Request != nil && res.Request.Context().Err() != nil {
-			return broke
-		}
-		n := len(body)
-		e.Cut = &n
-	}
-	e.Status, e.Answer, e.AnswerHeaders = res.StatusCode, string(body), map[string]string{}
-	res.Body = io.NopCloser(e.answer())
-	return nil
+	return form, err
 }

@@ -32,3 +32,23 @@ func TestAFixtureHasOnePlaceholderForEachSecret(t *testing.T) {
 		t.Errorf("%s with %v", body, f.Config)
 	}
 }
+
+func TestStepsKeepTheirBoundsAroundAnEscapedSecret(t *testing.T) {
+	var steps []Step
+	for _, s := range [][2]string{
+		{`LOGIN {"pass":"MADE\"UP\u003c-12"}`, `no MADE\"UP\u003c-12>`}, {"GET a", `OK {"token":"MADE\/UP"}`},
+		{`AGAIN MADE\"`, "1"}, {`UP\u003c-12;`, "2"}, {"GET b", "3"},
+	} {
+		steps = append(steps, Step{request: []byte(s[0]), answer: []byte(s[1])})
+	}
+	f := &Fixture{Secrets: map[string]string{"password": `MADE"UP<-12`}, Sockets: []Socket{{Dialogue: steps}}}
+	f.redact(nil)
+	var got string
+	for _, s := range steps {
+		got += s.Request + "|" + s.Answer + "|"
+	}
+	want := `LOGIN {"pass":"xredacted-1"}|no xredacted-1>|GET a|OK {"token":"acted-2"}|AGAIN |1|xredacted-1;|2|GET b|3|`
+	if got != want || f.Secrets["password"] != "xredacted-1" {
+		t.Errorf("%s with %v, want\n%s", got, f.Secrets, want)
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/edgecache/edgecache/internal/artifact"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -43,6 +44,7 @@ func (s *Set) Open(o Options) (*Adapter, error) {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
 	a := &Adapter{set: s, options: o, logger: o.Logger, users: 1}
+	a.stats.History = s.history(o.Name)
 	f, err := s.read(&o)
 	var g *generation
 	if err == nil {
@@ -55,7 +57,7 @@ func (s *Set) Open(o Options) (*Adapter, error) {
 		g, err = a.fallBack(err)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("plugin %s: %w", o.Plugin, err)
+		return nil, fmt.Errorf("plugin %s: %w", artifact.Shown(o.Plugin), err)
 	}
 	a.take(g)
 	s.cache.KeepLast(o.source(), g.Module)
@@ -63,6 +65,15 @@ func (s *Set) Open(o Options) (*Adapter, error) {
 	defer s.mu.Unlock()
 	s.opened = append(s.opened, a)
 	return a, nil
+}
+
+// history returns the lines and failures that an adapter takes over from the one that it
+// replaces. After a return to an earlier version, they say what was wrong with the later one.
+func (s *Set) history(name string) *guest.History {
+	if a := s.running()[name]; a != nil {
+		return a.stats.History
+	}
+	return &guest.History{}
 }
 
 // files are the files that the options of an adapter name.

@@ -5,15 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
-	"maps"
-	"net/http"
 	"strings"
-	"sync"
 	"time"
 
-	"github.com/edgecache/edgecache/origin"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -25,6 +20,7 @@ type Trial struct {
 	gen    *generation
 	script *script
 	poller *instance // the instance that polls; nil: there was no poll yet
+	made   *[]*Case  // the cases of all calls of Call; a pointer, so that a Trial stays comparable
 }
 
 // NewTrial compiles a module for one of wazero's engines, with the
@@ -32,37 +28,58 @@ type Trial struct {
 func NewTrial(m *guest.Module, f *Fixture, interpreted bool, logger *slog.Logger) (*Trial, error) {
 	o := Defaults()
 	o.Name, o.Config, o.Pool, o.interpreted = "fixture", f.Config, 1, interpreted
-	s := &script{exchanges: f.Exchanges}
-	counts := &guest.Stats{}
-	out := &sender{transport: s, stats: counts}
-	var kept *keep
-	if m.Manifest.KV {
-		kept = openKeep("", "", logger)
+	s := &script{Fixture: f, used: map[string]int{}}
+	if f.takesTime() {
+		s.clock = &clock{}
 	}
-	g, err := newGeneration(&o, m, out, kept, logger, counts)
+	counts := &guest.Stats{}
+	out := &sender{transport: s, manifest: &m.Manifest, dial: s.dial, query: s.query, standIns: f.Secrets, stats: counts, clock: s.clock, chance: chance{seed: f.Seed}}
+	g, err := newGeneration(&o, m, out, f.keep(m, logger), logger, counts)
 	if err != nil {
 		return nil, err
 	}
-	return &Trial{gen: g, script: s}, nil
+	if s.clock != nil {
+		s.clock.program = g.Program
+	}
+	return &Trial{gen: g, script: s, made: new([]*Case)}, nil
+}
+
+// keep returns the values with which a module begins, or nil if it may keep none.
+func (f *Fixture) keep(m *guest.Module, logger *slog.Logger) *keep {
+	if !m.Manifest.KV {
+		return nil
+	}
+	k := openKeep("", "", logger)
+	for key, value := range f.Values {
+		k.set(key, []byte(value), 0)
+	}
+	return k
 }
 
 // Close ends the guest.
 func (t *Trial) Close() {
+	t.closePoller()
+	t.gen.close()
+}
+
+func (t *Trial) closePoller() {
 	if t.poller != nil {
 		t.poller.Close()
+		t.poller = nil
 	}
-	t.gen.close()
 }
 
 // An Outcome is the result of a call.
 type Outcome struct {
 	Record *registry.Record // not sealed
 	Names  []string
-	Fuel   int64  // how much the call used
-	Memory uint32 // bytes of the instance afterwards
+	Fuel   int64         // how much the call used; of a watch, the most between two commits
+	Took   time.Duration // without what Repeat does before the call
+	Memory uint32        // bytes of the instance afterwards
 
-	polled polled
-	answer []byte // the record of a lookup, as the guest wrote it
+	polled  polled
+	watched watched
+	answer  []byte // the record of a lookup, as the guest wrote it
 }
 
 // trialTime is the time limit of a call.
@@ -72,29 +89,72 @@ const trialTime = 10 * time.Second
 // [registry.ErrNotFound] or [registry.ErrNotModified].
 func (t *Trial) Call(c *Case) (out Outcome, err error) {
 	t.script.mark()
+	*t.made = append(*t.made, c)
 	return t.call(context.Background(), c)
 }
 
-// Repeat is like Call, but the guest gets the same answers as in the last Call.
+// Repeat is like Call, but the guest gets the same answers as in the last Call. A dialogue
+// cannot be wound back, so with sockets all earlier calls are made again in new instances.
 func (t *Trial) Repeat(c *Case) (Outcome, error) {
 	t.script.rewind()
+	if len(t.script.Sockets) > 0 && len(*t.made) > 0 {
+		t.closePoller()
+		for i := t.gen.take(); i != nil; i = t.gen.take() {
+			i.Close()
+		}
+		t.gen.out.chance.instances = 0
+		t.script.used, t.gen.kept = map[string]int{}, t.script.keep(t.gen.Module, t.gen.Logger)
+		if i, err := t.gen.acquire(context.Background()); err == nil { // otherwise the calls have the error
+			t.gen.release(i, true)
+		}
+		for _, before := range (*t.made)[:len(*t.made)-1] {
+			_, _ = t.call(context.Background(), before) // Call has reported the result
+		}
+	}
 	return t.call(context.Background(), c)
 }
 
+var errStuck = fmt.Errorf("it has computed for %s", trialTime)
+
 func (t *Trial) call(ctx context.Context, c *Case) (out Outcome, err error) {
-	ctx, cancel := context.WithTimeout(ctx, trialTime)
-	defer cancel()
-	t.gen.Stand(c.now)
-	if c.Poll != nil {
+	defer func(began time.Time) { out.Took = time.Since(began) }(time.Now())
+	ctx, end := context.WithCancelCause(ctx)
+	defer end(nil)
+	var stuck *time.Timer
+	if clock := t.gen.out.clock; clock != nil {
+		stuck = time.AfterFunc(trialTime, func() { end(errStuck) })
+		defer stuck.Stop()
+		t.gen.Stand(cmp.Or(c.now, max(t.gen.Now(), time.Now().UnixMilli())))
+		clock.ctx, clock.expire, clock.stalled = ctx, func() { end(context.DeadlineExceeded) }, nil
+		if clock.end = clock.now() + trialTime.Milliseconds(); c.Poll != nil {
+			clock.end = clock.now() + pollTime.Milliseconds()
+		}
+	} else {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, cmp.Or(c.Watch, trialTime))
+		defer cancel()
+		t.gen.Stand(c.now)
+	}
+	switch {
+	case c.Watch > 0:
+		return t.watch(ctx, c.Watch, stuck)
+	case c.Poll != nil:
 		return t.poll(ctx, *c.Poll)
 	}
+	a := &Adapter{}
+	a.current.Store(t.gen)
+	err = a.with(ctx, func(i *instance) (err error) {
+		out, err = i.try(ctx, c)
+		return err
+	})
+	return out, err
+}
+
+// try makes the lookup or the list of a case.
+func (i *instance) try(ctx context.Context, c *Case) (out Outcome, err error) {
 	var have *registry.Record
 	if c.Have != "" {
 		have = &registry.Record{Revision: registry.Revision{Token: c.Have}}
-	}
-	i, err := t.gen.acquire(ctx)
-	if err != nil {
-		return out, err
 	}
 	if c.Lookup != "" {
 		out.Record, err = i.lookUp(ctx, c.Lookup, have)
@@ -105,7 +165,6 @@ func (t *Trial) call(ctx context.Context, c *Case) (out Outcome, err error) {
 		out.Names, err = i.listAll(ctx)
 	}
 	out.Fuel, out.Memory, out.answer = i.spent, i.Guest.Memory().Size(), i.answer
-	t.gen.release(i, survives(err))
 	return out, err
 }
 
@@ -124,6 +183,20 @@ func (e emits) String() string {
 		list[i] = e[i].String()
 	}
 	return fmt.Sprintf("%d: %s", len(e), strings.Join(list, ", "))
+}
+
+// flaw returns what a node would leave out of the records. The author must hear of it, as
+// for lookups.
+func (e emits) flaw() error {
+	for _, e := range e {
+		switch {
+		case e.err != nil:
+			return guest.Fail("output", e.err)
+		case e.rec != nil && len(e.rec.Flaws) > 0:
+			return guest.Fail("output", fmt.Errorf("emit of %s: %s", e.name, e.rec.Flaws[0]))
+		}
+	}
+	return nil
 }
 
 func (e emitted) String() string {
@@ -147,115 +220,21 @@ func (t *Trial) poll(ctx context.Context, cursor string) (out Outcome, err error
 	out.Fuel, out.Memory = i.spent, i.Guest.Memory().Size()
 	switch {
 	case err != nil:
-		t.poller.Close()
-		t.poller = nil
+		t.closePoller()
 		return out, err
 	case c.fault != nil:
 		return out, c.fault
 	case wait < 0:
 		return out, c.failed(i.Said, wait)
+	case c.unanswered() != nil && (len(c.emits) == 0 || c.recalled):
+		return out, c.unanswered()
 	}
-	for _, e := range c.emits {
-		switch {
-		case e.err != nil: // the author must hear of it, as for lookups
-			return out, guest.Fail("output", e.err)
-		case e.rec != nil && len(e.rec.Flaws) > 0:
-			return out, guest.Fail("output", fmt.Errorf("emit of %s: %s", e.name, e.rec.Flaws[0]))
-		}
+	if err := emits(c.emits).flaw(); err != nil {
+		return out, err
 	}
 	out.polled = polled{emits: c.emits, wait: time.Duration(wait) * time.Millisecond}
 	if c.next != nil {
 		out.polled.cursor = *c.next
 	}
 	return out, nil
-}
-
-// A script answers requests with the exchanges of a fixture.
-type script struct {
-	exchanges []Exchange
-
-	mu   sync.Mutex
-	used map[string]int // how many exchanges of each request line were used
-	from map[string]int // used at the last mark
-	err  error          // requests that had no matching exchange since the last call of fault
-}
-
-// fault returns what was wrong with requests since the last call of fault.
-func (s *script) fault() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	err := s.err
-	s.err = nil
-	return err
-}
-
-// mark remembers which exchanges were used, and rewind returns to that state.
-func (s *script) mark() { s.from = maps.Clone(s.used) }
-
-func (s *script) rewind() { s.used = maps.Clone(s.from) }
-
-// RoundTrip implements [http.RoundTripper].
-func (s *script) RoundTrip(r *http.Request) (*http.Response, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if err := r.Context().Err(); err != nil {
-		return nil, err
-	}
-	body := []byte(nil)
-	if r.Body != nil {
-		body, _ = io.ReadAll(r.Body) // of bytes
-	}
-	line := r.Method + " " + r.URL.String()
-	e := s.next(line)
-	if e == nil {
-		return nil, s.wrong("request %s has no exchange", line)
-	}
-	for name, want := range e.Headers {
-		if got := r.Header.Get(name); got != want {
-			return nil, s.wrong("request %s has %s: %q, want %q", line, name, got, want)
-		}
-	}
-	if e.Body != nil && string(body) != *e.Body {
-		return nil, s.wrong("request %s has the body %q, want %q", line, body, *e.Body)
-	}
-	switch e.Error {
-	case "unavailable":
-		return nil, errors.New("unavailable, says the fixture")
-	case "timeout":
-		return nil, context.DeadlineExceeded
-	case "denied":
-		return nil, origin.Denial("denied, says the fixture")
-	}
-	answer := &http.Response{StatusCode: cmp.Or(e.Status, http.StatusOK), Header: http.Header{}, Body: io.NopCloser(e.answer()), Request: r}
-	for name, value := range e.AnswerHeaders {
-		answer.Header.Set(name, value)
-	}
-	return answer, nil
-}
-
-func (s *script) wrong(format string, args ...any) error {
-	err := fmt.Errorf(format, args...)
-	s.err = errors.Join(s.err, err)
-	return err
-}
-
-// next returns the exchange for the next request with this line, or nil.
-func (s *script) next(line string) *Exchange {
-	if s.used == nil {
-		s.used = map[string]int{}
-	}
-	var last *Exchange
-	n := 0
-	for i := range s.exchanges {
-		e := &s.exchanges[i]
-		if e.Request != line {
-			continue
-		}
-		if last = e; n == s.used[line] {
-			s.used[line]++
-			return e
-		}
-		n++
-	}
-	return last
 }

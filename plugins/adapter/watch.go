@@ -22,7 +22,7 @@ var errReplaced = errors.New("another generation of the plugin has taken over, o
 
 var errClosed = guest.Fail("broken", errors.New("the adapter was closed"))
 
-// Watch implements [registry.Watcher]. It polls with an instance of its own. If
+// Watch implements [registry.Watcher]. It streams or polls with an instance of its own. If
 // names is empty, it watches all names.
 func (a *Adapter) Watch(ctx context.Context, _ registry.Revision, names []string, emit func(registry.Event)) error {
 	g, err := a.join()
@@ -40,9 +40,21 @@ func (a *Adapter) Watch(ctx context.Context, _ registry.Revision, names []string
 	}
 	w := &watch{adapter: a, gen: g, instance: i, names: names, emit: emit, changed: map[string]struct{}{}}
 	defer func() { w.instance.Close() }()
+	if i.watch != nil {
+		if err = awaitTurn(ctx); err == nil {
+			err = w.follow(ctx)
+		}
+		if !isUnsupported(err) || w.cursor != nil {
+			return a.failure(ctx, guest.ExportWatch, g.sign(i, err))
+		}
+	}
 	for {
-		wait, err := w.poll(ctx)
-		if said, ok := errors.AsType[*codeError](err); ok && said.code == guest.CodeUnsupported {
+		wait := time.Duration(0)
+		if i.poll != nil {
+			wait, err = w.poll(ctx)
+			err = g.sign(w.instance, err)
+		}
+		if isUnsupported(err) {
 			g.declines.Store(true)
 			<-ctx.Done() // the configured plugin does not poll: the watch never becomes live, but must not be started again and again
 			err = context.Cause(ctx)
@@ -56,6 +68,12 @@ func (a *Adapter) Watch(ctx context.Context, _ registry.Revision, names []string
 	}
 }
 
+// isUnsupported reports whether the guest has said that its configuration has no such call.
+func isUnsupported(err error) bool {
+	said, ok := errors.AsType[*codeError](err)
+	return ok && said.code == guest.CodeUnsupported
+}
+
 // join counts a new watch for the generation that runs.
 func (a *Adapter) join() (*generation, error) {
 	a.mu.Lock()
@@ -65,7 +83,7 @@ func (a *Adapter) join() (*generation, error) {
 		return nil, errClosed
 	}
 	if !g.polls {
-		return nil, guest.Fail("guest", errors.New("the module does not export ec_poll"))
+		return nil, guest.Fail("guest", errors.New("the module exports neither ec_watch nor ec_poll"))
 	}
 	g.polled.Add(1)
 	return g, nil
@@ -107,15 +125,9 @@ func (w *watch) poll(ctx context.Context) (time.Duration, error) {
 	case c.unanswered() != nil && (len(c.emits) == 0 || c.recalled):
 		return 0, c.unanswered()
 	}
-	evidence := c.pollEvidence(wait)
-	registry.Attest(ctx, evidence)
-	if err := w.pass(ctx, c); err != nil {
+	if err := w.round(ctx, c, c.pollEvidence(wait)); err != nil {
 		return 0, err
 	}
-	if len(w.due) == 0 {
-		w.confirmed = evidence.Asked
-	}
-	w.adapter.stats.Well()
 	if w.cursor = c.next; w.cursor == nil {
 		w.cursor = new(string)
 	}
@@ -126,6 +138,19 @@ func (w *watch) poll(ctx context.Context) (time.Duration, error) {
 		}
 	}
 	return time.Duration(wait) * time.Millisecond, nil
+}
+
+// round passes on the emits of a poll or a commit, which rest on this evidence.
+func (w *watch) round(ctx context.Context, c *call, evidence registry.Evidence) error {
+	registry.Attest(ctx, evidence)
+	if err := w.pass(ctx, c); err != nil {
+		return err
+	}
+	if len(w.due) == 0 {
+		w.confirmed = evidence.Asked
+	}
+	w.adapter.stats.Well()
+	return nil
 }
 
 // awaitTurn waits until the registry's rate allows a call of the guest. The cache
@@ -187,7 +212,9 @@ func (w *watch) pass(ctx context.Context, c *call) error {
 			}
 		}
 		w.emit(e.event())
-		w.changed[e.name] = struct{}{}
+		if w.changed[e.name] = struct{}{}; e.rec == nil && e.err == nil {
+			delete(w.changed, e.name)
+		}
 	}
 	kind := registry.EventAlive
 	if whole {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -61,13 +62,14 @@ func TestAListWithoutANameThatIsNotAnsweredIsNone(t *testing.T) {
 func TestAConfigurationThatDoesNotPoll(t *testing.T) {
 	t.Parallel()
 	s := &pollScript{answers: []string{"X code:8\n", "X code:8\n"}}
-	server := httptest.NewServer(s.handler())
-	defer server.Close()
-	a := openEcho(t, echoOptions(server.URL), plugins.HostOptions{})
-	ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond) // time for five polls, if the watch did poll
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 	defer cancel()
+	a := openEcho(t, echoOptions(serve(t, func(w http.ResponseWriter, r *http.Request) {
+		s.handler().ServeHTTP(w, r)
+		time.AfterFunc(500*time.Millisecond, cancel) // time for five polls, if the watch did poll
+	})), plugins.HostOptions{})
 	err := a.Watch(ctx, registry.Revision{}, nil, func(e registry.Event) { t.Error(told(e)) })
-	if !errors.Is(err, context.DeadlineExceeded) || len(s.cursors) != 1 {
+	if !errors.Is(err, context.Canceled) || len(s.cursors) != 1 {
 		t.Errorf("%v after %d polls, want one", err, len(s.cursors))
 	}
 }

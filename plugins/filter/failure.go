@@ -59,6 +59,7 @@ func (g *generation) report(e *guest.Failure, key registry.Key) error {
 func (g *generation) countUnfiltered() {
 	if g.failsOpen.Load() {
 		g.Stats.Unfiltered.Add(1)
+		g.unfiltered.Add(1)
 	}
 }
 

@@ -48,6 +48,9 @@ func TestFailuresNameTheirServiceAndVersion(t *testing.T) {
 		if r := s.RecentFailures; len(r) != 2 || r[0].SHA256 != s.SHA256 || r[1].SHA256 != first.SHA256 || r[1].Count != 2 || s.Unfiltered != 2 {
 			t.Errorf("after a failure of the next version, which fails closed: %+v", s)
 		}
+		if first.Running != (registry.PluginCounts{Calls: 3, Failed: 2, Own: 2, Unfiltered: 2}) || s.Running != (registry.PluginCounts{Calls: 1, Failed: 1, Own: 1}) {
+			t.Errorf("the first version counts %+v, and the next %+v", first.Running, s.Running)
+		}
 		for sha256, answers := range map[string]string{first.SHA256: "unfiltered", s.SHA256: "refused"} {
 			if want := fmt.Sprintf(`service=billing registry=r version="hostile 0.0.1, sha256 %.12s" answers=%s`, sha256, answers); strings.Count(log.String(), want) != 1 {
 				t.Errorf("the log has\n%swant once %s", &log, want)
@@ -70,5 +73,17 @@ func TestFailuresForManyServicesFillNeitherLogNorStatus(t *testing.T) {
 	}
 	if r, lines := f.Status().RecentFailures, strings.Count(log.String(), "\n"); len(r) != 20 || r[0].Service != "odd-29" || lines != 21 {
 		t.Errorf("%d lines in the log, and in the status %+v", lines, r)
+	}
+}
+
+func TestAPanicThatNeedsMoreFuelIsATrapEachTime(t *testing.T) {
+	o := hostile("trap-late")
+	o.Pool = 1
+	f := newFilter(t, o)
+	for range 3 {
+		_ = f.Filter(&request{}, service("web", 2), &registry.Selection{All: true})
+	}
+	if s := f.Status(); s.Failures["trap"] != 3 || s.Calls != 3 {
+		t.Errorf("%d calls have failed as %v", s.Calls, s.Failures)
 	}
 }

@@ -163,6 +163,9 @@ func (g *generation) run(attrs registry.Attrs, rec *registry.Record, sel *regist
 		attrs = nothing{}
 	}
 	key := g.keyOf(attrs, sel)
+	if g.samples != nil {
+		g.sample(key, attrs, rec.Key)
+	}
 	if d := e.memo.get(key); d != nil {
 		g.Stats.Memoized.Add()
 		return d.apply(rec, sel, g.least)
@@ -178,7 +181,7 @@ func (g *generation) ask(e *entryFrame, key key, attrs registry.Attrs, rec *regi
 		return g.skip()
 	}
 	err := g.consult(e, key, attrs, rec, sel)
-	g.settle(b, &rec.Key, err, trial)
+	g.settle(b, &rec.Key, g.replayable(err, attrs, rec, sel, nil), trial)
 	return err
 }
 
@@ -194,7 +197,7 @@ func (g *generation) consult(e *entryFrame, key key, attrs registry.Attrs, rec *
 		verdict, n, err = g.timed(i, e, rec, sel, attrs)
 	}
 	if err != nil {
-		g.drop(i)
+		defer g.drop(i)
 		return g.lastWords(err, e, rec, sel, attrs)
 	}
 	picks := i.picks
@@ -215,26 +218,30 @@ func (g *generation) consult(e *entryFrame, key key, attrs registry.Attrs, rec *
 }
 
 // lastWords returns why a call failed. When Go panics, it needs more fuel to
-// print its message than a call has. So the first call that runs out of fuel is
-// repeated with the greatest amount. If that one fails in another way, this is
-// the real reason.
+// print its message than a call has. So a call that runs out of fuel is repeated
+// with the greatest amount. If that one fails in another way, this is the real
+// reason. The caller still has the instance that failed, and thus a place in the pool.
 func (g *generation) lastWords(err error, e *entryFrame, rec *registry.Record, sel *registry.Selection, attrs registry.Attrs) error {
 	f, ok := err.(*guest.Failure) //nolint:errorlint // a call returns it as it is
-	if !ok || f.Kind != "fuel" || g.fuel >= guest.MostFuel || !g.heard.CompareAndSwap(false, true) {
+	if !ok || f.Kind != "fuel" || g.fuel >= guest.MostFuel {
 		return err
 	}
-	i, failed := g.another()
+	i, failed := g.instantiate()
 	if failed != nil {
 		return err
 	}
-	defer g.drop(i)
+	defer i.Close()
 	i.dying = true
-	if _, _, again := i.ask(e, rec, sel, attrs); again != nil {
-		if f, ok := again.(*guest.Failure); ok && f.Kind == "trap" { //nolint:errorlint // ask does not wrap it
-			return f
-		}
+	if _, _, again := i.ask(e, rec, sel, attrs); isPanic(again) {
+		return again
 	}
 	return err
+}
+
+// isPanic reports whether a call has ended as those of guests that panic do.
+func isPanic(err error) bool {
+	f, ok := err.(*guest.Failure) //nolint:errorlint // a call returns it as it is
+	return ok && (f.Kind == "trap" || f.Kind == "exit")
 }
 
 // sampled is how many calls an instance makes for each one that is timed.
@@ -272,7 +279,8 @@ func (f *Filter) Status() registry.PluginStatus {
 			s.State = registry.PluginFailing
 		}
 		g.Module.Report(&s)
-		s.Instances = int64(g.pool.count())
+		s.Instances, s.Running = int64(g.pool.count()), g.failures.Counts(g.pool.Calls())
+		s.Running.Unfiltered = g.unfiltered.Load()
 	}
 	return s
 }

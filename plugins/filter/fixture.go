@@ -17,10 +17,10 @@ import (
 // requests with their expected results.
 type Fixture struct {
 	Path    string         `yaml:"-"`
-	Config  map[string]any `yaml:"config"`
-	Init    string         `yaml:"init"`     // the configuration must be refused with an error that contains this
-	MinKeep *int           `yaml:"min_keep"` // min_keep in the configuration of a node; nil: 0
-	Service map[string]any `yaml:"service"`  // the record in its JSON form, with its kind
+	Config  map[string]any `yaml:"config,omitempty"`
+	Init    string         `yaml:"init,omitempty"`     // the configuration must be refused with an error that contains this
+	MinKeep *int           `yaml:"min_keep,omitempty"` // min_keep in the configuration of a node; nil: 0
+	Service map[string]any `yaml:"service"`            // the record in its JSON form, with its kind
 	Cases   []Case         `yaml:"cases"`
 
 	record *registry.Record
@@ -29,18 +29,20 @@ type Fixture struct {
 // A Case is one request and its expected result.
 type Case struct {
 	Name    string            `yaml:"name"`
-	Headers map[string]string `yaml:"headers"`
-	Params  map[string]string `yaml:"query"`
-	Zone    string            `yaml:"zone"`
-	IP      string            `yaml:"ip"`
-	Token   string            `yaml:"token"` // the name of the client's token
-	Now     string            `yaml:"now"`   // RFC 3339; "": the time of the machine
+	Headers map[string]string `yaml:"headers,omitempty"`
+	Params  map[string]string `yaml:"query,omitempty"`
+	Zone    string            `yaml:"zone,omitempty"`
+	IP      string            `yaml:"ip,omitempty"`
+	Token   string            `yaml:"token,omitempty"` // the name of the client's token
+	Now     string            `yaml:"now,omitempty"`   // RFC 3339; "": the time of the machine
 
-	Keep  []string `yaml:"keep"`  // the ids of the instances that are left, in order; []: none
-	Deny  *Denial  `yaml:"deny"`  // instead of keep
-	Error string   `yaml:"error"` // instead of keep: the call must fail with an error that contains this
+	Keep  []string `yaml:"keep,omitempty"`  // the ids of the instances that are left, in order; []: none
+	Deny  *Denial  `yaml:"deny,omitempty"`  // instead of keep
+	Error string   `yaml:"error,omitempty"` // instead of keep: the call must fail with an error that contains this
 
-	Document map[string]any `yaml:"document"` // what the filter makes of the record's document; nil: it is not asked
+	Succeeds bool `yaml:"succeeds,omitempty"` // instead of keep: any verdict will do, and any rewrite of the record's document
+
+	Document map[string]any `yaml:"document,omitempty"` // what the filter makes of the record's document; nil: it is not asked
 
 	addr netip.Addr
 	now  int64 // Now in Unix ms; 0: not set
@@ -87,19 +89,11 @@ func ReadFixture(path string) (*Fixture, error) {
 	if err := strictyaml.Read(path, f); err != nil {
 		return nil, err
 	}
-	service, err := json.Marshal(f.Service)
+	err := f.readRecord()
 	if err != nil {
 		return nil, fmt.Errorf("%s: service: %w", path, err)
 	}
-	if f.record, err = registry.ParseRecord(service); err != nil {
-		return nil, fmt.Errorf("%s: service: %w", path, err)
-	}
-	f.record.Key.Registry, f.record.Kind = "fixture", registry.KindService
-	if kind, ok := f.Service["kind"]; ok {
-		if f.record.Kind, err = registry.ParseKind(fmt.Sprint(kind)); err != nil {
-			return nil, fmt.Errorf("%s: service: %w", path, err)
-		}
-	}
+	f.record.Key.Registry = "fixture"
 	f.record.Seal(1)
 	for i := range f.Cases {
 		c := &f.Cases[i]
@@ -119,6 +113,26 @@ func ReadFixture(path string) (*Fixture, error) {
 	return f, nil
 }
 
+func (f *Fixture) readRecord() error {
+	if name, ok := f.Service["name"].(string); ok && f.Service["kind"] == string(registry.KindResponse) {
+		// The path of a request to a mirror need not be a valid name.
+		f.record = &registry.Record{Key: registry.Key{Name: name}, Kind: registry.KindResponse}
+		return nil
+	}
+	service, err := json.Marshal(f.Service)
+	if err != nil {
+		return err
+	}
+	if f.record, err = registry.ParseRecord(service); err != nil {
+		return err
+	}
+	f.record.Kind = registry.KindService
+	if kind, ok := f.Service["kind"]; ok {
+		f.record.Kind, err = registry.ParseKind(fmt.Sprint(kind))
+	}
+	return err
+}
+
 // Place returns the path of the fixture's file.
 func (f *Fixture) Place() string { return f.Path }
 
@@ -131,7 +145,7 @@ func (f *Fixture) Note() string {
 	if f.MinKeep != nil || len(f.record.Instances) == 0 {
 		return ""
 	}
-	i := slices.IndexFunc(f.Cases, func(c Case) bool { return len(c.Keep) == 0 && c.Deny == nil && c.Error == "" })
+	i := slices.IndexFunc(f.Cases, func(c Case) bool { return len(c.Keep) == 0 && c.Deny == nil && c.Error == "" && !c.Succeeds })
 	if i < 0 {
 		return ""
 	}
@@ -213,6 +227,8 @@ func (f *Fixture) Run(m *guest.Module, logger *slog.Logger) []error {
 				err = f.judge(c, out, err)
 				if err == nil && c.Document != nil {
 					err = f.judgeDocument(c, t)
+				} else if err == nil && c.Succeeds && t.gen.rewrites != nil && f.record.Document != nil {
+					_, err = t.Rewrite(f.record, c)
 				}
 				if err != nil {
 					add("%s: %w", c.Name, err)
@@ -233,7 +249,7 @@ func (f *Fixture) judge(c *Case, out Outcome, err error) error {
 		}
 		return nil
 	}
-	if err != nil {
+	if err != nil || c.Succeeds {
 		return err
 	}
 	if (out.Denied != nil) != (c.Deny != nil) {

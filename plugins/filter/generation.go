@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -18,6 +19,7 @@ import (
 // that run it. The configuration of a generation never changes.
 type generation struct {
 	*guest.Program
+	config    map[string]any
 	may       []guest.May
 	reorders  bool // may has MayReorder
 	slots     []slot
@@ -33,7 +35,10 @@ type generation struct {
 	clock     clock
 	pool      *pool
 	closed    atomic.Bool
-	heard     atomic.Bool // a call that ran out of fuel was repeated, see lastWords
+
+	unfiltered atomic.Uint64           // this generation's part of Stats.Unfiltered
+	samples    *samples                // nil: the filter is not managed
+	listening  atomic.Pointer[samples] // nil unless a trial waits for requests
 
 	rooms  bool          // the module exports ec_room
 	noRoom atomic.Uint32 // the size of a room that the guest did not give; 0: there was none
@@ -51,14 +56,21 @@ func newGeneration(o *Options, m *guest.Module, logger *slog.Logger, s *guest.St
 	if err := m.CheckKind(guest.KindFilter); err != nil {
 		return nil, err
 	}
-	p, err := guest.NewProgram(m, guest.ProgramOptions{Name: o.Name, Config: o.Config, Interpreted: o.interpreted, Logger: logger, Stats: s})
+	secrets := &outbound.Redactor{}
+	for _, secret := range outbound.SecretsOfConfig(o.Config) {
+		secrets.Remember(secret, secret)
+	}
+	p, err := guest.NewProgram(m, guest.ProgramOptions{Name: o.Name, Config: o.Config, Interpreted: o.interpreted, Logger: logger, Stats: s, Secrets: secrets})
 	if err != nil {
 		return nil, err
 	}
 	said := &m.Manifest
 	g = &generation{
-		Program: p, may: said.May, reorders: slices.Contains(said.May, guest.MayReorder), slots: slotsOf(&said.Needs), keySlots: keySlotsOf(&said.Needs),
+		Program: p, config: o.Config, may: said.May, reorders: slices.Contains(said.May, guest.MayReorder), slots: slotsOf(&said.Needs), keySlots: keySlotsOf(&said.Needs),
 		least: o.MinKeep, fuel: said.Limits.Fuel, perEach: said.Limits.FuelPerInstance, owner: &registry.Owner{}, over: make(chan struct{}), began: time.Now(),
+	}
+	if o.Managed {
+		g.samples = &samples{slots: g.slots}
 	}
 	g.rooms = g.Exports(guest.ExportRoom)
 	if slices.Contains(said.May, guest.MayRewrite) {
@@ -194,6 +206,9 @@ func (g *generation) drain() {
 // others are busy meanwhile, and the pool is full, a request fails as busy.
 func (g *generation) idle() {
 	g.breakers.forget()
+	if g.samples != nil {
+		g.samples.reopen()
+	}
 	if !g.Exports(guest.ExportIdle) {
 		return
 	}

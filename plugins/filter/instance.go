@@ -95,7 +95,7 @@ func (i *instance) ask(e *entryFrame, rec *registry.Record, sel *registry.Select
 	n = sel.Len(rec)
 	size, fuel := i.write(e, sel, n, attrs), i.gen.budget(n)
 	if i.dying {
-		fuel = guest.MostFuel
+		fuel = guest.MostFuel + int32(n)*guest.InstanceFuel
 	}
 	if verdict, err = i.Call(i.filter, uint64(size), fuel); err != nil {
 		return 0, n, err

@@ -17,6 +17,7 @@ type Options struct {
 	Plugin     string           `yaml:"plugin"`     // path of the module, or builtin:NAME
 	Manifest   string           `yaml:"manifest"`   // path of its manifest; "": the file beside the module, or a section in it
 	SHA256     string           `yaml:"sha256"`     // the hash that the module must have; "": any
+	Managed    bool             `yaml:"managed"`    // it follows edgecache plugin deploy
 	Registries registry.Strings `yaml:"registries"` // patterns of the registries whose answers it filters
 	Services   registry.Strings `yaml:"services"`   // patterns of the services whose answers it filters
 	Config     map[string]any   `yaml:"config"`     // the plugin's own configuration

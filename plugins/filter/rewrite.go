@@ -75,7 +75,7 @@ func (g *generation) rewrite(attrs registry.Attrs, rec *registry.Record, version
 		return nil, g.skip()
 	}
 	next, cacheable, err := g.edit(d.entry, attrs, doc)
-	g.settle(b, &rec.Key, err, trial)
+	g.settle(b, &rec.Key, g.replayable(err, attrs, rec, &registry.Selection{All: true}, doc), trial)
 	if err == nil && cacheable {
 		next = d.keep(kept, &rewritten{key: key, from: doc, to: next}, own)
 	}

@@ -75,9 +75,8 @@ func (t *Trial) Call(rec *registry.Record, attrs registry.Attrs) (Outcome, error
 		}
 	}
 	if err != nil {
-		t.gen.drop(i)
+		defer t.gen.drop(i)
 		t.instance = nil
-		t.gen.heard.Store(false) // so that lastWords finds the reason of each failure
 		return out, t.gen.lastWords(err, e, rec, &sel, attrs)
 	}
 	out.Denied, out.Final, out.Cacheable = d.deny, d.final, byte(verdict>>8)&verdictCacheable != 0

@@ -2,11 +2,11 @@ package guest
 
 import "github.com/edgecache/edgecache/plugins/fuel"
 
-// These names and numbers belong to the ABI of all plugins, version 1.2, which
+// These names and numbers belong to the ABI of all plugins, version 1.3, which
 // docs/extend/plugin-abi.md specifies.
 const (
 	abiMajor = 1
-	abiMinor = 2
+	abiMinor = 3
 
 	moduleHost = "edgecache_v1"
 	moduleWASI = "wasi_snapshot_preview1"
@@ -22,6 +22,7 @@ const (
 	ExportLookup  = "ec_lookup"
 	ExportList    = "ec_list"
 	ExportPoll    = "ec_poll"
+	ExportWatch   = "ec_watch"
 	exportMemory  = "memory"
 )
 
@@ -43,7 +44,6 @@ const (
 
 // These limits are fixed. No operator can change them.
 const (
-	maxBinary    = 16 << 20
 	MaxSlots     = 32 // slots of a filter's calls, and metadata keys of an instance
 	maxErrorText = 4 << 10
 	maxLogLine   = 1 << 10

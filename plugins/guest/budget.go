@@ -38,6 +38,7 @@ func (o *outOfFuel) Error() string {
 func (i *Instance) CallWithin(ctx context.Context, f api.Function) (code int32, spent int64, err error) {
 	b := &budget{ctx: ctx, total: int64(i.Program.Module.Manifest.Limits.Fuel)}
 	i.forget()
+	i.Descriptors.Begin()
 	i.budget = b
 	defer func() { i.budget = nil }()
 	b.give(i)
@@ -48,6 +49,17 @@ func (i *Instance) CallWithin(ctx context.Context, f api.Function) (code int32, 
 		return 0, b.spent, i.explainWithin(err, b)
 	}
 	return api.DecodeI32(i.stack[0]), b.spent, nil
+}
+
+// Renew gives the call under way all its fuel again, and returns how much it had used.
+// Only a host function may call it, during [Instance.CallWithin].
+func (i *Instance) Renew() (spent int64) {
+	b := i.budget
+	b.account(i)
+	spent, b.spent = b.spent, 0
+	b.give(i)
+	i.forget()
+	return spent
 }
 
 // refill adds up the fuel that was used, and gives the guest the next slice. If

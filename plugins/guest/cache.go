@@ -47,6 +47,7 @@ type Cache struct {
 	ready     bool       // the directory exists, and its owner was checked
 	temporary bool
 	lasts     map[string]bool // the plugins that ran, see last.go
+	spared    []Source        // their downloads stay, although they do not run
 }
 
 // NewCache returns a cache in a directory, or in a temporary one if dir is "".
@@ -129,8 +130,9 @@ var wazeroVersion = sync.OnceValue(func() string {
 })
 
 // take loads the compiled form of a module. If there is none, it checks,
-// rewrites and compiles the binary.
-func (c *Cache) take(m *Module, binary []byte) error {
+// rewrites and compiles the binary. reread returns the binary again, so that it need
+// not stay in memory.
+func (c *Cache) take(m *Module, binary []byte, reread func() ([]byte, error)) error {
 	if c.compile == nil {
 		return m.take(binary)
 	}
@@ -142,7 +144,7 @@ func (c *Cache) take(m *Module, binary []byte) error {
 	entry := filepath.Join(c.dir, m.Key())
 	err := c.check(entry)
 	if err == nil {
-		m.code, m.renew = filepath.Join(entry, cachedCode), func() error { return c.renew(m, entry) }
+		m.code, m.renew = filepath.Join(entry, cachedCode), func() error { return c.renew(m, entry, reread) }
 		m.binary, err = os.ReadFile(filepath.Join(entry, cachedModule))
 		return err
 	}
@@ -154,8 +156,8 @@ func (c *Cache) take(m *Module, binary []byte) error {
 
 // renew compiles a module again, because wazero did not accept the machine code
 // that was kept.
-func (c *Cache) renew(m *Module, entry string) error {
-	binary, err := readModule(m.Path)
+func (c *Cache) renew(m *Module, entry string, reread func() ([]byte, error)) error {
+	binary, err := reread()
 	if err != nil {
 		return err
 	}
@@ -272,8 +274,8 @@ func sumOf(path string) (string, error) {
 	return fmt.Sprintf("%d %08x", size, sum.Sum32()), err
 }
 
-// Prune removes all entries whose keys are not in keep, and the last modules of
-// plugins that did not run.
+// Prune removes all entries whose keys are not in keep, with their downloads, and the
+// last modules of plugins that did not run.
 func (c *Cache) Prune(keep []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -282,11 +284,11 @@ func (c *Cache) Prune(keep []string) {
 	}
 	entries, err := os.ReadDir(c.dir)
 	for _, e := range entries {
-		if strings.HasPrefix(e.Name(), "new-") || !slices.Contains(keep, e.Name()) {
+		if strings.HasPrefix(e.Name(), "new-") || e.Name() != downloads && !slices.Contains(keep, e.Name()) {
 			err = errors.Join(err, os.RemoveAll(filepath.Join(c.dir, e.Name())))
 		}
 	}
-	if err = errors.Join(err, c.pruneLast()); err != nil {
+	if err = errors.Join(err, c.pruneLast(), c.pruneDownloads(keep)); err != nil {
 		c.logger.Warn("plugins: what is no longer used cannot be removed", "err", err)
 	}
 }

@@ -1,6 +1,7 @@
 package guest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -30,16 +31,20 @@ type Held interface {
 // A Comparison says how a new version of a plugin answers differently from the one
 // that runs.
 type Comparison struct {
-	Kind, Name   string // of the plugin
-	Running, New string // as [Module.Version] returns them
-	Compared     int    // names for which the running version has an answer
+	Kind, Name   string   // of the plugin
+	Running, New string   // as [Module.Version] returns them
+	Compared     int      // names for which the running version has an answer
+	Requests     int      // sampled requests for which it has one
+	Calls        []string // other calls of an adapter that were compared: list, watch
 	Differences  []Difference
+	Unanswered   bool // names are held, but the running version has an answer for none
 	Unsteady     bool // the running version has failed too, so the registry may be to blame for failures of the new one
 }
 
 // A Difference is about one name for which the running version has an answer.
 type Difference struct {
 	Key          registry.Key
+	Request      string // the attributes of a sampled request by their names, or one of Comparison.Calls; "": neither
 	Change       Change
 	Running, New string // the answers, for people
 }
@@ -59,26 +64,36 @@ const (
 // own is enough. A registry may lose a name or fail a call at any time, so such
 // differences count only if they concern nearly all names.
 func (c *Comparison) Refusal() error {
-	if failed := c.with(ChangeFails); len(failed) > 0 {
-		return c.refusal("fails for", failed)
-	}
-	lost := c.with(ChangeVanishes)
-	if !c.Unsteady {
-		lost = c.with(ChangeVanishes, ChangeUnreached)
-	}
-	if len(lost) > 0 && 10*len(lost) >= 9*c.Compared {
-		return c.refusal("loses", lost)
+	if why := c.objection(); why != "" {
+		return fmt.Errorf("%s; if that is meant, POST the reload with ?force=true", why)
 	}
 	return nil
 }
 
-func (c *Comparison) with(changes ...Change) []Difference {
-	return slices.DeleteFunc(slices.Clone(c.Differences), func(d Difference) bool { return !slices.Contains(changes, d.Change) })
+func (c *Comparison) objection() string {
+	losses := []Change{ChangeVanishes, ChangeUnreached}
+	if c.Unsteady {
+		losses = losses[:1]
+	}
+	others, what := c.Requests, "requests"
+	if len(c.Calls) > 0 {
+		others, what = len(c.Calls), "further calls"
+	}
+	return cmp.Or(c.objectionTo(true, c.Compared, "names", losses), c.objectionTo(false, others, what, losses))
 }
 
-func (c *Comparison) refusal(verb string, list []Difference) error {
-	return fmt.Errorf("in its trial, the new version (%s) %s %d of %d names that the running one answers: %s; if that is meant, POST the reload with ?force=true",
-		c.New, verb, len(list), c.Compared, examples(list))
+// objectionTo judges the differences about plain names, or all others, of which so many were compared.
+func (c *Comparison) objectionTo(plain bool, compared int, what string, losses []Change) string {
+	with := func(changes ...Change) []Difference {
+		return slices.DeleteFunc(slices.Clone(c.Differences), func(d Difference) bool { return plain != (d.Request == "") || !slices.Contains(changes, d.Change) })
+	}
+	verb, list := "fails for", with(ChangeFails)
+	if len(list) == 0 {
+		if verb, list = "loses", with(losses...); len(list) == 0 || 10*len(list) < 9*compared {
+			return ""
+		}
+	}
+	return fmt.Sprintf("in its trial, the new version (%s) %s %d of %d %s that the running one answers: %s", c.New, verb, len(list), compared, what, examples(list))
 }
 
 // examples describes the first differences of a list.
@@ -86,7 +101,7 @@ func examples(list []Difference) string {
 	const most, longest = 3, 300
 	var texts []string
 	for _, d := range list[:min(len(list), most)] {
-		texts = append(texts, fmt.Sprintf("%s (%.*s)", d.Key.Name, longest, d.New))
+		texts = append(texts, fmt.Sprintf("%s (%.*s)", cmp.Or(d.Key.Name, d.Request), longest, d.New))
 	}
 	if len(list) > most {
 		texts = append(texts, "…")

@@ -10,10 +10,12 @@ import (
 type Failure struct {
 	Kind string // fuel, trap, exit, verdict, guest, frame, busy, broken, output, deadline
 	Err  error
+
+	replay *Replay // nil: the call cannot be repeated
 }
 
 // Fail returns a failure of this kind.
-func Fail(kind string, err error) *Failure { return &Failure{kind, err} }
+func Fail(kind string, err error) *Failure { return &Failure{Kind: kind, Err: err} }
 
 func (f *Failure) Error() string { return f.Err.Error() }
 

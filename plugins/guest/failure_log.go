@@ -31,6 +31,8 @@ type incident struct {
 type FailureLog struct {
 	blamed atomic.Pointer[time.Time] // when the version last failed by its own fault
 
+	failed, own atomic.Uint64
+
 	mu     sync.Mutex // protects the fields below
 	since  time.Time
 	logged map[subject]bool
@@ -47,8 +49,13 @@ type subject struct {
 func (l *FailureLog) Note(p *Program, f *Failure, key registry.Key, own bool) (isNew bool) {
 	now := time.Now()
 	p.Stats.Failed(f)
-	p.Stats.remember(p.Module, f, key, now)
+	p.Stats.history().remember(p.Module, f, key, now)
+	if p.failures.Allow() {
+		p.Tell(registry.PluginLine{Kind: "failure", Service: key.Name, Text: f.Kind + ": " + f.Reason()})
+	}
+	l.failed.Add(1)
 	if own {
+		l.own.Add(1)
 		l.blamed.Store(&now)
 	}
 	l.mu.Lock()
@@ -75,6 +82,12 @@ func (l *FailureLog) Failing() bool {
 	return at != nil && time.Since(*at) < failingFor
 }
 
+// Counts returns the counts of the version, which has made so many calls.
+func (l *FailureLog) Counts(calls uint64) registry.PluginCounts {
+	own := l.own.Load() // first, so that it never exceeds the other
+	return registry.PluginCounts{Calls: calls, Failed: l.failed.Load(), Own: own}
+}
+
 // Version names a module for people: by its manifest, and the beginning of its hash.
 func (m *Module) Version() string {
 	var s registry.PluginStatus
@@ -82,32 +95,40 @@ func (m *Module) Version() string {
 	return versionOf(s.Plugin, s.SHA256)
 }
 
+// VersionOf is [Module.Version] for the module of a status.
+func VersionOf(s *registry.PluginStatus) string { return versionOf(s.Plugin, s.SHA256) }
+
 func versionOf(plugin, sha256 string) string { return fmt.Sprintf("%s, sha256 %.12s", plugin, sha256) }
 
 // remember makes a failure the newest incident.
-func (s *Stats) remember(m *Module, f *Failure, key registry.Key, now time.Time) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	at := slices.IndexFunc(s.incidents, func(i incident) bool {
+func (h *History) remember(m *Module, f *Failure, key registry.Key, now time.Time) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	at := slices.IndexFunc(h.incidents, func(i incident) bool {
 		return i.Kind == f.Kind && i.Service == key.Name && i.Registry == key.Registry && i.SHA256 == m.SHA256
 	})
 	var i incident
 	if at >= 0 {
-		i = s.incidents[at]
-		s.incidents = slices.Delete(s.incidents, at, at+1)
+		i = h.incidents[at]
+		h.incidents = slices.Delete(h.incidents, at, at+1)
+		if r := i.last.replay; r != nil && r.Err == nil && (f.replay == nil || f.replay.Err != nil) {
+			f = f.With(r) // an earlier call that has failed alike is better than none
+		}
 	} else {
 		var version registry.PluginStatus
 		m.Report(&version)
 		i.PluginFailure = registry.PluginFailure{Kind: f.Kind, Registry: key.Registry, Service: key.Name, Plugin: version.Plugin, SHA256: m.SHA256}
 	}
 	i.At, i.Count, i.last = now, i.Count+1, f
-	s.incidents = slices.Insert(s.incidents[:min(len(s.incidents), mostIncidents-1)], 0, i)
+	h.incidents = slices.Insert(h.incidents[:min(len(h.incidents), mostIncidents-1)], 0, i)
+	h.trimReplaysLocked()
 }
 
 // reportIncidents writes the last failures into a status.
 func (s *Stats) reportIncidents(to *registry.PluginStatus) {
+	incidents := s.history().recent()
 	s.mu.Lock()
-	incidents, last := slices.Clone(s.incidents), s.last
+	last := s.last
 	s.mu.Unlock()
 	for _, i := range incidents {
 		i.At, i.Error = i.At.UTC(), i.last.Reason()

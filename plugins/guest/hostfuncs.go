@@ -5,9 +5,12 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"strings"
 
 	"github.com/tetratelabs/wazero"
 	"github.com/tetratelabs/wazero/api"
+
+	"github.com/edgecache/edgecache/registry"
 )
 
 // A hostFunc is a function that guests may import.
@@ -48,8 +51,17 @@ var adapterFuncs = map[string]hostFunc{
 	"http_header": {types(i64, i32, i32, i32, i32), types(i32), nil},
 	"http_read":   {types(i64, i32, i32), types(i32), nil},
 	"http_close":  {types(i64), types(i32), nil},
+	"http_fd":     {types(i64), types(i32), nil},
+	"sock_open":   {types(i32, i32, i32), types(i32), nil},
+	"sock_tls":    {types(i32, i32), types(i32), nil},
+	"sock_read":   {types(i32, i32, i32, i32), types(i32), nil},
+	"sock_write":  {types(i32, i32, i32), types(i32), nil},
+	"sock_close":  {types(i32), types(i32), nil},
+	"commit":      {types(i32), types(i32), nil},
+	"dns_lookup":  {types(i32, i32, i32, i32, i32), types(i32), nil},
 	"kv_get":      {types(i32, i32, i32, i32), types(i32), nil},
 	"kv_set":      {types(i32, i32, i32, i32, i32), types(i32), nil},
+	"secret_get":  {types(i32, i32, i32, i32), types(i32), nil},
 	"kv_del":      {types(i32, i32), types(i32), nil},
 	"now_ms":      {nil, types(i64), nil},
 	"deadline_ms": {nil, types(i32), nil},
@@ -140,6 +152,7 @@ func (i *Instance) say(level slog.Level, line []byte) {
 		i.Program.Stats.logDropped.Add(1)
 		return
 	}
+	i.Program.Tell(registry.PluginLine{Kind: strings.ToLower(level.String()), Text: string(line[:min(len(line), maxLogLine+maxErrorText)])})
 	i.Program.Logger.Log(context.Background(), level, "plugin: "+Printable(i.redacted(line, maxLogLine)))
 }
 

@@ -3,11 +3,13 @@ package guest
 import (
 	"context"
 	"fmt"
+	"io"
 
 	"github.com/tetratelabs/wazero"
 	"github.com/tetratelabs/wazero/api"
 
 	"github.com/edgecache/edgecache/plugins/fuel"
+	"github.com/edgecache/edgecache/plugins/internal/descriptor"
 )
 
 // An Instance is one run of a guest. Only one goroutine at a time may use it.
@@ -17,6 +19,9 @@ type Instance struct {
 	First   uint32     // the size of the memory in bytes, after the start
 	Calls   uint64     // how many calls have ended; the caller counts them
 	Said    string     // the text that the guest passed to error_set in the last call
+
+	Descriptors descriptor.Table // the sockets that an adapter has open
+	Random      io.Reader        // only for recordings and fixtures; nil: random_get is unpredictable
 
 	ctx     context.Context // an instanceContext, used for all calls
 	fuel    api.MutableGlobal
@@ -133,4 +138,7 @@ func (i *Instance) Call(f api.Function, arg uint64, fuel int32) (result uint64, 
 func (i *Instance) Left() int32 { return api.DecodeI32(i.fuel.Get()) }
 
 // Close ends the instance. Nobody may be using it.
-func (i *Instance) Close() { _ = i.Guest.Close(i.ctx) }
+func (i *Instance) Close() {
+	i.Descriptors.CloseAll()
+	_ = i.Guest.Close(i.ctx)
+}

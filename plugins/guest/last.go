@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/edgecache/edgecache/internal/artifact"
 	"github.com/edgecache/edgecache/internal/builtin"
 )
 
@@ -27,11 +28,11 @@ const (
 func (s *Source) entry() string { return s.Kind + "-" + s.Name }
 
 // from identifies the source. If the path of a module changes, it counts as
-// another plugin.
+// another plugin. Another tag or digest in an OCI registry does not.
 func (s *Source) from() []byte {
 	path, err := filepath.Abs(s.Plugin)
-	if err != nil || builtin.Is(s.Plugin) {
-		path = s.Plugin
+	if err != nil || builtin.Is(s.Plugin) || artifact.IsRemote(s.Plugin) {
+		path = artifact.Unversioned(artifact.Shown(s.Plugin))
 	}
 	return []byte(path + "\n" + s.Manifest + "\n")
 }
@@ -134,13 +135,10 @@ func Neither(refused, last error) error {
 }
 
 // filesOf returns the files that KeepLast must keep if the module runs.
-func filesOf(path string, binary, manifest []byte) map[string][]byte {
-	files := map[string][]byte{lastModule: binary, lastManifest: manifest}
-	if builtin.Is(path) {
-		return files
-	}
-	if signature, err := os.ReadFile(path + signatureSuffix); err == nil {
-		files[lastSignature] = signature
+func filesOf(b artifact.Bundle) map[string][]byte {
+	files := map[string][]byte{lastModule: b.Module, lastManifest: b.Manifest}
+	if b.Signature != nil {
+		files[lastSignature] = b.Signature
 	}
 	return files
 }

@@ -5,15 +5,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/edgecache/edgecache/internal/builtin"
+	"github.com/edgecache/edgecache/internal/artifact"
 	"github.com/edgecache/edgecache/origin"
 	"github.com/edgecache/edgecache/strictyaml"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 // A Manifest describes a plugin. It is in a file beside the module, for example
@@ -34,6 +32,9 @@ type Manifest struct {
 	// These are for adapters.
 	HTTP []string `yaml:"http"` // origins that the plugin must reach; *: all that the operator allows
 	KV   bool     `yaml:"kv"`   // the plugin keeps values on the node
+
+	Sockets []string `yaml:"sockets"` // the kinds of sockets that the plugin opens: tcp, tls, unix; since ABI 1.3
+	DNS     bool     `yaml:"dns"`     // the plugin looks up names in the DNS; since ABI 1.3
 }
 
 // Kinds of plugins.
@@ -102,34 +103,12 @@ const (
 var fields = []string{FieldNode, FieldRegion, FieldRegistered, FieldTags}
 
 const (
-	maxManifest = 64 << 10
+	maxManifest = artifact.MaxManifest
 
 	filterPages  = 256  // the most that a filter may have: 16 MiB
 	adapterPages = 1024 // the most that an adapter may have: 64 MiB
 	usualPages   = 256  // Go with net/http does not even start in 64
 )
-
-// manifestText returns the manifest of a module, and where it was found. If given is a
-// path, the manifest is that file. Otherwise it is the file beside the module or, if
-// there is none, the module's custom section. A built-in plugin brings its own.
-func manifestText(path, given string, binary []byte) (text []byte, from string, err error) {
-	if given == "" && builtin.Is(path) {
-		p, err := builtin.Find(path, "")
-		return p.Manifest, "its built-in manifest", err
-	}
-	from = given
-	if from == "" {
-		from = strings.TrimSuffix(path, ".wasm") + ".yaml"
-	}
-	text, err = textfile.Read(from)
-	if given == "" && errors.Is(err, os.ErrNotExist) {
-		if text = customSection(binary, manifestSection); text == nil {
-			return nil, "", fmt.Errorf("no manifest: %s, or a custom section %s of the module, expected", from, manifestSection)
-		}
-		return text, "its custom section " + manifestSection, nil
-	}
-	return text, from, err
-}
 
 // isWithin reports whether a manifest is the one in the module.
 func isWithin(manifest, binary []byte) bool {
@@ -186,9 +165,8 @@ func (m *Manifest) validate() error {
 		errs = append(errs, m.validateAdapter(), m.Limits.validate(adapterPages, mostAdapterFuel))
 	} else {
 		errs = append(errs, m.validateFilter(), m.Limits.validate(filterPages, MostFuel))
-		errs = append(errs, m.since(minor))
 	}
-	return errors.Join(errs...)
+	return errors.Join(append(errs, m.since(minor))...)
 }
 
 // since returns an error if the manifest has something that its ABI does not.
@@ -203,6 +181,8 @@ func (m *Manifest) since(minor int) error {
 		{"needs.record", len(m.Needs.Record) > 0, 2},
 		{"needs.attrs: " + AttrToken, slices.Contains(m.Needs.Attrs, AttrToken), 2},
 		{"may: rewrite", slices.Contains(m.May, MayRewrite), 2},
+		{"sockets", len(m.Sockets) > 0, 3},
+		{"dns", m.DNS, 3},
 	} {
 		if has.uses && minor < has.since {
 			errs = append(errs, fmt.Errorf("%s: ABI %d.%d does not have it; abi: \"%d.%d\" expected", has.what, abiMajor, minor, abiMajor, has.since))
@@ -239,6 +219,9 @@ func (m *Manifest) validateFilter() error {
 	if len(m.HTTP) > 0 || m.KV {
 		add("http, kv: a filter has no I/O; of adapters only")
 	}
+	if len(m.Sockets) > 0 || m.DNS {
+		add("sockets, dns: a filter has no I/O; of adapters only")
+	}
 	return errors.Join(errs...)
 }
 
@@ -246,6 +229,11 @@ func (m *Manifest) validateAdapter() error {
 	var errs []error
 	if m.Needs.slots()+len(m.Needs.Meta)+len(m.Needs.Instance)+len(m.May) > 0 || m.Limits.FuelPerInstance != 0 {
 		errs = append(errs, errors.New("needs, may, limits.fuel_per_instance: of filters only"))
+	}
+	for _, kind := range m.Sockets {
+		if kind != origin.TCP && kind != origin.TLS && kind != origin.Unix {
+			errs = append(errs, fmt.Errorf("sockets: %q: some of tcp, tls, unix expected; the operator's allow names the hosts", kind))
+		}
 	}
 	for i, text := range m.HTTP {
 		if text == origin.Any {

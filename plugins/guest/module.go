@@ -2,8 +2,6 @@ package guest
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"maps"
@@ -59,62 +57,6 @@ func (m *Module) CheckKind(kind string) error {
 		return fmt.Errorf("its manifest says kind: %s; %s expected", m.Manifest.Kind, kind)
 	}
 	return nil
-}
-
-// Load reads the module at a path, and its manifest. If manifest is "", that is
-// in the file beside the module, or in the module. pin is the SHA-256 hash that
-// the module must have, in hex, or "". The path builtin:NAME names a plugin that
-// is in the program, with its manifest. Errors are written for the module's
-// author.
-func Load(path, manifest, pin string) (*Module, error) { return (&Cache{}).Load(path, manifest, pin) }
-
-// Load is like the function [Load]. In addition, it checks who vouches for the
-// module, as the cache's options require, and uses what was compiled before.
-func (c *Cache) Load(path, manifest, pin string) (*Module, error) {
-	binary, err := readModule(path)
-	if err != nil {
-		return nil, err
-	}
-	sum := sha256.Sum256(binary)
-	m := &Module{Path: path, SHA256: hex.EncodeToString(sum[:]), Size: len(binary), engines: &c.engines}
-	if pin != "" && !strings.EqualFold(pin, m.SHA256) {
-		return nil, fmt.Errorf("%s: its sha256 is %s, and %s is expected", path, m.SHA256, pin)
-	}
-	text, from, err := manifestText(path, manifest, binary)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	if builtin.Is(path) {
-		err = c.options.vouchBuiltin(manifest)
-	} else {
-		err = c.vouch(path, binary, text, from, pin != "")
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	said, err := ParseManifest(text)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %s: %w", path, from, err)
-	}
-	m.Manifest = *said
-	if err := c.take(m, binary); err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	if c.keeps {
-		m.files = filesOf(path, binary, text)
-	}
-	return m, nil
-}
-
-// vouch returns an error if nobody vouches for a module from a file although the
-// options demand it. from says where its manifest was found.
-func (c *Cache) vouch(path string, binary, manifest []byte, from string, pinned bool) error {
-	signed, err := c.options.vouch(path, binary, manifest, pinned)
-	if signed == moduleSigned && !isWithin(manifest, binary) {
-		c.logger.Warn("plugins: the signature covers the module but not its manifest, which anybody who can write the file may change: sign again with edgecache plugin sign",
-			"module", path, "manifest", from)
-	}
-	return err
 }
 
 // take validates a binary and rewrites it. Validation must not be left out,

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+
+	"github.com/edgecache/edgecache/internal/artifact"
 )
 
 // Options are the section `plugins` of the configuration. They say which
@@ -13,10 +15,14 @@ import (
 type Options struct {
 	Trust   []string `yaml:"trust"`   // ed25519 public keys in base64; a signature must come from one of them
 	Require string   `yaml:"require"` // none; digest: the configuration has the module's sha256, or there is a signature; signature
+
+	Download artifact.Options `yaml:"download"` // for modules at oci:// and https://
 }
 
 // Defaults returns the options of a node without any configuration.
-func Defaults() Options { return Options{Require: "none"} }
+func Defaults() Options {
+	return Options{Require: "none", Download: artifact.Options{Timeout: artifact.DefaultTimeout}}
+}
 
 // Validate returns all mistakes at once. Each begins with its key.
 func (o *Options) Validate() error {
@@ -32,6 +38,9 @@ func (o *Options) Validate() error {
 	if o.Require == "signature" && len(o.Trust) == 0 {
 		errs = append(errs, errors.New("require: signature needs keys to trust"))
 	}
+	for _, err := range o.Download.Mistakes() {
+		errs = append(errs, fmt.Errorf("download.%w", err))
+	}
 	return errors.Join(errs...)
 }
 
@@ -45,7 +54,11 @@ var hexSHA256 = regexp.MustCompile(`^[0-9a-fA-F]{64}$`)
 func CheckModule(path, pin string) error {
 	var errs []error
 	if path == "" {
-		errs = append(errs, errors.New("plugin: the path of a .wasm file expected, or builtin:NAME"))
+		errs = append(errs, errors.New("plugin: the path of a .wasm file expected, or builtin:NAME, oci://… or https://…"))
+	} else if artifact.IsRemote(path) {
+		if err := artifact.CheckPinned(path, pin); err != nil {
+			errs = append(errs, fmt.Errorf("plugin: %w", err))
+		}
 	}
 	if pin != "" && !hexSHA256.MatchString(pin) {
 		errs = append(errs, fmt.Errorf("sha256: %q: 64 hexadecimal digits expected", pin))

@@ -26,6 +26,7 @@ type Program struct {
 	Stats    *Stats
 	secrets  *outbound.Redactor
 	lines    *rate.Limiter  // limits how much the plugin may log
+	failures *rate.Limiter  // limits how many failures are among its last lines
 	runtime  wazero.Runtime // of the engine
 	compiled wazero.CompiledModule
 	leave    *func()      // leaves the engine; a pointer, so that a Program stays comparable
@@ -47,6 +48,7 @@ type ProgramOptions struct {
 // NewProgram compiles a module, or takes its machine code from the cache.
 func NewProgram(m *Module, o ProgramOptions) (p *Program, err error) {
 	p = &Program{Name: o.Name, Module: m, Logger: o.Logger.With(m.Manifest.Kind, o.Name), Stats: o.Stats, secrets: o.Secrets, lines: rate.NewLimiter(logRate, logRate)}
+	p.failures = rate.NewLimiter(failureRate, failureRate)
 	text, err := configJSON(o.Config)
 	if err == nil {
 		p.settings, err = readSettings(text)

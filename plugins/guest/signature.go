@@ -6,10 +6,10 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"strings"
 
+	"github.com/edgecache/edgecache/internal/artifact"
 	"github.com/edgecache/edgecache/internal/builtin"
 	"github.com/edgecache/edgecache/textfile"
 )
@@ -22,8 +22,7 @@ func publicKey(text string) (ed25519.PublicKey, error) {
 	return b, nil
 }
 
-// signatureSuffix is added to a module's path. The file there has the signature.
-const signatureSuffix = ".sig"
+const signatureSuffix = artifact.SignatureSuffix
 
 // signedForm is the first line of what is signed: the next two lines are the SHA-256 of
 // the module and of its manifest. The signature file has the three lines, and the
@@ -72,6 +71,9 @@ func readSignable(path string) ([]byte, error) {
 	if builtin.Is(path) {
 		return nil, fmt.Errorf("%s is a part of the program, and runs without a signature; the path of a .wasm file expected", path)
 	}
+	if artifact.IsRemote(path) {
+		return nil, errors.New("a plugin is signed before it is shipped; the path of a .wasm file expected")
+	}
 	return os.ReadFile(path)
 }
 
@@ -99,14 +101,14 @@ const (
 
 // vouch returns an error if nobody vouches for a plugin although Options.Require
 // demands it. If there is a signature, it must be valid in any case.
-func (o *Options) vouch(path string, binary, manifest []byte, pinned bool) (vouched, error) {
-	signed, err := o.signed(path+signatureSuffix, binary, manifest)
+func (o *Options) vouch(f *found) (vouched, error) {
+	signed, err := o.signed(f.signatureFrom, f.Bundle)
 	switch {
 	case err != nil:
 		return nothingSigned, err
 	case o.Require == "signature" && signed == nothingSigned:
-		return nothingSigned, fmt.Errorf("plugins.require is signature, and %s is not there: edgecache plugin sign makes it", path+signatureSuffix)
-	case o.Require == "digest" && signed == nothingSigned && !pinned:
+		return nothingSigned, fmt.Errorf("plugins.require is signature, and %s is not there: edgecache plugin sign makes it", f.signatureFrom)
+	case o.Require == "digest" && signed == nothingSigned && !f.pinned:
 		return nothingSigned, errors.New("plugins.require is digest: a sha256 of the module in the configuration, or a signature, expected")
 	}
 	return signed, nil
@@ -124,25 +126,21 @@ func (o *Options) vouchBuiltin(manifest string) error {
 
 // signed returns what a trusted key signed of a plugin. If no keys are
 // trusted, it ignores signatures.
-func (o *Options) signed(path string, binary, manifest []byte) (vouched, error) {
-	text, err := os.ReadFile(path)
-	if len(o.Trust) == 0 || errors.Is(err, fs.ErrNotExist) {
+func (o *Options) signed(path string, b artifact.Bundle) (vouched, error) {
+	if len(o.Trust) == 0 || b.Signature == nil {
 		return nothingSigned, nil
 	}
-	if err != nil {
-		return nothingSigned, err
-	}
-	said, signature := parseSignature(text)
+	said, signature := parseSignature(b.Signature)
 	if len(signature) != ed25519.SignatureSize {
 		return nothingSigned, fmt.Errorf("%s: an ed25519 signature, 64 bytes or those in base64, expected", path)
 	}
 	if said == "" {
-		return moduleSigned, o.verify(path, binary, signature)
+		return moduleSigned, o.verify(path, b.Module, signature)
 	}
 	if err := o.verify(path, []byte(said), signature); err != nil {
 		return nothingSigned, err
 	}
-	if found := statement(binary, manifest); said != found {
+	if found := statement(b.Module, b.Manifest); said != found {
 		what := "module"
 		if module := found[:len(signedForm)+1+2*sha256.Size]; strings.HasPrefix(said, module) {
 			what = "manifest"

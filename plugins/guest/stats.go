@@ -1,6 +1,7 @@
 package guest
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"sync"
@@ -23,14 +24,32 @@ type Stats struct {
 	timed      atomic.Uint64 // how many calls were timed
 	took       atomic.Uint64 // how many ns they took together
 
+	History *History // set before the first use, if the lines and failures outlast these counts
+	own     History  // otherwise
+
 	row atomic.Uint32 // failures since the last success; filters have a breaker that counts them
 
-	mu        sync.Mutex // protects the fields below
-	failures  map[string]uint64
-	last      *Failure
-	lastAt    time.Time
+	mu       sync.Mutex // protects the fields below
+	failures map[string]uint64
+	last     *Failure
+	lastAt   time.Time
+	pools    []Counter // the pools of filters, which count their own calls
+}
+
+// A History has the last lines and failures of a plugin. The zero value is empty.
+type History struct {
+	tail tail
+
+	mu        sync.Mutex // protects the field below
 	incidents []incident // the newest first
-	pools     []Counter  // the pools of filters, which count their own calls
+}
+
+func (s *Stats) history() *History { return cmp.Or(s.History, &s.own) }
+
+func (h *History) recent() []incident {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return slices.Clone(h.incidents)
 }
 
 // A Counter returns how many calls have ended.

@@ -4,15 +4,16 @@ import (
 	"crypto/rand"
 	"encoding/binary"
 	"fmt"
+	"io"
 	"time"
 
 	"github.com/tetratelabs/wazero/api"
 )
 
 // wasiFuncs has all functions of WASI preview 1, because ordinary libraries link
-// them even if they never call them. None gives a guest access to anything outside.
-// There are no files, sockets, arguments or environment variables, and printed text
-// goes to the log. wazero has such functions, too, but these also charge the
+// them even if they never call them. None opens anything: there are no files, arguments
+// or environment variables, and sockets come from sock_open. Printed text goes to
+// the log. wazero has such functions, too, but these also charge the
 // guest for the bytes that they copy.
 var wasiFuncs = map[string]hostFunc{
 	"args_get":          {types(i32, i32), types(i32), wasiSays(0)},
@@ -21,19 +22,22 @@ var wasiFuncs = map[string]hostFunc{
 	"environ_sizes_get": {types(i32, i32), types(i32), wasiNone},
 	"clock_res_get":     {types(i32, i32), types(i32), wasiResolution},
 	"clock_time_get":    {types(i32, i64, i32), types(i32), wasiTime},
-	"fd_write":          {types(i32, i32, i32, i32), types(i32), wasiWrite},
+	"fd_write":          {types(i32, i32, i32, i32), types(i32), ofSocket(socketWrite, wasiWrite)},
 	"poll_oneoff":       {types(i32, i32, i32, i32), types(i32), wasiPoll},
 	"proc_exit":         {types(i32), nil, wasiExit},
 	"proc_raise":        {types(i32), types(i32), wasiSays(wasiNoSuchCall)},
 	"random_get":        {types(i32, i32), types(i32), wasiRandom},
 	"sched_yield":       {nil, types(i32), wasiSays(0)},
 
+	"fd_close":            {types(i32), types(i32), ofSocket(socketClose, wasiSays(wasiBadFile))},
+	"fd_fdstat_get":       {types(i32, i32), types(i32), ofSocket(socketStat, wasiSays(wasiBadFile))},
+	"fd_fdstat_set_flags": {types(i32, i32), types(i32), ofSocket(socketFlags, wasiSays(wasiBadFile))},
+	"fd_read":             {types(i32, i32, i32, i32), types(i32), ofSocket(socketRead, wasiSays(wasiBadFile))},
+	"sock_shutdown":       {types(i32, i32), types(i32), ofSocket(socketShutdown, wasiSays(wasiBadFile))},
+
 	"fd_advise":               wasiOfFile(i32, i64, i64, i32),
 	"fd_allocate":             wasiOfFile(i32, i64, i64),
-	"fd_close":                wasiOfFile(i32),
 	"fd_datasync":             wasiOfFile(i32),
-	"fd_fdstat_get":           wasiOfFile(i32, i32),
-	"fd_fdstat_set_flags":     wasiOfFile(i32, i32),
 	"fd_fdstat_set_rights":    wasiOfFile(i32, i64, i64),
 	"fd_filestat_get":         wasiOfFile(i32, i32),
 	"fd_filestat_set_size":    wasiOfFile(i32, i64),
@@ -42,7 +46,6 @@ var wasiFuncs = map[string]hostFunc{
 	"fd_prestat_dir_name":     wasiOfFile(i32, i32, i32),
 	"fd_prestat_get":          wasiOfFile(i32, i32),
 	"fd_pwrite":               wasiOfFile(i32, i32, i32, i64, i32),
-	"fd_read":                 wasiOfFile(i32, i32, i32, i32),
 	"fd_readdir":              wasiOfFile(i32, i32, i32, i64, i32),
 	"fd_renumber":             wasiOfFile(i32, i32),
 	"fd_seek":                 wasiOfFile(i32, i64, i32, i32),
@@ -61,18 +64,20 @@ var wasiFuncs = map[string]hostFunc{
 	"sock_accept":             wasiOfFile(i32, i32, i32),
 	"sock_recv":               wasiOfFile(i32, i32, i32, i32, i32, i32),
 	"sock_send":               wasiOfFile(i32, i32, i32, i32, i32),
-	"sock_shutdown":           wasiOfFile(i32, i32),
 }
 
 // These are error numbers of WASI.
 const (
+	wasiAgain      = 6
 	wasiBadFile    = 8
+	wasiReset      = 15
 	wasiInvalid    = 28
 	wasiNoSuchCall = 52
+	wasiBrokenPipe = 64
 )
 
 // wasiOfFile returns a function that needs the descriptor of a file, a directory
-// or a socket. A guest has none.
+// or a listener. A guest has none.
 func wasiOfFile(params ...api.ValueType) hostFunc {
 	return hostFunc{params, types(i32), wasiSays(wasiBadFile)}
 }
@@ -123,7 +128,11 @@ func wasiWrite(i *Instance, stack []uint64) {
 func wasiRandom(i *Instance, stack []uint64) {
 	b := i.Bytes(stack[0], stack[1])
 	i.Charge(4 * len(b))
-	_, _ = rand.Read(b) // never fails
+	source := i.Random
+	if source == nil {
+		source = rand.Reader
+	}
+	_, _ = io.ReadFull(source, b) // never fails
 	stack[0] = 0
 }
 

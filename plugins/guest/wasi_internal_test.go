@@ -46,7 +46,7 @@ func TestAllOfWASIIsLinkedWithTheTypesThatWazeroKnows(t *testing.T) {
 		}
 		if kind, _, _ := strings.Cut(name, "_"); kind == "path" || kind == "sock" || kind == "fd" && name != "fd_write" {
 			stack := make([]uint64, len(ours.params))
-			if ours.call(nil, stack); stack[0] != wasiBadFile {
+			if ours.call(&Instance{}, stack); stack[0] != wasiBadFile {
 				t.Errorf("%s returns %d, want EBADF", name, stack[0])
 			}
 		}
@@ -61,7 +61,7 @@ func TestArgumentsHave32Bits(t *testing.T) {
 		name  string
 		count uint64
 		want  uint64
-	}{{"fd_write", 1, 0}, {"fd_write", 0, 0}, {"fd_write", 17, wasiInvalid}, {"poll_oneoff", 1, 0}, {"poll_oneoff", 0, wasiInvalid}, {"poll_oneoff", 17, wasiInvalid}} {
+	}{{"fd_write", 1, 0}, {"fd_write", 0, 0}, {"fd_write", 17, wasiInvalid}, {"poll_oneoff", 1, 0}, {"poll_oneoff", 0, wasiInvalid}, {"poll_oneoff", 65, wasiInvalid}} {
 		i.fuel.Set(initFuel)
 		stack := []uint64{above | 1024, above | 2048, above | c.count, above | 4096}
 		if wasiFuncs[c.name].call(i, stack); stack[0] != c.want {

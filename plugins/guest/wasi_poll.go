@@ -3,22 +3,27 @@ package guest
 import (
 	"encoding/binary"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/retry"
+	"github.com/edgecache/edgecache/plugins/internal/descriptor"
 )
 
 // A subscription is something for which a guest waits in poll_oneoff.
 type subscription struct {
 	userdata uint64
-	kind     byte          // 0: a clock; otherwise a descriptor
-	in       time.Duration // when it happens; a descriptor is ready at once, and its use fails
+	kind     byte                   // 0: a clock; otherwise a descriptor
+	in       time.Duration          // when it happens; a write is possible at once, and so is a read that would fail
+	reads    *descriptor.Descriptor // not nil: it happens when this is ready
 }
+
+func (s subscription) readable() bool { return s.reads != nil && s.reads.Ready() }
 
 // wasiPoll waits for the first of the guest's subscriptions, and returns an event
 // for each that has happened by then.
 func wasiPoll(i *Instance, stack []uint64) {
-	const most, subscriptionSize, eventSize = 16, 48, 32
+	const most, subscriptionSize, eventSize = 64, 48, 32
 	count := uint64(uint32(stack[2]))
 	if count == 0 || count > most {
 		stack[0] = wasiInvalid
@@ -30,10 +35,10 @@ func wasiPoll(i *Instance, stack []uint64) {
 		all[n] = i.subscription(i.Bytes(stack[0]+subscriptionSize*n, subscriptionSize))
 		first = min(first, all[n].in)
 	}
-	i.sleep(first)
+	waited := i.await(all[:count], first)
 	events := uint64(0)
 	for _, s := range all[:count] {
-		if s.in == first {
+		if s.in <= waited || s.readable() {
 			event := i.Bytes(stack[1]+eventSize*events, eventSize)
 			clear(event)
 			binary.LittleEndian.PutUint64(event, s.userdata)
@@ -49,6 +54,10 @@ func wasiPoll(i *Instance, stack []uint64) {
 func (i *Instance) subscription(b []byte) subscription {
 	s := subscription{userdata: binary.LittleEndian.Uint64(b), kind: b[8]}
 	if s.kind != 0 {
+		const read = 1
+		if d := i.Descriptors.Get(int32(binary.LittleEndian.Uint32(b[16:]))); d != nil && s.kind == read {
+			s.reads, s.in = d, math.MaxInt64
+		}
 		return s
 	}
 	s.in = time.Duration(min(binary.LittleEndian.Uint64(b[24:]), math.MaxInt64))
@@ -56,6 +65,27 @@ func (i *Instance) subscription(b []byte) subscription {
 		s.in = max(0, s.in-time.Duration(i.Program.Now())*time.Millisecond)
 	}
 	return s
+}
+
+// await waits until one of the descriptors is ready, or for the first time that is
+// subscribed to. It returns up to which time subscriptions have happened.
+func (i *Instance) await(all []subscription, first time.Duration) time.Duration {
+	if i.budget == nil || !slices.ContainsFunc(all, func(s subscription) bool { return s.reads != nil }) {
+		i.sleep(first)
+		return first
+	}
+	ready := func() bool { return slices.ContainsFunc(all, subscription.readable) }
+	patience := first
+	if first > 0 {
+		patience = max(first, time.Millisecond) // see sleep
+	}
+	if i.Descriptors.Wait(i.budget.ctx, patience, ready) != nil {
+		panic(errOutOfTime)
+	}
+	if ready() {
+		return 0
+	}
+	return first
 }
 
 // sleep waits without using fuel. If the time of the call ends first, it panics,
@@ -67,6 +97,12 @@ func (i *Instance) sleep(d time.Duration) {
 	}
 	// The guest's clock must have moved afterwards, or the guest sleeps again.
 	d = max(d, time.Millisecond)
+	if s := i.Descriptors.Script; s != nil {
+		if s.Wait(i.budget.ctx, d, func() bool { return false }) != nil {
+			panic(errOutOfTime)
+		}
+		return
+	}
 	if stands := &i.Program.stands; stands.Load() != 0 {
 		stands.Add(d.Milliseconds())
 		return

@@ -25,7 +25,7 @@ func TestTheLastWordsOfAGuest(t *testing.T) {
 		{nil, ""},
 	} {
 		var log strings.Builder
-		i := &Instance{Program: &Program{Stats: &Stats{}, lines: rate.NewLimiter(1, 100), Logger: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))}}
+		i := &Instance{Program: &Program{Module: &Module{}, Stats: &Stats{}, lines: rate.NewLimiter(1, 100), Logger: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))}}
 		for _, text := range row.printed {
 			i.printed([]byte(text))
 		}

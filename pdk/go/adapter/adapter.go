@@ -5,6 +5,8 @@ import (
 	"math"
 	"strings"
 	"time"
+
+	"github.com/edgecache/edgecache/pdk/go/adapter/internal/outage"
 )
 
 // What the adapter has registered.
@@ -15,9 +17,8 @@ var adapter struct {
 	poll   func(*Poll) (time.Duration, error)
 }
 
-// Which of the optional functions the module exports. The files wasm_list.go
-// and wasm_poll.go set these.
-var exportsList, exportsPoll bool
+// exportsList says that the module exports ec_list. The file wasm_list.go sets it.
+var exportsList bool
 
 // Adapter registers an adapter. It must be called in an init function.
 //
@@ -118,23 +119,27 @@ func doStart() int32 {
 	case a.lookup == nil:
 		hostError("no adapter: edgecache.Adapter was not called in an init function, or without a lookup")
 	case a.list == nil && exportsList:
-		hostError("the adapter has no list, but the module exports one: build it with -tags nolist")
-	case a.poll == nil && exportsPoll:
-		hostError("the adapter has no poll, but the module exports one: build it with -tags nopoll")
+		hostError("the adapter has no list, but the module exports one: build it with -tags nolist, or delete wasm_list.go from the kit")
 	case a.start == nil:
 		return 0
 	default:
+		defer outage.Code.Store(0)
 		err := a.start()
 		if err == nil {
 			return 0
 		}
-		hostError(err.Error())
+		text := err.Error()
+		if errors.Is(err, ErrUnsupported) || Code(outage.Code.Load()) == ErrUnsupported {
+			text += "; start cannot reach the registry: connect in the first lookup"
+		}
+		hostError(text)
 	}
 	return int32(ErrInvalid)
 }
 
 // doLookup implements ec_lookup.
 func doLookup() int32 {
+	defer endCall()
 	name, _ := input(inputName)
 	held, _ := input(inputVersion)
 	a, err := adapter.lookup(name, held)
@@ -161,6 +166,7 @@ func doLookup() int32 {
 
 // doList implements ec_list.
 func doList() int32 {
+	defer endCall()
 	cursor, _ := input(inputCursor)
 	names, next, err := adapter.list(cursor)
 	if err != nil {
@@ -191,6 +197,10 @@ func doList() int32 {
 
 // doPoll implements ec_poll.
 func doPoll() int32 {
+	if adapter.poll == nil {
+		return int32(ErrUnsupported)
+	}
+	defer endCall()
 	cursor, _ := input(inputCursor)
 	p := Poll{Cursor: cursor}
 	wait, err := adapter.poll(&p)
@@ -203,11 +213,26 @@ func doPoll() int32 {
 	return int32(min(max(wait.Milliseconds(), 0), math.MaxInt32))
 }
 
+// endCall ends what must not outlive a call.
+func endCall() {
+	outage.Code.Store(0)
+	closeBodies()
+}
+
 // fail reports an error to the host, and returns the error's code.
 func fail(err error) int32 {
-	hostError(err.Error())
+	text := err.Error()
 	var code Code
-	if !errors.As(err, &code) || code >= errNotFound {
+	if !errors.As(err, &code) {
+		code = Code(outage.Code.Load())
+	}
+	// A failure of the kit's own sockets has a code. To import net for the error's type
+	// would make every module larger.
+	if code == 0 && (strings.Contains(text, "dial tcp") || strings.Contains(text, "dial unix")) {
+		text += "; net.Dial reaches nothing in a module: socket.Dial or httpclient.New expected"
+	}
+	hostError(text)
+	if code >= errNotFound {
 		code = ErrInternal // only lookup can say that a name does not exist, by NotFound
 	}
 	return int32(code)

@@ -31,6 +31,8 @@ func TestWhatALookupEndsIn(t *testing.T) {
 		{err: Failed(ErrRateLimited, "too often, says %s", "it"), want: Result{Code: ErrRateLimited, Error: "too often, says it"}},
 		{err: fmt.Errorf("web: %w", Failed(ErrTimeout, "late")), want: Result{Code: ErrTimeout, Error: "web: late"}},
 		{err: errors.New("what?"), want: Result{Code: ErrInternal, Error: "what?"}},
+		{err: errors.New("dial tcp a:1: refused"), want: Result{Code: ErrInternal, Error: "dial tcp a:1: refused; net.Dial reaches nothing in a module: socket.Dial or httpclient.New expected"}},
+		{err: Failed(ErrUnavailable, "dial tcp: refused"), want: Result{Code: ErrUnavailable, Error: "dial tcp: refused"}},
 		{err: errNotFound, want: Result{Code: ErrInternal, Error: "not found"}},
 		{want: Result{Code: ErrInternal, Error: "lookup returned no answer: Found, NotModified, NotFound or an error expected"}},
 	} {
@@ -73,15 +75,15 @@ func TestStart(t *testing.T) {
 	if err := Start(""); err == nil || !strings.Contains(err.Error(), "without a lookup") {
 		t.Errorf("without a lookup: %v", err)
 	}
-	defer func() { exportsList, exportsPoll = false, false }()
+	defer func() { exportsList = false }()
 	exportsList = true
 	Adapter(nil, found, nil, nil)
 	if err := Start(""); err == nil || !strings.Contains(err.Error(), "-tags nolist") {
 		t.Errorf("without the list that it exports: %v", err)
 	}
-	exportsList, exportsPoll = false, true
-	if err := Start(""); err == nil || !strings.Contains(err.Error(), "-tags nopoll") {
-		t.Errorf("without the poll that it exports: %v", err)
+	exportsList = false
+	if err := Start(""); err != nil || Follow("").Code != ErrUnsupported {
+		t.Errorf("without a poll: %v, %+v", err, Follow(""))
 	}
 }
 
@@ -159,5 +161,12 @@ func TestWhatIsKept(t *testing.T) {
 	}
 	if err := KVSet("d", make([]byte, 64<<10+1), 0); !errors.Is(err, ErrTooLarge) {
 		t.Errorf("of a value that is too large: %v", err)
+	}
+}
+
+func TestAStartThatConnectsLearnsWhereToDoThat(t *testing.T) {
+	Adapter(func() error { return fmt.Errorf("dial tcp: %w", ErrUnsupported) }, func(string, string) (Answer, error) { return NotFound(), nil }, nil, nil)
+	if err := Start(""); err == nil || !strings.Contains(err.Error(), "connect in the first lookup") {
+		t.Error(err)
 	}
 }

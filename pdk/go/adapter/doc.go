@@ -1,4 +1,4 @@
-// Package edgecache is the kit for adapters in Go, for version 1.0 of the
+// Package edgecache is the kit for adapters in Go, for version 1.3 of the
 // plugin ABI (docs/extend/plugin-abi.md).
 //
 // An adapter answers look-ups from a registry. It registers itself with
@@ -12,13 +12,19 @@
 //
 //	GOOS=wasip1 GOARCH=wasm go build -buildmode=c-shared -ldflags='-s -w' -o x.wasm .
 //
-// What a module exports is fixed when it is built. An adapter without list or
-// without poll must not export them. Build it with -tags nolist, -tags nopoll
-// or -tags nolist,nopoll, or leave wasm_list.go or wasm_poll.go out of your
-// copy of the kit.
+// What a module exports is fixed when it is built. An adapter without list must
+// not export one: build it with -tags nolist, or delete wasm_list.go from your
+// copy of the kit. -tags nopoll and wasm_poll.go do the same for poll.
+//
+// A module imports only what the adapter calls, so it runs on a host with ABI 1.0
+// unless it uses [Secret], [LookupDNS], [Body] or one of these packages:
+//
+//   - socket connects by TCP, TLS or a Unix socket, and gives a net.Conn.
+//   - stream registers a [Watch], which stays connected and reports each change at once.
+//   - httpclient lets net/http, and libraries that use it, send through the host.
 //
 // On all other platforms the same code compiles without a host, so that go test
-// can test it: see [Start] and [Exchange].
+// can test it: see [Start], [Exchange] and [StartWatch].
 //
 // [Response.JSON] reads an answer while it arrives, [JSON.Fields] reads one of
 // its objects into variables, and [NewRecord] makes the answer to a look-up.

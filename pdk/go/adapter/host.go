@@ -34,12 +34,12 @@ func (c Code) Error() string {
 }
 
 type failure struct {
-	code Code
+	kind error // a Code, or an error that wraps one
 	text string
 }
 
 func (f *failure) Error() string { return f.text }
-func (f *failure) Unwrap() error { return f.code }
+func (f *failure) Unwrap() error { return f.kind }
 
 // Failed returns an error with a code. Its text tells operators what happened.
 func Failed(code Code, format string, args ...any) error {
@@ -68,6 +68,27 @@ func Log(level Level, text string) { hostLog(level, text) }
 func Config(pointer string) (value string, ok bool) {
 	return read(func(buffer []byte) int { return hostConfig(pointer, buffer) })
 }
+
+// Secret returns a secret of the configuration that has `reveal: true`, for a login
+// that the host cannot do. Its file may change, so call Secret at each login. It needs
+// ABI 1.3.
+func Secret(name string) (string, error) {
+	n := 0
+	value, ok := read(func(buffer []byte) int {
+		n = hostSecret(name, buffer)
+		return n
+	})
+	switch {
+	case ok:
+		return value, nil
+	case Code(n) == errNotFound:
+		return "", &failure{ErrNoSecret, "the configuration has no secrets." + name}
+	}
+	return "", Failed(ErrDenied, "secrets.%s: a readable file and reveal: true expected", name)
+}
+
+// ErrNoSecret is the error of [Secret] for a name that the configuration does not have.
+var ErrNoSecret error = &failure{ErrDenied, "no such secret"}
 
 // Now returns the host's time, to the millisecond.
 func Now() time.Time { return time.UnixMilli(hostNow()) }

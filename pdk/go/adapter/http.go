@@ -129,6 +129,10 @@ func (r *Response) Header(name string) string {
 	return value
 }
 
+// Headers returns all headers of the answer, one "Name: value" on each line. A host
+// before ABI 1.3 returns none.
+func (r *Response) Headers() string { return r.Header("") }
+
 // Read reads the next part of the body. It makes a Response an io.Reader.
 func (r *Response) Read(buffer []byte) (int, error) {
 	if len(buffer) == 0 {

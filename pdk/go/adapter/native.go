@@ -7,6 +7,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -29,6 +30,7 @@ type Result struct {
 	Record, Version       string
 	NotModified, NotFound bool
 	ExpiresIn             time.Duration // 0: the value does not end
+	RetryAfter            time.Duration
 	Code                  Code
 	Error                 string
 }
@@ -49,8 +51,9 @@ type Followed struct {
 }
 
 var native struct {
+	mu sync.Mutex // protects what an adapter's goroutines share: log, used, requested, open and handles
+
 	config any
-	said   string
 	log    []string
 
 	exchanges []Exchange
@@ -58,13 +61,23 @@ var native struct {
 	requested []string
 	live      func(head string, body []byte, timeout time.Duration) (*answer, Code)
 
+	open    map[int64]*answer
+	handles int64
+	kept    map[string]kept
+	secrets map[string]string
+	zone    []string
+
+	call
+}
+
+// A call has the inputs and outputs of the call that runs.
+type call struct {
+	said     string
 	inputs   map[int32]string
 	outputs  map[int32]string
 	emits    []Emit
 	expiries map[string]time.Duration
-	open     map[int64]*answer
-	handles  int64
-	kept     map[string]kept
+	watching *Watching // nil: the call is no watch
 }
 
 const alone = false // other goroutines may use the package's variables at the same time
@@ -81,7 +94,7 @@ type kept struct {
 func Start(config string) error {
 	native.config, native.said, native.log = nil, "", nil
 	native.exchanges, native.used, native.requested, native.live = nil, nil, nil, nil
-	native.kept = map[string]kept{}
+	native.kept, native.open = map[string]kept{}, map[int64]*answer{}
 	if config != "" {
 		if err := json.Unmarshal([]byte(config), &native.config); err != nil {
 			return err
@@ -117,6 +130,7 @@ func Lookup(name, held string) (r Result) {
 		r.NotFound = true
 	default:
 		r.Code, r.Error = Code(code), native.said
+		r.RetryAfter, _ = time.ParseDuration(native.outputs[outputRetryAfter] + "ms") // 0 if it is not set
 	}
 	return r
 }
@@ -151,14 +165,28 @@ func Follow(cursor string) (f Followed) {
 }
 
 // Logged returns what the adapter wrote to the log since Start.
-func Logged() []string { return native.log }
+func Logged() []string {
+	native.mu.Lock()
+	defer native.mu.Unlock()
+	return native.log
+}
 
 // Requested returns the first lines of all requests since Start.
-func Requested() []string { return native.requested }
+func Requested() []string {
+	native.mu.Lock()
+	defer native.mu.Unlock()
+	return native.requested
+}
+
+// Secrets sets what [Secret] returns from now on, by name. Start does not forget them.
+func Secrets(secrets map[string]string) { native.secrets = secrets }
+
+// Zone sets the records that [LookupDNS] finds from now on, such as
+// "a.example.com. 30 A 10.0.0.1". Start does not forget them.
+func Zone(records ...string) { native.zone = records }
 
 func begin(inputs map[int32]string) {
-	native.said, native.inputs, native.outputs, native.emits = "", inputs, map[int32]string{}, nil
-	native.open, native.expiries = map[int64]*answer{}, nil
+	native.call = call{inputs: inputs, outputs: map[int32]string{}}
 }
 
 // takeExpiry returns what ExpiresIn has said last, as the host reads it, or 0.
@@ -173,7 +201,7 @@ func takeExpiry() time.Duration {
 
 // end closes the answers that the call has left open.
 func end() {
-	for handle := range native.open {
+	for _, handle := range openHandles() {
 		hostClose(handle)
 	}
 }
@@ -189,7 +217,16 @@ func copied(value string, ok bool, buffer []byte) int {
 	return len(value)
 }
 
-func hostLog(_ Level, line string) { native.log = append(native.log, line) }
+func hostLog(_ Level, line string) {
+	native.mu.Lock()
+	defer native.mu.Unlock()
+	native.log = append(native.log, line)
+}
+
+func hostSecret(name string, buffer []byte) int {
+	value, ok := native.secrets[name]
+	return copied(value, ok, buffer)
+}
 
 func hostError(text string) { native.said = text }
 
@@ -273,6 +310,8 @@ func scripted(line string, headers map[string]string, body []byte) (*Exchange, b
 	if len(fit) == 0 {
 		return nil, false
 	}
+	native.mu.Lock()
+	defer native.mu.Unlock()
 	n := native.used[line]
 	native.used[line] = n + 1
 	return fit[min(n, len(fit)-1)], true

@@ -9,7 +9,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"math"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -27,6 +30,7 @@ type answer struct {
 	body    io.Reader
 	broken  Code
 	close   func()
+	watch   *Watching // that has sent the request; nil: another call has
 }
 
 // Live makes the adapter's requests go to real registries from now on. client
@@ -35,7 +39,10 @@ func Live(client *http.Client) {
 	here := *client
 	here.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	native.live = func(head string, body []byte, timeout time.Duration) (*answer, Code) {
-		if timeout == 0 {
+		switch {
+		case timeout == 0 && native.watching != nil:
+			timeout = math.MaxInt64
+		case timeout == 0:
 			timeout = callDeadline
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), timeout)
@@ -85,11 +92,13 @@ func split(head string) (line string, headers map[string]string, ok bool) {
 
 func hostSend(head string, body []byte, timeout int32) int64 {
 	line, headers, ok := split(head)
+	native.mu.Lock()
 	native.requested = append(native.requested, line)
+	native.mu.Unlock()
 	switch {
 	case !ok:
 		return int64(ErrInvalid)
-	case len(native.open) >= openAnswers:
+	case len(openHandles()) >= openAnswers:
 		return int64(ErrTooLarge)
 	}
 	a, code := &answer{}, Code(0)
@@ -106,9 +115,29 @@ func hostSend(head string, body []byte, timeout int32) int64 {
 	if code != 0 {
 		return int64(code)
 	}
+	native.mu.Lock()
+	defer native.mu.Unlock()
 	native.handles++
-	native.open[native.handles] = a
+	native.open[native.handles], a.watch = a, native.watching
 	return native.handles
+}
+
+// openHandles returns those of the call that runs.
+func openHandles() (handles []int64) {
+	native.mu.Lock()
+	defer native.mu.Unlock()
+	for handle, a := range native.open {
+		if a.watch == native.watching {
+			handles = append(handles, handle)
+		}
+	}
+	return handles
+}
+
+func opened(handle int64) *answer {
+	native.mu.Lock()
+	defer native.mu.Unlock()
+	return native.open[handle]
 }
 
 func (x *Exchange) answer() *answer {
@@ -123,27 +152,33 @@ func (x *Exchange) answer() *answer {
 }
 
 func hostStatus(handle int64) int32 {
-	if a := native.open[handle]; a != nil {
+	if a := opened(handle); a != nil {
 		return int32(a.status)
 	}
 	return int32(ErrClosed)
 }
 
 func hostHeader(handle int64, name string, buffer []byte) int {
-	a := native.open[handle]
+	a := opened(handle)
 	if a == nil {
 		return int(ErrClosed)
 	}
 	value, ok := a.headers[strings.ToLower(name)]
+	if name == "" {
+		ok = true
+		for _, name := range slices.Sorted(maps.Keys(a.headers)) {
+			value += name + ": " + strings.ReplaceAll(a.headers[name], "\n", "\n"+name+": ") + "\n"
+		}
+	}
 	return copied(value, ok, buffer)
 }
 
 func hostRead(handle int64, buffer []byte) int32 {
-	a := native.open[handle]
+	a := opened(handle)
 	if a == nil {
 		return int32(ErrClosed)
 	}
-	n, err := io.ReadFull(a.body, buffer)
+	n, err := io.ReadAtLeast(a.body, buffer, 1)
 	if n > 0 {
 		return int32(n)
 	}
@@ -154,10 +189,31 @@ func hostRead(handle int64, buffer []byte) int32 {
 }
 
 func hostClose(handle int64) {
-	if a := native.open[handle]; a != nil {
+	if a := opened(handle); a != nil {
 		a.close()
+		native.mu.Lock()
+		defer native.mu.Unlock()
 		delete(native.open, handle)
 	}
+}
+
+// A descriptor stands for what http_fd returns.
+type descriptor int64
+
+func hostBody(handle int64) (io.ReadCloser, Code) {
+	if opened(handle) == nil {
+		return nil, ErrClosed
+	}
+	return descriptor(handle), 0
+}
+
+func (d descriptor) Read(buffer []byte) (int, error) {
+	return (&Response{handle: int64(d), line: "read"}).Read(buffer)
+}
+
+func (d descriptor) Close() error {
+	hostClose(int64(d))
+	return nil
 }
 
 // find does the same as the host's config_get. It returns the value at a JSON

@@ -2,7 +2,11 @@
 
 package edgecache
 
-import "unsafe"
+import (
+	"io"
+	"os"
+	"unsafe"
+)
 
 //go:wasmimport edgecache_v1 log
 func importLog(level int32, text unsafe.Pointer, length uint32)
@@ -54,6 +58,18 @@ func importNow() int64
 
 //go:wasmimport edgecache_v1 deadline_ms
 func importDeadline() int32
+
+//go:wasmimport edgecache_v1 http_fd
+func importBody(handle int64) int32
+
+//go:wasmimport edgecache_v1 commit
+func importCommit(flags int32) int32
+
+//go:wasmimport edgecache_v1 dns_lookup
+func importDNS(kind int32, name unsafe.Pointer, nameLength uint32, buffer unsafe.Pointer, capacity uint32) int32
+
+//go:wasmimport edgecache_v1 secret_get
+func importSecret(name unsafe.Pointer, nameLength uint32, buffer unsafe.Pointer, capacity uint32) int32
 
 // alone says that nobody else uses the package's variables at the same time. A
 // module has one thread, but its goroutines may take turns wherever memory is
@@ -118,6 +134,28 @@ func hostRead(handle int64, buffer []byte) int32 {
 }
 
 func hostClose(handle int64) { importClose(handle) }
+
+func hostBody(handle int64) (io.ReadCloser, Code) {
+	fd := importBody(handle)
+	if fd < 0 {
+		return nil, Code(fd)
+	}
+	return os.NewFile(uintptr(fd), "body"), 0
+}
+
+func hostCommit(flags int32) int32 { return importCommit(flags) }
+
+func hostDNS(kind DNSType, name string, buffer []byte) int {
+	p, pn := text(name)
+	b, bn := bytes(buffer)
+	return int(importDNS(int32(kind), p, pn, b, bn))
+}
+
+func hostSecret(name string, buffer []byte) int {
+	p, pn := text(name)
+	b, bn := bytes(buffer)
+	return int(importSecret(p, pn, b, bn))
+}
 
 func hostKVGet(key string, buffer []byte) int {
 	k, kn := text(key)

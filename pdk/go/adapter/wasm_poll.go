@@ -2,7 +2,5 @@
 
 package edgecache
 
-func init() { exportsPoll = true }
-
 //go:wasmexport ec_poll
 func exportPoll() int32 { return doPoll() }

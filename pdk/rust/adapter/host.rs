@@ -6,18 +6,24 @@ use super::{Code, Error};
 pub const NAME: i32 = 0;
 pub const HELD: i32 = 2;
 pub const CURSOR: i32 = 3;
+pub const HEARTBEAT: i32 = 4;
 
 // Kinds of output_set.
 pub const RECORD: i32 = 0;
 pub const NAMES: i32 = 1;
 pub const NEXT: i32 = 2;
 pub const VERSION: i32 = 3;
+pub const EXPIRES: i32 = 4;
+pub const RETRY_AFTER: i32 = 5;
 
 // Operations of emit.
 pub const UPSERT: i32 = 0;
 pub const DELETE: i32 = 1;
 pub const INVALIDATE: i32 = 2;
 pub const AGAIN: i32 = 3;
+
+// The flag of commit.
+pub const COMPLETE: i32 = 1;
 
 /// What get writes into a buffer, whatever its length; None: there is none.
 pub(super) fn read(get: impl Fn(&mut [u8]) -> i32) -> Option<Vec<u8>> {
@@ -83,6 +89,15 @@ mod import {
         pub fn kv_del(key: *const u8, key_length: usize) -> i32;
         pub fn now_ms() -> i64;
         pub fn deadline_ms() -> i32;
+        pub fn sock_open(url: *const u8, length: usize, timeout: i32) -> i32;
+        pub fn sock_tls(fd: i32, timeout: i32) -> i32;
+        pub fn sock_read(fd: i32, buffer: *mut u8, capacity: usize, timeout: i32) -> i32;
+        pub fn sock_write(fd: i32, bytes: *const u8, length: usize) -> i32;
+        pub fn sock_close(fd: i32) -> i32;
+        pub fn http_fd(handle: i64) -> i32;
+        pub fn commit(flags: i32) -> i32;
+        pub fn dns_lookup(kind: i32, name: *const u8, name_length: usize, buffer: *mut u8, capacity: usize) -> i32;
+        pub fn secret_get(name: *const u8, name_length: usize, buffer: *mut u8, capacity: usize) -> i32;
     }
 }
 
@@ -156,6 +171,42 @@ mod calls {
 
     pub fn deadline_ms() -> i32 {
         unsafe { import::deadline_ms() }
+    }
+
+    pub fn sock_open(url: &str, timeout: i32) -> i32 {
+        unsafe { import::sock_open(url.as_ptr(), url.len(), timeout) }
+    }
+
+    pub fn sock_tls(fd: i32, timeout: i32) -> i32 {
+        unsafe { import::sock_tls(fd, timeout) }
+    }
+
+    pub fn sock_read(fd: i32, buffer: &mut [u8], timeout: i32) -> i32 {
+        unsafe { import::sock_read(fd, buffer.as_mut_ptr(), buffer.len(), timeout) }
+    }
+
+    pub fn sock_write(fd: i32, bytes: &[u8]) -> i32 {
+        unsafe { import::sock_write(fd, bytes.as_ptr(), bytes.len()) }
+    }
+
+    pub fn sock_close(fd: i32) -> i32 {
+        unsafe { import::sock_close(fd) }
+    }
+
+    pub fn http_fd(handle: i64) -> i32 {
+        unsafe { import::http_fd(handle) }
+    }
+
+    pub fn commit(flags: i32) -> i32 {
+        unsafe { import::commit(flags) }
+    }
+
+    pub fn dns_lookup(kind: i32, name: &str, buffer: &mut [u8]) -> i32 {
+        unsafe { import::dns_lookup(kind, name.as_ptr(), name.len(), buffer.as_mut_ptr(), buffer.len()) }
+    }
+
+    pub fn secret_get(name: &str, buffer: &mut [u8]) -> i32 {
+        unsafe { import::secret_get(name.as_ptr(), name.len(), buffer.as_mut_ptr(), buffer.len()) }
     }
 }
 

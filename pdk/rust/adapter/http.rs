@@ -1,5 +1,6 @@
 //! Requests to the registry, where manifest and operator allow them.
 
+use super::socket::Socket;
 use super::{host, Code, Error};
 use std::fmt::Write;
 use std::slice;
@@ -149,6 +150,25 @@ impl Response {
         let body = self.bytes()?;
         String::from_utf8(body)
             .map_err(|e| self.error(Code::Invalid, format!("the answer is not UTF-8 at byte {}", e.utf8_error().valid_up_to())))
+    }
+
+    /// The body as a socket, to read it with a timeout or through io::Read (ABI 1.3).
+    /// It is closed when the socket is dropped, or the call ends.
+    pub fn stream(mut self) -> Result<Socket, Error> {
+        let fd = host::http_fd(self.handle);
+        if fd < 0 {
+            return Err(failure(&self.what, fd as i64));
+        }
+        let socket = Socket::of(std::mem::take(&mut self.what), fd);
+        std::mem::forget(self); // the socket closes the handle
+        Ok(socket)
+    }
+
+    /// Passes on the seconds of Retry-After, if the answer has any: see retry_after.
+    pub fn retry_after(&self) {
+        if let Some(seconds) = self.header("retry-after").and_then(|s| s.trim().parse::<u64>().ok()) {
+            super::retry_after(seconds.saturating_mul(1000));
+        }
     }
 
     /// An error that says of which request it is.

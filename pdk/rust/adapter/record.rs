@@ -26,6 +26,16 @@ impl Record {
         Instance { out: &mut self.instances, endpoints: String::new() }
     }
 
+    /// Adds the instances of another record, so that a watch need not make anew those
+    /// that have not changed.
+    pub fn instances_of(&mut self, other: &Record) -> &mut Record {
+        if !self.instances.is_empty() && !other.instances.is_empty() {
+            self.instances.push(',');
+        }
+        self.instances.push_str(&other.instances);
+        self
+    }
+
     /// Adds a version. It ends where what this returns is dropped.
     pub fn version(&mut self, version: &str) -> Version<'_> {
         open(&mut self.versions);

@@ -1,6 +1,6 @@
 //! What the host calls. adapter! exports these.
 
-use super::{host, Answer, Code, Error, Names, Outcome, Poll, Started};
+use super::{host, Answer, Code, Error, Names, Outcome, Poll, Started, Watch};
 use std::any::Any;
 use std::cell::RefCell;
 
@@ -91,4 +91,9 @@ pub fn poll<T: Any>(start: fn() -> Started<T>, poll: fn(&mut T, &mut Poll) -> Re
         }
         Ok(wait.min(i32::MAX as u32) as i32)
     }))
+}
+
+pub fn watch<T: Any>(start: fn() -> Started<T>, watch: fn(&mut T, &mut Watch) -> Result<(), Error>) -> i32 {
+    let watched = with(start, |state| watch(state, &mut Watch(())));
+    code(watched.and_then(|()| Err(Error::new(Code::Unavailable, "the stream has ended"))))
 }

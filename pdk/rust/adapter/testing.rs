@@ -1,10 +1,13 @@
-//! What stands for the host in tests, of ABI 1.0. Each thread has its own, so that tests
-//! do not meet.
+//! What stands for the host in tests. Each thread has its own, so that tests do not meet.
 
 #[path = "testing/calls.rs"]
 pub mod calls;
+#[path = "testing/dialogue.rs"]
+mod dialogue;
 
-use super::{json, Code, Error, Poll};
+pub use dialogue::{dialogue, Dialogue};
+
+use super::{dns, json, Code, Error, Poll, Watch};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
@@ -18,6 +21,7 @@ pub struct Exchange {
     headers: Vec<(String, String)>,
     body: Vec<u8>,
     breaks: bool,
+    stream: Option<Dialogue>,
     error: Option<Code>,
 }
 
@@ -32,6 +36,7 @@ pub fn exchange(request: &str) -> Exchange {
         headers: Vec::new(),
         body: Vec::new(),
         breaks: false,
+        stream: None,
         error: None,
     }
 }
@@ -64,6 +69,12 @@ impl Exchange {
         self
     }
 
+    /// The body as Response::stream gets it, with pauses: dialogue("").sends(…).pauses(…).
+    pub fn streams(mut self, body: Dialogue) -> Exchange {
+        self.stream = Some(body);
+        self
+    }
+
     /// The connection breaks behind the body.
     pub fn breaks(mut self) -> Exchange {
         self.breaks = true;
@@ -77,14 +88,18 @@ impl Exchange {
     }
 }
 
-/// What a poll told.
+/// What a poll or watch told.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Told {
     Upsert(String, String),
     Delete(String),
     Invalidate(String),
     Again,
+    Commit,
+    Complete,
 }
+
+const BETWEEN_COMMITS: i32 = 90_000; // milliseconds that a watch has
 
 struct Open {
     answer: Exchange,
@@ -98,6 +113,10 @@ struct State {
     requests: Vec<String>,
     open: BTreeMap<i64, Open>,
     handles: i64,
+    dialogues: Vec<Dialogue>,
+    sockets: BTreeMap<i32, Dialogue>,
+    zone: BTreeMap<(i32, String), Result<String, Code>>,
+    secrets: BTreeMap<String, Option<String>>,
     kv: BTreeMap<String, Vec<u8>>,
     inputs: BTreeMap<i32, String>,
     outputs: BTreeMap<i32, String>,
@@ -147,6 +166,34 @@ impl Host {
         Ok((state(|s| s.told.clone()), p.next, wait))
     }
 
+    /// Adds a connection. Those of one URL are used in order; one more is refused.
+    pub fn dialogue(&self, d: Dialogue) -> &Host {
+        state(|s| s.dialogues.push(d));
+        self
+    }
+
+    /// Answers a query with lines "NAME TTL TYPE DATA", or a code. Other names do not exist.
+    pub fn dns(&self, kind: dns::Type, name: &str, answer: Result<&str, Code>) -> &Host {
+        state(|s| s.zone.insert((kind as i32, name.into()), answer.map(String::from)));
+        self
+    }
+
+    /// Adds a secret; None: one that is not revealed.
+    pub fn secret(&self, name: &str, value: Option<&str>) -> &Host {
+        state(|s| s.secrets.insert(name.into(), value.map(String::from)));
+        self
+    }
+
+    /// Runs a watch until it returns; what it told, and how it ended.
+    pub fn watch<T>(&self, adapter: &mut T, watch: fn(&mut T, &mut Watch) -> Result<(), Error>) -> (Vec<Told>, Result<(), Error>) {
+        state(|s| {
+            s.told.clear();
+            s.left = BETWEEN_COMMITS
+        });
+        let ended = watch(adapter, &mut Watch(()));
+        (state(|s| s.told.clone()), ended)
+    }
+
     /// The heads of the requests that were sent.
     pub fn requests(&self) -> Vec<String> {
         state(|s| s.requests.clone())
@@ -162,9 +209,9 @@ impl Host {
         state(|s| s.error.clone())
     }
 
-    /// How many answers were not closed.
+    /// How many answers and sockets were not closed.
     pub fn open(&self) -> usize {
-        state(|s| s.open.len())
+        state(|s| s.open.len() + s.sockets.len())
     }
 
     /// Sets an input of the ABI, and forgets the outputs.
@@ -212,6 +259,13 @@ fn joined(all: &[(String, String)], name: &str) -> Option<String> {
 }
 
 impl State {
+    fn socket(&mut self, d: Dialogue) -> i32 {
+        self.handles += 1;
+        let fd = self.handles as i32 + 2;
+        self.sockets.insert(fd, d);
+        fd
+    }
+
     fn send(&mut self, head: &str, body: &[u8]) -> i64 {
         self.requests.push(head.into());
         let (request, rest) = head.split_once('\n').expect("a head has lines");

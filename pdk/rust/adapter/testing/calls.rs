@@ -1,7 +1,7 @@
 //! The host's functions.
 
-use super::super::host::{DELETE, INVALIDATE, NAMES, UPSERT};
-use super::{copy, joined, json, state, Code, Told};
+use super::super::host::{COMPLETE, DELETE, INVALIDATE, NAMES, UPSERT};
+use super::{copy, dialogue, joined, json, state, Code, Told, BETWEEN_COMMITS};
 
 pub fn log(level: i32, text: &str) {
     let name = ["Trace", "Debug", "Info", "Warn", "Error"][level as usize];
@@ -110,4 +110,72 @@ pub fn now_ms() -> i64 {
 
 pub fn deadline_ms() -> i32 {
     state(|s| s.left)
+}
+
+pub fn sock_open(url: &str, _: i32) -> i32 {
+    state(|s| {
+        if s.sockets.len() >= 8 {
+            return Code::TooLarge as i32;
+        }
+        match s.dialogues.iter().position(|d| d.url == url).map(|at| s.dialogues.remove(at)) {
+            None => Code::Unavailable as i32,
+            Some(d) => d.refusal.map_or_else(|| s.socket(d), |code| code as i32),
+        }
+    })
+}
+
+pub fn sock_tls(fd: i32, _: i32) -> i32 {
+    state(|s| s.sockets.get_mut(&fd).map_or(Code::Closed as i32, |d| d.tls()))
+}
+
+pub fn sock_read(fd: i32, buffer: &mut [u8], timeout: i32) -> i32 {
+    state(|s| {
+        let most = if timeout == 0 { s.left } else { timeout.clamp(0, s.left) };
+        let (n, waited) = s.sockets.get_mut(&fd).map_or((Code::Closed as i32, 0), |d| d.read(buffer, most as i64));
+        s.now += waited;
+        s.left -= waited as i32;
+        n
+    })
+}
+
+pub fn sock_write(fd: i32, bytes: &[u8]) -> i32 {
+    state(|s| s.sockets.get_mut(&fd).map_or(Code::Closed as i32, |d| d.write(bytes)))
+}
+
+pub fn sock_close(fd: i32) -> i32 {
+    state(|s| s.sockets.remove(&fd).map_or(Code::Closed as i32, |_| 0))
+}
+
+pub fn http_fd(handle: i64) -> i32 {
+    state(|s| match s.open.remove(&handle) {
+        None => Code::Closed as i32,
+        Some(o) => {
+            let body = o.answer.stream.unwrap_or_else(|| dialogue("").sends(&o.answer.body[o.read..]));
+            s.socket(if o.answer.breaks { body.breaks() } else { body })
+        }
+    })
+}
+
+pub fn commit(flags: i32) -> i32 {
+    state(|s| {
+        s.told.push(if flags & COMPLETE == 0 { Told::Commit } else { Told::Complete });
+        s.left = BETWEEN_COMMITS
+    });
+    0
+}
+
+pub fn dns_lookup(kind: i32, name: &str, buffer: &mut [u8]) -> i32 {
+    state(|s| match s.zone.get(&(kind, name.into())) {
+        Some(Ok(text)) => copy(Some(text.as_bytes()), buffer),
+        Some(Err(code)) => *code as i32,
+        None if s.zone.keys().any(|(_, n)| n == name) => 0,
+        None => -1,
+    })
+}
+
+pub fn secret_get(name: &str, buffer: &mut [u8]) -> i32 {
+    state(|s| match s.secrets.get(name) {
+        Some(None) => Code::Denied as i32,
+        value => copy(value.and_then(|v| v.as_deref()).map(str::as_bytes), buffer),
+    })
 }

@@ -1,0 +1,95 @@
+package adapter
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"slices"
+
+	"github.com/edgecache/edgecache/internal/outbound"
+	"github.com/edgecache/edgecache/origin"
+	"github.com/edgecache/edgecache/plugins/guest"
+)
+
+// checkNetwork returns an error if a manifest asks for sockets or the DNS, and the
+// configuration grants nothing of that.
+func checkNetwork(m *guest.Manifest, n *origin.Network) error {
+	var errs []error
+	if len(m.Sockets) > 0 && !n.GrantsSockets(m.Sockets) {
+		entry := m.Sockets[0] + "://HOST:PORT"
+		if m.Sockets[0] == origin.Unix {
+			entry = "unix:///PATH"
+		}
+		errs = append(errs, fmt.Errorf("its manifest asks for sockets, which the configuration does not grant: allow: [%q] would", entry))
+	}
+	if m.DNS && !n.GrantsNames() {
+		errs = append(errs, errors.New(`its manifest asks for dns, which the configuration does not grant: allow: ["dns:*.example.com"] would`))
+	}
+	return errors.Join(errs...)
+}
+
+// allowSocket returns an error unless both the manifest and the operator allow a socket.
+func (o *sender) allowSocket(u *url.URL) error {
+	var err error
+	switch {
+	case !slices.Contains(o.manifest.Sockets, u.Scheme):
+		err = origin.Denial(fmt.Sprintf("%s is not among what its manifest wants: sockets: [%s] would", u, u.Scheme))
+	case o.network != nil:
+		err = o.network.AllowSocket(u)
+	}
+	return o.denied(err)
+}
+
+// denied counts a denial, and adds its code. err may be nil.
+func (o *sender) denied(err error) error {
+	if err == nil {
+		return nil
+	}
+	o.stats.Denied.Add(1)
+	return &httpError{guest.CodeDenied, err}
+}
+
+// connect opens a socket that is allowed.
+func (o *sender) connect(ctx context.Context, u *url.URL) (net.Conn, error) {
+	o.stats.Requests.Add(1)
+	conn, err := o.dial(ctx, u)
+	if err == nil && u.Scheme == origin.TLS {
+		conn, err = o.secure(ctx, conn, u)
+	}
+	if err != nil {
+		return nil, o.coded(ctx, fmt.Errorf("%s: %w", u, err))
+	}
+	return conn, nil
+}
+
+// dialer returns a function that connects only to addresses that the operator allows.
+// A nil resolver is that of the system.
+func (o *sender) dialer(resolver *net.Resolver) func(context.Context, *url.URL) (net.Conn, error) {
+	return func(ctx context.Context, u *url.URL) (net.Conn, error) {
+		if u.Scheme == origin.Unix {
+			return new(net.Dialer).DialContext(ctx, "unix", u.Path)
+		}
+		admit := func(_, address string) error { return o.network.AllowAddress(u, address) }
+		return outbound.Dial(ctx, outbound.TransportOptions{Resolver: resolver, Admit: admit, Tunnel: o.proxy}, u.Host)
+	}
+}
+
+// secure starts TLS on a connection, and closes it if that fails. A sender without
+// settings for TLS has a fixture for a server, which speaks plain text.
+func (o *sender) secure(ctx context.Context, conn net.Conn, u *url.URL) (net.Conn, error) {
+	if o.tls == nil {
+		return conn, nil
+	}
+	config := o.tls.Clone()
+	config.ServerName = cmp.Or(config.ServerName, u.Hostname())
+	client := tls.Client(conn, config)
+	if err := client.HandshakeContext(ctx); err != nil {
+		_ = conn.Close()
+		return nil, err
+	}
+	return client, nil
+}

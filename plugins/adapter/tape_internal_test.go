@@ -1,0 +1,40 @@
+package adapter
+
+import (
+	"errors"
+	"log/slog"
+	"testing"
+
+	"github.com/edgecache/edgecache/plugins/guest"
+)
+
+// A mended guest may read what the one that failed has left unread.
+func TestTheTapeOfAFailureHasTheRestOfABody(t *testing.T) {
+	m, err := guest.Load("../testdata/adapter/echo.wasm", "", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := &Fixture{Config: map[string]any{"url": "http://h"}, Exchanges: []Exchange{{Request: "GET http://h/s/web", Status: 418, Answer: "unread"}}}
+	trial, err := NewTrial(m, f, true, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer trial.Close()
+	_, err = trial.Call(&Case{Lookup: "web"})
+	failed, ok := errors.AsType[*signed](err)
+	if !ok {
+		t.Fatal(err)
+	}
+	taped := &Fixture{}
+	if failed.tape.fill(taped); len(taped.Exchanges) != 1 || taped.Exchanges[0].Answer != "unread" {
+		t.Errorf("%+v", taped.Exchanges)
+	}
+}
+
+func TestASecretIsReplacedAcrossChunks(t *testing.T) {
+	f := &Fixture{Exchanges: []Exchange{{Chunks: []Step{{answer: []byte("1\n{\"token\":\"MADE")}, {answer: []byte("-UP\"}\n")}}}}}
+	f.redact(nil)
+	if c := f.Exchanges[0].Chunks; c[0].Answer != "1\n{\"token\":\"" || c[1].Answer != "redacted-1\"}\n" {
+		t.Errorf("%+v", c)
+	}
+}

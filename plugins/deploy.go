@@ -1,0 +1,88 @@
+package plugins
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/edgecache/edgecache/plugins/adapter"
+	"github.com/edgecache/edgecache/plugins/filter"
+	"github.com/edgecache/edgecache/plugins/guest"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// StageFilter loads and starts the version of a running filter that some options stand
+// for, and closes it again. Unless held is nil, it compares the two. back is where the
+// running version would be loaded from if the new one fails; nil: there is no way back to it.
+func (h *Host) StageFilter(ctx context.Context, o filter.Options, back *guest.Source, held guest.Held) (guest.Comparison, error) {
+	return h.stage(guest.Source{Kind: guest.KindFilter, Name: o.Name, Plugin: o.Plugin, Manifest: o.Manifest, SHA256: o.SHA256}, back,
+		func(m *guest.Module) (guest.Comparison, error) { return h.filters.Stage(ctx, o, m, held) })
+}
+
+// StageAdapter is [Host.StageFilter] for an adapter.
+func (h *Host) StageAdapter(ctx context.Context, o adapter.Options, back *guest.Source, held guest.Held) (guest.Comparison, error) {
+	return h.stage(guest.Source{Kind: guest.KindAdapter, Name: o.Name, Plugin: o.Plugin, Manifest: o.Manifest, SHA256: o.SHA256}, back,
+		func(m *guest.Module) (guest.Comparison, error) { return h.adapters.Stage(ctx, o, m, held) })
+}
+
+func (h *Host) stage(next guest.Source, back *guest.Source, try func(*guest.Module) (guest.Comparison, error)) (c guest.Comparison, err error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	defer h.prune()
+	m, err := h.cache.Load(next.Plugin, next.Manifest, next.SHA256)
+	if err != nil {
+		return c, err
+	}
+	if err := m.CheckKind(next.Kind); err != nil {
+		return c, err
+	}
+	keys := []string{m.Key()}
+	if back != nil {
+		old, err := h.cache.Load(back.Plugin, back.Manifest, back.SHA256)
+		if err == nil && !h.runs(*back, old) {
+			err = fmt.Errorf("%s has changed since it was loaded", old.Path)
+		}
+		if err != nil {
+			return c, fmt.Errorf("the node could not go back to the running version: %w; mend that, and reload", err)
+		}
+		keys = append(keys, old.Key())
+	}
+	h.staged[next.Name] = keys
+	c, err = try(m)
+	c.New = m.Version()
+	return c, err
+}
+
+// Spare keeps the downloads of these sources while other versions run, so that a return to
+// them needs no server.
+func (h *Host) Spare(sources []guest.Source) { h.cache.Spare(sources) }
+
+// RunsBinary reports whether a plugin runs the binary that a source has, whatever its manifest.
+func (h *Host) RunsBinary(s guest.Source) bool {
+	m, err := h.cache.Load(s.Plugin, s.Manifest, s.SHA256)
+	return err == nil && h.runs(s, m)
+}
+
+func (h *Host) runs(s guest.Source, m *guest.Module) bool {
+	return slices.ContainsFunc(h.Status(), func(p registry.PluginStatus) bool {
+		return p.Kind == s.Kind && p.Name == s.Name && p.SHA256 == m.SHA256
+	})
+}
+
+// Switch makes a running filter run the version that some options stand for, and leaves
+// all other filters as they are.
+func (h *Host) Switch(o filter.Options) error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	m, err := h.cache.Load(o.Plugin, o.Manifest, o.SHA256)
+	if err != nil {
+		return err
+	}
+	changes, err := h.filters.PrepareAs(o, m)
+	if err != nil {
+		return err
+	}
+	changes.Commit()
+	h.prune()
+	return nil
+}

@@ -1,0 +1,27 @@
+package guest
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/edgecache/edgecache/internal/outbound"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// Report returns the comparison as operators see it, with the worst differences first.
+func (c *Comparison) Report() *registry.PluginTrial {
+	const most, longest = 20, 300
+	shown := func(text string) string { return fmt.Sprintf("%.*s", longest, outbound.Redact(text)) }
+	t := &registry.PluginTrial{Names: c.Compared, Requests: c.Requests, Calls: c.Calls, Unanswered: c.Unanswered,
+		Differing: len(c.Differences), Refusal: outbound.Redact(c.objection())}
+	order := []Change{ChangeFails, ChangeUnreached, ChangeVanishes, ChangeDiffers}
+	list := slices.SortedStableFunc(slices.Values(c.Differences), func(a, b Difference) int {
+		return cmp.Compare(slices.Index(order, a.Change), slices.Index(order, b.Change))
+	})
+	for _, d := range list[:min(len(list), most)] {
+		t.Differences = append(t.Differences, registry.PluginDifference{
+			Registry: d.Key.Registry, Service: d.Key.Name, Request: d.Request, Change: string(d.Change), Running: shown(d.Running), New: shown(d.New)})
+	}
+	return t
+}

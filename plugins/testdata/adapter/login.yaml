@@ -1,0 +1,3 @@
+name: echo
+kind: adapter
+abi: "1.0"
