@@ -38,6 +38,7 @@ func pluginBenchCommand(std streams) *cobra.Command {
 		},
 	}
 	files.flags(c, true)
+	files.remoteFlags(c)
 	c.Flags().DurationVar(&duration, "time", duration, "how long each case runs")
 	return c
 }
@@ -116,9 +117,17 @@ func benchAdapter(t *term.Table, m *guest.Module, f *adapter.Fixture, duration t
 		if last.Record != nil {
 			n = fmt.Sprint(len(last.Record.Instances))
 		}
-		each, err := repeat(func() error { return once(trial.Repeat) }, duration)
+		calls, took := 0, time.Duration(0)
+		each, err := repeat(func() error {
+			err := once(trial.Repeat)
+			calls, took = calls+1, took+last.Took
+			return err
+		}, duration)
 		if err != nil {
 			return fmt.Errorf("%s: %w", c.Name, err)
+		}
+		if len(f.Sockets) > 0 { // the earlier cases were repeated too, and must not count
+			each = fmt.Sprint(took.Nanoseconds() / int64(calls))
 		}
 		t.Row(filepath.Base(f.Path), c.Name, n, each, fmt.Sprint(last.Fuel), fmt.Sprint(m.Budget(0)), term.Bytes(uint64(max(last.Memory, first)-first)))
 	}

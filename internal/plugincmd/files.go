@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/edgecache/edgecache/internal/artifact"
 	"github.com/edgecache/edgecache/internal/builtin"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/plugins/adapter"
@@ -20,6 +21,15 @@ import (
 type pluginFiles struct {
 	manifest string
 	fixtures []string // files or directories; nil: the directory tests beside the module, or the one above
+
+	remote  Remote
+	command *cobra.Command // whose context ends a download
+}
+
+// remoteFlags lets a command take a module from a server.
+func (p *pluginFiles) remoteFlags(c *cobra.Command) {
+	p.command = c
+	p.remote.Flags(c)
 }
 
 func (p *pluginFiles) flags(c *cobra.Command, tests bool) {
@@ -33,7 +43,7 @@ func (p *pluginFiles) flags(c *cobra.Command, tests bool) {
 const defaultModule = "The module may be a directory with one in it; that is the current one if none is named."
 
 // orBuiltin continues defaultModule for the commands that only read a module.
-const orBuiltin = "\nbuiltin:NAME is a plugin in this program."
+const orBuiltin = "\nbuiltin:NAME is a plugin in this program. oci://HOST/NAME:TAG and https://… are downloaded."
 
 // hereOr returns the argument of a command, or the current directory.
 func hereOr(args []string) string {
@@ -64,6 +74,10 @@ func aboveIt(path string) string { return filepath.Join(filepath.Dir(path), ".."
 
 // load reads a module.
 func (p *pluginFiles) load(path string) (*guest.Module, error) {
+	if p.command != nil && artifact.IsRemote(path) {
+		m, _, err := p.download(path)
+		return m, err
+	}
 	path, err := moduleAt(path)
 	if err != nil {
 		return nil, err
@@ -101,6 +115,9 @@ func (p *pluginFiles) tests(m *guest.Module) ([]plugins.Test, error) {
 	places := p.fixtures
 	if len(places) == 0 && builtin.Is(m.Path) {
 		return builtinTests(m)
+	}
+	if len(places) == 0 && artifact.IsRemote(m.Path) {
+		return nil, errors.New("no fixtures: they are not shipped with a plugin, so --fixtures expected")
 	}
 	if len(places) == 0 {
 		for _, dir := range [...]string{filepath.Dir(m.Path), aboveIt(m.Path)} {

@@ -66,8 +66,8 @@ func TestACopyNeedsNothingOfTheRepository(t *testing.T) {
 func TestACopyWorks(t *testing.T) {
 	withToolchains(t)
 	eachCopy(t, func(t *testing.T, lang, dir string) {
-		t.Chdir(filepath.Dir(dir))
-		buildsAndPasses(t, "yours", lang)
+		t.Parallel()
+		buildsAndPasses(t, dir, lang)
 	})
 }
 

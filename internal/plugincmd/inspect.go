@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/edgecache/edgecache/internal/artifact"
 	"github.com/edgecache/edgecache/internal/builtin"
 	"github.com/edgecache/edgecache/internal/term"
 	"github.com/edgecache/edgecache/plugins/filter"
@@ -43,6 +44,7 @@ func pluginInspectCommand(std streams) *cobra.Command {
 		},
 	}
 	files.flags(c, false)
+	files.remoteFlags(c)
 	c.Flags().BoolVar(&readme, "readme", false, "print the README of a built-in plugin, which explains its settings")
 	return c
 }
@@ -75,6 +77,10 @@ func inspectPlugin(w io.Writer, m *guest.Module) {
 	if m.Manifest.KV {
 		may = append(may, "keep values on the node's disk")
 	}
+	network := prefixed("socket ", m.Manifest.Sockets)
+	if m.Manifest.DNS {
+		network = append(network, "DNS")
+	}
 	limits := fmt.Sprintf("%d KiB of memory, fuel %d", l.MemoryPages*64, l.Fuel)
 	if l.FuelPerInstance > 0 {
 		limits += fmt.Sprintf(" and %d for each instance", l.FuelPerInstance)
@@ -88,7 +94,7 @@ func inspectPlugin(w io.Writer, m *guest.Module) {
 		{"file", []string{fmt.Sprintf("%s, %d bytes", m.Path, m.Size)}},
 		{"sha256", []string{m.SHA256}},
 		{"may", may},
-		{"needs", slices.Concat(prefixed("header ", n.Headers), prefixed("parameter ", n.Query), n.Attrs, prefixed("metadata ", n.Meta), prefixed("instance ", n.Instance), prefixed("HTTP ", m.Manifest.HTTP))},
+		{"needs", slices.Concat(prefixed("header ", n.Headers), prefixed("parameter ", n.Query), n.Attrs, prefixed("metadata ", n.Meta), prefixed("instance ", n.Instance), prefixed("HTTP ", m.Manifest.HTTP), network)},
 		{"limits", []string{limits}},
 		{"imports", m.Imports},
 		{"exports", m.Exports},
@@ -109,18 +115,36 @@ func inspectPlugin(w io.Writer, m *guest.Module) {
 // plugin.
 func configurationOf(m *guest.Module) string {
 	path, err := filepath.Abs(m.Path)
-	if err != nil || builtin.Is(m.Path) {
+	switch {
+	case artifact.IsOCI(m.Path):
+		path = fmt.Sprintf("%q", m.Path)
+	case artifact.IsRemote(m.Path):
+		path = fmt.Sprintf("%q, sha256: %q", m.Path, m.SHA256)
+	case err != nil || builtin.Is(m.Path):
 		path = m.Path
 	}
 	if m.Manifest.Kind == guest.KindFilter {
 		return fmt.Sprintf("filters:\n  - {name: %s, plugin: %s%s}\n", m.Manifest.Name, path, grantsOf(m.Manifest.May))
 	}
 	allow := ""
-	if len(m.Manifest.HTTP) > 0 {
-		allow = `, allow: ["` + strings.Join(m.Manifest.HTTP, `", "`) + `"]`
+	if list := allowOf(&m.Manifest); len(list) > 0 {
+		allow = `, allow: ["` + strings.Join(list, `", "`) + `"]`
 		allow = strings.ReplaceAll(allow, `"*"`, `"http://…"`)
 	}
 	return fmt.Sprintf("registries:\n  - {name: %s, type: wasm, plugin: %s, config: {…}%s}\n", m.Manifest.Name, path, allow)
+}
+
+// allowOf returns the entries of allow that an adapter needs, with blanks where only the
+// operator knows. One kind of socket is enough, so it takes the first.
+func allowOf(m *guest.Manifest) []string {
+	list := slices.Clone(m.HTTP)
+	if len(m.Sockets) > 0 {
+		list = append(list, map[string]string{"tcp": "tcp://HOST:PORT", "tls": "tls://HOST:PORT", "unix": "unix:///PATH"}[m.Sockets[0]])
+	}
+	if m.DNS {
+		list = append(list, "dns:*.DOMAIN")
+	}
+	return list
 }
 
 // grantsOf returns the keys that a filter's configuration needs beyond their defaults.

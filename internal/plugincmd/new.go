@@ -184,7 +184,7 @@ func (p *pluginPlan) needs(file string) bool {
 
 // kitTest reports whether a file is a test of the kit itself.
 func (p *pluginPlan) kitTest(base string) bool {
-	return slices.Contains([]string{"edgecache_test.rs", "adapter_test.rs"}, base) || strings.HasSuffix(base, "_test.c") || strings.HasSuffix(base, "_test.go") || strings.HasSuffix(base, ".test.ts")
+	return slices.Contains([]string{"edgecache_test.rs", "adapter_test.rs", "stream_test.rs"}, base) || strings.HasSuffix(base, "_test.c") || strings.HasSuffix(base, "_test.go") || strings.HasSuffix(base, ".test.ts")
 }
 
 // copy copies a file of the kit as it is, or fills in a template.
@@ -194,14 +194,22 @@ func (p *pluginPlan) copy(from, to string) error {
 		return err
 	}
 	if strings.HasPrefix(to, "pdk/") {
-		return p.create(to, string(text))
+		return p.create(to, strings.ReplaceAll(string(text), ourImports+"pdk/", `"`+p.name+"/pdk/"))
 	}
 	return p.create(strings.TrimSuffix(to, ".tmpl"), p.fill(string(text)))
 }
 
+// goLimits ends the manifest of an adapter in Go. With net/http or a database driver, such
+// a module needs half of the usual limit before its first call.
+const goLimits = "limits: {memory_pages: 1024}   # 64 MiB, for Go's libraries and its garbage collector\n"
+
 func (p *pluginPlan) fill(template string) string {
 	lang := languages[p.lang]
-	return strings.NewReplacer("{{name}}", p.name, "{{language}}", lang.name, "{{build}}", lang.builds,
+	limits := ""
+	if p.lang == "go" {
+		limits = goLimits
+	}
+	return strings.NewReplacer("{{limits}}\n", limits, "{{name}}", p.name, "{{language}}", lang.name, "{{build}}", lang.builds,
 		"{{native}}", strings.ReplaceAll(lang.tests, "{{name}}", p.name)).Replace(template)
 }
 

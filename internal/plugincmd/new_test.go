@@ -51,10 +51,11 @@ func newWorks(t *testing.T, kind, lang string) {
 	}
 }
 
-// buildsAndPasses builds the plugin in the folder with its name, and runs its fixtures
+// buildsAndPasses builds the plugin in a folder that has its name, and runs its fixtures
 // and native tests.
-func buildsAndPasses(t *testing.T, name, lang string) {
-	code, out, errs := plugin(t, "build", name)
+func buildsAndPasses(t *testing.T, dir, lang string) {
+	name := filepath.Base(dir)
+	code, out, errs := plugin(t, "build", dir)
 	if code != 0 && lang != "go" && (strings.Contains(errs, "is not installed here") || strings.Contains(errs, "wasm32-unknown-unknown") ||
 		strings.Contains(errs, "rustup")) { // rustup may be installed without a toolchain
 		t.Skipf("%s: %s", lang, errs)
@@ -62,16 +63,16 @@ func buildsAndPasses(t *testing.T, name, lang string) {
 	if code != 0 {
 		t.Fatalf("build: %d %s%s", code, out, errs)
 	}
-	if code, out, errs := plugin(t, "test", filepath.Join(name, name+".wasm")); code != 0 {
+	if code, out, errs := plugin(t, "test", filepath.Join(dir, name+".wasm")); code != 0 {
 		t.Errorf("test: %d %s%s", code, out, errs)
 	}
-	readme, err := os.ReadFile(filepath.Join(name, "README.md"))
+	readme, err := os.ReadFile(filepath.Join(dir, "README.md"))
 	native := strings.ReplaceAll(languages[lang].tests, "{{name}}", name)
 	if err != nil || !strings.Contains(string(readme), native) || strings.Contains(string(readme), "{{") {
 		t.Errorf("README.md: %v\n%s", err, readme)
 	}
 	test := exec.CommandContext(t.Context(), "sh", "-c", native)
-	test.Dir, test.Env = name, append(os.Environ(), "GOFLAGS=")
+	test.Dir, test.Env = dir, append(os.Environ(), "GOFLAGS=")
 	if said, err := test.CombinedOutput(); err != nil {
 		t.Errorf("%s: %v\n%s", native, err, said)
 	}

@@ -1,5 +1,5 @@
 // Package plugincmd has the commands below `edgecache plugin`, with which authors
-// begin, build, test, measure and sign WebAssembly plugins, or copy a built-in one.
+// begin, build, test, measure, sign and ship WebAssembly plugins, or copy a built-in one.
 // None needs a node.
 package plugincmd
 
@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/internal/term"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/plugins/filter"
@@ -25,7 +26,7 @@ func Command(stdout, stderr io.Writer) *cobra.Command {
 	std := streams{stdout, stderr}
 	cmd := &cobra.Command{
 		Use:   "plugin",
-		Short: "List, begin, build, test, measure, inspect and sign WebAssembly plugins",
+		Short: "List, begin, build, test, measure, inspect, sign and ship WebAssembly plugins",
 		Example: "  edgecache plugin list --builtin\n" +
 			"  edgecache plugin new mine --from tenant\n" +
 			"  edgecache plugin build mine\n" +
@@ -34,13 +35,13 @@ func Command(stdout, stderr io.Writer) *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(pluginNewCommand(std), pluginBuildCommand(std), pluginTestCommand(std), pluginRecordCommand(std), pluginBenchCommand(std), pluginInspectCommand(std),
-		pluginSignCommand(std), pluginKeygenCommand(std))
+		pluginSignCommand(std), pluginKeygenCommand(std), pluginPushCommand(std), pluginPullCommand(std))
 	return cmd
 }
 
 func noPluginCommand(_ *cobra.Command, args []string) error {
 	if len(args) > 0 {
-		return fmt.Errorf("%q: list, failures, new, build, test, record, bench, inspect, sign or keygen expected", args[0])
+		return fmt.Errorf("%q: list, logs, failures, new, build, test, record, bench, inspect, push, pull, sign or keygen expected", args[0])
 	}
 	return nil
 }
@@ -65,6 +66,7 @@ func pluginTestCommand(std streams) *cobra.Command {
 		},
 	}
 	files.flags(c, true)
+	files.remoteFlags(c)
 	c.Flags().BoolVarP(&verbose, "verbose", "v", false, "show what the plugin logs and prints")
 	return c
 }
@@ -73,7 +75,13 @@ func pluginLogger(std streams, verbose bool) *slog.Logger {
 	if !verbose {
 		return slog.New(slog.DiscardHandler)
 	}
-	return slog.New(slog.NewTextHandler(std.err, &slog.HandlerOptions{Level: slog.LevelDebug}))
+	redact := func(_ []string, a slog.Attr) slog.Attr {
+		if a.Value.Kind() == slog.KindString {
+			a.Value = slog.StringValue(outbound.Redact(a.Value.String()))
+		}
+		return a
+	}
+	return slog.New(slog.NewTextHandler(std.err, &slog.HandlerOptions{Level: slog.LevelDebug, ReplaceAttr: redact}))
 }
 
 func testPlugin(std streams, m *guest.Module, fixtures []plugins.Test, log *slog.Logger) error {

@@ -1,0 +1,26 @@
+// Package rollout changes the version of a managed plugin on all members of a cluster.
+// Each node has a [Member]. The one that gets the request is the coordinator of that
+// rollout, and makes these calls of all members that are there, itself included:
+//
+//  1. begin takes a hold on the plugin. A member grants one at a time, and the
+//     coordinator needs a majority, so two rollouts of a plugin exclude each other.
+//  2. stage makes the member fetch the version, verify and compile it, and try it.
+//  3. switch makes one member after the other run the version.
+//  4. renew, each second, keeps the hold, and asks whether failures have risen.
+//  5. end gives the hold back. It carries the new wanted version if all went well.
+//
+// # What lasts
+//
+// A version that runs under a hold is never written down as the one to run. So a member
+// that restarts, or whose hold expires, returns to the last confirmed version by itself.
+//
+// The wanted version is a register for each plugin, in which the highest sequence number
+// wins. Members ask each other for it, and fetch what they lack. The coordinator writes
+// its own register last: if it dies before another member has the new value, the rollout
+// has not happened, also after the coordinator's return.
+//
+// # The wire
+//
+// A request and its answer are one JSON object each: see message.go. A newer version may
+// add fields and steps. Package gossip carries them.
+package rollout

@@ -1,0 +1,154 @@
+package rollout
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// holdFor is how long a hold lasts without word from the coordinator.
+const holdFor = 10 * time.Second
+
+// A hold is a rollout's exclusive right to change a plugin on this node. The member's mu
+// protects the fields that change.
+type hold struct {
+	rollout     string
+	coordinator Peer
+	ctx         context.Context // ends with the hold
+	release     context.CancelFunc
+	expiry      *time.Timer
+
+	version  version
+	staged   bool
+	switched bool
+}
+
+var errNoHold = errors.New("it has left the rollout, because it has restarted or did not hear from the coordinator")
+
+func (m *Member) begin(from uint64, r *request) (answer, error) {
+	if m.store == "" {
+		return answer{}, errors.New("a node needs node.data_dir to keep deployed versions")
+	}
+	p, managed := m.managed(r.Plugin)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	switch h := m.holds[r.Plugin]; {
+	case m.ctx.Err() != nil:
+		return answer{}, errClosed
+	case h != nil:
+		return answer{}, busy(r.Plugin, h.coordinator.Name)
+	}
+	h := &hold{rollout: r.Rollout, coordinator: Peer{ID: from, Name: r.By}, expiry: time.NewTimer(holdFor)}
+	h.ctx, h.release = context.WithCancel(m.ctx)
+	m.holds[r.Plugin] = h
+	m.wg.Go(func() { m.expire(r.Plugin, h) })
+	return answer{Managed: managed, Running: p.Version, Counts: p.Counts, Wanted: map[string]wanted{r.Plugin: m.kept[r.Plugin].Wanted}}, nil
+}
+
+func busy(plugin, coordinator string) error {
+	return fmt.Errorf("%s already runs a rollout of %s: wait for its end, or undo it with edgecache plugin rollback %[2]s", coordinator, plugin)
+}
+
+// expire ends a hold whose coordinator has fallen silent.
+func (m *Member) expire(name string, h *hold) {
+	defer h.expiry.Stop()
+	select {
+	case <-h.ctx.Done():
+		return
+	case <-h.expiry.C:
+	}
+	defer m.log.Warn("plugins: the coordinator of a rollout did not answer, so this node has left it", "plugin", name, "coordinator", h.coordinator.Name)
+	m.askWanted(m.peers()) // the coordinator may have confirmed the version to another member
+	if err := m.end(&request{Plugin: name, Rollout: h.rollout}); err != nil {
+		m.log.Error("plugins: a rollout has not ended properly", "plugin", name, "err", err)
+	}
+}
+
+// held returns the hold of a request, and prolongs it.
+func (m *Member) held(r *request) (*hold, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	h := m.holds[r.Plugin]
+	if h == nil || h.rollout != r.Rollout {
+		return nil, errNoHold
+	}
+	h.expiry.Reset(holdFor)
+	return h, nil
+}
+
+func (m *Member) stage(r *request) (Staged, error) {
+	h, err := m.held(r)
+	if err != nil {
+		return Staged{}, err
+	}
+	m.mu.Lock()
+	h.version = r.Version
+	m.mu.Unlock()
+	if err := m.fetch(h.ctx, r.Version, h.coordinator.ID); err != nil {
+		return Staged{}, err
+	}
+	staged, err := m.host.Stage(h.ctx, r.Plugin, m.store.module(r.Version), r.Try)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	h.staged = err == nil
+	return staged, err
+}
+
+func (m *Member) switchTo(r *request) error {
+	m.changing.Lock()
+	defer m.changing.Unlock()
+	h, err := m.held(r)
+	if err != nil {
+		return err
+	}
+	m.mu.Lock()
+	v, staged := h.version, h.staged
+	m.mu.Unlock()
+	if !staged {
+		return errors.New("no version is staged")
+	}
+	if err := m.host.Run(r.Plugin, m.store.module(v)); err != nil {
+		return err
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	h.switched = true
+	return nil
+}
+
+// renew prolongs a hold. It returns the counts and the last failure of the new version, if that runs.
+func (m *Member) renew(r *request) (answer, error) {
+	h, err := m.held(r)
+	if err != nil {
+		return answer{}, err
+	}
+	m.mu.Lock()
+	v, switched := h.version, h.switched
+	m.mu.Unlock()
+	if !switched {
+		return answer{}, nil
+	}
+	p, ok := m.managed(r.Plugin)
+	if !ok || p.Module != m.store.module(v) {
+		return answer{}, errors.New("a reload has taken the plugin out of the rollout")
+	}
+	return answer{Counts: p.Counts, Failure: p.Failure}, nil
+}
+
+// end gives a hold back, and returns once the plugin runs a confirmed version.
+func (m *Member) end(r *request) error {
+	err := m.learn(r.Plugin, r.Wanted)
+	m.mu.Lock()
+	if h := m.holds[r.Plugin]; h != nil && h.rollout == r.Rollout {
+		h.release()
+		delete(m.holds, r.Plugin)
+	}
+	m.mu.Unlock()
+	if m.ctx.Err() != nil {
+		return err
+	}
+	err = errors.Join(err, m.restore(r.Plugin))
+	m.prune()
+	return err
+}
