@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"testing"
 )
 
 // BuildNode builds edgecache to path, with these flags of `go build`. Without flags
@@ -13,28 +14,37 @@ import (
 // which takes most of the linker's time, and does not ask git, which refuses a
 // checkout of another user.
 func BuildNode(path string, flags ...string) error {
-	source, err := nodeSource()
+	root, err := findRoot()
 	if err != nil {
 		return err
 	}
-	args := append([]string{"build", "-C", source, "-buildvcs=false", "-ldflags=-s -w", "-o", path}, flags...)
+	args := append([]string{"build", "-C", filepath.Join(root, "cmd", "edgecache"), "-buildvcs=false", "-ldflags=-s -w", "-o", path}, flags...)
 	if out, err := exec.Command("go", args...).CombinedOutput(); err != nil {
 		return fmt.Errorf("go %s: %w\n%s", args, err, out)
 	}
 	return nil
 }
 
-// nodeSource looks for the program above the working directory, since a test may
+// InRepository returns the absolute path of a file of the repository.
+func InRepository(t testing.TB, file ...string) string {
+	t.Helper()
+	root, err := findRoot()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return filepath.Join(root, filepath.Join(file...))
+}
+
+// findRoot looks for the program above the working directory, since a test may
 // belong to another module of the repository.
-func nodeSource() (string, error) {
+func findRoot() (string, error) {
 	dir, err := os.Getwd()
 	if err != nil {
 		return "", err
 	}
 	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		source := filepath.Join(dir, "cmd", "edgecache")
-		if _, err := os.Stat(source); err == nil {
-			return source, nil
+		if _, err := os.Stat(filepath.Join(dir, "cmd", "edgecache")); err == nil {
+			return dir, nil
 		}
 	}
 	return "", errors.New("no cmd/edgecache above the working directory: run the test in its package")

@@ -1,5 +1,5 @@
-// Command allow-list is a filter: it shows only those MCP servers and agents
-// that a company allows. README.md describes its configuration.
+// Command allow-list is a filter: it shows only those MCP servers, agents and
+// paths of mirrors that a company allows. README.md describes its configuration.
 package main
 
 import (
@@ -52,6 +52,11 @@ func refusal(call *edgecache.Call) string {
 		if !names.Agents.has(call.Name()) {
 			return "this agent is not on the list of those that are allowed"
 		}
+	case "response":
+		if names.Paths != nil && !names.Paths.has(call.Name()) {
+			return "this path is not on the list of those that are allowed"
+		}
+		return ""
 	default:
 		return ""
 	}

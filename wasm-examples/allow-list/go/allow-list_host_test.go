@@ -25,7 +25,7 @@ func hosted(t *testing.T, config map[string]any) *plugins.Host {
 	t.Helper()
 	o := filter.Defaults()
 	o.Name, o.Plugin, o.Config = "allow-list", "builtin:allow-list", config
-	o.May, o.OnFailure, o.Pool = []guest.May{guest.MayDeny, guest.MayRewrite}, "closed", 1
+	o.May, o.OnFailure = []guest.May{guest.MayDeny, guest.MayRewrite}, "closed"
 	host, err := plugins.NewHost([]filter.Options{o}, plugins.HostOptions{Logger: slog.New(slog.NewTextHandler(t.Output(), nil))})
 	if err != nil {
 		t.Fatal(err)

@@ -22,6 +22,7 @@ type rules struct {
 type lists struct {
 	Servers *names `json:"servers"`
 	Agents  *names `json:"agents"`
+	Paths   *names `json:"paths"` // of mirrors; nil: all
 }
 
 // A replacement changes texts in documents that begin with From.
@@ -61,6 +62,9 @@ func (r *rules) of(token string) lists {
 	}
 	if ok && own.Agents != nil {
 		names.Agents = own.Agents
+	}
+	if ok && own.Paths != nil {
+		names.Paths = own.Paths
 	}
 	return names
 }

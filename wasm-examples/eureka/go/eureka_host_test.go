@@ -37,10 +37,11 @@ func hosted(t *testing.T, base string) *adapter.Adapter {
 // TestARealServerFollowedByAHost runs the module in a host: a node's look-ups, its
 // list and its watch.
 func TestARealServerFollowedByAHost(t *testing.T) {
-	base := eureka(t)
-	register(t, base, "WEB", "web-1", "10.0.0.1")
-	register(t, base, "WEB", "web-2", "10.0.0.2")
-	register(t, base, "DB", "db-1", "10.0.0.3")
+	server := realServer(t)
+	base := server.URL
+	register(t, server, "WEB", "web-1", "10.0.0.1")
+	register(t, server, "WEB", "web-2", "10.0.0.2")
+	register(t, server, "DB", "db-1", "10.0.0.3")
 	a := hosted(t, base)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
@@ -48,9 +49,9 @@ func TestARealServerFollowedByAHost(t *testing.T) {
 	watching, stop := context.WithCancel(ctx)
 	next, ended := watched(watching, t, a)
 	next("db db-1=passing", "web web-1=passing web-2=passing", "synced")
-	does(t, "PUT", base+"/apps/WEB/web-2/status?value=OUT_OF_SERVICE", "")
+	does(t, server, "PUT", "/apps/WEB/web-2/status?value=OUT_OF_SERVICE")
 	next("web web-1=passing web-2=maintenance")
-	does(t, "DELETE", base+"/apps/DB/db-1", "")
+	does(t, server, "DELETE", "/apps/DB/db-1")
 	next("db is gone")
 	stop()
 	<-ended

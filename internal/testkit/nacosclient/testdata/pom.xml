@@ -1,0 +1,44 @@
+<project>
+  <!-- The jars for scripts/install-nacos-client. They are named one by one, because two versions
+       of the client are needed, and only a few classes of Spring AI Alibaba. -->
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>edgecache</groupId>
+  <artifactId>nacos-client</artifactId>
+  <version>1</version>
+  <build>
+    <plugins>
+      <plugin>
+        <artifactId>maven-dependency-plugin</artifactId>
+        <version>3.8.1</version>
+        <configuration>
+          <artifactItems>
+            <artifactItem><groupId>com.alibaba.nacos</groupId><artifactId>nacos-client</artifactId><version>3.1.0</version></artifactItem>
+            <artifactItem><groupId>com.alibaba.nacos</groupId><artifactId>nacos-client-basic</artifactId><version>3.1.0</version></artifactItem>
+            <artifactItem><groupId>com.alibaba.nacos</groupId><artifactId>nacos-auth-plugin</artifactId><version>3.1.0</version></artifactItem>
+            <artifactItem><groupId>com.alibaba.nacos</groupId><artifactId>nacos-encryption-plugin</artifactId><version>3.1.0</version></artifactItem>
+            <artifactItem><groupId>com.alibaba.nacos</groupId><artifactId>nacos-client</artifactId><version>3.2.1</version></artifactItem>
+            <artifactItem><groupId>com.alibaba.nacos</groupId><artifactId>nacos-client-basic</artifactId><version>3.2.1</version></artifactItem>
+            <artifactItem><groupId>com.alibaba.nacos</groupId><artifactId>nacos-auth-plugin</artifactId><version>3.2.1</version></artifactItem>
+            <artifactItem><groupId>com.alibaba.nacos</groupId><artifactId>nacos-encryption-plugin</artifactId><version>3.2.1</version></artifactItem>
+            <artifactItem><groupId>com.alibaba.nacos</groupId><artifactId>nacos-maintainer-client</artifactId><version>3.1.0</version></artifactItem>
+            <artifactItem><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-annotations</artifactId><version>2.21</version></artifactItem>
+            <artifactItem><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-core</artifactId><version>2.21.2</version></artifactItem>
+            <artifactItem><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-databind</artifactId><version>2.21.2</version></artifactItem>
+            <artifactItem><groupId>org.apache.httpcomponents.client5</groupId><artifactId>httpclient5</artifactId><version>5.5.2</version></artifactItem>
+            <artifactItem><groupId>org.apache.httpcomponents.core5</groupId><artifactId>httpcore5</artifactId><version>5.3.6</version></artifactItem>
+            <artifactItem><groupId>org.apache.httpcomponents.core5</groupId><artifactId>httpcore5-h2</artifactId><version>5.3.6</version></artifactItem>
+            <artifactItem><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId><version>2.0.17</version></artifactItem>
+            <artifactItem><groupId>org.slf4j</groupId><artifactId>slf4j-simple</artifactId><version>2.0.17</version></artifactItem>
+            <artifactItem><groupId>io.prometheus</groupId><artifactId>simpleclient</artifactId><version>0.16.0</version></artifactItem>
+            <artifactItem><groupId>io.micrometer</groupId><artifactId>micrometer-core</artifactId><version>1.16.5</version></artifactItem>
+            <artifactItem><groupId>io.micrometer</groupId><artifactId>micrometer-commons</artifactId><version>1.16.5</version></artifactItem>
+            <artifactItem><groupId>com.alibaba.cloud.ai</groupId><artifactId>spring-ai-alibaba-starter-a2a-nacos</artifactId><version>1.1.0.0-M5</version></artifactItem>
+            <artifactItem><groupId>com.alibaba.cloud.ai</groupId><artifactId>spring-ai-alibaba-agent-framework</artifactId><version>1.1.0.0-M5</version></artifactItem>
+            <artifactItem><groupId>io.github.a2asdk</groupId><artifactId>a2a-java-sdk-spec</artifactId><version>0.2.5.Beta2</version></artifactItem>
+            <artifactItem><groupId>io.github.a2asdk</groupId><artifactId>a2a-java-sdk-common</artifactId><version>0.2.5.Beta2</version></artifactItem>
+          </artifactItems>
+        </configuration>
+      </plugin>
+    </plugins>
+  </build>
+</project>

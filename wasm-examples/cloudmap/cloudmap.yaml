@@ -1,0 +1,8 @@
+# Reads a namespace of AWS Cloud Map
+name: cloudmap
+version: 1.0.0
+kind: adapter
+abi: "1.0"
+http: ["*"]
+settings: [url, data_url, namespace]
+limits: {memory_pages: 1024, fuel: 2000000000}

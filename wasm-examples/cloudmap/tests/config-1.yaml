@@ -1,0 +1,2 @@
+config: {namespace: shop}
+init: "url: missing"

@@ -1,0 +1,2 @@
+config: {url: "http://aws.test"}
+init: "namespace: missing"

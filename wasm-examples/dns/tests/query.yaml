@@ -1,0 +1,2 @@
+config: {query: example.com}
+init: "a DNS name with {name} in it expected"

@@ -1,0 +1,8 @@
+# Reads and follows the containers of a Docker engine
+name: docker
+version: 1.0.0
+kind: adapter
+abi: "1.3"
+http: ["*"]
+settings: [url, label, project, network, published, host, port, metadata]
+limits: {memory_pages: 1024, fuel: 2000000000}

@@ -1,0 +1,2 @@
+config: {}
+init: "servers: a list of HOST:PORT"

@@ -1,0 +1,2 @@
+config: {servers: zk, layout: spring}
+init: "curator or dubbo expected"

@@ -1,0 +1,8 @@
+# Reads ZooKeeper, as Curator, Spring Cloud and Dubbo use it
+name: zookeeper
+version: 1.0.0
+kind: adapter
+abi: "1.3"
+sockets: [tcp, tls]
+settings: [servers, layout, path, user]
+limits: {memory_pages: 1024, fuel: 2000000000}
