@@ -121,6 +121,7 @@ type Subscribe struct {
 	Lists    bool   // wake for changes of the list of names only
 	Resume   string // a token of an earlier subscription, "": none
 	Reads    *Reads // what the caller may read; it hears of nothing else
+	Authors  bool   // notices say who invalidated
 }
 
 // A Subscription collects names whose answer may have changed. Each name is

@@ -68,9 +68,12 @@ var floors = map[string]int{"plugins/fuel": 0, "plugins/guest": 1, "plugins/filt
 // packages there each hold one rule, which every package but registry may use.
 var program = []string{"internal/demo", "internal/node", "internal/plugincmd", "internal/term"}
 
+// nacosFace is a server like dns, which only the program imports.
+const nacosFace = "internal/nacosface"
+
 // isRule reports whether a package is the one home of a rule.
 func isRule(pkg string) bool {
-	return strings.HasPrefix(pkg, "internal/") && !slices.Contains(program, pkg) && !strings.HasPrefix(pkg, "internal/testkit")
+	return strings.HasPrefix(pkg, "internal/") && !slices.Contains(program, pkg) && pkg != nacosFace && !strings.HasPrefix(pkg, "internal/testkit")
 }
 
 // mayImport reports whether a package may import another of ours.
@@ -82,7 +85,7 @@ func mayImport(pkg, dep string) bool {
 	case "wasm-examples": // guests
 		return dep == "pdk/go" || strings.HasPrefix(dep, "pdk/go/")
 	case "pdk": // authors of plugins copy the kits, so these must not need other packages
-		return false
+		return strings.HasPrefix(pkg, "pdk/go/adapter") && strings.HasPrefix(dep, "pdk/go/adapter")
 	case "benchmarks":
 		return !strings.HasPrefix(dep, "cmd/")
 	}
@@ -92,12 +95,16 @@ func mayImport(pkg, dep string) bool {
 	switch {
 	case slices.Contains(program, pkg):
 		return !strings.HasPrefix(dep, "cmd/")
-	case isRule(dep): // the resolver is a module of its own, and must build with other versions of this one
-		return pkg != "registry" && pkg != "client/grpcresolver"
+	case isRule(dep): // what is below client are modules of their own, which must build with other versions of this one
+		return pkg != "registry" && !strings.HasPrefix(pkg, "client/")
 	case dep == "internal/testkit": // only for packages that serve tests
 		return strings.HasSuffix(pkg, "test") || strings.HasPrefix(pkg, "internal/testkit/")
 	case dep == "wasm-examples": // the files of the built-in plugins
 		return pkg == "internal/builtin"
+	case pkg == nacosFace:
+		return dep == "registry" || dep == "registry/nacos/rpc" || slices.Contains(shared, dep) || slices.Contains(tools, dep)
+	case strings.HasPrefix(pkg, "internal/fleet/lease") && (dep == "gossip/protocol" || dep == "gossip/wire"): // leaves get the members' records
+		return true
 	case row == "internal":
 		return dep == "registry" || slices.Contains(tools, dep)
 	}
@@ -112,6 +119,9 @@ func mayImport(pkg, dep string) bool {
 		return dep == "client" || dep == "registry"
 	}
 	if pkg == "http/face/facetest" { // it runs a node for tests
+		return true
+	}
+	if pkg == "http/mcp/internal/endpoint" && dep == "http/internal/toolsearch" { // the answers of searches
 		return true
 	}
 	if row == "http" && rest != "" { // a face knows the seam, and no other part of http

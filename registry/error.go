@@ -41,6 +41,7 @@ var (
 	ErrNoDocument      = errors.New("record has no document")
 	ErrUnsynced        = errors.New("node is not synced") // policy refuse
 	ErrNotDurable      = errors.New("applied, but not on this disk")
+	ErrNotPassedOn     = errors.New("in force on this leaf only")
 	ErrDenied          = errors.New("denied by a filter")
 	ErrFilterFailed    = errors.New("filter failed")
 )

@@ -37,6 +37,7 @@ type Account struct {
 	Confirmed    *Witness   `json:"confirmed,omitempty"`
 	Fresh        *Bound     `json:"fresh,omitempty"`  // when it is, or was, fresh for the last time
 	Served       *Bound     `json:"served,omitempty"` // the same for being served while the registry fails
+	Owner        string     `json:"owner,omitempty"`  // the member that fetches and watches the name for the others
 	Followers    []Follower `json:"followers"`
 	Invalidation *Covering  `json:"invalidation,omitempty"`
 	Error        string     `json:"error,omitempty"` // of the last fetch

@@ -87,6 +87,7 @@ type Invalidation struct {
 	Selectors          []Selector
 	Versions           []Revision // the revisions that a watch saw, one for each selector; nil if it came from no watch
 	At                 int64      // Unix ms, for people
+	By                 string     // for people: the client or feed that caused it; the binary form leaves it out
 }
 
 // ID returns the invalidation's id. Clients should not interpret it.

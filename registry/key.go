@@ -91,6 +91,14 @@ const (
 // them. [Kinds] and [ParseKind] do not know it, so that no client can name it.
 const KindKeys Kind = "keys"
 
+// KindResponse is the kind of a mirror, whose records are the responses of an HTTP
+// API and whose names are the requests. As with [KindKeys], only lookups that name
+// this kind get them, and no client can name it.
+const KindResponse Kind = "response"
+
+// Closed reports whether records of the kind are only for callers that name it.
+func (k Kind) Closed() bool { return k == KindKeys || k == KindResponse }
+
 // Kinds returns all kinds that a configuration or a client may name.
 func Kinds() []Kind { return []Kind{KindService, KindAgent, KindMCP, KindTools, KindValue} }
 

@@ -4,8 +4,16 @@ package registry
 // that Selector covers.
 type Notice struct {
 	Selector Selector
-	Mode     Mode   // of an invalidation; ModeNone: the node saw a change in a registry
-	Index    uint64 // of the new answer for a single name; 0: the node does not have it
+	Mode     Mode    // of an invalidation; ModeNone: the node saw a change in a registry
+	Index    uint64  // of the new answer for a single name; 0: the node does not have it
+	By       *Author // of an invalidation, if Subscribe.Authors is set
+}
+
+// An Author is who made an invalidation, as far as a node knows that.
+type Author struct {
+	Node  string `json:"node,omitempty"`  // "": its name is not known here
+	ID    string `json:"id,omitempty"`    // of that node; "": it is this node
+	Cause string `json:"cause,omitempty"` // for people: a token, a feed or a write, for example
 }
 
 // Notices are what one client hears of changes, in their order. Unlike a

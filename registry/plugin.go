@@ -30,6 +30,8 @@ type PluginStatus struct {
 	Skipped    uint64            `json:"skipped"`         // requests while the breaker was open
 	Failures   map[string]uint64 `json:"failures"`        // by kind
 
+	Running PluginCounts `json:"running"` // of the generation that runs; the other counts include earlier ones
+
 	LastFailure    string          `json:"last_failure,omitempty"`    // kind, reason, service and version of the last failed call
 	RecentFailures []PluginFailure `json:"recent_failures,omitempty"` // the newest first
 
@@ -47,6 +49,15 @@ type PluginStatus struct {
 	Requests uint64 `json:"requests,omitempty"` // HTTP requests
 	Denied   uint64 `json:"denied,omitempty"`   // HTTP requests that the operator does not allow, and that were not made
 	Kept     uint64 `json:"kept,omitempty"`     // bytes of its key-value data on this node
+}
+
+// PluginCounts count the calls of one generation of a plugin.
+type PluginCounts struct {
+	Calls  uint64 `json:"calls"`
+	Failed uint64 `json:"failed"` // some failures come before the guest is called, so this may exceed Calls
+	Own    uint64 `json:"own"`    // those of Failed for which the plugin is to blame, and not an outage of its registry
+
+	Unfiltered uint64 `json:"unfiltered,omitempty"` // answers that went out without the filter
 }
 
 // A PluginFailure stands for the failures of one kind that one version of a plugin

@@ -15,6 +15,7 @@ type Query struct {
 	Kind       Kind          // "": any
 	MaxAge     time.Duration // the greatest age of an answer; < 0: any age
 	OnlyCached bool          // return ErrNotCached instead of asking a registry
+	Private    bool          // the name stands for a credential that the context carries; no other lookup fetches such a name, and no other node gets its record
 	Aside      bool          // the lookup is one of many for one request, and is not counted
 	Tentative  bool          // the caller will look up again unless the answer is fresh or an absence, and only such an answer is counted
 	Timeout    time.Duration // for all fetches of this lookup together; 0: only ctx bounds them

@@ -60,11 +60,47 @@ func (r *Reads) allow(registry, name string) bool {
 	return false
 }
 
-// AllowKey reports whether the caller may read a key in a registry of kind
-// [KindKeys]. Only rules that spell out the registry's name count, because a rule
+// AllowKey reports whether the caller may read a name in a registry whose kind is
+// [Kind.Closed]. Only rules that spell out the registry's name count, because a rule
 // like */web* was written for services.
 func (r *Reads) AllowKey(registry, key string) bool {
 	return r == nil || slices.ContainsFunc(r.rules, func(rule readRule) bool { return rule.registry == registry && Match(rule.names, key) })
+}
+
+// AllowIn is [Reads.AllowKey] for a closed kind, and [Reads.Allow] for all others.
+func (r *Reads) AllowIn(kind Kind, registry, name string) bool {
+	if kind.Closed() {
+		return r.AllowKey(registry, name)
+	}
+	return r.Allow(registry, name)
+}
+
+// ReachIn is [Reads.ReachKeys] for a closed kind, and [Reads.Reach] for all others.
+func (r *Reads) ReachIn(kind Kind, registry string) bool {
+	if kind.Closed() {
+		return r.ReachKeys(registry)
+	}
+	return r.Reach(registry)
+}
+
+// AllowKeysBelow reports whether [Reads.AllowKey] allows every key with a prefix.
+func (r *Reads) AllowKeysBelow(registry, prefix string) bool {
+	return r == nil || slices.ContainsFunc(r.rules, func(rule readRule) bool {
+		return rule.registry == registry && strings.HasSuffix(rule.names, "*") && Match(rule.names, prefix)
+	})
+}
+
+// Patterns returns the patterns of the names that the caller may read in a registry.
+func (r *Reads) Patterns(registry string) (patterns []string) {
+	if r == nil {
+		return []string{"*"}
+	}
+	for _, rule := range r.rules {
+		if Match(rule.registry, registry) {
+			patterns = append(patterns, rule.names)
+		}
+	}
+	return patterns
 }
 
 // ReachKeys reports whether [Reads.AllowKey] may allow any key of a registry.

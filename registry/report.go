@@ -1,6 +1,9 @@
 package registry
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // The admin port answers with the types below, so their JSON names are part of
 // the public interface.
@@ -10,11 +13,13 @@ import "time"
 type Level string
 
 // These are the levels: on the disk of this node; on the disks of a majority;
-// applied and logged by all members.
+// applied and logged by all members; in force on all leaves too, because their
+// leases have run out since a majority had it.
 const (
 	LevelLocal  Level = "local"
 	LevelQuorum Level = "quorum"
 	LevelAll    Level = "all"
+	LevelFleet  Level = "fleet"
 )
 
 // Unsynced is the policy of a node that is not synced, and so may lack
@@ -28,6 +33,18 @@ const (
 	UnsyncedRefuse     Unsynced = "refuse"      // do not answer
 )
 
+// ClientsGet says to people how an unsynced node answers lookups. source is the
+// word for whom the node asks: its registry or its parent.
+func (u Unsynced) ClientsGet(source string) string {
+	switch u {
+	case UnsyncedRefuse:
+		return "status 503 for every lookup"
+	case UnsyncedRevalidate:
+		return "the " + source + "'s answer to every lookup, or a stale one if the " + source + " fails"
+	}
+	return "answers that are all marked as stale"
+}
+
 // A Confirmation says which members have an invalidation.
 type Confirmation struct {
 	ID        string   `json:"id"`
@@ -36,6 +53,19 @@ type Confirmation struct {
 	Fenced    []string `json:"fenced"`
 	Pending   []string `json:"pending"`
 	ElapsedMS float64  `json:"elapsed_ms"`
+	Refused   string   `json:"refused,omitempty"` // on a leaf: why the invalidation does not reach the members
+}
+
+// These stand in [Confirmation.Pending] for nodes whose names are not known.
+const (
+	PendingMembers = "(members)" // on a leaf, until a majority has confirmed
+	PendingLeaves  = "(leaves)"  // until their leases have run out
+)
+
+// WithoutLeaves returns the confirmation of an invalidation that leaves may still lack.
+func (c Confirmation) WithoutLeaves() Confirmation {
+	c.Pending = append(slices.Clip(c.Pending), PendingLeaves)
+	return c
 }
 
 // A Report has the result of a load or refresh for each service.

@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -35,6 +36,7 @@ func plain(n, pairs int) *registry.Record {
 func clone(s string) string { return string([]byte(s)) }
 
 func TestSizeIsCloseToWhatARecordTakes(t *testing.T) {
+	testkit.WithoutRace(t)
 	for _, test := range []struct {
 		name string
 		make func() *registry.Record

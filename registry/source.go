@@ -47,6 +47,12 @@ type Capabilities struct {
 	Replica   bool // the source has a copy of the whole registry on each node, so each node asks its own and none asks another
 	Keep      bool // has no effect: the engine keeps the names of every registry that is warmed
 
+	// Exact says that the wishes of a record count as in HTTP. They have no bounds
+	// and no defaults but StaleIfError, which begins where the TTL ends, and they
+	// also hold for an entry from disk. A TTL of 0 has the source asked for each
+	// lookup. Query.MaxAge asks for a fetch, but is no reason to fail.
+	Exact bool
+
 	// Parallel is how many names the first load and a refresh ask for at the
 	// same time; 0 means 16.
 	Parallel int

@@ -4,16 +4,36 @@ import "time"
 
 // A NodeStatus is the state of a node, for its operator.
 type NodeStatus struct {
-	Node     string       `json:"node"`
-	Version  string       `json:"version"`
-	UptimeMS int64        `json:"uptime_ms"`
-	Ready    bool         `json:"ready"`
-	Degraded []string     `json:"degraded"`
-	Synced   bool         `json:"synced"`
-	Memory   MemoryStatus `json:"memory"`
-	Store    *StoreStatus `json:"store,omitempty"` // nil: no disk
-	Lookups  LookupStatus `json:"lookups"`
-	Feeds    []FeedStatus `json:"feeds,omitempty"`
+	Node     string          `json:"node"`
+	Version  string          `json:"version"`
+	UptimeMS int64           `json:"uptime_ms"`
+	Ready    bool            `json:"ready"`
+	Degraded []string        `json:"degraded"`
+	Synced   bool            `json:"synced"`
+	Unsynced *UnsyncedStatus `json:"unsynced,omitempty"` // nil: it is synced
+	Memory   MemoryStatus    `json:"memory"`
+	Store    *StoreStatus    `json:"store,omitempty"` // nil: no disk
+	Lookups  LookupStatus    `json:"lookups"`
+	Feeds    []FeedStatus    `json:"feeds,omitempty"`
+	Nacos    *NacosStatus    `json:"nacos,omitempty"` // nil: it does not serve clients of Nacos
+	Mirrors  []MirrorStatus  `json:"mirrors,omitempty"`
+
+	Parent *ParentStatus `json:"parent,omitempty"` // nil: it is no leaf
+	Leaves *LeavesStatus `json:"leaves,omitempty"` // nil: it has no port for leaves
+}
+
+// An UnsyncedStatus explains to people why a node is not synced.
+type UnsyncedStatus struct {
+	Because    string `json:"because"`
+	ClientsGet string `json:"clients_get"`
+	Remedy     string `json:"remedy"` // whole sentences, with commands and keys in backticks
+}
+
+// A NacosStatus tells of the clients of Nacos that a node serves.
+type NacosStatus struct {
+	Connections   int `json:"connections"` // over gRPC
+	Subscriptions int `json:"subscriptions"`
+	Proxied       int `json:"proxied"` // connections for which the node has one to Nacos
 }
 
 // A FeedStatus is the state of a feed, as this node sees it.

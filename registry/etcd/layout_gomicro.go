@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/edgecache/edgecache/registry"
 )
@@ -55,6 +56,9 @@ func readGoMicro(id string, value []byte) (announcement, error) {
 		}
 		if protocol := node.Metadata["protocol"]; slices.Contains(microProtocols, protocol) {
 			e.Protocol = protocol
+		}
+		if strings.HasPrefix(node.Address, "/") { // of a transport over Unix sockets
+			e = registry.Endpoint{Protocol: "unix", Address: node.Address}
 		}
 		in := registry.Instance{ID: node.ID, Version: service.Version, Weight: registry.DefaultWeight, Endpoints: []registry.Endpoint{e}}
 		if in.ID == "" {

@@ -226,3 +226,10 @@ func FuzzLayouts(f *testing.F) {
 		}
 	})
 }
+
+func TestAPathInGoMicroIsAUnixSocket(t *testing.T) {
+	rec := etcd.Read("go-micro", "web", map[string][]byte{"a": []byte(`{"name":"web","nodes":[{"id":"a","address":"/run/web.sock"}]}`)})
+	if err := rec.Check(); err != nil || rec.Instances[0].Main().Protocol != "unix" || rec.Instances[0].Main().Address != "/run/web.sock" {
+		t.Errorf("%+v, %v; want the socket", rec.Instances, err)
+	}
+}

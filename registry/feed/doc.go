@@ -7,6 +7,10 @@
 // now. Only when the invalidation is on disk does the feed remember its place,
 // so no message is lost. Some may be applied twice, which does no harm.
 //
-// Nothing here compares times. A feed's own order decides which of two messages
-// is newer, and the registry decides what is true.
+// A feed that only invalidates compares no times. Its own order decides which of
+// two messages is newer, and the registry decides what is true.
+//
+// A feed with a [Writer] makes the changes itself. There the time in each message
+// decides, and the [Store] keeps the order, so that neither a restart nor a second
+// reader can undo a write.
 package feed

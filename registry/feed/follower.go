@@ -46,6 +46,9 @@ type Options struct {
 	// node that is cut off follows the feed for itself, and the others read the
 	// same messages again.
 	Synced func() bool
+	// Writes says that the feed publishes results. A node that has just started does
+	// not know yet that another one reads, so it waits until it is synced.
+	Writes bool
 	// Spread waits until a majority of the nodes has an invalidation on disk, and
 	// reports whether it has. Otherwise a change could be lost with the disk of
 	// this node. nil: there are no other nodes.
@@ -139,7 +142,7 @@ const maxSelectors = 1000
 
 // learn makes an invalidation of some changes.
 func (f *Follower) learn(ctx context.Context, list []registry.Change) error {
-	inv := &registry.Invalidation{Mode: f.o.Mode, Selectors: make([]registry.Selector, len(list))}
+	inv := &registry.Invalidation{Mode: f.o.Mode, Selectors: make([]registry.Selector, len(list)), By: "feed " + f.o.Name}
 	var records []*registry.Record
 	for i, c := range list {
 		inv.Selectors[i] = c.Selector

@@ -28,6 +28,10 @@ const (
 	// least every five seconds.
 	leaseFor = 8 * time.Second
 
+	// joinFor is how long a feed that writes waits for its node to be synced. After that,
+	// the node may be the only one that is left.
+	joinFor = 10 * time.Second
+
 	longestTrouble = 512 // bytes that the other nodes are told
 )
 
@@ -71,6 +75,10 @@ func (f *Follower) role() (r role) {
 func (f *Follower) run(ctx context.Context) {
 	backoff := retry.Backoff{Min: firstPause, Max: lastPause, Jitter: 0.5}
 	var next time.Time // no try begins before this
+	for began := time.Now(); f.o.Writes && !f.o.Synced() && time.Since(began) < joinFor && ctx.Err() == nil; {
+		f.judge()
+		_ = retry.Sleep(ctx, judgeEvery)
+	}
 	for failures := 0; ctx.Err() == nil; {
 		r := f.judge()
 		switch wait := time.Until(next); {

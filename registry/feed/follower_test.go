@@ -205,3 +205,24 @@ func TestALostFeedIsFollowedAgain(t *testing.T) {
 		}
 	})
 }
+
+func TestAFeedThatWritesWaitsAWhileForItsNodeToBeSynced(t *testing.T) {
+	for _, syncs := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			from := &topic{}
+			from.say(registry.Batch{})
+			var synced atomic.Bool
+			f := feed.Start(feed.Options{Name: "users", Mode: registry.ModeVerify, Feed: from, Cache: &learner{}, Synced: synced.Load, Writes: true})
+			defer f.Close()
+			if time.Sleep(5 * time.Second); f.Status().State != "standby" {
+				t.Errorf("before the node is synced: %+v", f.Status())
+			}
+			if synced.Store(syncs); !syncs {
+				time.Sleep(5 * time.Second)
+			}
+			if time.Sleep(time.Second); f.Status().State != "following" {
+				t.Errorf("synced %t: %+v", syncs, f.Status())
+			}
+		})
+	}
+}

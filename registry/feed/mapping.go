@@ -2,13 +2,12 @@ package feed
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -20,14 +19,23 @@ import (
 // the message's own key for the name that has changed. For the places see
 // docs/connect/feeds.md.
 type Mapping struct {
-	Key     registry.Strings  `yaml:"key"`     // where the keys are; every place counts
-	Name    string            `yaml:"changes"` // the name that has changed, as in user:{key}
-	Action  string            `yaml:"action"`  // where the action is; "": every message says that something changed
-	Actions map[string]string `yaml:"actions"` // what the words of the topic mean
-	Value   string            `yaml:"value"`   // where the new content is; "": it is not read
-	Time    string            `yaml:"time"`    // where the time of the change is; "": the one that the broker gives
-	Match   string            `yaml:"match"`   // the part of a key that counts, as in objects/{key}; "": all of it
+	Key     registry.Strings  `yaml:"key"`               // where the keys are; every place counts
+	Name    string            `yaml:"changes"`           // the name that has changed, as in user:{key}
+	Action  string            `yaml:"action"`            // where the action is; "": every message says that something changed
+	Actions map[string]string `yaml:"actions"`           // what the words of the topic mean
+	Value   string            `yaml:"value"`             // where the new content is; "": it is not read
+	Time    string            `yaml:"time"`              // where the time of the change is; "": the one that the broker gives
+	Match   string            `yaml:"match"`             // the part of a key that counts, as in objects/{key}; "": all of it
+	Selects string            `yaml:"selects,omitempty"` // what the text of Name is: one of the constants below; "": a name
 }
+
+// These are the values of Mapping.Selects.
+const (
+	SelectsName   = "name"
+	SelectsURL    = "url"    // of a mirror
+	SelectsPrefix = "prefix" // of names or, with a slash at its start, of a mirror's URLs
+	SelectsTag    = "tag"
+)
 
 const keyVariable = "{key}"
 
@@ -52,6 +60,7 @@ func (m Mapping) Validate() error { _, err := m.Compile(); return err }
 type Mapper struct {
 	keys                []place
 	name                template
+	selects             string
 	match               *template
 	action, value, time *place
 	actions             map[string]string
@@ -63,8 +72,8 @@ type Mapper struct {
 
 // Compile checks the mapping, and prepares it for messages.
 func (m Mapping) Compile() (*Mapper, error) {
-	var errs []error
-	out := &Mapper{actions: m.Actions}
+	errs := []error{m.checkSelects()}
+	out := &Mapper{actions: m.Actions, selects: cmp.Or(m.Selects, SelectsName)}
 	read := func(field, text string) *place {
 		p, err := parsePlace(text)
 		if err != nil {
@@ -154,8 +163,8 @@ func (m *Mapper) appendChanges(changes []registry.Change, msg *Message) ([]regis
 		return append(changes, all), nil
 	}
 	first := len(changes)
-	for _, name := range names {
-		changes = append(changes, registry.Change{Selector: registry.Selector{Key: registry.Key{Name: name}}})
+	for _, s := range names {
+		changes = append(changes, registry.Change{Selector: s})
 	}
 	if !single || m.value == nil || action == actionDelete {
 		return changes, err
@@ -214,15 +223,9 @@ func (m *Mapper) timeOf(msg *Message) time.Time {
 	if err != nil {
 		return msg.Sent
 	}
-	if at, err := time.Parse(time.RFC3339Nano, text); err == nil {
-		return at
-	}
-	n, err := strconv.ParseFloat(text, 64)
-	if err != nil || n <= 0 || n > math.MaxInt64 {
+	at, err := parseTime(text)
+	if err != nil {
 		return msg.Sent
 	}
-	for n >= 1e11 { // milliseconds, microseconds or nanoseconds: until the year 5138 a second has eleven digits
-		n /= 1000
-	}
-	return time.UnixMilli(int64(n * 1000))
+	return at
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/jsonfields"
 )
@@ -20,16 +21,18 @@ var (
 	errNoMatch = errors.New("it does not fit match")
 )
 
-// namesOf returns the names at all places of the key, each once. A value belongs to
+// namesOf returns the selectors at all places of the key, each once. A value belongs to
 // the first of them if single is true: its place has no other. An error is returned
 // only if no place says anything.
-func (m *Mapper) namesOf(msg *Message) (names []string, single bool, err error) {
-	seen, understood := map[string]bool{}, false
+func (m *Mapper) namesOf(msg *Message) (names []registry.Selector, single bool, err error) {
+	seen, understood := map[registry.Selector]bool{}, false
 	for _, p := range m.keys {
 		before := len(names)
 		failed := p.each(msg, func(key string) error {
-			name, bad := m.nameOf(key)
+			name, bad := m.selectorOf(key)
 			switch {
+			case errors.Is(bad, mirror.ErrTooLong): // nothing is stored for it
+				understood = true
 			case bad != nil:
 				err = cmp.Or(err, bad)
 				understood = understood || errors.Is(bad, errNoMatch) && m.matched.Load()
@@ -56,26 +59,54 @@ func (m *Mapper) namesOf(msg *Message) (names []string, single bool, err error) 
 	return names, single, err
 }
 
-// nameOf returns the name that a key stands for.
-func (m *Mapper) nameOf(key string) (string, error) {
+// selectorOf returns what a key stands for, without a registry.
+func (m *Mapper) selectorOf(key string) (s registry.Selector, err error) {
 	part := key
 	switch {
 	case m.match != nil:
 		rest, begins := strings.CutPrefix(key, m.match.before)
 		rest, ends := strings.CutSuffix(rest, m.match.after)
 		if !begins || !ends {
-			return "", fmt.Errorf("key: %q: %w", clipped(key), errNoMatch)
+			return s, fmt.Errorf("key: %q: %w", clipped(key), errNoMatch)
 		}
 		m.matched.Store(true)
 		part = rest
 	case isStructure(key):
-		return "", fmt.Errorf("key: %q is JSON and no name; a place within it expected, such as key/id or /id/$oid", clipped(key))
+		return s, fmt.Errorf("key: %q is JSON and no name; a place within it expected, such as key/id or /id/$oid", clipped(key))
 	}
-	name := m.name.before + part + m.name.after
-	if err := registry.CheckName(name); err != nil {
-		return "", fmt.Errorf("key: %q: %w; match can take a part of it", clipped(key), err)
+	text := m.name.before + part + m.name.after
+	switch target := mirror.TargetOf(text); {
+	case m.selects == SelectsName:
+		s.Key.Name, err = text, registry.CheckName(text)
+	case m.selects == SelectsURL:
+		s, err = mirror.URLSelector("", target)
+	case m.selects == SelectsPrefix && strings.HasPrefix(target, "/"):
+		s, err = mirror.PrefixSelector("", target)
+		s.All = s.Prefix == ""
+	case text == "" || len(text) > registry.MaxName:
+		err = fmt.Errorf("a %s of 1 to %d bytes expected", m.selects, registry.MaxName)
+	case m.selects == SelectsPrefix:
+		s.Prefix = text
+	default:
+		s.Tag = text
 	}
-	return name, nil
+	if err != nil {
+		return s, fmt.Errorf("key: %q: %w; match can take a part of it", clipped(key), err)
+	}
+	return s, nil
+}
+
+func (m Mapping) checkSelects() error {
+	switch m.Selects {
+	case "", SelectsName:
+		return nil
+	case SelectsURL, SelectsPrefix, SelectsTag:
+		if m.Value != "" {
+			return fmt.Errorf("value: only a name has new content, and the messages select a %s", m.Selects)
+		}
+		return nil
+	}
+	return fmt.Errorf("selects: %q: name, url, prefix or tag expected", m.Selects)
 }
 
 // isStructure reports whether a text is a JSON object or list. Redis's hash tags, as

@@ -2,6 +2,7 @@ package feed_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -84,6 +85,43 @@ func TestAPartOfAKeyIsTheName(t *testing.T) {
 		}
 		if got := said(t, feed.Mapping{Key: registry.Strings{"key"}, Match: c.match}, messages...); got != c.want {
 			t.Errorf("%s: got %s, want %s", c.match, got, c.want)
+		}
+	}
+}
+
+func TestAMessageSelectsWhatTheMappingSays(t *testing.T) {
+	for _, c := range []struct {
+		selects, changes, key string
+		want                  []registry.Selector
+		flaw                  string
+	}{
+		{"url", "/users/{key}", "a%2Fb?v=1", []registry.Selector{{Prefix: "users/a%2Fb?v=1#"}}, ""},
+		{"url", "{key}", "https://api.example/users/", []registry.Selector{{Prefix: "users/#"}}, ""},
+		{"url", "{key}", "/" + strings.Repeat("x", 600), nil, ""},
+		{"url", "{key}", "users", nil, "begins with /"},
+		{"url", "/users/{key}", "../admin", nil, "segments"},
+		{"prefix", "/users/{key}/", "7", []registry.Selector{{Prefix: "users/7/"}}, ""},
+		{"prefix", "{key}", "/", []registry.Selector{{All: true}}, ""},
+		{"prefix", "team-{key}", "a/", []registry.Selector{{Prefix: "team-a/"}}, ""},
+		{"tag", "user-{key}", "7", []registry.Selector{{Tag: "user-7"}}, ""},
+		{"tag", "{key}", strings.Repeat("x", 600), nil, "1 to 512 bytes"},
+	} {
+		mapper, err := feed.Mapping{Key: registry.Strings{"key"}, Name: c.changes, Selects: c.selects}.Compile()
+		if err != nil {
+			t.Fatal(err)
+		}
+		b := mapper.Batch([]feed.Message{{Key: []byte(c.key)}})
+		var got []registry.Selector
+		for _, change := range b.Changes {
+			got = append(got, change.Selector)
+		}
+		if !slices.Equal(got, c.want) || (b.Flaw == nil) != (c.flaw == "") || !strings.Contains(fmt.Sprint(b.Flaw), c.flaw) {
+			t.Errorf("%s %s of %.20s: got %+v and %v, want %+v and %q", c.selects, c.changes, c.key, got, b.Flaw, c.want, c.flaw)
+		}
+	}
+	for _, m := range []feed.Mapping{{Selects: "urls"}, {Selects: "tag", Value: "body"}} {
+		if m.Key, m.Name = (registry.Strings{"key"}), "{key}"; m.Validate() == nil {
+			t.Errorf("%+v is valid", m)
 		}
 	}
 }

@@ -10,7 +10,12 @@ type Message struct {
 	Key    []byte                   // of Kafka: the record's key; of NATS: what the subject has in place of the wildcard
 	Value  []byte                   // the body; nil: a tombstone, which says that the key is gone
 	Header func(name string) string // "" if there is none
-	Sent   time.Time                // when the broker or the sender says that it was sent; for people only
+	Sent   time.Time                // when the broker or the sender says that it was sent
+
+	// Only a feed that writes needs these.
+	Partition int32
+	Offset    int64
+	Native    any // the message in the form of the broker's client
 
 	keyJSON, bodyJSON document // found out once, since several places may lie in one part
 }

@@ -18,6 +18,7 @@ var hints = []struct{ word, hint string }{
 	{"WRONGPASS", "the server refuses the username or the password"},
 	{"NOPERM", "give the user this right with ACL SETUSER"},
 	{"LOADING", "the server has started and is reading its data"},
+	{"READONLY", "the server is a replica, and writes need its master"},
 	{"MASTERDOWN", "the replica has lost its master"},
 	{"MOVED", "the server belongs to a cluster: give the user the rights +info, +cluster|slots and +cluster|shards"},
 	{"CLUSTERDOWN", "a part of the cluster has no master"},

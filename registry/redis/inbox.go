@@ -37,6 +37,9 @@ func (in *inbox) add(keys []rueidis.RedisMessage) {
 	in.lost = in.lost || keys == nil
 	for i := range keys {
 		key, err := keys[i].ToString()
+		if isOrderKey(key) {
+			continue
+		}
 		if err == nil {
 			err = registry.CheckName(key)
 		}

@@ -68,10 +68,15 @@ func TestACluster(t *testing.T) {
 			path := installed(t, program)
 			masters, replica := startCluster(t, path)
 			for _, s := range append(masters, replica) {
-				s.do("ACL SETUSER edgecache " + documentedRule(t) + " ~* +cluster|slots +cluster|shards")
+				s.do("ACL SETUSER edgecache " + documentedRule(t) + " ~* +cluster|slots +cluster|shards" + writeRights)
 			}
-			n := newNode(t, masters[1].open(func(o *redis.Options) { asUser(o); o.Prefix = nil }))
+			src := masters[1].open(func(o *redis.Options) { asUser(o); o.Prefix, o.Write = nil, true })
+			n := newNode(t, src)
+			keepsOrder(t, masters[1].open(nil))
 			keys := keysOf(masters)
+			for i, key := range keys {
+				writesWork(t, src, masters[i], key, "0")
+			}
 			for _, value := range []string{"1", "2"} {
 				for i, key := range keys {
 					masters[i].do("SET", key, value)
@@ -88,6 +93,7 @@ func TestACluster(t *testing.T) {
 			replica.do("SET", keys[0], "3")
 			n.until(keys[0], "3")
 			n.follows()
+			writesWork(t, src, replica, keys[0], "4")
 			replica.do("DEL", keys[0])
 			n.until(keys[0], "")
 			masters[1].kill() // nobody takes over, and the others go on
@@ -129,10 +135,14 @@ func TestSentinels(t *testing.T) {
 		}
 	}
 	for _, s := range []*server{master, replica} {
-		s.do("ACL SETUSER edgecache " + documentedRule(t) + " ~* +role")
+		s.do("ACL SETUSER edgecache " + documentedRule(t) + " ~* +role" + writeRights)
 	}
-	n := newNode(t, master.open(func(o *redis.Options) { asUser(o); o.Prefix, o.Address, o.Sentinel.Master = nil, addresses, "users" }))
-	master.do("SET a 1")
+	src := master.open(func(o *redis.Options) {
+		asUser(o)
+		o.Prefix, o.Address, o.Sentinel.Master, o.Write = nil, addresses, "users", true
+	})
+	n := newNode(t, src)
+	writesWork(t, src, master, "a", "1")
 	n.until("a", "1")
 	testkit.Until(t, "the replica has the key", func() bool { return replica.do("GET a") == "1" })
 	master.kill()
@@ -143,6 +153,7 @@ func TestSentinels(t *testing.T) {
 	replica.do("SET a 2")
 	n.until("a", "2")
 	n.follows()
+	writesWork(t, src, replica, "a", "3")
 	replica.do("DEL a")
 	n.until("a", "")
 }

@@ -32,6 +32,8 @@ type Options struct {
 	Poll         time.Duration    `yaml:"poll,omitempty"`       // how long an answer is fresh if the server does not report changes
 	Expired      time.Duration    `yaml:"expired"`              // how long an answer outlives the TTL of its key while the server is down
 	List         bool             `yaml:"list"`                 // names can be listed, by a scan of the whole database
+	Write        bool             `yaml:"write,omitempty"`      // values may be set and deleted through the node
+	Purges       []Purge          `yaml:"purges,omitempty"`     // the node acts on these
 
 	Name      string        `yaml:"-"` // of the registry, in errors
 	Kind      registry.Kind `yaml:"-"` // value or service; "": value
@@ -39,6 +41,15 @@ type Options struct {
 	Timeout   time.Duration `yaml:"-"` // of connecting; 0: 2 s
 	Usual     Windows       `yaml:"-"` // has no effect
 	Logger    *slog.Logger  `yaml:"-"` // nil: discard
+}
+
+// A Purge says which responses of a mirror a changed key makes outdated. The fields mean
+// the same as for a topic.
+type Purge struct {
+	Registry string `yaml:"registry"`
+	Match    string `yaml:"match,omitempty"`
+	Changes  string `yaml:"changes"`
+	Selects  string `yaml:"selects,omitempty"` // "": url
 }
 
 // Windows is the type of Options.Usual, which has no effect: the cache itself
@@ -98,6 +109,9 @@ func (o *Options) Validate() error {
 	}
 	if o.MaxBytes < leastBytes || o.MaxBytes > mostBytes {
 		bad("max_bytes: %s: %s to %s expected", o.MaxBytes, registry.Size(leastBytes), registry.Size(mostBytes))
+	}
+	if o.Write && o.Kind != "" && o.Kind != registry.KindValue {
+		bad("write: only values can be written, and the kind is %s; kind: value expected", o.Kind)
 	}
 	if o.Poll <= 0 {
 		bad("poll: %s: more than 0 expected", o.Poll)

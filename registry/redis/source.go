@@ -8,8 +8,8 @@
 // service.go (how a value becomes a record), server.go (what INFO says), history.go
 // (whether a missing key was deleted or lost), follow.go, listen.go and inbox.go
 // (changes), trial.go (whether the server reports any), list.go, link.go and
-// address.go (connections), guard.go, trim.go (answers that are too large) and
-// failure.go.
+// address.go (connections), guard.go, trim.go (answers that are too large), write.go
+// and write_condition.go (setting and deleting values), and failure.go.
 //
 // # Changes
 //
@@ -38,17 +38,20 @@ import (
 // A Source answers lookups from Redis. It is safe for concurrent use.
 type Source struct {
 	options   Options
+	addresses []address
 	prefixes  []string
 	identity  string
 	link      link
 	histories histories
 	trial     trial
+	order     *order // nil: no feed writes to the registry
 }
 
 var (
 	_ registry.Source = (*Source)(nil)
 	_ registry.Lister = (*Source)(nil)
 	_ registry.Feed   = (*Source)(nil)
+	_ registry.Writer = (*Source)(nil)
 )
 
 // New returns a source, or an error that lists all mistakes in o. It opens no
@@ -59,6 +62,7 @@ func New(o Options) (*Source, error) {
 	}
 	o = o.withDefaults()
 	s := &Source{options: o, prefixes: o.prefixes(), identity: o.identity()}
+	s.addresses, _ = o.addresses() // Validate has reported the mistakes
 	s.link.open = func() (rueidis.Client, error) { return s.options.connect() }
 	return s, nil
 }

@@ -12,4 +12,7 @@
 // session. One reads messages and applies them. One asks the brokers whether the
 // partitions are still the same, and commits offsets. One measures whether reading
 // keeps up with the ends of the partitions.
+//
+// A feed that writes applies each batch to its registry and publishes the results
+// before it reports the batch, see write.go.
 package kafka

@@ -32,6 +32,10 @@ type Feed struct {
 	o      Options
 	mapper *feed.Mapper
 	common []kgo.Opt // of every client
+
+	writer  *feed.Writer   // nil: the feed only invalidates
+	stalled []feed.Message // what the last call of Follow could not write or publish
+	finish  time.Duration  // finishLimit, except in tests
 }
 
 // New returns a feed of the messages that m can read. It connects to nothing yet.
@@ -44,13 +48,18 @@ func New(o Options, m *feed.Mapper) (*Feed, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &Feed{o: o, mapper: m, common: []kgo.Opt{
+	f := &Feed{o: o, mapper: m, finish: finishLimit, common: []kgo.Opt{
 		kgo.SeedBrokers(brokers...), kgo.ClientID("edgecache"),
 		kgo.MetadataMinAge(keepEvery / 2), // otherwise it would answer from memory
 		kgo.RequestRetries(callRetries), kgo.RetryTimeout(callTimeout), kgo.DialTimeout(callTimeout),
 		kgo.FetchMaxBytes(min(fetchBytes, int32(o.MaxBytes))),
 		kgo.BrokerMaxReadBytes(int32(o.MaxBytes) + 64<<10), kgo.MaxDecompressBatchBytes(int(o.MaxBytes)),
 	}}
+	if o.Write {
+		if f.writer, err = feed.NewWriter(m, o.Writing, o.Store); err != nil {
+			return nil, err
+		}
+	}
 	if encrypted {
 		cfg, err := o.TLS.Config()
 		if err != nil {
@@ -71,14 +80,21 @@ func (f *Feed) Follow(ctx context.Context, apply func(registry.Batch) (bool, err
 		return err
 	}
 	defer client.Close()
+	results := &producer{f: f}
+	defer results.close()
+	if err := f.resume(ctx, results); err != nil {
+		return err
+	}
 	places := map[part]place{} // also of topics that are gone: one may be created anew
 	for {
 		s, err := f.start(ctx, client, places)
 		if err != nil {
 			return f.inWords(err)
 		}
-		s.sink = apply
-		if err := s.follow(ctx); !errors.Is(err, errMoved) {
+		s.sink, s.results, s.debts = apply, results, feed.Debts{}
+		if err := s.follow(ctx); f.stalled != nil {
+			return err
+		} else if !errors.Is(err, errMoved) {
 			return f.inWords(err)
 		}
 		maps.Copy(places, s.places)

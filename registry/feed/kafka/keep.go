@@ -73,7 +73,7 @@ func (s *session) commit(ctx context.Context, committed map[part]place) map[part
 	var offsets kadm.Offsets
 	for p, at := range places {
 		if committed[p] != at {
-			offsets.Add(kadm.Offset{Topic: p.topic, Partition: p.partition, At: at.next, LeaderEpoch: at.epoch, Metadata: at.topic})
+			offsets.Add(at.offset(p))
 		}
 	}
 	if !settled || len(offsets) == 0 {

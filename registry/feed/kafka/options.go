@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/registry/feed"
 	"github.com/edgecache/edgecache/registry/fetch"
 )
 
@@ -51,11 +52,16 @@ type Options struct {
 	// decompression. Larger ones are skipped.
 	MaxBytes registry.Size `yaml:"max_bytes,omitempty"`
 
-	Name string `yaml:"-"` // of the feed
+	feed.Writing `yaml:",inline"` // [feed.Writing.Check] validates these
+
+	Name  string     `yaml:"-"` // of the feed
+	Store feed.Store `yaml:"-"` // where a feed with Write applies its messages
 }
 
 // Defaults returns the options that a configuration starts from.
-func Defaults() Options { return Options{Begin: beginNewest, MaxBytes: defaultMaxBytes} }
+func Defaults() Options {
+	return Options{Begin: beginNewest, MaxBytes: defaultMaxBytes, Writing: feed.WritingDefaults()}
+}
 
 func (o Options) withDefaults() Options {
 	if len(o.Address) == 0 {
@@ -98,6 +104,9 @@ func (o *Options) validateTopics() error {
 		case slices.Contains(o.Topic[:i], topic):
 			errs = append(errs, fmt.Errorf("topic: %q is there twice", topic))
 		}
+	}
+	if topic := o.Results.Topic; topic != "" && (!isTopic(topic) || slices.Contains(o.Topic, topic)) {
+		errs = append(errs, fmt.Errorf("results.topic: %q: the name of a topic that the feed does not read expected", topic))
 	}
 	return errors.Join(errs...)
 }

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -11,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/registry/feed"
 )
 
 // lifeEvery is how often a feed without messages gives a sign of life.
@@ -36,6 +38,8 @@ type session struct {
 	topics  map[string]topicState
 	lost    error // why changes may have been missed before the session; nil: none were
 	sink    func(registry.Batch) (remember bool, err error)
+	results *producer
+	debts   feed.Debts
 
 	mu      sync.Mutex // protects the fields below
 	places  map[part]place
@@ -57,6 +61,7 @@ func (s *session) follow(ctx context.Context) error {
 		return err
 	}
 	defer client.Close()
+	defer s.payDebts(ctx, client)
 	ctx, cancel := context.WithCancelCause(ctx)
 	var keeper sync.WaitGroup
 	keeper.Go(func() { cancel(s.keep(ctx)) })
@@ -65,11 +70,11 @@ func (s *session) follow(ctx context.Context) error {
 	defer cancel(nil)
 	for {
 		polled := poll(ctx, client)
-		if ctx.Err() != nil {
+		if ctx.Err() != nil && len(s.debts) == 0 { // otherwise these messages may pay a debt
 			return context.Cause(ctx)
 		}
-		if err := s.read(ctx, polled); err != nil {
-			return err
+		if err := s.read(ctx, polled); err != nil || ctx.Err() != nil {
+			return cmp.Or(context.Cause(ctx), err)
 		}
 		if n := polled.NumRecords(); n >= manyRecords && n < mostRecords {
 			time.Sleep(gather)
@@ -84,12 +89,17 @@ func poll(ctx context.Context, client *kgo.Client) kgo.Fetches {
 	return client.PollRecords(ctx, mostRecords)
 }
 
-// read applies what was polled, and moves on behind it.
-func (s *session) read(ctx context.Context, polled kgo.Fetches) error {
+func (s *session) yieldOf(polled kgo.Fetches) yield {
 	y := yield{next: map[part]place{}}
 	polled.EachPartition(func(fetched kgo.FetchTopicPartition) {
 		y.add(part{fetched.Topic, fetched.Partition}, s.places, fetched.FetchPartition) // only this goroutine changes the places
 	})
+	return y
+}
+
+// read applies what was polled, and moves on behind it.
+func (s *session) read(ctx context.Context, polled kgo.Fetches) error {
+	y := s.yieldOf(polled)
 	if y.oversized {
 		if err := s.stepOver(ctx, &y); err != nil {
 			return err
@@ -105,7 +115,11 @@ func (s *session) read(ctx context.Context, polled kgo.Fetches) error {
 			return err
 		}
 	}
-	if err := s.apply(s.f.mapper.Batch(y.messages), y.next); err != nil {
+	b, err := s.batchOf(ctx, y.messages)
+	if err != nil {
+		return err
+	}
+	if err := s.apply(b, y.next); err != nil {
 		return err
 	}
 	if y.moved {

@@ -26,6 +26,11 @@ type place struct {
 	topic string // the id of the topic, which changes when it is deleted and created anew; "": not known
 }
 
+// offset returns the place in the form in which it is committed.
+func (at place) offset(p part) kadm.Offset {
+	return kadm.Offset{Topic: p.topic, Partition: p.partition, At: at.next, LeaderEpoch: at.epoch, Metadata: at.topic}
+}
+
 // start finds out where each partition goes on. The places are those of earlier
 // sessions. For other partitions, the committed ones count.
 func (f *Feed) start(ctx context.Context, client *kgo.Client, places map[part]place) (*session, error) {
@@ -65,6 +70,9 @@ func (f *Feed) start(ctx context.Context, client *kgo.Client, places map[part]pl
 		if lost != nil && s.lost == nil {
 			s.lost = fmt.Errorf("%s: %w", p, lost)
 		}
+	}
+	if f.writer != nil {
+		return s, s.anchor(ctx, known)
 	}
 	return s, nil
 }

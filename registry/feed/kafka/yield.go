@@ -73,7 +73,7 @@ func deleted(from, before int64) error {
 }
 
 func messageOf(r *kgo.Record) feed.Message {
-	return feed.Message{Key: r.Key, Value: r.Value, Sent: r.Timestamp, Header: func(name string) string {
+	return feed.Message{Key: r.Key, Value: r.Value, Sent: r.Timestamp, Partition: r.Partition, Offset: r.Offset, Native: r, Header: func(name string) string {
 		for _, h := range r.Headers {
 			if h.Key == name {
 				return string(h.Value)

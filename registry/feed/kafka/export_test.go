@@ -1,0 +1,5 @@
+package kafka
+
+import "time"
+
+func (f *Feed) FinishWithin(limit time.Duration) { f.finish = limit }

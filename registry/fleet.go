@@ -1,0 +1,77 @@
+package registry
+
+// A ParentStatus is the state of a leaf's connection to its parent.
+type ParentStatus struct {
+	Connected   bool     `json:"connected"`
+	Name        string   `json:"name,omitempty"`
+	Address     string   `json:"address,omitempty"`
+	Version     string   `json:"version,omitempty"`
+	Chain       []string `json:"chain,omitempty"`   // the member first, the parent last
+	Cluster     string   `json:"cluster,omitempty"` // the one that the leaf belongs to
+	Token       string   `json:"token,omitempty"`   // its name
+	SinceMS     int64    `json:"since_ms"`          // how long it has been connected, or not
+	RoundTripMS float64  `json:"round_trip_ms"`
+	DelayMS     float64  `json:"delay_ms"`         // of invalidations
+	Outbox      int      `json:"outbox,omitempty"` // the leaf's own invalidations that no majority has yet
+	Problem     string   `json:"problem,omitempty"`
+}
+
+// A LeavesStatus counts the leaves that are connected to a node itself.
+type LeavesStatus struct {
+	Connected int `json:"connected"`
+	Synced    int `json:"synced"`
+	Limit     int `json:"limit"`
+}
+
+// MostFleetRows is the greatest FleetQuery.Limit.
+const MostFleetRows = 500
+
+// A FleetQuery selects a page of leaves. Those that are not synced come first, then
+// those with problems; otherwise they are ordered by name.
+type FleetQuery struct {
+	Contains string `json:"contains,omitempty"` // a part of the name
+	Parent   string `json:"parent,omitempty"`   // only the leaves that are connected to this node
+	After    string `json:"after,omitempty"`    // the Next of the page before
+	Limit    int    `json:"limit"`
+}
+
+// A Fleet has the members of a cluster, and a page of the leaves below them.
+type Fleet struct {
+	Members []FleetMember `json:"members"` // on a leaf: none
+	Totals  FleetTotals   `json:"totals"`  // of all leaves, whatever the query
+	Leaves  []LeafStatus  `json:"leaves"`
+	Next    string        `json:"next,omitempty"`
+	Missing []string      `json:"missing,omitempty"` // some parents that did not answer, and whose leaves are left out
+}
+
+// A FleetMember is a member with the count of the leaves below it, at any depth.
+type FleetMember struct {
+	MemberStatus
+	Below FleetTotals `json:"below"`
+}
+
+// FleetTotals count leaves.
+type FleetTotals struct {
+	Leaves   int            `json:"leaves"`
+	Synced   int            `json:"synced"`
+	Problems int            `json:"problems"`           // leaves that have some
+	Versions map[string]int `json:"versions,omitempty"` // beyond 16 versions, the rest is "other"
+}
+
+// A LeafStatus is a connected leaf. Most of it is what the leaf says of itself.
+type LeafStatus struct {
+	ID          string       `json:"id"` // of the connection; clones may have the same name
+	Name        string       `json:"name"`
+	Parent      string       `json:"parent"`
+	Depth       int          `json:"depth"` // 1: its parent is a member, or the leaf that was asked
+	Address     string       `json:"address"`
+	Token       string       `json:"token"` // its name
+	Zone        string       `json:"zone,omitempty"`
+	Version     string       `json:"version"`
+	Synced      bool         `json:"synced"`
+	Problems    []string     `json:"problems,omitempty"`
+	ConnectedMS int64        `json:"connected_ms"`
+	RoundTripMS float64      `json:"round_trip_ms"`
+	DelayMS     float64      `json:"delay_ms"`        // of invalidations
+	Below       *FleetTotals `json:"below,omitempty"` // nil: it has no leaves
+}

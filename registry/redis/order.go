@@ -1,0 +1,156 @@
+package redis
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/redis/rueidis"
+
+	"github.com/edgecache/edgecache/registry/feed"
+)
+
+// Redis itself keeps the order of the writes of a feed, in two keys for each slot of a
+// cluster. A hash has the stamp of each key that was written or deleted lately, and a
+// sorted set has when that was. Each write forgets up to two stamps that are older than
+// the history, so neither grows beyond the keys that were written within one history.
+// The hash's empty field is the floor, the highest stamp that was forgotten. A key
+// without a stamp takes no write below it.
+
+// orderPrefix begins these keys. No name can have its empty segment.
+const orderPrefix = "edgecache//"
+
+func isOrderKey(key string) bool { return strings.HasPrefix(key, orderPrefix) }
+
+// noteLua defines note, which stores a stamp. KEYS are the key, the hash and the sorted
+// set. The first ten digits of a stamp are seconds. A stamp that is ahead of the clock
+// is kept longer, so that the floor stays behind the clock.
+const noteLua = `
+local function note(stamp, history)
+  local now = tonumber(redis.call('TIME')[1])
+  redis.call('HSET', KEYS[2], KEYS[1], stamp)
+  redis.call('ZADD', KEYS[3], math.max(now, tonumber(stamp:sub(1, 10))), KEYS[1])
+  for _, key in ipairs(redis.call('ZRANGEBYSCORE', KEYS[3], 0, now - history - 1, 'LIMIT', 0, 2)) do
+    local old = redis.call('HMGET', KEYS[2], key, '')
+    if old[1] and old[1] > (old[2] or '') then redis.call('HSET', KEYS[2], '', old[1]) end
+    redis.call('HDEL', KEYS[2], key)
+    redis.call('ZREM', KEYS[3], key)
+  end
+end`
+
+// applyLua returns a [feed.Outcome]. ARGV are the stamp, the history in seconds, and a
+// command without its key. The value comes before its stamp: if Redis refuses the
+// second step, the write is repeated, and not taken for done.
+const applyLua = noteLua + `
+local last = redis.call('HMGET', KEYS[2], KEYS[1], '')
+if last[1] == ARGV[1] then return 0 end
+if last[1] and last[1] > ARGV[1] then return 1 end
+if not last[1] and last[2] and last[2] >= ARGV[1] then return 2 end
+redis.call(ARGV[3], KEYS[1], unpack(ARGV, 4))
+note(ARGV[1], ARGV[2])
+return 0`
+
+// Lookups share the connection, and wait behind at most this many writes of a feed.
+const (
+	mostPipelined = 200
+	applyTimeout  = 5 * time.Second // for these
+)
+
+// An order is the [feed.Store] of a source.
+type order struct {
+	s       *Source
+	history time.Duration
+	tags    *slotTags
+}
+
+// Ordered returns the store to which a feed writes. Redis remembers the last write of
+// each key for the longest history that was asked for. The call must come before any
+// other use of the source.
+func (s *Source) Ordered(history time.Duration) feed.Store {
+	if s.order == nil {
+		s.order = &order{s: s, tags: newSlotTags()}
+	}
+	s.order.history = max(s.order.history, history)
+	return s.order
+}
+
+// keys returns the KEYS of a script that writes a key.
+func (o *order) keys(key string) []string {
+	slot := orderPrefix + o.tags.of(key)
+	return []string{key, slot + "stamps", slot + "times"}
+}
+
+func (o *order) seconds() string { return strconv.FormatInt(int64(o.history/time.Second), 10) }
+
+// Check implements [feed.Store].
+func (o *order) Check(w feed.Write) error {
+	switch most := o.s.options.MaxBytes; {
+	case !o.s.covers(w.Name):
+		return errors.New("it does not begin with a prefix of the registry")
+	case int64(len(w.Value)) > int64(most):
+		return fmt.Errorf("the value has %d bytes, and the registry's max_bytes is %s", len(w.Value), most)
+	}
+	return nil
+}
+
+// Apply implements [feed.Store].
+func (o *order) Apply(ctx context.Context, writes []feed.Write) (outcomes []feed.Outcome, err error) {
+	err = o.each(ctx, writes, func(c rueidis.Client, w feed.Write) rueidis.Completed {
+		args := []string{string(w.Stamp), o.seconds(), "DEL"}
+		if !w.Delete {
+			args = append(args[:2], "SET", rueidis.BinaryString(w.Value))
+			if w.TTL > 0 {
+				args = append(args, "PX", strconv.FormatInt(max(w.TTL.Milliseconds(), 1), 10))
+			}
+		}
+		return c.B().Eval().Script(applyLua).Numkeys(3).Key(o.keys(w.Name)...).Arg(args...).Build()
+	}, func(_ feed.Write, answer rueidis.RedisResult) error {
+		n, err := answer.AsInt64()
+		outcomes = append(outcomes, feed.Outcome(n))
+		return err
+	})
+	return outcomes, err
+}
+
+// Overtaken implements [feed.Store].
+func (o *order) Overtaken(ctx context.Context, writes []feed.Write) (overtaken []bool, err error) {
+	err = o.each(ctx, writes, func(c rueidis.Client, w feed.Write) rueidis.Completed {
+		return c.B().Hget().Key(o.keys(w.Name)[1]).Field(w.Name).Build()
+	}, func(w feed.Write, answer rueidis.RedisResult) error {
+		last, err := answer.ToString()
+		overtaken = append(overtaken, feed.Stamp(last) > w.Stamp && !strings.HasSuffix(last, directTie))
+		if rueidis.IsRedisNil(err) {
+			return nil
+		}
+		return err
+	})
+	return overtaken, err
+}
+
+// each sends a command for each write, and reads the answers in their order.
+func (o *order) each(ctx context.Context, writes []feed.Write,
+	command func(rueidis.Client, feed.Write) rueidis.Completed, read func(feed.Write, rueidis.RedisResult) error) error {
+	client, err := o.s.link.get(ctx)
+	if err != nil {
+		return o.s.failed(ctx, err)
+	}
+	for part := range slices.Chunk(writes, mostPipelined) {
+		commands := make([]rueidis.Completed, len(part))
+		for i, w := range part {
+			commands[i] = command(client, w)
+		}
+		call, cancel := context.WithTimeout(ctx, applyTimeout)
+		answers := client.DoMulti(call, commands...)
+		cancel()
+		for i, answer := range answers {
+			if err := read(part[i], answer); err != nil {
+				return o.s.failed(ctx, o.s.check(client, err))
+			}
+		}
+	}
+	return nil
+}

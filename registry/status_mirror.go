@@ -1,0 +1,11 @@
+package registry
+
+// A MirrorStatus tells of the port of a registry of type http, since the port was opened.
+type MirrorStatus struct {
+	Name     string            `json:"name"`
+	Listen   string            `json:"listen"`   // with the port that the system has chosen
+	Requests map[string]uint64 `json:"requests"` // by outcome
+	Passed   map[string]uint64 `json:"passed"`   // the requests with the outcome pass, by reason
+	// MissingVary has the request headers by which responses vary, and which the key `vary` lacks.
+	MissingVary []string `json:"missing_vary,omitempty"`
+}
