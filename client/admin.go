@@ -4,20 +4,23 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"maps"
 	"net/http"
 	"net/url"
+	"strconv"
 	"time"
 
 	"github.com/edgecache/edgecache/registry"
 )
 
 // Selectors say what an invalidation or a refresh covers: everything that
-// Services, Tags, Prefixes or All selects. If Registry is set, they select only
-// from that registry, and Registry alone covers all of it.
+// Services, Tags, Prefixes, URLs or All selects. If Registry is set, they select
+// only from that registry, and Registry alone covers all of it.
 type Selectors struct {
 	Services []Key    `json:"services,omitempty"`
 	Tags     []string `json:"tags,omitempty"`
 	Prefixes []string `json:"prefixes,omitempty"`
+	URLs     []string `json:"urls,omitempty"` // of a mirror, like /subjects?deleted=true; a prefix that begins with / is one of URLs
 	Registry string   `json:"registry,omitempty"`
 	All      bool     `json:"all,omitempty"`
 }
@@ -43,6 +46,10 @@ type InvalidateOptions struct {
 // an invalidation.
 const allWait = 6 * time.Second
 
+// fleetWait is how long a node may wait by default for a majority, and then for the
+// longest lease that leaves can have.
+const fleetWait = 5*time.Minute + 2*allWait
+
 // A Confirmation says which members have an invalidation. Done is false if the
 // requested level was not reached in time. The invalidation goes on then, and
 // [Client.Invalidation] returns how far it got.
@@ -64,6 +71,8 @@ func (c *Client) Invalidate(ctx context.Context, sel Selectors, o InvalidateOpti
 	wait := o.Timeout
 	if wait == 0 && o.Wait == registry.LevelAll {
 		wait = allWait
+	} else if wait == 0 && o.Wait == registry.LevelFleet {
+		wait = fleetWait
 	}
 	return c.confirmation(ctx, call{method: http.MethodPost, path: "/v1/invalidate", body: body, wait: wait})
 }
@@ -126,6 +135,17 @@ func (c *Client) Members(ctx context.Context) ([]registry.MemberStatus, error) {
 		Members []registry.MemberStatus `json:"members"`
 	}](ctx, c, "/v1/members")
 	return out.Members, err
+}
+
+// Fleet returns the members, and a page of the leaves below them. A Limit of 0 stands
+// for the node's default.
+func (c *Client) Fleet(ctx context.Context, q registry.FleetQuery) (registry.Fleet, error) {
+	values := url.Values{"q": {q.Contains}, "parent": {q.Parent}, "after": {q.After}}
+	if q.Limit != 0 {
+		values.Set("limit", strconv.Itoa(q.Limit))
+	}
+	maps.DeleteFunc(values, func(_ string, v []string) bool { return v[0] == "" })
+	return get[registry.Fleet](ctx, c, "/v1/fleet?"+values.Encode())
 }
 
 // Forget removes a dead member from the cluster, given its name or id. The

@@ -68,7 +68,7 @@ func New(o Options) (*Client, error) {
 		return nil, err
 	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
-	transport.Proxy, transport.TLSClientConfig, transport.MaxIdleConnsPerHost = nil, config, 16
+	transport.Proxy, transport.TLSClientConfig, transport.MaxIdleConnsPerHost = nil, config, 100
 	return &Client{
 		base: base, token: o.Token,
 		timeout: cmp.Or(o.Timeout, defaultTimeout), silence: cmp.Or(o.Silence, defaultSilence),
@@ -115,6 +115,7 @@ type call struct {
 	query  url.Values
 	header http.Header
 	body   any           // sent as JSON; nil: none
+	raw    []byte        // sent as it is instead
 	wait   time.Duration // how long the node is asked to wait
 }
 
@@ -132,6 +133,9 @@ func (c *Client) request(ctx context.Context, k call) (*http.Request, error) {
 		target += "?" + k.query.Encode()
 	}
 	var body io.Reader
+	if k.raw != nil {
+		body = bytes.NewReader(k.raw)
+	}
 	if k.body != nil {
 		text, err := json.Marshal(k.body)
 		if err != nil {

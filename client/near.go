@@ -86,7 +86,7 @@ func OpenNear[T any](addresses string, o NearOptions) (*Near[T], error) {
 func (n *Near[T]) Get(ctx context.Context, name string) (value T, fresh Freshness, err error) {
 	h, age, stale, err := n.near.get(ctx, name)
 	if h != nil {
-		fresh.Age, fresh.Stale, fresh.Index, fresh.Registry = max(age, 0), stale, h.index, h.registry
+		fresh = h.freshness(age, stale)
 	}
 	switch {
 	case err != nil:

@@ -27,7 +27,7 @@ type askedFor struct {
 	TTLMS    int64           `json:"ttl_ms"`
 	GraceMS  *int64          `json:"grace_ms"`
 
-	AgeMS    int64    `json:"age_ms"`
+	AgeMS    *int64   `json:"age_ms"` // earlier releases tell none for an absence
 	Stale    bool     `json:"stale"`
 	Registry string   `json:"registry"`
 	Index    uint64   `json:"index"`
@@ -35,8 +35,9 @@ type askedFor struct {
 }
 
 // request asks for names. It begins with the node that reports changes, and goes
-// on to the next if a node cannot answer. It returns which node has answered.
-func (n *near) request(ctx context.Context, names []string, node int) ([]askedFor, int, error) {
+// on to the next if a node cannot answer. It returns which node has answered. With
+// through, the node asks the registry, whatever it holds.
+func (n *near) request(ctx context.Context, names []string, node int, through bool) ([]askedFor, int, error) {
 	keys := Names(names...)
 	for i := range keys {
 		keys[i].Registry = n.o.Registry
@@ -50,6 +51,9 @@ func (n *near) request(ctx context.Context, names []string, node int) ([]askedFo
 	}
 	if n.o.MaxAge != defaultNearAge {
 		body["max_age"] = n.o.MaxAge.String()
+	}
+	if through {
+		body["max_age"] = "0s"
 	}
 	var errs []error
 	for i := range n.nodes {
@@ -109,12 +113,14 @@ func (n *near) hold(a *askedFor, f *fetch, asked time.Duration) (*held, error) {
 				return nil, err
 			}
 			h.raw, h.index, h.registry, h.tags = a.Service, s.Index, s.Registry, s.Tags
-			a.AgeMS, a.Stale = s.Freshness.Age.Milliseconds(), s.Freshness.Stale
+			a.AgeMS, a.Stale = new(s.Freshness.Age.Milliseconds()), s.Freshness.Stale
 		}
 		n.decode(h, f.name)
 	}
 	ttl := time.Duration(a.TTLMS) * time.Millisecond
-	h.confirmed = asked - time.Duration(a.AgeMS)*time.Millisecond
+	if h.confirmed = asked; a.AgeMS != nil {
+		h.confirmed -= time.Duration(*a.AgeMS) * time.Millisecond
+	}
 	if a.GraceMS != nil {
 		h.limited, h.ends = true, asked+ttl+time.Duration(*a.GraceMS)*time.Millisecond
 	}

@@ -31,13 +31,14 @@ type fetch struct {
 	err  error
 
 	// near.mu protects these.
-	sent   uint64 // the turn; 0: it waits in a lane
-	epoch  uint64 // when it was sent
-	urgent bool   // it is in the lane of misses
-	alone  bool   // it must not share a request
-	void   bool   // a change was reported after it was sent
-	hard   bool   // the same, and the old answer must not be used
-	newest uint64 // the same, and the new answer has this index
+	sent   uint64        // the turn; 0: it waits in a lane
+	epoch  uint64        // when it was sent
+	since  time.Duration // not 0: an answer counts only if the registry gave it after this near time
+	urgent bool          // it is in the lane of misses
+	alone  bool          // it must not share a request
+	void   bool          // a change was reported after it was sent
+	hard   bool          // the same, and the old answer must not be used
+	newest uint64        // the same, and the new answer has this index
 }
 
 // A lane is a queue of fetches with workers of its own. So callers who wait do
@@ -118,7 +119,7 @@ func (n *near) takeLocked(l *lane) (batch []*fetch) {
 		if f.sent != 0 {
 			continue // it was in both lanes
 		}
-		f.sent, f.epoch = n.turn, n.epoch
+		f.sent, f.epoch, f.since = n.turn, n.epoch, n.written.since(f.name)
 		if batch = append(batch, f); f.alone {
 			break
 		}
@@ -126,8 +127,28 @@ func (n *near) takeLocked(l *lane) (batch []*fetch) {
 	return batch
 }
 
-// ask sends one request for a batch, and ends its fetches.
+// ask ends the fetches of a batch. If what a node holds may be older than a write of
+// this process, the node must ask the registry.
 func (n *near) ask(batch []*fetch, node int) {
+	var usual, through []*fetch
+	now := n.now()
+	for _, f := range batch {
+		if now < f.since {
+			through = append(through, f)
+		} else {
+			usual = append(usual, f)
+		}
+	}
+	through = append(through, n.send(usual, node, false)...)
+	n.send(through, node, true)
+}
+
+// send sends one request for a batch. It ends the fetches, except for those that it
+// returns because their answers are too old.
+func (n *near) send(batch []*fetch, node int, through bool) (tooOld []*fetch) {
+	if len(batch) == 0 {
+		return nil
+	}
 	names := make([]string, len(batch))
 	for i, f := range batch {
 		names[i] = f.name
@@ -137,7 +158,7 @@ func (n *near) ask(batch []*fetch, node int) {
 		ctx, cancel = context.WithTimeout(ctx, batchPatience)
 	}
 	asked := n.now()
-	answers, answered, err := n.request(ctx, names, node)
+	answers, answered, err := n.request(ctx, names, node, through)
 	late := err != nil && ctx.Err() != nil
 	cancel()
 	results, errs := make([]*held, len(batch)), make([]error, len(batch))
@@ -158,10 +179,13 @@ func (n *near) ask(batch []*fetch, node int) {
 		case late:
 			f.sent, f.newest, f.alone = 0, 0, true
 			n.enqueueLocked(f, &n.misses)
+		case !through && f.since != 0 && results[i] != nil && (answers[i].AgeMS == nil || results[i].confirmed < f.since):
+			tooOld = append(tooOld, f)
 		default:
 			n.endLocked(f, results[i], errs[i])
 		}
 	}
+	return tooOld
 }
 
 // endLocked ends a fetch with what is now known of the name, or with an error.

@@ -25,6 +25,9 @@ var errNearClosed = errors.New("near cache is closed")
 // changes whenever changes may have been missed: values of an earlier epoch are
 // stale. A reported change marks what is held of the name. And it marks the
 // fetches that were sent before, because their answers may be older.
+//
+// A write of this process does the same at once. In addition, no answer that the
+// registry gave before the write is taken from any node, see writeTimes.
 type near struct {
 	nearClock
 	nodes  []*Client
@@ -49,6 +52,11 @@ type near struct {
 	renewal lane
 	later   []string // names to renew soon, gathered into one request
 	wide    []notice // changes of more than one name that the sweep has yet to apply
+	writes  map[string]*writing
+	loads   map[string]*loading
+	written writeTimes
+
+	notify func(name string) // see Near.Notify; may be nil
 }
 
 // newNear returns a near that follows no node yet.
@@ -58,6 +66,7 @@ func newNear(addresses string, o NearOptions, kind valueKind) (*near, error) {
 		return nil, err
 	}
 	n := &near{o: o, kind: kind, epoch: 1, fetches: map[string]*fetch{},
+		writes: map[string]*writing{}, loads: map[string]*loading{},
 		misses: lane{most: 32}, renewal: lane{most: 4}}
 	n.begin()
 	n.ctx, n.stop = context.WithCancel(context.Background())

@@ -46,6 +46,10 @@ func (h *held) outdate() {
 	h.again.Store(0)
 }
 
+func (h *held) freshness(age time.Duration, stale bool) Freshness {
+	return Freshness{Age: max(age, 0), Stale: stale, Index: h.index, Registry: h.registry}
+}
+
 // A valueKind says how the values of one type are made and kept.
 type valueKind struct {
 	services bool // values are services, and not documents
@@ -82,6 +86,18 @@ func decodeValue[T any](raw []byte) (v T, err error) {
 		err = json.Unmarshal(raw, to)
 	}
 	return v, err
+}
+
+// encodeValue is the inverse of decodeValue. Without an error, the result is not
+// nil, and shares nothing with v.
+func encodeValue[T any](v T) ([]byte, error) {
+	switch from := any(&v).(type) {
+	case *string:
+		return append([]byte{}, *from...), nil
+	case *[]byte:
+		return append([]byte{}, *from...), nil
+	}
+	return json.Marshal(&v)
 }
 
 // isPlain reports whether whoever has a copy of a value cannot change the

@@ -96,6 +96,7 @@ func (n *near) hear(f frame) {
 			n.noteWideLocked(c)
 		} else {
 			n.noteLocked(&c)
+			n.notifyLocked(c.Name)
 		}
 	}
 }
@@ -200,6 +201,7 @@ func (n *near) sweep() {
 		}
 		n.mu.Lock()
 		n.renewLocked(renew)
+		n.notifyLocked("")
 		n.wide = n.wide[came:]
 		done := len(n.wide) == 0
 		n.mu.Unlock()

@@ -60,9 +60,12 @@ func (p *Problem) Error() string {
 	return fmt.Sprintf("%s (%d)", text, p.Status)
 }
 
-// Is reports whether target is ErrNotFound and the problem a 404.
+// Is makes a 404 match ErrNotFound, and the problems of a write their errors.
 func (p *Problem) Is(target error) bool {
-	return target == ErrNotFound && p.Status == http.StatusNotFound
+	return target == ErrNotFound && p.Status == http.StatusNotFound ||
+		target == ErrCondition && p.Status == http.StatusPreconditionFailed ||
+		target == ErrWriteUnknown && p.Kind() == "write-unknown" ||
+		target == ErrWriteUnconfirmed && p.Kind() == "write-unconfirmed"
 }
 
 // maxQuote bounds how much of a body an error quotes if the body is not a

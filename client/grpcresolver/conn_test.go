@@ -96,9 +96,13 @@ func (p picked) Pick(balancer.PickInfo) (balancer.PickResult, error) {
 	return balancer.PickResult{SubConn: p.sc}, nil
 }
 
+// gRPC reads its balancers without a lock.
+func init() {
+	balancer.Register(base.NewBalancerBuilder("zone_of_a_test", zonePicker{"eu-1"}, base.Config{}))
+}
+
 func TestABalancerOfTheProgramSeesTheZone(t *testing.T) {
 	t.Parallel()
-	balancer.Register(base.NewBalancerBuilder("zone_of_a_test", zonePicker{"eu-1"}, base.Config{}))
 	near, far := startServer(t), startServer(t)
 	n := startFake(t, web(0, instanceOf(far, `,"zone":"us-1"`), instanceOf(near, `,"zone":"eu-1"`)))
 	cc := dial(t, "edgecache:///web", "zone_of_a_test", grpc.WithResolvers(at(n)))

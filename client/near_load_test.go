@@ -1,0 +1,79 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"testing"
+)
+
+func TestNearLoadsOnceForConcurrentCallers(t *testing.T) {
+	n, w := openWriter(t)
+	failure := errors.New("the database is down")
+	if _, _, err := n.GetOrLoad(t.Context(), "a", 0, func(context.Context) (string, error) { return "", failure }); !errors.Is(err, failure) {
+		t.Errorf("a load that fails: %v", err)
+	}
+	var loads atomic.Int64
+	var callers sync.WaitGroup
+	for range 100 {
+		callers.Go(func() {
+			got, _, err := n.GetOrLoad(t.Context(), "a", 0, func(context.Context) (string, error) { loads.Add(1); return "loaded", nil })
+			if got != "loaded" || err != nil {
+				t.Errorf("%q, %v", got, err)
+			}
+		})
+	}
+	callers.Wait()
+	if rec, err := w.Lookup(t.Context(), "a", nil); loads.Load() != 1 || err != nil || string(rec.Document) != "loaded" {
+		t.Errorf("%d loads; the registry has %+v, %v", loads.Load(), rec, err)
+	}
+}
+
+func TestNearLoadReplacesNoLaterWrite(t *testing.T) {
+	n, w := openWriter(t)
+	for _, test := range []struct {
+		name, got, then string
+		meanwhile       func(name string) error
+	}{
+		{"set", "set", "set", func(name string) error { return n.Set(t.Context(), name, "set", 0) }},
+		{"foreign", "foreign", "foreign", func(name string) error { put(w.Fake, name, "foreign"); return nil }},
+		{"deleted", "loaded", "none", func(name string) error { return n.Delete(t.Context(), name) }},
+	} {
+		got, _, err := n.GetOrLoad(t.Context(), test.name, 0, func(context.Context) (string, error) { return "loaded", test.meanwhile(test.name) })
+		if got != test.got || err != nil {
+			t.Errorf("%s: %q, %v, want %q", test.name, got, err, test.got)
+		}
+		reads(t, n, test.name, test.then)
+	}
+	w.Around(func(func() error) error { return errors.New("full") })
+	if got, _, err := n.GetOrLoad(t.Context(), "a", 0, func(context.Context) (string, error) { return "loaded", nil }); got != "loaded" || err == nil {
+		t.Errorf("a value that cannot be set: %q, %v", got, err)
+	}
+}
+
+func TestNearLoadOutlivesItsFirstCaller(t *testing.T) {
+	n, _ := openWriter(t)
+	for name, end := range map[string]func(context.Context) (string, error){
+		"left":     func(ctx context.Context) (string, error) { return "", ctx.Err() },
+		"panicked": func(context.Context) (string, error) { panic("no database") },
+	} {
+		ctx, leave := context.WithCancel(t.Context())
+		var second sync.WaitGroup
+		func() {
+			defer func() { _ = recover() }()
+			_, _, _ = n.GetOrLoad(ctx, name, 0, func(ctx context.Context) (string, error) {
+				second.Go(func() {
+					if got, _, err := n.GetOrLoad(t.Context(), name, 0, func(context.Context) (string, error) { return "second", nil }); got != "second" || err != nil {
+						t.Errorf("%s: %q, %v", name, got, err)
+					}
+				})
+				reads(t, n, "other:"+name, "none") // a round trip, in which the second caller mostly joins
+				leave()
+				return end(ctx)
+			})
+		}()
+		leave()
+		second.Wait()
+	}
+}
