@@ -31,6 +31,11 @@ func parse(text []byte, format string) (p parsed, err error) {
 	if len(data) == 0 {
 		return p, errEmpty
 	}
+	if format == FormatAuto {
+		if p, is, err := parseServers(text); is {
+			return p, err
+		}
+	}
 	locate := func(err error) error { return err }
 	if !json.Valid(data) { // JSON is not converted, so that documents keep their bytes
 		if jsonStart.Match(data) {

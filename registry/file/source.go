@@ -1,6 +1,6 @@
 // Package file is the adapter for files that list services. The files are in
 // edgecache's own form, as YAML or JSON, or have target groups as in
-// Prometheus' file_sd.
+// Prometheus' file_sd, or are the usual files of MCP servers.
 //
 // # What counts as an answer
 //

@@ -169,7 +169,11 @@ func TestEachMisbehaviourHasItsOwnError(t *testing.T) {
 			t.Parallel()
 			s := start(t)
 			s.SetFault(func(w http.ResponseWriter, r *http.Request, _ http.Handler) { row.answer(w, r) })
-			source := open(t, s.URL(), "", func(o *mcp.Options) { o.PageTimeout = 200 * time.Millisecond })
+			source := open(t, s.URL(), "", func(o *mcp.Options) {
+				if what == "a slow page" {
+					o.PageTimeout = 200 * time.Millisecond
+				}
+			})
 			_, err := source.List(t.Context())
 			up, ok := errors.AsType[*registry.UpstreamError](err)
 			if !ok || !strings.Contains(err.Error(), row.want) || !errors.Is(err, registry.ErrIncomplete) {

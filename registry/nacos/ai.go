@@ -48,7 +48,7 @@ type catalogKind struct {
 	// editions returns all versions of name, given the latest.
 	editions func(c *Catalog, ctx context.Context, name string, latest json.RawMessage) ([]edition, error)
 	// record makes a record of versions, which are at least one.
-	record func(name string, editions []edition) (*registry.Record, error)
+	record func(c *Catalog, name string, editions []edition) (*registry.Record, error)
 	// registers reports whether a version has addresses that come and go without a
 	// new time of change.
 	registers func(body []byte) bool
@@ -60,12 +60,12 @@ func catalogKinds() map[registry.Kind]catalogKind {
 		registry.KindMCP: {
 			noun: "MCP server", request: "QueryMcpServerRequest", nameKey: "mcpName",
 			admin: "/v3/admin/ai/mcp", client: "/v3/client/ai/mcp", search: "/v3/client/ai/mcp/search",
-			editions: (*Catalog).serverEditions, record: serverRecord, registers: serverRegisters,
+			editions: (*Catalog).serverEditions, record: (*Catalog).serverRecord, registers: serverRegisters,
 		},
 		registry.KindAgent: {
 			noun: "agent", request: "QueryAgentCardRequest", nameKey: "agentName",
 			admin: "/v3/admin/ai/a2a", search: "/v3/client/ai/agents/search",
-			editions: (*Catalog).agentEditions, record: agentRecord, registers: agentRegisters,
+			editions: (*Catalog).agentEditions, record: (*Catalog).agentRecord, registers: agentRegisters,
 		},
 	}
 }
@@ -136,7 +136,7 @@ func (c *Catalog) read(ctx context.Context, name string, known []edition) (*regi
 	if err != nil {
 		return nil, nil, err
 	}
-	rec, err := c.kind.record(name, editions)
+	rec, err := c.kind.record(c, name, editions)
 	if err != nil {
 		return nil, nil, c.unreadable(name, err)
 	}
@@ -162,7 +162,7 @@ func fingerprint(rec *registry.Record) string {
 	h.Write(rec.Document)
 	h.Write([]byte(addresses.Of(rec)))
 	for _, v := range rec.Versions {
-		fmt.Fprintf(h, "%q %d %q %d ", v.Version, v.Updated, v.Labels, len(v.Document))
+		fmt.Fprintf(h, "%q %d %q %q %d ", v.Version, v.Updated, v.Labels, v.Metadata, len(v.Document))
 		h.Write(v.Document)
 	}
 	return hex.EncodeToString(h.Sum(nil)[:16])

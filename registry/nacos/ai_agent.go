@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/addresses"
+	"github.com/edgecache/edgecache/internal/nacosmeta"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/agentcard"
 )
@@ -67,12 +68,16 @@ func withLatest(editions []edition, latest edition) []edition {
 
 // agentRecord returns the record of an agent. Its documents are the cards without
 // what Nacos has added.
-func agentRecord(name string, editions []edition) (*registry.Record, error) {
+func (*Catalog) agentRecord(name string, editions []edition) (*registry.Record, error) {
 	var rec *registry.Record
 	var versions []registry.Version
 	for _, e := range slices.Backward(editions) {
 		card := cardOf(e)
 		v := registry.Version{Version: e.version, Document: card, MediaType: agentcard.MediaType}
+		v.Metadata = registry.Metadata{{Key: nacosmeta.Registration, Value: nacosmeta.ByURL}}
+		if agentRegisters(e.body) {
+			v.Metadata[0].Value = nacosmeta.ByService
+		}
 		if at, err := time.Parse(time.RFC3339, e.updated); err == nil {
 			v.Updated = at.UnixMilli()
 		}
@@ -100,7 +105,7 @@ func agentRecord(name string, editions []edition) (*registry.Record, error) {
 // instances register.
 func agentRegisters(body []byte) bool {
 	var card agentCard
-	return unmarshal(body, &card) == nil && card.RegistrationType == registrationService
+	return unmarshal(body, &card) == nil && card.RegistrationType == nacosmeta.ByService
 }
 
 // endpointGroup has a service for each version of an agent, with its addresses.
@@ -111,7 +116,7 @@ const endpointGroup = "agent-endpoints"
 // and does not say so.
 func (c *Catalog) unregistered(ctx context.Context, name string, card *agentCard, body []byte) (bool, error) {
 	if !card.mayBeRegistered() {
-		return card.RegistrationType == registrationService, nil
+		return card.RegistrationType == nacosmeta.ByService, nil
 	}
 	published, err := c.ask(ctx, subject{name: name, version: card.Version, published: true})
 	if err != nil || !bytes.Equal(withoutNulls(published), withoutNulls(body)) {

@@ -6,11 +6,9 @@ import (
 	"encoding/json"
 	"slices"
 	"strings"
-)
 
-// registrationService is the type of an agent whose instances register their
-// addresses. Nacos writes those into the card in place of the published ones.
-const registrationService = "SERVICE"
+	"github.com/edgecache/edgecache/internal/nacosmeta"
+)
 
 // An agentCard is what the adapter reads of a card in Nacos.
 type agentCard struct {
@@ -44,7 +42,7 @@ func (c *agentCard) interfaces() []json.RawMessage {
 // mayBeRegistered reports whether the card looks like one with registered addresses,
 // of which the main address is one.
 func (c *agentCard) mayBeRegistered() bool {
-	return c.RegistrationType == registrationService && slices.ContainsFunc(c.interfaces(), func(raw json.RawMessage) bool {
+	return c.RegistrationType == nacosmeta.ByService && slices.ContainsFunc(c.interfaces(), func(raw json.RawMessage) bool {
 		var at string
 		return json.Unmarshal(interfaceOf(raw).URL, &at) == nil && (c.URL == "" || at == c.URL)
 	})

@@ -19,7 +19,7 @@ import (
 const (
 	tripCard      = "/v3/admin/ai/a2a?agentName=trip"
 	tripPublished = tripCard + "&registrationType=URL&version=1"
-	tripInstances = "/v3/client/ns/instance/list?groupName=agent-endpoints&serviceName=trip%3A%3A1"
+	tripInstances = "/v3/client/ns/instance/list?clusterName=%2C&groupName=agent-endpoints&serviceName=trip%3A%3A1"
 )
 
 // serviceCard is the answer for an agent with a main address and these interfaces,

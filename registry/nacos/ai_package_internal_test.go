@@ -12,7 +12,7 @@ func TestALocalServerHasADescriptionAndNoValuesOfArguments(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	raw, err := s.element("db", edition{version: "1.0.0"})
+	raw, err := s.element("db", edition{version: "1.0.0"}, false)
 	const want = `[{"type":"positional","valueHint":"argument_1","isRequired":true},{"type":"positional","value":"--api-key"},` +
 		`{"type":"positional","valueHint":"api-key","isRequired":true},{"type":"named","name":"--token","isRequired":true},` +
 		`{"type":"positional","valueHint":"argument_5","isRequired":true},{"type":"positional","value":"-v"}]`

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/addresses"
+	"github.com/edgecache/edgecache/internal/nacosmeta"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/serverjson"
 )
@@ -45,13 +46,6 @@ type mcpEndpoint struct {
 	Headers  []json.RawMessage
 }
 
-// These are Nacos's names for the protocols of MCP.
-const (
-	protocolStreamable = "mcp-streamable"
-	protocolSSE        = "mcp-sse"
-	protocolStdio      = "stdio"
-)
-
 // serverEditions returns the versions of an MCP server. The description of each
 // version lists them all.
 func (c *Catalog) serverEditions(_ context.Context, name string, latest json.RawMessage) ([]edition, error) {
@@ -68,7 +62,7 @@ func (c *Catalog) serverEditions(_ context.Context, name string, latest json.Raw
 
 // serverRecord returns the record of an MCP server. Nacos has a form of its own
 // for them, so the documents are made from it.
-func serverRecord(name string, editions []edition) (*registry.Record, error) {
+func (c *Catalog) serverRecord(name string, editions []edition) (*registry.Record, error) {
 	var elements []serverjson.Element
 	bypassed := map[string]bool{} // the versions whose gateways have no address
 	for _, e := range editions {
@@ -76,7 +70,7 @@ func serverRecord(name string, editions []edition) (*registry.Record, error) {
 		if err := unmarshal(e.body, &s); err != nil {
 			return nil, fmt.Errorf("version %q: %w", e.version, err)
 		}
-		raw, err := s.element(name, e)
+		raw, err := s.element(name, e, c.options.ShareSecrets)
 		if err != nil {
 			return nil, fmt.Errorf("version %q: %w", e.version, err)
 		}
@@ -99,7 +93,7 @@ func serverRecord(name string, editions []edition) (*registry.Record, error) {
 // are the instances of a service.
 func serverRegisters(body []byte) bool {
 	var s mcpServer
-	return unmarshal(body, &s) == nil && s.Protocol != protocolStdio
+	return unmarshal(body, &s) == nil && s.Protocol != nacosmeta.Stdio
 }
 
 // A listElement is an element of the list of an MCP registry.
@@ -119,6 +113,7 @@ type listElement struct {
 			UpdatedAt   string `json:"updatedAt,omitempty"`
 			IsLatest    bool   `json:"isLatest"`
 		} `json:"io.modelcontextprotocol.registry/official"`
+		nacosmeta.Meta
 	} `json:"_meta"`
 }
 
@@ -130,7 +125,7 @@ type remote struct {
 
 // element returns the server as an element of a list. Equal descriptions give
 // equal bytes.
-func (s *mcpServer) element(name string, e edition) ([]byte, error) {
+func (s *mcpServer) element(name string, e edition, secrets bool) ([]byte, error) {
 	var out listElement
 	srv, official := &out.Server, &out.Meta.Official
 	srv.Name, srv.Description, srv.Version = name, cmp.Or(s.Description, name), e.version // clients refuse a page with an empty description
@@ -142,6 +137,7 @@ func (s *mcpServer) element(name string, e edition) ([]byte, error) {
 	if _, err := time.Parse(time.RFC3339, e.updated); err == nil {
 		official.PublishedAt, official.UpdatedAt = e.updated, e.updated
 	}
+	out.Meta.Nacos = metaOf(s, e.body, secrets)
 	return marshal(out)
 }
 
@@ -174,13 +170,8 @@ func (s *mcpServer) remotes() []remote {
 	if len(endpoints) == 0 {
 		endpoints, protocol = s.BackendEndpoints, s.Protocol
 	}
-	var transport string
-	switch protocol {
-	case protocolStreamable:
-		transport = "streamable-http"
-	case protocolSSE:
-		transport = "sse"
-	default:
+	transport := nacosmeta.Transport(protocol)
+	if transport == "" {
 		return nil
 	}
 	var out []remote

@@ -71,8 +71,12 @@ func (s *realServer) remove(t testing.TB, name string) {
 
 var times = regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:]+Z`)
 
-// settled replaces the times that Nacos gives by a word.
-func settled(document []byte) string { return times.ReplaceAllString(string(document), "NOW") }
+var ids = regexp.MustCompile(`[0-9a-f]{8}-[0-9a-f-]{27}`)
+
+// settled replaces the times and ids that Nacos gives by a word.
+func settled(document []byte) string {
+	return ids.ReplaceAllString(times.ReplaceAllString(string(document), "NOW"), "ID")
+}
 
 func TestAnMCPServerIsAnEntryOfAnMCPRegistry(t *testing.T) {
 	s := useServer(t)
@@ -82,7 +86,9 @@ func TestAnMCPServerIsAnEntryOfAnMCPRegistry(t *testing.T) {
 
 	const first = `{"server":{"name":"rain","description":"Weather of <towns> & villages","version":"1.0.0",` +
 		`"remotes":[{"type":"streamable-http","url":"http://10.1.1.1:8090/mcp"}]},` +
-		`"_meta":{"io.modelcontextprotocol.registry/official":{"status":"active","publishedAt":"NOW","updatedAt":"NOW","isLatest":true}}}`
+		`"_meta":{"io.modelcontextprotocol.registry/official":{"status":"active","publishedAt":"NOW","updatedAt":"NOW","isLatest":true},` +
+		`"io.github.edgecache/nacos":{"id":"ID","protocol":"mcp-streamable","frontProtocol":"mcp-streamable","enabled":true,` +
+		`"remoteServerConfig":{"exportPath":"/mcp","serviceRef":{"namespaceId":"public","groupName":"mcp-endpoints","serviceName":"rain::1.0.0"}}}}}`
 	rec := find(t, c, "rain")
 	if got := settled(rec.Document); got != first {
 		t.Errorf("the document is\n%s, want\n%s", got, first)

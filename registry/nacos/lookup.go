@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -132,6 +133,10 @@ var instanceAPIs = []struct {
 	{"/v1/ns/instance/list", false, false},
 }
 
+// allClusters is an empty list that is no empty text. For that, v3 of Nacos 3.0 and 3.1
+// would answer with the cluster DEFAULT alone.
+const allClusters = ","
+
 func (s *Source) askHTTP(ctx context.Context, srv service) (state, error) {
 	query := url.Values{"namespaceId": {s.options.Namespace}, "groupName": {srv.group}, "serviceName": {srv.name}}
 	if len(s.options.Clusters) > 0 {
@@ -140,6 +145,10 @@ func (s *Source) askHTTP(ctx context.Context, srv service) (state, error) {
 	}
 	for i := int(s.api.Load()); i < len(instanceAPIs); i++ {
 		api := instanceAPIs[i]
+		query := maps.Clone(query)
+		if api.isList && len(s.options.Clusters) == 0 {
+			query.Set("clusterName", allClusters)
+		}
 		var said json.RawMessage
 		err := s.client.getJSON(ctx, api.path, query, api.inData, &said)
 		if errors.Is(err, registry.ErrNotFound) {

@@ -6,4 +6,7 @@ import (
 	"go.uber.org/goleak"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m, goleak.Cleanup(endServer)) }
+func TestMain(m *testing.M) {
+	// The data port of a node starts a goroutine of fasthttp that never ends.
+	goleak.VerifyTestMain(m, goleak.Cleanup(endServer), goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1"))
+}

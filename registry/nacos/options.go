@@ -63,6 +63,9 @@ type Options struct {
 	Transport string        `yaml:"transport,omitempty"`
 	GRPCPort  int           `yaml:"grpc_port,omitempty"` // 0: the port of the address + 1000
 	Poll      time.Duration `yaml:"poll,omitempty"`      // the time between two polls of what is not pushed; 0: 10 s
+	// ShareSecrets keeps the parts of MCP servers that may have secrets, such as
+	// command lines. Every reader of the registry then gets them.
+	ShareSecrets bool `yaml:"share_secrets,omitempty"`
 
 	Kind      registry.Kind                            `yaml:"-"` // service, mcp or agent
 	Name      string                                   `yaml:"-"` // of the registry, for errors

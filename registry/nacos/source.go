@@ -98,7 +98,9 @@ const mapping = 1
 // identity returns a digest of everything that decides what the registry
 // answers, and what record that makes.
 func (o *Options) identity() string {
-	return outbound.Identity(
-		mapping, o.Kind, o.Address, o.Namespace, o.Group, o.Clusters, o.Username, o.TLS, o.Documents,
-	)
+	parts := []any{mapping, o.Kind, o.Address, o.Namespace, o.Group, o.Clusters, o.Username, o.TLS, o.Documents}
+	if o.ShareSecrets {
+		parts = append(parts, "share_secrets")
+	}
+	return outbound.Identity(parts...)
 }

@@ -213,6 +213,11 @@ func TestRealNacosIsMapped(t *testing.T) {
 		if !json.Valid(rec.Document) {
 			t.Errorf("over %s: the document is %q", transport, rec.Document)
 		}
+		for _, o.Clusters = range [][]string{nil, {"DEFAULT", "HZ"}} {
+			if rec, err := lookup(t, open(t, o), "web"); err != nil || len(rec.Instances) != 1 {
+				t.Errorf("over %s, in the clusters %q: got %+v, %v, want the instance", transport, o.Clusters, rec, err)
+			}
+		}
 		o.Clusters = []string{"SH"}
 		if rec, err := lookup(t, open(t, o), "web"); err != nil || len(rec.Instances) != 0 {
 			t.Errorf("over %s, in another cluster: got %+v, %v, want a service without instances", transport, rec, err)

@@ -153,7 +153,7 @@ func (s *Source) newTalk(ctx context.Context, to *target, at remote, w way) (*ta
 	if err != nil {
 		return nil, err
 	}
-	return &talk{http: client, header: header, url: at.URL, remote: at, listed: to.listed, way: w,
+	return &talk{http: client, header: header, url: at.URL, remote: at, listed: to.listed, shares: s.shares(to, u), way: w,
 		may: newAllowance(s.options.MaxBytes), limit: s.options.Timeout, last: new(int)}, nil
 }
 

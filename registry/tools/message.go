@@ -60,11 +60,13 @@ func (e *garbled) Unwrap() error { return e.err }
 type hello struct {
 	Name            string          `json:"name,omitempty"`
 	Title           string          `json:"title,omitempty"`
+	Description     string          `json:"description,omitempty"`
+	Instructions    string          `json:"instructions,omitempty"`
 	Version         string          `json:"version,omitempty"`
 	ProtocolVersion string          `json:"protocolVersion,omitempty"`
 	Transport       string          `json:"transport"`
 	Capabilities    json.RawMessage `json:"capabilities,omitempty"`
-	Private         bool            `json:"private,omitempty"` // the server forbids to share its list, which is therefore left out
+	Private         bool            `json:"private,omitempty"` // the list is only for the credential of the node, and therefore left out
 
 	tools     bool // the server has tools
 	announces bool // the server announces changes of its list
@@ -76,6 +78,7 @@ type introduction struct {
 	SupportedVersions []string        `json:"supportedVersions"`
 	Capabilities      json.RawMessage `json:"capabilities"`
 	ServerInfo        json.RawMessage `json:"serverInfo"`
+	Instructions      any             `json:"instructions"`
 	Meta              struct {
 		ServerInfo json.RawMessage `json:"io.modelcontextprotocol/serverInfo"`
 	} `json:"_meta"`
@@ -97,15 +100,17 @@ func (in *introduction) hello() hello {
 		h.tools, h.announces = true, caps.Tools.ListChanged
 	}
 	for _, raw := range []json.RawMessage{in.ServerInfo, in.Meta.ServerInfo} {
-		var info struct{ Name, Title, Version string }
+		var info struct{ Name, Title, Description, Version string }
 		if json.Unmarshal(raw, &info) == nil {
-			h.Name, h.Title, h.Version = info.Name, info.Title, info.Version
+			h.Name, h.Title, h.Description, h.Version = info.Name, info.Title, info.Description, info.Version
 		}
 	}
+	h.Instructions, _ = in.Instructions.(string)
 	return h
 }
 
-// scopePrivate is the cacheScope of what may be shared with nobody.
+// scopePrivate is the cacheScope of what only callers with the same credentials may see.
+// The official SDKs send it unless the author of a server says otherwise.
 const scopePrivate = "private"
 
 // A page is the result of tools/list.

@@ -38,6 +38,8 @@ type Options struct {
 	Streams     int              `yaml:"streams,omitempty"`     // how many servers may announce changes at the same time, each over a connection of its own; 0: none
 	MaxBytes    registry.Size    `yaml:"max_bytes,omitempty"`   // of everything that one server sends for its list
 
+	SharePrivate bool `yaml:"share_private,omitempty"` // as Server.SharePrivate, for all servers
+
 	Name     string                                   `yaml:"-"` // of the registry, in errors
 	Services []string                                 `yaml:"-"` // patterns that choose among the servers of From; nil: all
 	Timeout  time.Duration                            `yaml:"-"` // of asking one server; 0: 5 s
@@ -53,6 +55,10 @@ type Server struct {
 	Transport string            `yaml:"transport,omitempty"`  // streamable-http or sse; "": the first that the server speaks
 	TokenFile string            `yaml:"token_file,omitempty"` // has the bearer token, and is read for each connection
 	Headers   map[string]string `yaml:"headers,omitempty"`    // ${env.NAME} and ${file./path} in a value stand for secrets
+
+	// SharePrivate lets every reader see a list that the server calls private, although
+	// the node has asked for it with a credential.
+	SharePrivate bool `yaml:"share_private,omitempty" json:",omitempty"`
 }
 
 // TLS has the fields of fetch.TLS. Cert, Key and ServerName apply to Servers and to
@@ -155,14 +161,18 @@ func checkURL(text string) error {
 	return nil
 }
 
-// documentVersion must be raised when a change of the program makes another
-// document from the same answers.
+// documentVersion must be raised when a change of the program makes the documents
+// on disk wrong.
 const documentVersion = 1
 
 // identity returns a digest of everything that decides which servers are asked,
 // and with which credentials.
 func (o *Options) identity() string {
-	return outbound.Identity(documentVersion, o.Servers, o.From, o.Allow, outbound.TLS(o.TLS).ShortIdentity())
+	parts := []any{documentVersion, o.Servers, o.From, o.Allow, outbound.TLS(o.TLS).ShortIdentity()}
+	if o.SharePrivate {
+		parts = append(parts, "share_private")
+	}
+	return outbound.Identity(parts...)
 }
 
 // usualTTL is how long a list of tools is fresh if the server does not say.

@@ -101,10 +101,11 @@ func (t *talk) record(ctx context.Context, name string) (*registry.Record, error
 			return nil, err
 		}
 	}
-	if h.Private = h.Private || l.private; h.Private {
+	if h.Private = (h.Private || l.private) && !t.shares; h.Private {
 		h = hello{Transport: h.Transport, Private: true}
 		l.tools, l.flaws = nil, nil
 	}
+	h.Description, h.Instructions = t.withoutEcho(h.Description), t.withoutEcho(h.Instructions)
 	doc, err := document(h, l.tools)
 	if err != nil {
 		return nil, err

@@ -67,3 +67,15 @@ func TestCredentialsThatAServerRepeatsAreHidden(t *testing.T) {
 		}
 	}
 }
+
+func TestWhatAServerSaysOfItselfIsKeptWithoutItsKey(t *testing.T) {
+	said := `{"supportedVersions":["2026-07-28"],"capabilities":{"tools":{}},"instructions":"Send HUSH2.","serverInfo":{"description":"Tides"}}`
+	url := serve(t, answer(map[string]string{"server/discover": said, "tools/list": `{"tools":[]}`}))
+	rec, err := lookup(t, open(t, nil, tools.Server{Name: "w", URL: url + "?k=HUSH2", SharePrivate: true}), "w")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !strings.Contains(string(rec.Document), `"description":"Tides","instructions":"Send ***."`) {
+		t.Errorf("%s", rec.Document)
+	}
+}

@@ -18,6 +18,8 @@ type Source struct {
 	slots   chan struct{} // has a value for each server that is being asked
 	streams chan struct{} // has a value for each server that may announce changes
 	lines   lines
+
+	described registry.Owner // of what describedIn keeps with the entries of Options.From
 }
 
 // New returns a source, or an error that names all mistakes in o. It opens no
@@ -73,14 +75,19 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 	}
 	registry.Attest(ctx, to.evidence)
 	if have != nil && !have.Revision.Incomplete() && len(rec.Flaws) == 0 && bytes.Equal(have.Document, rec.Document) &&
-		len(have.Instances) == 1 && have.Instances[0].Main().URL == rec.Instances[0].Main().URL { // the server may have moved
+		slices.EqualFunc(have.Instances, rec.Instances, sameURL) { // the server may have moved
 		return nil, &registry.NotModified{Wishes: rec.Wishes}
 	}
 	return rec, nil
 }
 
+func sameURL(a, b registry.Instance) bool { return a.Main().URL == b.Main().URL }
+
 // ask asks a server for its tools, once a connection is free.
 func (s *Source) ask(ctx context.Context, to *target) (*registry.Record, error) {
+	if to.described != nil {
+		return to.describedRecord(), nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, s.options.Timeout)
 	defer cancel()
 	l := s.lines.of(to.Name)

@@ -207,15 +207,3 @@ func TestServersSayHowLongTheirListIsFresh(t *testing.T) {
 		}
 	}
 }
-
-func TestPrivateListIsNotKept(t *testing.T) {
-	s := open(t, nil, tools.Server{Name: "w", URL: serve(t, answer(map[string]string{"server/discover": discovered,
-		"tools/list": `{"tools":[{"name":"payroll"}],"cacheScope":"private"}`}))})
-	rec, err := lookup(t, s, "w")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got := string(rec.Document); got != `{"server":{"transport":"streamable-http","private":true}}` {
-		t.Errorf("document %s", got)
-	}
-}

@@ -42,6 +42,7 @@ type talk struct {
 	url    string      // where requests are sent
 	remote remote
 	listed bool // a registry names the server, and not the operator
+	shares bool // readers may see the list even if the server calls it private
 	way    way
 	hello  hello
 	may    *allowance

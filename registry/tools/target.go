@@ -22,6 +22,8 @@ type target struct {
 	remotes  []remote          // where it can be asked, the preferred one first
 	listed   bool              // a registry names it, and not the operator
 	evidence registry.Evidence // of that registry's answer, if it is stale
+
+	described []byte // the document of its tools, if that registry has them; then nobody asks the server
 }
 
 // A remote is one address of a server.
@@ -53,7 +55,7 @@ func (s *Source) findListed(ctx context.Context, name string) (*target, error) {
 	case err != nil:
 		return nil, err
 	}
-	if to.remotes = remotesOf(a.Record); len(to.remotes) == 0 {
+	if to.remotes, to.described = remotesOf(a.Record), s.describedIn(a.Record); len(to.remotes) == 0 && to.described == nil {
 		return to, registry.ErrNotFound
 	}
 	return to, nil
@@ -92,7 +94,8 @@ func remotesOf(rec *registry.Record) (remotes []remote) {
 }
 
 // List implements [registry.Lister]. It leaves out servers that run on the
-// client's machine, because nobody can ask them over a network.
+// client's machine, because nobody can ask them over a network, unless their
+// tools are described.
 func (s *Source) List(ctx context.Context) ([]string, error) {
 	var names []string
 	for i := range s.options.Servers {
@@ -119,8 +122,8 @@ func (s *Source) List(ctx context.Context) ([]string, error) {
 	return names, nil
 }
 
-// canAsk reports whether a server of Options.From may have a remote endpoint. If
-// the registry cannot say, a later lookup will find out.
+// canAsk reports whether a server of Options.From may have a remote endpoint or
+// described tools. If the registry cannot say, a later lookup will find out.
 func (s *Source) canAsk(ctx context.Context, name string) bool {
 	if !registry.MatchAny(s.options.Services, name) {
 		return false

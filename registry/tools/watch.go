@@ -57,6 +57,9 @@ var errSilent = errors.New("the server announces no changes")
 // follow listens to one server until the connection ends. It waits for a turn if
 // too many others are followed.
 func (s *Source) follow(ctx context.Context, name string, emit func(registry.Event)) error {
+	if err := s.followDescribed(ctx, name, emit); err != nil {
+		return err
+	}
 	select {
 	case s.streams <- struct{}{}:
 		defer func() { <-s.streams }()
@@ -64,7 +67,7 @@ func (s *Source) follow(ctx context.Context, name string, emit func(registry.Eve
 		return ctx.Err()
 	}
 	to, err := s.find(ctx, name)
-	if err != nil {
+	if err != nil || to.described != nil { // they may have been described during the wait
 		return err
 	}
 	l := s.lines.of(name)
@@ -100,9 +103,7 @@ func (s *Source) relay(ctx context.Context, name string, open *session, emit fun
 		if !bytes.Equal(rec.Document, last) {
 			last, same = rec.Document, 0
 		}
-		registry.Attest(ctx, to.evidence)
-		emit(registry.Event{Kind: registry.EventUpsert, Name: name, Record: rec, Asked: to.evidence.And(registry.Evidence{Asked: asked}).Asked})
-		registry.EndRound(ctx)
+		to.report(ctx, rec, asked, emit)
 		next := time.Now().Add(retry.Backoff{Min: gatherMin, Max: gatherMax}.After(same))
 		select {
 		case <-open.changed:
@@ -116,6 +117,13 @@ func (s *Source) relay(ctx context.Context, name string, open *session, emit fun
 			<-open.changed
 		}
 	}
+}
+
+// report emits the record of a server as one round of a watch.
+func (to *target) report(ctx context.Context, rec *registry.Record, asked time.Time, emit func(registry.Event)) {
+	registry.Attest(ctx, to.evidence)
+	emit(registry.Event{Kind: registry.EventUpsert, Name: to.Name, Record: rec, Asked: to.evidence.And(registry.Evidence{Asked: asked}).Asked})
+	registry.EndRound(ctx)
 }
 
 // listenTo opens the stream on which a server announces changes. The caller must

@@ -17,6 +17,7 @@ type conn struct {
 	stream     grpc.ServerStream
 	subscribed map[Service]bool
 	hearsNames bool
+	registered []Service
 }
 
 var requests = grpc.ServiceDesc{ServiceName: "Request", HandlerType: (*any)(nil), Methods: []grpc.MethodDesc{{
@@ -46,13 +47,16 @@ func (s *Server) follow(stream grpc.ServerStream) error {
 	defer func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
+		cn := s.conns[client]
 		delete(s.conns, client)
+		s.releaseLocked(cn)
 	}()
 	for {
 		var p rpc.Payload
 		if err := stream.RecvMsg(&p); err != nil {
 			return nil
 		}
+		s.hear(&p)
 		if p.Kind == "ConnectionSetupRequest" {
 			s.mu.Lock()
 			s.conns[client] = &conn{stream: stream, subscribed: map[Service]bool{}}
@@ -66,9 +70,11 @@ type request struct {
 	GroupName, ServiceName string
 	Subscribe              bool
 	PageNo, PageSize       int
+	Instance               Host
 }
 
 func (s *Server) answer(ctx context.Context, p *rpc.Payload) (*rpc.Payload, error) {
+	s.hear(p)
 	var r request
 	if err := json.Unmarshal(p.Body, &r); err != nil {
 		return nil, err
@@ -101,6 +107,9 @@ func (s *Server) handle(client string, p *rpc.Payload, r *request) map[string]an
 	}
 	if p.Kind == "HealthCheckRequest" {
 		return ok
+	}
+	if p.Kind == "InstanceRequest" {
+		return s.registerLocked(cn, p, r)
 	}
 	if s.options.User != "" && (s.token == "" || p.Headers["accessToken"] != s.token) {
 		return refuse(403, "Code: 401, Message: token invalid!.")

@@ -10,6 +10,7 @@ import (
 
 // answerHTTP answers the HTTP API of the server's version.
 func (s *Server) answerHTTP(w http.ResponseWriter, r *http.Request) {
+	s.hearHTTP(r)
 	path, below := strings.CutPrefix(r.URL.Path, "/nacos")
 	status, answer := http.StatusNotFound, any("not found")
 	if below {
@@ -35,6 +36,9 @@ func (s *Server) answerHTTP(w http.ResponseWriter, r *http.Request) {
 func (s *Server) login(r *http.Request) (int, any) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if w := s.options.Writer; w != "" && r.PostFormValue("username") == w && r.PostFormValue("password") == s.options.Password {
+		return http.StatusOK, map[string]any{"accessToken": WriterToken, "tokenTtl": 18000}
+	}
 	if !s.knowsLocked(r) {
 		if r.PostFormValue("username") != s.options.User {
 			return http.StatusForbidden, "Access Denied"

@@ -55,6 +55,7 @@ type Options struct {
 	Major    int    // 3, 2 or 1; it decides which HTTP APIs there are, and version 1 has no gRPC
 	User     string // "": the server needs no login
 	Password string
+	Writer   string      // a second user with the same password, who alone may register instances
 	TLS      *tls.Config // of both ports; nil: plain
 }
 
@@ -70,6 +71,7 @@ type Server struct {
 	repaired chan struct{} // closed when the fault ends
 	token    string        // "": nobody has logged in
 	logins   int
+	heard    []string
 	conns    map[string]*conn // by the address of the client
 	web      *http.Server
 	grpc     *grpc.Server

@@ -21,6 +21,9 @@ type Payload struct {
 	Kind    string // the simple name of a class of Nacos, like ServiceQueryRequest
 	Headers map[string]string
 	Body    []byte
+	// ClientIP is the address that a client gives as its own. Nacos chooses gray
+	// releases of configurations by it.
+	ClientIP string
 }
 
 // These are the numbers of the fields in Nacos's protocol.
@@ -29,6 +32,7 @@ const (
 	fieldBody     = 3
 	fieldKind     = 3 // of metadata
 	fieldHeaders  = 7
+	fieldClientIP = 8
 	fieldKey      = 1 // of an element of headers
 	fieldValue    = 2 // of the same, and of a body
 )
@@ -36,6 +40,9 @@ const (
 // Marshal returns the message in the form of protobuf.
 func (p *Payload) Marshal() []byte {
 	meta := appendField(nil, fieldKind, []byte(p.Kind))
+	if p.ClientIP != "" {
+		meta = appendField(meta, fieldClientIP, []byte(p.ClientIP))
+	}
 	for k, v := range p.Headers {
 		pair := appendField(nil, fieldKey, []byte(k))
 		meta = appendField(meta, fieldHeaders, appendField(pair, fieldValue, []byte(v)))
@@ -58,6 +65,8 @@ func (p *Payload) Unmarshal(data []byte) error {
 				switch number {
 				case fieldKind:
 					p.Kind = string(value)
+				case fieldClientIP:
+					p.ClientIP = string(value)
 				case fieldHeaders:
 					return p.readHeader(value)
 				}

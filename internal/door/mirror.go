@@ -1,0 +1,53 @@
+package door
+
+import (
+	"context"
+	"net"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+// Invalidate is the scope of a purge.
+const Invalidate = "invalidate"
+
+// A Mirror is the door of one mirror. Unlike [Door.Admit], it lets a request in without
+// allocating memory.
+type Mirror interface {
+	Door
+	// Connect counts a connection, whose present request is always in head. It returns
+	// nil if the connection is beyond the limits.
+	Connect(raw net.Conn, secure bool, head Head) Guest
+}
+
+// A Head has the headers and the parameters of a request.
+type Head interface {
+	Header(name string) (string, bool)
+	Query(name string) (string, bool)
+	// PeekAll returns all values of a header. They are valid until the next call.
+	PeekAll(name string) [][]byte
+}
+
+// A Guest is one connection to a mirror. One goroutine uses it, for one request after
+// the other. It copies the strings that it keeps. [Door.Explain] knows its errors.
+type Guest interface {
+	registry.TokenAttrs
+
+	// Enter begins a request, and counts it against its client's rate. With a scope,
+	// token must be one of the data port that has it, even if that port is open to
+	// all. Without one, own says whether token is one of the node's.
+	Enter(token, scope string) (own bool, err error)
+	// Judge returns an error unless the token's rules and the filters allow a name.
+	Judge(name string) error
+	// Lookup asks the cache, and neither applies rules nor filters.
+	Lookup(ctx context.Context, q *registry.Query) (registry.Answer, error)
+	// Hold takes a place among those who wait, until release is called. The context
+	// ends with ctx, when the client leaves, and when the token's rights change.
+	Hold(ctx context.Context) (allowed context.Context, release func(), err error)
+	// Invalidate returns when all nodes have applied an invalidation. Its error is
+	// logged, and matches [context.DeadlineExceeded] if some have not confirmed it in time.
+	Invalidate(mode registry.Mode, selectors []registry.Selector) error
+	// Audit tells the audit log how a request that may change something has ended.
+	Audit(what, request string, status int)
+	// Close gives the connection's place back.
+	Close()
+}

@@ -1,0 +1,175 @@
+package nacosface
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/peer"
+	"google.golang.org/grpc/status"
+
+	"github.com/edgecache/edgecache/registry/nacos/rpc"
+)
+
+const (
+	sendTimeout = 30 * time.Second // for which a client may take nothing before it loses its connection
+	resetTime   = 3 * time.Second  // for a client to open a new connection before it loses the old one
+)
+
+var errEnded = refuse(codeUnregistered, "the connection has ended")
+
+// abilities tell clients what they may ask for.
+var abilities = map[string]bool{"agent": true, "mcp": true, "supportPersistentInstanceByGrpc": true, "fuzzyWatch": false, "lock": false}
+
+// A client is one connection over gRPC.
+type client struct {
+	net.Conn
+	server *Server
+	id     string
+	from   netip.Addr
+	ctx    context.Context // ends with the connection
+	cancel context.CancelFunc
+
+	streams atomic.Int32
+	setup   atomic.Pointer[rpc.Payload] // how it has introduced itself; nil: not yet
+	pushes  atomic.Uint64
+
+	sending sync.Mutex // protects stream, and its sending side
+	stream  grpc.ServerStream
+
+	follower follower
+
+	holding sync.Mutex        // protects rights
+	rights  map[string]*right // by purpose
+
+	linking sync.Mutex           // held while the link is opened
+	link    atomic.Pointer[link] // nil: it has needed none
+}
+
+// A listener makes a client of each connection.
+type listener struct {
+	net.Listener
+	server *Server
+}
+
+func (l *listener) Accept() (net.Conn, error) {
+	raw, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	s, from := l.server, raw.RemoteAddr().String()
+	cl := &client{Conn: raw, server: s, from: addrOf(from), id: fmt.Sprintf("%d_%s", time.Now().UnixMilli(), from)}
+	cl.rights, cl.follower = map[string]*right{}, follower{client: cl, wake: make(chan struct{}, 1), subs: map[service]*subscription{}}
+	cl.ctx, cl.cancel = context.WithCancel(s.base)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.clients[ends(raw.LocalAddr(), raw.RemoteAddr())] = cl
+	return cl, nil
+}
+
+func ends(local, remote net.Addr) string { return local.String() + " " + remote.String() }
+
+// Close ends the connection. Whatever waits for the client returns.
+func (cl *client) Close() error {
+	s, key := cl.server, ends(cl.LocalAddr(), cl.RemoteAddr())
+	s.mu.Lock()
+	if s.clients[key] == cl {
+		delete(s.clients, key)
+	}
+	s.mu.Unlock()
+	cl.cancel()
+	return cl.Conn.Close()
+}
+
+func (cl *client) end() { _ = cl.Close() } // it may have ended already
+
+func (s *Server) clientOf(ctx context.Context) (*client, error) {
+	p, _ := peer.FromContext(ctx)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if cl := s.clients[ends(p.LocalAddr, p.Addr)]; cl != nil {
+		return cl, nil
+	}
+	return nil, status.Error(codes.Unavailable, "the connection has ended")
+}
+
+func (s *Server) request(_ any, ctx context.Context, read func(any) error, _ grpc.UnaryServerInterceptor) (any, error) {
+	var p rpc.Payload
+	if err := read(&p); err != nil {
+		return nil, err
+	}
+	cl, err := s.clientOf(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return cl.answer(ctx, &p), nil
+}
+
+// stream serves the stream on which the node asks and the client answers. The
+// connection ends with it.
+func (s *Server) stream(_ any, stream grpc.ServerStream) error {
+	cl, err := s.clientOf(stream.Context())
+	if err != nil {
+		return err
+	}
+	if cl.streams.Add(1) > 1 {
+		return status.Error(codes.AlreadyExists, "a connection has one stream")
+	}
+	cl.sending.Lock()
+	cl.stream = stream
+	cl.sending.Unlock()
+	defer cl.releaseAll()
+	defer cl.end()
+	mute := time.AfterFunc(silence, cl.end)
+	defer mute.Stop()
+	for {
+		p := &rpc.Payload{}
+		if stream.RecvMsg(p) != nil {
+			return nil
+		}
+		switch l := cl.link.Load(); p.Kind {
+		case "ConnectionSetupRequest":
+			if cl.setup.CompareAndSwap(nil, p) {
+				mute.Stop()
+				s.running.Go(cl.follower.run)
+				cl.push("SetupAckRequest", fields{"abilityTable": abilities})
+			}
+		case "SetupAckResponse", "NotifySubscriberResponse", "ConnectResetResponse": // the stream loses nothing
+		default:
+			if l != nil && strings.HasSuffix(p.Kind, "Response") { // to what Nacos has asked
+				l.send(forNacos(p, ""))
+			}
+		}
+	}
+}
+
+// reset asks the client to connect anew, here or at another of its addresses.
+func (cl *client) reset() {
+	if cl.setup.Load() != nil {
+		cl.push("ConnectResetRequest", fields{"module": "internal"})
+	}
+}
+
+// push sends a request of the node.
+func (cl *client) push(kind string, f fields) {
+	f["requestId"] = strconv.FormatUint(cl.pushes.Add(1), 10)
+	cl.send(payload(kind, f))
+}
+
+// send sends a message on the stream, or else ends the connection.
+func (cl *client) send(p *rpc.Payload) {
+	cl.sending.Lock()
+	defer cl.sending.Unlock()
+	defer time.AfterFunc(sendTimeout, cl.end).Stop()
+	if cl.ctx.Err() == nil && cl.stream.SendMsg(p) != nil {
+		cl.end()
+	}
+}

@@ -1,0 +1,13 @@
+// Package nacosface serves the clients of Nacos, over HTTP on one port and over gRPC
+// on that port plus 1000.
+//
+// [requests] has what clients ask over gRPC, and [routes] what they ask over HTTP. A
+// handler gets a [call], whose token was checked by the door (package door), and
+// looks up through it. [Places] say which registries a namespace and a group mean.
+//
+// A [client] is one connection over gRPC. Its [follower] pushes the services to which
+// it has subscribed. Its [link] is its own connection to Nacos, for what the node
+// passes on. The face keeps nothing that a client could not tell it again: whenever
+// rights change or a link breaks, the client has to connect anew, and then repeats its
+// subscriptions and registrations by itself.
+package nacosface

@@ -1,0 +1,60 @@
+package nacosface_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	httpd "github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/registry/nacos/nacostest"
+)
+
+// logsIn demands the access token and its life, or else the status.
+func (n *node) logsIn(password, want string) {
+	n.t.Helper()
+	status, body := n.send("POST", "/nacos/v3/auth/user/login?username=writer", "password="+password)
+	var said struct {
+		AccessToken string
+		TokenTTL    int
+	}
+	must(n.t, json.Unmarshal([]byte(body), &said))
+	got := fmt.Sprint(said.AccessToken, " ", said.TokenTTL)
+	if status != 200 {
+		if got = fmt.Sprint(status); strings.Contains(body, password) {
+			n.t.Errorf("the refusal has the password: %s", body)
+		}
+	}
+	if got != want {
+		n.t.Errorf("login with %q: %s, want %s", password, body, want)
+	}
+}
+
+func TestThePasswordIsATokenOfTheNode(t *testing.T) {
+	t.Parallel()
+	start(t, setup{}).logsIn("anything", "none 18000")
+	n := start(t, setup{tokens: []httpd.Token{token("app", "read")}})
+	n.logsIn("app-secret", "app-secret 18000")
+	n.logsIn("app-secret:unused", "app-secret 18000")
+	n.logsIn("mistaken", "403")
+	n.logsIn("app-secret%zz", "400")
+}
+
+func TestNacosGetsItsPartOfThePasswordAndIsNotNeededToRead(t *testing.T) {
+	t.Parallel()
+	nacos := startNacos(t, withWriter)
+	open, guarded := start(t, setup{proxy: nacos}), start(t, setup{proxy: nacos, tokens: []httpd.Token{token("app", "read")}})
+	open.logsIn("pass:word", nacostest.WriterToken+" 18000")
+	open.logsIn("mistaken", "403")
+	guarded.logsIn("app-secret:pass:word", "app-secret:"+nacostest.WriterToken+" 18000")
+	guarded.logsIn("app-secret", "app-secret 18000")
+	guarded.logsIn("app-secret:mistaken", "app-secret 10")
+	guarded.logsIn("pass:word", "403")
+	if status, _ := guarded.send("POST", "/nacos/v1/auth/login", "password=app-secret:x"); status != 404 {
+		t.Errorf("a login that Nacos does not have: status %d", status)
+	}
+	heardNo(t, nacos, "app-secret")
+	must(t, nacos.Break(nacostest.Refuse))
+	open.logsIn("pass:word", "none 10")
+	guarded.logsIn("app-secret:pass:word", "app-secret 10")
+}

@@ -1,0 +1,184 @@
+package nacosface
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+const defaultCluster = "DEFAULT"
+
+// A service is what a client asks for.
+type service struct {
+	Namespace, GroupName, ServiceName string
+	Clusters                          string // separated by commas; "": all
+}
+
+func (s *service) check() error {
+	if s.ServiceName == "" || strings.Contains(s.ServiceName, groupEnd) || strings.Contains(s.GroupName, groupEnd) {
+		return refuse(http.StatusBadRequest, "serviceName and groupName without %s expected", groupEnd)
+	}
+	if n := len(s.Namespace) + len(s.GroupName) + len(s.ServiceName) + len(s.Clusters); n > 4*registry.MaxName {
+		return refuse(http.StatusBadRequest, "the names have %d bytes, the most is %d", n, 4*registry.MaxName)
+	}
+	s.GroupName = cmp.Or(s.GroupName, defaultGroup)
+	return nil
+}
+
+// A host is an instance in the words of Nacos.
+type host struct {
+	InstanceID  string            `json:"instanceId,omitempty"`
+	IP          string            `json:"ip"`
+	Port        uint16            `json:"port"`
+	Weight      float64           `json:"weight"`
+	Healthy     bool              `json:"healthy"`
+	Enabled     bool              `json:"enabled"`
+	Ephemeral   bool              `json:"ephemeral"`
+	ClusterName string            `json:"clusterName"`
+	ServiceName string            `json:"serviceName"`
+	Metadata    map[string]string `json:"metadata"`
+}
+
+// query answers a ServiceQueryRequest.
+func (c *call) query(body []byte) (fields, error) {
+	var q struct {
+		service
+		Cluster     string
+		HealthyOnly bool
+	}
+	if err := decode(body, &q); err != nil {
+		return nil, err
+	}
+	q.Clusters = q.Cluster
+	if err := q.check(); err != nil {
+		return nil, err
+	}
+	hosts, _, err := c.hosts(q.service, q.HealthyOnly)
+	if err != nil {
+		return nil, err
+	}
+	return fields{"serviceInfo": q.info(hosts)}, nil
+}
+
+// hosts returns the instances of a service as JSON. As in Nacos, a service that does
+// not exist has none, and disabled ones are left out. unfiltered says that a filter
+// has failed and was skipped.
+func (c *call) hosts(s service, healthyOnly bool) (_ json.RawMessage, unfiltered bool, err error) {
+	defer c.server.guard(&err)
+	sel := registry.Select{Health: registry.HealthMaintenance}
+	if healthyOnly {
+		sel.Health = registry.HealthWarning
+	}
+	out, err := c.find(registry.KindService, s.Namespace, s.GroupName, s.ServiceName, sel)
+	if errors.Is(err, registry.ErrNotFound) {
+		return json.RawMessage("[]"), false, nil
+	}
+	if err != nil {
+		return nil, false, err
+	}
+	rec, hosts, clusters := out.Record, []host{}, strings.Split(s.Clusters, ",")
+	own := c.places.isNacos(rec.Key.Registry)
+	out.Selection.Expand(rec)
+	for _, i := range out.Selection.Picks {
+		in := &rec.Instances[i]
+		h := hostOf(in, s)
+		if own {
+			h.fromNacos(in, rec.Document)
+		} else {
+			h.describe(in)
+		}
+		if in.Health != registry.HealthMaintenance && (s.Clusters == "" || slices.Contains(clusters, h.ClusterName)) {
+			hosts = append(hosts, h)
+		}
+	}
+	list, err := json.Marshal(hosts)
+	return list, len(out.Unfiltered()) > 0, err
+}
+
+func hostOf(in *registry.Instance, s service) host {
+	at := in.Main()
+	h := host{
+		InstanceID: in.ID, IP: at.Address, Port: at.Port, Weight: float64(in.Weight) / registry.DefaultWeight,
+		Healthy: in.Health.Within(registry.HealthWarning), Enabled: true, Ephemeral: true,
+		ClusterName: defaultCluster, ServiceName: s.GroupName + groupEnd + s.ServiceName, Metadata: map[string]string{},
+	}
+	for key, value := range in.Metadata.All() {
+		h.Metadata[key] = value
+	}
+	return h
+}
+
+// fromNacos adds what only Nacos says of an instance. document may be nil.
+func (h *host) fromNacos(in *registry.Instance, document []byte) {
+	if cluster, ok := strings.CutPrefix(in.ID, net.JoinHostPort(h.IP, strconv.Itoa(int(h.Port)))+"@"); ok {
+		h.ClusterName = cluster
+	}
+	own := struct {
+		InstanceID string
+		Weight     float64
+		Ephemeral  bool
+	}{fmt.Sprintf("%s#%d#%s#%s", h.IP, h.Port, h.ClusterName, h.ServiceName), h.Weight, true}
+	if at := in.Raw; at.Len > 0 && int(at.Off+at.Len) <= len(document) {
+		_ = json.Unmarshal(document[at.Off:at.Off+at.Len], &own) // what cannot be read stays as it is
+	}
+	h.InstanceID, h.Ephemeral = own.InstanceID, own.Ephemeral
+	if own.Weight >= 0 {
+		h.Weight = own.Weight
+	}
+}
+
+// describe puts what Nacos has no field for into the metadata, under the keys that
+// Spring Cloud reads.
+func (h *host) describe(in *registry.Instance) {
+	more := map[string]string{"version": in.Version, "region": in.Region, "zone": in.Zone}
+	if in.Main().TLS {
+		more["secure"] = "true"
+	}
+	for key, value := range more {
+		if _, has := h.Metadata[key]; !has && value != "" {
+			h.Metadata[key] = value
+		}
+	}
+}
+
+// info returns the description of a service. Clients ignore one whose time is before
+// that of the last, which may have come from another server.
+func (s *service) info(hosts json.RawMessage) fields {
+	return fields{
+		"name": s.ServiceName, "groupName": s.GroupName, "clusters": s.Clusters, "hosts": hosts, "lastRefTime": time.Now().UnixMilli(),
+		"cacheMillis": 10000, "checksum": "", "allIps": false, "reachProtectionThreshold": false, "valid": true,
+	}
+}
+
+// list answers a ServiceListRequest.
+func (c *call) list(body []byte) (fields, error) {
+	var q struct {
+		Namespace, GroupName, Selector string
+		PageNo, PageSize               int32
+	}
+	if err := decode(body, &q); err != nil {
+		return nil, err
+	}
+	if q.Selector != "" {
+		return nil, refuse(http.StatusBadRequest, "a list without a selector expected")
+	}
+	if err := c.checkListed(q.Namespace, q.GroupName); err != nil {
+		return nil, err
+	}
+	names, err := c.names(registry.KindService, q.Namespace, q.GroupName)
+	if err != nil {
+		return nil, err
+	}
+	size, all := int64(max(q.PageSize, 0)), int64(len(names))
+	from := min(int64(max(q.PageNo, 1)-1)*size, all)
+	return fields{"count": all, "serviceNames": append([]string{}, names[from:min(from+size, all)]...)}, nil
+}
