@@ -2,32 +2,43 @@ package gossip
 
 import (
 	"net"
+	"net/netip"
+	"strings"
 	"testing"
 )
 
-func TestReachable(t *testing.T) {
-	v4 := &net.IPNet{IP: net.ParseIP("10.0.0.7"), Mask: net.CIDRMask(24, 32)}
-	v6 := &net.IPNet{IP: net.ParseIP("2001:db8::7"), Mask: net.CIDRMask(64, 128)}
-	loopback := &net.IPNet{IP: net.ParseIP("127.0.0.1"), Mask: net.CIDRMask(8, 32)}
-	local := &net.IPNet{IP: net.ParseIP("fe80::1"), Mask: net.CIDRMask(64, 128)}
-	for _, c := range []struct {
-		listener   string
-		interfaces []net.Addr
-		want       string
-	}{
-		{"10.1.1.1:7402", []net.Addr{v4}, "10.1.1.1:7402"},
-		{"127.0.0.1:7402", []net.Addr{v4}, "127.0.0.1:7402"},
-		{"[::]:7402", []net.Addr{loopback, local, v6, v4}, "10.0.0.7:7402"},
-		{"0.0.0.0:7402", []net.Addr{loopback, local, v6}, "[2001:db8::7]:7402"},
-		{"[::]:7402", []net.Addr{loopback, local}, "[::1]:7402"},
-		{"0.0.0.0:7402", nil, "127.0.0.1:7402"},
+func TestTheAddressOfMostStreamsIsAdvertised(t *testing.T) {
+	const machine = "127.0.0.1 fe80::1 2001:db8::7 172.17.0.1 10.0.0.7"
+	for _, c := range []struct{ listener, present, streams, interfaces, want string }{
+		{"10.1.1.1:7402", "", "10.0.0.7", machine, "10.1.1.1:7402"},
+		{"127.0.0.1:7402", "", "", machine, "127.0.0.1:7402"},
+		{"[::]:7402", "", "", machine, "172.17.0.1:7402"},
+		{"[::]:7402", "10.0.0.7", "", machine, "10.0.0.7:7402"},
+		{"[::]:7402", "10.0.0.6", "127.0.0.1", "127.0.0.1 10.0.0.7", "10.0.0.7:7402"},
+		{"[::]:7402", "172.17.0.1", "127.0.0.1 127.0.0.1 10.0.0.7", machine, "10.0.0.7:7402"},
+		{"[::]:7402", "172.17.0.1", "172.17.0.1 10.0.0.7 10.0.0.7", machine, "10.0.0.7:7402"},
+		{"[::]:7402", "10.0.0.7", "172.17.0.1 10.0.0.7", machine, "10.0.0.7:7402"},
+		{"0.0.0.0:7402", "", "", "127.0.0.1 fe80::1 2001:db8::7", "[2001:db8::7]:7402"},
+		{"[::]:7402", "", "", "127.0.0.1 fe80::1", "[::1]:7402"},
+		{"0.0.0.0:7402", "", "", "", "127.0.0.1:7402"},
 	} {
 		listener, err := net.ResolveTCPAddr("tcp", c.listener)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := reachable(listener, func() ([]net.Addr, error) { return c.interfaces, nil }); got != c.want {
-			t.Errorf("%s with %v: %s, want %s", c.listener, c.interfaces, got, c.want)
+		present, _ := netip.ParseAddr(c.present)
+		var streams []netip.Addr
+		for host := range strings.FieldsSeq(c.streams) {
+			streams = append(streams, netip.MustParseAddr(host))
+		}
+		host := chooseHost(present, streams, func() (list []net.Addr, _ error) {
+			for host := range strings.FieldsSeq(c.interfaces) {
+				list = append(list, &net.IPNet{IP: net.ParseIP(host), Mask: net.CIDRMask(128, 128)})
+			}
+			return list, nil
+		})
+		if got := withHost(listener, host); got != c.want {
+			t.Errorf("%+v: %s", c, got)
 		}
 	}
 }

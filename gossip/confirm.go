@@ -32,8 +32,11 @@ func recordID(inv *registry.Invalidation) protocol.RecordID {
 
 // Await implements cache.Cluster.
 func (n *Node) Await(ctx context.Context, inv *registry.Invalidation, level registry.Level) (registry.Confirmation, error) {
+	if level == registry.LevelFleet && n.opts.Follower != nil {
+		return n.awaitFleet(ctx, inv)
+	}
 	of := protocol.LevelQuorum
-	if level == registry.LevelAll {
+	if level == registry.LevelAll || level == registry.LevelFleet {
 		of = protocol.LevelAll
 	}
 	c, err := n.awaitRecord(ctx, recordID(inv), of)

@@ -51,7 +51,7 @@ func (n *Node) Fetch(ctx context.Context, a registry.Ask) (cp registry.Copy, beg
 func (n *Node) fetchFrom(ctx context.Context, of protocol.NodeID, a registry.Ask) (cp registry.Copy, began registry.Position, ok, again bool) {
 	q, done := n.beginAsk(of, a)
 	defer done()
-	accept := time.NewTimer(acceptWithin)
+	accept := time.NewTimer(max(acceptWithin, duty.Leisure(ctx)))
 	defer accept.Stop()
 	late := accept.C
 	if a.Any || duty.IsPatient(ctx) {

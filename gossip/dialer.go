@@ -2,15 +2,21 @@ package gossip
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
+	"github.com/edgecache/edgecache/internal/retry"
 )
 
 const (
 	dialEvery = 250 * time.Millisecond
 	dialLimit = 2 * time.Second
+
+	slowerEvery = 10 * time.Second // the pause between attempts doubles so often
+	dialMost    = 30 * time.Second
+	dialEager   = time.Second // the longest pause of a node that needs the member, or has a sign of its life
 )
 
 // A dialer keeps streams to all members, and to the addresses
@@ -31,30 +37,22 @@ func (d *dialer) redial() {
 	defer tick.Stop()
 	dialing := map[string]*attempts{}
 	for {
-		all := d.metSeeds()
-		for _, address := range d.addresses() {
-			a := dialing[address]
-			if d.peers.hasAddress(address, d.self) {
-				if a != nil {
-					a.stop()
-					delete(dialing, address)
-				}
-				continue
+		missing := slices.DeleteFunc(d.addresses(), func(address string) bool { return d.peers.hasAddress(address, d.self) })
+		for address, a := range dialing {
+			if !slices.Contains(missing, address) {
+				a.stop()
+				delete(dialing, address)
 			}
-			all = false
-			if d.streamless() || d.strangers.at(address) {
-				continue
-			}
-			if a == nil {
-				a = &attempts{}
+		}
+		for _, address := range missing {
+			if dialing[address] == nil {
+				a := &attempts{first: time.Now()}
 				a.ctx, a.stop = context.WithCancel(d.ctx)
 				dialing[address] = a
 			}
-			if a.running.Load() < mostAttempts && !d.transport.Opening(address) {
-				a.running.Add(1)
-				d.wg.Go(func() { defer a.running.Add(-1); d.dial(a.ctx, address) })
-			}
+			d.try(address, dialing[address])
 		}
+		all := len(missing) == 0 && d.metSeeds()
 		d.post(protocol.Searched{All: all, Refused: d.unreached.byNode() || d.refusals.ofThis() != ""})
 		select {
 		case <-tick.C:
@@ -62,6 +60,43 @@ func (d *dialer) redial() {
 			return
 		}
 	}
+}
+
+// try begins another attempt at an address, if that is due.
+func (d *dialer) try(address string, a *attempts) {
+	now := time.Now()
+	if d.streamless() || d.strangers.at(address) {
+		a.first = now
+		return
+	}
+	if now.Sub(a.last) < dialPause(now.Sub(a.first), !d.Synced() || d.gossips(address)) {
+		return
+	}
+	if a.running.Load() < mostAttempts && !d.transport.Opening(address) {
+		a.last = now
+		a.running.Add(1)
+		d.wg.Go(func() { defer a.running.Add(-1); d.dial(a.ctx, address) })
+	}
+}
+
+// dialPause returns the least time between attempts at an address that has been
+// missing for so long. Long pauses delay nobody: a member that is back dials by
+// itself. If instead the network was cut, one side is not synced, and is eager.
+func dialPause(missing time.Duration, eager bool) time.Duration {
+	if missing < slowerEvery {
+		return 0
+	}
+	pauses := retry.Backoff{Min: dialEvery, Max: dialMost}
+	if eager {
+		pauses.Max = dialEager
+	}
+	return pauses.After(int(missing / slowerEvery))
+}
+
+// gossips reports whether the mesh has the node at an address as alive.
+func (d *dialer) gossips(address string) bool {
+	m := d.mesh.Load()
+	return m != nil && slices.ContainsFunc(m.nodes(), func(h protocol.Hello) bool { return h.Address == address })
 }
 
 // attempts has the attempts under way at one address. If the first packet of an
@@ -72,6 +107,8 @@ type attempts struct {
 	ctx     context.Context
 	stop    context.CancelFunc
 	running atomic.Int32
+
+	first, last time.Time // when the address went missing, and when the last attempt began
 }
 
 const mostAttempts = 4
@@ -88,7 +125,7 @@ func (d *dialer) dial(ctx context.Context, address string) {
 }
 
 // addresses returns the addresses of the members, including the new ones that
-// only the mesh knows.
+// only the mesh knows, and of the nodes that peers have introduced.
 func (d *dialer) addresses() []string {
 	self := d.self()
 	seen := map[string]bool{}
@@ -102,6 +139,11 @@ func (d *dialer) addresses() []string {
 	for _, m := range d.members.staying() {
 		if m.ID != self {
 			add(m.Address)
+		}
+	}
+	if toMeet := d.toMeet.Load(); toMeet != nil {
+		for _, c := range *toMeet {
+			add(c.Address)
 		}
 	}
 	if m := d.mesh.Load(); m != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/edgecache/edgecache/gossip"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry/registrytest"
+	"github.com/edgecache/edgecache/store"
 )
 
 func TestAJoinAddressWhereNobodyAnswersIsToldOf(t *testing.T) {
@@ -92,4 +93,30 @@ func unusedAddresses(t *testing.T, n int) []string {
 		ports[i] = "127.0.0.1:" + ports[i]
 	}
 	return ports
+}
+
+func TestExpectedNodesThatJoinOnlyTheFirstBeginACluster(t *testing.T) {
+	t.Parallel()
+	fake := registrytest.NewFake("r")
+	var all []*member
+	for id := uint64(3); id > 0; id-- { // so the first one is not the one that begins the cluster
+		m := newMember(t, fmt.Sprint("edge-", id), fake, func(o *gossip.Options) {
+			if o.Expect = 3; len(all) > 0 {
+				o.Join = []string{all[0].node.Address()}
+			}
+		})
+		m.journal = func(s *store.Store) gossip.Log {
+			for s.Node()>>62 != id {
+				if err := s.Renew(true); err != nil {
+					t.Fatal(err)
+				}
+			}
+			return s
+		}
+		m.start()
+		all = append(all, m)
+	}
+	for _, m := range all {
+		m.mustSync(true)
+	}
 }

@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -42,6 +43,7 @@ func (d *dialer) noteUnreached(address string, err error) {
 	if u.why == nil {
 		u.why = map[string]failure{}
 	}
+	maps.DeleteFunc(u.why, func(_ string, f failure) bool { return now.Sub(f.last) > 2*logAgain }) // nobody dials there any more
 	u.why[address] = failure{now, now, refused, err}
 	d.log.Warn("gossip: peer not reached; it is tried again", "address", address, "err", err)
 }

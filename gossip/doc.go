@@ -26,6 +26,7 @@
 //   - lists does the same for lists of names, which travel in pages.
 //   - owners exchanges what the members can do for each other, from which
 //     package duty chooses who owns a name.
+//   - calls carries requests and answers between members, for rollouts of plugins.
 //   - journal gives the protocol access to the log on disk.
 //
 // # Goroutines

@@ -34,12 +34,13 @@ type driver struct {
 	syncedLog     syncedLog
 	announcements announcements
 
-	silentSince map[protocol.NodeID]time.Time // since when members do not answer, see forgetSilent
-	expelled    bool                          // it was logged that this node is expelled
+	standingMoved bool // synced has changed in this step
+	expelled      bool // it was logged that this node is expelled
+	silence       silence
 }
 
 func newDriver(n *Node) *driver {
-	return &driver{Node: n, streams: map[protocol.Conn]*transport.Stream{}, silentSince: map[protocol.NodeID]time.Time{},
+	return &driver{Node: n, streams: map[protocol.Conn]*transport.Stream{},
 		waiters: waiters{byToken: map[uint64]*waiter{}}, questions: questions{open: map[uint64]*question{}},
 		links: map[protocol.Conn]*link{}, announcements: newAnnouncements(), keySharing: keySharing{}}
 }
@@ -71,6 +72,7 @@ func (d *driver) drive() {
 		}
 		select {
 		case <-d.ctx.Done():
+			d.saveLast()
 			return
 		case <-tick.C:
 			d.step(protocol.Tick{})
@@ -82,7 +84,9 @@ func (d *driver) drive() {
 			d.sendStamps()
 		case <-check.C:
 			d.step(protocol.Tick{})
+			d.toMeet.Store(new(d.core.ToMeet()))
 			d.followJournal()
+			d.tellFollower()
 			d.noteOwners()
 			d.noteExpelled()
 			d.logSynced()
@@ -97,6 +101,9 @@ func (d *driver) drive() {
 func (d *driver) step(e protocol.Event) { d.stepAt(d.now(), e) }
 
 func (d *driver) stepAt(now protocol.Time, e protocol.Event) {
+	if own, ok := e.(protocol.Issued); ok && d.opts.Follower != nil {
+		d.opts.Follower.Applied(own.Records)
+	}
 	life := d.life
 	for _, effect := range d.core.Step(now, e) {
 		if d.life == life {
@@ -104,6 +111,10 @@ func (d *driver) stepAt(now protocol.Time, e protocol.Event) {
 		}
 	}
 	d.encoded = encodedRecords{}
+	if d.standingMoved { // only now does the follower have all records of this step
+		d.standingMoved = false
+		d.tellFollower()
+	}
 }
 
 // do carries out an effect.
@@ -132,7 +143,9 @@ func (d *driver) do(e protocol.Effect) {
 	case protocol.Delayed:
 		d.delays.note(time.Duration(e.By))
 	case protocol.Truncate:
-		d.runAsync(func(n *Node) protocol.Event { return n.journal.truncate(e) })
+		d.truncate(e)
+	case protocol.Drop:
+		d.drop(e)
 	case protocol.Save:
 		d.noteMembers(e.Members)
 	case protocol.Issue:
@@ -140,7 +153,7 @@ func (d *driver) do(e protocol.Effect) {
 	case protocol.Renew:
 		d.renew(e)
 	case protocol.Left:
-		d.left <- e.Done
+		d.left <- e
 	}
 }
 

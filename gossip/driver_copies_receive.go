@@ -68,7 +68,7 @@ func (d *driver) receiveCopy(l *link, c *arrivingCopy) error {
 		c.wanted = false
 	}
 	if c.wanted = c.wanted && c.read != 0; c.wanted { // otherwise its age is unknown
-		c.began, c.wanted = d.judgeCopy(c.peer)
+		c.began, c.wanted = d.judgeCopy(l, c.peer)
 	}
 	if c.kind != kindHead {
 		d.deliver(l, c)
@@ -145,8 +145,18 @@ func (a copyAnswer) copyAt(now protocol.Time) registry.Copy {
 // peer had not logged. So the cache can judge the copy like any fetch that
 // began then. If the position cannot be determined, ok is false, and the copy
 // must be ignored.
-func (d *driver) judgeCopy(peer protocol.NodeID) (began registry.Position, ok bool) {
-	return d.local.Began(func(origin, epoch uint64) uint64 {
+func (d *driver) judgeCopy(l *link, peer protocol.NodeID) (began registry.Position, ok bool) {
+	upto := func(origin, epoch uint64) uint64 {
 		return d.core.LoggedBy(peer, protocol.EpochID{Origin: protocol.NodeID(origin), Epoch: epoch})
-	})
+	}
+	if local, ok := d.local.(remembering); ok {
+		return local.BeganOn(&l.compared, upto)
+	}
+	return d.local.Began(upto)
+}
+
+// remembering is what a Local may have beyond its interface: a Began that does not
+// compare all epochs for each copy of a stream.
+type remembering interface {
+	BeganOn(memo *uint64, upto func(origin, epoch uint64) uint64) (registry.Position, bool)
 }

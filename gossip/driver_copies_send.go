@@ -39,6 +39,7 @@ type link struct {
 	resuming  bool        // a goroutine waits for room
 
 	arriving []*arrivingCopy // the peer's long copies whose heads have come
+	compared uint64          // see remembering
 
 	clock           peerClock
 	opened, stamped protocol.Time // when the stream opened, and when it got the last stamp

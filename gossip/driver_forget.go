@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
 	"github.com/edgecache/edgecache/registry"
@@ -51,28 +50,4 @@ func (d *driver) forget(name string) error {
 	}
 	d.step(protocol.Forget{Node: v.ID})
 	return nil
-}
-
-// forgetSilent forgets members that have not answered for Options.Forget. Time
-// before this node's start does not count. Only a synced node does this: a part
-// of the cluster that is cut off must not forget the others.
-func (d *driver) forgetSilent() {
-	if d.opts.Forget == 0 || !d.Synced() {
-		clear(d.silentSince)
-		return
-	}
-	now := time.Now()
-	for _, v := range d.core.View() {
-		since, known := d.silentSince[v.ID]
-		switch {
-		case v.Self || v.Heard || v.Out:
-			delete(d.silentSince, v.ID)
-		case !known:
-			d.silentSince[v.ID] = now
-		case now.Sub(since) >= d.opts.Forget:
-			delete(d.silentSince, v.ID)
-			d.log.Warn("gossip: a member was silent for too long and is forgotten", "member", v.Name, "id", v.ID.String(), "silent", now.Sub(since).Round(time.Second))
-			d.step(protocol.Forget{Node: v.ID})
-		}
-	}
 }

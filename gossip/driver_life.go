@@ -12,26 +12,60 @@ func (d *driver) begin() error {
 	if err != nil {
 		return fmt.Errorf("gossip: journal: %w", err)
 	}
-	var members []protocol.Member
-	if kept := d.journal.Members(); kept != nil {
-		if members, err = protocol.ParseMembers(kept); err != nil {
-			d.log.Error("gossip: the list of members on disk cannot be read: this node starts without it", "err", err)
-		}
+	folds, err := d.journal.folds(marks)
+	if err != nil {
+		return fmt.Errorf("gossip: journal: %w", err)
+	}
+	members, err := d.journal.members()
+	if err != nil {
+		d.log.Error("gossip: the list of members on disk cannot be read: this node starts without it", "err", err)
 	}
 	d.life++
 	d.identity = d.hello()
 	d.forgetUnlogged()
-	config := protocol.Config{Self: d.identity, Join: len(d.opts.Join) > 0,
+	config := protocol.Config{Self: d.identity, Join: len(d.opts.Join) > 0, Expect: d.opts.Expect,
 		Alone: protocol.Time(d.opts.ReadyAfter), Raise: protocol.Time(d.opts.RaiseEvery), Marks: marks, Members: members}
+	if d.readsFolds() {
+		config.FoldAt, config.Folds = foldAt, folds
+	}
 	core, instead, lost := d.core.Successor(d.now(), config)
 	d.core = core
 	d.synced.Store(0)
 	d.owners.table.Store(nil)
 	d.members.set(members)
+	if f, ok := d.opts.Follower.(foldingFollower); ok {
+		f.BeginWith(core.Past())
+	} else if d.opts.Follower != nil {
+		d.opts.Follower.Begin(marks)
+	}
+	d.tellFollower()
 	if lost {
 		d.raise(instead)
 	}
 	return nil
+}
+
+// takeOwnID gives the node another id at its start if its data directory may
+// come from an image, see [protocol.MayBeCopy]. The journal stays.
+func (d *driver) takeOwnID() {
+	members, err := d.journal.members()
+	if err != nil {
+		return // begin logs it
+	}
+	keep, may := protocol.MayBeCopy(d.self(), d.opts.Name, members)
+	if !may {
+		return
+	}
+	if len(members) > 0 {
+		d.log.Info("gossip: the data directory was last used under another node.name, so this node becomes a new member", "old_id", d.self().String())
+		err = d.journal.SetMembers(protocol.AppendMembers(nil, keep))
+	}
+	if err == nil {
+		err = d.journal.Renew(true)
+	}
+	if err != nil {
+		d.log.Warn("gossip: the new id is not on disk", "err", err)
+	}
 }
 
 // readMarks returns what the journal has logged. It tells the cache first.

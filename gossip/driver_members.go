@@ -1,6 +1,8 @@
 package gossip
 
 import (
+	"sync"
+
 	"github.com/edgecache/edgecache/gossip/protocol"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -9,13 +11,15 @@ import (
 // change during a write, only the newest list is written next.
 type memberFile struct {
 	writing bool
-	unsaved []byte // what to write next; nil: nothing
+	written sync.WaitGroup // waits for the write under way
+	unsaved []byte         // what to write next; nil: nothing
 }
 
 // noteMembers makes a new list of the members known to the other goroutines,
 // and has it saved.
 func (d *driver) noteMembers(members []protocol.Member) {
 	d.members.set(members)
+	d.peers.keepOnly(d.members.has)
 	d.memberFile.unsaved = protocol.AppendMembers(nil, members)
 	d.saveMembers()
 }
@@ -28,8 +32,10 @@ func (d *driver) saveMembers() {
 	}
 	n, data := d.Node, f.unsaved
 	f.writing, f.unsaved = true, nil
+	f.written.Add(1)
 	n.wg.Go(func() {
 		err := n.journal.SetMembers(data)
+		f.written.Done()
 		if err != nil {
 			n.log.Warn("gossip: the new list of members is not on disk", "err", err)
 		}
@@ -43,6 +49,22 @@ func (d *driver) saveMembers() {
 			}
 		})
 	})
+}
+
+// saveLast saves what is still unsaved when the node is closed. A node that has
+// just left would otherwise come back in the belief that it is a member.
+func (d *driver) saveLast() {
+	if d.silence.unsaved {
+		d.silenceSaver()()
+	}
+	f := &d.memberFile
+	if f.unsaved == nil {
+		return
+	}
+	f.written.Wait()
+	if err := d.journal.SetMembers(f.unsaved); err != nil {
+		d.log.Warn("gossip: the new list of members is not on disk", "err", err)
+	}
 }
 
 // issueChange has the journal issue the record of a member's change.

@@ -34,6 +34,9 @@ func (d *driver) noteProblems() {
 			found[id] = "its version does not support expulsions and lets expelled nodes in: update it"
 		}
 	}
+	if text := d.needsOperator(); text != "" {
+		found[d.self()], here[d.self()] = text, protocol.Member{Name: d.opts.Name, Address: d.reachedAt()}
+	}
 	var before problems
 	if old := d.problems.Load(); old != nil {
 		before = *old

@@ -22,6 +22,9 @@ func (d *driver) applyRecords(e protocol.Log) {
 		d.members.set(e.Members)
 	}
 	log := d.local.Receive(list)
+	if f := d.opts.Follower; f != nil {
+		f.Applied(e.Records)
+	}
 	life := d.life
 	d.runAsync(func(n *Node) protocol.Event {
 		var unsaved error
@@ -45,13 +48,13 @@ func (d *driver) applyRecords(e protocol.Log) {
 	})
 }
 
-// readInvalidation returns the invalidation in a record. For a member's change,
-// it returns one that covers nothing. For a record that cannot be read, it
+// readInvalidation returns the invalidation in a record. For a member's change or
+// a fold, it returns one that covers nothing. For a record that cannot be read, it
 // returns one that covers everything.
 func (n *Node) readInvalidation(r protocol.Record) *registry.Invalidation {
 	var mode registry.Mode
 	var selectors []registry.Selector
-	if r.Change == nil {
+	if _, fold := r.Fold(); r.Change == nil && (!fold || !n.readsFolds()) {
 		inv, err := registry.ParseInvalidation(r.Raw)
 		if err == nil {
 			return inv
@@ -95,13 +98,13 @@ func (d *driver) serveRecords(e protocol.Serve) {
 // raise invalidates everything in place of records that are gone.
 func (d *driver) raise(e protocol.Raise) {
 	a := d.local.RaiseAll(e.Mode)
-	var instead []registry.EpochState
-	for _, x := range e.Adopt {
-		instead = append(instead, registry.EpochState{Origin: uint64(x.Origin), Epoch: x.EpochID.Epoch, Start: x.Upto + 1, Hard: x.Hard})
-	}
+	instead := statesOf(e.Adopt)
 	d.log.Warn("gossip: this node missed invalidations that no node has any more, so it invalidates everything",
 		"mode", e.Mode.String(), "epochs", len(instead))
 	d.local.Before(instead)
+	if f := d.opts.Follower; f != nil {
+		f.Raised(e)
+	}
 	d.runAsync(func(n *Node) protocol.Event {
 		if err := n.journal.Raise(e.Mode, a, instead); err != nil {
 			n.log.Warn("gossip: everything is invalidated, but that is not on disk", "err", err)
@@ -111,12 +114,20 @@ func (d *driver) raise(e protocol.Raise) {
 	})
 }
 
+// statesOf returns the states of epochs that begin behind the adopted records.
+func statesOf(adopted []protocol.Adoption) (list []registry.EpochState) {
+	for _, a := range adopted {
+		list = append(list, registry.EpochState{Origin: uint64(a.Origin), Epoch: a.Epoch, Start: a.Upto + 1, Hard: a.Hard})
+	}
+	return list
+}
+
 // send sends a frame. Records are split into several frames if they are many or
 // long. If several peers get the same records, these are encoded once.
 func (d *driver) send(s *transport.Stream, f protocol.Frame) {
 	records, ok := f.(protocol.Records)
 	if !ok {
-		s.Send(protocol.AppendFrame(nil, f))
+		s.SendWhole(protocol.AppendFrame(nil, f)) // a full state has a mark for each epoch that is not folded
 		return
 	}
 	list := records.Records

@@ -35,6 +35,7 @@ func (d *driver) dropStream(conn protocol.Conn) {
 	delete(d.streams, conn)
 	delete(d.links, conn)
 	d.questions.streamEnded(conn)
+	d.calls.streamEnded(conn)
 }
 
 // closeStream closes a stream that the core has closed, and logs the reason if

@@ -2,11 +2,11 @@ package gossip
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
-	"github.com/edgecache/edgecache/registry"
 )
 
 const (
@@ -19,6 +19,7 @@ const (
 
 func (d *driver) noteSynced(until protocol.Time) {
 	d.synced.Store(int64(until))
+	d.standingMoved = true
 	d.logSynced()
 }
 
@@ -33,7 +34,8 @@ func (d *driver) logSynced() {
 	case synced:
 		d.log.Info("gossip: synced", "synced", true, "after", lasted.Round(time.Millisecond))
 	default:
-		args := []any{"synced", false, "because", whyUnsynced(d.core.View()), "clients_get", clientsGet(d.opts.Unsynced)}
+		because, _ := d.explain()
+		args := []any{"synced", false, "because", because, "clients_get", d.opts.Unsynced.ClientsGet("registry")}
 		if unlogged > 0 {
 			args = append(args, "losses_not_logged", unlogged)
 		}
@@ -78,11 +80,22 @@ func (l *syncedLog) note(now time.Duration, synced bool) (log bool, unlogged int
 	return true, unlogged
 }
 
-// whyUnsynced explains why a node that sees these members is not synced.
-func whyUnsynced(views []protocol.MemberView) string {
+// explain is whyUnsynced for this node, with a command that reaches it.
+func (d *driver) explain() (because, remedy string) {
+	if text := d.expecting(); text != "" {
+		because, _, _ = strings.Cut(text, ": ")
+		return because, "Start the other nodes, with a common node in `gossip.join`. If they run, `edgecache doctor` checks their addresses and the key. If there are no more, lower `gossip.expect`."
+	}
+	because, remedy = whyUnsynced(d.core.View())
+	return because, strings.Replace(remedy, forgetFailed, d.forgetCommand(), 1)
+}
+
+// whyUnsynced explains why a node that sees these members is not synced, and
+// what to do about it.
+func whyUnsynced(views []protocol.MemberView) (because, remedy string) {
 	var self protocol.Member
 	var silent []string
-	members := 0
+	members, entering := 0, 0
 	for _, v := range views {
 		if v.Self {
 			self = v.Member
@@ -92,33 +105,36 @@ func whyUnsynced(views []protocol.MemberView) string {
 		}
 		if members++; !v.Self && !v.Heard {
 			silent = append(silent, v.Name)
+		} else if !v.In {
+			entering++
 		}
 	}
 	answering := members - len(silent)
+	slices.Sort(silent)
 	if len(silent) > mostNamed {
 		silent = append(silent[:mostNamed], "others")
 	}
 	switch {
 	case self.Expelled:
-		return "it was expelled"
+		return "it was expelled", "Stop it, remove its `node.data_dir`, give it the key that the members use now, and start it."
+	case self.Out && len(silent) > 0 && answering <= members/2:
+		return "it has left the cluster, and no majority lets it in again; no answer from " + strings.Join(silent, ", "),
+			"Start these members. If they are gone for good, run `edgecache forget --failed`."
 	case self.Out:
-		return "it has left the cluster, or was forgotten"
+		return "it has left the cluster, or was forgotten", "Restart it, so that it joins again."
+	case self.ID == 0 && len(silent) > 0 && answering <= members/2:
+		return "it is new, and no majority lets it in; no answer from " + strings.Join(silent, ", "),
+			"Start these members. If they are gone for good, run `edgecache forget --failed`."
 	case len(silent) > 0 && answering <= members/2:
 		return fmt.Sprintf("it reaches %d of %d members, itself included, which is no majority; no answer from %s",
-			answering, members, strings.Join(silent, ", "))
+				answering, members, strings.Join(silent, ", ")),
+			"Start these members, or repair the network to them. If they are gone for good, and not only cut off, run `edgecache forget --failed`."
+	case len(silent) > 0 && self.In && !mayAgree(views):
+		return fmt.Sprintf("%d new nodes cannot enter without a majority of the old members; no answer from %s", entering, strings.Join(silent, ", ")),
+			"Start these members with their old disks. If those are gone for good, run `edgecache forget --failed`."
 	case !self.In:
-		return "no cluster has let it in yet"
+		return "no cluster has let it in yet", "Start the nodes of `gossip.join`. If they run, `edgecache doctor` checks their addresses and the key."
 	}
-	return "it does not have all invalidations of a majority of the members yet"
-}
-
-// clientsGet says how an unsynced node answers lookups.
-func clientsGet(u registry.Unsynced) string {
-	switch u {
-	case registry.UnsyncedRefuse:
-		return "status 503 for every lookup"
-	case registry.UnsyncedRevalidate:
-		return "the registry's answer to every lookup, or a stale one if the registry fails"
-	}
-	return "answers that are all marked as stale"
+	return "it does not have all invalidations of a majority of the members yet",
+		"This usually ends within seconds. If it lasts, `edgecache members` shows which member is behind."
 }

@@ -51,7 +51,7 @@ func TestANodeThatNeverGetsSyncedSaysSo(t *testing.T) {
 }
 
 func TestTheReasonForBeingUnsyncedIsNamed(t *testing.T) {
-	self := protocol.MemberView{Member: protocol.Member{In: true}, Self: true}
+	self := protocol.MemberView{Member: protocol.Member{ID: 1, In: true}, Self: true}
 	other := func(name string, heard bool) protocol.MemberView {
 		return protocol.MemberView{Member: protocol.Member{In: true, Name: name}, Heard: heard}
 	}
@@ -59,10 +59,11 @@ func TestTheReasonForBeingUnsyncedIsNamed(t *testing.T) {
 		"let it in": nil,
 		"1 of 3 members, itself included, which is no majority; no answer from b, c": {self, other("b", false), other("c", false)},
 		"does not have all invalidations":                                            {self, other("b", true), other("c", false)},
-		"expelled":                                                                   {{Member: protocol.Member{In: true, Out: true, Expelled: true}, Self: true}},
+		"it is new, and no majority lets it in; no answer from b":                    {other("b", false)},
+		"expelled": {{Member: protocol.Member{In: true, Out: true, Expelled: true}, Self: true}},
 	} {
-		if got := whyUnsynced(views); !strings.Contains(got, want) {
-			t.Errorf("%q, want %q", got, want)
+		if got, remedy := whyUnsynced(views); !strings.Contains(got, want) || remedy == "" {
+			t.Errorf("%q and %q, want %q and a remedy", got, remedy, want)
 		}
 	}
 }

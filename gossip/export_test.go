@@ -88,3 +88,10 @@ func (n *Node) AgreedKeys() [][]byte { return n.agreed.ring.GetKeys() }
 func (n *Node) JoinMesh(address string) (int, error) {
 	return n.mesh.Load().list.Join([]string{address})
 }
+
+// Silence returns for how long a member counts as silent.
+func (n *Node) Silence(id uint64) time.Duration {
+	out := make(chan time.Duration, 1)
+	n.onDriver(func(d *driver) { out <- d.silence.total[protocol.NodeID(id)] })
+	return <-out
+}

@@ -31,6 +31,8 @@ type member struct {
 	options gossip.Options
 	fake    *registrytest.Fake
 	watch   bool // the cache watches the registry for changes
+	serve   func(context.Context, uint64, []byte) []byte
+	journal func(*store.Store) gossip.Log // nil: the store itself
 
 	store *store.Store
 	cache *cache.Cache
@@ -56,10 +58,13 @@ func (m *member) start() {
 		m.t.Fatal(err)
 	}
 	o := m.options
-	o.Log = m.store
+	if o.Log = m.store; m.journal != nil {
+		o.Log = m.journal(m.store)
+	}
 	if m.node, err = gossip.New(o); err != nil {
 		m.t.Fatal(err)
 	}
+	m.node.Serve(m.serve)
 	co := cache.Defaults()
 	co.Node, co.Store, co.Journal, co.Clock, co.Cluster = m.name, m.store, m.store, m.store.Clock(), m.node
 	co.Registries = []cache.Registry{{Name: "r", Type: "fake", Kind: registry.KindService, Source: m.fake, Identity: "r", Watch: m.watch, Timeout: testkit.Patience}}

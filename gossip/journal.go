@@ -17,6 +17,37 @@ type journal struct {
 // self returns the id of this node.
 func (j journal) self() protocol.NodeID { return protocol.NodeID(j.Node()) }
 
+// members returns the members as they were last saved.
+func (j journal) members() ([]protocol.Member, error) {
+	kept := j.Members()
+	if kept == nil {
+		return nil, nil
+	}
+	return protocol.ParseMembers(kept)
+}
+
+// notes is what a Log may have beyond its interface: texts that it keeps by
+// name. Those of this package begin with a slash.
+type notes interface {
+	Identity(name string) (string, error)
+	SetIdentity(name, text string) error
+}
+
+// note returns the text that is kept under a name, or "".
+func (j journal) note(name string) (text string) {
+	if n, ok := j.Log.(notes); ok {
+		text, _ = n.Identity(name)
+	}
+	return text
+}
+
+func (j journal) setNote(name, text string) error {
+	if n, ok := j.Log.(notes); ok {
+		return n.SetIdentity(name, text)
+	}
+	return nil
+}
+
 // epochs returns the state of each epoch in the journal.
 func (j journal) epochs() (list []registry.EpochState, err error) {
 	err = j.Epochs(func(e registry.EpochState) bool { list = append(list, e); return true })
@@ -43,8 +74,17 @@ func (j journal) marks(states []registry.EpochState) (marks []protocol.Mark, err
 	return marks, nil
 }
 
+// indexed is what a Log may have beyond its interface: a way to one epoch that does
+// not lead through all.
+type indexed interface {
+	StateOf(id registry.EpochID) (registry.EpochState, bool)
+}
+
 // state returns the state of one epoch in the journal.
 func (j journal) state(id protocol.EpochID) (state registry.EpochState, ok bool) {
+	if log, ok := j.Log.(indexed); ok {
+		return log.StateOf(id)
+	}
 	_ = j.Epochs(func(e registry.EpochState) bool {
 		if ok = e.EpochID() == id; ok {
 			state = e

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/gossip/transport"
+	"github.com/edgecache/edgecache/internal/durable"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/textfile"
 )
@@ -67,6 +68,16 @@ func readKeys(path string) (f keyFile, err error) {
 	return f, nil
 }
 
+// KeysIn returns the fingerprints of the keys in a secret_file, the one in use
+// first.
+func KeysIn(path string) (fingerprints []string, err error) {
+	f, err := readKeys(path)
+	for _, key := range f.keys {
+		fingerprints = append(fingerprints, fingerprint(key))
+	}
+	return fingerprints, err
+}
+
 // write replaces the file.
 func (f keyFile) write(path string) error {
 	var text bytes.Buffer
@@ -113,33 +124,5 @@ func replaceFile(path string, data []byte) (err error) {
 	if path, err = filepath.EvalSymlinks(path); err != nil {
 		return err
 	}
-	return writeFile(path, data)
-}
-
-// writeFile does the same for a path that is no link, and need not exist.
-func writeFile(path string, data []byte) (err error) {
-	dir := filepath.Dir(path)
-	f, err := os.CreateTemp(dir, filepath.Base(path)+".*")
-	if err != nil {
-		return err
-	}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, os.Remove(f.Name()))
-		}
-	}()
-	_, err = f.Write(data)
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err = os.Rename(f.Name(), path); err != nil {
-		return err
-	}
-	d, err := os.Open(dir)
-	if err != nil {
-		return nil // the new file is already in place
-	}
-	defer d.Close()
-	_ = d.Sync()
-	return nil
+	return durable.WriteFile(path, data)
 }

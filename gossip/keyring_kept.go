@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"github.com/edgecache/edgecache/gossip/transport"
+	"github.com/edgecache/edgecache/internal/durable"
 )
 
 // keptKeys are the keys after a rotation that could not be written to secret_file. They
@@ -96,7 +97,7 @@ func (k *keyring) keepLocked(keys [][]byte, reason error) error {
 	if k.keptAt != "" {
 		data, err := json.Marshal(keptKeys{digest(k.inFile), keys})
 		if err == nil {
-			err = writeFile(k.keptAt, data)
+			err = durable.WriteFile(k.keptAt, data)
 		}
 		if err == nil {
 			k.warnKept()

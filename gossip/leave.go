@@ -8,15 +8,24 @@ import (
 
 // Leave ends the membership, so that nobody waits for this node any more. If it
 // returns false, the node may still be a member.
-func (n *Node) Leave(ctx context.Context) bool {
-	n.post(protocol.Leave{})
+func (n *Node) Leave(ctx context.Context) bool { return n.leave(ctx, protocol.Leave{}).Done }
+
+// LeaveUnlessLast is like Leave, but the last member stays. If all nodes are
+// stopped, the cluster then resumes from the one disk that has every record.
+func (n *Node) LeaveUnlessLast(ctx context.Context) (left, last bool) {
+	result := n.leave(ctx, protocol.Leave{UnlessLast: true})
+	return result.Done, result.Last
+}
+
+func (n *Node) leave(ctx context.Context, e protocol.Leave) protocol.Left {
+	n.post(e)
 	select {
-	case done := <-n.left:
-		return done
+	case result := <-n.left:
+		return result
 	case <-ctx.Done():
 	case <-n.ctx.Done():
 	}
-	return false
+	return protocol.Left{}
 }
 
 // Forget removes a dead member, given its name or id. The caller vouches that

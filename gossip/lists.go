@@ -88,7 +88,7 @@ func (d *driver) receivePage(l *link, peer protocol.NodeID, f *listFrame) error 
 		a.Names = append(a.Names, f.page.Names...)
 	} else {
 		a.List, a.begun = f.page, true
-		a.began, wanted = d.judgeCopy(peer)
+		a.began, wanted = d.judgeCopy(l, peer)
 	}
 	for _, name := range f.page.Names {
 		a.bytes += len(name)

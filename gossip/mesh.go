@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log"
@@ -102,13 +103,13 @@ func (n *Node) openMesh(address string) (*mesh, error) {
 	sockets.cut, sockets.shuns, sockets.mistaken = &n.isolated, m.shuns, m.mistaken
 	h := n.hello()
 	c := memberlist.DefaultLANConfig()
-	// The name contains the epoch, so that a node which has moved, or runs on a
-	// copied disk, does not collide with another one in memberlist.
-	m.name = fmt.Sprintf("%x-%x", uint64(h.Node), h.Epoch)
-	c.Name = m.name
 	c.Transport, c.Logger, c.Label = sockets, logger, n.opts.Label
 	c.AdvertiseAddr, c.AdvertisePort = n.meshHost(sockets), sockets.GetAutoBindPort()
 	m.at = net.JoinHostPort(c.AdvertiseAddr, strconv.Itoa(c.AdvertisePort))
+	// The name contains the epoch and the address, so that a node which has moved,
+	// or runs on a copied disk, does not collide with another one in memberlist.
+	m.name = fmt.Sprintf("%x-%x-%s", uint64(h.Node), h.Epoch, m.at)
+	c.Name = m.name
 	if c.Keyring = n.keys.ring; n.agreed != nil {
 		c.Keyring = n.agreed.ring
 	}
@@ -123,6 +124,30 @@ func (n *Node) openMesh(address string) (*mesh, error) {
 		return nil, errors.Join(err, sockets.Shutdown())
 	}
 	return m, nil
+}
+
+// reopenMesh replaces the mesh after the node's address has changed, because
+// memberlist keeps the address with which it began.
+func (n *Node) reopenMesh() {
+	n.meshChange.Lock()
+	defer n.meshChange.Unlock()
+	old := n.mesh.Load()
+	if old == nil || n.ctx.Err() != nil {
+		return
+	}
+	n.mesh.Store(nil)
+	if err := errors.Join(old.close(), n.startMesh()); err != nil {
+		n.log.Warn("gossip: gossip.listen cannot be used: this node works with its streams alone", "err", err)
+	}
+}
+
+func (n *Node) closeMesh() error {
+	n.meshChange.Lock()
+	defer n.meshChange.Unlock()
+	if m := n.mesh.Load(); m != nil {
+		return m.close()
+	}
+	return nil
 }
 
 // close ends the mesh. It tells the other nodes first, so that they do not have
@@ -146,16 +171,14 @@ func (m *mesh) announce() {
 
 // meshHost returns the IP address at which peers reach this node's mesh.
 func (n *Node) meshHost(sockets *meshSockets) string {
-	at := reachable(&net.TCPAddr{IP: sockets.ip, Port: 1}, net.InterfaceAddrs)
-	if n.opts.Advertise != "" {
-		at = n.opts.Advertise
-	}
+	own := withHost(&net.TCPAddr{IP: sockets.ip, Port: 1}, n.address.host())
+	at := cmp.Or(n.opts.Advertise, own)
 	host, _, _ := net.SplitHostPort(at)
 	if ip, err := hostIP(host); err == nil {
 		return ip.String()
 	}
 	n.log.Warn("gossip: the host of gossip.advertise cannot be looked up: peers reach gossip.listen at this machine's own address", "advertise", at)
-	host, _, _ = net.SplitHostPort(reachable(&net.TCPAddr{IP: sockets.ip, Port: 1}, net.InterfaceAddrs))
+	host, _, _ = net.SplitHostPort(own)
 	return host
 }
 

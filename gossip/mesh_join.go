@@ -23,13 +23,13 @@ type joinTry struct {
 }
 
 // joinPeers adds connected members to the mesh if the mesh does not know
-// them. It ends when the node is closed.
+// them. It ends when the node is closed, or has another mesh.
 func (m *mesh) joinPeers() {
 	n := m.node
 	tick := time.NewTicker(joinEvery)
 	defer tick.Stop()
 	tried := map[string]joinTry{}
-	for {
+	for n.mesh.Load() == m {
 		for _, h := range n.peers.connected() {
 			if n.isolated.Load() || n.ctx.Err() != nil {
 				break

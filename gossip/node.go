@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -27,8 +26,11 @@ type Node struct {
 
 	transport   *transport.Transport
 	mesh        atomic.Pointer[mesh] // nil: there is none
+	meshChange  sync.Mutex           // held while the mesh is closed or replaced
+	address     address
 	keys        *keyring
 	keyringAsks keyringAsks
+	calls       calls
 	agreed      *agreedKey // nil: the mesh has the keys of keys, or none
 
 	hellos  atomic.Uint64 // how many this node has said
@@ -39,13 +41,14 @@ type Node struct {
 	synced  atomic.Int64 // until when the node is synced, in the core's time; see Synced
 	delays  delays
 
-	seeds     []*seed // one for each address of gossip.join
+	seeds     []*seed                            // one for each address of gossip.join
+	toMeet    atomic.Pointer[[]protocol.Contact] // see [protocol.Core.ToMeet]
 	strangers strangers
 	refusals  refusals
 	unreached unreached
 	problems  atomic.Pointer[problems]
 
-	left chan bool // the result of Leave
+	left chan protocol.Left // the result of Leave
 
 	isolated   atomic.Bool // the node talks to nobody, see Isolate
 	streamsCut atomic.Bool // the node has no streams, but still has its mesh; for tests
@@ -62,10 +65,11 @@ func New(o Options) (*Node, error) {
 	}
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	n := &Node{opts: o, log: o.Logger, start: time.Now(), journal: journal{o.Log, o.Logger},
-		events: make(chan driverEvent, eventsQueued), peers: newPeers(), left: make(chan bool, 1)}
+		events: make(chan driverEvent, eventsQueued), peers: newPeers(), left: make(chan protocol.Left, 1)}
 	for _, address := range o.Join {
 		n.seeds = append(n.seeds, &seed{address: address})
 	}
+	n.address.streamOpened = make(chan struct{}, 1)
 	n.ctx, n.stop = context.WithCancel(context.Background())
 	return n, nil
 }
@@ -88,7 +92,7 @@ func (n *Node) Open(local Local) error {
 	n.transport, err = transport.New(transport.Options{
 		Listen: n.opts.PeerListen, Label: n.opts.Label, Insecure: n.opts.Insecure, Logger: n.log,
 		TLS:  transport.TLS(n.opts.TLS),
-		Keys: n.keys.forStreams, Hello: n.sayHello,
+		Keys: n.keys.forStreams, Hello: n.sayHello, Guests: n.opts.Guests,
 		Opened: n.streamOpened, Received: n.received, Overflowed: n.overflowed, Closed: n.streamClosed,
 	})
 	if err != nil {
@@ -97,8 +101,11 @@ func (n *Node) Open(local Local) error {
 	if err := n.transport.Open(); err != nil {
 		return fmt.Errorf("gossip.peer_listen: %w", err)
 	}
-	n.log.Info("gossip: peers reach this node", "at", n.reachedAt())
 	d := newDriver(n)
+	d.loadSilence()
+	n.guessAddress()
+	d.takeOwnID()
+	n.log.Info("gossip: peers reach this node", "at", n.reachedAt())
 	if err := d.begin(); err != nil {
 		return err
 	}
@@ -106,6 +113,7 @@ func (n *Node) Open(local Local) error {
 		return fmt.Errorf("gossip.listen: %w", err)
 	}
 	n.wg.Go(d.drive)
+	n.wg.Go(n.followAddress)
 	(&dialer{Node: n}).start()
 	n.wg.Go(func() { n.keys.watch(n.ctx) })
 	return nil
@@ -114,10 +122,7 @@ func (n *Node) Open(local Local) error {
 // Close ends the node without leaving the cluster.
 func (n *Node) Close() error {
 	n.stop()
-	var err error
-	if m := n.mesh.Load(); m != nil {
-		err = m.close()
-	}
+	err := n.closeMesh()
 	if n.transport != nil {
 		err = errors.Join(err, n.transport.Close())
 	}
@@ -146,7 +151,10 @@ func (n *Node) hello() protocol.Hello {
 
 // reachedAt returns the host:port at which peers reach this node.
 func (n *Node) reachedAt() string {
-	return cmp.Or(n.opts.Advertise, reachable(n.transport.Addr(), net.InterfaceAddrs))
+	if n.opts.Advertise != "" {
+		return n.opts.Advertise
+	}
+	return withHost(n.transport.Addr(), n.address.host())
 }
 
 func (n *Node) sayHello() []byte {

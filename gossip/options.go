@@ -9,6 +9,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/edgecache/edgecache/gossip/protocol"
 	"github.com/edgecache/edgecache/gossip/transport"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -17,7 +18,7 @@ import (
 // configuration. The program that makes the node sets the others.
 type Options struct {
 	PeerListen string            `yaml:"peer_listen"` // host:port at which the node listens for streams
-	Advertise  string            `yaml:"advertise"`   // host:port at which others reach PeerListen; "": see reachable
+	Advertise  string            `yaml:"advertise"`   // host:port at which others reach PeerListen; "": see chooseHost
 	Listen     string            `yaml:"listen"`      // host:port of the mesh, UDP and TCP; "": there is none
 	Join       []string          `yaml:"join"`        // host:port of peers; a host is looked up again at each try, and may have several addresses
 	Label      string            `yaml:"label"`       // nodes with another label are ignored
@@ -26,15 +27,23 @@ type Options struct {
 	Unsynced   registry.Unsynced `yaml:"unsynced"`
 	Forget     time.Duration     `yaml:"forget"`      // a member that is silent for so long is forgotten; 0: never
 	RaiseEvery time.Duration     `yaml:"raise_every"` // the least time between invalidations of everything, which replace missed ones
+	Lease      time.Duration     `yaml:"lease"`       // how long a leaf is synced without news; the Follower applies it
 	Insecure   bool              `yaml:"insecure"`    // allow peers off loopback even without a secret and TLS
+
+	Expect           int  `yaml:"expect"`             // a new cluster begins only once so many nodes have met; 0: see ReadyAfter
+	LeaveOnTerminate bool `yaml:"leave_on_terminate"` // the program calls [Node.LeaveUnlessLast] before it ends
 
 	Name       string        `yaml:"-"` // the node's name
 	Zone       string        `yaml:"-"`
 	Version    string        `yaml:"-"`
 	ReadyAfter time.Duration `yaml:"-"` // if no other node was found by then, this one begins a cluster alone
 	KeptKeys   string        `yaml:"-"` // the file for changed keys if SecretFile cannot be written; "": none
+	Flags      func() string `yaml:"-"` // what commands in advice need to reach this node, after a space; nil: nothing
 	Log        Log           `yaml:"-"`
+	Follower   Follower      `yaml:"-"` // nil: the node has no leaves
 	Logger     *slog.Logger  `yaml:"-"` // nil: discard
+
+	Guests transport.Guests `yaml:"-"` // who else connects to PeerListen
 }
 
 // TLS names the files for mutual TLS between peers. Without them each node
@@ -73,7 +82,7 @@ type Local interface {
 
 // Defaults returns the default configuration.
 func Defaults() Options {
-	return Options{Unsynced: registry.UnsyncedServeStale, Forget: 72 * time.Hour, RaiseEvery: time.Second}
+	return Options{Unsynced: registry.UnsyncedServeStale, Forget: 72 * time.Hour, RaiseEvery: time.Second, Lease: time.Duration(protocol.DefaultLease)}
 }
 
 // WithListeners returns o with defaults for the listeners that it does not
@@ -141,8 +150,14 @@ func (o Options) Validate() error {
 	if o.RaiseEvery != 0 && (o.RaiseEvery < leastRaise || o.RaiseEvery > time.Minute) {
 		bad("raise_every: %s: %s to 1m expected", o.RaiseEvery, leastRaise)
 	}
+	if least, most := time.Duration(protocol.LeastLease), time.Duration(protocol.MostLease); o.Lease != 0 && (o.Lease < least || o.Lease > most) {
+		bad("lease: %s: %s to 5m expected", o.Lease, least)
+	}
 	if o.Forget != 0 && o.Forget < leastForget {
 		bad("forget: %s: 0 or at least %s expected", o.Forget, leastForget)
+	}
+	if o.Expect < 0 {
+		bad("expect: %d: the number of nodes that begin the cluster expected, or 0", o.Expect)
 	}
 	if _, err := readKeys(o.SecretFile); err != nil {
 		bad("secret_file: %w", err)

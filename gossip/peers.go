@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"maps"
+	"net/netip"
 	"sync"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
@@ -60,6 +61,13 @@ func (p *peers) remove(s *transport.Stream, isMember func(protocol.NodeID) bool)
 		delete(p.hellos, of.hello.Node)
 	}
 	return of.conn, true
+}
+
+// keepOnly forgets the nodes that are neither connected nor in the list of members.
+func (p *peers) keepOnly(listed func(protocol.NodeID) bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	maps.DeleteFunc(p.hellos, func(id protocol.NodeID, _ protocol.Hello) bool { return p.nodes[id] == 0 && !listed(id) })
 }
 
 func (p *peers) countLocked(hello protocol.Hello, by int) {
@@ -140,4 +148,23 @@ func (p *peers) allHellos() map[protocol.NodeID]protocol.Hello {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return maps.Clone(p.hellos)
+}
+
+// localHosts returns this machine's address on each stream to another node.
+func (p *peers) localHosts(self protocol.NodeID) (list []netip.Addr) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for s, of := range p.byStream {
+		if of.hello.Node != self {
+			list = append(list, hostOf(s.LocalAddr().String()))
+		}
+	}
+	return list
+}
+
+// others returns how many other nodes are connected.
+func (p *peers) others(self protocol.NodeID) int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.nodes) - min(p.nodes[self], 1)
 }

@@ -51,6 +51,7 @@ func (o Options) ProbeMesh(ctx context.Context, address string) (tcp, udp bool, 
 	c.Name, c.Label, c.Keyring = "probe", o.Label, keys.ring
 	c.BindAddr, c.BindPort = local.IP.String(), 0 // the answer goes to the address that the question names
 	c.ProbeTimeout, c.Logger = meshTimeout, log.New(io.Discard, "", 0)
+	c.Alive = nobodyAlive{}
 	list, err := memberlist.Create(c)
 	if err != nil {
 		return true, false, err
@@ -58,3 +59,9 @@ func (o Options) ProbeMesh(ctx context.Context, address string) (tcp, udp bool, 
 	_, failed := list.Ping("", &net.UDPAddr{IP: remote.IP, Port: remote.Port, Zone: remote.Zone})
 	return true, failed == nil, list.Shutdown()
 }
+
+// nobodyAlive keeps a probe out of its own list of nodes. Otherwise memberlist
+// would announce it along with the ping.
+type nobodyAlive struct{}
+
+func (nobodyAlive) NotifyAlive(*memberlist.Node) error { return errNoMember }

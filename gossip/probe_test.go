@@ -39,3 +39,19 @@ func TestAProbeTellsWhetherANodeWouldBeLetInAndJoinsNothing(t *testing.T) {
 		t.Errorf("members: %v", states)
 	}
 }
+
+// The stranger takes any node that announces itself. It does so in the background,
+// so the probe is repeated.
+func TestAProbeDoesNotAnnounceItself(t *testing.T) {
+	t.Parallel()
+	list := stranger(t, "", nil)
+	o := gossip.Defaults()
+	for range 5 {
+		if _, udp, err := o.ProbeMesh(t.Context(), list.LocalNode().Address()); err != nil || !udp {
+			t.Fatalf("UDP %t, %v", udp, err)
+		}
+	}
+	if nodes := list.Members(); len(nodes) != 1 {
+		t.Errorf("nodes: %v", nodes)
+	}
+}

@@ -75,6 +75,9 @@ func (n *Node) Degraded() []string {
 	if !n.Synced() {
 		list = append(list, "unsynced")
 	}
+	if text := n.outsiderProblem(); text != "" {
+		list = append(list, text)
+	}
 	if why := n.refusals.ofThis(); why != "" {
 		list = append(list, why)
 	}
@@ -97,6 +100,18 @@ func (n *Node) Degraded() []string {
 		}
 	}
 	return list
+}
+
+// outsiderProblem says what keeps this node out of a cluster, if it is not in the
+// list of members, which would show that.
+func (n *Node) outsiderProblem() string {
+	if n.members.has(n.self()) {
+		return ""
+	}
+	if found := n.problems.Load(); found != nil && n.expecting() == "" {
+		return (*found)[n.self()]
+	}
+	return n.expecting()
 }
 
 // knownKey says which of this node's keys an expelled member knows, and what to

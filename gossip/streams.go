@@ -30,6 +30,7 @@ func (n *Node) streamOpened(s *transport.Stream) {
 	}
 	conn := n.peers.add(s, hello)
 	n.onDriver(func(d *driver) { d.openStream(conn, s, said, hello) })
+	n.address.lookAgain()
 }
 
 func (n *Node) received(s *transport.Stream, data []byte) {
@@ -51,6 +52,14 @@ func (n *Node) received(s *transport.Stream, data []byte) {
 	}
 	if len(data) > 0 && data[0] == kindAgreedKey {
 		n.onDriver(func(d *driver) { d.receiveKey(from.conn, data[1:]) })
+		return
+	}
+	if len(data) > 0 && data[0] == kindSilence {
+		n.onDriver(func(d *driver) { d.receiveSilence(from.conn, data[1:]) })
+		return
+	}
+	if aboutCalls(data) {
+		n.onDriver(func(d *driver) { d.receiveCallFrame(from.conn, data) })
 		return
 	}
 	if isKeyring(data) {

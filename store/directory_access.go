@@ -14,7 +14,7 @@ import (
 
 // besides has what a data directory may hold that is not the store's: the data
 // of plugins, and what belongs to a file system of its own.
-var besides = []string{"plugins", "plugin-values", "lost+found"}
+var besides = []string{"plugins", "plugin-values", "plugins-deployed", "lost+found"}
 
 // shut closes a data directory to other users, who could read it, or hold its
 // lock and keep the node from starting. If only the owner and the group have

@@ -31,8 +31,8 @@ const (
 var errNotFilled = fmt.Errorf("not begun after %s: the disk does not answer", fillLimit)
 
 // beginDirectory makes a fresh directory, fills it with the contents c and with
-// what the store has in memory, and takes it into use. It takes no longer than
-// openLimit and fillLimit together.
+// what the store has in memory, and takes it into use. It gives up if the disk
+// hangs, or if the filling takes longer than fillLimit.
 func (s *Store) beginDirectory(number uint32, c contents) error {
 	d := newDirectory(number, directoryPath(s.opts.Dir, number))
 	// If the operator deleted a broken directory, its note may still be there.
@@ -279,7 +279,7 @@ func (s *Store) contentsToKeep(dead *directory) contents {
 	} else {
 		return c
 	}
-	old, err := salvage(s.opts.FS, path)
+	old, err := salvage(s.opts, path)
 	if err != nil {
 		s.log.Warn("store: the journal of the failed directory can only be read in part", "directory", path, "err", err)
 	}

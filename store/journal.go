@@ -108,7 +108,7 @@ func (j *journal) makeRoom(r *round, more uint64) error {
 	for j.records > goal {
 		var oldest *epochState
 		for _, e := range j.epochs {
-			if e.Count > 0 && (oldest == nil || e.oldest < oldest.oldest) {
+			if e.Count > 0 && e.EpochID().Origin != registry.FoldOrigin && (oldest == nil || e.oldest < oldest.oldest) {
 				oldest = e
 			}
 		}
@@ -221,6 +221,18 @@ func (s *Store) Epochs(yield func(EpochState) bool) error {
 		}
 	}
 	return nil
+}
+
+// StateOf returns what Epochs says of one epoch.
+func (s *Store) StateOf(id registry.EpochID) (state EpochState, ok bool) {
+	d, err := s.directoryInUse()
+	if err != nil {
+		return state, false
+	}
+	d.journal.mu.Lock()
+	defer d.journal.mu.Unlock()
+	state, ok = d.journal.published[id]
+	return state, ok
 }
 
 // Range calls yield for the durable records of an epoch, in order and beginning

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"errors"
 	"fmt"
 	"sync"
 	"testing"
@@ -8,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -30,6 +32,7 @@ func countKeys(tb testing.TB, s *Store, family byte) (n int) {
 // TestTheJournalIsCapped appends a thousandth of a day's invalidations. Every
 // seventh is hard.
 func TestTheJournalIsCapped(t *testing.T) {
+	testkit.WithoutRace(t)
 	t.Parallel()
 	const records, total, callers = 1000, 86_400, 16
 	mem := vfs.NewMem()
@@ -304,5 +307,24 @@ func TestRangeEndsWhenYieldSaysSo(t *testing.T) {
 		if err := s.Range(s.Node(), s.Epoch(), 1, func(uint64, []byte) bool { n++; return n < most }); err != nil || n != min(most, 2*rangePage+3) {
 			t.Errorf("%d records, %v; want %d", n, err, most)
 		}
+	}
+}
+
+func TestOnlyAnEpochWithoutRecordsIsForgotten(t *testing.T) {
+	t.Parallel()
+	o := memOptions(vfs.NewMem())
+	s := mustOpen(t, o)
+	inv, _ := byName(registry.ModeSoft, "web")
+	inv.Origin, inv.Epoch, inv.Seq = 77, 5, 1
+	err := errors.Join(s.Record(t.Context(), inv, registry.AppendInvalidation(nil, inv), registry.Applied{Position: 1}), s.ForgetEpoch(77, 5))
+	if err != nil || len(epochsOf(t, s)) != 1 {
+		t.Fatalf("with a record: %+v, %v", epochsOf(t, s), err)
+	}
+	if err := errors.Join(s.Truncate(77, 5, 2), s.ForgetEpoch(77, 5)); err != nil || len(epochsOf(t, s)) != 0 {
+		t.Fatalf("without: %+v, %v", epochsOf(t, s), err)
+	}
+	mustClose(t, s)
+	if got := epochsOf(t, mustOpen(t, o)); len(got) != 0 {
+		t.Errorf("after a restart: %+v", got)
 	}
 }

@@ -30,6 +30,8 @@ func open(o Options, wall func() time.Time) (*Store, error) {
 	}
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	s.room.closing = s.ctx.Done()
+	o.patience.endless.Store(o.Patient)
+	defer o.patience.endless.Store(false)
 	number, broken, err := s.findNewest()
 	switch {
 	case errors.Is(err, errUnusable):
@@ -49,7 +51,7 @@ func open(o Options, wall func() time.Time) (*Store, error) {
 }
 
 // findNewest locks the data directory, and returns the number of the directory
-// that was last in use. If the disk hangs, it gives up after openLimit.
+// that was last in use. It returns if the disk hangs.
 func (s *Store) findNewest() (number uint32, broken bool, err error) {
 	type found struct {
 		number uint32
@@ -64,15 +66,15 @@ func (s *Store) findNewest() (number uint32, broken bool, err error) {
 		}
 		done <- f
 	}()
-	limit := time.NewTimer(openLimit)
-	defer limit.Stop()
+	hangs, stop := s.opts.patience.limit()
+	defer stop()
 	select {
 	case f := <-done:
 		if errors.Is(f.err, os.ErrPermission) && !errors.Is(f.err, errUnusable) {
 			f.err = dirError(s.opts.Dir, f.err)
 		}
 		return f.number, f.broken, f.err
-	case <-limit.C:
+	case <-hangs:
 		return 0, false, errOpenTooLong
 	}
 }
@@ -177,7 +179,7 @@ func (s *Store) openDirectory(number uint32) error {
 	if d.db, err = s.openPebble(d); err != nil {
 		return err
 	}
-	if err = d.within(openLimit, func() (err error) { c, err = readContents(d.db); return err }); err == nil {
+	if err = d.within(s.opts.patience, func() (err error) { c, err = readContents(d.db); return err }); err == nil {
 		if format := c.numbers[numberFormat]; format == 0 || format > formatVersion {
 			err = fmt.Errorf("format %d, only formats 1 to %d are known", format, formatVersion)
 		}
@@ -192,8 +194,8 @@ func (s *Store) openDirectory(number uint32) error {
 }
 
 // within runs f, which uses the database, in another goroutine. It waits until
-// f returns, until the directory dies, or until limit is over.
-func (d *directory) within(limit time.Duration, f func() error) error {
+// f returns, until the directory dies, or until the disk hangs.
+func (d *directory) within(p *patience, f func() error) error {
 	done := make(chan error, 1)
 	d.opening.Go(func() {
 		var err error
@@ -201,21 +203,21 @@ func (d *directory) within(limit time.Duration, f func() error) error {
 		defer recovered(&err)
 		err = f()
 	})
-	timer := time.NewTimer(limit)
-	defer timer.Stop()
+	hangs, stop := p.limit()
+	defer stop()
 	select {
 	case err := <-done:
 		return err
 	case <-d.dead:
 		return d.reason
-	case <-timer.C:
+	case <-hangs:
 		return errOpenTooLong
 	}
 }
 
 // salvage returns what can be read of a directory that cannot be used.
 func (s *Store) salvage(number uint32) contents {
-	c, err := salvage(s.opts.FS, directoryPath(s.opts.Dir, number))
+	c, err := salvage(s.opts, directoryPath(s.opts.Dir, number))
 	if err != nil {
 		s.log.Error("store: the broken directory can only be read in part", "number", number, "err", err)
 	}

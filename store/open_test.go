@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -124,7 +123,7 @@ func TestADirectoryIsClosedAfterItsReader(t *testing.T) {
 		reason := errors.New("a test says so")
 		s.failDirectory(d, reason)
 		release, read := make(chan struct{}), errors.New("it was closed")
-		if err := d.within(time.Minute, func() error {
+		if err := d.within(s.opts.patience, func() error {
 			<-release
 			_, read = readContents(d.db) // panics if the DB is closed
 			return read

@@ -31,6 +31,11 @@ type Options struct {
 	// begin another one. It doubles at each try. 0 means 5 s, and a negative
 	// value means never.
 	Reopen time.Duration `yaml:"-"`
+	// Patient makes Open wait for a disk that hangs. Otherwise the store begins
+	// without the directory, and so with another id.
+	Patient bool `yaml:"-"`
+
+	patience *patience
 }
 
 // Defaults returns the default configuration.
@@ -70,5 +75,6 @@ func (o Options) withDefaults() Options {
 	if o.Reopen == 0 {
 		o.Reopen = defaultReopen
 	}
+	o.patience = &patience{log: o.Logger}
 	return o
 }

@@ -48,16 +48,9 @@ const (
 
 	probeName  = "probe"
 	probeBytes = 256 << 10 // much more than a fresh directory takes
-
-	// openLimit is how long a directory may take to open before it is given up.
-	// A node must start even if its disk hangs.
-	openLimit = 20 * time.Second
 )
 
-var (
-	errOpenTooLong = fmt.Errorf("not open after %s: the disk does not answer", openLimit)
-	errNotBegun    = errors.New("it has files, but no valid MANIFEST")
-)
+var errNotBegun = errors.New("it has files, but no valid MANIFEST")
 
 // engineOptions returns Pebble's options for a directory. The parameter most is
 // the size that the directory may reach.
@@ -102,7 +95,7 @@ func engineOptions(fs vfs.FS, m *pebble.Merger, most registry.Size) *pebble.Opti
 }
 
 // openPebble opens the directory at path, or makes one if nothing is there. It
-// returns after openLimit at the latest, and a directory that opens later is
+// returns if the disk hangs, and a directory that opens later is
 // closed again. After an error, or once hooks.died was called, this process
 // must not use the directory any more.
 func openPebble(fs vfs.FS, path string, m *pebble.Merger, o Options, h hooks) (*pebble.DB, error) {
@@ -122,7 +115,7 @@ func openPebble(fs vfs.FS, path string, m *pebble.Merger, o Options, h hooks) (*
 	done := make(chan opened)
 	given := make(chan struct{})
 	go func() {
-		db, err := openGuarded(fs, path, m, o, h)
+		db, err := openGuarded(o.patience.watch(fs), path, m, o, h)
 		select {
 		case done <- opened{db, err}:
 		case <-given:
@@ -132,8 +125,8 @@ func openPebble(fs vfs.FS, path string, m *pebble.Merger, o Options, h hooks) (*
 			}
 		}
 	}()
-	limit := time.NewTimer(openLimit)
-	defer limit.Stop()
+	hangs, stop := o.patience.limit()
+	defer stop()
 	select {
 	case r := <-done:
 		if r.err != nil {
@@ -143,7 +136,7 @@ func openPebble(fs vfs.FS, path string, m *pebble.Merger, o Options, h hooks) (*
 	case err := <-dead:
 		close(given)
 		return nil, err
-	case <-limit.C:
+	case <-hangs:
 		close(given)
 		died(errOpenTooLong)
 		return nil, errOpenTooLong

@@ -3,7 +3,6 @@ package store
 import (
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -14,23 +13,23 @@ import (
 // and WALs that are there, whether or not they are in use. That may bring back
 // deleted numbers, generations and records, which does no harm. salvage returns
 // everything that it could read, with an error that says what it could not. It
-// returns after openLimit at the latest.
-func salvage(fs vfs.FS, path string) (contents, error) {
+// returns if the disk hangs.
+func salvage(o Options, path string) (contents, error) {
 	type salvaged struct {
 		contents
 		err error
 	}
 	done := make(chan salvaged, 1)
 	go func() {
-		c, err := salvageNow(fs, path)
+		c, err := salvageNow(o.patience.watch(o.FS), path)
 		done <- salvaged{c, err}
 	}()
-	limit := time.NewTimer(openLimit)
-	defer limit.Stop()
+	hangs, stop := o.patience.limit()
+	defer stop()
 	select {
 	case s := <-done:
 		return s.contents, s.err
-	case <-limit.C:
+	case <-hangs:
 		return contents{}, errOpenTooLong
 	}
 }

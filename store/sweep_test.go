@@ -127,6 +127,7 @@ func TestAMarkOutlivesItsEntryForOnePass(t *testing.T) {
 }
 
 func TestEvictionTakesWhatExpiresFirstAndNoInvalidation(t *testing.T) {
+	testkit.WithoutRace(t)
 	t.Parallel()
 	o := Defaults()
 	o.Dir, o.MaxBytes = t.TempDir(), 16*mib

@@ -16,11 +16,12 @@ const (
 	reachWindow = 3800 * Millisecond
 	fenceAfter  = 4 * Second
 
-	pullAfter = 50 * Millisecond  // then a missing record is requested
-	pullAgain = 500 * Millisecond // then another node is asked
-	pullMost  = 4096              // records in one answer
-	goneAfter = Second            // then records that no peer can send are set aside, or raised if they were truncated
-	lostAfter = 30 * Second       // then everything is raised in place of records that their origin does not have
+	pullAfter   = 50 * Millisecond  // then a missing record is requested
+	pullAgain   = 500 * Millisecond // then another node is asked
+	pullMost    = 4096              // records in one answer
+	pullsAtOnce = 1024              // requests under way; one for each epoch of an old cluster would overflow the stream
+	goneAfter   = Second            // then records that no peer can send are set aside, or raised if they were truncated
+	lostAfter   = 30 * Second       // then everything is raised in place of records that their origin does not have
 
 	truncateEvery = 10 * Second
 	truncateLeast = 1024 // records that are truncated at once, at least
@@ -34,9 +35,20 @@ type Config struct {
 	Self    Hello
 	Join    bool     // there are addresses at which to look for a cluster
 	Alone   Time     // with Join: the node begins a cluster after this time, if it found nobody
+	Expect  int      // the node begins no cluster before so many nodes have met, itself included
 	Raise   Time     // the least time between two raises of everything; 0: a second
 	Marks   []Mark   // what the journal has logged
 	Members []Member // as they were last saved
+
+	// KeepRows is how many rows of members that are out stay when older ones are
+	// dropped; 0: 32.
+	KeepRows int
+
+	// FoldAt is how many ended epochs make a [Fold]. With 0, the node takes folds for
+	// invalidations as older nodes do, and no peer makes one.
+	FoldAt    int
+	KeepFolds int      // older folds are folded in turn; 0: 16
+	Folds     []Record // those in the journal
 
 	// Applied has the records that earlier cores in this process applied, and
 	// that Marks lack. Successor sets it.
@@ -54,8 +66,11 @@ type Core struct {
 	issued      uint64 // the last sequence in own
 	epochs      map[EpochID]*epoch
 	withHoles   map[EpochID]*epoch
+	holesSorted []*epoch // those of withHoles, and some that were; nil: not made since one was added
 	withAside   map[EpochID]*epoch
 	lastChanged *epoch // the end of the list that noteChange keeps
+	changes     uint64 // the number of the last change of any epoch
+	folds       folds
 
 	members        map[NodeID]Member
 	partings       partings // members that are out, and may not know it
@@ -82,6 +97,7 @@ type Core struct {
 	syncedTold    bool // the caller has been told
 	recheckSynced bool // synced may end earlier than the caller was told
 	reach         reach
+	terms         Terms
 
 	waits          waits
 	tally          tally
@@ -113,7 +129,14 @@ func New(now Time, config Config) *Core {
 	if c.config.Raise == 0 {
 		c.config.Raise = Second
 	}
+	if c.config.KeepRows == 0 {
+		c.config.KeepRows = keptRows
+	}
+	if c.config.KeepFolds == 0 {
+		c.config.KeepFolds = keptFolds
+	}
 	c.issued = c.own.logged.Max()
+	c.beginFolds()
 	for _, m := range config.Members {
 		if c.members[m.ID] = m; m.Out && m.ID != config.Self.Node && !m.Key {
 			c.beginParting(m.ID, false) // the disk does not say how long ago it went out
@@ -170,12 +193,14 @@ func (c *Core) Step(now Time, e Event) []Effect {
 		}
 	case Show:
 		c.show(c.peers[e.Conn])
+	case Moved:
+		c.config.Self.Address = e.Address
 	case Forget:
 		c.forget(e.Node)
 	case Expel:
 		c.expel(e)
 	case Leave:
-		c.beginLeave()
+		c.beginLeave(e)
 	}
 	c.afterStep()
 	return c.effects
@@ -196,6 +221,7 @@ func (c *Core) tick() {
 	c.fillHoles()
 	c.replaceLost()
 	c.truncate()
+	c.foldEnded()
 	c.endPartings()
 	c.waits.recheck = c.waits.recheck || c.waits.timed
 }
@@ -219,10 +245,13 @@ func (c *Core) afterStep() {
 	if c.renewed {
 		return
 	}
+	c.writeFolds()
+	c.tellDropped()
 	c.continueExpelling()
 	c.closeExpelled()
 	c.enter()
 	c.continueLeaving()
+	c.renewReach()
 	c.answerWaits()
 	if list := c.unsavedMembers(); list != nil {
 		c.do(Save{list})

@@ -25,6 +25,19 @@
 // A hint says outside of the streams that a record exists. It proves nothing,
 // so it starts a pull and never leads to a raise.
 //
+// # Folds
+//
+// A mark says what a node has logged of an epoch, so each start adds one. When
+// many epochs have ended and every member has all their records, one member makes a
+// fold: a record that names them. A node that lacks any of those records raises
+// everything when it gets the fold. So whoever has the fold needs none of them,
+// and a node that has logged it drops their marks and shows the fold's instead.
+//
+// Folds travel as other records do, and nobody has to agree on them. While a node
+// keeps a fold, it ignores the marks that the fold names, which an old disk may
+// bring back. Old folds are folded in turn. A still older disk brings marks that
+// look new, which costs a raise and breaks no promise.
+//
 // # Synced
 //
 // A state may carry a beacon, which is a number that the receiver echoes in its
@@ -51,10 +64,16 @@
 // that knows of it. When nodes with different lists of members meet, they merge
 // the lists. Nodes of two clusters meet only if one looks for a cluster at the
 // other's address. A node that dials a member and finds a stranger hangs up.
+// Nodes that wait for others to begin a cluster introduce their peers to each
+// other, so all meet even if they know only one address.
 //
 // A member that is out because another node said so may not know that yet, and
 // may still be synced. [LevelAll] waits for such a member until a majority
 // knows that it is out, and for fenceAfter more.
+//
+// Members that leave together take turns. Each hands its records to a majority
+// of the others before it is out. Old rows of members that are out are replaced
+// by one row, the floor.
 //
 // An expelled member stays out for ever. The keys that it knows are barred
 // first: a node that has no other key is let in only if it is a member already,
@@ -65,7 +84,7 @@
 // # Files
 //
 // Events and effects are in event.go, and [Core.Step] is in core.go. The other
-// files begin with the name of their part: record (how records travel), peer
+// files begin with the name of their part: record (how records travel), fold, peer
 // (streams), member (entering, leaving, expelling), synced, confirm and tally
 // (who has confirmed what), wire (the binary form of frames).
 package protocol

@@ -12,6 +12,7 @@ type epoch struct {
 	newest      uint64      // the greatest sequence of have that may belong to a hard invalidation
 	logged      Ranges      // on this node's disk, or everything was raised in their place
 	have        Ranges      // logged, or applied and not yet on disk
+	folded      uint64      // a logged fold stands for the records up to this one
 	aside       Ranges      // no peer can send them, so they are no holes until one shows them
 	lost        Ranges      // those of aside in whose place everything was raised
 	asideAt     Time        // when aside last grew
@@ -49,9 +50,40 @@ func (c *Core) epoch(id EpochID) *epoch {
 	if e == nil {
 		e = &epoch{EpochID: id, start: 1}
 		c.epochs[id] = e
+		if a, ok := c.folds.named[id]; ok {
+			e.noteFolded(a)
+		}
 	}
 	return e
 }
+
+// had returns the records of an epoch that this node has. It adds no epoch.
+func (c *Core) had(id EpochID) (have Ranges) {
+	if e := c.epochs[id]; e != nil {
+		return e.have
+	}
+	have.Add(1, c.folds.named[id].Upto)
+	return have
+}
+
+// adopt notes that something is on disk in place of records.
+func (e *epoch) adopt(a Adoption) {
+	e.logged.Add(1, a.Upto)
+	e.start, e.hard, e.newest = max(e.start, a.Upto+1), max(e.hard, a.Hard), max(e.newest, a.Hard)
+}
+
+// whole returns the adoption of all that is logged, up to the first hole.
+func (e *epoch) whole() Adoption { return Adoption{e.EpochID, e.logged.Upto(), e.mark().Newest} }
+
+func (e *epoch) noteFolded(a Adoption) {
+	e.adopt(a)
+	e.have.Add(1, a.Upto)
+	e.folded, e.proven, e.greatest = max(e.folded, a.Upto), max(e.proven, a.Upto), max(e.greatest, a.Upto)
+	e.cachedMark = nil
+}
+
+// isFolded reports whether a fold is shown in place of the epoch's mark.
+func (e *epoch) isFolded() bool { return e.folded > 0 && e.logged.Max() == e.folded }
 
 // noteExists notes that sequences up to seq exist.
 func (e *epoch) noteExists(seq uint64, now Time) {
@@ -114,37 +146,38 @@ func (c *Core) checkHoles(e *epoch) {
 	}
 	if !e.hasHoles {
 		e.hasHoles = true
-		c.withHoles[e.EpochID] = e
+		c.withHoles[e.EpochID], c.holesSorted = e, nil
 	}
 }
 
 // noteChange notes that peers have to be shown the epoch's mark again.
 func (c *Core) noteChange(e *epoch) {
-	number := c.lastChange() + 1
-	if e != c.lastChanged {
-		if e.older != nil {
-			e.older.newer = e.newer
-		}
-		if e.newer != nil {
-			e.newer.older = e.older
-		}
-		if e.older, e.newer = c.lastChanged, nil; c.lastChanged != nil {
-			c.lastChanged.newer = e
-		}
-		c.lastChanged = e
+	if e.isFolded() {
+		return
 	}
-	e.change, e.cachedMark = number, nil
+	c.unlink(e)
+	if e.older = c.lastChanged; e.older != nil {
+		e.older.newer = e
+	}
+	c.changes++
+	c.lastChanged, e.change, e.cachedMark = e, c.changes, nil
 	if e == c.own {
 		c.tallySelf()
 	}
 }
 
-// lastChange returns the number of the last change of any epoch.
-func (c *Core) lastChange() uint64 {
-	if c.lastChanged == nil {
-		return 0
+// unlink takes an epoch out of the list of those that peers are shown.
+func (c *Core) unlink(e *epoch) {
+	if e.older != nil {
+		e.older.newer = e.newer
 	}
-	return c.lastChanged.change
+	if e.newer != nil {
+		e.newer.older = e.older
+	}
+	if e == c.lastChanged {
+		c.lastChanged = e.older
+	}
+	e.older, e.newer = nil, nil
 }
 
 // mark returns what this node has logged of the epoch. All callers share the

@@ -92,6 +92,9 @@ type (
 	// only together with those records.
 	Show struct{ Conn Conn }
 
+	// Moved says that peers reach this node at another address from now on.
+	Moved struct{ Address string }
+
 	// Forget removes a dead member. The caller vouches that the member is gone.
 	Forget struct{ Node NodeID }
 
@@ -103,7 +106,9 @@ type (
 	}
 
 	// Leave ends the membership. This node must not issue records after it.
-	Leave struct{}
+	Leave struct {
+		UnlessLast bool // the last member stays, so that the cluster can resume from its disk
+	}
 )
 
 func (Tick) event()         {}
@@ -120,6 +125,7 @@ func (Await) event()        {}
 func (Unawait) event()      {}
 func (Searched) event()     {}
 func (Show) event()         {}
+func (Moved) event()        {}
 func (Forget) event()       {}
 func (Expel) event()        {}
 func (Leave) event()        {}
@@ -148,7 +154,7 @@ type (
 
 	// Log applies records at once and then writes them to disk, together with
 	// the members if there are any. The caller reports Logged when that is
-	// done.
+	// done. With [Config.FoldAt], a [Fold] invalidates nothing.
 	Log struct {
 		Records []Record
 		Members []Member
@@ -196,6 +202,14 @@ type (
 		Below uint64
 	}
 
+	// Drop deletes epochs from the journal, with their marks, unless it has records
+	// above Upto. Logged folds stand for them. From now on, a peer's copy is valid
+	// only if the peer has logged the folds among the marks of Past.
+	Drop struct {
+		Epochs []Adoption
+		Past   Past
+	}
+
 	// Save writes the members to disk. Nothing waits for that.
 	Save struct{ Members []Member }
 
@@ -213,11 +227,14 @@ type (
 
 	// Left says that leaving has ended. Done is false if the node is still a
 	// member.
-	Left struct{ Done bool }
+	Left struct {
+		Done bool
+		Last bool // it stays because it is the last member
+	}
 )
 
 // An Adoption says that everything was raised in place of an epoch's records up
-// to Upto.
+// to Upto, or that a [Fold] stands for them.
 type Adoption struct {
 	EpochID
 	Upto uint64
@@ -234,6 +251,7 @@ func (Synced) effect()   {}
 func (Reached) effect()  {}
 func (Delayed) effect()  {}
 func (Truncate) effect() {}
+func (Drop) effect()     {}
 func (Save) effect()     {}
 func (Issue) effect()    {}
 func (Renew) effect()    {}

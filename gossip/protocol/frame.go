@@ -4,7 +4,7 @@ package protocol
 // other: older nodes skip what a newer minor version adds.
 const (
 	Major = 1
-	Minor = 5
+	Minor = 7
 )
 
 // A Hello is the first message on a stream, in both directions.
@@ -39,8 +39,12 @@ type State struct {
 	Full     bool   // the first state on this stream, or after an overflow: Marks are complete
 	Entered  bool   // the sender counts itself among the members
 	Unsynced bool   // the sender says that it is not synced; since minor version 5
+	Leaving  bool   // the sender is leaving the cluster, or waits for its turn to do so
+	Frozen   bool   // the sender takes no more records, because it is leaving
+	Folds    bool   // the sender reads folds
 	Marks    []Mark // those that changed since the last state on this stream; Newest is sent since minor version 2
 	Members  []Member
+	Terms    Terms // zero: the sender has no leaves, or is of an older version
 }
 
 // A Pull requests records of an epoch.
@@ -59,14 +63,25 @@ type Pulled struct {
 	Records []Record
 }
 
+// An Introduction names the other nodes to which a node without a cluster is
+// connected. It exists since minor version 7.
+type Introduction struct{ Nodes []Contact }
+
+// A Contact says where a node takes streams.
+type Contact struct {
+	Node    NodeID
+	Address string
+}
+
 // A Refused says why the sender closes the stream.
 type Refused struct{ Reason Reason }
 
-func (Records) frame() {}
-func (State) frame()   {}
-func (Pull) frame()    {}
-func (Pulled) frame()  {}
-func (Refused) frame() {}
+func (Records) frame()      {}
+func (State) frame()        {}
+func (Pull) frame()         {}
+func (Pulled) frame()       {}
+func (Refused) frame()      {}
+func (Introduction) frame() {}
 
 // A Reason says why a stream was refused.
 type Reason uint8

@@ -2,11 +2,14 @@ package protocol_test
 
 import (
 	"bytes"
+	"crypto/sha256"
+	"encoding/binary"
 	"reflect"
 	"testing"
 	"unsafe"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // What can be parsed must be the same after it was appended and parsed again.
@@ -28,6 +31,31 @@ func FuzzFrame(f *testing.F) {
 		if s, ok := got.(protocol.State); ok {
 			for _, m := range s.Marks {
 				checkRanges(t, m.Logged)
+			}
+		}
+	})
+}
+
+func FuzzFold(f *testing.F) {
+	read := func(rest []byte) (protocol.Fold, bool) {
+		hash := sha256.Sum256(rest)
+		id := protocol.EpochID{Origin: registry.FoldOrigin, Epoch: binary.BigEndian.Uint64(hash[:])}
+		return protocol.Record{ID: protocol.RecordID{EpochID: id, Seq: 1}, Raw: append([]byte{0x80, 25: 0}, rest...)}.Fold()
+	}
+	golden := []byte{2, 8: 3, 9: 1, 17: 4, 25: 5, 26: 7, 27: 6}
+	want := protocol.Fold{Number: 2, Sum: 3, Epochs: []protocol.Adoption{{EpochID: protocol.EpochID{Origin: 4, Epoch: 5}, Upto: 7, Hard: 6}}}
+	if got, ok := read(golden); !ok || !reflect.DeepEqual(got, want) {
+		f.Fatalf("read %+v, %t; want %+v", got, ok, want)
+	}
+	f.Add(golden)
+	f.Fuzz(func(t *testing.T, rest []byte) {
+		got, ok := read(rest)
+		if len(got.Epochs) > len(rest) {
+			t.Errorf("%d bytes are read into %d epochs", len(rest), len(got.Epochs))
+		}
+		for _, a := range got.Epochs {
+			if ok && (a.Upto == 0 || a.Upto+1 == 0) {
+				t.Errorf("a fold has %+v", a)
 			}
 		}
 	})

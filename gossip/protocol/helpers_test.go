@@ -265,3 +265,43 @@ func (c *crowd) next(i int) {
 	c.beacon++
 	c.state(i%len(c.asked), protocol.State{Beacon: c.beacon})
 }
+
+// several returns nodes with the ids from 1 on, which are members and are all
+// connected.
+func several(t *testing.T, count int) (*cluster, []*node) {
+	c := newCluster(t)
+	var members []protocol.Member
+	for id := range protocol.NodeID(count) {
+		name := "edge-" + (id + 1).String()
+		members = append(members, protocol.Member{ID: id + 1, Entry: 1, In: true, Name: name, Address: name + ":7946"})
+	}
+	for _, m := range members {
+		c.connectAll(c.start(m.ID, protocol.Config{Members: members}))
+	}
+	c.run(second)
+	mustBeSynced(t, c.nodes...)
+	return c, slices.Clone(c.nodes)
+}
+
+func (c *cluster) connectAll(n *node) {
+	for _, other := range c.nodes {
+		if other != n {
+			c.connect(n, other)
+		}
+	}
+}
+
+// stop ends a node. Its peers notice that by its silence.
+func (c *cluster) stop(n *node) {
+	c.nodes = slices.DeleteFunc(c.nodes, func(o *node) bool { return o == n })
+	clear(n.streams)
+}
+
+func mustBeSynced(t *testing.T, nodes ...*node) {
+	t.Helper()
+	for _, n := range nodes {
+		if n.until <= n.c.now {
+			t.Fatalf("node %s is not synced, with the members %+v", n.self.Node, n.core.Members())
+		}
+	}
+}

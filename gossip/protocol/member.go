@@ -8,11 +8,11 @@ import "slices"
 // state. Expelled and Key stay true in any case.
 type Member struct {
 	ID       NodeID
-	Entry    uint64 // rises when the node enters, and when its name or address changes
+	Entry    uint64 // rises when the node enters, when its name or address changes, and see raiseFloor
 	In       bool   // it has entered, and counts in majorities
 	Out      bool   // it left, was forgotten or was expelled
 	Expelled bool   // it is out for ever
-	Key      bool   // this is no node but a key that an expelled member knew, see barred
+	Key      bool   // this is no node but a key that an expelled member knew, see barred, or the floor
 	Name     string
 	Address  string // host:port of its peer streams
 }
@@ -65,6 +65,10 @@ func (c *Core) mergeMembers(list []Member) {
 
 // mergeMember takes over what is newer in a peer's state of a member.
 func (c *Core) mergeMember(m Member) {
+	if c.isDropped(m) {
+		c.lift(m)
+		return
+	}
 	old, ok := c.members[m.ID]
 	n, changed := m, true
 	if ok {
@@ -73,17 +77,22 @@ func (c *Core) mergeMember(m Member) {
 	if !changed {
 		return
 	}
+	if ok && !old.Out && n.Out {
+		c.noteShrinking()
+	}
 	c.members[m.ID] = n
 	c.membersVersion++
 	c.tally.valid, c.recheckSynced, c.partings.changed = false, true, true
 	switch {
+	case m.ID == floorID:
+		c.dropRows()
 	case !n.Out:
 		delete(c.partings.of, m.ID)
 	case !old.Out && m.ID != c.config.Self.Node && !n.Key:
 		c.beginParting(m.ID, ok)
 	}
 	c.expelled = c.expelled || n.Expelled && !old.Expelled
-	if m.ID == c.config.Self.Node && n.Out && c.leave.stage == staying {
+	if m.ID == c.config.Self.Node && n.Out && !c.leave.frozen() {
 		c.entry = entry{} // others forgot this node while it was alive: it enters anew
 	}
 }

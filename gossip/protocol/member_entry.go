@@ -26,7 +26,7 @@ func (c *Core) enter() {
 		me := c.members[c.config.Self.Node]
 		me.In = true
 		c.mergeMember(me)
-		c.sendStates()
+		c.sendStates(false)
 		c.replaceNamesakes()
 	}
 }
@@ -42,7 +42,7 @@ func (c *Core) moved() bool {
 func (c *Core) issueEntry(in bool) {
 	self := c.config.Self
 	c.entry.pending = true
-	c.do(Issue{Member{ID: self.Node, Entry: c.members[self.Node].Entry + 1, In: in, Name: self.Name, Address: self.Address}})
+	c.do(Issue{Member{ID: self.Node, Entry: c.nextEntry(), In: in, Name: self.Name, Address: self.Address}})
 }
 
 // others returns the members that have entered, without this node.
@@ -77,10 +77,10 @@ func (c *Core) mayBegin() bool {
 	if len(c.others()) > 0 {
 		return false
 	}
-	if !c.config.Join {
+	if !c.config.Join && c.config.Expect <= 1 {
 		return true
 	}
-	if c.refused {
+	if c.refused || c.Met() < c.config.Expect || len(c.ToMeet()) > 0 {
 		return false
 	}
 	waited := c.now - max(c.start, c.lastRefused)
@@ -88,9 +88,16 @@ func (c *Core) mayBegin() bool {
 		if p.screened || p.accepted && (!p.receivedFull || p.hello.Node < c.config.Self.Node) {
 			return false
 		}
+		if p.accepted && len(c.notApplied(p.node)) > 0 {
+			return false // it may be what remains of a cluster that confirmed these records
+		}
 	}
 	return waited >= gatherFor && (c.searched || waited >= c.config.Alone)
 }
+
+// Met returns how many nodes are connected, including this one. They need not
+// be members.
+func (c *Core) Met() int { return len(c.streams) + 1 }
 
 // admit notes whether a node admits this one: the other node has logged this
 // node's entry, and this node has logged what the other one had by then.

@@ -80,3 +80,29 @@ func TestWhoWaitsForAnOlderNodesStateBeginsNoCluster(t *testing.T) {
 		t.Errorf("synced until %d in a cluster of its own", n.until)
 	}
 }
+
+func TestNoClusterBeginsBeforeTheExpectedNodesHaveMet(t *testing.T) {
+	for _, join := range []bool{true, false} {
+		c := newCluster(t)
+		config := protocol.Config{Join: join, Alone: second, Expect: 3}
+		a, b := c.start(1, config), c.start(2, config)
+		c.connect(b, a)
+		if c.run(5 * second); a.until != 0 || b.until != 0 {
+			t.Fatalf("two of three are synced until %d and %d", a.until, b.until)
+		}
+		third := c.start(3, config)
+		c.connect(third, a)
+		c.connect(third, b)
+		c.run(3 * second)
+		mustBeSynced(t, a, b, third)
+	}
+}
+
+func TestANodeThatFindsAClusterExpectsNobodyElse(t *testing.T) {
+	c, a, b := pair(t)
+	n := c.start(3, protocol.Config{Join: true, Alone: second, Expect: 5})
+	c.connect(n, a)
+	c.connect(n, b)
+	c.run(2 * second)
+	mustBeSynced(t, n)
+}

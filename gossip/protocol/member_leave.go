@@ -2,62 +2,107 @@ package protocol
 
 // A leave says how far this node has come in leaving the cluster.
 type leave struct {
-	stage leaveStage
-	since Time
-	seq   uint64 // the sequence of the record that says so; 0: not issued yet
+	stage      leaveStage
+	unlessLast bool
+	since      Time   // when the leaving began, or the turn last passed to another node
+	turn       NodeID // the node that goes first, which may be this one
+	seq        uint64 // the sequence of the record that says so; 0: not issued yet
 }
 
 type leaveStage uint8
 
 const (
 	staying   leaveStage = iota
+	queued               // it works as any member, while another node leaves first
 	handing              // it logs nothing more, and others take over what it confirmed
 	departing            // it waits until a majority has the record of its leaving
 	gone
 )
 
 // frozen reports whether the node has stopped confirming records.
-func (l *leave) frozen() bool { return l.stage != staying }
+func (l *leave) frozen() bool { return l.stage > queued }
 
-func (c *Core) beginLeave() {
-	if c.leave.stage != staying {
-		return
-	}
-	c.leave, c.recheckSynced = leave{stage: handing, since: c.now}, true
-	if !c.entry.done {
-		c.endLeave(c.isExpelled(c.config.Self.Node))
+func (l *leave) underWay() bool { return l.stage != staying && l.stage != gone }
+
+func (c *Core) beginLeave(e Leave) {
+	if c.leave.stage == staying {
+		c.leave = leave{stage: queued, unlessLast: e.UnlessLast, since: c.now}
 	}
 }
 
 // continueLeaving issues the record of the leaving once a majority of the other
 // members has everything that this node confirmed. The leaving ends once a
-// majority has this record as well, or when leaveFor is over.
+// majority has this record as well, or when nothing has moved for leaveFor.
 func (c *Core) continueLeaving() {
-	switch c.leave.stage {
-	case handing:
-		if c.holders(c.hasAll) {
-			me := c.members[c.config.Self.Node]
-			me.Out = true
-			c.leave.stage = departing
-			c.do(Issue{me})
-			return
+	l, me := &c.leave, c.members[c.config.Self.Node]
+	switch {
+	case !l.underWay():
+		return
+	case l.stage == departing:
+		if l.seq != 0 && (!me.In || c.holders(c.hasLeave)) {
+			c.endLeave(Left{Done: true})
 		}
-	case departing:
-		if c.leave.seq != 0 && c.holders(c.hasLeave) {
-			c.endLeave(true)
-			return
-		}
-	default:
+	case c.entry.pending:
+	case me.Out || me.Entry == 0:
+		c.endLeave(Left{Done: true})
+	case !me.In && c.entry.seq != 0: // nobody has counted on its confirmations
+		c.depart(me)
+		return
+	case !c.takeTurn():
+	case l.unlessLast && len(c.others()) == 0:
+		c.endLeave(Left{Last: true})
+	case c.holders(c.tookOver):
+		c.depart(me)
 		return
 	}
-	if c.now-c.leave.since >= leaveFor {
-		c.endLeave(false)
+	if l.underWay() && c.now-l.since >= leaveFor {
+		c.endLeave(Left{})
 	}
 }
 
-func (c *Core) endLeave(done bool) {
-	c.leave.stage = gone
-	c.do(Left{done})
+func (c *Core) depart(me Member) {
+	me.Out, c.leave.stage = true, departing
+	c.do(Issue{me})
+}
+
+// takeTurn reports whether it is this node's turn to leave. Nodes leave one
+// after the other, by their ids, because a frozen node cannot take over the
+// records of another. A node that is out already finishes first. So does
+// one that is entering, if there is no majority to hand over to without it.
+func (c *Core) takeTurn() bool {
+	l, self := &c.leave, c.config.Self.Node
+	turn, tooFew := self, !c.holders(func(*node) bool { return true })
+	for _, p := range c.peersInOrder {
+		id := p.hello.Node
+		m, known := c.members[id]
+		if !p.accepted || !p.receivedFull || !known {
+			continue
+		}
+		if m.Out && p.node.leaving || !m.Out && !m.In && tooFew {
+			turn = id
+			break
+		}
+		if p.node.leaving {
+			turn = min(turn, id)
+		}
+	}
+	if turn != l.turn {
+		was, first := l.stage, l.turn == 0
+		if l.turn, l.since, l.stage = turn, c.now, queued; turn == self {
+			l.stage = handing
+		}
+		if first || l.stage != was {
+			c.recheckSynced = true
+			c.sendStates(true)
+		}
+	}
+	return turn == self
+}
+
+func (c *Core) endLeave(result Left) {
+	c.leave.stage, c.recheckSynced = gone, true
+	c.sendStates(false)
+	c.do(result)
 }
 
 // holders reports whether has is true for a majority of the other members.
@@ -77,9 +122,15 @@ func (c *Core) holders(has func(*node) bool) bool {
 	return all == 0 || holding > all/2
 }
 
-func (c *Core) hasAll(n *node) bool {
+// tookOver reports whether a node has everything that this one has, and was not
+// frozen when it heard that this one is. Otherwise two nodes that leave at once
+// could each rely on the other.
+func (c *Core) tookOver(n *node) bool {
+	if n.frozen || n.heard < c.leave.since {
+		return false
+	}
 	for id, e := range c.epochs {
-		if !n.shown[id].Logged.Covers(e.logged) {
+		if c.hasMark(id) && !n.shown[id].Logged.Covers(e.have) {
 			return false
 		}
 	}

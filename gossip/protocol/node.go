@@ -6,6 +6,8 @@ type node struct {
 	life        uint64           // its epoch when it showed what follows; 0: it has shown nothing
 	shown       map[EpochID]Mark // its marks, by epoch, apart from empty ones
 	mayLack     map[EpochID]bool // the epochs of which this node may lack a record that the other one shows
+	mayLag      []*epoch         // the epochs in which it lagged as of lagAsOf
+	lagAsOf     uint64           // the number of a change
 	confirmed   uint64           // it has logged all records of this node's present epoch up to this one
 	member      bool             // it is in the roster
 	in          bool             // it is in the roster, and counts in majorities
@@ -15,12 +17,16 @@ type node struct {
 	goal        *goal            // the records that are missing before reached can advance
 	pulled      Time             // when it was last asked for records, if it has sent none since; 0: it has
 	unsynced    bool             // it says that it is not synced
-	entered     bool             // it says that it has entered
-	admission   *goal            // what it had logged when it first showed this node's entry
-	admits      bool             // this node has logged all of admission
-	checkedUpto uint64           // the value of confirmed when noteConfirmed last looked
-	timedUpto   uint64           // no delay is measured for records of this node up to this one
-	delay       Time             // the delay of that record
+	terms       Terms
+	entered     bool   // it says that it has entered
+	leaving     bool   // see [State]
+	frozen      bool   // see [State]
+	readsFolds  bool   // see [State]
+	admission   *goal  // what it had logged when it first showed this node's entry
+	admits      bool   // this node has logged all of admission
+	checkedUpto uint64 // the value of confirmed when noteConfirmed last looked
+	timedUpto   uint64 // no delay is measured for records of this node up to this one
+	delay       Time   // the delay of that record
 }
 
 // A goal has the records that another node had logged at a time, and that this
@@ -48,10 +54,10 @@ func (n *node) noteLack(id EpochID) {
 }
 
 // noteShown notes a node's mark of one epoch. It reports false if the mark is
-// empty.
+// empty or folded.
 func (c *Core) noteShown(n *node, m Mark) bool {
 	upto, says := m.Logged.Upto(), m.Start > 1 || len(m.Logged) > 0
-	if says {
+	if says = says && !c.isNamedByFold(m.EpochID, m.Logged); says {
 		n.shown[m.EpochID] = m
 	} else {
 		delete(n.shown, m.EpochID)

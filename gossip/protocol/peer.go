@@ -22,6 +22,8 @@ type peer struct {
 	receivedFull bool   // a full state was received
 	node         *node  // set when the first frame arrives on a stream in use
 
+	introduced []Contact // by its last Introduction
+
 	rival     *peer  // a stream from the same id and another epoch; it takes over if this one is silent
 	challenge uint64 // the beacon that this stream has to answer
 
@@ -45,7 +47,15 @@ func (p *peer) sendAllAgain() {
 // sendState shows a peer what changed since the last state on this stream. With
 // ask, the state carries a beacon, which the peer has to answer.
 func (c *Core) sendState(p *peer, ask bool) {
-	s := State{Echo: p.echo, Full: !p.sentFull, Entered: c.entry.done, Unsynced: c.synced == 0, Marks: c.marks(p.sentChanges)}
+	if c.founding() && !p.sentFull {
+		return // it would take this node for one without a cluster
+	}
+	if ask {
+		c.introduce(p)
+	}
+	s := State{Echo: p.echo, Full: !p.sentFull, Entered: c.entry.done, Unsynced: c.synced == 0,
+		Leaving: c.leave.underWay(), Frozen: c.leave.frozen(), Marks: c.marks(p.sentChanges)}
+	s.Terms, s.Folds = c.terms, c.readsFolds()
 	if ask {
 		c.lastBeacon++
 		s.Beacon, p.askedAt = c.lastBeacon, c.now
@@ -58,22 +68,22 @@ func (c *Core) sendState(p *peer, ask bool) {
 		p.sentMembers = c.membersVersion + 1
 		s.Members = c.allMembers()
 	}
-	p.sentFull, p.sentChanges = true, c.lastChange()
+	p.sentFull, p.sentChanges = true, c.changes
 	c.do(Send{p.conn, s})
 }
 
-// sendStates sends all peers a state without a beacon.
-func (c *Core) sendStates() {
+// sendStates sends all peers a state, with ask one that carries a beacon.
+func (c *Core) sendStates(ask bool) {
 	for _, p := range c.peersInOrder {
 		if p.accepted {
-			c.sendState(p, false)
+			c.sendState(p, ask)
 		}
 	}
 }
 
 // show sends a state only if something changed since the last one.
 func (c *Core) show(p *peer) {
-	if p != nil && p.accepted && (!p.sentFull || c.lastChange() > p.sentChanges) {
+	if p != nil && p.accepted && (!p.sentFull || c.changes > p.sentChanges) {
 		c.sendState(p, false)
 	}
 }

@@ -18,7 +18,7 @@ func (c *Core) connect(e Connected) {
 		c.close(p, ReasonVersion)
 	case e.Peer.Node == self.Node && e.Peer.Epoch == self.Epoch:
 		c.close(p, ReasonSelf)
-	case !known && e.Redialed && e.Peer.Node != self.Node:
+	case !known && e.Redialed && e.Peer.Node != self.Node && !c.wasIntroduced(e.Peer.Node):
 		c.closeStranger(p)
 	case c.closeBarred(p):
 	case e.Peer.Node == self.Node:

@@ -35,6 +35,8 @@ func (c *Core) receive(p *peer, f Frame) {
 			return
 		}
 		c.do(Serve{Conn: p.conn, EpochID: f.EpochID, Range: f.Range, Most: pullMost})
+	case Introduction:
+		p.introduced = f.Nodes
 	case Pulled:
 		c.receivePulled(p, f)
 	}
@@ -51,8 +53,12 @@ func (c *Core) receiveRefused(p *peer, why Reason) {
 	c.disconnect(p.conn)
 	c.do(Close{p.conn, why, true})
 	switch why {
-	case ReasonDuplicate, ReasonRestored:
+	case ReasonDuplicate:
 		c.renew(true, why)
+	case ReasonRestored:
+		if !c.missesDropped(p) {
+			c.renew(true, why)
+		}
 	case ReasonExpelled:
 		c.expelledBy(p.hello.Node)
 	}
@@ -91,6 +97,7 @@ func (c *Core) receiveState(p *peer, s State) {
 	if len(s.Members) > 0 {
 		c.notePartings(p.hello.Node, s.Members)
 	}
+	n.leaving, n.frozen = s.Leaving, s.Frozen
 	if n.entered, n.unsynced = s.Entered, s.Unsynced; !n.entered {
 		c.forgetReached(n)
 	}
@@ -98,6 +105,7 @@ func (c *Core) receiveState(p *peer, s State) {
 		m.In = true
 		c.mergeMember(m)
 	}
+	n.terms, n.readsFolds = s.Terms, s.Folds
 	p.echo = max(p.echo, s.Beacon)
 	if i := slices.IndexFunc(p.beacons, func(b beacon) bool { return b.number == s.Echo }); s.Echo != 0 && i >= 0 {
 		n.heard = max(n.heard, p.beacons[i].time)
@@ -122,6 +130,7 @@ func (c *Core) receiveState(p *peer, s State) {
 // it may send a full state on one stream, and then news on the other that arrive
 // first. So what it showed in this life stays.
 func (c *Core) forgetShown(p *peer, n *node, marks []Mark) bool {
+	c.forgetDropped(n, marks)
 	if n.life == p.hello.Epoch {
 		return true
 	}

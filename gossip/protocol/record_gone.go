@@ -1,5 +1,7 @@
 package protocol
 
+import "github.com/edgecache/edgecache/registry"
+
 // truncatedAbove looks at a hole whose first record no peer can send any more.
 // It returns up to which sequence everything is to be raised in place of the
 // hole's records, the greatest of these sequences that may belong to a hard
@@ -43,6 +45,7 @@ func (c *Core) raise(r Raise) {
 	for _, a := range r.Adopt {
 		e := c.epoch(a.EpochID)
 		e.have.Add(1, a.Upto)
+		e.newest = max(e.newest, a.Hard)
 		c.checkHoles(e)
 	}
 	c.do(r)
@@ -53,43 +56,58 @@ func (c *Core) raise(r Raise) {
 func (c *Core) noteRaised(list []Adoption) {
 	for _, a := range list {
 		e := c.epoch(a.EpochID)
-		e.logged.Add(1, a.Upto)
-		e.start, e.hard, e.newest = max(e.start, a.Upto+1), max(e.hard, a.Hard), max(e.newest, a.Hard)
+		e.adopt(a)
 		c.noteChange(e)
 	}
 	c.admitAll()
 }
 
-// truncate has the journal delete the records that every member has logged.
+// truncate has the journal delete the records that every member has logged, and
+// drops old rows of members.
 func (c *Core) truncate() {
 	if c.now-c.truncatedAt < truncateEvery {
 		return
 	}
 	c.truncatedAt = c.now
-	for _, e := range inOrder(c.epochs) {
-		low := e.logged.Upto()
-		if low < e.start {
-			continue
+	c.raiseFloor()
+	withRecords := map[EpochID]*epoch{}
+	for e := c.lastChanged; e != nil; e = e.older {
+		if e.logged.Upto() >= e.start && e.Origin != registry.FoldOrigin {
+			withRecords[e.EpochID] = e
 		}
-		for id, m := range c.members {
-			if m.Out || id == c.config.Self.Node {
-				continue
-			}
-			if n := c.nodes[id]; n == nil {
-				low = 0
-			} else {
-				low = min(low, n.shown[e.EpochID].Logged.Upto())
-			}
-		}
+	}
+	for _, e := range inOrder(withRecords) {
+		low := c.loggedByAll(e)
 		if low >= e.start+truncateLeast || low >= e.start && low == e.proven && e != c.own && low > 0 && !c.mayIssueMore(e) {
 			c.do(Truncate{EpochID: e.EpochID, Below: low + 1})
 		}
 	}
 }
 
+// loggedByAll returns up to which sequence every member has logged an epoch.
+func (c *Core) loggedByAll(e *epoch) uint64 {
+	low := e.logged.Upto()
+	for id, m := range c.members {
+		if m.Out || id == c.config.Self.Node {
+			continue
+		}
+		n := c.nodes[id]
+		if n == nil {
+			return 0
+		}
+		low = min(low, n.shown[e.EpochID].Logged.Upto())
+	}
+	return low
+}
+
 // mayIssueMore reports whether the origin of an epoch may still issue records
-// in it. If the origin is not connected, nobody can tell.
+// in it. If the origin is not connected, nobody can tell. But one whose row was
+// dropped has been gone for long, and its records must not stay for ever.
 func (c *Core) mayIssueMore(e *epoch) bool {
-	p := c.streams[e.Origin]
-	return p == nil || p.hello.Epoch == e.Epoch
+	if p := c.streams[e.Origin]; p != nil {
+		return p.hello.Epoch == e.Epoch
+	}
+	_, listed := c.members[e.Origin]
+	_, dropping := c.members[floorID]
+	return listed || !dropping
 }

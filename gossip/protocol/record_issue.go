@@ -46,6 +46,7 @@ func (c *Core) noteLogged(ids []RecordID) {
 			c.checkHoles(e)
 		}
 		c.noteChange(e)
+		c.noteFoldLogged(id.EpochID)
 		if p := c.streams[id.Origin]; p != nil && !slices.Contains(waiting, p) {
 			waiting = append(waiting, p)
 		}

@@ -60,7 +60,13 @@ func (c *Core) acceptRecords(records []Record) (news []Record) {
 		}
 	}
 	news = inSequence(news)
-	c.do(Log{Records: news, Members: c.unsavedMembers()})
+	others := c.acceptFolds(news)
+	if c.renewed {
+		return nil
+	}
+	if len(others) > 0 {
+		c.do(Log{Records: others, Members: c.unsavedMembers()})
+	}
 	c.updateAllReached()
 	return news
 }

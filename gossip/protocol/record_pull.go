@@ -1,22 +1,38 @@
 package protocol
 
+import "slices"
+
 // fillHoles requests missing records. If they were truncated, it raises
 // everything in their place. If no peer has them, it sets them aside.
 func (c *Core) fillHoles() {
 	if len(c.withHoles) == 0 || c.leave.frozen() {
 		return
 	}
-	raise := Raise{Mode: ModeVerify}
-	for _, e := range inOrder(c.withHoles) {
+	if c.holesSorted == nil {
+		c.holesSorted = inOrder(c.withHoles)
+	}
+	c.holesSorted = slices.DeleteFunc(c.holesSorted, func(e *epoch) bool { return !e.hasHoles })
+	raise, underWay := Raise{Mode: ModeVerify}, 0
+	for _, e := range c.holesSorted {
+		if underWay == pullsAtOnce {
+			break
+		}
 		hole, ok := e.hole()
 		if !ok {
 			continue
 		}
 		age := c.now - e.existsSince(hole.From)
-		if age < pullAfter || e.pulling.conn != 0 && c.now-e.pulling.time < pullAgain {
+		if age < pullAfter {
+			continue
+		}
+		if e.pulling.conn != 0 && c.now-e.pulling.time < pullAgain {
+			underWay++
 			continue
 		}
 		offered := c.pull(e, hole)
+		if e.pulling.conn != 0 {
+			underWay++
+		}
 		if offered == hole.From || age < goneAfter {
 			continue
 		}

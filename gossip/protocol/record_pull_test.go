@@ -52,3 +52,27 @@ func TestHoleIsPulled(t *testing.T) {
 		t.Error("it has not got what was lost")
 	}
 }
+
+func TestTheEpochsOfAnOldClusterAreNotPulledAtOnce(t *testing.T) {
+	c, _, b := pair(t)
+	var old protocol.State
+	for origin := range protocol.NodeID(2000) {
+		old.Marks = append(old.Marks, protocol.Mark{EpochID: protocol.EpochID{Origin: 100 + origin}, Start: 1, Logged: protocol.Ranges{{From: 1, To: 1}}})
+	}
+	for conn := range b.streams {
+		b.step(protocol.Received{Conn: conn, Frame: old})
+	}
+	pulled := map[protocol.EpochID]bool{}
+	for tick := range protocol.Time(3) {
+		for _, e := range b.core.Step(c.now+(5+tick)*10*millisecond, protocol.Tick{}) {
+			if send, ok := e.(protocol.Send); ok {
+				if pull, ok := send.Frame.(protocol.Pull); ok {
+					pulled[pull.EpochID] = true
+				}
+			}
+		}
+	}
+	if len(pulled) == 0 || len(pulled) > 1024 {
+		t.Errorf("%d epochs are being pulled", len(pulled))
+	}
+}

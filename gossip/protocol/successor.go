@@ -50,11 +50,7 @@ func (c *Core) Unlogged(marks []Mark) map[EpochID]Ranges {
 // started holds nothing that could be raised.
 func (c *Core) RaiseFor(marks []Mark) (r Raise, ok bool) {
 	for _, m := range marks {
-		var have Ranges
-		if e := c.epochs[m.EpochID]; e != nil {
-			have = e.have
-		}
-		missing := have.Missing(nil, m.Start-1)
+		missing := c.had(m.EpochID).Missing(nil, m.Start-1)
 		if missing.From > missing.To {
 			continue
 		}

@@ -7,6 +7,10 @@ type reach struct {
 	everReached int            // how many nodes have been reached at all
 	advanced    bool           // a node was reached as of a later moment since tellSynced last computed synced
 	times       []Time         // reused by reachedByMajority
+
+	shrunkAt Time // when a member last went out, see noteShrinking
+	before   Time // until when this node was synced just before that
+	due      bool // renewReach has not run since
 }
 
 // notApplied returns the records that a node shows and this one has not
@@ -133,7 +137,7 @@ func (c *Core) tellSynced() {
 		c.synced, c.syncedTold = until, true
 		c.do(Synced{until})
 		if changed {
-			c.sendStates()
+			c.sendStates(false)
 		}
 	}
 }
@@ -175,5 +179,27 @@ func (c *Core) reachedByMajority() Time {
 	if len(times) < others {
 		return 0
 	}
-	return nth(times, others) + reachWindow
+	as := nth(times, others)
+	if as < c.reach.shrunkAt {
+		return min(as+reachWindow, c.reach.before)
+	}
+	return as + reachWindow
+}
+
+// noteShrinking is called before a member goes out. The smaller majority may
+// have got that member's records only a moment ago, so what it showed earlier
+// must not make this node synced for longer than it was.
+func (c *Core) noteShrinking() {
+	if c.reach.shrunkAt != c.now {
+		c.reach.before, c.reach.shrunkAt, c.reach.due = c.syncedUntil(), c.now, true
+	}
+}
+
+// renewReach sends beacons at once if a member went out, and the regular ones
+// might come too late.
+func (c *Core) renewReach() {
+	if c.reach.due && c.entry.done && !c.leave.frozen() && c.reach.before-c.now < 2*beaconEvery {
+		c.sendStates(true)
+	}
+	c.reach.due = false
 }

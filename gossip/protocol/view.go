@@ -40,15 +40,31 @@ func (c *Core) View() []MemberView {
 			v.Heard = c.hears(n)
 			v.Synced = c.takesForSynced(n)
 			v.Delay = n.delay
-			for id, e := range c.epochs {
-				for _, r := range e.logged.Minus(n.shown[id].Logged) {
-					v.Lag += r.To - r.From + 1
-				}
-			}
+			v.Lag = c.lag(n)
 		}
 		list = append(list, v)
 	}
 	return list
+}
+
+// lag returns how many records this node has logged and another has not. It looks only
+// at the epochs that the node lagged in at the last call, or that have changed since.
+func (c *Core) lag(n *node) (records uint64) {
+	for e := c.lastChanged; e != nil && e.change > n.lagAsOf; e = e.older {
+		if !n.shown[e.EpochID].Logged.Covers(e.logged) {
+			n.mayLag = append(n.mayLag, e)
+		}
+	}
+	n.lagAsOf = c.changes
+	slices.SortFunc(n.mayLag, func(a, b *epoch) int { return a.Compare(b.EpochID) })
+	n.mayLag = slices.DeleteFunc(slices.Compact(n.mayLag), func(e *epoch) bool {
+		lacks := e.logged.Minus(n.shown[e.EpochID].Logged)
+		for _, r := range lacks {
+			records += r.To - r.From + 1
+		}
+		return len(lacks) == 0
+	})
+	return records
 }
 
 // hears reports whether a node has answered a recent beacon.
@@ -88,18 +104,20 @@ func (c *Core) Newest() RecordID { return RecordID{EpochID: c.own.EpochID, Seq: 
 
 // Has reports whether this node has a record, or has raised everything in its
 // place.
-func (c *Core) Has(id RecordID) bool {
-	e := c.epochs[id.EpochID]
-	return e != nil && e.have.Contains(id.Seq)
-}
+func (c *Core) Has(id RecordID) bool { return c.had(id.EpochID).Contains(id.Seq) }
 
 // LoggedBy returns the sequence up to which a node has shown that it has logged
 // all records of an epoch. Records that this process has not applied, and does
-// not expect soon, are left out of account.
+// not expect soon, are left out of account. So are folded ones, see [Drop].
 func (c *Core) LoggedBy(id NodeID, of EpochID) uint64 {
 	n := c.nodes[id]
 	if n == nil {
 		return 0
 	}
-	return n.shown[of].Logged.Missing(c.excused(c.epochs[of]), 1<<62).From - 1
+	e := c.epochs[of]
+	excused := c.excused(e)
+	if e != nil {
+		excused.Add(1, e.folded)
+	}
+	return n.shown[of].Logged.Missing(excused, 1<<62).From - 1
 }

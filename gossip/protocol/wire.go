@@ -15,11 +15,13 @@ import (
 //	          from minor 1 on: gossip, zone, version; from minor 4 on: number
 //	frame   = kind (1 byte), then one of
 //	records = list of records
-//	state   = bits (1 full, 2 entered, 4 newest, 8 unsynced), beacon, echo, list of marks,
-//	          list of members; with bit 4, from minor 2 on: newest of each mark
+//	state   = bits (1 full, 2 entered, 4 newest, 8 unsynced, 16 leaving, 32 frozen, 128 folds),
+//	          beacon, echo, list of marks, list of members; with bit 4, from minor 2 on: newest of each mark;
+//	          with bit 64: offer and hold of the lease, in nanoseconds
 //	pull    = origin, epoch, range
 //	pulled  = origin, epoch, range, start, hard, list of records
 //	refused = reason (1 byte)
+//	introduction = list of node and address
 //	mark    = origin, epoch, start, hard, list of ranges
 //	range   = from, to
 //
@@ -36,6 +38,7 @@ const (
 	kindPull
 	kindPulled
 	kindRefused
+	kindIntroduction
 )
 
 const (
@@ -43,6 +46,10 @@ const (
 	bitEntered
 	bitNewest
 	bitUnsynced
+	bitLeaving
+	bitFrozen
+	bitTerms
+	bitFolds
 )
 
 // numbersHellos is the first minor version whose hellos have a number.
@@ -51,10 +58,11 @@ const numbersHellos = 4
 // The fewest bytes that an element can take. The decoder compares announced
 // counts with the bytes that are left, before it allocates.
 const (
-	leastRange  = 2
-	leastMark   = 2*8 + 3
-	leastRecord = 1 + recordHeader
-	leastMember = 8 + 4
+	leastRange   = 2
+	leastMark    = 2*8 + 3
+	leastRecord  = 1 + recordHeader
+	leastContact = 8 + 1
+	leastMember  = 8 + 4
 )
 
 // AppendHello appends the binary form of a hello. Its strings must not exceed 1
@@ -120,6 +128,8 @@ func AppendFrame(dst []byte, f Frame) []byte {
 		return appendRecords(dst, f.Records)
 	case Refused:
 		return append(dst, kindRefused, byte(f.Reason))
+	case Introduction:
+		return appendContacts(append(dst, kindIntroduction), f.Nodes)
 	}
 	panic(fmt.Sprintf("protocol: a frame %T has no binary form", f))
 }
@@ -142,6 +152,8 @@ func ParseFrame(data []byte) (Frame, error) {
 		f = Pulled{d.epochID(), d.sequences(1), d.seq("start", 1), d.seq("hard", 0), d.records()}
 	case kindRefused:
 		f = Refused{Reason(d.Byte())}
+	case kindIntroduction:
+		f = Introduction{d.contacts()}
 	}
 	if d.Err != nil {
 		return nil, d.Failed(fmt.Sprintf("frame of kind %d", kind))
@@ -150,7 +162,8 @@ func ParseFrame(data []byte) (Frame, error) {
 }
 
 func appendState(dst []byte, s State) []byte {
-	dst = append(dst, bit(bitFull, s.Full)|bit(bitEntered, s.Entered)|bitNewest|bit(bitUnsynced, s.Unsynced))
+	dst = append(dst, bit(bitFull, s.Full)|bit(bitEntered, s.Entered)|bitNewest|bit(bitUnsynced, s.Unsynced)|
+		bit(bitLeaving, s.Leaving)|bit(bitFrozen, s.Frozen)|bit(bitTerms, s.Terms != Terms{})|bit(bitFolds, s.Folds))
 	dst = binary.AppendUvarint(dst, s.Beacon)
 	dst = binary.AppendUvarint(dst, s.Echo)
 	dst = binary.AppendUvarint(dst, uint64(len(s.Marks)))
@@ -164,13 +177,16 @@ func appendState(dst []byte, s State) []byte {
 	for _, m := range s.Marks {
 		dst = binary.AppendUvarint(dst, m.Newest)
 	}
+	if s.Terms != (Terms{}) {
+		dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(s.Terms.Offer)), uint64(s.Terms.Hold))
+	}
 	return dst
 }
 
 func (d *decoder) state() State {
 	bits := d.Byte()
 	s := State{Full: bits&bitFull != 0, Entered: bits&bitEntered != 0, Unsynced: bits&bitUnsynced != 0,
-		Beacon: d.Uvarint(), Echo: d.Uvarint()}
+		Leaving: bits&bitLeaving != 0, Frozen: bits&bitFrozen != 0, Folds: bits&bitFolds != 0, Beacon: d.Uvarint(), Echo: d.Uvarint()}
 	if n := d.Count("marks", leastMark); n > 0 {
 		s.Marks = make([]Mark, n)
 	}
@@ -185,7 +201,14 @@ func (d *decoder) state() State {
 			m.Newest = m.Logged.Max() // an older node does not say, so any record may be hard
 		}
 	}
+	if bits&bitTerms != 0 {
+		s.Terms = Terms{Offer: d.lease(), Hold: d.lease()}
+	}
 	return s
+}
+
+func (d *decoder) lease() Time {
+	return max(Time(min(d.Uvarint(), uint64(MostLease))), LeastLease)
 }
 
 func appendRecords(dst []byte, list []Record) []byte {
@@ -209,6 +232,21 @@ func (d *decoder) records() []Record {
 			d.Fail("%w", err)
 		}
 		list = append(list, r)
+	}
+	return list
+}
+
+func appendContacts(dst []byte, list []Contact) []byte {
+	dst = binary.AppendUvarint(dst, uint64(len(list)))
+	for _, c := range list {
+		dst = wire.AppendText(binary.BigEndian.AppendUint64(dst, uint64(c.Node)), c.Address)
+	}
+	return dst
+}
+
+func (d *decoder) contacts() (list []Contact) {
+	for range d.Count("contacts", leastContact) {
+		list = append(list, Contact{NodeID(d.Uint64()), d.text()})
 	}
 	return list
 }

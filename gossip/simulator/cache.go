@@ -1,6 +1,10 @@
 package simulator
 
-import "github.com/edgecache/edgecache/gossip/protocol"
+import (
+	"slices"
+
+	"github.com/edgecache/edgecache/gossip/protocol"
+)
 
 // A cache is as much of a node's cache as the protocol needs.
 type cache struct {
@@ -90,10 +94,16 @@ func newCache() cache {
 // before notes which records are on disk when a core begins.
 func (c *cache) before(d *disk) {
 	for id, k := range d.epochs {
-		c.gone[id] = max(c.gone[id], k.start-1)
-		for seq := range k.records {
-			c.gone[id] = max(c.gone[id], seq)
-		}
+		c.gone[id] = max(c.gone[id], k.last())
+	}
+}
+
+// drop forgets an epoch, unless a later record was applied.
+func (c *cache) drop(a protocol.Adoption) {
+	later := func(h application) bool { return h.id.EpochID == a.EpochID && h.id.Seq > a.Upto }
+	if c.gone[a.EpochID] <= a.Upto && !slices.ContainsFunc(c.history, later) {
+		delete(c.gone, a.EpochID)
+		c.history = slices.DeleteFunc(c.history, func(h application) bool { return h.id.EpochID == a.EpochID })
 	}
 }
 

@@ -86,7 +86,7 @@ func (n *node) reached(e protocol.Reached) {
 		s.violated("%s answers one who gave up, with %v", n.name, e.Confirmed)
 	}
 	a := n.confirms[e.Token]
-	if a == nil || a.at != 0 {
+	if a == nil || a.at != 0 || n.disguised { // an intruder can forget the members, and be a majority by itself
 		return
 	}
 	if len(e.Pending) > 0 && a.level == protocol.LevelAll {
@@ -121,12 +121,9 @@ func (s *sim) doubtful(confirmed []protocol.NodeID) bool {
 }
 
 func (n *node) onDisk(id protocol.RecordID) bool {
-	k := n.disk.epochs[id.EpochID]
-	if k == nil {
-		return false
-	}
-	_, ok := k.records[id.Seq]
-	return ok || id.Seq < k.start
+	return n.disk.has(id) || slices.ContainsFunc(n.foldsOnDisk(), func(fold protocol.EpochID) bool {
+		return id.Seq <= n.s.folded[fold][id.EpochID]
+	})
 }
 
 // bound is the time after which a synced node must have what a majority
@@ -229,6 +226,7 @@ func (s *sim) everyoneHas(a *ack) bool {
 // and nothing is lost.
 func (s *sim) checkHealed() {
 	s.checkBytes()
+	s.checkFolded()
 	for _, n := range s.nodes {
 		if n.gone {
 			continue

@@ -34,6 +34,7 @@ const (
 	Expels       // a node in the wrong hands is expelled and the key changed, and the node tries to come back
 	SickMembers  // one member at a time loses streams, large frames or one direction; hints may still arrive
 	RegistryCuts // members lose only the registry, and some have another one
+	Terminations // several nodes, or all, leave at the same moment as on SIGTERM, and most come back
 
 	allKinds = iota
 	All      = Faults(1<<allKinds - 1)
@@ -42,7 +43,8 @@ const (
 var faultNames = [allKinds]string{"kill", "pause", "partition", "one-way partition", "slow link", "loss", "slow disk", "dead disk",
 
 	"journal cap", "join", "leave", "forget", "copied directory", "restored directory", "clock rate",
-	"fresh directory", "stalled log", "old answers", "mixed versions", "copy from a peer", "expel", "sick member", "registry cut"}
+	"fresh directory", "stalled log", "old answers", "mixed versions", "copy from a peer", "expel", "sick member", "registry cut",
+	"termination"}
 
 // standing has the kinds that are in effect for the whole run.
 const standing = Caps | Versions | PeerCopies
@@ -124,6 +126,8 @@ func (s *sim) fault(kind Faults) bool {
 		}
 		s.trace("%s leaves", n.name)
 		n.step(protocol.Leave{})
+	case Terminations:
+		return s.terminate(length)
 	case Forgets:
 		return s.forget(n)
 	case Expels:

@@ -67,7 +67,7 @@ func (s *sim) dial(from, to *node) {
 		a.peer = b
 		from.streams[a.number], to.streams[b.number] = a, b
 		hello := from.hello()
-		from.step(protocol.Connected{Conn: a.number, Peer: to.hello(), Dialed: true, Keys: keys})
+		from.step(protocol.Connected{Conn: a.number, Peer: to.hello(), Dialed: true, Redialed: !s.joins(to), Keys: keys})
 		if to.up && to.life == b.life {
 			to.step(protocol.Connected{Conn: b.number, Peer: hello, Keys: keys})
 		}
@@ -97,12 +97,13 @@ func (s *sim) send(a *stream, f protocol.Frame) {
 
 // written returns a frame as the node's program would write it. An older
 // program does not say which records may be hard, who was expelled, and whether
-// it is synced.
+// it is synced or leaving.
 func (n *node) written(f protocol.Frame) protocol.Frame {
 	state, ok := f.(protocol.State)
 	if !ok || !n.older && n.s.Break != BreakUnsyncedUntold {
 		return f
 	}
+	state.Leaving, state.Frozen = false, false
 	state.Unsynced, state.Marks = false, slices.Clone(state.Marks)
 	for i := range state.Marks {
 		state.Marks[i].Newest = state.Marks[i].Logged.Max()

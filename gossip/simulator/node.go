@@ -8,102 +8,6 @@ import (
 	"github.com/edgecache/edgecache/gossip/protocol"
 )
 
-// A disk is what remains of a node when its process ends.
-type disk struct {
-	id      protocol.NodeID
-	epoch   uint64 // used only by [BreakReuseEpoch]
-	epochs  map[protocol.EpochID]*epochLog
-	members []protocol.Member
-}
-
-// An epochLog is a journal's part of one epoch.
-type epochLog struct {
-	start, hard uint64
-	records     map[uint64]protocol.Record
-}
-
-func newDisk(id protocol.NodeID) *disk {
-	return &disk{id: id, epochs: map[protocol.EpochID]*epochLog{}}
-}
-
-func (d *disk) epochOf(id protocol.EpochID) *epochLog {
-	k := d.epochs[id]
-	if k == nil {
-		k = &epochLog{start: 1, records: map[uint64]protocol.Record{}}
-		d.epochs[id] = k
-	}
-	return k
-}
-
-func (d *disk) clone() *disk {
-	c := &disk{id: d.id, epoch: d.epoch, epochs: map[protocol.EpochID]*epochLog{}, members: slices.Clone(d.members)}
-	for id, k := range d.epochs {
-		c.epochs[id] = &epochLog{k.start, k.hard, maps.Clone(k.records)}
-	}
-	return c
-}
-
-// marks returns the marks with which a core begins.
-func (d *disk) marks() []protocol.Mark {
-	var list []protocol.Mark
-	for _, id := range slices.SortedFunc(maps.Keys(d.epochs), protocol.EpochID.Compare) {
-		k := d.epochs[id]
-		m := protocol.Mark{EpochID: id, Start: k.start, Hard: k.hard, Newest: k.hard}
-		m.Logged.Add(1, k.start-1)
-		for _, seq := range slices.Sorted(maps.Keys(k.records)) {
-			m.Logged.Add(seq, seq)
-			if isHard(k.records[seq]) {
-				m.Newest = seq
-			}
-		}
-		list = append(list, m)
-	}
-	return list
-}
-
-// put stores a record. If the journal is full, it truncates the oldest ones.
-func (d *disk) put(r protocol.Record, most int) {
-	k := d.epochOf(r.ID.EpochID)
-	if r.ID.Seq < k.start {
-		return
-	}
-	k.records[r.ID.Seq] = r
-	for len(k.records) > most {
-		k.drop(slices.Min(slices.Collect(maps.Keys(k.records))) + 1)
-	}
-}
-
-// drop truncates the records below a sequence. If one of them was never there,
-// it may have been hard.
-func (k *epochLog) drop(below uint64) {
-	if below <= k.start {
-		return
-	}
-	holes := below - k.start
-	for seq := range k.records {
-		if seq < below {
-			holes--
-		}
-	}
-	k.skip(below)
-	if holes > 0 {
-		k.hard = below - 1
-	}
-}
-
-// skip makes the records begin at a sequence.
-func (k *epochLog) skip(to uint64) {
-	for seq, r := range k.records {
-		if seq < to {
-			if isHard(r) {
-				k.hard = max(k.hard, seq)
-			}
-			delete(k.records, seq)
-		}
-	}
-	k.start = max(k.start, to)
-}
-
 // A node is a place for a process, which may be running or not.
 type node struct {
 	s      *sim
@@ -119,6 +23,7 @@ type node struct {
 
 	up, paused   bool
 	held         []func()          // events that came while it was paused
+	away         protocol.Time     // it comes back so long after it has left; 0: never
 	doomed       bool              // it will be killed after its next fsync
 	process      int               // counts starts
 	life         int               // counts cores
@@ -181,6 +86,10 @@ func (s *sim) boot(n *node) {
 	}
 	n.up, n.paused, n.held, n.dead, n.fresh = true, false, nil, false, false
 	n.process++
+	n.away = 0
+	if keep, may := protocol.MayBeCopy(n.disk.id, n.name, n.disk.members); may && len(n.disk.members) > 0 {
+		n.disk.id, n.disk.members = protocol.NodeID(s.rng.Uint64()), keep
+	}
 	n.epoch, n.seq = s.rng.Uint64(), 0
 	if s.Break == BreakReuseEpoch && n.disk.epoch != 0 {
 		n.epoch = n.disk.epoch
@@ -191,6 +100,9 @@ func (s *sim) boot(n *node) {
 	n.pending, n.confirms, n.gaveUp = nil, map[uint64]*ack{}, map[uint64]bool{}
 	n.cache = newCache()
 	n.cache.applied.start(n.disk)
+	for _, fold := range n.foldsOnDisk() {
+		n.noteReplaced(fold, 0)
+	}
 	n.core = nil // the core of the last process
 	n.begin()
 	process := n.process
@@ -223,7 +135,7 @@ func (n *node) redial() {
 	}
 	to := map[*node]bool{}
 	for _, seed := range n.s.nodes {
-		if !seed.gone && seed != n {
+		if !seed.gone && seed != n && (n.s.joins(seed) || n.toMeet(seed)) {
 			to[seed] = true
 		}
 	}

@@ -37,22 +37,23 @@ func (n *node) do(e protocol.Effect) {
 		n.reached(e)
 	case protocol.Truncate:
 		n.truncate(e)
+	case protocol.Drop:
+		n.drop(e)
 	case protocol.Save:
+		if len(e.Members) < len(n.knownMembers) {
+			s.result.Faults["rows dropped"]++
+		}
 		n.knownMembers = e.Members
 		n.fsync(&batch{life: n.life, write: func(d *disk) { d.members = e.Members }, done: func() {}})
 	case protocol.Issue:
 		change := e.Change
 		s.trace("%s issues %+v", n.name, change)
+		n.checkFounder(change)
 		n.issue(&protocol.Record{Change: &change}, nil)
 	case protocol.Renew:
 		n.renew(e)
 	case protocol.Left:
-		s.trace("%s left: %t", n.name, e.Done)
-		n.gone = n.gone || e.Done
-		s.kill(n)
-		if !e.Done {
-			s.after(protocol.Second, func() { s.boot(n) })
-		}
+		n.left(e)
 	}
 }
 
@@ -175,6 +176,9 @@ func (n *node) raise(e protocol.Raise) {
 		n.s.violated("%s invalidates everything, though no record is lost", n.name)
 	}
 	n.cache.raiseAll(e.Adopt)
+	for _, a := range e.Adopt {
+		n.noteReplaced(a.EpochID, n.cache.position)
+	}
 	for _, a := range n.s.acks { // everything that is fetched from now on is newer than these
 		n.cache.applied.instead[a.id] = n.cache.position
 	}
@@ -222,7 +226,9 @@ func (n *node) renew(e protocol.Renew) {
 
 // apply applies a record to the cache.
 func (n *node) apply(r protocol.Record) {
-	if r.Change == nil {
+	if n.s.noteFold(r); n.s.folded[r.ID.EpochID] != nil {
+		n.applyFold(r)
+	} else if r.Change == nil {
 		n.cache.hint(r)
 	}
 	n.cache.applied.note(r.ID, n.cache.position)

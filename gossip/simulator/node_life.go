@@ -53,8 +53,11 @@ func (n *node) begin() {
 	n.streams, n.synced = map[protocol.Conn]*stream{}, 0
 	n.cache.before(n.disk)
 	n.knownMembers = n.disk.members
-	config := protocol.Config{Self: n.hello(), Join: true, Alone: 3600 * protocol.Second,
+	config := protocol.Config{Self: n.hello(), Join: true, Alone: 3600 * protocol.Second, KeepRows: 1, Expect: n.s.Expect,
 		Marks: n.disk.marks(), Members: slices.Clone(n.disk.members)}
+	if !n.older {
+		config.FoldAt, config.KeepFolds, config.Folds = foldAt, keptFolds, n.disk.folds()
+	}
 	core, instead, lost := n.core.Successor(n.clock(), config)
 	n.core = core
 	n.s.trace("%s up, id %s, epoch %x", n.name, n.disk.id, n.epoch)

@@ -13,6 +13,9 @@ type Options struct {
 	Nodes  int           // at the start
 	Length protocol.Time // the time in which faults happen; healing and final checks come after it
 	Faults Faults
+	// Expect is that of [protocol.Config]. If it is set, nodes know only the address of
+	// the first one, and faults begin while they start.
+	Expect int
 	Break  Break // for testing the simulator itself
 	Trace  func(format string, args ...any)
 }
@@ -60,12 +63,14 @@ type sim struct {
 	registry map[string]int // the present version of each name
 	acks     []*ack
 	tokens   uint64
-	written  map[protocol.RecordID][]byte // the bytes of each record, as issued
+	written  map[protocol.RecordID][]byte                     // the bytes of each record, as issued
+	folded   map[protocol.EpochID]map[protocol.EpochID]uint64 // see noteFold
 	frames   uint64
 	oldUntil protocol.Time     // until then, the registry may give old answers
 	keys     []protocol.NodeID // those that are in use, the newest last
 	sick     *node             // the member that is sick or recovers; nil: none
 	sickAt   protocol.Time     // when its sickness began
+	founder  *node             // the node that began the cluster, see checkFounder
 	calm     bool              // there are no more faults
 	result   Result
 }
@@ -96,6 +101,7 @@ const healLength = 45 * protocol.Second
 func Run(o Options) Result {
 	s := &sim{Options: o, rng: rand.New(rand.NewPCG(o.Seed, 0x65646765)), schedule: schedule{now: protocol.Second},
 		links: map[[2]int]*link{}, registry: map[string]int{}, written: map[protocol.RecordID][]byte{},
+		folded: map[protocol.EpochID]map[protocol.EpochID]uint64{},
 		result: Result{Faults: map[string]int{}, Acked: map[string]int{}}}
 	(o.Faults & standing &^ PeerCopies).Each(func(_ Faults, name string) { s.result.Faults[name]++ })
 	if o.Faults&Expels != 0 {
@@ -104,11 +110,15 @@ func Run(o Options) Result {
 	for range o.Nodes {
 		s.addNode()
 	}
+	starts, quiet := protocol.Second, 10*protocol.Second
+	if o.Expect > 0 {
+		starts, quiet = 4*protocol.Second, 0
+	}
 	for _, n := range s.nodes {
-		s.after(s.upTo(protocol.Second), func() { s.boot(n) })
+		s.after(s.upTo(starts), func() { s.boot(n) })
 	}
 	s.after(8*protocol.Second, s.work)
-	s.after(10*protocol.Second, s.makeFaults)
+	s.after(quiet, s.makeFaults)
 	s.after(10*protocol.Second, s.audit)
 	s.after(10*protocol.Second, s.operate)
 	s.after(10*protocol.Second, s.auditOwners)

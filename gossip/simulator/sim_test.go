@@ -67,7 +67,8 @@ func (t *total) String() string {
 
 // optionsOf returns the options of a seed's run. Unless nodes is set, the
 // number of nodes depends on the seed. One seed in forty gets a longer run. One
-// in ten has only the faults under which healthy members must not suffer.
+// in ten has only the faults under which healthy members must not suffer, and
+// one in ten only nodes that leave together, which must always succeed.
 func optionsOf(seed uint64, nodes int) simulator.Options {
 	o := simulator.Options{Seed: seed, Nodes: nodes, Length: 30 * protocol.Second, Faults: simulator.Faults(*faults)}
 	if seed%40 == 0 {
@@ -75,6 +76,9 @@ func optionsOf(seed uint64, nodes int) simulator.Options {
 	}
 	if seed%10 == 5 && o.Faults == simulator.All {
 		o.Faults = simulator.SickMembers | simulator.RegistryCuts | simulator.PeerCopies | simulator.Versions
+	}
+	if seed%10 == 9 && o.Faults == simulator.All {
+		o.Faults = simulator.Terminations
 	}
 	if o.Nodes == 0 {
 		o.Nodes = 1 + int(seed%7)

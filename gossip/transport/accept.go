@@ -91,7 +91,7 @@ func (t *Transport) accept(link grpc.ServerStream) error {
 		return errors.New("a stream without a handshake")
 	}
 	s := t.newStream(p.Addr, "", func() { auth.raw.Close() })
-	s.keys = auth.keys
+	s.keys, s.local = auth.keys, auth.raw.LocalAddr()
 	if err := t.add(s); err != nil {
 		t.logRefused(host(p.Addr), err)
 		return status.Error(codes.ResourceExhausted, err.Error())

@@ -1,14 +1,10 @@
 package transport
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"log/slog"
-	"math/big"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/certs"
@@ -22,7 +18,7 @@ const protocol = "edgecache-peer/1"
 // that it trusts. Without authorities, any certificate is accepted.
 func newCertificates(files TLS, logger *slog.Logger) (current func() *certs.Bundle, err error) {
 	if files == (TLS{}) {
-		own, err := selfSigned()
+		own, err := certs.SelfSigned()
 		return func() *certs.Bundle { return &certs.Bundle{Certificate: own} }, err
 	}
 	r, err := certs.Load(certs.Options{Cert: files.Cert, Key: files.Key, CA: files.CA, CASetting: "ca", Logger: logger})
@@ -30,17 +26,6 @@ func newCertificates(files TLS, logger *slog.Logger) (current func() *certs.Bund
 		return nil, err
 	}
 	return r.Current, nil
-}
-
-func selfSigned() (tls.Certificate, error) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	// Nobody looks at the dates: the certificate ends with the process.
-	template := &x509.Certificate{SerialNumber: big.NewInt(1), NotAfter: time.Now().AddDate(100, 0, 0)}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
-	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, err
 }
 
 // CertificateEnd returns when the certificate for other nodes ends. It is zero if

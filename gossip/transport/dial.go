@@ -66,7 +66,7 @@ func (t *Transport) run(ctx context.Context, address string, opened chan<- error
 	life, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	s := t.newStream(raw.RemoteAddr(), address, func() { cancel(); raw.Close() })
-	s.keys = conn.keys
+	s.keys, s.local = conn.keys, raw.LocalAddr()
 	if err := t.add(s); err != nil {
 		return err
 	}

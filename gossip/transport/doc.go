@@ -18,6 +18,8 @@
 // only loopback addresses are served and dialed, unless Options.Insecure is
 // set.
 //
+// A client that asks for the protocol of [Guests] is handed over before any of this.
+//
 // # Frames
 //
 // Frames arrive in the order in which they were sent, but some may be missing.

@@ -11,6 +11,8 @@ import (
 	"io"
 	"net"
 	"time"
+
+	"google.golang.org/grpc/credentials"
 )
 
 // What the ends say once TLS is up. The end that accepted the connection speaks
@@ -57,6 +59,9 @@ func (t *Transport) handshake(ctx context.Context, raw net.Conn, dialed bool) (*
 	raw.SetDeadline(time.Now().Add(t.handshakeLimit))
 	conn, err := t.welcome(raw, dialed)
 	switch {
+	case errors.Is(err, credentials.ErrConnDispatched): // it is a guest's now
+		stop()
+		return nil, err
 	case !stop():
 		err = context.Cause(ctx)
 	case t.ctx.Err() != nil:
@@ -79,6 +84,13 @@ func (t *Transport) handshake(ctx context.Context, raw net.Conn, dialed bool) (*
 func (t *Transport) welcome(raw net.Conn, dialed bool) (*proven, error) {
 	if err := t.options.permits(raw.RemoteAddr().String()); err != nil {
 		return nil, err
+	}
+	if guests := t.options.Guests; !dialed && guests.Serve != nil {
+		var guest bool
+		if raw, guest = asksFor(raw, guests.Protocol); guest {
+			guests.Serve(raw)
+			return nil, credentials.ErrConnDispatched
+		}
 	}
 	s := session{label: t.options.Label, keys: t.options.Keys()}
 	if len(s.keys) > MaxKeys {

@@ -13,6 +13,9 @@ const (
 	MaxKeys  = 64      // of a keyring
 )
 
+// maxWhole is the limit of [Stream.SendWhole], in bytes.
+const maxWhole = 32 << 20
+
 const (
 	maxStreams    = 4096
 	maxHandshakes = 512 // at once, on accepted connections
@@ -37,6 +40,7 @@ type Options struct {
 	TLS      TLS             // zero: the node makes its own certificate, which proves nothing
 	Keys     func() [][]byte // returns the keyring, the key in use first; called at each handshake; may be nil
 	Insecure bool            // serve and dial any address, even without certificate files and keys
+	Guests   Guests          // clients of another protocol on the same port; zero: there are none
 
 	Opened     func(s *Stream)               // both ends have said hello
 	Received   func(s *Stream, frame []byte) // called in the order of the frames; may keep the frame

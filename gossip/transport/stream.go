@@ -15,12 +15,13 @@ import (
 
 // maxMessage is the longest frame together with the frames that may be packed
 // with it.
-const maxMessage = MaxFrame + packBytes
+const maxMessage = maxWhole + packBytes
 
 // A Stream carries frames between two nodes. Its methods are safe for
 // concurrent use.
 type Stream struct {
 	transport *Transport
+	local     net.Addr
 	remote    net.Addr
 	address   string // the address that was dialed; "": the stream was accepted
 	said      []byte // what this end said first
@@ -80,15 +81,28 @@ func (s *Stream) Address() string { return s.address }
 // RemoteAddr returns the peer's address on this connection.
 func (s *Stream) RemoteAddr() net.Addr { return s.remote }
 
+// LocalAddr returns the address of this end.
+func (s *Stream) LocalAddr() net.Addr { return s.local }
+
 // Send queues a frame. The caller must not change the frame afterwards, and may
 // send the same one on other streams. Send never blocks. It returns false if it
 // dropped the frame: because the queue is full, or was full and is not empty
 // yet, because the stream is closed, or because the frame is longer than
 // MaxFrame.
-func (s *Stream) Send(frame []byte) bool {
-	if len(frame) > MaxFrame {
+func (s *Stream) Send(frame []byte) bool { return s.send(frame, MaxFrame) }
+
+// SendWhole is like Send, for a frame that cannot be divided and may have up to
+// 32 MiB. An older node ends the stream if the frame is longer than MaxFrame.
+func (s *Stream) SendWhole(frame []byte) bool { return s.send(frame, maxWhole) }
+
+// weight returns what a frame takes of the queue. A longer one must leave room
+// for those that follow it, or each would overflow the queue.
+func weight(frame []byte) int { return min(len(frame), MaxFrame) }
+
+func (s *Stream) send(frame []byte, most int) bool {
+	if len(frame) > most {
 		s.long.Do(func() {
-			s.transport.options.Logger.Error("frame dropped: too long", "peer", s.remote, "bytes", len(frame), "most", MaxFrame)
+			s.transport.options.Logger.Error("frame dropped: too long", "peer", s.remote, "bytes", len(frame), "most", most)
 		})
 		return false
 	}
@@ -97,12 +111,12 @@ func (s *Stream) Send(frame []byte) bool {
 	if s.closing != nil || s.cause != nil || s.dropping {
 		return false
 	}
-	if s.frames == maxQueue || s.bytes+len(frame) > maxQueueBytes {
+	if s.frames == maxQueue || s.bytes+weight(frame) > maxQueueBytes {
 		s.dropping = true
 		return false
 	}
 	s.frames++
-	s.bytes += len(frame)
+	s.bytes += weight(frame)
 	s.queue = append(s.queue, frame)
 	s.signal()
 	return true

@@ -23,3 +23,19 @@ func TestFramesThatWaitForRoomLeaveTheQueueToOthers(t *testing.T) {
 		t.Error("there is no room after the peer has read on")
 	}
 }
+
+func TestAFrameLongerThanTheQueueLeavesRoomForTheNext(t *testing.T) {
+	a, b := start(t, transport.Options{}), start(t, transport.Options{})
+	s, _ := connect(t, a, b)
+	if !s.SendWhole(make([]byte, 17<<20)) || !s.Send([]byte("next")) {
+		t.Fatal("a frame is dropped")
+	}
+	for _, want := range []int{17 << 20, len("next")} {
+		if got := await(t, b.received); len(got) != want {
+			t.Fatalf("%d bytes came, want %d", len(got), want)
+		}
+	}
+	if !s.AwaitRoom() {
+		t.Error("there is no room afterwards")
+	}
+}

@@ -39,14 +39,14 @@ func (s *Stream) take() (frames [][]byte, last bool) {
 	return frames, s.closing != nil
 }
 
-// pack returns how many frames go into the next message, and their bytes.
+// pack returns how many frames go into the next message, and their weight.
 func pack(frames [][]byte) (n, bytes int) {
 	for _, f := range frames {
 		if n > 0 && bytes+len(f) > packBytes {
 			break
 		}
 		n++
-		bytes += len(f)
+		bytes += weight(f)
 	}
 	return n, bytes
 }

@@ -1,6 +1,9 @@
 package duty
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 type patientKey struct{}
 
@@ -12,3 +15,17 @@ func Patiently(ctx context.Context) context.Context {
 
 // IsPatient reports whether ctx came from [Patiently].
 func IsPatient(ctx context.Context) bool { return ctx.Value(patientKey{}) != nil }
+
+type leisureKey struct{}
+
+// AtLeisure returns a context for asking an owner while no client of this node waits. The question
+// then gives an owner that is slow to react so long.
+func AtLeisure(ctx context.Context, d time.Duration) context.Context {
+	return context.WithValue(ctx, leisureKey{}, d)
+}
+
+// Leisure returns the time that [AtLeisure] has set, or 0.
+func Leisure(ctx context.Context) time.Duration {
+	d, _ := ctx.Value(leisureKey{}).(time.Duration)
+	return d
+}

@@ -1,0 +1,90 @@
+package gossip
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/edgecache/edgecache/gossip/protocol"
+)
+
+// needsOperator says why this node will not become synced unless somebody acts,
+// and after a colon what to do. It returns "" if there is no such reason, and
+// for the first seconds, in which members may only be slow.
+func (d *driver) needsOperator() string {
+	if d.Synced() || time.Since(d.start)-d.syncedLog.lostAt < startWithin || d.members.expelled(d.self()) {
+		return ""
+	}
+	if text := d.expecting(); text != "" {
+		return text
+	}
+	_, alive := d.allHellos()
+	names := blockers(d.core.View(), alive)
+	if len(names) == 0 {
+		return ""
+	}
+	if len(names) > mostNamed {
+		names = append(names[:mostNamed], "others")
+	}
+	return fmt.Sprintf("there is no majority without %s: start them with their old disks, or if those are gone for good, run: %s",
+		strings.Join(names, ", "), d.forgetCommand())
+}
+
+const forgetFailed = "edgecache forget --failed"
+
+// forgetCommand returns the command that makes this node forget the failed
+// members.
+func (n *Node) forgetCommand() string {
+	if n.opts.Flags == nil {
+		return forgetFailed
+	}
+	return forgetFailed + n.opts.Flags()
+}
+
+// blockers returns the names of the failed members if there is no majority with
+// them, and would be one once they are forgotten.
+func blockers(views []protocol.MemberView, alive map[protocol.NodeID]bool) (names []string) {
+	var rest []protocol.MemberView
+	for _, v := range views {
+		if stateOf(v, alive[v.ID]) == "failed" {
+			names = append(names, v.Name)
+		} else {
+			rest = append(rest, v)
+		}
+	}
+	if mayAgree(views) || !mayAgree(rest) {
+		return nil
+	}
+	slices.Sort(names)
+	return names
+}
+
+// mayAgree reports whether the members that answer can become a majority. Those
+// that have not entered need a majority of the others to let them in.
+func mayAgree(views []protocol.MemberView) bool {
+	var all, in struct{ members, answer int }
+	for _, v := range views {
+		answers := 0
+		if v.Self || v.Heard {
+			answers = 1
+		}
+		if !v.Out {
+			all.members, all.answer = all.members+1, all.answer+answers
+		}
+		if v.Counts() {
+			in.members, in.answer = in.members+1, in.answer+answers
+		}
+	}
+	return in.members == 0 && all.answer == all.members || all.answer > all.members/2 && in.answer > in.members/2
+}
+
+// expecting says how many nodes this one waits for before it begins a cluster,
+// or returns "".
+func (n *Node) expecting() string {
+	met := n.peers.others(n.self()) + 1
+	if met >= n.opts.Expect || slices.ContainsFunc(n.members.staying(), protocol.Member.Counts) {
+		return ""
+	}
+	return fmt.Sprintf("this node waits for %d nodes to begin a cluster, and has met %d, itself included: start the others, with a common node in gossip.join", n.opts.Expect, met)
+}

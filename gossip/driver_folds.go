@@ -1,0 +1,69 @@
+package gossip
+
+import (
+	"github.com/edgecache/edgecache/gossip/protocol"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// foldAt is how many epochs end before they are folded, see [protocol.Fold].
+const foldAt = 256
+
+// A node reads folds only if its Log, its Local and its Follower have these methods
+// beyond their interfaces. Otherwise it behaves like an older node.
+type (
+	foldingLog interface {
+		DropEpochs(list []registry.EpochState) error
+	}
+	foldingLocal interface {
+		DropEpochs(list []registry.EpochState)
+	}
+	foldingFollower interface {
+		BeginWith(past protocol.Past)
+		Dropped(past protocol.Past)
+	}
+)
+
+func (n *Node) readsFolds() bool {
+	_, log := n.journal.Log.(foldingLog)
+	_, local := n.local.(foldingLocal)
+	_, follower := n.opts.Follower.(foldingFollower)
+	return log && local && (follower || n.opts.Follower == nil)
+}
+
+// folds returns the folds in a journal that has these marks.
+func (j journal) folds(marks []protocol.Mark) (list []protocol.Record, err error) {
+	for _, m := range marks {
+		if m.Origin != registry.FoldOrigin {
+			continue
+		}
+		found, err := j.read(protocol.Serve{EpochID: m.EpochID, Range: protocol.Range{From: 1, To: 1}, Most: 1})
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, found.Records...)
+	}
+	return list, nil
+}
+
+// drop removes folded epochs from the cache, the follower and the journal.
+func (d *driver) drop(e protocol.Drop) {
+	var folds []registry.EpochState
+	for _, m := range e.Past.Marks {
+		if m.Origin == registry.FoldOrigin {
+			folds = append(folds, registry.EpochState{Origin: uint64(m.Origin), Epoch: m.Epoch, Last: 1})
+		}
+	}
+	d.local.Before(folds) // a peer without one of them may lack any record that it stands for
+	list := statesOf(e.Epochs)
+	d.local.(foldingLocal).DropEpochs(list)
+	if f, ok := d.opts.Follower.(foldingFollower); ok {
+		f.Dropped(e.Past)
+	}
+	d.log.Info("gossip: the marks of old starts are folded", "folds", len(folds), "folded", len(e.Past.Folded), "marks", len(e.Past.Marks))
+	d.runAsync(func(n *Node) protocol.Event {
+		if err := n.journal.Log.(foldingLog).DropEpochs(list); err != nil {
+			n.log.Warn("gossip: folded marks stay on disk until the next fold or start", "err", err)
+		}
+		return nil
+	})
+}

@@ -1,0 +1,67 @@
+package gossip
+
+import (
+	"context"
+	"time"
+
+	"github.com/edgecache/edgecache/gossip/protocol"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A Follower passes what a member knows on to leaves. All methods but Outwait are called
+// by one goroutine, and must not wait for the network.
+type Follower interface {
+	// Begin says what the journal has when the node begins a life.
+	Begin(marks []protocol.Mark)
+	// Applied brings records that the cache has applied. Some may have come before.
+	Applied(records []protocol.Record)
+	// Raised says that the cache has invalidated everything.
+	Raised(r protocol.Raise)
+	// KeepsFrom returns the first record of an epoch that the journal must keep.
+	KeepsFrom(id protocol.EpochID) (seq uint64, ok bool)
+	// Terms returns what this node shows the others of its lease, see [protocol.Terms].
+	Terms() (offer, hold time.Duration)
+	// Stand is called when the standing may have changed. read is valid during the call.
+	Stand(read func() protocol.Standing)
+	// Outwait returns a function that waits until all leases have ended that are based on
+	// what a majority had before the call of Outwait.
+	Outwait() func(context.Context) error
+}
+
+// tellFollower tells the core the present terms, and the follower what follows from them.
+func (d *driver) tellFollower() {
+	if f := d.opts.Follower; f != nil {
+		offer, hold := f.Terms()
+		d.core.SetTerms(protocol.Terms{Offer: protocol.Time(offer), Hold: protocol.Time(hold)})
+		f.Stand(func() protocol.Standing { return d.core.Standing(d.now()) })
+	}
+}
+
+// truncate has the journal delete the records that neither a member nor a leaf needs.
+func (d *driver) truncate(e protocol.Truncate) {
+	if f := d.opts.Follower; f != nil {
+		if seq, ok := f.KeepsFrom(e.EpochID); ok && seq < e.Below {
+			if state, _ := d.journal.state(e.EpochID); seq <= state.Start {
+				return
+			}
+			e.Below = seq
+		}
+	}
+	d.runAsync(func(n *Node) protocol.Event { return n.journal.truncate(e) })
+}
+
+// awaitFleet waits for a majority, and then for the other members and for the leases of leaves.
+func (n *Node) awaitFleet(ctx context.Context, inv *registry.Invalidation) (registry.Confirmation, error) {
+	c, err := n.Await(ctx, inv, registry.LevelQuorum)
+	if err != nil {
+		return c.WithoutLeaves(), err
+	}
+	leases := n.opts.Follower.Outwait()
+	if c, err = n.Await(ctx, inv, registry.LevelAll); err == nil {
+		err = leases(ctx)
+	}
+	if err != nil {
+		c = c.WithoutLeaves()
+	}
+	return c, err
+}

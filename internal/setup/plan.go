@@ -1,0 +1,225 @@
+package setup
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"time"
+)
+
+// A Role says what the nodes of a [Plan] are.
+type Role string
+
+// These are the roles.
+const (
+	Member Role = "member"
+	Leaf   Role = "leaf"
+	Parent Role = "parent" // a leaf that takes leaves
+)
+
+// Files are the contents of files, by their paths in a folder.
+type Files map[string][]byte
+
+// A Plan describes new nodes.
+type Plan struct {
+	Role     Role
+	Hosts    []string // for leaves, the names of folders, each for any number of machines
+	Parents  []string // HOST or HOST:PORT that leaves dial; none: the members
+	Port     int      // the data port
+	Validity time.Duration
+	// Shared goes into every folder. Its ConfigFile follows the sections in
+	// OwnSections, and must have none of them.
+	Shared Files
+	// Tokens returns the tokens that the members of a cluster accept now. It is called
+	// for later members and parents, which must accept none that was revoked.
+	Tokens func(Cluster) (Tokens, error)
+}
+
+// A Folder is one that was written for a node.
+type Folder struct {
+	Name string
+	URL  string // of the data port; "" for leaves
+}
+
+// A Result says what was written.
+type Result struct {
+	Folders []Folder
+	Founded bool      // the cluster is new
+	End     time.Time // of the certificates
+	// ClientToken says that the nodes accept the token in the operator's file of that name.
+	ClientToken bool
+}
+
+// Write writes a folder for each host into dir. The first members found the
+// cluster, and also get the operator's folder. Write changes no file that exists,
+// and leaves nothing behind if it fails.
+func (p Plan) Write(dir string) (*Result, error) {
+	hosts, err := parseHosts(p.Hosts, p.Port)
+	parents, badParents := parseParents(p.Parents)
+	if err := errors.Join(err, badParents, p.validate(hosts)); err != nil {
+		return nil, err
+	}
+	r, folders := &Result{End: time.Now().Add(p.Validity)}, map[string]Files{}
+	o, err := readOperator(dir)
+	if r.Founded = errors.Is(err, errNoCluster) && p.Role == Member; r.Founded {
+		o, err = newOperator(hosts, p.Shared)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if r.Founded {
+		folders[OperatorFolder] = o.files
+	}
+	if len(parents) == 0 {
+		parents = o.join
+	}
+	s, err := p.secretsFor(o, dir, parents, r.Founded)
+	if err != nil {
+		return nil, err
+	}
+	r.ClientToken = accepts(s.members.HTTP, o.tokens[ClientToken])
+	for _, h := range hosts {
+		if p.Role == Parent {
+			folders[siteFolder(h)] = Files{leafToken: []byte(s.below + "\n")}
+		}
+		own, err := p.filesOf(o, h, parents, s, r)
+		if err != nil {
+			return nil, err
+		}
+		if folders[h.name()], err = p.withShared(own); err != nil {
+			return nil, err
+		}
+		f := Folder{Name: h.name()}
+		if p.Role != Leaf {
+			f.URL = "https://" + h.at(dataPort)
+		}
+		r.Folders = append(r.Folders, f)
+	}
+	return r, writeFolders(dir, folders)
+}
+
+// Check returns the mistakes of a plan that do not depend on any file.
+func (p Plan) Check() error {
+	hosts, err := parseHosts(p.Hosts, p.Port)
+	_, badParents := parseParents(p.Parents)
+	return errors.Join(err, badParents, p.validate(hosts))
+}
+
+func (p Plan) validate(hosts []host) error {
+	var errs []error
+	switch {
+	case p.Role != Member && p.Role != Leaf && p.Role != Parent:
+		errs = append(errs, fmt.Errorf("--role %s: member, leaf or parent expected", p.Role))
+	case p.Role == Member && len(p.Parents) > 0:
+		errs = append(errs, errors.New("a member has no --parent; --role leaf or --role parent expected"))
+	case p.Role == Member && slices.ContainsFunc(hosts, func(h host) bool { return h.isLoopback() != hosts[0].isLoopback() }):
+		errs = append(errs, errors.New("other machines cannot reach a member on the loopback; give loopback addresses for all hosts, or for none"))
+	}
+	if p.Port < 1 || p.Port+gossipPort > 65535 {
+		errs = append(errs, fmt.Errorf("--port %d: 1 to %d expected", p.Port, 65535-gossipPort))
+	}
+	return errors.Join(errs...)
+}
+
+// parseParents returns the addresses of parents with their ports.
+func parseParents(texts []string) (addresses []string, err error) {
+	for _, text := range texts {
+		port := DefaultPort + peerPort
+		if name, digits, err := net.SplitHostPort(text); err == nil {
+			n, err := strconv.ParseUint(digits, 10, 16)
+			if err != nil || n == 0 {
+				return nil, fmt.Errorf("--parent %q: HOST or HOST:PORT expected", text)
+			}
+			text, port = name, int(n)
+		}
+		h, err := parseHost(text, port)
+		if err != nil {
+			return nil, fmt.Errorf("--parent %w", err)
+		}
+		addresses = append(addresses, h.at(0))
+	}
+	return addresses, nil
+}
+
+// secrets are the tokens of a plan's nodes.
+type secrets struct {
+	members      Tokens // what the members accept; empty for leaves
+	above, below string // with which the nodes dial their parents, and their leaves dial them
+}
+
+func (p Plan) secretsFor(o *operator, dir string, parents []string, founded bool) (s secrets, err error) {
+	if founded {
+		s.members = ownTokens(o.tokens[leafToken], o.tokens[adminToken])
+		s.members.HTTP = slices.Insert(s.members.HTTP, 0, hashed("client", o.tokens[ClientToken], "read"))
+		return s, nil
+	}
+	if s.above, err = o.tokenBelow(dir, parents); err != nil || p.Role == Leaf {
+		return s, err
+	}
+	c, err := o.cluster(dir)
+	if err != nil {
+		return s, err
+	}
+	if s.members, err = p.Tokens(c); err != nil {
+		return s, err
+	}
+	s.below = NewSecret()
+	switch {
+	case !accepts(s.members.Admin, c.AdminToken):
+		err = fmt.Errorf("%s is not in admin.tokens of the members; write one of those tokens into the file", c.AdminTokenFile)
+	case p.Role == Parent && s.above == o.tokens[leafToken] && !accepts(s.members.HTTP, s.above):
+		err = fmt.Errorf("%s is not in http.tokens of the members; write a token for leaves into the file", filepath.Join(dir, OperatorFolder, leafToken))
+	}
+	return s, err
+}
+
+// filesOf returns the files of a host, without the shared ones.
+func (p Plan) filesOf(o *operator, h host, parents []string, s secrets, r *Result) (Files, error) {
+	f := Files{CAFile: o.files[CAFile]}
+	switch p.Role {
+	case Leaf:
+		f[leafToken], f[ConfigFile] = []byte(s.above+"\n"), []byte(leafConfig(parents, p.Port))
+		return f, nil
+	case Parent:
+		if slices.Contains(parents, h.at(peerPort)) {
+			return nil, fmt.Errorf("%s would be its own parent; --parent names the nodes above it", h.address)
+		}
+		admin := NewSecret() // that of the members would let a stolen parent rule them
+		f[adminToken], f[leafToken], f[ConfigFile] = []byte(admin+"\n"), []byte(s.above+"\n"), []byte(parentConfig(h, parentTokens(s.members, s.below, admin), parents))
+	case Member:
+		expect := len(o.join)
+		if !r.Founded {
+			expect = max(expect, 2) // it must never begin a cluster alone
+		}
+		f[ConfigFile] = []byte(o.memberConfig(h, expect, s.members))
+		for _, name := range []string{membersCAFile, clusterKeyFile, adminToken} {
+			f[name] = o.files[name]
+		}
+	}
+	key, keyPEM, err := newKey()
+	if err != nil {
+		return nil, err
+	}
+	f[keyFile] = keyPEM
+	f[CertFile], err = o.certify(identityOf(h, key.Public(), p.Role == Member), r.End)
+	return f, err
+}
+
+// withShared adds the shared files to those of a host.
+func (p Plan) withShared(f Files) (Files, error) {
+	for _, name := range slices.Sorted(maps.Keys(p.Shared)) {
+		switch _, taken := f[name]; {
+		case name == ConfigFile:
+			f[name] = slices.Concat(f[name], []byte("\n"), p.Shared[name])
+		case taken:
+			return nil, fmt.Errorf("the configuration names a file %s, and init writes another; rename yours", name)
+		default:
+			f[name] = p.Shared[name]
+		}
+	}
+	return f, nil
+}
