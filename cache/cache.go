@@ -40,7 +40,7 @@ type Cache struct {
 // New returns a cache over the given registries. It starts nothing.
 func New(o Options) (*Cache, error) {
 	o = o.withDefaults()
-	if err := errors.Join(o.Validate(), checkRegistries(o.Registries)); err != nil {
+	if err := o.Check(); err != nil {
 		return nil, err
 	}
 	mem, err := newMemory()
@@ -51,12 +51,14 @@ func New(o Options) (*Cache, error) {
 		flights: map[registry.Key]*flight{}},
 		views: nameViews{clock: o.Clock, seen: map[nameView]nameState{}}}
 	c.times.init()
+	c.subs.hidden, c.notices.hidden = c.isMirror, c.isMirror
+	c.parent, _ = o.Cluster.(parentCluster)
 	c.ctx, c.stop = context.WithCancel(context.Background())
 	self, nobody := []string{o.Node}, []string{}
 	c.logged = &registry.Confirmation{Members: 1, Confirmed: self, Fenced: nobody, Pending: nobody}
 	c.unlogged = &registry.Confirmation{Members: 1, Confirmed: nobody, Fenced: nobody, Pending: self}
 	c.makeParts()
-	c.gens = newGenerations(c.fence.journal.Position())
+	c.gens = newGenerations(c.fence.journal.Position(), func(name string) bool { return c.ups.Load().foldsCase(name) })
 	if c.derived, err = newDerivedTable(&c.core); err != nil {
 		return nil, fmt.Errorf("memory tier: %w", err)
 	}
@@ -118,7 +120,9 @@ func (c *Cache) Open() error {
 	c.wg.Go(c.refresher.run)
 	c.wg.Go(c.watches.endIdleWatches)
 	c.wg.Go(c.watches.settle)
-	if c.opts.Cluster != nil {
+	if c.parent != nil {
+		c.wg.Go(func() { c.lists.renewLists(c.ctx) })
+	} else if c.opts.Cluster != nil {
 		c.wg.Go(c.peers.publishChanges)
 		c.wg.Go(c.peers.takeSamples)
 	}

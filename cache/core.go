@@ -22,6 +22,7 @@ type core struct {
 	notices *notices
 	times   timekeeper
 	stats   counters
+	parent  parentCluster // nil: this node is no leaf
 
 	ups atomic.Pointer[upstreams]
 
@@ -47,6 +48,13 @@ func (c *core) now() time.Duration { return c.times.now() }
 
 // retiredLocked reports whether a reload replaced u.
 func (c *core) retiredLocked(u *upstream) bool { return c.ups.Load().byName[u.Name] != u }
+
+// isMirror reports whether a registry has responses. Clients that follow names hear
+// nothing of those, also if they began before a reload added the mirror.
+func (c *core) isMirror(registryName string) bool {
+	u := c.ups.Load().byName[registryName]
+	return u != nil && u.Kind == registry.KindResponse
+}
 
 // position returns the position of the newest invalidation applied.
 func (c *core) position() registry.Position {
@@ -98,6 +106,9 @@ func (c *core) awaitDone(ctx context.Context, done <-chan struct{}, until time.D
 // noteNamesChanged notes that a name appeared or vanished in a registry that
 // cannot list its names.
 func (c *core) noteNamesChanged(u *upstream) {
+	if u.Kind == registry.KindResponse {
+		return
+	}
 	u.list.mu.Lock()
 	u.list.changedIndex = c.clock.Next(0)
 	u.list.mu.Unlock()

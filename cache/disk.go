@@ -26,6 +26,7 @@ type disk struct {
 	store     Store
 
 	wake    chan struct{}  // holds one value: there is something to write
+	drained chan struct{}  // holds one value: changes were dropped, and now there is room
 	quit    chan struct{}  // closed by Close, once nothing more is queued
 	done    chan struct{}  // closed when the writer ends; nil: it was not started
 	running sync.WaitGroup // goroutines that may be stuck in the store
@@ -41,6 +42,7 @@ type disk struct {
 	queue      []*write                   // the changes in pending, oldest first
 	crowded    bool                       // pending held more than one batch; once that is written, a small map replaces it
 	bytes      uint64                     // of the entries in pending
+	overflowed bool                       // a change has found no room since the queue was last empty
 	writing    map[registry.Key]*write    // the changes that the writer has taken, and not written yet
 	writeOver  chan struct{}              // closed when writing is written; nil: writing is empty
 	readsByKey map[registry.Key]*diskRead // reads that have begun or wait to begin
@@ -62,20 +64,26 @@ type write struct {
 }
 
 func newDisk(c *core, r *refresher, s Store) *disk {
-	d := &disk{core: c, refresher: r, store: s, wake: make(chan struct{}, 1), quit: make(chan struct{}), loaded: make(chan struct{}),
+	d := &disk{core: c, refresher: r, store: s, wake: make(chan struct{}, 1), drained: make(chan struct{}, 1),
+		quit: make(chan struct{}), loaded: make(chan struct{}),
 		pending: map[registry.Key]*write{}, writing: map[registry.Key]*write{}, readsByKey: map[registry.Key]*diskRead{}}
 	d.readers = workers.New(&d.running, c.ctx.Done())
 	return d
 }
 
 // queueWriteLocked queues e, which replaces held, to be written. It never
-// writes a proof of absence, but deletes the record that the proof replaces. So
-// names that somebody invents never reach the disk.
+// writes a proof of absence or a marker, but deletes the record that it replaces.
+// So names that somebody invents do not reach the disk. A response with status 404
+// does, because clients such as `go get` need it during an outage.
 func (d *disk) queueWriteLocked(held, e *entry) {
 	if e.known() {
 		d.supersedeLocked(e.key)
 	}
 	switch {
+	case isMarker(e.rec):
+		if held != nil && !isMarker(held.rec) {
+			d.dropReplacedLocked(held)
+		}
 	case e.rec != nil:
 		if r := d.readsByKey[e.key]; r != nil {
 			r.withdrawn = nil
@@ -87,14 +95,22 @@ func (d *disk) queueWriteLocked(held, e *entry) {
 				held.empties == e.empties && held.mode() == e.mode() {
 				return // only a failure is new, and the disk does not keep those
 			}
+			if d.onlyConfirmsLocked(held, e) {
+				return
+			}
 		}
 		if !e.rec.Wishes.NoStore {
 			d.enqueueLocked(e.key, e, e.confirmedAt())
 		}
-	case e.absent() && held != nil && held.rec != nil:
-		if !d.enqueueLocked(e.key, nil, 0) {
-			d.mem.noteUnsaved(held.index)
-		}
+	case e.absent():
+		d.dropReplacedLocked(held)
+	}
+}
+
+// dropReplacedLocked deletes the record of held, if it has one. held may be nil.
+func (d *disk) dropReplacedLocked(held *entry) {
+	if held != nil && held.rec != nil && !d.enqueueLocked(held.key, nil, 0) {
+		d.mem.noteUnsaved(held.index)
 	}
 }
 
@@ -120,6 +136,7 @@ func (d *disk) enqueueLocked(k registry.Key, e *entry, confirmedAt time.Duration
 	if w == nil {
 		if d.fullLocked(e) {
 			d.stats.dropped.Add(1)
+			d.overflowed = true
 			return false
 		}
 		w = &write{key: k}

@@ -23,7 +23,7 @@ const (
 // fresh directory, and entries that a watch confirmed, since a watch queues no
 // write for that.
 func (d *disk) backfill() {
-	for retry.Sleep(d.ctx, backfillEvery) == nil {
+	for d.awaitBackfill() {
 		noted := 0
 		for _, e := range d.mem.records.All() {
 			if !d.queueWriteAgain(e) {
@@ -36,6 +36,30 @@ func (d *disk) backfill() {
 	}
 }
 
+// awaitBackfill waits until a pass is due, and returns false if the cache closes first.
+func (d *disk) awaitBackfill() bool {
+	due := time.NewTimer(backfillEvery)
+	defer due.Stop()
+	select {
+	case <-due.C:
+	case <-d.drained:
+	case <-d.ctx.Done():
+	}
+	return d.ctx.Err() == nil
+}
+
+// noteRoomLocked begins a pass once the queue that has overflowed is written.
+func (d *disk) noteRoomLocked() {
+	if !d.overflowed || len(d.queue) > 0 {
+		return
+	}
+	d.overflowed = false
+	select {
+	case d.drained <- struct{}{}:
+	default: // a pass is due already
+	}
+}
+
 // queueWriteAgain queues an entry in memory if lacks says so. It reports
 // whether it queued the entry.
 func (d *disk) queueWriteAgain(e *entry) bool {
@@ -44,7 +68,11 @@ func (d *disk) queueWriteAgain(e *entry) bool {
 	}
 	d.order.Lock()
 	defer d.order.Unlock()
-	if d.mem.peek(e.key) != e || d.findLocked(e.key) != nil || d.fullLocked(e) {
+	if d.mem.peek(e.key) != e || d.findLocked(e.key) != nil {
+		return false
+	}
+	if d.fullLocked(e) {
+		d.overflowed = true
 		return false
 	}
 	return d.enqueueLocked(e.key, e, e.confirmedAt())
@@ -56,7 +84,7 @@ func (d *disk) queueWriteAgain(e *entry) bool {
 func (d *disk) lacks(e *entry, older time.Duration) bool {
 	directory := d.store.Directory()
 	switch {
-	case directory == 0 || e.rec == nil || e.rec.Wishes.NoStore:
+	case directory == 0 || e.rec == nil || e.rec.Wishes.NoStore || isMarker(e.rec):
 		return false
 	case e.savedIn.Load() == directory:
 		return e.confirmedAt()-time.Duration(e.savedAt.Load()) > older

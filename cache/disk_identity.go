@@ -121,7 +121,12 @@ func (d *disk) deleteGoneRegistries() {
 	known := slices.Clone(d.known)
 	d.order.Unlock()
 	for _, name := range known {
-		if d.ups.Load().byName[name] != nil {
+		if u := d.ups.Load().byName[name]; u != nil {
+			if u.heir != nil && len(u.heir.Within) > 0 {
+				if err := d.deleteUnreadable(u); err != nil {
+					d.warn("entries that the token may no longer read not deleted from disk", err)
+				}
+			}
 			continue
 		}
 		if err := d.deleteRegistry(name); err != nil {

@@ -19,12 +19,12 @@ func (w *withdrawal) ends(m registry.Mode) bool { return w.certain || m >= regis
 func (d *disk) outdateUnheldLocked(u *upstream, held *entry, r *reply, have *registry.Record, out outcome) {
 	e := out.entry
 	passes := e != nil && e.flags.Load()&passing != 0 && !r.copied
-	if !passes && !(out.stored && e.absent()) {
+	if !passes && !(out.stored && (e.absent() || isMarker(e.rec))) {
 		return
 	}
 	d.outdateLocked(e.key, have, e.index)
 	if have == nil && (held == nil || !held.known()) {
-		d.withdrawLocked(e.key, &withdrawal{certain: passes || r.deliberate || u.can.PushEmpty})
+		d.withdrawLocked(e.key, &withdrawal{certain: passes || r.deliberate || u.can.PushEmpty || u.can.Exact})
 	}
 }
 

@@ -2,6 +2,7 @@ package cache_test
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -83,6 +84,26 @@ func TestARecordThatIsBackStaysOnDisk(t *testing.T) {
 		time.Sleep(time.Second)
 		if s.names() != "web" {
 			t.Errorf("%q on disk, want web", s.names())
+		}
+		closeCache(t, c)
+	})
+}
+
+func TestARecordLeavesTheDiskIfAWatchSeesTheDeletionOfItsEvictedName(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, f := newMapStore(), tagged()
+		c := openOver(t, s, nil, watched("r", f))
+		if a, err := asked(c, "web"); err != nil {
+			t.Fatal(describe(a, err))
+		}
+		time.Sleep(time.Second)
+		if cache.Squeeze(c); !strings.Contains(s.names(), "web") {
+			t.Fatalf("%q on disk", s.names())
+		}
+		f.Remove("web")
+		time.Sleep(time.Second)
+		if strings.Contains(s.names(), "web") {
+			t.Errorf("%q on disk", s.names())
 		}
 		closeCache(t, c)
 	})

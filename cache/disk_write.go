@@ -221,6 +221,7 @@ func (d *disk) finishBatch(b *batch, err error) {
 		d.stats.written.Add(uint64(len(b.put)))
 		d.stats.confirmed.Add(uint64(len(b.confirm)))
 		d.stats.deleted.Add(uint64(len(b.del)))
+		d.noteRoomLocked()
 	}
 }
 

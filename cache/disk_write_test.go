@@ -128,7 +128,7 @@ func TestWhatWaitsToBeWrittenIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newMapStore()
 		f := registrytest.NewFake("r")
-		const names = 90
+		const names = 150
 		for i := range names {
 			f.PutRecord(&registry.Record{Key: registry.Key{Name: fmt.Sprint("n", i)}, Document: make([]byte, 1<<20), Wishes: registry.NoWishes})
 		}
@@ -142,9 +142,9 @@ func TestWhatWaitsToBeWrittenIsBounded(t *testing.T) {
 			t.Errorf("%+v: want at most 64 MiB waiting, and what is more dropped", p)
 		}
 		release()
-		time.Sleep(2 * time.Minute)
+		time.Sleep(2 * time.Second)
 		if p = c.Stats().Persisted; p.Written != names || p.Pending != 0 {
-			t.Errorf("%+v: want all %d written in the end", p, names)
+			t.Errorf("%+v: want all %d written as soon as there is room", p, names)
 		}
 		closeCache(t, c)
 	})

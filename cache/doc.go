@@ -35,6 +35,8 @@
 //   - core.go has what all parts share: options, clock, memory,
 //     subscriptions, registries, and the order lock.
 //   - lookup.go and lookup_*.go answer lookups.
+//     lookup_exact.go and entry_exact.go have what differs for the HTTP
+//     responses of a mirror.
 //   - memory.go holds the entries in memory. Type entries, in entry_*.go,
 //     decides what a registry's reply means for the entry that memory holds.
 //     memory_extras.go counts what others keep with records and beside them.
@@ -51,6 +53,8 @@
 //     there.
 //   - Type peers, in peers*.go, exchanges changes and records with other
 //     nodes.
+//   - The leaf files ask a parent instead of the registries, and parent.go
+//     answers leaves.
 //   - Type loads, in load*.go, runs the first load, and refreshes that
 //     somebody asked for.
 //   - The warm files keep the names that nobody asks for.

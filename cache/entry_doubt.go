@@ -29,6 +29,9 @@ func (es *entries) compareHeldLocked(u *upstream, n, held *entry, r *reply) (old
 	if r.copied {
 		return false // the node that asked the registry has compared already
 	}
+	if u.can.Exact {
+		return false // most writes leave most responses below their prefixes as they are
+	}
 	invalidated := !r.ownChange && es.modeOfLocked(held) > registry.ModeNone
 	unchanged := n.rec.Hash() == held.rec.Hash()
 	if unchanged && !held.learned && (invalidated || held.provisional > 0) && !(comparable && cmp > 0) {

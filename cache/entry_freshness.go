@@ -77,6 +77,10 @@ func (c *core) stateOf(u *upstream, e *entry, now time.Duration) (state, time.Du
 	if e.rec == nil && e.failure != nil {
 		return stateExpired, 0
 	}
+	if u.can.Exact && e.rec != nil {
+		age := max(now-e.confirmed, 0)
+		return u.exactState(e, age), age
+	}
 	cond := condition{windows: e.windows, mode: e.mode(), absent: e.rec == nil,
 		kept: e.empties > 0, behind: e.behindSince > 0 || e.disowned(), disk: e.disk, age: now - e.confirmed}
 	if e.watch != nil {

@@ -38,6 +38,9 @@ func (u *upstream) windowsOf(w registry.Freshness) windows {
 // windowsWith does the same for a given TTL. The registry's limits come last, so
 // that they end every window.
 func (u *upstream) windowsWith(w registry.Freshness, ttl time.Duration) windows {
+	if u.can.Exact {
+		return u.exactWindows(w)
+	}
 	o, p := &u.Overrides, &u.policy
 	swr := ttl + wish(o.StaleWhileRevalidate, w.StaleWhileRevalidate, p.StaleWhileRevalidate, 0)
 	if w.Expires > 0 {

@@ -45,6 +45,8 @@ func (es *entries) storeLocked(u *upstream, key registry.Key, held *entry, r rep
 		return outcome{err: r.err, result: "failed", fwdStatus: r.err.Status}
 	case r.err != nil:
 		return es.storeFailureLocked(u, key, held, r)
+	case r.parent != nil:
+		return es.storeFromParentLocked(u, key, held, r, asOf)
 	case r.unchanged:
 		if held == nil || held.rec == nil || held.rec.Hash() != have.Hash() {
 			// The entry that the registry confirmed was replaced meanwhile, and

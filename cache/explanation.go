@@ -3,12 +3,17 @@ package cache
 import (
 	"time"
 
+	"github.com/edgecache/edgecache/internal/fleet/ask"
 	"github.com/edgecache/edgecache/internal/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // A provenance says how the last confirmation of an entry came to this node.
-type provenance struct{ means, peer string }
+type provenance struct {
+	means, peer string
+	arrival     ask.Arrival   // only on a leaf
+	carried     time.Duration // likewise; see [ask.Answer]
+}
 
 // Entries share these. Nobody changes them.
 var (
@@ -25,7 +30,7 @@ var (
 func (r *reply) provenance() *provenance {
 	switch {
 	case r.copied:
-		return &provenance{"peer", r.from}
+		return &provenance{means: "peer", peer: r.from}
 	case r.learned:
 		return &byFeed
 	case r.watch != nil:
@@ -108,6 +113,7 @@ func (c *Cache) account(u *upstream, name string) registry.Account {
 	case a.Error == "" && st != stateFresh && s.breaker != "closed":
 		a.Error, a.NextTry = s.lastErr, new(c.times.wall(s.next).UTC())
 	}
+	a.Owner = c.peers.ownerName(u, name)
 	if a.State == "unknown" && a.Error != "" {
 		a.State = "failed"
 	}

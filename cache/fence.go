@@ -57,6 +57,9 @@ func (f *fence) apply(inv *registry.Invalidation, from origin) (a registry.Appli
 			continue
 		}
 		f.raiseLocked(us, s, inv.Mode, &a)
+		if f.parent != nil && len(inv.Versions) > 0 {
+			f.expectPushLocked(s.Key)
+		}
 		if len(inv.Versions) == 0 { // each spelling has a watch of its own
 			f.raiseSpellingsLocked(us, s, inv.Mode, &a)
 		}
@@ -83,7 +86,7 @@ func (f *fence) apply(inv *registry.Invalidation, from origin) (a registry.Appli
 	if from >= originPeer {
 		told = f.peers.tellable(us, inv)
 	}
-	f.notifyFollowers(us, inv, told)
+	f.notifyFollowers(us, inv, told, f.peers.authorOf(inv, from))
 	return a, directory
 }
 
@@ -134,10 +137,11 @@ func (f *fence) raiseWideLocked(us *upstreams, s registry.Selector, m registry.M
 	a.Wide = append(a.Wide, s)
 	f.gens.raiseWide(s, m, a.PositionTaken())
 	f.fills.voidWhereLocked(func(key registry.Key) bool {
-		return s.Tag != "" && (s.Key.Registry == "" || s.Key.Registry == key.Registry) || s.Covers(key, nil)
+		return s.Tag != "" && (s.Key.Registry == "" || s.Key.Registry == key.Registry) || us.covers(s, key, nil)
 	})
 	for _, u := range us.all {
 		if s.Key.Registry == "" || s.Key.Registry == u.Name {
+			f.raiseInLowerCaseLocked(u, s, m, a)
 			u.newestWide.Store(max(u.newestWide.Load(), a.PositionTaken()))
 			u.invalidations.needed = u.invalidations.needed || m == registry.ModeHard
 		}
@@ -166,14 +170,18 @@ func (f *fence) confirmVersionLocked(us *upstreams, s registry.Selector, seen re
 
 // notifyFollowers wakes the clients that follow a name which inv covers. The caches
 // of clients hear of the selectors in told.
-func (f *fence) notifyFollowers(us *upstreams, inv *registry.Invalidation, told []registry.Selector) {
+func (f *fence) notifyFollowers(us *upstreams, inv *registry.Invalidation, told []registry.Selector, by *registry.Author) {
 	for _, s := range told {
-		f.notices.add(registry.Notice{Selector: s, Mode: inv.Mode})
+		f.notices.add(registry.Notice{Selector: s, Mode: inv.Mode, By: by})
+		if len(inv.Versions) == 0 {
+			f.noticeSpellings(us, s, inv.Mode)
+		}
 	}
 	f.subs.notifyCovered(func(parts map[string]bool, name string) bool {
 		for _, s := range inv.Selectors {
 			// The tags of a name are not known here, so a tag wakes everybody.
-			matches := s.Tag != "" || s.Covers(registry.Key{Registry: s.Key.Registry, Name: name}, nil)
+			matches := s.Tag != "" || s.Covers(registry.Key{Registry: s.Key.Registry, Name: name}, nil) ||
+				len(inv.Versions) == 0 && us.coversSpelling(s, name)
 			if matches && (parts == nil || us.within(s.Key.Registry, parts)) {
 				return true
 			}
@@ -182,6 +190,9 @@ func (f *fence) notifyFollowers(us *upstreams, inv *registry.Invalidation, told 
 	})
 	f.subs.notifyHeld(func(yield func(registry.Key) bool) {
 		for _, s := range inv.Selectors {
+			if f.isMirror(s.Key.Registry) { // each write would walk through all entries
+				continue
+			}
 			for e := range f.mem.covered(us, s) {
 				if !yield(e.key) {
 					return

@@ -1,6 +1,10 @@
 package cache
 
-import "github.com/edgecache/edgecache/registry"
+import (
+	"strings"
+
+	"github.com/edgecache/edgecache/registry"
+)
 
 // These bound the generations of single keys, and those of tags and prefixes.
 const (
@@ -28,12 +32,16 @@ type generations struct {
 	tags, prefixes, whole map[scoped]*registry.Generation
 	lengths               map[int]int // how many prefixes there are of each length
 
+	// foldsCase reports whether a registry's names ignore case. The fence raises a prefix of
+	// such a registry in lower case too.
+	foldsCase func(registryName string) bool
+
 	mostKeys, mostWide int
 }
 
-func newGenerations(position registry.Position) generations {
+func newGenerations(position registry.Position, foldsCase func(string) bool) generations {
 	return generations{
-		position: position, mostKeys: maxKeyGenerations, mostWide: maxWideGenerations,
+		position: position, foldsCase: foldsCase, mostKeys: maxKeyGenerations, mostWide: maxWideGenerations,
 		keys: newKeyGenerations(),
 		tags: map[scoped]*registry.Generation{}, prefixes: map[scoped]*registry.Generation{}, whole: map[scoped]*registry.Generation{},
 		lengths: map[int]int{},
@@ -89,13 +97,28 @@ func (g *generations) modeSince(k registry.Key, tags []string, asOf registry.Pos
 			m = max(m, g.modeIn(scoped{"", t}, g.tags, asOf), g.modeIn(scoped{k.Registry, t}, g.tags, asOf))
 		}
 	}
+	g.eachPrefix(k, func(gen *registry.Generation) { m = max(m, gen.ModeSince(asOf)) })
+	return m
+}
+
+// eachPrefix calls visit with the generations of the prefixes that cover a key.
+func (g *generations) eachPrefix(k registry.Key, visit func(*registry.Generation)) {
+	if len(g.lengths) == 0 {
+		return
+	}
+	if g.foldsCase(k.Registry) {
+		k.Name = strings.ToLower(k.Name)
+	}
 	for n := range g.lengths {
-		if n <= len(k.Name) {
-			p := k.Name[:n]
-			m = max(m, g.modeIn(scoped{"", p}, g.prefixes, asOf), g.modeIn(scoped{k.Registry, p}, g.prefixes, asOf))
+		if n > len(k.Name) {
+			continue
+		}
+		for _, in := range [...]string{"", k.Registry} {
+			if gen := g.prefixes[scoped{in, k.Name[:n]}]; gen != nil {
+				visit(gen)
+			}
 		}
 	}
-	return m
 }
 
 func (g *generations) modeIn(at scoped, table map[scoped]*registry.Generation, asOf registry.Position) registry.Mode {
@@ -133,7 +156,7 @@ func (g *generations) median() registry.Position {
 
 // copyWide returns a copy of the generations that forgetWide would forget.
 func (g *generations) copyWide(upTo registry.Position) *generations {
-	old := newGenerations(upTo)
+	old := newGenerations(upTo, g.foldsCase)
 	for at, gen := range g.tags {
 		if gen.Newest() <= upTo {
 			copied := *gen
@@ -173,12 +196,7 @@ func (g *generations) wideGeneration(k registry.Key, tags []string) (marks regis
 		add(g.tags[scoped{"", t}])
 		add(g.tags[scoped{k.Registry, t}])
 	}
-	for n := range g.lengths {
-		if n <= len(k.Name) {
-			add(g.prefixes[scoped{"", k.Name[:n]}])
-			add(g.prefixes[scoped{k.Registry, k.Name[:n]}])
-		}
-	}
+	g.eachPrefix(k, add)
 	return marks
 }
 

@@ -76,6 +76,23 @@ func (fs *fills) runFlight(ctx context.Context, f *flight, h holding) {
 		}
 		fs.order.Unlock()
 	}
+	ask := fs.askRegistry
+	if fs.parent != nil && f.up.heir != nil {
+		ask = fs.askParent
+	}
+	r, asOf := ask(ctx, f, h)
+	r.searched = f.disk == diskNothing
+	fs.storeReply(f, r, h.have, asOf)
+	if err := f.out.err; err != nil {
+		end(err)
+	} else {
+		end(nil)
+	}
+	close(f.done)
+}
+
+// askRegistry returns the reply of the registry or of a peer, and its position.
+func (fs *fills) askRegistry(ctx context.Context, f *flight, h holding) (reply, registry.Position) {
 	if h.invalidated > registry.ModeNone {
 		ctx = fs.readThrough(ctx, f.up, time.Duration(f.since.Load()))
 	}
@@ -100,14 +117,7 @@ func (fs *fills) runFlight(ctx context.Context, f *flight, h holding) {
 		inVain.Harmless = false
 		r.err, r.received = &inVain, fs.now()
 	}
-	r.searched = f.disk == diskNothing
-	fs.storeReply(f, r, h.have, asOf)
-	if err := f.out.err; err != nil {
-		end(err)
-	} else {
-		end(nil)
-	}
-	close(f.done)
+	return r, asOf
 }
 
 // A holding is what memory held of a key before it was fetched.
@@ -116,6 +126,9 @@ type holding struct {
 	have        *registry.Record // the record that the registry may confirm; nil: none
 	invalidated registry.Mode
 	age         time.Duration
+	servable    bool // lookups get it meanwhile, if they wait no longer
+	fresh       bool
+	left        time.Duration // of its TTL
 }
 
 // holdingLocked returns what is held of the flight's key.
@@ -125,7 +138,9 @@ func (fs *fills) holdingLocked(f *flight) (h holding) {
 		return h
 	}
 	h.known, h.age = held.known(), max(fs.now()-held.confirmedAt(), 0)
-	h.invalidated = fs.modeOfLocked(held)
+	h.invalidated, h.left = fs.modeOfLocked(held), held.ttl-h.age
+	h.servable = held.rec != nil && h.invalidated < registry.ModeHard && h.age <= held.sie
+	h.fresh = h.servable && h.invalidated == registry.ModeNone && h.age <= held.ttl && !held.disk && !held.calledStale
 	if h.invalidated < registry.ModeHard && !f.up.reshaped(held) {
 		h.have = held.confirmable()
 	}
@@ -141,6 +156,11 @@ func (fs *fills) storeReply(f *flight, r reply, have *registry.Record, asOf regi
 	fs.order.Lock()
 	if fs.flights[f.key] == f {
 		delete(fs.flights, f.key)
+	}
+	r.awaited = r.awaited && !f.voided // the next flight must not have to back off
+	if f.voided && u.can.Exact && r.err != nil {
+		before := *r.err
+		before.Harmless, r.err = true, &before
 	}
 	held := fs.mem.peek(f.key)
 	f.out = fs.entries.storeLocked(u, f.key, held, r, have, asOf)

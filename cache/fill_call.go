@@ -7,6 +7,7 @@ import (
 	"runtime/debug"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/fleet/ask"
 	"github.com/edgecache/edgecache/internal/retry"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -34,6 +35,10 @@ type reply struct {
 	from        string // only if copied: the name of the peer
 	provisional bool   // only if copied: the entry is provisional on the peer
 	learned     bool   // a feed brought the record, and the registry has not confirmed it
+
+	parent  *ask.Answer // what the parent of this leaf has said; nil: no parent has
+	awaited bool        // only of a parent: it has had its time to get a better answer
+	tooOld  bool        // only of a parent: a caller wants a newer answer
 }
 
 // setKey gives the record its key, and hashes its content. That takes time, so
@@ -76,7 +81,7 @@ func transient(err *registry.UpstreamError) bool {
 func (fs *fills) askOnce(ctx context.Context, f *flight, have *registry.Record) reply {
 	u, name := f.up, f.key.Name
 	r := reply{asked: fs.now()}
-	if r.err = fs.awaitCall(ctx, u, &f.turn, func() time.Duration { return time.Duration(f.until.Load()) - fs.now() }); r.err != nil {
+	if r.err = fs.awaitCall(ctx, u, &f.turn, f.insists, func() time.Duration { return time.Duration(f.until.Load()) - fs.now() }); r.err != nil {
 		return r
 	}
 	call, cancel := context.WithTimeout(ctx, u.Timeout) // Timeout counts from here, not from the wait for the turn
@@ -109,17 +114,21 @@ func (fs *fills) askOnce(ctx context.Context, f *flight, have *registry.Record) 
 		u.guard.turns.giveBack()
 	}
 	u.guard.done(r.received, name, r.err)
-	u.flaws.noteReply(name, &r)
+	if u.can.Exact { // a URL may hold a secret, and one that fails is no flaw of the origin's data
+		u.noteStatus(&r)
+	} else {
+		u.flaws.noteReply(name, &r, r.err != nil && !fs.peers.owns(u, name))
+	}
 	fs.stats.countFill(&r)
 	return r
 }
 
 // awaitCall waits for the next turn at the registry's rate, and then asks the
-// breaker. If the breaker is open, it does not wait at all. It returns nil if
-// the call may be made, and then the caller must report the result to
-// guard.done. An error that it returns is no failure of the registry.
-func (fs *fills) awaitCall(ctx context.Context, u *upstream, t *turn, patience func() time.Duration) *registry.UpstreamError {
-	if in := u.guard.retryIn(fs.now()); in > time.Millisecond {
+// breaker. If the breaker is open, it does not wait at all, unless the caller
+// insists. It returns nil if the call may be made, and then the caller must report
+// the result to guard.done. An error that it returns is no failure of the registry.
+func (fs *fills) awaitCall(ctx context.Context, u *upstream, t *turn, insists bool, patience func() time.Duration) *registry.UpstreamError {
+	if in := u.guard.retryIn(fs.now()); in > time.Millisecond && !insists {
 		return u.notAsked(in)
 	}
 	in, ok := u.guard.turns.await(ctx, t, patience)
@@ -130,7 +139,7 @@ func (fs *fills) awaitCall(ctx context.Context, u *upstream, t *turn, patience f
 		fs.stats.late.Add(1)
 		return u.calledLate(in)
 	}
-	if ok, in := u.guard.allow(fs.now()); !ok {
+	if ok, in := u.guard.allow(fs.now()); !ok && !insists {
 		return u.notAsked(in)
 	}
 	return nil
@@ -169,6 +178,9 @@ func (u *upstream) failure(call context.Context, err error) *registry.UpstreamEr
 		out = *up
 	}
 	out.Registry = u.Name
+	if u.can.Exact && out.Status != 0 { // some URLs that fail must not open the breaker for all others
+		out.NameOnly, out.Harmless = true, false
+	}
 	unasked := out.Timeout && out.Harmless // the time ran out while the call waited in the adapter
 	if !unasked && (errors.Is(call.Err(), context.DeadlineExceeded) || errors.Is(err, context.DeadlineExceeded)) {
 		out.Timeout, out.Harmless = true, false

@@ -84,15 +84,15 @@ func TestRateLimitHoldsCallsBack(t *testing.T) {
 	})
 }
 
-// A mirror answers from a copy, unless it is told to ask the registry.
-type mirror struct {
+// A listingCopy answers from a copy, unless it is told to ask the registry.
+type listingCopy struct {
 	registry.SourceFunc
 	names []string
 }
 
-func (mirror) Can() registry.Capabilities { return registry.Capabilities{List: true} }
+func (listingCopy) Can() registry.Capabilities { return registry.Capabilities{List: true} }
 
-func (m mirror) List(ctx context.Context) ([]string, error) {
+func (m listingCopy) List(ctx context.Context) ([]string, error) {
 	registry.Aged(ctx, time.Hour)
 	return m.names, nil
 }
@@ -111,7 +111,7 @@ func TestTheAgeOfASourcesCopyCounts(t *testing.T) {
 			}
 			return &registry.Record{Instances: []registry.Instance{instance("a")}, Wishes: registry.NoWishes}, nil
 		}
-		c := open(t, nil, unwatched("r", mirror{source, []string{"web"}}))
+		c := open(t, nil, unwatched("r", listingCopy{source, []string{"web"}}))
 		for _, row := range []struct {
 			name   string
 			maxAge time.Duration

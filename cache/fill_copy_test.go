@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,6 +17,7 @@ import (
 // A copier answers from a copy, and renews that only for callers who need a
 // newer one.
 type copier struct {
+	mu     sync.Mutex // a load asks for names and for the list at the same time
 	down   bool
 	asked  int
 	copied time.Time
@@ -36,6 +38,8 @@ func (s *copier) renew(ctx context.Context) error {
 }
 
 func (s *copier) Lookup(ctx context.Context, _ string, _ *registry.Record) (*registry.Record, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	if err := s.renew(ctx); err != nil {
 		return nil, err
 	}
@@ -43,6 +47,8 @@ func (s *copier) Lookup(ctx context.Context, _ string, _ *registry.Record) (*reg
 }
 
 func (s *copier) List(ctx context.Context) ([]string, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	if err := s.renew(ctx); err != nil {
 		return nil, err
 	}

@@ -2,6 +2,7 @@ package cache
 
 import (
 	"context"
+	"errors"
 	"net/netip"
 	"strings"
 	"sync/atomic"
@@ -24,6 +25,8 @@ type flight struct {
 	until   atomic.Int64 // the cache time until which somebody wants the result; written under the order lock
 	since   atomic.Int64 // the cache time from which somebody wants the registry's state; 0: any will do; written under the order lock
 
+	alone     bool        // no other node can fetch the key for this one, see upstream.shareable
+	insists   bool        // the open breaker does not hold up its call
 	forPeer   bool        // the flight must not ask another node
 	delegated atomic.Bool // it asks another node after all, see askDeputy
 
@@ -52,6 +55,8 @@ type wanted struct {
 	disk      diskAnswer    // what the caller knows of the disk
 	notBefore time.Duration // the flight must not have started before this cache time
 	direct    bool          // the flight must ask the registry itself
+	private   bool          // the context has the credential of a personal name
+	insists   bool          // see flight
 	seen      *entry        // the entry that the caller saw in memory: a fresh one that replaced it is enough; mustFetch: none is
 	client    netip.Addr    // who asks; the zero Addr: the node itself
 	until     time.Duration // the cache time until which the caller wants the result; 0: as long as calls may take
@@ -87,15 +92,15 @@ func (fs *fills) join(ctx context.Context, u *upstream, name string, w wanted) (
 	key.Name = strings.Clone(name)
 	f = &flight{up: u, key: key, asOf: fs.gens.position, started: fs.now(), done: make(chan struct{}), waiters: 1, disk: w.disk}
 	current := fs.ups.Load().byName[u.Name]
-	if fs.closed || current == nil || current.merges() {
-		f.out.err = &registry.UpstreamError{Registry: u.Name, Err: errClosed, Harmless: true}
+	if err := fs.refusesLocked(current, name, w); err != nil {
+		f.out.err = &registry.UpstreamError{Registry: u.Name, Err: err, Harmless: true}
 		close(f.done)
 		f.cancel = func() {}
 		return f, false, true
 	}
 	u, f.up = current, current // the caller may have found u before a reload
-	f.forPeer = w.direct
-	f.direct = w.direct || w.notBefore > 0 && u.reaches() || !fs.peers.asksOwner(u, name)
+	f.forPeer, f.insists, f.alone = w.direct, w.insists, !u.shareable(name, fs.mem.peek(key))
+	f.direct = w.direct || f.alone || w.notBefore > 0 && u.reaches() || !fs.peers.asksOwner(u, name)
 	u.calls.Add(1)
 	h := fs.holdingLocked(f)
 	f.turn.client = w.client
@@ -110,6 +115,19 @@ func (fs *fills) join(ctx context.Context, u *upstream, name string, w wanted) (
 		fs.runFlight(flying, f, h)
 	})
 	return f, false, true
+}
+
+var errPersonal = errors.New("only a client with the credential can fetch this, and only from the origin")
+
+// refusesLocked returns why no flight may begin, or nil. u is nil if the registry is gone.
+func (fs *fills) refusesLocked(u *upstream, name string, w wanted) error {
+	switch {
+	case fs.closed || u == nil || u.merges():
+		return errClosed
+	case u.personal(name) && (!w.private || u.heir != nil):
+		return errPersonal
+	}
+	return nil
 }
 
 // freshLocked reports whether an entry is within its TTL, without doubts, and

@@ -18,7 +18,7 @@ func (c *core) row(u *upstream, e *entry, now time.Duration) (registry.EntryRow,
 	row := registry.EntryRow{Name: e.key.Name, Registry: e.key.Registry, State: "fresh", Tier: "memory",
 		AgeMS: age.Milliseconds(), TTLMS: f.ttl.Milliseconds(), Index: e.index, Bytes: int(e.size), Hits: e.hits.Load()}
 	switch {
-	case e.rec == nil:
+	case e.negative():
 		row.State = "negative"
 	case f.stale || !c.synced():
 		row.State, row.TTLMS = "stale", min(row.TTLMS, 0)

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/lowprio"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -15,6 +16,7 @@ import (
 // sorted for the first page of a walk, and kept for the next pages.
 type walks struct {
 	looked atomic.Uint64 // how many keys were looked at for all pages together
+	loops  lowprio.Loops // searches
 
 	mu     sync.Mutex // protects the fields below
 	keys   []registry.Key

@@ -9,6 +9,12 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
+// A submitter is the cluster of a leaf, which passes invalidations on to its parent. That may
+// fail, so it is asked even for [registry.LevelLocal].
+type submitter interface {
+	Submit(inv *registry.Invalidation, position registry.Position)
+}
+
 // Invalidate implements [registry.Sink]. It applies inv, gives it its id, and
 // returns once it is logged. Later lookups on this node get no covered answer
 // that is older than inv as fresh.
@@ -30,6 +36,9 @@ func (c *Cache) Invalidate(ctx context.Context, inv *registry.Invalidation) erro
 		has = c.unlogged
 	}
 	c.confirmations.put(inv, has, began, c.now())
+	if up, ok := c.opts.Cluster.(submitter); ok { // before the history lets go of the position
+		up.Submit(inv, a.PositionTaken())
+	}
 	c.order.Lock()
 	c.fence.recent.name(a.PositionTaken(), inv)
 	if c.opts.Cluster != nil {
@@ -55,7 +64,7 @@ func (c *Cache) Apply(inv *registry.Invalidation) registry.Applied {
 // Upsert implements [registry.Sink].
 func (c *Cache) Upsert(_ context.Context, rec *registry.Record) error {
 	u := c.ups.Load().byName[rec.Key.Registry]
-	if u == nil || u.merges() {
+	if u == nil || u.merges() || u.Kind == registry.KindResponse { // only the origin makes responses
 		return fmt.Errorf("upsert %s: %w", rec.Key, registry.ErrNoRegistry)
 	}
 	if err := registry.CheckName(rec.Key.Name); err != nil {
@@ -75,7 +84,7 @@ func (c *Cache) Await(ctx context.Context, id string, level registry.Level) (reg
 	if !ok {
 		return registry.Confirmation{}, fmt.Errorf("invalidation %s: %w", id, registry.ErrNotFound)
 	}
-	if c.opts.Cluster == nil || level == registry.LevelLocal {
+	if _, leaf := c.opts.Cluster.(submitter); c.opts.Cluster == nil || level == registry.LevelLocal && !leaf {
 		return kept.confirmation(id), nil
 	}
 	conf, err := c.opts.Cluster.Await(ctx, inv, level)

@@ -12,13 +12,14 @@ import (
 // or before the feed noticed. So the cache keeps them as answers that inv
 // covers: a lookup asks the registry, and gets them only if that fails. Names
 // that nobody has asked for are kept only if the whole registry is. A registry
-// that orders its records is better asked, so theirs are not kept at all.
+// that orders its records is better asked, so theirs are not kept at all. Nor are
+// those for a mirror.
 func (c *Cache) Learn(ctx context.Context, inv *registry.Invalidation, records []*registry.Record) error {
 	asOf := c.position()
 	err := c.Invalidate(ctx, inv)
 	var kept []registry.Ask
 	for _, rec := range records {
-		if u := c.ups.Load().byName[rec.Key.Registry]; u != nil && !u.merges() && !u.can.Ordered && c.watches.storeLearned(u, rec, asOf) {
+		if u := c.ups.Load().byName[rec.Key.Registry]; u != nil && !u.merges() && !u.can.Ordered && u.Kind != registry.KindResponse && c.watches.storeLearned(u, rec, asOf) {
 			kept = append(kept, registry.Ask{Key: rec.Key, Source: u.fingerprint})
 		}
 	}

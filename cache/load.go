@@ -132,7 +132,9 @@ func (l *loads) reportOf(n *load) registry.Report {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	r := n.report
-	r.Services = slices.Clone(r.Services)
+	r.Services = slices.DeleteFunc(slices.Clone(r.Services), func(s registry.ReportItem) bool {
+		return l.outOfRules(registry.Key{Registry: s.Registry, Name: s.Name})
+	})
 	if r.Running {
 		r.ElapsedMS = milliseconds(time.Since(r.Started))
 	}

@@ -71,6 +71,12 @@ func (l *loads) firstList(ctx context.Context, of string) (all []target) {
 	}
 }
 
+// refreshedBy reports whether a refresh fetches a name that its selector covers. A mirror
+// must be named, because each of its entries is a request to the origin.
+func (u *upstream) refreshedBy(s registry.Selector, name string) bool {
+	return u.Kind != registry.KindResponse || s.Key.Registry == u.Name && !u.personal(name)
+}
+
 // refreshTargets yields the keys that the selectors cover, among those that
 // registries list and those that memory holds.
 func (l *loads) refreshTargets(ctx context.Context, selectors []registry.Selector, yield func(target)) {
@@ -82,7 +88,7 @@ func (l *loads) refreshTargets(ctx context.Context, selectors []registry.Selecto
 			continue
 		}
 		for _, u := range us.all {
-			if !u.merges() && u.covers("", s.Key.Name) && us.selects(s, u) {
+			if !u.merges() && u.covers("", s.Key.Name) && us.selects(s, u) && u.refreshedBy(s, s.Key.Name) {
 				yield(target{u, s.Key.Name})
 			}
 		}
@@ -99,7 +105,7 @@ func (l *loads) refreshTargets(ctx context.Context, selectors []registry.Selecto
 	l.order.Unlock()
 	covered := func(u *upstream, name string, tags []string) bool {
 		return slices.ContainsFunc(selectors, func(s registry.Selector) bool {
-			return us.covers(s, registry.Key{Registry: u.Name, Name: name}, tags)
+			return us.covers(s, registry.Key{Registry: u.Name, Name: name}, tags) && u.refreshedBy(s, name)
 		})
 	}
 	for e := range l.mem.all() {

@@ -25,12 +25,25 @@ func (c *Cache) Lookup(ctx context.Context, q *registry.Query) (a registry.Answe
 // synced reports whether this node has all invalidations that it should have.
 func (c *core) synced() bool { return c.opts.Cluster == nil || c.opts.Cluster.Synced() }
 
+// refuses reports whether this node answers nothing, because it is not synced.
+func (c *core) refuses() bool { return c.opts.Unsynced == registry.UnsyncedRefuse && !c.synced() }
+
 func (c *Cache) lookup(ctx context.Context, q *registry.Query) (registry.Answer, error) {
+	if q.MaxAge > 0 && c.parent != nil && q.Kind != registry.KindResponse {
+		return c.lookupYoung(ctx, q)
+	}
+	return c.lookupOnce(ctx, q)
+}
+
+func (c *Cache) lookupOnce(ctx context.Context, q *registry.Query) (registry.Answer, error) {
 	now := c.now()
 	us := c.ups.Load()
 	until := now + q.Timeout
 	if q.Timeout <= 0 {
 		until = now + maxLookup
+	}
+	if c.unlearned(us) {
+		return registry.Answer{}, &registry.LookupError{Name: strings.Clone(q.Name), Err: errUnlearned}
 	}
 	if q.Registry == "" {
 		if len(us.order) == 1 && !us.order[0].merges() && us.order[0].joins(q.Kind) {
@@ -40,7 +53,7 @@ func (c *Cache) lookup(ctx context.Context, q *registry.Query) (registry.Answer,
 	}
 	u := us.byName[q.Registry]
 	switch {
-	case u == nil || !q.Reads.Reach(u.Name):
+	case u == nil || !q.Reads.ReachIn(u.Kind, u.Name):
 		return registry.Answer{}, &registry.LookupError{Name: strings.Clone(q.Name), Err: us.unknown(q.Registry, q.Reads)}
 	case u.merges():
 		return c.resolve(ctx, u.self[:], q, now, until)
@@ -70,6 +83,10 @@ func (c *Cache) lookupIn(ctx context.Context, u *upstream, q *registry.Query, no
 // and stores that in f.
 func (c *Cache) lookupOne(ctx context.Context, u *upstream, q *registry.Query, now, until time.Duration, f *found) {
 	e := c.mem.get(registry.Key{Registry: u.Name, Name: q.Name})
+	if e == nil && u.can.Exact {
+		c.answerExact(ctx, u, q, nil, until, f)
+		return
+	}
 	if e == nil {
 		if c.answerMiss(ctx, u, q, nil, stateExpired, now, until, f); !q.Aside && f.rec != nil {
 			u.watchOf(q.Name).noteUse(now)
@@ -90,23 +107,26 @@ func (c *Cache) lookupOne(ctx context.Context, u *upstream, q *registry.Query, n
 		return
 	}
 	e.used.Store(int64(now))
-	if st < stateExpired && (q.MaxAge < 0 || age <= q.MaxAge && q.MaxAge > 0) {
+	switch {
+	case u.can.Exact:
+		c.answerExact(ctx, u, q, e, until, f)
+	case st < stateExpired && (q.MaxAge < 0 || age <= q.MaxAge && q.MaxAge > 0):
 		c.answerStale(ctx, u, q, e, st, age, now, until, f)
-		return
+	default:
+		c.answerMiss(ctx, u, q, e, st, now, until, f)
 	}
-	c.answerMiss(ctx, u, q, e, st, now, until, f)
 }
 
 // lookupUnsynced answers while this node may lack invalidations. So it calls no
 // answer fresh that was fetched before the lookup.
 func (c *Cache) lookupUnsynced(ctx context.Context, q *registry.Query) (registry.Answer, error) {
-	switch c.opts.Unsynced {
-	case registry.UnsyncedRefuse:
+	switch policy := c.opts.Unsynced; {
+	case policy == registry.UnsyncedRefuse:
 		return registry.Answer{Details: registry.DetailUnsynced}, &registry.LookupError{Name: strings.Clone(q.Name), Err: registry.ErrUnsynced}
-	case registry.UnsyncedRevalidate:
-		if q.OnlyCached {
-			break
-		}
+	case q.OnlyCached:
+	case q.Kind == registry.KindResponse:
+		return c.revalidateExact(ctx, q)
+	case policy == registry.UnsyncedRevalidate:
 		now := *q
 		now.MaxAge = 0
 		a, err := c.lookup(ctx, &now)

@@ -10,8 +10,8 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// memory holds the entries within a budget in bytes. Proofs of absence and
-// failures have a share of their own, so that lookups of invented names evict
+// memory holds the entries within a budget in bytes. Proofs of absence, failures
+// and the like have a share of their own, so that lookups of invented names evict
 // no record.
 type memory struct {
 	records   *otter.Cache[registry.Key, *entry]
@@ -67,7 +67,7 @@ func (m *memory) resize(limit registry.Size, negativeShare registry.Share, reser
 
 func (m *memory) noteDeleted(e otter.DeletionEvent[registry.Key, *entry]) {
 	m.extras.release(m.extras.tierOf(e.Value), e.Value.rec, e.Value.size)
-	if e.Value.rec != nil && e.Cause != otter.CauseReplacement {
+	if !e.Value.negative() && e.Cause != otter.CauseReplacement {
 		m.count(e.Key.Registry).Add(-1)
 	}
 	if !e.WasEvicted() {
@@ -129,21 +129,24 @@ func (m *memory) peek(k registry.Key) *entry {
 // putLocked stores e. held must be the entry that peek returns for the key.
 func (m *memory) putLocked(held, e *entry) {
 	tier, other := m.records, m.negatives
-	if e.rec == nil {
+	negative := e.negative()
+	if negative {
 		tier, other = other, tier
 	}
 	m.noteReceiptLocked(e)
 	m.extras.hold(m.extras.tierOf(e), e.rec, e.size)
-	if _, added := tier.Set(e.key, e); added && e.rec != nil {
+	if _, added := tier.Set(e.key, e); added && !negative {
 		m.count(e.key.Registry).Add(1)
 	}
 	m.balance()
-	defer m.changes.Add(1)
+	if e.rec == nil || e.rec.Kind != registry.KindResponse { // no view is made of responses
+		defer m.changes.Add(1)
+	}
 	if held == nil {
 		return
 	}
 	held.flags.Or(replaced)
-	if (held.rec == nil) != (e.rec == nil) {
+	if held.negative() != negative {
 		other.Invalidate(e.key)
 	}
 }

@@ -39,7 +39,7 @@ func (c *Cache) Charge(bytes int) {
 
 // tierOf returns the counter of an entry's bytes.
 func (x *extras) tierOf(e *entry) *atomic.Int64 {
-	if e.rec != nil {
+	if !e.negative() {
 		return &x.records
 	}
 	return &x.others

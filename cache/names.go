@@ -11,6 +11,12 @@ import (
 
 // Names implements [registry.Engine].
 func (c *Cache) Names(ctx context.Context, q *registry.NamesQuery) (registry.NamesPage, error) {
+	if c.unlearned(c.ups.Load()) {
+		return registry.NamesPage{}, errUnlearned
+	}
+	if c.refuses() {
+		return registry.NamesPage{}, registry.ErrUnsynced
+	}
 	order, err := c.ups.Load().listedBy(q)
 	if err != nil {
 		return registry.NamesPage{}, err
@@ -57,15 +63,24 @@ func (c *Cache) Names(ctx context.Context, q *registry.NamesQuery) (registry.Nam
 	return page, nil
 }
 
+// named returns the registry with a name or, for "", all in their order. One that the
+// caller cannot reach is as unknown as one that does not exist.
+func (us *upstreams) named(name string, reads *registry.Reads) ([]*upstream, error) {
+	if name == "" {
+		return us.order, nil
+	}
+	u := us.byName[name]
+	if u == nil || !reads.ReachIn(u.Kind, u.Name) {
+		return nil, us.unknown(name, reads)
+	}
+	return u.self[:], nil
+}
+
 // listedBy returns the registries whose names q asks for, in their order.
 func (us *upstreams) listedBy(q *registry.NamesQuery) ([]*upstream, error) {
-	order := us.order
-	if q.Registry != "" {
-		u := us.byName[q.Registry]
-		if u == nil || !q.Reads.Reach(u.Name) {
-			return nil, us.unknown(q.Registry, q.Reads)
-		}
-		order = u.self[:]
+	order, err := us.named(q.Registry, q.Reads)
+	if err != nil {
+		return nil, err
 	}
 	return slices.DeleteFunc(slices.Clone(order), func(u *upstream) bool {
 		return q.Kind != "" && q.Kind != u.Kind || u.closedTo(q.Kind) || q.Registry == "" && !u.joins(q.Kind) || !q.Reads.Reach(u.Name)
@@ -100,6 +115,9 @@ func (ls *lists) namesOf(ctx context.Context, u *upstream, page *registry.NamesP
 		u.list.mu.Unlock()
 		names = ls.namesInMemory(u)
 		return names, len(names) > 0
+	}
+	if u.heir != nil {
+		u.heir.listed.Store(int64(max(ls.now(), 1)))
 	}
 	l := &u.list
 	s := l.newest.Load()

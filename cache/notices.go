@@ -7,7 +7,9 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 
+	"github.com/edgecache/edgecache/internal/fleet/ask"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -18,11 +20,15 @@ const noticeRing = 65536
 // the same ring, each from its own place, so a slow one costs no memory. The
 // ring also has names that this node does not hold, because a client may.
 type notices struct {
+	leaves atomic.Pointer[func(ask.News)] // see Cache.Tell
+	hidden func(registryName string) bool // see core.isMirror
+
 	run uint64 // distinguishes the tokens of this process from those of others
 
 	mu      sync.Mutex // protects the fields below
 	kept    bool       // somebody has followed; before that, nothing is kept
 	seq     uint64     // how many notices there were
+	since   uint64     // those before it were forgotten
 	ring    []registry.Notice
 	readers map[*noticeReader]struct{}
 }
@@ -52,7 +58,7 @@ func (c *Cache) Notices(to registry.Subscribe) registry.Notices {
 	r.next = ns.seq
 	run, seq, ok := strings.Cut(to.Resume, "-")
 	after, err := strconv.ParseUint(seq, 10, 64)
-	if ok && err == nil && run == strconv.FormatUint(ns.run, 16) && after <= ns.seq && ns.seq-after <= uint64(len(ns.ring)) {
+	if ok && err == nil && run == strconv.FormatUint(ns.run, 16) && after <= ns.seq && !ns.lostLocked(after) {
 		r.next, r.resumed = after, true
 		r.signal()
 	}
@@ -67,6 +73,12 @@ func (ns *notices) changed(key registry.Key, index uint64) {
 
 // add tells all clients that follow what n covers.
 func (ns *notices) add(n registry.Notice) {
+	if hear := ns.leaves.Load(); hear != nil && n.Mode == registry.ModeNone {
+		(*hear)(ask.News{Key: n.Selector.Key})
+	}
+	if ns.hidden(n.Selector.Key.Registry) {
+		return
+	}
 	ns.mu.Lock()
 	defer ns.mu.Unlock()
 	if !ns.kept {
@@ -84,6 +96,26 @@ func (ns *notices) add(n registry.Notice) {
 	for r := range ns.readers {
 		r.signal()
 	}
+}
+
+// forget drops all notices. Clients that have not taken them start anew.
+func (ns *notices) forget() {
+	ns.mu.Lock()
+	defer ns.mu.Unlock()
+	clear(ns.ring)
+	ns.since = ns.seq
+}
+
+// lostLocked reports whether a notice from a number on is gone.
+func (ns *notices) lostLocked(from uint64) bool {
+	return from < ns.since || ns.seq-from > uint64(len(ns.ring))
+}
+
+// followed reports whether a client has ever followed the notices.
+func (ns *notices) followed() bool {
+	ns.mu.Lock()
+	defer ns.mu.Unlock()
+	return ns.kept
 }
 
 func (r *noticeReader) signal() {
@@ -112,7 +144,7 @@ func (r *noticeReader) Take(buf []registry.Notice) (taken []registry.Notice, tok
 	seen := map[registry.Notice]struct{}{}
 	ns.mu.Lock()
 	defer ns.mu.Unlock()
-	reset = ns.seq-r.next > uint64(len(ns.ring))
+	reset = ns.lostLocked(r.next)
 	if reset {
 		r.next = ns.seq
 	}
@@ -120,6 +152,9 @@ func (r *noticeReader) Take(buf []registry.Notice) (taken []registry.Notice, tok
 		n := ns.ring[r.next%noticeRing]
 		if !r.concerns(us, n.Selector) {
 			continue
+		}
+		if !r.to.Authors {
+			n.By = nil
 		}
 		if r.to.Reads != nil {
 			if n.Selector = readable(us, n.Selector, r.to.Reads); n.Selector == (registry.Selector{}) {
@@ -172,7 +207,7 @@ func readable(us *upstreams, s registry.Selector, may *registry.Reads) registry.
 		if from != nil && from != u && !u.has(from) && !from.has(u) {
 			continue
 		}
-		if s.ByKey() && !may.Allow(u.Name, s.Key.Name) || !s.ByKey() && !may.Overlap(u.Name, s.Prefix) {
+		if !may.ReachIn(u.Kind, u.Name) || s.ByKey() && !may.AllowIn(u.Kind, u.Name, s.Key.Name) || !s.ByKey() && !may.Overlap(u.Name, s.Prefix) {
 			continue
 		}
 		out := registry.Selector{Key: s.Key, All: !s.ByKey()}

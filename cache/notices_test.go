@@ -185,3 +185,24 @@ func TestNoticeHasTheIndexOfTheNewAnswer(t *testing.T) {
 		}
 	})
 }
+
+func TestNoticesSayWhoInvalidatedOnlyToThoseWhoAsk(t *testing.T) {
+	c := open(t, func(o *cache.Options) { o.Node = "edge-1" }, unwatched("r", registrytest.NewFake("r")))
+	to := everything()
+	plain := c.Notices(to)
+	defer plain.Close()
+	to.Authors = true
+	full := c.Notices(to)
+	defer full.Close()
+	for _, by := range []string{"token ci", "feed orders"} {
+		if err := c.Invalidate(t.Context(), &registry.Invalidation{Mode: registry.ModeSoft, Selectors: []registry.Selector{{Tag: "a"}}, By: by}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got, _, _ := plain.Take(nil); len(got) != 1 || got[0].By != nil {
+		t.Errorf("a client that did not ask hears %+v", got)
+	}
+	if got, _, _ := full.Take(nil); len(got) != 2 || *got[1].By != (registry.Author{Node: "edge-1", Cause: "feed orders"}) {
+		t.Errorf("a client that asked hears %+v", got)
+	}
+}

@@ -170,6 +170,9 @@ func (o Options) Validate() error {
 	return errors.Join(append(errs, o.Policy.Validate())...)
 }
 
+// Check returns all mistakes for which [New] would refuse the options.
+func (o Options) Check() error { return errors.Join(o.Validate(), checkRegistries(o.Registries)) }
+
 // A Registry is one configured registry. It has either a source, or the names
 // of registries that it merges.
 type Registry struct {
@@ -180,6 +183,7 @@ type Registry struct {
 	Identity    string          // address, credentials and mapping; when it changes, all entries become stale
 	Shape       string          // the other options that decide which record a name gets; a change counts like one of Identity
 	Scope       string          // what else must be equal for nodes to share records, such as the machine of a loopback address
+	Private     bool            // the records depend on data of this machine, so nodes share none
 	Services    []string        // patterns of the names that the registry may have; nil: all names
 	Ask         string          // the name to ask the registry for, in which {name} stands for the name of the lookup; "": the same name
 	WarmAll     bool            // warm: at the start, load all names that the registry lists
@@ -191,6 +195,8 @@ type Registry struct {
 	Rate        float64         // how many calls a second are allowed; 0: any number
 	FailOnDown  bool            // on_down: fail; a lookup ends here if the registry is down
 	Overrides   Overrides
+
+	heir *heir // nil: the registry is not inherited from a parent
 }
 
 // A Store keeps entries on disk. Only the cache uses it. A dead store answers

@@ -34,8 +34,9 @@ func newPeers(c *core, d *disk) *peers {
 // owns reports whether this node owns a name, and so asks the registry for it
 // and watches it. If a registry is watched as a whole, one node owns all its
 // names. Every node owns what it has a whole copy of, and its own files.
+// A leaf has no peers to share the work with.
 func (ps *peers) owns(u *upstream, name string) bool {
-	return ps.opts.Cluster == nil || u.can.Replica || u.private() || ps.opts.Cluster.Owns(ps.ownedKey(u, name))
+	return ps.opts.Cluster == nil || ps.parent != nil || u.can.Replica || u.private() || ps.opts.Cluster.Owns(ps.ownedKey(u, name))
 }
 
 // asksOwner reports whether a fetch of a name goes to another node first. The
@@ -84,7 +85,7 @@ func (c *Cache) Hint(inv *registry.Invalidation) { c.fence.apply(inv, originHint
 // RaiseAll invalidates everything that was fetched so far, in place of
 // invalidations that are lost. It returns what the journal must keep of that.
 func (c *Cache) RaiseAll(m registry.Mode) registry.Applied {
-	return c.Apply(&registry.Invalidation{Mode: m, Selectors: []registry.Selector{{All: true}}})
+	return c.Apply(&registry.Invalidation{Mode: m, Selectors: []registry.Selector{{All: true}}, By: "lost invalidations"})
 }
 
 // Before notes which invalidations were logged before the restart.
@@ -94,4 +95,13 @@ func (c *Cache) Before(list []registry.EpochState) {
 	for _, e := range list {
 		c.peers.history.before(e)
 	}
+}
+
+// DropEpochs stops asking whether the senders of copies have these epochs, unless this
+// node has applied a record from Start on. The caller has passed a record that stands
+// for them to [Cache.Before].
+func (c *Cache) DropEpochs(list []registry.EpochState) {
+	c.order.Lock()
+	defer c.order.Unlock()
+	c.peers.history.drop(list)
 }

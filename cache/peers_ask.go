@@ -28,13 +28,12 @@ func (fs *fills) askOwnerOrSource(ctx context.Context, f *flight, h holding) (r 
 	var own reply
 	var ownAsOf registry.Position
 	done := make(chan struct{})
-	askSource := func() {
+	hedge := time.AfterFunc((time.Duration(f.until.Load())-fs.now())/2, func() {
 		defer close(done)
 		if own, ownAsOf = fs.askSource(ofSource, f, h.have); own.err == nil {
 			leaveOwner()
 		}
-	}
-	hedge := time.AfterFunc((time.Duration(f.until.Load())-fs.now())/2, askSource)
+	})
 	r, asOf, copied = fs.peers.askOwner(ofOwner, f, h)
 	switch hedged := !hedge.Stop(); {
 	case hedged:
@@ -43,7 +42,7 @@ func (fs *fills) askOwnerOrSource(ctx context.Context, f *flight, h holding) (r 
 		}
 		<-done
 	case !copied:
-		askSource()
+		own, ownAsOf = fs.askSource(ctx, f, h.have) // if ctx has just ended ofOwner, it may not have ended ofSource yet
 	}
 	if copied {
 		return r, asOf, true

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/duty"
+	"github.com/edgecache/edgecache/internal/fleet/ask"
 	"github.com/edgecache/edgecache/internal/retry"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
@@ -40,4 +42,35 @@ func TestALookupGetsTheFirstAnswerOfOwnerAndRegistry(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestOnlyRenewalsAndLeavesGiveTheOwnerMoreTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		given := make(chan time.Duration, 16)
+		owner := &busyOwner{fetch: func(ctx context.Context) (registry.Copy, registry.Position, bool) {
+			given <- duty.Leisure(ctx)
+			return registry.Copy{}, 0, false
+		}}
+		c := open(t, func(o *cache.Options) { o.Cluster, o.TTL, o.Jitter = owner, 30*time.Second, 0 }, unwatched("r", fill(registrytest.NewFake("r"))))
+		expect := func(after, want time.Duration) {
+			t.Helper()
+			time.Sleep(after)
+			if _, err := c.Lookup(t.Context(), query("web")); err != nil {
+				t.Fatal(err)
+			}
+			if got := <-given; got != want {
+				t.Errorf("after %s, the owner has %s, want %s", after, got, want)
+			}
+		}
+		expect(0, 0)
+		expect(25*time.Second, 500*time.Millisecond)
+		synctest.Wait()
+		invalidate(t, c, registry.ModeVerify, registry.Selector{All: true})
+		expect(0, 0)
+
+		q := ask.Question{Key: registry.Key{Registry: "r", Name: "db"}, Shape: c.Bequeath(nil)[0].Shape, Patience: time.Second}
+		if c.Prepare(t.Context(), q, nil, true); <-given != 500*time.Millisecond {
+			t.Error("the question of a leaf gives the owner no more time than a lookup")
+		}
+	})
 }

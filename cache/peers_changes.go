@@ -27,7 +27,7 @@ const (
 
 // queueChangeLocked queues a change of which the other nodes are to be told.
 func (ps *peers) queueChangeLocked(key registry.Key, position registry.Position, seen registry.Revision) {
-	if ps.opts.Cluster == nil || ps.watchesAlone(key.Registry) {
+	if ps.opts.Cluster == nil || ps.parent != nil || ps.watchesAlone(key.Registry) {
 		return
 	}
 	ps.history.begin(position)

@@ -41,7 +41,7 @@ func (c *Cache) Copy(a registry.Ask) (cp registry.Copy, ok bool) {
 // does not have it with the same fingerprint, or shares no records of it.
 func (ps *peers) sameRegistry(a registry.Ask) *upstream {
 	u := ps.ups.Load().byName[a.Registry]
-	if u == nil || u.merges() || u.private() || u.fingerprint != a.Source || !u.covers("", a.Name) || registry.CheckName(a.Name) != nil {
+	if u == nil || u.merges() || u.private() || u.personal(a.Name) || u.fingerprint != a.Source || !u.covers("", a.Name) || registry.CheckName(a.Name) != nil {
 		return nil
 	}
 	return u
@@ -61,6 +61,9 @@ func (c *Cache) Fill(ctx context.Context, a registry.Ask) bool {
 	if u == nil || c.ctx.Err() != nil {
 		c.followForReleased(a)
 		return false
+	}
+	if e := c.mem.peek(a.Key); u.can.Exact && e != nil && e.rec != nil && e.ttl == 0 {
+		return false // the copy would not be fresh
 	}
 	f, _, _ := c.fills.join(ctx, u, a.Name, wanted{direct: true, seen: c.unsuitable(a), client: anyPeer, until: c.now() + peerPatience})
 	defer c.fills.leave(f)
@@ -107,9 +110,16 @@ func (c *Cache) unsuitable(a registry.Ask) *entry {
 // sequence up to which the sender has logged everything. ok is false if this
 // node no longer knows the position.
 func (c *Cache) Began(upto func(origin, epoch uint64) uint64) (asOf registry.Position, ok bool) {
+	return c.BeganOn(new(uint64), upto)
+}
+
+// BeganOn is Began for a sender that never loses what it has logged. The caller
+// keeps one memo for that sender, at first 0, which spares the comparison of all
+// epochs for each copy.
+func (c *Cache) BeganOn(memo *uint64, upto func(origin, epoch uint64) uint64) (asOf registry.Position, ok bool) {
 	c.order.Lock()
 	defer c.order.Unlock()
-	first, ok := c.peers.history.firstLacked(upto)
+	first, ok := c.peers.history.firstLacked(memo, upto)
 	if !ok {
 		return 0, false
 	}
@@ -173,6 +183,11 @@ func (ps *peers) replyFromCopy(u *upstream, cp registry.Copy) reply {
 	return r
 }
 
+// mostLeisure is how long the renewal of a fresh entry, or the question of a leaf, waits for a busy
+// owner. These come to all members at about the same time, so each would ask the registry if they
+// gave up as early as a lookup does.
+const mostLeisure = 500 * time.Millisecond
+
 // askOwner asks the node that owns the flight's key for a copy. ok is false if
 // the registry must be asked instead.
 func (ps *peers) askOwner(ctx context.Context, f *flight, h holding) (r reply, asOf registry.Position, ok bool) {
@@ -186,6 +201,8 @@ func (ps *peers) askOwner(ctx context.Context, f *flight, h holding) (r reply, a
 	needy := f.delegated.Load() || !f.up.reaches() && ps.ownerReaches(f.up, f.key.Name)
 	if needy {
 		ctx = duty.Patiently(ctx)
+	} else if h.fresh && f.since.Load() == 0 {
+		ctx = duty.AtLeisure(ctx, min(h.left/2, mostLeisure))
 	}
 	ctx, cancel := context.WithTimeout(ctx, f.up.fillBudget())
 	defer cancel()
@@ -239,7 +256,7 @@ const anyCopyWithin = 300 * time.Millisecond
 
 // askAny asks all peers for a copy, after the registry could not answer.
 func (ps *peers) askAny(ctx context.Context, f *flight) (r reply, asOf registry.Position, ok bool) {
-	if ps.opts.Cluster == nil || f.up.private() {
+	if ps.opts.Cluster == nil || f.up.private() || f.up.personal(f.key.Name) {
 		return r, 0, false
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), anyCopyWithin)

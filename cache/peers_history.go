@@ -17,7 +17,14 @@ type history struct {
 	epochs  map[registry.EpochID]*epochHistory
 	order   []registry.EpochID  // the epoch of each invalidation in the lists, oldest first
 	unnamed []registry.Position // positions of this node's own invalidations that have no id yet, in rising order
+
+	// The epochs grow with each start of a member, and few of them change. So a peer
+	// that lacked nothing of the others in this round is compared only in these.
+	recent map[registry.EpochID]*epochHistory
+	round  uint64 // rises when recent is emptied; never 0
 }
+
+const recentEpochs = 256
 
 type epochHistory struct {
 	list []application // in rising order of position
@@ -32,15 +39,21 @@ type application struct {
 }
 
 func newHistory() history {
-	return history{most: historyKept, epochs: map[registry.EpochID]*epochHistory{}}
+	return history{most: historyKept, epochs: map[registry.EpochID]*epochHistory{}, recent: map[registry.EpochID]*epochHistory{}, round: 1}
 }
 
+// epoch returns the history of an epoch, which the caller may change.
 func (h *history) epoch(id registry.EpochID) *epochHistory {
 	e := h.epochs[id]
 	if e == nil {
 		e = &epochHistory{}
 		h.epochs[id] = e
 	}
+	if h.recent[id] == nil && len(h.recent) == recentEpochs {
+		clear(h.recent)
+		h.round++
+	}
+	h.recent[id] = e
 	return e
 }
 
@@ -48,6 +61,18 @@ func (h *history) epoch(id registry.EpochID) *epochHistory {
 func (h *history) before(s registry.EpochState) {
 	e := h.epoch(s.EpochID())
 	e.gone = max(e.gone, s.Last, s.Start-min(s.Start, 1))
+}
+
+// drop forgets the epochs of which only records below Start were applied.
+func (h *history) drop(list []registry.EpochState) {
+	for _, s := range list {
+		id := s.EpochID()
+		if e := h.epochs[id]; e != nil && e.gone < s.Start && (len(e.list) == 0 || e.list[len(e.list)-1].upto < s.Start) {
+			delete(h.epochs, id)
+			delete(h.recent, id)
+		}
+	}
+	h.order = slices.DeleteFunc(h.order, func(id registry.EpochID) bool { return h.epochs[id] == nil })
 }
 
 // begin notes that an invalidation took a position, and will get its id later.
@@ -89,12 +114,17 @@ func (h *history) note(position registry.Position, inv *registry.Invalidation) {
 // applied and a peer lacks. For each epoch, upto returns the sequence up to
 // which the peer has everything. If the peer lacks nothing, first is above all
 // positions. ok is false if the history no longer reaches back far enough.
-func (h *history) firstLacked(upto func(origin, epoch uint64) uint64) (first registry.Position, ok bool) {
+// checked is the round in which the peer last lacked nothing but recent epochs.
+func (h *history) firstLacked(checked *uint64, upto func(origin, epoch uint64) uint64) (first registry.Position, ok bool) {
 	first = 1<<64 - 1
 	if len(h.unnamed) > 0 {
 		first = h.unnamed[0]
 	}
-	for id, e := range h.epochs {
+	epochs, onlyRecent := h.epochs, true
+	if *checked == h.round {
+		epochs = h.recent
+	}
+	for id, e := range epochs {
 		has := upto(uint64(id.Origin), id.Epoch)
 		if has < e.gone {
 			return 0, false
@@ -107,7 +137,11 @@ func (h *history) firstLacked(upto func(origin, epoch uint64) uint64) (first reg
 		})
 		if at < len(e.list) {
 			first = min(first, e.list[at].position)
+			onlyRecent = onlyRecent && h.recent[id] != nil
 		}
+	}
+	if onlyRecent {
+		*checked = h.round
 	}
 	return first, true
 }

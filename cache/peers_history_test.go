@@ -61,7 +61,7 @@ func TestHistoryTellsWhatAPeerLacks(t *testing.T) {
 				want = min(want, a.position)
 			}
 		}
-		first, ok := h.firstLacked(func(_, epoch uint64) uint64 { return has[epoch] })
+		first, ok := h.firstLacked(new(uint64), func(_, epoch uint64) uint64 { return has[epoch] })
 		switch {
 		case ok && first != want:
 			t.Fatalf("the first that is lacked is at %d, want %d", first, want)
@@ -75,8 +75,54 @@ func TestHistoryCannotTellOfWhatWasBefore(t *testing.T) {
 	h := newHistory()
 	h.before(registry.EpochState{Origin: 1, Epoch: 1, Start: 3, Last: 9})
 	for has, want := range map[uint64]bool{0: false, 8: false, 9: true, 10: true} {
-		if _, ok := h.firstLacked(func(_, _ uint64) uint64 { return has }); ok != want {
+		if _, ok := h.firstLacked(new(uint64), func(_, _ uint64) uint64 { return has }); ok != want {
 			t.Errorf("of a peer that has %d: %t, want %t", has, ok, want)
 		}
+	}
+}
+
+func TestAPeerIsComparedInOldEpochsOnlyUntilItHasThem(t *testing.T) {
+	const epochs = 10 * recentEpochs
+	h := newHistory()
+	for epoch := range uint64(epochs) {
+		h.note(registry.Position(1+epoch), &registry.Invalidation{Epoch: epoch, Seq: 1})
+	}
+	var memo uint64
+	ask := func(lacked uint64) (first registry.Position, asked int) {
+		first, _ = h.firstLacked(&memo, func(_, epoch uint64) uint64 {
+			if asked++; epoch == lacked {
+				return 0
+			}
+			return 1
+		})
+		return first, asked
+	}
+	for range 2 {
+		if first, _ := ask(7); first != 8 {
+			t.Errorf("a peer that lacks an old epoch first lacks %d", first)
+		}
+	}
+	ask(epochs)
+	if first, asked := ask(epochs); first <= epochs || asked > recentEpochs {
+		t.Errorf("a peer that has everything first lacks %d, after %d comparisons", first, asked)
+	}
+	h.note(epochs+1, &registry.Invalidation{Epoch: 7, Seq: 2})
+	for epoch := range uint64(2 * recentEpochs) { // the news of the old epoch is recent at first, and then no longer
+		if first, _ := ask(epochs); first != epochs+1 {
+			t.Fatalf("after %d further changes, the peer first lacks %d", epoch, first)
+		}
+		h.before(registry.EpochState{Epoch: 100 + epoch, Last: 1})
+	}
+}
+
+func TestHistoryDropsOnlyEpochsWithoutLaterRecords(t *testing.T) {
+	h := newHistory()
+	h.most = 2
+	h.note(1, &registry.Invalidation{Epoch: 1, Seq: 1})
+	h.note(2, &registry.Invalidation{Epoch: 2, Seq: 2})
+	h.drop([]registry.EpochState{{Epoch: 1, Start: 2}, {Epoch: 2, Start: 2}})
+	h.note(3, &registry.Invalidation{Epoch: 3, Seq: 1})
+	if first, ok := h.firstLacked(new(uint64), func(_, _ uint64) uint64 { return 0 }); !ok || first != 2 {
+		t.Errorf("a peer without records lacks position %d, %t; want 2", first, ok)
 	}
 }

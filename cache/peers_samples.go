@@ -49,7 +49,7 @@ func (ps *peers) noteSample(inv *registry.Invalidation, at time.Duration) {
 			continue
 		}
 		for _, u := range ps.ups.Load().all {
-			if !u.merges() && (s.Key.Registry == "" || s.Key.Registry == u.Name) {
+			if !u.merges() && u.Kind != registry.KindResponse && (s.Key.Registry == "" || s.Key.Registry == u.Name) {
 				ps.sampler.sample = &sample{registry.Key{Registry: u.Name, Name: s.Key.Name}, at}
 				return
 			}

@@ -72,7 +72,7 @@ func (r *refresher) schedule(u *upstream, key registry.Key) {
 
 // scheduleLocked does the same for the entry of an outcome, if that was stored.
 func (r *refresher) scheduleLocked(u *upstream, out outcome) {
-	if out.stored {
+	if out.stored && (!u.can.Exact || u.policy.RefreshAhead > 0) {
 		now := r.now()
 		r.advanceLocked(out.entry, max(r.dueAt(u, out.entry), now+leastPause), now)
 	}
@@ -160,6 +160,8 @@ func (r *refresher) dueAt(u *upstream, e *entry) time.Duration {
 		return e.confirmed + max(e.ttl, e.watch.interval())
 	case e.nextTry > 0: // it was old when it came, see takeAge
 		return e.nextTry
+	case u.heir != nil:
+		return u.renewAt(e)
 	case e.rec == nil:
 		return e.confirmed + e.ttl
 	}
@@ -236,7 +238,7 @@ func (r *refresher) wanted(u *upstream, item dueItem, now time.Duration) bool {
 	inUse := e.rec != nil && u.policy.RefreshAhead > 0 && now-time.Duration(e.used.Load()) <= e.ttl
 	kept := u.renews(e)
 	asked := unsettled || inUse && (!kept || e.hits.Load() > 0) || r.subs.follows(item.key)
-	if !asked && !kept {
+	if !asked && !kept || !u.shareable(item.key.Name, e) {
 		e.due.Store(0)
 		return false
 	}

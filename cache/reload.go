@@ -36,6 +36,9 @@ func (c *Cache) Reload(list []Registry, o Options) error {
 	c.startKeeping(us.all, false)
 	c.watches.resume(us.all)
 	c.subs.notifyAll()
+	if c.parent != nil { // its token may no longer read the names in them
+		c.notices.forget()
+	}
 	c.notices.add(registry.Notice{Selector: registry.Selector{All: true}})
 	return nil
 }
@@ -106,7 +109,7 @@ func (c *Cache) withReplaced(old *upstreams, was, u *upstream) *upstreams {
 // the registries that are no longer in use.
 func (c *Cache) replaceRegistries(old, us *upstreams, use func()) {
 	for _, u := range c.install(old, us, use) {
-		c.Apply(&registry.Invalidation{Mode: registry.ModeSoft, Selectors: []registry.Selector{{Key: registry.Key{Registry: u.Name}}}})
+		c.Apply(&registry.Invalidation{By: "a reload", Mode: registry.ModeSoft, Selectors: []registry.Selector{{Key: registry.Key{Registry: u.Name}}}})
 	}
 	c.retire(old, us)
 	if c.disk != nil {
@@ -144,6 +147,7 @@ func (c *Cache) install(old, us *upstreams, use func()) (changed []*upstream) {
 			u.lost.Store(was.lost.Load())
 			u.list.inherit(&was.list)
 			u.warm.inherit(was.warm)
+			u.heir.inherit(was.heir, c.now())
 		} else {
 			u.identitySince = c.gens.next()
 			changed = append(changed, u)
@@ -215,6 +219,9 @@ func (c *Cache) renewWindows(us *upstreams) {
 				n.windows = u.windowsOf(held.rec.Wishes)
 			} else {
 				n.windows = u.absence()
+			}
+			if u.heir != nil { // only the parent begins a TTL
+				n.ttl = min(n.ttl, held.ttl)
 			}
 			if n.flags.Load()&unfollowed != 0 {
 				n.fallBack(u)

@@ -10,7 +10,7 @@ import (
 
 // Sample returns up to n of the records in memory whose keys are wanted, sorted by
 // name. They do not count as used. The cache holds no records of a merge, so those of
-// its parts stand for them.
+// its parts stand for them. It returns no response of a mirror.
 func (c *Cache) Sample(n int, wanted func(registry.Key) bool) (records []*registry.Record) {
 	us := c.ups.Load()
 	merges := slices.DeleteFunc(slices.Clone(us.all), func(u *upstream) bool { return !u.merges() })
@@ -21,7 +21,7 @@ func (c *Cache) Sample(n int, wanted func(registry.Key) bool) (records []*regist
 		merged := func(m *upstream) bool {
 			return m.has(us.byName[e.key.Registry]) && wanted(registry.Key{Registry: m.Name, Name: e.key.Name})
 		}
-		if e.rec != nil && (wanted(e.key) || slices.ContainsFunc(merges, merged)) {
+		if e.rec != nil && e.rec.Kind != registry.KindResponse && (wanted(e.key) || slices.ContainsFunc(merges, merged)) {
 			records = append(records, e.rec)
 		}
 	}

@@ -90,6 +90,58 @@ func (f *fence) raiseSpellingsLocked(us *upstreams, s registry.Selector, m regis
 	}
 }
 
+// foldsCase reports whether the names of a registry ignore case.
+func (us *upstreams) foldsCase(registryName string) bool {
+	u := us.byName[registryName]
+	return u != nil && u.can.FoldCase
+}
+
+// raiseInLowerCaseLocked raises a prefix with capitals once more, as the names of a
+// registry that ignores case are compared with it.
+func (f *fence) raiseInLowerCaseLocked(u *upstream, s registry.Selector, m registry.Mode, a *registry.Applied) {
+	if !u.can.FoldCase {
+		return
+	}
+	if lower := strings.ToLower(s.Prefix); lower != s.Prefix {
+		s.Key.Registry, s.Prefix = u.Name, lower
+		a.Wide = append(a.Wide, s)
+		f.gens.raiseWide(s, m, a.PositionTaken())
+	}
+}
+
+// coversSpelling reports whether a name or a prefix covers a name in a registry that ignores case.
+func (us *upstreams) coversSpelling(s registry.Selector, name string) bool {
+	return slices.ContainsFunc(us.all, func(u *upstream) bool {
+		return u.can.FoldCase && us.selects(s, u) &&
+			(strings.EqualFold(s.Key.Name, name) || s.Prefix != "" && us.covers(s, registry.Key{Registry: u.Name, Name: name}, nil))
+	})
+}
+
+// noticeSpellings tells the caches of clients, which compare names exactly, of the held
+// names that a selector covers only because their registry ignores case.
+func (f *fence) noticeSpellings(us *upstreams, s registry.Selector, m registry.Mode) {
+	for _, u := range us.all {
+		if !u.can.FoldCase || !us.selects(s, u) || !f.notices.followed() {
+			continue
+		}
+		var others []string
+		if s.ByKey() {
+			f.order.Lock()
+			others = f.otherSpellingsLocked(u, s.Key.Name)
+			f.order.Unlock()
+		} else if s.Prefix != "" {
+			for e := range f.mem.covered(us, s) {
+				if e.key.Registry == u.Name && !strings.HasPrefix(e.key.Name, s.Prefix) {
+					others = append(others, e.key.Name)
+				}
+			}
+		}
+		for _, name := range others {
+			f.notices.add(registry.Notice{Selector: registry.Selector{Key: registry.Key{Registry: u.Name, Name: name}}, Mode: m})
+		}
+	}
+}
+
 // recheckSpellings does for other spellings what listChanged does for the names as
 // the registry lists them. It covers those that clients follow, too, because a name
 // that the list lacked has no entry.

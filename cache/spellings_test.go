@@ -44,6 +44,53 @@ func TestAnInvalidationCoversAllSpellingsIfNamesIgnoreCase(t *testing.T) {
 	})
 }
 
+func TestAPrefixCoversAllSpellingsOnlyWhereNamesIgnoreCase(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, exact := registrytest.NewFake("one"), registrytest.NewFake("two")
+		exact.Put("Pay-X", instance("a"))
+		c := open(t, nil, unwatched("one", caseless{f}), unwatched("two", exact))
+		if _, err := c.Lookup(t.Context(), &registry.Query{Registry: "two", Name: "Pay-X", MaxAge: -1}); err != nil {
+			t.Fatal(err)
+		}
+		for i, s := range []registry.Selector{{Prefix: "pay"}, {Prefix: "PAY"}, {Prefix: "pAy", Key: registry.Key{Registry: "one"}}} {
+			f.Put("PAY-A", instance(fmt.Sprint(i)))
+			invalidate(t, c, registry.ModeHard, s)
+			for _, read := range []string{"pay-a", "Pay-a", "PAY-A"} {
+				if a, err := c.Lookup(t.Context(), query(read)); err != nil || ids(a) != fmt.Sprint(i) {
+					t.Errorf("%s after %+v: %s", read, s, describe(a, err))
+				}
+			}
+		}
+		if a, err := c.Lookup(t.Context(), &registry.Query{Registry: "two", Name: "Pay-X", MaxAge: -1, OnlyCached: true}); err != nil || a.Stale {
+			t.Errorf("in a registry that minds case: %s", describe(a, err))
+		}
+	})
+}
+
+func TestClientsHearOfAnInvalidationInAnotherSpelling(t *testing.T) {
+	for _, s := range []registry.Selector{{Prefix: "pa"}, {Key: registry.Key{Name: "PAY"}}} {
+		synctest.Test(t, func(t *testing.T) {
+			f := registrytest.NewFake("one")
+			f.Put("PAY", instance("a"))
+			c := open(t, nil, unwatched("one", caseless{f}))
+			if _, err := c.Lookup(t.Context(), query("Pay")); err != nil {
+				t.Fatal(err)
+			}
+			synctest.Wait()
+			to := registry.Subscribe{Names: []string{"Pay"}}
+			sub, notices := c.Subscribe(to), c.Notices(to)
+			defer sub.Close()
+			defer notices.Close()
+			invalidate(t, c, registry.ModeHard, s)
+			names, _, _ := sub.Take(nil)
+			told, _, _ := notices.Take(nil)
+			if fmt.Sprint(names) != "[Pay]" || len(told) != 1 || told[0].Selector.Key.Name != "Pay" || told[0].Mode != registry.ModeHard {
+				t.Errorf("%+v wakes for %v, and is told as %+v", s, names, told)
+			}
+		})
+	}
+}
+
 func TestOnlyAnotherSpellingOfAListedNameIsRespelled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := registrytest.NewFake("one")

@@ -21,6 +21,8 @@ type counters struct {
 
 	written, confirmed, deleted, dropped, writeErrors atomic.Uint64
 	found, absent, refused, skipped, loaded           atomic.Uint64
+
+	writes writeCounters
 }
 
 // Stats are totals since New, apart from the fields that say "now" or "newest".
@@ -43,6 +45,7 @@ type Stats struct {
 	Looked        uint64 // entries that were looked at for lists of entries
 	Position      uint64 // the position of the newest invalidation
 	Persisted     Persisted
+	Writes        WriteStats
 }
 
 // Persisted are the totals of the cache's work with its Store. Without a Store,
@@ -86,7 +89,7 @@ func (c *Cache) Stats() Stats {
 		Invalidations: c.stats.invalidations.Load(), Voided: c.stats.voided.Load(),
 		WatchEvents: c.stats.watchEvents.Load(), Refreshes: c.stats.refreshes.Load(), Copied: c.stats.copied.Load(),
 		Verified: c.stats.verified.Load(), Violated: c.stats.violated.Load(),
-		Subscriptions: c.subs.count(), Looked: c.walks.looked.Load(),
+		Subscriptions: c.subs.count(), Looked: c.walks.looked.Load(), Writes: c.stats.writes.stats(),
 	}
 	c.order.Lock()
 	s.Flights, s.Position = len(c.flights), uint64(c.gens.position)

@@ -1,6 +1,7 @@
 package cache_test
 
 import (
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -36,6 +37,9 @@ func TestANodeThatIsNotSyncedCountsAndShowsWhatClientsGet(t *testing.T) {
 			}
 			if rows, _ := c.Entries(registry.EntriesQuery{State: "fresh"}); len(rows) > 0 {
 				t.Errorf("%s: shown as fresh: %+v", policy, rows)
+			}
+			if _, err := c.Names(t.Context(), &registry.NamesQuery{Limit: 1}); errors.Is(err, registry.ErrUnsynced) != (policy == registry.UnsyncedRefuse) {
+				t.Errorf("%s: the list: %v", policy, err)
 			}
 		})
 	}

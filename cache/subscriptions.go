@@ -8,7 +8,9 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 
+	"github.com/edgecache/edgecache/internal/fleet/ask"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -24,6 +26,9 @@ const (
 // subscriptions wake the clients that follow names. For each client they gather
 // the names that changed, and not the changes themselves.
 type subscriptions struct {
+	hidden func(registryName string) bool // see core.isMirror
+	leaves atomic.Pointer[func(ask.News)] // see Cache.Tell
+
 	run uint64 // distinguishes the resume tokens of this process from those of others
 
 	mu       sync.Mutex     // protects the fields below and the pending names of all subscriptions
@@ -168,6 +173,9 @@ func (ss *subscriptions) recordLocked(k registry.Key) {
 
 // notify tells the clients that follow a key that its answer has changed.
 func (ss *subscriptions) notify(k registry.Key) {
+	if ss.hidden(k.Registry) {
+		return
+	}
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
 	ss.recordLocked(k)
@@ -186,6 +194,9 @@ func (ss *subscriptions) notify(k registry.Key) {
 // notifyList tells the clients that follow lists of names that the list of a
 // registry has changed.
 func (ss *subscriptions) notifyList(registryName string) {
+	if hear := ss.leaves.Load(); hear != nil {
+		(*hear)(ask.News{Key: registry.Key{Registry: registryName}, List: true})
+	}
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
 	for s := range ss.lists {

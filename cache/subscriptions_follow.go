@@ -13,7 +13,10 @@ func (s *subscription) counts(k registry.Key) bool { return s.within(k.Registry)
 
 // within reports whether changes in a registry concern the client.
 func (s *subscription) within(registryName string) bool {
-	if s.parts != nil {
+	switch {
+	case s.subs.hidden(registryName):
+		return false
+	case s.parts != nil:
 		return s.parts[registryName]
 	}
 	return !s.aside[registryName]

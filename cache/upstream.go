@@ -29,6 +29,7 @@ type upstream struct {
 	warm   *warmSet
 	old    oldAnswers
 	prober prober
+	writes writeGroups
 
 	lost    atomic.Pointer[string] // why the other nodes do this one's work for the registry; nil: they do not
 	movedAt atomic.Int64           // the cache time at which the owners of its names last changed
@@ -49,7 +50,7 @@ type upstream struct {
 	invalidations timeline          // those that concern the registry
 	receiptsFrom  registry.Position // receipts of fetches below this position make nothing fresh
 
-	calls sync.WaitGroup // the flights of this upstream; only added to under the order lock, while the upstream is current
+	calls sync.WaitGroup // the flights and writes of this upstream; only added to under the order lock, while the upstream is current
 
 	mu      sync.Mutex // protects the fields below
 	watches map[string]*watch
@@ -66,6 +67,9 @@ func (c *Cache) newUpstream(r Registry, p Policy) *upstream {
 	u.flaws.registry, u.flaws.logger, u.flaws.now = r.Name, c.opts.Logger, c.now
 	if r.Source != nil {
 		u.can = r.Source.Can()
+	}
+	if u.can.Exact && r.Overrides.RefreshAhead == nil { // an origin expects no request that no client has made
+		u.policy.RefreshAhead = 0
 	}
 	u.digests = digestsOf(&u.Registry)
 	if u.Timeout <= 0 {
@@ -87,6 +91,9 @@ func (u *upstream) covers(kind registry.Kind, name string) bool {
 	if kind != "" && kind != u.Kind {
 		return false
 	}
+	if u.heir != nil {
+		return u.heir.Covers(name)
+	}
 	return len(u.Services) == 0 || registry.MatchAny(u.Services, name)
 }
 
@@ -95,10 +102,10 @@ func (u *upstream) answers(q *registry.Query) bool {
 	return u.covers(q.Kind, q.Name) && !u.closedTo(q.Kind) && q.Reads.Allow(u.Name, q.Name)
 }
 
-// closedTo reports whether the registry has keys, and the caller asks for something
-// else. Naming the registry is not enough then, see [registry.KindKeys].
+// closedTo reports whether the registry has keys or responses, and the caller asks
+// for something else. Naming the registry is not enough then.
 func (u *upstream) closedTo(kind registry.Kind) bool {
-	return u.Kind == registry.KindKeys && kind != u.Kind
+	return u.Kind.Closed() && kind != u.Kind
 }
 
 // joins reports whether the registry takes part in a lookup or list through all
@@ -189,7 +196,7 @@ func (u *upstream) backingOff(e *entry, now time.Duration) bool {
 
 // upstreams are the registries of one configuration.
 type upstreams struct {
-	order  []*upstream // the registries that a lookup asks, in this order; the parts of a merge and registries of keys are not among them
+	order  []*upstream // the registries that a lookup asks, in this order; the parts of a merge and closed kinds are not among them
 	all    []*upstream // all registries, in the order of the configuration
 	byName map[string]*upstream
 }
@@ -197,6 +204,9 @@ type upstreams struct {
 // covers reports whether a selector covers a record with this key and these
 // tags. The selector may name a merge of the record's registry.
 func (us *upstreams) covers(s registry.Selector, key registry.Key, tags []string) bool {
+	if s.Prefix != "" && us.foldsCase(key.Registry) {
+		s.Prefix, key.Name = strings.ToLower(s.Prefix), strings.ToLower(key.Name)
+	}
 	if m := us.byName[s.Key.Registry]; m.has(us.byName[key.Registry]) {
 		key.Registry = m.Name
 	}
@@ -267,18 +277,26 @@ func assemble(all []*upstream) *upstreams {
 		for _, part := range u.Of {
 			u.parts = append(u.parts, us.byName[part])
 		}
-		if !merged[u.Name] && u.Kind != registry.KindKeys {
+		if !merged[u.Name] && !u.Kind.Closed() && (u.heir == nil || !u.heir.Aside) {
 			us.order = append(us.order, u)
 		}
 	}
 	return us
 }
 
+// KindOf returns the kind of a registry, or "" if there is none with this name.
+func (c *Cache) KindOf(name string) registry.Kind {
+	if u := c.ups.Load().byName[name]; u != nil {
+		return u.Kind
+	}
+	return ""
+}
+
 // unknown returns the error of a request for a registry that is not configured.
 func (us *upstreams) unknown(name string, may *registry.Reads) error {
 	names := make([]string, 0, len(us.all))
 	for _, u := range us.all {
-		if may.Reach(u.Name) {
+		if may.ReachIn(u.Kind, u.Name) {
 			names = append(names, u.Name)
 		}
 	}

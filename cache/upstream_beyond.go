@@ -2,6 +2,7 @@ package cache
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"sync/atomic"
@@ -20,6 +21,7 @@ type oldAnswers struct {
 	until   atomic.Int64 // cache time
 	relayed atomic.Bool  // they come from a cache in between, which itself answers
 	newest  atomic.Int64 // cache time of the newest confirmation that an answer has brought; 0: none
+	status  atomic.Pointer[badStatus]
 }
 
 // noteAge notes whether the entry that a fetch has just made is old already.
@@ -37,6 +39,21 @@ func (u *upstream) noteAge(e *entry, r *reply) {
 	}
 }
 
+// A badStatus is the status with which the last call of an exact source has failed.
+type badStatus struct {
+	code int
+	at   time.Duration
+}
+
+// noteStatus notes how a call of an exact source has ended.
+func (u *upstream) noteStatus(r *reply) {
+	if r.err != nil && r.err.Status != 0 {
+		u.old.status.Store(&badStatus{r.err.Status, r.received})
+	} else if u.old.status.Load() != nil {
+		u.old.status.Store(nil)
+	}
+}
+
 // beyond returns what is wrong beyond the adapter, or "", and whether that means
 // that the registry is down.
 func (u *upstream) beyond(now time.Duration) (why string, down bool) {
@@ -45,6 +62,9 @@ func (u *upstream) beyond(now time.Duration) (why string, down bool) {
 	}
 	if s := u.list.newest.Load(); s != nil && len(s.names) > 0 && u.flaws.unreached(s.names) {
 		return "the server of no name can be reached", true
+	}
+	if s := u.old.status.Load(); s != nil && now-s.at < passingLasts {
+		return fmt.Sprintf("the origin has answered the last request with status %d", s.code), false
 	}
 	if now < time.Duration(u.old.until.Load()) {
 		return "its answers are not fresh when they come", !u.old.relayed.Load()
@@ -61,11 +81,12 @@ func noAnswer(err *registry.UpstreamError) bool {
 }
 
 // noteFailed notes that the flaw of a name is a failed fetch, and how it failed.
-func (f *flaws) noteFailed(name string, err *registry.UpstreamError) {
+func (f *flaws) noteFailed(name string, err *registry.UpstreamError, foreign bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if known, ok := f.byName[name]; ok {
-		known.failed, known.unreached, known.harmless = true, noAnswer(err), err.Harmless
+		known.failed, known.unreached = true, noAnswer(err)
+		known.passing = err.Harmless || foreign && !known.unreached
 		f.byName[name] = known
 	}
 }

@@ -237,6 +237,9 @@ func (ws *watches) storeDelete(name string, deliberate bool, r reply, asOf regis
 			ws.takeChangeLocked(key, nil, registry.Revision{}, asOf) // the flight may have read the deleted record
 			ws.peers.noteMeantLocked(deliberate)
 		}
+		if d := ws.entries.disk; d != nil && deliberate && (held == nil || !held.known()) {
+			d.withdrawLocked(key, &withdrawal{certain: true})
+		}
 		ws.order.Unlock()
 		ws.noteUnheld(w, key)
 		return
@@ -280,7 +283,7 @@ func (ws *watches) announce(u *upstream, key registry.Key, held *entry, out outc
 		}
 		u.noteSighting(out.entry)
 	}
-	if out.err == nil {
+	if out.err == nil && !u.personal(key.Name) && !isMarker(out.entry.rec) {
 		u.prober.noteAnswered(out.entry.key.Name)
 	}
 	if out.entry.rec != nil {

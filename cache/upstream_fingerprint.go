@@ -39,9 +39,10 @@ func digest(parts ...string) string {
 }
 
 // private reports whether the source is data on this node's machine, such as a
-// file. Other nodes have their own under the same configuration, so each node
-// reads and watches it itself, and nodes exchange no copies of it.
-func (u *upstream) private() bool { return u.can.Local && !u.can.Replica }
+// file, or depends on such data. Other nodes have their own under the same
+// configuration, so each node reads and watches it itself, and nodes exchange no
+// copies of it.
+func (u *upstream) private() bool { return u.Private || u.can.Local && !u.can.Replica }
 
 // reshaped reports whether an entry was fetched before the registry got its
 // present shape. The entry may be served as stale, but nothing can confirm it.

@@ -172,10 +172,16 @@ func TestANodeOfTheReleaseGetsNoCopyButIsToldOfChanges(t *testing.T) {
 }
 
 func TestEachNodeReadsAndWatchesItsOwnFiles(t *testing.T) {
+	t.Run("the file itself", func(t *testing.T) { keepsToItself(t, true) })
+	t.Run("what depends on it", func(t *testing.T) { keepsToItself(t, false) })
+}
+
+func keepsToItself(t *testing.T, local bool) {
 	synctest.Test(t, func(t *testing.T) {
 		f, cluster := fill(registrytest.NewFake("r")), &asker{}
-		f.Caps.Local = true
-		c := open(t, func(o *cache.Options) { o.Cluster = cluster }, watched("r", f))
+		r := watched("r", f)
+		f.Caps.Local, r.Private = local, !local
+		c := open(t, func(o *cache.Options) { o.Cluster = cluster }, r)
 		synctest.Wait()
 		c.Lookup(t.Context(), query("web"))
 		f.Put("web", instance("edited"))

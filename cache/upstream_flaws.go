@@ -31,7 +31,7 @@ type flaws struct {
 type flaw struct {
 	failed    bool // a fetch of the name failed, so it may not even exist
 	unreached bool // the server of the name was not reached
-	harmless  bool // the failure ends by itself, and only a lookup would notice that
+	passing   bool // only a lookup would notice the end of the failure: it ends by itself, or another node watches the name
 	wrong     string
 	noted     time.Duration // cache time at which it was last seen
 }
@@ -49,9 +49,9 @@ const (
 	flawLength  = 300    // the greatest length of one flaw, in characters
 )
 
-// harmlessLasts is how long a harmless failure of a name is reported after the last
+// passingLasts is how long a passing failure of a name is reported after the last
 // lookup that met it.
-const harmlessLasts = 30 * time.Second
+const passingLasts = 30 * time.Second
 
 // note sets what is wrong with a name now, or "" if nothing is. It logs a
 // change.
@@ -130,8 +130,8 @@ func (f *flaws) forgetAbsent(absent func(name string) bool) {
 	f.any.Store(len(f.byName) > 0)
 }
 
-// noteReply sets the flaws of a name after a fetch.
-func (f *flaws) noteReply(name string, r *reply) {
+// noteReply sets the flaws of a name after a fetch. foreign says that another node owns it.
+func (f *flaws) noteReply(name string, r *reply, foreign bool) {
 	switch {
 	case r.err == nil && r.rec != nil:
 		f.note(name, describeFlaws(r.rec.Flaws))
@@ -139,7 +139,7 @@ func (f *flaws) noteReply(name string, r *reply) {
 		f.note(name, "")
 	case r.err != nil && ofName(r.err):
 		f.note(name, clipped(r.err.Err.Error()))
-		f.noteFailed(name, r.err)
+		f.noteFailed(name, r.err, foreign)
 	}
 }
 
@@ -166,7 +166,7 @@ func (f *flaws) status() (names int, shown []string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	now := f.now()
-	maps.DeleteFunc(f.byName, func(_ string, old flaw) bool { return old.harmless && now-old.noted > harmlessLasts })
+	maps.DeleteFunc(f.byName, func(_ string, old flaw) bool { return old.passing && now-old.noted > passingLasts })
 	f.any.Store(len(f.byName) > 0)
 	for name, known := range f.byName {
 		shown = append(shown, name+": "+known.wrong)

@@ -223,6 +223,29 @@ func TestFlawsAreForgottenOfNamesThatAnotherNodeOwns(t *testing.T) {
 	})
 }
 
+func TestOnlyTheOwnerGoesOnReportingANameThatFailedOnce(t *testing.T) {
+	for owns, want := range map[bool]int{true: 1, false: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			odd := instance("b")
+			odd.Endpoints[0].Address = "a b"
+			f := registrytest.NewFake("r")
+			f.Put("web", odd)
+			c := open(t, func(o *cache.Options) {
+				if !owns {
+					o.Cluster = &busyOwner{}
+				}
+			}, unwatched("r", f))
+			if _, err := c.Lookup(t.Context(), query("web")); err == nil || c.Registries()[0].LeftOut != 1 {
+				t.Fatalf("%v, %+v; want a failure that is reported", err, c.Registries()[0])
+			}
+			time.Sleep(40 * time.Second)
+			if s := c.Registries()[0]; s.LeftOut != want {
+				t.Errorf("owns %t: %d names are reported, want %d", owns, s.LeftOut, want)
+			}
+		})
+	}
+}
+
 func TestAWatchThatCannotReadANameKeepsWhatIsHeldAsStale(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := registrytest.NewFake("r")

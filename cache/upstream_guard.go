@@ -34,6 +34,7 @@ type guard struct {
 	closedAt atomic.Int64 // the cache time at which the breaker last closed; failures of names from before no longer hold up fetches
 	calls    atomic.Uint64
 	failures atomic.Uint64
+	excused  atomic.Uint64 // on a leaf: the failures up to when its parent, or what that reaches, last changed
 
 	mu      sync.Mutex            // protects the fields below
 	inARow  int                   // failures to reach the registry since the last success
@@ -256,13 +257,15 @@ type guardStatus struct {
 	lastOK, next    time.Duration
 	lastErr         string
 	calls, failures uint64
+	excused         uint64
 	streak          streak
 }
 
 func (g *guard) status() guardStatus {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	s := guardStatus{breaker: "closed", lastOK: g.lastOK, lastErr: g.lastErr, calls: g.calls.Load(), failures: g.failures.Load(), streak: g.streak}
+	s := guardStatus{breaker: "closed", lastOK: g.lastOK, lastErr: g.lastErr, calls: g.calls.Load(), failures: g.failures.Load(),
+		excused: g.excused.Load(), streak: g.streak}
 	if g.open.Load() {
 		s.breaker, s.next = "open", g.next
 		if g.probing > 0 {
@@ -277,7 +280,7 @@ func (g *guard) status() guardStatus {
 func (s *guardStatus) silent() bool { return s.breaker != "closed" || s.streak.probed }
 
 // down reports whether that is so, or all calls so far have failed.
-func (s *guardStatus) down() bool { return s.silent() || s.lastOK < 0 && s.failures > 0 }
+func (s *guardStatus) down() bool { return s.silent() || s.lastOK < 0 && s.failures > s.excused }
 
 // inherit copies the state of the guard that this one replaces.
 func (g *guard) inherit(old *guard) {
@@ -291,4 +294,5 @@ func (g *guard) inherit(old *guard) {
 	g.closedAt.Store(old.closedAt.Load())
 	g.calls.Store(old.calls.Load())
 	g.failures.Store(old.failures.Load())
+	g.excused.Store(old.excused.Load())
 }

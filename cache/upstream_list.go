@@ -136,7 +136,7 @@ func (ls *lists) storeList(u *upstream, names []string, load *listLoad, now time
 	l.mu.Lock()
 	old, partial := l.newest.Load(), load != nil && load.partial
 	if load != nil {
-		if load.overtakenBy(old) || load.copy != nil && u.undoneBy(old, names, now, asOf) {
+		if load.overtakenBy(old) || load.copy != nil && !load.copy.follows(old) && u.undoneBy(old, names, now, asOf) {
 			l.mu.Unlock()
 			return false
 		}
@@ -261,6 +261,10 @@ func (ls *lists) loadFromSource(ctx context.Context, u *upstream, until time.Dur
 }
 
 func (ls *lists) runListLoad(u *upstream, done chan struct{}) {
+	if ls.parent != nil && u.heir != nil {
+		ls.loadFromParent(u, done)
+		return
+	}
 	l := &u.list
 	asOf := ls.position()
 	r, before := reply{asked: ls.now()}, l.newest.Load()
@@ -292,7 +296,7 @@ func (ls *lists) runListLoad(u *upstream, done chan struct{}) {
 // askList makes one call for the list, if the guard allows it. It also returns
 // how old the list was already when it came.
 func (ls *lists) askList(u *upstream) (names []string, e registry.Evidence, partial bool, up *registry.UpstreamError) {
-	if up := ls.fills.awaitCall(ls.ctx, u, &turn{}, u.fillBudget); up != nil {
+	if up := ls.fills.awaitCall(ls.ctx, u, &turn{}, false, u.fillBudget); up != nil {
 		return nil, e, false, up
 	}
 	ctx, cancel := context.WithTimeout(ls.ctx, u.Timeout)

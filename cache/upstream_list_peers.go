@@ -34,6 +34,19 @@ const (
 type listCopy struct {
 	fresh        bool          // the peer called it so
 	watchedUntil time.Duration // up to this cache time, the peer's watch confirms it
+
+	// The fields below are those of a leaf.
+	connection uint64        // on which the list came
+	news       uint64        // heir.news before it was asked for
+	carried    time.Duration // as in the parent's answer
+	names      []string
+	tags       map[string][]string
+	digest     uint64
+}
+
+// follows reports whether a parent has sent this list after s.
+func (cp *listCopy) follows(s *nameSnapshot) bool {
+	return cp.connection != 0 && s != nil && s.copy != nil && s.copy.connection == cp.connection
 }
 
 // loadList gets the list from the registry or from a peer, and waits for that
@@ -55,7 +68,7 @@ func (ls *lists) loadList(ctx context.Context, u *upstream, until time.Duration)
 // lender returns the peer to ask for a list. A source on this machine answers
 // lookups by itself, and would not know the names of another's list.
 func (ls *lists) lender(u *upstream) (member uint64, ok bool) {
-	if ls.cluster == nil || u.can.Local || u.can.Replica {
+	if ls.cluster == nil || u.private() || u.can.Replica {
 		return 0, false
 	}
 	w, ok := ls.fills.peers.table().Registry(u.Name).Deputy(allNames)

@@ -60,6 +60,9 @@ func (u *upstream) listAge(s *nameSnapshot, ttl, now time.Duration) (time.Durati
 	if s.copy != nil {
 		watched, sound = now < s.copy.watchedUntil, s.copy.fresh
 	}
+	if u.heir != nil && s.copy != nil { // a leaf starts no TTL
+		ttl, sound = -1, sound && s.copy.news == u.heir.news.Load()
+	}
 	return age, (watched || age <= ttl && !l.misses(s)) && sound && l.current()
 }
 

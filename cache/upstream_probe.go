@@ -85,13 +85,17 @@ func (ws *watches) probeIfDue(u *upstream, shared bool, now time.Duration) (agai
 	if watches && !shared && len(p.names) > 0 {
 		again = max(s.lastOK, p.last) + quietFor - now
 	}
-	idle := now - p.last
+	idle, doubtful := now-p.last, s.failures != p.failures && (!u.can.Exact || s.streak.fails > 0)
 	check := reaches && (p.fails > 0 && idle >= 0 || again <= 0) ||
-		shared && (idle >= checkEvery && (watches || !reaches) || reaches && s.failures != p.failures && idle >= settleEvery)
+		shared && (idle >= checkEvery && (watches || !reaches) || reaches && doubtful && idle >= settleEvery)
 	next := probe{decisive: p.decisiveLocked(&s, u.policy.Recheck, now), shared: shared}
 	due := (next.decisive || check) && !p.busy
 	if due {
-		next.name, p.busy, p.doubted = p.nameLocked(u, &s, next.decisive), true, cmp.Or(p.doubted, now)
+		next.name = p.nameLocked(u, &s, next.decisive)
+		due = !u.can.Exact || next.name != ""
+	}
+	if due {
+		p.busy, p.doubted = true, cmp.Or(p.doubted, now)
 	}
 	if p.busy || p.fails > 0 || s.streak.fails > 0 || u.guard.logged.Load() {
 		again = 0
@@ -122,6 +126,10 @@ func (p *prober) nameLocked(u *upstream, s *guardStatus, decisive bool) string {
 	switch others := slices.DeleteFunc(slices.Clone(p.names), func(name string) bool { return name == failed }); {
 	case len(others) > 0:
 		return others[p.fails%len(others)]
+	case u.can.Exact && (failed == "" || u.personal(failed)): // an origin gets no invented request
+		return ""
+	case u.can.Exact:
+		return failed
 	case decisive && (failed == "" || u.can.List && s.breaker == "closed"):
 		return ""
 	case decisive || len(p.names) > 0:

@@ -239,7 +239,11 @@ func (ws *watches) runWatch(ctx context.Context, w *watch) {
 		fails++
 		w.ailment.note(u.watchFailed(ws.now(), err))
 		ws.watchChanged(w, false)
-		if retry.Sleep(ctx, backoff(u.policy.Recheck, fails)) != nil {
+		pause := backoff(u.policy.Recheck, fails)
+		if up, ok := errors.AsType[*registry.UpstreamError](err); ok {
+			pause = max(pause, up.RetryAfter)
+		}
+		if retry.Sleep(ctx, pause) != nil {
 			return
 		}
 	}

@@ -86,3 +86,20 @@ func TestBrokenWatchListsAnewAndFindsWhatVanished(t *testing.T) {
 		}
 	})
 }
+
+func TestAFailedWatchWaitsAsLongAsTheRegistryAsks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := fill(each("r"))
+		c := open(t, func(o *cache.Options) { o.Idle = time.Hour }, watched("r", f))
+		c.Lookup(t.Context(), query("web"))
+		synctest.Wait()
+		f.DropWatches(&registry.UpstreamError{Registry: "r", Status: 429, RetryAfter: 10 * time.Minute, Err: errors.New("slow down")})
+		for _, want := range []int{0, 1} {
+			time.Sleep(6 * time.Minute)
+			synctest.Wait()
+			if f.Watches() != want {
+				t.Errorf("%d watches, want %d", f.Watches(), want)
+			}
+		}
+	})
+}

@@ -2,6 +2,7 @@ package deploy_test
 
 import (
 	"net/http"
+	"slices"
 	"testing"
 
 	"github.com/edgecache/edgecache/registry/kubernetes/kubernetestest"
@@ -56,6 +57,15 @@ func TestARealAPIServerAcceptsWhatTheChartRenders(t *testing.T) {
 					t.Errorf("%s %s: %v", o.Kind, o.Metadata.Name, err)
 				}
 			}
+		}
+	}
+	manifests, err := render(t, slices.Concat(everything, withLeaves)...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, o := range objects(t, manifests) {
+		if _, err := cluster.Do(http.MethodPost, collections[o.Kind]+"?dryRun=All&fieldValidation=Strict", o.JSON); err != nil {
+			t.Errorf("with leaves: %s %s: %v", o.Kind, o.Metadata.Name, err)
 		}
 	}
 }

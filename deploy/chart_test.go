@@ -64,6 +64,8 @@ func TestTheChartRefusesValuesThatCannotWork(t *testing.T) {
 		{`config.http.listen=":80"`, "config.http.listen: the chart sets this key, so leave it out"},
 		{`pod.volumes=[]`, "pod.volumes: the chart sets this field, so leave it out"},
 		{`mounts=[{"name": "data", "secret": {"secretName": "a"}}]`, "mounts: data: the chart has a volume of this name"},
+		{`leaves.enabled=true`, "set leaves.tokenSecret, that token in config.http.tokens, and leaves.tlsSecret"},
+		{`config.registries=[{"name": "npm", "type": "http", "listen": "127.0.0.1:8081"}]`, `mirror npm: listen: a port that other pods reach expected, as in ":8081"`},
 		{`admin=true`, "set tlsSecret and config.admin.tokens, or config.admin.insecure: true"},
 	} {
 		if _, err := render(t, "--set-json", row.value); err == nil || !strings.Contains(err.Error(), row.want) {
@@ -227,6 +229,21 @@ func TestTheChartShowsAndGrantsNoMoreThanItMust(t *testing.T) {
 	}
 }
 
+func TestClientsReachThePortOfAMirror(t *testing.T) {
+	t.Parallel()
+	manifests, err := render(t, append([]string{"--set-json", `leaves.config.mirrors=[{"name": "npm", "listen": ":8082"}]`,
+		"--set-json", `config.registries=[{"name": "npm", "type": "http", "address": "http://npm", "listen": ":8081"}]`}, withLeaves...)...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"{name: mirror-8081, port: 8081, targetPort: mirror-8081}", "{name: mirror-8081, containerPort: 8081}", "{port: mirror-8081}",
+		"{name: mirror-8082, port: 8082, targetPort: mirror-8082}", "{name: mirror-8082, containerPort: 8082}", "{port: mirror-8082}"} {
+		if strings.Count(manifests, want) != 1 {
+			t.Errorf("the manifests must have %s once", want)
+		}
+	}
+}
+
 func TestAnIssuerGuardsTheAdminPortLikeTokens(t *testing.T) {
 	t.Parallel()
 	const issuer = `config.oidc={"issuer":"https://login.example.com","roles":[{"claim":"groups","value":"sre","scopes":["admin"]}]}`
@@ -235,5 +252,40 @@ func TestAnIssuerGuardsTheAdminPortLikeTokens(t *testing.T) {
 	}
 	if _, err := render(t, "--set", "admin=true", "--set-json", issuer); err == nil {
 		t.Error("the admin port is opened without TLS")
+	}
+}
+
+// withLeaves are the values of a release with leaves, whose clients need no token.
+var withLeaves = []string{
+	"--set", "leaves.enabled=true,leaves.tokenSecret=leaf-token,leaves.tlsSecret=leaf-tls",
+	"--set-json", `config.http.tokens=[{"name": "leaf", "sha256": "f98103e9217f099208569d295c1b276f1821348636c268c854bb2a086e0037cd", "scopes": ["read"]}]`,
+	"--set-json", `leaves.config.http.tokens=[]`,
+}
+
+func TestLeavesGetNothingThatIsForMembers(t *testing.T) {
+	t.Parallel()
+	manifests, err := render(t, append([]string{"--set-json", `mounts=[{"name": "consul", "secret": {"secretName": "consul-token"}}]`}, withLeaves...)...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var kinds []string
+	var all string
+	for _, o := range objects(t, manifests) {
+		if o.Metadata.Name == "edgecache-leaves" {
+			kinds, all = append(kinds, o.Kind), all+string(o.JSON)
+		}
+	}
+	if slices.Sort(kinds); strings.Join(kinds, " ") != "ConfigMap DaemonSet NetworkPolicy Service ServiceAccount" {
+		t.Errorf("the leaves have %v", kinds)
+	}
+	for _, word := range []string{"gossip", "registries", "consul-token", "sha256:", "insecure"} {
+		if strings.Contains(all, word) {
+			t.Errorf("the leaves get %s", word)
+		}
+	}
+	for _, word := range []string{"edgecache-peers:7402", `"items": [{"key": "ca.crt"`, "leaves-token/token"} {
+		if !strings.Contains(all, word) {
+			t.Errorf("the leaves lack %s", word)
+		}
 	}
 }

@@ -50,3 +50,18 @@ serviceAccount:
 
 # Further fields of the pods' specification, such as tolerations.
 pod: {}
+
+# Beside a StatefulSet: a leaf on each machine, for the clients on that machine.
+leaves:
+  enabled: false
+  # The Secret with a token of config.http.tokens, in the entry "token".
+  tokenSecret: ""
+  # A Secret with tls.crt and tls.key for the name RELEASE-peers, and ca.crt.
+  tlsSecret: ""
+  # Do without one of them, or both.
+  insecure: false
+  # What differs from the members.
+  config: {}
+  mounts: []
+  resources: {}
+  pod: {}

@@ -54,6 +54,7 @@ data:
       forget: 1h
       join:
       - edgecache-peers:7402
+      leave_on_terminate: true
       listen: :7403
       peer_listen: :7402
       secret_file: /etc/edgecache/gossip/secret
@@ -155,7 +156,7 @@ spec:
         app.kubernetes.io/instance: edgecache
       annotations:
         # Another configuration restarts the nodes, one after the other.
-        checksum/config: b518fd0447dc22a927cde8bd2ea06d565cbf0649a091fd828b8603a6ad2526e2
+        checksum/config: d0169c548244bce9edc7d425c41ca2449026550f9836ab2aa2270f33e1f8934c
     spec:
       serviceAccountName: edgecache
       automountServiceAccountToken: true

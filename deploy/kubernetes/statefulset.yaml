@@ -69,8 +69,10 @@ metadata:
 data:
   edgecache.yaml: |
     gossip:
+      expect: 2
       join:
       - edgecache-peers:7402
+      leave_on_terminate: true
       listen: :7403
       peer_listen: :7402
       secret_file: /etc/edgecache/gossip/secret
@@ -172,7 +174,7 @@ spec:
         app.kubernetes.io/instance: edgecache
       annotations:
         # Another configuration restarts the nodes, one after the other.
-        checksum/config: 72a6f698966d1ab4ace260d7a8c45f0cc7cccfabf629dee959642c06304d1e20
+        checksum/config: 80f62e53b7d94373b18100fe3d1e1be7489cae41c14f2e52b711ea414ff25923
     spec:
       serviceAccountName: edgecache
       automountServiceAccountToken: true

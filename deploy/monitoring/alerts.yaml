@@ -27,6 +27,24 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} may lack invalidations, and calls every answer stale"
+      - alert: EdgecacheNoParent
+        expr: edgecache_parent_missing == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is a leaf without a parent"
+      - alert: EdgecacheLeavesUnsynced
+        expr: edgecache_leaves_unsynced > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} leaves of {{ $labels.instance }} call every answer stale"
+      - alert: EdgecacheLeavesRefused
+        expr: increase(edgecache_leaves_refused_total[5m]) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps refusing leaves"
       - alert: EdgecacheMemberFailed
         expr: max without (instance, pod) (edgecache_gossip_members{state="failed"}) > 0
         for: 10m

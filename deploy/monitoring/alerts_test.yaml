@@ -198,3 +198,33 @@ tests:
           - exp_labels: {instance: edge-1, result: violated, severity: critical}
             exp_annotations: {summary: "edge-1 hit a defect of edgecache"}
 
+  - interval: 1m
+    input_series:
+      - {series: 'edgecache_parent_missing{instance="edge-1"}', values: '0 1x19'}
+    alert_rule_test:
+      - {eval_time: 1m30s, alertname: EdgecacheNoParent}
+      - eval_time: 2m30s
+        alertname: EdgecacheNoParent
+        exp_alerts:
+          - exp_labels: {instance: edge-1, severity: warning}
+            exp_annotations: {summary: "edge-1 is a leaf without a parent"}
+  - interval: 1m
+    input_series:
+      - {series: 'edgecache_leaves_unsynced{instance="edge-1"}', values: '0 3x19'}
+    alert_rule_test:
+      - {eval_time: 2m30s, alertname: EdgecacheLeavesUnsynced}
+      - eval_time: 3m30s
+        alertname: EdgecacheLeavesUnsynced
+        exp_alerts:
+          - exp_labels: {instance: edge-1, severity: warning}
+            exp_annotations: {summary: "3 leaves of edge-1 call every answer stale"}
+  - interval: 1m
+    input_series:
+      - {series: 'edgecache_leaves_refused_total{instance="edge-1"}', values: '0+20x29'}
+    alert_rule_test:
+      - {eval_time: 14m, alertname: EdgecacheLeavesRefused}
+      - eval_time: 18m
+        alertname: EdgecacheLeavesRefused
+        exp_alerts:
+          - exp_labels: {instance: edge-1, severity: warning}
+            exp_annotations: {summary: "edge-1 keeps refusing leaves"}

@@ -1,10 +1,38 @@
 {{/* The name of everything in the release, without a repetition in "edgecache-edgecache". */}}
 {{- define "edgecache.name" -}}
 {{- if contains "edgecache" .Release.Name }}{{ .Release.Name | trunc 50 | trimSuffix "-" }}{{ else }}{{ printf "%s-edgecache" (.Release.Name | trunc 40 | trimSuffix "-") }}{{ end }}
+{{- if .Parent }}-leaves{{ end }}
+{{- end }}
+
+{{/*
+Renders a template for the members, and with leaves.enabled once more for the leaves. They are a DaemonSet
+with values of its own, and .Parent is the name by which they find the members.
+*/}}
+{{- define "edgecache.each" -}}
+{{- $template := first . }}
+{{- $root := last . }}
+{{- include $template $root }}
+{{- $leaves := $root.Values.leaves | default dict }}
+{{- if $leaves.enabled }}
+{{- $config := deepCopy (pick $root.Values.config "node" "http" "admin" "oidc" "dns" "cache" "store" "log" "filters" "plugins") }}
+{{- range $section, $own := $leaves.config }}
+{{- if and (kindIs "map" $own) (hasKey $config $section) }}
+{{- range $key, $value := $own }}{{ $_ := set (get $config $section) $key $value }}{{ end }}
+{{- else }}{{ $_ := set $config $section $own }}{{ end }}
+{{- end }}
+{{- $values := omit $root.Values "kind" "config" "mounts" "serviceAccount" }}
+{{- $_ := set $values "kind" "DaemonSet" }}
+{{- $_ := set $values "config" $config }}
+{{- $_ := set $values "mounts" $leaves.mounts }}
+{{- $_ := set $values "serviceAccount" dict }}
+{{- range list "resources" "pod" }}{{ if get $leaves . }}{{ $_ := set $values . (get $leaves .) }}{{ end }}{{ end }}
+---
+{{ include $template (dict "Values" $values "Release" $root.Release "Capabilities" $root.Capabilities "Parent" (printf "%s-peers" (include "edgecache.name" $root))) }}
+{{- end }}
 {{- end }}
 
 {{- define "edgecache.selector" -}}
-app.kubernetes.io/name: edgecache
+app.kubernetes.io/name: edgecache{{ if .Parent }}-leaf{{ end }}
 app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end }}
 
@@ -29,6 +57,17 @@ labels:
 {{- end }}
 {{- end }}
 
+{{/* The ports of the mirrors, separated by spaces. */}}
+{{- define "edgecache.mirrors" -}}
+{{- range ternary .Values.config.mirrors .Values.config.registries (not (empty .Parent)) }}
+{{- if or $.Parent (eq .type "http") }}
+{{- if not (regexMatch `^(0\.0\.0\.0|\[::\])?:[1-9][0-9]*$` (toString .listen)) }}
+{{- fail (printf "config: mirror %s: listen: a port that other pods reach expected, as in \":8081\"" .name) }}
+{{- end }} {{ splitList ":" .listen | last }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{/* Contains "true" if the configuration has headers, a login in an address, or a key that is named like a secret. */}}
 {{- define "edgecache.confidential" -}}
 {{- if regexMatch `(?im)^[ -]*\S*(password|passwd|token|secret|key|credentials|headers):|^[ -]*((address|url|endpoint): +)?\S+@\S+$|[?&]\w+=` (toYaml (pick .Values.config "registries" "feeds" "filters" "tracing")) }}true{{ end }}
@@ -48,8 +87,17 @@ labels:
 {{- end }}
 {{- end }}
 {{- range .Values.mounts }}
-{{- if has .name (list "config" "data" "gossip" "tls") }}
+{{- if has .name (concat (list "config" "data" "gossip" "tls") (ternary (list "leaves-token" "leaves-tls") (list) (not (empty ($.Values.leaves | default dict).enabled)))) }}
 {{- fail (printf "mounts: %s: the chart has a volume of this name: choose another" .name) }}
+{{- end }}
+{{- end }}
+{{- $leaves := .Values.leaves | default dict }}
+{{- if and $leaves.enabled (not .Parent) }}
+{{- if ne .Values.kind "StatefulSet" }}
+{{- fail "leaves.enabled: the leaves are the DaemonSet, and their parents need kind: StatefulSet" }}
+{{- end }}
+{{- if not (or $leaves.insecure (and $leaves.tokenSecret $leaves.tlsSecret (.Values.config.http | default dict).tokens)) }}
+{{- fail "leaves.enabled: set leaves.tokenSecret, that token in config.http.tokens, and leaves.tlsSecret; or leaves.insecure: true" }}
 {{- end }}
 {{- end }}
 {{- $admin := .Values.config.admin | default dict }}
@@ -61,11 +109,28 @@ labels:
 {{/* The configuration of the values, with what the chart knows better. */}}
 {{- define "edgecache.config" -}}
 {{- $config := deepCopy .Values.config }}
+{{- $leaves := .Values.leaves | default dict }}
+{{- if .Parent }}
+{{- $parent := dict "address" (list (printf "%s:7402" .Parent)) }}
+{{- if $leaves.tokenSecret }}{{ $_ := set $parent "token_file" "/etc/edgecache/leaves-token/token" }}{{ end }}
+{{- if $leaves.tlsSecret }}{{ $_ := set $parent "ca" "/etc/edgecache/leaves-tls/ca.crt" }}{{ else }}{{ $_ := set $parent "insecure" true }}{{ end }}
+{{- $_ := set $config "parent" (merge $parent ($config.parent | default dict)) }}
+{{- else }}
+{{- if $leaves.enabled }}
+{{- $section := $config.leaves | default dict }}
+{{- if $leaves.tlsSecret }}{{ $_ := set $section "tls" (dict "cert" "/etc/edgecache/leaves-tls/tls.crt" "key" "/etc/edgecache/leaves-tls/tls.key") }}{{ end }}
+{{- if not $leaves.tokenSecret }}{{ $_ := set $section "insecure" true }}{{ end }}
+{{- $_ := set $config "leaves" $section }}
+{{- end }}
 {{- $gossip := dict "peer_listen" ":7402" "listen" ":7403" "secret_file" "/etc/edgecache/gossip/secret" }}
 {{- if eq .Values.kind "DaemonSet" }}{{ $_ := set $gossip "forget" "1h" }}{{ end }}
 {{- $given := $config.gossip | default dict }}
+{{- if not (hasKey $given "leave_on_terminate") }}{{ $_ := set $gossip "leave_on_terminate" true }}{{ end }}
+{{- /* Not the number of replicas, since each change of the configuration restarts the pods. */}}
+{{- if and (eq .Values.kind "StatefulSet") (gt (int .Values.replicas) 1) (not (hasKey $given "expect")) }}{{ $_ := set $gossip "expect" 2 }}{{ end }}
 {{- $join := concat (list (printf "%s-peers:7402" (include "edgecache.name" .))) ($given.join | default list) }}
 {{- $_ := set $config "gossip" (merge (dict "join" $join) $given $gossip) }}
+{{- end }}
 {{- $http := dict "listen" ":7400" "drain" (printf "%ds" (int .Values.drainSeconds)) }}
 {{- $admin := dict }}
 {{- if .Values.admin }}{{ $_ := set $admin "listen" ":7401" }}{{ end }}

@@ -1,3 +1,4 @@
+{{- define "edgecache.access" -}}
 {{- $reads := include "edgecache.reads" . -}}
 apiVersion: v1
 kind: ServiceAccount
@@ -42,3 +43,5 @@ subjects:
   - {kind: ServiceAccount, name: {{ include "edgecache.name" $ }}, namespace: {{ $.Release.Namespace }}}
 {{- end }}
 {{- end }}
+{{- end }}
+{{- include "edgecache.each" (list "edgecache.access" .) }}

@@ -1,3 +1,4 @@
+{{- define "edgecache.file" -}}
 {{- $confidential := include "edgecache.confidential" . -}}
 apiVersion: v1
 kind: {{ if $confidential }}Secret{{ else }}ConfigMap{{ end }}
@@ -6,3 +7,5 @@ metadata:
 {{ if $confidential }}stringData{{ else }}data{{ end }}:
   edgecache.yaml: |
     {{- include "edgecache.config" . | nindent 4 }}
+{{- end }}
+{{- include "edgecache.each" (list "edgecache.file" .) }}

@@ -1,3 +1,4 @@
+{{- define "edgecache.network" -}}
 {{- if .Values.networkPolicy.enabled }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -15,6 +16,9 @@ spec:
         - {port: dns, protocol: UDP}
         - {port: dns-tcp}
         {{- end }}
+        {{- range include "edgecache.mirrors" . | splitList " " | compact }}
+        - {port: mirror-{{ . }}}
+        {{- end }}
       {{- with .Values.networkPolicy.clients }}
       from:
         {{- toYaml . | nindent 8 }}
@@ -27,6 +31,15 @@ spec:
         {{- toYaml . | nindent 8 }}
       {{- end }}
     {{- end }}
+    {{- if not .Parent }}
+    {{- if (.Values.leaves | default dict).enabled }}
+    - ports:
+        - {port: peers}
+      from:
+        - podSelector:
+            matchLabels:
+              {{- include "edgecache.selector" (dict "Release" .Release "Parent" true) | nindent 14 }}
+    {{- end }}
     - ports:
         - {port: peers}
         - {port: second}
@@ -35,4 +48,7 @@ spec:
         - podSelector:
             matchLabels:
               {{- include "edgecache.selector" . | nindent 14 }}
+    {{- end }}
 {{- end }}
+{{- end }}
+{{- include "edgecache.each" (list "edgecache.network" .) }}

@@ -1,6 +1,8 @@
+{{- define "edgecache.nodes" -}}
 {{- include "edgecache.refuse" . -}}
 {{- $name := include "edgecache.name" . -}}
 {{- $daemon := eq .Values.kind "DaemonSet" -}}
+{{- $leaves := .Values.leaves | default dict -}}
 {{- $scheme := ternary "HTTPS" "HTTP" (ne .Values.tlsSecret "") -}}
 apiVersion: apps/v1
 kind: {{ .Values.kind }}
@@ -11,7 +13,7 @@ spec:
   # Until then the next one must not stop.
   minReadySeconds: 10
   {{- if $daemon }}
-  updateStrategy: {type: RollingUpdate, rollingUpdate: {maxUnavailable: 1}}
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {maxUnavailable: {{ if .Parent }}10%{{ else }}1{{ end }}}}
   {{- else }}
   replicas: {{ .Values.replicas }}
   serviceName: {{ $name }}-peers
@@ -73,12 +75,17 @@ spec:
             {{- if .Values.admin }}
             - {name: admin, containerPort: 7401}
             {{- end }}
+            {{- if not .Parent }}
             - {name: peers, containerPort: 7402}
             - {name: second, containerPort: 7403}
             - {name: second-udp, containerPort: 7403, protocol: UDP}
+            {{- end }}
             {{- if .Values.dns }}
             - {name: dns, containerPort: 7453, protocol: UDP}
             - {name: dns-tcp, containerPort: 7453}
+            {{- end }}
+            {{- range include "edgecache.mirrors" . | splitList " " | compact }}
+            - {name: mirror-{{ . }}, containerPort: {{ . }}}
             {{- end }}
           startupProbe:
             httpGet: {path: /healthz, port: http, scheme: {{ $scheme }}}
@@ -106,7 +113,14 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/edgecache}
             - {name: config, mountPath: /etc/edgecache/config, readOnly: true}
+            {{- if not .Parent }}
             - {name: gossip, mountPath: /etc/edgecache/gossip, readOnly: true}
+            {{- else if $leaves.tokenSecret }}
+            - {name: leaves-token, mountPath: /etc/edgecache/leaves-token, readOnly: true}
+            {{- end }}
+            {{- if and $leaves.enabled $leaves.tlsSecret }}
+            - {name: leaves-tls, mountPath: /etc/edgecache/leaves-tls, readOnly: true}
+            {{- end }}
             {{- if .Values.tlsSecret }}
             - {name: tls, mountPath: /etc/edgecache/tls, readOnly: true}
             {{- end }}
@@ -120,8 +134,17 @@ spec:
           {{- else }}
           configMap: {name: {{ $name }}}
           {{- end }}
+        {{- if not .Parent }}
         - name: gossip
           secret: {secretName: {{ .Values.gossipSecret }}, defaultMode: 0440}
+        {{- else if $leaves.tokenSecret }}
+        - name: leaves-token
+          secret: {secretName: {{ $leaves.tokenSecret }}, defaultMode: 0440}
+        {{- end }}
+        {{- if and $leaves.enabled $leaves.tlsSecret }}
+        - name: leaves-tls
+          secret: {secretName: {{ $leaves.tlsSecret }}, defaultMode: 0440{{ if .Parent }}, items: [{key: ca.crt, path: ca.crt}]{{ end }}}
+        {{- end }}
         {{- if .Values.tlsSecret }}
         - name: tls
           secret: {secretName: {{ .Values.tlsSecret }}, defaultMode: 0440}
@@ -143,3 +166,5 @@ spec:
         {{- end }}
         resources: {requests: {storage: {{ .Values.storage.size }}}}
   {{- end }}
+{{- end }}
+{{- include "edgecache.each" (list "edgecache.nodes" .) }}

@@ -1,3 +1,4 @@
+{{- define "edgecache.services" -}}
 apiVersion: v1
 kind: Service
 metadata:
@@ -23,6 +24,10 @@ spec:
     - {name: dns, port: 53, targetPort: dns, protocol: UDP}
     - {name: dns-tcp, port: 53, targetPort: dns-tcp}
     {{- end }}
+    {{- range include "edgecache.mirrors" . | splitList " " | compact }}
+    - {name: mirror-{{ . }}, port: {{ . }}, targetPort: mirror-{{ . }}}
+    {{- end }}
+{{- if not .Parent }}
 ---
 # The nodes find each other by this name, also before they are ready.
 apiVersion: v1
@@ -39,3 +44,6 @@ spec:
     {{- include "edgecache.selector" . | nindent 4 }}
   ports:
     - {name: peers, port: 7402, targetPort: peers}
+{{- end }}
+{{- end }}
+{{- include "edgecache.each" (list "edgecache.services" .) }}

@@ -1,0 +1,195 @@
+package cache
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/fleet/ask"
+	"github.com/edgecache/edgecache/internal/outbound"
+	"github.com/edgecache/edgecache/internal/retry"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A leaf asks its parent where another node asks a registry. The parent has judged
+// empty answers, revisions and TTLs, so the leaf takes its word, and compares it only
+// with its own invalidations.
+
+// A parentCluster is the [Cluster] of a leaf.
+type parentCluster interface {
+	// Ask fails if no parent answers.
+	Ask(ctx context.Context, q ask.Question) (ask.Answer, error)
+}
+
+const (
+	// mostPatience bounds how long a parent works on one question.
+	mostPatience = time.Minute
+	// travelPatience is the time that a question and its answer get besides.
+	travelPatience = 5 * time.Second
+	// A parent may lack an invalidation of its leaf for a moment. The leaf asks again after
+	// pauses that double between these bounds.
+	firstAskAgain, lastAskAgain = 10 * time.Millisecond, 640 * time.Millisecond
+)
+
+// askParent returns the parent's reply for a flight, and its position.
+func (fs *fills) askParent(ctx context.Context, f *flight, h holding) (r reply, asOf registry.Position) {
+	u := f.up
+	q := ask.Question{Key: f.key, Shape: u.heir.Shape, Have: recordDigest(h.have), Holds: h.servable, Renews: h.fresh}
+	for pause := firstAskAgain; ; pause *= 2 {
+		q.Since = time.Duration(f.since.Load())
+		q.Renews = q.Renews && q.Since == 0
+		q.Patience = min(max(time.Duration(f.until.Load())-fs.now(), u.fillBudget()), mostPatience)
+		a, err := fs.ask(ctx, u, q)
+		if err != nil {
+			r, asOf = reply{err: err, received: fs.now()}, f.asOf
+		} else {
+			r, asOf = fs.replyOfParent(u, &a, h.have), a.AsOf
+		}
+		since := time.Duration(f.since.Load())
+		tooOld := r.err == nil && since != 0 && r.confirmedAt() < since
+		if tooOld && since != q.Since { // a caller with max_age has joined meanwhile
+			continue
+		}
+		behind := r.err == nil && fs.lacksInvalidation(f.key, &r, asOf) || a.Failure != nil && a.Failure.Cause == ask.Overrun
+		overtaken := q.Holds && a.Mode > registry.ModeNone && a.RetryIn == 0 && pause == firstAskAgain // by an invalidation at the parent
+		if (behind || overtaken) && pause <= lastAskAgain && !fs.isVoided(f) && retry.Sleep(ctx, pause) == nil {
+			continue
+		}
+		r.awaited, r.tooOld = q.Holds || behind, tooOld
+		fs.stats.countFill(&r)
+		return r, asOf
+	}
+}
+
+// lookupYoung is a leaf's lookup with max_age. The parent's answer grows older on its way, so
+// one that was young enough there may be too old here.
+func (c *Cache) lookupYoung(ctx context.Context, q *registry.Query) (registry.Answer, error) {
+	began := c.now()
+	a, err := c.lookupOnce(ctx, q)
+	tooOld := func() bool { return a.Age > q.MaxAge && (err == nil || errors.Is(err, registry.ErrNotFound)) }
+	if waited := c.now() - began; tooOld() && a.Age > waited && (q.Timeout <= 0 || waited < q.Timeout) {
+		newest := *q
+		newest.MaxAge, newest.Timeout = 0, max(q.Timeout-waited, 0)
+		a, err = c.lookupOnce(ctx, &newest)
+	}
+	if !tooOld() {
+		return a, err
+	}
+	why := fmt.Errorf("%w: it was %s old when it reached this leaf; raise max_age, or use max_age=0s", registry.ErrTooOld, a.Age.Round(time.Millisecond))
+	return registry.Answer{Kind: a.Kind, Fwd: a.Fwd}, &registry.LookupError{Name: strings.Clone(q.Name), Err: why}
+}
+
+// ask asks the parent once. The answer is also returned if it is a failure.
+func (c *core) ask(ctx context.Context, u *upstream, q ask.Question) (ask.Answer, *registry.UpstreamError) {
+	call, cancel := context.WithTimeout(ctx, q.Patience+travelPatience)
+	defer cancel()
+	u.guard.calls.Add(1)
+	a, err := c.parent.Ask(call, q)
+	switch {
+	case err != nil:
+		return a, u.guard.failedAtParent(u.failure(call, err))
+	case a.Failure != nil:
+		return a, u.guard.failedAtParent(u.failureOfParent(&a))
+	}
+	a.Confirmed = min(a.Confirmed, c.now())
+	u.guard.heard(c.now())
+	return a, nil
+}
+
+// failedAtParent notes a failure for the status, and returns it. It opens no breaker,
+// because the parent has its own.
+func (g *guard) failedAtParent(err *registry.UpstreamError) *registry.UpstreamError {
+	g.failures.Add(1)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.lastErr = outbound.Redact(err.Error())
+	return err
+}
+
+var errParentOverrun = errors.New("it was invalidated or reloaded while the parent fetched it")
+
+func (u *upstream) failureOfParent(a *ask.Answer) *registry.UpstreamError {
+	out := &registry.UpstreamError{Registry: u.Name, Status: a.Failure.Status, RetryAfter: a.Failure.RetryIn}
+	switch a.Failure.Cause {
+	case ask.TimedOut:
+		out.Timeout, out.Err = true, fmt.Errorf("the parent %s has got no answer in time", a.From)
+	case ask.Busy:
+		out.Harmless, out.Err = true, fmt.Errorf("%w at the parent %s", registry.ErrRateLimited, a.From)
+	case ask.Overrun:
+		out.Harmless, out.Err = true, errParentOverrun
+	case ask.Unsynced:
+		out.Err = fmt.Errorf("the parent %s is not synced, and refuses to answer", a.From)
+	default:
+		out.Err = fmt.Errorf("the parent %s has no answer; its status, or that of a node above it, has the reason", a.From)
+	}
+	return out
+}
+
+// replyOfParent turns an answer that is no failure into a reply. have is the record
+// that the parent was asked about.
+func (c *core) replyOfParent(u *upstream, a *ask.Answer, have *registry.Record) reply {
+	r := reply{copied: true, parent: a, rec: a.Record, mode: a.Mode, from: a.From, asked: a.Confirmed, received: c.now()}
+	if a.Same {
+		r.rec = have
+	}
+	switch {
+	case a.Same && have == nil, r.rec != nil && (r.rec.Key != a.Key || r.rec.Kind != u.Kind):
+		r.err = &registry.UpstreamError{Registry: u.Name, Err: errForeign}
+	case r.rec == nil:
+		r.absent, r.deliberate = true, true
+	default:
+		r.hash = r.rec.Hash()
+		c.clock.Observe(r.rec.Index)
+	}
+	return r
+}
+
+// lacksInvalidation reports whether an invalidation covers a reply that the parent did
+// not know of.
+func (c *core) lacksInvalidation(key registry.Key, r *reply, asOf registry.Position) bool {
+	c.order.Lock()
+	defer c.order.Unlock()
+	return c.gens.worstModeSince(key, tagsOf(r.rec), asOf) > r.mode
+}
+
+func (c *core) isVoided(f *flight) bool {
+	c.order.Lock()
+	defer c.order.Unlock()
+	return f.voided
+}
+
+// recordDigest is equal for records that a leaf need not be sent again. It is 0 for nil.
+func recordDigest(rec *registry.Record) uint64 {
+	if rec == nil {
+		return 0
+	}
+	w := rec.Wishes
+	sum := rec.Hash()
+	for _, n := range [...]uint64{rec.Revision.Epoch, rec.Revision.Order, uint64(w.TTL), uint64(w.StaleWhileRevalidate), uint64(w.StaleIfError)} {
+		sum = mix(sum, n)
+	}
+	if w.NoStore {
+		sum = mix(sum, 1)
+	}
+	return mixText(sum, rec.Revision.Token) | 1
+}
+
+func mix(sum, n uint64) uint64 {
+	sum = (sum ^ n) * 0x9e3779b97f4a7c15
+	return sum ^ sum>>29
+}
+
+func mixText(sum uint64, text string) uint64 {
+	for i := range len(text) {
+		sum = mix(sum, uint64(text[i]))
+	}
+	return mix(sum, uint64(len(text))<<8)
+}
+
+// IsLeaf reports whether the cache asks a parent instead of registries.
+func (c *Cache) IsLeaf() bool { return c.parent != nil }
+
+// Time returns the cache time, by which the values of package ask count.
+func (c *Cache) Time() time.Duration { return c.now() }

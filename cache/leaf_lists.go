@@ -1,0 +1,119 @@
+package cache
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/fleet/ask"
+	"github.com/edgecache/edgecache/internal/retry"
+)
+
+// loadFromParent asks for a list until it has one from after the parent's last news, and then
+// closes done.
+func (ls *lists) loadFromParent(u *upstream, done chan struct{}) {
+	defer close(done)
+	l := &u.list
+	for {
+		news := u.heir.news.Load()
+		pause := ls.askParentForList(u, news)
+		l.mu.Lock()
+		if l.aged = pause > 0; l.aged {
+			l.nextTry = ls.now() + pause
+		}
+		again := u.heir.news.Load() != news && u.ctx.Err() == nil
+		if !again {
+			l.loading = nil
+		}
+		l.mu.Unlock()
+		if !again {
+			return
+		}
+	}
+}
+
+// askParentForList asks once. If it brings no fresh list, it returns the pause before the next try.
+func (ls *lists) askParentForList(u *upstream, news uint64) (pause time.Duration) {
+	held := u.list.newest.Load()
+	q := ask.Question{Shape: u.heir.Shape, Holds: held != nil, Patience: min(u.fillBudget(), mostPatience)}
+	if q.Registry = u.Name; held != nil && held.copy != nil {
+		q.Have = held.copy.digest
+	}
+	a, err := ls.ask(u.ctx, u, q)
+	if err != nil || a.Same && q.Have == 0 {
+		return u.policy.Recheck.Min
+	}
+	cp := &listCopy{fresh: !a.Stale, watchedUntil: a.Confirmed + a.Fresh, news: news, connection: a.Connection, carried: a.Carried}
+	if a.Same {
+		a.Names, a.Tags = held.copy.names, held.copy.tags
+	}
+	cp.names, cp.tags, cp.digest = a.Names, a.Tags, listDigest(a.Names, a.Tags)
+	u.heir.tags.Store(&a.Tags)
+	ls.noteTags(u, a.Confirmed)
+	load := &listLoad{before: held, partial: a.Partial, stale: a.Stale, copy: cp}
+	ls.storeList(u, slices.Clone(a.Names), load, a.Confirmed, a.AsOf)
+	if s := u.list.newest.Load(); s == nil || s.copy != cp || a.Stale && q.Holds {
+		return u.policy.Recheck.Min
+	}
+	if a.AsOf < u.list.lastInvalidation.Load() {
+		return firstAskAgain
+	}
+	return 0
+}
+
+// outdate notes that the parent has another list, or may have. A list in use is loaded at once.
+func (ls *lists) outdate(u *upstream) {
+	u.heir.news.Add(1)
+	u.list.mu.Lock()
+	u.list.aged = false
+	u.list.mu.Unlock()
+	if u.can.List && u.list.newest.Load() != nil && (ls.listedWithin(u, u.policy.Idle) || ls.subs.followsLists()) {
+		ls.loadFromSource(u.ctx, u, 0)
+	} else {
+		ls.subs.notifyList(u.Name) // leaves of this node may hold it
+	}
+}
+
+func (ls *lists) listedWithin(u *upstream, d time.Duration) bool {
+	at := time.Duration(u.heir.listed.Load())
+	return at != 0 && ls.now()-at <= d
+}
+
+// renewLists keeps the lists that are in use fresh, until ctx ends.
+func (ls *lists) renewLists(ctx context.Context) {
+	const every = time.Second
+	for retry.Sleep(ctx, every) == nil {
+		for _, u := range ls.ups.Load().all {
+			s := u.list.newest.Load()
+			if u.heir == nil || s == nil {
+				continue
+			}
+			outdated := s.copy == nil || !s.copy.fresh || s.copy.news != u.heir.news.Load()
+			if outdated && ls.subs.followsLists() || ls.listedWithin(u, u.policy.TTL) && (outdated || s.copy.watchedUntil < ls.now()+2*every) {
+				ls.loadFromSource(ctx, u, 0)
+			}
+		}
+	}
+}
+
+// followsLists reports whether a client waits for names that appear or vanish.
+func (ss *subscriptions) followsLists() bool {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	return len(ss.lists)+len(ss.prefixes) > 0
+}
+
+// listDigest is equal for lists that a leaf need not be sent again. It is never 0.
+func listDigest(names []string, tags map[string][]string) (sum uint64) {
+	for _, name := range names {
+		sum = mixText(sum, name)
+		of, ok := tags[name]
+		for _, tag := range of {
+			sum = mixText(sum, tag)
+		}
+		if ok {
+			sum = mix(sum, uint64(len(of))+1)
+		}
+	}
+	return sum | 1
+}

@@ -1,0 +1,232 @@
+package cache
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/consulkv"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// Inherited is what a leaf knows of a registry of its parent: no address, no credential, and
+// no name that its token may not read. Its JSON is on the wire and on disk.
+type Inherited struct {
+	Name, Type string
+	Kind       registry.Kind
+	Shape      string   // changes when the records do, because the parent reads another registry
+	Of         []string `json:",omitempty"`
+	// Within has lists of patterns. The registry covers the names that match one of each.
+	Within     [][]string `json:",omitempty"`
+	Aside      bool       `json:",omitempty"` // it is a part of a merge that the leaf may not read, so lookups must name it
+	Lists      bool       `json:",omitempty"`
+	FoldCase   bool       `json:",omitempty"`
+	FailOnDown bool       `json:",omitempty"`
+	Timeout    time.Duration
+	Retries    int
+	Overrides  Overrides
+}
+
+// An heir takes the place of the source on a leaf.
+type heir struct {
+	Inherited
+	tags   atomic.Pointer[map[string][]string] // of the newest list
+	news   atomic.Uint64                       // how often the parent has said that its list has changed
+	listed atomic.Int64                        // the cache time at which a client last wanted the list; 0: never
+}
+
+// Registry returns the registry for the cache of a leaf.
+func (in Inherited) Registry() Registry {
+	h := &heir{Inherited: in}
+	r := Registry{Name: in.Name, Type: in.Type, Kind: in.Kind, Of: in.Of, Shape: in.Shape, heir: h, Watch: true, WarmWatched: in.Kind != registry.KindResponse,
+		Timeout: in.Timeout, Retries: in.Retries, FailOnDown: in.FailOnDown, Overrides: in.Overrides}
+	if len(in.Of) == 0 {
+		r.Source = h
+	}
+	return r
+}
+
+// inherit copies what belongs to the list of a replaced registry. Either may be nil.
+func (h *heir) inherit(old *heir, now time.Duration) {
+	if h == nil || old == nil {
+		return
+	}
+	h.news.Store(old.news.Load())
+	h.listed.Store(old.listed.Load())
+	if !slices.EqualFunc(h.Within, old.Within, slices.Equal) { // the list is loaded again, so that the disk has no other names
+		h.news.Add(1)
+		h.listed.Store(int64(now))
+	}
+}
+
+// Lookup serves a cache that was given an inherited registry, but no parent.
+func (h *heir) Lookup(context.Context, string, *registry.Record) (*registry.Record, error) {
+	return nil, errors.New("only a parent has its records, and this node has none")
+}
+
+func (h *heir) Can() registry.Capabilities {
+	return registry.Capabilities{List: h.Lists, FoldCase: h.FoldCase, PushEmpty: true, Exact: h.Kind == registry.KindResponse}
+}
+
+func (h *heir) ListedTags() map[string][]string {
+	if tags := h.tags.Load(); tags != nil {
+		return *tags
+	}
+	return nil
+}
+
+// Covers reports whether the leaf may know of a name in the registry.
+func (in *Inherited) Covers(name string) bool {
+	for _, patterns := range in.Within {
+		if !registry.MatchAny(patterns, name) {
+			return false
+		}
+	}
+	return true
+}
+
+// errUnlearned is the error of a leaf that has never heard from a parent. It does not know
+// that a name does not exist.
+var errUnlearned = fmt.Errorf("%w: this leaf has not learned any registry from a parent", registry.ErrNotReady)
+
+// unlearned reports whether this is such a leaf.
+func (c *core) unlearned(us *upstreams) bool { return len(us.all) == 0 && c.parent != nil }
+
+// shapeForLeaves is short, so that it is of little use for guessing what it was made of.
+func (u *upstream) shapeForLeaves() string {
+	if u.heir != nil {
+		return u.heir.Shape
+	}
+	return u.shape[:8]
+}
+
+// Bequeath returns the registries as a leaf with these rules may know them, in their order.
+func (c *Cache) Bequeath(reads *registry.Reads) []Inherited {
+	us := c.ups.Load()
+	var list []Inherited
+	for _, u := range us.all {
+		patterns, some := us.readablePatterns(u, reads)
+		if !some {
+			continue
+		}
+		in := Inherited{Name: u.Name, Type: u.Type, Kind: u.Kind, Shape: u.shapeForLeaves(), Of: u.Of, Lists: u.can.List,
+			FoldCase: u.can.FoldCase, FailOnDown: u.FailOnDown, Timeout: u.Timeout, Retries: u.Retries, Overrides: u.Overrides}
+		within := [][]string{u.Services}
+		if u.heir != nil {
+			within, in.Aside = append(slices.Clone(u.heir.Within), u.Services), u.heir.Aside
+		}
+		for _, list := range append(within, patterns) {
+			if len(list) > 0 && !slices.Contains(list, "*") {
+				in.Within = append(in.Within, readableOf(list, patterns))
+			}
+		}
+		in.Aside = in.Aside || reads != nil && slices.ContainsFunc(us.all, func(m *upstream) bool { return m.has(u) && !reads.Reach(m.Name) })
+		list = append(list, in)
+	}
+	return list
+}
+
+// readableOf returns the patterns of a list without those that cover nothing that a leaf may read.
+// The result is never empty, which would match all names.
+func readableOf(list, readable []string) []string {
+	list = slices.DeleteFunc(slices.Clone(list), func(s string) bool {
+		if fixedStart(s) == s {
+			return !registry.MatchAny(readable, s)
+		}
+		return readable != nil && !slices.ContainsFunc(readable, func(p string) bool { return mayBegin(p, fixedStart(s)) })
+	})
+	if len(list) == 0 {
+		return []string{""}
+	}
+	return list
+}
+
+// fixedStart returns a pattern up to its first wildcard.
+func fixedStart(pattern string) string {
+	if i := strings.IndexAny(pattern, "*?"); i >= 0 {
+		return pattern[:i]
+	}
+	return pattern
+}
+
+// mayBegin reports whether a name that matches a pattern may begin with prefix.
+func mayBegin(pattern, prefix string) bool {
+	fixed := fixedStart(pattern)
+	return strings.HasPrefix(fixed, prefix) || fixed != pattern && strings.HasPrefix(prefix, fixed)
+}
+
+// readablePatterns returns the patterns of the names that rules allow in a registry, or nil for
+// all. A leaf unites a merge itself, so it gets the parts. A record of keys is a whole prefix, so
+// a rule must allow all keys below that. A mirror comes only as a whole: rules are about paths, and
+// a query or a header could make any name match them.
+func (us *upstreams) readablePatterns(u *upstream, reads *registry.Reads) (patterns []string, some bool) {
+	if reads == nil {
+		return nil, true
+	}
+	if u.Kind == registry.KindKeys {
+		names := u.Services
+		if u.heir != nil && len(u.heir.Within) > 0 {
+			names = u.heir.Within[0]
+		}
+		for _, name := range names {
+			if u.covers("", name) && reads.AllowKeysBelow(u.Name, consulkv.Prefix(name)) {
+				patterns = append(patterns, name)
+			}
+		}
+		return patterns, patterns != nil
+	}
+	if u.Kind == registry.KindResponse {
+		if !reads.AllowKeysBelow(u.Name, "") {
+			return nil, false
+		}
+		return []string{"*"}, true
+	}
+	for _, o := range us.all {
+		if o == u || o.has(u) {
+			patterns = append(patterns, reads.Patterns(o.Name)...)
+		}
+	}
+	return patterns, patterns != nil
+}
+
+// Hands reports whether a leaf with these rules may hold a key, and so must hear of its
+// invalidations. A key without a registry stands for the name in any.
+func (c *Cache) Hands(key registry.Key, reads *registry.Reads) bool {
+	us := c.ups.Load()
+	return reads == nil || slices.ContainsFunc(us.all, func(u *upstream) bool {
+		if !us.selects(registry.Selector{Key: key}, u) {
+			return false
+		}
+		patterns, some := us.readablePatterns(u, reads)
+		return some && slices.ContainsFunc(patterns, func(p string) bool {
+			return registry.Match(p, key.Name) || u.can.FoldCase && registry.Match(strings.ToLower(p), strings.ToLower(key.Name))
+		})
+	})
+}
+
+// outOfRules reports whether this is a leaf that may not know of a key. It may have known it
+// under earlier rules.
+func (c *core) outOfRules(key registry.Key) bool {
+	u := c.ups.Load().byName[key.Registry]
+	return c.parent != nil && (u == nil || !u.covers("", key.Name))
+}
+
+// deleteUnreadable deletes the entries on a leaf's disk that it may no longer hold. It would not
+// hear of their invalidations.
+func (d *disk) deleteUnreadable(u *upstream) error {
+	return d.scanPages(u.Name, nil, func(page []*registry.Stored) error {
+		d.order.Lock()
+		defer d.order.Unlock()
+		for _, s := range page {
+			if key := (registry.Key{Registry: u.Name, Name: s.Name}); !d.retiredLocked(u) && !u.covers("", s.Name) {
+				d.supersedeLocked(key)
+				d.enqueueLocked(key, nil, 0)
+			}
+		}
+		return nil
+	})
+}

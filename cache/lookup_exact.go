@@ -1,0 +1,203 @@
+package cache
+
+import (
+	"context"
+	"time"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+// copyPatience is how long a fetch may take before lookups get the copy of a response.
+const copyPatience = 2 * time.Second
+
+// An exactLookup is a lookup of a response that was no hit.
+type exactLookup struct {
+	*Cache
+	u     *upstream
+	q     *registry.Query
+	until time.Duration
+	disk  diskAnswer
+
+	held  *entry // nil: none
+	state state  // of held, as of the last call of weigh
+	age   time.Duration
+}
+
+// answerExact takes the place of answerStale and answerMiss for an exact source. Without a
+// copy to serve, neither a back-off nor the breaker keeps it from asking, so that a client
+// is never worse off than without the cache. e is what memory holds, or nil.
+func (c *Cache) answerExact(ctx context.Context, u *upstream, q *registry.Query, e *entry, until time.Duration, f *found) {
+	l := exactLookup{Cache: c, u: u, q: q, until: until, held: e}
+	if e == nil || !e.known() {
+		l.readDisk(ctx, q.OnlyCached || u.guard.open.Load())
+	}
+	now := l.weigh()
+	switch {
+	case l.state == stateFresh && l.young():
+		l.serveHeld(now, 0, f)
+	case q.OnlyCached && l.state < stateExpired && l.young():
+		l.serveHeld(now, 0, f)
+	case q.OnlyCached:
+		f.notCached(u, q)
+	case l.state < stateExpired && l.pausing(now):
+		l.serveHeld(now, registry.DetailSIE, f)
+	case l.state == stateStale && l.young() && !q.Private:
+		c.fills.fetchSoon(u, q.Name, l.held)
+		l.serveHeld(now, registry.DetailSWR, f)
+	default:
+		l.fetch(ctx, now, f)
+	}
+}
+
+func (l *exactLookup) readDisk(ctx context.Context, patient bool) {
+	var got *entry
+	if got, l.disk = l.Cache.disk.lookup(ctx, l.u, l.q.Name, patient, l.until); got != nil {
+		l.held = got
+	}
+}
+
+// weigh finds the newest entry and its state, and returns the time.
+func (l *exactLookup) weigh() time.Duration {
+	now := l.now()
+	if e := l.mem.peek(registry.Key{Registry: l.u.Name, Name: l.q.Name}); e != nil && (e.known() || l.held == nil) {
+		l.held = e
+	}
+	if l.state = stateExpired; l.held != nil {
+		l.state, l.age = l.stateOf(l.u, l.held, now)
+	}
+	return now
+}
+
+func (l *exactLookup) young() bool { return l.q.MaxAge < 0 || l.age <= l.q.MaxAge && l.q.MaxAge > 0 }
+
+func (l *exactLookup) serveHeld(now time.Duration, d registry.Details, f *found) {
+	l.held.touch(now)
+	f.serve(l.held, l.state, l.age)
+	f.hit, f.details = true, f.details|d
+}
+
+// pausing reports whether the origin has failed so lately that the copy is served without
+// a try. An invalidation since then may stand for a write, and so for an origin that is back.
+func (l *exactLookup) pausing(now time.Duration) bool {
+	u, e := l.u, l.held
+	if !u.backingOff(e, now) && (u.guard.retryIn(now) <= time.Millisecond || u.shareable(e.key.Name, e) && l.peers.ownerReaches(u, e.key.Name)) {
+		return false
+	}
+	l.order.Lock()
+	defer l.order.Unlock()
+	return e.mode() == registry.ModeNone || u.invalidations.newest() < e.failedAt
+}
+
+// fetch answers from a flight, or with the copy if the flight fails or takes too long.
+//
+// A flight that began before the lookup may have read what a write has replaced since.
+// So its result counts only if it would be a hit now. If not, the next flight does.
+func (l *exactLookup) fetch(ctx context.Context, now time.Duration, f *found) {
+	w := wanted{disk: l.disk, seen: l.held, client: clientOf(l.q), until: l.until, private: l.q.Private, insists: true}
+	if l.q.MaxAge >= 0 {
+		w.notBefore = max(now-l.q.MaxAge, 1)
+	}
+	switch {
+	case l.state < stateExpired && !l.young():
+		f.fwd = registry.ForwardRequest
+	case l.held != nil && l.held.rec != nil:
+		f.fwd = registry.ForwardStale
+	}
+	var early *flight
+	for ; ; w.seen = mustFetch {
+		flight, collapsed, fits := l.fills.join(ctx, l.u, l.q.Name, w)
+		if collapsed && w.seen != mustFetch {
+			early = flight
+		}
+		ended := l.fills.await(ctx, flight, l.patience(flight))
+		l.fills.leave(flight)
+		switch {
+		case !ended && l.fallBack(ctx, registry.DetailSIE|registry.DetailVerifyTimeout, f):
+			return
+		case !ended && (ctx.Err() != nil || l.now() >= l.until):
+			f.fail(l.u.tooSlow(), 0)
+			return
+		case !ended: // the copy was purged or has expired meanwhile
+		case flight.out.err != nil:
+			if f.fwdStatus = flight.out.err.Status; !l.fallBack(ctx, registry.DetailSIE, f) {
+				f.fail(flight.out.err, flight.out.err.RetryAfter)
+			}
+			return
+		case (fits || flight != early) && l.serveFetched(flight.out, flight == early, f):
+			f.collapsed = collapsed
+			return
+		case l.now() >= l.until:
+			f.fail(&registry.UpstreamError{Registry: l.u.Name, Err: errOverrun}, 0)
+			return
+		default:
+			l.weigh()
+		}
+	}
+}
+
+// patience returns until when the lookup waits for a flight. A copy that a write has
+// outdated is only for an origin that fails, and not for one that is slow.
+func (l *exactLookup) patience(f *flight) time.Duration {
+	outdated := l.state < stateExpired && l.held.mode() == registry.ModeVerify && !l.u.failing(l.held)
+	if l.state == stateExpired && l.disk != diskLate || outdated {
+		return l.until
+	}
+	return min(l.until, f.started+copyPatience)
+}
+
+// fallBack answers with the copy, and reports whether there is one.
+func (l *exactLookup) fallBack(ctx context.Context, d registry.Details, f *found) bool {
+	if l.disk == diskLate {
+		l.readDisk(ctx, true)
+		l.disk = diskUnasked
+	}
+	now := l.weigh()
+	if l.state == stateExpired {
+		return false
+	}
+	l.serveHeld(now, d, f)
+	return true
+}
+
+// serveFetched answers from the result of a flight, and reports whether it may. early says
+// that the flight may have begun before the lookup.
+func (l *exactLookup) serveFetched(out outcome, early bool, f *found) bool {
+	e := out.entry
+	if e == nil || !e.known() {
+		return false
+	}
+	now := l.now()
+	st, age := l.stateOf(l.u, e, now)
+	switch mode := e.mode(); {
+	case mode == registry.ModeHard, early && st != stateFresh:
+		return false
+	case out.current && mode == registry.ModeNone && !e.calledStale:
+		st = stateFresh // for this lookup, however short the TTL is
+	case st == stateExpired && out.copied && !out.current:
+		f.fail(&registry.UpstreamError{Registry: l.u.Name, Err: errOverkept}, 0)
+		return true
+	}
+	e.touch(now)
+	f.serve(e, st, age)
+	f.stored, f.fwdStatus = out.stored, out.fwdStatus
+	if out.copied {
+		f.details |= registry.DetailPeer
+	}
+	if e.calledStale {
+		f.details |= registry.DetailSIE
+	}
+	return true
+}
+
+// revalidateExact answers while this node may lack purges. No client of a mirror reads
+// that an answer is stale, so the copy is only for an origin that fails.
+func (c *Cache) revalidateExact(ctx context.Context, q *registry.Query) (registry.Answer, error) {
+	now := *q
+	now.MaxAge = 0
+	a, err := c.lookup(ctx, &now)
+	a.Details |= registry.DetailUnsynced
+	if err == nil && a.Hit {
+		a.Stale, a.TTL = true, min(a.TTL, 0)
+	}
+	return a, err
+}

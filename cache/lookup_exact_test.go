@@ -1,0 +1,433 @@
+package cache_test
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// An httpOrigin is an exact source that has the same body for all names.
+type httpOrigin struct {
+	mu sync.Mutex // protects the fields below
+	originState
+	calls []string // the name of each call, and the ticket in its context
+}
+
+type originState struct {
+	body   string // "": a marker
+	status int    // 0: 200
+	wishes registry.Freshness
+	err    error
+	takes  time.Duration
+}
+
+type ticketKey struct{}
+
+func newOrigin(ttl time.Duration) *httpOrigin {
+	return &httpOrigin{originState: originState{body: "one", wishes: registry.Freshness{TTL: ttl, StaleIfError: registry.Unsaid}}}
+}
+
+func (*httpOrigin) Can() registry.Capabilities { return registry.Capabilities{Exact: true} }
+
+func (o *httpOrigin) Lookup(ctx context.Context, name string, have *registry.Record) (*registry.Record, error) {
+	ticket, _ := ctx.Value(ticketKey{}).(string)
+	o.mu.Lock()
+	s := o.originState
+	o.calls = append(o.calls, name+ticket)
+	o.mu.Unlock()
+	select {
+	case <-time.After(s.takes):
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	switch {
+	case s.err != nil:
+		return nil, s.err
+	case s.body == "":
+		return mirror.Marker(name, mirror.ReasonPrivate), nil
+	case have != nil && s.wishes.TTL == 0 && string(have.Document) == s.body:
+		return nil, registry.ErrNotModified
+	}
+	rec := new(mirror.Options).NewRecord(name, cmp.Or(s.status, http.StatusOK), http.Header{}, []byte(s.body), 0)
+	rec.Wishes = s.wishes
+	return rec, nil
+}
+
+func (o *httpOrigin) set(change func(*originState)) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	change(&o.originState)
+}
+
+func (o *httpOrigin) has(body string) { o.set(func(s *originState) { s.body, s.err = body, nil }) }
+
+func (o *httpOrigin) failsWith(err error) { o.set(func(s *originState) { s.err = err }) }
+
+func (o *httpOrigin) needs(d time.Duration) { o.set(func(s *originState) { s.takes = d }) }
+
+// asked returns the calls since the last time.
+func (o *httpOrigin) asked() (calls []string) {
+	synctest.Wait()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	calls, o.calls = o.calls, nil
+	return calls
+}
+
+func mirrorOf(o *httpOrigin) cache.Registry {
+	return cache.Registry{Name: "m", Type: "http", Kind: registry.KindResponse, Source: o, Timeout: 30 * time.Second}
+}
+
+const (
+	page     = "page#"
+	personal = "page#@=0123456789abcdef0123456789abcdef"
+)
+
+var (
+	errRefused     = errors.New("connection refused")
+	errUnavailable = &registry.UpstreamError{Status: 503, Err: errors.New("the origin fails")}
+	pageURL        = registry.Selector{Key: registry.Key{Registry: "m"}, Prefix: page}
+)
+
+func request(name string) *registry.Query {
+	return &registry.Query{Registry: "m", Kind: registry.KindResponse, Name: name, MaxAge: -1, Timeout: 40 * time.Second, Private: mirror.IsPrivate(name)}
+}
+
+// response returns the body, whether it is stale, and how long the lookup took.
+func response(ctx context.Context, c *cache.Cache, q *registry.Query) string {
+	began := time.Now()
+	a, err := c.Lookup(ctx, q)
+	got := "error"
+	if err == nil {
+		got = cmp.Or(string(a.Record.Document), "pass")
+	}
+	if a.Stale {
+		got += " stale"
+	}
+	if took := time.Since(began); took > 0 {
+		got += " after " + took.String()
+	}
+	return got
+}
+
+func mustGet(t *testing.T, c *cache.Cache, name, want string) {
+	t.Helper()
+	if got := response(t.Context(), c, request(name)); got != want {
+		t.Fatalf("%s: got %q, want %q", name, got, want)
+	}
+}
+
+func mustBeAsked(t *testing.T, o *httpOrigin, want ...string) {
+	t.Helper()
+	if got := o.asked(); !slices.Equal(got, want) {
+		t.Fatalf("the origin was asked for %q, want %q", got, want)
+	}
+}
+
+// withMirror runs a test with a cache that holds page.
+func withMirror(t *testing.T, ttl time.Duration, test func(*testing.T, *cache.Cache, *httpOrigin)) {
+	synctest.Test(t, func(t *testing.T) {
+		o := newOrigin(ttl)
+		c := open(t, func(o *cache.Options) { o.StaleIfError = 2 * time.Minute }, mirrorOf(o))
+		time.Sleep(time.Second)
+		mustGet(t, c, page, "one")
+		o.asked()
+		test(t, c, o)
+	})
+}
+
+func TestAResponseWithoutATTLIsOnlyForAnOutage(t *testing.T) {
+	withMirror(t, 0, func(t *testing.T, c *cache.Cache, o *httpOrigin) {
+		mustGet(t, c, page, "one")
+		o.has("two")
+		mustGet(t, c, page, "two")
+		o.has("three")
+		invalidate(t, c, registry.ModeSoft, pageURL)
+		mustGet(t, c, page, "three")
+		time.Sleep(time.Minute)
+		mustBeAsked(t, o, page, page, page)
+
+		o.failsWith(errUnavailable)
+		mustGet(t, c, page, "three stale")
+		mustGet(t, c, page, "three stale")
+		mustBeAsked(t, o, page)
+		time.Sleep(time.Minute)
+		mustGet(t, c, page, "error")
+	})
+}
+
+func TestTheTTLOfAResponseHasNoBounds(t *testing.T) {
+	for _, ttl := range []time.Duration{100 * time.Millisecond, 5 * time.Minute} {
+		withMirror(t, ttl, func(t *testing.T, c *cache.Cache, o *httpOrigin) {
+			invalidate(t, c, registry.ModeVerify, pageURL)
+			mustGet(t, c, page, "one") // the same answer again is not provisional
+			o.has("two")
+			time.Sleep(ttl - time.Millisecond)
+			mustGet(t, c, page, "one")
+			time.Sleep(time.Millisecond)
+			mustGet(t, c, page, "two")
+			mustBeAsked(t, o, page, page)
+
+			o.failsWith(errUnavailable)
+			time.Sleep(ttl + time.Minute)
+			mustGet(t, c, page, "two stale")
+		})
+	}
+	withMirror(t, 1000*time.Hour, func(t *testing.T, c *cache.Cache, _ *httpOrigin) {
+		if a, _ := c.Lookup(t.Context(), request(page)); a.TTL != 1000*time.Hour {
+			t.Fatalf("fresh for %s, want 1000h", a.TTL)
+		}
+	})
+}
+
+func TestAnOriginCanForbidTheCopyAndAllowStaleResponses(t *testing.T) {
+	withMirror(t, 0, func(t *testing.T, c *cache.Cache, o *httpOrigin) {
+		o.set(func(s *originState) {
+			s.body, s.wishes = "two", registry.Freshness{TTL: time.Minute, StaleWhileRevalidate: time.Minute}
+		})
+		mustGet(t, c, page, "two")
+		o.has("three")
+		time.Sleep(90 * time.Second)
+		mustGet(t, c, page, "two stale")
+		synctest.Wait()
+		mustGet(t, c, page, "three")
+
+		o.failsWith(errRefused)
+		invalidate(t, c, registry.ModeVerify, pageURL)
+		mustGet(t, c, page, "error")
+	})
+}
+
+func TestTheCopyIsServedWhenTheOriginHangsForTwoSeconds(t *testing.T) {
+	withMirror(t, 0, func(t *testing.T, c *cache.Cache, o *httpOrigin) {
+		o.needs(time.Hour)
+		mustGet(t, c, page, "one stale after 2s")
+		mustGet(t, c, page, "one stale")
+		mustGet(t, c, "other#", "error after 30s")
+	})
+}
+
+func TestASlowOriginIsWaitedForAfterAWrite(t *testing.T) {
+	withMirror(t, time.Hour, func(t *testing.T, c *cache.Cache, o *httpOrigin) {
+		o.has("two")
+		o.needs(5 * time.Second)
+		invalidate(t, c, registry.ModeVerify, pageURL)
+		mustGet(t, c, page, "two after 5s")
+	})
+}
+
+func TestAWriteEndsThePauseAfterAFailure(t *testing.T) {
+	withMirror(t, 0, func(t *testing.T, c *cache.Cache, o *httpOrigin) {
+		o.failsWith(errRefused)
+		for i := range 10 {
+			mustGet(t, c, fmt.Sprint(i, "#"), "error")
+		}
+		mustGet(t, c, page, "one stale")
+		o.has("two")
+		mustGet(t, c, page, "one stale")
+		invalidate(t, c, registry.ModeVerify, pageURL)
+		mustGet(t, c, page, "two")
+	})
+}
+
+func TestARequestWithoutACopyAlwaysAsksTheOrigin(t *testing.T) {
+	withMirror(t, 0, func(t *testing.T, c *cache.Cache, o *httpOrigin) {
+		o.failsWith(errRefused)
+		for i := range 10 {
+			mustGet(t, c, fmt.Sprint(i, "#"), "error")
+		}
+		if s := c.Registries()[0]; s.Breaker != "open" {
+			t.Fatalf("the breaker is %s after ten refused connections", s.Breaker)
+		}
+		o.has("two")
+		mustGet(t, c, "0#", "two")
+		mustGet(t, c, page, "two")
+	})
+}
+
+func TestFailingURLsOpenNoBreakerAndAreNotNamed(t *testing.T) {
+	withMirror(t, 0, func(t *testing.T, c *cache.Cache, o *httpOrigin) {
+		o.failsWith(errUnavailable)
+		for i := range 50 {
+			if a, err := c.Lookup(t.Context(), request(fmt.Sprint("secret", i, "#"))); err == nil || a.FwdStatus != 503 {
+				t.Fatalf("got status %d and %v, want an error with 503", a.FwdStatus, err)
+			}
+		}
+		_, degraded := c.Ready()
+		if s := c.Registries()[0]; s.Breaker != "closed" || s.State != "degraded" || strings.Contains(fmt.Sprint(s, degraded), "secret") {
+			t.Fatalf("status %+v, %q", s, degraded)
+		}
+		o.has("two")
+		mustGet(t, c, page, "two")
+		if s := c.Registries()[0]; s.State != "up" {
+			t.Fatalf("the mirror is %s after a success", s.State)
+		}
+	})
+}
+
+func TestAClientsMaxAgeCausesAFetchAndNoError(t *testing.T) {
+	withMirror(t, time.Hour, func(t *testing.T, c *cache.Cache, o *httpOrigin) {
+		q := request(page)
+		q.MaxAge = 0
+		o.has("two")
+		got := []string{response(t.Context(), c, q)}
+		o.failsWith(errUnavailable)
+		got = append(got, response(t.Context(), c, q), response(t.Context(), c, q))
+		time.Sleep(time.Minute)
+		o.needs(time.Hour)
+		got = append(got, response(t.Context(), c, q))
+		if want := []string{"two", "two", "two", "two after 2s"}; !slices.Equal(got, want) {
+			t.Fatalf("got %q, want %q", got, want)
+		}
+	})
+}
+
+// together begins lookups one after the other, each with a ticket, and returns a function
+// that waits for their results.
+func together(t *testing.T, c *cache.Cache, name string, tickets ...string) func() []string {
+	var wg sync.WaitGroup
+	got := make([]string, len(tickets))
+	for i, ticket := range tickets {
+		wg.Go(func() { got[i] = response(context.WithValue(t.Context(), ticketKey{}, ticket), c, request(name)) })
+		synctest.Wait()
+	}
+	return func() []string { wg.Wait(); return got }
+}
+
+func TestALookupDoesNotGetWhatAnEarlierFlightHasReadBeforeAWrite(t *testing.T) {
+	for _, purged := range []bool{false, true} {
+		ttl := map[bool]time.Duration{true: time.Hour}[purged]
+		withMirror(t, ttl, func(t *testing.T, c *cache.Cache, o *httpOrigin) {
+			o.needs(time.Second)
+			before := together(t, c, "other#", "")
+			if o.has("two"); purged {
+				invalidate(t, c, registry.ModeVerify, registry.Selector{Key: pageURL.Key, Prefix: "other#"})
+			}
+			for _, got := range together(t, c, "other#", "", "", "")() {
+				if !strings.HasPrefix(got, "two after") {
+					t.Errorf("with a TTL of %s, a lookup after the write got %q", ttl, got)
+				}
+			}
+			before()
+			mustBeAsked(t, o, "other#", "other#")
+		})
+	}
+}
+
+func TestALookupWhoseCopyExpiresWhileItWaitsStillNeedsALaterFlight(t *testing.T) {
+	withMirror(t, 0, func(t *testing.T, c *cache.Cache, o *httpOrigin) {
+		time.Sleep(2*time.Minute - time.Second)
+		o.needs(3 * time.Second)
+		before := together(t, c, page, "")
+		o.set(func(s *originState) { s.body, s.takes = "two", 0 })
+		mustGet(t, c, page, "two after 3s")
+		before()
+	})
+}
+
+func TestATicketReachesOnlyTheFlightThatItsLookupBegan(t *testing.T) {
+	withMirror(t, time.Minute, func(t *testing.T, c *cache.Cache, o *httpOrigin) {
+		o.set(func(s *originState) { s.takes, s.wishes.StaleWhileRevalidate = time.Second, time.Hour })
+		together(t, c, "other#", " of A", " of B", " of C")()
+		mustBeAsked(t, o, "other# of A")
+		time.Sleep(2 * time.Minute)
+		together(t, c, "other#", " of D")()
+		mustBeAsked(t, o, "other#")
+	})
+}
+
+func TestOnlyItsClientFetchesAPersonalName(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := newOrigin(time.Minute)
+		o.wishes.StaleWhileRevalidate = time.Hour
+		r := mirrorOf(o)
+		r.Overrides.RefreshAhead = new(registry.Share(0.5))
+		c := open(t, nil, r)
+		together(t, c, personal, " of A")()
+		time.Sleep(50 * time.Second)
+		mustGet(t, c, personal, "one")
+		time.Sleep(time.Minute)
+		q := request(personal)
+		q.Private, q.MaxAge = false, 0
+		response(t.Context(), c, q)
+		if _, err := c.Refresh(t.Context(), []registry.Selector{{Key: pageURL.Key}}); err != nil {
+			t.Fatal(err)
+		}
+		o.failsWith(errRefused)
+		together(t, c, personal, " of B")()
+		time.Sleep(3 * time.Minute) // probes
+		mustBeAsked(t, o, personal+" of A", personal+" of B")
+	})
+}
+
+// A recordingCluster owns no name, and notes what it is asked for.
+type recordingCluster struct {
+	cache.Cluster
+	synced bool
+	asks   chan string
+}
+
+func (c *recordingCluster) Synced() bool         { return c.synced }
+func (*recordingCluster) Owns(registry.Key) bool { return false }
+
+func (c *recordingCluster) Fetch(_ context.Context, a registry.Ask) (cp registry.Copy, asOf registry.Position, ok bool) {
+	c.asks <- a.Name
+	return cp, 0, false
+}
+
+func TestPeersAreAskedOnlyForWhatCanBeShared(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o, peers := newOrigin(0), &recordingCluster{synced: true, asks: make(chan string, 100)}
+		c := open(t, func(o *cache.Options) { o.Cluster = peers }, mirrorOf(o))
+		for range 3 {
+			mustGet(t, c, page, "one")
+			mustGet(t, c, personal, "one")
+		}
+		for name, shared := range map[string]bool{page: true, personal: false} {
+			a := registry.Ask{Key: registry.Key{Registry: "m", Name: name}, Source: c.Fingerprint("m"), Any: true}
+			if _, ok := c.Copy(a); ok != shared {
+				t.Errorf("a peer gets a copy of %s: %t", name, ok)
+			}
+		}
+		o.failsWith(errRefused)
+		mustGet(t, c, "other"+personal, "error")
+		if n := len(peers.asks); n != 1 || <-peers.asks != page {
+			t.Fatalf("peers were asked %d times, want once, when the TTL of the page was unknown", n)
+		}
+	})
+}
+
+func TestAnUnsyncedNodeRevalidatesResponses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := newOrigin(time.Hour)
+		c := open(t, func(o *cache.Options) { o.Cluster = &recordingCluster{asks: make(chan string, 100)} }, mirrorOf(o))
+		mustGet(t, c, page, "one")
+		o.has("two")
+		mustGet(t, c, page, "two")
+		o.failsWith(errRefused)
+		mustGet(t, c, page, "two stale")
+	})
+}
+
+func TestAHitOfAResponseAllocatesNothing(t *testing.T) {
+	withMirror(t, time.Hour, func(t *testing.T, c *cache.Cache, _ *httpOrigin) {
+		q := request(page)
+		q.OnlyCached, q.Tentative = true, true
+		if n := testing.AllocsPerRun(100, func() { c.Lookup(t.Context(), q) }); n != 0 && !testkit.Race {
+			t.Fatalf("%v allocations", n)
+		}
+	})
+}

@@ -1,0 +1,245 @@
+package cache
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/duty"
+	"github.com/edgecache/edgecache/internal/fleet/ask"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A parent answers a leaf as it answers a client: from memory, from disk, from the owner or from
+// the registry, and the name counts as in use. It takes two steps, because the leaf must be told
+// which invalidations the answer considers, and these are noted in between.
+
+// Tell sets the function that hears of changes without an invalidation. It is called with locks
+// held, so it must not wait, nor call the cache.
+func (c *Cache) Tell(hear func(ask.News)) {
+	c.notices.leaves.Store(&hear)
+	c.subs.leaves.Store(&hear)
+}
+
+// Prepare gets what a leaf with these rules asks for, and returns the function that reads the
+// answer. Unless wait is set, it returns nil if that takes a fetch.
+func (c *Cache) Prepare(ctx context.Context, q ask.Question, reads *registry.Reads, wait bool) (read func() ask.Answer) {
+	u, patterns := c.askedFor(q.Key, reads)
+	switch {
+	case u == nil || u.shapeForLeaves() != q.Shape || q.Name == "" && !u.can.List:
+		return failing(q.Key, ask.Failure{Cause: ask.Overrun})
+	case c.refuses():
+		return failing(q.Key, ask.Failure{Cause: ask.Unsynced})
+	case q.Name == "" && wait:
+		return c.prepareList(ctx, u, q, patterns)
+	case q.Name == "":
+		return nil
+	}
+	now := c.now()
+	until := now + min(q.Patience, mostPatience)
+	doubts := u.can.Exact && !c.synced() // see revalidateExact
+	if !wait && (q.Since != 0 || doubts || !c.lasts(u, c.mem.peek(q.Key), now)) {
+		return nil
+	}
+	query := registry.Query{Registry: u.Name, Name: q.Name, Kind: u.Kind, MaxAge: -1, OnlyCached: !wait}
+	if q.Since != 0 {
+		query.MaxAge = max(now-q.Since, 0)
+	}
+	if doubts {
+		query.MaxAge = 0
+	}
+	if wait {
+		ctx = duty.AtLeisure(ctx, mostLeisure)
+	}
+	var f found
+	if c.lookupOne(ctx, u, &query, now, until, &f); !wait && (f.class == classDown || f.stale) {
+		return nil // an invalidation has just come
+	}
+	if wait && q.Holds && !u.can.Exact && f.entry != nil && !c.lasts(u, f.entry, c.now()) {
+		c.awaitRenewal(ctx, u, f.entry, until)
+	}
+	return func() ask.Answer { return c.answerLeaf(u, q, &f) }
+}
+
+func failing(key registry.Key, f ask.Failure) func() ask.Answer {
+	return func() ask.Answer { return ask.Answer{Key: key, Failure: &f} }
+}
+
+// askedFor returns the registry of a key and the patterns that the rules allow there, or nil if
+// a leaf with these rules cannot know the key.
+func (c *Cache) askedFor(key registry.Key, reads *registry.Reads) (*upstream, []string) {
+	us := c.ups.Load()
+	u := us.byName[key.Registry]
+	if u == nil || u.merges() {
+		return nil, nil
+	}
+	patterns, some := us.readablePatterns(u, reads)
+	if !some || key.Name != "" && (registry.CheckName(key.Name) != nil || !u.covers("", key.Name) || u.personal(key.Name) || !registry.MatchAny(patterns, key.Name)) {
+		return nil, nil
+	}
+	return u, patterns
+}
+
+// lasts reports whether an entry is fresh, and not about to be renewed. e may be nil.
+func (c *core) lasts(u *upstream, e *entry, now time.Duration) bool {
+	if e == nil {
+		return false
+	}
+	st, age := c.stateOf(u, e, now)
+	return st == stateFresh && (e.rec == nil || e.confirmedLive(now) || e.ttl-age >= u.ahead(e.ttl))
+}
+
+// awaitRenewal waits for the fetch that a lookup has begun for an entry. A leaf renews its entries
+// later than it would have to for its own leaves, so there it begins the fetch.
+func (c *Cache) awaitRenewal(ctx context.Context, u *upstream, e *entry, until time.Duration) {
+	if now := c.now(); u.heir != nil && e.nextTry <= now && c.mem.peek(e.key) == e {
+		c.fills.fetchSoon(u, e.key.Name, e)
+	}
+	c.order.Lock()
+	f := c.flights[e.key]
+	c.order.Unlock()
+	if f != nil {
+		c.fills.await(ctx, f, until)
+	}
+}
+
+// Held returns the answer for a key that is in memory, to be pushed to leaves that have asked for
+// it. may says that a leaf with these rules may hear of the key, and ok that there is an answer.
+func (c *Cache) Held(key registry.Key, reads *registry.Reads) (a ask.Answer, may, ok bool) {
+	u, _ := c.askedFor(key, reads)
+	if u == nil {
+		return a, false, false
+	}
+	a = c.answerLeaf(u, ask.Question{Key: key}, &found{class: classFound})
+	return a, true, a.Failure == nil
+}
+
+// answerLeaf returns the answer as of now. f is what the lookup has found.
+func (c *Cache) answerLeaf(u *upstream, q ask.Question, f *found) ask.Answer {
+	a := ask.Answer{Key: q.Key, Shape: u.shapeForLeaves()}
+	e, now := f.entry, c.now()
+	if f.class == classDown && !errors.Is(f.err, registry.ErrTooOld) { // the leaf sees by itself that an answer is too old
+		a.Failure = failureOf(f)
+		return a
+	}
+	if f.class == classAbsent && e == nil && u.lacks(q.Name, now) {
+		if a.Confirmed = time.Duration(u.list.heardAt.Load()); !c.synced() {
+			a.Stale, a.RetryIn = true, time.Millisecond
+		}
+		fresh := now - a.Confirmed + min(u.listLeft(now), u.policy.NegativeTTL)
+		a.Windows = ask.Windows{Fresh: fresh, Revalidate: fresh, Serve: fresh}
+		return a
+	}
+	c.order.Lock()
+	held := c.mem.peek(q.Key)
+	if held != nil && held.known() && (e == nil || held.asOf >= e.asOf && e.flags.Load()&passing == 0) {
+		e = held
+		e.raise(c.modeOfLocked(e))
+	} else if e != nil {
+		e.raise(c.gens.worstModeSince(e.key, tagsOf(e.rec), e.asOf))
+	}
+	retired := c.retiredLocked(u)
+	c.order.Unlock()
+	if e == nil || retired || !c.vouch(u, e, e == f.entry, now, &a) {
+		if a.Failure = (&ask.Failure{Cause: ask.Overrun}); f.class == classDown {
+			a.Failure = failureOf(f)
+		}
+		return a
+	}
+	if u.can.Exact { // its windows say when it is fresh, and may be 0
+		a.Stale = f.stale || e.calledStale || u.reshaped(e) || !c.synced() && (f.entry == nil || f.hit)
+	}
+	if a.Same = e.rec != nil && q.Have == recordDigest(e.rec); !a.Same {
+		a.Record = e.rec
+	}
+	return a
+}
+
+// vouch sets the times and the state of an answer, and reports whether the entry may be served.
+// served says that a lookup has just served it, as it does with an answer that expires at once.
+func (c *core) vouch(u *upstream, e *entry, served bool, now time.Duration, a *ask.Answer) bool {
+	st, age := c.stateOf(u, e, now)
+	if a.Mode = e.mode(); a.Mode == registry.ModeHard || st == stateExpired && !served {
+		return false
+	}
+	w := e.windows
+	if st == stateFresh && e.rec != nil && e.confirmedLive(now) {
+		// The watch may end unseen by the leaf, so it counts for no longer than a poll would take.
+		more := max(age+min(e.watch.left(now), u.fallbackTTL())-w.ttl, 0)
+		w.ttl, w.swr = w.ttl+more, w.swr+more
+		if w.sie = max(w.sie, w.swr); w.onError > 0 {
+			w.onError += more
+		}
+	}
+	a.Confirmed, a.Partial, a.Stale = now-age, e.partial, st != stateFresh || !c.synced()
+	if e.by != nil {
+		a.Carried = e.by.carried
+	}
+	a.Windows = ask.Windows{Fresh: w.ttl, Revalidate: w.swr, Serve: w.sie, OnError: w.onError, Ends: w.ends}
+	if a.Stale && (u.failing(e) || e.empties > 0 || e.behindSince > 0 || st == stateFresh) {
+		a.RetryIn = max(e.nextTry-now, u.guard.retryIn(now), time.Millisecond)
+	}
+	return true
+}
+
+func failureOf(f *found) *ask.Failure {
+	out := &ask.Failure{Cause: ask.Failed, Status: f.fwdStatus, RetryIn: f.retryIn}
+	up, _ := errors.AsType[*registry.UpstreamError](f.err)
+	switch {
+	case errors.Is(f.err, registry.ErrRateLimited):
+		out.Cause = ask.Busy
+	case errors.Is(f.err, errOverrun), errors.Is(f.err, errParentOverrun):
+		out.Cause = ask.Overrun
+	case up != nil && up.Timeout:
+		out.Cause = ask.TimedOut
+	}
+	return out
+}
+
+// prepareList is Prepare for the list of a registry.
+func (c *Cache) prepareList(ctx context.Context, u *upstream, q ask.Question, patterns []string) func() ask.Answer {
+	until := c.now() + min(q.Patience, mostPatience)
+	var page registry.NamesPage
+	if c.lists.namesOf(ctx, u, &page, until); page.Stale && q.Holds {
+		u.list.mu.Lock()
+		loading := u.list.loading
+		u.list.mu.Unlock()
+		if loading != nil {
+			c.awaitDone(ctx, loading, until)
+		}
+	}
+	return func() ask.Answer { return c.listForLeaf(u, q, patterns) }
+}
+
+func (c *Cache) listForLeaf(u *upstream, q ask.Question, patterns []string) ask.Answer {
+	a := ask.Answer{Key: q.Key, Shape: u.shapeForLeaves()}
+	s, now, ttl := u.list.newest.Load(), c.now(), u.listTTL()
+	if s == nil {
+		a.Failure = &ask.Failure{Cause: ask.Failed}
+		return a
+	}
+	age, fresh := u.listAge(s, ttl, now)
+	if u.list.newest.Load() != s { // the age may be that of the newer list
+		age, fresh = now-s.confirmed, false
+	}
+	a.Confirmed, a.Stale, a.Partial = now-age, !fresh || !c.synced(), s.partial
+	if a.Fresh = max(ttl, age+min(u.listLeft(now), u.fallbackTTL())); u.heir != nil && s.copy != nil {
+		a.Fresh, a.Carried = max(s.copy.watchedUntil-a.Confirmed, 0), s.copy.carried
+	}
+	a.Names = slices.DeleteFunc(slices.Clone(s.names), func(name string) bool { return !registry.MatchAny(patterns, name) })
+	for _, name := range a.Names {
+		tags, _, ok := c.ListedTags(registry.Key{Registry: u.Name, Name: name})
+		if !ok {
+			continue
+		}
+		if a.Tags == nil {
+			a.Tags = map[string][]string{}
+		}
+		a.Tags[name] = tags
+	}
+	if a.Same = q.Have == listDigest(a.Names, a.Tags); a.Same {
+		a.Names, a.Tags = nil, nil
+	}
+	return a
+}

@@ -1,0 +1,83 @@
+// Package ask has what the cache of a leaf asks its parent, and what it is told.
+// Package copies carries these values. Every time in them is the cache time of the node
+// that holds the value, because copies converts it on the way.
+package ask
+
+import (
+	"time"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A Question asks for the entry of a key, or for the list of a registry if it has no name.
+type Question struct {
+	registry.Key
+	Shape    string        // of the registry, as the parent has described it
+	Have     uint64        // a digest of the record or list that the leaf has; 0: none
+	Holds    bool          // the leaf has something to serve meanwhile, so it gains nothing from a stale answer
+	Renews   bool          // that is still fresh, and no client waits
+	Since    time.Duration // the registry must have confirmed the answer since then; 0: any will do
+	Patience time.Duration // how long the parent may take
+}
+
+// An Answer is what a parent has of a key or a list.
+type Answer struct {
+	registry.Key
+	Shape   string
+	Failure *Failure // if it is set, the fields below are not
+
+	Same   bool             // the leaf has the record or list already
+	Record *registry.Record // sealed; nil: the name does not exist, unless Same is set
+	Names  []string         // of a list, in byte order
+	Tags   map[string][]string
+
+	Confirmed time.Duration // when the registry last confirmed it, at the latest
+	Carried   time.Duration // the part of the age that clocks of nodes above have measured
+	Windows
+	Mode    registry.Mode // of the strictest invalidation that covers it on the parent
+	Stale   bool
+	Partial bool
+	RetryIn time.Duration // the parent has tried in vain to renew it, and will not try again before; 0: it has not
+
+	Arrival
+}
+
+// Windows are the ages up to which an answer is fresh, is served while it is renewed,
+// is served at all, is served while the registry fails, and is the value of its key. For
+// the last two, 0 means no limit.
+type Windows struct{ Fresh, Revalidate, Serve, OnError, Ends time.Duration }
+
+// An Arrival says how an answer came to the leaf.
+type Arrival struct {
+	From       string            // the name of the parent
+	Connection uint64            // counts the leaf's connections
+	Order      uint64            // on one connection, the parent has read a higher one later
+	AsOf       registry.Position // the answer considers the leaf's invalidations up to here
+}
+
+// A Failure says why a parent has no answer. Its text has no words of the registry, which
+// may contain addresses.
+type Failure struct {
+	Cause   Cause
+	Status  int // the registry's HTTP status; 0: none
+	RetryIn time.Duration
+}
+
+// A Cause is a kind of failure.
+type Cause uint8
+
+// These are the causes.
+const (
+	Failed   Cause = iota // the registry did
+	TimedOut              // the registry did
+	Busy                  // the registry's rate, or the leaf's share of the parent, is used up
+	Overrun               // an invalidation or a reload came in between, and a new question may succeed
+	Unsynced              // the parent refuses to answer while it may lack invalidations
+)
+
+// News say that a parent's answers may have changed without an invalidation: for one
+// key, for a registry if there is no name, or for all if there is no registry either.
+type News struct {
+	registry.Key
+	List bool // only the registry's list of names has
+}

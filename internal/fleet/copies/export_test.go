@@ -1,0 +1,9 @@
+package copies
+
+import "github.com/edgecache/edgecache/internal/fleet/ask"
+
+var ErrTooMany = errTooMany
+
+func QuestionFrame(q ask.Question) []byte {
+	return appendQuestion(appendTimes([]byte{kindQuestions}, 0), &question{1, q})
+}

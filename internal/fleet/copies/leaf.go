@@ -1,0 +1,270 @@
+package copies
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/fleet/ask"
+	"github.com/edgecache/edgecache/internal/fleet/link"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A LeafCache is the cache of a leaf.
+type LeafCache interface {
+	Time() time.Duration
+	Pushed(ask.Answer)
+	Heard(ask.News)
+}
+
+// LeafOptions configure a [Leaf].
+type LeafOptions struct {
+	// Position is that of package lease.
+	Position func(stamp uint64) (registry.Position, bool)
+	// Inherit applies what [ParentOptions.Heritage] has returned. An error ends the connection.
+	Inherit func(heritage []byte) error
+}
+
+const (
+	// gatherFor is how long a question for which no client waits may wait for others.
+	gatherFor = 20 * time.Millisecond
+	// reconnectWithin is how long after the start, or after the end of a connection, questions
+	// wait for the next one. After that they fail at once.
+	reconnectWithin = 2 * time.Second
+	// longestMessage bounds what the pieces of a parent add up to.
+	longestMessage = 512 << 20
+)
+
+// ErrNoParent is why a question was not asked.
+var ErrNoParent = errors.New("this leaf is connected to no parent")
+
+// A Leaf asks the parent for the cache. It is a [link.Handler], and with the leaf of package
+// lease it is the cache's cluster.
+type Leaf struct {
+	opts  LeafOptions
+	cache LeafCache
+
+	mu          sync.Mutex    // protects the fields below, and those of the session that say so
+	session     *session      // nil: there is no connection, or its parent has not said its registries
+	changed     chan struct{} // closed when session is set
+	lostAt      time.Time
+	connections uint64
+
+	reading *session // only the calls of a handler use it
+}
+
+// A session is what a leaf keeps for one connection.
+type session struct {
+	conn   *link.Conn
+	number uint64
+	slots  chan struct{} // has a value for each unanswered question
+
+	// Leaf.mu protects these.
+	lastID   uint64
+	waiting  map[uint64]chan ask.Answer
+	gathered []byte // questions that are not sent yet
+	timer    *time.Timer
+
+	// Only the calls of a handler use these.
+	pieces []byte
+	order  uint64
+}
+
+// NewLeaf returns a leaf that must be opened before it gets a connection or a question.
+func NewLeaf(o LeafOptions) *Leaf {
+	return &Leaf{opts: o, changed: make(chan struct{})}
+}
+
+// Open gives the leaf its cache.
+func (l *Leaf) Open(c LeafCache) { l.cache, l.lostAt = c, time.Now() }
+
+// Ask returns the parent's answer. If the connection ends meanwhile, it asks the next parent.
+func (l *Leaf) Ask(ctx context.Context, q ask.Question) (ask.Answer, error) {
+	for {
+		s, err := l.awaitSession(ctx)
+		if err != nil {
+			return ask.Answer{}, err
+		}
+		slots, answer := s.slots, make(chan ask.Answer, 1)
+		for ended := false; !ended; {
+			select {
+			case slots <- struct{}{}:
+				slots = nil
+				l.send(s, q, answer)
+			case a := <-answer:
+				if a.Key != q.Key {
+					return ask.Answer{}, errGarbled
+				}
+				return a, nil
+			case <-s.conn.Context().Done():
+				l.lose(s)
+				ended = true
+			case <-ctx.Done():
+				return ask.Answer{}, fmt.Errorf("the parent %s does not answer: %w", s.conn.Peer().Name, ctx.Err())
+			}
+		}
+	}
+}
+
+func (l *Leaf) awaitSession(ctx context.Context) (*session, error) {
+	for {
+		l.mu.Lock()
+		s, changed, left := l.session, l.changed, reconnectWithin-time.Since(l.lostAt)
+		l.mu.Unlock()
+		switch {
+		case s != nil:
+			return s, nil
+		case left <= 0:
+			return nil, ErrNoParent
+		}
+		select {
+		case <-changed:
+		case <-time.After(left):
+		case <-ctx.Done():
+			return nil, ErrNoParent
+		}
+	}
+}
+
+func (l *Leaf) send(s *session, q ask.Question, answer chan ask.Answer) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	s.lastID++
+	s.waiting[s.lastID] = answer
+	s.gathered = appendQuestion(s.gathered, &question{s.lastID, q})
+	switch {
+	case !q.Renews || len(s.gathered) >= link.Piece:
+		l.flushLocked(s)
+	case s.timer == nil:
+		s.timer = time.AfterFunc(gatherFor, func() {
+			l.mu.Lock()
+			defer l.mu.Unlock()
+			l.flushLocked(s)
+		})
+	}
+}
+
+func (l *Leaf) flushLocked(s *session) {
+	if s.timer != nil {
+		s.timer.Stop()
+		s.timer = nil
+	}
+	if len(s.gathered) > 0 {
+		s.conn.Send(append(appendTimes([]byte{kindQuestions}, l.cache.Time()), s.gathered...))
+		s.gathered = s.gathered[:0]
+	}
+}
+
+func (l *Leaf) lose(s *session) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.session == s {
+		l.session, l.changed, l.lostAt = nil, make(chan struct{}), time.Now()
+	}
+}
+
+// Connected implements [link.Handler].
+func (l *Leaf) Connected(c *link.Conn) {
+	l.connections++
+	l.reading = &session{conn: c, number: l.connections, slots: make(chan struct{}, Window), waiting: map[uint64]chan ask.Answer{}}
+}
+
+// Ended implements [link.Handler].
+func (l *Leaf) Ended(*link.Conn, error) {
+	l.lose(l.reading)
+	l.reading = nil
+}
+
+// Received implements [link.Handler].
+func (l *Leaf) Received(c *link.Conn, frame []byte) {
+	s, kind, body := l.reading, frame[0], frame[1:]
+	if kind == kindPiece || s.pieces != nil {
+		if len(s.pieces)+len(body) > longestMessage {
+			c.Close(errGarbled)
+			return
+		}
+		if s.pieces = append(s.pieces, body...); kind == kindPiece {
+			return
+		}
+		body, s.pieces = s.pieces, nil
+	}
+	var err error
+	switch kind {
+	case kindHeritage:
+		err = l.inherit(s, body)
+	case kindAnswers:
+		err = l.take(s, body)
+	}
+	if err != nil {
+		c.Close(err)
+	}
+}
+
+func (l *Leaf) inherit(s *session, heritage []byte) error {
+	if err := l.opts.Inherit(heritage); err != nil {
+		return fmt.Errorf("the leaf cannot use the parent's registries: %w", err)
+	}
+	l.mu.Lock()
+	first := l.session == nil
+	if first {
+		l.session = s
+		close(l.changed)
+	}
+	l.mu.Unlock()
+	if first { // this parent does not know what the leaf holds
+		l.cache.Heard(ask.News{})
+	}
+	return nil
+}
+
+func (l *Leaf) take(s *session, body []byte) error {
+	stamp, items, err := parseItems(body)
+	if err != nil {
+		return err
+	}
+	asOf, placed := l.opts.Position(stamp)
+	for _, it := range items {
+		s.order++
+		a := it.answer
+		a.Arrival = ask.Arrival{From: s.conn.Peer().Name, Connection: s.number, Order: s.order, AsOf: asOf}
+		if !placed { // the parent may lack any invalidation, also one from before this node's start
+			a.AsOf, a.Mode, a.Stale = 0, max(a.Mode, registry.ModeVerify), true
+		}
+		switch {
+		case it.news != nil:
+			l.cache.Heard(*it.news)
+		case it.id != 0:
+			l.deliver(s, it.id, a)
+		case a.Failure == nil && a.Name != "":
+			l.cache.Pushed(a)
+		}
+	}
+	return nil
+}
+
+func (l *Leaf) deliver(s *session, id uint64, a ask.Answer) {
+	l.mu.Lock()
+	answer := s.waiting[id]
+	delete(s.waiting, id)
+	l.mu.Unlock()
+	if answer != nil {
+		answer <- a
+		<-s.slots
+	}
+}
+
+// Owns is false, because a leaf asks no registry.
+func (l *Leaf) Owns(registry.Key) bool { return false }
+
+// Fetch finds no copy, because a leaf has no peers.
+func (l *Leaf) Fetch(context.Context, registry.Ask) (registry.Copy, registry.Position, bool) {
+	return registry.Copy{}, 0, false
+}
+
+// Copies finds none, for the same reason.
+func (l *Leaf) Copies(context.Context, registry.Ask) []registry.PeerCopy { return nil }
+
+// Push sends nothing, because a leaf feeds no other node.
+func (l *Leaf) Push([]registry.Ask) {}

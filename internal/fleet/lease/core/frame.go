@@ -1,0 +1,115 @@
+package core
+
+import (
+	"time"
+
+	"github.com/edgecache/edgecache/gossip/protocol"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A Frame is a message between a leaf and its parent. Nobody changes one that was sent.
+type Frame interface{ kind() byte }
+
+// A Wire is one end of a connection. It delivers frames in order, or ends. Its methods
+// do not call this package.
+type Wire interface {
+	Send(f Frame)
+	// HasRoom reports whether few frames wait to be sent.
+	HasRoom() bool
+	Close(reason error)
+}
+
+// These frames go up.
+type (
+	// A Hello is the first frame of a leaf, and its answer to [Again].
+	Hello struct{ Marks Marks }
+
+	// A Beacon asks for a [Grant].
+	Beacon struct{ Number uint64 }
+
+	// A Request asks the parent to issue an invalidation. The parent sends [Taken], and
+	// an [Answer] when a majority has the invalidation.
+	Request struct {
+		Number uint64
+		Raw    []byte
+	}
+
+	// A Wait asks for another [Answer], when an invalidation that was taken on this
+	// connection has reached a level.
+	Wait struct {
+		Number uint64
+		Level  registry.Level
+		ID     string
+	}
+)
+
+// These frames go down.
+type (
+	// A Welcome answers a [Hello]. The records that the leaf lacks follow it.
+	Welcome struct {
+		Raise registry.Mode // the leaf invalidates everything with this mode
+		Adopt *Marks        // the records that this replaces; nil: none
+		Ahead []Mark        // the leaf's records that the parent lacks
+	}
+
+	// Again says that the parent's marks have changed by other means than new records.
+	Again struct{}
+
+	// Records are invalidations. One without selectors only fills its place in the marks.
+	Records struct{ List []protocol.Record }
+
+	// A Grant has the parent's [Standing] as durations from when it was sent.
+	Grant struct {
+		Beacon           uint64
+		Age, Left, Lease time.Duration // all 0: the parent has no lease
+	}
+
+	// Taken says that the parent has applied a [Request] under an id of its own.
+	Taken struct {
+		Number uint64
+		ID     string
+	}
+
+	// An Answer ends a [Request] or a [Wait].
+	Answer struct {
+		Number       uint64
+		Outcome      Outcome
+		Reason       string // unless the level was reached
+		Confirmation registry.Confirmation
+	}
+)
+
+// An Outcome says how a [Request] or a [Wait] has ended.
+type Outcome uint8
+
+// These are the outcomes.
+const (
+	Reached Outcome = iota
+	Refused         // for good
+	Busy            // the leaf asks again later
+)
+
+// The kinds of frames are in the range that package link leaves to this protocol.
+const (
+	kindHello = iota + 32
+	kindBeacon
+	kindRequest
+	kindWait
+	kindWelcome
+	kindAgain
+	kindRecords
+	kindGrant
+	kindTaken
+	kindAnswer
+)
+
+func (Hello) kind() byte   { return kindHello }
+func (Beacon) kind() byte  { return kindBeacon }
+func (Request) kind() byte { return kindRequest }
+func (Wait) kind() byte    { return kindWait }
+func (Welcome) kind() byte { return kindWelcome }
+func (Again) kind() byte   { return kindAgain }
+func (Records) kind() byte { return kindRecords }
+func (Grant) kind() byte   { return kindGrant }
+func (Taken) kind() byte   { return kindTaken }
+func (Answer) kind() byte  { return kindAnswer }

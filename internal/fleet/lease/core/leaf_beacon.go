@@ -1,0 +1,98 @@
+package core
+
+import (
+	"cmp"
+	"time"
+)
+
+const (
+	// A leaf sends a beacon when a quarter of its time is used up. So the beacons of one
+	// that is close to the members are rare, and each tier keeps most of the lease.
+	beaconShare   = 4
+	beaconSoonest = time.Second / 2
+	beaconLatest  = 5 * time.Second
+	beaconIdle    = time.Second // without a lease
+
+	beaconsKept = 16
+	// leastRenewal is more than a lease creeps forward by delays that vary.
+	leastRenewal = time.Second / 4
+	mostPatience = 3 // doublings
+)
+
+type beacons struct {
+	last      uint64                     // the number of the last one
+	first     uint64                     // on this connection
+	sent      [beaconsKept]time.Duration // by number
+	renewedAt time.Duration              // when the lease last grew, or the connection began
+	fruitless int                        // connections since the lease last grew
+}
+
+func (b *beacons) connected(now time.Duration) {
+	b.first, b.renewedAt = b.last+1, now
+	b.fruitless++
+}
+
+func (l *Leaf) sendBeacon(now time.Duration) {
+	b := &l.beacons
+	b.last++
+	b.sent[b.last%beaconsKept] = now
+	l.wire.Send(Beacon{b.last})
+}
+
+// sentAt returns when the leaf sent a recent beacon of this connection.
+func (l *Leaf) sentAt(beacon uint64) (at time.Duration, ok bool) {
+	b := &l.beacons
+	if l.wire == nil || beacon < b.first || beacon > b.last || b.last-beacon >= beaconsKept {
+		return 0, false
+	}
+	return b.sent[beacon%beaconsKept], true
+}
+
+func (l *Leaf) granted(now time.Duration, g Grant) {
+	sent, ok := l.sentAt(g.Beacon)
+	if !ok || g.Left == 0 {
+		return
+	}
+	moment, until := sent-g.Age-g.Age/driftShare, sent+min(g.Left, MostLease)
+	if l.standing.Until == 0 || moment > l.standing.Moment {
+		if l.standing.Until == 0 || moment > l.standing.Moment+leastRenewal {
+			l.beacons.renewedAt, l.beacons.fruitless = now, 0
+		}
+		l.standing.Moment = moment
+	}
+	l.standing.Until, l.standing.Lease = max(l.standing.Until, until), g.Lease
+	if len(l.ahead) > 0 && moment >= l.welcomedAt {
+		l.excuse()
+	}
+}
+
+// Due returns when [Leaf.Tick] has something to do. A frame may change that.
+func (l *Leaf) Due(now time.Duration) time.Duration {
+	if l.wire == nil {
+		return now + beaconLatest
+	}
+	sent := l.beacons.sent[l.beacons.last%beaconsKept]
+	if l.standing.Until <= sent || len(l.ahead) > 0 {
+		return sent + beaconIdle
+	}
+	return sent + min(max((l.standing.Until-sent)/beaconShare, beaconSoonest), beaconLatest)
+}
+
+// Tick sends a beacon if one is due.
+func (l *Leaf) Tick(now time.Duration) {
+	l.log.trim(now)
+	if now < l.Due(now) {
+		return
+	}
+	l.sendBeacon(now)
+	l.outbox.paused = false
+	l.sendRequests()
+}
+
+// Starves reports whether the leaf should try another parent, because this one renews
+// nothing and the lease is about to end. If that does not help, it takes longer each time.
+func (l *Leaf) Starves(now time.Duration) bool {
+	lease := cmp.Or(l.standing.Lease, DefaultLease)
+	patience := max(lease/2, 3*time.Second) << min(max(l.beacons.fruitless-1, 0), mostPatience)
+	return l.wire != nil && now-l.beacons.renewedAt > patience && l.standing.Until-now < lease/4
+}

@@ -1,0 +1,16 @@
+// Package link is the connection between a leaf and its parent: one gRPC stream over
+// TLS 1.3, which the leaf dials. It carries frames, and knows nothing of records.
+//
+// A [Conn] is one end. Frames arrive in order, and none is missing: where one would
+// be lost, the connection ends. The first byte of a frame says whose it is, see
+// [Split]. [Pipe] connects two ends in memory.
+//
+// A [Leaf] chooses a parent, and leaves one that falls silent or is not synced. A
+// [Parent] takes leaves on a listener of its own, or from the port for members. Both
+// ends greet each other before gRPC begins: the leaf with its token, and the parent
+// with the leaf's rights and its own place, which is its cluster and its ancestors.
+// Changes of the place go down the tree, so each leaf sees a ring or too great a depth.
+//
+// The view of the fleet is a query that goes down the tree, and pages that are merged
+// on their way up. While nobody asks, leaves report only whether they are synced.
+package link

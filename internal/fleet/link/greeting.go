@@ -1,0 +1,128 @@
+package link
+
+import (
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+// Protocol is what a leaf asks for in the TLS handshake.
+const Protocol = "edgecache-leaf/1"
+
+// MaxDepth is how many leaves may be in a row below a member. Each uses up a part of
+// the lease.
+const MaxDepth = 4
+
+const (
+	patience    = 5 * time.Second // from the first byte of a connection to its stream
+	maxGreeting = 256 << 10       // bytes, mostly for the rules of tokens
+	maxHello    = 32 << 10
+)
+
+// Once TLS is up, the leaf sends a hello and the parent a welcome, each as JSON after
+// its length in four bytes. Only then does gRPC begin, so a stranger never reaches it.
+type hello struct {
+	Name    string `json:"name"`
+	Version string `json:"version"`
+	Zone    string `json:"zone,omitempty"`
+	Token   string `json:"token,omitempty"`
+}
+
+type welcome struct {
+	Refused string      `json:"refused,omitempty"`
+	Name    string      `json:"name,omitempty"` // only for a leaf whose token is valid, as all below
+	Version string      `json:"version,omitempty"`
+	Rights  savedRights `json:"rights,omitzero"`
+	Place   place       `json:"place,omitzero"`
+}
+
+// A place says where a parent is in the fleet.
+type place struct {
+	Cluster []string `json:"cluster,omitempty"` // see Lineage; none: it has never been part of one
+	Chain   []hop    `json:"chain,omitempty"`   // the parent is the last
+	Good    bool     `json:"good,omitempty"`    // it is connected up to a member, synced, and does not stop
+}
+
+// A hop is one process. Names would not do, because clones share them.
+type hop struct {
+	ID   string `json:"id"`
+	Name string `json:"name"`
+}
+
+func (p place) equal(q place) bool {
+	return p.Good == q.Good && slices.Equal(p.Cluster, q.Cluster) && slices.Equal(p.Chain, q.Chain)
+}
+
+func (p place) cleaned() place {
+	p.Cluster = mergeIDs(nil, p.Cluster)
+	p.Chain = slices.Clone(p.Chain[max(len(p.Chain)-2*MaxDepth, 0):])
+	for i, h := range p.Chain {
+		p.Chain[i] = hop{plain(h.ID, maxName), plain(h.Name, maxName)}
+	}
+	return p
+}
+
+func names(chain []hop) (list []string) {
+	for _, h := range chain {
+		list = append(list, h.Name)
+	}
+	return list
+}
+
+// savedRights are [Rights] on the wire and on the disk.
+type savedRights struct {
+	Token      string   `json:"token,omitempty"`
+	Invalidate bool     `json:"invalidate,omitempty"`
+	Write      bool     `json:"write,omitempty"`
+	Registries []string `json:"registries,omitempty"`
+	Reads      []string `json:"reads,omitempty"` // those of the token, and then those above
+}
+
+func (r *Rights) saved() savedRights {
+	return savedRights{r.Token, r.Invalidate, r.Write, r.Registries, r.rules()}
+}
+
+func (s savedRights) parse() (Rights, error) {
+	r := Rights{Token: plain(s.Token, maxName), Invalidate: s.Invalidate, Write: s.Write, Registries: s.Registries}
+	for i, text := range s.Reads {
+		may, err := registry.ParseReads(strings.FieldsFunc(text, func(r rune) bool { return r == '\n' }))
+		switch {
+		case err != nil:
+			return r, fmt.Errorf("the rules of its token: %w", err)
+		case i == 0:
+			r.Reads = may
+		case may != nil:
+			r.Above = append(r.Above, may)
+		}
+	}
+	return r, nil
+}
+
+func writeGreeting(w io.Writer, v any) error {
+	b := withJSON(make([]byte, 4), v)
+	binary.BigEndian.PutUint32(b, uint32(len(b)-4))
+	_, err := w.Write(b)
+	return err
+}
+
+func readGreeting(r io.Reader, most uint32, v any) error {
+	var head [4]byte
+	if _, err := io.ReadFull(r, head[:]); err != nil {
+		return err
+	}
+	size := binary.BigEndian.Uint32(head[:])
+	if size > most {
+		return fmt.Errorf("a greeting of %d bytes: at most %d expected", size, most)
+	}
+	b := make([]byte, size)
+	if _, err := io.ReadFull(r, b); err != nil {
+		return err
+	}
+	return json.Unmarshal(b, v)
+}

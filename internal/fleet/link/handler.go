@@ -1,0 +1,48 @@
+package link
+
+// The first byte of a frame is its kind. Kinds below FirstLease are this package's.
+const (
+	FirstLease  = 32
+	FirstCopies = 64
+	lastCopies  = 127
+)
+
+// A Handler is told what happens on connections. For one connection the calls come
+// one at a time and in order, and on a leaf Ended returns before the next connection's
+// Connected. While a call runs, nothing is read from that connection.
+type Handler interface {
+	Connected(c *Conn)
+	// Received may keep the frame, which is never empty. It ignores unknown kinds.
+	Received(c *Conn, frame []byte)
+	// Ended is the last call. err is never nil.
+	Ended(c *Conn, err error)
+}
+
+// Split gives each frame to the handler that its kind belongs to. Lease learns of a
+// connection first, and of its end last. Either may be nil.
+type Split struct{ Lease, Copies Handler }
+
+func (s Split) Connected(c *Conn) {
+	for _, h := range []Handler{s.Lease, s.Copies} {
+		if h != nil {
+			h.Connected(c)
+		}
+	}
+}
+
+func (s Split) Received(c *Conn, frame []byte) {
+	switch kind := frame[0]; {
+	case kind >= FirstLease && kind < FirstCopies && s.Lease != nil:
+		s.Lease.Received(c, frame)
+	case kind >= FirstCopies && kind <= lastCopies && s.Copies != nil:
+		s.Copies.Received(c, frame)
+	}
+}
+
+func (s Split) Ended(c *Conn, err error) {
+	for _, h := range []Handler{s.Copies, s.Lease} {
+		if h != nil {
+			h.Ended(c, err)
+		}
+	}
+}

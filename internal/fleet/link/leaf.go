@@ -1,0 +1,212 @@
+package link
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"log/slog"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/retry"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// steady is how long a connection must have lasted for its end not to count as one more
+// failure in a row.
+const steady = 5 * time.Second
+
+// LeafSetup is what a [Leaf] needs.
+type LeafSetup struct {
+	Self
+	Options ParentOptions
+	File    string // keeps the cluster and the rights; "": there is no disk
+	Handler Handler
+	Synced  func() bool
+	Report  func() Report // called only while somebody looks at the fleet, and when Synced changes
+	Logger  *slog.Logger
+}
+
+// A Leaf keeps a connection to one of its parents.
+type Leaf struct {
+	setup    LeafSetup
+	self     hop
+	below    atomic.Pointer[Parent] // nil: it is no parent
+	targets  atomic.Int64           // how many addresses the last search had
+	connects atomic.Uint64
+	wake     chan struct{} // ends a pause
+	ctx      context.Context
+	stop     context.CancelFunc
+	wg       sync.WaitGroup
+
+	mu       sync.Mutex // protects the fields below
+	options  ParentOptions
+	cluster  []string // see lineage; none: it has never had a parent
+	rights   *Rights  // of the last connection
+	current  *uplink  // nil: there is none
+	waitsFor []hop    // the chain of a parent that has never reached a cluster either
+	since    time.Time
+	problem  string // why there is no connection
+}
+
+// A memory is what a leaf keeps on disk.
+type memory struct {
+	Cluster []string    `json:"cluster"`
+	Rights  savedRights `json:"rights"`
+}
+
+// NewLeaf reads the leaf's file. It does not dial before Open.
+func NewLeaf(o LeafSetup) (*Leaf, error) {
+	var m memory
+	if err := load(o.File, &m); err != nil {
+		return nil, err
+	}
+	rights, err := m.Rights.parse()
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", o.File, err)
+	}
+	l := &Leaf{
+		setup: o, self: hop{rand.Text(), o.Name}, wake: make(chan struct{}, 1),
+		options: o.Options, cluster: m.Cluster, rights: &rights, since: time.Now(), problem: "it is being dialled",
+	}
+	l.ctx, l.stop = context.WithCancel(context.Background())
+	return l, nil
+}
+
+// Open begins to dial.
+func (l *Leaf) Open() { l.wg.Go(l.run) }
+
+// Close ends the connection, and waits for the call of Ended.
+func (l *Leaf) Close() {
+	l.stop()
+	l.wg.Wait()
+}
+
+// SetOptions applies a reload. The leaf connects again if its options or its token are
+// not those of its connection.
+func (l *Leaf) SetOptions(o ParentOptions) {
+	token, err := o.token()
+	l.mu.Lock()
+	changed, u := !reflect.DeepEqual(l.options, o), l.current
+	l.options = o
+	l.mu.Unlock()
+	if u != nil && (changed || err == nil && token != u.token) {
+		u.conn.Close(errors.New("the leaf's section parent or its token has changed"))
+	}
+	select {
+	case l.wake <- struct{}{}:
+	default:
+	}
+}
+
+// OtherParents reports whether the leaf knows more than one address.
+func (l *Leaf) OtherParents() bool { return l.targets.Load() > 1 }
+
+// Connects returns how many connections the leaf has had.
+func (l *Leaf) Connects() uint64 { return l.connects.Load() }
+
+func (l *Leaf) run() {
+	pauses := retry.Backoff{Min: 250 * time.Millisecond, Max: 4 * time.Second, Jitter: 0.9}
+	var last string // the address that was used last
+	for failures := 0; l.ctx.Err() == nil; failures++ {
+		next, err := l.search(l.ctx, last, false)
+		for next != nil {
+			began := time.Now()
+			last = next.target.address
+			if next, err = l.use(next); time.Since(began) >= steady {
+				failures = 0
+			}
+		}
+		l.failed(err)
+		select {
+		case <-time.After(pauses.After(failures + 1)):
+		case <-l.wake:
+		case <-l.ctx.Done():
+		}
+	}
+}
+
+// failed notes why there is no connection, and logs it if that is new.
+func (l *Leaf) failed(err error) {
+	l.mu.Lock()
+	known := l.problem == err.Error()
+	l.problem = err.Error()
+	l.mu.Unlock()
+	if !known && l.ctx.Err() == nil {
+		l.setup.Logger.Warn("no parent", "because", err)
+	}
+}
+
+// judge returns why a parent in this place will not do.
+func (l *Leaf) judge(at place) error {
+	if i := slices.Index(at.Chain, l.self); i >= 0 {
+		ring := append(names(at.Chain[i:]), l.self.Name)
+		slices.Reverse(ring)
+		return fmt.Errorf("a ring of leaves (%s); one of them needs a member in parent.address", strings.Join(ring, " follows "))
+	}
+	if len(at.Chain) > MaxDepth {
+		return fmt.Errorf("at most %d leaves may be in a row, and it is the last of them (%s); use a parent further up", MaxDepth, strings.Join(names(at.Chain), ", "))
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.cluster) > 0 && len(at.Cluster) > 0 && !slices.ContainsFunc(at.Cluster, func(id string) bool { return slices.Contains(l.cluster, id) }) {
+		return fmt.Errorf("it belongs to another cluster (%s) than this leaf (%s); correct parent.address, or to move the leaf, stop it and empty its node.data_dir",
+			at.Cluster[0], l.cluster[0])
+	}
+	return nil
+}
+
+// remember takes over the cluster and the rights of a connection.
+func (l *Leaf) remember(at place, rights *Rights) (cluster string) {
+	l.mu.Lock()
+	was := memory{l.cluster, l.rights.saved()}
+	is := memory{mergeIDs(l.cluster, at.Cluster), rights.saved()}
+	if l.cluster = is.Cluster; !reflect.DeepEqual(was.Rights, is.Rights) {
+		l.rights = rights
+	}
+	l.mu.Unlock()
+	if !reflect.DeepEqual(was, is) {
+		save(l.setup.File, is, l.setup.Logger)
+	}
+	return is.Cluster[0]
+}
+
+// place returns what this leaf's own leaves are told, and its rights.
+func (l *Leaf) place() (place, *Rights) {
+	synced := l.setup.Synced()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	at := place{Cluster: l.cluster}
+	if l.current != nil {
+		above := l.current.place.Load()
+		at.Chain, at.Good = above.Chain, above.Good && synced
+	} else if len(l.cluster) == 0 {
+		at.Chain = l.waitsFor
+	}
+	at.Chain = append(slices.Clone(at.Chain), l.self)
+	return at, l.rights
+}
+
+// Status returns the state of the connection, but for the delay of invalidations.
+func (l *Leaf) Status() registry.ParentStatus {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	s := registry.ParentStatus{SinceMS: time.Since(l.since).Milliseconds(), Problem: l.problem}
+	if len(l.cluster) > 0 {
+		s.Cluster = l.cluster[0]
+	}
+	if u := l.current; u != nil {
+		peer, at := u.conn.Peer(), u.place.Load()
+		s.Connected, s.Name, s.Address, s.Version, s.Token = true, peer.Name, peer.Address, peer.Version, u.conn.Rights().Token
+		s.Chain, s.RoundTripMS = names(at.Chain), milliseconds(time.Duration(u.roundTrip.Load()))
+		if !at.Good {
+			s.Problem = "it is not synced, or stops"
+		}
+	}
+	return s
+}

@@ -1,0 +1,72 @@
+package link
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"syscall"
+)
+
+const whatToDial = "parent.address must name gossip.peer_listen of a member, or leaves.listen of a leaf"
+
+var errProtocol = errors.New("it does not know leaves: upgrade it if it is an older edgecache; otherwise " + whatToDial)
+
+// explain says what a failed greeting means, and what would be right. The same fault
+// gives the same text, so that it is logged once.
+func explain(err error, t target) error {
+	if bad, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		return explainCertificate(bad, t)
+	}
+	if _, ok := errors.AsType[tls.RecordHeaderError](err); ok {
+		return errors.New("it does not speak TLS; " + whatToDial)
+	}
+	if dns, ok := errors.AsType[*net.DNSError](err); ok {
+		if dns.IsNotFound {
+			return errors.New("there is no such host; correct parent.address")
+		}
+		return errors.New("the name server does not answer for this host")
+	}
+	timeout, _ := errors.AsType[net.Error](err)
+	switch {
+	case strings.Contains(err.Error(), "no application protocol"): // alerts have no values to compare with
+		return errProtocol
+	case errors.Is(err, context.DeadlineExceeded) || timeout != nil && timeout.Timeout():
+		return errors.New("no answer in time; see that the node does not hang, and that firewalls let TCP through to this port")
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return errors.New("connection refused; start that node, or else " + whatToDial)
+	case errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET):
+		return errors.New("it closed the connection; it is busy or stops, or else " + whatToDial)
+	}
+	if op, ok := errors.AsType[*net.OpError](err); ok {
+		return op.Err // without the local port, which differs at each try
+	}
+	return err
+}
+
+func explainCertificate(bad *tls.CertificateVerificationError, t target) error {
+	cert := bad.UnverifiedCertificates[0]
+	valid := append([]string{}, cert.DNSNames...)
+	for _, ip := range cert.IPAddresses {
+		valid = append(valid, ip.String())
+	}
+	if len(valid) == 0 && len(cert.Subject.Names) == 0 {
+		return errors.New("it has no certificate; give it leaves.tls or gossip.tls, with the host " + t.host())
+	}
+	if name, ok := errors.AsType[x509.HostnameError](bad.Err); ok {
+		return fmt.Errorf("its certificate is for [%s], not for %s; dial one of these, set parent.server_name, or give it a certificate with that host",
+			plain(strings.Join(valid, ", "), maxReason/2), name.Host)
+	}
+	if _, ok := errors.AsType[x509.UnknownAuthorityError](bad.Err); ok {
+		return fmt.Errorf("its certificate is signed by %q, which this leaf does not trust; put that authority into the file of parent.ca", plain(cert.Issuer.String(), maxReason/2))
+	}
+	if invalid, ok := errors.AsType[x509.CertificateInvalidError](bad.Err); ok && invalid.Reason == x509.Expired {
+		return fmt.Errorf("a certificate of it is valid only from %s to %s; renew it, or set this machine's clock",
+			invalid.Cert.NotBefore.Format("2006-01-02 15:04"), invalid.Cert.NotAfter.Format("2006-01-02 15:04"))
+	}
+	return fmt.Errorf("its certificate: %s", plain(bad.Err.Error(), maxReason))
+}

@@ -1,0 +1,125 @@
+package link
+
+import (
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"strconv"
+	"strings"
+
+	"github.com/edgecache/edgecache/internal/outbound"
+	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/textfile"
+)
+
+// ParentOptions are the section `parent`, which makes a node a leaf.
+type ParentOptions struct {
+	Address    []string          `yaml:"address"` // host or host:port; a host is looked up at each try, and may have several addresses
+	TokenFile  string            `yaml:"token_file"`
+	CA         string            `yaml:"ca"`          // "": the system's authorities, and no check on the loopback
+	ServerName string            `yaml:"server_name"` // expected in the certificate; "": the host of the address
+	Unsynced   registry.Unsynced `yaml:"unsynced"`
+	Insecure   bool              `yaml:"insecure"` // do not check the parent's certificate
+}
+
+// LeavesOptions are the section `leaves`, which is about a node as a parent.
+type LeavesOptions struct {
+	Listen   string   `yaml:"listen"` // only on a leaf, since members use gossip.peer_listen
+	TLS      TLS      `yaml:"tls"`
+	Tokens   []string `yaml:"tokens"`    // the names of those that leaves may use; none: all
+	Max      int      `yaml:"max"`       // 0: the node takes no leaves
+	PerToken int      `yaml:"per_token"` // 0: only Max counts
+	Insecure bool     `yaml:"insecure"`  // take leaves off the loopback although there are no tokens
+}
+
+// TLS names the PEM files of the certificate that a parent shows to leaves.
+type TLS struct {
+	Cert string `yaml:"cert"`
+	Key  string `yaml:"key"`
+}
+
+func ParentDefaults() ParentOptions { return ParentOptions{Unsynced: registry.UnsyncedServeStale} }
+
+func LeavesDefaults() LeavesOptions { return LeavesOptions{Max: 4096} }
+
+// Validate returns all mistakes at once. Each begins with its key.
+func (o ParentOptions) Validate() error {
+	var errs []error
+	bad := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
+	if len(o.Address) == 0 {
+		bad("address: empty; the gossip.peer_listen of one or more members expected, for example [core-1:7402]")
+	}
+	for i, address := range o.Address {
+		if host, port, err := net.SplitHostPort(WithPort(address)); err != nil || host == "" || !isPort(port) || strings.ContainsAny(host, "/@ ") {
+			bad("address[%d]: %q: a host or host:port expected, for example core-1:7402", i, textfile.WithoutCredentials(address))
+		}
+	}
+	if _, err := o.token(); err != nil {
+		errs = append(errs, err)
+	}
+	if _, err := o.authorities(); err != nil {
+		errs = append(errs, err)
+	}
+	if o.Insecure && (o.CA != "" || o.ServerName != "") {
+		bad("insecure: it turns off the check that ca and server_name are for; remove one or the other")
+	}
+	switch o.Unsynced {
+	case registry.UnsyncedServeStale, registry.UnsyncedRevalidate, registry.UnsyncedRefuse:
+	default:
+		bad("unsynced: %q: serve-stale, revalidate or refuse expected", o.Unsynced)
+	}
+	return errors.Join(errs...)
+}
+
+// Validate returns all mistakes at once. Each begins with its key.
+func (o LeavesOptions) Validate() error {
+	var errs []error
+	bad := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
+	if _, _, err := net.SplitHostPort(o.Listen); o.Listen != "" && err != nil {
+		bad("listen: %q: host:port expected, for example :7402", o.Listen)
+	}
+	if (o.TLS.Cert == "") != (o.TLS.Key == "") {
+		bad("tls: cert and key are given together or not at all")
+	} else if o.TLS.Cert != "" {
+		if _, err := textfile.ReadKeyPair(o.TLS.Cert, o.TLS.Key); err != nil {
+			bad("tls.cert: %w", err)
+		}
+	}
+	if o.Max < 0 {
+		bad("max: %d is negative", o.Max)
+	}
+	if o.PerToken < 0 {
+		bad("per_token: %d is negative", o.PerToken)
+	}
+	return errors.Join(errs...)
+}
+
+// WithPort adds the usual port for peers to a host that has none. It leaves anything
+// else, such as a port alone, to the validation.
+func WithPort(address string) string {
+	host := strings.Trim(address, "[]")
+	if _, err := netip.ParseAddr(host); err == nil || !strings.ContainsAny(address, ":/ ") && strings.Trim(address, "0123456789") != "" {
+		return net.JoinHostPort(host, "7402")
+	}
+	return address
+}
+
+func isPort(text string) bool {
+	port, err := strconv.ParseUint(text, 10, 16)
+	return err == nil && port > 0
+}
+
+// token reads the token. It is "" without a file.
+func (o ParentOptions) token() (string, error) { return outbound.Token("token", "", o.TokenFile).Get() }
+
+// authorities reads the file of ca. nil stands for those of the system.
+func (o ParentOptions) authorities() (pool *x509.CertPool, err error) {
+	if o.CA != "" {
+		if pool, err = textfile.ReadAuthorities(o.CA); err != nil {
+			return nil, fmt.Errorf("ca: %w", err)
+		}
+	}
+	return pool, nil
+}

@@ -1,0 +1,274 @@
+package link
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/time/rate"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/peer"
+
+	"github.com/edgecache/edgecache/internal/door"
+)
+
+// Handshakes that may be under way. One address, which may be that of a whole site,
+// cannot take all places.
+const (
+	maxGreeters   = 512
+	maxGreetersAt = 128
+)
+
+var errRights = errors.New("the leaf's token is gone or has expired, or its rights have changed")
+
+// A session is a leaf that was let in.
+type session struct {
+	id     string
+	peer   Peer
+	zone   string
+	since  time.Time
+	socket *socket
+	pass   *door.Pass
+	rights Rights
+	most   *Rights       // those of the parent, which rights are within
+	opened chan struct{} // closed when conn is set
+	conn   *Conn         // set once, under Parent.mu
+	quiet  quiet         // only for Parent.watch
+
+	told      atomic.Pointer[place]
+	said      atomic.Pointer[Report]
+	asked     atomic.Pointer[round] // the one that waits for this leaf
+	roundTrip atomic.Int64
+}
+
+// Serve takes a connection of which nothing has been read. It does not wait.
+func (p *Parent) Serve(raw net.Conn) {
+	from, _ := netip.ParseAddrPort(raw.RemoteAddr().String())
+	addr := from.Addr().Unmap()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.closed || p.greeters >= maxGreeters || p.greeting[addr] >= maxGreetersAt {
+		p.refusals.total.Add(1)
+		raw.Close()
+		return
+	}
+	p.greeters++
+	p.greeting[addr]++
+	p.wg.Go(func() {
+		if !p.greet(&socket{Conn: raw}, addr) {
+			raw.Close()
+		}
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.greeters--
+		if p.greeting[addr]--; p.greeting[addr] == 0 {
+			delete(p.greeting, addr)
+		}
+	})
+}
+
+// greet reports whether a connection has become a leaf's stream.
+func (p *Parent) greet(raw *socket, from netip.Addr) bool {
+	ctx, cancel := context.WithTimeout(p.ctx, patience)
+	defer cancel()
+	defer context.AfterFunc(ctx, func() { raw.Close() })()
+	conn := tls.Server(raw, &tls.Config{
+		MinVersion: tls.VersionTLS13, NextProtos: []string{Protocol}, SessionTicketsDisabled: true,
+		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return p.certificate(), nil },
+	})
+	var h hello
+	if err := readGreeting(conn, maxHello, &h); err != nil {
+		if strings.Contains(err.Error(), "certificate") { // alerts have no values to compare with
+			p.refuse(from, "", fmt.Errorf("the leaf does not trust this node's certificate, and its log says why: %w", err))
+		}
+		return false
+	}
+	s := &session{
+		id: strings.ToLower(rand.Text()[:10]), zone: plain(h.Zone, maxName), since: time.Now(), socket: raw, opened: make(chan struct{}),
+		peer: Peer{Name: plain(h.Name, maxName), Version: plain(h.Version, maxName), Address: raw.RemoteAddr().String()},
+	}
+	w, err := p.admit(s, from, h.Token)
+	if err != nil {
+		p.refuse(from, s.peer.Name, err)
+		w.Refused = err.Error()
+		_ = writeGreeting(conn, w) // the connection ends either way
+		return false
+	}
+	if writeGreeting(conn, w) == nil && p.awaitStream(ctx, conn, s) {
+		return true
+	}
+	return !p.remove(s, false)
+}
+
+// awaitStream hands a connection to gRPC once the leaf has sent one byte. A leaf that
+// prefers another parent closes the connection instead.
+func (p *Parent) awaitStream(ctx context.Context, conn *tls.Conn, s *session) bool {
+	if _, err := conn.Read(make([]byte, 1)); err != nil {
+		return false
+	}
+	select {
+	case p.handover.conns <- sessionConn{conn, s}:
+	case <-ctx.Done():
+	}
+	select {
+	case <-s.opened:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// admit gives a session its rights and its place, or says why not.
+func (p *Parent) admit(s *session, from netip.Addr, token string) (w welcome, err error) {
+	if s.pass, err = p.setup.Admit(from, token); err != nil {
+		return w, err
+	}
+	defer func() {
+		if err != nil {
+			s.pass.Release()
+		}
+	}()
+	policy, pass := p.policy.Load(), s.pass
+	if err := policy.allows(pass); err != nil {
+		pass.Audit(s.peer.Name, "leaf-connect", "", err)
+		return w, err
+	}
+	w = welcome{Name: p.setup.Name, Version: p.setup.Version}
+	w.Place, s.most = p.place()
+	switch {
+	case len(w.Place.Cluster) == 0 && p.setup.Above != nil:
+		return w, errors.New("it is a leaf that has never reached a parent itself")
+	case len(w.Place.Cluster) == 0:
+		return w, errors.New("it has not entered its cluster yet")
+	}
+	s.rights = Rights{Token: pass.Token, Invalidate: pass.Invalidate || pass.Anonymous && policy.Insecure, Write: pass.Write, Registries: pass.Registries, Reads: pass.Reads}
+	if s.most != nil {
+		s.rights = s.rights.within(s.most)
+	}
+	at := w.Place
+	s.told.Store(&at)
+	s.said.Store(&Report{})
+	w.Rights = s.rights.saved()
+	return w, p.add(s, policy)
+}
+
+func (p *Parent) add(s *session, policy *Policy) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch token := s.pass.Token; {
+	case len(p.sessions) >= policy.Max:
+		return fmt.Errorf("it has %d leaves, which is its leaves.max; raise that, or add parents", policy.Max)
+	case policy.PerToken > 0 && p.byToken[token] >= policy.PerToken:
+		return fmt.Errorf("it has %d leaves with token %s, which is its leaves.per_token; raise that, or use another token", policy.PerToken, token)
+	}
+	p.sessions[s] = struct{}{}
+	p.byToken[s.pass.Token]++
+	return nil
+}
+
+// remove forgets a session, and reports whether it did. One that has a stream stays
+// until that has ended.
+func (p *Parent) remove(s *session, ended bool) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if s.conn != nil && !ended {
+		return false
+	}
+	delete(p.sessions, s)
+	if p.byToken[s.pass.Token]--; p.byToken[s.pass.Token] == 0 {
+		delete(p.byToken, s.pass.Token)
+	}
+	s.pass.Release()
+	return true
+}
+
+// serveStream serves the one stream of a session.
+func (p *Parent) serveStream(g grpc.ServerStream) error {
+	from, _ := peer.FromContext(g.Context())
+	s := from.AuthInfo.(admission).session
+	c := newConn(&stream{g, s.socket}, s.peer, s.rights, MaxFrame)
+	c.audit = func(what, detail string, err error) { s.pass.Audit(s.peer.Name, what, detail, err) }
+	p.mu.Lock()
+	_, waits := p.sessions[s]
+	if waits = waits && s.conn == nil; waits {
+		s.conn = c
+	}
+	p.mu.Unlock()
+	if !waits {
+		return errors.New("a connection has one stream")
+	}
+	close(s.opened)
+	defer p.remove(s, true)
+	defer context.AfterFunc(s.pass.Allowed, func() {
+		if p.setup.Draining() { // the end of the data port ends all passes
+			c.Close(errors.New("it stops"))
+		}
+		c.Close(errRights)
+	})()
+	if err := p.policy.Load().allows(s.pass); err != nil { // it may have changed since the greeting, like the place
+		c.Close(err)
+	}
+	at, most := p.place()
+	s.follow(&at, most)
+	p.setup.Logger.Debug("leaf connected", "leaf", s.peer.Name, "address", s.peer.Address, "token", s.pass.Token)
+	err := c.serve(p.setup.Handler, func(_ *Conn, frame []byte) { p.received(s, frame) })
+	if s.settle(); errors.Is(err, ErrSlow) {
+		p.refusals.slow.Add(1)
+		p.warn("leaf dropped; it will connect again and catch up", "leaf", s.peer.Name, "address", s.peer.Address, "because", err)
+	}
+	p.setup.Logger.Debug("leaf gone", "leaf", s.peer.Name, "address", s.peer.Address, "because", err)
+	return nil
+}
+
+// follow tells the leaf what has changed above it.
+func (s *session) follow(at *place, most *Rights) {
+	if most != s.most {
+		s.conn.Close(errors.New("its own rights have changed"))
+	} else if !s.told.Swap(at).equal(*at) {
+		s.conn.Send(withJSON([]byte{kindPlace}, at))
+	}
+}
+
+func (p *Parent) received(s *session, frame []byte) {
+	switch frame[0] {
+	case kindPing:
+		s.conn.Send([]byte{kindPong})
+	case kindReport:
+		s.hear(frame[1:])
+	case kindAnswer:
+		s.hear(frame[1:])
+		s.settle()
+	case kindPage:
+		p.surveys.deliver(s, frame[1:])
+	}
+}
+
+// refusals count what went wrong with leaves, and keep the log short.
+type refusals struct {
+	total, slow atomic.Uint64
+	lines       *rate.Limiter
+}
+
+// Failures returns how many connections were refused, and how many leaves were
+// dropped because they did not keep up.
+func (p *Parent) Failures() (refused, slow uint64) {
+	return p.refusals.total.Load(), p.refusals.slow.Load()
+}
+
+func (p *Parent) refuse(from netip.Addr, leaf string, err error) {
+	p.refusals.total.Add(1)
+	p.warn("leaf refused", "leaf", leaf, "address", from, "told", err)
+}
+
+func (p *Parent) warn(text string, args ...any) {
+	if p.refusals.lines.Allow() {
+		p.setup.Logger.Warn(text, args...)
+	}
+}

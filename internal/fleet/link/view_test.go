@@ -1,0 +1,52 @@
+package link_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/edgecache/edgecache/internal/fleet/link"
+	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/registry"
+)
+
+func TestTheViewHasEachLeafOnceAndTheWorstFirst(t *testing.T) {
+	t.Parallel()
+	far := openParent(t, "member-1")
+	near := openParent(t, "near", func(p *parent, _ *link.ParentSetup) { p.peers.Store(uint64(1), far) })
+	site := newLeaf(t, "site", dialing(far.Addr()))
+	atSite := openParent(t, "site", below(site))
+	site.Open()
+	says := func(r link.Report) func(*link.LeafSetup) {
+		return func(o *link.LeafSetup) {
+			o.Report, o.Synced = func() link.Report { return r }, func() bool { return r.Synced }
+		}
+	}
+	openLeaf(t, "a", dialing(near.Addr()))
+	openLeaf(t, "b\x1b", dialing(atSite.Addr()))
+	openLeaf(t, "y", dialing(near.Addr()), says(link.Report{Synced: true, Problems: []string{"store\nfull"}}))
+	gone := openLeaf(t, "z", dialing(atSite.Addr()), says(link.Report{}))
+	expect := func(q registry.FleetQuery, want string) {
+		t.Helper()
+		testkit.Eventually(t, "the view", func() error {
+			var got string
+			for q := q; ; {
+				f := near.View(t.Context(), q, []registry.MemberStatus{{Name: "member-1"}})
+				for _, l := range f.Leaves {
+					got += fmt.Sprintf("%s<%s%v ", l.Name, l.Parent, l.Problems)
+				}
+				if q.After = f.Next; f.Next == "" {
+					got += fmt.Sprint(f.Totals, f.Members[0].Below.Leaves)
+					break
+				}
+			}
+			if got != want {
+				return fmt.Errorf("got %s, want %s", got, want)
+			}
+			return nil
+		})
+	}
+	expect(registry.FleetQuery{Limit: 2}, "z<site[] y<near[store?full] a<near[] b?<site[] site<member-1[] {5 4 1 map[1:5]} 3")
+	gone.Close()
+	expect(registry.FleetQuery{Limit: 9, Parent: "site"}, "b?<site[] {4 4 1 map[1:4]} 2")
+	expect(registry.FleetQuery{Limit: 9, Contains: "it"}, "site<member-1[] {4 4 1 map[1:4]} 2")
+}
