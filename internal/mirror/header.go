@@ -1,0 +1,135 @@
+package mirror
+
+import (
+	"iter"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+)
+
+// hopByHop are the headers that concern one connection or the next proxy.
+var hopByHop = []string{"Connection", "Keep-Alive", "Proxy-Authenticate", "Proxy-Authentication-Info", "Proxy-Authorization",
+	"Proxy-Connection", "Te", "Trailer", "Transfer-Encoding", "Upgrade"}
+
+// forAllRecipients stay even if Connection names them, which RFC 9110 forbids. Without
+// them, a response for one user would look like one for all.
+var forAllRecipients = []string{"Cache-Control", "Cdn-Cache-Control", "Content-Encoding", "Set-Cookie", "Vary"}
+
+// IsHopByHop reports whether a header with this canonical name never crosses a mirror.
+func IsHopByHop(name string) bool { return slices.Contains(hopByHop, name) }
+
+// EndToEnd removes the headers that concern one connection, and Content-Length.
+func EndToEnd(h http.Header) {
+	for name := range Members(h["Connection"]...) {
+		if name = http.CanonicalHeaderKey(name); !slices.Contains(forAllRecipients, name) {
+			delete(h, name)
+		}
+	}
+	for _, name := range hopByHop {
+		delete(h, name)
+	}
+	delete(h, "Content-Length")
+}
+
+// Members returns the members of a header's lines, which commas outside of quotes
+// separate. They are trimmed, and none is empty.
+func Members(lines ...string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for _, line := range lines {
+			for line != "" {
+				var member string
+				if member, line = CutMember(line); member != "" && !yield(member) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// CutMember cuts the first member off a line of a header, and trims it.
+func CutMember(line string) (member, rest string) {
+	quoted := false
+	for i := 0; i < len(line); i++ {
+		switch c := line[i]; {
+		case c == '\\' && quoted:
+			i++
+		case c == '"':
+			quoted = !quoted
+		case c == ',' && !quoted:
+			return strings.Trim(line[:i], " \t"), line[i+1:]
+		}
+	}
+	return strings.Trim(line, " \t"), ""
+}
+
+// ParseDate reads a date in one of the three forms of HTTP, in any case. Unlike
+// [http.ParseTime] it refuses further spaces and missing digits, because an invalid
+// Expires means that the response has expired.
+func ParseDate(s string) (time.Time, bool) {
+	upper := strings.ToUpper(s)
+	for _, layout := range [...]string{http.TimeFormat, "Monday, 02-Jan-06 15:04:05 GMT", time.ANSIC} {
+		t, err := time.Parse(layout, upper)
+		if err != nil {
+			continue
+		}
+		// A wrong day of the week does no harm.
+		_, want, _ := strings.Cut(t.Format(layout), " ")
+		if _, got, _ := strings.Cut(s, " "); strings.EqualFold(got, want) {
+			return t, true
+		}
+	}
+	return time.Time{}, false
+}
+
+// Tags returns the surrogate keys in Surrogate-Key, xkey and Cache-Groups, sorted.
+func Tags(h http.Header) (tags []string) {
+	for _, line := range h["Surrogate-Key"] {
+		tags = append(tags, strings.Fields(line)...)
+	}
+	for member := range Members(h["Xkey"]...) {
+		tags = append(tags, strings.Fields(member)...)
+	}
+	for member := range Members(h["Cache-Groups"]...) {
+		if group, _ := Unquote(member); group != "" {
+			tags = append(tags, group)
+		}
+	}
+	slices.Sort(tags)
+	return slices.Compact(tags)
+}
+
+// Unquote returns the content of the quoted string with which s begins, and what
+// follows that. If there is none, it returns s itself.
+func Unquote(s string) (text, rest string) {
+	if !strings.HasPrefix(s, `"`) {
+		return s, ""
+	}
+	var b []byte
+	for i := 1; i < len(s); i++ {
+		if s[i] == '"' {
+			return string(b), s[i+1:]
+		}
+		if s[i] == '\\' && i+1 < len(s) {
+			i++
+		}
+		b = append(b, s[i])
+	}
+	return s, ""
+}
+
+// Unkeyed returns the request headers by which a response with this header varies,
+// and which names lack. A client that has sent one of them must pass, because the
+// response was made without it.
+func (o *Options) Unkeyed(response http.Header) (names []string) {
+	for member := range Members(response["Vary"]...) {
+		name := http.CanonicalHeaderKey(member)
+		_, configured := o.configured(name)
+		// A request with a credential passes, or has a name of its own.
+		keyed := configured || IsCredential(name) || name == "Accept-Encoding" || name == "Host" || slices.Contains(o.Vary, name)
+		if !keyed && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}

@@ -1,0 +1,246 @@
+package mirror
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/door"
+	"github.com/edgecache/edgecache/internal/outbound"
+	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/textfile"
+)
+
+// These are the values of Options.Credentials.
+const (
+	CredentialsPass     = "pass"     // a request with a credential passes
+	CredentialsSeparate = "separate" // each credential has entries of its own
+)
+
+const (
+	defaultMaxBody   = 2 << 20 // fits into a frame between nodes
+	largestMaxBody   = 32 << 20
+	defaultMaxUpload = 64 << 20
+	defaultTimeout   = 30 * time.Second
+)
+
+// Options configure a mirror. The fields with a YAML name are keys of the registry's
+// configuration, and the program sets the others. The methods with a pointer as
+// receiver need valid options that have been through [Options.WithDefaults].
+type Options struct {
+	Address   string            `yaml:"address"` // the origin's base URL
+	Headers   map[string]string `yaml:"headers,omitempty"`
+	TokenFile string            `yaml:"token_file,omitempty"` // read before each request, so that it can be renewed
+	TLS       outbound.TLS      `yaml:"tls,omitempty"`        // towards the origin
+
+	Listen    string   `yaml:"listen"`
+	ListenTLS door.TLS `yaml:"listen_tls,omitempty"`
+
+	Vary        registry.Strings `yaml:"vary"`              // request headers that reach the origin, and are part of the name
+	Forward     registry.Strings `yaml:"forward,omitempty"` // those that reach the origin, and are not part of the name
+	Credentials string           `yaml:"credentials"`
+	Strict      bool             `yaml:"strict,omitempty"` // follow RFC 9111 also during an outage
+	MaxBody     registry.Size    `yaml:"max_body"`         // larger responses are not stored
+	MaxUpload   registry.Size    `yaml:"max_upload"`
+	Rules       []Rule           `yaml:"rules,omitempty"`
+
+	// Provenance is a digest of whom the mirror asks, and as who. Each record has that
+	// of its fetch. WithDefaults computes it, unless a leaf has set its parent's.
+	Provenance string `yaml:"-"`
+	// Guarded is set on a leaf whose parent has [Options.OwnCredential].
+	Guarded bool `yaml:"-"`
+
+	Name    string                                   `yaml:"-"` // of the registry
+	Timeout time.Duration                            `yaml:"-"` // how long the origin may take for the head of a response
+	Logger  *slog.Logger                             `yaml:"-"` // nil: discard
+	Trace   registry.Trace                           `yaml:"-"` // nil: off
+	Inject  func(ctx context.Context, h http.Header) `yaml:"-"` // adds trace headers; nil: none
+}
+
+// Defaults returns the options of a configuration that sets no key.
+func Defaults() Options {
+	return Options{Vary: registry.Strings{"Accept"}, Credentials: CredentialsPass, MaxBody: defaultMaxBody, MaxUpload: defaultMaxUpload}
+}
+
+// WithDefaults returns a copy in which nothing is left open, and whose names of
+// headers are canonical. An empty Vary stays empty.
+func (o Options) WithDefaults() Options {
+	o.Name = cmp.Or(o.Name, "http")
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	o.Timeout = cmp.Or(o.Timeout, defaultTimeout)
+	o.Credentials = cmp.Or(o.Credentials, CredentialsPass)
+	o.MaxBody, o.MaxUpload = cmp.Or(o.MaxBody, defaultMaxBody), cmp.Or(o.MaxUpload, defaultMaxUpload)
+	o.Address = strings.TrimRight(o.Address, "/")
+	o.Vary, o.Forward = canonical(o.Vary), canonical(o.Forward)
+	if o.Provenance == "" {
+		headers := http.Header{}
+		outbound.Authorize(headers, o.Headers, "")
+		o.Provenance = outbound.Identity(o.Address, headers, o.TokenFile != "", o.TLS.Cert != "")
+	}
+	return o
+}
+
+func canonical(names []string) (out []string) {
+	for _, name := range names {
+		out = append(out, http.CanonicalHeaderKey(name))
+	}
+	slices.Sort(out)
+	return slices.Compact(out)
+}
+
+// Outbound returns the keys that the node adds to each request to the origin.
+func (o *Options) Outbound() outbound.Credentials {
+	return outbound.Credentials{TokenFile: o.TokenFile, Headers: o.Headers}
+}
+
+// OwnCredential reports whether the node logs in to the origin for all clients.
+// A client's Authorization is then meant for the node, and never reaches the origin.
+func (o *Options) OwnCredential() bool {
+	if o.Credentials == CredentialsSeparate {
+		return false
+	}
+	for name := range o.Headers {
+		if IsCredential(http.CanonicalHeaderKey(name)) || outbound.IsSecretName(name) {
+			return true
+		}
+	}
+	return o.TokenFile != "" || o.Guarded
+}
+
+// configured returns the value that the key `headers` gives to a header.
+func (o *Options) configured(header string) (string, bool) {
+	for name, value := range o.Headers {
+		if strings.EqualFold(name, header) {
+			return value, true
+		}
+	}
+	return "", false
+}
+
+// Validate returns all mistakes at once. Each begins with its configuration key.
+// Validate also reads the files that the options name for the origin.
+func (o Options) Validate() error {
+	o = o.WithDefaults()
+	_, tlsErr := o.TLS.Config(outbound.CAReplace)
+	errs := []error{checkAddress(o.Address), o.checkListener(), tlsErr, o.checkCredentials(), o.checkRules()}
+	errs = append(errs, o.Outbound().Mistakes(slices.Concat(hopByHop, setByMirror)...)...)
+	for _, name := range o.Vary {
+		errs = append(errs, o.checkHeader("vary", name))
+	}
+	for _, name := range o.Forward {
+		errs = append(errs, o.checkHeader("forward", name))
+	}
+	if o.MaxBody < 0 || o.MaxBody > largestMaxBody {
+		errs = append(errs, fmt.Errorf("max_body: %s: at most %s expected; larger responses stream through", o.MaxBody, registry.Size(largestMaxBody)))
+	}
+	if o.MaxUpload < 0 {
+		errs = append(errs, fmt.Errorf("max_upload: %d is negative", o.MaxUpload))
+	}
+	if o.Timeout < 0 {
+		errs = append(errs, fmt.Errorf("timeout: %s is negative", o.Timeout))
+	}
+	return errors.Join(errs...)
+}
+
+func checkAddress(address string) error {
+	u, err := url.Parse(address)
+	shown := textfile.WithoutCredentials(textfile.WithoutLogin(address))
+	switch {
+	case address == "":
+		return errors.New("address: missing; the origin's base URL expected, like https://api.example")
+	case err != nil: // it quotes the URL, which may contain a password
+		return errors.New("address: not a URL; one like https://api.example expected")
+	case u.Scheme != "http" && u.Scheme != "https":
+		return fmt.Errorf("address: %q: scheme http:// or https:// expected", shown)
+	case u.Hostname() == "":
+		return fmt.Errorf("address: %q has no host", shown)
+	case u.User != nil:
+		return errors.New(`address: it has a user; put the login into headers, as in {Authorization: "Basic ${env.LOGIN}"}`)
+	case u.RawQuery != "" || u.ForceQuery || strings.Contains(address, "#"):
+		return errors.New("address: a base URL without query and fragment expected")
+	case CheckTarget(u.EscapedPath()+"/") != nil:
+		return fmt.Errorf("address: %q: a path without . and .. expected", shown)
+	}
+	return nil
+}
+
+func (o *Options) checkListener() error {
+	var errs []error
+	_, port, err := net.SplitHostPort(o.Listen)
+	if err == nil {
+		_, err = strconv.ParseUint(port, 10, 16)
+	}
+	switch {
+	case o.Listen == "":
+		errs = append(errs, errors.New("listen: missing; a mirror needs a port of its own, like 127.0.0.1:8081"))
+	case err != nil:
+		errs = append(errs, fmt.Errorf("listen: %q: host:port expected, like 127.0.0.1:8081", o.Listen))
+	}
+	if t := o.ListenTLS; t != (door.TLS{}) && (t.Cert == "" || t.Key == "") {
+		errs = append(errs, errors.New("listen_tls: both cert and key expected"))
+	}
+	return errors.Join(errs...)
+}
+
+func (o *Options) checkCredentials() error {
+	_, authorization := o.configured("Authorization")
+	_, cookie := o.configured("Cookie")
+	switch {
+	case o.Credentials != CredentialsPass && o.Credentials != CredentialsSeparate:
+		// The value is not quoted, because the key invites a password.
+		return fmt.Errorf("credentials: %s or %s expected; the node's own credential belongs in token_file or headers", CredentialsPass, CredentialsSeparate)
+	case o.Credentials == CredentialsSeparate && (o.TokenFile != "" || authorization || cookie):
+		return errors.New("credentials: separate sends each client's own credential, and token_file or headers would replace it; one of them expected")
+	}
+	return nil
+}
+
+// setByMirror are the request headers that decide which part or which form of a
+// response comes. The mirror needs the whole one, in the form that it stores.
+var setByMirror = []string{"Accept-Encoding", "Content-Length", "Expect", "If-Match", "If-Modified-Since", "If-None-Match",
+	"If-Range", "If-Unmodified-Since", "Range"}
+
+// rerouting are the request headers for which many servers answer another request
+// or write other links, without saying so in Vary.
+var rerouting = []string{"Forwarded", "X-Forwarded-Host", "X-Forwarded-Prefix", "X-Forwarded-Proto", "X-Http-Method-Override",
+	"X-Original-Url", "X-Rewrite-Url"}
+
+// checkHeader returns the mistake in a member of `vary` or `forward`.
+func (o *Options) checkHeader(key, name string) error {
+	_, configured := o.configured(name)
+	why := ""
+	switch {
+	case name == "" || strings.ContainsFunc(name, func(r rune) bool { return r > 'z' || !isUnreserved(byte(r)) }):
+		return fmt.Errorf("%s: %q: the name of a header expected, like Accept-Language", key, name)
+	case IsCredential(name):
+		why = "is a credential; use `credentials: separate` to keep entries for each"
+	case IsHopByHop(name):
+		why = "concerns one connection, and never reaches the origin"
+	case name == "Host":
+		why = "is that of address; set another one in headers"
+	case slices.Contains(setByMirror, name):
+		why = "is handled by the mirror itself; leave it out"
+	case outbound.IsSecretName(name) && key == "vary":
+		why = "looks like a secret, and operators see the names of entries; use a rule with pass, or put the node's own key into headers"
+	case outbound.IsSecretName(name):
+		why = "looks like a secret, and all clients would get the response to it; use a rule with pass, or put the node's own key into headers"
+	case configured:
+		why = "is in headers too, which replaces the client's value; one of them expected"
+	case key == "forward" && slices.Contains(o.Vary, name):
+		why = "is in vary too, which sends it already; one of them expected"
+	case key == "forward" && slices.Contains(rerouting, name):
+		why = "would let one client shape the response that all get; put it into vary or headers"
+	default:
+		return nil
+	}
+	return fmt.Errorf("%s: %s %s", key, name, why)
+}

@@ -1,0 +1,20 @@
+package mirror
+
+import (
+	"io"
+	"net/http"
+)
+
+// A NotSentError says why a request cannot pass. Clients may read it.
+type NotSentError string
+
+func (e NotSentError) Error() string { return string(e) }
+
+// A Passed is a client's whole request on its way to the origin.
+type Passed struct {
+	Method string
+	Target string      // the path and the query as the client wrote them
+	Header http.Header // with canonical names; the sender changes it
+	Body   io.Reader   // nil: none; the sender may still read it after it has returned
+	Length int64       // of Body; -1: unknown
+}

@@ -1,0 +1,150 @@
+package mirror
+
+import (
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/net/http/httpguts"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A record has the body in Document, and each header in Metadata, with "\n" between
+// its lines. These further keys are no names of headers. All of that is on disk.
+const (
+	statusKey = ":status"
+	ageKey    = ":age"  // in seconds
+	fromKey   = ":from" // Options.Provenance
+	whyKey    = ":why"  // only of a marker
+)
+
+// A Reason says why a response is not shared.
+type Reason string
+
+// These are the reasons.
+const (
+	ReasonPrivate Reason = "private" // private, no-store or Set-Cookie
+	ReasonVary    Reason = "vary"    // Vary has *, or a header of Options.Forward that the request had
+	ReasonStatus  Reason = "status"  // a status such as 401 or 307 without a TTL
+	ReasonStream  Reason = "stream"  // an event stream, or a body whose end nothing marks
+	ReasonSize    Reason = "size"    // above Options.MaxBody, or too many tags
+	ReasonForeign Reason = "foreign" // the record is of another origin or credential, or is no response
+)
+
+// markerTTL is how long requests pass before the next one tries to store a response.
+const markerTTL = 10 * time.Second
+
+// NewRecord returns the record of a response that had this age when it came. The
+// header must have been through [EndToEnd].
+func (o *Options) NewRecord(name string, status int, header http.Header, body []byte, age time.Duration) *registry.Record {
+	meta := map[string]string{statusKey: strconv.Itoa(status), fromKey: o.Provenance}
+	if age >= time.Second {
+		meta[ageKey] = strconv.FormatInt(int64(age/time.Second), 10)
+	}
+	for key, lines := range header {
+		if key != "Age" {
+			meta[key] = strings.Join(lines, "\n")
+		}
+	}
+	return &registry.Record{Key: registry.Key{Name: name}, Metadata: registry.MetadataOf(meta), Document: body,
+		MediaType: header.Get("Content-Type"), Tags: Tags(header)}
+}
+
+// Marker returns the record which says that requests of a name must pass.
+func Marker(name string, why Reason) *registry.Record {
+	return &registry.Record{Key: registry.Key{Name: name}, Metadata: registry.Metadata{{Key: whyKey, Value: string(why)}},
+		Wishes: registry.Freshness{TTL: markerTTL}}
+}
+
+// Status returns the status of a record's response, or 0 for a marker.
+func Status(rec *registry.Record) int {
+	text, _ := rec.Metadata.Get(statusKey)
+	if len(text) != 3 {
+		return 0
+	}
+	if status, err := strconv.Atoi(text); err == nil && status >= 200 {
+		return status
+	}
+	return 0
+}
+
+// IsNegative reports whether a record is a marker, or says that there is no such thing.
+func IsNegative(rec *registry.Record) bool {
+	status := Status(rec)
+	return status == 0 || status == http.StatusNotFound || status == http.StatusGone
+}
+
+// A Field is one line of a header.
+type Field struct{ Name, Value string }
+
+// A Head is what a record says of its response, apart from the body. Nobody may
+// change it.
+type Head struct {
+	Status   int // 0: the request must pass, and only Why is set
+	Why      Reason
+	Age      time.Duration // of the response when it came; clients get the sum of this and the entry's age
+	Fields   []Field       // by canonical name; without Age, Content-Length and hop-by-hop headers
+	ETag     string        // with its quotes; "": none
+	Modified time.Time     // Last-Modified, or else Date; zero: neither is valid
+	Gzip     bool          // the body is packed with gzip, and with nothing else
+	Unkeyed  []string      // see [Options.Unkeyed]
+}
+
+// Head reads a record. It allocates, so keep the result with [registry.Record.Derive].
+//
+// After a change of the configuration the cache still serves older records while the
+// origin fails. One that was fetched elsewhere, or with another credential of the
+// node, counts as a marker. So does one that no response could have made.
+func (o *Options) Head(rec *registry.Record) *Head {
+	h := &Head{Status: Status(rec)}
+	if why, marker := rec.Metadata.Get(whyKey); marker {
+		return &Head{Why: Reason(why)}
+	}
+	if from, _ := rec.Metadata.Get(fromKey); h.Status == 0 || from != o.Provenance {
+		return &Head{Why: ReasonForeign}
+	}
+	for name, lines := range rec.Metadata.All() {
+		if name == ageKey {
+			seconds, _ := strconv.ParseUint(lines, 10, 31) // 0 or the greatest value if it is invalid
+			h.Age = time.Duration(seconds) * time.Second
+		}
+		if strings.HasPrefix(name, ":") {
+			continue
+		}
+		for line := range strings.SplitSeq(lines, "\n") {
+			if !isStored(name) || !httpguts.ValidHeaderFieldValue(line) {
+				return &Head{Why: ReasonForeign}
+			}
+			h.Fields = append(h.Fields, Field{name, line})
+		}
+	}
+	header := h.Header()
+	h.ETag, h.Gzip, h.Unkeyed = header.Get("Etag"), IsGzip(header), o.Unkeyed(header)
+	var said bool
+	if h.Modified, said = ParseDate(header.Get("Last-Modified")); !said {
+		h.Modified, _ = ParseDate(header.Get("Date"))
+	}
+	return h
+}
+
+func isStored(name string) bool {
+	return httpguts.ValidHeaderFieldName(name) && name == http.CanonicalHeaderKey(name) && !IsHopByHop(name) &&
+		name != "Age" && name != "Content-Length" && name != "Set-Cookie"
+}
+
+// Header returns a copy of the fields.
+func (h *Head) Header() http.Header {
+	header := make(http.Header, len(h.Fields))
+	for _, f := range h.Fields {
+		header[f.Name] = append(header[f.Name], f.Value)
+	}
+	return header
+}
+
+// IsGzip reports whether a response is packed with gzip, and with nothing else.
+func IsGzip(response http.Header) bool {
+	codings := response["Content-Encoding"]
+	return len(codings) == 1 && (strings.EqualFold(codings[0], "gzip") || strings.EqualFold(codings[0], "x-gzip"))
+}

@@ -1,0 +1,116 @@
+package mirror
+
+import (
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+// ErrTooLong says that a selector is longer than any name, so nothing of it is stored.
+var ErrTooLong = fmt.Errorf("nothing is stored for a URL of more than %d bytes", registry.MaxName)
+
+// URLSelector returns the selector for all variants and credentials of one target.
+// It is a prefix, because a tag would void every fetch of the registry. An empty
+// name of the registry means all registries.
+func URLSelector(registryName, target string) (registry.Selector, error) {
+	if err := CheckTarget(target); err != nil {
+		return registry.Selector{}, err
+	}
+	return selectorOf(registryName, Encoded(target)[1:]+"#")
+}
+
+// PrefixSelector returns the selector for all targets that begin with a prefix. The
+// prefix "/" needs the name of the registry.
+func PrefixSelector(registryName, prefix string) (registry.Selector, error) {
+	// A prefix may end in the middle of a segment, as /. does.
+	if err := CheckTarget(prefix + "00"); err != nil {
+		return registry.Selector{}, err
+	}
+	return selectorOf(registryName, Encoded(prefix)[1:])
+}
+
+// PurgeSelector returns the selector for a target that a person has written: a prefix if
+// it ends with *, and otherwise one URL.
+func PurgeSelector(registryName, target string) (registry.Selector, error) {
+	if prefix, ok := strings.CutSuffix(target, "*"); ok {
+		return PrefixSelector(registryName, prefix)
+	}
+	return URLSelector(registryName, target)
+}
+
+func selectorOf(registryName, prefix string) (registry.Selector, error) {
+	if len(prefix) > registry.MaxName {
+		return registry.Selector{}, ErrTooLong
+	}
+	return registry.Selector{Key: registry.Key{Registry: registryName}, Prefix: prefix}, nil
+}
+
+// TargetOf returns the target of a URL of a mirror as it is written, or else the
+// text itself.
+func TargetOf(address string) string {
+	scheme, rest, ok := strings.Cut(address, "://")
+	if !ok || !strings.EqualFold(scheme, "http") && !strings.EqualFold(scheme, "https") {
+		return address
+	}
+	at := strings.IndexAny(rest, "/?#")
+	if at < 0 {
+		return "/"
+	}
+	return "/" + strings.TrimPrefix(rest[at:], "/")
+}
+
+// Changed returns what a successful write to a target invalidates: its URL, the
+// prefixes of its rule, and the URLs of this mirror that the response's Location and
+// Content-Location name. host is the client's header Host.
+func (o *Options) Changed(target, host string, response http.Header) (list []registry.Selector) {
+	prefixes := o.Rule(target).Invalidate
+	if slices.Contains(prefixes, invalidateNone) {
+		return nil
+	}
+	add := func(s registry.Selector, err error) {
+		if err == nil && !slices.Contains(list, s) { // nothing is stored for a URL that has no selector
+			list = append(list, s)
+		}
+	}
+	add(URLSelector(o.Name, target))
+	for _, header := range []string{"Location", "Content-Location"} {
+		if link := response.Get(header); link != "" {
+			add(URLSelector(o.Name, o.resolve(target, host, link)))
+		}
+	}
+	for _, prefix := range prefixes {
+		add(PrefixSelector(o.Name, prefix))
+	}
+	return list
+}
+
+// resolve returns the target that a link in the response to another target means, or
+// "" if the link leads elsewhere.
+func (o *Options) resolve(target, host, link string) string {
+	from, err := url.ParseRequestURI(target)
+	if err != nil {
+		return ""
+	}
+	to, err := from.Parse(link)
+	if err != nil {
+		return ""
+	}
+	origin, _ := url.Parse(o.Address) // it is valid
+	configured, _ := o.configured("Host")
+	switch {
+	case to.Host == "":
+		return to.RequestURI()
+	case strings.EqualFold(to.Host, origin.Host), strings.EqualFold(to.Host, configured):
+		if below, ok := strings.CutPrefix(to.RequestURI(), origin.EscapedPath()+"/"); ok {
+			return "/" + below
+		}
+	}
+	if strings.EqualFold(to.Host, host) {
+		return to.RequestURI()
+	}
+	return ""
+}

@@ -1,0 +1,61 @@
+package mirror_test
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/registry"
+)
+
+func TestAURLCoversItsVariantsAndNoOtherURL(t *testing.T) {
+	url, _ := mirror.URLSelector("m", mirror.TargetOf("http://mirror.example:8081/a"))
+	root, _ := mirror.URLSelector("m", mirror.TargetOf("https://mirror.example"))
+	prefix, _ := mirror.PrefixSelector("m", "/a")
+	all, _ := mirror.PrefixSelector("m", "/")
+	for name, want := range map[string][4]bool{
+		"a#": {true, false, true, true}, "a#Accept=b&@=0": {true, false, true, true}, "a?b#": {false, false, true, true},
+		"ab#": {false, false, true, true}, "#Accept=a": {false, true, false, true},
+	} {
+		for i, s := range []registry.Selector{url, root, prefix, all} {
+			if s.Covers(registry.Key{Registry: "m", Name: name}, nil) != want[i] || s.Covers(registry.Key{Registry: "other", Name: name}, nil) {
+				t.Errorf("%+v covers %q: want %v, and only in its registry", s, name, want[i])
+			}
+		}
+	}
+	if _, err := mirror.URLSelector("m", "/"+strings.Repeat("a", registry.MaxName)); !errors.Is(err, mirror.ErrTooLong) {
+		t.Errorf("a URL that is longer than any name: %v", err)
+	}
+}
+
+func TestAWriteChangesItsURLItsLinksAndThePrefixesOfItsRule(t *testing.T) {
+	o := options(func(o *mirror.Options) {
+		o.Address += "/base/"
+		o.Rules = []mirror.Rule{{Path: "/beat", Invalidate: []string{"none"}}, {Path: "/s/*", Invalidate: []string{"/s", "/t/"}}}
+	})
+	for _, c := range [][3]string{
+		{"/a?b", "", "a?b#"},
+		{"/ä|%2f?|", "/b|", "%C3%A4%7C%2f?|# b%7C#"},
+		{"/beat", "/c", ""},
+		{"/s/1", "", "s/1# s t/"},
+		{"/a/b", "c%2Fd?e", "a/b# a/c%2Fd?e#"},
+		{"/a", "/a", "a#"},
+		{"/a", "https://origin.example/base/c", "a# c#"},
+		{"/a", "https://origin.example/basement", "a#"},
+		{"/a", "http://mirror.example/c", "a# c#"},
+		{"/a", "//other.example/c", "a#"},
+		{"/a", "%zz", "a#"},
+	} {
+		for _, header := range []string{"Location", "Content-Location"} {
+			var got []string
+			for _, s := range o.Changed(c[0], "mirror.example", http.Header{header: {c[1]}}) {
+				got = append(got, s.Prefix)
+			}
+			if strings.Join(got, " ") != c[2] {
+				t.Errorf("%s with %s: %s changes %q, want %q", c[0], header, c[1], got, c[2])
+			}
+		}
+	}
+}

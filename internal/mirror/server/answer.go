@@ -1,0 +1,159 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"sync"
+	"time"
+)
+
+// A refusal is an answer of the mirror itself. Its text may be shown to any client.
+type refusal struct {
+	status  int
+	text    string
+	outcome outcome
+}
+
+func (r *refusal) Error() string { return r.text }
+
+func refuse(status int, format string, args ...any) *refusal {
+	r := &refusal{status, fmt.Sprintf(format, args...), outcomeRefused}
+	if status >= http.StatusInternalServerError {
+		r.outcome = outcomeError
+	}
+	return r
+}
+
+func malformed(why string) *refusal { return refuse(http.StatusBadRequest, "%s", why) }
+
+// explain returns the refusal for an error of this package or of the door.
+func (c *conn) explain(err error) *refusal {
+	if why, ok := errors.AsType[*refusal](err); ok {
+		return why
+	}
+	status, detail := c.server.door.Explain(err)
+	return refuse(status, "%s", detail)
+}
+
+func (c *conn) fail(why *refusal) {
+	c.count(why.outcome)
+	c.say(why.status, why.text)
+}
+
+// say answers with a text of the mirror itself.
+func (c *conn) say(status int, text string) {
+	c.begin(status)
+	c.line("Date", time.Now().UTC().Format(http.TimeFormat))
+	c.line("Content-Type", "text/plain; charset=utf-8")
+	c.line("X-Content-Type-Options", "nosniff")
+	c.line("Cache-Control", "no-store")
+	switch status {
+	case http.StatusUnauthorized: // some clients send a password only when they are asked for one
+		c.line("WWW-Authenticate", `Basic realm="edgecache"`)
+		c.line("WWW-Authenticate", `Bearer realm="edgecache"`)
+	case http.StatusMethodNotAllowed:
+		c.line("Allow", "GET, HEAD, OPTIONS, POST, PUT, PATCH, DELETE, PURGE")
+	case http.StatusTooManyRequests:
+		c.line("Retry-After", "1")
+	}
+	c.finish([]byte("edgecache: " + text + "\n"))
+}
+
+// begin begins the head of an answer.
+func (c *conn) begin(status int) {
+	c.status = status
+	c.out = strconv.AppendInt(append(c.out[:0], "HTTP/1.1 "...), int64(status), 10)
+	c.out = append(append(append(c.out, ' '), http.StatusText(status)...), "\r\n"...)
+}
+
+func (c *conn) line(name, value string) {
+	c.out = append(append(append(append(c.out, name...), ": "...), value...), "\r\n"...)
+}
+
+func (c *conn) number(name string, n int64) {
+	c.out = append(strconv.AppendInt(append(append(c.out, name...), ": "...), n, 10), "\r\n"...)
+}
+
+// Write adds to the head.
+func (c *conn) Write(b []byte) (int, error) {
+	c.out = append(c.out, b...)
+	return len(b), nil
+}
+
+// WriteString adds to the head.
+func (c *conn) WriteString(s string) (int, error) { return c.Write(asBytes(s)) }
+
+// endHead ends the head for a body of this length, which is -1 if it is not known. It
+// reports whether that body has to be sent.
+func (c *conn) endHead(length int64) (withBody bool) {
+	framed := c.status != http.StatusNoContent && c.status != http.StatusNotModified
+	withBody = framed && c.request.method != http.MethodHead
+	switch {
+	case framed && length >= 0:
+		c.number("Content-Length", length)
+	case withBody && c.request.old:
+		c.closing = true
+	case withBody:
+		c.line("Transfer-Encoding", "chunked")
+	}
+	if c.guarded { // the origin cannot know that caches in front of this port must not share its response
+		c.line("Cache-Control", "private")
+	}
+	if c.closing = c.closing || c.unread() || c.server.draining.Load(); c.closing {
+		c.line("Connection", "close")
+	} else if c.request.old {
+		c.line("Connection", "keep-alive")
+	}
+	c.out = append(c.out, "\r\n"...)
+	return withBody
+}
+
+// finish ends the head, and sends it with a body.
+func (c *conn) finish(body []byte) {
+	if !c.endHead(int64(len(body))) {
+		body = nil
+	}
+	c.send(body)
+}
+
+const pieceSize = 32 << 10
+
+var pieces = sync.Pool{New: func() any { return new([pieceSize]byte) }}
+
+// stream ends the head, and sends a body as it comes. If the body breaks off, the client
+// sees an error: bytes or the last chunk are missing, or the connection is reset.
+func (c *conn) stream(body io.Reader, length int64) {
+	if !c.endHead(length) {
+		c.send(nil)
+		return
+	}
+	chunked, unframed := length < 0 && !c.request.old, length < 0 && c.request.old
+	if unframed {
+		c.resetAtClose(true)
+	}
+	if length < 0 {
+		c.send(nil) // the first piece may be an event that is long in coming
+	}
+	piece := pieces.Get().(*[pieceSize]byte)
+	defer pieces.Put(piece)
+	var err error
+	for err == nil && !c.broken {
+		var n int
+		n, err = body.Read(piece[:pieceSize-len("\r\n0\r\n\r\n")])
+		b := piece[:n]
+		if chunked && n > 0 {
+			c.out, b = append(strconv.AppendInt(c.out, int64(n), 16), "\r\n"...), append(b, "\r\n"...)
+		}
+		if chunked && err == io.EOF {
+			b = append(b, "0\r\n\r\n"...)
+		}
+		length -= int64(n)
+		c.send(b)
+	}
+	if c.broken = c.broken || err != io.EOF || length > 0; unframed && !c.broken {
+		c.resetAtClose(false)
+	}
+}

@@ -1,0 +1,188 @@
+package server
+
+import (
+	"bufio"
+	"cmp"
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"runtime/debug"
+	"sync/atomic"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/door"
+	"github.com/edgecache/edgecache/registry"
+)
+
+const (
+	// A client that does not take writeStep bytes within writeTimeout loses its connection.
+	writeStep    = 256 << 10
+	writeTimeout = 30 * time.Second
+
+	shortBody = 4 << 10                // is copied behind its head; a longer one is not worth it
+	linger    = 500 * time.Millisecond // how long a client may go on sending after the last answer
+	never     = 24 * 365 * time.Hour
+)
+
+// A conn is a client's connection. One goroutine serves it.
+type conn struct {
+	server *Server
+	raw    net.Conn
+	wire   net.Conn // raw, or TLS within it
+	in     *bufio.Reader
+	guest  door.Guest // nil: the connection is beyond the limits
+	limits door.Limits
+	idle   atomic.Bool // it waits for a request
+
+	sending sending
+
+	readSet, writeSet time.Time // the deadlines that are in force
+
+	// These fields are those of the present request.
+	request request
+	setup   *setup
+	query   registry.Query
+	upload  *upload // nil: nobody has begun to read a body
+	guarded bool    // it needs a token
+	status  int     // of the answer
+	closing bool    // no further request is read
+	broken  bool    // the answer is not whole
+
+	scratch, out []byte
+	parts        [2][]byte
+	unsent       net.Buffers
+}
+
+func newConn(s *Server, raw net.Conn) *conn {
+	c := &conn{server: s, raw: raw, wire: raw, limits: s.door.Limits()}
+	c.limits.Read, c.limits.Idle = cmp.Or(c.limits.Read, never), cmp.Or(c.limits.Idle, never)
+	secure := s.setup.Load().tls
+	if secure != nil {
+		c.wire = tls.Server(raw, secure)
+	}
+	c.guest = s.door.Connect(raw, secure != nil, &c.request)
+	return c
+}
+
+// turnAway answers 429 without reading, which an empty socket takes at once.
+func (c *conn) turnAway() {
+	if c.closing = true; c.wire == c.raw {
+		c.fail(refuse(http.StatusTooManyRequests, "too many connections; close some and retry"))
+	} else {
+		c.count(outcomeRefused)
+	}
+	_ = c.raw.Close()
+}
+
+func (c *conn) serve() {
+	defer c.close()
+	if secure, ok := c.wire.(*tls.Conn); ok {
+		c.idle.Store(true)
+		if c.raw.SetDeadline(time.Now().Add(c.limits.Read)) != nil || secure.HandshakeContext(c.server.base) != nil {
+			return
+		}
+	}
+	c.in = bufio.NewReaderSize(c.wire, c.limits.Header)
+	for !c.closing && !c.broken && c.await() {
+		c.upload, c.guarded, c.setup = nil, false, c.server.setup.Load()
+		err := c.request.read(c.in, func() { c.readUntil(time.Now().Add(c.limits.Read)) })
+		if errors.Is(err, os.ErrDeadlineExceeded) {
+			err = refuse(http.StatusRequestTimeout, "the request was not complete after the %s of http.limits.read", c.limits.Read)
+		}
+		if err == nil {
+			c.closing = c.request.last()
+			c.handle()
+		} else if why, ok := errors.AsType[*refusal](err); ok {
+			c.closing, c.request.length = true, -1 // anything may follow
+			c.fail(why)
+		} else {
+			return
+		}
+	}
+}
+
+// await reports whether a further request has begun.
+func (c *conn) await() bool {
+	c.idle.Store(true)
+	if c.server.serving.Err() != nil {
+		return false
+	}
+	c.readUntil(time.Now().Add(c.limits.Idle))
+	_, err := c.in.Peek(1)
+	c.idle.Store(false)
+	return err == nil
+}
+
+// readUntil sets the deadline for reading, unless that would move it by little.
+func (c *conn) readUntil(t time.Time) {
+	if early := t.Sub(c.readSet); early < 0 || early > min(time.Second, c.limits.Read/16, c.limits.Idle/16) {
+		c.readSet = t
+		_ = c.raw.SetReadDeadline(t) // the next read fails, too
+	}
+}
+
+// unread reports whether the client may still send a part of its request.
+func (c *conn) unread() bool {
+	return c.request.length != 0 && (c.upload == nil || !c.upload.whole.Load())
+}
+
+// send writes c.out, and then a body.
+func (c *conn) send(body []byte) {
+	c.server.counts.bytes.Add(uint64(len(body)))
+	if len(body) <= shortBody {
+		c.out, body = append(c.out, body...), nil
+	}
+	for !c.broken && len(c.out)+len(body) > 0 {
+		if until := time.Now().Add(writeTimeout); until.Sub(c.writeSet) > time.Second {
+			c.writeSet = until
+			_ = c.raw.SetWriteDeadline(until) // the write fails, too
+		}
+		var err error
+		if n := min(len(body), writeStep); n == 0 {
+			_, err = c.wire.Write(c.out)
+		} else {
+			c.parts, body = [2][]byte{c.out, body[:n]}, body[n:]
+			c.unsent = c.parts[:]
+			_, err = c.unsent.WriteTo(c.wire)
+			c.parts[1] = nil
+		}
+		c.out, c.broken = c.out[:0], err != nil
+	}
+}
+
+// resetAtClose decides whether the client sees an error when the socket is closed, even if
+// the system does that for a node that was killed.
+func (c *conn) resetAtClose(reset bool) {
+	seconds := -1
+	if reset {
+		seconds = 0
+	}
+	if tcp, ok := c.raw.(*net.TCPConn); ok {
+		_ = tcp.SetLinger(seconds) // it fails only on a closed connection
+	}
+}
+
+// close ends the connection. If a request has panicked, the node goes on.
+func (c *conn) close() {
+	if cause := recover(); cause != nil {
+		c.broken = true
+		c.server.log.Error("handler panicked", "mirror", c.server.name, "panic", cause, "stack", string(debug.Stack()))
+	}
+	defer c.guest.Close()
+	defer c.raw.Close()
+	half, ok := c.wire.(interface{ CloseWrite() error })
+	if c.broken || !ok {
+		return // without TLS's last message, which would say that all was sent
+	}
+	if c.closing && c.unread() || c.in != nil && c.in.Buffered() > 0 {
+		// Closing a socket with unread bytes resets it, and the client may lose the answer.
+		if half.CloseWrite() == nil && c.raw.SetReadDeadline(time.Now().Add(linger)) == nil {
+			_, _ = io.Copy(io.Discard, c.raw)
+		}
+	} else if c.wire != c.raw {
+		_ = half.CloseWrite() // the client may be gone
+	}
+}

@@ -1,0 +1,128 @@
+package server
+
+import (
+	"encoding/base64"
+	"errors"
+	"net/http"
+	"strconv"
+	"strings"
+
+	"github.com/edgecache/edgecache/internal/door"
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/registry"
+)
+
+const methodPurge = "PURGE"
+
+// handle answers a request whose head was read.
+func (c *conn) handle() {
+	r, scope := &c.request, door.Write
+	if r.reads() || r.method == http.MethodOptions {
+		scope = door.Read
+	} else if r.method == methodPurge {
+		scope = door.Invalidate
+	}
+	err := c.admit(scope)
+	switch {
+	case err != nil:
+	case r.reads():
+		err = c.read()
+	case scope == door.Read:
+		err = c.pass(reasonRequest)
+	case scope == door.Write:
+		err = c.write()
+	default:
+		err = c.purge()
+	}
+	if err == nil {
+		return
+	}
+	why := c.explain(err)
+	if errors.Is(err, registry.ErrDenied) {
+		why.outcome = outcomeDenied
+	}
+	if scope != door.Read {
+		c.audit(why.status)
+	}
+	c.fail(why)
+}
+
+// admit returns an error unless the client may make the request. Afterwards the request
+// has no token of the node, and its target is the one that the origin gets.
+func (c *conn) admit(scope string) error {
+	r := &c.request
+	c.guarded = c.setup.TokenFile != "" || c.setup.Guarded || c.setup.own && c.server.door.Guarded()
+	needed := ""
+	if c.guarded || scope == door.Invalidate {
+		needed = scope
+	}
+	own, err := c.guest.Enter(c.token(), needed)
+	switch {
+	case err != nil:
+		return err
+	case r.method == http.MethodConnect || r.method == http.MethodTrace: // TRACE would show the node's credential
+		return refuse(http.StatusMethodNotAllowed, "a mirror takes no %s", r.method)
+	case !strings.HasPrefix(r.target, "/"):
+		return malformed("a path expected; a mirror is no proxy, so make it the base URL of the client")
+	}
+	if err := mirror.CheckTarget(r.target); err != nil {
+		return malformed(err.Error())
+	}
+	r.target = mirror.Encoded(r.target)
+	if scope != door.Invalidate {
+		c.scratch = appendJudged(c.scratch[:0], r.target)
+		err = c.guest.Judge(asString(c.scratch))
+	}
+	if own || c.setup.own {
+		r.drop("Authorization")
+	}
+	return err
+}
+
+// token returns the bearer token or the password of a request. It overwrites c.scratch.
+func (c *conn) token() string {
+	scheme, text, _ := strings.Cut(c.request.get("Authorization"), " ")
+	switch {
+	case text == "":
+		return scheme // Cargo, for one, sends a token without a scheme
+	case !sameName(scheme, "Basic"):
+		return trim(text)
+	}
+	c.scratch, _ = base64.StdEncoding.AppendDecode(c.scratch[:0], asBytes(trim(text))) // what is left of a wrong one is no token
+	user, password, _ := strings.Cut(asString(c.scratch), ":")
+	if password == "" {
+		return user
+	}
+	return password
+}
+
+// appendJudged appends the name by which filters and the rules of tokens judge a valid
+// target: its path without the first slash. Escapes of visible ASCII are decoded and
+// slashes are not repeated, so that no other spelling gets around a rule.
+func appendJudged(dst []byte, target string) []byte {
+	path, _, _ := strings.Cut(target, "?")
+	for i, last := 1, byte('/'); i < len(path); i++ {
+		b := path[i]
+		if b == '%' {
+			decoded, _ := strconv.ParseUint(path[i+1:i+3], 16, 8)
+			b, i = byte(decoded), i+2
+		}
+		if b < ' ' || b > '~' {
+			dst = mirror.AppendEscaped(dst, []byte{b}, "")
+		} else if b != '/' || last != '/' {
+			dst = append(dst, b)
+		}
+		last = b
+	}
+	return dst
+}
+
+// audit tells the audit log of a write or a purge. The query may have a secret.
+func (c *conn) audit(status int) {
+	what := "write"
+	if c.request.method == methodPurge {
+		what = "invalidate"
+	}
+	path, _, _ := strings.Cut(c.request.target, "?")
+	c.guest.Audit(what, c.request.method+" "+path, status)
+}

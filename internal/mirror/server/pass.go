@@ -1,0 +1,132 @@
+package server
+
+import (
+	"compress/gzip"
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"strings"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// pass sends a request that changes nothing to the origin, and stores nothing.
+func (c *conn) pass(why mirror.Reason) error {
+	allowed, release, err := c.guest.Hold(c.server.base)
+	if err != nil {
+		return err
+	}
+	defer release()
+	defer c.endUpload()
+	if err := c.beginUpload(); err != nil {
+		return err
+	}
+	resp, err := c.forward(allowed)
+	if err != nil {
+		return c.unanswered(err, "")
+	}
+	defer resp.Body.Close()
+	c.countPass(why)
+	return c.relay(resp, "edgecache; fwd=bypass; detail="+string(why), false)
+}
+
+// beginUpload makes the body readable, if there is one. The caller must call endUpload.
+func (c *conn) beginUpload() error {
+	r, most := &c.request, int64(c.setup.MaxUpload)
+	if r.length > most {
+		return tooLarge(most)
+	}
+	if r.length == 0 {
+		return nil
+	}
+	if c.upload = newUpload(c, most); !r.old && r.lists("Expect", "100-continue") {
+		c.out = append(c.out[:0], "HTTP/1.1 100 Continue\r\n\r\n"...)
+		c.send(nil)
+	}
+	return nil
+}
+
+func (c *conn) endUpload() {
+	if c.upload != nil {
+		c.upload.detach()
+	}
+}
+
+var (
+	// notForwarded are the headers that the node writes itself, and those with which a
+	// client could make some servers answer for another path than the one that was judged.
+	notForwarded = []string{"Expect", "Host", "X-Original-Url", "X-Rewrite-Url"}
+	// otherMethod are the headers for which some servers take a read for a write.
+	otherMethod = []string{"X-Http-Method", "X-Http-Method-Override", "X-Method-Override"}
+)
+
+// forward sends the request to the origin. That gets copies of everything, because the
+// transport may still use them when the connection has gone on to another request.
+func (c *conn) forward(ctx context.Context) (*http.Response, error) {
+	r := &c.request
+	header := make(http.Header, len(r.fields))
+	for _, f := range r.fields {
+		header.Add(strings.Clone(f.name), strings.Clone(f.value))
+	}
+	mirror.EndToEnd(header)
+	for _, name := range notForwarded {
+		delete(header, name)
+	}
+	if r.reads() || r.method == http.MethodOptions {
+		for _, name := range otherMethod {
+			delete(header, name)
+		}
+	}
+	header["X-Forwarded-For"] = []string{c.guest.ClientIP().String()}
+	whole := mirror.Passed{Method: strings.Clone(r.method), Target: strings.Clone(r.target), Header: header, Length: r.length}
+	if c.upload != nil {
+		whole.Body = c.upload
+	}
+	return c.setup.upstream.Send(ctx, whole)
+}
+
+// unanswered returns the answer to a request that the origin has not answered. It does not
+// quote err, which may name what the client must not know. more continues the sentence.
+func (c *conn) unanswered(err error, more string) *refusal {
+	if c.upload != nil {
+		if why := c.upload.failure.Load(); why != nil {
+			return why
+		}
+	}
+	if c.server.base.Err() != nil {
+		return refuse(http.StatusServiceUnavailable, "the mirror %s has stopped before its origin answered%s", c.server.name, more)
+	}
+	if why, ok := errors.AsType[mirror.NotSentError](err); ok {
+		return refuse(http.StatusBadGateway, "%s", why)
+	}
+	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, registry.ErrRegistryTimeout) {
+		return refuse(http.StatusGatewayTimeout, "the origin of the mirror %s has not answered in time%s", c.server.name, more)
+	}
+	return refuse(http.StatusBadGateway, "the origin of the mirror %s has not answered%s", c.server.name, more)
+}
+
+// relay answers as the origin did.
+func (c *conn) relay(resp *http.Response, cacheStatus string, unpack bool) error {
+	body, length := io.Reader(resp.Body), resp.ContentLength
+	if unpack && length != 0 {
+		unpacked, err := gzip.NewReader(body)
+		if err != nil {
+			return noGzip()
+		}
+		body, length = unpacked, -1
+		varyByEncoding(resp.Header)
+		for _, name := range ofPacked {
+			delete(resp.Header, name)
+		}
+	}
+	if c.setup.own { // with the session of the node's credential, a client would have all of its rights
+		delete(resp.Header, "Set-Cookie")
+	}
+	c.begin(resp.StatusCode)
+	_ = resp.Header.Write(c) // it leaves out invalid names, and a head in memory does not fail
+	c.line("Cache-Status", cacheStatus)
+	c.stream(body, length)
+	return nil
+}

@@ -1,0 +1,184 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/headers"
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/outbound"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// glance is how long the first lookup waits for the disk. The second one goes on waiting,
+// and asks the origin meanwhile.
+const glance = 20 * time.Millisecond
+
+// read answers GET and HEAD. For a hit it allocates no memory.
+func (c *conn) read() error {
+	r, o := &c.request, c.setup
+	wish, private := wishOf(r), mirror.HasCredential(r)
+	switch {
+	case o.Rule(r.target).Pass:
+		return c.pass(reasonRule)
+	case private && o.Credentials != mirror.CredentialsSeparate:
+		return c.pass(reasonCredentials)
+	case r.has("If-Match") || r.has("If-Unmodified-Since") || wish.noStore && o.Strict: // only the origin can answer these
+		return c.pass(reasonRequest)
+	}
+	if c.scratch = o.AppendName(c.scratch[:0], r.target, r); private {
+		c.scratch = o.signer.Append(c.scratch, r)
+	}
+	name := asString(c.scratch)
+	if registry.CheckName(name) != nil {
+		return c.pass(reasonName)
+	}
+	// A lookup that may begin a fetch needs a ticket of its own, which the fetch keeps.
+	c.query = registry.Query{Name: name, MaxAge: wish.maxAge, Private: private, OnlyCached: true, Tentative: true, Timeout: glance}
+	if wish.onlyCached {
+		return c.readCached()
+	}
+	if a, err := c.guest.Lookup(c.server.base, &c.query); err == nil && !a.Stale {
+		return c.answer(&a)
+	}
+	return c.fetch()
+}
+
+// readCached answers a request with only-if-cached.
+func (c *conn) readCached() error {
+	c.query.Tentative, c.query.Timeout = false, c.setup.Timeout
+	a, err := c.guest.Lookup(c.server.base, &c.query)
+	if err == nil && !(a.Stale && c.setup.Strict) && !c.outlives(&a) {
+		if h := c.setup.headOf(a.Record); h.Status != 0 && !c.lacksKey(h.Unkeyed) {
+			return c.answer(&a)
+		}
+	}
+	return refuse(http.StatusGatewayTimeout, "no response is stored for this request, which says only-if-cached")
+}
+
+// fetch answers a read for which no fresh entry is at hand.
+func (c *conn) fetch() error {
+	o, q := c.setup, &c.query
+	q.Name, q.OnlyCached, q.Tentative, q.Timeout = strings.Clone(q.Name), false, false, o.Timeout
+	ctx, ticket := o.NewTicket(c.server.base, q.Name, &c.request)
+	a, err := c.guest.Lookup(ctx, q)
+	own, outlived := ticket.Take(), err == nil && c.outlives(&a)
+	if own != nil {
+		if err != nil || outlived {
+			return c.answerOwn(own, mirror.ReasonStatus)
+		}
+		if h := o.headOf(a.Record); h.Status == 0 {
+			return c.answerOwn(own, h.Why)
+		}
+		own.Body.Close()
+	}
+	switch {
+	case err == nil && !outlived:
+		return c.answer(&a)
+	case outlived, a.FwdStatus != 0: // another client has got the origin's own error
+		return c.pass(mirror.ReasonStatus)
+	case errors.Is(err, registry.ErrRateLimited):
+		return refuse(http.StatusServiceUnavailable, "more requests wait for the origin than the `rate` of the mirror %s allows", c.server.name)
+	case errors.Is(err, registry.ErrUnsynced):
+		return refuse(http.StatusServiceUnavailable, "this node is not synced with its cluster; ask another one")
+	case o.leaf:
+		return refuse(http.StatusBadGateway, "this leaf has got no response from its parent, and no copy may be served; `edgecache status` says why")
+	}
+	return c.unanswered(err, ", and no copy may be served")
+}
+
+// outlives reports whether a copy is older than its rule allows. The cache knows only the
+// rule that was in force when the copy was fetched.
+func (c *conn) outlives(a *registry.Answer) bool {
+	rule := c.setup.Rule(c.request.target)
+	if !a.Hit || !a.Stale || rule.StaleIfError == nil {
+		return false
+	}
+	said := a.Record.Wishes
+	if rule.TTL != nil && mirror.Status(a.Record) == http.StatusOK {
+		said.TTL = *rule.TTL
+	}
+	return a.Age >= said.TTL+max(*rule.StaleIfError, said.StaleWhileRevalidate)
+}
+
+// answerOwn answers with a response that was fetched for this client, and that no other may get.
+func (c *conn) answerOwn(resp *http.Response, why mirror.Reason) error {
+	forwarded := func(name string) bool { return slices.Contains(c.setup.Forward, name) }
+	if c.lacksKey(slices.DeleteFunc(c.setup.Unkeyed(resp.Header), forwarded)) {
+		resp.Body.Close()
+		return c.pass(mirror.ReasonVary)
+	}
+	refused := resp.StatusCode == http.StatusUnauthorized || resp.StatusCode == http.StatusForbidden
+	partial := resp.StatusCode == http.StatusOK && c.request.has("Range") // and the body may be huge
+	if partial || refused && slices.ContainsFunc(c.request.fields, isOwnKey) {
+		resp.Body.Close()
+		return c.pass(why)
+	}
+	defer resp.Body.Close()
+	allowed, release, err := c.guest.Hold(c.server.base)
+	if err != nil {
+		return err
+	}
+	defer release()
+	defer context.AfterFunc(allowed, func() { resp.Body.Close() })()
+	c.countPass(why)
+	return c.relay(resp, "edgecache; fwd=miss; detail="+string(why), mirror.IsGzip(resp.Header) && !c.acceptsGzip())
+}
+
+// isOwnKey reports whether a header may be a key that no fetch carries.
+func isOwnKey(f field) bool {
+	return outbound.IsSecretName(f.name) && !mirror.IsCredential(http.CanonicalHeaderKey(f.name))
+}
+
+// lacksKey reports whether the origin may answer this request differently than its name,
+// because it has one of the headers of Vary that names lack.
+func (c *conn) lacksKey(unkeyed []string) bool {
+	for _, name := range unkeyed {
+		if c.request.has(name) {
+			if c.server.counts.noteUnkeyed(name) {
+				c.server.log.Warn("responses vary by a header that `vary` lacks, so such requests are not cached; add it to `vary`",
+					"mirror", c.server.name, "header", name)
+			}
+			return true
+		}
+	}
+	return false
+}
+
+func (c *conn) acceptsGzip() bool {
+	return slices.ContainsFunc(c.request.PeekAll("Accept-Encoding"), headers.AcceptsGzip)
+}
+
+// A wish is what a client's Cache-Control asks for.
+type wish struct {
+	maxAge              time.Duration // < 0: any age
+	noStore, onlyCached bool
+}
+
+func wishOf(r *request) wish {
+	w := wish{maxAge: -1}
+	for _, line := range r.PeekAll("Cache-Control") {
+		for rest := asString(line); rest != ""; {
+			var member string
+			member, rest = mirror.CutMember(rest)
+			switch name, value, _ := strings.Cut(member, "="); {
+			case sameName(name, "no-store"):
+				w.maxAge, w.noStore = 0, true
+			case sameName(name, "no-cache"):
+				w.maxAge = 0
+			case sameName(name, "only-if-cached"):
+				w.onlyCached = true
+			case sameName(name, "max-age") && w.maxAge != 0:
+				if seconds, err := strconv.ParseUint(strings.Trim(value, `"`), 10, 31); err == nil {
+					w.maxAge = time.Duration(seconds) * time.Second
+				}
+			}
+		}
+	}
+	return w
+}

@@ -1,0 +1,260 @@
+package server_test
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/registry"
+)
+
+func TestAHitHasTheOriginsHeadersAndItsAge(t *testing.T) {
+	const date = "Mon, 01 Jan 2024 00:00:00 GMT"
+	n := start(t, answers("hello", forAnHour, "Date: "+date, "Age: 100", "Link: <a>", "Link: <b>", "Connection: X-Hop", "X-Hop: 1"))
+	const target = "/@s%2fp/x/?b=1&a=%20"
+	if r := n.expect(200, "GET "+target, "Accept: text/html", "X-Other: 1"); !strings.HasPrefix(r.how(), "edgecache; fwd=miss") {
+		t.Errorf("first: %s", r)
+	}
+	r := n.expect(200, "GET "+target, "Accept: text/html")
+	if !r.hit() || r.body != "hello" || r.Header.Get("Date") != date || len(r.Header["Link"]) != 2 || r.Header["X-Hop"] != nil || len(r.Header.Get("Age")) != 3 {
+		t.Errorf("second: %s", r)
+	}
+	if r := n.expect(200, "HEAD "+target, "Accept: text/html"); !r.hit() || r.ContentLength != 5 {
+		t.Errorf("HEAD: %s", r)
+	}
+	if calls := n.calls(); len(calls) != 1 || calls[0].RequestURI != target || calls[0].Header["X-Other"] != nil {
+		t.Errorf("the origin got %v", calls)
+	}
+	if s := n.Stats(); s.Requests["hit"] != 2 || s.Requests["miss"] != 1 || s.Bytes != 10 {
+		t.Errorf("%+v", s)
+	}
+}
+
+func TestAHitAllocatesNothing(t *testing.T) {
+	testkit.WithoutRace(t)
+	for name, change := range map[string]func(*config){
+		"open": func(*config) {}, "with a token": withOwnCredential(t),
+		"filtered": func(c *config) {
+			c.mirror.Credentials = mirror.CredentialsSeparate
+			c.filters = []registry.NamedFilter{{Filter: registry.FilterFunc(func(registry.Attrs, *registry.Record, *registry.Selection) error { return nil })}}
+		},
+		"separate": func(c *config) { c.mirror.Credentials = mirror.CredentialsSeparate },
+	} {
+		for _, size := range []int{1 << 10, 100 << 10} {
+			n := start(t, answers(strings.Repeat("x", size-1)+"$", forAnHour, `ETag: "1"`), change)
+			request := head("GET /a/%62?c", "Accept: application/json", "Accept-Encoding: gzip", `If-None-Match: "0"`, "Cache-Control: max-age=600")
+			if name != "open" {
+				request = strings.Replace(request, "Accept:", bearer("reader")+"\r\nAccept:", 1)
+			}
+			c, buffer, sent := n.dial(), make([]byte, 128<<10), []byte(request)
+			c.send(request).reply("GET")
+			if r := c.send(request).reply("GET"); !r.hit() {
+				t.Fatalf("%s: %s", name, r)
+			}
+			allocations := testing.AllocsPerRun(200, func() {
+				must(c.Write(sent))
+				for !bytes.HasSuffix(buffer[:must(c.Read(buffer))], []byte("$")) {
+				}
+			})
+			if hits := n.Stats().Requests["hit"]; allocations != 0 || hits != 202 {
+				t.Errorf("%s, %d bytes: %v allocations for each of %d hits, want 0", name, size, allocations, hits)
+			}
+		}
+	}
+}
+
+func TestRequestsThatPassSayWhy(t *testing.T) {
+	n := start(t, func(w http.ResponseWriter, r *http.Request) {
+		answers(r.Header.Get("X-Whole"), forAnHour)(w, r)
+	}, func(c *config) { c.mirror.Rules = []mirror.Rule{{Path: "/live*", Pass: true}} })
+	for _, row := range []struct{ request, header, why string }{
+		{"GET /live", "A: b", "rule"}, {"GET /a", "Cookie: b= 1;c", "credentials"}, {"GET /a", "Authorization: Bearer theirs", "credentials"},
+		{"GET /a", `If-Match: "1"`, "request"}, {"OPTIONS /a", "A: b", "request"},
+		{"GET //other.example/a", "A: b", "name"}, {"GET /" + strings.Repeat("a", 600), "A: b", "name"},
+	} {
+		before := n.Stats().Passed[row.why]
+		r := n.expect(200, row.request, row.header, "X-Whole: yes")
+		name, value, _ := strings.Cut(row.header, ": ")
+		call := n.lastCall()
+		if r.body != "yes" || r.how() != "edgecache; fwd=bypass; detail="+row.why || n.Stats().Passed[row.why] != before+1 ||
+			call.Header.Get(name) != value || call.Method+" "+call.RequestURI != row.request {
+			t.Errorf("%.40s, %s: %s; the origin got %v", row.request, row.header, r, call)
+		}
+	}
+	if r := n.expect(200, "GET /a"); r.hit() || r.body != "" {
+		t.Errorf("a passed response was stored: %s", r)
+	}
+}
+
+func TestAHeaderThatVaryLacksPassesAndIsLoggedOnce(t *testing.T) {
+	n := start(t, func(w http.ResponseWriter, r *http.Request) {
+		answers("for "+r.Header.Get("X-Tenant"), "Cache-Control: "+r.URL.Path[1:], "Vary: x-tenant")(w, r)
+	})
+	for _, target := range []string{"/max-age=3600", "/private"} {
+		for _, tenant := range []string{"a", "b"} {
+			if r := n.expect(200, "GET "+target, "X-Tenant: "+tenant); r.body != "for "+tenant {
+				t.Errorf("%s for %s: %s", target, tenant, r)
+			}
+		}
+	}
+	if r := n.expect(200, "GET /max-age=3600"); !r.hit() || r.body != "for " {
+		t.Errorf("without the header: %s", r)
+	}
+	n.Close()
+	if log := n.log.String(); strings.Count(log, "header=X-Tenant") != 1 || !slices.Equal(n.Stats().Unkeyed, []string{"X-Tenant"}) {
+		t.Errorf("log %q, %+v", log, n.Stats())
+	}
+}
+
+func TestClientsThatAskTogetherEachGetAResponseOfTheirOwn(t *testing.T) {
+	const clients = 8
+	var made atomic.Int32
+	asked := make(chan struct{})
+	n := start(t, func(w http.ResponseWriter, r *http.Request) {
+		<-asked
+		number := fmt.Sprint(made.Add(1))
+		answers(number, forAnHour, "Set-Cookie: id="+number)(w, r)
+	})
+	var all []*client
+	for range clients {
+		all = append(all, n.dial().send(head("GET /login")))
+	}
+	close(asked)
+	got := map[string]bool{}
+	for _, c := range all {
+		r := c.reply("GET")
+		if got[r.body] || r.Header.Get("Set-Cookie") != "id="+r.body {
+			t.Errorf("%s, after %v", r, got)
+		}
+		got[r.body] = true
+	}
+	if s := n.Stats(); made.Load() != clients || s.Passed["private"] != clients {
+		t.Errorf("%d calls, %+v", made.Load(), s)
+	}
+}
+
+func TestEachCredentialHasEntriesOfItsOwn(t *testing.T) {
+	n := start(t, func(w http.ResponseWriter, r *http.Request) {
+		answers(r.Header.Get("Authorization")+r.Header.Get("Cookie"), forAnHour)(w, r)
+	}, func(c *config) { c.mirror.Credentials = mirror.CredentialsSeparate })
+	c := n.dial() // its buffers are used again
+	for round := range 2 {
+		for _, header := range []string{"Authorization: Bearer a", "Authorization: Bearer b", "Cookie: a", "Cookie: b", "X-None: "} {
+			_, want, _ := strings.Cut(header, ": ")
+			if r := c.send(head("GET /me", header)).reply("GET"); r.body != want || r.hit() != (round == 1) {
+				t.Errorf("round %d, %s: %s", round, header, r)
+			}
+		}
+	}
+}
+
+func TestAClientMayAskForANewerResponseButGetsTheCopyIfTheOriginFails(t *testing.T) {
+	var down atomic.Bool
+	n := start(t, func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case down.Load():
+			http.Error(w, "come back later", http.StatusServiceUnavailable)
+		case r.Header.Get("If-None-Match") != "":
+			w.WriteHeader(http.StatusNotModified)
+		default:
+			answers("hello", forAnHour, `ETag: "1"`)(w, r)
+		}
+	})
+	n.expect(504, "GET /a", "Cache-Control: only-if-cached")
+	n.expect(200, "GET /a")
+	n.expect(200, "GET /a", "Cache-Control: only-if-cached")
+	for _, wish := range []string{"max-age=0", "no-cache", "no-store"} {
+		// On a machine that stalls, the copy comes first.
+		testkit.Until(t, wish+" reaches the origin", func() bool { return !n.expect(200, "GET /a", "Cache-Control: "+wish).hit() })
+	}
+	if s := n.Stats(); s.Requests["revalidated"] != 3 {
+		t.Errorf("%+v", s)
+	}
+	down.Store(true)
+	if r := n.expect(200, "GET /a", "Cache-Control: max-age=0"); r.body != "hello" {
+		t.Errorf("with a copy: %s", r)
+	}
+	for range 2 {
+		if r := n.expect(503, "GET /b"); r.body != "come back later\n" {
+			t.Errorf("without a copy: %s", r)
+		}
+	}
+}
+
+func TestAnErrorOfTheMirrorDoesNotNameTheOrigin(t *testing.T) {
+	n := start(t, func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
+	for _, request := range []string{"GET /a", "OPTIONS /a", "POST /a"} {
+		if r := n.expect(502, request); !strings.Contains(r.body, "the origin of the mirror api has not answered") || strings.Contains(r.body, "127.") {
+			t.Errorf("%s: %s", request, r)
+		}
+	}
+}
+
+func TestALargeResponseStreamsBeforeItHasEnded(t *testing.T) {
+	begun := make(chan struct{})
+	end := sync.OnceFunc(func() { close(begun) })
+	defer end()
+	n := start(t, func(w http.ResponseWriter, r *http.Request) {
+		answers(strings.Repeat("x", 2000), forAnHour)(w, r)
+		w.(http.Flusher).Flush()
+		<-begun
+	}, func(c *config) { c.mirror.MaxBody = 1000 })
+	resp := n.dial().send(head("GET /big")).begin("GET")
+	must(io.ReadFull(resp.Body, make([]byte, 2000)))
+	end()
+	if rest, err := io.ReadAll(resp.Body); len(rest) > 0 || err != nil {
+		t.Errorf("then %d bytes, %v", len(rest), err)
+	}
+	n.expect(200, "GET /other", "Range: bytes=1-2")
+	if s, call := n.Stats(), n.lastCall(); s.Passed["size"] != 2 || call.Header.Get("Range") != "bytes=1-2" {
+		t.Errorf("%+v; the origin got %v", s, call.Header)
+	}
+}
+
+func TestCacheStatusHasTheStatusOfTheOrigin(t *testing.T) {
+	n := start(t, http.NotFound)
+	if r := n.expect(404, "GET /a"); !strings.Contains(r.how(), "fwd-status=404") {
+		t.Errorf("%s", r)
+	}
+}
+
+func TestAKeyInAHeaderOfItsOwnWorksFromTheFirstRequestOn(t *testing.T) {
+	n := start(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("X-Api-Key") != "k" {
+			w.WriteHeader(http.StatusUnauthorized)
+		}
+		answers("body", "Cache-Control: no-transform")(w, r)
+	})
+	n.expect(200, "GET /a", "X-Api-Key: k")
+	n.expect(200, "GET /a", "X-Api-Key: k")
+	n.expect(401, "GET /a")
+}
+
+func TestAShorterWindowOfARuleAlsoEndsOlderCopies(t *testing.T) {
+	var down atomic.Bool
+	n := start(t, func(w http.ResponseWriter, _ *http.Request) {
+		if down.Load() {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+	})
+	n.expect(200, "GET /keys")
+	n.expect(200, "GET /other")
+	next := *n.setup.Options
+	next.Rules = []mirror.Rule{{Path: "/keys", StaleIfError: new(time.Duration(0))}}
+	n.setup.Options = &next
+	n.Move(n.setup)
+	down.Store(true)
+	n.expect(200, "GET /other")
+	n.expect(504, "GET /keys", "Cache-Control: only-if-cached")
+	n.expect(503, "GET /keys")
+	n.expect(503, "GET /keys") // the cache now serves the copy without asking
+}

@@ -1,0 +1,201 @@
+package server
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"net/http"
+	"net/url"
+	"strings"
+	"unsafe"
+
+	"github.com/valyala/fasthttp"
+)
+
+// headerMethod shows the method to filters. What a client sends under this name does not count.
+const headerMethod = "Edgecache-Method"
+
+// A request is the head of a connection's present request. Its strings alias buffers that
+// the next request overwrites. It implements door.Head.
+type request struct {
+	parsed fasthttp.RequestHeader
+
+	method, target string
+	fields         []field // as they came; fasthttp's own list rewrites cookies, and drops repeated headers
+	length         int64   // of the body; -1: it comes in chunks
+	old            bool    // HTTP/1.0
+	lines          [][]byte
+}
+
+type field struct{ name, value string }
+
+// read reads a head. It calls wait once if it has to wait for the rest. Whatever two
+// servers could read differently is a [*refusal], after which the connection must be closed.
+func (r *request) read(in *bufio.Reader, wait func()) error {
+	r.method, r.target, r.fields, r.length, r.old = "", "", r.fields[:0], 0, false
+	if err := awaitHead(in, wait); err != nil {
+		return err
+	}
+	if r.parsed.Read(in) != nil {
+		return malformed("the request line or a header is not HTTP/1.1; it needs one Host, and at most one Content-Length or Transfer-Encoding")
+	}
+	r.method, r.target, r.old = asString(r.parsed.Method()), asString(r.parsed.RequestURI()), !r.parsed.IsHTTP11()
+	if r.old && string(r.parsed.Protocol()) != "HTTP/1.0" {
+		return malformed("HTTP/1.1 or HTTP/1.0 expected")
+	}
+	for line := range strings.Lines(asString(r.parsed.RawHeaders())) {
+		name, value, ok := strings.Cut(line[:len(line)-len("\r\n")], ":")
+		if strings.IndexByte(name, ' ') >= 0 {
+			return malformed("the name of a header has a space")
+		}
+		if ok {
+			r.fields = append(r.fields, field{name, trim(value)})
+		}
+	}
+	return r.checkFraming()
+}
+
+// awaitHead returns when in has a whole head. fasthttp would accept lines that end without
+// CR, and folded ones.
+func awaitHead(in *bufio.Reader, wait func()) error {
+	for start, waited := 0, false; ; waited = true {
+		b, _ := in.Peek(in.Buffered())
+		for end := bytes.IndexByte(b[start:], '\n'); end >= 0; end = bytes.IndexByte(b[start:], '\n') {
+			line := b[start : start+end]
+			switch {
+			case len(line) == 0 || bytes.IndexByte(line, '\r') != len(line)-1:
+				return malformed("each line must end with CR LF")
+			case line[0] == ' ' || line[0] == '\t':
+				return malformed("a line begins with a space; write each header on one line")
+			case len(line) == 1 && start == len("\r\n"): // some clients send one empty line first
+				return malformed("a request line expected")
+			case len(line) == 1 && start > 0:
+				return nil
+			}
+			start += end + 1
+		}
+		if !waited {
+			wait()
+		}
+		if _, err := in.Peek(len(b) + 1); errors.Is(err, bufio.ErrBufferFull) {
+			return refuse(http.StatusRequestHeaderFieldsTooLarge, "request line and headers have more than the %d bytes of http.limits.header", in.Size())
+		} else if err != nil {
+			return err
+		}
+	}
+}
+
+func (r *request) checkFraming() error {
+	r.length = int64(max(r.parsed.ContentLength(), 0))
+	if coding, ok := r.Header("Transfer-Encoding"); ok {
+		switch {
+		case r.has("Content-Length"):
+			return malformed("Content-Length together with Transfer-Encoding")
+		case r.old:
+			return malformed("HTTP/1.0 has no Transfer-Encoding")
+		case !strings.EqualFold(coding, "chunked"):
+			return malformed("Transfer-Encoding: chunked is the only one that is read")
+		}
+		r.length = -1
+	}
+	if r.length != 0 && r.reads() {
+		return malformed("GET and HEAD have no body")
+	}
+	if len(r.PeekAll("Authorization")) > 1 {
+		return malformed("more than one Authorization")
+	}
+	return nil
+}
+
+// reads reports whether a stored response may answer the request.
+func (r *request) reads() bool { return r.method == http.MethodGet || r.method == http.MethodHead }
+
+// last reports whether the client sends no further request.
+func (r *request) last() bool {
+	return r.lists("Connection", "close") || r.old && !r.lists("Connection", "keep-alive")
+}
+
+// Header returns the first header with this name.
+func (r *request) Header(name string) (string, bool) {
+	if sameName(name, headerMethod) {
+		return r.method, true
+	}
+	for i := range r.fields {
+		if sameName(r.fields[i].name, name) {
+			return r.fields[i].value, true
+		}
+	}
+	return "", false
+}
+
+// PeekAll returns all values of a header, or nil. They are valid until the next call.
+func (r *request) PeekAll(name string) [][]byte {
+	r.lines = r.lines[:0]
+	for i := range r.fields {
+		if sameName(r.fields[i].name, name) {
+			r.lines = append(r.lines, asBytes(r.fields[i].value))
+		}
+	}
+	if len(r.lines) == 0 {
+		return nil
+	}
+	return r.lines
+}
+
+// Query returns the first parameter with this name.
+func (r *request) Query(name string) (string, bool) {
+	_, search, _ := strings.Cut(r.target, "?")
+	values, _ := url.ParseQuery(search) // it returns those that it can read
+	return values.Get(name), values.Has(name)
+}
+
+func (r *request) has(name string) bool {
+	_, ok := r.Header(name)
+	return ok
+}
+
+func (r *request) get(name string) string {
+	value, _ := r.Header(name)
+	return value
+}
+
+// lists reports whether a header's list has a word.
+func (r *request) lists(name, word string) bool {
+	for _, line := range r.PeekAll(name) {
+		for member := range strings.SplitSeq(asString(line), ",") {
+			if sameName(trim(member), word) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// drop removes a header.
+func (r *request) drop(name string) {
+	kept := r.fields[:0]
+	for _, f := range r.fields {
+		if !sameName(f.name, name) {
+			kept = append(kept, f)
+		}
+	}
+	r.fields = kept
+}
+
+func sameName(a, b string) bool { return len(a) == len(b) && strings.EqualFold(a, b) }
+
+func trim(s string) string {
+	for s != "" && (s[0] == ' ' || s[0] == '\t') {
+		s = s[1:]
+	}
+	for s != "" && (s[len(s)-1] == ' ' || s[len(s)-1] == '\t') {
+		s = s[:len(s)-1]
+	}
+	return s
+}
+
+// asString returns b as a string without a copy. The string changes if b does.
+func asString(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
+
+// asBytes returns s as bytes without a copy. They must not be changed.
+func asBytes(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }

@@ -1,0 +1,181 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"log/slog"
+	"net"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/door"
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/retry"
+	"github.com/edgecache/edgecache/registry"
+)
+
+const (
+	grace       = time.Second           // how long requests may go on after Close
+	acceptPause = 50 * time.Millisecond // after the system has refused a connection
+)
+
+// An Upstream takes the requests that pass.
+type Upstream interface {
+	// Send sends a request to the origin once. The response has no hop-by-hop headers,
+	// and its body ends with ctx.
+	Send(ctx context.Context, r mirror.Passed) (*http.Response, error)
+}
+
+// A Setup is what a reload may change.
+type Setup struct {
+	Options  *mirror.Options // valid ones
+	Key      []byte          // for [mirror.NewSigner]
+	Upstream Upstream
+	TLS      *tls.Config   // for new connections; nil: none
+	Timeout  time.Duration // of a lookup; 0: that of Options
+	Leaf     bool          // the cache asks a parent, and not the origin
+}
+
+// A setup is a [Setup] in use. A request keeps the one with which it began.
+type setup struct {
+	mirror.Options
+	upstream Upstream
+	tls      *tls.Config
+	signer   *mirror.Signer
+	leaf     bool
+	own      bool           // the node logs in to the origin for all clients
+	heads    registry.Owner // keeps a head with each record
+}
+
+// A Server is the port of one mirror.
+type Server struct {
+	name     string
+	door     door.Mirror
+	log      *slog.Logger
+	setup    atomic.Pointer[setup]
+	counts   counts
+	draining atomic.Bool
+
+	base    context.Context // ends a while after Close has begun
+	stop    context.CancelFunc
+	serving context.Context // ends when Close begins
+	quit    context.CancelFunc
+	running sync.WaitGroup
+
+	mu       sync.Mutex // protects the fields below
+	listener net.Listener
+	conns    map[*conn]struct{}
+}
+
+// New returns the server for the registry with this name. It does nothing until
+// [Server.Serve] is called.
+func New(name string, d door.Mirror, to Setup, log *slog.Logger) *Server {
+	s := &Server{name: name, door: d, log: log, conns: map[*conn]struct{}{}}
+	s.base, s.stop = context.WithCancel(context.Background())
+	s.serving, s.quit = context.WithCancel(s.base)
+	s.Move(to)
+	return s
+}
+
+// Move applies a new configuration to the requests that come from now on.
+func (s *Server) Move(to Setup) {
+	next := &setup{Options: to.Options.WithDefaults(), upstream: to.Upstream, tls: to.TLS, leaf: to.Leaf, signer: mirror.NewSigner(to.Key)}
+	next.Name, next.Timeout, next.own = s.name, cmp.Or(to.Timeout, next.Timeout), next.OwnCredential()
+	if old := s.setup.Swap(next); old != nil {
+		old.heads.Retire()
+		s.counts.forgetKeyed(next.Vary)
+	}
+}
+
+// Serve answers the clients of a listener in the background, until [Server.Close] closes it.
+func (s *Server) Serve(l net.Listener) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.listener = l
+	s.running.Go(func() { s.accept(l) })
+	s.running.Go(s.watchSlow)
+}
+
+// Addr returns the address of the listener, or "" before Serve.
+func (s *Server) Addr() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.listener == nil {
+		return ""
+	}
+	return s.listener.Addr().String()
+}
+
+func (s *Server) accept(l net.Listener) {
+	for failing := false; ; {
+		raw, err := l.Accept()
+		if errors.Is(err, net.ErrClosed) {
+			return
+		}
+		if failing != (err != nil) {
+			failing = !failing
+			s.log.Warn("accepting connections", "mirror", s.name, "failing", failing, "error", err)
+		}
+		if err == nil {
+			s.take(raw)
+		} else if retry.Sleep(s.base, acceptPause) != nil {
+			return
+		}
+	}
+}
+
+// take serves a connection, or refuses it for its number.
+func (s *Server) take(raw net.Conn) {
+	c := newConn(s, raw)
+	if c.guest == nil {
+		c.turnAway()
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.conns[c] = struct{}{}
+	s.running.Go(func() {
+		c.serve()
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.conns, c)
+	})
+}
+
+// Drain makes each connection end after its next answer, so that clients go to other nodes.
+func (s *Server) Drain() { s.draining.Store(true) }
+
+// Close stops listening, gives requests a second to finish, and waits for everything that
+// the server has started.
+func (s *Server) Close() {
+	s.Drain()
+	s.quit()
+	s.mu.Lock()
+	if s.listener != nil {
+		_ = s.listener.Close() // it may be closed already
+	}
+	s.mu.Unlock()
+	s.closeConns(false)
+	late := time.AfterFunc(grace, func() {
+		s.stop()
+		s.closeConns(true)
+	})
+	s.running.Wait()
+	late.Stop()
+	s.stop()
+	s.setup.Load().heads.Retire()
+}
+
+func (s *Server) closeConns(busyToo bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for c := range s.conns {
+		if busyToo || c.idle.Load() {
+			_ = c.raw.Close() // its goroutine notices that
+		}
+	}
+}

@@ -1,0 +1,149 @@
+package server
+
+import (
+	"bytes"
+	"compress/gzip"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/headers"
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A head has the lines with which a record is sent. It is made once for each record.
+type head struct {
+	mirror.Head
+	lines        string
+	unpacked     string // the lines for a client that gets the body unpacked
+	unchanged    string // those of status 304
+	lastModified string
+	whole        bool // no range is cut from it
+}
+
+var (
+	// ofPacked are the headers that are true only of the packed bytes.
+	ofPacked = []string{"Accept-Ranges", "Content-Digest", "Content-Encoding", "Content-Md5", "Digest", "Etag", "Repr-Digest"}
+	// ofUnchanged are those of status 304 (RFC 9110, section 15.4.5).
+	ofUnchanged = []string{"Cache-Control", "Content-Location", "Date", "Etag", "Expires", "Last-Modified", "Vary"}
+)
+
+func (s *setup) headOf(rec *registry.Record) *head {
+	if h := rec.Derived(&s.heads); h != nil {
+		return h.(*head)
+	}
+	h := &head{Head: *s.Head(rec)}
+	header := h.Header()
+	h.Fields, h.lastModified, h.whole = nil, header.Get("Last-Modified"), header["Content-Range"] != nil
+	if h.Status == 0 && !slices.Contains(Reasons[:], string(h.Why)) { // a newer node has made the marker
+		h.Why = mirror.ReasonForeign
+	}
+	if h.Gzip {
+		varyByEncoding(header)
+		h.unpacked = linesOf(header, func(name string) bool { return !slices.Contains(ofPacked, name) })
+	}
+	h.lines = linesOf(header, func(string) bool { return true })
+	h.unchanged = linesOf(header, func(name string) bool { return slices.Contains(ofUnchanged, name) })
+	return rec.Derive(&s.heads, h).(*head)
+}
+
+func linesOf(header http.Header, keep func(name string) bool) string {
+	without := map[string]bool{}
+	for name := range header {
+		without[name] = !keep(name)
+	}
+	var b strings.Builder
+	_ = header.WriteSubset(&b, without) // a builder does not fail
+	return b.String()
+}
+
+// varyByEncoding tells caches in front of the mirror that not all clients get gzip.
+func varyByEncoding(header http.Header) {
+	for name := range mirror.Members(header["Vary"]...) {
+		if sameName(name, "Accept-Encoding") {
+			return
+		}
+	}
+	header.Add("Vary", "Accept-Encoding")
+}
+
+// answer answers from a record, unless that is not for this request.
+func (c *conn) answer(a *registry.Answer) error {
+	r, h, body := &c.request, c.setup.headOf(a.Record), a.Record.Document
+	switch {
+	case h.Status == 0:
+		return c.pass(h.Why)
+	case c.lacksKey(h.Unkeyed):
+		return c.pass(mirror.ReasonVary)
+	}
+	if len(body) > shortBody {
+		c.sending.begin(a.Record)
+		defer c.sending.end()
+	}
+	switch {
+	case h.Status == http.StatusOK && unchanged(r, &h.Head):
+		c.beginStored(http.StatusNotModified, h.unchanged, h, a)
+	case h.Gzip && len(body) > 0 && !c.acceptsGzip():
+		return c.unpack(h, a)
+	default:
+		body = c.beginPart(h, a)
+	}
+	c.finish(body)
+	return nil
+}
+
+// beginPart begins the answer with all of a body or a range of it, and returns that.
+func (c *conn) beginPart(h *head, a *registry.Answer) []byte {
+	body := a.Record.Document
+	from, to, ranged := rangeOf(&c.request, h, len(body))
+	switch {
+	case !ranged:
+		c.beginStored(h.Status, h.lines, h, a)
+		return body
+	case from == to:
+		c.beginStored(http.StatusRequestedRangeNotSatisfiable, "Cache-Control: no-store\r\n", h, a)
+		c.out = fmt.Appendf(c.out, "Content-Range: bytes */%d\r\n", len(body))
+	default:
+		c.beginStored(http.StatusPartialContent, h.lines, h, a)
+		c.out = fmt.Appendf(c.out, "Content-Range: bytes %d-%d/%d\r\n", from, to-1, len(body))
+	}
+	return body[from:to]
+}
+
+func (c *conn) beginStored(status int, lines string, h *head, a *registry.Answer) {
+	switch {
+	case a.Stale && (a.Hit || a.Details&registry.DetailSIE != 0): // a leaf may have just fetched its parent's stale copy
+		c.count(outcomeStale)
+	case a.Hit:
+		c.count(outcomeHit)
+	case a.Fwd != registry.ForwardMiss:
+		c.count(outcomeRevalidated)
+	default:
+		c.count(outcomeMiss)
+	}
+	if a.FwdStatus == http.StatusOK { // the cache says that of each record that it has fetched
+		a.FwdStatus = h.Status
+	}
+	c.begin(status)
+	c.out = append(c.out, lines...)
+	c.number("Age", int64((h.Age+max(a.Age, 0))/time.Second))
+	c.out = append(headers.AppendCacheStatus(append(c.out, "Cache-Status: "...), a), "\r\n"...)
+}
+
+func noGzip() *refusal {
+	return refuse(http.StatusBadGateway, "the origin's response says gzip, but is not")
+}
+
+// unpack answers a client that takes no gzip. The body may unpack to any size.
+func (c *conn) unpack(h *head, a *registry.Answer) error {
+	body, err := gzip.NewReader(bytes.NewReader(a.Record.Document))
+	if err != nil {
+		return noGzip()
+	}
+	c.beginStored(h.Status, h.unpacked, h, a)
+	c.stream(body, -1)
+	return nil
+}

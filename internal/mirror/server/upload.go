@@ -1,0 +1,127 @@
+package server
+
+import (
+	"errors"
+	"io"
+	"net/http"
+	"net/http/httputil"
+	"os"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// uploadStep is how much of a body must come within http.limits.read. Time in which the
+// origin takes nothing does not count.
+const uploadStep = 64 << 10
+
+// An upload is the body of a request. The transport to the origin reads it in a goroutine
+// of its own, and may go on after the response has come.
+type upload struct {
+	conn     *conn
+	most     int64
+	whole    atomic.Bool // it was read to its end, so what follows is the next request
+	detached atomic.Bool
+	failure  atomic.Pointer[refusal]
+
+	mu     sync.Mutex // protects the fields below, and the connection's reader
+	chunks io.Reader  // nil: the body has a length
+	left   int64      // of that length, or of most
+	step   int
+	waited time.Duration // for this step
+}
+
+func newUpload(c *conn, most int64) *upload {
+	u := &upload{conn: c, most: most, left: c.request.length}
+	if u.left < 0 {
+		u.chunks, u.left = httputil.NewChunkedReader(c.in), most
+	}
+	return u
+}
+
+func tooLarge(most int64) *refusal {
+	return refuse(http.StatusRequestEntityTooLarge, "the body has more than the %d bytes of max_upload", most)
+}
+
+var errDetached = errors.New("the request has been answered")
+
+// Read returns io.EOF only after the whole body, so that the origin cannot take half for all.
+func (u *upload) Read(b []byte) (int, error) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if failure := u.failure.Load(); failure != nil {
+		return 0, failure
+	}
+	if u.whole.Load() {
+		return 0, io.EOF
+	}
+	if u.detached.Load() {
+		return 0, errDetached
+	}
+	began := time.Now()
+	u.conn.readUntil(began.Add(u.conn.limits.Read - u.waited))
+	if u.detached.Load() { // the line above may have undone the deadline of detach
+		return 0, errDetached
+	}
+	n, err := u.readLocked(b)
+	u.waited += time.Since(began)
+	if u.step += n; u.step >= uploadStep {
+		u.step, u.waited = 0, 0
+	}
+	if err == nil || err == io.EOF {
+		u.whole.Store(err != nil)
+		return n, err
+	}
+	failure, ok := errors.AsType[*refusal](err)
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		failure = refuse(http.StatusRequestTimeout, "less than 64KiB of the body came within the %s of http.limits.read", u.conn.limits.Read)
+	} else if !ok {
+		failure = malformed("the body ends too early, or its chunks are not HTTP/1.1")
+	}
+	u.failure.Store(failure)
+	return 0, failure
+}
+
+func (u *upload) readLocked(b []byte) (int, error) {
+	if u.chunks == nil {
+		n, err := u.conn.in.Read(b[:min(int64(len(b)), u.left)])
+		if u.left -= int64(n); u.left == 0 {
+			return n, io.EOF
+		}
+		return n, unexpected(err)
+	}
+	n, err := u.chunks.Read(b)
+	if u.left -= int64(n); u.left < 0 {
+		return 0, tooLarge(u.most)
+	}
+	if err != io.EOF {
+		return n, err
+	}
+	end, err := u.conn.in.Peek(2)
+	if err != nil {
+		return 0, unexpected(err)
+	}
+	if string(end) != "\r\n" {
+		return 0, malformed("a mirror takes no trailers")
+	}
+	_, _ = u.conn.in.Discard(2) // they are in the buffer
+	return n, io.EOF
+}
+
+func unexpected(err error) error {
+	if err == io.EOF {
+		return io.ErrUnexpectedEOF
+	}
+	return err
+}
+
+// detach returns when the transport no longer reads from the connection, and never will.
+func (u *upload) detach() {
+	u.detached.Store(true)
+	if !u.whole.Load() {
+		_ = u.conn.raw.SetReadDeadline(time.Now()) // it fails only on a closed connection
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.conn.readSet = time.Time{}
+}

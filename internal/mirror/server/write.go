@@ -1,0 +1,127 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// write passes a request that may change something. It answers when no member has an old
+// response of what has changed.
+func (c *conn) write() error {
+	allowed, release, err := c.guest.Hold(c.server.base)
+	if err != nil {
+		return err
+	}
+	defer release()
+	defer c.endUpload()
+	if err := c.beginUpload(); err != nil {
+		return err
+	}
+	// The origin goes on when the client leaves, and an invalidation before its answer
+	// would come too early.
+	ctx, cancel := context.WithCancel(c.server.base)
+	defer cancel()
+	patience := c.setup.Timeout
+	stop := context.AfterFunc(allowed, func() { time.AfterFunc(patience, cancel) })
+	resp, err := c.forward(ctx)
+	stop()
+	if err != nil {
+		_, notSent := errors.AsType[mirror.NotSentError](err)
+		if dial, ok := errors.AsType[*net.OpError](err); notSent || ok && dial.Op == "dial" {
+			return c.unanswered(err, "; nothing was written")
+		}
+		c.invalidate(nil)
+		return c.unanswered(err, "; the write may have happened")
+	}
+	defer resp.Body.Close()
+	defer context.AfterFunc(allowed, cancel)()
+	// A gateway in front of the origin says with 502 and 504 that it does not know either.
+	status := resp.StatusCode
+	changed := status < http.StatusBadRequest || status == http.StatusBadGateway || status == http.StatusGatewayTimeout
+	if changed && c.unread() { // the origin answers while it still takes the body, so it may apply that later
+		defer c.invalidate(resp.Header)
+	}
+	if !changed || c.invalidate(resp.Header) {
+		c.audit(status)
+	}
+	c.count(outcomeWrite)
+	return c.relay(resp, "edgecache; fwd=method", false)
+}
+
+// invalidate invalidates what a write has changed, and reports whether there is any.
+func (c *conn) invalidate(response http.Header) bool {
+	changed := c.setup.Changed(strings.Clone(c.request.target), c.request.get("Host"), response)
+	if changed = slices.DeleteFunc(changed, coversNothing); len(changed) == 0 {
+		return false
+	}
+	_ = c.guest.Invalidate(registry.ModeVerify, changed) // the write has happened, even if a node is dead
+	return true
+}
+
+func coversNothing(s registry.Selector) bool { return !utf8.ValidString(s.Prefix) }
+
+// mostTags is how many surrogate keys one purge may name.
+const mostTags = 128
+
+// purge answers PURGE.
+func (c *conn) purge() error {
+	selectors, err := c.purged()
+	if err != nil {
+		return malformed(err.Error())
+	}
+	_, release, err := c.guest.Hold(c.server.base)
+	if err != nil {
+		return err
+	}
+	defer release()
+	status, text := http.StatusOK, "purged on all members"
+	switch err := c.guest.Invalidate(registry.ModeHard, selectors); {
+	case errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, registry.ErrNotDurable):
+		status, text = http.StatusAccepted, "purged, but not all members have confirmed that yet"
+	case err != nil:
+		return err
+	}
+	c.audit(status)
+	c.count(outcomePurge)
+	c.say(status, text)
+	return nil
+}
+
+// purged returns what a purge selects: its surrogate keys, the prefix before a * at the
+// end of its target, or else its URL.
+func (c *conn) purged() (selectors []registry.Selector, err error) {
+	name, target := c.server.name, strings.Clone(c.request.target)
+	header := http.Header{}
+	for _, key := range []string{"Surrogate-Key", "Xkey", "Cache-Groups"} {
+		for _, line := range c.request.PeekAll(key) {
+			header.Add(key, string(line))
+		}
+	}
+	tags := mirror.Tags(header)
+	if len(header) > 0 && (len(tags) == 0 || len(tags) > mostTags) {
+		return nil, errors.New("1 to 128 surrogate keys expected")
+	}
+	for _, tag := range tags {
+		if len(tag) > registry.MaxName || !utf8.ValidString(tag) {
+			return nil, errors.New("surrogate keys of at most 512 bytes of UTF-8 expected")
+		}
+		selectors = append(selectors, registry.Selector{Key: registry.Key{Registry: name}, Tag: tag})
+	}
+	if len(selectors) > 0 {
+		return selectors, nil
+	}
+	one, err := mirror.PurgeSelector(name, target)
+	if err == nil && coversNothing(one) {
+		err = errors.New("nothing is stored for a URL that is not UTF-8")
+	}
+	return []registry.Selector{one}, err
+}

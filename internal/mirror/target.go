@@ -1,0 +1,109 @@
+package mirror
+
+import (
+	"errors"
+	"strings"
+)
+
+var (
+	errNoPath     = errors.New("a path that begins with / expected")
+	errFragment   = errors.New("a URL without # expected")
+	errCharacter  = errors.New("spaces and control characters must be percent-encoded")
+	errEscape     = errors.New("a % in the path must be followed by two hexadecimal digits")
+	errDotSegment = errors.New("a path without the segments . and .. expected")
+)
+
+// CheckTarget returns why a mirror refuses the target of a request, which is the
+// path and the query as the client wrote them. It does not allocate.
+//
+// A dot segment would lead out of the origin's base path, and past rules and
+// filters. So it is refused in each spelling that some server resolves: encoded,
+// between encoded slashes or backslashes, or with a parameter as in "..;x".
+func CheckTarget(target string) error {
+	if target == "" || target[0] != '/' {
+		return errNoPath
+	}
+	for i := range len(target) {
+		switch c := target[i]; {
+		case c == '#':
+			return errFragment
+		case c <= ' ' || c == 0x7f:
+			return errCharacter
+		}
+	}
+	path, _, _ := strings.Cut(target, "?")
+	dots, other := 0, false // what the current segment has so far
+	for path != "" {
+		c, rest, ok := cutByte(path)
+		switch path = rest; {
+		case !ok:
+			return errEscape
+		case c == '.':
+			dots++
+		case c != '/' && c != '\\' && c != ';' && c != 0:
+			other = true
+		case !other && (dots == 1 || dots == 2):
+			return errDotSegment
+		default:
+			dots, other = 0, c == ';' || c == 0
+		}
+	}
+	if !other && (dots == 1 || dots == 2) {
+		return errDotSegment
+	}
+	return nil
+}
+
+// keptInPaths are the bytes besides the unreserved ones that net/url sends as they are.
+// With any other byte in a path, it would decode all escapes, also %2F.
+const keptInPaths = "/%!$&'()*+,;=:@[]"
+
+// Encoded returns a target as the origin gets it: bytes that no path may have are
+// percent-encoded. It allocates only if there are any.
+func Encoded(target string) string {
+	path, _, _ := strings.Cut(target, "?")
+	for i := range len(path) {
+		if !isUnreserved(path[i]) && strings.IndexByte(keptInPaths, path[i]) < 0 {
+			return string(AppendEscaped(nil, path, keptInPaths)) + target[len(path):]
+		}
+	}
+	return target
+}
+
+// cutByte decodes the first byte of a percent-encoded text that is not empty.
+func cutByte(s string) (c byte, rest string, ok bool) {
+	if s[0] != '%' {
+		return s[0], s[1:], true
+	}
+	if len(s) < 3 {
+		return 0, "", false
+	}
+	high, low := unhex(s[1]), unhex(s[2])
+	return byte(high<<4 | low), s[3:], high >= 0 && low >= 0
+}
+
+const hexDigits = "0123456789ABCDEF"
+
+func unhex(c byte) int {
+	if c >= 'a' && c <= 'f' {
+		c -= 'a' - 'A'
+	}
+	return strings.IndexByte(hexDigits, c)
+}
+
+func isUnreserved(c byte) bool {
+	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '-' || c == '.' || c == '_' || c == '~'
+}
+
+// AppendEscaped appends text to dst, and percent-encodes each byte that is neither
+// unreserved (RFC 3986) nor one of keep.
+func AppendEscaped[T string | []byte](dst []byte, text T, keep string) []byte {
+	for i := range len(text) {
+		if c := text[i]; isUnreserved(c) || strings.IndexByte(keep, c) >= 0 {
+			dst = append(dst, c)
+		} else {
+			dst = append(dst, '%', hexDigits[c>>4], hexDigits[c&15])
+		}
+	}
+	return dst
+}

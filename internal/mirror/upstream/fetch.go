@@ -1,0 +1,199 @@
+package upstream
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// maxTags bounds the tags of a record. A response with more is not stored, because a
+// purge of a tag that was left out would miss it.
+const maxTags = 128
+
+// maxRetryAfter bounds how long the origin can make the cache serve a copy without asking.
+const maxRetryAfter = time.Minute
+
+// A fetch is one call of [Source.Lookup].
+type fetch struct {
+	options     *mirror.Options
+	name        string
+	request     mirror.Request
+	ticket      *mirror.Ticket   // nil: no client of this node has begun the fetch
+	held        *registry.Record // nil: the cache has no response of this origin
+	heldHead    *mirror.Head
+	conditional bool // the request asks whether held is still current
+}
+
+// header returns the headers of the request.
+func (f *fetch) header() http.Header {
+	h := f.request.Header.Clone()
+	maps.Copy(h, f.ticket.Header().Clone())
+	h.Set("Accept-Encoding", "gzip")
+	if h["User-Agent"] == nil {
+		h.Set("User-Agent", "edgecache")
+	}
+	if f.held == nil || f.heldHead.Status != http.StatusOK {
+		return h
+	}
+	// A date has whole seconds, and cannot tell two changes within one of them apart.
+	held := f.heldHead.Header()
+	modified, dated := mirror.ParseDate(held.Get("Last-Modified"))
+	sent, _ := mirror.ParseDate(held.Get("Date"))
+	if f.heldHead.ETag != "" {
+		h.Set("If-None-Match", f.heldHead.ETag)
+	} else if dated && sent.After(modified) {
+		h.Set("If-Modified-Since", held.Get("Last-Modified"))
+	}
+	f.conditional = h["If-None-Match"] != nil || h["If-Modified-Since"] != nil
+	return h
+}
+
+// answer returns the result of the lookup. It closes the response, or gives it away.
+func (f *fetch) answer(resp *http.Response) (*registry.Record, error) {
+	confirmed := resp.StatusCode == http.StatusNotModified
+	if confirmed {
+		resp.Body.Close()
+		if !f.conditional {
+			return nil, f.failure(resp, "the origin answered a request without conditions with 304")
+		}
+		// Many origins give all variants one ETag or date, so the held body may not be this client's.
+		if resp = f.merged(resp.Header); f.variesByTicket(resp.Header) || f.variesAnew(resp.Header) {
+			return mirror.Marker(f.name, mirror.ReasonVary), nil
+		}
+	}
+	v := judge(f.options, f.options.Rule(f.request.Target), resp.StatusCode, resp.Header, time.Now())
+	if v.why == "" {
+		v.why = f.unshared(resp.Header)
+	}
+	// An origin may want its failure to be cached, but that replaces no better copy.
+	if isFailure(resp.StatusCode) && (v.why != "" || v.wishes.TTL == 0 || f.held != nil && !isFailure(f.heldHead.Status)) {
+		err := f.failure(resp, "the origin fails")
+		f.ticket.Give(resp)
+		return nil, err
+	}
+	var data []byte
+	if v.why == "" && confirmed && len(f.held.Document) <= int(f.options.MaxBody) {
+		data = f.held.Document
+	} else if v.why == "" {
+		var err error
+		if data, v.why, err = f.read(resp); err != nil {
+			resp.Body.Close()
+			return nil, err
+		}
+	}
+	if v.why != "" {
+		f.ticket.Give(resp)
+		return mirror.Marker(f.name, v.why), nil
+	}
+	resp.Body.Close()
+	if f.request.Private {
+		v.wishes.StaleWhileRevalidate = 0 // a fetch in the background has no credential
+	}
+	rec := f.options.NewRecord(f.name, resp.StatusCode, resp.Header, data, v.age)
+	if rec.Wishes = v.wishes; f.repeats(rec) {
+		return nil, registry.ErrNotModified
+	}
+	return rec, nil
+}
+
+// ofBytes are the headers that describe the held bytes, which a 304 does not change.
+var ofBytes = []string{"Content-Digest", "Content-Encoding", "Content-Md5", "Content-Range", "Digest", "Etag", "Repr-Digest"}
+
+// merged returns the held response with the headers of a 304.
+func (f *fetch) merged(update http.Header) *http.Response {
+	h := f.heldHead.Header()
+	for name, lines := range update {
+		if !slices.Contains(ofBytes, name) {
+			h[name] = lines
+		}
+	}
+	return &http.Response{StatusCode: f.heldHead.Status, Header: h, ContentLength: int64(len(f.held.Document)),
+		Body: io.NopCloser(bytes.NewReader(f.held.Document))}
+}
+
+// unshared returns why a response that a cache may store is not stored here, or "".
+func (f *fetch) unshared(h http.Header) mirror.Reason {
+	tags := mirror.Tags(h)
+	switch {
+	case f.variesByTicket(h):
+		return mirror.ReasonVary
+	case mediaType(h) == "text/event-stream":
+		return mirror.ReasonStream
+	case len(tags) > maxTags || slices.ContainsFunc(tags, func(tag string) bool { return len(tag) > registry.MaxName }):
+		return mirror.ReasonSize
+	}
+	return ""
+}
+
+// variesByTicket reports whether a response may depend on more of its request than the name.
+func (f *fetch) variesByTicket(h http.Header) bool {
+	brought := f.ticket.Header()
+	return slices.ContainsFunc(f.options.Unkeyed(h), func(name string) bool { return name == "*" || brought[name] != nil })
+}
+
+// variesAnew reports whether a 304 varies by a forwarded header that the held response did
+// not name. The client that fetched the held body may have sent that header.
+func (f *fetch) variesAnew(h http.Header) bool {
+	return slices.ContainsFunc(f.options.Unkeyed(h), func(name string) bool {
+		return slices.Contains(f.options.Forward, name) && !slices.Contains(f.heldHead.Unkeyed, name)
+	})
+}
+
+// read returns a whole body, or why it cannot be stored. Then the response still has it.
+func (f *fetch) read(resp *http.Response) ([]byte, mirror.Reason, error) {
+	data, whole, err := readUpTo(resp, int64(f.options.MaxBody))
+	switch {
+	case err != nil:
+		return nil, "", err
+	case !whole:
+		return nil, mirror.ReasonSize, nil
+	case endsWithConnection(resp):
+		if whole, err = provesWhole(resp.Header, data); !whole {
+			unread(resp, data)
+			return nil, mirror.ReasonStream, err
+		}
+	}
+	return data, "", nil
+}
+
+// isFailure reports whether a status says that the origin cannot answer just now. That
+// includes the statuses that CDNs have made up for a server behind them.
+func isFailure(status int) bool {
+	return status == http.StatusTooManyRequests || status >= 500 && status != http.StatusNotImplemented
+}
+
+func (f *fetch) failure(resp *http.Response, text string) error {
+	return &registry.UpstreamError{Registry: f.options.Name, Status: resp.StatusCode, NameOnly: true, Err: errors.New(text),
+		RetryAfter: min(seconds(resp.Header.Get("Retry-After")), maxRetryAfter)}
+}
+
+// repeats reports whether a record that is never fresh says nothing new. Otherwise each
+// request would write it to the disk, because each response has another Date.
+func (f *fetch) repeats(rec *registry.Record) bool {
+	if f.held == nil || rec.Wishes.TTL != 0 || rec.Wishes != f.held.Wishes || !bytes.Equal(rec.Document, f.held.Document) {
+		return false
+	}
+	lasting := func(m registry.Metadata) registry.Metadata {
+		return slices.DeleteFunc(slices.Clone(m), func(p registry.Pair) bool { return isPerExchange(p.Key) })
+	}
+	return slices.Equal(lasting(rec.Metadata), lasting(f.held.Metadata))
+}
+
+// perExchange are parts of the names of headers that describe one exchange, and not
+// the resource. Any other header may matter to clients, as Link does for paging.
+var perExchange = []string{"request-id", "requestid", "correlation-id", "trace", "ratelimit", "rate-limit", "server-timing",
+	"response-time", "service-time", "x-runtime", "x-timer",
+	"cf-ray", "x-cache", "cache-status", "x-served-by", "x-varnish", "x-amz-cf-", "x-amz-id-"}
+
+func isPerExchange(name string) bool {
+	name = strings.ToLower(name)
+	return name == "date" || name == "expires" || name == ":age" || slices.ContainsFunc(perExchange, func(part string) bool { return strings.Contains(name, part) })
+}

@@ -1,0 +1,154 @@
+package upstream
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/outbound"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// Send passes a request to the origin, once, and follows no redirect. It removes the
+// hop-by-hop headers in both directions, and adds those of the configuration. The
+// response has its length only in ContentLength.
+//
+// The origin has Options.Timeout for the head of its response, counted from the end of
+// the upload. An error matches [context.DeadlineExceeded] if the origin was too slow,
+// and has neither the target nor a secret. ctx bounds the whole exchange. The caller
+// must close the body, and may do so during a Read. A body that is cut short repeats
+// its error.
+func (s *Source) Send(ctx context.Context, r mirror.Passed) (*http.Response, error) {
+	if err := mirror.CheckTarget(r.Target); err != nil {
+		return nil, err
+	}
+	// TRACE would show the node's credential to the client.
+	if strings.EqualFold(r.Method, http.MethodTrace) || strings.EqualFold(r.Method, http.MethodConnect) {
+		return nil, fmt.Errorf("a mirror does not pass the method %s", r.Method)
+	}
+	if r.Header == nil {
+		r.Header = http.Header{}
+	}
+	mirror.EndToEnd(r.Header)
+	delete(r.Header, "Expect")
+	if s.ownCredential {
+		delete(r.Header, "Authorization") // it is a token of this node
+	}
+	if r.Header["User-Agent"] == nil {
+		r.Header["User-Agent"] = []string{""} // or net/http writes its own
+	}
+	ctx, abort := context.WithCancel(ctx)
+	return s.roundTrip(ctx, abort, r)
+}
+
+// roundTrip makes one request. It calls abort, which ends ctx, if it fails, and
+// otherwise when the body is closed.
+func (s *Source) roundTrip(ctx context.Context, abort context.CancelFunc, r mirror.Passed) (resp *http.Response, err error) {
+	ctx, end := s.options.Trace.Start(ctx, "upstream", registry.Key{Registry: s.options.Name})
+	defer func() {
+		if end(err); err != nil {
+			abort()
+		}
+	}()
+	req, err := s.request(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	transport := s.writes
+	if r.Method == http.MethodGet || r.Method == http.MethodHead {
+		transport = s.reads
+	}
+	if resp, err = transport.RoundTrip(req); err != nil {
+		return nil, withoutSecrets(err)
+	}
+	if resp.StatusCode < http.StatusOK {
+		resp.Body.Close()
+		return nil, fmt.Errorf("the origin answered with status %d, and a mirror switches no protocol", resp.StatusCode)
+	}
+	mirror.EndToEnd(resp.Header)
+	maps.DeleteFunc(resp.Header, func(name string, _ []string) bool { return strings.ContainsAny(name, " \t") }) // net/http lets these in
+	if resp.Header["Date"] == nil {
+		resp.Header["Date"] = []string{time.Now().UTC().Format(http.TimeFormat)}
+	}
+	s.rebase(resp.Header)
+	resp.Body, resp.Request = &body{from: resp.Body, abort: abort}, nil // the request has the node's secrets
+	return resp, nil
+}
+
+// request returns the request for the origin. Its URL is put together from parts and
+// never parsed, so that no target can name another host.
+func (s *Source) request(ctx context.Context, r mirror.Passed) (*http.Request, error) {
+	path, query, asks := strings.Cut(mirror.Encoded(r.Target), "?")
+	u := &url.URL{Scheme: s.base.Scheme, Host: s.base.Host, RawQuery: query, ForceQuery: asks}
+	u.RawPath = s.base.EscapedPath() + path
+	u.Path, _ = url.PathUnescape(u.RawPath) // CheckTarget has seen the escapes
+
+	configured, err := outbound.Credentials{Headers: s.options.Headers}.Header()
+	if err != nil {
+		return nil, withoutSecrets(err)
+	}
+	delete(r.Header, "Host")
+	maps.Copy(r.Header, configured)
+	outbound.Authorize(r.Header, nil, s.token.Get())
+	if s.options.Inject != nil {
+		s.options.Inject(ctx, r.Header)
+	}
+	req := &http.Request{Method: r.Method, URL: u, Host: r.Header.Get("Host"), Header: r.Header}
+	req.Close = slices.ContainsFunc(r.Header["Authorization"], logsConnectionIn)
+	if r.Body != nil && r.Length != 0 {
+		req.Body, req.ContentLength = io.NopCloser(r.Body), r.Length
+	}
+	return req.WithContext(outbound.WithDials(ctx)), nil
+}
+
+// logsConnectionIn reports whether a credential may count for all later requests on its
+// connection. Those would be of other clients.
+func logsConnectionIn(authorization string) bool {
+	scheme, _, _ := strings.Cut(authorization, " ")
+	return strings.EqualFold(scheme, "NTLM") || strings.EqualFold(scheme, "Negotiate") || strings.EqualFold(scheme, "Kerberos")
+}
+
+// rebase takes the path of the address off a redirect from the root, which clients
+// would otherwise ask for below that path again.
+func (s *Source) rebase(h http.Header) {
+	base := s.base.EscapedPath()
+	below, ok := strings.CutPrefix(h.Get("Location"), base+"/")
+	if ok && base != "" && !strings.HasPrefix(below, "/") && !strings.HasPrefix(below, `\`) { // those would name a host
+		h.Set("Location", "/"+below)
+	}
+}
+
+// A quietError has the text of its cause without secrets.
+type quietError struct {
+	text  string
+	cause error
+}
+
+func (e *quietError) Error() string { return e.text }
+func (e *quietError) Unwrap() error { return e.cause }
+
+// withoutSecrets hides secrets in an error. Errors of net/http quote what they cannot
+// read, which may be a part of one client's response. An error of a fetch reaches other
+// clients, so only errors that no response can shape keep their quotations.
+func withoutSecrets(err error) error {
+	text := err.Error()
+	if _, network := errors.AsType[*net.OpError](err); !network {
+		text, _, _ = strings.Cut(text, `"`)
+		if before, _, quotes := strings.Cut(text, "malformed MIME header"); quotes {
+			text = before + "malformed header"
+		}
+	}
+	if timeout, ok := errors.AsType[net.Error](err); ok && timeout.Timeout() {
+		err = errors.Join(err, context.DeadlineExceeded)
+	}
+	return &quietError{text: outbound.Redact(strings.TrimRight(text, ": ")), cause: err}
+}

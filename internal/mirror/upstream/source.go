@@ -1,0 +1,120 @@
+// Package upstream is the side of a mirror that asks the origin. Its [Source] turns
+// names into requests and responses into records, and sends the requests that pass.
+package upstream
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/outbound"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// writesIdle is how long a connection for writes may be idle. Many servers close one after
+// 2 to 5 s. A request that is sent at that moment fails, and only a read can be repeated.
+const writesIdle = time.Second
+
+// A Source is the origin of one mirror. It is safe for concurrent use.
+type Source struct {
+	options       mirror.Options
+	base          *url.URL
+	ownCredential bool
+	token         *outbound.Renewed
+	reads, writes *http.Transport
+	identity      string
+}
+
+// New returns a source, or all mistakes in the options. It makes no request.
+func New(o mirror.Options) (*Source, error) {
+	o = o.WithDefaults()
+	if err := o.Validate(); err != nil {
+		return nil, err
+	}
+	base, urlErr := url.Parse(o.Address)
+	config, tlsErr := o.TLS.Config(outbound.CAReplace)
+	token, tokenErr := outbound.Token("token", "", o.TokenFile).Renewed(o.Logger)
+	if err := errors.Join(urlErr, tlsErr, tokenErr); err != nil {
+		return nil, err
+	}
+	s := &Source{options: o, base: base, ownCredential: o.OwnCredential(), token: token}
+	transport := func() *http.Transport {
+		t := outbound.Transport(outbound.TransportOptions{TLS: config})
+		t.DisableCompression = true // bodies are stored as they came
+		t.ResponseHeaderTimeout = o.Timeout
+		return t
+	}
+	s.reads, s.writes = transport(), transport()
+	s.writes.IdleConnTimeout = writesIdle
+	s.identity = outbound.Identity(o.Provenance, s.Resolved(), token.Last(), o.Vary, o.Forward, o.Credentials, o.Strict, o.MaxBody, o.Rules)
+	return s, nil
+}
+
+// Can implements [registry.Source].
+func (s *Source) Can() registry.Capabilities { return registry.Capabilities{Exact: true} }
+
+// Identity identifies all that decides which record a name gets. Records from a source
+// with another identity are stale. See also [mirror.Options.Head].
+func (s *Source) Identity() string { return s.identity }
+
+// Resolved returns the values of the key `headers`, with the secrets that they refer to.
+func (s *Source) Resolved() []string { return s.options.Outbound().Resolved() }
+
+// Close closes idle connections. Running requests end with their contexts and bodies.
+func (s *Source) Close() error {
+	s.reads.CloseIdleConnections()
+	s.writes.CloseIdleConnections()
+	return nil
+}
+
+// Lookup implements [registry.Source]. It makes the request from the name, so that any
+// node can repeat it, and adds only what the [mirror.Ticket] in ctx brings.
+//
+// Every status is a record, also 404. For a response that nobody may share, Lookup
+// returns a [mirror.Marker], and for a failure of the origin an error with its status.
+// In both cases the ticket gets the response.
+func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record) (*registry.Record, error) {
+	f := fetch{options: &s.options, name: name, ticket: s.options.TicketOf(ctx, name)}
+	var err error
+	if f.request, err = s.options.ParseName(name); err == nil && f.request.Private && f.ticket == nil {
+		err = errors.New("only a request with its credential can fetch this name")
+	}
+	if err == nil && s.options.Rule(f.request.Target).Pass {
+		err = errors.New("a rule says that this request passes")
+	}
+	if err != nil {
+		return nil, &registry.UpstreamError{Registry: s.options.Name, Harmless: true, NameOnly: true, Err: err}
+	}
+	if have != nil {
+		if head := s.options.Head(have); head.Status != 0 {
+			f.held, f.heldHead = have, head
+		}
+	}
+
+	// The cache ends ctx when Lookup returns, and a body that the ticket gets lives on.
+	exchange, abort := context.WithCancel(context.WithoutCancel(ctx))
+	detach := context.AfterFunc(ctx, abort)
+	defer detach()
+	resp, err := s.roundTrip(exchange, abort, mirror.Passed{Method: http.MethodGet, Target: f.request.Target, Header: f.header()})
+	if err != nil {
+		return nil, s.broken(ctx, err, false)
+	}
+	rec, err := f.answer(resp)
+	if _, said := errors.AsType[*registry.UpstreamError](err); err == nil || said || errors.Is(err, registry.ErrNotModified) {
+		return rec, err
+	}
+	return nil, s.broken(ctx, err, true)
+}
+
+// broken returns the error of an exchange that ended early. If the origin had begun to
+// answer, it is not down, and other names must not suffer.
+func (s *Source) broken(ctx context.Context, err error, answered bool) error {
+	if ctx.Err() != nil {
+		err = fmt.Errorf("no whole response in time: %w", ctx.Err())
+	}
+	return &registry.UpstreamError{Registry: s.options.Name, Timeout: errors.Is(err, context.DeadlineExceeded), NameOnly: answered, Err: err}
+}
