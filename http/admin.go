@@ -15,6 +15,14 @@ func (s *Server) logChange(c *call, message string, args ...any) {
 	s.deps.Logger.Info(message, append([]any{"token", c.token.name, "address", c.ctx.RemoteAddr().String()}, args...)...)
 }
 
+// author names the caller, for those who follow changes.
+func (c *call) author() string {
+	if c.token == nil || c.token == anyone {
+		return c.ctx.RemoteIP().String()
+	}
+	return "token " + c.token.name + " from " + c.ctx.RemoteIP().String()
+}
+
 // jsonBody returns the request's body. It returns an error if the Content-Type
 // is not JSON.
 func jsonBody(c *call) ([]byte, error) {

@@ -82,7 +82,7 @@ func TestBodyErrorsNameTheNearestField(t *testing.T) {
 	for body, part := range map[string]string{
 		`{"servces":[]}`:                    `did you mean \"services\"?`,
 		`{"services":[{"nmae":"a"}]}`:       `services[0].nmae: unknown field; did you mean \"name\"?`,
-		`{"zzzzzz":1}`:                      `known are [all mode prefixes registry services tags timeout wait]`,
+		`{"zzzzzz":1}`:                      `known are [all mode prefixes registry services tags timeout urls wait]`,
 		`{"registry":"consl"}`:              `did you mean \"consul\"?`,
 		`{"registry":"zzzzzzzz"}`:           `there are consul, file`,
 		`{"all":true,"timeout":"1h"}`:       `at most 1m0s expected`,

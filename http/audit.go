@@ -32,17 +32,11 @@ func (c *call) Audit(request string) {
 // All requests come here, also those that were refused before their route was
 // looked up. So no handler can forget it.
 func (s *Server) audit(c *call) {
-	if c.port != s.admin && c.told == nil {
+	path := pathOf(c.ctx)
+	if !c.nameAction(path) {
 		return
 	}
-	path, e := pathOf(c.ctx), c.tell()
-	if c.port == s.admin {
-		r, err := c.port.table.find(c, []byte(path))
-		if err != nil || r.class != classAdmin {
-			return
-		}
-		e.What, e.Name = r.action(), c.name
-	}
+	e := c.tell()
 	if c.token != nil {
 		e.Who = c.token.name
 	}
@@ -63,6 +57,29 @@ func (s *Server) audit(c *call) {
 	e.Name = harmless(e.Name)
 	e.Status, e.Problem = c.ctx.Response.StatusCode(), c.problem
 	s.deps.Audit(*e)
+}
+
+// nameAction notes what the request does, and reports whether that is audited.
+func (c *call) nameAction(path string) bool {
+	admin := c.port == c.port.server.admin
+	if !admin && !c.ctx.IsPut() && !c.ctx.IsDelete() {
+		return c.told != nil
+	}
+	switch r, err := c.port.table.find(c, []byte(path)); {
+	case err == nil && r.class == classWrite:
+		e := c.tell()
+		if e.What = "set"; c.ctx.IsDelete() {
+			e.What = "delete"
+		}
+		if e.Selectors == nil { // it was refused before a registry was chosen
+			e.Selectors = []audit.Selector{{Service: c.name}}
+		}
+	case err == nil && r.class == classAdmin:
+		c.tell().What, c.tell().Name = r.action(), c.name
+	default:
+		return !admin && c.told != nil
+	}
+	return true
 }
 
 // action returns the name for what a route does. It consists of the fixed parts of

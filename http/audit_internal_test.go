@@ -65,8 +65,8 @@ func TestEveryChangeIsAudited(t *testing.T) {
 			t.Errorf("%s %s with token %q: status %d, and the audit log gets %+v", r.method, r.pattern, token, resp.StatusCode, lines)
 		}
 	}
-	for _, r := range adminRoutes {
-		if r.method == http.MethodGet {
+	for _, r := range slices.Concat(adminRoutes, nativeRoutes) {
+		if r.method == http.MethodGet || r.class != classAdmin && r.class != classWrite {
 			continue
 		}
 		ask(&r, "secret")
@@ -79,9 +79,9 @@ func TestEveryChangeIsAudited(t *testing.T) {
 		}
 		resp.Body.Close()
 	}
-	reads := []string{"/v1/lookup", "/v1/watch"} // POST only because their parameters are long
+	reads := []string{"/v1/lookup", "/v1/watch", "/v1/tools/search", "/v1/skills/search"} // POST only because their parameters are long
 	for _, r := range nativeRoutes {
-		if r.method != http.MethodGet && !slices.Contains(reads, r.pattern) {
+		if r.method != http.MethodGet && r.class != classWrite && !slices.Contains(reads, r.pattern) {
 			t.Errorf("%s %s is on both ports, and no line is written for it", r.method, r.pattern)
 		}
 	}

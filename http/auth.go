@@ -34,7 +34,7 @@ type tokenEntry struct {
 	name       string
 	sum        tokenSum
 	scopes     []string
-	registries []string // the registries that the token may invalidate and refresh; nil: all
+	registries []string // the registries that the token may invalidate, refresh and write values to; nil: all
 	reads      *registry.Reads
 	expires    time.Time // zero: it is not an issuer's
 }
@@ -103,20 +103,30 @@ func (a *access) check(header []byte, issued func(*issuedTokens, []byte, tokenSu
 	}
 	token := bytes.TrimSpace(header[len(bearerScheme):])
 	sum := sha256.Sum256(token)
-	var found *tokenEntry
-	for i := range a.entries {
-		if subtle.ConstantTimeCompare(sum[:], a.entries[i].sum[:]) == 1 {
-			found = &a.entries[i]
-		}
-	}
-	if found != nil {
+	if found := a.find(sum); found != nil {
 		return found, nil
 	}
 	if a.issued != nil && isIssued(asString(token)) {
 		return issued(a.issued, token, sum)
 	}
-	return nil, unauthenticated.because(needsToken).challenging("invalid_token")
+	why := needsToken
+	if a.find(sha256.Sum256(append(slices.Clip(token), '\n'))) != nil {
+		why = hashedLineBreak
+	}
+	return nil, unauthenticated.because("%s", why).challenging("invalid_token")
 }
+
+// find returns the token with this hash, or nil.
+func (a *access) find(sum tokenSum) (found *tokenEntry) {
+	for i := range a.entries {
+		if subtle.ConstantTimeCompare(sum[:], a.entries[i].sum[:]) == 1 {
+			found = &a.entries[i]
+		}
+	}
+	return found
+}
+
+const hashedLineBreak = "the configuration has the sha256 of this token with a line break at its end; `printf %s TOKEN | sha256sum` prints the right one"
 
 const portClosed = "a reload has removed the last token, and the port stays closed; add a token and reload, or restart the node to open the port to all"
 

@@ -24,7 +24,7 @@ func FuzzSelectorBody(f *testing.F) {
 		if !json.Valid(body) {
 			t.Errorf("accepted what is not JSON: %q", body)
 		}
-		list, err := b.selectors([]string{"consul", "file"})
+		list, err := b.selectors([]string{"consul", "file"}, nil)
 		if err != nil {
 			return
 		}

@@ -20,6 +20,7 @@ import (
 type browserGate struct {
 	admin bool
 	hosts map[string]bool          // in lower case, with or without a port
+	own   func(name string) bool   // whether the admin port's certificate is for a name; nil on other ports
 	known atomic.Pointer[[]string] // some values of Host that were accepted before
 }
 
@@ -30,6 +31,13 @@ func newBrowserGate(hosts []string) *browserGate {
 		g.hosts[strings.ToLower(h)] = true
 	}
 	return g
+}
+
+// setAdminGate gives the admin port its gate.
+func (p *port) setAdminGate(a AdminOptions) {
+	g := newBrowserGate(a.Hosts)
+	g.own = p.hasCertificateFor
+	p.gate.Store(g)
 }
 
 // newDataGate returns the gate of the data port, or nil if it needs none. If
@@ -68,6 +76,8 @@ func (g *browserGate) check(ctx *fasthttp.RequestCtx) error {
 	return nil
 }
 
+const unknownHost = "Host %.100q is not known to be this node's, and a web page may have made it up: if it is, add it to http.hosts"
+
 // refuse returns why a request is refused, or "" if it is not.
 func (g *browserGate) refuse(ctx *fasthttp.RequestCtx) string {
 	host := asString(ctx.Request.Header.Host())
@@ -75,10 +85,10 @@ func (g *browserGate) refuse(ctx *fasthttp.RequestCtx) string {
 		if g.knows(host) {
 			return ""
 		}
-		return fmt.Sprintf("Host %.100q is not known to be this node's, and a web page may have made it up: if it is, add it to http.hosts", host)
+		return fmt.Sprintf(unknownHost, host)
 	}
-	if !g.serves(host) {
-		return "Host is neither a loopback name nor in admin.hosts"
+	if !g.serves(host) && (g.own == nil || !g.own(hostName(host))) {
+		return "Host is neither a loopback name, nor in the port's certificate, nor in admin.hosts"
 	}
 	if origin := ctx.Request.Header.Peek(fasthttp.HeaderOrigin); len(origin) > 0 && !sameHost(string(origin), host) {
 		return "Origin is another site; the admin port serves no cross-origin requests"

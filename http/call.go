@@ -132,12 +132,16 @@ func (c *call) ClientIP() netip.Addr {
 		return c.client
 	}
 	c.client = peerAddr(c.ctx)
-	if !contains(c.live.trusted, c.client) {
-		return c.client
+	if contains(c.live.trusted, c.client) {
+		c.client = c.live.behind(c.client, c.ctx.Request.Header.PeekAll(fasthttp.HeaderXForwardedFor))
 	}
-	// Several headers count as one list. The nearest proxy has written the end
-	// of it.
-	for _, line := range slices.Backward(c.ctx.Request.Header.PeekAll(fasthttp.HeaderXForwardedFor)) {
+	return c.client
+}
+
+// behind returns the client of a trusted proxy, by the lines of X-Forwarded-For. They
+// count as one list. The nearest proxy has written the end of it.
+func (l *live) behind(client netip.Addr, lines [][]byte) netip.Addr {
+	for _, line := range slices.Backward(lines) {
 		for rest := line; len(rest) > 0; {
 			last := rest
 			if i := bytes.LastIndexByte(rest, ','); i >= 0 {
@@ -147,14 +151,14 @@ func (c *call) ClientIP() netip.Addr {
 			}
 			addr, ok := forwardedAddr(asString(bytes.TrimSpace(last)))
 			if !ok {
-				return c.client
+				return client
 			}
-			if c.client = addr; !contains(c.live.trusted, addr) {
-				return c.client
+			if client = addr; !contains(l.trusted, addr) {
+				return client
 			}
 		}
 	}
-	return c.client
+	return client
 }
 
 // forwardedAddr reads an address from X-Forwarded-For. Some proxies add a port.

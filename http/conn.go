@@ -35,6 +35,7 @@ type conn struct {
 	crowd   *crowd      // for which the node asks itself; nil: the client is another
 	closing atomic.Bool // nothing is read after the server's lastRead
 	once    sync.Once
+	failed  error // of a write
 	connState
 }
 
@@ -128,7 +129,16 @@ func (c *conn) hear(b []byte) (int, error) {
 	return n, err
 }
 
-func (c *conn) Write(b []byte) (int, error) {
+// Write writes nothing after a write has failed. A client that wakes up after its
+// deadline would take the end of a stream for the rest of what was cut off.
+func (c *conn) Write(b []byte) (n int, err error) {
+	if c.failed == nil {
+		n, c.failed = c.write(b)
+	}
+	return n, c.failed
+}
+
+func (c *conn) write(b []byte) (int, error) {
 	if c.rest != nil {
 		if err := c.sendRest(); err != nil {
 			return 0, err

@@ -4,6 +4,7 @@ import (
 	"io"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -77,4 +78,17 @@ func TestAnOldDeadlineDoesNotKeepAnAnswerBack(t *testing.T) {
 	if _, err := io.ReadFull(client, got); err != nil || string(got) != "news" {
 		t.Errorf("%q %v, want the news", got, err)
 	}
+}
+
+func TestNothingFollowsAWriteThatHasFailed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ours, theirs := net.Pipe()
+		defer ours.Close()
+		c := &conn{Conn: ours, port: &port{server: &Server{}}}
+		_, first := c.Write([]byte("an event"))
+		go func() { _, _ = io.Copy(io.Discard, theirs) }()
+		if n, err := c.Write([]byte("0\r\n\r\n")); first == nil || n > 0 || err == nil {
+			t.Errorf("after %v, %d bytes went out: %v", first, n, err)
+		}
+	})
 }

@@ -4,6 +4,8 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/edgecache/edgecache/http/ui"
+
+	"github.com/edgecache/edgecache/internal/headers"
 )
 
 // dashboardHeaders restrict what the dashboard's page can do in a browser. It
@@ -48,7 +50,7 @@ func (s *Server) dashboard(c *call) error {
 	}
 	h.SetContentType(file.MediaType)
 	c.ctx.Response.SetBodyRaw(file.Body)
-	if acceptsGzip(c.ctx.Request.Header.Peek(fasthttp.HeaderAcceptEncoding)) {
+	if headers.AcceptsGzip(c.ctx.Request.Header.Peek(fasthttp.HeaderAcceptEncoding)) {
 		c.ctx.Response.SetBodyRaw(file.Gzip)
 		h.SetContentEncoding("gzip")
 	}

@@ -48,19 +48,26 @@ type Deps struct {
 	Status        func() registry.NodeStatus
 	Lookups       func() registry.LookupStatus // counts for GET /v1/history; nil: it stays empty
 	Members       func() []registry.MemberStatus
+	Fleet         func(ctx context.Context, q registry.FleetQuery) registry.Fleet                                  // nil: it is empty
 	Forget        func(ctx context.Context, member string) error                                                   // removes a dead member; nil: the node has no cluster
 	Expel         func(ctx context.Context, member string) error                                                   // removes a member, even if it is alive; nil: the node has no cluster
 	Keyring       func(ctx context.Context) (registry.KeyringReport, error)                                        // nil: the node has no cluster
 	Rotate        func(ctx context.Context, step registry.KeyringStep, key string) (registry.KeyringReport, error) // nil: the node has no cluster
+	Tokens        func() TokenLists                                                                                // nil: there are none
 	Registries    func() []registry.RegistryStatus
 	Ready         func() (ready bool, degraded []string)
 	Plugins       func() []registry.PluginStatus  // nil: there are none
 	ReloadPlugin  func(name string) error         // returns registry.ErrNotFound if there is no such plugin; nil: there are none
 	Reload        func(ctx context.Context) error // reads the configuration again; after an error, the old one stays
+	Rollouts      Rollouts                        // nil: there are no plugins
 	// ForcePlugin and ForceReload do the same without a trial of new versions of
 	// plugins. nil: there is no trial.
 	ForcePlugin func(name string) error
 	ForceReload func(ctx context.Context) error
+	// PluginLog and PluginFixture return registry.ErrNotFound if there is no such plugin,
+	// and keep none of their arguments. nil: there are none.
+	PluginLog     func(name string, after uint64) (registry.PluginLog, error)
+	PluginFixture func(name, service string) (registry.PluginFixture, error)
 	// Metrics writes the metrics in a format that the header Accept asks for, and
 	// returns its media type.
 	Metrics func(w io.Writer, accept string) (mediaType string, err error)

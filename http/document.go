@@ -15,6 +15,9 @@ import (
 // node. This policy prevents that.
 const sandbox = "default-src 'none'; sandbox"
 
+// documentTag is how the ETag of a document begins.
+const documentTag = `"d`
+
 // document answers with the document as the registry sent it, unless a filter
 // rewrites it. If the request names a version, it is the document of that
 // version, and otherwise the one of the record.
@@ -23,7 +26,7 @@ func (c *call) document(rec *registry.Record) error {
 	if err != nil {
 		return err
 	}
-	opening := `"d`
+	opening := documentTag
 	if version != registry.OwnDocument {
 		opening += url.QueryEscape(rec.Versions[version].Version) + "-"
 	}

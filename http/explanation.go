@@ -73,7 +73,7 @@ func explanationOf(name string, a *registry.Answer, err error) *registry.Explana
 // conceal removes what only the routes about the whole node tell otherwise: the
 // names of nodes and feeds, errors, and what else an invalidation was about.
 func conceal(a *registry.Account) {
-	a.Error = ""
+	a.Error, a.Owner = "", ""
 	if a.Confirmed != nil {
 		a.Confirmed.Peer = ""
 	}

@@ -13,11 +13,12 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/edgecache/edgecache/http/face"
+	"github.com/edgecache/edgecache/internal/headers"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // FaceNames are the protocols that Options.Faces may name.
-var FaceNames = []string{"a2a", "catalog", "consul", "mcp", "prometheus"}
+var FaceNames = []string{"a2a", "catalog", "consul", "mcp", "mcp-server", "prometheus"}
 
 // faceRoutes returns the rows of the faces that the options name. Each path of a
 // public face also answers the question of a browser whether a page may send a
@@ -292,7 +293,7 @@ func (c *call) WriteBody(out *registry.Answer, mediaType string, body face.Body)
 	}
 	if size := len(body.Bytes); body.Gzip != nil && size >= gzipFrom && size <= gzipTo {
 		c.vary(fasthttp.HeaderAcceptEncoding)
-		if acceptsGzip(c.ctx.Request.Header.Peek(fasthttp.HeaderAcceptEncoding)) {
+		if headers.AcceptsGzip(c.ctx.Request.Header.Peek(fasthttp.HeaderAcceptEncoding)) {
 			c.setHeader(fasthttp.HeaderContentEncoding, "gzip")
 			return c.inert(mediaType, c.tag(`"g`, body.Hash), body.Gzip.Of(body.Bytes, gzipped))
 		}

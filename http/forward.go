@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"slices"
@@ -16,6 +17,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/edgecache/edgecache/http/audit"
+	"github.com/edgecache/edgecache/internal/headers"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -68,12 +70,9 @@ func (c *call) Forward(send func(*http.Request) (*http.Response, error)) error {
 	return nil
 }
 
-// fromPage reports whether a browser sent the request for a web page. A browser
-// names the origin with each request that may change something. Without
-// Sec-Fetch-Site, or with "none", a user has typed the address.
 func (c *call) fromPage() bool {
-	site := asString(c.ctx.Request.Header.Peek("Sec-Fetch-Site"))
-	return len(c.ctx.Request.Header.Peek(fasthttp.HeaderOrigin)) > 0 || site != "" && site != "none"
+	h := &c.ctx.Request.Header
+	return headers.FromPage(asString(h.Peek(fasthttp.HeaderOrigin)), asString(h.Peek("Sec-Fetch-Site")))
 }
 
 // outgoing returns the request for another server. It has copies of everything,
@@ -172,18 +171,26 @@ func (f flushing) Write(b []byte) (int, error) {
 
 // Invalidate implements [face.Call].
 func (c *call) Invalidate(changed []registry.Selector) {
-	s := c.port.server
+	_ = c.port.server.invalidateAll(registry.ModeVerify, changed, "a write by "+c.author(), c.tell()) // the write has happened all the same
+}
+
+// invalidateAll invalidates, waits for all nodes, and notes that in e. It logs its error.
+func (s *Server) invalidateAll(mode registry.Mode, changed []registry.Selector, by string, e *audit.Entry) error {
 	ctx, cancel := context.WithTimeout(s.base, allTimeout)
 	defer cancel()
-	inv := &registry.Invalidation{Mode: registry.ModeVerify, Selectors: slices.Clone(changed), At: time.Now().UnixMilli()}
+	inv := &registry.Invalidation{Mode: mode, Selectors: slices.Clone(changed), At: time.Now().UnixMilli(), By: by}
 	err := s.deps.Control.Invalidate(ctx, inv)
-	e := c.tell()
 	e.Selectors, e.Mode, e.Wait, e.ID = audit.Selectors(changed), inv.Mode.String(), string(registry.LevelAll), inv.ID()
 	if err == nil || errors.Is(err, registry.ErrNotDurable) {
-		_, late := s.deps.Control.Await(ctx, inv.ID(), registry.LevelAll)
+		c, late := s.deps.Control.Await(ctx, inv.ID(), registry.LevelAll)
+		// A fenced member calls nothing fresh, but may still serve a copy that must not be served at all.
+		if late == nil && mode == registry.ModeHard && len(c.Fenced) > 0 {
+			late = fmt.Errorf("%s has not confirmed: %w", strings.Join(c.Fenced, ", "), context.DeadlineExceeded)
+		}
 		err = errors.Join(err, late)
 	}
 	if err != nil {
 		s.deps.Logger.Warn("not all nodes know of a change yet", "selectors", describe(inv.Selectors), "error", err)
 	}
+	return err
 }

@@ -29,6 +29,7 @@ type terms struct {
 	port              *port
 	credential, scope string
 	name, reads       string // of the token
+	changes           string // what the token may change, if that counts too
 }
 
 var errRevoked = errors.New("the rights of the request have changed")
@@ -41,19 +42,27 @@ type grants struct {
 
 // hold returns the grant of a request. The caller must release it.
 func (c *call) hold() *grant {
-	s, gs := c.port.server, &c.port.server.grants
-	t := terms{c.port, string(c.credential()), c.scope, c.token.name, c.reads().String()}
+	return c.port.hold(string(c.credential()), c.scope, c.token, c.access)
+}
+
+// hold returns the grant of a credential that the tokens in by have let in.
+func (p *port) hold(credential, scope string, token *tokenEntry, by *access) *grant {
+	return p.holdOn(terms{p, credential, scope, token.name, token.reads.String(), ""}, token, by)
+}
+
+func (p *port) holdOn(t terms, token *tokenEntry, by *access) *grant {
+	s, gs := p.server, &p.server.grants
 	gs.mu.Lock()
 	g := gs.byTerms[t]
 	if g == nil {
-		g = &grant{terms: t, token: c.token}
-		g.issued.Store(c.access.issued)
+		g = &grant{terms: t, token: token}
+		g.issued.Store(by.issued)
 		g.ctx, g.end = context.WithCancelCause(s.base)
 		gs.byTerms[t] = g
 	}
 	g.holders++
 	gs.mu.Unlock()
-	if c.access != c.port.tokens.now() { // the change may have been judged before the grant was there
+	if by != p.tokens.now() { // the change may have been judged before the grant was there
 		g.judge()
 	}
 	return g
@@ -100,7 +109,7 @@ func (g *grant) stands() bool {
 	now := g.port.tokens.now()
 	token, err := now.check([]byte(g.credential), g.recheck)
 	token, err = admit(token, err, g.scope)
-	if err != nil || token.name != g.name || token.reads.String() != g.reads {
+	if err != nil || token.name != g.name || token.reads.String() != g.reads || g.changes != "" && token.changes() != g.changes {
 		return false
 	}
 	g.issued.Store(now.issued)

@@ -21,6 +21,8 @@ var faultKinds = []struct {
 	{regexp.MustCompile(`^store slow\b`), "store slow"},
 	{regexp.MustCompile(`^store full\b`), "store full"},
 	{regexp.MustCompile(`^no store `), "store down"},
+	{regexp.MustCompile(`^no parent:`), "no parent"},
+	{regexp.MustCompile(`^parent `), "parent degraded"},
 	{regexp.MustCompile(`^oidc:`), "oidc degraded"},
 	{regexp.MustCompile(`^audit log:`), "audit log degraded"},
 	{regexp.MustCompile(`^this node was expelled `), "expelled"},

@@ -88,9 +88,18 @@ type shelfNode struct {
 // openShelves starts a node whose registries have these names.
 func openShelves(t *testing.T, tokens []http.Token, names ...string) *shelfNode {
 	t.Helper()
+	return openShelvesBeside(t, tokens, names)
+}
+
+// openShelvesBeside does the same with further registries, which come first.
+func openShelvesBeside(t *testing.T, tokens []http.Token, names []string, others ...cache.Registry) *shelfNode {
+	t.Helper()
 	n := &shelfNode{shelves: map[string]*shelf{}}
 	co := cache.Defaults()
 	var registries []string
+	for _, r := range others {
+		registries, co.Registries = append(registries, r.Name), append(co.Registries, r)
+	}
 	add := func(name string, kind registry.Kind) {
 		n.shelves[name] = &shelf{kind: kind, names: slices.Clone(names)}
 		registries = append(registries, name)
@@ -122,7 +131,7 @@ func openShelves(t *testing.T, tokens []http.Token, names ...string) *shelfNode 
 			_, err := io.WriteString(w, told)
 			return "text/plain", err
 		},
-		Faces: []face.Face{a2a.Face(), catalog.Face(), mcp.New("1"), prometheus.Face(), consul.New(consul.Defaults())},
+		Faces: []face.Face{a2a.Face(), catalog.Face(), mcp.New("1"), mcp.Endpoint("1"), prometheus.Face(), consul.New(consul.Defaults())},
 	})
 	if err == nil {
 		err = n.Open()

@@ -3,9 +3,7 @@ package http
 import (
 	"encoding/base64"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/valyala/fasthttp"
@@ -82,17 +80,11 @@ func (s *Server) entriesQuery(c *call) (registry.EntriesQuery, error) {
 		var err error
 		switch value := strings.Clone(p.value); p.key {
 		case "registry":
-			q.Registry = value
-			if known := c.registryNames(); !slices.Contains(known, value) {
-				err = errors.New(unknownRegistry(value, known))
-			}
+			q.Registry, err = value, c.knowsRegistry(value)
 		case "prefix":
 			q.Prefix = value
 		case "state":
-			q.State = value
-			if value != "fresh" && value != "stale" && value != "negative" {
-				err = fmt.Errorf("%q: fresh, stale or negative expected", value)
-			}
+			q.State, err = value, oneOf(value, entryStates)
 		case "limit":
 			q.Limit, err = parseLimit(value)
 		case "cursor":

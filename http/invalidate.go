@@ -19,7 +19,9 @@ const (
 	// member that does not answer is fenced 4 s after a majority has confirmed.
 	// It is shorter than 10 s, after which released clients give up.
 	allTimeout = 6 * time.Second
-	maxTimeout = time.Minute // the longest time that a client may wait for a confirmation or a refresh
+	// leaseTimeout is longer than the longest gossip.lease.
+	leaseTimeout = 5*time.Minute + allTimeout
+	maxTimeout   = time.Minute // the longest time that a client may wait for a confirmation or a refresh
 )
 
 // invalidate answers POST /v1/invalidate.
@@ -32,14 +34,15 @@ func (s *Server) invalidate(c *call) error {
 	if err != nil {
 		return err
 	}
+	wholeLease := b.Timeout == 0 && b.Wait == registry.LevelFleet
 	if b.Timeout == 0 {
 		b.Timeout = invalidateTimeout
-		if b.Wait == registry.LevelAll {
+		if b.Wait == registry.LevelAll || b.Wait == registry.LevelFleet {
 			b.Timeout = allTimeout
 		}
 	}
 	c.tell().Mode, c.tell().Wait = b.Mode.String(), string(b.Wait)
-	inv := &registry.Invalidation{Mode: b.Mode, Selectors: selectors, At: time.Now().UnixMilli()}
+	inv := &registry.Invalidation{Mode: b.Mode, Selectors: selectors, At: time.Now().UnixMilli(), By: c.author()}
 	// This limits how long the client waits for the disk and then for the
 	// members. It does not depend on the request's connection, because an
 	// invalidation must be applied as a whole once it has begun.
@@ -57,7 +60,12 @@ func (s *Server) invalidate(c *call) error {
 		}
 		return notDurable(c, inv, err)
 	}
-	confirmation, err := s.deps.Control.Await(wait, inv.ID(), b.Wait)
+	var confirmation registry.Confirmation
+	if wholeLease {
+		confirmation, err = s.awaitFleet(wait, inv)
+	} else {
+		confirmation, err = s.deps.Control.Await(wait, inv.ID(), b.Wait)
+	}
 	if err == nil {
 		return s.confirm(c, fasthttp.StatusOK, confirmation)
 	}
@@ -66,6 +74,16 @@ func (s *Server) invalidate(c *call) error {
 	}
 	c.ctx.Response.Header.Set(fasthttp.HeaderLocation, "/v1/invalidations/"+inv.ID())
 	return s.confirm(c, fasthttp.StatusAccepted, confirmation)
+}
+
+// awaitFleet waits for a majority until ctx ends, and then for as long as the lease is.
+func (s *Server) awaitFleet(ctx context.Context, inv *registry.Invalidation) (registry.Confirmation, error) {
+	if c, err := s.deps.Control.Await(ctx, inv.ID(), registry.LevelQuorum); err != nil {
+		return c.WithoutLeaves(), err
+	}
+	ctx, cancel := context.WithTimeout(s.base, leaseTimeout)
+	defer cancel()
+	return s.deps.Control.Await(ctx, inv.ID(), registry.LevelFleet)
 }
 
 // logInvalidation logs an invalidation that was applied. It says whether it is
@@ -123,7 +141,7 @@ func (s *Server) selectors(c *call, b *selectorBody, fields map[string]fieldDeco
 	if err := decodeObject(body, "", fields); err != nil {
 		return nil, err
 	}
-	selectors, err := b.selectors(s.deps.RegistryNames())
+	selectors, err := b.selectors(s.deps.RegistryNames(), s.mirrors())
 	if err != nil {
 		return nil, err
 	}
@@ -158,10 +176,10 @@ func decodeLevel(into *registry.Level) fieldDecoder {
 		}
 		switch l := registry.Level(text); l {
 		case "":
-		case registry.LevelLocal, registry.LevelQuorum, registry.LevelAll:
+		case registry.LevelLocal, registry.LevelQuorum, registry.LevelAll, registry.LevelFleet:
 			*into = l
 		default:
-			return fmt.Errorf("%q: local, quorum or all expected", text)
+			return fmt.Errorf("%q: local, quorum, all or fleet expected", text)
 		}
 		return nil
 	}

@@ -1,7 +1,6 @@
 package http
 
 import (
-	"bytes"
 	"encoding/base64"
 	"encoding/binary"
 	"errors"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/edgecache/edgecache/internal/headers"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -37,12 +37,7 @@ func (s *Server) list(c *call) error {
 		page, err = s.reader.names(s.base, q, c)
 	}
 	if err != nil {
-		if errors.Is(err, registry.ErrNotReady) {
-			p := problemOf(err)
-			p.retryAfter = time.Second
-			return p
-		}
-		return err
+		return retryIfNotReady(err)
 	}
 	c.listHeaders(&page)
 	if c.matched(c.tag(`W/"l`, pageHash(&page))) {
@@ -50,6 +45,16 @@ func (s *Server) list(c *call) error {
 	}
 	c.compressible(appendPage(c.buffer(), &q, &page))
 	return nil
+}
+
+// retryIfNotReady tells the client of a list that is still loading when to ask again.
+func retryIfNotReady(err error) error {
+	if !errors.Is(err, registry.ErrNotReady) {
+		return err
+	}
+	p := problemOf(err)
+	p.retryAfter = time.Second
+	return p
 }
 
 // awaitNames waits until the list has another index than the one that the
@@ -199,7 +204,7 @@ func appendPage(dst []byte, q *registry.NamesQuery, page *registry.NamesPage) []
 // the client accepts gzip.
 func (c *call) compressible(b []byte) {
 	c.body(typeJSON, b)
-	if len(b) < gzipFrom || !acceptsGzip(c.ctx.Request.Header.Peek(fasthttp.HeaderAcceptEncoding)) {
+	if len(b) < gzipFrom || !headers.AcceptsGzip(c.ctx.Request.Header.Peek(fasthttp.HeaderAcceptEncoding)) {
 		return
 	}
 	c.raw(gzipped(b))
@@ -208,21 +213,4 @@ func (c *call) compressible(b []byte) {
 
 func gzipped(b []byte) []byte {
 	return fasthttp.AppendGzipBytesLevel(nil, b, fasthttp.CompressDefaultCompression)
-}
-
-// acceptsGzip reports whether the value of Accept-Encoding contains gzip.
-func acceptsGzip(accept []byte) bool {
-	for coding := range bytes.SplitSeq(accept, []byte(",")) {
-		name, weight, _ := bytes.Cut(coding, []byte(";"))
-		if !bytes.EqualFold(bytes.TrimSpace(name), []byte("gzip")) {
-			continue
-		}
-		_, value, weighted := bytes.Cut(weight, []byte("q="))
-		if !weighted {
-			return true
-		}
-		q, err := strconv.ParseFloat(string(bytes.TrimSpace(value)), 64)
-		return err == nil && q > 0
-	}
-	return false
 }

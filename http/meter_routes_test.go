@@ -130,6 +130,7 @@ func serveFilters(t *testing.T, e *memoryEngine, timeout time.Duration) *http.Se
 }
 
 func TestEveryRouteReadsAFilterAlike(t *testing.T) {
+	testkit.WithoutRace(t)
 	t.Parallel()
 	e := newMemoryEngine()
 	e.set("web", "a")

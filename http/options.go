@@ -59,11 +59,11 @@ type TLSOptions struct {
 
 // A Token is a bearer token. SHA256 is the hash of its bytes, in hexadecimal.
 type Token struct {
-	Name       string   `yaml:"name"`
-	SHA256     string   `yaml:"sha256"`
-	Scopes     []string `yaml:"scopes"`
-	Registries []string `yaml:"registries"` // the registries that it may invalidate and refresh; none: all
-	Read       []string `yaml:"read"`       // what it may read, see [registry.ParseReads]; none: all
+	Name       string   `yaml:"name" json:"name"`
+	SHA256     string   `yaml:"sha256" json:"sha256"`
+	Scopes     []string `yaml:"scopes" json:"scopes"`
+	Registries []string `yaml:"registries" json:"registries,omitempty"` // the registries that it may invalidate, refresh and write values to; none: all
+	Read       []string `yaml:"read" json:"read,omitempty"`             // what it may read, see [registry.ParseReads]; none: all
 }
 
 // AdminOptions are the section `admin` of the configuration. Start from
@@ -83,7 +83,7 @@ const (
 	scopeAnyone     = "anyone"
 	scopeRead       = "read"
 	scopeMetrics    = "metrics"
-	scopeWrite      = "write" // what a face passes on to a registry
+	scopeWrite      = "write" // values, and what a face passes on to a registry
 	scopeInvalidate = "invalidate"
 	scopeAdmin      = "admin"
 )

@@ -32,7 +32,7 @@ var (
 	valueParameters = parameterSet{once: []string{"registry", "max_age", "index", "wait"}, filtered: true}
 	listParameters  = parameterSet{once: []string{"prefix", "kind", "limit", "cursor", "index", "wait"}}
 	watchParameters = parameterSet{
-		once:     []string{"prefix", "registry", "health", "version", "zone", "port", "filter", "kind", "max_age", "view"},
+		once:     []string{"prefix", "registry", "health", "version", "zone", "port", "filter", "kind", "max_age", "view", "authors"},
 		repeated: []string{"service", "tag"},
 		filtered: true,
 	}

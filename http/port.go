@@ -112,7 +112,7 @@ func (p *port) newEngine(l Limits, sparing bool) *engine {
 		opening = 1
 	}
 	e := &engine{opening: opening, Server: &fasthttp.Server{
-		Handler: p.serve, ErrorHandler: p.malformed,
+		Handler: p.serve, ErrorHandler: p.malformed, ExpectHandler: p.expect,
 		Concurrency:     1 << 30, // counted at accept
 		ReadBufferSize:  int(l.Header),
 		WriteBufferSize: 8 << 10, // most answers leave in one write

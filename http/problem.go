@@ -85,6 +85,14 @@ var failures = []failure{
 	{registry.ErrFilterFailed, fasthttp.StatusServiceUnavailable, "filter-failed", "Filter failed"},
 	{registry.ErrUnsynced, fasthttp.StatusServiceUnavailable, "unsynced", "Node is not synced"},
 	{registry.ErrNotDurable, fasthttp.StatusServiceUnavailable, "not-durable", "Applied, but not on this disk"},
+	{registry.ErrNotPassedOn, forbidden.status, forbidden.word, forbidden.title},
+	{registry.ErrReadOnly, fasthttp.StatusMethodNotAllowed, "read-only", "No writes are taken"},
+	{registry.ErrMayNotWrite, forbidden.status, forbidden.word, forbidden.title},
+	{registry.ErrTooLarge, tooLarge.status, tooLarge.word, tooLarge.title},
+	{registry.ErrCondition, fasthttp.StatusPreconditionFailed, "precondition", "Condition does not hold"},
+	{registry.ErrWriteFailed, fasthttp.StatusBadGateway, "write-failed", "Nothing was written"},
+	{registry.ErrWriteUnknown, fasthttp.StatusGatewayTimeout, "write-unknown", "Outcome of the write is unknown"},
+	{registry.ErrWriteUnconfirmed, fasthttp.StatusGatewayTimeout, "write-unconfirmed", "Written, but not confirmed by all nodes"},
 	noSuchRegistryFault,
 	noDocumentFailure,
 	{registry.ErrTooOld, fasthttp.StatusGatewayTimeout, "too-old", "Answer too old"},
@@ -163,6 +171,9 @@ func problemOf(err error) *problem {
 			p = failures[i].because("%s", detailOf(err))
 			break
 		}
+	}
+	if errors.Is(err, registry.ErrReadOnly) {
+		p.allow = "GET, HEAD"
 	}
 	if deny, ok := errors.AsType[*registry.Deny](err); ok && deny.Status >= 400 && deny.Status < 600 {
 		p.Status = deny.Status

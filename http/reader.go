@@ -2,6 +2,7 @@ package http
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -47,6 +48,28 @@ func (r reader) answer(ctx context.Context, q *registry.Query, by caller, out *r
 	if err != nil {
 		return readableError(err, by.reads())
 	}
+	if out.Kind == registry.KindTools && len(r.filters()) > 0 {
+		return r.judgeServer(ctx, q, by, out)
+	}
+	return nil
+}
+
+// judgeServer returns the filters' refusal of the MCP server whose tools are in out. The
+// tools lack what filters judge a server by, such as its status and its packages.
+func (r reader) judgeServer(ctx context.Context, tools *registry.Query, by caller, out *registry.Result) error {
+	var server registry.Result
+	q := registry.Query{
+		Kind: registry.KindMCP, Name: out.Record.Key.Name, MaxAge: -1, Timeout: tools.Timeout, OnlyCached: tools.OnlyCached,
+		Select: registry.DefaultSelect, Aside: true,
+	}
+	err := r.answer(ctx, &q, by, &server)
+	out.Private = out.Private || server.Private
+	if server.Vary != "" && server.Vary != out.Vary {
+		out.Vary = strings.TrimPrefix(out.Vary+", "+server.Vary, ", ")
+	}
+	if errors.Is(err, registry.ErrDenied) || errors.Is(err, registry.ErrFilterFailed) {
+		return err
+	}
 	return nil
 }
 
@@ -73,6 +96,18 @@ func (r reader) subscribe(to registry.Subscribe, by caller) registry.Subscriptio
 func (r reader) respelled(key registry.Key) bool {
 	engine, ok := r.answerer.Engine.(interface{ Respelled(registry.Key) bool })
 	return ok && engine.Respelled(key)
+}
+
+// kindOf returns the kind of a registry, which decides which rules count for it.
+func (r reader) kindOf(name string) registry.Kind {
+	if engine, ok := r.answerer.Engine.(interface{ KindOf(string) registry.Kind }); ok {
+		return engine.KindOf(name)
+	}
+	return ""
+}
+
+func (r reader) allows(may *registry.Reads, in, name string) bool {
+	return may.AllowIn(r.kindOf(in), in, name)
 }
 
 func (r reader) notices(to registry.Subscribe, by caller) registry.Notices {
@@ -109,7 +144,7 @@ func (r reader) entries(q registry.EntriesQuery, by caller) (rows []registry.Ent
 		}
 		last := &page[len(page)-1]
 		q.After = registry.Key{Registry: last.Registry, Name: last.Name}
-		rows = append(rows, slices.DeleteFunc(page, func(e registry.EntryRow) bool { return !may.Allow(e.Registry, e.Name) })...)
+		rows = append(rows, slices.DeleteFunc(page, func(e registry.EntryRow) bool { return !r.allows(may, e.Registry, e.Name) })...)
 	}
 	if more = len(rows) > q.Limit; more {
 		rows = rows[:q.Limit]
@@ -144,7 +179,7 @@ func (c *call) readable(all []registry.ReportItem) []registry.ReportItem {
 	if may == nil {
 		return all
 	}
-	some := slices.DeleteFunc(slices.Clone(all), func(one registry.ReportItem) bool { return !may.Allow(one.Registry, one.Name) })
+	some := slices.DeleteFunc(slices.Clone(all), func(one registry.ReportItem) bool { return !c.port.server.reader.allows(may, one.Registry, one.Name) })
 	for i := range some {
 		if some[i].Error != "" {
 			some[i].Error = withheld
@@ -157,7 +192,7 @@ func (c *call) readable(all []registry.ReportItem) []registry.ReportItem {
 func (c *call) registryNames() []string {
 	names := c.port.server.deps.RegistryNames()
 	if may := c.reads(); may != nil {
-		names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !may.Reach(name) })
+		names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !may.ReachIn(c.port.server.reader.kindOf(name), name) })
 	}
 	return names
 }
@@ -165,7 +200,7 @@ func (c *call) registryNames() []string {
 // ofNames are the routes of the admin port whose answers are about names. The
 // others are about the whole node, and so not for a caller who may read only some
 // names.
-var ofNames = []string{"/v1/entries", "/v1/invalidate", "/v1/invalidations/{id}", "/v1/refresh", "/v1/report"}
+var ofNames = []string{"/v1/entries", "/v1/entries/search", "/v1/invalidate", "/v1/invalidations/{id}", "/v1/refresh", "/v1/report"}
 
 // checkWhole returns an error if the route tells more than the caller may read.
 func (c *call) checkWhole(r *route) error {

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -92,15 +93,23 @@ func probes(r http.Route) (targets, bodies []string) {
 	case strings.Contains(r.Pattern, "{rest}"):
 		targets = append(targets, target+"/versions", target+"/versions/latest")
 	}
+	if r.Pattern == "/mcp" {
+		for _, call := range []string{`"find_tool","arguments":{"query":"dig"}`, `"find_agent","arguments":{"query":"dig"}`, `"describe_server","arguments":{"name":"NAME"}`,
+			`"lookup_service","arguments":{"name":"NAME"}`, `"lookup_service","arguments":{"name":"NAME","registry":"CLOSED"}`} {
+			bodies = append(bodies, `{"jsonrpc":"2.0","id":1,"method":"tools/call","params":{"name":`+call+`}}`)
+		}
+		return targets, bodies
+	}
 	if r.Method == "POST" {
 		return targets, []string{
 			"{}", `{"all":true}`, `{"registry":"service"}`, `{"services":[{"name":"NAME"}]}`, `{"services":[{"name":"NAME","registry":"service"},{"name":"open-1"}]}`,
-			`{"services":[{"name":"NAME","registry":"CLOSED"}]}`, `{"services":[{"name":"NAME"}],"view":"document"}`,
+			`{"services":[{"name":"NAME","registry":"CLOSED"}]}`, `{"services":[{"name":"NAME"}],"view":"document"}`, `{"q":"NAME"}`,
 		}
 	}
 	for _, query := range []string{
 		"prefix=", "prefix=v", "limit=1", "limit=1&prefix=v", "kind=mcp", "search=dig", "search=NAME", "server=NAME", "registry=CLOSED", "registry=service", "service=NAME",
 		"prefix=&view=names", "kind=service&limit=2", "view=document", "state=stale", "search=a", "filter=Node+!=+nobody", "kind=agent&part=0&of=1",
+		"q=NAME", "q=dig+1", "prefix=&view=names&authors=true",
 	} {
 		targets = append(targets, target+"?"+query)
 	}
@@ -112,6 +121,7 @@ var moving = regexp.MustCompile(`(?m)("(age_ms|ttl_ms|elapsed_ms|index|at|id|sta
 // TestALimitedTokenReadsNothingElse sends requests to every route of both ports and
 // all faces. A new route is among them by itself.
 func TestALimitedTokenReadsNothingElse(t *testing.T) {
+	testkit.WithoutRace(t)
 	t.Parallel()
 	n := openShelves(t, []http.Token{limited(), hashed("root", "root-secret", nil, "admin")}, "vault-1", "open-1", "open-2", "vault-2")
 	data, admin := n.Routes()
@@ -121,7 +131,7 @@ func TestALimitedTokenReadsNothingElse(t *testing.T) {
 			if r.Method == "OPTIONS" || strings.HasPrefix(r.Pattern, "/debug/") || strings.HasPrefix(r.Pattern, "/ui") {
 				continue
 			}
-			if r.Pattern == "/v1/entries" { // on a slow machine, what was looked up before may be gone
+			if strings.HasPrefix(r.Pattern, "/v1/entries") { // on a slow machine, what was looked up before may be gone
 				askWhole(t, "GET", n.data+"/v1/services/vault-1", "root-secret", "")
 			}
 			method := r.Method
@@ -161,8 +171,8 @@ func TestALimitedTokenReadsNothingElse(t *testing.T) {
 		}
 	}
 	for _, pattern := range []string{
-		"/v1/services", "/v1/services/{name}", "/v1/tools", "/v1/lookup", "/v1/watch", "/v1/entries", "/v1/report", "/v1/status", "/v1/values/{name}",
-		"/v1/catalog/services", "/v1/health/service/{service}", "/sd/prometheus", "/v0.1/servers", "/.well-known/ai-catalog.json", "/a2a/{name}/.well-known/agent-card.json",
+		"/v1/services", "/v1/services/{name}", "/v1/tools", "/v1/tools/search", "/v1/skills/search", "/v1/lookup", "/v1/watch", "/v1/entries", "/v1/entries/search", "/v1/report", "/v1/status", "/v1/values/{name}",
+		"/v1/catalog/services", "/v1/health/service/{service}", "/sd/prometheus", "/mcp", "/v0.1/servers", "/.well-known/ai-catalog.json", "/a2a/{name}/.well-known/agent-card.json",
 	} {
 		if !seen[pattern] {
 			t.Errorf("%s shows no name to a token without rules, so this test says nothing about it", pattern)

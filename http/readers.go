@@ -122,7 +122,10 @@ func (c *call) waits(to registry.Subscribe) (done func()) {
 	if to.Lists || c.port == c.port.server.admin {
 		return func() {}
 	}
-	t, w := &c.port.server.readers, &waiter{c.reader(), to}
+	return c.port.server.readers.wait(&waiter{c.reader(), to})
+}
+
+func (t *readers) wait(w *waiter) (done func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.waiting == nil {

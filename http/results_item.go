@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"strconv"
 	"unicode/utf8"
 
@@ -26,6 +27,9 @@ func (o *item) pieces(yield func(string) bool) bool {
 	}
 	if o.err != nil {
 		p := problemOf(o.err)
+		if errors.Is(o.err, registry.ErrNotFound) {
+			end = `,"age_ms":` + strconv.FormatInt(max(o.result.Age, 0).Milliseconds(), 10) + end
+		}
 		return yield(`{"status":`+strconv.Itoa(p.Status)+`,"problem":`) && yield(asString(p.append(nil))) && yield(end)
 	}
 	if !yield(`{` + unfilteredField(o.result.Unfiltered()) + `"status":` + strconv.Itoa(fasthttp.StatusOK)) {
@@ -80,5 +84,28 @@ func (o *item) document(yield func(string) bool) bool {
 // embeds reports whether a document can stand in a JSON text, from which
 // clients get exactly its bytes. They do not get the spaces around a value.
 func embeds(doc []byte) bool {
-	return len(bytes.TrimSpace(doc)) == len(doc) && utf8.Valid(doc) && json.Valid(doc)
+	return len(bytes.TrimSpace(doc)) == len(doc) && utf8.Valid(doc) && json.Valid(doc) && !tooDeep(doc)
+}
+
+// mostNested bounds the levels of an embedded document. Parsers have limits, and one
+// document beyond them would make all results of the answer unreadable.
+const mostNested = 100
+
+// tooDeep reports whether valid JSON has more than mostNested levels.
+func tooDeep(doc []byte) bool {
+	depth, quoted := 0, false
+	for i := 0; i < len(doc) && depth <= mostNested; i++ {
+		switch c := doc[i]; {
+		case c == '\\':
+			i++
+		case c == '"':
+			quoted = !quoted
+		case quoted:
+		case c == '[' || c == '{':
+			depth++
+		case c == ']' || c == '}':
+			depth--
+		}
+	}
+	return depth > mostNested
 }

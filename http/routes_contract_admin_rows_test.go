@@ -70,6 +70,17 @@ var contractChanges = slices.Concat(selectorRows(invalidateURL), selectorRows(re
 	{at: "tokens/admin", method: "POST", target: "/v1/members/edge-2/expel", header: bearer + "ci-secret", status: 403, word: "forbidden"},
 	{at: "tokens/admin", method: "POST", target: "/v1/members/edge-2/forget", status: 401, word: "unauthenticated"},
 	{at: "tokens/admin", method: "POST", target: "/v1/members/edge-2/forget", header: bearer + "ci-secret", status: 403, word: "forbidden"},
+	{at: "open/admin", target: "/v1/plugins/zone/logs?after=4", status: 200, match: `"last":7`},
+	{at: "open/admin", target: "/v1/plugins/zone/logs?after=x", status: 400, word: "bad-request"},
+	{at: "open/admin", target: "/v1/plugins/none/logs", status: 404, word: "not-found", match: `there is no plugin`},
+	{at: "tokens/admin", target: "/v1/plugins/zone/logs", status: 401, word: "unauthenticated"},
+	{at: "tokens/admin", target: "/v1/plugins/zone/logs", header: bearer + "read-secret", status: 403, word: "forbidden"},
+	{at: "open/admin", target: "/v1/plugins/zone/fixture?service=web", status: 200, match: `"service":"web"`},
+	{at: "open/admin", target: "/v1/plugins/zone/fixture?after=x", status: 400, word: "bad-request"},
+	{at: "open/admin", target: "/v1/plugins/none/fixture", status: 404, word: "not-found", match: `there is no plugin`},
+	{at: "tokens/admin", target: "/v1/plugins/zone/fixture", status: 401, word: "unauthenticated"},
+	{at: "tokens/admin", target: "/v1/plugins/zone/fixture", header: bearer + "read-secret", status: 403, word: "forbidden"},
+	{at: "open/admin", target: "/v1/plugins/well/fixture", status: 404, word: "not-found", match: `nothing has failed`},
 	{at: "open/admin", method: "POST", target: "/v1/plugins/zone/reload", status: 200, match: `{"reloaded":"zone"}`},
 	{at: "open/admin", method: "POST", target: "/v1/plugins/zone/reload?force=true", status: 200},
 	{at: "open/admin", method: "POST", target: "/v1/plugins/none/reload", status: 404, word: "not-found", match: `there is no plugin`},
@@ -104,7 +115,7 @@ func selectorRows(target string) []contractRow {
 	}
 	thousand := strings.Repeat(`"a",`, 999) + `"a"`
 	return []contractRow{
-		ok(`{"tags":["edge"]}`), ok(`{"prefixes":["team-a/"],"registry":"consul"}`), ok(`{"registry":"consul"}`), ok(`{"all":true,"timeout":"60s"}`),
+		ok(`{"tags":["edge"],"urls":[]}`), bad(`{"urls":["/a"]}`, "urls"), ok(`{"prefixes":["team-a/"],"registry":"consul"}`), ok(`{"registry":"consul"}`), ok(`{"all":true,"timeout":"60s"}`),
 		ok(`{"tags":[` + thousand + `]}`),
 		bad(`{}`, ""), bad(`{"all":false}`, ""), bad(`{"tags":[`+thousand+`],"prefixes":["a"]}`, ""), bad(`{"tags":[`+thousand+`,"b"]}`, "tags"),
 		bad(`{"registry":"nomad"}`, "registry"), bad(`{"services":[{"name":"a","registry":"nomad"}]}`, "services[0].registry"),
@@ -133,6 +144,11 @@ func selectorRows(target string) []contractRow {
 
 var contractInspections = slices.Concat(
 	inspectionRows("/v1/status", `"memory":{"entries":0,"bytes":0,"limit":0},"store":{"state":"full","bytes":1,"limit":4,"entries":2,"journal":3,"error":"2% of the file system is free"},"lookups":{"hits":0,"stale":0,"misses":0,"negative":0,"errors":0}`),
+	inspectionRows("/v1/fleet", `{"members":[],"totals":{"leaves":0,"synced":0,"problems":0},"leaves":[]}`),
+	[]contractRow{
+		{at: "open/admin", target: "/v1/fleet?q=shop&parent=site-1&limit=500&after=2+shop-1+a", status: 200},
+		{at: "open/admin", target: "/v1/fleet?limit=501", status: 400, word: "bad-request", match: `from 1 to 500`},
+	},
 	inspectionRows("/v1/members", `{"members":[{"name":"edge-1","state":"alive"`),
 	inspectionRows("/v1/registries", `{"registries":[{"name":"consul","type":"consul","kind":"service","state":"up","breaker":"closed","watch":{"live":0,"owner":""}`),
 	inspectionRows("/v1/plugins", `{"plugins":[{"name":"zone","kind":"filter","plugin":"zone 1.0.0","sha256":"9f86d081"`),

@@ -6,7 +6,14 @@ const pagePolicy = "Content-Security-Policy: ~default-src 'none'; script-src 'se
 
 var contractDashboard = slices.Concat(
 	inspectionRows("/v1/history", `{"step_ms":10000,"until":"20`+"\n"+`,"hits":[`),
+	inspectionRows("/v1/entries/search", `"summary":{"health":"warning","instances":2,"healthy":1,"tags":["v1"]}}],"matching":1`),
 	[]contractRow{
+		{at: "open/admin", target: "/v1/entries/search?q=a+b&registry=consul&state=fresh&health=warning&sort=-age&offset=5&limit=7", status: 200},
+		{at: "open/admin", target: "/v1/entries/search?sort=size", status: 400, word: "bad-request", match: `age, hits or bytes expected`},
+		{at: "open/admin", target: "/v1/entries/search?health=ill", status: 400, word: "bad-request", match: `"parameter":"health"`},
+		{at: "open/admin", target: "/v1/entries/search?offset=10001", status: 400, word: "bad-request", match: `narrow the search`},
+		{at: "open/admin", target: "/v1/entries/search?q=a+b+c+d+e+f+g+h+i", status: 400, word: "bad-request", match: `9 words, the most is 8`},
+
 		{at: "open/admin", target: "/v1/readers?service=web&registry=consul&for=10ms", status: 200, want: "Content-Type: application/json\nCache-Control: no-cache", match: `{"readers":[],"complete":true,"elapsed_ms":`},
 		{at: "open/admin", target: "/v1/readers?address=10.0.0.7&token=shop&for=10ms", status: 200},
 		{at: "open/admin", method: "HEAD", target: "/v1/readers?service=web&for=10ms", status: 200},

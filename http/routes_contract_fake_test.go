@@ -24,7 +24,7 @@ const contractIndex = 890211220766725
 type contractEngine struct {
 	record   *registry.Record // the answer for "web"
 	bare     *registry.Record // the answer for "bare", which has no instances and no document
-	weather  *registry.Record // the answer for "weather", an MCP server with tools
+	weather  *registry.Record // the answer for "weather", an MCP server with tools, and an agent with skills
 	notReady atomic.Bool
 }
 
@@ -59,7 +59,8 @@ func newContractEngine() *contractEngine {
 	}
 	e.weather = &registry.Record{Key: registry.Key{Registry: "consul", Name: "weather"}, Kind: registry.KindTools, MediaType: "application/json", Document: []byte(
 		`{"server":{"title":"Weather","version":"1.2.0","transport":"sse"},"tools":[{"name":"forecast","title":"Forecast","description":"Tells the weather` +
-			strings.Repeat(" of tomorrow", 80) + `","inputSchema":{"type":"object"}}` + strings.Repeat(`,{"name":"radar","description":"Shows`+strings.Repeat(" rain", 200)+`"}`, 4) + `]}`)}
+			strings.Repeat(" of tomorrow", 80) + `","inputSchema":{"type":"object"}}` + strings.Repeat(`,{"name":"radar","description":"Shows`+strings.Repeat(" rain", 200)+`"}`, 4) +
+			`],"skills":[{"id":"forecast","name":"Forecast","tags":["weather"]}` + strings.Repeat(`,{"id":"radar","description":"Shows`+strings.Repeat(" rain", 200)+`"}`, 4) + `]}`)}
 	e.weather.Seal(contractIndex)
 	e.record.Seal(contractIndex)
 	e.bare.Seal(contractIndex)
@@ -130,10 +131,10 @@ func (e *contractEngine) Names(_ context.Context, q *registry.NamesQuery) (regis
 		return registry.NamesPage{}, registry.ErrNoRegistry
 	}
 	page := registry.NamesPage{Index: contractIndex, Age: time.Second, Complete: true}
-	if q.Kind == registry.KindTools {
+	if q.Kind == registry.KindTools || q.Kind == registry.KindAgent {
 		for _, name := range []string{"broken", "none", "weather", "weather-2"} {
 			if name > q.After {
-				page.Rows = append(page.Rows, registry.NameRow{Name: name, Registry: "consul", Kind: registry.KindTools})
+				page.Rows = append(page.Rows, registry.NameRow{Name: name, Registry: "consul", Kind: q.Kind})
 			}
 		}
 		return page, nil
@@ -298,6 +299,12 @@ func (f *contractControl) Entries(q registry.EntriesQuery) (rows []registry.Entr
 	return rows, false
 }
 
+func (f *contractControl) SearchEntries(context.Context, registry.EntrySearch) registry.FoundEntries {
+	rows, _ := f.Entries(registry.EntriesQuery{Limit: 1})
+	summary := &registry.RecordSummary{Health: "warning", Instances: 2, Healthy: 1, Tags: []string{"v1"}}
+	return registry.FoundEntries{Entries: []registry.FoundEntry{{EntryRow: rows[0], Owner: "edge-2", Summary: summary}}, Matching: 1, Total: 300, Complete: true}
+}
+
 func contractReport() registry.Report {
 	return registry.Report{ID: "load-1", Started: time.Unix(1_700_000_000, 0).UTC(), ElapsedMS: 2.5, Services: []registry.ReportItem{
 		{Name: "web", Registry: "consul", Result: "changed", ElapsedMS: 1.5},
@@ -363,7 +370,8 @@ func (n *contractNode) deps() http.Deps {
 		Members: func() []registry.MemberStatus {
 			return []registry.MemberStatus{{Name: "edge-1", State: "alive", Address: "127.0.0.1:7402", Synced: true}}
 		},
-		Forget: n.forget,
+		Forget:   n.forget,
+		Rollouts: contractRollouts{},
 		Expel: func(ctx context.Context, name string) error {
 			if name == "edge-1" {
 				return errors.New("edge-1 is this node itself: ask another to expel it")
@@ -373,6 +381,14 @@ func (n *contractNode) deps() http.Deps {
 		Plugins: func() []registry.PluginStatus {
 			return []registry.PluginStatus{{Name: "zone", Kind: "filter", Plugin: "zone 1.0.0", SHA256: "9f86d081", ABI: "1.0", Generation: 2,
 				State: "ok", Error: "export ec_filter is missing", Breaker: "closed", Calls: 7, Failures: map[string]uint64{"fuel": 1}}}
+		},
+		PluginLog: func(name string, after uint64) (registry.PluginLog, error) {
+			line := registry.PluginLine{At: now, Kind: "http", SHA256: "9f86d081", Service: "web", Text: "GET http://h/web", Outcome: "200", TookMS: 1.5}
+			return registry.PluginLog{Lines: []registry.PluginLine{line}, Last: after + 3, Lost: 2}, map[string]error{"none": registry.ErrNotFound}[name]
+		},
+		PluginFixture: func(name, service string) (registry.PluginFixture, error) {
+			f := registry.PluginFixture{Failure: registry.PluginFailure{At: now, Count: 1, Kind: "trap", Service: service}, YAML: "cases: []"}
+			return f, map[string]error{"none": registry.ErrNotFound, "well": errors.New("nothing has failed")}[name]
 		},
 		ReloadPlugin: func(name string) error {
 			return map[string]error{"zone": nil, "broken": errors.New("export ec_filter (i32) -> (i64) is missing"), "none": registry.ErrNotFound}[name]

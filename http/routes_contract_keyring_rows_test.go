@@ -17,6 +17,11 @@ var contractKeyring = slices.Concat([]contractRow{
 	{at: "tokens/admin", target: "/v1/keyring", status: 401, word: "unauthenticated"},
 	{at: "tokens/admin", target: "/v1/keyring", header: bearer + "read-secret", status: 403, word: "forbidden"},
 	{at: "tokens/admin", target: "/v1/keyring", header: bearer + "root-secret", status: 200},
+	{at: "open/admin", target: "/v1/tokens", status: 403, word: "forbidden"},
+	{at: "tokens/admin", target: "/v1/tokens", status: 401, word: "unauthenticated"},
+	{at: "tokens/admin", target: "/v1/tokens", header: bearer + "read-secret", status: 403, word: "forbidden"},
+	{at: "tokens/admin", target: "/v1/tokens?x=1", header: bearer + "root-secret", status: 400, word: "bad-request"},
+	{at: "tokens/admin", target: "/v1/tokens", header: bearer + "root-secret", status: 200, match: `{"http":[],"admin":[],"leaves":[]}`},
 }, keyringRows("install"), keyringRows("use"), keyringRows("remove"))
 
 // keyringRows has the rows that all steps share.

@@ -139,7 +139,7 @@ func lookupRows(under string) []contractRow {
 	}
 }
 
-var contractLists = slices.Concat(listRows("/v1/services"), listRows(inConsul+"/services"), toolRows("/v1/tools"), []contractRow{
+var contractLists = slices.Concat(listRows("/v1/services"), listRows(inConsul+"/services"), toolRows("/v1/tools"), searchRows("tools"), searchRows("skills"), []contractRow{
 	{at: "open/data", target: "/v1/registries/nomad/services", status: 404, word: "no-such-registry"},
 	{at: "open/admin", target: "/v1/services", status: 200},
 
@@ -153,6 +153,9 @@ var contractLists = slices.Concat(listRows("/v1/services"), listRows(inConsul+"/
 		`data: {"name":"user:42","registry":"users","index":890211220766725}` + "\n" + `data: {"prefix":"user:","mode":"verify"}` + "\n" +
 		`data: {"tag":"eu","mode":"hard"}` + "\nevent: synced\nid: t1"},
 	{at: "open/data", target: "/v1/watch?prefix=&view=names&zone=a", status: 400, word: "bad-request", match: `"parameter":"zone"`},
+	{at: "open/admin", target: "/v1/watch?prefix=&view=names&authors=true", status: 200},
+	{at: "open/admin", target: "/v1/watch?prefix=&view=names&authors=yes", status: 400, word: "bad-request", match: `true or false expected`},
+	{at: "open/data", target: "/v1/watch?prefix=&view=names&authors=true", status: 400, word: "bad-request", match: `"parameter":"authors"`},
 	{at: "open/data", target: "/v1/watch?prefix=&view=document", status: 400, word: "bad-request", match: `"parameter":"view"`},
 	{at: "open/data", method: "POST", target: "/v1/watch", header: jsonType, status: 200, body: `{"services":[{"name":"user:42"}],"view":"names"}`, match: "event: change"},
 	{at: "cors/data", target: "/v1/watch?service=web", header: "Origin: https://app.example.com", status: 200, want: "Access-Control-Allow-Origin\nVary: ~Origin"},

@@ -39,7 +39,7 @@ const (
 	lookupWeb = "/v1/services/web"
 )
 
-var contractRows = slices.Concat(contractLookups, contractLists, contractFaults, contractChanges, contractInspections, contractDashboard, contractKeyring)
+var contractRows = slices.Concat(contractLookups, contractWrites, contractLists, contractFaults, contractChanges, contractInspections, contractDashboard, contractKeyring, contractRolloutRows)
 
 // TestContract sends the request of each row, and checks the answer against the
 // row and against docs/openapi.yaml. It also reports everything in that file
@@ -65,7 +65,7 @@ func TestContractMethods(t *testing.T) {
 	servers := contractServers(t)
 	for _, p := range s.Paths {
 		for _, port := range []string{"open/data", "open/admin"} {
-			row := contractRow{at: port, method: "DELETE", target: contractPath.Replace(p.Template), status: 405, word: "method"}
+			row := contractRow{at: port, method: "PATCH", target: contractPath.Replace(p.Template), status: 405, word: "method"}
 			if p.AdminOnly() && port == "open/data" {
 				row.status, row.word = 404, "no-such-route"
 			} else {
@@ -80,7 +80,7 @@ func TestContractMethods(t *testing.T) {
 func TestContractScopes(t *testing.T) {
 	s := loadSpec(t)
 	servers := contractServers(t)
-	secrets := map[string]string{"read": "read-secret", "metrics": "metrics-secret", "invalidate": "ci-secret", "admin": "root-secret"}
+	secrets := map[string]string{"read": "read-secret", "metrics": "metrics-secret", "invalidate": "ci-secret", "write": "write-secret", "admin": "root-secret"}
 	for _, p := range s.Paths {
 		for _, method := range p.Methods() {
 			op := p.Operation(method)
@@ -345,6 +345,7 @@ var contractTokens = []http.Token{
 	hashed("reader", "read-secret", nil, "read"),
 	hashed("scraper", "metrics-secret", nil, "metrics"),
 	hashed("ci", "ci-secret", []string{"consul"}, "invalidate"),
+	hashed("writer", "write-secret", nil, "write"),
 	hashed("root", "root-secret", nil, "admin"),
 }
 

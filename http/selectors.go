@@ -19,6 +19,7 @@ type selectorBody struct {
 	Services []registry.Key
 	Tags     []string
 	Prefixes []string
+	URLs     []string
 	Registry string
 	All      bool
 	Mode     registry.Mode
@@ -32,6 +33,7 @@ func (b *selectorBody) fields() map[string]fieldDecoder {
 		"services": decodeArray(maxSelectors, b.decodeService),
 		"tags":     decodeArray(maxSelectors, appendString(&b.Tags)),
 		"prefixes": decodeArray(maxSelectors, appendString(&b.Prefixes)),
+		"urls":     decodeArray(maxSelectors, appendString(&b.URLs)),
 		"registry": decodeString(&b.Registry),
 		"all":      decodeBool(&b.All),
 		"timeout":  decodeDuration(&b.Timeout, maxTimeout),
@@ -69,7 +71,7 @@ func appendString(into *[]string) fieldDecoder {
 // selectors returns the selectors that the body names. If Registry is set, it
 // limits all of them to this registry. If the body has nothing else, it means
 // the whole registry.
-func (b *selectorBody) selectors(known []string) ([]registry.Selector, error) {
+func (b *selectorBody) selectors(known, mirrors []string) ([]registry.Selector, error) {
 	check := func(field, name string) error {
 		if name != "" && !slices.Contains(known, name) {
 			return &bodyError{field, unknownRegistry(name, known)}
@@ -80,7 +82,10 @@ func (b *selectorBody) selectors(known []string) ([]registry.Selector, error) {
 		return nil, err
 	}
 	within := registry.Key{Registry: b.Registry}
-	var list []registry.Selector
+	list, err := b.takeURLs(mirrors)
+	if err != nil {
+		return nil, err
+	}
 	for i, k := range b.Services {
 		field := fmt.Sprintf("services[%d].registry", i)
 		if err := check(field, k.Registry); err != nil {

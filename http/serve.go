@@ -195,6 +195,16 @@ func (p *port) checkShape(c *call) error {
 	return badRequest("", "%s; the connection is closed", why).closing()
 }
 
+// expect answers "Expect: 100-continue". It refuses a body that is too large before
+// the client sends it.
+func (p *port) expect(ctx *fasthttp.RequestCtx) int {
+	if most := int(p.server.live.Load().limits.Body); most == 0 || ctx.Request.Header.ContentLength() <= most {
+		return fasthttp.StatusContinue
+	}
+	p.malformed(ctx, fasthttp.ErrBodyTooLarge)
+	return ctx.Response.StatusCode()
+}
+
 // malformed answers a request that fasthttp could not read, and closes the
 // connection.
 func (p *port) malformed(ctx *fasthttp.RequestCtx, err error) {
@@ -237,7 +247,8 @@ func (p *port) cors(c *call) bool {
 		return false
 	}
 	h.Set(fasthttp.HeaderAccessControlAllowMethods, "GET, HEAD, POST")
-	h.Set(fasthttp.HeaderAccessControlAllowHeaders, "Authorization, Cache-Control, Content-Type, Edgecache-Zone, If-None-Match, Last-Event-ID")
+	h.Set(fasthttp.HeaderAccessControlAllowHeaders, "Authorization, Cache-Control, Content-Type, Edgecache-Zone, If-None-Match, Last-Event-ID, "+
+		"Mcp-Method, Mcp-Name, Mcp-Protocol-Version")
 	h.Set(fasthttp.HeaderAccessControlMaxAge, "600")
 	c.ctx.Response.SetStatusCode(fasthttp.StatusNoContent)
 	return true

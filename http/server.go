@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/http/face"
+	"github.com/edgecache/edgecache/http/internal/toolsearch"
 	"github.com/edgecache/edgecache/internal/expr"
 	"github.com/edgecache/edgecache/internal/lowprio"
 	"github.com/edgecache/edgecache/registry"
@@ -32,9 +33,10 @@ type Server struct {
 	shards    []shard
 	turn      atomic.Uint32
 	counters  counters
-	turns     *turns // for work that takes long, see turns
-	lookups   *queue // blocking requests that were woken by a change
-	watches   *queue // watches that were woken by a change: they do not wait for further ones
+	turns     *turns        // for work that takes long, see turns
+	searching chan struct{} // holds a value while the entries are searched
+	lookups   *queue        // blocking requests that were woken by a change
+	watches   *queue        // watches that were woken by a change: they do not wait for further ones
 	builders  builders
 	buffers   *sync.Pool // of event writers
 	present   presence
@@ -46,6 +48,9 @@ type Server struct {
 	refusals  refusals
 	grants    grants
 	views     *face.Views
+
+	toolFinder, skillFinder *finder
+
 	readers   readers
 	toolIndex registry.Owner // keeps a toolsearch.Index with each record of kind tools
 	profiling sync.Mutex     // held while a profile is taken, so that there is one at a time
@@ -79,10 +84,12 @@ func New(o Options, a AdminOptions, d Deps) (*Server, error) {
 		deps: d, reader: read, options: o, admins: a, timeout: o.Timeout, public: strings.TrimRight(o.PublicURL, "/"),
 		shards: make([]shard, max(4, runtime.GOMAXPROCS(0))), drained: make(chan struct{}),
 		conns: map[*conn]struct{}{}, tick: time.Second,
-		turns: newTurns(), buffers: newBuffers(),
+		turns: newTurns(), buffers: newBuffers(), searching: make(chan struct{}, 1),
 	}
 	s.crowds.byQuestion, s.audiences.byQuestion = map[question]*crowd{}, map[question]*audience{}
 	s.views = face.NewViews(s.reader.answerer)
+	s.toolFinder = newFinder(registry.KindTools, toolsearch.ReadTools, s.reader.answerer)
+	s.skillFinder = newFinder(registry.KindAgent, toolsearch.ReadSkills, s.reader.answerer)
 	s.grants.byTerms, s.refusals.byWho = map[terms]*grant{}, map[string]*refused{}
 	s.lookups, s.watches = &queue{turns: s.turns, wg: &s.wg}, &queue{turns: s.turns, wg: &s.wg}
 	s.calls.New = func() any { return &call{shard: &s.shards[int(s.turn.Add(1))%len(s.shards)]} }
@@ -119,7 +126,7 @@ func (s *Server) configure(o Options, a AdminOptions) error {
 	}
 	err := errors.Join(s.data.setTokens("http", o.Tokens, o.Issued), s.admin.setTokens("admin", a.Tokens, a.Issued))
 	s.data.setDataGates(o)
-	s.admin.gate.Store(newBrowserGate(a.Hosts))
+	s.admin.setAdminGate(a)
 	return err
 }
 
@@ -182,6 +189,8 @@ func (s *Server) housekeep() {
 				s.data.clients.Sweep(now)
 				s.admin.clients.Sweep(now)
 				s.views.Sweep(now)
+				s.toolFinder.sweep(now)
+				s.skillFinder.sweep(now)
 			}
 		}
 	}
@@ -228,10 +237,15 @@ func (s *Server) SetLive(o Options, a AdminOptions) error {
 	return nil
 }
 
-// Drain makes the node report that it is not ready, for Options.Drain or until
-// ctx ends. The node still answers requests during that time. Then Drain closes
-// the server.
+// Drain is [Server.Linger] and then [Server.Close].
 func (s *Server) Drain(ctx context.Context) error {
+	s.Linger(ctx)
+	return s.Close()
+}
+
+// Linger makes the node report that it is not ready, and waits for Options.Drain or
+// until ctx ends. The node still answers requests.
+func (s *Server) Linger(ctx context.Context) {
 	s.mu.Lock()
 	wait := s.options.Drain
 	first := !s.draining.Swap(true)
@@ -245,7 +259,6 @@ func (s *Server) Drain(ctx context.Context) error {
 		case <-ctx.Done():
 		}
 	}
-	return s.Close()
 }
 
 // Close stops listening, and ends watches and requests that wait for a change.

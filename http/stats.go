@@ -18,11 +18,12 @@ const (
 	classHealth
 	classFace // another protocol
 	classAdmin
+	classWrite
 	classes
 )
 
 // classNames has the values of the metrics' label `route`, by class.
-var classNames = [classes]string{"other", "lookup", "list", "batch", "watch", "health", "face", "admin"}
+var classNames = [classes]string{"other", "lookup", "list", "batch", "watch", "health", "face", "admin", "write"}
 
 // latencyBuckets is the number of buckets in the histogram. Bucket i counts the
 // calls that took less than 2^i microseconds, and the last bucket counts all
@@ -75,7 +76,8 @@ type Stats struct {
 }
 
 // A RequestCount counts the answers of a class of routes: lookup, list, batch,
-// watch, health, face, admin or other. Status is the first digit of the status code.
+// watch, health, face, admin, write or other. Status is the first digit of the
+// status code.
 type RequestCount struct {
 	Route  string
 	Status int

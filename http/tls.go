@@ -3,6 +3,9 @@ package http
 import (
 	"crypto/tls"
 	"log/slog"
+	"net"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/certs"
@@ -41,6 +44,21 @@ func (p *port) reloadCertificate() error {
 		return nil
 	}
 	return p.certs.Reload()
+}
+
+// hasCertificateFor reports whether the port's certificate is for a host name or
+// an address. A wildcard counts only on a port with tokens, because it also
+// covers the names of other people's web pages.
+func (p *port) hasCertificateFor(name string) bool {
+	if p.certs == nil {
+		return false
+	}
+	leaf := p.certs.Current().Certificate.Leaf
+	if leaf.VerifyHostname(name) != nil {
+		return false
+	}
+	return p.tokens.some() || net.ParseIP(name) != nil ||
+		slices.ContainsFunc(leaf.DNSNames, func(own string) bool { return strings.EqualFold(own, name) })
 }
 
 // certificateEnd returns when the certificate in use ends; zero without TLS.

@@ -2,10 +2,13 @@ package http_test
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
+	"net"
 	nethttp "net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/edgecache/edgecache/http"
@@ -190,6 +193,35 @@ func TestOpenNeedsAGoodCertificate(t *testing.T) {
 		}
 		if err == nil {
 			t.Errorf("%s: opened", name)
+		}
+	}
+}
+
+func TestTheAdminPortAcceptsTheNamesInItsCertificate(t *testing.T) {
+	ca := testkit.NewAuthority(t, "ca")
+	own := ca.Issue(t, "edge", func(c *x509.Certificate) {
+		c.DNSNames, c.IPAddresses = []string{"edge.example", "*.pods.example"}, append(c.IPAddresses, net.ParseIP("fd00::7"))
+	})
+	client := &nethttp.Client{Transport: &nethttp.Transport{TLSClientConfig: &tls.Config{RootCAs: ca.Pool()}, DisableKeepAlives: true}}
+	for _, guarded := range []bool{false, true} {
+		srv := openServer(t, newContractNode(), func(_ *http.Options, a *http.AdminOptions) {
+			if a.TLS = (http.TLSOptions{Cert: own.CertFile, Key: own.KeyFile}); guarded {
+				a.Tokens = []http.Token{{Name: "ops", SHA256: strings.Repeat("0", 64), Scopes: []string{"admin"}}}
+			}
+		})
+		for host, want := range map[string]bool{"Edge.example:7401": true, "[fd00::7]:7401": true, "a.pods.example": guarded, "other.example": false, "[fd00::8]": false} {
+			req, err := nethttp.NewRequest("GET", "https://"+srv.AdminAddr()+"/healthz", nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			req.Host = host
+			resp, err := client.Do(req)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if resp.Body.Close(); (resp.StatusCode == 200) != want {
+				t.Errorf("Host %s, tokens %t: %s", host, guarded, resp.Status)
+			}
 		}
 	}
 }

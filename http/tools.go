@@ -48,16 +48,12 @@ func (s *Server) tools(c *call) error {
 	for next := true; next; {
 		page, err := s.reader.names(s.base, t.names, c)
 		if err != nil {
-			if errors.Is(err, registry.ErrNotReady) {
-				p := problemOf(err)
-				p.retryAfter = time.Second
-				return p
-			}
-			return err
+			return retryIfNotReady(err)
 		}
 		page.Age = max(page.Age, t.page.Age)
 		page.Stale = page.Stale || t.page.Stale
 		t.page = page
+		s.awaitParent(c, t)
 		if err := s.searchPage(c, t); err != nil {
 			return err
 		}
@@ -116,6 +112,25 @@ func (c *call) toolSearch() (*toolSearch, error) {
 // names has one like it, because no registry's name has a slash.
 func (t *toolSearch) scope() *registry.NamesQuery {
 	return &registry.NamesQuery{Registry: "tools/" + t.server, Prefix: strings.Join(t.words, " "), Kind: registry.KindTools}
+}
+
+// awaitParent gives a leaf a moment to get the lists of a page. A member keeps them warm,
+// but a leaf holds only what it was asked for.
+func (s *Server) awaitParent(c *call, t *toolSearch) {
+	if e, ok := s.reader.answerer.Engine.(interface{ IsLeaf() bool }); !ok || !e.IsLeaf() {
+		return
+	}
+	var missing []registry.Key
+	for _, row := range t.page.Rows {
+		if t.server != "" && !registry.Match(t.server, row.Name) {
+			continue
+		}
+		t.query = registry.Query{Registry: row.Registry, Name: row.Name, MaxAge: -1, Timeout: atOnce, Select: registry.DefaultSelect, Aside: true}
+		if errors.Is(s.reader.answer(s.base, &t.query, c, &t.result), registry.ErrRegistryTimeout) {
+			missing = append(missing, registry.Key{Registry: row.Registry, Name: row.Name})
+		}
+	}
+	s.toolFinder.await(c, missing)
 }
 
 // searchPage writes the servers on a page of names, until the limit is reached.

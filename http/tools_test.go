@@ -153,6 +153,14 @@ func TestHiddenServerHidesItsTools(t *testing.T) {
 				}
 				return got == "allowed fresh: a, of-the-operator fresh: a; unknown 0"
 			})
+			for target, want := range map[string]int{
+				"services/secret?kind=tools": 403, "services/secret?kind=tools&view=document": 403, "registries/tools/services/secret": 403,
+				"services/allowed?kind=tools": 200, "services/of-the-operator?kind=tools": 200,
+			} {
+				if got := get(t, s.Addr(), "/v1/"+target); got.status != want {
+					t.Errorf("%s: status %d, want %d", target, got.status, want)
+				}
+			}
 		})
 	}
 }

@@ -114,6 +114,11 @@ func (s *Server) watchQuery(c *call) (registry.Subscribe, error) {
 			if c.view, err = parseView(p.value, viewRecord, viewNames); err != nil {
 				return to, badRequest("view", "view: %v", err)
 			}
+		case "authors":
+			if err := oneOf(p.value, []string{"true", "false"}); err != nil {
+				return to, badRequest("authors", "authors: %v", err)
+			}
+			to.Authors = p.value == "true"
 		default:
 			if err := c.set(p.key, p.value); err != nil {
 				return to, err
@@ -125,6 +130,10 @@ func (s *Server) watchQuery(c *call) (registry.Subscribe, error) {
 		return to, badRequest("service", "nothing to watch: give service=, or prefix= (empty is all)")
 	case len(to.Names) > maxWatched:
 		return to, badRequest("service", "%d services, the most is %d; use prefix", len(to.Names), maxWatched)
+	case to.Authors && (c.view != viewNames || c.port != s.admin):
+		return to, badRequest("authors", "authors needs view=names and the admin port")
+	case to.Authors && c.reads() != nil:
+		return to, c.notWhole()
 	}
 	to.Registry, to.Kind = c.query.Registry, c.query.Kind
 	if c.view == viewNames {

@@ -2,6 +2,7 @@ package http
 
 import (
 	"context"
+	"encoding/json"
 	"strconv"
 	"time"
 
@@ -87,6 +88,10 @@ func appendNotice(dst []byte, n *registry.Notice) []byte {
 	}
 	if n.Index != 0 {
 		dst = strconv.AppendUint(append(dst, `,"index":`...), n.Index, 10)
+	}
+	if n.By != nil {
+		by, _ := json.Marshal(n.By) // it has only strings
+		dst = append(append(dst, `,"by":`...), by...)
 	}
 	if len(dst) == start {
 		return append(dst, "{}"...)

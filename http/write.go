@@ -10,6 +10,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/edgecache/edgecache/internal/headers"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -65,7 +66,7 @@ func (c *call) answer(err error) error {
 
 // freshness writes Cache-Status, Age and Edgecache-Index.
 func (c *call) freshness(a *registry.Answer) {
-	c.text = appendCacheStatus(c.text[:0], a)
+	c.text = headers.AppendCacheStatus(c.text[:0], a)
 	c.setHeader(headerCacheStatus, asString(c.text))
 	if a.Record != nil || a.Age > 0 {
 		c.setNumber(headerAge, uint64(max(a.Age, 0)/time.Second))
@@ -86,64 +87,6 @@ func (c *call) viewStatus(stale bool) {
 	} else {
 		c.setHeader(headerCacheStatus, "edgecache; hit")
 	}
-}
-
-// appendCacheStatus appends the value of the header Cache-Status (RFC 9211).
-func appendCacheStatus(dst []byte, a *registry.Answer) []byte {
-	if a.Hit {
-		dst = append(dst, "edgecache; hit"...)
-	} else {
-		dst = append(dst, "edgecache; fwd="...)
-		dst = append(dst, a.Fwd.String()...)
-		if a.FwdStatus != 0 {
-			dst = append(dst, "; fwd-status="...)
-			dst = strconv.AppendInt(dst, int64(a.FwdStatus), 10)
-		}
-		if a.Stored {
-			dst = append(dst, "; stored"...)
-		}
-		if a.Collapsed {
-			dst = append(dst, "; collapsed"...)
-		}
-	}
-	switch {
-	case a.Stale: // clients tell a stale answer by its negative TTL, whatever has made it stale
-		dst = strconv.AppendInt(append(dst, "; ttl="...), min(floorSeconds(a.TTL), -1), 10)
-	case a.Hit:
-		dst = strconv.AppendInt(append(dst, "; ttl="...), floorSeconds(a.TTL), 10)
-	}
-	if a.Details == 0 {
-		return dst
-	}
-	list := a.Details&(a.Details-1) != 0
-	dst = append(dst, "; detail="...)
-	if list {
-		dst = append(dst, '"')
-	}
-	first := true
-	for bit, name := range registry.DetailNames {
-		if a.Details&(1<<bit) == 0 {
-			continue
-		}
-		if !first {
-			dst = append(dst, ", "...)
-		}
-		first = false
-		dst = append(dst, name...)
-	}
-	if list {
-		dst = append(dst, '"')
-	}
-	return dst
-}
-
-// floorSeconds rounds down, so that a TTL that has just ended is -1 and not 0.
-func floorSeconds(d time.Duration) int64 {
-	s := int64(d / time.Second)
-	if d < 0 && d%time.Second != 0 {
-		s--
-	}
-	return s
 }
 
 // cacheability writes the headers Cache-Control and Vary.

@@ -181,7 +181,7 @@ func (s *Spec) Check(x Exchange) (errs []error) {
 	if p == nil {
 		return []error{fmt.Errorf("path %s is not declared", x.Target)}
 	}
-	if x.Status == 405 {
+	if x.Status == 405 && p.Operation(x.Method) == nil {
 		return nil
 	}
 	method := strings.Replace(x.Method, "HEAD", "GET", 1)
@@ -251,8 +251,11 @@ func (s *Spec) checkRequestBody(id string, op map[string]any, body []byte) (errs
 	if content == nil {
 		return []error{fmt.Errorf("%s: a body was taken, but none is declared", id)}
 	}
-	schema := content["content"].(map[string]any)["application/json"].(map[string]any)["schema"]
-	errs = s.Validate(id+" request", schema, DecodeJSON(body))
+	form, isJSON := content["content"].(map[string]any)["application/json"].(map[string]any)
+	if !isJSON {
+		return nil // any bytes will do
+	}
+	errs = s.Validate(id+" request", form["schema"], DecodeJSON(body))
 	fields, _ := DecodeJSON(body).(map[string]any)
 	for name := range fields {
 		s.seen[id+" field "+name] = true

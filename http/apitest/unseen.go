@@ -64,10 +64,12 @@ func (s *Spec) Inputs(op map[string]any) []string {
 
 func (s *Spec) bodyFields(op map[string]any) map[string]any {
 	body, _ := op["requestBody"].(map[string]any)
-	if body == nil {
+	content, _ := body["content"].(map[string]any)
+	form, _ := content["application/json"].(map[string]any)
+	if form == nil {
 		return nil
 	}
-	schema, _ := s.resolve(body["content"].(map[string]any)["application/json"].(map[string]any)["schema"], "")
+	schema, _ := s.resolve(form["schema"], "")
 	fields, _ := schema["properties"].(map[string]any)
 	return fields
 }

@@ -68,8 +68,8 @@ func (f format) serve(c face.Call) error {
 	for _, kind := range kinds {
 		if list := names[kind]; len(list) > most && p.of == 1 {
 			w.parts(kind, (len(list)+most-1)/most)
-		} else {
-			w.entries(kind, list)
+		} else if err := w.entries(kind, list); err != nil {
+			return err
 		}
 	}
 	if w.lacks {

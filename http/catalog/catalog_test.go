@@ -236,3 +236,20 @@ func TestACatalogueThatKnowsNothingIsNotEmpty(t *testing.T) {
 		t.Errorf("%d %s, want 503", r.Status, r.Body)
 	}
 }
+
+// A refusingEngine is that of a node that is not synced, with the policy refuse.
+type refusingEngine struct{ registry.Engine }
+
+func (refusingEngine) Lookup(_ context.Context, q *registry.Query) (registry.Answer, error) {
+	return registry.Answer{}, &registry.LookupError{Name: q.Name, Err: registry.ErrUnsynced}
+}
+
+func TestANodeThatRefusesHasNoEmptyCatalogue(t *testing.T) {
+	var refusing *registry.Answerer
+	n := facetest.Serve(t, faces, func(_ *cache.Options, _ *httpd.Options, a *registry.Answerer) { refusing = a })
+	n.Set(registry.KindAgent, "trip", agent("trip", nil))
+	refusing.Engine = refusingEngine{refusing.Engine}
+	if r := n.Get(t, "/.well-known/ard.json"); r.Status != 503 {
+		t.Errorf("%d %s, want 503", r.Status, r.Body)
+	}
+}

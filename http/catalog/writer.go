@@ -43,12 +43,16 @@ func (w *writer) parts(kind registry.Kind, of int) {
 }
 
 // entries writes the entries for the names. It leaves out those that a filter
-// hides from the client, and those that cannot be had now.
-func (w *writer) entries(kind registry.Kind, names []registry.Key) {
+// hides from the client, and those that cannot be had now. It fails if the node
+// refuses to answer.
+func (w *writer) entries(kind registry.Kind, names []registry.Key) error {
 	for len(names) > 0 {
 		some := names[:min(len(names), most)]
 		names = names[len(some):]
 		for _, found := range w.call.LookupAll(kind, some) {
+			if errors.Is(found.Err, registry.ErrUnsynced) {
+				return found.Err
+			}
 			if found.Err != nil {
 				w.lacks = w.lacks || !errors.Is(found.Err, registry.ErrNotFound) && !errors.Is(found.Err, registry.ErrDenied)
 				continue
@@ -63,6 +67,7 @@ func (w *writer) entries(kind registry.Kind, names []registry.Key) {
 			}
 		}
 	}
+	return nil
 }
 
 func agentEntry(rec *registry.Record, origin string) entry {

@@ -33,6 +33,7 @@ type Options struct {
 	// other values are ProxyOff, and ProxyOn for the only registry of type consul.
 	Proxy string `yaml:"proxy"`
 
+	Leaf     bool             `yaml:"-"` // the node can have no proxy
 	Node     string           `yaml:"-"` // the node's name
 	Version  string           `yaml:"-"` // of the program
 	Upstream func() *Upstream `yaml:"-"` // the Consul that Proxy means at the moment; nil, or returns nil: the node only reads

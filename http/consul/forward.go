@@ -38,6 +38,9 @@ func (a *api) rest(c face.Call) error {
 		return face.ErrNoRoute
 	case u != nil:
 		return u.forward(c)
+	case a.Leaf && (!reads || a.Datacenters().HasConsul()):
+		return refuse(http.StatusForbidden, "Endpoint is blocked by agent configuration: a leaf only reads services, and the cached keys that its own token allows; "+
+			"send this to Consul, or to a member with consul.proxy")
 	case !reads:
 		return needsProxy("this node only reads")
 	case a.Datacenters().HasConsul() && family == "kv":

@@ -7,17 +7,42 @@ export interface Feed {
   delay_ms: number; changes: number; skipped: number; lost: number;
 }
 
+export interface Mirror {
+  name: string; listen: string; requests: Record<string, number>; passed: Record<string, number>; missing_vary?: string[];
+}
+
+export interface Unsynced { because: string; clients_get: string; remedy: string }
+
 export interface Status {
-  node: string; version: string; uptime_ms: number; ready: boolean; degraded: string[]; synced: boolean;
+  node: string; version: string; uptime_ms: number; ready: boolean; degraded: string[]; synced: boolean; unsynced?: Unsynced;
   memory: { entries: number; bytes: number; limit: number };
   store?: { state: string; bytes: number; limit: number; entries: number; journal: number; error?: string };
-  lookups: Lookups; feeds?: Feed[];
+  lookups: Lookups; feeds?: Feed[]; mirrors?: Mirror[]; parent?: Parent; leaves?: { connected: number; synced: number; limit: number };
 }
+
+export interface Parent {
+  connected: boolean; name?: string; address?: string; version?: string; chain?: string[]; token?: string;
+  since_ms: number; round_trip_ms: number; delay_ms: number; outbox?: number; problem?: string;
+}
+
+export interface Totals { leaves: number; synced: number; problems: number; versions?: Record<string, number> }
+
+export interface Leaf {
+  id: string; name: string; parent: string; depth: number; address: string; token: string; zone?: string; version: string;
+  synced: boolean; problems?: string[]; connected_ms: number; round_trip_ms: number; delay_ms: number; below?: Totals;
+}
+
+export interface FleetMember extends Member { below: Totals }
+
+export interface Fleet { members: FleetMember[] | null; totals: Totals; leaves: Leaf[] | null; next?: string; missing?: string[] }
 
 export interface Member {
   id?: string; name: string; state: string; address: string; zone: string; version: string;
   synced: boolean; lag: number; delay_ms: number; problem?: string; warning?: boolean;
+  duties?: { registries?: Duty[]; feeds?: Duty[]; draining?: boolean };
 }
+
+export interface Duty { name: string; reaches: boolean; follows: boolean; shared: boolean; trouble?: string }
 
 export interface Registry {
   name: string; type: string; kind: string; state: string; breaker: string; watch: { live: number; owner: string };
@@ -39,7 +64,15 @@ export interface History {
 export interface Entry {
   name: string; registry: string; state: string; tier: string;
   age_ms: number; ttl_ms: number; index: number; bytes: number; hits: number;
+  owner?: string; summary?: Summary;
 }
+
+export interface Summary { health: string; instances: number; healthy: number; tags?: string[]; more_tags?: boolean }
+
+export interface FoundEntries { entries: Entry[]; matching: number; total: number; complete: boolean; bare?: boolean }
+
+/** What the node holds of a name in one registry. */
+export interface Account { registry?: string; because?: string; owner?: string }
 
 export interface Instance {
   id?: string; address?: string; port?: number; protocol?: string; url?: string; health?: string; weight?: number;
@@ -70,7 +103,10 @@ export interface Report {
 }
 
 /** What may have changed, from the watch with view=names. */
-export interface Notice { name?: string; prefix?: string; tag?: string; registry?: string; mode?: string; index?: number }
+export interface Notice {
+  name?: string; prefix?: string; tag?: string; registry?: string; mode?: string; index?: number;
+  by?: { node?: string; id?: string; cause?: string };
+}
 
 /** A notice with the time at which it came; lost: some before it did not come. */
 export interface Change extends Notice { key: number; at: number; lost?: boolean }

@@ -63,7 +63,7 @@ func Serve(t testing.TB, faces []face.Face, change func(*cache.Options, *httpd.O
 	t.Helper()
 	n := &Node{kinds: map[registry.Kind]*source{}}
 	co, answerer := cache.Defaults(), &registry.Answerer{}
-	for _, kind := range []registry.Kind{registry.KindService, registry.KindMCP, registry.KindAgent} {
+	for _, kind := range []registry.Kind{registry.KindService, registry.KindMCP, registry.KindAgent, registry.KindTools} {
 		n.kinds[kind] = &source{records: map[string]func() *registry.Record{}}
 		co.Registries = append(co.Registries, cache.Registry{Name: string(kind), Type: "memory", Kind: kind, Source: n.kinds[kind]})
 	}

@@ -1,5 +1,7 @@
-// Package toolsearch finds the tools of an MCP server that have some words in
-// their name, title or description.
+// Package toolsearch finds the tools of MCP servers and the skills of agents.
+//
+// An [Index] finds the tools of one server that contain all words of a search. A
+// [Corpus] ranks the tools or skills of all servers or agents for a sentence.
 package toolsearch
 
 import (
@@ -50,7 +52,7 @@ func NewIndex(document []byte) *Index {
 		if json.Unmarshal(raw, &tool) != nil && tool.Name == "" {
 			continue
 		}
-		description := strings.ToValidUTF8(tool.Description[:min(len(tool.Description), mostDescription)], "")
+		description := cut(tool.Description, mostDescription)
 		row := registry.AppendString([]byte(`{"name":`), tool.Name)
 		row = AppendField(row, "title", tool.Title)
 		row = AppendField(row, "description", description)

@@ -4,20 +4,27 @@ import { render } from "./lib/preact.js";
 import { Changes } from "./changes.js";
 import { Entries } from "./entries.js";
 import { Entry } from "./entry.js";
+import { Fleet } from "./fleet.js";
 import { Invalidate } from "./invalidate.js";
+import { MemberPage } from "./members.js";
 import { begin, hasToken, keepToken } from "./node.js";
 import { Overview } from "./overview.js";
-import { Alert, html, Name, State } from "./parts.js";
+import { Alert, html, Name, Prose, State } from "./parts.js";
 import { Client } from "./readers.js";
 import { drawWith, link, state, update } from "./state.js";
 import { clock, duration, plain } from "./text.js";
 
-const views = /** @type {const} */ ([["/", "Overview"], ["/entries", "Entries"], ["/changes", "Changes"], ["/invalidate", "Invalidate"]]);
+const views = /** @type {const} */ ([["/", "Overview"], ["/fleet", "Fleet"], ["/entries", "Entries"], ["/changes", "Changes"], ["/invalidate", "Invalidate"]]);
+
+/** @type {Record<string, string>} */
+const partOf = { "/entry": "/entries", "/client": "/entries", "/member": "/fleet" };
 
 function View() {
   const { pathname, search, searchParams } = state.place;
   switch (pathname) {
-    case "/entries": return html`<${Entries} search=${search} />`;
+    case "/entries": return html`<${Entries} />`;
+    case "/fleet": return html`<${Fleet} />`;
+    case "/member": return html`<${MemberPage} name=${searchParams.get("name") ?? ""} id=${searchParams.get("id") ?? ""} />`;
     case "/entry": return html`<${Entry} registry=${searchParams.get("registry") ?? ""} name=${searchParams.get("name") ?? ""} />`;
     case "/client": return html`<${Client} address=${searchParams.get("address") ?? ""} token=${searchParams.get("token") ?? ""} />`;
     case "/changes": return html`<${Changes} />`;
@@ -47,15 +54,27 @@ const Locked = () => html`<form class="alone" onSubmit=${unlock}>
   <button class="main">Open</button>
 </form>`;
 
+/** @param {import("../types").Status} s @returns {[import("./parts.js").Mood, string]} */
+function nodeState(s) {
+  if (!s.ready) return ["bad", "not ready"];
+  if (!s.synced) return ["bad", "ready, but not synced"];
+  return s.degraded.length > 0 ? ["warn", "ready, with problems"] : ["good", "ready"];
+}
+
+/** @param {{why: import("../types").Unsynced}} props */
+const Unsynced = ({ why }) => html`<div class="alert unsynced" role="status">
+  <p><strong>This node is not synced, so clients get <${Prose} text=${why.clients_get} />.</strong></p>
+  <dl><dt>Why</dt><dd><${Prose} text=${`${why.because[0].toUpperCase()}${why.because.slice(1)}.`} /></dd><dt>What to do</dt><dd><${Prose} text=${why.remedy} /></dd></dl>
+</div>`;
+
 function Head() {
   const { status, place } = state;
-  const wrong = status?.degraded.length ?? 0;
   return html`<header class="top">
     <a class="skip" href="#main" onClick=${(/** @type {Event} */ e) => { e.preventDefault(); focusMain(); }}>Skip to the content</a>
     <h1><img src="icon.svg" alt="edgecache" width="22" height="22" /> <${Name}>${status?.node ?? "edgecache"}<//></h1>
-    ${status && html`<p><${State} mood=${!status.ready ? "bad" : wrong ? "warn" : "good"}>${!status.ready ? "not ready" : wrong ? "ready, with problems" : "ready"}<//> ${" "}
+    ${status && html`<p><${State} mood=${nodeState(status)[0]}>${nodeState(status)[1]}<//> ${" "}
       <small>up ${duration(status.uptime_ms)}, <${Name}>${status.version}<//></small></p>`}
-    <nav aria-label="Views">${views.map(([path, title]) => html`<a href=${link(path)} aria-current=${(["/entry", "/client"].includes(place.pathname) ? "/entries" : place.pathname) === path ? "page" : undefined}>${title}</a>`)}
+    <nav aria-label="Views">${views.map(([path, title]) => html`<a href=${link(path)} aria-current=${(partOf[place.pathname] ?? place.pathname) === path ? "page" : undefined}>${title}</a>`)}
       ${hasToken() && html`<button class="plain" onClick=${lock}>Forget token</button>`}</nav>
   </header>`;
 }
@@ -67,6 +86,7 @@ function Page() {
     <main id="main" tabindex="-1">
       ${silent && html`<${Alert}>The node has not answered since ${clock(silent)}${trouble && `: ${plain(trouble)}`}. ${status ? "This is what it said before." : ""}<//>`}
       ${refused && html`<${Alert}>A part of this page is missing: <${Name}>${refused}<//><//>`}
+      ${status?.unsynced && html`<${Unsynced} why=${status.unsynced} />`}
       <${View} />
     </main>`;
 }
@@ -81,5 +101,6 @@ drawWith(() => {
   const title = views.find(([path]) => path === state.place.pathname)?.[1] ?? state.place.searchParams.get("name") ?? state.place.searchParams.get("address") ?? "";
   document.title = `${plain(title)} · ${plain(state.status?.node ?? "edgecache")}`;
 });
-addEventListener("hashchange", focusMain); // a link was followed, maybe to the next page of a list
+// A link was followed, maybe to the next page of a list. One that sorts a table keeps the focus, so that it can be used again.
+addEventListener("hashchange", () => document.activeElement?.closest("th") || focusMain());
 begin();

@@ -1,104 +1,119 @@
 // The list of what the node holds, page by page.
 
-import { Component } from "./lib/preact.js";
-import { Alert, Empty, html, Name, Section, State, Table } from "./parts.js";
-import { link, replace, state } from "./state.js";
-import { ask } from "./node.js";
-import { bytes, count, duration } from "./text.js";
+import { Asking } from "./asking.js";
+import { NodeLink } from "./members.js";
+import { Alert, Choice, Empty, html, Name, Search, Section, State, Table } from "./parts.js";
+import { link, state, vary } from "./state.js";
+import { bytes, count, duration, plural } from "./text.js";
 
-/** @import { Entry } from "../types" */
+/** @import { Entry, FoundEntries, Summary } from "../types" */
+/** @import { Column, Mood } from "./parts.js" */
 
-/** @type {Record<string, [import("./parts.js").Mood, string]>} */
-export const entryStates = { fresh: ["good", "fresh"], stale: ["warn", "stale"], negative: ["idle", "no such name"] };
+/** @type {Record<string, [Mood, string]>} */
+const states = { fresh: ["good", "fresh"], stale: ["warn", "stale"], negative: ["idle", "no such name"] };
+
+/** @type {Record<string, [Mood, string]>} */
+const healths = {
+  critical: ["bad", "none healthy"], warning: ["warn", "some healthy"], passing: ["good", "all healthy"],
+  unknown: ["idle", "not checked"], empty: ["idle", "no instances"],
+};
+
+/** @param {Record<string, [Mood, string]>} all */
+const choices = (all) => [["", "any"], ...Object.entries(all).map(([value, [, title]]) => [value, title])];
 
 const pageSize = 50;
-// When the page is asked for again. If the node had much to look through, it is left alone for longer.
-const again = 10000;
-const rest = 200; // times as long as it took
+const mostOffset = 10000; // as in the API
+const every = 10000;
 
-/** @param {string} field @param {string} value */
-function narrow(field, value) {
-  const { prefix, registry, state: only } = Object.fromEntries(state.place.searchParams);
-  replace(link("/entries", { prefix, registry, state: only, [field]: value }));
-}
+/** @param {Summary} s */
+const health = (s) => html`<${State} mood=${healths[s.health][0]}>${s.health === "warning" ? `${count(s.healthy)} healthy` : healths[s.health][1]}<//>`;
 
-/** @param {string} field */
-const narrowing = (field) => (/** @type {{currentTarget: HTMLInputElement}} */ event) => narrow(field, event.currentTarget.value);
+/** @param {Summary} s */
+const tags = (s) => s.tags && html`<span class="tags">
+  ${s.tags.map((tag) => html`<a href=${link("/entries", { q: tag })}><${Name}>${tag}<//></a>`)}${s.more_tags && html`<span title="and more">…</span>`}</span>`;
 
-/** @type {import("./parts.js").Column<Entry>[]} */
+/** @type {Column<Entry>[]} */
 const columns = [
-  { title: "Name", cell: (e) => html`<a href=${link("/entry", { registry: e.registry, name: e.name })}><${Name}>${e.name}<//></a>` },
-  { title: "Registry", cell: (e) => html`<${Name}>${e.registry}<//>` },
-  { title: "State", cell: (e) => html`<${State} mood=${entryStates[e.state][0]}>${entryStates[e.state][1]}<//>` },
-  { title: "Age", number: true, cell: (e) => duration(e.age_ms) },
-  { title: "Fresh for", number: true, minor: true, cell: (e) => e.state === "fresh" && duration(e.ttl_ms) },
-  { title: "Reads", number: true, minor: true, cell: (e) => count(e.hits) },
-  { title: "Size", number: true, minor: true, cell: (e) => bytes(e.bytes) },
-  { title: "In", minor: true, cell: (e) => e.tier },
+  { title: "Name", sort: "name", cell: (e) => html`<a href=${link("/entry", { registry: e.registry, name: e.name })}><${Name}>${e.name}<//></a>` },
+  { title: "Registry", sort: "registry", cell: (e) => html`<${Name}>${e.registry}<//>` },
+  { title: "Instances", sort: "-instances", number: true, only: (e) => e.summary, cell: (e) => e.summary && count(e.summary.instances) },
+  { title: "Health", sort: "health", only: (e) => e.summary, cell: (e) => e.summary && health(e.summary) },
+  { title: "Tags", wide: true, only: (e) => e.summary?.tags, cell: (e) => e.summary && tags(e.summary) },
+  { title: "State", sort: "state", cell: (e) => html`<${State} mood=${states[e.state][0]}>${states[e.state][1]}<//>${e.state === "fresh" && html` <small>for ${duration(e.ttl_ms)}</small>`}` },
+  { title: "Owner", minor: true, only: (e) => e.owner, cell: (e) => e.owner && html`<${NodeLink} name=${e.owner} />` },
+  { title: "In", only: (e) => e.tier !== "memory", cell: (e) => e.tier },
+  { title: "Age", sort: "-age", number: true, cell: (e) => duration(e.age_ms) },
+  { title: "Reads", sort: "-hits", number: true, minor: true, cell: (e) => count(e.hits) },
+  { title: "Size", sort: "-bytes", number: true, minor: true, cell: (e) => bytes(e.bytes) },
 ];
 
-/** The property search has the parameters of the request. */
-export class Entries extends Component {
-  /** @type {{rows?: Entry[], cursor?: string, problem?: string}} */
-  state = {};
-  /** @type {AbortController | undefined} */
-  asking;
-  /** @type {number | undefined} */
-  timer;
-
-  componentDidMount() {
-    this.load();
+/** @param {{rows: Entry[], sort?: string}} props */
+function Rows({ rows, sort }) {
+  if (rows.length > 0) {
+    return html`<${Table} label="Entries" columns=${columns} rows=${rows} sort=${sort}
+      id=${(/** @type {Entry} */ e) => `${e.registry} ${e.name}`} />`;
   }
+  const narrowed = [...state.place.searchParams.keys()].some((key) => key !== "in" && key !== "sort");
+  return html`<${Empty}>${narrowed ? "The node holds nothing like that." : "The node holds nothing yet. Entries come with the first lookups."}<//>`;
+}
 
-  /** @param {{search: string}} before */
-  componentDidUpdate(before) {
-    if (before.search !== this.props.search) this.load(150);
-  }
+const RegistryChoice = () => html`<${Choice} title="Registry" field="registry" options=${[["", "any"], ...(state.registries ?? []).map((r) => [r.name, r.name])]} />`;
 
-  componentWillUnmount() {
-    this.asking?.abort();
-    clearTimeout(this.timer);
-  }
+/** @param {FoundEntries} found */
+function total({ matching, total, complete }) {
+  const all = `${complete ? "" : "at least "}${plural(total, "entry", "entries")} in memory`;
+  return matching === total ? all : `${count(matching)} of ${all}`;
+}
 
-  /** @param {number} [pause] so that not each letter of a name sends a request */
-  load(pause = 0) {
-    this.asking?.abort();
-    clearTimeout(this.timer);
-    const { signal } = (this.asking = new AbortController());
-    this.timer = setTimeout(async () => {
-      const began = performance.now();
-      try {
-        if (!document.hidden) {
-          const { entries, cursor } = await ask(`v1/entries?limit=${pageSize}&${this.props.search.slice(1)}`, { signal });
-          this.setState({ rows: entries, cursor, problem: undefined });
-        }
-      } catch (/** @type {any} */ error) {
-        if (signal.aborted) return;
-        this.setState({ problem: error.message });
-      }
-      if (!signal.aborted) this.load(Math.max(again, rest * (performance.now() - began)));
-    }, pause);
-  }
+/** @param {{found: FoundEntries, offset: number}} props */
+function Pages({ found, offset }) {
+  const next = offset + pageSize;
+  if (offset === 0 && found.matching <= pageSize) return null;
+  return html`<nav class="pages" aria-label="Pages">
+    ${found.entries.length > 0 && html`<span>${count(offset + 1)} to ${count(offset + found.entries.length)}</span>`}
+    ${offset > 0 && html`<a href=${vary({ offset: offset > pageSize ? String(offset - pageSize) : "" })}>Previous page</a>`}
+    ${next < found.matching && (next <= mostOffset ? html`<a href=${vary({ offset: String(next) })}>Next page</a>` : html`<span>Narrow the search to see the rest.</span>`)}
+  </nav>`;
+}
 
-  render() {
-    const { rows, cursor, problem } = this.state;
-    const { prefix, registry, state: only, cursor: from } = Object.fromEntries(state.place.searchParams);
-    const narrowed = prefix || registry || only;
-    return html`<${Section} title="Entries" hint="what this node holds">
-      <form class="narrow" role="search" onSubmit=${(/** @type {Event} */ e) => e.preventDefault()}>
-        <label>Names that begin with <input type="search" autocomplete="off" autocapitalize="off" spellcheck=${false} value=${prefix ?? ""} onInput=${narrowing("prefix")} /></label>
-        <label>Registry <select value=${registry ?? ""} onChange=${narrowing("registry")}><option value="">all</option>
-          ${(state.registries ?? []).map((r) => html`<option value=${r.name}>${r.name}</option>`)}</select></label>
-        <label>State <select value=${only ?? ""} onChange=${narrowing("state")}><option value="">all</option>
-          ${Object.entries(entryStates).map(([value, [, title]]) => html`<option value=${value}>${title}</option>`)}</select></label>
-      </form>
+/** The entries in memory, which the node can search, sort and count. */
+function InMemory() {
+  const { q, registry, state: only, health, sort, offset } = Object.fromEntries(state.place.searchParams);
+  const path = link("v1/entries/search", { q, registry, state: only, health, sort, offset, limit: String(pageSize) }).slice(1);
+  return html`<${Asking} path=${path} every=${every} draw=${(/** @type {FoundEntries | undefined} */ found, /** @type {string} */ problem) => html`
+    <${Section} title="Entries" hint=${html`${found && total(found)}${state.status?.store && html` <a href=${link("/entries", { in: "disk", registry })}>Include the disk</a>`}`}>
+      <${Search} title="Search names and tags" field="q">
+        <${RegistryChoice} />
+        <${Choice} title="State" field="state" options=${choices(states)} />
+        ${!found?.bare && html`<${Choice} title="Health" field="health" options=${choices(healths)} />`}
+      <//>
       ${problem && html`<${Alert}><${Name}>${problem}<//><//>`}
-      ${rows?.length === 0 && html`<${Empty}>${narrowed || from ? "The node holds nothing like that." : "The node holds nothing yet. Entries come with the first lookups."}<//>`}
-      ${rows && rows.length > 0 && html`<${Table} label="Entries" columns=${columns} rows=${rows} id=${(/** @type {Entry} */ e) => `${e.registry} ${e.name}`} />`}
+      ${found && !found.complete && html`<${Alert}>The node stopped before it had seen all entries, so this list is about a part of them.<//>`}
+      ${found?.bare && html`<${Empty}>This node has filters, so only a token with the scope admin sees health, instances and tags here.<//>`}
+      ${found && html`<${Rows} rows=${found.entries} sort=${sort ?? "name"} /><${Pages} found=${found} offset=${Number(offset ?? 0)} />`}
+    <//>`} />`;
+}
+
+/** All entries. The disk has them in the order of their names, and only that is cheap to read. */
+function WithDisk() {
+  const { prefix, registry, state: only, cursor } = Object.fromEntries(state.place.searchParams);
+  const path = link("v1/entries", { prefix, registry, state: only, cursor, limit: String(pageSize) }).slice(1);
+  return html`<${Asking} path=${path} every=${every} draw=${(/** @type {{entries: Entry[], cursor?: string} | undefined} */ page, /** @type {string} */ problem) => html`
+    <${Section} title="Entries" hint=${html`in memory and on disk, by name <a href=${link("/entries", { registry })}>Search the memory</a>`}>
+      <${Search} title="Names that begin with" field="prefix">
+        <${RegistryChoice} />
+        <${Choice} title="State" field="state" options=${choices(states)} />
+      <//>
+      ${problem && html`<${Alert}><${Name}>${problem}<//><//>`}
+      ${page && html`<${Rows} rows=${page.entries} />`}
       <nav class="pages" aria-label="Pages">
-        ${from && html`<a href=${link("/entries", { prefix, registry, state: only })}>First page</a>`}
-        ${cursor && html`<a href=${link("/entries", { prefix, registry, state: only, cursor })}>Next page</a>`}
+        ${cursor && html`<a href=${vary({})}>First page</a>`}
+        ${page?.cursor && html`<a href=${vary({ cursor: page.cursor })}>Next page</a>`}
       </nav>
-    <//>`;
-  }
+    <//>`} />`;
+}
+
+export function Entries() {
+  const given = state.place.searchParams;
+  return given.has("in") || given.has("prefix") ? html`<${WithDisk} />` : html`<${InMemory} />`;
 }

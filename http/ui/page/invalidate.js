@@ -81,7 +81,7 @@ function Nodes({ confirmation }) {
   const { members, confirmed, pending } = confirmation;
   const nodes = answers.flatMap(([field, mood, what]) => /** @type {string[]} */ (confirmation[field]).map((name) => ({ name, mood, what })));
   nodes.sort((a, b) => (a.name < b.name ? -1 : 1)); // so that none moves when it confirms
-  return html`<p>${pending.length > 0 ? `${confirmed.length} of ${plural(members, "node")} confirmed` : members > 1 ? `All ${members} nodes have it.` : "The node has it."}</p>
+  return html`<p>${pending.length > 0 ? `${confirmed.length} of ${plural(members, "member")} confirmed` : members > 1 ? `All ${members} members have it.` : "The node has it."}</p>
     <ul class="nodes">${nodes.map(({ name, mood, what }) => html`<li key=${name}><${State} mood=${mood}><${Name}>${name}<//> <small>${what}</small><//></li>`)}</ul>`;
 }
 

@@ -74,7 +74,7 @@ async function poll() {
   clearTimeout(timer);
   timer = undefined;
   if (document.hidden || state.locked !== undefined) return;
-  const overview = state.place.pathname === "/";
+  const overview = ["/", "/member"].includes(state.place.pathname);
   const first = !state.status; // it tells whether a token is needed
   const due = polled.filter(([field, , , every]) => field === "status" || (!first && (!state[field] || (overview && ticks % every === 0))));
   if (!first) ticks++;
@@ -151,7 +151,7 @@ async function follow() {
   let alarm = setTimeout(() => control.abort(), silence);
   try {
     const headers = /** @type {Record<string, string>} */ (lastID ? { "Last-Event-ID": lastID } : {});
-    const response = await send("v1/watch?prefix=&view=names", { headers, signal: control.signal });
+    const response = await send("v1/watch?prefix=&view=names&authors=true", { headers, signal: control.signal });
     update({ live: true });
     const reader = /** @type {ReadableStream<Uint8Array>} */ (response.body).getReader();
     const decoder = new TextDecoder();

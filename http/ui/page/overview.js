@@ -1,6 +1,9 @@
 // The first view: how the node, its cluster and its registries are.
 
-import { Empty, html, Name, Section, State, Table } from "./parts.js";
+import { ParentSection } from "./leaves.js";
+import { isMember, isWell, Members } from "./members.js";
+import { Mirrors } from "./mirrors.js";
+import { Empty, html, Name, Prose, Section, State, Table } from "./parts.js";
 import { link, state } from "./state.js";
 import { ago, bytes, count, duration, plural } from "./text.js";
 import { Traffic } from "./traffic.js";
@@ -8,36 +11,13 @@ import { Traffic } from "./traffic.js";
 /** @import { Feed, Member, Plugin, Registry, Status } from "../types" */
 /** @import { Mood } from "./parts.js" */
 
-/** @param {Member} m @returns {[Mood, string]} */
-function memberState(m) {
-  if (m.state === "left" || m.state === "expelled") return ["idle", m.state];
-  if (m.state !== "alive") return [m.state === "suspect" ? "warn" : "bad", m.state];
-  if (m.problem && !m.warning) return ["bad", "alive, with a problem"];
-  if (!m.synced) return ["warn", "not in sync"];
-  return m.lag > 0 ? ["warn", "behind"] : ["good", "in sync"];
-}
-
-/** @param {Member} m */
-const isMember = (m) => m.state !== "left" && m.state !== "expelled";
-
-/** @param {{members: Member[], self: string}} props */
-function Cluster({ members, self }) {
+/** @param {{members: Member[]}} props */
+function Cluster({ members }) {
   const now = members.filter(isMember);
-  const zoned = members.some((m) => m.zone);
-  const hint = now.length > 1 ? `${now.filter((m) => memberState(m)[0] === "good").length} of ${plural(now.length, "node")} in sync` : "This node is alone.";
-  return html`<${Section} title="Cluster" hint=${hint}>
-    <${Table} label="Nodes of the cluster" rows=${members} id=${(/** @type {Member} */ m) => m.id || m.name}
-      note=${(/** @type {Member} */ m) => m.problem && html`<${Name}>${m.problem}<//>`}
-      columns=${/** @type {import("./parts.js").Column<Member>[]} */ ([
-        { title: "Node", cell: (m) => html`<${Name}>${m.name}<//>${m.name === self && html` <small>this node</small>`}` },
-        { title: "State", cell: (m) => html`<${State} mood=${memberState(m)[0]}>${memberState(m)[1]}<//>` },
-        { title: "Lag", number: true, cell: (m) => isMember(m) && count(m.lag) },
-        { title: "Delay", number: true, cell: (m) => isMember(m) && (m.name === self ? "" : duration(m.delay_ms)) },
-        ...(zoned ? [{ title: "Zone", minor: true, cell: (/** @type {Member} */ m) => m.zone && html`<${Name}>${m.zone}<//>` }] : []),
-        { title: "Address", minor: true, cell: (m) => m.address && html`<code><${Name}>${m.address}<//></code>` },
-        { title: "Version", minor: true, cell: (m) => m.version && html`<code><${Name}>${m.version}<//></code>` },
-      ])} />
-  <//>`;
+  const hint = now.length > 1 ? `${now.filter(isWell).length} of ${plural(now.length, "node")} in sync` : "This node is the only member.";
+  const leaves = state.status?.leaves?.connected;
+  const more = !!leaves && html` <a href=${link("/fleet")}>${plural(leaves, "leaf", "leaves")} connected here</a>`;
+  return html`<${Section} title="Cluster" hint=${html`${hint}${more}`}><${Members} members=${members} /><//>`;
 }
 
 /** @type {Record<string, Mood>} */
@@ -58,7 +38,7 @@ function registryNote(r) {
 /** @param {{registries: Registry[]}} props */
 function Registries({ registries }) {
   return html`<${Section} title="Registries" hint=${plural(registries.length, "registry", "registries")}>
-    ${registries.length === 0 ? html`<${Empty}>The configuration has no registries.<//>` : html`<${Table} label="Registries" rows=${registries}
+    ${registries.length === 0 ? html`<${Empty}>${state.status?.parent ? "No parent has told this leaf of a registry." : "The configuration has no registries."}<//>` : html`<${Table} label="Registries" rows=${registries}
       id=${(/** @type {Registry} */ r) => r.name} note=${registryNote}
       columns=${/** @type {import("./parts.js").Column<Registry>[]} */ ([
         { title: "Registry", cell: (r) => html`<${Name}>${r.name}<//> <small>${r.type}</small>` },
@@ -129,11 +109,13 @@ const Room = ({ status: { memory, store } }) => html`<div class="room">
 export function Overview() {
   const { status, members, registries, plugins, history } = state;
   if (!status) return null;
+  const wrong = status.degraded.filter((why) => why !== "unsynced" || !status.unsynced); // each view explains that one
   return html`
-    ${status.degraded.length > 0 && html`<ul class="degraded" aria-label="What is wrong">${status.degraded.map((why) => html`<li key=${why}><${Name}>${why}<//></li>`)}</ul>`}
+    ${wrong.length > 0 && html`<ul class="degraded" aria-label="What is wrong">${wrong.map((why) => html`<li key=${why}><${Prose} text=${why} /></li>`)}</ul>`}
     ${history && html`<${Traffic} history=${history} />`}
-    ${members && html`<${Cluster} members=${members} self=${status.node} />`}
+    ${status.parent ? html`<${ParentSection} parent=${status.parent} />` : members && html`<${Cluster} members=${members} />`}
     ${registries && html`<${Registries} registries=${registries} />`}
+    ${status.mirrors && html`<${Mirrors} mirrors=${status.mirrors} />`}
     ${status.feeds && html`<${Feeds} feeds=${status.feeds} />`}
     ${plugins && plugins.length > 0 && html`<${Plugins} plugins=${plugins} />`}
     <${Section} title="Memory and disk"><${Room} status=${status} /><//>`;

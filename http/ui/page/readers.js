@@ -28,7 +28,7 @@ const many = (r) => (r.prefix ? html`names that begin with <${Name}>${r.prefix}<
 /** @param {Reader} r */
 function service(r) {
   if (r.service === undefined) return many(r);
-  return html`<a href=${r.registry ? link("/entry", { registry: r.registry, name: r.service }) : link("/entries", { prefix: r.service })}><${Name}>${r.service}<//></a>`;
+  return html`<a href=${r.registry ? link("/entry", { registry: r.registry, name: r.service }) : link("/entries", { q: r.service })}><${Name}>${r.service}<//></a>`;
 }
 
 /** @type {Column} */

@@ -19,6 +19,7 @@
  * @property {Change[]} changes the newest first
  * @property {number} minute how many came in the last minute
  * @property {number} [moment] which step of the history the user points at, from the end
+ * @property {string[]} branch the names of the nodes that are open in the tree of the fleet, from the top
  * @property {URL} place the fragment of the address, as a URL
  */
 
@@ -26,7 +27,7 @@
 const place = () => new URL(location.hash.slice(1) || "/", "http://page");
 
 /** @type {State} */
-export const state = { now: Date.now(), live: false, paused: false, changes: [], minute: 0, place: place() };
+export const state = { now: Date.now(), live: false, paused: false, changes: [], minute: 0, branch: [], place: place() };
 
 /** @type {() => void} */
 let draw = () => {};
@@ -61,6 +62,12 @@ export function link(path, parameters = {}) {
   const search = new URLSearchParams(/** @type {[string, string][]} */ (given)).toString();
   return `#${path}${search && `?${search}`}`;
 }
+
+/**
+ * Returns a link to the first page of this view, with some parameters changed.
+ * @param {Record<string, string | undefined>} changes
+ */
+export const vary = (changes) => link(state.place.pathname, { ...Object.fromEntries(state.place.searchParams), offset: "", cursor: "", ...changes });
 
 /**
  * Goes to a place without a new entry in the browser's history.

@@ -1,0 +1,141 @@
+package http
+
+import (
+	"crypto/tls"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/edgecache/edgecache/http/internal/clientlimit"
+	"github.com/edgecache/edgecache/internal/door"
+)
+
+// A sideDoor implements [door.Door].
+type sideDoor struct {
+	server *Server
+	way    string
+	gate   *browserGate // for callers without a token; nil: none
+	conns  atomic.Int64
+}
+
+// Door returns the way in for the clients of another server of this program. way
+// names its protocol. listen and secure say where it listens, and whether with TLS.
+func (s *Server) Door(way, listen string, secure bool) door.Door {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	o := Options{Listen: listen, Hosts: s.options.Hosts}
+	d := &sideDoor{server: s, way: way}
+	if !secure || len(o.Hosts) > 0 {
+		d.gate = newDataGate(o)
+	}
+	return d
+}
+
+func (d *sideDoor) Guarded() bool { return d.server.data.tokens.some() }
+
+func (d *sideDoor) Limits() door.Limits {
+	l := &d.server.live.Load().limits
+	return door.Limits{Header: int(l.Header), Body: int(l.Body), Read: l.Read, Idle: l.Idle}
+}
+
+func (d *sideDoor) TLS(o door.TLS, protocol string) (*tls.Config, error) {
+	p := &port{}
+	if err := p.loadCertificate(TLSOptions(o), d.server.deps.Logger); err != nil {
+		return nil, err
+	}
+	p.tls.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		c, err := p.handshakeConfig(hello)
+		if err == nil {
+			c.NextProtos = []string{protocol}
+		}
+		return c, err
+	}
+	return p.tls, nil
+}
+
+func (d *sideDoor) Explain(err error) (status int, detail string) {
+	p := problemOf(err)
+	if p.Status == fasthttp.StatusTooManyRequests {
+		d.server.counters.limited.Add(1)
+	}
+	return p.Status, p.Detail
+}
+
+func (d *sideDoor) Admit(r door.Request) (door.Caller, error) {
+	s, p := d.server, d.server.data
+	if most := s.live.Load().limits.RequestsPerSecond; most > 0 && !p.clients.Get(r.From).Allow() {
+		return nil, rateLimited.because("more than %d requests a second from your address", most)
+	}
+	v := &visitor{
+		server: s, way: d.way, credential: "Bearer " + r.Token, scope: r.Scope, access: p.tokens.now(),
+		writes: r.Writes, began: time.Now(), fixedAttrs: &fixedAttrs{addr: r.From, headers: r.Headers},
+	}
+	token, err := v.access.check([]byte(v.credential), (*issuedTokens).check)
+	v.entry, err = admit(token, err, r.Scope)
+	if token == anyone && r.Host != "" && d.gate != nil && !d.gate.knows(r.Host) {
+		err = forbidden.because(unknownHost, r.Host)
+	}
+	if err != nil {
+		v.Audit(problemOf(err).Status)
+		return nil, err
+	}
+	if v.may = token.reads; token != anyone {
+		v.token = token.name
+	}
+	v.fixedAttrs = v.rezoned(s)
+	return v, nil
+}
+
+// Limit counts the connections of all listeners of the door together, and those of
+// one address together with the data port's.
+func (d *sideDoor) Limit(l net.Listener) net.Listener { return &limitedListener{l, d} }
+
+type limitedListener struct {
+	net.Listener
+	door *sideDoor
+}
+
+func (l *limitedListener) Accept() (net.Conn, error) {
+	for {
+		raw, err := l.Listener.Accept()
+		if err != nil {
+			return nil, err
+		}
+		if owner := l.door.connect(raw); owner != nil {
+			return &countedConn{raw, sync.OnceFunc(func() { l.door.disconnect(owner) })}, nil
+		}
+		_ = raw.Close() // nothing was written
+	}
+}
+
+// connect counts a connection. It returns nil if that is beyond the limits.
+func (d *sideDoor) connect(raw net.Conn) *clientlimit.Client {
+	s := d.server
+	limits := &s.live.Load().limits
+	if n := d.conns.Add(1); limits.Connections == 0 || n <= int64(limits.Connections) {
+		if owner := s.data.clients.Connect(addrOf(raw.RemoteAddr()), limits.PerIP); owner != nil {
+			return owner
+		}
+	}
+	d.conns.Add(-1)
+	s.counters.refused.Add(1)
+	return nil
+}
+
+func (d *sideDoor) disconnect(owner *clientlimit.Client) {
+	d.server.data.clients.Disconnect(owner)
+	d.conns.Add(-1)
+}
+
+type countedConn struct {
+	net.Conn
+	closed func()
+}
+
+func (c *countedConn) Close() error {
+	c.closed()
+	return c.Conn.Close()
+}

@@ -1,0 +1,248 @@
+package http
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"hash/maphash"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/edgecache/edgecache/http/audit"
+	"github.com/edgecache/edgecache/http/internal/clientlimit"
+	"github.com/edgecache/edgecache/internal/door"
+	"github.com/edgecache/edgecache/internal/headers"
+	"github.com/edgecache/edgecache/registry"
+)
+
+const viaMirror = "mirror"
+
+// A mirrorDoor implements [door.Mirror].
+type mirrorDoor struct {
+	*sideDoor
+	registry string
+	names    bareNames
+}
+
+// Mirror returns the way in for the clients of a registry that is a mirror, and listens
+// on this address.
+func (s *Server) Mirror(registry, listen string) door.Mirror {
+	return &mirrorDoor{sideDoor: s.Door(viaMirror, listen, false).(*sideDoor), registry: registry, names: bareNames{seed: maphash.MakeSeed()}}
+}
+
+func (d *mirrorDoor) Connect(raw net.Conn, secure bool, head door.Head) door.Guest {
+	owner := d.connect(raw)
+	if owner == nil {
+		return nil
+	}
+	limitUnsent(raw)
+	return &mirrorGuest{Head: head, door: d, raw: raw, secure: secure, peer: addrOf(raw.RemoteAddr()), owner: owner}
+}
+
+// A mirrorGuest implements [door.Guest].
+type mirrorGuest struct {
+	door.Head
+	door   *mirrorDoor
+	raw    net.Conn
+	secure bool
+	peer   netip.Addr
+	owner  *clientlimit.Client
+
+	// The other fields are those of the present request.
+	client     netip.Addr
+	credential []byte
+	scope      string
+	access     *access     // the tokens by which it was judged
+	token      *tokenEntry // nil: it needs one, and has none that is valid
+	told       *audit.Entry
+	judged     registry.Query
+	verdict    registry.Result
+}
+
+func (g *mirrorGuest) Close() { g.door.disconnect(g.owner) }
+
+func (g *mirrorGuest) ClientIP() netip.Addr { return g.client }
+
+func (g *mirrorGuest) ClientZone() string {
+	if zone, _ := g.Header("Edgecache-Zone"); zone != "" {
+		return zone
+	}
+	return g.door.server.ZoneOf(g.client)
+}
+
+func (g *mirrorGuest) ClientToken() string {
+	if g.token == nil || g.token == anyone {
+		return ""
+	}
+	return g.token.name
+}
+
+func (g *mirrorGuest) Enter(token, scope string) (own bool, err error) {
+	s := g.door.server
+	now, owner := s.live.Load(), g.owner
+	g.client, g.scope, g.access, g.token, g.told = g.peer, scope, s.data.tokens.now(), nil, nil
+	if contains(now.trusted, g.peer) {
+		g.client = now.behind(g.peer, g.PeekAll(fasthttp.HeaderXForwardedFor))
+	}
+	if most := now.limits.RequestsPerSecond; most > 0 {
+		if g.client != g.peer {
+			owner = s.data.clients.Get(g.client)
+		}
+		if !owner.Allow() {
+			return false, rateLimited.because("more than %d requests a second from your address", most)
+		}
+	}
+	if scope != "" {
+		return true, cmp.Or(g.authorize(token), g.checkSender())
+	}
+	if g.token = anyone; token != "" {
+		sum := sha256.Sum256(asBytes(token))
+		own = g.access.find(sum) != nil || s.admin.tokens.now().find(sum) != nil
+	}
+	return own, g.checkSender()
+}
+
+// authorize checks a token for the request's scope.
+func (g *mirrorGuest) authorize(token string) error {
+	if !g.access.guarded {
+		return unauthenticated.because("a token with the scope %s is needed, and this node has no http.tokens", g.scope)
+	}
+	g.credential = append(append(g.credential[:0], "Bearer "...), token...)
+	found, err := g.access.check(g.credential, (*issuedTokens).check)
+	if g.token, err = admit(found, err, g.scope); err != nil {
+		return err
+	}
+	if may := g.token.registries; g.scope != scopeRead && len(may) > 0 && !slices.Contains(may, g.door.registry) {
+		return forbidden.because("token %s is limited to the registries %v and cannot reach %q", g.token.name, may, g.door.registry)
+	}
+	return nil
+}
+
+// checkSender refuses web pages. As on the data port, a token or a certificate shows that
+// no page has made up Host, unless http.hosts is set.
+func (g *mirrorGuest) checkSender() error {
+	origin, _ := g.Header(fasthttp.HeaderOrigin)
+	if site, _ := g.Header("Sec-Fetch-Site"); headers.FromPage(origin, site) {
+		return forbidden.because("a web page sent this request, and no page may use what lies behind this node")
+	}
+	gate := g.door.gate
+	if gate == nil || len(gate.hosts) == 0 && (g.secure || g.token != anyone) {
+		return nil
+	}
+	if host, _ := g.Header(fasthttp.HeaderHost); !gate.knows(host) {
+		return forbidden.because(unknownHost, host)
+	}
+	return nil
+}
+
+func (g *mirrorGuest) Judge(name string) error {
+	s, in := g.door.server, g.door.registry
+	if !g.token.reads.AllowIn(registry.KindResponse, in, name) {
+		return forbidden.because("the rules of token %s do not allow %s/%.200s", g.token.name, in, name)
+	}
+	s.readers.note(reading{address: g.client, token: g.ClientToken(), way: viaMirror}, registry.Key{Registry: in, Name: name})
+	filters := s.reader.filters()
+	for i := range filters {
+		if registry.MatchAny(filters[i].Registries, in) && registry.MatchAny(filters[i].Services, name) {
+			judge := registry.Answerer{Engine: &g.door.names, Filters: s.reader.answerer.Filters}
+			g.judged = registry.Query{Registry: in, Name: name}
+			return judge.Answer(s.base, &g.judged, g, &g.verdict)
+		}
+	}
+	return nil
+}
+
+// bareNames answers each lookup with a record that has only the name. It keeps recent ones,
+// because the verdicts of filters are kept with their record.
+type bareNames struct {
+	registry.Engine // nil: filters only need Lookup
+	seed            maphash.Seed
+	recent          [4096]atomic.Pointer[registry.Record]
+}
+
+func (b *bareNames) Lookup(_ context.Context, q *registry.Query) (registry.Answer, error) {
+	place := &b.recent[maphash.String(b.seed, q.Name)%uint64(len(b.recent))]
+	rec := place.Load()
+	if rec == nil || rec.Key.Name != q.Name {
+		rec = &registry.Record{Key: registry.Key{Registry: q.Registry, Name: strings.Clone(q.Name)}, Kind: registry.KindResponse}
+		if rec.Seal(1); len(q.Name) <= registry.MaxName {
+			place.Store(rec)
+		}
+	}
+	return registry.Answer{Record: rec, Kind: rec.Kind}, nil
+}
+
+func (g *mirrorGuest) Lookup(ctx context.Context, q *registry.Query) (registry.Answer, error) {
+	q.Registry, q.Kind, q.Attrs = g.door.registry, registry.KindResponse, g
+	return g.door.server.reader.answerer.Engine.Lookup(ctx, q)
+}
+
+func (g *mirrorGuest) Hold(ctx context.Context) (allowed context.Context, release func(), err error) {
+	s := g.door.server
+	if s.data.enterWait() != nil {
+		return nil, nil, rateLimited.because("as many requests wait as http.limits.waiters allows")
+	}
+	allowed, cancel := context.WithCancel(ctx)
+	unwatch := s.present.watch(&conn{Conn: g.raw}, cancel)
+	release = func() {
+		cancel()
+		unwatch()
+		s.data.leaveWait()
+	}
+	if g.scope == "" {
+		return allowed, release, nil
+	}
+	held := s.data.hold(string(g.credential), g.scope, g.token, g.access)
+	stop, leave := context.AfterFunc(held.ctx, cancel), release
+	return allowed, func() {
+		stop()
+		held.release()
+		leave()
+	}, nil
+}
+
+func (g *mirrorGuest) Invalidate(mode registry.Mode, selectors []registry.Selector) error {
+	by := g.client.String()
+	if name := g.ClientToken(); name != "" {
+		by = "token " + name + " from " + by
+	}
+	if g.scope != scopeInvalidate {
+		by = "a write by " + by
+	}
+	g.told = &audit.Entry{Began: time.Now()}
+	return g.door.server.invalidateAll(mode, selectors, by, g.told)
+}
+
+func (g *mirrorGuest) Audit(what, request string, status int) {
+	s := g.door.server
+	if s.deps.Audit == nil {
+		return
+	}
+	e := cmp.Or(g.told, &audit.Entry{})
+	if g.token != nil {
+		e.Who = g.token.name
+	}
+	if g.told == nil { // it has changed nothing
+		var ok bool
+		if e.Detail, ok = s.refusals.allow(e.Who); !ok {
+			return
+		}
+	}
+	for i := range e.Selectors {
+		of := &e.Selectors[i]
+		if path, _, asks := strings.Cut(of.Prefix, "?"); asks { // the log has no parameters
+			of.Prefix = path + "?…"
+		}
+		of.Tag, of.Prefix = harmless(of.Tag), harmless(of.Prefix)
+	}
+	agent, _ := g.Header(fasthttp.HeaderUserAgent)
+	e.What, e.From, e.Via, e.Name = what, g.client.String(), viaMirror, g.door.registry
+	e.Request, e.Agent, e.Status = harmless(request), harmless(strings.Clone(agent)), status
+	s.deps.Audit(*e)
+}

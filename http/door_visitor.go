@@ -1,0 +1,110 @@
+package http
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/edgecache/edgecache/http/audit"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A visitor is a request that came through a [sideDoor]. It implements door.Caller.
+type visitor struct {
+	*fixedAttrs
+	server                 *Server
+	way, credential, scope string
+	access                 *access     // the tokens by which it was judged
+	entry                  *tokenEntry // nil: its token is not known
+	writes                 string
+	began                  time.Time
+}
+
+func (v *visitor) Limited() bool { return v.may != nil }
+
+func (v *visitor) reading() reading { return reading{address: v.addr, token: v.token, way: v.way} }
+
+func (v *visitor) Lookup(ctx context.Context, kind registry.Kind, key registry.Key, sel registry.Select) (*registry.Result, error) {
+	if err := registry.CheckName(key.Name); err != nil {
+		return nil, badRequest("name", "%v", err)
+	}
+	s, out := v.server, &registry.Result{}
+	q := registry.Query{Registry: key.Registry, Name: key.Name, Kind: kind, MaxAge: -1, Timeout: s.timeout, Select: sel}
+	err := s.resolve(ctx, &q, v.rezoned(s), out)
+	if out.Record != nil {
+		key.Registry = out.Record.Key.Registry
+	}
+	s.readers.note(v.reading(), key)
+	return out, err
+}
+
+func (v *visitor) Names(ctx context.Context, q *registry.NamesQuery) (registry.NamesPage, error) {
+	ctx, cancel := context.WithTimeout(ctx, v.server.timeout)
+	defer cancel()
+	return v.server.reader.names(ctx, *q, v)
+}
+
+func (v *visitor) Document(rec *registry.Record, version int) ([]byte, error) {
+	document, _, _, err := v.server.reader.document(v, rec, version)
+	return document, err
+}
+
+func (v *visitor) Follow(to registry.Subscribe, changed func(names []string)) (stop func()) {
+	s := v.server
+	filters, sub, forget := s.reader.filterSet.Load(), s.reader.subscribe(to, v), s.readers.wait(&waiter{v.reading(), to})
+	stopped := make(chan struct{})
+	var running sync.WaitGroup
+	running.Go(func() {
+		for last := false; !last; {
+			select {
+			case <-sub.Wake():
+			case <-filters.replaced:
+			case <-stopped:
+				last = true // what is pending is told, so that a caller can change over to other names without a gap
+			}
+			names, _, reset := sub.Take(nil)
+			if reset || filters.outdated() {
+				names, filters = to.Names, s.reader.filterSet.Load()
+			}
+			changed(names)
+		}
+	})
+	return func() {
+		close(stopped)
+		running.Wait()
+		sub.Close()
+		forget()
+	}
+}
+
+func (v *visitor) Hold() (allowed context.Context, release func(), err error) {
+	p := v.server.data
+	if p.enterWait() != nil {
+		return nil, nil, rateLimited.because("as many clients wait for changes as http.limits.waiters allows")
+	}
+	g := p.hold(v.credential, v.scope, v.entry, v.access)
+	return g.ctx, func() {
+		g.release()
+		p.leaveWait()
+	}, nil
+}
+
+func (v *visitor) Audit(status int) {
+	s := v.server
+	if s.deps.Audit == nil || v.writes == "" {
+		return
+	}
+	e := audit.Entry{What: "write", From: v.addr.String(), Via: v.way, Began: v.began, Request: harmless(v.writes), Status: status}
+	if v.entry != nil {
+		e.Who = v.entry.name
+	}
+	if v.entry == nil || status == fasthttp.StatusForbidden {
+		var ok bool
+		if e.Detail, ok = s.refusals.allow(e.Who); !ok {
+			return
+		}
+	}
+	s.deps.Audit(e)
+}

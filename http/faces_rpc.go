@@ -1,0 +1,46 @@
+package http
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/valyala/fasthttp"
+)
+
+// With the following methods, a call serves a face whose requests and errors are in
+// the bodies, as those of an MCP server are.
+
+// JSONBody returns the body of the request. It refuses a web page that http.cors does
+// not name, whatever the page's host name resolves to.
+func (c *call) JSONBody() ([]byte, error) {
+	origin := asString(c.ctx.Request.Header.Peek(fasthttp.HeaderOrigin))
+	page := origin == "null" || strings.HasPrefix(origin, "http") // programs for the desktop have schemes of their own
+	if page && !c.live.corsAny && !slices.Contains(c.live.cors, origin) {
+		return nil, forbidden.because("a web page of %.100q sent this request: if it may, add its origin to http.cors", origin)
+	}
+	if !isJSON(c.ctx) {
+		return nil, mediaTypeFailure.because("Content-Type %q: application/json expected", c.ctx.Request.Header.ContentType())
+	}
+	return c.ctx.PostBody(), nil
+}
+
+// Respond answers with a body that nobody may keep.
+func (c *call) Respond(status int, mediaType string, body []byte) {
+	c.setHeader(headerCacheControl, "no-store")
+	c.setHeader(fasthttp.HeaderXContentTypeOptions, "nosniff")
+	c.ctx.Response.SetStatusCode(status)
+	c.ctx.Response.Header.SetContentType(mediaType)
+	c.ctx.Response.SetBodyRaw(body)
+}
+
+// Explain returns what the native API would tell this caller of an error.
+func (c *call) Explain(err error) string {
+	p := problemOf(err)
+	if p.Status == fasthttp.StatusInternalServerError && !chosen(err) {
+		c.port.server.deps.Logger.Error("request failed", "path", pathOf(c.ctx), "error", err)
+	}
+	return p.Detail
+}
+
+// Hides reports whether a filter hides an MCP server, and so its tools.
+func (c *call) Hides(server string) bool { return c.port.server.hides(c, server) }

@@ -1,0 +1,58 @@
+package http
+
+import (
+	"errors"
+	"strconv"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+var (
+	pluginLogParameters     = parameterSet{once: []string{"after"}}
+	pluginFixtureParameters = parameterSet{once: []string{"service"}}
+
+	noFixture = failure{nil, fasthttp.StatusNotFound, "not-found", "No such fixture"}
+)
+
+// pluginLog answers GET /v1/plugins/{name}/logs.
+func (s *Server) pluginLog(c *call) (err error) {
+	if err := c.parse(&pluginLogParameters); err != nil {
+		return err
+	}
+	after := uint64(0)
+	for _, p := range c.params {
+		if after, err = strconv.ParseUint(p.value, 10, 64); err != nil {
+			return badRequest("after", "after: %q: the number in `last` of an earlier answer expected", p.value)
+		}
+	}
+	if s.deps.PluginLog != nil {
+		if log, err := s.deps.PluginLog(c.name, after); err == nil {
+			return writeJSON(c, fasthttp.StatusOK, log)
+		}
+	}
+	return noSuchPlugin.because("there is no plugin %q: the name of a filter or a registry expected, as `plugin list` shows it", c.name)
+}
+
+// pluginFixture answers GET /v1/plugins/{name}/fixture.
+func (s *Server) pluginFixture(c *call) error {
+	if err := c.parse(&pluginFixtureParameters); err != nil {
+		return err
+	}
+	service := ""
+	for _, p := range c.params {
+		service = p.value
+	}
+	fixture, err := registry.PluginFixture{}, registry.ErrNotFound
+	if s.deps.PluginFixture != nil {
+		fixture, err = s.deps.PluginFixture(c.name, service)
+	}
+	switch {
+	case errors.Is(err, registry.ErrNotFound):
+		return noSuchPlugin.because("there is no plugin %q: the name of a filter or a registry expected, as `plugin list` shows it", c.name)
+	case err != nil:
+		return noFixture.because("no fixture of plugin %s: %v", c.name, err)
+	}
+	return writeJSON(c, fasthttp.StatusOK, fixture)
+}

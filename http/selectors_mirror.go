@@ -1,0 +1,61 @@
+package http
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// mirrors returns the names of the registries that are mirrors.
+func (s *Server) mirrors() []string {
+	return slices.DeleteFunc(slices.Clone(s.deps.RegistryNames()), func(name string) bool { return s.reader.kindOf(name) != registry.KindResponse })
+}
+
+// takeURLs returns the selectors for the body's URLs, and for its prefixes of URLs, which
+// it takes out of the body. No name of a service looks like these. They count in the body's
+// registry or, without one, in each mirror.
+func (b *selectorBody) takeURLs(mirrors []string) (list []registry.Selector, err error) {
+	for i, k := range b.Services {
+		if in := slices.Contains(mirrors, k.Registry) || k.Registry == "" && slices.Contains(mirrors, b.Registry); in && !strings.Contains(k.Name, "#") {
+			return nil, &bodyError{fmt.Sprintf("services[%d].name", i), fmt.Sprintf("a mirror has no services; urls (--url) expected, like %q", "/"+k.Name)}
+		}
+	}
+	if b.Registry != "" {
+		mirrors = slices.DeleteFunc(mirrors, func(name string) bool { return name != b.Registry })
+	}
+	switch {
+	case len(mirrors) > 0:
+	case len(b.URLs) == 0:
+		return nil, nil
+	case b.Registry != "":
+		return nil, &bodyError{"urls", fmt.Sprintf("%q is no mirror; only a registry of type http has URLs", b.Registry)}
+	default:
+		return nil, &bodyError{"urls", "this node has no mirror; only a registry of type http has URLs"}
+	}
+	add := func(field string, i int, text string, selector func(string, string) (registry.Selector, error)) {
+		for _, name := range mirrors {
+			s, bad := selector(name, mirror.TargetOf(text))
+			if list = append(list, s); bad != nil {
+				err = cmp.Or[error](err, &bodyError{fmt.Sprintf("%s[%d]", field, i), bad.Error()})
+				return
+			}
+		}
+	}
+	for i, text := range b.URLs {
+		add("urls", i, text, mirror.PurgeSelector)
+	}
+	var others []string
+	for i, text := range b.Prefixes {
+		if strings.HasPrefix(mirror.TargetOf(text), "/") {
+			add("prefixes", i, strings.TrimSuffix(text, "*"), mirror.PrefixSelector)
+		} else {
+			others = append(others, text)
+		}
+	}
+	b.Prefixes = others
+	return list, err
+}
