@@ -11,6 +11,7 @@ node:
   zone: ""            # zone of this node, and of clients whose zone is not known otherwise
   data_dir: ./data    # entries and invalidations, for one node alone; "": no disk, so a restart forgets everything
   ready_after: 30s    # the node reports ready after this time even if its first load still runs
+  relative_to: working-dir # file: relative paths start at the folder of this file
 
 http:                 # the data port, which answers lookups and changes nothing
   listen: "127.0.0.1:7400"
@@ -20,7 +21,7 @@ http:                 # the data port, which answers lookups and changes nothing
     client_ca: ""     # if set, clients must show a certificate of one of these authorities
   # live; if empty at the start, anybody may read. {name: ci, sha256: "…", scopes: [read], read: ["consul/team-a/*"]}
   tokens: []
-  faces: [a2a, catalog, consul, mcp, prometheus] # other protocols that the port speaks
+  faces: [a2a, catalog, consul, mcp, mcp-server, prometheus] # other protocols that the port speaks
   anonymous: []       # those of faces that need no token
   public_url: ""      # how clients reach this node, for links in catalogues
   hosts: []           # names by which clients reach this port; needed behind a proxy on the same machine
@@ -50,10 +51,15 @@ admin:                # the admin port: invalidations, status, metrics, profiles
     key: ""
     client_ca: ""
   # live; scopes: read, metrics, invalidate (only in `registries`, if given), admin (everything).
-  # {name: ci, sha256: "output of: printf %s TOKEN | sha256sum", scopes: [invalidate], registries: [consul]}
+  # {name: ci, sha256: "as edgecache token new prints it", scopes: [invalidate], registries: [consul]}
   tokens: []
-  hosts: []           # names and addresses by which other machines reach this port
+  hosts: []           # live; names and addresses by which other machines reach this port, besides those in tls.cert
   insecure: false
+
+cli:                  # for commands that get this file with --config; the node does not use it
+  address: ""         # the admin port; "": admin.listen on this machine
+  ca: ""              # PEM file; "": the port at admin.listen must show admin.tls.cert
+  token_file: ""
 
 oidc:                 # tokens that an issuer of OpenID Connect signs, beside those of http and admin
   issuer: ""          # exactly as its tokens name it, like https://login.example.com; "": none
@@ -79,6 +85,13 @@ dns:
   consul: []          # Consul's DNS port, like 127.0.0.1:8600, for prepared queries and other names that only Consul knows
   forward: []         # resolvers for all other names, like 192.0.2.53:53; none: those are refused
   forward_for: []     # networks of clients for whom names are forwarded, besides those of this machine
+
+nacos:                # for clients of Nacos
+  listen: ""          # like 127.0.0.1:8848; gRPC is on that port plus 1000; "": there is no such server
+  tls: {cert: "", key: "", client_ca: ""}
+  namespace: public   # where clients find the registries of other types than nacos
+  group: DEFAULT_GROUP
+  proxy: off          # the registry whose Nacos gets registrations and requests for configurations; on: the only one
 
 cache:                # live; each registry may set these keys for itself, except memory and negative_share
   memory: 256MiB              # for entries; the process needs more
@@ -115,9 +128,30 @@ gossip:               # the cluster; with these defaults the node is alone
     key: ""
     ca: ""            # authorities that sign all nodes
   forget: 72h         # a member that does not answer for this long is forgotten; 0s: only by `edgecache forget`
+  expect: 0           # a new cluster begins only once so many nodes have met; 0: a node alone begins one after node.ready_after
+  leave_on_terminate: false  # leave the cluster on SIGTERM, for nodes that may never come back
+  lease: 15s          # a leaf that is cut off calls nothing fresh after so long
   raise_every: 1s     # if missed invalidations are gone, everything is invalidated instead, at most this often
   unsynced: serve-stale  # what a node does that may lack invalidations: serve-stale, revalidate, refuse
   insecure: false     # allow other machines as peers without secret_file and tls
+
+parent:               # makes the node a leaf, which has no registries, feeds or gossip; see docs/operate/leaves.md
+  address: []         # gossip.peer_listen of some members, or leaves.listen of other leaves
+  token_file: ""      # one of the parent's http.tokens
+  ca: ""              # authorities that sign the parents; "": those of the system
+  server_name: ""     # expected in the parent's certificate; "": the host of the address
+  unsynced: serve-stale  # as gossip.unsynced
+  insecure: false     # do not check the parent's certificate
+
+leaves:               # this node as a parent
+  listen: ""          # host:port at which a leaf takes leaves; members use gossip.peer_listen
+  tls:                # the certificate that leaves are shown; without it, that of gossip.tls
+    cert: ""
+    key: ""
+  tokens: []          # names of the tokens that leaves may use; none: all
+  max: 4096           # 0: the node takes no leaves
+  per_token: 0        # 0: no limit
+  insecure: false     # take leaves from other machines although there are no http.tokens
 
 audit:                # who changed what; see docs/operate/audit.md
   path: ""            # a file of JSON lines, for one node alone; "": there is no audit log
@@ -135,6 +169,16 @@ tracing:
 plugins:              # which modules may run
   trust: []           # ed25519 public keys in base64; the signature of x.wasm is in x.wasm.sig
   require: none       # none; digest: a sha256 in this file, or a signature; signature
+  download:           # of modules at oci://… and https://…; see docs/extend/shipping.md
+    credentials_file: ""  # logins, as in Docker's config.json
+    plain_http: []    # hosts that are reached without TLS, such as registry.internal:5000
+    timeout: 1m       # for one plugin
+    tls:
+      ca: ""          # PEM file with further certificate authorities
+      ca_mode: ""     # replace: those of the system do not count
+      cert: ""        # a client certificate
+      key: ""
+      server_name: ""
 
 # Live. WebAssembly modules that decide which instances an answer holds, in this order. See docs/extend/plugins.md.
 filters:
@@ -142,6 +186,7 @@ filters:
 #    plugin: builtin:zone-affinity  # or the path of a module; edgecache plugin list --builtin has the names
 #    manifest: ""        # "": the built-in one; of x.wasm, x.yaml beside it or a section inside it
 #    sha256: ""          # hash that the module must have
+#    managed: false      # follow edgecache plugin deploy, see docs/extend/rollout.md
 #    registries: ["*"]   # globs
 #    services: ["*"]     # globs
 #    config: {strict: true}
@@ -149,6 +194,10 @@ filters:
 #    min_keep: 1         # a verdict that leaves fewer instances is ignored
 #    on_failure: open    # while the filter fails: open answers unfiltered, closed answers 503
 #    pool: 0             # instances of the module at most; 0: four for each processor
+
+# Live. Only on a leaf: the ports for mirrors of its parent. See docs/connect/http.md.
+mirrors:
+# - {name: schemas, listen: "127.0.0.1:8081", address: "https://schemas.example"}
 
 # Live. Topics whose messages say what has changed in the registries. See docs/connect/feeds.md.
 feeds:
@@ -205,6 +254,18 @@ registries:
 #    address: http://127.0.0.1:9000
 #    path: /services/{name}
 #    headers: {X-Team: platform}
+#  - name: schemas
+#    type: http                          # a mirror of any HTTP API, see docs/connect/http.md
+#    address: https://schemas.example.com
+#    listen: 127.0.0.1:8081              # clients take this as their base URL
+#    listen_tls: {cert: "", key: "", client_ca: ""}
+#    vary: [Accept]                      # request headers that reach the origin, and are part of the name
+#    forward: []                         # those that reach it, and are not
+#    credentials: pass                   # or separate: entries for each credential
+#    strict: false
+#    max_body: 2MiB                      # larger responses stream through
+#    max_upload: 64MiB
+#    rules: [{path: "/subjects*", ttl: 10s, invalidate: ["/subjects"]}]
 #  - name: agents
 #    type: wasm                          # a plugin, see docs/extend/plugins.md
 #    kind: agent

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/http/audit"
+	"github.com/edgecache/edgecache/internal/node"
 	"github.com/edgecache/edgecache/internal/term"
 )
 
@@ -44,8 +46,8 @@ func auditCommand(g *globals) *cobra.Command {
 		Example: "  edgecache audit audit.jsonl --since 1h --what invalidate\n" +
 			"  edgecache audit audit.jsonl* --verify",
 		Args: term.Args(func(_ *cobra.Command, args []string) error {
-			if len(args) == 0 {
-				return errors.New("a FILE expected, the audit.path of a node")
+			if len(args) == 0 && g.config == "" {
+				return errors.New("a FILE expected, the audit.path of a node, or --config")
 			}
 			return nil
 		}),
@@ -53,15 +55,36 @@ func auditCommand(g *globals) *cobra.Command {
 			if !slices.Contains(outputs, g.output) {
 				return term.Usage(cmd, fmt.Errorf("--output %s: table or json expected", g.output))
 			}
-			return g.audit(r, args)
+			if len(args) > 0 {
+				return g.audit(r, args)
+			}
+			files, err := auditLogOf(g.config)
+			if err != nil {
+				return err
+			}
+			return g.audit(r, files)
 		},
 	}
+	c.Flags().StringVar(&g.config, "config", "", "the node's configuration file, instead of FILE")
 	c.Flags().BoolVar(&r.verify, "verify", false, "only check the chain of lines")
 	c.Flags().DurationVar(&r.since, "since", 0, "lines of the last 1h, for example")
 	c.Flags().StringVar(&r.who, "who", "", "lines of the token with that name")
 	c.Flags().StringVar(&r.what, "what", "", "lines about that, such as invalidate or keyring")
 	c.PersistentFlags().StringVarP(&g.output, "output", "o", "table", "table or json")
 	return c
+}
+
+// auditLogOf returns the files of the audit log that a configuration names.
+func auditLogOf(config string) ([]string, error) {
+	cfg, err := node.Source{File: config, Environ: os.Environ()}.Peek()
+	if err != nil {
+		return nil, err
+	}
+	if cfg.Audit.Path == "" {
+		return nil, fmt.Errorf("%s has no audit.path, so the node writes no audit log", config)
+	}
+	full, _ := filepath.Glob(cfg.Audit.Path + ".2*") // a full file has the time behind the name; a path that is no pattern finds none
+	return append(full, cfg.Audit.Path), nil
 }
 
 func (g *globals) audit(r *auditReader, paths []string) error {

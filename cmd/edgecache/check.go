@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
 
@@ -14,6 +15,18 @@ import (
 func configFlags(c *cobra.Command, s *node.Source) {
 	c.Flags().StringVar(&s.File, "config", "", "configuration file (default: none, serve ./services.yaml)")
 	c.Flags().StringArrayVar(&s.Sets, "set", nil, "key=value, over environment and file; repeatable")
+	c.Flags().StringVar(&s.Origin, "origin", "", "base URL of an HTTP API to mirror, as the registry origin")
+	c.Flags().StringVar(&s.Listen, "listen", node.OriginListen, "address of the mirror of --origin")
+	c.PreRunE = func(cmd *cobra.Command, _ []string) error {
+		switch {
+		case s.Origin != "":
+		case cmd.Flags().Changed("origin"):
+			return term.Usage(cmd, errors.New("--origin is empty; a base URL expected, like https://api.example"))
+		case cmd.Flags().Changed("listen"):
+			return term.Usage(cmd, errors.New("--listen needs --origin; for the data port, give --set http.listen="+s.Listen))
+		}
+		return nil
+	}
 }
 
 func checkCommand(g *globals) *cobra.Command {
@@ -34,13 +47,16 @@ func checkCommand(g *globals) *cobra.Command {
 
 func check(g *globals, source node.Source) error {
 	cfg, warnings, err := source.Load()
+	if file := source.Overlooked(); file != "" {
+		warnings = append(warnings, "this checks the defaults, and not "+file+"; to check that file, give --config "+file)
+	}
 	for _, w := range warnings {
 		fmt.Fprintln(g.stderr, "warning:", w)
 	}
 	if err != nil {
 		return err
 	}
-	for _, w := range cfg.UnwritableDirs() {
+	for _, w := range append(cfg.UnwritableDirs(), cfg.Unchecked()...) {
 		fmt.Fprintln(g.stderr, "warning:", w)
 	}
 	if err := node.Check(cfg, g.nodeOptions(source)); err != nil {

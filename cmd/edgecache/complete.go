@@ -27,7 +27,7 @@ var flagValues = map[string][]string{
 	"get --kind":        {"service", "agent", "mcp"},
 	"get --view":        {"record", "document", "addresses"},
 	"invalidate --mode": {"soft", "verify", "hard"},
-	"invalidate --wait": {"local", "quorum", "all"},
+	"invalidate --wait": {"local", "quorum", "all", "fleet"},
 	"list --kind":       {"service", "agent", "mcp"},
 	"watch --health":    {"passing", "warning", "any"},
 	"watch --kind":      {"service", "agent", "mcp"},
@@ -46,8 +46,10 @@ func (g *globals) complete(root *cobra.Command) {
 		find(root, command).ValidArgsFunction = g.names(serviceNames)
 	}
 	find(root, "get").ValidArgsFunction = first(g.names(serviceNames))
-	find(root, "forget").ValidArgsFunction = first(g.names(memberNames))
-	for _, command := range []string{"list", "members", "status", "top", "load"} {
+	find(root, "set").ValidArgsFunction = first(g.names(serviceNames))
+	find(root, "delete").ValidArgsFunction = first(g.names(serviceNames))
+	find(root, "forget").ValidArgsFunction = g.names(memberNames)
+	for _, command := range []string{"list", "members", "reload", "status", "top", "load"} {
 		find(root, command).ValidArgsFunction = cobra.NoFileCompletions
 	}
 	for _, command := range root.Commands() {

@@ -8,7 +8,11 @@ import (
 
 // connect returns a client for the node that the flags name.
 func (g *globals) connect() (*client.Client, error) {
-	return client.New(client.Options{Address: g.address, Token: g.token, CAFile: g.ca, UserAgent: "edgecache/" + version()})
+	return client.New(g.clientOptions())
+}
+
+func (g *globals) clientOptions() client.Options {
+	return client.Options{Address: g.address, Token: g.token, CAFile: g.ca, TLS: g.tls, UserAgent: "edgecache/" + version()}
 }
 
 // ask calls f with a client. It adds advice and an exit code to the error that
@@ -19,7 +23,7 @@ func (g *globals) ask(f func(*client.Client) error) error {
 		return err
 	}
 	defer c.Close()
-	return explain(c.Address(), f(c))
+	return g.explain(c.Address(), f(c))
 }
 
 // printJSON writes v as one indented JSON document.

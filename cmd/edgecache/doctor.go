@@ -26,7 +26,7 @@ func doctorCommand(g *globals) *cobra.Command {
 		Example: "  edgecache doctor --config edgecache.yaml",
 		Args:    term.Args(noArguments),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := g.resolve(cmd); err != nil {
+			if err := g.readFlags(cmd); err != nil {
 				return err
 			}
 			if g.ca != "" {
@@ -64,12 +64,14 @@ func examine(ctx context.Context, g *globals, source node.Source) []doctor.Repor
 		{Subject: "node", Look: p.lookAtNode},
 		{Subject: "secrets", Look: p.lookAtSecrets},
 		{Subject: "certificates", Look: p.lookAtCertificates},
-		{Subject: "ports", Look: p.lookAtPorts},
+		{Subject: "ports", Look: p.lookAtPorts, SlowIfBusy: true},
 		{Subject: "disk", Look: p.lookAtDisk},
-		{Subject: "limits", Look: p.lookAtLimits},
+		{Subject: "limits", Look: p.lookAtLimits, SlowIfBusy: true},
 		{Subject: "registries", Look: p.lookAtRegistries},
+		{Subject: "mirrors", Look: p.lookAtMirrors},
 		{Subject: "clock", Look: p.lookAtClock},
 		{Subject: "peers", Look: p.lookAtPeers},
+		{Subject: "parents", Look: p.lookAtParents},
 		{Subject: "plugins", Look: p.lookAtPlugins},
 		{Subject: "feeds", Look: p.lookAtFeeds},
 	}, lookLimit)...)

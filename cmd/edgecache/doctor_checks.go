@@ -18,7 +18,7 @@ import (
 
 // toldElsewhere has the beginnings of what a node says of itself that other
 // checks find, too.
-var toldElsewhere = []string{"registry ", "feed ", "member ", "unsynced", "no other node answers"}
+var toldElsewhere = []string{"registry ", "feed ", "member ", "unsynced", "parent ", "no other node answers"}
 
 func (p *patient) lookAtNode(_ context.Context, n *doctor.Notes) {
 	switch s := p.running; {
@@ -33,6 +33,9 @@ func (p *patient) lookAtNode(_ context.Context, n *doctor.Notes) {
 				n.Wrong("look at the node's log, which says more", "the running node says: %s", reason("", why))
 			}
 		}
+	case p.frozen:
+		n.Wrong("ask again, and look at the machine's load and the node's log; `kill -CONT` wakes a process that was stopped",
+			"the node is frozen or overloaded: %s holds admin.listen, and has not answered within %s", p.process, askLimit)
 	case p.process != nil:
 		n.Doubt("give a token with --token-file or EDGECACHE_TOKEN, and the authorities with --ca", "the node runs, but does not say how it is: %v", p.silent)
 	case p.other != "":
@@ -81,6 +84,10 @@ func (p *patient) lookAtCertificates(_ context.Context, n *doctor.Notes) {
 	}
 	look("http.tls", p.cfg.HTTP.Listen, p.cfg.HTTP.TLS, p.cfg.HTTP.Hosts)
 	look("admin.tls", p.cfg.Admin.Listen, p.cfg.Admin.TLS, p.cfg.Admin.Hosts)
+	look("leaves.tls", "", httpd.TLSOptions{Cert: p.cfg.Leaves.TLS.Cert, Key: p.cfg.Leaves.TLS.Key}, nil)
+	for key, o := range p.cfg.MirrorPorts {
+		look(key+".listen_tls", o.Listen, httpd.TLSOptions(o.ListenTLS), p.cfg.HTTP.Hosts)
+	}
 	if o := p.cfg.Gossip.TLS; o.Cert != "" {
 		doctor.Certificate{Section: "gossip.tls", Cert: o.Cert, Key: o.Key, CA: o.CA}.Look(n, now)
 	}
@@ -91,6 +98,15 @@ func (p *patient) lookAtPorts(_ context.Context, n *doctor.Notes) {
 	ports := []doctor.Port{{Key: "http.listen", Address: c.HTTP.Listen, TCP: true}, {Key: "admin.listen", Address: c.Admin.Listen, TCP: true}}
 	if c.DNS.Listen != "" {
 		ports = append(ports, doctor.Port{Key: "dns.listen", Address: c.DNS.Listen, TCP: true, UDP: true})
+	}
+	for _, address := range c.Nacos.Addresses() {
+		ports = append(ports, doctor.Port{Key: "nacos.listen", Address: address, TCP: true})
+	}
+	for key, o := range c.MirrorPorts {
+		ports = append(ports, doctor.Port{Key: key + ".listen", Address: o.Listen, TCP: true})
+	}
+	if c.Leaves.Listen != "" {
+		ports = append(ports, doctor.Port{Key: "leaves.listen", Address: c.Leaves.Listen, TCP: true})
 	}
 	if c.Clustered() {
 		ports = append(ports, doctor.Port{Key: "gossip.peer_listen", Address: c.Gossip.PeerListen, TCP: true})

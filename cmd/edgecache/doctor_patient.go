@@ -1,10 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"net"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"time"
@@ -14,17 +15,18 @@ import (
 	"github.com/edgecache/edgecache/internal/node"
 	"github.com/edgecache/edgecache/internal/term"
 	"github.com/edgecache/edgecache/registry"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 // A patient is the node that `doctor` looks at.
 type patient struct {
-	cfg  *node.Config
-	made *node.Node // a node with this configuration, which never opens
+	source node.Source
+	cfg    *node.Config
+	made   *node.Node // a node with this configuration, which never opens
 
 	running *nodeState // what the running node says; nil: it does not run, or does not tell
 	members []registry.MemberStatus
 	silent  error          // why a running node does not tell
+	frozen  bool           // admin.listen takes connections, and gives no answer in time
 	process *doctor.Holder // of the running node; nil: it does not run
 	other   string         // the name of another node that answers at admin.listen; "": there is none
 
@@ -39,6 +41,9 @@ func newPatient(n *doctor.Notes, o node.Options) *patient {
 	cfg, warnings, err := o.Source.Load()
 	for _, w := range warnings {
 		n.Doubt(mend, "%s", w)
+	}
+	if file := o.Source.Overlooked(); file != "" {
+		n.Doubt("give --config "+file, "this looks at the defaults, and not at %s in this folder", file)
 	}
 	if err != nil {
 		for _, line := range mistakesOf(err) {
@@ -63,7 +68,7 @@ func newPatient(n *doctor.Notes, o node.Options) *patient {
 		file = "no file"
 	}
 	n.Saw("%s, node %s, %s", file, cfg.Node.Name, term.Plural(len(cfg.Registries), "registry"))
-	return &patient{cfg: cfg, made: made, asked: make(chan struct{})}
+	return &patient{source: o.Source, cfg: cfg, made: made, asked: make(chan struct{})}
 }
 
 // mistakeCount is the first line of the error if there are several.
@@ -91,7 +96,11 @@ func (p *patient) askNode(ctx context.Context, g *globals) {
 	if address == "" {
 		return
 	}
-	c, err := client.New(client.Options{Address: address, Token: g.token, CAFile: g.ca, TLS: p.trust(g.ca), Timeout: askLimit})
+	g.address, g.tls = listenerURL(p.cfg), recognise(p.cfg.Admin.TLS.Cert, cmp.Or(g.ca, p.cfg.CLI.CA))
+	_ = g.useCredentials(p.cfg) // the check of secrets reports a file that cannot be read
+	o := g.clientOptions()
+	o.Timeout = askLimit
+	c, err := client.New(o)
 	if err != nil {
 		return
 	}
@@ -110,16 +119,34 @@ func (p *patient) askNode(ctx context.Context, g *globals) {
 	if err == nil {
 		p.members, err = c.Members(ctx)
 	}
-	if err != nil && !isNode(err) {
+	if err != nil && !isNode(err) && !isLate(err) {
 		return
 	}
 	holder := doctor.HolderOf(address)
+	if p.frozen = isLate(err) && p.mayBe(holder, s.Node != ""); isLate(err) && !p.frozen {
+		return
+	}
 	p.process = &holder
 	if err != nil {
-		p.silent = explain(c.Address(), err)
+		p.silent = g.explain(c.Address(), err)
 		return
 	}
 	p.running = &s
+}
+
+// isLate reports whether a connection was taken, and no answer came in time.
+func isLate(err error) bool {
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" {
+		return false
+	}
+	late, ok := errors.AsType[net.Error](err)
+	return ok && late.Timeout()
+}
+
+// mayBe reports whether the holder of admin.listen may be the node: it has said so,
+// has the data directory, runs a program of this name, or cannot be looked at.
+func (p *patient) mayBe(holder doctor.Holder, said bool) bool {
+	return said || holder.PID == 0 || holder.Name == "edgecache" || holder.Locks(filepath.Join(p.cfg.Node.DataDir, "LOCK"))
 }
 
 // isNode reports whether a node has refused a question. Any other error means that
@@ -129,43 +156,4 @@ func isNode(err error) bool {
 		return problem.Kind() == "unauthenticated" || problem.Kind() == "forbidden"
 	}
 	return strings.Contains(err.Error(), "certificate") // one end refuses that of the other
-}
-
-// trust returns what lets the client trust the certificate that the
-// configuration names, whatever names that has. It returns nil if the port has
-// no TLS, or the user names the authorities.
-func (p *patient) trust(ca string) *tls.Config {
-	o := p.cfg.Admin.TLS
-	if o.Cert == "" {
-		return nil
-	}
-	if ca != "" {
-		return &tls.Config{}
-	}
-	pair, err := textfile.ReadKeyPair(o.Cert, o.Key)
-	if err != nil {
-		return &tls.Config{}
-	}
-	return &tls.Config{
-		InsecureSkipVerify: true, // instead of names and authorities, the certificate itself is compared
-		VerifyConnection: func(s tls.ConnectionState) error {
-			if !s.PeerCertificates[0].Equal(pair.Leaf) {
-				return errors.New("another certificate than that of admin.tls.cert")
-			}
-			return nil
-		},
-	}
-}
-
-// reachableListener returns the address at which this machine reaches one of its
-// own listeners, or "" if the system chooses the port.
-func reachableListener(listen string) string {
-	host, port, err := net.SplitHostPort(listen)
-	if err != nil || port == "0" {
-		return ""
-	}
-	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
-		host = "localhost"
-	}
-	return net.JoinHostPort(host, port)
 }

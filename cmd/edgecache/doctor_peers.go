@@ -10,6 +10,7 @@ import (
 	"github.com/edgecache/edgecache/gossip"
 	"github.com/edgecache/edgecache/gossip/transport"
 	"github.com/edgecache/edgecache/internal/term"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // lookAtPeers asks the addresses of gossip.join whether they would let this node
@@ -78,7 +79,7 @@ func (p *patient) lookAtMembers(n *doctor.Notes) {
 	for _, m := range p.members {
 		switch what, mend, _ := strings.Cut(m.Problem, ": "); {
 		case m.State == "failed" || m.State == "suspect":
-			n.Wrong("start it, or if it is gone for good: edgecache forget "+m.Name, "member %s does not answer the running node", m.Name)
+			n.Wrong("start it, or if it is gone for good: edgecache forget "+p.nameOrID(&m)+p.source.Flags(p.cfg.Admin.Listen), "member %s does not answer the running node", m.Name)
 		case m.Warning:
 			alive++
 			n.Doubt("give all nodes the same registries, feeds and plugins, unless they differ on purpose; `edgecache doctor` on that node checks what it reaches",
@@ -89,10 +90,23 @@ func (p *patient) lookAtMembers(n *doctor.Notes) {
 			alive++
 		}
 	}
-	if !p.running.Synced {
+	if why := p.running.Unsynced; why != nil {
+		n.Wrong(why.Remedy, "the running node may lack invalidations, and calls every answer stale, because %s", why.Because)
+	} else if !p.running.Synced {
 		n.Wrong("let most members run and reach each other; `edgecache members` shows them", "the running node may lack invalidations, and calls every answer stale")
 	}
 	n.Saw("%s alive", term.Plural(alive, "member"))
+}
+
+// nameOrID returns what names a member in a command: its id if a successor has
+// its name.
+func (p *patient) nameOrID(m *registry.MemberStatus) string {
+	for _, other := range p.members {
+		if other.Name == m.Name && other.ID != m.ID {
+			return m.ID
+		}
+	}
+	return m.Name
 }
 
 // isOwn reports whether an address in gossip.join leads to this node. It is usual

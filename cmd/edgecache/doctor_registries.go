@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
+	"github.com/edgecache/edgecache/internal/mirror/upstream"
 	"github.com/edgecache/edgecache/internal/node"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
@@ -20,6 +21,10 @@ import (
 // lookAtRegistries asks each registry for one name, as the node does.
 func (p *patient) lookAtRegistries(ctx context.Context, n *doctor.Notes) {
 	defer close(p.asked)
+	if p.cfg.IsLeaf() {
+		p.askOriginsOfLeaf(ctx, n)
+		return
+	}
 	if _, err := os.Stat(node.ServicesFile); p.cfg.UsesServicesFile() && errors.Is(err, fs.ErrNotExist) {
 		n.Saw("%s is missing, and edgecache serve will write a sample", node.ServicesFile)
 		return
@@ -73,6 +78,9 @@ func (p *patient) askRegistry(ctx context.Context, r *node.RegistryConfig) error
 		return err
 	}
 	defer src.Close()
+	if origin, ok := src.(*upstream.Source); ok {
+		return p.askOrigin(ctx, r.Name, origin)
+	}
 	ctx = fetch.WithDate(ctx, func(sent, came, date time.Time) { p.dates.Note(r.Name, sent, came, date) })
 	if r.Kind == registry.KindKeys {
 		return askPrefixes(ctx, r, src)

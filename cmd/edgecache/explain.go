@@ -16,19 +16,19 @@ import (
 )
 
 // explain adds advice to an error of the client.
-func explain(address string, err error) error {
+func (g *globals) explain(address string, err error) error {
 	if err == nil {
 		return nil
 	}
 	if p, ok := errors.AsType[*client.Problem](err); ok {
-		return explainProblem(p)
+		return g.explainProblem(p)
 	}
 	host := address[strings.Index(address, "://")+len("://"):]
 	if errors.Is(err, http.ErrSchemeMismatch) {
 		return fmt.Errorf("%s does not speak TLS; --address http://%s asks it without, and would send a token unencrypted", address, host)
 	}
 	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" {
-		return fmt.Errorf("cannot reach a node at %s: %w; is `edgecache serve` running there? (--address or EDGECACHE_ADDR name another admin port)", address, op.Err)
+		return fmt.Errorf("cannot reach a node at %s: %w; is `edgecache serve` running there? (--config, --address or EDGECACHE_ADDR name another admin port)", address, op.Err)
 	}
 	if e, ok := errors.AsType[*url.Error](err); ok {
 		if e.Timeout() {
@@ -45,8 +45,10 @@ func explain(address string, err error) error {
 	return err
 }
 
-func explainProblem(p *client.Problem) error {
+func (g *globals) explainProblem(p *client.Problem) error {
 	switch {
+	case p.Kind() == "unauthenticated" && g.token != "":
+		return fmt.Errorf("%w; the node refused the token from %s", p, g.tokenFrom)
 	case p.Kind() == "unauthenticated":
 		return fmt.Errorf("%w; give a token with --token-file or EDGECACHE_TOKEN", p)
 	case p.Kind() == "forbidden" && strings.Contains(p.Detail, "limited to the registries"):

@@ -25,7 +25,8 @@ func TestWhatATokenMayNotSaysWhatWouldHelp(t *testing.T) {
 		{"narrow", []string{"invalidate", "web", "--registry", "files"}, ""},
 		{"narrow", []string{"members"}, "a token with that scope is needed"},
 		{"reader", []string{"invalidate", "web"}, "a token with that scope is needed"},
-		{"wrong", []string{"members"}, "give a token with --token-file or EDGECACHE_TOKEN"},
+		{"wrong", []string{"members"}, "refused the token from EDGECACHE_TOKEN"},
+		{"", []string{"members"}, "give a token with --token-file or EDGECACHE_TOKEN"},
 	} {
 		t.Setenv("EDGECACHE_TOKEN", tc.token)
 		code, _, errs := command(t, admin, tc.args...)

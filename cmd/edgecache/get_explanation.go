@@ -90,7 +90,7 @@ func accountLines(a *registry.Account) []string {
 func meansText(w *registry.Witness) string {
 	return cmp.Or(map[string]string{
 		"fetch":        "by the registry, in a fetch",
-		"not-modified": "by the registry, as unchanged (304)",
+		"not-modified": "by the registry, as unchanged",
 		"watch":        "by the registry, through a watch",
 		"list":         "by the registry, whose list of names lacks it",
 		"adapter-copy": "by the registry, for the adapter's copy",

@@ -1,8 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,7 +24,8 @@ type selectorFlags struct {
 func (f *selectorFlags) add(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringArrayVar(&f.sel.Tags, "tag", nil, "records with this surrogate key; repeatable")
-	flags.StringArrayVar(&f.sel.Prefixes, "prefix", nil, "names that begin so; repeatable")
+	flags.StringArrayVar(&f.sel.Prefixes, "prefix", nil, "names that begin so or, with / at the start, URLs of a mirror; repeatable")
+	flags.StringArrayVar(&f.sel.URLs, "url", nil, "a URL of a mirror, or its path and query, in all variants; repeatable")
 	flags.StringVar(&f.sel.Registry, "registry", "", "in that registry alone; without a name, tag or prefix: all of it")
 	flags.BoolVar(&f.sel.All, "all", false, "everything")
 }
@@ -31,7 +34,7 @@ func (f *selectorFlags) add(cmd *cobra.Command) {
 func (f *selectorFlags) resolve(cmd *cobra.Command, names []string) (client.Selectors, error) {
 	sel := f.sel
 	sel.Services = client.Names(names...)
-	if len(names) == 0 && len(sel.Tags) == 0 && len(sel.Prefixes) == 0 && sel.Registry == "" && !sel.All {
+	if len(names) == 0 && len(sel.Tags) == 0 && len(sel.Prefixes) == 0 && len(sel.URLs) == 0 && sel.Registry == "" && !sel.All {
 		return sel, term.Usage(cmd, errors.New("a NAME, --tag, --prefix, --registry or --all expected"))
 	}
 	return sel, nil
@@ -50,7 +53,8 @@ func invalidateCommand(g *globals) *cobra.Command {
 			"  hard    nothing old\n\n" +
 			"Exit code 4 says that it was not confirmed in time; it goes on all the same.",
 		Example: "  edgecache invalidate web --wait all\n" +
-			"  edgecache invalidate --prefix team/ --mode hard",
+			"  edgecache invalidate --prefix team/ --mode hard\n" +
+			"  edgecache invalidate --url /subjects --registry schemas",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			sel, err := flags.resolve(cmd, args)
 			if err != nil {
@@ -72,17 +76,26 @@ func invalidateCommand(g *globals) *cobra.Command {
 	}
 	flags.add(cmd)
 	cmd.Flags().StringVar(&mode, "mode", "verify", "soft, verify or hard")
-	cmd.Flags().StringVar(&wait, "wait", "local", "until it is confirmed by: local, quorum or all")
-	cmd.Flags().DurationVar(&timeout, "timeout", 0, "wait at most so long, up to 60s (default 2s, with --wait all 6s)")
+	cmd.Flags().StringVar(&wait, "wait", "local", "until it is confirmed by: local, quorum, all or fleet")
+	cmd.Flags().DurationVar(&timeout, "timeout", 0, "wait at most so long, up to 60s (default 2s, with --wait all 6s, with fleet 6s and the lease)")
 	return cmd
 }
 
 // whatWouldHelp returns advice for an invalidation that some members did not
 // confirm.
 func whatWouldHelp(c client.Confirmation) string {
-	if len(c.Confirmed) > c.Members/2 {
+	switch {
+	case slices.Contains(c.Pending, registry.PendingMembers):
+		return "this leaf repeats it until a majority of the members has it: edgecache status shows whether it has a parent"
+	case c.Members == 0:
+		return "this node is not a member yet: edgecache status shows what it waits for"
+	case len(c.Confirmed) > c.Members/2 && slices.Contains(c.Pending, registry.PendingLeaves):
+		return "leaves that are cut off stay synced for gossip.lease after a majority has confirmed: leave out --timeout to wait so long"
+	case len(c.Confirmed) > c.Members/2 && c.ElapsedMS >= 5900: // new nodes confirm too, but make no majority
+		return "a majority of the members may be missing: edgecache status says so, and what to do"
+	case len(c.Confirmed) > c.Members/2:
 		return "nodes wait for a dead member until 4 s after a majority has confirmed: use --timeout 6s or more, " +
-			"or remove members that are gone for good with edgecache forget"
+			"or remove members that are gone for good with edgecache forget; edgecache status says if a majority is missing"
 	}
 	return fmt.Sprintf("no majority of the %s confirmed it: start those that are down, or remove members that are gone for good with edgecache forget", term.Plural(c.Members, "member"))
 }
@@ -91,13 +104,16 @@ func (g *globals) printConfirmation(c client.Confirmation) error {
 	var unconfirmed error
 	if !c.Done {
 		unconfirmed = &exitError{code: exitUnconfirmed, err: errors.New(term.Clean(fmt.Sprintf("%s: not confirmed in time by %s; the invalidation continues; %s",
-			c.ID, strings.Join(c.Pending, ", "), whatWouldHelp(c))))}
+			c.ID, cmp.Or(strings.Join(c.Pending, ", "), "the cluster"), whatWouldHelp(c))))}
 	}
 	if g.output == "json" {
 		return errors.Join(g.printJSON(c), unconfirmed)
 	}
 	if c.Done {
 		line := fmt.Sprintf("%s confirmed by %d of %s in %s", c.ID, len(c.Confirmed), term.Plural(c.Members, "member"), term.Milliseconds(c.ElapsedMS))
+		if slices.Contains(c.Pending, registry.PendingMembers) {
+			line = c.ID + " is on this leaf's disk, and goes on to the members"
+		}
 		if len(c.Fenced) > 0 {
 			line += "; fenced: " + strings.Join(c.Fenced, ", ")
 		}

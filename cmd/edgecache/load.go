@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -26,45 +25,53 @@ import (
 // mostNames is the greatest number of names that a load test asks for.
 const mostNames = 1_000_000
 
+// usualProbes is how many probes a second go with --invalidate, at most.
+const usualProbes = 10
+
 // loadFlags are the flags of `load`.
 type loadFlags struct {
-	options                    load.Options
-	data, from, mix            string
-	rate, invalidations        string
-	names                      int
-	yes                        bool
-	limits                     []string
-	compare, saveJSON, saveSVG string
+	options                     load.Options
+	data                        []string
+	from, mix                   string
+	rate, invalidations, probes string
+	names                       int
+	yes                         bool
+	limits                      []string
+	compare, saveJSON, saveSVG  string
 }
 
 func loadCommand(g *globals) *cobra.Command {
 	f := &loadFlags{}
 	cmd := &cobra.Command{
 		Use:   "load",
-		Short: "Load-test a node over HTTP, and plot the latencies",
+		Short: "Load-test nodes over HTTP, and plot the latencies",
 		Long: "Send requests at a steady rate, and measure the answers. The latency of an answer\n" +
 			"counts from when its request was due, so that a stall shows in all requests that\n" +
 			"it delays. Ctrl-C ends the test with the result so far.\n\n" +
+			"Several nodes of --data share the rate, and each has a row in the result. With\n" +
+			"--invalidate or --probes, the result says how long invalidations took to show on them.\n\n" +
 			"Exit code 5 says that a --fail came true, or that --compare found the node worse.",
 		Example: "  edgecache load --data 127.0.0.1:7400 --rate 2000 --for 10s --svg load.svg\n" +
+			"  edgecache load --data 127.0.0.1:7400,127.0.0.1:7410 --rate 2000 --invalidate 10\n" +
 			"  edgecache load --rate 2000 --fail 'p99>5ms' --save new.json --compare old.json",
 		Args: noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error { return g.load(cmd, f) },
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.data, "data", "", "data port of the node, which gets the lookups (else --address gets them)")
+	flags.StringSliceVar(&f.data, "data", nil, "data ports of the nodes that share the lookups (else --address gets them); repeatable")
 	flags.StringVar(&f.options.URL, "url", "", "look up this URL instead, of any server; "+load.Placeholder+" stands for the name")
 	flags.IntVar(&f.names, "names", 10_000, "ask for so many names of the node's list")
 	flags.StringVar(&f.from, "from", "", "file with the names, one a line, instead of the node's list")
 	flags.Float64Var(&f.options.Zipf, "zipf", 1.1, "how much more often the first names are wanted; 0: all alike")
 	flags.Uint64Var(&f.options.Seed, "seed", 1, "chooses the names; the same seed asks for the same ones")
-	flags.StringVar(&f.rate, "rate", "0", "requests a second; 0: as many as are answered")
-	flags.IntVar(&f.options.Connections, "connections", 64, "connections, with one request at a time on each")
+	flags.StringVar(&f.rate, "rate", "0", "requests a second, to all nodes together; 0: as many as are answered")
+	flags.IntVar(&f.options.Connections, "connections", 0, "connections, with one request at a time on each (default 64, or 8 for each node)")
 	flags.IntVar(&f.options.Threads, "threads", 1, "processors that send requests")
 	flags.DurationVar(&f.options.For, "for", 30*time.Second, "how long")
 	flags.DurationVar(&f.options.Timeout, "timeout", 5*time.Second, "give up an answer after that")
 	flags.StringVar(&f.mix, "mix", "lookup=100", "shares of lookup, batch (of "+strconv.Itoa(load.BatchSize)+" names) and watch")
 	flags.StringVar(&f.invalidations, "invalidate", "0", "also invalidate so many names a second")
+	flags.StringVar(&f.probes, "probes", "", "invalidations a second that are timed to each node (default: up to "+strconv.Itoa(usualProbes)+" with --invalidate and several nodes)")
 	flags.StringArrayVar(&f.limits, "fail", nil, "exit with 5 if this comes true, like 'p99>5ms' or 'failed>0.1%'; repeatable")
 	flags.StringVar(&f.compare, "compare", "", "compare with the result in this file, which --save wrote")
 	flags.StringVar(&f.saveJSON, "save", "", "write the result to this file, as JSON")
@@ -84,7 +91,7 @@ func (g *globals) load(cmd *cobra.Command, f *loadFlags) error {
 	if err := f.readNames(cmd.Context(), g); err != nil {
 		return err
 	}
-	if f.options.TLS, err = authorities(g.ca); err != nil {
+	if f.options.TLS, err = g.tlsConfig(); err != nil {
 		return err
 	}
 	f.options.Progress = g.loadProgress()
@@ -103,7 +110,7 @@ func (g *globals) load(cmd *cobra.Command, f *loadFlags) error {
 // the names. So a mistake is found before the test, not after it.
 func (f *loadFlags) resolve(g *globals, cmd *cobra.Command) (limits []load.Limit, old *load.Result, err error) {
 	o := &f.options
-	var errs [4]error
+	var errs [5]error
 	o.Rate, errs[0] = perSecond("--rate", f.rate)
 	o.Invalidations, errs[1] = perSecond("--invalidate", f.invalidations)
 	if o.Mix, err = load.ParseMix(f.mix); err != nil {
@@ -111,6 +118,11 @@ func (f *loadFlags) resolve(g *globals, cmd *cobra.Command) (limits []load.Limit
 	}
 	if f.names < 1 || f.names > mostNames {
 		errs[3] = fmt.Errorf("--names %d: 1 to %d expected", f.names, mostNames)
+	}
+	if f.probes != "" {
+		o.Probes, errs[4] = perSecond("--probes", f.probes)
+	} else if len(f.data) > 1 {
+		o.Probes = min(o.Invalidations, usualProbes)
 	}
 	err = errors.Join(errs[:]...)
 	for _, text := range f.limits {
@@ -134,21 +146,27 @@ func (f *loadFlags) resolve(g *globals, cmd *cobra.Command) (limits []load.Limit
 // aim sets where the requests go.
 func (f *loadFlags) aim(g *globals) error {
 	o := &f.options
-	o.Node, o.Admin, o.Token = g.address, g.address, g.token
+	o.Admin, o.Token = g.address, g.token
 	if o.URL != "" {
 		o.Token = "" // it is nobody else's business
-		if f.data != "" || o.Mix[load.Batch]+o.Mix[load.Watch] > 0 || o.Invalidations > 0 {
-			return errors.New("--url is for lookups of any server, and goes with none of --data, --invalidate, and batches and watches in --mix")
+		if len(f.data) > 0 || o.Mix[load.Batch]+o.Mix[load.Watch] > 0 || o.Invalidations > 0 || o.Probes > 0 {
+			return errors.New("--url is for lookups of any server, and goes with none of --data, --invalidate, --probes, and batches and watches in --mix")
 		}
 		return nil
 	}
-	if f.data != "" {
-		if o.Node = strings.TrimRight(f.data, "/"); !strings.Contains(o.Node, "://") {
-			o.Node = g.scheme(o.Node) + "://" + o.Node
+	for _, node := range f.data {
+		if node = strings.TrimRight(strings.TrimSpace(node), "/"); node == "" {
+			return errors.New("--data has an empty address; host:port or a URL expected")
 		}
-		g.warnOfToken(o.Node, "http.tls")
+		if !strings.Contains(node, "://") {
+			node = g.scheme(node) + "://" + node
+		}
+		g.warnOfToken(node, "http.tls")
+		o.Nodes = append(o.Nodes, node)
 	}
-	o.URL = o.Node + "/v1/services/" + load.Placeholder
+	if len(o.Nodes) == 0 {
+		o.Nodes = []string{g.address}
+	}
 	return nil
 }
 
@@ -172,17 +190,6 @@ func perSecond(flag, text string) (float64, error) {
 		return 0, fmt.Errorf("%s %s: a number a second expected, like 100 or 100/s", flag, text)
 	}
 	return rate, nil
-}
-
-func authorities(file string) (*tls.Config, error) {
-	if file == "" {
-		return nil, nil
-	}
-	pool, err := textfile.ReadAuthorities(file)
-	if err != nil {
-		return nil, fmt.Errorf("--ca: %w", err)
-	}
-	return &tls.Config{RootCAs: pool}, nil
 }
 
 // namesIn returns the names in a file, which has one in each line.
@@ -248,7 +255,7 @@ func (f *loadFlags) save(r *load.Result) error {
 		}
 	}
 	if f.saveSVG != "" {
-		if err := os.WriteFile(f.saveSVG, r.SVG(term.Clean(r.URL)), 0o644); err != nil {
+		if err := os.WriteFile(f.saveSVG, r.SVG(loadTitle(r)), 0o644); err != nil {
 			return fmt.Errorf("--svg: %w", err)
 		}
 	}
@@ -257,10 +264,12 @@ func (f *loadFlags) save(r *load.Result) error {
 
 // loaded returns the URLs of the ports that get the load.
 func (f *loadFlags) loaded() []string {
-	if f.options.Invalidations > 0 {
-		return []string{f.options.URL, f.options.Admin}
+	o := &f.options
+	urls := append([]string{o.URL}, o.Nodes...)
+	if o.Invalidations > 0 || o.Probes > 0 {
+		urls = append(urls, o.Admin)
 	}
-	return []string{f.options.URL}
+	return urls
 }
 
 // mayLoad returns an error if a load test of these URLs would load other

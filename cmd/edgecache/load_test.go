@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -51,6 +52,35 @@ func TestALoadTestOfEachKindAgainstARealNode(t *testing.T) {
 	}
 }
 
+// One node stands for two, under two addresses.
+func TestALoadTestOfSeveralNodesHasRowsForEach(t *testing.T) {
+	admin, _ := realNode(t)
+	other := strings.Replace(admin, "http://127.0.0.1", "localhost", 1)
+	code, out, errs := command(t, admin, "load", "--data", admin, "--data", other, "--for", "200ms", "--rate", "100", "--invalidate", "20",
+		"--timeout", testkit.Patience.String(), "--fail", "failed>0", "--fail", "propagation.missed>0")
+	if code != exitDone || !regexp.MustCompile(`all nodes +2 +0 `).MatchString(out) || strings.Count(out, "\n"+admin+" ") != 2 || strings.Count(out, "\nhttp://"+other+" ") != 2 {
+		t.Errorf("load = %d %s\n%s", code, errs, out)
+	}
+}
+
+func TestADeadNodeDoesNotLookQuick(t *testing.T) {
+	refused := load.Figures{Failed: 7, Failures: []load.Failure{{Reason: "connection refused", Count: 7}}, OldestS: -1}
+	never := load.Shown{Missed: 3, Latency: load.Latency{P50: 2, P90: 5001, P99: 5001, Max: 5001}}
+	var out strings.Builder
+	g := &globals{stdout: &out}
+	if err := g.printLoadTables(&load.Result{
+		Seconds: 10, Threads: 1, Nodes: []load.NodeFigures{{Node: "dead", Figures: refused, LastAnswerS: -1}, {Node: "died", Figures: refused, LastAnswerS: 3.2}},
+		Propagation: &load.Propagation{Probes: 10, TimeoutMS: 5000, Nodes: []load.NodeShown{{Node: "died", Shown: never}}},
+	}); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"dead 0 - - - 7 connection refused; never answered", "refused; last answer at 3.2s", "died 7 3 2ms >5s >5s >5s"} {
+		if !strings.Contains(strings.Join(strings.Fields(out.String()), " "), want) {
+			t.Errorf("no %q in\n%s", want, &out)
+		}
+	}
+}
+
 func TestStaleAnswersAndOddNamesAreShown(t *testing.T) {
 	const odd = "<b>\x1b[31m\u202eא"
 	node := newFakeNode(t, map[string]fakeAnswer{"GET /web": {200, "{}"}})
@@ -89,6 +119,10 @@ func TestAnotherMachineIsOnlyLoadedOnPurpose(t *testing.T) {
 			t.Errorf("mayLoad(%q, %v) = %v, want %q", tc.urls, tc.yes, err, tc.want)
 		}
 	}
+	several := loadFlags{options: load.Options{URL: here, Nodes: []string{here, there}}}
+	if err := mayLoad(several.loaded(), false, nil); err == nil {
+		t.Error("only the first of several nodes is looked at")
+	}
 	if !strings.Contains(asked, "edge.example") {
 		t.Errorf("the question %q does not name the machine", asked)
 	}
@@ -99,6 +133,8 @@ func TestMistakesOfALoadTestAreFoundBeforeIt(t *testing.T) {
 	for _, tc := range [][]string{
 		{"2", "--rate", "--rate", "fast"}, {"2", "--mix", "--mix", "read=1"}, {"2", "--fail", "--fail", "p99"}, {"2", "--names", "--names", "0"},
 		{"2", "connections", "--connections", "100000"}, {"2", "--url", "--url", node.URL, "--invalidate", "1"},
+		{"2", "twice", "--data", node.URL + "," + node.URL}, {"2", "empty address", "--data", node.URL + ","}, {"2", "--probes", "--probes", "many"},
+		{"2", "one for each of the 2 nodes", "--data", node.URL + "," + node.URL + "/b", "--connections", "1"},
 		{"1", "--compare", "--compare", "absent.json"}, {"1", "--from", "--from", "absent.txt"},
 	} {
 		code, _, errs := command(t, node.URL, append([]string{"load"}, tc[2:]...)...)

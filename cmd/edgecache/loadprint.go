@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -103,8 +102,12 @@ func (g *globals) printLoad(r, old *load.Result, limits []load.Limit) error {
 	return failed
 }
 
-func (g *globals) printLoadTables(r *load.Result) error {
-	wanted := "as fast as it answered"
+// loadTitle says what a test was.
+func loadTitle(r *load.Result) string {
+	what, wanted := term.Clean(r.URL), "as fast as it answered"
+	if len(r.Nodes) > 0 {
+		what, wanted = term.Plural(len(r.Nodes), "node"), "as fast as they answered"
+	}
 	if r.Rate > 0 {
 		wanted = "at " + countText(r.Rate) + "/s"
 	}
@@ -112,26 +115,13 @@ func (g *globals) printLoadTables(r *load.Result) error {
 	if r.Names > 0 {
 		names = ", " + term.Plural(r.Names, "name")
 	}
-	fmt.Fprintf(g.stdout, "\n%s  %s for %s, %s%s\n\n", term.Clean(r.URL), wanted, term.Short(time.Duration(r.Seconds*float64(time.Second))),
+	return fmt.Sprintf("%s  %s for %s, %s%s", what, wanted, term.Short(time.Duration(r.Seconds*float64(time.Second))),
 		term.Plural(r.Connections, "connection"), names)
-	t := term.NewTable("KIND", "ANSWERS/S", "MEAN", "P50", "P90", "P99", "P99.9", "P99.99", "MAX", "FAILED", "STALE", "ASKED", "OLDEST")
-	why := term.NewTable("FAILED", "KIND", "REASON", "NAME, FOR INSTANCE")
-	stale := term.NewTable("STALE", "KIND", "DETAIL")
-	for _, k := range r.Kinds {
-		l, oldest := k.Latency, ""
-		if k.OldestS >= 0 {
-			oldest = term.Short(time.Duration(k.OldestS) * time.Second)
-		}
-		t.Row(k.Kind, countText(k.PerSecond), latencyText(l.Mean), latencyText(l.P50), latencyText(l.P90), latencyText(l.P99), latencyText(l.P999),
-			latencyText(l.P9999), latencyText(l.Max), someText(k.Failed), someText(k.Stale), someText(k.Asked), oldest)
-		for _, f := range k.Failures {
-			why.Row(strconv.FormatUint(f.Count, 10), k.Kind, f.Reason, f.Name)
-		}
-		for _, detail := range sortedKeys(k.StaleBy) {
-			stale.Row(strconv.FormatUint(k.StaleBy[detail], 10), k.Kind, detail)
-		}
-	}
-	for _, t := range []*term.Table{t, why, stale} {
+}
+
+func (g *globals) printLoadTables(r *load.Result) error {
+	fmt.Fprintf(g.stdout, "\n%s\n\n", loadTitle(r))
+	for _, t := range []*term.Table{kindsTable(r), nodesTable(r), propagationTable(r.Propagation), failuresTable(r), staleTable(r)} {
 		if t.Len() > 0 {
 			if err := t.Print(g.stdout); err != nil {
 				return err
@@ -141,21 +131,16 @@ func (g *globals) printLoadTables(r *load.Result) error {
 	}
 	g.plotLoad(r)
 	if r.Unanswered > int64(r.All.Count/100) { // fewer are under way whenever somebody interrupts a test
-		fmt.Fprintf(g.stdout, "%s had no answer when the test ended: the server is slower than the rate\n", term.Plural(int(r.Unanswered), "request"))
+		who := "the server"
+		if len(r.Nodes) > 0 {
+			who = "a node"
+		}
+		fmt.Fprintf(g.stdout, "%s had no answer when the test ended: %s is slower than the rate\n", term.Plural(int(r.Unanswered), "request"), who)
 	}
 	if r.Busy > 0.9*float64(r.Threads) {
 		fmt.Fprintf(g.stdout, "the load test itself used %.2f processors, which may have been the limit; see --threads\n", r.Busy)
 	}
 	return nil
-}
-
-func sortedKeys(m map[string]uint64) []string {
-	var keys []string
-	for key := range m {
-		keys = append(keys, key)
-	}
-	slices.Sort(keys)
-	return keys
 }
 
 // plotLoad draws how the latencies rise above the median, on a logarithmic

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"context"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -14,7 +16,7 @@ import (
 func membersCommand(g *globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "members",
-		Short:   "List the nodes of the cluster, or expel one",
+		Short:   "List the members and the leaves, or expel a member",
 		Example: "  edgecache members --address 10.0.0.1:7401",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -23,20 +25,56 @@ func membersCommand(g *globals) *cobra.Command {
 				if err != nil {
 					return err
 				}
+				around, err := askAroundMembers(cmd.Context(), c)
+				if err != nil {
+					return err
+				}
 				if g.output == "json" {
-					return g.printJSON(map[string]any{"members": members})
+					return g.printJSON(around.addTo(map[string]any{"members": members}))
+				}
+				if len(members) == 0 {
+					return g.printWaiting(cmd.Context(), c)
 				}
 				t := term.NewTable("NAME", "STATE", "ADDRESS", "ZONE", "VERSION", "SYNCED", "LAG", "DELAY", "ID", "PROBLEM")
 				for _, m := range members {
 					synced, lag, delay := progress(&m)
 					t.Row(m.Name, m.State, m.Address, m.Zone, m.Version, synced, lag, delay, m.ID, m.Problem)
 				}
-				return t.Print(g.stdout)
+				if err := t.Print(g.stdout); err != nil {
+					return err
+				}
+				if err := around.print(g.stdout); err != nil {
+					return err
+				}
+				return g.printOutsider(cmd.Context(), c, members)
 			})
 		},
 	}
-	cmd.AddCommand(expelCommand(g))
+	cmd.AddCommand(leavesCommand(g), expelCommand(g))
 	return cmd
+}
+
+// printWaiting says why a node knows no members, not even itself.
+func (g *globals) printWaiting(ctx context.Context, c *client.Client) error {
+	s, err := c.Status(ctx)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintln(g.stdout, term.Clean(s.Node)+" is not a member yet")
+	printDegraded(g.stdout, s)
+	return nil
+}
+
+// printOutsider says why the node is not among the members that it has listed, if it
+// is not.
+func (g *globals) printOutsider(ctx context.Context, c *client.Client, members []registry.MemberStatus) error {
+	s, err := c.Status(ctx)
+	if err != nil || s.Synced || s.Unsynced == nil || slices.ContainsFunc(members, func(m registry.MemberStatus) bool { return m.Name == s.Node && m.State == "alive" }) {
+		return nil // the list was the answer
+	}
+	fmt.Fprintln(g.stdout, "\n"+term.Clean(s.Node)+" is not a member now")
+	printDegraded(g.stdout, s)
+	return nil
 }
 
 // progress describes how far a member has come with the invalidations. Nobody
@@ -73,22 +111,6 @@ func expelCommand(g *globals) *cobra.Command {
 				fmt.Fprintln(g.stdout, term.Clean(args[0])+" is expelled; if there is a gossip.secret_file, change its key: see edgecache keyring --help")
 				return nil
 			})
-		},
-	}
-}
-
-func forgetCommand(g *globals) *cobra.Command {
-	return &cobra.Command{
-		Use:   "forget NODE",
-		Short: "Remove a dead node from the cluster, or make a node leave",
-		Long: "Remove a dead node from the cluster, by its name or id: nobody waits for it any more, and it does not\n" +
-			"count in majorities. It must be gone for good: if it comes back, it enters anew.\n" +
-			"The node that is asked itself drains, leaves the cluster and ends. One that lives on and does not\n" +
-			"want to go is expelled, see edgecache members expel.",
-		Example: "  edgecache forget edge-3",
-		Args:    cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return g.ask(func(c *client.Client) error { return c.Forget(cmd.Context(), args[0]) })
 		},
 	}
 }

@@ -29,6 +29,10 @@ func TestMembersCommands(t *testing.T) {
 		{[]string{"members", "expel", "nobody"}, exitNotFound, `there is no member "nobody"`},
 		{[]string{"members", "expel"}, exitUsage, "arg"},
 		{[]string{"forget", "nobody"}, exitNotFound, `there is no member "nobody"`},
+		{[]string{"forget", "nobody", "neither"}, exitNotFound, `there is no member "neither"`},
+		{[]string{"forget", "--failed"}, exitDone, "no member has failed"},
+		{[]string{"forget", "--failed", "test"}, exitUsage, "either names of nodes or --failed"},
+		{[]string{"forget"}, exitUsage, "either names of nodes or --failed"},
 	} {
 		code, out, errs := command(t, admin, tc.args...)
 		if code != tc.code || !strings.Contains(out+errs, tc.want) {
@@ -43,5 +47,16 @@ func TestProgressOfWhoIsOutIsLeftOut(t *testing.T) {
 		if got := fmt.Sprint(synced, " ", lag, " ", delay); got != want {
 			t.Errorf("%s: %q, want %q", state, got, want)
 		}
+	}
+}
+
+func TestMembersSaysWhyTheNodeIsNotAmongThem(t *testing.T) {
+	node := newFakeNode(t, map[string]fakeAnswer{
+		"GET /v1/members": {200, `{"members":[{"name":"edge-3","state":"failed"},{"name":"edge-4","state":"left"}]}`},
+		"GET /v1/fleet":   {200, `{}`},
+		"GET /v1/status":  {200, `{"node":"edge-4","unsynced":{"because":"no majority lets it in","remedy":"Run forget."}}`},
+	})
+	if _, out, errs := command(t, node.URL, "members"); !strings.Contains(out, "edge-4 is not a member now") || !strings.Contains(out, "Run forget.") {
+		t.Errorf("members:\n%s%s", out, errs)
 	}
 }

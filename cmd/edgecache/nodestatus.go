@@ -51,6 +51,9 @@ func statusCommand(g *globals) *cobra.Command {
 					return err
 				}
 				printFlaws(g.stdout, registries)
+				if err := printMirrors(g.stdout, status.Mirrors); err != nil {
+					return err
+				}
 				if err := printFeeds(g.stdout, status.Feeds); err != nil {
 					return err
 				}
@@ -70,8 +73,12 @@ func printStatus(w io.Writer, s registry.NodeStatus) {
 		state = "not ready"
 	}
 	fmt.Fprintf(w, "%s  edgecache %s, %s, up %s\n", term.Clean(s.Node), s.Version, state, term.Short(time.Duration(s.UptimeMS)*time.Millisecond))
-	for _, why := range s.Degraded {
-		term.WriteWrapped(w, "degraded: "+term.Clean(reason("", why)))
+	printDegraded(w, s)
+	if s.Parent != nil {
+		printParent(w, s.Parent)
+	}
+	if l := s.Leaves; l != nil && l.Connected > 0 {
+		fmt.Fprintf(w, "leaves: %d connected to this node, %d synced, at most %d\n", l.Connected, l.Synced, l.Limit)
 	}
 	fmt.Fprintf(w, "memory: %s, %s of %s\n", term.Plural(s.Memory.Entries, "entry"), term.Bytes(s.Memory.Bytes), term.Bytes(s.Memory.Limit))
 	if s.Store != nil {
@@ -83,6 +90,9 @@ func printStatus(w io.Writer, s registry.NodeStatus) {
 	}
 	fmt.Fprintf(w, "lookups: %s, %d stale, %s, %d negative, %s\n", term.Plural(int(s.Lookups.Hits), "hit"), s.Lookups.Stale,
 		term.Plural(int(s.Lookups.Misses), "miss"), s.Lookups.Negative, term.Plural(int(s.Lookups.Errors), "error"))
+	if c := s.Nacos; c != nil {
+		fmt.Fprintf(w, "clients of Nacos: %s, %s, %d proxied\n", term.Plural(c.Connections, "connection"), term.Plural(c.Subscriptions, "subscription"), c.Proxied)
+	}
 }
 
 // told reports whether one of the reasons contains an error already.
@@ -114,7 +124,7 @@ func printFlaws(w io.Writer, registries []registry.RegistryStatus) {
 		if r.LeftOut < 2 {
 			continue
 		}
-		fmt.Fprintf(w, "\nregistry %s: something of %d services cannot be read and is left out:\n", term.Clean(r.Name), r.LeftOut)
+		fmt.Fprintf(w, "\nregistry %s: something of %d services cannot be read, and is left out or served as it was:\n", term.Clean(r.Name), r.LeftOut)
 		for _, flaw := range r.Flaws.List() {
 			term.WriteWrapped(w, "  "+term.Clean(flaw))
 		}
@@ -122,6 +132,34 @@ func printFlaws(w io.Writer, registries []registry.RegistryStatus) {
 			fmt.Fprintf(w, "  and %d more\n", more)
 		}
 	}
+}
+
+func printMirrors(w io.Writer, mirrors []registry.MirrorStatus) error {
+	if len(mirrors) == 0 {
+		return nil
+	}
+	fmt.Fprintln(w)
+	t := term.NewTable("MIRROR", "LISTEN", "HIT", "STALE", "REVALIDATED", "MISS", "PASS", "WRITE", "REFUSED", "ERROR", "PASSED FOR")
+	for _, m := range mirrors {
+		r, row := m.Requests, []string{m.Name, m.Listen}
+		for _, n := range []uint64{r["hit"], r["stale"], r["revalidated"], r["miss"], r["pass"], r["write"] + r["purge"], r["refused"] + r["denied"], r["error"]} {
+			row = append(row, strconv.FormatUint(n, 10))
+		}
+		why := passReasons(&m)
+		for i, reason := range why {
+			why[i] = fmt.Sprintf("%s %d", reason, m.Passed[reason])
+		}
+		t.Row(append(row, strings.Join(why, ", "))...)
+	}
+	if err := t.Print(w); err != nil {
+		return err
+	}
+	for _, m := range mirrors {
+		if len(m.MissingVary) > 0 {
+			term.WriteWrapped(w, term.Clean(fmt.Sprintf("mirror %s: requests pass until vary has %s", m.Name, strings.Join(m.MissingVary, ", "))))
+		}
+	}
+	return nil
 }
 
 func printFeeds(w io.Writer, feeds []registry.FeedStatus) error {
@@ -152,4 +190,15 @@ func printPlugins(w io.Writer, plugins []registry.PluginStatus) error {
 			strconv.FormatUint(p.Calls, 10), strconv.FormatUint(p.Memoized, 10), strconv.FormatUint(failuresOf(&p), 10), reason(p.Name, p.Problem()))
 	}
 	return t.Print(w)
+}
+
+func printDegraded(w io.Writer, s registry.NodeStatus) {
+	if u := s.Unsynced; u != nil {
+		term.WriteWrapped(w, term.Clean(fmt.Sprintf("degraded: unsynced, because %s. Clients get %s. %s", u.Because, u.ClientsGet, u.Remedy)))
+	}
+	for _, why := range s.Degraded {
+		if u := s.Unsynced; u == nil || why != "unsynced" && !strings.HasPrefix(why, u.Because+": ") {
+			term.WriteWrapped(w, "degraded: "+term.Clean(reason("", why)))
+		}
+	}
 }

@@ -19,11 +19,12 @@ import (
 // pluginCommand returns the command `plugin`, with the subcommands that ask a node.
 func pluginCommand(g *globals) *cobra.Command {
 	plugin := plugincmd.Command(g.stdout, g.stderr)
-	for _, c := range []*cobra.Command{pluginListCommand(g), pluginFailuresCommand(g)} {
+	for _, c := range []*cobra.Command{pluginListCommand(g), pluginLogsCommand(g), pluginFailuresCommand(g)} {
 		g.clientFlags(c)
 		c.ValidArgsFunction = cobra.NoFileCompletions
 		plugin.AddCommand(c)
 	}
+	plugin.AddCommand(pluginDeployCommand(g), pluginRollbackCommand(g))
 	return plugin
 }
 
@@ -32,8 +33,8 @@ func pluginListCommand(g *globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "list",
 		Short: "List the plugins that a node runs, or those built into this program",
-		Long: "List the plugins that a node runs, with the share of calls that have failed since its start. With --builtin, list\n" +
-			"those that a configuration can run with `plugin: builtin:NAME`. Their first language is that of the built-in module.",
+		Long: "List the plugins that a node runs, with the share of calls that have failed in the running version. With --builtin,\n" +
+			"list those that a configuration can run with `plugin: builtin:NAME`. Their first language is that of the built-in module.",
 		Example: "  edgecache plugin list\n  edgecache plugin list --builtin -o json",
 		Args:    noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -48,7 +49,10 @@ func pluginListCommand(g *globals) *cobra.Command {
 				case g.output == "json":
 					return g.printJSON(plugins)
 				}
-				return printVersions(g.stdout, plugins)
+				if err := printVersions(g.stdout, plugins); err != nil {
+					return err
+				}
+				return printMemberVersions(cmd.Context(), g.stdout, c)
 			})
 		},
 	}
@@ -63,10 +67,13 @@ func printVersions(w io.Writer, plugins []registry.PluginStatus) error {
 	}
 	t := term.NewTable("PLUGIN", "KIND", "RUNS", "SHA256", "STATE", "CALLS", "FAILED", "UNFILTERED")
 	for _, p := range plugins {
-		failures := failuresOf(&p)
-		share := 100 * float64(failures) / float64(max(p.Calls, failures, 1)) // some failures come before the guest is called
-		t.Row(p.Name, p.Kind, p.Plugin, fmt.Sprintf("%.12s", p.SHA256), p.State, strconv.FormatUint(p.Calls, 10),
-			fmt.Sprintf("%d (%.1f%%)", failures, share), strconv.FormatUint(p.Unfiltered, 10))
+		n := p.Running
+		if n.Calls == 0 && n.Failed == 0 && p.Generation <= 1 { // an older node has only the totals
+			n.Calls, n.Failed, n.Unfiltered = p.Calls, failuresOf(&p), p.Unfiltered
+		}
+		share := 100 * float64(n.Failed) / float64(max(n.Calls, n.Failed, 1))
+		t.Row(p.Name, p.Kind, p.Plugin, fmt.Sprintf("%.12s", p.SHA256), p.State, strconv.FormatUint(n.Calls, 10),
+			fmt.Sprintf("%d (%.1f%%)", n.Failed, share), strconv.FormatUint(n.Unfiltered, 10))
 	}
 	return t.Print(w)
 }
@@ -79,29 +86,42 @@ func failuresOf(p *registry.PluginStatus) (n uint64) {
 }
 
 func pluginFailuresCommand(g *globals) *cobra.Command {
-	return &cobra.Command{
-		Use:     "failures NAME",
-		Short:   "Show the last 20 failures of a plugin in a node",
-		Long:    "Show the last 20 failures of a plugin in a node. A row stands for all of one kind, service and version.",
-		Example: "  edgecache plugin failures zone",
-		Args:    cobra.ExactArgs(1),
+	fixture, service := false, ""
+	c := &cobra.Command{
+		Use:   "failures NAME [--fixture [FILE]]",
+		Short: "Show the last 20 failures of a plugin in a node, or save one as a fixture",
+		Long: "Show the last 20 failures of a plugin in a node. A row stands for all of one kind, service and version.\n" +
+			"--fixture saves the newest as a fixture with which `plugin test` repeats the call. That needs the scope admin.\n" +
+			"A node keeps no random numbers. If an adapter's requests depend on them, use `plugin record`.",
+		Example: "  edgecache plugin failures zone\n  edgecache plugin failures zone --service billing --fixture zone/tests/billing.yaml",
+		Args:    term.Args(cobra.RangeArgs(1, 2)),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 1 && !fixture {
+				return term.Usage(cmd, fmt.Errorf("%q: one name expected, or --fixture before a file", args[1]))
+			}
 			return g.ask(func(c *client.Client) error {
+				if fixture {
+					return g.saveFixture(cmd.Context(), c, args[0], service, append(args, "failure.yaml")[1])
+				}
 				plugins, err := c.Plugins(cmd.Context())
 				if err != nil {
 					return err
 				}
 				i := slices.IndexFunc(plugins, func(p registry.PluginStatus) bool { return p.Name == args[0] })
-				switch {
-				case i < 0:
+				if i < 0 {
 					return &exitError{code: exitNotFound, err: fmt.Errorf("the node runs no plugin %q; edgecache plugin list shows their names", args[0])}
-				case g.output == "json":
-					return g.printJSON(append([]registry.PluginFailure{}, plugins[i].RecentFailures...))
 				}
-				return printFailures(g.stdout, plugins[i].RecentFailures)
+				failures := slices.DeleteFunc(plugins[i].RecentFailures, func(f registry.PluginFailure) bool { return service != "" && f.Service != service })
+				if g.output == "json" {
+					return g.printJSON(append([]registry.PluginFailure{}, failures...))
+				}
+				return printFailures(g.stdout, failures)
 			})
 		},
 	}
+	c.Flags().BoolVar(&fixture, "fixture", false, "save the newest failure to FILE, or to failure.yaml")
+	c.Flags().StringVar(&service, "service", "", "only the failures for this service")
+	return c
 }
 
 func printFailures(w io.Writer, failures []registry.PluginFailure) error {

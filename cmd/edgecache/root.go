@@ -1,18 +1,16 @@
 package main
 
 import (
-	"cmp"
+	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"github.com/edgecache/edgecache/internal/node"
 	"github.com/edgecache/edgecache/internal/term"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 // globals are what all commands share: where they write, and how the client
@@ -27,10 +25,17 @@ type globals struct {
 	ca      string // a PEM file with the authorities that signed the node's certificate; "": those of the system
 	output  string // table or json
 
+	tls *tls.Config // how a node is recognised that the configuration describes; nil: by ca and the host of address
+
+	tokenFrom string // where token comes from, for errors
 	tokenFile string
+	config    string // the node's configuration file; "": none
 }
 
-const defaultAddress = "http://127.0.0.1:7401"
+const (
+	defaultHost    = "127.0.0.1:7401"
+	defaultAddress = "http://" + defaultHost
+)
 
 func rootCommand(g *globals) *cobra.Command {
 	printVersion := false
@@ -41,6 +46,7 @@ func rootCommand(g *globals) *cobra.Command {
 			"Its nodes form a gossip cluster, keep their entries on disk, and run WASM plugins as adapters and filters.",
 		Example: "  edgecache demo                              # a tour with three nodes\n" +
 			"  edgecache serve --config edgecache.yaml     # run a node\n" +
+			"  edgecache init edge-1 edge-2 edge-3         # write the files of a secure cluster\n" +
 			"  edgecache get web                           # look up a service\n" +
 			"  edgecache invalidate web --wait all         # return once all nodes have applied it\n" +
 			"  edgecache plugin new mine --from tenant     # copy a built-in plugin\n" +
@@ -52,15 +58,22 @@ func rootCommand(g *globals) *cobra.Command {
 			if printVersion {
 				return g.printVersion()
 			}
+			if cmd.Flags().Changed("config") {
+				return term.Usage(cmd, errors.New("a command expected; did you mean serve --config?"))
+			}
 			return cmd.Help()
 		},
 	}
 	// Cobra's own flag needs a template. With one, the linker has to keep every
 	// exported method of all packages.
 	root.Flags().BoolVarP(&printVersion, "version", "v", false, "version for edgecache")
+	// A script may pass --config to any command. Those that use it have a flag of their own.
+	root.PersistentFlags().String("config", "", "ignored")
+	root.PersistentFlags().Lookup("config").Hidden = true
 	root.SetOut(g.stdout)
 	root.SetErr(g.stderr)
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error { return term.Usage(cmd, err) })
+	root.AddCommand(initCommand(g), tokenCommand(g))
 	root.AddCommand(serveCommand(g), checkCommand(g), doctorCommand(g), pluginCommand(g), compileCommand(), versionCommand(g), auditCommand(g), demoCommand(g))
 	for _, c := range clientCommands(g) {
 		g.clientFlags(c)
@@ -74,8 +87,10 @@ func rootCommand(g *globals) *cobra.Command {
 // group puts the commands below headings in the help.
 func group(root *cobra.Command) {
 	for _, g := range []struct{ title, commands string }{
-		{"Run a node:", "check demo doctor serve"},
-		{"Look up:", "get list tools watch"},
+		{"Set up:", "init token"},
+		{"Run a node:", "check demo doctor reload serve"},
+		{"Look up:", "get list skills tools watch"},
+		{"Write:", "delete set"},
 		{"Invalidate:", "invalidate refresh"},
 		{"Manage the cluster:", "forget keyring members"},
 		{"Observe and load-test:", "audit load status top"},
@@ -107,6 +122,7 @@ func noCommand(root *cobra.Command, args []string) error {
 // clientFlags adds the flags of the commands that ask a running node.
 func (g *globals) clientFlags(c *cobra.Command) {
 	flags := c.PersistentFlags()
+	flags.StringVar(&g.config, "config", "", "the node's configuration file, for its address, CA and token")
 	flags.StringVar(&g.address, "address", "", "admin port of the node, a URL or host:port (EDGECACHE_ADDR, else "+defaultAddress+")")
 	flags.StringVar(&g.tokenFile, "token-file", "", "file with the bearer token (else EDGECACHE_TOKEN)")
 	flags.StringVar(&g.ca, "ca", "", "PEM file of the authorities that sign the node's certificate")
@@ -131,33 +147,13 @@ func (g *globals) warnOfToken(address, key string) {
 	}
 }
 
-// resolve completes the client flags from the environment and from files.
-func (g *globals) resolve(cmd *cobra.Command) error {
-	if !slices.Contains(outputs, g.output) {
-		return term.Usage(cmd, fmt.Errorf("--output %s: table or json expected", g.output))
-	}
-	g.token = node.WithoutCR(os.Getenv("EDGECACHE_TOKEN"))
-	if g.tokenFile != "" {
-		token, err := textfile.ReadSecret(g.tokenFile)
-		if err != nil {
-			return fmt.Errorf("--token-file: %w", err)
-		}
-		g.token = token
-	}
-	g.address = strings.TrimRight(cmp.Or(g.address, node.WithoutCR(os.Getenv("EDGECACHE_ADDR")), defaultAddress), "/")
-	if !strings.Contains(g.address, "://") {
-		g.address = g.scheme(g.address) + "://" + g.address
-	}
-	return nil
-}
-
 // noArguments returns an error if there is an argument. For `serve` and
 // `check`, it suggests the flag for the configuration file.
 func noArguments(cmd *cobra.Command, args []string) error {
 	switch {
 	case len(args) == 0:
 		return nil
-	case cmd.Flags().Lookup("config") != nil:
+	case cmd.Flags().Lookup("set") != nil:
 		return fmt.Errorf("%q: no argument expected; did you mean --config %s?", args[0], args[0])
 	}
 	return fmt.Errorf("%q: no argument expected", args[0])
@@ -166,7 +162,8 @@ func noArguments(cmd *cobra.Command, args []string) error {
 // clientCommands returns the commands that ask a running node.
 func clientCommands(g *globals) []*cobra.Command {
 	return []*cobra.Command{
-		getCommand(g), listCommand(g), toolsCommand(g), watchCommand(g), invalidateCommand(g), refreshCommand(g),
-		membersCommand(g), forgetCommand(g), keyringCommand(g), statusCommand(g), topCommand(g), loadCommand(g),
+		getCommand(g), listCommand(g), toolsCommand(g), skillsCommand(g), watchCommand(g), invalidateCommand(g), refreshCommand(g),
+		setCommand(g), deleteCommand(g),
+		membersCommand(g), forgetCommand(g), keyringCommand(g), reloadCommand(g), statusCommand(g), topCommand(g), loadCommand(g),
 	}
 }

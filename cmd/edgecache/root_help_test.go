@@ -2,6 +2,7 @@ package main
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -62,4 +63,20 @@ func accepts(args []string) error {
 		return err
 	}
 	return c.ValidateArgs(c.Flags().Args())
+}
+
+func TestEveryCommandAcceptsConfig(t *testing.T) {
+	var walk func(path []string, c *cobra.Command)
+	walk = func(path []string, c *cobra.Command) {
+		expectRun(t, exitDone, "", append(slices.Clone(path), "--config", "none.yaml", "--help")...)
+		for _, sub := range c.Commands() {
+			walk(append(slices.Clone(path), sub.Name()), sub)
+		}
+	}
+	walk(nil, rootCommand(&globals{}))
+	expectRun(t, exitDone, "edgecache", "--config", "none.yaml", "version")
+	expectRun(t, exitDone, "complete", "completion", "bash", "--config", "none.yaml")
+	expectRun(t, exitUsage, "did you mean serve --config?", "--config", "none.yaml")
+	expectRun(t, exitUsage, "none.yaml is ignored", "plugin", "record", "--config", "none.yaml")
+	expectRun(t, exitFailed, "none.yaml", "members", "leaves", "--config", "none.yaml")
 }

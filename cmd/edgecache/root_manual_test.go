@@ -27,7 +27,7 @@ const (
 )
 
 // groups are commands that only print their help, and have subcommands.
-var groups = []string{"keyring", "plugin"}
+var groups = []string{"keyring", "plugin", "token"}
 
 // TestTheManualHasEveryCommandAndFlag compares the tables of the manual with
 // the commands. It ignores the flags and commands that cobra adds for help.
@@ -128,13 +128,14 @@ func TestTheManualHasEveryRoute(t *testing.T) {
 // TestTheManualHasEveryRouteOfOtherProtocols compares the routes of the faces
 // with docs/openapi.yaml, and that with the table of the manual.
 func TestTheManualHasEveryRouteOfOtherProtocols(t *testing.T) {
+	testkit.WithoutRace(t)
 	manual := map[string][]string{}
 	for _, row := range testkit.ManualRows(t, "reference/api.md", "| request | protocol | answer |") {
 		of := testkit.CodeSpans(row[1])[0]
 		manual[of] = append(manual[of], testkit.CodeSpans(row[0])...)
 	}
 	var names []string
-	for _, f := range []face.Face{a2a.Face(), catalog.Face(), consul.New(consul.Options{}), mcp.New(""), prometheus.Face()} {
+	for _, f := range []face.Face{a2a.Face(), catalog.Face(), consul.New(consul.Options{}), mcp.New(""), mcp.Endpoint(""), prometheus.Face()} {
 		names = append(names, f.Name)
 		spec, err := apitest.LoadFace("../../docs/openapi.yaml", f.Name)
 		if err != nil {
@@ -142,7 +143,7 @@ func TestTheManualHasEveryRouteOfOtherProtocols(t *testing.T) {
 		}
 		var declared []string
 		for _, p := range spec.Paths {
-			declared = append(declared, "GET "+p.Template)
+			declared = append(declared, p.Methods()[0]+" "+p.Template)
 		}
 		testkit.SameWords(t, "the route of "+f.Name, declared, manual[f.Name])
 		for _, r := range f.Routes {

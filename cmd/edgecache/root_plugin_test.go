@@ -30,7 +30,7 @@ func TestWhatIsRecordedOfARegistryIsAFixture(t *testing.T) {
 		t.Errorf("what was recorded: %d %s\n%s", code, out, errs)
 	}
 	code, _, errs = plugin(t, "record", echoModule, "--allow", server.URL)
-	if code != 2 || !strings.Contains(errs, "--lookup NAME, --list or --poll expected") {
+	if code != 2 || !strings.Contains(errs, "--lookup NAME, --list, --poll or --watch DURATION expected") {
 		t.Errorf("nothing to record: %d %s", code, errs)
 	}
 }

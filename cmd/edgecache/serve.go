@@ -18,13 +18,19 @@ func serveCommand(g *globals) *cobra.Command {
 		Use:   "serve",
 		Short: "Run a node",
 		Long: "Run a node until SIGTERM or Ctrl-C; a second signal ends it at once. SIGHUP reloads the configuration.\n" +
+			"With --origin, the node is a mirror of that HTTP API: clients change their base URL to http://" + node.OriginListen + ".\n" +
 			"Every key can be set by --set, or by the environment: http.listen is EDGECACHE_HTTP_LISTEN.",
 		Example: "  edgecache serve\n" +
+			"  edgecache serve --origin https://api.example\n" +
 			"  edgecache serve --config edgecache.yaml --set node.name=edge-2",
 		Args: term.Args(noArguments),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			source.Environ = os.Environ()
-			return serve(cmd.Context(), g, source)
+			entered, err := source.EnterFolder()
+			if err != nil {
+				return err
+			}
+			return serve(cmd.Context(), g, entered)
 		},
 	}
 	configFlags(c, &source)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 
@@ -12,16 +13,26 @@ import (
 
 func toolsCommand(g *globals) *cobra.Command {
 	q := client.ToolsQuery{Limit: 1000}
+	ranked, limit := false, 0
 	cmd := &cobra.Command{
 		Use:     "tools [WORD…]",
 		Short:   "Find the MCP servers that have a tool",
-		Example: "  edgecache tools weather forecast",
+		Example: "  edgecache tools weather forecast\n  edgecache tools --rank will it rain tomorrow",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			q.Search = strings.Join(args, " ")
+			switch {
+			case ranked:
+				return g.rankTools(cmd, q.Search, limit)
+			case cmd.Flags().Changed("limit"):
+				return term.Usage(cmd, errors.New("--limit needs --rank; without it, all tools that have the words are listed"))
+			}
 			return g.ask(func(c *client.Client) error { return g.tools(cmd, c, q) })
 		},
 	}
 	cmd.Flags().StringVar(&q.Server, "server", "", "only servers whose names match this pattern, as in 'io.github.x/*'")
+	cmd.Flags().BoolVar(&ranked, "rank", false, "list the best tools for a name or a sentence, instead of all that have each word")
+	cmd.Flags().IntVar(&limit, "limit", defaultHits, "with --rank: the most tools to list")
+	cmd.MarkFlagsMutuallyExclusive("rank", "server")
 	return cmd
 }
 
@@ -74,7 +85,7 @@ func (g *globals) tools(cmd *cobra.Command, c *client.Client, q client.ToolsQuer
 func reasonForNone(s client.ToolServer) string {
 	switch {
 	case s.Private:
-		return "its tools are private"
+		return "its tools are private; share_private: true shows them"
 	case s.State == "unknown":
 		return reason(s.Registry, s.Error)
 	}

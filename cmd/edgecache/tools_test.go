@@ -73,6 +73,9 @@ func TestToolsOfACatalogueAreFound(t *testing.T) {
 	eventually(t, func() string {
 		return holds(ask("tools", "--server", "*/payroll"), "io.github.x/payroll  unknown", "token_file or headers")
 	})
+	if wrong := holds(ask("tools", "--rank", "forecasts for Paris?"), "0\nTOOL", "forecast  io.github.x/weather  fresh", "1 tool; 1 server not searched"); wrong != "" {
+		t.Error(wrong)
+	}
 	if wrong := holds(ask("tools", "-o", "json"), `"name": "forecast"`, `"unknown": 1`); wrong != "" {
 		t.Error(wrong)
 	}

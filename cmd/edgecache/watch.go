@@ -44,16 +44,15 @@ func watchCommand(g *globals) *cobra.Command {
 }
 
 func (g *globals) watch(ctx context.Context, q client.WatchQuery) error {
-	c, err := client.New(client.Options{
-		Address: g.address, Token: g.token, CAFile: g.ca,
-		Logger: slog.New(slog.NewTextHandler(g.stderr, nil)),
-	})
+	o := g.clientOptions()
+	o.Logger = slog.New(slog.NewTextHandler(g.stderr, nil))
+	c, err := client.New(o)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
 	if _, err := c.Ready(ctx); err != nil { // without this, Watch would try a wrong address for ever, and print nothing
-		return explain(c.Address(), err)
+		return g.explain(c.Address(), err)
 	}
 	known := map[string]*client.Service{}
 	for event, err := range c.Watch(ctx, q) {
@@ -61,7 +60,7 @@ func (g *globals) watch(ctx context.Context, q client.WatchQuery) error {
 			if ctx.Err() != nil {
 				return nil // Ctrl-C is how a watch ends
 			}
-			return explain(c.Address(), err)
+			return g.explain(c.Address(), err)
 		}
 		if err := g.printEvent(event, known); err != nil {
 			return err

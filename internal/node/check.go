@@ -10,9 +10,13 @@ import (
 )
 
 // Check returns the mistakes in a configuration that only show when a node
-// starts.
+// starts. It leaves out the plugins that [Config.Unchecked] names.
 func Check(cfg *Config, o Options) error {
-	n, err := Try(cfg, o)
+	offline, _, err := cfg.withoutDownloads()
+	if err != nil {
+		return err
+	}
+	n, err := Try(offline, o)
 	if err != nil {
 		return err
 	}
@@ -28,6 +32,7 @@ func Check(cfg *Config, o Options) error {
 func Try(cfg *Config, o Options) (*Node, error) {
 	tried := *cfg
 	tried.Node.DataDir, tried.Gossip = "", gossip.Defaults()
+	tried.Plugins.Download.Borrowed = cfg.downloads()
 	o.Log = nil
 	return New(&tried, o)
 }

@@ -22,6 +22,10 @@ func (n *Node) newGossip(cfg *Config) (*gossip.Node, error) {
 	o := cfg.Gossip
 	o.Name, o.Zone, o.Version = cfg.Node.Name, cfg.Node.Zone, n.version
 	o.ReadyAfter, o.Log, o.Logger = cfg.Node.ReadyAfter, n.disk, n.log
+	o.Guests = n.guests()
+	n.lease = n.newLease(cfg)
+	o.Follower = n.lease
+	o.Flags = func() string { return n.source.Flags(n.server.AdminAddr()) }
 	return gossip.New(o)
 }
 
@@ -31,12 +35,13 @@ const membersLimit = time.Second // the time limit for listing the members
 func (n *Node) Members() []registry.MemberStatus {
 	if n.gossip == nil {
 		return []registry.MemberStatus{{
-			Name: n.options.Name, State: "alive", Address: n.server.Addr(), Zone: n.options.Zone, Version: n.version, Synced: true,
+			Name: n.options.Name, State: "alive", Address: n.server.Addr(), Zone: n.options.Zone, Version: n.version, Synced: n.synced(),
 		}}
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), membersLimit)
 	defer cancel()
-	return withFindings(n.gossip.Members(ctx), n.gossip.Duties().Members())
+	heard := n.gossip.Duties().Members()
+	return withDuties(withFindings(n.gossip.Members(ctx), heard), heard)
 }
 
 // announce changes what the node tells the other members about itself, if there
@@ -48,8 +53,13 @@ func (n *Node) announce(change func(*duty.Announcement)) {
 }
 
 // synced reports whether the node is sure to have all invalidations. A node
-// without a cluster always is.
-func (n *Node) synced() bool { return n.gossip == nil || n.gossip.Synced() }
+// without a cluster or a parent always is.
+func (n *Node) synced() bool {
+	if n.leaf != nil {
+		return n.leafSynced()
+	}
+	return n.gossip == nil || n.gossip.Synced()
+}
 
 // Isolate cuts the node off from its cluster as a broken network would, or ends
 // that. The node must be in a cluster.
@@ -78,17 +88,34 @@ func (n *Node) forget(ctx context.Context, name string) error {
 	return nil
 }
 
-// leaveLimit is longer than the other members may take to confirm that this
-// node leaves.
-const leaveLimit = 7 * time.Second
+// leaveLimit bounds the wait for many nodes that leave one after the other. A
+// node that gets no answer gives up much sooner.
+const leaveLimit = 15 * time.Second
 
-// leave ends the node's membership. The node must no longer accept requests.
+// leave ends the node's membership if it was told to forget itself, or is to
+// leave whenever it ends. The node must no longer accept requests.
 func (n *Node) leave() {
 	ctx, cancel := context.WithTimeout(context.Background(), leaveLimit)
 	defer cancel()
-	if n.gossip.Leave(ctx) {
-		n.log.Info("left the cluster")
+	n.reloading.Lock()
+	always := n.config.Gossip.LeaveOnTerminate
+	n.reloading.Unlock()
+	var left, last bool
+	switch {
+	case n.left.Load():
+		left = n.gossip.Leave(ctx)
+	case always:
+		left, last = n.gossip.LeaveUnlessLast(ctx)
+	default:
 		return
 	}
-	n.log.Error("no majority confirmed that this node left, so it is still a member: run edgecache forget on another node")
+	switch {
+	case left:
+		n.log.Info("left the cluster")
+	case last:
+		n.log.Info("this node is the last member, so it stays one: nodes that left will wait for it when they start again")
+	default:
+		n.log.Error("no majority confirmed that this node left, so it may still be a member; if it does not come back, " +
+			"run on another node, with that node's --config: edgecache forget " + forShell(n.options.Name))
+	}
 }

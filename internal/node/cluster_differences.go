@@ -15,7 +15,7 @@ import (
 
 // notCompared lists the keys of a filter in which members may differ unnoticed.
 // The hash of the module that runs stands for its path.
-var notCompared = []string{"plugin", "manifest", "sha256", "pool"}
+var notCompared = []string{"plugin", "manifest", "sha256", "managed", "pool"}
 
 // announcePlugins tells the other members the fingerprints of this node's plugins
 // and merges. The caller holds n.reloading, or the node does not run yet.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
@@ -15,6 +16,9 @@ import (
 	httpd "github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/http/audit"
 	"github.com/edgecache/edgecache/http/consul"
+	"github.com/edgecache/edgecache/internal/certs"
+	"github.com/edgecache/edgecache/internal/fleet/link"
+	"github.com/edgecache/edgecache/internal/nacosface"
 	"github.com/edgecache/edgecache/plugins/filter"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
@@ -36,16 +40,21 @@ type Config struct {
 	OIDC       oidcOptions        `yaml:"oidc"`
 	Consul     consul.Options     `yaml:"consul"`
 	DNS        dns.Options        `yaml:"dns"`
+	Nacos      nacosface.Options  `yaml:"nacos"`
 	Gossip     gossip.Options     `yaml:"gossip"`
+	Parent     link.ParentOptions `yaml:"parent"`
+	Leaves     link.LeavesOptions `yaml:"leaves"`
 	Cache      cache.Options      `yaml:"cache"`
 	Store      store.Options      `yaml:"store"`
 	Audit      audit.Options      `yaml:"audit"`
 	Log        logOptions         `yaml:"log"`
 	Tracing    tracingOptions     `yaml:"tracing"`
 	Registries []RegistryConfig   `yaml:"registries"`
+	Mirrors    []leafMirror       `yaml:"mirrors"`
 	Feeds      []feedConfig       `yaml:"feeds"`
 	Filters    []filter.Options   `yaml:"filters"`
 	Plugins    guest.Options      `yaml:"plugins"`
+	CLI        cliOptions         `yaml:"cli"`
 }
 
 // nodeOptions are the section `node` of the configuration.
@@ -55,17 +64,21 @@ type nodeOptions struct {
 	Zone       string        `yaml:"zone"`
 	DataDir    string        `yaml:"data_dir"` // "": the node has no disk
 	ReadyAfter time.Duration `yaml:"ready_after"`
+	RelativeTo string        `yaml:"relative_to"` // from where relative paths count
 }
 
 func Defaults() *Config {
 	return &Config{
-		Node:    nodeOptions{DataDir: "./data", ReadyAfter: 30 * time.Second},
+		Node:    nodeOptions{DataDir: "./data", ReadyAfter: 30 * time.Second, RelativeTo: relativeToWorkingDir},
 		HTTP:    httpd.Defaults(),
 		Admin:   httpd.AdminDefaults(),
 		OIDC:    defaultOIDC(),
 		Consul:  consul.Options{Proxy: consul.ProxyOff}, // without a datacenter, which Consul then names
 		DNS:     dns.Defaults(),
+		Nacos:   nacosface.Defaults(),
 		Gossip:  gossip.Defaults(),
+		Parent:  link.ParentDefaults(),
+		Leaves:  link.LeavesDefaults(),
 		Cache:   cache.Defaults(),
 		Store:   store.Defaults(),
 		Audit:   audit.Defaults(),
@@ -81,29 +94,53 @@ type Source struct {
 	File    string   // "": none
 	Environ []string // NAME=value
 	Sets    []string // key=value
+	Origin  string   // the URL for a mirror beside the registries of the file; "": none
+	Listen  string   // of that mirror; "": OriginListen
 }
 
 // Load reads and checks the configuration. The caller must log the warnings.
 // The error names all mistakes.
 func (s Source) Load() (cfg *Config, warnings []string, err error) {
-	var text []byte
-	if s.File != "" {
-		if text, err = textfile.Read(s.File); err != nil {
-			return nil, nil, fmt.Errorf("configuration: %w", err)
-		}
+	text, err := s.read()
+	if err != nil {
+		return nil, nil, err
 	}
 	return s.Parse(text)
 }
 
+func (s Source) read() ([]byte, error) {
+	if s.File == "" {
+		return nil, nil
+	}
+	text, err := textfile.Read(s.File)
+	if err != nil {
+		return nil, fmt.Errorf("configuration: %w", err)
+	}
+	return text, nil
+}
+
+// decode reads the values of all sources, and does not validate them.
+func (s Source) decode(text []byte) (cfg *Config, warnings []string, m *strictyaml.Mistakes) {
+	m = strictyaml.NewMistakes(s.File, text)
+	m.Later = laterSections
+	cfg = Defaults()
+	strictyaml.Decode(m, text, cfg)
+	if cfg.Node.RelativeTo != relativeToFile {
+		cfg.findBeside(s.File) // before the environment and the flags, whose paths have nothing to do with the file
+	}
+	s.addOrigin(m, cfg)
+	warnings = applyEnviron(m, cfg, s.Environ)
+	applySets(m, cfg, s.Sets)
+	if cfg.Node.RelativeTo == relativeToFile {
+		cfg.countFrom(filepath.Dir(s.File))
+	}
+	return cfg, warnings, m
+}
+
 // Parse does the same with the text of the configuration file.
 func (s Source) Parse(text []byte) (*Config, []string, error) {
-	m := strictyaml.NewMistakes(s.File, text)
-	m.Later = laterSections
-	cfg := Defaults()
-	strictyaml.Decode(m, text, cfg)
-	warnings := applyEnviron(m, cfg, s.Environ)
-	applySets(m, cfg, s.Sets)
-	if s.File == "" && len(cfg.Registries) == 0 {
+	cfg, warnings, m := s.decode(text)
+	if s.File == "" && len(cfg.Registries) == 0 && !cfg.IsLeaf() {
 		cfg.Registries = []RegistryConfig{servicesRegistry()}
 	}
 	cfg.complete(m)
@@ -111,13 +148,19 @@ func (s Source) Parse(text []byte) (*Config, []string, error) {
 	if err := m.Err(); err != nil {
 		return nil, warnings, fmt.Errorf("configuration: %w", err)
 	}
-	if len(cfg.Registries) == 0 {
+	if len(cfg.Registries) == 0 && !cfg.IsLeaf() {
 		warnings = append(warnings, "there are no registries: every lookup is not found")
+	}
+	if cfg.IsLeaf() && cfg.Cache.Policy != cache.Defaults().Policy {
+		warnings = append(warnings, "cache: a leaf takes TTLs and all else but memory and negative_share from its parent; set them on the members")
 	}
 	if w := cfg.DNS.Warning(); w != "" {
 		warnings = append(warnings, w)
 	}
 	warnings = append(warnings, cfg.consulWarnings()...)
+	warnings = append(warnings, cfg.nacosWarnings()...)
+	warnings = append(warnings, cfg.mirrorWarnings()...)
+	warnings = append(warnings, cfg.writeWarnings()...)
 	return cfg, append(warnings, cfg.secretWarnings()...), nil
 }
 
@@ -186,7 +229,8 @@ func (c *Config) validate(m *strictyaml.Mistakes) {
 		m.Section("consul", c.Consul.Validate())
 	}
 	m.Section("dns", c.DNS.Validate())
-	if c.Clustered() {
+	c.validateFleet(m)
+	if c.Clustered() && !c.IsLeaf() {
 		m.Section("gossip", c.Gossip.Validate())
 		if c.Node.DataDir == "" {
 			m.Add("gossip", "a member of a cluster needs a disk for its journal: set node.data_dir")
@@ -201,9 +245,12 @@ func (c *Config) validate(m *strictyaml.Mistakes) {
 	m.Section("admin.tls", validateCertificate(c.Admin.TLS))
 	c.validateRegistries(m)
 	c.validateProxy(m)
+	c.validateNacos(m)
 	c.validateKeys(m)
+	c.validateMirrors(m)
 	c.validateFeeds(m)
 	c.validateFilters(m)
+	c.validateManaged(m)
 	m.Section("plugins", c.Plugins.Validate())
 	for i, t := range c.HTTP.Tokens {
 		c.validateReads(m, fmt.Sprintf("http.tokens[%d].read", i), t.Read)
@@ -221,10 +268,10 @@ func (c *Config) validate(m *strictyaml.Mistakes) {
 	}
 }
 
-// validateNames checks that the registries exist.
+// validateNames checks that the registries exist. A leaf does not know them yet.
 func (c *Config) validateNames(m *strictyaml.Mistakes, key string, names []string) {
 	for _, name := range names {
-		if !slices.ContainsFunc(c.AllRegistries(), func(r RegistryConfig) bool { return r.Name == name }) {
+		if !c.IsLeaf() && !slices.ContainsFunc(c.AllRegistries(), func(r RegistryConfig) bool { return r.Name == name }) {
 			m.Add(key, "there is no registry %q", name)
 		}
 	}
@@ -234,10 +281,14 @@ func (c *Config) validateNames(m *strictyaml.Mistakes, key string, names []strin
 func (c *Config) validateReads(m *strictyaml.Mistakes, key string, rules []string) {
 	for _, rule := range rules {
 		may, err := registry.ParseReads([]string{rule})
-		if err == nil && !slices.ContainsFunc(c.AllRegistries(), func(r RegistryConfig) bool {
-			return may.ReachKeys(r.Name) || r.Kind != registry.KindKeys && may.Reach(r.Name)
+		if err == nil && !c.IsLeaf() && !slices.ContainsFunc(c.AllRegistries(), func(r RegistryConfig) bool {
+			return may.ReachIn(r.Kind, r.Name)
 		}) {
-			m.Add(key, "%q: there is no such registry", rule)
+			hint := ""
+			if i := slices.IndexFunc(c.Registries, func(r RegistryConfig) bool { return r.Type == "http" && may.Reach(r.Name) }); i >= 0 {
+				hint = fmt.Sprintf("; a rule counts for a mirror only if it spells out the name, as in %s", c.Registries[i].Name)
+			}
+			m.Add(key, "%q: there is no such registry%s", rule, hint)
 		}
 	}
 }
@@ -248,10 +299,7 @@ func validateCertificate(o httpd.TLSOptions) error {
 	if o.Cert == "" || o.Key == "" {
 		return nil
 	}
-	if _, err := textfile.ReadKeyPair(o.Cert, o.Key); err != nil {
-		return fmt.Errorf("cert: %w", err)
-	}
-	return nil
+	return certs.CheckPair(o.Cert, o.Key)
 }
 
 // Validate returns all mistakes at once.
@@ -262,6 +310,9 @@ func (o nodeOptions) Validate() error {
 	}
 	if o.ReadyAfter < 0 {
 		errs = append(errs, fmt.Errorf("ready_after: %s is negative", o.ReadyAfter))
+	}
+	if o.RelativeTo != relativeToWorkingDir && o.RelativeTo != relativeToFile {
+		errs = append(errs, fmt.Errorf("relative_to: %q: %s or %s expected", o.RelativeTo, relativeToWorkingDir, relativeToFile))
 	}
 	return errors.Join(append(errs, validateDataDir(o.DataDir))...)
 }

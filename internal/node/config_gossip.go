@@ -4,6 +4,8 @@ import (
 	"net"
 	"path/filepath"
 	"strings"
+
+	"github.com/edgecache/edgecache/internal/fleet/link"
 )
 
 // completeGossip sets the listeners that the section `gossip` does not name. A
@@ -14,13 +16,16 @@ func (c *Config) completeGossip() {
 	if c.Node.DataDir != "" {
 		c.Gossip.KeptKeys = filepath.Join(c.Node.DataDir, "gossip-keys.json")
 	}
+	for i, address := range c.Gossip.Join {
+		c.Gossip.Join[i] = link.WithPort(address)
+	}
 	named := c.Gossip.Listen != ""
 	c.Gossip = c.Gossip.WithListeners()
 	host, port, err := net.SplitHostPort(c.Gossip.Listen)
 	if named || err != nil || !c.Gossip.AgreesOnKey() {
 		return
 	}
-	for _, other := range []string{c.HTTP.Listen, c.Admin.Listen, c.DNS.Listen, c.Gossip.PeerListen} {
+	for _, other := range []string{c.HTTP.Listen, c.Admin.Listen, c.DNS.Listen, c.Nacos.Listen, c.Gossip.PeerListen} {
 		if strings.HasSuffix(other, ":"+port) {
 			c.Gossip.Listen = net.JoinHostPort(host, "0")
 		}

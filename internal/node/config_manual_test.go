@@ -29,7 +29,7 @@ func TestTheManualHasEveryKeyWithItsDefault(t *testing.T) {
 		}
 	}
 	for _, l := range Defaults().leaves() {
-		if l.path != "registries" && l.path != "feeds" && l.path != "filters" {
+		if l.path != "registries" && l.path != "mirrors" && l.path != "feeds" && l.path != "filters" {
 			add(l.path, l.value)
 		}
 	}

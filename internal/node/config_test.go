@@ -275,7 +275,7 @@ func TestSampleIsTheDefaults(t *testing.T) {
 	}
 	for _, l := range want.leaves() {
 		key := l.path[strings.LastIndex(l.path, ".")+1:]
-		if l.path != "registries" && l.path != "feeds" && l.path != "filters" && !strings.HasPrefix(l.path, "registries.") && !regexp.MustCompile(`(?m)^ +`+key+`:`).Match(text) {
+		if l.path != "registries" && l.path != "mirrors" && l.path != "feeds" && l.path != "filters" && !strings.HasPrefix(l.path, "registries.") && !regexp.MustCompile(`(?m)^ +`+key+`:`).Match(text) {
 			t.Errorf("%s does not show %s", sample, l.path)
 		}
 	}

@@ -20,7 +20,7 @@ func (c *Config) consulWarnings() (warnings []string) {
 		warnings = append(warnings, "dns.consul: filters do not see what Consul itself answers")
 	}
 	reached := offLoopback(c.HTTP.Listen) && c.HTTP.TLS.ClientCA == ""
-	open := reached && len(c.HTTP.Tokens) == 0 && c.HTTP.Issued == nil
+	open := c.openToAll()
 	if open && c.Consul.Proxy != face.ProxyOff && slices.Contains(c.HTTP.Faces, "consul") {
 		warnings = append(warnings, fmt.Sprintf("consul.proxy: whoever reaches %s can read and write in Consul from this node's address, "+
 			"which defeats allow_write_http_from and firewalls; set http.tokens, or listen on the loopback", c.HTTP.Listen))
@@ -46,6 +46,11 @@ func (c *Config) consulWarnings() (warnings []string) {
 		}
 	}
 	return warnings
+}
+
+// openToAll reports whether other machines can use the data port without credentials.
+func (c *Config) openToAll() bool {
+	return offLoopback(c.HTTP.Listen) && c.HTTP.TLS.ClientCA == "" && len(c.HTTP.Tokens) == 0 && c.HTTP.Issued == nil
 }
 
 // offLoopback reports whether other machines may reach a listen address.

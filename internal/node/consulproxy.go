@@ -12,12 +12,17 @@ import (
 	"github.com/edgecache/edgecache/strictyaml"
 )
 
+var errLeafProxy = errors.New("a leaf knows no address of a registry, so it cannot pass requests on; off expected")
+
 // proxied returns the registry whose Consul answers what the node does not. It
 // returns nil if consul.proxy is off.
 func (c *Config) proxied() (*RegistryConfig, error) {
 	name := c.Consul.Proxy
 	if name == face.ProxyOff {
 		return nil, nil //nolint:nilnil // there is none
+	}
+	if c.IsLeaf() {
+		return nil, errLeafProxy
 	}
 	var names []string
 	for i := range c.Registries {

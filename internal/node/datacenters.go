@@ -31,6 +31,7 @@ type datacenters struct {
 	current atomic.Pointer[datacenter.Map]
 	stop    context.CancelFunc // nil: nobody asks; only the start, reloads and the end use it
 	asking  sync.WaitGroup
+	changed func() // called with mu held; nil: nobody is told
 
 	mu               sync.Mutex // protects the fields below
 	configured, home string
@@ -66,6 +67,11 @@ func (c *Config) homeRegistry() (name string) {
 // names no datacenter. The channel is closed when those of which nothing is known
 // have been asked once.
 func (d *datacenters) follow(cfg *Config) <-chan struct{} {
+	done := make(chan struct{})
+	if cfg.IsLeaf() { // its parent tells it
+		close(done)
+		return done
+	}
 	d.close()
 	ctx, stop := context.WithCancel(context.Background())
 	d.mu.Lock()
@@ -93,7 +99,6 @@ func (d *datacenters) follow(cfg *Config) <-chan struct{} {
 		d.registries = append(d.registries, datacenter.Registry{Name: r.Name, Datacenter: name})
 	}
 	d.publishLocked()
-	done := make(chan struct{})
 	d.asking.Go(func() { unknown.Wait(); close(done) })
 	return done
 }
@@ -147,6 +152,9 @@ func (d *datacenters) publishLocked() {
 	m := datacenter.New(d.configured, d.home, d.registries...)
 	if old := d.current.Swap(m); old.Local() != m.Local() {
 		d.log.Info("the name of the node's datacenter changes", "datacenter", m.Local(), "registry", d.home)
+	}
+	if d.changed != nil {
+		d.changed()
 	}
 }
 

@@ -23,6 +23,7 @@ func openDisk(cfg *Config, log *slog.Logger) (*store.Store, error) {
 	setUmask(umask(cfg.Node.DataDir))
 	o := cfg.Store
 	o.Dir, o.Logger = cfg.Node.DataDir, log
+	o.Patient = cfg.Clustered() // under another id, a member would count as dead, and the majority would grow
 	disk, err := store.Open(o)
 	if err != nil {
 		return nil, fmt.Errorf("node.data_dir: %w", err)

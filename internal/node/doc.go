@@ -9,6 +9,7 @@
 //     configuration of a running node.
 //   - registry_types.go has the types of registries, and feed_config.go those of
 //     feeds. A new type needs a line there.
+//   - mirrors.go opens, changes and closes the ports of the registries of type http.
 //   - metrics.go and the files named after it have all metrics.
 //   - check.go makes a node that never opens, for the commands check and doctor.
 package node

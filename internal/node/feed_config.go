@@ -43,7 +43,7 @@ func feedTypes() map[string]feedType {
 
 func openKafka(f *feedConfig, m *feed.Mapper, p parts) (registry.Feed, error) {
 	o := *f.options.(*kafka.Options)
-	o.Name = f.Name + p.alone
+	o.Name, o.Store = f.Name+p.alone, p.store
 	return kafka.New(o, m)
 }
 
@@ -98,12 +98,31 @@ func (f *feedConfig) Validate() error {
 	return errors.Join(errs...)
 }
 
+func (c *Config) isMirror(name string) bool {
+	return slices.ContainsFunc(c.Registries, func(r RegistryConfig) bool { return r.Name == name && r.Kind == registry.KindResponse })
+}
+
+// validateSelects refuses a feed whose messages could select nothing in its registry.
+func (c *Config) validateSelects(f *feedConfig) error {
+	mirrored := c.isMirror(f.Registry)
+	switch names := f.Selects == "" || f.Selects == feed.SelectsName; {
+	case mirrored && names:
+		return fmt.Errorf("selects: url, prefix or tag expected, because %s is a mirror", f.Registry)
+	case !mirrored && (f.Selects == feed.SelectsURL || f.Selects == feed.SelectsPrefix && strings.HasPrefix(f.Mapping.Name, "/")):
+		return errors.New("registry: one of type http expected, because only a mirror has URLs")
+	case !names && f.writing().Write:
+		return errors.New("selects: name expected, because the feed writes")
+	}
+	return nil
+}
+
 func (c *Config) validateFeeds(m *strictyaml.Mistakes) {
 	names := map[string]bool{}
 	for i := range c.Registries {
 		names[c.Registries[i].Name] = true
 	}
 	known := maps.Clone(names)
+	c.validatePurges(m)
 	for i := range c.Feeds {
 		f := &c.Feeds[i]
 		at := fmt.Sprintf("feeds[%d]", i)
@@ -119,8 +138,10 @@ func (c *Config) validateFeeds(m *strictyaml.Mistakes) {
 			m.Add(at+".registry", "there is no registry %q", f.Registry)
 		}
 		m.Section(at, f.Validate())
+		m.Section(at, c.validateSelects(f))
 		if o, ok := f.options.(interface{ Validate() error }); ok {
 			m.Section(at, o.Validate())
 		}
+		m.Section(at, c.validateWriting(f))
 	}
 }

@@ -113,6 +113,15 @@ func (n *Node) openFeeds(cfg *Config, regs []cache.Registry) ([]feed.Options, er
 			list = append(list, n.feed(feed.Options{Name: r.Name, Registry: r.Name, Mode: registry.ModeVerify, Feed: newNamedFeed(f, r.Ask)}))
 		}
 	}
+	for i := range cfg.Registries {
+		purges, err := purgeFeeds(cfg.Registries[i].purges(), regs[i])
+		if err != nil {
+			return nil, err
+		}
+		for _, o := range purges {
+			list = append(list, n.feed(o))
+		}
+	}
 	for i := range cfg.Feeds {
 		f := &cfg.Feeds[i]
 		mode, err := registry.ParseMode(f.Mode)
@@ -123,11 +132,12 @@ func (n *Node) openFeeds(cfg *Config, regs []cache.Registry) ([]feed.Options, er
 		if err != nil {
 			return nil, err
 		}
-		opened, err := feedTypes()[f.Type].open(f, mapper, parts{log: n.log, alone: n.alone()})
+		opened, err := feedTypes()[f.Type].open(f, mapper, parts{log: n.log, alone: n.alone(), store: storeOf(f, regs)})
 		if err != nil {
 			return nil, fmt.Errorf("feed %s: %w", f.Name, err)
 		}
-		list = append(list, n.feed(feed.Options{Name: f.Name, Fingerprint: f.fingerprint(), Registry: f.Registry, Mode: mode, Feed: feed.Topic(opened)}))
+		list = append(list, n.feed(feed.Options{Name: f.Name, Fingerprint: f.fingerprint(), Registry: f.Registry, Mode: mode,
+			Feed: feed.Topic(opened), Writes: f.writing().Write}))
 	}
 	return list, nil
 }

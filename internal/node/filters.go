@@ -26,7 +26,9 @@ func (c *Config) validateFilters(m *strictyaml.Mistakes) {
 func (n *Node) pluginOptions(cfg *Config) plugins.HostOptions {
 	o := plugins.HostOptions{Options: cfg.Plugins, Logger: n.log, Compile: n.compile}
 	if cfg.Node.DataDir != "" {
-		o.Dir, o.Values = filepath.Join(cfg.Node.DataDir, "plugins"), filepath.Join(cfg.Node.DataDir, "plugin-values")
+		o.Dir, o.Values = cfg.pluginDir(), filepath.Join(cfg.Node.DataDir, "plugin-values")
 	}
 	return o
 }
+
+func (c *Config) pluginDir() string { return filepath.Join(c.Node.DataDir, "plugins") }

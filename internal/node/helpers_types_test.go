@@ -26,6 +26,7 @@ var samples = map[string]string{
 	"consul":     `address: "https://ADDR"`,
 	"etcd":       `address: "https://ADDR", layout: kratos`,
 	"file":       "",
+	"http":       `address: "https://ADDR", listen: "127.0.0.1:0"`,
 	"httpjson":   `address: "https://ADDR", path: "/{name}"`,
 	"kafka":      `address: "tls://ADDR", topic: changes`,
 	"kubernetes": `address: "https://ADDR"`,
@@ -102,7 +103,7 @@ func openSampleRegistry(t *testing.T, cfg *Config) (ask func(context.Context)) {
 	}
 	t.Cleanup(func() { _ = source.Close() })
 	return func(ctx context.Context) {
-		for _, name := range []string{"web", "default/web"} { // some types have namespaces
+		for _, name := range []string{"web", "default/web", "web#"} { // some types have namespaces, and a mirror has requests
 			_, _ = source.Lookup(ctx, name, nil)
 		}
 	}

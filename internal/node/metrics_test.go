@@ -35,7 +35,7 @@ func TestMetricNamesFollowTheRule(t *testing.T) {
 		if total := strings.HasSuffix(f.name, "_total"); total != (f.kind == counter) {
 			t.Errorf("%s: counters, and only they, end in _total", f.name)
 		}
-		if part := strings.Split(f.name, "_"); !slices.Contains([]string{"cache", "store", "gossip", "registry", "plugins", "http", "dns", "feed", "audit", "node"}, part[1]) {
+		if part := strings.Split(f.name, "_"); !slices.Contains([]string{"cache", "store", "gossip", "leaves", "parent", "registry", "plugins", "http", "dns", "nacos", "mirror", "feed", "audit", "node"}, part[1]) {
 			t.Errorf("%s: no package %s", f.name, part[1])
 		}
 	}

@@ -16,6 +16,12 @@ import (
 	httpd "github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/http/audit"
 	"github.com/edgecache/edgecache/http/consul"
+	"github.com/edgecache/edgecache/internal/fleet/copies"
+	"github.com/edgecache/edgecache/internal/fleet/lease"
+	"github.com/edgecache/edgecache/internal/fleet/link"
+	"github.com/edgecache/edgecache/internal/mirror/server"
+	"github.com/edgecache/edgecache/internal/nacosface"
+	"github.com/edgecache/edgecache/internal/rollout"
 	"github.com/edgecache/edgecache/oidc"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/plugins/guest"
@@ -44,15 +50,22 @@ type Node struct {
 	handler  *logHandler
 	log      *slog.Logger
 	tracing  *tracing
-	disk     *store.Store // nil: the node has no disk
-	gossip   *gossip.Node // nil: the node is not in a cluster
+	disk     *store.Store  // nil: the node has no disk
+	gossip   *gossip.Node  // nil: the node is not in a cluster
+	leaf     *link.Leaf    // nil: the node has no parent
+	parent   *link.Parent  // nil: the node has no port for leaves, or is not open
+	lease    *lease.Member // nil: the node is not in a cluster
+	follower *lease.Leaf   // nil: the node has no parent
 	cache    *cache.Cache
 	feeds    feeds
 	topics   []feed.Options // the feeds to follow once the node is open
 	plugins  *plugins.Host
 	verifier *oidc.Verifier // nil: there is no issuer
 	server   *httpd.Server
-	dns      *dns.Server // nil: it is off
+	dns      *dns.Server       // nil: it is off
+	nacos    *nacosface.Server // nil: it is off
+	mirrors  mirrors
+	mirrored []server.Setup // the mirrors to serve once the node is open
 	metrics  *metrics
 	audit    *audit.Log // nil: it is off
 	heard    heard
@@ -66,8 +79,16 @@ type Node struct {
 	leaving  func() // makes the process end after the node has left the cluster; nil: that is not possible
 	left     atomic.Bool
 
+	rollouts *rollout.Member
+	managed  atomic.Pointer[map[string]managedPlugin] // by name; changes under reloading
+
 	datacenters *datacenters
 	keyStores   atomic.Pointer[[]consul.KeyStore]
+
+	heritage   atomic.Pointer[heritage]      // nil: the node is a leaf that has not had a parent
+	heir       *heir                         // nil: the node has no parent
+	copiesUp   *copies.Leaf                  // likewise
+	copiesDown atomic.Pointer[copies.Parent] // nil: the node has no port for leaves, or is not open
 
 	reloading sync.Mutex // held during a reload, so that there is one at a time; protects config
 	config    *Config
@@ -84,7 +105,7 @@ func New(cfg *Config, o Options) (*Node, error) {
 	n.setNames(cfg)
 	n.tellBudget(cfg)
 	n.audit = newAudit(cfg, n.log)
-	for _, step := range []func(*Config) error{n.newBase, n.newEngine, n.newServers} {
+	for _, step := range []func(*Config) error{n.newBase, n.newEngine, n.newLeaf, n.newServers} {
 		if err := step(cfg); err != nil {
 			return nil, errors.Join(err, n.Close())
 		}
@@ -112,20 +133,39 @@ func (n *Node) newBase(cfg *Config) (err error) {
 	if n.disk != nil {
 		n.closers = append(n.closers, n.disk.Close)
 	}
-	if n.plugins, err = plugins.NewHost(cfg.Filters, n.pluginOptions(cfg)); err != nil {
+	if err := n.loadRollouts(cfg); err != nil {
+		return err
+	}
+	err = n.startDeployed(cfg, guest.KindFilter, func(cfg *Config) (err error) {
+		n.plugins, err = plugins.NewHost(cfg.Filters, n.pluginOptions(cfg))
+		return err
+	})
+	if err != nil {
 		return err
 	}
 	n.onClose(n.plugins.Close)
+	n.spareFileModules(cfg)
 	return nil
 }
 
 // newEngine makes the cache, and the parts that feed it with records and changes.
 func (n *Node) newEngine(cfg *Config) error {
-	regs, err := n.build(cfg)
+	var regs []cache.Registry
+	err := n.startDeployed(cfg, guest.KindAdapter, func(cfg *Config) (err error) {
+		regs, err = n.build(cfg)
+		return err
+	})
 	if err != nil {
 		return err
 	}
 	n.plugins.Prune()
+	if n.mirrored, err = n.mirrorSetups(cfg, regs); err != nil {
+		return err // only on a leaf, which has no sources
+	}
+	if n.follower = n.newFollower(cfg); n.follower != nil {
+		regs = n.readHeritage(cfg)
+		n.copiesUp = copies.NewLeaf(copies.LeafOptions{Inherit: n.inherit, Position: n.follower.Position})
+	}
 	if n.gossip, err = n.newGossip(cfg); err == nil {
 		n.cache, err = cache.New(n.cacheOptions(cfg, regs))
 	}
@@ -137,6 +177,7 @@ func (n *Node) newEngine(cfg *Config) error {
 	if n.gossip != nil {
 		n.closers = append(n.closers, n.gossip.Close)
 	}
+	n.onClose(n.rollouts.Close)
 	n.feeds.tell = n.tellOfFeeds
 	n.onClose(func() { n.feeds.replace(nil) })
 	n.topics, err = n.openFeeds(cfg, regs)
@@ -152,6 +193,7 @@ func (n *Node) newServers(cfg *Config) error {
 	n.useUpstream(through)
 	n.onClose(func() { n.useUpstream(nil) })
 	n.datacenters = newDatacenters(cfg, n.log)
+	n.datacenters.changed = n.tellLeaves
 	n.onClose(n.datacenters.close)
 	if n.verifier, err = n.newVerifier(cfg); err != nil {
 		return err
@@ -163,13 +205,17 @@ func (n *Node) newServers(cfg *Config) error {
 		return err
 	}
 	n.closers = append(n.closers, n.server.Close)
+	n.onClose(n.mirrors.close)
 	if n.dns, err = n.newDNS(cfg); err != nil {
 		return err
 	}
 	if n.dns != nil {
 		n.closers = append(n.closers, n.dns.Close)
 	}
-	return nil
+	if err = n.newNacos(cfg); err == nil && n.heir != nil {
+		n.serveHeritage(n.heritage.Load())
+	}
+	return err
 }
 
 // onClose makes Close call a function that cannot fail.
@@ -180,14 +226,23 @@ func (n *Node) onClose(f func()) {
 // Open starts the cache and then the listeners.
 func (n *Node) Open() error {
 	named := n.datacenters.follow(n.config)
+	if n.copiesUp != nil {
+		n.copiesUp.Open(n.cache)
+	}
 	if err := n.cache.Open(); err != nil {
 		return err
 	}
+	n.openLease()
+	if err := n.openParent(n.config); err != nil {
+		return err
+	}
+	n.openRollouts()
 	if n.gossip != nil {
 		if err := n.gossip.Open(n.cache); err != nil {
 			return err
 		}
 	}
+	n.openLeaf()
 	n.startFeeds(n.topics)
 	if n.verifier != nil {
 		n.verifier.Open()
@@ -200,6 +255,14 @@ func (n *Node) Open() error {
 		if err := explainListen(n.dns.Open()); err != nil {
 			return err
 		}
+	}
+	if n.nacos != nil {
+		if err := explainListen(n.nacos.Open()); err != nil {
+			return err
+		}
+	}
+	if err := n.serveMirrors(n.mirrored, func() error { return nil }); err != nil {
+		return err
 	}
 	n.audit.Add(audit.Entry{What: "start", Via: "node", Detail: "edgecache " + n.version})
 	if err := explainListen(n.server.Open()); err != nil {
@@ -220,7 +283,7 @@ func (n *Node) Close() error {
 }
 
 // Addrs are the addresses at which an open node listens. What is off has none.
-type Addrs struct{ HTTP, Admin, DNS, Peer string }
+type Addrs struct{ HTTP, Admin, DNS, Nacos, Peer string }
 
 // Addrs returns the addresses with the ports that the system has chosen.
 func (n *Node) Addrs() Addrs {
@@ -228,8 +291,13 @@ func (n *Node) Addrs() Addrs {
 	if n.dns != nil {
 		a.DNS = n.dns.Addr()
 	}
+	if n.nacos != nil {
+		a.Nacos = n.nacos.Addr()
+	}
 	if n.gossip != nil {
 		a.Peer = n.gossip.Address()
+	} else if n.parent != nil {
+		a.Peer = n.parent.Addr()
 	}
 	return a
 }

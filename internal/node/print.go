@@ -43,7 +43,10 @@ func plain(v reflect.Value) any {
 	if config, ok := v.Interface().(map[string]any); ok { // of a plugin
 		return outbound.ReplaceTexts(outbound.ReplaceSecrets(config, func(string) string { return masked }), textfile.WithoutCredentials)
 	}
-	if entry, ok := v.Addr().Interface().(interface{ fields() []strictyaml.Field }); ok { // a registry or a feed
+	switch entry := v.Addr().Interface().(type) {
+	case *RegistryConfig:
+		return plainObject(entry.usedFields())
+	case *feedConfig:
 		return plainObject(entry.fields())
 	}
 	switch {

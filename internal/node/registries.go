@@ -26,6 +26,10 @@ func (n *Node) build(cfg *Config) ([]cache.Registry, error) {
 
 func (n *Node) buildOne(cfg *Config, r *RegistryConfig) (cache.Registry, error) {
 	reg := r.registry()
+	if r.unchecked {
+		reg.Source = uncheckedSource{}
+		return reg, nil
+	}
 	if open := registryTypes()[r.Type].open; open != nil {
 		p := parts{log: n.log, trace: n.tracing.trace, inject: n.tracing.inject, plugins: n.plugins,
 			engine: func() registry.Engine { return n.cache }}
@@ -41,7 +45,12 @@ func (n *Node) buildOne(cfg *Config, r *RegistryConfig) (cache.Registry, error) 
 	return reg, nil
 }
 
+// setNames tells the faces and this node's leaves of the registries. On a leaf, its parent does.
 func (n *Node) setNames(cfg *Config) {
+	if cfg.IsLeaf() {
+		return
+	}
+	defer n.useHeritage(cfg.heritage())
 	var names []string
 	for _, r := range cfg.AllRegistries() {
 		names = append(names, r.Name)

@@ -34,6 +34,8 @@ type RegistryConfig struct {
 	cache.Overrides `yaml:",inline"`
 
 	options any // a pointer to the Options of the type; nil if there is no such type
+
+	unchecked bool // Check leaves out its plugin, which is not downloaded
 }
 
 // mergeOptions are the Options of the type merge. It unites other registries,
@@ -124,7 +126,11 @@ func (c *Config) validateRegistries(m *strictyaml.Mistakes) {
 			continue
 		}
 		m.Section(at, r.Validate())
-		m.Section(at, validateOverrides(c.Cache.Policy, r.Overrides))
+		own := r.Overrides
+		if r.Type == "http" { // validateMirrors refuses the others, whatever their values are
+			own = cache.Overrides{StaleIfError: own.StaleIfError, FallbackTTL: own.FallbackTTL, RefreshAhead: own.RefreshAhead, Recheck: own.Recheck}
+		}
+		m.Section(at, validateOverrides(c.Cache.Policy, own))
 		if o, ok := r.options.(interface{ Validate() error }); ok {
 			m.Section(at, o.Validate())
 		}
@@ -163,6 +169,8 @@ func validatePart(merge, part *RegistryConfig, name string) error {
 	case part.Type == "": // that was reported already
 	case part.Type == "merge":
 		return fmt.Errorf("%q is a merge itself", name)
+	case part.Type == "http":
+		return fmt.Errorf("%q is a mirror, whose responses cannot be merged", name)
 	case part.Kind != merge.Kind:
 		return fmt.Errorf("%q serves kind %s, not %s", name, part.Kind, merge.Kind)
 	}
@@ -176,9 +184,12 @@ func (r *RegistryConfig) Validate() error {
 	if err := registry.CheckLabel(r.Name); err != nil {
 		bad("name: %w", err)
 	}
-	if _, err := registry.ParseKind(string(r.Kind)); err != nil {
+	_, err := registry.ParseKind(string(r.Kind))
+	switch kinds := registryTypes()[r.Type].kinds; {
+	case r.Type == "http": // validateMirrors refuses the key
+	case err != nil:
 		bad("kind: %w", err)
-	} else if kinds := registryTypes()[r.Type].kinds; len(kinds) > 0 && !slices.Contains(kinds, r.Kind) {
+	case len(kinds) > 0 && !slices.Contains(kinds, r.Kind):
 		bad("kind: a registry of type %s cannot be of kind %s; one of %v expected", r.Type, r.Kind, kinds)
 	}
 	if len(r.Services) == 0 {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/internal/outbound"
+	"github.com/edgecache/edgecache/internal/outbound/login"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/consul"
 	"github.com/edgecache/edgecache/textfile"
@@ -27,6 +28,9 @@ func scopeOf(r *RegistryConfig, src registry.Source, policy cache.Policy, machin
 		texts = src.Resolved()
 		scope["resolved"] = slices.Clone(texts)
 	}
+	if who := authOf(r).SigV4.Principal(); who != "" {
+		scope["principal"] = who
+	}
 	namespace := ""
 	if slices.Contains(localByDefault, r.Type) {
 		namespace = "net"
@@ -34,11 +38,13 @@ func scopeOf(r *RegistryConfig, src registry.Source, policy cache.Policy, machin
 	for _, o := range optionsOf(r.fields()) {
 		text, _ := o.value.(string)
 		switch {
+		case o.key == "listen": // a mirror on the loopback still asks an origin elsewhere
 		case o.key == "token":
 			scope[o.path], _ = outbound.HeaderValue(text)
 		case strings.HasSuffix(o.key, "token_file"), o.key == "secrets.file":
 			scope[strings.TrimSuffix(o.path, "_file")], _ = textfile.ReadSecret(text) // the adapter reports a file that it cannot read
-		case o.key == "address" && (strings.HasPrefix(text, "/") || strings.HasPrefix(text, "unix:")):
+		case o.key == "via", o.key == "allow" && strings.HasPrefix(strings.TrimSpace(text), "unix:"),
+			o.key == "address" && (strings.HasPrefix(text, "/") || strings.HasPrefix(text, "unix:")):
 			namespace = "mnt"
 		case o.key == "address":
 			namespace = ""
@@ -59,6 +65,16 @@ func scopeOf(r *RegistryConfig, src registry.Source, policy cache.Policy, machin
 		scope["windows"] = []any{policy.TTL, policy.StaleWhileRevalidate, policy.StaleIfError}
 	}
 	return outbound.Identity(scope)
+}
+
+// authOf returns the section auth, which is empty if the type has none.
+func authOf(r *RegistryConfig) login.Options {
+	for _, f := range r.fields() {
+		if auth, ok := f.Value.Interface().(login.Options); ok {
+			return auth
+		}
+	}
+	return login.Options{}
 }
 
 // localByDefault are the types that ask the loopback if they have no address.

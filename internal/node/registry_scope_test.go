@@ -20,6 +20,9 @@ func TestALocalAddressIsAnotherServerOnEachMachine(t *testing.T) {
 		`type: a2a, agents: [{url: "http://[::1]"}]`: false,
 		`type: httpjson, list: /, address: ["http://a.invalid", "http://127.0.0.2:1/x"]`: false,
 		`type: httpjson, list: /, address: "http://a.invalid/localhost"`:                 true,
+
+		`type: wasm, plugin: "builtin:json-over-http", config: {url: "http://d", list: "{url}"}, allow: ["http://d"]`:                        true,
+		`type: wasm, plugin: "builtin:json-over-http", config: {url: "http://d", list: "{url}"}, allow: ["http://d"], via: {"http://d": /s}`: false,
 	} {
 		entry := "{name: r, " + keys + "}"
 		if got := compared(t, "one", entry) == compared(t, "other", entry); got != share {
@@ -48,5 +51,16 @@ func TestWhatAFileHoldsCountsAndNotOnlyItsPath(t *testing.T) {
 	const kubeconfig = `{current-context: c, contexts: [{name: c, context: {cluster: k}}], clusters: [{name: k, cluster: {server: "https://127.0.0.1:1"}}]}`
 	if keys := "type: kubernetes, kubeconfig: " + path; with(kubeconfig, "one", keys) == with(kubeconfig, "other", keys) {
 		t.Error("two machines share the records of an API server on the loopback")
+	}
+}
+
+func TestNodesWithOtherKeysOfAWSShareNoRecords(t *testing.T) {
+	with := func(id, secret string) string {
+		t.Setenv("AWS_ACCESS_KEY_ID", id)
+		t.Setenv("AWS_SECRET_ACCESS_KEY", secret)
+		return compared(t, "", `{name: r, type: httpjson, address: "https://127.0.0.1:1", list: /, auth: {sigv4: {region: r, service: s, credentials: environment}}}`)
+	}
+	if a := with("a", "x"); a != with("a", "y") || a == with("b", "x") {
+		t.Error("the ID of the key should count, and its secret should not")
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/internal/outbound"
@@ -18,16 +19,21 @@ var notInShape = []string{
 	// These decide when and how a registry is asked, and not what it answers.
 	"warm", "watch", "timeout", "retries", "rate", "on_down", "max_bytes",
 	"a2a:poll", "consul:blocking", "file:poll", "httpjson:poll", "mcp:interval", "mcp:rescan", "mcp:page_timeout",
-	"nacos:poll", "nacos:transport", "nacos:grpc_port", "redis:list", "tools:connections", "tools:streams", "wasm:poll", "wasm:pool",
-	// This makes another registry.
-	"consul:kv",
+	"nacos:poll", "nacos:transport", "nacos:grpc_port", "redis:list", "redis:write", "tools:connections", "tools:streams",
+	"wasm:poll", "wasm:pool",
+	// These concern the port of a mirror.
+	"http:listen", "http:listen_tls.cert", "http:listen_tls.key", "http:listen_tls.client_ca", "http:max_upload",
+	// These make another registry, or feeds.
+	"consul:kv", "redis:purges",
 	// Each node applies these to a record itself.
 	"ttl", "jitter", "stale_while_revalidate", "stale_if_error", "negative_ttl", "verify", "refresh_ahead", "idle", "recheck", "empty",
 	// These prove who a user or a server is.
 	"password", "password_file", "tls.ca", "tls.ca_mode", "tls.cert", "tls.key",
+	"auth.oauth2.client_secret_file", "auth.oauth2.client_auth", "auth.sigv4.secret_access_key_file",
+	"auth.oauth2.tls.ca", "auth.oauth2.tls.ca_mode", "auth.oauth2.tls.cert", "auth.oauth2.tls.key",
 	"redis:sentinel.username", "redis:sentinel.password", "redis:sentinel.password_file",
 	// The adapter's identity has what these stand for, however it is spelled.
-	"address", "kubernetes:kubeconfig", "wasm:plugin", "wasm:manifest", "wasm:sha256",
+	"address", "kubernetes:kubeconfig", "wasm:plugin", "wasm:manifest", "wasm:sha256", "wasm:managed",
 	// The cache and scopeOf consider these.
 	"name", "type", "kind", "ask", "services", "token", "token_file",
 }
@@ -73,7 +79,8 @@ func optionsOf(fields []strictyaml.Field) (list []option) {
 func digestOf(typ string, options []option, except []string) string {
 	values := map[string]any{}
 	for _, o := range options {
-		if !slices.Contains(except, o.key) && !slices.Contains(except, typ+":"+o.key) {
+		list, _, _ := strings.Cut(o.path, "[") // a list of sections counts as one key
+		if !slices.Contains(except, o.key) && !slices.Contains(except, typ+":"+o.key) && !slices.Contains(except, typ+":"+list) {
 			values[o.path] = o.value
 		}
 	}
@@ -95,6 +102,9 @@ func inheritShapes(cfg *Config, regs []cache.Registry) {
 			from := &regs[at]
 			regs[i].Shape = outbound.Identity(regs[i].Shape, from.Type, from.Identity, from.Shape, from.Ask, from.Services)
 			regs[i].Scope = outbound.Identity(regs[i].Scope, from.Scope)
+			regs[i].Private = slices.ContainsFunc(regs, func(r cache.Registry) bool {
+				return r.Type == "file" && (r.Name == from.Name || slices.Contains(from.Of, r.Name))
+			})
 		}
 	}
 }

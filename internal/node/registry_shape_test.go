@@ -114,11 +114,12 @@ func TestNodesShareRecordsOnlyIfTheyWouldGetTheSame(t *testing.T) {
 	if err != nil || manifestErr != nil {
 		t.Fatal(err, manifestErr)
 	}
-	for name, content := range map[string][]byte{"a.wasm": module, "b.wasm": module, "a.yaml": manifest, "b.yaml": manifest, "token": []byte("t\n")} {
+	for name, content := range map[string][]byte{"a.wasm": module, "b.wasm": module, "a.yaml": manifest, "b.yaml": manifest, "token": []byte("t\n"), "a.key": []byte("k")} {
 		if err := os.WriteFile(filepath.Join(dir, name), content, 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
+	const oauth2 = `type: httpjson, address: "https://127.0.0.1:1", list: /, auth: {oauth2: {token_url: "https://127.0.0.1:2", client_id: `
 	const from = `type: mcp, address: "https://127.0.0.1:%d"}, {name: t, type: tools, from: r`
 	for _, c := range []struct {
 		one, other string
@@ -127,6 +128,8 @@ func TestNodesShareRecordsOnlyIfTheyWouldGetTheSame(t *testing.T) {
 		{`type: consul`, `type: consul, address: "http://127.0.0.1:8500", timeout: 9s, rate: 1, ttl: 1s, blocking: 5`, true},
 		{`type: consul, token: t`, `type: consul, token_file: DIR/token`, true},
 		{`type: wasm, plugin: DIR/a.wasm, allow: "https://127.0.0.1:1"`, `type: wasm, plugin: DIR/b.wasm, pool: 2, allow: "https://127.0.0.1:1"`, true},
+		{oauth2 + `a, client_secret_file: DIR/token}}`, oauth2 + `a, client_secret_file: DIR/a.key, client_auth: form}}`, true},
+		{oauth2 + `a, client_secret_file: DIR/token}}`, oauth2 + `b, client_secret_file: DIR/token}}`, false},
 		{`type: consul`, `type: consul, consistency: consistent`, false},
 		{`type: redis`, `type: redis, expired: 1s`, false},
 		{`type: file, path: DIR/a.yaml`, `type: file, path: DIR/a.yaml, service: web`, false},
@@ -139,6 +142,23 @@ func TestNodesShareRecordsOnlyIfTheyWouldGetTheSame(t *testing.T) {
 		}
 		if share := of(c.one) == of(c.other); share != c.share {
 			t.Errorf("{%s} and {%s} share records: %t", c.one, c.other, share)
+		}
+	}
+}
+
+func TestToolsOfServersFromAFileAreEachNodesOwn(t *testing.T) {
+	const servers = `{name: file, type: file, kind: mcp, path: x.json}, {name: far, type: mcp, address: "https://127.0.0.1:1"}, {name: both, type: merge, kind: mcp, of: [far, file]}`
+	for from, want := range map[string]bool{"file": true, "both": true, "far": false} {
+		cfg, _, err := Source{File: "edgecache.yaml"}.Parse(fmt.Appendf(nil, "registries: [{name: t, type: tools, from: %s}, %s]", from, servers))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var regs []cache.Registry
+		for _, r := range cfg.Registries {
+			regs = append(regs, r.registry())
+		}
+		if inheritShapes(cfg, regs); regs[0].Private != want {
+			t.Errorf("from: %s: private is %t", from, !want)
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/edgecache/edgecache/registry/a2a"
 	"github.com/edgecache/edgecache/registry/consul"
 	"github.com/edgecache/edgecache/registry/etcd"
+	"github.com/edgecache/edgecache/registry/feed"
 	"github.com/edgecache/edgecache/registry/file"
 	"github.com/edgecache/edgecache/registry/httpjson"
 	"github.com/edgecache/edgecache/registry/kubernetes"
@@ -36,6 +37,7 @@ func registryTypes() map[string]registryType {
 			r.Timeout = 10 * time.Second // a list of many services takes several calls
 		}},
 		"file":     {options: func() any { return fileDefaults() }, open: openFile},
+		"http":     mirrorType(),
 		"httpjson": {options: func() any { return &httpjson.Options{} }, open: openHTTPJSON},
 		"mcp":      {options: func() any { o := mcp.Defaults(); return &o }, open: openMCP, kinds: []registry.Kind{registry.KindMCP}, adjust: all},
 		"merge":    {options: func() any { return &mergeOptions{} }}, // it unites other registries, and has no source to open
@@ -89,6 +91,7 @@ type parts struct {
 	dir     string                 // the registry's own directory, which does not exist yet; "": the node has no disk
 	engine  func() registry.Engine // for sources that look up what another registry has; it must not be called before the node is open
 	alone   string                 // of a feed: what follows its name where nodes remember their places; "": all nodes of the cluster share one
+	store   feed.Store             // of a feed: where it writes; nil: it does not
 }
 
 func openA2A(r *RegistryConfig, p parts) (Adapter, error) {

@@ -32,15 +32,18 @@ func TestThePageOfEachTypeOfRegistryHasTheFormAndTheKeys(t *testing.T) {
 		}
 		t.Run(name, func(t *testing.T) {
 			r := defaultRegistry(name, kind, "")
-			text := checkForm(t, name, "How records are mapped")
+			text := checkTop(t, name)
+			if r.Mirror() == nil { // a mirror maps no records, and no changes arrive
+				checkForm(t, name, "How records are mapped")
+			}
 			elsewhere := accessKeys
 			if name == "wasm" { // the table of filters has the keys that name a module
-				elsewhere = slices.Concat(accessKeys, []string{"plugin", "manifest", "sha256", "config"})
+				elsewhere = slices.Concat(accessKeys, []string{"plugin", "manifest", "sha256", "managed", "config"})
 			}
 			checkKeys(t, "connect/"+name+".md", defaultsOf(t, fieldsOf(r.options)), elsewhere)
-			all := defaultsOf(t, r.fields())
+			all := defaultsOf(t, r.usedFields())
 			for key, value := range usualDefaults {
-				if own := "`" + key + ": " + all[key] + "`"; all[key] != value && key != "type" && key != "kind" && !strings.Contains(text, own) {
+				if own := "`" + key + ": " + all[key] + "`"; all[key] != value && all[key] != "" && key != "type" && key != "kind" && !strings.Contains(text, own) {
 					t.Errorf("the page does not say that this type has the default %s", own)
 				}
 			}
@@ -72,9 +75,9 @@ func TestTheManualHasTheKeysOfAllRegistriesFeedsAndFilters(t *testing.T) {
 
 var aSection = regexp.MustCompile(`(?m)^## (.*)$`)
 
-// checkForm checks that the page of a type begins with a configuration, and has
-// the sections of all such pages in their order. It returns the page's text.
-func checkForm(t *testing.T, kind, mapping string) string {
+// checkTop checks that the page of a type begins with a configuration, and returns
+// the page's text.
+func checkTop(t *testing.T, kind string) string {
 	t.Helper()
 	text, err := os.ReadFile("../../docs/connect/" + kind + ".md")
 	if err != nil {
@@ -83,8 +86,15 @@ func checkForm(t *testing.T, kind, mapping string) string {
 	if top, _, _ := strings.Cut(string(text), "\n## "); !strings.Contains(top, "type: "+kind) || strings.Count(top, "\n") > 30 {
 		t.Errorf("before its first section, the page needs a configuration with type: %s, within 30 lines", kind)
 	}
+	return string(text)
+}
+
+// checkForm checks that the page of a type has the sections of all such pages in
+// their order.
+func checkForm(t *testing.T, kind, mapping string) {
+	t.Helper()
 	var sections []string
-	for i, found := range aSection.FindAllStringSubmatch(string(text), -1) {
+	for i, found := range aSection.FindAllStringSubmatch(checkTop(t, kind), -1) {
 		if i > 0 || found[1] != "Usage" { // only types that have clients of their own need this section
 			sections = append(sections, found[1])
 		}
@@ -93,7 +103,6 @@ func checkForm(t *testing.T, kind, mapping string) string {
 	if !slices.Equal(sections, want) {
 		t.Errorf("the sections are %q, want %q", sections, want)
 	}
-	return string(text)
 }
 
 // checkKeys compares the table of keys on a page with the program's defaults.

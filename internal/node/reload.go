@@ -11,6 +11,8 @@ import (
 	"github.com/coreos/go-systemd/v22/daemon"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/mirror/server"
+	"github.com/edgecache/edgecache/internal/nacosface"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/plugins/adapter"
 	"github.com/edgecache/edgecache/plugins/filter"
@@ -19,8 +21,10 @@ import (
 // liveKeys are the keys that a reload can change, together with all keys below
 // them.
 var liveKeys = []string{
-	"registries", "feeds", "filters", "cache", "log", "admin.tokens", "oidc.roles", "oidc.name_claim", "oidc.end_at_expiry",
-	"http.tokens", "http.cors", "http.zones", "http.limits", "http.max_age",
+	"registries", "mirrors", "feeds", "filters", "cache", "log", "cli", "admin.tokens", "admin.hosts", "oidc.roles", "oidc.name_claim", "oidc.end_at_expiry",
+	"parent.address", "parent.token_file", "parent.ca", "parent.server_name", "parent.insecure",
+	"leaves.tokens", "leaves.max", "leaves.per_token", "leaves.insecure",
+	"http.tokens", "http.cors", "http.zones", "http.limits", "http.max_age", "gossip.lease",
 }
 
 // reload reads the configuration again, and applies it as a whole. If it
@@ -33,7 +37,7 @@ func (n *Node) reloadAll(ctx context.Context, force bool) error {
 	defer n.reloading.Unlock()
 	n.tellSystemd(reloadingState())
 	defer n.tellSystemd(daemon.SdNotifyReady)
-	defer n.tellPlugins(n.plugins.Status())
+	defer n.tellPlugins("reload", n.plugins.Status())
 	defer n.announcePlugins()
 	if err := n.swap(ctx, force); err != nil {
 		n.reloads.refused.Add(1)
@@ -52,11 +56,11 @@ func (n *Node) swap(ctx context.Context, force bool) error {
 	if err := refuseChanges(n.config, cfg); err != nil {
 		return err
 	}
-	filters, err := n.preparePlugins(ctx, cfg, force)
+	filters, err := n.preparePlugins(ctx, n.withDeployed(cfg), force)
 	if err != nil {
 		return err
 	}
-	regs, err := n.build(cfg)
+	regs, err := n.build(n.withDeployed(cfg))
 	if err != nil {
 		filters.Abandon()
 		return err
@@ -66,20 +70,36 @@ func (n *Node) swap(ctx context.Context, force bool) error {
 		filters.Abandon()
 		return errors.Join(err, closeSources(regs))
 	}
+	var places *nacosface.Places
 	through, err := newUpstream(cfg)
 	if err == nil {
-		err = n.takeOver(ctx, cfg, regs)
+		places, err = cfg.nacosPlaces()
+	}
+	var setups []server.Setup
+	if err == nil {
+		setups, err = n.mirrorSetups(cfg, regs)
+	}
+	if err == nil {
+		err = n.serveMirrors(setups, func() error { return n.takeOver(ctx, cfg, regs) })
 	}
 	if err != nil {
 		filters.Abandon()
 		return errors.Join(err, closeSources(regs))
 	}
 	n.useUpstream(through)
+	if n.nacos != nil && n.heir == nil {
+		n.nacos.Move(places)
+	}
 	n.datacenters.follow(cfg)
 	n.startFeeds(topics)
 	filters.Commit()
 	n.server.FiltersChanged()
 	n.handler.apply(cfg.Log)
+	n.reloadFleet(cfg)
+	if n.lease != nil {
+		n.lease.SetLease(leaseOf(cfg))
+	}
+	n.followReload(n.config, cfg)
 	n.config = cfg
 	n.setNames(cfg)
 	n.tellBudget(cfg)
@@ -118,7 +138,7 @@ func (n *Node) takeOver(ctx context.Context, cfg *Config, regs []cache.Registry)
 	if err := n.server.SetLive(cfg.HTTP, cfg.Admin); err != nil {
 		return err
 	}
-	if err := n.cache.Reload(regs, cfg.Cache); err != nil {
+	if err := n.reloadCache(regs, cfg.Cache); err != nil {
 		return errors.Join(err, n.server.SetLive(n.config.HTTP, n.config.Admin))
 	}
 	return nil
@@ -130,7 +150,7 @@ func (n *Node) takeOver(ctx context.Context, cfg *Config, regs []cache.Registry)
 func (n *Node) reloadPlugin(name string, force bool) (err error) {
 	n.reloading.Lock()
 	defer n.reloading.Unlock()
-	defer n.tellPlugins(n.plugins.Status())
+	defer n.tellPlugins("reload", n.plugins.Status())
 	defer n.announcePlugins()
 	if force {
 		err = n.plugins.Reload(name)
@@ -148,13 +168,20 @@ func (n *Node) reloadPlugin(name string, force bool) (err error) {
 	if i < 0 {
 		return nil
 	}
-	reg, err := n.buildOne(n.config, &n.config.Registries[i])
+	cfg := n.withDeployed(n.config)
+	return n.switchAdapter(cfg, &cfg.Registries[i])
+}
+
+// switchAdapter replaces a registry by one with the adapter that its entry stands for.
+func (n *Node) switchAdapter(cfg *Config, r *RegistryConfig) error {
+	reg, err := n.buildOne(cfg, r)
 	if err != nil {
 		return err
 	}
 	if err := n.cache.Replace(reg); err != nil {
 		return errors.Join(err, closeSources([]cache.Registry{reg}))
 	}
+	n.plugins.Prune()
 	return nil
 }
 
@@ -168,6 +195,9 @@ func refuseChanges(old, next *Config) error {
 		}
 	}
 	var errs []error
+	if old.IsLeaf() != next.IsLeaf() {
+		errs = append(errs, errors.New("parent: the section was added or removed; this needs a restart"))
+	}
 	for _, l := range next.leaves() {
 		if isLive(l.path) {
 			continue

@@ -31,8 +31,8 @@ func Serve(ctx context.Context, o Options, hangups <-chan os.Signal) error {
 	}
 	if cfg.UsesServicesFile() {
 		log.Info(provideServices(ServicesFile))
-		if _, err := os.Stat(configFile); err == nil && o.Source.File == "" {
-			log.Warn("there is a file " + configFile + ", which is not in use; to use it, give --config " + configFile)
+		if file := o.Source.Overlooked(); file != "" {
+			log.Warn("there is a file " + file + ", which is not in use; to use it, give --config " + file)
 		}
 	}
 	n, err := New(cfg, o)
@@ -44,8 +44,11 @@ func Serve(ctx context.Context, o Options, hangups <-chan os.Signal) error {
 	if err := n.Open(); err != nil {
 		return errors.Join(err, n.Close())
 	}
-	n.log.Info("serving", "node", cfg.Node.Name, "version", n.version,
-		"http", n.server.Addr(), "admin", n.server.AdminAddr(), "registries", len(cfg.Registries))
+	said := []any{"node", cfg.Node.Name, "version", n.version, "http", n.server.Addr(), "admin", n.server.AdminAddr(), "registries", len(cfg.Registries)}
+	if n.nacos != nil {
+		said = append(said, "nacos", n.nacos.Addr())
+	}
+	n.log.Info("serving", said...)
 	n.tellSystemd(daemon.SdNotifyReady)
 	defer n.reassureSystemd(cfg.HTTP.TLS.Cert != "")()
 	n.follow(ctx, hangups)
@@ -60,10 +63,14 @@ func Serve(ctx context.Context, o Options, hangups <-chan os.Signal) error {
 func (n *Node) drain() error {
 	n.draining.Store(true)
 	n.announce(func(a *duty.Announcement) { a.Draining = true })
-	err := n.server.Drain(context.Background())
-	if n.left.Load() {
-		n.leave()
+	if n.nacos != nil {
+		n.nacos.Drain()
 	}
+	n.mirrors.drain()
+	n.server.Linger(context.Background())
+	n.mirrors.close()
+	err := n.server.Close()
+	n.leave()
 	return err
 }
 

@@ -20,6 +20,15 @@ const ServicesFile = "./services.yaml"
 // configFile is what the documentation calls the file that --config names.
 const configFile = "edgecache.yaml"
 
+// Overlooked returns the configuration file in the working directory if s names
+// no file, and otherwise "".
+func (s Source) Overlooked() string {
+	if s.File == "" && exists(configFile) {
+		return configFile
+	}
+	return ""
+}
+
 // servicesRegistry returns the registry of a node without a configuration.
 func servicesRegistry() RegistryConfig {
 	o := fileDefaults()

@@ -16,11 +16,23 @@ func (n *Node) Status() registry.NodeStatus {
 	s := registry.NodeStatus{
 		Node: n.options.Name, Version: n.version, UptimeMS: time.Since(n.started).Milliseconds(),
 		Ready: ready && !n.draining.Load(), Degraded: degraded, Synced: n.synced(),
-		Memory: n.cache.Memory(), Lookups: n.cache.Lookups(), Feeds: n.feeds.status(),
+		Memory: n.cache.Memory(), Lookups: n.cache.Lookups(), Feeds: n.feeds.status(), Mirrors: n.mirrors.status(),
+	}
+	if !s.Synced {
+		s.Unsynced = n.whyUnsynced()
 	}
 	if n.disk != nil {
 		disk := n.disk.Status()
 		s.Store = &disk
+	}
+	s.Parent = n.parentStatus()
+	if n.parent != nil {
+		leaves := n.parent.Status()
+		s.Leaves = &leaves
+	}
+	if n.nacos != nil {
+		clients := n.nacos.Stats().NacosStatus
+		s.Nacos = &clients
 	}
 	return s
 }
@@ -37,7 +49,9 @@ func (n *Node) Plugins() []registry.PluginStatus { return n.plugins.Status() }
 func (n *Node) ready() (ready bool, degraded []string) {
 	ready, degraded = n.cache.Ready()
 	degraded = append(degraded, n.feeds.degraded()...)
+	degraded = append(degraded, n.mirrorProblems()...)
 	degraded = append(degraded, n.plugins.Degraded()...)
+	degraded = append(degraded, n.rollouts.Degraded()...)
 	if n.verifier != nil {
 		if fault := n.verifier.Fault(); fault != "" {
 			degraded = append(degraded, "oidc: "+fault)
@@ -50,6 +64,10 @@ func (n *Node) ready() (ready bool, degraded []string) {
 	if n.gossip != nil {
 		degraded = append(degraded, n.gossip.Degraded()...)
 		ready = ready && (n.policy != registry.UnsyncedRefuse || n.gossip.Synced())
+	}
+	if n.leaf != nil {
+		wants, faults := n.leafReady()
+		ready, degraded = ready && wants, append(degraded, faults...)
 	}
 	for i := range degraded {
 		degraded[i] = outbound.Redact(degraded[i])

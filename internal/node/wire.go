@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net/netip"
 
@@ -14,6 +15,8 @@ import (
 	"github.com/edgecache/edgecache/http/face"
 	"github.com/edgecache/edgecache/http/mcp"
 	"github.com/edgecache/edgecache/http/prometheus"
+	"github.com/edgecache/edgecache/internal/fleet/copies"
+	"github.com/edgecache/edgecache/internal/fleet/lease"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -33,14 +36,28 @@ func (n *Node) cacheOptions(cfg *Config, regs []cache.Registry) cache.Options {
 	o := cfg.Cache
 	o.Registries, o.Node, o.ReadyAfter = regs, cfg.Node.Name, cfg.Node.ReadyAfter
 	o.Logger, o.Trace = n.log, n.tracing.trace
+	if h := n.heritage.Load(); h != nil {
+		o.Policy = h.Policy
+	}
 	if n.disk != nil {
 		o.Store, o.Journal, o.Clock = n.disk, n.disk, n.disk.Clock()
 	}
 	if n.gossip != nil {
 		o.Cluster, o.Unsynced = n.gossip, cfg.Gossip.Unsynced
 	}
+	if n.copiesUp != nil {
+		o.Cluster, o.Unsynced = leafCluster{n.follower, n.copiesUp}, cfg.Parent.Unsynced
+	}
 	return o
 }
+
+// leafCluster is what the cache of a leaf has in place of a cluster.
+type leafCluster struct {
+	*leaseLeaf
+	*copies.Leaf
+}
+
+type leaseLeaf = lease.Leaf
 
 // deps returns the functions of the node that the server calls.
 func (n *Node) deps() httpd.Deps {
@@ -52,15 +69,19 @@ func (n *Node) deps() httpd.Deps {
 		Status:        n.Status,
 		Lookups:       n.cache.Lookups,
 		Members:       n.Members,
+		Fleet:         n.Fleet,
 		Registries:    n.cache.Registries,
 		Plugins:       n.plugins.Status,
+		PluginLog:     n.plugins.Log,
+		PluginFixture: n.plugins.Fixture,
 		ReloadPlugin:  func(name string) error { return n.reloadPlugin(name, false) },
 		ForcePlugin:   func(name string) error { return n.reloadPlugin(name, true) },
+		Rollouts:      n.rollouts,
 		Ready:         n.ready,
 		Reload:        n.reload,
 		ForceReload:   func(ctx context.Context) error { return n.reloadAll(ctx, true) },
 		Metrics:       func(w io.Writer, accept string) (string, error) { return n.metrics.write(w, accept) },
-		Faces:         []face.Face{a2a.Face(), catalog.Face(), mcp.New(n.version), prometheus.Face(), consul.New(n.consulFace())},
+		Faces:         []face.Face{a2a.Face(), catalog.Face(), mcp.New(n.version), mcp.Endpoint(n.version), prometheus.Face(), consul.New(n.consulFace())},
 		Trace:         n.tracing.trace,
 		Logger:        n.log,
 	}
@@ -70,16 +91,30 @@ func (n *Node) deps() httpd.Deps {
 	if n.verifier != nil {
 		d.Verify, d.Reverify = n.verifier.Verify, n.verifier.Reverify
 	}
+	d.Tokens = n.tokens
 	if n.gossip != nil {
 		d.Forget, d.Expel, d.Keyring, d.Rotate = n.forget, n.gossip.Expel, n.gossip.Keyring, n.gossip.Rotate
+	} else if n.config.IsLeaf() {
+		referToMembers(&d)
 	}
 	return d
+}
+
+// referToMembers makes a leaf refuse the requests that manage the cluster.
+func referToMembers(d *httpd.Deps) {
+	err := errors.New("this node is a leaf, which manages neither members nor keys: ask a member")
+	d.Forget = func(context.Context, string) error { return err }
+	d.Expel = d.Forget
+	d.Keyring = func(context.Context) (registry.KeyringReport, error) { return registry.KeyringReport{}, err }
+	d.Rotate = func(context.Context, registry.KeyringStep, string) (registry.KeyringReport, error) {
+		return registry.KeyringReport{}, err
+	}
 }
 
 func (n *Node) consulFace() consul.Options {
 	o := n.config.Consul
 	o.Node, o.Version, o.Upstream = n.options.Name, n.version, n.upstream.Load
-	o.Datacenters = n.datacenters.current.Load
+	o.Datacenters, o.Leaf = n.datacenters.current.Load, n.config.IsLeaf()
 	o.KeyStores = func() []consul.KeyStore { return *n.keyStores.Load() }
 	return o
 }

@@ -39,6 +39,8 @@ func (c Certificate) Look(n *Notes, now time.Time) {
 		n.Wrong("set this machine's clock, or wait", "%s: the certificate begins on %s", c.Section, day(leaf.NotBefore))
 	case left < endsSoon && left < leaf.NotAfter.Sub(leaf.NotBefore)/3: // some live for days only, and are renewed in time
 		n.Wrong(renew, "%s: the certificate ends on %s, in %d hours", c.Section, day(leaf.NotAfter), int(left.Hours()))
+	case left < endsSoon:
+		n.Doubt("unless a program renews it in time, "+renew, "%s: the certificate ends on %s, in %d hours", c.Section, day(leaf.NotAfter), int(left.Hours()))
 	default:
 		n.Saw("%s until %s", c.Section, day(leaf.NotAfter))
 	}

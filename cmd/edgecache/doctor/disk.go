@@ -31,7 +31,7 @@ const (
 // Look finds out whether a node can keep its data in the directory.
 func (d Disk) Look(n *Notes) {
 	if holder, locked := lockedBy(d.Lock); locked && !d.Running {
-		n.Wrong("end that process, or give each node a node.data_dir of its own", "%s is in use by %s, and no node of this name answers at admin.listen", d.Dir, holder)
+		n.Wrong("wait if that is this node, whose log then says that its disk is slow; otherwise give each node a node.data_dir of its own", "%s is in use by %s, and no node of this name answers at admin.listen", d.Dir, holder)
 	}
 	if f := fileSystemOf(d.At); f.unsuited != "" {
 		n.Doubt("set node.data_dir to a directory on a local disk", "%s is on %s: %s", d.Dir, f.kind, f.unsuited)
@@ -49,6 +49,12 @@ func (d Disk) Look(n *Notes) {
 	default:
 		n.Saw("on disk in %s", took.Round(10*time.Microsecond))
 	}
+}
+
+// Locks reports whether the process has locked a file.
+func (h Holder) Locks(file string) bool {
+	by, locked := lockedBy(file)
+	return locked && by.PID == h.PID
 }
 
 // timeSyncs returns the median time until a small write is on disk.

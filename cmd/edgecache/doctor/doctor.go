@@ -38,6 +38,9 @@ func (r *Report) Wrong() bool {
 type Check struct {
 	Subject string
 	Look    func(ctx context.Context, n *Notes)
+	// SlowIfBusy says that the check only asks the kernel. If it is late, nothing
+	// hangs, but the machine has much to do.
+	SlowIfBusy bool
 }
 
 // Notes are what a check has found so far. They are safe for concurrent use, so
@@ -102,12 +105,21 @@ func Run(ctx context.Context, checks []Check, limit time.Duration) []Report {
 			select {
 			case <-ended[i]: // both had happened
 			default:
-				notes[i].Wrong("something that it asks hangs, such as a network file system: look at the system's log", "this check did not end within %s", limit)
+				checks[i].noteLate(notes[i], limit)
 			}
 		}
 		reports[i] = notes[i].Report()
 	}
 	return reports
+}
+
+func (c Check) noteLate(n *Notes, limit time.Duration) {
+	const late = "this check did not end within %s"
+	if c.SlowIfBusy {
+		n.Doubt("run doctor again when this machine is less busy", late, limit)
+		return
+	}
+	n.Wrong("something that it asks hangs, such as a network file system: look at the system's log", late, limit)
 }
 
 // grace is how long a check may take to end after its context has.

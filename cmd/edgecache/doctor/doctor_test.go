@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
@@ -29,4 +30,15 @@ func TestACheckThatHangsTakesNoOtherWithIt(t *testing.T) {
 	if r := reports[1]; !r.Wrong() || len(r.Findings) != 1 || r.Findings[0] != (doctor.Finding{Wrong: true, What: "port 80", Mend: "mend %"}) {
 		t.Errorf("the other check: %+v", r)
 	}
+}
+
+func TestABusyMachineIsNotWrong(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		slow := make(chan struct{})
+		defer close(slow)
+		r := doctor.Run(t.Context(), []doctor.Check{{Subject: "ports", SlowIfBusy: true, Look: func(context.Context, *doctor.Notes) { <-slow }}}, time.Second)[0]
+		if r.Wrong() || len(r.Findings) != 1 || !strings.Contains(r.Findings[0].Mend, "less busy") {
+			t.Errorf("a late check of the ports: %+v", r)
+		}
+	})
 }

@@ -2,12 +2,13 @@ package doctor
 
 import (
 	"bufio"
+	"encoding/binary"
+	"encoding/hex"
 	"fmt"
 	"io"
 	"net"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/prometheus/procfs"
@@ -17,31 +18,27 @@ import (
 // have them.
 var listening = map[string]string{"tcp": "0A", "udp": "07"}
 
-// holderOf returns the process that listens at a port, whatever its address. It
+// holderOf returns the process that listens at an address, or at one that overlaps it. It
 // is zero if nobody is found. It looks at the likely process first, if there is one,
 // because a search of all processes can take seconds on a busy machine.
 func holderOf(network, address string, likely *Holder) Holder {
-	_, service, err := net.SplitHostPort(address)
-	if err != nil {
-		return Holder{}
-	}
-	port, err := strconv.ParseUint(service, 10, 16)
+	at, err := net.ResolveTCPAddr("tcp", address)
 	if err != nil {
 		return Holder{}
 	}
 	sockets := map[string]bool{}
 	for _, table := range []string{network, network + "6"} {
 		if f, err := os.Open("/proc/net/" + table); err == nil { // without the one, the other is still worth a look
-			addListeners(sockets, f, network, port)
+			addListeners(sockets, f, network, at)
 			_ = f.Close()
 		}
 	}
 	return owner(sockets, likely)
 }
 
-// addListeners adds the sockets of a table that listen at a port. The kernel takes
+// addListeners adds the sockets of a table that listen at an address. The kernel takes
 // seconds to list many connections of TCP. They follow the listeners, and are left unread.
-func addListeners(sockets map[string]bool, table io.Reader, network string, port uint64) {
+func addListeners(sockets map[string]bool, table io.Reader, network string, at *net.TCPAddr) {
 	rows := bufio.NewScanner(table)
 	rows.Scan() // the heading
 	for rows.Scan() {
@@ -49,13 +46,28 @@ func addListeners(sockets map[string]bool, table io.Reader, network string, port
 		// tenth is the inode.
 		row := strings.Fields(rows.Text())
 		waits := len(row) > 9 && row[3] == listening[network]
-		if waits && strings.HasSuffix(row[1], fmt.Sprintf(":%04X", port)) {
+		if waits && overlaps(row[1], at) {
 			sockets["socket:["+row[9]+"]"] = true
 		}
 		if !waits && network == "tcp" && len(sockets) > 0 {
 			return
 		}
 	}
+}
+
+// overlaps reports whether a socket's local address is in the way of another. The
+// kernel prints the address as words of 32 bits in the machine's byte order.
+func overlaps(local string, at *net.TCPAddr) bool {
+	host, samePort := strings.CutSuffix(local, fmt.Sprintf(":%04X", at.Port))
+	words, err := hex.DecodeString(host)
+	if !samePort || err != nil {
+		return false
+	}
+	var ip net.IP
+	for ; len(words) >= 4; words = words[4:] {
+		ip = binary.NativeEndian.AppendUint32(ip, binary.BigEndian.Uint32(words))
+	}
+	return at.IP == nil || at.IP.IsUnspecified() || ip.IsUnspecified() || ip.Equal(at.IP)
 }
 
 // owner returns the process that has one of these sockets open.

@@ -3,6 +3,7 @@ package load
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"errors"
 	"io"
 	"math/rand/v2"
@@ -23,18 +24,13 @@ func (s *schedule) next(now time.Duration) time.Duration {
 	if s.every == 0 {
 		return now
 	}
-	due := s.first + time.Duration(s.begun)*s.every
+	due := s.upcoming()
 	s.begun++
 	return due
 }
 
-// missed returns how many requests were due before end and never begun.
-func (s *schedule) missed(end time.Duration) int64 {
-	if s.every == 0 {
-		return 0
-	}
-	return max(0, int64((end-s.first+s.every-1)/s.every)-s.begun)
-}
+// upcoming returns when the first request that has not begun is due.
+func (s *schedule) upcoming() time.Duration { return s.first + time.Duration(s.begun)*s.every }
 
 // A caller makes the requests of one connection, one after the other, and
 // counts the answers. How the bytes travel is not its business.
@@ -44,6 +40,9 @@ type caller struct {
 	schedule schedule
 	random   *rand.Rand
 	counter  *counter
+	node     *tally // of counter; nil unless it asks one of several nodes
+
+	unreached error // why it had no connection at the start
 
 	due     time.Duration // of the request under way; its latency counts from here
 	sent    time.Duration
@@ -103,37 +102,72 @@ func (c *caller) receive(now time.Duration, p []byte) (done, reusable bool) {
 	return true, !c.answer.closes
 }
 
-// finish counts a complete answer.
-func (c *caller) finish(now time.Duration) {
+// count calls f with each tally in which a request of this kind counts.
+func (c *caller) count(k Kind, f func(*tally)) {
 	c.counter.mu.Lock()
 	defer c.counter.mu.Unlock()
-	t := &c.counter.now[c.kind]
-	t.took(now - c.due)
-	t.until = now
-	a := &c.answer
-	if a.status < 200 || a.status > 299 {
-		t.fail(reason{status: a.status}, 1, c.name)
-		return
+	f(&c.counter.now[k])
+	if c.node != nil {
+		f(c.node)
 	}
+}
+
+// finish counts a complete answer.
+func (c *caller) finish(now time.Duration) {
+	a := &c.answer
 	if c.kind == Batch || c.kind == Watch { // these have no headers about freshness
 		a.stale = bytes.Contains(a.body, oldResult)
-		if c.kind == Batch && bytes.Count(a.body, fineOne) < BatchSize {
+	}
+	partly := c.kind == Batch && bytes.Count(a.body, fineOne) < BatchSize
+	c.count(c.kind, func(t *tally) {
+		t.took(now-c.due, 1)
+		t.until = now
+		if a.status < 200 || a.status > 299 {
+			t.fail(reason{status: a.status}, 1, c.name)
+			return
+		}
+		if partly {
 			t.fail(partOfBatch, 1, c.name)
 		}
-	}
-	t.answered(a)
+		t.answered(a)
+	})
 }
 
 // fail counts a request without a complete answer.
 func (c *caller) fail(now time.Duration, err error) {
-	c.counter.mu.Lock()
-	defer c.counter.mu.Unlock()
-	t := &c.counter.now[c.kind]
 	why := reasonOf(err)
-	if why == timedOut { // a server that never answers must not look quick
-		t.took(now - c.due)
+	c.count(c.kind, func(t *tally) {
+		if why == timedOut { // a server that never answers must not look quick
+			t.took(now-c.due, 1)
+		}
+		t.fail(why, 1, c.name)
+	})
+}
+
+// abandonSteps bounds the work of abandon, which may count billions of requests.
+const abandonSteps = 1000
+
+// abandon counts the requests that were due from first until end, and have no
+// answer now that the test ends. Each counts with the time that it has waited.
+// Otherwise a node that hangs would leave only its few timeouts in the latencies.
+func (c *caller) abandon(first, end, now time.Duration) {
+	if first >= end {
+		return
 	}
-	t.fail(why, 1, c.name)
+	n, every := int64(1), c.schedule.every
+	if every > 0 {
+		n = int64((end - first + every - 1) / every)
+	}
+	for i, step := int64(0), 1+n/abandonSteps; i < n; i += step {
+		kind, some := c.only, min(step, n-i)
+		if kind == Lookup {
+			kind = c.plan.draw(c.random)
+		}
+		c.count(kind, func(t *tally) {
+			t.took(now-first-time.Duration(i)*every, some)
+			t.unanswered += some
+		})
+	}
 }
 
 var (
@@ -155,6 +189,15 @@ func reasonOf(err error) reason {
 	}
 	if number, ok := errors.AsType[syscall.Errno](err); ok {
 		return reason{text: number.Error()}
+	}
+	if _, ok := errors.AsType[*net.DNSError](err); ok {
+		return reason{text: "host name not resolved"}
+	}
+	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		return reason{text: "certificate not trusted"}
+	}
+	if _, ok := errors.AsType[tls.RecordHeaderError](err); ok {
+		return reason{text: "no TLS there, try http://"}
 	}
 	return reason{text: "connection failed"}
 }

@@ -1,7 +1,10 @@
 package load
 
 import (
+	"crypto/tls"
+	"fmt"
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 )
@@ -27,5 +30,11 @@ func TestARequestAllocatesNothing(t *testing.T) {
 	}
 	if n := testing.AllocsPerRun(500, exchange); n > 0 {
 		t.Errorf("%g allocations for a request, want none", n)
+	}
+}
+
+func TestAPortWithoutTLSIsAReason(t *testing.T) {
+	if got := reasonOf(fmt.Errorf("handshake: %w", tls.RecordHeaderError{})); !strings.Contains(got.text, "http://") {
+		t.Errorf("the reason is %q", got.text)
 	}
 }

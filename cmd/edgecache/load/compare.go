@@ -66,6 +66,7 @@ func Differences(old, now *Result) (found []string) {
 		}
 	}
 	note("url", old.URL, now.URL)
+	note("nodes", max(1, len(old.Nodes)), max(1, len(now.Nodes)))
 	note("rate", old.Rate, now.Rate)
 	note("connections", old.Connections, now.Connections)
 	note("threads", old.Threads, now.Threads)
@@ -75,10 +76,10 @@ func Differences(old, now *Result) (found []string) {
 }
 
 // values returns a figure of all periods but the first, in which connections
-// and caches are still cold.
+// and caches are still cold. A test of one period has nothing else.
 func values(periods []Period, of func(Period) float64) []float64 {
 	var list []float64
-	for _, p := range periods[min(1, len(periods)):] {
+	for _, p := range periods[min(1, max(len(periods)-1, 0)):] {
 		list = append(list, of(p))
 	}
 	return list

@@ -39,3 +39,9 @@ func TestAVerdictNeedsMoreThanChance(t *testing.T) {
 		}
 	}
 }
+
+func TestATestOfOnePeriodIsComparedByThat(t *testing.T) {
+	if v := load.Compare(result(5, 6), result())[1]; v.New != 999 || v.Change != "unclear" {
+		t.Errorf("%+v", v)
+	}
+}

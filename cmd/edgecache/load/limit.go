@@ -13,16 +13,19 @@ import (
 // greater 99th percentile is a failure.
 type Limit struct {
 	text   string
-	kind   string // "": all kinds but invalidations
+	kind   string // or propagation; "": all kinds but invalidations
 	figure string
 	above  bool // greater values fail, or else lower ones
 	value  float64
 	share  bool // value is a percentage of the requests
 }
 
-var limitForm = regexp.MustCompile(`^(?:(` + strings.Join(KindNames[:], "|") + `)\.)?([a-z0-9.]+) *([<>]) *([^ ]+)$`)
+// propagation stands in place of a kind in limits on how the probes showed.
+const propagation = "propagation"
 
-const limitHelp = "a limit like p99>5ms, lookup.p99.9>20ms, failed>0.1%, stale>0, unanswered>0 or rate<49000 expected"
+var limitForm = regexp.MustCompile(`^(?:(` + strings.Join(KindNames[:], "|") + `|` + propagation + `)\.)?([a-z0-9.]+) *([<>]) *([^ ]+)$`)
+
+const limitHelp = "a limit like p99>5ms, lookup.p99.9>20ms, failed>0.1%, stale>0, unanswered>0, rate<49000, propagation.p99>100ms or propagation.missed>0 expected"
 
 // ParseLimit reads a limit.
 func ParseLimit(text string) (Limit, error) {
@@ -38,9 +41,11 @@ func ParseLimit(text string) (Limit, error) {
 		var d time.Duration
 		d, err = time.ParseDuration(m[4])
 		l.value = float64(d) / float64(time.Millisecond)
+	case (l.kind == propagation) != (l.figure == "missed"):
+		return Limit{}, wrong
 	case l.figure == "rate" || l.figure == "unanswered" && l.kind == "":
 		l.value, err = strconv.ParseFloat(strings.TrimSuffix(m[4], "/s"), 64)
-	case l.figure == "failed" || l.figure == "stale":
+	case l.figure == "failed" || l.figure == "stale" || l.figure == "missed":
 		var number string
 		number, l.share = strings.CutSuffix(m[4], "%")
 		l.value, err = strconv.ParseFloat(number, 64)
@@ -64,7 +69,19 @@ func (l *Latency) Named(name string) float64 {
 // nothing is.
 func (l Limit) Missed(r *Result) string {
 	f := &r.All
-	if l.kind != "" {
+	if l.kind == propagation {
+		p := r.Propagation
+		if p == nil || p.Probes == 0 {
+			return l.text + ": there was no probe"
+		}
+		if l.above && l.figure != "missed" && p.All.Missed > 0 && p.All.Latency.Named(l.figure) >= p.TimeoutMS {
+			return fmt.Sprintf("%s: %d of %d probes did not show on all nodes", l.text, p.All.Missed, p.Probes)
+		}
+		f = &Figures{Count: p.Probes, Failed: p.All.Missed, Latency: p.All.Latency}
+		for _, unsent := range p.Failures { // nobody knows whether these would have shown
+			f.Count, f.Failed = f.Count+unsent.Count, f.Failed+unsent.Count
+		}
+	} else if l.kind != "" {
 		i := slices.IndexFunc(r.Kinds, func(k KindFigures) bool { return k.Kind == l.kind })
 		if i < 0 {
 			return fmt.Sprintf("%s: there was no %s", l.text, l.kind)
@@ -77,7 +94,7 @@ func (l Limit) Missed(r *Result) string {
 		value, unit = f.PerSecond, "/s"
 	case "unanswered":
 		value = float64(r.Unanswered)
-	case "failed":
+	case "failed", "missed":
 		value = float64(f.Failed)
 	case "stale":
 		value = float64(f.Stale)

@@ -12,6 +12,10 @@ import (
 // open begins to connect a link that is closed.
 func (l *loop) open(k *link, now time.Duration) {
 	k.life++
+	if k.to == nil {
+		k.retry = now + pause
+		return
+	}
 	fd, err := unix.Socket(k.family, unix.SOCK_STREAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		k.err, k.retry = err, now+pause

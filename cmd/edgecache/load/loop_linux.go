@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"container/heap"
 	"context"
 	"errors"
@@ -34,8 +35,8 @@ type loop struct {
 // A link is a connection of a loop.
 type link struct {
 	*caller
-	index   int32 // in links
-	to      unix.Sockaddr
+	index   int32         // in links
+	to      unix.Sockaddr // nil: the host name was not resolved
 	family  int
 	fd      int   // -1: closed
 	life    int32 // how often it was opened, so that events of an earlier connection are ignored
@@ -60,7 +61,7 @@ func (q *queue) Pop() any {
 	return last
 }
 
-// openLoop connects all callers. Close must be called if there is no error.
+// openLoop connects all callers that it can. Close must be called if there is no error.
 func openLoop(ctx context.Context, callers []*caller, timeout time.Duration) (_ *loop, err error) {
 	l := &loop{epoll: -1, timer: -1, buffer: make([]byte, 64<<10), timeout: timeout, start: time.Now(), end: longestRun}
 	defer func() {
@@ -77,12 +78,19 @@ func openLoop(ctx context.Context, callers []*caller, timeout time.Duration) (_ 
 	if err := unix.EpollCtl(l.epoll, unix.EPOLL_CTL_ADD, l.timer, &unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLET, Fd: -1}); err != nil {
 		return nil, fmt.Errorf("timer: %w", err)
 	}
+	resolved := map[string]*link{}
 	for _, c := range callers {
 		k := &link{caller: c, index: int32(len(l.links)), fd: -1}
-		if k.to, k.family, err = resolve(ctx, c.server().address); err != nil {
-			return nil, err
+		if same := resolved[c.server().address]; same != nil {
+			k.to, k.family, k.err = same.to, same.family, same.err
+		} else {
+			k.to, k.family, k.err = resolve(ctx, c.server().address)
+			resolved[c.server().address] = k
 		}
 		l.links = append(l.links, k)
+	}
+	l.start = time.Now()
+	for _, k := range l.links {
 		l.open(k, 0)
 	}
 	return l, l.connected(ctx)
@@ -109,22 +117,18 @@ func resolve(ctx context.Context, address string) (unix.Sockaddr, int, error) {
 	return &unix.SockaddrInet6{Port: number, Addr: ips[0].As16()}, unix.AF_INET6, nil
 }
 
-// connected waits until all links are open.
+// connected waits until each link is open or has failed.
 func (l *loop) connected(ctx context.Context) error {
 	for _, k := range l.links {
 		for k.opening {
-			if err := l.wait(); err != nil {
-				return err
-			}
-			if ctx.Err() != nil {
-				return context.Cause(ctx)
-			}
 			if l.now() > connectLimit {
-				return fmt.Errorf("%s: no connection within %s", k.server().address, connectLimit)
+				l.broken(k, l.now(), fmt.Errorf("no connection within %s: %w", connectLimit, unix.ETIMEDOUT))
+			} else if err := cmp.Or(l.wait(), context.Cause(ctx)); err != nil {
+				return err
 			}
 		}
 		if k.fd < 0 {
-			return fmt.Errorf("connect to %s: %w", k.server().address, k.err)
+			k.unreached = k.err
 		}
 	}
 	return nil
@@ -132,9 +136,8 @@ func (l *loop) connected(ctx context.Context) error {
 
 func (l *loop) now() time.Duration { return time.Since(l.start) }
 
-// run makes the requests that are due from start until end. It returns how many
-// of them had no answer when it gave up waiting for them.
-func (l *loop) run(ctx context.Context, start time.Time, end time.Duration) (unanswered int64, err error) {
+// run makes the requests that are due from start until end.
+func (l *loop) run(ctx context.Context, start time.Time, end time.Duration) error {
 	l.start, l.end = start, end
 	for _, k := range l.links {
 		k.retry = 0
@@ -144,7 +147,8 @@ func (l *loop) run(ctx context.Context, start time.Time, end time.Duration) (una
 		now := l.now()
 		if ctx.Err() != nil {
 			l.end = min(l.end, now)
-			return l.overdue(), nil // the user did not want to wait for the answers under way
+			l.abandon(now, false) // the user did not want to wait for the answers under way
+			return nil
 		}
 		if now-swept >= tick {
 			l.sweep(now)
@@ -154,32 +158,29 @@ func (l *loop) run(ctx context.Context, start time.Time, end time.Duration) (una
 			l.send(heap.Pop(&l.idle).(*link), now)
 		}
 		if now >= l.end && !l.anyBusy() || now >= l.end+l.timeout {
-			break
+			l.abandon(now, true)
+			return nil
 		}
 		if err := l.wait(); err != nil {
-			return 0, err
+			return err
 		}
 	}
-	unanswered = l.overdue()
-	for _, k := range l.links {
-		if k.busy {
-			unanswered++
-		}
-	}
-	return unanswered, nil
 }
 
-// overdue returns how many requests were due and were never sent.
-func (l *loop) overdue() (n int64) {
+// abandon counts the requests that were due and were never sent, and with
+// underWay also those that wait for their answer.
+func (l *loop) abandon(now time.Duration, underWay bool) {
 	for _, k := range l.links {
-		n += k.schedule.missed(l.end)
-	}
-	for _, k := range l.idle {
-		if k.schedule.every > 0 && k.next < l.end {
-			n++
+		switch {
+		case k.busy && underWay:
+			k.abandon(k.due, l.end, now)
+		case k.schedule.every == 0:
+		case k.busy:
+			k.abandon(k.schedule.upcoming(), l.end, now)
+		default:
+			k.abandon(k.next, l.end, now)
 		}
 	}
-	return n
 }
 
 func (l *loop) anyBusy() bool {
@@ -202,8 +203,8 @@ func (l *loop) sweep(now time.Duration) {
 
 // queue makes a link wait until its next request is due.
 func (l *loop) queue(k *link, now time.Duration) {
-	if k.next = k.schedule.next(now); k.schedule.every == 0 && k.fd < 0 {
-		k.next = max(k.next, k.retry)
+	if k.next = k.schedule.next(now); k.schedule.every == 0 && k.fd < 0 && k.retry > now {
+		k.next = now + idlePause
 	}
 	heap.Push(&l.idle, k)
 }

@@ -92,12 +92,34 @@ func (r *recorder) finish() *Result {
 	r.result.Busy = math.Round((processorTime()-r.used).Seconds()/time.Since(r.start).Seconds()*100) / 100
 	r.result.Seconds = math.Round(seconds*1e3) / 1e3
 	all := r.total.all()
+	if len(r.o.Nodes) > 1 {
+		r.result.Nodes = r.nodes(seconds)
+	}
 	seconds = max(seconds, all.until.Seconds()) // a slow server answers the last requests later
 	r.result.All, r.result.Curve = all.figures(r.names, seconds), curve(all.latency)
 	for k := range r.total {
+		r.result.Unanswered += r.total[k].unanswered
 		if f := r.total[k].figures(r.names, seconds); f.Count > 0 {
 			r.result.Kinds = append(r.result.Kinds, KindFigures{Kind(k).String(), f})
 		}
 	}
 	return &r.result
+}
+
+// nodes returns the figures of each node, once the drivers are done.
+func (r *recorder) nodes(seconds float64) (rows []NodeFigures) {
+	for i, node := range r.o.Nodes {
+		sum := newTally()
+		for _, c := range r.counters {
+			if c.nodes[i] != nil {
+				sum.add(c.nodes[i])
+			}
+		}
+		row := NodeFigures{Node: node, Figures: sum.figures(r.names, max(seconds, sum.until.Seconds())), Unanswered: sum.unanswered, LastAnswerS: -1}
+		if sum.until > 0 {
+			row.LastAnswerS = math.Round(sum.until.Seconds()*1e3) / 1e3
+		}
+		rows = append(rows, row)
+	}
+	return rows
 }

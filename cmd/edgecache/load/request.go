@@ -36,6 +36,9 @@ func (k Kind) String() string { return KindNames[k] }
 // Placeholder stands for the name in the URL of a lookup.
 const Placeholder = "{name}"
 
+// lookupPath is where a node answers lookups.
+const lookupPath = "/v1/services/" + Placeholder
+
 // A server is where the requests of a connection go.
 type server struct {
 	address string // host:port
@@ -113,7 +116,8 @@ func newName(text string) name {
 	return name{path: []byte(strings.ReplaceAll(url.QueryEscape(text), "+", "%20")), json: quoted}
 }
 
-// A plan says which requests the connections send. All of them share it.
+// A plan says which requests the connections send. All connections to a
+// node share it.
 type plan struct {
 	lookup target   // with the place of the name
 	node   target   // for batches and watches

@@ -25,6 +25,8 @@ type Result struct {
 	Unanswered  int64         `json:"unanswered"` // requests that were due, and had no answer when the test ended
 	All         Figures       `json:"all"`        // of all requests but invalidations
 	Kinds       []KindFigures `json:"kinds"`
+	Nodes       []NodeFigures `json:"nodes,omitempty"`       // only if there are several; URL is then that of the first
+	Propagation *Propagation  `json:"propagation,omitempty"` // only with probes
 	Periods     []Period      `json:"periods"`
 	Curve       []Point       `json:"curve"`
 	Busy        float64       `json:"busy"` // processors that the load test itself used, on average
@@ -34,6 +36,36 @@ type Result struct {
 type KindFigures struct {
 	Kind string `json:"kind"`
 	Figures
+}
+
+// NodeFigures are the figures of the requests to one node.
+type NodeFigures struct {
+	Node string `json:"node"`
+	Figures
+	Unanswered  int64   `json:"unanswered"`
+	LastAnswerS float64 `json:"last_answer_s"` // since the start; -1: there was none
+}
+
+// Propagation says how long the probes took to show on the nodes.
+type Propagation struct {
+	Probes    uint64      `json:"probes"`   // that the admin port acknowledged; no others count
+	Failures  []Failure   `json:"failures"` // of the probes that it did not acknowledge
+	TimeoutMS float64     `json:"timeout_ms"`
+	All       Shown       `json:"all"` // for each probe, the slowest node
+	Nodes     []NodeShown `json:"nodes"`
+}
+
+// Shown has the times from sending a probe until a client heard of it.
+type Shown struct {
+	Latency Latency `json:"latency_ms"` // a missed probe counts with the timeout
+	Missed  uint64  `json:"missed"`     // probes that did not show within the timeout
+}
+
+// NodeShown says how the probes showed on one node.
+type NodeShown struct {
+	Node string `json:"node"`
+	Shown
+	Problem string `json:"problem,omitempty"` // why its watch failed, the last time that it did
 }
 
 // Figures are the numbers of some requests.
@@ -99,7 +131,7 @@ func newLatency(h *hdrhistogram.Histogram) Latency {
 
 // figures returns the numbers of a tally.
 func (t *tally) figures(names []string, seconds float64) Figures {
-	answers := uint64(t.latency.TotalCount())
+	answers := uint64(t.latency.TotalCount() - t.unanswered)
 	f := Figures{Latency: newLatency(t.latency), Failures: []Failure{}, Stale: t.staleAll, StaleBy: t.stale, Asked: t.asked, OldestS: t.oldest}
 	f.Count = answers
 	for r, failed := range t.failed {

@@ -1,13 +1,12 @@
 package load
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
-	"fmt"
 	"io"
 	"net"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
@@ -20,15 +19,30 @@ type sockets struct {
 	timeout time.Duration
 }
 
-// openSockets connects all callers. Close must be called if there is no error.
+// openSockets connects all callers that it can. Close must be called if there is
+// no error.
 func openSockets(ctx context.Context, callers []*caller, config *tls.Config, timeout time.Duration) (*sockets, error) {
 	s := &sockets{callers: callers, conns: make([]net.Conn, len(callers)), tls: config, timeout: timeout}
+	byServer := map[server][]int{}
 	for i, c := range callers {
-		var err error
-		if s.conns[i], err = s.dial(ctx, c.server()); err != nil {
-			s.close()
-			return nil, fmt.Errorf("connect to %s: %w", c.server().address, err)
-		}
+		byServer[c.server()] = append(byServer[c.server()], i)
+	}
+	var all sync.WaitGroup
+	for to, indexes := range byServer {
+		all.Go(func() {
+			var err error
+			for _, i := range indexes {
+				if err == nil {
+					s.conns[i], err = s.dial(ctx, to)
+				}
+				callers[i].unreached = err
+			}
+		})
+	}
+	all.Wait()
+	if ctx.Err() != nil {
+		s.close()
+		return nil, context.Cause(ctx)
 	}
 	return s, nil
 }
@@ -48,34 +62,23 @@ func (s *sockets) dial(ctx context.Context, to server) (net.Conn, error) {
 	return (&tls.Dialer{NetDialer: &dialer, Config: config}).DialContext(ctx, "tcp", to.address)
 }
 
-// run makes the requests that are due from start until end. It returns how many
-// of them had no answer when it gave up waiting for them.
-func (s *sockets) run(ctx context.Context, start time.Time, end time.Duration) (unanswered int64, err error) {
+// run makes the requests that are due from start until end.
+func (s *sockets) run(ctx context.Context, start time.Time, end time.Duration) error {
 	var all sync.WaitGroup
-	var sum atomic.Int64
 	errs := make([]error, len(s.callers))
 	for i := range s.callers {
-		all.Go(func() {
-			n, err := s.drive(ctx, i, start, end)
-			sum.Add(n)
-			errs[i] = err
-		})
+		all.Go(func() { errs[i] = s.drive(ctx, i, start, end) })
 	}
 	all.Wait()
-	for _, err := range errs {
-		if err != nil {
-			return 0, err
-		}
-	}
-	return sum.Load(), nil
+	return cmp.Or(errs...)
 }
 
 // drive makes the requests of one caller.
-func (s *sockets) drive(ctx context.Context, i int, start time.Time, end time.Duration) (unanswered int64, err error) {
+func (s *sockets) drive(ctx context.Context, i int, start time.Time, end time.Duration) error {
 	c := s.callers[i]
 	alarm, err := newAlarm()
 	if err != nil {
-		return 0, err
+		return err
 	}
 	defer alarm.close()
 	stop := context.AfterFunc(ctx, alarm.ring)
@@ -85,19 +88,19 @@ func (s *sockets) drive(ctx context.Context, i int, start time.Time, end time.Du
 		now := time.Since(start)
 		due := c.schedule.next(now)
 		if due >= end {
-			return 0, nil
+			return nil
 		}
 		if due > now {
 			alarm.wait(due - now)
 		}
 		if now = time.Since(start); ctx.Err() != nil || now >= end+s.timeout {
-			if end = min(now, end); c.schedule.every > 0 && due < end {
-				unanswered = 1
+			if c.schedule.every > 0 {
+				c.abandon(due, min(now, end), now)
 			}
-			return unanswered + c.schedule.missed(end), nil
+			return nil
 		}
 		if !s.ask(ctx, i, due, start, buffer) && c.schedule.every == 0 {
-			alarm.wait(pause)
+			alarm.wait(idlePause)
 		}
 	}
 }

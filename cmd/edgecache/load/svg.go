@@ -4,115 +4,202 @@ import (
 	"encoding/xml"
 	"fmt"
 	"math"
+	"strconv"
 	"strings"
 	"time"
 )
 
 // The measures of the drawing, in pixels.
 const (
-	svgWidth  = 960
-	svgLeft   = 70
-	svgHeight = 220 // of one plot
-	svgGap    = 70
+	svgWidth = 960
+	svgLeft  = 70
+	svgTall  = 200 // a plot of latencies
+	svgLow   = 120 // a plot of rates
+	svgGap   = 70
 )
 
-// SVG draws the latencies by percentile and by time. The title may be any text.
+const (
+	blue  = "#1f6feb"
+	amber = "#9a6700"
+	red   = "#d1242f"
+	grey  = "#6e7781"
+)
+
+// SVG draws the latencies by percentile, and by time the latencies, the rate, the
+// failures and the stale answers. The title may be any text.
 func (r *Result) SVG(title string) []byte {
 	var b strings.Builder
-	height := 2*svgHeight + 2*svgGap + 40
+	const height = 2*svgTall + 2*svgLow + 4*svgGap + 40
 	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" font-family="sans-serif" font-size="12">`+"\n", svgWidth, height)
 	fmt.Fprintf(&b, `<rect width="%d" height="%d" fill="#fff"/>`+"\n", svgWidth, height)
 	writeText(&b, svgLeft, 24, "start", "#000", title)
+	r.drawPercentiles(&b)
 
-	var byShare, p50, p99, most []spot
-	for _, p := range r.Curve {
-		if p.Percentile < 100 {
-			byShare = append(byShare, spot{-math.Log10(1 - p.Percentile/100), p.MS})
-		}
-	}
-	if n := len(byShare); n > 0 {
-		byShare = append(byShare, spot{byShare[n-1].x + 0.125, r.Curve[len(r.Curve)-1].MS})
-	}
+	var p50, p99, most, rate, wanted, failed, stale []spot
+	before := 0.0
 	for _, p := range r.Periods {
-		p50, p99, most = append(p50, spot{p.At, p.P50}), append(p99, spot{p.At, p.P99}), append(most, spot{p.At, p.Max})
-	}
-	first := newPlot(svgGap, [][]spot{byShare})
-	first.grid(&b, "latency by percentile")
-	for i, label := range []string{"0", "90", "99", "99.9", "99.99", "99.999", "99.9999"} {
-		if float64(i) <= first.right {
-			writeText(&b, first.x(float64(i)), first.top+svgHeight+16, "middle", "#000", label+"%")
+		if p.Max > 0 { // without an answer there is no latency
+			p50, p99, most = append(p50, spot{p.At, p.P50}), append(p99, spot{p.At, p.P99}), append(most, spot{p.At, p.Max})
 		}
+		seconds := max(p.At-before, 1e-3)
+		steps := func(line []spot, v float64) []spot { return append(line, spot{before, v}, spot{p.At, v}) }
+		rate, failed, stale = steps(rate, p.PerSecond), steps(failed, float64(p.Failed)/seconds), steps(stale, float64(p.Stale)/seconds)
+		before = p.At
 	}
-	first.line(&b, byShare, "#1f6feb")
-	second := newPlot(2*svgGap+svgHeight, [][]spot{p50, p99, most})
-	second.grid(&b, "latency by time")
-	step := max(1, math.Ceil(second.right/8))
-	for at := 0.0; at <= second.right; at += step {
-		writeText(&b, second.x(at), second.top+svgHeight+16, "middle", "#000", fmt.Sprintf("%gs", at))
+	if r.Rate > 0 {
+		wanted = []spot{{0, r.Rate}, {min(r.Seconds, before), r.Rate}}
 	}
-	for i, line := range []struct {
-		of           []spot
-		colour, name string
-	}{{most, "#d1242f", "max"}, {p99, "#9a6700", "p99"}, {p50, "#1f6feb", "p50"}} {
-		second.line(&b, line.of, line.colour)
-		writeText(&b, svgWidth-svgLeft-float64(40*i), second.top-10, "end", line.colour, line.name)
+	top := 2.0*svgGap + svgTall
+	for _, p := range []*plot{
+		latencyPlot("latency by time", line{"max", red, most}, line{"p99", amber, p99}, line{"p50", blue, p50}),
+		ratePlot("answers a second", line{"--rate", grey, wanted}, line{"answers", blue, rate}),
+		ratePlot("failures and stale answers a second",
+			line{fmt.Sprintf("stale: %d in all", r.All.Stale), amber, stale}, line{fmt.Sprintf("failed: %d in all", r.All.Failed), red, failed}),
+	} {
+		p.top, p.right = top, max(before, 1e-9)
+		p.draw(&b)
+		step := roundUp(p.right / 8)
+		for i := 0.0; i*step <= p.right && before > 0; i++ {
+			p.mark(&b, i*step, fmt.Sprintf("%.6gs", i*step))
+		}
+		top += p.height + svgGap
 	}
 	b.WriteString("</svg>\n")
 	return []byte(b.String())
 }
 
-// A spot is a point of a line: something, and a latency in milliseconds.
-type spot struct{ x, ms float64 }
-
-// A plot has a logarithmic scale of latencies, from a power of ten to another.
-type plot struct {
-	top       float64
-	right     float64 // the greatest x
-	low, high float64 // powers of ten
+// drawPercentiles draws the curve on a scale that gives each further nine the same room.
+func (r *Result) drawPercentiles(b *strings.Builder) {
+	nines := func(percentile float64) float64 { return -math.Log10(1 - percentile/100) }
+	var curve []spot
+	for _, p := range r.Curve {
+		if p.Percentile < 100 {
+			curve = append(curve, spot{nines(p.Percentile), p.MS})
+		}
+	}
+	right := 1e-9
+	if n := len(curve); n > 0 {
+		right = curve[n-1].x + 0.125
+		curve = append(curve, spot{right, r.Curve[len(r.Curve)-1].MS})
+	}
+	p := latencyPlot("latency by percentile", line{"", blue, curve})
+	p.top, p.right = svgGap, right
+	p.draw(b)
+	for _, percentile := range []float64{0, 50, 90, 99, 99.9, 99.99, 99.999, 99.9999} {
+		if x := nines(percentile); x <= right {
+			p.mark(b, x, fmt.Sprintf("%g%%", percentile))
+		}
+	}
 }
 
-func newPlot(top float64, lines [][]spot) plot {
-	p := plot{top: top, right: 1e-9, low: math.Inf(1), high: math.Inf(-1)}
-	for _, line := range lines {
-		for _, s := range line {
-			p.right = max(p.right, s.x)
-			if s.ms > 0 {
-				p.low, p.high = min(p.low, math.Floor(math.Log10(s.ms))), max(p.high, math.Ceil(math.Log10(s.ms)))
+// A spot is a point of a line.
+type spot struct{ x, value float64 }
+
+type line struct {
+	name, colour string
+	spots        []spot
+}
+
+// A plot has lines over a grid.
+type plot struct {
+	title       string
+	lines       []line
+	top, height float64
+	right       float64                     // the greatest x
+	levels      []float64                   // of the grid, from the lowest to the highest
+	scale       func(value float64) float64 // equal steps of its result are equally high
+	label       func(value float64) string
+}
+
+// latencyPlot has a logarithmic scale of milliseconds, from a power of ten to another.
+func latencyPlot(title string, lines ...line) *plot {
+	low, high := math.Inf(1), math.Inf(-1)
+	for _, l := range lines {
+		for _, s := range l.spots {
+			if s.value > 0 {
+				low, high = min(low, math.Floor(math.Log10(s.value))), max(high, math.Ceil(math.Log10(s.value)))
 			}
 		}
 	}
-	if p.low > p.high {
-		p.low, p.high = 0, 1
+	if low > high {
+		low, high = 0, 1
 	}
-	p.high = max(p.high, p.low+1)
+	p := &plot{
+		title: title, lines: lines, height: svgTall,
+		scale: func(ms float64) float64 { return math.Log10(max(ms, 1e-6)) },
+		label: func(ms float64) string { return time.Duration(math.Round(ms * 1e6)).String() },
+	}
+	for power := low; power <= max(high, low+1); power++ {
+		p.levels = append(p.levels, math.Pow(10, power))
+	}
 	return p
+}
+
+// ratePlot has a linear scale from 0.
+func ratePlot(title string, lines ...line) *plot {
+	most := 1.0
+	for _, l := range lines {
+		for _, s := range l.spots {
+			most = max(most, s.value)
+		}
+	}
+	p := &plot{
+		title: title, lines: lines, height: svgLow,
+		scale: func(v float64) float64 { return v },
+		label: func(v float64) string { return strconv.FormatFloat(v, 'f', 0, 64) },
+	}
+	step := max(1, roundUp(most/4))
+	for level := 0.0; level < most+step; level += step {
+		p.levels = append(p.levels, level)
+	}
+	return p
+}
+
+// roundUp returns the next number that is 1, 2 or 5 times a power of ten.
+func roundUp(v float64) float64 {
+	power := math.Pow(10, math.Floor(math.Log10(v)))
+	for _, times := range []float64{1, 2, 5} {
+		if times*power >= v {
+			return times * power
+		}
+	}
+	return 10 * power
 }
 
 func (p *plot) x(v float64) float64 { return svgLeft + v/p.right*(svgWidth-2*svgLeft) }
 
-func (p *plot) y(ms float64) float64 {
-	share := (math.Log10(max(ms, 1e-6)) - p.low) / (p.high - p.low)
-	return p.top + svgHeight*(1-min(max(share, 0), 1))
+func (p *plot) y(value float64) float64 {
+	low, high := p.scale(p.levels[0]), p.scale(p.levels[len(p.levels)-1])
+	return p.top + p.height*(1-min(max((p.scale(value)-low)/(high-low), 0), 1))
 }
 
-func (p *plot) grid(b *strings.Builder, title string) {
-	writeText(b, svgLeft, p.top-10, "start", "#000", title)
-	for power := p.low; power <= p.high; power++ {
-		ms := math.Pow(10, power)
-		fmt.Fprintf(b, `<path d="M%d %.1fH%d" stroke="#d0d7de"/>`+"\n", svgLeft, p.y(ms), svgWidth-svgLeft)
-		writeText(b, svgLeft-6, p.y(ms)+4, "end", "#000", time.Duration(math.Round(ms*1e6)).String())
+func (p *plot) draw(b *strings.Builder) {
+	writeText(b, svgLeft, p.top-10, "start", "#000", p.title)
+	for _, level := range p.levels {
+		fmt.Fprintf(b, `<path d="M%d %.1fH%d" stroke="#d0d7de"/>`+"\n", svgLeft, p.y(level), svgWidth-svgLeft)
+		writeText(b, svgLeft-6, p.y(level)+4, "end", "#000", p.label(level))
+	}
+	legend := float64(svgWidth - svgLeft)
+	for _, l := range p.lines {
+		if len(l.spots) == 0 {
+			continue
+		}
+		b.WriteString(`<polyline fill="none" stroke-width="1.5" stroke="` + l.colour + `" points="`)
+		for _, s := range l.spots {
+			fmt.Fprintf(b, "%.1f,%.1f ", p.x(s.x), p.y(s.value))
+		}
+		b.WriteString(`"/>` + "\n")
+		if l.name != "" {
+			writeText(b, legend, p.top-10, "end", l.colour, l.name)
+			legend -= float64(7*len(l.name) + 16)
+		}
 	}
 }
 
-func (p *plot) line(b *strings.Builder, line []spot, colour string) {
-	if len(line) == 0 {
-		return
-	}
-	b.WriteString(`<polyline fill="none" stroke-width="1.5" stroke="` + colour + `" points="`)
-	for _, s := range line {
-		fmt.Fprintf(b, "%.1f,%.1f ", p.x(s.x), p.y(s.ms))
-	}
-	b.WriteString(`"/>` + "\n")
+// mark draws a place on the horizontal axis.
+func (p *plot) mark(b *strings.Builder, x float64, label string) {
+	fmt.Fprintf(b, `<path d="M%.1f %.1fv%.0f" stroke="#000" stroke-opacity="0.08"/>`+"\n", p.x(x), p.top, p.height+4)
+	writeText(b, p.x(x), p.top+p.height+18, "middle", "#000", label)
 }
 
 // writeText writes a text that cannot be markup, and whose direction cannot

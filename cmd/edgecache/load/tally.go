@@ -35,13 +35,14 @@ type failure struct {
 
 // A tally counts the requests of one kind.
 type tally struct {
-	latency  *hdrhistogram.Histogram // of all answers and timeouts, in nanoseconds
-	failed   map[reason]failure
-	stale    map[string]uint64 // old answers, by the details of Cache-Status
-	staleAll uint64
-	asked    uint64        // answers for which the cache had to ask its registry
-	oldest   int64         // seconds; -1: no answer said its age
-	until    time.Duration // when the last answer came
+	latency    *hdrhistogram.Histogram // of all answers, timeouts and unanswered requests, in nanoseconds
+	failed     map[reason]failure
+	stale      map[string]uint64 // old answers, by the details of Cache-Status
+	staleAll   uint64
+	unanswered int64         // requests that were due, and had no answer when the test ended
+	asked      uint64        // answers for which the cache had to ask its registry
+	oldest     int64         // seconds; -1: no answer said its age
+	until      time.Duration // when the last answer came
 }
 
 // maxDetails bounds the details that are told apart, because any server may send
@@ -69,7 +70,7 @@ func (p *period) reset() {
 		t.latency.Reset()
 		clear(t.failed)
 		clear(t.stale)
-		t.staleAll, t.asked, t.oldest, t.until = 0, 0, -1, 0
+		t.staleAll, t.unanswered, t.asked, t.oldest, t.until = 0, 0, 0, -1, 0
 	}
 }
 
@@ -91,6 +92,7 @@ func (t *tally) add(o *tally) {
 		t.stale[detail] += n
 	}
 	t.staleAll += o.staleAll
+	t.unanswered += o.unanswered
 	t.asked += o.asked
 	t.oldest = max(t.oldest, o.oldest)
 	t.until = max(t.until, o.until)
@@ -105,8 +107,9 @@ func (t *tally) fail(r reason, count uint64, example int) {
 	t.failed[r] = f
 }
 
-func (t *tally) took(d time.Duration) {
-	_ = t.latency.RecordValue(min(max(int64(d), 1), longest)) // a value between the limits is always recorded
+// took counts n requests with a latency.
+func (t *tally) took(d time.Duration, n int64) {
+	_ = t.latency.RecordValues(min(max(int64(d), 1), longest), n) // a value between the limits is always recorded
 }
 
 // answered counts an answer with the freshness that it states.
@@ -126,8 +129,17 @@ func (t *tally) answered(a *answer) {
 // A counter has the tallies of the connections of one thread. The thread counts
 // in one period while the other one is read.
 type counter struct {
-	mu  sync.Mutex // protects now
-	now *period
+	mu    sync.Mutex // protects now and the tallies of nodes
+	now   *period
+	nodes []*tally // of the whole test; nil for a node that the thread does not ask
+}
+
+// of returns the tally of a node. It is called before the test begins.
+func (c *counter) of(node int) *tally {
+	if c.nodes[node] == nil {
+		c.nodes[node] = newTally()
+	}
+	return c.nodes[node]
 }
 
 // swap returns the tallies since the last call. From now on, the counter uses

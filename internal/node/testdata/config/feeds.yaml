@@ -11,3 +11,5 @@ feeds:
   - {name: words, type: kafka, topic: users, actions: {d: remove}}
   - {name: login, type: kafka, topic: users, address: "http://127.0.0.1:9092", username: reader, password: x}
   - {name: limits, type: kafka, topic: users, begin: latest, max_bytes: 10GiB, sasl: scram}
+  - {name: writes, type: kafka, topic: users, registry: users, write: true, ttl: ttl, ttl_unit: 0s, history: 1s, results: {topic: users, change: done}}
+  - {name: reads, type: kafka, topic: users, results: {topic: done}}

@@ -1,0 +1,128 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/mirror/upstream"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// askOrigin asks for the head of a mirror's base URL. Few APIs have anything there, so
+// every status counts as an answer, except those of a gateway without a server behind it.
+func (p *patient) askOrigin(ctx context.Context, name string, origin *upstream.Source) error {
+	sent := time.Now()
+	resp, err := origin.Send(ctx, mirror.Passed{Method: http.MethodHead, Target: "/"})
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	if date, ok := mirror.ParseDate(resp.Header.Get("Date")); ok && resp.Header["Age"] == nil {
+		p.dates.Note(name, sent, time.Now(), date)
+	}
+	if resp.StatusCode >= http.StatusBadGateway && resp.StatusCode <= http.StatusGatewayTimeout {
+		return fmt.Errorf("the origin answers with status %d", resp.StatusCode)
+	}
+	return nil
+}
+
+// askOriginsOfLeaf asks the addresses to which a leaf sends the requests that pass.
+func (p *patient) askOriginsOfLeaf(ctx context.Context, n *doctor.Notes) {
+	var asking sync.WaitGroup
+	defer asking.Wait()
+	for key, o := range p.cfg.MirrorPorts {
+		if o.Address == "" {
+			continue
+		}
+		asking.Go(func() {
+			origin, err := upstream.New(*o)
+			if err == nil {
+				defer origin.Close()
+				err = p.askOrigin(ctx, o.Name, origin)
+			}
+			if err != nil {
+				n.Wrong("open the way to it, or correct "+key+".address", "%s: writes and requests that pass would fail: %v", o.Name, err)
+			}
+		})
+	}
+}
+
+// fewReads are too few to say what most requests do.
+const fewReads = 20
+
+// lookAtMirrors finds out whether the mirrors of the running node store what clients ask for.
+func (p *patient) lookAtMirrors(_ context.Context, n *doctor.Notes) {
+	if p.running == nil || len(p.running.Mirrors) == 0 {
+		return
+	}
+	where := ""
+	if p.running.Parent != nil {
+		where = "on the members, "
+	}
+	for _, m := range p.running.Mirrors {
+		key := "registries." + m.Name
+		if missing := strings.Join(m.MissingVary, ", "); missing != "" {
+			n.Doubt(fmt.Sprintf("%sadd %s to %s.vary", where, missing, key), "%s: responses vary by %s, so requests with such a header are not cached", m.Name, missing)
+		}
+		all, why := reads(&m), passReasons(&m)
+		why = slices.DeleteFunc(why, func(reason string) bool { return reason == "rule" }) // that is on purpose
+		if passed := m.Requests["pass"] - min(m.Passed["rule"], m.Requests["pass"]); all >= fewReads && passed > all/2 && len(why) > 0 {
+			because, mend := explainPass(why[0], key)
+			if mend = where + mend; where != "" && why[0] == "credentials" {
+				mend = "a leaf stores nothing for a credential: send these clients to a member"
+			}
+			n.Doubt(mend, "%s: %d of %d reads went past the cache, and would fail in an outage; mostly because %s", m.Name, passed, all, because)
+		}
+		n.Saw("%s listens at %s", m.Name, m.Listen)
+	}
+	p.lookForOldMembers(n)
+}
+
+// lookForOldMembers names the members that cannot have a mirror. They announce no registries.
+func (p *patient) lookForOldMembers(n *doctor.Notes) {
+	for _, m := range p.members {
+		if m.State == "alive" && m.Duties == nil && m.Name != p.running.Node {
+			n.Doubt("upgrade it, and give it the same mirrors", "member %s (%s) is too old for mirrors, and refuses a purge that names one", m.Name, m.Version)
+		}
+	}
+}
+
+// reads returns how many requests of a mirror could have been answered from the cache.
+func reads(m *registry.MirrorStatus) uint64 {
+	r := m.Requests
+	return r["hit"] + r["stale"] + r["revalidated"] + r["miss"] + r["pass"]
+}
+
+// passReasons returns why requests have passed, beginning with the most frequent reason.
+func passReasons(m *registry.MirrorStatus) (reasons []string) {
+	for reason, count := range m.Passed {
+		if count > 0 {
+			reasons = append(reasons, reason)
+		}
+	}
+	slices.SortFunc(reasons, func(a, b string) int { return cmp.Or(cmp.Compare(m.Passed[b], m.Passed[a]), cmp.Compare(a, b)) })
+	return reasons
+}
+
+// explainPass returns what a reason means, and what to do about it. key is that of the mirror.
+func explainPass(reason, key string) (because, mend string) {
+	switch reason {
+	case "credentials":
+		return "they have Authorization or Cookie", "set " + key + ".credentials to separate, or give the node a credential of its own in token_file"
+	case "vary":
+		return "the responses vary by a header that is not part of their names", "add that header to " + key + ".vary; nothing helps against Vary: *"
+	case "private":
+		return "the responses have private, no-store or Set-Cookie", "change the origin; against no-store, a ttl in " + key + ".rules helps too"
+	case "size":
+		return "the responses are too large", "raise " + key + ".max_body, or give these paths a rule with pass"
+	}
+	return "of the reason " + reason, `see "See what it does" in docs/connect/http.md`
+}

@@ -1,0 +1,66 @@
+package main
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
+	"github.com/edgecache/edgecache/registry"
+)
+
+func TestOperatorsSeeWhyAMirrorStoresNothing(t *testing.T) {
+	origin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Vary", "User-Agent")
+		io.WriteString(w, "hello")
+	}))
+	defer origin.Close()
+	config, ports := withPorts(t, portsFile+`registries:
+  - {name: api, type: http, address: "`+origin.URL+`", listen: "127.0.0.1:OTHER"}
+  - {name: gone, type: http, address: "`+deadURL(t)+`", listen: "127.0.0.1:0"}
+`)
+	s := startServe(t, "--config", config)
+	for range fewReads {
+		if status, body := s.request("GET", "http://127.0.0.1:"+ports["OTHER"]+"/a"); status != 200 || body != "hello" {
+			t.Fatalf("%d %s", status, body)
+		}
+	}
+	_, found := diagnose(t, config)
+	expectFinding(t, found, "registries", true, "gone: ", "correct registries.gone.address")
+	expectFinding(t, found, "mirrors", false, "api: responses vary by User-Agent", "add User-Agent to registries.api.vary")
+	expectFinding(t, found, "mirrors", false, "api: 20 of 20 reads went past the cache", "registries.api.vary")
+
+	_, status, _ := command(t, s.base, "status")
+	_, metrics := s.request("GET", s.base+"/metrics")
+	for _, want := range []string{"127.0.0.1:" + ports["OTHER"], "vary 20", "mirror api: requests pass until vary has User-Agent",
+		`edgecache_mirror_requests_total{outcome="pass",registry="api"} 20`, `edgecache_mirror_passed_total{reason="vary",registry="api"} 20`} {
+		if !strings.Contains(status+metrics, want) {
+			t.Errorf("neither the metrics nor the status have %q:\n%s", want, status)
+		}
+	}
+}
+
+func TestDoctorNamesOldMembersAndNoPassesThatRulesAskFor(t *testing.T) {
+	ruled := registry.MirrorStatus{Name: "api", Requests: map[string]uint64{"pass": 100}, Passed: map[string]uint64{"rule": 90, "size": 10}}
+	p := &patient{
+		running: &nodeState{NodeStatus: registry.NodeStatus{Node: "self", Mirrors: []registry.MirrorStatus{ruled}}},
+		members: []registry.MemberStatus{{Name: "self", State: "alive"}, {Name: "new", State: "alive", Duties: &registry.MemberDuties{}},
+			{Name: "dead", State: "failed"}, {Name: "old", State: "alive", Version: "08b8249"}},
+	}
+	var notes doctor.Notes
+	p.lookAtMirrors(t.Context(), &notes)
+	if found := notes.Report().Findings; len(found) != 1 || !strings.HasPrefix(found[0].What, "member old (08b8249) is too old") {
+		t.Errorf("%+v", found)
+	}
+}
+
+func TestDoctorAsksWhereALeafSendsWhatPasses(t *testing.T) {
+	dead := deadURL(t)
+	config, _ := withPorts(t, portsFile+`parent: {address: ["`+strings.TrimPrefix(dead, "http://")+`"], insecure: true}
+mirrors: [{name: api, listen: "127.0.0.1:0", address: "`+dead+`"}]
+`)
+	_, found := diagnose(t, config)
+	expectFinding(t, found, "registries", true, "api: writes and requests that pass would fail", "mirrors.api.address")
+}

@@ -1,0 +1,100 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/internal/term"
+)
+
+func forgetCommand(g *globals) *cobra.Command {
+	var failed bool
+	cmd := &cobra.Command{
+		Use:   "forget NODE... | --failed",
+		Short: "Remove dead nodes from the cluster, or make a node leave",
+		Long: "Remove dead nodes from the cluster, by their names or ids: nobody waits for them any more, and they do\n" +
+			"not count in majorities. They must be gone for good: one that comes back enters anew.\n" +
+			"The node that is asked itself drains, leaves the cluster and ends, so name it last. One that lives on\n" +
+			"and does not want to go is expelled, see edgecache members expel.",
+		Example: "  edgecache forget edge-3 edge-4\n  edgecache forget --failed",
+		Args: func(_ *cobra.Command, args []string) error {
+			if failed == (len(args) > 0) {
+				return errors.New("either names of nodes or --failed expected")
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return g.ask(func(c *client.Client) error {
+				if failed {
+					return g.forgetFailed(cmd.Context(), c)
+				}
+				return g.forgetEach(args, func(name string) error { return c.Forget(cmd.Context(), name) })
+			})
+		},
+	}
+	cmd.Flags().BoolVar(&failed, "failed", false, "remove all members whose state is failed")
+	return cmd
+}
+
+// forgetEach goes on after a member that the node refuses to forget, and ends if
+// the node does not answer. It returns the last error, and prints those before.
+func (g *globals) forgetEach(members []string, forget func(member string) error) (last error) {
+	for _, member := range members {
+		err := forget(member)
+		if err == nil {
+			continue
+		}
+		if last != nil {
+			fmt.Fprintln(g.stderr, "edgecache:", term.Clean(last.Error()))
+		}
+		last = err
+		if p, ok := errors.AsType[*client.Problem](err); !ok || p.Kind() != "not-found" && p.Kind() != "bad-request" {
+			break
+		}
+	}
+	return last
+}
+
+// forgetFailed forgets the failed members by their ids, since their successors
+// may have their names.
+func (g *globals) forgetFailed(ctx context.Context, c *client.Client) error {
+	members, err := c.Members(ctx)
+	if err != nil {
+		return err
+	}
+	if s, err := c.Status(ctx); err == nil && s.Parent != nil {
+		return errors.New("this node is a leaf, and does not know which members have failed: ask a member")
+	}
+	var ids []string
+	names := map[string]string{}
+	for _, m := range members {
+		switch m.State {
+		case "failed":
+			ids, names[m.ID] = append(ids, m.ID), m.Name
+		case "suspect":
+			fmt.Fprintf(g.stderr, "%s is only suspect, and stays: it may be alive\n", term.Clean(m.Name))
+		}
+	}
+	done := []string{}
+	err = g.forgetEach(ids, func(id string) error {
+		err := c.Forget(ctx, id)
+		if p, ok := errors.AsType[*client.Problem](err); err != nil && (!ok || p.Kind() != "not-found") { // else its successor was faster
+			return err
+		}
+		if done = append(done, id); g.output != "json" {
+			fmt.Fprintf(g.stdout, "%s (%s) is forgotten\n", term.Clean(names[id]), term.Clean(id))
+		}
+		return nil
+	})
+	if g.output == "json" {
+		return errors.Join(err, g.printJSON(map[string][]string{"forgotten": done}))
+	}
+	if len(ids) == 0 {
+		fmt.Fprintln(g.stdout, "no member has failed")
+	}
+	return err
+}

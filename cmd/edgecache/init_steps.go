@@ -1,0 +1,78 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/setup"
+)
+
+// printNextSteps says what init has written, and what to do with it.
+func printNextSteps(w io.Writer, f *initFlags, r *setup.Result) {
+	in := func(names ...string) string { return forShell(filepath.Join(f.dir, filepath.Join(names...))) }
+	first, local := r.Folders[0], true
+	for _, node := range r.Folders {
+		fmt.Fprintln(w, "wrote", in(node.Name))
+		local = local && isThisMachine(node.URL)
+	}
+	if r.Founded {
+		fmt.Fprintln(w, "wrote", in(setup.OperatorFolder)+", with the CA's key: keep it private and back it up, and copy it to no host")
+	}
+	if !r.Founded && f.plan.Role == setup.Member && f.like != "" {
+		fmt.Fprintln(w, "No member was asked. If the cluster's key has changed, the folder needs the new one as cluster.key.")
+	}
+	if f.plan.Role != setup.Leaf && local {
+		fmt.Fprintln(w, "\nStart the nodes:")
+		for _, node := range r.Folders {
+			fmt.Fprintf(w, "  edgecache serve --config %s &\n", in(node.Name, setup.ConfigFile))
+		}
+	} else {
+		printCopySteps(w, f.plan.Role, first.Name)
+	}
+	if f.plan.Role == setup.Leaf {
+		fmt.Fprintln(w, "\nThen, on a leaf:\n  edgecache status")
+	} else {
+		fmt.Fprintf(w, "\nThen, from here:\n  edgecache members --config %s\n", in(first.Name, setup.ConfigFile))
+		token := "$TOKEN"
+		if r.ClientToken {
+			token = "$(cat " + in(setup.OperatorFolder, setup.ClientToken) + ")"
+		}
+		fmt.Fprintf(w, "  curl --cacert %s -H \"Authorization: Bearer %s\" %s\n", in(setup.OperatorFolder, setup.CAFile), token, forShell(first.URL+"/v1/services"))
+		fmt.Fprintf(w, "\nThe certificates end on %s. Before that, run: edgecache init --renew --dir %s\n", r.End.Format(time.DateOnly), in())
+	}
+	if f.plan.Role != setup.Member {
+		fmt.Fprintln(w, "\nThe leaves' token only reads. To let them invalidate, add that scope to its entry in http.tokens above them.")
+	}
+	if f.plan.Role != setup.Member && f.config == "" {
+		fmt.Fprintln(w, "\nThe filters of the members do not apply to leaves; --config gives leaves their own.")
+	}
+}
+
+func printCopySteps(w io.Writer, role setup.Role, folder string) {
+	to := "its host"
+	if role == setup.Leaf {
+		to = "any number of machines"
+	}
+	fmt.Fprintf(w, `
+Copy each folder to %s, and start the node there:
+  edgecache serve --config %[2]s/edgecache.yaml
+or, with the package:
+  sudo cp -rb %[2]s/. /etc/edgecache
+  sudo chgrp -R edgecache /etc/edgecache && sudo chmod -R g+rX /etc/edgecache
+  sudo systemctl restart edgecache
+`, to, folder)
+}
+
+var plainWord = regexp.MustCompile(`^[\w./:@%+,=-]+$`)
+
+// forShell returns a word in a form that can be pasted into a shell.
+func forShell(word string) string {
+	if plainWord.MatchString(word) {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}

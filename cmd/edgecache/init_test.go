@@ -1,0 +1,71 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
+)
+
+func TestInitWritesFoldersThatPassTheCheckWhereverTheyAre(t *testing.T) {
+	config := testkit.Files(t, "registries.yaml", "# ours\nregistries: [{name: own, type: file, path: '*.json'}, {name: c, type: consul, address: 'http://127.0.0.1:1', token_file: c.token}]",
+		"web.json", `{"services": []}`, "c.token", "the-token-of-consul", "json.yaml", `{"cache": {"memory": "77MiB"}}`)
+	t.Chdir(t.TempDir())
+	said := expectRun(t, 0, "sudo cp -rb edge-1.example/. /etc/edgecache", "init", "edge-1.example", "10.0.0.2", "--config", config)
+	const like = "--like=cluster/10.0.0.2/edgecache.yaml"
+	expectRun(t, 0, "wrote", "init", "--role", "leaf", "branches")
+	expectRun(t, 1, "is not in admin.tokens", "init", "edge-9", "--like", "cluster/branches/edgecache.yaml")
+	said += expectRun(t, 0, "https://[fd00::3]:7400", "init", "fd00::3", like)
+	said += expectRun(t, 0, "do not apply to leaves", "init", "--role", "parent", "site-1", like)
+	said += expectRun(t, 0, "any number of machines", "init", "--role", "leaf", "shops", "--parent", "site-1", "--config", filepath.Join(filepath.Dir(config), "json.yaml"))
+	expectRun(t, 1, "leaves have no certificate", "init", "--renew", "shops")
+	said += expectRun(t, 0, "Wrote 4 certificates", "init", "--renew")
+	for folder, wants := range map[string][]string{
+		"edge-1.example": {"expect: 2", "name: own"}, "fd00--3": {"[fd00::3]:7402", "name: own"},
+		"site-1": {"10.0.0.2:7402"}, "shops": {"site-1:7402", "memory: 77MiB"},
+	} {
+		moved := filepath.Join(t.TempDir(), "moved")
+		if err := os.CopyFS(moved, os.DirFS(filepath.Join("cluster", folder))); err != nil {
+			t.Fatal(err)
+		}
+		out := expectRun(t, 0, "data_dir: "+moved+"/data", "check", "--config", filepath.Join(moved, "edgecache.yaml"))
+		for _, want := range wants {
+			if !strings.Contains(out, want) || strings.Contains(out, "warning:") {
+				t.Errorf("check of %s has a warning, or lacks %q:\n%s", folder, want, out)
+			}
+		}
+	}
+	secrets, _ := filepath.Glob("cluster/*/*.[tk]*")
+	if len(secrets) < 10 {
+		t.Errorf("the secrets are %q", secrets)
+	}
+	for _, file := range secrets {
+		if text, err := os.ReadFile(file); err != nil || strings.Contains(said, strings.TrimSpace(string(text))) {
+			t.Errorf("%s is printed, or: %v", file, err)
+		}
+	}
+}
+
+func TestInitRefusesWhatCouldNotWork(t *testing.T) {
+	t.Chdir(t.TempDir())
+	expectRun(t, 2, "a HOST expected", "init")
+	expectRun(t, 2, "takes no --role", "init", "--renew", "--role", "leaf")
+	expectRun(t, 1, "no cluster in cluster", "init", "--renew", "--config", "none.yaml")
+	expectRun(t, 2, "member, leaf or parent expected", "init", "edge-1", "--role", "boss")
+	expectRun(t, 2, "--port 65534", "init", "edge-1", "--port", "65534")
+	expectRun(t, 1, "rename that file", "init", "edge-1", "--config", testkit.Files(t, "edgecache.yaml", "registries: [{name: a, type: file, path: ./edgecache.yaml}]"))
+	for text, want := range map[string]string{
+		"http: {cors: [none]}": "init writes the section http itself",
+		"cache: {tll: 1s}":     "did you mean ttl?",
+		"registries: [{name: a, type: file, path: ../a.yaml}]": "outside of its folder",
+		"registries: [{name: a, type: file, path: ./a.yaml}]":  "open ./a.yaml",
+	} {
+		expectRun(t, 1, want, "init", "edge-1", "--config", testkit.Files(t, "c.yaml", text))
+	}
+	expectRun(t, 1, "a leaf has no registries", "init", "--role", "leaf", "shops", "--config", testkit.Files(t, "c.yaml", "registries: []"))
+	if left, err := os.ReadDir("."); err != nil || len(left) > 0 {
+		t.Errorf("init leaves %v, %v", left, err)
+	}
+}

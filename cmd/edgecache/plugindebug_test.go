@@ -1,0 +1,38 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestTheLinesOfAPluginAndItsFixture(t *testing.T) {
+	node := newFakeNode(t, map[string]fakeAnswer{
+		"GET /v1/plugins/shop/logs": {200, `{"last":9,"lost":7,"lines":[{"kind":"info","sha256":"aa","text":"a\u001b[2J\nb"},
+			{"kind":"http","sha256":"bb","service":"web","text":"GET http://h/web","outcome":"200","took_ms":12}]}`},
+		"GET /v1/plugins/shop/fixture": {200, `{"failure":{"kind":"trap","service":"web","error":"no port"},"yaml":"cases: []\n"}`},
+	})
+	path := filepath.Join(t.TempDir(), "web.yaml")
+	for _, row := range []struct {
+		args   string
+		failed bool
+		want   string
+	}{
+		{"plugin logs shop", false, `info a\u001b[2J\u000ab`},
+		{"plugin logs shop", false, "module sha256 bb"},
+		{"plugin logs shop", false, "http GET http://h/web 200 12"},
+		{"plugin logs shop", false, "7 lines came before these"},
+		{"plugin failures shop " + path, true, "--fixture before a file"},
+		{"plugin failures shop --service web --fixture " + path, false, "web.yaml: trap for web: no port"},
+		{"plugin failures shop --fixture " + path, true, "web.yaml exists"},
+	} {
+		code, out, errs := command(t, node.URL, strings.Fields(row.args)...)
+		if (code != 0) != row.failed || !strings.Contains(strings.Join(strings.Fields(out+errs), " "), row.want) {
+			t.Errorf("%s = %d\n%s%swant %s", row.args, code, out, errs, row.want)
+		}
+	}
+	if text, err := os.ReadFile(path); string(text) != "cases: []\n" {
+		t.Errorf("the fixture is %q, %v", text, err)
+	}
+}

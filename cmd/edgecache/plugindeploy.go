@@ -1,0 +1,181 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/internal/artifact"
+	"github.com/edgecache/edgecache/internal/plugincmd"
+	"github.com/edgecache/edgecache/internal/retry"
+	"github.com/edgecache/edgecache/internal/term"
+	"github.com/edgecache/edgecache/registry"
+)
+
+func pluginDeployCommand(g *globals) *cobra.Command {
+	var remote plugincmd.Remote
+	var r registry.RolloutRequest
+	yes := false
+	c := &cobra.Command{
+		Use:   "deploy NAME SOURCE",
+		Short: "Try a new version of a managed plugin on all nodes, and switch them one by one",
+		Long: "Try a new version of a managed plugin on all nodes, and show how their answers would differ. Then switch the\n" +
+			"nodes one by one, and go back if failures rise. SOURCE is a signed module: a file, oci://… or https://….\n" +
+			"The node runs the rollout to its end, also if this command is interrupted.",
+		Example: "  edgecache plugin deploy zone zone.wasm --dry-run\n  edgecache plugin deploy shop oci://registry.example.com/shop:1.4 --yes",
+		Args:    term.Args(cobra.ExactArgs(2)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if r.Observe < 0 || r.Observe > time.Hour {
+				return term.Usage(cmd, fmt.Errorf("--observe: %s: 0 to 1h expected", r.Observe))
+			}
+			b, err := artifact.Get(cmd.Context(), args[1], remote.Options(args[1]))
+			if err != nil {
+				return err
+			}
+			if len(b.Module) == 0 || len(b.Signature) == 0 {
+				return fmt.Errorf("%s is not signed, and nodes take only versions with the signature of a key in their plugins.trust: edgecache plugin sign makes it", artifact.Shown(args[1]))
+			}
+			r.Plugin, r.Manifest, r.Signature = args[0], b.Manifest, b.Signature
+			return g.ask(func(c *client.Client) (err error) {
+				if r.SHA256, err = c.UploadPlugin(cmd.Context(), r.Plugin, b.Module); err != nil {
+					return err
+				}
+				return g.deploy(cmd, c, r, yes)
+			})
+		},
+	}
+	c.Flags().BoolVar(&r.DryRun, "dry-run", false, "show how the answers would differ, and change nothing")
+	c.Flags().BoolVarP(&yes, "yes", "y", false, "switch without asking")
+	c.Flags().BoolVar(&r.Force, "force", false, "switch although a trial refuses the version")
+	c.Flags().DurationVar(&r.Observe, "observe", time.Minute, "how long the first node is observed; each further one takes a tenth; 0: never go back because of failures")
+	remote.Flags(c)
+	g.clientFlags(c)
+	return c
+}
+
+// deploy makes a dry run first, so that no rollout holds the plugin while somebody thinks.
+func (g *globals) deploy(cmd *cobra.Command, c *client.Client, r registry.RolloutRequest, yes bool) error {
+	trial := r
+	trial.DryRun = true
+	report, err := g.rollOut(cmd.Context(), c, trial)
+	if err != nil {
+		return err
+	}
+	if r.DryRun || report.State != registry.RolloutTried {
+		return g.printEnd(&report)
+	}
+	if !yes {
+		if err := g.confirm(cmd); err != nil {
+			return err
+		}
+	}
+	r.After = report.ID
+	if report, err = g.rollOut(cmd.Context(), c, r); err != nil {
+		return err
+	}
+	return g.printEnd(&report)
+}
+
+// confirm returns an error unless somebody at a terminal wants the switch.
+func (g *globals) confirm(cmd *cobra.Command) error {
+	in, ok := cmd.InOrStdin().(*os.File)
+	if !ok || !term.IsTerminal(in) || g.output == "json" {
+		return &exitError{code: exitUsage, err: errors.New("nothing changed, since nobody can be asked: --yes switches the nodes")}
+	}
+	fmt.Fprint(g.stderr, "Switch the nodes, one by one? [y/N] ")
+	line := make(chan string, 1)
+	go func() {
+		text, _ := bufio.NewReader(in).ReadString('\n') // without a line, the answer is no
+		line <- strings.ToLower(strings.TrimSpace(text))
+	}()
+	select {
+	case answer := <-line:
+		if answer == "y" || answer == "yes" {
+			return nil
+		}
+	case <-cmd.Context().Done():
+	}
+	return errors.New("nothing changed")
+}
+
+func pluginRollbackCommand(g *globals) *cobra.Command {
+	var r registry.RolloutRequest
+	c := &cobra.Command{
+		Use:   "rollback NAME",
+		Short: "Return all nodes to the version of a managed plugin that ran before",
+		Long: "Return all nodes to the version of a managed plugin that ran before the last deploy, without a trial or a pause.\n" +
+			"While a rollout of the plugin runs, undo that one.",
+		Example:           "  edgecache plugin rollback zone\n  edgecache plugin rollback zone --to-file",
+		Args:              term.Args(cobra.ExactArgs(1)),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			r.Plugin = args[0]
+			return g.ask(func(c *client.Client) error {
+				report, err := c.StartRollout(cmd.Context(), r)
+				if err != nil {
+					return err
+				}
+				if report.Ended() && strings.HasPrefix(report.Error, registry.RollbackAsked) {
+					return g.printResult(&report, "the rollout that was under way is undone")
+				}
+				if report, err = g.followRollout(cmd.Context(), c, r, report); err != nil {
+					return err
+				}
+				return g.printEnd(&report)
+			})
+		},
+	}
+	c.Flags().BoolVar(&r.DryRun, "dry-run", false, "show how the answers would differ, and change nothing")
+	c.Flags().BoolVar(&r.ToFile, "to-file", false, "return to the module that each node's configuration names")
+	g.clientFlags(c)
+	return c
+}
+
+// rollOut starts a rollout, and returns its last report.
+func (g *globals) rollOut(ctx context.Context, c *client.Client, r registry.RolloutRequest) (registry.Rollout, error) {
+	report, err := c.StartRollout(ctx, r)
+	if err != nil {
+		return report, err
+	}
+	return g.followRollout(ctx, c, r, report)
+}
+
+// mostUnanswered is how many requests in a row may fail before the command gives a rollout up.
+const mostUnanswered = 5
+
+// followRollout prints the progress of a rollout until it ends.
+func (g *globals) followRollout(ctx context.Context, c *client.Client, r registry.RolloutRequest, report registry.Rollout) (registry.Rollout, error) {
+	progress := rolloutProgress{to: g.stdout, told: map[string]string{}}
+	if g.output == "json" {
+		progress.to = io.Discard
+	}
+	for polls, failures := 1, 0; !report.Ended(); polls++ {
+		progress.print(&report)
+		if retry.Sleep(ctx, retry.Backoff{Min: 20 * time.Millisecond, Max: 500 * time.Millisecond}.After(polls)) != nil {
+			return report, &exitError{code: exitUnconfirmed, err: fmt.Errorf("the rollout goes on without this command: edgecache plugin rollback %s undoes it", r.Plugin)}
+		}
+		now, err := c.Rollout(ctx, r.Plugin)
+		if err == nil && now.ID != report.ID {
+			err = errors.New("another rollout has begun")
+		}
+		if err == nil {
+			report, failures = now, 0
+		} else if failures++; failures == mostUnanswered {
+			return report, &exitError{code: exitUnconfirmed, err: fmt.Errorf("%s no longer reports on the rollout (%v). If it has died, the other nodes "+
+				"go back within 15 s, unless the version was confirmed: edgecache plugin list on one of them shows what runs", report.Coordinator, err)}
+		}
+	}
+	if r.DryRun || r.After != "" && report.State == registry.RolloutRefused {
+		return report, printTrials(progress.to, &report)
+	}
+	progress.print(&report)
+	return report, nil
+}

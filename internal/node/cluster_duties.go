@@ -1,0 +1,39 @@
+package node
+
+import (
+	"slices"
+
+	"github.com/edgecache/edgecache/gossip/protocol"
+	"github.com/edgecache/edgecache/internal/duty"
+	"github.com/edgecache/edgecache/internal/outbound"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// withDuties adds to each member that is heard the registries and feeds that it has
+// announced.
+func withDuties(list []registry.MemberStatus, heard []duty.Member) []registry.MemberStatus {
+	said, own := map[string]*duty.Announcement{}, new(duty.Announcement)
+	for _, m := range heard {
+		if said[protocol.NodeID(m.ID).String()] = m.Said; m.Self && m.Said != nil {
+			own = m.Said
+		}
+	}
+	for i := range list {
+		if a := said[list[i].ID]; a != nil {
+			list[i].Duties = &registry.MemberDuties{
+				Registries: describeDuties(a.Registries, own.Registries), Feeds: describeDuties(a.Feeds, own.Feeds), Draining: a.Draining,
+			}
+		}
+	}
+	return list
+}
+
+func describeDuties(theirs, own []duty.Duty) (list []registry.MemberDuty) {
+	for _, d := range theirs {
+		shared := slices.ContainsFunc(own, func(o duty.Duty) bool { return o.Name == d.Name && o.Fingerprint == d.Fingerprint })
+		list = append(list, registry.MemberDuty{
+			Name: d.Name, Reaches: d.Reaches, Follows: d.Watches || d.Follows, Shared: shared, Trouble: outbound.Redact(d.Trouble),
+		})
+	}
+	return list
+}

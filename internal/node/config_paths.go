@@ -1,0 +1,162 @@
+package node
+
+import (
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/edgecache/edgecache/internal/artifact"
+	"github.com/edgecache/edgecache/internal/builtin"
+	"github.com/edgecache/edgecache/strictyaml"
+)
+
+// These are the values of node.relative_to.
+const (
+	relativeToWorkingDir = "working-dir"
+	relativeToFile       = "file"
+)
+
+// stateDir is where the packaged service and the image may write.
+const stateDir = "/var/lib/edgecache"
+
+// EnterFolder makes the folder of a configuration with `relative_to: file` the
+// working directory of the process, and returns the source as it is seen from
+// there. So its paths stay as they are written. They are part of the fingerprints of
+// registries, which must not depend on where a folder was copied.
+func (s Source) EnterFolder() (Source, error) {
+	cfg, err := s.Peek()
+	if err != nil || cfg.Node.RelativeTo != relativeToFile || s.File == "" {
+		return s, nil // Load reports all mistakes
+	}
+	if s.File, err = filepath.Abs(s.File); err != nil {
+		return s, err
+	}
+	return s, os.Chdir(filepath.Dir(s.File))
+}
+
+// findBeside changes the paths that lead nowhere from the working directory, from
+// which released configurations count, but to something beside the file.
+func (c *Config) findBeside(file string) {
+	c.eachInput(func(_, path string) string {
+		if beside := from(filepath.Dir(file), path); !exists(path) && exists(beside) {
+			return beside
+		}
+		return path
+	})
+}
+
+// countFrom makes all relative paths count from a directory.
+func (c *Config) countFrom(dir string) {
+	full, _ := filepath.Abs(dir) // without a working directory, no relative path works
+	if sameFile(".", dir) {
+		dir = "."
+	}
+	c.eachInput(func(key, path string) string {
+		// Errors hide a bare word that names no file, as it may be the secret
+		// itself. With a directory in front they would show it.
+		if strings.HasSuffix(key, "file") && !strings.HasPrefix(path, ".") && !exists(from(dir, path)) {
+			return path
+		}
+		return from(dir, path)
+	})
+	if strings.HasPrefix(full+"/", "/etc/") {
+		dir = stateDir
+	}
+	for _, written := range []*string{&c.Node.DataDir, &c.Audit.Path} {
+		if *written != "" && !filepath.IsAbs(*written) {
+			*written = from(dir, *written)
+		}
+	}
+}
+
+func sameFile(a, b string) bool {
+	one, errA := os.Stat(a)
+	other, errB := os.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(one, other)
+}
+
+// from returns a relative path as it is seen from outside of dir.
+func from(dir, path string) string {
+	if dir == "." {
+		return path
+	}
+	joined := filepath.Join(dir, path)
+	if filepath.IsAbs(joined) || strings.HasPrefix(joined, ".") {
+		return joined
+	}
+	return "./" + joined
+}
+
+// exists reports whether a path or a glob names something.
+func exists(path string) bool {
+	if _, err := os.Lstat(path); err == nil {
+		return true
+	}
+	found, _ := filepath.Glob(path) // a wrong pattern names nothing, and its registry reports that
+	return len(found) > 0
+}
+
+// RelativeInputs returns the relative paths of the files that the node reads.
+func (c *Config) RelativeInputs() (paths []string) {
+	c.eachInput(func(_, path string) string {
+		paths = append(paths, path)
+		return path
+	})
+	slices.Sort(paths)
+	return slices.Compact(paths)
+}
+
+// eachInput replaces each relative path of a file that the node reads by what
+// change returns. key has a registry's type in place of its name, as in
+// .registries.consul.tls.ca.
+func (c *Config) eachInput(change func(key, path string) string) {
+	var walk func(key string, v reflect.Value)
+	walkFields := func(key string, fields []strictyaml.Field) {
+		for _, f := range fields {
+			walk(key+"."+f.Key, f.Value)
+		}
+	}
+	walk = func(key string, v reflect.Value) {
+		switch entry := v.Addr().Interface().(type) {
+		case *RegistryConfig:
+			walkFields(key+"."+entry.Type, entry.fields())
+			return
+		case *feedConfig:
+			walkFields(key, entry.fields())
+			return
+		}
+		switch v.Kind() {
+		case reflect.String:
+			if path := v.String(); isInput(key) && path != "" && !filepath.IsAbs(path) && !builtin.Is(path) && !artifact.IsRemote(path) {
+				v.SetString(change(key, path))
+			}
+		case reflect.Struct:
+			walkFields(key, strictyaml.Fields(v))
+		case reflect.Pointer:
+			if !v.IsNil() {
+				walk(key, v.Elem())
+			}
+		case reflect.Slice:
+			for i := range v.Len() {
+				walk(key, v.Index(i))
+			}
+		case reflect.Map:
+			for _, name := range v.MapKeys() {
+				element := reflect.New(v.Type().Elem()).Elem()
+				element.Set(v.MapIndex(name))
+				walk(key, element)
+				v.SetMapIndex(name, element)
+			}
+		}
+	}
+	walk("", reflect.ValueOf(c).Elem())
+}
+
+// inputKeys are the endings of the keys that name a file which the node reads.
+var inputKeys = []string{"_file", ".ca", ".client_ca", ".cert", ".tls.key", ".listen_tls.key", ".plugin", ".manifest", ".kubeconfig", ".secrets.file", ".file.path"}
+
+func isInput(key string) bool {
+	return slices.ContainsFunc(inputKeys, func(end string) bool { return strings.HasSuffix(key, end) })
+}

@@ -1,0 +1,131 @@
+package node
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"os"
+	"sync"
+
+	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/datacenter"
+	"github.com/edgecache/edgecache/internal/durable"
+	"github.com/edgecache/edgecache/internal/nacosface"
+)
+
+// An heir is what a leaf needs to apply a heritage. It does not use Node.config, because a
+// reload holds that for as long as plugins take to compile.
+type heir struct {
+	file       string // "": the leaf has no disk
+	datacenter string
+	nacos      nacosface.Options
+
+	mu     sync.Mutex    // protects the fields below, and lets one heritage at a time be applied
+	text   []byte        // of the heritage in use
+	saved  bool          // the file has it
+	memory cache.Options // only the sizes count
+}
+
+// readHeritage returns the registries that a leaf had before its restart.
+func (n *Node) readHeritage(cfg *Config) []cache.Registry {
+	n.heir = &heir{file: cfg.inDataDir("registries.json"), datacenter: cfg.Consul.Datacenter, nacos: cfg.Nacos, memory: cfg.Cache}
+	if n.heir.file == "" {
+		return nil
+	}
+	var h *heritage
+	text, err := os.ReadFile(n.heir.file)
+	if err == nil {
+		h, err = n.heir.parse(text)
+	}
+	if err != nil {
+		if !errors.Is(err, fs.ErrNotExist) {
+			n.log.Warn("the registries of the last parent cannot be read, so lookups fail until a parent answers", "err", err)
+		}
+		return nil
+	}
+	n.heir.text, n.heir.saved = text, true
+	n.heritage.Store(h)
+	return h.registries()
+}
+
+// parse returns a heritage that the cache will take.
+func (hr *heir) parse(text []byte) (*heritage, error) {
+	h := &heritage{Policy: cache.Defaults().Policy}
+	if err := json.Unmarshal(text, h); err != nil {
+		return nil, err
+	}
+	o := hr.options(h)
+	o.Registries = h.registries()
+	return h, o.Check()
+}
+
+func (hr *heir) options(h *heritage) cache.Options {
+	o := hr.memory
+	o.Policy = h.Policy
+	return o
+}
+
+// inherit applies what the parent has said of its registries, and keeps it for a start without one.
+func (n *Node) inherit(text []byte) error {
+	hr := n.heir
+	defer n.moveMirrors()
+	hr.mu.Lock()
+	defer hr.mu.Unlock()
+	same := bytes.Equal(text, hr.text)
+	h, err := hr.parse(text)
+	if err != nil {
+		return err
+	}
+	if hr.file != "" && !(same && hr.saved) { // first, so that no entry on disk is newer than the file
+		err := durable.WriteFile(hr.file, text)
+		if hr.saved = err == nil; err != nil {
+			n.log.Warn("the parent's registries will not survive a restart", "err", errors.Join(err, os.Remove(hr.file)))
+		}
+	}
+	if same {
+		return nil
+	}
+	if err := n.cache.Reload(h.registries(), hr.options(h)); err != nil {
+		return err
+	}
+	hr.text = text
+	n.serveHeritage(h)
+	n.log.Info("registries learned from the parent", "registries", len(h.Registries))
+	return nil
+}
+
+// serveHeritage tells the faces and this node's leaves of a heritage that the cache has. h may be nil.
+func (n *Node) serveHeritage(h *heritage) {
+	if h != nil {
+		defer n.useHeritage(h)
+	} else {
+		h = &heritage{Consuls: []datacenter.Registry{{Name: hiddenConsul.Name}}} // the parent may have any datacenter, and any key
+	}
+	var names []string
+	for _, in := range h.Registries {
+		names = append(names, in.Name)
+	}
+	n.names.Store(&names)
+	n.keyStores.Store(&h.Keys)
+	n.datacenters.inherit(h, n.heir.datacenter)
+	if n.nacos != nil {
+		n.nacos.Move(h.places(n.heir.nacos))
+	}
+}
+
+// reloadCache applies the node's own registries and section `cache`. Of these, a leaf has only the sizes.
+func (n *Node) reloadCache(regs []cache.Registry, o cache.Options) error {
+	hr := n.heir
+	if hr == nil {
+		return n.cache.Reload(regs, o)
+	}
+	hr.mu.Lock()
+	defer hr.mu.Unlock()
+	same := o.Memory == hr.memory.Memory && o.NegativeShare == hr.memory.NegativeShare
+	hr.memory = o
+	if h := n.heritage.Load(); h != nil && !same {
+		return n.cache.Reload(h.registries(), hr.options(h))
+	}
+	return nil
+}

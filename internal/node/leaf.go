@@ -1,0 +1,69 @@
+package node
+
+import (
+	"github.com/edgecache/edgecache/internal/fleet/link"
+	"github.com/edgecache/edgecache/internal/outbound"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// parentFile, in the data directory, says which cluster a leaf belongs to.
+const parentFile = "parent.json"
+
+// newLeaf makes the connection to a parent, if the node is a leaf.
+func (n *Node) newLeaf(cfg *Config) (err error) {
+	if !cfg.IsLeaf() {
+		return nil
+	}
+	n.policy = cfg.Parent.Unsynced
+	n.leaf, err = link.NewLeaf(link.LeafSetup{
+		Self: n.self(), Options: cfg.Parent, File: cfg.inDataDir(parentFile),
+		Handler: n.forParent(), Synced: n.synced, Report: n.leafReport, Logger: n.log,
+	})
+	return err
+}
+
+// forParent returns who gets the frames of this node's parent.
+func (n *Node) forParent() link.Handler {
+	return link.Split{Lease: n.follower, Copies: n.copiesUp}
+}
+
+// openLeaf begins to dial.
+func (n *Node) openLeaf() {
+	if n.leaf != nil {
+		n.leaf.Open()
+		n.onClose(n.leaf.Close)
+	}
+}
+
+func (n *Node) leafSynced() bool { return n.follower.Synced() }
+
+func (n *Node) parentStatus() *registry.ParentStatus {
+	if n.leaf == nil {
+		return nil
+	}
+	s, follower := n.leaf.Status(), n.follower.Status()
+	s.DelayMS, s.Outbox = float64(follower.Delay.Microseconds())/1000, follower.Outbox
+	s.Problem = outbound.Redact(s.Problem)
+	return &s
+}
+
+func (n *Node) leafReport() link.Report {
+	_, problems := n.ready()
+	return link.Report{Synced: n.synced(), Problems: problems, DelayMS: n.parentStatus().DelayMS}
+}
+
+// leafReady reports whether a leaf wants lookups, as far as its parent goes. One that has
+// never had a parent has nothing to answer with.
+func (n *Node) leafReady() (ready bool, degraded []string) {
+	s := n.parentStatus()
+	switch {
+	case !s.Connected:
+		degraded = append(degraded, "no parent: "+s.Problem)
+	case s.Problem != "":
+		degraded = append(degraded, "parent "+s.Name+": "+s.Problem)
+	}
+	if problem := n.follower.Status().Problem; problem != "" {
+		degraded = append(degraded, problem)
+	}
+	return s.Cluster != "" && (n.policy != registry.UnsyncedRefuse || n.synced()), degraded
+}

@@ -1,0 +1,70 @@
+package node
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/registry"
+)
+
+const noTokens = "http: {listen: \"127.0.0.1:0\"}\n"
+
+func (f fleetNode) invalidate(t *testing.T, o client.InvalidateOptions) client.Confirmation {
+	t.Helper()
+	c, err := client.New(client.Options{Address: f.Addrs().Admin})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	done, err := c.Invalidate(t.Context(), client.Selectors{Tags: []string{"web"}}, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return done
+}
+
+func TestALeafKeepsItsOutboxOnDiskAndIsOutwaitedWhenItIsCutOff(t *testing.T) {
+	t.Parallel()
+	member := openFleetNode(t, "member", noTokens+"gossip: {peer_listen: \"127.0.0.1:0\", lease: 5s}\n")
+	nowhere, near := "parent: {address: [\"127.0.0.1:"+testkit.Ports(t, 1)[0]+"\"]}\n", fmt.Sprintf("parent: {address: [%q]}\n", member.Addrs().Peer)
+	leaf := openFleetNode(t, "leaf", noTokens+nowhere)
+	if c := leaf.invalidate(t, client.InvalidateOptions{}); !c.Done || !slices.Equal(c.Pending, []string{registry.PendingMembers}) {
+		t.Errorf("without a parent: %+v", c)
+	}
+
+	leaf.Close()
+	testkit.WriteFile(t, leaf.file, leaf.head+noTokens+near)
+	cfg, _, err := leaf.source.Load()
+	if err == nil {
+		leaf.Node, err = New(cfg, Options{Source: leaf.source})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer leaf.Close()
+	if err := leaf.Open(); err != nil {
+		t.Fatal(err)
+	}
+	testkit.Until(t, "the invalidation at the member, and a lease", func() bool {
+		return member.cache.Stats().Invalidations > 0 && leaf.synced() && leaf.follower.Status().Outbox == 0
+	})
+	if c := leaf.invalidate(t, client.InvalidateOptions{Wait: registry.LevelFleet, Timeout: time.Second}); c.Done || !slices.Contains(c.Pending, registry.PendingLeaves) {
+		t.Errorf("within the lease: %+v", c)
+	}
+
+	leaf.leaf.Close()
+	if c := member.invalidate(t, client.InvalidateOptions{Wait: registry.LevelFleet}); !c.Done || leaf.synced() {
+		t.Errorf("%+v; the leaf is synced: %v", c, leaf.synced())
+	}
+}
+
+func TestANodeWithoutAClusterHasNoFleetToWaitFor(t *testing.T) {
+	t.Parallel()
+	if c := openFleetNode(t, "alone", noTokens).invalidate(t, client.InvalidateOptions{Wait: registry.LevelFleet}); !c.Done || len(c.Pending) > 0 {
+		t.Errorf("%+v", c)
+	}
+}

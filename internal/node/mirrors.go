@@ -1,0 +1,233 @@
+package node
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/door"
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/mirror/server"
+	"github.com/edgecache/edgecache/internal/mirror/upstream"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// mirrors are the ports of the registries of type http or, on a leaf, of the list `mirrors`.
+type mirrors struct {
+	ports atomic.Pointer[[]*mirrorPort] // in the order of the configuration; changes under mu
+
+	mu     sync.Mutex     // lets one change of the ports run at a time, and protects the fields below
+	setups []server.Setup // of ports; on a leaf, without what it inherits
+	key    []byte         // nil: no mirror has needed it yet
+	closed bool
+}
+
+// A mirrorPort is the server of one mirror. A mirror with another name or address
+// gets a new one.
+type mirrorPort struct {
+	name, listen string
+	door         door.Mirror
+	socket       *net.TCPListener
+	server       *server.Server
+	tls          atomic.Pointer[tls.Config] // nil: none
+}
+
+// mirrorSetups returns what the port of each mirror needs, apart from its key and
+// its certificate. regs has the registries of cfg in their order.
+func (n *Node) mirrorSetups(cfg *Config, regs []cache.Registry) (setups []server.Setup, err error) {
+	if cfg.IsLeaf() {
+		return n.leafSetups(cfg)
+	}
+	for i := range cfg.Registries {
+		if o := cfg.Registries[i].Mirror(); o != nil {
+			setups = append(setups, server.Setup{Options: o, Upstream: regs[i].Source.(*upstream.Source)})
+		}
+	}
+	return setups, nil
+}
+
+// serveMirrors makes the node listen for these mirrors, and for no others. It calls
+// apply once it has all new ports, and changes nothing if either fails. A mirror
+// with the same name and address as before keeps its connections.
+func (n *Node) serveMirrors(setups []server.Setup, apply func() error) error {
+	m := &n.mirrors
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.closed {
+		return errors.New("the node is stopping")
+	}
+	old := m.list()
+	var next []*mirrorPort
+	for i := range setups {
+		p, err := n.prepareMirror(&setups[i], old)
+		if err != nil {
+			closeSockets(next, old)
+			return err
+		}
+		next = append(next, p)
+	}
+	if err := apply(); err != nil {
+		closeSockets(next, old)
+		return err
+	}
+	m.ports.Store(&next)
+	for i, p := range next {
+		p.tls.Store(setups[i].TLS)
+		if slices.Contains(old, p) {
+			p.server.Move(n.completed(setups[i]))
+		}
+	}
+	m.replaceSetups(setups)
+	closeServers(old, next)
+	closeSockets(old, next)
+	for i, p := range next {
+		if !slices.Contains(old, p) {
+			p.server.Serve(lend(p.socket))
+			n.log.Info("mirror", "registry", p.name, "url", p.url(), "origin", setups[i].Options.Address)
+		}
+	}
+	return nil
+}
+
+// replaceSetups also closes the idle connections of the old setups. On a leaf, no cache does that.
+func (m *mirrors) replaceSetups(by []server.Setup) {
+	for _, s := range m.setups {
+		if source, ok := s.Upstream.(*upstream.Source); ok {
+			_ = source.Close() // it does not fail
+		}
+	}
+	m.setups = by
+}
+
+// prepareMirror completes a setup, and returns its port, which may be an old one.
+func (n *Node) prepareMirror(s *server.Setup, old []*mirrorPort) (_ *mirrorPort, err error) {
+	o, at := s.Options, "registries."+s.Options.Name
+	if n.heir != nil {
+		at = "mirrors." + o.Name
+	}
+	if o.Credentials == mirror.CredentialsSeparate {
+		if n.mirrors.key == nil {
+			n.mirrors.key = mirrorKey(n.options.DataDir, n.log)
+		}
+		s.Key = n.mirrors.key
+	}
+	p := &mirrorPort{name: o.Name, listen: o.Listen, door: n.server.Mirror(o.Name, o.Listen)}
+	for _, was := range old {
+		if was.listen == p.listen && was.name == p.name {
+			p = was
+		} else if was.listen == p.listen && collide(was.listen, p.listen) {
+			p.socket = was.socket
+		}
+	}
+	if o.ListenTLS.Cert != "" {
+		if s.TLS, err = p.door.TLS(o.ListenTLS, "http/1.1"); err != nil {
+			return nil, fmt.Errorf("%s.listen_tls: %w", at, err)
+		}
+	}
+	if p.socket == nil {
+		if p.socket, err = listenForMirror(at, o, old); err != nil {
+			return nil, err
+		}
+	}
+	if p.server == nil {
+		p.server = server.New(o.Name, p.door, n.completed(*s), n.log)
+	}
+	return p, nil
+}
+
+func listenForMirror(at string, o *mirror.Options, old []*mirrorPort) (*net.TCPListener, error) {
+	if i := slices.IndexFunc(old, func(p *mirrorPort) bool { return collide(p.listen, o.Listen) }); i >= 0 {
+		return nil, fmt.Errorf("%s.listen: %s overlaps with %s, where the node listens; this needs a restart", at, o.Listen, old[i].listen)
+	}
+	l, err := net.Listen("tcp", o.Listen)
+	if err != nil {
+		return nil, explainListen(fmt.Errorf("%s.listen: %w", at, err))
+	}
+	return l.(*net.TCPListener), nil
+}
+
+func (p *mirrorPort) url() string {
+	if p.tls.Load() != nil {
+		return "https://" + p.socket.Addr().String()
+	}
+	return "http://" + p.socket.Addr().String()
+}
+
+// closeServers closes the servers of the ports that are not kept, all at once.
+func closeServers(ports, kept []*mirrorPort) {
+	var closing sync.WaitGroup
+	for _, p := range ports {
+		if !slices.Contains(kept, p) {
+			closing.Go(p.server.Close)
+		}
+	}
+	closing.Wait()
+}
+
+// closeSockets closes the sockets that no kept port has.
+func closeSockets(ports, kept []*mirrorPort) {
+	for _, p := range ports {
+		if !slices.ContainsFunc(kept, func(k *mirrorPort) bool { return k.socket == p.socket }) {
+			_ = p.socket.Close() // nothing is written to a listener
+		}
+	}
+}
+
+func (m *mirrors) list() []*mirrorPort {
+	if ports := m.ports.Load(); ports != nil {
+		return *ports
+	}
+	return nil
+}
+
+// drain asks the clients to close their connections, and goes on answering.
+func (m *mirrors) drain() {
+	for _, p := range m.list() {
+		p.server.Drain()
+	}
+}
+
+// close must come before that of the data port and the cache, because a write that
+// is under way invalidates at its end.
+func (m *mirrors) close() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !m.closed {
+		m.closed = true
+		closeServers(m.list(), nil)
+		closeSockets(m.list(), nil)
+		m.replaceSetups(nil)
+	}
+}
+
+func (m *mirrors) status() (list []registry.MirrorStatus) {
+	for _, p := range m.list() {
+		s := p.server.Stats()
+		list = append(list, registry.MirrorStatus{
+			Name: p.name, Listen: p.socket.Addr().String(), Requests: s.Requests, Passed: s.Passed, MissingVary: s.Unkeyed,
+		})
+	}
+	return list
+}
+
+// certificateEnd returns when the first certificate of a mirror's port ends; zero: none has one.
+func (m *mirrors) certificateEnd() (first time.Time) {
+	for _, p := range m.list() {
+		config := p.tls.Load()
+		if config == nil {
+			continue
+		}
+		if c, err := config.GetConfigForClient(&tls.ClientHelloInfo{}); err == nil {
+			if end := c.Certificates[0].Leaf.NotAfter; first.IsZero() || end.Before(first) {
+				first = end
+			}
+		}
+	}
+	return first
+}

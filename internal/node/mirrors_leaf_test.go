@@ -1,0 +1,219 @@
+package node
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
+)
+
+// A storeOrigin answers each GET with what was last PUT, and with the request's Accept-Language
+// and Authorization. The query is the response's Cache-Control.
+type storeOrigin struct {
+	*httptest.Server
+	mu    sync.Mutex // protects the fields below
+	value string
+	reads int
+}
+
+func newStoreOrigin(t *testing.T) *storeOrigin {
+	o := &storeOrigin{value: "one"}
+	o.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		if r.Method == http.MethodPut {
+			o.value = string(body)
+			return
+		}
+		o.reads++
+		w.Header().Set("Cache-Control", r.URL.RawQuery)
+		io.WriteString(w, strings.Join(strings.Fields(o.value+" "+r.Header.Get("Accept-Language")+" "+r.Header.Get("Authorization")), " "))
+	}))
+	t.Cleanup(o.Close)
+	return o
+}
+
+func (o *storeOrigin) set(value string) (reads int) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	reads, o.reads, o.value = o.reads, 0, value
+	return reads
+}
+
+// exchange returns the status and the body of the answer to a request such as "PUT /a body".
+// header has names and values in turn.
+func exchange(address, request string, header ...string) (string, http.Header) {
+	words := append(strings.SplitN(request, " ", 3), "")
+	req, err := http.NewRequest(words[0], "http://"+address+words[1], strings.NewReader(words[2]))
+	if err != nil {
+		return err.Error(), nil
+	}
+	for i := 0; i < len(header); i += 2 {
+		req.Header.Set(header[i], header[i+1])
+	}
+	req.Close = true
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		return err.Error(), nil
+	}
+	defer resp.Body.Close()
+	body, _ := io.ReadAll(resp.Body)
+	return strings.TrimSpace(fmt.Sprint(resp.StatusCode, " ", string(body))), resp.Header
+}
+
+// answers returns an error unless the answer of the node's mirror is want, or has it if it is an error.
+func (f fleetNode) answers(want, request string, header ...string) error {
+	got, _ := exchange(f.Status().Mirrors[0].Listen, request, header...)
+	if got != want && (want[0] == '2' || !strings.HasPrefix(got, want[:4]) || !strings.Contains(got, want[4:])) {
+		return fmt.Errorf("%s on %s: got %q, want %q", request, f.options.Name, got, want)
+	}
+	return nil
+}
+
+func (f fleetNode) mustAnswer(t *testing.T, want, request string, header ...string) {
+	t.Helper()
+	if err := f.answers(want, request, header...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (f fleetNode) willAnswer(t *testing.T, want, request string, header ...string) {
+	t.Helper()
+	testkit.Eventually(t, want, func() error { return f.answers(want, request, header...) })
+}
+
+func TestALeafServesTheMirrorOfItsParent(t *testing.T) {
+	t.Parallel()
+	origin, ca, dir := newStoreOrigin(t), testkit.NewAuthority(t, "fleet"), t.TempDir()
+	cert := ca.Issue(t, "node")
+	token := func(name, keys string) string {
+		testkit.WriteFile(t, filepath.Join(dir, name), "the-token-of-"+name)
+		return fmt.Sprintf("{name: %s, sha256: %x, %s}", name, sha256.Sum256([]byte("the-token-of-"+name)), keys)
+	}
+	all := token("all", "scopes: [read, write, invalidate]")
+	ports := func(tokens ...string) string {
+		return fmt.Sprintf("http: {listen: \"127.0.0.1:0\", drain: 0s, tokens: [%s]}\n", strings.Join(tokens, ", "))
+	}
+	member := func(keys string) string {
+		return ports(all, token("reader", "scopes: [read], read: [api]"), token("narrow", "scopes: [read], read: [\"api/a*\"]")) +
+			fmt.Sprintf("gossip: {peer_listen: \"127.0.0.1:0\", tls: {cert: %s, key: %s, ca: %s}}\n", cert.CertFile, cert.KeyFile, ca.CertFile) +
+			fmt.Sprintf("registries: [{name: other, type: httpjson, address: %q, path: \"/{name}\"}, {name: api, type: http, address: %[1]q, listen: \"127.0.0.1:0\", vary: [Accept-Language], %s}]\n", origin.URL, keys)
+	}
+	hub := openFleetNode(t, "hub", member(`credentials: separate, rules: [{path: "/a", invalidate: [/b]}]`))
+	leaf := func(token, address string, tokens ...string) string {
+		return ports(tokens...) + fmt.Sprintf("parent: {address: [%q], token_file: %s, ca: %s}\nmirrors: [{name: api, listen: \"127.0.0.1:0\", address: %q}]\n",
+			hub.Addrs().Peer, filepath.Join(dir, token), ca.CertFile, address)
+	}
+	shop, kiosk := openFleetNode(t, "shop", leaf("all", origin.URL, all)), openFleetNode(t, "kiosk", leaf("reader", ""))
+	stranger := openFleetNode(t, "stranger", leaf("narrow", origin.URL))
+	for _, l := range []fleetNode{shop, kiosk} {
+		testkit.Until(t, "a synced leaf", func() bool { return l.Status().Ready && l.synced() && l.heritage.Load() != nil })
+		l.willAnswer(t, "200 one", "GET /ready")
+	}
+	const long, other = "GET /b?max-age=3600", "GET /c?max-age=3600"
+
+	stranger.awaitProblem(t, "the leaf's token must be allowed to read all of it")
+	stranger.mustAnswer(t, "502 has not learned the mirror api", "GET /a")
+
+	origin.set("one")
+	for _, n := range []fleetNode{shop, kiosk, hub, shop} {
+		n.mustAnswer(t, "200 one", long)
+		n.mustAnswer(t, "200 one", other)
+		n.mustAnswer(t, "200 one de", long, "Accept-Language", "de")
+	}
+	if reads := origin.set("two"); reads != 3 {
+		t.Errorf("%d reads at the origin for 3 responses", reads)
+	}
+	for _, value := range []string{"two", "three", "two"} { // without a TTL
+		origin.set(value)
+		kiosk.mustAnswer(t, "200 "+value, "GET /a")
+	}
+	kiosk.mustAnswer(t, "200 two", long, "Cache-Control", "no-cache")
+
+	shop.mustAnswer(t, "200 two Bearer alice", long, "Authorization", "Bearer alice")
+	shop.mustAnswer(t, "200 two", "GET /a?private")
+	for _, request := range []string{"GET /a?private", "PUT /a lost"} {
+		kiosk.mustAnswer(t, "502 set mirrors.api.address", request)
+	}
+
+	shop.mustAnswer(t, "200", "PUT /a four")
+	shop.mustAnswer(t, "200 four", long)
+	hub.mustAnswer(t, "200 four", long)
+	kiosk.willAnswer(t, "200 four", long)
+	kiosk.mustAnswer(t, "200 one", other)
+	shop.mustAnswer(t, "200 edgecache: purged on all members", "PURGE /c?max-age=3600", "Authorization", "Bearer the-token-of-all")
+	hub.mustAnswer(t, "200 four", other)
+	kiosk.willAnswer(t, "200 four", other)
+
+	testkit.WriteFile(t, hub.file, hub.head+member("token_file: "+filepath.Join(dir, "narrow")))
+	if err := hub.reload(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	kiosk.awaitProblem(t, "each client needs a token")
+	kiosk.willAnswer(t, "401 http.tokens", long)
+	shop.willAnswer(t, "401 token", long)
+	const privileged = "200 four Bearer the-token-of-narrow"
+	shop.mustAnswer(t, privileged, long, "Authorization", "Bearer the-token-of-all")
+
+	shop.mustAnswer(t, privileged, "GET /d", "Authorization", "Bearer the-token-of-all")
+	stale := func() uint64 { return shop.mirrors.list()[0].server.Stats().Requests["stale"] }
+	before := stale()
+	origin.Close()
+	if shop.mustAnswer(t, privileged, "GET /d", "Authorization", "Bearer the-token-of-all"); stale() != before+1 {
+		t.Error("the parent's copy in an outage does not count as stale")
+	}
+
+	hub.Close()
+	shop.Close()
+	cfg, _, err := shop.source.Load()
+	if err == nil {
+		shop.Node, err = New(cfg, Options{Source: shop.source})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer shop.Close()
+	if err := shop.Open(); err != nil {
+		t.Fatal(err)
+	}
+	shop.mustAnswer(t, "401 token", long)
+	shop.mustAnswer(t, privileged, long, "Authorization", "Bearer the-token-of-all")
+}
+
+func TestTheMirrorsOfALeafAreChecked(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "token")
+	testkit.WriteFile(t, file, "the-token-of-leaves")
+	parent := fmt.Sprintf("parent: {address: [\"127.0.0.1:1\"], token_file: %s}\n", file)
+	for text, want := range map[string]string{
+		`mirrors: [{name: a, listen: "127.0.0.1:8081"}]`:                                                 "only a leaf has this list",
+		parent + `mirrors: [{name: a}]`:                                                                  "mirrors[0].listen",
+		parent + `mirrors: [{listen: "127.0.0.1:8081"}]`:                                                 "mirrors[0].name",
+		parent + `mirrors: [{name: a, listen: "127.0.0.1:7400"}]`:                                        "collides with http.listen",
+		parent + `mirrors: [{name: a, listen: "127.0.0.1:1"}, {name: a, listen: "127.0.0.1:2"}]`:         "taken by an earlier mirror",
+		parent + `mirrors: [{name: a, listen: "127.0.0.1:8081", address: "http://127.0.0.1:8081"}]`:      "the mirror's own port",
+		parent + `mirrors: [{name: a, listen: "127.0.0.1:8081", vary: [Accept]}]`:                        "unknown key",
+		parent + `mirrors: [{name: a, listen: "127.0.0.1:8081", token_file: ` + file + `}]`:              "mirrors[0].address: missing",
+		parent + `mirrors: [{name: a, listen: ":1", address: "http://[::1]", token_file: ` + file + `}]`: "set http.tokens",
+		parent + `mirrors: [{name: a, listen: "127.0.0.1:8081"}]`:                                        "",
+	} {
+		cfg, _, err := Source{File: "edgecache.yaml"}.Parse([]byte(text))
+		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", text, err, want)
+		}
+		if err == nil {
+			printed, _ := cfg.Effective()
+			if again, _, err := (Source{File: "edgecache.yaml"}).Parse([]byte(printed)); err != nil || !slices.Equal(again.Mirrors, cfg.Mirrors) {
+				t.Errorf("the printed configuration does not read back: %v\n%s", err, printed)
+			}
+		}
+	}
+}

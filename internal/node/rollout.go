@@ -1,0 +1,191 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/edgecache/edgecache/http/audit"
+	"github.com/edgecache/edgecache/internal/rollout"
+	"github.com/edgecache/edgecache/plugins/guest"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// loadRollouts reads which versions were deployed.
+func (n *Node) loadRollouts(cfg *Config) (err error) {
+	o := rollout.Options{Node: cfg.Node.Name, Logger: n.log, Ended: n.tellRollout}
+	if cfg.Node.DataDir != "" {
+		o.Dir = filepath.Join(cfg.Node.DataDir, "plugins-deployed")
+	}
+	if n.rollouts, err = rollout.Load(o); err != nil {
+		return err
+	}
+	modules := n.rollouts.Modules()
+	maps.DeleteFunc(modules, func(_, module string) bool { return cfg.Plugins.CheckTrusted(module) != nil })
+	n.setManaged(cfg, modules)
+	return nil
+}
+
+// startDeployed starts the plugins of a kind with their deployed versions. If that fails,
+// it starts them as the file says. The node then tries each deployed version on its own,
+// and reports the one that it cannot run.
+func (n *Node) startDeployed(cfg *Config, kind string, start func(*Config) error) error {
+	err := start(n.withDeployed(cfg))
+	modules, all := n.deployed(), *n.managed.Load()
+	before := len(modules)
+	maps.DeleteFunc(modules, func(name, _ string) bool { return all[name].kind == kind })
+	if err == nil || len(modules) == before {
+		return err
+	}
+	n.setManaged(cfg, modules)
+	return start(n.withDeployed(cfg))
+}
+
+// openRollouts must be called before the node joins its cluster.
+func (n *Node) openRollouts() {
+	var cluster rollout.Cluster
+	if n.gossip != nil {
+		cluster = n.gossip
+		n.gossip.Serve(n.answerMember)
+	}
+	n.rollouts.Open(rolloutHost{n}, cluster)
+}
+
+func (n *Node) tellRollout(r registry.Rollout) {
+	n.log.Info("plugins: a rollout has ended", "plugin", r.Plugin, "id", r.ID, "state", r.State, "reason", r.Error)
+	n.audit.Add(audit.Entry{What: "plugin-rollout", Via: "rollout", Name: r.Plugin, ID: r.ID, Detail: strings.TrimSuffix(r.State+": "+r.Error, ": ")})
+}
+
+// A rolloutHost lets rollouts change the plugins of a node.
+type rolloutHost struct{ *Node }
+
+// Plugins implements [rollout.Host].
+func (h rolloutHost) Plugins() (list []rollout.Plugin) {
+	managed := *h.managed.Load()
+	for _, s := range h.plugins.Status() {
+		p := rollout.Plugin{Name: s.Name, Version: guest.VersionOf(&s), Counts: s.Running, Failure: lastFailure(&s)}
+		if m := managed[s.Name]; m.kind == s.Kind {
+			p.Managed, p.Module = true, m.module
+		}
+		list = append(list, p)
+	}
+	return list
+}
+
+// lastFailure describes the last failure of the running module, if it has had one. The text
+// of a filter's failure is left out, since it may quote a request, and this goes into the audit log.
+func lastFailure(s *registry.PluginStatus) string {
+	i := slices.IndexFunc(s.RecentFailures, func(f registry.PluginFailure) bool { return f.SHA256 == s.SHA256 })
+	if i < 0 {
+		return ""
+	}
+	f := s.RecentFailures[i]
+	text := f.Kind
+	if f.Service != "" {
+		text += " for " + f.Service
+	}
+	if s.Kind == guest.KindAdapter {
+		text += fmt.Sprintf(": %.300s", f.Error)
+	}
+	return text
+}
+
+// Stage implements [rollout.Host].
+func (h rolloutHost) Stage(ctx context.Context, name, module string, try bool) (staged rollout.Staged, err error) {
+	h.reloading.Lock()
+	defer h.reloading.Unlock()
+	defer func() { err = withoutPath(err, module) }()
+	next, _, err := h.configWith(name, module)
+	if err != nil {
+		return staged, err
+	}
+	var held guest.Held
+	if try {
+		held = h.cache
+	}
+	var back *guest.Source
+	if module != "" { // a return to the file must stay possible if the deployed version's files are damaged
+		back = new(h.withDeployed(h.config).managedSources()[name])
+	}
+	var c guest.Comparison
+	if f, r := next.managedPlugin(name); f != nil {
+		c, err = h.plugins.StageFilter(ctx, *f, back, held)
+	} else {
+		c, err = h.plugins.StageAdapter(ctx, wasmOptions(r, parts{}), back, held)
+	}
+	if staged.Version = c.New; try && err == nil {
+		staged.Trial = c.Report()
+	}
+	return staged, err
+}
+
+// Run implements [rollout.Host].
+func (h rolloutHost) Run(name, module string) (err error) {
+	h.reloading.Lock()
+	defer h.reloading.Unlock()
+	defer h.tellPlugins("rollout", h.plugins.Status())
+	defer h.announcePlugins()
+	next, modules, err := h.configWith(name, module)
+	if err != nil {
+		return err
+	}
+	if f, r := next.managedPlugin(name); f == nil {
+		err = h.deployAdapter(next, r)
+	} else if err = h.plugins.Switch(*f); err == nil {
+		h.server.FiltersChanged()
+	}
+	if err != nil {
+		return withoutPath(err, module)
+	}
+	h.setManaged(h.config, modules)
+	list := h.Plugins()
+	if i := slices.IndexFunc(list, func(p rollout.Plugin) bool { return p.Name == name && p.Managed }); i >= 0 {
+		h.log.Info("plugins: a managed plugin was switched", "plugin", name, "version", list[i].Version)
+	}
+	return nil
+}
+
+// deployAdapter is switchAdapter also for a version that differs only in its manifest or
+// signature. Its records are the same, so the cache would keep the running adapter.
+func (n *Node) deployAdapter(cfg *Config, r *RegistryConfig) error {
+	o := wasmOptions(r, parts{})
+	if !n.plugins.RunsBinary(guest.Source{Kind: guest.KindAdapter, Name: o.Name, Plugin: o.Plugin, Manifest: o.Manifest, SHA256: o.SHA256}) {
+		return n.switchAdapter(cfg, r)
+	}
+	regs, err := n.build(cfg)
+	if err != nil {
+		return err
+	}
+	if err := n.cache.Reload(regs, cfg.Cache); err != nil {
+		return errors.Join(err, closeSources(regs))
+	}
+	return nil
+}
+
+// configWith returns the configuration, and the deployed modules, if one managed plugin
+// ran another module. The caller holds n.reloading.
+func (n *Node) configWith(name, module string) (*Config, map[string]string, error) {
+	if _, ok := (*n.managed.Load())[name]; !ok {
+		return nil, nil, fmt.Errorf("the plugin %s is no longer managed", name)
+	}
+	if module != "" {
+		if err := n.config.Plugins.CheckTrusted(module); err != nil {
+			return nil, nil, err
+		}
+	}
+	modules := n.deployed()
+	modules[name] = module
+	return n.config.withModules(modules), modules, nil
+}
+
+// withoutPath removes from an error the path of a deployed module, which no operator has chosen.
+func withoutPath(err error, module string) error {
+	if err == nil || module == "" {
+		return err
+	}
+	return errors.New(strings.NewReplacer("plugin "+module+": ", "", module+": ", "", filepath.Dir(module)+string(filepath.Separator), "").Replace(err.Error()))
+}

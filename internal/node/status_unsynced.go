@@ -1,0 +1,34 @@
+package node
+
+import (
+	"context"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+// whyUnsynced explains why a member or a leaf is not synced. It returns nil if the node
+// has become synced meanwhile.
+func (n *Node) whyUnsynced() *registry.UnsyncedStatus {
+	if p := n.parentStatus(); p != nil {
+		return n.whyLeafIsUnsynced(p)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), membersLimit)
+	defer cancel()
+	return n.gossip.WhyUnsynced(ctx)
+}
+
+func (n *Node) whyLeafIsUnsynced(p *registry.ParentStatus) *registry.UnsyncedStatus {
+	because := n.follower.Status().Unsynced
+	if because == "" {
+		return nil
+	}
+	why := &registry.UnsyncedStatus{Because: because, ClientsGet: n.policy.ClientsGet("parent"),
+		Remedy: "If this lasts, run `edgecache status` on the parent, which says why it is not synced."}
+	if p.Cluster == "" {
+		why.ClientsGet = "no services until it has met a parent"
+	}
+	if !p.Connected {
+		why.Remedy = "Start a node of `parent.address`, repair the network to it, or mend what it refuses. `edgecache doctor` checks the connection."
+	}
+	return why
+}
