@@ -4,9 +4,10 @@ BENCHTIME ?= 1s
 FOR       ?= 60s
 WRITES    ?= 100000
 SEED      ?= 0
+LEAVES    ?= 50
 
 .DEFAULT_GOAL := help
-.PHONY: help build run test race servers promises lint fuzz torture endure bench compare peers wasm dist clean
+.PHONY: help build run test race servers promises fleet lint fuzz torture endure bench compare peers wasm dist clean
 
 help: ## list the targets
 	@sed -n 's/^\([a-z]*\):.*## \(.*\)/\1\t\2/p' $(MAKEFILE_LIST) | expand -t 10
@@ -27,9 +28,12 @@ servers: ## run the tests with real servers that take minutes to install, after 
 	scripts/test-servers
 
 promises: ## hold every registry, protocol, shape of cluster and fault to the promises; FOR=1h goes on with random cases, SEED=… repeats them, CASE=… picks one
-	for server in consul etcd "etcd newest" redis "redis newest" nats; do scripts/install-$$server >/dev/null || [ -z "$$CI" ] || exit 1; done
+	for server in consul moto etcd "etcd newest" redis "redis newest" nats resolvers eureka zookeeper docker postgres; do scripts/install-$$server >/dev/null || [ -z "$$CI" ] || exit 1; done
 	EDGECACHE_TEST_SERVERS=installed go test ./e2e/promises -vet=off -count=1 -v -timeout 24h -run '^TestPromises$$' -promises \
 		-for=$(if $(filter file,$(origin FOR)),0s,$(FOR)) -seed=$(SEED) -case=$(CASE) $(ARGS)
+
+fleet: ## measure three members and LEAVES (50) leaves as real processes, some behind NAT and far away; needs root
+	go test ./e2e/fleet -vet=off -count=1 -v -timeout 1h -fleet -leaves=$(LEAVES) $(ARGS)
 
 lint: ## vet, staticcheck, gofmt, tidy go.mod, known vulnerabilities
 	scripts/lint
@@ -37,15 +41,23 @@ lint: ## vet, staticcheck, gofmt, tidy go.mod, known vulnerabilities
 fuzz: ## run each fuzz target for FUZZTIME (10s)
 	scripts/fuzz $(FUZZTIME)
 
-torture: ## crash, starve and damage disks under nodes, then simulated clusters, then real ones, each for FOR (60s), then WRITES (100000) crossing writes to Redis, and nodes that follow a Kafka that dies; SEED=… repeats what one did
+torture: ## crash, starve and damage disks under nodes, then simulated clusters and fleets, then real ones, each for FOR (60s), then WRITES (100000) crossing writes to Redis, writes through nodes that are killed, users who share mirrors, and nodes that follow a Kafka that dies; SEED=… repeats what one did
 	go test ./torture -count=1 -v -timeout 24h -for=$(FOR) -seed=$(SEED)
-	go test ./gossip/simulator -count=1 -v -timeout 24h -run 'TestSeeds|Deliberate' -for=$(FOR) -seed=$(SEED)
+	go test ./gossip/simulator -count=1 -v -timeout 24h -run 'TestSeeds|Deliberate|OneAddress' -foundings=5000 -for=$(FOR) -seed=$(SEED)
+	go test ./internal/fleet/lease/simulator -count=1 -v -timeout 24h -run 'Fleets|TenThousand' -seeds=500 -large
 	go test ./cache -count=1 -v -timeout 24h -run 'TestModel|NoStaleSet' -model-steps=10000 -schedules=20000 -seed=$(SEED)
+	go test ./internal/mirror/server -count=1 -v -run ConstantMemory -body=1073741824
 	go test ./e2e -count=1 -v -timeout 24h -run 'ByFiveNodes|APartitionUnder|ARolling' -cluster.for=$(FOR) -cluster.seed=$(SEED) -cluster.apart=$(FOR)
 	scripts/install-redis
 	EDGECACHE_TEST_SERVERS=installed go test ./e2e -count=1 -v -timeout 24h -run Drifts -feed.writes=$(WRITES) -cluster.seed=$(SEED)
+	go test ./e2e -count=1 -v -timeout 24h -run NoAcknowledgedWrite -writes.for=$(FOR)
+	go test ./e2e -count=1 -v -timeout 24h -run 'FromOneNode|MirrorsOfThreeNodes' -mirror.for=$(FOR) -mirror.seed=$(SEED)
+	scripts/install-verdaccio
+	go test -C e2e/clients -count=1 -v -timeout 1h -run NpmThrough -verdaccio
 	scripts/install-kafka
 	EDGECACHE_TEST_SERVERS=installed go test ./e2e -count=10 -v -timeout 24h -run ATopicOfARealKafka
+	scripts/install-nacos && scripts/install-nacos-client
+	EDGECACHE_TEST_SERVERS=installed go test ./registry/nacos -count=1 -v -timeout 1h -run InPlaceOfNacos -face.kill
 
 endure: ## keep a cluster at 70 % of what it can answer for FOR (60s), while its nodes are restarted and reloaded and the registry flaps
 	go test ./e2e -count=1 -v -timeout 24h -run AClusterEndures -endure.for=$(FOR) -endure.load=0.7

@@ -67,7 +67,7 @@ func TestAnInvalidationReachesEveryCopyOfAnMCPRegistry(t *testing.T) {
 func TestEachNodeOfAClusterCallsItsCopyFresh(t *testing.T) {
 	t.Parallel()
 	s := newMCPRegistry(t, 20)
-	all := startNodes(t, 3, fmt.Sprintf("cache: {ttl: 1s}\nregistries: [{name: mcp, type: mcp, address: %q, interval: 1h}]\n", s.URL()))
+	all := startNodes(t, 3, fmt.Sprintf("cache: {ttl: 1s, verify: 30s}\nregistries: [{name: mcp, type: mcp, address: %q, interval: 1h}]\n", s.URL()))
 	for i, n := range all {
 		a := n.awaits("an answer older than the TTL", "/v1/services/example/server-7?kind=mcp", func(a *answer) bool { return a.status == http.StatusOK && a.AgeMS > 1500 })
 		if a.Stale {

@@ -23,14 +23,15 @@ type confirmation struct {
 }
 
 // startCluster starts a cluster that asks the ledger.
-func startCluster(t *testing.T, l *ledger, n int) []*node {
+func startCluster(t *testing.T, l *ledger, n int, gossip ...string) []*node {
 	t.Helper()
-	return startNodes(t, n, strings.SplitN(l.ledgers(), "admin: {listen: \"127.0.0.1:0\"}\n", 2)[1])
+	return startNodes(t, n, strings.SplitN(l.ledgers(), "admin: {listen: \"127.0.0.1:0\"}\n", 2)[1], gossip...)
 }
 
 // startNodes starts a cluster whose nodes find each other by the addresses of
-// the first two. rest is the remainder of their configuration.
-func startNodes(t *testing.T, n int, rest string) []*node {
+// the first two. rest is the remainder of their configuration, and gossip has further
+// keys of that section.
+func startNodes(t *testing.T, n int, rest string, gossip ...string) []*node {
 	t.Helper()
 	ports := testkit.Ports(t, 4*n)
 	join := fmt.Sprintf(`["127.0.0.1:%s", "127.0.0.1:%s"]`, ports[0], ports[1])
@@ -40,7 +41,7 @@ func startNodes(t *testing.T, n int, rest string) []*node {
 http: {listen: "127.0.0.1:%s", drain: 0s, timeout: 30s}
 admin: {listen: "127.0.0.1:%s"}
 gossip: {peer_listen: "127.0.0.1:%s", listen: "127.0.0.1:%s", join: %s}
-`, i+1, ports[n+i], ports[2*n+i], ports[i], ports[3*n+i], join)+rest)))
+`, i+1, ports[n+i], ports[2*n+i], ports[i], ports[3*n+i], strings.Join(append([]string{join}, gossip...), ", "))+rest)))
 	}
 	for _, n := range all {
 		n.serves()
@@ -172,12 +173,18 @@ func TestOfTwoNodesTheSurvivorServesAndSaysSo(t *testing.T) {
 	survivor := all[0]
 	name := names(1)[0]
 	survivor.warm([]string{name})
+	testkit.Until(t, "the entry has an owner", func() bool {
+		return strings.Contains(string(survivor.ask(http.MethodGet, "/v1/entries/search", "").body), `"owner":"edge-`)
+	})
 	all[1].kill()
 	survivor.awaits("it says that it is unsynced", "/v1/services/"+name, func(a *answer) bool {
 		return a.status == http.StatusOK && a.Stale && a.detail("unsynced")
 	})
 	if a := survivor.get("/readyz"); a.status != http.StatusOK || !strings.Contains(string(a.body), "unsynced") || !strings.Contains(string(a.body), "edge-2") {
 		t.Errorf("readyz: %v", a)
+	}
+	if _, out, _ := command(t, "status", "--address", survivor.admin); !strings.Contains(strings.Join(strings.Fields(out), " "), "Clients get answers that are all marked as stale.") {
+		t.Errorf("status does not say what clients get:\n%s", out)
 	}
 	if code, _, errs := command(t, "forget", "edge-2", "--address", survivor.admin); code != 0 {
 		t.Fatalf("forget: %d %s", code, errs)

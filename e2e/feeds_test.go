@@ -17,14 +17,21 @@ import (
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
-// Messages change names, while nodes and the broker are killed. The nodes would keep
-// each answer for ten minutes otherwise.
+// The tests share one broker, because its start is costly.
 func TestATopicOfARealKafkaChangesACluster(t *testing.T) {
-	b, err := kafkatest.Real(registrytest.Installed(t, "kafka"), t.TempDir())
+	jars := registrytest.Installed(t, "kafka")
+	b, err := kafkatest.Real(jars, t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { b.Kill() })
+	t.Run("from Redis and Kafka", func(t *testing.T) { moveFromRedisAndKafka(t, jars, b.Address) })
+	t.Run("invalidations", func(t *testing.T) { invalidateByATopic(t, b) })
+}
+
+// Messages change names, while nodes and the broker are killed. The nodes would keep
+// each answer for ten minutes otherwise.
+func invalidateByATopic(t *testing.T, b *kafkatest.Broker) {
 	writer, err := kgo.NewClient(kgo.SeedBrokers(b.Address), kgo.DefaultProduceTopic("users"))
 	if err != nil {
 		t.Fatal(err)

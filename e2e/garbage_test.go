@@ -130,6 +130,7 @@ registries:
 // The limit is for the program as it is shipped, because the race detector
 // takes many times the memory.
 func TestGarbageTakesLittleMemory(t *testing.T) {
+	testkit.WithoutRace(t)
 	t.Parallel()
 	u := newUpstream(t)
 	u.set("web", "web-1")

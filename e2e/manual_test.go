@@ -29,6 +29,11 @@ func TestTheAdapterTutorialsCommandsPrintWhatItSays(t *testing.T) {
 	followFile(t, "docs/extend/adapter-tutorial.md")
 }
 
+func TestTheSocketTutorialsCommandsPrintWhatItSays(t *testing.T) {
+	testkit.Costly(t)
+	followFile(t, "docs/extend/socket-tutorial.md")
+}
+
 // followFile does what a reader of a page does, in the page's order and in an empty
 // folder, and compares what they see with what the page shows.
 //
@@ -143,6 +148,30 @@ func TestTheTutorialsFilterInEachLanguage(t *testing.T) {
 				t.Errorf("%v\n%s", err, out)
 			}
 		})
+	}
+}
+
+// TestTheSocketTutorialsRustBuilds leaves running the adapter to the page's Go, and to
+// the tests of the Rust kit.
+func TestTheSocketTutorialsRustBuilds(t *testing.T) {
+	testkit.Costly(t)
+	t.Parallel()
+	page, err := os.ReadFile("../docs/extend/socket-tutorial.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := filepath.Join(t.TempDir(), "roster")
+	if out, err := exec.Command(shipped(t), "plugin", "new", "--kind", "adapter", "--lang", "rust", "--dir", dir, "roster").CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	_, source, _ := strings.Cut(string(page), "\n```rust\n")
+	source, _, _ = strings.Cut(source, "```")
+	writeFile(t, filepath.Join(dir, "roster.rs"), source)
+	out, err := exec.Command(shipped(t), "plugin", "build", dir).CombinedOutput()
+	if strings.Contains(string(out), "is not installed here") || strings.Contains(string(out), "target may not be installed") {
+		t.Skip(string(out))
+	} else if err != nil {
+		t.Fatalf("%v\n%s", err, out)
 	}
 }
 

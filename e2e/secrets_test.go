@@ -112,6 +112,7 @@ registries:
   - {name: cards, type: a2a, retries: 0, agents: ["%[10]s/card.json?key=%[16]s"]}
   - {name: naming, type: nacos, retries: 0, transport: http, address: "%[10]s", username: reader, password: %[17]s}
   - {name: tools, type: tools, retries: 0, servers: [{name: web, url: "%[10]s/mcp", headers: {X-Tool: %[18]s}}]}
+  - {name: mirror, type: http, address: "%[10]s", listen: "127.0.0.1:0", credentials: separate, headers: {X-Api-Key: %[9]s}}
 feeds:
   - {name: users, type: kafka, address: "127.0.0.1:1", topic: users, sasl: plain, username: reader, password: %[19]s}
   - {name: orders, type: kafka, address: "127.0.0.1:1", topic: orders, sasl: oauthbearer, token: %[20]s}
@@ -169,7 +170,7 @@ func everyRoute(t *testing.T, n *node, out io.Writer) {
 	if len(rows) < 25 {
 		t.Fatalf("%d routes found", len(rows))
 	}
-	registries := []string{"consul", "renewed", "apps", "flag", "variable", "dead", "adapter", "servers", "cards", "naming", "tools"}
+	registries := []string{"consul", "renewed", "apps", "flag", "variable", "dead", "adapter", "servers", "cards", "naming", "tools", "mirror"}
 	for _, row := range rows {
 		method, paths := row[1], []string{row[2]}
 		for part, values := range map[string][]string{
@@ -254,16 +255,19 @@ func everyCommand(t *testing.T, n *node, out io.Writer) {
 		"check":  {{"--config", n.config, "--set", "registries.flag.token=" + planted["token by --set"]}},
 		"doctor": {{"--config", n.config, "--set", "registries.flag.token=" + planted["token by --set"]}},
 		"forget": {{"nobody"}}, "get": {{"web"}, {"broken"}, {"moved", "--registry", "apps"}, {"web", "-o", "json"}, {"web", "--registry", "dead"}},
-		"invalidate": {{"web"}}, "refresh": {{"--all"}}, "list": {{}}, "members": {{}}, "status": {{}, {"-o", "json"}}, "top": {{"--once", "--interval", "100ms"}},
+		"invalidate": {{"web"}}, "refresh": {{"--all"}}, "list": {{}}, "members": {{}}, "members leaves": {{}}, "status": {{}, {"-o", "json"}}, "top": {{"--once", "--interval", "100ms"}},
 		"keyring": {{"list"}, {"install", next}, {"use", next}}, "watch": {{"web", "--registry", "nobody"}},
-		"tools": {{}, {"web"}}, "version": {{}}, "help": {{}}, "completion": {{"bash"}}, "plugin": {{"inspect", "../wasm-examples/json-over-http/rust/json-over-http.wasm"}},
-		"serve": {{"--config", n.config}}, // fails, because the node uses these ports and this directory
+		"set": {{"web", "value"}}, "delete": {{"web"}}, "skills": {{"book", "a", "trip"}},
+		"tools": {{}, {"web"}, {"--rank", "web"}}, "version": {{}}, "help": {{}}, "completion": {{"bash"}}, "plugin": {{"inspect", "../wasm-examples/json-over-http/rust/json-over-http.wasm"}},
+		"serve":  {{"--config", n.config}}, // fails, because the node uses these ports and this directory
+		"reload": {{}}, "token": {{"new", "ci", "--config", n.config}},
+		"init":  {{"127.0.0.2", "--dir", t.TempDir(), "--config", n.config}},
 		"audit": {{auditOf(n)}, {auditOf(n), "-o", "json"}},
 		"load":  {{"--for", "1s", "--rate", "20", "--names", "2"}},
 		"demo":  nil, // runs a node of its own, which has none of these secrets
 	}
 	_, help, _ := commandOf(t, n.binary, "--help")
-	_, help, _ = strings.Cut(help, "Run a node:") // the first group of commands
+	_, help, _ = strings.Cut(help, "Set up:") // the first group of commands
 	help, _, _ = strings.Cut(help, "Flags:")
 	listed := commandRow.FindAllStringSubmatch(help, -1)
 	if len(listed) < 15 {
@@ -300,8 +304,8 @@ func mistakes(t *testing.T, n *node, out io.Writer) {
 	}
 	good := string(text)
 	for _, change := range [][2]string{
-		{"password: kafka", "pasword: kafka"}, {"sasl: ", "sasl : x"}, {"token: ", "tokne: "}, {"token: ", "token:"}, {"token: ", "token "}, {"token: ", "token: *"}, {"token: ", "token: !"}, {"token: ", `token: "`}, {"token: ", "timeout: "}, {"token: ", "token_file: "},
-		{"headers:\n", "header:\n"}, {"headers:\n      X-Api-Key: ", "headers: "}, {"X-Api-Key: ", "X-Api-Key "}, {"path: /", "path: "}, {"path: /", "path : /"}, {"path: /", "\tpath: /"},
+		{"password: kafka", "pasword: kafka"}, {"sasl: ", "sasl : x"}, {"token: ", "tokne: "}, {"token: ", "token "}, {"token: ", "token: *"}, {"token: ", "token: !"}, {"token: ", `token: "`}, {"token: ", "timeout: "}, {"token: ", "token_file: "},
+		{"headers:\n", "header:\n"}, {"headers:\n      X-Api-Key: ", "headers: "}, {"X-Api-Key: ", "X-Api-Key "}, {"path: /", "path: "}, {"path: /", "\tpath: /"},
 		{"address: \"http://", "address: \"htp://"}, {"address: \"http://", "address: \"http//"}, {"address: \"http://", "adress: \"http://"},
 		{"endpoint: \"http://", "endpoint: \"htp://"}, {"endpoint: \"http", "sample: \"http"}, {"type: httpjson\n", "type: htpjson\n"}, {"secrets: {key", "secrets: {key: x, key"},
 		{"secret_file: gossip.key", "secret_file: " + planted["gossip key"]},

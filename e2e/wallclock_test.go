@@ -104,6 +104,7 @@ var buildJumping = sync.OnceValues(func() (string, error) {
 // jumping returns the path of a node whose wall clock can be made to jump.
 func jumping(t *testing.T) string {
 	t.Helper()
+	testkit.WithoutRace(t) // this node never has the detector
 	if cgo, err := exec.Command("go", "env", "CGO_ENABLED").Output(); err == nil && string(cgo) != "1\n" {
 		testkit.Missing(t, "the clock that jumps is written in C: install gcc and libc6-dev")
 	}

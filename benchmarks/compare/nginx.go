@@ -38,6 +38,7 @@ http {
 	upstream origin { server %[4]s; keepalive 16; }
 	server {
 		listen %[3]s %[6]s;
+		%[7]s
 		location / {
 			proxy_pass http://origin;
 			proxy_http_version 1.1;
@@ -59,6 +60,8 @@ type nginxSetup struct {
 	origin     string // host:port
 	listen     string // parameters of the directive listen
 	directives string // further ones for the block http
+	locations  string // further ones for the block server
+	besideLoad bool   // it runs on the core of the load
 }
 
 // tunedListen lets nginx accept a connection only when its request has come, and
@@ -86,11 +89,15 @@ func (b *bench) startNginx(ctx context.Context, s nginxSetup) (string, error) {
 		user = "user root;" // its workers could not write to this program's directory otherwise
 	}
 	address := "127.0.0.1:" + ports[0]
-	config, err := b.write(s.label+".conf", fmt.Sprintf(nginxConfig, user, dir, address, s.origin, s.directives, s.listen))
+	config, err := b.write(s.label+".conf", fmt.Sprintf(nginxConfig, user, dir, address, s.origin, s.directives, s.listen, s.locations))
 	if err != nil {
 		return "", err
 	}
-	_, err = b.start(ctx, accepts(address), "nginx", "-p", dir, "-c", config)
+	cpu := b.cores.server
+	if s.besideLoad {
+		cpu = b.cores.load
+	}
+	_, err = b.startOn(ctx, core(cpu), accepts(address), "nginx", "-p", dir, "-c", config)
 	return address, err
 }
 

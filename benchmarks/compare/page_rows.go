@@ -31,6 +31,11 @@ func pageSections(entries, clients int) []section {
 			{"near/redis", "×", "reads a second from a Go [near cache](../connect/near.md), against `GET` of Redis", "1 KB, one caller who waits for each answer", ""},
 			{"load/wrk", "×", "requests a second that `edgecache load` sends, against wrk", "no TLS", ""},
 		}},
+		{"Mirrors", "", []row{
+			{"mirror/hit", "×", "hits of a [mirror](../connect/http.md) a second, against nginx's `proxy_cache`", "1 KB, no TLS", ""},
+			{"mirror/large", "×", "hits of a mirror a second, against nginx's `proxy_cache`", "100 KB, no TLS; nginx uses `sendfile`", ""},
+			{"mirror/pass", "×", "requests a second that a mirror passes, against nginx's `proxy_pass`", "1 KB, no TLS; the origin is an nginx on the core of the load", ""},
+		}},
 		{"WebAssembly plugins", "Hits a second through a WebAssembly filter (verdict cached), against no filter", []row{
 			{"filter-rust/hit", "×", "hits a second through a filter in Rust, against no filter", "reorders 20 instances, verdict is cached", "filter in Rust"},
 			{"filter-go/hit", "×", "hits a second through a filter in Go, against no filter", "reorders 20 instances, verdict is cached", "filter in Go"},

@@ -1,3 +1,4 @@
 // Package clients tests a node with clients that other people wrote: Prometheus,
-// Traefik, consul-template and the official Go clients of Consul.
+// Traefik, consul-template, the official Go clients of Consul, and clients of the APIs
+// that mirrors cache.
 package clients

@@ -17,6 +17,7 @@
 //   - faults (fault_test.go) tell what happens, and what must be true meanwhile.
 //
 // plan_test.go combines them, and check_test.go has the demands. rights_test.go
-// changes tokens and filters under open requests. budget_test.go is a case of its
+// changes tokens and filters under open requests. leaves_test.go has the shape
+// with leaves and its faults. budget_test.go is a case of its
 // own, about the memory of a node and the cost of filters.
 package promises

@@ -27,6 +27,8 @@ const (
 	longTTL  = time.Hour       // with which only a watch or a feed brings a change
 	fallback = 5 * time.Second // the TTL while nobody follows a watch or a feed
 	rescan   = 4 * time.Second
+
+	motoRound = 8 * time.Second // a poll asks for each service, and moto takes long for a signed request
 )
 
 // A driver runs one type of registry, and has what the manual promises of it.
@@ -48,12 +50,15 @@ type driver struct {
 	vanish      time.Duration // how much longer a removal takes
 
 	fixedNames bool // the configuration has the names
+	unlisted   bool // the registry cannot list its names
 	plainNames bool // a name can have no capital and no further slash
 	ownCopy    bool // nodes take no records from each other
 	local      bool // no network lies between a node and the registry
 	fragile    bool // a record that cannot be read ends its watch, as its page says
 	declines   bool // it has a watch, which its configuration turns off
 	login      bool // the server can refuse the nodes' credentials
+	unreleased bool // the release cannot run its plugin
+	compiles   bool // each node compiles its plugin for seconds
 }
 
 // A server is a registry that runs.
@@ -80,23 +85,34 @@ type way struct {
 func (w way) url() string { return "http://" + w.addresses[0] }
 
 const (
-	service = registry.KindService
-	agent   = registry.KindAgent
-	mcp     = registry.KindMCP
-	tools   = registry.KindTools
-	value   = registry.KindValue
-	keys    = registry.KindKeys
+	service  = registry.KindService
+	agent    = registry.KindAgent
+	mcp      = registry.KindMCP
+	tools    = registry.KindTools
+	value    = registry.KindValue
+	keys     = registry.KindKeys
+	mirrored = registry.KindResponse
 )
 
 // drivers needs a row for each type of registry with each of its kinds, and for each
 // type of feed. The times are those of docs/start/freshness.md.
 var drivers = []*driver{
 	{name: "a2a", registry: "a2a", kind: agent, open: openA2A, fixedNames: true, login: true},
+	{name: "cloudmap", registry: "wasm", kind: service, open: openCloudMap, follows: true, arrival: poll + motoRound, alive: 2 * time.Minute, plainNames: true, unreleased: true,
+		few: []string{"alike/long/dead+bad+restored"}},
 	{name: "consul", registry: "consul", kind: service, open: openConsul, follows: true, listFollows: true, alive: 2 * time.Minute},
 	{name: "consul-keys", registry: "consul", kind: keys, open: openConsulKeys, follows: true, listFollows: true, alive: 2 * time.Minute,
 		few: []string{"one/short/dead+verify+empty", "alike/long/reload+kill+hard", "behind/long/dead+restored"}},
+	{name: "dns", registry: "wasm", kind: service, open: openDNS, plainNames: true, unlisted: true, unreleased: true,
+		few: []string{"alike/short/hung+dead+kill"}},
+	{name: "docker", registry: "wasm", kind: service, open: openDocker, follows: true, alive: 2 * time.Minute, unreleased: true,
+		few: []string{"alike/long/dead+kill"}},
 	{name: "etcd", registry: "etcd", kind: service, open: openEtcd, follows: true, alive: 20 * time.Second},
+	{name: "eureka", registry: "wasm", kind: service, open: openEureka, follows: true, arrival: poll + eurekaCache, alive: 2 * time.Minute, plainNames: true, unreleased: true, compiles: true,
+		few: []string{"one/long/dead+kill+bad"}},
 	{name: "file", registry: "file", kind: service, open: openFile, follows: true, listFollows: true, alive: 2 * time.Minute, local: true},
+	{name: "http", registry: "http", kind: mirrored, open: openMirrored, unlisted: true,
+		few: []string{"settings/short/dead+kill+hard", "mixed/short/hung+verify+restored", "leaves/short/link+leaf+parent"}},
 	{name: "httpjson", registry: "httpjson", kind: service, open: openHTTPJSON, login: true},
 	{name: "httpjson-poll", registry: "httpjson", kind: service, open: openPolledJSON, follows: true, listFollows: true, arrival: poll, alive: 2 * time.Minute, login: true},
 	{name: "kafka", registry: "httpjson", feed: "kafka", kind: service, open: openKafka, follows: true},
@@ -107,12 +123,16 @@ var drivers = []*driver{
 	{name: "nacos-agent", registry: "nacos", kind: agent, open: openNacosAgents, follows: true, listFollows: true, arrival: poll, alive: 40 * time.Second},
 	{name: "nacos-mcp", registry: "nacos", kind: mcp, open: openNacosServers, follows: true, listFollows: true, arrival: poll, alive: 40 * time.Second},
 	{name: "nats", registry: "httpjson", feed: "nats", kind: service, open: openNATS, follows: true},
+	{name: "postgres", registry: "wasm", kind: service, open: openPostgres, follows: true, alive: 2 * time.Minute, login: true, unreleased: true, compiles: true,
+		few: []string{"one/long/dead+refused+restored"}},
 	{name: "redis", registry: "redis", kind: value, open: openRedis, follows: true, login: true},
 	{name: "redis-service", registry: "redis", kind: service, open: openRedis, follows: true, login: true},
 	{name: "tools", registry: "tools", kind: tools, open: openTools, fixedNames: true, login: true},
 	{name: "wasm", registry: "wasm", kind: service, open: openWASM, fragile: true, follows: true, arrival: poll, alive: 2 * time.Minute, login: true},
 	{name: "wasm-unpolled", registry: "wasm", kind: service, open: openUnpolledWASM, declines: true, login: true,
 		few: []string{"one/short/mute+dead+refused"}}, // with three faults it begins early, and ends long before the plan
+	{name: "zookeeper", registry: "wasm", kind: service, open: openZooKeeper, follows: true, alive: 2 * time.Minute, login: true, unreleased: true,
+		few: []string{"alike/long/dead+kill+bad", "one/long/hung+refused+restored"}},
 }
 
 // promise returns what a node with this TTL owes.

@@ -139,7 +139,7 @@ func (r *run) complain(insist bool, nodes ...*node) {
 			if err != nil || len(reasons) > 0 || n.parent != nil { // the parent is the child's registry, and works
 				return err
 			}
-			if insist && r.driver.kind != keys { // Consul's API cannot demand that, and the queries of keys are short
+			if insist && !r.driver.kind.Closed() { // no batch has such names, and their queries are short
 				_, _ = n.ask(http.MethodPost, "/v1/lookup", readerToken, object{"services": client.Names(names...), "kind": r.driver.kind, "max_age": "1ms"}) // it is meant to fail
 			}
 			return fmt.Errorf("%s reports nothing", n.name)
@@ -177,6 +177,9 @@ func (r *run) recover() {
 			}
 			return err
 		})
+	}
+	if r.shape.leaves {
+		r.conceal()
 	}
 	r.record(func() {
 		for i := range r.leeways {

@@ -28,16 +28,20 @@ var faults = []*fault{
 	{name: "mute", fits: func(d *driver, _ *shape) bool { return d.declines }, play: (*run).mute},
 	{name: "empty", play: (*run).empty},
 	{name: "restored", play: (*run).restored},
-	{name: "bad", fits: func(d *driver, _ *shape) bool { return d.kind != keys }, play: (*run).bad},
+	{name: "bad", fits: func(d *driver, _ *shape) bool { return !d.kind.Closed() }, play: (*run).bad},
 	{name: "lost", fits: func(d *driver, s *shape) bool { return !d.local && s.cluster }, moves: true, play: (*run).lost},
 	{name: "broker", fits: func(d *driver, _ *shape) bool { return d.feed != "" }, moves: true, play: (*run).noBroker},
 	{name: "join", fits: inCluster, moves: true, play: (*run).join},
 	{name: "kill", moves: true, play: (*run).kill},
 	{name: "tcp", fits: inCluster, moves: true, play: (*run).noStreams},
-	{name: "reload", play: (*run).reload},
+	{name: "reload", fits: func(d *driver, _ *shape) bool { return d.kind != mirrored }, play: (*run).reload},
 	{name: "soft", play: func(r *run) { r.invalidateAndRestart("soft") }},
 	{name: "verify", play: func(r *run) { r.invalidateAndRestart("verify") }},
 	{name: "hard", play: func(r *run) { r.invalidateAndRestart("hard") }},
+	{name: "link", fits: withLeaves, play: (*run).cutLink},
+	{name: "parent", fits: withLeaves, play: (*run).killParents},
+	{name: "leaf", fits: withLeaves, play: (*run).killLeaf},
+	{name: "revoked", fits: withLeaves, play: (*run).revoke},
 }
 
 func inCluster(_ *driver, s *shape) bool { return s.cluster }
@@ -226,7 +230,7 @@ func (r *run) noBroker() {
 	r.note("the broker is dead")
 	r.server.broker.Set(relay.Dead)
 	r.settle(r.judged(nil)...)
-	r.complain(false, r.judged(nil)...)
+	r.complain(false, slices.DeleteFunc(r.judged(nil), (*node).isLeaf)...) // a leaf has no feed
 	r.repair()
 }
 
@@ -281,6 +285,10 @@ func (r *run) noStreams() {
 // invalidate sends an invalidation to the cluster, or to a parent and then to its
 // child, and reads at once.
 func (r *run) invalidate(mode string, selectors object, covered []string) {
+	if r.shape.leaves {
+		r.invalidateFleet(r.anyNode(), mode, selectors, covered)
+		return
+	}
 	targets := r.judged(nil)
 	if r.shape.cluster {
 		targets = targets[r.random.IntN(len(targets)):][:1]
@@ -318,6 +326,9 @@ func (r *run) invalidateAndRestart(mode string) {
 			entries = append(entries, n.entry(covered[0]))
 		}
 		covered, spared, selectors = names, nil, object{"services": client.Names(entries...)}
+	}
+	if r.driver.kind == mirrored { // a name is followed by its variant
+		selectors = object{"prefixes": covered}
 	}
 	r.cut("dead", relay.Dead)
 	r.change(names...)

@@ -49,6 +49,7 @@ type lab struct {
 
 	mu     sync.Mutex // protects the fields below
 	ports  []string   // that cases have given back
+	pairs  []int      // the same for the clients of Nacos, who need two
 	counts counts
 }
 
@@ -87,22 +88,25 @@ func (l *lab) try(t *testing.T, s scenario) {
 	const tries = 3
 	for try := range tries {
 		starved := false
-		l.admit(try > 0)
-		t.Run(s.String(), func(t *testing.T) { l.play(t, s, &starved) })
+		next := l.admit(try > 0)
+		t.Run(s.String(), func(t *testing.T) { l.play(t, s, &starved, next) })
+		next()
 		l.running.Add(-1)
 		if !starved {
 			return
 		}
 	}
-	t.Errorf("%s: the machine stood still, or a port was taken, in all %d tries; run fewer cases at a time, as with ARGS=-cases=2", s, tries)
+	failure := fmt.Sprintf("%s: the machine stood still, or a port was taken, in all %d tries; run fewer cases at a time, as with ARGS=-cases=2", s, tries)
+	l.count(func(c *counts) { c.failures = append(c.failures, failure) })
+	t.Error(failure)
 }
 
 // admit lets one case begin each second. Stalls widen all allowances, so on a busy
 // machine more cases at a time would show less. A case that begins anew waits
-// until the machine has time or no other case runs.
-func (l *lab) admit(anew bool) {
+// until the machine has time or no other case runs. No further case begins before
+// next is called.
+func (l *lab) admit(anew bool) (next func()) {
 	l.door.Lock()
-	defer l.door.Unlock()
 	for l.running.Load() > 0 {
 		<-time.After(time.Second)
 		if !anew && int(l.running.Load()) < *atOnce/4 || !l.machine.busy() {
@@ -110,12 +114,13 @@ func (l *lab) admit(anew bool) {
 		}
 	}
 	l.running.Add(1)
+	return sync.OnceFunc(l.door.Unlock)
 }
 
 // planned returns the cases of CI, the longest first. Before them comes budget, which
 // needs a processor, and so stalls the fewest others.
 func planned() []scenario {
-	cases := append(picked(), plan(rand.New(rand.NewPCG(1, 1)))...)
+	cases := addLeaves(append(picked(), plan(rand.New(rand.NewPCG(1, 1)))...))
 	slices.SortStableFunc(cases, func(a, b scenario) int { return len(b.faults) - len(a.faults) })
 	return slices.Insert(cases, 0, budget)
 }

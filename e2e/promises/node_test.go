@@ -23,7 +23,7 @@ const (
 	readerToken = planted + "-reader"
 	guestToken  = planted + "-guest"  // which a fault withdraws
 	tenantToken = planted + "-tenant" // which a fault narrows
-	childToken  = planted + "-child"  // of a node that caches the keys of another, and so must read all of them
+	childToken  = planted + "-child"  // may read all names, as a node must that caches the keys of another
 )
 
 // A node is a process of edgecache.
@@ -32,8 +32,8 @@ type node struct {
 	name    string
 	process *testkit.Process
 
-	data, admin, dns, peer, gossip string       // its addresses
-	front                          *relay.Relay // before peer; nil: no fault needs one
+	data, admin, dns, nacos, mirror, peer, gossip string       // its addresses
+	front                                         *relay.Relay // before peer; nil: no fault needs one
 
 	old     bool // it is the release, whose answers are not judged
 	way     int  // to the registry
@@ -44,6 +44,9 @@ type node struct {
 	retries int
 	strict  bool   // the guest's token is withdrawn, and the tenant's is narrowed
 	filter  object // nil: none
+
+	links   []*relay.Relay // of a leaf: to each of its parents
+	revoked bool           // the token of its leaves is withdrawn
 
 	ctx      context.Context // ends its readers
 	token    string          // with which it is read
@@ -69,7 +72,10 @@ func (r *run) newNode() *node {
 	i := len(r.nodes)
 	n := &node{run: r, name: fmt.Sprint("edge-", i+1), ttl: r.ttl, watches: true, views: map[string]map[string]stamp{},
 		newest: map[string]int{}, ctx: r.ctx, token: readerToken, followed: lastName,
-		data: r.address(), admin: r.address(), dns: r.address(), peer: r.address(), gossip: r.address()}
+		data: r.address(), admin: r.address(), dns: r.address(), nacos: r.nacosAddress(), peer: r.address(), gossip: r.address()}
+	if r.driver.kind == mirrored {
+		n.mirror = r.address()
+	}
 	if r.shape.vary != nil {
 		r.shape.vary(n, i)
 	}
@@ -102,6 +108,9 @@ func (n *node) tokens() []object {
 	if n.run.driver.kind == keys {
 		in, all = keysRegistry+"/"+n.prefix(), append(all, token("child", childToken, "r/consul", keysRegistry))
 	}
+	if n.run.driver.kind == mirrored {
+		all = append(all, token("child", childToken, "r"))
+	}
 	usual := []string{in + "n0*", in + "m*", in + badName, "r/consul"}
 	all = append(all, token("reader", readerToken, usual...))
 	if n.strict {
@@ -129,6 +138,9 @@ func (n *node) configure() {
 			"empty": object{"confirm": 2, "grace": "1s"}},
 		"registries": n.registries(),
 	}
+	if !n.old {
+		config["nacos"] = object{"listen": n.nacos}
+	}
 	if n.filter != nil {
 		config["filters"] = []object{n.filter}
 	}
@@ -142,6 +154,9 @@ func (n *node) configure() {
 		}
 		config["gossip"] = gossip
 	}
+	if r.shape.leaves {
+		n.hang(config)
+	}
 	n.save(config)
 }
 
@@ -152,6 +167,9 @@ func (n *node) save(config object) {
 func (n *node) start() {
 	n.run.note("%s starts", n.name)
 	n.process.Start()
+	if n.run.driver.compiles {
+		n.awaitCompiler()
+	}
 	n.run.await(recovers, n.name+" serves", func() error {
 		if !n.process.Running() {
 			if strings.Contains(n.process.Output(), "address already in use") {
@@ -162,6 +180,16 @@ func (n *node) start() {
 		}
 		return n.manage(http.MethodGet, "/healthz", nil, nil)
 	})
+}
+
+// awaitCompiler gives a node more time to start. Compiling a large module takes seconds of
+// a processor, which all cases share.
+func (n *node) awaitCompiler() {
+	for began := now(); now()-began < 5**patience; n.run.rest(pace) {
+		if !n.process.Running() || n.manage(http.MethodGet, "/healthz", nil, nil) == nil {
+			return
+		}
+	}
 }
 
 func (n *node) kill() {
@@ -182,6 +210,10 @@ func (n *node) manage(method, path string, body, into any) error {
 
 // holdHidden makes the node hold the name that readers must not see.
 func (n *node) holdHidden() {
+	if n.run.driver.kind == mirrored {
+		n.mirrorHidden()
+		return
+	}
 	_ = n.manage(http.MethodGet, fmt.Sprintf(n.lookup(), hiddenName), nil, nil) // a child does not get it
 }
 
@@ -194,6 +226,10 @@ func (n *node) degraded() ([]string, error) {
 
 // inStep returns an error unless the node knows all others as alive and synced.
 func (n *node) inStep() error {
+	if n.isLeaf() {
+		_, err := n.parentName()
+		return err
+	}
 	var list struct{ Members []registry.MemberStatus }
 	if err := n.manage(http.MethodGet, "/v1/members", nil, &list); err != nil {
 		return err
@@ -204,7 +240,7 @@ func (n *node) inStep() error {
 			good++
 		}
 	}
-	if good != len(n.run.nodes) {
+	if good != len(n.run.nodes)-len(n.run.leaves()) {
 		return fmt.Errorf("%s has the members %+v", n.name, list.Members)
 	}
 	return nil

@@ -44,7 +44,7 @@ func body(path string) func(*node, string) ([]byte, error) {
 
 func (n *node) overviews() []*overview {
 	d := n.run.driver
-	return slices.DeleteFunc(slices.Clone(overviews), func(o *overview) bool { return d.kind != service || o.consul && d.registry != "consul" })
+	return slices.DeleteFunc(slices.Clone(overviews), func(o *overview) bool { return d.kind != service || d.unlisted || o.consul && d.registry != "consul" })
 }
 
 // marker returns the name that was last added to the list.

@@ -67,7 +67,7 @@ func settings() (all []scenario) {
 
 // paired returns the settings of the drivers for which the plan has all pairs.
 func paired() []scenario {
-	return slices.DeleteFunc(settings(), func(s scenario) bool { return s.driver.few != nil })
+	return slices.DeleteFunc(settings(), func(s scenario) bool { return s.driver.few != nil || s.shape.leaves })
 }
 
 // parse returns the case of a name, which need not be in the plan.
@@ -97,6 +97,9 @@ func parse(name string) (scenario, error) {
 // cluster with a long TTL, so each driver must also meet nodes that differ there,
 // and what moves work among nodes that can answer for each other.
 func (s scenario) covers() []string {
+	if s.shape.leaves {
+		s = s.withoutLeaves()
+	}
 	d, shape, ttl := "driver "+s.driver.name, " shape "+s.shape.name, " ttl "+ttlNames[s.ttl]
 	all := []string{d + shape, d + ttl, shape + ttl}
 	if s.ttl == longTTL && s.shape.cluster {

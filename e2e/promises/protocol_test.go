@@ -24,7 +24,7 @@ import (
 type protocol struct {
 	name   string
 	face   string          // as in http.faces; "": none
-	kinds  []registry.Kind // nil: all but keys
+	kinds  []registry.Kind // nil: all that clients can name
 	many   bool            // one request has all names
 	single bool            // it has only the name that the client follows
 	lists  bool            // it has the list of names, and no content
@@ -49,23 +49,30 @@ var protocols = []*protocol{
 	{name: "dns", kinds: []registry.Kind{service}, public: true, read: each(readDNS)},
 	{name: "consul", face: "consul", kinds: []registry.Kind{service}, read: each(readConsul)},
 	{name: "consul-blocking", face: "consul", kinds: []registry.Kind{service}, single: true, read: viewOf("consul-blocking"), follow: followConsul},
+	{name: "nacos", kinds: []registry.Kind{service}, read: each(readNacos)},
+	{name: "nacos-push", kinds: []registry.Kind{service}, single: true, read: viewOf("nacos-push"), follow: followNacos},
 	{name: "prometheus", face: "prometheus", kinds: []registry.Kind{service}, many: true, read: readAll("/sd/prometheus?prefix=n")},
 	{name: "mcp", face: "mcp", kinds: []registry.Kind{mcp}, read: each(readMCP)},
 	{name: "mcp-list", face: "mcp", kinds: []registry.Kind{mcp}, many: true, read: readAll("/v0.1/servers?limit=100")},
 	{name: "server-card", face: "catalog", kinds: []registry.Kind{mcp}, read: each(readOne("/mcp/%s/server-card"))},
 	{name: "catalog", face: "catalog", kinds: []registry.Kind{agent, mcp}, many: true, read: readAll("/.well-known/ard.json")},
 	{name: "a2a", face: "a2a", kinds: []registry.Kind{agent}, read: each(readOne("/a2a/%s/.well-known/agent-card.json"))},
+	{name: "nacos-agent", kinds: []registry.Kind{agent}, read: each(readNacosAI("QueryAgentCardRequest", "agentName"))},
+	{name: "nacos-mcp", kinds: []registry.Kind{mcp}, read: each(readNacosAI("QueryMcpServerRequest", "mcpName"))},
 	{name: "tools", kinds: []registry.Kind{tools}, many: true, read: readTools},
+	{name: "mcp-lookup", face: "mcp-server", kinds: []registry.Kind{service}, read: each(readByTool("lookup_service"))},
+	{name: "mcp-describe", face: "mcp-server", kinds: []registry.Kind{mcp, tools}, read: each(readByTool("describe_server"))},
 	{name: "kv-recurse", face: "consul", kinds: []registry.Kind{keys}, many: true, read: readTree},
 	{name: "kv", face: "consul", kinds: []registry.Kind{keys}, read: each(readKey)},
 	{name: "kv-raw", face: "consul", kinds: []registry.Kind{keys}, read: each(readRaw)},
 	{name: "kv-keys", face: "consul", kinds: []registry.Kind{keys}, many: true, lists: true, read: readKeyList},
 	{name: "kv-blocking", face: "consul", kinds: []registry.Kind{keys}, single: true, read: viewOf("kv-blocking"), follow: followKey},
 	{name: "kv-tree", face: "consul", kinds: []registry.Kind{keys}, many: true, read: viewOf("kv-tree"), follow: followTree},
+	{name: "mirror", kinds: []registry.Kind{mirrored}, many: true, read: each(readMirror)},
 }
 
 func (p *protocol) serves(kind registry.Kind) bool {
-	return p.kinds == nil && kind != keys || slices.Contains(p.kinds, kind)
+	return p.kinds == nil && !kind.Closed() || slices.Contains(p.kinds, kind)
 }
 
 // each makes a protocol of a function that reads one name.

@@ -140,7 +140,8 @@ func (n *node) protocols() []*protocol {
 	if n.old {
 		return protocols[:1]
 	}
-	return slices.DeleteFunc(slices.Clone(protocols), func(p *protocol) bool { return !p.serves(n.run.driver.kind) })
+	d := n.run.driver
+	return slices.DeleteFunc(slices.Clone(protocols), func(p *protocol) bool { return !p.serves(d.kind) || d.unlisted && (p.lists || p.face == "prometheus") })
 }
 
 // repeat works in the background, with a pause after each step, until the node's
@@ -175,7 +176,7 @@ func (n *node) follow() {
 	switch r := n.run; {
 	case n.documents():
 		r.closers = append(r.closers, openNear[string](n))
-	case r.driver.kind != keys:
+	case !r.driver.kind.Closed():
 		r.closers = append(r.closers, openNear[client.Service](n))
 	}
 	for _, p := range n.protocols() {

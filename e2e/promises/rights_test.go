@@ -14,7 +14,7 @@ import (
 // visit returns the node as another client sees it, who follows one name until ctx
 // ends. What that client hears is no part of the history.
 func (n *node) visit(ctx context.Context, token, followed string) *node {
-	v := &node{run: n.run, name: n.name, data: n.data, dns: n.dns, colour: n.colour, parent: n.parent,
+	v := &node{run: n.run, name: n.name, data: n.data, dns: n.dns, nacos: n.nacos, colour: n.colour, parent: n.parent,
 		ctx: ctx, token: token, followed: followed, views: map[string]map[string]stamp{}, newest: map[string]int{}}
 	v.follow()
 	return v

@@ -40,13 +40,22 @@ type run struct {
 	latest  map[key]int
 }
 
-// play runs a case, and judges it also if it cannot be finished.
-func (l *lab) play(t *testing.T, s scenario, starved *bool) {
-	ctx, stop := context.WithCancel(t.Context())
+func (l *lab) newRun(ctx context.Context, t *testing.T, s scenario, starved *bool) *run {
 	name := fnv.New64a()
 	name.Write([]byte(s.String()))
-	r := &run{scenario: s, history: newHistory(), t: t, lab: l, starved: starved, ctx: ctx, random: rand.New(rand.NewPCG(l.seed, name.Sum64())),
+	return &run{scenario: s, history: newHistory(), t: t, lab: l, starved: starved, ctx: ctx, random: rand.New(rand.NewPCG(l.seed, name.Sum64())),
 		client: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 8}}, relays: map[int][]*relay.Relay{}, latest: map[key]int{}}
+}
+
+// play runs a case, and judges it also if it cannot be finished.
+// It calls next once other cases may begin: beside all of them, a compiler gets too
+// little of the processors to end within the node's limit.
+func (l *lab) play(t *testing.T, s scenario, starved *bool, next func()) {
+	if !s.driver.compiles {
+		next()
+	}
+	ctx, stop := context.WithCancel(t.Context())
+	r := l.newRun(ctx, t, s, starved)
 	defer r.finish(stop)
 	if s.driver == budget.driver {
 		r.spend()
@@ -57,6 +66,7 @@ func (l *lab) play(t *testing.T, s scenario, starved *bool) {
 	for range s.shape.nodes {
 		r.add().read()
 	}
+	next()
 	r.recover()
 	for _, f := range s.faults {
 		r.note("the fault %s begins", f.name)

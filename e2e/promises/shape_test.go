@@ -17,6 +17,7 @@ type shape struct {
 	nodes   int
 	cluster bool
 	equal   bool // the nodes ask the registry the same in the same way, so each can answer for another
+	leaves  bool // some of the nodes are leaves
 	fits    func(d *driver) bool
 	vary    func(n *node, i int) // sets what differs in a node
 }
@@ -31,18 +32,19 @@ var shapes = []*shape{
 			n.watches, n.ttl = false, shortTTL
 		}
 	}},
-	// No type of registry reads the values or the tools of another node.
-	{name: "behind", nodes: 2, fits: func(d *driver) bool { return d.kind != value && d.kind != tools }, vary: func(n *node, i int) {
+	// No type of registry reads the values, the tools or the responses of another node.
+	{name: "behind", nodes: 2, fits: func(d *driver) bool { return d.kind != value && d.kind != tools && d.kind != mirrored }, vary: func(n *node, i int) {
 		if i == 1 {
 			n.parent, n.ttl = n.run.nodes[0], shortTTL
 		}
 	}},
 	{name: "mixed", nodes: 3, cluster: true, equal: true, fits: released, vary: func(n *node, i int) { n.old = i == 1 }},
+	fleet,
 }
 
 func remote(d *driver) bool { return !d.local }
 
-func released(d *driver) bool { return d.kind != keys }
+func released(d *driver) bool { return d.kind != keys && !d.unreleased }
 
 // colours returns the prefixes under which the registry has each name.
 func (r *run) colours() []string {
@@ -59,6 +61,9 @@ func secretOf(way int) string { return fmt.Sprint(planted, "-registry-", way) }
 // registry "r".
 func (n *node) registries() []object {
 	d, s := n.run.driver, n.run.server
+	if d.kind == mirrored {
+		return []object{n.mirrorEntry()}
+	}
 	entry := object{"name": "r", "type": d.registry, "kind": d.kind, "timeout": "2s", "retries": n.retries, "rate": 0}
 	if d.registry != "mcp" { // its interval says how long an answer is fresh
 		entry["ttl"] = n.ttl.String()

@@ -78,6 +78,7 @@ func TestThePlanCoversAllPairsAndItsCasesCanBeNamed(t *testing.T) {
 			delete(open, pair)
 		}
 	}
+	checkLeavesInPlan(t, cases)
 	if len(open) > 0 {
 		t.Errorf("no case has %v", open)
 	}

@@ -47,6 +47,9 @@ func (r *release) writeArchive(b *build) error {
 	if b.system == "windows" {
 		return create(r.path(b.platform, ".zip"), func(w io.Writer) error { return writeZip(w, files, r.date) })
 	}
+	for _, p := range plugins {
+		files = append(files, file{name: "plugins/" + p.file(), source: r.module(p), mode: 0o644})
+	}
 	pages, err := r.pages()
 	if err != nil {
 		return err

@@ -40,13 +40,20 @@ func (r *release) build(p platform) (*build, error) {
 	return b, r.writeNotices(b)
 }
 
-// writeNotices collects the licences of all modules in the program, which want
-// to be handed on with it.
+// writeNotices collects the licences of all modules in the program and its plugins,
+// which want to be handed on with them.
 func (r *release) writeNotices(b *build) error {
-	modules, err := r.output("CGO_ENABLED=0", "GOFLAGS=", "GOOS="+b.system, "GOARCH="+b.arch, "go", "list", "-deps", "-tags", "grpcnotrace",
-		"-f", "{{with .Module}}{{if not .Main}}{{.Path}} {{.Version}}\t{{.Dir}}{{end}}{{end}}", "./cmd/edgecache")
+	const others = `{{with .Module}}{{if not (or .Main (eq .Path "github.com/edgecache/edgecache"))}}{{.Path}} {{.Version}}{{"\t"}}{{.Dir}}{{end}}{{end}}`
+	modules, err := r.output("CGO_ENABLED=0", "GOFLAGS=", "GOOS="+b.system, "GOARCH="+b.arch, "go", "list", "-deps", "-tags", "grpcnotrace", "-f", others, "./cmd/edgecache")
 	if err != nil {
 		return err
+	}
+	for _, p := range plugins {
+		more, err := r.output("GOFLAGS=", "GOOS=wasip1", "GOARCH=wasm", "go", "list", "-C", p.dir, "-deps", "-f", others, ".")
+		if err != nil {
+			return err
+		}
+		modules += "\n" + more
 	}
 	goroot, err := r.output("go", "env", "GOROOT")
 	if err != nil {

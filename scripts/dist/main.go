@@ -45,7 +45,7 @@ func dist(version, out string, platforms []string) error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(os.RemoveAll(out), os.MkdirAll(out, 0o755), r.writeManual()); err != nil {
+	if err := errors.Join(os.RemoveAll(out), os.MkdirAll(out, 0o755), r.writeManual(), r.writePlugins()); err != nil {
 		return err
 	}
 	for _, name := range platforms {

@@ -74,6 +74,9 @@ func (r *release) contents(b *build) (files.Contents, error) {
 		{Source: r.manual("_edgecache"), Destination: "/usr/share/zsh/site-functions/_edgecache"},
 		{Source: r.manual("edgecache.fish"), Destination: "/usr/share/fish/vendor_completions.d/edgecache.fish"},
 	}
+	for _, p := range plugins {
+		all = append(all, &files.Content{Source: r.module(p), Destination: pluginDir + p.file()})
+	}
 	pages, err := r.pages()
 	for _, page := range pages {
 		all = append(all, &files.Content{Source: r.manual(page), Destination: "/usr/share/man/man1/" + page})

@@ -1,0 +1,197 @@
+//go:build linux
+
+package fleet_test
+
+import (
+	"crypto/sha256"
+	"crypto/x509"
+	"encoding/json"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/registry"
+)
+
+type object = map[string]any
+
+const (
+	clientToken = "a-token-of-the-clients"
+	leafToken   = "a-token-of-the-leaves"
+)
+
+// A fleet is three members with their registry, and their leaves.
+type fleet struct {
+	t               *testing.T
+	authority       *testkit.Certificate
+	registry        string
+	calls           atomic.Int64 // of the registry
+	peers           []string     // of the members
+	members, leaves []*node
+}
+
+type node struct {
+	name                      string
+	place                     *place
+	group                     string // of a leaf: how it is connected
+	data, admin, peer, gossip string
+	process                   *testkit.Process
+}
+
+func newFleet(t *testing.T, core *place) *fleet {
+	f := &fleet{t: t, authority: testkit.NewAuthority(t, "fleet")}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		f.calls.Add(1)
+		fmt.Fprintf(w, `{"name":%q,"instances":[{"address":"127.0.0.1","port":8080}]}`, r.URL.Path[1:])
+	}))
+	t.Cleanup(server.Close)
+	f.registry = server.URL
+	for i := range 3 {
+		n := f.newNode(fmt.Sprint("member-", i+1), core)
+		f.members, f.peers = append(f.members, n), append(f.peers, n.peer)
+	}
+	for _, n := range f.members {
+		f.start(n, object{
+			"gossip":     object{"peer_listen": n.peer, "listen": n.gossip, "join": f.peers, "secret_file": "secret", "expect": 3},
+			"leaves":     object{"tls": f.certify(n)},
+			"cache":      object{"ttl": ttl.String()},
+			"registries": []object{{"name": "r", "type": "httpjson", "address": f.registry, "path": "/{name}"}},
+		})
+	}
+	testkit.Eventually(t, "the members are in step", f.inStep)
+	return f
+}
+
+func (f *fleet) newNode(name string, at *place) *node {
+	port := 20000 + 10*(len(f.members)+len(f.leaves)) // the namespaces have no other programs
+	return &node{name: name, place: at, data: fmt.Sprint(at.front, ":", port), admin: fmt.Sprint("127.0.0.1:", port+1),
+		peer: fmt.Sprint(at.host, ":", port+2), gossip: fmt.Sprint(at.host, ":", port+3)}
+}
+
+// certify returns the section tls of a parent.
+func (f *fleet) certify(n *node) object {
+	c := f.authority.Issue(f.t, n.name, func(c *x509.Certificate) { c.IPAddresses = []net.IP{net.ParseIP(n.place.host)} })
+	return object{"cert": c.CertFile, "key": c.KeyFile}
+}
+
+func (f *fleet) start(n *node, config object) {
+	var tokens []object
+	for _, token := range []string{clientToken, leafToken} {
+		tokens = append(tokens, object{"name": token[len("a-token-of-the-"):], "sha256": fmt.Sprintf("%x", sha256.Sum256([]byte(token))), "scopes": []string{"read"}})
+	}
+	config["node"], config["store"] = object{"name": n.name, "data_dir": "data"}, object{"min_free": "0%"}
+	config["http"], config["admin"] = object{"listen": n.data, "tokens": tokens}, object{"listen": n.admin}
+	text, err := json.Marshal(config)
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	args := slices.Concat(n.place.enter, []string{*program, "serve", "--config", "edgecache.yaml"})
+	n.process = testkit.NewProcess(f.t, args[0], args[1:]...)
+	for name, text := range map[string]string{"edgecache.yaml": string(text), "secret": "the-key-of-this-cluster", "token": leafToken} {
+		testkit.WriteFile(f.t, filepath.Join(n.process.Dir, name), text)
+	}
+	n.process.Start()
+}
+
+// addLeaf starts a leaf of the members, or of a site's leaf. The first leaf of a site is
+// a parent.
+func (f *fleet) addLeaf(at *place, group string, site *node, isParent bool) *node {
+	n := f.newNode(fmt.Sprint("leaf-", len(f.leaves)+1), at)
+	n.group, f.leaves = group, append(f.leaves, n)
+	parents := f.peers
+	if site != nil {
+		parents = []string{site.peer}
+	}
+	config := object{"parent": object{"address": parents, "token_file": "token", "ca": f.authority.CertFile}}
+	if isParent {
+		config["leaves"] = object{"listen": n.peer, "tls": f.certify(n)}
+	}
+	f.start(n, config)
+	return n
+}
+
+// grow starts the leaves, and waits until all are synced. They are spread evenly over
+// four ways to be connected, of which two need a site's leaf.
+func (f *fleet) grow(core *place, leaves int) {
+	office, shop := newBranch(f.t, core, 1, *delay), newBranch(f.t, core, 2, *delay)
+	near, far := f.addLeaf(core, "near", nil, true), f.addLeaf(shop, "behind NAT", nil, true)
+	for i := 0; len(f.leaves) < leaves; i++ {
+		switch i % 4 {
+		case 0:
+			f.addLeaf(shop, "behind NAT and a site's leaf", far, false)
+		case 1:
+			f.addLeaf(office, "behind NAT", nil, false)
+		case 2:
+			f.addLeaf(core, "near, behind a site's leaf", near, false)
+		case 3:
+			f.addLeaf(core, "near", nil, false)
+		}
+	}
+	var view registry.Fleet
+	testkit.Eventually(f.t, "all leaves are synced", func() (err error) {
+		if view, err = f.view(); err == nil && view.Totals.Synced != leaves {
+			err = fmt.Errorf("%+v", view.Totals)
+		}
+		return err
+	})
+	for _, row := range view.Leaves {
+		n := f.leaves[slices.IndexFunc(f.leaves, func(n *node) bool { return n.name == row.Name })]
+		if row.Depth == 1 && !strings.HasPrefix(row.Address, n.place.public) {
+			f.t.Fatalf("%s comes from %s, want %s", n.name, row.Address, n.place.public)
+		}
+	}
+}
+
+func (f *fleet) view() (view registry.Fleet, err error) {
+	err = f.members[0].manage(fmt.Sprint("/v1/fleet?limit=", registry.MostFleetRows), "", &view)
+	return view, err
+}
+
+// manage asks a member's admin port, by POST if there is a body.
+func (n *node) manage(path, body string, into any) error {
+	method := http.MethodGet
+	if body != "" {
+		method = http.MethodPost
+	}
+	req, err := http.NewRequest(method, "http://"+n.admin+path, strings.NewReader(body))
+	if err != nil {
+		return err
+	}
+	req.Close = true
+	req.Header.Set("Content-Type", "application/json")
+	resp, err := (&http.Client{Timeout: testkit.Patience}).Do(req)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		return fmt.Errorf("%s answers %s with status %d", n.name, path, resp.StatusCode)
+	}
+	return json.NewDecoder(resp.Body).Decode(into)
+}
+
+// inStep returns an error unless each member knows three members, all alive and synced,
+// and reports no fault.
+func (f *fleet) inStep() error {
+	for _, n := range f.members {
+		var list struct{ Members []registry.MemberStatus }
+		if err := n.manage("/v1/members", "", &list); err != nil {
+			return err
+		}
+		if len(list.Members) != 3 || slices.ContainsFunc(list.Members, func(m registry.MemberStatus) bool { return m.State != "alive" || !m.Synced }) {
+			return fmt.Errorf("%s has the members %+v", n.name, list.Members)
+		}
+		var ready struct{ Degraded []string }
+		if err := n.manage("/readyz", "", &ready); err != nil || len(ready.Degraded) > 0 {
+			return fmt.Errorf("%s reports %q, %v", n.name, ready.Degraded, err)
+		}
+	}
+	return nil
+}
