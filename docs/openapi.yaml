@@ -4,8 +4,9 @@ info:
   version: "1"
   license: {name: Apache-2.0, identifier: Apache-2.0}
   description: |
-    The HTTP interface of one node. The data port (`http.listen`) answers lookups and changes nothing. The admin port
-    (`admin.listen`) serves the same routes, and also the routes whose `servers` list only the admin port.
+    The HTTP interface of one node. The data port (`http.listen`) answers lookups, and takes writes of values if a
+    registry allows them. The admin port (`admin.listen`) serves the same routes, and also the routes whose `servers`
+    list only the admin port.
 
     Within `/v1`, fields and parameters are only added, never removed. A parameter or body field that is unknown or
     given twice is refused with 400. Answers leave out empty fields unless they are required. Lists are never null.
@@ -17,7 +18,7 @@ info:
     Errors are `application/problem+json` (RFC 9457). A request that is not HTTP, or larger than the limits, is
     answered with 400, 408, 413, 414 or 431, and the connection is closed.
 
-    The admin port answers 403 if `Host` is neither a loopback name nor in `admin.hosts`, and if a web page of another
+    The admin port answers 403 if `Host` is not a loopback name, in its certificate or in `admin.hosts`, and if a web page of another
     site asks. It sends no CORS headers. A data port on the loopback without TLS answers 403 to a client that needs no
     token if `Host` is a name that somebody could register, unless `http.hosts` lists the name.
 servers:
@@ -25,10 +26,12 @@ servers:
   - {url: "http://127.0.0.1:7401", description: admin port}
 tags:
   - {name: lookup, description: "Where is a service, and what is it?"}
+  - {name: write, description: "Set and delete values in a registry that has `write: true`"}
   - {name: health, description: The node itself; no token is needed}
   - {name: change, description: Change what the node holds and does; admin port}
   - {name: inspect, description: What the node holds and does; admin port}
   - {name: mcp, description: "The API of MCP registries, on the data port if `http.faces` has mcp; also under /v0"}
+  - {name: mcp-server, description: "The node as an MCP server, on the data port if `http.faces` has mcp-server"}
   - {name: a2a, description: "The cards of A2A agents, on the data port if `http.faces` has a2a"}
   - {name: catalog, description: "Catalogues of agents and MCP servers, on the data port if `http.faces` has catalog"}
 security:
@@ -122,6 +125,77 @@ paths:
         - *client_zone
         - *origin
       responses: *lookup_responses
+    put:
+      tags: [write]
+      operationId: setValue
+      summary: Set the value of a name
+      description: |
+        Writes the body to the registry, byte for byte, and answers once no synced node serves the old value as fresh. The
+        registry checks a condition against its own content, in one step with the write. The node never repeats a write.
+      security: [{}, {token: [write]}]
+      parameters:
+        - *name
+        - &write_registry
+          name: registry
+          in: query
+          description: The registry to write to. Without it, the first one that a lookup of the value would ask.
+          schema: {type: string}
+          example: users
+        - name: ttl
+          in: query
+          description: After so long the registry deletes the value; at least 1ms. Without it, the value stays.
+          schema: {type: string}
+          example: 10m
+        - &if_match
+          name: If-Match
+          in: header
+          description: Write only if the value has one of these ETags or, with `*`, if there is a value.
+          schema: {type: string}
+        - name: If-None-Match
+          in: header
+          description: Write only if there is no value.
+          schema: {type: string, enum: ["*"]}
+      requestBody:
+        content: {"*/*": {schema: {type: string}}}
+      responses:
+        "200":
+          description: The registry has the value, and all nodes have confirmed its invalidation, or are fenced.
+          headers:
+            ETag: {$ref: "#/components/headers/ETag"}
+            Edgecache-Registry: {$ref: "#/components/headers/Edgecache-Registry"}
+            Cache-Control: {$ref: "#/components/headers/Cache-Control"}
+          content: {application/json: {schema: {$ref: "#/components/schemas/Confirmation"}}}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "405": {$ref: "#/components/responses/ReadOnly"}
+        "412": {$ref: "#/components/responses/Precondition"}
+        "413": {$ref: "#/components/responses/ValueTooLarge"}
+        "502": {$ref: "#/components/responses/WriteFailed"}
+        "504": {$ref: "#/components/responses/WriteInDoubt"}
+    delete:
+      tags: [write]
+      operationId: deleteValue
+      summary: Delete the value of a name
+      description: Works like PUT. Without a condition, it is no error if there is no value.
+      security: [{}, {token: [write]}]
+      parameters: [*name, *write_registry, *if_match]
+      responses:
+        "200":
+          description: The registry has no value, and all nodes have confirmed the invalidation, or are fenced.
+          headers:
+            Edgecache-Registry: {$ref: "#/components/headers/Edgecache-Registry"}
+            Cache-Control: {$ref: "#/components/headers/Cache-Control"}
+          content: {application/json: {schema: {$ref: "#/components/schemas/Confirmation"}}}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "405": {$ref: "#/components/responses/ReadOnly"}
+        "412": {$ref: "#/components/responses/Precondition"}
+        "502": {$ref: "#/components/responses/WriteFailed"}
+        "504": {$ref: "#/components/responses/WriteInDoubt"}
   /v1/explanations/{name}:
     get:
       tags: [lookup]
@@ -224,6 +298,89 @@ paths:
         "403": {$ref: "#/components/responses/Forbidden"}
         "429": {$ref: "#/components/responses/RateLimited"}
         "503": {$ref: "#/components/responses/NotReady"}
+  /v1/tools/search:
+    get:
+      tags: [lookup]
+      operationId: searchTools
+      summary: Rank the tools of all MCP servers for a name, words or a sentence
+      description: |
+        A tool needs only one of the words, in any form. A tool whose name is the query comes first. Servers that the
+        token's rules or a filter hide have no influence on the answer. Running filters may read further parameters.
+      parameters:
+        - {$ref: "#/components/parameters/q"}
+        - {$ref: "#/components/parameters/hits"}
+        - *accept_encoding
+        - *origin
+      responses:
+        "200": {$ref: "#/components/responses/FoundTools"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/RateLimited"}
+        "503": {$ref: "#/components/responses/NotReady"}
+    post:
+      tags: [lookup]
+      operationId: searchToolsByBody
+      summary: The same, for a query that is too long for a URL
+      parameters:
+        - *accept_encoding
+        - *origin
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/Search"}
+            example: {q: "Will it rain tomorrow?", limit: 5}
+      responses:
+        "200": {$ref: "#/components/responses/FoundTools"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/MediaType"}
+        "429": {$ref: "#/components/responses/RateLimited"}
+        "503": {$ref: "#/components/responses/NotReady"}
+  /v1/skills/search:
+    get:
+      tags: [lookup]
+      operationId: searchSkills
+      summary: Rank the skills of all agents for a name, words or a sentence
+      description: |
+        The search works as that for tools does. An agent without skills is found by the name and the description of its card.
+      parameters:
+        - {$ref: "#/components/parameters/q"}
+        - {$ref: "#/components/parameters/hits"}
+        - *accept_encoding
+        - *origin
+      responses:
+        "200": {$ref: "#/components/responses/FoundSkills"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/RateLimited"}
+        "503": {$ref: "#/components/responses/NotReady"}
+    post:
+      tags: [lookup]
+      operationId: searchSkillsByBody
+      summary: The same, for a query that is too long for a URL
+      parameters:
+        - *accept_encoding
+        - *origin
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/Search"}
+            example: {q: "Will it rain tomorrow?", limit: 5}
+      responses:
+        "200": {$ref: "#/components/responses/FoundSkills"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/MediaType"}
+        "429": {$ref: "#/components/responses/RateLimited"}
+        "503": {$ref: "#/components/responses/NotReady"}
   /v1/lookup:
     post:
       tags: [lookup]
@@ -299,6 +456,10 @@ paths:
           in: query
           description: What the events have.
           schema: {type: string, enum: [record, names], default: record}
+        - name: authors
+          in: query
+          description: With `view=names` on the admin port, the notice of an invalidation says who made it.
+          schema: {type: boolean, default: false}
         - name: Last-Event-ID
           in: header
           description: The id of the last event received; resumes after it.
@@ -397,8 +558,8 @@ paths:
       operationId: invalidate
       summary: Invalidate services on all nodes
       description: |
-        A service is invalidated if any of `services`, `tags`, `prefixes` and `all` selects it. `registry` limits them to one
-        registry; alone, it selects everything in that registry. The invalidation also covers lists of names, and the
+        A service is invalidated if any of `services`, `tags`, `prefixes`, `urls` and `all` selects it. `registry` limits them
+        to one registry; alone, it selects everything in that registry. The invalidation also covers lists of names, and the
         knowledge that a service does not exist. It is applied as a whole. Repeating a request is harmless.
       security: [{}, {token: [invalidate]}]
       requestBody:
@@ -562,6 +723,30 @@ paths:
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+  /v1/fleet:
+    servers: *admin
+    get:
+      tags: [inspect]
+      operationId: fleet
+      summary: The members, and the leaves below them
+      description: |
+        A member answers for the whole cluster, and a leaf for the leaves below it. Those that are not synced come first, then
+        those with problems; otherwise they are ordered by name. The node asks the leaves when it is asked, at most every two
+        seconds, and waits up to three seconds for parents that do not answer.
+      security: *read_security
+      parameters:
+        - {name: q, in: query, description: Only leaves whose name contains this., schema: {type: string, maxLength: 256}}
+        - {name: parent, in: query, description: Only leaves that are connected to this node., schema: {type: string, maxLength: 256}}
+        - {name: limit, in: query, description: The most leaves in the answer., schema: {type: integer, minimum: 1, maximum: 500, default: 100}}
+        - {name: after, in: query, description: "`next` of the page before.", schema: {type: string, maxLength: 256}}
+      responses:
+        "200":
+          description: One page.
+          headers: *json_headers
+          content: {application/json: {schema: {$ref: "#/components/schemas/Fleet"}}}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
   /v1/members/{name}/expel:
     servers: *admin
     post:
@@ -628,6 +813,22 @@ paths:
         "404": {$ref: "#/components/responses/NotFound"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/MediaType"}
+  /v1/tokens:
+    servers: *admin
+    get:
+      tags: [inspect]
+      operationId: tokens
+      summary: The tokens that the node accepts, by their hashes
+      description: An admin port without tokens answers 403, because a weak token can be guessed from its hash.
+      security: [{token: [admin]}]
+      responses:
+        "200":
+          description: The lists `http.tokens`, `admin.tokens` and `leaves.tokens` of the configuration in force.
+          headers: *json_headers
+          content: {application/json: {schema: {$ref: "#/components/schemas/Tokens"}}}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
   /v1/keyring:
     servers: *admin
     get:
@@ -734,6 +935,77 @@ paths:
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+  /v1/plugins/{name}/logs:
+    servers: *admin
+    get:
+      tags: [inspect]
+      operationId: pluginLog
+      summary: The last 1000 lines, requests and failures of a plugin
+      description: They do not depend on the level of the node's log. To follow them, ask again with `after`.
+      security: [{}, {token: [admin]}]
+      parameters:
+        - {name: name, in: path, required: true, description: The name of the filter or registry in the configuration., schema: {type: string}}
+        - {name: after, in: query, description: "`last` of an earlier answer, to get only newer lines.", schema: {type: integer, minimum: 0}}
+      responses:
+        "200":
+          description: The lines, the oldest first.
+          headers: *json_headers
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [lines, last]
+                additionalProperties: false
+                properties:
+                  last: {type: integer, description: The number of the newest line.}
+                  lost: {type: integer, description: Lines that were asked for and are no longer kept.}
+                  lines:
+                    type: array
+                    maxItems: 1000
+                    items:
+                      type: object
+                      required: [at, kind, sha256, text]
+                      additionalProperties: false
+                      properties:
+                        at: {type: string, format: date-time}
+                        kind: {type: string, enum: [debug, info, warn, error, http, socket, dns, failure], description: The first four are the plugin's own lines.}
+                        sha256: {type: string, description: Of the module.}
+                        service: {type: string}
+                        text: {type: string, description: "Of a request: the method and the URL without its query, the socket, or the DNS question."}
+                        outcome: {type: string, description: "Of a request: its status, or why there is none."}
+                        took_ms: {type: number, description: "Of a request: the time until the answer began."}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+  /v1/plugins/{name}/fixture:
+    servers: *admin
+    get:
+      tags: [inspect]
+      operationId: pluginFixture
+      summary: The newest failure of a plugin, as a fixture for `plugin test`
+      description: The status is 404 also if no failure can be repeated. `detail` says why.
+      security: [{}, {token: [admin]}]
+      parameters:
+        - {name: name, in: path, required: true, description: The name of the filter or registry in the configuration., schema: {type: string}}
+        - {name: service, in: query, description: Only a failure for this service., schema: {type: string}}
+      responses:
+        "200":
+          description: The failure and its fixture.
+          headers: *json_headers
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [failure, yaml]
+                additionalProperties: false
+                properties:
+                  failure: {$ref: "#/components/schemas/PluginFailure"}
+                  yaml: {type: string, description: "The file, with placeholders for secrets."}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
   /v1/plugins/{name}/reload:
     servers: *admin
     post:
@@ -768,6 +1040,161 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/MediaType"}
         "422": {$ref: "#/components/responses/BadConfig"}
+  /v1/plugins/{name}/upload:
+    servers: *admin
+    post:
+      tags: [change]
+      operationId: uploadPlugin
+      summary: Send a piece of a module for a deploy
+      description: Each piece must fit `http.limits.body`, and a module has at most 16 MiB. The node keeps the last four modules for 15 minutes.
+      security: [{}, {token: [admin]}]
+      parameters:
+        - &managed_name {name: name, in: path, required: true, description: The name of a filter or registry that is managed., schema: {type: string}}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [sha256, bytes]
+              additionalProperties: false
+              properties:
+                sha256: {type: string, description: The hash of the whole module.}
+                offset: {type: integer, description: Where the piece belongs. 0 begins anew.}
+                bytes: {type: string, description: The piece in base64.}
+      responses:
+        "200":
+          description: The node has the piece.
+          headers: *json_headers
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [offset]
+                additionalProperties: false
+                properties: {offset: {type: integer, description: The offset of the next piece.}}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/MediaType"}
+  /v1/plugins/{name}/deploy:
+    servers: *admin
+    post:
+      tags: [change]
+      operationId: deployPlugin
+      summary: Roll an uploaded module out to all members
+      description: The members stage and try the version. Then they switch one by one, and go back if failures rise.
+      security: [{}, {token: [admin]}]
+      parameters: [*managed_name]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [sha256]
+              additionalProperties: false
+              properties:
+                sha256: {type: string, description: The hash of the module.}
+                manifest: {type: [string, "null"], description: "The manifest in base64, unless it is in the module."}
+                signature: {type: [string, "null"], description: The signature file in base64.}
+                dry_run: {type: boolean, description: End after the trials.}
+                force: {type: boolean, description: Switch although a trial refuses the version.}
+                after: {type: string, description: "The id of this node's last dry run, whose trials then count."}
+                observe: {type: string, default: 1m, description: "How long the first node is observed, at most 1h. With 0s, failures undo nothing."}
+      responses:
+        "202":
+          description: The rollout has begun. `GET /v1/plugins/{name}/rollout` says how far it has come.
+          headers: *json_headers
+          content: {application/json: {schema: {$ref: "#/components/schemas/Rollout"}}}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/MediaType"}
+        "422": {$ref: "#/components/responses/BadConfig"}
+  /v1/plugins/{name}/rollback:
+    servers: *admin
+    post:
+      tags: [change]
+      operationId: rollBackPlugin
+      summary: Return all members to the version before
+      description: While a rollout of the plugin runs, a plain rollback undoes that one instead, and answers with its last report.
+      security: [{}, {token: [admin]}]
+      parameters: [*managed_name]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                dry_run: {type: boolean, description: Only try the version.}
+                to_file: {type: boolean, description: Return to the module that each member's configuration names.}
+      responses:
+        "202":
+          description: The rollout has begun. `GET /v1/plugins/{name}/rollout` says how far it has come.
+          headers: *json_headers
+          content: {application/json: {schema: {$ref: "#/components/schemas/Rollout"}}}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/MediaType"}
+        "422": {$ref: "#/components/responses/BadConfig"}
+  /v1/plugins/{name}/rollout:
+    servers: *admin
+    get:
+      tags: [inspect]
+      operationId: pluginRollout
+      summary: The last rollout of a plugin that this node has coordinated since its start
+      security: [{}, {token: [admin]}]
+      parameters: [*managed_name]
+      responses:
+        "200":
+          description: Its report.
+          headers: *json_headers
+          content: {application/json: {schema: {$ref: "#/components/schemas/Rollout"}}}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+  /v1/plugin-versions:
+    servers: *admin
+    get:
+      tags: [inspect]
+      operationId: pluginVersions
+      summary: Which version of each plugin each member runs
+      security: *read_security
+      responses:
+        "200":
+          description: A row for each member and plugin. A member that does not answer has one row, with an error.
+          headers: *json_headers
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [versions]
+                additionalProperties: false
+                properties:
+                  versions:
+                    type: array
+                    items:
+                      type: object
+                      required: [node]
+                      additionalProperties: false
+                      properties:
+                        node: {type: string}
+                        plugin: {type: string}
+                        runs: {type: string}
+                        from: {type: string, enum: [file, deploy, rollout], description: With rollout the version is not confirmed yet.}
+                        sequence: {type: integer, description: Of the last confirmed rollout that the member knows.}
+                        error: {type: string, description: "Why the member does not run the wanted version, or did not answer."}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
   /v1/entries:
     servers: *admin
     get:
@@ -797,6 +1224,55 @@ paths:
             Vary: {$ref: "#/components/headers/Vary"}
             Content-Encoding: {$ref: "#/components/headers/Content-Encoding"}
           content: {application/json: {schema: {$ref: "#/components/schemas/Entries"}}}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+  /v1/entries/search:
+    servers: *admin
+    get:
+      tags: [inspect]
+      operationId: searchEntries
+      summary: Search, sort and count the entries in memory
+      description: >-
+        A search passes over all of memory, for 5 s at most. One runs at a time, and another one that has waited for 5 s gets
+        429. If the node has filters, only a token with the scope `admin` learns of health, instances and tags.
+      security: *read_security
+      parameters:
+        - name: q
+          in: query
+          description: Up to 8 words. Each must be a part of the name or of a tag, in any case.
+          schema: {type: string}
+          example: web
+        - name: registry
+          in: query
+          description: Only entries of this registry.
+          schema: {type: string}
+          example: consul
+        - name: state
+          in: query
+          description: Only entries in this state.
+          schema: {type: string, enum: [fresh, stale, negative]}
+        - name: health
+          in: query
+          description: Only records whose summary has this health.
+          schema: {type: string, enum: [critical, warning, passing, unknown, empty]}
+        - name: sort
+          in: query
+          description: The order; `-` reverses it. States and healths begin with the worst. Equal entries are sorted by name.
+          schema:
+            type: string
+            enum: [name, registry, state, health, instances, age, hits, bytes, -name, -registry, -state, -health, -instances, -age, -hits, -bytes]
+            default: name
+        - name: offset
+          in: query
+          description: How many entries come before the page.
+          schema: {type: integer, minimum: 0, maximum: 10000, default: 0}
+        - *limit
+      responses:
+        "200":
+          description: One page.
+          headers: *json_headers
+          content: {application/json: {schema: {$ref: "#/components/schemas/FoundEntries"}}}
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -1374,6 +1850,31 @@ paths:
       summary: List all agents and MCP servers as a manifest of Agentic Resource Discovery, with descriptions
       parameters: *catalogue_parameters
       responses: *catalogue_responses
+  /mcp:
+    x-face: mcp-server
+    post:
+      tags: [mcp-server]
+      operationId: mcpServer
+      summary: Send one message of the Model Context Protocol, over streamable HTTP without sessions
+      description: The tools are `find_tool`, `find_agent`, `describe_server` and `lookup_service`. `tools/list` gives their schemas.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {type: object}
+            example: {jsonrpc: "2.0", id: 1, method: tools/call, params: {name: find_tool, arguments: {query: weather}}}
+      responses:
+        "200":
+          description: The JSON-RPC response. The result of a tool that has failed has `isError`.
+          content:
+            application/json:
+              schema: {type: object}
+        "202": {description: The message was a notification.}
+        "400": {description: The body is not one JSON-RPC message of a supported version.}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/MediaType"}
   /mcp/{name}/server-card:
     x-face: catalog
     get:
@@ -1493,6 +1994,19 @@ components:
       description: Words that a tool must have in its name, title or description, in upper or lower case.
       schema: {type: string, minLength: 1}
       example: weather
+    q:
+      name: q
+      in: query
+      required: true
+      description: A name, some words or a sentence.
+      schema: {type: string, minLength: 1}
+      example: Will it rain tomorrow?
+    hits:
+      name: limit
+      in: query
+      description: The most rows in the answer.
+      schema: {type: integer, minimum: 1, maximum: 1000, default: 10}
+      example: 5
     server:
       name: server
       in: query
@@ -1762,6 +2276,39 @@ components:
               - {name: io.github.x/weather, registry: tools, state: fresh, age_ms: 4120, title: Weather, version: 1.2.0, transport: streamable-http, tools: [{name: forecast, description: Tells the weather of tomorrow}]}
             unknown: 0
             complete: true
+    FoundTools:
+      description: The tools that match, the best first.
+      headers: &found_headers
+        Cache-Status: {$ref: "#/components/headers/Cache-Status"}
+        Age: {$ref: "#/components/headers/Age"}
+        Cache-Control: {$ref: "#/components/headers/Cache-Control"}
+        Vary: {$ref: "#/components/headers/Vary"}
+        Content-Encoding: {$ref: "#/components/headers/Content-Encoding"}
+        Access-Control-Allow-Origin: {$ref: "#/components/headers/Access-Control-Allow-Origin"}
+        Access-Control-Expose-Headers: {$ref: "#/components/headers/Access-Control-Expose-Headers"}
+      content:
+        application/json:
+          schema: {$ref: "#/components/schemas/FoundTools"}
+          example:
+            tools:
+              - {server: io.github.x/weather, name: forecast, description: Tells the weather of tomorrow, registry: tools, score: 2.3171, age_ms: 4120, stale: false}
+            age_ms: 9200
+            stale: false
+            unknown: 0
+            complete: true
+    FoundSkills:
+      description: The skills that match, the best first.
+      headers: *found_headers
+      content:
+        application/json:
+          schema: {$ref: "#/components/schemas/FoundSkills"}
+          example:
+            skills:
+              - {agent: weather, id: forecast, name: Forecast, tags: [rain], registry: agents, score: 1.204, age_ms: 4120, stale: false}
+            age_ms: 9200
+            stale: false
+            unknown: 0
+            complete: true
     NamesNotModified:
       description: The client has the current list.
       headers:
@@ -1855,6 +2402,31 @@ components:
       description: "`not-ready`: no list is loaded yet."
       headers:
         Retry-After: *required_retry
+      content: *problem
+    ReadOnly:
+      description: "`read-only`: the registry of the name takes no writes, or no registry of the kind `value` covers the name."
+      headers:
+        Allow: {required: true, description: GET and HEAD., schema: {type: string}}
+      content: *problem
+    Precondition:
+      description: "`precondition`: the condition does not hold. Nothing was written."
+      headers: &written_to
+        Edgecache-Registry: {description: The registry that was chosen., schema: {type: string}}
+      content: *problem
+    ValueTooLarge:
+      description: "`too-large`: the value is larger than `http.limits.body`, or than `max_bytes` of the registry."
+      headers: *written_to
+      content: *problem
+    WriteFailed:
+      description: "`write-failed`: the registry is down, or has refused the write. Nothing was written."
+      headers: *written_to
+      content: *problem
+    WriteInDoubt:
+      description: |
+        `write-unknown`: the registry did not answer the write, which may have been made, or may still be.
+        `write-unconfirmed`: the write is made, but some nodes have not confirmed its invalidation in time. In both cases
+        the name is invalidated.
+      headers: *written_to
       content: *problem
     NotDurable:
       description: |
@@ -1995,6 +2567,62 @@ components:
         unknown: {type: integer, minimum: 0, description: "How many of the servers looked at may have further tools: they have not answered yet, or their tools are private."}
         complete: {type: boolean, description: "false: the node may not know all servers yet."}
         cursor: {type: string, description: For the next page. The last page has none.}
+    Search:
+      type: object
+      required: [q]
+      additionalProperties: false
+      properties:
+        q: {type: string, minLength: 1, description: "A name, some words or a whole task, of at most 64 KiB."}
+        limit: {type: integer, minimum: 1, maximum: 1000, default: 10}
+    FoundTools:
+      type: object
+      required: [tools, age_ms, stale, unknown, complete]
+      additionalProperties: false
+      properties:
+        tools:
+          type: array
+          items:
+            type: object
+            required: [server, name, registry, score, age_ms, stale]
+            additionalProperties: false
+            properties:
+              server: {type: string}
+              name: {type: string}
+              title: {type: string}
+              description: {type: string, description: At most its first 1024 bytes.}
+              registry: {type: string}
+              score: &found_score {type: number, description: Higher is better. Scores can be compared only within one answer.}
+              age_ms: {type: integer, minimum: 0, description: Since the server last confirmed its tools.}
+              stale: {type: boolean}
+        age_ms: &found_age {type: integer, minimum: 0, description: "Of the oldest record that was searched, whether it matches or not."}
+        stale: &found_stale {type: boolean, description: "A record that was searched is stale, or the list of their names."}
+        unknown: {type: integer, minimum: 0, description: "How many servers were not searched: they have not answered yet, their tools are private, or the memory is too small."}
+        complete: {type: boolean, description: "false: the node may not know all servers yet."}
+    FoundSkills:
+      type: object
+      required: [skills, age_ms, stale, unknown, complete]
+      additionalProperties: false
+      properties:
+        skills:
+          type: array
+          items:
+            type: object
+            required: [agent, name, registry, score, age_ms, stale]
+            additionalProperties: false
+            properties:
+              agent: {type: string}
+              id: {type: string, description: "Of the skill. An agent without skills has one row without it, with the name and the description of its card."}
+              name: {type: string}
+              description: {type: string, description: At most its first 1024 bytes.}
+              tags: {type: array, items: {type: string}, description: At most the first 32.}
+              registry: {type: string}
+              score: *found_score
+              age_ms: {type: integer, minimum: 0, description: Since the registry last confirmed the card.}
+              stale: {type: boolean}
+        age_ms: *found_age
+        stale: *found_stale
+        unknown: {type: integer, minimum: 0, description: "How many agents were not searched: the node has no card of them, or the memory is too small."}
+        complete: {type: boolean, description: "false: the node may not know all agents yet."}
     Key:
       type: object
       required: [name]
@@ -2036,6 +2664,14 @@ components:
         registry: {type: string, description: Left out if all registries are concerned.}
         mode: {type: string, enum: [soft, verify, hard], description: "Of an invalidation: what may still be served."}
         index: {type: integer, description: "Of the new answer, if the node has it."}
+        by:
+          type: object
+          description: With `authors=true`, who made the invalidation.
+          additionalProperties: false
+          properties:
+            node: {type: string, description: "The node that issued it, if its name is known here."}
+            id: {type: string, description: The id of that node. Left out if it is this node.}
+            cause: {type: string, description: "For people: a client, a feed or a write. Only the issuing node knows a client."}
       example: {name: "user:42", registry: users, index: 890211220766725}
     BatchResults:
       type: object
@@ -2056,9 +2692,9 @@ components:
               ttl_ms: {type: integer, minimum: 1, description: How much longer the answer is fresh. Left out if it is not.}
               grace_ms: {type: integer, minimum: 0, description: For how long after ttl_ms the registry allows the use of the answer as a stale one. Left out if it sets no limit.}
               document: {description: "With `view=document`: the registry's own bytes, which are JSON."}
-              document_base64: {type: string, description: "The same if they are something else than JSON, or have spaces around it."}
+              document_base64: {type: string, description: "The same if they are something else than JSON, have spaces around it, or are nested more than 100 levels deep."}
               media_type: {type: string, description: Of the document.}
-              age_ms: {type: integer, description: "With a document, like the fields below: as in a Service."}
+              age_ms: {type: integer, description: "With a document, like the fields below: as in a Service. With `not-found`: the age of the absence."}
               stale: {type: boolean}
               name: {type: string}
               registry: {type: string}
@@ -2071,6 +2707,13 @@ components:
         services: &services {type: array, maxItems: 1000, items: {$ref: "#/components/schemas/Key"}}
         tags: &tags {$ref: "#/components/schemas/Strings"}
         prefixes: &prefixes {$ref: "#/components/schemas/Strings"}
+        urls: &urls
+          type: array
+          maxItems: 1000
+          items: {type: string}
+          description: |
+            URLs of a mirror, or their paths and queries, each in all its variants. Without `registry` they count in every
+            mirror, and so do `prefixes` that begin with `/`.
         registry: &registry_name {type: string}
         all: &all {type: boolean}
         timeout:
@@ -2087,9 +2730,9 @@ components:
             answer only if the registry cannot be reached. `hard`: never the old answer, but 502.
         wait:
           type: string
-          enum: [local, quorum, all]
+          enum: [local, quorum, all, fleet]
           default: local
-          description: "When to answer. `local`: the invalidation is on this node's disk, if it has one. `quorum`: it is on the disks of a majority. `all`: every member has applied it."
+          description: "When to answer. `local`: the invalidation is on this node's disk, if it has one. `quorum`: it is on the disks of a majority. `all`: every member has applied it. `fleet`: no leaf calls anything older fresh, which takes `gossip.lease`."
     Refresh:
       type: object
       additionalProperties: false
@@ -2097,6 +2740,7 @@ components:
         services: *services
         tags: *tags
         prefixes: *prefixes
+        urls: *urls
         registry: *registry_name
         all: *all
         timeout: {type: string, default: 30s, description: At most 60s.}
@@ -2111,6 +2755,7 @@ components:
         fenced: {$ref: "#/components/schemas/Strings"}
         pending: {$ref: "#/components/schemas/Strings"}
         elapsed_ms: {type: number, minimum: 0}
+        refused: {type: string, description: "On a leaf: why the invalidation does not reach the members."}
       example: {id: 9f2c/14/8812, members: 5, confirmed: [edge-1, edge-2], fenced: [], pending: [edge-3], elapsed_ms: 3.2}
     Report:
       type: object
@@ -2146,6 +2791,12 @@ components:
         ready: {type: boolean}
         degraded: {$ref: "#/components/schemas/Strings"}
         synced: {type: boolean}
+        unsynced:
+          type: object
+          description: Texts for people, while the node is not synced.
+          required: [because, clients_get, remedy]
+          additionalProperties: false
+          properties: {because: {type: string}, clients_get: {type: string}, remedy: {type: string}}
         memory:
           type: object
           required: [entries, bytes, limit]
@@ -2178,6 +2829,52 @@ components:
             misses: {type: integer}
             negative: {type: integer}
             errors: {type: integer}
+        parent:
+          type: object
+          description: The connection to the parent. Only on a leaf.
+          required: [connected, since_ms, round_trip_ms, delay_ms]
+          additionalProperties: false
+          properties:
+            connected: {type: boolean}
+            name: {type: string}
+            address: {type: string}
+            version: {type: string}
+            chain: {type: array, items: {type: string}, description: "The nodes above this one, the member first."}
+            cluster: {type: string, description: The id of the cluster. Missing until the leaf has had a parent.}
+            token: {type: string, description: The name of the leaf's token.}
+            since_ms: {type: integer, minimum: 0, description: "How long the leaf has been connected, or not."}
+            round_trip_ms: {type: number, minimum: 0}
+            delay_ms: {type: number, minimum: 0, description: Of invalidations.}
+            outbox: {type: integer, minimum: 1, description: How many of the leaf's own invalidations no majority of the members has yet.}
+            problem: {type: string}
+        leaves:
+          type: object
+          description: The leaves that are connected to this node itself. Missing if it has no port for them.
+          required: [connected, synced, limit]
+          additionalProperties: false
+          properties: {connected: {type: integer}, synced: {type: integer}, limit: {type: integer, description: "`leaves.max`."}}
+        nacos:
+          type: object
+          description: The clients of Nacos. Missing without `nacos.listen`.
+          required: [connections, subscriptions, proxied]
+          additionalProperties: false
+          properties:
+            connections: {type: integer, minimum: 0, description: Those over gRPC.}
+            subscriptions: {type: integer, minimum: 0}
+            proxied: {type: integer, minimum: 0, description: Connections for which the node has one to Nacos.}
+        mirrors:
+          type: array
+          description: The ports of the registries of type `http`. Missing if the node has none.
+          items:
+            type: object
+            required: [name, listen, requests, passed]
+            additionalProperties: false
+            properties:
+              name: {type: string}
+              listen: {type: string}
+              requests: {type: object, additionalProperties: {type: integer, minimum: 0}, description: "By outcome, since the port was opened."}
+              passed: {type: object, additionalProperties: {type: integer, minimum: 0}, description: "Those with the outcome `pass`, by reason."}
+              missing_vary: {type: array, items: {type: string}, description: "Request headers by which responses vary, and which `vary` lacks."}
         feeds:
           type: array
           description: Missing if the node has none.
@@ -2226,7 +2923,7 @@ components:
             properties:
               address: {type: string, description: "The IP address of the client, as trusted proxies tell it."}
               token: {type: string, description: The name of its token.}
-              way: {type: string, description: "`lookup`, `blocking`, `batch`, `watch`, or the protocol: `a2a`, `catalog`, `consul`, `dns`, `mcp` or `prometheus`."}
+              way: {type: string, description: "`lookup`, `blocking`, `batch`, `watch`, or the protocol: `a2a`, `catalog`, `consul`, `dns`, `mcp`, `nacos` or `prometheus`."}
               registry: {type: string, description: The registry that answered or was asked for.}
               service: {type: string}
               prefix: {type: string, description: "Instead of `service`: the client watches all names that begin with this."}
@@ -2245,7 +2942,7 @@ components:
             type: object
             required: [name, state, address, zone, version, synced, lag, delay_ms]
             additionalProperties: false
-            properties:
+            properties: &member_properties
               id: {type: string, description: Unique, unlike the name.}
               name: {type: string}
               state: {type: string, enum: [alive, suspect, failed, left, expelled]}
@@ -2257,6 +2954,94 @@ components:
               delay_ms: {type: number, minimum: 0}
               problem: {type: string, description: "What is wrong with the name, keys or version of a member that is alive. Otherwise, which of its registries, feeds or plugins differ from those of other members, and which it cannot reach."}
               warning: {type: boolean, description: "The problem is a difference or a lost registry, and does not make this node degraded."}
+              duties:
+                type: object
+                description: What the member says it has. Missing if it does not answer, or is too old to tell.
+                additionalProperties: false
+                properties:
+                  registries: {type: array, items: {$ref: "#/components/schemas/MemberDuty"}}
+                  feeds: {type: array, items: {$ref: "#/components/schemas/MemberDuty"}}
+                  draining: {type: boolean, description: It is about to stop.}
+    MemberDuty:
+      type: object
+      required: [name, reaches, follows, shared]
+      additionalProperties: false
+      properties:
+        name: {type: string}
+        reaches: {type: boolean}
+        follows: {type: boolean, description: "The member can watch the registry, or is reading the feed."}
+        shared: {type: boolean, description: "This node has it with the same options, so each can stand in for the other."}
+        trouble: {type: string}
+    Fleet:
+      type: object
+      required: [members, totals, leaves]
+      additionalProperties: false
+      properties:
+        members:
+          type: array
+          description: Empty on a leaf.
+          items:
+            type: object
+            required: [name, state, address, zone, version, synced, lag, delay_ms, below]
+            additionalProperties: false
+            properties:
+              <<: *member_properties
+              below: {$ref: "#/components/schemas/FleetTotals"}
+        totals: {$ref: "#/components/schemas/FleetTotals"}
+        leaves:
+          type: array
+          items:
+            type: object
+            description: Most of this is what the leaf says of itself. Texts are cut short, and have no control characters.
+            required: [id, name, parent, depth, address, token, version, synced, connected_ms, round_trip_ms, delay_ms]
+            additionalProperties: false
+            properties:
+              id: {type: string, description: Of the connection. Clones may have the same name.}
+              name: {type: string}
+              parent: {type: string}
+              depth: {type: integer, description: "1: its parent is a member, or the leaf that was asked."}
+              address: {type: string, description: As its parent sees it.}
+              token: {type: string, description: The name of its token.}
+              zone: {type: string}
+              version: {type: string}
+              synced: {type: boolean}
+              problems: {$ref: "#/components/schemas/Strings"}
+              connected_ms: {type: integer, minimum: 0}
+              round_trip_ms: {type: number, minimum: 0, description: To its parent.}
+              delay_ms: {type: number, minimum: 0, description: Of invalidations.}
+              below: {$ref: "#/components/schemas/FleetTotals"}
+        next: {type: string, description: "The `after` of the next page. Missing on the last one."}
+        missing: {type: array, items: {type: string}, description: Up to 16 parents that did not answer. Their leaves are left out.}
+    FleetTotals:
+      type: object
+      description: Counts of the leaves at any depth, whatever the query selects.
+      required: [leaves, synced, problems]
+      additionalProperties: false
+      properties:
+        leaves: {type: integer, minimum: 0}
+        synced: {type: integer, minimum: 0}
+        problems: {type: integer, minimum: 0, description: Leaves that have some.}
+        versions: {type: object, additionalProperties: {type: integer}, description: "Beyond 16 versions, the rest is `other`."}
+    Tokens:
+      type: object
+      required: [http, admin, leaves]
+      additionalProperties: false
+      properties:
+        http: &token_list
+          type: array
+          items:
+            type: object
+            required: [name, sha256, scopes]
+            additionalProperties: false
+            properties:
+              name: {type: string}
+              sha256: {type: string}
+              scopes: {type: array, items: {type: string}}
+              registries: {type: array, items: {type: string}}
+              read: {type: array, items: {type: string}}
+        admin: *token_list
+        leaves: {type: array, items: {type: string}}
+      example: {http: [{name: leaf, sha256: f98103e9217f099208569d295c1b276f1821348636c268c854bb2a086e0037cd, scopes: [read]}], admin: [], leaves: [leaf]}
     Keyring:
       type: object
       required: [done, members]
@@ -2276,6 +3061,56 @@ components:
               done: {type: boolean}
               error: {type: string}
       example: {key: 9f86d081884c, done: false, members: [{name: edge-1, keys: [60303ae22b99, 9f86d081884c], done: true}, {name: edge-2, keys: [], done: false, error: no answer}]}
+    Rollout:
+      type: object
+      required: [id, plugin, coordinator, state, nodes]
+      additionalProperties: false
+      properties:
+        id: {type: string}
+        plugin: {type: string}
+        coordinator: {type: string}
+        state: {type: string, enum: [staging, switching, tried, refused, undone, done], description: The first two are not final.}
+        error: {type: string, description: Why it was refused or undone.}
+        sequence: {type: integer, description: Of the version that it has confirmed.}
+        nodes:
+          type: array
+          items:
+            type: object
+            required: [name, state, calls, failed]
+            additionalProperties: false
+            properties:
+              name: {type: string}
+              state: {type: string, enum: [away, unmanaged, waiting, refused, staged, switched, returned, confirmed, lost]}
+              error: {type: string}
+              running: {type: string, description: The version before the rollout.}
+              new: {type: string}
+              calls: {type: integer, description: Of the new version while it was observed.}
+              failed: {type: integer}
+              trial: {$ref: "#/components/schemas/PluginTrial"}
+    PluginTrial:
+      type: object
+      required: [names, requests, differing]
+      additionalProperties: false
+      properties:
+        names: {type: integer, description: Held names that were compared.}
+        requests: {type: integer, description: Sampled requests that were compared.}
+        calls: {type: array, items: {type: string, enum: [list, watch]}, description: Further calls of an adapter that were compared.}
+        differing: {type: integer}
+        refusal: {type: string, description: Why the version must not take over.}
+        differences:
+          type: array
+          description: The worst 20.
+          items:
+            type: object
+            required: [registry, change, running, new]
+            additionalProperties: false
+            properties:
+              registry: {type: string}
+              service: {type: string}
+              request: {type: string, description: "The names of the request's attributes, or list or watch."}
+              change: {type: string, enum: [fails, unreached, vanishes, differs]}
+              running: {type: string}
+              new: {type: string}
     Plugin:
       type: object
       additionalProperties: false
@@ -2289,24 +3124,21 @@ components:
         generation: {type: integer, description: "Rises with each new module or configuration."}
         state: {type: string, enum: [ok, failing], description: "State of the module that runs. failing: a call has failed within the last minute, or a breaker is open. A failure of an adapter's registry counts only until the next call succeeds."}
         error: {type: string, description: "Why the node refuses the module at the plugin's path and runs an older one."}
+        running:
+          type: object
+          description: Counts of the generation that runs. The other counts include earlier generations.
+          additionalProperties: false
+          required: [calls, failed, own]
+          properties:
+            calls: {type: integer}
+            failed: {type: integer}
+            own: {type: integer, description: "Failures for which the plugin is to blame, and not an outage of its registry."}
         last_failure: {type: string, description: "Kind, cause, service and version of the last call that failed."}
         recent_failures:
           type: array
           maxItems: 20
           description: The newest first. An item stands for all failures of one kind that one version had for one service.
-          items:
-            type: object
-            additionalProperties: false
-            required: [at, count, kind, registry, plugin, sha256, error]
-            properties:
-              at: {type: string, format: date-time, description: Of the last failure.}
-              count: {type: integer, minimum: 1}
-              kind: {type: string}
-              registry: {type: string}
-              service: {type: string, description: Left out for a list or a poll.}
-              plugin: {type: string}
-              sha256: {type: string}
-              error: {type: string}
+          items: {$ref: "#/components/schemas/PluginFailure"}
         breaker: {type: string, enum: [closed, open, half-open], description: "Of a filter, the worst of its breakers."}
         open_for: {type: array, items: {type: string}, description: "The services whose breaker is not closed. Left out if `breaker` is about all services."}
         unfiltered: {type: integer, description: "Answers that went out without the filter, because it failed."}
@@ -2322,6 +3154,19 @@ components:
         requests: {type: integer, description: "HTTP requests that an adapter made."}
         denied: {type: integer, description: "HTTP requests of an adapter that were refused, because the operator does not allow them."}
         kept: {type: integer, description: "Bytes that an adapter keeps on this node."}
+    PluginFailure:
+      type: object
+      additionalProperties: false
+      required: [at, count, kind, registry, plugin, sha256, error]
+      properties:
+        at: {type: string, format: date-time, description: Of the last failure.}
+        count: {type: integer, minimum: 1}
+        kind: {type: string}
+        registry: {type: string}
+        service: {type: string, description: Left out for a list or a poll.}
+        plugin: {type: string}
+        sha256: {type: string}
+        error: {type: string}
     Registries:
       type: object
       required: [registries]
@@ -2378,6 +3223,45 @@ components:
               bytes: {type: integer, minimum: 0}
               hits: {type: integer, minimum: 0}
         cursor: {type: string, description: For the next page. The last page has none.}
+    FoundEntries:
+      type: object
+      required: [entries, matching, total, complete]
+      additionalProperties: false
+      properties:
+        entries:
+          type: array
+          items:
+            type: object
+            required: [name, registry, state, tier, age_ms, ttl_ms, index, bytes, hits]
+            additionalProperties: false
+            properties:
+              name: {type: string}
+              registry: {type: string}
+              state: {type: string, enum: [fresh, stale, negative]}
+              tier: {type: string, enum: [memory]}
+              age_ms: {type: integer}
+              ttl_ms: {type: integer}
+              index: {type: integer, minimum: 0}
+              bytes: {type: integer, minimum: 0}
+              hits: {type: integer, minimum: 0}
+              owner: {type: string, description: The member that fetches and watches the name for the others.}
+              summary:
+                type: object
+                required: [health, instances, healthy]
+                additionalProperties: false
+                properties:
+                  health:
+                    type: string
+                    enum: [critical, warning, passing, unknown, empty]
+                    description: "`critical`: no instance is healthy. `warning`: some are. `unknown`: the registry does not say. `empty`: there are none."
+                  instances: {type: integer, minimum: 0}
+                  healthy: {type: integer, minimum: 0, description: The instances that a lookup without parameters gets.}
+                  tags: {$ref: "#/components/schemas/Strings"}
+                  more_tags: {type: boolean, description: The record and its instances have more than these six tags.}
+        matching: {type: integer, minimum: 0, description: The entries on all pages.}
+        total: {type: integer, minimum: 0, description: The entries in memory that the token may read.}
+        complete: {type: boolean, description: "False if the time was up, so that the answer is about a part of the entries."}
+        bare: {type: boolean, description: "The token may not look behind the filters, so there are no summaries, and tags were not searched."}
     Explanation:
       type: object
       required: [name, outcome, age_ms, details, registries]
@@ -2412,6 +3296,7 @@ components:
         merge: {type: string, description: The merge that the registry is a part of.}
         state: {type: string, enum: [fresh, stale, expired, absent, not-stored, failed, unknown]}
         because: {type: string, description: Why it is not fresh. The text is for people.}
+        owner: {type: string, description: The member that fetches and watches the name for the others. Only on the admin port.}
         confirmed:
           type: object
           description: When the registry last confirmed it, and how the node learned of that.
@@ -2538,6 +3423,11 @@ components:
             - urn:edgecache:not-durable
             - urn:edgecache:registry-timeout
             - urn:edgecache:too-old
+            - urn:edgecache:read-only
+            - urn:edgecache:precondition
+            - urn:edgecache:write-failed
+            - urn:edgecache:write-unknown
+            - urn:edgecache:write-unconfirmed
             - urn:edgecache:internal
         title: {type: string}
         status: {type: integer}
