@@ -165,6 +165,10 @@ func (m *mirrored) awaitNodes() {
 		if n.isSynced(); m.members > 1 && i < m.members {
 			n.sees(m.members)
 		}
+		testkit.Until(m.t, "the node is ready", func() bool {
+			a, err := try(http.MethodGet, n.admin+"/readyz", "")
+			return err == nil && a.status == http.StatusOK
+		})
 	}
 }
 

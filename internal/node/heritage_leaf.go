@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"sync"
+	"sync/atomic"
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/internal/datacenter"
@@ -20,6 +21,7 @@ type heir struct {
 	file       string // "": the leaf has no disk
 	datacenter string
 	nacos      nacosface.Options
+	learned    atomic.Bool // the cache and all ports have a heritage
 
 	mu     sync.Mutex    // protects the fields below, and lets one heritage at a time be applied
 	text   []byte        // of the heritage in use
@@ -46,6 +48,7 @@ func (n *Node) readHeritage(cfg *Config) []cache.Registry {
 	}
 	n.heir.text, n.heir.saved = text, true
 	n.heritage.Store(h)
+	n.heir.learned.Store(true)
 	return h.registries()
 }
 
@@ -68,8 +71,17 @@ func (hr *heir) options(h *heritage) cache.Options {
 
 // inherit applies what the parent has said of its registries, and keeps it for a start without one.
 func (n *Node) inherit(text []byte) error {
+	if err := n.applyHeritage(text); err != nil {
+		return err
+	}
+	n.moveMirrors()
+	n.heir.learned.Store(true)
+	return nil
+}
+
+// applyHeritage does all of that but for the mirrors, see [Node.moveMirrors].
+func (n *Node) applyHeritage(text []byte) error {
 	hr := n.heir
-	defer n.moveMirrors()
 	hr.mu.Lock()
 	defer hr.mu.Unlock()
 	same := bytes.Equal(text, hr.text)

@@ -53,9 +53,12 @@ func (n *Node) leafReport() link.Report {
 }
 
 // leafReady reports whether a leaf wants lookups, as far as its parent goes. One that has
-// never had a parent has nothing to answer with.
+// not learned its registries yet has nothing to answer with.
 func (n *Node) leafReady() (ready bool, degraded []string) {
-	s := n.parentStatus()
+	s, synced := n.parentStatus(), n.synced()
+	if !synced {
+		degraded = append(degraded, "unsynced")
+	}
 	switch {
 	case !s.Connected:
 		degraded = append(degraded, "no parent: "+s.Problem)
@@ -65,5 +68,5 @@ func (n *Node) leafReady() (ready bool, degraded []string) {
 	if problem := n.follower.Status().Problem; problem != "" {
 		degraded = append(degraded, problem)
 	}
-	return s.Cluster != "" && (n.policy != registry.UnsyncedRefuse || n.synced()), degraded
+	return n.heir.learned.Load() && (n.policy != registry.UnsyncedRefuse || synced), degraded
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/edgecache/edgecache/internal/testkit"
@@ -76,8 +77,9 @@ func TestLeavesOfLeavesAreSeenFromEachMemberAndCutOffWithTheirToken(t *testing.T
 		}
 		return nil
 	})
-	if s := shop.Status(); !s.Ready || fmt.Sprint(s.Parent.Chain) != "[one site]" {
-		t.Errorf("ready: %v, below %v", s.Ready, s.Parent.Chain)
+	testkit.Until(t, "a ready leaf", func() bool { return shop.Status().Ready })
+	if chain := shop.Status().Parent.Chain; fmt.Sprint(chain) != "[one site]" {
+		t.Errorf("the leaf is below %v", chain)
 	}
 
 	reload := func(f fleetNode, text string) {
@@ -101,12 +103,30 @@ func TestANewLeafWithoutAParentIsNotReady(t *testing.T) {
 	other := openFleetNode(t, "other", "http: {listen: \"127.0.0.1:0\"}\n")
 	leaf := openFleetNode(t, "leaf", fmt.Sprintf("http: {listen: \"127.0.0.1:0\"}\nparent: {address: [%q]}\n", other.Addrs().HTTP))
 	leaf.awaitProblem(t, "parent.address must name gossip.peer_listen")
+	leaf.awaitProblem(t, "unsynced")
 	if s := leaf.Status(); s.Ready || s.Synced || leaf.gossip != nil {
 		t.Errorf("ready: %v, synced: %v, in a cluster: %v", s.Ready, s.Synced, leaf.gossip != nil)
 	}
 	if why := leaf.Status().Unsynced; why == nil || !strings.Contains(why.ClientsGet, "no services") || !strings.Contains(why.Remedy, "parent.address") {
 		t.Errorf("it explains that as %+v", why)
 	}
+}
+
+func TestALeafIsReadyOnlyWhenItsPortsHaveTheRegistries(t *testing.T) {
+	t.Parallel()
+	origin, port := newStoreOrigin(t), testkit.Ports(t, 1)[0]
+	leaf := openFleetNode(t, "leaf", fmt.Sprintf("http: {listen: \"127.0.0.1:0\"}\nparent: {address: [\"127.0.0.1:%s\"]}\nmirrors: [{name: api, listen: \"127.0.0.1:0\"}]\n", port))
+	leaf.mirrors.mu.Lock()
+	release := sync.OnceFunc(leaf.mirrors.mu.Unlock)
+	defer release()
+	openFleetNode(t, "hub", fmt.Sprintf("http: {listen: \"127.0.0.1:0\"}\ngossip: {peer_listen: \"127.0.0.1:%s\"}\nregistries: [{name: api, type: http, address: %q, listen: \"127.0.0.1:0\"}]\n", port, origin.URL))
+	testkit.Until(t, "the registries in the cache", func() bool { return leaf.heritage.Load() != nil })
+	if ready, _ := leaf.leafReady(); ready {
+		t.Error("the leaf is ready, although its mirror would answer 502")
+	}
+	release()
+	testkit.Until(t, "a ready leaf", func() bool { return leaf.Status().Ready })
+	leaf.mustAnswer(t, "200 one", "GET /a")
 }
 
 func TestALeafHasNoRegistriesAndNoCluster(t *testing.T) {

@@ -116,7 +116,7 @@ func TestALeafServesTheMirrorOfItsParent(t *testing.T) {
 	shop, kiosk := openFleetNode(t, "shop", leaf("all", origin.URL, all)), openFleetNode(t, "kiosk", leaf("reader", ""))
 	stranger := openFleetNode(t, "stranger", leaf("narrow", origin.URL))
 	for _, l := range []fleetNode{shop, kiosk} {
-		testkit.Until(t, "a synced leaf", func() bool { return l.Status().Ready && l.synced() && l.heritage.Load() != nil })
+		testkit.Until(t, "a synced leaf", func() bool { return l.Status().Ready && l.synced() })
 		l.willAnswer(t, "200 one", "GET /ready")
 	}
 	const long, other = "GET /b?max-age=3600", "GET /c?max-age=3600"
