@@ -42,6 +42,7 @@ const (
 	unfollowed               // its TTL was shortened, because nobody followed its name
 	replaced                 // another entry took its place in memory
 	passing                  // the entry is not stored, and nobody else may store its answer
+	retryDue                 // its name was invalidated after a fetch had got no answer
 )
 
 // doubts speak against an entry. Most entries have none, so these share one
@@ -98,6 +99,14 @@ func (e *entry) raise(m registry.Mode) {
 		if old >= uint32(m) || e.mark.CompareAndSwap(old, uint32(m)) {
 			return
 		}
+	}
+}
+
+// endBackoff allows one fetch after an invalidation of the name, because somebody has
+// probably reached the registry to change it. A registry that has refused is left alone.
+func (e *entry) endBackoff(m registry.Mode) {
+	if m >= registry.ModeVerify && e.failure != nil && e.failure.RetryAfter == 0 && noAnswer(e.failure) {
+		e.flags.Or(retryDue)
 	}
 }
 

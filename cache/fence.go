@@ -112,6 +112,7 @@ func (f *fence) raiseKeyLocked(us *upstreams, s registry.Selector, m registry.Mo
 		f.fills.voidLocked(key)
 		if e := f.mem.peek(key); e != nil {
 			e.raise(m)
+			e.endBackoff(m)
 		}
 		if f.disk != nil {
 			f.disk.raiseLocked(key, m)

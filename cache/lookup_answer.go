@@ -1,6 +1,7 @@
 package cache
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 	"time"
@@ -84,9 +85,15 @@ func (f *found) fail(err error, retryIn time.Duration) {
 // query allows.
 func (f *found) tooOld(e *entry, usable bool) {
 	if usable {
-		f.err, f.withheld = errors.Join(registry.ErrTooOld, f.err), e.rec != nil
+		f.err, f.withheld = onlyTooOld{cmp.Or(f.err, registry.ErrTooOld)}, e.rec != nil
 	}
 }
+
+// onlyTooOld is a failure that matches [registry.ErrTooOld]. It has only the text of its
+// cause, because the lookup's error says the rest.
+type onlyTooOld struct{ error }
+
+func (e onlyTooOld) Unwrap() []error { return []error{registry.ErrTooOld, e.error} }
 
 // notCached notes that the query forbids the fetch which an answer needs. A
 // caller who will ask again gets a whole answer then, unless the registry is down.

@@ -113,7 +113,7 @@ func (ls *lists) namesOf(ctx context.Context, u *upstream, page *registry.NamesP
 		u.list.mu.Lock()
 		page.Index = max(page.Index, u.list.changedIndex)
 		u.list.mu.Unlock()
-		names = ls.namesInMemory(u)
+		names, _ = ls.namesInMemory(u)
 		return names, len(names) > 0
 	}
 	if u.heir != nil {
@@ -139,8 +139,9 @@ func (ls *lists) namesOf(ctx context.Context, u *upstream, page *registry.NamesP
 		}
 	}
 	if s == nil || s.partial && len(s.names) == 0 || s.restored && !ls.fills.disk.isLoaded() {
-		names = ls.namesInMemory(u)
-		page.Complete, page.Stale = false, page.Stale || len(names) > 0 // nobody knows how old these are as a list
+		names, oldest := ls.namesInMemory(u)
+		page.Complete, page.Stale = false, page.Stale || len(names) > 0 // nobody knows which names are missing
+		page.Age = max(page.Age, oldest)
 		return names, len(names) > 0
 	}
 	age, fresh := u.listAge(s, u.listTTL(), ls.now())
@@ -149,21 +150,23 @@ func (ls *lists) namesOf(ctx context.Context, u *upstream, page *registry.NamesP
 	page.Age = max(page.Age, age)
 	page.Stale = page.Stale || !fresh
 	if s.restored { // a crash may have come before the newest names were written, but after their entries
-		names = append(ls.namesInMemory(u), s.names...)
+		names, _ = ls.namesInMemory(u)
+		names = append(names, s.names...)
 		slices.Sort(names)
 		return slices.Compact(names), true
 	}
 	return s.names, true
 }
 
-// namesInMemory returns the names of a registry that are in memory.
-func (ls *lists) namesInMemory(u *upstream) []string {
-	var names []string
+// namesInMemory returns the names of a registry that are in memory, and the age of the
+// oldest of their entries.
+func (ls *lists) namesInMemory(u *upstream) (names []string, oldest time.Duration) {
+	now := ls.now()
 	for _, e := range ls.mem.records.All() {
 		if e.key.Registry == u.Name {
-			names = append(names, e.key.Name)
+			names, oldest = append(names, e.key.Name), max(oldest, now-e.confirmedAt())
 		}
 	}
 	slices.Sort(names)
-	return names
+	return names, oldest
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
@@ -21,6 +23,17 @@ func TestNoRegistryOfAKindIsACompleteEmptyList(t *testing.T) {
 type beginner struct{ servers }
 
 func (*beginner) List(context.Context) ([]string, error) { return nil, registry.ErrIncomplete }
+
+func TestAListOfHeldNamesIsAsOldAsTheirEntries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := open(t, nil, unwatched("r", new(beginner)))
+		_, _ = c.Lookup(t.Context(), query("1"))
+		time.Sleep(10 * time.Second)
+		if page, err := c.Names(t.Context(), &registry.NamesQuery{Limit: 10}); err != nil || len(page.Rows) != 1 || page.Age != 10*time.Second {
+			t.Errorf("Names = %+v, %v; want the name that is held, 10 s old", page, err)
+		}
+	})
+}
 
 func TestAnIncompleteListWithoutNamesIsNoList(t *testing.T) {
 	c := open(t, nil, unwatched("r", new(beginner)))

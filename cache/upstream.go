@@ -188,10 +188,11 @@ func isLate(err *registry.UpstreamError) bool {
 }
 
 // backingOff reports whether no fetch may begin yet for the key of e, because
-// the last one failed. If the registry has come back since that failure, or
-// the owners have changed, a fetch may begin at once.
+// the last one failed. If the registry has come back since that failure, the
+// owners have changed, or the name was invalidated, a fetch may begin at once.
 func (u *upstream) backingOff(e *entry, now time.Duration) bool {
-	return e != nil && e.fails > 0 && now < e.nextTry && e.failedAt > time.Duration(max(u.guard.closedAt.Load(), u.movedAt.Load()-1))
+	return e != nil && e.fails > 0 && now < e.nextTry && e.flags.Load()&retryDue == 0 &&
+		e.failedAt > time.Duration(max(u.guard.closedAt.Load(), u.movedAt.Load()-1))
 }
 
 // upstreams are the registries of one configuration.

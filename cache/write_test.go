@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/registry"
@@ -99,6 +101,29 @@ func TestAWriteInvalidatesWheneverItMayBeMade(t *testing.T) {
 		}
 		if got, want := c.Stats().Writes, (cache.WriteStats{Done: 3, Conflict: 2, Failed: 1, Unknown: 1}); got != want {
 			t.Errorf("%+v, want %+v", got, want)
+		}
+	})
+}
+
+func TestAWriteAfterAnOutageIsReadBackAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := registrytest.NewFakeWriter("users")
+		c := open(t, nil, values("users", w))
+		_, _ = c.Write(t.Context(), setTo("a", "old"))
+		now := query("a")
+		now.MaxAge = 0
+		_, _ = c.Lookup(t.Context(), now)
+		w.SetError(io.EOF)
+		time.Sleep(time.Second)
+		if _, err := c.Lookup(t.Context(), now); !errors.Is(err, registry.ErrTooOld) || strings.Count(err.Error(), "too old") != 1 {
+			t.Fatalf("in the outage: %v", err)
+		}
+		w.SetError(nil)
+		if _, err := c.Write(t.Context(), setTo("a", "new")); err != nil {
+			t.Fatal(err)
+		}
+		if a, err := c.Lookup(t.Context(), query("a")); err != nil || a.Stale || string(a.Record.Document) != "new" {
+			t.Errorf("after the write: %s", describe(a, err))
 		}
 	})
 }

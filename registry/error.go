@@ -96,7 +96,7 @@ type LookupError struct {
 func (e *LookupError) Error() string {
 	s := e.Name + ": " + e.Err.Error()
 	for _, o := range e.Registries {
-		if o.Err != nil {
+		if o.Err != nil && o.Err != e.Err {
 			s += "; " + o.Err.Error()
 		}
 	}
