@@ -217,10 +217,11 @@ func (e aging) Lookup(context.Context, *registry.Query) (registry.Answer, error)
 func TestToolsAreNoYoungerThanAStaleEntryOfTheirServer(t *testing.T) {
 	url := serve(t, transports["streamable HTTP with sessions"](server(nil, "a")))
 	rec := &registry.Record{Instances: []registry.Instance{remote("streamable-http", url)}}
+	c := node(t, registrytest.NewFake("mcp"), nil)
 	for _, stale := range []bool{false, true} {
 		s := open(t, func(o *tools.Options) {
 			local(url)(o)
-			o.From, o.Engine = "mcp", func() registry.Engine { return aging{rec: rec, stale: stale} }
+			o.From, o.Engine = "mcp", func() registry.Engine { return aging{Engine: c, rec: rec, stale: stale} }
 		})
 		ctx, age := registry.Aging(t.Context())
 		if _, err := s.Lookup(ctx, "w", nil); err != nil || age() >= time.Hour != stale {

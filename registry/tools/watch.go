@@ -24,9 +24,9 @@ const (
 )
 
 // Watch implements [registry.Watcher]. It brings the new list when a server
-// announces a change. Servers may lose such announcements, so Watch never
-// claims to have seen every change: it emits no EventSynced, and an entry stays
-// fresh only as long as its TTL.
+// announces a change, or has moved. Servers may lose such announcements, so Watch
+// never claims to have seen every change: it emits no EventSynced, and an entry
+// stays fresh only as long as its TTL.
 //
 // Watch returns only when ctx ends, because one server that cannot be followed
 // says nothing about the others.
@@ -34,9 +34,21 @@ func (s *Source) Watch(ctx context.Context, _ registry.Revision, names []string,
 	if len(names) != 1 {
 		return errors.New("one name expected")
 	}
+	for {
+		here, stop := s.untilMoved(ctx, names[0])
+		s.keepFollowing(here, names[0], emit)
+		if stop(); ctx.Err() != nil {
+			return ctx.Err()
+		}
+		s.reportMoved(ctx, names[0], emit)
+	}
+}
+
+// keepFollowing follows a server again and again, until ctx ends.
+func (s *Source) keepFollowing(ctx context.Context, name string, emit func(registry.Event)) {
 	for fails := 0; ; {
 		began := time.Now()
-		err := s.follow(ctx, names[0], emit)
+		err := s.follow(ctx, name, emit)
 		if time.Since(began) > retryMax {
 			fails = 0
 		}
@@ -45,8 +57,8 @@ func (s *Source) Watch(ctx context.Context, _ registry.Revision, names []string,
 		if errors.Is(err, errSilent) || errors.Is(err, registry.ErrNotFound) {
 			wait = silentFor
 		}
-		if err := retry.Sleep(ctx, retry.Jitter(wait, 0.2)); err != nil {
-			return err
+		if retry.Sleep(ctx, retry.Jitter(wait, 0.2)) != nil {
+			return
 		}
 	}
 }
