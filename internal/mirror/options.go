@@ -108,8 +108,9 @@ func (o *Options) OwnCredential() bool {
 	if o.Credentials == CredentialsSeparate {
 		return false
 	}
-	for name := range o.Headers {
-		if IsCredential(http.CanonicalHeaderKey(name)) || outbound.IsSecretName(name) {
+	for name, value := range o.Headers {
+		name = http.CanonicalHeaderKey(name)
+		if IsCredential(name) || outbound.IsSecretName(name) || name != "Host" && strings.Contains(value, "${") {
 			return true
 		}
 	}

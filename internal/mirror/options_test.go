@@ -91,6 +91,7 @@ func TestASecretInHeadersIsACredentialOfTheNode(t *testing.T) {
 	for text, want := range map[string]bool{
 		`headers: {Host: a}`: false, `token_file: a`: true, `headers: {authorization: a}`: true, `headers: {X-Api-Key: a}`: true,
 		`{credentials: separate, headers: {X-Api-Key: a}}`: false,
+		`headers: {X-Art-Api: "${env.PATH}"}`:              true, `headers: {host: "${env.PATH}"}`: false,
 	} {
 		if o := parse(t, text); o.OwnCredential() != want {
 			t.Errorf("%s: OwnCredential() = %v", text, !want)

@@ -54,7 +54,7 @@ func (c *conn) readCached() error {
 	c.query.Tentative, c.query.Timeout = false, c.setup.Timeout
 	a, err := c.guest.Lookup(c.server.base, &c.query)
 	if err == nil && !(a.Stale && c.setup.Strict) && !c.outlives(&a) {
-		if h := c.setup.headOf(a.Record); h.Status != 0 && !c.lacksKey(h.Unkeyed) {
+		if h := c.setup.headOf(a.Record); h.Status != 0 && !c.lacksKey(h.Unkeyed) && !c.lacksOwnKey(h.Status) {
 			return c.answer(&a)
 		}
 	}
@@ -113,9 +113,8 @@ func (c *conn) answerOwn(resp *http.Response, why mirror.Reason) error {
 		resp.Body.Close()
 		return c.pass(mirror.ReasonVary)
 	}
-	refused := resp.StatusCode == http.StatusUnauthorized || resp.StatusCode == http.StatusForbidden
 	partial := resp.StatusCode == http.StatusOK && c.request.has("Range") // and the body may be huge
-	if partial || refused && slices.ContainsFunc(c.request.fields, isOwnKey) {
+	if partial || c.lacksOwnKey(resp.StatusCode) {
 		resp.Body.Close()
 		return c.pass(why)
 	}
@@ -128,6 +127,12 @@ func (c *conn) answerOwn(resp *http.Response, why mirror.Reason) error {
 	defer context.AfterFunc(allowed, func() { resp.Body.Close() })()
 	c.countPass(why)
 	return c.relay(resp, "edgecache; fwd=miss; detail="+string(why), mirror.IsGzip(resp.Header) && !c.acceptsGzip())
+}
+
+// lacksOwnKey reports whether the origin may have refused a fetch only because that did
+// not carry a key of this request.
+func (c *conn) lacksOwnKey(status int) bool {
+	return (status == http.StatusUnauthorized || status == http.StatusForbidden) && slices.ContainsFunc(c.request.fields, isOwnKey)
 }
 
 // isOwnKey reports whether a header may be a key that no fetch carries.

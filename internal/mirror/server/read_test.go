@@ -229,14 +229,16 @@ func TestCacheStatusHasTheStatusOfTheOrigin(t *testing.T) {
 
 func TestAKeyInAHeaderOfItsOwnWorksFromTheFirstRequestOn(t *testing.T) {
 	n := start(t, func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Cache-Control", r.URL.RawQuery)
 		if r.Header.Get("X-Api-Key") != "k" {
 			w.WriteHeader(http.StatusUnauthorized)
 		}
-		answers("body", "Cache-Control: no-transform")(w, r)
 	})
-	n.expect(200, "GET /a", "X-Api-Key: k")
-	n.expect(200, "GET /a", "X-Api-Key: k")
-	n.expect(401, "GET /a")
+	for _, request := range []string{"GET /a?no-transform", "GET /a?max-age=0", "GET /a?max-age=60"} {
+		n.expect(200, request, "X-Api-Key: k")
+		n.expect(401, request)
+		n.expect(200, request, "X-Api-Key: k")
+	}
 }
 
 func TestAShorterWindowOfARuleAlsoEndsOlderCopies(t *testing.T) {

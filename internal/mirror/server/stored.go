@@ -78,6 +78,8 @@ func (c *conn) answer(a *registry.Answer) error {
 		return c.pass(h.Why)
 	case c.lacksKey(h.Unkeyed):
 		return c.pass(mirror.ReasonVary)
+	case c.lacksOwnKey(h.Status):
+		return c.pass(mirror.ReasonStatus)
 	}
 	if len(body) > shortBody {
 		c.sending.begin(a.Record)

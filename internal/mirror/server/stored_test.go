@@ -22,6 +22,8 @@ func TestGzipIsUnpackedForClientsThatDoNotTakeIt(t *testing.T) {
 			control = "Cache-Control: private"
 		case "/cut":
 			body = body[:len(body)-4]
+		case "/cut-private":
+			body, control = body[:len(body)-4], "Cache-Control: private"
 		case "/plain":
 			body = "no gzip at all"
 		}
@@ -41,8 +43,9 @@ func TestGzipIsUnpackedForClientsThatDoNotTakeIt(t *testing.T) {
 	if r := n.expect(200, "GET /a", "Range: bytes=0-1"); r.body != plain {
 		t.Errorf("a range of other bytes: %s", r)
 	}
-	if r := n.ask("GET /cut"); r.err == nil {
+	if r := n.ask("GET /cut-private"); r.err == nil {
 		t.Errorf("it looks whole: %s", r)
 	}
+	n.expect(502, "GET /cut", "Accept-Encoding: gzip")
 	n.expect(502, "GET /plain")
 }

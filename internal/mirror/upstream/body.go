@@ -85,22 +85,18 @@ func endsWithConnection(resp *http.Response) bool {
 	return resp.ProtoMajor == 1 && resp.ContentLength < 0 && len(resp.TransferEncoding) == 0
 }
 
-var errCut = errors.New("the body has no length, and ends in the middle")
+var errCut = errors.New("the body ends in the middle")
 
 // provesWhole reports whether a body shows by itself that it is whole, and returns
 // [errCut] if it shows the opposite.
 func provesWhole(h http.Header, data []byte) (bool, error) {
 	switch {
 	case mirror.IsGzip(h):
-		const mostUnpacked = 256 << 20
-		z, err := gzip.NewReader(bytes.NewReader(data))
-		if err == nil {
-			_, err = io.CopyN(io.Discard, z, mostUnpacked)
-			if err == nil || err == io.EOF {
-				return err == io.EOF, nil
-			}
+		whole, err := unpacks(data)
+		if err != nil {
+			return false, errCut
 		}
-		return false, errCut
+		return whole, nil
 	case h["Content-Encoding"] == nil && (mediaType(h) == "application/json" || strings.HasSuffix(mediaType(h), "+json")):
 		err := json.NewDecoder(bytes.NewReader(data)).Decode(new(json.RawMessage))
 		if err == io.EOF || err == io.ErrUnexpectedEOF {
@@ -109,6 +105,21 @@ func provesWhole(h http.Header, data []byte) (bool, error) {
 		return json.Valid(data), nil
 	}
 	return false, nil
+}
+
+var gzipMagic = []byte{0x1f, 0x8b}
+
+// unpacks reports whether gzip unpacks to its end. It gives up on a very large result.
+func unpacks(data []byte) (bool, error) {
+	const mostUnpacked = 256 << 20
+	z, err := gzip.NewReader(bytes.NewReader(data))
+	if err != nil {
+		return false, err
+	}
+	if _, err = io.CopyN(io.Discard, z, mostUnpacked); err == io.EOF {
+		return true, nil
+	}
+	return false, err
 }
 
 func mediaType(h http.Header) string {

@@ -22,6 +22,9 @@ func TestHalfABodyIsNeverStored(t *testing.T) {
 		"Content-Length: 9\r\n\r\nhalf":                    "error",
 		"Transfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n":  "error",
 		"Content-Length: 4\r\nContent-Length: 2\r\n\r\nab": "error",
+
+		"Content-Length: 20\r\n" + zipped + packed.String()[:20]: "error",
+
 		json:                           "error",
 		json + `{"a": [1`:              "error",
 		json + `{"a": [1]}`:            "stored",

@@ -160,6 +160,12 @@ func (f *fetch) read(resp *http.Response) ([]byte, mirror.Reason, error) {
 			unread(resp, data)
 			return nil, mirror.ReasonStream, err
 		}
+	case mirror.IsGzip(resp.Header) && bytes.HasPrefix(data, gzipMagic) && (f.held == nil || !bytes.Equal(data, f.held.Document)):
+		// A proxy in front of the origin may have framed a body that broke off, and most
+		// clients take half of gzip for all of it.
+		if _, err := unpacks(data); errors.Is(err, io.ErrUnexpectedEOF) {
+			return nil, "", errCut
+		}
 	}
 	return data, "", nil
 }

@@ -50,7 +50,7 @@ func judge(o *mirror.Options, rule mirror.Rule, status int, h http.Header, now t
 		return verdict{why: mirror.ReasonStatus}
 	case said.has("no-store") && !said.has("must-understand") && !ruled:
 		return verdict{why: mirror.ReasonPrivate}
-	case !explicit && !said.has("public") && !slices.Contains(storedByDefault, status):
+	case life == 0 && !said.has("public") && !slices.Contains(storedByDefault, status):
 		return verdict{why: mirror.ReasonStatus}
 	}
 

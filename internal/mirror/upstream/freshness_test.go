@@ -37,6 +37,8 @@ func TestTheOriginSaysHowLongAResponseIsFresh(t *testing.T) {
 		{404, "", "0 0 -", ""},
 		{403, "", "status", ""},
 		{302, "Cache-Control: max-age=9", "9 0 -", ""},
+		{302, "Cache-Control: max-age=0", "status", ""},
+		{401, "Expires: 0", "status", ""},
 		{200, `Cache-Control: a="max-age=1, b", MAX-AGE="9"|Cache-Control: max-age=99`, "9 0 -", ""},
 		{200, "Cache-Control: max-age=-9|Expires: " + at("13:00:00"), "0 0 -", ""},
 		{200, "Cache-Control: max-age=99999999999999999999", "2147483647 0 -", ""},
