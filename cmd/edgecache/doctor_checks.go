@@ -28,6 +28,7 @@ func (p *patient) lookAtNode(_ context.Context, n *doctor.Notes) {
 			state = "not ready"
 		}
 		n.Saw("%s runs, %s, up %s", s.Node, state, term.Short(time.Duration(s.UptimeMS)*time.Millisecond))
+		p.lookForOtherRegistries(n)
 		for _, why := range s.Degraded {
 			if !slices.ContainsFunc(toldElsewhere, func(begin string) bool { return strings.HasPrefix(why, begin) }) {
 				n.Wrong("look at the node's log, which says more", "the running node says: %s", reason("", why))

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -23,6 +24,9 @@ func (p *patient) lookAtRegistries(ctx context.Context, n *doctor.Notes) {
 	defer close(p.asked)
 	if p.cfg.IsLeaf() {
 		p.askOriginsOfLeaf(ctx, n)
+		for _, why := range p.ailments("") {
+			n.Wrong("run edgecache doctor on a member; a leaf asks no registry itself", "the running node says: %s", reason("", why))
+		}
 		return
 	}
 	if _, err := os.Stat(node.ServicesFile); p.cfg.UsesServicesFile() && errors.Is(err, fs.ErrNotExist) {
@@ -41,9 +45,13 @@ func (p *patient) lookAtRegistries(ctx context.Context, n *doctor.Notes) {
 		if err == nil {
 			err = p.toldOf(r.Name)
 		}
-		switch {
+		switch ailments := p.ailments(r.Name + ": "); {
 		case err != nil:
 			n.Wrong(mendRegistry(r, err), "%s: %s", r.Name, reason(r.Name, err.Error()))
+		case len(ailments) > 0:
+			for _, why := range ailments {
+				n.Doubt("see docs/operate/troubleshooting.md", "the running node says: %s", reason("", why))
+			}
 		case isAsked(r):
 			n.Saw("%s answers", r.Name)
 		}
@@ -65,6 +73,39 @@ func (p *patient) toldOf(name string) error {
 		}
 	}
 	return nil
+}
+
+// lookForOtherRegistries notices that the running node has another configuration, whose
+// registries nobody asks here.
+func (p *patient) lookForOtherRegistries(n *doctor.Notes) {
+	if p.cfg.IsLeaf() {
+		return
+	}
+	all := p.cfg.AllRegistries()
+	for _, s := range p.running.Registries {
+		if !slices.ContainsFunc(all, func(r node.RegistryConfig) bool { return r.Name == s.Name }) {
+			note := n.Doubt
+			if s.State == "down" {
+				note = n.Wrong
+			}
+			note("give doctor the node's --config, --set and --origin, or reload the node",
+				"the running node has the registry %s, which is %s, and this configuration lacks it", s.Name, s.State)
+		}
+	}
+}
+
+// ailments returns the faults of registries that the running node reports, and that
+// begin with this text.
+func (p *patient) ailments(begin string) (list []string) {
+	if p.running == nil {
+		return nil
+	}
+	for _, why := range p.running.Degraded {
+		if strings.HasPrefix(why, "registry "+begin) {
+			list = append(list, why)
+		}
+	}
+	return list
 }
 
 // askRegistry looks up one name, and follows it for a moment. A registry that

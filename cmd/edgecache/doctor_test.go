@@ -173,6 +173,32 @@ func TestDoctorFindsFaults(t *testing.T) {
 	}
 }
 
+func TestDoctorRepeatsWhatTheRunningNodeSaysOfItsRegistries(t *testing.T) {
+	t.Parallel()
+	relay := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Age", "3600")
+		fmt.Fprint(w, `{"name": "web", "instances": [{"address": "10.0.0.1", "port": 80}]}`)
+	}))
+	t.Cleanup(relay.Close)
+	member, ports := withPorts(t, portsFile+`gossip: {peer_listen: "127.0.0.1:PEER"}
+registries: [{name: apps, type: httpjson, path: "/{name}", address: "`+relay.URL+`"}]
+`)
+	leaf, _ := withPorts(t, portsFile+`parent: {address: ["127.0.0.1:`+ports["PEER"]+`"]}`)
+	const fault = "registry apps: its answers are not fresh when they come"
+	for _, config := range []string{member, leaf} {
+		p := startProcess(t, "--config", config)
+		testkit.Eventually(t, "the fault in the status", func() error {
+			_, answer := p.request("GET", p.data+"/v1/services/web")
+			if _, status := p.request("GET", p.base+"/readyz"); !strings.Contains(status, fault) {
+				return fmt.Errorf("%s after %s", status, answer)
+			}
+			return nil
+		})
+		_, found := diagnose(t, config)
+		expectFinding(t, found, "registries", config == leaf, "its answers are not fresh", "")
+	}
+}
+
 func TestDoctorTellsWhoHoldsAPort(t *testing.T) {
 	t.Parallel()
 	config, ports := withPorts(t, portsFile+oneFile)
@@ -197,6 +223,13 @@ func TestDoctorNoticesANodeThatWasStartedWithAnotherName(t *testing.T) {
 	startProcess(t, "--config", config, "--set", "node.name=edge-9")
 	_, found := diagnose(t, config)
 	expectFinding(t, found, "node", false, "node edge-9 answers at admin.listen", "--set node.name=edge-9")
+}
+
+func TestDoctorNoticesARegistryThatOnlyTheRunningNodeHas(t *testing.T) {
+	config, _ := withPorts(t, portsFile+oneFile)
+	startProcess(t, "--config", config, "--origin", deadURL(t), "--listen", "127.0.0.1:0")
+	_, found := diagnose(t, config)
+	expectFinding(t, found, "node", false, "the registry origin", "--origin")
 }
 
 func TestDoctorFindsALowLimitOfFiles(t *testing.T) {

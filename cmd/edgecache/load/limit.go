@@ -108,7 +108,11 @@ func (l Limit) Missed(r *Result) string {
 		value, unit = 100*value/float64(max(1, f.Count)), "%"
 	}
 	if l.above && value > l.value || !l.above && value < l.value {
-		return fmt.Sprintf("%s: it was %s%s", l.text, strconv.FormatFloat(value, 'f', -1, 64), unit)
+		text := strconv.FormatFloat(value, 'f', -1, 64)
+		if l.share {
+			text = strconv.FormatFloat(value, 'g', 5, 64)
+		}
+		return fmt.Sprintf("%s: it was %s%s", l.text, text, unit)
 	}
 	return ""
 }
