@@ -47,7 +47,8 @@ func (s *session) isOversized(ctx context.Context, p part, id kadm.TopicID, lead
 	topic.Topic, topic.TopicID, topic.Partitions = p.topic, id, append(topic.Partitions, partition)
 	req := kmsg.NewPtrFetchRequest()
 	req.MaxBytes, req.IsolationLevel, req.Topics = 1, 1, append(req.Topics, topic)
-	_, err := s.client.Broker(int(leader)).Request(ctx, req)
+	// The client closes a connection whose answer it refuses, and this request may still meet it.
+	_, err := s.client.Broker(int(leader)).RetriableRequest(ctx, req)
 	if isTooLarge(err) {
 		return true, nil
 	}
