@@ -152,6 +152,9 @@ func TestErrorsTellWhatHappened(t *testing.T) {
 	if !errors.Is(err, registry.ErrRegistryFailed) || errors.Is(err, registry.ErrNotFound) {
 		t.Errorf("%v matches the wrong sentinels", err)
 	}
+	if got, want := (&registry.UpstreamError{Registry: "a", Status: 401, Err: errors.New("HTTP status 401: who?")}).Error(), "registry a: HTTP status 401: who?"; got != want {
+		t.Errorf("%q, want %q", got, want)
+	}
 	if got, want := (&registry.UpstreamError{Registry: "a", Err: context.DeadlineExceeded}).Error(), "registry a: context deadline exceeded"; got != want {
 		t.Errorf("Error() = %q, want %q", got, want)
 	}

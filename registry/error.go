@@ -3,6 +3,7 @@ package registry
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -70,10 +71,11 @@ type UpstreamError struct {
 }
 
 func (e *UpstreamError) Error() string {
-	if e.Status != 0 {
-		return fmt.Sprintf("registry %s: HTTP status %d: %v", e.Registry, e.Status, e.Err)
+	cause := fmt.Sprint(e.Err)
+	if status := fmt.Sprint("HTTP status ", e.Status); e.Status != 0 && !strings.Contains(cause, status) {
+		cause = status + ": " + cause
 	}
-	return fmt.Sprintf("registry %s: %v", e.Registry, e.Err)
+	return "registry " + e.Registry + ": " + cause
 }
 
 func (e *UpstreamError) Unwrap() error { return e.Err }
