@@ -118,7 +118,7 @@ func explainPass(reason, key string) (because, mend string) {
 	case "credentials":
 		return "they have Authorization or Cookie", "set " + key + ".credentials to separate, or give the node a credential of its own in token_file"
 	case "vary":
-		return "the responses vary by a header that is not part of their names", "add that header to " + key + ".vary; nothing helps against Vary: *"
+		return "the responses vary by a header that is not part of their names", "add that header to " + key + ".vary, and remove it from " + key + ".forward; nothing helps against Vary: *"
 	case "private":
 		return "the responses have private, no-store or Set-Cookie", "change the origin; against no-store, a ttl in " + key + ".rules helps too"
 	case "size":
