@@ -141,7 +141,7 @@ func hideInput(v any, name string, fixed bool) bool {
 			continue
 		}
 		text := textOf(in[key])
-		if text == "" || !template.MatchString(text) && (secret || fixed && key == "value" || hasSecret(text)) {
+		if text == "" || !isTemplate(text, secret) && (secret || fixed && key == "value" || hasSecret(text)) {
 			if delete(in, key); text != "" {
 				in["isRequired"] = true
 			}
@@ -162,11 +162,26 @@ func hideInput(v any, name string, fixed bool) bool {
 
 var (
 	// template matches a value that a variable fills, as in "Bearer {token}" or "TOKEN={token}".
-	template   = regexp.MustCompile(`^(?:[\w-]+(?:=|: ?))?(?:(?i:bearer|basic|token) )?\$?\{[\w.-]+\}$`)
+	template   = regexp.MustCompile(`^(?:([\w-]+)(=|: ?))?(?:(?i:bearer|basic|token) )?\$?\{[\w.-]+\}$`)
 	assignment = regexp.MustCompile(`([\w-]+)["']?\s*[=:]\s*["']?[^\s{"']`)
 	envName    = regexp.MustCompile(`^[A-Z]+(?:_[A-Z]+)*$`)
 	piece      = regexp.MustCompile(`[\w.-]+`)
 )
+
+// isTemplate reports whether a value has no more than a variable, and perhaps a name before it.
+// A key may stand in the place of that name, as in "KEY:{region}". So in a value that is secret,
+// the name must be recognizable as one.
+func isTemplate(text string, secret bool) bool {
+	found := template.FindStringSubmatch(text)
+	if found == nil {
+		return false
+	}
+	name, sign := found[1], found[2]
+	if name == "" || sign == "=" && envName.MatchString(name) {
+		return true
+	}
+	return !hasKey(name, false) && (!secret || outbound.IsSecretName(name))
+}
 
 // hasSecret reports whether a value may have a secret, although its name does not say so.
 func hasSecret(text string) bool {
