@@ -58,6 +58,19 @@ func (c *call) noteBroken(err error) error {
 	return err
 }
 
+// noteDenial notes if a socket or a query was denied, because a registry that was not asked
+// has not said that it lacks a name.
+func (c *call) noteDenial(err error) {
+	if isDenial(err) && c.outage == nil {
+		c.outage = err
+	}
+}
+
+func isDenial(err error) bool {
+	e, ok := errors.AsType[*httpError](err)
+	return ok && e.code == guest.CodeDenied
+}
+
 // noteSockets notes what the guest has done with its descriptors since the last note.
 func (c *call) noteSockets(i *instance) {
 	use := i.Descriptors.Use
@@ -99,5 +112,9 @@ func (c *call) unanswered() error {
 	if c.answered || c.outage == nil {
 		return nil
 	}
-	return guest.Fail("guest", &codeError{guest.CodeUnavailable, "UNAVAILABLE: it answered although the registry did not: " + c.outage.Error()})
+	code := int32(guest.CodeUnavailable)
+	if isDenial(c.outage) {
+		code = guest.CodeDenied
+	}
+	return guest.Fail("guest", &codeError{code, codeNames[code] + ": it answered although the registry did not: " + c.outage.Error()})
 }

@@ -35,3 +35,14 @@ func TestACallConfirmsNothingIfAllItsRequestsFailed(t *testing.T) {
 		}
 	}
 }
+
+func TestACallConfirmsNothingIfItsSocketWasDenied(t *testing.T) {
+	c := &call{ctx: t.Context()}
+	c.noteDenial(&httpError{guest.CodeDenied, errors.New("no grant")})
+	if e, ok := errors.AsType[*codeError](c.unanswered()); !ok || e.code != guest.CodeDenied {
+		t.Errorf("after a denial: %v", c.unanswered())
+	}
+	if c.noteAnswer(time.Now()); c.unanswered() != nil {
+		t.Errorf("after another address has answered: %v", c.unanswered())
+	}
+}

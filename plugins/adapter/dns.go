@@ -48,6 +48,7 @@ func (i *instance) lookUpDNS(stack []uint64) {
 	default:
 		if err = i.out.allowName(name); err != nil {
 			i.noteQuery(uint16(kind), name, time.Now(), nil, "", err)
+			c.noteDenial(err)
 		}
 	}
 	if err != nil {

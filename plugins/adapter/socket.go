@@ -60,6 +60,7 @@ func (i *instance) openSocket(stack []uint64) {
 	if err == nil {
 		if err = i.out.allowSocket(u); err != nil {
 			i.noteSocket(u, time.Now(), 0, err)
+			c.noteDenial(err)
 		}
 	}
 	if err != nil {
