@@ -37,8 +37,11 @@ const (
 func (fs *fills) askParent(ctx context.Context, f *flight, h holding) (r reply, asOf registry.Position) {
 	u := f.up
 	q := ask.Question{Key: f.key, Shape: u.heir.Shape, Have: recordDigest(h.have), Holds: h.servable, Renews: h.fresh}
+	var outranked time.Duration // when the parent's answer was found to be older than this node's
 	for pause := firstAskAgain; ; pause *= 2 {
-		q.Since = time.Duration(f.since.Load())
+		if q.Since = time.Duration(f.since.Load()); outranked != 0 {
+			q.Since = max(q.Since, outranked)
+		}
 		q.Renews = q.Renews && q.Since == 0
 		q.Patience = min(max(time.Duration(f.until.Load())-fs.now(), u.fillBudget()), mostPatience)
 		a, err := fs.ask(ctx, u, q)
@@ -49,7 +52,11 @@ func (fs *fills) askParent(ctx context.Context, f *flight, h holding) (r reply, 
 		}
 		since := time.Duration(f.since.Load())
 		tooOld := r.err == nil && since != 0 && r.confirmedAt() < since
-		if tooOld && since != q.Since { // a caller with max_age has joined meanwhile
+		if tooOld && (q.Since == 0 || since > q.Since) { // a caller with max_age has joined meanwhile
+			continue
+		}
+		if outranked == 0 && r.err == nil && fs.holdsNewer(u, f.key, &r) { // or the parent would repeat its answer until that expires
+			outranked = max(fs.now(), 1)
 			continue
 		}
 		behind := r.err == nil && fs.lacksInvalidation(f.key, &r, asOf) || a.Failure != nil && a.Failure.Cause == ask.Overrun
@@ -152,6 +159,14 @@ func (c *core) lacksInvalidation(key registry.Key, r *reply, asOf registry.Posit
 	c.order.Lock()
 	defer c.order.Unlock()
 	return c.gens.worstModeSince(key, tagsOf(r.rec), asOf) > r.mode
+}
+
+// holdsNewer reports whether this node would keep its own entry instead of a reply.
+func (fs *fills) holdsNewer(u *upstream, key registry.Key, r *reply) bool {
+	fs.order.Lock()
+	defer fs.order.Unlock()
+	held := fs.mem.peek(key)
+	return held != nil && held.known() && fs.entries.outranksParentLocked(u, held, r)
 }
 
 func (c *core) isVoided(f *flight) bool {

@@ -3,6 +3,7 @@ package copies_test
 import (
 	"context"
 	"errors"
+	"io"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -200,6 +201,7 @@ func TestAnotherParentDoesNotTakeALeafBackInTime(t *testing.T) {
 		f.Put("web", instance("b"))
 		leaf := leafOf(ahead)
 		leaf.says("b", "web")
+		f.SetError(io.EOF) // so the parent stays behind
 		leaf.connect(behind)
 		for range 60 {
 			if a, err := leaf.ask("web"); err != nil || a.Record.Instances[0].ID != "b" {
@@ -207,7 +209,29 @@ func TestAnotherParentDoesNotTakeALeafBackInTime(t *testing.T) {
 			}
 			pass(time.Second)
 		}
+		f.SetError(nil)
+		pass(2 * time.Minute)
 		leaf.says("b", "web")
+	})
+}
+
+func TestAParentWithAnOlderAnswerAsksTheRegistryAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := fake("web")
+		long := func(o *cache.Options) { o.TTL = time.Hour }
+		behind, ahead := member(t, long, polled("r", f)), member(t, long, polled("r", f))
+		behind.says("a", "web")
+		pass(10 * time.Second)
+		f.Put("web", instance("b"))
+		leaf := leafOf(ahead)
+		leaf.says("b", "web")
+		leaf.connect(behind)
+		for range 30 {
+			pass(time.Second)
+			if a, err := leaf.ask("web"); err != nil || a.Stale || a.Record.Instances[0].ID != "b" {
+				t.Fatalf("stale: %t, %+v, %v", a.Stale, a.Record, err)
+			}
+		}
 	})
 }
 
