@@ -24,6 +24,7 @@ func (c *call) noteRequest(sent time.Time, e *exchange, err error) {
 		if said, ok := errors.AsType[*httpError](err); ok && (said.code == guest.CodeUnavailable || said.code == guest.CodeTimeout && !c.polls) {
 			c.outage = err
 		}
+		c.noteDenial(err)
 		return
 	}
 	var header http.Header // of an answer that a cache in between may have kept
@@ -58,8 +59,8 @@ func (c *call) noteBroken(err error) error {
 	return err
 }
 
-// noteDenial notes if a socket or a query was denied, because a registry that was not asked
-// has not said that it lacks a name.
+// noteDenial notes if a request, socket or query was denied, because a registry that was not
+// asked has not said that it lacks a name.
 func (c *call) noteDenial(err error) {
 	if isDenial(err) && c.outage == nil {
 		c.outage = err

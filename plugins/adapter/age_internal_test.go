@@ -18,7 +18,8 @@ func TestACallConfirmsNothingIfAllItsRequestsFailed(t *testing.T) {
 		{[]int32{503, guest.CodeUnavailable}, false, true},
 		{[]int32{503, 200}, false, false},
 		{[]int32{500}, false, false}, // some registries say so that there is no such name
-		{[]int32{guest.CodeDenied}, false, false},
+		{[]int32{guest.CodeDenied}, false, true},
+		{[]int32{guest.CodeDenied, 404}, false, false},
 		{[]int32{guest.CodeTimeout}, false, true},
 		{[]int32{guest.CodeTimeout}, true, false},
 	} {
@@ -33,16 +34,5 @@ func TestACallConfirmsNothingIfAllItsRequestsFailed(t *testing.T) {
 		if err := c.unanswered(); (err != nil) != row.bad {
 			t.Errorf("%+v: %v", row, err)
 		}
-	}
-}
-
-func TestACallConfirmsNothingIfItsSocketWasDenied(t *testing.T) {
-	c := &call{ctx: t.Context()}
-	c.noteDenial(&httpError{guest.CodeDenied, errors.New("no grant")})
-	if e, ok := errors.AsType[*codeError](c.unanswered()); !ok || e.code != guest.CodeDenied {
-		t.Errorf("after a denial: %v", c.unanswered())
-	}
-	if c.noteAnswer(time.Now()); c.unanswered() != nil {
-		t.Errorf("after another address has answered: %v", c.unanswered())
 	}
 }

@@ -50,6 +50,7 @@ func (i *instance) sendHTTP(stack []uint64) {
 	if err != nil {
 		i.tellHTTP(head, time.Now(), nil, err)
 		i.tape.sent(head, body, nil, nil, err)
+		c.noteDenial(err)
 		stack[0] = wide(c.code(err))
 		return
 	}

@@ -106,6 +106,16 @@ func TestASocketOutlivesItsCallAndEndsWithTheAdapter(t *testing.T) {
 	}
 }
 
+func TestAGuestCannotTurnADenialIntoAnAbsence(t *testing.T) {
+	socket := listen(t, "tcp", "127.0.0.1:0", echoes).url
+	named := strings.Replace(socket, "127.0.0.1", "localhost", 1) // is granted, but its address is not
+	web := strings.NewReplacer("tcp", "http").Replace
+	for _, command := range []string{"o " + socket, "o " + named, "h GET " + web(socket), "h GET " + web(named), "q 01 a.test"} {
+		a := openEcho(t, wiredOptions(named, web(named)), plugins.HostOptions{})
+		refuses(t, a, "DENIED: it answered although the registry did not", "N "+command)
+	}
+}
+
 func TestAGuestOpensOnlyWhatIsGranted(t *testing.T) {
 	granted, other := listen(t, "tcp", "127.0.0.1:0", echoes), listen(t, "tcp", "127.0.0.1:0", echoes)
 	unix := listen(t, "unix", filepath.Join(t.TempDir(), "s"), echoes)

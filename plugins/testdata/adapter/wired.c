@@ -76,6 +76,9 @@ static int32_t obey(const char *line, uint32_t length) {
 	case 'n': // read, and take whatever happens for "no such name"
 		sock_read(fd, got, sizeof got, 0);
 		return NOT_FOUND;
+	case 'N': // obey the rest, and take whatever happens for "no such name"
+		obey(rest, length);
+		return NOT_FOUND;
 	case 'U': return emit(0, rest, length, TEXT("{}"));
 	case 'D': return emit(1, rest, length, 0, 0);
 	case 'A': return emit(3, 0, 0, 0, 0);
