@@ -140,6 +140,9 @@ func (s Source) decode(text []byte) (cfg *Config, warnings []string, m *strictya
 // Parse does the same with the text of the configuration file.
 func (s Source) Parse(text []byte) (*Config, []string, error) {
 	cfg, warnings, m := s.decode(text)
+	if len(cfg.Registries) == 0 && !cfg.IsLeaf() && m.IsSet("parent.address") { // it would call every name absent
+		m.Section("parent", cfg.Parent.Validate())
+	}
 	if s.File == "" && len(cfg.Registries) == 0 && !cfg.IsLeaf() {
 		cfg.Registries = []RegistryConfig{servicesRegistry()}
 	}

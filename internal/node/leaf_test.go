@@ -134,6 +134,7 @@ func TestALeafHasNoRegistriesAndNoCluster(t *testing.T) {
 	for text, want := range map[string]string{
 		leaf + "registries: [{name: a, type: file, path: a.yaml}]": "registries: a leaf gets its registries from its parent",
 		leaf + "gossip: {join: [\"core-1:7402\"]}":                 "gossip: a leaf is no member",
+		"parent: {address: []}":                                    "parent.address: empty",
 		"parent: {ca: none.pem}":                                   "parent.address: empty",
 		"parent: {address: [\"https://core-1:7402\"]}":             "a host or host:port expected",
 		"leaves: {listen: \":7402\"}":                              "other nodes take leaves on gossip.peer_listen",
