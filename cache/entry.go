@@ -56,6 +56,7 @@ type doubts struct {
 	learned     bool          // a feed said so, and the registry has not confirmed it
 	searched    bool          // only of a failure: the disk has nothing of the key
 	calledStale bool          // the cache in between that gave it says that it is not fresh
+	unsynced    bool          // it says so only because it, or a node above it, may lack invalidations
 	partial     bool          // that cache lacked the word of one of its registries
 	behindSince time.Duration // since when the registry gives older answers than this one; 0: it does not
 

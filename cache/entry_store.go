@@ -264,7 +264,7 @@ func (es *entries) storeFailureLocked(u *upstream, key registry.Key, held *entry
 	}
 	n.ownDoubts()
 	n.searched = n.rec == nil && (n.searched || r.searched)
-	n.failure, n.failedAt = r.err, r.received
+	n.failure, n.failedAt, n.unsynced = r.err, r.received, false
 	n.fails++
 	n.nextTry = r.received + max(backoff(u.policy.Recheck, n.fails), r.err.RetryAfter)
 	es.replaceLocked(held, n)

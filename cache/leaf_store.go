@@ -99,7 +99,7 @@ func (es *entries) entryOfParentLocked(u *upstream, key registry.Key, held *entr
 	}
 	if a.Stale || a.Partial {
 		n.ownDoubts()
-		n.calledStale, n.partial = a.Stale, a.Partial
+		n.calledStale, n.unsynced, n.partial = a.Stale, a.Unsynced, a.Partial
 	}
 	return n, out
 }
@@ -119,8 +119,10 @@ func (e *entry) pace(u *upstream, held *entry, r *reply) {
 		if e.rec != nil { // an absence with a failure would be no absence
 			e.failure = &registry.UpstreamError{Registry: u.Name, Err: errParentStale}
 		}
-		u.old.relayed.Store(true)
-		u.old.until.Store(int64(e.nextTry + u.policy.Recheck.Min))
+		if !a.Unsynced { // that is no fault of the registry, and the lease tells of it
+			u.old.relayed.Store(true)
+			u.old.until.Store(int64(e.nextTry + u.policy.Recheck.Min))
+		}
 	case stale:
 		e.ownDoubts()
 		e.nextTry = r.received + leastPause

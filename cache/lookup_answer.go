@@ -64,6 +64,9 @@ func (f *found) serve(e *entry, st state, age time.Duration) {
 	if e.partial {
 		f.details |= registry.DetailPartial
 	}
+	if e.unsynced {
+		f.details |= registry.DetailUnsynced
+	}
 	if e.disk {
 		f.details |= registry.DetailDisk
 	}

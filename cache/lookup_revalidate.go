@@ -22,6 +22,9 @@ func (c *Cache) answerStale(ctx context.Context, u *upstream, q *registry.Query,
 	case e.empties > 0 && now < e.nextTry && e.mode() == registry.ModeNone:
 		f.serveStale(e, st, age, now, 0) // the refresher asks again when Policy.Empty says so
 		return
+	case e.unsynced && u.backingOff(e, now):
+		f.serveStale(e, st, age, now, 0)
+		return
 	case u.backingOff(e, now):
 		f.serveStale(e, st, age, now, registry.DetailSIE)
 		return

@@ -125,7 +125,7 @@ func (c *Cache) answerLeaf(u *upstream, q ask.Question, f *found) ask.Answer {
 	}
 	if f.class == classAbsent && e == nil && u.lacks(q.Name, now) {
 		if a.Confirmed = time.Duration(u.list.heardAt.Load()); !c.synced() {
-			a.Stale, a.RetryIn = true, time.Millisecond
+			a.Stale, a.Unsynced, a.RetryIn = true, true, time.Millisecond
 		}
 		fresh := now - a.Confirmed + min(u.listLeft(now), u.policy.NegativeTTL)
 		a.Windows = ask.Windows{Fresh: fresh, Revalidate: fresh, Serve: fresh}
@@ -173,6 +173,7 @@ func (c *core) vouch(u *upstream, e *entry, served bool, now time.Duration, a *a
 		}
 	}
 	a.Confirmed, a.Partial, a.Stale = now-age, e.partial, st != stateFresh || !c.synced()
+	a.Unsynced = a.Stale && !u.can.Exact && (st == stateFresh || e.unsynced)
 	if e.by != nil {
 		a.Carried = e.by.carried
 	}

@@ -34,10 +34,11 @@ type Answer struct {
 	Confirmed time.Duration // when the registry last confirmed it, at the latest
 	Carried   time.Duration // the part of the age that clocks of nodes above have measured
 	Windows
-	Mode    registry.Mode // of the strictest invalidation that covers it on the parent
-	Stale   bool
-	Partial bool
-	RetryIn time.Duration // the parent has tried in vain to renew it, and will not try again before; 0: it has not
+	Mode     registry.Mode // of the strictest invalidation that covers it on the parent
+	Stale    bool
+	Unsynced bool // it is stale only because a node above may lack invalidations
+	Partial  bool
+	RetryIn  time.Duration // the parent has tried in vain to renew it, and will not try again before; 0: it has not
 
 	Arrival
 }

@@ -33,6 +33,7 @@ type node struct {
 
 	*copies.Leaf               // nil on a member
 	lacksFrom    atomic.Uint64 // the position of the first invalidation that the parent lacks; 0: none
+	unsynced     atomic.Bool
 	line         *link.Line
 	frames       frameCount
 }
@@ -77,10 +78,13 @@ func member(t *testing.T, change func(*cache.Options), list ...cache.Registry) *
 	return (&node{t: t}).open(o)
 }
 
-type leafCluster struct{ *copies.Leaf }
+type leafCluster struct {
+	*copies.Leaf
+	unsynced *atomic.Bool
+}
 
 func (leafCluster) Publish(*registry.Invalidation, bool) {}
-func (leafCluster) Synced() bool                         { return true }
+func (c leafCluster) Synced() bool                       { return !c.unsynced.Load() }
 func (leafCluster) Confirmation(*registry.Invalidation) registry.Confirmation {
 	return registry.Confirmation{}
 }
@@ -97,7 +101,7 @@ func orphan(t *testing.T) *node {
 		}
 		return n.Began(func(_, _ uint64) uint64 { return math.MaxUint64 })
 	}})
-	return n.open(options(func(o *cache.Options) { o.Cluster = leafCluster{n.Leaf} }))
+	return n.open(options(func(o *cache.Options) { o.Cluster = leafCluster{n.Leaf, &n.unsynced} }))
 }
 
 func leafOf(parent *node, rules ...string) *node {

@@ -68,6 +68,37 @@ func TestStaleStaysStaleAndErrorsHaveNoWordsOfTheRegistry(t *testing.T) {
 	})
 }
 
+func TestAnUnsyncedParentIsNotTakenForAFailingRegistry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := fake("web")
+		site := leafOf(member(t, nil, polled("r", f)))
+		site.unsynced.Store(true)
+		leaf := leafOf(site)
+		last := leafOf(leaf)
+		const reasons = registry.DetailUnsynced | registry.DetailSIE
+		for range 200 {
+			for _, n := range []*node{leaf, last} {
+				a := n.says("a stale", "web")
+				if _, faults := n.Ready(); a.Details&reasons != registry.DetailUnsynced || len(faults) > 0 {
+					t.Fatalf("details %v, faults %q", a.Details, faults)
+				}
+			}
+			pass(400 * time.Millisecond)
+		}
+		leaf.line.Close()
+		pass(10 * time.Second)
+		if a := leaf.says("a stale", "web"); a.Details&registry.DetailSIE == 0 {
+			t.Errorf("without a parent: details %v", a.Details)
+		}
+		site.unsynced.Store(false)
+		leaf.connect(site)
+		pass(time.Minute)
+		if a := last.says("a", "web"); a.Details&reasons != 0 {
+			t.Errorf("with a synced parent: details %v", a.Details)
+		}
+	})
+}
+
 func TestAPushEndsTheFaultOfALeafWhoseQuestionsHaveAllFailed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := fake("web")

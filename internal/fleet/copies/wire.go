@@ -52,6 +52,7 @@ const (
 	flagRecord
 	flagStale
 	flagPartial
+	flagUnsynced
 )
 
 func flag(f byte, set bool) byte {
@@ -107,7 +108,8 @@ func appendItem(b []byte, it *item) []byte {
 		return appendText(appendText(append(b, flagNews|flag(flagList, n.List)), n.Registry), n.Name)
 	}
 	a := &it.answer
-	b = append(b, flag(flagFailure, a.Failure != nil)|flag(flagSame, a.Same)|flag(flagRecord, a.Record != nil)|flag(flagStale, a.Stale)|flag(flagPartial, a.Partial))
+	b = append(b, flag(flagFailure, a.Failure != nil)|flag(flagSame, a.Same)|flag(flagRecord, a.Record != nil)|
+		flag(flagStale, a.Stale)|flag(flagPartial, a.Partial)|flag(flagUnsynced, a.Unsynced))
 	b = appendText(appendText(b, a.Registry), a.Name)
 	if f := a.Failure; f != nil {
 		return appendTimes(appendCount(append(b, byte(f.Cause)), f.Status), f.RetryIn)
@@ -153,7 +155,7 @@ func (r *reader) item() item {
 		a.Failure = &ask.Failure{Cause: ask.Cause(r.byte()), Status: int(r.number() % 1000), RetryIn: r.time()}
 		return it
 	}
-	a.Same, a.Stale, a.Partial = flags&flagSame != 0, flags&flagStale != 0, flags&flagPartial != 0
+	a.Same, a.Stale, a.Partial, a.Unsynced = flags&flagSame != 0, flags&flagStale != 0, flags&flagPartial != 0, flags&flagUnsynced != 0
 	if a.Shape, a.Mode = r.text(longestLabel), registry.Mode(r.byte()); a.Mode > registry.ModeHard {
 		r.fail()
 	}
