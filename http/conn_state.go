@@ -147,7 +147,7 @@ func (c *conn) tryWrite(b []byte) int { return writeAtOnce(c.Conn, b) }
 
 // onGone calls f once the client has closed or reset the connection, until stop is
 // called.
-func (c *conn) onGone(f func()) (stop func()) { return c.port.server.present.watch(c, f) }
+func (c *conn) onGone(f func()) (stop func()) { return c.port.server.present.watch(c.Conn, f) }
 
 // abort closes the socket, from any goroutine. Whoever serves the connection
 // notices that, and calls Close.

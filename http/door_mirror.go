@@ -189,7 +189,7 @@ func (g *mirrorGuest) Hold(ctx context.Context) (allowed context.Context, releas
 		return nil, nil, rateLimited.because("as many requests wait as http.limits.waiters allows")
 	}
 	allowed, cancel := context.WithCancel(ctx)
-	unwatch := s.present.watch(&conn{Conn: g.raw}, cancel)
+	unwatch := s.present.watch(g.raw, cancel)
 	release = func() {
 		cancel()
 		unwatch()

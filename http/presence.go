@@ -3,6 +3,7 @@ package http
 import (
 	"context"
 	"maps"
+	"net"
 	"slices"
 	"sync"
 )
@@ -23,7 +24,7 @@ const lookGroups = 3
 
 // A lookout is for one client.
 type lookout struct {
-	conn *conn
+	conn net.Conn
 	gone func()
 }
 
@@ -37,7 +38,7 @@ func (p *presence) whileThere(ctx context.Context, c *conn) (_ context.Context, 
 		return c.crowd.ctx, func() {}
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	unwatch := p.watch(c, cancel)
+	unwatch := p.watch(c.Conn, cancel)
 	return ctx, func() {
 		cancel()
 		unwatch()
@@ -46,7 +47,7 @@ func (p *presence) whileThere(ctx context.Context, c *conn) (_ context.Context, 
 
 // watch calls gone once the client has closed or reset its connection, until
 // done is called.
-func (p *presence) watch(c *conn, gone func()) (done func()) {
+func (p *presence) watch(c net.Conn, gone func()) (done func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.came++
@@ -70,7 +71,7 @@ func (p *presence) look() {
 	group := slices.Collect(maps.Keys(p.groups[p.looked]))
 	p.mu.Unlock()
 	for _, l := range group {
-		if peerGone(l.conn.Conn) {
+		if peerGone(l.conn) {
 			l.gone() // if the request has ended meanwhile, this does nothing
 		}
 	}
