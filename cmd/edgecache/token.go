@@ -53,7 +53,7 @@ func newTokenCommand(g *globals) *cobra.Command {
 			if err := checkToken(t); err != nil {
 				return term.Usage(cmd, err)
 			}
-			if err := fitsConfig(t, g.config); err != nil {
+			if err := g.fitsConfig(t); err != nil {
 				return err
 			}
 			if len(t.Read) > 0 && slices.Contains(t.Scopes, "metrics") {
@@ -82,18 +82,21 @@ func checkToken(t httpd.Token) error {
 	return nil
 }
 
-// fitsConfig returns an error if the node of a configuration, which may be "", would
-// refuse a token.
-func fitsConfig(t httpd.Token, config string) error {
-	if config == "" {
+// fitsConfig returns an error if the node of --config would refuse a token. It warns if
+// the node would refuse it only from leaves.
+func (g *globals) fitsConfig(t httpd.Token) error {
+	if g.config == "" {
 		return nil
 	}
-	cfg, err := node.Source{File: config, Environ: os.Environ()}.Peek()
+	cfg, err := node.Source{File: g.config, Environ: os.Environ()}.Peek()
 	if err != nil {
 		return err
 	}
 	if err := cfg.CheckToken(t); err != nil {
-		return fmt.Errorf("%s: %w", config, err)
+		return fmt.Errorf("%s: %w", g.config, err)
+	}
+	if only := cfg.Leaves.Tokens; len(only) > 0 && !slices.Contains(only, t.Name) {
+		fmt.Fprintf(g.stderr, "note: if the token is for leaves, also add %s to leaves.tokens\n", t.Name)
 	}
 	return nil
 }

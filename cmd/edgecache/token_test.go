@@ -44,4 +44,6 @@ func TestTokenNewRefusesWhatTheNodeWould(t *testing.T) {
 	expectRun(t, 1, "has a token ci already", "token", "new", "ci", "--config", config)
 	expectRun(t, 1, "no such registry", "token", "new", "a", "--read", "consul/*", "--config", config)
 	expectRun(t, 0, "shown only now", "token", "new", "a", "--read", "files/*", "--config", config)
+	parent := testkit.Files(t, "edgecache.yaml", "leaves: {tokens: [edge]}")
+	expectRun(t, 0, "also add shop to leaves.tokens", "token", "new", "shop", "--config", parent)
 }
