@@ -4,11 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/internal/retry"
 	"github.com/edgecache/edgecache/internal/term"
+	"github.com/edgecache/edgecache/registry"
 )
 
 func forgetCommand(g *globals) *cobra.Command {
@@ -62,12 +66,18 @@ func (g *globals) forgetEach(members []string, forget func(member string) error)
 // forgetFailed forgets the failed members by their ids, since their successors
 // may have their names.
 func (g *globals) forgetFailed(ctx context.Context, c *client.Client) error {
+	s, err := c.Status(ctx)
+	if err == nil && s.Parent != nil {
+		return errors.New("this node is a leaf, and does not know which members have failed: ask a member")
+	}
+	unsynced := err == nil && !s.Synced
 	members, err := c.Members(ctx)
+	if err == nil && unsynced && slices.ContainsFunc(members, isSuspect) {
+		fmt.Fprintf(g.stderr, "waiting up to %s for the suspect members to answer or to fail\n", suspectFor)
+		members, err = settledMembers(ctx, c)
+	}
 	if err != nil {
 		return err
-	}
-	if s, err := c.Status(ctx); err == nil && s.Parent != nil {
-		return errors.New("this node is a leaf, and does not know which members have failed: ask a member")
 	}
 	var ids []string
 	names := map[string]string{}
@@ -90,6 +100,9 @@ func (g *globals) forgetFailed(ctx context.Context, c *client.Client) error {
 		}
 		return nil
 	})
+	if unsynced && len(done) > 0 {
+		fmt.Fprintln(g.stderr, "invalidations that only these members had are lost: repeat them, or invalidate everything (see edgecache invalidate --help)")
+	}
 	if g.output == "json" {
 		return errors.Join(err, g.printJSON(map[string][]string{"forgotten": done}))
 	}
@@ -97,4 +110,23 @@ func (g *globals) forgetFailed(ctx context.Context, c *client.Client) error {
 		fmt.Fprintln(g.stdout, "no member has failed")
 	}
 	return err
+}
+
+// suspectFor is longer than memberlist takes to declare a member dead.
+const suspectFor = 20 * time.Second
+
+func isSuspect(m registry.MemberStatus) bool { return m.State == "suspect" }
+
+// settledMembers returns the members once none is suspect, or after suspectFor. An unsynced
+// node advises forgetting as soon as members are silent, which is before they have failed.
+func settledMembers(ctx context.Context, c *client.Client) ([]registry.MemberStatus, error) {
+	for began := time.Now(); ; {
+		if err := retry.Sleep(ctx, time.Second/4); err != nil {
+			return nil, err
+		}
+		members, err := c.Members(ctx)
+		if err != nil || !slices.ContainsFunc(members, isSuspect) || time.Since(began) > suspectFor {
+			return members, err
+		}
+	}
 }

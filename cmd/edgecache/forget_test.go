@@ -1,0 +1,29 @@
+package main
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"sync/atomic"
+	"testing"
+)
+
+func TestForgetWaitsForSuspectsOnlyIfTheNodeIsUnsynced(t *testing.T) {
+	for want, synced := range map[string]bool{"b is only suspect": true, "b (2) is forgotten": false, "only these members had are lost": false} {
+		var lists atomic.Int64
+		admin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			state := "suspect"
+			if r.URL.Path == "/v1/members" && lists.Add(1) > 2 {
+				state = "failed"
+			}
+			w.Header().Set("Content-Type", "application/json")
+			if r.URL.Path == "/v1/members" {
+				fmt.Fprintf(w, `{"members":[{"name":"b","id":"2","state":%q}]}`, state)
+			} else {
+				fmt.Fprintf(w, `{"synced":%t}`, synced)
+			}
+		}))
+		t.Cleanup(admin.Close)
+		expectRun(t, 0, want, "forget", "--failed", "--address", admin.URL)
+	}
+}
