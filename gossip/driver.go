@@ -85,6 +85,7 @@ func (d *driver) drive() {
 		case <-check.C:
 			d.step(protocol.Tick{})
 			d.toMeet.Store(new(d.core.ToMeet()))
+			d.expectsNone.Store(d.core.Expects() == 0)
 			d.followJournal()
 			d.tellFollower()
 			d.noteOwners()
@@ -111,7 +112,7 @@ func (d *driver) stepAt(now protocol.Time, e protocol.Event) {
 		}
 	}
 	d.encoded = encodedRecords{}
-	if d.standingMoved { // only now does the follower have all records of this step
+	if d.standingMoved || d.core.Inherited() > 0 { // only now does the follower have all records of this step
 		d.standingMoved = false
 		d.tellFollower()
 	}

@@ -83,7 +83,7 @@ func mayAgree(views []protocol.MemberView) bool {
 // or returns "".
 func (n *Node) expecting() string {
 	met := n.peers.others(n.self()) + 1
-	if met >= n.opts.Expect || slices.ContainsFunc(n.members.staying(), protocol.Member.Counts) {
+	if met >= n.opts.Expect || n.expectsNone.Load() || slices.ContainsFunc(n.members.staying(), protocol.Member.Counts) {
 		return ""
 	}
 	return fmt.Sprintf("this node waits for %d nodes to begin a cluster, and has met %d, itself included: start the others, with a common node in gossip.join", n.opts.Expect, met)

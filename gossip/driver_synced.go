@@ -120,6 +120,9 @@ func whyUnsynced(views []protocol.MemberView) (because, remedy string) {
 	case self.Out && len(silent) > 0 && answering <= members/2:
 		return "it has left the cluster, and no majority lets it in again; no answer from " + strings.Join(silent, ", "),
 			"Start these members. If they are gone for good, run `edgecache forget --failed`."
+	case self.Out && members == 0:
+		return "it has left the cluster, and no member remains",
+			"The nodes that run begin the cluster again within `node.ready_after`. If they do not, ask each for its status."
 	case self.Out:
 		return "it has left the cluster, or was forgotten", "Restart it, so that it joins again."
 	case self.ID == 0 && len(silent) > 0 && answering <= members/2:

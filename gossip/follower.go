@@ -20,7 +20,8 @@ type Follower interface {
 	// KeepsFrom returns the first record of an epoch that the journal must keep.
 	KeepsFrom(id protocol.EpochID) (seq uint64, ok bool)
 	// Terms returns what this node shows the others of its lease, see [protocol.Terms].
-	Terms() (offer, hold time.Duration)
+	// inherited is that of [protocol.Core.Inherited].
+	Terms(inherited time.Duration) (offer, hold time.Duration)
 	// Stand is called when the standing may have changed. read is valid during the call.
 	Stand(read func() protocol.Standing)
 	// Outwait returns a function that waits until all leases have ended that are based on
@@ -31,7 +32,7 @@ type Follower interface {
 // tellFollower tells the core the present terms, and the follower what follows from them.
 func (d *driver) tellFollower() {
 	if f := d.opts.Follower; f != nil {
-		offer, hold := f.Terms()
+		offer, hold := f.Terms(time.Duration(d.core.Inherited()))
 		d.core.SetTerms(protocol.Terms{Offer: protocol.Time(offer), Hold: protocol.Time(hold)})
 		f.Stand(func() protocol.Standing { return d.core.Standing(d.now()) })
 	}

@@ -21,10 +21,10 @@ type follower struct {
 	standing protocol.Standing
 }
 
-func (*follower) Begin([]protocol.Mark)                     {}
-func (*follower) Raised(protocol.Raise)                     {}
-func (*follower) KeepsFrom(protocol.EpochID) (uint64, bool) { return 0, false }
-func (f *follower) Terms() (offer, hold time.Duration)      { return f.lease, f.lease }
+func (*follower) Begin([]protocol.Mark)                             {}
+func (*follower) Raised(protocol.Raise)                             {}
+func (*follower) KeepsFrom(protocol.EpochID) (uint64, bool)         { return 0, false }
+func (f *follower) Terms(time.Duration) (offer, hold time.Duration) { return f.lease, f.lease }
 
 func (*follower) Outwait() func(context.Context) error {
 	return func(context.Context) error { return context.DeadlineExceeded }

@@ -41,12 +41,14 @@ type Node struct {
 	synced  atomic.Int64 // until when the node is synced, in the core's time; see Synced
 	delays  delays
 
-	seeds     []*seed                            // one for each address of gossip.join
-	toMeet    atomic.Pointer[[]protocol.Contact] // see [protocol.Core.ToMeet]
-	strangers strangers
-	refusals  refusals
-	unreached unreached
-	problems  atomic.Pointer[problems]
+	seeds  []*seed                            // one for each address of gossip.join
+	toMeet atomic.Pointer[[]protocol.Contact] // see [protocol.Core.ToMeet]
+
+	expectsNone atomic.Bool // see [protocol.Core.Expects]
+	strangers   strangers
+	refusals    refusals
+	unreached   unreached
+	problems    atomic.Pointer[problems]
 
 	left chan protocol.Left // the result of Leave
 

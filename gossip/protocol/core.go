@@ -98,6 +98,7 @@ type Core struct {
 	recheckSynced bool // synced may end earlier than the caller was told
 	reach         reach
 	terms         Terms
+	inherited     Time // see [Core.Inherited]
 
 	waits          waits
 	tally          tally

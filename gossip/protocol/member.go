@@ -80,6 +80,12 @@ func (c *Core) mergeMember(m Member) {
 	if ok && !old.Out && n.Out {
 		c.noteShrinking()
 	}
+	if old.Counts() != n.Counts() {
+		c.inheritHolds()
+	}
+	if old.Counts() && n.Out && m.ID != c.config.Self.Node {
+		c.config.Expect = 0 // this node has found its cluster, and carries it on if that was the last member
+	}
 	c.members[m.ID] = n
 	c.membersVersion++
 	c.tally.valid, c.recheckSynced, c.partings.changed = false, true, true

@@ -95,6 +95,9 @@ func (c *Core) mayBegin() bool {
 	return waited >= gatherFor && (c.searched || waited >= c.config.Alone)
 }
 
+// Expects returns how many nodes must have met before this one begins a cluster.
+func (c *Core) Expects() int { return c.config.Expect }
+
 // Met returns how many nodes are connected, including this one. They need not
 // be members.
 func (c *Core) Met() int { return len(c.streams) + 1 }

@@ -106,3 +106,18 @@ func TestANodeThatFindsAClusterExpectsNobodyElse(t *testing.T) {
 	c.run(2 * second)
 	mustBeSynced(t, n)
 }
+
+func TestNodesThatHaveLeftExpectNobodyOnceTheLastMemberIsForgotten(t *testing.T) {
+	c := newCluster(t)
+	config := protocol.Config{Join: true, Alone: second, Expect: 3, Members: []protocol.Member{
+		{ID: 1, Entry: 1, In: true, Out: true}, {ID: 2, Entry: 1, In: true, Out: true}, {ID: 3, Entry: 1, In: true},
+	}}
+	a, b := c.start(1, config), c.start(2, config)
+	c.connect(b, a)
+	if c.run(5 * second); a.until != 0 || b.until != 0 {
+		t.Fatalf("without the last member, they are synced until %d and %d", a.until, b.until)
+	}
+	b.step(protocol.Forget{Node: 3})
+	c.run(5 * second)
+	mustBeSynced(t, a, b)
+}

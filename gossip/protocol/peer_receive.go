@@ -93,6 +93,7 @@ func (c *Core) receiveState(p *peer, s State) {
 		}
 	}
 	c.noteConfirmed(p.hello.Node, n)
+	n.terms = s.Terms // before inheritHolds reads them
 	c.mergeMembers(s.Members)
 	if len(s.Members) > 0 {
 		c.notePartings(p.hello.Node, s.Members)
@@ -105,7 +106,7 @@ func (c *Core) receiveState(p *peer, s State) {
 		m.In = true
 		c.mergeMember(m)
 	}
-	n.terms, n.readsFolds = s.Terms, s.Folds
+	n.readsFolds = s.Folds
 	p.echo = max(p.echo, s.Beacon)
 	if i := slices.IndexFunc(p.beacons, func(b beacon) bool { return b.number == s.Echo }); s.Echo != 0 && i >= 0 {
 		n.heard = max(n.heard, p.beacons[i].time)

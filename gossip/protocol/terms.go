@@ -11,7 +11,7 @@ const (
 // none counts with [DefaultLease].
 type Terms struct {
 	Offer Time // the longest lease that it lets others grant
-	Hold  Time // the longest that may still run on its offers
+	Hold  Time // the longest that may still run on its offers, or on those of earlier members
 }
 
 func (t Terms) orDefault() Terms {
@@ -30,8 +30,26 @@ type Standing struct {
 	Hold   Time // the longest hold of a majority, or more
 }
 
-// SetTerms sets what later states show.
-func (c *Core) SetTerms(t Terms) { c.terms = t }
+// SetTerms sets what later states show. The hold must cover [Core.Inherited].
+func (c *Core) SetTerms(t Terms) { c.terms, c.inherited = t, 0 }
+
+// Inherited returns the longest hold that this node has taken over since the last call of
+// [Core.SetTerms], or 0. The caller must show at least that hold, for as long as the hold.
+func (c *Core) Inherited() Time { return c.inherited }
+
+// inheritHolds is called before the members change. A later majority may share no member with
+// the one that granted a lease, so each node takes over the holds of the present members.
+func (c *Core) inheritHolds() {
+	if c.terms == (Terms{}) {
+		return
+	}
+	for id, n := range c.nodes {
+		if m, known := c.members[id]; known && !m.Out && n.life != 0 {
+			c.inherited = max(c.inherited, n.terms.orDefault().Hold)
+		}
+	}
+	c.terms.Hold = max(c.terms.Hold, c.inherited)
+}
 
 // Standing returns the node's standing at a time that is not before the last step.
 func (c *Core) Standing(now Time) Standing {

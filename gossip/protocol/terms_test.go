@@ -40,3 +40,33 @@ func TestTheHoldOfAStoppedMemberStillCounts(t *testing.T) {
 		t.Errorf("%+v", s)
 	}
 }
+
+func TestAHoldOutlastsAllMembersThatKnewItsLease(t *testing.T) {
+	short := protocol.Terms{Offer: 8 * second, Hold: 8 * second}
+	for _, how := range []string{"leaves", "is forgotten"} {
+		c, nodes := several(t, 1)
+		old := nodes[0]
+		old.core.SetTerms(protocol.Terms{Offer: 60 * second, Hold: 60 * second})
+		for id := protocol.NodeID(2); id < 5; id++ {
+			next := c.start(id, protocol.Config{Join: true, Alone: 60 * second})
+			next.core.SetTerms(short)
+			c.connectAll(next)
+			c.run(2 * second)
+			if how == "leaves" {
+				old.step(protocol.Leave{})
+				c.run(2 * second)
+			}
+			c.stop(old)
+			next.step(protocol.Forget{Node: old.self.Node})
+			c.run(6 * second)
+			if s := next.core.Standing(c.now); !s.Alone || s.Lease != 8*second || s.Hold != 60*second || next.core.Inherited() != 60*second {
+				t.Fatalf("after member %d %s: %+v", id-1, how, s)
+			}
+			old = next
+		}
+		old.core.SetTerms(short)
+		if c.run(2 * second); old.core.Standing(c.now).Hold != 8*second {
+			t.Errorf("the hold does not end: %+v", old.core.Standing(c.now))
+		}
+	}
+}

@@ -27,6 +27,41 @@ func (f fleetNode) invalidate(t *testing.T, o client.InvalidateOptions) client.C
 	return done
 }
 
+func (f *fleetNode) restart(t *testing.T, text string) {
+	t.Helper()
+	f.Close()
+	testkit.WriteFile(t, f.file, f.head+text)
+	cfg, _, err := f.source.Load()
+	if err == nil {
+		f.Node, err = New(cfg, Options{Source: f.source})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { f.Close() })
+	if err := f.Open(); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestTheLeaseOfAMemberThatHasLeftIsOutwaitedAlsoAfterARestart(t *testing.T) {
+	t.Parallel()
+	first := openFleetNode(t, "first", noTokens+"gossip: {peer_listen: \"127.0.0.1:0\", lease: 5m}\n")
+	const short = noTokens + "gossip: {peer_listen: \"127.0.0.1:0\", lease: 5s, join: [%q]}\n"
+	config := fmt.Sprintf(short, first.Addrs().Peer)
+	heir := openFleetNode(t, "heir", config)
+	testkit.Until(t, "two members", heir.synced)
+	if !first.gossip.Leave(t.Context()) {
+		t.Fatal("the first member has not left")
+	}
+	first.Close()
+	heir.restart(t, config)
+	c := heir.invalidate(t, client.InvalidateOptions{Wait: registry.LevelFleet, Timeout: 6 * time.Second})
+	if c.Done || !slices.Contains(c.Pending, registry.PendingLeaves) {
+		t.Errorf("within the old lease: %+v", c)
+	}
+}
+
 func TestALeafKeepsItsOutboxOnDiskAndIsOutwaitedWhenItIsCutOff(t *testing.T) {
 	t.Parallel()
 	member := openFleetNode(t, "member", noTokens+"gossip: {peer_listen: \"127.0.0.1:0\", lease: 5s}\n")
@@ -36,19 +71,7 @@ func TestALeafKeepsItsOutboxOnDiskAndIsOutwaitedWhenItIsCutOff(t *testing.T) {
 		t.Errorf("without a parent: %+v", c)
 	}
 
-	leaf.Close()
-	testkit.WriteFile(t, leaf.file, leaf.head+noTokens+near)
-	cfg, _, err := leaf.source.Load()
-	if err == nil {
-		leaf.Node, err = New(cfg, Options{Source: leaf.source})
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer leaf.Close()
-	if err := leaf.Open(); err != nil {
-		t.Fatal(err)
-	}
+	leaf.restart(t, noTokens+near)
 	testkit.Until(t, "the invalidation at the member, and a lease", func() bool {
 		return member.cache.Stats().Invalidations > 0 && leaf.synced() && leaf.follower.Status().Outbox == 0
 	})

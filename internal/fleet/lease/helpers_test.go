@@ -250,7 +250,7 @@ func openMember(t *testing.T, j *journal, setting time.Duration) *member {
 }
 
 func (m *member) stand() {
-	offer, hold := m.Terms()
+	offer, hold := m.Terms(0)
 	m.Stand(func() protocol.Standing {
 		return protocol.Standing{Synced: true, Alone: true, Lease: protocol.Time(offer), Hold: protocol.Time(hold)}
 	})

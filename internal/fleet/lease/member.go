@@ -24,8 +24,9 @@ type MemberOptions struct {
 // A Member is the [Parent] on a member of the cluster. It implements gossip.Follower.
 type Member struct {
 	*Parent
-	journal Journal
-	log     *slog.Logger
+	journal  Journal
+	log      *slog.Logger
+	inherits signal // the hold may have risen
 
 	saving sync.Mutex // held while the term is written; protects saved
 	saved  string
@@ -38,7 +39,7 @@ type Member struct {
 
 // NewMember returns a member that knows which lease it had before the restart.
 func NewMember(o MemberOptions) *Member {
-	m := &Member{Parent: newParent(o.Now), journal: o.Journal, log: loggerOr(o.Logger)}
+	m := &Member{Parent: newParent(o.Now), journal: o.Journal, log: loggerOr(o.Logger), inherits: newSignal()}
 	m.core = core.NewParent(parentLimits)
 	m.saved, _ = o.Journal.Identity(termName)
 	var offer, hold time.Duration
@@ -60,11 +61,19 @@ func (m *Member) Open(c Cache) {
 	m.wg.Go(func() {
 		m.spread(func() { m.Applied(nil) }) // which drops records that are too old
 	})
-	m.wg.Go(func() {
-		for retry.Sleep(m.ctx, core.LeastLease) == nil {
-			m.saveTerm(0)
+	m.wg.Go(m.keepTerm)
+}
+
+// keepTerm keeps the term on disk up to date, until the member is closed.
+func (m *Member) keepTerm() {
+	for last := false; !last; m.saveTerm(0) {
+		select {
+		case <-m.ctx.Done():
+			last = true
+		case <-m.inherits:
+		case <-time.After(core.LeastLease):
 		}
-	})
+	}
 }
 
 // Close waits for all goroutines. The leaves' connections must have ended.
@@ -153,9 +162,13 @@ func (m *Member) KeepsFrom(id registry.EpochID) (seq uint64, ok bool) {
 }
 
 // Terms implements gossip.Follower.
-func (m *Member) Terms() (offer, hold time.Duration) {
+func (m *Member) Terms(inherited time.Duration) (offer, hold time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if inherited > 0 {
+		m.term.Cover(m.now(), inherited)
+		m.inherits.raise()
+	}
 	return m.term.Show(m.now())
 }
 

@@ -21,12 +21,13 @@ const raiseAfter = 4 * time.Second
 // Members show each other two durations. Each grants the shortest offer of a majority,
 // and waits for the longest hold of a majority. Two majorities share a member, whose
 // hold covers every lease that may still run on its offer: the hold rises before the
-// offer does, and falls a whole lease after it.
+// offer does, and falls a whole lease after it. When the members change, the majorities
+// may share none, so the members inherit the holds.
 type Term struct {
 	setting time.Duration
 	offer   time.Duration
 	shownAt time.Duration // when the hold first covered a setting above the offer; 0: not yet
-	old     time.Duration // an earlier offer, on which leases may run until oldEnds
+	old     time.Duration // an earlier offer or an inherited hold, on which leases may run until oldEnds
 	oldEnds time.Duration
 }
 
@@ -43,6 +44,11 @@ func (t *Term) Set(setting time.Duration) {
 	}
 }
 
+// Cover makes the hold cover leases of this length that were granted until now.
+func (t *Term) Cover(now, lease time.Duration) {
+	t.old, t.oldEnds = max(t.old, lease), max(t.oldEnds, now+lease)
+}
+
 // Show returns what the member shows the others until the next call.
 func (t *Term) Show(now time.Duration) (offer, hold time.Duration) {
 	if now >= t.oldEnds {
@@ -50,7 +56,7 @@ func (t *Term) Show(now time.Duration) (offer, hold time.Duration) {
 	}
 	switch {
 	case t.setting < t.offer:
-		t.old, t.oldEnds = max(t.old, t.offer), max(t.oldEnds, now+t.offer)
+		t.Cover(now, t.offer)
 		t.offer = t.setting
 	case t.shownAt == 0:
 		t.shownAt = now
