@@ -173,7 +173,7 @@ func (f *fetch) read(resp *http.Response) ([]byte, mirror.Reason, error) {
 // isFailure reports whether a status says that the origin cannot answer just now. That
 // includes the statuses that CDNs have made up for a server behind them.
 func isFailure(status int) bool {
-	return status == http.StatusTooManyRequests || status >= 500 && status != http.StatusNotImplemented
+	return status == http.StatusRequestTimeout || status == http.StatusTooManyRequests || status >= 500 && status != http.StatusNotImplemented
 }
 
 func (f *fetch) failure(resp *http.Response, text string) error {

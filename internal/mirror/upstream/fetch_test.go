@@ -64,7 +64,7 @@ func TestAResponseThatVariesByAHeaderWhichWasNotSentIsStored(t *testing.T) {
 func TestAFailureReplacesNoCopy(t *testing.T) {
 	r := newRig(t, nil)
 	held := r.lookup("a#", "", nil).rec
-	for _, status := range []int{429, 500, 502, 503, 504, 522} {
+	for _, status := range []int{408, 429, 500, 502, 503, 504, 522} {
 		for header, have := range map[string]*registry.Record{"": nil, "Cache-Control: max-age=60": held, "Set-Cookie: a=b": held} {
 			r.answer(status, header+"|Retry-After: 3600", "sorry")
 			got := r.lookup("a#", "", have)

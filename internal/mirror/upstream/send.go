@@ -117,12 +117,15 @@ func logsConnectionIn(authorization string) bool {
 	return strings.EqualFold(scheme, "NTLM") || strings.EqualFold(scheme, "Negotiate") || strings.EqualFold(scheme, "Kerberos")
 }
 
-// rebase takes the path of the address off a redirect from the root, which clients
-// would otherwise ask for below that path again.
+// rebase takes the address off a redirect. With its host, clients would go past the mirror,
+// and with its path they would ask for that path twice.
 func (s *Source) rebase(h http.Header) {
-	base := s.base.EscapedPath()
-	below, ok := strings.CutPrefix(h.Get("Location"), base+"/")
-	if ok && base != "" && !strings.HasPrefix(below, "/") && !strings.HasPrefix(below, `\`) { // those would name a host
+	location := h.Get("Location")
+	if location == "" {
+		return
+	}
+	below, ok := strings.CutPrefix(strings.TrimPrefix(location, s.base.Scheme+"://"+s.base.Host), s.base.EscapedPath()+"/")
+	if ok && !strings.HasPrefix(below, "/") && !strings.HasPrefix(below, `\`) { // those would name a host
 		h.Set("Location", "/"+below)
 	}
 }

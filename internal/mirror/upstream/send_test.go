@@ -100,7 +100,12 @@ func TestAConnectionThatAClientHasLoggedInIsNotUsedAgain(t *testing.T) {
 
 func TestRedirectsAreHandedOnAndStayBelowTheMirror(t *testing.T) {
 	r := newRig(t, func(o *mirror.Options) { o.Address += "/base" })
-	for location, want := range map[string]string{"/base/a/": "/a/", "/basement": "/basement", "/base//127.0.0.1:1": "/base//127.0.0.1:1", "b": "b"} {
+	origin := strings.TrimSuffix(r.options.Address, "/base")
+	for location, want := range map[string]string{
+		"/base/a/": "/a/", "/basement": "/basement", "/base//127.0.0.1:1": "/base//127.0.0.1:1", "b": "b",
+		origin + "/base/a/?b": "/a/?b", origin + "/other": origin + "/other", origin + "0/base/a": origin + "0/base/a",
+		origin + "/base//127.0.0.1:1": origin + "/base//127.0.0.1:1",
+	} {
 		r.answer(302, "Location: "+location, "")
 		if resp, _ := r.send("GET", "/a", "", ""); resp.StatusCode != 302 || resp.Header.Get("Location") != want {
 			t.Errorf("%s became %d %s, want %s", location, resp.StatusCode, resp.Header.Get("Location"), want)
