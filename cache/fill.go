@@ -96,6 +96,9 @@ func (fs *fills) askRegistry(ctx context.Context, f *flight, h holding) (reply, 
 	if h.invalidated > registry.ModeNone {
 		ctx = fs.readThrough(ctx, f.up, time.Duration(f.since.Load()))
 	}
+	if f.up.can.Exact && !h.known && fs.opts.Cluster != nil {
+		defer fs.borrowIfSlow(f)()
+	}
 	r, asOf, copied := fs.askOwnerOrSource(ctx, f, h)
 	if r.err != nil {
 		if other, known, ok := fs.askDeputy(ctx, f, h, r.err); ok {

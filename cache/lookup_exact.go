@@ -109,7 +109,7 @@ func (l *exactLookup) fetch(ctx context.Context, now time.Duration, f *found) {
 		if collapsed && w.seen != mustFetch {
 			early = flight
 		}
-		ended := l.fills.await(ctx, flight, l.patience(flight))
+		ended := l.await(ctx, flight)
 		l.fills.leave(flight)
 		switch {
 		case !ended && l.fallBack(ctx, registry.DetailSIE|registry.DetailVerifyTimeout, f):
@@ -133,6 +133,17 @@ func (l *exactLookup) fetch(ctx context.Context, now time.Duration, f *found) {
 			l.weigh()
 		}
 	}
+}
+
+// await reports whether a flight has ended before the lookup's patience.
+func (l *exactLookup) await(ctx context.Context, f *flight) bool {
+	if l.state == stateExpired {
+		if l.fills.await(ctx, f, min(l.until, f.started+copyPatience)) {
+			return true
+		}
+		l.weigh() // the flight may have borrowed a copy
+	}
+	return l.fills.await(ctx, f, l.patience(f))
 }
 
 // patience returns until when the lookup waits for a flight. A copy that a write has
