@@ -84,7 +84,7 @@ func (l *syncedLog) note(now time.Duration, synced bool) (log bool, unlogged int
 func (d *driver) explain() (because, remedy string) {
 	if text := d.expecting(); text != "" {
 		because, _, _ = strings.Cut(text, ": ")
-		return because, "Start the other nodes, with a common node in `gossip.join`. If they run, `edgecache doctor` checks their addresses and the key. If there are no more, lower `gossip.expect`."
+		return because, "Start the other nodes, with a common node in `gossip.join`. If they run, `edgecache doctor` checks their addresses and the key. If there are no more, lower `gossip.expect` on each node, and restart it."
 	}
 	because, remedy = whyUnsynced(d.core.View())
 	return because, strings.Replace(remedy, forgetFailed, d.forgetCommand(), 1)

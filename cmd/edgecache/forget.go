@@ -21,7 +21,7 @@ func forgetCommand(g *globals) *cobra.Command {
 		Use:   "forget NODE... | --failed",
 		Short: "Remove dead nodes from the cluster, or make a node leave",
 		Long: "Remove dead nodes from the cluster, by their names or ids: nobody waits for them any more, and they do\n" +
-			"not count in majorities. They must be gone for good: one that comes back enters anew.\n" +
+			"not count in majorities. They must be gone for good: one that comes back joins again.\n" +
 			"The node that is asked itself drains, leaves the cluster and ends, so name it last. One that lives on\n" +
 			"and does not want to go is expelled, see edgecache members expel.",
 		Example: "  edgecache forget edge-3 edge-4\n  edgecache forget --failed",
@@ -103,6 +103,9 @@ func (g *globals) forgetFailed(ctx context.Context, c *client.Client) error {
 	if unsynced && len(done) > 0 {
 		fmt.Fprintln(g.stderr, "invalidations that only these members had are lost: repeat them, or invalidate everything (see edgecache invalidate --help)")
 	}
+	if err == nil && unsynced && slices.ContainsFunc(members, isSuspect) {
+		err = errors.New("some members are still suspect: repair the network to them, or stop them and run this again")
+	}
 	if g.output == "json" {
 		return errors.Join(err, g.printJSON(map[string][]string{"forgotten": done}))
 	}
@@ -112,8 +115,9 @@ func (g *globals) forgetFailed(ctx context.Context, c *client.Client) error {
 	return err
 }
 
-// suspectFor is longer than memberlist takes to declare a member dead.
-const suspectFor = 20 * time.Second
+// suspectFor is longer than memberlist takes to declare a member dead, also if no other
+// member confirms that.
+const suspectFor = 90 * time.Second
 
 func isSuspect(m registry.MemberStatus) bool { return m.State == "suspect" }
 
