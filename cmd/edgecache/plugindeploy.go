@@ -26,8 +26,8 @@ func pluginDeployCommand(g *globals) *cobra.Command {
 	yes := false
 	c := &cobra.Command{
 		Use:   "deploy NAME SOURCE",
-		Short: "Try a new version of a managed plugin on all nodes, and switch them one by one",
-		Long: "Try a new version of a managed plugin on all nodes, and show how their answers would differ. Then switch the\n" +
+		Short: "Try a new version of a managed plugin on all members, and switch them one by one",
+		Long: "Try a new version of a managed plugin on all members, and show how their answers would differ. Then switch the\n" +
 			"nodes one by one, and go back if failures rise. SOURCE is a signed module: a file, oci://… or https://….\n" +
 			"The node runs the rollout to its end, also if this command is interrupted.",
 		Example: "  edgecache plugin deploy zone zone.wasm --dry-run\n  edgecache plugin deploy shop oci://registry.example.com/shop:1.4 --yes",
@@ -110,8 +110,8 @@ func pluginRollbackCommand(g *globals) *cobra.Command {
 	var r registry.RolloutRequest
 	c := &cobra.Command{
 		Use:   "rollback NAME",
-		Short: "Return all nodes to the version of a managed plugin that ran before",
-		Long: "Return all nodes to the version of a managed plugin that ran before the last deploy, without a trial or a pause.\n" +
+		Short: "Return all members to the version of a managed plugin that ran before",
+		Long: "Return all members to the version of a managed plugin that ran before the last deploy, without a trial or a pause.\n" +
 			"While a rollout of the plugin runs, undo that one.",
 		Example:           "  edgecache plugin rollback zone\n  edgecache plugin rollback zone --to-file",
 		Args:              term.Args(cobra.ExactArgs(1)),

@@ -48,7 +48,7 @@ func rootCommand(g *globals) *cobra.Command {
 			"  edgecache serve --config edgecache.yaml     # run a node\n" +
 			"  edgecache init edge-1 edge-2 edge-3         # write the files of a secure cluster\n" +
 			"  edgecache get web                           # look up a service\n" +
-			"  edgecache invalidate web --wait all         # return once all nodes have applied it\n" +
+			"  edgecache invalidate web --wait all         # return once all members have applied it\n" +
 			"  edgecache plugin new mine --from tenant     # copy a built-in plugin\n" +
 			"  edgecache load --rate 2000 --for 10s        # load-test a node",
 		SilenceErrors: true,
