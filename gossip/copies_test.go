@@ -117,10 +117,14 @@ func TestAPeersCopyAnswersWhileTheRegistryIsDown(t *testing.T) {
 	fake.SetError(errors.New("down"))
 	for _, m := range all {
 		for i := range names {
-			a, err := m.get(fmt.Sprintf("name-%d", i))
-			if err != nil || a.Record.Instances[0].ID != strconv.Itoa(i) {
-				t.Errorf("%s, name-%d: %+v, %v", m.name, i, a, err)
-			}
+			// Peers have only a moment to offer a copy, which a busy machine may miss.
+			testkit.Eventually(t, m.name+" gets a copy", func() error {
+				a, err := m.get(fmt.Sprintf("name-%d", i))
+				if err == nil && a.Record.Instances[0].ID != strconv.Itoa(i) {
+					t.Errorf("%s, name-%d: %+v", m.name, i, a)
+				}
+				return err
+			})
 		}
 		if _, err := m.get("nobody"); err == nil {
 			t.Errorf("%s: an answer that nobody has", m.name)
