@@ -128,6 +128,14 @@ func (d *disk) dropWaiting() {
 	d.marks.releaseLocked(0)
 }
 
+// batchLimit returns the bytes at which a batch is full. A small store wants small batches.
+func (d *disk) batchLimit() uint64 {
+	if s, ok := d.store.(interface{ BatchBytes() uint64 }); ok {
+		return min(s.BatchBytes(), batchBytes)
+	}
+	return batchBytes
+}
+
 // takeBatch takes changes off the queue and converts them to a batch. more
 // reports whether the queue has further ones.
 func (d *disk) takeBatch(directory uint32) (b *batch, more bool) {
@@ -138,8 +146,8 @@ func (d *disk) takeBatch(directory uint32) (b *batch, more bool) {
 		d.writeOver = make(chan struct{})
 	}
 	at := d.moment()
-	n, size := 0, uint64(0)
-	for n < len(d.queue) && n < batchKeys && size < batchBytes {
+	n, size, most := 0, uint64(0), d.batchLimit()
+	for n < len(d.queue) && n < batchKeys && size < most {
 		size += d.queue[n].bytes
 		n++
 	}

@@ -97,3 +97,24 @@ func TestWhatIsReplacedWhileItIsWrittenIsNotWrittenAgain(t *testing.T) {
 		})
 	}
 }
+
+type smallStore struct{ *mapStore }
+
+func (smallStore) BatchBytes() uint64 { return 1 }
+
+func TestASmallStoreGetsSmallBatches(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const names = 200
+		s, f := newMapStore(), registrytest.NewFake("r")
+		c := openOver(t, s, func(o *cache.Options) { o.Store = smallStore{s} }, unwatched("r", f))
+		defer closeCache(t, c)
+		for i := range names {
+			f.Put(fmt.Sprint("n", i), instance("a"))
+			c.Lookup(t.Context(), query(fmt.Sprint("n", i)))
+		}
+		time.Sleep(time.Second)
+		if n := s.called("write"); n != names {
+			t.Errorf("%d writes for %d entries, each of which fills a batch", n, names)
+		}
+	})
+}

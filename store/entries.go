@@ -147,6 +147,10 @@ func (s *Store) Write(directory uint32, put []*registry.Stored, confirm []regist
 	return cmp.Or(err, refused)
 }
 
+// BatchBytes returns how large a batch of [Store.Write] should be at most. A larger one
+// makes a WAL of its own size, which Pebble keeps for reuse and which entries then lack.
+func (s *Store) BatchBytes() uint64 { return memTableFor(registry.Size(s.room.max)) / 2 }
+
 // newWrite builds a write, on the caller's goroutine.
 func (s *Store) newWrite(put []*registry.Stored, confirm []registry.Confirmed, del []registry.Key) (w *write, err error) {
 	defer s.reads.end(s.reads.begin(s.elapsed()))

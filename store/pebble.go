@@ -52,6 +52,9 @@ const (
 
 var errNotBegun = errors.New("it has files, but no valid MANIFEST")
 
+// memTableFor returns the size of a memtable in a directory of at most this size.
+func memTableFor(most registry.Size) uint64 { return min(max(uint64(most)/128, 256<<10), memTableSize) }
+
 // engineOptions returns Pebble's options for a directory. The parameter most is
 // the size that the directory may reach.
 func engineOptions(fs vfs.FS, m *pebble.Merger, most registry.Size) *pebble.Options {
@@ -64,7 +67,7 @@ func engineOptions(fs vfs.FS, m *pebble.Merger, most registry.Size) *pebble.Opti
 		Merger:                      m,
 		FormatMajorVersion:          pebble.FormatValueSeparation, // distinguishes a torn WAL from a corrupt one
 		CacheSize:                   cacheSize,
-		MemTableSize:                within(128, 256<<10, memTableSize),
+		MemTableSize:                memTableFor(most),
 		LBaseMaxBytes:               int64(within(64, 512<<10, 64<<20)),
 		MemTableStopWritesThreshold: memTables,
 		MaxOpenFiles:                openFiles,

@@ -144,7 +144,7 @@ func (s *Store) expire(d *directory) error {
 // evict deletes entries until the rest has enough space, beginning with those
 // that expire first. Then it compacts, which frees the space.
 func (s *Store) evict(d *directory) error {
-	for excess := s.room.excess(); excess > 0; excess = s.room.excess() {
+	for excess := s.lastingExcess(d); excess > 0; excess = s.lastingExcess(d) {
 		var gone, removed uint64
 		for gone < excess {
 			hold, rest := sweepHold, time.Duration(evictRest)

@@ -22,8 +22,7 @@ func (s *Store) compact(d *directory) (err error) {
 		if err := d.db.Compact(s.ctx, r[0], r[1], false); err != nil {
 			return err
 		}
-		s.awaitDeletions(d)
-		if s.room.check(d.number); s.room.excess() == 0 {
+		if s.lastingExcess(d) == 0 {
 			return nil
 		}
 		if s.room.full() == "" {
@@ -33,13 +32,15 @@ func (s *Store) compact(d *directory) (err error) {
 	return nil
 }
 
-// awaitDeletions waits briefly until Pebble has deleted the tables that a
-// compaction replaced. Otherwise these would still count as used, and as much
-// would be evicted again.
-func (s *Store) awaitDeletions(d *directory) {
-	for began := s.elapsed(); s.elapsed()-began < maxRest; {
-		if m := d.db.Metrics(); m.Table.ObsoleteSize+m.Table.ZombieSize == 0 || !s.pause(roomSoon/10) {
-			return
-		}
+// lastingExcess measures how many bytes of entries must go. Tables that Pebble is
+// rewriting, or has yet to delete, do not count: on a slow disk, all entries would be
+// evicted in their place.
+func (s *Store) lastingExcess(d *directory) uint64 {
+	passing := func() uint64 {
+		m := d.db.Metrics()
+		return m.Table.ObsoleteSize + m.Table.ZombieSize + uint64(max(m.Compact.InProgressBytes, 0))
 	}
+	before := passing()
+	s.room.check(d.number)
+	return s.room.excessWithout(max(before, passing()))
 }

@@ -167,15 +167,18 @@ func (h *headroom) bytes() uint64 {
 }
 
 // excess returns how many bytes of entries should be evicted.
-func (h *headroom) excess() uint64 {
+func (h *headroom) excess() uint64 { return h.excessWithout(0) }
+
+// excessWithout returns the excess that is left once some bytes are freed.
+func (h *headroom) excessWithout(freed uint64) uint64 {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	var n uint64
-	if h.used > h.below(evictAbove) {
-		n = h.used - h.below(evictUntil)
+	if used := h.used - min(h.used, freed); used > h.below(evictAbove) {
+		n = used - h.below(evictUntil)
 	}
-	if want := h.missingLocked(); h.usage.AvailBytes < want {
-		n = max(n, uint64(float64(want)*freeMargin)-h.usage.AvailBytes)
+	if want, free := h.missingLocked(), h.usage.AvailBytes+freed; free < want {
+		n = max(n, uint64(float64(want)*freeMargin)-free)
 	}
 	return n
 }
