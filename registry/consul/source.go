@@ -174,7 +174,7 @@ func (s *Source) authorize(h http.Header) {
 	}
 }
 
-// adopt takes over the epoch of a revision that is older than this source.
+// adopt takes over the epoch of a revision from a peer, or from before this source began.
 func (s *Source) adopt(r registry.Revision) {
 	for {
 		e := s.epoch.Load()
@@ -183,6 +183,7 @@ func (s *Source) adopt(r registry.Revision) {
 		}
 		s.clock.Observe(r.Epoch)
 		if s.epoch.CompareAndSwap(e, r.Epoch) {
+			s.restartWatches()
 			return
 		}
 	}
@@ -197,13 +198,18 @@ func (s *Source) reset(old uint64) uint64 {
 		if !s.ofKeys { // the index of a prefix also goes back when Consul forgets deleted keys
 			s.options.Logger.Warn("Consul's index went back: it was restored or reset", "registry", s.options.Name)
 		}
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		close(s.resets)
-		s.resets = make(chan struct{})
+		s.restartWatches()
 		return next
 	}
 	return s.epoch.Load()
+}
+
+// restartWatches ends the queries of an old epoch, which may block above a restored index.
+func (s *Source) restartWatches() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	close(s.resets)
+	s.resets = make(chan struct{})
 }
 
 // nextReset returns a channel that is closed when the next reset is noticed.

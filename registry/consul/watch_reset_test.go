@@ -10,6 +10,15 @@ import (
 
 // After a restore, Consul lets a query above its index block to the end.
 func TestAResetThatOneQueryShowsBeginsAllWatchesAgain(t *testing.T) {
+	beginsAgain(t, registry.Revision{Order: 1000})
+}
+
+func TestAResetThatAPeerHasSeenBeginsAllWatchesAgain(t *testing.T) {
+	beginsAgain(t, registry.Revision{Epoch: 7, Order: 1})
+}
+
+// beginsAgain resets Consul under a watch, and looks up a name that is held at a revision.
+func beginsAgain(t *testing.T, revision registry.Revision) {
 	s := startServer(t)
 	s.Put(web("web-1", 80))
 	s.Put(web("web-1", 81))
@@ -25,6 +34,7 @@ func TestAResetThatOneQueryShowsBeginsAllWatchesAgain(t *testing.T) {
 	defer r.close()
 	r.kinds(registry.EventUpsert, registry.EventSynced)
 	held := mustLookup(t, src, "web")
+	held.Revision = revision
 	s.Reset()
 	if _, err := lookup(t, src, "web", held); err != nil {
 		t.Fatal(err)
