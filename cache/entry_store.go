@@ -158,7 +158,7 @@ func (es *entries) entryOfLocked(u *upstream, key registry.Key, held *entry, r *
 	n.mark.Store(uint32(max(es.gens.worstModeSince(key, rec.Tags, asOf), r.mode)))
 	n.markedUpTo.Store(u.newestWide.Load())
 	if n.ends == 0 { // the end counts from the fetch, so no watch may make the entry younger
-		n.watch = u.confirms(key.Name, *r)
+		n.watch = u.confirms(key.Name, rec, r)
 	}
 	n.used.Store(int64(r.received))
 	n.limitIfUnfollowed(u)
@@ -198,12 +198,13 @@ func (e *entry) noteUnpublished(held *entry, r *reply, unchanged bool) {
 
 // confirms returns the watch that keeps an answer fresh, or nil. It is the
 // watch that brought the answer, or one that has seen all changes since before
-// the answer was asked for.
-func (u *upstream) confirms(name string, r reply) *watch {
+// the answer was asked for, and has reported the same. rec is nil for an absence.
+// A replica's watch and lookups read one copy, so they cannot differ for long.
+func (u *upstream) confirms(name string, rec *registry.Record, r *reply) *watch {
 	if r.watch != nil {
 		return r.watch
 	}
-	if w := u.watchOf(name); w != nil && w.confirmsReply(&r) {
+	if w := u.watchOf(name); w != nil && w.confirmsReply(r) && (u.can.Replica || w.reports.match(name, rec)) {
 		return w
 	}
 	return nil
@@ -225,7 +226,7 @@ func (es *entries) storeAbsenceLocked(u *upstream, key registry.Key, held *entry
 	out := outcome{entry: n, result: "absent", fwdStatus: 404}
 	n.mark.Store(uint32(max(es.gens.worstModeSince(key, nil, asOf), r.mode)))
 	n.markedUpTo.Store(u.newestWide.Load())
-	n.watch = u.confirms(key.Name, r)
+	n.watch = u.confirms(key.Name, nil, &r)
 	n.limitIfUnfollowed(u)
 	n.takeAge(u, held, &r)
 	if held != nil {

@@ -52,13 +52,14 @@ func (ws *watches) applyToName(w *watch, ev registry.Event, r reply, asOf regist
 	}
 	if ev.Kind == registry.EventDelete {
 		u.flaws.note(name, "")
+		w.reports.noteGone(name)
 		ws.storeDelete(name, ev.Deliberate, r, asOf)
 		return true
 	}
-	if _, again := w.seen[name]; !again && w.synced.Load() == 0 && ev.Record != nil {
+	if w.synced.Load() == 0 && ev.Record != nil && !w.reports.repeats(name) {
 		asOf = ws.listedAsOf(w, registry.Key{Registry: u.Name, Name: name}, ev.Record.Tags, asOf)
 	}
-	w.seen[name] = struct{}{}
+	w.reports.note(name, report{})
 	if ev.Record != nil {
 		ev.Err = u.check(ev.Record)
 	}
@@ -100,9 +101,8 @@ func ofAll(ev registry.Event) bool { return ev.Kind == registry.EventUnreadable 
 // handles the others as deleted. From now on, the watch is gap-free.
 func (ws *watches) endList(w *watch, r reply, asOf registry.Position) {
 	u := w.up
-	seen := w.seen
+	seen := w.reports.endList()
 	deliberate := u.can.PushEmpty && !r.evidence.Stale
-	w.seen = map[string]struct{}{} // after a reset, the watch reports all names again
 	switch {
 	case w.name != allNames:
 		if _, ok := seen[w.name]; !ok {
@@ -130,6 +130,9 @@ func (ws *watches) storeUpsert(u *upstream, name string, r reply, asOf registry.
 	key := registry.Key{Registry: u.Name, Name: name}
 	u.flaws.note(name, describeFlaws(rec.Flaws))
 	r.setKey(u, key)
+	if w != nil {
+		w.reports.note(name, report{r.hash, rec.Revision.Order})
+	}
 	ws.order.Lock()
 	held := ws.mem.peek(key)
 	if ws.retiredLocked(u) {
@@ -146,8 +149,10 @@ func (ws *watches) storeUpsert(u *upstream, name string, r reply, asOf registry.
 		return // nobody has asked for the name on this node, and a lookup would fetch it
 	}
 	changed := held == nil || held.rec == nil || held.rec.Hash() != r.hash
-	older := held != nil && held.rec != nil && !u.reshaped(held) && olderThan(rec, held.rec)
-	if !older && (changed || ws.peers.isNewsLocked(w, held)) {
+	// An older state counts if a watch reports it: the registry may have been restored,
+	// and the other nodes would not hear of that.
+	late := w == nil && held != nil && held.rec != nil && !u.reshaped(held) && olderThan(rec, held.rec)
+	if !late && (changed || ws.peers.isNewsLocked(w, held)) {
 		r.ownChange = !changed && ws.modeOfLocked(held) == registry.ModeNone
 		asOf = ws.takeChangeLocked(key, rec.Tags, rec.Revision, asOf)
 	}
@@ -249,10 +254,8 @@ func (ws *watches) storeDelete(name string, deliberate bool, r reply, asOf regis
 		ws.order.Unlock()
 		return
 	}
-	if deliberate {
-		asOf = ws.takeChangeLocked(key, held.rec.Tags, registry.Revision{}, asOf)
-		ws.peers.noteMeantLocked(true)
-	}
+	asOf = ws.takeChangeLocked(key, held.rec.Tags, registry.Revision{}, asOf)
+	ws.peers.noteMeantLocked(deliberate)
 	r.absent, r.deliberate = true, deliberate
 	out := ws.entries.storeAbsenceLocked(u, key, held, r, asOf)
 	ws.refresher.scheduleLocked(u, out)

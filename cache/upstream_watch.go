@@ -34,6 +34,7 @@ type watch struct {
 	heardAt atomic.Int64 // cache time of the last sign of life
 	synced  atomic.Int64 // the cache time since which the watch has missed no change; 0: it may miss some
 	ailment ailment
+	reports reports
 	began   atomic.Int64 // the cache time at which the watch last connected
 	silent  atomic.Bool  // its sign of life is overdue
 
@@ -41,10 +42,9 @@ type watch struct {
 	calledStale atomic.Bool  // a cache in between says that what the watch last saw is not fresh
 
 	// Only the goroutine that runs the watch uses these.
-	asOf      registry.Position   // what the watch reports next may be older than an invalidation above this position
-	beganAsOf registry.Position   // the same for the first list, which the source may have read at once
-	seen      map[string]struct{} // the names that were reported since the last complete list
-	announced int                 // how many unchanged names the other nodes were told of, before the first complete list
+	asOf      registry.Position // what the watch reports next may be older than an invalidation above this position
+	beganAsOf registry.Position // the same for the first list, which the source may have read at once
+	announced int               // how many unchanged names the other nodes were told of, before the first complete list
 }
 
 // lastHeard returns the cache time of the last sign of life, which confirms all
@@ -256,7 +256,7 @@ func (ws *watches) watchOnce(ctx context.Context, w *watch) error {
 	if w.name != allNames {
 		names = []string{u.upstreamName(w.name)}
 	}
-	w.seen = map[string]struct{}{}
+	w.reports.clear()
 	w.asOf, w.announced = ws.position(), 0
 	w.beganAsOf = w.asOf
 	w.began.Store(int64(ws.now()))
