@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/registry/feed/kafka/kafkatest"
 )
 
 const (
@@ -60,7 +61,7 @@ func startOldCache(t *testing.T, address string) *oldCache {
 	}
 	t.Cleanup(client.Close)
 	for _, topic := range []string{requestTopic, resultTopic} {
-		if _, err := kadm.NewClient(client).CreateTopic(t.Context(), 4, 1, nil, topic); err != nil {
+		if err := kafkatest.CreateTopic(t.Context(), client, topic, 4); err != nil {
 			t.Fatal(err)
 		}
 	}

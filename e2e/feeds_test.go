@@ -37,7 +37,7 @@ func invalidateByATopic(t *testing.T, b *kafkatest.Broker) {
 		t.Fatal(err)
 	}
 	defer writer.Close()
-	if _, err := kadm.NewClient(writer).CreateTopic(t.Context(), 4, 1, nil, "users"); err != nil {
+	if err := kafkatest.CreateTopic(t.Context(), writer, "users", 4); err != nil {
 		t.Fatal(err)
 	}
 	l := newLedger(t)

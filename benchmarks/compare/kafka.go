@@ -53,7 +53,7 @@ func (b *bench) startKafka(ctx context.Context, linger time.Duration) (*kgo.Clie
 		return nil, nil, err
 	}
 	b.stops = append(b.stops, func() error { writer.Close(); return nil })
-	_, err = kadm.NewClient(writer).CreateTopics(ctx, 4, 1, nil, "events")
+	err = kafkatest.CreateTopic(ctx, writer, "events", 4)
 	return writer, broker, err
 }
 

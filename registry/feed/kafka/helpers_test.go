@@ -41,7 +41,7 @@ func topic(t *testing.T, b *kafkatest.Broker, partitions int32) (name string, wr
 
 func create(t *testing.T, writer *kgo.Client, topic string, partitions int32) {
 	t.Helper()
-	if _, err := kadm.NewClient(writer).CreateTopic(t.Context(), partitions, 1, nil, topic); err != nil {
+	if err := kafkatest.CreateTopic(t.Context(), writer, topic, partitions); err != nil {
 		t.Fatal(err)
 	}
 }
