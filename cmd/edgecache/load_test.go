@@ -81,6 +81,14 @@ func TestADeadNodeDoesNotLookQuick(t *testing.T) {
 	}
 }
 
+func TestTheTitleSaysHowLongALoadTook(t *testing.T) {
+	for seconds, want := range map[float64]string{0.0203: "20ms", 15.994: "16s", 90.01: "1m30s"} {
+		if got := loadTitle(&load.Result{Seconds: seconds}); !strings.Contains(got, " for "+want+",") {
+			t.Errorf("%q, want %s", got, want)
+		}
+	}
+}
+
 func TestStaleAnswersAndOddNamesAreShown(t *testing.T) {
 	const odd = "<b>\x1b[31m\u202eא"
 	node := newFakeNode(t, map[string]fakeAnswer{"GET /web": {200, "{}"}})

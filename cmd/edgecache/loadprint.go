@@ -115,8 +115,11 @@ func loadTitle(r *load.Result) string {
 	if r.Names > 0 {
 		names = ", " + term.Plural(r.Names, "name")
 	}
-	return fmt.Sprintf("%s  %s for %s, %s%s", what, wanted, term.Short(time.Duration(r.Seconds*float64(time.Second))),
-		term.Plural(r.Connections, "connection"), names)
+	took := time.Duration(r.Seconds * float64(time.Second)).Round(time.Millisecond)
+	if took > time.Second {
+		took = took.Round(100 * time.Millisecond)
+	}
+	return fmt.Sprintf("%s  %s for %s, %s%s", what, wanted, term.Duration(took), term.Plural(r.Connections, "connection"), names)
 }
 
 func (g *globals) printLoadTables(r *load.Result) error {
