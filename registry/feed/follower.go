@@ -102,7 +102,11 @@ func (f *Follower) apply(ctx context.Context, b registry.Batch) (remember bool, 
 	list := newest(b.Changes, f.o.Registry)
 	if b.Lost {
 		f.lost.Add(1)
-		f.o.Logger.Warn("changes may have been missed, so everything is invalidated", "feed", f.o.Name, "err", b.Flaw)
+		log := f.o.Logger.With("feed", f.o.Name)
+		if b.Flaw != nil {
+			log = log.With("err", b.Flaw)
+		}
+		log.Warn("changes may have been missed, so everything is invalidated")
 		list = slices.Insert(list, 0, f.everything())
 	}
 	for part := range slices.Chunk(list, maxSelectors) {
