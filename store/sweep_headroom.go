@@ -120,7 +120,7 @@ func (h *headroom) judgeLocked(failed bool) string {
 	low := h.usage.TotalBytes > 0 && (h.usage.AvailBytes < least || (h.reason != "" || failed) && h.usage.AvailBytes < enough)
 	switch {
 	case big:
-		return fmt.Sprintf("%s used of max_bytes %s", registry.Size(h.used), registry.Size(h.max))
+		return fmt.Sprintf("%s used of max_bytes %s, and compactions need the rest", registry.Size(h.used), registry.Size(h.max))
 	case low && failed:
 		return "no space left on the disk"
 	case low:
