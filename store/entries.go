@@ -148,7 +148,7 @@ func (s *Store) Write(directory uint32, put []*registry.Stored, confirm []regist
 }
 
 // BatchBytes returns how large a batch of [Store.Write] should be at most. A larger one
-// makes a WAL of its own size, which Pebble keeps for reuse and which entries then lack.
+// makes a WAL of its own size, and Pebble keeps that file for reuse at the cost of entries.
 func (s *Store) BatchBytes() uint64 { return memTableFor(registry.Size(s.room.max)) / 2 }
 
 // newWrite builds a write, on the caller's goroutine.

@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // A tardyFS takes its time to delete tables, as a busy disk does.
@@ -50,5 +51,29 @@ func TestEvictionLeavesWhatFitsOnASlowDisk(t *testing.T) {
 	})
 	if left := s.Status().Entries; left < bound/size/8 {
 		t.Errorf("%d entries of 64 KiB are left in 16 MiB", left)
+	}
+}
+
+func TestBatchesOfTheAdvisedSizeKeepTheLogsSmall(t *testing.T) {
+	t.Parallel()
+	const bound, size = 16 * mib, 16 << 10
+	o := Defaults()
+	o.Dir, o.MaxBytes, o.FS = testDir, bound, vfs.NewMem()
+	s, err := Open(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	for range 2 {
+		var batch []*registry.Stored
+		for i := range s.BatchBytes() / size {
+			batch = append(batch, expiring(fmt.Sprint("entry-", i), time.Hour, size))
+		}
+		if err := tryPut(t, s, batch...); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if wal := s.dir.Load().db.Metrics().WAL; wal.PhysicalSize+wal.ObsoletePhysicalSize > bound/16 {
+		t.Errorf("the logs take %d bytes after two batches", wal.PhysicalSize+wal.ObsoletePhysicalSize)
 	}
 }
