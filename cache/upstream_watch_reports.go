@@ -42,8 +42,8 @@ func (rs *reports) repeats(name string) bool {
 	return ok
 }
 
-// endList returns the reports after the last complete list, which now are one. Only
-// the watch's goroutine may read the result.
+// endList makes the reports since the last complete list the new list, and returns it.
+// Only the watch's goroutine may read the result.
 func (rs *reports) endList() map[string]report {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
