@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/edgecache/edgecache/internal/workers"
+	"github.com/edgecache/edgecache/internal/base/workers"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/workers"
+	"github.com/edgecache/edgecache/internal/base/workers"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/retry"
+	"github.com/edgecache/edgecache/internal/base/retry"
 )
 
 // The lists of names are on disk as well, so that a node can say which services

@@ -1,7 +1,7 @@
 package cache
 
 import (
-	"github.com/edgecache/edgecache/internal/addresses"
+	"github.com/edgecache/edgecache/internal/model/addresses"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/fleet/ask"
-	"github.com/edgecache/edgecache/internal/outbound"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/lowprio"
+	"github.com/edgecache/edgecache/internal/base/lowprio"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/lowprio"
+	"github.com/edgecache/edgecache/internal/base/lowprio"
 	"github.com/edgecache/edgecache/registry"
 )
 

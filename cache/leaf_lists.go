@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/fleet/ask"
-	"github.com/edgecache/edgecache/internal/retry"
 )
 
 // loadFromParent asks for a list until it has one from after the parent's last news, and then

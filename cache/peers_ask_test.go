@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/duty"
 	"github.com/edgecache/edgecache/internal/fleet/ask"
-	"github.com/edgecache/edgecache/internal/retry"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/duty"
-	"github.com/edgecache/edgecache/internal/retry"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/duty"
-	"github.com/edgecache/edgecache/internal/retry"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	shared "github.com/edgecache/edgecache/internal/watch"
+	shared "github.com/edgecache/edgecache/internal/model/watch"
 )
 
 // noteUse notes that a client has asked for the name that the watch follows. w may

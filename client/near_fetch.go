@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/retry"
+	"github.com/edgecache/edgecache/internal/base/retry"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/retry"
+	"github.com/edgecache/edgecache/internal/base/retry"
 )
 
 // A WatchQuery says what a watch follows: single names, all names with a

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/edgecache/edgecache/internal/addresses"
-	"github.com/edgecache/edgecache/internal/weights"
+	"github.com/edgecache/edgecache/internal/model/addresses"
+	"github.com/edgecache/edgecache/internal/model/weights"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"net/netip"
 
-	"github.com/edgecache/edgecache/internal/datacenter"
+	"github.com/edgecache/edgecache/internal/model/datacenter"
 )
 
 // A target is what a name stands for.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/datacenter"
+	"github.com/edgecache/edgecache/internal/model/datacenter"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -15,7 +15,7 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/edgecache/edgecache/internal/datacenter"
+	"github.com/edgecache/edgecache/internal/model/datacenter"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -5,7 +5,7 @@ import (
 	"iter"
 	"maps"
 
-	"github.com/edgecache/edgecache/internal/paging"
+	"github.com/edgecache/edgecache/internal/model/paging"
 	"github.com/edgecache/edgecache/registry"
 )
 

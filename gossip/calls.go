@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
-	"github.com/edgecache/edgecache/internal/rollout"
+	"github.com/edgecache/edgecache/internal/plugin/rollout"
 )
 
 // The frames of calls, which exist since minor version 6. They carry the messages of

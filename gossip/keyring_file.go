@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/gossip/transport"
-	"github.com/edgecache/edgecache/internal/durable"
+	"github.com/edgecache/edgecache/internal/base/durable"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/textfile"
 )

@@ -12,7 +12,7 @@ import (
 	"slices"
 
 	"github.com/edgecache/edgecache/gossip/transport"
-	"github.com/edgecache/edgecache/internal/durable"
+	"github.com/edgecache/edgecache/internal/base/durable"
 )
 
 // keptKeys are the keys after a rotation that could not be written to secret_file. They

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/edgecache/edgecache/internal/lowprio"
+	"github.com/edgecache/edgecache/internal/base/lowprio"
 )
 
 // An audience are the clients that watch the same with the same request. Once a client knows

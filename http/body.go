@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/suggest"
+	"github.com/edgecache/edgecache/internal/base/suggest"
 )
 
 // A bodyError says what is wrong with the JSON in a request, and in which

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/edgecache/edgecache/internal/lowprio"
+	"github.com/edgecache/edgecache/internal/base/lowprio"
 )
 
 // peerGone reports whether the other side closed or reset a connection,

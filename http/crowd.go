@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/lowprio"
+	"github.com/edgecache/edgecache/internal/base/lowprio"
 )
 
 // A crowd are the clients that wait for a change with the same request. The node sends

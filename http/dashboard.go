@@ -5,7 +5,7 @@ import (
 
 	"github.com/edgecache/edgecache/http/ui"
 
-	"github.com/edgecache/edgecache/internal/headers"
+	"github.com/edgecache/edgecache/internal/netio/headers"
 )
 
 // dashboardHeaders restrict what the dashboard's page can do in a browser. It

@@ -10,7 +10,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/edgecache/edgecache/http/internal/clientlimit"
-	"github.com/edgecache/edgecache/internal/door"
+	"github.com/edgecache/edgecache/internal/netio/door"
 )
 
 // A sideDoor implements [door.Door].

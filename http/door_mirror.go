@@ -16,8 +16,8 @@ import (
 
 	"github.com/edgecache/edgecache/http/audit"
 	"github.com/edgecache/edgecache/http/internal/clientlimit"
-	"github.com/edgecache/edgecache/internal/door"
-	"github.com/edgecache/edgecache/internal/headers"
+	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/edgecache/edgecache/internal/outbound"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 

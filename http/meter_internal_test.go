@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/expr"
+	"github.com/edgecache/edgecache/internal/model/expr"
 )
 
 func TestHalfAJudgementIsNotRemembered(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/expr"
-	"github.com/edgecache/edgecache/internal/suggest"
+	"github.com/edgecache/edgecache/internal/base/suggest"
+	"github.com/edgecache/edgecache/internal/model/expr"
 	"github.com/edgecache/edgecache/registry"
 )
 

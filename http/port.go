@@ -12,8 +12,8 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/edgecache/edgecache/http/internal/clientlimit"
-	"github.com/edgecache/edgecache/internal/certs"
-	"github.com/edgecache/edgecache/internal/workers"
+	"github.com/edgecache/edgecache/internal/base/workers"
+	"github.com/edgecache/edgecache/internal/netio/certs"
 )
 
 // A port is one listener, its routes and who may use them.

@@ -12,7 +12,7 @@ import (
 	"github.com/edgecache/edgecache/http/consul"
 	"github.com/edgecache/edgecache/http/face"
 	"github.com/edgecache/edgecache/http/mcp"
-	"github.com/edgecache/edgecache/internal/outbound"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/edgecache/edgecache/http/face"
 	"github.com/edgecache/edgecache/http/internal/toolsearch"
-	"github.com/edgecache/edgecache/internal/paging"
+	"github.com/edgecache/edgecache/internal/model/paging"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/suggest"
+	"github.com/edgecache/edgecache/internal/base/suggest"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -13,8 +13,8 @@ import (
 
 	"github.com/edgecache/edgecache/http/face"
 	"github.com/edgecache/edgecache/http/internal/toolsearch"
-	"github.com/edgecache/edgecache/internal/expr"
-	"github.com/edgecache/edgecache/internal/lowprio"
+	"github.com/edgecache/edgecache/internal/base/lowprio"
+	"github.com/edgecache/edgecache/internal/model/expr"
 	"github.com/edgecache/edgecache/registry"
 )
 

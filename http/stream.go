@@ -11,7 +11,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"github.com/edgecache/edgecache/internal/paging"
+	"github.com/edgecache/edgecache/internal/model/paging"
 	"github.com/edgecache/edgecache/registry"
 )
 

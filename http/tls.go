@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/certs"
+	"github.com/edgecache/edgecache/internal/netio/certs"
 )
 
 // certCheck is the least time between two checks whether the certificate files

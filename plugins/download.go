@@ -3,7 +3,7 @@ package plugins
 import (
 	"fmt"
 
-	"github.com/edgecache/edgecache/internal/artifact"
+	"github.com/edgecache/edgecache/internal/plugin/artifact"
 	"github.com/edgecache/edgecache/plugins/adapter"
 )
 

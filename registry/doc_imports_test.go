@@ -66,10 +66,10 @@ var floors = map[string]int{"plugins/fuel": 0, "plugins/guest": 1, "plugins/filt
 
 // program are the packages below internal that make up the command. The other
 // packages there each hold one rule, which every package but registry may use.
-var program = []string{"internal/demo", "internal/node", "internal/plugincmd", "internal/term"}
+var program = []string{"internal/cli/demo", "internal/cli/plugincmd", "internal/cli/term", "internal/node"}
 
 // nacosFace is a server like dns, which only the program imports.
-const nacosFace = "internal/nacosface"
+const nacosFace = "internal/nacos/nacosface"
 
 // isRule reports whether a package is the one home of a rule.
 func isRule(pkg string) bool {
@@ -97,10 +97,12 @@ func mayImport(pkg, dep string) bool {
 		return !strings.HasPrefix(dep, "cmd/")
 	case isRule(dep): // what is below client are modules of their own, which must build with other versions of this one
 		return pkg != "registry" && !strings.HasPrefix(pkg, "client/")
+	case strings.HasPrefix(dep, "registry/internal/"): // what adapters and feeds share
+		return row == "registry" && rest != ""
 	case dep == "internal/testkit": // only for packages that serve tests
 		return strings.HasSuffix(pkg, "test") || strings.HasPrefix(pkg, "internal/testkit/")
 	case dep == "wasm-examples": // the files of the built-in plugins
-		return pkg == "internal/builtin"
+		return pkg == "internal/plugin/builtin"
 	case pkg == nacosFace:
 		return dep == "registry" || dep == "registry/nacos/rpc" || slices.Contains(shared, dep) || slices.Contains(tools, dep)
 	case strings.HasPrefix(pkg, "internal/fleet/lease") && (dep == "gossip/protocol" || dep == "gossip/wire"): // leaves get the members' records
@@ -158,10 +160,10 @@ func TestRulesOfImports(t *testing.T) {
 		{"http", "http/face", true}, {"http/mcp", "http/face", true}, {"http/mcp", "http", false}, {"http/mcp", "http/a2a", false}, {"http/face", "http", false},
 		{"http/mcp", "registry/serverjson", true}, {"http/mcp", "registry/mcp", false}, {"registry/nacos", "registry/agentcard", true},
 		{"registry/mcp/mcptest", "registry/registrytest", true}, {"registry/mcp", "registry/registrytest", false},
-		{"cache", "internal/retry", true}, {"registry", "internal/retry", false}, {"internal/retry", "cache", false}, {"internal/expr", "registry", true},
+		{"cache", "internal/base/retry", true}, {"registry", "internal/base/retry", false}, {"internal/base/retry", "cache", false}, {"internal/model/expr", "registry", true},
 		{"internal/node", "http", true}, {"http", "internal/node", false}, {"internal/node", "cmd/edgecache/load", false}, {"cache", "internal/testkit", false},
-		{"internal/builtin", "wasm-examples", true}, {"plugins/guest", "wasm-examples", false},
-		{"client", "registry", true}, {"client", "cache", false}, {"client/grpcresolver", "client", true}, {"client/grpcresolver", "internal/retry", false},
+		{"internal/plugin/builtin", "wasm-examples", true}, {"plugins/guest", "wasm-examples", false},
+		{"client", "registry", true}, {"client", "cache", false}, {"client/grpcresolver", "client", true}, {"client/grpcresolver", "internal/base/retry", false},
 	} {
 		if got := mayImport(rule.pkg, rule.dep); got != rule.want {
 			t.Errorf("%s may import %s: %v, want %v", rule.pkg, rule.dep, got, rule.want)

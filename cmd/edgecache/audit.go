@@ -17,8 +17,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/http/audit"
+	"github.com/edgecache/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/internal/node"
-	"github.com/edgecache/edgecache/internal/term"
 )
 
 // An auditReader reads the files of an audit log, and keeps the lines that the

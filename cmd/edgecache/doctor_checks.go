@@ -12,8 +12,8 @@ import (
 
 	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
 	httpd "github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/internal/node"
-	"github.com/edgecache/edgecache/internal/term"
 )
 
 // toldElsewhere has the beginnings of what a node says of itself that other

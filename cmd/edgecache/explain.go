@@ -12,7 +12,7 @@ import (
 	"syscall"
 
 	"github.com/edgecache/edgecache/client"
-	"github.com/edgecache/edgecache/internal/term"
+	"github.com/edgecache/edgecache/internal/cli/term"
 )
 
 // explain adds advice to an error of the client.

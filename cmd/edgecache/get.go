@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
-	"github.com/edgecache/edgecache/internal/term"
+	"github.com/edgecache/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/registry"
 )
 

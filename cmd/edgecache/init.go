@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/edgecache/edgecache/internal/setup"
-	"github.com/edgecache/edgecache/internal/term"
+	"github.com/edgecache/edgecache/internal/cli/setup"
+	"github.com/edgecache/edgecache/internal/cli/term"
 )
 
 const day = 24 * time.Hour

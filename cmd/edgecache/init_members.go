@@ -13,8 +13,8 @@ import (
 	"github.com/edgecache/edgecache/client"
 	"github.com/edgecache/edgecache/gossip"
 	httpd "github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/cli/setup"
 	"github.com/edgecache/edgecache/internal/node"
-	"github.com/edgecache/edgecache/internal/setup"
 	"github.com/edgecache/edgecache/textfile"
 )
 

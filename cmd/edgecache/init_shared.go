@@ -9,8 +9,8 @@ import (
 
 	"github.com/goccy/go-yaml"
 
+	"github.com/edgecache/edgecache/internal/cli/setup"
 	"github.com/edgecache/edgecache/internal/node"
-	"github.com/edgecache/edgecache/internal/setup"
 	"github.com/edgecache/edgecache/textfile"
 )
 

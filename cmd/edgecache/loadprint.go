@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/load"
-	"github.com/edgecache/edgecache/internal/term"
+	"github.com/edgecache/edgecache/internal/cli/term"
 )
 
 // loadProgress returns a function that prints a line for each part of a load

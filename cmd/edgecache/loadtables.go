@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/load"
-	"github.com/edgecache/edgecache/internal/term"
+	"github.com/edgecache/edgecache/internal/cli/term"
 )
 
 func oldestText(f *load.Figures) string {

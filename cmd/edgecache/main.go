@@ -5,7 +5,7 @@
 // root.go has the commands that there are, and the flags of those that ask a
 // running node. Most commands have a file of their own, named after them. The node
 // itself is in internal/node, and the commands for plugins are in
-// internal/plugincmd.
+// internal/cli/plugincmd.
 package main
 
 import (

@@ -13,10 +13,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
-	"github.com/edgecache/edgecache/internal/artifact"
-	"github.com/edgecache/edgecache/internal/plugincmd"
-	"github.com/edgecache/edgecache/internal/retry"
-	"github.com/edgecache/edgecache/internal/term"
+	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/cli/plugincmd"
+	"github.com/edgecache/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/internal/plugin/artifact"
 	"github.com/edgecache/edgecache/registry"
 )
 

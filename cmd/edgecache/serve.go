@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/edgecache/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/internal/node"
-	"github.com/edgecache/edgecache/internal/term"
 )
 
 func serveCommand(g *globals) *cobra.Command {

@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	httpd "github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/cli/setup"
+	"github.com/edgecache/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/internal/node"
-	"github.com/edgecache/edgecache/internal/setup"
-	"github.com/edgecache/edgecache/internal/term"
 )
 
 func tokenCommand(g *globals) *cobra.Command {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/edgecache/edgecache/internal/term"
+	"github.com/edgecache/edgecache/internal/cli/term"
 )
 
 // release is set by the linker in released builds.

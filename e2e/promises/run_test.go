@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/retry"
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/testkit/relay"
 )
 

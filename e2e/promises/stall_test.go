@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/retry"
+	"github.com/edgecache/edgecache/internal/base/retry"
 )
 
 // leastStall is the shortest wait that counts as a stall.

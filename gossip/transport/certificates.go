@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/certs"
+	"github.com/edgecache/edgecache/internal/netio/certs"
 )
 
 // protocol is negotiated in the TLS handshake. So a server that is no peer, or

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/keepalive"
 
-	"github.com/edgecache/edgecache/internal/certs"
+	"github.com/edgecache/edgecache/internal/netio/certs"
 )
 
 // A Transport keeps streams to peers, and accepts streams from them.

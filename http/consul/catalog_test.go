@@ -11,7 +11,7 @@ import (
 	"github.com/edgecache/edgecache/http/face"
 	"github.com/edgecache/edgecache/http/face/facetest"
 	"github.com/edgecache/edgecache/http/prometheus"
-	"github.com/edgecache/edgecache/internal/datacenter"
+	"github.com/edgecache/edgecache/internal/model/datacenter"
 	"github.com/edgecache/edgecache/registry"
 )
 

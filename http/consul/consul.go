@@ -21,7 +21,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/http/face"
-	"github.com/edgecache/edgecache/internal/datacenter"
+	"github.com/edgecache/edgecache/internal/model/datacenter"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/http/face"
-	"github.com/edgecache/edgecache/internal/addresses"
-	"github.com/edgecache/edgecache/internal/weights"
+	"github.com/edgecache/edgecache/internal/model/addresses"
+	"github.com/edgecache/edgecache/internal/model/weights"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/go-bexpr/grammar"
 
-	"github.com/edgecache/edgecache/internal/expr"
+	"github.com/edgecache/edgecache/internal/model/expr"
 )
 
 // A walk evaluates a filter for one item. In Consul's language, a selector leads

@@ -16,7 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/datacenter"
+	"github.com/edgecache/edgecache/internal/model/datacenter"
 	"github.com/edgecache/edgecache/registry/fetch"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/paging"
+	"github.com/edgecache/edgecache/internal/model/paging"
 	"github.com/edgecache/edgecache/registry"
 )
 

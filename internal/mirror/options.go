@@ -14,8 +14,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/door"
-	"github.com/edgecache/edgecache/internal/outbound"
+	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/textfile"
 )

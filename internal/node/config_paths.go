@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/edgecache/edgecache/internal/artifact"
-	"github.com/edgecache/edgecache/internal/builtin"
+	"github.com/edgecache/edgecache/internal/plugin/artifact"
+	"github.com/edgecache/edgecache/internal/plugin/builtin"
 	"github.com/edgecache/edgecache/strictyaml"
 )
 

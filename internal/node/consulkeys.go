@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	face "github.com/edgecache/edgecache/http/consul"
-	"github.com/edgecache/edgecache/internal/consulkv"
+	"github.com/edgecache/edgecache/internal/model/consulkv"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/consul"
 	"github.com/edgecache/edgecache/strictyaml"

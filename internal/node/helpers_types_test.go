@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/retry"
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/strictyaml"

@@ -7,11 +7,11 @@ import (
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/http/consul"
-	"github.com/edgecache/edgecache/internal/consulkv"
-	"github.com/edgecache/edgecache/internal/datacenter"
 	"github.com/edgecache/edgecache/internal/fleet/copies"
 	"github.com/edgecache/edgecache/internal/fleet/link"
-	"github.com/edgecache/edgecache/internal/nacosface"
+	"github.com/edgecache/edgecache/internal/model/consulkv"
+	"github.com/edgecache/edgecache/internal/model/datacenter"
+	"github.com/edgecache/edgecache/internal/nacos/nacosface"
 )
 
 // A heritage is what a leaf learns of its parent's configuration. Its JSON is on the wire and on

@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 
 	"github.com/edgecache/edgecache/cache"
-	"github.com/edgecache/edgecache/internal/datacenter"
-	"github.com/edgecache/edgecache/internal/durable"
-	"github.com/edgecache/edgecache/internal/nacosface"
+	"github.com/edgecache/edgecache/internal/base/durable"
+	"github.com/edgecache/edgecache/internal/model/datacenter"
+	"github.com/edgecache/edgecache/internal/nacos/nacosface"
 )
 
 // An heir is what a leaf needs to apply a heritage. It does not use Node.config, because a

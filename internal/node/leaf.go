@@ -2,7 +2,7 @@ package node
 
 import (
 	"github.com/edgecache/edgecache/internal/fleet/link"
-	"github.com/edgecache/edgecache/internal/outbound"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -18,7 +18,7 @@ import (
 	"github.com/edgecache/edgecache/gossip"
 	httpd "github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/internal/mirror/server"
-	"github.com/edgecache/edgecache/internal/nacosface"
+	"github.com/edgecache/edgecache/internal/nacos/nacosface"
 	"github.com/edgecache/edgecache/registry"
 )
 

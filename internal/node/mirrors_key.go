@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/edgecache/edgecache/internal/durable"
+	"github.com/edgecache/edgecache/internal/base/durable"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	httpd "github.com/edgecache/edgecache/http"
-	"github.com/edgecache/edgecache/internal/nacosface"
+	"github.com/edgecache/edgecache/internal/nacos/nacosface"
 	"github.com/edgecache/edgecache/registry/nacos"
 	"github.com/edgecache/edgecache/strictyaml"
 )

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/cache"
-	"github.com/edgecache/edgecache/internal/outbound"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry/tools"
 	"github.com/edgecache/edgecache/strictyaml"
 )

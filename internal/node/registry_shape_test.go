@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/cache"
-	"github.com/edgecache/edgecache/internal/outbound"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/strictyaml"
 )

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/http/audit"
-	"github.com/edgecache/edgecache/internal/rollout"
+	"github.com/edgecache/edgecache/internal/plugin/rollout"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
 )

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/edgecache/edgecache/internal/outbound"
-	"github.com/edgecache/edgecache/internal/outbound/login"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
+	"github.com/edgecache/edgecache/internal/netio/outbound/login"
 	"github.com/edgecache/edgecache/origin"
 )
 

@@ -11,7 +11,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/edgecache/edgecache/internal/recording"
+	"github.com/edgecache/edgecache/internal/plugin/recording"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
 )

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/edgecache/edgecache/internal/artifact"
+	"github.com/edgecache/edgecache/internal/plugin/artifact"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
 )

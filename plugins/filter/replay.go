@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/outbound"
-	"github.com/edgecache/edgecache/internal/recording"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
+	"github.com/edgecache/edgecache/internal/plugin/recording"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
 )

@@ -6,8 +6,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/edgecache/edgecache/internal/artifact"
-	"github.com/edgecache/edgecache/internal/builtin"
+	"github.com/edgecache/edgecache/internal/plugin/artifact"
+	"github.com/edgecache/edgecache/internal/plugin/builtin"
 )
 
 // Load reads the module at a path, and its manifest. If manifest is "", that is

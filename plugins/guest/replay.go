@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/recording"
+	"github.com/edgecache/edgecache/internal/plugin/recording"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/strictyaml"
 )

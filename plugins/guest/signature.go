@@ -9,8 +9,8 @@ import (
 	"os"
 	"strings"
 
-	"github.com/edgecache/edgecache/internal/artifact"
-	"github.com/edgecache/edgecache/internal/builtin"
+	"github.com/edgecache/edgecache/internal/plugin/artifact"
+	"github.com/edgecache/edgecache/internal/plugin/builtin"
 	"github.com/edgecache/edgecache/textfile"
 )
 

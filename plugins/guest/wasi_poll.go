@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/retry"
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/plugins/internal/descriptor"
 )
 

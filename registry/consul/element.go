@@ -5,8 +5,8 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/edgecache/edgecache/internal/jsonarray"
 	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/registry/internal/jsonarray"
 )
 
 // An element is what the adapter reads of an element of /v1/health/service.

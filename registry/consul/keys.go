@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/consulkv"
-	"github.com/edgecache/edgecache/internal/retry"
-	"github.com/edgecache/edgecache/internal/watch"
+	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/model/consulkv"
+	"github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/edgecache/edgecache/internal/jsonarray"
 	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/registry/internal/jsonarray"
 )
 
 // parseHealth makes a record of a body of /v1/health/service. It leaves out

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/consulkv"
-	"github.com/edgecache/edgecache/internal/outbound"
+	"github.com/edgecache/edgecache/internal/model/consulkv"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
 )

@@ -80,7 +80,7 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/edgecache/edgecache/internal/outbound"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
 )

@@ -9,7 +9,7 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/edgecache/edgecache/internal/mcpconfig"
+	"github.com/edgecache/edgecache/internal/model/mcpconfig"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/serverjson"
 	"github.com/edgecache/edgecache/strictyaml"

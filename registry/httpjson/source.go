@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/outbound"
-	"github.com/edgecache/edgecache/internal/outbound/login"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
+	"github.com/edgecache/edgecache/internal/netio/outbound/login"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
 )

@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/retry"
+	"github.com/edgecache/edgecache/internal/base/retry"
 )
 
 // pulse is the time between two pings of a follower.

@@ -28,7 +28,7 @@ package kubernetes
 import (
 	"sync/atomic"
 
-	"github.com/edgecache/edgecache/internal/outbound"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/watch"
+	"github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/addresses"
-	"github.com/edgecache/edgecache/internal/nacosmeta"
+	"github.com/edgecache/edgecache/internal/model/addresses"
+	"github.com/edgecache/edgecache/internal/nacos/nacosmeta"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/agentcard"
 )

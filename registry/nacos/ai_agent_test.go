@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/addresses"
+	"github.com/edgecache/edgecache/internal/model/addresses"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/edgecache/edgecache/internal/nacosmeta"
+	"github.com/edgecache/edgecache/internal/nacos/nacosmeta"
 )
 
 // metaOf returns what an entry keeps of Nacos's description s, whose JSON is body. Nacos

@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/edgecache/edgecache/internal/mcpconfig"
-	"github.com/edgecache/edgecache/internal/nacosmeta"
+	"github.com/edgecache/edgecache/internal/model/mcpconfig"
+	"github.com/edgecache/edgecache/internal/nacos/nacosmeta"
 )
 
 // A localConfig says how clients start an MCP server on their own machine, in

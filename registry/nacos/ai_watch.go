@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/watch"
+	"github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -11,8 +11,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/edgecache/edgecache/internal/jsonarray"
 	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/registry/internal/jsonarray"
 )
 
 // A state is what Nacos says about a service at one moment.

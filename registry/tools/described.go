@@ -6,7 +6,7 @@ import (
 	"encoding/json"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/nacosmeta"
+	"github.com/edgecache/edgecache/internal/nacos/nacosmeta"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/textfile"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/edgecache/edgecache/internal/outbound"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
 // A message is a JSON-RPC message that a server sends.

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/paging"
-	"github.com/edgecache/edgecache/internal/retry"
-	"github.com/edgecache/edgecache/internal/watch"
+	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/model/paging"
+	"github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/retry"
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -26,7 +26,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/outbound"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
 // Options say what is sent, and how often.

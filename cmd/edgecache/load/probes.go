@@ -18,7 +18,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/retry"
+	"github.com/edgecache/edgecache/internal/base/retry"
 )
 
 // probes measure how long an invalidation takes to show on each node.

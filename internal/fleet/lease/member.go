@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/fleet/lease/core"
-	"github.com/edgecache/edgecache/internal/retry"
 	"github.com/edgecache/edgecache/registry"
 )
 

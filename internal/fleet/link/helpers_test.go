@@ -12,9 +12,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/edgecache/edgecache/internal/door"
 	"github.com/edgecache/edgecache/internal/fleet/link"
-	"github.com/edgecache/edgecache/internal/rollout"
+	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/plugin/rollout"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )

@@ -15,9 +15,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/durable"
-	"github.com/edgecache/edgecache/internal/retry"
-	"github.com/edgecache/edgecache/internal/rollout"
+	"github.com/edgecache/edgecache/internal/base/durable"
+	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/plugin/rollout"
 )
 
 // The first byte of a call between members. Those of package rollout begin with a brace.

@@ -16,7 +16,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/peer"
 
-	"github.com/edgecache/edgecache/internal/door"
+	"github.com/edgecache/edgecache/internal/netio/door"
 )
 
 // Handshakes that may be under way. One address, which may be that of a whole site,

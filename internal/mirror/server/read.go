@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/headers"
 	"github.com/edgecache/edgecache/internal/mirror"
-	"github.com/edgecache/edgecache/internal/outbound"
+	"github.com/edgecache/edgecache/internal/netio/headers"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/headers"
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/registry"
 )
 

@@ -14,7 +14,7 @@ import (
 	"net/url"
 	"testing"
 
-	"github.com/edgecache/edgecache/internal/outbound/login"
+	"github.com/edgecache/edgecache/internal/netio/outbound/login"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 

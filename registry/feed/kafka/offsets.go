@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/edgecache/edgecache/internal/backlog"
-	"github.com/edgecache/edgecache/internal/retry"
+	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/registry/internal/backlog"
 )
 
 const (

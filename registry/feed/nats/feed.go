@@ -13,8 +13,8 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/edgecache/edgecache/internal/backlog"
 	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/registry/internal/backlog"
 )
 
 // A Feed is a stream of messages, or the part of it that a subject selects.

@@ -7,9 +7,9 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/edgecache/edgecache/internal/backlog"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/feed"
+	"github.com/edgecache/edgecache/registry/internal/backlog"
 )
 
 // A reader reads a stream by one connection.

@@ -1,0 +1,169 @@
+package plugincmd
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/edgecache/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/internal/plugin/artifact"
+	"github.com/edgecache/edgecache/internal/plugin/builtin"
+	"github.com/edgecache/edgecache/plugins/filter"
+	"github.com/edgecache/edgecache/plugins/guest"
+)
+
+func pluginInspectCommand(std streams) *cobra.Command {
+	var files pluginFiles
+	readme := false
+	c := &cobra.Command{
+		Use:   "inspect [MODULE.wasm]",
+		Short: "Tell what a plugin is: its hash, imports, exports, manifest and limits",
+		Long:  "Tell what a plugin is: its hash, imports, exports, manifest and limits. " + defaultModule + orBuiltin,
+		Example: "  edgecache plugin inspect mine/mine.wasm\n" +
+			"  edgecache plugin inspect --readme builtin:eureka",
+		Args: term.Args(cobra.MaximumNArgs(1)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if readme {
+				if !builtin.Is(hereOr(args)) {
+					return term.Usage(cmd, errors.New("--readme: builtin:NAME expected; see plugin list --builtin"))
+				}
+				return printREADME(std.out, hereOr(args))
+			}
+			m, err := files.load(hereOr(args))
+			if err != nil {
+				return err
+			}
+			inspectPlugin(std.out, m)
+			return nil
+		},
+	}
+	files.flags(c, false)
+	files.remoteFlags(c)
+	c.Flags().BoolVar(&readme, "readme", false, "print the README of a built-in plugin, which explains its settings")
+	return c
+}
+
+// printREADME prints what a built-in plugin's README tells those who run it.
+func printREADME(w io.Writer, name string) error {
+	p, err := builtin.Find(name, "")
+	if err != nil {
+		return err
+	}
+	files, err := p.Files()
+	if err != nil {
+		return err
+	}
+	readme, err := fs.ReadFile(files, p.Languages[0]+"/README.md")
+	if err != nil {
+		return err
+	}
+	text, _, _ := strings.Cut(string(readme), buildSection)
+	_, err = fmt.Fprintln(w, strings.TrimSpace(withoutLinks(text)))
+	return err
+}
+
+func inspectPlugin(w io.Writer, m *guest.Module) {
+	n, l := &m.Manifest.Needs, &m.Manifest.Limits
+	may := make([]string, len(m.Manifest.May))
+	for i, what := range m.Manifest.May {
+		may[i] = string(what)
+	}
+	if m.Manifest.KV {
+		may = append(may, "keep values on the node's disk")
+	}
+	network := prefixed("socket ", m.Manifest.Sockets)
+	if m.Manifest.DNS {
+		network = append(network, "DNS")
+	}
+	limits := fmt.Sprintf("%d KiB of memory, fuel %d", l.MemoryPages*64, l.Fuel)
+	if l.FuelPerInstance > 0 {
+		limits += fmt.Sprintf(" and %d for each instance", l.FuelPerInstance)
+	}
+	for _, line := range [...]struct {
+		key    string
+		values []string
+	}{
+		{"plugin", []string{strings.TrimSpace(m.Manifest.Name + " " + m.Manifest.Version)}},
+		{"kind", []string{m.Manifest.Kind + ", ABI " + m.Manifest.ABI}},
+		{"file", []string{fmt.Sprintf("%s, %d bytes", m.Path, m.Size)}},
+		{"sha256", []string{m.SHA256}},
+		{"may", may},
+		{"needs", slices.Concat(prefixed("header ", n.Headers), prefixed("parameter ", n.Query), n.Attrs, prefixed("metadata ", n.Meta), prefixed("instance ", n.Instance), prefixed("HTTP ", m.Manifest.HTTP), network)},
+		{"limits", []string{limits}},
+		{"imports", m.Imports},
+		{"exports", m.Exports},
+	} {
+		text := strings.Join(line.values, ", ")
+		if text == "" {
+			text = "nothing"
+		}
+		fmt.Fprintf(w, "%-8s %s\n", line.key, term.Clean(text))
+	}
+	fmt.Fprintf(w, "next, in the configuration of a node:\n%s", configurationOf(m))
+	if builtin.Is(m.Path) {
+		fmt.Fprintf(w, "to read about its settings: edgecache plugin inspect --readme %s\n", m.Path)
+	}
+}
+
+// configurationOf returns the lines with which a node's configuration names the
+// plugin.
+func configurationOf(m *guest.Module) string {
+	path, err := filepath.Abs(m.Path)
+	switch {
+	case artifact.IsOCI(m.Path):
+		path = fmt.Sprintf("%q", m.Path)
+	case artifact.IsRemote(m.Path):
+		path = fmt.Sprintf("%q, sha256: %q", m.Path, m.SHA256)
+	case err != nil || builtin.Is(m.Path):
+		path = m.Path
+	}
+	if m.Manifest.Kind == guest.KindFilter {
+		return fmt.Sprintf("filters:\n  - {name: %s, plugin: %s%s}\n", m.Manifest.Name, path, grantsOf(m.Manifest.May))
+	}
+	allow := ""
+	if list := allowOf(&m.Manifest); len(list) > 0 {
+		allow = `, allow: ["` + strings.Join(list, `", "`) + `"]`
+		allow = strings.ReplaceAll(allow, `"*"`, `"http://…"`)
+	}
+	return fmt.Sprintf("registries:\n  - {name: %s, type: wasm, plugin: %s, config: {…}%s}\n", m.Manifest.Name, path, allow)
+}
+
+// allowOf returns the entries of allow that an adapter needs, with blanks where only the
+// operator knows. One kind of socket is enough, so it takes the first.
+func allowOf(m *guest.Manifest) []string {
+	list := slices.Clone(m.HTTP)
+	if len(m.Sockets) > 0 {
+		list = append(list, map[string]string{"tcp": "tcp://HOST:PORT", "tls": "tls://HOST:PORT", "unix": "unix:///PATH"}[m.Sockets[0]])
+	}
+	if m.DNS {
+		list = append(list, "dns:*.DOMAIN")
+	}
+	return list
+}
+
+// grantsOf returns the keys that a filter's configuration needs beyond their defaults.
+func grantsOf(asked []guest.May) string {
+	usual := filter.Defaults().May
+	if !slices.ContainsFunc(asked, func(may guest.May) bool { return !slices.Contains(usual, may) }) {
+		return ""
+	}
+	keys := ", may: [" + guest.Joined(asked) + "]"
+	if slices.Contains(asked, guest.MayDeny) {
+		keys += ", on_failure: closed"
+	}
+	return keys
+}
+
+func prefixed(prefix string, list []string) []string {
+	out := make([]string, len(list))
+	for i, s := range list {
+		out[i] = prefix + s
+	}
+	return out
+}

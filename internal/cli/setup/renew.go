@@ -1,0 +1,74 @@
+package setup
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/netio/certs"
+)
+
+// Renew writes new certificates for hosts that have a folder in dir, or for all of
+// them, into a new folder there, whose name it returns. Each is for the key, names
+// and role of the old one. So only one file changes on the host, and it is no secret.
+func Renew(dir string, hosts []string, validity time.Duration) (folder string, r *Result, err error) {
+	o, err := readOperator(dir)
+	if err != nil {
+		return "", nil, err
+	}
+	names, err := foldersToRenew(dir, hosts)
+	if err != nil {
+		return "", nil, err
+	}
+	r, renewed := &Result{End: time.Now().Add(validity)}, Files{}
+	for _, name := range names {
+		if _, err := os.Stat(filepath.Join(dir, name, CertFile)); err != nil {
+			return "", nil, fmt.Errorf("%w; a member or parent expected, since leaves have no certificate; if %s is one, copy the host's %s there", err, name, CertFile)
+		}
+		id, err := o.identityIn(filepath.Join(dir, name, CertFile))
+		if err != nil {
+			return "", nil, err
+		}
+		if renewed[filepath.Join(name, CertFile)], err = o.certify(id, r.End); err != nil {
+			return "", nil, err
+		}
+		r.Folders = append(r.Folders, Folder{Name: name})
+	}
+	folder = "renewed-" + time.Now().UTC().Format("20060102-150405")
+	return folder, r, writeFolders(dir, map[string]Files{folder: renewed})
+}
+
+func foldersToRenew(dir string, texts []string) (names []string, err error) {
+	if len(texts) > 0 {
+		hosts, err := parseHosts(texts, DefaultPort)
+		for _, h := range hosts {
+			names = append(names, h.name())
+		}
+		return names, err
+	}
+	entries, err := os.ReadDir(dir)
+	for _, e := range entries {
+		if _, err := os.Stat(filepath.Join(dir, e.Name(), CertFile)); err == nil {
+			names = append(names, e.Name())
+		}
+	}
+	if err == nil && len(names) == 0 {
+		err = fmt.Errorf("no folder in %s has a %s; copy each host's into a folder with the node's name", dir, CertFile)
+	}
+	return names, err
+}
+
+// identityIn returns the identity in a certificate that one of the two authorities
+// has signed, even if it has ended.
+func (o *operator) identityIn(file string) (identity, error) {
+	old, err := certs.ReadLeaf(file)
+	if err != nil {
+		return identity{}, fmt.Errorf("%w; copy the host's %s there", err, CertFile)
+	}
+	member := old.CheckSignatureFrom(o.members.cert) == nil
+	if !member && old.CheckSignatureFrom(o.root.cert) != nil {
+		return identity{}, fmt.Errorf("%s is not signed by the CA of this cluster", file)
+	}
+	return identity{name: old.Subject.CommonName, names: old.DNSNames, ips: old.IPAddresses, key: old.PublicKey, member: member}, nil
+}

@@ -1,0 +1,183 @@
+package nacosface
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/status"
+
+	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/registry/nacos/rpc"
+)
+
+const (
+	// linkTimeout is how long Nacos may take to accept a connection or a login. The
+	// Java client waits 3 s for its answer.
+	linkTimeout = 2500 * time.Millisecond
+
+	// beat is the time between two signs of life that a link asks for, as the Java
+	// client does. Nacos may take twice as long for one.
+	beat = 5 * time.Second
+
+	registerPause = 5 * time.Millisecond // between two questions whether Nacos knows the connection
+)
+
+// A link is the connection to Nacos of one client. Nacos ties ephemeral instances and
+// listeners for configurations to it, so it ends with its client, and the reverse.
+type link struct {
+	to      *Upstream
+	channel *grpc.ClientConn
+	ctx     context.Context // ends with the link
+	cancel  context.CancelFunc
+
+	sending sync.Mutex // protects the stream's sending side
+	stream  grpc.ClientStream
+}
+
+// linkTo returns the client's link, and opens it if there is none.
+func (cl *client) linkTo(ctx context.Context, u *Upstream) (*link, error) {
+	ctx, cancel := context.WithTimeout(ctx, u.timeout)
+	defer cancel()
+	cl.linking.Lock()
+	defer cl.linking.Unlock()
+	if l := cl.link.Load(); l != nil {
+		return l, l.ctx.Err()
+	}
+	var failed error
+	first := int(cl.server.turn.Add(1) % uint32(len(u.Servers))) // so that the clients are spread over the servers
+	for i := range u.Servers {
+		deadline, _ := ctx.Deadline()
+		attempt, cancel := context.WithTimeout(ctx, time.Until(deadline)/time.Duration(len(u.Servers)-i))
+		l, err := cl.openLink(attempt, u, u.Servers[(first+i)%len(u.Servers)])
+		cancel()
+		if failed = err; err == nil {
+			cl.link.Store(l)
+			cl.server.running.Go(func() { cl.keep(l) })
+			return l, nil
+		}
+	}
+	return nil, failed
+}
+
+// openLink introduces the client to a server as it has introduced itself. ctx limits
+// only the opening.
+func (cl *client) openLink(ctx context.Context, u *Upstream, to Address) (*link, error) {
+	secure := insecure.NewCredentials()
+	if to.TLS {
+		secure = credentials.NewTLS(u.TLS)
+	}
+	channel, err := grpc.NewClient("passthrough:///"+to.GRPC, grpc.WithTransportCredentials(secure),
+		grpc.WithDefaultCallOptions(grpc.ForceCodec(rpc.Codec{}), grpc.MaxCallRecvMsgSize(mostMessage)))
+	if err != nil {
+		return nil, err
+	}
+	l := &link{to: u, channel: channel}
+	l.ctx, l.cancel = context.WithCancel(cl.ctx)
+	stop := context.AfterFunc(ctx, l.cancel)
+	err = l.introduce(forNacos(cl.setup.Load(), ""))
+	if !stop() {
+		err = context.DeadlineExceeded
+	}
+	if err != nil {
+		l.close()
+		return nil, fmt.Errorf("%s: %s", to.GRPC, status.Convert(err).Message())
+	}
+	return l, nil
+}
+
+func (l *link) introduce(setup *rpc.Payload) (err error) {
+	if err := l.check(l.ctx, "ServerCheckRequest"); err != nil {
+		return err
+	}
+	if l.stream, err = l.channel.NewStream(l.ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, rpc.MethodStream); err != nil {
+		return err
+	}
+	l.send(setup)
+	for {
+		err := l.check(l.ctx, "HealthCheckRequest")
+		if r, ok := errors.AsType[*refusal](err); !ok || r.code != codeUnregistered {
+			return err
+		}
+		if err := retry.Sleep(l.ctx, registerPause); err != nil { // the server reads the stream beside other requests
+			return err
+		}
+	}
+}
+
+func (l *link) ask(ctx context.Context, p *rpc.Payload) (*rpc.Payload, error) {
+	a := &rpc.Payload{}
+	return a, l.channel.Invoke(ctx, rpc.MethodRequest, p, a)
+}
+
+// check sends a request without fields, and returns an error unless it succeeds.
+func (l *link) check(ctx context.Context, kind string) error {
+	a, err := l.ask(ctx, payload(kind, fields{}))
+	if err != nil {
+		return err
+	}
+	if code := codeOf(a); code != codeSuccess {
+		return refuse(code, "the answer to a %s has the code %d", kind, code)
+	}
+	return nil
+}
+
+// codeOf returns codeSuccess, or the code of what an answer says is wrong.
+func codeOf(a *rpc.Payload) int {
+	var said struct{ ResultCode, ErrorCode int }
+	switch err := json.Unmarshal(a.Body, &said); {
+	case err == nil && said.ResultCode == codeSuccess:
+		return codeSuccess
+	case said.ErrorCode == 0 || said.ErrorCode == codeSuccess:
+		return codeFailure
+	}
+	return said.ErrorCode
+}
+
+// send sends a message on the stream. If that fails, so does the receiving side.
+func (l *link) send(p *rpc.Payload) {
+	l.sending.Lock()
+	defer l.sending.Unlock()
+	_ = l.stream.SendMsg(p)
+}
+
+func (l *link) close() {
+	l.cancel()
+	_ = l.channel.Close() // it ends all calls
+}
+
+// keep runs a link. When that ends, Nacos has forgotten the client, which then has to
+// connect anew: only that makes it register and listen again.
+func (cl *client) keep(l *link) {
+	var relaying sync.WaitGroup
+	relaying.Go(func() {
+		defer l.cancel()
+		for {
+			p := &rpc.Payload{}
+			if l.stream.RecvMsg(p) != nil || p.Kind == "ConnectResetRequest" { // which names a server of Nacos, and no node
+				return
+			}
+			if p.Kind != "SetupAckRequest" {
+				cl.send(p)
+			}
+		}
+	})
+	for retry.Sleep(l.ctx, beat) == nil {
+		ctx, cancel := context.WithTimeout(l.ctx, 2*beat)
+		if l.check(ctx, "HealthCheckRequest") != nil {
+			l.cancel()
+		}
+		cancel()
+	}
+	l.close()
+	cl.reset()
+	_ = retry.Sleep(cl.ctx, resetTime) // a client that obeys has left by then
+	cl.end()
+	relaying.Wait()
+}

@@ -1,0 +1,154 @@
+package nacosface
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/edgecache/edgecache/internal/model/paging"
+	"github.com/edgecache/edgecache/registry"
+)
+
+const (
+	publicSpace  = "public"
+	defaultGroup = "DEFAULT_GROUP"
+	groupEnd     = "@@" // between a group and the name of a service
+
+	// AllGroups as Place.Group says that the names of a registry have the form
+	// GROUP@@service.
+	AllGroups = "*"
+)
+
+// Places are what a reload may change. Nobody changes them once a server has them.
+type Places struct {
+	Registries []Place   // in the order of the configuration
+	Proxy      *Upstream // nil: nothing is passed on
+	Leaf       bool      // the node can have no proxy
+	Unknown    bool      // it has yet to learn its registries
+}
+
+// A Place says where clients find a registry.
+type Place struct {
+	Registry   string
+	Kind       registry.Kind
+	Namespace  string
+	Group      string // only services have one
+	Nacos      bool   // its documents are Nacos's own
+	FailOnDown bool
+}
+
+// A source is where to look for the names of a namespace and a group.
+type source struct {
+	registry   string // "": all of the kind
+	prefix     string // of its names
+	failOnDown bool
+}
+
+// sources returns where to look, in order. It refuses what no registry covers,
+// because "there is nothing" could be wrong.
+func (p *Places) sources(kind registry.Kind, namespace, group string) ([]source, error) {
+	namespace, group = cmp.Or(namespace, publicSpace), cmp.Or(group, defaultGroup)
+	var out []source
+	all := true
+	for _, r := range p.Registries {
+		s := source{registry: r.Registry, failOnDown: r.FailOnDown}
+		switch {
+		case r.Kind != kind:
+		case cmp.Or(r.Namespace, publicSpace) != namespace:
+			all = false
+		case kind != registry.KindService || r.Group == group:
+			out = append(out, s)
+		case r.Group == AllGroups:
+			s.prefix = group + groupEnd
+			out, all = append(out, s), false
+		default:
+			all = false
+		}
+	}
+	switch {
+	case p.Unknown:
+		return []source{{}}, nil // the cache says why it has no answer
+	case len(out) == 0 && kind == registry.KindService:
+		return nil, refuse(http.StatusBadRequest, "no registry of this node has the services of the group %.100q in the namespace %.100q; "+
+			"add one of type nacos, or set nacos.namespace and nacos.group", group, namespace)
+	case len(out) == 0:
+		return nil, refuse(http.StatusBadRequest, "no registry of this node is of the kind %s in the namespace %.100q; add one, or set nacos.namespace", kind, namespace)
+	case all: // the cache then resolves the name as for every other protocol
+		return []source{{}}, nil
+	}
+	return out, nil
+}
+
+// isNacos reports whether the documents of a registry are Nacos's own.
+func (p *Places) isNacos(name string) bool {
+	return slices.ContainsFunc(p.Registries, func(r Place) bool { return r.Nacos && r.Registry == name })
+}
+
+// find looks up a name. The error is [registry.ErrNotFound] only if every registry says
+// so, or if the caller may not see the name.
+func (c *call) find(kind registry.Kind, namespace, group, name string, sel registry.Select) (*registry.Result, error) {
+	sources, err := c.places.sources(kind, namespace, group)
+	if err != nil {
+		return nil, err
+	}
+	var failed error
+	for _, s := range sources {
+		out, err := c.Lookup(c.ctx, kind, registry.Key{Registry: s.registry, Name: s.prefix + name}, sel)
+		switch {
+		case err == nil:
+			return out, nil
+		case errors.Is(err, registry.ErrDenied):
+			return nil, registry.ErrNotFound
+		case errors.Is(err, registry.ErrNotFound), errors.Is(err, registry.ErrNoRegistry): // the token's rules hide the registry
+		case s.failOnDown || errors.Is(err, registry.ErrFilterFailed):
+			return nil, err
+		default:
+			failed = cmp.Or(failed, err)
+		}
+	}
+	return nil, cmp.Or(failed, registry.ErrNotFound)
+}
+
+// names returns the names of a namespace and a group, sorted. It fails rather than
+// say that there are none while a registry has not told its own.
+func (c *call) names(kind registry.Kind, namespace, group string) ([]string, error) {
+	sources, err := c.places.sources(kind, namespace, group)
+	if err != nil {
+		return nil, err
+	}
+	names := map[string]bool{}
+	var failed error
+	read := func(q *registry.NamesQuery) (registry.NamesPage, error) { return c.Names(c.ctx, q) }
+	for _, s := range sources {
+		for page, err := range paging.Names(registry.NamesQuery{Registry: s.registry, Prefix: s.prefix, Kind: kind}, read) {
+			if !errors.Is(err, registry.ErrNoRegistry) {
+				failed = cmp.Or(failed, err)
+			}
+			for _, row := range page.Rows {
+				names[strings.TrimPrefix(row.Name, s.prefix)] = true
+			}
+		}
+	}
+	if len(names) == 0 && failed != nil {
+		return nil, failed
+	}
+	return slices.Sorted(maps.Keys(names)), nil
+}
+
+// checkListed returns an error while the node has no names of a Nacos that serves a group.
+// Clients would take the names of the other registries for all, and drop the rest.
+func (c *call) checkListed(namespace, group string) error {
+	for _, r := range c.places.Registries {
+		if !r.Nacos || r.Kind != registry.KindService || cmp.Or(r.Namespace, publicSpace) != cmp.Or(namespace, publicSpace) ||
+			r.Group != AllGroups && r.Group != cmp.Or(group, defaultGroup) {
+			continue
+		}
+		if _, err := c.Names(c.ctx, &registry.NamesQuery{Registry: r.Registry, Limit: 1}); err != nil && !errors.Is(err, registry.ErrNoRegistry) {
+			return err
+		}
+	}
+	return nil
+}

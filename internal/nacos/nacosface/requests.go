@@ -1,0 +1,142 @@
+package nacosface
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/registry/nacos/rpc"
+)
+
+// These are codes of Nacos.
+const (
+	codeSuccess      = 200
+	codeFailure      = 500
+	codeUnregistered = 301 // the client connects anew
+	codeNoHandler    = 302
+)
+
+// refusalPause slows a Java client down that knows only this node, and would ask again
+// without a pause for as long as it has its old connection.
+const refusalPause = 200 * time.Millisecond
+
+// A request is one type of request over gRPC.
+type request struct {
+	// answer is the type of the answer, also of a refusal. Clients take an
+	// ErrorResponse for a fault of the connection.
+	answer string
+	scope  string
+	serve  func(c *call, body []byte) (fields, error) // nil: Nacos answers
+}
+
+var requests = map[string]request{
+	"ServiceQueryRequest":     {"QueryServiceResponse", door.Read, (*call).query},
+	"ServiceListRequest":      {"ServiceListResponse", door.Read, (*call).list},
+	"SubscribeServiceRequest": {"SubscribeServiceResponse", door.Read, (*call).subscribe},
+	"QueryAgentCardRequest":   {"QueryAgentCardResponse", door.Read, (*call).agentCard},
+	"QueryMcpServerRequest":   {"QueryMcpServerResponse", door.Read, (*call).mcpServer},
+
+	"InstanceRequest":           {"InstanceResponse", door.Write, nil},
+	"BatchInstanceRequest":      {"BatchInstanceResponse", door.Write, nil},
+	"PersistentInstanceRequest": {"InstanceResponse", door.Write, nil},
+	"ReleaseAgentCardRequest":   {"ReleaseAgentCardResponse", door.Write, nil},
+	"AgentEndpointRequest":      {"AgentEndpointResponse", door.Write, nil},
+	"BatchAgentEndpointRequest": {"AgentEndpointResponse", door.Write, nil},
+	"ReleaseMcpServerRequest":   {"ReleaseMcpServerResponse", door.Write, nil},
+	"McpServerEndpointRequest":  {"McpServerEndpointResponse", door.Write, nil},
+	"QueryPromptRequest":        {"QueryPromptResponse", door.Read, nil},
+	"ConfigQueryRequest":        {"ConfigQueryResponse", door.Read, nil},
+	"ConfigBatchListenRequest":  {"ConfigChangeBatchListenResponse", door.Read, nil},
+	"ConfigPublishRequest":      {"ConfigPublishResponse", door.Write, nil},
+	"ConfigRemoveRequest":       {"ConfigRemoveResponse", door.Write, nil},
+}
+
+// answer answers one request over gRPC.
+func (cl *client) answer(ctx context.Context, p *rpc.Payload) *rpc.Payload {
+	s := cl.server
+	r, known := requests[p.Kind]
+	switch {
+	case p.Kind == "ServerCheckRequest" && s.draining.Load():
+		_ = retry.Sleep(ctx, refusalPause) // it refuses either way
+		return s.failure("ErrorResponse", refuse(http.StatusServiceUnavailable, "this node is stopping"))
+	case p.Kind == "ServerCheckRequest":
+		return success("ServerCheckResponse", fields{"connectionId": cl.id, "supportAbilityNegotiation": true})
+	case cl.setup.Load() == nil:
+		return s.failure("ErrorResponse", refuse(codeUnregistered, "the connection is unregistered; a ConnectionSetupRequest on the stream expected"))
+	case p.Kind == "HealthCheckRequest":
+		return success("HealthCheckResponse", fields{})
+	case !known:
+		return s.failure("ErrorResponse", refuse(codeNoHandler, "%.100s is not served; send it to Nacos itself", p.Kind))
+	}
+	s.counts.requests.Add(1)
+	a, err := cl.serve(ctx, r, p)
+	if err != nil {
+		s.counts.failed.Add(1)
+		return s.failure(r.answer, err)
+	}
+	return a
+}
+
+func (cl *client) serve(ctx context.Context, r request, p *rpc.Payload) (_ *rpc.Payload, err error) {
+	defer cl.server.guard(&err)
+	asks, secret := door.Request{From: cl.from, Scope: r.scope, Headers: map[string]string{}}, ""
+	for name, value := range p.Headers {
+		forFilters(asks.Headers, name, value)
+		if strings.EqualFold(name, accessToken) {
+			secret = value
+		}
+	}
+	if r.scope == door.Write {
+		asks.Writes = written(p)
+	}
+	c, err := cl.server.admit(ctx, asks, secret)
+	if err != nil {
+		return nil, err
+	}
+	if c.client = cl; r.serve == nil {
+		a, err := c.pass(p, r.scope)
+		if asks.Writes != "" {
+			c.Audit(cl.server.statusOf(a, err))
+		}
+		return a, err
+	}
+	said, err := r.serve(c, p.Body)
+	if err != nil {
+		return nil, err
+	}
+	return success(r.answer, said), nil
+}
+
+// statusOf returns how a request has ended, as a status of HTTP.
+func (s *Server) statusOf(a *rpc.Payload, err error) int {
+	if err != nil {
+		code, _ := s.explain(err)
+		return httpStatus(code)
+	}
+	if code := codeOf(a); code != codeSuccess {
+		return httpStatus(code)
+	}
+	return http.StatusOK
+}
+
+func success(kind string, f fields) *rpc.Payload {
+	f["resultCode"], f["errorCode"], f["success"] = codeSuccess, 0, true
+	return payload(kind, f)
+}
+
+func (s *Server) failure(kind string, err error) *rpc.Payload {
+	code, message := s.explain(err)
+	return payload(kind, fields{"resultCode": codeFailure, "errorCode": code, "message": message, "success": false})
+}
+
+func payload(kind string, f fields) *rpc.Payload {
+	body, err := json.Marshal(f)
+	if err != nil { // a filter has rewritten a document into something that is not JSON
+		return payload(kind, fields{"resultCode": codeFailure, "errorCode": codeFailure, "message": "edgecache: " + err.Error()})
+	}
+	return &rpc.Payload{Kind: kind, Body: body}
+}

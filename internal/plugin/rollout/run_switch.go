@@ -1,0 +1,171 @@
+package rollout
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/registry"
+)
+
+const (
+	renewEvery = time.Second
+	lostAfter  = 5 * time.Second // a member that is silent for so long ends the rollout; less than holdFor
+	laterShare = 10              // members after the first are observed for this part of its time
+)
+
+// switchAll switches the members one by one. Those go first on which failures show soonest:
+// one whose trial has refused the version, or else the busiest.
+func (r *run) switchAll() error {
+	parts := r.in(registry.NodeStaged)
+	slices.SortStableFunc(parts, func(a, b *part) int {
+		return cmp.Or(cmp.Compare(b.objections(), a.objections()), cmp.Compare(b.before.Calls, a.before.Calls))
+	})
+	r.update(func() { r.report.State = registry.RolloutSwitching })
+	observe := r.asked.Observe
+	for _, p := range parts {
+		if r.ctx.Err() != nil {
+			break
+		}
+		_, err := r.call(r.ctx, p, changeLimit, request{Step: stepSwitch})
+		if !isRefusal(err) { // without an answer, it may have switched
+			r.update(func() { p.report.State = registry.NodeSwitched })
+		}
+		if err != nil {
+			r.fail(p, err)
+		}
+		p.since = time.Now()
+		r.observe(observe)
+		observe = r.asked.Observe / laterShare
+	}
+	return context.Cause(r.ctx)
+}
+
+func (p *part) objections() int {
+	if t := p.report.Trial; t != nil && t.Refusal != "" {
+		return 1
+	}
+	return 0
+}
+
+// observe waits for some time, or until the rollout fails. It goes on waiting while a member
+// fails more than before and has not had the time of the first one.
+func (r *run) observe(pause time.Duration) {
+	for retry.Sleep(r.ctx, pause) == nil {
+		each(r.holders(), func(_ int, p *part) { r.renew(r.ctx, p) }) // no failure of the last second may be missed
+		pause = 0
+		r.update(func() {
+			for _, p := range r.parts {
+				if p.report.Warning != "" {
+					pause = max(pause, r.asked.Observe-time.Since(p.since))
+				}
+			}
+		})
+		if pause = min(pause, renewEvery); pause == 0 {
+			return
+		}
+	}
+}
+
+// keepHold renews the hold of a member until ctx ends.
+func (r *run) keepHold(ctx context.Context, p *part) {
+	for retry.Sleep(ctx, renewEvery) == nil {
+		r.renew(ctx, p)
+	}
+}
+
+// renew renews the hold of a member. It makes the rollout fail if the member stays silent,
+// or the new version fails there.
+func (r *run) renew(ctx context.Context, p *part) {
+	began := time.Now()
+	a, err := r.call(ctx, p, briefLimit, request{Step: stepRenew})
+	for err != nil && !isRefusal(err) && time.Since(began) < lostAfter && retry.Sleep(ctx, renewEvery) == nil {
+		a, err = r.call(ctx, p, briefLimit, request{Step: stepRenew})
+	}
+	switch now := a.Counts; {
+	case ctx.Err() != nil:
+	case err != nil:
+		r.fail(p, err)
+	default:
+		more := ""
+		if failsMore(now, p.before) {
+			more = fmt.Sprintf("%d of %d calls of the new version have failed, and %d of %d before", now.Failed, now.Calls, p.before.Failed, p.before.Calls)
+			if a.Failure != "" {
+				more += "; the last: " + a.Failure
+			}
+			more += "; see edgecache plugin failures " + r.asked.Plugin + " on that node"
+		}
+		r.update(func() { p.report.Calls, p.report.Failed, p.report.Warning = now.Calls, now.Failed, more })
+		if r.asked.Observe > 0 && rose(now, p.before) {
+			r.fail(p, fmt.Errorf("failures rose: %s", more))
+		}
+	}
+}
+
+// next returns the wanted version after this rollout. Only a rollback by one step drops
+// the present version from the history.
+func (r *run) next() wanted {
+	w := wanted{Sequence: r.base.Sequence + 1, Rollout: r.report.ID, Version: r.version, Earlier: r.base.Earlier}
+	switch {
+	case r.files == nil && !r.asked.ToFile:
+		w.Earlier = w.Earlier[1:]
+	case r.version != r.base.Version:
+		w.Earlier = slices.Concat([]version{r.base.Version}, w.Earlier[:min(len(w.Earlier), mostEarlier-1)])
+	}
+	return w
+}
+
+// finish gives the holds back, and confirms the version unless the rollout has failed.
+func (r *run) finish(failure error) {
+	m, w, state := r.member, r.base, registry.RolloutRefused
+	switch {
+	case failure == nil && r.asked.DryRun:
+		state = registry.RolloutTried
+	case failure == nil:
+		w, state = r.next(), registry.RolloutDone
+	case len(r.in(registry.NodeSwitched)) > 0:
+		state = registry.RolloutUndone
+	}
+	others := slices.DeleteFunc(slices.Clone(r.parts), func(p *part) bool { return p.ID == self || !p.Connected })
+	own := r.parts[slices.IndexFunc(r.parts, func(p *part) bool { return p.ID == self })]
+	if state == registry.RolloutDone { // see the package comment
+		each(others, func(_ int, p *part) { r.end(p, w) })
+		r.end(own, w)
+	} else {
+		each(append(others, own), func(_ int, p *part) { r.end(p, w) })
+	}
+	if state == registry.RolloutDone || state == registry.RolloutUndone {
+		m.uploads.drop(func(u *upload) bool { return u.sha256 == r.asked.SHA256 })
+	}
+	r.update(func() {
+		if r.files, r.tried, r.report.State = nil, nil, state; failure != nil {
+			r.report.Error = failure.Error()
+		} else if state == registry.RolloutDone {
+			r.report.Sequence = w.Sequence
+		}
+	})
+	m.options.Ended(r.snapshot())
+}
+
+// end tells a member the wanted version, and takes its hold away.
+func (r *run) end(p *part, w wanted) {
+	limit := changeLimit
+	if r.member.ctx.Err() != nil || !p.holds {
+		limit = briefLimit
+	}
+	_, err := r.call(context.Background(), p, limit, request{Step: stepEnd, Wanted: w})
+	r.update(func() {
+		switch {
+		case p.report.State != registry.NodeSwitched:
+		case err != nil:
+			p.report.State, p.report.Error = registry.NodeLost, cmp.Or(p.report.Error, err.Error())
+		case w.after(r.base):
+			p.report.State = registry.NodeConfirmed
+		default:
+			p.report.State = registry.NodeReturned
+		}
+	})
+}
