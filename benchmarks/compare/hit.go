@@ -80,7 +80,7 @@ func hitDocument(ctx context.Context, b *bench, peer func(*origin) (contender, e
 
 func hitNginx(ctx context.Context, b *bench) (result, error) {
 	return hitDocument(ctx, b, func(o *origin) (contender, error) {
-		url, err := b.nginxDocument(ctx, nginxSetup{label: "nginx", origin: o.address, directives: sendfile})
+		url, err := b.nginxDocument(ctx, nginxSetup{label: "nginx", origin: o.address})
 		return contender{"nginx", b.wrk(url)}, err
 	})
 }

@@ -47,13 +47,12 @@ func (b *bench) mirrors(ctx context.Context) (mirrors, error) {
 			return m, err
 		}
 		m.theirs, err = b.startNginx(ctx, nginxSetup{
-			label: "nginx-mirror", origin: origin, directives: sendfile + fmt.Sprintf(passingUpstream, origin), locations: passingLocation,
+			label: "nginx-mirror", origin: origin, directives: fmt.Sprintf(passingUpstream, origin), locations: passingLocation,
 		})
 		if err != nil {
 			return m, err
 		}
-		// With tcp_nopush, nginx holds some long answers up for about 50 ms, and leaves its core idle.
-		m.theirsLarge, err = b.startNginx(ctx, nginxSetup{label: "nginx-large", origin: origin, directives: "sendfile on;"})
+		m.theirsLarge, err = b.startNginx(ctx, nginxSetup{label: "nginx-large", origin: origin, directives: sendfile})
 		return m, err
 	})
 }

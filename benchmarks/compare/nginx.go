@@ -68,8 +68,10 @@ type nginxSetup struct {
 // gives it the queue that Go takes.
 const tunedListen = "reuseport deferred backlog=4096"
 
-// sendfile is how nginx's guide sends files.
-const sendfile = "sendfile on; tcp_nopush on;"
+// sendfile is nginx's faster setting for long answers only: at 1 KB it costs a
+// quarter more than a plain write. With tcp_nopush as well, nginx holds some long
+// answers up for about 50 ms, and leaves its core idle.
+const sendfile = "sendfile on;"
 
 // startNginx runs nginx and returns its host:port once that accepts connections.
 func (b *bench) startNginx(ctx context.Context, s nginxSetup) (string, error) {
