@@ -12,8 +12,8 @@ import (
 // A core is what all parts of a cache share. Each part embeds a pointer to it.
 //
 // A function whose name ends in Locked must be called with the order lock held.
-// The exceptions are methods of subscriptions, guards, turns, lists of names
-// and the refresher's list, which need the mutex of their type.
+// The exceptions are methods of subscriptions, lists of names and the refresher's
+// list, which need the mutex of their type.
 type core struct {
 	opts    Options
 	clock   *registry.Clock
@@ -29,8 +29,8 @@ type core struct {
 	// order is the order lock. It protects the fields below, flights, the
 	// entries that mem holds, changes of ups, and the fields for which a part
 	// says so. Whoever holds it may also take the locks of an upstream, its
-	// guard, the subscriptions and the refresher, but never the other way
-	// round.
+	// breaker and rate limiter, the subscriptions and the refresher, but never
+	// the other way round.
 	order   sync.Mutex
 	gens    generations
 	flights map[registry.Key]*flight

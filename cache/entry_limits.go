@@ -108,7 +108,7 @@ func (e *entry) left(age, ttl time.Duration) (left time.Duration, limited bool) 
 }
 
 // failing reports whether the registry fails, for the name of e or for all.
-func (u *upstream) failing(e *entry) bool { return e.fails > 0 || u.guard.open.Load() }
+func (u *upstream) failing(e *entry) bool { return e.fails > 0 || u.breaker.IsOpen() }
 
 // mayFallBack reports whether the registry's limits allow e as the answer after a
 // fetch that brought nothing in time. err is why, if the fetch has said so. A

@@ -3,6 +3,7 @@ package cache
 import (
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/breaker"
 	"github.com/edgecache/edgecache/internal/fleet/ask"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
@@ -105,13 +106,13 @@ func (c *Cache) account(u *upstream, name string) registry.Account {
 	if e := c.mem.peek(registry.Key{Registry: u.Name, Name: name}); e != nil {
 		st = c.describe(&a, u, e, now)
 	}
-	switch s := u.guard.status(); {
+	switch s := u.breaker.Status(); {
 	case st == stateExpired && u.lacks(name, now):
 		heard := time.Duration(u.list.heardAt.Load())
 		a = registry.Account{Registry: u.Name, State: "absent", Confirmed: c.witness(&byList, heard, now),
 			Fresh: c.bound(now+max(u.listLeft(now), 0), now, "watch"), Followers: []registry.Follower{{Kind: "watch", Node: c.opts.Node, Self: true, Live: true}}}
-	case a.Error == "" && st != stateFresh && s.breaker != "closed":
-		a.Error, a.NextTry = s.lastErr, new(c.times.wall(s.next).UTC())
+	case a.Error == "" && st != stateFresh && s.State != breaker.Closed:
+		a.Error, a.NextTry = s.LastError, new(c.times.wall(s.NextProbe).UTC())
 	}
 	a.Owner = c.peers.ownerName(u, name)
 	if a.State == "unknown" && a.Error != "" {

@@ -10,7 +10,7 @@ import (
 )
 
 // fills run the flights and make the calls to registries, within the bounds of
-// each registry's guard.
+// each registry's breaker.
 type fills struct {
 	*core
 	disk      *disk // nil: no store
@@ -42,7 +42,7 @@ func (fs *fills) fetchNow(ctx context.Context, u *upstream, name string, w wante
 		fs.leave(f)
 		switch {
 		case !ended:
-			if in := f.up.guard.turns.expected(&f.turn); in > 0 {
+			if in := f.up.limiter.Delay(&f.ticket); in > 0 {
 				out.err = f.up.calledLate(in)
 			}
 			return out, collapsed, false

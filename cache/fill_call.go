@@ -7,6 +7,7 @@ import (
 	"runtime/debug"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/ratelimit"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/fleet/ask"
 	"github.com/edgecache/edgecache/registry"
@@ -77,16 +78,16 @@ func transient(err *registry.UpstreamError) bool {
 	return err.Status < 400 || err.Status == 408 || err.Status >= 500
 }
 
-// askOnce makes one call to the registry, if the guard allows it.
+// askOnce makes one call to the registry, if the breaker allows it.
 func (fs *fills) askOnce(ctx context.Context, f *flight, have *registry.Record) reply {
 	u, name := f.up, f.key.Name
 	r := reply{asked: fs.now()}
-	if r.err = fs.awaitCall(ctx, u, &f.turn, f.insists, func() time.Duration { return time.Duration(f.until.Load()) - fs.now() }); r.err != nil {
+	if r.err = fs.awaitCall(ctx, u, &f.ticket, f.insists, func() time.Duration { return time.Duration(f.until.Load()) - fs.now() }); r.err != nil {
 		return r
 	}
 	call, cancel := context.WithTimeout(ctx, u.Timeout) // Timeout counts from here, not from the wait for the turn
 	defer cancel()
-	call, spared := registry.Sparing(u.guard.pacing(call, &f.turn))
+	call, spared := registry.Sparing(u.pacing(call, &f.ticket))
 	call, meter := registry.MeterAge(call)
 	r.asked = fs.now()
 	rec, err := callSource(fs.core, u, func() (*registry.Record, error) {
@@ -111,9 +112,9 @@ func (fs *fills) askOnce(ctx context.Context, f *flight, have *registry.Record) 
 	r.received = fs.now()
 	r.weigh(meter.Read(), r.received)
 	if spared() {
-		u.guard.turns.giveBack()
+		u.limiter.Refund()
 	}
-	u.guard.done(r.received, name, r.err)
+	u.breaker.Done(r.received, name, r.err)
 	if u.can.Exact { // a URL may hold a secret, and one that fails is no flaw of the origin's data
 		u.noteStatus(&r)
 	} else {
@@ -126,12 +127,12 @@ func (fs *fills) askOnce(ctx context.Context, f *flight, have *registry.Record) 
 // awaitCall waits for the next turn at the registry's rate, and then asks the
 // breaker. If the breaker is open, it does not wait at all, unless the caller
 // insists. It returns nil if the call may be made, and then the caller must report
-// the result to guard.done. An error that it returns is no failure of the registry.
-func (fs *fills) awaitCall(ctx context.Context, u *upstream, t *turn, insists bool, patience func() time.Duration) *registry.UpstreamError {
-	if in := u.guard.retryIn(fs.now()); in > time.Millisecond && !insists {
+// the result to breaker.Done. An error that it returns is no failure of the registry.
+func (fs *fills) awaitCall(ctx context.Context, u *upstream, t *ratelimit.Ticket, insists bool, patience func() time.Duration) *registry.UpstreamError {
+	if in := u.breaker.RetryIn(fs.now()); in > time.Millisecond && !insists {
 		return u.notAsked(in)
 	}
-	in, ok := u.guard.turns.await(ctx, t, patience)
+	in, ok := u.limiter.Wait(ctx, t, patience)
 	if err := ctx.Err(); err != nil { // nobody waits any more
 		return &registry.UpstreamError{Registry: u.Name, Err: err, Harmless: true}
 	}
@@ -139,7 +140,7 @@ func (fs *fills) awaitCall(ctx context.Context, u *upstream, t *turn, insists bo
 		fs.stats.late.Add(1)
 		return u.calledLate(in)
 	}
-	if ok, in := u.guard.allow(fs.now()); !ok && !insists {
+	if ok, in := u.breaker.Allow(fs.now()); !ok && !insists {
 		return u.notAsked(in)
 	}
 	return nil
@@ -168,7 +169,7 @@ func (u *upstream) check(rec *registry.Record) error {
 var errNoAnswer = errors.New("the adapter returned neither a record nor an error")
 
 // failure turns an error of an adapter into an UpstreamError, which tells the
-// guard and the caller what kind of failure it was.
+// breaker and the caller what kind of failure it was.
 func (u *upstream) failure(call context.Context, err error) *registry.UpstreamError {
 	if err == nil {
 		err = errNoAnswer

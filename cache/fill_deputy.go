@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/edgecache/edgecache/cache/internal/breaker"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -24,7 +25,7 @@ func (fs *fills) askOwnerOnly(ctx context.Context, f *flight, h holding, why str
 // the other node may reach the one that this node does not.
 func (fs *fills) askDeputy(ctx context.Context, f *flight, h holding, failed *registry.UpstreamError) (r reply, asOf registry.Position, ok bool) {
 	u := f.up
-	if f.forPeer || f.alone || u.can.Exact && failed.NameOnly || u.can.Local || u.Private || isLate(failed) || ofName(failed) && !noAnswer(failed) || ctx.Err() != nil {
+	if f.forPeer || f.alone || u.can.Exact && failed.NameOnly || u.can.Local || u.Private || isLate(failed) || breaker.IsNameError(failed) && !noAnswer(failed) || ctx.Err() != nil {
 		return r, 0, false
 	}
 	if _, ok := fs.peers.table().Registry(u.Name).Deputy(fs.peers.ownedKey(u, f.key.Name).Name); !ok || !fs.opts.Cluster.Synced() {

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/ratelimit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -21,9 +22,9 @@ type flight struct {
 	started time.Duration     // cache time when it started
 	done    chan struct{}     // closed after the result was stored
 	cancel  context.CancelFunc
-	turn    turn         // its place in the queue for calls, see turns
-	until   atomic.Int64 // the cache time until which somebody wants the result; written under the order lock
-	since   atomic.Int64 // the cache time from which somebody wants the registry's state; 0: any will do; written under the order lock
+	ticket  ratelimit.Ticket // its place in the queue for calls
+	until   atomic.Int64     // the cache time until which somebody wants the result; written under the order lock
+	since   atomic.Int64     // the cache time from which somebody wants the registry's state; 0: any will do; written under the order lock
 
 	alone     bool        // no other node can fetch the key for this one, see upstream.shareable
 	insists   bool        // the open breaker does not hold up its call
@@ -81,7 +82,7 @@ func (fs *fills) join(ctx context.Context, u *upstream, name string, w wanted) (
 		if since := f.since.Load(); w.notBefore != 0 && (since == 0 || int64(w.notBefore) > since) {
 			f.since.Store(int64(w.notBefore))
 		}
-		f.up.guard.turns.join(&f.turn, w.client)
+		f.up.limiter.Join(&f.ticket, w.client)
 		return f, true, f.started >= w.notBefore && (f.direct || w.notBefore == 0)
 	}
 	if held := fs.mem.peek(key); w.seen != mustFetch && held != nil && held != w.seen && w.notBefore == 0 && fs.freshLocked(held) {
@@ -103,7 +104,7 @@ func (fs *fills) join(ctx context.Context, u *upstream, name string, w wanted) (
 	f.direct = w.direct || f.alone || w.notBefore > 0 && u.reaches() || !fs.peers.asksOwner(u, name)
 	u.calls.Add(1)
 	h := fs.holdingLocked(f)
-	f.turn.client = w.client
+	f.ticket = ratelimit.TicketFor(w.client)
 	f.until.Store(int64(w.until))
 	f.since.Store(int64(w.notBefore))
 	flying, cancel := context.WithCancel(context.WithoutCancel(ctx)) // the flight outlives its first caller, and each of its steps has its own time limit

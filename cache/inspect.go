@@ -3,6 +3,7 @@ package cache
 import (
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/breaker"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -32,20 +33,20 @@ func (c *Cache) Registries() []registry.RegistryStatus {
 	all := c.ups.Load().all
 	out := make([]registry.RegistryStatus, 0, len(all))
 	for _, u := range all {
-		g := u.guard.status()
-		s := registry.RegistryStatus{Name: u.Name, Type: u.Type, Kind: u.Kind, State: "up", Breaker: g.breaker,
-			Services: int(max(c.mem.count(u.Name).Load(), 0)), LastError: g.lastErr, Calls: g.calls, Failures: g.failures}
+		g := u.breaker.Status()
+		s := registry.RegistryStatus{Name: u.Name, Type: u.Type, Kind: u.Kind, State: "up", Breaker: string(g.State),
+			Services: int(max(c.mem.count(u.Name).Load(), 0)), LastError: g.LastError, Calls: g.Calls, Failures: g.Failures}
 		leftOut, shown := u.flaws.status()
 		s.LeftOut, s.Flaws = leftOut, registry.JoinLines(shown)
 		ails := u.ails()
 		beyond, down := u.beyond(now)
 		switch {
-		case g.down():
+		case g.Down():
 			s.State = "down"
 		case down:
 			s.State, s.LastError = "down", beyond
-			if g.lastOK = time.Duration(u.old.newest.Load()); g.lastOK == 0 { // the guard has only heard the adapter
-				g.lastOK = -1
+			if g.LastSuccess = time.Duration(u.old.newest.Load()); g.LastSuccess == 0 { // the breaker has only heard the adapter
+				g.LastSuccess = -1
 			}
 		case beyond != "":
 			s.State, s.LastError = "degraded", beyond
@@ -58,12 +59,12 @@ func (c *Cache) Registries() []registry.RegistryStatus {
 		case u.fallbackReason() != "":
 			s.State, s.LastError = "degraded", u.fallbackReason()
 		}
-		if g.breaker != "closed" {
-			next := c.times.wall(g.next).UTC()
+		if g.State != breaker.Closed {
+			next := c.times.wall(g.NextProbe).UTC()
 			s.NextTry = &next
 		}
-		if g.lastOK >= 0 {
-			ok := c.times.wall(g.lastOK).UTC()
+		if g.LastSuccess >= 0 {
+			ok := c.times.wall(g.LastSuccess).UTC()
 			s.LastOK = &ok
 		}
 		u.mu.Lock()

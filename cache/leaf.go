@@ -9,7 +9,6 @@ import (
 
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/fleet/ask"
-	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -92,27 +91,22 @@ func (c *Cache) lookupYoung(ctx context.Context, q *registry.Query) (registry.An
 func (c *core) ask(ctx context.Context, u *upstream, q ask.Question) (ask.Answer, *registry.UpstreamError) {
 	call, cancel := context.WithTimeout(ctx, q.Patience+travelPatience)
 	defer cancel()
-	u.guard.calls.Add(1)
+	u.breaker.CountCall()
 	a, err := c.parent.Ask(call, q)
+	var failed *registry.UpstreamError
 	switch {
 	case err != nil:
-		return a, u.guard.failedAtParent(u.failure(call, err))
+		failed = u.failure(call, err)
 	case a.Failure != nil:
-		return a, u.guard.failedAtParent(u.failureOfParent(&a))
+		failed = u.failureOfParent(&a)
+	}
+	if failed != nil {
+		u.breaker.CountFailure(failed) // this breaker stays closed, because the parent has its own
+		return a, failed
 	}
 	a.Confirmed = min(a.Confirmed, c.now())
-	u.guard.heard(c.now())
+	u.breaker.Alive(c.now())
 	return a, nil
-}
-
-// failedAtParent notes a failure for the status, and returns it. It opens no breaker,
-// because the parent has its own.
-func (g *guard) failedAtParent(err *registry.UpstreamError) *registry.UpstreamError {
-	g.failures.Add(1)
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.lastErr = outbound.Redact(err.Error())
-	return err
 }
 
 var errParentOverrun = errors.New("it was invalidated or reloaded while the parent fetched it")

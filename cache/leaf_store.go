@@ -155,7 +155,7 @@ func (c *Cache) Pushed(a ask.Answer) {
 	a.Confirmed = min(a.Confirmed, c.now())
 	r := c.replyOfParent(u, &a, nil)
 	if r.err == nil { // while pushes keep its answers fresh, the leaf may never ask again
-		u.guard.heard(c.now())
+		u.breaker.Alive(c.now())
 	}
 	var out outcome
 	c.order.Lock()
@@ -232,7 +232,7 @@ func (c *Cache) recheck(only *upstream) {
 			continue
 		}
 		u.movedAt.Store(int64(c.now()) + 1)
-		u.guard.excused.Store(u.guard.failures.Load()) // no client may ask again, and a leaf does not probe
+		u.breaker.ExcuseFailures() // no client may ask again, and a leaf does not probe
 		c.order.Lock()
 		c.voidReceiptsLocked(u)
 		c.order.Unlock()

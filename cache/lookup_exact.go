@@ -29,7 +29,7 @@ type exactLookup struct {
 func (c *Cache) answerExact(ctx context.Context, u *upstream, q *registry.Query, e *entry, until time.Duration, f *found) {
 	l := exactLookup{Cache: c, u: u, q: q, until: until, held: e}
 	if e == nil || !e.known() {
-		l.readDisk(ctx, q.OnlyCached || u.guard.open.Load())
+		l.readDisk(ctx, q.OnlyCached || u.breaker.IsOpen())
 	}
 	now := l.weigh()
 	switch {
@@ -80,7 +80,7 @@ func (l *exactLookup) serveHeld(now time.Duration, d registry.Details, f *found)
 // a try. An invalidation since then may stand for a write, and so for an origin that is back.
 func (l *exactLookup) pausing(now time.Duration) bool {
 	u, e := l.u, l.held
-	if !u.backingOff(e, now) && (u.guard.retryIn(now) <= time.Millisecond || u.shareable(e.key.Name, e) && l.peers.ownerReaches(u, e.key.Name)) {
+	if !u.backingOff(e, now) && (u.breaker.RetryIn(now) <= time.Millisecond || u.shareable(e.key.Name, e) && l.peers.ownerReaches(u, e.key.Name)) {
 		return false
 	}
 	l.order.Lock()

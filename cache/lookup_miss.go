@@ -15,7 +15,7 @@ func (c *Cache) answerMiss(ctx context.Context, u *upstream, q *registry.Query, 
 	disk := diskUnasked
 	if c.disk != nil && (e == nil || !e.known()) && !u.lacks(q.Name, now) {
 		var got *entry
-		patient := q.OnlyCached || u.guard.open.Load() || u.backingOff(e, now)
+		patient := q.OnlyCached || u.breaker.IsOpen() || u.backingOff(e, now)
 		if got, disk = c.disk.lookup(ctx, u, q.Name, patient, until); got != nil {
 			c.answerFromDisk(ctx, u, q, got, until, f)
 			return
@@ -113,7 +113,7 @@ func (c *Cache) answerUnasked(u *upstream, q *registry.Query, e *entry, usable b
 	case u.backingOff(e, now) && c.answerBackingOff(u, q, e, usable, now, f):
 		return true
 	}
-	if in := u.guard.retryIn(now); in > time.Millisecond && !c.peers.ownerReaches(u, q.Name) &&
+	if in := u.breaker.RetryIn(now); in > time.Millisecond && !c.peers.ownerReaches(u, q.Name) &&
 		(usable || c.opts.Cluster == nil || e != nil && e.known() && !c.peers.asksOwner(u, q.Name)) {
 		f.fail(u.notAsked(in), in)
 		f.tooOld(e, usable)

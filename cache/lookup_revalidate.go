@@ -28,8 +28,8 @@ func (c *Cache) answerStale(ctx context.Context, u *upstream, q *registry.Query,
 	case u.backingOff(e, now):
 		f.serveStale(e, st, age, now, registry.DetailSIE)
 		return
-	case u.guard.open.Load() && !c.peers.ownerReaches(u, e.key.Name):
-		if u.guard.retryIn(now) <= time.Millisecond || c.peers.asksOwner(u, e.key.Name) {
+	case u.breaker.IsOpen() && !c.peers.ownerReaches(u, e.key.Name):
+		if u.breaker.RetryIn(now) <= time.Millisecond || c.peers.asksOwner(u, e.key.Name) {
 			c.fills.fetchSoon(u, e.key.Name, mustFetch) // the breaker lets one call through for each pause, to see whether the registry is back
 		}
 		f.serveStale(e, st, age, now, registry.DetailSIE)

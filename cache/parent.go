@@ -179,7 +179,7 @@ func (c *core) vouch(u *upstream, e *entry, served bool, now time.Duration, a *a
 	}
 	a.Windows = ask.Windows{Fresh: w.ttl, Revalidate: w.swr, Serve: w.sie, OnError: w.onError, Ends: w.ends}
 	if a.Stale && (u.failing(e) || e.empties > 0 || e.behindSince > 0 || st == stateFresh) {
-		a.RetryIn = max(e.nextTry-now, u.guard.retryIn(now), time.Millisecond)
+		a.RetryIn = max(e.nextTry-now, u.breaker.RetryIn(now), time.Millisecond)
 	}
 	return true
 }

@@ -30,7 +30,7 @@ func newRefresher(c *core) *refresher {
 
 // refreshAhead fetches an entry in use that will soon be stale, once.
 func (r *refresher) refreshAhead(u *upstream, e *entry, now time.Duration) {
-	if e.flags.Load()&refreshBegun != 0 || u.guard.open.Load() || u.backingOff(e, now) || e.flags.Or(refreshBegun)&refreshBegun != 0 {
+	if e.flags.Load()&refreshBegun != 0 || u.breaker.IsOpen() || u.backingOff(e, now) || e.flags.Or(refreshBegun)&refreshBegun != 0 {
 		return
 	}
 	r.stats.refreshes.Add(1)
@@ -246,7 +246,7 @@ func (r *refresher) wanted(u *upstream, item dueItem, now time.Duration) bool {
 		r.putLocked(e, now+max(e.ttl, e.watch.interval()))
 		return false
 	}
-	if in := u.guard.retryIn(now); in > time.Millisecond && !r.asksOwner(u, item.key.Name) {
+	if in := u.breaker.RetryIn(now); in > time.Millisecond && !r.asksOwner(u, item.key.Name) {
 		r.putLocked(e, now+max(in, jittered(u.policy.Recheck.Min)))
 		return false
 	}

@@ -142,7 +142,7 @@ func (c *Cache) install(old, us *upstreams, use func()) (changed []*upstream) {
 		u.lapsedFeed.Store(was.lapsedFeed.Load())
 		if was.sameAs(u) {
 			u.identitySince = was.identitySince
-			u.guard.inherit(was.guard)
+			u.breaker.Inherit(was.breaker)
 			u.prober.inherit(&was.prober)
 			u.lost.Store(was.lost.Load())
 			u.list.inherit(&was.list)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/ratelimit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -34,14 +35,14 @@ func (c *Cache) Sample(n int, wanted func(registry.Key) bool) (records []*regist
 // registry's breaker is open, or the turn would not come before ctx ends.
 func (c *Cache) AwaitTurn(ctx context.Context, registryName string) (call context.Context, ok bool) {
 	u := c.ups.Load().byName[registryName]
-	if u == nil || u.guard.open.Load() {
+	if u == nil || u.breaker.IsOpen() {
 		return ctx, false
 	}
 	deadline, bounded := ctx.Deadline()
 	if !bounded {
 		deadline = time.Now().Add(u.Timeout)
 	}
-	t := &turn{}
-	_, ok = u.guard.turns.await(ctx, t, func() time.Duration { return time.Until(deadline) })
-	return u.guard.pacing(ctx, t), ok && ctx.Err() == nil
+	t := &ratelimit.Ticket{}
+	_, ok = u.limiter.Wait(ctx, t, func() time.Duration { return time.Until(deadline) })
+	return u.pacing(ctx, t), ok && ctx.Err() == nil
 }

@@ -4,12 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/breaker"
+	"github.com/edgecache/edgecache/cache/internal/ratelimit"
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/duty"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -22,7 +26,6 @@ type upstream struct {
 	can    registry.Capabilities
 	parts  []*upstream  // of a merge; the earlier ones win
 	self   [1]*upstream // this upstream alone, as the order for a lookup that names it
-	guard  *guard
 	flaws  flaws
 	list   nameList
 	tags   listedTags
@@ -30,6 +33,9 @@ type upstream struct {
 	old    oldAnswers
 	prober prober
 	writes writeGroups
+
+	breaker *breaker.Breaker
+	limiter *ratelimit.Limiter // nil: the rate is not limited
 
 	lost    atomic.Pointer[string] // why the other nodes do this one's work for the registry; nil: they do not
 	movedAt atomic.Int64           // the cache time at which the owners of its names last changed
@@ -81,7 +87,12 @@ func (c *Cache) newUpstream(r Registry, p Policy) *upstream {
 		perSecond, u.policy.Recheck.Max = 0, u.policy.Recheck.Min
 	}
 	u.list.interval = max(listInterval, 2*u.can.Interval)
-	u.guard = newGuard(u.policy.Recheck, perSecond, func(up bool) { c.registryChanged(u, up) }, c.watches.wakeSettler)
+	u.limiter = ratelimit.New(perSecond)
+	u.breaker = breaker.New(breaker.Options{
+		Backoff:   retry.Backoff{Min: u.policy.Recheck.Min, Max: u.policy.Recheck.Max, Jitter: retryJitter},
+		OnChange:  func(closed bool) { c.registryChanged(u, closed) },
+		OnFailing: c.watches.wakeSettler,
+	})
 	u.warm = newWarmSet(&r)
 	return u
 }
@@ -159,10 +170,31 @@ func (u *upstream) localNames(asked []string) []string {
 	return names
 }
 
+// clientOf returns the client of a query, as the rate limiter tells clients apart.
+func clientOf(q *registry.Query) netip.Addr {
+	if q.Attrs == nil {
+		return netip.Addr{}
+	}
+	return ratelimit.ClientOf(q.Attrs.ClientIP())
+}
+
+// pacing returns a context in which a source can count further requests of the call
+// that had this ticket, see [registry.Pace].
+func (u *upstream) pacing(ctx context.Context, t *ratelimit.Ticket) context.Context {
+	return registry.Pacing(ctx, func(ctx context.Context, timeout time.Duration) {
+		if u.limiter.Charge(ctx, t, timeout); ctx.Err() == nil {
+			u.breaker.CountCall()
+		}
+	})
+}
+
+// errBreakerOpen is why a call was not made.
+var errBreakerOpen = errors.New("not asked: it failed too often lately")
+
 // notAsked returns the error for a call that the open breaker forbids.
 func (u *upstream) notAsked(retryIn time.Duration) *registry.UpstreamError {
 	err := errBreakerOpen
-	if last := u.guard.status().lastErr; last != "" {
+	if last := u.breaker.Status().LastError; last != "" {
 		err = fmt.Errorf("%w; the last error: %s", errBreakerOpen, last)
 	}
 	return &registry.UpstreamError{Registry: u.Name, Err: err, RetryAfter: retryIn, Harmless: true}
@@ -192,7 +224,7 @@ func isLate(err *registry.UpstreamError) bool {
 // owners have changed, or the name was invalidated, a fetch may begin at once.
 func (u *upstream) backingOff(e *entry, now time.Duration) bool {
 	return e != nil && e.fails > 0 && now < e.nextTry && e.flags.Load()&retryDue == 0 &&
-		e.failedAt > time.Duration(max(u.guard.closedAt.Load(), u.movedAt.Load()-1))
+		e.failedAt > max(u.breaker.ClosedAt(), time.Duration(u.movedAt.Load()-1))
 }
 
 // upstreams are the registries of one configuration.

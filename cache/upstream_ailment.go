@@ -55,10 +55,10 @@ func (u *upstream) degraded(now time.Duration) (reasons []string) {
 	}
 	ails := u.ails()
 	beyond, down := u.beyond(now)
-	switch s := u.guard.status(); {
-	case s.down() && s.lastOK >= 0:
-		say(" down %s: %s", (now - s.streak.began).Round(time.Second), cmp.Or(ails, u.unreached()))
-	case s.down():
+	switch s := u.breaker.Status(); {
+	case s.Down() && s.LastSuccess >= 0:
+		say(" down %s: %s", (now - s.Streak.Began).Round(time.Second), cmp.Or(ails, u.unreached()))
+	case s.Down():
 		say(" down: %s", cmp.Or(ails, u.unreached()))
 	case down:
 		say(" down: %s", beyond)

@@ -13,7 +13,7 @@ import (
 
 // An adapter may answer each call although nothing answers beyond it: it has a
 // copy of its own, it asks a cache in between, or each name has its own server.
-// The guard sees no failure then, but the operator must be told.
+// The breaker sees no failure then, but the operator must be told.
 
 // oldAnswers notes until when a registry counts as giving answers that are not
 // fresh. Without further calls nobody would notice the end of that, so it lapses.

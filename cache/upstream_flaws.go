@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/breaker"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -137,7 +138,7 @@ func (f *flaws) noteReply(name string, r *reply, foreign bool) {
 		f.note(name, describeFlaws(r.rec.Flaws))
 	case r.err == nil: // the name is gone, or its record was confirmed, which never happens to one with flaws: see registry.Revision.Incomplete
 		f.note(name, "")
-	case r.err != nil && ofName(r.err):
+	case r.err != nil && breaker.IsNameError(r.err):
 		f.note(name, clipped(r.err.Err.Error()))
 		f.noteFailed(name, r.err, foreign)
 	}
@@ -173,22 +174,4 @@ func (f *flaws) status() (names int, shown []string) {
 	}
 	slices.Sort(shown)
 	return len(shown), shown[:min(len(shown), shownFlaws)]
-}
-
-// ofName reports whether a failure concerns one name alone, because the
-// registry itself answered. Some codes concern the whole registry: those with
-// which gateways report that it cannot be reached, refused credentials, and too
-// many requests.
-func ofName(err *registry.UpstreamError) bool {
-	if err.NameOnly {
-		return true
-	}
-	if err.Harmless || err.Timeout || err.Status == 0 {
-		return false
-	}
-	switch err.Status {
-	case 401, 403, 429, 502, 503, 504:
-		return false
-	}
-	return true
 }

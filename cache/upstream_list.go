@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/ratelimit"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -77,12 +78,12 @@ func (l *nameList) indexNow() uint64 {
 func (ls *lists) followList(u *upstream) {
 	watcher := u.Source.(registry.ListWatcher)
 	for fails := 0; u.ctx.Err() == nil; {
-		if in := u.guard.retryIn(ls.now()); in > 0 {
+		if in := u.breaker.RetryIn(ls.now()); in > 0 {
 			if retry.Sleep(u.ctx, in+jittered(u.policy.Recheck.Min)) != nil {
 				return
 			}
 		}
-		if ok, _ := u.guard.allow(ls.now()); !ok {
+		if ok, _ := u.breaker.Allow(ls.now()); !ok {
 			continue
 		}
 		asOf := ls.position()
@@ -94,7 +95,7 @@ func (ls *lists) followList(u *upstream) {
 			r.weigh(meter.Take(), now)
 			asOf = ls.place(u, &r, asOf)
 			fails = 0
-			u.guard.heard(now)
+			u.breaker.Alive(now)
 			u.list.ailment.note(nil)
 			u.list.heardAt.Store(int64(r.confirmedAt()))
 			u.list.doubted.Store(false)
@@ -293,15 +294,15 @@ func (ls *lists) runListLoad(u *upstream, done chan struct{}) {
 	close(done)
 }
 
-// askList makes one call for the list, if the guard allows it. It also returns
+// askList makes one call for the list, if the breaker allows it. It also returns
 // how old the list was already when it came.
 func (ls *lists) askList(u *upstream) (names []string, e registry.Evidence, partial bool, up *registry.UpstreamError) {
-	if up := ls.fills.awaitCall(ls.ctx, u, &turn{}, false, u.fillBudget); up != nil {
+	if up := ls.fills.awaitCall(ls.ctx, u, &ratelimit.Ticket{}, false, u.fillBudget); up != nil {
 		return nil, e, false, up
 	}
 	ctx, cancel := context.WithTimeout(ls.ctx, u.Timeout)
 	defer cancel()
-	ctx, meter := registry.MeterAge(u.guard.pacing(ctx, &turn{}))
+	ctx, meter := registry.MeterAge(u.pacing(ctx, &ratelimit.Ticket{}))
 	if u.list.lastInvalidation.Load() > u.list.listedAsOf.Load() {
 		ctx = ls.readThrough(ctx, u, 0)
 	}
@@ -314,6 +315,6 @@ func (ls *lists) askList(u *upstream) (names []string, e registry.Evidence, part
 		up = u.failure(ctx, err)
 	}
 	u.flaws.note(ofList, lacks)
-	u.guard.done(ls.now(), "", up)
+	u.breaker.Done(ls.now(), "", up)
 	return names, meter.Read(), partial, up
 }

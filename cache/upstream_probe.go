@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/breaker"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -34,6 +36,8 @@ const (
 
 // A prober decides when to probe one registry, and what the result means.
 type prober struct {
+	loggedDown atomic.Bool // the log says that the registry is down
+
 	mu       sync.Mutex // protects the fields below
 	names    []string   // names for which there was an answer lately
 	busy     bool
@@ -42,7 +46,7 @@ type prober struct {
 	took     time.Duration // how long the last successful probe took
 	decided  time.Duration // when the last decisive probe ended
 	fails    int           // checks in a row
-	failures uint64        // those that the guard had counted when the last probe ended
+	failures uint64        // those that the breaker had counted when the last probe ended
 }
 
 // A probe is a call that shows whether a registry answers. Unless it is decisive,
@@ -71,21 +75,22 @@ func (p *prober) inherit(old *prober) {
 	old.mu.Lock()
 	defer old.mu.Unlock()
 	p.names, p.took, p.fails, p.failures = slices.Clone(old.names), old.took, old.fails, old.failures
+	p.loggedDown.Store(old.loggedDown.Load())
 }
 
 // probeIfDue begins a probe if one is due, and notices one that hangs. It returns
 // how soon a node without a cluster must call it again.
 func (ws *watches) probeIfDue(u *upstream, shared bool, now time.Duration) (again time.Duration) {
-	p, s := &u.prober, u.guard.status()
+	p, s := &u.prober, u.breaker.Status()
 	shared = shared && !u.can.Local || u.lost.Load() != nil
 	watches, reaches := u.watchesUnseen(), u.reaches()
 	p.mu.Lock()
-	hangs := shared && p.doubted != 0 && (p.busy || s.breaker != "closed") && now-p.doubted >= max(lostAfter, 2*p.took)
+	hangs := shared && p.doubted != 0 && (p.busy || s.State != breaker.Closed) && now-p.doubted >= max(lostAfter, 2*p.took)
 	again = forever
 	if watches && !shared && len(p.names) > 0 {
-		again = max(s.lastOK, p.last) + quietFor - now
+		again = max(s.LastSuccess, p.last) + quietFor - now
 	}
-	idle, doubtful := now-p.last, s.failures != p.failures && (!u.can.Exact || s.streak.fails > 0)
+	idle, doubtful := now-p.last, s.Failures != p.failures && (!u.can.Exact || s.Streak.Failures > 0)
 	check := reaches && (p.fails > 0 && idle >= 0 || again <= 0) ||
 		shared && (idle >= checkEvery && (watches || !reaches) || reaches && doubtful && idle >= settleEvery)
 	next := probe{decisive: p.decisiveLocked(&s, u.policy.Recheck, now), shared: shared}
@@ -97,7 +102,7 @@ func (ws *watches) probeIfDue(u *upstream, shared bool, now time.Duration) (agai
 	if due {
 		p.busy, p.doubted = true, cmp.Or(p.doubted, now)
 	}
-	if p.busy || p.fails > 0 || s.streak.fails > 0 || u.guard.logged.Load() {
+	if p.busy || p.fails > 0 || s.Streak.Failures > 0 || p.loggedDown.Load() {
 		again = 0
 	}
 	p.mu.Unlock()
@@ -112,17 +117,17 @@ func (ws *watches) probeIfDue(u *upstream, shared bool, now time.Duration) (agai
 
 // decisiveLocked reports whether failed calls leave it open for too long whether
 // the registry is down, or whether it is back. Checks that fail settle that anyway.
-func (p *prober) decisiveLocked(s *guardStatus, r Recheck, now time.Duration) bool {
-	if s.streak.fails == 0 || p.fails > 0 || now-s.streak.began < silentAfter || now-p.decided < max(silentAfter, r.Min) {
+func (p *prober) decisiveLocked(s *breaker.Status, r Recheck, now time.Duration) bool {
+	if s.Streak.Failures == 0 || p.fails > 0 || now-s.Streak.Began < silentAfter || now-p.decided < max(silentAfter, r.Min) {
 		return false
 	}
-	return s.streak.fails > 1 && !s.silent() || now-s.streak.lastCall > 2*r.Max
+	return s.Streak.Failures > 1 && !s.Silent() || now-s.Streak.Last > 2*r.Max
 }
 
 // nameLocked returns what to ask for. A name that works is best, since it tells a
 // broken name from a broken registry. The list does too, but costs more.
-func (p *prober) nameLocked(u *upstream, s *guardStatus, decisive bool) string {
-	failed := s.streak.failed
+func (p *prober) nameLocked(u *upstream, s *breaker.Status, decisive bool) string {
+	failed := s.Streak.LastName
 	switch others := slices.DeleteFunc(slices.Clone(p.names), func(name string) bool { return name == failed }); {
 	case len(others) > 0:
 		return others[p.fails%len(others)]
@@ -130,7 +135,7 @@ func (p *prober) nameLocked(u *upstream, s *guardStatus, decisive bool) string {
 		return ""
 	case u.can.Exact:
 		return failed
-	case decisive && (failed == "" || u.can.List && s.breaker == "closed"):
+	case decisive && (failed == "" || u.can.List && s.State == breaker.Closed):
 		return ""
 	case decisive || len(p.names) > 0:
 		return failed
@@ -153,11 +158,11 @@ func (ws *watches) probe(u *upstream, pr probe) {
 		_, _, _, r.err = ws.lists.askList(u)
 	}
 	u.noteStillLost(r.err)
-	switch answered, down := u.prober.note(pr, &r, ws.now(), u.guard.failures.Load()); {
+	switch answered, down := u.prober.note(pr, &r, ws.now(), u.breaker.Status().Failures); {
 	case down && pr.shared && !pr.decisive:
 		ws.loseRegistry(u, clipped(r.err.Err.Error()))
 	case down:
-		u.guard.noteSilent()
+		u.breaker.ConfirmStreak()
 	case answered && u.lost.Swap(nil) != nil:
 		ws.opts.Logger.Info("registry reached again: this node takes its work back", "registry", u.Name)
 	}
@@ -190,7 +195,7 @@ func (p *prober) note(pr probe, r *reply, now time.Duration, failures uint64) (a
 	defer p.mu.Unlock()
 	p.busy, p.last, p.failures = false, now, failures
 	switch err := r.err; {
-	case pr.decisive: // a peer may have answered, so only the guard knows whether the registry has
+	case pr.decisive: // a peer may have answered, so only the breaker knows whether the registry has
 		p.decided, p.doubted = now, 0
 		return false, err == nil || !err.Harmless
 	case err == nil || err.NameOnly:
@@ -199,7 +204,7 @@ func (p *prober) note(pr probe, r *reply, now time.Duration, failures uint64) (a
 			p.doubted = 0
 		}
 		return false, false
-	case pr.shared && (!ofName(err) || len(p.names) >= lostAfterChecks) || !pr.shared && noAnswer(err):
+	case pr.shared && (!breaker.IsNameError(err) || len(p.names) >= lostAfterChecks) || !pr.shared && noAnswer(err):
 		p.fails++
 		p.last += err.RetryAfter
 		if down = p.fails >= lostAfterChecks; down && !pr.shared { // from here on, any call that succeeds ends the outage

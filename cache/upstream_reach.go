@@ -7,7 +7,7 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// This file acts on what the guard and the prober have found out.
+// This file acts on what the breaker and the prober have found out.
 
 // reaches reports whether this node can work for others.
 func (u *upstream) reaches() bool { return u.unreached() == "" }
@@ -17,23 +17,23 @@ func (u *upstream) unreached() string {
 	if why := u.lost.Load(); why != nil {
 		return *why
 	}
-	if s := u.guard.status(); s.down() {
-		return cmp.Or(clipped(strings.TrimPrefix(s.lastErr, "registry "+u.Name+": ")), errBreakerOpen.Error())
+	if s := u.breaker.Status(); s.Down() {
+		return cmp.Or(clipped(strings.TrimPrefix(s.LastError, "registry "+u.Name+": ")), errBreakerOpen.Error())
 	}
 	return ""
 }
 
 // noteState acts on the news that a registry is down or up.
 func (ws *watches) noteState(u *upstream) {
-	s := u.guard.status()
-	down := s.silent()
+	s := u.breaker.Status()
+	down := s.Silent()
 	if down || u.lost.Load() != nil {
 		ws.doubtList(u)
 	}
 	switch {
-	case u.guard.logged.Swap(down) == down:
+	case u.prober.loggedDown.Swap(down) == down:
 	case down:
-		ws.opts.Logger.Warn("registry down", "registry", u.Name, "err", s.lastErr)
+		ws.opts.Logger.Warn("registry down", "registry", u.Name, "err", s.LastError)
 		if u.watchesUnseen() { // a watch that is not synced confirms nothing, and keeps its back-off
 			ws.endWatches(u, func(w *watch) bool { return w.synced.Load() > 0 })
 		}

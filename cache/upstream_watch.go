@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/ratelimit"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -217,14 +218,14 @@ func (ws *watches) endWatch(w *watch) {
 func (ws *watches) runWatch(ctx context.Context, w *watch) {
 	u := w.up
 	for fails := 0; ctx.Err() == nil; {
-		if in := u.guard.retryIn(ws.now()); in > 0 {
+		if in := u.breaker.RetryIn(ws.now()); in > 0 {
 			// While the breaker is open, a single call probes the registry. A
 			// lookup makes it, or the first watch that wakes up.
 			if retry.Sleep(ctx, in+jittered(u.policy.Recheck.Min)) != nil {
 				return
 			}
 		}
-		if ok, _ := u.guard.allow(ws.now()); !ok {
+		if ok, _ := u.breaker.Allow(ws.now()); !ok {
 			continue
 		}
 		started := ws.now()
@@ -265,11 +266,11 @@ func (ws *watches) watchOnce(ctx context.Context, w *watch) error {
 		ws.watchChanged(w, false)
 	})
 	defer silence.Stop()
-	call, meter := registry.MeterAge(u.guard.pacing(ws.withUse(ctx, w), &turn{}))
+	call, meter := registry.MeterAge(u.pacing(ws.withUse(ctx, w), &ratelimit.Ticket{}))
 	emit := func(ev registry.Event) {
 		was, _ := w.progress(ws.now())
 		if !ofAll(ev) || w.synced.Load() > 0 {
-			u.guard.heard(ws.now())
+			u.breaker.Alive(ws.now())
 		}
 		ws.applyEvent(w, ev, meter.Of(ev))
 		if w.synced.Load() > 0 {
@@ -286,12 +287,12 @@ func (ws *watches) watchOnce(ctx context.Context, w *watch) error {
 	return err
 }
 
-// watchFailed tells the guard that a watch has ended, and returns the reason.
+// watchFailed tells the breaker that a watch has ended, and returns the reason.
 func (u *upstream) watchFailed(now time.Duration, err error) *registry.UpstreamError {
 	if err == nil {
 		err = errors.New("the watch ended")
 	}
 	failed := u.failure(u.ctx, err)
-	u.guard.done(now, "", failed)
+	u.breaker.Done(now, "", failed)
 	return failed
 }

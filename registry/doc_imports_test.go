@@ -163,6 +163,8 @@ func TestRulesOfImports(t *testing.T) {
 		{"cache", "internal/base/retry", true}, {"registry", "internal/base/retry", false}, {"internal/base/retry", "cache", false}, {"internal/model/expr", "registry", true},
 		{"internal/node", "http", true}, {"http", "internal/node", false}, {"internal/node", "cmd/edgecache/load", false}, {"cache", "internal/testkit", false},
 		{"internal/plugin/builtin", "wasm-examples", true}, {"plugins/guest", "wasm-examples", false},
+		{"cache", "cache/internal/breaker", true}, {"cache/internal/breaker", "cache", false}, {"cache/internal/ratelimit", "http", false},
+		{"cache/internal/generation", "registry", true}, {"cache/internal/subscription", "cache", false},
 		{"client", "registry", true}, {"client", "cache", false}, {"client/grpcresolver", "client", true}, {"client/grpcresolver", "internal/base/retry", false},
 	} {
 		if got := mayImport(rule.pkg, rule.dep); got != rule.want {

@@ -1,4 +1,4 @@
-package cache
+package ratelimit
 
 import (
 	"math/rand/v2"
@@ -6,10 +6,10 @@ import (
 	"testing"
 )
 
-func TestALineServesOneOfEachClientInARound(t *testing.T) {
-	var l line
+func TestAQueueServesOneOfEachClientInARound(t *testing.T) {
+	var q queue
 	greedy, a, b := netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("192.0.2.2"), netip.MustParseAddr("192.0.2.3")
-	add := func(c netip.Addr) { l.add(&turn{client: c}, l.roundOf(c)) }
+	add := func(c netip.Addr) { q.add(&Ticket{client: c}) }
 	for range 4 {
 		add(greedy)
 	}
@@ -17,37 +17,37 @@ func TestALineServesOneOfEachClientInARound(t *testing.T) {
 	add(a)
 	add(b)
 	for i, want := range []netip.Addr{greedy, a, b, greedy, a, greedy} {
-		if got := l.take().client; got != want {
-			t.Errorf("turn %d is that of %v, want %v", i, got, want)
+		if got := q.pop().client; got != want {
+			t.Errorf("ticket %d is that of %v, want %v", i, got, want)
 		}
 		if i == 0 {
 			add(greedy) // greedy has had its turn in this round, so this one comes after all others
 		}
 	}
-	if l.waiting != 2 {
-		t.Errorf("%d wait, want 2", l.waiting)
+	if q.waiting != 2 {
+		t.Errorf("%d wait, want 2", q.waiting)
 	}
 }
 
-// Turns enter, leave and are served at random. The line must always count those
+// Tickets enter, leave and are served at random. The queue must always count those
 // up to a round correctly, and must not remember clients that no longer wait.
-func TestALineCountsWhoIsBefore(t *testing.T) {
-	var l line
-	var waiting []*turn
+func TestAQueueCountsWhoIsBefore(t *testing.T) {
+	var q queue
+	var waiting []*Ticket
 	random := rand.New(rand.NewPCG(1, 2))
 	for step := range 20_000 {
 		switch {
 		case len(waiting) < 300 && random.IntN(2) == 0:
 			client := netip.AddrFrom4([4]byte{10, 0, 0, byte(random.ExpFloat64() * 20)})
-			n := &turn{client: client}
-			l.add(n, l.roundOf(client))
+			n := &Ticket{client: client}
+			q.add(n)
 			waiting = append(waiting, n)
 		case len(waiting) > 0 && random.IntN(4) == 0:
 			i := random.IntN(len(waiting))
-			l.remove(waiting[i])
+			q.remove(waiting[i])
 			waiting = append(waiting[:i], waiting[i+1:]...)
 		case len(waiting) > 0:
-			next := l.take()
+			next := q.pop()
 			for i, w := range waiting {
 				if w == next {
 					waiting = append(waiting[:i], waiting[i+1:]...)
@@ -65,17 +65,17 @@ func TestALineCountsWhoIsBefore(t *testing.T) {
 				want++
 			}
 		}
-		if got := l.upTo(of); got != want || l.waiting != len(waiting) {
-			t.Fatalf("step %d: %d up to round %d of %d, want %d of %d", step, got, of, l.waiting, want, len(waiting))
+		if got := q.waitingUpTo(of); got != want || q.waiting != len(waiting) {
+			t.Fatalf("step %d: %d up to round %d of %d, want %d of %d", step, got, of, q.waiting, want, len(waiting))
 		}
-		if len(l.newest) > 256 {
-			t.Fatalf("%d clients are known", len(l.newest))
+		if len(q.newest) > 256 {
+			t.Fatalf("%d clients are known", len(q.newest))
 		}
 	}
-	for l.waiting > 0 {
-		l.take()
+	for q.waiting > 0 {
+		q.pop()
 	}
-	if l.rounds != nil || l.newest != nil {
-		t.Errorf("an empty line keeps %d rounds and %d clients", len(l.rounds), len(l.newest))
+	if q.rounds != nil || q.newest != nil {
+		t.Errorf("an empty queue keeps %d rounds and %d clients", len(q.rounds), len(q.newest))
 	}
 }
