@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/edgecache/edgecache/cache/internal/generation"
 	"github.com/edgecache/edgecache/internal/base/workers"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -58,7 +59,7 @@ func New(o Options) (*Cache, error) {
 	c.logged = &registry.Confirmation{Members: 1, Confirmed: self, Fenced: nobody, Pending: nobody}
 	c.unlogged = &registry.Confirmation{Members: 1, Confirmed: nobody, Fenced: nobody, Pending: self}
 	c.makeParts()
-	c.gens = newGenerations(c.fence.journal.Position(), func(name string) bool { return c.ups.Load().foldsCase(name) })
+	c.gens = generation.NewTable(c.fence.journal.Position(), func(name string) bool { return c.ups.Load().foldsCase(name) })
 	if c.derived, err = newDerivedTable(&c.core); err != nil {
 		return nil, fmt.Errorf("memory tier: %w", err)
 	}

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/generation"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -32,7 +33,7 @@ type core struct {
 	// breaker and rate limiter, the subscriptions and the refresher, but never
 	// the other way round.
 	order   sync.Mutex
-	gens    generations
+	gens    *generation.Table
 	flights map[registry.Key]*flight
 	closed  bool
 
@@ -60,14 +61,14 @@ func (c *core) isMirror(registryName string) bool {
 func (c *core) position() registry.Position {
 	c.order.Lock()
 	defer c.order.Unlock()
-	return c.gens.position
+	return c.gens.Position()
 }
 
 // takePosition takes the next position, for an event that invalidates nothing.
 func (c *core) takePosition() registry.Position {
 	c.order.Lock()
 	defer c.order.Unlock()
-	return c.gens.next()
+	return c.gens.Next()
 }
 
 // spawn starts a goroutine that Close waits for. It returns false, and starts

@@ -40,7 +40,7 @@ func (d *disk) compareIdentities() {
 		if shape == u.shape {
 			u.identitySince = since
 		} else {
-			u.identitySince, same = d.gens.next(), false
+			u.identitySince, same = d.gens.Next(), false
 		}
 		d.order.Unlock()
 		same = same && slices.Contains(known, u.Name)

@@ -134,7 +134,7 @@ func (p *diskPage) add(u *upstream, s *registry.Stored) bool {
 	}
 	d.order.Lock()
 	held := d.mem.peek(key)
-	mode, _ := d.judgeStoredLocked(u, s, d.gens.position)
+	mode, _ := d.judgeStoredLocked(u, s, d.gens.Position())
 	d.order.Unlock()
 	if held != nil && held.known() {
 		if _, listed := slices.BinarySearchFunc(p.held, key, compareKeys); listed {

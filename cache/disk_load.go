@@ -94,7 +94,7 @@ func (l *diskLoad) begin() {
 	l.d.order.Lock()
 	defer l.d.order.Unlock()
 	l.d.superseded = map[registry.Key]struct{}{}
-	l.asOf = l.d.marks.knownUpToLocked(l.d.gens.position)
+	l.asOf = l.d.marks.knownUpToLocked(l.d.gens.Position())
 	l.directory = l.d.store.Directory()
 }
 

@@ -101,7 +101,7 @@ func (d *disk) beginReadLocked(key registry.Key) (*diskRead, diskAnswer) {
 	if !d.open || d.store.Directory() == 0 {
 		return nil, diskUnasked
 	}
-	r := &diskRead{key: key, asOf: d.marks.knownUpToLocked(d.gens.position), started: d.now(), done: make(chan struct{})}
+	r := &diskRead{key: key, asOf: d.marks.knownUpToLocked(d.gens.Position()), started: d.now(), done: make(chan struct{})}
 	switch {
 	case d.reads < maxReads:
 		if d.reads++; d.reads == 1 {
@@ -166,7 +166,7 @@ func (d *disk) finishReadLocked(r *diskRead, directory uint32, s *registry.Store
 	if s != nil && (known || r.superseded) && (held == nil || held.rec == nil) {
 		d.mem.noteUnsaved(s.Record.Index) // memory had an absence, which is never on disk: s is older than it
 	}
-	if s != nil && r.withdrawn != nil && r.withdrawn.ends(max(s.Mode, d.gens.modeSince(s.Key, s.Record.Tags, s.AsOf()))) {
+	if s != nil && r.withdrawn != nil && r.withdrawn.ends(max(s.Mode, d.gens.ModeSince(s.Key, s.Record.Tags, s.AsOf()))) {
 		d.enqueueLocked(r.key, nil, 0)
 	}
 	switch {
@@ -225,11 +225,11 @@ func (d *disk) judgeStoredLocked(u *upstream, s *registry.Stored, asOf registry.
 	if s.Record == nil || s.Record.Kind != u.Kind {
 		return registry.ModeHard, true
 	}
-	m = max(s.Mode, d.gens.modeSince(s.Key, s.Record.Tags, s.AsOf()))
+	m = max(s.Mode, d.gens.ModeSince(s.Key, s.Record.Tags, s.AsOf()))
 	if m == registry.ModeHard {
 		return m, true
 	}
-	return max(m, d.gens.floor.ModeSince(asOf), d.gens.diskFloor.ModeSince(s.AsOf())), false
+	return max(m, d.gens.ForgottenModeSince(asOf), d.gens.UnmarkedModeSince(s.AsOf())), false
 }
 
 // putInMemoryLocked puts an entry from disk into memory. If memory holds a

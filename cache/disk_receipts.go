@@ -110,7 +110,7 @@ func (m *memory) receiptLocked(k registry.Key, rec *registry.Record, asOf regist
 
 // voidReceiptsLocked sees to it that nothing which was fetched from a registry so
 // far comes back fresh after an eviction.
-func (c *core) voidReceiptsLocked(u *upstream) { u.receiptsFrom = c.gens.next() }
+func (c *core) voidReceiptsLocked(u *upstream) { u.receiptsFrom = c.gens.Next() }
 
 // redeemLocked makes n, which comes from disk, as fresh as its receipt says. It
 // reports whether n is fresh then. Nobody else may see n yet.
@@ -118,7 +118,7 @@ func (c *core) redeemLocked(u *upstream, n *entry, r receipt) bool {
 	switch {
 	case u.watched(), u.can.FoldCase, n.asOf < u.receiptsFrom, r.ttl == 0, c.now()-r.confirmed >= r.ttl:
 		return false
-	case n.doubts != &fromDisk, max(n.mode(), c.gens.worstModeSince(n.key, n.rec.Tags, n.asOf)) > registry.ModeNone:
+	case n.doubts != &fromDisk, max(n.mode(), c.gens.WorstModeSince(n.key, n.rec.Tags, n.asOf)) > registry.ModeNone:
 		return false
 	}
 	n.doubts, n.confirmed, n.windows = &noDoubts, r.confirmed, u.windowsWith(n.rec.Wishes, r.ttl)

@@ -43,7 +43,7 @@ func (d *disk) restoreTimelines() {
 		t, upTo := parseTimeline(text, m)
 		d.restoreMarks(u)
 		d.order.Lock()
-		if upTo < d.gens.position {
+		if upTo < d.gens.Position() {
 			t.note(upTo+1, m.cache)
 		}
 		t.needed = t.needed || u.invalidations.needed
@@ -63,7 +63,7 @@ func (d *disk) restoreMarks(u *upstream) {
 		defer d.order.Unlock()
 		for m := registry.ModeSoft; m <= registry.ModeHard; m++ {
 			if mark[m] > 0 {
-				d.gens.raiseKey(registry.Key{Registry: u.Name, Name: name}, m, mark[m])
+				d.gens.RaiseKey(registry.Key{Registry: u.Name, Name: name}, m, mark[m])
 			}
 		}
 		read++
@@ -71,7 +71,7 @@ func (d *disk) restoreMarks(u *upstream) {
 	})
 	if err != nil || read == mostMarks { // any name may have been invalidated
 		d.order.Lock()
-		d.gens.floor.Raise(registry.ModeVerify, d.gens.position)
+		d.gens.RaiseFloor(registry.ModeVerify)
 		d.order.Unlock()
 	}
 }
@@ -89,7 +89,7 @@ func (d *disk) keepTimeline(u *upstream, kept map[string]keptTimeline) error {
 	skew := time.Duration(time.Now().UnixMilli()-m.wall) * time.Millisecond
 	m.wall += max(skew, 0).Milliseconds()
 	d.order.Lock()
-	t, upTo := u.invalidations.clone(), d.gens.position
+	t, upTo := u.invalidations.clone(), d.gens.Position()
 	d.order.Unlock()
 	if !t.needed && !u.can.Replica {
 		return nil

@@ -108,7 +108,7 @@ func (es *entries) keepLocked(u *upstream, held *entry, r reply, asOf registry.P
 	n := held.unconfirmed()
 	if !u.reshaped(held) {
 		n.asOf = max(held.asOf, asOf)
-		n.mark.Store(uint32(es.gens.worstModeSince(held.key, held.rec.Tags, n.asOf)))
+		n.mark.Store(uint32(es.gens.WorstModeSince(held.key, held.rec.Tags, n.asOf)))
 	}
 	if n.empties == 0 {
 		n.emptySince = r.received

@@ -95,7 +95,7 @@ func (c *core) stateOf(u *upstream, e *entry, now time.Duration) (state, time.Du
 // modeOfLocked returns the strictest mode of the invalidations that cover an
 // entry, also of those that its mark does not consider yet.
 func (c *core) modeOfLocked(e *entry) registry.Mode {
-	return max(e.mode(), c.gens.modeSince(e.key, tagsOf(e.rec), e.asOf))
+	return max(e.mode(), c.gens.ModeSince(e.key, tagsOf(e.rec), e.asOf))
 }
 
 // retryJitter is the share by which a pause before another try may be shorter.

@@ -155,7 +155,7 @@ func (es *entries) storeRecordLocked(u *upstream, key registry.Key, held *entry,
 func (es *entries) entryOfLocked(u *upstream, key registry.Key, held *entry, r *reply, rec *registry.Record, asOf registry.Position) *entry {
 	n := &entry{doubts: &noDoubts, key: key, rec: rec, index: rec.Index, asOf: asOf, size: charge(key, rec),
 		windows: u.windowsOf(rec.Wishes), confirmed: r.asked - r.age, by: r.provenance()}
-	n.mark.Store(uint32(max(es.gens.worstModeSince(key, rec.Tags, asOf), r.mode)))
+	n.mark.Store(uint32(max(es.gens.WorstModeSince(key, rec.Tags, asOf), r.mode)))
 	n.markedUpTo.Store(u.newestWide.Load())
 	if n.ends == 0 { // the end counts from the fetch, so no watch may make the entry younger
 		n.watch = u.confirms(key.Name, rec, r)
@@ -224,7 +224,7 @@ func (es *entries) storeAbsenceLocked(u *upstream, key registry.Key, held *entry
 	}
 	n := &entry{doubts: &noDoubts, key: key, asOf: asOf, size: charge(key, nil), windows: u.absence(), confirmed: r.asked - r.age, by: r.provenance()}
 	out := outcome{entry: n, result: "absent", fwdStatus: 404}
-	n.mark.Store(uint32(max(es.gens.worstModeSince(key, nil, asOf), r.mode)))
+	n.mark.Store(uint32(max(es.gens.WorstModeSince(key, nil, asOf), r.mode)))
 	n.markedUpTo.Store(u.newestWide.Load())
 	n.watch = u.confirms(key.Name, nil, &r)
 	n.limitIfUnfollowed(u)

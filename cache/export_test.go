@@ -31,12 +31,12 @@ func Unfinished(c *Cache) int {
 func Forget(c *Cache, keys, wide int) {
 	c.order.Lock()
 	defer c.order.Unlock()
-	c.gens.mostKeys, c.gens.mostWide = keys, wide
+	c.gens.SetLimits(keys, wide)
 }
 
 // Generations returns how many tags and prefixes have a generation.
 func Generations(c *Cache) int {
 	c.order.Lock()
 	defer c.order.Unlock()
-	return len(c.gens.tags) + len(c.gens.prefixes)
+	return c.gens.WideCount()
 }

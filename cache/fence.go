@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/generation"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -15,7 +16,7 @@ import (
 // marks the entries that it covers.
 type fence struct {
 	*core
-	recent  recent
+	recent  generation.Recent
 	journal Journal
 	disk    *disk // nil: no store
 	peers   *peers
@@ -41,13 +42,13 @@ const (
 func (f *fence) apply(inv *registry.Invalidation, from origin) (a registry.Applied, directory uint32) {
 	f.order.Lock()
 	us := f.ups.Load()
-	position := f.gens.next()
+	position := f.gens.Next()
 	a.Position = uint64(position)
-	f.recent.note(inv, position, f.now())
+	f.recent.Add(position, inv, f.now())
 	if f.opts.Cluster != nil && from == originSelf {
-		f.peers.history.begin(position)
+		f.peers.history.Reserve(position)
 	} else if from >= originPeer {
-		f.peers.history.note(position, inv)
+		f.peers.history.Add(position, inv)
 	}
 	for i, s := range inv.Selectors {
 		if from >= originPeer && f.peers.foreignChange(us.byName[s.Key.Registry], inv) {
@@ -75,7 +76,7 @@ func (f *fence) apply(inv *registry.Invalidation, from origin) (a registry.Appli
 		f.disk.marks.appendingLocked(position)
 	}
 	f.sweepIfFullLocked()
-	overfull := f.sweeping && f.gens.overfull()
+	overfull := f.sweeping && f.gens.Overfull()
 	f.mem.changes.Add(1)
 	f.order.Unlock()
 	f.stats.invalidations.Add(1)
@@ -108,7 +109,7 @@ func (f *fence) raiseKeyLocked(us *upstreams, s registry.Selector, m registry.Mo
 			continue
 		}
 		key := registry.Key{Registry: u.Name, Name: strings.Clone(s.Key.Name)}
-		f.gens.raiseKey(key, m, a.PositionTaken())
+		f.gens.RaiseKey(key, m, a.PositionTaken())
 		f.fills.voidLocked(key)
 		if e := f.mem.peek(key); e != nil {
 			e.raise(m)
@@ -136,7 +137,7 @@ func (f *fence) raiseWideLocked(us *upstreams, s registry.Selector, m registry.M
 		return
 	}
 	a.Wide = append(a.Wide, s)
-	f.gens.raiseWide(s, m, a.PositionTaken())
+	f.gens.RaiseWide(s, m, a.PositionTaken())
 	f.fills.voidWhereLocked(func(key registry.Key) bool {
 		return s.Tag != "" && (s.Key.Registry == "" || s.Key.Registry == key.Registry) || us.covers(s, key, nil)
 	})
@@ -162,7 +163,7 @@ func (f *fence) confirmVersionLocked(us *upstreams, s registry.Selector, seen re
 		f.modeOfLocked(held) > registry.ModeNone {
 		return false
 	}
-	f.gens.raiseKey(held.key, registry.ModeSoft, position)
+	f.gens.RaiseKey(held.key, registry.ModeSoft, position)
 	n := held.clone()
 	n.asOf = position
 	f.entries.replaceLocked(held, n)
@@ -233,6 +234,38 @@ func (f *fence) noteMarked(inv *registry.Invalidation, a registry.Applied, direc
 func (f *fence) restore(s registry.Selector, m registry.Mode, position registry.Position) {
 	f.order.Lock()
 	defer f.order.Unlock()
-	f.gens.position = max(f.gens.position, position)
+	f.gens.AdvanceTo(position)
 	f.raiseLocked(f.ups.Load(), s, m, &registry.Applied{Position: uint64(position)})
+}
+
+// covering returns the newest of the strictest invalidations that cover an
+// entry, or nil.
+func (f *fence) covering(e *entry) *registry.Covering {
+	mode, us := e.mode(), f.ups.Load()
+	if mode == registry.ModeNone {
+		return nil
+	}
+	f.order.Lock()
+	newest, known := f.recent.Newest(mode, e.asOf, func(s registry.Selector) bool { return us.covers(s, e.key, tagsOf(e.rec)) })
+	f.order.Unlock()
+	out := &registry.Covering{Mode: mode.String()}
+	if known {
+		out.ID, out.Selector, out.Change = newest.ID(), selectorText(newest.Selector), newest.Change
+		out.At = new(f.times.wall(newest.At).UTC())
+	}
+	return out
+}
+
+func selectorText(s registry.Selector) string {
+	switch {
+	case s.ByKey():
+		return "name " + s.Key.Name
+	case s.Tag != "":
+		return "tag " + s.Tag
+	case s.Prefix != "":
+		return "prefix " + s.Prefix
+	case s.Key.Registry != "":
+		return "registry " + s.Key.Registry
+	}
+	return "everything"
 }

@@ -3,6 +3,7 @@ package cache
 import (
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/generation"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -14,7 +15,7 @@ const sweepPause = 10 * time.Second
 // sweepIfFullLocked starts a sweep if there are too many tag and prefix
 // generations, unless a sweep is under way.
 func (f *fence) sweepIfFullLocked() {
-	if f.sweeping || f.closed || !f.gens.full() {
+	if f.sweeping || f.closed || !f.gens.Full() {
 		return
 	}
 	f.sweeping = true
@@ -29,16 +30,16 @@ func (f *fence) sweepIfFullLocked() {
 // Before that, it marks the entries in memory and on disk that these cover.
 func (f *fence) sweepGenerations() {
 	f.order.Lock()
-	upTo := f.gens.median()
-	old := f.gens.copyWide(upTo)
+	upTo := f.gens.Median()
+	old := f.gens.CopyWide(upTo)
 	f.order.Unlock()
 	f.markMemory()
 	err := f.markDisk(old)
 	if err == nil {
 		f.order.Lock()
-		f.gens.forgetWide(upTo)
+		f.gens.ForgetWide(upTo)
 		f.order.Unlock()
-		if err := f.journal.Forget(old.wideSelectors(), upTo); err != nil {
+		if err := f.journal.Forget(old.WideSelectors(), upTo); err != nil {
 			f.opts.Logger.Warn("old invalidations not deleted from disk", "err", err)
 		}
 	} else {
@@ -56,12 +57,11 @@ func (f *fence) sweepGenerations() {
 // The journal keeps the forgotten generations for the next restart.
 func (f *fence) forgetEarly() {
 	f.order.Lock()
-	upTo := f.gens.median()
+	upTo := f.gens.Median()
 	f.order.Unlock()
 	f.markMemory()
 	f.order.Lock()
-	forgotten, position := f.gens.forgetWide(upTo)
-	f.gens.diskFloor.Merge(forgotten.Lifted(position))
+	f.gens.ForgetWideUnmarked(upTo)
 	f.order.Unlock()
 }
 
@@ -85,7 +85,7 @@ func (f *fence) markMemory() {
 // markDisk marks the entries on disk that old generations of tags and prefixes
 // cover. The tables may have forgotten these meanwhile. The entries in memory
 // must have been marked before, so that later writes include the marks.
-func (f *fence) markDisk(old *generations) error {
+func (f *fence) markDisk(old *generation.Table) error {
 	if f.disk == nil {
 		return nil
 	}
@@ -110,11 +110,11 @@ type markGroup struct {
 	position registry.Position
 }
 
-func (f *fence) markRegistry(name string, old *generations) error {
+func (f *fence) markRegistry(name string, old *generation.Table) error {
 	return f.disk.scanPages(name, nil, func(page []*registry.Stored) error {
 		groups := map[markGroup][]registry.Key{}
 		for _, s := range page {
-			marks := old.wideGeneration(s.Key, tagsOf(s.Record))
+			marks := old.WideGeneration(s.Key, tagsOf(s.Record))
 			for m := registry.ModeSoft; m <= registry.ModeHard; m++ {
 				if marks[m] > s.AsOf() {
 					groups[markGroup{m, marks[m]}] = append(groups[markGroup{m, marks[m]}], s.Key)

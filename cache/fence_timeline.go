@@ -106,7 +106,7 @@ func (c *core) placeLocked(u *upstream, r *reply, asked registry.Position) regis
 	// A lookup through a cache in between may have brought one name alone.
 	whole := u.can.Replica && !e.Asked.IsZero() && (!e.Relayed || r.watch != nil)
 	if whole && !e.Stale && stamp != t.copy.stamp && (t.copy.stamp == 0 || r.confirmedAt() > t.copy.confirmed) {
-		t.copy = ownCopy{stamp, r.confirmedAt(), t.asOf(r.confirmedAt(), c.gens.position)}
+		t.copy = ownCopy{stamp, r.confirmedAt(), t.asOf(r.confirmedAt(), c.gens.Position())}
 		t.changes++
 	}
 	if !r.aged() {
@@ -142,7 +142,7 @@ func (c *core) place(u *upstream, r *reply, asked registry.Position) registry.Po
 // as one from the time of the question.
 func (c *core) asOfLocked(u *upstream, key registry.Key, tags []string, r *reply, asked registry.Position) (registry.Position, registry.Mode) {
 	if asOf := c.placeLocked(u, r, asked); asOf < asked {
-		if mode := c.gens.worstModeSince(key, tags, asOf); mode > registry.ModeNone {
+		if mode := c.gens.WorstModeSince(key, tags, asOf); mode > registry.ModeNone {
 			return asOf, mode
 		}
 	}

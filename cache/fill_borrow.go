@@ -25,7 +25,7 @@ func (fs *fills) borrow(f *flight) {
 	defer fs.order.Unlock()
 	held := fs.mem.peek(f.key)
 	// A copy that a write has outdated is not for an origin that is only slow.
-	outdated := max(r.mode, fs.gens.worstModeSince(f.key, r.rec.Tags, asOf)) > registry.ModeNone
+	outdated := max(r.mode, fs.gens.WorstModeSince(f.key, r.rec.Tags, asOf)) > registry.ModeNone
 	if fs.flights[f.key] == f && !fs.retiredLocked(f.up) && !outdated && (held == nil || !held.known()) {
 		fs.entries.storeLocked(f.up, f.key, held, r, nil, asOf)
 	}

@@ -41,5 +41,5 @@ func (fs *fills) askDeputy(ctx context.Context, f *flight, h holding, failed *re
 	r, asOf, ok = fs.peers.askAny(ctx, f)
 	fs.order.Lock()
 	defer fs.order.Unlock()
-	return r, asOf, ok && fs.gens.worstModeSince(f.key, tagsOf(r.rec), asOf) < registry.ModeHard
+	return r, asOf, ok && fs.gens.WorstModeSince(f.key, tagsOf(r.rec), asOf) < registry.ModeHard
 }

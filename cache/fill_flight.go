@@ -91,7 +91,7 @@ func (fs *fills) join(ctx context.Context, u *upstream, name string, w wanted) (
 		return f, true, true
 	}
 	key.Name = strings.Clone(name)
-	f = &flight{up: u, key: key, asOf: fs.gens.position, started: fs.now(), done: make(chan struct{}), waiters: 1, disk: w.disk}
+	f = &flight{up: u, key: key, asOf: fs.gens.Position(), started: fs.now(), done: make(chan struct{}), waiters: 1, disk: w.disk}
 	current := fs.ups.Load().byName[u.Name]
 	if err := fs.refusesLocked(current, name, w); err != nil {
 		f.out.err = &registry.UpstreamError{Registry: u.Name, Err: err, Harmless: true}
@@ -154,8 +154,8 @@ func (fs *fills) leave(f *flight) {
 // nodes told of the change. It also voids the flight of the key, which may have
 // read the old content.
 func (fs *fills) noteChangeLocked(key registry.Key, seen registry.Revision) registry.Position {
-	position := fs.gens.next()
-	fs.gens.raiseKey(key, registry.ModeSoft, position)
+	position := fs.gens.Next()
+	fs.gens.RaiseKey(key, registry.ModeSoft, position)
 	fs.voidLocked(key)
 	fs.peers.queueChangeLocked(key, position, seen)
 	return position

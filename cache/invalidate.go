@@ -40,9 +40,9 @@ func (c *Cache) Invalidate(ctx context.Context, inv *registry.Invalidation) erro
 		up.Submit(inv, a.PositionTaken())
 	}
 	c.order.Lock()
-	c.fence.recent.name(a.PositionTaken(), inv)
+	c.fence.recent.SetID(a.PositionTaken(), inv)
 	if c.opts.Cluster != nil {
-		c.peers.history.name(a.PositionTaken(), inv)
+		c.peers.history.SetID(a.PositionTaken(), inv)
 	}
 	c.order.Unlock()
 	if c.opts.Cluster != nil {

@@ -152,7 +152,7 @@ func (c *core) replyOfParent(u *upstream, a *ask.Answer, have *registry.Record) 
 func (c *core) lacksInvalidation(key registry.Key, r *reply, asOf registry.Position) bool {
 	c.order.Lock()
 	defer c.order.Unlock()
-	return c.gens.worstModeSince(key, tagsOf(r.rec), asOf) > r.mode
+	return c.gens.WorstModeSince(key, tagsOf(r.rec), asOf) > r.mode
 }
 
 // holdsNewer reports whether this node would keep its own entry instead of a reply.

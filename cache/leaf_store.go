@@ -20,9 +20,9 @@ func (es *entries) storeFromParentLocked(u *upstream, key registry.Key, held *en
 	if known && held.arrival().Connection == a.Connection && held.arrival().Order > a.Order {
 		return outcome{entry: held, result: "unchanged", fwdStatus: 200, current: u.can.Exact} // a push has overtaken it
 	}
-	mode := es.gens.worstModeSince(key, tagsOf(r.rec), asOf)
+	mode := es.gens.WorstModeSince(key, tagsOf(r.rec), asOf)
 	if mode == registry.ModeNone {
-		asOf = es.gens.position
+		asOf = es.gens.Position()
 	}
 	behind := max(mode, r.mode) == registry.ModeHard || fetchTooOld(held, asOf) || known && es.outranksParentLocked(u, held, &r)
 	switch {

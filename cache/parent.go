@@ -137,7 +137,7 @@ func (c *Cache) answerLeaf(u *upstream, q ask.Question, f *found) ask.Answer {
 		e = held
 		e.raise(c.modeOfLocked(e))
 	} else if e != nil {
-		e.raise(c.gens.worstModeSince(e.key, tagsOf(e.rec), e.asOf))
+		e.raise(c.gens.WorstModeSince(e.key, tagsOf(e.rec), e.asOf))
 	}
 	retired := c.retiredLocked(u)
 	c.order.Unlock()

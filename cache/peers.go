@@ -3,6 +3,7 @@ package cache
 import (
 	"context"
 
+	"github.com/edgecache/edgecache/cache/internal/generation"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -22,13 +23,13 @@ type peers struct {
 	sampler sampler
 
 	// The order lock protects the fields below.
-	history history
+	history *generation.History
 	changes []change // the changes of which the other nodes have yet to be told
 }
 
 func newPeers(c *core, d *disk) *peers {
 	duties, _ := c.opts.Cluster.(dutyCluster)
-	return &peers{core: c, disk: d, duties: duties, queued: make(chan struct{}, 1), history: newHistory()}
+	return &peers{core: c, disk: d, duties: duties, queued: make(chan struct{}, 1), history: generation.NewHistory()}
 }
 
 // owns reports whether this node owns a name, and so asks the registry for it
@@ -93,7 +94,7 @@ func (c *Cache) Before(list []registry.EpochState) {
 	c.order.Lock()
 	defer c.order.Unlock()
 	for _, e := range list {
-		c.peers.history.before(e)
+		c.peers.history.Restore(e)
 	}
 }
 
@@ -103,5 +104,5 @@ func (c *Cache) Before(list []registry.EpochState) {
 func (c *Cache) DropEpochs(list []registry.EpochState) {
 	c.order.Lock()
 	defer c.order.Unlock()
-	c.peers.history.drop(list)
+	c.peers.history.Drop(list)
 }

@@ -30,7 +30,7 @@ func (ps *peers) queueChangeLocked(key registry.Key, position registry.Position,
 	if ps.opts.Cluster == nil || ps.parent != nil || ps.watchesAlone(key.Registry) {
 		return
 	}
-	ps.history.begin(position)
+	ps.history.Reserve(position)
 	if len(ps.changes) >= maxChanges {
 		ps.gatherChangesLocked()
 	}
@@ -52,7 +52,7 @@ func (ps *peers) noteMeantLocked(meant bool) {
 // noteModeLocked sets the mode of the change that has just taken its position,
 // if that was queued.
 func (ps *peers) noteModeLocked(m registry.Mode) {
-	if n := len(ps.changes); n > 0 && ps.changes[n-1].position == ps.gens.position {
+	if n := len(ps.changes); n > 0 && ps.changes[n-1].position == ps.gens.Position() {
 		ps.changes[n-1].mode = m
 	}
 }
@@ -122,7 +122,7 @@ func (ps *peers) gatherChangesLocked() {
 		gathered[change.position] = change.position != first
 		registries[change.key.Registry] = true
 	}
-	ps.history.unnamed = slices.DeleteFunc(ps.history.unnamed, func(p registry.Position) bool { return gathered[p] })
+	ps.history.Release(func(p registry.Position) bool { return gathered[p] })
 	ps.changes = nil
 	for _, name := range slices.Sorted(maps.Keys(registries)) {
 		ps.changes = append(ps.changes, change{key: registry.Key{Registry: name}, position: first, mode: registry.ModeSoft})
@@ -176,7 +176,7 @@ func (ps *peers) publishBatch(list []change) {
 	}
 	ps.order.Lock()
 	for _, change := range list {
-		ps.history.name(change.position, inv)
+		ps.history.SetID(change.position, inv)
 	}
 	ps.order.Unlock()
 	ps.opts.Cluster.Publish(inv, err == nil)

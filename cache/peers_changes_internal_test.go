@@ -9,7 +9,7 @@ import (
 
 func TestChangesThatNobodyTakesAreGathered(t *testing.T) {
 	ps := newPeers(&core{opts: Options{Cluster: struct{ Cluster }{}}}, nil)
-	ps.history.begin(5) // an invalidation that is being logged
+	ps.history.Reserve(5) // an invalidation that is being logged
 	for i := range maxChanges + 1 {
 		ps.queueChangeLocked(registry.Key{Registry: fmt.Sprint("r", i%2), Name: fmt.Sprint("s", i)}, registry.Position(10+i), registry.Revision{})
 	}
@@ -20,7 +20,7 @@ func TestChangesThatNobodyTakesAreGathered(t *testing.T) {
 		t.Errorf("gathered as of %d and %d, want the first position", ps.changes[0].position, ps.changes[1].position)
 	}
 	want := []registry.Position{5, 10, registry.Position(10 + maxChanges)}
-	if got := ps.history.unnamed; fmt.Sprint(got) != fmt.Sprint(want) {
+	if got := ps.history.Reserved(); fmt.Sprint(got) != fmt.Sprint(want) {
 		t.Errorf("%d positions have no id, %v; want %v", len(got), got[:min(len(got), 5)], want)
 	}
 }

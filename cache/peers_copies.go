@@ -119,11 +119,11 @@ func (c *Cache) Began(upto func(origin, epoch uint64) uint64) (asOf registry.Pos
 func (c *Cache) BeganOn(memo *uint64, upto func(origin, epoch uint64) uint64) (asOf registry.Position, ok bool) {
 	c.order.Lock()
 	defer c.order.Unlock()
-	first, ok := c.peers.history.firstLacked(memo, upto)
+	first, ok := c.peers.history.FirstMissing(memo, upto)
 	if !ok {
 		return 0, false
 	}
-	return min(first-1, c.gens.position), true
+	return min(first-1, c.gens.Position()), true
 }
 
 // Offer stores a copy that a peer sends unasked, if this node holds the key, keeps
@@ -248,7 +248,7 @@ const ownerTries = 3
 func (ps *peers) invalidated(key registry.Key, r *reply, asOf registry.Position) bool {
 	ps.order.Lock()
 	defer ps.order.Unlock()
-	return max(r.mode, ps.gens.worstModeSince(key, tagsOf(r.rec), asOf)) > registry.ModeNone
+	return max(r.mode, ps.gens.WorstModeSince(key, tagsOf(r.rec), asOf)) > registry.ModeNone
 }
 
 // anyCopyWithin bounds the time for asking all peers for a copy.

@@ -149,7 +149,7 @@ func (c *Cache) install(old, us *upstreams, use func()) (changed []*upstream) {
 			u.warm.inherit(was.warm)
 			u.heir.inherit(was.heir, c.now())
 		} else {
-			u.identitySince = c.gens.next()
+			u.identitySince = c.gens.Next()
 			changed = append(changed, u)
 		}
 	}
@@ -177,7 +177,7 @@ func (c *Cache) retire(old, us *upstreams) {
 		u.stop()
 		if us.byName[u.Name] == nil {
 			c.order.Lock()
-			c.gens.raiseWide(registry.Selector{Key: registry.Key{Registry: u.Name}}, registry.ModeHard, c.gens.next())
+			c.gens.RaiseWide(registry.Selector{Key: registry.Key{Registry: u.Name}}, registry.ModeHard, c.gens.Next())
 			c.order.Unlock()
 		}
 	}

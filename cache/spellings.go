@@ -105,7 +105,7 @@ func (f *fence) raiseInLowerCaseLocked(u *upstream, s registry.Selector, m regis
 	if lower := strings.ToLower(s.Prefix); lower != s.Prefix {
 		s.Key.Registry, s.Prefix = u.Name, lower
 		a.Wide = append(a.Wide, s)
-		f.gens.raiseWide(s, m, a.PositionTaken())
+		f.gens.RaiseWide(s, m, a.PositionTaken())
 	}
 }
 

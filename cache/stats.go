@@ -92,7 +92,7 @@ func (c *Cache) Stats() Stats {
 		Subscriptions: c.subs.count(), Looked: c.walks.looked.Load(), Writes: c.stats.writes.stats(),
 	}
 	c.order.Lock()
-	s.Flights, s.Position = len(c.flights), uint64(c.gens.position)
+	s.Flights, s.Position = len(c.flights), uint64(c.gens.Position())
 	if c.disk != nil {
 		s.Persisted.Pending, s.Persisted.PendingBytes = len(c.disk.pending), c.disk.bytes
 	}

@@ -77,7 +77,7 @@ func (ws *watches) applyToName(w *watch, ev registry.Event, r reply, asOf regist
 func (ws *watches) listedAsOf(w *watch, key registry.Key, tags []string, asOf registry.Position) registry.Position {
 	ws.order.Lock()
 	defer ws.order.Unlock()
-	if ws.gens.worstModeSince(key, tags, w.beganAsOf) == registry.ModeHard {
+	if ws.gens.WorstModeSince(key, tags, w.beganAsOf) == registry.ModeHard {
 		return w.beganAsOf
 	}
 	return asOf
@@ -178,7 +178,7 @@ func (ws *watches) noteUnheld(w *watch, key registry.Key) {
 // since then covers the content, because the watch may have read it before the
 // invalidation.
 func (ws *watches) takeChangeLocked(key registry.Key, tags []string, seen registry.Revision, asOf registry.Position) registry.Position {
-	covered := ws.gens.worstModeSince(key, tags, asOf) > registry.ModeNone
+	covered := ws.gens.WorstModeSince(key, tags, asOf) > registry.ModeNone
 	position := ws.fills.noteChangeLocked(key, seen)
 	if covered {
 		return asOf

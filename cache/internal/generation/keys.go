@@ -1,4 +1,4 @@
-package cache
+package generation
 
 import (
 	"hash/maphash"
@@ -17,8 +17,6 @@ import (
 //
 // Only the hash of a key is kept. If two keys have the same hash, they share a
 // generation, which can only make it stricter.
-//
-// There is no lock: the owner of the generations holds one.
 type keyGenerations struct {
 	seed        maphash.Seed
 	ring        []keyGeneration // its length is a power of two
@@ -35,7 +33,7 @@ type keyGeneration struct {
 	before uint64 // the number of the raise before it in the list
 }
 
-const leastRing = 64
+const minRing = 64
 
 func newKeyGenerations() keyGenerations {
 	return keyGenerations{seed: maphash.MakeSeed(), first: 1, next: 1}
@@ -71,9 +69,9 @@ func (g *keyGenerations) find(hash uint64) *uint64 {
 	return link
 }
 
-// raise notes that k was invalidated at a position. If there are already most
+// raise notes that k was invalidated at a position. If there are already limit
 // keys, it forgets the oldest ones, and calls forget with their generations.
-func (g *keyGenerations) raise(k registry.Key, m registry.Mode, position registry.Position, most int, forget func(*registry.Generation)) {
+func (g *keyGenerations) raise(k registry.Key, m registry.Mode, position registry.Position, limit int, forget func(*registry.Generation)) {
 	hash := maphash.Comparable(g.seed, k)
 	n := keyGeneration{hash: hash}
 	if g.count > 0 {
@@ -85,7 +83,7 @@ func (g *keyGenerations) raise(k registry.Key, m registry.Mode, position registr
 		}
 	}
 	n.Raise(m, position)
-	for g.count > 0 && g.count >= most {
+	for g.count > 0 && g.count >= limit {
 		oldest := g.at(g.first)
 		g.first++
 		if oldest.Generation != (registry.Generation{}) {
@@ -112,7 +110,7 @@ func (g *keyGenerations) add(n keyGeneration) {
 // use without them, it doubles the ring.
 func (g *keyGenerations) compact() {
 	old := *g
-	size := max(len(old.ring), leastRing)
+	size := max(len(old.ring), minRing)
 	if 2*g.count > size {
 		size *= 2
 	}

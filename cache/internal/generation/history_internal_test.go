@@ -1,4 +1,4 @@
-package cache
+package generation
 
 import (
 	"testing"
@@ -12,8 +12,8 @@ import (
 // everything that was applied.
 func TestHistoryTellsWhatAPeerLacks(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		h := newHistory()
-		h.most = rapid.IntRange(1, 40).Draw(t, "most")
+		h := NewHistory()
+		h.limit = rapid.IntRange(1, 40).Draw(t, "limit")
 		type applied struct {
 			position   registry.Position
 			epoch, seq uint64 // seq 0: it has no id yet
@@ -36,16 +36,16 @@ func TestHistoryTellsWhatAPeerLacks(t *testing.T) {
 				position++
 				seq := seqOf(epoch)
 				all = append(all, applied{position, epoch, seq})
-				h.note(position, &registry.Invalidation{Epoch: epoch, Seq: seq})
+				h.Add(position, &registry.Invalidation{Epoch: epoch, Seq: seq})
 			case 1:
 				position++
 				all = append(all, applied{position: position})
-				h.begin(position)
+				h.Reserve(position)
 			default:
 				for i := range all {
 					if all[i].seq == 0 {
 						all[i].epoch, all[i].seq = epoch, seqOf(epoch)
-						h.name(all[i].position, &registry.Invalidation{Epoch: epoch, Seq: all[i].seq})
+						h.SetID(all[i].position, &registry.Invalidation{Epoch: epoch, Seq: all[i].seq})
 						break
 					}
 				}
@@ -61,21 +61,21 @@ func TestHistoryTellsWhatAPeerLacks(t *testing.T) {
 				want = min(want, a.position)
 			}
 		}
-		first, ok := h.firstLacked(new(uint64), func(_, epoch uint64) uint64 { return has[epoch] })
+		first, ok := h.FirstMissing(new(uint64), func(_, epoch uint64) uint64 { return has[epoch] })
 		switch {
 		case ok && first != want:
 			t.Fatalf("the first that is lacked is at %d, want %d", first, want)
-		case !ok && len(h.order) < h.most:
+		case !ok && len(h.order) < h.limit:
 			t.Fatal("nothing left the history, and it cannot tell")
 		}
 	})
 }
 
 func TestHistoryCannotTellOfWhatWasBefore(t *testing.T) {
-	h := newHistory()
-	h.before(registry.EpochState{Origin: 1, Epoch: 1, Start: 3, Last: 9})
+	h := NewHistory()
+	h.Restore(registry.EpochState{Origin: 1, Epoch: 1, Start: 3, Last: 9})
 	for has, want := range map[uint64]bool{0: false, 8: false, 9: true, 10: true} {
-		if _, ok := h.firstLacked(new(uint64), func(_, _ uint64) uint64 { return has }); ok != want {
+		if _, ok := h.FirstMissing(new(uint64), func(_, _ uint64) uint64 { return has }); ok != want {
 			t.Errorf("of a peer that has %d: %t, want %t", has, ok, want)
 		}
 	}
@@ -83,13 +83,13 @@ func TestHistoryCannotTellOfWhatWasBefore(t *testing.T) {
 
 func TestAPeerIsComparedInOldEpochsOnlyUntilItHasThem(t *testing.T) {
 	const epochs = 10 * recentEpochs
-	h := newHistory()
+	h := NewHistory()
 	for epoch := range uint64(epochs) {
-		h.note(registry.Position(1+epoch), &registry.Invalidation{Epoch: epoch, Seq: 1})
+		h.Add(registry.Position(1+epoch), &registry.Invalidation{Epoch: epoch, Seq: 1})
 	}
 	var memo uint64
 	ask := func(lacked uint64) (first registry.Position, asked int) {
-		first, _ = h.firstLacked(&memo, func(_, epoch uint64) uint64 {
+		first, _ = h.FirstMissing(&memo, func(_, epoch uint64) uint64 {
 			if asked++; epoch == lacked {
 				return 0
 			}
@@ -106,23 +106,23 @@ func TestAPeerIsComparedInOldEpochsOnlyUntilItHasThem(t *testing.T) {
 	if first, asked := ask(epochs); first <= epochs || asked > recentEpochs {
 		t.Errorf("a peer that has everything first lacks %d, after %d comparisons", first, asked)
 	}
-	h.note(epochs+1, &registry.Invalidation{Epoch: 7, Seq: 2})
+	h.Add(epochs+1, &registry.Invalidation{Epoch: 7, Seq: 2})
 	for epoch := range uint64(2 * recentEpochs) { // the news of the old epoch is recent at first, and then no longer
 		if first, _ := ask(epochs); first != epochs+1 {
 			t.Fatalf("after %d further changes, the peer first lacks %d", epoch, first)
 		}
-		h.before(registry.EpochState{Epoch: 100 + epoch, Last: 1})
+		h.Restore(registry.EpochState{Epoch: 100 + epoch, Last: 1})
 	}
 }
 
 func TestHistoryDropsOnlyEpochsWithoutLaterRecords(t *testing.T) {
-	h := newHistory()
-	h.most = 2
-	h.note(1, &registry.Invalidation{Epoch: 1, Seq: 1})
-	h.note(2, &registry.Invalidation{Epoch: 2, Seq: 2})
-	h.drop([]registry.EpochState{{Epoch: 1, Start: 2}, {Epoch: 2, Start: 2}})
-	h.note(3, &registry.Invalidation{Epoch: 3, Seq: 1})
-	if first, ok := h.firstLacked(new(uint64), func(_, _ uint64) uint64 { return 0 }); !ok || first != 2 {
+	h := NewHistory()
+	h.limit = 2
+	h.Add(1, &registry.Invalidation{Epoch: 1, Seq: 1})
+	h.Add(2, &registry.Invalidation{Epoch: 2, Seq: 2})
+	h.Drop([]registry.EpochState{{Epoch: 1, Start: 2}, {Epoch: 2, Start: 2}})
+	h.Add(3, &registry.Invalidation{Epoch: 3, Seq: 1})
+	if first, ok := h.FirstMissing(new(uint64), func(_, _ uint64) uint64 { return 0 }); !ok || first != 2 {
 		t.Errorf("a peer without records lacks position %d, %t; want 2", first, ok)
 	}
 }

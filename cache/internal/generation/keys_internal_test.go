@@ -1,4 +1,4 @@
-package cache
+package generation
 
 import (
 	"fmt"
@@ -13,39 +13,39 @@ import (
 // last. When it forgets a key, it reports the key's whole generation.
 func TestGenerationsOfKeysAreForgottenOldestFirst(t *testing.T) {
 	testkit.WithoutRace(t)
-	for _, most := range []int{1, 10, 64, 300} {
-		rng := rand.New(rand.NewPCG(1, uint64(most)))
+	for _, limit := range []int{1, 10, 64, 300} {
+		rng := rand.New(rand.NewPCG(1, uint64(limit)))
 		g := newKeyGenerations()
 		want := map[registry.Key]*registry.Generation{}
 		for position := registry.Position(1); position <= 20_000; position++ {
-			k := registry.Key{Registry: "r", Name: fmt.Sprint(rng.IntN(3 * most))}
+			k := registry.Key{Registry: "r", Name: fmt.Sprint(rng.IntN(3 * limit))}
 			if rng.IntN(3) > 0 {
 				k.Name = "hot" // so that most raises in the ring are void
 			}
 			m := registry.ModeSoft + registry.Mode(rng.IntN(3))
 			var oldest *registry.Key
 			if want[k] == nil {
-				if len(want) == most {
+				if len(want) == limit {
 					oldest = oldestOf(want)
 				}
 				want[k] = new(registry.Generation)
 			}
-			g.raise(k, m, position, most, func(forgotten *registry.Generation) {
+			g.raise(k, m, position, limit, func(forgotten *registry.Generation) {
 				if oldest == nil || *want[*oldest] != *forgotten {
-					t.Fatalf("at most %d, position %d: forgot %v instead of %v", most, position, *forgotten, oldest)
+					t.Fatalf("at most %d, position %d: forgot %v instead of %v", limit, position, *forgotten, oldest)
 				}
 				delete(want, *oldest)
 				oldest = nil
 			})
 			if want[k][m] = position; oldest != nil {
-				t.Fatalf("at most %d, position %d: did not forget %v", most, position, oldest)
+				t.Fatalf("at most %d, position %d: did not forget %v", limit, position, oldest)
 			}
 			if position%97 == 0 {
-				checkGenerations(t, &g, want, 3*most)
+				checkGenerations(t, &g, want, 3*limit)
 			}
 		}
-		if len(g.ring) > max(leastRing, 4*most) {
-			t.Errorf("at most %d: a ring of %d", most, len(g.ring))
+		if len(g.ring) > max(minRing, 4*limit) {
+			t.Errorf("at most %d: a ring of %d", limit, len(g.ring))
 		}
 	}
 }
@@ -68,8 +68,8 @@ func TestRaisingKnownKeysAllocatesNothing(t *testing.T) {
 	}
 }
 
-// BenchmarkTidy compacts a ring of which at most half is in use.
-func BenchmarkTidy(b *testing.B) {
+// BenchmarkCompact compacts a ring of which at most half is in use.
+func BenchmarkCompact(b *testing.B) {
 	g := newKeyGenerations()
 	for i := range 40_000 {
 		g.raise(registry.Key{Registry: "r", Name: fmt.Sprint(i)}, registry.ModeSoft, registry.Position(i+1), 1<<16, nil)
@@ -102,10 +102,10 @@ func checkGenerations(t *testing.T, g *keyGenerations, want map[registry.Key]*re
 
 func oldestOf(all map[registry.Key]*registry.Generation) *registry.Key {
 	var oldest registry.Key
-	least := ^registry.Position(0)
+	lowest := ^registry.Position(0)
 	for k, g := range all {
-		if g.Newest() < least {
-			oldest, least = k, g.Newest()
+		if g.Newest() < lowest {
+			oldest, lowest = k, g.Newest()
 		}
 	}
 	return &oldest
