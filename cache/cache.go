@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/edgecache/edgecache/cache/internal/generation"
+	"github.com/edgecache/edgecache/cache/internal/subscription"
 	"github.com/edgecache/edgecache/internal/base/workers"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -48,11 +49,11 @@ func New(o Options) (*Cache, error) {
 	if err != nil {
 		return nil, fmt.Errorf("memory tier: %w", err)
 	}
-	c := &Cache{core: core{opts: o, clock: o.Clock, mem: mem, subs: newSubscriptions(), notices: newNotices(),
+	c := &Cache{core: core{opts: o, clock: o.Clock, mem: mem, notices: newNotices(),
 		flights: map[registry.Key]*flight{}},
 		views: nameViews{clock: o.Clock, seen: map[nameView]nameState{}}}
 	c.times.init()
-	c.subs.hidden, c.notices.hidden = c.isMirror, c.isMirror
+	c.subs, c.notices.hidden = subscription.NewHub(c.isMirror), c.isMirror
 	c.parent, _ = o.Cluster.(parentCluster)
 	c.ctx, c.stop = context.WithCancel(context.Background())
 	self, nobody := []string{o.Node}, []string{}
@@ -190,7 +191,7 @@ func (c *Cache) Close() error {
 	}
 	c.reloading.Lock()
 	defer c.reloading.Unlock()
-	c.subs.notifyAll()
+	c.subs.NotifyAll()
 	var errs []error
 	for _, u := range c.ups.Load().all {
 		errs = append(errs, closeSource(u.Source))
@@ -216,7 +217,7 @@ func closeSource(s registry.Source) error {
 func (c *Cache) registryChanged(u *upstream, up bool) {
 	c.watches.noteState(u)
 	if len(c.ups.Load().order) > 1 || len(u.Of) > 0 {
-		c.subs.notifyAll()
+		c.subs.NotifyAll()
 	}
 	if up { // clients may hold older answers, which can be confirmed now
 		c.notices.add(registry.Notice{Selector: registry.Selector{Key: registry.Key{Registry: u.Name}}})

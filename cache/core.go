@@ -7,19 +7,20 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/generation"
+	"github.com/edgecache/edgecache/cache/internal/subscription"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // A core is what all parts of a cache share. Each part embeds a pointer to it.
 //
 // A function whose name ends in Locked must be called with the order lock held.
-// The exceptions are methods of subscriptions, lists of names and the refresher's
-// list, which need the mutex of their type.
+// The exceptions are methods of lists of names and of the refresher's list,
+// which need the mutex of their type.
 type core struct {
 	opts    Options
 	clock   *registry.Clock
 	mem     *memory
-	subs    *subscriptions
+	subs    *subscription.Hub
 	notices *notices
 	times   timekeeper
 	stats   counters
@@ -113,7 +114,7 @@ func (c *core) noteNamesChanged(u *upstream) {
 	u.list.mu.Lock()
 	u.list.changedIndex = c.clock.Next(0)
 	u.list.mu.Unlock()
-	c.subs.notifyList(u.Name)
+	c.subs.NotifyList(u.Name)
 }
 
 // An atomicPosition is written only under the order lock, and read without it.

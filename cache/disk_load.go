@@ -117,14 +117,14 @@ func (l *diskLoad) add(page []*registry.Stored) error {
 	var followed []registry.Key
 	d.order.Lock()
 	for _, s := range page {
-		if e := l.addOneLocked(s); e != nil && d.subs.follows(e.key) {
+		if e := l.addOneLocked(s); e != nil && d.subs.Follows(e.key) {
 			followed = append(followed, e.key)
 		}
 	}
 	d.order.Unlock()
 	for _, k := range followed {
 		d.refresher.schedule(l.u, k)
-		d.subs.notify(k)
+		d.subs.Notify(k)
 	}
 	return nil
 }

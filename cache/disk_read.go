@@ -150,7 +150,7 @@ func (d *disk) read(r *diskRead) {
 	d.order.Unlock()
 	close(r.done)
 	if brought {
-		d.subs.notify(r.key)
+		d.subs.Notify(r.key)
 		if !u.can.List {
 			d.noteNamesChanged(u)
 		}

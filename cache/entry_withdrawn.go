@@ -55,7 +55,7 @@ func (es *entries) passLocked(u *upstream, held, n *entry, r *reply) {
 	}
 	es.mem.putLocked(held, left)
 	if held != nil && held.index != n.index {
-		es.subs.notify(n.key)
+		es.subs.Notify(n.key)
 	}
 	if had {
 		es.notices.changed(n.key, 0)

@@ -179,7 +179,7 @@ func (f *fence) notifyFollowers(us *upstreams, inv *registry.Invalidation, told 
 			f.noticeSpellings(us, s, inv.Mode)
 		}
 	}
-	f.subs.notifyCovered(func(parts map[string]bool, name string) bool {
+	f.subs.NotifyCovered(func(parts map[string]bool, name string) bool {
 		for _, s := range inv.Selectors {
 			// The tags of a name are not known here, so a tag wakes everybody.
 			matches := s.Tag != "" || s.Covers(registry.Key{Registry: s.Key.Registry, Name: name}, nil) ||
@@ -190,7 +190,7 @@ func (f *fence) notifyFollowers(us *upstreams, inv *registry.Invalidation, told 
 		}
 		return false
 	})
-	f.subs.notifyHeld(func(yield func(registry.Key) bool) {
+	f.subs.NotifyPrefixes(func(yield func(registry.Key) bool) {
 		for _, s := range inv.Selectors {
 			if f.isMirror(s.Key.Registry) { // each write would walk through all entries
 				continue

@@ -67,10 +67,10 @@ func (ls *lists) outdate(u *upstream) {
 	u.list.mu.Lock()
 	u.list.aged = false
 	u.list.mu.Unlock()
-	if u.can.List && u.list.newest.Load() != nil && (ls.listedWithin(u, u.policy.Idle) || ls.subs.followsLists()) {
+	if u.can.List && u.list.newest.Load() != nil && (ls.listedWithin(u, u.policy.Idle) || ls.subs.FollowsLists()) {
 		ls.loadFromSource(u.ctx, u, 0)
 	} else {
-		ls.subs.notifyList(u.Name) // leaves of this node may hold it
+		ls.subs.NotifyList(u.Name) // leaves of this node may hold it
 	}
 }
 
@@ -89,18 +89,11 @@ func (ls *lists) renewLists(ctx context.Context) {
 				continue
 			}
 			outdated := s.copy == nil || !s.copy.fresh || s.copy.news != u.heir.news.Load()
-			if outdated && ls.subs.followsLists() || ls.listedWithin(u, u.policy.TTL) && (outdated || s.copy.watchedUntil < ls.now()+2*every) {
+			if outdated && ls.subs.FollowsLists() || ls.listedWithin(u, u.policy.TTL) && (outdated || s.copy.watchedUntil < ls.now()+2*every) {
 				ls.loadFromSource(ctx, u, 0)
 			}
 		}
 	}
-}
-
-// followsLists reports whether a client waits for names that appear or vanish.
-func (ss *subscriptions) followsLists() bool {
-	ss.mu.Lock()
-	defer ss.mu.Unlock()
-	return len(ss.lists)+len(ss.prefixes) > 0
 }
 
 // listDigest is equal for lists that a leaf need not be sent again. It is never 0.

@@ -160,7 +160,7 @@ func (c *Cache) Pushed(a ask.Answer) {
 	var out outcome
 	c.order.Lock()
 	held := c.mem.peek(a.Key)
-	if r.err == nil && !c.retiredLocked(u) && (held != nil || c.flights[a.Key] != nil || c.subs.follows(a.Key)) {
+	if r.err == nil && !c.retiredLocked(u) && (held != nil || c.flights[a.Key] != nil || c.subs.Follows(a.Key)) {
 		out = c.entries.storeFromParentLocked(u, a.Key, held, r, a.AsOf)
 		c.refresher.scheduleLocked(u, out)
 	}
@@ -206,8 +206,8 @@ func (c *Cache) doubtName(u *upstream, key registry.Key) {
 	}
 	c.order.Unlock()
 	c.notices.changed(key, 0)
-	if c.subs.follows(key) {
-		c.subs.notify(key)
+	if c.subs.Follows(key) {
+		c.subs.Notify(key)
 	}
 }
 

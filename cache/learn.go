@@ -40,7 +40,7 @@ func (ws *watches) storeLearned(u *upstream, rec *registry.Record, asOf registry
 	r.setKey(u, key)
 	ws.order.Lock()
 	held := ws.mem.peek(key)
-	if ws.retiredLocked(u) || held == nil && !u.keeps(key.Name) && !ws.subs.follows(key) {
+	if ws.retiredLocked(u) || held == nil && !u.keeps(key.Name) && !ws.subs.Follows(key) {
 		ws.order.Unlock()
 		return false
 	}

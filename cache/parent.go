@@ -19,7 +19,7 @@ import (
 // held, so it must not wait, nor call the cache.
 func (c *Cache) Tell(hear func(ask.News)) {
 	c.notices.leaves.Store(&hear)
-	c.subs.leaves.Store(&hear)
+	c.subs.OnList(func(name string) { hear(ask.News{Key: registry.Key{Registry: name}, List: true}) })
 }
 
 // Prepare gets what a leaf with these rules asks for, and returns the function that reads the

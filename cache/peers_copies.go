@@ -139,7 +139,7 @@ func (c *Cache) Offer(cp registry.Copy, source string, asOf registry.Position) {
 	}
 	c.order.Lock()
 	held := c.mem.peek(cp.Key)
-	if c.retiredLocked(u) || held == nil && !u.keeps(cp.Key.Name) && c.flights[cp.Key] == nil && !c.subs.follows(cp.Key) {
+	if c.retiredLocked(u) || held == nil && !u.keeps(cp.Key.Name) && c.flights[cp.Key] == nil && !c.subs.Follows(cp.Key) {
 		c.mem.dropReceiptLocked(cp.Key)
 		c.order.Unlock()
 		return

@@ -237,7 +237,7 @@ func (r *refresher) wanted(u *upstream, item dueItem, now time.Duration) bool {
 	unsettled := (e.empties > 0 || e.behindSince > 0 || e.provisional > 0) && now-e.confirmedAt() <= e.sie
 	inUse := e.rec != nil && u.policy.RefreshAhead > 0 && now-time.Duration(e.used.Load()) <= e.ttl
 	kept := u.renews(e)
-	asked := unsettled || inUse && (!kept || e.hits.Load() > 0) || r.subs.follows(item.key)
+	asked := unsettled || inUse && (!kept || e.hits.Load() > 0) || r.subs.Follows(item.key)
 	if !asked && !kept || !u.shareable(item.key.Name, e) {
 		e.due.Store(0)
 		return false

@@ -35,7 +35,7 @@ func (c *Cache) Reload(list []Registry, o Options) error {
 	c.startFollowing(us.all)
 	c.startKeeping(us.all, false)
 	c.watches.resume(us.all)
-	c.subs.notifyAll()
+	c.subs.NotifyAll()
 	if c.parent != nil { // its token may no longer read the names in them
 		c.notices.forget()
 	}
@@ -74,7 +74,7 @@ func (c *Cache) Replace(r Registry) error {
 	c.startFollowing([]*upstream{u})
 	c.startKeeping([]*upstream{u}, false)
 	c.watches.resume([]*upstream{u})
-	c.subs.notifyAll()
+	c.subs.NotifyAll()
 	c.notices.add(registry.Notice{Selector: registry.Selector{All: true}})
 	return nil
 }

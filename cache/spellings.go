@@ -154,7 +154,7 @@ func (ls *lists) recheckSpellings(u *upstream, old, n *nameSnapshot) {
 			ls.order.Unlock()
 		}
 	}
-	for _, name := range ls.subs.names() {
+	for _, name := range ls.subs.Names() {
 		_, was := slices.BinarySearch(old.names, name)
 		_, is := slices.BinarySearch(n.names, name)
 		if !was && !is && old.has(name) != n.has(name) {
@@ -189,15 +189,4 @@ func (c *Cache) Respelled(key registry.Key) bool {
 		listed = listed || list.has(key.Name)
 	}
 	return listed
-}
-
-// names returns the single names that clients follow.
-func (ss *subscriptions) names() []string {
-	ss.mu.Lock()
-	defer ss.mu.Unlock()
-	names := make([]string, 0, len(ss.byName))
-	for name := range ss.byName {
-		names = append(names, name)
-	}
-	return names
 }

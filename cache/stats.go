@@ -89,7 +89,7 @@ func (c *Cache) Stats() Stats {
 		Invalidations: c.stats.invalidations.Load(), Voided: c.stats.voided.Load(),
 		WatchEvents: c.stats.watchEvents.Load(), Refreshes: c.stats.refreshes.Load(), Copied: c.stats.copied.Load(),
 		Verified: c.stats.verified.Load(), Violated: c.stats.violated.Load(),
-		Subscriptions: c.subs.count(), Looked: c.walks.looked.Load(), Writes: c.stats.writes.stats(),
+		Subscriptions: c.subs.Count(), Looked: c.walks.looked.Load(), Writes: c.stats.writes.stats(),
 	}
 	c.order.Lock()
 	s.Flights, s.Position = len(c.flights), uint64(c.gens.Position())

@@ -140,7 +140,7 @@ func (ws *watches) storeUpsert(u *upstream, name string, r reply, asOf registry.
 		return
 	}
 	asOf, _ = ws.asOfLocked(u, key, rec.Tags, &r, asOf)
-	if held == nil && w != nil && w.name == allNames && !u.keeps(name) && ws.flights[key] == nil && !ws.subs.follows(key) {
+	if held == nil && w != nil && w.name == allNames && !u.keeps(name) && ws.flights[key] == nil && !ws.subs.Follows(key) {
 		if ws.peers.isNewsLocked(w, nil) {
 			ws.takeChangeLocked(key, rec.Tags, rec.Revision, asOf)
 		}
@@ -277,7 +277,7 @@ func (ws *watches) announce(u *upstream, key registry.Key, held *entry, out outc
 		return
 	}
 	if held == nil || held.index != out.entry.index {
-		ws.subs.notify(out.entry.key)
+		ws.subs.Notify(out.entry.key)
 		if held != nil { // otherwise this need not be a change
 			ws.notices.changed(out.entry.key, out.entry.index)
 		}

@@ -205,7 +205,7 @@ func (ls *lists) listChanged(u *upstream, old, n *nameSnapshot) {
 	if old != nil && u.can.FoldCase {
 		ls.recheckSpellings(u, old, n)
 	}
-	ls.subs.notifyList(u.Name)
+	ls.subs.NotifyList(u.Name)
 }
 
 // recheckName handles a name that appeared in a list, or is gone from it. If
@@ -226,7 +226,7 @@ func (ls *lists) recheckName(u *upstream, name string, gone bool) {
 		ls.mem.changes.Add(1)
 	}
 	ls.order.Unlock()
-	follows := ls.subs.follows(key)
+	follows := ls.subs.Follows(key)
 	if contradicted && (follows || held.rec != nil) {
 		ls.fills.fetchSoon(u, name, mustFetch)
 	} else if (contradicted || held == nil) && !gone && u.keeps(name) {
@@ -236,7 +236,7 @@ func (ls *lists) recheckName(u *upstream, name string, gone bool) {
 		ls.notices.changed(key, 0)
 	}
 	if follows && !contradicted {
-		ls.subs.notify(key)
+		ls.subs.Notify(key)
 	}
 }
 

@@ -68,10 +68,10 @@ func (ls *lists) noteTags(u *upstream, confirmed time.Duration) {
 		return
 	}
 	ls.mem.changes.Add(1)
-	ls.subs.notifyList(u.Name)
+	ls.subs.NotifyList(u.Name)
 	for _, name := range retagged { // a view of several registries follows all names, and not their lists
-		if key := (registry.Key{Registry: u.Name, Name: name}); ls.subs.follows(key) {
-			ls.subs.notify(key)
+		if key := (registry.Key{Registry: u.Name, Name: name}); ls.subs.Follows(key) {
+			ls.subs.Notify(key)
 		}
 	}
 }

@@ -65,7 +65,7 @@ func (ws *watches) isIdle(u *upstream, name string, now time.Duration) bool {
 	if e != nil && (u.renews(e) || now-time.Duration(e.used.Load()) < u.policy.Idle) {
 		return false
 	}
-	return !ws.subs.follows(key)
+	return !ws.subs.Follows(key)
 }
 
 // idleCheckEvery returns the pause between two checks. It is so short that no

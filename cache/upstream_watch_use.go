@@ -18,15 +18,7 @@ func (w *watch) noteUse(now time.Duration) {
 
 // withUse returns a context that tells the source whether the watch's name is in use.
 func (ws *watches) withUse(ctx context.Context, w *watch) context.Context {
-	return shared.WithUse(ctx, func() bool { return int64(ws.now()) < w.usedUntil.Load() || ws.subs.followsByName(w.name) })
-}
-
-// followsByName reports whether a client follows the name itself, and not only a
-// prefix of it.
-func (ss *subscriptions) followsByName(name string) bool {
-	ss.mu.Lock()
-	defer ss.mu.Unlock()
-	return len(ss.byName[name]) > 0
+	return shared.WithUse(ctx, func() bool { return int64(ws.now()) < w.usedUntil.Load() || ws.subs.FollowsName(w.name) })
 }
 
 // A crowdedSource may have more watches than it can run at a time. Crowded says so
