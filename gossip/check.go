@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 
+	"github.com/edgecache/edgecache/gossip/internal/keyring"
 	"github.com/edgecache/edgecache/gossip/transport"
 )
 
@@ -22,13 +23,13 @@ func (o Options) Check() error {
 // transport returns one that is not open, with the keys and certificates of o.
 func (o Options) transport() (*transport.Transport, error) {
 	log := cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
-	keys, err := o.peekKeyring()
+	keys, err := keyring.Peek(o.SecretFile, o.KeptKeys)
 	if err != nil {
 		return nil, fmt.Errorf("gossip.secret_file: %w", err)
 	}
 	peers, err := transport.New(transport.Options{
 		Listen: o.PeerListen, Label: o.Label, Insecure: o.Insecure, Logger: log,
-		TLS: transport.TLS(o.TLS), Keys: keys.forStreams,
+		TLS: transport.TLS(o.TLS), Keys: keys.ForStreams,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("gossip: %w", err)

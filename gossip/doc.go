@@ -17,9 +17,9 @@
 //     who belongs to the cluster.
 //   - mesh spreads invalidations by memberlist gossip. An invalidation that
 //     arrives on it is a hint: it makes answers stale, but confirms nothing.
-//   - keyring has the keys of gossip.secret_file, and changes them on all
-//     members. Members that have certificates and no such file agree on a key
-//     for the mesh over their streams.
+//   - keyring rotates the keys of gossip.secret_file on all members. Members that
+//     have certificates and no such file agree on a key for the mesh over their
+//     streams. Package internal/keyring holds the keys of both kinds.
 //   - copies lets nodes ask each other for records, so that only the owner of a
 //     key asks the registry. Copies wait beside a stream until it has room, and
 //     long ones travel in pieces.
@@ -46,7 +46,6 @@
 // # Locks
 //
 // Each type that goroutines share has its own lock. Its holder does only a few
-// steps in memory, except that keyring.changing is held while a file is
-// written. Two locks are held together in two places: peers.mu is taken before
-// members.mu, and keyring.changing before keyring.mu.
+// steps in memory. Two locks are held together in one place: peers.mu is taken
+// before members.mu.
 package gossip

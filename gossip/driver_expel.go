@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/edgecache/edgecache/gossip/internal/keyring"
 	"github.com/edgecache/edgecache/gossip/protocol"
 )
 
@@ -21,7 +22,7 @@ func (d *driver) expel(name string) ([]protocol.NodeID, error) {
 	case !d.Synced():
 		return nil, errors.New("this node is not synced, so its list of members may be old: ask another node, or forget dead members first")
 	}
-	keys := keyIDs(d.keys.all())
+	keys := keyring.IDs(d.keys.Keys())
 	d.step(protocol.Expel{Node: v.ID, Keys: keys})
 	return append(keys, v.ID), nil
 }

@@ -3,10 +3,11 @@ package gossip
 import (
 	"maps"
 
+	"github.com/edgecache/edgecache/gossip/internal/keyring"
 	"github.com/edgecache/edgecache/gossip/protocol"
 )
 
-// kindAgreedKey is the first byte of a frame with the sender's [drawnKey].
+// kindAgreedKey is the first byte of a frame with the sender's [keyring.DrawnKey].
 // Older nodes skip it.
 const kindAgreedKey = 0x52
 
@@ -26,23 +27,23 @@ func (d *driver) shareKey() {
 			continue
 		}
 		if id, ready := d.core.Peer(conn); ready && d.members.stays(id) {
-			d.keySharing[conn] = s.Send(key.append([]byte{kindAgreedKey}))
+			d.keySharing[conn] = s.Send(key.Append([]byte{kindAgreedKey}))
 		}
 	}
 }
 
 // validKey returns the agreed key. If a member was expelled since the key was
 // drawn, it draws another one first.
-func (d *driver) validKey() drawnKey {
-	if expelled := d.members.expelledDigest(); d.agreed.current().expelled != expelled {
-		d.useKey(drawKey(expelled))
+func (d *driver) validKey() keyring.DrawnKey {
+	if expelled := d.members.expelledDigest(); d.agreed.Current().Expelled != expelled {
+		d.useKey(keyring.Draw(expelled))
 	}
-	return d.agreed.current()
+	return d.agreed.Current()
 }
 
-func (d *driver) useKey(k drawnKey) {
+func (d *driver) useKey(k keyring.DrawnKey) {
 	clear(d.keySharing)
-	if err := d.agreed.use(k); err != nil {
+	if err := d.agreed.Use(k); err != nil {
 		d.log.Error("gossip: the members' gossip key cannot be used", "err", err)
 	}
 }
@@ -52,18 +53,18 @@ func (d *driver) useKey(k drawnKey) {
 // key and tells it.
 func (d *driver) receiveKey(conn protocol.Conn, data []byte) {
 	from, ready := d.core.Peer(conn)
-	theirs, ok := parseDrawnKey(data)
+	theirs, ok := keyring.ParseDrawnKey(data)
 	if d.agreed == nil || !ok || !ready || !d.members.stays(from) {
 		return
 	}
 	switch own := d.validKey(); {
-	case theirs.expelled != own.expelled:
-	case own.beats(theirs):
+	case theirs.Expelled != own.Expelled:
+	case own.Beats(theirs):
 		delete(d.keySharing, conn) // the member may have had to ignore this node's key before
 	default:
 		if theirs != own {
 			d.useKey(theirs)
 		}
-		d.agreed.noteSharedBy(from)
+		d.agreed.NoteSharedBy(from)
 	}
 }

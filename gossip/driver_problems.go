@@ -63,7 +63,7 @@ type keyComparison struct {
 // does so on all streams, because those of the peers may have changed, too.
 func (d *driver) compareKeys() {
 	k := &d.keyComparison
-	own := d.keys.fingerprints()
+	own := d.keys.Fingerprints()
 	if len(own) == 0 {
 		return
 	}

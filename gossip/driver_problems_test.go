@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/gossip"
+	"github.com/edgecache/edgecache/gossip/internal/keyring"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -52,8 +53,8 @@ func TestAMemberOnAnOldKeyIsSaid(t *testing.T) {
 	a.rotate(registry.KeyringInstall, secondKey)
 	a.rotate(registry.KeyringUse, secondKey)
 	away.start()
-	away.mustSay("it lacks the key that others use, " + gossip.Fingerprint([]byte(secondKey)))
-	a.mustSay("it lacks the key in use, " + gossip.Fingerprint([]byte(secondKey)))
+	away.mustSay("it lacks the key that others use, " + keyring.Fingerprint([]byte(secondKey)))
+	a.mustSay("it lacks the key in use, " + keyring.Fingerprint([]byte(secondKey)))
 	a.rotate(registry.KeyringInstall, secondKey)
 	for _, m := range all {
 		m.mustBeWell()

@@ -3,6 +3,7 @@ package gossip
 import (
 	"fmt"
 
+	"github.com/edgecache/edgecache/gossip/internal/keyring"
 	"github.com/edgecache/edgecache/gossip/protocol"
 	"github.com/edgecache/edgecache/gossip/transport"
 )
@@ -16,7 +17,7 @@ func (d *driver) openStream(conn protocol.Conn, s *transport.Stream, said, heard
 		s.Close()
 		return
 	}
-	e := protocol.Connected{Conn: conn, Peer: heard, Dialed: s.Dialed(), Keys: keyIDs(s.Keys())}
+	e := protocol.Connected{Conn: conn, Peer: heard, Dialed: s.Dialed(), Keys: keyring.IDs(s.Keys())}
 	e.Redialed = e.Dialed && !d.joins(s.Address())
 	switch {
 	case heard.Number == 0:

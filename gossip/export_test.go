@@ -6,12 +6,6 @@ import (
 	"github.com/edgecache/edgecache/gossip/protocol"
 )
 
-// What tests outside of the package need from inside.
-var (
-	MeshKey     = meshKey
-	Fingerprint = fingerprint
-)
-
 // CutStreams closes all streams of the node and lets it open no others. Its
 // mesh goes on.
 func (n *Node) CutStreams() {
@@ -81,7 +75,7 @@ func Ready(n *Node) (ready, streams int) {
 
 // AgreedKeys returns the keys that open packets of the node's mesh, the one in
 // use first.
-func (n *Node) AgreedKeys() [][]byte { return n.agreed.ring.GetKeys() }
+func (n *Node) AgreedKeys() [][]byte { return n.agreed.Memberlist().GetKeys() }
 
 // JoinMesh makes the node's mesh exchange its state with the one at an address,
 // as it does with a member whose death it has not noticed.

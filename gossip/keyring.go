@@ -1,242 +1,298 @@
 package gossip
 
 import (
-	"bytes"
 	"context"
-	"crypto/hmac"
-	"crypto/sha256"
-	"encoding/binary"
-	"encoding/hex"
+	"encoding/json"
+	"errors"
 	"fmt"
-	"io/fs"
-	"log/slog"
-	"os"
+	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
-	"github.com/hashicorp/memberlist"
-
+	"github.com/edgecache/edgecache/gossip/internal/keyring"
 	"github.com/edgecache/edgecache/gossip/protocol"
 	"github.com/edgecache/edgecache/gossip/transport"
 	"github.com/edgecache/edgecache/registry"
 )
 
+// The kinds of frames for the rotation of keys, in their first byte. The
+// protocol's core does not see these frames. The rest of a frame is JSON. A
+// node that does not know a kind skips the frame.
 const (
-	meshKeyText   = "edgecache gossip v1"
-	readKeysEvery = time.Second // how often the file is checked for changes
+	kindKeyring       = 0x50 + iota // has the receiver do a step of a rotation
+	kindKeyringAnswer               // the result
 )
 
-// A keyring has the keys of secret_file, the one in use first. A peer that has
-// any of them is let in. This node seals its own messages with the one in use.
-type keyring struct {
-	path   string // "": there is no file, and there are no keys
-	keptAt string // the file of [keptKeys]; "": there is no place for them
-	log    *slog.Logger
-	ring   *memberlist.Keyring // the same keys, for memberlist; nil: there are none
+const (
+	askAgainEvery = 500 * time.Millisecond // a member that has not answered
+	checkFor      = 4 * time.Second        // the limit for asking whether all members are ready for a step
+	longestAsk    = 16 << 10
+)
 
-	changing sync.Mutex  // held during a change of the keys and the file; protects lastRead and inFile
-	inFile   [][]byte    // the keys that the file had when it was last read or written
-	lastRead fs.FileInfo // the file when it was last read; nil: it was not there
-
-	mu   sync.Mutex // protects keys; not held during disk access, because handshakes need it
-	keys [][]byte
+// A keyringAsk asks a member to do a step of a rotation. Without a step it only
+// asks for the member's keys.
+type keyringAsk struct {
+	Token uint64               `json:"token"`
+	Step  registry.KeyringStep `json:"step,omitempty"`
+	Key   string               `json:"key,omitempty"`
 }
 
-func openKeyring(path string, log *slog.Logger) (*keyring, error) {
-	file, err := readKeys(path)
-	if err != nil {
-		return nil, err
+// A keyringAnswer has the fingerprints of a member's keys, the one in use
+// first.
+type keyringAnswer struct {
+	Token uint64   `json:"token"`
+	Keys  []string `json:"keys"`
+	Error string   `json:"error,omitempty"`
+
+	from protocol.NodeID
+}
+
+var (
+	errNoKeyring = errors.New("this node has no keys: set gossip.secret_file")
+	errAgreedKey = errors.New("this node has no keys to manage: without gossip.secret_file, the members agree on a gossip key by themselves, and change it when one is expelled")
+)
+
+// KeysIn returns the fingerprints of the keys in a secret_file, the one in use
+// first.
+func KeysIn(path string) (fingerprints []string, err error) { return keyring.FingerprintsIn(path) }
+
+// noKeyring returns why a node without secret_file cannot list or change keys.
+func (n *Node) noKeyring() error {
+	if n.agreed != nil {
+		return errAgreedKey
 	}
-	keys := file.keys
-	k := &keyring{path: path, log: log, inFile: keys, keys: keys}
-	if len(keys) == 0 {
-		return k, nil
+	return errNoKeyring
+}
+
+// Keyring returns the fingerprints of all members' keys.
+func (n *Node) Keyring(ctx context.Context) (registry.KeyringReport, error) {
+	if !n.keys.HasFile() {
+		return registry.KeyringReport{}, n.noKeyring()
 	}
-	k.lastRead, _ = os.Stat(path)
-	k.ring, err = memberlist.NewKeyring(nil, meshKey(keys[0]))
-	if err != nil {
-		return nil, err
+	return n.askMembers(ctx, keyringAsk{}), nil
+}
+
+// Rotate does one step of a key's rotation on all members that answer before
+// ctx ends. It may be called again. The steps "use" and "remove" begin only if
+// every member answers and is ready: otherwise a member that is away now could
+// not come back.
+func (n *Node) Rotate(ctx context.Context, s registry.KeyringStep, key string) (registry.KeyringReport, error) {
+	if !n.keys.HasFile() {
+		return registry.KeyringReport{}, n.noKeyring()
 	}
-	return k, k.useLocked(keys)
-}
-
-// meshKey derives a key of the length that memberlist's cipher needs from a
-// line of the file.
-func meshKey(line []byte) []byte {
-	h := hmac.New(sha256.New, line)
-	h.Write([]byte(meshKeyText))
-	return h.Sum(nil)
-}
-
-// fingerprint names a key without revealing it.
-func fingerprint(key []byte) string {
-	sum := sha256.Sum256(key)
-	return hex.EncodeToString(sum[:6])
-}
-
-// keyIDs returns the ids by which the protocol knows keys. They do not depend
-// on a byte order mark before the key, which an older node takes for a part of
-// the key.
-func keyIDs(keys [][]byte) (ids []protocol.NodeID) {
-	for _, key := range keys {
-		sum := sha256.Sum256(bytes.TrimPrefix(key, []byte(byteOrderMark)))
-		ids = append(ids, protocol.NodeID(binary.BigEndian.Uint64(sum[:])))
+	key = strings.TrimSpace(key)
+	if err := keyring.CheckStep(s, key); err != nil {
+		return registry.KeyringReport{}, err
 	}
-	return ids
-}
-
-// all returns the keys, the one in use first. The caller must not change them.
-func (k *keyring) all() [][]byte {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return k.keys
-}
-
-// byteOrderMark is what some editors write at the beginning of a file. Older
-// nodes take it for a part of the first key.
-const byteOrderMark = "\uFEFF"
-
-// forStreams returns the keys with which a peer is let in. Each key also counts
-// with a byte order mark before it, so that an older node with the same file is
-// let in.
-func (k *keyring) forStreams() [][]byte {
-	keys := slices.Clone(k.all())
-	for _, key := range keys {
-		keys = append(keys, append([]byte(byteOrderMark), key...))
-	}
-	return keys
-}
-
-// fingerprints returns the names of the keys, the one in use first.
-func (k *keyring) fingerprints() []string {
-	list := []string{}
-	for _, key := range k.all() {
-		list = append(list, fingerprint(key))
-	}
-	return list
-}
-
-// useLocked puts keys into force, for streams and for memberlist. Its caller
-// holds changing.
-func (k *keyring) useLocked(keys [][]byte) error {
-	k.mu.Lock()
-	k.keys = keys
-	k.mu.Unlock()
-	want := map[string]bool{}
-	for _, key := range keys {
-		want[string(meshKey(key))] = true
-		if err := k.ring.AddKey(meshKey(key)); err != nil {
-			return err
+	name := keyring.Fingerprint([]byte(key))
+	if s != registry.KeyringInstall {
+		check, cancel := context.WithTimeout(ctx, checkFor)
+		now := n.askMembers(check, keyringAsk{})
+		cancel()
+		if err := ready(now, s, name); err != nil {
+			return registry.KeyringReport{}, err
+		}
+		if !now.Done {
+			now.Key = name
+			for i := range now.Members {
+				m := &now.Members[i]
+				if m.Done {
+					m.Done, m.Error = false, "not begun: another member did not answer"
+				}
+			}
+			return now, nil
 		}
 	}
-	if err := k.ring.UseKey(meshKey(keys[0])); err != nil {
-		return err
-	}
-	for _, key := range slices.Clone(k.ring.GetKeys()) {
-		if !want[string(key)] {
-			if err := k.ring.RemoveKey(key); err != nil {
-				return err
-			}
+	report := n.askMembers(ctx, keyringAsk{Step: s, Key: key})
+	report.Key = name
+	n.log.Info("gossip: keyring", "step", string(s), "key", name, "confirmed", report.Done)
+	return report, nil
+}
+
+// ready returns why the members cannot do a step with the keys that they have
+// now.
+func ready(now registry.KeyringReport, s registry.KeyringStep, key string) error {
+	for _, m := range now.Members {
+		switch {
+		case !m.Done:
+		case s == registry.KeyringUse && !slices.Contains(m.Keys, key):
+			return fmt.Errorf("key %s is not installed on %s: install it first", key, m.Name)
+		case s == registry.KeyringRemove && len(m.Keys) > 0 && m.Keys[0] == key:
+			return fmt.Errorf("key %s is in use on %s: use another first", key, m.Name)
 		}
 	}
 	return nil
 }
 
-// step does one step of a key's rotation, and saves the keys. It is no error
-// if the step was done before. If the keys cannot be saved, step returns an
-// error, but the step stays in force until the node restarts.
-func (k *keyring) step(s registry.KeyringStep, key []byte) error {
-	k.changing.Lock()
-	defer k.changing.Unlock()
-	keys, err := rotated(k.all(), s, key)
-	if err != nil {
-		return err
-	}
-	if err := k.useLocked(keys); err != nil {
-		return err
-	}
-	return k.saveLocked(keys)
+// A round is one question to all members, with the answers so far.
+type round struct {
+	pending map[protocol.NodeID]string // the names of those who have not answered
+	report  registry.KeyringReport
 }
 
-// rotated returns the keys after a step.
-func rotated(keys [][]byte, s registry.KeyringStep, key []byte) ([][]byte, error) {
-	i := slices.IndexFunc(keys, func(k []byte) bool { return bytes.Equal(k, key) })
-	switch s {
-	case registry.KeyringInstall:
-		switch {
-		case i >= 0:
-			return keys, nil
-		case len(keys) >= transport.MaxKeys:
-			return nil, fmt.Errorf("%d keys are installed, no more are possible: remove one", len(keys))
-		}
-		return append(slices.Clone(keys), key), nil
-	case registry.KeyringUse:
-		if i < 0 {
-			return nil, fmt.Errorf("key %s is not installed: install it first", fingerprint(key))
-		}
-		return append([][]byte{key}, slices.Delete(slices.Clone(keys), i, i+1)...), nil
-	case registry.KeyringRemove:
-		switch i {
-		case -1:
-			return keys, nil
-		case 0:
-			return nil, fmt.Errorf("key %s is in use: use another first", fingerprint(key))
-		}
-		return slices.Delete(slices.Clone(keys), i, i+1), nil
+func (r *round) take(a keyringAnswer) {
+	name, ok := r.pending[a.from]
+	if !ok {
+		return // it has already answered, or was not asked
 	}
-	return nil, fmt.Errorf("step %q: install, use or remove expected", s)
+	delete(r.pending, a.from)
+	r.report.Members = append(r.report.Members, registry.KeyringMember{Name: name, Keys: a.Keys, Done: a.Error == "", Error: a.Error})
 }
 
-// readAgain reads the file again if it has changed. If the file cannot be read,
-// the keys stay as they are.
-func (k *keyring) readAgain() {
-	k.changing.Lock()
-	defer k.changing.Unlock()
-	if k.path == "" {
-		return
+// end returns the report. Members that did not answer are in it with an error.
+func (r *round) end() registry.KeyringReport {
+	for _, name := range r.pending {
+		r.report.Members = append(r.report.Members, registry.KeyringMember{Name: name, Keys: []string{}, Error: "no answer"})
 	}
-	file, err := os.Stat(k.path)
-	if err != nil {
-		if k.lastRead != nil {
-			k.log.Warn("gossip: secret_file is gone: this node keeps its present keys", "err", err)
-		}
-		k.lastRead = nil
-		return
-	}
-	if k.lastRead != nil && os.SameFile(file, k.lastRead) && file.ModTime().Equal(k.lastRead.ModTime()) && file.Size() == k.lastRead.Size() {
-		return
-	}
-	k.lastRead = file
-	read, err := readKeys(k.path)
-	if err != nil {
-		k.log.Warn("gossip: secret_file cannot be used: this node keeps its present keys", "err", err)
-		return
-	}
-	keys := read.keys
-	if slices.EqualFunc(keys, k.inFile, bytes.Equal) {
-		return // a file that was only touched does not undo a rotation
-	}
-	k.inFile = keys
-	if err := k.dropKeptLocked(); err != nil {
-		k.log.Warn("gossip: outdated keys cannot be removed from the data directory", "err", err)
-	}
-	if err := k.useLocked(keys); err != nil {
-		k.log.Error("gossip: the new keys of secret_file are in use on gossip.peer_listen, but not on gossip.listen", "err", err)
-	}
-	k.log.Info("gossip: secret_file was read again", "keys", len(keys), "in_use", fingerprint(keys[0]))
+	slices.SortFunc(r.report.Members, func(a, b registry.KeyringMember) int { return strings.Compare(a.Name, b.Name) })
+	r.report.Done = !slices.ContainsFunc(r.report.Members, func(m registry.KeyringMember) bool { return !m.Done })
+	return r.report
 }
 
-// watch checks the file for changes until ctx ends.
-func (k *keyring) watch(ctx context.Context) {
-	tick := time.NewTicker(readKeysEvery)
-	defer tick.Stop()
-	for {
+// keyringAsks has the questions to members for which answers may still come.
+type keyringAsks struct {
+	mu      sync.Mutex // protects the fields below
+	last    uint64     // token
+	answers map[uint64]chan keyringAnswer
+}
+
+func (all *keyringAsks) begin() (token uint64, answers <-chan keyringAnswer) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if all.answers == nil {
+		all.answers = map[uint64]chan keyringAnswer{}
+	}
+	all.last++
+	c := make(chan keyringAnswer, 256)
+	all.answers[all.last] = c
+	return all.last, c
+}
+
+func (all *keyringAsks) end(token uint64) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	delete(all.answers, token)
+}
+
+// answer passes an answer to the caller that asked, if it still waits.
+func (all *keyringAsks) answer(a keyringAnswer) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if answers := all.answers[a.Token]; answers != nil {
 		select {
-		case <-tick.C:
-			k.readAgain()
+		case answers <- a:
+		default: // the queue is full, and the member will be asked again
+		}
+	}
+}
+
+// askMembers asks all members, including this one, until all have answered or
+// ctx ends. A member without a stream is asked as soon as it has one.
+func (n *Node) askMembers(ctx context.Context, ask keyringAsk) registry.KeyringReport {
+	token, answers := n.keyringAsks.begin()
+	defer n.keyringAsks.end(token)
+	ask.Token = token
+	self := n.self()
+	r := round{pending: map[protocol.NodeID]string{self: n.opts.Name}}
+	for _, m := range n.members.staying() {
+		r.pending[m.ID] = m.Name
+	}
+	own := n.doStep(ask)
+	own.from = self
+	r.take(own)
+	again := time.NewTicker(askAgainEvery)
+	defer again.Stop()
+	n.sendAsk(ask, r.pending)
+	for len(r.pending) > 0 {
+		select {
+		case a := <-answers:
+			r.take(a)
+		case <-again.C:
+			n.sendAsk(ask, r.pending)
 		case <-ctx.Done():
+			return r.end()
+		case <-n.ctx.Done():
+			return r.end()
+		}
+	}
+	return r.end()
+}
+
+// sendAsk sends a question to the members in pending. It uses only streams
+// whose peers the core has accepted as these members: whoever merely claims to
+// be a member must not be told a key.
+func (n *Node) sendAsk(ask keyringAsk, pending map[protocol.NodeID]string) {
+	to := maps.Clone(pending)
+	n.onDriver(func(d *driver) {
+		for conn, s := range d.streams {
+			id, ready := d.core.Peer(conn)
+			if _, asked := to[id]; asked && ready {
+				sendKeyring(s, kindKeyring, ask)
+			}
+		}
+	})
+}
+
+// sendKeyring sends a question or an answer about keys.
+func sendKeyring(s *transport.Stream, kind byte, message any) bool {
+	body, err := json.Marshal(message)
+	return err == nil && s.Send(append([]byte{kind}, body...))
+}
+
+// doStep does a step of a rotation on this node.
+func (n *Node) doStep(ask keyringAsk) keyringAnswer {
+	a := keyringAnswer{Token: ask.Token}
+	var err error
+	switch {
+	case !n.keys.HasFile():
+		err = errNoKeyring
+	case ask.Step != "":
+		err = n.keys.Step(ask.Step, ask.Key)
+	}
+	if err != nil {
+		a.Error = err.Error()
+	}
+	a.Keys = n.keys.Fingerprints()
+	return a
+}
+
+// isKeyring reports whether a frame is handled by receiveKeyring.
+func isKeyring(data []byte) bool {
+	return len(data) > 0 && (data[0] == kindKeyring || data[0] == kindKeyringAnswer)
+}
+
+// receiveKeyring handles a member's question or answer about keys. It ignores
+// peers that are not members.
+func (d *driver) receiveKeyring(conn protocol.Conn, data []byte) {
+	n, s := d.Node, d.streams[conn]
+	from, ready := d.core.Peer(conn)
+	kind, body := data[0], data[1:]
+	if s == nil || !ready || !n.members.stays(from) || len(body) > longestAsk {
+		return
+	}
+	switch kind {
+	case kindKeyring:
+		var ask keyringAsk
+		if json.Unmarshal(body, &ask) != nil {
 			return
 		}
+		n.wg.Go(func() { // in a goroutine, since it writes a file
+			if ask.Step != "" {
+				n.log.Info("gossip: keyring", "step", string(ask.Step), "key", keyring.Fingerprint([]byte(ask.Key)), "asked_by", s.RemoteAddr())
+			}
+			sendKeyring(s, kindKeyringAnswer, n.doStep(ask))
+		})
+	case kindKeyringAnswer:
+		var a keyringAnswer
+		if json.Unmarshal(body, &a) != nil {
+			return
+		}
+		if a.from = from; a.Token == 0 {
+			d.keyComparison.noteKeys(a)
+			return
+		}
+		n.keyringAsks.answer(a)
 	}
 }

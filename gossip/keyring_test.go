@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/gossip"
+	"github.com/edgecache/edgecache/gossip/internal/keyring"
 	"github.com/edgecache/edgecache/gossip/transport"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
@@ -64,7 +65,7 @@ func TestAKeyIsRotatedUnderLoad(t *testing.T) {
 	}
 	report := all[2].rotate(registry.KeyringRemove, firstKey)
 	for _, k := range report.Members {
-		if !slices.Equal(k.Keys, []string{gossip.Fingerprint([]byte(secondKey))}) {
+		if !slices.Equal(k.Keys, []string{keyring.Fingerprint([]byte(secondKey))}) {
 			t.Errorf("%s has %v", k.Name, k.Keys)
 		}
 	}
@@ -98,10 +99,10 @@ func TestAKeyIsRotatedUnderLoad(t *testing.T) {
 		t.Error("it is let in")
 	}
 	at := []string{all[1].node.GossipAddress()}
-	if _, err := stranger(t, sealed, gossip.MeshKey([]byte(firstKey))).Join(at); err == nil {
+	if _, err := stranger(t, sealed, keyring.MeshKey([]byte(firstKey))).Join(at); err == nil {
 		t.Error("the removed key joins by gossip")
 	}
-	if _, err := stranger(t, sealed, gossip.MeshKey([]byte(secondKey))).Join(at); err != nil {
+	if _, err := stranger(t, sealed, keyring.MeshKey([]byte(secondKey))).Join(at); err != nil {
 		t.Errorf("the key in use, by gossip: %v", err)
 	}
 	all[0].stop()
@@ -193,7 +194,7 @@ func TestAChangedSecretFileIsReadAgain(t *testing.T) {
 	has := func(keys ...string) {
 		t.Helper()
 		for i := range keys {
-			keys[i] = gossip.Fingerprint([]byte(keys[i]))
+			keys[i] = keyring.Fingerprint([]byte(keys[i]))
 		}
 		testkit.Eventually(t, "the keys are taken over", func() error {
 			r, err := m.node.Keyring(t.Context())

@@ -110,8 +110,8 @@ func (n *Node) openMesh(address string) (*mesh, error) {
 	// or runs on a copied disk, does not collide with another one in memberlist.
 	m.name = fmt.Sprintf("%x-%x-%s", uint64(h.Node), h.Epoch, m.at)
 	c.Name = m.name
-	if c.Keyring = n.keys.ring; n.agreed != nil {
-		c.Keyring = n.agreed.ring
+	if c.Keyring = n.keys.Memberlist(); n.agreed != nil {
+		c.Keyring = n.agreed.Memberlist()
 	}
 	c.Delegate, c.Events, c.Alive = m, m, m
 	c.GossipInterval, c.GossipNodes, c.RetransmitMult = gossipEvery, gossipNodes, retransmits

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/edgecache/edgecache/gossip"
+	"github.com/edgecache/edgecache/gossip/internal/keyring"
 	"github.com/edgecache/edgecache/gossip/protocol"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
@@ -20,7 +20,7 @@ func TestForgedMessagesChangeNothing(t *testing.T) {
 	all := sealedCluster(t, "edge-1", "edge-2")
 	victim := all[1]
 	victim.meets(1)
-	forger := stranger(t, sealed, gossip.MeshKey([]byte(firstKey)))
+	forger := stranger(t, sealed, keyring.MeshKey([]byte(firstKey)))
 	if _, err := forger.Join([]string{victim.node.GossipAddress()}); err != nil {
 		t.Fatal(err)
 	}

@@ -46,7 +46,7 @@ func (m *mesh) joinPeers() {
 
 func (m *mesh) join(h protocol.Hello, tried map[string]joinTry) {
 	n := m.node
-	if h.Node == n.self() || !n.members.stays(h.Node) || n.agreed != nil && !n.agreed.isSharedBy(h.Node) || m.knows(h) {
+	if h.Node == n.self() || !n.members.stays(h.Node) || n.agreed != nil && !n.agreed.IsSharedBy(h.Node) || m.knows(h) {
 		return
 	}
 	if _, err := netip.ParseAddrPort(h.Gossip); err != nil {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/edgecache/edgecache/gossip"
+	"github.com/edgecache/edgecache/gossip/internal/keyring"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
@@ -68,9 +68,9 @@ func TestGossipRefusesStrangers(t *testing.T) {
 	t.Parallel()
 	m := sealedCluster(t, "edge-1")[0]
 	at := m.node.GossipAddress()
-	right := gossip.MeshKey([]byte(firstKey))
+	right := keyring.MeshKey([]byte(firstKey))
 	for name, s := range map[string]*memberlist.Memberlist{
-		"another key": stranger(t, sealed, gossip.MeshKey([]byte(secondKey))), "no key": stranger(t, sealed, nil),
+		"another key": stranger(t, sealed, keyring.MeshKey([]byte(secondKey))), "no key": stranger(t, sealed, nil),
 		"another label": stranger(t, "another label", right), "no label": stranger(t, "", right),
 	} {
 		before := m.node.Mesh().Refused

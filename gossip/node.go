@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/boottime"
+	"github.com/edgecache/edgecache/gossip/internal/keyring"
 	"github.com/edgecache/edgecache/gossip/protocol"
 	"github.com/edgecache/edgecache/gossip/transport"
 )
@@ -28,10 +29,10 @@ type Node struct {
 	mesh        atomic.Pointer[mesh] // nil: there is none
 	meshChange  sync.Mutex           // held while the mesh is closed or replaced
 	address     address
-	keys        *keyring
+	keys        *keyring.Ring
 	keyringAsks keyringAsks
 	calls       calls
-	agreed      *agreedKey // nil: the mesh has the keys of keys, or none
+	agreed      *keyring.Agreed // nil: the mesh has the keys of keys, or none
 
 	hellos  atomic.Uint64 // how many this node has said
 	events  chan driverEvent
@@ -80,21 +81,18 @@ func New(o Options) (*Node, error) {
 func (n *Node) Open(local Local) error {
 	n.local = local
 	var err error
-	if n.keys, err = openKeyring(n.opts.SecretFile, n.log); err != nil {
-		return fmt.Errorf("gossip.secret_file: %w", err)
-	}
-	if err := n.keys.resume(n.opts.KeptKeys); err != nil {
+	if n.keys, err = keyring.Open(n.opts.SecretFile, n.opts.KeptKeys, n.log); err != nil {
 		return fmt.Errorf("gossip.secret_file: %w", err)
 	}
 	if n.opts.AgreesOnKey() {
-		if n.agreed, err = newAgreedKey(); err != nil {
+		if n.agreed, err = keyring.NewAgreed(); err != nil {
 			return fmt.Errorf("gossip: %w", err)
 		}
 	}
 	n.transport, err = transport.New(transport.Options{
 		Listen: n.opts.PeerListen, Label: n.opts.Label, Insecure: n.opts.Insecure, Logger: n.log,
 		TLS:  transport.TLS(n.opts.TLS),
-		Keys: n.keys.forStreams, Hello: n.sayHello, Guests: n.opts.Guests,
+		Keys: n.keys.ForStreams, Hello: n.sayHello, Guests: n.opts.Guests,
 		Opened: n.streamOpened, Received: n.received, Overflowed: n.overflowed, Closed: n.streamClosed,
 	})
 	if err != nil {
@@ -117,7 +115,7 @@ func (n *Node) Open(local Local) error {
 	n.wg.Go(d.drive)
 	n.wg.Go(n.followAddress)
 	(&dialer{Node: n}).start()
-	n.wg.Go(func() { n.keys.watch(n.ctx) })
+	n.wg.Go(func() { n.keys.Watch(n.ctx) })
 	return nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/edgecache/edgecache/gossip/internal/keyring"
 	"github.com/edgecache/edgecache/gossip/protocol"
 	"github.com/edgecache/edgecache/gossip/transport"
 	"github.com/edgecache/edgecache/registry"
@@ -159,7 +160,7 @@ func (o Options) Validate() error {
 	if o.Expect < 0 {
 		bad("expect: %d: the number of nodes that begin the cluster expected, or 0", o.Expect)
 	}
-	if _, err := readKeys(o.SecretFile); err != nil {
+	if _, err := keyring.FingerprintsIn(o.SecretFile); err != nil {
 		bad("secret_file: %w", err)
 	}
 	return errors.Join(errs...)

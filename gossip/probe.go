@@ -9,6 +9,8 @@ import (
 	"sync"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/edgecache/edgecache/gossip/internal/keyring"
 )
 
 // Probe asks each address whether there is a node that would let this one in, and
@@ -35,7 +37,7 @@ func (o Options) ProbeMesh(ctx context.Context, address string) (tcp, udp bool, 
 	if o.AgreesOnKey() {
 		return false, false, errors.New("only members have the key of the mesh")
 	}
-	keys, err := o.peekKeyring()
+	keys, err := keyring.Peek(o.SecretFile, o.KeptKeys)
 	if err != nil {
 		return false, false, err
 	}
@@ -48,7 +50,7 @@ func (o Options) ProbeMesh(ctx context.Context, address string) (tcp, udp bool, 
 		return true, false, err
 	}
 	c := memberlist.DefaultLANConfig()
-	c.Name, c.Label, c.Keyring = "probe", o.Label, keys.ring
+	c.Name, c.Label, c.Keyring = "probe", o.Label, keys.Memberlist()
 	c.BindAddr, c.BindPort = local.IP.String(), 0 // the answer goes to the address that the question names
 	c.ProbeTimeout, c.Logger = meshTimeout, log.New(io.Discard, "", 0)
 	c.Alive = nobodyAlive{}

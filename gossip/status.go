@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/gossip/internal/keyring"
 	"github.com/edgecache/edgecache/gossip/protocol"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -117,14 +118,14 @@ func (n *Node) outsiderProblem() string {
 // knownKey says which of this node's keys an expelled member knows, and what to
 // do about it.
 func (n *Node) knownKey() string {
-	keys := n.keys.all()
-	for i, id := range keyIDs(keys) {
+	keys := n.keys.Keys()
+	for i, id := range keyring.IDs(keys) {
 		switch {
 		case !n.members.expelled(id):
 		case i == 0:
-			return fmt.Sprintf("an expelled member knows the key in use, %s, so no new node can join: install another key and use it", fingerprint(keys[i]))
+			return fmt.Sprintf("an expelled member knows the key in use, %s, so no new node can join: install another key and use it", keyring.Fingerprint(keys[i]))
 		default:
-			return fmt.Sprintf("an expelled member knows key %s: remove it", fingerprint(keys[i]))
+			return fmt.Sprintf("an expelled member knows key %s: remove it", keyring.Fingerprint(keys[i]))
 		}
 	}
 	return ""

@@ -1,4 +1,4 @@
-package gossip
+package keyring
 
 import (
 	"log/slog"
@@ -12,20 +12,22 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
+type paths struct{ secret, kept string }
+
 // rotatedAside returns a keyring that has changed from oneKey to otherKey, and cannot
 // write its file.
-func rotatedAside(t *testing.T) (*keyring, Options) {
+func rotatedAside(t *testing.T) (*Ring, paths) {
 	t.Helper()
 	// The name leaves no room for the suffix of a temporary file, which stops root too.
-	o := Options{SecretFile: filepath.Join(t.TempDir(), strings.Repeat("s", 255)), KeptKeys: filepath.Join(t.TempDir(), "keys")}
-	overwrite(t, o.SecretFile, oneKey)
+	o := paths{secret: filepath.Join(t.TempDir(), strings.Repeat("s", 255)), kept: filepath.Join(t.TempDir(), "keys")}
+	overwrite(t, o.secret, oneKey)
 	k := resumed(t, o, oneKey)
 	for i, step := range []registry.KeyringStep{registry.KeyringInstall, registry.KeyringUse, registry.KeyringRemove} {
-		if err := k.step(step, []byte([]string{otherKey, otherKey, oneKey}[i])); err != nil {
+		if err := k.Step(step, []string{otherKey, otherKey, oneKey}[i]); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if info, err := os.Stat(o.KeptKeys); err != nil || info.Mode().Perm() != 0o600 {
+	if info, err := os.Stat(o.kept); err != nil || info.Mode().Perm() != 0o600 {
 		t.Fatal(info, err)
 	}
 	return k, o
@@ -38,12 +40,9 @@ func overwrite(t *testing.T, path, text string) {
 	}
 }
 
-func resumed(t *testing.T, o Options, want string) *keyring {
+func resumed(t *testing.T, o paths, want string) *Ring {
 	t.Helper()
-	k, err := openKeyring(o.SecretFile, slog.New(slog.DiscardHandler))
-	if err == nil {
-		err = k.resume(o.KeptKeys)
-	}
+	k, err := Open(o.secret, o.kept, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,20 +50,20 @@ func resumed(t *testing.T, o Options, want string) *keyring {
 	return k
 }
 
-func wantOnlyKey(t *testing.T, k *keyring, want string) {
+func wantOnlyKey(t *testing.T, k *Ring, want string) {
 	t.Helper()
-	if got := texts(k.all()); !slices.Equal(got, []string{want}) {
+	if got := texts(k.Keys()); !slices.Equal(got, []string{want}) {
 		t.Errorf("the keys are %q, want %s", got, want)
 	}
 }
 
 func TestKeysThatTheFileCannotTakeOutliveARestart(t *testing.T) {
 	k, o := rotatedAside(t)
-	overwrite(t, o.SecretFile, "# only a comment is new\n"+oneKey)
+	overwrite(t, o.secret, "# only a comment is new\n"+oneKey)
 	k.readAgain()
 	wantOnlyKey(t, k, otherKey)
 	resumed(t, o, otherKey)
-	peeked, err := o.peekKeyring()
+	peeked, err := Peek(o.secret, o.kept)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -75,22 +74,22 @@ func TestAFileWithOtherKeysWinsOverKeptKeys(t *testing.T) {
 	const third = "a third key, which the operator wrote"
 	for _, running := range []bool{true, false} {
 		k, o := rotatedAside(t)
-		overwrite(t, o.SecretFile, third)
+		overwrite(t, o.secret, third)
 		if running {
 			k.readAgain()
 			wantOnlyKey(t, k, third)
 		} else {
 			resumed(t, o, third)
 		}
-		overwrite(t, o.SecretFile, oneKey)
+		overwrite(t, o.secret, oneKey)
 		resumed(t, o, oneKey)
 	}
 }
 
 func TestDamagedKeptKeysDoNotBringTheOldKeyBack(t *testing.T) {
 	_, o := rotatedAside(t)
-	testkit.WriteFile(t, o.KeptKeys, `{"keys":`)
-	if _, err := o.peekKeyring(); err == nil || !strings.Contains(err.Error(), "is damaged") {
+	testkit.WriteFile(t, o.kept, `{"keys":`)
+	if _, err := Peek(o.secret, o.kept); err == nil || !strings.Contains(err.Error(), "is damaged") {
 		t.Error(err)
 	}
 }

@@ -1,4 +1,4 @@
-package gossip
+package keyring
 
 import (
 	"encoding/binary"
@@ -61,11 +61,11 @@ func TestASecretFileIsReadAsPeopleSaveIt(t *testing.T) {
 
 func TestCommentsOutliveARotation(t *testing.T) {
 	path := writeSecretFile(t, "# of the EU\n"+oneKey+"\n")
-	k, err := openKeyring(path, nil)
+	k, err := Open(path, "", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := k.step("install", []byte(otherKey)); err != nil {
+	if err := k.Step("install", otherKey); err != nil {
 		t.Fatal(err)
 	}
 	if b, err := os.ReadFile(path); err != nil || string(b) != "# of the EU\n"+oneKey+"\n"+otherKey+"\n" {
@@ -76,11 +76,11 @@ func TestCommentsOutliveARotation(t *testing.T) {
 // An older node with the same file takes a byte order mark for a part of the
 // key.
 func TestAnOlderNodeWhoseFileHasAMarkIsLetIn(t *testing.T) {
-	k, err := openKeyring(writeSecretFile(t, "\ufeff"+oneKey), nil)
+	k, err := Open(writeSecretFile(t, "\ufeff"+oneKey), "", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := texts(k.forStreams()); !slices.Equal(got, []string{oneKey, "\ufeff" + oneKey}) {
+	if got := texts(k.ForStreams()); !slices.Equal(got, []string{oneKey, "\ufeff" + oneKey}) {
 		t.Errorf("%q", got)
 	}
 }

@@ -1,9 +1,9 @@
-package gossip
+package keyring
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -11,13 +11,7 @@ import (
 
 	"github.com/edgecache/edgecache/gossip/transport"
 	"github.com/edgecache/edgecache/internal/base/durable"
-	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/textfile"
-)
-
-const (
-	leastKey = 16 // bytes
-	mostKey  = 1 << 10
 )
 
 // A keyFile is what secret_file holds.
@@ -68,12 +62,12 @@ func readKeys(path string) (f keyFile, err error) {
 	return f, nil
 }
 
-// KeysIn returns the fingerprints of the keys in a secret_file, the one in use
+// FingerprintsIn returns the fingerprints of the keys in a secret_file, the one in use
 // first.
-func KeysIn(path string) (fingerprints []string, err error) {
+func FingerprintsIn(path string) (fingerprints []string, err error) {
 	f, err := readKeys(path)
 	for _, key := range f.keys {
-		fingerprints = append(fingerprints, fingerprint(key))
+		fingerprints = append(fingerprints, Fingerprint(key))
 	}
 	return fingerprints, err
 }
@@ -91,33 +85,6 @@ func (f keyFile) write(path string) error {
 	return replaceFile(path, text.Bytes())
 }
 
-// checkStep returns what is wrong with the key of a step. A key that is to be
-// installed must also be such that secret_file can hold it unchanged.
-func checkStep(s registry.KeyringStep, key string) error {
-	err := checkKey(key)
-	switch {
-	case err != nil || s != registry.KeyringInstall:
-		return err
-	case strings.HasPrefix(key, "#"):
-		return errors.New("a key that begins with #: in secret_file it would be a comment")
-	}
-	return textfile.CheckSecret(key)
-}
-
-// checkKey returns what is wrong with a key. The key must have no spaces around
-// it.
-func checkKey(key string) error {
-	switch {
-	case len(key) < leastKey:
-		return fmt.Errorf("a key of %d characters, at least %d expected", len(key), leastKey)
-	case len(key) > mostKey:
-		return fmt.Errorf("a key of %d characters, at most %d expected", len(key), mostKey)
-	case strings.ContainsAny(key, "\r\n"):
-		return errors.New("a key is one line, this has several")
-	}
-	return nil
-}
-
 // replaceFile replaces a file in one step. If path is a link, it replaces the
 // file that the link leads to. Only the owner may read the new file.
 func replaceFile(path string, data []byte) (err error) {
@@ -125,4 +92,9 @@ func replaceFile(path string, data []byte) (err error) {
 		return err
 	}
 	return durable.WriteFile(path, data)
+}
+
+// unchanged reports whether a file is still the one that was read.
+func unchanged(was, is fs.FileInfo) bool {
+	return os.SameFile(was, is) && was.ModTime().Equal(is.ModTime()) && was.Size() == is.Size()
 }
