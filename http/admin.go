@@ -4,6 +4,8 @@ import (
 	"bytes"
 
 	"github.com/valyala/fasthttp"
+
+	"github.com/edgecache/edgecache/http/internal/problem"
 )
 
 // scopeFollow is for following the progress of a change. A token that may make
@@ -27,7 +29,7 @@ func (c *call) author() string {
 // is not JSON.
 func jsonBody(c *call) ([]byte, error) {
 	if !isJSON(c.ctx) {
-		return nil, mediaTypeFailure.because("Content-Type %q: application/json expected", c.ctx.Request.Header.ContentType())
+		return nil, problem.WrongMediaType.Because("Content-Type %q: application/json expected", c.ctx.Request.Header.ContentType())
 	}
 	return c.ctx.PostBody(), nil
 }

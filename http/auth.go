@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -97,9 +98,9 @@ func (a *access) check(header []byte, issued func(*issuedTokens, []byte, tokenSu
 	case !a.guarded:
 		return anyone, nil
 	case a.closed():
-		return nil, unauthenticated.because("%s", portClosed)
+		return nil, problem.Unauthenticated.Because("%s", portClosed)
 	case !isBearer(header):
-		return nil, unauthenticated.because(needsToken)
+		return nil, problem.Unauthenticated.Because(needsToken)
 	}
 	token := bytes.TrimSpace(header[len(bearerScheme):])
 	sum := sha256.Sum256(token)
@@ -113,7 +114,7 @@ func (a *access) check(header []byte, issued func(*issuedTokens, []byte, tokenSu
 	if a.find(sha256.Sum256(append(slices.Clip(token), '\n'))) != nil {
 		why = hashedLineBreak
 	}
-	return nil, unauthenticated.because("%s", why).challenging("invalid_token")
+	return nil, problem.Unauthenticated.Because("%s", why).Challenging("invalid_token")
 }
 
 // find returns the token with this hash, or nil.

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -40,7 +41,7 @@ func (t *issuedTokens) check(token []byte, sum tokenSum) (*tokenEntry, error) {
 	}
 	claims, expires, err := t.deps.Verify(string(token))
 	if err != nil {
-		return nil, unauthenticated.because("%v", err).challenging("invalid_token")
+		return nil, problem.Unauthenticated.Because("%v", err).Challenging("invalid_token")
 	}
 	entry, err := t.entryOf(claims)
 	if err != nil {
@@ -65,7 +66,7 @@ func (t *issuedTokens) entryOf(claims map[string]any) (*tokenEntry, error) {
 	name := t.claims.nameOf(claims)
 	role := t.claims.roleOf(claims)
 	if role == nil {
-		return nil, forbidden.because("no role matches the token of %s", name).challenging("insufficient_scope")
+		return nil, problem.Forbidden.Because("no role matches the token of %s", name).Challenging("insufficient_scope")
 	}
 	reads, err := registry.ParseReads(role.Read)
 	if err != nil { // never happens, because the configuration was checked

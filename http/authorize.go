@@ -2,6 +2,8 @@ package http
 
 import (
 	"github.com/valyala/fasthttp"
+
+	"github.com/edgecache/edgecache/http/internal/problem"
 )
 
 // authorize checks whether the caller's token has one of the scopes.
@@ -34,7 +36,7 @@ func admit(token *tokenEntry, err error, scope string) (*tokenEntry, error) {
 	case err != nil:
 		return nil, err
 	case scope != scopeAnyone && !token.allows(scope):
-		return token, forbidden.because("token %s does not have the scope %s", token.name, scope).challenging("insufficient_scope")
+		return token, problem.Forbidden.Because("token %s does not have the scope %s", token.name, scope).Challenging("insufficient_scope")
 	}
 	return token, nil
 }

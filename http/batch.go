@@ -1,6 +1,7 @@
 package http
 
 import (
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/internal/model/expr"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -37,7 +38,7 @@ func (s *Server) batchBody(c *call, views ...view) (*batchBody, error) {
 		return nil, err
 	}
 	if !isJSON(c.ctx) {
-		return nil, mediaTypeFailure.because("Content-Type %q: application/json expected", c.ctx.Request.Header.ContentType())
+		return nil, problem.WrongMediaType.Because("Content-Type %q: application/json expected", c.ctx.Request.Header.ContentType())
 	}
 	body, err := s.parseBatch(c.ctx.PostBody(), views)
 	if err != nil {
@@ -93,10 +94,10 @@ func (s *Server) parseBatch(raw []byte, views []view) (*batchBody, error) {
 		return nil, err
 	}
 	if !given {
-		return nil, badRequest("services", `services is missing; {"services":[{"name":"web"}]} expected`)
+		return nil, problem.BadRequest("services", `services is missing; {"services":[{"name":"web"}]} expected`)
 	}
 	if field := b.narrowedBy(); field != "" && b.view != viewRecord {
-		return nil, badRequest(field, "view=%s cannot be narrowed by %s", viewNouns[b.view], field)
+		return nil, problem.BadRequest(field, "view=%s cannot be narrowed by %s", viewNouns[b.view], field)
 	}
 	return b, nil
 }

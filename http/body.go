@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/internal/base/suggest"
 )
 
@@ -27,6 +28,9 @@ func (e *bodyError) Error() string {
 	}
 	return e.field + ": " + e.detail
 }
+
+// Unwrap returns the problem that the client gets.
+func (e *bodyError) Unwrap() error { return problem.BadRequest(e.field, "%s", e.Error()) }
 
 // A fieldDecoder decodes the value of one field. path is the field's place in
 // the body. If the error is no bodyError, the caller adds the path.

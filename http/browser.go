@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 
 	"github.com/valyala/fasthttp"
+
+	"github.com/edgecache/edgecache/http/internal/problem"
 )
 
 // A browserGate protects a port against web pages of other sites, which a
@@ -71,7 +73,7 @@ func (g *browserGate) check(ctx *fasthttp.RequestCtx) error {
 		return nil
 	}
 	if why := g.refuse(ctx); why != "" {
-		return forbidden.because("%s", why)
+		return problem.Forbidden.Because("%s", why)
 	}
 	return nil
 }

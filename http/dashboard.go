@@ -3,6 +3,7 @@ package http
 import (
 	"github.com/valyala/fasthttp"
 
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/http/ui"
 
 	"github.com/edgecache/edgecache/internal/netio/headers"
@@ -37,7 +38,7 @@ func (s *Server) dashboard(c *call) error {
 	}
 	file := files[name]
 	if file == nil {
-		return noSuchRoute.because("the dashboard has no such file; it begins at /ui/")
+		return problem.NoSuchRoute.Because("the dashboard has no such file; it begins at /ui/")
 	}
 	h := &c.ctx.Response.Header
 	for _, header := range dashboardHeaders {

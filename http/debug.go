@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/edgecache/edgecache/http/internal/problem"
 )
 
 const (
@@ -53,7 +55,7 @@ func (s *Server) pprof(c *call) error {
 		return writeSnapshot(c, q)
 	}
 	if !s.profiling.TryLock() {
-		return rateLimited.because("another profile is being taken; ask again when it is done")
+		return problem.RateLimited.Because("another profile is being taken; ask again when it is done")
 	}
 	defer s.profiling.Unlock()
 	s.logChange(c, "profile taken", "profile", q.name, "seconds", q.seconds)
@@ -92,7 +94,7 @@ func parseProfile(c *call) (profileQuery, error) {
 		overTime = false
 	}
 	if !overTime && !snapshot {
-		return q, noSuchRoute.because("there is no profile %q; there are profile, trace, %s", q.name, strings.Join(snapshots, ", "))
+		return q, problem.NoSuchRoute.Because("there is no profile %q; there are profile, trace, %s", q.name, strings.Join(snapshots, ", "))
 	}
 	if err := c.parse(&profileParameters); err != nil {
 		return q, err
@@ -110,9 +112,9 @@ func parseProfile(c *call) (profileQuery, error) {
 		n, err := strconv.Atoi(p.value)
 		switch {
 		case !takes:
-			return q, badRequest(p.key, "the profile %s does not take %s", q.name, p.key)
+			return q, problem.BadRequest(p.key, "the profile %s does not take %s", q.name, p.key)
 		case err != nil || n < low || n > high:
-			return q, badRequest(p.key, "%s: %q: a number from %d to %d expected", p.key, p.value, low, high)
+			return q, problem.BadRequest(p.key, "%s: %q: a number from %d to %d expected", p.key, p.value, low, high)
 		}
 		*into = n
 	}
@@ -123,7 +125,7 @@ func parseProfile(c *call) (profileQuery, error) {
 func cpuProfile(ctx context.Context, c *call, q profileQuery) error {
 	var out bytes.Buffer
 	if err := pprof.StartCPUProfile(&out); err != nil {
-		return rateLimited.because("no CPU profile now: %v", err)
+		return problem.RateLimited.Because("no CPU profile now: %v", err)
 	}
 	pause(ctx, q.seconds, nil)
 	pprof.StopCPUProfile()
@@ -135,7 +137,7 @@ func cpuProfile(ctx context.Context, c *call, q profileQuery) error {
 func executionTrace(ctx context.Context, c *call, q profileQuery) error {
 	out := &traceBuffer{full: make(chan struct{})}
 	if err := trace.Start(out); err != nil {
-		return rateLimited.because("no trace now: %v", err)
+		return problem.RateLimited.Because("no trace now: %v", err)
 	}
 	pause(ctx, q.seconds, out.full)
 	trace.Stop()

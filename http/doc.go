@@ -17,7 +17,6 @@
 //   - conn.go is a client's connection, and conn_state.go has the few ways to take
 //     it from fasthttp and give it back.
 //   - forward.go lets another server answer, for a face.
-//   - problem.go has the one table from errors to status codes.
 //   - meter.go limits what the parameter filter may cost, on all routes.
 //
 // The package uses fasthttp. A *fasthttp.RequestCtx, and every slice that it

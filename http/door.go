@@ -10,6 +10,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/edgecache/edgecache/http/internal/clientlimit"
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/internal/netio/door"
 )
 
@@ -57,7 +58,7 @@ func (d *sideDoor) TLS(o door.TLS, protocol string) (*tls.Config, error) {
 }
 
 func (d *sideDoor) Explain(err error) (status int, detail string) {
-	p := problemOf(err)
+	p := problem.Of(err)
 	if p.Status == fasthttp.StatusTooManyRequests {
 		d.server.counters.limited.Add(1)
 	}
@@ -67,7 +68,7 @@ func (d *sideDoor) Explain(err error) (status int, detail string) {
 func (d *sideDoor) Admit(r door.Request) (door.Caller, error) {
 	s, p := d.server, d.server.data
 	if most := s.live.Load().limits.RequestsPerSecond; most > 0 && !p.clients.Get(r.From).Allow() {
-		return nil, rateLimited.because("more than %d requests a second from your address", most)
+		return nil, problem.RateLimited.Because("more than %d requests a second from your address", most)
 	}
 	v := &visitor{
 		server: s, way: d.way, credential: "Bearer " + r.Token, scope: r.Scope, access: p.tokens.now(),
@@ -76,10 +77,10 @@ func (d *sideDoor) Admit(r door.Request) (door.Caller, error) {
 	token, err := v.access.check([]byte(v.credential), (*issuedTokens).check)
 	v.entry, err = admit(token, err, r.Scope)
 	if token == anyone && r.Host != "" && d.gate != nil && !d.gate.knows(r.Host) {
-		err = forbidden.because(unknownHost, r.Host)
+		err = problem.Forbidden.Because(unknownHost, r.Host)
 	}
 	if err != nil {
-		v.Audit(problemOf(err).Status)
+		v.Audit(problem.Of(err).Status)
 		return nil, err
 	}
 	if v.may = token.reads; token != anyone {

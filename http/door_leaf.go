@@ -10,6 +10,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/edgecache/edgecache/http/audit"
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/internal/netio/door"
 )
 
@@ -21,7 +22,7 @@ func (s *Server) AdmitLeaf(from netip.Addr, secret string) (*door.Pass, error) {
 	credential, access := "Bearer "+secret, s.data.tokens.now()
 	token, err := access.check([]byte(credential), (*issuedTokens).check)
 	if token, err = admit(token, err, scopeRead); err != nil {
-		detail := problemOf(err).Detail
+		detail := problem.Of(err).Detail
 		if detail == needsToken {
 			detail = "the token is none of its http.tokens; put one with the scope read into the file of parent.token_file"
 		}

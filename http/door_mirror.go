@@ -16,6 +16,7 @@ import (
 
 	"github.com/edgecache/edgecache/http/audit"
 	"github.com/edgecache/edgecache/http/internal/clientlimit"
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/internal/netio/door"
 	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/registry"
@@ -95,7 +96,7 @@ func (g *mirrorGuest) Enter(token, scope string) (own bool, err error) {
 			owner = s.data.clients.Get(g.client)
 		}
 		if !owner.Allow() {
-			return false, rateLimited.because("more than %d requests a second from your address", most)
+			return false, problem.RateLimited.Because("more than %d requests a second from your address", most)
 		}
 	}
 	if scope != "" {
@@ -111,7 +112,7 @@ func (g *mirrorGuest) Enter(token, scope string) (own bool, err error) {
 // authorize checks a token for the request's scope.
 func (g *mirrorGuest) authorize(token string) error {
 	if !g.access.guarded {
-		return unauthenticated.because("a token with the scope %s is needed, and this node has no http.tokens", g.scope)
+		return problem.Unauthenticated.Because("a token with the scope %s is needed, and this node has no http.tokens", g.scope)
 	}
 	g.credential = append(append(g.credential[:0], "Bearer "...), token...)
 	found, err := g.access.check(g.credential, (*issuedTokens).check)
@@ -119,7 +120,7 @@ func (g *mirrorGuest) authorize(token string) error {
 		return err
 	}
 	if may := g.token.registries; g.scope != scopeRead && len(may) > 0 && !slices.Contains(may, g.door.registry) {
-		return forbidden.because("token %s is limited to the registries %v and cannot reach %q", g.token.name, may, g.door.registry)
+		return problem.Forbidden.Because("token %s is limited to the registries %v and cannot reach %q", g.token.name, may, g.door.registry)
 	}
 	return nil
 }
@@ -129,14 +130,14 @@ func (g *mirrorGuest) authorize(token string) error {
 func (g *mirrorGuest) checkSender() error {
 	origin, _ := g.Header(fasthttp.HeaderOrigin)
 	if site, _ := g.Header("Sec-Fetch-Site"); headers.FromPage(origin, site) {
-		return forbidden.because("a web page sent this request, and no page may use what lies behind this node")
+		return problem.Forbidden.Because("a web page sent this request, and no page may use what lies behind this node")
 	}
 	gate := g.door.gate
 	if gate == nil || len(gate.hosts) == 0 && (g.secure || g.token != anyone) {
 		return nil
 	}
 	if host, _ := g.Header(fasthttp.HeaderHost); !gate.knows(host) {
-		return forbidden.because(unknownHost, host)
+		return problem.Forbidden.Because(unknownHost, host)
 	}
 	return nil
 }
@@ -144,7 +145,7 @@ func (g *mirrorGuest) checkSender() error {
 func (g *mirrorGuest) Judge(name string) error {
 	s, in := g.door.server, g.door.registry
 	if !g.token.reads.AllowIn(registry.KindResponse, in, name) {
-		return forbidden.because("the rules of token %s do not allow %s/%.200s", g.token.name, in, name)
+		return problem.Forbidden.Because("the rules of token %s do not allow %s/%.200s", g.token.name, in, name)
 	}
 	s.readers.note(reading{address: g.client, token: g.ClientToken(), way: viaMirror}, registry.Key{Registry: in, Name: name})
 	filters := s.reader.filters()
@@ -186,7 +187,7 @@ func (g *mirrorGuest) Lookup(ctx context.Context, q *registry.Query) (registry.A
 func (g *mirrorGuest) Hold(ctx context.Context) (allowed context.Context, release func(), err error) {
 	s := g.door.server
 	if s.data.enterWait() != nil {
-		return nil, nil, rateLimited.because("as many requests wait as http.limits.waiters allows")
+		return nil, nil, problem.RateLimited.Because("as many requests wait as http.limits.waiters allows")
 	}
 	allowed, cancel := context.WithCancel(ctx)
 	unwatch := s.present.watch(g.raw, cancel)

@@ -8,6 +8,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/edgecache/edgecache/http/audit"
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -28,7 +29,7 @@ func (v *visitor) reading() reading { return reading{address: v.addr, token: v.t
 
 func (v *visitor) Lookup(ctx context.Context, kind registry.Kind, key registry.Key, sel registry.Select) (*registry.Result, error) {
 	if err := registry.CheckName(key.Name); err != nil {
-		return nil, badRequest("name", "%v", err)
+		return nil, problem.BadRequest("name", "%v", err)
 	}
 	s, out := v.server, &registry.Result{}
 	q := registry.Query{Registry: key.Registry, Name: key.Name, Kind: kind, MaxAge: -1, Timeout: s.timeout, Select: sel}
@@ -82,7 +83,7 @@ func (v *visitor) Follow(to registry.Subscribe, changed func(names []string)) (s
 func (v *visitor) Hold() (allowed context.Context, release func(), err error) {
 	p := v.server.data
 	if p.enterWait() != nil {
-		return nil, nil, rateLimited.because("as many clients wait for changes as http.limits.waiters allows")
+		return nil, nil, problem.RateLimited.Because("as many clients wait for changes as http.limits.waiters allows")
 	}
 	g := p.hold(v.credential, v.scope, v.entry, v.access)
 	return g.ctx, func() {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -63,7 +64,7 @@ func explanationOf(name string, a *registry.Answer, err error) *registry.Explana
 	case errors.Is(err, registry.ErrNotFound):
 		x.Outcome = "absent"
 	case err != nil:
-		x.Outcome, x.Error = "failed", problemOf(err).Detail
+		x.Outcome, x.Error = "failed", problem.Of(err).Detail
 	case a.Stale:
 		x.Outcome = "stale"
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/edgecache/edgecache/http/face"
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -99,7 +100,7 @@ func (c *call) Name() string { return c.name }
 func (c *call) Unescape(text string) (string, error) {
 	out, err := c.decode(asBytes(text), false)
 	if err != nil {
-		return "", badRequest("", "path: %v", err)
+		return "", problem.BadRequest("", "path: %v", err)
 	}
 	return out, nil
 }
@@ -133,7 +134,7 @@ func (c *call) Origin() string {
 func (c *call) Lookup(kind registry.Kind, registryName, name string) (*registry.Result, error) {
 	if !plainName(name) {
 		if err := registry.CheckName(name); err != nil {
-			return nil, badRequest("name", "%v", err)
+			return nil, problem.BadRequest("name", "%v", err)
 		}
 	}
 	c.faceQuery(kind)
@@ -195,7 +196,7 @@ func (c *call) LookupAll(kind registry.Kind, keys []registry.Key) []face.Found {
 	return found
 }
 
-var errPanicked = internalFailure.because("the error is in the log")
+var errPanicked = problem.Internal.Because("the error is in the log")
 
 // Names implements [face.Call].
 func (c *call) Names(q *registry.NamesQuery) (registry.NamesPage, error) {

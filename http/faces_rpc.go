@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/valyala/fasthttp"
+
+	"github.com/edgecache/edgecache/http/internal/problem"
 )
 
 // With the following methods, a call serves a face whose requests and errors are in
@@ -16,10 +18,10 @@ func (c *call) JSONBody() ([]byte, error) {
 	origin := asString(c.ctx.Request.Header.Peek(fasthttp.HeaderOrigin))
 	page := origin == "null" || strings.HasPrefix(origin, "http") // programs for the desktop have schemes of their own
 	if page && !c.live.corsAny && !slices.Contains(c.live.cors, origin) {
-		return nil, forbidden.because("a web page of %.100q sent this request: if it may, add its origin to http.cors", origin)
+		return nil, problem.Forbidden.Because("a web page of %.100q sent this request: if it may, add its origin to http.cors", origin)
 	}
 	if !isJSON(c.ctx) {
-		return nil, mediaTypeFailure.because("Content-Type %q: application/json expected", c.ctx.Request.Header.ContentType())
+		return nil, problem.WrongMediaType.Because("Content-Type %q: application/json expected", c.ctx.Request.Header.ContentType())
 	}
 	return c.ctx.PostBody(), nil
 }
@@ -35,7 +37,7 @@ func (c *call) Respond(status int, mediaType string, body []byte) {
 
 // Explain returns what the native API would tell this caller of an error.
 func (c *call) Explain(err error) string {
-	p := problemOf(err)
+	p := problem.Of(err)
 	if p.Status == fasthttp.StatusInternalServerError && !chosen(err) {
 		c.port.server.deps.Logger.Error("request failed", "path", pathOf(c.ctx), "error", err)
 	}

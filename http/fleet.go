@@ -7,6 +7,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -50,7 +51,7 @@ func fleetQuery(c *call) (registry.FleetQuery, error) {
 			}
 		}
 		if err != nil {
-			return q, badRequest(p.key, "%s: %v", p.key, err)
+			return q, problem.BadRequest(p.key, "%s: %v", p.key, err)
 		}
 	}
 	return q, nil

@@ -17,6 +17,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/edgecache/edgecache/http/audit"
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -24,7 +25,7 @@ import (
 // Forward implements [face.Call].
 func (c *call) Forward(send func(*http.Request) (*http.Response, error)) error {
 	if c.fromPage() {
-		return forbidden.because("a web page sent this request, and no page may use what lies behind this node")
+		return problem.Forbidden.Because("a web page sent this request, and no page may use what lies behind this node")
 	}
 	scope := scopeWrite
 	if c.ctx.IsGet() || c.ctx.IsHead() {
@@ -34,7 +35,7 @@ func (c *call) Forward(send func(*http.Request) (*http.Response, error)) error {
 		return err
 	}
 	if c.reads() != nil {
-		return forbidden.because("token %s may read only some names, and the server behind this node would answer for all", c.token.name)
+		return problem.Forbidden.Because("token %s may read only some names, and the server behind this node would answer for all", c.token.name)
 	}
 	if err := c.port.enterWait(); err != nil {
 		return err
@@ -86,7 +87,7 @@ func (c *call) outgoing(ctx context.Context) (*http.Request, error) {
 	}
 	req, err := http.NewRequestWithContext(ctx, c.Method(), target, bytes.NewReader(bytes.Clone(c.ctx.Request.Body())))
 	if err != nil {
-		return nil, badRequest("", "%v", err)
+		return nil, problem.BadRequest("", "%v", err)
 	}
 	for name, value := range h.All() {
 		req.Header.Add(string(name), string(value))

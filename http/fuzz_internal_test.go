@@ -10,6 +10,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -53,7 +54,7 @@ func FuzzQuery(f *testing.F) {
 		defer c.release(p.server)
 		c.search, c.name = search, "web"
 		if err := c.prepare(&lookupParameters); err != nil {
-			if got := problemOf(err).Status; got != 400 {
+			if got := problem.Of(err).Status; got != 400 {
 				t.Errorf("%q: %d %v, want 400", search, got, err)
 			}
 			return
@@ -79,7 +80,7 @@ func FuzzBatch(f *testing.F) {
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		b, err := s.parseBatch(raw, []view{viewRecord, viewDocument, viewNames})
 		if err != nil {
-			if got := problemOf(err).Status; got != 400 {
+			if got := problem.Of(err).Status; got != 400 {
 				t.Errorf("%q: %d %v, want 400", raw, got, err)
 			}
 			return

@@ -8,6 +8,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -91,7 +92,7 @@ func (s *Server) entriesQuery(c *call) (registry.EntriesQuery, error) {
 			q.After, err = parseEntriesCursor(value)
 		}
 		if err != nil {
-			return q, badRequest(p.key, "%s: %v", p.key, err)
+			return q, problem.BadRequest(p.key, "%s: %v", p.key, err)
 		}
 	}
 	return q, nil

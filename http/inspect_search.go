@@ -11,6 +11,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -40,14 +41,14 @@ func (s *Server) searchEntries(c *call) error {
 	// would cost too much.
 	q.Bare = len(s.filters()) > 0 && !c.administers()
 	if q.Bare && (q.Health != "" || q.Sort == "health" || q.Sort == "instances") {
-		return forbidden.because("this node has filters, so a search by health or instances needs a token with the scope admin")
+		return problem.Forbidden.Because("this node has filters, so a search by health or instances needs a token with the scope admin")
 	}
 	select {
 	case s.searching <- struct{}{}:
 		defer func() { <-s.searching }()
 	case <-time.After(entrySearchTime):
 		c.ctx.Response.Header.Set(fasthttp.HeaderRetryAfter, "1")
-		return rateLimited.because("other searches of the entries are under way; try again")
+		return problem.RateLimited.Because("other searches of the entries are under way; try again")
 	}
 	ctx, cancel := context.WithTimeout(s.base, entrySearchTime)
 	defer cancel()
@@ -92,7 +93,7 @@ func (c *call) entrySearch() (registry.EntrySearch, error) {
 			q.Limit, err = parseLimit(value)
 		}
 		if err != nil {
-			return q, badRequest(p.key, "%s: %v", p.key, err)
+			return q, problem.BadRequest(p.key, "%s: %v", p.key, err)
 		}
 	}
 	return q, nil

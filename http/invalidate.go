@@ -10,6 +10,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/edgecache/edgecache/http/audit"
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -114,7 +115,7 @@ func (s *Server) invalidation(c *call) error {
 	}
 	confirmation, ok := s.deps.Control.Confirmation(c.name)
 	if !ok {
-		return notFoundFailure.because("no invalidation %q is known here; a node keeps them for an hour", c.name)
+		return problem.NotFound.Because("no invalidation %q is known here; a node keeps them for an hour", c.name)
 	}
 	status := fasthttp.StatusOK
 	if len(confirmation.Pending) > 0 {
@@ -147,7 +148,7 @@ func (s *Server) selectors(c *call, b *selectorBody, fields map[string]fieldDeco
 	}
 	c.tell().Selectors = audit.Selectors(selectors)
 	if err := c.token.reaches(selectors); err != nil {
-		return nil, forbidden.because("%v", err)
+		return nil, problem.Forbidden.Because("%v", err)
 	}
 	return selectors, nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -24,13 +25,13 @@ func (s *Server) keyring(c *call) error {
 		return err
 	}
 	if s.deps.Keyring == nil {
-		return badRequest("", "%v", errAlone)
+		return problem.BadRequest("", "%v", errAlone)
 	}
 	ctx, cancel := context.WithTimeout(s.base, keyringTimeout)
 	defer cancel()
 	report, err := s.deps.Keyring(ctx)
 	if err != nil {
-		return badRequest("", "%v", err)
+		return problem.BadRequest("", "%v", err)
 	}
 	return writeKeyring(c, report)
 }
@@ -51,17 +52,17 @@ func rotate(step registry.KeyringStep) handler {
 			return err
 		}
 		if key == "" {
-			return badRequest("key", "key: the key is missing")
+			return problem.BadRequest("key", "key: the key is missing")
 		}
 		if s.deps.Rotate == nil {
-			return badRequest("", "%v", errAlone)
+			return problem.BadRequest("", "%v", errAlone)
 		}
 		ctx, cancel := context.WithTimeout(s.base, rotateTimeout)
 		defer cancel()
 		report, err := s.deps.Rotate(ctx, step, key)
 		if err != nil {
 			s.logChange(c, "keyring not changed", "step", string(step), "error", err)
-			return badRequest("", "%v", err)
+			return problem.BadRequest("", "%v", err)
 		}
 		c.tell().Key = report.Key
 		s.logChange(c, "keyring", "step", string(step), "key", report.Key, "done", report.Done)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -52,9 +53,7 @@ func retryIfNotReady(err error) error {
 	if !errors.Is(err, registry.ErrNotReady) {
 		return err
 	}
-	p := problemOf(err)
-	p.retryAfter = time.Second
-	return p
+	return problem.Of(err).RetryingAfter(time.Second)
 }
 
 // awaitNames waits until the list has another index than the one that the
@@ -100,13 +99,13 @@ func (c *call) namesQuery() (registry.NamesQuery, error) {
 			}
 		}
 		if err != nil {
-			return q, badRequest(p.key, "%s: %v", p.key, err)
+			return q, problem.BadRequest(p.key, "%s: %v", p.key, err)
 		}
 	}
 	if cursor != "" || c.has("cursor") {
 		after, err := parseCursor(cursor, &q)
 		if err != nil {
-			return q, badRequest("cursor", "cursor: %v", err)
+			return q, problem.BadRequest("cursor", "cursor: %v", err)
 		}
 		q.After = after
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -44,7 +45,7 @@ func (c *call) readRegistry() error {
 func (c *call) readLookup(known *parameterSet) error {
 	if !plainName(c.name) {
 		if err := registry.CheckName(c.name); err != nil {
-			return badRequest("name", "%v", err)
+			return problem.BadRequest("name", "%v", err)
 		}
 	}
 	return c.prepare(known)
@@ -84,7 +85,7 @@ func (s *Server) resolveJudged(ctx context.Context, q *registry.Query, by caller
 	case errors.Is(j.err, context.Canceled):
 		return j.err
 	}
-	return badRequest("filter", "filter: %v", j.err)
+	return problem.BadRequest("filter", "filter: %v", j.err)
 }
 
 // resolveTraced does the same within a span.

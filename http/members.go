@@ -8,6 +8,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -40,16 +41,16 @@ func (s *Server) removeMember(c *call, done string, remove func(ctx context.Cont
 	}
 	name := strings.Clone(c.name)
 	if remove == nil {
-		return noSuchMember.because("this node is alone: there is no member %q", name)
+		return problem.NoSuchMember.Because("this node is alone: there is no member %q", name)
 	}
 	ctx, cancel := context.WithTimeout(s.base, removeTimeout)
 	defer cancel()
 	switch err := remove(ctx, name); {
 	case errors.Is(err, registry.ErrNotFound):
-		return noSuchMember.because("there is no member %q", name)
+		return problem.NoSuchMember.Because("there is no member %q", name)
 	case err != nil:
 		s.logChange(c, "member not "+done, "member", name, "error", err)
-		return badRequest("", "%v", err)
+		return problem.BadRequest("", "%v", err)
 	}
 	s.logChange(c, "member "+done, "member", name)
 	return writeJSON(c, fasthttp.StatusOK, map[string]string{done: name})

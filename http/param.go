@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/internal/base/suggest"
 	"github.com/edgecache/edgecache/internal/model/expr"
 	"github.com/edgecache/edgecache/registry"
@@ -61,18 +62,18 @@ func (c *call) parse(known *parameterSet) error {
 		rawKey, rawValue, _ := bytes.Cut(pair, []byte("="))
 		key, err := c.decode(rawKey, true)
 		if err != nil {
-			return badRequest("", "query: %v", err)
+			return problem.BadRequest("", "query: %v", err)
 		}
 		value, err := c.decode(rawValue, true)
 		if err != nil {
-			return badRequest(key, "%s: %v", key, err)
+			return problem.BadRequest(key, "%s: %v", key, err)
 		}
 		switch {
 		case known.any, slices.Contains(known.repeated, key):
 		case !slices.Contains(known.once, key) && !(known.filtered && c.port.server.filtersRead(key)):
 			return c.port.server.unknownParameter(strings.Clone(key), known)
 		case c.has(key):
-			return badRequest(strings.Clone(key), "%s is given more than once; give it once", key)
+			return problem.BadRequest(strings.Clone(key), "%s is given more than once; give it once", key)
 		}
 		c.params = append(c.params, param{key, value})
 	}
@@ -97,12 +98,12 @@ func (s *Server) unknownParameter(key string, known *parameterSet) error {
 	slices.Sort(all)
 	all = slices.Compact(all)
 	if len(all) == 0 {
-		return badRequest(key, "unknown parameter %q; this route takes none", key)
+		return problem.BadRequest(key, "unknown parameter %q; this route takes none", key)
 	}
 	if near := suggest.Nearest(key, all); near != "" {
-		return badRequest(key, "unknown parameter %q; did you mean %q?", key, near)
+		return problem.BadRequest(key, "unknown parameter %q; did you mean %q?", key, near)
 	}
-	return badRequest(key, "unknown parameter %q; known are %s", key, strings.Join(all, ", "))
+	return problem.BadRequest(key, "unknown parameter %q; known are %s", key, strings.Join(all, ", "))
 }
 
 // has reports whether the request has this parameter.
@@ -182,10 +183,10 @@ func (c *call) set(key, value string) (err error) {
 		return nil // the route reads this parameter itself
 	}
 	if err != nil {
-		return badRequest(key, "%s: %v", key, err)
+		return problem.BadRequest(key, "%s: %v", key, err)
 	}
 	if value == "" && key != "tag" {
-		return badRequest(key, "%s is empty; leave it out or give it a value", key)
+		return problem.BadRequest(key, "%s is empty; leave it out or give it a value", key)
 	}
 	return nil
 }
@@ -202,10 +203,10 @@ func addTag(tags []string, tag string) []string {
 // combine checks the parameters that depend on each other.
 func (c *call) combine() error {
 	if c.wait >= 0 && !c.hasIndex {
-		return badRequest("wait", "wait needs index, the one of an earlier answer")
+		return problem.BadRequest("wait", "wait needs index, the one of an earlier answer")
 	}
 	if c.hasIndex && c.ctx.IsHead() {
-		return badRequest("wait", "HEAD does not block; leave out index and wait, or use GET")
+		return problem.BadRequest("wait", "HEAD does not block; leave out index and wait, or use GET")
 	}
 	if c.hasIndex && c.wait < 0 {
 		c.wait = defaultWait
@@ -216,7 +217,7 @@ func (c *call) combine() error {
 	if c.view == viewDocument {
 		for _, key := range ofInstances {
 			if c.has(key) {
-				return badRequest(key, "view=document is the registry's own document and cannot be narrowed by %s", key)
+				return problem.BadRequest(key, "view=document is the registry's own document and cannot be narrowed by %s", key)
 			}
 		}
 	}
@@ -289,7 +290,7 @@ func (c *call) cacheControl(value string) error {
 		case strings.EqualFold(name, "max-age"):
 			n, err := strconv.ParseUint(strings.Trim(argument, `"`), 10, 31)
 			if err != nil {
-				return badRequest("Cache-Control", "Cache-Control: max-age=%q: whole seconds expected", argument)
+				return problem.BadRequest("Cache-Control", "Cache-Control: max-age=%q: whole seconds expected", argument)
 			}
 			age = time.Duration(n) * time.Second
 		}

@@ -6,14 +6,13 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/registry"
 )
 
 var (
 	pluginLogParameters     = parameterSet{once: []string{"after"}}
 	pluginFixtureParameters = parameterSet{once: []string{"service"}}
-
-	noFixture = failure{nil, fasthttp.StatusNotFound, "not-found", "No such fixture"}
 )
 
 // pluginLog answers GET /v1/plugins/{name}/logs.
@@ -24,7 +23,7 @@ func (s *Server) pluginLog(c *call) (err error) {
 	after := uint64(0)
 	for _, p := range c.params {
 		if after, err = strconv.ParseUint(p.value, 10, 64); err != nil {
-			return badRequest("after", "after: %q: the number in `last` of an earlier answer expected", p.value)
+			return problem.BadRequest("after", "after: %q: the number in `last` of an earlier answer expected", p.value)
 		}
 	}
 	if s.deps.PluginLog != nil {
@@ -32,7 +31,7 @@ func (s *Server) pluginLog(c *call) (err error) {
 			return writeJSON(c, fasthttp.StatusOK, log)
 		}
 	}
-	return noSuchPlugin.because("there is no plugin %q: the name of a filter or a registry expected, as `plugin list` shows it", c.name)
+	return problem.NoSuchPlugin.Because("there is no plugin %q: the name of a filter or a registry expected, as `plugin list` shows it", c.name)
 }
 
 // pluginFixture answers GET /v1/plugins/{name}/fixture.
@@ -50,9 +49,9 @@ func (s *Server) pluginFixture(c *call) error {
 	}
 	switch {
 	case errors.Is(err, registry.ErrNotFound):
-		return noSuchPlugin.because("there is no plugin %q: the name of a filter or a registry expected, as `plugin list` shows it", c.name)
+		return problem.NoSuchPlugin.Because("there is no plugin %q: the name of a filter or a registry expected, as `plugin list` shows it", c.name)
 	case err != nil:
-		return noFixture.because("no fixture of plugin %s: %v", c.name, err)
+		return problem.NoSuchFixture.Because("no fixture of plugin %s: %v", c.name, err)
 	}
 	return writeJSON(c, fasthttp.StatusOK, fixture)
 }

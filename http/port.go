@@ -12,6 +12,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/edgecache/edgecache/http/internal/clientlimit"
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/internal/base/workers"
 	"github.com/edgecache/edgecache/internal/netio/certs"
 )
@@ -206,7 +207,7 @@ func (p *port) refuse(raw net.Conn) {
 }
 
 var refusal = func() []byte {
-	body := rateLimited.because("too many connections; close some and retry").append(nil)
+	body := problem.RateLimited.Because("too many connections; close some and retry").Append(nil)
 	return fmt.Appendf(nil, "HTTP/1.1 429 Too Many Requests\r\nContent-Type: application/problem+json\r\n"+
 		"Retry-After: 1\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%s", len(body), body)
 }()

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -211,7 +212,7 @@ func (c *call) checkWhole(r *route) error {
 }
 
 func (c *call) notWhole() error {
-	return forbidden.because("token %s may read only some names, and this is about the whole node", c.token.name)
+	return problem.Forbidden.Because("token %s may read only some names, and this is about the whole node", c.token.name)
 }
 
 // keepPrivate keeps an answer out of caches that serve other callers, too, if

@@ -17,6 +17,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -328,11 +329,11 @@ func (s *Server) readLook(c *call) (l *look, wait time.Duration, err error) {
 			}
 		}
 		if err != nil {
-			return nil, 0, badRequest(p.key, "%s: %v", p.key, err)
+			return nil, 0, problem.BadRequest(p.key, "%s: %v", p.key, err)
 		}
 	}
 	if l.service == "" && l.token == "" && !l.address.IsValid() {
-		return nil, 0, badRequest("service", "whose readers? give service=, or address= or token= of a client")
+		return nil, 0, problem.BadRequest("service", "whose readers? give service=, or address= or token= of a client")
 	}
 	return l, wait, nil
 }
@@ -345,7 +346,7 @@ func (s *Server) listReaders(c *call) error {
 		return err
 	}
 	if !s.readers.begin(l) {
-		return rateLimited.because("%d requests already look for readers, no more can; retry in a few seconds", maxLooks)
+		return problem.RateLimited.Because("%d requests already look for readers, no more can; retry in a few seconds", maxLooks)
 	}
 	start := time.Now()
 	err = c.whileAllowed(func(ctx context.Context) error {

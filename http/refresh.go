@@ -6,6 +6,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -41,7 +42,7 @@ func (s *Server) report(c *call) error {
 	}
 	report, ok := s.deps.Control.Report()
 	if !ok {
-		return notFoundFailure.because("nothing was loaded or refreshed yet")
+		return problem.NotFound.Because("nothing was loaded or refreshed yet")
 	}
 	return writeReport(c, fasthttp.StatusOK, report)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -24,7 +25,7 @@ func (c *call) readReload() (force bool, err error) {
 	}
 	value, given := c.Query("force")
 	if given && value != "true" && value != "false" {
-		return false, badRequest("force", "force: %q: true or false expected", value)
+		return false, problem.BadRequest("force", "force: %q: true or false expected", value)
 	}
 	return value == "true", emptyBody(c)
 }
@@ -43,7 +44,7 @@ func (s *Server) reload(c *call) error {
 	defer cancel()
 	if err := reload(work); err != nil {
 		s.logChange(c, "configuration reload refused", "error", err)
-		return badConfig.because("nothing changed: %v", err)
+		return problem.BadConfig.Because("nothing changed: %v", err)
 	}
 	s.logChange(c, "configuration reloaded")
 	return writeJSON(c, fasthttp.StatusOK, struct {
@@ -64,10 +65,10 @@ func (s *Server) reloadPlugin(c *call) error {
 	name := strings.Clone(c.name)
 	switch err := reload(name); {
 	case errors.Is(err, registry.ErrNotFound):
-		return noSuchPlugin.because("there is no plugin %q", name)
+		return problem.NoSuchPlugin.Because("there is no plugin %q", name)
 	case err != nil:
 		s.logChange(c, "plugin reload refused", "plugin", name, "error", err)
-		return badConfig.because("nothing changed: %v", err)
+		return problem.BadConfig.Because("nothing changed: %v", err)
 	}
 	plugins, sha256 := s.deps.Plugins(), ""
 	if i := slices.IndexFunc(plugins, func(p registry.PluginStatus) bool { return p.Name == name }); i >= 0 {

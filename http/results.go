@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -110,7 +111,7 @@ func (r *results) lookOne(ctx context.Context, query *registry.Query, one *item)
 	one.err = r.server.resolve(ctx, query, r.attrs, &one.result)
 	one.looked = true
 	if r.grant.revoked() {
-		one.result, one.err = registry.Result{}, forbidden.because("%v; send it again", errRevoked)
+		one.result, one.err = registry.Result{}, problem.Forbidden.Because("%v; send it again", errRevoked)
 	}
 	switch {
 	case one.err != nil:

@@ -10,13 +10,14 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // pieces yields the JSON of one result. It returns false if yield does.
 func (o *item) pieces(yield func(string) bool) bool {
 	if !o.looked {
-		o.err = internalFailure.because("the error is in the log")
+		o.err = problem.Internal.Because("the error is in the log")
 	}
 	end := "}"
 	if left := o.result.TTL.Milliseconds(); left > 0 {
@@ -26,11 +27,11 @@ func (o *item) pieces(yield func(string) bool) bool {
 		end = `,"grace_ms":` + strconv.FormatInt(max(o.result.Left-max(o.result.TTL, 0), 0).Milliseconds(), 10) + end
 	}
 	if o.err != nil {
-		p := problemOf(o.err)
+		p := problem.Of(o.err)
 		if errors.Is(o.err, registry.ErrNotFound) {
 			end = `,"age_ms":` + strconv.FormatInt(max(o.result.Age, 0).Milliseconds(), 10) + end
 		}
-		return yield(`{"status":`+strconv.Itoa(p.Status)+`,"problem":`) && yield(asString(p.append(nil))) && yield(end)
+		return yield(`{"status":`+strconv.Itoa(p.Status)+`,"problem":`) && yield(asString(p.Append(nil))) && yield(end)
 	}
 	if !yield(`{` + unfilteredField(o.result.Unfiltered()) + `"status":` + strconv.Itoa(fasthttp.StatusOK)) {
 		return false

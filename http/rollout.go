@@ -10,6 +10,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -31,11 +32,6 @@ const (
 	mostObserve  = time.Hour
 )
 
-var (
-	rolloutRefused = failure{nil, fasthttp.StatusUnprocessableEntity, "bad-config", "Rollout refused"}
-	noSuchRollout  = failure{nil, fasthttp.StatusNotFound, "not-found", "No such rollout"}
-)
-
 // readRollout reads the body of a request about rollouts.
 func (s *Server) readRollout(c *call, fields map[string]fieldDecoder) error {
 	if err := noParameters(c); err != nil {
@@ -49,7 +45,7 @@ func (s *Server) readRollout(c *call, fields map[string]fieldDecoder) error {
 		return err
 	}
 	if s.deps.Rollouts == nil {
-		return rolloutRefused.because("this node has no plugins")
+		return problem.RolloutRefused.Because("this node has no plugins")
 	}
 	return nil
 }
@@ -74,7 +70,7 @@ func (s *Server) uploadPlugin(c *call) error {
 		return err
 	}
 	if err := s.deps.Rollouts.Upload(sum, offset, piece); err != nil {
-		return badRequest("", "%v", err)
+		return problem.BadRequest("", "%v", err)
 	}
 	return writeJSON(c, fasthttp.StatusOK, struct {
 		Offset int `json:"offset"`
@@ -98,7 +94,7 @@ func (s *Server) deployPlugin(c *call) error {
 		return err
 	}
 	if r.SHA256 == "" {
-		return badRequest("sha256", "sha256: the hash of an uploaded module expected")
+		return problem.BadRequest("sha256", "sha256: the hash of an uploaded module expected")
 	}
 	return s.startRollout(c, r, fmt.Sprintf("sha256 %.64s", r.SHA256))
 }
@@ -125,7 +121,7 @@ func (s *Server) startRollout(c *call, r registry.RolloutRequest, detail string)
 	report, err := s.deps.Rollouts.Start(s.base, r)
 	if err != nil {
 		s.logChange(c, "plugin rollout refused", "plugin", r.Plugin, "error", err)
-		return rolloutRefused.because("nothing changed: %v", err)
+		return problem.RolloutRefused.Because("nothing changed: %v", err)
 	}
 	c.tell().ID = report.ID
 	s.logChange(c, "plugin rollout asked", "plugin", r.Plugin, "id", report.ID, "what", detail)
@@ -142,7 +138,7 @@ func (s *Server) pluginRollout(c *call) error {
 			return writeJSON(c, fasthttp.StatusOK, report)
 		}
 	}
-	return noSuchRollout.because("this node has coordinated no rollout of %q since its start", c.name)
+	return problem.NoSuchRollout.Because("this node has coordinated no rollout of %q since its start", c.name)
 }
 
 // pluginVersions answers GET /v1/plugin-versions.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/http/internal/toolsearch"
 )
 
@@ -53,7 +54,7 @@ func (c *call) searchRequest() (query string, limit int, err error) {
 	}
 	if text, ok := c.Query("limit"); ok {
 		if limit, err = parseLimit(text); err != nil {
-			return "", 0, badRequest("limit", "limit: %v", err)
+			return "", 0, problem.BadRequest("limit", "limit: %v", err)
 		}
 	}
 	query, _ = c.Query("q")
@@ -65,7 +66,7 @@ func (c *call) searchBody() (query string, limit int, err error) {
 		return "", 0, err
 	}
 	if !isJSON(c.ctx) {
-		return "", 0, mediaTypeFailure.because("Content-Type %q: application/json expected", c.ctx.Request.Header.ContentType())
+		return "", 0, problem.WrongMediaType.Because("Content-Type %q: application/json expected", c.ctx.Request.Header.ContentType())
 	}
 	err = decodeObject(c.ctx.PostBody(), "", map[string]fieldDecoder{
 		"q":     decodeString(&query),
@@ -130,11 +131,11 @@ func (c *call) rank(f *finder, query string, limit int, add func(name string, e 
 func checkSearch(query string, limit int) error {
 	switch {
 	case strings.TrimSpace(query) == "":
-		return badRequest("q", "q is missing or empty; give it a name, some words or a sentence")
+		return problem.BadRequest("q", "q is missing or empty; give it a name, some words or a sentence")
 	case len(query) > mostQuery:
-		return badRequest("q", "q has %d bytes, the most is %d", len(query), mostQuery)
+		return problem.BadRequest("q", "q has %d bytes, the most is %d", len(query), mostQuery)
 	case limit < 0 || limit > maxLimit:
-		return badRequest("limit", "limit: %d: a number from 1 to %d expected", limit, maxLimit)
+		return problem.BadRequest("limit", "limit: %d: a number from 1 to %d expected", limit, maxLimit)
 	}
 	return nil
 }

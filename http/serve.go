@@ -12,6 +12,7 @@ import (
 
 	"github.com/edgecache/edgecache/http/face"
 	"github.com/edgecache/edgecache/http/internal/clientlimit"
+	"github.com/edgecache/edgecache/http/internal/problem"
 )
 
 // serve answers one request.
@@ -45,7 +46,7 @@ func (s *Server) finish(c *call) {
 		s.counters.panics.Add(1)
 		s.deps.Logger.Error("handler panicked", "panic", cause, "path", pathOf(ctx), "stack", string(debug.Stack()))
 		ctx.Response.Reset()
-		c.fail(internalFailure.because("the error is in the log"))
+		c.fail(problem.Internal.Because("the error is in the log"))
 	}
 	if own := connOf(ctx); !c.away && (own == nil || own.crowd == nil) {
 		c.shard.count(c.class, ctx.Response.StatusCode())
@@ -64,7 +65,7 @@ func (s *Server) finish(c *call) {
 // fail answers with the problem for an error. It also counts and logs some
 // problems.
 func (s *Server) fail(c *call, err error) {
-	p := problemOf(err)
+	p := problem.Of(err)
 	switch {
 	case p.Status == fasthttp.StatusTooManyRequests:
 		s.counters.limited.Add(1)
@@ -72,6 +73,12 @@ func (s *Server) fail(c *call, err error) {
 		s.deps.Logger.Error("request failed", "path", pathOf(c.ctx), "error", err)
 	}
 	c.fail(p)
+}
+
+// fail makes the problem the whole answer.
+func (c *call) fail(p *problem.Problem) {
+	c.problem = p.Word()
+	p.Write(&c.ctx.Response)
 }
 
 // chosen reports whether a face has chosen the status of err, as Consul's 500 for
@@ -98,12 +105,12 @@ func (p *port) handle(c *call) error {
 		return err
 	}
 	if c.live.limits.RequestsPerSecond > 0 && !p.allowed(c) {
-		return rateLimited.because("more than %d requests a second from your address", c.live.limits.RequestsPerSecond)
+		return problem.RateLimited.Because("more than %d requests a second from your address", c.live.limits.RequestsPerSecond)
 	}
 	path, search := splitTarget(c.ctx.Request.Header.RequestURI())
 	c.search = search
 	if len(path) > maxPath {
-		return pathTooLong.because("the path has %d bytes, the most is %d", len(path), maxPath).closing()
+		return problem.PathTooLong.Because("the path has %d bytes, the most is %d", len(path), maxPath).Closing()
 	}
 	if p == p.server.data && (c.live.corsAny || len(c.live.cors) > 0) {
 		if p.cors(c) {
@@ -192,7 +199,7 @@ func (p *port) checkShape(c *call) error {
 		return nil
 	}
 	p.server.counters.malformed.Add(1)
-	return badRequest("", "%s; the connection is closed", why).closing()
+	return problem.BadRequest("", "%s; the connection is closed", why).Closing()
 }
 
 // expect answers "Expect: 100-continue". It refuses a body that is too large before
@@ -211,17 +218,16 @@ func (p *port) malformed(ctx *fasthttp.RequestCtx, err error) {
 	p.server.counters.malformed.Add(1)
 	limits := p.server.live.Load().limits
 	var timeout net.Error
-	problem := badRequest("", "the request line, the headers or the body's framing are not HTTP/1.1; the connection is closed")
+	answer := problem.BadRequest("", "the request line, the headers or the body's framing are not HTTP/1.1; the connection is closed")
 	if _, ok := errors.AsType[*fasthttp.ErrSmallBuffer](err); ok {
-		problem = headersTooLarge.because("request line and headers have more than %s; POST /v1/lookup and POST /v1/watch take up to %d names in the body", limits.Header, maxBatch)
+		answer = problem.HeadersTooLarge.Because("request line and headers have more than %s; POST /v1/lookup and POST /v1/watch take up to %d names in the body", limits.Header, maxBatch)
 	} else if errors.Is(err, fasthttp.ErrBodyTooLarge) {
-		problem = tooLarge.because("the body has more than %s", limits.Body)
+		answer = problem.TooLarge.Because("the body has more than %s", limits.Body)
 	} else if errors.As(err, &timeout) && timeout.Timeout() {
-		problem = slowClient.because("the request was not complete after %s", limits.Read)
+		answer = problem.SlowClient.Because("the request was not complete after %s", limits.Read)
 	}
-	c := call{ctx: ctx}
-	c.fail(problem.closing())
-	p.server.shards[0].count(classOther, problem.Status)
+	answer.Closing().Write(&ctx.Response)
+	p.server.shards[0].count(classOther, answer.Status)
 }
 
 const exposedHeaders = "Age, Cache-Status, ETag, Edgecache-Filter, Edgecache-Index, Edgecache-Registry, Retry-After"

@@ -11,6 +11,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/internal/model/paging"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -304,9 +305,9 @@ func (w *stream) look(name string) event {
 		data = strconv.AppendUint(append(data, `,"index":`...), result.Index, 10)
 		e.data = onePiece(asString(append(data, '}')))
 	default:
-		p := problemOf(err)
+		p := problem.Of(err)
 		p.Name = name
-		e.kind, e.data, e.lasting = eventUnavailable, onePiece(asString(p.append(nil))), p.Status == fasthttp.StatusBadRequest
+		e.kind, e.data, e.lasting = eventUnavailable, onePiece(asString(p.Append(nil))), p.Status == fasthttp.StatusBadRequest
 	}
 	return e
 }
@@ -319,7 +320,7 @@ func (w *stream) send(e event, id string) {
 	}
 	if e.kind == eventUnavailable {
 		if e.data == nil {
-			e.data = onePiece(asString(internalFailure.because("the error is in the log").append(nil)))
+			e.data = onePiece(asString(problem.Internal.Because("the error is in the log").Append(nil)))
 		}
 		if e.lasting {
 			delete(w.failed, e.name)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/http/face"
+	"github.com/edgecache/edgecache/http/internal/problem"
 )
 
 // A table finds the route for a path. It never changes.
@@ -71,14 +72,13 @@ func (t *table) find(c *call, path []byte) (*route, error) {
 		return r.route, c.setPath(registry, last)
 	}
 	if allow == nil {
-		return nil, noSuchRoute.because("%v", face.ErrNoRoute)
+		return nil, problem.NoSuchRoute.Because("%v", face.ErrNoRoute)
 	}
 	if slices.Contains(allow, "GET") {
 		allow = append(allow, "HEAD")
 	}
-	p := methodFailure.because("%s is not served here", method)
-	p.allow = strings.Join(slices.Compact(slices.Sorted(slices.Values(allow))), ", ")
-	return nil, p
+	methods := strings.Join(slices.Compact(slices.Sorted(slices.Values(allow))), ", ")
+	return nil, problem.MethodNotAllowed.Because("%s is not served here", method).Allowing(methods)
 }
 
 // match returns the value of {registry}, and that of the other parameter, if
@@ -115,10 +115,10 @@ func (c *call) setPath(registry, last []byte) error {
 	c.scratch = c.scratch[:0]
 	var err error
 	if c.registry, err = c.decode(registry, false); err != nil {
-		return badRequest("registry", "path: %v", err)
+		return problem.BadRequest("registry", "path: %v", err)
 	}
 	if c.name, err = c.decode(last, false); err != nil {
-		return badRequest("name", "path: %v", err)
+		return problem.BadRequest("name", "path: %v", err)
 	}
 	return nil
 }

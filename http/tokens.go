@@ -1,6 +1,10 @@
 package http
 
-import "github.com/valyala/fasthttp"
+import (
+	"github.com/valyala/fasthttp"
+
+	"github.com/edgecache/edgecache/http/internal/problem"
+)
 
 // TokenLists are the tokens of a node, as its configuration has them.
 type TokenLists struct {
@@ -16,7 +20,7 @@ func (s *Server) listTokens(c *call) error {
 		return err
 	}
 	if c.token == anyone {
-		return forbidden.because("the tokens are shown only if the admin port demands one: set admin.tokens")
+		return problem.Forbidden.Because("the tokens are shown only if the admin port demands one: set admin.tokens")
 	}
 	var lists TokenLists
 	if s.deps.Tokens != nil {

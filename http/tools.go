@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/http/internal/toolsearch"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -93,15 +94,15 @@ func (c *call) toolSearch() (*toolSearch, error) {
 		}
 		switch {
 		case err != nil:
-			return nil, badRequest(p.key, "%s: %v", p.key, err)
+			return nil, problem.BadRequest(p.key, "%s: %v", p.key, err)
 		case strings.TrimSpace(p.value) == "":
-			return nil, badRequest(p.key, "%s is empty; leave it out or give it a value", p.key)
+			return nil, problem.BadRequest(p.key, "%s is empty; leave it out or give it a value", p.key)
 		}
 	}
 	if cursor != "" {
 		after, err := parseCursor(cursor, t.scope())
 		if err != nil {
-			return nil, badRequest("cursor", "cursor: %q is not of this search; give the cursor of the page before, with the same search and server", cursor)
+			return nil, problem.BadRequest("cursor", "cursor: %q is not of this search; give the cursor of the page before, with the same search and server", cursor)
 		}
 		t.names.After = after
 	}

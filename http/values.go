@@ -9,6 +9,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/edgecache/edgecache/http/audit"
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -34,12 +35,12 @@ func (s *Server) setValue(c *call) error {
 	}
 	if text, ok := c.Query("ttl"); ok {
 		if q.TTL, err = time.ParseDuration(text); err != nil || q.TTL < time.Millisecond {
-			return badRequest("ttl", "ttl: %q: a duration of at least 1ms expected, as in 10m; without ttl, the value stays", text)
+			return problem.BadRequest("ttl", "ttl: %q: a duration of at least 1ms expected, as in 10m; without ttl, the value stays", text)
 		}
 	}
 	for _, name := range []string{fasthttp.HeaderContentEncoding, fasthttp.HeaderContentRange} {
 		if text, _ := c.Header(name); text != "" && text != "identity" {
-			return badRequest(name, "%s: the body is stored as it is; the whole value without this header expected", name)
+			return problem.BadRequest(name, "%s: the body is stored as it is; the whole value without this header expected", name)
 		}
 	}
 	q.Value = c.ctx.Request.Body()
@@ -53,7 +54,7 @@ func (s *Server) deleteValue(c *call) error {
 		return err
 	}
 	if q.IfAbsent {
-		return badRequest(fasthttp.HeaderIfNoneMatch, "If-None-Match: there would be nothing to delete; If-Match or no condition expected")
+		return problem.BadRequest(fasthttp.HeaderIfNoneMatch, "If-None-Match: there would be nothing to delete; If-Match or no condition expected")
 	}
 	q.Delete = true
 	return s.write(c, q)
@@ -62,10 +63,10 @@ func (s *Server) deleteValue(c *call) error {
 // readWrite reads what both routes have in common.
 func (c *call) readWrite(known *parameterSet) (*registry.WriteQuery, error) {
 	if c.fromPage() {
-		return nil, forbidden.because("a web page sent this request, and no page may write values")
+		return nil, problem.Forbidden.Because("a web page sent this request, and no page may write values")
 	}
 	if err := registry.CheckName(c.name); err != nil {
-		return nil, badRequest("name", "%v", err)
+		return nil, problem.BadRequest("name", "%v", err)
 	}
 	if err := c.parse(known); err != nil {
 		return nil, err
@@ -85,9 +86,9 @@ func (c *call) readCondition(q *registry.WriteQuery) (err error) {
 	none, lacks := c.wholeHeader(fasthttp.HeaderIfNoneMatch)
 	switch {
 	case matches && lacks:
-		return badRequest(fasthttp.HeaderIfMatch, "If-Match and If-None-Match: one of them expected")
+		return problem.BadRequest(fasthttp.HeaderIfMatch, "If-Match and If-None-Match: one of them expected")
 	case lacks && none != "*":
-		return badRequest(fasthttp.HeaderIfNoneMatch, "If-None-Match: %.80q: * expected in a write", none)
+		return problem.BadRequest(fasthttp.HeaderIfNoneMatch, "If-None-Match: %.80q: * expected in a write", none)
 	case lacks:
 		q.IfAbsent = true
 	case match == "*":
@@ -116,7 +117,7 @@ func hashesOf(list string) ([]uint64, error) {
 	for tag := range strings.SplitSeq(list, ",") {
 		tag, weak := strings.CutPrefix(strings.TrimSpace(tag), "W/")
 		if len(tag) < 2 || tag[0] != '"' || tag[len(tag)-1] != '"' {
-			return nil, badRequest(fasthttp.HeaderIfMatch, `If-Match: %.80q: * or the ETag of the value with its quotes expected, as in "d5f3a9c1e7b2d4086"`, list)
+			return nil, problem.BadRequest(fasthttp.HeaderIfMatch, `If-Match: %.80q: * or the ETag of the value with its quotes expected, as in "d5f3a9c1e7b2d4086"`, list)
 		}
 		digits, ours := strings.CutPrefix(tag[:len(tag)-1], documentTag)
 		if hash, err := strconv.ParseUint(digits, 16, 64); ours && !weak && err == nil {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -19,7 +20,7 @@ func (p *port) enterWait() error {
 	most := p.most(p.server.live.Load().limits.Waiters)
 	if n := p.waiters.Add(1); most > 0 && n > int64(most) {
 		p.waiters.Add(-1)
-		return rateLimited.because("%d blocking lookups and watches are waiting, no more can; retry without index", most)
+		return problem.RateLimited.Because("%d blocking lookups and watches are waiting, no more can; retry without index", most)
 	}
 	return nil
 }

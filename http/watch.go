@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -19,7 +20,7 @@ const (
 // watch answers GET and POST /v1/watch with a stream of events, see stream.
 func (s *Server) watch(c *call) error {
 	if c.ctx.IsHead() {
-		return badRequest("", "HEAD cannot watch; use GET")
+		return problem.BadRequest("", "HEAD cannot watch; use GET")
 	}
 	read := s.watchQuery
 	if c.ctx.IsPost() {
@@ -97,7 +98,7 @@ func (s *Server) watchQuery(c *call) (registry.Subscribe, error) {
 		switch p.key {
 		case "service":
 			if err := registry.CheckName(p.value); err != nil {
-				return to, badRequest("service", "service: %v", err)
+				return to, problem.BadRequest("service", "service: %v", err)
 			}
 			if !slices.Contains(to.Names, p.value) {
 				to.Names = append(to.Names, p.value)
@@ -112,11 +113,11 @@ func (s *Server) watchQuery(c *call) (registry.Subscribe, error) {
 		case "view":
 			var err error
 			if c.view, err = parseView(p.value, viewRecord, viewNames); err != nil {
-				return to, badRequest("view", "view: %v", err)
+				return to, problem.BadRequest("view", "view: %v", err)
 			}
 		case "authors":
 			if err := oneOf(p.value, []string{"true", "false"}); err != nil {
-				return to, badRequest("authors", "authors: %v", err)
+				return to, problem.BadRequest("authors", "authors: %v", err)
 			}
 			to.Authors = p.value == "true"
 		default:
@@ -127,11 +128,11 @@ func (s *Server) watchQuery(c *call) (registry.Subscribe, error) {
 	}
 	switch {
 	case len(to.Names) == 0 && to.Prefix == nil:
-		return to, badRequest("service", "nothing to watch: give service=, or prefix= (empty is all)")
+		return to, problem.BadRequest("service", "nothing to watch: give service=, or prefix= (empty is all)")
 	case len(to.Names) > maxWatched:
-		return to, badRequest("service", "%d services, the most is %d; use prefix", len(to.Names), maxWatched)
+		return to, problem.BadRequest("service", "%d services, the most is %d; use prefix", len(to.Names), maxWatched)
 	case to.Authors && (c.view != viewNames || c.port != s.admin):
-		return to, badRequest("authors", "authors needs view=names and the admin port")
+		return to, problem.BadRequest("authors", "authors needs view=names and the admin port")
 	case to.Authors && c.reads() != nil:
 		return to, c.notWhole()
 	}
@@ -146,7 +147,7 @@ func (s *Server) watchQuery(c *call) (registry.Subscribe, error) {
 func (c *call) onlyNames() error {
 	for _, key := range append([]string{"version", "max_age"}, ofInstances...) {
 		if c.has(key) {
-			return badRequest(key, "view=names tells of every change and cannot be narrowed by %s", key)
+			return problem.BadRequest(key, "view=names tells of every change and cannot be narrowed by %s", key)
 		}
 	}
 	return nil
@@ -163,12 +164,12 @@ func (s *Server) watchBody(c *call) (registry.Subscribe, error) {
 	c.view = b.view
 	for i, k := range b.keys {
 		if k.Registry != b.keys[0].Registry {
-			return to, badRequest("services", "services[%d] is of another registry than services[0]; a watch follows one registry, or what all say", i)
+			return to, problem.BadRequest("services", "services[%d] is of another registry than services[0]; a watch follows one registry, or what all say", i)
 		}
 		to.Names = append(to.Names, k.Name)
 	}
 	if len(to.Names) == 0 {
-		return to, badRequest("services", "nothing to watch: services is empty")
+		return to, problem.BadRequest("services", "nothing to watch: services is empty")
 	}
 	slices.Sort(to.Names)
 	to.Names = slices.Compact(to.Names)
@@ -188,7 +189,7 @@ func (s *Server) watchBody(c *call) (registry.Subscribe, error) {
 // checkRegistry returns an error if there is no registry with this name.
 func (c *call) checkRegistry(name string) error {
 	if names := c.registryNames(); len(names) > 0 && !slices.Contains(names, name) {
-		return noSuchRegistryFault.because("there is no registry %q; there are %s", name, strings.Join(names, ", "))
+		return problem.NoSuchRegistry.Because("there is no registry %q; there are %s", name, strings.Join(names, ", "))
 	}
 	return nil
 }

@@ -126,6 +126,9 @@ func mayImport(pkg, dep string) bool {
 	if pkg == "http/mcp/internal/endpoint" && dep == "http/internal/toolsearch" { // the answers of searches
 		return true
 	}
+	if strings.HasPrefix(pkg, "http/internal/") && dep == "http/internal/problem" { // the parts of http fail with problems
+		return true
+	}
 	if row == "http" && rest != "" { // a face knows the seam, and no other part of http
 		return dep == "registry" || strings.HasPrefix(dep, pkg+"/") || dep == "http/face" && rest != "face" || slices.Contains(shared, dep)
 	}
@@ -158,6 +161,7 @@ func TestRulesOfImports(t *testing.T) {
 		{"gossip/simulator", "gossip/protocol", true}, {"http", "cmd/edgecache", false}, {"cmd/edgecache", "http", true},
 		{"benchmarks", "cache", true}, {"pdk/go", "registry", false}, {"wasm-examples/zone-affinity/go", "pdk/go", true}, {"wasm-examples/zone-affinity/go", "registry", false},
 		{"http", "http/face", true}, {"http/mcp", "http/face", true}, {"http/mcp", "http", false}, {"http/mcp", "http/a2a", false}, {"http/face", "http", false},
+		{"http/internal/auth", "http/internal/problem", true}, {"http/internal/problem", "http/internal/auth", false}, {"http/mcp", "http/internal/auth", false},
 		{"http/mcp", "registry/serverjson", true}, {"http/mcp", "registry/mcp", false}, {"registry/nacos", "registry/agentcard", true},
 		{"registry/mcp/mcptest", "registry/registrytest", true}, {"registry/mcp", "registry/registrytest", false},
 		{"cache", "internal/base/retry", true}, {"registry", "internal/base/retry", false}, {"internal/base/retry", "cache", false}, {"internal/model/expr", "registry", true},
