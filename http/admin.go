@@ -5,24 +5,25 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/edgecache/edgecache/http/internal/auth"
 	"github.com/edgecache/edgecache/http/internal/problem"
 )
 
 // scopeFollow is for following the progress of a change. A token that may make
 // changes, or one that may read, is enough.
-const scopeFollow = scopeInvalidate + " " + scopeRead
+const scopeFollow = auth.ScopeInvalidate + " " + auth.ScopeRead
 
 // logChange logs a change that the caller's token made, or tried to make.
 func (s *Server) logChange(c *call, message string, args ...any) {
-	s.deps.Logger.Info(message, append([]any{"token", c.token.name, "address", c.ctx.RemoteAddr().String()}, args...)...)
+	s.deps.Logger.Info(message, append([]any{"token", c.token.Name, "address", c.ctx.RemoteAddr().String()}, args...)...)
 }
 
 // author names the caller, for those who follow changes.
 func (c *call) author() string {
-	if c.token == nil || c.token == anyone {
+	if c.token == nil || c.token == auth.Anyone {
 		return c.ctx.RemoteIP().String()
 	}
-	return "token " + c.token.name + " from " + c.ctx.RemoteIP().String()
+	return "token " + c.token.Name + " from " + c.ctx.RemoteIP().String()
 }
 
 // jsonBody returns the request's body. It returns an error if the Content-Type

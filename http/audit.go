@@ -38,7 +38,7 @@ func (s *Server) audit(c *call) {
 	}
 	e := c.tell()
 	if c.token != nil {
-		e.Who = c.token.name
+		e.Who = c.token.Name
 	}
 	if c.token == nil || c.ctx.Response.StatusCode() == fasthttp.StatusForbidden {
 		earlier, ok := s.refusals.allow(e.Who)

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/http/audit"
+	"github.com/edgecache/edgecache/http/internal/auth"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -21,7 +22,7 @@ func TestEveryChangeIsAudited(t *testing.T) {
 	o, a := Defaults(), AdminDefaults()
 	o.Listen, a.Listen = "127.0.0.1:0", "127.0.0.1:0"
 	sum := sha256.Sum256([]byte("secret"))
-	a.Tokens = []Token{{Name: "root", SHA256: hex.EncodeToString(sum[:]), Scopes: []string{scopeAdmin}}}
+	a.Tokens = []Token{{Name: "root", SHA256: hex.EncodeToString(sum[:]), Scopes: []string{auth.ScopeAdmin}}}
 	s, err := New(o, a, Deps{
 		Answerer: &registry.Answerer{Engine: &oneRecord{}}, Control: noControl{},
 		Ready: func() (bool, []string) { return true, nil },

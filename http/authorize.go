@@ -3,42 +3,28 @@ package http
 import (
 	"github.com/valyala/fasthttp"
 
-	"github.com/edgecache/edgecache/http/internal/problem"
+	"github.com/edgecache/edgecache/http/internal/auth"
 )
 
 // authorize checks whether the caller's token has one of the scopes.
 func (p *port) authorize(c *call, scope string) error {
-	c.access, c.scope = p.tokens.now(), scope
+	c.access, c.scope = p.tokens.Current(), scope
 	var credential []byte
-	if c.access.guarded {
+	if c.access.Guarded() {
 		credential = c.credential()
 	}
-	token, err := c.access.check(credential, (*issuedTokens).check)
+	token, err := c.access.Check(credential)
 	if err != nil {
 		// The token may have expired since the request came for the first time.
 		if g := connOf(c.ctx).earlierGrant(); g != nil && g.credential == string(credential) && g.stands() {
 			token, err = g.token, nil
 		}
 	}
-	c.token, err = admit(token, err, scope) // also if it is refused, so that the audit log names it
-	if c.token == anyone && scope == scopeAnyone {
+	c.token, err = auth.Admit(token, err, scope) // also if it is refused, so that the audit log names it
+	if c.token == auth.Anyone && scope == auth.ScopeAnyone {
 		return p.anonymousGate.Load().check(c.ctx)
 	}
 	return err
-}
-
-// admit returns as whom a caller uses a route with this scope, and why it may not.
-// token and err are what the check of its credential gave.
-func admit(token *tokenEntry, err error, scope string) (*tokenEntry, error) {
-	switch {
-	case scope == scopeAnyone && (err != nil || !token.allows(scopeRead)):
-		return anyone, nil
-	case err != nil:
-		return nil, err
-	case scope != scopeAnyone && !token.allows(scope):
-		return token, problem.Forbidden.Because("token %s does not have the scope %s", token.name, scope).Challenging("insufficient_scope")
-	}
-	return token, nil
 }
 
 // credential returns the caller's token as the header Authorization has it.
@@ -46,7 +32,7 @@ func (c *call) credential() (header []byte) {
 	if c.seen&seenAuthorization != 0 {
 		header = c.ctx.Request.Header.Peek(fasthttp.HeaderAuthorization)
 	}
-	if !isBearer(header) {
+	if !auth.IsBearer(header) {
 		if token := c.ctx.Request.Header.Peek("X-Consul-Token"); len(token) > 0 { // Consul's clients send it so, perhaps beside a user and password
 			header = append([]byte("Bearer "), token...)
 		}

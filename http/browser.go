@@ -61,7 +61,7 @@ func newDataGate(o Options) *browserGate {
 func (p *port) setDataGates(o Options) {
 	gate := newDataGate(o)
 	p.anonymousGate.Store(gate)
-	if p.tokens.some() && len(o.Hosts) == 0 {
+	if p.tokens.Guarded() && len(o.Hosts) == 0 {
 		gate = nil
 	}
 	p.gate.Store(gate)

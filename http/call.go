@@ -11,6 +11,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/edgecache/edgecache/http/audit"
+	"github.com/edgecache/edgecache/http/internal/auth"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -20,12 +21,12 @@ import (
 type call struct {
 	ctx     *fasthttp.RequestCtx
 	port    *port
-	live    *live       // the configuration when the request came
-	token   *tokenEntry // the caller's token; nil on routes that need none
-	access  *access     // the tokens by which it was judged
-	scope   string      // what it was judged for
-	refusal error       // why it may not go on, if its rights were taken while it waited
-	shard   *shard      // the counters for this call
+	live    *live           // the configuration when the request came
+	token   *auth.Principal // the caller's token; nil on routes that need none
+	access  *auth.Snapshot  // the tokens by which it was judged
+	scope   string          // what it was judged for
+	refusal error           // why it may not go on, if its rights were taken while it waited
+	shard   *shard          // the counters for this call
 	class   class
 	seen    headerSet
 	tick    uint32 // how many requests this call has answered; each 64th is timed
@@ -186,10 +187,10 @@ func (c *call) ClientZone() string {
 
 // ClientToken returns the name of the caller's token.
 func (c *call) ClientToken() string {
-	if c.token == nil || c.token == anyone {
+	if c.token == nil || c.token == auth.Anyone {
 		return ""
 	}
-	return c.token.name
+	return c.token.Name
 }
 
 func (c *call) findZone() string {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/edgecache/edgecache/http/internal/auth"
 	"github.com/edgecache/edgecache/http/internal/clientlimit"
 	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/internal/netio/door"
@@ -35,7 +36,7 @@ func (s *Server) Door(way, listen string, secure bool) door.Door {
 	return d
 }
 
-func (d *sideDoor) Guarded() bool { return d.server.data.tokens.some() }
+func (d *sideDoor) Guarded() bool { return d.server.data.tokens.Guarded() }
 
 func (d *sideDoor) Limits() door.Limits {
 	l := &d.server.live.Load().limits
@@ -71,20 +72,20 @@ func (d *sideDoor) Admit(r door.Request) (door.Caller, error) {
 		return nil, problem.RateLimited.Because("more than %d requests a second from your address", most)
 	}
 	v := &visitor{
-		server: s, way: d.way, credential: "Bearer " + r.Token, scope: r.Scope, access: p.tokens.now(),
+		server: s, way: d.way, credential: "Bearer " + r.Token, scope: r.Scope, access: p.tokens.Current(),
 		writes: r.Writes, began: time.Now(), fixedAttrs: &fixedAttrs{addr: r.From, headers: r.Headers},
 	}
-	token, err := v.access.check([]byte(v.credential), (*issuedTokens).check)
-	v.entry, err = admit(token, err, r.Scope)
-	if token == anyone && r.Host != "" && d.gate != nil && !d.gate.knows(r.Host) {
+	token, err := v.access.Check([]byte(v.credential))
+	v.entry, err = auth.Admit(token, err, r.Scope)
+	if token == auth.Anyone && r.Host != "" && d.gate != nil && !d.gate.knows(r.Host) {
 		err = problem.Forbidden.Because(unknownHost, r.Host)
 	}
 	if err != nil {
 		v.Audit(problem.Of(err).Status)
 		return nil, err
 	}
-	if v.may = token.reads; token != anyone {
-		v.token = token.name
+	if v.may = token.Reads; token != auth.Anyone {
+		v.token = token.Name
 	}
 	v.fixedAttrs = v.rezoned(s)
 	return v, nil

@@ -3,7 +3,6 @@ package http
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"hash/maphash"
 	"net"
 	"net/netip"
@@ -15,6 +14,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/edgecache/edgecache/http/audit"
+	"github.com/edgecache/edgecache/http/internal/auth"
 	"github.com/edgecache/edgecache/http/internal/clientlimit"
 	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/internal/netio/door"
@@ -59,8 +59,8 @@ type mirrorGuest struct {
 	client     netip.Addr
 	credential []byte
 	scope      string
-	access     *access     // the tokens by which it was judged
-	token      *tokenEntry // nil: it needs one, and has none that is valid
+	access     *auth.Snapshot  // the tokens by which it was judged
+	token      *auth.Principal // nil: it needs one, and has none that is valid
 	told       *audit.Entry
 	judged     registry.Query
 	verdict    registry.Result
@@ -78,16 +78,16 @@ func (g *mirrorGuest) ClientZone() string {
 }
 
 func (g *mirrorGuest) ClientToken() string {
-	if g.token == nil || g.token == anyone {
+	if g.token == nil || g.token == auth.Anyone {
 		return ""
 	}
-	return g.token.name
+	return g.token.Name
 }
 
 func (g *mirrorGuest) Enter(token, scope string) (own bool, err error) {
 	s := g.door.server
 	now, owner := s.live.Load(), g.owner
-	g.client, g.scope, g.access, g.token, g.told = g.peer, scope, s.data.tokens.now(), nil, nil
+	g.client, g.scope, g.access, g.token, g.told = g.peer, scope, s.data.tokens.Current(), nil, nil
 	if contains(now.trusted, g.peer) {
 		g.client = now.behind(g.peer, g.PeekAll(fasthttp.HeaderXForwardedFor))
 	}
@@ -102,25 +102,24 @@ func (g *mirrorGuest) Enter(token, scope string) (own bool, err error) {
 	if scope != "" {
 		return true, cmp.Or(g.authorize(token), g.checkSender())
 	}
-	if g.token = anyone; token != "" {
-		sum := sha256.Sum256(asBytes(token))
-		own = g.access.find(sum) != nil || s.admin.tokens.now().find(sum) != nil
+	if g.token = auth.Anyone; token != "" {
+		own = g.access.Has(asBytes(token)) || s.admin.tokens.Current().Has(asBytes(token))
 	}
 	return own, g.checkSender()
 }
 
 // authorize checks a token for the request's scope.
 func (g *mirrorGuest) authorize(token string) error {
-	if !g.access.guarded {
+	if !g.access.Guarded() {
 		return problem.Unauthenticated.Because("a token with the scope %s is needed, and this node has no http.tokens", g.scope)
 	}
 	g.credential = append(append(g.credential[:0], "Bearer "...), token...)
-	found, err := g.access.check(g.credential, (*issuedTokens).check)
-	if g.token, err = admit(found, err, g.scope); err != nil {
+	found, err := g.access.Check(g.credential)
+	if g.token, err = auth.Admit(found, err, g.scope); err != nil {
 		return err
 	}
-	if may := g.token.registries; g.scope != scopeRead && len(may) > 0 && !slices.Contains(may, g.door.registry) {
-		return problem.Forbidden.Because("token %s is limited to the registries %v and cannot reach %q", g.token.name, may, g.door.registry)
+	if may := g.token.Registries; g.scope != auth.ScopeRead && len(may) > 0 && !slices.Contains(may, g.door.registry) {
+		return problem.Forbidden.Because("token %s is limited to the registries %v and cannot reach %q", g.token.Name, may, g.door.registry)
 	}
 	return nil
 }
@@ -133,7 +132,7 @@ func (g *mirrorGuest) checkSender() error {
 		return problem.Forbidden.Because("a web page sent this request, and no page may use what lies behind this node")
 	}
 	gate := g.door.gate
-	if gate == nil || len(gate.hosts) == 0 && (g.secure || g.token != anyone) {
+	if gate == nil || len(gate.hosts) == 0 && (g.secure || g.token != auth.Anyone) {
 		return nil
 	}
 	if host, _ := g.Header(fasthttp.HeaderHost); !gate.knows(host) {
@@ -144,8 +143,8 @@ func (g *mirrorGuest) checkSender() error {
 
 func (g *mirrorGuest) Judge(name string) error {
 	s, in := g.door.server, g.door.registry
-	if !g.token.reads.AllowIn(registry.KindResponse, in, name) {
-		return problem.Forbidden.Because("the rules of token %s do not allow %s/%.200s", g.token.name, in, name)
+	if !g.token.Reads.AllowIn(registry.KindResponse, in, name) {
+		return problem.Forbidden.Because("the rules of token %s do not allow %s/%.200s", g.token.Name, in, name)
 	}
 	s.readers.note(reading{address: g.client, token: g.ClientToken(), way: viaMirror}, registry.Key{Registry: in, Name: name})
 	filters := s.reader.filters()
@@ -213,7 +212,7 @@ func (g *mirrorGuest) Invalidate(mode registry.Mode, selectors []registry.Select
 	if name := g.ClientToken(); name != "" {
 		by = "token " + name + " from " + by
 	}
-	if g.scope != scopeInvalidate {
+	if g.scope != auth.ScopeInvalidate {
 		by = "a write by " + by
 	}
 	g.told = &audit.Entry{Began: time.Now()}
@@ -227,7 +226,7 @@ func (g *mirrorGuest) Audit(what, request string, status int) {
 	}
 	e := cmp.Or(g.told, &audit.Entry{})
 	if g.token != nil {
-		e.Who = g.token.name
+		e.Who = g.token.Name
 	}
 	if g.told == nil { // it has changed nothing
 		var ok bool

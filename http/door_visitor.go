@@ -8,6 +8,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/edgecache/edgecache/http/audit"
+	"github.com/edgecache/edgecache/http/internal/auth"
 	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -17,8 +18,8 @@ type visitor struct {
 	*fixedAttrs
 	server                 *Server
 	way, credential, scope string
-	access                 *access     // the tokens by which it was judged
-	entry                  *tokenEntry // nil: its token is not known
+	access                 *auth.Snapshot  // the tokens by which it was judged
+	entry                  *auth.Principal // nil: its token is not known
 	writes                 string
 	began                  time.Time
 }
@@ -99,7 +100,7 @@ func (v *visitor) Audit(status int) {
 	}
 	e := audit.Entry{What: "write", From: v.addr.String(), Via: v.way, Began: v.began, Request: harmless(v.writes), Status: status}
 	if v.entry != nil {
-		e.Who = v.entry.name
+		e.Who = v.entry.Name
 	}
 	if v.entry == nil || status == fasthttp.StatusForbidden {
 		var ok bool

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/edgecache/edgecache/http/internal/auth"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -59,5 +60,5 @@ func stepOf(f *registry.NamedFilter, err error, rec *registry.Record, before, af
 // administers reports whether the caller could change the filters, and so may
 // learn what they hide from it.
 func (c *call) administers() bool {
-	return c.port == c.port.server.admin && c.reads() == nil && c.token.allows(scopeAdmin)
+	return c.port == c.port.server.admin && c.reads() == nil && c.token.Allows(auth.ScopeAdmin)
 }

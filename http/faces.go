@@ -13,6 +13,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/edgecache/edgecache/http/face"
+	"github.com/edgecache/edgecache/http/internal/auth"
 	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/registry"
@@ -30,9 +31,9 @@ func faceRoutes(faces []face.Face, o *Options) []route {
 		if !slices.Contains(o.Faces, f.Name) {
 			continue
 		}
-		scope := scopeRead
+		scope := auth.ScopeRead
 		if slices.Contains(o.Anonymous, f.Name) {
-			scope = scopeAnyone
+			scope = auth.ScopeAnyone
 		}
 		if r := f.Rest; r.Serve != nil {
 			rest = append(rest, route{"", r.Pattern, "", classFace, func(_ *Server, c *call) error {

@@ -17,6 +17,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/edgecache/edgecache/http/audit"
+	"github.com/edgecache/edgecache/http/internal/auth"
 	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/registry"
@@ -27,15 +28,15 @@ func (c *call) Forward(send func(*http.Request) (*http.Response, error)) error {
 	if c.fromPage() {
 		return problem.Forbidden.Because("a web page sent this request, and no page may use what lies behind this node")
 	}
-	scope := scopeWrite
+	scope := auth.ScopeWrite
 	if c.ctx.IsGet() || c.ctx.IsHead() {
-		scope = scopeRead
+		scope = auth.ScopeRead
 	}
 	if err := c.port.authorize(c, scope); err != nil {
 		return err
 	}
 	if c.reads() != nil {
-		return problem.Forbidden.Because("token %s may read only some names, and the server behind this node would answer for all", c.token.name)
+		return problem.Forbidden.Because("token %s may read only some names, and the server behind this node would answer for all", c.token.Name)
 	}
 	if err := c.port.enterWait(); err != nil {
 		return err
@@ -93,7 +94,7 @@ func (c *call) outgoing(ctx context.Context) (*http.Request, error) {
 		req.Header.Add(string(name), string(value))
 	}
 	endToEnd(req.Header)
-	if c.port.tokens.some() {
+	if c.port.tokens.Guarded() {
 		req.Header.Del(fasthttp.HeaderAuthorization) // it has this port's token
 	}
 	if req.UserAgent() == "" {

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+
+	"github.com/edgecache/edgecache/http/internal/auth"
 )
 
 // A grant is the right of requests to stay open. Whatever outlasts a lookup holds
@@ -15,13 +17,11 @@ import (
 // revoked unless its credential still allows the same.
 type grant struct {
 	terms
-	token *tokenEntry
-	// issued is what last confirmed an issuer's token. While the port has the same,
-	// the signature needs no further check.
-	issued  atomic.Pointer[issuedTokens]
-	ctx     context.Context // ends with the revocation, the last holder, or the server
-	end     context.CancelCauseFunc
-	holders int // protected by grants.mu
+	token       *auth.Principal
+	confirmedBy atomic.Pointer[auth.Snapshot] // the tokens by which it was last judged
+	ctx         context.Context               // ends with the revocation, the last holder, or the server
+	end         context.CancelCauseFunc
+	holders     int // protected by grants.mu
 }
 
 // terms are what requests have in common that share a grant.
@@ -46,23 +46,23 @@ func (c *call) hold() *grant {
 }
 
 // hold returns the grant of a credential that the tokens in by have let in.
-func (p *port) hold(credential, scope string, token *tokenEntry, by *access) *grant {
-	return p.holdOn(terms{p, credential, scope, token.name, token.reads.String(), ""}, token, by)
+func (p *port) hold(credential, scope string, token *auth.Principal, by *auth.Snapshot) *grant {
+	return p.holdOn(terms{p, credential, scope, token.Name, token.Reads.String(), ""}, token, by)
 }
 
-func (p *port) holdOn(t terms, token *tokenEntry, by *access) *grant {
+func (p *port) holdOn(t terms, token *auth.Principal, by *auth.Snapshot) *grant {
 	s, gs := p.server, &p.server.grants
 	gs.mu.Lock()
 	g := gs.byTerms[t]
 	if g == nil {
 		g = &grant{terms: t, token: token}
-		g.issued.Store(by.issued)
+		g.confirmedBy.Store(by)
 		g.ctx, g.end = context.WithCancelCause(s.base)
 		gs.byTerms[t] = g
 	}
 	g.holders++
 	gs.mu.Unlock()
-	if by != p.tokens.now() { // the change may have been judged before the grant was there
+	if by != p.tokens.Current() { // the change may have been judged before the grant was there
 		g.judge()
 	}
 	return g
@@ -106,27 +106,19 @@ func (g *grant) judge() {
 // stands reports whether the credential allows now what it allowed then. Wider
 // rules count as a change too, because the client lacks the names that they add.
 func (g *grant) stands() bool {
-	now := g.port.tokens.now()
-	token, err := now.check([]byte(g.credential), g.recheck)
-	token, err = admit(token, err, g.scope)
-	if err != nil || token.name != g.name || token.reads.String() != g.reads || g.changes != "" && token.changes() != g.changes {
+	now := g.port.tokens.Current()
+	token, err := now.Recheck([]byte(g.credential), g.token, g.confirmedBy.Load())
+	token, err = auth.Admit(token, err, g.scope)
+	if err != nil || !g.sameRights(token) {
 		return false
 	}
-	g.issued.Store(now.issued)
+	g.confirmedBy.Store(now)
 	return true
 }
 
-// recheck is the check of an issuer's token for a request that has begun.
-func (g *grant) recheck(t *issuedTokens, token []byte, _ tokenSum) (*tokenEntry, error) {
-	switch {
-	case g.token.expires.IsZero(): // the issuer's token was not what let the request in
-		return nil, errRevoked
-	case t.claims.EndAtExpiry && g.token.expired():
-		return nil, errRevoked
-	case t == g.issued.Load():
-		return g.token, nil
-	}
-	return t.recheck(token)
+func (g *grant) sameRights(now *auth.Principal) bool {
+	sameChanges := g.changes == "" || now.Changes() == g.changes
+	return now.Name == g.name && now.Reads.String() == g.reads && sameChanges
 }
 
 // judgeAll judges the grants for which due returns true.
@@ -146,8 +138,8 @@ func (s *Server) judgeGrants() { s.grants.judgeAll(func(*grant) bool { return tr
 
 // endExpired revokes the grants of expired tokens, if the configuration asks for it.
 func (s *Server) endExpired() {
-	if s.data.tokens.now().endsAtExpiry() || s.admin.tokens.now().endsAtExpiry() {
-		s.grants.judgeAll(func(g *grant) bool { return g.token.expired() })
+	if s.data.tokens.Current().EndsAtExpiry() || s.admin.tokens.Current().EndsAtExpiry() {
+		s.grants.judgeAll(func(g *grant) bool { return g.token.Expired() })
 	}
 }
 
@@ -156,8 +148,8 @@ func (s *Server) endExpired() {
 // open requests whose token that key has signed.
 func (s *Server) KeysWithdrawn() {
 	s.mu.Lock()
-	s.data.tokens.forgetIssued()
-	s.admin.tokens.forgetIssued()
+	s.data.tokens.ForgetIssued()
+	s.admin.tokens.ForgetIssued()
 	s.mu.Unlock()
 	s.judgeGrants()
 }

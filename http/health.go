@@ -1,6 +1,10 @@
 package http
 
-import "github.com/valyala/fasthttp"
+import (
+	"github.com/valyala/fasthttp"
+
+	"github.com/edgecache/edgecache/http/internal/auth"
+)
 
 // healthz answers 200 as long as the process can answer.
 func (s *Server) healthz(c *call) error {
@@ -38,10 +42,10 @@ func (s *Server) readyz(c *call) error {
 // get the status on the admin port.
 func (s *Server) mayReadStatus(c *call) bool {
 	readsAll := func(p *port) bool {
-		token, err := p.tokens.now().check(c.credential(), (*issuedTokens).check)
-		return err == nil && token.allows(scopeRead) && token.reads == nil
+		token, err := p.tokens.Current().Check(c.credential())
+		return err == nil && token.Allows(auth.ScopeRead) && token.Reads == nil
 	}
-	if s.admin.tokens.some() && !c.port.tokens.some() {
+	if s.admin.tokens.Guarded() && !c.port.tokens.Guarded() {
 		return false // an open port must not tell whether a token of the admin port is valid
 	}
 	return readsAll(c.port) && readsAll(s.admin)

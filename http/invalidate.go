@@ -147,7 +147,7 @@ func (s *Server) selectors(c *call, b *selectorBody, fields map[string]fieldDeco
 		return nil, err
 	}
 	c.tell().Selectors = audit.Selectors(selectors)
-	if err := c.token.reaches(selectors); err != nil {
+	if err := c.token.Reaches(selectors); err != nil {
 		return nil, problem.Forbidden.Because("%v", err)
 	}
 	return selectors, nil

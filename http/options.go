@@ -1,7 +1,6 @@
 package http
 
 import (
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"net"
@@ -12,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/http/internal/auth"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/textfile"
 )
@@ -57,14 +57,21 @@ type TLSOptions struct {
 	ClientCA string `yaml:"client_ca"`
 }
 
-// A Token is a bearer token. SHA256 is the hash of its bytes, in hexadecimal.
-type Token struct {
-	Name       string   `yaml:"name" json:"name"`
-	SHA256     string   `yaml:"sha256" json:"sha256"`
-	Scopes     []string `yaml:"scopes" json:"scopes"`
-	Registries []string `yaml:"registries" json:"registries,omitempty"` // the registries that it may invalidate, refresh and write values to; none: all
-	Read       []string `yaml:"read" json:"read,omitempty"`             // what it may read, see [registry.ParseReads]; none: all
-}
+// A Token is a bearer token. It has a Name, the SHA256 of its bytes in hexadecimal, and
+// Scopes. Registries limits what it may change, and Read what it may read.
+type Token = auth.Token
+
+// Claims say what the claims in a token of the issuer mean. Name is the claim that names
+// the caller, and the first of the Roles that matches gives the rights. EndAtExpiry ends
+// open requests when their token expires. Start from [ClaimsDefaults].
+type Claims = auth.Claims
+
+// A Role gives rights to the tokens in which a Claim has a Value. Scopes, Registries and
+// Read are as for a [Token].
+type Role = auth.Role
+
+// ClaimsDefaults returns the default configuration, in which no token has rights.
+func ClaimsDefaults() Claims { return Claims{Name: "sub"} }
 
 // AdminOptions are the section `admin` of the configuration. Start from
 // [AdminDefaults].
@@ -76,17 +83,6 @@ type AdminOptions struct {
 	Hosts    []string   `yaml:"hosts"`    // values of the header Host that are accepted, besides those for loopback
 	Insecure bool       `yaml:"insecure"` // allow an address that other machines reach without TLS and tokens
 }
-
-// These are the scopes of tokens. admin includes all others. No token has the
-// scope of routes that need none, where a token only tells filters who asks.
-const (
-	scopeAnyone     = "anyone"
-	scopeRead       = "read"
-	scopeMetrics    = "metrics"
-	scopeWrite      = "write" // values, and what a face passes on to a registry
-	scopeInvalidate = "invalidate"
-	scopeAdmin      = "admin"
-)
 
 // corsNone is the entry of Options.CORS with which no web page may read an answer.
 const corsNone = "none"
@@ -110,7 +106,7 @@ func (o Options) Validate() error {
 	m := &mistakes{}
 	m.listen(o.Listen)
 	m.tls(o.TLS)
-	m.tokens(o.Tokens)
+	m.errs = append(m.errs, auth.CheckTokens(o.Tokens)...)
 	m.faces("faces", o.Faces, FaceNames)
 	m.faces("anonymous", o.Anonymous, o.Faces)
 	if u, err := url.Parse(o.PublicURL); o.PublicURL != "" &&
@@ -149,7 +145,7 @@ func (o AdminOptions) Validate() error {
 	m := &mistakes{}
 	m.listen(o.Listen)
 	m.tls(o.TLS)
-	m.tokens(o.Tokens)
+	m.errs = append(m.errs, auth.CheckTokens(o.Tokens)...)
 	m.hosts(o.Hosts)
 	if !o.Insecure && !isLoopback(o.Listen) && (o.TLS.Cert == "" || len(o.Tokens) == 0 && o.Issued == nil) {
 		m.add("listen", "%q is not a loopback address: it needs `tls` and `tokens`, or `insecure: true`", o.Listen)
@@ -218,44 +214,6 @@ func (m *mistakes) tls(o TLSOptions) {
 	}
 	if o.ClientCA != "" && o.Cert == "" {
 		m.add("tls.client_ca", "it needs cert and key")
-	}
-}
-
-func (m *mistakes) tokens(tokens []Token) {
-	seen := map[string]bool{}
-	for i, t := range tokens {
-		key := fmt.Sprintf("tokens[%d].", i)
-		if err := registry.CheckLabel(t.Name); err != nil {
-			m.add(key+"name", "%w", err)
-		} else if seen[t.Name] {
-			m.add(key+"name", "%q is taken by an earlier token", t.Name)
-		}
-		seen[t.Name] = true
-		if sum, err := hex.DecodeString(t.SHA256); err != nil || len(sum) != 32 {
-			m.add(key+"sha256", "64 hexadecimal digits expected, as `printf %%s TOKEN | sha256sum` prints")
-		}
-		m.rights(key, t.Scopes, t.Registries, t.Read)
-	}
-}
-
-// rights checks what a token or a role allows. key is its own, with a dot.
-func (m *mistakes) rights(key string, has, registries, read []string) {
-	scopes := []string{scopeRead, scopeWrite, scopeMetrics, scopeInvalidate, scopeAdmin}
-	if len(has) == 0 {
-		m.add(key+"scopes", "empty; one or more of %v expected", scopes)
-	}
-	for _, s := range has {
-		if !slices.Contains(scopes, s) {
-			m.add(key+"scopes", "%q: one of %v expected", s, scopes)
-		}
-	}
-	for _, r := range registries {
-		if err := registry.CheckLabel(r); err != nil {
-			m.add(key+"registries", "%w", err)
-		}
-	}
-	if _, err := registry.ParseReads(read); err != nil {
-		m.add(key+"read", "%w", err)
 	}
 }
 

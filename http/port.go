@@ -11,6 +11,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/edgecache/edgecache/http/internal/auth"
 	"github.com/edgecache/edgecache/http/internal/clientlimit"
 	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/internal/base/workers"
@@ -22,7 +23,7 @@ type port struct {
 	server *Server
 	name   string
 	table  *table
-	tokens tokenSet
+	tokens auth.Set                    // only holders of Server.mu change it
 	gate   atomic.Pointer[browserGate] // for all requests; nil: none
 	certs  *certs.Reloader             // nil: no TLS
 	tls    *tls.Config                 // the same; it keeps the keys of session tickets
@@ -61,7 +62,6 @@ type engine struct {
 
 func newPort(s *Server, name string, routes []route, perSecond int) *port {
 	p := &port{server: s, name: name, table: newTable(routes)}
-	p.tokens.current.Store(&access{})
 	p.clients = clientlimit.NewTable(perSecond)
 	return p
 }

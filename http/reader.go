@@ -170,7 +170,7 @@ func (c *call) reads() *registry.Reads {
 	if c.token == nil {
 		return nil
 	}
-	return c.token.reads
+	return c.token.Reads
 }
 
 // readable returns what the caller may read of a report. It may refresh other names,
@@ -212,7 +212,7 @@ func (c *call) checkWhole(r *route) error {
 }
 
 func (c *call) notWhole() error {
-	return problem.Forbidden.Because("token %s may read only some names, and this is about the whole node", c.token.name)
+	return problem.Forbidden.Because("token %s may read only some names, and this is about the whole node", c.token.Name)
 }
 
 // keepPrivate keeps an answer out of caches that serve other callers, too, if

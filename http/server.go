@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/http/face"
+	"github.com/edgecache/edgecache/http/internal/auth"
 	"github.com/edgecache/edgecache/http/internal/toolsearch"
 	"github.com/edgecache/edgecache/internal/base/lowprio"
 	"github.com/edgecache/edgecache/internal/model/expr"
@@ -132,20 +133,12 @@ func (s *Server) configure(o Options, a AdminOptions) error {
 
 // setTokens replaces the tokens of a port. section is its part of the configuration.
 func (p *port) setTokens(section string, tokens []Token, claims *Claims) error {
-	err := p.tokens.replace(tokens, p.server.issued(claims))
-	if p.tokens.now().closed() {
-		p.server.deps.Logger.Warn(section + ".tokens: " + portClosed)
+	deps := &p.server.deps
+	err := p.tokens.Replace(tokens, claims, auth.Issuer{Verify: deps.Verify, Reverify: deps.Reverify})
+	if p.tokens.Current().Closed() {
+		deps.Logger.Warn(section + ".tokens: " + auth.PortClosed)
 	}
 	return err
-}
-
-// issued returns what recognises the issuer's tokens, or nil if they are not
-// valid on a port.
-func (s *Server) issued(claims *Claims) *issuedTokens {
-	if claims == nil {
-		return nil
-	}
-	return &issuedTokens{deps: &s.deps, claims: *claims}
 }
 
 // Open listens on both ports, and serves until [Server.Close]. If a port is

@@ -57,7 +57,7 @@ func (p *port) hasCertificateFor(name string) bool {
 	if leaf.VerifyHostname(name) != nil {
 		return false
 	}
-	return p.tokens.some() || net.ParseIP(name) != nil ||
+	return p.tokens.Guarded() || net.ParseIP(name) != nil ||
 		slices.ContainsFunc(leaf.DNSNames, func(own string) bool { return strings.EqualFold(own, name) })
 }
 

@@ -3,6 +3,7 @@ package http
 import (
 	"github.com/valyala/fasthttp"
 
+	"github.com/edgecache/edgecache/http/internal/auth"
 	"github.com/edgecache/edgecache/http/internal/problem"
 )
 
@@ -19,7 +20,7 @@ func (s *Server) listTokens(c *call) error {
 	if err := noParameters(c); err != nil {
 		return err
 	}
-	if c.token == anyone {
+	if c.token == auth.Anyone {
 		return problem.Forbidden.Because("the tokens are shown only if the admin port demands one: set admin.tokens")
 	}
 	var lists TokenLists

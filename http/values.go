@@ -75,7 +75,7 @@ func (c *call) readWrite(known *parameterSet) (*registry.WriteQuery, error) {
 		return nil, err
 	}
 	q := &registry.WriteQuery{Key: registry.Key{Registry: strings.Clone(c.query.Registry), Name: strings.Clone(c.name)},
-		Reads: c.reads(), Registries: c.token.registries}
+		Reads: c.reads(), Registries: c.token.Registries}
 	return q, c.readCondition(q)
 }
 

@@ -1,15 +1,15 @@
-package http_test
+package auth_test
 
 import (
 	"strings"
 	"testing"
 
-	"github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/http/internal/auth"
 )
 
 func TestMistakesInRolesNameTheirKey(t *testing.T) {
 	t.Parallel()
-	err := http.Claims{Roles: []http.Role{{Claim: "sub", Value: "*", Scopes: []string{"read"}}, {Scopes: []string{"write it"}, Registries: []string{"A"}}}}.Validate()
+	err := auth.Claims{Roles: []auth.Role{{Claim: "sub", Value: "*", Scopes: []string{"read"}}, {Scopes: []string{"write it"}, Registries: []string{"A"}}}}.Validate()
 	if err == nil {
 		t.Fatal("no error")
 	}

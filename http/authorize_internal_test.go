@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"testing"
 
+	"github.com/edgecache/edgecache/http/internal/auth"
 	"github.com/edgecache/edgecache/oidc"
 	"github.com/edgecache/edgecache/oidc/oidctest"
 )
@@ -26,10 +27,10 @@ func guardedPort(tb testing.TB) (p *port, headers map[string]string) {
 	p.server.deps.Verify = v.Verify
 	token := func(name string, read ...string) Token {
 		sum := sha256.Sum256([]byte(name))
-		return Token{Name: name, SHA256: hex.EncodeToString(sum[:]), Scopes: []string{scopeRead}, Read: read}
+		return Token{Name: name, SHA256: hex.EncodeToString(sum[:]), Scopes: []string{auth.ScopeRead}, Read: read}
 	}
-	claims := &Claims{Name: "sub", Roles: []Role{{Claim: "sub", Value: "jo", Scopes: []string{scopeRead}}}}
-	if err := p.tokens.replace([]Token{token("hashed"), token("limited", "consul/web")}, p.server.issued(claims)); err != nil {
+	claims := &Claims{Name: "sub", Roles: []Role{{Claim: "sub", Value: "jo", Scopes: []string{auth.ScopeRead}}}}
+	if err := p.setTokens("http", []Token{token("hashed"), token("limited", "consul/web")}, claims); err != nil {
 		tb.Fatal(err)
 	}
 	return p, map[string]string{

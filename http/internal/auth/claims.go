@@ -1,7 +1,8 @@
-package http
+package auth
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -11,8 +12,7 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// Claims say what the claims in a token of the issuer mean. Start from
-// [ClaimsDefaults].
+// Claims say what the claims in a token of the issuer mean.
 type Claims struct {
 	Name  string `yaml:"name_claim"` // the claim that names the caller; sub if a token lacks it
 	Roles []Role `yaml:"roles"`      // the first one that matches counts
@@ -29,12 +29,9 @@ type Role struct {
 	Read       []string `yaml:"read"`       // likewise
 }
 
-// ClaimsDefaults returns the default configuration, in which no token has rights.
-func ClaimsDefaults() Claims { return Claims{Name: "sub"} }
-
 // Validate returns all mistakes at once. Each begins with its key.
 func (o Claims) Validate() error {
-	m := &mistakes{}
+	var m mistakes
 	if o.Name == "" {
 		m.add("name_claim", "empty; the name of a claim expected, as in sub or email")
 	}
@@ -48,7 +45,8 @@ func (o Claims) Validate() error {
 		}
 		m.rights(key, r.Scopes, r.Registries, r.Read)
 	}
-	return m.err()
+	slices.SortStableFunc(m, func(a, b error) int { return strings.Compare(a.Error(), b.Error()) })
+	return errors.Join(m...)
 }
 
 // roleOf returns the first role that matches, or nil.
@@ -95,8 +93,8 @@ func claimText(value any) (text string, ok bool) {
 	return "", false
 }
 
-// mostName is how many characters of a claim become part of a name.
-const mostName = 100
+// maxName is how many characters of a claim become part of a name.
+const maxName = 100
 
 // nameOf returns the name of the caller for the log, filters and so on. Its colon
 // tells it from the names of hashed tokens.
@@ -107,7 +105,7 @@ func (o *Claims) nameOf(claims map[string]any) string {
 	}
 	clean := []rune("oidc:")
 	for _, r := range name {
-		if unicode.IsPrint(r) && len(clean) < len("oidc:")+mostName {
+		if unicode.IsPrint(r) && len(clean) < len("oidc:")+maxName {
 			clean = append(clean, r)
 		}
 	}
