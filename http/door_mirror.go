@@ -17,6 +17,7 @@ import (
 	"github.com/edgecache/edgecache/http/internal/auth"
 	"github.com/edgecache/edgecache/http/internal/clientlimit"
 	"github.com/edgecache/edgecache/http/internal/problem"
+	"github.com/edgecache/edgecache/http/internal/readers"
 	"github.com/edgecache/edgecache/internal/netio/door"
 	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/registry"
@@ -146,7 +147,7 @@ func (g *mirrorGuest) Judge(name string) error {
 	if !g.token.Reads.AllowIn(registry.KindResponse, in, name) {
 		return problem.Forbidden.Because("the rules of token %s do not allow %s/%.200s", g.token.Name, in, name)
 	}
-	s.readers.note(reading{address: g.client, token: g.ClientToken(), way: viaMirror}, registry.Key{Registry: in, Name: name})
+	s.readers.Note(readers.Client{Address: g.client, Token: g.ClientToken(), Way: viaMirror}, registry.Key{Registry: in, Name: name})
 	filters := s.reader.filters()
 	for i := range filters {
 		if registry.MatchAny(filters[i].Registries, in) && registry.MatchAny(filters[i].Services, name) {

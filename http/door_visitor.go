@@ -10,6 +10,7 @@ import (
 	"github.com/edgecache/edgecache/http/audit"
 	"github.com/edgecache/edgecache/http/internal/auth"
 	"github.com/edgecache/edgecache/http/internal/problem"
+	"github.com/edgecache/edgecache/http/internal/readers"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -26,7 +27,9 @@ type visitor struct {
 
 func (v *visitor) Limited() bool { return v.may != nil }
 
-func (v *visitor) reading() reading { return reading{address: v.addr, token: v.token, way: v.way} }
+func (v *visitor) reader() readers.Client {
+	return readers.Client{Address: v.addr, Token: v.token, Way: v.way}
+}
 
 func (v *visitor) Lookup(ctx context.Context, kind registry.Kind, key registry.Key, sel registry.Select) (*registry.Result, error) {
 	if err := registry.CheckName(key.Name); err != nil {
@@ -38,7 +41,7 @@ func (v *visitor) Lookup(ctx context.Context, kind registry.Kind, key registry.K
 	if out.Record != nil {
 		key.Registry = out.Record.Key.Registry
 	}
-	s.readers.note(v.reading(), key)
+	s.readers.Note(v.reader(), key)
 	return out, err
 }
 
@@ -55,7 +58,7 @@ func (v *visitor) Document(rec *registry.Record, version int) ([]byte, error) {
 
 func (v *visitor) Follow(to registry.Subscribe, changed func(names []string)) (stop func()) {
 	s := v.server
-	filters, sub, forget := s.reader.filterSet.Load(), s.reader.subscribe(to, v), s.readers.wait(&waiter{v.reading(), to})
+	filters, sub, forget := s.reader.filterSet.Load(), s.reader.subscribe(to, v), s.readers.Wait(v.reader(), to)
 	stopped := make(chan struct{})
 	var running sync.WaitGroup
 	running.Go(func() {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/edgecache/edgecache/http/face"
 	"github.com/edgecache/edgecache/http/internal/auth"
+	"github.com/edgecache/edgecache/http/internal/readers"
 	"github.com/edgecache/edgecache/http/internal/toolsearch"
 	"github.com/edgecache/edgecache/internal/base/lowprio"
 	"github.com/edgecache/edgecache/internal/model/expr"
@@ -52,7 +53,7 @@ type Server struct {
 
 	toolFinder, skillFinder *finder
 
-	readers   readers
+	readers   readers.Table
 	toolIndex registry.Owner // keeps a toolsearch.Index with each record of kind tools
 	profiling sync.Mutex     // held while a profile is taken, so that there is one at a time
 	clock     atomic.Int64   // the time in Unix ns, updated each second, for write deadlines

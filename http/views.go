@@ -33,5 +33,5 @@ func (c *call) Audience() face.Audience {
 			}
 		}
 	}
-	return face.Audience{Views: s.views, Key: key.String(), Filtered: len(filters) > 0, Noted: s.readers.looks.Load() != nil && !c.waited, Index: c.FiltersIndex()}
+	return face.Audience{Views: s.views, Key: key.String(), Filtered: len(filters) > 0, Noted: s.readers.Sampling() && !c.waited, Index: c.FiltersIndex()}
 }
