@@ -13,6 +13,8 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/keepalive"
+
+	"github.com/edgecache/edgecache/internal/netio/framecodec"
 )
 
 // Dial opens a stream to a peer. It returns after Opened, or with the reason
@@ -149,7 +151,7 @@ func newClient(raw, conn net.Conn) (*grpc.ClientConn, error) {
 			}
 			return raw, nil
 		}),
-		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(codec{}), grpc.MaxCallRecvMsgSize(maxMessage)),
+		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(framecodec.Codec{MaxFrames: maxQueue}), grpc.MaxCallRecvMsgSize(maxMessage)),
 		// gRPC allows no shorter time; see the package comment.
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 2 * time.Second}),
 		grpc.WithAuthority("edgecache"),

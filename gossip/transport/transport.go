@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/edgecache/edgecache/internal/netio/certs"
+	"github.com/edgecache/edgecache/internal/netio/framecodec"
 )
 
 // A Transport keeps streams to peers, and accepts streams from them.
@@ -89,7 +90,7 @@ func (t *Transport) Open() error {
 	t.listener = listener
 	t.server = grpc.NewServer(
 		grpc.Creds(credential{transport: t}),
-		grpc.ForceServerCodecV2(codec{}),
+		grpc.ForceServerCodecV2(framecodec.Codec{MaxFrames: maxQueue}),
 		grpc.MaxRecvMsgSize(maxMessage),
 		grpc.MaxConcurrentStreams(1),
 		grpc.ConnectionTimeout(t.handshakeLimit+time.Second), // longer than the handshake's own limit, which says why it ends

@@ -11,8 +11,9 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
-	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/status"
+
+	"github.com/edgecache/edgecache/internal/netio/framecodec"
 )
 
 const (
@@ -81,41 +82,6 @@ func (s *stream) receive() (frames [][]byte, err error) {
 
 func (s *stream) kill() { s.socket.Close() }
 
-// A codec packs frames into one message, each after its length.
-type codec struct{}
-
-func (codec) Name() string { return "edgecache" }
-
-func (codec) Marshal(v any) (mem.BufferSlice, error) {
-	frames, size := *v.(*[][]byte), 0
-	for _, f := range frames {
-		size += binary.MaxVarintLen32 + len(f)
-	}
-	b := make([]byte, 0, size)
-	for _, f := range frames {
-		b = append(binary.AppendUvarint(b, uint64(len(f))), f...)
-	}
-	return mem.BufferSlice{mem.SliceBuffer(b)}, nil
-}
-
-// Unmarshal copies each frame, so that whoever keeps one does not keep the message.
-func (codec) Unmarshal(data mem.BufferSlice, v any) error {
-	frames, r := v.(*[][]byte), data.Reader()
-	defer r.Close()
-	for r.Remaining() > 0 {
-		size, err := binary.ReadUvarint(r)
-		if err != nil || size > uint64(r.Remaining()) || len(*frames) == packFrames {
-			return errors.New("a message that is not made of frames")
-		}
-		frame := make([]byte, size)
-		if _, err := io.ReadFull(r, frame); err != nil {
-			return err
-		}
-		*frames = append(*frames, frame)
-	}
-	return nil
-}
-
 // greeted lets gRPC use connections whose handshake is over.
 type greeted struct{}
 
@@ -151,7 +117,7 @@ func (greeted) OverrideServerName(string) error { return nil }
 // reading, since TLS has one, and shares those for writing.
 func newServer(serve func(grpc.ServerStream) error) *grpc.Server {
 	server := grpc.NewServer(
-		grpc.Creds(greeted{}), grpc.ForceServerCodecV2(codec{}),
+		grpc.Creds(greeted{}), grpc.ForceServerCodecV2(framecodec.Codec{MaxFrames: packFrames}),
 		grpc.MaxRecvMsgSize(MaxFrameUp+overhead), grpc.MaxConcurrentStreams(1), grpc.MaxHeaderListSize(4<<10),
 		grpc.StaticStreamWindowSize(window), grpc.StaticConnWindowSize(window),
 		grpc.ReadBufferSize(0), grpc.WaitForHandlers(true),
@@ -174,7 +140,7 @@ func openStream(conn net.Conn) (*grpc.ClientConn, grpc.ClientStream, error) {
 			}
 			return conn, nil
 		}),
-		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(codec{}), grpc.MaxCallRecvMsgSize(MaxFrame+overhead)),
+		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(framecodec.Codec{MaxFrames: packFrames}), grpc.MaxCallRecvMsgSize(MaxFrame+overhead)),
 		grpc.WithStaticStreamWindowSize(window), grpc.WithStaticConnWindowSize(window), grpc.WithReadBufferSize(0),
 		grpc.WithIdleTimeout(0), grpc.WithDisableRetry(), grpc.WithDisableServiceConfig(),
 	)

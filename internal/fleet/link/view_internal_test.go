@@ -6,8 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"google.golang.org/grpc/mem"
-
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -32,7 +30,6 @@ func TestTheLongestPageFitsIntoAFrame(t *testing.T) {
 func FuzzWhatTheOtherEndSays(f *testing.F) {
 	f.Add([]byte(`{"totals":{"leaves":-1,"versions":{"\u001b":2}},"leaves":[{"name":"a\n","depth":-9,"below":{"synced":7}}],"missing":["\u001b"]}`))
 	f.Add([]byte("\x00\x00\x00\x22" + `{"rights":{"reads":["a/b\nc",""]}}`))
-	f.Add([]byte("\x02ab\x00\x01c"))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		var from, p page
 		if json.Unmarshal(data, &from) == nil {
@@ -46,10 +43,6 @@ func FuzzWhatTheOtherEndSays(f *testing.F) {
 			if r, err := w.Rights.parse(); err == nil && len(r.Token) > maxName || len(w.Place.cleaned().Cluster) > mostIDs {
 				t.Errorf("the welcome is %+v", w)
 			}
-		}
-		var frames [][]byte
-		if (codec{}).Unmarshal(mem.BufferSlice{mem.SliceBuffer(data)}, &frames) == nil && len(bytes.Join(frames, nil)) > len(data) {
-			t.Errorf("%q has the frames %q", data, frames)
 		}
 	})
 }
