@@ -1,12 +1,12 @@
 package simulator
 
 import (
-	"container/heap"
 	"fmt"
 	"math/rand/v2"
 	"time"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
+	"github.com/edgecache/edgecache/internal/base/eventqueue"
 	"github.com/edgecache/edgecache/internal/fleet/lease/core"
 )
 
@@ -85,7 +85,7 @@ type sim struct {
 	Result
 	rand    *rand.Rand
 	now     time.Duration
-	queue   queue
+	queue   eventqueue.Queue[time.Duration]
 	calm    bool // nothing fails any more
 	members [3]*member
 	leaves  []*leaf
@@ -118,17 +118,16 @@ func Run(c Config) Result {
 
 func (s *sim) runFor(d time.Duration) {
 	end := s.now + d
-	for len(s.queue) > 0 && s.queue[0].at <= end {
-		e := heap.Pop(&s.queue).(event)
-		s.now = e.at
-		e.run()
+	for at, run, ok := s.queue.Next(end); ok; at, run, ok = s.queue.Next(end) {
+		s.now = at
+		run()
 	}
 	s.now = end
 }
 
 func (s *sim) after(d time.Duration, run func()) {
 	s.Steps++
-	heap.Push(&s.queue, event{s.now + d, s.Steps, run})
+	s.queue.Add(s.now+d, run)
 }
 
 // every runs something at random times, on average once in d, until the fleet is calm.
@@ -149,26 +148,4 @@ func (s *sim) violated(c Check, format string, args ...any) {
 	if s.Violations[c] == "" {
 		s.Violations[c] = fmt.Sprintf("at %s: ", s.now) + fmt.Sprintf(format, args...)
 	}
-}
-
-type event struct {
-	at     time.Duration
-	number int
-	run    func()
-}
-
-type queue []event
-
-func (q queue) Len() int      { return len(q) }
-func (q queue) Swap(i, j int) { q[i], q[j] = q[j], q[i] }
-func (q *queue) Push(e any)   { *q = append(*q, e.(event)) }
-
-func (q queue) Less(i, j int) bool {
-	return q[i].at < q[j].at || q[i].at == q[j].at && q[i].number < q[j].number
-}
-
-func (q *queue) Pop() any {
-	e := (*q)[len(*q)-1]
-	*q = (*q)[:len(*q)-1]
-	return e
 }
