@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/edgecache/edgecache/gossip/wire"
 	"github.com/edgecache/edgecache/internal/fleet/ask"
 	"github.com/edgecache/edgecache/internal/fleet/link"
 	"github.com/edgecache/edgecache/registry"
@@ -62,8 +63,6 @@ func flag(f byte, set bool) byte {
 	return 0
 }
 
-func appendText(b []byte, s string) []byte { return append(appendCount(b, len(s)), s...) }
-
 func appendCount(b []byte, n int) []byte { return binary.AppendUvarint(b, uint64(n)) }
 
 func appendTimes(b []byte, times ...time.Duration) []byte {
@@ -76,7 +75,7 @@ func appendTimes(b []byte, times ...time.Duration) []byte {
 func appendQuestion(b []byte, q *question) []byte {
 	b = binary.AppendUvarint(b, q.id)
 	b = append(b, flag(flagHolds, q.Holds)|flag(flagRenews, q.Renews)|flag(flagSince, q.Since != 0))
-	b = appendText(appendText(appendText(b, q.Registry), q.Name), q.Shape)
+	b = wire.AppendText(wire.AppendText(wire.AppendText(b, q.Registry), q.Name), q.Shape)
 	return appendTimes(binary.AppendUvarint(b, q.Have), q.Since, q.Patience)
 }
 
@@ -84,37 +83,37 @@ func appendQuestion(b []byte, q *question) []byte {
 const longestLabel = 256
 
 func parseQuestions(body []byte) (sent time.Duration, list []question, err error) {
-	r := reader{rest: body}
-	for sent = r.time(); len(r.rest) > 0 && r.err == nil; {
+	r := wire.Read(body)
+	for sent = readTime(&r); r.Left() > 0 && r.Err == nil; {
 		if len(list) == Window {
 			return 0, nil, errTooMany
 		}
-		q := question{id: r.number()}
-		flags := r.byte()
+		q := question{id: r.Uvarint()}
+		flags := r.Byte()
 		q.Holds, q.Renews = flags&flagHolds != 0, flags&flagRenews != 0
-		q.Registry, q.Name, q.Shape = r.text(longestLabel), r.text(registry.MaxName), r.text(longestLabel)
-		q.Have, q.Since, q.Patience = r.number(), r.time(), r.time()
+		q.Registry, q.Name, q.Shape = r.Text(longestLabel), r.Text(registry.MaxName), r.Text(longestLabel)
+		q.Have, q.Since, q.Patience = r.Uvarint(), readTime(&r), readTime(&r)
 		if q.id == 0 || flags&flagSince != 0 != (q.Since != 0) {
-			r.fail()
+			r.Fail("a question without a number, or with wrong flags")
 		}
 		list = append(list, q)
 	}
-	return sent, list, r.err
+	return sent, list, garbled(&r)
 }
 
 func appendItem(b []byte, it *item) []byte {
 	b = binary.AppendUvarint(b, it.id)
 	if n := it.news; n != nil {
-		return appendText(appendText(append(b, flagNews|flag(flagList, n.List)), n.Registry), n.Name)
+		return wire.AppendText(wire.AppendText(append(b, flagNews|flag(flagList, n.List)), n.Registry), n.Name)
 	}
 	a := &it.answer
 	b = append(b, flag(flagFailure, a.Failure != nil)|flag(flagSame, a.Same)|flag(flagRecord, a.Record != nil)|
 		flag(flagStale, a.Stale)|flag(flagPartial, a.Partial)|flag(flagUnsynced, a.Unsynced))
-	b = appendText(appendText(b, a.Registry), a.Name)
+	b = wire.AppendText(wire.AppendText(b, a.Registry), a.Name)
 	if f := a.Failure; f != nil {
 		return appendTimes(appendCount(append(b, byte(f.Cause)), f.Status), f.RetryIn)
 	}
-	b = append(appendText(b, a.Shape), byte(a.Mode))
+	b = append(wire.AppendText(b, a.Shape), byte(a.Mode))
 	b = appendTimes(b, a.Confirmed, a.Carried, a.Fresh, a.Revalidate, a.Serve, a.OnError, a.Ends, a.RetryIn)
 	if a.Record != nil {
 		at := len(b)
@@ -127,80 +126,85 @@ func appendItem(b []byte, it *item) []byte {
 	b = appendCount(b, len(a.Names))
 	for _, name := range a.Names {
 		tags, tagged := a.Tags[name]
-		b = appendCount(appendText(b, name), len(tags)+int(flag(1, tagged)))
+		b = appendCount(wire.AppendText(b, name), len(tags)+int(flag(1, tagged)))
 		for _, tag := range tags {
-			b = appendText(b, tag)
+			b = wire.AppendText(b, tag)
 		}
 	}
 	return b
 }
 
 func parseItems(body []byte) (stamp uint64, list []item, err error) {
-	r := reader{rest: body}
-	for stamp = r.number(); len(r.rest) > 0 && r.err == nil; {
-		list = append(list, r.item())
+	r := wire.Read(body)
+	for stamp = r.Uvarint(); r.Left() > 0 && r.Err == nil; {
+		list = append(list, readItem(&r))
 	}
-	return stamp, list, r.err
+	return stamp, list, garbled(&r)
 }
 
-func (r *reader) item() item {
-	it := item{id: r.number()}
-	flags, a := r.byte(), &it.answer
-	a.Registry, a.Name = r.text(longestLabel), r.text(registry.MaxName)
+func readItem(r *wire.Reader) item {
+	it := item{id: r.Uvarint()}
+	flags, a := r.Byte(), &it.answer
+	a.Registry, a.Name = r.Text(longestLabel), r.Text(registry.MaxName)
 	switch {
 	case flags&flagNews != 0:
 		it.news = &ask.News{Key: a.Key, List: flags&flagList != 0}
 		return it
 	case flags&flagFailure != 0: // a cause of a later version counts as a failure of the registry
-		a.Failure = &ask.Failure{Cause: ask.Cause(r.byte()), Status: int(r.number() % 1000), RetryIn: r.time()}
+		a.Failure = &ask.Failure{Cause: ask.Cause(r.Byte()), Status: int(r.Uvarint() % 1000), RetryIn: readTime(r)}
 		return it
 	}
 	a.Same, a.Stale, a.Partial, a.Unsynced = flags&flagSame != 0, flags&flagStale != 0, flags&flagPartial != 0, flags&flagUnsynced != 0
-	if a.Shape, a.Mode = r.text(longestLabel), registry.Mode(r.byte()); a.Mode > registry.ModeHard {
-		r.fail()
+	if a.Shape, a.Mode = r.Text(longestLabel), registry.Mode(r.Byte()); a.Mode > registry.ModeHard {
+		r.Fail("mode %d", a.Mode)
 	}
 	for _, t := range []*time.Duration{&a.Confirmed, &a.Carried, &a.Fresh, &a.Revalidate, &a.Serve, &a.OnError, &a.Ends, &a.RetryIn} {
-		*t = r.time()
+		*t = readTime(r)
 	}
 	if flags&flagRecord != 0 {
-		a.Record = r.record(a.Key)
+		a.Record = readRecord(r, a.Key)
 	}
 	if a.Name == "" {
-		r.names(a)
+		readNames(r, a)
 	}
 	return it
 }
 
-func (r *reader) record(key registry.Key) *registry.Record {
-	length := r.bytes(4)
-	if r.err != nil {
+func readRecord(r *wire.Reader, key registry.Key) *registry.Record {
+	length := r.Next(4)
+	if r.Err != nil {
 		return nil
 	}
-	e, err := registry.ParseEntry(r.bytes(uint64(binary.BigEndian.Uint32(length))))
+	size := binary.BigEndian.Uint32(length)
+	if uint64(size) > uint64(r.Left()) { // before it becomes an int, which may have 32 bits
+		r.Fail("an entry of %d bytes, %d are left", size, r.Left())
+		return nil
+	}
+	e, err := registry.ParseEntry(r.Next(int(size)))
 	switch {
 	case err != nil:
-		r.err = fmt.Errorf("%w: %w", errGarbled, err)
+		r.Fail("%w", err)
 		return nil
 	case e.Record == nil || e.Key != key:
-		r.fail()
+		r.Fail("an entry without the record that was announced")
 	}
 	return e.Record
 }
 
-func (r *reader) names(a *ask.Answer) {
-	for n := r.number(); n > 0 && r.err == nil; n-- {
-		name := r.text(registry.MaxName)
+func readNames(r *wire.Reader, a *ask.Answer) {
+	for n := r.Uvarint(); n > 0 && r.Err == nil; n-- {
+		name := r.Text(registry.MaxName)
 		if registry.CheckName(name) != nil {
-			r.fail()
+			r.Fail("an invalid name in a list")
 		}
 		a.Names = append(a.Names, name)
-		count := r.number()
+		count := r.Uvarint()
 		if count == 0 {
 			continue
 		}
 		tags := []string{}
-		for ; count > 1 && r.err == nil; count-- {
-			tags = append(tags, r.text(len(r.rest)))
+		for ; count > 1 && r.Err == nil; count-- {
+			tags = append(tags, r.Text(r.Left()))
 		}
 		if a.Tags == nil {
 			a.Tags = map[string][]string{}
@@ -214,57 +218,19 @@ var (
 	errTooMany = fmt.Errorf("more than %d questions are unanswered", Window)
 )
 
-// A reader returns zeros after its first error.
-type reader struct {
-	rest []byte
-	err  error
-}
-
-func (r *reader) fail() {
-	if r.rest = nil; r.err == nil {
-		r.err = errGarbled
-	}
-}
-
-func (r *reader) bytes(n uint64) (b []byte) {
-	if n > uint64(len(r.rest)) {
-		r.fail()
+// garbled returns why a frame cannot be read, or nil.
+func garbled(r *wire.Reader) error {
+	if r.Err == nil {
 		return nil
 	}
-	b, r.rest = r.rest[:n], r.rest[n:]
-	return b
-}
-
-func (r *reader) byte() byte {
-	if b := r.bytes(1); b != nil {
-		return b[0]
-	}
-	return 0
-}
-
-func (r *reader) number() uint64 {
-	n, size := binary.Uvarint(r.rest)
-	if size <= 0 {
-		r.fail()
-		return 0
-	}
-	r.rest = r.rest[size:]
-	return n
+	return r.Failed(errGarbled.Error())
 }
 
 // longestTime is so short that no sum of a few times overflows. It is 36 years.
 const longestTime = 1 << 60
 
-func (r *reader) time() time.Duration {
-	n := r.number()
+// readTime reads what appendTimes writes, which is in the zigzag encoding.
+func readTime(r *wire.Reader) time.Duration {
+	n := r.Uvarint()
 	return time.Duration(min(max(int64(n>>1)^-int64(n&1), -longestTime), longestTime))
-}
-
-func (r *reader) text(longest int) string {
-	n := r.number()
-	if n > uint64(longest) {
-		r.fail()
-		return ""
-	}
-	return string(r.bytes(n))
 }
