@@ -1,6 +1,7 @@
 package http_test
 
 import (
+	"math"
 	"strings"
 	"testing"
 	"time"
@@ -90,6 +91,10 @@ func TestHowOldAnAnswerMayBe(t *testing.T) {
 		{"", "Cache-Control: max-age=7", 7 * time.Second, false},
 		{"", "cache-control: No-Cache", 0, false},
 		{"", "Cache-Control: max-stale=5, only-if-cached , max-age=\"3\"", 3 * time.Second, true},
+		{"", "Cache-Control: max-age=2147483648", math.MaxInt32 * time.Second, false},
+		{"", "Cache-Control: no-cache; max-age=60", 0, false},
+		{"", `Cache-Control: a="b, max-age=soon, c"`, -1, false},
+		{"", "Cache-Control: max-age=7\r\nCache-Control: only-if-cached", 7 * time.Second, true},
 		{"?max_age=10s", "Cache-Control: max-age=7", 7 * time.Second, false},
 		{"?max_age=5s", "Cache-Control: max-age=7", 5 * time.Second, false},
 	} {

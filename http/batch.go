@@ -47,12 +47,8 @@ func (s *Server) batchBody(c *call, views ...view) (*batchBody, error) {
 	if c.live.limits.RequestsPerSecond > 0 {
 		c.port.clientOf(c).Charge(len(body.keys) - 1)
 	}
-	if control := c.ctx.Request.Header.Peek(headerCacheControl); len(control) > 0 {
-		c.query = body.query
-		if err := c.cacheControl(asString(control)); err != nil {
-			return nil, err
-		}
-		body.query = c.query
+	if err := c.applyCacheControl(&body.query); err != nil {
+		return nil, err
 	}
 	return body, nil
 }

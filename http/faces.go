@@ -140,7 +140,7 @@ func (c *call) Lookup(kind registry.Kind, registryName, name string) (*registry.
 	}
 	c.faceQuery(kind)
 	if c.seen&seenCacheControl != 0 {
-		if err := c.cacheControl(asString(c.ctx.Request.Header.Peek(headerCacheControl))); err != nil {
+		if err := c.applyCacheControl(&c.query); err != nil {
 			return nil, err
 		}
 	}

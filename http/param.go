@@ -11,6 +11,7 @@ import (
 	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/internal/base/suggest"
 	"github.com/edgecache/edgecache/internal/model/expr"
+	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -141,7 +142,7 @@ func (c *call) prepare(known *parameterSet) error {
 	if c.seen&seenCacheControl == 0 {
 		return nil
 	}
-	return c.cacheControl(asString(c.ctx.Request.Header.Peek(headerCacheControl)))
+	return c.applyCacheControl(&c.query)
 }
 
 // set applies one parameter of a lookup.
@@ -276,27 +277,20 @@ func parseAge(value string) (time.Duration, error) {
 	return d, nil
 }
 
-// cacheControl applies the Cache-Control header of a request. It ignores
-// unknown directives, as RFC 9111 demands.
-func (c *call) cacheControl(value string) error {
-	for directive := range strings.SplitSeq(value, ",") {
-		name, argument, _ := strings.Cut(strings.TrimSpace(directive), "=")
-		age := time.Duration(-1)
-		switch {
-		case strings.EqualFold(name, "no-cache"):
-			age = 0
-		case strings.EqualFold(name, "only-if-cached"):
-			c.query.OnlyCached = true
-		case strings.EqualFold(name, "max-age"):
-			n, err := strconv.ParseUint(strings.Trim(argument, `"`), 10, 31)
-			if err != nil {
-				return problem.BadRequest("Cache-Control", "Cache-Control: max-age=%q: whole seconds expected", argument)
-			}
-			age = time.Duration(n) * time.Second
-		}
-		if age >= 0 && (c.query.MaxAge < 0 || age < c.query.MaxAge) {
-			c.query.MaxAge = age
-		}
+// applyCacheControl applies the Cache-Control header of the request to a query.
+func (c *call) applyCacheControl(q *registry.Query) error {
+	var cc headers.CacheControl
+	for _, line := range c.ctx.Request.Header.PeekAll(headerCacheControl) {
+		cc.Add(asString(line))
 	}
+	switch {
+	case cc.MaxAge.Invalid:
+		return problem.BadRequest("Cache-Control", "Cache-Control: max-age: whole seconds expected, as in max-age=10")
+	case cc.NoCache:
+		q.MaxAge = 0
+	case cc.MaxAge.Present && (q.MaxAge < 0 || cc.MaxAge.Value < q.MaxAge):
+		q.MaxAge = cc.MaxAge.Value
+	}
+	q.OnlyCached = q.OnlyCached || cc.OnlyIfCached
 	return nil
 }

@@ -1,11 +1,12 @@
 package mirror
 
 import (
-	"iter"
 	"net/http"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/netio/headers"
 )
 
 // hopByHop are the headers that concern one connection or the next proxy.
@@ -21,7 +22,7 @@ func IsHopByHop(name string) bool { return slices.Contains(hopByHop, name) }
 
 // EndToEnd removes the headers that concern one connection, and Content-Length.
 func EndToEnd(h http.Header) {
-	for name := range Members(h["Connection"]...) {
+	for name := range headers.Members(h["Connection"]...) {
 		if name = http.CanonicalHeaderKey(name); !slices.Contains(forAllRecipients, name) {
 			delete(h, name)
 		}
@@ -30,37 +31,6 @@ func EndToEnd(h http.Header) {
 		delete(h, name)
 	}
 	delete(h, "Content-Length")
-}
-
-// Members returns the members of a header's lines, which commas outside of quotes
-// separate. They are trimmed, and none is empty.
-func Members(lines ...string) iter.Seq[string] {
-	return func(yield func(string) bool) {
-		for _, line := range lines {
-			for line != "" {
-				var member string
-				if member, line = CutMember(line); member != "" && !yield(member) {
-					return
-				}
-			}
-		}
-	}
-}
-
-// CutMember cuts the first member off a line of a header, and trims it.
-func CutMember(line string) (member, rest string) {
-	quoted := false
-	for i := 0; i < len(line); i++ {
-		switch c := line[i]; {
-		case c == '\\' && quoted:
-			i++
-		case c == '"':
-			quoted = !quoted
-		case c == ',' && !quoted:
-			return strings.Trim(line[:i], " \t"), line[i+1:]
-		}
-	}
-	return strings.Trim(line, " \t"), ""
 }
 
 // ParseDate reads a date in one of the three forms of HTTP, in any case. Unlike
@@ -87,10 +57,10 @@ func Tags(h http.Header) (tags []string) {
 	for _, line := range h["Surrogate-Key"] {
 		tags = append(tags, strings.Fields(line)...)
 	}
-	for member := range Members(h["Xkey"]...) {
+	for member := range headers.Members(h["Xkey"]...) {
 		tags = append(tags, strings.Fields(member)...)
 	}
-	for member := range Members(h["Cache-Groups"]...) {
+	for member := range headers.Members(h["Cache-Groups"]...) {
 		if group, _ := Unquote(member); group != "" {
 			tags = append(tags, group)
 		}
@@ -122,7 +92,7 @@ func Unquote(s string) (text, rest string) {
 // and which names lack. A client that has sent one of them must pass, because the
 // response was made without it.
 func (o *Options) Unkeyed(response http.Header) (names []string) {
-	for member := range Members(response["Vary"]...) {
+	for member := range headers.Members(response["Vary"]...) {
 		name := http.CanonicalHeaderKey(member)
 		_, configured := o.configured(name)
 		// A request with a credential passes, or has a name of its own.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -31,7 +32,7 @@ func EvidenceOf(h http.Header, sent time.Time) registry.Evidence {
 		return e
 	}
 	e.Asked, e.Relayed = sent.Add(-age), true
-	switch left := wishes(h).TTL; {
+	switch left := freshnessOf(h).TTL; {
 	case e.Stale, status.left < 0:
 	case status.edgecache:
 		e.Until = came.Add(max(status.left, time.Second))
@@ -47,8 +48,7 @@ func ageOf(h http.Header) (age time.Duration, known bool) {
 	if first == "" {
 		return 0, true
 	}
-	age = seconds(first, registry.Unsaid)
-	return max(age, 0), age != registry.Unsaid
+	return headers.DeltaSeconds(strings.Trim(first, " \t"))
 }
 
 // A cacheStatus is what the caches in between say of an answer.

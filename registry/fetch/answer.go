@@ -63,7 +63,7 @@ func (c *Client) send(ctx context.Context, r *Request, a address) (*Response, *h
 		Status: res.StatusCode, Header: res.Header,
 		ETag: res.Header.Get("ETag"), LastModified: res.Header.Get("Last-Modified"),
 		MediaType: mediaType(res.Header.Get("Content-Type")),
-		Wishes:    wishes(res.Header), Evidence: EvidenceOf(res.Header, sent),
+		Wishes:    freshnessOf(res.Header), Evidence: EvidenceOf(res.Header, sent),
 		Address: a.url.String(), URL: res.Request.URL.String(),
 	}
 	if r.Name == "" { // a partial list lacks names, but those that it has are whole

@@ -9,9 +9,9 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-func TestCacheControlBecomesWishes(t *testing.T) {
+func TestCacheControlBecomesFreshness(t *testing.T) {
 	const none = registry.Unsaid
-	wish := func(ttl, swr, sie time.Duration) registry.Freshness {
+	windows := func(ttl, swr, sie time.Duration) registry.Freshness {
 		return registry.Freshness{TTL: ttl, StaleWhileRevalidate: swr, StaleIfError: sie}
 	}
 	private := registry.NoWishes
@@ -22,33 +22,34 @@ func TestCacheControlBecomesWishes(t *testing.T) {
 		want        registry.Freshness
 	}{
 		{"", "", registry.NoWishes},
-		{"max-age=60", "", wish(60*s, none, none)},
-		{"max-age=60", "20", wish(40*s, none, none)},
-		{"max-age=60", "61", wish(0, none, none)},
-		{"max-age=60", "-5", wish(60*s, none, none)},
+		{"max-age=60", "", windows(60*s, none, none)},
+		{"max-age=60", "20", windows(40*s, none, none)},
+		{"max-age=60", "20, 5", windows(40*s, none, none)},
+		{"max-age=60", "2147483648", windows(0, none, none)},
+		{"max-age=60", "61", windows(0, none, none)},
+		{"max-age=60", "-5", windows(60*s, none, none)},
 		{"", "20", registry.NoWishes},
-		{"max-age=0", "", wish(0, none, none)},
-		{"max-age=60, s-maxage=10", "", wish(10*s, none, none)},
-		{"S-MaxAge = 10 ,MAX-AGE=60", "", wish(10*s, none, none)},
-		{"max-age=60, stale-while-revalidate=5, stale-if-error=3600", "", wish(60*s, 5*s, 3600*s)},
-		{"stale-if-error=0", "", wish(none, none, 0)},
-		{"no-cache", "", wish(0, 0, none)},
-		{"no-cache, max-age=60", "", wish(0, 0, none)},
+		{"max-age=0", "", windows(0, none, none)},
+		{"max-age=60, s-maxage=10", "", windows(10*s, none, none)},
+		{"S-MaxAge = 10 ,MAX-AGE=60", "", windows(10*s, none, none)},
+		{"max-age=60, stale-while-revalidate=5, stale-if-error=3600", "", windows(60*s, 5*s, 3600*s)},
+		{"stale-if-error=0", "", windows(none, none, 0)},
+		{"no-cache", "", windows(0, 0, none)},
+		{"no-cache, max-age=60", "", windows(0, 0, none)},
 		{"no-store", "", private},
 		{"private", "", private},
+		{"no-store; max-age=0", "", registry.Freshness{StaleWhileRevalidate: none, StaleIfError: none, NoStore: true}},
+		{"max-age=0; must-revalidate", "", windows(0, 0, none)},
 		{`private="x, max-age=5", public`, "", private},
-		{`x="a, \"max-age=5", max-age="7"`, "", wish(7*s, none, none)},
-		{`x="max-age=5`, "", registry.NoWishes},
-		{"max-age=abc", "", registry.NoWishes},
-		{"max-age=-1", "", registry.NoWishes},
-		{"max-age=1.5", "", registry.NoWishes},
-		{"max-age", "", registry.NoWishes},
-		{"max-age=", "", registry.NoWishes},
-		{"max-age=5, max-age=500", "", wish(5*s, none, none)},
-		{"max-age=99999999999999999999999", "", wish(math.MaxInt32*s, none, none)},
-		{",,, ,max-age=5,", "", wish(5*s, none, none)},
-		{"must-revalidate, max-age=5", "", wish(5*s, 0, none)},
-		{"proxy-revalidate, stale-while-revalidate=9", "", wish(none, 0, none)},
+		{`x="a, \"max-age=5", max-age="7"`, "", windows(7*s, none, none)},
+		{`x="max-age=5`, "", windows(0, none, none)},
+		{"max-age=abc", "", windows(0, none, none)},
+		{"max-age=-1", "", windows(0, none, none)},
+		{"max-age=5, max-age=500", "", windows(5*s, none, none)},
+		{"max-age=99999999999999999999999", "", windows(math.MaxInt32*s, none, none)},
+		{",,, ,max-age=5,", "", windows(5*s, none, none)},
+		{"must-revalidate, max-age=5", "", windows(5*s, 0, none)},
+		{"proxy-revalidate, stale-while-revalidate=9", "", windows(none, 0, none)},
 	} {
 		h := http.Header{}
 		if row.header != "" {
@@ -57,12 +58,12 @@ func TestCacheControlBecomesWishes(t *testing.T) {
 		if row.age != "" {
 			h.Set("Age", row.age)
 		}
-		if got := wishes(h); got != row.want {
-			t.Errorf("wishes(%q, age %q) = %+v, want %+v", row.header, row.age, got, row.want)
+		if got := freshnessOf(h); got != row.want {
+			t.Errorf("freshnessOf(%q, age %q) = %+v, want %+v", row.header, row.age, got, row.want)
 		}
 	}
 	two := http.Header{"Cache-Control": {"max-age=5", "stale-if-error=6"}}
-	if got, want := wishes(two), wish(5*s, none, 6*s); got != want {
+	if got, want := freshnessOf(two), windows(5*s, none, 6*s); got != want {
 		t.Errorf("two lines: got %+v, want %+v", got, want)
 	}
 }
@@ -89,17 +90,11 @@ func FuzzCacheControl(f *testing.F) {
 	f.Add(`private="a, b", no-cache="\"", stale-if-error=1`, "-1")
 	f.Add(`,="=",max-age`, "99999999999999999999")
 	f.Fuzz(func(t *testing.T, header, age string) {
-		w := wishes(http.Header{"Cache-Control": {header}, "Age": {age}})
+		w := freshnessOf(http.Header{"Cache-Control": {header}, "Age": {age}})
 		for _, d := range []time.Duration{w.TTL, w.StaleWhileRevalidate, w.StaleIfError} {
 			if d < 0 && d != registry.Unsaid || d > math.MaxInt32*time.Second {
-				t.Fatalf("wishes(%q, %q) has the window %d", header, age, d)
+				t.Fatalf("freshnessOf(%q, %q) has the window %d", header, age, d)
 			}
-		}
-		for line, steps := header, 0; line != ""; steps++ {
-			if steps > len(header) {
-				t.Fatalf("%q never ends", header)
-			}
-			_, _, line = directive(line)
 		}
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/netio/headers"
 )
 
 // unchanged reports whether the client has the response already (RFC 9111, section 4.3.2).
@@ -15,7 +16,7 @@ func unchanged(r *request, h *mirror.Head) bool {
 	for _, line := range lines {
 		for rest := asString(line); rest != ""; {
 			var tag string
-			if tag, rest = mirror.CutMember(rest); tag == "*" || tag != "" && opaque(tag) == opaque(h.ETag) {
+			if tag, rest = headers.CutMember(rest); tag == "*" || tag != "" && opaque(tag) == opaque(h.ETag) {
 				return true
 			}
 		}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -22,13 +21,13 @@ const glance = 20 * time.Millisecond
 // read answers GET and HEAD. For a hit it allocates no memory.
 func (c *conn) read() error {
 	r, o := &c.request, c.setup
-	wish, private := wishOf(r), mirror.HasCredential(r)
+	directives, private := directivesOf(r), mirror.HasCredential(r)
 	switch {
 	case o.Rule(r.target).Pass:
 		return c.pass(reasonRule)
 	case private && o.Credentials != mirror.CredentialsSeparate:
 		return c.pass(reasonCredentials)
-	case r.has("If-Match") || r.has("If-Unmodified-Since") || wish.noStore && o.Strict: // only the origin can answer these
+	case r.has("If-Match") || r.has("If-Unmodified-Since") || directives.noStore && o.Strict: // only the origin can answer these
 		return c.pass(reasonRequest)
 	}
 	if c.scratch = o.AppendName(c.scratch[:0], r.target, r); private {
@@ -39,8 +38,8 @@ func (c *conn) read() error {
 		return c.pass(reasonName)
 	}
 	// A lookup that may begin a fetch needs a ticket of its own, which the fetch keeps.
-	c.query = registry.Query{Name: name, MaxAge: wish.maxAge, Private: private, OnlyCached: true, Tentative: true, Timeout: glance}
-	if wish.onlyCached {
+	c.query = registry.Query{Name: name, MaxAge: directives.maxAge, Private: private, OnlyCached: true, Tentative: true, Timeout: glance}
+	if directives.onlyCached {
 		return c.readCached()
 	}
 	if a, err := c.guest.Lookup(c.server.base, &c.query); err == nil && !a.Stale {
@@ -159,31 +158,23 @@ func (c *conn) acceptsGzip() bool {
 	return slices.ContainsFunc(c.request.PeekAll("Accept-Encoding"), headers.AcceptsGzip)
 }
 
-// A wish is what a client's Cache-Control asks for.
-type wish struct {
+// requestDirectives are what a client's Cache-Control asks of the mirror.
+type requestDirectives struct {
 	maxAge              time.Duration // < 0: any age
 	noStore, onlyCached bool
 }
 
-func wishOf(r *request) wish {
-	w := wish{maxAge: -1}
+func directivesOf(r *request) requestDirectives {
+	var cc headers.CacheControl
 	for _, line := range r.PeekAll("Cache-Control") {
-		for rest := asString(line); rest != ""; {
-			var member string
-			member, rest = mirror.CutMember(rest)
-			switch name, value, _ := strings.Cut(member, "="); {
-			case sameName(name, "no-store"):
-				w.maxAge, w.noStore = 0, true
-			case sameName(name, "no-cache"):
-				w.maxAge = 0
-			case sameName(name, "only-if-cached"):
-				w.onlyCached = true
-			case sameName(name, "max-age") && w.maxAge != 0:
-				if seconds, err := strconv.ParseUint(strings.Trim(value, `"`), 10, 31); err == nil {
-					w.maxAge = time.Duration(seconds) * time.Second
-				}
-			}
-		}
+		cc.Add(asString(line))
 	}
-	return w
+	d := requestDirectives{maxAge: -1, noStore: cc.NoStore, onlyCached: cc.OnlyIfCached}
+	switch {
+	case cc.NoStore || cc.NoCache:
+		d.maxAge = 0
+	case cc.MaxAge.Present:
+		d.maxAge = cc.MaxAge.Value
+	}
+	return d
 }

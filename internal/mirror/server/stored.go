@@ -62,7 +62,7 @@ func linesOf(header http.Header, keep func(name string) bool) string {
 
 // varyByEncoding tells caches in front of the mirror that not all clients get gzip.
 func varyByEncoding(header http.Header) {
-	for name := range mirror.Members(header["Vary"]...) {
+	for name := range headers.Members(header["Vary"]...) {
 		if sameName(name, "Accept-Encoding") {
 			return
 		}

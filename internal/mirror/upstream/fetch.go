@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -74,7 +75,7 @@ func (f *fetch) answer(resp *http.Response) (*registry.Record, error) {
 		v.why = f.unshared(resp.Header)
 	}
 	// An origin may want its failure to be cached, but that replaces no better copy.
-	if isFailure(resp.StatusCode) && (v.why != "" || v.wishes.TTL == 0 || f.held != nil && !isFailure(f.heldHead.Status)) {
+	if isFailure(resp.StatusCode) && (v.why != "" || v.windows.TTL == 0 || f.held != nil && !isFailure(f.heldHead.Status)) {
 		err := f.failure(resp, "the origin fails")
 		f.ticket.Give(resp)
 		return nil, err
@@ -95,10 +96,10 @@ func (f *fetch) answer(resp *http.Response) (*registry.Record, error) {
 	}
 	resp.Body.Close()
 	if f.request.Private {
-		v.wishes.StaleWhileRevalidate = 0 // a fetch in the background has no credential
+		v.windows.StaleWhileRevalidate = 0 // a fetch in the background has no credential
 	}
 	rec := f.options.NewRecord(f.name, resp.StatusCode, resp.Header, data, v.age)
-	if rec.Wishes = v.wishes; f.repeats(rec) {
+	if rec.Wishes = v.windows; f.repeats(rec) {
 		return nil, registry.ErrNotModified
 	}
 	return rec, nil
@@ -177,8 +178,9 @@ func isFailure(status int) bool {
 }
 
 func (f *fetch) failure(resp *http.Response, text string) error {
+	wait, _ := headers.DeltaSeconds(resp.Header.Get("Retry-After"))
 	return &registry.UpstreamError{Registry: f.options.Name, Status: resp.StatusCode, NameOnly: true, Err: errors.New(text),
-		RetryAfter: min(seconds(resp.Header.Get("Retry-After")), maxRetryAfter)}
+		RetryAfter: min(wait, maxRetryAfter)}
 }
 
 // repeats reports whether a record that is never fresh says nothing new. Otherwise each

@@ -1,5 +1,5 @@
-// Package headers reads and writes the headers of HTTP that the data port and the
-// ports of mirrors have in common.
+// Package headers reads and writes the headers of HTTP that the data port, mirrors and
+// the clients of registries have in common. It has the one parser of Cache-Control.
 package headers
 
 import (
