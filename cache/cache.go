@@ -104,7 +104,8 @@ func (c *Cache) makeParts() {
 // entries and derived answers. Once the cache is in use, it needs the order lock.
 func (c *Cache) setRegistries(us *upstreams, o *Options) {
 	derives := len(us.order) > 1 || len(us.order) != len(us.all)
-	if c.disk != nil {
+	shrinks := uint64(o.Memory) < c.mem.limit.Load()
+	if c.disk != nil && (c.mem.receipts.byKey == nil || shrinks) {
 		c.mem.resetReceiptsLocked()
 	}
 	c.mem.resize(o.Memory, o.NegativeShare, c.derived.enable(derives, o.Memory))

@@ -196,6 +196,11 @@ type Registry struct {
 	FailOnDown  bool            // on_down: fail; a lookup ends here if the registry is down
 	Overrides   Overrides
 
+	// KeepSource tells [Cache.Reload] that Source is the one which the registry of this
+	// name has already, so the cache does not close it. If nothing else has changed either,
+	// the registry's watches and fetches go on, and its entries stay as they are.
+	KeepSource bool
+
 	heir *heir // nil: the registry is not inherited from a parent
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 
 	"github.com/edgecache/edgecache/registry"
@@ -12,9 +13,9 @@ import (
 // Reload replaces the registries, the policy and the memory budget at once. Of
 // o, only the fields with a yaml key count. If it returns an error, it has
 // changed nothing, and the caller still owns the new sources. Otherwise the
-// cache owns them, and closes the old ones. If the identity of a registry has
-// changed, its entries become stale. The entries of a removed registry are
-// dropped.
+// cache owns them, and closes the old ones, but see [Registry.KeepSource]. If the
+// identity of a registry has changed, its entries become stale. The entries of a
+// removed registry are dropped.
 func (c *Cache) Reload(list []Registry, o Options) error {
 	if err := errors.Join(o.Validate(), checkRegistries(list)); err != nil {
 		return err
@@ -25,22 +26,56 @@ func (c *Cache) Reload(list []Registry, o Options) error {
 		return errClosed
 	}
 	old := c.ups.Load()
-	var all []*upstream
+	var all, started []*upstream
 	for _, r := range withWarmParts(list) {
-		all = append(all, c.newUpstream(r, o.Policy))
+		u := c.successor(old.byName[r.Name], r, o.Policy)
+		if all = append(all, u); u != old.byName[r.Name] {
+			started = append(started, u)
+		}
 	}
 	us := assemble(all)
 	c.replaceRegistries(old, us, func() { c.setRegistries(us, &o) })
-	c.renewWindows(us)
-	c.startFollowing(us.all)
-	c.startKeeping(us.all, false)
-	c.watches.resume(us.all)
+	c.renewWindows(old, us)
+	c.startFollowing(started)
+	c.startKeeping(started, false)
+	c.watches.resume(started)
+	if slices.EqualFunc(old.all, us.all, (*upstream).unchangedIn) {
+		return nil
+	}
 	c.subs.NotifyAll()
 	if c.parent != nil { // its token may no longer read the names in them
 		c.notices.forget()
 	}
 	c.notices.add(registry.Notice{Selector: registry.Selector{All: true}})
 	return nil
+}
+
+// successor returns the upstream for r after a reload. That is was itself if nothing
+// has changed. was may be nil.
+func (c *Cache) successor(was *upstream, r Registry, p Policy) *upstream {
+	u := c.newUpstream(r, p)
+	if was == nil || !r.KeepSource || r.Source == nil {
+		return u
+	}
+	if was.unchangedIn(u) {
+		u.stop()
+		return was
+	}
+	u.calls = was.calls // The source must outlast the calls of both.
+	return u
+}
+
+// unchangedIn reports whether next has the source and all settings of u.
+func (u *upstream) unchangedIn(next *upstream) bool {
+	if u == next {
+		return true
+	}
+	if next.Source != nil && !next.KeepSource {
+		return false
+	}
+	was, is := u.Registry, next.Registry
+	was.Source, is.Source, was.KeepSource = nil, nil, is.KeepSource
+	return u.policy == next.policy && u.can == next.can && reflect.DeepEqual(was, is)
 }
 
 // Replace gives one registry another source, and leaves the others and its
@@ -63,6 +98,7 @@ func (c *Cache) Replace(r Registry) error {
 			r.warmFor(&m.Registry)
 		}
 	}
+	r.KeepSource = false
 	u := c.newUpstream(r, was.policy)
 	if was.sameAs(u) && was.fingerprint == u.fingerprint && was.can == u.can {
 		u.stop()
@@ -188,6 +224,9 @@ func (c *Cache) retire(old, us *upstreams) {
 		}
 	}
 	for _, u := range gone {
+		if next := us.byName[u.Name]; next != nil && next.KeepSource {
+			continue
+		}
 		closing := func() { c.closeRetired(u) }
 		if !c.spawn(closing) {
 			closing()
@@ -204,11 +243,11 @@ func (c *Cache) closeRetired(u *upstream) {
 	}
 }
 
-// renewWindows gives every entry the windows that follow from the new policy.
-func (c *Cache) renewWindows(us *upstreams) {
+// renewWindows gives the entries of replaced registries the windows that follow from the new policy.
+func (c *Cache) renewWindows(old, us *upstreams) {
 	for e := range c.mem.all() {
 		u := us.byName[e.key.Registry]
-		if u == nil {
+		if u == nil || u == old.byName[u.Name] {
 			continue
 		}
 		c.order.Lock()

@@ -103,3 +103,41 @@ func TestReloadResizesTheMemory(t *testing.T) {
 		t.Error("a budget of one byte was accepted")
 	}
 }
+
+func TestAReloadLeavesARegistryAloneThatKeepsItsSource(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		source := closing("r")
+		source.Caps.List, source.Caps.WatchList = false, false
+		list := []cache.Registry{watched("r", source.Fake), {Name: "all", Type: "merge", Kind: registry.KindService, Of: []string{"r"}}}
+		list[0].Source = source
+		var same cache.Options
+		c := open(t, func(o *cache.Options) { same = *o }, list...)
+		lookIn(t, c, "r")
+		notices := c.Notices(registry.Subscribe{})
+		defer notices.Close()
+		synctest.Wait()
+		notices.Take(nil)
+		reload := func(what string, watches, closed int64, noticed bool) {
+			t.Helper()
+			if err := c.Reload(list, same); err != nil {
+				t.Fatal(err)
+			}
+			synctest.Wait()
+			if source.watches.Load() != watches || source.closed.Load() != closed {
+				t.Errorf("%s: %d watches and closed %d times, want %d and %d", what, source.watches.Load(), source.closed.Load(), watches, closed)
+			}
+			if told, _, _ := notices.Take(nil); len(told) > 0 != noticed {
+				t.Errorf("%s: near caches are told %v", what, told)
+			}
+			if a, err := lookIn(t, c, "r"); err != nil || !a.Hit || a.Stale {
+				t.Errorf("%s: %s, want a fresh hit", what, describe(a, err))
+			}
+		}
+		list[0].KeepSource = true
+		reload("no change", 1, 0, false)
+		list[0].Retries++
+		reload("another setting", 2, 0, true)
+		list[0].Source, list[0].KeepSource = closing("r"), false
+		reload("another source", 2, 1, true)
+	})
+}

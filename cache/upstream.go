@@ -56,7 +56,7 @@ type upstream struct {
 	invalidations timeline          // those that concern the registry
 	receiptsFrom  registry.Position // receipts of fetches below this position make nothing fresh
 
-	calls sync.WaitGroup // the flights and writes of this upstream; only added to under the order lock, while the upstream is current
+	calls *sync.WaitGroup // the flights and writes that use the source; only added to under the order lock, while the upstream is current
 
 	mu      sync.Mutex // protects the fields below
 	watches map[string]*watch
@@ -68,7 +68,7 @@ type upstream struct {
 }
 
 func (c *Cache) newUpstream(r Registry, p Policy) *upstream {
-	u := &upstream{Registry: r, policy: r.Overrides.over(p), watches: map[string]*watch{}}
+	u := &upstream{Registry: r, policy: r.Overrides.over(p), calls: new(sync.WaitGroup), watches: map[string]*watch{}}
 	u.self[0] = u
 	u.flaws.registry, u.flaws.logger, u.flaws.now = r.Name, c.opts.Logger, c.now
 	if r.Source != nil {
@@ -306,7 +306,6 @@ func assemble(all []*upstream) *upstreams {
 		}
 	}
 	for _, u := range all {
-		u.parts = nil
 		for _, part := range u.Of {
 			u.parts = append(u.parts, us.byName[part])
 		}
