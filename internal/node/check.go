@@ -40,15 +40,11 @@ func Try(cfg *Config, o Options) (*Node, error) {
 // OpenAdapter opens another adapter for a registry, which the node itself does
 // not use. The caller closes it.
 func (n *Node) OpenAdapter(r *RegistryConfig) (Adapter, error) {
-	opened, err := n.buildOne(n.config, r)
-	if err != nil {
-		return nil, err
-	}
-	adapter, ok := opened.Source.(Adapter)
-	if !ok {
+	if r.Type == "merge" {
 		return nil, fmt.Errorf("registry %s: type %s has no adapter", r.Name, r.Type)
 	}
-	return adapter, nil
+	opened, err := n.openSource(n.config, r)
+	return opened.Adapter, err
 }
 
 // OpenToPages returns the public faces from which any web page can read the records

@@ -63,6 +63,10 @@ type uncheckedSource struct{}
 
 func (uncheckedSource) Can() registry.Capabilities { return registry.Capabilities{} }
 
+func (uncheckedSource) Identity() string { return "" }
+
+func (uncheckedSource) Close() error { return nil }
+
 func (uncheckedSource) Lookup(context.Context, string, *registry.Record) (*registry.Record, error) {
 	return nil, errors.New("its plugin is not downloaded")
 }

@@ -30,12 +30,13 @@ func TestMistakesAboutKeysAreNamed(t *testing.T) {
 func TestPrefixesChangeTheShapeOfNoRegistry(t *testing.T) {
 	digests := func(options string) (list []string) {
 		cfg, _ := parse(t, "registries: [{name: one, type: consul"+options+"}]\n", nil, nil)
-		regs, err := (&Node{config: cfg, tracing: &tracing{}}).build(cfg)
+		n := &Node{config: cfg, tracing: &tracing{}}
+		opened, err := n.openSources(cfg)
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer closeSources(regs) //nolint:errcheck // they have no connections
-		for _, r := range regs {
+		defer opened.close(nil) //nolint:errcheck // they have no connections
+		for _, r := range n.registries(cfg, opened) {
 			list = append(list, r.Identity+r.Shape+r.Scope)
 		}
 		return list

@@ -33,12 +33,6 @@ func (c *Config) heritage() *heritage {
 		Nacoses: slices.DeleteFunc(c.places(), func(p nacosface.Place) bool { return !p.Nacos })}
 }
 
-// useHeritage makes h what this node's leaves learn.
-func (n *Node) useHeritage(h *heritage) {
-	n.heritage.Store(h)
-	n.tellLeaves()
-}
-
 // newCopiesDown returns what answers the questions of this node's leaves.
 func (n *Node) newCopiesDown() *copies.Parent {
 	p := copies.NewParent(copies.ParentOptions{Cache: n.cache, Stamp: n.leaseDown().Stamp, Heritage: n.bequeath})

@@ -29,11 +29,11 @@ type heir struct {
 	memory cache.Options // only the sizes count
 }
 
-// readHeritage returns the registries that a leaf had before its restart.
-func (n *Node) readHeritage(cfg *Config) []cache.Registry {
+// readHeritage returns the registries and the heritage that a leaf had before its restart, if any.
+func (n *Node) readHeritage(cfg *Config) ([]cache.Registry, *heritage) {
 	n.heir = &heir{file: cfg.inDataDir("registries.json"), datacenter: cfg.Consul.Datacenter, nacos: cfg.Nacos, memory: cfg.Cache}
 	if n.heir.file == "" {
-		return nil
+		return nil, nil
 	}
 	var h *heritage
 	text, err := os.ReadFile(n.heir.file)
@@ -44,12 +44,11 @@ func (n *Node) readHeritage(cfg *Config) []cache.Registry {
 		if !errors.Is(err, fs.ErrNotExist) {
 			n.log.Warn("the registries of the last parent cannot be read, so lookups fail until a parent answers", "err", err)
 		}
-		return nil
+		return nil, nil
 	}
 	n.heir.text, n.heir.saved = text, true
-	n.heritage.Store(h)
 	n.heir.learned.Store(true)
-	return h.registries()
+	return h.registries(), h
 }
 
 // parse returns a heritage that the cache will take.
@@ -98,28 +97,19 @@ func (n *Node) applyHeritage(text []byte) error {
 	if same {
 		return nil
 	}
-	if err := n.cache.Reload(h.registries(), hr.options(h)); err != nil {
+	if err := n.useRegistries(h.registries(), hr.options(h), h); err != nil {
 		return err
 	}
 	hr.text = text
-	n.serveHeritage(h)
 	n.log.Info("registries learned from the parent", "registries", len(h.Registries))
 	return nil
 }
 
-// serveHeritage tells the faces and this node's leaves of a heritage that the cache has. h may be nil.
+// serveHeritage gives the faces of a leaf the datacenters and the namespaces of its parent. h may be nil.
 func (n *Node) serveHeritage(h *heritage) {
-	if h != nil {
-		defer n.useHeritage(h)
-	} else {
+	if h == nil {
 		h = &heritage{Consuls: []datacenter.Registry{{Name: hiddenConsul.Name}}} // the parent may have any datacenter, and any key
 	}
-	var names []string
-	for _, in := range h.Registries {
-		names = append(names, in.Name)
-	}
-	n.names.Store(&names)
-	n.keyStores.Store(&h.Keys)
 	n.datacenters.inherit(h, n.heir.datacenter)
 	if n.nacos != nil {
 		n.nacos.Move(h.places(n.heir.nacos))
@@ -127,17 +117,17 @@ func (n *Node) serveHeritage(h *heritage) {
 }
 
 // reloadCache applies the node's own registries and section `cache`. Of these, a leaf has only the sizes.
-func (n *Node) reloadCache(regs []cache.Registry, o cache.Options) error {
-	hr := n.heir
+func (n *Node) reloadCache(cfg *Config, opened sources) error {
+	hr, o := n.heir, cfg.Cache
 	if hr == nil {
-		return n.cache.Reload(regs, o)
+		return n.useSources(cfg, opened)
 	}
 	hr.mu.Lock()
 	defer hr.mu.Unlock()
 	same := o.Memory == hr.memory.Memory && o.NegativeShare == hr.memory.NegativeShare
 	hr.memory = o
 	if h := n.heritage.Load(); h != nil && !same {
-		return n.cache.Reload(h.registries(), hr.options(h))
+		return n.useRegistries(h.registries(), hr.options(h), h)
 	}
 	return nil
 }

@@ -83,15 +83,15 @@ type Node struct {
 	managed  atomic.Pointer[map[string]managedPlugin] // by name; changes under reloading
 
 	datacenters *datacenters
-	keyStores   atomic.Pointer[[]consul.KeyStore]
 
 	heritage   atomic.Pointer[heritage]      // nil: the node is a leaf that has not had a parent
 	heir       *heir                         // nil: the node has no parent
 	copiesUp   *copies.Leaf                  // likewise
 	copiesDown atomic.Pointer[copies.Parent] // nil: the node has no port for leaves, or is not open
 
-	reloading sync.Mutex // held during a reload, so that there is one at a time; protects config
+	reloading sync.Mutex // held during a reload, so that there is one at a time; protects the fields below
 	config    *Config
+	sources   sources // the cache owns them
 }
 
 // New makes all parts of a node. Before [Node.Open] is called, only the store and
@@ -102,7 +102,6 @@ func New(cfg *Config, o Options) (*Node, error) {
 		source: o.Source, version: o.Version, compile: o.Compile, budget: o.Budget, handler: handler, log: slog.New(shortHandler{handler}),
 		started: time.Now(), options: cfg.Node, config: cfg, policy: cfg.Gossip.Unsynced,
 	}
-	n.setNames(cfg)
 	n.tellBudget(cfg)
 	n.audit = newAudit(cfg, n.log)
 	for _, step := range []func(*Config) error{n.newBase, n.newEngine, n.newLeaf, n.newServers} {
@@ -150,28 +149,31 @@ func (n *Node) newBase(cfg *Config) (err error) {
 
 // newEngine makes the cache, and the parts that feed it with records and changes.
 func (n *Node) newEngine(cfg *Config) error {
-	var regs []cache.Registry
+	var opened sources
 	err := n.startDeployed(cfg, guest.KindAdapter, func(cfg *Config) (err error) {
-		regs, err = n.build(cfg)
+		opened, err = n.openSources(cfg)
 		return err
 	})
 	if err != nil {
 		return err
 	}
 	n.plugins.Prune()
+	regs, inherited := n.registries(cfg, opened), cfg.heritage()
 	if n.mirrored, err = n.mirrorSetups(cfg, regs); err != nil {
 		return err // only on a leaf, which has no sources
 	}
 	if n.follower = n.newFollower(cfg); n.follower != nil {
-		regs = n.readHeritage(cfg)
+		regs, inherited = n.readHeritage(cfg)
 		n.copiesUp = copies.NewLeaf(copies.LeafOptions{Inherit: n.inherit, Position: n.follower.Position})
 	}
+	n.heritage.Store(inherited)
 	if n.gossip, err = n.newGossip(cfg); err == nil {
 		n.cache, err = cache.New(n.cacheOptions(cfg, regs))
 	}
 	if err != nil {
-		return errors.Join(err, closeSources(regs)) // once there is a cache, it closes them
+		return errors.Join(err, opened.close(nil)) // once there is a cache, it closes them
 	}
+	n.sources = opened
 	n.closers = append(n.closers, n.cache.Close)
 	n.onClose(n.endAudit)
 	if n.gossip != nil {
@@ -212,10 +214,11 @@ func (n *Node) newServers(cfg *Config) error {
 	if n.dns != nil {
 		n.closers = append(n.closers, n.dns.Close)
 	}
-	if err = n.newNacos(cfg); err == nil && n.heir != nil {
-		n.serveHeritage(n.heritage.Load())
+	if err = n.newNacos(cfg); err != nil {
+		return err
 	}
-	return err
+	n.announceRegistries(n.heritage.Load())
+	return nil
 }
 
 // onClose makes Close call a function that cannot fail.

@@ -10,64 +10,117 @@ import (
 	"github.com/edgecache/edgecache/registry/redis"
 )
 
-// build opens the registries of a configuration.
-func (n *Node) build(cfg *Config) ([]cache.Registry, error) {
-	var regs []cache.Registry
+// A source is an open adapter, with what the cache must know of it.
+type source struct {
+	Adapter
+	identity, scope string // see [cache.Registry]
+}
+
+// sources has the source of each registry by its name. A merge has none.
+type sources map[string]source
+
+// openSources opens the sources of a configuration. Those that run already are kept.
+func (n *Node) openSources(cfg *Config) (sources, error) {
+	opened := sources{}
 	for _, r := range cfg.AllRegistries() {
-		reg, err := n.buildOne(cfg, &r)
+		if r.Type == "merge" {
+			continue
+		}
+		s, err := n.openSource(cfg, &r)
 		if err != nil {
-			return nil, errors.Join(err, closeSources(regs))
+			return nil, errors.Join(err, opened.close(nil))
+		}
+		opened[r.Name] = s
+	}
+	for name, s := range opened {
+		opened[name] = s.orRunning(n.sources[name])
+	}
+	return opened, nil
+}
+
+func (n *Node) openSource(cfg *Config, r *RegistryConfig) (source, error) {
+	if r.unchecked {
+		return source{Adapter: uncheckedSource{}}, nil
+	}
+	p := parts{log: n.log, trace: n.tracing.trace, inject: n.tracing.inject, plugins: n.plugins,
+		engine: func() registry.Engine { return n.cache }}
+	if n.options.DataDir != "" {
+		p.dir = filepath.Join(n.options.DataDir, "registries", r.Name)
+	}
+	a, err := registryTypes()[r.Type].open(r, p)
+	if err != nil {
+		return source{}, fmt.Errorf("registry %s: %w", r.Name, err)
+	}
+	return source{Adapter: a, identity: a.Identity(), scope: scopeOf(r, a, cfg.Cache.Policy, thisMachine)}, nil
+}
+
+// orRunning returns s, which has just been opened. If the running adapter can stay, the
+// result has that one, and the new one is closed.
+func (s source) orRunning(running source) source {
+	if s.Adapter == running.Adapter { // The plugin host counts how often an adapter is open.
+		_ = s.Close() // It was never used.
+	}
+	return s
+}
+
+// close closes the adapters, except for those that are running.
+func (ss sources) close(running sources) error {
+	var errs []error
+	for name, s := range ss {
+		if s.Adapter != running[name].Adapter {
+			errs = append(errs, s.Close())
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// registries returns the registries of a configuration for the cache, in their order.
+func (n *Node) registries(cfg *Config, opened sources) (regs []cache.Registry) {
+	for _, r := range cfg.AllRegistries() {
+		reg := r.registry()
+		if s, ok := opened[r.Name]; ok {
+			reg.Source, reg.Identity, reg.Scope = s.Adapter, s.identity, s.scope
+			reg.KeepSource = s.Adapter == n.sources[r.Name].Adapter
 		}
 		regs = append(regs, reg)
 	}
 	inheritShapes(cfg, regs)
-	return regs, nil
+	return regs
 }
 
-func (n *Node) buildOne(cfg *Config, r *RegistryConfig) (cache.Registry, error) {
-	reg := r.registry()
-	if r.unchecked {
-		reg.Source = uncheckedSource{}
-		return reg, nil
+// useSources gives the cache of a node without a parent the registries of a configuration.
+// If it fails, the caller still owns the new sources. The caller holds n.reloading.
+func (n *Node) useSources(cfg *Config, opened sources) error {
+	if err := n.useRegistries(n.registries(cfg, opened), cfg.Cache, cfg.heritage()); err != nil {
+		return err
 	}
-	if open := registryTypes()[r.Type].open; open != nil {
-		p := parts{log: n.log, trace: n.tracing.trace, inject: n.tracing.inject, plugins: n.plugins,
-			engine: func() registry.Engine { return n.cache }}
-		if n.config.Node.DataDir != "" {
-			p.dir = filepath.Join(n.config.Node.DataDir, "registries", r.Name)
-		}
-		src, err := open(r, p)
-		if err != nil {
-			return reg, fmt.Errorf("registry %s: %w", r.Name, err)
-		}
-		reg.Source, reg.Identity, reg.Scope = src, src.Identity(), scopeOf(r, src, cfg.Cache.Policy, thisMachine)
-	}
-	return reg, nil
+	n.sources = opened
+	return nil
 }
 
-// setNames tells the faces and this node's leaves of the registries. On a leaf, its parent does.
-func (n *Node) setNames(cfg *Config) {
-	if cfg.IsLeaf() {
-		return
+// useRegistries is the only place that changes the registries of a running cache. A parent
+// refuses the questions of a leaf that has not been told of such a change.
+func (n *Node) useRegistries(regs []cache.Registry, o cache.Options, h *heritage) error {
+	if err := n.cache.Reload(regs, o); err != nil {
+		return err
 	}
-	defer n.useHeritage(cfg.heritage())
+	n.announceRegistries(h)
+	return nil
+}
+
+// announceRegistries tells the faces, and then this node's leaves, of the registries that the
+// cache has. h is nil on a leaf that has not had a parent.
+func (n *Node) announceRegistries(h *heritage) {
 	var names []string
-	for _, r := range cfg.AllRegistries() {
+	for _, r := range n.cache.Registries() {
 		names = append(names, r.Name)
 	}
 	n.names.Store(&names)
-	n.keyStores.Store(new(cfg.keyStores()))
-}
-
-// closeSources closes the sources of registries that no cache owns yet.
-func closeSources(regs []cache.Registry) error {
-	var errs []error
-	for _, r := range regs {
-		if src, ok := r.Source.(Adapter); ok {
-			errs = append(errs, src.Close())
-		}
+	if n.heir != nil {
+		n.serveHeritage(h)
 	}
-	return errors.Join(errs...)
+	n.heritage.Store(h)
+	n.tellLeaves()
 }
 
 // registry returns the options of the cache for this entry, without the source.

@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/coreos/go-systemd/v22/daemon"
 
-	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/internal/mirror/server"
 	"github.com/edgecache/edgecache/internal/nacos/nacosface"
 	"github.com/edgecache/edgecache/plugins"
@@ -60,15 +60,16 @@ func (n *Node) swap(ctx context.Context, force bool) error {
 	if err != nil {
 		return err
 	}
-	regs, err := n.build(n.withDeployed(cfg))
+	opened, err := n.openSources(n.withDeployed(cfg))
 	if err != nil {
 		filters.Abandon()
 		return err
 	}
+	regs := n.registries(cfg, opened)
 	topics, err := n.openFeeds(cfg, regs)
 	if err != nil {
 		filters.Abandon()
-		return errors.Join(err, closeSources(regs))
+		return errors.Join(err, opened.close(n.sources))
 	}
 	var places *nacosface.Places
 	through, err := newUpstream(cfg)
@@ -80,11 +81,11 @@ func (n *Node) swap(ctx context.Context, force bool) error {
 		setups, err = n.mirrorSetups(cfg, regs)
 	}
 	if err == nil {
-		err = n.serveMirrors(setups, func() error { return n.takeOver(ctx, cfg, regs) })
+		err = n.serveMirrors(setups, func() error { return n.takeOver(ctx, cfg, opened) })
 	}
 	if err != nil {
 		filters.Abandon()
-		return errors.Join(err, closeSources(regs))
+		return errors.Join(err, opened.close(n.sources))
 	}
 	n.useUpstream(through)
 	if n.nacos != nil && n.heir == nil {
@@ -101,7 +102,6 @@ func (n *Node) swap(ctx context.Context, force bool) error {
 	}
 	n.followReload(n.config, cfg)
 	n.config = cfg
-	n.setNames(cfg)
 	n.tellBudget(cfg)
 	for _, w := range warnings {
 		n.log.Warn(w)
@@ -131,14 +131,14 @@ func (n *Node) preparePlugins(ctx context.Context, cfg *Config, force bool) (*pl
 }
 
 // takeOver applies a configuration to the server and the cache, or to neither.
-func (n *Node) takeOver(ctx context.Context, cfg *Config, regs []cache.Registry) error {
+func (n *Node) takeOver(ctx context.Context, cfg *Config, opened sources) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
 	if err := n.server.SetLive(cfg.HTTP, cfg.Admin); err != nil {
 		return err
 	}
-	if err := n.reloadCache(regs, cfg.Cache); err != nil {
+	if err := n.reloadCache(cfg, opened); err != nil {
 		return errors.Join(err, n.server.SetLive(n.config.HTTP, n.config.Admin))
 	}
 	return nil
@@ -172,14 +172,16 @@ func (n *Node) reloadPlugin(name string, force bool) (err error) {
 	return n.switchAdapter(cfg, &cfg.Registries[i])
 }
 
-// switchAdapter replaces a registry by one with the adapter that its entry stands for.
+// switchAdapter gives a registry the adapter that its entry stands for. All others keep theirs.
 func (n *Node) switchAdapter(cfg *Config, r *RegistryConfig) error {
-	reg, err := n.buildOne(cfg, r)
+	s, err := n.openSource(cfg, r)
 	if err != nil {
 		return err
 	}
-	if err := n.cache.Replace(reg); err != nil {
-		return errors.Join(err, closeSources([]cache.Registry{reg}))
+	opened := maps.Clone(n.sources)
+	opened[r.Name] = s.orRunning(n.sources[r.Name])
+	if err := n.useSources(cfg, opened); err != nil {
+		return errors.Join(err, opened.close(n.sources))
 	}
 	n.plugins.Prune()
 	return nil

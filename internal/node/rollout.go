@@ -134,7 +134,7 @@ func (h rolloutHost) Run(name, module string) (err error) {
 		return err
 	}
 	if f, r := next.managedPlugin(name); f == nil {
-		err = h.deployAdapter(next, r)
+		err = h.switchAdapter(next, r)
 	} else if err = h.plugins.Switch(*f); err == nil {
 		h.server.FiltersChanged()
 	}
@@ -145,23 +145,6 @@ func (h rolloutHost) Run(name, module string) (err error) {
 	list := h.Plugins()
 	if i := slices.IndexFunc(list, func(p rollout.Plugin) bool { return p.Name == name && p.Managed }); i >= 0 {
 		h.log.Info("plugins: a managed plugin was switched", "plugin", name, "version", list[i].Version)
-	}
-	return nil
-}
-
-// deployAdapter is switchAdapter also for a version that differs only in its manifest or
-// signature. Its records are the same, so the cache would keep the running adapter.
-func (n *Node) deployAdapter(cfg *Config, r *RegistryConfig) error {
-	o := wasmOptions(r, parts{})
-	if !n.plugins.RunsBinary(guest.Source{Kind: guest.KindAdapter, Name: o.Name, Plugin: o.Plugin, Manifest: o.Manifest, SHA256: o.SHA256}) {
-		return n.switchAdapter(cfg, r)
-	}
-	regs, err := n.build(cfg)
-	if err != nil {
-		return err
-	}
-	if err := n.cache.Reload(regs, cfg.Cache); err != nil {
-		return errors.Join(err, closeSources(regs))
 	}
 	return nil
 }

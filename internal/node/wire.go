@@ -115,6 +115,11 @@ func (n *Node) consulFace() consul.Options {
 	o := n.config.Consul
 	o.Node, o.Version, o.Upstream = n.options.Name, n.version, n.upstream.Load
 	o.Datacenters, o.Leaf = n.datacenters.current.Load, n.config.IsLeaf()
-	o.KeyStores = func() []consul.KeyStore { return *n.keyStores.Load() }
+	o.KeyStores = func() []consul.KeyStore {
+		if h := n.heritage.Load(); h != nil {
+			return h.Keys
+		}
+		return nil
+	}
 	return o
 }
