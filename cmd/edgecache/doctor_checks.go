@@ -85,6 +85,7 @@ func (p *patient) lookAtCertificates(_ context.Context, n *doctor.Notes) {
 	}
 	look("http.tls", p.cfg.HTTP.Listen, p.cfg.HTTP.TLS, p.cfg.HTTP.Hosts)
 	look("admin.tls", p.cfg.Admin.Listen, p.cfg.Admin.TLS, p.cfg.Admin.Hosts)
+	look("nacos.tls", p.cfg.Nacos.Listen, httpd.TLSOptions(p.cfg.Nacos.TLS), p.cfg.HTTP.Hosts)
 	look("leaves.tls", "", httpd.TLSOptions{Cert: p.cfg.Leaves.TLS.Cert, Key: p.cfg.Leaves.TLS.Key}, nil)
 	for key, o := range p.cfg.MirrorPorts {
 		look(key+".listen_tls", o.Listen, httpd.TLSOptions(o.ListenTLS), p.cfg.HTTP.Hosts)

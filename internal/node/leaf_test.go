@@ -26,17 +26,24 @@ func openFleetNode(t *testing.T, name, text string) fleetNode {
 	testkit.WriteFile(t, f.file, f.head+text)
 	source := Source{File: f.file}
 	cfg, _, err := source.Load()
-	if err == nil {
-		f.Node, err = New(cfg, Options{Source: source, Version: "v-" + name})
-	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { f.Close() })
-	if err := f.Open(); err != nil {
+	f.Node = openNode(t, cfg, Options{Source: source, Version: "v-" + name})
+	return f
+}
+
+func openNode(t *testing.T, cfg *Config, o Options) *Node {
+	t.Helper()
+	n, err := New(cfg, o)
+	if err != nil {
 		t.Fatal(err)
 	}
-	return f
+	t.Cleanup(func() { n.Close() })
+	if err := n.Open(); err != nil {
+		t.Fatal(err)
+	}
+	return n
 }
 
 func (f fleetNode) awaitProblem(t *testing.T, want string) {

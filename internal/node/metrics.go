@@ -17,6 +17,7 @@ import (
 	"github.com/edgecache/edgecache/dns"
 	"github.com/edgecache/edgecache/gossip"
 	httpd "github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/fleet/link"
 	"github.com/edgecache/edgecache/internal/mirror/server"
 	"github.com/edgecache/edgecache/internal/nacos/nacosface"
 	"github.com/edgecache/edgecache/registry"
@@ -104,22 +105,12 @@ func auditFamilies() []family {
 func nodeFamilies() []family {
 	return []family{
 		{"edgecache_node_info", gauge, "Always 1.", []string{"node", "version"}, func(s *snapshot, e emit) { e(1, s.node.options.Name, s.node.version) }},
-		one("edgecache_node_ready", gauge, "1 once the node is ready.", func(s *snapshot) float64 { return truth(s.ready) }),
+		one("edgecache_node_ready", gauge, "1 while the node is ready.", func(s *snapshot) float64 { return truth(s.ready) }),
 		one("edgecache_node_uptime_seconds", gauge, "Time since the start.", func(s *snapshot) float64 { return time.Since(s.node.started).Seconds() }),
 		{"edgecache_node_certificate_end_timestamp_seconds", gauge, "When the certificate of a port ends; +Inf without TLS.", []string{"port"}, func(s *snapshot, e emit) {
-			e(ending(s.http.DataCertificate), "data")
-			e(ending(s.http.AdminCertificate), "admin")
-			peers := time.Time{}
-			if s.node.gossip != nil {
-				peers = s.node.gossip.CertificateEnd()
+			for port, end := range s.certificateEnds() {
+				e(ending(end), port)
 			}
-			e(ending(peers), "peers")
-			leaves := time.Time{}
-			if s.node.parent != nil {
-				leaves = s.node.parent.CertificateEnd()
-			}
-			e(ending(leaves), "leaves")
-			e(ending(s.node.mirrors.certificateEnd()), "mirrors")
 		}},
 		one("edgecache_node_oidc_failing", gauge, "1 while the keys of the OIDC issuer cannot be renewed.", func(s *snapshot) float64 {
 			return truth(s.node.verifier != nil && s.node.verifier.Fault() != "")
@@ -129,6 +120,27 @@ func nodeFamilies() []family {
 			e(float64(s.node.reloads.refused.Load()), "refused")
 		}},
 	}
+}
+
+// certificateEnds returns when the certificate that each port shows ends. The time is zero
+// for a port that is off or has no TLS. A test compares this list with the configuration's keys.
+func (s *snapshot) certificateEnds() map[string]time.Time {
+	n := s.node
+	return map[string]time.Time{
+		"data":    s.http.DataCertificate,
+		"admin":   s.http.AdminCertificate,
+		"peers":   endOf(n.gossip, (*gossip.Node).CertificateEnd),
+		"leaves":  endOf(n.parent, (*link.Parent).CertificateEnd),
+		"nacos":   endOf(n.nacos, (*nacosface.Server).CertificateEnd),
+		"mirrors": n.mirrors.certificateEnd(),
+	}
+}
+
+func endOf[T any](server *T, end func(*T) time.Time) time.Time {
+	if server == nil {
+		return time.Time{}
+	}
+	return end(server)
 }
 
 // ending returns the Unix time at which something ends; zero: never.
@@ -202,7 +214,7 @@ func (m *metrics) Collect(out chan<- prometheus.Metric) {
 		node: m.node, cache: m.node.cache.Stats(), memory: m.node.cache.Memory(),
 		members: m.node.Members(), mesh: m.node.mesh(), registries: m.node.cache.Registries(), feeds: m.node.feeds.status(), plugins: m.node.plugins.Status(), http: m.node.server.Stats(),
 	}
-	s.ready, _ = m.node.cache.Ready()
+	s.ready, _ = m.node.ready()
 	if m.node.dns != nil {
 		s.dns = m.node.dns.Stats()
 	}

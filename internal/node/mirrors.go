@@ -14,6 +14,7 @@ import (
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/server"
 	"github.com/edgecache/edgecache/internal/mirror/upstream"
+	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/internal/netio/door"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -219,14 +220,8 @@ func (m *mirrors) status() (list []registry.MirrorStatus) {
 // certificateEnd returns when the first certificate of a mirror's port ends; zero: none has one.
 func (m *mirrors) certificateEnd() (first time.Time) {
 	for _, p := range m.list() {
-		config := p.tls.Load()
-		if config == nil {
-			continue
-		}
-		if c, err := config.GetConfigForClient(&tls.ClientHelloInfo{}); err == nil {
-			if end := c.Certificates[0].Leaf.NotAfter; first.IsZero() || end.Before(first) {
-				first = end
-			}
+		if end := certs.End(p.tls.Load()); !end.IsZero() && (first.IsZero() || end.Before(first)) {
+			first = end
 		}
 	}
 	return first

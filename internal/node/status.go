@@ -15,7 +15,7 @@ func (n *Node) Status() registry.NodeStatus {
 	}
 	s := registry.NodeStatus{
 		Node: n.options.Name, Version: n.version, UptimeMS: time.Since(n.started).Milliseconds(),
-		Ready: ready && !n.draining.Load(), Degraded: degraded, Synced: n.synced(),
+		Ready: ready, Degraded: degraded, Synced: n.synced(),
 		Memory: n.cache.Memory(), Lookups: n.cache.Lookups(), Feeds: n.feeds.status(), Mirrors: n.mirrors.status(),
 	}
 	if !s.Synced {
@@ -43,9 +43,9 @@ func (n *Node) Registries() []registry.RegistryStatus { return n.cache.Registrie
 // Plugins returns the state of each plugin, for operators.
 func (n *Node) Plugins() []registry.PluginStatus { return n.plugins.Status() }
 
-// ready reports whether the node wants to get lookups. It also returns what is
-// wrong with the node. A fault of a registry or of the disk does not make the
-// node unready.
+// ready reports whether the node wants to get lookups, for /readyz, the status and the
+// metric alike. It also returns what is wrong with the node. A fault of a registry or
+// of the disk does not make the node unready.
 func (n *Node) ready() (ready bool, degraded []string) {
 	ready, degraded = n.cache.Ready()
 	degraded = append(degraded, n.feeds.degraded()...)
@@ -72,5 +72,5 @@ func (n *Node) ready() (ready bool, degraded []string) {
 	for i := range degraded {
 		degraded[i] = outbound.Redact(degraded[i])
 	}
-	return ready, degraded
+	return ready && !n.draining.Load(), degraded
 }

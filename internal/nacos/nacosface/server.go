@@ -21,6 +21,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/keepalive"
 
+	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/internal/netio/door"
 	"github.com/edgecache/edgecache/registry/nacos/rpc"
 )
@@ -41,6 +42,7 @@ type Server struct {
 	options  Options
 	door     door.Door
 	log      *slog.Logger
+	webTLS   *tls.Config // nil: the ports have no TLS, or are not open
 	places   atomic.Pointer[Places]
 	draining atomic.Bool
 	counts   counts
@@ -82,7 +84,7 @@ func (s *Server) Open() error {
 	if err != nil {
 		return fmt.Errorf("nacos.listen: %w", err)
 	}
-	s.addr, web = web.Addr().String(), s.door.Limit(web)
+	s.addr, s.webTLS, web = web.Addr().String(), webTLS, s.door.Limit(web)
 	if webTLS != nil {
 		web = tls.NewListener(web, webTLS)
 	}
@@ -92,6 +94,9 @@ func (s *Server) Open() error {
 	s.running.Go(func() { _ = s.rpc.Serve(&listener{s.door.Limit(calls), s}) })
 	return nil
 }
+
+// CertificateEnd returns when the certificate of the ports ends. It is zero without TLS.
+func (s *Server) CertificateEnd() time.Time { return certs.End(s.webTLS) }
 
 // listen opens both ports. For the port 0 it looks for two that are free.
 func listen(address string) (web, calls net.Listener, err error) {

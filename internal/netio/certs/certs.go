@@ -72,6 +72,19 @@ func ReadLeaf(file string) (*x509.Certificate, error) {
 	return nil, fmt.Errorf("%s holds no PEM certificate", file)
 }
 
+// End returns when the certificate ends that a listener shows now. Its configuration must
+// have GetConfigForClient. The time is zero if c is nil.
+func End(c *tls.Config) time.Time {
+	if c == nil {
+		return time.Time{}
+	}
+	now, err := c.GetConfigForClient(&tls.ClientHelloInfo{})
+	if err != nil {
+		return time.Time{}
+	}
+	return now.Certificates[0].Leaf.NotAfter
+}
+
 // Load reads the files for the first time.
 func Load(o Options) (*Reloader, error) {
 	r := &Reloader{options: o}
