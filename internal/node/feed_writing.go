@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry/feed"
 	"github.com/edgecache/edgecache/registry/feed/kafka"
 	"github.com/edgecache/edgecache/registry/redis"
@@ -32,20 +32,28 @@ func (c *Config) validateWriting(f *feedConfig) error {
 	return errors.Join(err, fmt.Errorf("registry: %q: a feed that writes needs a registry of type redis with write: true", f.Registry))
 }
 
-// storeOf returns where a feed writes, or nil.
-func storeOf(f *feedConfig, regs []cache.Registry) feed.Store {
-	for _, r := range regs {
-		if source, ok := r.Source.(*redis.Source); ok && r.Name == f.Registry && f.writing().Write {
-			store := source.Ordered(f.writing().History)
-			for _, o := range regs {
-				if other, ok := o.Source.(*redis.Source); ok {
-					other.OrderWith(source)
-				}
+// orderWrites makes the direct writes to each Redis take part in the order of the feeds that
+// write there. That can only be done to sources that are not in use yet.
+func orderWrites(cfg *Config, opened sources) {
+	for i := range cfg.Feeds {
+		f := &cfg.Feeds[i]
+		target, ok := opened[f.Registry].Adapter.(*redis.Source)
+		if !ok || !f.writing().Write {
+			continue
+		}
+		target.Ordered(f.writing().History)
+		for _, s := range opened {
+			if other, ok := s.Adapter.(*redis.Source); ok {
+				other.OrderWith(target)
 			}
-			return namedStore{store, r.Ask}
 		}
 	}
-	return nil
+	for name, s := range opened {
+		if ordered, ok := s.Adapter.(*redis.Source); ok {
+			s.settings = outbound.Identity(s.settings, ordered.History())
+			opened[name] = s
+		}
+	}
 }
 
 // A namedStore takes the names of lookups, which the registry's key `ask` turns into

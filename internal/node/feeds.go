@@ -12,56 +12,80 @@ import (
 	"github.com/edgecache/edgecache/internal/duty"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/feed"
+	"github.com/edgecache/edgecache/registry/redis"
 )
+
+// An openFeed is a feed that can be followed.
+type openFeed struct {
+	feed.Options
+	settings string          // a digest of all that it was opened with
+	source   registry.Source // of the registry that it reads or writes; nil: it uses none
+}
+
+// sameAs reports whether the follower of f can go on in place of one for next.
+func (f *openFeed) sameAs(next *openFeed) bool {
+	return f.Name == next.Name && f.Fingerprint == next.Fingerprint && f.settings == next.settings && f.source == next.source
+}
+
+// A followedFeed is a feed with its follower.
+type followedFeed struct {
+	openFeed
+	follower *feed.Follower
+
+	// These are what the follower has last reported. feeds.reporting protects them.
+	own   duty.Duty
+	lease duty.Lease
+}
 
 // feeds are the feeds that a node follows: the topics in the configuration, and
 // registries that tell which of their names change.
 type feeds struct {
-	mu   sync.Mutex // protects list
-	list []*feed.Follower
-
 	// tell gets what all followers have last reported.
 	tell func(own []duty.Duty, leases []duty.Lease)
 
-	reporting sync.Mutex // protects the fields below, and is held while tell runs
-	own       []duty.Duty
-	leases    []duty.Lease
+	mu        sync.Mutex      // held while followers start and end
+	reporting sync.Mutex      // held while tell runs
+	list      []*followedFeed // changes under both locks
 }
 
-// replace ends the followers, and starts others. A topic remembers its place, so
-// it goes on there.
-func (fs *feeds) replace(by []feed.Options) {
+// replace makes the node follow these feeds, and no others. The follower of an unchanged
+// feed goes on, because a new one would have to assume that it has missed changes.
+func (fs *feeds) replace(by []openFeed) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
+	var next []*followedFeed
+	for _, o := range by {
+		if i := slices.IndexFunc(fs.list, func(f *followedFeed) bool { return f.sameAs(&o) }); i >= 0 {
+			next = append(next, fs.list[i])
+			continue
+		}
+		next = append(next, &followedFeed{openFeed: o,
+			own: duty.Duty{Name: o.Name, Fingerprint: o.Fingerprint, Reaches: true}, lease: duty.Lease{Feed: o.Name, Registry: o.Registry}})
+	}
 	for _, f := range fs.list {
-		f.Close()
+		if !slices.Contains(next, f) {
+			f.follower.Close()
+		}
 	}
-	fs.list = fs.list[:0]
-	fs.reset(by)
-	for i, o := range by {
-		o.Report = func(own duty.Duty, l duty.Lease) { fs.report(i, own, l) }
-		fs.list = append(fs.list, feed.Start(o))
+	fs.report(func() { fs.list = next })
+	for _, f := range next {
+		if f.follower == nil {
+			f.Report = func(own duty.Duty, l duty.Lease) { fs.report(func() { f.own, f.lease = own, l }) }
+			f.follower = feed.Start(f.Options)
+		}
 	}
 }
 
-// reset tells of followers that have not begun.
-func (fs *feeds) reset(by []feed.Options) {
+// report makes a change, and then tells of all feeds.
+func (fs *feeds) report(change func()) {
 	fs.reporting.Lock()
 	defer fs.reporting.Unlock()
-	own, leases := make([]duty.Duty, len(by)), make([]duty.Lease, len(by))
-	for i, o := range by {
-		own[i] = duty.Duty{Name: o.Name, Fingerprint: o.Fingerprint, Reaches: true}
-		leases[i] = duty.Lease{Feed: o.Name, Registry: o.Registry}
+	change()
+	own, leases := make([]duty.Duty, len(fs.list)), make([]duty.Lease, len(fs.list))
+	for i, f := range fs.list {
+		own[i], leases[i] = f.own, f.lease
 	}
-	fs.own, fs.leases = own, leases
-	fs.tell(slices.Clone(own), slices.Clone(leases))
-}
-
-func (fs *feeds) report(i int, own duty.Duty, l duty.Lease) {
-	fs.reporting.Lock()
-	defer fs.reporting.Unlock()
-	fs.own[i], fs.leases[i] = own, l
-	fs.tell(slices.Clone(fs.own), slices.Clone(fs.leases))
+	fs.tell(own, leases)
 }
 
 // tellOfFeeds tells the other members what this node can read, and the cache who
@@ -73,7 +97,7 @@ func (n *Node) tellOfFeeds(own []duty.Duty, leases []duty.Lease) {
 
 // startFeeds replaces the node's followers. The feed of a registry has the
 // fingerprint of that registry, so the cache must have it by now.
-func (n *Node) startFeeds(list []feed.Options) {
+func (n *Node) startFeeds(list []openFeed) {
 	for i, o := range list {
 		list[i].Fingerprint = cmp.Or(o.Fingerprint, n.cache.Fingerprint(o.Registry))
 	}
@@ -86,7 +110,7 @@ func (fs *feeds) status() []registry.FeedStatus {
 	defer fs.mu.Unlock()
 	var list []registry.FeedStatus
 	for _, f := range fs.list {
-		list = append(list, f.Status())
+		list = append(list, f.follower.Status())
 	}
 	return list
 }
@@ -106,11 +130,12 @@ func (fs *feeds) degraded() (reasons []string) {
 
 // openFeeds prepares the feeds of a configuration. regs are the registries that
 // were opened for it. Nothing is followed yet.
-func (n *Node) openFeeds(cfg *Config, regs []cache.Registry) ([]feed.Options, error) {
-	var list []feed.Options
+func (n *Node) openFeeds(cfg *Config, regs []cache.Registry) ([]openFeed, error) {
+	var list []openFeed
 	for _, r := range regs {
 		if f, ok := r.Source.(registry.Feed); ok && r.Watch {
-			list = append(list, n.feed(feed.Options{Name: r.Name, Registry: r.Name, Mode: registry.ModeVerify, Feed: newNamedFeed(f, r.Ask)}))
+			o := feed.Options{Name: r.Name, Registry: r.Name, Mode: registry.ModeVerify, Feed: newNamedFeed(f, r.Ask)}
+			list = append(list, openFeed{Options: n.feed(o), source: r.Source})
 		}
 	}
 	for i := range cfg.Registries {
@@ -119,27 +144,42 @@ func (n *Node) openFeeds(cfg *Config, regs []cache.Registry) ([]feed.Options, er
 			return nil, err
 		}
 		for _, o := range purges {
-			list = append(list, n.feed(o))
+			list = append(list, openFeed{Options: n.feed(o), source: regs[i].Source})
 		}
 	}
 	for i := range cfg.Feeds {
-		f := &cfg.Feeds[i]
-		mode, err := registry.ParseMode(f.Mode)
+		topic, err := n.openTopic(&cfg.Feeds[i], regs)
 		if err != nil {
 			return nil, err
 		}
-		mapper, err := f.Compile()
-		if err != nil {
-			return nil, err
-		}
-		opened, err := feedTypes()[f.Type].open(f, mapper, parts{log: n.log, alone: n.alone(), store: storeOf(f, regs)})
-		if err != nil {
-			return nil, fmt.Errorf("feed %s: %w", f.Name, err)
-		}
-		list = append(list, n.feed(feed.Options{Name: f.Name, Fingerprint: f.fingerprint(), Registry: f.Registry, Mode: mode,
-			Feed: feed.Topic(opened), Writes: f.writing().Write}))
+		list = append(list, topic)
 	}
 	return list, nil
+}
+
+func (n *Node) openTopic(f *feedConfig, regs []cache.Registry) (openFeed, error) {
+	mode, err := registry.ParseMode(f.Mode)
+	if err != nil {
+		return openFeed{}, err
+	}
+	mapper, err := f.Compile()
+	if err != nil {
+		return openFeed{}, err
+	}
+	topic, p := openFeed{settings: settingsOf(f.fields())}, parts{log: n.log, alone: n.alone()}
+	for _, r := range regs {
+		// A source stays only while the key ask does, so comparing it covers that key too.
+		if target, ok := r.Source.(*redis.Source); ok && r.Name == f.Registry && f.writing().Write {
+			topic.source, p.store = target, namedStore{target.Ordered(f.writing().History), r.Ask}
+		}
+	}
+	opened, err := feedTypes()[f.Type].open(f, mapper, p)
+	if err != nil {
+		return openFeed{}, fmt.Errorf("feed %s: %w", f.Name, err)
+	}
+	topic.Options = n.feed(feed.Options{Name: f.Name, Fingerprint: f.fingerprint(), Registry: f.Registry, Mode: mode,
+		Feed: feed.Topic(opened), Writes: f.writing().Write})
+	return topic, nil
 }
 
 // alone returns what tells the node from others that share its configuration, but

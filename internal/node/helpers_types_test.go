@@ -63,10 +63,13 @@ func eachSample(t *testing.T, test func(t *testing.T, s sample)) {
 	}
 }
 
-// parse reads a configuration with one entry of this type, and more keys in it.
+// text returns a configuration with one entry of this type, and more keys in it.
+func (s sample) text(address, more string) string {
+	return fmt.Sprintf("%s: [{name: it, type: %s, %s, %s}]", s.list, s.typ, strings.ReplaceAll(samples[s.typ], "ADDR", address), more)
+}
+
 func (s sample) parse(address, more string) (*Config, []string, error) {
-	keys := strings.ReplaceAll(samples[s.typ], "ADDR", address)
-	return Source{File: "edgecache.yaml"}.Parse(fmt.Appendf(nil, "%s: [{name: it, type: %s, %s, %s}]", s.list, s.typ, keys, more))
+	return Source{File: "edgecache.yaml"}.Parse([]byte(s.text(address, more)))
 }
 
 // keepAsking makes an entry of this type ask its server until the test ends.

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"reflect"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -23,10 +25,11 @@ type heir struct {
 	nacos      nacosface.Options
 	learned    atomic.Bool // the cache and all ports have a heritage
 
-	mu     sync.Mutex    // protects the fields below, and lets one heritage at a time be applied
-	text   []byte        // of the heritage in use
-	saved  bool          // the file has it
-	memory cache.Options // only the sizes count
+	mu      sync.Mutex       // protects the fields below, and lets one heritage at a time be applied
+	text    []byte           // of the heritage in use
+	saved   bool             // the file has it
+	memory  cache.Options    // only the sizes count
+	running []cache.Registry // those that the cache has, in the order of that heritage
 }
 
 // readHeritage returns the registries and the heritage that a leaf had before its restart, if any.
@@ -48,7 +51,8 @@ func (n *Node) readHeritage(cfg *Config) ([]cache.Registry, *heritage) {
 	}
 	n.heir.text, n.heir.saved = text, true
 	n.heir.learned.Store(true)
-	return h.registries(), h
+	n.heir.running = h.registries()
+	return n.heir.running, h
 }
 
 // parse returns a heritage that the cache will take.
@@ -97,11 +101,29 @@ func (n *Node) applyHeritage(text []byte) error {
 	if same {
 		return nil
 	}
-	if err := n.useRegistries(h.registries(), hr.options(h), h); err != nil {
+	if err := n.useInheritedLocked(h); err != nil {
 		return err
 	}
 	hr.text = text
 	n.log.Info("registries learned from the parent", "registries", len(h.Registries))
+	return nil
+}
+
+// useInheritedLocked gives the cache the registries of h, and keeps those that have not changed.
+func (n *Node) useInheritedLocked(h *heritage) error {
+	regs := h.registries()
+	if old := n.heritage.Load(); old != nil {
+		for i, in := range h.Registries {
+			if at := slices.IndexFunc(old.Registries, func(was cache.Inherited) bool { return reflect.DeepEqual(was, in) }); at >= 0 {
+				regs[i] = n.heir.running[at]
+				regs[i].KeepSource = true
+			}
+		}
+	}
+	if err := n.useRegistries(regs, n.heir.options(h), h); err != nil {
+		return err
+	}
+	n.heir.running = regs
 	return nil
 }
 
@@ -125,9 +147,9 @@ func (n *Node) reloadCache(cfg *Config, opened sources) error {
 	hr.mu.Lock()
 	defer hr.mu.Unlock()
 	same := o.Memory == hr.memory.Memory && o.NegativeShare == hr.memory.NegativeShare
-	hr.memory = o
+	hr.memory, n.sources = o, opened
 	if h := n.heritage.Load(); h != nil && !same {
-		return n.useRegistries(h.registries(), hr.options(h), h)
+		return n.useInheritedLocked(h)
 	}
 	return nil
 }

@@ -10,7 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/server"
 	"github.com/edgecache/edgecache/internal/mirror/upstream"
@@ -40,17 +39,18 @@ type mirrorPort struct {
 }
 
 // mirrorSetups returns what the port of each mirror needs, apart from its key and
-// its certificate. regs has the registries of cfg in their order.
-func (n *Node) mirrorSetups(cfg *Config, regs []cache.Registry) (setups []server.Setup, err error) {
-	if cfg.IsLeaf() {
-		return n.leafSetups(cfg)
-	}
-	for i := range cfg.Registries {
-		if o := cfg.Registries[i].Mirror(); o != nil {
-			setups = append(setups, server.Setup{Options: o, Upstream: regs[i].Source.(*upstream.Source)})
+// its certificate.
+func mirrorSetups(cfg *Config, opened sources) (setups []server.Setup) {
+	for _, o := range cfg.MirrorPorts {
+		s := server.Setup{Options: o, Leaf: cfg.IsLeaf()}
+		if origin, ok := opened[o.Name].Adapter.(*upstream.Source); ok {
+			s.Upstream = origin
+		} else {
+			s.Upstream = nowhere(fmt.Sprintf("this request must go to the origin, and this leaf has no way there; set mirrors.%s.address", o.Name))
 		}
+		setups = append(setups, s)
 	}
-	return setups, nil
+	return setups
 }
 
 // serveMirrors makes the node listen for these mirrors, and for no others. It calls
@@ -96,10 +96,11 @@ func (n *Node) serveMirrors(setups []server.Setup, apply func() error) error {
 	return nil
 }
 
-// replaceSetups also closes the idle connections of the old setups. On a leaf, no cache does that.
+// replaceSetups also closes the idle connections of the origins that are gone. On a leaf, no cache does that.
 func (m *mirrors) replaceSetups(by []server.Setup) {
 	for _, s := range m.setups {
-		if source, ok := s.Upstream.(*upstream.Source); ok {
+		kept := slices.ContainsFunc(by, func(next server.Setup) bool { return next.Upstream == s.Upstream })
+		if source, ok := s.Upstream.(*upstream.Source); ok && !kept {
 			_ = source.Close() // it does not fail
 		}
 	}

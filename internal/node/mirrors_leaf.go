@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"reflect"
 	"slices"
 	"time"
 
@@ -78,20 +79,16 @@ func (c *Config) validateLeafMirrors(m *strictyaml.Mistakes) {
 	}
 }
 
-// leafSetups returns the setups of a leaf's mirrors, as far as its configuration has them.
-func (n *Node) leafSetups(cfg *Config) (setups []server.Setup, err error) {
-	for i := range cfg.Mirrors {
-		o := cfg.Mirrors[i].options()
-		s := server.Setup{Options: &o, Leaf: true, Upstream: nowhere(fmt.Sprintf(
-			"this request must go to the origin, and this leaf has no way there; set mirrors.%s.address", o.Name))}
-		if o.Logger = n.log; o.Address != "" {
-			if s.Upstream, err = upstream.New(o); err != nil {
-				return nil, fmt.Errorf("mirrors.%s: %w", o.Name, err)
-			}
-		}
-		setups = append(setups, s)
+// openOrigin opens the way for the requests that a leaf's mirror passes on.
+func (n *Node) openOrigin(m *leafMirror) (source, error) {
+	settings := settingsOf(strictyaml.Fields(reflect.ValueOf(m).Elem()))
+	o := m.options()
+	o.Logger = n.log
+	origin, err := upstream.New(o)
+	if err != nil {
+		return source{}, fmt.Errorf("mirrors.%s: %w", o.Name, err)
 	}
-	return setups, nil
+	return source{Adapter: origin, settings: settings}, nil
 }
 
 // nowhere refuses the requests that pass, and says why.

@@ -26,7 +26,6 @@ import (
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
-	"github.com/edgecache/edgecache/registry/feed"
 	"github.com/edgecache/edgecache/store"
 )
 
@@ -58,7 +57,7 @@ type Node struct {
 	follower *lease.Leaf   // nil: the node has no parent
 	cache    *cache.Cache
 	feeds    feeds
-	topics   []feed.Options // the feeds to follow once the node is open
+	topics   []openFeed // the feeds to follow once the node is open
 	plugins  *plugins.Host
 	verifier *oidc.Verifier // nil: there is no issuer
 	server   *httpd.Server
@@ -91,7 +90,7 @@ type Node struct {
 
 	reloading sync.Mutex // held during a reload, so that there is one at a time; protects the fields below
 	config    *Config
-	sources   sources // the cache owns them
+	sources   sources // the cache closes those of registries, and mirrors those of a leaf
 }
 
 // New makes all parts of a node. Before [Node.Open] is called, only the store and
@@ -159,9 +158,7 @@ func (n *Node) newEngine(cfg *Config) error {
 	}
 	n.plugins.Prune()
 	regs, inherited := n.registries(cfg, opened), cfg.heritage()
-	if n.mirrored, err = n.mirrorSetups(cfg, regs); err != nil {
-		return err // only on a leaf, which has no sources
-	}
+	n.mirrored = mirrorSetups(cfg, opened)
 	if n.follower = n.newFollower(cfg); n.follower != nil {
 		regs, inherited = n.readHeritage(cfg)
 		n.copiesUp = copies.NewLeaf(copies.LeafOptions{Inherit: n.inherit, Position: n.follower.Position})

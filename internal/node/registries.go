@@ -6,7 +6,10 @@ import (
 	"path/filepath"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
+	"github.com/edgecache/edgecache/plugins/adapter"
 	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/registry/file"
 	"github.com/edgecache/edgecache/registry/redis"
 )
 
@@ -14,12 +17,15 @@ import (
 type source struct {
 	Adapter
 	identity, scope string // see [cache.Registry]
+	settings        string // a digest of all that it was opened with
 }
 
-// sources has the source of each registry by its name. A merge has none.
+// sources has the source of each registry by its name. A merge has none. On a leaf, they
+// are the origins of its mirrors.
 type sources map[string]source
 
-// openSources opens the sources of a configuration. Those that run already are kept.
+// openSources opens the sources of a configuration. It keeps the running ones that would not
+// differ, so a reload costs them no connection, watch or feed.
 func (n *Node) openSources(cfg *Config) (sources, error) {
 	opened := sources{}
 	for _, r := range cfg.AllRegistries() {
@@ -32,6 +38,16 @@ func (n *Node) openSources(cfg *Config) (sources, error) {
 		}
 		opened[r.Name] = s
 	}
+	for i := range cfg.Mirrors {
+		if m := &cfg.Mirrors[i]; m.Address != "" {
+			s, err := n.openOrigin(m)
+			if err != nil {
+				return nil, errors.Join(err, opened.close(nil))
+			}
+			opened[m.Name] = s
+		}
+	}
+	orderWrites(cfg, opened)
 	for name, s := range opened {
 		opened[name] = s.orRunning(n.sources[name])
 	}
@@ -47,18 +63,41 @@ func (n *Node) openSource(cfg *Config, r *RegistryConfig) (source, error) {
 	if n.options.DataDir != "" {
 		p.dir = filepath.Join(n.options.DataDir, "registries", r.Name)
 	}
+	// Only the cache reads the keys of freshness. The digest comes before the source, so that the
+	// next reload notices a file that changes in between.
+	settings := settingsOf(r.fields(), freshnessKeys()...)
 	a, err := registryTypes()[r.Type].open(r, p)
 	if err != nil {
 		return source{}, fmt.Errorf("registry %s: %w", r.Name, err)
 	}
-	return source{Adapter: a, identity: a.Identity(), scope: scopeOf(r, a, cfg.Cache.Policy, thisMachine)}, nil
+	s := source{Adapter: a, identity: a.Identity(), scope: scopeOf(r, a, cfg.Cache.Policy, thisMachine)}
+	var files []string
+	if a, ok := a.(fileReader); ok {
+		files = a.Files()
+	}
+	// The scope has the secrets that the options refer to. The policy in it is nothing to a source.
+	s.settings = outbound.Identity(settings, s.identity, scopeOf(r, a, cache.Policy{}, thisMachine), digestOfFiles(files))
+	return s, nil
 }
+
+// A fileReader is an adapter whose settings are also in files that none of its keys names.
+type fileReader interface{ Files() []string }
 
 // orRunning returns s, which has just been opened. If the running adapter can stay, the
 // result has that one, and the new one is closed.
 func (s source) orRunning(running source) source {
-	if s.Adapter == running.Adapter { // The plugin host counts how often an adapter is open.
-		_ = s.Close() // It was never used.
+	same := s.settings == running.settings && running.Adapter != nil
+	if _, ok := s.Adapter.(*adapter.Adapter); ok {
+		// The plugin host compares settings and files itself, and opens a running adapter once more.
+		same = s.Adapter == running.Adapter
+	}
+	if !same {
+		return s
+	}
+	_ = s.Close() // It was never used.
+	s.Adapter = running.Adapter
+	if files, ok := s.Adapter.(*file.Source); ok {
+		files.Reread()
 	}
 	return s
 }

@@ -11,7 +11,6 @@ import (
 
 	"github.com/coreos/go-systemd/v22/daemon"
 
-	"github.com/edgecache/edgecache/internal/mirror/server"
 	"github.com/edgecache/edgecache/internal/nacos/nacosface"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/plugins/adapter"
@@ -76,12 +75,8 @@ func (n *Node) swap(ctx context.Context, force bool) error {
 	if err == nil {
 		places, err = cfg.nacosPlaces()
 	}
-	var setups []server.Setup
 	if err == nil {
-		setups, err = n.mirrorSetups(cfg, regs)
-	}
-	if err == nil {
-		err = n.serveMirrors(setups, func() error { return n.takeOver(ctx, cfg, opened) })
+		err = n.serveMirrors(mirrorSetups(cfg, opened), func() error { return n.takeOver(ctx, cfg, opened) })
 	}
 	if err != nil {
 		filters.Abandon()

@@ -2,14 +2,22 @@ package node
 
 import (
 	"crypto/ed25519"
+	"crypto/sha256"
 	"fmt"
+	"io"
+	"maps"
+	"net"
+	"net/http"
+	"net/http/httptest"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/plugins/guest"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // adapterModule returns an adapter that answers each lookup with one instance of this id.
@@ -61,5 +69,142 @@ func TestLeavesFollowEachWayToANewAdapter(t *testing.T) {
 		}
 		leaf.awaitAnswer(t, fmt.Sprint("/v1/services/new", i), `^200 .*"`+way.id)
 		leaf.awaitAnswer(t, "/v1/services/web", `^200 .*"`+way.id)
+	}
+}
+
+func (f fleetNode) reloadWith(t *testing.T, text string) {
+	t.Helper()
+	testkit.WriteFile(t, f.file, f.head+text)
+	if err := f.reloadAll(t.Context(), true); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// running returns the sources of the node's registries, and the followers of its feeds.
+func (f fleetNode) running() map[string]any {
+	parts := map[string]any{}
+	for name, s := range f.sources {
+		parts["source "+name] = s.Adapter
+	}
+	for _, followed := range f.feeds.list {
+		parts["feed "+followed.Name] = followed.follower
+	}
+	return parts
+}
+
+// restarts reloads, and returns what no longer runs. "cache" stands for any registry that the cache has replaced.
+func (f fleetNode) restarts(t *testing.T, text string) (ended []string) {
+	t.Helper()
+	before, notices := f.running(), f.cache.Notices(registry.Subscribe{})
+	defer notices.Close()
+	f.reloadWith(t, text)
+	after := f.running()
+	for _, name := range slices.Sorted(maps.Keys(before)) {
+		if before[name] != after[name] {
+			ended = append(ended, name)
+		}
+	}
+	if told, _, _ := notices.Take(nil); slices.ContainsFunc(told, func(n registry.Notice) bool { return n.Selector.All }) {
+		ended = append(ended, "cache")
+	}
+	return ended
+}
+
+var withToken = fmt.Sprintf("http: {listen: \"127.0.0.1:0\", timeout: 1m, tokens: [{name: new, sha256: %x, scopes: [read]}]}\n", sha256.Sum256(nil))
+
+func TestAReloadKeepsEveryTypeUntilItsFilesChange(t *testing.T) {
+	t.Parallel()
+	eachSample(t, func(t *testing.T, s sample) {
+		ca := filepath.Join(t.TempDir(), "ca.pem")
+		first := testkit.NewAuthority(t, "first")
+		testkit.CopyFile(t, first.CertFile, ca)
+		entry := s.text(strings.TrimPrefix(originOf(t, ""), "http://"), fmt.Sprintf("tls: {ca: %q}", ca))
+		n := openFleetNode(t, "edge", openPort+entry)
+		testkit.CopyFile(t, first.CertFile, ca)
+		for _, port := range []string{openPort, withToken} {
+			if ended := n.restarts(t, port+entry); ended != nil {
+				t.Errorf("a reload that leaves the entry alone has ended %q", ended)
+			}
+		}
+		testkit.CopyFile(t, testkit.NewAuthority(t, "second").CertFile, ca)
+		before := n.running()
+		if ended := n.restarts(t, withToken+entry); len(before) == 0 || len(slices.DeleteFunc(ended, func(s string) bool { return s == "cache" })) != len(before) {
+			t.Errorf("a new tls.ca has ended %q of %v", ended, before)
+		}
+	})
+}
+
+func TestAReloadEndsOnlyWhatItChanges(t *testing.T) {
+	t.Parallel()
+	dir, origin := filepath.Dir(testkit.Files(t, "a.yaml", "services: []")), originOf(t, "")
+	server := strings.TrimPrefix(origin, "http://")
+	kubeconfig := func(token string) {
+		testkit.WriteFile(t, filepath.Join(dir, "kube"), fmt.Sprintf("{current-context: c, contexts: [{name: c, context: {cluster: c, user: u}}], "+
+			"clusters: [{name: c, cluster: {server: %q}}], users: [{name: u, user: {token: %s}}]}", origin, token))
+	}
+	kubeconfig("one")
+	text := openPort + fmt.Sprintf(`
+registries:
+  - {name: files, type: file, path: %[1]s/a.yaml}
+  - {name: kube, type: kubernetes, kubeconfig: %[1]s/kube}
+  - {name: both, type: merge, of: [files, kube]}
+  - {name: api, type: http, address: %[2]q, listen: "127.0.0.1:0"}
+  - {name: users, type: redis, address: %[3]q, write: true, ttl: 1m, purges: [{registry: api, match: "u:{key}", changes: "/u/{key}"}]}
+feeds:
+  - {name: topic, type: kafka, address: %[3]q, topic: a, registry: users}
+`, dir, origin, server)
+	n := openFleetNode(t, "edge", text)
+	for _, c := range []struct{ from, to, ended string }{
+		{"", "", ""},
+		{"ttl: 1m", "ttl: 2m", "cache"},
+		{"registries:", "registries:\n  - {name: more, type: file, path: " + dir + "/a.yaml}", "cache"},
+		{"topic: a", "topic: b", "feed topic"},
+		{"/u/", "/users/", "feed users, feed users.purge1, source users, cache"},
+		{"topic: b", `topic: b, write: true, value: /value`, "feed topic, feed users, feed users.purge1, source users, cache"},
+		{"", "", ""},
+		{"topic: b", "topic: c", "feed topic"},
+	} {
+		text = strings.Replace(text, c.from, c.to, 1)
+		if ended := strings.Join(n.restarts(t, text), ", "); ended != c.ended {
+			t.Errorf("%q has ended %q, want %q", c.to, ended, c.ended)
+		}
+	}
+	kubeconfig("two")
+	if ended := strings.Join(n.restarts(t, text), ", "); ended != "source kube, cache" {
+		t.Errorf("a new kubeconfig has ended %q", ended)
+	}
+}
+
+func TestReloadsCostALeafNeitherEntriesNorConnections(t *testing.T) {
+	t.Parallel()
+	var connections atomic.Int64
+	origin := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "one") }))
+	origin.Config.ConnState = func(_ net.Conn, s http.ConnState) {
+		if s == http.StateNew {
+			connections.Add(1)
+		}
+	}
+	origin.Start()
+	t.Cleanup(origin.Close)
+	members := fmt.Sprintf("%s%sregistries:\n  - {name: api, type: http, address: %q, listen: \"127.0.0.1:0\", rules: [{path: \"/*\", pass: true}]}\n", openPort, asParent, origin.URL)
+	member := openFleetNode(t, "core", members)
+	mirror := fmt.Sprintf("mirrors: [{name: api, listen: \"127.0.0.1:0\", address: %q}]\n", origin.URL)
+	leaf := member.leafWith(t, mirror)
+	leaf.willAnswer(t, "200 one", "GET /a")
+	member.mustAnswer(t, "200 one", "GET /a")
+	before := connections.Load()
+
+	if ended := leaf.restarts(t, fmt.Sprintf("%sparent: {address: [%q]}\n%scache: {memory: 200MiB}", openPort, member.Addrs().Peer, mirror)); ended != nil {
+		t.Errorf("the leaf's reload has ended %q", ended)
+	}
+	member.reloadWith(t, members+fmt.Sprintf("  - {name: more, type: file, path: %q}\n", testkit.Files(t, "a.yaml", "services: []")))
+	testkit.Until(t, "the new registry on the leaf", func() bool { return len(*leaf.names.Load()) == 2 })
+	leaf.heir.mu.Lock()
+	kept := leaf.heir.running[0].KeepSource
+	leaf.heir.mu.Unlock()
+	leaf.mustAnswer(t, "200 one", "GET /a")
+	member.mustAnswer(t, "200 one", "GET /a")
+	if !kept || connections.Load() != before {
+		t.Errorf("the leaf has kept the registry: %t; the origin has had %d more connections", kept, connections.Load()-before)
 	}
 }

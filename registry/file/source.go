@@ -104,6 +104,8 @@ type Source struct {
 	roots  stamp                 // the directories of the paths at that time
 	state  atomic.Pointer[state] // nil before the first look
 	blind  atomic.Bool           // whether the log says already that changes cannot be watched
+
+	reread atomic.Pointer[chan struct{}] // Reread closes and replaces it
 }
 
 // A state is the result of looking at the files.
@@ -123,8 +125,14 @@ func New(o Options) (*Source, error) {
 	if err := o.Validate(); err != nil {
 		return nil, err
 	}
-	return &Source{o: o.withDefaults(), alive: alive, turn: make(chan struct{}, 1)}, nil
+	s := &Source{o: o.withDefaults(), alive: alive, turn: make(chan struct{}, 1)}
+	s.reread.Store(new(make(chan struct{})))
+	return s, nil
 }
+
+// Reread makes the watches read all files now, as they do once in each Options.Poll. That
+// finds a change of which the file system has not told.
+func (s *Source) Reread() { close(*s.reread.Swap(new(make(chan struct{})))) }
 
 // Can implements registry.Source. Revisions of files are content hashes, so
 // they have no order. A name that disappears was always removed deliberately.

@@ -370,3 +370,18 @@ func TestOptionsNameAllMistakes(t *testing.T) {
 		t.Error("a bad glob is accepted")
 	}
 }
+
+func TestRereadFindsAChangeThatLeftNoTrace(t *testing.T) {
+	t.Parallel()
+	path, link := filepath.Join(t.TempDir(), "services.yaml"), filepath.Join(t.TempDir(), "link")
+	write(t, path, web(1))
+	if err := os.Link(path, link); err != nil {
+		t.Skip(err)
+	}
+	s := source(t, path)
+	p := watch(t, s)
+	p.until(t, "web:1")
+	write(t, link, web(2)) // The watched directory gets no event for that.
+	s.Reread()
+	p.until(t, "web:2")
+}

@@ -64,11 +64,11 @@ func (s *Source) follow(ctx context.Context, wrong func(error), step func(*snaps
 	defer func() { n.close() }()
 	told := false
 	var wrongSince time.Time
-	read := time.Now()
+	read, reread := time.Now(), s.reread.Load()
 	for {
-		force := time.Since(read) >= s.o.Poll
+		force := time.Since(read) >= s.o.Poll || reread != s.reread.Load()
 		if force {
-			read = time.Now()
+			read, reread = time.Now(), s.reread.Load()
 		}
 		st, err := n.look(ctx, force)
 		if err != nil {
@@ -97,7 +97,7 @@ func (s *Source) follow(ctx context.Context, wrong func(error), step func(*snaps
 		default:
 			wait = grace - time.Since(wrongSince)
 		}
-		if err := n.wait(ctx, wait); err != nil {
+		if err := n.wait(ctx, wait, *reread); err != nil {
 			return s.fail(err)
 		}
 		if n.blind { // a crowd of clients may have taken all descriptors for a moment
@@ -189,8 +189,8 @@ func (n *notifier) matters(e fsnotify.Event) bool {
 	return !written || n.files == nil || n.files[filepath.Base(e.Name)]
 }
 
-// wait returns nil after a change, or after d.
-func (n *notifier) wait(ctx context.Context, d time.Duration) error {
+// wait returns nil after a change, after d, or when reread is closed.
+func (n *notifier) wait(ctx context.Context, d time.Duration, reread <-chan struct{}) error {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	var events chan fsnotify.Event
@@ -203,6 +203,8 @@ func (n *notifier) wait(ctx context.Context, d time.Duration) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-timer.C:
+			return nil
+		case <-reread:
 			return nil
 		case e := <-events:
 			if !n.matters(e) {

@@ -68,14 +68,25 @@ type order struct {
 }
 
 // Ordered returns the store to which a feed writes. Redis remembers the last write of
-// each key for the longest history that was asked for. The call must come before any
-// other use of the source.
+// each key for the longest history that was asked for. A call that lengthens
+// [Source.History] must come before any other use of the source.
 func (s *Source) Ordered(history time.Duration) feed.Store {
 	if s.order == nil {
 		s.order = &order{s: s, tags: newSlotTags()}
 	}
-	s.order.history = max(s.order.history, history)
+	if history > s.order.history {
+		s.order.history = history
+	}
 	return s.order
+}
+
+// History returns how long Redis remembers the last write of each key. It is 0 if no feed
+// writes to these keys.
+func (s *Source) History() time.Duration {
+	if s.order == nil {
+		return 0
+	}
+	return s.order.history
 }
 
 // keys returns the KEYS of a script that writes a key.
