@@ -15,4 +15,8 @@
 //	default:
 //		for _, in := range web.Instances { … }
 //	}
+//
+// A [Near] cache reads its own writes. It drops what it holds of a name that it has
+// written, and discards the fetch under way. It also keeps the time of the write, and
+// takes no answer that the registry gave before that.
 package client

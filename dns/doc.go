@@ -22,4 +22,8 @@
 // service.go and nodes.go look that up, and reply.go writes the answer. None of
 // these allocates; x/net does for the client's address. A query for which a
 // registry or another server (forward.go) must be asked gets a goroutine of its own.
+//
+// service.go also decides which service a name means, and the TTL of the answer. The
+// weights of SRV records come from package weights, and package datacenter says what the
+// name of a datacenter means.
 package dns

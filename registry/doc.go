@@ -26,4 +26,26 @@
 //
 // A record is immutable once it is sealed. Whoever holds it may read it for ever
 // and must not change it.
+//
+// # Revision and index
+//
+// A [Revision] is the registry's own order of its states. An answer with an older
+// revision does not replace a newer record. The engine asks again, and believes the
+// older state after empty.grace. A lower epoch alone does not make an answer older,
+// because each source begins its own.
+//
+// The index is the number that clients see. It changes exactly when the content does,
+// and comes from a [Clock]. Package http also raises it when a filter of the name
+// changes.
+//
+// # Age
+//
+// Only the registry's own confirmation makes an answer younger. An answer may come from
+// a copy that an adapter keeps, or from a cache in between. So each result, event and
+// list has an [Evidence].
+//
+// The engine gives each call of a source a context with an [AgeMeter]. Package fetch
+// and the plugin host report to the meter what the headers of an answer say. An adapter
+// calls [Attest] itself only for an answer that it has kept or shared. The worst
+// evidence counts. In a watch, evidence holds for one round.
 package registry

@@ -6,6 +6,10 @@
 // running node. Most commands have a file of their own, named after them. The node
 // itself is in internal/node, and the commands for plugins are in
 // internal/cli/plugincmd.
+//
+// target.go decides how a command finds its node, the CA and the token. memory.go
+// decides when Go collects garbage. Package setup makes the keys, tokens and
+// certificates of init.
 package main
 
 import (

@@ -10,6 +10,19 @@
 // An answer is stale rather than missing: a face answers with what the node
 // holds, says how old it is, and fails only if the node holds nothing. [List] has
 // that rule for lists of many names.
+//
+// # A request
+//
+//  1. Package http finds the [Route], and applies its limits and tokens.
+//  2. The face reads the path and the parameters, and looks up one name or many through
+//     its [Call]. Filters apply as in any lookup.
+//  3. The face says what the result means in its protocol, such as status 404 for what
+//     a filter denies. It writes a document of the registry unchanged, or a body of its
+//     own.
+//
+// With consul.proxy, the Consul face forwards requests other than lookups to Consul. It
+// finds out which names such a request changes, and invalidates them on all nodes before
+// the client has its answer.
 package face
 
 import (

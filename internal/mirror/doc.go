@@ -10,4 +10,20 @@
 // nothing. A response that nobody may share never becomes a record. It goes to the
 // one client whose [Ticket] began the fetch, and the cache gets a [Marker], which
 // tells all other clients to pass.
+//
+// # A request
+//
+//  1. Package server checks the framing and the target. Through door.Mirror it applies
+//     the limits, tokens and filters of the data port.
+//  2. It builds the name. A request that no name can stand for passes.
+//  3. It looks the name up with the kind "response", which no other port can ask for.
+//     Unless that is a fresh hit, the lookup carries a ticket. If the name has an HMAC of
+//     the client's credential, the ticket has the credential, and the name stays on this
+//     node.
+//  4. Package upstream asks the origin. Its freshness.go decides whether the response may
+//     be shared, and for how long.
+//  5. The server answers conditions, ranges and HEAD from the whole record.
+//
+// A write passes. The server then invalidates its URL on all nodes, before the client has
+// its answer. selector.go says which names that covers.
 package mirror

@@ -7,6 +7,9 @@
 // need not see them. An adapter can also keep values on this node, in a file of its
 // own.
 //
+// stream.go bounds the pace of a guest that streams changes. What a guest's sockets
+// read ahead is decided in plugins/internal/descriptor.
+//
 // A [Set] has all adapters of a node. If a reload does not change an adapter,
 // the adapter goes on running.
 //

@@ -12,5 +12,9 @@
 //
 // Each call has a limited amount of fuel. If a guest does something wrong, the
 // call returns a [Failure] with a text for the plugin's author. After that, the
-// instance must not be used again.
+// instance must not be used again. failure_log.go decides which failures are logged
+// and shown.
+//
+// A new version of a plugin is first tried on records that the node holds.
+// comparison.go decides when it is refused.
 package guest

@@ -9,7 +9,8 @@
 // (whether a missing key was deleted or lost), follow.go, listen.go and inbox.go
 // (changes), trial.go (whether the server reports any), list.go, link.go and
 // address.go (connections), guard.go, trim.go (answers that are too large), write.go
-// and write_condition.go (setting and deleting values), and failure.go.
+// and write_condition.go (setting and deleting values), order.go (which write of a
+// feed is the last), and failure.go.
 //
 // # Changes
 //
@@ -27,6 +28,14 @@
 // all the time. The source then reports a failure for half a minute, and the
 // engine goes on with the old record. In any other case the key has been deleted,
 // has expired or was evicted.
+//
+// # Writes
+//
+// A write first reads from the key's server, so a server that is down fails the write
+// before it is sent. Then the source sends one command, once. For If-Match, the engine
+// compares the hash of what was read, and a script writes only if the key still has
+// that content. The engine invalidates the name afterwards. If the node dies before
+// that, the server's own report of the change invalidates it.
 package redis
 
 import (

@@ -12,4 +12,19 @@
 // A parent keeps for a connection at most [Window] questions, a bounded set of changes to
 // push, and a Bloom filter of the names that the leaf has asked for. It runs no goroutine for
 // a connection that has nothing to send.
+//
+// # A lookup on a leaf
+//
+// A leaf has the same cache as a member, but its registries are descriptions without an
+// adapter (cache.Inherited).
+//
+//  1. A fetch asks the parent instead of a registry.
+//  2. The parent looks the name up as for a client, so the question goes on to the owner,
+//     or to its own parent.
+//  3. The parent sends the stamp, the entry's own windows, and the time at which the
+//     registry confirmed the entry.
+//  4. The leaf turns the stamp into a position, and so knows which of its invalidations
+//     cover the answer. It does not judge empty answers or TTLs again.
+//  5. The parent pushes later changes of the name. The invalidation of a change reaches
+//     the leaf anyway, so a push only saves a question.
 package copies

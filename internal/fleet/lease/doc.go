@@ -4,4 +4,16 @@
 //
 // A [Member] follows the cluster and serves leaves. A [Leaf] follows a parent, and may serve
 // leaves too. Both serve them with a [Parent].
+//
+// # An invalidation on its way to leaves
+//
+//  1. Package gossip gives each record that the cache has applied to the [Member], which is
+//     its Follower. The member keeps the newest records in memory, and one goroutine sends
+//     them to all leaves.
+//  2. A leaf applies the records and passes them on to its own leaves. It saves its marks
+//     only when the records are on disk.
+//  3. A leaf sends a beacon every few seconds. The parent's answer follows its records, and
+//     says for how long the parent itself is synced.
+//
+// Package simulator runs whole fleets of package core.
 package lease

@@ -13,4 +13,7 @@
 //
 // The view of the fleet is a query that goes down the tree, and pages that are merged
 // on their way up. While nobody asks, leaves report only whether they are synced.
+//
+// parent.go decides which leaves a parent takes, and leaf_dial.go which parent a leaf takes.
+// lineage.go tells one cluster from another, and view.go bounds what a leaf says of itself.
 package link
