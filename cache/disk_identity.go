@@ -37,13 +37,13 @@ func (d *disk) compareIdentities() {
 			fmt.Sscanf(was, "%s %d", &shape, &since)
 		}
 		d.order.Lock()
-		if shape == u.shape {
+		if u.hasShape(shape) {
 			u.identitySince = since
 		} else {
-			u.identitySince, same = d.gens.Next(), false
+			u.identitySince = d.gens.Next()
 		}
 		d.order.Unlock()
-		same = same && slices.Contains(known, u.Name)
+		same = same && shape == u.shape && slices.Contains(known, u.Name)
 	}
 	d.order.Lock()
 	defer d.order.Unlock()

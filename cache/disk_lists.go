@@ -82,7 +82,7 @@ func (d *disk) restoreLists() {
 			continue
 		}
 		released, at, shape := "", int64(0), u.shape // 08b8249 neither writes nor reads the shape
-		if n, _ := fmt.Sscanf(head, "%s %d %s", &released, &at, &shape); n < 2 || released != u.released || shape != u.shape {
+		if n, _ := fmt.Sscanf(head, "%s %d %s", &released, &at, &shape); n < 2 || released != u.released || !u.hasShape(shape) {
 			continue
 		}
 		s := &nameSnapshot{restored: true, foldCase: u.can.FoldCase, confirmed: m.at(at)}

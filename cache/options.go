@@ -196,6 +196,13 @@ type Registry struct {
 	FailOnDown  bool            // on_down: fail; a lookup ends here if the registry is down
 	Overrides   Overrides
 
+	// FormerShape is the Shape that an earlier version has for the same options, if that
+	// differs. Entries on disk count under either.
+	FormerShape string
+	// ShareAsFormer gives the registry the fingerprint of FormerShape, so that nodes of that
+	// version share records with this one.
+	ShareAsFormer bool
+
 	// KeepSource tells [Cache.Reload] that Source is the one which the registry of this
 	// name has already, so the cache does not close it. If nothing else has changed either,
 	// the registry's watches and fetches go on, and its entries stay as they are.

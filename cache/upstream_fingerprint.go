@@ -1,6 +1,7 @@
 package cache
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"strings"
@@ -12,6 +13,8 @@ type digests struct {
 	// shape covers everything that decides which record a name gets. The
 	// registry cannot confirm an entry that was fetched under another shape.
 	shape string
+	// formerShape is what an earlier version has stored in place of shape. Mostly they are equal.
+	formerShape string
 	// fingerprint also covers what may differ between nodes of the same shape.
 	// Only nodes with the same fingerprint work for each other.
 	fingerprint string
@@ -29,9 +32,16 @@ func digestsOf(r *Registry) digests {
 	if names == "" {
 		names = "*"
 	}
-	shape := digest(r.Type, r.Identity, string(r.Kind), ask, r.Shape)
-	return digests{shape: shape, fingerprint: digest(shape, names, r.Scope), released: digest(r.Type, r.Identity)}
+	shapeWith := func(options string) string { return digest(r.Type, r.Identity, string(r.Kind), ask, options) }
+	d := digests{shape: shapeWith(r.Shape), formerShape: shapeWith(cmp.Or(r.FormerShape, r.Shape)), released: digest(r.Type, r.Identity)}
+	if d.fingerprint = digest(d.shape, names, r.Scope); r.ShareAsFormer {
+		d.fingerprint = digest(d.formerShape, names, r.Scope)
+	}
+	return d
 }
+
+// hasShape reports whether what the disk has under a shape is of this configuration.
+func (d *digests) hasShape(stored string) bool { return stored == d.shape || stored == d.formerShape }
 
 func digest(parts ...string) string {
 	sum := sha256.Sum256([]byte(strings.Join(parts, "\x00")))

@@ -247,3 +247,29 @@ func TestClientsHearNoNameThatOnlyAnotherRegistryOfTheSameNameHas(t *testing.T) 
 		}
 	})
 }
+
+func TestTheDiskAndPeersOfAnEarlierVersionKnowARegistryByItsFormerShape(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		source, s := closing("r"), newMapStore()
+		r := unwatched("r", source.Fake)
+		r.Source, r.Shape = source, "former"
+		c := openOver(t, s, nil, r)
+		c.Lookup(t.Context(), query("web"))
+		former := c.Fingerprint("r")
+		closeCache(t, c)
+
+		r.Shape, r.FormerShape = "new", "former"
+		c = openOver(t, s, nil, r)
+		if _, err := c.Lookup(t.Context(), now("web")); err != nil || source.have.Load() != 1 || c.Fingerprint("r") == former {
+			t.Errorf("%v; the registry was asked to confirm %d entries, want 1 under a new fingerprint", err, source.have.Load())
+		}
+		r.KeepSource, r.ShareAsFormer = true, true
+		if err := c.Reload([]cache.Registry{r}, cache.Defaults()); err != nil || c.Fingerprint("r") != former {
+			t.Errorf("%v; the fingerprint is %s, want %s", err, c.Fingerprint("r"), former)
+		}
+		if a, err := c.Lookup(t.Context(), query("web")); err != nil || !a.Hit || a.Stale {
+			t.Errorf("%s, want a fresh hit", describe(a, err))
+		}
+		closeCache(t, c)
+	})
+}

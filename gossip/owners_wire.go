@@ -79,7 +79,7 @@ func appendPair(dst []byte, a, b string) []byte { return wire.AppendText(wire.Ap
 func readText(r *wire.Reader) string { return r.Text(r.Left()) }
 
 func appendAnnouncement(dst []byte, a *duty.Announcement) []byte {
-	dst = append(dst, kindAnnouncement, packBits(a.Draining))
+	dst = append(dst, kindAnnouncement, packBits(a.Draining, a.NewShapes))
 	dst = appendList(appendList(dst, a.Registries, appendDuty), a.Feeds, appendDuty)
 	return appendList(dst, a.Plugins, func(dst []byte, p duty.Plugin) []byte { return appendPair(dst, p.Name, p.Fingerprint) })
 }
@@ -116,7 +116,7 @@ func parseDutyFrame(data []byte) (frame any, err error) {
 	switch kind {
 	case kindAnnouncement:
 		a := &duty.Announcement{}
-		unpackBits(r.Byte(), &a.Draining)
+		unpackBits(r.Byte(), &a.Draining, &a.NewShapes)
 		a.Registries, a.Feeds = readList(&r, "registries", leastDuty, readDuty), readList(&r, "feeds", leastDuty, readDuty)
 		a.Plugins = readList(&r, "plugins", leastPlugin, func(r *wire.Reader) duty.Plugin {
 			return duty.Plugin{Name: readText(r), Fingerprint: readText(r)}

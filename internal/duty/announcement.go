@@ -12,6 +12,7 @@ type Announcement struct {
 	Feeds      []Duty
 	Plugins    []Plugin // plugins, filters and whatever else should be the same on all nodes
 	Draining   bool     // the node is about to stop, so others should take its work
+	NewShapes  bool     // its fingerprints can leave out fallback_ttl, which those of 019b8db8 cannot
 }
 
 // A Duty is a registry or a feed of a member.
@@ -38,7 +39,7 @@ type Plugin struct{ Name, Fingerprint string }
 
 // Equal reports whether two announcements say the same.
 func (a *Announcement) Equal(b *Announcement) bool {
-	return a.Draining == b.Draining && slices.Equal(a.Registries, b.Registries) &&
+	return a.Draining == b.Draining && a.NewShapes == b.NewShapes && slices.Equal(a.Registries, b.Registries) &&
 		slices.Equal(a.Feeds, b.Feeds) && slices.Equal(a.Plugins, b.Plugins)
 }
 

@@ -32,9 +32,9 @@ func (n *Node) pluginFingerprints() (list []duty.Plugin) {
 		}
 		list = append(list, duty.Plugin{Name: "plugin " + p.Name, Fingerprint: outbound.Identity(p.SHA256, options)})
 	}
-	for i := range n.config.Registries {
-		if r := &n.config.Registries[i]; r.Type == "merge" {
-			list = append(list, duty.Plugin{Name: "registry " + r.Name, Fingerprint: outbound.Identity(r.Kind, r.Services, r.shape())})
+	for _, r := range n.registries(n.config, n.sources) {
+		if r.Type == "merge" {
+			list = append(list, duty.Plugin{Name: "registry " + r.Name, Fingerprint: outbound.Identity(r.Kind, r.Services, sharedShape(&r))})
 		}
 	}
 	return list

@@ -49,7 +49,7 @@ func purgeFeeds(purges []redis.Purge, r cache.Registry) (list []feed.Options, er
 			return nil, err
 		}
 		list = append(list, feed.Options{Name: fmt.Sprintf("%s.purge%d", r.Name, i+1), Registry: p.Registry, Mode: registry.ModeVerify,
-			Fingerprint: outbound.Identity(r.Identity, r.Shape, r.Scope, p), Feed: purgeFeed{r.Source.(registry.Feed), mapper}})
+			Fingerprint: outbound.Identity(r.Identity, sharedShape(&r), r.Scope, p), Feed: purgeFeed{r.Source.(registry.Feed), mapper}})
 	}
 	return list, nil
 }

@@ -16,6 +16,7 @@ import (
 	httpd "github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/http/audit"
 	"github.com/edgecache/edgecache/http/consul"
+	"github.com/edgecache/edgecache/internal/duty"
 	"github.com/edgecache/edgecache/internal/fleet/copies"
 	"github.com/edgecache/edgecache/internal/fleet/lease"
 	"github.com/edgecache/edgecache/internal/fleet/link"
@@ -88,9 +89,10 @@ type Node struct {
 	copiesUp   *copies.Leaf                  // likewise
 	copiesDown atomic.Pointer[copies.Parent] // nil: the node has no port for leaves, or is not open
 
-	reloading sync.Mutex // held during a reload, so that there is one at a time; protects the fields below
-	config    *Config
-	sources   sources // the cache closes those of registries, and mirrors those of a leaf
+	reloading    sync.Mutex // held during a reload, so that there is one at a time; protects the fields below
+	config       *Config
+	sources      sources // the cache closes those of registries, and mirrors those of a leaf
+	formerShapes bool    // see [Node.followOlderMembers]
 }
 
 // New makes all parts of a node. Before [Node.Open] is called, only the store and
@@ -238,6 +240,7 @@ func (n *Node) Open() error {
 	}
 	n.openRollouts()
 	if n.gossip != nil {
+		n.announce(func(a *duty.Announcement) { a.NewShapes = true })
 		if err := n.gossip.Open(n.cache); err != nil {
 			return err
 		}
@@ -269,6 +272,9 @@ func (n *Node) Open() error {
 		return err
 	}
 	n.audit.Open() // not before, because another node that has these ports may write to the same file
+	if n.gossip != nil {
+		n.followOlderMembers()
+	}
 	return nil
 }
 

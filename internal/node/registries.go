@@ -124,6 +124,9 @@ func (n *Node) registries(cfg *Config, opened sources) (regs []cache.Registry) {
 		regs = append(regs, reg)
 	}
 	inheritShapes(cfg, regs)
+	for i := range regs {
+		regs[i].ShareAsFormer = n.formerShapes && regs[i].FormerShape != regs[i].Shape
+	}
 	return regs
 }
 
@@ -165,7 +168,7 @@ func (n *Node) announceRegistries(h *heritage) {
 // registry returns the options of the cache for this entry, without the source.
 func (r *RegistryConfig) registry() cache.Registry {
 	reg := cache.Registry{
-		Name: r.Name, Type: r.Type, Kind: r.Kind, Services: r.Services, Ask: r.Ask, Shape: r.shape(),
+		Name: r.Name, Type: r.Type, Kind: r.Kind, Services: r.Services, Ask: r.Ask, Shape: r.shape(), FormerShape: r.formerShape(),
 		Watch: r.Watch, Timeout: r.Timeout, Retries: r.Retries, Rate: r.Rate,
 		FailOnDown: r.OnDown == "fail", Overrides: r.Overrides,
 	}

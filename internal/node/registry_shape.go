@@ -15,7 +15,8 @@ import (
 // notInShape lists the keys that the shape of a registry leaves out, for all
 // types or as TYPE:KEY for one. Every other key counts, so a new option is safe
 // until somebody lists it here: nodes that differ in it do not share records.
-var notInShape = []string{
+// Each node applies the keys of freshness to a record itself.
+var notInShape = append(freshnessKeys(),
 	// These decide when and how a registry is asked, and not what it answers.
 	"warm", "watch", "timeout", "retries", "rate", "on_down", "max_bytes",
 	"a2a:poll", "consul:blocking", "file:poll", "httpjson:poll", "mcp:interval", "mcp:rescan", "mcp:page_timeout",
@@ -25,8 +26,6 @@ var notInShape = []string{
 	"http:listen", "http:listen_tls.cert", "http:listen_tls.key", "http:listen_tls.client_ca", "http:max_upload",
 	// These make another registry, or feeds.
 	"consul:kv", "redis:purges",
-	// Each node applies these to a record itself.
-	"ttl", "jitter", "stale_while_revalidate", "stale_if_error", "negative_ttl", "verify", "refresh_ahead", "idle", "recheck", "empty",
 	// These prove who a user or a server is.
 	"password", "password_file", "tls.ca", "tls.ca_mode", "tls.cert", "tls.key",
 	"auth.oauth2.client_secret_file", "auth.oauth2.client_auth", "auth.sigv4.secret_access_key_file",
@@ -36,7 +35,7 @@ var notInShape = []string{
 	"address", "kubernetes:kubeconfig", "wasm:plugin", "wasm:manifest", "wasm:sha256", "wasm:managed",
 	// The cache and scopeOf consider these.
 	"name", "type", "kind", "ask", "services", "token", "token_file",
-}
+)
 
 // An option is a value that is set in an entry of the configuration.
 type option struct {
@@ -90,6 +89,20 @@ func digestOf(typ string, options []option, except []string) string {
 // shape returns the value of cache.Registry.Shape.
 func (r *RegistryConfig) shape() string { return digestOf(r.Type, optionsOf(r.fields()), notInShape) }
 
+// formerShape returns the shape as 019b8db8 has it, on disk and in fingerprints.
+func (r *RegistryConfig) formerShape() string {
+	except := slices.DeleteFunc(slices.Clone(notInShape), func(key string) bool { return key == "fallback_ttl" })
+	return digestOf(r.Type, optionsOf(r.fields()), except)
+}
+
+// sharedShape returns the shape by which other members know a registry.
+func sharedShape(r *cache.Registry) string {
+	if r.ShareAsFormer {
+		return r.FormerShape
+	}
+	return r.Shape
+}
+
 // inheritShapes makes each registry of type tools depend on the registry that
 // names its servers. regs has the registries of cfg in their order.
 func inheritShapes(cfg *Config, regs []cache.Registry) {
@@ -101,6 +114,7 @@ func inheritShapes(cfg *Config, regs []cache.Registry) {
 		if at := slices.IndexFunc(regs, func(r cache.Registry) bool { return r.Name == o.From }); at >= 0 {
 			from := &regs[at]
 			regs[i].Shape = outbound.Identity(regs[i].Shape, from.Type, from.Identity, from.Shape, from.Ask, from.Services)
+			regs[i].FormerShape = outbound.Identity(regs[i].FormerShape, from.Type, from.Identity, from.FormerShape, from.Ask, from.Services)
 			regs[i].Scope = outbound.Identity(regs[i].Scope, from.Scope)
 			regs[i].Private = slices.ContainsFunc(regs, func(r cache.Registry) bool {
 				return r.Type == "file" && (r.Name == from.Name || slices.Contains(from.Of, r.Name))

@@ -162,3 +162,13 @@ func TestToolsOfServersFromAFileAreEachNodesOwn(t *testing.T) {
 		}
 	}
 }
+
+func TestShapesAreThoseOfTheRelease(t *testing.T) {
+	const plain, withFallback = "cd09e941e35d1a04694a6743cc59ed4a", "0b607308a02b447a512d2d53e0ab85ae"
+	for keys, want := range map[string][2]string{"ttl: 1m": {plain, plain}, "fallback_ttl: 20s": {plain, withFallback}} {
+		cfg, _ := parse(t, "registries: [{name: r, type: consul, "+keys+"}]", nil, nil)
+		if r := &cfg.Registries[0]; r.shape() != want[0] || r.formerShape() != want[1] {
+			t.Errorf("%s: the shape is %s, and was %s; want %q", keys, r.shape(), r.formerShape(), want)
+		}
+	}
+}
