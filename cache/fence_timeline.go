@@ -38,16 +38,16 @@ type ownCopy struct {
 	asOf      registry.Position
 }
 
-// mostStretches bounds a timeline. What is older becomes less exact, and counts
+// maxStretches bounds a timeline. What is older becomes less exact, and counts
 // as later than it was.
-const mostStretches = 64
+const maxStretches = 64
 
 func (t *timeline) note(position registry.Position, now time.Duration) {
 	n := len(t.stretches)
 	if n > 0 && t.stretches[n-1].first == position { // another selector of the same invalidation
 		return
 	}
-	if n >= mostStretches {
+	if n >= maxStretches {
 		t.join(now)
 	}
 	t.stretches = append(t.stretches, stretch{position, now, now})
@@ -56,10 +56,10 @@ func (t *timeline) note(position registry.Position, now time.Duration) {
 
 // join makes one of the two neighbours that are shortest for their age.
 func (t *timeline) join(now time.Duration) {
-	s, at, least := t.stretches, 0, math.Inf(1)
+	s, at, smallest := t.stretches, 0, math.Inf(1)
 	for i := range len(s) - 1 {
-		if share := float64(s[i+1].last-s[i].began) / float64(now-s[i+1].last+time.Millisecond); share < least {
-			at, least = i, share
+		if share := float64(s[i+1].last-s[i].began) / float64(now-s[i+1].last+time.Millisecond); share < smallest {
+			at, smallest = i, share
 		}
 	}
 	s[at].last = s[at+1].last

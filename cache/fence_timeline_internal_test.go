@@ -16,7 +16,7 @@ func TestManyInvalidationsDoNotMakeAnOldOneRecent(t *testing.T) {
 		position++
 		line.note(position, now)
 	}
-	if len(line.stretches) > mostStretches {
+	if len(line.stretches) > maxStretches {
 		t.Errorf("%d stretches", len(line.stretches))
 	}
 	if got := line.asOf(time.Minute, position); got != 1 {

@@ -38,22 +38,22 @@ func (c *Cache) Registries() []registry.RegistryStatus {
 			Services: int(max(c.mem.count(u.Name).Load(), 0)), LastError: g.LastError, Calls: g.Calls, Failures: g.Failures}
 		leftOut, shown := u.flaws.status()
 		s.LeftOut, s.Flaws = leftOut, registry.JoinLines(shown)
-		ails := u.ails()
-		beyond, down := u.beyond(now)
+		watchErr := u.watchError()
+		backendErr, down := u.backendHealth(now)
 		switch {
 		case g.Down():
 			s.State = "down"
 		case down:
-			s.State, s.LastError = "down", beyond
+			s.State, s.LastError = "down", backendErr
 			if g.LastSuccess = time.Duration(u.old.newest.Load()); g.LastSuccess == 0 { // the breaker has only heard the adapter
 				g.LastSuccess = -1
 			}
-		case beyond != "":
-			s.State, s.LastError = "degraded", beyond
+		case backendErr != "":
+			s.State, s.LastError = "degraded", backendErr
 		case !u.reaches():
 			s.State, s.LastError = "down", u.unreached()
-		case ails != "":
-			s.State, s.LastError = "degraded", ails
+		case watchErr != "":
+			s.State, s.LastError = "degraded", watchErr
 		case s.LeftOut > 0:
 			s.State, s.LastError = "degraded", shown[0]
 		case u.fallbackReason() != "":

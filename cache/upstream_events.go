@@ -10,7 +10,7 @@ import (
 func (ws *watches) applyEvent(w *watch, ev registry.Event, e registry.Evidence) {
 	ws.stats.watchEvents.Add(1)
 	if ofAll(ev) { // a failure confirms nothing
-		w.ailment.note(w.up.failure(w.up.ctx, ev.Err))
+		w.lastError.note(w.up.failure(w.up.ctx, ev.Err))
 		w.asOf = ws.position()
 		return
 	}
@@ -30,10 +30,10 @@ func (ws *watches) applyEvent(w *watch, ev registry.Event, e registry.Evidence) 
 			return
 		}
 	case registry.EventSynced:
-		w.ailment.note(w.up.ailmentOf(e))
+		w.lastError.note(w.up.ailmentOf(e))
 		ws.endList(w, r, asOf)
 	case registry.EventAlive:
-		w.ailment.note(w.up.ailmentOf(e))
+		w.lastError.note(w.up.ailmentOf(e))
 	}
 	if w.synced.Load() > 0 {
 		w.heardAt.Store(int64(r.confirmedAt()))

@@ -44,7 +44,7 @@ const (
 )
 
 const (
-	mostFlaws   = 10_000 // the greatest number of names with a flaw; those of further names are not kept
+	maxFlaws    = 10_000 // the greatest number of names with a flaw; those of further names are not kept
 	loggedFlaws = 20     // the greatest number of names that are logged; one line stands for the others
 	shownFlaws  = 10     // the greatest number of flaws in the status
 	flawLength  = 300    // the greatest length of one flaw, in characters
@@ -79,7 +79,7 @@ func (f *flaws) keep(name, wrong string) (names int, changed bool) {
 	defer f.mu.Unlock()
 	old, known := f.byName[name]
 	switch {
-	case !known && (wrong == "" || len(f.byName) >= mostFlaws):
+	case !known && (wrong == "" || len(f.byName) >= maxFlaws):
 		return len(f.byName), false
 	case wrong == "":
 		delete(f.byName, name)
@@ -142,6 +142,29 @@ func (f *flaws) noteReply(name string, r *reply, foreign bool) {
 		f.note(name, clipped(r.err.Err.Error()))
 		f.noteFailed(name, r.err, foreign)
 	}
+}
+
+// noteFailed notes that the flaw of a name is a failed fetch, and how it failed.
+func (f *flaws) noteFailed(name string, err *registry.UpstreamError, foreign bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if known, ok := f.byName[name]; ok {
+		known.failed, known.unreached = true, noAnswer(err)
+		known.passing = err.Harmless || foreign && !known.unreached
+		f.byName[name] = known
+	}
+}
+
+// unreached reports whether the server of none of these names was reached.
+func (f *flaws) unreached(names []string) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, name := range names {
+		if !f.byName[name].unreached {
+			return false
+		}
+	}
+	return true
 }
 
 func describeFlaws(list []registry.Flaw) string {

@@ -1,24 +1,16 @@
 package cache
 
 import (
-	"context"
-	"errors"
-	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/edgecache/edgecache/cache/internal/ratelimit"
-	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/registry"
 )
 
-// lists load and follow the lists of names that registries have.
-type lists struct {
-	*core
-	fills   *fills
-	cluster listCluster // nil: no cluster, or one whose members share no lists
-}
+// This file holds a registry's list of names, and decides when the list is fresh and
+// when it proves that a name does not exist. upstream_list_load.go gets the list.
 
 // A nameList is the list of names of one registry.
 type nameList struct {
@@ -27,7 +19,7 @@ type nameList struct {
 	live             atomic.Bool                  // that watch is gap-free
 	doubted          atomic.Bool                  // the registry was found to be down since that sign of life
 	calledStale      atomic.Bool                  // a cache in between says that the newest list is not fresh
-	ailment          ailment                      // what is wrong with that watch
+	lastError        watchError                   // what is wrong with that watch
 	interval         time.Duration                // how long that watch counts as live after its last sign of life
 	lastInvalidation atomicPosition               // the position of the newest invalidation that concerns the registry
 	listedAsOf       atomicPosition               // the position before the newest list was asked for
@@ -45,17 +37,7 @@ type nameList struct {
 	changedIndex uint64 // when a name last appeared or vanished, in a registry that cannot list
 }
 
-// restriction returns why the list may lack names that exist, or "".
-func (u *upstream) restriction() string {
-	if l, ok := u.Source.(registry.RestrictedLister); ok {
-		if err := l.Restricted(); err != nil {
-			return clipped(err.Error())
-		}
-	}
-	return ""
-}
-
-// listInterval is the least value of nameList.interval.
+// listInterval is the minimum of nameList.interval.
 const listInterval = 2 * time.Minute
 
 // listed returns the newest list that came since the start, or nil.
@@ -73,109 +55,6 @@ func (l *nameList) indexNow() uint64 {
 	return 0
 }
 
-// followList runs the watch of a registry's list until the cache closes or a
-// reload replaces the registry.
-func (ls *lists) followList(u *upstream) {
-	watcher := u.Source.(registry.ListWatcher)
-	for fails := 0; u.ctx.Err() == nil; {
-		if in := u.breaker.RetryIn(ls.now()); in > 0 {
-			if retry.Sleep(u.ctx, in+jittered(u.policy.Recheck.Min)) != nil {
-				return
-			}
-		}
-		if ok, _ := u.breaker.Allow(ls.now()); !ok {
-			continue
-		}
-		asOf := ls.position()
-		call, meter := registry.MeterAge(u.ctx)
-		var last []string
-		emit := func(names []string) {
-			now := ls.now()
-			r := reply{asked: now, received: now}
-			r.weigh(meter.Take(), now)
-			asOf = ls.place(u, &r, asOf)
-			fails = 0
-			u.breaker.Alive(now)
-			u.list.ailment.note(nil)
-			u.list.heardAt.Store(int64(r.confirmedAt()))
-			u.list.doubted.Store(false)
-			if wasStale := u.list.calledStale.Swap(r.evidence.Stale); wasStale && !r.evidence.Stale && names == nil {
-				names = last // only now does it prove that the other names are gone
-			}
-			if names == nil && u.list.loadedBy(r.confirmedAt()) {
-				names = last
-			}
-			u.flaws.note(ofList, u.restriction())
-			ls.noteTags(u, r.confirmedAt())
-			if names != nil {
-				last = slices.Clone(names)
-				u.list.live.Store(ls.storeList(u, u.localNames(names), nil, r.confirmedAt(), asOf))
-			}
-			if u.restriction() == "" {
-				u.flaws.forgetAbsent(func(name string) bool { return u.listLacks(name, now) })
-			}
-			asOf = ls.position()
-		}
-		_, err := callSource(ls.core, u, func() (struct{}, error) { return struct{}{}, watcher.WatchList(call, emit) })
-		u.list.live.Store(false)
-		if u.ctx.Err() != nil {
-			return
-		}
-		fails++
-		u.list.ailment.note(u.watchFailed(ls.now(), err))
-		if retry.Sleep(u.ctx, backoff(u.policy.Recheck, fails)) != nil {
-			return
-		}
-	}
-}
-
-// storeList stores a list, and reports whether it believes it. A partial or
-// stale list only adds names to those that are known, because it cannot prove
-// that any is gone. load is nil for a list of the watch. It keeps names.
-func (ls *lists) storeList(u *upstream, names []string, load *listLoad, now time.Duration, asOf registry.Position) bool {
-	l := &u.list
-	l.mu.Lock()
-	old, partial := l.newest.Load(), load != nil && load.partial
-	if load != nil {
-		if load.overtakenBy(old) || load.copy != nil && !load.copy.follows(old) && u.undoneBy(old, names, now, asOf) {
-			l.mu.Unlock()
-			return false
-		}
-		l.calledStale.Store(load.stale)
-	}
-	if (partial || l.calledStale.Load()) && old != nil {
-		names = append(names, old.names...)
-	}
-	slices.Sort(names)
-	names = slices.Compact(names)
-	if old != nil && len(old.names) > 0 && len(names) == 0 && !u.can.PushEmpty && !l.emptyLocked(u.policy.Empty, now) {
-		l.mu.Unlock()
-		return false
-	}
-	l.empties = 0
-	n := &nameSnapshot{partial: partial, loaded: load != nil, foldCase: u.can.FoldCase, confirmed: now}
-	changed := old == nil || !slices.Equal(old.names, names)
-	if load != nil {
-		n.copy = load.copy
-	}
-	if changed {
-		n.setNames(names)
-		n.index = ls.clock.Next(uint64(len(names)))
-	} else {
-		n.nameSet, n.index = old.nameSet, old.index
-	}
-	if !changed && n.copy != nil && !old.restored { // the peer's confirmation may be the older one
-		n.confirmed = max(now, u.list.confirmedAt(old))
-	}
-	l.newest.Store(n)
-	l.listedAsOf.Store(max(asOf, l.listedAsOf.Load()))
-	l.mu.Unlock()
-	if changed {
-		ls.listChanged(u, old, n)
-	}
-	return true
-}
-
 // emptyLocked counts an empty list, and reports whether Policy.Empty says to
 // believe it.
 func (l *nameList) emptyLocked(e Empty, now time.Duration) bool {
@@ -187,134 +66,166 @@ func (l *nameList) emptyLocked(e Empty, now time.Duration) bool {
 	return l.empties >= e.Confirm && now-l.since >= e.Grace
 }
 
-// listChanged handles a change of the list. It rechecks the names that appeared
-// or vanished, and tells the clients that follow the list.
-func (ls *lists) listChanged(u *upstream, old, n *nameSnapshot) {
-	if old != nil {
-		for _, name := range old.names {
-			if !n.has(name) {
-				ls.recheckName(u, name, true)
-			}
-		}
-		for _, name := range n.names {
-			if !old.has(name) {
-				ls.recheckName(u, name, false)
-			}
-		}
-	}
-	if old != nil && u.can.FoldCase {
-		ls.recheckSpellings(u, old, n)
-	}
-	ls.subs.NotifyList(u.Name)
+// current reports whether neither an invalidation nor a cache in between speaks
+// against the newest list.
+func (l *nameList) current() bool {
+	return !l.calledStale.Load() && l.lastInvalidation.Load() <= l.listedAsOf.Load()
 }
 
-// recheckName handles a name that appeared in a list, or is gone from it. If
-// the entry that is held says otherwise, it becomes stale and is fetched.
-func (ls *lists) recheckName(u *upstream, name string, gone bool) {
-	key := registry.Key{Registry: u.Name, Name: name}
-	ls.order.Lock()
-	held := ls.mem.peek(key)
-	if held == nil {
-		ls.mem.dropReceiptLocked(key)
+// confirmedAt returns the cache time at which the registry last confirmed s. This
+// node's watch says nothing about the list of a peer.
+func (l *nameList) confirmedAt(s *nameSnapshot) time.Duration {
+	if l.live.Load() && s.copy == nil {
+		return max(s.confirmed, time.Duration(l.heardAt.Load()))
 	}
-	contradicted := held != nil && (held.rec != nil) == gone
-	if contradicted || ls.flights[key] != nil {
-		ls.fills.noteChangeLocked(key, registry.Revision{})
-	}
-	if contradicted {
-		held.raise(registry.ModeSoft)
-		ls.mem.changes.Add(1)
-	}
-	ls.order.Unlock()
-	follows := ls.subs.Follows(key)
-	if contradicted && (follows || held.rec != nil) {
-		ls.fills.fetchSoon(u, name, mustFetch)
-	} else if (contradicted || held == nil) && !gone && u.keeps(name) {
-		u.warm.add(name)
-	}
-	if contradicted || held == nil {
-		ls.notices.changed(key, 0)
-	}
-	if follows && !contradicted {
-		ls.subs.Notify(key)
+	return s.confirmed
+}
+
+// loadedBy reports whether the newest list came from a call, and is no newer than
+// the given cache time. A sign of life from that time confirms only the watch's
+// own last list, which must then take its place again.
+func (l *nameList) loadedBy(at time.Duration) bool {
+	s := l.newest.Load()
+	return s != nil && s.loaded && s.confirmed < at
+}
+
+// A sighting says that the registry had a name at a cache time.
+type sighting struct {
+	name string
+	at   time.Duration
+}
+
+// misses reports whether s lacks a name that the registry has had since. If no
+// watch brings that name, the list must be loaded again before its TTL ends.
+func (l *nameList) misses(s *nameSnapshot) bool {
+	m := l.missed.Load()
+	return m != nil && s.confirmed < m.at && !s.has(m.name)
+}
+
+// A nameSnapshot is one list. It never changes.
+type nameSnapshot struct {
+	partial  bool      // the registry may have further names
+	restored bool      // it comes from before a restart, and the registry has not confirmed it
+	loaded   bool      // it comes from a call, and not from the watch
+	foldCase bool      // set holds the names in lower case
+	copy     *listCopy // nil: it does not come from a peer
+	nameSet
+	index     uint64
+	confirmed time.Duration
+}
+
+// A nameSet has the names of a list. Snapshots with the same names share them.
+type nameSet struct {
+	names  []string // in byte order
+	set    map[string]struct{}
+	digest string
+	bytes  int // of all names
+}
+
+func (s *nameSnapshot) setNames(names []string) {
+	s.nameSet = nameSet{names: names, set: make(map[string]struct{}, len(names)), digest: digest(names...)}
+	for _, name := range names {
+		s.bytes += len(name)
+		if s.foldCase {
+			name = strings.ToLower(name)
+		}
+		s.set[name] = struct{}{}
 	}
 }
 
-// loadFromSource loads the list, unless a load is under way, and waits for that
-// until the given cache time.
-func (ls *lists) loadFromSource(ctx context.Context, u *upstream, until time.Duration) {
-	l := &u.list
-	l.mu.Lock()
-	done, begins := l.loading, l.loading == nil
-	if begins && ls.now() < l.nextTry && (l.fails > 0 || l.empties > 0 || l.aged) {
-		l.mu.Unlock()
+func (s *nameSnapshot) has(name string) bool {
+	if s.foldCase {
+		name = strings.ToLower(name)
+	}
+	_, ok := s.set[name]
+	return ok
+}
+
+// restriction returns why the list may lack names that exist, or "".
+func (u *upstream) restriction() string {
+	if l, ok := u.Source.(registry.RestrictedLister); ok {
+		if err := l.Restricted(); err != nil {
+			return clipped(err.Error())
+		}
+	}
+	return ""
+}
+
+// noteSighting notes if e is the record of a name that the list lacks.
+func (u *upstream) noteSighting(e *entry) {
+	if !u.can.List || e.rec == nil {
 		return
 	}
-	if begins {
-		done = make(chan struct{})
-		l.loading = done
+	at := e.confirmedAt()
+	if s := u.list.newest.Load(); s == nil || s.confirmed < at && !s.has(e.key.Name) {
+		u.list.missed.Store(&sighting{e.key.Name, at})
 	}
-	l.mu.Unlock()
-	if begins && !ls.spawn(func() { ls.runListLoad(u, done) }) {
-		return // closed
-	}
-	ls.awaitDone(ctx, done, until)
 }
 
-func (ls *lists) runListLoad(u *upstream, done chan struct{}) {
-	if ls.parent != nil && u.heir != nil {
-		ls.loadFromParent(u, done)
-		return
-	}
+// The watch of a list may hang without knowing it. So it stops counting as soon as
+// anything else shows that the registry may have changed unseen.
+
+// listLeft returns how much longer the watch confirms the list, if it gives no
+// further sign of life. A negative time means that it confirms nothing.
+func (u *upstream) listLeft(now time.Duration) time.Duration {
 	l := &u.list
-	asOf := ls.position()
-	r, before := reply{asked: ls.now()}, l.newest.Load()
-	names, e, partial, err := ls.askList(u)
-	r.received = ls.now()
-	r.weigh(e, r.received)
-	l.mu.Lock()
-	l.loading = nil
-	if err != nil {
-		l.fails++
-		l.nextTry = ls.now() + max(backoff(u.policy.Recheck, l.fails), err.RetryAfter)
-	} else {
-		l.fails = 0
-		if l.aged = r.age > u.policy.TTL; l.aged {
-			l.nextTry = ls.now() + u.policy.TTL
-		} else if l.aged = e.Stale; l.aged {
-			l.nextTry = ls.now() + u.policy.Recheck.Min
-		}
+	if !l.live.Load() || l.doubted.Load() {
+		return -1
 	}
-	l.mu.Unlock()
-	if err == nil {
-		asOf = ls.place(u, &r, asOf)
-		ls.noteTags(u, r.confirmedAt())
-		ls.storeList(u, u.localNames(names), &listLoad{before: before, partial: partial, stale: e.Stale}, r.confirmedAt(), asOf)
+	lasts := l.interval
+	if u.fellBack.Load() {
+		lasts = min(lasts, u.fallbackTTL())
 	}
-	close(done)
+	return time.Duration(l.heardAt.Load()) + lasts - now
 }
 
-// askList makes one call for the list, if the breaker allows it. It also returns
-// how old the list was already when it came.
-func (ls *lists) askList(u *upstream) (names []string, e registry.Evidence, partial bool, up *registry.UpstreamError) {
-	if up := ls.fills.awaitCall(ls.ctx, u, &ratelimit.Ticket{}, false, u.fillBudget); up != nil {
-		return nil, e, false, up
+// listLacks reports whether a complete list, which its watch confirms, lacks a name.
+func (u *upstream) listLacks(name string, now time.Duration) bool {
+	if u.listLeft(now) < 0 || !u.list.current() {
+		return false
 	}
-	ctx, cancel := context.WithTimeout(ls.ctx, u.Timeout)
-	defer cancel()
-	ctx, meter := registry.MeterAge(u.pacing(ctx, &ratelimit.Ticket{}))
-	if u.list.lastInvalidation.Load() > u.list.listedAsOf.Load() {
-		ctx = ls.readThrough(ctx, u, 0)
+	s := u.list.newest.Load()
+	return s != nil && !s.partial && s.copy == nil && !s.has(name)
+}
+
+// lacks reports whether the list proves that a name does not exist. A list that
+// may hide names from this node's credentials proves nothing.
+func (u *upstream) lacks(name string, now time.Duration) bool {
+	return u.listLacks(name, now) && u.restriction() == ""
+}
+
+// listAge returns how old a list is, and whether it is fresh.
+func (u *upstream) listAge(s *nameSnapshot, ttl, now time.Duration) (time.Duration, bool) {
+	l := &u.list
+	age, watched, sound := max(now-l.confirmedAt(s), 0), u.listLeft(now) >= 0, !s.restored
+	if s.copy != nil {
+		watched, sound = now < s.copy.watchedUntil, s.copy.fresh
 	}
-	names, err := callSource(ls.core, u, func() ([]string, error) { return u.Source.(registry.Lister).List(ctx) })
-	lacks := u.restriction()
-	switch partial = errors.Is(err, registry.ErrIncomplete); {
-	case partial:
-		lacks = clipped(err.Error())
-	case err != nil:
-		up = u.failure(ctx, err)
+	if u.heir != nil && s.copy != nil { // a leaf starts no TTL
+		ttl, sound = -1, sound && s.copy.news == u.heir.news.Load()
 	}
-	u.flaws.note(ofList, lacks)
-	u.breaker.Done(ls.now(), "", up)
-	return names, meter.Read(), partial, up
+	return age, (watched || age <= ttl && !l.misses(s)) && sound && l.current()
+}
+
+// listTTL returns how long the registry's list of names is fresh without a watch.
+func (u *upstream) listTTL() time.Duration {
+	l := &u.list
+	if u.lapsedFeed.Load() != nil || u.fellBack.Load() || l.doubted.Load() || l.lastError.String() != "" && !u.can.Local {
+		return min(u.policy.TTL, u.fallbackTTL())
+	}
+	return u.policy.TTL
+}
+
+// doubtList is called while a registry is down. The watch of its list counts
+// again with its next sign of life.
+func (c *core) doubtList(u *upstream) {
+	if !u.can.Local && u.list.live.Load() && !u.list.doubted.Swap(true) {
+		c.recallAbsences(u)
+	}
+}
+
+// recallAbsences tells the caches of clients that the list no longer proves what
+// they were told.
+func (c *core) recallAbsences(u *upstream) {
+	c.notices.add(registry.Notice{Selector: registry.Selector{Key: registry.Key{Registry: u.Name}}})
 }

@@ -9,22 +9,9 @@ import (
 
 	"github.com/edgecache/edgecache/cache/internal/ratelimit"
 	"github.com/edgecache/edgecache/internal/base/retry"
+	shared "github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/registry"
 )
-
-// watches follow the changes in registries that can report them, and store what
-// they report.
-type watches struct {
-	*core
-	peers     *peers
-	entries   *entries
-	fills     *fills
-	lists     *lists
-	refresher *refresher
-
-	feeds     feedLeases
-	unsettled chan struct{} // holds one value: the next round of settle is due
-}
 
 // A watch follows one name of a registry, or all of them.
 type watch struct {
@@ -32,12 +19,12 @@ type watch struct {
 	name   string // "": all names
 	cancel context.CancelFunc
 
-	heardAt atomic.Int64 // cache time of the last sign of life
-	synced  atomic.Int64 // the cache time since which the watch has missed no change; 0: it may miss some
-	ailment ailment
-	reports reports
-	began   atomic.Int64 // the cache time at which the watch last connected
-	silent  atomic.Bool  // its sign of life is overdue
+	heardAt   atomic.Int64 // cache time of the last sign of life
+	synced    atomic.Int64 // the cache time since which the watch has missed no change; 0: it may miss some
+	lastError watchError
+	reports   reports
+	began     atomic.Int64 // the cache time at which the watch last connected
+	silent    atomic.Bool  // its sign of life is overdue
 
 	usedUntil   atomic.Int64 // cache time up to which the name counts as in use, see withUse
 	calledStale atomic.Bool  // a cache in between says that what the watch last saw is not fresh
@@ -86,7 +73,7 @@ func (w *watch) progress(now time.Duration) (p progress, trouble string) {
 	if w == nil {
 		return watchFails, ""
 	}
-	if trouble = w.ailment.String(); trouble != "" {
+	if trouble = w.lastError.String(); trouble != "" {
 		return watchFails, trouble
 	}
 	since, synced := now-time.Duration(w.began.Load()), w.synced.Load() > 0
@@ -103,14 +90,46 @@ func (w *watch) progress(now time.Duration) (p progress, trouble string) {
 	return watchStarts, ""
 }
 
+// noteUse notes that a client has asked for the name that the watch follows. w may
+// be nil.
+func (w *watch) noteUse(now time.Duration) {
+	// One store a second keeps the cache line shared.
+	if w != nil && w.name != allNames && int64(now) >= w.usedUntil.Load()-int64(w.up.policy.Idle-time.Second) {
+		w.usedUntil.Store(int64(now + w.up.policy.Idle))
+	}
+}
+
+// A watchError is the reason why a watch cannot report all changes: it has
+// failed, or the registry said something about no single name that cannot be
+// read.
+type watchError struct{ text atomic.Pointer[string] }
+
+// note sets the reason. nil means that the watch works.
+func (e *watchError) note(err *registry.UpstreamError) {
+	switch {
+	case err != nil:
+		text := clipped(err.Err.Error())
+		e.text.Store(&text)
+	case e.text.Load() != nil:
+		e.text.Store(nil)
+	}
+}
+
+func (e *watchError) String() string {
+	if text := e.text.Load(); text != nil {
+		return *text
+	}
+	return ""
+}
+
+const allNames = ""
+
 // declinesWatch reports whether the source has found out that it has nothing to
 // watch with. Its answers then keep their TTL, as without a watch.
 func (u *upstream) declinesWatch() bool {
 	s, ok := u.Source.(interface{ DeclinesWatch() bool })
 	return ok && s.DeclinesWatch()
 }
-
-const allNames = ""
 
 // watchOf returns the watch that covers a name, or nil.
 func (u *upstream) watchOf(name string) *watch {
@@ -134,6 +153,66 @@ func (u *upstream) watchedName(name string) string {
 		return allNames
 	}
 	return name
+}
+
+// watchError returns what is wrong with the watches of the registry, or "". The
+// registry may answer lookups all the same.
+func (u *upstream) watchError() string {
+	if text := u.list.lastError.String(); text != "" {
+		return text
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for _, w := range u.watches {
+		if text := w.lastError.String(); text != "" {
+			return text
+		}
+	}
+	return ""
+}
+
+// watchesUnseen reports whether this node relies on a watch that would not notice
+// soon that the registry hangs. One that polls does, as soon as it matters.
+func (u *upstream) watchesUnseen() bool {
+	if p, ok := u.Source.(interface{ Polls() bool }); ok && p.Polls() {
+		return false
+	}
+	return !u.can.Local && u.watchCount() > 0
+}
+
+// A crowdedSource may have more watches than it can run at a time. Crowded says so
+// for operators, or returns nil.
+type crowdedSource interface{ Crowded() error }
+
+func (u *upstream) crowded() error {
+	if s, ok := u.Source.(crowdedSource); ok {
+		return s.Crowded()
+	}
+	return nil
+}
+
+// watchFailed tells the breaker that a watch has ended, and returns the reason.
+func (u *upstream) watchFailed(now time.Duration, err error) *registry.UpstreamError {
+	if err == nil {
+		err = errors.New("the watch ended")
+	}
+	failed := u.failure(u.ctx, err)
+	u.breaker.Done(now, "", failed)
+	return failed
+}
+
+// watches follow the changes in registries that can report them, and store what
+// they report.
+type watches struct {
+	*core
+	peers     *peers
+	entries   *entries
+	fills     *fills
+	lists     *lists
+	refresher *refresher
+
+	feeds     feedLeases
+	unsettled chan struct{} // holds one value: the next round of settle is due
 }
 
 // watchName has the name of an entry watched, if the registry watches single
@@ -213,6 +292,23 @@ func (ws *watches) endWatch(w *watch) {
 	ws.watchChanged(w, false)
 }
 
+// endWatches ends watches that may hang without knowing it. Those that are still
+// needed begin anew.
+func (ws *watches) endWatches(u *upstream, hangs func(*watch) bool) {
+	u.mu.Lock()
+	var running []*watch
+	for _, w := range u.watches {
+		if hangs(w) {
+			running = append(running, w)
+		}
+	}
+	u.mu.Unlock()
+	for _, w := range running {
+		ws.endWatch(w)
+	}
+	ws.wakeSettler()
+}
+
 // runWatch runs a watch until ctx ends. If the watch ends before, it starts it
 // again after a pause.
 func (ws *watches) runWatch(ctx context.Context, w *watch) {
@@ -238,7 +334,7 @@ func (ws *watches) runWatch(ctx context.Context, w *watch) {
 			fails = 0
 		}
 		fails++
-		w.ailment.note(u.watchFailed(ws.now(), err))
+		w.lastError.note(u.watchFailed(ws.now(), err))
 		ws.watchChanged(w, false)
 		pause := backoff(u.policy.Recheck, fails)
 		if up, ok := errors.AsType[*registry.UpstreamError](err); ok {
@@ -287,12 +383,78 @@ func (ws *watches) watchOnce(ctx context.Context, w *watch) error {
 	return err
 }
 
-// watchFailed tells the breaker that a watch has ended, and returns the reason.
-func (u *upstream) watchFailed(now time.Duration, err error) *registry.UpstreamError {
-	if err == nil {
-		err = errors.New("the watch ended")
+// withUse returns a context that tells the source whether the watch's name is in use.
+func (ws *watches) withUse(ctx context.Context, w *watch) context.Context {
+	return shared.WithUse(ctx, func() bool { return int64(ws.now()) < w.usedUntil.Load() || ws.subs.FollowsName(w.name) })
+}
+
+// endIdleWatches ends the watches of names that nobody has asked for in
+// Policy.Idle, and forgets the flaws of such names.
+func (ws *watches) endIdleWatches() {
+	for retry.Sleep(ws.ctx, ws.idleCheckEvery()) == nil {
+		now := ws.now()
+		for _, u := range ws.ups.Load().all {
+			ws.dropIdleNeeds(u, now)
+			ws.forgetIdleFlaws(u, now)
+		}
 	}
-	failed := u.failure(u.ctx, err)
-	u.breaker.Done(now, "", failed)
-	return failed
+}
+
+// dropIdleNeeds forgets the names that neither this node nor a peer needs. An
+// old promise is revoked first: a peer that still needs it asks again at once.
+func (ws *watches) dropIdleNeeds(u *upstream, now time.Duration) {
+	var idle []string
+	var ended []*watch
+	u.mu.Lock()
+	for name, n := range u.needs.byName {
+		switch {
+		case name == allNames || n.promisedAt != 0 && now-n.promisedAt < u.policy.Idle || !ws.isIdle(u, name, now):
+		case n.promisedAt != 0:
+			u.needs.revoke(n, now)
+		case n.revokedAt == 0 || now-n.revokedAt >= promiseWithin:
+			u.needs.drop(name)
+			if idle = append(idle, name); u.watches[name] != nil {
+				ended = append(ended, u.watches[name])
+			}
+		}
+	}
+	u.mu.Unlock()
+	for _, w := range ended {
+		ws.endWatch(w)
+	}
+	for _, name := range idle { // so that the next lookup fetches it, and has it watched again
+		ws.shortenName(u, name)
+	}
+}
+
+// forgetIdleFlaws forgets the flaws of names that nobody asks for and no watch
+// follows. This node would not notice when they are mended.
+func (ws *watches) forgetIdleFlaws(u *upstream, now time.Duration) {
+	if u.merges() {
+		return // a merge has the flaws of what its parts hold
+	}
+	for _, name := range u.flaws.notedBefore(now - u.policy.Idle) {
+		if name != ofNames && u.watchOf(name) == nil && ws.isIdle(u, name, now) {
+			u.flaws.forget(name)
+		}
+	}
+}
+
+func (ws *watches) isIdle(u *upstream, name string, now time.Duration) bool {
+	key := registry.Key{Registry: u.Name, Name: name}
+	e := ws.mem.peek(key)
+	if e != nil && (u.renews(e) || now-time.Duration(e.used.Load()) < u.policy.Idle) {
+		return false
+	}
+	return !ws.subs.Follows(key)
+}
+
+// idleCheckEvery returns the pause between two checks. It is so short that no
+// watch outlives Policy.Idle by more than half.
+func (ws *watches) idleCheckEvery() time.Duration {
+	every := time.Minute
+	for _, u := range ws.ups.Load().all {
+		every = min(every, max(u.policy.Idle/2, 10*time.Millisecond))
+	}
+	return every
 }

@@ -1,0 +1,184 @@
+package cache
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+// This file derives the health of a registry from its breaker, its probes and its
+// answers, acts on changes, and describes it for operators.
+
+// reaches reports whether this node can work for others.
+func (u *upstream) reaches() bool { return u.unreached() == "" }
+
+// unreached returns why this node does not reach the registry, or "".
+func (u *upstream) unreached() string {
+	if why := u.lost.Load(); why != nil {
+		return *why
+	}
+	if s := u.breaker.Status(); s.Down() {
+		return cmp.Or(clipped(strings.TrimPrefix(s.LastError, "registry "+u.Name+": ")), errBreakerOpen.Error())
+	}
+	return ""
+}
+
+// noteState acts on the news that a registry is down or up.
+func (ws *watches) noteState(u *upstream) {
+	s := u.breaker.Status()
+	down := s.Silent()
+	if down || u.lost.Load() != nil {
+		ws.doubtList(u)
+	}
+	switch {
+	case u.prober.loggedDown.Swap(down) == down:
+	case down:
+		ws.opts.Logger.Warn("registry down", "registry", u.Name, "err", s.LastError)
+		if u.watchesUnseen() { // a watch that is not synced confirms nothing, and keeps its back-off
+			ws.endWatches(u, func(w *watch) bool { return w.synced.Load() > 0 })
+		}
+	default:
+		ws.opts.Logger.Info("registry up", "registry", u.Name)
+	}
+}
+
+// loseRegistry has the other nodes take this one's work.
+func (ws *watches) loseRegistry(u *upstream, why string) {
+	if !u.lost.CompareAndSwap(nil, &why) {
+		return
+	}
+	ws.opts.Logger.Warn("registry lost: other nodes take over if they reach it", "registry", u.Name, "err", why)
+	ws.endWatches(u, func(*watch) bool { return true })
+}
+
+const hangsReason = "it does not answer"
+
+// noteStillLost makes the failure of a probe the reason why the registry is lost,
+// if it is. The cause may change during an outage.
+func (u *upstream) noteStillLost(err *registry.UpstreamError) {
+	was := u.lost.Load()
+	if was == nil || err == nil || err.Harmless || err.NameOnly {
+		return
+	}
+	why := clipped(err.Err.Error())
+	if err.Timeout {
+		why = hangsReason
+	}
+	u.lost.CompareAndSwap(was, &why)
+}
+
+// An adapter may answer each call although nothing answers behind it: it has a
+// copy of its own, it asks a cache in between, or each name has its own server.
+// The breaker sees no failure then, but the operator must be told.
+
+// oldAnswers notes until when a registry counts as giving answers that are not
+// fresh. Without further calls nobody would notice the end of that, so it lapses.
+type oldAnswers struct {
+	until   atomic.Int64 // cache time
+	relayed atomic.Bool  // they come from a cache in between, which itself answers
+	newest  atomic.Int64 // cache time of the newest confirmation that an answer has brought; 0: none
+	status  atomic.Pointer[badStatus]
+}
+
+// noteAge notes whether the entry that a fetch has just made is old already.
+func (u *upstream) noteAge(e *entry, r *reply) {
+	if !r.copied && !r.learned {
+		u.old.newest.Store(max(u.old.newest.Load(), int64(r.confirmedAt()))) // the caller holds the order lock
+	}
+	switch {
+	case r.copied || r.watch != nil || r.learned:
+	case e.failure != nil:
+		u.old.relayed.Store(r.evidence.Relayed)
+		u.old.until.Store(int64(e.nextTry + u.policy.Recheck.Max))
+	case !r.aged() || !r.evidence.Relayed: // a cache in between may have old answers for other names only
+		u.old.until.Store(0)
+	}
+}
+
+// A badStatus is the status with which the last call of an exact source has failed.
+type badStatus struct {
+	code int
+	at   time.Duration
+}
+
+// noteStatus notes how a call of an exact source has ended.
+func (u *upstream) noteStatus(r *reply) {
+	if r.err != nil && r.err.Status != 0 {
+		u.old.status.Store(&badStatus{r.err.Status, r.received})
+	} else if u.old.status.Load() != nil {
+		u.old.status.Store(nil)
+	}
+}
+
+// backendHealth returns what is wrong behind the adapter, or "", and whether that
+// means that the registry is down.
+func (u *upstream) backendHealth(now time.Duration) (why string, down bool) {
+	if watchErr := u.watchError(); u.can.Replica && watchErr != "" {
+		return watchErr, true // only the watch of a replica talks to the registry
+	}
+	if s := u.list.newest.Load(); s != nil && len(s.names) > 0 && u.flaws.unreached(s.names) {
+		return "the server of no name can be reached", true
+	}
+	if s := u.old.status.Load(); s != nil && now-s.at < passingLasts {
+		return fmt.Sprintf("the origin has answered the last request with status %d", s.code), false
+	}
+	if now < time.Duration(u.old.until.Load()) {
+		return "its answers are not fresh when they come", !u.old.relayed.Load()
+	}
+	return "", false
+}
+
+// noAnswer reports whether an error says that a server was not reached, or that
+// the registry which names the server is down.
+func noAnswer(err *registry.UpstreamError) bool {
+	_, network := errors.AsType[net.Error](err)
+	_, unnamed := errors.AsType[*registry.LookupError](err)
+	return network || unnamed || err.Timeout || err.Status >= 502 && err.Status <= 504 || errors.Is(err, io.EOF)
+}
+
+// degraded returns everything that is wrong with the registry, for operators.
+func (u *upstream) degraded(now time.Duration) (reasons []string) {
+	say := func(format string, args ...any) {
+		reasons = append(reasons, "registry "+u.Name+fmt.Sprintf(format, args...))
+	}
+	watchErr := u.watchError()
+	backendErr, down := u.backendHealth(now)
+	switch s := u.breaker.Status(); {
+	case s.Down() && s.LastSuccess >= 0:
+		say(" down %s: %s", (now - s.Streak.Began).Round(time.Second), cmp.Or(watchErr, u.unreached()))
+	case s.Down():
+		say(" down: %s", cmp.Or(watchErr, u.unreached()))
+	case down:
+		say(" down: %s", backendErr)
+	case backendErr != "":
+		say(": %s", backendErr)
+	case !u.reaches():
+		say(" down: %s", u.unreached())
+	case watchErr != "":
+		say(": %s", watchErr)
+	}
+	if n := u.warm.lacking(); n > 0 {
+		say(": cache.memory has no room for %d of the names to keep warm", n)
+	}
+	if err := u.crowded(); err != nil {
+		say(": %v", err)
+	}
+	if why := u.fallbackReason(); why != "" {
+		say(": %s, so answers are fresh for at most %s", why, u.fallbackTTL())
+	}
+	switch n, shown := u.flaws.status(); n {
+	case 0:
+	case 1:
+		say(": what cannot be read is left out: %s", shown[0])
+	default:
+		say(": something of %d services cannot be read; the first: %s", n, shown[0])
+	}
+	return reasons
+}

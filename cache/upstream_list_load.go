@@ -1,0 +1,279 @@
+package cache
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/edgecache/edgecache/cache/internal/ratelimit"
+	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// lists load and follow the lists of names that registries have.
+type lists struct {
+	*core
+	fills   *fills
+	cluster listCluster // nil: no cluster, or one whose members share no lists
+}
+
+// followList runs the watch of a registry's list until the cache closes or a
+// reload replaces the registry.
+func (ls *lists) followList(u *upstream) {
+	watcher := u.Source.(registry.ListWatcher)
+	for fails := 0; u.ctx.Err() == nil; {
+		if in := u.breaker.RetryIn(ls.now()); in > 0 {
+			if retry.Sleep(u.ctx, in+jittered(u.policy.Recheck.Min)) != nil {
+				return
+			}
+		}
+		if ok, _ := u.breaker.Allow(ls.now()); !ok {
+			continue
+		}
+		asOf := ls.position()
+		call, meter := registry.MeterAge(u.ctx)
+		var last []string
+		emit := func(names []string) {
+			now := ls.now()
+			r := reply{asked: now, received: now}
+			r.weigh(meter.Take(), now)
+			asOf = ls.place(u, &r, asOf)
+			fails = 0
+			u.breaker.Alive(now)
+			u.list.lastError.note(nil)
+			u.list.heardAt.Store(int64(r.confirmedAt()))
+			u.list.doubted.Store(false)
+			if wasStale := u.list.calledStale.Swap(r.evidence.Stale); wasStale && !r.evidence.Stale && names == nil {
+				names = last // only now does it prove that the other names are gone
+			}
+			if names == nil && u.list.loadedBy(r.confirmedAt()) {
+				names = last
+			}
+			u.flaws.note(ofList, u.restriction())
+			ls.noteTags(u, r.confirmedAt())
+			if names != nil {
+				last = slices.Clone(names)
+				u.list.live.Store(ls.storeList(u, u.localNames(names), nil, r.confirmedAt(), asOf))
+			}
+			if u.restriction() == "" {
+				u.flaws.forgetAbsent(func(name string) bool { return u.listLacks(name, now) })
+			}
+			asOf = ls.position()
+		}
+		_, err := callSource(ls.core, u, func() (struct{}, error) { return struct{}{}, watcher.WatchList(call, emit) })
+		u.list.live.Store(false)
+		if u.ctx.Err() != nil {
+			return
+		}
+		fails++
+		u.list.lastError.note(u.watchFailed(ls.now(), err))
+		if retry.Sleep(u.ctx, backoff(u.policy.Recheck, fails)) != nil {
+			return
+		}
+	}
+}
+
+// A listLoad is a call for the list that has succeeded.
+type listLoad struct {
+	before         *nameSnapshot // the newest list when the call began
+	partial, stale bool
+	copy           *listCopy // nil: the registry has answered, and not a peer
+}
+
+// overtakenBy reports whether the watch has brought s since the call began. The
+// result of the call may be older then, and the watch would not repeat its own.
+// Between two copies, undoneBy decides.
+func (load *listLoad) overtakenBy(s *nameSnapshot) bool {
+	return s != load.before && !s.restored && (load.copy == nil || s.copy == nil)
+}
+
+// undoneBy reports whether a peer's list has other names than s and may be older:
+// the registry confirmed it earlier, or the peer lacks an invalidation that came
+// before s.
+func (u *upstream) undoneBy(s *nameSnapshot, names []string, confirmed time.Duration, asOf registry.Position) bool {
+	l := &u.list
+	if s == nil || s.restored || slices.Equal(s.names, names) {
+		return false
+	}
+	return confirmed < l.confirmedAt(s) || asOf < min(l.listedAsOf.Load(), l.lastInvalidation.Load())
+}
+
+// storeList stores a list, and reports whether it believes it. A partial or
+// stale list only adds names to those that are known, because it cannot prove
+// that any is gone. load is nil for a list of the watch. It keeps names.
+func (ls *lists) storeList(u *upstream, names []string, load *listLoad, now time.Duration, asOf registry.Position) bool {
+	l := &u.list
+	l.mu.Lock()
+	old, partial := l.newest.Load(), load != nil && load.partial
+	if load != nil {
+		if load.overtakenBy(old) || load.copy != nil && !load.copy.follows(old) && u.undoneBy(old, names, now, asOf) {
+			l.mu.Unlock()
+			return false
+		}
+		l.calledStale.Store(load.stale)
+	}
+	if (partial || l.calledStale.Load()) && old != nil {
+		names = append(names, old.names...)
+	}
+	slices.Sort(names)
+	names = slices.Compact(names)
+	if old != nil && len(old.names) > 0 && len(names) == 0 && !u.can.PushEmpty && !l.emptyLocked(u.policy.Empty, now) {
+		l.mu.Unlock()
+		return false
+	}
+	l.empties = 0
+	n := &nameSnapshot{partial: partial, loaded: load != nil, foldCase: u.can.FoldCase, confirmed: now}
+	changed := old == nil || !slices.Equal(old.names, names)
+	if load != nil {
+		n.copy = load.copy
+	}
+	if changed {
+		n.setNames(names)
+		n.index = ls.clock.Next(uint64(len(names)))
+	} else {
+		n.nameSet, n.index = old.nameSet, old.index
+	}
+	if !changed && n.copy != nil && !old.restored { // the peer's confirmation may be the older one
+		n.confirmed = max(now, u.list.confirmedAt(old))
+	}
+	l.newest.Store(n)
+	l.listedAsOf.Store(max(asOf, l.listedAsOf.Load()))
+	l.mu.Unlock()
+	if changed {
+		ls.listChanged(u, old, n)
+	}
+	return true
+}
+
+// listChanged handles a change of the list. It rechecks the names that appeared
+// or vanished, and tells the clients that follow the list.
+func (ls *lists) listChanged(u *upstream, old, n *nameSnapshot) {
+	if old != nil {
+		for _, name := range old.names {
+			if !n.has(name) {
+				ls.recheckName(u, name, true)
+			}
+		}
+		for _, name := range n.names {
+			if !old.has(name) {
+				ls.recheckName(u, name, false)
+			}
+		}
+	}
+	if old != nil && u.can.FoldCase {
+		ls.recheckSpellings(u, old, n)
+	}
+	ls.subs.NotifyList(u.Name)
+}
+
+// recheckName handles a name that appeared in a list, or is gone from it. If
+// the entry that is held says otherwise, it becomes stale and is fetched.
+func (ls *lists) recheckName(u *upstream, name string, gone bool) {
+	key := registry.Key{Registry: u.Name, Name: name}
+	ls.order.Lock()
+	held := ls.mem.peek(key)
+	if held == nil {
+		ls.mem.dropReceiptLocked(key)
+	}
+	contradicted := held != nil && (held.rec != nil) == gone
+	if contradicted || ls.flights[key] != nil {
+		ls.fills.noteChangeLocked(key, registry.Revision{})
+	}
+	if contradicted {
+		held.raise(registry.ModeSoft)
+		ls.mem.changes.Add(1)
+	}
+	ls.order.Unlock()
+	follows := ls.subs.Follows(key)
+	if contradicted && (follows || held.rec != nil) {
+		ls.fills.fetchSoon(u, name, mustFetch)
+	} else if (contradicted || held == nil) && !gone && u.keeps(name) {
+		u.warm.add(name)
+	}
+	if contradicted || held == nil {
+		ls.notices.changed(key, 0)
+	}
+	if follows && !contradicted {
+		ls.subs.Notify(key)
+	}
+}
+
+// loadFromSource loads the list, unless a load is under way, and waits for that
+// until the given cache time.
+func (ls *lists) loadFromSource(ctx context.Context, u *upstream, until time.Duration) {
+	l := &u.list
+	l.mu.Lock()
+	done, begins := l.loading, l.loading == nil
+	if begins && ls.now() < l.nextTry && (l.fails > 0 || l.empties > 0 || l.aged) {
+		l.mu.Unlock()
+		return
+	}
+	if begins {
+		done = make(chan struct{})
+		l.loading = done
+	}
+	l.mu.Unlock()
+	if begins && !ls.spawn(func() { ls.runListLoad(u, done) }) {
+		return // closed
+	}
+	ls.awaitDone(ctx, done, until)
+}
+
+func (ls *lists) runListLoad(u *upstream, done chan struct{}) {
+	if ls.parent != nil && u.heir != nil {
+		ls.loadFromParent(u, done)
+		return
+	}
+	l := &u.list
+	asOf := ls.position()
+	r, before := reply{asked: ls.now()}, l.newest.Load()
+	names, e, partial, err := ls.askList(u)
+	r.received = ls.now()
+	r.weigh(e, r.received)
+	l.mu.Lock()
+	l.loading = nil
+	if err != nil {
+		l.fails++
+		l.nextTry = ls.now() + max(backoff(u.policy.Recheck, l.fails), err.RetryAfter)
+	} else {
+		l.fails = 0
+		if l.aged = r.age > u.policy.TTL; l.aged {
+			l.nextTry = ls.now() + u.policy.TTL
+		} else if l.aged = e.Stale; l.aged {
+			l.nextTry = ls.now() + u.policy.Recheck.Min
+		}
+	}
+	l.mu.Unlock()
+	if err == nil {
+		asOf = ls.place(u, &r, asOf)
+		ls.noteTags(u, r.confirmedAt())
+		ls.storeList(u, u.localNames(names), &listLoad{before: before, partial: partial, stale: e.Stale}, r.confirmedAt(), asOf)
+	}
+	close(done)
+}
+
+// askList makes one call for the list, if the breaker allows it. It also returns
+// how old the list was already when it came.
+func (ls *lists) askList(u *upstream) (names []string, e registry.Evidence, partial bool, up *registry.UpstreamError) {
+	if up := ls.fills.awaitCall(ls.ctx, u, &ratelimit.Ticket{}, false, u.fillBudget); up != nil {
+		return nil, e, false, up
+	}
+	ctx, cancel := context.WithTimeout(ls.ctx, u.Timeout)
+	defer cancel()
+	ctx, meter := registry.MeterAge(u.pacing(ctx, &ratelimit.Ticket{}))
+	if u.list.lastInvalidation.Load() > u.list.listedAsOf.Load() {
+		ctx = ls.readThrough(ctx, u, 0)
+	}
+	names, err := callSource(ls.core, u, func() ([]string, error) { return u.Source.(registry.Lister).List(ctx) })
+	lacks := u.restriction()
+	switch partial = errors.Is(err, registry.ErrIncomplete); {
+	case partial:
+		lacks = clipped(err.Error())
+	case err != nil:
+		up = u.failure(ctx, err)
+	}
+	u.flaws.note(ofList, lacks)
+	u.breaker.Done(ls.now(), "", up)
+	return names, meter.Read(), partial, up
+}
