@@ -72,7 +72,8 @@ func (f *fence) apply(inv *registry.Invalidation, from origin) (a registry.Appli
 			}
 		}
 	}
-	if f.disk != nil && (from == originSelf || from == originPeer) && len(a.Keys) > 0 {
+	logged := from == originSelf || from == originPeer
+	if f.disk != nil && logged && len(a.Keys) > 0 {
 		directory = f.disk.store.Directory()
 		f.disk.marks.appendingLocked(position)
 	}
@@ -140,7 +141,8 @@ func (f *fence) raiseWideLocked(us *upstreams, s registry.Selector, m registry.M
 	a.Wide = append(a.Wide, s)
 	f.gens.RaiseWide(s, m, a.PositionTaken())
 	f.fills.voidWhereLocked(func(key registry.Key) bool {
-		return s.Tag != "" && (s.Key.Registry == "" || s.Key.Registry == key.Registry) || us.covers(s, key, nil)
+		inRegistry := s.Key.Registry == "" || s.Key.Registry == key.Registry
+		return s.Tag != "" && inRegistry || us.covers(s, key, nil)
 	})
 	for _, u := range us.all {
 		if s.Key.Registry == "" || s.Key.Registry == u.Name {
@@ -156,12 +158,15 @@ func (f *fence) raiseWideLocked(us *upstreams, s registry.Selector, m registry.M
 // the entry stays fresh, and confirmVersionLocked returns true.
 func (f *fence) confirmVersionLocked(us *upstreams, s registry.Selector, seen registry.Revision, position registry.Position) bool {
 	u := us.byName[s.Key.Registry]
-	if !s.ByKey() || u == nil || u.merges() || seen == (registry.Revision{}) {
+	oneEntry := s.ByKey() && u != nil && !u.merges()
+	if !oneEntry || seen == (registry.Revision{}) {
 		return false
 	}
 	held := f.mem.peek(s.Key)
-	if held == nil || held.rec == nil || held.rec.Revision != seen || u.reshaped(held) || f.flights[s.Key] != nil ||
-		f.modeOfLocked(held) > registry.ModeNone {
+	if holdsSeen := held != nil && held.rec != nil && held.rec.Revision == seen; !holdsSeen {
+		return false
+	}
+	if u.reshaped(held) || f.flights[s.Key] != nil || f.modeOfLocked(held) > registry.ModeNone {
 		return false
 	}
 	f.gens.RaiseKey(held.key, registry.ModeSoft, position)
@@ -183,8 +188,8 @@ func (f *fence) notifyFollowers(us *upstreams, inv *registry.Invalidation, told 
 	f.subs.NotifyCovered(func(parts map[string]bool, name string) bool {
 		for _, s := range inv.Selectors {
 			// The tags of a name are not known here, so a tag wakes everybody.
-			matches := s.Tag != "" || s.Covers(registry.Key{Registry: s.Key.Registry, Name: name}, nil) ||
-				len(inv.Versions) == 0 && us.coversSpelling(s, name)
+			direct := s.Tag != "" || s.Covers(registry.Key{Registry: s.Key.Registry, Name: name}, nil)
+			matches := direct || len(inv.Versions) == 0 && us.coversSpelling(s, name)
 			if matches && (parts == nil || us.within(s.Key.Registry, parts)) {
 				return true
 			}

@@ -104,8 +104,10 @@ func (c *core) placeLocked(u *upstream, r *reply, asked registry.Position) regis
 	t, e := &u.invalidations, &r.evidence
 	stamp := e.Asked.UnixMilli()
 	// A lookup through a cache in between may have brought one name alone.
-	whole := u.can.Replica && !e.Asked.IsZero() && (!e.Relayed || r.watch != nil)
-	if whole && !e.Stale && stamp != t.copy.stamp && (t.copy.stamp == 0 || r.confirmedAt() > t.copy.confirmed) {
+	oneName := e.Relayed && r.watch == nil
+	whole := u.can.Replica && !e.Asked.IsZero() && !oneName
+	newer := stamp != t.copy.stamp && (t.copy.stamp == 0 || r.confirmedAt() > t.copy.confirmed)
+	if whole && !e.Stale && newer {
 		t.copy = ownCopy{stamp, r.confirmedAt(), t.asOf(r.confirmedAt(), c.gens.Position())}
 		t.changes++
 	}

@@ -123,7 +123,8 @@ func (u *upstream) closedTo(kind registry.Kind) bool {
 // registries. One of kind tools must be asked for: its records have the names of
 // MCP servers, and would hide those.
 func (u *upstream) joins(kind registry.Kind) bool {
-	return kind == u.Kind || kind == "" && u.Kind != registry.KindTools && !u.closedTo(kind)
+	mustBeAskedFor := u.Kind == registry.KindTools || u.closedTo(kind)
+	return kind == u.Kind || kind == "" && !mustBeAskedFor
 }
 
 // merges reports whether the upstream unites others.
@@ -223,8 +224,8 @@ func isLate(err *registry.UpstreamError) bool {
 // the last one failed. If the registry has come back since that failure, the
 // owners have changed, or the name was invalidated, a fetch may begin at once.
 func (u *upstream) backingOff(e *entry, now time.Duration) bool {
-	return e != nil && e.fails > 0 && now < e.nextTry && e.flags.Load()&retryDue == 0 &&
-		e.failedAt > max(u.breaker.ClosedAt(), time.Duration(u.movedAt.Load()-1))
+	paused := e != nil && e.fails > 0 && now < e.nextTry
+	return paused && e.flags.Load()&retryDue == 0 && e.failedAt > max(u.breaker.ClosedAt(), time.Duration(u.movedAt.Load()-1))
 }
 
 // upstreams are the registries of one configuration.
@@ -309,7 +310,8 @@ func assemble(all []*upstream) *upstreams {
 		for _, part := range u.Of {
 			u.parts = append(u.parts, us.byName[part])
 		}
-		if !merged[u.Name] && !u.Kind.Closed() && (u.heir == nil || !u.heir.Aside) {
+		aside := u.Kind.Closed() || u.heir != nil && u.heir.Aside
+		if !merged[u.Name] && !aside {
 			us.order = append(us.order, u)
 		}
 	}

@@ -64,7 +64,8 @@ const hangsReason = "it does not answer"
 // if it is. The cause may change during an outage.
 func (u *upstream) noteStillLost(err *registry.UpstreamError) {
 	was := u.lost.Load()
-	if was == nil || err == nil || err.Harmless || err.NameOnly {
+	registryFailed := err != nil && !err.Harmless && !err.NameOnly
+	if was == nil || !registryFailed {
 		return
 	}
 	why := clipped(err.Err.Error())
@@ -140,7 +141,9 @@ func (u *upstream) backendHealth(now time.Duration) (why string, down bool) {
 func noAnswer(err *registry.UpstreamError) bool {
 	_, network := errors.AsType[net.Error](err)
 	_, unnamed := errors.AsType[*registry.LookupError](err)
-	return network || unnamed || err.Timeout || err.Status >= 502 && err.Status <= 504 || errors.Is(err, io.EOF)
+	connectionFailed := network || err.Timeout || errors.Is(err, io.EOF)
+	gatewayError := err.Status >= 502 && err.Status <= 504
+	return connectionFailed || gatewayError || unnamed
 }
 
 // degraded returns everything that is wrong with the registry, for operators.

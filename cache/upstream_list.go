@@ -185,7 +185,8 @@ func (u *upstream) listLacks(name string, now time.Duration) bool {
 		return false
 	}
 	s := u.list.newest.Load()
-	return s != nil && !s.partial && s.copy == nil && !s.has(name)
+	complete := s != nil && !s.partial
+	return complete && s.copy == nil && !s.has(name)
 }
 
 // lacks reports whether the list proves that a name does not exist. A list that
@@ -204,13 +205,16 @@ func (u *upstream) listAge(s *nameSnapshot, ttl, now time.Duration) (time.Durati
 	if u.heir != nil && s.copy != nil { // a leaf starts no TTL
 		ttl, sound = -1, sound && s.copy.news == u.heir.news.Load()
 	}
-	return age, (watched || age <= ttl && !l.misses(s)) && sound && l.current()
+	inTime := watched || age <= ttl && !l.misses(s)
+	return age, inTime && sound && l.current()
 }
 
 // listTTL returns how long the registry's list of names is fresh without a watch.
 func (u *upstream) listTTL() time.Duration {
 	l := &u.list
-	if u.lapsedFeed.Load() != nil || u.fellBack.Load() || l.doubted.Load() || l.lastError.String() != "" && !u.can.Local {
+	unfollowed := u.lapsedFeed.Load() != nil || u.fellBack.Load()
+	watchBroken := l.doubted.Load() || l.lastError.String() != "" && !u.can.Local
+	if unfollowed || watchBroken {
 		return min(u.policy.TTL, u.fallbackTTL())
 	}
 	return u.policy.TTL

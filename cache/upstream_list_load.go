@@ -85,7 +85,10 @@ type listLoad struct {
 // result of the call may be older then, and the watch would not repeat its own.
 // Between two copies, undoneBy decides.
 func (load *listLoad) overtakenBy(s *nameSnapshot) bool {
-	return s != load.before && !s.restored && (load.copy == nil || s.copy == nil)
+	if s == load.before || s.restored {
+		return false
+	}
+	return load.copy == nil || s.copy == nil
 }
 
 // undoneBy reports whether a peer's list has other names than s and may be older:
@@ -107,7 +110,8 @@ func (ls *lists) storeList(u *upstream, names []string, load *listLoad, now time
 	l.mu.Lock()
 	old, partial := l.newest.Load(), load != nil && load.partial
 	if load != nil {
-		if load.overtakenBy(old) || load.copy != nil && !load.copy.follows(old) && u.undoneBy(old, names, now, asOf) {
+		mayBeOlder := load.copy != nil && !load.copy.follows(old)
+		if load.overtakenBy(old) || mayBeOlder && u.undoneBy(old, names, now, asOf) {
 			l.mu.Unlock()
 			return false
 		}
@@ -118,7 +122,8 @@ func (ls *lists) storeList(u *upstream, names []string, load *listLoad, now time
 	}
 	slices.Sort(names)
 	names = slices.Compact(names)
-	if old != nil && len(old.names) > 0 && len(names) == 0 && !u.can.PushEmpty && !l.emptyLocked(u.policy.Empty, now) {
+	emptied := old != nil && len(old.names) > 0 && len(names) == 0
+	if emptied && !u.can.PushEmpty && !l.emptyLocked(u.policy.Empty, now) {
 		l.mu.Unlock()
 		return false
 	}
@@ -185,13 +190,13 @@ func (ls *lists) recheckName(u *upstream, name string, gone bool) {
 		ls.mem.changes.Add(1)
 	}
 	ls.order.Unlock()
-	follows := ls.subs.Follows(key)
+	follows, news := ls.subs.Follows(key), contradicted || held == nil
 	if contradicted && (follows || held.rec != nil) {
 		ls.fills.fetchSoon(u, name, mustFetch)
-	} else if (contradicted || held == nil) && !gone && u.keeps(name) {
+	} else if news && !gone && u.keeps(name) {
 		u.warm.add(name)
 	}
-	if contradicted || held == nil {
+	if news {
 		ls.notices.changed(key, 0)
 	}
 	if follows && !contradicted {
@@ -205,7 +210,8 @@ func (ls *lists) loadFromSource(ctx context.Context, u *upstream, until time.Dur
 	l := &u.list
 	l.mu.Lock()
 	done, begins := l.loading, l.loading == nil
-	if begins && ls.now() < l.nextTry && (l.fails > 0 || l.empties > 0 || l.aged) {
+	backsOff := l.fails > 0 || l.empties > 0 || l.aged
+	if begins && backsOff && ls.now() < l.nextTry {
 		l.mu.Unlock()
 		return
 	}

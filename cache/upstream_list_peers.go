@@ -46,7 +46,10 @@ type listCopy struct {
 
 // follows reports whether a parent has sent this list after s.
 func (cp *listCopy) follows(s *nameSnapshot) bool {
-	return cp.connection != 0 && s != nil && s.copy != nil && s.copy.connection == cp.connection
+	if s == nil || s.copy == nil {
+		return false
+	}
+	return cp.connection != 0 && s.copy.connection == cp.connection
 }
 
 // loadList gets the list from the registry or from a peer, and waits for that
@@ -161,7 +164,10 @@ func (ls *lists) copyList(u *upstream, member uint64, poll bool) bool {
 // does not share it with that peer, or does not reach it.
 func (ls *lists) listFor(r duty.ListRequest) *upstream {
 	u := ls.ups.Load().byName[r.Registry]
-	if u == nil || u.merges() || u.private() || !u.can.List || u.fingerprint != r.Fingerprint || !u.reaches() {
+	if u == nil || u.fingerprint != r.Fingerprint {
+		return nil
+	}
+	if shares := u.can.List && !u.merges() && !u.private(); !shares || !u.reaches() {
 		return nil
 	}
 	return u
@@ -174,8 +180,11 @@ func (c *Cache) FillList(ctx context.Context, r duty.ListRequest) {
 	if u == nil {
 		return
 	}
-	if list, ok := u.ownList(r, c.now()); ok && (list.Age <= r.Younger || r.Watches && list.Watched > 0) {
-		if list.Same && r.Poll || list.Fresh && (list.Same || list.Age <= r.Held) {
+	if list, ok := u.ownList(r, c.now()); ok {
+		youngEnough := list.Age <= r.Younger || r.Watches && list.Watched > 0
+		unchangedPoll := list.Same && r.Poll
+		replacesHeld := list.Fresh && (list.Same || list.Age <= r.Held)
+		if youngEnough && (unchangedPoll || replacesHeld) {
 			return
 		}
 	}
@@ -190,14 +199,18 @@ func (c *Cache) CopyList(r duty.ListRequest) (list duty.List, ok bool) {
 		return list, false
 	}
 	list, ok = u.ownList(r, c.now())
-	return list, ok && (list.Fresh || !list.Same || !r.Poll)
+	noNews := r.Poll && list.Same && !list.Fresh
+	return list, ok && !noNews
 }
 
 // ownList returns the list that the registry has given to this node. One that is
 // too long for a peer counts as none.
 func (u *upstream) ownList(r duty.ListRequest, now time.Duration) (list duty.List, ok bool) {
 	s := u.list.listed()
-	if s == nil || s.copy != nil || len(s.names) > duty.MostListNames || s.bytes > duty.MostListBytes {
+	if s == nil || s.copy != nil {
+		return list, false
+	}
+	if len(s.names) > duty.MostListNames || s.bytes > duty.MostListBytes {
 		return list, false
 	}
 	list = duty.List{Same: s.digest == r.Have, Partial: s.partial, Watched: max(u.listLeft(now), 0)}

@@ -78,6 +78,73 @@ func (p *prober) inherit(old *prober) {
 	p.loggedDown.Store(old.loggedDown.Load())
 }
 
+// decisiveLocked reports whether failed calls leave it open for too long whether
+// the registry is down, or whether it is back. Checks that fail settle that anyway.
+func (p *prober) decisiveLocked(s *breaker.Status, r Recheck, now time.Duration) bool {
+	tooSoon := now-s.Streak.Began < silentAfter || now-p.decided < max(silentAfter, r.Min)
+	if s.Streak.Failures == 0 || p.fails > 0 || tooSoon {
+		return false
+	}
+	return s.Streak.Failures > 1 && !s.Silent() || now-s.Streak.Last > 2*r.Max
+}
+
+// nameLocked returns what to ask for. A name that works is best, since it tells a
+// broken name from a broken registry. The list does too, but costs more.
+func (p *prober) nameLocked(u *upstream, s *breaker.Status, decisive bool) string {
+	failed := s.Streak.LastName
+	canList := u.can.List && s.State == breaker.Closed
+	switch others := slices.DeleteFunc(slices.Clone(p.names), func(name string) bool { return name == failed }); {
+	case len(others) > 0:
+		return others[p.fails%len(others)]
+	case u.can.Exact && (failed == "" || u.personal(failed)): // an origin gets no invented request
+		return ""
+	case u.can.Exact:
+		return failed
+	case decisive && (failed == "" || canList):
+		return ""
+	case decisive || len(p.names) > 0:
+		return failed
+	}
+	return anyName
+}
+
+// note notes how a probe ended. A call that was not made says nothing.
+func (p *prober) note(pr probe, r *reply, now time.Duration, failures uint64) (answered, down bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.busy, p.last, p.failures = false, now, failures
+	switch err := r.err; {
+	case pr.decisive: // a peer may have answered, so only the breaker knows whether the registry has
+		p.decided, p.doubted = now, 0
+		return false, err == nil || !err.Harmless
+	case err == nil || err.NameOnly:
+	case err.Harmless:
+		if isLate(err) { // the rate is used up, so the wait was not the registry's
+			p.doubted = 0
+		}
+		return false, false
+	case p.blamesRegistryLocked(pr, err):
+		p.fails++
+		p.last += err.RetryAfter
+		if down = p.fails >= lostAfterChecks; down && !pr.shared { // from here on, any call that succeeds ends the outage
+			p.fails, p.doubted = 0, 0
+		}
+		return false, down
+	}
+	p.fails, p.doubted, p.took = 0, 0, now-r.asked
+	return true, false
+}
+
+// blamesRegistryLocked reports whether a failed check counts towards the registry
+// being down. With peers, an error about one name counts too if the checks take
+// turns with enough names.
+func (p *prober) blamesRegistryLocked(pr probe, err *registry.UpstreamError) bool {
+	if pr.shared {
+		return !breaker.IsNameError(err) || len(p.names) >= lostAfterChecks
+	}
+	return noAnswer(err)
+}
+
 // probeIfDue begins a probe if one is due, and notices one that hangs. It returns
 // how soon a node without a cluster must call it again.
 func (ws *watches) probeIfDue(u *upstream, shared bool, now time.Duration) (again time.Duration) {
@@ -85,15 +152,22 @@ func (ws *watches) probeIfDue(u *upstream, shared bool, now time.Duration) (agai
 	shared = shared && !u.can.Local || u.lost.Load() != nil
 	watches, reaches := u.watchesUnseen(), u.reaches()
 	p.mu.Lock()
-	hangs := shared && p.doubted != 0 && (p.busy || s.State != breaker.Closed) && now-p.doubted >= max(lostAfter, 2*p.took)
+	overdue := p.doubted != 0 && now-p.doubted >= max(lostAfter, 2*p.took)
+	unanswered := p.busy || s.State != breaker.Closed
+	hangs := shared && overdue && unanswered
 	again = forever
 	if watches && !shared && len(p.names) > 0 {
 		again = max(s.LastSuccess, p.last) + quietFor - now
 	}
-	idle, doubtful := now-p.last, s.Failures != p.failures && (!u.can.Exact || s.Streak.Failures > 0)
-	check := reaches && (p.fails > 0 && idle >= 0 || again <= 0) ||
-		shared && (idle >= checkEvery && (watches || !reaches) || reaches && doubtful && idle >= settleEvery)
+	idle := now - p.last
+	newFailures := s.Failures != p.failures && (!u.can.Exact || s.Streak.Failures > 0)
+	repeatDue, quietTooLong := p.fails > 0 && idle >= 0, again <= 0
+	routineDue := idle >= checkEvery && (watches || !reaches)
+	afterFailure := reaches && newFailures && idle >= settleEvery
+	forItself := reaches && (repeatDue || quietTooLong)
+	forPeers := shared && (routineDue || afterFailure)
 	next := probe{decisive: p.decisiveLocked(&s, u.policy.Recheck, now), shared: shared}
+	check := forItself || forPeers
 	due := (next.decisive || check) && !p.busy
 	if due {
 		next.name = p.nameLocked(u, &s, next.decisive)
@@ -102,7 +176,7 @@ func (ws *watches) probeIfDue(u *upstream, shared bool, now time.Duration) (agai
 	if due {
 		p.busy, p.doubted = true, cmp.Or(p.doubted, now)
 	}
-	if p.busy || p.fails > 0 || s.Streak.Failures > 0 || p.loggedDown.Load() {
+	if failing := p.fails > 0 || s.Streak.Failures > 0 || p.loggedDown.Load(); failing || p.busy {
 		again = 0
 	}
 	p.mu.Unlock()
@@ -113,34 +187,6 @@ func (ws *watches) probeIfDue(u *upstream, shared bool, now time.Duration) (agai
 		ws.spawn(func() { ws.probe(u, next) })
 	}
 	return max(again, settleEvery)
-}
-
-// decisiveLocked reports whether failed calls leave it open for too long whether
-// the registry is down, or whether it is back. Checks that fail settle that anyway.
-func (p *prober) decisiveLocked(s *breaker.Status, r Recheck, now time.Duration) bool {
-	if s.Streak.Failures == 0 || p.fails > 0 || now-s.Streak.Began < silentAfter || now-p.decided < max(silentAfter, r.Min) {
-		return false
-	}
-	return s.Streak.Failures > 1 && !s.Silent() || now-s.Streak.Last > 2*r.Max
-}
-
-// nameLocked returns what to ask for. A name that works is best, since it tells a
-// broken name from a broken registry. The list does too, but costs more.
-func (p *prober) nameLocked(u *upstream, s *breaker.Status, decisive bool) string {
-	failed := s.Streak.LastName
-	switch others := slices.DeleteFunc(slices.Clone(p.names), func(name string) bool { return name == failed }); {
-	case len(others) > 0:
-		return others[p.fails%len(others)]
-	case u.can.Exact && (failed == "" || u.personal(failed)): // an origin gets no invented request
-		return ""
-	case u.can.Exact:
-		return failed
-	case decisive && (failed == "" || u.can.List && s.State == breaker.Closed):
-		return ""
-	case decisive || len(p.names) > 0:
-		return failed
-	}
-	return anyName
 }
 
 // probe asks the registry, and acts on the result.
@@ -187,31 +233,4 @@ func (ws *watches) check(u *upstream, name string) reply {
 		u.flaws.forget(name)
 	}
 	return r
-}
-
-// note notes how a probe ended. A call that was not made says nothing.
-func (p *prober) note(pr probe, r *reply, now time.Duration, failures uint64) (answered, down bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.busy, p.last, p.failures = false, now, failures
-	switch err := r.err; {
-	case pr.decisive: // a peer may have answered, so only the breaker knows whether the registry has
-		p.decided, p.doubted = now, 0
-		return false, err == nil || !err.Harmless
-	case err == nil || err.NameOnly:
-	case err.Harmless:
-		if isLate(err) { // the rate is used up, so the wait was not the registry's
-			p.doubted = 0
-		}
-		return false, false
-	case pr.shared && (!breaker.IsNameError(err) || len(p.names) >= lostAfterChecks) || !pr.shared && noAnswer(err):
-		p.fails++
-		p.last += err.RetryAfter
-		if down = p.fails >= lostAfterChecks; down && !pr.shared { // from here on, any call that succeeds ends the outage
-			p.fails, p.doubted = 0, 0
-		}
-		return false, down
-	}
-	p.fails, p.doubted, p.took = 0, 0, now-r.asked
-	return true, false
 }

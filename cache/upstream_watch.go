@@ -77,8 +77,9 @@ func (w *watch) progress(now time.Duration) (p progress, trouble string) {
 		return watchFails, trouble
 	}
 	since, synced := now-time.Duration(w.began.Load()), w.synced.Load() > 0
+	syncOverdue := !synced && w.name == allNames && since > 2*w.interval()
 	switch {
-	case w.silent.Load(), !synced && w.name == allNames && since > 2*w.interval() && !w.up.declinesWatch():
+	case w.silent.Load(), syncOverdue && !w.up.declinesWatch():
 		return watchFails, "the watch gives no sign of life"
 	case synced:
 		return watchWorks, ""
@@ -252,7 +253,8 @@ func (ws *watches) resume(all []*upstream) {
 	}
 	now := ws.now()
 	for e := range ws.mem.all() {
-		if u := byName[e.key.Registry]; u != nil && e.rec != nil && !e.disk && !ws.isIdle(u, e.key.Name, now) {
+		fetched := e.rec != nil && !e.disk
+		if u := byName[e.key.Registry]; u != nil && fetched && !ws.isIdle(u, e.key.Name, now) {
 			ws.need(u, e.key.Name)
 		}
 	}
@@ -407,8 +409,9 @@ func (ws *watches) dropIdleNeeds(u *upstream, now time.Duration) {
 	var ended []*watch
 	u.mu.Lock()
 	for name, n := range u.needs.byName {
+		promisedLately := n.promisedAt != 0 && now-n.promisedAt < u.policy.Idle
 		switch {
-		case name == allNames || n.promisedAt != 0 && now-n.promisedAt < u.policy.Idle || !ws.isIdle(u, name, now):
+		case name == allNames || promisedLately || !ws.isIdle(u, name, now):
 		case n.promisedAt != 0:
 			u.needs.revoke(n, now)
 		case n.revokedAt == 0 || now-n.revokedAt >= promiseWithin:

@@ -128,7 +128,8 @@ func (ns *needs) noteAble(g *duty.Group) (others bool) {
 	changed := others
 	for i := 0; i < len(able) && !others; i++ {
 		others = able[i].ID != ns.able[i].id
-		changed = changed || others || able[i].Term != ns.able[i].term && !able[i].Self
+		newTerm := able[i].Term != ns.able[i].term && !able[i].Self
+		changed = changed || others || newTerm
 	}
 	if !changed {
 		return false
@@ -148,8 +149,9 @@ func (ns *needs) noteAble(g *duty.Group) (others bool) {
 // node knows. A reply may be faster than the announcement of its term. A node
 // that has given up watching announces no term, and all its promises are void.
 func (n *need) progressOf(owner duty.Worker) (p progress, trouble string) {
+	replyHolds := owner.Watches && n.by.id == owner.ID && n.by.term >= owner.Term
 	switch {
-	case owner.Watches && n.by.id == owner.ID && n.by.term >= owner.Term && (owner.Reaches || n.reply == watchWorks):
+	case replyHolds && (owner.Reaches || n.reply == watchWorks):
 		return n.reply, n.refusal
 	case !owner.Reaches:
 		return watchFails, owner.Trouble
@@ -273,7 +275,9 @@ func (ws *watches) planFor(u *upstream, g *duty.Group, now time.Duration) (p pla
 	// A watch that is not synced fails while the registry is not reached, and no event
 	// tells when that ends. Nor does a cluster without duties tell when its owners change.
 	reaches := u.reaches()
-	if reaches && u.needs.cutOff || ws.opts.Cluster != nil && ws.peers.duties == nil {
+	reachedAgain := reaches && u.needs.cutOff
+	withoutDuties := ws.opts.Cluster != nil && ws.peers.duties == nil
+	if reachedAgain || withoutDuties {
 		for name := range u.needs.byName {
 			u.needs.reopen(name)
 		}
@@ -313,8 +317,10 @@ func (ws *watches) settleLocked(u *upstream, g *duty.Group, name string, now tim
 		watchHere = !final && now-n.waiting >= promiseWithin && u.reaches()
 		// A failing watch of all names goes on, to show when this node can own
 		// them again.
-		if final && w != nil && (name != allNames || own != watchFails || !u.reaches()) {
-			p.end = append(p.end, w)
+		if final && w != nil {
+			if keep := name == allNames && own == watchFails && u.reaches(); !keep {
+				p.end = append(p.end, w)
+			}
 		}
 	}
 	if watchHere && w == nil {
@@ -324,7 +330,8 @@ func (ws *watches) settleLocked(u *upstream, g *duty.Group, name string, now tim
 	if n.follow(best, trouble, now); u.needs.setShort(n, n.overdue(now) && !u.can.Local) && n.short {
 		p.shorten = append(p.shorten, name)
 	}
-	return final && (best == watchWorks || best == watchFails && n.overdue(now))
+	givenUp := best == watchFails && n.overdue(now)
+	return final && (best == watchWorks || givenUp)
 }
 
 // awaitOwner returns how far the owner's watch of a name is, and plans to ask
@@ -345,7 +352,7 @@ func (ws *watches) awaitOwner(n *need, g *duty.Group, name string, now time.Dura
 	if n.waiting == 0 || theirs == watchStarts {
 		n.waiting = now
 	}
-	if ok && owner.Reaches && owner.Watches && now >= n.nextAsk {
+	if canWatch := ok && owner.Reaches && owner.Watches; canWatch && now >= n.nextAsk {
 		n.nextAsk = now + min(max((now-n.waiting)/2, askSoonest), askLatest)
 		if p.ask == nil {
 			p.ask = map[uint64][]string{}
