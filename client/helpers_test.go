@@ -20,8 +20,8 @@ type realNode struct {
 	addr   string
 }
 
-// startNode starts a node at an address, whose port may be 0. change may edit
-// its options, or be nil.
+// startNode starts a node at an address. Its port is 0, unless the test stops the node.
+// change may edit its options, or be nil.
 func startNode(t testing.TB, addr string, users registry.Source, change func(*cache.Options, *httpd.Options, *registry.Answerer)) *realNode {
 	t.Helper()
 	co, answerer := cache.Defaults(), &registry.Answerer{}

@@ -29,7 +29,7 @@ func TestNearOutlivesItsNodes(t *testing.T) {
 	for i := range names {
 		putUser(f, fmt.Sprintf("user:%d", i), 1)
 	}
-	node := startNode(t, "127.0.0.1:0", f, nil)
+	node := startNode(t, testkit.Address(t), f, nil)
 	n := openNear[user](t, node.addr, client.NearOptions{})
 	for i := range names {
 		if err := gets(n, fmt.Sprintf("user:%d", i), 1)(); err != nil {
@@ -58,7 +58,7 @@ func TestNearOutlivesItsNodes(t *testing.T) {
 func TestNearMovesToAnotherNode(t *testing.T) {
 	f := registrytest.NewFake("users")
 	putUser(f, "user:1", 1)
-	first, second := startNode(t, "127.0.0.1:0", f, nil), startNode(t, "127.0.0.1:0", f, nil)
+	first, second := startNode(t, testkit.Address(t), f, nil), startNode(t, "127.0.0.1:0", f, nil)
 	n := openNear[user](t, first.addr+", "+second.addr, client.NearOptions{})
 	if err := gets(n, "user:1", 1)(); err != nil {
 		t.Fatal(err)
@@ -76,7 +76,7 @@ func TestNearMovesToAnotherNode(t *testing.T) {
 func TestNearOpensWithoutANode(t *testing.T) {
 	f := registrytest.NewFake("users")
 	putUser(f, "user:1", 1)
-	node := startNode(t, "127.0.0.1:0", f, nil)
+	node := startNode(t, testkit.Address(t), f, nil)
 	node.stop()
 	n := openNear[user](t, node.addr, client.NearOptions{})
 	if _, _, err := n.Get(t.Context(), "user:1"); err == nil || errors.Is(err, client.ErrNotFound) {
@@ -117,7 +117,7 @@ func TestNearOutlivesItsRegistry(t *testing.T) {
 func TestNearAgeIsBounded(t *testing.T) {
 	f := registrytest.NewFake("users")
 	putUser(f, "user:1", 1)
-	node := startNode(t, "127.0.0.1:0", f, nil)
+	node := startNode(t, testkit.Address(t), f, nil)
 	n := openNear[user](t, node.addr, client.NearOptions{MaxAge: 300 * time.Millisecond})
 	if err := gets(n, "user:1", 1)(); err != nil {
 		t.Fatal(err)

@@ -116,7 +116,7 @@ func TestNearReadsItsOwnWritesFromAnotherNode(t *testing.T) {
 	w := registrytest.NewFakeWriter("users")
 	put(w.Fake, "set", "old")
 	put(w.Fake, "deleted", "old")
-	first, second := startNode(t, "127.0.0.1:0", w, patient), startNode(t, "127.0.0.1:0", w, patient)
+	first, second := startNode(t, testkit.Address(t), w, patient), startNode(t, "127.0.0.1:0", w, patient)
 	other := openNear[string](t, second.addr, client.NearOptions{})
 	reads(t, other, "set", "old")
 	reads(t, other, "deleted", "old")

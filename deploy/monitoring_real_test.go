@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -35,10 +34,7 @@ func write(t *testing.T, path, text string) string {
 // serveRegistry serves a registry that has every service. end ends it and its connections.
 func serveRegistry(t *testing.T, address string) (end func()) {
 	t.Helper()
-	l, err := net.Listen("tcp", address)
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testkit.Listen(t, address)
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		fmt.Fprintf(w, `{"name": %q, "instances": [{"id": "one", "address": "10.0.0.1", "port": 80}]}`, r.URL.Path[1:])

@@ -109,17 +109,11 @@ func (n *node) fail() {
 // serveDNS starts another server on UDP and TCP, and returns its address.
 func serveDNS(t testing.TB, handler miekg.HandlerFunc) string {
 	t.Helper()
-	var tcp net.Listener
-	var udp net.PacketConn
-	testkit.Eventually(t, "a port is free for both", func() (err error) {
-		if tcp, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
-			return err
-		}
-		if udp, err = net.ListenPacket("udp", tcp.Addr().String()); err != nil {
-			_ = tcp.Close()
-		}
-		return err
-	})
+	tcp := testkit.Listen(t, testkit.Address(t))
+	udp, err := net.ListenPacket("udp", tcp.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, s := range []*miekg.Server{{Listener: tcp}, {PacketConn: udp}} {
 		started := make(chan struct{})
 		s.Handler, s.NotifyStartedFunc = handler, func() { close(started) }

@@ -112,7 +112,7 @@ func TestTheCommandsOfAClient(t *testing.T) {
 			}
 		})
 	}
-	code, _, errs := command(t, "status", "--address", "127.0.0.1:"+testkit.Ports(t, 1)[0])
+	code, _, errs := command(t, "status", "--address", testkit.Address(t))
 	if code != 1 || !strings.Contains(errs, "edgecache serve") {
 		t.Errorf("without a node: %d %s", code, errs)
 	}

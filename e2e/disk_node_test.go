@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -111,7 +110,7 @@ type ledger struct {
 
 func newLedger(t *testing.T) *ledger {
 	t.Helper()
-	l := &ledger{t: t, address: "127.0.0.1:" + testkit.Ports(t, 1)[0], began: time.Now()}
+	l := &ledger{t: t, address: testkit.Address(t), began: time.Now()}
 	l.up()
 	t.Cleanup(l.down)
 	return l
@@ -120,11 +119,7 @@ func newLedger(t *testing.T) *ledger {
 // up starts the registry, always on the same address.
 func (l *ledger) up() {
 	l.t.Helper()
-	var listener net.Listener
-	testkit.Eventually(l.t, "the registry listens", func() (err error) { // a child that is just starting may hold the old listener
-		listener, err = net.Listen("tcp", l.address)
-		return err
-	})
+	listener := testkit.Listen(l.t, l.address)
 	server := &http.Server{Handler: l}
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net"
 	"net/http"
 	"path/filepath"
 	"slices"
@@ -68,10 +67,7 @@ type webOrigin struct {
 }
 
 func (o *webOrigin) up() {
-	l, err := net.Listen("tcp", o.address)
-	if err != nil {
-		o.t.Fatal(err)
-	}
+	l := testkit.Listen(o.t, o.address)
 	server := &http.Server{Handler: o.ServeMux}
 	o.server = server
 	o.served.Go(func() { _ = server.Serve(l) }) // it ends with an error when the server is closed
@@ -86,18 +82,18 @@ func (o *webOrigin) down() {
 // their configuration.
 func startMirrors(t *testing.T, nodes int, sections object) *mirrored {
 	transport := &http.Transport{MaxIdleConnsPerHost: 16, DisableCompression: true}
-	m := &mirrored{t: t, origin: &webOrigin{ServeMux: http.NewServeMux(), t: t, address: loopbackAddress(t)}, client: &http.Client{
+	m := &mirrored{t: t, origin: &webOrigin{ServeMux: http.NewServeMux(), t: t, address: testkit.Address(t)}, client: &http.Client{
 		Transport: transport, Timeout: 2 * deadline, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}}
 	m.origin.up()
 	t.Cleanup(m.origin.down)
-	m.members, m.peers = nodes, loopbackAddress(t)
+	m.members, m.peers = nodes, testkit.Address(t)
 	for i := range nodes {
 		n := &mirrorNode{mirrors: map[string]string{}}
 		config := m.configuration(fmt.Sprint("edge-", i+1), n)
 		if maps.Copy(config, sections); nodes > 1 {
-			gossip := object{"peer_listen": m.peers, "listen": loopbackAddress(t), "join": []string{m.peers}}
+			gossip := object{"peer_listen": m.peers, "listen": testkit.Address(t), "join": []string{m.peers}}
 			if i > 0 {
-				gossip["peer_listen"] = loopbackAddress(t)
+				gossip["peer_listen"] = testkit.Address(t)
 			}
 			config["gossip"] = gossip
 		}
@@ -132,8 +128,6 @@ func (m *mirrored) addLeaf() {
 	m.awaitNodes()
 }
 
-func loopbackAddress(t *testing.T) string { return "127.0.0.1:" + testkit.Ports(t, 1)[0] }
-
 func (m *mirrored) configuration(name string, n *mirrorNode) object {
 	token := func(name, secret string, scopes ...string) object {
 		return object{"name": name, "sha256": fmt.Sprintf("%x", sha256.Sum256([]byte(secret))), "scopes": scopes}
@@ -146,15 +140,15 @@ func (m *mirrored) configuration(name string, n *mirrorNode) object {
 		delegated: {"token_file": "token", "headers": object{"Host": "mirror.example"}}}
 	var registries []object
 	for _, mirror := range mirrorNames {
-		n.mirrors[mirror] = loopbackAddress(m.t)
+		n.mirrors[mirror] = testkit.Address(m.t)
 		entry := object{"name": mirror, "type": "http", "address": "http://" + m.origin.address, "listen": n.mirrors[mirror], "rate": 0,
 			"vary": []string{"Accept", "X-Tenant"}, "forward": []string{"X-Request", "X-Trace"}, "max_body": fmt.Sprint(mirrorMaxBody>>10, "KiB"),
 			"rules": []object{{"path": "/stamped/ruled/*", "ttl": "1h"}, {"path": "/subjects*", "ttl": "1h", "invalidate": []string{"/subjects"}}}}
 		maps.Copy(entry, own[mirror])
 		registries = append(registries, entry)
 	}
-	return object{"node": object{"name": name}, "store": object{"min_free": "0%"}, "admin": object{"listen": loopbackAddress(m.t)}, "registries": registries,
-		"http": object{"listen": loopbackAddress(m.t), "drain": "0s", "timeout": "30s", "tokens": tokens}}
+	return object{"node": object{"name": name}, "store": object{"min_free": "0%"}, "admin": object{"listen": testkit.Address(m.t)}, "registries": registries,
+		"http": object{"listen": testkit.Address(m.t), "drain": "0s", "timeout": "30s", "tokens": tokens}}
 }
 
 func (m *mirrored) awaitNodes() {

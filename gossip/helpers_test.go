@@ -40,9 +40,9 @@ type member struct {
 }
 
 func newMember(t testing.TB, name string, fake *registrytest.Fake, change func(*gossip.Options)) *member {
-	ports := testkit.Ports(t, 1) // for as long as the test runs, since a restart listens at the same address
 	o := gossip.Defaults()
-	o.PeerListen, o.Listen, o.Name, o.ReadyAfter = "127.0.0.1:"+ports[0], "127.0.0.1:0", name, time.Minute
+	// The others go on calling a member that has stopped, and a restart listens at the same addresses.
+	o.PeerListen, o.Listen, o.Name, o.ReadyAfter = testkit.Address(t), testkit.Address(t), name, time.Minute
 	if change != nil {
 		change(&o)
 	}

@@ -147,7 +147,7 @@ func TestAProgramSeesItsOwnWritesBeforeTheNodeDoes(t *testing.T) {
 	t.Parallel()
 	etcd := startEtcd(t)
 	register(t, etcd, serviceOf("greeter", "1", 1, 2))
-	between := relay.Start(t, "127.0.0.1:"+testkit.Ports(t, 1)[0], etcd.address)
+	between := relay.Start(t, testkit.Address(t), etcd.address)
 	r := open(t, etcd, startBefore(t, &etcdServer{address: between.Address}, "").address)
 	w := watch(t, r, registry.WatchService("greeter"))
 	between.Set(relay.Dead)

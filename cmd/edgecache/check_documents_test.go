@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/internal/testkit"
-	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
 // documentedYAML returns each YAML block of the manual, by its place, and the
@@ -64,10 +63,7 @@ func harmless(text, dead string) string {
 // manual to `check` and to `serve`, even if it is no configuration. Both must
 // say the same.
 func TestCheckSaysOfTheDocumentsWhatServeWould(t *testing.T) {
-	ports, err := registrytest.FreePorts(1)
-	if err != nil {
-		t.Fatal(err)
-	}
+	ports := testkit.Ports(t, 1)
 	examples, err := filepath.Abs("../../wasm-examples")
 	if err != nil {
 		t.Fatal(err)

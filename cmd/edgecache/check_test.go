@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/internal/testkit"
-	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
 func TestCheckPrintsTheEffectiveConfigurationWithoutSecrets(t *testing.T) {
@@ -73,10 +72,7 @@ registries: [{name: files, type: file, path: DIR/web.yaml}]
 	if err != nil {
 		t.Fatal(err)
 	}
-	ports, err := registrytest.FreePorts(1)
-	if err != nil {
-		t.Fatal(err)
-	}
+	ports := testkit.Ports(t, 1)
 	testkit.WriteFile(t, config, strings.Replace(string(text), "PORT", ports[0], 1))
 	s := startServe(t, "--config", config, "--set", "node.data_dir="+filepath.Join(filepath.Dir(config), "data"))
 	var stdout, stderr bytes.Buffer

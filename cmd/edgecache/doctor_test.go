@@ -18,7 +18,6 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/testkit"
-	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
 // portsFile is the configuration of a node with fixed ports, HTTP, ADMIN, PEER
@@ -35,10 +34,7 @@ const oneFile = "registries: [{name: files, type: file, path: DIR/web.yaml}]\n"
 func withPorts(t *testing.T, text string) (config string, ports map[string]string) {
 	t.Helper()
 	names := []string{"HTTP", "ADMIN", "PEER", "GOSSIP", "OTHER"}
-	free, err := registrytest.FreePorts(len(names))
-	if err != nil {
-		t.Fatal(err)
-	}
+	free := testkit.Ports(t, len(names))
 	ports = map[string]string{}
 	for i, name := range names {
 		text, ports[name] = strings.ReplaceAll(text, name, free[i]), free[i]

@@ -152,9 +152,7 @@ func TestExitCodesAndHints(t *testing.T) {
 			t.Errorf("%q = %d, %q; want %d with %q", tc.args, code, errs, tc.code, tc.want)
 		}
 	}
-	closed := httptest.NewServer(nil)
-	closed.Close()
-	if code, _, errs := command(t, closed.URL, "status"); code != 1 || !strings.Contains(errs, "is `edgecache serve` running") {
+	if code, _, errs := command(t, deadURL(t), "status"); code != 1 || !strings.Contains(errs, "is `edgecache serve` running") {
 		t.Errorf("status of a node that is not there = %d, %q", code, errs)
 	}
 }

@@ -73,7 +73,7 @@ func (s *served) post(path, body string) (status int, answer string) {
 // configuration of a node that uses it.
 func outage(t *testing.T) (upstream *consultest.Server, config string) {
 	t.Helper()
-	upstream = consultest.New("127.0.0.1:0")
+	upstream = consultest.New(testkit.Address(t))
 	for _, name := range []string{"web", "api", "mail"} {
 		upstream.Put(consultest.Instance{ID: name + "-1", Name: name, Address: "10.0.0.1", Port: 80})
 	}

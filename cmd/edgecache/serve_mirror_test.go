@@ -4,19 +4,19 @@ import (
 	"bytes"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 func TestAnOriginIsMirroredWithoutAFileAndAfterARestart(t *testing.T) {
 	t.Chdir(t.TempDir())
-	origin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	origin := testkit.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		io.WriteString(w, r.RequestURI+" for "+r.Header.Get("Authorization"))
 	}))
-	defer origin.Close()
 	for range 2 {
 		s := startServe(t, "--origin", origin.URL+"/v2", "--listen", "127.0.0.1:0", "--set", "registries.origin.credentials=separate",
 			"--set", "http.listen=127.0.0.1:0", "--set", "admin.listen=127.0.0.1:0", "--set", "http.drain=0s", "--set", "store.min_free=0%")

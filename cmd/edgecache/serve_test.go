@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/testkit"
-	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
 const (
@@ -113,11 +112,7 @@ func (s *served) request(method, url string) (status int, body string) {
 // deadURL returns a URL with a port where nobody listens.
 func deadURL(t *testing.T) string {
 	t.Helper()
-	ports, err := registrytest.FreePorts(1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return "http://127.0.0.1:" + ports[0]
+	return "http://" + testkit.Address(t)
 }
 
 func TestServeAnswersLookupsAndDrains(t *testing.T) {

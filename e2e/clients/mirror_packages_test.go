@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -90,7 +89,7 @@ func startNpmRegistry(t *testing.T) (url string, stop func()) {
 		Versions json.RawMessage                  `json:"versions"`
 		Archives map[string]struct{ Data []byte } `json:"_attachments"`
 	}
-	origin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	origin := testkit.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		mu.Lock()
 		defer mu.Unlock()
 		_, file, _ := strings.Cut(r.URL.Path, "/-/")
@@ -105,7 +104,6 @@ func startNpmRegistry(t *testing.T) (url string, stop func()) {
 			http.NotFound(w, r)
 		}
 	}))
-	t.Cleanup(origin.Close)
 	return origin.URL, origin.Close
 }
 

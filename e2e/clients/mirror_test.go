@@ -112,14 +112,13 @@ func testdata(t *testing.T, name string) string {
 // static starts an origin that has these bodies at these raw paths, and says nothing
 // about caching.
 func static(t *testing.T, bodies map[string]string) *httptest.Server {
-	origin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	origin := testkit.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if body, ok := bodies[r.URL.EscapedPath()]; ok {
 			fmt.Fprint(w, body)
 		} else {
 			http.NotFound(w, r)
 		}
 	}))
-	t.Cleanup(origin.Close)
 	return origin
 }
 
@@ -129,7 +128,7 @@ func TestConfluentsClientThroughAMirror(t *testing.T) {
 	t.Parallel()
 	python, env := testkit.Installed(t, "mcp-sdk", "bin", "python"), []string{"PYTHONPATH=" + testkit.Installed(t, "schema-client")}
 	var registered atomic.Bool
-	origin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	origin := testkit.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		const subject, version = "/subjects/shop%2Forders-value/versions", `{"subject": "shop/orders-value", "id": 1, "version": 1, "schema": "\"string\""}`
 		w.Header().Set("Content-Type", "application/vnd.schemaregistry.v1+json")
 		switch path := r.URL.EscapedPath(); {
@@ -145,7 +144,6 @@ func TestConfluentsClientThroughAMirror(t *testing.T) {
 			fmt.Fprint(w, `{"error_code": 40401, "message": "Subject not found."}`)
 		}
 	}))
-	defer origin.Close()
 	m := startMirror(t, origin.URL, `rules: [{path: "/schemas/ids/*", ttl: 24h}, {path: "/subjects*", ttl: 1h, invalidate: [/subjects]}]`)
 	run := func(what string) string {
 		return client(t, nil, env, python, testdata(t, "mirror_schemas.py"), what, m.url)

@@ -12,7 +12,7 @@ import (
 const deadline = testkit.Patience
 
 // freeAddress returns an address of the loopback that nobody listens on.
-func freeAddress(t *testing.T) string { return "127.0.0.1:" + testkit.Ports(t, 1)[0] }
+func freeAddress(t *testing.T) string { return testkit.Address(t) }
 
 // serve runs a web server until the test ends, and returns its address.
 func serve(t *testing.T, handler http.HandlerFunc) string {

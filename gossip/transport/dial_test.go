@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/gossip/transport"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 func TestDialOfStrangers(t *testing.T) {
@@ -32,9 +33,7 @@ func TestDialOfStrangers(t *testing.T) {
 			t.Errorf("%s: %v, want %v", name, err, transport.ErrStranger)
 		}
 	}
-	dead := listen(t)
-	dead.Close()
-	if err := dial(t, n, dead.Addr().String()); !errors.Is(err, syscall.ECONNREFUSED) {
+	if err := dial(t, n, testkit.Address(t)); !errors.Is(err, syscall.ECONNREFUSED) {
 		t.Errorf("dead port: %v, want %v", err, syscall.ECONNREFUSED)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)

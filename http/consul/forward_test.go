@@ -399,14 +399,13 @@ func TestConsulKnowsMachinesWithoutServices(t *testing.T) {
 // Services of an agent are known to that agent alone, so another one must not get
 // requests about them.
 func TestRequestsGoToTheFirstConsulThatIsThere(t *testing.T) {
-	down, up := httptest.NewServer(nil), httptest.NewServer(http.HandlerFunc(repeat))
+	down, up := "http://"+testkit.Address(t), httptest.NewServer(http.HandlerFunc(repeat))
 	defer up.Close()
-	down.Close()
-	n := inFrontOf(t, nil, down.URL, up.URL)
+	n := inFrontOf(t, nil, down, up.URL)
 	if status, said := send(t, n, "PUT /v1/kv/a", "value"); status != 200 || !strings.Contains(said, "value") {
 		t.Errorf("got %d %s", status, said)
 	}
-	if status, said := send(t, n, "GET /v1/agent/services", ""); status != 500 || !strings.Contains(said, "Consul does not answer: "+down.URL) {
+	if status, said := send(t, n, "GET /v1/agent/services", ""); status != 500 || !strings.Contains(said, "Consul does not answer: "+down) {
 		t.Errorf("got %d %s", status, said)
 	}
 }

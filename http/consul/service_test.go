@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http/httptest"
 	"net/url"
 	"reflect"
 	"strings"
@@ -23,7 +22,7 @@ import (
 // server returns a Consul with two services.
 func server(t testing.TB) *consultest.Server {
 	t.Helper()
-	s := consultest.New("127.0.0.1:0")
+	s := consultest.New(testkit.Address(t))
 	if err := s.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -218,9 +217,7 @@ func TestContract(t *testing.T) {
 	for _, path := range []string{"/v1/catalog/datacenters", "/v1/agent/self", "/v1/agent/host", "/v1/status/leader", "/v1/status/peers"} {
 		rows = append(rows, facetest.Row{Node: n, Target: path, Status: 200})
 	}
-	gone := httptest.NewServer(nil)
-	gone.Close()
-	rows = append(rows, facetest.Row{Node: inFrontOf(t, nil, gone.URL), Target: "/v1/agent/self", Status: 500})
+	rows = append(rows, facetest.Row{Node: inFrontOf(t, nil, "http://"+testkit.Address(t)), Target: "/v1/agent/self", Status: 500})
 	facetest.Contract(t, "../../docs/openapi.yaml", "consul", rows)
 }
 

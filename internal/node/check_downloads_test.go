@@ -2,17 +2,16 @@ package node
 
 import (
 	"fmt"
-	"net/http/httptest"
 	"strings"
 	"testing"
 
 	"github.com/edgecache/edgecache/internal/plugin/artifact"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/internal/testkit/ociregistry"
 )
 
 func TestCheckNeedsNoNetwork(t *testing.T) {
-	server := httptest.NewServer(&ociregistry.Registry{})
-	defer server.Close()
+	server := testkit.NewServer(t, &ociregistry.Registry{})
 	host := server.Listener.Addr().String()
 	push := func(name string) string {
 		b, err := artifact.Read("builtin:"+name, "")

@@ -46,7 +46,7 @@ func (f *fleetNode) restart(t *testing.T, text string) {
 
 func TestTheLeaseOfAMemberThatHasLeftIsOutwaitedAlsoAfterARestart(t *testing.T) {
 	t.Parallel()
-	first := openFleetNode(t, "first", noTokens+"gossip: {peer_listen: \"127.0.0.1:0\", lease: 5m}\n")
+	first := openFleetNode(t, "first", noTokens+fmt.Sprintf("gossip: {peer_listen: %q, lease: 5m}\n", testkit.Address(t)))
 	const short = noTokens + "gossip: {peer_listen: \"127.0.0.1:0\", lease: 5s, join: [%q]}\n"
 	config := fmt.Sprintf(short, first.Addrs().Peer)
 	heir := openFleetNode(t, "heir", config)
@@ -65,7 +65,7 @@ func TestTheLeaseOfAMemberThatHasLeftIsOutwaitedAlsoAfterARestart(t *testing.T) 
 func TestALeafKeepsItsOutboxOnDiskAndIsOutwaitedWhenItIsCutOff(t *testing.T) {
 	t.Parallel()
 	member := openFleetNode(t, "member", noTokens+"gossip: {peer_listen: \"127.0.0.1:0\", lease: 5s}\n")
-	nowhere, near := "parent: {address: [\"127.0.0.1:"+testkit.Ports(t, 1)[0]+"\"]}\n", fmt.Sprintf("parent: {address: [%q]}\n", member.Addrs().Peer)
+	nowhere, near := fmt.Sprintf("parent: {address: [%q]}\n", testkit.Address(t)), fmt.Sprintf("parent: {address: [%q]}\n", member.Addrs().Peer)
 	leaf := openFleetNode(t, "leaf", noTokens+nowhere)
 	if c := leaf.invalidate(t, client.InvalidateOptions{}); !c.Done || !slices.Equal(c.Pending, []string{registry.PendingMembers}) {
 		t.Errorf("without a parent: %+v", c)

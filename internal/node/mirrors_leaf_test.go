@@ -26,7 +26,7 @@ type storeOrigin struct {
 
 func newStoreOrigin(t *testing.T) *storeOrigin {
 	o := &storeOrigin{value: "one"}
-	o.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	o.Server = testkit.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		o.mu.Lock()
 		defer o.mu.Unlock()
@@ -38,7 +38,6 @@ func newStoreOrigin(t *testing.T) *storeOrigin {
 		w.Header().Set("Cache-Control", r.URL.RawQuery)
 		io.WriteString(w, strings.Join(strings.Fields(o.value+" "+r.Header.Get("Accept-Language")+" "+r.Header.Get("Authorization")), " "))
 	}))
-	t.Cleanup(o.Close)
 	return o
 }
 
@@ -103,9 +102,10 @@ func TestALeafServesTheMirrorOfItsParent(t *testing.T) {
 	ports := func(tokens ...string) string {
 		return fmt.Sprintf("http: {listen: \"127.0.0.1:0\", drain: 0s, tokens: [%s]}\n", strings.Join(tokens, ", "))
 	}
+	peer := testkit.Address(t)
 	member := func(keys string) string {
 		return ports(all, token("reader", "scopes: [read], read: [api]"), token("narrow", "scopes: [read], read: [\"api/a*\"]")) +
-			fmt.Sprintf("gossip: {peer_listen: \"127.0.0.1:0\", tls: {cert: %s, key: %s, ca: %s}}\n", cert.CertFile, cert.KeyFile, ca.CertFile) +
+			fmt.Sprintf("gossip: {peer_listen: %q, tls: {cert: %s, key: %s, ca: %s}}\n", peer, cert.CertFile, cert.KeyFile, ca.CertFile) +
 			fmt.Sprintf("registries: [{name: other, type: httpjson, address: %q, path: \"/{name}\"}, {name: api, type: http, address: %[1]q, listen: \"127.0.0.1:0\", vary: [Accept-Language], %s}]\n", origin.URL, keys)
 	}
 	hub := openFleetNode(t, "hub", member(`credentials: separate, rules: [{path: "/a", invalidate: [/b]}]`))

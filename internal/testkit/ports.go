@@ -31,14 +31,32 @@ var owned struct {
 	beside     map[int]bool // the ports that FreePortWith has given out, and the first ones of their blocks
 }
 
-// Ports is [FreePorts] for a test.
+// Ports reserves ports of the loopback until the test ends. It is for a server whose
+// port must be known beforehand or outlast a restart; any other server binds port 0.
+// On Linux the ports also stay bound, so that the system gives them to no other TCP
+// socket, whatever its range of ephemeral ports is.
 func Ports(t testing.TB, n int) []string {
 	t.Helper()
 	ports, err := FreePorts(n)
 	if err != nil {
 		t.Fatal(err)
 	}
+	for _, port := range ports {
+		number, _ := strconv.Atoi(port) // it was made of a number
+		release, err := hold(number)
+		if err != nil {
+			t.Fatalf("reserving port %s: %v", port, err)
+		}
+		t.Cleanup(func() { _ = release() }) // the socket has carried nothing
+	}
 	return ports
+}
+
+// Address returns an address with a port from [Ports]. Nobody listens there unless
+// the test does.
+func Address(t testing.TB) string {
+	t.Helper()
+	return "127.0.0.1:" + Ports(t, 1)[0]
 }
 
 // FreePorts returns ports of the loopback that are free for TCP and UDP. No other

@@ -10,13 +10,14 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"net"
 	"net/http"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // An Issuer signs tokens, and serves its discovery document and its keys on
@@ -37,7 +38,7 @@ func New(tb testing.TB) *Issuer {
 	tb.Helper()
 	i := &Issuer{}
 	i.Rotate(tb)
-	i.listen(tb, "127.0.0.1:0")
+	i.listen(tb, testkit.Address(tb))
 	tb.Cleanup(func() { i.Down() })
 	return i
 }
@@ -83,10 +84,7 @@ func (i *Issuer) Up(tb testing.TB) {
 
 func (i *Issuer) listen(tb testing.TB, address string) {
 	tb.Helper()
-	l, err := net.Listen("tcp", address)
-	if err != nil {
-		tb.Fatal(err)
-	}
+	l := testkit.Listen(tb, address)
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	i.URL = "http://" + l.Addr().String()

@@ -7,7 +7,6 @@ import (
 	"io"
 	"log/slog"
 	"maps"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -21,6 +20,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/plugins/adapter"
 	"github.com/edgecache/edgecache/plugins/guest"
@@ -43,19 +43,14 @@ type echoServer struct {
 }
 
 func newEchoServer(t testing.TB) *echoServer {
-	s := &echoServer{t: t, address: "127.0.0.1:0", records: map[string][]byte{}}
+	s := &echoServer{t: t, address: testkit.Address(t), records: map[string][]byte{}}
 	s.start()
 	return s
 }
 
 // start makes the server listen, at the same address as before.
 func (s *echoServer) start() {
-	listener, err := net.Listen("tcp", s.address)
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	s.address = listener.Addr().String()
-	s.server = &httptest.Server{Listener: listener, Config: &http.Server{Handler: s}}
+	s.server = &httptest.Server{Listener: testkit.Listen(s.t, s.address), Config: &http.Server{Handler: s}}
 	s.server.Start()
 }
 

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/a2a"
 	"github.com/edgecache/edgecache/registry/registrytest"
@@ -38,12 +39,8 @@ type gateway struct {
 }
 
 func openUpstream(t testing.TB) registrytest.Upstream {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	g := &gateway{t: t, addr: l.Addr().String(), agents: map[string]string{}}
-	g.start(l)
+	g := &gateway{t: t, addr: testkit.Address(t), agents: map[string]string{}}
+	g.start()
 	source, err := a2a.New(a2a.Options{
 		Name: "reg", Catalogs: registry.Strings{"http://" + g.addr}, Allow: registry.Strings{"http://" + g.addr},
 		Poll: time.Nanosecond, Timeout: 5 * time.Second, Documents: true,
@@ -66,7 +63,7 @@ func openUpstream(t testing.TB) registrytest.Upstream {
 			g.set("")
 			if stopped {
 				stopped = false
-				g.restart()
+				g.start()
 			}
 		},
 		Rewind: func() { g.set("rewind") },
@@ -79,9 +76,9 @@ func openUpstream(t testing.TB) registrytest.Upstream {
 	}
 }
 
-func (g *gateway) start(l net.Listener) {
+func (g *gateway) start() {
 	g.unhang = make(chan struct{})
-	g.http = &httptest.Server{Listener: l, Config: &http.Server{Handler: g, ErrorLog: quiet}}
+	g.http = &httptest.Server{Listener: testkit.Listen(g.t, g.addr), Config: &http.Server{Handler: g, ErrorLog: quiet}}
 	g.http.Start()
 }
 
@@ -89,16 +86,6 @@ func (g *gateway) stop() {
 	close(g.unhang)
 	g.http.CloseClientConnections()
 	g.http.Close()
-}
-
-func (g *gateway) restart() {
-	for range 100 {
-		if l, err := net.Listen("tcp", g.addr); err == nil {
-			g.start(l)
-			return
-		}
-	}
-	g.t.Fatalf("%s cannot be listened on again", g.addr)
 }
 
 func (g *gateway) set(mode string) {

@@ -16,7 +16,7 @@ func TestTwoSourcesLeaveARealAgentToOtherProgramsToo(t *testing.T) {
 	t.Parallel()
 	const services = 150
 	a := startAgent(t)
-	p := &proxy{t: t, to: a.HTTP, addr: "127.0.0.1:0"}
+	p := &proxy{t: t, to: a.HTTP, addr: testkit.Address(t)}
 	p.start()
 	defer p.cut()
 	name := func(n int) string { return fmt.Sprintf("s%d", n) }

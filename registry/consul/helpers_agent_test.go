@@ -175,13 +175,9 @@ type proxy struct {
 }
 
 func (p *proxy) start() {
-	l, err := net.Listen("tcp", p.addr)
-	if err != nil {
-		p.t.Error(err)
-		return
-	}
+	l := testkit.Listen(p.t, p.addr)
 	p.mu.Lock()
-	p.l, p.addr, p.conns = l, l.Addr().String(), map[net.Conn]bool{}
+	p.l, p.conns = l, map[net.Conn]bool{}
 	p.mu.Unlock()
 	p.running.Go(func() {
 		for {

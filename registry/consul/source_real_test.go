@@ -32,7 +32,7 @@ func TestConformsOverRealConsul(t *testing.T) {
 	a := startAgent(t)
 	registrytest.Run(t, registrytest.Harness{Deadline: 30 * time.Second, Alive: 3 * time.Second, Open: func(t testing.TB) registrytest.Upstream {
 		a.clear()
-		p := &proxy{t: t, to: a.HTTP, addr: "127.0.0.1:0"}
+		p := &proxy{t: t, to: a.HTTP, addr: testkit.Address(t)}
 		p.start()
 		o := a.options()
 		o.Address, o.Wait, o.Documents = registry.Strings{"http://" + p.addr}, time.Second, true

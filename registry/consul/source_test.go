@@ -26,7 +26,7 @@ const deadline = 30 * time.Second
 
 func startServer(t testing.TB) *consultest.Server {
 	t.Helper()
-	s := consultest.New("127.0.0.1:0")
+	s := consultest.New(testkit.Address(t))
 	if err := s.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -85,7 +85,7 @@ func TestConformsOverServerInMemory(t *testing.T) {
 }
 
 func openMemory(t testing.TB, documents bool) registrytest.Upstream {
-	m := memory{consultest.New("127.0.0.1:0")}
+	m := memory{consultest.New(testkit.Address(t))}
 	if err := m.Start(); err != nil {
 		t.Fatal(err)
 	}

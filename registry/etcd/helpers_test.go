@@ -24,7 +24,6 @@ import (
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/etcd"
-	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
 // patience is how long a test waits for something that should take milliseconds.
@@ -226,11 +225,7 @@ type way struct {
 
 func wayTo(t testing.TB, s *server) *way {
 	t.Helper()
-	ports, err := registrytest.FreePorts(1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	w := &way{t: t, to: strings.TrimPrefix(s.client, "http://"), port: ports[0]}
+	w := &way{t: t, to: strings.TrimPrefix(s.client, "http://"), port: testkit.Ports(t, 1)[0]}
 	w.open()
 	t.Cleanup(w.close)
 	return w
@@ -240,10 +235,7 @@ func (w *way) address() string { return "127.0.0.1:" + w.port }
 
 func (w *way) open() {
 	w.t.Helper()
-	l, err := net.Listen("tcp", w.address())
-	if err != nil {
-		w.t.Fatal(err)
-	}
+	l := testkit.Listen(w.t, w.address())
 	w.listener = l
 	w.running.Go(func() {
 		for {

@@ -3,7 +3,6 @@ package fetch_test
 import (
 	"context"
 	"errors"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"testing"
@@ -11,6 +10,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
 )
@@ -71,12 +71,7 @@ func upstream(t *testing.T, resp *fetch.Response, err error) *registry.UpstreamE
 // refused returns an address that nothing listens on.
 func refused(t *testing.T) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return "http://" + l.Addr().String()
+	return "http://" + testkit.Address(t)
 }
 
 // hang does not answer a request until the client has closed the connection.

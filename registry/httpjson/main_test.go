@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -20,6 +19,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/httpjson"
 )
@@ -45,20 +45,16 @@ type server struct {
 }
 
 func newServer(t testing.TB) *server {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	s := &server{t: t, services: map[string][]registry.Instance{}, addr: l.Addr().String()}
-	s.start(l)
+	s := &server{t: t, services: map[string][]registry.Instance{}, addr: testkit.Address(t)}
+	s.start()
 	return s
 }
 
 func (s *server) url() string { return "http://" + s.addr }
 
-func (s *server) start(l net.Listener) {
+func (s *server) start() {
 	s.unhang = make(chan struct{})
-	s.http = &httptest.Server{Listener: l, Config: &http.Server{Handler: s}}
+	s.http = &httptest.Server{Listener: testkit.Listen(s.t, s.addr), Config: &http.Server{Handler: s}}
 	s.http.Start()
 }
 
@@ -67,17 +63,6 @@ func (s *server) stop() {
 	close(s.unhang)
 	s.http.CloseClientConnections()
 	s.http.Close()
-}
-
-// restart listens on the same port again.
-func (s *server) restart() {
-	for range 100 {
-		if l, err := net.Listen("tcp", s.addr); err == nil {
-			s.start(l)
-			return
-		}
-	}
-	s.t.Fatalf("%s cannot be listened on again", s.addr)
 }
 
 func (s *server) put(name string, instances ...registry.Instance) {

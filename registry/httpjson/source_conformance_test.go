@@ -75,7 +75,7 @@ func upstreamOf(t testing.TB, s *server, o httpjson.Options) registrytest.Upstre
 			s.set("")
 			if stopped {
 				stopped = false
-				s.restart()
+				s.start()
 			}
 		},
 		Rewind: s.rewind,

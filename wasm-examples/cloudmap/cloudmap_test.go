@@ -98,7 +98,7 @@ func upstream(t testing.TB, host *plugins.Host, server *moto.Server, n *moto.Nam
 
 func TestAgainstMoto(t *testing.T) {
 	testkit.Slow(t, "moto")
-	server := moto.Start(t, "127.0.0.1:"+testkit.Ports(t, 1)[0])
+	server := moto.Start(t, testkit.Address(t))
 	n, err := server.Namespace("eu-west-1")
 	must(t, err)
 	host, err := plugins.NewHost(nil, plugins.HostOptions{})

@@ -45,7 +45,7 @@ func open(t testing.TB, compiled string, config map[string]any, resolvers ...str
 func TestConformsWithARealBIND(t *testing.T) {
 	testkit.Slow(t, "BIND")
 	named, compiled, opened := bind.Start(t), t.TempDir(), 0
-	address := "127.0.0.1:" + testkit.Ports(t, 1)[0]
+	address := testkit.Address(t)
 	between := relay.Start(t, address, named.Address)
 	registrytest.Run(t, registrytest.Harness{OwnIDs: true, Open: func(t testing.TB) registrytest.Upstream {
 		opened++
@@ -97,7 +97,7 @@ func TestWhatBecomesOfRecords(t *testing.T) {
 	if err := named.Update(nil, records...); err != nil {
 		t.Fatal(err)
 	}
-	dead := "127.0.0.1:" + testkit.Ports(t, 1)[0]
+	dead := testkit.Address(t)
 	for addresses, want := range map[string]string{
 		"ipv4":  "7s 2001:db8::6 20 0.01 passing, gone.corp.test 20 5 critical, 10.0.0.1 10 30 passing, 10.0.0.2 10 30 passing",
 		"ipv6":  "7s 2001:db8::6 20 0.01 passing, gone.corp.test 20 5 critical, 2001:db8::1 10 60 passing",

@@ -89,7 +89,7 @@ func (w *world) conforms(t *testing.T) {
 	w.exec(t, "SET scram_iterations = 1; CREATE ROLE cheap LOGIN PASSWORD 'made-up' IN ROLE pg_read_all_data")
 	registrytest.Run(t, registrytest.Harness{Concurrent: true, Alive: 2 * poll, Open: func(t testing.TB) registrytest.Upstream {
 		schema, exec := w.schema(t)
-		link := relay.Start(t, "127.0.0.1:"+testkit.Ports(t, 1)[0], w.Address)
+		link := relay.Start(t, testkit.Address(t), w.Address)
 		o := w.options(schema, link.Address)
 		o.Poll, o.Config["user"], o.Config["plaintext"] = poll, "cheap", true // the suite logs in hundreds of times
 		a := w.open(t, o)

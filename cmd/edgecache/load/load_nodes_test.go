@@ -12,13 +12,13 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/load"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // another starts a server like the one of o, and returns the URLs of both, the new
 // one first.
 func another(t *testing.T, o *load.Options, answer http.HandlerFunc) (*httptest.Server, []string) {
-	server := httptest.NewUnstartedServer(answer)
-	server.Config.ErrorLog = log.New(io.Discard, "", 0)
+	server := &httptest.Server{Listener: testkit.Listen(t, testkit.Address(t)), Config: &http.Server{Handler: answer, ErrorLog: log.New(io.Discard, "", 0)}}
 	if strings.HasPrefix(o.URL, "https") {
 		server.StartTLS()
 	} else {

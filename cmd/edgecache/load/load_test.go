@@ -210,9 +210,8 @@ func TestConnectionsThatTheServerClosesAreReplaced(t *testing.T) {
 }
 
 func TestAServerThatIsNotThereIsAnError(t *testing.T) {
-	server := httptest.NewServer(nil)
-	server.Close()
-	for _, url := range []string{server.URL, strings.Replace(server.URL, "http:", "https:", 1)} {
+	dead := testkit.Address(t)
+	for _, url := range []string{"http://" + dead, "https://" + dead} {
 		if r, err := load.Run(t.Context(), load.Options{URL: url}); err == nil || !strings.Contains(err.Error(), "connection refused") {
 			t.Errorf("%s: %v, %v", url, r, err)
 		}

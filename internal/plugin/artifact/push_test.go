@@ -29,7 +29,7 @@ func TestTheSameFilesHaveTheSameDigest(t *testing.T) {
 func (s *site) startDockerRegistry() (host, dir string) {
 	testkit.Slow(s.t, "docker-registry")
 	program := testkit.Installed(s.t, "docker-registry", "usr", "bin", "docker-registry")
-	host, dir = "127.0.0.1:"+testkit.Ports(s.t, 1)[0], s.t.TempDir()
+	host, dir = testkit.Address(s.t), s.t.TempDir()
 	users := testkit.Files(s.t, "htpasswd", "ci:$2b$04$abcdefghijklmnopqrstuuSQyLzxZtaUFpi/q2P5wWap0qvqIvC5q\n") // bcrypt of the password
 	config := testkit.Files(s.t, "config.yml", fmt.Sprintf(`version: 0.1
 storage: {filesystem: {rootdirectory: %q}}

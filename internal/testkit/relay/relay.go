@@ -46,7 +46,7 @@ type link struct {
 }
 
 // Start listens at an address of 127.0.0.1 until the test ends. The port must
-// stay free while the relay is dead, as those of testkit.Ports do.
+// stay free while the relay is dead, as that of testkit.Address does.
 func Start(t testing.TB, address, to string) *Relay {
 	t.Helper()
 	r := &Relay{Address: address, t: t, to: to, links: map[*link]bool{}}
@@ -70,13 +70,7 @@ func (r *Relay) Set(state State, pids ...int) {
 		r.listener.Close()
 		r.listener = nil
 	case !refuses && r.listener == nil:
-		var l net.Listener
-		// A child process that is just starting has a copy of each socket for a
-		// moment, also of one that was closed here.
-		testkit.Eventually(r.t, "the relay listens", func() (err error) {
-			l, err = net.Listen("tcp", r.Address)
-			return err
-		})
+		l := testkit.Listen(r.t, r.Address)
 		r.listener = l
 		r.wg.Go(func() { r.accept(l) })
 	}

@@ -20,7 +20,7 @@ func start(t *testing.T) *relay.Relay {
 	relay.NeedDialer(t)
 	server := httptest.NewServer(http.NotFoundHandler())
 	t.Cleanup(server.Close)
-	return relay.Start(t, "127.0.0.1:"+testkit.Ports(t, 1)[0], server.Listener.Addr().String())
+	return relay.Start(t, testkit.Address(t), server.Listener.Addr().String())
 }
 
 func ask(t *testing.T, r *relay.Relay) net.Conn {

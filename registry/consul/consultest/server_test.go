@@ -11,6 +11,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry/consul/consultest"
 )
 
@@ -24,7 +25,7 @@ type client struct {
 
 func start(t *testing.T) *client {
 	t.Helper()
-	s := consultest.New("127.0.0.1:0")
+	s := consultest.New(testkit.Address(t))
 	if err := s.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -41,7 +41,7 @@ func OpenReal(t testing.TB, seed []map[string]any) *Real {
 	if len(programs) == 0 || len(postgres) == 0 {
 		testkit.Missing(t, "no MCP registry with PostgreSQL: run scripts/install-mcp-registry")
 	}
-	r := &Real{t: t, address: freeAddress(t)}
+	r := &Real{t: t, address: testkit.Address(t)}
 	seedFile := filepath.Join(t.TempDir(), "seed.json")
 	list, err := json.Marshal(seed)
 	if err != nil {
@@ -64,8 +64,6 @@ func OpenReal(t testing.TB, seed []map[string]any) *Real {
 
 // URL returns the base URL.
 func (r *Real) URL() string { return "http://" + r.address }
-
-func freeAddress(t testing.TB) string { return "127.0.0.1:" + testkit.Ports(t, 1)[0] }
 
 // startDatabase starts PostgreSQL and returns its URL. PostgreSQL refuses to run as
 // root, so there it runs as the user that its package made.
@@ -97,7 +95,7 @@ func (r *Real) startDatabase(programs string) string {
 	if out, err := command("initdb", "-D", dir+"/data", "-U", "mcp", "-A", "trust", "-E", "UTF8", "--no-sync").CombinedOutput(); err != nil {
 		r.t.Fatalf("initdb: %v: %s", err, out)
 	}
-	address := freeAddress(r.t)
+	address := testkit.Address(r.t)
 	_, port, _ := net.SplitHostPort(address)
 	var log bytes.Buffer
 	db := command("postgres", "-D", dir+"/data", "-h", "127.0.0.1", "-p", port, "-k", "", "-c", "fsync=off")

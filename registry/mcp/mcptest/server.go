@@ -15,6 +15,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // A Fault stands between requests and the registry. It may delay a request,
@@ -55,11 +57,17 @@ func (s *Server) Start() error {
 	if s.server != nil {
 		return errors.New("mcptest: already started")
 	}
-	l, err := net.Listen("tcp", cmp.Or(s.addr, "127.0.0.1:0"))
+	if s.addr == "" {
+		ports, err := testkit.FreePorts(1)
+		if err != nil {
+			return err
+		}
+		s.addr = "127.0.0.1:" + ports[0]
+	}
+	l, err := net.Listen("tcp", s.addr)
 	if err != nil {
 		return err
 	}
-	s.addr = l.Addr().String()
 	s.server = &http.Server{Handler: s}
 	s.serving.Go(func() { _ = s.server.Serve(l) }) // ends with Stop
 	return nil

@@ -15,7 +15,7 @@ import (
 // realServer starts a real server with properties beside its file's.
 func realServer(t *testing.T, more ...string) *eureka.Server {
 	t.Helper()
-	return eureka.Start(t, "127.0.0.1:"+testkit.Ports(t, 1)[0], more...)
+	return eureka.Start(t, testkit.Address(t), more...)
 }
 
 func does(t *testing.T, s *eureka.Server, method, path string) string {
