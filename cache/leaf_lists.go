@@ -49,6 +49,7 @@ func (ls *lists) askParentForList(u *upstream, news uint64) (pause time.Duration
 	}
 	cp.names, cp.tags, cp.digest = a.Names, a.Tags, listDigest(a.Names, a.Tags)
 	u.heir.tags.Store(&a.Tags)
+	u.heir.revision.Store(a.Revision)
 	ls.noteTags(u, a.Confirmed)
 	load := &listLoad{before: held, partial: a.Partial, stale: a.Stale, copy: cp}
 	ls.storeList(u, slices.Clone(a.Names), load, a.Confirmed, a.AsOf)

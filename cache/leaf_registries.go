@@ -34,9 +34,10 @@ type Inherited struct {
 // An heir takes the place of the source on a leaf.
 type heir struct {
 	Inherited
-	tags   atomic.Pointer[map[string][]string] // of the newest list
-	news   atomic.Uint64                       // how often the parent has said that its list has changed
-	listed atomic.Int64                        // the cache time at which a client last wanted the list; 0: never
+	tags     atomic.Pointer[map[string][]string] // of the newest list
+	revision atomic.Uint32                       // of the same list
+	news     atomic.Uint64                       // how often the parent has said that its list has changed
+	listed   atomic.Int64                        // the cache time at which a client last wanted the list; 0: never
 }
 
 // Registry returns the registry for the cache of a leaf.
@@ -78,6 +79,8 @@ func (h *heir) ListedTags() map[string][]string {
 	}
 	return nil
 }
+
+func (h *heir) ListedRevision() uint32 { return h.revision.Load() }
 
 // Covers reports whether the leaf may know of a name in the registry.
 func (in *Inherited) Covers(name string) bool {

@@ -1,6 +1,7 @@
 package cache
 
 import (
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -14,6 +15,10 @@ import (
 // changes the result.
 type tagLister interface{ ListedTags() map[string][]string }
 
+// A revisedLister is a tagLister whose list has a revision. ListedRevision returns a
+// hash of it, which changes with every instance, also if names and tags stay.
+type revisedLister interface{ ListedRevision() uint32 }
+
 // listedTags are the tags in a registry's list of names.
 type listedTags struct {
 	noting sync.Mutex // lets one list at a time replace newest
@@ -22,17 +27,14 @@ type listedTags struct {
 
 // A tagSnapshot has the tags of one list. It never changes.
 type tagSnapshot struct {
-	of        map[string]taggedName
+	of        map[string][]string
+	revision  uint32
+	index     uint64 // of the last change of the tags or the revision
 	confirmed time.Duration
 }
 
-type taggedName struct {
-	tags  []string
-	index uint64
-}
-
 // noteTags takes the tags of a list that the source has just given, and tells the
-// clients that follow the list if they have changed.
+// clients that follow the list if they or its revision have changed.
 func (ls *lists) noteTags(u *upstream, confirmed time.Duration) {
 	source, ok := u.Source.(tagLister)
 	if !ok || !u.Watch { // without a watch, nothing would tell waiting clients of new tags
@@ -40,45 +42,42 @@ func (ls *lists) noteTags(u *upstream, confirmed time.Duration) {
 	}
 	u.tags.noting.Lock()
 	defer u.tags.noting.Unlock()
-	old, listed := u.tags.newest.Load(), source.ListedTags()
+	old := u.tags.newest.Load()
 	if old == nil {
 		old = &tagSnapshot{}
 	}
-	next := &tagSnapshot{of: make(map[string]taggedName, len(listed)), confirmed: max(confirmed, old.confirmed)}
-	var index uint64
-	var retagged []string
-	for asked, tags := range listed {
-		name, ok := u.localName(asked)
-		if !ok {
-			continue
+	next := &tagSnapshot{of: map[string][]string{}, index: old.index, confirmed: max(confirmed, old.confirmed)}
+	if revised, ok := source.(revisedLister); ok {
+		next.revision = revised.ListedRevision()
+	}
+	for asked, tags := range source.ListedTags() {
+		if name, ok := u.localName(asked); ok {
+			next.of[name] = tags
 		}
-		t, known := old.of[name]
-		if !known || !slices.Equal(t.tags, tags) {
-			if index == 0 {
-				index = ls.clock.Next(0)
-			}
-			if t = (taggedName{tags, index}); known {
-				retagged = append(retagged, name)
-			}
-		}
-		next.of[name] = t
+	}
+	changed := next.revision != old.revision || !maps.EqualFunc(next.of, old.of, slices.Equal)
+	if changed {
+		next.index = ls.clock.Next(uint64(next.revision))
 	}
 	u.tags.newest.Store(next)
-	if len(retagged) == 0 {
-		return
-	}
-	ls.mem.changes.Add(1)
-	ls.subs.NotifyList(u.Name)
-	for _, name := range retagged { // a view of several registries follows all names, and not their lists
-		if key := (registry.Key{Registry: u.Name, Name: name}); ls.subs.Follows(key) {
-			ls.subs.Notify(key)
-		}
+	if changed && len(old.of) > 0 {
+		ls.mem.changes.Add(1)
+		ls.subs.NotifyList(u.Name)
 	}
 }
 
+// revision returns that of the newest list, or 0 if it has none.
+func (t *listedTags) revision() uint32 {
+	if listed := t.newest.Load(); listed != nil {
+		return listed.revision
+	}
+	return 0
+}
+
 // ListedTags returns the tags that a registry's list of names gives a service, and
-// the index of their last change. ok is false unless the tags are as new as the list,
-// which may have come from the disk or a peer. The caller must not change them.
+// the index of the last change of that list's tags or revision. ok is false unless the
+// tags are as new as the list, which may have come from the disk or a peer. The caller
+// must not change them.
 func (c *Cache) ListedTags(key registry.Key) (tags []string, index uint64, ok bool) {
 	u := c.ups.Load().byName[key.Registry]
 	if u == nil {
@@ -88,6 +87,6 @@ func (c *Cache) ListedTags(key registry.Key) (tags []string, index uint64, ok bo
 	if names == nil || listed == nil || listed.confirmed < names.confirmed {
 		return nil, 0, false
 	}
-	t, ok := listed.of[key.Name]
-	return t.tags, t.index, ok
+	tags, ok = listed.of[key.Name]
+	return tags, listed.index, ok
 }

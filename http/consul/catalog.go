@@ -71,6 +71,10 @@ func writeView(c face.Call, v *face.View) error {
 
 // all returns the view for a request about all services. It waits for a change if
 // the client knows the present state.
+//
+// Consul's index of a list is that of whole tables, and clients such as APISIX take its
+// move as the sign to read instances again. So the index of a catalog's list moves with
+// every registration, and that of a list of checks also with every check.
 func (a *api) all(c face.Call, route string, begin func(listing) face.Builder) (face.View, error) {
 	q, err := a.read(c)
 	if err != nil {
@@ -80,12 +84,16 @@ func (a *api) all(c face.Call, route string, begin func(listing) face.Builder) (
 	wanted := &face.ViewQuery{
 		Key: face.KeyOf("consul", route, a.Datacenters().Local(), face.KeyOf(c.Values("node-meta")...), expression), From: q.from,
 		Select: registry.Select{Health: registry.HealthMaintenance}, Costly: q.filter != nil, Tags: route == "services" && !q.narrowed(),
+		Hash: registrationHash,
 		New: func() face.Builder {
 			if q.filter != nil {
 				q.filter.meter = nil // each build of a blocking query has the whole budget
 			}
 			return begin(listing{a, &q})
 		},
+	}
+	if strings.HasPrefix(route, "state/") {
+		wanted.Hash = (*registry.Record).Hash
 	}
 	v, err := face.ViewOf(c, wanted)
 	if wait := q.patience(v.Index); err == nil && wait > 0 {

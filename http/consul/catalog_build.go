@@ -2,6 +2,7 @@ package consul
 
 import (
 	"bytes"
+	"encoding/binary"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -55,9 +56,7 @@ func beginBody(opening []byte) *listBody {
 
 func (b *listBody) write(text []byte) {
 	b.text.Add(text)
-	for part := range bytes.SplitSeq(text, []byte(`Index":`)) {
-		_, _ = b.content.Write(bytes.TrimLeft(part, "0123456789")) // a hash takes everything
-	}
+	hashWithoutIndexes(b.content, text)
 }
 
 func (b *listBody) add(items ...[]byte) {
@@ -76,6 +75,45 @@ func (b *listBody) finish(closing string) (face.Body, uint64, error) {
 
 // finished returns a whole body with the hash of its content.
 func finished(body []byte) (face.Body, uint64, error) { return beginBody(body).finish("") }
+
+func hashWithoutIndexes(h *xxhash.Digest, text []byte) {
+	for part := range bytes.SplitSeq(text, []byte(`Index":`)) {
+		_, _ = h.Write(bytes.TrimLeft(part, "0123456789")) // a hash takes everything
+	}
+}
+
+// registrationHash returns a hash of the instances of a service, without their checks.
+func registrationHash(rec *registry.Record) uint64 {
+	h := xxhash.New()
+	var fields []byte
+	add := func(texts ...string) {
+		for _, text := range texts {
+			fields = append(append(fields, text...), 0)
+		}
+	}
+	for i := range rec.Instances {
+		in, raw := &rec.Instances[i], rawOf(rec, i)
+		fields = fields[:0]
+		add(in.ID, in.Node, in.Version, in.Region, in.Zone)
+		add(in.Tags...)
+		for key, value := range in.Metadata.All() {
+			add(key, value)
+		}
+		for _, e := range in.Endpoints {
+			add(e.Name, e.Address, e.URL)
+			fields = binary.AppendUvarint(fields, uint64(e.Port))
+		}
+		// Consul writes the checks last. What comes before them has more than the fields,
+		// and has the weights as they were registered, which no check changes.
+		if checks := bytes.LastIndex(raw, []byte(`"Checks":`)); checks >= 0 {
+			hashWithoutIndexes(h, raw[:checks])
+		} else {
+			fields = binary.AppendUvarint(fields, uint64(in.Weight))
+		}
+		_, _ = h.Write(fields)
+	}
+	return h.Sum64()
+}
 
 // A serviceList builds /v1/catalog/services. A service of which the node holds only
 // the name has no tags.

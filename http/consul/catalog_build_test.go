@@ -5,10 +5,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/http/face/facetest"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/consul/consultest"
+	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
 // movesOnlyChecks makes a change to a check, and expects that only the index of the
@@ -63,5 +65,32 @@ func TestServicesComeFromConsulsOwnList(t *testing.T) {
 	}
 	if held := n.Cache.Memory().Entries; held != 0 {
 		t.Errorf("the list has made the node look up %d services", held)
+	}
+}
+
+// A registry beside Consul makes the view look up services, and wait in another way.
+func TestAnotherPortEndsTheBlockingQueriesOfAllLists(t *testing.T) {
+	t.Parallel()
+	for _, changed := range []string{"consul", "other"} {
+		for _, path := range []string{"/v1/catalog/services", "/v1/catalog/nodes", "/v1/health/state/any"} {
+			s, other := server(t), registrytest.NewFake("other")
+			place := map[string]func(port uint16){
+				"consul": func(port uint16) { s.Put(consultest.Instance{ID: "db", Name: "db", Port: port}) },
+				"other": func(port uint16) {
+					other.Put("queue", registry.Instance{ID: "q", Endpoints: []registry.Endpoint{{Address: "10.0.0.1", Port: port}}})
+				},
+			}
+			place["consul"](1)
+			place["other"](1)
+			n := before(t, s.URL(), cache.Registry{Name: "other", Type: "fake", Kind: registry.KindService, Source: other, Watch: true})
+			index := n.Get(t, path).Header.Get("X-Consul-Index")
+			woken := make(chan facetest.Reply, 1)
+			go func() { woken <- n.Get(t, path+"?wait=10m&index="+index) }()
+			testkit.Until(t, "a waiting client", func() bool { return n.Cache.Stats().Subscriptions > 0 })
+			place[changed](2)
+			if now := (<-woken).Header.Get("X-Consul-Index"); now <= index {
+				t.Errorf("%s, a change in %s: the index went from %s to %s", path, changed, index, now)
+			}
+		}
 	}
 }

@@ -22,8 +22,8 @@ func faces() []face.Face {
 	return []face.Face{consul.New(consul.Options{Datacenter: consultest.Datacenter, Node: "edge-1", Version: "1.2.3"})}
 }
 
-// before starts a node in front of a Consul.
-func before(t testing.TB, address string) *facetest.Node {
+// before starts a node in front of a Consul, and of any further registries.
+func before(t testing.TB, address string, more ...cache.Registry) *facetest.Node {
 	t.Helper()
 	source, err := upstream.New(upstream.Options{Name: "consul", Address: registry.Strings{address}, Documents: true, Timeout: testkit.Patience})
 	if err != nil {
@@ -31,6 +31,7 @@ func before(t testing.TB, address string) *facetest.Node {
 	}
 	return facetest.Serve(t, faces(), func(o *cache.Options, _ *httpd.Options, _ *registry.Answerer) {
 		o.Registries = []cache.Registry{{Name: "consul", Type: "consul", Kind: registry.KindService, Source: source, Watch: true}}
+		o.Registries = append(o.Registries, more...)
 	})
 }
 

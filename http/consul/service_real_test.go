@@ -17,11 +17,16 @@ import (
 // put registers something in the catalog.
 func put(t testing.TB, url string, body any) {
 	t.Helper()
+	putJSON(t, url+"/v1/catalog/register", body)
+}
+
+func putJSON(t testing.TB, url string, body any) {
+	t.Helper()
 	text, err := json.Marshal(body)
 	if err != nil {
 		t.Fatal(err)
 	}
-	req, err := http.NewRequestWithContext(t.Context(), http.MethodPut, url+"/v1/catalog/register", bytes.NewReader(text))
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodPut, url, bytes.NewReader(text))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -25,6 +25,9 @@ type ViewQuery struct {
 	// Tags says that the builder needs only names and tags. It is then a
 	// [TagBuilder], and gets them from the registry's own list where that has them.
 	Tags bool
+	// Hash returns a hash of what moves the index although the body may not show it.
+	// If it is nil, only the body counts.
+	Hash func(*registry.Record) uint64
 }
 
 // A Builder makes the body of a view. It must not keep records or parts of them
@@ -84,6 +87,8 @@ type survey struct {
 	index    uint64        // the highest of all parts
 	records  digest        // of the parts as their registries have them
 	selected digest        // of the instances that the request and the filters have kept
+	hashed   digest        // of what ViewQuery.Hash returns
+	listed   uint64        // the highest index of the parts that came from a registry's list
 	services int
 	lookups  int
 	bytes    int     // of the records that were looked up
@@ -181,6 +186,7 @@ func (w *walk) takeListed(key registry.Key) bool {
 		return false
 	}
 	w.note(key, index)
+	w.listed = max(w.listed, index)
 	if w.builder != nil {
 		w.builder.(TagBuilder).AddTags(key.Name, tags)
 	}
@@ -239,10 +245,14 @@ func (w *walk) take(found []Found, outage bool) error {
 		w.records.add(out.Record.Hash())
 		w.selected.add(out.Selection.Tag(out.Record))
 		w.include(out.Age, out.Stale)
-		if w.builder != nil {
-			if err := w.builder.Add(out); err != nil {
-				return err
-			}
+		if w.builder == nil {
+			continue
+		}
+		if err := w.builder.Add(out); err != nil {
+			return err
+		}
+		if w.query.Hash != nil {
+			w.hashed.add(w.query.Hash(out.Record))
 		}
 	}
 	return nil

@@ -20,7 +20,8 @@ type Engine interface {
 	// stale before the end of its TTL.
 	Edition() uint64
 	// ListedTags returns the tags that a registry's list of names gives a service,
-	// and the index of their last change. They are as old as that list.
+	// and an index that moves with them and with the list's revision. They are as old
+	// as that list.
 	ListedTags(key registry.Key) (tags []string, index uint64, ok bool)
 	// MemoryLimit returns cache.memory.
 	MemoryLimit() int
@@ -210,7 +211,9 @@ func (vs *Views) build(w *walk) (body Body, content uint64, err error) {
 	if err := w.run(); err != nil {
 		return Body{}, 0, err
 	}
-	return w.builder.Finish(&w.Gaps)
+	body, content, err = w.builder.Finish(&w.Gaps)
+	// Only the contentBits of w.listed are equal on all nodes, and only those reach clients.
+	return body, content ^ uint64(w.hashed) ^ w.listed, err
 }
 
 func hashOf(text string) uint64 { return xxhash.Sum64String(text) }

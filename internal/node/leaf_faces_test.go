@@ -19,6 +19,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/oidc/oidctest"
+	"github.com/edgecache/edgecache/registry/consul/consultest"
 	"github.com/edgecache/edgecache/registry/nacos/nacostest"
 )
 
@@ -190,5 +191,32 @@ func TestALeafFollowsTheValuesOfRedis(t *testing.T) {
 			t.Fatal(err)
 		}
 		leaf.awaitAnswer(t, "/v1/values/user:1", step[1])
+	}
+}
+
+func TestTheIndexOfALeafsCatalogMovesWithAPortInConsul(t *testing.T) {
+	t.Parallel()
+	consul := consultest.New("127.0.0.1:0")
+	if err := consul.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(consul.Stop)
+	consul.Put(consultest.Instance{ID: "db", Name: "db", Port: 1})
+	parent := openFleetNode(t, "hq", fmt.Sprintf("%s%sregistries: [{name: c, type: consul, address: %q}]\n", openPort, asParent, consul.URL()))
+	leaf := parent.leafWith(t, "")
+	leaf.awaitAnswer(t, "/v1/catalog/services", `^200 .*"db"`)
+	index := func() string {
+		client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+		resp, err := client.Get("http://" + leaf.Addrs().HTTP + "/v1/catalog/services")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer resp.Body.Close()
+		return resp.Header.Get("X-Consul-Index")
+	}
+	for port := uint16(2); port <= 3; port++ {
+		was := index()
+		consul.Put(consultest.Instance{ID: "db", Name: "db", Port: port})
+		testkit.Until(t, "another index", func() bool { return index() > was })
 	}
 }

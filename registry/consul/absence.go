@@ -3,8 +3,10 @@ package consul
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"net/url"
 	"slices"
 	"strings"
@@ -169,4 +171,15 @@ func (s *Source) ListedTags() map[string][]string {
 		return nil
 	}
 	return s.tagged.tags
+}
+
+// ListedRevision returns a hash of Consul's index of the newest list, or 0 if there is
+// none. That index moves with every registration, even if names and tags stay.
+func (s *Source) ListedRevision() uint32 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.tagged == nil {
+		return 0
+	}
+	return crc32.ChecksumIEEE(binary.BigEndian.AppendUint64(nil, s.tagged.rev.Order))
 }

@@ -170,16 +170,19 @@ func (h *Hub) notifyPrefixesLocked(k registry.Key) {
 func (h *Hub) OnList(f func(registryName string)) { h.onList.Store(&f) }
 
 // NotifyList tells the subscribers of lists that a registry's list of names has
-// changed.
+// changed. It also wakes the subscribers of prefixes, with nothing pending, because
+// a view of several registries follows all names and may take some from this list.
 func (h *Hub) NotifyList(registryName string) {
 	if f := h.onList.Load(); f != nil {
 		(*f)(registryName)
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for s := range h.lists {
-		if s.inScope(registryName) {
-			s.signal()
+	for _, set := range []subscribers{h.lists, h.prefixes} {
+		for s := range set {
+			if s.inScope(registryName) {
+				s.signal()
+			}
 		}
 	}
 }

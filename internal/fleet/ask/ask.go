@@ -30,6 +30,9 @@ type Answer struct {
 	Record *registry.Record // sealed; nil: the name does not exist, unless Same is set
 	Names  []string         // of a list, in byte order
 	Tags   map[string][]string
+	// Revision is a hash of the revision of a list, which may change while Same is set.
+	// It is 0 if the registry has none, or the parent is of an earlier release.
+	Revision uint32
 
 	Confirmed time.Duration // when the registry last confirmed it, at the latest
 	Carried   time.Duration // the part of the age that clocks of nodes above have measured

@@ -114,7 +114,11 @@ func appendItem(b []byte, it *item) []byte {
 		return appendTimes(appendCount(append(b, byte(f.Cause)), f.Status), f.RetryIn)
 	}
 	b = append(wire.AppendText(b, a.Shape), byte(a.Mode))
-	b = appendTimes(b, a.Confirmed, a.Carried, a.Fresh, a.Revalidate, a.Serve, a.OnError, a.Ends, a.RetryIn)
+	ends := a.Ends
+	if a.Name == "" { // an item has no room for new fields, and no release reads Ends of a list
+		ends = time.Duration(a.Revision)
+	}
+	b = appendTimes(b, a.Confirmed, a.Carried, a.Fresh, a.Revalidate, a.Serve, a.OnError, ends, a.RetryIn)
 	if a.Record != nil {
 		at := len(b)
 		b = registry.AppendEntry(append(b, 0, 0, 0, 0), &registry.Entry{Key: a.Key, Record: a.Record})
@@ -165,6 +169,7 @@ func readItem(r *wire.Reader) item {
 		a.Record = readRecord(r, a.Key)
 	}
 	if a.Name == "" {
+		a.Revision, a.Ends = uint32(a.Ends), 0
 		readNames(r, a)
 	}
 	return it

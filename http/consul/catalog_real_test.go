@@ -1,0 +1,85 @@
+package consul_test
+
+import (
+	"maps"
+	"net/http"
+	"reflect"
+	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
+)
+
+// listRoutes are the routes about all services. The first takes Consul's own list,
+// and the second looks up each service.
+var listRoutes = []string{
+	"/v1/catalog/services", "/v1/catalog/services?node-meta=rack:1", "/v1/catalog/nodes", "/v1/catalog/nodes?node-meta=rack:1",
+	"/v1/catalog/node/one", "/v1/health/state/any", "/v1/health/state/critical",
+}
+
+func indexesAt(t *testing.T, base string) (indexes []string) {
+	t.Helper()
+	for _, route := range listRoutes {
+		status, header, body := get(t, base+route)
+		if status != http.StatusOK {
+			t.Fatalf("%s: %d %v", route, status, body)
+		}
+		indexes = append(indexes, header.Get("X-Consul-Index"))
+	}
+	return indexes
+}
+
+// TestIndexesOfListsMoveWhenThoseOfARealConsulDo makes each kind of change on the
+// machine "two", which the routes about the machine "one" and its rack do not show.
+func TestIndexesOfListsMoveWhenThoseOfARealConsulDo(t *testing.T) {
+	t.Parallel()
+	type object = map[string]any
+	real := testkit.StartConsul(t).URL()
+	register := func(service object, more object) func() {
+		return func() {
+			service["Service"] = "web"
+			body := object{"Node": "two", "Address": "10.0.0.2", "Service": service}
+			maps.Copy(body, more)
+			put(t, real, body)
+		}
+	}
+	check := func(status, output string) func() {
+		return func() {
+			put(t, real, object{"Node": "two", "SkipNodeUpdate": true, "Check": object{"CheckID": "alive", "ServiceID": "a", "Status": status, "Output": output}})
+		}
+	}
+	put(t, real, object{"Node": "one", "Address": "10.0.0.1", "NodeMeta": object{"rack": "1"}, "Service": object{"Service": "db"}})
+	register(object{"ID": "a", "Port": 1, "Weights": object{"Passing": 9, "Warning": 1}}, nil)()
+	check("passing", "")()
+	n := before(t, real)
+	for _, change := range []struct {
+		what      string
+		make      func()
+		onlyCheck bool
+	}{
+		{"a check warns", check("warning", ""), true},
+		{"its output changes", check("warning", "slow"), true},
+		{"an instance gets another port", register(object{"ID": "a", "Port": 2}, nil), false},
+		{"an instance without a check comes", register(object{"ID": "b", "Port": 3}, nil), false},
+		{"it gets metadata", register(object{"ID": "b", "Port": 3, "Meta": object{"lane": "canary"}}, nil), false},
+		{"it gets a field that only Consul has", register(object{"ID": "b", "Port": 3, "Meta": object{"lane": "canary"}, "EnableTagOverride": true}, nil), false},
+		{"it gets a tag", register(object{"ID": "b", "Port": 3, "Tags": []string{"v2"}}, nil), false},
+		{"its machine gets another address", register(object{"ID": "b", "Port": 3, "Tags": []string{"v2"}}, object{"Address": "10.0.0.3"}), false},
+		{"it goes", func() { putJSON(t, real+"/v1/catalog/deregister", object{"Node": "two", "ServiceID": "b"}) }, false},
+	} {
+		theirs, ours := indexesAt(t, real), indexesAt(t, n.URL)
+		change.make()
+		testkit.Until(t, "the node has seen that "+change.what, func() bool {
+			_, _, want := get(t, real+"/v1/health/service/web")
+			_, _, got := get(t, n.URL+"/v1/health/service/web")
+			return reflect.DeepEqual(inOrder(got), inOrder(want))
+		})
+		for i, now := range indexesAt(t, real) {
+			moved := func() bool { return indexesAt(t, n.URL)[i] != ours[i] }
+			if now != theirs[i] {
+				testkit.Until(t, change.what+": the index of "+listRoutes[i]+" moves", moved)
+			} else if change.onlyCheck && moved() {
+				t.Errorf("%s: the index of %s moves, and that of Consul does not", change.what, listRoutes[i])
+			}
+		}
+	}
+}
