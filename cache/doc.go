@@ -1,125 +1,196 @@
-// Package cache is the engine of a node. It answers lookups from memory,
-// decides how fresh an answer is, fetches records from their registries, keeps
-// the load on the registries within bounds, and applies invalidations.
+// Package cache is the engine of a node. It answers lookups from memory, fetches
+// records from their registries, keeps the load on the registries within bounds, and
+// applies invalidations.
+//
+// The disk and the cluster are optional. Without a [Store] or a [Cluster] the cache
+// works alone, and without a [Journal] it keeps invalidations in memory.
 //
 // # Terms
 //
-//   - An entry is what memory holds of one key, which is a name in one
-//     registry: a record, a proof that there is none, or the failure to find
-//     out.
-//   - An upstream is one configured registry at run time. A merge is an
-//     upstream that unites the records of others.
-//   - A flight is one fetch of one key, shared by all callers that want the
-//     key.
-//   - The position is a counter. Each invalidation on this node, and each
-//     change that it sees in a registry, takes the next position.
-//   - A selector names what an invalidation is about. It is a single key, or
-//     it is wide: a tag, a prefix, a registry, or everything.
-//   - A generation is the position of the newest invalidation of a selector,
-//     for each mode.
-//   - An invalidation covers an entry if it selects the entry and has a later
-//     position than the start of the entry's fetch, which is called asOf.
-//   - The mark of an entry is the strictest mode of the invalidations that
-//     cover it. With the mark soft, the old answer is served while the cache
-//     fetches the entry again. With verify, it is served only if the registry
-//     cannot be reached, and with hard, never.
-//   - An answer may be old when it comes. Its evidence says when the registry
-//     confirmed it, and the timeline which invalidations came after that.
-//   - Cache time is the time since the cache was made, see [timekeeper].
+//   - An entry is what memory holds of one key, which is a name in one registry: a
+//     record, a proof that there is none, or the failure to find out.
+//   - An upstream is one configured registry at run time. A merge is an upstream that
+//     unites the records of others.
+//   - A flight is one fetch of one key, shared by all callers that want the key.
+//   - A selector names what an invalidation is about. It is a single key, or it is
+//     wide: a tag, a prefix, a registry, or everything.
+//   - The mode of an invalidation says when a covered record may still be served: with
+//     soft while the cache fetches it again, with verify only if the registry cannot be
+//     reached, and with hard never.
+//   - Cache time is the time since the cache was made. It is monotonic, and includes
+//     the time that the machine slept. See [timekeeper].
 //
 // # Parts
 //
-// Each part has a type and the files whose names begin alike. Cache.makeParts
-// gives each part the others that it calls.
+// core.go has what all parts share, and Cache.makeParts gives each part the others that
+// it calls. A part has the files that begin with its name.
 //
-//   - core.go has what all parts share: options, clock, memory,
-//     subscriptions, registries, and the order lock.
-//   - lookup.go and lookup_*.go answer lookups.
-//     lookup_exact.go and entry_exact.go have what differs for the HTTP
-//     responses of a mirror.
-//   - memory.go holds the entries in memory. Type entries, in entry_*.go,
-//     decides what a registry's reply means for the entry that memory holds.
-//     memory_extras.go counts what others keep with records and beside them.
-//   - Type fills, in fill*.go, runs the flights.
-//   - upstream.go and upstream_*.go have what belongs to one registry. A
-//     guard stops calls while the registry fails, and turns keep them to its
-//     rate. Types watches and lists follow changes of records and of names.
-//     Watches also see to it that some node follows each name that is held,
-//     and shorten its freshness while none does. Lists come from a peer while
-//     the registry is not reached.
-//   - Type refresher fetches entries in the background before they go stale.
-//   - Type fence, in fence*.go, applies invalidations.
-//   - Type disk, in disk*.go, reads entries from the store and writes them
-//     there.
-//   - Type peers, in peers*.go, exchanges changes and records with other
-//     nodes.
-//   - The leaf files ask a parent instead of the registries, and parent.go
-//     answers leaves.
-//   - Type loads, in load*.go, runs the first load, and refreshes that
-//     somebody asked for.
-//   - The warm files keep the names that nobody asks for.
-//   - explanation.go says why an entry is fresh or stale.
-//   - subscriptions.go wakes the clients that follow names.
-//   - spellings.go relates the names of a registry that ignores case.
+//   - lookup.go answers lookups, and fill.go runs the flights.
+//   - entry.go has the facts that an entry stores, and entry_store.go decides what a
+//     registry's reply means for the entry that memory holds.
+//   - memory.go holds the entries. memory_extras.go counts what others keep with
+//     records and beside them against the same limit.
+//   - upstream.go has one registry, and the files named after it have its health and
+//     probes, its watches, its list of names, and the fingerprint that says which nodes
+//     may share its records.
+//   - fence.go applies invalidations, and write.go passes writes on.
+//   - disk.go reads entries from the store and writes them there.
+//   - peers.go exchanges changes and records with other members.
+//   - leaf.go asks a parent instead of the registries, and parent.go answers leaves.
+//     leaf_visible.go decides which selectors a leaf hears of, and leaf_registries.go
+//     what it learns of the registries.
+//   - refresher.go fetches entries before they go stale, and warm.go keeps names that
+//     nobody asks for. load.go runs the first load, and refreshes that somebody asked for.
 //   - reload.go replaces registries while the cache runs.
+//   - explanation.go says why an entry is fresh or stale, and edition.go when a body
+//     that was made of many answers is outdated.
+//   - spellings.go relates the names of a registry that ignores case.
 //
-// # Order
+// The packages below internal know nothing of the cache:
 //
-// No clock decides whether an answer may be served. The position does, and the
-// order lock protects it. An invalidation takes the next position, marks the
-// entries that it covers and voids the flights that it covers, all under one
-// hold of the lock. A fetch notes the position before it is sent, and is
-// compared with the invalidations since then when it ends.
+//   - generation remembers which invalidations cover which fetches.
+//   - breaker stops calls while a registry fails.
+//   - ratelimit keeps the calls to a registry within its rate.
+//   - subscription wakes the clients that follow names.
 //
 // # A lookup
 //
-// Cache.Lookup finds the registries that may know the name. Cache.resolve asks
-// them in their configured order until one has it. For each registry,
-// Cache.lookupOne takes the entry from memory, and core.stateOf tells what the
-// entry is good for.
+// [Cache.Lookup] asks the registries that cover the name, in their configured order,
+// until one has it. A name that the caller may not read counts as covered by none. Only
+// a query of the right kind reaches a mirror's responses or Consul's keys, see
+// upstream.closedTo.
 //
-// A fresh entry is the answer, and this is a hit. A hit takes no lock, except
-// for the first one of each entry after a wide invalidation. If the entry will
-// soon be stale, a fetch begins in the background.
+// A fresh entry in memory is the answer, and this is a hit. If the entry will soon be
+// stale, a fetch begins in the background.
 //
-// For a stale entry, Cache.answerStale begins a fetch and waits for it, by
-// default for 50 ms. If the fetch takes longer, the old record is the answer,
-// and the fetch goes on.
+// For a stale entry, the cache begins a fetch and waits for it, by default for 50 ms. If
+// the fetch takes longer, the old record is the answer, and the fetch goes on.
 //
-// Without an entry that may be served, Cache.answerMiss first checks whether a
-// complete list of names proves that the name does not exist. If not, it waits
-// for the disk, usually for at most 25 ms. An entry from the disk is stale
-// until the registry confirms it, unless memory has kept a receipt that shows
-// it to be fresh, see disk_receipts.go. If the disk has none, the lookup waits
-// for a fetch.
+// Without an entry that may be served, the cache first checks whether a complete list of
+// names proves that the name does not exist. If not, it waits for the disk, usually for
+// at most 25 ms, and then for a fetch.
 //
-// A flight asks the node that owns the key. The owner asks the registry. Then,
-// under the order lock, entries decides what the reply means: a new record, a
-// confirmation, an absence that has yet to be confirmed, or a failure. It
-// stores the result in memory and queues it for the disk. Only then does the
-// flight end, so the next caller finds its result.
+// A flight asks the node that owns the key, and the owner asks the registry. Then, under
+// the order lock, the cache decides what the reply means: a new record, a confirmation,
+// an absence that has yet to be confirmed, or a failure. It stores the result in memory
+// and queues it for the disk. Only then does the flight end, so the next caller finds its
+// result.
+//
+// # Positions and generations
+//
+// No clock decides which of two events came first. Each invalidation on this node, and
+// each change that a watch sees, takes the next number of a counter, its position. The
+// generation of a selector is the position of its newest invalidation, for each mode.
+//
+// An entry carries the position at which its fetch was sent, which is called asOf. An
+// invalidation covers the entry if it selects the entry and has a later position. The
+// strictest mode among those invalidations counts.
+//
+// The table of generations is bounded. When it forgets a generation, it raises the floor
+// of that mode, and a fetch that began below the floor counts as covered.
+//
+// The disk has the generation of a key beside its entry, as the key's mark. Positions,
+// generations and marks only grow, so they may reach the disk in any order.
 //
 // # An invalidation
 //
-// Cache.Invalidate passes the invalidation to the fence, which takes the next
-// position and raises the generation of each selector under one hold of the
-// order lock.
+// [Cache.Invalidate] passes the invalidation to the fence, which takes the next position
+// and raises the generation of each selector under one hold of the order lock.
 //
-// If the selector is a key, the fence marks its entry at once, in memory and in
-// the queue for the disk. It also voids the flight of the key, which may have
-// read the old content. Later callers start another flight.
+// If the selector is a key, the fence marks its entry at once, in memory and in the queue
+// for the disk. If the selector is wide, the fence touches no entry, because there may be
+// very many. Each entry is compared with the generations when it is next looked up.
 //
-// If the selector is wide, the fence does not touch the entries, because there
-// may be very many. Each entry is compared with the generations when it is next
-// looked up. The fence voids all flights that the selector might cover.
+// The fence also voids every flight that the selector might cover, so later callers start
+// another. Callers that already wait may get the result of the old flight. The cache
+// stores that result as stale or, after a hard invalidation, not at all.
 //
-// From here on, no lookup on this node takes a covered entry for fresh. The
-// fence wakes the clients that follow a covered name. The journal gives the
-// invalidation its id and makes it durable, and the cluster sends it to the
-// other nodes. There, Cache.Receive applies it through the fence first, and
-// logs it afterwards.
+// The fence then wakes the clients that follow a covered name. The journal gives the
+// invalidation its id and makes it durable, and the cluster sends it to the other nodes.
+// There, [Cache.Receive] applies it through the fence first, and logs it afterwards.
 //
-// If a flight that began before the invalidation brings its result afterwards,
-// the cache stores the result as stale or, after a hard invalidation, not at
-// all.
+// # A change in a registry
+//
+// A watch reports the new record of a name. A changed record takes the next position,
+// because a fetch under way may have read the old content. The cache stores the record
+// and wakes the clients that follow the name. If the record is older by the registry's own
+// revision, the cache keeps its entry as stale and tells the other members, because the
+// registry may have been restored.
+//
+// In a cluster, only the owner of a name watches it. The owner logs the change as a soft
+// invalidation, sends that to all members, and then pushes the new record. A deliberate
+// deletion is a verify invalidation, so that the members believe it at once. If each node
+// has a whole copy of the registry, each owns all names.
+//
+// upstream_watch_needs.go sees to it that some node watches each name that is held, and
+// upstream_fallback.go shortens freshness while nobody follows a watch or a feed.
+//
+// # A write
+//
+// [Cache.Write] chooses the first registry that the caller's lookup would ask, whose
+// source must be a [registry.Writer]. If the registry has or may have changed, the cache
+// invalidates the name with verify, and waits for all nodes. Writes that end while an
+// invalidation is being logged share the next one. The cache never stores a written value,
+// because only the registry knows which of two crossing writes came last.
+//
+// # Age
+//
+// The age of an answer counts from the start of the fetch that last confirmed it. An answer
+// may be old when it comes, and then its [registry.Evidence] says when the registry
+// confirmed it. The timeline of the registry tells which invalidations came after that. The
+// timeline is on disk, and the marks of keys are read at the start, so a restart changes no
+// such verdict. If an answer is too old, the cache asks once more for the registry's latest
+// state, and then backs off.
+//
+// An entry from the disk is not fresh until a fetch or a watch confirms it, unless it is a
+// mirror's response or matches its receipt. A receipt stays in memory when an entry is
+// evicted. Code that changes entries in memory must reach the receipts too: see
+// disk_receipts.go.
+//
+// # Locks
+//
+// The cache takes its locks in this order, and never the other way round:
+//
+//  1. Cache.reloading allows one reload at a time.
+//  2. loads.mu protects the running load and its report.
+//  3. core.order, the order lock, protects positions, generations, flights, the list of
+//     current registries, and every change of what memory holds. The name of a function
+//     that needs it ends in Locked.
+//  4. upstream.mu protects the table of watches.
+//  5. The lock of the subscription hub protects the clients that follow names.
+//
+// The holder of any other lock of the cache takes at most that of the [registry.Clock]. The
+// breaker holds no lock when it calls back. A hit takes no lock, except that the first hit
+// of each entry after a wide invalidation takes the order lock.
+//
+// Nobody waits for the store while holding the order lock. The locks of packages http and
+// store are never held together with those of the cache.
+//
+// # Invariants
+//
+//   - Once Invalidate has returned, no later lookup gets the result of an earlier fetch as
+//     fresh, and after a hard invalidation not at all. This also holds after kill -9.
+//   - There is one flight for each key, apart from those that an invalidation voided.
+//   - A flight has its own deadline, so a cancelled caller does not end a fetch that others
+//     wait for.
+//   - A lookup reports an absence only if every registry that covers the name said so.
+//   - A registry that fails never empties what the cache holds.
+//   - A reload takes effect as a whole or not at all.
+//   - [Cache.Close] waits for every goroutine that the cache started, except for those that
+//     a dead disk holds.
+//
+// The cache does not guarantee
+//
+//   - that an entry survives a restart, because it can be fetched again,
+//   - that two nodes agree before all have confirmed an invalidation,
+//   - that it sees a change in a registry without a watch before the TTL ends,
+//   - that it notices a registry which keeps answering with old data. After an
+//     invalidation, it asks again for seven seconds.
+//
+// # Tests
+//
+// The scenarios in testdata show how long answers are fresh, and
+// TestResolutionFollowsTheTable which registry answers. After a change to invalidations, run
+//
+//	go test ./cache -run NoStaleSet -schedules=100000
 package cache

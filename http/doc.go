@@ -32,7 +32,15 @@
 //
 // Below internal, auth checks tokens, problem maps errors to status codes, clientlimit
 // limits each client, readers finds out who reads a service, and toolsearch ranks
-// tools and skills.
+// tools and skills. Package audit writes the audit log, and package ui has the dashboard.
+// Package oidc checks OIDC tokens, and this package decides what they allow.
+//
+// # A lookup
+//
+// A handler reads the name and the parameters into a [registry.Query], adds what the
+// token may read, and asks the cache. The selection of the request and the filters then
+// choose the instances. The answer is written from fragments that are built once for each
+// record, so only the age and the staleness are made for each request.
 //
 // # A write
 //
@@ -45,4 +53,10 @@
 // A *fasthttp.RequestCtx, and every slice that it returns, is used again for another
 // request once the handler has returned. So none leaves this package, and none serves
 // as a context.
+//
+// # Tests
+//
+// The tests hold a running node to docs/openapi.yaml, so a new route, parameter or error
+// belongs there too. TestALimitedTokenReadsNothingElse asks every route with a token that
+// may read only some names.
 package http

@@ -38,6 +38,11 @@
 // and comes from a [Clock]. Package http also raises it when a filter of the name
 // changes.
 //
+// # Derived values
+//
+// [Record.Derive] keeps a value that is computed from a record, such as its JSON, with
+// the record. A [Budget] counts those values and evicts them.
+//
 // # Age
 //
 // Only the registry's own confirmation makes an answer younger. An answer may come from

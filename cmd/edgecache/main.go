@@ -9,7 +9,8 @@
 //
 // target.go decides how a command finds its node, the CA and the token. memory.go
 // decides when Go collects garbage. Package setup makes the keys, tokens and
-// certificates of init.
+// certificates of init. Package load has the load test, and package doctor the checks
+// of that command.
 package main
 
 import (

@@ -9,6 +9,8 @@
 // Some clients ask for each server that a developer has configured, and block
 // all of them after any status but 200 and 404. So a server that cannot be had
 // costs itself alone: see failure.
+//
+// A second face, in endpoint.go and internal/endpoint, makes the node an MCP server.
 package mcp
 
 import (

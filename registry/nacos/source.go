@@ -9,7 +9,8 @@
 // conn.go and answer.go (the gRPC connection), protocol.go (the choice between
 // the two), lookup.go, element.go and mapping.go (how JSON becomes a record),
 // names.go (the list of services), watch.go and push.go (watches), and ai*.go
-// ([Catalog], the adapter for MCP servers and agents).
+// ([Catalog], the adapter for MCP servers and agents). ai_meta.go decides which parts
+// of Nacos's own description of those are secret.
 //
 // # Absence
 //

@@ -1,5 +1,5 @@
-// Package registrytest has the conformance suite that every adapter must pass.
-// It also has a registry in memory, for tests of packages that use a Source.
+// Package registrytest has the conformance suite that every adapter but tools must
+// pass. It also has a registry in memory, for tests of packages that use a Source.
 //
 // The suite controls the upstream of an adapter through a [Harness], and checks
 // the adapter's answers. It relies only on the contract of package registry,

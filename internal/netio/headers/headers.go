@@ -1,5 +1,7 @@
 // Package headers reads and writes the headers of HTTP that the data port, mirrors and
-// the clients of registries have in common. It has the one parser of Cache-Control.
+// the clients of registries have in common. It has the one parser of Cache-Control,
+// writes Cache-Status, and finds out whether a client takes gzip and whether a web page
+// sent a request.
 package headers
 
 import (

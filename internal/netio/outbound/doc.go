@@ -4,7 +4,8 @@
 //   - A [Secret] is a token or a password, given as text or as a file.
 //   - [Redact] hides every secret that was read, in errors, logs and the status.
 //     [WithoutEcho] hides the credentials of a request in its answer.
-//     [IsSecretName] recognizes secrets in the data of plugins.
+//     [IsSecretName] recognizes secrets in the data of plugins, and
+//     recognize_key.go decides whether a text without a name may be a key.
 //   - [TLS] is the section `tls` of a registry or a feed.
 //   - [Transport] makes HTTP connections, and may check each address first.
 //     [ThirdParty] is the transport for URLs that the operator did not write.
