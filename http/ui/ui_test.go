@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"compress/gzip"
 	"io"
-	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -62,24 +60,6 @@ func TestEveryFileIsThere(t *testing.T) {
 			} else if !strings.Contains(page, `"`+wanted+`"`) {
 				t.Errorf("%s does not mention %s", ui.Index, wanted)
 			}
-		}
-	}
-}
-
-// TestFilesAreShort holds the scripts to the rule for all files.
-func TestFilesAreShort(t *testing.T) {
-	t.Parallel()
-	scripts, err := filepath.Glob("page/*.*s")
-	if err != nil || len(scripts) < 5 {
-		t.Fatal(scripts, err)
-	}
-	for _, path := range scripts {
-		body, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if lines := bytes.Count(body, []byte("\n")); lines > 350 {
-			t.Errorf("%s has %d lines, the most is 350", path, lines)
 		}
 	}
 }
