@@ -75,7 +75,7 @@ func (p *page) write(date string, setting []string, outcomes []outcome) error {
 		results[o.name] = o.result
 	}
 	var out strings.Builder
-	fmt.Fprintf(&out, "%s%s\n![Bars for the ratios of lookups and filters in the tables below](%s)\n", p.before, pageBegin, chartName)
+	fmt.Fprintf(&out, "%s%s\n![Bars for the ratios in the tables below](%s)\n", p.before, pageBegin, chartName)
 	for _, s := range p.sections {
 		fmt.Fprintf(&out, "\n### %s\n\n| what is measured | result | conditions | figure |\n|---|---|---|---|\n", s.title)
 		for _, r := range s.rows {

@@ -9,7 +9,7 @@ import (
 // The chart has a background of its own, because a site's theme may differ from
 // the system's, which is all that an image can ask for.
 const chartHead = `<svg xmlns="http://www.w3.org/2000/svg" width="%[1]d" height="%[2]d" viewBox="0 0 %[1]d %[2]d" role="img">
-<title>edgecache against other servers, and with filters</title>
+<title>Answers a second of edgecache, as ratios</title>
 <style>
 svg { --back: #ffffff; --text: #1f2328; --faint: #59636e; --bar: #0969da; font: 14px system-ui, sans-serif }
 @media (prefers-color-scheme: dark) { svg { --back: #0d1117; --text: #e6edf3; --faint: #9198a1; --bar: #4493f8 } }
