@@ -66,7 +66,7 @@ var floors = map[string]int{"plugins/fuel": 0, "plugins/guest": 1, "plugins/filt
 
 // program are the packages below internal that make up the command. The other
 // packages there each hold one rule, which every package but registry may use.
-var program = []string{"internal/cli/demo", "internal/cli/plugincmd", "internal/cli/term", "internal/node"}
+var program = []string{"internal/cli/demo", "internal/cli/plugincmd", "internal/cli/term", "internal/config", "internal/node"}
 
 // nacosFace is a server like dns, which only the program imports.
 const nacosFace = "internal/nacos/nacosface"
@@ -93,6 +93,8 @@ func mayImport(pkg, dep string) bool {
 		return row == "strictyaml" && (dep == "registry" || dep == "textfile")
 	}
 	switch {
+	case pkg == "internal/config" && slices.Contains(program, dep): // the node and the commands build on it
+		return dep == "internal/cli/term"
 	case slices.Contains(program, pkg):
 		return !strings.HasPrefix(dep, "cmd/")
 	case isRule(dep): // what is below client are modules of their own, which must build with other versions of this one
@@ -168,6 +170,7 @@ func TestRulesOfImports(t *testing.T) {
 		{"registry/mcp/mcptest", "registry/registrytest", true}, {"registry/mcp", "registry/registrytest", false},
 		{"cache", "internal/base/retry", true}, {"registry", "internal/base/retry", false}, {"internal/base/retry", "cache", false}, {"internal/model/expr", "registry", true},
 		{"internal/node", "http", true}, {"http", "internal/node", false}, {"internal/node", "cmd/edgecache/load", false}, {"cache", "internal/testkit", false},
+		{"internal/node", "internal/config", true}, {"internal/config", "cache", true}, {"internal/config", "internal/node", false}, {"cache", "internal/config", false},
 		{"internal/plugin/builtin", "wasm-examples", true}, {"plugins/guest", "wasm-examples", false},
 		{"cache", "cache/internal/breaker", true}, {"cache/internal/breaker", "cache", false}, {"cache/internal/ratelimit", "http", false},
 		{"cache/internal/generation", "registry", true}, {"cache/internal/subscription", "cache", false},

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/edgecache/edgecache/internal/node"
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
@@ -59,7 +59,7 @@ func TestTheWrongSchemeIsNamed(t *testing.T) {
 		}
 	}
 	t.Run("a port with TLS", func(t *testing.T) {
-		http := runNode(t, twoPorts, func(c *node.Config) { c.Node.DataDir, c.Admin.TLS.Cert, c.Admin.TLS.Key = "", cert, key })
+		http := runNode(t, twoPorts, func(c *config.Config) { c.Node.DataDir, c.Admin.TLS.Cert, c.Admin.TLS.Key = "", cert, key })
 		host := strings.TrimPrefix(http, "http://")
 		if code, _, errs := command(t, "https://"+host, "status", "--ca", cert); code != 0 {
 			t.Errorf("status over TLS = %d, %s", code, errs)
@@ -69,7 +69,7 @@ func TestTheWrongSchemeIsNamed(t *testing.T) {
 		says(t, "https://"+host, "--ca names the file of the authority")
 	})
 	t.Run("a port without", func(t *testing.T) {
-		http := runNode(t, twoPorts, func(c *node.Config) { c.Node.DataDir = "" })
+		http := runNode(t, twoPorts, func(c *config.Config) { c.Node.DataDir = "" })
 		says(t, "https://"+strings.TrimPrefix(http, "http://"), "does not speak TLS; --address "+http)
 	})
 }

@@ -18,7 +18,7 @@ import (
 
 	"github.com/edgecache/edgecache/http/audit"
 	"github.com/edgecache/edgecache/internal/cli/term"
-	"github.com/edgecache/edgecache/internal/node"
+	"github.com/edgecache/edgecache/internal/config"
 )
 
 // An auditReader reads the files of an audit log, and keeps the lines that the
@@ -75,13 +75,13 @@ func auditCommand(g *globals) *cobra.Command {
 }
 
 // auditLogOf returns the files of the audit log that a configuration names.
-func auditLogOf(config string) ([]string, error) {
-	cfg, err := node.Source{File: config, Environ: os.Environ()}.Peek()
+func auditLogOf(file string) ([]string, error) {
+	cfg, err := config.Source{File: file, Environ: os.Environ()}.Peek()
 	if err != nil {
 		return nil, err
 	}
 	if cfg.Audit.Path == "" {
-		return nil, fmt.Errorf("%s has no audit.path, so the node writes no audit log", config)
+		return nil, fmt.Errorf("%s has no audit.path, so the node writes no audit log", file)
 	}
 	full, _ := filepath.Glob(cfg.Audit.Path + ".2*") // a full file has the time behind the name; a path that is no pattern finds none
 	return append(full, cfg.Audit.Path), nil

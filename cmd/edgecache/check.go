@@ -8,15 +8,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/node"
 )
 
 // configFlags adds the flags that name the configuration to a command.
-func configFlags(c *cobra.Command, s *node.Source) {
+func configFlags(c *cobra.Command, s *config.Source) {
 	c.Flags().StringVar(&s.File, "config", "", "configuration file (default: none, serve ./services.yaml)")
 	c.Flags().StringArrayVar(&s.Sets, "set", nil, "key=value, over environment and file; repeatable")
 	c.Flags().StringVar(&s.Origin, "origin", "", "base URL of an HTTP API to mirror, as the registry origin")
-	c.Flags().StringVar(&s.Listen, "listen", node.OriginListen, "address of the mirror of --origin")
+	c.Flags().StringVar(&s.Listen, "listen", config.OriginListen, "address of the mirror of --origin")
 	c.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		switch {
 		case s.Origin != "":
@@ -30,7 +31,7 @@ func configFlags(c *cobra.Command, s *node.Source) {
 }
 
 func checkCommand(g *globals) *cobra.Command {
-	var source node.Source
+	var source config.Source
 	c := &cobra.Command{
 		Use:     "check",
 		Short:   "Validate the configuration and print it as it takes effect, secrets masked",
@@ -45,7 +46,7 @@ func checkCommand(g *globals) *cobra.Command {
 	return c
 }
 
-func check(g *globals, source node.Source) error {
+func check(g *globals, source config.Source) error {
 	cfg, warnings, err := source.Load()
 	if file := source.Overlooked(); file != "" {
 		warnings = append(warnings, "this checks the defaults, and not "+file+"; to check that file, give --config "+file)

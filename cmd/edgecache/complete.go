@@ -11,7 +11,7 @@ import (
 
 	"github.com/edgecache/edgecache/client"
 	"github.com/edgecache/edgecache/internal/cli/term"
-	"github.com/edgecache/edgecache/internal/node"
+	"github.com/edgecache/edgecache/internal/config"
 )
 
 const (
@@ -147,9 +147,9 @@ func memberNames(ctx context.Context, _ *cobra.Command, c *client.Client, _ stri
 // --config names.
 func settings(cmd *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
 	file, _ := cmd.Flags().GetString("config") // "": no file
-	cfg, _, err := node.Source{File: file, Environ: os.Environ()}.Load()
+	cfg, _, err := config.Source{File: file, Environ: os.Environ()}.Load()
 	if err != nil {
-		cfg = node.Defaults()
+		cfg = config.Defaults()
 	}
 	var keys []string
 	for _, key := range cfg.Keys() {

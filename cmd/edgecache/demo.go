@@ -11,11 +11,11 @@ import (
 
 	"github.com/edgecache/edgecache/internal/cli/demo"
 	"github.com/edgecache/edgecache/internal/cli/term"
-	"github.com/edgecache/edgecache/internal/node"
+	"github.com/edgecache/edgecache/internal/config"
 )
 
 func demoCommand(g *globals) *cobra.Command {
-	o := demo.Options{Node: g.nodeOptions(node.Source{}), Command: run, Program: os.Args[0], Terminal: g.unquoted}
+	o := demo.Options{Node: g.nodeOptions(config.Source{}), Command: run, Program: os.Args[0], Terminal: g.unquoted}
 	cmd := &cobra.Command{
 		Use:   "demo",
 		Short: "Run three nodes in front of a small made-up registry, and show what they do",

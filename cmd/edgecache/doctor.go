@@ -12,12 +12,12 @@ import (
 
 	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
 	"github.com/edgecache/edgecache/internal/cli/term"
-	"github.com/edgecache/edgecache/internal/node"
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/textfile"
 )
 
 func doctorCommand(g *globals) *cobra.Command {
-	var source node.Source
+	var source config.Source
 	c := &cobra.Command{
 		Use:   "doctor",
 		Short: "Find what keeps a node from working, and say how to mend it",
@@ -50,7 +50,7 @@ const lookLimit = 5 * time.Second
 
 // examine runs all checks. If the configuration has a mistake, there is nothing
 // else to look at.
-func examine(ctx context.Context, g *globals, source node.Source) []doctor.Report {
+func examine(ctx context.Context, g *globals, source config.Source) []doctor.Report {
 	notes := &doctor.Notes{}
 	p := newPatient(notes, g.nodeOptions(source))
 	configuration := notes.Report()

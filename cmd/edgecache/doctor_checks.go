@@ -13,7 +13,7 @@ import (
 	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
 	httpd "github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/internal/cli/term"
-	"github.com/edgecache/edgecache/internal/node"
+	"github.com/edgecache/edgecache/internal/config"
 )
 
 // toldElsewhere has the beginnings of what a node says of itself that other
@@ -132,7 +132,7 @@ func (p *patient) lookAtDisk(_ context.Context, n *doctor.Notes) {
 	if p.running != nil && p.running.Store != nil && p.running.Store.State != "ok" {
 		n.Wrong("see what happens when a disk fails, in docs/operate/troubleshooting.md", "the running node calls its disk %s: %s", p.running.Store.State, p.running.Store.Error)
 	}
-	at, _, err := node.ExistingDir(dir)
+	at, _, err := config.ExistingDir(dir)
 	if err != nil {
 		n.Wrong("let the user that runs the node enter the directories above it", "%s: %v", dir, err)
 		return

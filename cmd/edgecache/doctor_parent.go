@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
+	"github.com/edgecache/edgecache/internal/node"
 )
 
 // lookAtParents asks each address of parent.address whether it would take this leaf.
@@ -12,7 +13,7 @@ func (p *patient) lookAtParents(ctx context.Context, n *doctor.Notes) {
 	if !p.cfg.IsLeaf() {
 		return
 	}
-	probes, err := p.cfg.ProbeParents(ctx)
+	probes, err := node.ProbeParents(ctx, p.cfg)
 	if err != nil {
 		n.Wrong("a leaf without that file takes the first cluster that it reaches", "%v", err)
 	}

@@ -13,14 +13,15 @@ import (
 	"github.com/edgecache/edgecache/client"
 	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
 	"github.com/edgecache/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/node"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // A patient is the node that `doctor` looks at.
 type patient struct {
-	source node.Source
-	cfg    *node.Config
+	source config.Source
+	cfg    *config.Config
 	made   *node.Node // a node with this configuration, which never opens
 
 	running *nodeState // what the running node says; nil: it does not run, or does not tell

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/mirror/upstream"
 	"github.com/edgecache/edgecache/internal/node"
 	"github.com/edgecache/edgecache/registry"
@@ -29,8 +30,8 @@ func (p *patient) lookAtRegistries(ctx context.Context, n *doctor.Notes) {
 		}
 		return
 	}
-	if _, err := os.Stat(node.ServicesFile); p.cfg.UsesServicesFile() && errors.Is(err, fs.ErrNotExist) {
-		n.Saw("%s is missing, and edgecache serve will write a sample", node.ServicesFile)
+	if _, err := os.Stat(config.ServicesFile); p.cfg.UsesServicesFile() && errors.Is(err, fs.ErrNotExist) {
+		n.Saw("%s is missing, and edgecache serve will write a sample", config.ServicesFile)
 		return
 	}
 	var asking sync.WaitGroup
@@ -60,7 +61,7 @@ func (p *patient) lookAtRegistries(ctx context.Context, n *doctor.Notes) {
 
 // isAsked reports whether a registry can be asked without a running node. A merge
 // has no source, and the source of tools looks up the servers in the node.
-func isAsked(r *node.RegistryConfig) bool { return r.Type != "merge" && r.Type != "tools" }
+func isAsked(r *config.Registry) bool { return r.Type != "merge" && r.Type != "tools" }
 
 // toldOf returns why a registry that answers here is down for the running node.
 func (p *patient) toldOf(name string) error {
@@ -83,7 +84,7 @@ func (p *patient) lookForOtherRegistries(n *doctor.Notes) {
 	}
 	all := p.cfg.AllRegistries()
 	for _, s := range p.running.Registries {
-		if !slices.ContainsFunc(all, func(r node.RegistryConfig) bool { return r.Name == s.Name }) {
+		if !slices.ContainsFunc(all, func(r config.Registry) bool { return r.Name == s.Name }) {
 			note := n.Doubt
 			if s.State == "down" {
 				note = n.Wrong
@@ -110,7 +111,7 @@ func (p *patient) ailments(begin string) (list []string) {
 
 // askRegistry looks up one name, and follows it for a moment. A registry that
 // does not have the name answers just as well.
-func (p *patient) askRegistry(ctx context.Context, r *node.RegistryConfig) error {
+func (p *patient) askRegistry(ctx context.Context, r *config.Registry) error {
 	if !isAsked(r) {
 		return nil
 	}
@@ -146,7 +147,7 @@ func (p *patient) askRegistry(ctx context.Context, r *node.RegistryConfig) error
 }
 
 // askPrefixes reads each prefix of keys, because each has rights and a size of its own.
-func askPrefixes(ctx context.Context, r *node.RegistryConfig, src node.Adapter) error {
+func askPrefixes(ctx context.Context, r *config.Registry, src node.Adapter) error {
 	for _, name := range r.Warm {
 		limited, cancel := context.WithTimeout(ctx, r.Timeout)
 		_, err := src.Lookup(limited, name, nil)
@@ -160,7 +161,7 @@ func askPrefixes(ctx context.Context, r *node.RegistryConfig, src node.Adapter) 
 
 // sampleName returns a name that the registry may have. Agents have no registry
 // that could be asked for any other name.
-func sampleName(ctx context.Context, r *node.RegistryConfig, src node.Adapter) (string, error) {
+func sampleName(ctx context.Context, r *config.Registry, src node.Adapter) (string, error) {
 	name := strings.ReplaceAll(r.Services[0], "*", "edgecache-doctor")
 	if l, ok := src.(registry.Lister); ok && r.Kind == registry.KindAgent {
 		names, err := l.List(ctx)
@@ -205,7 +206,7 @@ func followOnce(ctx context.Context, src node.Adapter, name string) error {
 var refusals = []string{"status 401", "status 403", "acl", "permission", "noperm", "noauth", "wrongpass", "forbidden", "unauth", "not authorized", "authentication"}
 
 // mendRegistry returns what to do about the error of a registry.
-func mendRegistry(r *node.RegistryConfig, err error) string {
+func mendRegistry(r *config.Registry, err error) string {
 	key := r.AddressKey()
 	text := strings.ToLower(err.Error())
 	if strings.Contains(text, "larger than the cap") && r.Kind == registry.KindKeys {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/edgecache/edgecache/internal/node"
+	"github.com/edgecache/edgecache/internal/config"
 )
 
 func TestWhatATokenMayNotSaysWhatWouldHelp(t *testing.T) {
@@ -15,7 +15,7 @@ func TestWhatATokenMayNotSaysWhatWouldHelp(t *testing.T) {
 	hash := func(token string) string { sum := sha256.Sum256([]byte(token)); return hex.EncodeToString(sum[:]) }
 	text = strings.Replace(text, "admin: {", fmt.Sprintf(`admin: {tokens: [{name: ci, sha256: %s, scopes: [invalidate], registries: [files]}, {name: eye, sha256: %s, scopes: [read]}], `,
 		hash("narrow"), hash("reader")), 1)
-	admin := runNode(t, text, func(c *node.Config) { c.Node.DataDir = "" })
+	admin := runNode(t, text, func(c *config.Config) { c.Node.DataDir = "" })
 	for _, tc := range []struct {
 		token string
 		args  []string

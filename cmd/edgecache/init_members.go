@@ -14,7 +14,7 @@ import (
 	"github.com/edgecache/edgecache/gossip"
 	httpd "github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/internal/cli/setup"
-	"github.com/edgecache/edgecache/internal/node"
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/textfile"
 )
 
@@ -95,12 +95,12 @@ func checkKey(ctx context.Context, c *client.Client, file string) error {
 }
 
 // tokensIn returns the tokens in the configuration of a member.
-func tokensIn(config string) (setup.Tokens, error) {
-	text, err := textfile.Read(config)
+func tokensIn(file string) (setup.Tokens, error) {
+	text, err := textfile.Read(file)
 	if err != nil {
 		return setup.Tokens{}, fmt.Errorf("--like: %w", err)
 	}
-	cfg, err := node.Decode(config, text)
+	cfg, err := config.Decode(file, text)
 	if err != nil {
 		return setup.Tokens{}, fmt.Errorf("--like: %w", err)
 	}

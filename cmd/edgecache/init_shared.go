@@ -10,7 +10,7 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"github.com/edgecache/edgecache/internal/cli/setup"
-	"github.com/edgecache/edgecache/internal/node"
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/textfile"
 )
 
@@ -30,27 +30,27 @@ func (f *initFlags) shared() (setup.Files, error) {
 }
 
 // readShared returns a configuration, and the files that it names by relative paths.
-func readShared(config string, role setup.Role) (setup.Files, error) {
-	text, err := textfile.Read(config)
+func readShared(file string, role setup.Role) (setup.Files, error) {
+	text, err := textfile.Read(file)
 	if err != nil {
 		return nil, err
 	}
 	text = textfile.LineFeeds(text)
-	cfg, err := node.Decode(config, text)
+	cfg, err := config.Decode(file, text)
 	if err != nil {
 		return nil, err
 	}
 	if text, err = sectionsOf(text, role); err != nil {
-		return nil, fmt.Errorf("%s: %w", config, err)
+		return nil, fmt.Errorf("%s: %w", file, err)
 	}
 	files := setup.Files{}
 	for _, path := range cfg.RelativeInputs() {
-		if err := addFiles(files, filepath.Dir(config), path); err != nil {
-			return nil, fmt.Errorf("%s: %w; init copies such files from beside the configuration, and leaves absolute paths to you", config, err)
+		if err := addFiles(files, filepath.Dir(file), path); err != nil {
+			return nil, fmt.Errorf("%s: %w; init copies such files from beside the configuration, and leaves absolute paths to you", file, err)
 		}
 	}
 	if _, taken := files[setup.ConfigFile]; taken {
-		return nil, fmt.Errorf("%s: it reads a file %s, which is the name of each node's configuration; rename that file", config, setup.ConfigFile)
+		return nil, fmt.Errorf("%s: it reads a file %s, which is the name of each node's configuration; rename that file", file, setup.ConfigFile)
 	}
 	files[setup.ConfigFile] = text
 	return files, nil
@@ -71,7 +71,7 @@ func sectionsOf(text []byte, role setup.Role) ([]byte, error) {
 			return nil, fmt.Errorf("a leaf has no %s, it asks its parent; take the section out", name)
 		}
 	}
-	if _, err := node.Decode("", append([]byte("node:\n  name: a\n\n"), text...)); err == nil {
+	if _, err := config.Decode("", append([]byte("node:\n  name: a\n\n"), text...)); err == nil {
 		return text, nil
 	}
 	return yaml.MarshalWithOptions(sections, yaml.IndentSequence(true))

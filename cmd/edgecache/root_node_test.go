@@ -15,6 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/node"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
@@ -51,10 +52,10 @@ func realNode(t *testing.T) (admin, path string) {
 
 // runNode runs a node until the test ends, and returns the URL of its admin
 // port. change may edit the configuration, or be nil.
-func runNode(t testing.TB, text string, change func(*node.Config)) (admin string) {
+func runNode(t testing.TB, text string, change func(*config.Config)) (admin string) {
 	t.Helper()
 	checkLeaks := leaks(t)
-	cfg, _, err := node.Source{}.Parse([]byte(text))
+	cfg, _, err := config.Source{}.Parse([]byte(text))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,16 +9,17 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/node"
 )
 
 func serveCommand(g *globals) *cobra.Command {
-	var source node.Source
+	var source config.Source
 	c := &cobra.Command{
 		Use:   "serve",
 		Short: "Run a node",
 		Long: "Run a node until SIGTERM or Ctrl-C; a second signal ends it at once. SIGHUP reloads the configuration.\n" +
-			"With --origin, the node is a mirror of that HTTP API: clients change their base URL to http://" + node.OriginListen + ".\n" +
+			"With --origin, the node is a mirror of that HTTP API: clients change their base URL to http://" + config.OriginListen + ".\n" +
 			"Every key can be set by --set, or by the environment: http.listen is EDGECACHE_HTTP_LISTEN.",
 		Example: "  edgecache serve\n" +
 			"  edgecache serve --origin https://api.example\n" +
@@ -38,7 +39,7 @@ func serveCommand(g *globals) *cobra.Command {
 }
 
 // serve runs a node until ctx ends.
-func serve(ctx context.Context, g *globals, source node.Source) error {
+func serve(ctx context.Context, g *globals, source config.Source) error {
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP)
 	defer signal.Stop(hangups)
@@ -49,6 +50,6 @@ func serve(ctx context.Context, g *globals, source node.Source) error {
 }
 
 // nodeOptions returns the options of a node that runs in this program.
-func (g *globals) nodeOptions(source node.Source) node.Options {
+func (g *globals) nodeOptions(source config.Source) node.Options {
 	return node.Options{Source: source, Version: version(), Log: g.stderr, Compile: compileInChild}
 }

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/http/audit"
-	"github.com/edgecache/edgecache/internal/node"
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
@@ -131,7 +131,7 @@ func TestADiskThatHangsStopsNoInvalidation(t *testing.T) {
 	if err := syscall.Mkfifo(pipe, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	admin := runNode(t, fmt.Sprintf(nodeText, t.TempDir(), filepath.Join(t.TempDir(), "none.yaml")), func(cfg *node.Config) { cfg.Audit.Path = pipe })
+	admin := runNode(t, fmt.Sprintf(nodeText, t.TempDir(), filepath.Join(t.TempDir(), "none.yaml")), func(cfg *config.Config) { cfg.Audit.Path = pipe })
 	t.Cleanup(func() { // before the node closes
 		reader, err := os.Open(pipe)
 		if err != nil {
@@ -159,7 +159,7 @@ func TestADiskThatHangsStopsNoInvalidation(t *testing.T) {
 }
 
 func TestAFullDiskIsNamedAndStopsNoInvalidation(t *testing.T) {
-	admin := runNode(t, fmt.Sprintf(nodeText, t.TempDir(), filepath.Join(t.TempDir(), "none.yaml")), func(cfg *node.Config) { cfg.Audit.Path = "/dev/full" })
+	admin := runNode(t, fmt.Sprintf(nodeText, t.TempDir(), filepath.Join(t.TempDir(), "none.yaml")), func(cfg *config.Config) { cfg.Audit.Path = "/dev/full" })
 	if code, _, errs := command(t, admin, "invalidate", "--all"); code != 0 {
 		t.Errorf("invalidate = %d %s", code, errs)
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/edgecache/edgecache/client"
-	"github.com/edgecache/edgecache/internal/node"
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
@@ -57,7 +57,7 @@ func faultyNode(t *testing.T, f *faultyDisk, stall time.Duration) *client.Client
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "services.yaml")
 	testkit.WriteFile(t, path, twoServices)
-	admin := runNode(t, fmt.Sprintf(nodeText, t.TempDir(), path), func(cfg *node.Config) {
+	admin := runNode(t, fmt.Sprintf(nodeText, t.TempDir(), path), func(cfg *config.Config) {
 		cfg.Store.FS, cfg.Store.Stall, cfg.Store.Reopen = errorfs.Wrap(vfs.Default, f), stall, time.Millisecond
 	})
 	c, err := client.New(client.Options{Address: admin})

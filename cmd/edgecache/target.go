@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/netio/certs"
-	"github.com/edgecache/edgecache/internal/node"
 	"github.com/edgecache/edgecache/textfile"
 )
 
@@ -23,7 +23,7 @@ func (g *globals) readFlags(cmd *cobra.Command) error {
 	if !slices.Contains(outputs, g.output) {
 		return term.Usage(cmd, fmt.Errorf("--output %s: table or json expected", g.output))
 	}
-	g.token, g.tokenFrom = node.WithoutCR(os.Getenv("EDGECACHE_TOKEN")), "EDGECACHE_TOKEN"
+	g.token, g.tokenFrom = config.WithoutCR(os.Getenv("EDGECACHE_TOKEN")), "EDGECACHE_TOKEN"
 	if g.tokenFile != "" {
 		token, err := textfile.ReadSecret(g.tokenFile)
 		if err != nil {
@@ -40,7 +40,7 @@ func (g *globals) resolve(cmd *cobra.Command) error {
 		return err
 	}
 	if g.config != "" { // it wins over EDGECACHE_ADDR, which may be left over from another node
-		cfg, err := node.Source{File: g.config, Environ: os.Environ()}.Peek()
+		cfg, err := config.Source{File: g.config, Environ: os.Environ()}.Peek()
 		if err != nil {
 			return err
 		}
@@ -48,7 +48,7 @@ func (g *globals) resolve(cmd *cobra.Command) error {
 			return err
 		}
 	}
-	g.address = strings.TrimRight(cmp.Or(g.address, node.WithoutCR(os.Getenv("EDGECACHE_ADDR"))), "/")
+	g.address = strings.TrimRight(cmp.Or(g.address, config.WithoutCR(os.Getenv("EDGECACHE_ADDR"))), "/")
 	if g.address == "" {
 		g.address = g.spokenScheme(defaultHost) + "://" + defaultHost
 	}
@@ -69,7 +69,7 @@ func (g *globals) spokenScheme(host string) string {
 
 // useCredentials takes the CA and the token from a configuration, unless the user
 // has given them.
-func (g *globals) useCredentials(cfg *node.Config) (err error) {
+func (g *globals) useCredentials(cfg *config.Config) (err error) {
 	g.ca = cmp.Or(g.ca, cfg.CLI.CA)
 	if cfg.CLI.TokenFile == "" {
 		return nil
@@ -86,7 +86,7 @@ func (g *globals) useCredentials(cfg *node.Config) (err error) {
 }
 
 // useAddress takes the address from a configuration, unless the user has given one.
-func (g *globals) useAddress(cfg *node.Config) error {
+func (g *globals) useAddress(cfg *config.Config) error {
 	cert := cfg.Admin.TLS.Cert
 	own := g.address == "" && cfg.CLI.Address == ""
 	if own && reachableListener(cfg.Admin.Listen) == "" {
@@ -102,7 +102,7 @@ func (g *globals) useAddress(cfg *node.Config) error {
 }
 
 // listenerURL returns the URL of the admin port of a node on this machine.
-func listenerURL(cfg *node.Config) string {
+func listenerURL(cfg *config.Config) string {
 	if cfg.Admin.TLS.Cert != "" {
 		return "https://" + reachableListener(cfg.Admin.Listen)
 	}

@@ -12,7 +12,7 @@ import (
 	httpd "github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/internal/cli/setup"
 	"github.com/edgecache/edgecache/internal/cli/term"
-	"github.com/edgecache/edgecache/internal/node"
+	"github.com/edgecache/edgecache/internal/config"
 )
 
 func tokenCommand(g *globals) *cobra.Command {
@@ -88,7 +88,7 @@ func (g *globals) fitsConfig(t httpd.Token) error {
 	if g.config == "" {
 		return nil
 	}
-	cfg, err := node.Source{File: g.config, Environ: os.Environ()}.Peek()
+	cfg, err := config.Source{File: g.config, Environ: os.Environ()}.Peek()
 	if err != nil {
 		return err
 	}

@@ -10,11 +10,11 @@ import (
 
 	httpd "github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/http/apitest"
-	edgecache "github.com/edgecache/edgecache/internal/node"
+	"github.com/edgecache/edgecache/internal/config"
 )
 
 func TestEveryTypeOfRegistryHasADriver(t *testing.T) {
-	for name, kinds := range edgecache.RegistryKinds() {
+	for name, kinds := range config.RegistryKinds() {
 		for _, kind := range kinds {
 			if !slices.ContainsFunc(drivers, func(d *driver) bool { return d.registry == name && d.kind == kind && d.feed == "" }) {
 				t.Errorf("the type %s with the kind %s needs a row in drivers", name, kind)
@@ -24,7 +24,7 @@ func TestEveryTypeOfRegistryHasADriver(t *testing.T) {
 }
 
 func TestEveryTypeOfFeedHasADriver(t *testing.T) {
-	for _, name := range edgecache.FeedTypes() {
+	for _, name := range config.FeedTypes() {
 		if !slices.ContainsFunc(drivers, func(d *driver) bool { return d.feed == name }) {
 			t.Errorf("the feed %s needs a row in drivers", name)
 		}

@@ -8,12 +8,13 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/http/audit"
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/feed"
 )
 
 // newAudit returns the node's audit log, or nil if the configuration has none.
-func newAudit(cfg *Config, log *slog.Logger) *audit.Log {
+func newAudit(cfg *config.Config, log *slog.Logger) *audit.Log {
 	o := cfg.Audit
 	o.Node, o.Logger = cfg.Node.Name, log
 	return audit.New(o)

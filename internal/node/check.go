@@ -1,18 +1,20 @@
 package node
 
 import (
-	"fmt"
-	"path/filepath"
-	"slices"
+	"context"
+	"errors"
+	"time"
 
 	"github.com/edgecache/edgecache/gossip"
+	"github.com/edgecache/edgecache/internal/config"
+	"github.com/edgecache/edgecache/internal/fleet/link"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // Check returns the mistakes in a configuration that only show when a node
-// starts. It leaves out the plugins that [Config.Unchecked] names.
-func Check(cfg *Config, o Options) error {
-	offline, _, err := cfg.withoutDownloads()
+// starts. It leaves out the plugins that [config.Config.Unchecked] names.
+func Check(cfg *config.Config, o Options) error {
+	offline, _, err := cfg.WithoutDownloads()
 	if err != nil {
 		return err
 	}
@@ -29,55 +31,46 @@ func Check(cfg *Config, o Options) error {
 // Try makes a node that the caller closes and never opens. Another one may be
 // running with the same data directory and listeners, so this one has no disk and
 // no cluster. It logs nothing.
-func Try(cfg *Config, o Options) (*Node, error) {
+func Try(cfg *config.Config, o Options) (*Node, error) {
 	tried := *cfg
 	tried.Node.DataDir, tried.Gossip = "", gossip.Defaults()
-	tried.Plugins.Download.Borrowed = cfg.downloads()
+	tried.Plugins.Download.Borrowed = cfg.Downloads()
 	o.Log = nil
 	return New(&tried, o)
 }
 
 // OpenAdapter opens another adapter for a registry, which the node itself does
 // not use. The caller closes it.
-func (n *Node) OpenAdapter(r *RegistryConfig) (Adapter, error) {
-	if r.Type == "merge" {
-		return nil, fmt.Errorf("registry %s: type %s has no adapter", r.Name, r.Type)
-	}
+func (n *Node) OpenAdapter(r *config.Registry) (Adapter, error) {
 	opened, err := n.openSource(n.config, r)
 	return opened.Adapter, err
 }
 
-// OpenToPages returns the public faces from which any web page can read the records
-// of a registry, although http.cors does not say so.
-func (c *Config) OpenToPages() (faces []string) {
-	if len(c.HTTP.CORS) > 0 {
-		return nil
-	}
-	has := func(kind registry.Kind) bool {
-		return slices.ContainsFunc(c.Registries, func(r RegistryConfig) bool { return r.Kind == kind })
-	}
-	agents, servers := has(registry.KindAgent), has(registry.KindMCP)
-	serves := map[string]bool{"a2a": agents, "catalog": agents || servers, "mcp": servers}
-	guarded := len(c.HTTP.Tokens) > 0 || c.HTTP.Issued != nil
-	for _, name := range c.HTTP.Faces {
-		if serves[name] && (!guarded || slices.Contains(c.HTTP.Anonymous, name)) {
-			faces = append(faces, name)
-		}
-	}
-	return faces
+// An uncheckedSource takes the place of an adapter in a node that is never opened, since
+// merges and feeds may refer to its registry.
+type uncheckedSource struct{}
+
+func (uncheckedSource) Can() registry.Capabilities { return registry.Capabilities{} }
+
+func (uncheckedSource) Identity() string { return "" }
+
+func (uncheckedSource) Close() error { return nil }
+
+func (uncheckedSource) Lookup(context.Context, string, *registry.Record) (*registry.Record, error) {
+	return nil, errors.New("its plugin is not downloaded")
 }
 
-// UnwritableDirs returns a warning for each directory of the node to which this
-// user cannot write.
-func (c *Config) UnwritableDirs() (warnings []string) {
-	logs := ""
-	if c.Audit.Path != "" {
-		logs = filepath.Dir(c.Audit.Path)
+// probeLimit is below the time that doctor gives a check.
+const probeLimit = 4 * time.Second
+
+// ProbeParents asks each address of parent.address whether it would take this leaf.
+func ProbeParents(ctx context.Context, c *config.Config) ([]link.Probe, error) {
+	ctx, cancel := context.WithTimeout(ctx, probeLimit)
+	defer cancel()
+	l, err := link.NewLeaf(link.LeafSetup{Self: link.Self{Name: c.Node.Name}, Options: c.Parent, File: c.InDataDir(parentFile)})
+	if err != nil {
+		return nil, err
 	}
-	for _, w := range []string{warnOfDirectory("node.data_dir", c.Node.DataDir), warnOfDirectory("audit.path", logs)} {
-		if w != "" {
-			warnings = append(warnings, w)
-		}
-	}
-	return warnings
+	defer l.Close()
+	return l.Probe(ctx), nil
 }

@@ -6,13 +6,14 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/gossip"
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/duty"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // newGossip returns the node's membership in a cluster, or nil if none is
 // configured.
-func (n *Node) newGossip(cfg *Config) (*gossip.Node, error) {
+func (n *Node) newGossip(cfg *config.Config) (*gossip.Node, error) {
 	if !cfg.Clustered() {
 		return nil, nil
 	}
@@ -116,6 +117,6 @@ func (n *Node) leave() {
 		n.log.Info("this node is the last member, so it stays one: nodes that left will wait for it when they start again")
 	default:
 		n.log.Error("no majority confirmed that this node left, so it may still be a member; if it does not come back, " +
-			"run on another node, with that node's --config: edgecache forget " + forShell(n.options.Name))
+			"run on another node, with that node's --config: edgecache forget " + config.QuoteForShell(n.options.Name))
 	}
 }

@@ -1,21 +1,16 @@
 package node
 
 import (
-	"reflect"
 	"slices"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/duty"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/plugins/filter"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
-	"github.com/edgecache/edgecache/strictyaml"
 )
-
-// notCompared lists the keys of a filter in which members may differ unnoticed.
-// The hash of the module that runs stands for its path.
-var notCompared = []string{"plugin", "manifest", "sha256", "managed", "pool"}
 
 // announcePlugins tells the other members the fingerprints of this node's plugins
 // and merges. The caller holds n.reloading, or the node does not run yet.
@@ -28,7 +23,7 @@ func (n *Node) pluginFingerprints() (list []duty.Plugin) {
 	for _, p := range n.plugins.Status() {
 		options := ""
 		if i := slices.IndexFunc(n.config.Filters, func(f filter.Options) bool { return f.Name == p.Name }); i >= 0 && p.Kind == guest.KindFilter {
-			options = digestOf("", optionsOf(strictyaml.Fields(reflect.ValueOf(n.config.Filters[i]))), notCompared)
+			options = config.FilterDigest(n.config.Filters[i])
 		}
 		list = append(list, duty.Plugin{Name: "plugin " + p.Name, Fingerprint: outbound.Identity(p.SHA256, options)})
 	}

@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+
+	"github.com/edgecache/edgecache/internal/config"
 )
 
 func TestMembersComparePluginsByWhatTheyDo(t *testing.T) {
 	announced := func(filter string) []string {
-		cfg, _, err := Source{File: "edgecache.yaml"}.Parse(fmt.Appendf(nil, "node: {data_dir: %q}\nfilters: [{name: f, %s}]", t.TempDir(), filter))
+		cfg, _, err := config.Source{File: "edgecache.yaml"}.Parse(fmt.Appendf(nil, "node: {data_dir: %q}\nfilters: [{name: f, %s}]", t.TempDir(), filter))
 		if err != nil {
 			t.Fatal(err)
 		}

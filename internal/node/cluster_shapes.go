@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/duty"
 )
 
@@ -40,7 +41,7 @@ func (n *Node) useFormerShapes(on bool) error {
 	n.reloading.Lock()
 	defer n.reloading.Unlock()
 	n.formerShapes = on
-	if !slices.ContainsFunc(n.config.Registries, func(r RegistryConfig) bool { return r.formerShape() != r.shape() }) {
+	if !slices.ContainsFunc(n.config.Registries, func(r config.Registry) bool { return r.FormerShape() != r.Shape() }) {
 		return nil
 	}
 	feeds, err := n.openFeeds(n.config, n.registries(n.config, n.sources))

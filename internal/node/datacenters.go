@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/model/datacenter"
 	"github.com/edgecache/edgecache/registry/consul"
 )
@@ -40,33 +41,16 @@ type datacenters struct {
 }
 
 // newDatacenters asks nobody before follow is called.
-func newDatacenters(cfg *Config, log *slog.Logger) *datacenters {
+func newDatacenters(cfg *config.Config, log *slog.Logger) *datacenters {
 	d := &datacenters{log: log, learned: map[string]string{}}
 	d.current.Store(datacenter.New(cfg.Consul.Datacenter, ""))
 	return d
 }
 
-// homeRegistry returns the name of the registry whose datacenter is the node's
-// own. A registry that names a datacenter is likely to be for a remote one.
-func (c *Config) homeRegistry() (name string) {
-	if r, _ := c.proxied(); r != nil { // validation has reported the error
-		return r.Name
-	}
-	for i := range c.Registries {
-		switch o, ok := c.Registries[i].options.(*consul.Options); {
-		case ok && o.Datacenter == "":
-			return c.Registries[i].Name
-		case ok && name == "":
-			name = c.Registries[i].Name
-		}
-	}
-	return name
-}
-
 // follow applies a configuration, and begins to ask each Consul for which that
 // names no datacenter. The channel is closed when those of which nothing is known
 // have been asked once.
-func (d *datacenters) follow(cfg *Config) <-chan struct{} {
+func (d *datacenters) follow(cfg *config.Config) <-chan struct{} {
 	done := make(chan struct{})
 	if cfg.IsLeaf() { // its parent tells it
 		close(done)
@@ -76,11 +60,11 @@ func (d *datacenters) follow(cfg *Config) <-chan struct{} {
 	ctx, stop := context.WithCancel(context.Background())
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.stop, d.configured, d.home, d.registries = stop, cfg.Consul.Datacenter, cfg.homeRegistry(), nil
+	d.stop, d.configured, d.home, d.registries = stop, cfg.Consul.Datacenter, cfg.HomeRegistry(), nil
 	var unknown sync.WaitGroup
 	for i := range cfg.Registries {
 		r := &cfg.Registries[i]
-		o, ok := r.options.(*consul.Options)
+		o, ok := r.Options.(*consul.Options)
 		if !ok {
 			continue
 		}
@@ -105,7 +89,7 @@ func (d *datacenters) follow(cfg *Config) <-chan struct{} {
 
 // keepAsking calls asked after each attempt. It does not report failures, because
 // the registry itself reports its outages.
-func (d *datacenters) keepAsking(ctx context.Context, r *RegistryConfig, memo datacenterMemo, asked func()) {
+func (d *datacenters) keepAsking(ctx context.Context, r *config.Registry, memo datacenterMemo, asked func()) {
 	backoff := retry.Backoff{Min: 250 * time.Millisecond, Max: 10 * time.Second, Jitter: 0.2}
 	for failures := 0; ; {
 		pause := datacenterRecheck
@@ -125,8 +109,8 @@ func (d *datacenters) keepAsking(ctx context.Context, r *RegistryConfig, memo da
 
 // askDatacenter uses a source of its own, because the cache owns and closes that of
 // the registry.
-func askDatacenter(ctx context.Context, r *RegistryConfig) (string, error) {
-	o := *r.options.(*consul.Options)
+func askDatacenter(ctx context.Context, r *config.Registry) (string, error) {
+	o := *r.Options.(*consul.Options)
 	o.Name, o.Timeout = r.Name, r.Timeout
 	src, err := consul.New(o)
 	if err != nil {
@@ -172,7 +156,7 @@ type datacenterMemo struct {
 	path string // "": the node has no disk
 }
 
-func newDatacenterMemo(cfg *Config, r *RegistryConfig) datacenterMemo {
+func newDatacenterMemo(cfg *config.Config, r *config.Registry) datacenterMemo {
 	if cfg.Node.DataDir == "" {
 		return datacenterMemo{}
 	}

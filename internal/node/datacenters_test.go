@@ -25,7 +25,7 @@ func TestTheDatacenterComesFromConsulAndSurvivesARestart(t *testing.T) {
 	t.Cleanup(agent.Close)
 	dir := t.TempDir()
 	start := func(address string) *datacenters {
-		cfg, _ := parse(t, fmt.Sprintf("node: {data_dir: %q}\nregistries: [{name: far, type: consul, address: %q, datacenter: eu}, {name: near, type: consul, address: %[2]q}]", dir, address), nil, nil)
+		cfg := parseConfig(t, fmt.Sprintf("node: {data_dir: %q}\nregistries: [{name: far, type: consul, address: %q, datacenter: eu}, {name: near, type: consul, address: %[2]q}]", dir, address))
 		d := newDatacenters(cfg, slog.New(slog.DiscardHandler))
 		t.Cleanup(d.close)
 		<-d.follow(cfg)

@@ -3,48 +3,20 @@ package node
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/feed"
 	"github.com/edgecache/edgecache/registry/redis"
-	"github.com/edgecache/edgecache/strictyaml"
 )
-
-// purges returns what the changes of a Redis purge in mirrors. Other types have none.
-func (r *RegistryConfig) purges() []redis.Purge {
-	if o, ok := r.options.(*redis.Options); ok {
-		return o.Purges
-	}
-	return nil
-}
-
-func mappingOf(p redis.Purge) feed.Mapping {
-	m := feed.MappingDefaults()
-	m.Match, m.Selects, m.Name = p.Match, cmp.Or(p.Selects, feed.SelectsURL), p.Changes
-	return m
-}
-
-func (c *Config) validatePurges(m *strictyaml.Mistakes) {
-	for i := range c.Registries {
-		for j, p := range c.Registries[i].purges() {
-			at, f := fmt.Sprintf("registries[%d].purges[%d]", i, j), feedConfig{Registry: p.Registry, Mapping: mappingOf(p)}
-			if !c.isMirror(p.Registry) {
-				m.Add(at+".registry", "%q: the name of a registry of type http expected", p.Registry)
-				continue
-			}
-			m.Section(at, errors.Join(f.Mapping.Validate(), c.validateSelects(&f)))
-		}
-	}
-}
 
 // purgeFeeds returns a feed for each purge of a registry, which was opened as r.
 func purgeFeeds(purges []redis.Purge, r cache.Registry) (list []feed.Options, err error) {
 	for i, p := range purges {
-		mapper, err := mappingOf(p).Compile()
+		mapper, err := config.PurgeMapping(p).Compile()
 		if err != nil {
 			return nil, err
 		}

@@ -2,7 +2,6 @@ package node
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/redis/rueidis"
@@ -31,23 +30,4 @@ registries:
 		t.Fatal(err)
 	}
 	n.willAnswer(t, "200 two", "GET /users/1")
-}
-
-func TestAFeedMustBeAbleToSelectSomethingInItsRegistry(t *testing.T) {
-	const topic, data = "feeds: [{name: f, type: nats, stream: S, %s}]", "  - {name: data, type: redis, purges: [{%s}]}"
-	for _, c := range [][3]string{
-		{topic, `registry: m`, "selects: url, prefix or tag expected"},
-		{topic, `selects: url`, "only a mirror has URLs"},
-		{topic, `selects: prefix, changes: "/{key}"`, "only a mirror has URLs"},
-		{topic, `registry: m, selects: link`, "name, url, prefix or tag expected"},
-		{topic, `registry: m, selects: tag`, ""},
-		{data, `registry: data, changes: "/{key}"`, "purges[0].registry"},
-		{data, `registry: m`, "purges[0].changes"},
-		{data, `registry: m, changes: "user-{key}", selects: tag`, ""},
-	} {
-		_, _, err := parseMirror("", fmt.Sprintf(c[0], c[1]))
-		if (err == nil) != (c[2] == "") || err != nil && !strings.Contains(err.Error(), c[2]) {
-			t.Errorf("%s: got %v, want %q", c[1], err, c[2])
-		}
-	}
 }

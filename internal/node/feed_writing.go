@@ -2,46 +2,25 @@ package node
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry/feed"
-	"github.com/edgecache/edgecache/registry/feed/kafka"
 	"github.com/edgecache/edgecache/registry/redis"
 )
 
-// writing returns how the feed writes. That is the zero value for types that cannot.
-func (f *feedConfig) writing() feed.Writing {
-	if o, ok := f.options.(*kafka.Options); ok {
-		return o.Writing
-	}
-	return feed.Writing{}
-}
-
-func (c *Config) validateWriting(f *feedConfig) error {
-	err := f.writing().Check(f.Mapping)
-	if !f.writing().Write || slices.ContainsFunc(c.Registries, func(r RegistryConfig) bool {
-		o, ok := r.options.(*redis.Options)
-		return r.Name == f.Registry && ok && o.Write
-	}) {
-		return err
-	}
-	return errors.Join(err, fmt.Errorf("registry: %q: a feed that writes needs a registry of type redis with write: true", f.Registry))
-}
-
 // orderWrites makes the direct writes to each Redis take part in the order of the feeds that
 // write there. That can only be done to sources that are not in use yet.
-func orderWrites(cfg *Config, opened sources) {
+func orderWrites(cfg *config.Config, opened sources) {
 	for i := range cfg.Feeds {
 		f := &cfg.Feeds[i]
 		target, ok := opened[f.Registry].Adapter.(*redis.Source)
-		if !ok || !f.writing().Write {
+		if !ok || !f.Writing().Write {
 			continue
 		}
-		target.Ordered(f.writing().History)
+		target.Ordered(f.Writing().History)
 		for _, s := range opened {
 			if other, ok := s.Adapter.(*redis.Source); ok {
 				other.OrderWith(target)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/duty"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/feed"
@@ -130,7 +131,7 @@ func (fs *feeds) degraded() (reasons []string) {
 
 // openFeeds prepares the feeds of a configuration. regs are the registries that
 // were opened for it. Nothing is followed yet.
-func (n *Node) openFeeds(cfg *Config, regs []cache.Registry) ([]openFeed, error) {
+func (n *Node) openFeeds(cfg *config.Config, regs []cache.Registry) ([]openFeed, error) {
 	var list []openFeed
 	for _, r := range regs {
 		if f, ok := r.Source.(registry.Feed); ok && r.Watch {
@@ -139,7 +140,7 @@ func (n *Node) openFeeds(cfg *Config, regs []cache.Registry) ([]openFeed, error)
 		}
 	}
 	for i := range cfg.Registries {
-		purges, err := purgeFeeds(cfg.Registries[i].purges(), regs[i])
+		purges, err := purgeFeeds(cfg.Registries[i].Purges(), regs[i])
 		if err != nil {
 			return nil, err
 		}
@@ -148,7 +149,7 @@ func (n *Node) openFeeds(cfg *Config, regs []cache.Registry) ([]openFeed, error)
 		}
 	}
 	for i := range cfg.Feeds {
-		topic, err := n.openTopic(&cfg.Feeds[i], regs)
+		topic, err := n.openFeed(&cfg.Feeds[i], regs)
 		if err != nil {
 			return nil, err
 		}
@@ -157,7 +158,7 @@ func (n *Node) openFeeds(cfg *Config, regs []cache.Registry) ([]openFeed, error)
 	return list, nil
 }
 
-func (n *Node) openTopic(f *feedConfig, regs []cache.Registry) (openFeed, error) {
+func (n *Node) openFeed(f *config.Feed, regs []cache.Registry) (openFeed, error) {
 	mode, err := registry.ParseMode(f.Mode)
 	if err != nil {
 		return openFeed{}, err
@@ -166,19 +167,19 @@ func (n *Node) openTopic(f *feedConfig, regs []cache.Registry) (openFeed, error)
 	if err != nil {
 		return openFeed{}, err
 	}
-	topic, p := openFeed{settings: settingsOf(f.fields())}, parts{log: n.log, alone: n.alone()}
+	topic, p := openFeed{settings: f.SettingsDigest()}, parts{log: n.log, alone: n.alone()}
 	for _, r := range regs {
 		// A source stays only while the key ask does, so comparing it covers that key too.
-		if target, ok := r.Source.(*redis.Source); ok && r.Name == f.Registry && f.writing().Write {
-			topic.source, p.store = target, namedStore{target.Ordered(f.writing().History), r.Ask}
+		if target, ok := r.Source.(*redis.Source); ok && r.Name == f.Registry && f.Writing().Write {
+			topic.source, p.store = target, namedStore{target.Ordered(f.Writing().History), r.Ask}
 		}
 	}
-	opened, err := feedTypes()[f.Type].open(f, mapper, p)
+	opened, err := openTopic(f, mapper, p)
 	if err != nil {
 		return openFeed{}, fmt.Errorf("feed %s: %w", f.Name, err)
 	}
-	topic.Options = n.feed(feed.Options{Name: f.Name, Fingerprint: f.fingerprint(), Registry: f.Registry, Mode: mode,
-		Feed: feed.Topic(opened), Writes: f.writing().Write})
+	topic.Options = n.feed(feed.Options{Name: f.Name, Fingerprint: f.Fingerprint(), Registry: f.Registry, Mode: mode,
+		Feed: feed.Topic(opened), Writes: f.Writing().Write})
 	return topic, nil
 }
 

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -13,9 +12,9 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/registry"
-	"github.com/edgecache/edgecache/strictyaml"
 )
 
 // samples has, for each type of registry or feed, the least keys with which it
@@ -41,26 +40,40 @@ var samples = map[string]string{
 
 // A sample is a type of registry or feed that makes connections.
 type sample struct {
-	typ, list string // list is registries or feeds
-	fields    []strictyaml.Field
+	typ, list string   // list is registries or feeds
+	keys      []string // of an entry; those in sections have dots
 }
 
 // eachSample runs a subtest for each such type in the program's tables.
 func eachSample(t *testing.T, test func(t *testing.T, s sample)) {
-	all := map[string]sample{}
-	for typ, r := range registryTypes() {
-		all[typ] = sample{typ, "registries", strictyaml.Fields(reflect.ValueOf(r.options()).Elem())}
+	lists := map[string]string{}
+	for typ := range config.RegistryKinds() {
+		lists[typ] = "registries"
 	}
-	for typ, f := range feedTypes() {
-		all[typ] = sample{typ, "feeds", strictyaml.Fields(reflect.ValueOf(f.options()).Elem())}
+	for _, typ := range config.FeedTypes() {
+		lists[typ] = "feeds"
 	}
-	for _, typ := range slices.Sorted(maps.Keys(all)) {
+	for _, typ := range slices.Sorted(maps.Keys(lists)) {
 		if keys, known := samples[typ]; !known {
 			t.Errorf("the type %s needs an entry in samples", typ)
 		} else if keys != "" {
-			t.Run(typ, func(t *testing.T) { test(t, all[typ]) })
+			t.Run(typ, func(t *testing.T) { test(t, newSample(t, typ, lists[typ])) })
 		}
 	}
+}
+
+func newSample(t *testing.T, typ, list string) sample {
+	s := sample{typ: typ, list: list}
+	cfg, err := config.Decode("edgecache.yaml", []byte(s.text("127.0.0.1:1", "")))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, key := range cfg.Keys() {
+		if key, ok := strings.CutPrefix(key, list+".it."); ok {
+			s.keys = append(s.keys, key)
+		}
+	}
+	return s
 }
 
 // text returns a configuration with one entry of this type, and more keys in it.
@@ -68,8 +81,8 @@ func (s sample) text(address, more string) string {
 	return fmt.Sprintf("%s: [{name: it, type: %s, %s, %s}]", s.list, s.typ, strings.ReplaceAll(samples[s.typ], "ADDR", address), more)
 }
 
-func (s sample) parse(address, more string) (*Config, []string, error) {
-	return Source{File: "edgecache.yaml"}.Parse([]byte(s.text(address, more)))
+func (s sample) parse(address, more string) (*config.Config, []string, error) {
+	return config.Source{File: "edgecache.yaml"}.Parse([]byte(s.text(address, more)))
 }
 
 // keepAsking makes an entry of this type ask its server until the test ends.
@@ -93,14 +106,14 @@ func (s sample) keepAsking(t *testing.T, address, more string) {
 	})
 }
 
-func openSampleRegistry(t *testing.T, cfg *Config) (ask func(context.Context)) {
+func openSampleRegistry(t *testing.T, cfg *config.Config) (ask func(context.Context)) {
 	host, err := plugins.NewHost(nil, plugins.HostOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(host.Close)
 	r := &cfg.Registries[0]
-	source, err := registryTypes()[r.Type].open(r, parts{log: slog.New(slog.DiscardHandler), plugins: host})
+	source, err := openAdapter(r, parts{log: slog.New(slog.DiscardHandler), plugins: host})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -112,13 +125,13 @@ func openSampleRegistry(t *testing.T, cfg *Config) (ask func(context.Context)) {
 	}
 }
 
-func openSampleFeed(t *testing.T, cfg *Config) (ask func(context.Context)) {
+func openSampleFeed(t *testing.T, cfg *config.Config) (ask func(context.Context)) {
 	f := &cfg.Feeds[0]
 	mapper, err := f.Compile()
 	if err != nil {
 		t.Fatal(err)
 	}
-	feed, err := feedTypes()[f.Type].open(f, mapper, parts{})
+	feed, err := openTopic(f, mapper, parts{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/fleet/link"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
@@ -10,13 +11,13 @@ import (
 const parentFile = "parent.json"
 
 // newLeaf makes the connection to a parent, if the node is a leaf.
-func (n *Node) newLeaf(cfg *Config) (err error) {
+func (n *Node) newLeaf(cfg *config.Config) (err error) {
 	if !cfg.IsLeaf() {
 		return nil
 	}
 	n.policy = cfg.Parent.Unsynced
 	n.leaf, err = link.NewLeaf(link.LeafSetup{
-		Self: n.self(), Options: cfg.Parent, File: cfg.inDataDir(parentFile),
+		Self: n.self(), Options: cfg.Parent, File: cfg.InDataDir(parentFile),
 		Handler: n.forParent(), Synced: n.synced, Report: n.leafReport, Logger: n.log,
 	})
 	return err
@@ -68,5 +69,5 @@ func (n *Node) leafReady() (ready bool, degraded []string) {
 	if problem := n.follower.Status().Problem; problem != "" {
 		degraded = append(degraded, problem)
 	}
-	return n.heir.learned.Load() && (n.policy != registry.UnsyncedRefuse || synced), degraded
+	return n.importer.learned.Load() && (n.policy != registry.UnsyncedRefuse || synced), degraded
 }

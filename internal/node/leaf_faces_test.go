@@ -32,7 +32,7 @@ const (
 func (f fleetNode) leafWith(t *testing.T, more string) fleetNode {
 	t.Helper()
 	leaf := openFleetNode(t, "shop", fmt.Sprintf("%sparent: {address: [%q]}\n%s", openPort, f.Addrs().Peer, more))
-	testkit.Until(t, "a synced leaf", func() bool { return leaf.synced() && leaf.heritage.Load() != nil })
+	testkit.Until(t, "a synced leaf", func() bool { return leaf.synced() && leaf.inherited.Load() != nil })
 	return leaf
 }
 

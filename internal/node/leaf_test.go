@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -24,7 +25,7 @@ func openFleetNode(t *testing.T, name, text string) fleetNode {
 	f := fleetNode{file: filepath.Join(dir, "edgecache.yaml"), head: fmt.Sprintf(
 		"node: {name: %s, data_dir: %s}\nadmin: {listen: \"127.0.0.1:0\"}\naudit: {path: %s}\n", name, filepath.Join(dir, "data"), filepath.Join(dir, "audit.log"))}
 	testkit.WriteFile(t, f.file, f.head+text)
-	source := Source{File: f.file}
+	source := config.Source{File: f.file}
 	cfg, _, err := source.Load()
 	if err != nil {
 		t.Fatal(err)
@@ -33,7 +34,7 @@ func openFleetNode(t *testing.T, name, text string) fleetNode {
 	return f
 }
 
-func openNode(t *testing.T, cfg *Config, o Options) *Node {
+func openNode(t *testing.T, cfg *config.Config, o Options) *Node {
 	t.Helper()
 	n, err := New(cfg, o)
 	if err != nil {
@@ -127,7 +128,7 @@ func TestALeafIsReadyOnlyWhenItsPortsHaveTheRegistries(t *testing.T) {
 	release := sync.OnceFunc(leaf.mirrors.mu.Unlock)
 	defer release()
 	openFleetNode(t, "hub", fmt.Sprintf("http: {listen: \"127.0.0.1:0\"}\ngossip: {peer_listen: \"127.0.0.1:%s\"}\nregistries: [{name: api, type: http, address: %q, listen: \"127.0.0.1:0\"}]\n", port, origin.URL))
-	testkit.Until(t, "the registries in the cache", func() bool { return leaf.heritage.Load() != nil })
+	testkit.Until(t, "the registries in the cache", func() bool { return leaf.inherited.Load() != nil })
 	if ready, _ := leaf.leafReady(); ready {
 		t.Error("the leaf is ready, although its mirror would answer 502")
 	}
@@ -136,18 +137,11 @@ func TestALeafIsReadyOnlyWhenItsPortsHaveTheRegistries(t *testing.T) {
 	leaf.mustAnswer(t, "200 one", "GET /a")
 }
 
-func TestALeafHasNoRegistriesAndNoCluster(t *testing.T) {
-	const leaf = "parent: {address: [core-1]}\n"
-	for text, want := range map[string]string{
-		leaf + "registries: [{name: a, type: file, path: a.yaml}]": "registries: a leaf gets its registries from its parent",
-		leaf + "gossip: {join: [\"core-1:7402\"]}":                 "gossip: a leaf is no member",
-		"parent: {address: []}":                                    "parent.address: empty",
-		"parent: {ca: none.pem}":                                   "parent.address: empty",
-		"parent: {address: [\"https://core-1:7402\"]}":             "a host or host:port expected",
-		"leaves: {listen: \":7402\"}":                              "other nodes take leaves on gossip.peer_listen",
-	} {
-		if got := refused(t, text, nil, nil); !strings.Contains(got, want) {
-			t.Errorf("%s: %s, want %q", text, got, want)
-		}
+func parseConfig(t *testing.T, text string) *config.Config {
+	t.Helper()
+	cfg, _, err := config.Source{File: "test.yaml"}.Parse([]byte(text))
+	if err != nil {
+		t.Fatal(err)
 	}
+	return cfg
 }

@@ -5,19 +5,22 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/gossip"
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/fleet/lease"
 )
 
 // newLease returns what passes a member's invalidations on to leaves. A member has it even
 // if it takes no leaves, since the leaves of other members depend on its setting too.
-func (n *Node) newLease(cfg *Config) *lease.Member {
+func (n *Node) newLease(cfg *config.Config) *lease.Member {
 	return lease.NewMember(lease.MemberOptions{Lease: leaseOf(cfg), Journal: n.disk, Logger: n.log})
 }
 
-func leaseOf(cfg *Config) time.Duration { return cmp.Or(cfg.Gossip.Lease, gossip.Defaults().Lease) }
+func leaseOf(cfg *config.Config) time.Duration {
+	return cmp.Or(cfg.Gossip.Lease, gossip.Defaults().Lease)
+}
 
 // newFollower returns what gets a leaf's invalidations from its parent, or nil on another node.
-func (n *Node) newFollower(cfg *Config) *lease.Leaf {
+func (n *Node) newFollower(cfg *config.Config) *lease.Leaf {
 	if !cfg.IsLeaf() {
 		return nil
 	}

@@ -2,33 +2,14 @@ package node
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"sync/atomic"
 
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
-
-// logOptions are the section `log` of the configuration.
-type logOptions struct {
-	Level  string `yaml:"level"`  // debug, info, warn, error
-	Format string `yaml:"format"` // text, json
-}
-
-// Validate returns all mistakes at once.
-func (o logOptions) Validate() error {
-	var errs []error
-	var level slog.Level
-	if o.Level == "" || level.UnmarshalText([]byte(o.Level)) != nil {
-		errs = append(errs, fmt.Errorf("level: %q: debug, info, warn or error expected", o.Level))
-	}
-	if o.Format != "text" && o.Format != "json" {
-		errs = append(errs, fmt.Errorf("format: %q: text or json expected", o.Format))
-	}
-	return errors.Join(errs...)
-}
 
 // A logHandler writes log records as text or JSON. A change of its level or
 // format also applies to the loggers that were made from it before.
@@ -43,7 +24,7 @@ type logState struct {
 }
 
 // newLogHandler returns a handler that writes to w. o must be valid.
-func newLogHandler(w io.Writer, o logOptions) *logHandler {
+func newLogHandler(w io.Writer, o config.LogOptions) *logHandler {
 	state := &logState{}
 	opts := &slog.HandlerOptions{Level: &state.level, ReplaceAttr: hideCredentials}
 	h := &logHandler{state, slog.NewTextHandler(w, opts), slog.NewJSONHandler(w, opts)}
@@ -70,7 +51,7 @@ func hideCredentials(_ []string, a slog.Attr) slog.Attr {
 }
 
 // apply changes level and format of all loggers made from h. o must be valid.
-func (h *logHandler) apply(o logOptions) {
+func (h *logHandler) apply(o config.LogOptions) {
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(o.Level)); err == nil {
 		h.state.level.Set(level)

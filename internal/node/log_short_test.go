@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
@@ -19,7 +20,7 @@ func TestLogLinesAreShortWhateverIsInThem(t *testing.T) {
 		"with":  func(l *slog.Logger) { l.With("name", long).Info("invalidated") },
 	} {
 		var b testkit.Buffer
-		l := slog.New(shortHandler{newLogHandler(&b, logOptions{Level: "info", Format: "text"})})
+		l := slog.New(shortHandler{newLogHandler(&b, config.LogOptions{Level: "info", Format: "text"})})
 		log(l)
 		if got := b.String(); len(got) > longestValue+200 || !strings.Contains(got, "bytes)") || strings.ContainsRune(got, '\uFFFD') {
 			t.Errorf("%s: a line of %d bytes: %.100s", name, len(got), got)

@@ -6,16 +6,17 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 func TestLoggersFollowLevelAndFormat(t *testing.T) {
 	out := &testkit.Buffer{}
-	h := newLogHandler(out, logOptions{Level: "warn", Format: "text"})
+	h := newLogHandler(out, config.LogOptions{Level: "warn", Format: "text"})
 	log := slog.New(h).With("node", "edge-1").WithGroup("g")
 	log.Info("hidden")
 	log.Warn("text", "a", 1)
-	h.apply(logOptions{Level: "debug", Format: "json"})
+	h.apply(config.LogOptions{Level: "debug", Format: "json"})
 	log.Debug("json", "a", 2)
 	got := out.String()
 	for _, want := range []string{`msg=text node=edge-1 g.a=1`, `"msg":"json","node":"edge-1","g":{"a":2}`} {
@@ -31,7 +32,7 @@ func TestLoggersFollowLevelAndFormat(t *testing.T) {
 func TestLogsHideTheCredentialsOfURLs(t *testing.T) {
 	for _, format := range []string{"text", "json"} {
 		out := &testkit.Buffer{}
-		log := slog.New(newLogHandler(out, logOptions{Level: "info", Format: format})).With("with", "http://s3cret@a")
+		log := slog.New(newLogHandler(out, config.LogOptions{Level: "info", Format: format})).With("with", "http://s3cret@a")
 		log.WithGroup("g").Info("asked http://s3cret@b", "err", errors.New(`Get "http://c/?key=s3cret": EOF`), "list", []string{"http://u:s3cret@d"}, "n", 1)
 		if got := out.String(); strings.Contains(got, "s3cret") || strings.Count(got, "***") != 4 {
 			t.Errorf("as %s: %s", format, got)

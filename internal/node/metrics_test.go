@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
@@ -75,7 +76,7 @@ func TestTheCertificateOfEveryPortHasAMetric(t *testing.T) {
 	t.Parallel()
 	ports := map[string]string{"http.tls": "data", "admin.tls": "admin", "gossip.tls": "peers", "leaves.tls": "leaves", "nacos.tls": "nacos", "registries.m.listen_tls": "mirrors"}
 	ca, end := testkit.NewAuthority(t, "ca"), time.Now().Add(time.Hour).Truncate(time.Second)
-	source, want := Source{File: "test.yaml", Sets: []string{"node.data_dir=" + t.TempDir(), "gossip.tls.ca=" + ca.CertFile}}, []string{}
+	source, want := config.Source{File: "test.yaml", Sets: []string{"node.data_dir=" + t.TempDir(), "gossip.tls.ca=" + ca.CertFile}}, []string{}
 	for section, port := range ports {
 		end = end.Add(time.Minute)
 		cert := ca.Issue(t, port, func(c *x509.Certificate) { c.NotAfter = end })

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/server"
 	"github.com/edgecache/edgecache/internal/mirror/upstream"
@@ -40,7 +41,7 @@ type mirrorPort struct {
 
 // mirrorSetups returns what the port of each mirror needs, apart from its key and
 // its certificate.
-func mirrorSetups(cfg *Config, opened sources) (setups []server.Setup) {
+func mirrorSetups(cfg *config.Config, opened sources) (setups []server.Setup) {
 	for _, o := range cfg.MirrorPorts {
 		s := server.Setup{Options: o, Leaf: cfg.IsLeaf()}
 		if origin, ok := opened[o.Name].Adapter.(*upstream.Source); ok {
@@ -110,7 +111,7 @@ func (m *mirrors) replaceSetups(by []server.Setup) {
 // prepareMirror completes a setup, and returns its port, which may be an old one.
 func (n *Node) prepareMirror(s *server.Setup, old []*mirrorPort) (_ *mirrorPort, err error) {
 	o, at := s.Options, "registries."+s.Options.Name
-	if n.heir != nil {
+	if n.importer != nil {
 		at = "mirrors." + o.Name
 	}
 	if o.Credentials == mirror.CredentialsSeparate {
@@ -123,7 +124,7 @@ func (n *Node) prepareMirror(s *server.Setup, old []*mirrorPort) (_ *mirrorPort,
 	for _, was := range old {
 		if was.listen == p.listen && was.name == p.name {
 			p = was
-		} else if was.listen == p.listen && collide(was.listen, p.listen) {
+		} else if was.listen == p.listen && config.Collide(was.listen, p.listen) {
 			p.socket = was.socket
 		}
 	}
@@ -144,7 +145,7 @@ func (n *Node) prepareMirror(s *server.Setup, old []*mirrorPort) (_ *mirrorPort,
 }
 
 func listenForMirror(at string, o *mirror.Options, old []*mirrorPort) (*net.TCPListener, error) {
-	if i := slices.IndexFunc(old, func(p *mirrorPort) bool { return collide(p.listen, o.Listen) }); i >= 0 {
+	if i := slices.IndexFunc(old, func(p *mirrorPort) bool { return config.Collide(p.listen, o.Listen) }); i >= 0 {
 		return nil, fmt.Errorf("%s.listen: %s overlaps with %s, where the node listens; this needs a restart", at, o.Listen, old[i].listen)
 	}
 	l, err := net.Listen("tcp", o.Listen)

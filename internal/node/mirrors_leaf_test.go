@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -187,33 +186,4 @@ func TestALeafServesTheMirrorOfItsParent(t *testing.T) {
 	}
 	shop.mustAnswer(t, "401 token", long)
 	shop.mustAnswer(t, privileged, long, "Authorization", "Bearer the-token-of-all")
-}
-
-func TestTheMirrorsOfALeafAreChecked(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "token")
-	testkit.WriteFile(t, file, "the-token-of-leaves")
-	parent := fmt.Sprintf("parent: {address: [\"127.0.0.1:1\"], token_file: %s}\n", file)
-	for text, want := range map[string]string{
-		`mirrors: [{name: a, listen: "127.0.0.1:8081"}]`:                                                 "only a leaf has this list",
-		parent + `mirrors: [{name: a}]`:                                                                  "mirrors[0].listen",
-		parent + `mirrors: [{listen: "127.0.0.1:8081"}]`:                                                 "mirrors[0].name",
-		parent + `mirrors: [{name: a, listen: "127.0.0.1:7400"}]`:                                        "collides with http.listen",
-		parent + `mirrors: [{name: a, listen: "127.0.0.1:1"}, {name: a, listen: "127.0.0.1:2"}]`:         "taken by an earlier mirror",
-		parent + `mirrors: [{name: a, listen: "127.0.0.1:8081", address: "http://127.0.0.1:8081"}]`:      "the mirror's own port",
-		parent + `mirrors: [{name: a, listen: "127.0.0.1:8081", vary: [Accept]}]`:                        "unknown key",
-		parent + `mirrors: [{name: a, listen: "127.0.0.1:8081", token_file: ` + file + `}]`:              "mirrors[0].address: missing",
-		parent + `mirrors: [{name: a, listen: ":1", address: "http://[::1]", token_file: ` + file + `}]`: "set http.tokens",
-		parent + `mirrors: [{name: a, listen: "127.0.0.1:8081"}]`:                                        "",
-	} {
-		cfg, _, err := Source{File: "edgecache.yaml"}.Parse([]byte(text))
-		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: got %v, want %q", text, err, want)
-		}
-		if err == nil {
-			printed, _ := cfg.Effective()
-			if again, _, err := (Source{File: "edgecache.yaml"}).Parse([]byte(printed)); err != nil || !slices.Equal(again.Mirrors, cfg.Mirrors) {
-				t.Errorf("the printed configuration does not read back: %v\n%s", err, printed)
-			}
-		}
-	}
 }

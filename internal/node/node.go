@@ -16,6 +16,7 @@ import (
 	httpd "github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/http/audit"
 	"github.com/edgecache/edgecache/http/consul"
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/duty"
 	"github.com/edgecache/edgecache/internal/fleet/copies"
 	"github.com/edgecache/edgecache/internal/fleet/lease"
@@ -32,7 +33,7 @@ import (
 
 // Options are what a node needs beside its configuration.
 type Options struct {
-	Source  Source // where a reload reads the configuration
+	Source  config.Source // where a reload reads the configuration
 	Version string
 	Log     io.Writer      // nil: the log is discarded
 	Compile guest.Compiler // compiles plugins in another process; nil: they are compiled in this one
@@ -42,7 +43,7 @@ type Options struct {
 
 // A Node is one edgecache with all its parts.
 type Node struct {
-	source   Source
+	source   config.Source
 	version  string
 	compile  guest.Compiler
 	budget   func(cacheMemory uint64)
@@ -70,7 +71,7 @@ type Node struct {
 	audit    *audit.Log // nil: it is off
 	heard    heard
 	started  time.Time
-	options  nodeOptions
+	options  config.NodeOptions
 	policy   registry.Unsynced
 	upstream atomic.Pointer[consul.Upstream] // answers what clients of Consul want beyond lookups; nil: nobody does
 	names    atomic.Pointer[[]string]        // of the registries, in the order of the configuration
@@ -84,20 +85,20 @@ type Node struct {
 
 	datacenters *datacenters
 
-	heritage   atomic.Pointer[heritage]      // nil: the node is a leaf that has not had a parent
-	heir       *heir                         // nil: the node has no parent
-	copiesUp   *copies.Leaf                  // likewise
-	copiesDown atomic.Pointer[copies.Parent] // nil: the node has no port for leaves, or is not open
+	inherited  atomic.Pointer[inheritedConfig] // nil: the node is a leaf that has not had a parent
+	importer   *importer                       // nil: the node has no parent
+	copiesUp   *copies.Leaf                    // likewise
+	copiesDown atomic.Pointer[copies.Parent]   // nil: the node has no port for leaves, or is not open
 
 	reloading    sync.Mutex // held during a reload, so that there is one at a time; protects the fields below
-	config       *Config
+	config       *config.Config
 	sources      sources // the cache closes those of registries, and mirrors those of a leaf
 	formerShapes bool    // see [Node.followOlderMembers]
 }
 
 // New makes all parts of a node. Before [Node.Open] is called, only the store and
 // the plugins run. The caller must close the node.
-func New(cfg *Config, o Options) (*Node, error) {
+func New(cfg *config.Config, o Options) (*Node, error) {
 	handler := newLogHandler(cmp.Or(o.Log, io.Discard), cfg.Log)
 	n := &Node{
 		source: o.Source, version: o.Version, compile: o.Compile, budget: o.Budget, handler: handler, log: slog.New(shortHandler{handler}),
@@ -105,7 +106,7 @@ func New(cfg *Config, o Options) (*Node, error) {
 	}
 	n.tellBudget(cfg)
 	n.audit = newAudit(cfg, n.log)
-	for _, step := range []func(*Config) error{n.newBase, n.newEngine, n.newLeaf, n.newServers} {
+	for _, step := range []func(*config.Config) error{n.newBase, n.newEngine, n.newLeaf, n.newServers} {
 		if err := step(cfg); err != nil {
 			return nil, errors.Join(err, n.Close())
 		}
@@ -115,14 +116,14 @@ func New(cfg *Config, o Options) (*Node, error) {
 	return n, nil
 }
 
-func (n *Node) tellBudget(cfg *Config) {
+func (n *Node) tellBudget(cfg *config.Config) {
 	if n.budget != nil {
 		n.budget(uint64(cfg.Cache.Memory))
 	}
 }
 
 // newBase makes the parts that registries and the cache use.
-func (n *Node) newBase(cfg *Config) (err error) {
+func (n *Node) newBase(cfg *config.Config) (err error) {
 	if n.tracing, err = newTracing(cfg.Tracing, cfg.Node.Name, n.version, n.log); err != nil {
 		return err
 	}
@@ -136,7 +137,7 @@ func (n *Node) newBase(cfg *Config) (err error) {
 	if err := n.loadRollouts(cfg); err != nil {
 		return err
 	}
-	err = n.startDeployed(cfg, guest.KindFilter, func(cfg *Config) (err error) {
+	err = n.startDeployed(cfg, guest.KindFilter, func(cfg *config.Config) (err error) {
 		n.plugins, err = plugins.NewHost(cfg.Filters, n.pluginOptions(cfg))
 		return err
 	})
@@ -149,9 +150,9 @@ func (n *Node) newBase(cfg *Config) (err error) {
 }
 
 // newEngine makes the cache, and the parts that feed it with records and changes.
-func (n *Node) newEngine(cfg *Config) error {
+func (n *Node) newEngine(cfg *config.Config) error {
 	var opened sources
-	err := n.startDeployed(cfg, guest.KindAdapter, func(cfg *Config) (err error) {
+	err := n.startDeployed(cfg, guest.KindAdapter, func(cfg *config.Config) (err error) {
 		opened, err = n.openSources(cfg)
 		return err
 	})
@@ -159,13 +160,13 @@ func (n *Node) newEngine(cfg *Config) error {
 		return err
 	}
 	n.plugins.Prune()
-	regs, inherited := n.registries(cfg, opened), cfg.heritage()
+	regs, inherited := n.registries(cfg, opened), inheritedOf(cfg)
 	n.mirrored = mirrorSetups(cfg, opened)
 	if n.follower = n.newFollower(cfg); n.follower != nil {
-		regs, inherited = n.readHeritage(cfg)
+		regs, inherited = n.readInherited(cfg)
 		n.copiesUp = copies.NewLeaf(copies.LeafOptions{Inherit: n.inherit, Position: n.follower.Position})
 	}
-	n.heritage.Store(inherited)
+	n.inherited.Store(inherited)
 	if n.gossip, err = n.newGossip(cfg); err == nil {
 		n.cache, err = cache.New(n.cacheOptions(cfg, regs))
 	}
@@ -186,7 +187,7 @@ func (n *Node) newEngine(cfg *Config) error {
 }
 
 // newServers makes the parts that answer clients.
-func (n *Node) newServers(cfg *Config) error {
+func (n *Node) newServers(cfg *config.Config) error {
 	through, err := newUpstream(cfg)
 	if err != nil {
 		return err
@@ -216,7 +217,7 @@ func (n *Node) newServers(cfg *Config) error {
 	if err = n.newNacos(cfg); err != nil {
 		return err
 	}
-	n.announceRegistries(n.heritage.Load())
+	n.announceRegistries(n.inherited.Load())
 	return nil
 }
 

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"context"
 	"net"
-	"path/filepath"
 
 	"github.com/edgecache/edgecache/gossip/transport"
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/fleet/link"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -19,14 +19,14 @@ func (n *Node) guests() transport.Guests {
 
 // openParent begins to take leaves, if the node has a port for them. It must be called
 // before the node joins its cluster.
-func (n *Node) openParent(cfg *Config) (err error) {
+func (n *Node) openParent(cfg *config.Config) (err error) {
 	o := link.ParentSetup{
-		Self: n.self(), Policy: cfg.leafPolicy(),
+		Self: n.self(), Policy: cfg.LeafPolicy(),
 		Admit: n.server.AdmitLeaf, Draining: n.draining.Load, Logger: n.log,
 	}
 	switch {
 	case n.gossip != nil:
-		o.Members, o.File = n.gossip, cfg.inDataDir("cluster.json")
+		o.Members, o.File = n.gossip, cfg.InDataDir("cluster.json")
 	case n.leaf != nil && cfg.Leaves.Listen != "":
 		o.Above = n.leaf
 	default:
@@ -50,27 +50,6 @@ func (n *Node) forLeaves() link.Handler {
 
 func (n *Node) self() link.Self {
 	return link.Self{Name: n.options.Name, Version: n.version, Zone: n.options.Zone}
-}
-
-// inDataDir returns the path of a file, or "" if the node has no disk.
-func (c *Config) inDataDir(name string) string {
-	if c.Node.DataDir == "" {
-		return ""
-	}
-	return filepath.Join(c.Node.DataDir, name)
-}
-
-func (c *Config) leafPolicy() link.Policy {
-	p := link.Policy{LeavesOptions: c.Leaves}
-	p.TLS = cmp.Or(p.TLS, link.TLS{Cert: c.Gossip.TLS.Cert, Key: c.Gossip.TLS.Key})
-	host, _, _ := net.SplitHostPort(cmp.Or(c.Leaves.Listen, c.Gossip.PeerListen))
-	p.Loopback = transport.IsLoopback(host)
-	if c.HTTP.TLS.ClientCA != "" {
-		p.Bypassed = "http.tls.client_ca"
-	} else if len(c.Filters) > 0 {
-		p.Bypassed = "filters"
-	}
-	return p
 }
 
 // answerMember serves the call of another member.
@@ -99,9 +78,9 @@ func (n *Node) Fleet(ctx context.Context, q registry.FleetQuery) registry.Fleet 
 }
 
 // reloadFleet applies the sections `parent` and `leaves`.
-func (n *Node) reloadFleet(cfg *Config) {
+func (n *Node) reloadFleet(cfg *config.Config) {
 	if n.parent != nil {
-		n.parent.SetPolicy(cfg.leafPolicy())
+		n.parent.SetPolicy(cfg.LeafPolicy())
 	}
 	if n.leaf != nil {
 		n.leaf.SetOptions(cfg.Parent)

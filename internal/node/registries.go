@@ -3,14 +3,15 @@ package node
 import (
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/plugins/adapter"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/file"
-	"github.com/edgecache/edgecache/registry/redis"
 )
 
 // A source is an open adapter, with what the cache must know of it.
@@ -26,7 +27,7 @@ type sources map[string]source
 
 // openSources opens the sources of a configuration. It keeps the running ones that would not
 // differ, so a reload costs them no connection, watch or feed.
-func (n *Node) openSources(cfg *Config) (sources, error) {
+func (n *Node) openSources(cfg *config.Config) (sources, error) {
 	opened := sources{}
 	for _, r := range cfg.AllRegistries() {
 		if r.Type == "merge" {
@@ -54,8 +55,8 @@ func (n *Node) openSources(cfg *Config) (sources, error) {
 	return opened, nil
 }
 
-func (n *Node) openSource(cfg *Config, r *RegistryConfig) (source, error) {
-	if r.unchecked {
+func (n *Node) openSource(cfg *config.Config, r *config.Registry) (source, error) {
+	if r.Unchecked {
 		return source{Adapter: uncheckedSource{}}, nil
 	}
 	p := parts{log: n.log, trace: n.tracing.trace, inject: n.tracing.inject, plugins: n.plugins,
@@ -63,20 +64,18 @@ func (n *Node) openSource(cfg *Config, r *RegistryConfig) (source, error) {
 	if n.options.DataDir != "" {
 		p.dir = filepath.Join(n.options.DataDir, "registries", r.Name)
 	}
-	// Only the cache reads the keys of freshness. The digest comes before the source, so that the
-	// next reload notices a file that changes in between.
-	settings := settingsOf(r.fields(), freshnessKeys()...)
-	a, err := registryTypes()[r.Type].open(r, p)
+	settings := r.SettingsDigest() // It comes first, so that the next reload notices a file that changes meanwhile.
+	a, err := openAdapter(r, p)
 	if err != nil {
 		return source{}, fmt.Errorf("registry %s: %w", r.Name, err)
 	}
-	s := source{Adapter: a, identity: a.Identity(), scope: scopeOf(r, a, cfg.Cache.Policy, thisMachine)}
+	s := source{Adapter: a, identity: a.Identity(), scope: r.Scope(a, cfg.Cache.Policy, thisMachine)}
 	var files []string
 	if a, ok := a.(fileReader); ok {
 		files = a.Files()
 	}
 	// The scope has the secrets that the options refer to. The policy in it is nothing to a source.
-	s.settings = outbound.Identity(settings, s.identity, scopeOf(r, a, cache.Policy{}, thisMachine), digestOfFiles(files))
+	s.settings = outbound.Identity(settings, s.identity, r.Scope(a, cache.Policy{}, thisMachine), config.DigestOfFiles(files))
 	return s, nil
 }
 
@@ -114,16 +113,16 @@ func (ss sources) close(running sources) error {
 }
 
 // registries returns the registries of a configuration for the cache, in their order.
-func (n *Node) registries(cfg *Config, opened sources) (regs []cache.Registry) {
+func (n *Node) registries(cfg *config.Config, opened sources) (regs []cache.Registry) {
 	for _, r := range cfg.AllRegistries() {
-		reg := r.registry()
+		reg := r.CacheOptions()
 		if s, ok := opened[r.Name]; ok {
 			reg.Source, reg.Identity, reg.Scope = s.Adapter, s.identity, s.scope
 			reg.KeepSource = s.Adapter == n.sources[r.Name].Adapter
 		}
 		regs = append(regs, reg)
 	}
-	inheritShapes(cfg, regs)
+	config.InheritShapes(cfg, regs)
 	for i := range regs {
 		regs[i].ShareAsFormer = n.formerShapes && regs[i].FormerShape != regs[i].Shape
 	}
@@ -132,8 +131,8 @@ func (n *Node) registries(cfg *Config, opened sources) (regs []cache.Registry) {
 
 // useSources gives the cache of a node without a parent the registries of a configuration.
 // If it fails, the caller still owns the new sources. The caller holds n.reloading.
-func (n *Node) useSources(cfg *Config, opened sources) error {
-	if err := n.useRegistries(n.registries(cfg, opened), cfg.Cache, cfg.heritage()); err != nil {
+func (n *Node) useSources(cfg *config.Config, opened sources) error {
+	if err := n.useRegistries(n.registries(cfg, opened), cfg.Cache, inheritedOf(cfg)); err != nil {
 		return err
 	}
 	n.sources = opened
@@ -142,7 +141,7 @@ func (n *Node) useSources(cfg *Config, opened sources) error {
 
 // useRegistries is the only place that changes the registries of a running cache. A parent
 // refuses the questions of a leaf that has not been told of such a change.
-func (n *Node) useRegistries(regs []cache.Registry, o cache.Options, h *heritage) error {
+func (n *Node) useRegistries(regs []cache.Registry, o cache.Options, h *inheritedConfig) error {
 	if err := n.cache.Reload(regs, o); err != nil {
 		return err
 	}
@@ -152,39 +151,36 @@ func (n *Node) useRegistries(regs []cache.Registry, o cache.Options, h *heritage
 
 // announceRegistries tells the faces, and then this node's leaves, of the registries that the
 // cache has. h is nil on a leaf that has not had a parent.
-func (n *Node) announceRegistries(h *heritage) {
+func (n *Node) announceRegistries(h *inheritedConfig) {
 	var names []string
 	for _, r := range n.cache.Registries() {
 		names = append(names, r.Name)
 	}
 	n.names.Store(&names)
-	if n.heir != nil {
-		n.serveHeritage(h)
+	if n.importer != nil {
+		n.serveInherited(h)
 	}
-	n.heritage.Store(h)
+	n.inherited.Store(h)
 	n.tellLeaves()
 }
 
-// registry returns the options of the cache for this entry, without the source.
-func (r *RegistryConfig) registry() cache.Registry {
-	reg := cache.Registry{
-		Name: r.Name, Type: r.Type, Kind: r.Kind, Services: r.Services, Ask: r.Ask, Shape: r.shape(), FormerShape: r.formerShape(),
-		Watch: r.Watch, Timeout: r.Timeout, Retries: r.Retries, Rate: r.Rate,
-		FailOnDown: r.OnDown == "fail", Overrides: r.Overrides,
+// thisMachine returns a text that is equal for processes that share a Linux
+// namespace: net for the loopback, mnt for Unix sockets. On other systems it
+// returns the host's name.
+func thisMachine(namespace string) string {
+	boot, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	id, linkErr := os.Readlink("/proc/self/ns/" + namespace)
+	if err != nil || linkErr != nil {
+		name, _ := os.Hostname()
+		return name
 	}
-	switch {
-	case len(r.Warm) == 1 && r.Warm[0] == "all":
-		reg.WarmAll = true
-	case len(r.Warm) == 1 && r.Warm[0] == "watched":
-		reg.WarmWatched = true
-	default:
-		reg.Warm = r.Warm
+	return string(boot) + id
+}
+
+// sharedShape returns the shape by which other members know a registry.
+func sharedShape(r *cache.Registry) string {
+	if r.ShareAsFormer {
+		return r.FormerShape
 	}
-	if o, ok := r.options.(*redis.Options); ok && r.FallbackTTL == nil {
-		reg.Overrides.FallbackTTL = &o.Poll
-	}
-	if merge, ok := r.options.(*mergeOptions); ok {
-		reg.Of = merge.Of
-	}
-	return reg
+	return r.Shape
 }

@@ -3,28 +3,17 @@ package node
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
-	"reflect"
 	"slices"
-	"strings"
 
 	"github.com/coreos/go-systemd/v22/daemon"
 
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/nacos/nacosface"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/plugins/adapter"
 	"github.com/edgecache/edgecache/plugins/filter"
 )
-
-// liveKeys are the keys that a reload can change, together with all keys below
-// them.
-var liveKeys = []string{
-	"registries", "mirrors", "feeds", "filters", "cache", "log", "cli", "admin.tokens", "admin.hosts", "oidc.roles", "oidc.name_claim", "oidc.end_at_expiry",
-	"parent.address", "parent.token_file", "parent.ca", "parent.server_name", "parent.insecure",
-	"leaves.tokens", "leaves.max", "leaves.per_token", "leaves.insecure",
-	"http.tokens", "http.cors", "http.zones", "http.limits", "http.max_age", "gossip.lease",
-}
 
 // reload reads the configuration again, and applies it as a whole. If it
 // returns an error, nothing has changed.
@@ -52,7 +41,7 @@ func (n *Node) swap(ctx context.Context, force bool) error {
 	if err != nil {
 		return err
 	}
-	if err := refuseChanges(n.config, cfg); err != nil {
+	if err := config.RefuseChanges(n.config, cfg); err != nil {
 		return err
 	}
 	filters, err := n.preparePlugins(ctx, n.withDeployed(cfg), force)
@@ -73,7 +62,7 @@ func (n *Node) swap(ctx context.Context, force bool) error {
 	var places *nacosface.Places
 	through, err := newUpstream(cfg)
 	if err == nil {
-		places, err = cfg.nacosPlaces()
+		places, err = nacosPlaces(cfg)
 	}
 	if err == nil {
 		err = n.serveMirrors(mirrorSetups(cfg, opened), func() error { return n.takeOver(ctx, cfg, opened) })
@@ -83,7 +72,7 @@ func (n *Node) swap(ctx context.Context, force bool) error {
 		return errors.Join(err, opened.close(n.sources))
 	}
 	n.useUpstream(through)
-	if n.nacos != nil && n.heir == nil {
+	if n.nacos != nil && n.importer == nil {
 		n.nacos.Move(places)
 	}
 	n.datacenters.follow(cfg)
@@ -107,7 +96,7 @@ func (n *Node) swap(ctx context.Context, force bool) error {
 // preparePlugins builds the filters of a configuration, and tries the new versions of
 // all plugins. That must come before the registries are opened, because an adapter that
 // opens replaces the copy of its module on the disk.
-func (n *Node) preparePlugins(ctx context.Context, cfg *Config, force bool) (*plugins.Plan, error) {
+func (n *Node) preparePlugins(ctx context.Context, cfg *config.Config, force bool) (*plugins.Plan, error) {
 	plan, err := n.plugins.Prepare(cfg.Filters)
 	if err != nil || force {
 		return plan, err
@@ -126,7 +115,7 @@ func (n *Node) preparePlugins(ctx context.Context, cfg *Config, force bool) (*pl
 }
 
 // takeOver applies a configuration to the server and the cache, or to neither.
-func (n *Node) takeOver(ctx context.Context, cfg *Config, opened sources) error {
+func (n *Node) takeOver(ctx context.Context, cfg *config.Config, opened sources) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -159,7 +148,7 @@ func (n *Node) reloadPlugin(name string, force bool) (err error) {
 		n.server.FiltersChanged()
 		return nil // a filter with this name wins over an adapter
 	}
-	i := slices.IndexFunc(n.config.Registries, func(r RegistryConfig) bool { return r.Name == name && r.Type == "wasm" })
+	i := slices.IndexFunc(n.config.Registries, func(r config.Registry) bool { return r.Name == name && r.Type == "wasm" })
 	if i < 0 {
 		return nil
 	}
@@ -168,7 +157,7 @@ func (n *Node) reloadPlugin(name string, force bool) (err error) {
 }
 
 // switchAdapter gives a registry the adapter that its entry stands for. All others keep theirs.
-func (n *Node) switchAdapter(cfg *Config, r *RegistryConfig) error {
+func (n *Node) switchAdapter(cfg *config.Config, r *config.Registry) error {
 	s, err := n.openSource(cfg, r)
 	if err != nil {
 		return err
@@ -180,34 +169,4 @@ func (n *Node) switchAdapter(cfg *Config, r *RegistryConfig) error {
 	}
 	n.plugins.Prune()
 	return nil
-}
-
-// refuseChanges returns an error that names each changed key that only a
-// restart can change.
-func refuseChanges(old, next *Config) error {
-	was := map[string]any{}
-	for _, l := range old.leaves() {
-		if !isLive(l.path) {
-			was[l.path] = plain(l.value)
-		}
-	}
-	var errs []error
-	if old.IsLeaf() != next.IsLeaf() {
-		errs = append(errs, errors.New("parent: the section was added or removed; this needs a restart"))
-	}
-	for _, l := range next.leaves() {
-		if isLive(l.path) {
-			continue
-		}
-		if is := plain(l.value); !reflect.DeepEqual(was[l.path], is) {
-			errs = append(errs, fmt.Errorf("%s: changed from %v to %v; this needs a restart", l.path, was[l.path], is))
-		}
-	}
-	return errors.Join(errs...)
-}
-
-func isLive(path string) bool {
-	return slices.ContainsFunc(liveKeys, func(live string) bool {
-		return path == live || strings.HasPrefix(path, live+".")
-	})
 }

@@ -199,9 +199,9 @@ func TestReloadsCostALeafNeitherEntriesNorConnections(t *testing.T) {
 	}
 	member.reloadWith(t, members+fmt.Sprintf("  - {name: more, type: file, path: %q}\n", testkit.Files(t, "a.yaml", "services: []")))
 	testkit.Until(t, "the new registry on the leaf", func() bool { return len(*leaf.names.Load()) == 2 })
-	leaf.heir.mu.Lock()
-	kept := leaf.heir.running[0].KeepSource
-	leaf.heir.mu.Unlock()
+	leaf.importer.mu.Lock()
+	kept := leaf.importer.running[0].KeepSource
+	leaf.importer.mu.Unlock()
 	leaf.mustAnswer(t, "200 one", "GET /a")
 	member.mustAnswer(t, "200 one", "GET /a")
 	if !kept || connections.Load() != before {

@@ -10,13 +10,62 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/http/audit"
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/plugin/rollout"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
 )
 
+// A managedPlugin follows rollouts.
+type managedPlugin struct {
+	kind   string
+	module string // the path of the deployed module that runs; "": that of the file runs
+}
+
+// setManaged notes which plugins a configuration manages, and which deployed modules they
+// run. The caller holds n.reloading, or the node does not run yet.
+func (n *Node) setManaged(cfg *config.Config, modules map[string]string) {
+	all := map[string]managedPlugin{}
+	for name, s := range cfg.ManagedSources() {
+		all[name] = managedPlugin{s.Kind, modules[name]}
+	}
+	n.managed.Store(&all)
+}
+
+// deployed returns the deployed modules that run, by plugin.
+func (n *Node) deployed() map[string]string {
+	modules := map[string]string{}
+	for name, p := range *n.managed.Load() {
+		if p.module != "" {
+			modules[name] = p.module
+		}
+	}
+	return modules
+}
+
+// withDeployed returns a configuration as the node runs it.
+func (n *Node) withDeployed(cfg *config.Config) *config.Config { return cfg.WithModules(n.deployed()) }
+
+// followReload makes rollouts follow a configuration that has taken the place of old.
+func (n *Node) followReload(old, cfg *config.Config) {
+	n.setManaged(cfg, n.deployed())
+	n.spareFileModules(cfg)
+	was, is := old.ManagedSources(), cfg.ManagedSources()
+	for name := range n.deployed() {
+		if was[name] != is[name] {
+			n.log.Warn("plugins: the file names another module, but the deployed version goes on: edgecache plugin rollback --to-file ends that", "plugin", name)
+		}
+	}
+	n.rollouts.Retry()
+}
+
+// spareFileModules keeps what a rollback to the file needs.
+func (n *Node) spareFileModules(cfg *config.Config) {
+	n.plugins.Spare(slices.Collect(maps.Values(cfg.ManagedSources())))
+}
+
 // loadRollouts reads which versions were deployed.
-func (n *Node) loadRollouts(cfg *Config) (err error) {
+func (n *Node) loadRollouts(cfg *config.Config) (err error) {
 	o := rollout.Options{Node: cfg.Node.Name, Logger: n.log, Ended: n.tellRollout}
 	if cfg.Node.DataDir != "" {
 		o.Dir = filepath.Join(cfg.Node.DataDir, "plugins-deployed")
@@ -33,7 +82,7 @@ func (n *Node) loadRollouts(cfg *Config) (err error) {
 // startDeployed starts the plugins of a kind with their deployed versions. If that fails,
 // it starts them as the file says. The node then tries each deployed version on its own,
 // and reports the one that it cannot run.
-func (n *Node) startDeployed(cfg *Config, kind string, start func(*Config) error) error {
+func (n *Node) startDeployed(cfg *config.Config, kind string, start func(*config.Config) error) error {
 	err := start(n.withDeployed(cfg))
 	modules, all := n.deployed(), *n.managed.Load()
 	before := len(modules)
@@ -109,10 +158,10 @@ func (h rolloutHost) Stage(ctx context.Context, name, module string, try bool) (
 	}
 	var back *guest.Source
 	if module != "" { // a return to the file must stay possible if the deployed version's files are damaged
-		back = new(h.withDeployed(h.config).managedSources()[name])
+		back = new(h.withDeployed(h.config).ManagedSources()[name])
 	}
 	var c guest.Comparison
-	if f, r := next.managedPlugin(name); f != nil {
+	if f, r := next.ManagedPlugin(name); f != nil {
 		c, err = h.plugins.StageFilter(ctx, *f, back, held)
 	} else {
 		c, err = h.plugins.StageAdapter(ctx, wasmOptions(r, parts{}), back, held)
@@ -133,7 +182,7 @@ func (h rolloutHost) Run(name, module string) (err error) {
 	if err != nil {
 		return err
 	}
-	if f, r := next.managedPlugin(name); f == nil {
+	if f, r := next.ManagedPlugin(name); f == nil {
 		err = h.switchAdapter(next, r)
 	} else if err = h.plugins.Switch(*f); err == nil {
 		h.server.FiltersChanged()
@@ -151,7 +200,7 @@ func (h rolloutHost) Run(name, module string) (err error) {
 
 // configWith returns the configuration, and the deployed modules, if one managed plugin
 // ran another module. The caller holds n.reloading.
-func (n *Node) configWith(name, module string) (*Config, map[string]string, error) {
+func (n *Node) configWith(name, module string) (*config.Config, map[string]string, error) {
 	if _, ok := (*n.managed.Load())[name]; !ok {
 		return nil, nil, fmt.Errorf("the plugin %s is no longer managed", name)
 	}
@@ -162,7 +211,7 @@ func (n *Node) configWith(name, module string) (*Config, map[string]string, erro
 	}
 	modules := n.deployed()
 	modules[name] = module
-	return n.config.withModules(modules), modules, nil
+	return n.config.WithModules(modules), modules, nil
 }
 
 // withoutPath removes from an error the path of a deployed module, which no operator has chosen.

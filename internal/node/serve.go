@@ -14,6 +14,7 @@ import (
 
 	"github.com/coreos/go-systemd/v22/daemon"
 
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/duty"
 )
 
@@ -30,7 +31,7 @@ func Serve(ctx context.Context, o Options, hangups <-chan os.Signal) error {
 		log.Warn(w)
 	}
 	if cfg.UsesServicesFile() {
-		log.Info(provideServices(ServicesFile))
+		log.Info(provideServices(config.ServicesFile))
 		if file := o.Source.Overlooked(); file != "" {
 			log.Warn("there is a file " + file + ", which is not in use; to use it, give --config " + file)
 		}

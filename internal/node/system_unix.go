@@ -7,6 +7,3 @@ import (
 )
 
 func setUmask(mask int) { unix.Umask(mask) }
-
-// mayWrite returns an error if this user cannot create files in a directory.
-func mayWrite(dir string) error { return unix.Access(dir, unix.W_OK|unix.X_OK) }

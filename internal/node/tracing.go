@@ -20,25 +20,10 @@ import (
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/trace"
 
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
-	"github.com/edgecache/edgecache/textfile"
 )
-
-// tracingOptions are the section `tracing` of the configuration.
-type tracingOptions struct {
-	Endpoint string         `yaml:"endpoint"` // the URL of an OTLP/HTTP receiver; "": tracing is off
-	Sample   registry.Share `yaml:"sample"`   // which part of the lookups is traced
-}
-
-// Validate returns all mistakes at once.
-func (o tracingOptions) Validate() error {
-	u, err := url.Parse(o.Endpoint)
-	if o.Endpoint != "" && (err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "") {
-		return fmt.Errorf("endpoint: %q: a URL like http://127.0.0.1:4318 expected", textfile.WithoutCredentials(o.Endpoint))
-	}
-	return nil
-}
 
 // flushTimeout is how long the node may take at its end to send the last spans.
 const flushTimeout = 3 * time.Second
@@ -53,7 +38,7 @@ type tracing struct {
 	lookups  exemplars
 }
 
-func newTracing(o tracingOptions, node, version string, log *slog.Logger) (*tracing, error) {
+func newTracing(o config.TracingOptions, node, version string, log *slog.Logger) (*tracing, error) {
 	if o.Endpoint == "" {
 		return &tracing{}, nil
 	}

@@ -3,6 +3,8 @@ package node
 import (
 	"net/url"
 	"testing"
+
+	"github.com/edgecache/edgecache/internal/config"
 )
 
 func TestSpansGoBelowABaseURL(t *testing.T) {
@@ -22,7 +24,7 @@ func TestSpansGoBelowABaseURL(t *testing.T) {
 }
 
 func TestWithoutAnEndpointThereIsNoTracing(t *testing.T) {
-	tr, err := newTracing(tracingOptions{Sample: 1}, "edge-1", "devel", nil)
+	tr, err := newTracing(config.TracingOptions{Sample: 1}, "edge-1", "devel", nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net/netip"
+	"path/filepath"
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/dns"
@@ -15,13 +16,15 @@ import (
 	"github.com/edgecache/edgecache/http/face"
 	"github.com/edgecache/edgecache/http/mcp"
 	"github.com/edgecache/edgecache/http/prometheus"
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/fleet/copies"
 	"github.com/edgecache/edgecache/internal/fleet/lease"
+	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // newDNS returns the DNS server, or nil if the configuration has none.
-func (n *Node) newDNS(cfg *Config) (*dns.Server, error) {
+func (n *Node) newDNS(cfg *config.Config) (*dns.Server, error) {
 	o := cfg.DNS
 	if o.Listen == "" {
 		return nil, nil //nolint:nilnil // there is none
@@ -32,11 +35,11 @@ func (n *Node) newDNS(cfg *Config) (*dns.Server, error) {
 	return dns.New(o)
 }
 
-func (n *Node) cacheOptions(cfg *Config, regs []cache.Registry) cache.Options {
+func (n *Node) cacheOptions(cfg *config.Config, regs []cache.Registry) cache.Options {
 	o := cfg.Cache
 	o.Registries, o.Node, o.ReadyAfter = regs, cfg.Node.Name, cfg.Node.ReadyAfter
 	o.Logger, o.Trace = n.log, n.tracing.trace
-	if h := n.heritage.Load(); h != nil {
+	if h := n.inherited.Load(); h != nil {
 		o.Policy = h.Policy
 	}
 	if n.disk != nil {
@@ -116,10 +119,27 @@ func (n *Node) consulFace() consul.Options {
 	o.Node, o.Version, o.Upstream = n.options.Name, n.version, n.upstream.Load
 	o.Datacenters, o.Leaf = n.datacenters.current.Load, n.config.IsLeaf()
 	o.KeyStores = func() []consul.KeyStore {
-		if h := n.heritage.Load(); h != nil {
+		if h := n.inherited.Load(); h != nil {
 			return h.Keys
 		}
 		return nil
 	}
 	return o
+}
+
+// pluginOptions returns the options of the plugin host. If the node has a data
+// directory, compiled modules and the values of plugins are kept there.
+func (n *Node) pluginOptions(cfg *config.Config) plugins.HostOptions {
+	o := plugins.HostOptions{Options: cfg.Plugins, Logger: n.log, Compile: n.compile}
+	if cfg.Node.DataDir != "" {
+		o.Dir, o.Values = cfg.PluginDir(), filepath.Join(cfg.Node.DataDir, "plugin-values")
+	}
+	return o
+}
+
+// tokens returns the tokens of the configuration in force.
+func (n *Node) tokens() httpd.TokenLists {
+	n.reloading.Lock()
+	defer n.reloading.Unlock()
+	return httpd.TokenLists{HTTP: n.config.HTTP.Tokens, Admin: n.config.Admin.Tokens, Leaves: n.config.Leaves.Tokens}
 }

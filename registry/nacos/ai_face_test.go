@@ -15,6 +15,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/node"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/internal/testkit/nacosclient"
@@ -42,7 +43,7 @@ func springNode(t *testing.T, dir, address, more string, sets ...string) (addrs 
 	text := strings.NewReplacer("127.0.0.1:8848", "127.0.0.1:0", "10.0.0.1:8848", address, "username: edgecache", "poll: 300ms, username: "+reader,
 		"./nacos.password", password).Replace(springBlock(t, "yaml")) + more
 	sets = append(sets, "node.data_dir="+filepath.Join(dir, "data"), "http.listen=127.0.0.1:0", "admin.listen=127.0.0.1:0", "http.drain=0s")
-	cfg, _, err := node.Source{Sets: sets}.Parse([]byte(text))
+	cfg, _, err := config.Source{Sets: sets}.Parse([]byte(text))
 	if err != nil {
 		t.Fatal(err)
 	}

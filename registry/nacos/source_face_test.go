@@ -12,6 +12,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/node"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/internal/testkit/nacosclient"
@@ -60,7 +61,7 @@ registries: [{name: nacos, type: nacos, address: %q, group: "*", transport: grpc
 }
 
 func (l *faceLab) startNode() {
-	cfg, _, err := node.Source{}.Parse([]byte(l.config))
+	cfg, _, err := config.Source{}.Parse([]byte(l.config))
 	if err != nil {
 		l.t.Fatal(err)
 	}

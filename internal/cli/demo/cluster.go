@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/node"
 )
 
@@ -56,7 +57,7 @@ func (c *cluster) startNode(path, text string) (*node.Node, error) {
 		return nil, err
 	}
 	o := c.options
-	o.Source = node.Source{File: path}
+	o.Source = config.Source{File: path}
 	cfg, _, err := o.Source.Load()
 	if err != nil {
 		return nil, err

@@ -1,0 +1,64 @@
+package config
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestMistakesInOIDCNameTheirKey(t *testing.T) {
+	for section, want := range map[string]string{
+		"{issuer: \"https://login.example.com\"}":                                                                                   "oidc.roles: empty",
+		"{roles: [{claim: sub, value: jo, scopes: [read]}]}":                                                                        "oidc.issuer: empty",
+		"{issuer: \"https://login.example.com\", ports: [data], roles: [{claim: sub, value: jo, scopes: [read]}]}":                  `oidc.ports[0]: "data": http or admin expected`,
+		"{issuer: \"https://login.example.com\", roles: [{claim: sub, value: jo, scopes: [read], registries: [consul]}]}":           `oidc.roles[0].registries: there is no registry "consul"`,
+		"{issuer: \"https://login.example.com\", algorithms: [HS256], roles: [{claim: sub, value: jo, scopes: [reed]}]}":            `oidc.algorithms[0]: "HS256": one of`,
+		"{issuer: \"https://login.example.com\", audience: \"\", ports: [], roles: [{claim: sub, value: jo, scopes: [read]}]}":      "oidc.ports: empty",
+		"{issuer: \"https://login.example.com\", roles: [{claim: sub, value: jo, scopes: [read], read: [services/web, consul/a]}]}": `oidc.roles[0].read: "consul/a": there is no such registry`,
+	} {
+		_, _, err := Source{}.Parse([]byte("oidc: " + section + "\n"))
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %q", section, err, want)
+		}
+	}
+}
+
+func TestFacesThatAnyPageMayReadAreNamed(t *testing.T) {
+	const (
+		servers = "registries: [{name: servers, type: file, path: servers.yaml, kind: mcp}]\n"
+		token   = "tokens: [{name: ci, sha256: f98103e9217f099208569d295c1b276f1821348636c268c854bb2a086e0037cd, scopes: [read]}]"
+	)
+	for text, want := range map[string]string{
+		"registries: [{name: consul, type: consul}]": "",
+		servers:                                             "catalog mcp",
+		servers + "http: {cors: [none]}":                    "",
+		servers + "http: {faces: [a2a, mcp]}":               "mcp",
+		servers + "http: {" + token + "}":                   "",
+		servers + "http: {anonymous: [mcp], " + token + "}": "mcp",
+	} {
+		cfg, _, err := Source{}.Parse([]byte(text))
+		if err != nil {
+			t.Fatalf("%s: %v", text, err)
+		}
+		if got := strings.Join(cfg.OpenToPages(), " "); got != want {
+			t.Errorf("%s: %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestWritesThatMayNotBeMeantCauseAWarning(t *testing.T) {
+	const writes = "\nregistries: [{name: one, type: consul}, {name: users, type: redis, write: true}]"
+	token := "tokens: [{name: a, scopes: [write], sha256: " + strings.Repeat("a", 64)
+	for text, want := range map[string]string{
+		`http: {listen: "127.0.0.1:7400"}` + writes:                                "",
+		`http: {listen: ":7400"}` + "\nregistries: [{name: users, type: redis}]":   "",
+		`http: {listen: ":7400"}` + writes:                                         "can set and delete its values",
+		`http: {listen: ":7400", ` + token + "}]}" + writes:                        "",
+		"consul: {proxy: on}\nhttp: {" + token + "}]}" + writes:                    "as well as to Consul",
+		"consul: {proxy: on}\nhttp: {" + token + ", registries: [one]}]}" + writes: "",
+	} {
+		_, warnings := parse(t, text, nil, nil)
+		if got := strings.Join(warnings, "\n"); (got == "") != (want == "") || !strings.Contains(got, want) {
+			t.Errorf("%s\ngot %q, want %q", text, got, want)
+		}
+	}
+}

@@ -1,0 +1,213 @@
+package config
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"net/url"
+	"reflect"
+	"slices"
+	"strings"
+
+	httpd "github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
+	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/strictyaml"
+)
+
+// A LeafMirror is one entry of the list `mirrors`.
+type LeafMirror struct {
+	Name      string        `yaml:"name"` // of the parent's registry
+	Listen    string        `yaml:"listen"`
+	ListenTLS door.TLS      `yaml:"listen_tls,omitempty"`
+	Address   string        `yaml:"address,omitempty"` // of the origin, or of a member's mirror; "": no request passes
+	TokenFile string        `yaml:"token_file,omitempty"`
+	TLS       outbound.TLS  `yaml:"tls,omitempty"`
+	MaxUpload registry.Size `yaml:"max_upload,omitempty"`
+}
+
+// Options returns those of the mirror, without what the leaf learns from its parent.
+func (l *LeafMirror) Options() mirror.Options {
+	return mirror.Options{Name: l.Name, Listen: l.Listen, ListenTLS: l.ListenTLS, Address: l.Address, TokenFile: l.TokenFile,
+		TLS: l.TLS, MaxUpload: l.MaxUpload}.WithDefaults()
+}
+
+// SettingsDigest returns a digest of all that the way to the origin is opened with.
+func (l *LeafMirror) SettingsDigest() string {
+	return settingsOf(strictyaml.Fields(reflect.ValueOf(l).Elem()))
+}
+
+// MirrorPorts returns the options of each mirror that the node listens for, by the key of
+// its entry. Those of a leaf lack what it learns from its parent.
+func (c *Config) MirrorPorts(yield func(key string, o *mirror.Options) bool) {
+	for i := range c.Registries {
+		if o := c.Registries[i].Mirror(); o != nil && !yield("registries."+o.Name, o) {
+			return
+		}
+	}
+	for i := range c.Mirrors {
+		if o := c.Mirrors[i].Options(); !yield("mirrors."+o.Name, &o) {
+			return
+		}
+	}
+}
+
+func (c *Config) isMirror(name string) bool {
+	return slices.ContainsFunc(c.Registries, func(r Registry) bool { return r.Name == name && r.Kind == registry.KindResponse })
+}
+
+// notForMirrors has the keys of other registries that mean nothing for a mirror, and
+// says why, or what takes their place.
+var notForMirrors = map[string]string{
+	"kind":                   "it holds responses of any kind",
+	"services":               "it takes every path; to deny some, use a filter",
+	"ask":                    "put a base path into address",
+	"warm":                   "it holds only what clients have asked for",
+	"watch":                  "an origin reports no changes; use a feed, or purge",
+	"idle":                   "it watches nothing",
+	"on_down":                "no other registry answers on its port",
+	"documents":              "it always keeps the bodies",
+	"ttl":                    `use a rule, as in rules: [{path: "/*", ttl: 10s}]`,
+	"negative_ttl":           "the origin's Cache-Control says how long a 404 is fresh",
+	"stale_while_revalidate": "only the origin's Cache-Control can allow that",
+	"verify":                 "a request waits for the origin unless that allows stale-while-revalidate",
+	"jitter":                 "its TTLs are exact",
+	"empty":                  "it believes every response",
+}
+
+func (c *Config) validateMirrors(m *strictyaml.Mistakes) {
+	taken := c.listeners()
+	usual := defaultRegistry("http", mirrorType(), "")
+	for i := range c.Registries {
+		r, at := &c.Registries[i], fmt.Sprintf("registries[%d]", i)
+		o := r.Mirror()
+		if o == nil {
+			continue
+		}
+		for j, f := range r.fields() {
+			if why := notForMirrors[f.Key]; why != "" && !reflect.DeepEqual(plainOrNil(f.Value), plainOrNil(usual.fields()[j].Value)) {
+				m.Add(at+"."+f.Key, "a mirror does not have this key: %s", why)
+			}
+		}
+		checkMirrorPort(m, at, o, taken)
+		taken = append(taken, listener{"registries." + r.Name + ".listen", o.Listen})
+		if o.OwnCredential() && len(c.HTTP.Tokens) == 0 && c.HTTP.Issued == nil {
+			key := "headers"
+			if o.TokenFile != "" {
+				key = "token_file"
+			}
+			m.Add(at+"."+key, needsTokens)
+		}
+	}
+	c.validateLeafMirrors(m)
+	c.validateMirrorFilters(m)
+}
+
+// validateMirrorFilters refuses the globs that look like the paths of rules. They match
+// no name, so the filter would guard nothing.
+func (c *Config) validateMirrorFilters(m *strictyaml.Mistakes) {
+	for i, f := range c.Filters {
+		at := slices.IndexFunc(f.Services, func(glob string) bool { return strings.HasPrefix(glob, "/") })
+		for _, o := range c.MirrorPorts {
+			if at >= 0 && registry.MatchAny(f.Registries, o.Name) {
+				m.Add(fmt.Sprintf("filters[%d].services", i), "%q matches no request to the mirror %s; a path without the first / expected, as in %q",
+					f.Services[at], o.Name, strings.TrimLeft(f.Services[at], "/"))
+				break
+			}
+		}
+	}
+}
+
+const needsTokens = "all clients would use the node's credential, so each needs a token of the node; set http.tokens (edgecache token new makes one)"
+
+func checkMirrorPort(m *strictyaml.Mistakes, at string, o *mirror.Options, taken []listener) {
+	m.Section(at+".listen_tls", validateCertificate(httpd.TLSOptions(o.ListenTLS)))
+	for _, l := range taken {
+		if Collide(l.address, o.Listen) {
+			m.Add(at+".listen", "%s collides with %s (%s); a mirror needs a port of its own", o.Listen, l.key, l.address)
+		}
+	}
+	if asksItself(o) {
+		m.Add(at+".address", "it is the mirror's own port, %s; the URL of the origin expected", o.Listen)
+	}
+}
+
+func plainOrNil(v reflect.Value) any {
+	if v.Kind() == reflect.Pointer && v.IsNil() {
+		return nil
+	}
+	return plain(v)
+}
+
+type listener struct{ key, address string }
+
+// listeners returns the addresses of the node's own TCP ports.
+func (c *Config) listeners() []listener {
+	list := []listener{{"http.listen", c.HTTP.Listen}, {"admin.listen", c.Admin.Listen}, {"dns.listen", c.DNS.Listen}, {"leaves.listen", c.Leaves.Listen}}
+	for _, address := range c.Nacos.Addresses() {
+		list = append(list, listener{"nacos.listen", address})
+	}
+	if c.Clustered() {
+		list = append(list, listener{"gossip.peer_listen", c.Gossip.PeerListen}, listener{"gossip.listen", c.Gossip.Listen})
+	}
+	return list
+}
+
+// Collide reports whether two listen addresses need the same socket.
+func Collide(a, b string) bool {
+	hostA, portA, errA := net.SplitHostPort(a)
+	hostB, portB, errB := net.SplitHostPort(b)
+	everywhere := func(host string) bool { return host == "" || net.ParseIP(host).IsUnspecified() }
+	plain := strings.NewReplacer("localhost", "127.0.0.1").Replace
+	return errA == nil && errB == nil && portA == portB && portA != "0" && (plain(hostA) == plain(hostB) || everywhere(hostA) || everywhere(hostB))
+}
+
+// asksItself reports whether a mirror's origin is its own port on the loopback.
+func asksItself(o *mirror.Options) bool {
+	u, err := url.Parse(o.Address)
+	return err == nil && onLoopback(u.Host) && Collide(u.Host, o.Listen)
+}
+
+// mirrorWarnings say where other machines can use an origin through the node.
+func (c *Config) mirrorWarnings() (warnings []string) {
+	for _, o := range c.MirrorPorts {
+		if o.Address == "" || !offLoopback(o.Listen) || o.OwnCredential() || o.ListenTLS.ClientCA != "" {
+			continue
+		}
+		how := "from this node's address"
+		if o.TLS.Cert != "" {
+			how = "with this node's certificate"
+		}
+		warnings = append(warnings, fmt.Sprintf("registry %s: whoever reaches %s can read and write at the origin %s, and needs none of http.tokens; "+
+			"listen on the loopback, or set listen_tls.client_ca", o.Name, o.Listen, how))
+	}
+	return warnings
+}
+
+func (c *Config) validateLeafMirrors(m *strictyaml.Mistakes) {
+	if !c.IsLeaf() && len(c.Mirrors) > 0 {
+		m.Add("mirrors", "only a leaf has this list; on other nodes, a mirror is one of registries, with type: http")
+		return
+	}
+	taken := c.listeners()
+	for i := range c.Mirrors {
+		o, at := c.Mirrors[i].Options(), fmt.Sprintf("mirrors[%d]", i)
+		if err := registry.CheckLabel(c.Mirrors[i].Name); err != nil {
+			m.Add(at+".name", "%v; it is the name of the parent's registry", err)
+		} else if slices.ContainsFunc(c.Mirrors[:i], func(l LeafMirror) bool { return l.Name == o.Name }) {
+			m.Add(at+".name", "%q is taken by an earlier mirror", o.Name)
+		}
+		checkMirrorPort(m, at, &o, taken)
+		taken = append(taken, listener{"mirrors." + o.Name + ".listen", o.Listen})
+		switch {
+		case o.Address == "" && (o.TokenFile != "" || o.TLS != outbound.TLS{}):
+			m.Add(at+".address", "missing; token_file and tls are for the requests that pass to it")
+		case o.TokenFile != "" && len(c.HTTP.Tokens) == 0 && c.HTTP.Issued == nil:
+			m.Add(at+".token_file", needsTokens)
+		}
+		o.Address = cmp.Or(o.Address, "http://localhost") // any will do, as none is needed
+		m.Section(at, o.Validate())
+	}
+}

@@ -1,0 +1,160 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"reflect"
+	"slices"
+
+	"github.com/edgecache/edgecache/internal/plugin/artifact"
+	"github.com/edgecache/edgecache/plugins/adapter"
+	"github.com/edgecache/edgecache/plugins/filter"
+	"github.com/edgecache/edgecache/plugins/guest"
+	"github.com/edgecache/edgecache/strictyaml"
+)
+
+func (c *Config) validateFilters(m *strictyaml.Mistakes) {
+	names := map[string]bool{}
+	for i := range c.Filters {
+		f := &c.Filters[i]
+		at := fmt.Sprintf("filters[%d]", i)
+		if names[f.Name] {
+			m.Add(at+".name", "%q is taken by an earlier filter", f.Name)
+		}
+		names[f.Name] = true
+		m.Section(at, f.Validate())
+	}
+}
+
+// PluginDir returns the directory for compiled and downloaded modules.
+func (c *Config) PluginDir() string { return filepath.Join(c.Node.DataDir, "plugins") }
+
+// notCompared lists the keys of a filter in which members may differ unnoticed.
+// The hash of the module that runs stands for its path.
+var notCompared = []string{"plugin", "manifest", "sha256", "managed", "pool"}
+
+// FilterDigest returns a digest of the keys of a filter that all members should have alike.
+func FilterDigest(f filter.Options) string {
+	return digestOf("", optionsOf(strictyaml.Fields(reflect.ValueOf(f))), notCompared)
+}
+
+// WithModules returns a copy in which managed plugins have other modules. All else, such as
+// their grants, stays as the file says.
+func (c *Config) WithModules(modules map[string]string) *Config {
+	next := *c
+	next.Filters, next.Registries = slices.Clone(c.Filters), slices.Clone(c.Registries)
+	for name, module := range modules {
+		switch f, r := next.ManagedPlugin(name); {
+		case module == "":
+		case f != nil:
+			f.Plugin, f.Manifest, f.SHA256 = module, "", ""
+		case r != nil:
+			o := *r.Options.(*adapter.Options)
+			o.Plugin, o.Manifest, o.SHA256 = module, "", ""
+			r.Options = &o
+		}
+	}
+	return &next
+}
+
+// ManagedPlugin returns the entry of a managed plugin. At most one result is not nil.
+func (c *Config) ManagedPlugin(name string) (*filter.Options, *Registry) {
+	for i := range c.Filters {
+		if f := &c.Filters[i]; f.Managed && f.Name == name {
+			return f, nil
+		}
+	}
+	for i := range c.Registries {
+		if o, ok := c.Registries[i].Options.(*adapter.Options); ok && o.Managed && c.Registries[i].Name == name {
+			return nil, &c.Registries[i]
+		}
+	}
+	return nil, nil
+}
+
+// ManagedSources returns where the managed plugins have their modules, by name.
+func (c *Config) ManagedSources() map[string]guest.Source {
+	all := map[string]guest.Source{}
+	for _, r := range c.Registries {
+		if o, ok := r.Options.(*adapter.Options); ok && o.Managed {
+			all[r.Name] = guest.Source{Kind: guest.KindAdapter, Name: r.Name, Plugin: o.Plugin, Manifest: o.Manifest, SHA256: o.SHA256}
+		}
+	}
+	for _, f := range c.Filters {
+		if f.Managed {
+			all[f.Name] = guest.Source{Kind: guest.KindFilter, Name: f.Name, Plugin: f.Plugin, Manifest: f.Manifest, SHA256: f.SHA256}
+		}
+	}
+	return all
+}
+
+func (c *Config) validateManaged(m *strictyaml.Mistakes) {
+	check := func(list string, i int) string {
+		at := fmt.Sprintf("%s[%d].managed", list, i)
+		if c.Node.DataDir == "" {
+			m.Add(at, "deployed versions are kept on the disk: node.data_dir expected")
+		}
+		if len(c.Plugins.Trust) == 0 {
+			m.Add(at, "deployed versions must be signed: a key in plugins.trust expected")
+		}
+		return at
+	}
+	for i, f := range c.Filters {
+		if f.Managed {
+			check("filters", i)
+		}
+	}
+	for i, r := range c.Registries {
+		if o, ok := r.Options.(*adapter.Options); ok && o.Managed {
+			at := check("registries", i)
+			if f, _ := c.ManagedPlugin(r.Name); f != nil {
+				m.Add(at, "a managed filter has the name %q too, so a deploy could mean both: another name expected", r.Name)
+			}
+		}
+	}
+}
+
+// Downloads returns the store in which a node with this configuration keeps plugins.
+func (c *Config) Downloads() artifact.Store {
+	if c.Node.DataDir == "" {
+		return ""
+	}
+	return artifact.Store(guest.DownloadsIn(c.PluginDir()))
+}
+
+// Unchecked returns a line for each plugin that the command check leaves out, because it would
+// have to download the module.
+func (c *Config) Unchecked() []string {
+	_, lines, _ := c.WithoutDownloads() // The command check reports the error
+	return lines
+}
+
+// WithoutDownloads returns a configuration whose plugins load without a network, and a
+// line for each plugin that is left out. The error names those that a node would not even
+// try to download.
+func (c *Config) WithoutDownloads() (offline *Config, lines []string, err error) {
+	missing := func(what, name, source, pin string) bool {
+		if !artifact.IsRemote(source) {
+			return false
+		}
+		if _, err := c.Downloads().Read(source, pin); err == nil {
+			return false
+		}
+		if refused := c.Plugins.Download.Admits(source); refused != nil {
+			err = errors.Join(err, fmt.Errorf("%s %s: %w", what, name, refused))
+		}
+		lines = append(lines, fmt.Sprintf("%s %s: %s is not downloaded yet, so its signature, permissions and config are not checked; `edgecache doctor` downloads and checks it",
+			what, name, artifact.Shown(source)))
+		return true
+	}
+	offline = new(*c)
+	offline.Filters = slices.DeleteFunc(slices.Clone(c.Filters), func(f filter.Options) bool { return missing("filter", f.Name, f.Plugin, f.SHA256) })
+	offline.Registries = slices.Clone(c.Registries)
+	for i, r := range c.Registries {
+		if o, ok := r.Options.(*adapter.Options); ok && missing("registry", r.Name, o.Plugin, o.SHA256) {
+			offline.Registries[i].Unchecked = true
+		}
+	}
+	return offline, lines, err
+}

@@ -1,0 +1,48 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+)
+
+// liveKeys are the keys that a reload can change, together with all keys below
+// them.
+var liveKeys = []string{
+	"registries", "mirrors", "feeds", "filters", "cache", "log", "cli", "admin.tokens", "admin.hosts", "oidc.roles", "oidc.name_claim", "oidc.end_at_expiry",
+	"parent.address", "parent.token_file", "parent.ca", "parent.server_name", "parent.insecure",
+	"leaves.tokens", "leaves.max", "leaves.per_token", "leaves.insecure",
+	"http.tokens", "http.cors", "http.zones", "http.limits", "http.max_age", "gossip.lease",
+}
+
+// RefuseChanges returns an error that names each changed key that only a
+// restart can change.
+func RefuseChanges(old, next *Config) error {
+	was := map[string]any{}
+	for _, l := range old.settings() {
+		if !isLive(l.path) {
+			was[l.path] = plain(l.value)
+		}
+	}
+	var errs []error
+	if old.IsLeaf() != next.IsLeaf() {
+		errs = append(errs, errors.New("parent: the section was added or removed; this needs a restart"))
+	}
+	for _, l := range next.settings() {
+		if isLive(l.path) {
+			continue
+		}
+		if is := plain(l.value); !reflect.DeepEqual(was[l.path], is) {
+			errs = append(errs, fmt.Errorf("%s: changed from %v to %v; this needs a restart", l.path, was[l.path], is))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func isLive(path string) bool {
+	return slices.ContainsFunc(liveKeys, func(live string) bool {
+		return path == live || strings.HasPrefix(path, live+".")
+	})
+}
