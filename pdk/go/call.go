@@ -18,8 +18,8 @@ const (
 var memory [inSize + outSize + aligned]byte
 
 // A Call is a request that the filter has to decide. It is the arena, as the
-// host has written it. The strings that its methods return are valid only until
-// decide returns.
+// host has written it, so a Call and its instances are valid only until decide
+// returns. Their strings are copies, which a filter may keep.
 type Call struct {
 	magic                   uint32
 	header, flags           uint16
@@ -42,13 +42,6 @@ func arena() *Call {
 
 func (c *Call) at(off uint32) unsafe.Pointer { return unsafe.Add(unsafe.Pointer(c), off) }
 
-func (c *Call) text(off, length uint32) string {
-	if off == absent || length == 0 {
-		return ""
-	}
-	return unsafe.String((*byte)(c.at(off)), length)
-}
-
 func (c *Call) slot(table uint32, i int) *slot {
 	return (*slot)(c.at(table + uint32(i)*uint32(unsafe.Sizeof(slot{}))))
 }
@@ -58,7 +51,7 @@ func (c *Call) slot(table uint32, i int) *slot {
 func (c *Call) Now() int64 { return int64(c.now) }
 
 // Name returns the service's name.
-func (c *Call) Name() string { return c.text(c.name, c.nameLength) }
+func (c *Call) Name() string { return recordText(c.name, c.nameLength) }
 
 // TooLong reports whether an attribute is missing because it was longer than 4
 // KiB.
@@ -75,7 +68,7 @@ func (c *Call) Attribute(i int) (text string, ok bool) {
 	if s.off == absent || s.length == numeric {
 		return "", false
 	}
-	return c.text(s.off, s.length), true
+	return c.attribute(i, s), true
 }
 
 // A Place is where a text is in the arena. The host writes equal texts of a

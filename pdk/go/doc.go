@@ -14,6 +14,10 @@
 // On all other platforms the same code compiles without a host, so that go test
 // can test it: see [Request] and [Sample].
 //
+// The strings that the kit returns never change, so a filter may keep them, for
+// example as keys of a map. A string of a record holds on to the memory of all
+// texts of that record; strings.Clone avoids that.
+//
 // decide may allocate, but is faster if it does not: when garbage has filled the
 // module's memory, a request waits while the host starts a fresh instance.
 package edgecache

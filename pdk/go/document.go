@@ -18,6 +18,7 @@ const mostEdits = outSize / 16
 // A Document is a document that the filter may change.
 type Document struct {
 	call  *Call
+	text  string   // the copy that Text has made
 	texts []string // the new texts, so that they are there when the host reads them
 }
 
@@ -27,9 +28,13 @@ var document Document
 // An edit says which part of the document a text replaces.
 type edit struct{ from, to, off, length uint32 }
 
-// Text returns the document as it is so far. It is valid only until the function
-// returns.
-func (d *Document) Text() string { return d.call.text(d.call.document, d.call.documentLength) }
+// Text returns the document without the changes of Replace.
+func (d *Document) Text() string {
+	if d.text == "" {
+		d.text = clone(d.call.view(d.call.document, d.call.documentLength))
+	}
+	return d.text
+}
 
 // Replace replaces the bytes from one place in Text up to another by a text. The
 // places of later calls are higher, and still count in the unchanged Text. There
@@ -57,6 +62,6 @@ func rewrite(c *Call) Verdict {
 	if rewrites == nil {
 		return Pass.Cacheable()
 	}
-	document.call, document.texts = c, document.texts[:0]
+	document = Document{call: c, texts: document.texts[:0]}
 	return rewrites(c, &document)
 }

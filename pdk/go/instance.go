@@ -64,10 +64,7 @@ func (in *Instance) Health() Health { return in.health }
 // TLS reports whether the main endpoint speaks TLS.
 func (in *Instance) TLS() bool { return in.flags&1 != 0 }
 
-// text returns the string at off. If it is empty, off means nothing.
-func (in *Instance) text(off uint32, length uint16) string {
-	return unsafe.String((*byte)(arena().at(off)), length)
-}
+func (in *Instance) text(off uint32, length uint16) string { return recordText(off, uint32(length)) }
 
 // Address returns the host name or IP address of the main endpoint.
 func (in *Instance) Address() string { return in.text(in.address, in.addressLength) }
@@ -119,7 +116,7 @@ func (in *Instance) Tags() iter.Seq[string] {
 	return func(yield func(string) bool) {
 		m, c := in.more(), arena()
 		for i := range int(m.tagCount) {
-			if s := c.slot(m.tags, i); !yield(c.text(s.off, s.length)) {
+			if s := c.slot(m.tags, i); !yield(recordText(s.off, s.length)) {
 				return
 			}
 		}
@@ -130,7 +127,7 @@ func (in *Instance) Tags() iter.Seq[string] {
 func (in *Instance) HasTag(tag string) bool {
 	m, c := in.more(), arena()
 	for i := range int(m.tagCount) {
-		if s := c.slot(m.tags, i); Same(c.text(s.off, s.length), tag) {
+		if s := c.slot(m.tags, i); Same(recordText(s.off, s.length), tag) {
 			return true
 		}
 	}
@@ -146,5 +143,5 @@ func (in *Instance) Meta(key int) (value string, ok bool) {
 	}
 	c := arena()
 	s := c.slot(in.meta, key)
-	return c.text(s.off, s.length), s.off != absent
+	return recordText(s.off, s.length), s.off != absent
 }

@@ -85,7 +85,7 @@ func (r *Request) Decide() Decision {
 	if end > inSize {
 		panic("edgecache: the request does not fit into a frame")
 	}
-	v := decides(c)
+	v := decides(c.begin(uint32(end)))
 	d := Decision{Verdict: v}
 	out := func(off int) []byte { return memoryAt(int(c.out)+off, outSize-off) }
 	n, arg := len(r.Instances), uint32(v>>32)
@@ -124,7 +124,7 @@ func (r *Request) Rewrite(doc string) (string, Decision) {
 	}
 	copy(memoryAt(end, len(doc)), doc)
 	c.document, c.documentLength = uint32(end), uint32(len(doc))
-	d := Decision{Verdict: rewrite(c)}
+	d := Decision{Verdict: rewrite(c.begin(uint32(end)))}
 	var next strings.Builder
 	done := 0
 	switch byte(d.Verdict) {
@@ -153,7 +153,7 @@ func memoryAt(off, length int) []byte {
 
 // write writes a frame as the host does, and returns the frame's length.
 func (r *Request) write(c *Call) int {
-	const header, slotSize, maxSlots = 64, 8, 32
+	const header, slotSize = 64, 8
 	stride, asked := int(unsafe.Sizeof(Instance{})), slices.ContainsFunc(r.Instances, Sample.hasMore)
 	if asked {
 		stride += int(unsafe.Sizeof(more{}))
@@ -162,7 +162,7 @@ func (r *Request) write(c *Call) int {
 	w := writer{c: c, b: memoryAt(0, inSize), strings: rows + len(r.Instances)*stride}
 	w.end = w.strings
 	*c = Call{
-		magic: 0x31464345, header: header, now: uint64(r.Now), count: uint32(len(r.Instances)),
+		magic: 0x31464345, header: header, version: c.version + 1, now: uint64(r.Now), count: uint32(len(r.Instances)),
 		instances: rows, stride: uint16(stride), attributes: uint16(len(r.Attributes)), slots: header,
 		out: inSize, outCapacity: outSize, name: w.text(r.Name), nameLength: uint32(len(r.Name)),
 	}

@@ -49,15 +49,27 @@ var room []byte
 
 //go:wasmexport ec_room
 func exportRoom(least uint32) uint32 {
-	room = make([]byte, least)
-	return uint32(uintptr(unsafe.Pointer(unsafe.SliceData(room))))
+	room, spare = make([]byte, least), make([]byte, least)
+	return roomAddress()
+}
+
+func roomAddress() uint32 { return uint32(uintptr(unsafe.Pointer(unsafe.SliceData(room)))) }
+
+// newCall returns the call whose frame the host has just written. The frame does not say
+// where a record in the room ends, so all the rest of the room counts as its texts.
+func newCall(length uint32) *Call {
+	c := arena()
+	if c.instances >= inSize {
+		return c.begin(roomAddress() + uint32(len(room)) - uint32(uintptr(unsafe.Pointer(c))))
+	}
+	return c.begin(length)
 }
 
 //go:wasmexport ec_filter
-func exportFilter(uint32) uint64 { return uint64(decides(arena())) }
+func exportFilter(length uint32) uint64 { return uint64(decides(newCall(length))) }
 
 //go:wasmexport ec_rewrite
-func exportRewrite(uint32) uint64 { return uint64(rewrite(arena())) }
+func exportRewrite(length uint32) uint64 { return uint64(rewrite(newCall(length))) }
 
 // exportIdle collects the garbage that start has left. Nothing else would do
 // that, because no other goroutine runs between calls.

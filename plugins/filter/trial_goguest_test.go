@@ -6,33 +6,34 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/edgecache/edgecache/plugins/filter"
 	"github.com/edgecache/edgecache/plugins/guest"
 )
 
-// goGuest builds the zone filter in Go. That needs no network, and does not
+// goGuest builds a filter in Go. That needs no network, and does not
 // depend on the environment of the test.
-func goGuest(t *testing.T) *guest.Module {
+func goGuest(t *testing.T, dir, manifest string) *guest.Module {
 	t.Helper()
 	// Read the sources here, too, because go test only keeps a result as long
 	// as the files that the test itself has read stay the same.
 	sources, _ := filepath.Glob("../../pdk/go/*.go")
-	example, _ := filepath.Glob("../../wasm-examples/zone-affinity/go/*.go")
+	example, _ := filepath.Glob(dir + "/*.go")
 	for _, path := range append(sources, example...) {
 		if _, err := os.ReadFile(path); err != nil {
 			t.Fatal(err)
 		}
 	}
-	path := filepath.Join(t.TempDir(), "zone.wasm")
+	path := filepath.Join(t.TempDir(), "filter.wasm")
 	cmd := exec.Command("go", "build", "-buildvcs=false", "-trimpath", "-buildmode=c-shared", "-ldflags=-s -w", "-o", path, ".")
-	cmd.Dir = "../../wasm-examples/zone-affinity/go"
+	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm", "GOFLAGS=", "GOWORK=off", "GOTOOLCHAIN=local", "GOPROXY=off", "CGO_ENABLED=0")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("go build in %s: %v\n%s", cmd.Dir, err, out)
 	}
-	m, err := guest.Load(path, "../../wasm-examples/zone-affinity/zone.yaml", "")
+	m, err := guest.Load(path, manifest, "")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,7 +45,7 @@ func goGuest(t *testing.T) *guest.Module {
 // So the module is compiled only once for each of the two configurations, and
 // each uses another engine of wazero.
 func TestGoGuest(t *testing.T) {
-	m := goGuest(t)
+	m := goGuest(t, "../../wasm-examples/zone-affinity/go", "../../wasm-examples/zone-affinity/zone.yaml")
 	fixtures, err := filepath.Glob("../../wasm-examples/zone-affinity/tests/*.yaml")
 	if err != nil || len(fixtures) == 0 {
 		t.Fatal("no fixtures: ", err)
@@ -99,5 +100,37 @@ func runCases(t *testing.T, trial *filter.Trial, f *filter.Fixture) {
 			}
 			t.Logf("%s: %d units of fuel", c.Name, out.Fuel)
 		}
+	}
+}
+
+func TestAGoGuestMayKeepItsStrings(t *testing.T) {
+	m := goGuest(t, "testdata/tenants", "testdata/tenants/tenants.yaml")
+	trial, err := filter.NewTrial(m, nil, true, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer trial.Close()
+	call := func(instances int, key string) filter.Outcome {
+		t.Helper()
+		out, err := trial.Call(sealed(instances), &request{headers: map[string]string{"x-key": key}})
+		if err != nil {
+			t.Fatalf("%d instances: %v", instances, err)
+		}
+		return out
+	}
+	for zone, letter := range []string{"a", "b", "c"} {
+		if out := call(3, strings.Repeat(letter, 100)); len(out.Kept) != 1 || out.Kept[0] != zone {
+			t.Errorf("the key of %s gets the instances %v, want only %d", letter, out.Kept, zone)
+		}
+	}
+	// Each of these records is new to the guest, so the default fuel must pay for all copies.
+	for _, instances := range []int{30, 900, 9000} {
+		out := call(instances, "a")
+		if len(out.Kept) != instances/3 {
+			t.Errorf("it keeps %d of %d instances, want a third", len(out.Kept), instances)
+		}
+	}
+	if out := call(1, "first"); out.Denied == nil || out.Denied.Reason != "checkout-0" {
+		t.Errorf("the first id is now %+v, want checkout-0", out.Denied)
 	}
 }
