@@ -90,7 +90,8 @@ func (w *watch) confirmsReply(r *reply) bool {
 	if r.evidence.Stale || w.calledStale.Load() {
 		return false
 	}
-	return w.syncedBefore(r.asked) && (!r.evidence.Relayed || w.up.can.Replica || w.syncedBefore(r.confirmedAt()))
+	fromOtherCache := r.evidence.Relayed && !w.up.can.Replica
+	return w.syncedBefore(r.asked) && (!fromOtherCache || w.syncedBefore(r.confirmedAt()))
 }
 
 // ofAll reports whether an event says that something cannot be read which
@@ -140,7 +141,8 @@ func (ws *watches) storeUpsert(u *upstream, name string, r reply, asOf registry.
 		return
 	}
 	asOf, _ = ws.asOfLocked(u, key, rec.Tags, &r, asOf)
-	if held == nil && w != nil && w.name == allNames && !u.keeps(name) && ws.flights[key] == nil && !ws.subs.Follows(key) {
+	watchesAll := w != nil && w.name == allNames
+	if held == nil && watchesAll && !ws.wantedLocked(u, key) {
 		if ws.peers.isNewsLocked(w, nil) {
 			ws.takeChangeLocked(key, rec.Tags, rec.Revision, asOf)
 		}
@@ -148,10 +150,12 @@ func (ws *watches) storeUpsert(u *upstream, name string, r reply, asOf registry.
 		ws.noteUnheld(w, key)
 		return // nobody has asked for the name on this node, and a lookup would fetch it
 	}
-	changed := held == nil || held.rec == nil || held.rec.Hash() != r.hash
+	holdsRecord := held != nil && held.rec != nil
+	changed := !holdsRecord || held.rec.Hash() != r.hash
+	regressed := holdsRecord && !u.reshaped(held) && olderThan(rec, held.rec)
 	// An older state counts if a watch reports it: the registry may have been restored,
 	// and the other nodes would not hear of that.
-	late := w == nil && held != nil && held.rec != nil && !u.reshaped(held) && olderThan(rec, held.rec)
+	late := w == nil && regressed
 	if !late && (changed || ws.peers.isNewsLocked(w, held)) {
 		r.ownChange = !changed && ws.modeOfLocked(held) == registry.ModeNone
 		asOf = ws.takeChangeLocked(key, rec.Tags, rec.Revision, asOf)
@@ -163,6 +167,11 @@ func (ws *watches) storeUpsert(u *upstream, name string, r reply, asOf registry.
 	}
 	ws.order.Unlock()
 	ws.announce(u, key, held, out)
+}
+
+// wantedLocked reports whether a name is to be stored although memory has no entry of it.
+func (ws *watches) wantedLocked(u *upstream, key registry.Key) bool {
+	return u.keeps(key.Name) || ws.flights[key] != nil || ws.subs.Follows(key)
 }
 
 // noteUnheld tells the caches of clients of a change to a name that this node
@@ -242,7 +251,8 @@ func (ws *watches) storeDelete(name string, deliberate bool, r reply, asOf regis
 			ws.takeChangeLocked(key, nil, registry.Revision{}, asOf) // the flight may have read the deleted record
 			ws.peers.noteMeantLocked(deliberate)
 		}
-		if d := ws.entries.disk; d != nil && deliberate && (held == nil || !held.known()) {
+		mayBeOnDisk := held == nil || !held.known()
+		if d := ws.entries.disk; d != nil && deliberate && mayBeOnDisk {
 			d.withdrawLocked(key, &withdrawal{certain: true})
 		}
 		ws.order.Unlock()
@@ -281,7 +291,8 @@ func (ws *watches) announce(u *upstream, key registry.Key, held *entry, out outc
 		if held != nil { // otherwise this need not be a change
 			ws.notices.changed(out.entry.key, out.entry.index)
 		}
-		if !u.can.List && (held == nil || held.rec == nil) != (out.entry.rec == nil) {
+		existed, exists := held != nil && held.rec != nil, out.entry.rec != nil
+		if !u.can.List && existed != exists {
 			ws.noteNamesChanged(u)
 		}
 		u.noteSighting(out.entry)
