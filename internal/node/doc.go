@@ -9,6 +9,9 @@
 //   - inherited.go has the configuration that a parent exports to its leaves, and
 //     inherited_leaf.go applies it on a leaf.
 //   - mirrors.go opens, changes and closes the ports of the registries of type http.
+//     mirrors_key.go has the key for the HMACs of their clients' credentials, and
+//     mirrors_leaf.go what a leaf learns of a mirror.
+//   - datacenters.go learns the names of datacenters from Consul.
 //   - metrics.go and the files named after it have all metrics.
 //   - check.go makes a node that never opens, for the commands check and doctor.
 package node
