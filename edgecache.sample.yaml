@@ -97,9 +97,9 @@ cache:                # live; each registry may set these keys for itself, excep
   memory: 256MiB              # for entries; the process needs more
   negative_share: 10%         # the most of memory for names that do not exist
   ttl: 30s                    # an answer is fresh for this long
-  jitter: 10%                 # each TTL is shortened by a random share up to this
+  jitter: 10%                 # each TTL is shortened by a share up to this
   stale_while_revalidate: 5m  # after the TTL, the old answer may be served for this long while a new one is fetched
-  stale_if_error: 24h         # greatest age of an answer (or ttl + stale_while_revalidate, if that is longer)
+  stale_if_error: 24h         # greatest age of any answer; 0s: its TTL
   negative_ttl: 5s            # how long the node remembers that a name does not exist
   fallback_ttl: 5s            # replaces a longer TTL while nobody follows a watch or a feed
   verify: 50ms                # a lookup of a stale answer waits this long for the new one

@@ -91,11 +91,9 @@ func (d *disk) queueWriteLocked(held, e *entry) {
 		if held != nil && held.rec == e.rec {
 			e.savedIn.Store(held.savedIn.Load())
 			e.savedAt.Store(held.savedAt.Load())
-			if held.asOf == e.asOf && held.confirmed == e.confirmed && held.watch == e.watch &&
-				held.empties == e.empties && held.mode() == e.mode() {
-				return // only a failure is new, and the disk does not keep those
-			}
-			if d.onlyConfirmsLocked(held, e) {
+			sameConfirmation := held.asOf == e.asOf && held.confirmed == e.confirmed && held.watch == e.watch
+			onlyFailed := sameConfirmation && held.empties == e.empties && held.mode() == e.mode() // the disk keeps no failures
+			if storedFlags(held) == storedFlags(e) && (onlyFailed || d.onlyConfirmsLocked(held, e)) {
 				return
 			}
 		}

@@ -89,5 +89,5 @@ func (d *disk) lacks(e *entry, older time.Duration) bool {
 	case e.savedIn.Load() == directory:
 		return e.confirmedAt()-time.Duration(e.savedAt.Load()) > older
 	}
-	return d.now()-e.confirmedAt() <= e.sie
+	return d.now()-e.confirmedAt() <= e.windows.Serve
 }

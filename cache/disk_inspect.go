@@ -132,29 +132,35 @@ func (p *diskPage) add(u *upstream, s *registry.Stored) bool {
 	if !after(key, p.q.After) || d.outOfRules(key) {
 		return false
 	}
-	d.order.Lock()
-	held := d.mem.peek(key)
-	mode, _ := d.judgeStoredLocked(u, s, d.gens.Position())
-	d.order.Unlock()
-	if held != nil && held.known() {
-		if _, listed := slices.BinarySearchFunc(p.held, key, compareKeys); listed {
-			return false
-		}
-		row, ok := d.row(u, held, d.now())
-		if ok = ok && (p.q.State == "" || p.q.State == row.State); ok {
-			p.rows = append(p.rows, row)
-		}
-		return ok
-	}
-	if mode == registry.ModeHard {
+	e, inMemory := d.wouldFind(u, key, s)
+	if _, listed := slices.BinarySearchFunc(p.held, key, compareKeys); e == nil || inMemory && listed {
 		return false
 	}
-	at := d.moment()
-	age, w := at.cache-at.at(s.Verified), u.windowsOf(s.Record.Wishes)
-	if age > w.sie {
+	row, ok := d.row(u, e, d.now())
+	if !ok || p.q.State != "" && p.q.State != row.State {
 		return false
 	}
-	p.rows = append(p.rows, registry.EntryRow{Name: s.Name, Registry: u.Name, State: "stale", Tier: "disk",
-		AgeMS: age.Milliseconds(), TTLMS: (w.ttl - age).Milliseconds(), Index: s.Record.Index, Bytes: int(charge(key, s.Record))})
+	if !inMemory {
+		row.Tier = "disk"
+	}
+	p.rows = append(p.rows, row)
 	return true
+}
+
+// wouldFind returns the entry that a lookup would get of a stored key, or nil. It puts
+// nothing into memory.
+func (d *disk) wouldFind(u *upstream, key registry.Key, s *registry.Stored) (e *entry, inMemory bool) {
+	d.order.Lock()
+	defer d.order.Unlock()
+	if held := d.mem.peek(key); held != nil && held.known() {
+		return held, true
+	}
+	mode, _ := d.judgeStoredLocked(u, s, d.gens.Position())
+	if mode == registry.ModeHard {
+		return nil, false
+	}
+	e = d.entryOfStored(u, s, mode)
+	receipt, _ := d.mem.receiptLocked(key, e.rec, e.asOf)
+	d.redeemLocked(u, e, receipt)
+	return e, false
 }

@@ -134,6 +134,7 @@ func (s *mapStore) Write(directory uint32, put []*registry.Stored, confirm []reg
 			s.confirms[c.Key]++
 			if have := s.kept[c.Key]; have != nil && have.Record.Index == c.Index {
 				have.Began, have.Verified, have.Empties, have.Mode, have.Used, have.Expires = c.Began, c.Verified, c.Empties, c.Mode, c.Used, c.Expires
+				have.Flags = c.Flags
 			}
 		}
 		for _, k := range del {

@@ -236,31 +236,51 @@ func (d *disk) judgeStoredLocked(u *upstream, s *registry.Stored, asOf registry.
 // failure of the key, the new entry carries that too. Without a receipt, it is
 // not fresh until a fetch or a watch confirms it.
 func (d *disk) putInMemoryLocked(u *upstream, held *entry, s *registry.Stored, m registry.Mode, directory uint32) *entry {
-	at := d.moment()
-	rec, saved := s.Record, directory
-	receipt, newest := d.mem.receiptLocked(s.Key, rec, s.AsOf())
-	if !newest && rec.Index <= d.mem.unsaved.Load() {
+	n := d.entryOfStored(u, s, m)
+	receipt, newest := d.mem.receiptLocked(n.key, n.rec, n.asOf)
+	if !newest && n.index <= d.mem.unsaved.Load() {
 		// A newer record may have been served, and lost before it was written.
 		// The index that clients see must not fall, so this record gets a new
 		// one.
-		rec, saved = rec.WithIndex(d.clock.Next(rec.Hash())), 0
+		n.index = d.clock.Next(n.rec.Hash())
+		n.rec, directory = n.rec.WithIndex(n.index), 0
 	}
-	rec.Key = registry.Key{Registry: u.Name, Name: s.Name} // share the strings, so that they are in memory once
-	n := &entry{doubts: &fromDisk, key: rec.Key, rec: rec, index: rec.Index, asOf: s.AsOf(), size: charge(rec.Key, rec),
-		windows: u.windowsOf(rec.Wishes), confirmed: at.at(s.Verified)}
-	n.mark.Store(uint32(m))
-	n.markedUpTo.Store(u.newestWide.Load())
-	n.used.Store(int64(at.at(s.Used)))
-	if s.Empties > 0 {
-		n.ownDoubts()
-		n.empties, n.emptySince = int(s.Empties), at.cache
-	}
-	n.noteSaved(saved, n.confirmed)
+	n.noteSaved(directory, n.confirmed)
 	d.admitLocked(u, held, n, receipt)
-	if saved == 0 {
+	if directory == 0 || storedFlags(n) != s.Flags {
 		d.enqueueLocked(n.key, n, n.confirmed)
 	}
 	return n
+}
+
+// entryOfStored makes an entry of what the disk has. m is the mode of the
+// invalidations that cover it.
+func (d *disk) entryOfStored(u *upstream, s *registry.Stored, m registry.Mode) *entry {
+	at, rec := d.moment(), s.Record
+	rec.Key = registry.Key{Registry: u.Name, Name: s.Name} // share the strings, so that they are in memory once
+	n := &entry{doubts: &fromDisk, key: rec.Key, rec: rec, index: rec.Index, asOf: s.AsOf(), size: charge(rec.Key, rec), confirmed: at.at(s.Verified)}
+	n.mark.Store(uint32(m))
+	n.markedUpTo.Store(u.newestWide.Load())
+	n.used.Store(int64(at.at(s.Used)))
+	if s.Empties > 0 || s.Flags != 0 {
+		n.ownDoubts()
+		n.empties, n.emptySince = int(s.Empties), at.cache
+		n.partial, n.calledStale = s.Flags&registry.EntryPartial != 0, s.Flags&registry.EntryStale != 0
+	}
+	if s.Flags&registry.EntryShortened != 0 {
+		n.flags.Or(unfollowed)
+	}
+	u.restoreWindows(n)
+	return n
+}
+
+// restoreWindows sets the windows of an entry that was not in memory, and so has
+// missed any reload, and any lapse of a feed.
+func (u *upstream) restoreWindows(n *entry) {
+	if u.lapsedFeed.Load() != nil {
+		n.flags.Or(unfollowed)
+	}
+	u.setWindows(n)
 }
 
 // admitLocked puts n, which comes from the disk or its queue, in the place of held.
@@ -293,10 +313,14 @@ func (d *disk) putBackLocked(w *write) *entry {
 		n.ownDoubts()
 		n.disk = true
 	}
+	u.restoreWindows(n)
 	n.noteSaved(e.savedIn.Load(), time.Duration(e.savedAt.Load()))
 	d.stats.found.Add(1)
 	receipt, _ := d.mem.receiptLocked(n.key, n.rec, n.asOf)
 	d.admitLocked(u, d.mem.peek(w.key), n, receipt)
+	if storedFlags(n) != storedFlags(e) {
+		d.enqueueLocked(n.key, n, n.confirmed)
+	}
 	e.flags.Or(replaced) // so that the writer notes in n, too, that the record is on disk
 	return n
 }

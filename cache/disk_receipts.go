@@ -4,6 +4,7 @@ import (
 	"hash/maphash"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -65,7 +66,7 @@ func (m *memory) noteReceiptLocked(e *entry) {
 	}
 	r := receipt{digest: rs.digest(e.rec, e.asOf), confirmed: e.confirmed}
 	if e.doubts == &noDoubts && e.mode() == registry.ModeNone && e.flags.Load()&unfollowed == 0 {
-		r.ttl = e.ttl
+		r.ttl = e.windows.Fresh
 	}
 	before := len(rs.byKey)
 	rs.byKey[maphash.Comparable(rs.seed, e.key)] = r
@@ -112,15 +113,21 @@ func (m *memory) receiptLocked(k registry.Key, rec *registry.Record, asOf regist
 // far comes back fresh after an eviction.
 func (c *core) voidReceiptsLocked(u *upstream) { u.receiptsFrom = c.gens.Next() }
 
-// redeemLocked makes n, which comes from disk, as fresh as its receipt says. It
-// reports whether n is fresh then. Nobody else may see n yet.
+// redeemLocked makes n, which comes from disk and is unpublished, as fresh as its
+// receipt says. It reports whether n is fresh then.
 func (c *core) redeemLocked(u *upstream, n *entry, r receipt) bool {
-	switch {
-	case u.watched(), u.can.FoldCase, n.asOf < u.receiptsFrom, r.ttl == 0, c.now()-r.confirmed >= r.ttl:
-		return false
-	case n.doubts != &fromDisk, max(n.mode(), c.gens.WorstModeSince(n.key, n.rec.Tags, n.asOf)) > registry.ModeNone:
+	mayMissNews := u.watched() || u.can.FoldCase || n.asOf < u.receiptsFrom
+	invalidated := max(n.mode(), c.gens.WorstModeSince(n.key, n.rec.Tags, n.asOf)) > registry.ModeNone
+	if mayMissNews || invalidated || n.doubts != &fromDisk {
 		return false
 	}
-	n.doubts, n.confirmed, n.windows = &noDoubts, r.confirmed, u.windowsWith(n.rec.Wishes, r.ttl)
+	if r.ttl == 0 || c.now()-r.confirmed >= r.ttl {
+		return false
+	}
+	n.doubts, n.confirmed = &noDoubts, r.confirmed
+	if n.windows.Fresh != r.ttl { // a parent or another cache in between had set it
+		n.relay = freshness.Restore(n.windows, r.ttl, u.heir != nil)
+		u.setWindows(n)
+	}
 	return true
 }

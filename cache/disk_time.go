@@ -61,14 +61,32 @@ func (m moment) stored(e *entry, confirmedAt time.Duration) registry.Stored {
 	verified := m.ms(confirmedAt)
 	return registry.Stored{
 		Entry: registry.Entry{Key: e.key, Record: e.rec, Began: uint64(e.asOf), Verified: verified, Empties: empties(e), Mode: e.mode()},
-		Used:  m.used(e), Expires: verified + e.sie.Milliseconds(),
+		Used:  m.used(e), Flags: storedFlags(e), Expires: verified + e.windows.Serve.Milliseconds(),
 	}
 }
 
 func (m moment) confirmation(e *entry, confirmedAt time.Duration) registry.Confirmed {
 	verified := m.ms(confirmedAt)
 	return registry.Confirmed{Key: e.key, Index: e.rec.Index, Began: uint64(e.asOf), Verified: verified, Empties: empties(e),
-		Mode: e.mode(), Used: m.used(e), Expires: verified + e.sie.Milliseconds()}
+		Mode: e.mode(), Flags: storedFlags(e), Used: m.used(e), Expires: verified + e.windows.Serve.Milliseconds()}
 }
 
 func empties(e *entry) uint8 { return uint8(min(e.empties, 255)) }
+
+// storedFlags returns the facts of an entry that must outlast a restart. Only a response
+// is fresh after one, so only there does it matter what else speaks against that.
+func storedFlags(e *entry) (flags registry.EntryFlags) {
+	if e.partial {
+		flags |= registry.EntryPartial
+	}
+	if e.rec.Kind != registry.KindResponse {
+		return flags
+	}
+	if e.calledStale {
+		flags |= registry.EntryStale
+	}
+	if e.windows.Fresh < e.rec.Wishes.TTL {
+		flags |= registry.EntryShortened
+	}
+	return flags
+}

@@ -189,7 +189,7 @@ func (b *batch) add(w *write, at moment) {
 	switch {
 	case w.entry == nil:
 		b.del = append(b.del, w.key)
-	case w.entry.savedIn.Load() == b.directory && at.cache-time.Duration(w.entry.savedAt.Load()) < min(w.entry.sie, keptFor):
+	case w.entry.savedIn.Load() == b.directory && at.cache-time.Duration(w.entry.savedAt.Load()) < min(w.entry.windows.Serve, keptFor):
 		b.confirm = append(b.confirm, at.confirmation(w.entry, w.confirmedAt))
 	default: // the directory does not have the record, or may have evicted it, or it has expired there
 		b.stored = append(b.stored, at.stored(w.entry, w.confirmedAt))

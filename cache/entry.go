@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -21,10 +22,11 @@ type entry struct {
 	flags   atomic.Uint32     // refreshBegun, unpublished, replaced
 	savedIn atomic.Uint32     // the store's directory that has rec; 0: none
 
-	windows
-	confirmed time.Duration // when the last fetch that confirmed the entry began
-	by        *provenance   // of that confirmation
-	watch     *watch        // confirms the entry while it is live; nil: none
+	windows   freshness.Windows // only setWindows writes them
+	relay     *freshness.Relay  // nil: no cache in between has called the answer fresh
+	confirmed time.Duration     // when the last fetch that confirmed the entry began
+	by        *provenance       // of that confirmation
+	watch     *watch            // confirms the entry while it is live; nil: none
 
 	*doubts // what speaks against the entry; never nil
 
@@ -39,7 +41,7 @@ type entry struct {
 const (
 	refreshBegun = 1 << iota // a refresh ahead of the end of the TTL was started
 	unpublished              // the content came by a fetch or from a peer, and no watch has told the other nodes of it
-	unfollowed               // its TTL was shortened, because nobody followed its name
+	unfollowed               // its watch or feed has been down since it was fetched
 	replaced                 // another entry took its place in memory
 	passing                  // the entry is not stored, and nobody else may store its answer
 	retryDue                 // its name was invalidated after a fetch had got no answer
@@ -59,6 +61,7 @@ type doubts struct {
 	unsynced    bool          // it says so only because it, or a node above it, may lack invalidations
 	partial     bool          // that cache lacked the word of one of its registries
 	behindSince time.Duration // since when the registry gives older answers than this one; 0: it does not
+	cutoff      time.Duration // see freshness.Basis
 
 	passed *passed // what is left of an answer that must not be stored; nil: there was none
 
@@ -124,7 +127,7 @@ func (e *entry) touch(now time.Duration) {
 // clone returns a copy of e, which the caller changes and then puts in the
 // place of e.
 func (e *entry) clone() *entry {
-	n := &entry{key: e.key, rec: e.rec, index: e.index, asOf: e.asOf, size: e.size, windows: e.windows,
+	n := &entry{key: e.key, rec: e.rec, index: e.index, asOf: e.asOf, size: e.size, windows: e.windows, relay: e.relay,
 		confirmed: e.confirmed, by: e.by, watch: e.watch, doubts: e.doubts}
 	n.mark.Store(e.mark.Load())
 	n.markedUpTo.Store(e.markedUpTo.Load())

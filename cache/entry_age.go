@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -27,27 +28,17 @@ func (r *reply) weigh(e registry.Evidence, now time.Duration) {
 	}
 }
 
-// stretched returns the windows of an answer that a cache in between has just
-// given, from those of a new one. What the operator has set for the registry
-// stays a bound on the age.
-func (u *upstream) stretched(w windows, r *reply) windows {
+// relay returns what a cache in between has said of an old reply that it calls fresh, or nil.
+func (r *reply) relay() *freshness.Relay {
 	e := &r.evidence
-	if !e.Relayed || e.Stale || w.ends > 0 {
-		return w
+	if r.age == 0 || !e.Relayed || e.Stale {
+		return nil
 	}
-	age := r.received - r.confirmedAt()
-	if u.Overrides.TTL == nil && !e.Until.IsZero() { // it stays fresh while that cache calls it so
-		more := max(min(e.Until.Sub(e.Asked), age+w.ttl)-w.ttl, 0)
-		w.ttl, w.swr = w.ttl+more, w.swr+more
-		if w.onError > 0 {
-			w.onError += more
-		}
+	relay := &freshness.Relay{Age: r.received - r.confirmedAt()}
+	if !e.Until.IsZero() {
+		relay.Fresh = e.Until.Sub(e.Asked)
 	}
-	if u.Overrides.StaleIfError == nil { // a CDN keeps a document for days, and that is no outage
-		w.sie = max(w.sie, age+u.policy.TTL)
-	}
-	w.sie = max(w.sie, w.swr)
-	return w
+	return relay
 }
 
 var errOldAnswer = errors.New("its answer is not fresh: it comes from an old copy, or from a cache in between")
@@ -68,10 +59,9 @@ func (e *entry) takeAge(u *upstream, held *entry, r *reply) {
 	if !r.aged() {
 		return
 	}
-	e.windows = u.stretched(e.windows, r)
-	left := e.confirmed + e.ttl - r.received
+	left := e.confirmed + e.windows.Fresh - r.received
 	valid := !r.evidence.Stale && e.mode() == registry.ModeNone
-	if r.watch != nil || valid && (e.confirmedLive(r.received) || left > u.ahead(e.ttl)) {
+	if r.watch != nil || valid && (e.confirmedLive(r.received) || left > u.ahead(e.windows.Fresh)) {
 		return
 	}
 	e.ownDoubts()
@@ -90,10 +80,6 @@ func (e *entry) takeAge(u *upstream, held *entry, r *reply) {
 		e.failure = &registry.UpstreamError{Registry: u.Name, Err: errOldAnswer}
 	}
 }
-
-// disowned reports whether whoever gave or follows the entry says that it is not
-// fresh.
-func (e *entry) disowned() bool { return e.calledStale || e.watch != nil && e.watch.calledStale.Load() }
 
 // compareRevisions compares a revision that came with the one that is held. Each
 // source begins its own epoch when it notices a reset, and knows none when it

@@ -160,15 +160,15 @@ func TestAWatchedListIsAsOldAndAsStaleAsItsEvidence(t *testing.T) {
 func TestAnAnswerOfACacheInBetweenIsFreshOnlyWhileThatIsTrue(t *testing.T) {
 	short := 10 * time.Second
 	for want, row := range map[string]struct {
-		age, left time.Duration
-		stale     bool
-		bound     *time.Duration // the registry's own ttl and stale_if_error
+		age, left  time.Duration
+		stale      bool
+		ttl, bound *time.Duration // set on the registry; bound is stale_if_error
 	}{
 		"r: a age=5s":            {age: 5 * time.Second},
 		"r: a stale age=1s":      {age: time.Second, stale: true},
 		"r: a stale age=1m0s":    {age: time.Minute},
 		"r: a age=2m0s":          {age: 2 * time.Minute, left: time.Minute},
-		"r: a stale age=3m0s":    {age: 3 * time.Minute, left: time.Minute, bound: &short},
+		"r: a stale age=3m0s":    {age: 3 * time.Minute, left: time.Minute, ttl: &short},
 		"r: a stale age=72h0m0s": {age: 72 * time.Hour},
 		"registry failed":        {age: time.Hour, bound: &short},
 	} {
@@ -179,7 +179,7 @@ func TestAnAnswerOfACacheInBetweenIsFreshOnlyWhileThatIsTrue(t *testing.T) {
 			}
 			s.says("a", e)
 			r := unwatched("r", s)
-			r.Overrides.TTL, r.Overrides.StaleIfError = row.bound, row.bound
+			r.Overrides.TTL, r.Overrides.StaleIfError = row.ttl, row.bound
 			a, err := open(t, nil, r).Lookup(t.Context(), query("web"))
 			beginsWith(t, want)(a, err)
 			if err != nil && !strings.Contains(err.Error(), "1h0m0s old") {

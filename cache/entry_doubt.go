@@ -39,7 +39,7 @@ func (es *entries) compareHeldLocked(u *upstream, n, held *entry, r *reply) (old
 		if invalidated {
 			step = 0
 		}
-		n.onProbation(step)
+		n.onProbation(u, step)
 	}
 	return false
 }
@@ -48,11 +48,11 @@ func (es *entries) compareHeldLocked(u *upstream, n, held *entry, r *reply) (old
 // provisionalPauses[step]. If there is no such pause, e is believed and stays
 // as it is. So it does if a watch keeps the source's own copy in step: each
 // further fetch would only read that copy again, and find it older than its TTL.
-func (e *entry) onProbation(step int) {
+func (e *entry) onProbation(u *upstream, step int) {
 	if step < len(provisionalPauses) && (e.watch == nil || !e.watch.up.can.Replica) {
 		e.ownDoubts()
 		e.provisional = step + 1
-		e.ttl = min(e.ttl, time.Second)
+		u.setWindows(e)
 	}
 }
 
@@ -94,8 +94,10 @@ func (es *entries) mustConfirmLocked(u *upstream, held *entry, now time.Duration
 	if held.deleted || es.modeOfLocked(held) >= registry.ModeVerify {
 		return false
 	}
-	if age := now - held.confirmedAt(); age > held.sie || held.ended(age) {
-		return false // held may not be served any more
+	facts := es.factsLocked(u, held, now)
+	facts.Failing = false // it has just answered
+	if !u.freshness.Evaluate(facts).Servable() || facts.Ended(facts.Age) {
+		return false
 	}
 	empty := u.policy.Empty
 	return held.empties+1 < empty.Confirm || now-held.emptySince < empty.Grace && held.empties > 0 ||

@@ -192,3 +192,21 @@ func TestALeafGetsAMirrorOnlyAsAWholeAndNothingPersonal(t *testing.T) {
 		}
 	})
 }
+
+func TestAResponseOnDiskIsListedAsALookupGetsIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, o := newMapStore(), newOrigin(time.Hour)
+		c := openOver(t, s, nil, mirrorOf(o))
+		mustGet(t, c, page, "one")
+		closeCache(t, c)
+		c = openOver(t, s, func(o *cache.Options) { o.Idle = time.Second }, mirrorOf(o))
+		defer c.Close()
+		time.Sleep(time.Minute)
+		cache.Squeeze(c)
+		rows, _ := c.Entries(registry.EntriesQuery{State: "fresh"})
+		if len(rows) != 1 || rows[0].Tier != "disk" {
+			t.Errorf("%+v; want one fresh row of the disk", rows)
+		}
+		mustGet(t, c, page, "one")
+	})
+}

@@ -3,93 +3,121 @@ package cache
 import (
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/registry"
 )
 
-// A state says whether an entry may be served. A greater state is worse.
-type state uint8
+// This file gathers the facts of entries and replies. Package freshness decides what
+// follows from them.
 
-const (
-	stateFresh    state = iota
-	stateStale          // serve at once while it is fetched (RFC 5861, stale-while-revalidate)
-	stateFallback       // serve only if the registry cannot be reached (stale-if-error)
-	stateExpired        // never serve
-)
-
-// windows are the ages up to which an entry may be served in each state. They
-// are set when the entry is fetched.
-type windows struct {
-	ttl time.Duration // fresh up to this age, which the jitter has shortened
-	swr time.Duration // stale up to this age
-	sie time.Duration // fallback up to this age; no answer is older
-
-	onError time.Duration // served up to this age while the registry fails; 0: up to sie
-	ends    time.Duration // the value ends at this age, and is a fallback at best from then on; 0: it does not
-}
-
-// A condition is everything that the state of an entry depends on.
-type condition struct {
-	windows
-	age    time.Duration
-	mode   registry.Mode // of the strictest invalidation that covers the entry
-	live   bool          // a live watch confirms it
-	absent bool          // the entry proves an absence: it is fresh or expired, never stale
-	kept   bool          // the registry gave empty answers, which are not confirmed yet
-	behind bool          // the registry has given an older answer than this one, or a cache in between calls this one stale
-	disk   bool          // the entry came from disk, and nothing has confirmed it since: it is never fresh
-	failed bool          // the registry fails, for this name or for all
-}
-
-// state returns the state of an entry in this condition.
-func (c *condition) state() state {
-	switch {
-	case c.mode == registry.ModeHard:
-		return stateExpired
-	case c.absent:
-		if c.mode == registry.ModeNone && c.age <= c.ttl && !c.behind {
-			return stateFresh
-		}
-		return stateExpired
-	case !c.live && (c.age > c.sie || c.failed && c.forbidsOnError(c.age)):
-		return stateExpired
-	case c.mode == registry.ModeVerify, c.ended(c.age):
-		return stateFallback
-	case c.mode == registry.ModeSoft, c.kept, c.behind:
-		return stateStale
-	case !c.disk && (c.live || c.age <= c.ttl):
-		return stateFresh
-	case c.age <= c.swr:
-		return stateStale
+// freshnessPolicy returns the settings of a registry as package freshness takes them.
+func (u *upstream) freshnessPolicy() freshness.Policy {
+	p, o := &u.policy, &u.Overrides
+	return freshness.Policy{
+		TTL:                  freshness.Setting{Value: p.TTL, Fixed: o.TTL != nil},
+		StaleWhileRevalidate: freshness.Setting{Value: p.StaleWhileRevalidate, Fixed: o.StaleWhileRevalidate != nil},
+		StaleIfError:         freshness.Setting{Value: p.StaleIfError, Fixed: o.StaleIfError != nil},
+		NegativeTTL:          p.NegativeTTL,
+		FallbackTTL:          u.fallbackTTL(),
+		HTTP:                 u.can.Exact,
 	}
-	return stateFallback
 }
 
-// stateOf returns the state and the age of an entry. It takes the order lock
-// only when it first sees the entry after a wide invalidation.
-func (c *core) stateOf(u *upstream, e *entry, now time.Duration) (state, time.Duration) {
+// jitterOf returns the share by which the TTL of a name is shorter. It differs between
+// names and between nodes, but no reload or restart changes it.
+func (u *upstream) jitterOf(name string) float64 {
+	return float64(u.policy.Jitter) * float64(mixText(u.jitterSeed, name)>>11) / (1 << 53)
+}
+
+// basisOf returns the facts from which the windows of an entry follow.
+func (u *upstream) basisOf(e *entry) freshness.Basis {
+	b := freshness.Basis{Relay: e.relay, Jitter: u.jitterOf(e.key.Name),
+		Unfollowed: e.flags.Load()&unfollowed != 0, Provisional: e.provisional > 0, Cutoff: e.cutoff}
+	if e.rec != nil {
+		b.Directives = &e.rec.Wishes
+	}
+	return b
+}
+
+// setWindows must follow each change of the basis of e, which must be unpublished.
+func (u *upstream) setWindows(e *entry) { e.windows = u.freshness.Windows(u.basisOf(e)) }
+
+// basisOfReply returns the basis of a reply that has or confirms rec, which is nil for
+// an absence.
+func (u *upstream) basisOfReply(name string, r *reply, rec *registry.Record) freshness.Basis {
+	b := freshness.Basis{Relay: r.relay(), Jitter: u.jitterOf(name)}
+	switch {
+	case rec == nil:
+	case r.wishes != nil:
+		b.Directives = new(rec.Wishes.Renewed(*r.wishes))
+	default:
+		b.Directives = &rec.Wishes
+	}
+	return b
+}
+
+// factsOf returns the facts of a known entry, with the invalidations that its mark
+// considers.
+func (u *upstream) factsOf(e *entry, now time.Duration) (f freshness.Facts) {
+	f.Windows, f.Invalidated, f.Absent = e.windows, e.mode(), e.rec == nil
+	f.Age = max(now-e.confirmedAt(), 0)
+	f.Failing = e.windows.OnError > 0 && u.failing(e) // only then does it matter
+	if e.watch != nil {
+		f.Watched, f.WatchLeft, f.StaleUpstream = e.confirmedLive(now), e.watch.left(now), e.watch.calledStale.Load()
+	}
+	if e.doubts != &noDoubts {
+		f.FromDisk, f.Empty, f.Behind = e.disk, e.empties > 0, e.behindSince > 0
+		f.StaleUpstream = f.StaleUpstream || e.calledStale
+		f.Partial = e.partial || e.failure != nil && e.failure.Err == errPartial
+	}
+	if u.can.Exact && e.rec != nil {
+		f.Reconfigured, f.MustRevalidate = u.reshaped(e), e.rec.Wishes.StaleIfError == 0
+	}
+	return f
+}
+
+// failing reports whether the registry fails, for the name of e or for all.
+func (u *upstream) failing(e *entry) bool { return e.fails > 0 || u.breaker.IsOpen() }
+
+// evaluate returns the verdict on an entry.
+func (c *core) evaluate(u *upstream, e *entry, now time.Duration) freshness.Verdict {
+	if c.updateMark(u, e); !e.known() {
+		return freshness.Unknown()
+	}
+	facts := u.factsOf(e, now)
+	return u.freshness.Evaluate(&facts)
+}
+
+// evaluateLocked is evaluate for a caller that holds the order lock.
+func (c *core) evaluateLocked(u *upstream, e *entry, now time.Duration) freshness.Verdict {
+	if !e.known() {
+		return freshness.Unknown()
+	}
+	return u.freshness.Evaluate(c.factsLocked(u, e, now))
+}
+
+// factsLocked returns the facts of a known entry, with all invalidations.
+func (c *core) factsLocked(u *upstream, e *entry, now time.Duration) *freshness.Facts {
+	facts := u.factsOf(e, now)
+	facts.Invalidated = c.modeOfLocked(e)
+	return &facts
+}
+
+// survivesOutageLocked reports whether the record of e would be served if the registry failed.
+func (c *core) survivesOutageLocked(u *upstream, e *entry, now time.Duration) bool {
+	return e.rec != nil && u.freshness.Evaluate(c.factsLocked(u, e, now).InOutage()).Servable()
+}
+
+// updateMark raises the mark of an entry to the wide invalidations that cover it. It
+// takes the order lock only when it first sees the entry after one of these.
+func (c *core) updateMark(u *upstream, e *entry) {
 	if newest := u.newestWide.Load(); e.markedUpTo.Load() < newest {
 		c.order.Lock()
 		e.raise(c.modeOfLocked(e))
 		c.order.Unlock()
 		e.markedUpTo.Store(newest)
 	}
-	if e.rec == nil && e.failure != nil {
-		return stateExpired, 0
-	}
-	if u.can.Exact && e.rec != nil {
-		age := max(now-e.confirmed, 0)
-		return u.exactState(e, age), age
-	}
-	cond := condition{windows: e.windows, mode: e.mode(), absent: e.rec == nil,
-		kept: e.empties > 0, behind: e.behindSince > 0 || e.disowned(), disk: e.disk, age: now - e.confirmed}
-	if e.watch != nil {
-		cond.age = now - e.confirmedAt()
-		cond.live = e.confirmedLive(now)
-	}
-	cond.age = max(cond.age, 0)
-	cond.failed = e.onError > 0 && u.failing(e)
-	return cond.state(), cond.age
 }
 
 // modeOfLocked returns the strictest mode of the invalidations that cover an

@@ -17,8 +17,7 @@ func (es *entries) outranksPartialLocked(u *upstream, held *entry, r *reply) boo
 	if held == nil || held.rec == nil || held.partial || held.rec.Hash() == r.hash || u.reshaped(held) {
 		return false
 	}
-	age := r.received - held.confirmedAt()
-	return es.modeOfLocked(held) < registry.ModeHard && age <= held.sie && !held.forbidsOnError(age)
+	return es.survivesOutageLocked(u, held, r.received)
 }
 
 // keepWholeLocked keeps held as after a failed fetch. It loses its watch, whose

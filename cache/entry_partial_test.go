@@ -50,3 +50,17 @@ func TestAWatchThatSeesAPartialAnswerNeitherReplacesNorRenewsTheWholeOne(t *test
 		beginsWith(t, "r: c age=0s")(cached(c, "web"))
 	})
 }
+
+func TestAPartialAnswerIsStillPartialAfterARestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk, s := newMapStore(), newRelay(registry.Capabilities{})
+		c := openOver(t, disk, nil, unwatched("r", s))
+		s.says("a", partialAnswer())
+		beginsWith(t, "r: a stale age=0s partial")(c.Lookup(t.Context(), query("web")))
+		closeCache(t, c)
+		c = openOver(t, disk, nil, unwatched("r", s))
+		defer c.Close()
+		s.says("b", partialAnswer())
+		beginsWith(t, "r: b stale age=0s partial")(c.Lookup(t.Context(), query("web")))
+	})
+}

@@ -77,7 +77,7 @@ func (es *entries) storeLocked(u *upstream, key registry.Key, held *entry, r rep
 		return es.keepLocked(u, held, r, asOf)
 	}
 	if !r.copied {
-		rec.Wishes = u.settled(rec.Wishes)
+		rec.Wishes = u.freshness.Settle(rec.Wishes)
 	}
 	rec = es.indexedLocked(held, r)
 	return es.storeRecordLocked(u, key, held, r, rec, asOf)
@@ -138,9 +138,9 @@ func (es *entries) storeRecordLocked(u *upstream, key registry.Key, held *entry,
 		es.passLocked(u, held, n, &r)
 		return out
 	}
-	out.current = r.age <= n.ttl && (!r.copied || r.received-n.confirmed <= n.ttl)
+	out.current = r.age <= n.windows.Fresh && (!r.copied || r.received-n.confirmed <= n.windows.Fresh)
 	if r.provisional {
-		n.onProbation(0)
+		n.onProbation(u, 0)
 	}
 	if r.learned {
 		n.ownDoubts()
@@ -154,14 +154,15 @@ func (es *entries) storeRecordLocked(u *upstream, key registry.Key, held *entry,
 // entryOfLocked makes the entry of a reply that has or confirms rec.
 func (es *entries) entryOfLocked(u *upstream, key registry.Key, held *entry, r *reply, rec *registry.Record, asOf registry.Position) *entry {
 	n := &entry{doubts: &noDoubts, key: key, rec: rec, index: rec.Index, asOf: asOf, size: charge(key, rec),
-		windows: u.windowsOf(rec.Wishes), confirmed: r.asked - r.age, by: r.provenance()}
+		relay: r.relay(), confirmed: r.confirmedAt(), by: r.provenance()}
 	n.mark.Store(uint32(max(es.gens.WorstModeSince(key, rec.Tags, asOf), r.mode)))
 	n.markedUpTo.Store(u.newestWide.Load())
-	if n.ends == 0 { // the end counts from the fetch, so no watch may make the entry younger
+	if rec.Wishes.Expires <= 0 { // the end counts from the fetch, so no watch may make the entry younger
 		n.watch = u.confirms(key.Name, rec, r)
 	}
 	n.used.Store(int64(r.received))
-	n.limitIfUnfollowed(u)
+	n.noteUnfollowed(u)
+	u.setWindows(n)
 	n.takeAge(u, held, r)
 	n.notePartial(held, r)
 	u.noteAge(n, r)
@@ -174,7 +175,7 @@ func (es *entries) entryOfLocked(u *upstream, key registry.Key, held *entry, r *
 // renewed returns a record that the registry has confirmed, with the wishes that
 // it has now. The record carries them to the disk and to peers.
 func (u *upstream) renewed(rec *registry.Record, said registry.Freshness) *registry.Record {
-	w := u.settled(rec.Wishes.Renewed(said))
+	w := u.freshness.Settle(rec.Wishes.Renewed(said))
 	w.NoStore = w.NoStore || said.NoStore
 	if w != rec.Wishes {
 		rec = rec.WithIndex(rec.Index)
@@ -222,12 +223,13 @@ func (es *entries) storeAbsenceLocked(u *upstream, key registry.Key, held *entry
 	if r.deliberate && r.watch == nil && !tooOld && (held == nil || !held.absent()) { // a watch has told of it already
 		asOf = es.tell(key, nil, asOf, registry.ModeVerify)
 	}
-	n := &entry{doubts: &noDoubts, key: key, asOf: asOf, size: charge(key, nil), windows: u.absence(), confirmed: r.asked - r.age, by: r.provenance()}
+	n := &entry{doubts: &noDoubts, key: key, asOf: asOf, size: charge(key, nil), relay: r.relay(), confirmed: r.confirmedAt(), by: r.provenance()}
 	out := outcome{entry: n, result: "absent", fwdStatus: 404}
 	n.mark.Store(uint32(max(es.gens.WorstModeSince(key, nil, asOf), r.mode)))
 	n.markedUpTo.Store(u.newestWide.Load())
 	n.watch = u.confirms(key.Name, nil, &r)
-	n.limitIfUnfollowed(u)
+	n.noteUnfollowed(u)
+	u.setWindows(n)
 	n.takeAge(u, held, &r)
 	if held != nil {
 		n.takeUse(held)

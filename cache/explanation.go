@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/breaker"
+	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/internal/fleet/ask"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
@@ -102,16 +103,16 @@ func (c *Cache) account(u *upstream, name string) registry.Account {
 		}
 		a.Followers = append(a.Followers, f)
 	}
-	st := stateExpired
+	st := freshness.Expired
 	if e := c.mem.peek(registry.Key{Registry: u.Name, Name: name}); e != nil {
 		st = c.describe(&a, u, e, now)
 	}
 	switch s := u.breaker.Status(); {
-	case st == stateExpired && u.lacks(name, now):
+	case st == freshness.Expired && u.lacks(name, now):
 		heard := time.Duration(u.list.heardAt.Load())
 		a = registry.Account{Registry: u.Name, State: "absent", Confirmed: c.witness(&byList, heard, now),
 			Fresh: c.bound(now+max(u.listLeft(now), 0), now, "watch"), Followers: []registry.Follower{{Kind: "watch", Node: c.opts.Node, Self: true, Live: true}}}
-	case a.Error == "" && st != stateFresh && s.State != breaker.Closed:
+	case a.Error == "" && st != freshness.Fresh && s.State != breaker.Closed:
 		a.Error, a.NextTry = s.LastError, new(c.times.wall(s.NextProbe).UTC())
 	}
 	a.Owner = c.peers.ownerName(u, name)
@@ -122,8 +123,8 @@ func (c *Cache) account(u *upstream, name string) registry.Account {
 }
 
 // describe fills in what an entry says, and returns its state.
-func (c *Cache) describe(a *registry.Account, u *upstream, e *entry, now time.Duration) state {
-	st, age := c.stateOf(u, e, now)
+func (c *Cache) describe(a *registry.Account, u *upstream, e *entry, now time.Duration) freshness.State {
+	v := c.evaluate(u, e, now)
 	if e.fails > 0 && e.failure != nil {
 		a.Error, a.NextTry = outbound.Redact(e.failure.Error()), new(c.times.wall(e.nextTry).UTC())
 	}
@@ -132,48 +133,31 @@ func (c *Cache) describe(a *registry.Account, u *upstream, e *entry, now time.Du
 			a.State, a.Because = "not-stored", "the registry allows no cache to keep its answer"
 			a.Confirmed = c.witness(e.by, e.confirmed, now)
 		}
-		return st
+		return v.State
 	}
-	a.Confirmed, a.Invalidation = c.witness(e.confirmedBy(), now-age, now), c.fence.covering(e)
-	if st == stateFresh || age > e.ttl {
-		a.Fresh = c.freshBound(u, e, st, age, now)
+	a.Confirmed, a.Invalidation = c.witness(e.confirmedBy(), now-v.Age, now), c.fence.covering(e)
+	answer := v
+	if e.rec != nil && !c.synced() {
+		answer = v.Unsynced()
+	}
+	if answer.State == freshness.Fresh || v.TTL < 0 {
+		a.Fresh = c.bound(now+v.TTL, now, u.freshness.FreshBy(u.basisOf(e), v))
 	}
 	if e.rec != nil && e.mode() < registry.ModeHard {
-		a.Served = c.servedBound(u, e, age, now)
+		age, by := u.freshness.ServedUpTo(e.windows)
+		a.Served = c.bound(now-v.Age+age, now, by)
 	}
-	a.State, a.Because = "stale", e.whyNotFresh(age)
-	switch {
-	case st == stateExpired:
+	switch a.Because = answer.Reason.String(); {
+	case !answer.Servable():
 		a.State = "expired"
 	case e.rec == nil:
-		a.State, a.Because = "absent", ""
-	case st == stateFresh && c.synced():
-		a.State, a.Because = "fresh", ""
-	case st == stateFresh:
-		a.Because, a.Fresh = "the node is not synced, and may lack invalidations", nil
+		a.State = "absent"
+	case answer.State == freshness.Fresh:
+		a.State = "fresh"
+	default:
+		a.State = "stale"
 	}
-	return st
-}
-
-// whyNotFresh returns the reason that weighs most, see condition.state.
-func (e *entry) whyNotFresh(age time.Duration) string {
-	switch {
-	case e.mode() > registry.ModeNone:
-		return "an invalidation covers it"
-	case e.ended(age):
-		return "the value has expired in its registry"
-	case e.empties > 0:
-		return "the registry gives empty answers, which are not confirmed yet"
-	case e.behindSince > 0:
-		return "the registry gives older answers than this one"
-	case e.partial || e.failure != nil && e.failure.Err == errPartial:
-		return errPartial.Error()
-	case e.disowned():
-		return "a cache in between calls it stale, or does not say how old it is"
-	case e.disk:
-		return "it comes from the disk, and the registry has not confirmed it since"
-	}
-	return "the registry has not confirmed it within its TTL"
+	return v.State
 }
 
 func (c *Cache) witness(by *provenance, at, now time.Duration) *registry.Witness {
@@ -182,38 +166,4 @@ func (c *Cache) witness(by *provenance, at, now time.Duration) *registry.Witness
 
 func (c *Cache) bound(until, now time.Duration, by string) *registry.Bound {
 	return &registry.Bound{Until: c.times.wall(until).UTC(), LeftMS: (until - now).Milliseconds(), By: by}
-}
-
-// freshBound returns when an entry stops being fresh, and what sets that.
-func (c *Cache) freshBound(u *upstream, e *entry, st state, age, now time.Duration) *registry.Bound {
-	var f found
-	f.serve(e, st, age)
-	by := "ttl"
-	switch {
-	case f.ttl > e.ttl-age:
-		by = "watch"
-	case e.ttl == e.ends:
-		by = "expiry"
-	case e.provisional > 0:
-		by = "provisional"
-	case e.flags.Load()&unfollowed != 0:
-		by = "unfollowed"
-	case e.rec == nil:
-		by = "negative_ttl"
-	case u.Overrides.TTL == nil && e.rec.Wishes.TTL >= 0 && e.rec.Wishes.TTL != u.policy.TTL:
-		by = "wish"
-	}
-	return c.bound(now+f.ttl, now, by)
-}
-
-// servedBound returns until when a record is served while its registry fails.
-func (c *Cache) servedBound(u *upstream, e *entry, age, now time.Duration) *registry.Bound {
-	most, by := e.sie, "stale_if_error"
-	switch {
-	case e.onError > 0:
-		most, by = min(most, e.onError), "wish"
-	case e.ends > 0 && e.sie < u.policy.StaleIfError:
-		by = "expiry"
-	}
-	return c.bound(now-age+most, now, by)
 }

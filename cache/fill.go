@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/internal/base/workers"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -140,10 +141,10 @@ func (fs *fills) holdingLocked(f *flight) (h holding) {
 	if held == nil {
 		return h
 	}
-	h.known, h.age = held.known(), max(fs.now()-held.confirmedAt(), 0)
-	h.invalidated, h.left = fs.modeOfLocked(held), held.ttl-h.age
-	h.servable = held.rec != nil && h.invalidated < registry.ModeHard && h.age <= held.sie
-	h.fresh = h.servable && h.invalidated == registry.ModeNone && h.age <= held.ttl && !held.disk && !held.calledStale
+	v := fs.evaluateLocked(f.up, held, fs.now())
+	h.known, h.invalidated, h.age, h.left = held.known(), fs.modeOfLocked(held), v.Age, v.TTL
+	h.servable = held.rec != nil && v.Servable()
+	h.fresh = h.servable && v.State == freshness.Fresh
 	if h.invalidated < registry.ModeHard && !f.up.reshaped(held) {
 		h.have = held.confirmable()
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -65,17 +66,26 @@ func (fs *fills) judge(f *flight, r *reply, have *registry.Record) (v verdict) {
 	v.again = mode > registry.ModeNone || v.since != 0 && v.since > r.confirmedAt()
 	w := u.watchOf(f.key.Name)
 	live := w != nil && w.confirmsReply(r) && w.live(r.received)
-	windows := u.stretched(u.windowsOfReply(r, rec), r)
-	if !live && age > windows.ttl && !u.can.Replica { // a replica keeps itself as young as it can
-		v.again, v.since = true, max(v.since, r.received-windows.ttl/2)
+	windows := u.freshness.Windows(u.basisOfReply(f.key.Name, r, rec))
+	facts := freshness.Facts{Windows: windows, Age: age, Watched: live, Failing: true}
+	if live {
+		facts.Age = min(age, r.received-w.lastHeard())
+	}
+	tooOld := !u.freshness.AllowsRelayed(facts.Age)
+	if rec != nil {
+		tooOld = !u.freshness.Evaluate(&facts).Servable()
+	}
+	unproven := rec == nil && !u.proves(r, age, windows.Fresh)
+	outlived := !live && age > windows.Fresh && !u.can.Replica // a replica keeps itself as young as it can
+	if outlived || tooOld || unproven {
+		v.again, v.since = true, max(v.since, r.received-windows.Fresh/2)
 	}
 	switch {
 	case mode == registry.ModeHard:
 		v.useless = errors.New("its answer is from before a hard invalidation")
-	case rec == nil && !u.proves(r, age, windows.ttl):
-		v.again, v.useless = true, errUnproven
-		v.since = max(v.since, r.received-windows.ttl/2)
-	case !live && rec != nil && (age > windows.sie || windows.forbidsOnError(age)):
+	case unproven:
+		v.useless = errUnproven
+	case tooOld:
 		v.useless = fmt.Errorf("its answer is %s old, which is more than stale_if_error allows", age.Round(time.Second))
 	case r.undoes(held, rec):
 		v.again, v.useless = true, errors.New("a cache in between answers with an older state than the one that is held")
@@ -106,18 +116,6 @@ func (r *reply) undoes(held *entry, rec *registry.Record) bool {
 // repeats reports whether a record has the revision of the one that is held.
 func repeats(rec *registry.Record, held *entry) bool {
 	return rec != nil && held != nil && held.rec != nil && rec.Revision == held.rec.Revision && rec.Revision != (registry.Revision{})
-}
-
-// windowsOfReply returns the windows of a reply that confirms rec, which is nil
-// for an absence.
-func (u *upstream) windowsOfReply(r *reply, rec *registry.Record) windows {
-	switch {
-	case rec == nil:
-		return u.absence()
-	case r.wishes != nil:
-		return u.windowsOf(rec.Wishes.Renewed(*r.wishes))
-	}
-	return u.windowsOf(rec.Wishes)
 }
 
 // readThrough returns a context for a call that needs what the registry has

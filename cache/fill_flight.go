@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/ratelimit"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -85,7 +86,7 @@ func (fs *fills) join(ctx context.Context, u *upstream, name string, w wanted) (
 		f.up.limiter.Join(&f.ticket, w.client)
 		return f, true, f.started >= w.notBefore && (f.direct || w.notBefore == 0)
 	}
-	if held := fs.mem.peek(key); w.seen != mustFetch && held != nil && held != w.seen && w.notBefore == 0 && fs.freshLocked(held) {
+	if held := fs.mem.peek(key); w.seen != mustFetch && held != nil && held != w.seen && w.notBefore == 0 && fs.freshLocked(u, held) {
 		f = &flight{up: u, key: held.key, done: make(chan struct{}), waiters: 1, direct: true, cancel: func() {}, out: outcome{entry: held}}
 		close(f.done) // another flight ended after the caller had looked, so the registry is not asked twice
 		return f, true, true
@@ -131,10 +132,9 @@ func (fs *fills) refusesLocked(u *upstream, name string, w wanted) error {
 	return nil
 }
 
-// freshLocked reports whether an entry is within its TTL, without doubts, and
-// not covered by an invalidation.
-func (fs *fills) freshLocked(e *entry) bool {
-	return e.known() && e.doubts == &noDoubts && fs.now()-e.confirmed < e.ttl && fs.modeOfLocked(e) == registry.ModeNone
+// freshLocked reports whether an entry is fresh, and no further fetch is planned for it.
+func (fs *fills) freshLocked(u *upstream, e *entry) bool {
+	return e.doubts == &noDoubts && fs.evaluateLocked(u, e, fs.now()).State == freshness.Fresh
 }
 
 // leave must be called once for each call of join. When the last caller leaves

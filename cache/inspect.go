@@ -4,25 +4,27 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/breaker"
+	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // row describes an entry as a lookup would get it. It returns false if the entry may no longer be
 // served.
 func (c *core) row(u *upstream, e *entry, now time.Duration) (registry.EntryRow, bool) {
-	st, age := c.stateOf(u, e, now)
-	if st == stateExpired {
+	v := c.evaluate(u, e, now)
+	if !v.Servable() {
 		return registry.EntryRow{}, false
 	}
-	var f found
-	f.serve(e, st, age)
+	if !c.synced() && !e.negative() {
+		v = v.Unsynced()
+	}
 	row := registry.EntryRow{Name: e.key.Name, Registry: e.key.Registry, State: "fresh", Tier: "memory",
-		AgeMS: age.Milliseconds(), TTLMS: f.ttl.Milliseconds(), Index: e.index, Bytes: int(e.size), Hits: e.hits.Load()}
+		AgeMS: v.Age.Milliseconds(), TTLMS: v.TTL.Milliseconds(), Index: e.index, Bytes: int(e.size), Hits: e.hits.Load()}
 	switch {
 	case e.negative():
 		row.State = "negative"
-	case f.stale || !c.synced():
-		row.State, row.TTLMS = "stale", min(row.TTLMS, 0)
+	case v.State != freshness.Fresh:
+		row.State = "stale"
 	}
 	return row, true
 }

@@ -53,7 +53,7 @@ func (c *Cache) Entries(q registry.EntriesQuery) (rows []registry.EntryRow, more
 			rows = append(rows, row)
 		}
 	}
-	if c.disk != nil && (q.State == "" || q.State == "stale") {
+	if c.disk != nil {
 		var end string
 		if rows, end = c.disk.rows(q, rows, keys); end != "" {
 			return rows, true

@@ -1,10 +1,12 @@
 package cache
 
 import (
+	"cmp"
 	"errors"
 	"math/bits"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/internal/fleet/ask"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -60,9 +62,8 @@ func (e *entry) arrival() ask.Arrival {
 // outranksParentLocked reports whether held is newer than a reply with other content. That
 // happens after a restart, and after a change to a parent that has kept an older answer.
 func (es *entries) outranksParentLocked(u *upstream, held *entry, r *reply) bool {
-	age := r.received - held.confirmed
-	if held.rec == nil || held.arrival().Connection == r.parent.Connection || u.reshaped(held) ||
-		es.modeOfLocked(held) == registry.ModeHard || age > held.sie || held.forbidsOnError(age) {
+	sameLink := held.arrival().Connection == r.parent.Connection
+	if sameLink || u.reshaped(held) || !es.survivesOutageLocked(u, held, r.received) {
 		return false
 	}
 	if r.rec != nil {
@@ -78,7 +79,7 @@ func (es *entries) outranksParentLocked(u *upstream, held *entry, r *reply) bool
 func (es *entries) entryOfParentLocked(u *upstream, key registry.Key, held *entry, r *reply, asOf registry.Position) (*entry, outcome) {
 	a := r.parent
 	n := &entry{doubts: &noDoubts, key: key, asOf: asOf, confirmed: r.confirmedAt(), by: &provenance{means: "peer", peer: a.From, arrival: a.Arrival, carried: a.Carried},
-		windows: windows{ttl: a.Fresh, swr: a.Revalidate, sie: a.Serve, onError: a.OnError, ends: a.Ends}}
+		relay: &freshness.Relay{Windows: freshness.Windows(a.Windows), Parent: true}}
 	out := outcome{entry: n, result: "changed", fwdStatus: 200, current: true}
 	switch {
 	case r.rec != nil:
@@ -92,6 +93,7 @@ func (es *entries) entryOfParentLocked(u *upstream, key registry.Key, held *entr
 		n.index, out.result, out.fwdStatus = es.clock.Next(0), "absent", 404
 	}
 	n.size = charge(key, n.rec)
+	u.setWindows(n)
 	n.markedUpTo.Store(u.newestWide.Load())
 	n.flags.Store(refreshBegun) // the refresher renews it, together with others
 	if n.used.Store(int64(r.received)); held != nil {
@@ -128,7 +130,7 @@ func (e *entry) pace(u *upstream, held *entry, r *reply) {
 		e.nextTry = r.received + leastPause
 	case u.renewAt(e) <= r.received+leastPause:
 		e.ownDoubts()
-		e.nextTry = max(e.confirmed+e.ttl, r.received+u.policy.Recheck.Min)
+		e.nextTry = max(e.confirmed+e.windows.Fresh, r.received+u.policy.Recheck.Min)
 	default:
 		u.old.until.Store(0)
 	}
@@ -137,7 +139,7 @@ func (e *entry) pace(u *upstream, held *entry, r *reply) {
 // renewAt returns when a leaf asks for an entry again. That is later than its parent renews
 // the entry, and on a grid, so that several questions share a frame.
 func (u *upstream) renewAt(e *entry) time.Duration {
-	end, ahead := e.confirmed+e.ttl, u.ahead(e.ttl)
+	end, ahead := e.confirmed+e.windows.Fresh, u.ahead(e.windows.Fresh)
 	if e.rec == nil || ahead < time.Millisecond {
 		return end
 	}
@@ -170,7 +172,7 @@ func (c *Cache) Pushed(a ask.Answer) {
 		return
 	}
 	c.stats.copied.Add(1)
-	if held == nil || held.index == out.entry.index && (a.Stale || out.entry.ttl < held.ttl) {
+	if held == nil || held.index == out.entry.index && (a.Stale || out.entry.windows.Fresh < held.windows.Fresh) {
 		c.notices.changed(a.Key, 0) // announce tells only of other content
 	}
 	c.watches.announce(u, a.Key, held, out)
@@ -263,11 +265,12 @@ func (c *Cache) recheckEntry(u *upstream, key registry.Key, grace bool) {
 	n.flags.Or(refreshBegun)
 	n.ownDoubts()
 	n.nextTry = now + leastPause
+	cutoff := u.fallbackTTL()
 	if grace {
-		n.ttl = min(n.ttl, now-n.confirmed+u.fallbackTTL())
-	} else {
-		n.ttl = min(n.ttl, u.fallbackTTL())
+		cutoff += now - n.confirmed
 	}
+	n.cutoff = min(cutoff, cmp.Or(n.cutoff, forever))
+	u.setWindows(n)
 	c.entries.replaceLocked(held, n)
 	c.refresher.scheduleLocked(u, outcome{entry: n, stored: true})
 }

@@ -17,23 +17,23 @@ import (
 func (c *Cache) Learn(ctx context.Context, inv *registry.Invalidation, records []*registry.Record) error {
 	asOf := c.position()
 	err := c.Invalidate(ctx, inv)
-	var kept []registry.Ask
 	for _, rec := range records {
-		if u := c.ups.Load().byName[rec.Key.Registry]; u != nil && !u.merges() && !u.can.Ordered && u.Kind != registry.KindResponse && c.watches.storeLearned(u, rec, asOf) {
-			kept = append(kept, registry.Ask{Key: rec.Key, Source: u.fingerprint})
+		if u := c.ups.Load().byName[rec.Key.Registry]; u != nil && u.learns() {
+			c.watches.storeLearned(u, rec, asOf)
 		}
-	}
-	if c.opts.Cluster != nil && len(kept) > 0 {
-		c.opts.Cluster.Push(kept)
 	}
 	return err
 }
 
+func (u *upstream) learns() bool {
+	return !u.merges() && !u.can.Ordered && u.Kind != registry.KindResponse
+}
+
 // storeLearned stores a record that a feed carried, as of a position before
-// the invalidation that came with it. It reports whether it did.
-func (ws *watches) storeLearned(u *upstream, rec *registry.Record, asOf registry.Position) bool {
+// the invalidation that came with it.
+func (ws *watches) storeLearned(u *upstream, rec *registry.Record, asOf registry.Position) {
 	if u.check(rec) != nil {
-		return false // the registry may have something better
+		return // the registry may have something better
 	}
 	key, now := rec.Key, ws.now()
 	r := reply{rec: rec, asked: now, received: now, learned: true}
@@ -42,11 +42,10 @@ func (ws *watches) storeLearned(u *upstream, rec *registry.Record, asOf registry
 	held := ws.mem.peek(key)
 	if ws.retiredLocked(u) || held == nil && !u.keeps(key.Name) && !ws.subs.Follows(key) {
 		ws.order.Unlock()
-		return false
+		return
 	}
 	out := ws.entries.storeLocked(u, key, held, r, nil, asOf)
 	ws.refresher.scheduleLocked(u, out)
 	ws.order.Unlock()
 	ws.announce(u, key, held, out)
-	return out.stored
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -88,7 +89,7 @@ func (c *Cache) lookupOne(ctx context.Context, u *upstream, q *registry.Query, n
 		return
 	}
 	if e == nil {
-		if c.answerMiss(ctx, u, q, nil, stateExpired, now, until, f); !q.Aside && f.rec != nil {
+		if c.answerMiss(ctx, u, q, nil, freshness.Unknown(), now, until, f); !q.Aside && f.rec != nil {
 			u.watchOf(q.Name).noteUse(now)
 		}
 		return
@@ -96,12 +97,12 @@ func (c *Cache) lookupOne(ctx context.Context, u *upstream, q *registry.Query, n
 	if !q.Aside {
 		e.watch.noteUse(now)
 	}
-	st, age := c.stateOf(u, e, now)
-	if st == stateFresh && (q.MaxAge < 0 || age <= q.MaxAge && q.MaxAge > 0) {
+	v := c.evaluate(u, e, now)
+	if v.State == freshness.Fresh && v.Within(q.MaxAge) {
 		e.touch(now)
-		f.serve(e, st, age)
+		f.serve(e, v)
 		f.hit = true
-		if f.ttl < time.Duration(float64(e.ttl)*float64(u.policy.RefreshAhead)) && e.rec != nil {
+		if f.ttl < u.ahead(e.windows.Fresh) && e.rec != nil {
 			c.refresher.refreshAhead(u, e, now)
 		}
 		return
@@ -110,10 +111,10 @@ func (c *Cache) lookupOne(ctx context.Context, u *upstream, q *registry.Query, n
 	switch {
 	case u.can.Exact:
 		c.answerExact(ctx, u, q, e, until, f)
-	case st < stateExpired && (q.MaxAge < 0 || age <= q.MaxAge && q.MaxAge > 0):
-		c.answerStale(ctx, u, q, e, st, age, now, until, f)
+	case v.Servable() && v.Within(q.MaxAge):
+		c.answerStale(ctx, u, q, e, v, now, until, f)
 	default:
-		c.answerMiss(ctx, u, q, e, st, now, until, f)
+		c.answerMiss(ctx, u, q, e, v, now, until, f)
 	}
 }
 

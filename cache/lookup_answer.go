@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -40,20 +41,16 @@ type found struct {
 }
 
 // serve fills f from an entry whose state allows it to be served.
-func (f *found) serve(e *entry, st state, age time.Duration) {
-	f.class, f.entry, f.rec, f.index, f.age = classFound, e, e.rec, e.index, age
-	f.stale = st != stateFresh
-	f.ttl = e.ttl - age
-	if now := e.confirmedAt() + age; !f.stale && e.rec != nil && e.confirmedLive(now) { // an absence ends with its TTL, even if a watch is live
-		f.ttl = max(f.ttl, e.watch.left(now))
+func (f *found) serve(e *entry, v freshness.Verdict) {
+	f.class, f.entry, f.rec, f.index = classFound, e, e.rec, e.index
+	f.age, f.ttl, f.stale = v.Age, v.TTL, v.State != freshness.Fresh
+	f.left, f.limited = e.windows.Left(v)
+	if e.flags.Load()&passing != 0 {
+		f.ttl, f.left, f.limited = min(f.ttl, 0), 0, true
 	}
-	f.left, f.limited = e.left(age, f.ttl)
 	if e.rec == nil {
 		f.class = classAbsent
 		f.details |= registry.DetailNegative
-	}
-	if f.ttl > 0 && (f.stale || e.flags.Load()&passing != 0) {
-		f.ttl = 0 // whatever its age, nobody may take the answer for fresh later
 	}
 	if e.mode() > registry.ModeNone {
 		f.details |= registry.DetailInvalidated

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -18,9 +19,8 @@ type exactLookup struct {
 	until time.Duration
 	disk  diskAnswer
 
-	held  *entry // nil: none
-	state state  // of held, as of the last call of weigh
-	age   time.Duration
+	held    *entry            // nil: none
+	verdict freshness.Verdict // on held, as of the last call of weigh
 }
 
 // answerExact takes the place of answerStale and answerMiss for an exact source. Without a
@@ -33,15 +33,15 @@ func (c *Cache) answerExact(ctx context.Context, u *upstream, q *registry.Query,
 	}
 	now := l.weigh()
 	switch {
-	case l.state == stateFresh && l.young():
+	case l.verdict.State == freshness.Fresh && l.young():
 		l.serveHeld(now, 0, f)
-	case q.OnlyCached && l.state < stateExpired && l.young():
+	case q.OnlyCached && l.verdict.Servable() && l.young():
 		l.serveHeld(now, 0, f)
 	case q.OnlyCached:
 		f.notCached(u, q)
-	case l.state < stateExpired && l.pausing(now):
+	case l.verdict.Servable() && l.pausing(now):
 		l.serveHeld(now, registry.DetailSIE, f)
-	case l.state == stateStale && l.young() && !q.Private:
+	case l.verdict.State == freshness.Stale && l.young() && !q.Private:
 		c.fills.fetchSoon(u, q.Name, l.held)
 		l.serveHeld(now, registry.DetailSWR, f)
 	default:
@@ -62,17 +62,17 @@ func (l *exactLookup) weigh() time.Duration {
 	if e := l.mem.peek(registry.Key{Registry: l.u.Name, Name: l.q.Name}); e != nil && (e.known() || l.held == nil) {
 		l.held = e
 	}
-	if l.state = stateExpired; l.held != nil {
-		l.state, l.age = l.stateOf(l.u, l.held, now)
+	if l.verdict = freshness.Unknown(); l.held != nil {
+		l.verdict = l.evaluate(l.u, l.held, now)
 	}
 	return now
 }
 
-func (l *exactLookup) young() bool { return l.q.MaxAge < 0 || l.age <= l.q.MaxAge && l.q.MaxAge > 0 }
+func (l *exactLookup) young() bool { return l.verdict.Within(l.q.MaxAge) }
 
 func (l *exactLookup) serveHeld(now time.Duration, d registry.Details, f *found) {
 	l.held.touch(now)
-	f.serve(l.held, l.state, l.age)
+	f.serve(l.held, l.verdict)
 	f.hit, f.details = true, f.details|d
 }
 
@@ -98,7 +98,7 @@ func (l *exactLookup) fetch(ctx context.Context, now time.Duration, f *found) {
 		w.notBefore = max(now-l.q.MaxAge, 1)
 	}
 	switch {
-	case l.state < stateExpired && !l.young():
+	case l.verdict.Servable() && !l.young():
 		f.fwd = registry.ForwardRequest
 	case l.held != nil && l.held.rec != nil:
 		f.fwd = registry.ForwardStale
@@ -137,7 +137,7 @@ func (l *exactLookup) fetch(ctx context.Context, now time.Duration, f *found) {
 
 // await reports whether a flight has ended before the lookup's patience.
 func (l *exactLookup) await(ctx context.Context, f *flight) bool {
-	if l.state == stateExpired {
+	if !l.verdict.Servable() {
 		if l.fills.await(ctx, f, min(l.until, f.started+copyPatience)) {
 			return true
 		}
@@ -149,8 +149,8 @@ func (l *exactLookup) await(ctx context.Context, f *flight) bool {
 // patience returns until when the lookup waits for a flight. A copy that a write has
 // outdated is only for an origin that fails, and not for one that is slow.
 func (l *exactLookup) patience(f *flight) time.Duration {
-	outdated := l.state < stateExpired && l.held.mode() == registry.ModeVerify && !l.u.failing(l.held)
-	if l.state == stateExpired && l.disk != diskLate || outdated {
+	outdated := l.verdict.Servable() && l.held.mode() == registry.ModeVerify && !l.u.failing(l.held)
+	if !l.verdict.Servable() && l.disk != diskLate || outdated {
 		return l.until
 	}
 	return min(l.until, f.started+copyPatience)
@@ -163,7 +163,7 @@ func (l *exactLookup) fallBack(ctx context.Context, d registry.Details, f *found
 		l.disk = diskUnasked
 	}
 	now := l.weigh()
-	if l.state == stateExpired {
+	if !l.verdict.Servable() {
 		return false
 	}
 	l.serveHeld(now, d, f)
@@ -178,18 +178,18 @@ func (l *exactLookup) serveFetched(out outcome, early bool, f *found) bool {
 		return false
 	}
 	now := l.now()
-	st, age := l.stateOf(l.u, e, now)
+	v := l.evaluate(l.u, e, now)
 	switch mode := e.mode(); {
-	case mode == registry.ModeHard, early && st != stateFresh:
+	case mode == registry.ModeHard, early && v.State != freshness.Fresh:
 		return false
 	case out.current && mode == registry.ModeNone && !e.calledStale:
-		st = stateFresh // for this lookup, however short the TTL is
-	case st == stateExpired && out.copied && !out.current:
+		v.State = freshness.Fresh // for this lookup, however short the TTL is
+	case !v.Servable() && out.copied && !out.current:
 		f.fail(&registry.UpstreamError{Registry: l.u.Name, Err: errOverkept}, 0)
 		return true
 	}
 	e.touch(now)
-	f.serve(e, st, age)
+	f.serve(e, v)
 	f.stored, f.fwdStatus = out.stored, out.fwdStatus
 	if out.copied {
 		f.details |= registry.DetailPeer

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -11,7 +12,7 @@ import (
 // as it is. It asks the disk and then the registry. e is the entry that memory
 // has, or nil. If e is only too old for q, ErrTooOld says so in case the
 // registry fails.
-func (c *Cache) answerMiss(ctx context.Context, u *upstream, q *registry.Query, e *entry, st state, now, until time.Duration, f *found) {
+func (c *Cache) answerMiss(ctx context.Context, u *upstream, q *registry.Query, e *entry, v freshness.Verdict, now, until time.Duration, f *found) {
 	disk := diskUnasked
 	if c.disk != nil && (e == nil || !e.known()) && !u.lacks(q.Name, now) {
 		var got *entry
@@ -22,7 +23,7 @@ func (c *Cache) answerMiss(ctx context.Context, u *upstream, q *registry.Query, 
 		}
 		now = c.now()
 	}
-	usable := e != nil && st < stateExpired // e may be served, but is older than the query allows
+	usable := e != nil && v.Servable() // e may be served, but is older than the query allows
 	if c.answerUnasked(u, q, e, usable, now, f) {
 		return
 	}
@@ -60,18 +61,18 @@ func (c *Cache) answerMiss(ctx context.Context, u *upstream, q *registry.Query, 
 // answerFromDisk answers from an entry that was read from disk.
 func (c *Cache) answerFromDisk(ctx context.Context, u *upstream, q *registry.Query, e *entry, until time.Duration, f *found) {
 	now := c.now()
-	st, age := c.stateOf(u, e, now)
+	v := c.evaluate(u, e, now)
 	e.used.Store(int64(now))
-	young := q.MaxAge < 0 || age <= q.MaxAge && q.MaxAge > 0
+	young := v.Within(q.MaxAge)
 	switch {
-	case st == stateFresh && young:
+	case v.State == freshness.Fresh && young:
 		e.touch(now)
-		f.serve(e, st, age)
+		f.serve(e, v)
 		f.hit = true
-	case st < stateExpired && young:
-		c.answerStale(ctx, u, q, e, st, age, now, until, f)
+	case v.Servable() && young:
+		c.answerStale(ctx, u, q, e, v, now, until, f)
 	default:
-		c.answerMiss(ctx, u, q, e, st, now, until, f)
+		c.answerMiss(ctx, u, q, e, v, now, until, f)
 	}
 }
 
@@ -83,19 +84,20 @@ func (c *Cache) answerFromLateDisk(ctx context.Context, u *upstream, q *registry
 		return false
 	}
 	now := c.now()
-	st, age := c.stateOf(u, e, now)
-	if st == stateExpired || e.forbidsOnError(age) || q.MaxAge == 0 || q.MaxAge > 0 && age > q.MaxAge {
+	c.updateMark(u, e)
+	v := u.freshness.Evaluate(u.factsOf(e, now).InOutage())
+	if !v.Servable() || !v.Within(q.MaxAge) {
 		return false
 	}
-	f.serveStale(e, st, age, now, registry.DetailSIE)
+	f.serveStale(e, v, now, registry.DetailSIE)
 	return true
 }
 
 // answerUnasked answers a miss if the registry need not be asked, or must not
 // be. It reports whether it did.
 func (c *Cache) answerUnasked(u *upstream, q *registry.Query, e *entry, usable bool, now time.Duration, f *found) bool {
-	if age := max(now-time.Duration(u.list.heardAt.Load()), 0); !usable && u.lacks(q.Name, now) && (q.MaxAge < 0 || age <= q.MaxAge && q.MaxAge > 0) {
-		f.class, f.hit, f.index, f.age, f.ttl = classAbsent, true, u.list.indexNow(), age, max(u.listLeft(now), 0)
+	if v := u.listedAbsence(now); !usable && u.lacks(q.Name, now) && v.Within(q.MaxAge) {
+		f.class, f.hit, f.index, f.age, f.ttl = classAbsent, true, u.list.indexNow(), v.Age, v.TTL
 		if e != nil {
 			f.index = max(f.index, e.index)
 		}
@@ -132,10 +134,10 @@ func (c *Cache) answerBackingOff(u *upstream, q *registry.Query, e *entry, usabl
 		f.tooOld(e, usable)
 		return true
 	}
-	st, age := c.stateOf(u, e, now)
-	if e.mode() > registry.ModeNone || q.MaxAge >= 0 && age > q.MaxAge {
+	v := c.evaluate(u, e, now)
+	if e.mode() > registry.ModeNone || !v.Within(q.MaxAge) {
 		return false
 	}
-	f.serveStale(e, st, age, now, 0)
+	f.serveStale(e, v, now, 0)
 	return true
 }

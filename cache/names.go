@@ -134,8 +134,8 @@ func (ls *lists) namesOf(ctx context.Context, u *upstream, page *registry.NamesP
 		s = l.newest.Load()
 	}
 	if s != nil {
-		if age, fresh := u.listAge(s, u.listTTL(), ls.now()); !fresh && age > max(u.policy.StaleIfError, u.policy.TTL) {
-			s = nil // no answer may be older
+		if age, fresh := u.listAge(s, u.listTTL(), ls.now()); !fresh && u.listTooOld(age) {
+			s = nil
 		}
 	}
 	if s == nil || s.partial && len(s.names) == 0 || s.restored && !ls.fills.disk.isLoaded() {
@@ -158,13 +158,18 @@ func (ls *lists) namesOf(ctx context.Context, u *upstream, page *registry.NamesP
 	return s.names, true
 }
 
-// namesInMemory returns the names of a registry that are in memory, and the age of the
-// oldest of their entries.
+// namesInMemory returns the names of a registry whose entries in memory are not too old,
+// and the age of the oldest.
 func (ls *lists) namesInMemory(u *upstream) (names []string, oldest time.Duration) {
 	now := ls.now()
 	for _, e := range ls.mem.records.All() {
-		if e.key.Registry == u.Name {
-			names, oldest = append(names, e.key.Name), max(oldest, now-e.confirmedAt())
+		if e.key.Registry != u.Name {
+			continue
+		}
+		facts := u.factsOf(e, now)
+		facts.Invalidated = registry.ModeNone // that does not say that the name is gone
+		if v := u.freshness.Evaluate(&facts); v.Servable() {
+			names, oldest = append(names, e.key.Name), max(oldest, v.Age)
 		}
 	}
 	slices.Sort(names)

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -38,7 +39,7 @@ type Policy struct {
 	TTL                  time.Duration  `yaml:"ttl"`
 	Jitter               registry.Share `yaml:"jitter"` // each TTL is shortened by up to this share
 	StaleWhileRevalidate time.Duration  `yaml:"stale_while_revalidate"`
-	StaleIfError         time.Duration  `yaml:"stale_if_error"` // the greatest age of any answer, unless TTL is longer
+	StaleIfError         time.Duration  `yaml:"stale_if_error"` // the greatest age of any answer; 0: its TTL
 	NegativeTTL          time.Duration  `yaml:"negative_ttl"`
 	FallbackTTL          time.Duration  `yaml:"fallback_ttl"`  // bounds the TTL while a watch or a feed is not followed; 0: 5 s
 	Verify               time.Duration  `yaml:"verify"`        // how long a lookup waits for the refresh of a stale answer; 0: not at all
@@ -70,7 +71,7 @@ func Defaults() Options {
 		NegativeShare: 0.10,
 		Policy: Policy{
 			TTL: 30 * time.Second, Jitter: 0.10,
-			StaleWhileRevalidate: 5 * time.Minute, StaleIfError: 24 * time.Hour,
+			StaleWhileRevalidate: 5 * time.Minute, StaleIfError: freshness.DefaultStaleIfError,
 			NegativeTTL: 5 * time.Second, FallbackTTL: defaultFallbackTTL, Verify: 50 * time.Millisecond,
 			RefreshAhead: 0.10, Idle: time.Hour,
 			Recheck: Recheck{Min: time.Second, Max: 30 * time.Second},

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/internal/duty"
 	"github.com/edgecache/edgecache/internal/fleet/ask"
 	"github.com/edgecache/edgecache/registry"
@@ -86,8 +87,8 @@ func (c *core) lasts(u *upstream, e *entry, now time.Duration) bool {
 	if e == nil {
 		return false
 	}
-	st, age := c.stateOf(u, e, now)
-	return st == stateFresh && (e.rec == nil || e.confirmedLive(now) || e.ttl-age >= u.ahead(e.ttl))
+	v := c.evaluate(u, e, now)
+	return v.State == freshness.Fresh && (e.rec == nil || e.confirmedLive(now) || v.TTL >= u.ahead(e.windows.Fresh))
 }
 
 // awaitRenewal waits for the fetch that a lookup has begun for an entry. A leaf renews its entries
@@ -159,26 +160,17 @@ func (c *Cache) answerLeaf(u *upstream, q ask.Question, f *found) ask.Answer {
 // vouch sets the times and the state of an answer, and reports whether the entry may be served.
 // served says that a lookup has just served it, as it does with an answer that expires at once.
 func (c *core) vouch(u *upstream, e *entry, served bool, now time.Duration, a *ask.Answer) bool {
-	st, age := c.stateOf(u, e, now)
-	if a.Mode = e.mode(); a.Mode == registry.ModeHard || st == stateExpired && !served {
+	v := c.evaluate(u, e, now)
+	if a.Mode = e.mode(); a.Mode == registry.ModeHard || !v.Servable() && !served {
 		return false
 	}
-	w := e.windows
-	if st == stateFresh && e.rec != nil && e.confirmedLive(now) {
-		// The watch may end unseen by the leaf, so it counts for no longer than a poll would take.
-		more := max(age+min(e.watch.left(now), u.fallbackTTL())-w.ttl, 0)
-		w.ttl, w.swr = w.ttl+more, w.swr+more
-		if w.sie = max(w.sie, w.swr); w.onError > 0 {
-			w.onError += more
-		}
-	}
-	a.Confirmed, a.Partial, a.Stale = now-age, e.partial, st != stateFresh || !c.synced()
-	a.Unsynced = a.Stale && !u.can.Exact && (st == stateFresh || e.unsynced)
+	a.Confirmed, a.Partial, a.Stale = now-v.Age, e.partial, v.State != freshness.Fresh || !c.synced()
+	a.Unsynced = a.Stale && !u.can.Exact && (v.State == freshness.Fresh || e.unsynced)
 	if e.by != nil {
 		a.Carried = e.by.carried
 	}
-	a.Windows = ask.Windows{Fresh: w.ttl, Revalidate: w.swr, Serve: w.sie, OnError: w.onError, Ends: w.ends}
-	if a.Stale && (u.failing(e) || e.empties > 0 || e.behindSince > 0 || st == stateFresh) {
+	a.Windows = ask.Windows(u.freshness.ForLeaf(e.windows, v))
+	if a.Stale && (u.failing(e) || e.empties > 0 || e.behindSince > 0 || v.State == freshness.Fresh) {
 		a.RetryIn = max(e.nextTry-now, u.breaker.RetryIn(now), time.Millisecond)
 	}
 	return true

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/internal/duty"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -27,13 +28,13 @@ func (c *Cache) Copy(a registry.Ask) (cp registry.Copy, ok bool) {
 	if e == nil || !e.known() || u.reshaped(e) || e.partial { // a copy cannot say that it is partial
 		return cp, false
 	}
-	st, age := c.stateOf(u, e, c.now())
-	if st == stateExpired || e.mode() == registry.ModeHard {
+	v := c.evaluate(u, e, c.now())
+	if !v.Servable() || e.mode() == registry.ModeHard {
 		return cp, false
 	}
 	cp.Entry = registry.Entry{Key: e.key, Record: e.rec, Mode: e.mode(), Empties: empties(e)}
-	cp.Age = age
-	cp.Fresh, cp.Provisional = st == stateFresh, e.provisional > 0
+	cp.Age = v.Age
+	cp.Fresh, cp.Provisional = v.State == freshness.Fresh, e.provisional > 0
 	return cp, true
 }
 
@@ -62,7 +63,7 @@ func (c *Cache) Fill(ctx context.Context, a registry.Ask) bool {
 		c.followForReleased(a)
 		return false
 	}
-	if e := c.mem.peek(a.Key); u.can.Exact && e != nil && e.rec != nil && e.ttl == 0 {
+	if e := c.mem.peek(a.Key); u.can.Exact && e != nil && e.rec != nil && e.windows.Fresh == 0 {
 		return false // the copy would not be fresh
 	}
 	f, _, _ := c.fills.join(ctx, u, a.Name, wanted{direct: true, seen: c.unsuitable(a), client: anyPeer, until: c.now() + peerPatience})
@@ -158,10 +159,12 @@ var errForeign = errors.New("a peer sent a record of another registry or kind")
 
 var errOverkept = errors.New("only the peer's own settings have let it keep its copy")
 
-// takes reports whether this node's own settings would let it serve a record that
-// a peer has kept for so long. Each node may set other windows on a registry.
-func (u *upstream) takes(rec *registry.Record, age time.Duration) bool {
-	return !u.passes(rec) && (u.watched() || age <= u.windowsOf(rec.Wishes).sie)
+// takes reports whether this node's own settings would let it serve the record of a
+// copy. Each node may set other windows on a registry. failing says that the registry fails.
+func (u *upstream) takes(r *reply, failing bool) bool {
+	facts := freshness.Facts{Windows: u.freshness.Windows(u.basisOfReply(r.rec.Key.Name, r, r.rec)),
+		Age: r.received - r.confirmedAt(), Watched: u.watched() && !failing, Failing: failing}
+	return !u.passes(r.rec) && u.freshness.Evaluate(&facts).Servable()
 }
 
 // replyFromCopy turns a copy into the reply that the registry gave when it last
@@ -169,12 +172,12 @@ func (u *upstream) takes(rec *registry.Record, age time.Duration) bool {
 func (ps *peers) replyFromCopy(u *upstream, cp registry.Copy) reply {
 	now := ps.now()
 	r := reply{copied: true, rec: cp.Record, absent: cp.Record == nil, mode: cp.Mode, provisional: cp.Provisional, from: cp.From,
-		asked: now - cp.Age, received: now, evidence: registry.Evidence{Stale: !cp.Fresh && cp.Mode == registry.ModeNone}}
+		asked: now - cp.CurrentAge(), received: now, evidence: registry.Evidence{Stale: !cp.Fresh && cp.Mode == registry.ModeNone}}
 	switch {
 	case cp.Record == nil:
 	case cp.Record.Key != cp.Key || cp.Record.Kind != u.Kind:
 		r.err = &registry.UpstreamError{Registry: u.Name, Err: errForeign, Harmless: true}
-	case !u.takes(cp.Record, cp.Age):
+	case !u.takes(&r, false):
 		r.err = &registry.UpstreamError{Registry: u.Name, Err: errOverkept, Harmless: true}
 	default:
 		r.hash = cp.Record.Hash()
@@ -229,11 +232,9 @@ func (ps *peers) askOwner(ctx context.Context, f *flight, h holding) (r reply, a
 // outlived returns this node's TTL for a copy if the copy is older than that, and
 // otherwise 0. The owner may call it fresh because it has a longer one, or a watch.
 func (u *upstream) outlived(name string, r *reply) time.Duration {
-	ttl := u.windowsOfReply(r, r.rec).ttl
-	if u.unfollowed(name) {
-		ttl = min(ttl, u.fallbackTTL())
-	}
-	if r.received-r.confirmedAt() > ttl {
+	basis := u.basisOfReply(name, r, r.rec)
+	basis.Unfollowed = u.unfollowed(name)
+	if ttl := u.freshness.Windows(basis).Fresh; r.received-r.confirmedAt() > ttl {
 		return ttl
 	}
 	return 0
@@ -271,7 +272,7 @@ func (ps *peers) askPeers(ctx context.Context, u *upstream, a registry.Ask) (r r
 	}
 	r = ps.replyFromCopy(u, cp)
 	ps.stats.copied.Add(1)
-	if w := u.windowsOfReply(&r, r.rec); a.Any && w.forbidsOnError(cp.Age) {
+	if a.Any && r.rec != nil && !u.takes(&r, true) {
 		return r, 0, false
 	}
 	return r, asOf, r.err == nil

@@ -265,3 +265,15 @@ func TestANodeThatPollsTakesNoCopyOlderThanItsFallbackTTL(t *testing.T) {
 		}
 	})
 }
+
+func TestACopyAgesWhileItWaitsForTheCache(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := open(t, nil, unwatched("r", tagged()))
+		a, _ := c.Lookup(t.Context(), query("web"))
+		time.Sleep(10 * time.Second)
+		cp := registry.Copy{Entry: registry.Entry{Key: a.Record.Key, Record: a.Record}, Fresh: true, Age: time.Second, At: time.Now()}
+		time.Sleep(time.Second)
+		c.Offer(cp, c.Fingerprint("r"), 0)
+		beginsWith(t, "r: a age=2s")(cached(c, "web"))
+	})
+}

@@ -14,7 +14,7 @@ func (c *Cache) pushChanged(keys []registry.Key) {
 			continue
 		}
 		a := registry.Ask{Key: key, Source: u.fingerprint}
-		if c.stateOf(u, e, c.now()); e.mode() == registry.ModeNone {
+		if c.updateMark(u, e); e.mode() == registry.ModeNone {
 			fresh = append(fresh, a)
 			continue
 		}

@@ -157,15 +157,15 @@ func (r *refresher) dueAt(u *upstream, e *entry) time.Duration {
 	case e.mode() > registry.ModeNone:
 		return 0 // an invalidation came while the entry was fetched
 	case e.watch != nil && e.watch.live(r.now()):
-		return e.confirmed + max(e.ttl, e.watch.interval())
+		return e.confirmed + max(e.windows.Fresh, e.watch.interval())
 	case e.nextTry > 0: // it was old when it came, see takeAge
 		return e.nextTry
 	case u.heir != nil:
 		return u.renewAt(e)
 	case e.rec == nil:
-		return e.confirmed + e.ttl
+		return e.confirmed + e.windows.Fresh
 	}
-	return e.confirmed + e.ttl - u.ahead(e.ttl)
+	return e.confirmed + e.windows.Fresh - u.ahead(e.windows.Fresh)
 }
 
 // ahead returns how long before the end of its TTL an entry is renewed.
@@ -210,7 +210,7 @@ func (r *refresher) visit(item dueItem, now time.Duration) {
 		return
 	}
 	if e := r.mem.peek(k); e != nil {
-		r.stateOf(u, e, now) // marks the entry, if a wide invalidation covers it
+		r.updateMark(u, e)
 	}
 	if r.wanted(u, item, now) {
 		r.stats.refreshes.Add(1)
@@ -234,8 +234,8 @@ func (r *refresher) wanted(u *upstream, item dueItem, now time.Duration) bool {
 	}
 	// An unsettled entry protects its old record. Once that is too old to be
 	// served, there is nothing to protect.
-	unsettled := (e.empties > 0 || e.behindSince > 0 || e.provisional > 0) && now-e.confirmedAt() <= e.sie
-	inUse := e.rec != nil && u.policy.RefreshAhead > 0 && now-time.Duration(e.used.Load()) <= e.ttl
+	unsettled := (e.empties > 0 || e.behindSince > 0 || e.provisional > 0) && now-e.confirmedAt() <= e.windows.Serve
+	inUse := e.rec != nil && u.policy.RefreshAhead > 0 && now-time.Duration(e.used.Load()) <= e.windows.Fresh
 	kept := u.renews(e)
 	asked := unsettled || inUse && (!kept || e.hits.Load() > 0) || r.subs.Follows(item.key)
 	if !asked && !kept || !u.shareable(item.key.Name, e) {
@@ -243,7 +243,7 @@ func (r *refresher) wanted(u *upstream, item dueItem, now time.Duration) bool {
 		return false
 	}
 	if e.watch != nil && e.watch.live(now) && e.mode() == registry.ModeNone && !unsettled {
-		r.putLocked(e, now+max(e.ttl, e.watch.interval()))
+		r.putLocked(e, now+max(e.windows.Fresh, e.watch.interval()))
 		return false
 	}
 	if in := u.breaker.RetryIn(now); in > time.Millisecond && !r.asksOwner(u, item.key.Name) {

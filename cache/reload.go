@@ -251,26 +251,16 @@ func (c *Cache) renewWindows(old, us *upstreams) {
 			continue
 		}
 		c.order.Lock()
-		held := c.mem.peek(e.key)
-		if held != nil {
-			n := held.clone()
-			if held.rec != nil {
-				n.windows = u.windowsOf(held.rec.Wishes)
-			} else {
-				n.windows = u.absence()
+		if held := c.mem.peek(e.key); held != nil {
+			n := held
+			if held.known() && held.windows != u.freshness.Windows(u.basisOf(held)) {
+				n = held.clone()
+				u.setWindows(n)
+				c.entries.replaceLocked(held, n)
 			}
-			if u.heir != nil { // only the parent begins a TTL
-				n.ttl = min(n.ttl, held.ttl)
-			}
-			if n.flags.Load()&unfollowed != 0 {
-				n.fallBack(u)
-			}
-			c.entries.putLocked(n)
+			c.refresher.scheduleLocked(u, outcome{entry: n, stored: true})
 		}
 		c.order.Unlock()
-		if held != nil {
-			c.refresher.schedule(u, e.key)
-		}
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/breaker"
+	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/ratelimit"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/duty"
@@ -22,17 +23,19 @@ import (
 type upstream struct {
 	Registry
 	digests
-	policy Policy
-	can    registry.Capabilities
-	parts  []*upstream  // of a merge; the earlier ones win
-	self   [1]*upstream // this upstream alone, as the order for a lookup that names it
-	flaws  flaws
-	list   nameList
-	tags   listedTags
-	warm   *warmSet
-	old    oldAnswers
-	prober prober
-	writes writeGroups
+	policy     Policy
+	freshness  freshness.Policy
+	jitterSeed uint64
+	can        registry.Capabilities
+	parts      []*upstream  // of a merge; the earlier ones win
+	self       [1]*upstream // this upstream alone, as the order for a lookup that names it
+	flaws      flaws
+	list       nameList
+	tags       listedTags
+	warm       *warmSet
+	old        oldAnswers
+	prober     prober
+	writes     writeGroups
 
 	breaker *breaker.Breaker
 	limiter *ratelimit.Limiter // nil: the rate is not limited
@@ -77,6 +80,7 @@ func (c *Cache) newUpstream(r Registry, p Policy) *upstream {
 	if u.can.Exact && r.Overrides.RefreshAhead == nil { // an origin expects no request that no client has made
 		u.policy.RefreshAhead = 0
 	}
+	u.freshness, u.jitterSeed = u.freshnessPolicy(), mixText(mixText(0, c.opts.Node), r.Name)
 	u.digests = digestsOf(&u.Registry)
 	if u.Timeout <= 0 {
 		u.Timeout = defaultTimeout

@@ -43,16 +43,10 @@ func (u *upstream) unfollowed(name string) bool {
 	return n != nil && n.short
 }
 
-// fallBack shortens the TTL of an entry that nobody else sees yet.
-func (e *entry) fallBack(u *upstream) {
-	e.ttl = min(e.ttl, u.shortened(u.fallbackTTL()))
-	e.flags.Or(unfollowed)
-}
-
-// limitIfUnfollowed does so if nobody follows its name.
-func (e *entry) limitIfUnfollowed(u *upstream) {
+// noteUnfollowed notes in an unpublished entry whether nobody follows its name.
+func (e *entry) noteUnfollowed(u *upstream) {
 	if u.unfollowed(e.key.Name) {
-		e.fallBack(u)
+		e.flags.Or(unfollowed)
 	}
 }
 
@@ -92,18 +86,20 @@ func (ws *watches) shortenEntry(u *upstream, key registry.Key, before time.Durat
 	ws.order.Lock()
 	defer ws.order.Unlock()
 	held := ws.mem.peek(key)
-	if held == nil || !held.known() || held.ttl <= u.fallbackTTL() || held.confirmedAt() >= before {
+	if held == nil || !held.known() || held.flags.Load()&unfollowed != 0 || held.confirmedAt() >= before {
 		return false
 	}
 	n := held.clone()
-	n.fallBack(u)
+	n.flags.Or(unfollowed)
+	u.setWindows(n)
+	shortened = n.windows.Fresh < held.windows.Fresh
 	if n.fails == 0 && n.empties == 0 && n.behindSince == 0 && n.provisional == 0 && n.nextTry > 0 {
 		n.ownDoubts()
 		n.nextTry = 0 // that was the end of the long TTL
 	}
 	ws.entries.putLocked(n)
 	ws.refresher.scheduleLocked(u, outcome{entry: n, stored: true})
-	return true
+	return shortened
 }
 
 // feedLeases say who follows the feeds of this node.

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -172,7 +173,7 @@ func (u *upstream) listLeft(now time.Duration) time.Duration {
 	if !l.live.Load() || l.doubted.Load() {
 		return -1
 	}
-	lasts := l.interval
+	lasts := u.freshness.Bounded(l.interval)
 	if u.fellBack.Load() {
 		lasts = min(lasts, u.fallbackTTL())
 	}
@@ -195,6 +196,16 @@ func (u *upstream) lacks(name string, now time.Duration) bool {
 	return u.listLacks(name, now) && u.restriction() == ""
 }
 
+// listedAbsence returns the verdict on an absence that the list proves.
+func (u *upstream) listedAbsence(now time.Duration) freshness.Verdict {
+	return freshness.Verdict{Age: max(now-time.Duration(u.list.heardAt.Load()), 0), TTL: max(u.listLeft(now), 0)}
+}
+
+// listTooOld reports whether a list that is not fresh may no longer be served.
+func (u *upstream) listTooOld(age time.Duration) bool {
+	return age > u.freshness.Windows(freshness.Basis{Directives: &registry.NoWishes}).Serve
+}
+
 // listAge returns how old a list is, and whether it is fresh.
 func (u *upstream) listAge(s *nameSnapshot, ttl, now time.Duration) (time.Duration, bool) {
 	l := &u.list
@@ -206,7 +217,8 @@ func (u *upstream) listAge(s *nameSnapshot, ttl, now time.Duration) (time.Durati
 		ttl, sound = -1, sound && s.copy.news == u.heir.news.Load()
 	}
 	inTime := watched || age <= ttl && !l.misses(s)
-	return age, inTime && sound && l.current()
+	inBounds := age == u.freshness.Bounded(age)
+	return age, inTime && inBounds && sound && l.current()
 }
 
 // listTTL returns how long the registry's list of names is fresh without a watch.
@@ -215,9 +227,9 @@ func (u *upstream) listTTL() time.Duration {
 	unfollowed := u.lapsedFeed.Load() != nil || u.fellBack.Load()
 	watchBroken := l.doubted.Load() || l.lastError.String() != "" && !u.can.Local
 	if unfollowed || watchBroken {
-		return min(u.policy.TTL, u.fallbackTTL())
+		return u.freshness.Bounded(min(u.policy.TTL, u.fallbackTTL()))
 	}
-	return u.policy.TTL
+	return u.freshness.Bounded(u.policy.TTL)
 }
 
 // doubtList is called while a registry is down. The watch of its list counts

@@ -90,15 +90,15 @@ func (l *loads) attend(u *upstream, e *entry, now time.Duration) {
 		if now-e.confirmed >= u.policy.TTL && !u.lacks(e.key.Name, now) && !l.watchedWhole(u, now) {
 			u.warm.add(e.key.Name)
 		}
-	case e.fails == 0 && l.invalidated(u, e, now):
+	case e.fails == 0 && l.invalidated(u, e):
 		u.warm.add(e.key.Name)
 	case e.due.Load() == 0 && u.renews(e):
 		l.fills.refresher.schedule(u, e.key)
 	}
 }
 
-func (l *loads) invalidated(u *upstream, e *entry, now time.Duration) bool {
-	l.stateOf(u, e, now) // marks the entry, if a wide invalidation covers it
+func (l *loads) invalidated(u *upstream, e *entry) bool {
+	l.updateMark(u, e)
 	return e.mode() > registry.ModeNone
 }
 

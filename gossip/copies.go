@@ -66,7 +66,7 @@ func (n *Node) fetchFrom(ctx context.Context, of protocol.NodeID, a registry.Ask
 			case answer.filling:
 				late = nil
 			default:
-				return answer.copyAt(n.now()), answer.began, true, false
+				return answer.current(n.now), answer.began, true, false
 			}
 		case <-late:
 			return cp, 0, false, false
@@ -105,7 +105,7 @@ func (n *Node) Copies(ctx context.Context, a registry.Ask) []registry.PeerCopy {
 				return list
 			}
 			if !answer.filling {
-				list = append(list, registry.PeerCopy{Name: n.members.nameOf(answer.peer), Copy: answer.copyAt(n.now())})
+				list = append(list, registry.PeerCopy{Name: n.members.nameOf(answer.peer), Copy: answer.current(n.now)})
 			}
 		case <-ctx.Done():
 			return list

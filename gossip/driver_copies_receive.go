@@ -127,16 +127,17 @@ func (d *driver) deliver(l *link, c *arrivingCopy) {
 	switch {
 	case !c.wanted:
 	case c.number == 0:
-		d.local.Offer(answer.copyAt(d.now()), c.ask.Source, c.began)
+		d.local.Offer(answer.current(d.now), c.ask.Source, c.began)
 	default:
 		d.questions.pass(c.number, l.conn, answer)
 	}
 	d.questions.answered(c.number, l.conn)
 }
 
-// copyAt returns the copy with the age that it has by now.
-func (a copyAnswer) copyAt(now protocol.Time) registry.Copy {
-	a.copy.Age += time.Duration(max(now-a.read, 0))
+// current returns the copy with the age that it has by the node's clock.
+func (a copyAnswer) current(now func() protocol.Time) registry.Copy {
+	a.copy.At = time.Now() // read first, so that no time is missing from the age
+	a.copy.Age += time.Duration(max(now()-a.read, 0))
 	return a.copy
 }
 

@@ -44,7 +44,7 @@ func TestACopyAgesOnItsWay(t *testing.T) {
 	q := &question{conns: map[protocol.Conn]bool{0: true}, answers: make(chan copyAnswer, 1), asked: 100}
 	d.questions.open[1] = q
 	arrive(1, 0)
-	if age := (<-q.answers).copyAt(130).Age; age != time.Hour+30 {
+	if age := (<-q.answers).current(func() protocol.Time { return 130 }).Age; age != time.Hour+30 {
 		t.Errorf("an answer that came 30 ns after its question is %s old", age)
 	}
 }

@@ -13,6 +13,17 @@ type Copy struct {
 	// invalidation as before, so that the sender will soon ask again.
 	Provisional bool
 	From        string // the name of the node that sent it; the receiver sets it
+	// At is a time of this process, at or before which Age was measured. It is not
+	// sent. The zero time stands for the present.
+	At time.Time
+}
+
+// CurrentAge returns the age of the copy by now, however long its holder was held up.
+func (c *Copy) CurrentAge() time.Duration {
+	if c.At.IsZero() {
+		return c.Age
+	}
+	return c.Age + time.Since(c.At)
 }
 
 // A PeerCopy is the copy of one peer.

@@ -188,7 +188,18 @@ type Stored struct {
 	Entry
 	Used    int64 // Unix ms of the last lookup it answered; 0: none known
 	Expires int64 // Unix ms; from then on it may not be served
+	Flags   EntryFlags
 }
+
+// EntryFlags are facts about a stored entry that a restart must not forget.
+type EntryFlags uint8
+
+// The values are a format on disk.
+const (
+	EntryPartial   EntryFlags = 1 << iota // a cache in between lacked one of its registries
+	EntryStale                            // a cache in between has called it stale
+	EntryShortened                        // it is fresh for less time than it asks for, because changes may have been missed
+)
 
 // A Confirmed updates a stored entry whose record did not change.
 type Confirmed struct {
@@ -200,4 +211,5 @@ type Confirmed struct {
 	Mode     Mode
 	Used     int64
 	Expires  int64
+	Flags    EntryFlags
 }

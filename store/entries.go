@@ -97,7 +97,7 @@ func confirm(e *registry.Stored, c *registry.Confirmed) {
 		return
 	}
 	e.Began, e.Verified, e.Empties, e.Mode = c.Began, c.Verified, c.Empties, c.Mode
-	e.Used, e.Expires = c.Used, c.Expires
+	e.Used, e.Expires, e.Flags = c.Used, c.Expires, c.Flags
 }
 
 // endRead has to be deferred by every read. It counts failures, and gives up a

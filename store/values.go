@@ -20,6 +20,24 @@ const (
 	numberVersion     = 1
 )
 
+// flagged begins an entry or a confirmation that has flags. These follow, and then
+// the value as it is without any.
+const flagged = 64
+
+func appendFlags(dst []byte, flags registry.EntryFlags) []byte {
+	if flags == 0 {
+		return dst
+	}
+	return append(dst, flagged, byte(flags))
+}
+
+func cutFlags(value []byte) (flags registry.EntryFlags, rest []byte) {
+	if len(value) < 2 || value[0] != flagged || value[1] == 0 {
+		return 0, value
+	}
+	return registry.EntryFlags(value[1]), value[2:]
+}
+
 // errUnreadable marks values that cannot be read, although the engine found no
 // damage.
 var errUnreadable = errors.New("unreadable")
@@ -114,7 +132,7 @@ func indexOf(e *registry.Entry) uint64 {
 }
 
 func appendConfirmed(dst []byte, c *registry.Confirmed) []byte {
-	dst = append(dst, confirmedVersion)
+	dst = append(appendFlags(dst, c.Flags), confirmedVersion)
 	dst = binary.AppendUvarint(dst, c.Index)
 	dst = binary.AppendUvarint(dst, c.Began)
 	dst = binary.AppendVarint(dst, c.Verified)
@@ -126,6 +144,7 @@ func appendConfirmed(dst []byte, c *registry.Confirmed) []byte {
 // parseConfirmed reads a confirmation. It does not set the key, which is not in
 // the value.
 func parseConfirmed(value []byte) (c registry.Confirmed, err error) {
+	c.Flags, value = cutFlags(value)
 	r := read(value, confirmedVersion)
 	c.Index, c.Began, c.Verified = r.uvarint(), r.uvarint(), r.varint()
 	c.Empties, c.Mode = r.byte(), r.mode()

@@ -50,7 +50,7 @@ func appendStored(dst []byte, e *registry.Stored) []byte {
 }
 
 func appendStoredHead(dst []byte, version byte, e *registry.Stored) []byte {
-	dst = append(dst, version)
+	dst = append(appendFlags(dst, e.Flags), version)
 	dst = binary.AppendVarint(dst, e.Used)
 	return binary.AppendVarint(dst, e.Expires)
 }
@@ -58,6 +58,7 @@ func appendStoredHead(dst []byte, version byte, e *registry.Stored) []byte {
 // readStored reads the beginning of a stored entry: when it was last used, and
 // when it expires.
 func readStored(value []byte) (r *reader, packed bool, used, expires int64) {
+	_, value = cutFlags(value)
 	r = &reader{rest: value}
 	v := r.byte()
 	if r.err == nil && v != storedPlain && v != storedPacked {
@@ -70,6 +71,7 @@ func readStored(value []byte) (r *reader, packed bool, used, expires int64) {
 func parseStored(value []byte) (*registry.Stored, error) {
 	r, packed, used, expires := readStored(value)
 	e := &registry.Stored{Used: used, Expires: expires}
+	e.Flags, _ = cutFlags(value)
 	if r.err == nil && packed {
 		room := scratch.Get().(*[]byte)
 		defer putScratch(room)

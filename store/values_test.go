@@ -310,3 +310,19 @@ func FuzzKeys(f *testing.F) {
 		}
 	})
 }
+
+func TestFlagsOutlastTheDiskAndAConfirmationReplacesThem(t *testing.T) {
+	for _, e := range []*registry.Stored{large(1), large(100)} {
+		e.Flags = registry.EntryPartial | registry.EntryStale
+		got, err := parseStored(appendStored(nil, e))
+		if err != nil || got.Flags != e.Flags || got.Expires != e.Expires {
+			t.Fatalf("%+v, %v", got, err)
+		}
+		for _, flags := range []registry.EntryFlags{registry.EntryShortened, 0} {
+			c, err := parseConfirmed(appendConfirmed(nil, &registry.Confirmed{Index: e.Record.Index, Flags: flags}))
+			if confirm(got, &c); err != nil || got.Flags != flags {
+				t.Errorf("the flags %d, %v; want %d", got.Flags, err, flags)
+			}
+		}
+	}
+}

@@ -155,3 +155,26 @@ func TestTheWishesOfAConfirmationStay(t *testing.T) {
 		}
 	})
 }
+
+func TestNoAnswerOrListIsOlderThanStaleIfError(t *testing.T) {
+	for _, watch := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			f := fill(registrytest.NewFake("r"))
+			r := unwatched("r", f)
+			r.Watch, f.Alive = watch, 20*time.Second
+			c := open(t, func(o *cache.Options) { o.StaleIfError = 3 * time.Second }, r)
+			for second := range 60 {
+				if second == 40 {
+					f.SetError(errRefused)
+				}
+				a, err := c.Lookup(t.Context(), query("web"))
+				absence, _ := c.Lookup(t.Context(), query("none"))
+				page, _ := c.Names(t.Context(), &registry.NamesQuery{Limit: 10})
+				if age := max(a.Age, absence.Age, page.Age); age > 3*time.Second || err != nil && second < 40 {
+					t.Fatalf("watch: %t, second %d: an age of %s, %v", watch, second, age, err)
+				}
+				time.Sleep(time.Second)
+			}
+		})
+	}
+}
