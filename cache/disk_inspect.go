@@ -152,7 +152,7 @@ func (p *diskPage) add(u *upstream, s *registry.Stored) bool {
 func (d *disk) wouldFind(u *upstream, key registry.Key, s *registry.Stored) (e *entry, inMemory bool) {
 	d.order.Lock()
 	defer d.order.Unlock()
-	if held := d.mem.peek(key); held != nil && held.known() {
+	if held := d.mem.peek(key); held.known() {
 		return held, true
 	}
 	mode, _ := d.judgeStoredLocked(u, s, d.gens.Position())

@@ -162,8 +162,8 @@ func (d *disk) read(r *diskRead) {
 // memory.
 func (d *disk) finishReadLocked(r *diskRead, directory uint32, s *registry.Stored, err error) (u *upstream, brought bool) {
 	held := d.mem.peek(r.key)
-	known := held != nil && held.known()
-	if s != nil && (known || r.superseded) && (held == nil || held.rec == nil) {
+	known := held.known()
+	if s != nil && (known || r.superseded) && held.record() == nil {
 		d.mem.noteUnsaved(s.Record.Index) // memory had an absence, which is never on disk: s is older than it
 	}
 	if s != nil && r.withdrawn != nil && r.withdrawn.ends(max(s.Mode, d.gens.ModeSince(s.Key, s.Record.Tags, s.AsOf()))) {
@@ -210,7 +210,7 @@ func (d *disk) finishReadLocked(r *diskRead, directory uint32, s *registry.Store
 func (d *disk) noteSearchedLocked(held *entry) {
 	if held != nil {
 		n := held.clone()
-		n.ownDoubts()
+		n.ownReasons()
 		n.searched = true
 		d.mem.putLocked(held, n)
 	}
@@ -258,12 +258,12 @@ func (d *disk) putInMemoryLocked(u *upstream, held *entry, s *registry.Stored, m
 func (d *disk) entryOfStored(u *upstream, s *registry.Stored, m registry.Mode) *entry {
 	at, rec := d.moment(), s.Record
 	rec.Key = registry.Key{Registry: u.Name, Name: s.Name} // share the strings, so that they are in memory once
-	n := &entry{doubts: &fromDisk, key: rec.Key, rec: rec, index: rec.Index, asOf: s.AsOf(), size: charge(rec.Key, rec), confirmed: at.at(s.Verified)}
+	n := &entry{staleReasons: &fromDisk, key: rec.Key, rec: rec, index: rec.Index, asOf: s.AsOf(), size: charge(rec.Key, rec), confirmed: at.at(s.Verified)}
 	n.mark.Store(uint32(m))
 	n.markedUpTo.Store(u.newestWide.Load())
 	n.used.Store(int64(at.at(s.Used)))
 	if s.Empties > 0 || s.Flags != 0 {
-		n.ownDoubts()
+		n.ownReasons()
 		n.empties, n.emptySince = int(s.Empties), at.cache
 		n.partial, n.calledStale = s.Flags&registry.EntryPartial != 0, s.Flags&registry.EntryStale != 0
 	}
@@ -307,10 +307,10 @@ func (d *disk) putBackLocked(w *write) *entry {
 	}
 	n := e.clone()
 	n.confirmed, n.watch = w.confirmedAt, nil
-	n.doubts = &fromDisk
-	if e.doubts != &noDoubts && e.doubts != &fromDisk {
-		n.doubts = e.doubts
-		n.ownDoubts()
+	n.staleReasons = &fromDisk
+	if e.staleReasons != &noReasons && e.staleReasons != &fromDisk {
+		n.staleReasons = e.staleReasons
+		n.ownReasons()
 		n.disk = true
 	}
 	u.restoreWindows(n)
@@ -323,16 +323,4 @@ func (d *disk) putBackLocked(w *write) *entry {
 	}
 	e.flags.Or(replaced) // so that the writer notes in n, too, that the record is on disk
 	return n
-}
-
-// takeFailure copies the failure that held carries, if there is one, to e.
-// Nobody else may see e yet.
-func (e *entry) takeFailure(held *entry) {
-	if held == nil || held.failure == nil {
-		return
-	}
-	e.ownDoubts()
-	e.failure, e.fails, e.failedAt, e.nextTry = held.failure, held.fails, held.failedAt, held.nextTry
-	e.used.Store(max(e.used.Load(), held.used.Load()))
-	e.due.Store(held.due.Load())
 }

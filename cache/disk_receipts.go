@@ -65,7 +65,7 @@ func (m *memory) noteReceiptLocked(e *entry) {
 		return
 	}
 	r := receipt{digest: rs.digest(e.rec, e.asOf), confirmed: e.confirmed}
-	if e.doubts == &noDoubts && e.mode() == registry.ModeNone && e.flags.Load()&unfollowed == 0 {
+	if e.staleReasons == &noReasons && e.mode() == registry.ModeNone && e.flags.Load()&unfollowed == 0 {
 		r.ttl = e.windows.Fresh
 	}
 	before := len(rs.byKey)
@@ -118,13 +118,13 @@ func (c *core) voidReceiptsLocked(u *upstream) { u.receiptsFrom = c.gens.Next() 
 func (c *core) redeemLocked(u *upstream, n *entry, r receipt) bool {
 	mayMissNews := u.watched() || u.can.FoldCase || n.asOf < u.receiptsFrom
 	invalidated := max(n.mode(), c.gens.WorstModeSince(n.key, n.rec.Tags, n.asOf)) > registry.ModeNone
-	if mayMissNews || invalidated || n.doubts != &fromDisk {
+	if mayMissNews || invalidated || n.staleReasons != &fromDisk {
 		return false
 	}
 	if r.ttl == 0 || c.now()-r.confirmed >= r.ttl {
 		return false
 	}
-	n.doubts, n.confirmed = &noDoubts, r.confirmed
+	n.staleReasons, n.confirmed = &noReasons, r.confirmed
 	if n.windows.Fresh != r.ttl { // a parent or another cache in between had set it
 		n.relay = freshness.Restore(n.windows, r.ttl, u.heir != nil)
 		u.setWindows(n)

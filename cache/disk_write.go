@@ -233,13 +233,6 @@ func (d *disk) finishBatch(b *batch, err error) {
 	}
 }
 
-// noteSaved notes that a directory has the record, and when it was last
-// confirmed there.
-func (e *entry) noteSaved(directory uint32, confirmedAt time.Duration) {
-	e.savedAt.Store(int64(confirmedAt))
-	e.savedIn.Store(directory)
-}
-
 // writeRest writes the queued changes when the cache closes. Then it confirms
 // the entries in use, so that they are no older after the restart than they are
 // now. Each step may take lastWrites.

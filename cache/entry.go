@@ -1,10 +1,14 @@
 package cache
 
 import (
+	"errors"
 	"sync/atomic"
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
+	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/fleet/ask"
+	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -19,7 +23,7 @@ type entry struct {
 	asOf    registry.Position // the position before the fetch was sent
 	size    uint32            // bytes charged in memory
 	mark    atomic.Uint32     // the strictest registry.Mode of the invalidations that cover the entry
-	flags   atomic.Uint32     // refreshBegun, unpublished, replaced
+	flags   atomic.Uint32     // see below
 	savedIn atomic.Uint32     // the store's directory that has rec; 0: none
 
 	windows   freshness.Windows // only setWindows writes them
@@ -28,7 +32,7 @@ type entry struct {
 	by        *provenance       // of that confirmation
 	watch     *watch            // confirms the entry while it is live; nil: none
 
-	*doubts // what speaks against the entry; never nil
+	*staleReasons // what speaks against the entry; never nil
 
 	savedAt    atomic.Int64   // up to when the entry was confirmed, as the directory savedIn has it
 	markedUpTo atomicPosition // mark considers the wide generations up to here
@@ -40,16 +44,16 @@ type entry struct {
 // Flags of entries.
 const (
 	refreshBegun = 1 << iota // a refresh ahead of the end of the TTL was started
-	unpublished              // the content came by a fetch or from a peer, and no watch has told the other nodes of it
+	unannounced              // the content came by a fetch or from a peer, and no watch has told the other nodes of it
 	unfollowed               // its watch or feed has been down since it was fetched
 	replaced                 // another entry took its place in memory
 	passing                  // the entry is not stored, and nobody else may store its answer
 	retryDue                 // its name was invalidated after a fetch had got no answer
 )
 
-// doubts speak against an entry. Most entries have none, so these share one
-// value. A caller that changes the doubts of an entry calls ownDoubts first.
-type doubts struct {
+// staleReasons speak against an entry. Most entries have none, so these share one
+// value. A caller that changes those of an entry calls ownReasons first.
+type staleReasons struct {
 	empties     int           // how many empty answers in a row came, against which rec is kept
 	emptySince  time.Duration // when the first of them came
 	provisional int           // how often the registry gave the same answer after an invalidation
@@ -71,26 +75,47 @@ type doubts struct {
 	nextTry  time.Duration // no fetch begins before this, unless the registry has come back
 }
 
-// Entries without doubts share noDoubts, and those that came from disk share
+// passed is what stays of an answer that the registry forbade to keep.
+type passed struct {
+	hash uint64           // of its content, so that the index changes only with that
+	have *registry.Record // if it only confirmed a record: that one, for the next conditional request
+}
+
+// errNotStored takes the place of the failure in an entry whose last answer the
+// registry forbade to keep. Like a failure, such an entry is never served, and
+// goes neither to the disk nor to peers. No fetch has failed, so none is held up.
+var errNotStored = &registry.UpstreamError{Err: errors.New("the registry allows no cache to keep its answer"), Harmless: true}
+
+var errOldAnswer = errors.New("its answer is not fresh: it comes from an old copy, or from a cache in between")
+
+// Entries without any share noReasons, and those that came from disk share
 // fromDisk. Nobody changes these.
 var (
-	noDoubts doubts
-	fromDisk = doubts{disk: true}
+	noReasons staleReasons
+	fromDisk  = staleReasons{disk: true}
 )
 
-// ownDoubts gives the entry a copy of its doubts that may be changed. Nobody
-// else may see the entry yet.
-func (e *entry) ownDoubts() {
-	own := *e.doubts
-	e.doubts = &own
+// ownReasons gives the entry a copy of its staleReasons that may be changed. The
+// entry must be unpublished.
+func (e *entry) ownReasons() {
+	own := *e.staleReasons
+	e.staleReasons = &own
+}
+
+// record returns the record of e, or nil. Like absent and known, it takes a nil entry.
+func (e *entry) record() *registry.Record {
+	if e == nil {
+		return nil
+	}
+	return e.rec
 }
 
 // absent reports whether e proves absence.
-func (e *entry) absent() bool { return e.rec == nil && e.failure == nil }
+func (e *entry) absent() bool { return e != nil && e.rec == nil && e.failure == nil }
 
 // known reports whether e holds an answer of the registry, and not only a
 // failure.
-func (e *entry) known() bool { return e.rec != nil || e.failure == nil }
+func (e *entry) known() bool { return e.record() != nil || e.absent() }
 
 // mode returns the strictest mode of the invalidations that cover the entry, as
 // far as its mark knows them.
@@ -109,7 +134,8 @@ func (e *entry) raise(m registry.Mode) {
 // endBackoff allows one fetch after an invalidation of the name, because somebody has
 // probably reached the registry to change it. A registry that has refused is left alone.
 func (e *entry) endBackoff(m registry.Mode) {
-	if m >= registry.ModeVerify && e.failure != nil && e.failure.RetryAfter == 0 && noAnswer(e.failure) {
+	silent := e.failure != nil && e.failure.RetryAfter == 0 && noAnswer(e.failure)
+	if m >= registry.ModeVerify && silent {
 		e.flags.Or(retryDue)
 	}
 }
@@ -128,10 +154,10 @@ func (e *entry) touch(now time.Duration) {
 // place of e.
 func (e *entry) clone() *entry {
 	n := &entry{key: e.key, rec: e.rec, index: e.index, asOf: e.asOf, size: e.size, windows: e.windows, relay: e.relay,
-		confirmed: e.confirmed, by: e.by, watch: e.watch, doubts: e.doubts}
+		confirmed: e.confirmed, by: e.by, watch: e.watch, staleReasons: e.staleReasons}
 	n.mark.Store(e.mark.Load())
 	n.markedUpTo.Store(e.markedUpTo.Load())
-	n.flags.Store(e.flags.Load() & (unpublished | unfollowed))
+	n.flags.Store(e.flags.Load() & (unannounced | unfollowed))
 	n.takeUse(e)
 	return n
 }
@@ -170,4 +196,197 @@ func charge(k registry.Key, rec *registry.Record) uint32 {
 		n += rec.Size()
 	}
 	return uint32(min(n, maxEntryCharged))
+}
+
+// unsettled reports whether the registry has yet to confirm its last answer.
+func (e *entry) unsettled() bool { return e.empties > 0 || e.behindSince > 0 || e.provisional > 0 }
+
+// supersedes reports whether e is at least as new as an entry that a lookup has served.
+// That may be nil.
+func (e *entry) supersedes(served *entry) bool {
+	return served == nil || e.asOf >= served.asOf && served.flags.Load()&passing == 0
+}
+
+func tagsOf(rec *registry.Record) []string {
+	if rec == nil {
+		return nil
+	}
+	return rec.Tags
+}
+
+// If the registry gives the same answer after an invalidation as before, the
+// answer may come from a server that lags behind. So the entry is provisional,
+// and the registry is asked again after each of these pauses.
+var provisionalPauses = [...]time.Duration{time.Second, 2 * time.Second, 4 * time.Second}
+
+// makeProvisional makes e provisional, so that the registry is asked again after
+// provisionalPauses[step]. If there is no such pause, e is believed and stays
+// as it is. So it does if a watch keeps the source's own copy in step: each
+// further fetch would only read that copy again, and find it older than its TTL.
+func (e *entry) makeProvisional(u *upstream, step int) {
+	if step < len(provisionalPauses) && (e.watch == nil || !e.watch.up.can.Replica) {
+		e.ownReasons()
+		e.provisional = step + 1
+		u.setWindows(e)
+	}
+}
+
+// unconfirmed returns a copy of e without its watch, for a registry that
+// answered and said something else than e.
+func (e *entry) unconfirmed() *entry {
+	n := e.clone()
+	n.confirmed, n.by, n.watch = e.confirmedAt(), e.confirmedBy(), nil
+	n.ownReasons()
+	n.failure, n.fails = nil, 0
+	return n
+}
+
+// notePartial notes whether e, which was made of r, may lack something. A record
+// that was whole stays so when a partial answer repeats it. e must be
+// unpublished.
+func (e *entry) notePartial(held *entry, r *reply) {
+	if r.evidence.Partial && (!held.whole() || held.rec.Hash() != e.rec.Hash()) {
+		e.ownReasons()
+		e.partial = true
+	}
+}
+
+// whole reports whether e has a record that is not partial. e may be nil.
+func (e *entry) whole() bool { return e.record() != nil && !e.partial }
+
+// confirmable returns the record that the registry may be asked to confirm, or
+// nil.
+func (e *entry) confirmable() *registry.Record {
+	if e.passed != nil {
+		return e.passed.have
+	}
+	return e.rec
+}
+
+// paceOld adapts e, which was made of r, to how old that was when it came. The
+// source would give the same answer again, so e is not fetched again at once.
+// e must be unpublished.
+func (e *entry) paceOld(u *upstream, held *entry, r *reply) {
+	if !r.aged() {
+		return
+	}
+	left := e.confirmed + e.windows.Fresh - r.received
+	valid := !r.evidence.Stale && e.mode() == registry.ModeNone
+	lasts := e.confirmedLive(r.received) || left > u.ahead(e.windows.Fresh)
+	if r.watch != nil || valid && lasts {
+		return
+	}
+	e.ownReasons()
+	if valid && left >= 0 {
+		e.nextTry = r.received + max(left, u.policy.Recheck.Min)
+		e.flags.Or(refreshBegun)
+		return
+	}
+	e.calledStale, e.fails = r.evidence.Stale, 1
+	if held != nil {
+		e.fails += held.fails
+	}
+	pauses := retry.Backoff{Min: u.policy.Recheck.Min, Max: max(u.policy.Recheck.Max, u.policy.TTL), Jitter: retryJitter}
+	e.failedAt, e.nextTry = r.received, r.received+pauses.After(e.fails)
+	if e.rec != nil { // an absence with a failure would be no absence
+		e.failure = &registry.UpstreamError{Registry: u.Name, Err: errOldAnswer}
+	}
+}
+
+// noteUnannounced notes whether the entry's content came by a fetch or from a
+// peer. If so, a watch on this node that later sees the same content has yet to
+// tell the other nodes of it.
+func (e *entry) noteUnannounced(held *entry, r *reply, unchanged bool) {
+	switch {
+	case r.watch != nil:
+	case unchanged:
+		e.flags.Or(held.flags.Load() & unannounced)
+	default:
+		e.flags.Or(unannounced)
+	}
+}
+
+// negative reports whether the entry is of the sort that invented names leave behind.
+func (e *entry) negative() bool {
+	return e.rec == nil || e.rec.Kind == registry.KindResponse && mirror.IsNegative(e.rec)
+}
+
+// noteUnfollowed notes in an unpublished entry whether nobody follows its name.
+func (e *entry) noteUnfollowed(u *upstream) {
+	if u.unfollowed(e.key.Name) {
+		e.flags.Or(unfollowed)
+	}
+}
+
+// takeFailure copies the failure that held carries, if there is one, to e.
+// e must be unpublished.
+func (e *entry) takeFailure(held *entry) {
+	if held == nil || held.failure == nil {
+		return
+	}
+	e.ownReasons()
+	e.failure, e.fails, e.failedAt, e.nextTry = held.failure, held.fails, held.failedAt, held.nextTry
+	e.used.Store(max(e.used.Load(), held.used.Load()))
+	e.due.Store(held.due.Load())
+}
+
+// noteSaved notes that a directory has the record, and when it was last
+// confirmed there.
+func (e *entry) noteSaved(directory uint32, confirmedAt time.Duration) {
+	e.savedAt.Store(int64(confirmedAt))
+	e.savedIn.Store(directory)
+}
+
+// confirmedBy returns the provenance of what confirmedAt returns.
+func (e *entry) confirmedBy() *provenance {
+	switch {
+	case e.disk || e.by == nil:
+		return &byDisk
+	case e.confirmedAt() > e.confirmed:
+		return &byWatch
+	}
+	return e.by
+}
+
+// arrival says how the entry came from a parent. It is zero if it came from the disk.
+func (e *entry) arrival() ask.Arrival {
+	if e.by == nil {
+		return ask.Arrival{}
+	}
+	return e.by.arrival
+}
+
+// pace decides when the parent is asked again for an entry that is not fresh, or soon will not
+// be. At once it would only give the same answer. e must be unpublished.
+func (e *entry) pace(u *upstream, held *entry, r *reply) {
+	a := r.parent
+	staleAgain := a.Stale && held != nil && held.calledStale
+	staysStale := r.awaited || a.RetryIn > 0
+	if a.Mode == registry.ModeNone && staleAgain {
+		staysStale = true
+	}
+	switch stale := a.Stale || e.mode() > registry.ModeNone; {
+	case u.can.Exact: // only lookups ask, and the parent has its own back-off
+	case stale && staysStale:
+		e.ownReasons()
+		if e.fails = 1; held != nil {
+			e.fails += held.fails
+		}
+		e.failedAt, e.nextTry = r.received, r.received+max(min(a.RetryIn, u.policy.Recheck.Max), u.policy.Recheck.Min)
+		if e.rec != nil { // an absence with a failure would be no absence
+			e.failure = &registry.UpstreamError{Registry: u.Name, Err: errParentStale}
+		}
+		if !a.Unsynced { // that is no fault of the registry, and the lease tells of it
+			u.old.relayed.Store(true)
+			u.old.until.Store(int64(e.nextTry + u.policy.Recheck.Min))
+		}
+	case stale:
+		e.ownReasons()
+		e.nextTry = r.received + leastPause
+	case u.renewAt(e) <= r.received+leastPause:
+		e.ownReasons()
+		e.nextTry = max(e.confirmed+e.windows.Fresh, r.received+u.policy.Recheck.Min)
+	default:
+		u.old.until.Store(0)
+	}
 }

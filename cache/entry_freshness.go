@@ -66,7 +66,7 @@ func (u *upstream) factsOf(e *entry, now time.Duration) (f freshness.Facts) {
 	if e.watch != nil {
 		f.Watched, f.WatchLeft, f.StaleUpstream = e.confirmedLive(now), e.watch.left(now), e.watch.calledStale.Load()
 	}
-	if e.doubts != &noDoubts {
+	if e.staleReasons != &noReasons {
 		f.FromDisk, f.Empty, f.Behind = e.disk, e.empties > 0, e.behindSince > 0
 		f.StaleUpstream = f.StaleUpstream || e.calledStale
 		f.Partial = e.partial || e.failure != nil && e.failure.Err == errPartial

@@ -1,6 +1,9 @@
 package cache
 
 import (
+	"errors"
+	"time"
+
 	"github.com/edgecache/edgecache/internal/model/addresses"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -32,7 +35,7 @@ func (es *entries) replaceLocked(held, e *entry) {
 // from a watch, or from a fetch that began after an invalidation. Callers that
 // already waited may still have the result, as stale.
 func fetchTooOld(held *entry, asOf registry.Position) bool {
-	return held != nil && held.known() && held.asOf > asOf
+	return held.known() && held.asOf > asOf
 }
 
 // storeLocked stores the result of a fetch that began at asOf. If r has a
@@ -48,11 +51,11 @@ func (es *entries) storeLocked(u *upstream, key registry.Key, held *entry, r rep
 	case r.parent != nil:
 		return es.storeFromParentLocked(u, key, held, r, asOf)
 	case r.unchanged:
-		if held == nil || held.rec == nil || held.rec.Hash() != have.Hash() {
+		if held.record() == nil || held.rec.Hash() != have.Hash() {
 			// The entry that the registry confirmed was replaced meanwhile, and
 			// the newer one stays. If it was evicted instead, the confirmed
 			// record comes back.
-			if held != nil && held.known() {
+			if held.known() {
 				return outcome{entry: held, result: "unchanged", fwdStatus: 304}
 			}
 			return es.storeRecordLocked(u, key, held, r, have, asOf)
@@ -70,7 +73,7 @@ func (es *entries) storeLocked(u *upstream, key registry.Key, held *entry, r rep
 		return es.keepWholeLocked(u, held, &r)
 	case tooOld || !addresses.Vanished(before, rec):
 	case rec.Deliberate && !r.copied:
-		if held == nil || held.rec == nil || len(held.rec.Instances) > 0 {
+		if held.record() == nil || len(held.rec.Instances) > 0 {
 			asOf = es.tell(key, rec.Tags, asOf, registry.ModeVerify)
 		}
 	case es.mustConfirmLocked(u, held, r.received):
@@ -87,7 +90,9 @@ func (es *entries) storeLocked(u *upstream, key registry.Key, held *entry, r rep
 // on this node. If nothing has changed, it returns the record that is held.
 func (es *entries) indexedLocked(held *entry, r reply) *registry.Record {
 	rec := r.rec
-	same := held != nil && held.rec != nil && held.rec.Hash() == r.hash
+	same := held.record() != nil && held.rec.Hash() == r.hash
+	samePassed := held != nil && held.passed != nil && held.passed.hash == r.hash
+	unseenIndex := rec.Index > es.mem.forgotten.Load() && (held == nil || rec.Index > held.index)
 	switch {
 	case same && held.rec.Revision == rec.Revision && held.rec.Wishes == rec.Wishes:
 		return held.rec // the fragments of its answer are built already
@@ -95,9 +100,9 @@ func (es *entries) indexedLocked(held *entry, r reply) *registry.Record {
 		return rec.WithIndex(held.rec.Index)
 	case same:
 		rec.SealHashed(held.rec.Index, r.hash)
-	case !r.copied && held != nil && held.passed != nil && held.passed.hash == r.hash:
+	case !r.copied && samePassed:
 		rec.SealHashed(held.index, r.hash)
-	case r.copied && rec.Index > es.mem.forgotten.Load() && (held == nil || rec.Index > held.index):
+	case r.copied && unseenIndex:
 		// The copy's index is above all that clients have seen here, so it can
 		// stay.
 	case r.copied:
@@ -119,20 +124,21 @@ func (es *entries) storeRecordLocked(u *upstream, key registry.Key, held *entry,
 	if r.unchanged {
 		out.fwdStatus = 304
 	}
-	if held != nil && held.rec != nil && held.rec.Index == rec.Index {
+	if held.record() != nil && held.rec.Index == rec.Index {
 		out.result = "unchanged"
 	}
-	n.noteUnpublished(held, &r, out.result == "unchanged")
+	n.noteUnannounced(held, &r, out.result == "unchanged")
+	heldIsNewer := held.known() && held.mode() == registry.ModeNone && held.confirmedAt() >= n.confirmed
 	switch {
 	case n.mode() == registry.ModeHard:
 		return outcome{result: "failed", fwdStatus: out.fwdStatus}
 	case fetchTooOld(held, asOf):
 		n.raise(registry.ModeSoft)
 		return out
-	case r.copied && held != nil && held.known() && held.mode() == registry.ModeNone && held.confirmedAt() >= n.confirmed:
+	case r.copied && heldIsNewer:
 		out.entry, out.result = held, "kept"
 		return out
-	case held != nil && held.rec != nil && es.compareHeldLocked(u, n, held, &r):
+	case held.record() != nil && es.compareHeldLocked(u, n, held, &r):
 		return es.keepNewerLocked(held, out, r.received)
 	case u.passes(rec):
 		es.passLocked(u, held, n, &r)
@@ -140,10 +146,10 @@ func (es *entries) storeRecordLocked(u *upstream, key registry.Key, held *entry,
 	}
 	out.current = r.age <= n.windows.Fresh && (!r.copied || r.received-n.confirmed <= n.windows.Fresh)
 	if r.provisional {
-		n.onProbation(u, 0)
+		n.makeProvisional(u, 0)
 	}
 	if r.learned {
-		n.ownDoubts()
+		n.ownReasons()
 		n.learned = true
 	}
 	es.replaceLocked(held, n)
@@ -153,7 +159,7 @@ func (es *entries) storeRecordLocked(u *upstream, key registry.Key, held *entry,
 
 // entryOfLocked makes the entry of a reply that has or confirms rec.
 func (es *entries) entryOfLocked(u *upstream, key registry.Key, held *entry, r *reply, rec *registry.Record, asOf registry.Position) *entry {
-	n := &entry{doubts: &noDoubts, key: key, rec: rec, index: rec.Index, asOf: asOf, size: charge(key, rec),
+	n := &entry{staleReasons: &noReasons, key: key, rec: rec, index: rec.Index, asOf: asOf, size: charge(key, rec),
 		relay: r.relay(), confirmed: r.confirmedAt(), by: r.provenance()}
 	n.mark.Store(uint32(max(es.gens.WorstModeSince(key, rec.Tags, asOf), r.mode)))
 	n.markedUpTo.Store(u.newestWide.Load())
@@ -163,7 +169,7 @@ func (es *entries) entryOfLocked(u *upstream, key registry.Key, held *entry, r *
 	n.used.Store(int64(r.received))
 	n.noteUnfollowed(u)
 	u.setWindows(n)
-	n.takeAge(u, held, r)
+	n.paceOld(u, held, r)
 	n.notePartial(held, r)
 	u.noteAge(n, r)
 	if held != nil {
@@ -184,19 +190,6 @@ func (u *upstream) renewed(rec *registry.Record, said registry.Freshness) *regis
 	return rec
 }
 
-// noteUnpublished notes whether the entry's content came by a fetch or from a
-// peer. If so, a watch on this node that later sees the same content has yet to
-// tell the other nodes of it.
-func (e *entry) noteUnpublished(held *entry, r *reply, unchanged bool) {
-	switch {
-	case r.watch != nil:
-	case unchanged:
-		e.flags.Or(held.flags.Load() & unpublished)
-	default:
-		e.flags.Or(unpublished)
-	}
-}
-
 // confirms returns the watch that keeps an answer fresh, or nil. It is the
 // watch that brought the answer, or one that has seen all changes since before
 // the answer was asked for, and has reported the same. rec is nil for an absence.
@@ -205,7 +198,8 @@ func (u *upstream) confirms(name string, rec *registry.Record, r *reply) *watch 
 	if r.watch != nil {
 		return r.watch
 	}
-	if w := u.watchOf(name); w != nil && w.confirmsReply(r) && (u.can.Replica || w.reports.match(name, rec)) {
+	w := u.watchOf(name)
+	if gapFree := w != nil && w.confirmsReply(r); gapFree && (u.can.Replica || w.reports.match(name, rec)) {
 		return w
 	}
 	return nil
@@ -220,17 +214,18 @@ func (es *entries) storeAbsenceLocked(u *upstream, key registry.Key, held *entry
 		out.fwdStatus = 404
 		return out
 	}
-	if r.deliberate && r.watch == nil && !tooOld && (held == nil || !held.absent()) { // a watch has told of it already
+	news := !tooOld && !held.absent()
+	if news && r.deliberate && r.watch == nil { // a watch has told of it already
 		asOf = es.tell(key, nil, asOf, registry.ModeVerify)
 	}
-	n := &entry{doubts: &noDoubts, key: key, asOf: asOf, size: charge(key, nil), relay: r.relay(), confirmed: r.confirmedAt(), by: r.provenance()}
+	n := &entry{staleReasons: &noReasons, key: key, asOf: asOf, size: charge(key, nil), relay: r.relay(), confirmed: r.confirmedAt(), by: r.provenance()}
 	out := outcome{entry: n, result: "absent", fwdStatus: 404}
 	n.mark.Store(uint32(max(es.gens.WorstModeSince(key, nil, asOf), r.mode)))
 	n.markedUpTo.Store(u.newestWide.Load())
 	n.watch = u.confirms(key.Name, nil, &r)
 	n.noteUnfollowed(u)
 	u.setWindows(n)
-	n.takeAge(u, held, &r)
+	n.paceOld(u, held, &r)
 	if held != nil {
 		n.takeUse(held)
 	}
@@ -238,8 +233,8 @@ func (es *entries) storeAbsenceLocked(u *upstream, key registry.Key, held *entry
 		n.raise(registry.ModeSoft)
 		return out
 	}
-	n.noteUnpublished(held, &r, held != nil && held.absent())
-	if held != nil && held.absent() {
+	n.noteUnannounced(held, &r, held.absent())
+	if held.absent() {
 		n.index = held.index
 	} else {
 		n.index = es.clock.Next(0)
@@ -263,9 +258,9 @@ func (es *entries) storeFailureLocked(u *upstream, key registry.Key, held *entry
 	if held != nil {
 		n = held.clone()
 	} else {
-		n = &entry{doubts: &noDoubts, key: key, size: charge(key, nil)}
+		n = &entry{staleReasons: &noReasons, key: key, size: charge(key, nil)}
 	}
-	n.ownDoubts()
+	n.ownReasons()
 	n.searched = n.rec == nil && (n.searched || r.searched)
 	n.failure, n.failedAt, n.unsynced = r.err, r.received, false
 	n.fails++
@@ -273,4 +268,166 @@ func (es *entries) storeFailureLocked(u *upstream, key registry.Key, held *entry
 	es.replaceLocked(held, n)
 	out.entry, out.stored = n, true
 	return out
+}
+
+// compareRevisions compares a revision that came with the one that is held. Each
+// source begins its own epoch when it notices a reset, and knows none when it
+// starts. So a lower epoch does not show that an answer is from before a reset,
+// and then only the registry's own order counts.
+func compareRevisions(came, held registry.Revision) (order int, ok bool) {
+	came.Epoch = max(came.Epoch, held.Epoch)
+	return came.Compare(held)
+}
+
+// compareHeldLocked compares n, which was just fetched, with held. It reports
+// whether n is older by the registry's own revision. If held was invalidated,
+// and n has the same content, it makes n provisional.
+func (es *entries) compareHeldLocked(u *upstream, n, held *entry, r *reply) (older bool) {
+	cmp, comparable := compareRevisions(n.rec.Revision, held.rec.Revision)
+	if r.copied && n.rec.Hash() != held.rec.Hash() && es.modeOfLocked(held) == registry.ModeNone {
+		cmp, comparable = n.rec.Revision.Compare(held.rec.Revision) // no change was announced, so the peer may have missed a reset
+	}
+	comparable = comparable && !u.reshaped(held)
+	if comparable && cmp < 0 {
+		if held.behindSince > 0 && r.received-held.behindSince >= u.policy.Empty.Grace {
+			return false // the registry has been behind for so long that it must have been reset: believe it
+		}
+		return true
+	}
+	if r.copied {
+		return false // the node that asked the registry has compared already
+	}
+	if u.can.Exact {
+		return false // most writes leave most responses below their prefixes as they are
+	}
+	invalidated := !r.ownChange && es.modeOfLocked(held) > registry.ModeNone
+	newer := comparable && cmp > 0
+	repeated := n.rec.Hash() == held.rec.Hash() && !held.learned && !newer
+	if repeated && (invalidated || held.provisional > 0) {
+		step := held.provisional
+		if invalidated {
+			step = 0
+		}
+		n.makeProvisional(u, step)
+	}
+	return false
+}
+
+// behindPause is the time between two fetches from a registry whose answers are
+// older than the entry that is held.
+const behindPause = time.Second
+
+// keepNewerLocked keeps held, although the registry gave an older answer. A
+// lagging server may have given it.
+func (es *entries) keepNewerLocked(held *entry, out outcome, now time.Duration) outcome {
+	n := held.unconfirmed()
+	if n.behindSince == 0 {
+		n.behindSince = max(now, 1)
+	}
+	n.nextTry = now + behindPause
+	es.replaceLocked(held, n)
+	out.entry, out.result, out.stored = n, "kept", true
+	return out
+}
+
+// mustConfirmLocked reports whether an empty or missing answer must be
+// repeated, as Policy.Empty says, before it replaces held.
+func (es *entries) mustConfirmLocked(u *upstream, held *entry, now time.Duration) bool {
+	if held.record() == nil || len(held.rec.Instances) == 0 || u.can.PushEmpty {
+		return false
+	}
+	// Whoever sent such an invalidation knew of a change, and the registry has
+	// answered since.
+	if held.deleted || es.modeOfLocked(held) >= registry.ModeVerify {
+		return false
+	}
+	facts := es.factsLocked(u, held, now)
+	facts.Failing = false // it has just answered
+	if !u.freshness.Evaluate(facts).Servable() || facts.Ended(facts.Age) {
+		return false
+	}
+	empty := u.policy.Empty
+	var emptyFor time.Duration
+	if held.empties > 0 {
+		emptyFor = now - held.emptySince
+	}
+	return held.empties+1 < empty.Confirm || emptyFor < empty.Grace
+}
+
+// keepLocked keeps held, although the registry gave an empty answer, and counts
+// that answer. asOf is the position before the answer was fetched.
+func (es *entries) keepLocked(u *upstream, held *entry, r reply, asOf registry.Position) outcome {
+	n := held.unconfirmed()
+	if !u.reshaped(held) {
+		n.asOf = max(held.asOf, asOf)
+		n.mark.Store(uint32(es.gens.WorstModeSince(held.key, held.rec.Tags, n.asOf)))
+	}
+	if n.empties == 0 {
+		n.emptySince = r.received
+	}
+	n.empties++
+	n.nextTry = r.received + u.policy.Empty.pause()
+	es.replaceLocked(held, n)
+	return outcome{entry: n, result: "kept", stored: true, fwdStatus: 200}
+}
+
+// A cache in between answers without one of its registries if that is down and it
+// holds nothing of it. What such an answer lacks is not gone.
+var errPartial = errors.New("a cache in between has only a partial answer, because one of its registries is down")
+
+// outranksPartialLocked reports whether held is a whole record that may still be
+// served, and differs from that of a partial reply.
+func (es *entries) outranksPartialLocked(u *upstream, held *entry, r *reply) bool {
+	if !held.whole() || held.rec.Hash() == r.hash || u.reshaped(held) {
+		return false
+	}
+	return es.survivesOutageLocked(u, held, r.received)
+}
+
+// keepWholeLocked keeps held as after a failed fetch. It loses its watch, whose
+// signs of life confirm only the partial answer.
+func (es *entries) keepWholeLocked(u *upstream, held *entry, r *reply) outcome {
+	n := held.unconfirmed()
+	n.calledStale = true
+	n.failure, n.fails, n.failedAt = &registry.UpstreamError{Registry: u.Name, Err: errPartial}, held.fails+1, r.received
+	n.nextTry = r.received + backoff(u.policy.Recheck, n.fails)
+	u.noteAge(n, r)
+	es.replaceLocked(held, n)
+	return outcome{entry: n, err: n.failure, result: "failed", stored: true}
+}
+
+// passes reports whether this node must not keep a record.
+func (u *upstream) passes(rec *registry.Record) bool {
+	return rec.Wishes.NoStore && u.Overrides.TTL == nil
+}
+
+// passLocked handles n, an answer that must not be stored. What was known of the
+// name before is outdated by it, here, on disk and on the other nodes. An entry
+// without a record stays, so that followers hear of further changes.
+func (es *entries) passLocked(u *upstream, held, n *entry, r *reply) {
+	n.flags.Or(passing)
+	had := held.record() != nil
+	if r.copied || had && held.confirmedAt() > n.confirmed {
+		return
+	}
+	left := &entry{key: n.key, index: n.index, asOf: n.asOf, size: charge(n.key, nil), windows: n.windows, confirmed: n.confirmed, by: n.by,
+		staleReasons: &staleReasons{failure: errNotStored, passed: &passed{hash: n.rec.Hash()}, searched: had || r.searched}}
+	left.takeUse(n)
+	if r.unchanged {
+		left.passed.have, left.size = n.rec.WithIndex(n.index), n.size
+		left.passed.have.Wishes.NoStore = false // the next answer says whether that still holds
+	}
+	if had && !u.reshaped(held) && es.modeOfLocked(held) < registry.ModeHard {
+		left.asOf = es.tell(n.key, n.rec.Tags, n.asOf, registry.ModeHard)
+	}
+	if had && es.disk != nil {
+		es.disk.outdateLocked(n.key, held.rec, n.index)
+	}
+	es.mem.putLocked(held, left)
+	if held != nil && held.index != n.index {
+		es.subs.Notify(n.key)
+	}
+	if had {
+		es.notices.changed(n.key, 0)
+	}
 }

@@ -29,35 +29,6 @@ var (
 	byDisk        = provenance{means: "disk"}
 )
 
-func (r *reply) provenance() *provenance {
-	switch {
-	case r.copied:
-		return &provenance{means: "peer", peer: r.from}
-	case r.learned:
-		return &byFeed
-	case r.watch != nil:
-		return &byWatch
-	case r.evidence.Relayed:
-		return &byRelay
-	case r.age > 0:
-		return &byAdapterCopy
-	case r.unchanged:
-		return &byNotModified
-	}
-	return &byFetch
-}
-
-// confirmedBy returns the provenance of what confirmedAt returns.
-func (e *entry) confirmedBy() *provenance {
-	switch {
-	case e.disk || e.by == nil:
-		return &byDisk
-	case e.confirmedAt() > e.confirmed:
-		return &byWatch
-	}
-	return e.by
-}
-
 // Explain says what this node holds of the name in q, for each registry that a
 // lookup asks, up to the one named last. It asks no registry. It tells nothing of
 // registries from which the caller may not read the name.

@@ -3,9 +3,17 @@ package cache
 import (
 	"context"
 	"errors"
+	"fmt"
+	"net/netip"
+	"runtime/debug"
+	"strings"
+	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/breaker"
 	"github.com/edgecache/edgecache/cache/internal/freshness"
+	"github.com/edgecache/edgecache/cache/internal/ratelimit"
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/base/workers"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -25,6 +33,60 @@ type fills struct {
 }
 
 var errClosed = errors.New("the cache or this registry is closed")
+
+// A flight is one fetch of one key. All callers that want the key share it
+// until it ends. After an invalidation voids the flight, later callers start
+// another one.
+type flight struct {
+	up      *upstream
+	key     registry.Key
+	asOf    registry.Position // the position when the flight started
+	started time.Duration     // cache time when it started
+	done    chan struct{}     // closed after the result was stored
+	cancel  context.CancelFunc
+	ticket  ratelimit.Ticket // its place in the queue for calls
+	until   atomic.Int64     // the cache time until which somebody wants the result; written under the order lock
+	since   atomic.Int64     // the cache time from which somebody wants the registry's state; 0: any will do; written under the order lock
+
+	alone     bool        // no other node can fetch the key for this one, see upstream.shareable
+	insists   bool        // the open breaker does not hold up its call
+	forPeer   bool        // the flight must not ask another node
+	delegated atomic.Bool // it asks another node after all, see askFailoverOwner
+
+	// The order lock protects the fields below until done is closed.
+	disk    diskAnswer
+	direct  bool // the flight asks the registry itself, and not the node that owns the key
+	waiters int
+	voided  bool // an invalidation came, and nobody may join any more
+	out     outcome
+}
+
+// An outcome is the result of a flight, or of storing a reply.
+type outcome struct {
+	entry     *entry // what is known now; nil: nothing that may be served
+	err       *registry.UpstreamError
+	result    string // as in registry.ReportItem
+	retries   int
+	stored    bool // the fetch changed the entry in memory
+	copied    bool // a peer gave the answer
+	current   bool // the answer was fresh when it was given, so those who waited get it however short its windows are
+	fwdStatus int
+}
+
+// wanted tells join which flight a caller needs.
+type wanted struct {
+	disk      diskAnswer    // what the caller knows of the disk
+	notBefore time.Duration // the flight must not have started before this cache time
+	direct    bool          // the flight must ask the registry itself
+	private   bool          // the context has the credential of a personal name
+	insists   bool          // see flight
+	seen      *entry        // the entry that the caller saw in memory: a fresh one that replaced it is enough; mustFetch: none is
+	client    netip.Addr    // who asks; the zero Addr: the node itself
+	until     time.Duration // the cache time until which the caller wants the result; 0: as long as calls may take
+}
+
+// mustFetch, as wanted.seen, demands a fetch whatever entry memory holds.
+var mustFetch = new(entry)
 
 // fetchNow joins a flight that did not begin before w.notBefore, or starts one,
 // and waits for it until the given cache time. If the flight takes longer,
@@ -64,6 +126,115 @@ func (fs *fills) fetchSoon(u *upstream, name string, seen *entry) {
 	fs.leave(f)
 }
 
+// join returns the flight that fetches a key, and starts it if there is none.
+// If the flight does not fit w, ok is false: the caller waits for its end, and
+// joins again. The caller must call leave in each case.
+func (fs *fills) join(ctx context.Context, u *upstream, name string, w wanted) (f *flight, collapsed, ok bool) {
+	key := registry.Key{Registry: u.Name, Name: name}
+	if w.until == 0 {
+		w.until = fs.now() + u.fillBudget()
+	}
+	fs.order.Lock()
+	defer fs.order.Unlock()
+	if f := fs.flights[key]; f != nil {
+		f.waiters++
+		f.until.Store(max(f.until.Load(), int64(w.until)))
+		if since := f.since.Load(); w.notBefore != 0 && (since == 0 || int64(w.notBefore) > since) {
+			f.since.Store(int64(w.notBefore))
+		}
+		f.up.limiter.Join(&f.ticket, w.client)
+		return f, true, f.started >= w.notBefore && (f.direct || w.notBefore == 0)
+	}
+	held := fs.mem.peek(key)
+	renewed := held != nil && held != w.seen && fs.freshLocked(u, held)
+	if renewed && w.seen != mustFetch && w.notBefore == 0 {
+		f = &flight{up: u, key: held.key, done: make(chan struct{}), waiters: 1, direct: true, cancel: func() {}, out: outcome{entry: held}}
+		close(f.done) // another flight ended after the caller had looked, so the registry is not asked twice
+		return f, true, true
+	}
+	key.Name = strings.Clone(name)
+	f = &flight{up: u, key: key, asOf: fs.gens.Position(), started: fs.now(), done: make(chan struct{}), waiters: 1, disk: w.disk}
+	current := fs.ups.Load().byName[u.Name]
+	if err := fs.refusesLocked(current, name, w); err != nil {
+		f.out.err = &registry.UpstreamError{Registry: u.Name, Err: err, Harmless: true}
+		close(f.done)
+		f.cancel = func() {}
+		return f, false, true
+	}
+	u, f.up = current, current // the caller may have found u before a reload
+	f.forPeer, f.insists, f.alone = w.direct, w.insists, !u.shareable(name, held)
+	wantsDirect := w.direct || w.notBefore > 0 && u.reaches()
+	f.direct = wantsDirect || f.alone || !fs.peers.asksOwner(u, name)
+	u.calls.Add(1)
+	h := fs.holdingLocked(f)
+	f.ticket = ratelimit.TicketFor(w.client)
+	f.until.Store(int64(w.until))
+	f.since.Store(int64(w.notBefore))
+	flying, cancel := context.WithCancel(context.WithoutCancel(ctx)) // the flight outlives its first caller, and each of its steps has its own time limit
+	unhook := context.AfterFunc(fs.ctx, cancel)
+	f.cancel = cancel
+	fs.flights[key] = f
+	fs.workers.Go(func() {
+		defer func() { unhook(); cancel(); u.calls.Done() }()
+		fs.runFlight(flying, f, h)
+	})
+	return f, false, true
+}
+
+var errPersonal = errors.New("only a client with the credential can fetch this, and only from the origin")
+
+// refusesLocked returns why no flight may begin, or nil. u is nil if the registry is gone.
+func (fs *fills) refusesLocked(u *upstream, name string, w wanted) error {
+	switch {
+	case fs.closed || u == nil || u.merges():
+		return errClosed
+	case u.personal(name) && (!w.private || u.heir != nil):
+		return errPersonal
+	}
+	return nil
+}
+
+// freshLocked reports whether an entry is fresh, and no further fetch is planned for it.
+func (fs *fills) freshLocked(u *upstream, e *entry) bool {
+	return e.staleReasons == &noReasons && fs.evaluateLocked(u, e, fs.now()).State == freshness.Fresh
+}
+
+// await waits for a flight until the given cache time, and reports whether the
+// flight ended.
+func (fs *fills) await(ctx context.Context, f *flight, until time.Duration) bool {
+	select {
+	case <-f.done:
+		return true
+	default:
+	}
+	left := until - fs.now()
+	if left <= 0 {
+		return false
+	}
+	timer := time.NewTimer(left)
+	defer timer.Stop()
+	select {
+	case <-f.done:
+		return true
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+	return false
+}
+
+// leave must be called once for each call of join. When the last caller leaves
+// a voided flight, leave cancels it, because nobody will use its result. Other
+// flights go on.
+func (fs *fills) leave(f *flight) {
+	fs.order.Lock()
+	f.waiters--
+	abandoned := f.voided && f.waiters == 0
+	fs.order.Unlock()
+	if abandoned {
+		f.cancel()
+	}
+}
+
 // runFlight fetches a key, stores the result and ends the flight. If memory
 // knows nothing of the key, it asks the disk first, since the registry may only
 // have to confirm the record from there.
@@ -90,38 +261,6 @@ func (fs *fills) runFlight(ctx context.Context, f *flight, h holding) {
 		end(nil)
 	}
 	close(f.done)
-}
-
-// askRegistry returns the reply of the registry or of a peer, and its position.
-func (fs *fills) askRegistry(ctx context.Context, f *flight, h holding) (reply, registry.Position) {
-	if h.invalidated > registry.ModeNone {
-		ctx = fs.readThrough(ctx, f.up, time.Duration(f.since.Load()))
-	}
-	if f.up.can.Exact && !h.known && fs.opts.Cluster != nil {
-		defer fs.borrowIfSlow(f)()
-	}
-	r, asOf, copied := fs.askOwnerOrSource(ctx, f, h)
-	if r.err != nil {
-		if other, known, ok := fs.askDeputy(ctx, f, h, r.err); ok {
-			r, asOf, copied = other, known, true
-		}
-	}
-	if copied {
-		f.up.flaws.forget(f.key.Name) // the owner reports the flaws of this name
-	}
-	askedPeers := !f.direct
-	if r.err != nil && !h.known && !isLate(r.err) {
-		askedPeers = fs.opts.Cluster != nil
-		if copy, known, ok := fs.peers.askAny(ctx, f); ok {
-			r, asOf = copy, known
-		}
-	}
-	if askedPeers && r.err != nil && r.err.Harmless && !isLate(r.err) && ctx.Err() == nil {
-		inVain := *r.err // so that the back-off applies, and not each lookup asks the peers again
-		inVain.Harmless = false
-		r.err, r.received = &inVain, fs.now()
-	}
-	return r, asOf
 }
 
 // A holding is what memory held of a key before it was fetched.
@@ -151,6 +290,364 @@ func (fs *fills) holdingLocked(f *flight) (h holding) {
 	return h
 }
 
+// askRegistry returns the reply of the registry or of a peer, and its position.
+func (fs *fills) askRegistry(ctx context.Context, f *flight, h holding) (reply, registry.Position) {
+	if h.invalidated > registry.ModeNone {
+		ctx = fs.readThrough(ctx, f.up, time.Duration(f.since.Load()))
+	}
+	if f.up.can.Exact && !h.known && fs.opts.Cluster != nil {
+		defer fs.borrowIfSlow(f)()
+	}
+	r, asOf, copied := fs.askOwnerOrSource(ctx, f, h)
+	if r.err != nil {
+		if other, known, ok := fs.askFailoverOwner(ctx, f, h, r.err); ok {
+			r, asOf, copied = other, known, true
+		}
+	}
+	if copied {
+		f.up.flaws.forget(f.key.Name) // the owner reports the flaws of this name
+	}
+	askedPeers := !f.direct
+	if r.err != nil && !h.known && !isLate(r.err) {
+		askedPeers = fs.opts.Cluster != nil
+		if copy, known, ok := fs.peers.askAny(ctx, f); ok {
+			r, asOf = copy, known
+		}
+	}
+	notCalled := r.err != nil && r.err.Harmless && !isLate(r.err)
+	if askedPeers && notCalled && ctx.Err() == nil {
+		inVain := *r.err // so that the back-off applies, and not each lookup asks the peers again
+		inVain.Harmless = false
+		r.err, r.received = &inVain, fs.now()
+	}
+	return r, asOf
+}
+
+// askOwnerOrSource asks the owner of the flight's key, and the registry if the
+// owner gives no copy. copied says that the reply is the owner's.
+//
+// An owner may hang, so the registry is also asked when half of the callers'
+// time is over. The owner's answer still counts if it comes first, because it
+// may be the registry that is slow.
+func (fs *fills) askOwnerOrSource(ctx context.Context, f *flight, h holding) (r reply, asOf registry.Position, copied bool) {
+	if f.direct {
+		r, asOf = fs.askSource(ctx, f, h.have)
+		return r, asOf, false
+	}
+	if why := f.up.lost.Load(); why != nil && fs.peers.ownerReaches(f.up, f.key.Name) {
+		return fs.askOwnerOnly(ctx, f, h, *why)
+	}
+	ofOwner, leaveOwner := context.WithCancel(ctx)
+	defer leaveOwner()
+	ofSource, leaveSource := context.WithCancel(ctx)
+	defer leaveSource()
+	var own reply
+	var ownAsOf registry.Position
+	done := make(chan struct{})
+	hedge := time.AfterFunc((time.Duration(f.until.Load())-fs.now())/2, func() {
+		defer close(done)
+		if own, ownAsOf = fs.askSource(ofSource, f, h.have); own.err == nil {
+			leaveOwner()
+		}
+	})
+	r, asOf, copied = fs.peers.askOwner(ofOwner, f, h)
+	switch hedged := !hedge.Stop(); {
+	case hedged:
+		if copied {
+			leaveSource()
+		}
+		<-done
+	case !copied:
+		own, ownAsOf = fs.askSource(ctx, f, h.have) // if ctx has just ended ofOwner, it may not have ended ofSource yet
+	}
+	if copied {
+		return r, asOf, true
+	}
+	return own, ownAsOf, false
+}
+
+// askOwnerOnly fetches from a registry that this node has lost. A call of its own
+// would hang, and hold up the lookups that share the flight.
+func (fs *fills) askOwnerOnly(ctx context.Context, f *flight, h holding, why string) (r reply, asOf registry.Position, copied bool) {
+	if r, asOf, copied = fs.peers.askOwner(ctx, f, h); copied {
+		return r, asOf, true
+	}
+	err := fmt.Errorf("not asked, and the node that owns the name has no answer: %s", why)
+	return reply{asked: fs.now(), err: &registry.UpstreamError{Registry: f.up.Name, Err: err, Harmless: true}}, f.asOf, false
+}
+
+// askFailoverOwner asks another node after this one could not reach the registry. It
+// takes some seconds until the registry counts as lost and that node owns the
+// name, and clients are not to notice these. If another node owns the name already,
+// it may only have been slow, and is asked again. Where each name has its own server,
+// the other node may reach the one that this node does not.
+func (fs *fills) askFailoverOwner(ctx context.Context, f *flight, h holding, failed *registry.UpstreamError) (r reply, asOf registry.Position, ok bool) {
+	u := f.up
+	onlyHere := f.alone || u.can.Local || u.Private
+	refused := breaker.IsNameError(failed) && !noAnswer(failed)
+	reached := refused || u.can.Exact && failed.NameOnly
+	if f.forPeer || onlyHere || reached {
+		return r, 0, false
+	}
+	if isLate(failed) || ctx.Err() != nil {
+		return r, 0, false
+	}
+	if _, ok := fs.peers.table().Registry(u.Name).Deputy(fs.peers.ownedKey(u, f.key.Name).Name); !ok || !fs.opts.Cluster.Synced() {
+		return r, 0, false
+	}
+	f.delegated.Store(true)
+	ofOwner, cancel := context.WithTimeout(ctx, u.Timeout)
+	defer cancel()
+	if r, asOf, ok = fs.peers.askOwner(ofOwner, f, h); ok || h.invalidated < registry.ModeHard {
+		return r, asOf, ok
+	}
+	// What is held must not be served, so a stale copy is better than an error.
+	r, asOf, ok = fs.peers.askAny(ctx, f)
+	fs.order.Lock()
+	defer fs.order.Unlock()
+	return r, asOf, ok && fs.gens.WorstModeSince(f.key, tagsOf(r.rec), asOf) < registry.ModeHard
+}
+
+// borrowIfSlow has a peer's copy stored by the end of copyTimeout, unless the flight ends first.
+// Other flights ask for one when they have failed, but a mirror's origin may hang for as long as
+// its clients wait.
+func (fs *fills) borrowIfSlow(f *flight) (stop func() bool) {
+	return time.AfterFunc(f.started+copyTimeout-anyCopyWithin-fs.now(), func() { fs.spawn(func() { fs.borrow(f) }) }).Stop
+}
+
+func (fs *fills) borrow(f *flight) {
+	r, asOf, ok := fs.peers.askAny(fs.ctx, f)
+	if !ok || r.rec == nil || isMarker(r.rec) {
+		return
+	}
+	asOf = min(asOf, f.asOf) // so that the origin's answer replaces the copy
+	r.evidence.Stale = false // its age tells that, and the mark would count as a failure of the origin
+	fs.order.Lock()
+	defer fs.order.Unlock()
+	held := fs.mem.peek(f.key)
+	// A copy that a write has outdated is not for an origin that is only slow.
+	outdated := max(r.mode, fs.gens.WorstModeSince(f.key, r.rec.Tags, asOf)) > registry.ModeNone
+	flying := fs.flights[f.key] == f && !fs.retiredLocked(f.up)
+	if flying && !outdated && !held.known() {
+		fs.entries.storeLocked(f.up, f.key, held, r, nil, asOf)
+	}
+}
+
+// askSource asks the registry, and returns the position of its answer. If the
+// answer is from a copy that is older than an invalidation, than a caller
+// accepts, or than its TTL, the source is asked once more, for a newer one.
+func (fs *fills) askSource(ctx context.Context, f *flight, have *registry.Record) (reply, registry.Position) {
+	r := fs.askWithRetries(ctx, f, have)
+	if r.err != nil {
+		return r, f.asOf
+	}
+	if !r.aged() {
+		return r, fs.place(f.up, &r, f.asOf)
+	}
+	v := fs.assess(f, &r, have)
+	relayHasTried := r.evidence.Relayed && (r.evidence.Stale || registry.IsReadThrough(ctx))
+	if v.again && !relayHasTried {
+		latest := fs.askWithRetries(fs.readThrough(ctx, f.up, v.since), f, have)
+		switch {
+		case latest.err == nil && !latest.aged():
+			return latest, fs.place(f.up, &latest, f.asOf)
+		case latest.err == nil:
+			r, v = latest, fs.assess(f, &latest, have)
+		case v.useless != nil:
+			return latest, f.asOf
+		}
+	}
+	if v.useless != nil {
+		return reply{asked: r.asked, received: r.received, retries: r.retries,
+			err: &registry.UpstreamError{Registry: f.up.Name, Err: v.useless}}, f.asOf
+	}
+	return r, v.asOf
+}
+
+// An assessment says what an answer is good for that was old when it came.
+type assessment struct {
+	asOf    registry.Position
+	again   bool          // a newer answer is wanted
+	since   time.Duration // that is one from after this cache time, and after the newest invalidation
+	useless error         // why the answer may not be served at all
+}
+
+func (fs *fills) assess(f *flight, r *reply, have *registry.Record) (v assessment) {
+	u, rec := f.up, r.rec
+	if r.unchanged {
+		rec = have
+	}
+	var mode registry.Mode
+	fs.order.Lock()
+	v.asOf, mode = fs.asOfLocked(u, f.key, tagsOf(rec), r, f.asOf)
+	held := fs.mem.peek(f.key)
+	confirmedSince := repeats(rec, held) && fs.modeOfLocked(held) == registry.ModeNone
+	if mode > registry.ModeNone && r.evidence.Relayed && confirmedSince {
+		v.asOf, mode = f.asOf, registry.ModeNone // the registry has said the same since the invalidation
+	}
+	fs.order.Unlock()
+	age := r.received - r.confirmedAt()
+	v.since = time.Duration(f.since.Load())
+	v.again = mode > registry.ModeNone || v.since != 0 && v.since > r.confirmedAt()
+	w := u.watchOf(f.key.Name)
+	live := w != nil && w.confirmsReply(r) && w.live(r.received)
+	windows := u.freshness.Windows(u.basisOfReply(f.key.Name, r, rec))
+	facts := freshness.Facts{Windows: windows, Age: age, Watched: live, Failing: true}
+	if live {
+		facts.Age = min(age, r.received-w.lastHeard())
+	}
+	tooOld := !u.freshness.AllowsRelayed(facts.Age)
+	if rec != nil {
+		tooOld = !u.freshness.Evaluate(&facts).Servable()
+	}
+	unproven := rec == nil && !u.proves(r, age, windows.Fresh)
+	outlived := !live && age > windows.Fresh && !u.can.Replica // a replica keeps itself as young as it can
+	if outlived || tooOld || unproven {
+		v.again, v.since = true, max(v.since, r.received-windows.Fresh/2)
+	}
+	switch {
+	case mode == registry.ModeHard:
+		v.useless = errors.New("its answer is from before a hard invalidation")
+	case unproven:
+		v.useless = errUnproven
+	case tooOld:
+		v.useless = fmt.Errorf("its answer is %s old, which is more than stale_if_error allows", age.Round(time.Second))
+	case r.undoes(held, rec):
+		v.again, v.useless = true, errors.New("a cache in between answers with an older state than the one that is held")
+	}
+	return v
+}
+
+// errUnproven takes the place of an absence that rests on something stale. A
+// parent node leaves out of its lists what it cannot get, and a copy lacks what
+// was added during an outage.
+var errUnproven = errors.New("the name is missing from an old copy, or from a stale or partial answer of a cache in between, so it may exist")
+
+// proves reports whether an absence of this age and TTL counts. The copy of a
+// replica proves one for as long as a list of names would, also after a restart.
+func (u *upstream) proves(r *reply, age, ttl time.Duration) bool {
+	if !u.can.Replica || r.evidence.Stale && r.evidence.Relayed {
+		return !r.evidence.Stale
+	}
+	return age <= max(2*u.can.Interval, listInterval, ttl)
+}
+
+// readThrough returns a context for a call that needs what the registry has
+// since its newest invalidation, and since the given cache time.
+func (c *core) readThrough(ctx context.Context, u *upstream, since time.Duration) context.Context {
+	c.order.Lock()
+	since = max(since, u.invalidations.newest())
+	c.order.Unlock()
+	return registry.ReadThroughSince(ctx, time.Now().Add(since-c.now()))
+}
+
+// askWithRetries asks the registry, and repeats the call after a transient
+// failure.
+func (fs *fills) askWithRetries(ctx context.Context, f *flight, have *registry.Record) reply {
+	u := f.up
+	for try := 0; ; try++ {
+		r := fs.askOnce(ctx, f, have)
+		r.retries = try
+		final := r.err == nil || !transient(r.err)
+		if final || try == u.Retries || ctx.Err() != nil {
+			return r
+		}
+		if retry.Sleep(ctx, jittered(retryPause<<try)) != nil {
+			return r
+		}
+	}
+}
+
+const retryPause = 50 * time.Millisecond
+
+// transient reports whether a call that failed may succeed when it is repeated
+// at once.
+func transient(err *registry.UpstreamError) bool {
+	if err.Harmless || err.RetryAfter > 0 {
+		return false
+	}
+	return err.Status < 400 || err.Status == 408 || err.Status >= 500
+}
+
+// askOnce makes one call to the registry, if the breaker allows it.
+func (fs *fills) askOnce(ctx context.Context, f *flight, have *registry.Record) reply {
+	u, name := f.up, f.key.Name
+	r := reply{asked: fs.now()}
+	if r.err = fs.awaitCall(ctx, u, &f.ticket, f.insists, func() time.Duration { return time.Duration(f.until.Load()) - fs.now() }); r.err != nil {
+		return r
+	}
+	call, cancel := context.WithTimeout(ctx, u.Timeout) // Timeout counts from here, not from the wait for the turn
+	defer cancel()
+	call, spared := registry.Sparing(u.pacing(call, &f.ticket))
+	call, meter := registry.MeterAge(call)
+	r.asked = fs.now()
+	rec, err := callSource(fs.core, u, func() (*registry.Record, error) {
+		return u.Source.Lookup(call, u.upstreamName(name), have)
+	})
+	if err == nil && rec != nil {
+		err = u.check(rec)
+	}
+	switch {
+	case err == nil && rec != nil:
+		r.rec = rec
+	case errors.Is(err, registry.ErrNotModified) && have != nil:
+		r.unchanged = true
+		if said, ok := errors.AsType[*registry.NotModified](err); ok {
+			r.wishes = &said.Wishes
+		}
+	case errors.Is(err, registry.ErrNotFound):
+		r.absent, r.deliberate = true, errors.Is(err, registry.ErrDeleted)
+	default:
+		r.err = u.failure(call, err)
+	}
+	r.received = fs.now()
+	r.setAge(meter.Read(), r.received)
+	if spared() {
+		u.limiter.Refund()
+	}
+	u.breaker.Done(r.received, name, r.err)
+	if u.can.Exact { // a URL may hold a secret, and one that fails is no flaw of the origin's data
+		u.noteStatus(&r)
+	} else {
+		u.flaws.noteReply(name, &r, r.err != nil && !fs.peers.owns(u, name))
+	}
+	fs.stats.countFill(&r)
+	return r
+}
+
+// awaitCall waits for the next turn at the registry's rate, and then asks the
+// breaker. If the breaker is open, it does not wait at all, unless the caller
+// insists. It returns nil if the call may be made, and then the caller must report
+// the result to breaker.Done. An error that it returns is no failure of the registry.
+func (fs *fills) awaitCall(ctx context.Context, u *upstream, t *ratelimit.Ticket, insists bool, timeout func() time.Duration) *registry.UpstreamError {
+	if in := u.breaker.RetryIn(fs.now()); in > time.Millisecond && !insists {
+		return u.notAsked(in)
+	}
+	in, ok := u.limiter.Wait(ctx, t, timeout)
+	if err := ctx.Err(); err != nil { // nobody waits any more
+		return &registry.UpstreamError{Registry: u.Name, Err: err, Harmless: true}
+	}
+	if !ok {
+		fs.stats.late.Add(1)
+		return u.calledLate(in)
+	}
+	if ok, in := u.breaker.Allow(fs.now()); !ok && !insists {
+		return u.notAsked(in)
+	}
+	return nil
+}
+
+// callSource calls an adapter. If the adapter panics, only this call fails.
+func callSource[T any](c *core, u *upstream, call func() (T, error)) (out T, err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("the adapter panicked: %v", p)
+			c.opts.Logger.Error("adapter panicked", "registry", u.Name, "panic", p, "stack", string(debug.Stack()))
+		}
+	}()
+	return call()
+}
+
 // storeReply stores the result of a flight and takes the flight off the table,
 // both under one hold of the order lock. So the next caller either joins this
 // flight or finds its result.
@@ -168,7 +665,7 @@ func (fs *fills) storeReply(f *flight, r reply, have *registry.Record, asOf regi
 	}
 	held := fs.mem.peek(f.key)
 	f.out = fs.entries.storeLocked(u, f.key, held, r, have, asOf)
-	if fs.disk != nil && (held == nil || held.rec == nil) && f.disk != diskNothing {
+	if fs.disk != nil && held.record() == nil && f.disk != diskNothing {
 		fs.disk.outdateUnheldLocked(u, held, &r, have, f.out)
 	}
 	f.out.retries, f.out.copied = r.retries, r.copied
@@ -177,39 +674,39 @@ func (fs *fills) storeReply(f *flight, r reply, have *registry.Record, asOf regi
 	fs.announce(u, f.key, held, f.out)
 }
 
-// await waits for a flight until the given cache time, and reports whether the
-// flight ended.
-func (fs *fills) await(ctx context.Context, f *flight, until time.Duration) bool {
-	select {
-	case <-f.done:
-		return true
-	default:
-	}
-	left := until - fs.now()
-	if left <= 0 {
-		return false
-	}
-	timer := time.NewTimer(left)
-	defer timer.Stop()
-	select {
-	case <-f.done:
-		return true
-	case <-timer.C:
-	case <-ctx.Done():
-	}
-	return false
+// noteChangeLocked takes a position for a change of a key, and has the other
+// nodes told of the change. It also voids the flight of the key, which may have
+// read the old content.
+func (fs *fills) noteChangeLocked(key registry.Key, seen registry.Revision) registry.Position {
+	position := fs.gens.Next()
+	fs.gens.RaiseKey(key, registry.ModeSoft, position)
+	fs.voidLocked(key)
+	fs.peers.queueChangeLocked(key, position, seen)
+	return position
 }
 
-// fillBudget bounds the time of one flight's calls to the registry and the
-// pauses between them. It does not include the wait for a turn at the
-// registry's rate.
-func (u *upstream) fillBudget() time.Duration {
-	return time.Duration(u.Retries+1) * (u.Timeout + retryPause<<u.Retries)
+// voidLocked takes the flight of a key off the table, so that later callers
+// start another.
+func (fs *fills) voidLocked(key registry.Key) {
+	if f := fs.flights[key]; f != nil {
+		fs.voidFlightLocked(key, f)
+	}
 }
 
-func tagsOf(rec *registry.Record) []string {
-	if rec == nil {
-		return nil
+// voidWhereLocked does so for all keys for which covered returns true.
+func (fs *fills) voidWhereLocked(covered func(key registry.Key) bool) {
+	for key, f := range fs.flights {
+		if covered(key) {
+			fs.voidFlightLocked(key, f)
+		}
 	}
-	return rec.Tags
+}
+
+func (fs *fills) voidFlightLocked(key registry.Key, f *flight) {
+	f.voided = true
+	delete(fs.flights, key)
+	fs.stats.voided.Add(1)
+	if f.waiters == 0 {
+		f.cancel()
+	}
 }

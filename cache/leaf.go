@@ -160,7 +160,7 @@ func (fs *fills) holdsNewer(u *upstream, key registry.Key, r *reply) bool {
 	fs.order.Lock()
 	defer fs.order.Unlock()
 	held := fs.mem.peek(key)
-	return held != nil && held.known() && fs.entries.outranksParentLocked(u, held, r)
+	return held.known() && fs.entries.outranksParentLocked(u, held, r)
 }
 
 func (c *core) isVoided(f *flight) bool {

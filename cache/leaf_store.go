@@ -18,7 +18,7 @@ var (
 
 // storeFromParentLocked stores a reply of the parent that is no failure.
 func (es *entries) storeFromParentLocked(u *upstream, key registry.Key, held *entry, r reply, asOf registry.Position) outcome {
-	a, known := r.parent, held != nil && held.known()
+	a, known := r.parent, held.known()
 	if known && held.arrival().Connection == a.Connection && held.arrival().Order > a.Order {
 		return outcome{entry: held, result: "unchanged", fwdStatus: 200, current: u.can.Exact} // a push has overtaken it
 	}
@@ -26,7 +26,8 @@ func (es *entries) storeFromParentLocked(u *upstream, key registry.Key, held *en
 	if mode == registry.ModeNone {
 		asOf = es.gens.Position()
 	}
-	behind := max(mode, r.mode) == registry.ModeHard || fetchTooOld(held, asOf) || known && es.outranksParentLocked(u, held, &r)
+	outranked := known && es.outranksParentLocked(u, held, &r)
+	behind := outranked || max(mode, r.mode) == registry.ModeHard || fetchTooOld(held, asOf)
 	switch {
 	case behind && !r.awaited:
 		return outcome{result: "failed"}
@@ -51,14 +52,6 @@ func (es *entries) storeFromParentLocked(u *upstream, key registry.Key, held *en
 	return out
 }
 
-// arrival says how the entry came from a parent. It is zero if it came from the disk.
-func (e *entry) arrival() ask.Arrival {
-	if e.by == nil {
-		return ask.Arrival{}
-	}
-	return e.by.arrival
-}
-
 // outranksParentLocked reports whether held is newer than a reply with other content. That
 // happens after a restart, and after a change to a parent that has kept an older answer.
 func (es *entries) outranksParentLocked(u *upstream, held *entry, r *reply) bool {
@@ -78,7 +71,7 @@ func (es *entries) outranksParentLocked(u *upstream, held *entry, r *reply) bool
 // no TTL.
 func (es *entries) entryOfParentLocked(u *upstream, key registry.Key, held *entry, r *reply, asOf registry.Position) (*entry, outcome) {
 	a := r.parent
-	n := &entry{doubts: &noDoubts, key: key, asOf: asOf, confirmed: r.confirmedAt(), by: &provenance{means: "peer", peer: a.From, arrival: a.Arrival, carried: a.Carried},
+	n := &entry{staleReasons: &noReasons, key: key, asOf: asOf, confirmed: r.confirmedAt(), by: &provenance{means: "peer", peer: a.From, arrival: a.Arrival, carried: a.Carried},
 		relay: &freshness.Relay{Windows: freshness.Windows(a.Windows), Parent: true}}
 	out := outcome{entry: n, result: "changed", fwdStatus: 200, current: true}
 	switch {
@@ -87,7 +80,7 @@ func (es *entries) entryOfParentLocked(u *upstream, key registry.Key, held *entr
 		if n.index = n.rec.Index; held != nil && held.index == n.index {
 			out.result = "unchanged"
 		}
-	case held != nil && held.absent():
+	case held.absent():
 		n.index, out.result, out.fwdStatus = held.index, "absent", 404
 	default:
 		n.index, out.result, out.fwdStatus = es.clock.Next(0), "absent", 404
@@ -100,40 +93,10 @@ func (es *entries) entryOfParentLocked(u *upstream, key registry.Key, held *entr
 		n.takeUse(held)
 	}
 	if a.Stale || a.Partial {
-		n.ownDoubts()
+		n.ownReasons()
 		n.calledStale, n.unsynced, n.partial = a.Stale, a.Unsynced, a.Partial
 	}
 	return n, out
-}
-
-// pace decides when the parent is asked again for an entry that is not fresh, or soon will not
-// be. At once it would only give the same answer. Nobody else may see e yet.
-func (e *entry) pace(u *upstream, held *entry, r *reply) {
-	a := r.parent
-	switch stale := a.Stale || e.mode() > registry.ModeNone; {
-	case u.can.Exact: // only lookups ask, and the parent has its own back-off
-	case stale && (r.awaited || a.RetryIn > 0 || a.Mode == registry.ModeNone && a.Stale && held != nil && held.calledStale):
-		e.ownDoubts()
-		if e.fails = 1; held != nil {
-			e.fails += held.fails
-		}
-		e.failedAt, e.nextTry = r.received, r.received+max(min(a.RetryIn, u.policy.Recheck.Max), u.policy.Recheck.Min)
-		if e.rec != nil { // an absence with a failure would be no absence
-			e.failure = &registry.UpstreamError{Registry: u.Name, Err: errParentStale}
-		}
-		if !a.Unsynced { // that is no fault of the registry, and the lease tells of it
-			u.old.relayed.Store(true)
-			u.old.until.Store(int64(e.nextTry + u.policy.Recheck.Min))
-		}
-	case stale:
-		e.ownDoubts()
-		e.nextTry = r.received + leastPause
-	case u.renewAt(e) <= r.received+leastPause:
-		e.ownDoubts()
-		e.nextTry = max(e.confirmed+e.windows.Fresh, r.received+u.policy.Recheck.Min)
-	default:
-		u.old.until.Store(0)
-	}
 }
 
 // renewAt returns when a leaf asks for an entry again. That is later than its parent renews
@@ -151,7 +114,7 @@ func (u *upstream) renewAt(e *entry) time.Duration {
 // fetching it, or has a client that follows it.
 func (c *Cache) Pushed(a ask.Answer) {
 	u := c.ups.Load().byName[a.Registry]
-	if u == nil || u.heir == nil || u.heir.Shape != a.Shape || u.merges() || !u.covers("", a.Name) {
+	if !u.mayHold(a.Name) || u.heir == nil || u.heir.Shape != a.Shape {
 		return
 	}
 	a.Confirmed = min(a.Confirmed, c.now())
@@ -162,7 +125,7 @@ func (c *Cache) Pushed(a ask.Answer) {
 	var out outcome
 	c.order.Lock()
 	held := c.mem.peek(a.Key)
-	if r.err == nil && !c.retiredLocked(u) && (held != nil || c.flights[a.Key] != nil || c.subs.Follows(a.Key)) {
+	if r.err == nil && !c.retiredLocked(u) && c.awaitsLocked(a.Key, held) {
 		out = c.entries.storeFromParentLocked(u, a.Key, held, r, a.AsOf)
 		c.refresher.scheduleLocked(u, out)
 	}
@@ -172,7 +135,8 @@ func (c *Cache) Pushed(a ask.Answer) {
 		return
 	}
 	c.stats.copied.Add(1)
-	if held == nil || held.index == out.entry.index && (a.Stale || out.entry.windows.Fresh < held.windows.Fresh) {
+	lessFresh := held != nil && (a.Stale || out.entry.windows.Fresh < held.windows.Fresh)
+	if held == nil || held.index == out.entry.index && lessFresh {
 		c.notices.changed(a.Key, 0) // announce tells only of other content
 	}
 	c.watches.announce(u, a.Key, held, out)
@@ -201,7 +165,7 @@ func (c *Cache) doubtName(u *upstream, key registry.Key) {
 	if c.flights[key] != nil { // it may have got its answer already
 		c.fills.noteChangeLocked(key, registry.Revision{})
 	}
-	if held := c.mem.peek(key); held != nil && held.known() {
+	if held := c.mem.peek(key); held.known() {
 		held.raise(registry.ModeSoft)
 		c.mem.changes.Add(1)
 		c.refresher.advanceLocked(held, c.now()+leastPause, c.now())
@@ -229,8 +193,9 @@ func (f *fence) expectPushLocked(key registry.Key) {
 // and may not push what this node holds. Entries stay fresh for a moment then.
 func (c *Cache) recheck(only *upstream) {
 	us := c.ups.Load()
+	concerns := func(u *upstream) bool { return u.heir != nil && (only == nil || u == only) }
 	for _, u := range us.all {
-		if u.heir == nil || u.merges() || only != nil && u != only {
+		if !concerns(u) || u.merges() {
 			continue
 		}
 		u.movedAt.Store(int64(c.now()) + 1)
@@ -242,7 +207,7 @@ func (c *Cache) recheck(only *upstream) {
 	}
 	c.spawn(func() {
 		for e := range c.mem.all() {
-			if u := us.byName[e.key.Registry]; u != nil && u.heir != nil && (only == nil || u == only) && c.ctx.Err() == nil {
+			if u := us.byName[e.key.Registry]; u != nil && concerns(u) && c.ctx.Err() == nil {
 				c.recheckEntry(u, e.key, only == nil)
 			}
 		}
@@ -263,7 +228,7 @@ func (c *Cache) recheckEntry(u *upstream, key registry.Key, grace bool) {
 	}
 	n := held.clone()
 	n.flags.Or(refreshBegun)
-	n.ownDoubts()
+	n.ownReasons()
 	n.nextTry = now + leastPause
 	cutoff := u.fallbackTTL()
 	if grace {

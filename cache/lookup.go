@@ -17,7 +17,8 @@ func (c *Cache) Lookup(ctx context.Context, q *registry.Query) (a registry.Answe
 	} else {
 		a, err = c.lookupUnsynced(ctx, q)
 	}
-	if !q.Aside && (!q.Tentative || err == nil && !a.Stale || errors.Is(err, registry.ErrNotFound)) {
+	settled := err == nil && !a.Stale || errors.Is(err, registry.ErrNotFound)
+	if !q.Aside && (settled || !q.Tentative) {
 		c.stats.count(&a, err)
 	}
 	return a, err
@@ -85,7 +86,7 @@ func (c *Cache) lookupIn(ctx context.Context, u *upstream, q *registry.Query, no
 func (c *Cache) lookupOne(ctx context.Context, u *upstream, q *registry.Query, now, until time.Duration, f *found) {
 	e := c.mem.get(registry.Key{Registry: u.Name, Name: q.Name})
 	if e == nil && u.can.Exact {
-		c.answerExact(ctx, u, q, nil, until, f)
+		c.answerHTTP(ctx, u, q, nil, until, f)
 		return
 	}
 	if e == nil {
@@ -110,12 +111,272 @@ func (c *Cache) lookupOne(ctx context.Context, u *upstream, q *registry.Query, n
 	e.used.Store(int64(now))
 	switch {
 	case u.can.Exact:
-		c.answerExact(ctx, u, q, e, until, f)
+		c.answerHTTP(ctx, u, q, e, until, f)
 	case v.Servable() && v.Within(q.MaxAge):
 		c.answerStale(ctx, u, q, e, v, now, until, f)
 	default:
 		c.answerMiss(ctx, u, q, e, v, now, until, f)
 	}
+}
+
+// answerStale answers from an entry that is not fresh, but may be served.
+// Depending on its state, it waits for a fetch first, lets one run in the
+// background, or starts none.
+func (c *Cache) answerStale(ctx context.Context, u *upstream, q *registry.Query, e *entry, v freshness.Verdict, now, until time.Duration, f *found) {
+	switch {
+	case q.OnlyCached && e.windows.Ended(v.Age) && !u.failing(e):
+		f.notCached(u, q)
+		return
+	case q.OnlyCached:
+		f.serveStale(e, v, now, 0)
+		return
+	case e.empties > 0 && now < e.nextTry && e.mode() == registry.ModeNone:
+		f.serveStale(e, v, now, 0) // the refresher asks again when Policy.Empty says so
+		return
+	case e.unsynced && u.backingOff(e, now):
+		f.serveStale(e, v, now, 0)
+		return
+	case u.backingOff(e, now):
+		f.serveStale(e, v, now, registry.DetailSIE)
+		return
+	case u.breaker.IsOpen() && !c.peers.ownerReaches(u, e.key.Name):
+		if u.breaker.RetryIn(now) <= time.Millisecond || c.peers.asksOwner(u, e.key.Name) {
+			c.fills.fetchSoon(u, e.key.Name, mustFetch) // the breaker lets one call through for each pause, to see whether the registry is back
+		}
+		f.serveStale(e, v, now, registry.DetailSIE)
+		return
+	}
+	wait := until
+	if v.State == freshness.Stale {
+		wait = min(until, now+u.policy.Verify)
+		if u.policy.Verify == 0 || e.mode() == registry.ModeSoft {
+			c.fills.fetchSoon(u, e.key.Name, e)
+			f.serveStale(e, v, now, registry.DetailSWR)
+			return
+		}
+	}
+	out, collapsed, ended := c.fills.fetchNow(ctx, u, e.key.Name, wanted{seen: e, client: clientOf(q), until: until}, wait)
+	late := !ended || isLate(out.err)
+	switch {
+	case ended && out.err == nil && c.answerFromFetch(u, out, f):
+		f.collapsed, f.fwd = collapsed, registry.ForwardStale
+	case !late:
+		c.fallBack(u, e, now-v.Age, registry.DetailSIE, out.err, f)
+	case v.State == freshness.Stale:
+		c.fallBack(u, e, now-v.Age, registry.DetailSWR|registry.DetailVerifyTimeout, out.err, f)
+	default:
+		c.fallBack(u, e, now-v.Age, registry.DetailSIE|registry.DetailVerifyTimeout, out.err, f)
+	}
+}
+
+// fallBack answers from e after a fetch that brought nothing in time. It looks
+// at the state of e again, since a hard invalidation may have come meanwhile. The
+// age still counts from confirmed, because a watch that has replaced e meanwhile
+// confirms only the new entry.
+func (c *Cache) fallBack(u *upstream, e *entry, confirmed time.Duration, d registry.Details, err *registry.UpstreamError, f *found) {
+	now := c.now()
+	c.updateMark(u, e)
+	facts := u.factsOf(e, now)
+	facts.Age, facts.Watched = max(facts.Age, now-confirmed), false
+	facts.Failing = u.failing(e) || err != nil && !isLate(err)
+	// A value that has expired needs a registry that fails or hangs. A caller in a
+	// hurry, or a rate that is used up, is not enough.
+	permitted := !facts.Ended(facts.Age) || facts.Failing
+	if !permitted && err == nil {
+		permitted = c.fetchHangs(u, e.key)
+	}
+	switch v := u.freshness.Evaluate(&facts); {
+	case v.Servable() && permitted:
+		f.serveStale(e, v, now, d)
+	case err != nil:
+		f.fail(err, err.RetryAfter)
+	case e.mode() < registry.ModeHard:
+		f.fail(u.tooSlow(), 0)
+	default:
+		f.fail(&registry.UpstreamError{Registry: u.Name, Err: errOverrun}, 0)
+	}
+}
+
+// fetchHangs reports whether the flight of a key has outlasted the registry's timeout.
+func (c *Cache) fetchHangs(u *upstream, key registry.Key) bool {
+	c.order.Lock()
+	defer c.order.Unlock()
+	f := c.flights[key]
+	return f != nil && c.now()-f.started >= u.Timeout
+}
+
+// errOverrun says that an invalidation covers the answer to a lookup, so it may
+// not be served.
+var errOverrun = errors.New("invalidated while it was fetched")
+
+// answerFromFetch answers from the result of a flight. It returns false if that
+// may not be served.
+func (c *Cache) answerFromFetch(u *upstream, out outcome, f *found) bool {
+	e := out.entry
+	if !e.known() {
+		return false
+	}
+	now := c.now()
+	v := c.evaluate(u, e, now)
+	if v.State != freshness.Fresh {
+		// A watch may have brought newer content meanwhile.
+		if held := c.mem.get(e.key); held != nil && held != e && held.asOf >= e.asOf {
+			if newer := c.evaluate(u, held, now); newer.State == freshness.Fresh {
+				e, v = held, newer
+			}
+		}
+	}
+	// Those who waited get an absence, and an answer that was fresh when it was given.
+	forWaiters := (e.rec == nil || out.current) && e.mode() < registry.ModeHard
+	if !v.Servable() && !forWaiters {
+		return false
+	}
+	e.touch(now)
+	f.serve(e, v)
+	f.stored, f.fwdStatus = out.stored, out.fwdStatus
+	if out.copied {
+		f.details |= registry.DetailPeer
+	}
+	return true
+}
+
+// answerMiss answers a lookup for which memory has no entry that may be served
+// as it is. It asks the disk and then the registry. e is the entry that memory
+// has, or nil. If e is only too old for q, ErrTooOld says so in case the
+// registry fails.
+func (c *Cache) answerMiss(ctx context.Context, u *upstream, q *registry.Query, e *entry, v freshness.Verdict, now, until time.Duration, f *found) {
+	disk := diskUnasked
+	if c.disk != nil && !e.known() && !u.lacks(q.Name, now) {
+		var got *entry
+		patient := q.OnlyCached || u.breaker.IsOpen() || u.backingOff(e, now)
+		if got, disk = c.disk.lookup(ctx, u, q.Name, patient, until); got != nil {
+			c.answerFromDisk(ctx, u, q, got, until, f)
+			return
+		}
+		now = c.now()
+	}
+	usable := e != nil && v.Servable() // e may be served, but is older than the query allows
+	if c.answerUnasked(u, q, e, usable, now, f) {
+		return
+	}
+	var notBefore time.Duration
+	if q.MaxAge >= 0 {
+		notBefore = now - q.MaxAge
+	}
+	switch {
+	case usable:
+		f.fwd = registry.ForwardRequest
+	case e.record() != nil:
+		f.fwd = registry.ForwardStale
+	}
+	out, collapsed, ended := c.fills.fetchNow(ctx, u, q.Name, wanted{disk: disk, notBefore: notBefore, seen: e, client: clientOf(q)}, until)
+	failed := !ended || out.err != nil
+	switch {
+	case failed && disk == diskLate && c.answerFromLateDisk(ctx, u, q, until, f):
+	case !ended && out.err == nil:
+		f.fail(u.tooSlow(), 0)
+		f.tooOld(e, usable)
+	case out.err != nil:
+		f.fwdStatus = out.err.Status
+		f.fail(out.err, out.err.RetryAfter)
+		f.tooOld(e, usable)
+	case c.answerFromFetch(u, out, f):
+		f.collapsed = collapsed
+		if q.MaxAge >= 0 && f.age > c.now()-notBefore {
+			*f = found{fwd: f.fwd, fwdStatus: f.fwdStatus, withheld: f.rec != nil} // the entry was kept although the registry gave another answer
+			f.fail(registry.ErrTooOld, 0)
+		}
+	default:
+		f.fail(&registry.UpstreamError{Registry: u.Name, Err: errOverrun}, 0)
+	}
+}
+
+// answerFromDisk answers from an entry that was read from disk.
+func (c *Cache) answerFromDisk(ctx context.Context, u *upstream, q *registry.Query, e *entry, until time.Duration, f *found) {
+	now := c.now()
+	v := c.evaluate(u, e, now)
+	e.used.Store(int64(now))
+	young := v.Within(q.MaxAge)
+	switch {
+	case v.State == freshness.Fresh && young:
+		e.touch(now)
+		f.serve(e, v)
+		f.hit = true
+	case v.Servable() && young:
+		c.answerStale(ctx, u, q, e, v, now, until, f)
+	default:
+		c.answerMiss(ctx, u, q, e, v, now, until, f)
+	}
+}
+
+// answerFromLateDisk waits for the disk again, after the registry could not
+// answer either. It reports whether there is an entry that may be served.
+func (c *Cache) answerFromLateDisk(ctx context.Context, u *upstream, q *registry.Query, until time.Duration, f *found) bool {
+	e, _ := c.disk.lookup(ctx, u, q.Name, true, until)
+	if e.record() == nil {
+		return false
+	}
+	now := c.now()
+	c.updateMark(u, e)
+	v := u.freshness.Evaluate(u.factsOf(e, now).InOutage())
+	if !v.Servable() || !v.Within(q.MaxAge) {
+		return false
+	}
+	f.serveStale(e, v, now, registry.DetailSIE)
+	return true
+}
+
+// answerUnasked answers a miss if the registry need not be asked, or must not
+// be. It reports whether it did.
+func (c *Cache) answerUnasked(u *upstream, q *registry.Query, e *entry, usable bool, now time.Duration, f *found) bool {
+	if v := u.listedAbsence(now); !usable && u.lacks(q.Name, now) && v.Within(q.MaxAge) {
+		f.class, f.hit, f.index, f.age, f.ttl = classAbsent, true, u.list.indexNow(), v.Age, v.TTL
+		if e != nil {
+			f.index = max(f.index, e.index)
+		}
+		f.details |= registry.DetailNegative
+		return true
+	}
+	switch {
+	case q.OnlyCached && usable:
+		f.fail(registry.ErrTooOld, 0)
+		f.withheld = e.rec != nil
+		return true
+	case q.OnlyCached:
+		f.notCached(u, q)
+		return true
+	case u.backingOff(e, now) && c.answerBackingOff(u, q, e, usable, now, f):
+		return true
+	}
+	in := u.breaker.RetryIn(now)
+	if in <= time.Millisecond || c.peers.ownerReaches(u, q.Name) {
+		return false
+	}
+	peersMayHelp := c.opts.Cluster != nil && (!e.known() || c.peers.asksOwner(u, q.Name))
+	if peersMayHelp && !usable {
+		return false
+	}
+	f.fail(u.notAsked(in), in)
+	f.tooOld(e, usable)
+	return true
+}
+
+// answerBackingOff answers a miss during the pause before the next fetch of e, and
+// reports whether it did. If no fetch has failed, e is an absence that was old
+// when it came. The source would give the same one again, so that is the answer,
+// unless the caller or an invalidation wants a newer one.
+func (c *Cache) answerBackingOff(u *upstream, q *registry.Query, e *entry, usable bool, now time.Duration, f *found) bool {
+	if e.failure != nil {
+		f.fail(e.failure, e.nextTry-now)
+		f.tooOld(e, usable)
+		return true
+	}
+	v := c.evaluate(u, e, now)
+	if e.mode() > registry.ModeNone || !v.Within(q.MaxAge) {
+		return false
+	}
+	f.serveStale(e, v, now, 0)
+	return true
 }
 
 // lookupUnsynced answers while this node may lack invalidations. So it calls no
@@ -126,7 +387,7 @@ func (c *Cache) lookupUnsynced(ctx context.Context, q *registry.Query) (registry
 		return registry.Answer{Details: registry.DetailUnsynced}, &registry.LookupError{Name: strings.Clone(q.Name), Err: registry.ErrUnsynced}
 	case q.OnlyCached:
 	case q.Kind == registry.KindResponse:
-		return c.revalidateExact(ctx, q)
+		return c.revalidateHTTP(ctx, q)
 	case policy == registry.UnsyncedRevalidate:
 		now := *q
 		now.MaxAge = 0

@@ -77,6 +77,9 @@ func (f *found) share(other *found) {
 	}
 }
 
+// unasked reports whether no answer of the registry went into f.
+func (f *found) unasked() bool { return f.hit || f.class == classDown && f.fwdStatus == 0 }
+
 func (f *found) fail(err error, retryIn time.Duration) {
 	f.class, f.err, f.retryIn = classDown, err, max(retryIn, 0)
 }
@@ -141,4 +144,35 @@ func (f *found) sentinel() error {
 		return registry.ErrRegistryTimeout
 	}
 	return registry.ErrRegistryFailed
+}
+
+// serveStale answers from an entry without the registry's confirmation.
+func (f *found) serveStale(e *entry, v freshness.Verdict, now time.Duration, d registry.Details) {
+	e.touch(now)
+	f.serve(e, v)
+	f.hit, f.stale = true, true
+	f.details |= d
+}
+
+// add includes the age, the staleness and the details of a part in f.
+func (f *found) add(p *found) {
+	f.stale = f.stale || p.stale
+	f.age, f.ttl = max(f.age, p.age), min(f.ttl, p.ttl)
+	if p.limited && (!f.limited || p.left < f.left) {
+		f.limited, f.left = true, p.left
+	}
+	f.details |= p.details
+	f.stored, f.collapsed = f.stored || p.stored, f.collapsed || p.collapsed
+	f.fwd, f.fwdStatus = max(f.fwd, p.fwd), max(f.fwdStatus, p.fwdStatus)
+	f.entry = p.entry
+}
+
+// noteDown keeps in f the first failure of a lookup, with the shortest pause that
+// any of them asks for.
+func (f *found) noteDown(other *found, first bool) {
+	if first {
+		*f = *other
+	} else if other.retryIn > 0 && other.retryIn < f.retryIn {
+		f.retryIn = other.retryIn
+	}
 }

@@ -30,7 +30,7 @@ func (c *Cache) lookupMerged(ctx context.Context, u *upstream, q *registry.Query
 		}
 		p = found{}
 		c.lookupOne(ctx, part, q, now, until, &p)
-		united.hit = united.hit && (p.hit || p.class == classDown && p.fwdStatus == 0)
+		united.hit = united.hit && p.unasked()
 		switch p.class {
 		case classDown:
 			if !isDown || p.withheld && !down.withheld {
@@ -62,19 +62,6 @@ func (c *Cache) lookupMerged(ctx context.Context, u *upstream, q *registry.Query
 		f.class, f.hit = classAbsent, f.hit || f.fwdStatus == 0
 		f.details |= registry.DetailNegative
 	}
-}
-
-// add includes the age, the staleness and the details of a part in f.
-func (f *found) add(p *found) {
-	f.stale = f.stale || p.stale
-	f.age, f.ttl = max(f.age, p.age), min(f.ttl, p.ttl)
-	if p.limited && (!f.limited || p.left < f.left) {
-		f.limited, f.left = true, p.left
-	}
-	f.details |= p.details
-	f.stored, f.collapsed = f.stored || p.stored, f.collapsed || p.collapsed
-	f.fwd, f.fwdStatus = max(f.fwd, p.fwd), max(f.fwdStatus, p.fwdStatus)
-	f.entry = p.entry
 }
 
 // unite makes one record of several. If several parts have a value for the same

@@ -33,7 +33,7 @@ func (c *Cache) resolve(ctx context.Context, order []*upstream, q *registry.Quer
 		}
 		f = found{}
 		c.lookupEither(ctx, u, q, now, until, &f)
-		hit = hit && (f.hit || f.class == classDown && f.entry == nil && f.fwdStatus == 0)
+		hit = hit && f.unasked()
 		switch f.class {
 		case classFound:
 			if partial {
@@ -69,16 +69,6 @@ func (c *Cache) lookupEither(ctx context.Context, u *upstream, q *registry.Query
 		c.lookupMerged(ctx, u, q, now, until, f)
 	} else {
 		c.lookupOne(ctx, u, q, now, until, f)
-	}
-}
-
-// noteDown keeps in f the first failure of a lookup, with the shortest pause that
-// any of them asks for.
-func (f *found) noteDown(other *found, first bool) {
-	if first {
-		*f = *other
-	} else if other.retryIn > 0 && other.retryIn < f.retryIn {
-		f.retryIn = other.retryIn
 	}
 }
 

@@ -64,6 +64,12 @@ type Empty struct {
 	Grace   time.Duration `yaml:"grace"`
 }
 
+// pause returns the time between two fetches while an empty answer has yet to
+// be confirmed.
+func (e Empty) pause() time.Duration {
+	return max(e.Grace/time.Duration(e.Confirm), 10*time.Millisecond)
+}
+
 // Defaults returns the default configuration.
 func Defaults() Options {
 	return Options{

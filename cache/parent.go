@@ -39,15 +39,16 @@ func (c *Cache) Prepare(ctx context.Context, q ask.Question, reads *registry.Rea
 	}
 	now := c.now()
 	until := now + min(q.Patience, mostPatience)
-	doubts := u.can.Exact && !c.synced() // see revalidateExact
-	if !wait && (q.Since != 0 || doubts || !c.lasts(u, c.mem.peek(q.Key), now)) {
+	revalidate := u.can.Exact && !c.synced() // see revalidateHTTP
+	wantsFetch := q.Since != 0 || revalidate
+	if !wait && (wantsFetch || !c.lasts(u, c.mem.peek(q.Key), now)) {
 		return nil
 	}
 	query := registry.Query{Registry: u.Name, Name: q.Name, Kind: u.Kind, MaxAge: -1, OnlyCached: !wait}
 	if q.Since != 0 {
 		query.MaxAge = max(now-q.Since, 0)
 	}
-	if doubts {
+	if revalidate {
 		query.MaxAge = 0
 	}
 	if wait {
@@ -57,7 +58,8 @@ func (c *Cache) Prepare(ctx context.Context, q ask.Question, reads *registry.Rea
 	if c.lookupOne(ctx, u, &query, now, until, &f); !wait && (f.class == classDown || f.stale) {
 		return nil // an invalidation has just come
 	}
-	if wait && q.Holds && !u.can.Exact && f.entry != nil && !c.lasts(u, f.entry, c.now()) {
+	renews := wait && q.Holds && !u.can.Exact
+	if renews && f.entry != nil && !c.lasts(u, f.entry, c.now()) {
 		c.awaitRenewal(ctx, u, f.entry, until)
 	}
 	return func() ask.Answer { return c.answerLeaf(u, q, &f) }
@@ -76,7 +78,8 @@ func (c *Cache) askedFor(key registry.Key, reads *registry.Reads) (*upstream, []
 		return nil, nil
 	}
 	patterns, some := us.readablePatterns(u, reads)
-	if !some || key.Name != "" && (registry.CheckName(key.Name) != nil || !u.covers("", key.Name) || u.personal(key.Name) || !registry.MatchAny(patterns, key.Name)) {
+	readable := u.mayHold(key.Name) && !u.personal(key.Name) && registry.MatchAny(patterns, key.Name)
+	if !some || key.Name != "" && !readable {
 		return nil, nil
 	}
 	return u, patterns
@@ -88,7 +91,8 @@ func (c *core) lasts(u *upstream, e *entry, now time.Duration) bool {
 		return false
 	}
 	v := c.evaluate(u, e, now)
-	return v.State == freshness.Fresh && (e.rec == nil || e.confirmedLive(now) || v.TTL >= u.ahead(e.windows.Fresh))
+	due := e.rec != nil && !e.confirmedLive(now) && v.TTL < u.ahead(e.windows.Fresh)
+	return v.State == freshness.Fresh && !due
 }
 
 // awaitRenewal waits for the fetch that a lookup has begun for an entry. A leaf renews its entries
@@ -134,7 +138,7 @@ func (c *Cache) answerLeaf(u *upstream, q ask.Question, f *found) ask.Answer {
 	}
 	c.order.Lock()
 	held := c.mem.peek(q.Key)
-	if held != nil && held.known() && (e == nil || held.asOf >= e.asOf && e.flags.Load()&passing == 0) {
+	if held.known() && held.supersedes(e) {
 		e = held
 		e.raise(c.modeOfLocked(e))
 	} else if e != nil {
@@ -142,14 +146,16 @@ func (c *Cache) answerLeaf(u *upstream, q ask.Question, f *found) ask.Answer {
 	}
 	retired := c.retiredLocked(u)
 	c.order.Unlock()
-	if e == nil || retired || !c.vouch(u, e, e == f.entry, now, &a) {
+	if e == nil || retired || !c.buildAnswer(u, e, e == f.entry, now, &a) {
 		if a.Failure = (&ask.Failure{Cause: ask.Overrun}); f.class == classDown {
 			a.Failure = failureOf(f)
 		}
 		return a
 	}
 	if u.can.Exact { // its windows say when it is fresh, and may be 0
-		a.Stale = f.stale || e.calledStale || u.reshaped(e) || !c.synced() && (f.entry == nil || f.hit)
+		outdated := e.calledStale || u.reshaped(e)
+		mayLackPurges := !c.synced() && (f.entry == nil || f.hit)
+		a.Stale = f.stale || outdated || mayLackPurges
 	}
 	if a.Same = e.rec != nil && q.Have == recordDigest(e.rec); !a.Same {
 		a.Record = e.rec
@@ -157,20 +163,22 @@ func (c *Cache) answerLeaf(u *upstream, q ask.Question, f *found) ask.Answer {
 	return a
 }
 
-// vouch sets the times and the state of an answer, and reports whether the entry may be served.
+// buildAnswer sets the times and the state of an answer, and reports whether the entry may be served.
 // served says that a lookup has just served it, as it does with an answer that expires at once.
-func (c *core) vouch(u *upstream, e *entry, served bool, now time.Duration, a *ask.Answer) bool {
+func (c *core) buildAnswer(u *upstream, e *entry, served bool, now time.Duration, a *ask.Answer) bool {
 	v := c.evaluate(u, e, now)
 	if a.Mode = e.mode(); a.Mode == registry.ModeHard || !v.Servable() && !served {
 		return false
 	}
 	a.Confirmed, a.Partial, a.Stale = now-v.Age, e.partial, v.State != freshness.Fresh || !c.synced()
-	a.Unsynced = a.Stale && !u.can.Exact && (v.State == freshness.Fresh || e.unsynced)
+	onlyUnsynced := v.State == freshness.Fresh || e.unsynced
+	a.Unsynced = a.Stale && !u.can.Exact && onlyUnsynced
 	if e.by != nil {
 		a.Carried = e.by.carried
 	}
 	a.Windows = ask.Windows(u.freshness.ForLeaf(e.windows, v))
-	if a.Stale && (u.failing(e) || e.empties > 0 || e.behindSince > 0 || v.State == freshness.Fresh) {
+	pausing := u.failing(e) || e.empties > 0 || e.behindSince > 0
+	if a.Stale && (pausing || v.State == freshness.Fresh) {
 		a.RetryIn = max(e.nextTry-now, u.breaker.RetryIn(now), time.Millisecond)
 	}
 	return true

@@ -78,7 +78,7 @@ func (ps *peers) isNewsLocked(w *watch, held *entry) bool {
 		w.announced++
 		return true
 	}
-	return held != nil && held.flags.And(^uint32(unpublished))&unpublished != 0
+	return held != nil && held.flags.And(^uint32(unannounced))&unannounced != 0
 }
 
 // foreignChange reports whether an invalidation is a change that a peer saw in a

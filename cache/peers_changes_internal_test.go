@@ -48,7 +48,7 @@ func TestWhatAWatchTellsOfThoughNothingChangedHere(t *testing.T) {
 		{"a long list, what is not held", &peers{core: clustered}, 0, maxAnnounced, nil, false},
 		{"a long list, what a fetch found", &peers{core: clustered}, 0, maxAnnounced, found, true},
 	} {
-		found.flags.Store(refreshBegun | unpublished)
+		found.flags.Store(refreshBegun | unannounced)
 		w := &watch{announced: row.told}
 		w.synced.Store(row.synced)
 		if got := row.ps.isNewsLocked(w, row.held); got != row.want {

@@ -25,7 +25,7 @@ func (c *Cache) Copy(a registry.Ask) (cp registry.Copy, ok bool) {
 		return cp, false
 	}
 	e := c.mem.peek(a.Key)
-	if e == nil || !e.known() || u.reshaped(e) || e.partial { // a copy cannot say that it is partial
+	if !e.known() || u.reshaped(e) || e.partial { // a copy cannot say that it is partial
 		return cp, false
 	}
 	v := c.evaluate(u, e, c.now())
@@ -42,7 +42,10 @@ func (c *Cache) Copy(a registry.Ask) (cp registry.Copy, ok bool) {
 // does not have it with the same fingerprint, or shares no records of it.
 func (ps *peers) sameRegistry(a registry.Ask) *upstream {
 	u := ps.ups.Load().byName[a.Registry]
-	if u == nil || u.merges() || u.private() || u.personal(a.Name) || u.fingerprint != a.Source || !u.covers("", a.Name) || registry.CheckName(a.Name) != nil {
+	if !u.mayHold(a.Name) || u.fingerprint != a.Source {
+		return nil
+	}
+	if u.private() || u.personal(a.Name) {
 		return nil
 	}
 	return u
@@ -63,7 +66,7 @@ func (c *Cache) Fill(ctx context.Context, a registry.Ask) bool {
 		c.followForReleased(a)
 		return false
 	}
-	if e := c.mem.peek(a.Key); u.can.Exact && e != nil && e.rec != nil && e.windows.Fresh == 0 {
+	if e := c.mem.peek(a.Key); u.can.Exact && e.record() != nil && e.windows.Fresh == 0 {
 		return false // the copy would not be fresh
 	}
 	f, _, _ := c.fills.join(ctx, u, a.Name, wanted{direct: true, seen: c.unsuitable(a), client: anyPeer, until: c.now() + peerPatience})
@@ -84,7 +87,7 @@ func (c *Cache) Fill(ctx context.Context, a registry.Ask) bool {
 // that it takes for the owner, and only a name that is in use is watched.
 func (c *Cache) followForReleased(a registry.Ask) {
 	u := c.ups.Load().byName[a.Registry]
-	if u == nil || u.released != a.Source || u.merges() || !u.watched() || !u.covers("", a.Name) || registry.CheckName(a.Name) != nil {
+	if !u.mayHold(a.Name) || u.released != a.Source || !u.watched() {
 		return
 	}
 	if e := c.mem.peek(a.Key); e != nil {
@@ -140,7 +143,8 @@ func (c *Cache) Offer(cp registry.Copy, source string, asOf registry.Position) {
 	}
 	c.order.Lock()
 	held := c.mem.peek(cp.Key)
-	if c.retiredLocked(u) || held == nil && !u.keeps(cp.Key.Name) && c.flights[cp.Key] == nil && !c.subs.Follows(cp.Key) {
+	wanted := u.keeps(cp.Key.Name) || c.awaitsLocked(cp.Key, held)
+	if c.retiredLocked(u) || !wanted {
 		c.mem.dropReceiptLocked(cp.Key)
 		c.order.Unlock()
 		return
@@ -153,6 +157,12 @@ func (c *Cache) Offer(cp registry.Copy, source string, asOf registry.Position) {
 		u.flaws.forget(cp.Key.Name) // the owner reports the flaws of this name
 	}
 	c.watches.announce(u, cp.Key, held, out)
+}
+
+// awaitsLocked reports whether this node holds a key, fetches it, or has a client that
+// follows it. held is its entry, or nil.
+func (c *core) awaitsLocked(key registry.Key, held *entry) bool {
+	return held != nil || c.flights[key] != nil || c.subs.Follows(key)
 }
 
 var errForeign = errors.New("a peer sent a record of another registry or kind")
@@ -212,7 +222,8 @@ func (ps *peers) askOwner(ctx context.Context, f *flight, h holding) (r reply, a
 	for range ownerTries {
 		position := ps.position()
 		r, asOf, ok = ps.askPeers(ctx, f.up, a)
-		if ttl := f.up.outlived(f.key.Name, &r); ok && ttl > 0 && (a.Younger < 0 || a.Younger > ttl) {
+		ttl := f.up.outlived(f.key.Name, &r)
+		if askedForLess := a.Younger < 0 || a.Younger > ttl; ok && ttl > 0 && askedForLess {
 			younger := a
 			younger.Younger = ttl
 			if again, known, got := ps.askPeers(ctx, f.up, younger); got || !needy {

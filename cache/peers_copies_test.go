@@ -273,7 +273,8 @@ func TestACopyAgesWhileItWaitsForTheCache(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		cp := registry.Copy{Entry: registry.Entry{Key: a.Record.Key, Record: a.Record}, Fresh: true, Age: time.Second, At: time.Now()}
 		time.Sleep(time.Second)
-		c.Offer(cp, c.Fingerprint("r"), 0)
+		asOf, _ := c.Began(everythingLogged)
+		c.Offer(cp, c.Fingerprint("r"), asOf)
 		beginsWith(t, "r: a age=2s")(cached(c, "web"))
 	})
 }

@@ -30,8 +30,11 @@ func newRefresher(c *core) *refresher {
 
 // refreshAhead fetches an entry in use that will soon be stale, once.
 func (r *refresher) refreshAhead(u *upstream, e *entry, now time.Duration) {
-	if e.flags.Load()&refreshBegun != 0 || u.breaker.IsOpen() || u.backingOff(e, now) || e.flags.Or(refreshBegun)&refreshBegun != 0 {
+	if e.flags.Load()&refreshBegun != 0 || u.breaker.IsOpen() || u.backingOff(e, now) {
 		return
+	}
+	if e.flags.Or(refreshBegun)&refreshBegun != 0 {
+		return // another lookup was first
 	}
 	r.stats.refreshes.Add(1)
 	r.fetch(u, e.key.Name, e)
@@ -158,7 +161,7 @@ func (r *refresher) dueAt(u *upstream, e *entry) time.Duration {
 		return 0 // an invalidation came while the entry was fetched
 	case e.watch != nil && e.watch.live(r.now()):
 		return e.confirmed + max(e.windows.Fresh, e.watch.interval())
-	case e.nextTry > 0: // it was old when it came, see takeAge
+	case e.nextTry > 0: // it was old when it came, see paceOld
 		return e.nextTry
 	case u.heir != nil:
 		return u.renewAt(e)
@@ -234,15 +237,17 @@ func (r *refresher) wanted(u *upstream, item dueItem, now time.Duration) bool {
 	}
 	// An unsettled entry protects its old record. Once that is too old to be
 	// served, there is nothing to protect.
-	unsettled := (e.empties > 0 || e.behindSince > 0 || e.provisional > 0) && now-e.confirmedAt() <= e.windows.Serve
+	unsettled := e.unsettled() && now-e.confirmedAt() <= e.windows.Serve
 	inUse := e.rec != nil && u.policy.RefreshAhead > 0 && now-time.Duration(e.used.Load()) <= e.windows.Fresh
 	kept := u.renews(e)
-	asked := unsettled || inUse && (!kept || e.hits.Load() > 0) || r.subs.Follows(item.key)
+	looked := inUse && (!kept || e.hits.Load() > 0)
+	asked := unsettled || looked || r.subs.Follows(item.key)
 	if !asked && !kept || !u.shareable(item.key.Name, e) {
 		e.due.Store(0)
 		return false
 	}
-	if e.watch != nil && e.watch.live(now) && e.mode() == registry.ModeNone && !unsettled {
+	watched := e.watch != nil && e.watch.live(now)
+	if watched && e.mode() == registry.ModeNone && !unsettled {
 		r.putLocked(e, now+max(e.windows.Fresh, e.watch.interval()))
 		return false
 	}

@@ -112,6 +112,14 @@ func (u *upstream) covers(kind registry.Kind, name string) bool {
 	return len(u.Services) == 0 || registry.MatchAny(u.Services, name)
 }
 
+// mayHold reports whether u can have an entry of a name that another node gives. u may be nil.
+func (u *upstream) mayHold(name string) bool {
+	if u == nil || u.merges() {
+		return false
+	}
+	return registry.CheckName(name) == nil && u.covers("", name)
+}
+
 // answers reports whether the registry takes part in a lookup that may name it.
 func (u *upstream) answers(q *registry.Query) bool {
 	return u.covers(q.Kind, q.Name) && !u.closedTo(q.Kind) && q.Reads.Allow(u.Name, q.Name)
@@ -339,4 +347,46 @@ func (us *upstreams) unknown(name string, may *registry.Reads) error {
 		}
 	}
 	return fmt.Errorf("%w: %q; there are %s", registry.ErrNoRegistry, name, strings.Join(names, ", "))
+}
+
+// fillBudget bounds the time of one flight's calls to the registry and the
+// pauses between them. It does not include the wait for a turn at the
+// registry's rate.
+func (u *upstream) fillBudget() time.Duration {
+	return time.Duration(u.Retries+1) * (u.Timeout + retryPause<<u.Retries)
+}
+
+// check removes from a record what nobody could use. It returns an error if
+// nothing is left.
+func (u *upstream) check(rec *registry.Record) error {
+	if err := rec.Check(); err != nil {
+		return &registry.UpstreamError{Registry: u.Name, NameOnly: true, Err: err}
+	}
+	return nil
+}
+
+var errNoAnswer = errors.New("the adapter returned neither a record nor an error")
+
+// failure turns an error of an adapter into an UpstreamError, which tells the
+// breaker and the caller what kind of failure it was.
+func (u *upstream) failure(call context.Context, err error) *registry.UpstreamError {
+	if err == nil {
+		err = errNoAnswer
+	}
+	out := registry.UpstreamError{Err: err}
+	if up, ok := errors.AsType[*registry.UpstreamError](err); ok {
+		out = *up
+	}
+	out.Registry = u.Name
+	if u.can.Exact && out.Status != 0 { // some URLs that fail must not open the breaker for all others
+		out.NameOnly, out.Harmless = true, false
+	}
+	unasked := out.Timeout && out.Harmless // the time ran out while the call waited in the adapter
+	if !unasked && (errors.Is(call.Err(), context.DeadlineExceeded) || errors.Is(err, context.DeadlineExceeded)) {
+		out.Timeout, out.Harmless = true, false
+	}
+	if errors.Is(call.Err(), context.Canceled) {
+		out.Harmless = true // we gave up, not the registry
+	}
+	return &out
 }

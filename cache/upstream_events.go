@@ -16,7 +16,7 @@ func (ws *watches) applyEvent(w *watch, ev registry.Event, e registry.Evidence) 
 	}
 	now := ws.now()
 	r := reply{asked: now, received: now, watch: w}
-	r.weigh(e, now)
+	r.setAge(e, now)
 	asOf := w.asOf
 	if ev.Kind == registry.EventSynced || ev.Kind == registry.EventAlive {
 		ws.place(w.up, &r, asOf) // notes how far the source's copy has come
@@ -30,10 +30,10 @@ func (ws *watches) applyEvent(w *watch, ev registry.Event, e registry.Evidence) 
 			return
 		}
 	case registry.EventSynced:
-		w.lastError.note(w.up.ailmentOf(e))
+		w.lastError.note(w.up.watchErrorOf(e))
 		ws.endList(w, r, asOf)
 	case registry.EventAlive:
-		w.lastError.note(w.up.ailmentOf(e))
+		w.lastError.note(w.up.watchErrorOf(e))
 	}
 	if w.synced.Load() > 0 {
 		w.heardAt.Store(int64(r.confirmedAt()))
@@ -303,4 +303,15 @@ func (ws *watches) announce(u *upstream, key registry.Key, held *entry, out outc
 	if out.entry.rec != nil {
 		ws.watchName(u, out.entry)
 	}
+}
+
+// withdrawLocked has the other nodes told that the registry has withdrawn what
+// they may hold of a key. It returns the position of the answer that said so.
+func (ws *watches) withdrawLocked(key registry.Key, tags []string, asOf registry.Position, m registry.Mode) registry.Position {
+	if ws.opts.Cluster == nil {
+		return asOf
+	}
+	asOf = ws.takeChangeLocked(key, tags, registry.Revision{}, asOf)
+	ws.peers.noteModeLocked(m)
+	return asOf
 }

@@ -43,13 +43,6 @@ func (u *upstream) unfollowed(name string) bool {
 	return n != nil && n.short
 }
 
-// noteUnfollowed notes in an unpublished entry whether nobody follows its name.
-func (e *entry) noteUnfollowed(u *upstream) {
-	if u.unfollowed(e.key.Name) {
-		e.flags.Or(unfollowed)
-	}
-}
-
 // shortenName shortens the freshness of the entry that is held of a name.
 func (ws *watches) shortenName(u *upstream, name string) {
 	key := registry.Key{Registry: u.Name, Name: name}
@@ -86,15 +79,15 @@ func (ws *watches) shortenEntry(u *upstream, key registry.Key, before time.Durat
 	ws.order.Lock()
 	defer ws.order.Unlock()
 	held := ws.mem.peek(key)
-	if held == nil || !held.known() || held.flags.Load()&unfollowed != 0 || held.confirmedAt() >= before {
+	if !held.known() || held.flags.Load()&unfollowed != 0 || held.confirmedAt() >= before {
 		return false
 	}
 	n := held.clone()
 	n.flags.Or(unfollowed)
 	u.setWindows(n)
 	shortened = n.windows.Fresh < held.windows.Fresh
-	if n.fails == 0 && n.empties == 0 && n.behindSince == 0 && n.provisional == 0 && n.nextTry > 0 {
-		n.ownDoubts()
+	if n.fails == 0 && !n.unsettled() && n.nextTry > 0 {
+		n.ownReasons()
 		n.nextTry = 0 // that was the end of the long TTL
 	}
 	ws.entries.putLocked(n)

@@ -37,7 +37,7 @@ func (ls *lists) followList(u *upstream) {
 		emit := func(names []string) {
 			now := ls.now()
 			r := reply{asked: now, received: now}
-			r.weigh(meter.Take(), now)
+			r.setAge(meter.Take(), now)
 			asOf = ls.place(u, &r, asOf)
 			fails = 0
 			u.breaker.Alive(now)
@@ -236,7 +236,7 @@ func (ls *lists) runListLoad(u *upstream, done chan struct{}) {
 	r, before := reply{asked: ls.now()}, l.newest.Load()
 	names, e, partial, err := ls.askList(u)
 	r.received = ls.now()
-	r.weigh(e, r.received)
+	r.setAge(e, r.received)
 	l.mu.Lock()
 	l.loading = nil
 	if err != nil {

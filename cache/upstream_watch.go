@@ -461,3 +461,12 @@ func (ws *watches) idleCheckEvery() time.Duration {
 	}
 	return every
 }
+
+// watchErrorOf returns what is wrong with a watch whose last round rests on e, or
+// nil.
+func (u *upstream) watchErrorOf(e registry.Evidence) *registry.UpstreamError {
+	if !e.Stale {
+		return nil
+	}
+	return &registry.UpstreamError{Registry: u.Name, Err: errOldAnswer}
+}

@@ -8,11 +8,11 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// copyPatience is how long a fetch may take before lookups get the copy of a response.
-const copyPatience = 2 * time.Second
+// copyTimeout is how long a fetch may take before lookups get the copy of a response.
+const copyTimeout = 2 * time.Second
 
-// An exactLookup is a lookup of a response that was no hit.
-type exactLookup struct {
+// An httpLookup is a lookup of a response that was no hit.
+type httpLookup struct {
 	*Cache
 	u     *upstream
 	q     *registry.Query
@@ -20,18 +20,18 @@ type exactLookup struct {
 	disk  diskAnswer
 
 	held    *entry            // nil: none
-	verdict freshness.Verdict // on held, as of the last call of weigh
+	verdict freshness.Verdict // on held, as of the last call of reevaluate
 }
 
-// answerExact takes the place of answerStale and answerMiss for an exact source. Without a
+// answerHTTP takes the place of answerStale and answerMiss for an exact source. Without a
 // copy to serve, neither a back-off nor the breaker keeps it from asking, so that a client
 // is never worse off than without the cache. e is what memory holds, or nil.
-func (c *Cache) answerExact(ctx context.Context, u *upstream, q *registry.Query, e *entry, until time.Duration, f *found) {
-	l := exactLookup{Cache: c, u: u, q: q, until: until, held: e}
-	if e == nil || !e.known() {
+func (c *Cache) answerHTTP(ctx context.Context, u *upstream, q *registry.Query, e *entry, until time.Duration, f *found) {
+	l := httpLookup{Cache: c, u: u, q: q, until: until, held: e}
+	if !e.known() {
 		l.readDisk(ctx, q.OnlyCached || u.breaker.IsOpen())
 	}
-	now := l.weigh()
+	now := l.reevaluate()
 	switch {
 	case l.verdict.State == freshness.Fresh && l.young():
 		l.serveHeld(now, 0, f)
@@ -49,15 +49,15 @@ func (c *Cache) answerExact(ctx context.Context, u *upstream, q *registry.Query,
 	}
 }
 
-func (l *exactLookup) readDisk(ctx context.Context, patient bool) {
+func (l *httpLookup) readDisk(ctx context.Context, patient bool) {
 	var got *entry
 	if got, l.disk = l.Cache.disk.lookup(ctx, l.u, l.q.Name, patient, l.until); got != nil {
 		l.held = got
 	}
 }
 
-// weigh finds the newest entry and its state, and returns the time.
-func (l *exactLookup) weigh() time.Duration {
+// reevaluate finds the newest entry and its state, and returns the time.
+func (l *httpLookup) reevaluate() time.Duration {
 	now := l.now()
 	if e := l.mem.peek(registry.Key{Registry: l.u.Name, Name: l.q.Name}); e != nil && (e.known() || l.held == nil) {
 		l.held = e
@@ -68,9 +68,9 @@ func (l *exactLookup) weigh() time.Duration {
 	return now
 }
 
-func (l *exactLookup) young() bool { return l.verdict.Within(l.q.MaxAge) }
+func (l *httpLookup) young() bool { return l.verdict.Within(l.q.MaxAge) }
 
-func (l *exactLookup) serveHeld(now time.Duration, d registry.Details, f *found) {
+func (l *httpLookup) serveHeld(now time.Duration, d registry.Details, f *found) {
 	l.held.touch(now)
 	f.serve(l.held, l.verdict)
 	f.hit, f.details = true, f.details|d
@@ -78,9 +78,10 @@ func (l *exactLookup) serveHeld(now time.Duration, d registry.Details, f *found)
 
 // pausing reports whether the origin has failed so lately that the copy is served without
 // a try. An invalidation since then may stand for a write, and so for an origin that is back.
-func (l *exactLookup) pausing(now time.Duration) bool {
+func (l *httpLookup) pausing(now time.Duration) bool {
 	u, e := l.u, l.held
-	if !u.backingOff(e, now) && (u.breaker.RetryIn(now) <= time.Millisecond || u.shareable(e.key.Name, e) && l.peers.ownerReaches(u, e.key.Name)) {
+	reachable := u.breaker.RetryIn(now) <= time.Millisecond || u.shareable(e.key.Name, e) && l.peers.ownerReaches(u, e.key.Name)
+	if reachable && !u.backingOff(e, now) {
 		return false
 	}
 	l.order.Lock()
@@ -92,7 +93,7 @@ func (l *exactLookup) pausing(now time.Duration) bool {
 //
 // A flight that began before the lookup may have read what a write has replaced since.
 // So its result counts only if it would be a hit now. If not, the next flight does.
-func (l *exactLookup) fetch(ctx context.Context, now time.Duration, f *found) {
+func (l *httpLookup) fetch(ctx context.Context, now time.Duration, f *found) {
 	w := wanted{disk: l.disk, seen: l.held, client: clientOf(l.q), until: l.until, private: l.q.Private, insists: true}
 	if l.q.MaxAge >= 0 {
 		w.notBefore = max(now-l.q.MaxAge, 1)
@@ -130,39 +131,39 @@ func (l *exactLookup) fetch(ctx context.Context, now time.Duration, f *found) {
 			f.fail(&registry.UpstreamError{Registry: l.u.Name, Err: errOverrun}, 0)
 			return
 		default:
-			l.weigh()
+			l.reevaluate()
 		}
 	}
 }
 
-// await reports whether a flight has ended before the lookup's patience.
-func (l *exactLookup) await(ctx context.Context, f *flight) bool {
+// await reports whether a flight has ended before the lookup's deadline.
+func (l *httpLookup) await(ctx context.Context, f *flight) bool {
 	if !l.verdict.Servable() {
-		if l.fills.await(ctx, f, min(l.until, f.started+copyPatience)) {
+		if l.fills.await(ctx, f, min(l.until, f.started+copyTimeout)) {
 			return true
 		}
-		l.weigh() // the flight may have borrowed a copy
+		l.reevaluate() // the flight may have borrowed a copy
 	}
-	return l.fills.await(ctx, f, l.patience(f))
+	return l.fills.await(ctx, f, l.deadline(f))
 }
 
-// patience returns until when the lookup waits for a flight. A copy that a write has
+// deadline returns until when the lookup waits for a flight. A copy that a write has
 // outdated is only for an origin that fails, and not for one that is slow.
-func (l *exactLookup) patience(f *flight) time.Duration {
+func (l *httpLookup) deadline(f *flight) time.Duration {
 	outdated := l.verdict.Servable() && l.held.mode() == registry.ModeVerify && !l.u.failing(l.held)
 	if !l.verdict.Servable() && l.disk != diskLate || outdated {
 		return l.until
 	}
-	return min(l.until, f.started+copyPatience)
+	return min(l.until, f.started+copyTimeout)
 }
 
 // fallBack answers with the copy, and reports whether there is one.
-func (l *exactLookup) fallBack(ctx context.Context, d registry.Details, f *found) bool {
+func (l *httpLookup) fallBack(ctx context.Context, d registry.Details, f *found) bool {
 	if l.disk == diskLate {
 		l.readDisk(ctx, true)
 		l.disk = diskUnasked
 	}
-	now := l.weigh()
+	now := l.reevaluate()
 	if !l.verdict.Servable() {
 		return false
 	}
@@ -172,9 +173,9 @@ func (l *exactLookup) fallBack(ctx context.Context, d registry.Details, f *found
 
 // serveFetched answers from the result of a flight, and reports whether it may. early says
 // that the flight may have begun before the lookup.
-func (l *exactLookup) serveFetched(out outcome, early bool, f *found) bool {
+func (l *httpLookup) serveFetched(out outcome, early bool, f *found) bool {
 	e := out.entry
-	if e == nil || !e.known() {
+	if !e.known() {
 		return false
 	}
 	now := l.now()
@@ -200,9 +201,9 @@ func (l *exactLookup) serveFetched(out outcome, early bool, f *found) bool {
 	return true
 }
 
-// revalidateExact answers while this node may lack purges. No client of a mirror reads
+// revalidateHTTP answers while this node may lack purges. No client of a mirror reads
 // that an answer is stale, so the copy is only for an origin that fails.
-func (c *Cache) revalidateExact(ctx context.Context, q *registry.Query) (registry.Answer, error) {
+func (c *Cache) revalidateHTTP(ctx context.Context, q *registry.Query) (registry.Answer, error) {
 	now := *q
 	now.MaxAge = 0
 	a, err := c.lookup(ctx, &now)

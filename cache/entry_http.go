@@ -8,7 +8,7 @@ import (
 )
 
 // The records of an exact source are HTTP responses, see [registry.Capabilities]. This
-// file has what differs for their entries, and lookup_exact.go for their lookups.
+// file has what differs for their entries, and lookup_http.go for their lookups.
 
 // personal reports whether a name belongs to one credential. Only a lookup that has the
 // credential can fetch it, and no other node gets its record.
@@ -21,21 +21,23 @@ func isMarker(rec *registry.Record) bool {
 	return rec != nil && rec.Kind == registry.KindResponse && mirror.Status(rec) == 0
 }
 
-// negative reports whether the entry is of the sort that invented names leave behind.
-func (e *entry) negative() bool {
-	return e.rec == nil || e.rec.Kind == registry.KindResponse && mirror.IsNegative(e.rec)
-}
-
 // shareable reports whether a fetch of an entry may be good for other requests than those
 // that wait for it, as far as its last answer tells. e may be nil.
 func (u *upstream) shareable(name string, e *entry) bool {
-	return !u.can.Exact || !u.personal(name) && (e == nil || e.rec == nil || e.windows.Fresh > 0 && !isMarker(e.rec))
+	if !u.can.Exact {
+		return true
+	}
+	reusable := e.record() == nil || e.windows.Fresh > 0 && !isMarker(e.rec)
+	return reusable && !u.personal(name)
 }
 
 // onlyConfirmsLocked reports whether the disk need not hear that e has confirmed held.
 // Without a TTL each request does that, and the disk has the entry only for an outage, in
 // which it may count as a little older than it is.
 func (d *disk) onlyConfirmsLocked(held, e *entry) bool {
-	return e.windows.Fresh == 0 && e.savedIn.Load() == d.store.Directory() && d.modeOfLocked(held) == registry.ModeNone &&
-		e.mode() == registry.ModeNone && e.confirmed-time.Duration(e.savedAt.Load()) < min(backfillAge, e.windows.Serve/10)
+	if e.windows.Fresh > 0 || e.savedIn.Load() != d.store.Directory() {
+		return false
+	}
+	savedLately := e.confirmed-time.Duration(e.savedAt.Load()) < min(backfillAge, e.windows.Serve/10)
+	return savedLately && max(d.modeOfLocked(held), e.mode()) == registry.ModeNone
 }

@@ -1,0 +1,109 @@
+package cache
+
+import (
+	"time"
+
+	"github.com/edgecache/edgecache/cache/internal/freshness"
+	"github.com/edgecache/edgecache/internal/fleet/ask"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A reply is the result of asking a registry, or a peer, for a key.
+type reply struct {
+	rec        *registry.Record
+	hash       uint64 // of the content of rec, see setKey
+	absent     bool
+	deliberate bool                // only if absent: the name was deleted on purpose, so no second answer must confirm that
+	watch      *watch              // the watch that brought the reply; nil: a fetch did
+	unchanged  bool                // the registry confirmed the record that it was asked about
+	wishes     *registry.Freshness // only if unchanged: the freshness that the registry asks for from now on; nil: the same as before
+	err        *registry.UpstreamError
+	asked      time.Duration // when the call began
+	age        time.Duration // how old the answer was already when the registry gave it
+	evidence   registry.Evidence
+	received   time.Duration
+	retries    int
+	ownChange  bool          // nothing has invalidated the entry that is held but the change that this reply itself tells of
+	searched   bool          // the disk has nothing of the key
+	copied     bool          // a peer gave its copy, and asked is when the registry had confirmed that
+	mode       registry.Mode // only if copied: the strictest invalidation that covers the peer's copy
+
+	from        string // only if copied: the name of the peer
+	provisional bool   // only if copied: the entry is provisional on the peer
+	learned     bool   // a feed brought the record, and the registry has not confirmed it
+
+	parent  *ask.Answer // what the parent of this leaf has said; nil: no parent has
+	awaited bool        // only of a parent: it has had its time to get a better answer
+	tooOld  bool        // only of a parent: a caller wants a newer answer
+}
+
+// setKey gives the record its key, and hashes its content. That takes time, so
+// it must be done before the caller takes the order lock.
+func (r *reply) setKey(u *upstream, key registry.Key) {
+	if r.rec != nil && !r.copied {
+		r.rec.Key, r.rec.Kind = key, u.Kind
+		r.hash = r.rec.ContentHash()
+	}
+}
+
+// confirmedAt returns the cache time at which the registry confirmed the reply.
+func (r *reply) confirmedAt() time.Duration { return r.asked - r.age }
+
+// aged reports whether the reply is anything less than the registry's own word
+// of this moment.
+func (r *reply) aged() bool { return r.age > 0 || r.evidence.Stale }
+
+// setAge sets the evidence of a reply, and its age at r.asked. now is the cache
+// time.
+func (r *reply) setAge(e registry.Evidence, now time.Duration) {
+	r.evidence = e
+	if !e.Asked.IsZero() {
+		r.age = max(r.asked-(now-e.Age()), 0)
+	}
+}
+
+// relay returns what a cache in between has said of an old reply that it calls fresh, or nil.
+func (r *reply) relay() *freshness.Relay {
+	e := &r.evidence
+	if r.age == 0 || !e.Relayed || e.Stale {
+		return nil
+	}
+	relay := &freshness.Relay{Age: r.received - r.confirmedAt()}
+	if !e.Until.IsZero() {
+		relay.Fresh = e.Until.Sub(e.Asked)
+	}
+	return relay
+}
+
+// undoes reports whether a reply from a cache in between would replace what the
+// registry has said later. Ages come in whole seconds, so it allows for that.
+func (r *reply) undoes(held *entry, rec *registry.Record) bool {
+	heldIsNewer := held.record() != nil && held.confirmedAt() >= r.confirmedAt()+2*time.Second
+	return r.evidence.Relayed && heldIsNewer && !repeats(rec, held)
+}
+
+// repeats reports whether a record has the revision of the one that is held.
+func repeats(rec *registry.Record, held *entry) bool {
+	if rec == nil || held.record() == nil {
+		return false
+	}
+	return rec.Revision == held.rec.Revision && rec.Revision != (registry.Revision{})
+}
+
+func (r *reply) provenance() *provenance {
+	switch {
+	case r.copied:
+		return &provenance{means: "peer", peer: r.from}
+	case r.learned:
+		return &byFeed
+	case r.watch != nil:
+		return &byWatch
+	case r.evidence.Relayed:
+		return &byRelay
+	case r.age > 0:
+		return &byAdapterCopy
+	case r.unchanged:
+		return &byNotModified
+	}
+	return &byFetch
+}
