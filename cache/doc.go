@@ -48,6 +48,7 @@
 //
 // The packages below internal know nothing of the cache:
 //
+//   - freshness derives from an entry's facts whether it may be served, and why.
 //   - generation remembers which invalidations cover which fetches.
 //   - breaker stops calls while a registry fails.
 //   - ratelimit keeps the calls to a registry within its rate.
