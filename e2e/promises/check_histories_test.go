@@ -97,7 +97,7 @@ func TestTheCheckerJudgesHistories(t *testing.T) {
 			c.change(h)
 		}
 		got, why := demand(0), ""
-		if found := h.judge(); len(found) > 0 {
+		if found := h.judge(h.answers, nil); len(found) > 0 {
 			got, why = found[0].demand, h.explain(found[0])
 		}
 		if got != c.want {

@@ -47,11 +47,12 @@ const (
 	longStall = time.Second
 )
 
-// judge returns all violations, the earliest first.
-func (h *history) judge() []violation {
-	h.stalls = united(h.stalls)
+// judge adds the machine's stalls to the history. It returns the violations that the
+// history has noted and those of the answers, the earliest first.
+func (h *history) judge(answers []answer, machineStalls []span) []violation {
+	h.stalls = united(append(h.stalls, machineStalls...))
 	found := slices.Clone(h.violations)
-	for _, a := range h.answers {
+	for _, a := range answers {
 		if d, why := h.breach(a); d != 0 {
 			found = append(found, violation{d, a.to, a.node, a.asked, fmt.Sprintf("%s: %s", a, why)})
 		}

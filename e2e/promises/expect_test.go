@@ -17,19 +17,13 @@ import (
 // stalls, the demand is violated and the case ends. If the stalls come to half of
 // that before, the case ends without a verdict on it, and makes room for the others.
 func (r *run) await(d demand, what string, check func() error) {
-	if !r.comes(d, what, check) {
-		r.t.FailNow()
-	}
-}
-
-// comes is like await, but the case goes on after a violation.
-func (r *run) comes(d demand, what string, check func() error) bool {
+	r.endIfViolated()
 	began := now()
 	for pause := 50 * time.Millisecond; ; pause = min(2*pause, pace) {
 		asked := now()
 		err := check()
 		if err == nil {
-			return true
+			return
 		}
 		r.rest(pause)
 		stalls := r.lab.machine.since(began)
@@ -40,7 +34,7 @@ func (r *run) comes(d demand, what string, check func() error) bool {
 			r.t.Skipf("the machine stood still for %v, so the case begins anew", stalled.Round(time.Second))
 		case asked-began-stalled > *patience:
 			r.violate(d, "not within %v: %s: %v", *patience, what, err)
-			return false
+			r.t.FailNow()
 		}
 	}
 }

@@ -60,7 +60,7 @@ func (r *run) survey(n *node, latest bool) {
 		listed = n.marker()
 	}
 	for _, o := range n.overviews() {
-		r.comes(served, "an overview shows "+name, func() error {
+		r.await(served, "an overview shows "+name, func() error {
 			body, err := o.read(n, name)
 			switch {
 			case err != nil:

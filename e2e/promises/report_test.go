@@ -37,6 +37,7 @@ func (l *lab) report(r *run, violations []violation) {
 		}
 	}
 	if r.t.Failed() {
+		*r.starved = false // another try could not undo the failure
 		r.t.Logf("%d violations; to repeat: make promises SEED=%d CASE=%s", len(violations), l.seed, r.scenario)
 		if len(failures) == 0 {
 			failures = append(failures, fmt.Sprintf("%s: could not be run to its end", r.scenario))

@@ -70,7 +70,7 @@ func (n *node) loses(why string, all []*protocol) {
 		switch {
 		case p.keeps:
 		case p.follow != nil:
-			n.run.comes(current, "a stream heeds "+why, check)
+			n.run.await(current, "a stream heeds "+why, check)
 		default:
 			if err := check(); err != nil {
 				n.run.violate(current, "%v in spite of %s", err, why)

@@ -38,6 +38,7 @@ type run struct {
 	version int // the last one written, of any name
 	steps   int
 	latest  map[key]int
+	checked int // how many answers endIfViolated has judged
 }
 
 func (l *lab) newRun(ctx context.Context, t *testing.T, s scenario, starved *bool) *run {
@@ -87,8 +88,7 @@ func (r *run) finish(stop func()) {
 	for _, n := range r.nodes {
 		r.inspect("the log of "+n.name, []byte(n.process.Output()), false)
 	}
-	r.stalls = append(r.stalls, r.lab.machine.since(r.began)...)
-	r.lab.report(r, r.judge())
+	r.lab.report(r, r.judge(r.answers, r.lab.machine.since(r.began)))
 }
 
 func (r *run) must(err error) {
@@ -206,7 +206,30 @@ func (r *run) live(d time.Duration) {
 }
 
 // rest lets time pass without a write.
-func (r *run) rest(d time.Duration) { r.must(retry.Sleep(r.ctx, d)) }
+func (r *run) rest(d time.Duration) {
+	r.must(retry.Sleep(r.ctx, d))
+	r.endIfViolated()
+}
+
+// endIfViolated ends the case at its first violation. The test's own goroutine calls it,
+// so no write is under way. A stall is noted only when it has ended, so the newest answers
+// wait, and finish has the last word: if a stall explains the answer after all, the case
+// begins anew.
+func (r *run) endIfViolated() {
+	machineStalls := r.lab.machine.since(r.began)
+	var found []violation
+	r.record(func() {
+		from := r.checked
+		for r.checked < len(r.answers) && r.answers[r.checked].to < now()-slack {
+			r.checked++
+		}
+		found = r.judge(r.answers[from:r.checked], machineStalls)
+	})
+	if len(found) > 0 {
+		*r.starved = true
+		r.t.Skip("the case ends early: ", r.line(found[0]))
+	}
+}
 
 // allow gives one node, or with "" all, a leeway until the result is called.
 func (r *run) allow(node string, extra time.Duration) (end func()) {
