@@ -28,8 +28,7 @@ servers: ## run the tests with real servers that take minutes to install, after 
 	scripts/test-servers
 
 promises: ## hold every registry, protocol, shape of cluster and fault to the promises; FOR=1h goes on with random cases, SEED=… repeats them, CASE=… picks one
-	for server in consul moto etcd "etcd newest" redis "redis newest" nats resolvers eureka zookeeper docker postgres; do scripts/install-$$server >/dev/null || [ -z "$$CI" ] || exit 1; done
-	EDGECACHE_TEST_SERVERS=installed go test ./e2e/promises -vet=off -count=1 -v -timeout 24h -run '^TestPromises$$' -promises \
+	EDGECACHE_TEST_SERVERS=installed go test ./e2e/promises -vet=off -count=1 -v -timeout 24h -run '^TestPromises$$' -promises -install \
 		-for=$(if $(filter file,$(origin FOR)),0s,$(FOR)) -seed=$(SEED) -case=$(CASE) $(ARGS)
 
 fleet: ## measure three members and LEAVES (50) leaves as real processes, some behind NAT and far away; needs root

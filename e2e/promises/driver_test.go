@@ -38,6 +38,7 @@ type driver struct {
 	kind     registry.Kind
 	feed     string // the type; "": none
 	open     func(r *run) *server
+	installs []string // its servers, each as the end of a command scripts/install-…
 
 	// few are the driver's cases in the plan, without its name. It meets the other
 	// combinations only in random cases. nil: the plan has all pairs.
@@ -98,17 +99,17 @@ const (
 // type of feed. The times are those of docs/start/freshness.md.
 var drivers = []*driver{
 	{name: "a2a", registry: "a2a", kind: agent, open: openA2A, fixedNames: true, login: true},
-	{name: "cloudmap", registry: "wasm", kind: service, open: openCloudMap, follows: true, arrival: poll + motoRound, alive: 2 * time.Minute, plainNames: true, unreleased: true,
+	{name: "cloudmap", registry: "wasm", kind: service, open: openCloudMap, installs: []string{"moto"}, follows: true, arrival: poll + motoRound, alive: 2 * time.Minute, plainNames: true, unreleased: true,
 		few: []string{"alike/long/dead+bad+restored"}},
-	{name: "consul", registry: "consul", kind: service, open: openConsul, follows: true, listFollows: true, alive: 2 * time.Minute},
-	{name: "consul-keys", registry: "consul", kind: keys, open: openConsulKeys, follows: true, listFollows: true, alive: 2 * time.Minute,
+	{name: "consul", registry: "consul", kind: service, open: openConsul, installs: []string{"consul"}, follows: true, listFollows: true, alive: 2 * time.Minute},
+	{name: "consul-keys", registry: "consul", kind: keys, open: openConsulKeys, installs: []string{"consul"}, follows: true, listFollows: true, alive: 2 * time.Minute,
 		few: []string{"one/short/dead+verify+empty", "alike/long/reload+kill+hard", "behind/long/dead+restored"}},
-	{name: "dns", registry: "wasm", kind: service, open: openDNS, plainNames: true, unlisted: true, unreleased: true,
+	{name: "dns", registry: "wasm", kind: service, open: openDNS, installs: []string{"resolvers"}, plainNames: true, unlisted: true, unreleased: true,
 		few: []string{"alike/short/hung+dead+kill"}},
-	{name: "docker", registry: "wasm", kind: service, open: openDocker, follows: true, alive: 2 * time.Minute, unreleased: true,
+	{name: "docker", registry: "wasm", kind: service, open: openDocker, installs: []string{"docker"}, follows: true, alive: 2 * time.Minute, unreleased: true,
 		few: []string{"alike/long/dead+kill"}},
-	{name: "etcd", registry: "etcd", kind: service, open: openEtcd, follows: true, alive: 20 * time.Second},
-	{name: "eureka", registry: "wasm", kind: service, open: openEureka, follows: true, arrival: poll + eurekaCache, alive: 2 * time.Minute, plainNames: true, unreleased: true, compiles: true,
+	{name: "etcd", registry: "etcd", kind: service, open: openEtcd, installs: []string{"etcd", "etcd newest"}, follows: true, alive: 20 * time.Second},
+	{name: "eureka", registry: "wasm", kind: service, open: openEureka, installs: []string{"eureka"}, follows: true, arrival: poll + eurekaCache, alive: 2 * time.Minute, plainNames: true, unreleased: true, compiles: true,
 		few: []string{"one/long/dead+kill+bad"}},
 	{name: "file", registry: "file", kind: service, open: openFile, follows: true, listFollows: true, alive: 2 * time.Minute, local: true},
 	{name: "http", registry: "http", kind: mirrored, open: openMirrored, unlisted: true,
@@ -122,16 +123,16 @@ var drivers = []*driver{
 	{name: "nacos", registry: "nacos", kind: service, open: openNacos, follows: true, listFollows: true, arrival: poll, alive: 40 * time.Second},
 	{name: "nacos-agent", registry: "nacos", kind: agent, open: openNacosAgents, follows: true, listFollows: true, arrival: poll, alive: 40 * time.Second},
 	{name: "nacos-mcp", registry: "nacos", kind: mcp, open: openNacosServers, follows: true, listFollows: true, arrival: poll, alive: 40 * time.Second},
-	{name: "nats", registry: "httpjson", feed: "nats", kind: service, open: openNATS, follows: true},
-	{name: "postgres", registry: "wasm", kind: service, open: openPostgres, follows: true, alive: 2 * time.Minute, login: true, unreleased: true, compiles: true,
+	{name: "nats", registry: "httpjson", feed: "nats", kind: service, open: openNATS, installs: []string{"nats"}, follows: true},
+	{name: "postgres", registry: "wasm", kind: service, open: openPostgres, installs: []string{"postgres"}, follows: true, alive: 2 * time.Minute, login: true, unreleased: true, compiles: true,
 		few: []string{"one/long/dead+refused+restored"}},
-	{name: "redis", registry: "redis", kind: value, open: openRedis, follows: true, login: true},
-	{name: "redis-service", registry: "redis", kind: service, open: openRedis, follows: true, login: true},
+	{name: "redis", registry: "redis", kind: value, open: openRedis, installs: []string{"redis", "redis newest"}, follows: true, login: true},
+	{name: "redis-service", registry: "redis", kind: service, open: openRedis, installs: []string{"redis", "redis newest"}, follows: true, login: true},
 	{name: "tools", registry: "tools", kind: tools, open: openTools, fixedNames: true, login: true},
 	{name: "wasm", registry: "wasm", kind: service, open: openWASM, fragile: true, follows: true, arrival: poll, alive: 2 * time.Minute, login: true},
 	{name: "wasm-unpolled", registry: "wasm", kind: service, open: openUnpolledWASM, declines: true, login: true,
 		few: []string{"one/short/mute+dead+refused"}}, // with three faults it begins early, and ends long before the plan
-	{name: "zookeeper", registry: "wasm", kind: service, open: openZooKeeper, follows: true, alive: 2 * time.Minute, login: true, unreleased: true,
+	{name: "zookeeper", registry: "wasm", kind: service, open: openZooKeeper, installs: []string{"zookeeper"}, follows: true, alive: 2 * time.Minute, login: true, unreleased: true,
 		few: []string{"alike/long/dead+kill+bad", "one/long/hung+refused+restored"}},
 }
 

@@ -25,6 +25,7 @@ import (
 
 var (
 	enabled  = flag.Bool("promises", false, "run the cases, which takes minutes")
+	installs = flag.Bool("install", false, "first install the servers that the cases need")
 	only     = flag.String("case", "", "run only these cases, with commas between them; the start of a name stands for the planned cases that begin so")
 	goOnFor  = flag.Duration("for", 0, "go on with random cases until this time has passed")
 	seed     = flag.Uint64("seed", 0, "of the random cases and of the choices within a case; 0: fixed, or with -for a new one")
@@ -59,6 +60,9 @@ func TestPromises(t *testing.T) {
 	}
 	relay.NeedDialer(t)
 	cases := chosen(t)
+	if *installs {
+		install(t, cases)
+	}
 	l := newLab(t, cases)
 	began := now()
 	t.Logf("seed %d, %d planned cases", l.seed, len(cases))
@@ -143,6 +147,27 @@ func chosen(t *testing.T) (cases []scenario) {
 		cases = append(cases, some...)
 	}
 	return cases
+}
+
+// install runs the installers of the drivers that may be needed. Outside of CI, a case
+// whose server cannot be installed is skipped.
+func install(t *testing.T, cases []scenario) {
+	if *goOnFor > 0 {
+		cases = settings()
+	}
+	var servers []string
+	for _, s := range cases {
+		servers = append(servers, s.driver.installs...)
+	}
+	slices.Sort(servers)
+	for _, server := range slices.Compact(servers) {
+		err := command(strings.Fields("../../scripts/install-" + server)...)
+		if err != nil && os.Getenv("CI") != "" {
+			t.Fatal(err)
+		} else if err != nil {
+			t.Log(err)
+		}
+	}
 }
 
 func newLab(t *testing.T, cases []scenario) *lab {
