@@ -28,11 +28,8 @@ func openMirrored(r *run) *server {
 	})
 }
 
-// mirrorEntry returns the registry of a node that has a mirror. The release cannot have one.
+// mirrorEntry returns the registry of a node that has a mirror.
 func (n *node) mirrorEntry() object {
-	if n.old {
-		return object{"name": "r", "type": "file", "path": testkit.Files(n.run.t, "none.json", `{"services": []}`)}
-	}
 	entry := n.run.server.entry(n.run.way(n.way))
 	return with(entry, object{"name": "r", "type": "http", "address": fmt.Sprint(entry["address"], "/", n.colour), "listen": n.mirror,
 		"timeout": "2s", "rate": 0, "rules": []object{{"path": "*", "ttl": n.ttl.String()}}})
@@ -61,7 +58,7 @@ func (n *node) mirrorHidden() {
 		req.Header.Set("Authorization", "Bearer "+token)
 		res, err := n.run.client.Do(req)
 		if err != nil {
-			return // the release has no mirror
+			return // the node may not listen yet
 		}
 		_ = res.Body.Close() // the status tells enough
 		if token == readerToken && res.StatusCode != http.StatusForbidden {

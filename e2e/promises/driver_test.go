@@ -58,7 +58,7 @@ type driver struct {
 	fragile    bool // a record that cannot be read ends its watch, as its page says
 	declines   bool // it has a watch, which its configuration turns off
 	login      bool // the server can refuse the nodes' credentials
-	unreleased bool // the release cannot run its plugin
+	newPlugin  bool // the earlier release cannot run its plugin
 	compiles   bool // each node compiles its plugin for seconds
 }
 
@@ -99,17 +99,17 @@ const (
 // type of feed. The times are those of docs/start/freshness.md.
 var drivers = []*driver{
 	{name: "a2a", registry: "a2a", kind: agent, open: openA2A, fixedNames: true, login: true},
-	{name: "cloudmap", registry: "wasm", kind: service, open: openCloudMap, installs: []string{"moto"}, follows: true, arrival: poll + motoRound, alive: 2 * time.Minute, plainNames: true, unreleased: true,
+	{name: "cloudmap", registry: "wasm", kind: service, open: openCloudMap, installs: []string{"moto"}, follows: true, arrival: poll + motoRound, alive: 2 * time.Minute, plainNames: true, newPlugin: true,
 		few: []string{"alike/long/dead+bad+restored"}},
 	{name: "consul", registry: "consul", kind: service, open: openConsul, installs: []string{"consul"}, follows: true, listFollows: true, alive: 2 * time.Minute},
 	{name: "consul-keys", registry: "consul", kind: keys, open: openConsulKeys, installs: []string{"consul"}, follows: true, listFollows: true, alive: 2 * time.Minute,
 		few: []string{"one/short/dead+verify+empty", "alike/long/reload+kill+hard", "behind/long/dead+restored"}},
-	{name: "dns", registry: "wasm", kind: service, open: openDNS, installs: []string{"resolvers"}, plainNames: true, unlisted: true, unreleased: true,
+	{name: "dns", registry: "wasm", kind: service, open: openDNS, installs: []string{"resolvers"}, plainNames: true, unlisted: true, newPlugin: true,
 		few: []string{"alike/short/hung+dead+kill"}},
-	{name: "docker", registry: "wasm", kind: service, open: openDocker, installs: []string{"docker"}, follows: true, alive: 2 * time.Minute, unreleased: true,
+	{name: "docker", registry: "wasm", kind: service, open: openDocker, installs: []string{"docker"}, follows: true, alive: 2 * time.Minute, newPlugin: true,
 		few: []string{"alike/long/dead+kill"}},
 	{name: "etcd", registry: "etcd", kind: service, open: openEtcd, installs: []string{"etcd", "etcd newest"}, follows: true, alive: 20 * time.Second},
-	{name: "eureka", registry: "wasm", kind: service, open: openEureka, installs: []string{"eureka"}, follows: true, arrival: poll + eurekaCache, alive: 2 * time.Minute, plainNames: true, unreleased: true, compiles: true,
+	{name: "eureka", registry: "wasm", kind: service, open: openEureka, installs: []string{"eureka"}, follows: true, arrival: poll + eurekaCache, alive: 2 * time.Minute, plainNames: true, newPlugin: true, compiles: true,
 		few: []string{"one/long/dead+kill+bad"}},
 	{name: "file", registry: "file", kind: service, open: openFile, follows: true, listFollows: true, alive: 2 * time.Minute, local: true},
 	{name: "http", registry: "http", kind: mirrored, open: openMirrored, unlisted: true,
@@ -124,7 +124,7 @@ var drivers = []*driver{
 	{name: "nacos-agent", registry: "nacos", kind: agent, open: openNacosAgents, follows: true, listFollows: true, arrival: poll, alive: 40 * time.Second},
 	{name: "nacos-mcp", registry: "nacos", kind: mcp, open: openNacosServers, follows: true, listFollows: true, arrival: poll, alive: 40 * time.Second},
 	{name: "nats", registry: "httpjson", feed: "nats", kind: service, open: openNATS, installs: []string{"nats"}, follows: true},
-	{name: "postgres", registry: "wasm", kind: service, open: openPostgres, installs: []string{"postgres"}, follows: true, alive: 2 * time.Minute, login: true, unreleased: true, compiles: true,
+	{name: "postgres", registry: "wasm", kind: service, open: openPostgres, installs: []string{"postgres"}, follows: true, alive: 2 * time.Minute, login: true, newPlugin: true, compiles: true,
 		few: []string{"one/long/dead+refused+restored"}},
 	{name: "redis", registry: "redis", kind: value, open: openRedis, installs: []string{"redis", "redis newest"}, follows: true, login: true},
 	{name: "redis-service", registry: "redis", kind: service, open: openRedis, installs: []string{"redis", "redis newest"}, follows: true, login: true},
@@ -132,7 +132,7 @@ var drivers = []*driver{
 	{name: "wasm", registry: "wasm", kind: service, open: openWASM, fragile: true, follows: true, arrival: poll, alive: 2 * time.Minute, login: true},
 	{name: "wasm-unpolled", registry: "wasm", kind: service, open: openUnpolledWASM, declines: true, login: true,
 		few: []string{"one/short/mute+dead+refused"}}, // with three faults it begins early, and ends long before the plan
-	{name: "zookeeper", registry: "wasm", kind: service, open: openZooKeeper, installs: []string{"zookeeper"}, follows: true, alive: 2 * time.Minute, login: true, unreleased: true,
+	{name: "zookeeper", registry: "wasm", kind: service, open: openZooKeeper, installs: []string{"zookeeper"}, follows: true, alive: 2 * time.Minute, login: true, newPlugin: true,
 		few: []string{"alike/long/dead+kill+bad", "one/long/hung+refused+restored"}},
 }
 

@@ -27,7 +27,7 @@ const (
 )
 
 // fleet is three members that are alike, a leaf of theirs, and a leaf of that leaf.
-var fleet = &shape{name: "leaves", nodes: 5, cluster: true, equal: true, leaves: true, vary: func(n *node, i int) {
+var fleet = &shape{name: "leaves", nodes: 5, cluster: true, equal: true, leaves: true, unpaired: true, vary: func(n *node, i int) {
 	var parents []*node
 	switch r := n.run; i {
 	case siteIndex:

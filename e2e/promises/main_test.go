@@ -36,13 +36,16 @@ var (
 	keep     = flag.String("keep", "", "a directory for the logs and the whole history of each failed case")
 )
 
-// release is the commit of the old nodes in a mixed cluster.
-const release = "08b8249"
+// These are the commits of the releases that run beside the program under test.
+const (
+	lastRelease    = "019b8db8"
+	earlierRelease = "08b8249" // has no mirrors, keys, built-in plugins or port for Nacos
+)
 
 // A lab is what all cases share.
 type lab struct {
 	program, resolver string
-	oldProgram        func() (string, error)
+	releases          map[string]func() (string, error) // each returns the program of a commit
 	seed              uint64
 	machine           *machine
 	door              sync.Mutex // is held by the case that begins next
@@ -172,7 +175,10 @@ func install(t *testing.T, cases []scenario) {
 
 func newLab(t *testing.T, cases []scenario) *lab {
 	dir := t.TempDir()
-	l := &lab{program: *program, resolver: filepath.Join(dir, "resolve"), seed: cmp.Or(*seed, 1), oldProgram: sync.OnceValues(buildRelease)}
+	l := &lab{program: *program, resolver: filepath.Join(dir, "resolve"), seed: cmp.Or(*seed, 1), releases: map[string]func() (string, error){}}
+	for _, release := range []string{lastRelease, earlierRelease} {
+		l.releases[release] = sync.OnceValues(func() (string, error) { return buildRelease(release) })
+	}
 	if *seed == 0 && *goOnFor > 0 {
 		l.seed = uint64(time.Now().Unix())
 	}
@@ -188,7 +194,7 @@ func newLab(t *testing.T, cases []scenario) *lab {
 		}
 	}
 	if *only == "" {
-		_, _ = l.oldProgram() // the compiler would stall the first cases; those that need it report the error
+		_, _ = l.releases[lastRelease]() // the compiler would stall the first cases; those that need it report the error
 	}
 	l.machine = watchMachine(t)
 	return l
@@ -206,7 +212,7 @@ func build(module, pkg, to string) error {
 }
 
 // buildRelease returns the released program, which it builds once for all clones.
-func buildRelease() (string, error) {
+func buildRelease(release string) (string, error) {
 	if *older != "" {
 		return *older, nil
 	}
@@ -239,8 +245,8 @@ func buildRelease() (string, error) {
 	return path, os.Rename(built, path)
 }
 
-func (l *lab) release(t *testing.T) string {
-	path, err := l.oldProgram()
+func (l *lab) release(t *testing.T, commit string) string {
+	path, err := l.releases[commit]()
 	if err != nil {
 		testkit.Missing(t, err.Error())
 	}

@@ -35,7 +35,7 @@ type node struct {
 	data, admin, dns, nacos, mirror, peer, gossip string       // its addresses
 	front                                         *relay.Relay // before peer; nil: no fault needs one
 
-	old     bool // it is the release, whose answers are not judged
+	old     bool // it runs a release, whose answers are not judged
 	way     int  // to the registry
 	colour  string
 	ttl     time.Duration
@@ -84,7 +84,7 @@ func (r *run) newNode() *node {
 	}
 	program := r.lab.program
 	if n.old {
-		program = r.lab.release(r.t)
+		program = r.lab.release(r.t, r.shape.release)
 	}
 	r.nodes = append(r.nodes, n)
 	n.process = testkit.NewProcess(r.t, program, "serve", "--config", "edgecache.yaml")
@@ -138,7 +138,7 @@ func (n *node) configure() {
 			"empty": object{"confirm": 2, "grace": "1s"}},
 		"registries": n.registries(),
 	}
-	if !n.old {
+	if !n.old || r.shape.release != earlierRelease {
 		config["nacos"] = object{"listen": n.nacos}
 	}
 	if n.filter != nil {

@@ -67,7 +67,7 @@ func settings() (all []scenario) {
 
 // paired returns the settings of the drivers for which the plan has all pairs.
 func paired() []scenario {
-	return slices.DeleteFunc(settings(), func(s scenario) bool { return s.driver.few != nil || s.shape.leaves })
+	return slices.DeleteFunc(settings(), func(s scenario) bool { return s.driver.few != nil || s.shape.unpaired })
 }
 
 // parse returns the case of a name, which need not be in the plan.

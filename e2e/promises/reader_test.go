@@ -134,14 +134,15 @@ func (n *node) heard(protocol string, answers ...answer) {
 	})
 }
 
-// protocols returns those in which the node is read. The release only needs to be
+// protocols returns those in which the node is read. A release only needs to be
 // asked for the names, as any node in use is.
 func (n *node) protocols() []*protocol {
-	if n.old {
-		return protocols[:1]
-	}
 	d := n.run.driver
-	return slices.DeleteFunc(slices.Clone(protocols), func(p *protocol) bool { return !p.serves(d.kind) || d.unlisted && (p.lists || p.face == "prometheus") })
+	all := slices.DeleteFunc(slices.Clone(protocols), func(p *protocol) bool { return !p.serves(d.kind) || d.unlisted && (p.lists || p.face == "prometheus") })
+	if n.old {
+		return all[:1]
+	}
+	return all
 }
 
 // repeat works in the background, with a pause after each step, until the node's

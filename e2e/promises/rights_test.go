@@ -139,7 +139,7 @@ func (r *run) restricted(allowed int, guest, tenant, late *node) {
 func (r *run) filter(n *node) {
 	ctx, leave := context.WithCancel(r.ctx)
 	defer leave()
-	modules, err := filepath.Abs("../../plugins/testdata/hostile") // the release has no built-in plugins
+	modules, err := filepath.Abs("../../plugins/testdata/hostile")
 	r.must(err)
 	apply := func(module, name string) {
 		n.filter = object{"name": "hide", "plugin": filepath.Join(modules, module), "manifest": filepath.Join(modules, "hostile.yaml"),

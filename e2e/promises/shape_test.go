@@ -13,13 +13,15 @@ const mostNodes = 4
 
 // A shape says which nodes a case has.
 type shape struct {
-	name    string
-	nodes   int
-	cluster bool
-	equal   bool // the nodes ask the registry the same in the same way, so each can answer for another
-	leaves  bool // some of the nodes are leaves
-	fits    func(d *driver) bool
-	vary    func(n *node, i int) // sets what differs in a node
+	name     string
+	nodes    int
+	cluster  bool
+	equal    bool   // the nodes ask the registry the same in the same way, so each can answer for another
+	leaves   bool   // some of the nodes are leaves
+	release  string // the commit that the old nodes run
+	unpaired bool   // the plan has only a few cases of it, and not all pairs
+	fits     func(d *driver) bool
+	vary     func(n *node, i int) // sets what differs in a node
 }
 
 var shapes = []*shape{
@@ -38,13 +40,17 @@ var shapes = []*shape{
 			n.parent, n.ttl = n.run.nodes[0], shortTTL
 		}
 	}},
-	{name: "mixed", nodes: 3, cluster: true, equal: true, fits: released, vary: func(n *node, i int) { n.old = i == 1 }},
+	{name: "mixed", nodes: 3, cluster: true, equal: true, release: lastRelease, vary: secondIsOld},
+	// The plan has no case of this shape, because CI would have to build one more program.
+	{name: "older", nodes: 3, cluster: true, equal: true, release: earlierRelease, unpaired: true, fits: inEarlierRelease, vary: secondIsOld},
 	fleet,
 }
 
 func remote(d *driver) bool { return !d.local }
 
-func released(d *driver) bool { return d.kind != keys && !d.unreleased }
+func secondIsOld(n *node, i int) { n.old = i == 1 }
+
+func inEarlierRelease(d *driver) bool { return d.kind != keys && d.kind != mirrored && !d.newPlugin }
 
 // colours returns the prefixes under which the registry has each name.
 func (r *run) colours() []string {
