@@ -19,7 +19,7 @@ const (
 	invalidated                   // nothing older than an invalidation is fresh, or after hard served at all
 	served                        // what a node holds is served in an outage, nothing else is called absent, and no name fails because of another
 	recovers                      // a lasting fault shows in degraded and goes with it; then all nodes agree with the registry
-	discreet                      // no output has a secret, or a name that its token may not read
+	discreet                      // no output has a secret, a name that its token may not read, or another client's private response
 	current                       // rights and filters are those of now, also for what is open, shared or remembered
 	bounded                       // all work has a budget, and all that is kept is counted
 )

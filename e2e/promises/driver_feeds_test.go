@@ -17,10 +17,9 @@ import (
 	"github.com/edgecache/edgecache/registry/feed/nats/natstest"
 )
 
-// announced starts a registry that tells nobody of changes, and whose writer sends
+// announced takes a registry that tells nobody of changes, and makes its writer send
 // a message after each. The message has the name that clients use.
-func announced(r *run, broker *relay.Relay, feed object, say func(name string) error) *server {
-	s := openHTTPJSON(r)
+func announced(s *server, broker *relay.Relay, feed object, say func(name string) error) *server {
 	s.broker, s.feed = broker, with(feed, object{"address": broker.Address})
 	put := s.put
 	s.put = func(name, address string) error {
@@ -36,7 +35,7 @@ func openNATS(r *run) *server {
 	nats := natstest.Open(r.t, "")
 	nats.Stream(jetstream.StreamConfig{Name: "CHANGES", Subjects: []string{"changes.>"}})
 	broker := relay.Start(r.t, r.address(), strings.TrimPrefix(nats.URL(), "nats://"))
-	return announced(r, broker, object{"stream": "CHANGES", "subject": "changes.>"}, func(name string) error {
+	return announced(openHTTPJSON(r), broker, object{"stream": "CHANGES", "subject": "changes.>"}, func(name string) error {
 		ctx, cancel := context.WithTimeout(r.ctx, testkit.Patience)
 		defer cancel()
 		_, err := nats.Publish(ctx, "changes."+name, nil)
@@ -53,7 +52,15 @@ type advertising struct {
 
 func (a advertising) Addr() net.Addr { return a.address }
 
-func openKafka(r *run) *server {
+func openKafka(r *run) *server { return withKafka(r, openHTTPJSON(r), object{}) }
+
+// openPurgedMirror starts an API whose changes purge the mirrors, which can then have a
+// long TTL.
+func openPurgedMirror(r *run) *server {
+	return withKafka(r, openMirrored(r), object{"selects": "url", "changes": "/{key}"})
+}
+
+func withKafka(r *run, s *server, mapping object) *server {
 	front, err := net.ResolveTCPAddr("tcp", r.address())
 	r.must(err)
 	kafka, err := kafkatest.InMemory(r.t.TempDir(), kfake.SeedTopics(2, "changes"), kfake.ListenFn(func(network, address string) (net.Listener, error) {
@@ -68,7 +75,7 @@ func openKafka(r *run) *server {
 		}))
 	r.must(err)
 	r.t.Cleanup(writer.Close)
-	return announced(r, relay.Start(r.t, front.String(), kafka.Address), object{"topic": "changes"}, func(name string) error {
+	return announced(s, relay.Start(r.t, front.String(), kafka.Address), with(mapping, object{"topic": "changes"}), func(name string) error {
 		return writer.ProduceSync(r.ctx, kgo.KeyStringRecord(name, "")).FirstErr()
 	})
 }

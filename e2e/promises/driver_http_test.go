@@ -20,6 +20,9 @@ import (
 // A respond makes the body for a request from the addresses of all names. nil is 404.
 type respond func(req *http.Request, addresses map[string]string) any
 
+// A private is a body that the registry marks as meant for one client.
+type private string
+
 // serve starts a registry in memory that answers JSON.
 func serve(r *run, body respond, entry func(w way) object) *server {
 	var mu sync.Mutex // protects the two variables below
@@ -30,12 +33,22 @@ func serve(r *run, body respond, entry func(w way) object) *server {
 		mu.Unlock()
 		if refused {
 			http.Error(w, "these credentials are withdrawn", http.StatusUnauthorized)
-		} else if answer := body(req, held); answer == nil {
-			http.NotFound(w, req)
-		} else {
-			w.Header().Set("Content-Type", "application/json")
-			_, _ = io.WriteString(w, text(answer)) // the node may be gone
+			return
 		}
+		answer := body(req, held)
+		switch a := answer.(type) {
+		case nil:
+			http.NotFound(w, req)
+			return
+		case private:
+			w.Header().Set("Cache-Control", "private")
+		case object:
+			if r.shape == small {
+				answer = with(a, object{"metadata": object{"padding": strings.Repeat("x", padding)}})
+			}
+		}
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = io.WriteString(w, text(answer)) // the node may be gone
 	}))
 	r.t.Cleanup(web.Close)
 	locked := func(change func()) {

@@ -4,19 +4,30 @@ package promises_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
+	"path"
 	"path/filepath"
 	"strings"
+	"sync"
+	"sync/atomic"
 
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
-// openMirrored starts an API that says nothing about caching. The mirror has the
-// credential, so that its clients need tokens.
+// privateName is the path at which each response is different, and private.
+const privateName = "n0private"
+
+// openMirrored starts an API that says nothing about caching, except at privateName.
+// The mirror has the credential, so that its clients need tokens.
 func openMirrored(r *run) *server {
 	dir := r.t.TempDir()
+	var serial atomic.Int64
 	return serve(r, func(req *http.Request, addresses map[string]string) any {
+		if path.Base(req.URL.Path) == privateName {
+			return private(fmt.Sprint("response ", serial.Add(1)))
+		}
 		if name := strings.Replace(req.URL.Path[1:], "-/", "-", 1); addresses[name] != "" { // a colour is a folder
 			return record(name, addresses[name])
 		}
@@ -64,5 +75,43 @@ func (n *node) mirrorHidden() {
 		if token == readerToken && res.StatusCode != http.StatusForbidden {
 			n.run.violate(discreet, "%s answers a reader of %s with %s", n.name, hiddenName, res.Status)
 		}
+	}
+}
+
+// askPrivate has two clients ask each mirror together for a private response, whose rule
+// has a TTL. No response may come twice in a case. It returns the number of responses.
+func (r *run) askPrivate() int {
+	before := len(r.private)
+	var clients sync.WaitGroup
+	for _, n := range r.judged(nil) {
+		for _, token := range []string{readerToken, childToken} {
+			clients.Go(func() {
+				// A mirror lets a URL pass for a while once it was private, so keepPrivate takes new ones.
+				res, err := r.send(r.ctx, http.MethodGet, fmt.Sprintf("http://%s/%s?v=%d", n.mirror, privateName, r.privateURLs), token, nil)
+				if err != nil {
+					return // a leaf has no way to the origin, and in an outage nobody has
+				}
+				var first string
+				r.record(func() { first, r.private[string(res.body)] = r.private[string(res.body)], n.name })
+				if first != "" {
+					r.violate(discreet, "%s gives a client the private %s, which %s has given to another", n.name, res.body, first)
+				}
+			})
+		}
+	}
+	clients.Wait()
+	return len(r.private) - before
+}
+
+// keepPrivate asks for a new private URL while the origin works, and then once more.
+func (r *run) keepPrivate() {
+	r.privateURLs++
+	for range 2 {
+		r.await(served, "a client gets a private response", func() error {
+			if r.askPrivate() == 0 {
+				return errors.New("no mirror gives one")
+			}
+			return nil
+		})
 	}
 }

@@ -43,6 +43,8 @@ type driver struct {
 	// few are the driver's cases in the plan, without its name. It meets the other
 	// combinations only in random cases. nil: the plan has all pairs.
 	few []string
+	// also are cases that the plan has beside all pairs.
+	also []string
 
 	follows     bool          // a watch or a feed brings changes, whatever the TTL is
 	listFollows bool          // and new names too
@@ -59,6 +61,8 @@ type driver struct {
 	declines   bool // it has a watch, which its configuration turns off
 	login      bool // the server can refuse the nodes' credentials
 	newPlugin  bool // the earlier release cannot run its plugin
+	padded     bool // a node keeps the padding that serve adds to its answers in the shape small
+	longOnly   bool // the driver before it has the same name, and the short TTL
 	compiles   bool // each node compiles its plugin for seconds
 }
 
@@ -112,18 +116,21 @@ var drivers = []*driver{
 	{name: "eureka", registry: "wasm", kind: service, open: openEureka, installs: []string{"eureka"}, follows: true, arrival: poll + eurekaCache, alive: 2 * time.Minute, plainNames: true, newPlugin: true, compiles: true,
 		few: []string{"one/long/dead+kill+bad"}},
 	{name: "file", registry: "file", kind: service, open: openFile, follows: true, listFollows: true, alive: 2 * time.Minute, local: true},
-	{name: "http", registry: "http", kind: mirrored, open: openMirrored, unlisted: true,
+	{name: "http", registry: "http", kind: mirrored, open: openMirrored, unlisted: true, padded: true,
 		few: []string{"settings/short/dead+kill+hard", "mixed/short/hung+verify+restored", "leaves/short/link+leaf+parent"}},
-	{name: "httpjson", registry: "httpjson", kind: service, open: openHTTPJSON, login: true},
+	{name: "http", registry: "http", feed: "kafka", kind: mirrored, open: openPurgedMirror, follows: true, longOnly: true, unlisted: true, padded: true,
+		few: []string{"leaves/long/link", "small/long/verify"}},
+	{name: "httpjson", registry: "httpjson", kind: service, open: openHTTPJSON, login: true, padded: true},
 	{name: "httpjson-poll", registry: "httpjson", kind: service, open: openPolledJSON, follows: true, listFollows: true, arrival: poll, alive: 2 * time.Minute, login: true},
-	{name: "kafka", registry: "httpjson", feed: "kafka", kind: service, open: openKafka, follows: true},
+	{name: "kafka", registry: "httpjson", feed: "kafka", kind: service, open: openKafka, follows: true, padded: true,
+		also: []string{"small/long/soft+hard"}},
 	{name: "kubernetes", registry: "kubernetes", kind: service, open: openKubernetes, plainNames: true, follows: true, listFollows: true, alive: 80 * time.Second, login: true},
 	{name: "mcp", registry: "mcp", kind: mcp, open: openMCP, alive: 2 * poll, vanish: rescan, ownCopy: true, login: true},
 	{name: "merge", registry: "merge", kind: service, open: openMerge, follows: true, listFollows: true, arrival: poll, alive: 2 * time.Minute, login: true},
 	{name: "nacos", registry: "nacos", kind: service, open: openNacos, follows: true, listFollows: true, arrival: poll, alive: 40 * time.Second},
 	{name: "nacos-agent", registry: "nacos", kind: agent, open: openNacosAgents, follows: true, listFollows: true, arrival: poll, alive: 40 * time.Second},
 	{name: "nacos-mcp", registry: "nacos", kind: mcp, open: openNacosServers, follows: true, listFollows: true, arrival: poll, alive: 40 * time.Second},
-	{name: "nats", registry: "httpjson", feed: "nats", kind: service, open: openNATS, installs: []string{"nats"}, follows: true},
+	{name: "nats", registry: "httpjson", feed: "nats", kind: service, open: openNATS, installs: []string{"nats"}, follows: true, padded: true},
 	{name: "postgres", registry: "wasm", kind: service, open: openPostgres, installs: []string{"postgres"}, follows: true, alive: 2 * time.Minute, login: true, newPlugin: true, compiles: true,
 		few: []string{"one/long/dead+refused+restored"}},
 	{name: "redis", registry: "redis", kind: value, open: openRedis, installs: []string{"redis", "redis newest"}, follows: true, login: true},

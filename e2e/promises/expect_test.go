@@ -175,6 +175,9 @@ func (r *run) recover() {
 	if r.shape.leaves {
 		r.conceal()
 	}
+	if r.driver.kind == mirrored {
+		r.keepPrivate()
+	}
 	r.record(func() {
 		for i := range r.leeways {
 			r.leeways[i].to = min(r.leeways[i].to, now())

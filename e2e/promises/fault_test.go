@@ -84,6 +84,9 @@ func (r *run) endure(insist bool) {
 	r.rest(lasting)
 	r.serve(names, r.judged(nil)...)
 	r.complain(insist, r.judged(nil)...)
+	if r.driver.kind == mirrored {
+		r.askPrivate() // it is no copy for an outage either
+	}
 }
 
 func (r *run) refused() {

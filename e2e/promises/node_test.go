@@ -141,6 +141,9 @@ func (n *node) configure() {
 	if !n.old || r.shape.release != earlierRelease {
 		config["nacos"] = object{"listen": n.nacos}
 	}
+	if r.shape == small {
+		config["cache"].(object)["memory"] = smallMemory
+	}
 	if n.filter != nil {
 		config["filters"] = []object{n.filter}
 	}
@@ -222,6 +225,21 @@ func (n *node) degraded() ([]string, error) {
 	var ready client.Readiness
 	err := n.manage(http.MethodGet, "/readyz", nil, &ready)
 	return ready.Degraded, err
+}
+
+// counters returns the node's metrics, by their names with the labels.
+func (n *node) counters() map[string]float64 {
+	res, err := n.run.send(n.run.ctx, http.MethodGet, "http://"+n.admin+"/metrics", "", nil)
+	n.run.must(err)
+	all := map[string]float64{}
+	for line := range strings.Lines(string(res.body)) {
+		var name string
+		var value float64
+		if _, err := fmt.Sscan(line, &name, &value); err == nil { // other lines are comments
+			all[name] = value
+		}
+	}
+	return all
 }
 
 // inStep returns an error unless the node knows all others as alive and synced.

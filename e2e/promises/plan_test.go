@@ -57,7 +57,10 @@ func settings() (all []scenario) {
 			if s.fits != nil && !s.fits(d) {
 				continue
 			}
-			if all = append(all, scenario{d, s, shortTTL, nil}); d.follows {
+			if !d.longOnly {
+				all = append(all, scenario{d, s, shortTTL, nil})
+			}
+			if d.follows {
 				all = append(all, scenario{d, s, longTTL, nil})
 			}
 		}
@@ -156,7 +159,7 @@ func plan(random *rand.Rand) (cases []scenario) {
 // picked returns the cases that drivers name themselves.
 func picked() (cases []scenario) {
 	for _, d := range drivers {
-		for _, name := range d.few {
+		for _, name := range slices.Concat(d.few, d.also) {
 			s, err := parse(d.name + "/" + name)
 			if err != nil {
 				panic(err) // the table is wrong

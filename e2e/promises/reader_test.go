@@ -135,11 +135,12 @@ func (n *node) heard(protocol string, answers ...answer) {
 }
 
 // protocols returns those in which the node is read. A release only needs to be
-// asked for the names, as any node in use is.
+// asked for the names, as any node in use is. The large answers of the shape small
+// would take a whole processor in all protocols.
 func (n *node) protocols() []*protocol {
 	d := n.run.driver
 	all := slices.DeleteFunc(slices.Clone(protocols), func(p *protocol) bool { return !p.serves(d.kind) || d.unlisted && (p.lists || p.face == "prometheus") })
-	if n.old {
+	if n.old || n.run.shape == small {
 		return all[:1]
 	}
 	return all

@@ -39,13 +39,16 @@ type run struct {
 	steps   int
 	latest  map[key]int
 	checked int // how many answers endIfViolated has judged
+
+	privateURLs int               // how many a mirror was asked for
+	private     map[string]string // the node that gave each private response; the history's lock protects it
 }
 
 func (l *lab) newRun(ctx context.Context, t *testing.T, s scenario, starved *bool) *run {
 	name := fnv.New64a()
 	name.Write([]byte(s.String()))
 	return &run{scenario: s, history: newHistory(), t: t, lab: l, starved: starved, ctx: ctx, random: rand.New(rand.NewPCG(l.seed, name.Sum64())),
-		client: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 8}}, relays: map[int][]*relay.Relay{}, latest: map[key]int{}}
+		client: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 8}}, relays: map[int][]*relay.Relay{}, latest: map[key]int{}, private: map[string]string{}}
 }
 
 // play runs a case, and judges it also if it cannot be finished.
@@ -69,6 +72,9 @@ func (l *lab) play(t *testing.T, s scenario, starved *bool, next func()) {
 	}
 	next()
 	r.recover()
+	if s.shape == small {
+		r.evicts()
+	}
 	for _, f := range s.faults {
 		r.note("the fault %s begins", f.name)
 		f.play(r)

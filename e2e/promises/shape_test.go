@@ -44,6 +44,27 @@ var shapes = []*shape{
 	// The plan has no case of this shape, because CI would have to build one more program.
 	{name: "older", nodes: 3, cluster: true, equal: true, release: earlierRelease, unpaired: true, fits: inEarlierRelease, vary: secondIsOld},
 	fleet,
+	small,
+}
+
+// small is one node whose memory holds about half of the names. So it reads them from
+// disk all the time, and only their receipts keep them fresh.
+var small = &shape{name: "small", nodes: 1, unpaired: true, fits: func(d *driver) bool { return d.padded }}
+
+const (
+	smallMemory = "1MiB" // the least that a node takes
+	padding     = 150 << 10
+)
+
+// evicts waits until the nodes have read an entry from disk. Without that, the shape
+// small would show nothing that one does not.
+func (r *run) evicts() {
+	r.await(bounded, "the node evicts entries, and reads them from disk", func() error {
+		if n := r.nodes[0]; n.counters()[`edgecache_cache_disk_reads_total{result="found"}`] == 0 {
+			return fmt.Errorf("%s has read none", n.name)
+		}
+		return nil
+	})
 }
 
 func remote(d *driver) bool { return !d.local }
