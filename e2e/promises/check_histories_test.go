@@ -135,3 +135,39 @@ func TestSecretsAndHiddenNamesAreLeaks(t *testing.T) {
 		}
 	}
 }
+
+func TestTheCheckerComparesAnswers(t *testing.T) {
+	at := func(node string, a answer) answer {
+		a.node = node
+		return a
+	}
+	old, older := gave(2, 20*second, stale, 5*second), gave(2, 22*second, stale, 7*second)
+	rounded := gave(2, 22*second, stale, 6*second)
+	rounded.rounding = second
+	for _, c := range []struct {
+		name          string
+		event         event
+		before, after []answer
+		stalls        []span
+		violates      bool
+	}{
+		{"the same verdict", restart, []answer{old}, []answer{older}, nil, false},
+		{"fresh turns stale", restart, []answer{gave(2, 20*second, fresh, 5*second)}, []answer{older}, nil, false},
+		{"stale turns fresh", restart, []answer{old}, []answer{gave(2, 22*second, fresh, 7*second)}, nil, true},
+		{"stale turns fresh after a long stall", restart, []answer{old}, []answer{gave(2, 22*second, fresh, 7*second)}, []span{{15 * second, 19 * second}}, false},
+		{"an age stands still", restart, []answer{old}, []answer{gave(2, 22*second, stale, 5*second)}, nil, true},
+		{"an age in whole seconds", restart, []answer{old}, []answer{rounded}, nil, false},
+		{"the younger answer of a peer", restart, []answer{old, at("peer", gave(2, 20*second, fresh, 0))}, []answer{gave(2, 22*second, fresh, 2*second)}, nil, false},
+		{"refused turns served", restart, nil, []answer{older}, nil, true},
+		{"refused turns served on a release", restart, nil, []answer{at("peer", older)}, nil, false},
+		{"a crash loses an entry", restart, []answer{old}, nil, nil, false},
+		{"a reload loses an entry", unchangedReload, []answer{old}, []answer{at("peer", older)}, nil, true},
+		{"a reload keeps an entry", unchangedReload, []answer{old}, []answer{older}, nil, false},
+	} {
+		h := sample(old)
+		h.comparisons = []comparison{{c.event, snapshot{span{20 * second, 20 * second}, c.before}, snapshot{span{22 * second, 22 * second}, c.after}, []string{"edge"}}}
+		if found := h.judge(nil, c.stalls); len(found) > 0 != c.violates {
+			t.Errorf("%s: the violations are %v", c.name, found)
+		}
+	}
+}

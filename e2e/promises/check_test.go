@@ -22,6 +22,7 @@ const (
 	discreet                      // no output has a secret, a name that its token may not read, or another client's private response
 	current                       // rights and filters are those of now, also for what is open, shared or remembered
 	bounded                       // all work has a budget, and all that is kept is counted
+	steady                        // a reload of an unchanged file changes no verdict and costs no entry, and a restart improves no verdict
 )
 
 // A violation is the breach of a demand.
@@ -48,7 +49,7 @@ const (
 )
 
 // judge adds the machine's stalls to the history. It returns the violations that the
-// history has noted and those of the answers, the earliest first.
+// history has noted, and those of its comparisons and of the answers, the earliest first.
 func (h *history) judge(answers []answer, machineStalls []span) []violation {
 	h.stalls = united(append(h.stalls, machineStalls...))
 	found := slices.Clone(h.violations)
@@ -56,6 +57,9 @@ func (h *history) judge(answers []answer, machineStalls []span) []violation {
 		if d, why := h.breach(a); d != 0 {
 			found = append(found, violation{d, a.to, a.node, a.asked, fmt.Sprintf("%s: %s", a, why)})
 		}
+	}
+	for _, c := range h.comparisons {
+		found = append(found, h.changes(c)...)
 	}
 	slices.SortStableFunc(found, func(a, b violation) int { return cmp.Compare(a.at, b.at) })
 	return found
@@ -145,13 +149,17 @@ func (h *history) due(a answer, changed, arrival time.Duration) time.Duration {
 			extra = max(extra, l.extra)
 		}
 	}
-	for _, s := range h.stalls {
-		if s.to-s.from >= longStall && waited.overlaps(span{s.from, s.to + handover}) {
-			extra += handover
-			break
-		}
+	if h.stalledLong(waited) {
+		extra += handover
 	}
 	return changed + arrival + extra + slack + h.stalled(waited)
+}
+
+// stalledLong reports whether a long stall, or the handover after it, falls into a span.
+func (h *history) stalledLong(during span) bool {
+	return slices.ContainsFunc(h.stalls, func(s span) bool {
+		return s.to-s.from >= longStall && during.overlaps(span{s.from, s.to + handover})
+	})
 }
 
 // stalled returns by how much stalls may have delayed what happened in a span.

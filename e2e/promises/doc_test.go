@@ -17,7 +17,8 @@
 //   - faults (fault_test.go) tell what happens, and what must be true meanwhile.
 //
 // plan_test.go combines them, and check_test.go has the demands. rights_test.go
-// changes tokens and filters under open requests. leaves_test.go has the shape
-// with leaves and its faults. budget_test.go is a case of its
-// own, about the memory of a node and the cost of filters.
+// changes tokens and filters under open requests. steady_test.go compares a node's
+// answers before and after a reload or a restart. leaves_test.go has the shape with
+// leaves and its faults. budget_test.go is a case of its own, about the memory of a
+// node and the cost of filters.
 package promises

@@ -319,7 +319,7 @@ func (r *run) glance(wanted []string) {
 }
 
 // invalidateAndRestart invalidates some names in an outage, which must stay so when
-// all nodes crash. Then it invalidates everything while the registry works.
+// all nodes reload and crash. Then it invalidates everything while the registry works.
 func (r *run) invalidateAndRestart(mode string) {
 	covered, spared := names[:4], names[4:]
 	selectors := object{"services": client.Names(covered[1:]...), "prefixes": covered[:1]}
@@ -333,17 +333,22 @@ func (r *run) invalidateAndRestart(mode string) {
 	if r.driver.kind == mirrored { // a name is followed by its variant
 		selectors = object{"prefixes": covered}
 	}
+	r.invalidate("verify", object{"all": true}, names) // the registry repeats its answers, which are then fresh for a second only
+	r.agree(r.judged(nil)...)
 	r.cut("dead", relay.Dead)
 	r.change(names...)
 	r.rest(slack + pace)
 	r.invalidate(mode, selectors, covered)
+	r.rereadCutOff(r.nodes...)
 	r.rest(poll + pace) // the nodes ask again meanwhile
-	for _, n := range r.nodes {
-		n.kill()
-	}
-	for _, n := range r.nodes {
-		n.start()
-	}
+	r.compare(restart, r.nodes, func() {
+		for _, n := range r.nodes {
+			n.kill()
+		}
+		for _, n := range r.nodes {
+			n.start()
+		}
+	})
 	r.rest(shortTTL)
 	r.glance(covered)
 	if mode != "hard" {

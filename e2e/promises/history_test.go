@@ -170,10 +170,11 @@ type history struct {
 	writes        map[key][]write    // in their order
 	answers       []answer
 	invalidations []invalidation
+	comparisons   []comparison
 	leeways       []leeway
 	stalls        []span
 	notes         []note
-	violations    []violation // of the demands 4 to 8, which are found while the case runs
+	violations    []violation // of the demands 4 to 9, which are found while the case runs
 }
 
 func newHistory() *history {

@@ -173,6 +173,7 @@ func (r *run) cutLink() {
 	r.rest(slack + pace)
 	r.serve(names, r.leaves()...)
 	r.complain(false, r.leaves()...)
+	r.rereadCutOff(r.leaves()...)
 	site.connect(relay.Open)
 	r.note("%s has its link again", site.name)
 }
@@ -213,12 +214,14 @@ func (r *run) killLeaf() {
 	n := r.nodes[branchIndex]
 	r.idle() // it writes its entries in the background
 	r.orphan(n)
-	n.kill()
 	n.connect(relay.Dead)
-	r.change(names...)
-	r.invalidateFleet(r.nodes[siteIndex], "verify", object{"all": true}, names)
-	n.start()
-	r.serve(names, n)
+	r.compare(restart, []*node{n}, func() {
+		n.kill()
+		r.change(names...)
+		r.invalidateFleet(r.nodes[siteIndex], "verify", object{"all": true}, names)
+		n.start()
+		r.serve(names, n)
+	})
 	r.complain(false, n)
 	r.conceal()
 	n.connect(relay.Open)

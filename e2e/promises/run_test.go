@@ -81,6 +81,7 @@ func (l *lab) play(t *testing.T, s scenario, starved *bool, next func()) {
 		r.recover()
 		l.count(func(c *counts) { c.faults++ })
 	}
+	r.rereadForFree() // it comes last, because a reload could mend what a fault has left broken
 }
 
 func (r *run) finish(stop func()) {

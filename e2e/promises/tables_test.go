@@ -65,6 +65,19 @@ func TestTheBudgetIsTestedOnEveryRoute(t *testing.T) {
 	}
 }
 
+// Each case ends with a reload while all is well, but only some faults reload and restart in an outage.
+func TestEveryTypeOfRegistryIsReloadedAndRestartedInAnOutage(t *testing.T) {
+	cases := planned()
+	for _, d := range drivers {
+		if !slices.ContainsFunc(cases, func(s scenario) bool {
+			sameType := s.driver.registry == d.registry && s.driver.kind == d.kind
+			return sameType && slices.ContainsFunc([]string{"soft", "verify", "hard"}, s.has)
+		}) {
+			t.Errorf("the type %s with the kind %s needs a case with the fault soft, verify or hard", d.registry, d.kind)
+		}
+	}
+}
+
 func TestThePlanCoversAllPairsAndItsCasesCanBeNamed(t *testing.T) {
 	open, cases := wanted(), planned()
 	t.Logf("%d cases cover %d pairs", len(cases), len(open))
