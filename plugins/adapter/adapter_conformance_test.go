@@ -30,7 +30,7 @@ func TestAdapterConforms(t *testing.T) {
 						s.start()
 					}
 				},
-				Reset: s.reset,
+				Reset: s.reset, LastRequest: s.requested.Last,
 				Close: func() {
 					if err := a.Close(); err != nil {
 						t.Error(err)

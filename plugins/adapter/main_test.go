@@ -30,6 +30,8 @@ import (
 // An echoServer is the registry that testdata/adapter/echo.c asks. It keeps its
 // records in memory.
 type echoServer struct {
+	requested testkit.Moment
+
 	t       testing.TB
 	address string
 	server  *httptest.Server // nil: the server is down
@@ -110,6 +112,7 @@ func (s *echoServer) reset(remove ...string) {
 }
 
 func (s *echoServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	s.requested.Note()
 	s.mu.Lock()
 	mode, hung := s.mode, s.hung
 	status, text := s.answerLocked(w.Header(), r)

@@ -142,13 +142,18 @@ func (s *Source) List(ctx context.Context) ([]string, error) {
 // Poll or a little later.
 func (s *Source) WatchList(ctx context.Context, emit func(names []string)) error {
 	put := watch.Lists(emit)
-	for {
+	poll := func() error {
 		names, err := s.List(ctx)
-		if err != nil {
+		if err == nil {
+			slices.Sort(names)
+			put(names)
+		}
+		return err
+	}
+	for {
+		if err := watch.Poll(ctx, poll); err != nil {
 			return err
 		}
-		slices.Sort(names)
-		put(names)
 		if err := retry.Sleep(ctx, s.options.Poll+rand.N(s.options.Poll/10+1)); err != nil {
 			return err
 		}

@@ -27,6 +27,8 @@ func TestConformance(t *testing.T) {
 
 // A gateway has agents and their catalogue. The suite drives it.
 type gateway struct {
+	requested testkit.Moment
+
 	t    testing.TB
 	addr string
 
@@ -66,7 +68,8 @@ func openUpstream(t testing.TB) registrytest.Upstream {
 				g.start()
 			}
 		},
-		Rewind: func() { g.set("rewind") },
+		Rewind:      func() { g.set("rewind") },
+		LastRequest: g.requested.Last,
 		Close: func() {
 			if err := source.Close(); err != nil {
 				t.Error(err)
@@ -117,6 +120,7 @@ func (g *gateway) put(name string, instances ...registry.Instance) {
 }
 
 func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	g.requested.Note()
 	g.mu.Lock()
 	mode, agents, unhang := g.mode, maps.Clone(g.agents), g.unhang
 	if mode == "rewind" {

@@ -45,7 +45,7 @@ type answer struct {
 	denies   bool              // ACLs hide everything that no policy allows
 	leader   bool              // the server has a leader
 	lag      time.Duration     // since the server last heard of the leader
-	evidence registry.Evidence // set only if a cache in between gave the answer, or the server is doubted
+	evidence registry.Evidence // set only for a watch, if a cache in between gave the answer, or if the server is doubted
 	cached   bool              // a cache gave it, which does not end a blocking query when its answer goes stale
 	streamed bool              // the agent answered from a stream of changes, see readHeader
 }
@@ -172,7 +172,7 @@ func (s *Source) send(ctx context.Context, r read, mode string) (*answer, error)
 	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) && sent.Sub(came) > time.Since(sent) {
 		return nil, s.busy(ctx.Err()) // the wait for a place took most of the time
 	}
-	return s.answer(resp, err, epoch)
+	return s.answer(r, resp, err, epoch)
 }
 
 // block makes a request a blocking query, and returns when the server ends it.
@@ -191,7 +191,7 @@ func (s *Source) block(req *fetch.Request, r read, a *agent) time.Time {
 
 // answer turns a response into an answer. If there is no response, it returns
 // the reason.
-func (s *Source) answer(resp *fetch.Response, err error, epoch uint64) (*answer, error) {
+func (s *Source) answer(r read, resp *fetch.Response, err error, epoch uint64) (*answer, error) {
 	switch up, failed := errors.AsType[*registry.UpstreamError](err); {
 	case failed && (up.Status == http.StatusNotFound || up.Status == http.StatusGone):
 		return nil, &registry.UpstreamError{Registry: s.options.Name, Status: up.Status, Err: fmt.Errorf("%w, so it is not Consul's API", up.Err)}
@@ -206,7 +206,7 @@ func (s *Source) answer(resp *fetch.Response, err error, epoch uint64) (*answer,
 	if err != nil {
 		return nil, s.unreadable(err)
 	}
-	if resp.Evidence.Relayed {
+	if r.watch || resp.Evidence.Relayed { // the cache dates a lookup itself
 		a.evidence = resp.Evidence
 	}
 	if !a.streamed && a.leader && a.lag <= maxLag && !a.evidence.Stale {

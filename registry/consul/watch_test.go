@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/consul/consultest"
 )
@@ -249,5 +251,44 @@ func TestListWatchShowsNamesOnlyWhenTheyChange(t *testing.T) {
 	stop()
 	if err := <-ended; !errors.Is(err, context.Canceled) {
 		t.Errorf("error %v", err)
+	}
+}
+
+// Consul reads the answer to a plain request at once, and that to a blocking query
+// when it ends.
+func TestAWatchDatesAPlainRequestFromItsStartAndABlockingQueryFromItsEnd(t *testing.T) {
+	t.Parallel()
+	s := startServer(t)
+	s.Put(web("web-1", 80))
+	var plain testkit.Moment
+	s.SetFault(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+		if !r.URL.Query().Has("index") {
+			plain.Note()
+		}
+		next.ServeHTTP(w, r)
+	})
+	source := open(t, to(s))
+	ctx, cancel := context.WithCancel(t.Context())
+	ctx, meter := registry.MeterAge(ctx)
+	dates := make(chan time.Time, 2)
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	defer cancel()
+	watching.Go(func() {
+		defer close(dates)
+		_ = source.Watch(ctx, registry.Revision{}, []string{"web"}, func(ev registry.Event) {
+			if e := meter.Of(ev); ev.Kind == registry.EventUpsert {
+				dates <- e.Asked
+			}
+		})
+	})
+	if first := <-dates; first.IsZero() || first.After(plain.Last()) {
+		t.Errorf("the first state is dated %v, and its request came at %v", first, plain.Last())
+	}
+	testkit.Until(t, "a blocking query", func() bool { return s.Waiting() > 0 })
+	changed := time.Now()
+	s.Put(web("web-1", 81))
+	if second := <-dates; second.Before(changed) {
+		t.Errorf("the change is dated %v, before it was made at %v", second, changed)
 	}
 }

@@ -178,8 +178,9 @@ func open(t testing.TB, format func(*upstream) []byte, write func(testing.TB, st
 	}
 	return registrytest.Upstream{
 		Source: source, Put: u.put, PutEmpty: func(name string) { u.put(name) }, Remove: u.delete,
-		Break:  func() { u.broken = true; u.remove() },
-		Garble: func() { u.broken = true; u.write([]byte("<html>\n<p class='x'>: services: [not really</p>\n")) },
+		LastRequest: time.Now, // a file does not tell when it is read, so this only finds polls without a date
+		Break:       func() { u.broken = true; u.remove() },
+		Garble:      func() { u.broken = true; u.write([]byte("<html>\n<p class='x'>: services: [not really</p>\n")) },
 		Truncate: func() {
 			u.broken = true
 			content := u.format(u)

@@ -70,7 +70,13 @@ func (s *Source) follow(ctx context.Context, wrong func(error), step func(*snaps
 		if force {
 			read, reread = time.Now(), s.reread.Load()
 		}
-		st, err := n.look(ctx, force)
+		var st *state
+		err := watch.Poll(ctx, func() (err error) {
+			if st, err = n.look(ctx, force); err == nil && st.err == nil {
+				step(st.snapshot)
+			}
+			return err
+		})
 		if err != nil {
 			return err
 		}
@@ -82,7 +88,6 @@ func (s *Source) follow(ctx context.Context, wrong func(error), step func(*snaps
 		}
 		switch {
 		case st.err == nil:
-			step(st.snapshot)
 			told, wrongSince = true, time.Time{}
 			if until := st.snapshot.until; !until.IsZero() {
 				wait = min(wait, max(time.Until(until), 0)+gather)

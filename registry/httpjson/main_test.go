@@ -28,6 +28,8 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // A server is an HTTP/JSON registry in the hands of a test.
 type server struct {
+	requested testkit.Moment
+
 	t    testing.TB
 	list func(map[string][]registry.Instance) any // renders the list
 	one  func(name string, instances []registry.Instance) any
@@ -98,6 +100,7 @@ func (s *server) count() int {
 }
 
 func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	s.requested.Note()
 	s.mu.Lock()
 	s.calls++
 	mode, services, unhang := s.mode, maps.Clone(s.services), s.unhang

@@ -78,7 +78,8 @@ func upstreamOf(t testing.TB, s *server, o httpjson.Options) registrytest.Upstre
 				s.start()
 			}
 		},
-		Rewind: s.rewind,
+		Rewind:      s.rewind,
+		LastRequest: s.requested.Last,
 		Close: func() {
 			if err := source.Close(); err != nil {
 				t.Error(err)

@@ -16,10 +16,9 @@ import (
 func (s *Source) Watch(ctx context.Context, _ registry.Revision, names []string, emit func(registry.Event)) error {
 	t := watch.New(names, emit)
 	for {
-		if err := s.poll(ctx, t); err != nil {
+		if err := watch.Poll(ctx, func() error { return s.poll(ctx, t) }); err != nil {
 			return err
 		}
-		t.End(ctx)
 		pause := s.options.Poll*9/10 + rand.N(s.options.Poll/5+1)
 		if err := retry.Sleep(ctx, pause); err != nil {
 			return err
@@ -29,9 +28,9 @@ func (s *Source) Watch(ctx context.Context, _ registry.Revision, names []string,
 
 // poll asks for the list, and reports all its names.
 func (s *Source) poll(ctx context.Context, t *watch.Tracker) error {
-	ctx, cancel := s.bounded(ctx)
+	call, cancel := s.bounded(ctx)
 	defer cancel()
-	l, err := s.listing(ctx)
+	l, err := s.listing(call)
 	if err != nil {
 		return err
 	}
@@ -47,6 +46,7 @@ func (s *Source) poll(ctx context.Context, t *watch.Tracker) error {
 		}
 	}
 	t.Sweep(false)
+	t.End(ctx)
 	return nil
 }
 
@@ -55,13 +55,18 @@ func (s *Source) poll(ctx context.Context, t *watch.Tracker) error {
 func (s *Source) WatchList(ctx context.Context, emit func(names []string)) error {
 	put := watch.Lists(emit)
 	var told time.Time
-	for {
+	poll := func() error {
 		l, err := s.listedSince(ctx, told)
-		if err != nil {
+		if err == nil {
+			told = time.Now()
+			put(l.sortedNames())
+		}
+		return err
+	}
+	for {
+		if err := watch.Poll(ctx, poll); err != nil {
 			return err
 		}
-		told = time.Now()
-		put(l.sortedNames())
 		if err := retry.Sleep(ctx, s.options.Poll*6/5); err != nil { // Watch, if the engine runs it, has polled by then
 			return err
 		}

@@ -118,7 +118,7 @@ func (s *Source) gather(ctx context.Context, bare bool) (*mirror, error) {
 				return nil, err
 			}
 		}
-		if _, _, err = f.take(); err == nil {
+		if _, _, _, err = f.take(); err == nil {
 			f.mirror.complete(began)
 			return f.mirror, nil
 		}

@@ -107,7 +107,7 @@ func (d *feed) probe(ctx context.Context) error {
 // relist reads all pages of a list into the mirror, and removes what is not
 // there any more.
 func (d *feed) relist(ctx context.Context) error {
-	next, count := "", 0
+	next, count, began := "", 0, time.Now()
 	d.list++
 	for {
 		q := d.query()
@@ -136,7 +136,7 @@ func (d *feed) relist(ctx context.Context) error {
 		}
 		d.f.changed(d.f.mirror.sweep(d.resource, d.namespace, d.list))
 		d.version, d.whole = head.ResourceVersion, false
-		d.f.listed(d)
+		d.f.listed(d, began)
 		return nil
 	}
 }

@@ -38,6 +38,8 @@ type follower struct {
 	mu   sync.Mutex    // protects the fields below, and some of each feed
 	news map[string]struct{}
 	err  error // why the follower cannot go on
+
+	relisted registry.Evidence // of the lists whose changes are in news
 }
 
 // follower returns a new follower. It asks the API which namespaces there are to
@@ -97,7 +99,7 @@ func (f *follower) run(ctx context.Context, show func(names []string)) error {
 		case <-f.wake:
 		case <-look.C:
 		}
-		names, heard, err := f.take()
+		names, heard, relisted, err := f.take()
 		switch {
 		case err != nil:
 			return err
@@ -113,7 +115,8 @@ func (f *follower) run(ctx context.Context, show func(names []string)) error {
 		case len(names) == 0 && !heard.After(last):
 			continue
 		}
-		if last.IsZero() || len(names) == 0 { // only a change is as young as this moment
+		registry.Attest(ctx, relisted)
+		if last.IsZero() || len(names) == 0 { // only a change that a watch brings is as young as this moment
 			registry.Attest(ctx, registry.Evidence{Asked: heard})
 		}
 		last = heard
@@ -134,28 +137,29 @@ func (f *follower) begin() {
 }
 
 // take returns the names that have changed since the last call, once the whole
-// mirror was confirmed, and when that was. It returns an error if the follower
-// must end.
-func (f *follower) take() (names []string, heard time.Time, err error) {
+// mirror was confirmed, and when that was. If lists have found some of the changes,
+// relisted is their evidence. It returns an error if the follower must end.
+func (f *follower) take() (names []string, heard time.Time, relisted registry.Evidence, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.err != nil {
-		return nil, heard, f.err
+		return nil, heard, relisted, f.err
 	}
 	for i, d := range f.feeds {
 		if d.err != nil && time.Since(d.failed) >= min(grace, f.s.o.Window) {
-			return nil, heard, d.err
+			return nil, heard, relisted, d.err
 		}
 		if i == 0 || d.heard.Before(heard) {
 			heard = d.heard
 		}
 	}
 	if heard.IsZero() {
-		return nil, heard, nil
+		return nil, heard, relisted, nil
 	}
 	names = slices.Collect(maps.Keys(f.news))
 	clear(f.news)
-	return names, heard, nil
+	relisted, f.relisted = f.relisted, registry.Evidence{}
+	return names, heard, relisted, nil
 }
 
 func (f *follower) ring() {
@@ -196,8 +200,11 @@ func (f *follower) lapsed(d *feed) {
 	d.heard = time.Time{}
 }
 
-// listed notes that a feed has listed its resource.
-func (f *follower) listed(d *feed) {
+// listed notes that a feed has listed its resource, and when it began to.
+func (f *follower) listed(d *feed, began time.Time) {
+	f.mu.Lock()
+	f.relisted = f.relisted.And(registry.Evidence{Asked: began})
+	f.mu.Unlock()
 	if d.plural == services().plural {
 		f.see(d.namespace, nil)
 	}

@@ -1,8 +1,10 @@
 package kubernetes_test
 
 import (
+	"context"
 	"errors"
 	"net/http"
+	"sync"
 	"testing"
 	"time"
 
@@ -97,4 +99,36 @@ func TestNoChangeIsShownWhileAnotherFeedFails(t *testing.T) {
 	v.has("shop/web", "10.0.0.1:80")
 	api.Fail(kubernetestest.Services, "", kubernetestest.Error{})
 	v.has("shop/web", "10.0.0.1:81")
+}
+
+func TestAChangeThatANewListFindsIsDatedFromTheStartOfThatList(t *testing.T) {
+	t.Parallel()
+	api := start(t)
+	api.Put(kubernetestest.Slices, "shop", "a", slice("web", 80, "10.0.0.1"))
+	s := open(t, options(api))
+	ctx, cancel := context.WithCancel(t.Context())
+	ctx, meter := registry.MeterAge(ctx)
+	dates := make(chan time.Time, 2)
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	defer cancel()
+	watching.Go(func() {
+		for ctx.Err() == nil { // on a busy machine, the outage may end the watch
+			_ = s.Watch(ctx, registry.Revision{}, []string{"shop/web"}, func(ev registry.Event) {
+				switch e := meter.Of(ev); {
+				case len(dates) == cap(dates):
+				case ev.Kind == registry.EventSynced, ev.Record != nil && addresses(ev.Record) == "10.0.0.1:81":
+					dates <- e.Asked
+				}
+			})
+		}
+	})
+	<-dates
+	api.Break(kubernetestest.Refuse)
+	api.Put(kubernetestest.Slices, "shop", "a", slice("web", 81, "10.0.0.1"))
+	api.Forget()
+	api.Break(kubernetestest.None)
+	if date := <-dates; date.IsZero() {
+		t.Error("the change counts as confirmed at the end of the list")
+	}
 }

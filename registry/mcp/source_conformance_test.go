@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/mcp"
 	"github.com/edgecache/edgecache/registry/mcp/mcptest"
@@ -39,6 +40,12 @@ func openConforming(t testing.TB) registrytest.Upstream {
 		t.Fatal(err)
 	}
 	put := func(name string, instances ...registry.Instance) { s.Put(remotes(name, instances)) }
+	var requested testkit.Moment
+	note := func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+		requested.Note()
+		next.ServeHTTP(w, r)
+	}
+	s.SetFault(note)
 	stopped := false
 	return registrytest.Upstream{
 		Source: source, Put: put, PutEmpty: func(name string) { put(name) }, Remove: s.Remove,
@@ -59,7 +66,7 @@ func openConforming(t testing.TB) registrytest.Upstream {
 			s.SetFault(func(_ http.ResponseWriter, r *http.Request, _ http.Handler) { <-r.Context().Done() })
 		},
 		Repair: func() {
-			s.SetFault(nil)
+			s.SetFault(note)
 			if stopped {
 				stopped = false
 				if err := s.Start(); err != nil {
@@ -67,6 +74,7 @@ func openConforming(t testing.TB) registrytest.Upstream {
 				}
 			}
 		},
+		LastRequest: requested.Last,
 		Close: func() {
 			if err := source.Close(); err != nil {
 				t.Error(err)

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/nacos"
 	"github.com/edgecache/edgecache/registry/registrytest"
@@ -29,6 +30,8 @@ func TestACatalogOfAgentsConforms(t *testing.T) {
 
 // agents are the agents of a Nacos in memory, which answers as version 3.1 does.
 type agents struct {
+	requested testkit.Moment
+
 	mu       sync.Mutex        // protects the fields below
 	cards    map[string]string // by name
 	fault    string            // "", refuse, garble, truncate or hang
@@ -50,6 +53,7 @@ func openAgents(t testing.TB) registrytest.Upstream {
 	return registrytest.Upstream{
 		Source: c, Put: a.put, PutEmpty: func(name string) { a.put(name) }, Remove: a.remove,
 		Break: fault("refuse"), Garble: fault("garble"), Truncate: fault("truncate"), Hang: fault("hang"), Repair: fault(""),
+		LastRequest: a.requested.Last,
 		Close: func() {
 			_ = c.Close()
 			a.breaks("")
@@ -87,6 +91,7 @@ func (a *agents) remove(name string) {
 }
 
 func (a *agents) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	a.requested.Note()
 	a.mu.Lock()
 	fault, repaired := a.fault, a.repaired
 	status, data := a.answerLocked(r)

@@ -42,15 +42,20 @@ func (c *Catalog) List(ctx context.Context) ([]string, error) {
 // times.
 func (c *Catalog) WatchList(ctx context.Context, emit func(names []string)) error {
 	put := watch.Lists(emit)
-	for {
+	poll := func() error {
 		l, err := c.listed(ctx, time.Now())
-		switch {
-		case ctx.Err() != nil:
+		if ctx.Err() != nil {
 			return ctx.Err()
-		case err != nil:
+		}
+		if err == nil {
+			put(l.names)
+		}
+		return err
+	}
+	for {
+		if err := watch.Poll(ctx, poll); err != nil {
 			return err
 		}
-		put(l.names)
 		if err := c.source.rest(ctx, nil); err != nil {
 			return err
 		}

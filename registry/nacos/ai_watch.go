@@ -3,7 +3,6 @@ package nacos
 import (
 	"context"
 	"errors"
-	"time"
 
 	"github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/registry"
@@ -31,22 +30,29 @@ func (c *Catalog) Watch(ctx context.Context, _ registry.Revision, names []string
 		if polls%anew == 0 {
 			clear(p.known)
 		}
-		registry.Attest(ctx, registry.Evidence{Asked: time.Now()}) // the round confirms no more than its first answer does
-		for _, name := range names {
-			err := p.poll(ctx, name)
-			switch {
-			case ctx.Err() != nil:
-				return ctx.Err()
-			case err != nil:
-				return err
-			}
+		if err := watch.Poll(ctx, func() error { return p.pollAll(ctx, names) }); err != nil {
+			return err
 		}
-		p.tracker.End(ctx)
 		if err := c.source.rest(ctx, c.client.lost()); err != nil {
 			return err
 		}
 		c.source.leaveHTTP(ctx)
 	}
+}
+
+// pollAll makes one round.
+func (p *poller) pollAll(ctx context.Context, names []string) error {
+	for _, name := range names {
+		err := p.poll(ctx, name)
+		switch {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case err != nil:
+			return err
+		}
+	}
+	p.tracker.End(ctx)
+	return nil
 }
 
 // poll asks for a name and reports it if it has changed. That a name is gone is

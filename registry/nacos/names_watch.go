@@ -23,19 +23,24 @@ const (
 func (s *Source) WatchList(ctx context.Context, emit func(names []string)) error {
 	limit := rate.NewLimiter(rate.Every(listEvery), listBurst)
 	put := watch.Lists(emit)
+	poll := func() error {
+		l, err := s.listed(ctx, time.Now())
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		if err == nil {
+			put(l.names)
+		}
+		return err
+	}
 	for {
 		changed := s.changed.wait()
 		if err := limit.Wait(ctx); err != nil {
 			return err
 		}
-		l, err := s.listed(ctx, time.Now())
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-		if err != nil {
+		if err := watch.Poll(ctx, poll); err != nil {
 			return err
 		}
-		put(l.names)
 		s.hearOfNames(ctx)
 		if err := s.rest(ctx, changed); err != nil {
 			return err

@@ -45,7 +45,11 @@ func TestConformsOverEachProtocolAndVersion(t *testing.T) {
 			registrytest.Run(t, registrytest.Harness{Concurrent: true, OwnIDs: true, Open: func(t testing.TB) registrytest.Upstream {
 				s, o := start(t, nacostest.Options{Major: row.major, User: "reader", Password: "secret"})
 				o.Transport, o.Documents = row.transport, true
-				return upstream(t, s, o)
+				u := upstream(t, s, o)
+				if row.transport == "http" || row.major == 1 {
+					u.LastRequest = s.LastRequest
+				}
+				return u
 			}})
 		})
 	}

@@ -66,13 +66,22 @@ func (w *watcher) follow(ctx context.Context) error {
 		return err
 	}
 	f, listings := newFollower(), rate.NewLimiter(rate.Every(listEvery), listBurst)
-	for srv := range w.names {
-		defer w.s.unsubscribe(cn, srv, f)
-		if err := w.s.subscribe(ctx, cn, srv, f); err != nil {
-			return w.lost(cn, err)
+	var subscribed []service
+	defer func() {
+		for _, srv := range subscribed {
+			w.s.unsubscribe(cn, srv, f)
 		}
-	}
-	if err := w.show(ctx, w.s.board.take(f), true); err != nil {
+	}()
+	err = watch.Poll(ctx, func() error {
+		for srv := range w.names {
+			subscribed = append(subscribed, srv)
+			if err := w.s.subscribe(ctx, cn, srv, f); err != nil {
+				return err
+			}
+		}
+		return w.show(ctx, w.s.board.take(f), true)
+	})
+	if err != nil {
 		return w.lost(cn, err)
 	}
 	for {
@@ -88,7 +97,7 @@ func (w *watcher) follow(ctx context.Context) error {
 				err = listings.Wait(ctx)
 			}
 		case <-alive:
-			err = w.lookForIdle(ctx)
+			err = watch.Poll(ctx, func() error { return w.lookForIdle(ctx) })
 		}
 		if err != nil {
 			return w.lost(cn, err)
@@ -108,16 +117,7 @@ func (w *watcher) lost(cn *conn, err error) error {
 // poll asks for the services at regular times, until the servers speak gRPC.
 func (w *watcher) poll(ctx context.Context) error {
 	for whole := true; ; whole = false {
-		registry.Attest(ctx, registry.Evidence{Asked: time.Now()}) // the round confirms no more than its first answer does
-		states := make(map[service]state, len(w.names))
-		for srv := range w.names {
-			st, err := w.s.askHTTP(ctx, srv)
-			if err != nil {
-				return err
-			}
-			states[srv] = st
-		}
-		if err := w.show(ctx, states, whole); err != nil {
+		if err := watch.Poll(ctx, func() error { return w.askAll(ctx, whole) }); err != nil {
 			return err
 		}
 		if err := w.s.rest(ctx, nil); err != nil {
@@ -127,6 +127,19 @@ func (w *watcher) poll(ctx context.Context) error {
 			return errAgain
 		}
 	}
+}
+
+// askAll asks for each service over HTTP, and reports the answers.
+func (w *watcher) askAll(ctx context.Context, whole bool) error {
+	states := make(map[service]state, len(w.names))
+	for srv := range w.names {
+		st, err := w.s.askHTTP(ctx, srv)
+		if err != nil {
+			return err
+		}
+		states[srv] = st
+	}
+	return w.show(ctx, states, whole)
 }
 
 // rest waits until the next poll, or until wake is closed. Polls that began

@@ -69,6 +69,11 @@ type Upstream struct {
 	// Put, as a lagging replica or a restored backup would.
 	Rewind func()
 
+	// LastRequest returns when the upstream last began to answer a request. Set it if
+	// the source's watches poll. The suite then checks that they date each poll from
+	// its start.
+	LastRequest func() time.Time
+
 	// Close ends the source, the upstream and all goroutines of both.
 	Close func()
 }
@@ -155,6 +160,8 @@ var suite = []spec{
 	{"watch shows nothing older after newer", all(needsWatch, needsRewind), checkWatchRewind},
 	{"watch records share no memory", needsWatch, checkWatchOwned},
 	{"watch gives signs of life", all(needsWatch, needsAlive), checkWatchAlive},
+	{"polls of names are dated from their start", all(needsWatch, needsPolls), checkPollsOfNames},
+	{"polls of the list are dated from their start", all(needsWatchList, needsPolls), checkPollsOfList},
 	{"watch ends with its context", needsWatch, checkWatchCancel},
 }
 
@@ -256,4 +263,8 @@ func needsRewind(c *checker) string {
 
 func needsAlive(c *checker) string {
 	return need(c.h.Alive > 0, "the harness does not say how often a watch shows signs of life")
+}
+
+func needsPolls(c *checker) string {
+	return need(c.u.LastRequest != nil, "the source's watches do not poll")
 }

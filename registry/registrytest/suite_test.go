@@ -94,8 +94,26 @@ func failures(t *testing.T, only string, wrong func(s *source, u *registrytest.U
 	}, only)
 }
 
+// A dated source gives a date to all that its watches emit, as one that polls must.
+type dated struct{ *source }
+
+func (d dated) Watch(ctx context.Context, from registry.Revision, names []string, emit func(registry.Event)) error {
+	return d.source.Watch(ctx, from, names, func(ev registry.Event) {
+		registry.Attest(ctx, registry.Evidence{Asked: time.Now()})
+		emit(ev)
+	})
+}
+
+func (d dated) WatchList(ctx context.Context, emit func([]string)) error {
+	return d.source.WatchList(ctx, func(names []string) {
+		registry.Attest(ctx, registry.Evidence{Asked: time.Now()})
+		emit(names)
+	})
+}
+
 func TestSuiteAcceptsACorrectSource(t *testing.T) {
-	for name, lines := range failures(t, "", func(*source, *registrytest.Upstream) {}) {
+	polling := func(s *source, u *registrytest.Upstream) { u.Source, u.LastRequest = dated{s}, time.Now }
+	for name, lines := range failures(t, "", polling) {
 		t.Errorf("%s: %q", name, lines)
 	}
 }
@@ -129,6 +147,13 @@ var bugs = []struct {
 			}
 			return err
 		}
+	}},
+	{"a poll has no date", "polls of names are dated from their start", func(_ *source, u *registrytest.Upstream) {
+		u.LastRequest = time.Now
+	}},
+	{"a poll is dated from its end", "polls of the list are dated from their start", func(s *source, u *registrytest.Upstream) {
+		requested := time.Now().Add(-time.Second)
+		u.Source, u.LastRequest = dated{s}, func() time.Time { return requested }
 	}},
 	{"deletes are dropped", "watch sees changes and deletes", func(s *source, _ *registrytest.Upstream) {
 		s.watch = s.only(func(e registry.Event) bool { return e.Kind != registry.EventDelete })

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/internal/nacos/nacosmeta"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/textfile"
@@ -70,12 +71,16 @@ func (s *Source) followDescribed(ctx context.Context, name string, emit func(reg
 	defer changes.Close()
 	for {
 		changes.Take(nil)
-		asked := time.Now()
-		to, err := s.find(ctx, name)
+		var to *target
+		err := watch.Poll(ctx, func() (err error) {
+			if to, err = s.find(ctx, name); err == nil && to.described != nil {
+				to.report(ctx, to.describedRecord(), emit)
+			}
+			return err
+		})
 		if err != nil || to.described == nil {
 			return err
 		}
-		to.report(ctx, to.describedRecord(), asked, emit)
 		select {
 		case <-changes.Wake():
 		case <-ctx.Done():

@@ -151,15 +151,20 @@ func (s *Source) WatchList(ctx context.Context, emit func([]string)) error {
 		wake = changes.Wake()
 	}
 	put := watch.Lists(emit)
+	poll := func() error {
+		names, err := s.List(ctx)
+		if err == nil {
+			put(names)
+		}
+		return err
+	}
 	for {
 		if changes != nil {
 			changes.Take(nil)
 		}
-		names, err := s.List(ctx)
-		if err != nil {
+		if err := watch.Poll(ctx, poll); err != nil {
 			return &registry.UpstreamError{Registry: s.options.Name, Harmless: true, Err: err}
 		}
-		put(names)
 		alive := func() {
 			if s.confirmList(ctx) {
 				emit(nil)

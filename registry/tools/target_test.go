@@ -227,7 +227,7 @@ func TestToolsAreNoYoungerThanAStaleEntryOfTheirServer(t *testing.T) {
 		if _, err := s.Lookup(ctx, "w", nil); err != nil || age() >= time.Hour != stale {
 			t.Errorf("stale: %t: the lookup is %s old, %v", stale, age(), err)
 		}
-		if ev := <-follow(t, s, "w"); time.Since(ev.Asked) >= time.Hour != stale {
+		if ev := <-follow(t, s, "w"); (registry.Evidence{Asked: ev.Asked}).Age() >= time.Hour != stale {
 			t.Errorf("stale: %t: the event is of %s", stale, ev.Asked)
 		}
 	}

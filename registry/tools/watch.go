@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -40,7 +41,7 @@ func (s *Source) Watch(ctx context.Context, _ registry.Revision, names []string,
 		if stop(); ctx.Err() != nil {
 			return ctx.Err()
 		}
-		s.reportMoved(ctx, names[0], emit)
+		_, _ = s.poll(ctx, names[0], emit) // if the new address fails, the cache asks again when the TTL of the old list ends
 	}
 }
 
@@ -103,19 +104,13 @@ func (s *Source) follow(ctx context.Context, name string, emit func(registry.Eve
 func (s *Source) relay(ctx context.Context, name string, open *session, emit func(registry.Event)) error {
 	var last []byte
 	for same := 0; ; same++ {
-		asked := time.Now()
-		to, err := s.find(ctx, name) // the server may have moved, or may be gone
+		document, err := s.poll(ctx, name, emit)
 		if err != nil {
 			return err
 		}
-		rec, err := s.ask(ctx, to)
-		if err != nil {
-			return err
+		if !bytes.Equal(document, last) {
+			last, same = document, 0
 		}
-		if !bytes.Equal(rec.Document, last) {
-			last, same = rec.Document, 0
-		}
-		to.report(ctx, rec, asked, emit)
 		next := time.Now().Add(retry.Backoff{Min: gatherMin, Max: gatherMax}.After(same))
 		select {
 		case <-open.changed:
@@ -131,11 +126,27 @@ func (s *Source) relay(ctx context.Context, name string, open *session, emit fun
 	}
 }
 
-// report emits the record of a server as one round of a watch.
-func (to *target) report(ctx context.Context, rec *registry.Record, asked time.Time, emit func(registry.Event)) {
+// poll asks a server for its tools, emits their record, and returns its document.
+func (s *Source) poll(ctx context.Context, name string, emit func(registry.Event)) (document []byte, err error) {
+	err = watch.Poll(ctx, func() error {
+		to, err := s.find(ctx, name) // the server may have moved, or may be gone
+		if err != nil {
+			return err
+		}
+		rec, err := s.ask(ctx, to)
+		if err == nil {
+			document = rec.Document
+			to.report(ctx, rec, emit)
+		}
+		return err
+	})
+	return document, err
+}
+
+// report emits the record of a server.
+func (to *target) report(ctx context.Context, rec *registry.Record, emit func(registry.Event)) {
 	registry.Attest(ctx, to.evidence)
-	emit(registry.Event{Kind: registry.EventUpsert, Name: to.Name, Record: rec, Asked: to.evidence.And(registry.Evidence{Asked: asked}).Asked})
-	registry.EndRound(ctx)
+	emit(registry.Event{Kind: registry.EventUpsert, Name: to.Name, Record: rec, Asked: to.evidence.Asked})
 }
 
 // listenTo opens the stream on which a server announces changes. The caller must

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/edgecache/edgecache/registry"
 )
@@ -53,17 +52,4 @@ func (s *Source) remotesNow(ctx context.Context, name string) []remote {
 		return nil
 	}
 	return to.remotes
-}
-
-// reportMoved emits the tools at a server's new address. If that fails, the cache asks
-// again when the TTL of the old list ends.
-func (s *Source) reportMoved(ctx context.Context, name string, emit func(registry.Event)) {
-	asked := time.Now()
-	to, err := s.find(ctx, name)
-	if err != nil {
-		return
-	}
-	if rec, err := s.ask(ctx, to); err == nil {
-		to.report(ctx, rec, asked, emit)
-	}
 }

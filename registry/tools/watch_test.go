@@ -60,6 +60,31 @@ func TestAnnouncedChangeBringsTheNewList(t *testing.T) {
 	}
 }
 
+func TestAListIsDatedFromTheStartOfItsRequest(t *testing.T) {
+	var listed testkit.Moment
+	weather := server(nil, "forecast")
+	weather.AddReceivingMiddleware(func(next mcp.MethodHandler) mcp.MethodHandler {
+		return func(ctx context.Context, method string, req mcp.Request) (mcp.Result, error) {
+			if method == "tools/list" {
+				listed.Note()
+			}
+			return next(ctx, method, req)
+		}
+	})
+	s := open(t, nil, tools.Server{Name: "weather", URL: serve(t, transports["streamable HTTP with sessions"](weather))})
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
+	defer cancel()
+	ctx, meter := registry.MeterAge(ctx)
+	var date time.Time
+	_ = s.Watch(ctx, registry.Revision{}, []string{"weather"}, func(ev registry.Event) {
+		date = meter.Of(ev).Asked
+		cancel()
+	})
+	if date.IsZero() || date.After(listed.Last()) {
+		t.Errorf("the list is dated %v, and its request came at %v", date, listed.Last())
+	}
+}
+
 func TestServerThatPingsGetsAnswers(t *testing.T) {
 	weather := server(&mcp.ServerOptions{KeepAlive: 200 * time.Millisecond}, "forecast")
 	answered := make(chan struct{}, 100)

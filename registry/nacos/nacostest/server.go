@@ -64,18 +64,19 @@ type Server struct {
 	options Options
 	port    int // of the HTTP API
 
-	mu       sync.Mutex // protects the fields below
-	services map[Service][]Host
-	clock    int64 // of lastRefTime
-	fault    Fault
-	repaired chan struct{} // closed when the fault ends
-	token    string        // "": nobody has logged in
-	logins   int
-	heard    []string
-	conns    map[string]*conn // by the address of the client
-	web      *http.Server
-	grpc     *grpc.Server
-	running  sync.WaitGroup
+	mu        sync.Mutex // protects the fields below
+	services  map[Service][]Host
+	clock     int64 // of lastRefTime
+	fault     Fault
+	repaired  chan struct{} // closed when the fault ends
+	requested time.Time
+	token     string // "": nobody has logged in
+	logins    int
+	heard     []string
+	conns     map[string]*conn // by the address of the client
+	web       *http.Server
+	grpc      *grpc.Server
+	running   sync.WaitGroup
 }
 
 // Start returns a running server without services.
@@ -183,6 +184,7 @@ func (s *Server) wrong(body []byte, gone <-chan struct{}) ([]byte, bool) {
 	for {
 		s.mu.Lock()
 		fault, repaired := s.fault, s.repaired
+		s.requested = time.Now()
 		s.mu.Unlock()
 		switch fault {
 		case Garble:
@@ -199,6 +201,13 @@ func (s *Server) wrong(body []byte, gone <-chan struct{}) ([]byte, bool) {
 		}
 		return body, true
 	}
+}
+
+// LastRequest returns when the server last had an answer to a request ready.
+func (s *Server) LastRequest() time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.requested
 }
 
 // Upgrade restarts the server as another version, with the services that it has.
