@@ -4,6 +4,7 @@ import (
 	"maps"
 	"net/http"
 	"reflect"
+	"strconv"
 	"testing"
 
 	"github.com/edgecache/edgecache/internal/testkit"
@@ -51,24 +52,11 @@ func TestIndexesOfListsMoveWhenThoseOfARealConsulDo(t *testing.T) {
 	register(object{"ID": "a", "Port": 1, "Weights": object{"Passing": 9, "Warning": 1}}, nil)()
 	check("passing", "")()
 	n := before(t, real)
-	for _, change := range []struct {
-		what      string
-		make      func()
-		onlyCheck bool
-	}{
-		{"a check warns", check("warning", ""), true},
-		{"its output changes", check("warning", "slow"), true},
-		{"an instance gets another port", register(object{"ID": "a", "Port": 2}, nil), false},
-		{"an instance without a check comes", register(object{"ID": "b", "Port": 3}, nil), false},
-		{"it gets metadata", register(object{"ID": "b", "Port": 3, "Meta": object{"lane": "canary"}}, nil), false},
-		{"it gets a field that only Consul has", register(object{"ID": "b", "Port": 3, "Meta": object{"lane": "canary"}, "EnableTagOverride": true}, nil), false},
-		{"it gets a tag", register(object{"ID": "b", "Port": 3, "Tags": []string{"v2"}}, nil), false},
-		{"its machine gets another address", register(object{"ID": "b", "Port": 3, "Tags": []string{"v2"}}, object{"Address": "10.0.0.3"}), false},
-		{"it goes", func() { putJSON(t, real+"/v1/catalog/deregister", object{"Node": "two", "ServiceID": "b"}) }, false},
-	} {
+	// apply makes a change, and returns the routes whose index moves only on the node.
+	apply := func(what string, change func()) (needless []string) {
 		theirs, ours := indexesAt(t, real), indexesAt(t, n.URL)
-		change.make()
-		testkit.Until(t, "the node has seen that "+change.what, func() bool {
+		change()
+		testkit.Until(t, "the node has seen that "+what, func() bool {
 			_, _, want := get(t, real+"/v1/health/service/web")
 			_, _, got := get(t, n.URL+"/v1/health/service/web")
 			return reflect.DeepEqual(inOrder(got), inOrder(want))
@@ -76,10 +64,33 @@ func TestIndexesOfListsMoveWhenThoseOfARealConsulDo(t *testing.T) {
 		for i, now := range indexesAt(t, real) {
 			moved := func() bool { return indexesAt(t, n.URL)[i] != ours[i] }
 			if now != theirs[i] {
-				testkit.Until(t, change.what+": the index of "+listRoutes[i]+" moves", moved)
-			} else if change.onlyCheck && moved() {
-				t.Errorf("%s: the index of %s moves, and that of Consul does not", change.what, listRoutes[i])
+				testkit.Until(t, what+": the index of "+listRoutes[i]+" moves", moved)
+			} else if moved() {
+				needless = append(needless, listRoutes[i])
 			}
 		}
+		return needless
+	}
+	// A young agent still updates its own entry in the catalog, so one round may see a
+	// move that the check has not caused.
+	round := 0
+	testkit.Until(t, "a change of a check moves no more indexes than in Consul", func() bool {
+		round++
+		needless := apply("a check changes", check([]string{"passing", "warning"}[round%2], strconv.Itoa(round)))
+		return len(needless) == 0
+	})
+	for _, change := range []struct {
+		what string
+		make func()
+	}{
+		{"an instance gets another port", register(object{"ID": "a", "Port": 2}, nil)},
+		{"an instance without a check comes", register(object{"ID": "b", "Port": 3}, nil)},
+		{"it gets metadata", register(object{"ID": "b", "Port": 3, "Meta": object{"lane": "canary"}}, nil)},
+		{"it gets a field that only Consul has", register(object{"ID": "b", "Port": 3, "Meta": object{"lane": "canary"}, "EnableTagOverride": true}, nil)},
+		{"it gets a tag", register(object{"ID": "b", "Port": 3, "Tags": []string{"v2"}}, nil)},
+		{"its machine gets another address", register(object{"ID": "b", "Port": 3, "Tags": []string{"v2"}}, object{"Address": "10.0.0.3"})},
+		{"it goes", func() { putJSON(t, real+"/v1/catalog/deregister", object{"Node": "two", "ServiceID": "b"}) }},
+	} {
+		apply(change.what, change.make)
 	}
 }
