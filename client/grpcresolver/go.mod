@@ -9,7 +9,7 @@ go 1.26.0
 replace github.com/edgecache/edgecache => ../../
 
 require (
-	github.com/edgecache/edgecache v0.0.0-20261223220030-bbbb0686386e
+	github.com/edgecache/edgecache v0.0.0-20261228115454-019b8db889d1
 	go.uber.org/goleak v1.3.0
 	google.golang.org/grpc v1.85.0
 )

@@ -24,6 +24,7 @@ var targets = []target{
 	{".", "./...", "linux", "amd64"},
 	{".", "./pdk/go/...", "wasip1", "wasm"}, // as plugins are built
 	{"client/grpcresolver", "./...", "linux", "amd64"},
+	{"client/micro", "./...", "linux", "amd64"},
 }
 
 // accepted has the findings that are no error.
