@@ -73,6 +73,11 @@ func (u *upstream) factsOf(e *entry, now time.Duration) (f freshness.Facts) {
 	}
 	if u.can.Exact && e.rec != nil {
 		f.Reconfigured, f.MustRevalidate = u.reshaped(e), e.rec.Wishes.StaleIfError == 0
+		if e.disk && u.feedDown.Load() { // it may have been down since before the restart
+			basis := u.basisOf(e)
+			basis.Unfollowed = true
+			f.Windows = u.freshness.Windows(basis)
+		}
 	}
 	return f
 }

@@ -210,3 +210,39 @@ func TestAResponseOnDiskIsListedAsALookupGetsIt(t *testing.T) {
 		mustGet(t, c, page, "one")
 	})
 }
+
+func TestAResponseFromDiskIsFreshOnlyOnceItsFeedIsAlive(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, o := newMapStore(), newOrigin(time.Hour)
+		c := openOver(t, s, nil, mirrorOf(o))
+		mustGet(t, c, page, "one")
+		closeCache(t, c)
+		time.Sleep(time.Minute)
+		c = openOver(t, s, nil, mirrorOf(o))
+		defer c.Close()
+		q := request(page)
+		q.OnlyCached = true
+		for _, alive := range []bool{false, true} {
+			c.SetFeeds([]duty.Lease{{Feed: "f", Registry: "m", Alive: alive}})
+			if a, err := c.Lookup(t.Context(), q); err != nil || a.Stale == alive {
+				t.Errorf("the feed is alive: %t; the response is stale: %t, %v", alive, a.Stale, err)
+			}
+		}
+	})
+}
+
+func TestAResponseThatIsEvictedDuringItsFetchStillOutlastsTheOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, o := newMapStore(), newOrigin(time.Second)
+		c := openOver(t, s, nil, mirrorOf(o))
+		defer c.Close()
+		mustGet(t, c, page, "one")
+		time.Sleep(time.Minute)
+		cache.Squeeze(c)
+		o.needs(time.Second)
+		o.failsWith(errRefused)
+		time.AfterFunc(time.Second/2, func() { cache.Squeeze(c) })
+		mustGet(t, c, page, "one stale after 1s")
+		mustGet(t, c, page, "one stale")
+	})
+}

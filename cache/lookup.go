@@ -257,6 +257,9 @@ func (c *Cache) answerMiss(ctx context.Context, u *upstream, q *registry.Query, 
 	}
 	usable := e != nil && v.Servable() // e may be served, but is older than the query allows
 	if c.answerUnasked(u, q, e, usable, now, f) {
+		if f.class == classDown && disk == diskLate { // the registry has failed meanwhile
+			c.answerFromLateDisk(ctx, u, q, until, f)
+		}
 		return
 	}
 	var notBefore time.Duration

@@ -52,7 +52,7 @@ func (c *Cache) answerHTTP(ctx context.Context, u *upstream, q *registry.Query, 
 func (l *httpLookup) readDisk(ctx context.Context, patient bool) {
 	var got *entry
 	if got, l.disk = l.Cache.disk.lookup(ctx, l.u, l.q.Name, patient, l.until); got != nil {
-		l.held = got
+		l.held, l.disk = got, diskUnasked // memory may lose it again
 	}
 }
 

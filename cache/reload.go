@@ -176,6 +176,7 @@ func (c *Cache) install(old, us *upstreams, use func()) (changed []*upstream) {
 		u.newestWide.Store(was.newestWide.Load())
 		u.invalidations = was.invalidations.clone()
 		u.lapsedFeed.Store(was.lapsedFeed.Load())
+		u.feedDown.Store(was.feedDown.Load())
 		if was.sameAs(u) {
 			u.identitySince = was.identitySince
 			u.breaker.Inherit(was.breaker)

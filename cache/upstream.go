@@ -44,6 +44,7 @@ type upstream struct {
 	movedAt atomic.Int64           // the cache time at which the owners of its names last changed
 
 	lapsedFeed atomic.Pointer[duty.Lease] // a feed of the registry that nobody follows; nil: there is none
+	feedDown   atomic.Bool                // one of its feeds is not alive, if only for a moment
 	fellBack   atomic.Bool                // freshness is shortened, at least for some names
 
 	// newestWide is the position of the newest wide invalidation that may cover

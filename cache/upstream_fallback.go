@@ -115,8 +115,16 @@ func (c *Cache) SetFeeds(list []duty.Lease) {
 		}
 	}
 	fl.list, fl.lapsed = list, lapsed
+	fl.noteDownLocked(c.ups.Load())
 	fl.mu.Unlock()
 	c.watches.wakeSettler()
+}
+
+// noteDownLocked notes in each registry whether one of its feeds is not alive.
+func (fl *feedLeases) noteDownLocked(us *upstreams) {
+	for _, u := range us.all {
+		u.feedDown.Store(slices.ContainsFunc(fl.list, func(l duty.Lease) bool { return !l.Alive && concerns(&l, us, u) }))
+	}
 }
 
 // of returns the leases of the feeds that are about a registry.
@@ -136,6 +144,7 @@ func (ws *watches) judgeFeeds(us *upstreams, now time.Duration) (lost map[string
 	fl := &ws.feeds
 	fl.mu.Lock()
 	defer fl.mu.Unlock()
+	fl.noteDownLocked(us) // a reload may have replaced them
 	var overdue []*duty.Lease
 	for i := range fl.list {
 		if since, ok := fl.lapsed[fl.list[i].Feed]; ok && now-since >= followWithin {

@@ -119,7 +119,7 @@ var drivers = []*driver{
 	{name: "http", registry: "http", kind: mirrored, open: openMirrored, unlisted: true, padded: true,
 		few: []string{"settings/short/dead+kill+hard", "mixed/short/hung+verify+restored", "leaves/short/link+leaf+parent"}},
 	{name: "http", registry: "http", feed: "kafka", kind: mirrored, open: openPurgedMirror, follows: true, longOnly: true, unlisted: true, padded: true,
-		few: []string{"leaves/long/link"}},
+		few: []string{"leaves/long/link", "small/long/verify"}},
 	{name: "httpjson", registry: "httpjson", kind: service, open: openHTTPJSON, login: true, padded: true},
 	{name: "httpjson-poll", registry: "httpjson", kind: service, open: openPolledJSON, follows: true, listFollows: true, arrival: poll, alive: 2 * time.Minute, login: true},
 	{name: "kafka", registry: "httpjson", feed: "kafka", kind: service, open: openKafka, follows: true, padded: true,
