@@ -89,11 +89,7 @@ func TestAReloadChangesAllMirrorsOrNone(t *testing.T) {
 	if err := reload(); err != nil || n.Status().Mirrors != nil {
 		t.Fatal(err, n.Status().Mirrors)
 	}
-	l, err := net.Listen("tcp", first)
-	if err != nil {
-		t.Fatalf("the port of a removed mirror: %v", err)
-	}
-	l.Close()
+	testkit.Listen(t, first).Close() // a removed mirror has given its port back
 }
 
 func TestAWriteThroughAMirrorEndsWhileTheNodeStops(t *testing.T) {

@@ -6,6 +6,8 @@ import (
 	"net/http/httptest"
 	"testing"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 func TestOnlyAServerThatReactsIsAlive(t *testing.T) {
@@ -13,10 +15,7 @@ func TestOnlyAServerThatReactsIsAlive(t *testing.T) {
 	defer plain.Close()
 	secure := httptest.NewTLSServer(http.NotFoundHandler())
 	defer secure.Close()
-	stuck, err := net.Listen("tcp", "127.0.0.1:0") // the kernel takes connections for it, and nobody serves them
-	if err != nil {
-		t.Fatal(err)
-	}
+	stuck := testkit.Listen(t, testkit.Address(t)) // the kernel takes connections for it, and nobody serves them
 	defer stuck.Close()
 	refusing, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -34,7 +33,7 @@ func TestOnlyAServerThatReactsIsAlive(t *testing.T) {
 		server net.Listener
 		secure bool
 	}{{"a server", plain.Listener, false}, {"a server with TLS", secure.Listener, true}, {"a busy one", refusing, false}, {"a busy one with TLS", refusing, true}} {
-		if err := reacts(t.Context(), c.server.Addr().String(), c.secure, 10*time.Second); err != nil {
+		if err := reacts(t.Context(), c.server.Addr().String(), c.secure, testkit.Patience); err != nil {
 			t.Errorf("%s: %v", c.what, err)
 		}
 	}

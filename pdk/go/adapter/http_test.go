@@ -118,6 +118,8 @@ func TestLive(t *testing.T) {
 		switch r.URL.Path {
 		case "/moved":
 			http.Redirect(w, r, "/", http.StatusFound)
+		case "/cut":
+			panic(http.ErrAbortHandler)
 		case "/half":
 			w.Header().Set("Content-Length", "10")
 			fmt.Fprint(w, "half")
@@ -146,9 +148,8 @@ func TestLive(t *testing.T) {
 		if _, err := r.Text(); !errors.Is(err, ErrUnavailable) {
 			t.Errorf("half a body: %v", err)
 		}
-		server.Close()
-		if _, err := NewRequest("GET", server.URL).Send(); !errors.Is(err, ErrUnavailable) {
-			t.Errorf("nobody there: %v", err)
+		if _, err := NewRequest("GET", server.URL+"/cut").Send(); !errors.Is(err, ErrUnavailable) {
+			t.Errorf("no answer: %v", err)
 		}
 	})
 }
