@@ -119,9 +119,7 @@ func TestNearAgeIsBounded(t *testing.T) {
 	putUser(f, "user:1", 1)
 	node := startNode(t, testkit.Address(t), f, nil)
 	n := openNear[user](t, node.addr, client.NearOptions{MaxAge: 300 * time.Millisecond})
-	if err := gets(n, "user:1", 1)(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Eventually(t, "the value arrives before it is too old", gets(n, "user:1", 1))
 	node.stop()
 	testkit.Eventually(t, "the value is too old", func() error {
 		_, fresh, err := n.Get(t.Context(), "user:1")

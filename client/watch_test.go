@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -182,9 +183,9 @@ func TestWatchEndsWithItsContext(t *testing.T) {
 }
 
 func TestWatchLeavesAConnectionThatIsSilent(t *testing.T) {
-	seen := make(chan struct{}, 10)
+	var seen atomic.Int64
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		seen <- struct{}{}
+		seen.Add(1)
 		w.Header().Set("Content-Type", "text/event-stream")
 		io.WriteString(w, "retry: 1\n\n"+reset)
 		w.(http.Flusher).Flush()
@@ -199,8 +200,8 @@ func TestWatchLeavesAConnectionThatIsSilent(t *testing.T) {
 	if got := collect(t, c, client.WatchQuery{Services: []string{"web"}}, 3); kinds(got) != "reset reset reset" {
 		t.Errorf("events = %s", kinds(got))
 	}
-	if len(seen) < 3 {
-		t.Errorf("%d connections, want 3", len(seen))
+	if n := seen.Load(); n < 3 {
+		t.Errorf("%d connections, want 3", n)
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/edgecache/edgecache/internal/testkit"
 )
@@ -48,11 +47,10 @@ func TestTheCommandsOfAClient(t *testing.T) {
   - {name: catalog, type: httpjson, address: "`+u.URL+`", path: "/s/{name}", list: /names, warm: all, timeout: 20s, retries: 0}
 `)
 	n.awaits("loaded", "/v1/services/team/api", func(a *answer) bool { return a.status == 200 })
-	slow := func(w http.ResponseWriter, r *http.Request) {
+	hang := func(_ http.ResponseWriter, r *http.Request) {
 		select {
 		case <-r.Context().Done():
-		case <-time.After(time.Second):
-			u.answer(w, r)
+		case <-t.Context().Done():
 		}
 	}
 	for _, tc := range []struct {
@@ -81,7 +79,7 @@ func TestTheCommandsOfAClient(t *testing.T) {
 			fault: func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "boom", 500) }},
 		{args: []string{"status"}, wants: []string{"edge-1", "ready", "lookups:"}},
 		{args: []string{"members"}, wants: []string{"edge-1", "alive"}},
-		{args: []string{"refresh", "web", "--timeout", "300ms"}, code: 4, fault: slow, wants: []string{"still running"}},
+		{args: []string{"refresh", "web", "--timeout", "300ms"}, code: 4, fault: hang, wants: []string{"still running"}},
 		{args: []string{"top", "--once", "--interval", "100ms"}, wants: []string{"edge-1", "catalog", "web"}},
 	} {
 		t.Run(strings.Join(tc.args, " "), func(t *testing.T) {

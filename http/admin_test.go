@@ -193,10 +193,6 @@ func TestReloadReplacesTokensAtOnce(t *testing.T) {
 
 func TestSlowAndHugeBodiesAreRefused(t *testing.T) {
 	n := newContractNode()
-	srv := openServer(t, n, func(o *http.Options, _ *http.AdminOptions) {
-		o.Limits.Read = 200 * time.Millisecond
-		o.Limits.Body = 1 << 10
-	})
 	for name, c := range map[string]struct {
 		raw    string
 		status int
@@ -212,6 +208,12 @@ func TestSlowAndHugeBodiesAreRefused(t *testing.T) {
 		"no host":   {"POST /v1/invalidate HTTP/1.1\r\nContent-Type: application/json\r\nContent-Length: 12\r\n\r\n{\"all\":true}", 400},
 	} {
 		t.Run(name, func(t *testing.T) {
+			srv := openServer(t, n, func(o *http.Options, _ *http.AdminOptions) {
+				o.Limits.Read, o.Limits.Body = testkit.Patience, 1<<10
+				if c.status == 408 {
+					o.Limits.Read = 200 * time.Millisecond
+				}
+			})
 			w := dial(t, srv.AdminAddr())
 			w.send(t, c.raw)
 			rest, err := io.ReadAll(w.r) // until the connection ends

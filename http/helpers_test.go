@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -240,6 +241,7 @@ func serve(t testing.TB, e *memoryEngine, change func(*http.Options, *http.Deps)
 	t.Helper()
 	o, a := http.Defaults(), http.AdminDefaults()
 	o.Listen, a.Listen, o.Drain = "127.0.0.1:0", "127.0.0.1:0", 0
+	o.Limits.Read = testkit.Patience
 	d := http.Deps{
 		Answerer: &registry.Answerer{Engine: e}, Control: idleControl{},
 		RegistryNames: func() []string { return []string{"file"} },

@@ -128,12 +128,15 @@ func TestReadersOfAServiceAreTold(t *testing.T) {
 
 	t.Run("another server", func(t *testing.T) {
 		t.Parallel()
-		r := readersDuring(t, s, "address=10.1.0.8", func() {
-			s.Read("dns", netip.MustParseAddr("::ffff:10.1.0.8"), registry.Key{Registry: "file", Name: "web"})
+		testkit.Eventually(t, "a read falls into the sample", func() error {
+			r := readersDuring(t, s, "address=10.1.0.8", func() {
+				s.Read("dns", netip.MustParseAddr("::ffff:10.1.0.8"), registry.Key{Registry: "file", Name: "web"})
+			})
+			if r.text() != "10.1.0.8  dns file/web reads\n" {
+				return fmt.Errorf("readers: %q", r.text())
+			}
+			return nil
 		})
-		if r.text() != "10.1.0.8  dns file/web reads\n" {
-			t.Errorf("readers: %q", r.text())
-		}
 	})
 
 	t.Run("waiting", func(t *testing.T) {

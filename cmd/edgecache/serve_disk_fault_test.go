@@ -99,15 +99,23 @@ func expectNotDurable(t *testing.T, c *client.Client, timeout time.Duration) *cl
 	return p
 }
 
+func TestAnInvalidationWaitsForTheDiskNoLongerThanItsTimeout(t *testing.T) {
+	f, goOn := &faultyDisk{}, make(chan struct{})
+	c := faultyNode(t, f, testkit.Patience)
+	defer close(goOn)
+	f.set(nil, goOn)
+	if p := expectNotDurable(t, c, 10*time.Millisecond); !strings.Contains(p.Detail, "the disk did not confirm it within 10ms") {
+		t.Errorf("detail: %s", p.Detail)
+	}
+}
+
 func TestAnInvalidationDoesNotWaitForADiskThatHangs(t *testing.T) {
 	f, goOn := &faultyDisk{}, make(chan struct{})
 	c := faultyNode(t, f, 50*time.Millisecond)
 	release := sync.OnceFunc(func() { f.set(nil, nil); close(goOn) })
 	t.Cleanup(release)
 	f.set(nil, goOn)
-	if p := expectNotDurable(t, c, 10*time.Millisecond); !strings.Contains(p.Detail, "the disk did not confirm it within 10ms") {
-		t.Errorf("detail: %s", p.Detail)
-	}
+	expectNotDurable(t, c, 10*time.Millisecond)
 	eventually(t, func() string {
 		s, err := c.Status(t.Context())
 		if err != nil || s.Store == nil || s.Store.State != "slow" || s.Store.Error == "" || !degraded(s.Degraded, "store slow: ") {

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -117,20 +118,25 @@ func deadURL(t *testing.T) string {
 
 func TestServeAnswersLookupsAndDrains(t *testing.T) {
 	config := testkit.Files(t, "edgecache.yaml", twoPorts+"registries: [{name: files, type: file, path: DIR/web.yaml}]\n", "web.yaml", webFile)
-	s := startServe(t, "--config", config, "--set", "http.drain=400ms")
-	if status, body := s.request("GET", s.data+"/v1/services/web"); status != 200 || !strings.Contains(body, `"web-1"`) {
-		t.Errorf("lookup: %d %s", status, body)
-	}
-	testkit.Until(t, "ready", func() bool { status, _ := s.request("GET", s.data+"/readyz"); return status == 200 })
-	s.stop()
-	testkit.Until(t, "unready while draining", func() bool { status, _ := s.request("GET", s.data+"/readyz"); return status == 503 })
-	if status, _ := s.request("GET", s.data+"/v1/services/web"); status != 200 {
-		t.Errorf("lookup while draining: %d, want 200", status)
-	}
-	s.end(0)
-	if status, body := s.request("GET", s.data+"/readyz"); status != 0 {
-		t.Errorf("still answers after the end: %d %s", status, body)
-	}
+	testkit.Stretch(t, "the node answers while it drains", 400*time.Millisecond, func(drain time.Duration) error {
+		s := startServe(t, "--config", config, "--set", "http.listen="+testkit.Address(t), "--set", "http.drain="+drain.String())
+		if status, body := s.request("GET", s.data+"/v1/services/web"); status != 200 || !strings.Contains(body, `"web-1"`) {
+			t.Errorf("lookup: %d %s", status, body)
+		}
+		testkit.Until(t, "ready", func() bool { status, _ := s.request("GET", s.data+"/readyz"); return status == 200 })
+		s.stop()
+		var ready int
+		testkit.Until(t, "no longer ready", func() bool { ready, _ = s.request("GET", s.data+"/readyz"); return ready != 200 })
+		lookup, _ := s.request("GET", s.data+"/v1/services/web")
+		s.end(0)
+		if status, body := s.request("GET", s.data+"/readyz"); status != 0 {
+			t.Errorf("still answers after the end: %d %s", status, body)
+		}
+		if ready != 503 || lookup != 200 {
+			return fmt.Errorf("/readyz says %d and a lookup %d, want 503 and 200", ready, lookup)
+		}
+		return nil
+	})
 }
 
 func TestServeWithoutConfigurationServesTheSample(t *testing.T) {

@@ -45,3 +45,15 @@ func Until(t testing.TB, what string, ok func() bool) {
 		return nil
 	})
 }
+
+// Stretch is [Eventually] for a test in which one time limit of the program must
+// first be met and then expire, so that it can be neither short nor long. It calls
+// try with the limit, and doubles the limit after each error.
+func Stretch(t testing.TB, what string, limit time.Duration, try func(limit time.Duration) error) {
+	t.Helper()
+	Eventually(t, what, func() error {
+		err := try(limit)
+		limit = min(2*limit, Patience/4)
+		return err
+	})
+}

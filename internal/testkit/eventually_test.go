@@ -39,3 +39,16 @@ func TestACheckThatOutlastsThePatienceGetsAnotherTry(t *testing.T) {
 		})
 	})
 }
+
+func TestStretchDoublesTheLimitUntilItIsMet(t *testing.T) {
+	var tried []time.Duration
+	testkit.Stretch(t, "three seconds of work", time.Second, func(limit time.Duration) error {
+		if tried = append(tried, limit); limit < 3*time.Second {
+			return fmt.Errorf("not done in %s", limit)
+		}
+		return nil
+	})
+	if got := fmt.Sprint(tried); got != "[1s 2s 4s]" {
+		t.Errorf("limits %s, want [1s 2s 4s]", got)
+	}
+}

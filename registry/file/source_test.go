@@ -213,6 +213,7 @@ func TestASlowWriterIsWaitedFor(t *testing.T) {
 	write(t, path, web(1))
 	p := watch(t, source(t, path))
 	p.until(t, "web:1")
+	wrote := time.Now()
 	f, err := os.Create(path)
 	if err != nil {
 		t.Fatal(err)
@@ -221,21 +222,23 @@ func TestASlowWriterIsWaitedFor(t *testing.T) {
 	content := append(web(2), []byte("  - name: last\n    instances: [{address: 10.0.0.2, port: 2}]\n")...)
 	var slowest time.Duration
 	for line := range bytes.Lines(content) { // the file is valid YAML after most of them
-		began := time.Now()
 		if _, err := f.Write(line); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(8 * time.Millisecond) // this is a slow writer, and no wait for a result
-		slowest = max(slowest, time.Since(began))
+		slowest, wrote = max(slowest, time.Since(wrote)), time.Now()
 	}
 	p.until(t, "last:2 web:2")
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if slowest >= 15*time.Millisecond {
+		t.Skipf("the writer stood still for %s, so its file may have looked complete", slowest)
+	}
 	if len(p.ends) > 0 || p.synced != 1 {
 		t.Errorf("half a file ended the watch: %v", p.ends)
 	}
 	// Both come from one reading, in the order of their names.
-	if want := []string{"web:1", "last:2", "web:2"}; slowest < 15*time.Millisecond && !slices.Equal(p.log, want) {
+	if want := []string{"web:1", "last:2", "web:2"}; !slices.Equal(p.log, want) {
 		t.Errorf("half a file was read: %q, not %q", p.log, want)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -225,12 +226,25 @@ func TestServersThatVanishTogetherAreDoubted(t *testing.T) {
 	for _, name := range many(150) {
 		s.Remove(name)
 	}
+	var begun atomic.Int64
+	second := make(chan struct{})
+	s.SetFault(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+		if !r.URL.Query().Has("updated_since") && begun.Add(1) > 1 {
+			select {
+			case <-second:
+			case <-r.Context().Done():
+			}
+		}
+		next.ServeHTTP(w, r)
+	})
 	source = open(t, s.URL(), dir, func(o *mcp.Options) { o.Rescan, o.Interval = time.Nanosecond, 300*time.Millisecond })
 	f := follow(t, source)
 	f.untilSynced(t)
+	testkit.Until(t, "the second scan waits", func() bool { return begun.Load() > 1 })
 	if f.record("a.b/server-0000") == nil {
 		t.Error("a single scan that lacks 150 servers removes them")
 	}
+	close(second)
 	testkit.Eventually(t, "a second scan", func() error {
 		if names, err := source.List(t.Context()); len(names) != 1 || f.record("a.b/server-0000") != nil {
 			return fmt.Errorf("%d names, %v", len(names), err)

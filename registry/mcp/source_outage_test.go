@@ -21,7 +21,7 @@ import (
 func node(t *testing.T, source *mcp.Source) *cache.Cache {
 	t.Helper()
 	o := cache.Defaults()
-	o.TTL, o.Verify = 10*time.Millisecond, time.Second
+	o.TTL, o.Verify = 10*time.Millisecond, testkit.Patience
 	o.Registries = []cache.Registry{{Name: "mcp", Kind: registry.KindMCP, Source: source, Watch: true}}
 	c, err := cache.New(o)
 	if err == nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/testkit"
@@ -298,11 +299,13 @@ func (s *source) only(keep func(registry.Event) bool) func(context.Context, []st
 func TestSuiteCatches(t *testing.T) {
 	for _, bug := range bugs {
 		t.Run(bug.name, func(t *testing.T) {
-			got := failures(t, bug.fails, bug.wrong)
-			if len(got[bug.fails]) == 0 {
-				t.Errorf("%q passes", bug.fails)
-			}
-			t.Logf("%q", got[bug.fails])
+			synctest.Test(t, func(t *testing.T) {
+				got := failures(t, bug.fails, bug.wrong)
+				if len(got[bug.fails]) == 0 {
+					t.Errorf("%q passes", bug.fails)
+				}
+				t.Logf("%q", got[bug.fails])
+			})
 		})
 	}
 }

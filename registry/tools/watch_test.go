@@ -103,7 +103,7 @@ func TestServerThatPingsGetsAnswers(t *testing.T) {
 	for range 2 {
 		select {
 		case <-answered:
-		case <-time.After(10 * time.Second):
+		case <-time.After(testkit.Patience):
 			t.Fatal("the server got no answer")
 		}
 	}
@@ -134,7 +134,7 @@ func TestServerThatLeavesAnAnswerHangingIsFollowedAnew(t *testing.T) {
 	for range 2 {
 		select {
 		case <-listens:
-		case <-time.After(10 * time.Second):
+		case <-time.After(testkit.Patience):
 			t.Fatal("the watch hangs")
 		}
 	}

@@ -11,6 +11,10 @@ import (
 )
 
 func TestACheckThatHangsTakesNoOtherWithIt(t *testing.T) {
+	synctest.Test(t, checkThatHangsTakesNoOtherWithIt)
+}
+
+func checkThatHangsTakesNoOtherWithIt(t *testing.T) {
 	hangs := make(chan struct{})
 	ended := make(chan struct{})
 	reports := doctor.Run(t.Context(), []doctor.Check{

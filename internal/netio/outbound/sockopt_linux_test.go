@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // full returns the address of a listener whose backlog is full. A connection to
@@ -29,11 +31,13 @@ func full(t *testing.T) string {
 		t.Fatal(err)
 	}
 	addr := fmt.Sprintf("127.0.0.1:%d", bound.(*unix.SockaddrInet4).Port)
+	timeout := testkit.Patience // the backlog has room for the first connection
 	for range 8 {
-		conn, err := net.DialTimeout("tcp", addr, 200*time.Millisecond)
+		conn, err := net.DialTimeout("tcp", addr, timeout)
 		if err != nil {
 			return addr
 		}
+		timeout = 200 * time.Millisecond
 		t.Cleanup(func() { conn.Close() })
 	}
 	t.Skip("this kernel accepts connections beyond a full backlog")
