@@ -5,6 +5,7 @@ FOR       ?= 60s
 WRITES    ?= 100000
 SEED      ?= 0
 LEAVES    ?= 50
+GO        := "$(CURDIR)/scripts/go"
 
 .DEFAULT_GOAL := help
 .PHONY: help build run test race servers promises fleet lint fuzz torture endure bench compare peers wasm dist clean
@@ -13,7 +14,7 @@ help: ## list the targets
 	@sed -n 's/^\([a-z]*\):.*## \(.*\)/\1\t\2/p' $(MAKEFILE_LIST) | expand -t 10
 
 build: ## build bin/edgecache
-	GOGC=400 go build -ldflags "-X main.release=$(VERSION)" -o bin/edgecache ./cmd/edgecache
+	GOGC=400 $(GO) build -ldflags "-X main.release=$(VERSION)" -o bin/edgecache ./cmd/edgecache
 
 run: build ## build and run the demo; Ctrl-C ends it; ARGS=--detail gives a longer tour
 	bin/edgecache demo $(ARGS)
@@ -28,11 +29,11 @@ servers: ## run the tests with real servers that take minutes to install, after 
 	scripts/test-servers
 
 promises: ## hold every registry, protocol, shape of cluster and fault to the promises; FOR=1h goes on with random cases, SEED=… repeats them, CASE=… picks one
-	EDGECACHE_TEST_SERVERS=installed go test ./e2e/promises -vet=off -count=1 -v -timeout 24h -run '^TestPromises$$' -promises -install \
+	EDGECACHE_TEST_SERVERS=installed $(GO) test ./e2e/promises -vet=off -count=1 -v -timeout 24h -run '^TestPromises$$' -promises -install \
 		-for=$(if $(filter file,$(origin FOR)),0s,$(FOR)) -seed=$(SEED) -case=$(CASE) $(ARGS)
 
 fleet: ## measure three members and LEAVES (50) leaves as real processes, some behind NAT and far away; needs root
-	go test ./e2e/fleet -vet=off -count=1 -v -timeout 1h -fleet -leaves=$(LEAVES) $(ARGS)
+	$(GO) test ./e2e/fleet -vet=off -count=1 -v -timeout 1h -fleet -leaves=$(LEAVES) $(ARGS)
 
 lint: ## vet, staticcheck, gofmt, tidy go.mod, known vulnerabilities
 	scripts/lint
@@ -41,32 +42,32 @@ fuzz: ## run each fuzz target for FUZZTIME (10s)
 	scripts/fuzz $(FUZZTIME)
 
 torture: ## crash, starve and damage disks under nodes, then simulated clusters and fleets, then real ones, each for FOR (60s), then WRITES (100000) crossing writes to Redis, writes through nodes that are killed, users who share mirrors, and nodes that follow a Kafka that dies; SEED=… repeats what one did
-	go test ./torture -count=1 -v -timeout 24h -for=$(FOR) -seed=$(SEED)
-	go test ./gossip/simulator -count=1 -v -timeout 24h -run 'TestSeeds|Deliberate|OneAddress' -foundings=5000 -for=$(FOR) -seed=$(SEED)
-	go test ./internal/fleet/lease/simulator -count=1 -v -timeout 24h -run 'Fleets|TenThousand' -seeds=500 -large
-	go test ./cache -count=1 -v -timeout 24h -run 'TestModel|NoStaleSet' -model-steps=10000 -schedules=20000 -seed=$(SEED)
-	go test ./internal/mirror/server -count=1 -v -run ConstantMemory -body=1073741824
-	go test ./e2e -count=1 -v -timeout 24h -run 'ByFiveNodes|APartitionUnder|ARolling' -cluster.for=$(FOR) -cluster.seed=$(SEED) -cluster.apart=$(FOR)
+	$(GO) test ./torture -count=1 -v -timeout 24h -for=$(FOR) -seed=$(SEED)
+	$(GO) test ./gossip/simulator -count=1 -v -timeout 24h -run 'TestSeeds|Deliberate|OneAddress' -foundings=5000 -for=$(FOR) -seed=$(SEED)
+	$(GO) test ./internal/fleet/lease/simulator -count=1 -v -timeout 24h -run 'Fleets|TenThousand' -seeds=500 -large
+	$(GO) test ./cache -count=1 -v -timeout 24h -run 'TestModel|NoStaleSet' -model-steps=10000 -schedules=20000 -seed=$(SEED)
+	$(GO) test ./internal/mirror/server -count=1 -v -run ConstantMemory -body=1073741824
+	$(GO) test ./e2e -count=1 -v -timeout 24h -run 'ByFiveNodes|APartitionUnder|ARolling' -cluster.for=$(FOR) -cluster.seed=$(SEED) -cluster.apart=$(FOR)
 	scripts/install-redis
-	EDGECACHE_TEST_SERVERS=installed go test ./e2e -count=1 -v -timeout 24h -run Drifts -feed.writes=$(WRITES) -cluster.seed=$(SEED)
-	go test ./e2e -count=1 -v -timeout 24h -run NoAcknowledgedWrite -writes.for=$(FOR)
-	go test ./e2e -count=1 -v -timeout 24h -run 'FromOneNode|MirrorsOfThreeNodes' -mirror.for=$(FOR) -mirror.seed=$(SEED)
+	EDGECACHE_TEST_SERVERS=installed $(GO) test ./e2e -count=1 -v -timeout 24h -run Drifts -feed.writes=$(WRITES) -cluster.seed=$(SEED)
+	$(GO) test ./e2e -count=1 -v -timeout 24h -run NoAcknowledgedWrite -writes.for=$(FOR)
+	$(GO) test ./e2e -count=1 -v -timeout 24h -run 'FromOneNode|MirrorsOfThreeNodes' -mirror.for=$(FOR) -mirror.seed=$(SEED)
 	scripts/install-verdaccio
-	go test -C e2e/clients -count=1 -v -timeout 1h -run NpmThrough -verdaccio
+	$(GO) test -C e2e/clients -count=1 -v -timeout 1h -run NpmThrough -verdaccio
 	scripts/install-kafka
-	EDGECACHE_TEST_SERVERS=installed go test ./e2e -count=10 -v -timeout 24h -run ATopicOfARealKafka
+	EDGECACHE_TEST_SERVERS=installed $(GO) test ./e2e -count=10 -v -timeout 24h -run ATopicOfARealKafka
 	scripts/install-nacos && scripts/install-nacos-client
-	EDGECACHE_TEST_SERVERS=installed go test ./registry/nacos -count=1 -v -timeout 1h -run InPlaceOfNacos -face.kill
+	EDGECACHE_TEST_SERVERS=installed $(GO) test ./registry/nacos -count=1 -v -timeout 1h -run InPlaceOfNacos -face.kill
 
 endure: ## keep a cluster at 70 % of what it can answer for FOR (60s), while its nodes are restarted and reloaded and the registry flaps
-	go test ./e2e -count=1 -v -timeout 24h -run AClusterEndures -endure.for=$(FOR) -endure.load=0.7
+	$(GO) test ./e2e -count=1 -v -timeout 24h -run AClusterEndures -endure.for=$(FOR) -endure.load=0.7
 
 bench: ## run the micro benchmarks, each for BENCHTIME (1s); output is for benchstat
-	go test -run '^$$' -bench . -benchtime $(BENCHTIME) ./...
-	cd benchmarks && go test -run '^$$' -bench . -benchtime $(BENCHTIME) ./...
+	$(GO) test -run '^$$' -bench . -benchtime $(BENCHTIME) ./...
+	cd benchmarks && $(GO) test -run '^$$' -bench . -benchtime $(BENCHTIME) ./...
 
 compare: build ## measure edgecache against its peers; ARGS="-only hit/redis -rounds 1" for a quick look
-	cd benchmarks && go run ./compare $(ARGS)
+	cd benchmarks && $(GO) run ./compare $(ARGS)
 
 peers: ## install the peers that compare measures against (Debian packages, as root)
 	scripts/install-peers
@@ -76,7 +77,7 @@ wasm: ## build the WebAssembly modules that are committed, each with the tool th
 	scripts/wasm
 
 dist: ## build archives, packages and images for all platforms into dist/
-	cd scripts/dist && go run . -version "$(VERSION)"
+	cd scripts/dist && $(GO) run . -version "$(VERSION)"
 
 clean: ## remove what was built
 	rm -rf bin dist

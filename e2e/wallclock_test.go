@@ -2,12 +2,11 @@ package e2e_test
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
+	"runtime"
 	"sync"
 	"syscall"
 	"testing"
@@ -28,30 +27,11 @@ const wallOffset = "wall-offset"
 // clock is not changed, as when somebody sets a real clock.
 const jumps = `package main
 
-/*
-#include <stdatomic.h>
-#include <time.h>
-
-static atomic_long jumped;
-
-static void jump(long seconds) { jumped += seconds; }
-
-static int tell(clockid_t clock, struct timespec *now) {
-	int failed = clock_gettime(clock, now);
-	if (clock == CLOCK_REALTIME) now->tv_sec += jumped;
-	return failed;
-}
-
-static void *teller(void) { return tell; }
-*/
-import (
-	"C"
-)
-
 import (
 	"fmt"
 	"os"
 	"os/signal"
+	"sync/atomic"
 	"syscall"
 	_ "unsafe"
 )
@@ -59,23 +39,25 @@ import (
 //go:linkname vdsoClockgettimeSym runtime.vdsoClockgettimeSym
 var vdsoClockgettimeSym uintptr
 
+var jumped int64 // seconds
+
+func teller() uintptr
+
 func init() {
 	if text, err := os.ReadFile("` + wallOffset + `"); err == nil {
-		var seconds C.long
-		if _, err := fmt.Sscan(string(text), &seconds); err != nil {
+		if _, err := fmt.Sscan(string(text), &jumped); err != nil {
 			panic(err)
 		}
-		C.jump(seconds)
 	}
-	vdsoClockgettimeSym = uintptr(C.teller())
+	vdsoClockgettimeSym = teller()
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGUSR1, syscall.SIGUSR2)
 	go func() {
 		for s := range signals {
 			if s == syscall.SIGUSR1 {
-				C.jump(3600)
+				atomic.AddInt64(&jumped, 3600)
 			} else {
-				C.jump(-3600)
+				atomic.AddInt64(&jumped, -3600)
 			}
 			fmt.Fprintln(os.Stderr, "the wall clock jumped")
 		}
@@ -83,20 +65,65 @@ func init() {
 }
 `
 
+// tellers has, for each processor, a clock_gettime that adds jumped to the wall clock,
+// which is the clock 0. It is in assembly, because the runtime calls it as a function of
+// C, and the node is built without cgo.
+var tellers = map[string]string{
+	"amd64": `#include "textflag.h"
+
+TEXT tell<>(SB), NOSPLIT|NOFRAME, $0
+	MOVQ $228, AX // clock_gettime
+	SYSCALL
+	TESTL DI, DI
+	JNE done
+	MOVQ ·jumped(SB), CX
+	ADDQ CX, (SI)
+done:
+	RET
+
+TEXT ·teller(SB), NOSPLIT, $0-8
+	LEAQ tell<>(SB), AX
+	MOVQ AX, ret+0(FP)
+	RET
+`,
+	"arm64": `#include "textflag.h"
+
+TEXT tell<>(SB), NOSPLIT|NOFRAME, $0
+	MOVD R0, R2
+	MOVD $113, R8 // clock_gettime
+	SVC
+	CBNZW R2, done
+	MOVD $·jumped(SB), R2
+	MOVD (R2), R2
+	MOVD (R1), R3
+	ADD R2, R3
+	MOVD R3, (R1)
+done:
+	RET
+
+TEXT ·teller(SB), NOSPLIT, $0-8
+	MOVD $tell<>(SB), R0
+	MOVD R0, ret+0(FP)
+	RET
+`,
+}
+
 // buildJumping builds a node, once, whose wall clock can be made to jump. The
 // machine's clock stays as it is.
 var buildJumping = sync.OnceValues(func() (string, error) {
 	path := program + "-jumping"
-	command, err := filepath.Abs("../cmd/edgecache/jumps.go")
+	added, err := filepath.Abs("../cmd/edgecache/jumps")
 	if err != nil {
 		return "", err
 	}
-	overlay, err := json.Marshal(object{"Replace": map[string]string{command: path + ".go"}})
+	overlay, err := json.Marshal(object{"Replace": map[string]string{added + ".go": path + ".go", added + ".s": path + ".s"}})
 	if err != nil {
 		return "", err
 	}
-	if err := errors.Join(os.WriteFile(path+".go", []byte(jumps), 0o600), os.WriteFile(path+".json", overlay, 0o600)); err != nil {
-		return "", err
+	for ending, text := range map[string]string{".go": jumps, ".s": tellers[runtime.GOARCH], ".json": string(overlay)} {
+		if err := os.WriteFile(path+ending, []byte(text), 0o600); err != nil {
+			return "", err
+		}
 	}
 	return path, testkit.BuildNode(path, "-overlay", path+".json", "-ldflags=-s -w -checklinkname=0")
 })
@@ -105,8 +132,8 @@ var buildJumping = sync.OnceValues(func() (string, error) {
 func jumping(t *testing.T) string {
 	t.Helper()
 	testkit.WithoutRace(t) // this node never has the detector
-	if cgo, err := exec.Command("go", "env", "CGO_ENABLED").Output(); err == nil && string(cgo) != "1\n" {
-		testkit.Missing(t, "the clock that jumps is written in C: install gcc and libc6-dev")
+	if runtime.GOOS != "linux" || tellers[runtime.GOARCH] == "" {
+		t.Skip("the clock that jumps is written for Linux on amd64 and arm64")
 	}
 	path, err := buildJumping()
 	if err != nil {

@@ -9,17 +9,24 @@ import (
 	"testing"
 )
 
-// BuildNode builds edgecache to path, with these flags of `go build`. Without flags
-// it needs only what `make build` has compiled. It leaves out the debug information,
-// which takes most of the linker's time, and does not ask git, which refuses a
-// checkout of another user.
+// builtNode is the environment variable in which `make test` names the program that it
+// has built, so that no test links it again.
+const builtNode = "EDGECACHE_TEST_NODE"
+
+// BuildNode builds edgecache to path as it is shipped, with these further flags of
+// `go build`. Without flags it needs only what `make build` has compiled. It leaves out
+// the debug information, which takes most of the linker's time, and does not ask git,
+// which refuses a checkout of another user.
 func BuildNode(path string, flags ...string) error {
+	if built := os.Getenv(builtNode); built != "" && len(flags) == 0 {
+		return os.Symlink(built, path)
+	}
 	root, err := findRoot()
 	if err != nil {
 		return err
 	}
 	args := append([]string{"build", "-C", filepath.Join(root, "cmd", "edgecache"), "-buildvcs=false", "-ldflags=-s -w", "-o", path}, flags...)
-	if out, err := exec.Command("go", args...).CombinedOutput(); err != nil {
+	if out, err := exec.Command(filepath.Join(root, "scripts", "go"), args...).CombinedOutput(); err != nil {
 		return fmt.Errorf("go %s: %w\n%s", args, err, out)
 	}
 	return nil

@@ -10,6 +10,9 @@ import (
 	"strings"
 )
 
+// shippedGo is the go command with the settings of a release.
+const shippedGo = "scripts/go"
+
 // A platform is a GOOS and a GOARCH.
 type platform struct{ system, arch string }
 
@@ -30,10 +33,8 @@ func (r *release) build(p platform) (*build, error) {
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		return nil, err
 	}
-	// The traces of gRPC would bring templates, for which the linker has to keep
-	// every exported method of all packages.
-	_, err := r.output("CGO_ENABLED=0", "GOFLAGS=", "GOOS="+p.system, "GOARCH="+p.arch,
-		"go", "build", "-trimpath", "-buildvcs=false", "-tags", "grpcnotrace", "-ldflags", "-s -w -X main.release="+r.version, "-o", b.program, "./cmd/edgecache")
+	_, err := r.output("GOFLAGS=", "GOOS="+p.system, "GOARCH="+p.arch,
+		shippedGo, "build", "-buildvcs=false", "-ldflags", "-s -w -X main.release="+r.version, "-o", b.program, "./cmd/edgecache")
 	if err != nil {
 		return nil, err
 	}
@@ -44,7 +45,7 @@ func (r *release) build(p platform) (*build, error) {
 // which want to be handed on with them.
 func (r *release) writeNotices(b *build) error {
 	const others = `{{with .Module}}{{if not (or .Main (eq .Path "github.com/edgecache/edgecache"))}}{{.Path}} {{.Version}}{{"\t"}}{{.Dir}}{{end}}{{end}}`
-	modules, err := r.output("CGO_ENABLED=0", "GOFLAGS=", "GOOS="+b.system, "GOARCH="+b.arch, "go", "list", "-deps", "-tags", "grpcnotrace", "-f", others, "./cmd/edgecache")
+	modules, err := r.output("GOFLAGS=", "GOOS="+b.system, "GOARCH="+b.arch, shippedGo, "list", "-deps", "-f", others, "./cmd/edgecache")
 	if err != nil {
 		return err
 	}
@@ -104,8 +105,8 @@ func (r *release) writeManual() error {
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		return err
 	}
-	_, err := r.output("CGO_ENABLED=0", "GOFLAGS=", fmt.Sprint("SOURCE_DATE_EPOCH=", r.date.Unix()),
-		"go", "run", "-trimpath", "-buildvcs=false", "-tags", "grpcnotrace,manual", "-ldflags", "-X main.release="+r.version, "./cmd/edgecache", dir)
+	_, err := r.output("GOFLAGS=", fmt.Sprint("SOURCE_DATE_EPOCH=", r.date.Unix()),
+		shippedGo, "run", "-buildvcs=false", "-tags", "grpcnotrace,manual", "-ldflags", "-X main.release="+r.version, "./cmd/edgecache", dir)
 	if err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-package outbound
+package outbound_test
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
@@ -48,7 +49,7 @@ func full(t *testing.T) string {
 func TestADialThatHangsEndsWithItsCaller(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	transport := Transport(TransportOptions{Admit: func(string, string) error { cancel(); return nil }})
+	transport := outbound.Transport(outbound.TransportOptions{Admit: func(string, string) error { cancel(); return nil }})
 	ended := make(chan error, 1)
 	under := transport.DialContext
 	transport.DialContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
@@ -56,7 +57,7 @@ func TestADialThatHangsEndsWithItsCaller(t *testing.T) {
 		ended <- err
 		return conn, err
 	}
-	req, err := http.NewRequestWithContext(WithDials(ctx), http.MethodGet, "http://"+full(t), nil)
+	req, err := http.NewRequestWithContext(outbound.WithDials(ctx), http.MethodGet, "http://"+full(t), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,7 +75,7 @@ func TestConnectionsHaveAUserTimeout(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	conn, err := Transport(TransportOptions{}).DialContext(t.Context(), "tcp", l.Addr().String())
+	conn, err := outbound.Transport(outbound.TransportOptions{}).DialContext(t.Context(), "tcp", l.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,7 +90,7 @@ func TestConnectionsHaveAUserTimeout(t *testing.T) {
 	}); ctlErr != nil || err != nil {
 		t.Skipf("this kernel does not tell the user timeout: %v %v", ctlErr, err)
 	}
-	if want := int(userTimeout.Milliseconds()); got != want {
+	if want := 30_000; got != want {
 		t.Errorf("got a user timeout of %d ms, want %d", got, want)
 	}
 }
