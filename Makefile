@@ -8,10 +8,10 @@ LEAVES    ?= 50
 GO        := "$(CURDIR)/scripts/go"
 
 .DEFAULT_GOAL := help
-.PHONY: help build run test race servers promises fleet lint fuzz torture endure bench compare peers wasm dist clean
+.PHONY: help build run test race integration servers tiers promises fleet lint fuzz torture endure bench compare peers wasm dist clean
 
 help: ## list the targets
-	@sed -n 's/^\([a-z]*\):.*## \(.*\)/\1\t\2/p' $(MAKEFILE_LIST) | expand -t 10
+	@sed -n 's/^\([a-z]*\):.*## \(.*\)/\1\t\2/p' $(MAKEFILE_LIST) | expand -t 13
 
 build: ## build bin/edgecache
 	GOGC=400 $(GO) build -ldflags "-X main.release=$(VERSION)" -o bin/edgecache ./cmd/edgecache
@@ -19,17 +19,23 @@ build: ## build bin/edgecache
 run: build ## build and run the demo; Ctrl-C ends it; ARGS=--detail gives a longer tour
 	bin/edgecache demo $(ARGS)
 
-test: ## run the tests, after installing what they need
-	scripts/test
+test: build ## run the tests that need only Go
+	EDGECACHE_TEST_NODE="$(CURDIR)/bin/edgecache" scripts/test $(ARGS)
 
-race: ## run the tests with the race detector, also the costly ones
-	scripts/race
+integration: ## run the other tests, after installing their servers, browser and compilers
+	scripts/integration $(ARGS)
 
-servers: ## run the tests with real servers that take minutes to install, after installing them
-	scripts/test-servers
+servers: integration
+
+race: ## run the tests with the race detector
+	scripts/race $(ARGS)
+
+tiers: ## name the tests that the last runs have all left out, and the ten slowest
+	$(GO) run ./internal/testkit/tiers check bin/tiers
 
 promises: ## hold every registry, protocol, shape of cluster and fault to the promises; FOR=1h goes on with random cases, SEED=… repeats them, CASE=… picks one
-	EDGECACHE_TEST_SERVERS=installed $(GO) test ./e2e/promises -vet=off -count=1 -v -timeout 24h -run '^TestPromises$$' -promises -install \
+	rm -rf bin/tiers/promises
+	EDGECACHE_TEST_SERVERS=installed scripts/go-test promises . ./e2e/promises -count=1 -v -timeout 24h -run '^TestPromises$$' -promises -install \
 		-for=$(if $(filter file,$(origin FOR)),0s,$(FOR)) -seed=$(SEED) -case=$(CASE) $(ARGS)
 
 fleet: ## measure three members and LEAVES (50) leaves as real processes, some behind NAT and far away; needs root
@@ -47,20 +53,20 @@ torture: ## crash, starve and damage disks under nodes, then simulated clusters 
 	$(GO) test ./internal/fleet/lease/simulator -count=1 -v -timeout 24h -run 'Fleets|TenThousand' -seeds=500 -large
 	$(GO) test ./cache -count=1 -v -timeout 24h -run 'TestModel|NoStaleSet' -model-steps=10000 -schedules=20000 -seed=$(SEED)
 	$(GO) test ./internal/mirror/server -count=1 -v -run ConstantMemory -body=1073741824
-	$(GO) test ./e2e -count=1 -v -timeout 24h -run 'ByFiveNodes|APartitionUnder|ARolling' -cluster.for=$(FOR) -cluster.seed=$(SEED) -cluster.apart=$(FOR)
+	EDGECACHE_TEST_SERVERS=installed $(GO) test ./e2e -count=1 -v -timeout 24h -run 'ByFiveNodes|APartitionUnder|ARolling' -cluster.for=$(FOR) -cluster.seed=$(SEED) -cluster.apart=$(FOR)
 	scripts/install-redis
 	EDGECACHE_TEST_SERVERS=installed $(GO) test ./e2e -count=1 -v -timeout 24h -run Drifts -feed.writes=$(WRITES) -cluster.seed=$(SEED)
-	$(GO) test ./e2e -count=1 -v -timeout 24h -run NoAcknowledgedWrite -writes.for=$(FOR)
-	$(GO) test ./e2e -count=1 -v -timeout 24h -run 'FromOneNode|MirrorsOfThreeNodes' -mirror.for=$(FOR) -mirror.seed=$(SEED)
+	EDGECACHE_TEST_SERVERS=installed $(GO) test ./e2e -count=1 -v -timeout 24h -run NoAcknowledgedWrite -writes.for=$(FOR)
+	EDGECACHE_TEST_SERVERS=installed $(GO) test ./e2e -count=1 -v -timeout 24h -run 'FromOneNode|MirrorsOfThreeNodes' -mirror.for=$(FOR) -mirror.seed=$(SEED)
 	scripts/install-verdaccio
-	$(GO) test -C e2e/clients -count=1 -v -timeout 1h -run NpmThrough -verdaccio
+	EDGECACHE_TEST_SERVERS=installed $(GO) test -C e2e/clients -count=1 -v -timeout 1h -run NpmThrough -verdaccio
 	scripts/install-kafka
 	EDGECACHE_TEST_SERVERS=installed $(GO) test ./e2e -count=10 -v -timeout 24h -run ATopicOfARealKafka
 	scripts/install-nacos && scripts/install-nacos-client
 	EDGECACHE_TEST_SERVERS=installed $(GO) test ./registry/nacos -count=1 -v -timeout 1h -run InPlaceOfNacos -face.kill
 
 endure: ## keep a cluster at 70 % of what it can answer for FOR (60s), while its nodes are restarted and reloaded and the registry flaps
-	$(GO) test ./e2e -count=1 -v -timeout 24h -run AClusterEndures -endure.for=$(FOR) -endure.load=0.7
+	EDGECACHE_TEST_SERVERS=installed $(GO) test ./e2e -count=1 -v -timeout 24h -run AClusterEndures -endure.for=$(FOR) -endure.load=0.7
 
 bench: ## run the micro benchmarks, each for BENCHTIME (1s); output is for benchstat
 	$(GO) test -run '^$$' -bench . -benchtime $(BENCHTIME) ./...

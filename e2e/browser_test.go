@@ -24,6 +24,7 @@ import (
 // the command has ended.
 func chromium(ctx context.Context, t *testing.T, args ...string) (cmd *exec.Cmd, end func()) {
 	t.Helper()
+	testkit.Integration(t, "Chromium")
 	path, err := exec.LookPath("chromium")
 	if err != nil {
 		testkit.Missing(t, "no chromium on the PATH; scripts/install-chromium installs it")

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 var networkKind = flag.String("cluster.network", "auto",
@@ -77,6 +79,9 @@ type namespaces struct {
 }
 
 func newNamespaces(t *testing.T, n int) (*namespaces, error) {
+	if !testkit.Integrating() {
+		return nil, errNoRoot
+	}
 	s := &namespaces{t: t, nodes: n}
 	if err := s.claim(); err != nil {
 		return nil, err

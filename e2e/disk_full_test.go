@@ -18,6 +18,9 @@ import (
 // do that.
 func smallDisk(t *testing.T, bytes int) (string, error) {
 	t.Helper()
+	if !testkit.Integrating() {
+		return "", errNoRoot
+	}
 	dir := t.TempDir()
 	if err := syscall.Mount("edgecache-e2e", dir, "tmpfs", 0, fmt.Sprintf("size=%d", bytes)); err != nil {
 		return "", err
@@ -33,6 +36,7 @@ func smallDisk(t *testing.T, bytes int) (string, error) {
 // needSmallDisk is smallDisk for a test that is skipped without one.
 func needSmallDisk(t *testing.T, bytes int) string {
 	t.Helper()
+	testkit.Integration(t, "root")
 	dir, err := smallDisk(t, bytes)
 	if err != nil {
 		t.Skip("no small file system here to fill, mounting one needs root: ", err)
@@ -190,7 +194,6 @@ var storeFills = flag.Int("store.fills", 3, "how many times its bound is written
 // Above store.max_bytes, the store evicts entries, the oldest first. It keeps
 // invalidations.
 func TestTheStoreKeepsItsBound(t *testing.T) {
-	testkit.Costly(t)
 	t.Parallel()
 	const (
 		bound = 32 << 20

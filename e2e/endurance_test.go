@@ -125,7 +125,7 @@ func (f *fleet) roll(ctx context.Context, b *balancer) (restarts int) {
 // are reloaded and restarted. No request fails, and nothing grows.
 func TestAClusterEnduresLoadAndChange(t *testing.T) {
 	if *endureFor == 0 {
-		t.Skip("it takes a processor for itself: `make servers` runs it for a short time, and `make endure` for FOR")
+		t.Skip("it takes a processor for itself: `make integration` runs it for a short time, and `make endure` for FOR")
 	}
 	f := newFleet(t, outfit{nodes: 3, binary: shipped(t), drain: time.Second})
 	b := newBalancer(f)

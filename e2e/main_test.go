@@ -1,6 +1,7 @@
 package e2e_test
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -18,6 +19,9 @@ import (
 // deadline limits how long a test waits for something that must happen. Nothing
 // should take nearly as long.
 const deadline = testkit.Patience
+
+// errNoRoot is why a test does without what only root can set up.
+var errNoRoot = errors.New("tests use root only if " + testkit.Servers + " is set")
 
 // program is the path of the node. If the tests run with the race detector, so does
 // the node: a process that has seen a race exits with a special code, and the test fails.
@@ -40,6 +44,8 @@ var browser = &http.Client{
 
 func TestMain(m *testing.M) {
 	testkit.MostlyWaiting()
+	// These three cover a cluster of real processes, a plugin, and a restart.
+	testkit.CostlyExcept("TestReadmesCommandsPrintWhatItSays", "TestAClusterAcknowledgesWhatHoldsOnEveryNode", "TestWarmAfterTheProcessEnded")
 	if err := os.Setenv("GORACE", "atexit_sleep_ms=0"); err != nil { // otherwise each process with the race detector sleeps for a second before it exits
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)

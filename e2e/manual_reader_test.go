@@ -85,6 +85,11 @@ func withPorts(text string, ports map[string]string) string {
 // openShell starts the shell. When the test ends, the shell and everything that
 // was started in it are killed.
 func (r *reader) openShell(steps []step) {
+	for _, tool := range []string{"bash", "curl"} {
+		if _, err := exec.LookPath(tool); err != nil {
+			testkit.Missing(r.t, "a reader of the manual needs "+tool)
+		}
+	}
 	bin := r.t.TempDir()
 	programs := map[string]string{"edgecache": shipped(r.t)}
 	if slices.ContainsFunc(steps, func(s step) bool { return strings.HasPrefix(s.command, "consul ") }) {

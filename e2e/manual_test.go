@@ -20,17 +20,14 @@ func TestTheFirstStepsPrintWhatTheirPageSays(t *testing.T) {
 }
 
 func TestThePluginsTutorialsCommandsPrintWhatItSays(t *testing.T) {
-	testkit.Costly(t)
 	followFile(t, "docs/extend/plugins-tutorial.md")
 }
 
 func TestTheAdapterTutorialsCommandsPrintWhatItSays(t *testing.T) {
-	testkit.Costly(t)
 	followFile(t, "docs/extend/adapter-tutorial.md")
 }
 
 func TestTheSocketTutorialsCommandsPrintWhatItSays(t *testing.T) {
-	testkit.Costly(t)
 	followFile(t, "docs/extend/socket-tutorial.md")
 }
 
@@ -43,6 +40,7 @@ func TestTheSocketTutorialsCommandsPrintWhatItSays(t *testing.T) {
 //     "Replace" writes the file anew, "Add" appends, and "Change" applies a ```diff.
 //   - Commands that cannot run here, such as those that need root, stand in ```text.
 func followFile(t *testing.T, page string) {
+	testkit.WithoutRace(t) // the reader's node never has the detector
 	t.Parallel()
 	text, err := os.ReadFile(filepath.Join("..", page))
 	if err != nil {
@@ -104,7 +102,7 @@ func TestASampleOfAPage(t *testing.T) {
 // TestTheTutorialsFilterInEachLanguage builds the filter of docs/extend/plugins-tutorial.md from
 // each of the sources that the page has, and runs the page's fixture.
 func TestTheTutorialsFilterInEachLanguage(t *testing.T) {
-	testkit.Costly(t)
+	withCompilers(t)
 	t.Parallel()
 	page, err := os.ReadFile("../docs/extend/plugins-tutorial.md")
 	if err != nil {
@@ -154,7 +152,7 @@ func TestTheTutorialsFilterInEachLanguage(t *testing.T) {
 // TestTheSocketTutorialsRustBuilds leaves running the adapter to the page's Go, and to
 // the tests of the Rust kit.
 func TestTheSocketTutorialsRustBuilds(t *testing.T) {
-	testkit.Costly(t)
+	withCompilers(t)
 	t.Parallel()
 	page, err := os.ReadFile("../docs/extend/socket-tutorial.md")
 	if err != nil {
@@ -173,6 +171,13 @@ func TestTheSocketTutorialsRustBuilds(t *testing.T) {
 	} else if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
+}
+
+// withCompilers is for tests that build plugins in other languages than Go.
+func withCompilers(t *testing.T) {
+	t.Helper()
+	testkit.Integration(t, "compilers")
+	testkit.WithoutRace(t) // they use the shipped program
 }
 
 // A step is one thing that a page tells its reader to do: type a command, or

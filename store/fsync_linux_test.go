@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // usedContexts returns how many contexts were made, and how many of them are
@@ -101,6 +103,7 @@ func (f pipeFile) Fd() uintptr { return f.fd }
 // The test makes a file system inside a file on another file system, and fills
 // the outer one. So the inner disk fails.
 func TestWhatTheDiskDidNotTakeIsAnErrorOfFsync(t *testing.T) {
+	testkit.Integration(t, "root")
 	needAIO(t)
 	full, small := t.TempDir(), t.TempDir()
 	image := filepath.Join(full, "image")

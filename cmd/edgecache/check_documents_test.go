@@ -63,6 +63,8 @@ func harmless(text, dead string) string {
 // manual to `check` and to `serve`, even if it is no configuration. Both must
 // say the same.
 func TestCheckSaysOfTheDocumentsWhatServeWould(t *testing.T) {
+	testkit.Costly(t)
+	testkit.WithoutRace(t)
 	ports := testkit.Ports(t, 1)
 	examples, err := filepath.Abs("../../wasm-examples")
 	if err != nil {
@@ -80,9 +82,6 @@ func TestCheckSaysOfTheDocumentsWhatServeWould(t *testing.T) {
 				t.Fatal("name the address in this block: without one, the node would ask the official registry, which a test must not do")
 			} else if strings.Contains(settings, "type: kubernetes") && !strings.Contains(settings, "address:") && !strings.Contains(settings, "kind: ConfigMap") {
 				t.Fatal("name the address in this block: without one, the node would ask the cluster of whoever runs this test")
-			}
-			if strings.Contains(text, "builtin:eureka") || strings.Contains(text, "builtin:allow-list") {
-				testkit.WithoutRace(t) // these modules are in Go, and large
 			}
 			if text = harmless(strings.ReplaceAll(text, "/etc/edgecache/", ""), ports[0]); strings.HasPrefix(text, "- ") {
 				text = "registries:\n" + text

@@ -26,7 +26,6 @@ const (
 )
 
 func TestAStrictMirrorFailsOnlyTheExpectedCacheTests(t *testing.T) {
-	testkit.Slow(t, "cache-tests")
 	t.Parallel()
 	run := startCacheTests(t, testkit.Installed(t, "cache-tests", "node_modules", "http-cache-tests"), strictKeys)
 	expected := expectedFailures(t)

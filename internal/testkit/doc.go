@@ -1,5 +1,6 @@
 // Package testkit has what the tests of several packages need.
 //
+//   - [Integration], [Costly] and [WithoutRace] decide in which tier a test runs.
 //   - [Eventually] and [Until] wait for a condition.
 //   - [NewAuthority] makes certificates.
 //   - [Installed] finds a real server, [Ports] gives it ports, and [Start] runs it.

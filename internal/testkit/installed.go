@@ -7,15 +7,6 @@ import (
 	"testing"
 )
 
-// Servers is the environment variable that turns on the [Slow] tests. With All,
-// every server must be installed. With AsPresent, a test whose server is missing
-// is skipped.
-const (
-	Servers   = "EDGECACHE_TEST_SERVERS"
-	All       = "all"
-	AsPresent = "installed"
-)
-
 // Find returns the directory into which a script in scripts/ installs the server
 // with this name, or the path of a file below that directory. It is an error if
 // the path does not exist.
@@ -31,9 +22,11 @@ func Find(name string, file ...string) (string, error) {
 	return path, nil
 }
 
-// Installed is [Find] for a test. If the server is not there, it calls [Missing].
+// Installed is [Find] for a test, which thereby is an [Integration] test. If the server
+// is not there, it calls [Missing].
 func Installed(t testing.TB, name string, file ...string) string {
 	t.Helper()
+	Integration(t, name)
 	path, err := Find(name, file...)
 	if err != nil {
 		Missing(t, fmt.Sprintf("%s is not installed (see scripts/install-*): %v", name, err))
@@ -49,13 +42,4 @@ func Missing(t testing.TB, why string) {
 		t.Fatal(why)
 	}
 	t.Skip(why)
-}
-
-// Slow leaves a test to `make servers`, because its server takes minutes to
-// install or long to start. The test is skipped unless [Servers] is set.
-func Slow(t testing.TB, server string) {
-	t.Helper()
-	if which := os.Getenv(Servers); which != All && which != AsPresent {
-		t.Skipf("`make servers` runs this test with a real %s, and so does %s=%s", server, Servers, AsPresent)
-	}
 }

@@ -12,7 +12,7 @@ import (
 func TestAMissingServerIsSkippedOnlyWhereNobodyCountsOnIt(t *testing.T) {
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	for _, c := range []struct{ ci, servers, want string }{
-		{"", "", "skip"}, {"", testkit.AsPresent, "skip"}, {"", testkit.All, "fatal"}, {"true", "", "fatal"},
+		{"", testkit.AsPresent, "skip"}, {"", testkit.All, "fatal"}, {"true", testkit.AsPresent, "fatal"},
 	} {
 		t.Setenv("CI", c.ci)
 		t.Setenv(testkit.Servers, c.servers)
@@ -39,14 +39,5 @@ func TestAServerIsFoundInTheUsersCache(t *testing.T) {
 	}
 	if got, err := testkit.Find("present", "bin", "program"); err == nil {
 		t.Errorf("%q is found in an empty directory", got)
-	}
-}
-
-func TestSlowTestsRunOnlyIfTheyAreAskedFor(t *testing.T) {
-	for servers, skipped := range map[string]bool{"": true, testkit.AsPresent: false, testkit.All: false} {
-		t.Setenv(testkit.Servers, servers)
-		if s := observe(t, func(t testing.TB) { testkit.Slow(t, "Kafka") }); strings.HasPrefix(s.end, "skip") != skipped {
-			t.Errorf("with %q: %q", servers, s.end)
-		}
 	}
 }

@@ -51,7 +51,6 @@ func eachVersion(t *testing.T, test func(t *testing.T, program string)) {
 		test(t, oldest(t))
 	})
 	t.Run("newest", func(t *testing.T) {
-		testkit.Slow(t, "etcd of the newest version")
 		t.Parallel()
 		test(t, testkit.Installed(t, "etcd-newest", "bin/etcd"))
 	})

@@ -7,7 +7,7 @@ import (
 )
 
 // Servers is the environment variable that says which real servers tests use:
-// all of them, as `make servers` does, or only those that are installed.
+// all of them, as `make integration` does, or only those that are installed.
 const (
 	Servers   = testkit.Servers
 	All       = testkit.All
@@ -15,17 +15,19 @@ const (
 )
 
 // Installed returns the directory into which scripts/install-NAME puts a real
-// server. Such servers take minutes to install and long to start, so tests with
-// them run with `make servers` only. There, each server must be installed.
+// server. The test is skipped unless [Servers] is set, as it is in `make integration`.
 func Installed(t testing.TB, name string) string {
 	t.Helper()
-	testkit.Slow(t, name)
 	return testkit.Installed(t, name)
 }
 
-// Present is Installed for servers that start at once. Quick tests with them run
-// wherever the server is installed. In CI, it must be.
+// Present is [Installed] without regard to [Servers]: it finds a server wherever that
+// is installed. In CI, it must be.
 func Present(t testing.TB, name string) string {
 	t.Helper()
-	return testkit.Installed(t, name)
+	path, err := testkit.Find(name)
+	if err != nil {
+		testkit.Missing(t, name+" is not installed (see scripts/install-*): "+err.Error())
+	}
+	return path
 }

@@ -97,7 +97,7 @@ func upstream(t testing.TB, host *plugins.Host, server *moto.Server, n *moto.Nam
 }
 
 func TestAgainstMoto(t *testing.T) {
-	testkit.Slow(t, "moto")
+	testkit.Integration(t, "moto")
 	server := moto.Start(t, testkit.Address(t))
 	n, err := server.Namespace("eu-west-1")
 	must(t, err)

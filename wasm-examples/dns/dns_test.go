@@ -43,7 +43,7 @@ func open(t testing.TB, compiled string, config map[string]any, resolvers ...str
 }
 
 func TestConformsWithARealBIND(t *testing.T) {
-	testkit.Slow(t, "BIND")
+	testkit.Integration(t, "BIND")
 	named, compiled, opened := bind.Start(t), t.TempDir(), 0
 	address := testkit.Address(t)
 	between := relay.Start(t, address, named.Address)
@@ -84,7 +84,7 @@ func TestConformsWithARealBIND(t *testing.T) {
 }
 
 func TestWhatBecomesOfRecords(t *testing.T) {
-	testkit.Slow(t, "BIND")
+	testkit.Integration(t, "BIND")
 	named, compiled := bind.Start(t), t.TempDir()
 	records := []string{
 		"web 30 SRV 10 60 80 two", "web 30 SRV 20 0 81 alias", "web 30 SRV 20 5 82 gone",

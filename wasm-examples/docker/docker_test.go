@@ -142,7 +142,7 @@ func TestAThousandContainersFit(t *testing.T) {
 }
 
 func TestTheLifeOfAContainerInARealEngine(t *testing.T) {
-	testkit.Slow(t, "docker")
+	testkit.Integration(t, "docker")
 	e, h := dockerd.Start(t), newHost(t)
 	must := func(err error) {
 		t.Helper()

@@ -29,7 +29,8 @@ type world struct {
 }
 
 func TestTheModuleWithARealPostgreSQL(t *testing.T) {
-	testkit.Slow(t, "PostgreSQL")
+	testkit.Integration(t, "PostgreSQL")
+	testkit.WithoutRace(t) // compiling this plugin would take a minute
 	w := &world{Server: postgrestest.Start(t), module: postgrestest.Module(t), password: testkit.Files(t, "password", "made-up\n")}
 	w.exec(t, "CREATE ROLE edgecache LOGIN PASSWORD 'made-up' IN ROLE pg_read_all_data")
 	var err error

@@ -38,7 +38,7 @@ type lab struct {
 }
 
 func newLab(t *testing.T) *lab {
-	testkit.Slow(t, "ZooKeeper")
+	testkit.Integration(t, "ZooKeeper")
 	ports := testkit.Ports(t, 2)
 	l := &lab{plain: "127.0.0.1:" + ports[0], secure: "127.0.0.1:" + ports[1], authority: testkit.NewAuthority(t, "zookeeper")}
 	own, keys := l.authority.Issue(t, "server"), filepath.Join(t.TempDir(), "keys.pem")

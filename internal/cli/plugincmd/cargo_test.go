@@ -6,11 +6,17 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // TestAPluginOfRustHasCrates builds a plugin with a crate from a directory
 // beside it, which needs no network.
 func TestAPluginOfRustHasCrates(t *testing.T) {
+	testkit.Integration(t, "Cargo")
+	if !hasTarget("rustc") { // that of rustup hides Debian's, which scripts/install-compilers installs
+		t.Setenv("PATH", "/usr/bin"+string(filepath.ListSeparator)+os.Getenv("PATH"))
+	}
 	t.Chdir(t.TempDir())
 	if code, _, errs := plugin(t, "new", "--lang", "rust", "tier"); code != 0 {
 		t.Fatal(errs)

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/internal/plugin/builtin"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // eachCopy copies each example in each of its languages to a folder outside of the
@@ -64,6 +65,7 @@ func TestACopyNeedsNothingOfTheRepository(t *testing.T) {
 
 // TestACopyWorks builds each copy, and runs its fixtures and native tests.
 func TestACopyWorks(t *testing.T) {
+	testkit.Integration(t, "compilers")
 	withToolchains(t)
 	eachCopy(t, func(t *testing.T, lang, dir string) {
 		t.Parallel()
@@ -71,8 +73,8 @@ func TestACopyWorks(t *testing.T) {
 	})
 }
 
-// A filter in C costs so little that every run of the tests can build one.
 func TestACopyInCWorks(t *testing.T) {
+	testkit.Integration(t, "a compiler of C")
 	t.Chdir(t.TempDir())
 	if err := os.WriteFile("empty.c", nil, 0o600); err != nil {
 		t.Fatal(err)

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // panics has, for each language, a change to the template of a filter that
@@ -18,6 +20,7 @@ var panics = map[string]struct{ at, with, want string }{
 }
 
 func TestAPanicIsToldWithItsPlace(t *testing.T) {
+	testkit.Integration(t, "compilers")
 	withToolchains(t)
 	for lang, row := range panics {
 		t.Run(lang, func(t *testing.T) {

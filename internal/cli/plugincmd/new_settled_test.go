@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // settled has the source of a filter in each language. The filter drops
@@ -88,6 +90,7 @@ cases:
 // with fixtures that set the time. It must also work for the greatest number of
 // instances that a service may have.
 func TestAFilterByAgeAndTags(t *testing.T) {
+	testkit.Integration(t, "compilers")
 	withToolchains(t)
 	many := "service:\n  name: web\n  instances:\n"
 	for i := range 10_000 {

@@ -6,15 +6,15 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
-// withToolchains prepares a test that builds plugins in each language. Such tests
-// take a minute together, so scripts/wasm runs them.
+// withToolchains prepares a test that builds plugins with the compilers of
+// scripts/install-compilers.
 func withToolchains(t *testing.T) {
 	t.Helper()
-	if os.Getenv("EDGECACHE_TEST_TOOLCHAINS") == "" {
-		t.Skip("scripts/wasm runs this test")
-	}
+	testkit.WithoutRace(t)
 	if bin, err := filepath.Abs("../../../wasm-examples/node_modules/.bin"); err == nil {
 		t.Setenv("PATH", os.Getenv("PATH")+string(filepath.ListSeparator)+bin)
 	}
@@ -24,6 +24,7 @@ func withToolchains(t *testing.T) {
 // toolchain is installed, it builds the plugin, and runs the fixtures and the
 // native tests as the plugin's README says.
 func TestWhatIsNewWorks(t *testing.T) {
+	testkit.Integration(t, "compilers")
 	withToolchains(t)
 	t.Chdir(t.TempDir())
 	for _, kind := range []string{"filter", "adapter"} {
@@ -72,7 +73,7 @@ func buildsAndPasses(t *testing.T, dir, lang string) {
 		t.Errorf("README.md: %v\n%s", err, readme)
 	}
 	test := exec.CommandContext(t.Context(), "sh", "-c", native)
-	test.Dir, test.Env = dir, append(os.Environ(), "GOFLAGS=")
+	test.Dir = dir
 	if said, err := test.CombinedOutput(); err != nil {
 		t.Errorf("%s: %v\n%s", native, err, said)
 	}

@@ -27,7 +27,6 @@ func TestTheSameFilesHaveTheSameDigest(t *testing.T) {
 // startDockerRegistry returns the host of a real registry with TLS and a password, and the
 // folder of its files.
 func (s *site) startDockerRegistry() (host, dir string) {
-	testkit.Slow(s.t, "docker-registry")
 	program := testkit.Installed(s.t, "docker-registry", "usr", "bin", "docker-registry")
 	host, dir = testkit.Address(s.t), s.t.TempDir()
 	users := testkit.Files(s.t, "htpasswd", "ci:$2b$04$abcdefghijklmnopqrstuuSQyLzxZtaUFpi/q2P5wWap0qvqIvC5q\n") // bcrypt of the password

@@ -37,7 +37,6 @@ type JVM struct {
 // Start runs a JVM until the test ends. That costs seconds, so subtests should share it.
 func Start(t testing.TB, version string) *JVM {
 	t.Helper()
-	testkit.Slow(t, "Java client of Nacos")
 	dir, home := testkit.Installed(t, "nacos-client"), t.TempDir()
 	jars, _ := filepath.Glob(filepath.Join(dir, "*.jar")) // the pattern is valid
 	jars = slices.DeleteFunc(jars, func(jar string) bool {

@@ -10,7 +10,7 @@ import (
 )
 
 // withBrokers runs a test with a broker in memory, and with a real one if
-// `make servers` has installed it.
+// `make integration` has installed it.
 func withBrokers(t *testing.T, test func(t *testing.T, b *kafkatest.Broker)) {
 	t.Parallel()
 	t.Run("in memory", func(t *testing.T) {

@@ -34,7 +34,6 @@ type Server struct {
 // for a login, admin says how the administrator does it.
 func Open(t testing.TB, settings string, admin ...nats.Option) *Server {
 	t.Helper()
-	testkit.Slow(t, "nats")
 	p := testkit.NewProcess(t, testkit.Installed(t, "nats", "nats-server"), "-c", "nats.conf")
 	s := &Server{t: t, process: p, address: net.JoinHostPort("127.0.0.1", testkit.Ports(t, 1)[0]), dir: p.Dir, admin: admin}
 	config := fmt.Sprintf("listen: %q\njetstream: {store_dir: %q}\n%s\n", s.address, filepath.Join(s.dir, "data"), settings)
