@@ -109,6 +109,10 @@ func variable(path string) string {
 // configuration.
 var clientVariables = []string{"EDGECACHE_ADDR", "EDGECACHE_TOKEN"}
 
+// testVariables begins the names of the variables that steer the project's tests. The nodes
+// of those tests inherit them.
+const testVariables = "EDGECACHE_TEST_"
+
 // If a Kubernetes namespace has a service called edgecache or edgecache-admin,
 // Kubernetes sets such variables in each container. They are no settings.
 var kubernetesVariable = regexp.MustCompile(
@@ -133,7 +137,7 @@ func applyEnviron(m *strictyaml.Mistakes, c *Config, environ []string) (warnings
 		switch {
 		case i >= 0:
 			strictyaml.SetText(m, settings[i].key, settings[i].value, name, value)
-		case kubernetesVariable.MatchString(name):
+		case kubernetesVariable.MatchString(name), strings.HasPrefix(name, testVariables):
 		default:
 			warnings = append(warnings, name+" is not a setting; ignored")
 		}
