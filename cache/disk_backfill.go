@@ -38,7 +38,11 @@ func (d *disk) backfill() {
 
 // awaitBackfill waits until a pass is due, and returns false if the cache closes first.
 func (d *disk) awaitBackfill() bool {
-	due := time.NewTimer(backfillEvery)
+	every := backfillEvery
+	for _, u := range d.ups.Load().all {
+		every = u.diskLag(every)
+	}
+	due := time.NewTimer(every)
 	defer due.Stop()
 	select {
 	case <-due.C:
@@ -63,7 +67,8 @@ func (d *disk) noteRoomLocked() {
 // queueWriteAgain queues an entry in memory if lacks says so. It reports
 // whether it queued the entry.
 func (d *disk) queueWriteAgain(e *entry) bool {
-	if !d.lacks(e, backfillAge) {
+	u := d.ups.Load().byName[e.key.Registry]
+	if u == nil || !d.lacks(e, u.diskLag(backfillAge)) {
 		return false
 	}
 	d.order.Lock()
@@ -90,4 +95,10 @@ func (d *disk) lacks(e *entry, older time.Duration) bool {
 		return e.confirmedAt()-time.Duration(e.savedAt.Load()) > older
 	}
 	return d.now()-e.confirmedAt() <= e.windows.Serve
+}
+
+// diskLag returns how much older something may be on disk than in memory. With a low
+// bound on ages that is less than most, or a restart in an outage would find it expired.
+func (u *upstream) diskLag(most time.Duration) time.Duration {
+	return min(most, max(u.freshness.Bounded(forever)/8, time.Second))
 }

@@ -42,14 +42,14 @@ func (d *disk) keepLists() {
 			if err := d.keepTimeline(u, timelines); err != nil {
 				d.warn("times of invalidations not written to disk", err)
 			}
-			if err := d.keepList(u, kept); err != nil {
+			if err := d.keepList(u, kept, !goesOn); err != nil {
 				d.warn("list of names not written to disk", err)
 			}
 		}
 	}
 }
 
-func (d *disk) keepList(u *upstream, kept map[string]keptList) error {
+func (d *disk) keepList(u *upstream, kept map[string]keptList, closing bool) error {
 	s := u.list.newest.Load()
 	if !u.can.List || s == nil || s.partial || s.restored {
 		return nil
@@ -57,7 +57,11 @@ func (d *disk) keepList(u *upstream, kept map[string]keptList) error {
 	m := d.moment()
 	age, _ := u.listAge(s, 0, m.cache)
 	now, last := keptList{&u.list, s.index, m.cache - age}, kept[u.Name]
-	if last.list == now.list && last.index == now.index && now.confirmed-last.confirmed < confirmListsEvery {
+	lag := u.diskLag(confirmListsEvery)
+	if closing {
+		lag = keepListsEvery
+	}
+	if last.list == now.list && last.index == now.index && now.confirmed-last.confirmed < lag {
 		return nil
 	}
 	text := fmt.Sprintf("%s %d %s\n%s", u.released, m.ms(now.confirmed), u.shape, strings.Join(s.names, "\n"))

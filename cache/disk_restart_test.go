@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
 func TestCloseDoesNotWaitForADiskThatHangs(t *testing.T) {
@@ -89,6 +91,32 @@ func TestUncleanRestartMakesNothingYounger(t *testing.T) {
 				t.Errorf("wall clock off by %s: %s, %s old an hour after it was %s old", skew, describe(b, err), b.Age, a.Age)
 			}
 			closeCache(t, c)
+		}
+	})
+}
+
+func TestALowBoundAndOneThatIsRaisedHoldAcrossARestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, f := newMapStore(), fill(registrytest.NewFake("r"))
+		c := openOver(t, s, func(o *cache.Options) { o.StaleIfError = 24 * time.Second }, watched("r", f))
+		defer c.Close()
+		c.Lookup(t.Context(), query("web"))
+		left := func() time.Duration {
+			return time.Duration(s.stored(registry.Key{Registry: "r", Name: "web"}).Expires-s.Now()) * time.Millisecond
+		}
+		for range 100 {
+			if time.Sleep(time.Second); left() < 10*time.Second {
+				t.Fatalf("after a crash it would be served for %s", left())
+			}
+		}
+		f.SetError(errRefused)
+		f.DropWatches(errRefused)
+		time.Sleep(10 * time.Second)
+		if err := c.Reload([]cache.Registry{watched("r", f)}, cache.Defaults()); err != nil {
+			t.Fatal(err)
+		}
+		if time.Sleep(5 * time.Second); left() < time.Hour {
+			t.Errorf("the disk keeps it for %s", left())
 		}
 	})
 }

@@ -40,6 +40,17 @@ func (u *upstream) basisOf(e *entry) freshness.Basis {
 	return b
 }
 
+// awaitsFeed reports whether e is a response from disk whose feed is not alive. That may
+// have been so since before the restart, so it counts at once, but only while it lasts.
+func (u *upstream) awaitsFeed(e *entry) bool { return u.can.Exact && e.disk && u.feedDown.Load() }
+
+// presentBasis is basisOf with what only holds for the moment.
+func (u *upstream) presentBasis(e *entry) freshness.Basis {
+	b := u.basisOf(e)
+	b.Unfollowed = b.Unfollowed || u.awaitsFeed(e)
+	return b
+}
+
 // setWindows must follow each change of the basis of e, which must be unpublished.
 func (u *upstream) setWindows(e *entry) { e.windows = u.freshness.Windows(u.basisOf(e)) }
 
@@ -73,10 +84,8 @@ func (u *upstream) factsOf(e *entry, now time.Duration) (f freshness.Facts) {
 	}
 	if u.can.Exact && e.rec != nil {
 		f.Reconfigured, f.MustRevalidate = u.reshaped(e), e.rec.Wishes.StaleIfError == 0
-		if e.disk && u.feedDown.Load() { // it may have been down since before the restart
-			basis := u.basisOf(e)
-			basis.Unfollowed = true
-			f.Windows = u.freshness.Windows(basis)
+		if u.awaitsFeed(e) {
+			f.Windows = u.freshness.Windows(u.presentBasis(e))
 		}
 	}
 	return f

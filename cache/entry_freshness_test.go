@@ -169,7 +169,7 @@ func TestNoAnswerOrListIsOlderThanStaleIfError(t *testing.T) {
 				}
 				a, err := c.Lookup(t.Context(), query("web"))
 				absence, _ := c.Lookup(t.Context(), query("none"))
-				page, _ := c.Names(t.Context(), &registry.NamesQuery{Limit: 10})
+				page, _ := c.Names(t.Context(), &registry.NamesQuery{Limit: 10, Bounded: true})
 				if age := max(a.Age, absence.Age, page.Age); age > 3*time.Second || err != nil && second < 40 {
 					t.Fatalf("watch: %t, second %d: an age of %s, %v", watch, second, age, err)
 				}

@@ -112,7 +112,7 @@ func (c *Cache) describe(a *registry.Account, u *upstream, e *entry, now time.Du
 		answer = v.Unsynced()
 	}
 	if answer.State == freshness.Fresh || v.TTL < 0 {
-		a.Fresh = c.bound(now+v.TTL, now, u.freshness.FreshBy(u.basisOf(e), v))
+		a.Fresh = c.bound(now+v.TTL, now, u.freshness.FreshBy(u.presentBasis(e), v))
 	}
 	if e.rec != nil && e.mode() < registry.ModeHard {
 		age, by := u.freshness.ServedUpTo(e.windows)

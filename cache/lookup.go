@@ -245,10 +245,10 @@ func (c *Cache) answerFromFetch(u *upstream, out outcome, f *found) bool {
 // has, or nil. If e is only too old for q, ErrTooOld says so in case the
 // registry fails.
 func (c *Cache) answerMiss(ctx context.Context, u *upstream, q *registry.Query, e *entry, v freshness.Verdict, now, until time.Duration, f *found) {
-	disk := diskUnasked
+	disk, patient := diskUnasked, false
 	if c.disk != nil && !e.known() && !u.lacks(q.Name, now) {
 		var got *entry
-		patient := q.OnlyCached || u.breaker.IsOpen() || u.backingOff(e, now)
+		patient = q.OnlyCached || u.breaker.IsOpen() || u.backingOff(e, now)
 		if got, disk = c.disk.lookup(ctx, u, q.Name, patient, until); got != nil {
 			c.answerFromDisk(ctx, u, q, got, until, f)
 			return
@@ -257,7 +257,7 @@ func (c *Cache) answerMiss(ctx context.Context, u *upstream, q *registry.Query, 
 	}
 	usable := e != nil && v.Servable() // e may be served, but is older than the query allows
 	if c.answerUnasked(u, q, e, usable, now, f) {
-		if f.class == classDown && disk == diskLate { // the registry has failed meanwhile
+		if f.class == classDown && disk == diskLate && !patient { // the registry has failed meanwhile
 			c.answerFromLateDisk(ctx, u, q, until, f)
 		}
 		return

@@ -35,7 +35,7 @@ func (c *Cache) Names(ctx context.Context, q *registry.NamesQuery) (registry.Nam
 			sources = u.self[:]
 		}
 		for _, s := range sources {
-			names, ok := c.lists.namesOf(ctx, s, &page, until)
+			names, ok := c.lists.namesOf(ctx, s, &page, q.Bounded, until)
 			loaded = loaded || ok
 			if q.Reads != nil {
 				listed = append(listed, listedNames{u, names})
@@ -107,50 +107,41 @@ func appendRows(rows []registry.NameRow, names []string, u *upstream, q *registr
 
 // namesOf returns the sorted names of one registry, and includes their age and
 // completeness in the page. ok is false if nothing is known.
-func (ls *lists) namesOf(ctx context.Context, u *upstream, page *registry.NamesPage, until time.Duration) (names []string, ok bool) {
+func (ls *lists) namesOf(ctx context.Context, u *upstream, page *registry.NamesPage, bounded bool, until time.Duration) (names []string, ok bool) {
 	if !u.can.List {
 		page.Complete = false
 		u.list.mu.Lock()
 		page.Index = max(page.Index, u.list.changedIndex)
 		u.list.mu.Unlock()
-		names, _ = ls.namesInMemory(u)
+		names, _ = ls.namesInMemory(u, bounded)
 		return names, len(names) > 0
 	}
 	if u.heir != nil {
 		u.heir.listed.Store(int64(max(ls.now(), 1)))
 	}
-	l := &u.list
-	s := l.newest.Load()
-	fresh := false
-	if s != nil {
-		_, fresh = u.listAge(s, u.listTTL(), ls.now())
+	s, age, fresh := u.servableList(ls.now())
+	if s != nil && !fresh {
+		ls.loadList(ctx, u, min(until, ls.now()+u.policy.Verify))
+		s, age, fresh = u.servableList(ls.now())
 	}
-	if !fresh {
-		wait := until
-		if s != nil {
-			wait = min(until, ls.now()+u.policy.Verify)
-		}
-		ls.loadList(ctx, u, wait)
-		s = l.newest.Load()
+	if s == nil {
+		ls.loadList(ctx, u, until)
+		s, age, fresh = u.servableList(ls.now())
 	}
-	if s != nil {
-		if age, fresh := u.listAge(s, u.listTTL(), ls.now()); !fresh && u.listTooOld(age) {
-			s = nil
-		}
-	}
-	if s == nil || s.partial && len(s.names) == 0 || s.restored && !ls.fills.disk.isLoaded() {
-		names, oldest := ls.namesInMemory(u)
-		page.Complete, page.Stale = false, page.Stale || len(names) > 0 // nobody knows which names are missing
+	unusable := s == nil || s.partial && len(s.names) == 0
+	if unusable || s.restored && !ls.fills.disk.isLoaded() {
+		names, oldest := ls.namesInMemory(u, bounded)
+		expired := s == nil && u.list.newest.Load() != nil
+		page.Complete, page.Stale = false, page.Stale || expired || len(names) > 0 // nobody knows which names are missing
 		page.Age = max(page.Age, oldest)
 		return names, len(names) > 0
 	}
-	age, fresh := u.listAge(s, u.listTTL(), ls.now())
 	page.Complete = page.Complete && !s.partial
 	page.Index = max(page.Index, s.index)
 	page.Age = max(page.Age, age)
 	page.Stale = page.Stale || !fresh
 	if s.restored { // a crash may have come before the newest names were written, but after their entries
-		names, _ = ls.namesInMemory(u)
+		names, _ = ls.namesInMemory(u, bounded)
 		names = append(names, s.names...)
 		slices.Sort(names)
 		return slices.Compact(names), true
@@ -158,9 +149,9 @@ func (ls *lists) namesOf(ctx context.Context, u *upstream, page *registry.NamesP
 	return s.names, true
 }
 
-// namesInMemory returns the names of a registry whose entries in memory are not too old,
-// and the age of the oldest.
-func (ls *lists) namesInMemory(u *upstream) (names []string, oldest time.Duration) {
+// namesInMemory returns the names of a registry that are in memory, and the age of the
+// oldest of their entries. bounded is that of [registry.NamesQuery].
+func (ls *lists) namesInMemory(u *upstream, bounded bool) (names []string, oldest time.Duration) {
 	now := ls.now()
 	for _, e := range ls.mem.records.All() {
 		if e.key.Registry != u.Name {
@@ -168,7 +159,7 @@ func (ls *lists) namesInMemory(u *upstream) (names []string, oldest time.Duratio
 		}
 		facts := u.factsOf(e, now)
 		facts.Invalidated = registry.ModeNone // that does not say that the name is gone
-		if v := u.freshness.Evaluate(&facts); v.Servable() {
+		if v := u.freshness.Evaluate(&facts); v.Servable() || !bounded {
 			names, oldest = append(names, e.key.Name), max(oldest, v.Age)
 		}
 	}

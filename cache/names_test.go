@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -44,4 +45,42 @@ func TestAnIncompleteListWithoutNamesIsNoList(t *testing.T) {
 	if page, err := c.Names(t.Context(), &registry.NamesQuery{Limit: 10}); err != nil || len(page.Rows) != 1 || page.Complete || !page.Stale {
 		t.Errorf("Names = %+v, %v; want the name that is held, in a stale and incomplete list", page, err)
 	}
+}
+
+func TestAListOutlastsItsWatchWithItsTrueAge(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := fill(registrytest.NewFake("r"))
+		f.Caps.WatchAll = false
+		c := open(t, func(o *cache.Options) { o.StaleIfError = time.Minute }, watched("r", f))
+		time.Sleep(time.Hour)
+		f.SetError(errRefused)
+		f.DropWatches(errRefused)
+		time.Sleep(10 * time.Second)
+		if page, err := c.Names(t.Context(), &registry.NamesQuery{Limit: 10}); err != nil || !page.Complete || page.Age > 15*time.Second {
+			t.Errorf("%+v, %v; want the list, as old as the last sign of life", page, err)
+		}
+	})
+}
+
+func TestAListBeyondTheBoundIsAwaitedAndItsLossIsStale(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		slow, other := fill(registrytest.NewFake("r")), registrytest.NewFake("other")
+		other.Put("db", instance("a"))
+		slow.SetDelay(time.Second)
+		c := open(t, func(o *cache.Options) { o.StaleIfError = time.Minute }, unwatched("r", slow), unwatched("other", other))
+		check := func(bounded bool, rows int, whole bool) {
+			t.Helper()
+			time.Sleep(2 * time.Minute)
+			page, err := c.Names(t.Context(), &registry.NamesQuery{Limit: 10, Bounded: bounded})
+			if err != nil || len(page.Rows) != rows || page.Complete != whole || page.Stale == whole {
+				t.Errorf("%+v, %v; want %d rows, whole: %t", page, err, rows, whole)
+			}
+		}
+		check(false, 2, true)
+		check(false, 2, true)
+		c.Lookup(t.Context(), query("web"))
+		slow.SetError(errRefused)
+		check(true, 1, false)
+		check(false, 2, false)
+	})
 }

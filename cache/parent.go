@@ -176,7 +176,7 @@ func (c *core) buildAnswer(u *upstream, e *entry, served bool, now time.Duration
 	if e.by != nil {
 		a.Carried = e.by.carried
 	}
-	a.Windows = ask.Windows(u.freshness.ForLeaf(e.windows, v))
+	a.Windows = ask.Windows(u.freshness.ForLeaf(u.factsOf(e, now).Windows, v))
 	pausing := u.failing(e) || e.empties > 0 || e.behindSince > 0
 	if a.Stale && (pausing || v.State == freshness.Fresh) {
 		a.RetryIn = max(e.nextTry-now, u.breaker.RetryIn(now), time.Millisecond)
@@ -202,7 +202,7 @@ func failureOf(f *found) *ask.Failure {
 func (c *Cache) prepareList(ctx context.Context, u *upstream, q ask.Question, patterns []string) func() ask.Answer {
 	until := c.now() + min(q.Patience, mostPatience)
 	var page registry.NamesPage
-	if c.lists.namesOf(ctx, u, &page, until); page.Stale && q.Holds {
+	if c.lists.namesOf(ctx, u, &page, false, until); page.Stale && q.Holds {
 		u.list.mu.Lock()
 		loading := u.list.loading
 		u.list.mu.Unlock()

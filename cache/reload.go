@@ -247,27 +247,38 @@ func (c *Cache) closeRetired(u *upstream) {
 // renewWindows gives the entries of replaced registries the windows that follow from the new policy.
 func (c *Cache) renewWindows(old, us *upstreams) {
 	for e := range c.mem.all() {
-		u := us.byName[e.key.Registry]
-		if u == nil || u == old.byName[u.Name] {
-			continue
+		if u, was := us.byName[e.key.Registry], old.byName[e.key.Registry]; u != nil && u != was {
+			c.renewWindowsOf(u, e.key, was == nil || was.freshness != u.freshness)
 		}
-		c.order.Lock()
-		if held := c.mem.peek(e.key); held != nil {
-			n := held
-			if held.known() && held.windows != u.freshness.Windows(u.basisOf(held)) {
-				n = held.clone()
-				u.setWindows(n)
-				c.entries.replaceLocked(held, n)
-			}
-			c.refresher.scheduleLocked(u, outcome{entry: n, stored: true})
-		}
-		c.order.Unlock()
 	}
+}
+
+func (c *Cache) renewWindowsOf(u *upstream, key registry.Key, otherPolicy bool) {
+	c.order.Lock()
+	defer c.order.Unlock()
+	held := c.mem.peek(key)
+	if held == nil {
+		return
+	}
+	n := held.clone()
+	if otherPolicy && u.heir != nil { // the parent's windows are outdated, but only the parent begins a TTL
+		n.ownReasons()
+		n.relay, n.cutoff = nil, max(held.windows.Fresh, 1)
+	}
+	if u.setWindows(n); held.known() && n.windows != held.windows {
+		c.entries.replaceLocked(held, n)
+		if n.windows.Serve > held.windows.Serve {
+			n.savedIn.Store(0) // the disk would drop it too early, or has done so
+		}
+		held = n
+	}
+	c.refresher.scheduleLocked(u, outcome{entry: held, stored: true})
 }
 
 // inherit copies what the list of a replaced registry knows.
 func (l *nameList) inherit(old *nameList) {
 	l.newest.Store(old.newest.Load())
+	l.lastConfirmed.Store(old.lastConfirmed.Load())
 	l.lastInvalidation.Store(old.lastInvalidation.Load())
 	l.listedAsOf.Store(old.listedAsOf.Load())
 	old.mu.Lock()

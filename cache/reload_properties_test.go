@@ -46,6 +46,7 @@ type life struct {
 	cache  *cache.Cache
 	r      cache.Registry
 	policy cache.Policy
+	feeds  []duty.Lease
 	fake   *registrytest.Fake
 	origin *httpOrigin
 	varied *varied
@@ -101,6 +102,7 @@ func forLives(t *testing.T, check func(*life)) {
 
 func (l *life) start() {
 	l.cache = openOver(l.t, l.store, func(o *cache.Options) { o.Policy = l.policy }, l.r)
+	l.cache.SetFeeds(l.feeds)
 	synctest.Wait()
 }
 
@@ -117,7 +119,8 @@ func (l *life) step() {
 	case 4:
 		invalidate(l.t, l.cache, oneOf(l, registry.ModeSoft, registry.ModeVerify, registry.ModeHard), registry.Selector{Key: registry.Key{Registry: "r", Name: name}})
 	case 5:
-		l.cache.SetFeeds([]duty.Lease{{Feed: "f", Registry: "r", Alive: oneOf(l, true, false)}})
+		l.feeds = []duty.Lease{{Feed: "f", Registry: "r", Alive: oneOf(l, true, false)}}
+		l.cache.SetFeeds(l.feeds)
 	case 6:
 		l.varyAnswers()
 	case 7:

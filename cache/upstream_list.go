@@ -15,16 +15,17 @@ import (
 
 // A nameList is the list of names of one registry.
 type nameList struct {
-	newest           atomic.Pointer[nameSnapshot] // nil: there was no list yet
-	heardAt          atomic.Int64                 // cache time of the last sign of life of the watch that follows the list
-	live             atomic.Bool                  // that watch is gap-free
-	doubted          atomic.Bool                  // the registry was found to be down since that sign of life
-	calledStale      atomic.Bool                  // a cache in between says that the newest list is not fresh
-	lastError        watchError                   // what is wrong with that watch
-	interval         time.Duration                // how long that watch counts as live after its last sign of life
-	lastInvalidation atomicPosition               // the position of the newest invalidation that concerns the registry
-	listedAsOf       atomicPosition               // the position before the newest list was asked for
-	missed           atomic.Pointer[sighting]     // the last record that came of a name which the list lacked; nil: none
+	newest           atomic.Pointer[nameSnapshot]     // nil: there was no list yet
+	heardAt          atomic.Int64                     // cache time of the last sign of life of the watch that follows the list
+	lastConfirmed    atomic.Pointer[listConfirmation] // by that watch, which may have ended since; nil: never
+	live             atomic.Bool                      // that watch is gap-free
+	doubted          atomic.Bool                      // the registry was found to be down since that sign of life
+	calledStale      atomic.Bool                      // a cache in between says that the newest list is not fresh
+	lastError        watchError                       // what is wrong with that watch
+	interval         time.Duration                    // how long that watch counts as live after its last sign of life
+	lastInvalidation atomicPosition                   // the position of the newest invalidation that concerns the registry
+	listedAsOf       atomicPosition                   // the position before the newest list was asked for
+	missed           atomic.Pointer[sighting]         // the last record that came of a name which the list lacked; nil: none
 
 	mu           sync.Mutex    // protects the fields below
 	loading      chan struct{} // closed when the load under way ends; nil: there is none
@@ -79,7 +80,23 @@ func (l *nameList) confirmedAt(s *nameSnapshot) time.Duration {
 	if l.live.Load() && s.copy == nil {
 		return max(s.confirmed, time.Duration(l.heardAt.Load()))
 	}
+	if last := l.lastConfirmed.Load(); last != nil && last.list == s {
+		return max(s.confirmed, last.at)
+	}
 	return s.confirmed
+}
+
+// A listConfirmation says that a gap-free watch has confirmed a list at a cache time.
+type listConfirmation struct {
+	list *nameSnapshot
+	at   time.Duration
+}
+
+// keepConfirmation lets the last sign of life count beyond the end of the watch.
+func (l *nameList) keepConfirmation() {
+	if s := l.newest.Load(); s != nil {
+		l.lastConfirmed.Store(&listConfirmation{s, l.confirmedAt(s)})
+	}
 }
 
 // loadedBy reports whether the newest list came from a call, and is no newer than
@@ -201,9 +218,16 @@ func (u *upstream) listedAbsence(now time.Duration) freshness.Verdict {
 	return freshness.Verdict{Age: max(now-time.Duration(u.list.heardAt.Load()), 0), TTL: max(u.listLeft(now), 0)}
 }
 
-// listTooOld reports whether a list that is not fresh may no longer be served.
-func (u *upstream) listTooOld(age time.Duration) bool {
-	return age > u.freshness.Windows(freshness.Basis{Directives: &registry.NoWishes}).Serve
+// servableList returns the newest list, or nil if there is none or it is too old.
+func (u *upstream) servableList(now time.Duration) (s *nameSnapshot, age time.Duration, fresh bool) {
+	if s = u.list.newest.Load(); s == nil {
+		return nil, 0, false
+	}
+	age, fresh = u.listAge(s, u.listTTL(), now)
+	if !fresh && age > u.freshness.Windows(freshness.Basis{Directives: &registry.NoWishes}).Serve {
+		return nil, 0, false
+	}
+	return s, age, fresh
 }
 
 // listAge returns how old a list is, and whether it is fresh.

@@ -56,6 +56,7 @@ func (ls *lists) followList(u *upstream) {
 				last = slices.Clone(names)
 				u.list.live.Store(ls.storeList(u, u.localNames(names), nil, r.confirmedAt(), asOf))
 			}
+			u.list.keepConfirmation()
 			if u.restriction() == "" {
 				u.flaws.forgetAbsent(func(name string) bool { return u.listLacks(name, now) })
 			}

@@ -76,7 +76,7 @@ func (s *Server) awaitNames(c *call, q registry.NamesQuery) error {
 // namesQuery reads the parameters. The strings of the query stay valid after
 // the call.
 func (c *call) namesQuery() (registry.NamesQuery, error) {
-	q := registry.NamesQuery{Registry: strings.Clone(c.registry), Limit: defaultLimit}
+	q := registry.NamesQuery{Registry: strings.Clone(c.registry), Limit: defaultLimit, Bounded: true}
 	c.wait, c.index, c.hasIndex = -1, 0, false
 	if err := c.parse(&listParameters); err != nil {
 		return q, err

@@ -90,6 +90,9 @@ type NamesQuery struct {
 	After    string // names above this one only
 	Limit    int    // > 0
 	Reads    *Reads // what the caller may read; the list has nothing else
+	// Bounded leaves out names whose entries are too old to be served, where these stand
+	// in for a list. A caller that looks each name up wants them, to learn that they fail.
+	Bounded bool
 }
 
 // A NamesPage is one page of a list, in byte order, one row per name.
