@@ -61,7 +61,7 @@ type View struct {
 }
 
 // ErrUnlisted says that there is no view because a list of names is missing.
-var ErrUnlisted = errors.New("a registry has not listed its services yet, or cannot list them")
+var ErrUnlisted = errors.New("a registry has not listed its services yet, or not within stale_if_error, or cannot list them")
 
 // An IncompleteError says that a view would lack services that the node may soon
 // have.
