@@ -194,6 +194,7 @@ var storeFills = flag.Int("store.fills", 3, "how many times its bound is written
 // Above store.max_bytes, the store evicts entries, the oldest first. It keeps
 // invalidations.
 func TestTheStoreKeepsItsBound(t *testing.T) {
+	testkit.WithoutRace(t)
 	t.Parallel()
 	const (
 		bound = 32 << 20
