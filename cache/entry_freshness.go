@@ -71,6 +71,12 @@ func (u *upstream) basisOfReply(name string, r *reply, rec *registry.Record) fre
 // factsOf returns the facts of a known entry, with the invalidations that its mark
 // considers.
 func (u *upstream) factsOf(e *entry, now time.Duration) (f freshness.Facts) {
+	u.readFacts(&f, e, now)
+	return f
+}
+
+// readFacts is factsOf without the copy, which would slow a hit.
+func (u *upstream) readFacts(f *freshness.Facts, e *entry, now time.Duration) {
 	f.Windows, f.Invalidated, f.Absent = e.windows, e.mode(), e.rec == nil
 	f.Age = max(now-e.confirmedAt(), 0)
 	f.Failing = e.windows.OnError > 0 && u.failing(e) // only then does it matter
@@ -88,7 +94,6 @@ func (u *upstream) factsOf(e *entry, now time.Duration) (f freshness.Facts) {
 			f.Windows = u.freshness.Windows(u.presentBasis(e))
 		}
 	}
-	return f
 }
 
 // failing reports whether the registry fails, for the name of e or for all.
@@ -99,7 +104,8 @@ func (c *core) evaluate(u *upstream, e *entry, now time.Duration) freshness.Verd
 	if c.updateMark(u, e); !e.known() {
 		return freshness.Unknown()
 	}
-	facts := u.factsOf(e, now)
+	var facts freshness.Facts
+	u.readFacts(&facts, e, now)
 	return u.freshness.Evaluate(&facts)
 }
 
