@@ -102,11 +102,17 @@ func TestALowBoundAndOneThatIsRaisedHoldAcrossARestart(t *testing.T) {
 		defer c.Close()
 		c.Lookup(t.Context(), query("web"))
 		left := func() time.Duration {
-			return time.Duration(s.stored(registry.Key{Registry: "r", Name: "web"}).Expires-s.Now()) * time.Millisecond
+			stored, err := s.Get(registry.Key{Registry: "r", Name: "web"})
+			if stored == nil {
+				t.Fatalf("it is not on the disk: %v", err)
+			}
+			return time.Duration(stored.Expires-s.Now()) * time.Millisecond
 		}
 		for range 100 {
-			if time.Sleep(time.Second); left() < 10*time.Second {
-				t.Fatalf("after a crash it would be served for %s", left())
+			time.Sleep(time.Second)
+			a, _ := c.Lookup(t.Context(), query("web"))
+			if lag := 24*time.Second - left() - a.Age; lag > 12*time.Second {
+				t.Fatalf("after a crash it would be %s older", lag)
 			}
 		}
 		f.SetError(errRefused)
