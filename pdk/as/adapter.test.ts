@@ -1,5 +1,5 @@
 import {
-  Answer, Code, Health, Level, NOT_FOUND, NOT_MODIFIED, Poll, Reader, Record, adapter, codeName, config, deadline, failed, found, http, kv, listed, log, mark, now, release,
+  Answer, Code, Health, Level, NOT_FOUND, NOT_MODIFIED, Poll, Reader, Record, adapter, codeName, config, deadline, ec_offers, failed, found, http, kv, listed, log, mark, now, release,
 } from "./adapter";
 import { Exchange, chunk, clock, emitted, equal, list, logged, lookup, poll, record, requests, start, value, version } from "./testing-adapter";
 
@@ -165,4 +165,8 @@ export function testWhatIsKeptIsGone(): void {
   const first = value("/metadata/kept");
   lookup("keep");
   equal("kept", (value("/metadata/kept") != first).toString(), "true");
+}
+
+export function testWhatIsRegisteredIsOffered(): void {
+  equal("offers", ec_offers().toString(), "7");
 }

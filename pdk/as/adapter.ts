@@ -8,11 +8,10 @@
 //     --use abort=pdk/as/edgecache/abort
 //
 //   import { adapter, found, … } from "…/pdk/as/adapter";
-//   export { ec_abi, ec_init, ec_list, ec_lookup, ec_poll, edgecache_abi_v1 } from "…/pdk/as/adapter";
+//   export { ec_abi, ec_init, ec_list, ec_lookup, ec_offers, ec_poll, edgecache_abi_v1 } from "…/pdk/as/adapter";
 //   adapter(start, lookup, list, poll);
 //
-// One that cannot list or poll leaves list and poll out of the last line, and ec_list
-// and ec_poll out of the line before it: what is not exported, the host does not ask.
+// One that cannot list or poll leaves list and poll out of the last line.
 //
 // Memory. What a call allocates is gone when it ends, so that it allocates as it likes,
 // 256 pages at most. Nothing that it makes may outlive it: it must not give a new
@@ -199,8 +198,10 @@ function output(kind: i32, text: string): i32 {
 
 let starts: () => bool = () => true;
 let lookups: (name: string, held: string | null) => Answer = (name, held) => noCall("lookup");
-let lists: (cursor: string | null) => Answer = (cursor) => noCall("list");
-let polls: (poll: Poll) => i32 = (poll) => noCall("poll");
+const noList = (cursor: string | null): Answer => noCall("list");
+const noPoll = (poll: Poll): i32 => noCall("poll");
+let lists: (cursor: string | null) => Answer = noList;
+let polls: (poll: Poll) => i32 = noPoll;
 
 function noCall(what: string): Answer {
   return failed(Code.Unsupported, "the adapter has no " + what);
@@ -247,6 +248,11 @@ function ended(since: usize): void {
 export function ec_init(): i32 {
   hostFuel(); // who imports it is given fuel by the slice
   return starts() ? 0 : Code.Invalid;
+}
+
+/** A watch is the adapter's own export, so it counts if it is there. */
+export function ec_offers(): i32 {
+  return i32(lists != noList) | (i32(polls != noPoll) << 1) | 4;
 }
 
 export function ec_lookup(): i32 {

@@ -111,7 +111,7 @@ func (a *Adapter) build(m *guest.Module) (*generation, error) {
 // Can tells what the module supports besides lookups.
 func (a *Adapter) Can() registry.Capabilities {
 	g := a.current.Load()
-	return registry.Capabilities{List: g.lists, Watch: g.polls, WatchAll: g.polls, Interval: a.options.Poll + pollTime}
+	return registry.Capabilities{List: g.offers[guest.ExportList], Watch: g.watches(), WatchAll: g.watches(), Interval: a.options.Poll + pollTime}
 }
 
 // Polls tells the cache that the watch makes calls of its own, and so needs no

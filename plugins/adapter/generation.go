@@ -19,9 +19,8 @@ type generation struct {
 	*guest.Program
 	options *Options
 	out     *sender
-	kept    *keep // nil: the module may keep no values
-	lists   bool  // the module exports ec_list
-	polls   bool  // the module exports ec_poll or ec_watch
+	kept    *keep           // nil: the module may keep no values
+	offers  map[string]bool // by export, the optional calls that this configuration has; the first instance sets it
 
 	failures guest.FailureLog
 	before   uint64      // how many calls earlier generations have made; the adapter's mu protects it
@@ -39,7 +38,7 @@ type generation struct {
 // An instance is one run of an adapter's guest.
 type instance struct {
 	guest.Instance
-	lookup, list, poll, watch api.Function // all but lookup are nil if the module does not export them
+	lookup, list, poll, watch api.Function // all but lookup are nil if the module does not offer them
 	out                       *sender
 	kept                      *keep  // nil: the module may keep no values
 	call                      *call  // the call under way; nil: none
@@ -60,7 +59,6 @@ func newGeneration(o *Options, m *guest.Module, out *sender, k *keep, logger *sl
 		return nil, err
 	}
 	g.ending, g.end = context.WithCancel(context.Background())
-	g.lists, g.polls = g.Exports(guest.ExportList), g.Exports(guest.ExportPoll) || g.Exports(guest.ExportWatch)
 	for range o.warm() {
 		i, err := g.instantiate()
 		if err != nil {
@@ -86,10 +84,25 @@ func (g *generation) instantiate() (*instance, error) {
 	if err := g.Start(&i.Instance); err != nil {
 		return nil, err
 	}
-	i.lookup, i.list, i.poll = i.Guest.ExportedFunction(guest.ExportLookup), i.Guest.ExportedFunction(guest.ExportList), i.Guest.ExportedFunction(guest.ExportPoll)
-	i.watch = i.Guest.ExportedFunction(guest.ExportWatch)
+	if g.offers == nil {
+		var err error
+		if g.offers, err = i.offered(); err != nil {
+			i.Close()
+			return nil, err
+		}
+	}
+	optional := func(export string) api.Function {
+		if !g.offers[export] {
+			return nil
+		}
+		return i.Guest.ExportedFunction(export)
+	}
+	i.lookup, i.list, i.poll, i.watch = i.Guest.ExportedFunction(guest.ExportLookup), optional(guest.ExportList), optional(guest.ExportPoll), optional(guest.ExportWatch)
 	return i, nil
 }
+
+// watches reports whether the module can follow changes.
+func (g *generation) watches() bool { return g.offers[guest.ExportPoll] || g.offers[guest.ExportWatch] }
 
 // acquire returns an instance that is free. While all are working, it waits.
 func (g *generation) acquire(ctx context.Context) (*instance, error) { return g.acquireAs(ctx, false) }

@@ -121,7 +121,7 @@ func (a *Adapter) List(ctx context.Context) (names []string, err error) {
 
 func (i *instance) listAll(ctx context.Context) (names []string, err error) {
 	if i.list == nil {
-		return nil, guest.Fail("guest", errors.New("the module does not export ec_list"))
+		return nil, guest.Fail("guest", errors.New("the module has no ec_list"))
 	}
 	listed, from := 0, (*string)(nil)
 	for range maxPages {

@@ -211,7 +211,7 @@ func (t *Trial) poll(ctx context.Context, cursor string) (out Outcome, err error
 	}
 	i, c := t.poller, &call{ctx: ctx, polls: true, recorded: true, most: maxPolled}
 	if i.poll == nil {
-		return out, errors.New("the module does not export ec_poll")
+		return out, errors.New("the module has no ec_poll")
 	}
 	if cursor != "" {
 		c.from = &cursor

@@ -52,8 +52,8 @@ type trialWatch struct {
 }
 
 func (t *Trial) watch(ctx context.Context, length time.Duration, stuck *time.Timer) (out Outcome, err error) {
-	if !t.gen.Exports(guest.ExportWatch) {
-		return out, errors.New("the module does not export ec_watch")
+	if !t.gen.offers[guest.ExportWatch] {
+		return out, errors.New("the module has no ec_watch")
 	}
 	i, err := t.gen.instantiate()
 	if err != nil {

@@ -82,8 +82,8 @@ func (a *Adapter) join() (*generation, error) {
 	if a.closed || g.ending.Err() != nil {
 		return nil, errClosed
 	}
-	if !g.polls {
-		return nil, guest.Fail("guest", errors.New("the module exports neither ec_watch nor ec_poll"))
+	if !g.watches() {
+		return nil, guest.Fail("guest", errors.New("the module has neither ec_watch nor ec_poll"))
 	}
 	g.polled.Add(1)
 	return g, nil

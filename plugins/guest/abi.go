@@ -19,6 +19,7 @@ const (
 	ExportRoom    = "ec_room"
 	ExportRewrite = "ec_rewrite"
 	ExportIdle    = "ec_idle"
+	ExportOffers  = "ec_offers"
 	ExportLookup  = "ec_lookup"
 	ExportList    = "ec_list"
 	ExportPoll    = "ec_poll"

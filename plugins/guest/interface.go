@@ -94,7 +94,7 @@ func exportsOf(kind string) []export {
 	}
 	if kind == KindAdapter {
 		return append(list, export{ExportLookup, nil, types(i32), false}, export{ExportList, nil, types(i32), true}, export{ExportPoll, nil, types(i32), true},
-			export{ExportWatch, nil, types(i32), true})
+			export{ExportWatch, nil, types(i32), true}, export{ExportOffers, nil, types(i32), true})
 	}
 	return append(list, export{ExportArena, types(i32), types(i32), false}, export{ExportFilter, types(i32), types(i64), false},
 		export{ExportRoom, types(i32), types(i32), true}, export{ExportRewrite, types(i32), types(i64), true})

@@ -5,7 +5,7 @@
 import {
   Answer, Code, NOT_FOUND, NOT_MODIFIED, Poll, Reader, Record, Response, adapter, codeName, config, error, failed, found, http, listed, mark, release,
 } from "./pdk/as/adapter";
-export { ec_abi, ec_init, ec_list, ec_lookup, ec_poll, edgecache_abi_v1 } from "./pdk/as/adapter";
+export { ec_abi, ec_init, ec_list, ec_lookup, ec_offers, ec_poll, edgecache_abi_v1 } from "./pdk/as/adapter";
 
 const PAUSE = 10_000; // ms between two polls
 

@@ -1,0 +1,3 @@
+name: partial
+kind: adapter
+abi: "1.0"
