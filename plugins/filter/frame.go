@@ -181,6 +181,8 @@ func (w *frameWriter) instance(i int, in *registry.Instance) {
 			put(60, 66, in.Node)
 		case guest.FieldTags:
 			w.tags(row, in.Tags)
+		case guest.FieldMetadata:
+			w.metadata(row, in.Metadata)
 		}
 	}
 	id := fnv.New64a()
@@ -214,6 +216,18 @@ func (w *frameWriter) tags(row int, tags []string) {
 	}
 	w.offset(row+68, off)
 	binary.LittleEndian.PutUint32(w.part[row+72:], uint32(len(tags)))
+}
+
+// metadata writes all keys and values of an instance, and an absent slot after them.
+func (w *frameWriter) metadata(row int, pairs registry.Metadata) {
+	if len(pairs) == 0 {
+		return
+	}
+	texts := make([]*string, 0, 2*len(pairs)+1)
+	for i := range pairs {
+		texts = append(texts, &pairs[i].Key, &pairs[i].Value)
+	}
+	w.offset(row+76, w.slots(append(texts, nil)))
 }
 
 // slots writes a list of slots for some texts, and returns its offset. A text

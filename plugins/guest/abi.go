@@ -2,11 +2,11 @@ package guest
 
 import "github.com/edgecache/edgecache/plugins/fuel"
 
-// These names and numbers belong to the ABI of all plugins, version 1.3, which
+// These names and numbers belong to the ABI of all plugins, version 1.4, which
 // docs/extend/plugin-abi.md specifies.
 const (
 	abiMajor = 1
-	abiMinor = 3
+	abiMinor = 4
 
 	moduleHost = "edgecache_v1"
 	moduleWASI = "wasi_snapshot_preview1"

@@ -98,9 +98,10 @@ const (
 	FieldRegion     = "region"
 	FieldRegistered = "registered"
 	FieldTags       = "tags"
+	FieldMetadata   = "metadata" // all keys and values; since ABI 1.4
 )
 
-var fields = []string{FieldNode, FieldRegion, FieldRegistered, FieldTags}
+var fields = []string{FieldNode, FieldRegion, FieldRegistered, FieldTags, FieldMetadata}
 
 const (
 	maxManifest = artifact.MaxManifest
@@ -118,11 +119,13 @@ func isWithin(manifest, binary []byte) bool {
 
 // ParseManifest reads a manifest and sets the defaults. The error names all
 // mistakes.
-func ParseManifest(text []byte) (*Manifest, error) {
+func ParseManifest(text []byte) (*Manifest, error) { return parseManifest(text, &Manifest{}) }
+
+// parseManifest is ParseManifest for a manifest that has some defaults already.
+func parseManifest(text []byte, m *Manifest) (*Manifest, error) {
 	if len(text) > maxManifest {
 		return nil, fmt.Errorf("%d bytes, at most %d expected", len(text), maxManifest)
 	}
-	m := &Manifest{}
 	if err := strictyaml.Unmarshal(text, m); err != nil {
 		return nil, err
 	}
@@ -183,6 +186,7 @@ func (m *Manifest) since(minor int) error {
 		{"may: rewrite", slices.Contains(m.May, MayRewrite), 2},
 		{"sockets", len(m.Sockets) > 0, 3},
 		{"dns", m.DNS, 3},
+		{"needs.instance: " + FieldMetadata, slices.Contains(m.Needs.Instance, FieldMetadata), 4},
 	} {
 		if has.uses && minor < has.since {
 			errs = append(errs, fmt.Errorf("%s: ABI %d.%d does not have it; abi: \"%d.%d\" expected", has.what, abiMajor, minor, abiMajor, has.since))
