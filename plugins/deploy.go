@@ -69,20 +69,23 @@ func (h *Host) runs(s guest.Source, m *guest.Module) bool {
 	})
 }
 
-// Switch makes a running filter run the version that some options stand for, and leaves
-// all other filters as they are.
+// PrepareSwitch is [Host.Prepare] for the version of one running filter that some options
+// stand for. It leaves all other filters as they are.
+func (h *Host) PrepareSwitch(o filter.Options) (*Plan, error) {
+	return h.plan(func() (*filter.Changes, error) {
+		m, err := h.cache.Load(o.Plugin, o.Manifest, o.SHA256)
+		if err != nil {
+			return nil, err
+		}
+		return h.filters.PrepareAs(o, m)
+	})
+}
+
+// Switch commits what [Host.PrepareSwitch] prepares.
 func (h *Host) Switch(o filter.Options) error {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	m, err := h.cache.Load(o.Plugin, o.Manifest, o.SHA256)
-	if err != nil {
-		return err
+	p, err := h.PrepareSwitch(o)
+	if err == nil {
+		p.Commit()
 	}
-	changes, err := h.filters.PrepareAs(o, m)
-	if err != nil {
-		return err
-	}
-	changes.Commit()
-	h.prune()
-	return nil
+	return err
 }

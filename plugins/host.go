@@ -78,14 +78,33 @@ type Plan struct {
 // cannot be built, it changes nothing, and returns an error that names all of
 // them. Until the plan is committed or abandoned, other changes wait.
 func (h *Host) Prepare(list []filter.Options) (*Plan, error) {
+	return h.plan(func() (*filter.Changes, error) { return h.filters.Prepare(list) })
+}
+
+// PrepareReload is [Host.Prepare] for the module that is now at the path of one filter.
+func (h *Host) PrepareReload(name string) (*Plan, error) {
+	return h.plan(func() (*filter.Changes, error) { return h.filters.PrepareOne(name) })
+}
+
+// PrepareNone returns a plan that leaves all filters as they are, for a change of adapters.
+func (h *Host) PrepareNone() *Plan {
 	h.mu.Lock()
-	changes, err := h.filters.Prepare(list)
+	return &Plan{h, h.filters.Unchanged()}
+}
+
+func (h *Host) plan(prepare func() (*filter.Changes, error)) (*Plan, error) {
+	h.mu.Lock()
+	changes, err := prepare()
 	if err != nil {
 		h.mu.Unlock()
 		return nil, err
 	}
 	return &Plan{h, changes}, nil
 }
+
+// ReloadAdapter makes a running adapter run the module that is now at its path, at once.
+// Unlike one that is opened anew, it keeps its counts.
+func (p *Plan) ReloadAdapter(name string) error { return p.host.adapters.Reload(name) }
 
 // Commit makes the plan take effect. Filters that are no longer in the
 // configuration are closed after their calls have ended.

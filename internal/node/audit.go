@@ -42,16 +42,15 @@ func hangup(err error) audit.Entry {
 // tellPlugins writes to the audit log which plugins run another module than
 // before, or are new or gone.
 func (n *Node) tellPlugins(via string, before []registry.PluginStatus) {
-	type plugin struct{ kind, name string }
-	was := map[plugin]string{}
+	was := map[pluginID]string{}
 	for _, p := range before {
-		was[plugin{p.Kind, p.Name}] = p.SHA256
+		was[pluginID{p.Kind, p.Name}] = p.SHA256
 	}
-	tell := func(p plugin, detail string) {
+	tell := func(p pluginID, detail string) {
 		n.audit.Add(audit.Entry{What: "plugin-change", Via: via, Name: p.name, Detail: p.kind + " " + detail})
 	}
 	for _, p := range n.plugins.Status() {
-		of := plugin{p.Kind, p.Name}
+		of := pluginID{p.Kind, p.Name}
 		old, known := was[of]
 		delete(was, of)
 		switch {

@@ -77,6 +77,16 @@ func (fs *feeds) replace(by []openFeed) {
 	}
 }
 
+// opened returns the feeds that are followed.
+func (fs *feeds) opened() (list []openFeed) {
+	fs.mu.Lock()
+	defer fs.mu.Unlock()
+	for _, f := range fs.list {
+		list = append(list, f.openFeed)
+	}
+	return list
+}
+
 // report makes a change, and then tells of all feeds.
 func (fs *feeds) report(change func()) {
 	fs.reporting.Lock()

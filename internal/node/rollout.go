@@ -48,7 +48,6 @@ func (n *Node) withDeployed(cfg *config.Config) *config.Config { return cfg.With
 
 // followReload makes rollouts follow a configuration that has taken the place of old.
 func (n *Node) followReload(old, cfg *config.Config) {
-	n.setManaged(cfg, n.deployed())
 	n.spareFileModules(cfg)
 	was, is := old.ManagedSources(), cfg.ManagedSources()
 	for name := range n.deployed() {
@@ -173,24 +172,17 @@ func (h rolloutHost) Stage(ctx context.Context, name, module string, try bool) (
 }
 
 // Run implements [rollout.Host].
-func (h rolloutHost) Run(name, module string) (err error) {
+func (h rolloutHost) Run(name, module string) error {
 	h.reloading.Lock()
 	defer h.reloading.Unlock()
-	defer h.tellPlugins("rollout", h.plugins.Status())
-	defer h.announcePlugins()
-	next, modules, err := h.configWith(name, module)
+	_, modules, err := h.configWith(name, module)
 	if err != nil {
 		return err
 	}
-	if f, r := next.ManagedPlugin(name); f == nil {
-		err = h.switchAdapter(next, r)
-	} else if err = h.plugins.Switch(*f); err == nil {
-		h.server.FiltersChanged()
-	}
-	if err != nil {
+	only := pluginID{(*h.managed.Load())[name].kind, name}
+	if err := h.apply(context.Background(), change{via: viaRollout, config: h.config, modules: modules, only: only}); err != nil {
 		return withoutPath(err, module)
 	}
-	h.setManaged(h.config, modules)
 	list := h.Plugins()
 	if i := slices.IndexFunc(list, func(p rollout.Plugin) bool { return p.Name == name && p.Managed }); i >= 0 {
 		h.log.Info("plugins: a managed plugin was switched", "plugin", name, "version", list[i].Version)
