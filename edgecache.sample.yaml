@@ -195,7 +195,7 @@ filters:
 #    services: ["*"]     # globs
 #    config: {strict: true}
 #    may: [drop, reorder]  # or deny, which needs on_failure
-#    min_keep: 1         # a verdict that leaves fewer instances is ignored
+#    min_keep: 1         # a verdict that leaves fewer instances is ignored; the default depends on the filter
 #    on_failure: open    # while the filter fails: open answers unfiltered, closed answers 503
 #    pool: 0             # instances of the module at most; 0: four for each processor
 

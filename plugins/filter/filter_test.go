@@ -1,6 +1,7 @@
 package filter_test
 
 import (
+	"errors"
 	"slices"
 	"testing"
 
@@ -28,7 +29,7 @@ func TestAZoneFilterDropsOrReorders(t *testing.T) {
 			f := newFilter(t, options(map[string]any{"strict": c.strict}))
 			for again := range 3 { // the frame is kept after the first time, and the verdict after the second
 				sel := &registry.Selection{All: c.from == nil, Picks: slices.Clone(c.from)}
-				if err := f.Filter(&request{zone: c.zone}, rec, sel); err != nil {
+				if err := f.Filter(&request{zone: c.zone}, rec, sel); err != nil && !errors.Is(err, registry.ErrMinKeep) {
 					t.Fatal(err)
 				}
 				if got := picks(rec, sel); !slices.Equal(got, c.want) {
@@ -62,7 +63,7 @@ func TestAFilterOverManyInstances(t *testing.T) {
 				for _, room := range []int{0, max(0, n-1), n} {
 					sel := &registry.Selection{All: true, Picks: make([]int32, 0, room)}
 					rec := sealed(n)
-					if err := f.Filter(&request{zone: "b"}, rec, sel); err != nil {
+					if err := f.Filter(&request{zone: "b"}, rec, sel); err != nil && !errors.Is(err, registry.ErrMinKeep) {
 						t.Fatal(language, n, err)
 					}
 					if got := picks(rec, sel); !slices.Equal(got, in) {

@@ -19,11 +19,12 @@ type Fixture struct {
 	Path    string         `yaml:"-"`
 	Config  map[string]any `yaml:"config,omitempty"`
 	Init    string         `yaml:"init,omitempty"`     // the configuration must be refused with an error that contains this
-	MinKeep *int           `yaml:"min_keep,omitempty"` // min_keep in the configuration of a node; nil: 0
+	MinKeep *int           `yaml:"min_keep,omitempty"` // min_keep in the configuration of a node; nil: its default
 	Service map[string]any `yaml:"service"`            // the record in its JSON form, with its kind
 	Cases   []Case         `yaml:"cases"`
 
 	record *registry.Record
+	least  int // the min_keep that counted in the last run
 }
 
 // A Case is one request and its expected result.
@@ -140,9 +141,9 @@ func (f *Fixture) Place() string { return f.Path }
 func (f *Fixture) Len() int { return len(f.Cases) }
 
 // Note returns a hint if a node would answer otherwise than the fixture
-// expects, or "".
+// has expected in its last run, or "".
 func (f *Fixture) Note() string {
-	if f.MinKeep != nil || len(f.record.Instances) == 0 {
+	if f.MinKeep != nil || f.least == 0 || len(f.record.Instances) == 0 {
 		return ""
 	}
 	i := slices.IndexFunc(f.Cases, func(c Case) bool { return len(c.Keep) == 0 && c.Deny == nil && c.Error == "" && !c.Succeeds })
@@ -203,6 +204,10 @@ func (f *Fixture) Record() *registry.Record { return f.record }
 // Run runs all cases on both engines of wazero, each case twice with the same
 // instance. It returns an error for each result that was not expected.
 func (f *Fixture) Run(m *guest.Module, logger *slog.Logger) []error {
+	o := Options{MinKeep: Defaults().MinKeep, May: m.Manifest.May, keepUnset: true}
+	if f.least = o.least(&m.Manifest); f.MinKeep != nil {
+		f.least = *f.MinKeep
+	}
 	var errs []error
 	for _, interpreted := range [...]bool{false, true} {
 		engine := map[bool]string{false: "compiler", true: "interpreter"}[interpreted]
@@ -262,7 +267,8 @@ func (f *Fixture) judge(c *Case, out Outcome, err error) error {
 		return nil
 	}
 	var ids []string
-	if all := len(f.record.Instances); f.MinKeep != nil && len(out.Kept) < min(*f.MinKeep, all) {
+	ofVerdict := f.MinKeep == nil && len(c.Keep) == 0 // see Note
+	if all := len(f.record.Instances); !ofVerdict && len(out.Kept) < min(f.least, all) {
 		for i := range all {
 			ids = append(ids, f.record.Instances[i].ID)
 		}

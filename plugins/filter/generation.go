@@ -67,7 +67,7 @@ func newGeneration(o *Options, m *guest.Module, logger *slog.Logger, s *guest.St
 	said := &m.Manifest
 	g = &generation{
 		Program: p, config: o.Config, may: said.May, reorders: slices.Contains(said.May, guest.MayReorder), slots: slotsOf(&said.Needs), keySlots: keySlotsOf(&said.Needs),
-		least: o.MinKeep, fuel: said.Limits.Fuel, perEach: said.Limits.FuelPerInstance, owner: &registry.Owner{}, over: make(chan struct{}), began: time.Now(),
+		least: o.least(said), fuel: said.Limits.Fuel, perEach: said.Limits.FuelPerInstance, owner: &registry.Owner{}, over: make(chan struct{}), began: time.Now(),
 	}
 	if o.Managed {
 		g.samples = &samples{slots: g.slots}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/strictyaml"
 )
 
 // Options are one entry of the list `filters` in the configuration.
@@ -26,6 +27,7 @@ type Options struct {
 	OnFailure  string           `yaml:"on_failure"` // open: answer unfiltered; closed: answer 503; "": open, but a filter that may deny must set it
 	Pool       int              `yaml:"pool"`       // the greatest number of instances; 0: four for each CPU
 
+	keepUnset   bool // the configuration has no min_keep, see Options.least
 	interpreted bool // run on wazero's interpreter, see Trial
 }
 
@@ -39,6 +41,31 @@ func Defaults() Options {
 
 // SetDefaults sets o to [Defaults].
 func (o *Options) SetDefaults() { *o = Defaults() }
+
+// Choose implements [strictyaml.Chooser], to note whether min_keep is given. Its
+// default depends on the module, which is read later.
+func (o *Options) Choose(texts map[string]string) ([]strictyaml.Field, error) {
+	o.SetDefaults()
+	o.keepUnset = texts["min_keep"] == ""
+	return strictyaml.Fields(reflect.ValueOf(o).Elem()), nil
+}
+
+// fallbackABIs are those whose modules may rely on a default min_keep of 1.
+var fallbackABIs = []string{"1.0", "1.1", "1.2", "1.3"}
+
+// least returns how many instances a verdict must leave. A client can bring about a
+// verdict that leaves none, so by default that does not give it all instances.
+func (o *Options) least(m *guest.Manifest) int {
+	if o.keepUnset && (o.protects() || !slices.Contains(fallbackABIs, m.ABI)) {
+		return 0
+	}
+	return o.MinKeep
+}
+
+// protects reports whether the options say that clients must not get past the filter.
+func (o *Options) protects() bool {
+	return o.OnFailure == "closed" || slices.Contains(o.May, guest.MayDeny)
+}
 
 // Validate returns all mistakes at once. Each begins with its key.
 func (o *Options) Validate() error {
@@ -77,16 +104,18 @@ func (o *Options) grant(m *guest.Manifest) error {
 }
 
 // same reports whether two options need the same generation. A generation does
-// not depend on which answers it filters, nor on what happens when it fails.
+// not depend on which answers it filters, and on what happens when it fails only
+// through the default of min_keep.
 func (o *Options) same(p *Options) bool {
 	a, b := *o, *p
 	a.Registries, a.Services, a.OnFailure = b.Registries, b.Services, b.OnFailure
-	return reflect.DeepEqual(a, b)
+	return reflect.DeepEqual(a, b) && o.sameSettings(p)
 }
 
 // sameSettings reports whether two options tell a module to do the same.
 func (o *Options) sameSettings(p *Options) bool {
-	return o.MinKeep == p.MinKeep && reflect.DeepEqual(o.Config, p.Config)
+	sameDefault := o.keepUnset == p.keepUnset && (!o.keepUnset || o.protects() == p.protects())
+	return o.MinKeep == p.MinKeep && sameDefault && reflect.DeepEqual(o.Config, p.Config)
 }
 
 func (o *Options) source() guest.Source {

@@ -113,8 +113,10 @@ cases:
 // what a node would do.
 func TestAFixtureKnowsMinKeep(t *testing.T) {
 	const service = "service: {name: web, instances: [{id: a, address: 10.0.0.1, port: 80}, {id: b, address: 10.0.0.2, port: 80}]}\ncases: [{name: nobody, keep: %s}]\n"
-	none := []string{"test", "../../../plugins/testdata/hostile/verdict-none.wasm", "--manifest", "../../../plugins/testdata/hostile/hostile.yaml", "--fixtures"}
+	const manifest = "{name: none, kind: filter, abi: '1.0', may: [drop]}"
+	none := []string{"test", "../../../plugins/testdata/hostile/verdict-none.wasm", "--manifest", testkit.Files(t, "none.yaml", manifest), "--fixtures"}
 	for text, want := range map[string]string{
+		fmt.Sprintf(service, "[a, b]"):                 "1 fixture, 1 case",
 		fmt.Sprintf("min_keep: 1\n"+service, "[a, b]"): "1 fixture, 1 case",
 		fmt.Sprintf("min_keep: 1\n"+service, "[]"):     `nobody: it keeps ["a" "b"], want []`,
 		fmt.Sprintf("min_keep: 0\n"+service, "[]"):     "1 fixture, 1 case",

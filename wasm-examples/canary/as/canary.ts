@@ -4,7 +4,7 @@
 // The header x-canary decides if it is always or never; else a share does, by who
 // asks: the same one always gets the same, at each service another share of all. An
 // instance is a canary if its metadata has canary with the value true. Where there
-// is none of the kind that a request is for, it gets all.
+// is none of the kind that a request is for, the node's min_keep decides.
 //
 // Configuration: {"percent": 2.5} is the share, 0 to 100 with two decimals at most;
 // 0 is the default. {"by": "address"} tells who asks by the client's address, and is
@@ -87,6 +87,6 @@ function decide(): Verdict {
   for (let i: u32 = 0; i < call.count; i++) {
     if (is(call.at(i).meta(CANARY), "true") == canary) keep.add(i);
   }
-  if (keep.count() == 0 || keep.count() == call.count) return PASS | CACHEABLE;
+  if (keep.count() == call.count) return PASS | CACHEABLE;
   return keep.verdict() | CACHEABLE;
 }

@@ -15,5 +15,5 @@ export function testInstancesOfTheClientsZoneAreFirst(): void {
 export function testStrictDropsTheOthers(): void {
   start(["/strict", "true"]);
   equal("eu-1b", request("eu-1b").decide(), "1 3");
-  equal("no zone", request(null).decide(), "0 1 2 3");
+  equal("no zone", request(null).decide(), "");
 }

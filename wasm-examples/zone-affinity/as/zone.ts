@@ -1,8 +1,8 @@
 // zone: instances in the client's zone first, or only those.
 //
-// Configuration: {"strict": true} drops the others where there are any in the
-// zone; otherwise they follow.
-import { CACHEABLE, PASS, Verdict, call, config, error, filter, keep } from "../../../pdk/as/edgecache";
+// Configuration: {"strict": true} drops the others, even if that leaves none;
+// otherwise they follow.
+import { CACHEABLE, Verdict, call, config, error, filter, keep } from "../../../pdk/as/edgecache";
 export { ec_abi, ec_arena, ec_filter, ec_init, ec_room, edgecache_abi_v1 } from "../../../pdk/as/edgecache";
 
 // The manifest's needs.
@@ -22,8 +22,7 @@ function start(): bool {
 
 function decide(): Verdict {
   const place = call.place(ZONE);
-  if (place == 0) return PASS | CACHEABLE;
-  keep.zone(place);
-  if (keep.count() == 0) return PASS | CACHEABLE;
+  if (place == 0) keep.clear();
+  else keep.zone(place);
   return (strict ? keep.verdict() : keep.first()) | CACHEABLE;
 }

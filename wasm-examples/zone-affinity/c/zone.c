@@ -1,7 +1,7 @@
 /* zone: instances in the client's zone first, or only those.
  *
- * Configuration: {"strict": true} drops the others where there are any in the
- * zone; otherwise they follow. */
+ * Configuration: {"strict": true} drops the others, even if that leaves none;
+ * otherwise they follow. */
 #include "edgecache.h"
 
 enum { ZONE }; /* the manifest's needs */
@@ -22,8 +22,9 @@ static int near(const ec_instance *in, const void *zone) { return ec_zone_place(
 
 static uint64_t ec_decide(void) {
 	ec_place zone = ec_attribute_place(ZONE);
-	if (zone == 0) return EC_PASS | EC_CACHEABLE;
-	ec_keep_where(near, &zone);
-	if (ec_keep_count() == 0) return EC_PASS | EC_CACHEABLE;
+	if (zone == 0)
+		ec_keep_clear();
+	else
+		ec_keep_where(near, &zone);
 	return (strict ? ec_keep_verdict() : ec_keep_first()) | EC_CACHEABLE;
 }

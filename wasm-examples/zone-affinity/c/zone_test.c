@@ -23,5 +23,5 @@ int main(void) {
 	call("eu-1b");
 	ec_test_equal("strict drops the others", ec_test_decide(), "1 3");
 	call(0);
-	ec_test_equal("nothing is dropped without a zone", ec_test_decide(), "0 1 2 3");
+	ec_test_equal("strict leaves none without a zone", ec_test_decide(), "");
 }

@@ -1,7 +1,7 @@
 // Command zone is a filter: instances in the client's zone first, or only those.
 //
-// Configuration: {"strict": true} drops the others where there are any in the
-// zone; otherwise they follow.
+// Configuration: {"strict": true} drops the others, even if that leaves none;
+// otherwise they follow.
 package main
 
 import (
@@ -27,15 +27,11 @@ func start() error {
 }
 
 func decide(call *edgecache.Call) edgecache.Verdict {
-	place, ok := call.Place(zone)
-	if !ok {
-		return edgecache.Pass.Cacheable()
+	keep := call.Keep()
+	if place, ok := call.Place(zone); ok {
+		keep = call.KeepZone(place)
 	}
-	keep := call.KeepZone(place)
-	switch {
-	case keep.Len() == 0:
-		return edgecache.Pass.Cacheable()
-	case strict:
+	if strict {
 		return keep.Verdict().Cacheable()
 	}
 	return keep.First().Cacheable()

@@ -25,12 +25,12 @@ func TestInstancesOfTheClientsZoneAreFirst(t *testing.T) {
 	}
 }
 
-func TestNothingIsDroppedWithoutAZone(t *testing.T) {
+func TestStrictLeavesNoneWithoutAZone(t *testing.T) {
 	r := edgecache.Request{Attributes: []any{nil}, Instances: []edgecache.Sample{{ID: "w1"}, {ID: "w2"}}}
 	if err := edgecache.Start(map[string]string{"/strict": "true"}); err != nil {
 		t.Fatal(err)
 	}
-	if d := r.Decide(); !slices.Equal(d.Kept, []int{0, 1}) {
-		t.Errorf("kept %v, want both", d.Kept)
+	if d := r.Decide(); len(d.Kept) != 0 {
+		t.Errorf("kept %v, want none", d.Kept)
 	}
 }

@@ -1,7 +1,7 @@
 //! zone: instances in the client's zone first, or only those.
 //!
-//! Configuration: {"strict": true} drops the others where there are any in the
-//! zone; otherwise they follow.
+//! Configuration: {"strict": true} drops the others, even if that leaves none;
+//! otherwise they follow.
 #![cfg_attr(target_arch = "wasm32", no_std)]
 
 #[path = "../../../pdk/rust/edgecache.rs"]
@@ -29,14 +29,10 @@ fn start() -> Started {
 }
 
 fn decide(call: &Call) -> Verdict {
-    let zone = match call.place(ZONE) {
-        Some(zone) => zone,
-        None => return Verdict::PASS.cacheable(),
+    let keep = match call.place(ZONE) {
+        Some(zone) => call.keep_where(|at| at.zone_place() == zone),
+        None => call.keep(),
     };
-    let mut keep = call.keep_where(|at| at.zone_place() == zone);
-    if keep.len() == 0 {
-        return Verdict::PASS.cacheable();
-    }
     let verdict = if STRICT.load(Relaxed) { keep.verdict() } else { keep.first() };
     verdict.cacheable()
 }
@@ -70,8 +66,8 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_dropped_without_a_zone() {
+    fn strict_leaves_none_without_a_zone() {
         let host = Host::start(&[("/strict", "true")], super::start).unwrap();
-        assert_eq!(host.decide(&request(None), super::decide), Decision::Kept(vec![0, 1, 2, 3]));
+        assert_eq!(host.decide(&request(None), super::decide), Decision::Kept(vec![]));
     }
 }

@@ -1,5 +1,6 @@
 # Zones that share a hash of 32 bits: us-east-22c0 and us-2feb, us-east-22c1 and us-2fec.
 config: {strict: true}
+min_keep: 0
 service:
   name: web
   instances:
@@ -11,8 +12,8 @@ service:
 cases:
   - {name: one of the two, zone: us-east-22c0, keep: [w1]}
   - {name: the other, zone: us-2feb, keep: [w2]}
-  - {name: the other is not there, zone: us-2fec, keep: [w1, w2, w3, w4, w5]}
-  - {name: other letters, zone: US-2FEB, keep: [w1, w2, w3, w4, w5]}
+  - {name: the other is not there, zone: us-2fec, keep: []}
+  - {name: other letters, zone: US-2FEB, keep: []}
   - {name: beyond ASCII, zone: "zürich-1", keep: [w4]}
-  - {name: a byte of zero behind it, zone: "us-2feb\0", keep: [w1, w2, w3, w4, w5]}
-  - {name: a space, zone: " ", keep: [w1, w2, w3, w4, w5]}
+  - {name: a byte of zero behind it, zone: "us-2feb\0", keep: []}
+  - {name: a space, zone: " ", keep: []}

@@ -1,4 +1,5 @@
 config: {strict: true}
+min_keep: 0
 service:
   name: web
   instances:
@@ -9,6 +10,6 @@ service:
 cases:
   - {name: in a zone, zone: eu-1a, keep: [w1, w3]}
   - {name: in another, zone: eu-1b, keep: [w2]}
-  - {name: where there are none, zone: us-1a, keep: [w1, w2, w3, w4]}
-  - {name: no zone is known, keep: [w1, w2, w3, w4]}
-  - {name: a zone that begins alike, zone: eu-1, keep: [w1, w2, w3, w4]}
+  - {name: where there are none, zone: us-1a, keep: []}
+  - {name: no zone is known, keep: []}
+  - {name: a zone that begins alike, zone: eu-1, keep: []}
