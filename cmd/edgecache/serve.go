@@ -11,6 +11,7 @@ import (
 	"github.com/edgecache/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/node"
+	"github.com/edgecache/edgecache/plugins/guest"
 )
 
 func serveCommand(g *globals) *cobra.Command {
@@ -45,6 +46,7 @@ func serve(ctx context.Context, g *globals, source config.Source) error {
 	defer signal.Stop(hangups)
 	limit, o := heedMemoryLimit(), g.nodeOptions(source)
 	defer limit.stop()
+	defer guest.Pace()()
 	o.Budget = limit.setCacheMemory
 	return node.Serve(ctx, o, hangups)
 }

@@ -51,7 +51,7 @@ func TestHowAdaptersFailAndWhatTheirAuthorReads(t *testing.T) {
 		replaced         bool
 	}{
 		{"x-spin", "fuel", "out of fuel: 20", true},
-		{"x-spin-slow", "fuel", "used of 20000000; limits.fuel of the manifest raises it, to 2000000000 at most", true},
+		{"x-spin-slow", "fuel", "used of 20000000; without limits of fuel in its manifest, time would bound it instead", true},
 		{"x-work:90000000", "fuel", "used of 20000000", true},
 		{"x-recurse", "trap", "trap: ", true},
 		{"x-trap", "trap", "trap: unreachable", true},
@@ -65,7 +65,7 @@ func TestHowAdaptersFailAndWhatTheirAuthorReads(t *testing.T) {
 		{"x-big", "output", "output 0 has 4194305 bytes, at most 4194304 expected", false},
 		{"x-lines:1", "output", `name 0, "": name is empty`, false},
 		{"x-leak:10", "guest", "TOO_LARGE: requests made: 4", false},
-		{"x-many:300", "guest", "RATE_LIMITED: requests made: 16", false},
+		{"x-many:2000", "guest", "RATE_LIMITED: requests made: 1024", false},
 		{"x-closed", "guest", "CLOSED: error_set was not called", false},
 		{"x-emit", "guest", "INVALID: ", false},
 		{"x-output", "guest", "INVALID: ", false},
@@ -99,16 +99,16 @@ func TestHowAdaptersFailAndWhatTheirAuthorReads(t *testing.T) {
 	}
 }
 
-// This guest does not import the function that gives more fuel. So it fails if
-// it runs for long without calling the host.
+// This guest does not import the function that gives more fuel. It gets all its
+// slices nevertheless.
 func TestASpinWithoutCallsOfTheHost(t *testing.T) {
 	t.Parallel()
 	o := echoOptions(serve(t, empty))
 	o.Plugin, o.Pool = "../testdata/adapter/bare.wasm", 1
+	o.Manifest = manifest(t, "http: [\"*\"]\nkv: true\nlimits: {fuel: 20000000}\n")
 	a, beside := openBeside(t, o)
 	up, err := a.Lookup(t.Context(), "x-spin", nil)
-	if f, ok := errors.AsType[*guest.Failure](err); !ok || f.Kind != "fuel" || !strings.Contains(err.Error(),
-		"registry echo: plugin bare, ec_lookup: out of fuel: more than 200000 units between two calls of the host; a module that imports edgecache_v1.fuel_left gets more by itself") {
+	if f, ok := errors.AsType[*guest.Failure](err); !ok || f.Kind != "fuel" || !strings.Contains(err.Error(), "used of 20000000") {
 		t.Errorf("%v, %v", up, err)
 	}
 	for range 2 {

@@ -167,7 +167,7 @@ func (g *generation) dropConnected() {
 // has grown too much, the instance is closed.
 func (g *generation) release(i *instance, well bool) {
 	defer func() { <-g.places }()
-	if well && !i.grown() {
+	if well && !i.grown() && !i.Bloated() {
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		g.idle = append(g.idle, i)
@@ -181,10 +181,11 @@ func (g *generation) release(i *instance, well bool) {
 
 // grown reports whether an instance should be replaced because of its memory.
 // That must be at least half of the limit. It must also have doubled since the
-// start, or have grown by half of what it may grow.
+// start, or have grown by half of what it may grow. Or other instances wait for it.
 func (i *instance) grown() bool {
 	size, first, most := uint64(i.Guest.Memory().Size()), uint64(i.First), uint64(i.Program.Module.Manifest.Limits.MemoryPages)<<16
-	return size > first && size >= most/2 && size >= min(2*first, (first+most)/2)
+	large := size > first && size >= most/2 && size >= min(2*first, (first+most)/2)
+	return large || i.Exceeds()
 }
 
 // close ends the generation. It ends watches at once, and waits for other

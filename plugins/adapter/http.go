@@ -68,6 +68,7 @@ func (i *instance) sendHTTP(stack []uint64) {
 		c.exchanges = map[int64]*exchange{}
 	}
 	e.limitScripted(timeout)
+	e.room = int64(i.Program.Module.Manifest.Limits.MemoryPages) << 16 / 2
 	c.handles++
 	c.exchanges[c.handles] = e
 	stack[0] = uint64(c.handles)

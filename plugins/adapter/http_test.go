@@ -206,6 +206,9 @@ func TestAnswersWithoutEnd(t *testing.T) {
 		case "/most":
 			_, _ = w.Write(make([]byte, 8<<20))
 			return
+		case "/more":
+			_, _ = w.Write(make([]byte, 20<<20))
+			return
 		case "/broken":
 			w.Header().Set("Content-Encoding", "gzip")
 			_, _ = io.WriteString(w, "this is not gzip")
@@ -224,6 +227,12 @@ func TestAnswersWithoutEnd(t *testing.T) {
 	fails(t, a, "x-fetch:/broken", "guest", "UNAVAILABLE: the answer's body: gzip: invalid header")
 	if n := pairOf(t, a, "x-fetch:/most", "length"); n != "8388608" {
 		t.Errorf("length %s", n)
+	}
+	o := echoOptions(server)
+	o.Manifest = manifest(t, "http: [\"*\"]\nkv: true\n")
+	a = openEcho(t, o, plugins.HostOptions{})
+	if n := pairOf(t, a, "x-fetch:/more", "length"); n != "20971520" || a.Status().Recycled != 1 {
+		t.Errorf("without limits in the manifest: length %s, status %+v", n, a.Status())
 	}
 }
 

@@ -26,6 +26,7 @@ import (
 // here, and its body can be read.
 type exchange struct {
 	answer *http.Response
+	room   int64        // how many bytes of the body the guest's memory has room for
 	read   atomic.Int64 // how many bytes of the body were read, in a watch since the last commit
 	fd     int32        // the descriptor of the body; 0: none
 	cancel context.CancelFunc
@@ -181,12 +182,12 @@ func (o *sender) coded(ctx context.Context, err error) error {
 
 // receive reads the next part of the answer's body. It returns 0 at the end.
 func (e *exchange) receive(b []byte) (int, error) {
-	for {
+	for most := max(leastReceived, e.room); ; {
 		n, err := e.answer.Body.Read(b)
 		var timeout interface{ Timeout() bool }
 		switch {
-		case e.read.Add(int64(n)) > maxReceived:
-			return 0, &httpError{guest.CodeTooLarge, fmt.Errorf("the answer's body is larger than %d bytes", maxReceived)}
+		case e.read.Add(int64(n)) > most:
+			return 0, &httpError{guest.CodeTooLarge, fmt.Errorf("the answer's body is larger than %d bytes", most)}
 		case n > 0:
 			return n, nil
 		case errors.Is(err, io.EOF) || len(b) == 0:

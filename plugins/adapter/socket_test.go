@@ -148,7 +148,6 @@ func TestAGuestThatHoardsSocketsLosesThem(t *testing.T) {
 	a := openEcho(t, wiredOptions(s.url), plugins.HostOptions{})
 	refuses(t, a, "8 sockets are open; close those", strings.Repeat("o "+s.url+"\n", 8)+"o "+s.url)
 	testkit.Until(t, "all are closed", func() bool { return s.opened.Load() == 8 && s.open.Load() == 0 })
-	refuses(t, a, "all requests that a call may make", strings.Repeat("o "+s.url+"\nc\n", 17))
 	for range 20 { // each call leaks one
 		reads(t, a, "a", "o "+s.url, "x a")
 	}

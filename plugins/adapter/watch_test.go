@@ -160,7 +160,6 @@ func TestHowPollsFail(t *testing.T) {
 		{"X spin\n", "fuel", "out of fuel: "},
 		{"X trap\n", "trap", "trap: unreachable"},
 		{"X code:9\n", "guest", "RATE_LIMITED"},
-		{"X many:300\n", "guest", "RATE_LIMITED: requests made: 255"},
 		{"X code:1\n", "guest", "NOT_FOUND: "},
 		{up("web", "a") + "Z\n", "guest", "INTERNAL: a line begins with the character 90"},
 		{up("web", "a") + "U we", "guest", "INTERNAL: "},

@@ -218,12 +218,12 @@ func (g *generation) consult(e *entryFrame, key key, attrs registry.Attrs, rec *
 }
 
 // lastWords returns why a call failed. When Go panics, it needs more fuel to
-// print its message than a call has. So a call that runs out of fuel is repeated
+// print its message than a manifest may allow. So a call that runs out of fuel is repeated
 // with the greatest amount. If that one fails in another way, this is the real
 // reason. The caller still has the instance that failed, and thus a place in the pool.
 func (g *generation) lastWords(err error, e *entryFrame, rec *registry.Record, sel *registry.Selection, attrs registry.Attrs) error {
 	f, ok := err.(*guest.Failure) //nolint:errorlint // a call returns it as it is
-	if !ok || f.Kind != "fuel" || g.fuel >= guest.MostFuel {
+	if !ok || f.Kind != "fuel" || g.Module.Manifest.Limits.Fuel >= guest.MostFuel {
 		return err
 	}
 	i, failed := g.instantiate()

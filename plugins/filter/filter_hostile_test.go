@@ -52,7 +52,7 @@ func TestWhatIsNotLoadedAndWhy(t *testing.T) {
 func TestHowCallsFailAndWhatTheirAuthorReads(t *testing.T) {
 	for name, want := range map[string]struct{ kind, text string }{
 		"loop":             {"fuel", "out of fuel: "},
-		"looptable":        {"fuel", "of 151500; limits.fuel and limits.fuel_per_instance of the manifest raise it, to 2000000 and 500 for each instance at most"},
+		"looptable":        {"fuel", "of 151500; without limits of fuel in its manifest, time would bound it instead"},
 		"exptree":          {"fuel", "out of fuel"},
 		"recurse":          {"fuel", "out of fuel"},
 		"growpages":        {"fuel", "out of fuel"},

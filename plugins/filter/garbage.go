@@ -10,7 +10,7 @@ import "github.com/edgecache/edgecache/plugins/guest"
 // afresh returns the instance in which to repeat a call that failed with err, and
 // closes i. If garbage cannot be the reason, it returns nil, and leaves i as it is.
 func (g *generation) afresh(i *instance, err error) *instance {
-	if f, ok := err.(*guest.Failure); !ok || f.Kind == "frame" || !i.littered() { //nolint:errorlint // a call returns it as it is
+	if f, ok := err.(*guest.Failure); !ok || !garbageMayCause(f) || !i.littered() { //nolint:errorlint // a call returns it as it is
 		return nil
 	}
 	fresh, err := g.instantiate()
@@ -21,6 +21,11 @@ func (g *generation) afresh(i *instance, err error) *instance {
 	g.pool.replace(i, fresh)
 	g.Stats.Recycled.Add(1)
 	return fresh
+}
+
+// garbageMayCause excludes failures for time, because a collection takes a small part of it.
+func garbageMayCause(f *guest.Failure) bool {
+	return f.Kind != "frame" && f.Kind != "busy" && f.Kind != "deadline"
 }
 
 // littered reports whether calls before the last one may have left garbage: the guest

@@ -23,10 +23,8 @@ type generation struct {
 	may       []guest.May
 	reorders  bool // may has MayReorder
 	slots     []slot
-	keySlots  []slot // the slots on which verdicts depend
-	least     int    // how many instances a mask must leave, see Options.MinKeep
-	fuel      int32
-	perEach   int32
+	keySlots  []slot          // the slots on which verdicts depend
+	least     int             // how many instances a mask must leave, see Options.MinKeep
 	owner     *registry.Owner // of the frames that records keep; separate, so that unused records do not keep the generation in memory
 	rewrites  *registry.Owner // of the documents that records keep, see rewrite.go; nil: the filter rewrites none
 	breakers  breakers
@@ -67,7 +65,7 @@ func newGeneration(o *Options, m *guest.Module, logger *slog.Logger, s *guest.St
 	said := &m.Manifest
 	g = &generation{
 		Program: p, config: o.Config, may: said.May, reorders: slices.Contains(said.May, guest.MayReorder), slots: slotsOf(&said.Needs), keySlots: keySlotsOf(&said.Needs),
-		least: o.least(said), fuel: said.Limits.Fuel, perEach: said.Limits.FuelPerInstance, owner: &registry.Owner{}, over: make(chan struct{}), began: time.Now(),
+		least: o.least(said), owner: &registry.Owner{}, over: make(chan struct{}), began: time.Now(),
 	}
 	if o.Managed {
 		g.samples = &samples{slots: g.slots}
@@ -87,15 +85,10 @@ func newGeneration(o *Options, m *guest.Module, logger *slog.Logger, s *guest.St
 			g.close()
 			return nil, err
 		}
-		g.pool.put(i)
+		g.release(i)
 	}
 	s.Add(g.pool)
 	return g, nil
-}
-
-// budget returns the fuel for a call about n instances.
-func (g *generation) budget(n int) int32 {
-	return int32(min(int64(g.fuel)+int64(n)*int64(g.perEach), guest.MostFuel+int64(n)*guest.InstanceFuel))
 }
 
 var errBusy = guest.Fail("busy", errors.New("all its instances are busy"))
@@ -139,7 +132,7 @@ func (g *generation) another() (*instance, error) {
 
 // release returns an instance after a call that succeeded.
 func (g *generation) release(i *instance) {
-	if i.grown() && g.renews() {
+	if i.Exceeds() || i.grown() && g.renews() {
 		g.Stats.Recycled.Add(1)
 		g.drop(i)
 		return

@@ -93,7 +93,7 @@ func (i *instance) ask(e *entryFrame, rec *registry.Record, sel *registry.Select
 		}
 	}
 	n = sel.Len(rec)
-	size, fuel := i.write(e, sel, n, attrs), i.gen.budget(n)
+	size, fuel := i.write(e, sel, n, attrs), i.gen.Module.Budget(n)
 	if i.dying {
 		fuel = guest.MostFuel + int32(n)*guest.InstanceFuel
 	}

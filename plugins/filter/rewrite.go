@@ -195,7 +195,7 @@ func (i *instance) askToRewrite(e *entryFrame, attrs registry.Attrs, doc []byte)
 	i.Calls++
 	verdict, err = i.Call(i.Guest.ExportedFunction(guest.ExportRewrite), uint64(size), fuel)
 	if f, ok := err.(*guest.Failure); ok && f.Kind == "fuel" { //nolint:errorlint // Call does not wrap it
-		return 0, guest.Fail("fuel", fmt.Errorf("out of fuel: a call about a document of %d bytes has %d, which nothing raises", len(doc), fuel))
+		return 0, guest.Fail("fuel", fmt.Errorf("out of fuel: a call about a document of %d bytes has %d; a manifest without limits of fuel is bounded by time instead", len(doc), fuel))
 	}
 	if err == nil && i.memory.Size() != i.size {
 		i.look() // the guest may have written its verdict where the memory has grown

@@ -3,6 +3,7 @@ package filter
 import (
 	"errors"
 	"log/slog"
+	"math"
 
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
@@ -67,7 +68,7 @@ func (t *Trial) Call(rec *registry.Record, attrs registry.Attrs) (Outcome, error
 		i, t.instance = fresh, fresh
 		verdict, n, err = t.gen.timed(i, e, rec, &sel, attrs)
 	}
-	out.Fuel, out.Memory = t.gen.budget(n)-i.Left(), i.Guest.Memory().Size()
+	out.Fuel, out.Memory = int32(min(i.Spent(), math.MaxInt32)), i.Guest.Memory().Size()
 	var d decision
 	if err == nil {
 		if err = i.decide(&d, verdict, n, i.picks); err != nil {

@@ -1,6 +1,6 @@
 // Package fuel rewrites a WebAssembly module so that it counts the work that it
-// does, and traps when its fuel is used up. This strictly limits the CPU time
-// of a call. wazero itself can stop a call only with a goroutine for each call,
+// does, and traps or asks its host for more when its fuel is used up. So the host
+// can pause or end any call. wazero itself can stop a call only with a goroutine for each call,
 // and cannot stop recursion without loops at all.
 //
 // The counter is an additional global of type i32, exported under [Export]. A

@@ -3,7 +3,7 @@ package fuel
 // Dearest returns the greatest cost of a function in a module, without the
 // costs of lengths.
 func Dearest(wasm []byte) (most int32) {
-	m, err := parse(wasm, Import{})
+	m, err := parse(wasm)
 	if err != nil {
 		return 0
 	}

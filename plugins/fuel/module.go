@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -45,27 +46,28 @@ type module struct {
 	has   [sections]bool
 	names []byte // the custom section "name"
 
-	params   []int  // the number of parameters of each type
-	number   []bool // whether each type is () -> i32
-	imported int    // the number of imported functions
-	types    []int  // the type of each function that is not imported
+	params   []int // the number of parameters of each type
+	imported int   // the number of imported functions
+	types    []int // the type of each function that is not imported
 	globals  int
 	mutable  int    // how many of the globals are mutable
 	endless  []bool // whether each table has no maximum
 	start    int    // the start function; -1: none
-	refill   int    // the imported function that gives more fuel; -1: none
+
+	refills   bool            // the rewritten module imports a function that gives more fuel
+	functions [sections][]int // where each section but the code has the number of a function
 }
 
 // parse splits a module into its parts. It returns an error if the module has
 // something that the rewriter or its host could not limit.
-func parse(binary []byte, refill Import) (*module, error) {
+func parse(binary []byte) (*module, error) {
 	if !bytes.HasPrefix(binary, header) {
 		if bytes.HasPrefix(binary, header[:4]) && len(binary) >= 8 && binary[6] == 1 {
 			return nil, errors.New("this is a component; a core module is expected (for Rust target wasm32-unknown-unknown, for Go wasip1)")
 		}
 		return nil, errors.New("not a WebAssembly module of version 1")
 	}
-	m := &module{start: -1, refill: -1}
+	m := &module{start: -1}
 	if err := m.split(&reader{b: binary, at: len(header)}); err != nil {
 		return nil, err
 	}
@@ -73,7 +75,7 @@ func parse(binary []byte, refill Import) (*module, error) {
 		section int
 		read    func(*reader) error
 	}{
-		{sectionType, m.readTypes}, {sectionImport, func(r *reader) error { return m.readImports(r, refill) }}, {sectionFunction, m.readFunctions}, {sectionTable, m.readTables},
+		{sectionType, m.readTypes}, {sectionImport, m.readImports}, {sectionFunction, m.readFunctions}, {sectionTable, m.readTables},
 		{sectionMemory, readMemories}, {sectionGlobal, m.readGlobals}, {sectionExport, readExports}, {sectionStart, m.readStart},
 		{sectionElement, m.readElements}, {sectionData, m.readData},
 	} {
@@ -87,6 +89,7 @@ func parse(binary []byte, refill Import) (*module, error) {
 		if err := r.end(); err != nil {
 			return nil, fmt.Errorf("section %d: %w", part.section, err)
 		}
+		m.functions[part.section] = r.functions
 	}
 	return m, nil
 }
@@ -101,7 +104,7 @@ func (m *module) split(r *reader) error {
 		}
 		if id == sectionCustom {
 			if c := (&reader{b: content}); c.name() == "name" {
-				m.names = functionNames(content)
+				m.names = m.functionNames(content)
 			}
 			continue
 		}
@@ -122,19 +125,18 @@ func (m *module) split(r *reader) error {
 
 func (m *module) readTypes(r *reader) error {
 	for range r.count() {
-		if form := r.byte(); r.err == nil && form != 0x60 {
+		if form := r.byte(); r.err == nil && form != typeFunction {
 			return fmt.Errorf("type %#x is not that of a function", form)
 		}
 		params := r.count()
 		r.take(params)
-		results := r.take(r.count())
+		r.take(r.count())
 		m.params = append(m.params, params)
-		m.number = append(m.number, params == 0 && len(results) == 1 && results[0] == valueI32)
 	}
 	return nil
 }
 
-func (m *module) readImports(r *reader, refill Import) error {
+func (m *module) readImports(r *reader) error {
 	for range r.count() {
 		from, name := r.name(), r.name()
 		if kind := r.byte(); r.err == nil && kind != kindFunction {
@@ -144,9 +146,7 @@ func (m *module) readImports(r *reader, refill Import) error {
 			}
 			return fmt.Errorf("import %s.%s is %s; only functions can be imported", from, name, what[kind])
 		}
-		if t := int(r.u32()); (Import{string(from), string(name)}) == refill && t < len(m.number) && m.number[t] {
-			m.refill = m.imported
-		}
+		r.u32()
 		m.imported++
 	}
 	return nil
@@ -231,7 +231,7 @@ func (m *module) constant(r *reader) error {
 			return errors.New("a constant expression reads a global, and none is imported")
 		case op == opVector && r.u32() == 12:
 			r.take(16)
-		case imm == immI32 || imm == immI64 || imm == immF32 || imm == immF64 || imm == immRef || op == 0xd2:
+		case slices.Contains([]immediate{immI32, immI64, immF32, immF64, immRef}, imm) || op == opRefFunc:
 			r.immediate(imm)
 		default:
 			return fmt.Errorf("opcode %#x is none of a constant expression", op)
@@ -245,8 +245,11 @@ func readExports(r *reader) error {
 		if strings.HasPrefix(name, reserved) {
 			return fmt.Errorf("export %q: names that begin with %s are the host's", name, reserved)
 		}
-		r.byte()
-		r.u32()
+		if r.byte() == kindFunction {
+			r.function()
+		} else {
+			r.u32()
+		}
 	}
 	return nil
 }

@@ -28,6 +28,7 @@ const (
 	opI32Add       = 0x6a
 	opI32Sub       = 0x6b
 	opI32ShrU      = 0x76
+	opRefFunc      = 0xd2
 	opMisc         = 0xfc // an instruction in misc follows
 	opVector       = 0xfd // an instruction in vector follows
 
@@ -40,8 +41,9 @@ const (
 	miscTableSize  = 16
 	miscTableFill  = 17
 
-	emptyBlock = 0x40
-	valueI32   = 0x7f
+	emptyBlock   = 0x40
+	valueI32     = 0x7f
+	typeFunction = 0x60
 )
 
 // An immediate says what follows an opcode.
@@ -52,10 +54,11 @@ const (
 	immNone
 	immBlock // block type
 	immIndex
-	immIndexes // two indexes
-	immTable   // the labels of br_table
-	immTypes   // the types of select
-	immMemory  // alignment and offset
+	immFunction // the number of a function
+	immIndexes  // two indexes
+	immTable    // the labels of br_table
+	immTypes    // the types of select
+	immMemory   // alignment and offset
 	immByte
 	immBytes // two bytes
 	immI32
@@ -115,7 +118,7 @@ var instructions = func() (t [256]instruction) {
 	set(opBr, opBrIf, immIndex, 1)
 	set(opBrTable, opBrTable, immTable, 2)
 	set(opReturn, opReturn, immNone, 1)
-	set(opCall, opCall, immIndex, weightCall)
+	set(opCall, opCall, immFunction, weightCall)
 	set(opCallIndirect, opCallIndirect, immIndexes, weightCall)
 	set(0x1a, 0x1b, immNone, 1) // drop, select
 	set(0x1c, 0x1c, immTypes, 1)
@@ -132,7 +135,7 @@ var instructions = func() (t [256]instruction) {
 	for _, op := range [...]int{0x91, 0x95, 0x9f, 0xa3} {
 		set(op, op, immNone, weightDivide) // f32 and f64 sqrt, div
 	}
-	t[0xd0], t[0xd1], t[0xd2] = instruction{immRef, 1}, instruction{immNone, 1}, instruction{immIndex, 1}
+	t[0xd0], t[0xd1], t[opRefFunc] = instruction{immRef, 1}, instruction{immNone, 1}, instruction{immFunction, 1}
 	return t
 }()
 

@@ -11,6 +11,8 @@ type reader struct {
 	b   []byte
 	at  int
 	err error
+
+	functions []int // the offsets at which it has read the number of a function
 }
 
 var errShort = errors.New("cut short")

@@ -9,7 +9,7 @@ import (
 
 // Version is the version of the rewriter. Modules that other versions wrote
 // cannot be used.
-const Version = 3
+const Version = 4
 
 // A rewritten module has these exports in addition to its own.
 const (
@@ -71,29 +71,33 @@ type Import struct{ Module, Name string }
 //   - would take too long to compile.
 func Rewrite(wasm []byte) (*Module, error) { return RewriteRefilled(wasm, Import{}) }
 
-// RewriteRefilled is like [Rewrite], but a module that imports the function
-// refill, of type () -> i32, does not trap. When its counter has fallen below
+// RewriteRefilled is like [Rewrite], but the module does not trap. It gets one more
+// import, the function refill of type () -> i32. When its counter has fallen below
 // zero, the module calls this function and ignores the result. The function
 // sets the counter to a new value, or ends the call.
 func RewriteRefilled(wasm []byte, refill Import) (*Module, error) {
-	m, err := parse(wasm, refill)
+	m, err := parse(wasm)
 	if err != nil {
 		return nil, err
 	}
 	if m.mutable++; m.globals > 1<<20 {
 		return nil, fmt.Errorf("%d globals, at most %d are expected", m.globals, 1<<20)
 	}
+	m.refills = refill != Import{}
 	w := &writer{m: m, get: index(opGlobalGet, m.globals), set: index(opGlobalSet, m.globals)}
 	code, err := w.code()
 	if err != nil {
 		return nil, err
 	}
 	plain := *m
+	if m.refills {
+		m.addImport(refill)
+	}
 	m.parts[sectionGlobal] = w.globals()
 	m.parts[sectionExport] = w.exports()
 	m.parts[sectionCode] = code
 	m.has[sectionGlobal], m.has[sectionExport], m.has[sectionStart] = true, true, false
-	return &Module{Binary: m.join(len(wasm) + len(wasm)/4), plain: plain, Start: m.start >= 0, Refill: m.refill >= 0, Score: w.score}, nil
+	return &Module{Binary: m.join(len(wasm) + len(wasm)/4), plain: plain, Start: m.start >= 0, Refill: m.refills, Score: w.score}, nil
 }
 
 // A writer writes the code of the rewritten module.
@@ -123,12 +127,11 @@ func (w *writer) globals() []byte {
 
 func (w *writer) exports() []byte {
 	item := func(name string, kind byte, index int) []byte {
-		b := append(binary.AppendUvarint(nil, uint64(len(name))), name...)
-		return binary.AppendUvarint(append(b, kind), uint64(index))
+		return appendSize(append(appendName(nil, name), kind), index)
 	}
 	items, n := item(Export, kindGlobal, w.m.globals), 1
 	if w.m.start >= 0 {
-		items, n = append(items, item(Start, kindFunction, w.m.start)...), 2
+		items, n = append(items, item(Start, kindFunction, w.m.moved(w.m.start))...), 2
 	}
 	return grown(w.m.parts[sectionExport], n, items)
 }
@@ -207,18 +210,18 @@ func (w *writer) function(dst, code []byte, params int) ([]byte, error) {
 	at, sites, lengths := first, s.sites(), s.lengths
 	for i := 0; i < len(sites) || len(lengths) > 0; {
 		if i == len(sites) || len(lengths) > 0 && lengths[0].at < sites[i].at {
-			dst = append(dst, code[at:lengths[0].at]...)
+			dst = w.m.renumber(dst, &s.reader, at, lengths[0].at)
 			at = lengths[0].at
 			dst = w.chargeLength(dst, lengths[0], s.locals)
 			lengths = lengths[1:]
 			continue
 		}
-		dst = append(dst, code[at:sites[i].at]...)
+		dst = w.m.renumber(dst, &s.reader, at, sites[i].at)
 		at = sites[i].at
 		dst = w.charge(dst, sites[i])
 		i++
 	}
-	return append(dst, code[at:]...), nil
+	return w.m.renumber(dst, &s.reader, at, len(code)), nil
 }
 
 // charge appends the charge and the check of a site.
@@ -241,10 +244,10 @@ func (w *writer) charge(dst []byte, s site) []byte {
 // is fuel.
 func (w *writer) look(dst []byte) []byte {
 	dst = append(append(dst, w.get...), opI32Const, 0, opI32GeS, opIf, emptyBlock, opElse)
-	if w.m.refill < 0 {
+	if !w.m.refills {
 		return append(dst, opUnreachable, opEnd)
 	}
-	return append(appendSize(append(dst, opCall), w.m.refill), opDrop, opEnd)
+	return append(appendSize(append(dst, opCall), w.m.imported), opDrop, opEnd)
 }
 
 // chargeLength appends a charge for the length on top of the stack, and a

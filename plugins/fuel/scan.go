@@ -88,7 +88,7 @@ func (s *scan) instruction() {
 		s.fail(fmt.Errorf("opcode %#x %#x is not supported", op, index))
 		return
 	case op == opCall:
-		if f := s.u32(); f < uint32(s.m.imported) {
+		if f := s.function(); f < uint32(s.m.imported) {
 			weight = weightHost
 		}
 	case op == opGlobalGet || op == opGlobalSet:
@@ -189,6 +189,8 @@ func (r *reader) immediate(imm immediate) {
 		r.signed(33)
 	case immIndex:
 		r.u32()
+	case immFunction:
+		r.function()
 	case immI32:
 		r.signed(32)
 	case immI64:

@@ -4,8 +4,8 @@ import "fmt"
 
 // A reader of modules usually reserves memory for as many items as a vector
 // claims to have. For segments and names, that could be gigabytes for a module
-// of twenty bytes. So these functions check the vectors, although the rewriter
-// does not change them.
+// of twenty bytes. So these functions check the vectors, also those that the
+// rewriter does not change.
 
 func (m *module) readElements(r *reader) error {
 	for i := range r.count() {
@@ -26,7 +26,7 @@ func (m *module) readElements(r *reader) error {
 		}
 		for range r.count() {
 			if kind&4 == 0 {
-				r.u32()
+				r.function()
 			} else if err := m.constant(r); err != nil {
 				return err
 			}
@@ -55,8 +55,8 @@ func (m *module) readData(r *reader) error {
 }
 
 // functionNames returns a section that has only the names of functions from the
-// given one. It returns nil if that is malformed.
-func functionNames(section []byte) []byte {
+// given one, under their new numbers. It returns nil if that is malformed.
+func (m *module) functionNames(section []byte) []byte {
 	r := &reader{b: section}
 	for r.name(); r.more(); {
 		id := r.byte()
@@ -66,12 +66,13 @@ func functionNames(section []byte) []byte {
 		}
 		names := &reader{b: content}
 		for range names.count() {
-			names.u32()
+			names.function()
 			names.name()
 		}
 		if names.end() != nil {
 			return nil
 		}
+		content = m.renumber(nil, names, 0, len(content))
 		out := append([]byte{4}, "name"...)
 		out = append(out, 1)
 		return append(appendSize(out, len(content)), content...)

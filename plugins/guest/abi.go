@@ -1,6 +1,10 @@
 package guest
 
-import "github.com/edgecache/edgecache/plugins/fuel"
+import (
+	"time"
+
+	"github.com/edgecache/edgecache/plugins/fuel"
+)
 
 // These names and numbers belong to the ABI of all plugins, version 1.4, which
 // docs/extend/plugin-abi.md specifies.
@@ -53,19 +57,28 @@ const (
 
 // These are amounts of fuel, in the units of package fuel.
 const (
+	sliceFuel = 200_000 // a call gets its fuel in slices of this size, so that the host can pause or end it in between
+	logFuel   = 8       // for each line of the log, and one unit for each byte
+)
+
+// These amounts of fuel bound only the modules whose manifest sets a limit of fuel.
+const (
 	initFuel     = 200_000_000 // for the start function, _initialize and ec_init together
 	callFuel     = 150_000     // for a call of a filter, unless its manifest says otherwise,
 	InstanceFuel = 500         // and for each instance in the frame; a loop of a kit that looks at some tags needs 400
 	MostFuel     = 2_000_000   // the most that a manifest may ask for, besides InstanceFuel for each instance
 	RewriteFuel  = 100         // for each byte of a document that a filter may rewrite, besides MostFuel
-	logFuel      = 8           // for each line of the log, and one unit for each byte
 	RoomFuel     = idleFuel    // for a call of ec_room
 
-	adapterFuel     = 500_000_000   // for a call of an adapter, unless its manifest says otherwise
-	mostAdapterFuel = 2_000_000_000 // the most that a manifest may ask for
-	sliceFuel       = 200_000       // an adapter gets its fuel in slices of this size, so that the host can stop it in between
+	mostAdapterFuel = 2_000_000_000 // the most that the manifest of an adapter may ask for
 )
 
-// importFuel is the function that an adapter's guest calls when it needs the
-// next slice of its fuel.
+// These times of work bound all other modules. A call of an adapter has a deadline instead.
+const (
+	callWork  = time.Second
+	startWork = 5 * time.Second // for the start function, _initialize and ec_init together
+)
+
+// importFuel is the function that a guest calls when it needs the next slice of
+// its fuel.
 var importFuel = fuel.Import{Module: moduleHost, Name: "fuel_left"}

@@ -1,167 +1,198 @@
 package guest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math"
+	"reflect"
+	"time"
 
 	"github.com/tetratelabs/wazero/api"
 )
 
-// A budget is what one call of an adapter may use: its fuel, which it gets in
-// slices, and its time.
+// A budget is what one call may use, and what it has used. A call gets its fuel in
+// slices. Between them the host adds up its time, lets others run, or ends it.
 type budget struct {
-	ctx          context.Context
-	total, spent int64
-	slice        int32 // the value to which the counter was last set
-	grace        int   // how many host functions were called after ctx had ended
+	call  api.Function
+	ctx   context.Context // ends the call of an adapter; nil: the call has no deadline, and cannot wait
+	grace int             // how many host functions were called after ctx had ended
+
+	total, spent int64 // fuel
+	counter      int32 // the value that the counter had when spent was last right
+	began, ends  int64 // the values of spent between which the slice lies
+	before       int64 // the fuel of the slice before
+
+	work, worked time.Duration // work is 0 if the time has no bound
+	unpaced      time.Duration // the part of worked that the pacer has not heard of
+	since        time.Time     // when the slice began; zero for the first, so that a short call reads no clock
 }
 
-// graceCalls is how many host functions still work after the time of a call is
-// up, so that the guest can report what it was waiting for.
-const graceCalls = 8
+const (
+	endless = math.MaxInt64 // as a total of fuel
 
-var errOutOfTime = errors.New("its time is over")
+	// graceCalls is how many host functions still work after the time of a call is
+	// up, so that the guest can report what it was waiting for.
+	graceCalls = 8
 
-// An outOfFuel is the error of a call that used all its fuel.
-type outOfFuel struct{ spent, total int64 }
+	// slowestUnit is more than a unit of fuel takes even if each load misses the
+	// processor's cache. A slice that took longer has waited: for a processor, for a
+	// registry, or in a stopped process. That is no work of the guest.
+	slowestUnit = 10 * time.Nanosecond
 
-func (o *outOfFuel) Error() string {
-	return fmt.Sprintf("out of fuel: %d used of %d; limits.fuel of the manifest raises it, to %d at most", o.spent, o.total, mostAdapterFuel)
+	// maxStack bounds the bytes of a call's stack. wazero's own bound is 100 MB.
+	maxStack = 8 << 20
+)
+
+var (
+	errOutOfTime = errors.New("its time is over")
+	errNoFuel    = errors.New("no fuel is left")
+	errTooSlow   = errors.New("it has worked too long")
+	errTooDeep   = errors.New("stack overflow")
+)
+
+// ErrGaveWay ends a call for which [Instance.GivesWay] returned true.
+var ErrGaveWay = Fail("busy", errors.New("a slow call gave way to others"))
+
+// fund begins a call that the fuel bounds if the manifest sets a limit of fuel, and
+// otherwise the time of its work.
+func (i *Instance) fund(fuel int32, work time.Duration) {
+	if i.Program.Module.Manifest.Limits.Fuel == 0 {
+		i.budget = budget{total: endless, work: work, ends: sliceFuel}
+	} else {
+		i.budget = budget{total: int64(fuel), ends: sliceFuel}
+	}
+	i.give()
 }
 
 // CallWithin calls an export of the guest, with the fuel that the manifest asks
-// for. The call must end before ctx does. CallWithin returns the guest's code,
-// and the fuel that was used. After an error, which is a [*Failure], the
+// for, if it does. The call must end before ctx does. CallWithin returns the guest's
+// code, and the fuel that was used. After an error, which is a [*Failure], the
 // instance must not be used again.
 func (i *Instance) CallWithin(ctx context.Context, f api.Function) (code int32, spent int64, err error) {
-	b := &budget{ctx: ctx, total: int64(i.Program.Module.Manifest.Limits.Fuel)}
 	i.forget()
 	i.Descriptors.Begin()
-	i.budget = b
-	defer func() { i.budget = nil }()
-	b.give(i)
-	i.stack[0] = 0
-	err = f.CallWithStack(i.ctx, i.stack[:])
-	b.account(i)
-	if err != nil {
-		return 0, b.spent, i.explainWithin(err, b)
+	i.fund(i.Program.Module.Manifest.Limits.Fuel, 0)
+	i.budget.call, i.budget.ctx, i.stack[0] = f, ctx, 0
+	defer func() { i.budget.ctx = nil }()
+	if err = f.CallWithStack(i.ctx, i.stack[:]); err != nil {
+		return 0, i.Spent(), i.explain(err)
 	}
-	return api.DecodeI32(i.stack[0]), b.spent, nil
+	return api.DecodeI32(i.stack[0]), i.Spent(), nil
 }
 
 // Renew gives the call under way all its fuel again, and returns how much it had used.
 // Only a host function may call it, during [Instance.CallWithin].
 func (i *Instance) Renew() (spent int64) {
-	b := i.budget
-	b.account(i)
-	spent, b.spent = b.spent, 0
-	b.give(i)
+	b := &i.budget
+	spent = i.Spent()
+	b.spent, b.began, b.ends = 0, b.began-spent, b.ends-spent
+	i.give()
 	i.forget()
 	return spent
 }
 
-// refill adds up the fuel that was used, and gives the guest the next slice. If
+// Spent returns how much fuel the call under way, or the last one, has used.
+func (i *Instance) Spent() int64 {
+	return i.budget.spent + int64(i.budget.counter) - int64(api.DecodeI32(i.fuel.Get()))
+}
+
+// Left returns how much fuel the last call has left.
+func (i *Instance) Left() int32 { return int32(min(i.budget.total-i.Spent(), math.MaxInt32)) }
+
+// Worked returns for how long the last call has worked after its first slice.
+func (i *Instance) Worked() time.Duration { return i.budget.worked }
+
+func (i *Instance) fuelLeft(stack []uint64) { stack[0] = api.EncodeI32(i.Left()) }
+
+// give sets the counter to what is left of the slice.
+func (i *Instance) give() {
+	b := &i.budget
+	b.counter = int32(max(min(b.ends, b.total)-b.spent, -1))
+	i.fuel.Set(api.EncodeI32(b.counter))
+}
+
+// refill runs before each host function. It begins the next slice if one is due. If
 // there is no more fuel or time, it panics, which ends the call.
-func (b *budget) refill(i *Instance) {
-	b.account(i)
-	if b.spent >= b.total {
-		panic(&outOfFuel{b.spent, b.total})
+func (i *Instance) refill() {
+	b := &i.budget
+	spent := i.Spent()
+	if spent > b.total {
+		panic(errNoFuel)
 	}
-	if b.ctx.Err() != nil {
+	if b.ctx != nil && b.ctx.Err() != nil {
 		if b.grace++; b.grace > graceCalls {
 			panic(errOutOfTime)
 		}
 	}
-	b.give(i)
-}
-
-func (b *budget) account(i *Instance) {
-	b.spent += int64(b.slice) - int64(i.Left())
-	b.slice = i.Left()
-}
-
-func (b *budget) give(i *Instance) {
-	b.slice = int32(min(sliceFuel, b.total-b.spent))
-	i.fuel.Set(api.EncodeI32(b.slice))
-}
-
-// explainWithin returns the error of a call with a budget, in words for the
-// plugin's author.
-func (i *Instance) explainWithin(err error, b *budget) error {
-	if e, ok := errors.AsType[*outOfFuel](err); ok {
-		return Fail("fuel", errors.Join(e, i.lastWords()))
+	if spent > b.ends {
+		i.endSlice(spent - b.began)
+		b.began, b.ends = spent, spent+sliceFuel
 	}
-	if errors.Is(err, errOutOfTime) {
-		return Fail("deadline", errors.Join(fmt.Errorf("its time is over: %w", context.Cause(b.ctx)), i.lastWords()))
-	}
-	if !i.Program.refills && i.Left() < 0 {
-		return Fail("fuel", fmt.Errorf("out of fuel: more than %d units between two calls of the host; a module that imports %s.%s gets more by itself", sliceFuel, importFuel.Module, importFuel.Name))
-	}
-	i.fuel.Set(0) // fuel was not the reason, so explain must not take it for that
-	return i.explain(err, 0)
+	b.spent = spent
+	i.give()
 }
 
-// fund gives the guest the fuel for a call without a budget. If the guest can
-// ask for more, it gets only the first slice.
-func (i *Instance) fund(n int32) {
-	first := n
-	if i.Program.refills {
-		first = min(n, sliceFuel)
+// endSlice adds up the time of a slice with this much fuel, and lets others run.
+func (i *Instance) endSlice(fuel int64) {
+	b, now := &i.budget, time.Now()
+	if !b.since.IsZero() {
+		// A long copy is charged in one slice, and runs in the next.
+		took := min(now.Sub(b.since), time.Duration(max(fuel, b.before))*slowestUnit)
+		b.worked, b.unpaced = b.worked+took, b.unpaced+took
 	}
-	i.reserve = n - first
-	i.fuel.Set(api.EncodeI32(first))
-}
-
-// refund gives the guest the next slice, if it has used up the last one. If
-// there is no more, it panics, which ends the call.
-func (i *Instance) refund() {
-	left := i.Left()
-	if left >= 0 || !i.Program.refills {
-		return
-	}
-	if i.reserve == 0 {
-		panic(errNoFuel)
-	}
-	i.fuel.Set(api.EncodeI32(left + i.draw(sliceFuel)))
-}
-
-// draw takes up to n units from the fuel that the guest has yet to get.
-func (i *Instance) draw(n int32) int32 {
-	n = min(n, i.reserve)
-	i.reserve -= n
-	return n
-}
-
-// fuelLeft tells the guest how much fuel is left. If the call has a budget,
-// link has given it the next slice just before.
-func (i *Instance) fuelLeft(stack []uint64) {
-	stack[0] = i.fuel.Get()
-	if b := i.budget; b != nil {
-		stack[0] = uint64(min(b.total-b.spent, math.MaxInt32))
+	b.since, b.before = now, fuel
+	switch {
+	case b.work > 0 && b.worked > b.work:
+		panic(errTooSlow)
+	case stackSize(b.call) > maxStack:
+		panic(errTooDeep)
+	case i.GivesWay != nil && i.GivesWay(b.worked):
+		panic(ErrGaveWay)
+	case b.unpaced >= quantum:
+		pacing.yield(cmp.Or(b.ctx, context.Background()), i, b.unpaced)
+		b.since, b.unpaced = time.Now(), 0
 	}
 }
 
-var errNoFuel = errors.New("no fuel is left")
+// stackSize returns the length of the stack that wazero has made for a function's
+// calls. Its API neither tells nor limits that.
+func stackSize(f api.Function) int {
+	if stack := reflect.Indirect(reflect.ValueOf(f)).FieldByName("stack"); stack.Kind() == reflect.Slice {
+		return stack.Len()
+	}
+	return 0
+}
 
 // Charge takes the cost of n bytes off the fuel. Call it before the bytes are
 // used. If too little fuel is left, it panics, which ends the call. A call with
-// a budget ends at the next host function instead.
+// a deadline ends at the next host function instead.
 func (i *Instance) Charge(n int) {
-	if b := i.budget; b != nil {
-		b.spent += logFuel + int64(n)
+	b := &i.budget
+	b.spent += logFuel + int64(n)
+	if b.ctx != nil {
 		return
 	}
-	left := int64(i.Left()) - logFuel - int64(n)
-	if left < 0 {
-		left += int64(i.draw(int32(min(-left, math.MaxInt32))))
-	}
-	if left < 0 {
-		left += int64(i.draw(int32(min(-left, initFuel))))
-	}
-	i.fuel.Set(api.EncodeI32(int32(max(left, -1))))
-	if left < 0 {
+	b.spent = i.Spent()
+	if i.give(); b.spent > b.total {
 		panic(errNoFuel)
 	}
+}
+
+// overrun returns the failure of a call that its budget has ended, or else nil.
+func (i *Instance) overrun(err error) *Failure {
+	b := &i.budget
+	if f, ok := errors.AsType[*Failure](err); ok {
+		return f
+	}
+	switch {
+	case errors.Is(err, errNoFuel):
+		return Fail("fuel", withWords(fmt.Errorf("out of fuel: %d used of %d; without limits of fuel in its manifest, time would bound it instead", i.Spent(), b.total), i.lastWords()))
+	case errors.Is(err, errTooSlow):
+		return Fail("deadline", withWords(fmt.Errorf("it has not ended after %s of work: look for an endless loop, or do less in one call", b.work), i.lastWords()))
+	case errors.Is(err, errOutOfTime):
+		return Fail("deadline", errors.Join(fmt.Errorf("its time is over: %w", context.Cause(b.ctx)), i.lastWords()))
+	}
+	return nil
 }

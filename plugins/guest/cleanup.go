@@ -12,10 +12,9 @@ func (i *Instance) Due() bool { return i.clean != nil && i.Calls != i.cleaned }
 // used again.
 func (i *Instance) CleanUp() error {
 	i.cleaned = i.Calls
-	i.fund(idleFuel)
-	err := i.clean.CallWithStack(i.ctx, i.stack[:])
+	_, err := i.Call(i.clean, 0, idleFuel)
 	if err != nil {
-		i.Program.Logger.Warn("plugins: ec_idle failed", "err", i.explain(err, idleFuel))
+		i.Program.Logger.Warn("plugins: ec_idle failed", "err", err)
 	}
 	return err
 }

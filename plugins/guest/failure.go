@@ -22,17 +22,12 @@ func (f *Failure) Error() string { return f.Err.Error() }
 func (f *Failure) Unwrap() error { return f.Err }
 
 // explain returns the error of a call, in words for the plugin's author.
-func (i *Instance) explain(err error, budget int32) error {
+func (i *Instance) explain(err error) error {
 	if e, ok := errors.AsType[exit](err); ok {
 		return Fail("exit", withWords(e, i.lastWords()))
 	}
-	left := i.Left()
-	if left < 0 && (budget == initFuel || budget == idleFuel) {
-		return Fail("fuel", withWords(fmt.Errorf("out of fuel: %d used of %d, which nothing raises", int64(budget)-int64(left), budget), i.lastWords()))
-	}
-	if left < 0 {
-		text := fmt.Errorf("out of fuel: %d used of %d; limits.fuel and limits.fuel_per_instance of the manifest raise it, to %d and %d for each instance at most", int64(budget)-int64(left), budget, MostFuel, InstanceFuel)
-		return Fail("fuel", withWords(text, i.lastWords()))
+	if f := i.overrun(err); f != nil {
+		return f
 	}
 	lines := strings.Split(err.Error(), "\n")
 	reason := strings.TrimSuffix(strings.TrimPrefix(lines[0], "wasm error: "), " (recovered by wazero)")

@@ -19,7 +19,7 @@ func FuzzManifest(f *testing.F) {
 		if (m == nil) == (err == nil) {
 			t.Fatalf("%v, %v", m, err)
 		}
-		if err == nil && (m.Limits.Fuel <= 0 || m.Limits.Fuel > mostAdapterFuel || m.Limits.MemoryPages == 0 || m.Limits.MemoryPages > adapterPages || m.Needs.slots() > MaxSlots) {
+		if err == nil && (m.Limits.Fuel < 0 || m.Limits.Fuel > mostAdapterFuel || m.Limits.MemoryPages == 0 || m.Limits.MemoryPages > adapterPages || m.Needs.slots() > MaxSlots) {
 			t.Errorf("it is taken: %+v", m)
 		}
 	})

@@ -96,11 +96,7 @@ func link(ctx context.Context, r wazero.Runtime, kind string, calls map[string]H
 			}
 			b.NewFunctionBuilder().WithGoModuleFunction(api.GoModuleFunc(func(ctx context.Context, _ api.Module, stack []uint64) {
 				i := ctx.Value(instanceKey{}).(*Instance)
-				if i.budget != nil {
-					i.budget.refill(i)
-				} else {
-					i.refund()
-				}
+				i.refill()
 				call(i, stack)
 			}), f.params, f.results).Export(name)
 		}

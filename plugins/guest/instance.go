@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/tetratelabs/wazero"
 	"github.com/tetratelabs/wazero/api"
+	"github.com/tetratelabs/wazero/experimental"
 
 	"github.com/edgecache/edgecache/plugins/fuel"
 	"github.com/edgecache/edgecache/plugins/internal/descriptor"
@@ -31,9 +33,10 @@ type Instance struct {
 	clean   api.Function // ec_idle; nil: the module does not export it
 	cleaned uint64       // the value of Calls when ec_idle was last called
 
-	budget  *budget // the budget of the call under way; nil: it has none
-	reserve int32   // in a call without a budget: the fuel that the guest has yet to get
-	Outer   any     // the value that has this Instance as a part; HostCalls of the program use it
+	budget   budget // of the call under way, or of the last one
+	memory   memory
+	GivesWay func(worked time.Duration) bool // asked between the slices of a call; true ends it with [ErrGaveWay]; may be nil
+	Outer    any                             // the value that has this Instance as a part; HostCalls of the program use it
 }
 
 // An instanceContext is the context of an instance's calls. It finds the
@@ -56,10 +59,16 @@ func (c instanceContext) Value(key any) any {
 func (p *Program) Start(i *Instance) error {
 	i.Program = p
 	i.ctx = instanceContext{context.Background(), i}
+	i.memory.of = i
 	var err error
-	i.Guest, err = p.runtime.InstantiateModule(i.ctx, p.compiled, wazero.NewModuleConfig().WithName("").WithStartFunctions())
+	i.Guest, err = p.runtime.InstantiateModule(experimental.WithMemoryAllocator(context.Background(), &i.memory), p.compiled, wazero.NewModuleConfig().WithName("").WithStartFunctions())
 	if err != nil {
+		i.memory.Free()
 		return fmt.Errorf("instantiation: %w", err)
+	}
+	if err := i.memory.claim(uint64(i.Guest.Memory().Size())); err != nil {
+		i.Close()
+		return err
 	}
 	touch(i.Guest.Memory())
 	i.fuel = i.Guest.ExportedGlobal(fuel.Export).(api.MutableGlobal)
@@ -83,9 +92,9 @@ func touch(m api.Memory) {
 }
 
 // begin calls the exports that must run before all others. They share one
-// amount of fuel.
+// budget.
 func (i *Instance) begin() error {
-	i.fund(initFuel)
+	i.fund(initFuel, startWork)
 	for _, export := range [...]string{fuel.Start, "_initialize", exportABI, exportInit} {
 		if i.Guest.ExportedFunction(export) == nil {
 			continue
@@ -108,34 +117,32 @@ func (i *Instance) begin() error {
 	return nil
 }
 
-// CallAtStart calls an export, which must exist, with the fuel that is left
+// CallAtStart calls an export, which must exist, with the budget that is left
 // from begin.
 func (i *Instance) CallAtStart(export string, args ...uint64) ([]uint64, error) {
-	results, err := i.Guest.ExportedFunction(export).Call(i.ctx, args...)
+	i.budget.call = i.Guest.ExportedFunction(export)
+	results, err := i.budget.call.Call(i.ctx, args...)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", export, i.explain(err, initFuel))
+		return nil, fmt.Errorf("%s: %w", export, i.explain(err))
 	}
 	i.First = i.Guest.Memory().Size()
 	return results, nil
 }
 
-// Call calls an export of the guest with an amount of fuel, and returns its
-// result. After an error, which is a [*Failure], the instance must not be used
-// again.
+// Call calls an export of the guest, and returns its result. The amount of fuel
+// bounds the call if the manifest sets a limit of fuel. Otherwise time does. After
+// an error, which is a [*Failure], the instance must not be used again.
 func (i *Instance) Call(f api.Function, arg uint64, fuel int32) (result uint64, err error) {
 	if i.Said != "" || len(i.output) > 0 {
 		i.forget()
 	}
-	i.fuel.Set(uint64(fuel))
-	i.stack[0] = arg
+	i.fund(fuel, callWork)
+	i.budget.call, i.stack[0] = f, arg
 	if err := f.CallWithStack(i.ctx, i.stack[:]); err != nil {
-		return 0, i.explain(err, fuel)
+		return 0, i.explain(err)
 	}
 	return i.stack[0], nil
 }
-
-// Left returns how much fuel the last call has left.
-func (i *Instance) Left() int32 { return api.DecodeI32(i.fuel.Get()) }
 
 // Close ends the instance. Nobody may be using it.
 func (i *Instance) Close() {

@@ -57,9 +57,9 @@ type Needs struct {
 
 // Limits are what a plugin needs, within the limits of the host.
 type Limits struct {
-	MemoryPages     uint32 `yaml:"memory_pages"`      // of 64 KiB each; 0: 256
-	Fuel            int32  `yaml:"fuel"`              // for a call; 0: 150 000 for a filter, and 500 000 000 for an adapter
-	FuelPerInstance int32  `yaml:"fuel_per_instance"` // for a filter: additional fuel for each instance in the frame; 0: 500
+	MemoryPages     uint32 `yaml:"memory_pages"`      // of 64 KiB each; 0: 1024 for a filter, and 4096 for an adapter
+	Fuel            int32  `yaml:"fuel"`              // for a call; 0: no limit, or 150 000 beside FuelPerInstance
+	FuelPerInstance int32  `yaml:"fuel_per_instance"` // for a filter: additional fuel for each instance in the frame; 0: 500 beside Fuel
 }
 
 // A May is something that a filter may do to answers.
@@ -106,9 +106,10 @@ var fields = []string{FieldNode, FieldRegion, FieldRegistered, FieldTags, FieldM
 const (
 	maxManifest = artifact.MaxManifest
 
-	filterPages  = 256  // the most that a filter may have: 16 MiB
-	adapterPages = 1024 // the most that an adapter may have: 64 MiB
-	usualPages   = 256  // Go with net/http does not even start in 64
+	usualFilterPages  = 1024  // 64 MiB
+	usualAdapterPages = 4096  // 256 MiB
+	filterPages       = 4096  // the most that a filter may have
+	adapterPages      = 16384 // the most that an adapter may have
 )
 
 // isWithin reports whether a manifest is the one in the module.
@@ -138,13 +139,14 @@ func parseManifest(text []byte, m *Manifest) (*Manifest, error) {
 
 // complete sets the limits that the manifest leaves out.
 func (l *Limits) complete(adapter bool) {
-	fuel, each := int32(callFuel), int32(InstanceFuel)
 	if adapter {
-		fuel, each = adapterFuel, 0
+		l.MemoryPages = cmp.Or(l.MemoryPages, usualAdapterPages)
+		return
 	}
-	l.MemoryPages = cmp.Or(l.MemoryPages, usualPages)
-	l.Fuel = cmp.Or(l.Fuel, fuel)
-	l.FuelPerInstance = cmp.Or(l.FuelPerInstance, each)
+	l.MemoryPages = cmp.Or(l.MemoryPages, usualFilterPages)
+	if l.Fuel != 0 || l.FuelPerInstance != 0 {
+		l.Fuel, l.FuelPerInstance = cmp.Or(l.Fuel, callFuel), cmp.Or(l.FuelPerInstance, InstanceFuel)
+	}
 }
 
 var (

@@ -35,7 +35,7 @@ type Module struct {
 }
 
 // Budget returns the fuel for a call. For a filter, n is the number of
-// instances in the frame.
+// instances in the frame. It returns 0 if the manifest sets no limit of fuel.
 func (m *Module) Budget(n int) int32 {
 	l := &m.Manifest.Limits
 	most := MostFuel + int64(n)*InstanceFuel
@@ -66,11 +66,7 @@ func (m *Module) take(binary []byte) error {
 	ctx := context.Background()
 	// The rewriter comes first, because it refuses modules whose validation
 	// would be expensive.
-	refill := fuel.Import{}
-	if m.Manifest.Kind == KindAdapter {
-		refill = importFuel
-	}
-	rewritten, err := fuel.RewriteRefilled(binary, refill)
+	rewritten, err := fuel.RewriteRefilled(binary, importFuel)
 	if err != nil {
 		return err
 	}

@@ -4,16 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/tetratelabs/wazero"
-	"github.com/tetratelabs/wazero/api"
 	"golang.org/x/time/rate"
 
 	"github.com/edgecache/edgecache/internal/netio/outbound"
-	"github.com/edgecache/edgecache/plugins/fuel"
 )
 
 // A Program is a module with its configuration, compiled, so that instances can
@@ -30,7 +27,7 @@ type Program struct {
 	runtime  wazero.Runtime // of the engine
 	compiled wazero.CompiledModule
 	leave    *func()      // leaves the engine; a pointer, so that a Program stays comparable
-	refills  bool         // the module imports importFuel, and so gets its fuel in slices
+	memories memories     // of its instances
 	stands   atomic.Int64 // the time that guests get, in Unix ms; 0: that of the machine
 }
 
@@ -65,7 +62,6 @@ func NewProgram(m *Module, o ProgramOptions) (p *Program, err error) {
 		return nil, err
 	}
 	p.runtime, p.compiled, p.leave = e.runtime, e.compiled, &leave
-	p.refills = m.Manifest.Kind == KindAdapter && imports(p.compiled, importFuel)
 	return p, nil
 }
 
@@ -87,13 +83,6 @@ var ErrOver = errors.New("the generation is over")
 
 // Exports reports whether the module exports a function with this name.
 func (p *Program) Exports(name string) bool { return p.compiled.ExportedFunctions()[name] != nil }
-
-func imports(m wazero.CompiledModule, what fuel.Import) bool {
-	return slices.ContainsFunc(m.ImportedFunctions(), func(f api.FunctionDefinition) bool {
-		from, name, _ := f.Import()
-		return fuel.Import{Module: from, Name: name} == what
-	})
-}
 
 // Free frees the machine code, unless another program runs the same module. Close
 // the program's instances before.

@@ -70,7 +70,7 @@ func (i *Instance) subscription(b []byte) subscription {
 // await waits until one of the descriptors is ready, or for the first time that is
 // subscribed to. It returns up to which time subscriptions have happened.
 func (i *Instance) await(all []subscription, first time.Duration) time.Duration {
-	if i.budget == nil || !slices.ContainsFunc(all, func(s subscription) bool { return s.reads != nil }) {
+	if i.budget.ctx == nil || !slices.ContainsFunc(all, func(s subscription) bool { return s.reads != nil }) {
 		i.sleep(first)
 		return first
 	}
@@ -89,10 +89,10 @@ func (i *Instance) await(all []subscription, first time.Duration) time.Duration 
 }
 
 // sleep waits without using fuel. If the time of the call ends first, it panics,
-// which ends the call. A call without a budget has no deadline that would end a
-// sleep, so it does not wait at all.
+// which ends the call. Nothing would end the sleep of a call without a deadline,
+// so that does not wait at all.
 func (i *Instance) sleep(d time.Duration) {
-	if i.budget == nil || d == 0 {
+	if i.budget.ctx == nil || d == 0 {
 		return
 	}
 	// The guest's clock must have moved afterwards, or the guest sleeps again.

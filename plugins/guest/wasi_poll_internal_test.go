@@ -22,7 +22,6 @@ type wish struct {
 func poll(i *Instance, wishes ...wish) (events []uint64, err error) {
 	const in, out, count = 1024, 2048, 4096
 	defer func() { err, _ = recover().(error) }()
-	i.fuel.Set(initFuel)
 	for n, w := range wishes {
 		b := i.Buffer(in+48*uint64(n), 48)
 		binary.LittleEndian.PutUint64(b, uint64(n))
@@ -56,7 +55,7 @@ func TestASleepWaitsUntilItsTimeOrTheDeadline(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 			defer cancel()
-			i.budget = &budget{ctx: ctx}
+			i.budget.ctx = ctx
 			began := time.Now()
 			events, err := poll(i, c.wishes...)
 			if waited := time.Since(began); waited != c.waits || !slices.Equal(events, c.events) || errors.Is(err, errOutOfTime) != (c.events == nil) {
@@ -73,7 +72,7 @@ func TestFiltersAndFixturesWithAFixedTimeDoNotWait(t *testing.T) {
 		if events, err := poll(i, hour); len(events) != 1 || err != nil {
 			t.Errorf("without a budget: %v, %v", events, err)
 		}
-		i.budget = &budget{ctx: t.Context()}
+		i.budget.ctx = t.Context()
 		i.Program.Stand(1000)
 		if _, err := poll(i, hour); err != nil || i.Program.Now() != 1000+time.Hour.Milliseconds() {
 			t.Errorf("with a fixed time: %v, and the guest's time is %d", err, i.Program.Now())

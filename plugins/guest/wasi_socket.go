@@ -52,7 +52,7 @@ func socketRead(i *Instance, d *descriptor.Descriptor, stack []uint64) uint64 {
 func socketWrite(i *Instance, d *descriptor.Descriptor, stack []uint64) uint64 {
 	b := i.vector(stack[1], stack[2])
 	i.Charge(WriteFuel + len(b))
-	if i.budget == nil || d.Write(i.budget.ctx, b) != nil { // without a budget, nothing would end the write
+	if i.budget.ctx == nil || d.Write(i.budget.ctx, b) != nil { // without a deadline, nothing would end the write
 		return wasiBrokenPipe
 	}
 	binary.LittleEndian.PutUint32(i.Bytes(stack[3], 4), uint32(len(b)))

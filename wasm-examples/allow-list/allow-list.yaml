@@ -7,4 +7,3 @@ needs:
   attrs: [client.token]
   record: [kind, status, packages]
 may: [deny, rewrite]
-limits: {memory_pages: 128, fuel: 1000000}

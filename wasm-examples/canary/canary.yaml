@@ -6,4 +6,3 @@ abi: "1.0"
 needs: {headers: [x-canary, x-user-id], attrs: [client.ip], meta: [canary]}
 may: [drop]
 settings: [percent, by]
-limits: {memory_pages: 64}

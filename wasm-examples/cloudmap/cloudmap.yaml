@@ -5,4 +5,3 @@ kind: adapter
 abi: "1.0"
 http: ["*"]
 settings: [url, data_url, namespace]
-limits: {memory_pages: 1024, fuel: 2000000000}

@@ -5,4 +5,3 @@ kind: adapter
 abi: "1.3"
 http: ["*"]
 settings: [url, label, project, network, published, host, port, metadata]
-limits: {memory_pages: 1024, fuel: 2000000000}

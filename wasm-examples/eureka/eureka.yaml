@@ -4,4 +4,3 @@ version: 1.0.0
 kind: adapter
 abi: "1.0"
 http: ["*"]
-limits: {memory_pages: 1024, fuel: 2000000000}

@@ -6,4 +6,4 @@ abi: "1.0"
 http: ["*"]
 kv: true
 settings: [url, tags, versions, token_secret]
-limits: {memory_pages: 256, fuel: 1000000000}  # a packument of 8 MiB takes half of it
+limits: {memory_pages: 256}  # so that a packument of more than 8 MiB is not read

@@ -5,4 +5,3 @@ kind: adapter
 abi: "1.0"
 http: ["*"]
 settings: [url, prefix, token, poll_ms]
-limits: {memory_pages: 512, fuel: 2000000000}

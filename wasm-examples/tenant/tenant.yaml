@@ -6,4 +6,3 @@ abi: "1.0"
 needs: {headers: [x-tenant], meta: [tenant]}
 may: [drop, deny]
 settings: [missing]
-limits: {memory_pages: 64}

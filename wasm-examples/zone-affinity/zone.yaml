@@ -6,4 +6,3 @@ abi: "1.0"
 needs: {attrs: [client.zone]}
 may: [drop, reorder]
 settings: [strict]
-limits: {memory_pages: 64}

@@ -5,4 +5,3 @@ kind: adapter
 abi: "1.3"
 sockets: [tcp, tls]
 settings: [servers, layout, path, user]
-limits: {memory_pages: 1024, fuel: 2000000000}

@@ -81,7 +81,10 @@ func inspectPlugin(w io.Writer, m *guest.Module) {
 	if m.Manifest.DNS {
 		network = append(network, "DNS")
 	}
-	limits := fmt.Sprintf("%d KiB of memory, fuel %d", l.MemoryPages*64, l.Fuel)
+	limits := fmt.Sprintf("%d KiB of memory", l.MemoryPages*64)
+	if l.Fuel > 0 {
+		limits += fmt.Sprintf(", fuel %d", l.Fuel)
+	}
 	if l.FuelPerInstance > 0 {
 		limits += fmt.Sprintf(" and %d for each instance", l.FuelPerInstance)
 	}

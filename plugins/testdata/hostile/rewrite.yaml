@@ -3,4 +3,4 @@ kind: filter
 abi: "1.2"
 needs: {headers: [x-edits]}
 may: [drop, rewrite]
-limits: {memory_pages: 256}
+limits: {memory_pages: 256, fuel: 150000}

@@ -1,0 +1,91 @@
+package guest
+
+import (
+	"context"
+	"maps"
+	"runtime"
+	"runtime/metrics"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/base/retry"
+)
+
+const (
+	quantum     = time.Millisecond      // how long a call works before it lets others run
+	leastShare  = 0.05                  // the part of all processors that long calls get on a node that has none to spare
+	pacerSlack  = 10 * time.Millisecond // how far a plugin may be ahead of its share; a late timer must not cost it any
+	pacerMemory = 50 * time.Millisecond // a call that has not come back for so long has ended, or waits for its registry
+	loadSamples = 16                    // about how many of the last samples make the load
+)
+
+// A pacer gives the long calls of all plugins the processor time that the process
+// does not need otherwise. Go's scheduler has no priorities. It also looks at the
+// network only every 10 ms while all processors have work, so yielding is not enough:
+// long calls must sleep, and leave one processor free.
+type pacer struct {
+	servers atomic.Int32 // callers of Pace that have not stopped
+
+	mu      sync.Mutex              // protects the fields below
+	load    float64                 // how many other goroutines have lately wanted a processor
+	paid    map[*Program]time.Time  // when each plugin's share covers the work that it has done
+	resumes map[*Instance]time.Time // when each long call went on, or will
+}
+
+var pacing pacer
+
+// Pace makes the long calls of all plugins in this process give way to its other work,
+// until stop is called. It is for servers. Without it, long calls only yield to Go's scheduler.
+func Pace() (stop func()) {
+	pacing.servers.Add(1)
+	return func() { pacing.servers.Add(-1) }
+}
+
+// yield lets others run after a call has done some work.
+func (p *pacer) yield(ctx context.Context, i *Instance, work time.Duration) {
+	if p.servers.Load() > 0 {
+		if wait := p.charge(i, work, time.Now(), wanting(), runtime.GOMAXPROCS(0)); wait > 0 {
+			_ = retry.Sleep(ctx, wait) // the next slice finds that ctx has ended
+			return
+		}
+	}
+	runtime.Gosched()
+}
+
+// wanting returns how many goroutines run, or wait for a processor.
+func wanting() int {
+	s := []metrics.Sample{{Name: "/sched/goroutines/running:goroutines"}, {Name: "/sched/goroutines/runnable:goroutines"}}
+	metrics.Read(s)
+	return int(s[0].Value.Uint64() + s[1].Value.Uint64())
+}
+
+// charge returns how long a call must wait after some work. Plugins get equal shares,
+// so that many calls of one do not slow down another.
+func (p *pacer) charge(i *Instance, work time.Duration, now time.Time, wanting, processors int) time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	maps.DeleteFunc(p.paid, func(_ *Program, t time.Time) bool { return now.Sub(t) > pacerMemory })
+	maps.DeleteFunc(p.resumes, func(_ *Instance, t time.Time) bool { return now.Sub(t) > pacerMemory })
+	if len(p.resumes) == 0 {
+		p.load, p.paid, p.resumes = 0, map[*Program]time.Time{}, map[*Instance]time.Time{}
+	}
+	others := wanting - 1
+	for call, t := range p.resumes {
+		if ago := now.Sub(t); call != i && ago >= 0 && ago < 2*quantum {
+			others--
+		}
+	}
+	p.load += (float64(min(max(others, 0), processors)) - p.load) / loadSamples
+	spare := max(float64(max(processors-1, 1))-p.load, leastShare*float64(processors))
+
+	paid := now.Add(-pacerSlack - work)
+	if p.paid[i.Program].After(paid) {
+		paid = p.paid[i.Program]
+	}
+	p.paid[i.Program] = paid // so that this plugin counts among those that share
+	paid = paid.Add(time.Duration(float64(work) * float64(len(p.paid)) / spare))
+	wait := max(0, paid.Sub(now))
+	p.paid[i.Program], p.resumes[i] = paid, now.Add(wait)
+	return wait
+}

@@ -1,0 +1,5 @@
+name: timed
+kind: filter
+abi: "1.2"
+needs: {headers: [x-mood], attrs: [client.zone]}
+may: [drop, deny]
