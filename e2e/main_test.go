@@ -44,6 +44,7 @@ var browser = &http.Client{
 
 func TestMain(m *testing.M) {
 	testkit.MostlyWaiting()
+	testkit.KeepNoCompiledPlugins()
 	// These three cover a cluster of real processes, a plugin, and a restart.
 	testkit.CostlyExcept("TestReadmesCommandsPrintWhatItSays", "TestAClusterAcknowledgesWhatHoldsOnEveryNode", "TestWarmAfterTheProcessEnded")
 	if err := os.Setenv("GORACE", "atexit_sleep_ms=0"); err != nil { // otherwise each process with the race detector sleeps for a second before it exits

@@ -10,8 +10,8 @@ import (
 
 // A Test is a fixture for a module of either kind.
 type Test interface {
-	// Run runs all cases on both engines of wazero. It returns an error for
-	// each result that was not expected.
+	// Run runs all cases. It returns an error for each result that was not
+	// expected.
 	Run(m *guest.Module, logger *slog.Logger) []error
 	Place() string // the path of the fixture's file
 	Len() int      // the number of cases

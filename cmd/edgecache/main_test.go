@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // These are environment variables. The first one makes the test binary behave
@@ -20,6 +22,7 @@ func TestMain(m *testing.M) {
 		main()
 		return
 	}
+	testkit.KeepNoCompiledPlugins()
 	if os.Getenv(mayLeak) != "" {
 		os.Exit(m.Run())
 	}

@@ -107,7 +107,7 @@ func variable(path string) string {
 
 // clientVariables are for the client commands, and are no keys of the
 // configuration.
-var clientVariables = []string{"EDGECACHE_ADDR", "EDGECACHE_TOKEN"}
+var clientVariables = []string{"EDGECACHE_ADDR", "EDGECACHE_TOKEN", "EDGECACHE_PLUGIN_CACHE"}
 
 // testVariables begins the names of the variables that steer the project's tests. The nodes
 // of those tests inherit them.

@@ -56,3 +56,11 @@ func findRoot() (string, error) {
 	}
 	return "", errors.New("no cmd/edgecache above the working directory: run the test in its package")
 }
+
+// KeepNoCompiledPlugins keeps the commands for plugins from writing to the cache directory of
+// the user who runs the tests. TestMain calls it.
+func KeepNoCompiledPlugins() {
+	if err := os.Setenv("EDGECACHE_PLUGIN_CACHE", "off"); err != nil {
+		panic(err)
+	}
+}

@@ -218,36 +218,42 @@ func (f *Fixture) Place() string { return f.Path }
 // Len returns the number of cases.
 func (f *Fixture) Len() int { return len(f.Cases) }
 
-// Run runs all cases on both engines of wazero. It returns an error for each
-// result that was not expected.
+// Run runs all cases. It returns an error for each result that was not expected.
 func (f *Fixture) Run(m *guest.Module, logger *slog.Logger) []error {
-	var errs []error
-	for _, interpreted := range [...]bool{false, true} {
-		engine := map[bool]string{false: "compiler", true: "interpreter"}[interpreted]
-		add := func(err error) { errs = append(errs, fmt.Errorf("%s: %w", engine, err)) }
-		t, err := NewTrial(m, f, interpreted, logger)
-		if f.Init != "" {
-			if wrong := guest.WantError(err, f.Init); wrong != nil {
-				add(fmt.Errorf("the configuration: %w", wrong))
-			}
-		} else if err != nil {
-			add(err)
-		}
-		if err != nil {
-			continue
-		}
-		for i := range f.Cases {
-			c := &f.Cases[i]
-			out, err := t.Call(c)
-			fault, wrong := t.script.fault(), c.judge(out, err)
-			if fault == nil && wrong != nil && t.script.clock != nil && (err != nil || len(out.watched.commits) < len(c.Commits)) {
-				fault = t.script.clock.stalled
-			}
-			if err := errors.Join(fault, wrong); err != nil {
-				add(fmt.Errorf("%s: %w", c.Name, err))
-			}
-		}
-		t.Close()
+	return guest.Wrongs(f.Results(m, logger))
+}
+
+// Results starts the adapter and runs all cases.
+func (f *Fixture) Results(m *guest.Module, logger *slog.Logger) []guest.Result {
+	t, err := NewTrial(m, f, false, logger)
+	results := []guest.Result{guest.StartResult(err, f.Init)}
+	if err != nil {
+		return results
 	}
-	return errs
+	defer t.Close()
+	for i := range f.Cases {
+		c := &f.Cases[i]
+		out, err := t.Call(c)
+		got := c.answered(out, err)
+		fault, wrong := t.script.fault(), c.judge(out, err)
+		cutShort := wrong != nil && (err != nil || len(out.watched.commits) < len(c.Commits))
+		if fault == nil && cutShort && t.script.clock != nil {
+			fault = t.script.clock.stalled
+		}
+		results = append(results, guest.Result{Case: c.Name, Answer: got, Failed: got.Error != "" && c.Error == "", Wrong: errors.Join(fault, wrong)})
+	}
+	return results
+}
+
+// answered returns a case with the same call, which expects this result.
+func (c *Case) answered(out Outcome, err error) *Case {
+	got := &Case{Lookup: c.Lookup, List: c.List, Poll: c.Poll}
+	out.Names = slices.Sorted(slices.Values(out.Names))
+	if err := got.expect(out, err); err != nil {
+		got.Error = err.Error()
+	}
+	if got.Error != "" {
+		got.List = nil
+	}
+	return got
 }

@@ -96,11 +96,8 @@ cases:
 	}
 	said := map[string]string{}
 	for _, err := range f.Run(m, lineLog(&strings.Builder{})) {
-		engine, rest, _ := strings.Cut(err.Error(), ": ")
-		name, what, _ := strings.Cut(rest, ": ")
-		if engine == "compiler" {
-			said[name] = what
-		}
+		name, what, _ := strings.Cut(err.Error(), ": ")
+		said[name] = what
 	}
 	for name, want := range map[string]string{
 		"none":    "request GET http://r.test/s/other has no exchange",

@@ -39,8 +39,8 @@ func TestARecordedFixtureIsPassed(t *testing.T) {
 		t.Error(err)
 	}
 	again.Cases[0].Version = "another"
-	if errs := again.Run(m, lineLog(&strings.Builder{})); len(errs) != 2 {
-		t.Errorf("%v, want one for each engine", errs)
+	if errs := again.Run(m, lineLog(&strings.Builder{})); len(errs) != 1 {
+		t.Errorf("%v, want one", errs)
 	}
 }
 

@@ -201,49 +201,66 @@ func (f *Fixture) Unseen(n *guest.Needs, all bool) []string {
 // Record returns the service, sealed.
 func (f *Fixture) Record() *registry.Record { return f.record }
 
-// Run runs all cases on both engines of wazero, each case twice with the same
-// instance. It returns an error for each result that was not expected.
+// Run runs all cases. It returns an error for each result that was not expected.
 func (f *Fixture) Run(m *guest.Module, logger *slog.Logger) []error {
+	return guest.Wrongs(f.Results(m, logger))
+}
+
+// Results starts the filter and runs all cases. Each runs twice with the same instance,
+// which reveals a filter that one call leaves in a wrong state.
+func (f *Fixture) Results(m *guest.Module, logger *slog.Logger) []guest.Result {
 	o := Options{MinKeep: Defaults().MinKeep, May: m.Manifest.May, keepUnset: true}
 	if f.least = o.least(&m.Manifest); f.MinKeep != nil {
 		f.least = *f.MinKeep
 	}
-	var errs []error
-	for _, interpreted := range [...]bool{false, true} {
-		engine := map[bool]string{false: "compiler", true: "interpreter"}[interpreted]
-		add := func(format string, args ...any) {
-			errs = append(errs, fmt.Errorf("%s: "+format, append([]any{engine}, args...)...))
-		}
-		t, err := NewTrial(m, f.Config, interpreted, logger)
-		if f.Init != "" {
-			if wrong := guest.WantError(err, f.Init); wrong != nil {
-				add("the configuration: %w", wrong)
-			}
-		} else if err != nil {
-			add("%w", err)
-		}
-		if err != nil {
-			continue
-		}
-		for i := range f.Cases {
-			c := &f.Cases[i]
-			for range 2 {
-				out, err := t.Call(f.record, c)
-				err = f.judge(c, out, err)
-				if err == nil && c.Document != nil {
-					err = f.judgeDocument(c, t)
-				} else if err == nil && c.Succeeds && t.gen.rewrites != nil && f.record.Document != nil {
-					_, err = t.Rewrite(f.record, c)
-				}
-				if err != nil {
-					add("%s: %w", c.Name, err)
-					break
-				}
-			}
-		}
-		t.Close()
+	t, err := NewTrial(m, f.Config, false, logger)
+	results := []guest.Result{guest.StartResult(err, f.Init)}
+	if err != nil {
+		return results
 	}
-	return errs
+	defer t.Close()
+	for i := range f.Cases {
+		r := f.result(t, &f.Cases[i])
+		if r.Wrong == nil {
+			r = f.result(t, &f.Cases[i])
+		}
+		results = append(results, r)
+	}
+	return results
+}
+
+func (f *Fixture) result(t *Trial, c *Case) guest.Result {
+	out, err := t.Call(f.record, c)
+	answer := map[string]any{}
+	r := guest.Result{Case: c.Name, Answer: answer, Failed: err != nil && c.Error == "", Wrong: f.judge(c, out, err)}
+	switch {
+	case err != nil:
+		answer["error"] = err.Error()
+		return r
+	case out.Denied != nil:
+		answer["deny"] = Denial{out.Denied.Status, out.Denied.Reason}
+	default:
+		answer["keep"] = f.kept(c, out)
+	}
+	rewrites := t.gen.rewrites != nil && f.record.Document != nil
+	if !rewrites && c.Document == nil {
+		return r
+	}
+	doc, err := t.Rewrite(f.record, c)
+	var form any
+	if err != nil {
+		answer["error"] = err.Error()
+	} else if json.Unmarshal(doc, &form) == nil {
+		answer["document"] = form
+	}
+	switch {
+	case r.Wrong != nil:
+	case err != nil && (c.Succeeds || c.Document != nil):
+		r.Failed, r.Wrong = true, err
+	case c.Document != nil:
+		r.Wrong = c.judgeDocument(doc)
+	}
+	return r
 }
 
 // judge returns an error if an outcome was not expected.
@@ -266,30 +283,30 @@ func (f *Fixture) judge(c *Case, out Outcome, err error) error {
 		}
 		return nil
 	}
-	var ids []string
-	ofVerdict := f.MinKeep == nil && len(c.Keep) == 0 // see Note
-	if all := len(f.record.Instances); !ofVerdict && len(out.Kept) < min(f.least, all) {
-		for i := range all {
-			ids = append(ids, f.record.Instances[i].ID)
-		}
-	} else {
-		for _, at := range out.Kept {
-			ids = append(ids, f.record.Instances[at].ID)
-		}
-	}
-	if !slices.Equal(ids, c.Keep) {
+	if ids := f.kept(c, out); !slices.Equal(ids, c.Keep) {
 		return fmt.Errorf("it keeps %q, want %q", ids, c.Keep)
 	}
 	return nil
 }
 
-// judgeDocument returns an error if the filter does not make of the record's
-// document what was expected.
-func (f *Fixture) judgeDocument(c *Case, t *Trial) error {
-	doc, err := t.Rewrite(f.record, c)
-	if err != nil {
-		return err
+// kept returns the ids of the instances that a node would answer with.
+func (f *Fixture) kept(c *Case, out Outcome) (ids []string) {
+	ofVerdict := f.MinKeep == nil && len(c.Keep) == 0 // see Note
+	if all := len(f.record.Instances); !ofVerdict && len(out.Kept) < min(f.least, all) {
+		for i := range all {
+			ids = append(ids, f.record.Instances[i].ID)
+		}
+		return ids
 	}
+	for _, at := range out.Kept {
+		ids = append(ids, f.record.Instances[at].ID)
+	}
+	return ids
+}
+
+// judgeDocument returns an error if the filter has not made of the record's
+// document what was expected.
+func (c *Case) judgeDocument(doc []byte) error {
 	want, err := json.Marshal(c.Document)
 	if err != nil {
 		return fmt.Errorf("document: %w", err)

@@ -43,7 +43,7 @@ func saved(t *testing.T, o filter.Options, fail func(registry.NamedFilter) error
 	if err != nil {
 		t.Fatal(err, fixture.YAML)
 	}
-	if errs := run(t, f, o); len(errs) != 2 || !strings.HasSuffix(errs[0].Error(), failure.Error()) {
+	if errs := run(t, f, o); len(errs) != 1 || !strings.HasSuffix(errs[0].Error(), failure.Error()) {
 		t.Errorf("the call has failed with %v, and its fixture with %v:\n%s", failure, errs, fixture.YAML)
 	}
 	return f, fixture.YAML

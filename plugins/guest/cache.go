@@ -167,6 +167,9 @@ func (c *Cache) renew(m *Module, entry string, reread func() ([]byte, error)) er
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.logger.Warn("plugins: what was compiled is for another processor, it is compiled again", "module", m.Path)
+	if err := os.RemoveAll(entry); err != nil {
+		return err
+	}
 	return c.fill(m, binary, entry)
 }
 
@@ -204,14 +207,15 @@ func (c *Cache) fill(m *Module, binary []byte, entry string) error {
 	if err := os.WriteFile(filepath.Join(work, cachedSums), text, 0o600); err != nil {
 		return err
 	}
+	m.code = filepath.Join(entry, cachedCode)
+	// Another process may have made the entry meanwhile, and be reading it.
+	if os.Rename(work, entry) == nil || c.check(entry) == nil {
+		return nil
+	}
 	if err := os.RemoveAll(entry); err != nil {
 		return err
 	}
-	if err := os.Rename(work, entry); err != nil {
-		return err
-	}
-	m.code = filepath.Join(entry, cachedCode)
-	return nil
+	return os.Rename(work, entry)
 }
 
 // check returns an error if the files of an entry have changed since they were

@@ -7,6 +7,39 @@ import (
 	"time"
 )
 
+// A Result is what one case of a fixture has given.
+type Result struct {
+	Case   string // "": the start of the plugin
+	Answer any    // as the YAML of a case would expect it
+	Failed bool   // the plugin gave no answer, and the case does not expect that
+	Wrong  error  // nil: the case has passed
+}
+
+// Wrongs returns an error for each result that was not expected.
+func Wrongs(results []Result) (errs []error) {
+	for _, r := range results {
+		if r.Wrong != nil && r.Case != "" {
+			errs = append(errs, fmt.Errorf("%s: %w", r.Case, r.Wrong))
+		} else if r.Wrong != nil {
+			errs = append(errs, r.Wrong)
+		}
+	}
+	return errs
+}
+
+// StartResult judges the start of a plugin, which ended with err. refusal is a part of
+// the error that the fixture expects, or "".
+func StartResult(err error, refusal string) Result {
+	r := Result{Failed: err != nil && refusal == "", Wrong: err}
+	if err != nil {
+		r.Answer = map[string]string{"init": err.Error()}
+	}
+	if refusal != "" {
+		r.Case, r.Wrong = "the configuration", WantError(err, refusal)
+	}
+	return r
+}
+
 // ParseNow reads the time in a fixture, and returns it in Unix milliseconds. It
 // returns 0 if there is none.
 func ParseNow(text string) (ms int64, err error) {

@@ -19,7 +19,7 @@ import (
 )
 
 func pluginBenchCommand(std streams) *cobra.Command {
-	var files pluginFiles
+	files := pluginFiles{compiled: userCode(std)}
 	duration := 200 * time.Millisecond
 	c := &cobra.Command{
 		Use:   "bench [MODULE.wasm]",

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -68,6 +69,7 @@ const asc = "asc"
 
 func pluginBuildCommand(std streams) *cobra.Command {
 	var b pluginBuild
+	watching := false
 	c := &cobra.Command{
 		Use:   "build [DIR]",
 		Short: "Build the plugin in a directory with its language's toolchain",
@@ -79,11 +81,15 @@ func pluginBuildCommand(std streams) *cobra.Command {
 		Args: term.Args(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			b.dir = hereOr(args)
+			if watching {
+				return newPluginTest(std).watch(cmd, b)
+			}
 			return buildPlugin(cmd, std, &b)
 		},
 	}
 	c.Flags().StringVarP(&b.module, "output", "o", "", "the module (default: beside its source)")
 	c.Flags().StringVar(&b.kit, "pdk", "", "directory of the plugin kits (default: pdk in a directory above)")
+	c.Flags().BoolVar(&watching, "watch", false, "build and test again after each save, as plugin test --watch does")
 	return c
 }
 
@@ -92,10 +98,7 @@ func buildPlugin(cmd *cobra.Command, std streams, b *pluginBuild) error {
 	if err != nil {
 		return err
 	}
-	usual := strings.TrimSuffix(b.source, t.source) + ".wasm"
-	if t.source == cargoFile {
-		usual = b.crate() + ".wasm"
-	}
+	usual := b.usualModule(t)
 	if b.module, err = filepath.Abs(cmp.Or(b.module, usual)); err != nil {
 		return err
 	}
@@ -133,6 +136,14 @@ func buildPlugin(cmd *cobra.Command, std streams, b *pluginBuild) error {
 	}
 	fmt.Fprintf(std.out, "%s, %d bytes; next: edgecache plugin test %s\n", b.module, size, b.module)
 	return nil
+}
+
+// usualModule returns where the module goes unless a flag says otherwise.
+func (b *pluginBuild) usualModule(t *toolchain) string {
+	if t.source == cargoFile {
+		return b.crate() + ".wasm"
+	}
+	return strings.TrimSuffix(b.source, t.source) + ".wasm"
 }
 
 // readManifest returns the manifest of the first of these modules that has one, or what
@@ -224,6 +235,12 @@ func (b *pluginBuild) abort() string {
 	return filepath.ToSlash(kit) + "/abort"
 }
 
+// notCompiled matches the names of native tests, of the type declarations beside a script,
+// and of the hidden files of editors.
+var notCompiled = regexp.MustCompile(`[_.]test\.|\.d\.ts$|^\.`)
+
+var errNoSource = errors.New("no source of a plugin: a file .go, .rs, .c or .ts expected")
+
 // find returns the toolchain for the source files in the directory.
 func (b *pluginBuild) find() (*toolchain, error) {
 	if builtin.Is(b.dir) {
@@ -237,7 +254,7 @@ func (b *pluginBuild) find() (*toolchain, error) {
 		t := &toolchains[i]
 		var found []string
 		for _, e := range entries {
-			if strings.HasSuffix(e.Name(), t.source) && !strings.Contains(e.Name(), "_test.") && !strings.Contains(e.Name(), ".test.") {
+			if strings.HasSuffix(e.Name(), t.source) && !notCompiled.MatchString(e.Name()) {
 				found = append(found, filepath.Join(b.dir, e.Name()))
 			}
 		}
@@ -250,7 +267,7 @@ func (b *pluginBuild) find() (*toolchain, error) {
 		b.source = found[max(0, slices.IndexFunc(found, hasManifest))]
 		return t, nil
 	}
-	return nil, errors.New(b.dir + ": no source of a plugin: a file .go, .rs, .c or .ts expected")
+	return nil, fmt.Errorf("%s: %w", b.dir, errNoSource)
 }
 
 // hasManifest reports whether a manifest is named after a source file. Of the files of

@@ -22,6 +22,8 @@ type pluginFiles struct {
 	manifest string
 	fixtures []string // files or directories; nil: the directory tests beside the module, or the one above
 
+	compiled *compiledCode // nil: the command does not run the module
+
 	remote  Remote
 	command *cobra.Command // whose context ends a download
 }
@@ -82,7 +84,7 @@ func (p *pluginFiles) load(path string) (*guest.Module, error) {
 	if err != nil {
 		return nil, err
 	}
-	return guest.Load(path, p.manifestOf(path), "")
+	return p.through(func(c *guest.Cache) (*guest.Module, error) { return c.Load(path, p.manifestOf(path), "") })
 }
 
 // manifestOf returns the manifest's path for [guest.Load]. An example's languages share

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 const (
@@ -13,7 +15,10 @@ const (
 	zoneManifest = "../../../wasm-examples/zone-affinity/zone.yaml"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testkit.KeepNoCompiledPlugins()
+	goleak.VerifyTestMain(m)
+}
 
 // plugin runs a subcommand. The code is 1 if it returns an error, which stderr
 // then ends with.

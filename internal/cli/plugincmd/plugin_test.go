@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -24,7 +23,7 @@ func TestAPluginIsInspectedTestedAndMeasured(t *testing.T) {
 		t.Errorf("inspect: %d %s\n%s\nwant the fields of instances that it needs", code, errs, out)
 	}
 	code, out, errs = plugin(t, "test", zoneModule)
-	if code != 0 || !strings.Contains(out, "on compiler and interpreter; next: edgecache plugin bench "+zoneModule) || strings.Contains(out, "FAILED") {
+	if code != 0 || !strings.Contains(out, " cases; next: edgecache plugin bench "+zoneModule) || strings.Contains(out, "FAILED") {
 		t.Errorf("test: %d %s\n%s", code, errs, out)
 	}
 	code, out, errs = plugin(t, "bench", "--time", "1ms", zoneModule)
@@ -114,7 +113,7 @@ cases:
 func TestAFixtureKnowsMinKeep(t *testing.T) {
 	const service = "service: {name: web, instances: [{id: a, address: 10.0.0.1, port: 80}, {id: b, address: 10.0.0.2, port: 80}]}\ncases: [{name: nobody, keep: %s}]\n"
 	const manifest = "{name: none, kind: filter, abi: '1.0', may: [drop]}"
-	none := []string{"test", "../../../plugins/testdata/hostile/verdict-none.wasm", "--manifest", testkit.Files(t, "none.yaml", manifest), "--fixtures"}
+	none := []string{"test", "../../../plugins/testdata/hostile/verdict-none.wasm", "--manifest", testkit.Files(t, "none.yaml", manifest), "--large", "0", "--fixtures"}
 	for text, want := range map[string]string{
 		fmt.Sprintf(service, "[a, b]"):                 "1 fixture, 1 case",
 		fmt.Sprintf("min_keep: 1\n"+service, "[a, b]"): "1 fixture, 1 case",
@@ -150,13 +149,6 @@ cases:
 		if told := strings.Contains(out, lane+tags); told != (want == "FAILED") {
 			t.Errorf("%s: it is told what of the instances the filter cannot see: %v\n%s", headers, told, out)
 		}
-	}
-}
-
-func TestWhatOneEngineHasWrongSaysWhich(t *testing.T) {
-	got := faults([]error{errors.New("compiler: a: x"), errors.New("compiler: b: y"), errors.New("interpreter: b: y"), errors.New("interpreter: c: z")})
-	if want := []string{"compiler: a: x", "b: y", "interpreter: c: z"}; !slices.Equal(got, want) {
-		t.Errorf("%q, want %q", got, want)
 	}
 }
 

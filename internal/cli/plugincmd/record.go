@@ -18,8 +18,8 @@ import (
 	"github.com/edgecache/edgecache/strictyaml"
 )
 
-// A recording has the flags of `plugin record`.
-type recording struct {
+// A recorder has the flags of `plugin record`.
+type recorder struct {
 	files     pluginFiles
 	config    string
 	allow     []string
@@ -37,7 +37,7 @@ type recording struct {
 }
 
 func pluginRecordCommand(std streams) *cobra.Command {
-	var r recording
+	r := recorder{files: pluginFiles{compiled: userCode(std)}}
 	c := &cobra.Command{
 		Use:     "record [MODULE.wasm] --allow ORIGIN --lookup NAME",
 		Short:   "Have an adapter ask its real registry, and write a fixture of it",
@@ -77,7 +77,7 @@ func pluginRecordCommand(std streams) *cobra.Command {
 	return c
 }
 
-func (r *recording) cases() []adapter.Case {
+func (r *recorder) cases() []adapter.Case {
 	var list []adapter.Case
 	for _, name := range r.lookups {
 		list = append(list, adapter.Case{Name: "lookup " + name, Lookup: name})
@@ -98,7 +98,7 @@ func (r *recording) cases() []adapter.Case {
 var httpEntry = regexp.MustCompile(`(?i)^\s*(?:[a-z]+\s+)?(https?://[^/\s]+)`)
 
 // origins returns the origins that may see a secret.
-func (r *recording) origins() (list []string) {
+func (r *recorder) origins() (list []string) {
 	for _, entry := range r.allow {
 		if found := httpEntry.FindStringSubmatch(entry); found != nil {
 			list = append(list, found[1])
@@ -107,7 +107,7 @@ func (r *recording) origins() (list []string) {
 	return list
 }
 
-func (r *recording) record(cmd *cobra.Command, std streams, path string, cases []adapter.Case) error {
+func (r *recorder) record(cmd *cobra.Command, std streams, path string, cases []adapter.Case) error {
 	m, err := r.files.load(path)
 	if err != nil {
 		return err
@@ -137,7 +137,7 @@ func (r *recording) record(cmd *cobra.Command, std streams, path string, cases [
 }
 
 // save writes a recording, and says what the author must know of it.
-func (r *recording) save(std streams, m *guest.Module, f *adapter.Fixture) error {
+func (r *recorder) save(std streams, m *guest.Module, f *adapter.Fixture) error {
 	if err := f.Write(r.output); err != nil {
 		return err
 	}
@@ -154,8 +154,8 @@ func (r *recording) save(std streams, m *guest.Module, f *adapter.Fixture) error
 		if err != nil {
 			return err
 		}
-		if errs := faults(written.Run(m, slog.New(slog.DiscardHandler))); len(errs) > 0 {
-			first, _, _ := strings.Cut(errs[0], "\n") // the rest follows from it
+		if errs := written.Run(m, slog.New(slog.DiscardHandler)); len(errs) > 0 {
+			first, _, _ := strings.Cut(errs[0].Error(), "\n") // the rest follows from it
 			fmt.Fprintf(std.err, "the fixture needs editing, as it does if requests depend on the time or a secret: %s\n", term.Clean(first))
 		}
 	}

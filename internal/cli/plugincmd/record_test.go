@@ -10,7 +10,7 @@ import (
 )
 
 func TestARecordedSecretMayGoToEachOriginOfAllow(t *testing.T) {
-	r := recording{allow: []string{"tcp://a:1", "dns:a", "https://b:1/ 10.0.0.0/8", "GET http://c/v1/*"}}
+	r := recorder{allow: []string{"tcp://a:1", "dns:a", "https://b:1/ 10.0.0.0/8", "GET http://c/v1/*"}}
 	if got := strings.Join(r.origins(), " "); got != "https://b:1 http://c" {
 		t.Errorf("it may go to %s", got)
 	}

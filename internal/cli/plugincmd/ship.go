@@ -99,7 +99,7 @@ func (p *pluginFiles) download(source string) (*guest.Module, artifact.Bundle, e
 			return nil, d.Bundle, err
 		}
 	}
-	m, err := (&guest.Cache{}).LoadBundle(artifact.Shown(d.Source), b, "")
+	m, err := p.through(func(c *guest.Cache) (*guest.Module, error) { return c.LoadBundle(artifact.Shown(d.Source), b, "") })
 	return m, d.Bundle, err
 }
 

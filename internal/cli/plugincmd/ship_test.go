@@ -37,7 +37,7 @@ func TestAPluginIsPushedAndPulledWithItsManifestAndSignature(t *testing.T) {
 	run(1, "without a digest", "push", dir, pinned, "--plain-http")
 	run(0, `plugin: "`+pinned+`"`, "inspect", tagged, "--plain-http")
 	run(1, "--fixtures expected", "test", tagged, "--plain-http")
-	run(0, "on compiler and interpreter", "test", pinned, "--plain-http", "--fixtures", filepath.Join(filepath.Dir(zoneManifest), "tests"))
+	run(0, "next: edgecache plugin bench", "test", pinned, "--plain-http", "--fixtures", filepath.Join(filepath.Dir(zoneManifest), "tests"))
 	run(0, pinned, "pull", tagged, "--plain-http", "--dir", pulled)
 	if _, err := os.Stat(filepath.Join(pulled, "zone.wasm.sig")); err != nil {
 		t.Error(err)
