@@ -189,14 +189,27 @@ func (c *Client) Plugins(ctx context.Context) ([]registry.PluginStatus, error) {
 // kind "not-found" says that there is no filter with this name. One of kind
 // "bad-config" says why the old plugin stays in use.
 func (c *Client) ReloadPlugin(ctx context.Context, name string) error {
-	_, err := c.do(ctx, call{method: http.MethodPost, path: "/v1/plugins/" + url.PathEscape(name) + "/reload", body: struct{}{}})
-	return err
+	return c.reload(ctx, pluginPath(name, "reload"), nil)
+}
+
+// ForceReloadPlugin is [Client.ReloadPlugin] without a trial of the new version.
+func (c *Client) ForceReloadPlugin(ctx context.Context, name string) error {
+	return c.reload(ctx, pluginPath(name, "reload"), url.Values{"force": {"true"}})
 }
 
 // ReloadConfig makes the node read its configuration again. A *Problem of kind
 // "bad-config" lists the mistakes in it, and then nothing has changed.
 func (c *Client) ReloadConfig(ctx context.Context) error {
-	_, err := c.do(ctx, call{method: http.MethodPost, path: "/v1/config/reload", body: struct{}{}})
+	return c.reload(ctx, "/v1/config/reload", nil)
+}
+
+// ForceReloadConfig is [Client.ReloadConfig] without a trial of new versions of plugins.
+func (c *Client) ForceReloadConfig(ctx context.Context) error {
+	return c.reload(ctx, "/v1/config/reload", url.Values{"force": {"true"}})
+}
+
+func (c *Client) reload(ctx context.Context, path string, query url.Values) error {
+	_, err := c.do(ctx, call{method: http.MethodPost, path: path, query: query, body: struct{}{}})
 	return err
 }
 

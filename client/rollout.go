@@ -42,8 +42,12 @@ func (c *Client) UploadPlugin(ctx context.Context, name string, module []byte) (
 func (c *Client) StartRollout(ctx context.Context, r registry.RolloutRequest) (registry.Rollout, error) {
 	k := call{method: http.MethodPost, path: pluginPath(r.Plugin, "rollback"), body: map[string]any{"dry_run": r.DryRun, "to_file": r.ToFile}, wait: time.Minute}
 	if r.SHA256 != "" {
-		k.path, k.body = pluginPath(r.Plugin, "deploy"), map[string]any{"sha256": r.SHA256, "manifest": r.Manifest, "signature": r.Signature,
+		body := map[string]any{"sha256": r.SHA256, "manifest": r.Manifest, "signature": r.Signature,
 			"dry_run": r.DryRun, "force": r.Force, "after": r.After, "observe": r.Observe.String()}
+		if r.MaxLoss != "" { // earlier releases refuse the field
+			body["max_loss"] = r.MaxLoss
+		}
+		k.path, k.body = pluginPath(r.Plugin, "deploy"), body
 	}
 	var out registry.Rollout
 	_, err := c.call(ctx, k, &out, http.StatusAccepted)

@@ -1101,6 +1101,7 @@ paths:
                 signature: {type: [string, "null"], description: The signature file in base64.}
                 dry_run: {type: boolean, description: End after the trials.}
                 force: {type: boolean, description: Switch although a trial refuses the version.}
+                max_loss: {type: string, description: "The share of answers or instances that the version may lose in a trial, as in 10%. Without it, the limit is 25%, and a filter may drop instances."}
                 after: {type: string, description: "The id of this node's last dry run, whose trials then count."}
                 observe: {type: string, default: 1m, description: "How long the first node is observed, at most 1h. With 0s, failures undo nothing."}
       responses:
@@ -3105,6 +3106,20 @@ components:
         calls: {type: array, items: {type: string, enum: [list, watch]}, description: Further calls of an adapter that were compared.}
         differing: {type: integer}
         refusal: {type: string, description: Why the version must not take over.}
+        fault: {type: string, description: "The refusal, if no max_loss would lift it."}
+        losses:
+          type: array
+          description: What the version loses. A node of an earlier release leaves it out.
+          items:
+            type: object
+            required: [what, lost, of]
+            additionalProperties: false
+            properties:
+              what: {type: string, description: "What was counted, such as names or instances."}
+              lost: {type: integer}
+              of: {type: integer}
+              usual: {type: boolean, description: It counts only if the request has max_loss.}
+              examples: {type: string}
         differences:
           type: array
           description: The worst 20.

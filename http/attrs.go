@@ -1,8 +1,10 @@
 package http
 
 import (
+	"maps"
 	"net/netip"
 	"runtime/debug"
+	"slices"
 	"strings"
 
 	"github.com/edgecache/edgecache/registry"
@@ -48,6 +50,9 @@ func (a *fixedAttrs) Header(name string) (string, bool) {
 	v, ok := a.headers[strings.ToLower(name)]
 	return v, ok
 }
+
+// HeaderNames implements [registry.ListedAttrs].
+func (a *fixedAttrs) HeaderNames() []string { return slices.Collect(maps.Keys(a.headers)) }
 
 // Query returns the first parameter with this name.
 func (a *fixedAttrs) Query(name string) (string, bool) {

@@ -115,6 +115,14 @@ func (c *call) Header(name string) (string, bool) {
 	return asString(v), v != nil
 }
 
+// HeaderNames implements [registry.ListedAttrs].
+func (c *call) HeaderNames() (names []string) {
+	for name := range c.ctx.Request.Header.All() {
+		names = append(names, strings.ToLower(string(name)))
+	}
+	return names
+}
+
 // Query returns the first parameter with this name.
 func (c *call) Query(name string) (string, bool) {
 	for i := range c.params {

@@ -11,6 +11,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/edgecache/edgecache/http/internal/problem"
+	"github.com/edgecache/edgecache/internal/plugin/loss"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -86,9 +87,16 @@ func (s *Server) deployPlugin(c *call) error {
 		}
 		return decodeDuration(&r.Observe, mostObserve)(raw, path)
 	}
+	maxLoss := func(raw []byte, path string) error {
+		if err := decodeString(&r.MaxLoss)(raw, path); err != nil {
+			return errors.New(`a share in a string expected, as in "10%"`)
+		}
+		_, err := loss.Parse(r.MaxLoss)
+		return err
+	}
 	err := s.readRollout(c, map[string]fieldDecoder{
 		"sha256": decodeString(&r.SHA256), "manifest": decodeAs(&r.Manifest, "base64"), "signature": decodeAs(&r.Signature, "base64"),
-		"dry_run": decodeBool(&r.DryRun), "force": decodeBool(&r.Force), "after": decodeString(&r.After), "observe": observe,
+		"dry_run": decodeBool(&r.DryRun), "force": decodeBool(&r.Force), "after": decodeString(&r.After), "observe": observe, "max_loss": maxLoss,
 	})
 	if err != nil {
 		return err
@@ -116,6 +124,8 @@ func (s *Server) startRollout(c *call, r registry.RolloutRequest, detail string)
 		detail += ", dry run"
 	} else if r.Force && r.SHA256 != "" {
 		detail += ", forced"
+	} else if r.MaxLoss != "" {
+		detail += ", max loss " + r.MaxLoss
 	}
 	r.Plugin, c.tell().Detail = strings.Clone(c.name), detail
 	report, err := s.deps.Rollouts.Start(s.base, r)

@@ -28,8 +28,9 @@ func (f contractRollouts) Start(_ context.Context, r registry.RolloutRequest) (r
 }
 
 func (contractRollouts) Report(plugin string) (registry.Rollout, bool) {
-	trial := &registry.PluginTrial{Names: 1, Calls: []string{"list"}, Differing: 1, Refusal: "it fails", Differences: []registry.PluginDifference{
-		{Registry: "consul", Service: "web", Request: "zone", Change: "fails", Running: "instances [a]", New: "trap"}}}
+	trial := &registry.PluginTrial{Names: 1, Calls: []string{"list"}, Differing: 1, Refusal: "it fails", Fault: "it fails",
+		Losses: []registry.PluginLoss{{What: "instances", Lost: 1, Of: 2, Usual: true, Examples: "web"}}, Differences: []registry.PluginDifference{
+			{Registry: "consul", Service: "web", Request: "zone", Change: "fails", Running: "instances [a]", New: "trap"}}}
 	return registry.Rollout{ID: "1", Plugin: plugin, Coordinator: "edge-1", State: registry.RolloutUndone, Error: "failures rose", Sequence: 1,
 		Nodes: []registry.RolloutNode{{Name: "edge-1", State: registry.NodeReturned, Error: "failures rose", Running: "a", New: "b", Trial: trial}}}, plugin == "zone"
 }
@@ -43,6 +44,7 @@ var contractRolloutRows = slices.Concat([]contractRow{
 	{at: "open/admin", target: "/v1/plugins/zone/upload", header: jsonType, body: `{"bytes":"?"}`, status: 400, word: "bad-request", match: "base64 expected"},
 	{at: "open/admin", target: "/v1/plugins/zone/deploy", header: jsonType, body: `{}`, status: 400, word: "bad-request", match: `"parameter":"sha256"`},
 	{at: "open/admin", target: "/v1/plugins/zone/deploy", header: jsonType, body: `{"sha256":"a","observe":"2h"}`, status: 400, word: "bad-request", match: `"parameter":"observe"`},
+	{at: "open/admin", target: "/v1/plugins/zone/deploy", header: jsonType, body: `{"sha256":"a","max_loss":"0.1"}`, status: 400, word: "bad-request", match: `"parameter":"max_loss"`},
 	{at: "open/admin", target: "/v1/plugins/none/deploy", header: jsonType, body: `{"sha256":"a"}`, status: 422, word: "bad-config", match: "observe 1m0s"},
 	{at: "open/admin", target: "/v1/plugins/none/deploy", header: jsonType, body: `{"sha256":"a","observe":"0s"}`, status: 422, word: "bad-config", match: "observe 0s"},
 	{at: "open/admin", target: "/v1/plugins/none/rollback", header: jsonType, body: `{"to_file":true}`, status: 422, word: "bad-config", match: "observe 0s"},
@@ -56,7 +58,7 @@ var contractRolloutRows = slices.Concat([]contractRow{
 	{at: "tokens/admin", target: "/v1/plugin-versions", status: 401, word: "unauthenticated"},
 	{at: "tokens/admin", target: "/v1/plugin-versions", header: bearer + "ci-secret", status: 403, word: "forbidden"},
 }, rolloutRows("upload", `{"sha256":"a","offset":0,"bytes":"AAAA"}`, 200),
-	rolloutRows("deploy", `{"sha256":"a","manifest":"AAAA","signature":"AAAA","dry_run":false,"force":true,"after":"1","observe":"2s"}`, 202),
+	rolloutRows("deploy", `{"sha256":"a","manifest":"AAAA","signature":"AAAA","dry_run":false,"force":true,"after":"1","max_loss":"10%","observe":"2s"}`, 202),
 	rolloutRows("rollback", `{"dry_run":true,"to_file":true}`, 202))
 
 // rolloutRows has the rows that the routes with a body share.

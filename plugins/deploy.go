@@ -53,6 +53,15 @@ func (h *Host) stage(next guest.Source, back *guest.Source, try func(*guest.Modu
 	return c, err
 }
 
+// RecheckAdapter is [adapter.Set.Recheck] for the former version that some options stand for.
+func (h *Host) RecheckAdapter(ctx context.Context, former adapter.Options) (alone, shared bool, err error) {
+	m, err := h.cache.Load(former.Plugin, former.Manifest, former.SHA256)
+	if err != nil {
+		return false, false, err
+	}
+	return h.adapters.Recheck(ctx, former, m)
+}
+
 // Spare keeps the downloads of these sources while other versions run, so that a return to
 // them needs no server.
 func (h *Host) Spare(sources []guest.Source) { h.cache.Spare(sources) }

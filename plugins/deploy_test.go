@@ -74,6 +74,8 @@ func TestAFilterIsTriedOnRequestsWhoseValuesAreNotShown(t *testing.T) {
 func TestATrialListensForAttributesThatOnlyTheNewFilterReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h, request := managedFilter(t, hostile("moody")[0])
+		rec := &registry.Record{Key: registry.Key{Registry: "echo", Name: "gone"}}
+		_ = h.Filters()[0].Filter.Filter(nil, rec, &registry.Selection{All: true}) // a filter that nobody has asked does not listen
 		go func() {
 			synctest.Wait()
 			request()
@@ -142,6 +144,8 @@ func TestAnAdapterIsTriedOnWholeRecordsItsListAndItsWatch(t *testing.T) {
 		case path == "names" && version == "empty-list":
 		case path == "names":
 			fmt.Fprint(w, map[bool]string{false: "s0\ns1\n", true: "s0\n"}[version == "short-list"])
+		case version == "bare-watch":
+			fmt.Fprint(w, "U s0 {\"instances\":[]}\nC 1\n")
 		case version == "no-watch":
 			w.WriteHeader(http.StatusInternalServerError)
 		default:
@@ -165,9 +169,10 @@ func TestAnAdapterIsTriedOnWholeRecordsItsListAndItsWatch(t *testing.T) {
 	}
 	defer running.Close()
 	for version, want := range map[string]string{
-		"same":       `{"names":10,"requests":0,"calls":["list","watch"],"differing":0}`,
-		"port":       `"running":"a has endpoints [127.0.0.1:80]","new":"a has endpoints [127.0.0.1:81]"}]}`,
-		"short-list": `"request":"list","change":"differs","running":"2 names, with s1","new":"1 name"}]}`,
+		"same":       `{"names":10,"requests":0,"calls":["list","watch"],"differing":0,"losses"`,
+		"port":       `"running":"a has endpoints [127.0.0.1:80]","new":"a has endpoints [127.0.0.1:81]"}],"losses"`,
+		"short-list": `"running":"2 names, with s1","new":"1 name"}],"refusal":"in its trial`,
+		"bare-watch": `loses 1 of 1 names of the watch that the running one answers: s0 (0 of 1 instances)`,
 		"no-watch":   `fails for 1 of 2 further calls that the running one answers: watch (`,
 	} {
 		c, err := h.StageAdapter(t.Context(), options(version), nil, &held{100})
@@ -189,6 +194,49 @@ func TestAnAdapterIsTriedOnWholeRecordsItsListAndItsWatch(t *testing.T) {
 	}
 	if s := running.Status(); s.Calls != 0 || s.Generation != 1 {
 		t.Errorf("after the stages: %+v", s)
+	}
+}
+
+func TestADeployOfAnotherPluginIsRefused(t *testing.T) {
+	h, _ := managedFilter(t, tenant())
+	c, err := h.StageFilter(t.Context(), hostile("scribble")[0], nil, holdsNothing{})
+	if got := reportOf(t, c, err); !strings.Contains(got, `"fault":"the new version is of another plugin: its manifest has the name hostile, and that of the running one tenant"`) {
+		t.Error(got)
+	}
+}
+
+func TestARecheckTellsAnOutageFromAVersionThatIsCutOff(t *testing.T) {
+	var down atomic.Pointer[string] // the beginning of the paths that fail
+	server := testkit.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.URL.Path, *down.Load()) {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+		fmt.Fprint(w, `{"instances":[]}`)
+	}))
+	options := func(version string) adapter.Options {
+		o := adapter.Defaults()
+		o.Name, o.Plugin, o.Allow, o.Config = "echo", "testdata/adapter/echo.wasm", []string{server.URL}, map[string]any{"url": server.URL + "/" + version}
+		return o
+	}
+	h, err := plugins.NewHost(nil, plugins.HostOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer h.Close()
+	running, err := h.OpenAdapter(options("new"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer running.Close()
+	down.Store(new("/"))
+	if _, err := running.Lookup(t.Context(), "web", nil); err == nil {
+		t.Fatal("the lookup has not failed")
+	}
+	for paths, want := range map[string][2]bool{"/": {false, true}, "/new": {true, false}, "/none": {}} {
+		down.Store(&paths)
+		if alone, shared, err := h.RecheckAdapter(t.Context(), options("former")); err != nil || [2]bool{alone, shared} != want {
+			t.Errorf("while %s fails: alone %t, shared %t, %v", paths, alone, shared, err)
+		}
 	}
 }
 

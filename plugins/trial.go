@@ -24,9 +24,7 @@ func (p *Plan) Compare(ctx context.Context, adapters []adapter.Options, held gue
 			}
 		})
 	}
-	bounded, cancel := context.WithTimeout(ctx, guest.TrialTime)
-	defer cancel()
-	list := p.filters.Compare(bounded, held)
+	list := p.filters.Compare(ctx, held)
 	trials.Wait()
 	for _, c := range each {
 		if c != nil {
@@ -47,6 +45,11 @@ func (p *Plan) Try(ctx context.Context, adapters []adapter.Options, held guest.H
 	var errs []error
 	for _, c := range p.Compare(ctx, adapters, held) {
 		err := c.Refusal()
+		if err != nil {
+			p.host.cache.KeepRefusal(&c, err)
+		} else if !c.Measured() { // a node that has just started cannot prove an earlier trial wrong
+			err = p.host.cache.Refusal(c.Candidate)
+		}
 		if c.Kind == guest.KindAdapter && slices.ContainsFunc(adapters, func(o adapter.Options) bool { return o.Name == c.Name && p.host.adapters.Replaced(o, &c) }) {
 			err = errReplaced // the adapter reads its module again when it opens
 		}

@@ -5,10 +5,14 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/plugins/adapter"
 	"github.com/edgecache/edgecache/plugins/filter"
@@ -74,7 +78,7 @@ func TestWhichVersionsOfAFilterAreRefused(t *testing.T) {
 			o.Manifest, o.May = "testdata/hostile/rewrite.yaml", []guest.May{guest.MayDrop, guest.MayRewrite}
 		}, ""},
 		{"all are denied", "moody", "verdict-deny", nil, "loses 9 of 9 names that the running one answers: s0 (denied with 403), s1"},
-		{"all are denied by new settings", "moody", "verdict-deny", func(o *filter.Options) { o.Config = map[string]any{"allow": ""} }, ""},
+		{"all are denied, and the settings differ", "moody", "verdict-deny", func(o *filter.Options) { o.Config = map[string]any{"allow": ""} }, "loses 9 of 9"},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			h, err := plugins.NewHost(hostile(row.running), plugins.HostOptions{})
@@ -97,6 +101,134 @@ func TestWhichVersionsOfAFilterAreRefused(t *testing.T) {
 	}
 }
 
+// keeping returns a filter whose module keeps the instances of a mask, whatever the request.
+func keeping(t *testing.T, mask uint64, needs string) []filter.Options {
+	t.Helper()
+	sized := func(b ...byte) []byte { return append([]byte{byte(len(b))}, b...) }
+	exports := append(sized([]byte("memory")...), 2, 0)
+	for i, name := range strings.Fields("edgecache_abi_v1 ec_abi ec_init ec_arena ec_filter") {
+		exports = append(append(exports, sized([]byte(name)...)...), 0, byte(i))
+	}
+	var code []byte
+	verdict := []byte{0x42, 0x81, 0x80, 0x80, 0x80, 0x80 | byte(mask<<4), 0} // i64.const mask<<32 | MASK32
+	for _, body := range [][]byte{nil, {0x41, 0x80, 0x80, 4}, {0x41, 0}, {0x41, 0x80, 8}, verdict} {
+		code = append(code, sized(slices.Concat([]byte{0}, body, []byte{0x0b})...)...)
+	}
+	section := func(id, count byte, items []byte) []byte {
+		return append([]byte{id}, sized(append([]byte{count}, items...)...)...)
+	}
+	module := slices.Concat([]byte("\x00asm\x01\x00\x00\x00"), section(1, 4, []byte("\x60\x00\x00\x60\x00\x01\x7f\x60\x01\x7f\x01\x7f\x60\x01\x7f\x01\x7e")),
+		section(3, 5, []byte{0, 1, 1, 2, 3}), section(5, 1, []byte{0, 2}), section(7, 6, exports), section(10, 5, code))
+	list := hostile("")
+	list[0].Plugin, list[0].Manifest, list[0].MinKeep = filepath.Join(t.TempDir(), "lane.wasm"), "", 0
+	testkit.WriteFile(t, list[0].Plugin, string(guest.WithManifest(module, []byte("{name: lane, kind: filter, abi: '1.0', may: [drop], needs: {"+needs+"}}"))))
+	return list
+}
+
+// A listedRequest has the header x-tenant, and says so.
+type listedRequest struct{ tenantRequest }
+
+func (listedRequest) HeaderNames() []string { return []string{"x-tenant"} }
+
+func TestAFilterIsJudgedByTheRequestsThatClientsSend(t *testing.T) {
+	const header = "headers: [x-tenant]"
+	plain, ofTenant := []registry.Attrs{nil}, []registry.Attrs{listedRequest{"a"}}
+	fallsBack := func(list []filter.Options) []filter.Options {
+		list[0].MinKeep = 1
+		return list
+	}
+	denies := hostile("verdict-deny")
+	denies[0].Manifest = testkit.Files(t, "m.yaml", "{name: lane, kind: filter, abi: '1.0', may: [deny], limits: {memory_pages: 256}, needs: {"+header+"}}")
+	lenient, strict := tenant(), tenant()
+	lenient.Config = map[string]any{"missing": "public"}
+	for _, row := range []struct {
+		name          string
+		running, next []filter.Options
+		sent          []registry.Attrs
+		kind          registry.Kind
+		want          string
+	}{
+		{"plain requests are emptied", keeping(t, 7, header), keeping(t, 0, header), plain, "", "loses 1 of 1 plain requests that the running one answers: s1 (instances [])"},
+		{"min_keep would give them all", fallsBack(keeping(t, 1, header)), fallsBack(keeping(t, 0, header)), plain, "", "s1 (no instance, so min_keep leaves all)"},
+		{"requests with the header are emptied", keeping(t, 7, header), keeping(t, 0, header), ofTenant, "", "loses 1 of 1 requests"},
+		{"a header that nobody sends is demanded", keeping(t, 7, ""), []filter.Options{strict}, plain, "", "loses 1 of 1 plain requests"},
+		{"a header that all send is demanded", keeping(t, 7, ""), []filter.Options{strict}, ofTenant, "", ""},
+		{"nobody has asked", keeping(t, 7, header), []filter.Options{strict}, nil, "", ""},
+		{"instances are dropped", keeping(t, 7, header), keeping(t, 1, header), plain, "", ""},
+		{"the operator asks for it", []filter.Options{lenient}, []filter.Options{strict}, plain, "", ""},
+		{"requests to a mirror are denied", keeping(t, 7, header), denies, plain, registry.KindResponse, "/a/path (denied with 403)"},
+	} {
+		t.Run(row.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				h, err := plugins.NewHost(row.running, plugins.HostOptions{})
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer h.Close()
+				rec := (&held{}).Sample(1, func(k registry.Key) bool { return k.Name == "s1" })[0]
+				if row.kind != "" {
+					rec = &registry.Record{Key: registry.Key{Registry: "mirror", Name: "/a/path"}, Kind: row.kind}
+				}
+				for _, attrs := range row.sent {
+					_ = h.Filters()[0].Filter.Filter(attrs, rec, &registry.Selection{All: true}) // the verdict is no matter
+				}
+				if got := try(t, h, row.next, nil, 0); (got == "") != (row.want == "") || !strings.Contains(got, row.want) {
+					t.Errorf("refusal %q, want %q", got, row.want)
+				}
+			})
+		})
+	}
+}
+
+func TestARefusedVersionDoesNotRunAfterARestart(t *testing.T) {
+	with := plugins.HostOptions{Dir: filepath.Join(t.TempDir(), "cache")}
+	good, bad := keeping(t, 7, ""), keeping(t, 0, "")
+	hashOf := func(list []filter.Options) string {
+		m, err := guest.Load(list[0].Plugin, "", "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		return m.SHA256
+	}
+	bad[0].SHA256 = hashOf(bad)
+	start := func(list, runs []filter.Options, why string) *plugins.Host {
+		t.Helper()
+		h, err := plugins.NewHost(list, with)
+		if err != nil {
+			t.Fatal(err)
+		}
+		h.Prune()
+		if s := h.Status()[0]; s.SHA256 != hashOf(runs) || (s.Error == "") != (why == "") || !strings.Contains(s.Error, why) {
+			t.Fatalf("%+v, want %q", s, why)
+		}
+		return h
+	}
+	refuse := func() {
+		h := start(good, good, "")
+		defer h.Close()
+		try(t, h, bad, nil, 0)
+	}
+	const why = "an earlier reload has refused this version: in its trial"
+	refuse()
+	start(bad, good, why).Close()
+	h := start(bad, good, why)
+	if err := h.ReloadAfterTrial(t.Context(), "f", holdsNothing{}); err == nil {
+		t.Error("a trial without names has lifted the refusal")
+	}
+	if err := h.Reload("f"); err != nil {
+		t.Fatal(err)
+	}
+	h.Close()
+	start(bad, bad, "").Close()
+	refuse()
+	bad[0].Config = map[string]any{"other": true}
+	start(bad, bad, "").Close()
+}
+
+type holdsNothing struct{ guest.Held }
+
+func (holdsNothing) Sample(int, func(registry.Key) bool) []*registry.Record { return nil }
+
 func TestWhichVersionsOfAnAdapterAreRefused(t *testing.T) {
 	var down atomic.Bool
 	var asked atomic.Int64
@@ -110,6 +242,10 @@ func TestWhichVersionsOfAnAdapterAreRefused(t *testing.T) {
 			http.NotFound(w, r)
 		case version == "empty":
 			fmt.Fprint(w, `{"instances":[]}`)
+		case version == "half":
+			fmt.Fprint(w, `{"instances":[{"id":"a","address":"127.0.0.1"}]}`)
+		case version == "renamed":
+			fmt.Fprint(w, `{"instances":[{"id":"x","address":"127.0.0.1"},{"id":"y","address":"127.0.0.2"}]}`)
 		case version == "garbled" && name == "s1":
 			fmt.Fprint(w, `<p>`)
 		default:
@@ -145,6 +281,8 @@ func TestWhichVersionsOfAnAdapterAreRefused(t *testing.T) {
 		{"garbled", false, 100, 13, "fails for 1 of 10 names that the running one answers: s1 (output: "},
 		{"wrong-path", false, 100, 30, "loses 10 of 10 names that the running one answers: s0 (not found), s1 (not found), s2 (not found), …"},
 		{"wrong-path", false, 7, 7, "loses 2 of 2 names"},
+		{"half", false, 100, 30, "loses 10 of 20 instances that the running one answers: s0 (instances [a]), s1 (instances [a]), s2 (instances [a]), …; that is 50%, and the limit is 25%"},
+		{"renamed", false, 100, 20, ""},
 		{"empty", false, 100, 30, "loses 10 of 10 names"},
 		{"unreached", false, 100, 30, "loses 10 of 10 names"},
 		{"good", true, 100, 4, ""},

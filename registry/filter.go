@@ -47,6 +47,13 @@ type TokenAttrs interface {
 	ClientToken() string
 }
 
+// ListedAttrs are Attrs that know which headers the request has.
+type ListedAttrs interface {
+	Attrs
+	// HeaderNames returns the names in lower case. The caller may keep them.
+	HeaderNames() []string
+}
+
 // ErrFinal is returned by a filter that has done its work and wants no later
 // filter to run.
 var ErrFinal = errors.New("final")

@@ -14,6 +14,7 @@ type RolloutRequest struct {
 	ToFile  bool          // of a rollback: return to the module that each node's file names
 	DryRun  bool          // end after the trials
 	Force   bool          // switch although a trial refuses the version
+	MaxLoss string        // the share of answers or instances that the version may lose in a trial, as in "10%"; "": the default
 	After   string        // the id of a dry run whose trials count for this rollout; "": none
 	Observe time.Duration // how long the first node is observed; 0: no node is
 }
@@ -80,6 +81,17 @@ type PluginTrial struct {
 	Differing   int                `json:"differing"`
 	Differences []PluginDifference `json:"differences,omitempty"` // the worst 20
 	Refusal     string             `json:"refusal,omitempty"`     // why the version must not take over
+	Fault       string             `json:"fault,omitempty"`       // the Refusal, if no limit of losses would lift it
+	Losses      []PluginLoss       `json:"losses,omitzero"`       // nil: the node's release does not measure them
+}
+
+// A PluginLoss says how much a new version loses of one thing that the running version answers.
+type PluginLoss struct {
+	What     string `json:"what"` // for people, such as names or instances
+	Lost     int    `json:"lost"`
+	Of       int    `json:"of"`
+	Usual    bool   `json:"usual,omitempty"` // such losses are the plugin's job, so only a limit that the caller has set applies
+	Examples string `json:"examples,omitempty"`
 }
 
 // A PluginDifference is one answer that a new version would change.

@@ -17,6 +17,7 @@ import (
 	"github.com/edgecache/edgecache/internal/cli/plugincmd"
 	"github.com/edgecache/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/internal/plugin/artifact"
+	"github.com/edgecache/edgecache/internal/plugin/loss"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -30,11 +31,14 @@ func pluginDeployCommand(g *globals) *cobra.Command {
 		Long: "Try a new version of a managed plugin on all members, and show how their answers would differ. Then switch the\n" +
 			"nodes one by one, and go back if failures rise. SOURCE is a signed module: a file, oci://… or https://….\n" +
 			"The node runs the rollout to its end, also if this command is interrupted.",
-		Example: "  edgecache plugin deploy zone zone.wasm --dry-run\n  edgecache plugin deploy shop oci://registry.example.com/shop:1.4 --yes",
+		Example: "  edgecache plugin deploy zone zone.wasm --dry-run\n  edgecache plugin deploy shop oci://registry.example.com/shop:1.4 --yes --max-loss 10%",
 		Args:    term.Args(cobra.ExactArgs(2)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if r.Observe < 0 || r.Observe > time.Hour {
 				return term.Usage(cmd, fmt.Errorf("--observe: %s: 0 to 1h expected", r.Observe))
+			}
+			if _, err := loss.Parse(r.MaxLoss); err != nil && cmd.Flags().Changed("max-loss") {
+				return term.Usage(cmd, fmt.Errorf("--max-loss: %w", err))
 			}
 			b, err := artifact.Get(cmd.Context(), args[1], remote.Options(args[1]))
 			if err != nil {
@@ -55,6 +59,7 @@ func pluginDeployCommand(g *globals) *cobra.Command {
 	c.Flags().BoolVar(&r.DryRun, "dry-run", false, "show how the answers would differ, and change nothing")
 	c.Flags().BoolVarP(&yes, "yes", "y", false, "switch without asking")
 	c.Flags().BoolVar(&r.Force, "force", false, "switch although a trial refuses the version")
+	c.Flags().StringVar(&r.MaxLoss, "max-loss", "", fmt.Sprintf("refuse a version that loses more than this `share` of answers or instances, as in 10%% (default %d%%, and a filter may drop instances)", loss.Default))
 	c.Flags().DurationVar(&r.Observe, "observe", time.Minute, "how long the first node is observed; each further one takes a tenth; 0: never go back because of failures")
 	remote.Flags(c)
 	g.clientFlags(c)
@@ -142,6 +147,9 @@ func pluginRollbackCommand(g *globals) *cobra.Command {
 // rollOut starts a rollout, and returns its last report.
 func (g *globals) rollOut(ctx context.Context, c *client.Client, r registry.RolloutRequest) (registry.Rollout, error) {
 	report, err := c.StartRollout(ctx, r)
+	if p, ok := errors.AsType[*client.Problem](err); ok && p.Parameter == "max_loss" { // the command has checked its value
+		return report, errors.New("nothing changed: the node's release does not measure losses, so it cannot apply --max-loss: upgrade it, or leave that flag out")
+	}
 	if err != nil {
 		return report, err
 	}

@@ -19,7 +19,7 @@ import (
 // pluginCommand returns the command `plugin`, with the subcommands that ask a node.
 func pluginCommand(g *globals) *cobra.Command {
 	plugin := plugincmd.Command(g.stdout, g.stderr)
-	for _, c := range []*cobra.Command{pluginListCommand(g), pluginLogsCommand(g), pluginFailuresCommand(g)} {
+	for _, c := range []*cobra.Command{pluginListCommand(g), pluginLogsCommand(g), pluginFailuresCommand(g), pluginReloadCommand(g)} {
 		g.clientFlags(c)
 		c.ValidArgsFunction = cobra.NoFileCompletions
 		plugin.AddCommand(c)

@@ -56,8 +56,13 @@ func TestAVersionThatFailsItsTrialTakesOverOnlyByForce(t *testing.T) {
 	if status, body := s.request("POST", s.base+"/v1/config/reload?force=yes"); status != 400 {
 		t.Errorf("force=yes: %d %s", status, body)
 	}
-	for _, path := range []string{"/v1/plugins/f/reload", "/v1/config/reload"} {
-		s.reload(path + "?force=true")
+	for path, args := range map[string][]string{"/v1/plugins/f/reload": {"plugin", "reload", "f"}, "/v1/config/reload": {"reload"}} {
+		if code, _, stderr := command(t, s.base, args...); code != 1 || !strings.Contains(stderr, "reload with --force") {
+			t.Errorf("%v: exit code %d, %s", args, code, stderr)
+		}
+		if code, stdout, stderr := command(t, s.base, append(args, "--force")...); code != 0 || !strings.HasSuffix(stdout, " reloaded\n") {
+			t.Errorf("%v by force: exit code %d, %s%s", args, code, stdout, stderr)
+		}
 		if status, _, body := lookupIn(t, s, ""); status != 503 {
 			t.Errorf("after %s by force: %d %s", path, status, body)
 		}

@@ -73,17 +73,26 @@ func (c *Config) ManagedPlugin(name string) (*filter.Options, *Registry) {
 	return nil, nil
 }
 
-// ManagedSources returns where the managed plugins have their modules, by name.
-func (c *Config) ManagedSources() map[string]guest.Source {
-	all := map[string]guest.Source{}
+// PluginSources returns where all plugins have their modules.
+func (c *Config) PluginSources() (all []guest.Source) {
 	for _, r := range c.Registries {
-		if o, ok := r.Options.(*adapter.Options); ok && o.Managed {
-			all[r.Name] = guest.Source{Kind: guest.KindAdapter, Name: r.Name, Plugin: o.Plugin, Manifest: o.Manifest, SHA256: o.SHA256}
+		if o, ok := r.Options.(*adapter.Options); ok {
+			all = append(all, guest.Source{Kind: guest.KindAdapter, Name: r.Name, Plugin: o.Plugin, Manifest: o.Manifest, SHA256: o.SHA256})
 		}
 	}
 	for _, f := range c.Filters {
-		if f.Managed {
-			all[f.Name] = guest.Source{Kind: guest.KindFilter, Name: f.Name, Plugin: f.Plugin, Manifest: f.Manifest, SHA256: f.SHA256}
+		all = append(all, guest.Source{Kind: guest.KindFilter, Name: f.Name, Plugin: f.Plugin, Manifest: f.Manifest, SHA256: f.SHA256})
+	}
+	return all
+}
+
+// ManagedSources returns where the managed plugins have their modules, by name.
+func (c *Config) ManagedSources() map[string]guest.Source {
+	all := map[string]guest.Source{}
+	for _, s := range c.PluginSources() {
+		f, r := c.ManagedPlugin(s.Name)
+		if managed := map[string]bool{guest.KindFilter: f != nil, guest.KindAdapter: r != nil}; managed[s.Kind] {
+			all[s.Name] = s
 		}
 	}
 	return all

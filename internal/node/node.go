@@ -39,6 +39,8 @@ type Options struct {
 	Compile guest.Compiler // compiles plugins in another process; nil: they are compiled in this one
 	// Budget is told cache.memory at the start and after each reload; nil: nobody is.
 	Budget func(cacheMemory uint64)
+
+	pause func(time.Duration) error // waits for a server of plugins, unless the node is told to stop; nil: New does not wait
 }
 
 // A Node is one edgecache with all its parts.
@@ -47,6 +49,7 @@ type Node struct {
 	version  string
 	compile  guest.Compiler
 	budget   func(cacheMemory uint64)
+	pause    func(time.Duration) error
 	closers  []func() error // of the parts that were made, in that order
 	handler  *logHandler
 	log      *slog.Logger
@@ -83,6 +86,8 @@ type Node struct {
 	rollouts *rollout.Member
 	managed  atomic.Pointer[map[string]managedPlugin] // by name; changes under reloading
 
+	undownloaded []guest.Source // at the start; their plugins run their last copies
+
 	datacenters *datacenters
 
 	inherited  atomic.Pointer[inheritedConfig] // nil: the node is a leaf that has not had a parent
@@ -101,7 +106,7 @@ type Node struct {
 func New(cfg *config.Config, o Options) (*Node, error) {
 	handler := newLogHandler(cmp.Or(o.Log, io.Discard), cfg.Log)
 	n := &Node{
-		source: o.Source, version: o.Version, compile: o.Compile, budget: o.Budget, handler: handler, log: slog.New(shortHandler{handler}),
+		source: o.Source, version: o.Version, compile: o.Compile, budget: o.Budget, pause: o.pause, handler: handler, log: slog.New(shortHandler{handler}),
 		started: time.Now(), options: cfg.Node, config: cfg, policy: cfg.Gossip.Unsynced,
 	}
 	n.tellBudget(cfg)
@@ -137,8 +142,10 @@ func (n *Node) newBase(cfg *config.Config) (err error) {
 	if err := n.loadRollouts(cfg); err != nil {
 		return err
 	}
-	err = n.startDeployed(cfg, guest.KindFilter, func(cfg *config.Config) (err error) {
-		n.plugins, err = plugins.NewHost(cfg.Filters, n.pluginOptions(cfg))
+	err = n.startPatiently(cfg, guest.KindFilter, func(cfg *config.Config) (err error) {
+		o := n.pluginOptions(cfg)
+		o.Download.Once = true // a plugin that has a last copy starts at once
+		n.plugins, err = plugins.NewHost(cfg.Filters, o)
 		return err
 	})
 	if err != nil {
@@ -152,7 +159,7 @@ func (n *Node) newBase(cfg *config.Config) (err error) {
 // newEngine makes the cache, and the parts that feed it with records and changes.
 func (n *Node) newEngine(cfg *config.Config) error {
 	var opened sources
-	err := n.startDeployed(cfg, guest.KindAdapter, func(cfg *config.Config) (err error) {
+	err := n.startPatiently(cfg, guest.KindAdapter, func(cfg *config.Config) (err error) {
 		opened, err = n.openSources(cfg)
 		return err
 	})
@@ -160,6 +167,7 @@ func (n *Node) newEngine(cfg *config.Config) error {
 		return err
 	}
 	n.plugins.Prune()
+	n.undownloaded = n.plugins.EndStart()
 	regs, inherited := n.registries(cfg, opened), inheritedOf(cfg)
 	n.mirrored = mirrorSetups(cfg, opened)
 	if n.follower = n.newFollower(cfg); n.follower != nil {
@@ -279,6 +287,7 @@ func (n *Node) Open() error {
 	n.reloading.Lock()
 	n.noteGuardedPorts(n.config)
 	n.reloading.Unlock()
+	n.followDownloads(n.undownloaded)
 	if n.gossip != nil {
 		n.followOlderMembers()
 		n.followTokenFiles()

@@ -171,6 +171,22 @@ func (h rolloutHost) Stage(ctx context.Context, name, module string, try bool) (
 	return staged, err
 }
 
+// Recheck implements [rollout.Host]. A filter has no registry that could be to blame.
+func (h rolloutHost) Recheck(ctx context.Context, name, former string) (found rollout.Recheck, err error) {
+	h.reloading.Lock()
+	cfg, _, err := h.configWith(name, former)
+	h.reloading.Unlock()
+	if err != nil {
+		return found, err
+	}
+	f, r := cfg.ManagedPlugin(name)
+	if f != nil {
+		return rollout.Recheck{Alone: true}, nil
+	}
+	found.Alone, found.Shared, err = h.plugins.RecheckAdapter(ctx, wasmOptions(r, parts{}))
+	return found, err
+}
+
 // Run implements [rollout.Host].
 func (h rolloutHost) Run(name, module string) error {
 	h.reloading.Lock()

@@ -11,9 +11,11 @@ import (
 	"os"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/coreos/go-systemd/v22/daemon"
 
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/duty"
 )
@@ -36,6 +38,7 @@ func Serve(ctx context.Context, o Options, hangups <-chan os.Signal) error {
 			log.Warn("there is a file " + file + ", which is not in use; to use it, give --config " + file)
 		}
 	}
+	o.pause = func(d time.Duration) error { return retry.Sleep(ctx, d) }
 	n, err := New(cfg, o)
 	if err != nil {
 		return err

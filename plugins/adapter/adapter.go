@@ -20,6 +20,7 @@ type Adapter struct {
 	logger  *slog.Logger
 	stats   guest.Stats
 	current atomic.Pointer[generation]
+	onTrial bool // it runs only for a trial, see Set.scratch
 
 	users    int            // how many callers have opened it and not closed it yet; the set's mu protects it
 	changing sync.Mutex     // held during a change of the module, so that there is one at a time
@@ -77,14 +78,13 @@ func (a *Adapter) next() (*generation, error) {
 
 // fallBack builds a generation of the module that the adapter ran last, because
 // the module that the configuration names was refused.
-func (a *Adapter) fallBack(refused error) (*generation, error) {
-	m, err := a.set.cache.Last(a.options.source())
+func (a *Adapter) fallBack(refused error) (g *generation, err error) {
+	err = a.set.cache.FallBack(a.options.source(), refused, func(m *guest.Module) (err error) {
+		g, err = a.build(m)
+		return err
+	})
 	if err != nil {
-		return nil, guest.Neither(refused, err)
-	}
-	g, err := a.build(m)
-	if err != nil {
-		return nil, guest.Neither(refused, err)
+		return nil, err
 	}
 	a.logger.Warn("plugins: an adapter runs the module that it ran last", "registry", a.options.Name, "err", refused)
 	a.failed = refused.Error()

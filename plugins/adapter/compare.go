@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
@@ -39,17 +40,20 @@ func (s *Set) Compare(ctx context.Context, o Options, held guest.Held) (c guest.
 	if old.runs(f) && running.Identity() == o.identity(f.module) {
 		return c, false
 	}
-	records := held.Sample(guest.TrialNames, func(k registry.Key) bool { return k.Registry == o.Name })
-	if len(records) == 0 {
-		return c, false
-	}
 	next, err := s.scratch(o, f.module)
 	if err != nil {
 		return c, false
 	}
 	defer next.current.Load().close()
 	t := newComparing(running, next, held)
-	t.compareAll(ctx, records)
+	t.compareAll(ctx)
+	if !old.Module.Same(f.module) {
+		former, err := s.scratch(running.options, old.Module) // it takes the calls, so that the counts and values of the running one stay
+		if err == nil {
+			defer former.current.Load().close()
+			t.compareCalls(ctx, former)
+		}
+	}
 	return t.Comparison, true
 }
 
@@ -57,7 +61,7 @@ func (s *Set) Compare(ctx context.Context, o Options, held guest.Held) (c guest.
 func (s *Set) scratch(o Options, m *guest.Module) (*Adapter, error) {
 	discard := slog.New(slog.DiscardHandler)
 	o.Trace = nil
-	a := &Adapter{set: NewSet(s.cache, "", discard), options: o, logger: discard}
+	a := &Adapter{set: NewSet(s.cache, "", discard), options: o, logger: discard, onTrial: true}
 	g, err := a.build(m)
 	if err != nil {
 		return nil, err
@@ -87,21 +91,44 @@ type comparing struct {
 	running, next *Adapter
 	held          guest.Held
 	unanswered    int
+	answers       []answered
 	whole         bool // records with the same instances are compared too
 }
 
-func newComparing(running, next *Adapter, held guest.Held) *comparing {
-	return &comparing{running: running, next: next, held: held, Comparison: guest.Comparison{
-		Kind: guest.KindAdapter, Name: next.options.Name, Running: running.current.Load().Module.Version(), New: next.current.Load().Module.Version()}}
+// An answered is a name that was compared. Whether it is lost is known only at the end,
+// when the registry has proved steady or not.
+type answered struct {
+	guest.Difference
+	had, has int // instances
 }
 
-func (t *comparing) compareAll(ctx context.Context, records []*registry.Record) {
-	ctx, cancel := context.WithTimeout(ctx, guest.TrialTime)
-	defer cancel()
+func newComparing(running, next *Adapter, held guest.Held) *comparing {
+	c := guest.NewComparison(running.current.Load().Module, next.options.candidate(next.current.Load().Module))
+	return &comparing{Comparison: c, running: running, next: next, held: held}
+}
+
+// candidate identifies a module with the options that decide what it answers.
+func (o *Options) candidate(m *guest.Module) guest.Candidate {
+	return guest.Candidate{Source: o.source(), Module: m, Settings: o.identity(m)}
+}
+
+// compareAll tries the names that the node holds. The time of the trial only keeps further
+// names from beginning, or a version that hangs would have lost none.
+func (t *comparing) compareAll(ctx context.Context) {
+	records := t.held.Sample(guest.TrialNames, func(k registry.Key) bool { return k.Registry == t.Name })
+	began := time.Now()
 	for _, rec := range records {
-		if !t.compare(ctx, rec) {
-			return
+		if !t.compare(ctx, rec) || time.Since(began) > guest.TrialTime {
+			break
 		}
+	}
+	t.Unanswered = len(records) > 0 && t.Compared == 0
+	for _, a := range t.answers {
+		if a.Change == guest.ChangeFails || a.Change == guest.ChangeUnreached && t.Unsteady {
+			continue
+		}
+		t.MeasureOne("names", a.Change == guest.ChangeVanishes || a.Change == guest.ChangeUnreached, a.Difference)
+		t.Measure(registry.PluginLoss{What: "instances", Lost: a.had - a.has, Of: a.had}, a.Difference)
 	}
 }
 
@@ -119,6 +146,14 @@ type probed struct {
 	text   string
 	change guest.Change     // what it would be if the other version had instances
 	rec    *registry.Record // nil: it has none
+}
+
+// instances returns how many the answer has.
+func (p probed) instances() int {
+	if p.rec == nil {
+		return 0
+	}
+	return len(p.rec.Instances)
 }
 
 // compare tries one name, and reports whether the trial goes on. To spare the registry,
@@ -142,23 +177,26 @@ func (t *comparing) compare(ctx context.Context, held *registry.Record) (goOn bo
 	if was.change != guest.ChangeDiffers {
 		return true
 	}
-	if is.change != guest.ChangeDiffers { // the registry may have changed or recovered between the two calls
+	if is.change != guest.ChangeDiffers || is.instances() < was.instances() { // the registry may have changed or recovered between the two calls
 		if is, ok = t.ask(ctx, t.next, held); !ok {
 			return false
 		}
 	}
 	t.Compared++
-	if before, after, differ := t.differ(was, is); differ {
-		t.Differences = append(t.Differences, guest.Difference{Key: held.Key, Change: is.change, Running: before, New: after})
+	before, after, differ := t.differ(was, is)
+	d := guest.Difference{Key: held.Key, Change: is.change, Running: before, New: after}
+	if t.answers = append(t.answers, answered{d, was.instances(), is.instances()}); differ {
+		t.Differences = append(t.Differences, d)
 	}
 	return true
 }
 
 // ask looks up the name of a record, and does not count a failure. It returns false if
-// the time of the trial is over, or the registry is down.
+// the trial has ended, or the registry is down.
 func (t *comparing) ask(trial context.Context, a *Adapter, held *registry.Record) (p probed, ok bool) {
-	ctx, ok := t.held.AwaitTurn(trial, a.options.Name)
-	if !ok {
+	ctx, end := context.WithTimeout(trial, guest.TrialTime)
+	defer end()
+	if ctx, ok = t.held.AwaitTurn(ctx, a.options.Name); !ok {
 		return p, false
 	}
 	ctx, cancel := within(ctx, a.options.Timeout)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -41,84 +42,122 @@ func (s *Set) Stage(ctx context.Context, o Options, m *guest.Module, held guest.
 	defer old.current.Load().close()
 	t := newComparing(old, next, held)
 	t.whole = true
-	records := held.Sample(guest.TrialNames, func(k registry.Key) bool { return k.Registry == o.Name })
-	t.compareAll(ctx, records)
-	t.Unanswered = len(records) > 0 && t.Compared == 0
-	if can := old.Can(); can.List {
-		t.compareNames(ctx, "list", next.Can().List, (*Adapter).List)
-	}
-	if can := old.Can(); can.Watch && !running.DeclinesWatch() {
-		t.compareNames(ctx, "watch", next.Can().Watch, (*Adapter).firstSync)
-	}
+	t.ExpectSamePlugin()
+	t.compareAll(ctx)
+	t.compareCalls(ctx, old)
 	return t.Comparison, nil
 }
 
-// firstSync returns the names that a watch reports until it says that it has all.
-func (a *Adapter) firstSync(ctx context.Context) (names []string, err error) {
+// compareCalls compares the list and the watch with those of a copy of the running version.
+func (t *comparing) compareCalls(ctx context.Context, former *Adapter) {
+	if former.Can().List {
+		t.compareNames(ctx, former, "list", t.next.Can().List, (*Adapter).listed)
+	}
+	if former.Can().Watch {
+		t.compareNames(ctx, former, "watch", t.next.Can().Watch, (*Adapter).firstSync)
+	}
+}
+
+// A census has the names that a call gives, each with its instances if the call has them.
+type census map[string]int
+
+func (c census) names() []string { return slices.Sorted(maps.Keys(c)) }
+
+func (a *Adapter) listed(ctx context.Context) (census, error) {
+	names, err := a.List(ctx)
+	all := census{}
+	for _, name := range names {
+		all[name] = 0
+	}
+	return all, err
+}
+
+// firstSync returns what a watch reports until it says that it has all.
+func (a *Adapter) firstSync(ctx context.Context) (census, error) {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	seen, synced := map[string]bool{}, false
-	err = a.Watch(ctx, registry.Revision{}, nil, func(e registry.Event) {
+	seen, synced := census{}, false
+	err := a.Watch(ctx, registry.Revision{}, nil, func(e registry.Event) {
 		switch {
 		case synced:
 		case e.Kind == registry.EventSynced:
 			synced = true
 			stop()
-		case e.Kind == registry.EventUpsert || e.Kind == registry.EventDelete:
-			seen[e.Name] = e.Kind == registry.EventUpsert
+		case e.Kind == registry.EventUpsert:
+			seen[e.Name] = len(e.Record.Instances)
+		case e.Kind == registry.EventDelete:
+			delete(seen, e.Name)
 		}
 	})
 	if !synced {
 		return nil, errors.Join(err, ctx.Err())
 	}
-	for name, there := range seen {
-		if there {
-			names = append(names, name)
-		}
-	}
-	return names, nil
+	return seen, nil
 }
 
 // compareNames compares the names that a call gives. If the running version fails, the
 // registry may be to blame. The new one is then only refused if it says that there are no
 // names, although lookups have found some.
-func (t *comparing) compareNames(trial context.Context, call string, can bool, names func(*Adapter, context.Context) ([]string, error)) {
-	ask := func(a *Adapter) ([]string, error) {
+func (t *comparing) compareNames(trial context.Context, former *Adapter, call string, can bool, take func(*Adapter, context.Context) (census, error)) {
+	ask := func(a *Adapter) (census, error) {
 		ctx, cancel := context.WithTimeout(trial, callTrialTime)
 		defer cancel()
 		ctx, ok := t.held.AwaitTurn(ctx, t.Name)
 		if !ok {
-			return nil, errors.New("the registry's rate or breaker allows no call")
+			return nil, errNoTurn
 		}
-		list, err := names(a, ctx)
-		slices.Sort(list)
-		return slices.Compact(list), err
+		return take(a, ctx)
 	}
 	d := guest.Difference{Key: registry.Key{Registry: t.Name}, Request: call, Change: guest.ChangeDiffers, Running: "it has one", New: "it has none"}
 	if can {
-		was, unknown := ask(t.running)
-		if unknown != nil && t.Compared == 0 {
+		was, unknown := ask(former)
+		if unknown != nil && (t.Compared == 0 || former.DeclinesWatch()) {
 			return
 		}
 		is, err := ask(t.next)
-		d.Running, d.New = namesBeside(was, is), namesBeside(is, was)
+		d.Running, d.New = namesBeside(was.names(), is.names()), namesBeside(is.names(), was.names())
 		switch {
-		case unknown != nil && (err != nil || len(is) > 0):
+		case errors.Is(err, errNoTurn), unknown != nil && (err != nil || len(is) > 0):
 			return
 		case unknown != nil:
 			d.Change, d.Running = guest.ChangeFails, "no answer in time, but lookups find names"
 		case err != nil && t.next.DeclinesWatch():
 			d.New = "it has none"
 		case err != nil:
-			d.Change, d.Running, d.New = guest.ChangeFails, namesBeside(was, was), strings.SplitN(err.Error(), "\n", 2)[0]
+			d.Change, d.Running, d.New = guest.ChangeFails, namesBeside(was.names(), was.names()), strings.SplitN(err.Error(), "\n", 2)[0]
 		case len(is) == 0 && len(was) > 0:
 			d.Change = guest.ChangeFails
-		case slices.Equal(is, was):
-			d.Change = ""
+		default:
+			t.measureCall(&d, was, is)
 		}
 	}
 	if t.Calls = append(t.Calls, call); d.Change != "" {
 		t.Differences = append(t.Differences, d)
+	}
+}
+
+var errNoTurn = errors.New("the registry's rate or breaker allows no call")
+
+// measureCall counts the losses of a call that both versions have answered, and completes d.
+func (t *comparing) measureCall(d *guest.Difference, was, is census) {
+	had, has := 0, 0
+	for _, name := range was.names() {
+		n, found := is[name]
+		one := guest.Difference{Key: registry.Key{Name: name}, New: "missing"}
+		if found {
+			one.New = fmt.Sprintf("%d of %d instances", n, was[name])
+		}
+		t.MeasureOne("names of the "+d.Request, !found || n == 0 && was[name] > 0, one)
+		if was[name] > 0 {
+			t.Measure(registry.PluginLoss{What: "instances of the " + d.Request, Lost: was[name] - n, Of: was[name]}, one)
+		}
+		had, has = had+was[name], has+n
+	}
+	switch {
+	case maps.Equal(was, is):
+		d.Change = ""
+	case d.Running == d.New:
+		d.Running, d.New = fmt.Sprintf("%s, %d instances", d.Running, had), fmt.Sprintf("%s, %d instances", d.New, has)
 	}
 }
 

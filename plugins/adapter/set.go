@@ -46,6 +46,10 @@ func (s *Set) Open(o Options) (*Adapter, error) {
 	a := &Adapter{set: s, options: o, logger: o.Logger, users: 1}
 	a.stats.History = s.history(o.Name)
 	f, err := s.read(&o)
+	starts := s.running()[o.Name] == nil
+	if err == nil && starts {
+		err = s.cache.Refusal(o.candidate(f.module))
+	}
 	var g *generation
 	if err == nil {
 		if running := s.share(&o, f); running != nil {
@@ -53,7 +57,7 @@ func (s *Set) Open(o Options) (*Adapter, error) {
 		}
 		g, err = a.build(f.module)
 	}
-	if err != nil && s.running()[o.Name] == nil {
+	if err != nil && starts {
 		g, err = a.fallBack(err)
 	}
 	if err != nil {

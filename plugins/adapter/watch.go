@@ -56,6 +56,9 @@ func (a *Adapter) Watch(ctx context.Context, _ registry.Revision, names []string
 		}
 		if isUnsupported(err) {
 			g.declines.Store(true)
+			if a.onTrial {
+				return err
+			}
 			<-ctx.Done() // the configured plugin does not poll: the watch never becomes live, but must not be started again and again
 			err = context.Cause(ctx)
 		}

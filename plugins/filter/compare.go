@@ -3,9 +3,11 @@ package filter
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"slices"
 	"strings"
 
 	"github.com/edgecache/edgecache/plugins/guest"
@@ -13,11 +15,13 @@ import (
 )
 
 // Compare tries each filter that would replace a running one on records that the
-// node holds. It changes nothing.
+// node holds, and on sampled requests. It changes nothing.
 func (c *Changes) Compare(ctx context.Context, held guest.Held) (list []guest.Comparison) {
 	for _, change := range c.list {
 		if running := change.filter.current.Load(); running != nil && change.next != nil {
-			list = append(list, change.compare(ctx, running, held, nil))
+			ctx, cancel := context.WithTimeout(ctx, guest.TrialTime)
+			list = append(list, change.compare(ctx, running, held))
+			cancel()
 		}
 	}
 	return list
@@ -32,43 +36,92 @@ func (c *Changes) Refuse(name string, why error) {
 	}
 }
 
-func (c *change) compare(ctx context.Context, running *generation, held guest.Held, requests []*sample) guest.Comparison {
-	out := guest.Comparison{Kind: guest.KindFilter, Name: c.options.Name, Running: running.Module.Version(), New: c.next.Module.Version()}
-	old, next := &probe{gen: running}, &probe{gen: c.next}
-	defer old.close()
-	defer next.close()
-	// To hide services is what filters are for. So that is a fault only if the
-	// operator has not asked for it, and if no other request would see them.
-	sameSettings := c.filter.options.sameSettings(&c.options)
-	compare := func(rec *registry.Record, attrs registry.Attrs, request string, count *int) {
-		if ctx.Err() != nil {
-			return
-		}
-		was := old.answer(rec, attrs)
-		if was.failed {
-			return
-		}
-		is := next.answer(rec, attrs)
-		if is != was || !was.hidden {
-			*count++
-		}
-		if is != was {
-			change := is.changeFrom(was, sameSettings && (request != "" || len(c.next.slots) == 0))
-			out.Differences = append(out.Differences, guest.Difference{Key: rec.Key, Request: request, Change: change, Running: was.text, New: is.text})
-		}
-	}
-	for _, rec := range held.Sample(guest.TrialNames, func(k registry.Key) bool {
+// candidate identifies a module with the options that decide what it answers.
+func (o *Options) candidate(m *guest.Module) guest.Candidate {
+	settings, _ := json.Marshal([]any{o.Config, o.MinKeep, o.Registries, o.Services}) // Validate has checked the only value that could fail
+	return guest.Candidate{Source: o.source(), Module: m, Settings: string(settings)}
+}
+
+// A comparing is a trial of a new version that is under way.
+type comparing struct {
+	guest.Comparison
+	old, next probe
+	meant     bool // only the configuration has changed, so the operator has asked for the losses
+	overran   bool // a call of the new version has used up its time, as further ones would
+}
+
+// compare tries held names for failures. To hide services is what filters are for, so losses
+// count only for requests that clients have sent, unless the request makes no difference.
+func (c *change) compare(ctx context.Context, running *generation, held guest.Held) guest.Comparison {
+	t := &comparing{old: probe{gen: running}, next: probe{gen: c.next}, meant: running.Module.Same(c.next.Module)}
+	t.Comparison = guest.NewComparison(running.Module, c.options.candidate(c.next.Module))
+	defer t.old.close()
+	defer t.next.close()
+	covers := func(k registry.Key) bool {
 		return registry.MatchAny(c.options.Registries, k.Registry) && registry.MatchAny(c.options.Services, k.Name)
-	}) {
-		compare(rec, nothing{}, "", &out.Compared)
 	}
-	records := recordsOf(requests, held)
-	for _, s := range requests {
-		if rec := records[s.key]; rec != nil {
-			compare(rec, s, s.String(), &out.Requests)
+	requests := slices.DeleteFunc(running.samplesFor(ctx, c.next), func(s *sample) bool { return !covers(s.key) })
+	records, names := recordsOf(requests, held), held.Sample(guest.TrialNames, covers)
+	blind := len(c.next.slots) == 0 && (len(running.slots) == 0 || len(requests) == 0)
+	for _, s := range requests { // first, so that slow calls for names leave them time
+		switch rec, attributes := records[s.key], s.String(); {
+		case rec == nil:
+		case attributes != "":
+			t.compare(ctx, rec, s, attributes, "requests")
+		case blind:
+			names = append(names, rec)
+		default:
+			t.compare(ctx, rec, nothing{}, "", "plain requests")
+			names = slices.DeleteFunc(names, func(r *registry.Record) bool { return r.Key == rec.Key })
 		}
 	}
-	return out
+	countsAs, tried := "", map[registry.Key]bool{}
+	if blind {
+		countsAs = "names"
+	}
+	for _, rec := range names {
+		if !tried[rec.Key] {
+			tried[rec.Key] = true
+			t.compare(ctx, rec, nothing{}, "", countsAs)
+		}
+	}
+	return t.Comparison
+}
+
+// compare asks both versions about one record. countsAs names the loss to which their
+// answers count; "": none.
+func (t *comparing) compare(ctx context.Context, rec *registry.Record, attrs registry.Attrs, request, countsAs string) {
+	if ctx.Err() != nil || t.overran {
+		return
+	}
+	was := t.old.answer(rec, attrs)
+	if was.failed {
+		return
+	}
+	is := t.next.answer(rec, attrs)
+	t.overran = is.overran
+	switch {
+	case is == was && was.hidden:
+		return
+	case request == "":
+		t.Compared++
+	default:
+		t.Requests++
+	}
+	d := guest.Difference{Key: rec.Key, Request: request, Change: guest.ChangeDiffers, Running: was.text, New: is.text}
+	if is.failed {
+		d.Change = guest.ChangeFails
+	} else if countsAs != "" && !t.meant && !was.hidden {
+		lost := is.hidden || is.emptied && !was.emptied
+		if lost {
+			d.Change = guest.ChangeVanishes
+		}
+		t.MeasureOne(countsAs, lost, d)
+		t.Measure(registry.PluginLoss{What: "instances", Lost: was.instances - is.instances, Of: was.instances, Usual: true}, d)
+	}
+	if is != was {
+		t.Differences = append(t.Differences, d)
+	}
 }
 
 // recordsOf returns the held records that some requests were about. For a request that a
@@ -79,7 +132,9 @@ func recordsOf(requests []*sample, held guest.Held) map[registry.Key]*registry.R
 		return records
 	}
 	for _, s := range requests {
-		records[s.key] = nil
+		if records[s.key] = nil; s.mirror {
+			records[s.key] = &registry.Record{Key: s.key, Kind: registry.KindResponse}
+		}
 	}
 	for _, rec := range held.Sample(4*mostSamples, func(k registry.Key) bool {
 		_, wanted := records[k]
@@ -96,18 +151,12 @@ func recordsOf(requests []*sample, held guest.Held) map[registry.Key]*registry.R
 
 // A probed is what a filter makes of a record.
 type probed struct {
-	text           string
-	failed, hidden bool
-}
-
-func (p probed) changeFrom(was probed, hidesByMistake bool) guest.Change {
-	switch {
-	case p.failed:
-		return guest.ChangeFails
-	case p.hidden && !was.hidden && hidesByMistake:
-		return guest.ChangeVanishes
-	}
-	return guest.ChangeDiffers
+	text      string
+	instances int  // how many the client gets
+	hidden    bool // the client is denied, or gets none of the instances
+	emptied   bool // the verdict leaves no instance, though min_keep may give the client all
+	failed    bool
+	overran   bool // it has failed for lack of time
 }
 
 // A probe asks a generation as a request would. Its instance is
@@ -137,10 +186,11 @@ func (p *probe) answer(rec *registry.Record, attrs registry.Attrs) (out probed) 
 	}
 	f := guest.Fail("trap", err)
 	errors.As(err, &f)
-	if _, sampled := attrs.(*sample); sampled { // the guest may have put a value of the request into its message
-		return probed{text: f.Kind, failed: true}
+	out = probed{text: f.Kind, failed: true, overran: f.Kind == "deadline"}
+	if _, sampled := attrs.(*sample); !sampled { // the guest may have put a value of the request into its message
+		out.text += ": " + f.Reason()
 	}
-	return probed{text: f.Kind + ": " + f.Reason(), failed: true}
+	return out
 }
 
 // call repeats a call that fails for the reasons of [generation.afresh] and
@@ -188,13 +238,18 @@ func (i *instance) probe(rec *registry.Record, attrs registry.Attrs) (out probed
 	if d.deny != nil {
 		return probed{text: fmt.Sprintf("denied with %d", d.deny.Status), hidden: true}, nil
 	}
+	emptied := !d.pass && len(d.picks) == 0 && len(rec.Instances) > 0
 	_ = d.apply(rec, &sel, i.gen.least) // only a denial would be an error that matters here
 	sel.Expand(rec)
 	ids := make([]string, len(sel.Picks))
 	for at, pick := range sel.Picks {
 		ids[at] = rec.Instances[pick].ID
 	}
-	return probed{text: "instances [" + strings.Join(ids, " ") + "]", hidden: len(ids) == 0 && len(rec.Instances) > 0}, nil
+	out = probed{text: "instances [" + strings.Join(ids, " ") + "]", instances: len(ids), hidden: emptied && len(ids) == 0, emptied: emptied}
+	if emptied && !out.hidden {
+		out.text = "no instance, so min_keep leaves all"
+	}
+	return out, nil
 }
 
 // probeRewrite returns a record's document as the guest rewrites it.

@@ -26,7 +26,7 @@ func (c *Chain) PrepareAs(o Options, m *guest.Module) (*Changes, error) {
 }
 
 // Stage builds a version of a filter and closes it again. Unless held is nil, it compares
-// the version with the running one, also on sampled requests.
+// the version with the running one.
 func (c *Chain) Stage(ctx context.Context, o Options, m *guest.Module, held guest.Held) (out guest.Comparison, err error) {
 	changes, err := c.PrepareAs(o, m)
 	if err != nil {
@@ -36,7 +36,8 @@ func (c *Chain) Stage(ctx context.Context, o Options, m *guest.Module, held gues
 	for _, change := range changes.list {
 		if running := change.filter.current.Load(); change.next != nil && held != nil {
 			ctx, cancel := context.WithTimeout(ctx, guest.TrialTime)
-			out = change.compare(ctx, running, held, running.samplesFor(ctx, change.next))
+			out = change.compare(ctx, running, held)
+			out.ExpectSamePlugin()
 			cancel()
 		}
 	}

@@ -21,6 +21,7 @@ type Filter struct {
 	logger  *slog.Logger
 	stats   guest.Stats
 	current atomic.Pointer[generation]
+	samples samples // they outlive a generation, since the next trial may come before any request
 
 	mu          sync.Mutex // protects the fields below, and options
 	generations int
@@ -58,14 +59,23 @@ type change struct {
 // prepare builds the generation for some options. If that fails and the filter
 // does not run yet, it builds one of the module that the filter ran last.
 func (f *Filter) prepare(o Options) (*change, error) {
-	g, refused := f.build(o, func() (*guest.Module, error) { return f.cache.Load(o.Plugin, o.Manifest, o.SHA256) })
+	starts := f.current.Load() == nil
+	g, refused := f.build(o, func() (*guest.Module, error) {
+		m, err := f.cache.Load(o.Plugin, o.Manifest, o.SHA256)
+		if err == nil && starts {
+			err = f.cache.Refusal(o.candidate(m))
+		}
+		return m, err
+	})
 	err := refused
-	if err != nil && f.current.Load() == nil && o.Validate() == nil {
-		var failed error
-		if g, failed = f.build(o, func() (*guest.Module, error) { return f.cache.Last(o.source()) }); failed == nil {
+	if err != nil && starts && o.Validate() == nil {
+		err = f.cache.FallBack(o.source(), refused, func(m *guest.Module) (err error) {
+			g, err = f.build(o, func() (*guest.Module, error) { return m, nil })
+			return err
+		})
+		if err == nil {
 			f.logger.Warn("plugins: a filter runs the module that it ran last", "filter", o.Name, "err", refused)
 		}
-		err = guest.Neither(refused, failed)
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -123,7 +133,11 @@ func (f *Filter) build(o Options, load func() (*guest.Module, error)) (*generati
 	if old := f.current.Load(); old != nil && old.Module.Same(m) && unchanged {
 		return nil, nil
 	}
-	return newGeneration(&o, m, f.logger, &f.stats)
+	g, err := newGeneration(&o, m, f.logger, &f.stats)
+	if err == nil {
+		g.samples = &f.samples
+	}
+	return g, err
 }
 
 // Close waits for the calls under way, and closes the filter.
@@ -164,7 +178,7 @@ func (g *generation) run(attrs registry.Attrs, rec *registry.Record, sel *regist
 	}
 	key := g.keyOf(attrs, sel)
 	if g.samples != nil {
-		g.sample(key, attrs, rec.Key)
+		g.sample(key, attrs, rec)
 	}
 	if d := e.memo.get(key); d != nil {
 		g.Stats.Memoized.Add()

@@ -34,9 +34,9 @@ type generation struct {
 	pool      *pool
 	closed    atomic.Bool
 
-	unfiltered atomic.Uint64           // this generation's part of Stats.Unfiltered
-	samples    *samples                // nil: the filter is not managed
-	listening  atomic.Pointer[samples] // nil unless a trial waits for requests
+	unfiltered atomic.Uint64            // this generation's part of Stats.Unfiltered
+	samples    *samples                 // of its filter; nil: it has none, see Trial
+	listening  atomic.Pointer[listener] // nil unless a trial waits for requests
 
 	rooms  bool          // the module exports ec_room
 	noRoom atomic.Uint32 // the size of a room that the guest did not give; 0: there was none
@@ -66,9 +66,6 @@ func newGeneration(o *Options, m *guest.Module, logger *slog.Logger, s *guest.St
 	g = &generation{
 		Program: p, config: o.Config, may: said.May, reorders: slices.Contains(said.May, guest.MayReorder), slots: slotsOf(&said.Needs), keySlots: keySlotsOf(&said.Needs),
 		least: o.least(said), owner: &registry.Owner{}, over: make(chan struct{}), began: time.Now(),
-	}
-	if o.Managed {
-		g.samples = &samples{slots: g.slots}
 	}
 	g.rooms = g.Exports(guest.ExportRoom)
 	if slices.Contains(said.May, guest.MayRewrite) {

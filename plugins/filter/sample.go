@@ -18,15 +18,19 @@ import (
 const (
 	mostSamples = 128
 	listenFor   = 2 * time.Second // for requests with attributes that only a new version reads
+	sampleLife  = time.Hour       // a sample no longer counts once another one is so much newer
 )
 
-// samples are requests that a managed filter has seen, on which a new version is tried.
+// samples are requests that a filter has seen, on which a new version is tried.
 // Half of the places are chosen by the attributes alone, so that a frequent value does not
 // crowd out a rare one, and half also by the service. A request allocates only if it finds
 // a place open, which a place is once between two calls of reopen.
-type samples struct {
-	slots  []slot // the attributes that are kept
-	places [mostSamples]samplePlace
+type samples [mostSamples]samplePlace
+
+// A listener takes samples with the attributes that either of two versions reads.
+type listener struct {
+	samples
+	slots []slot
 }
 
 type samplePlace struct {
@@ -51,16 +55,17 @@ func claim(places []samplePlace, hash uint64) *samplePlace {
 
 // A sample is a copy of a request. It implements [registry.TokenAttrs].
 type sample struct {
-	key    registry.Key
-	values map[slot]string // the zone is under slotZone
-	ip     netip.Addr
+	key     registry.Key
+	values  map[slot]string // the zone is under slotZone
+	ip      netip.Addr
+	headers []string // the names of all its headers, since a new version may read more of them
+	at      time.Time
+	mirror  bool // it went to a mirror, whose filters see only the key
 }
 
 // sample offers a request to the samples. hash is that of the attributes which g reads.
-func (g *generation) sample(hash key, attrs registry.Attrs, of registry.Key) {
-	if len(g.slots) > 0 {
-		g.samples.note(hash, attrs, of)
-	}
+func (g *generation) sample(hash key, attrs registry.Attrs, of *registry.Record) {
+	g.samples.note(hash, attrs, of, g.slots)
 	if heard := g.listening.Load(); heard != nil {
 		for i := range heard.slots {
 			if s := &heard.slots[i]; s.kind == slotIP {
@@ -71,23 +76,32 @@ func (g *generation) sample(hash key, attrs registry.Attrs, of registry.Key) {
 				hash = hash.string(text)
 			}
 		}
-		heard.note(hash, attrs, of)
+		heard.note(hash, attrs, of, heard.slots)
 	}
 }
 
-// note keeps a request if it finds a place. hash is that of its attributes. One without
-// any needs none, since the trial of the names stands for it.
-func (all *samples) note(hash key, attrs registry.Attrs, of registry.Key) {
-	if !all.hasAny(attrs) {
-		return
-	}
-	place := claim(all.places[:mostSamples/2], hash[0])
-	named := claim(all.places[mostSamples/2:], hash.string(of.Name)[0])
+// clientSlots say who the client is. Every sample has them, whatever its filter reads.
+var clientSlots = []slot{{kind: slotZone}, {kind: slotIP}, {kind: slotToken}}
+
+// note keeps some attributes of a request if it finds a place. hash is that of these attributes.
+func (all *samples) note(hash key, attrs registry.Attrs, of *registry.Record, slots []slot) {
+	place := claim(all[:mostSamples/2], hash[0])
+	named := claim(all[mostSamples/2:], hash.string(of.Key.Name)[0])
 	if place == nil && named == nil {
 		return
 	}
-	s := &sample{key: of, values: map[slot]string{}}
-	for _, at := range all.slots {
+	s := copyOf(attrs, of.Key, slices.Concat(slots, clientSlots))
+	if listed, ok := attrs.(registry.ListedAttrs); ok {
+		s.headers = listed.HeaderNames()
+	}
+	s.at, s.mirror = time.Now(), of.Kind == registry.KindResponse
+	cmp.Or(place, named).sample.Store(s)
+	cmp.Or(named, place).sample.Store(s)
+}
+
+func copyOf(attrs registry.Attrs, of registry.Key, slots []slot) *sample {
+	s := &sample{key: registry.Key{Registry: strings.Clone(of.Registry), Name: strings.Clone(of.Name)}, values: map[slot]string{}}
+	for _, at := range slots {
 		if at.kind == slotZoneHash {
 			at.kind = slotZone
 		}
@@ -97,53 +111,48 @@ func (all *samples) note(hash key, attrs registry.Attrs, of registry.Key) {
 			s.values[at] = strings.Clone(text[:min(len(text), maxAttr+1)]) // the guest gets no longer one either
 		}
 	}
-	cmp.Or(place, named).sample.Store(s)
-}
-
-func (all *samples) hasAny(attrs registry.Attrs) bool {
-	for _, at := range all.slots {
-		if at.kind == slotIP {
-			if attrs.ClientIP().IsValid() {
-				return true
-			}
-		} else if _, ok := at.text(attrs); ok {
-			return true
-		}
-	}
-	return false
+	return s
 }
 
 // reopen lets newer requests replace the samples.
 func (all *samples) reopen() {
-	for i := range all.places {
-		all.places[i].taken.Store(0)
+	for i := range all {
+		all[i].taken.Store(0)
 	}
 }
 
-// list returns the samples, each once. all may be nil.
+// list returns the samples. Some are in it twice.
 func (all *samples) list() (list []*sample) {
-	if all == nil {
-		return nil
-	}
-	for i := range all.places {
-		if s := all.places[i].sample.Load(); s != nil && !slices.ContainsFunc(list, s.equal) {
+	for i := range all {
+		if s := all[i].sample.Load(); s != nil {
 			list = append(list, s)
 		}
 	}
 	return list
 }
 
-// samplesFor returns the requests on which a new version is tried. If that reads attributes
-// which the running one does not, nobody has kept them, so it listens to requests for a while.
-func (g *generation) samplesFor(ctx context.Context, next *generation) []*sample {
-	list := g.samples.list()
-	if g.samples != nil && slices.ContainsFunc(next.slots, func(s slot) bool { return !slices.Contains(g.slots, s) }) {
-		heard := &samples{slots: slices.Concat(g.slots, next.slots)}
+// samplesFor returns the requests on which a new version is tried, with the attributes that
+// either version reads. If the new one reads further attributes, the samples may lack their
+// values or their variety, so it also listens to requests for a while.
+func (g *generation) samplesFor(ctx context.Context, next *generation) (list []*sample) {
+	seen, slots := g.samples.list(), slices.Concat(g.slots, next.slots)
+	if len(seen) == 0 {
+		return nil
+	}
+	if slices.ContainsFunc(next.slots, func(s slot) bool { return !slices.Contains(g.slots, s) }) {
+		heard := &listener{slots: slots}
 		g.listening.Store(heard)
 		_ = retry.Sleep(ctx, listenFor) // the trial notices the end of ctx
 		g.listening.Store(nil)
-		if fresh := heard.list(); len(fresh) > 0 {
-			list = fresh
+		seen = append(seen, heard.list()...)
+	}
+	newest := slices.MaxFunc(seen, func(a, b *sample) int { return a.at.Compare(b.at) }).at
+	for _, s := range seen {
+		if newest.Sub(s.at) > sampleLife || slices.ContainsFunc(slots, s.lacks) {
+			continue
+		}
+		if read := copyOf(s, s.key, slots); !slices.ContainsFunc(list, read.equal) {
+			read.mirror, list = s.mirror, append(list, read)
 		}
 	}
 	slices.SortStableFunc(list, func(a, b *sample) int {
@@ -152,11 +161,17 @@ func (g *generation) samplesFor(ctx context.Context, next *generation) []*sample
 	return list
 }
 
+// lacks reports whether the request had a header whose value was not kept.
+func (s *sample) lacks(at slot) bool {
+	_, kept := s.values[at]
+	return at.kind == slotHeader && !kept && slices.Contains(s.headers, strings.ToLower(at.name))
+}
+
 func (s *sample) equal(to *sample) bool {
 	return s.key == to.key && s.ip == to.ip && maps.Equal(s.values, to.values)
 }
 
-// String names the attributes that the request had. Their values may be secret.
+// String names the attributes that the request had, or is "". Their values may be secret.
 func (s *sample) String() string {
 	var names []string
 	for at := range s.values {

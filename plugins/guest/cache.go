@@ -47,6 +47,7 @@ type Cache struct {
 	ready     bool       // the directory exists, and its owner was checked
 	temporary bool
 	lasts     map[string]bool // the plugins that ran, see last.go
+	missing   []Source        // see Cache.EndStart
 	spared    []Source        // their downloads stay, although they do not run
 }
 

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/netio/outbound"
+	"github.com/edgecache/edgecache/internal/plugin/loss"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -39,6 +41,23 @@ type Comparison struct {
 	Differences  []Difference
 	Unanswered   bool // names are held, but the running version has an answer for none
 	Unsteady     bool // the running version has failed too, so the registry may be to blame for failures of the new one
+
+	Candidate Candidate // the new version
+
+	running  *Module
+	losses   []*measured
+	stranger string // says that the new version is of another plugin; "": it is not, or nobody has asked
+}
+
+// NewComparison returns a comparison without differences.
+func NewComparison(running *Module, next Candidate) Comparison {
+	return Comparison{Kind: next.Source.Kind, Name: next.Source.Name, Running: running.Version(), New: next.Module.Version(), Candidate: next, running: running}
+}
+
+// A measured is a loss, with the differences that make it up.
+type measured struct {
+	registry.PluginLoss
+	by []Difference
 }
 
 // A Difference is about one name for which the running version has an answer.
@@ -60,40 +79,76 @@ const (
 	ChangeDiffers   Change = "differs"
 )
 
+// Measure adds one answer to the loss of the same name. d says how the answer differs.
+func (c *Comparison) Measure(l registry.PluginLoss, d Difference) {
+	i := slices.IndexFunc(c.losses, func(m *measured) bool { return m.What == l.What })
+	if i < 0 {
+		i, c.losses = len(c.losses), append(c.losses, &measured{PluginLoss: registry.PluginLoss{What: l.What, Usual: l.Usual}})
+	}
+	m := c.losses[i]
+	if m.Of += l.Of; l.Lost > 0 {
+		m.Lost, m.by = m.Lost+l.Lost, append(m.by, d)
+	}
+}
+
+// MeasureOne is [Comparison.Measure] for an answer that is lost as a whole, or not at all.
+func (c *Comparison) MeasureOne(what string, lost bool, d Difference) {
+	l := registry.PluginLoss{What: what, Of: 1}
+	if lost {
+		l.Lost = 1
+	}
+	c.Measure(l, d)
+}
+
+// Measured reports whether the trial had anything by which a loss would show.
+func (c *Comparison) Measured() bool { return len(c.losses) > 0 }
+
+// ExpectSamePlugin makes it a reason for a refusal if the two versions are of different plugins.
+func (c *Comparison) ExpectSamePlugin() {
+	if was, is := c.running.Manifest.Name, c.Candidate.Module.Manifest.Name; was != is {
+		c.stranger = fmt.Sprintf("the new version is of another plugin: its manifest has the name %s, and that of the running one %s", is, was)
+	}
+}
+
 // Refusal returns why the new version must not take over, or nil. One failure of its
-// own is enough. A registry may lose a name or fail a call at any time, so such
-// differences count only if they concern nearly all names.
+// own is enough. Losses count if their share is above the default limit.
 func (c *Comparison) Refusal() error {
 	if why := c.objection(); why != "" {
-		return fmt.Errorf("%s; if that is meant, POST the reload with ?force=true", why)
+		return fmt.Errorf("%s; if that is meant, reload with --force (?force=true)", why)
 	}
 	return nil
 }
 
 func (c *Comparison) objection() string {
-	losses := []Change{ChangeVanishes, ChangeUnreached}
-	if c.Unsteady {
-		losses = losses[:1]
-	}
+	return cmp.Or(c.fault(), loss.Limit{}.Refusal(c.New, c.lossList()))
+}
+
+// fault returns the objection that does not depend on a limit, or "".
+func (c *Comparison) fault() string {
 	others, what := c.Requests, "requests"
 	if len(c.Calls) > 0 {
 		others, what = len(c.Calls), "further calls"
 	}
-	return cmp.Or(c.objectionTo(true, c.Compared, "names", losses), c.objectionTo(false, others, what, losses))
+	return cmp.Or(c.stranger, c.failures(true, c.Compared, "names"), c.failures(false, others, what))
 }
 
-// objectionTo judges the differences about plain names, or all others, of which so many were compared.
-func (c *Comparison) objectionTo(plain bool, compared int, what string, losses []Change) string {
-	with := func(changes ...Change) []Difference {
-		return slices.DeleteFunc(slices.Clone(c.Differences), func(d Difference) bool { return plain != (d.Request == "") || !slices.Contains(changes, d.Change) })
-	}
-	verb, list := "fails for", with(ChangeFails)
+// failures describes those for names, or all others, of which so many were compared.
+func (c *Comparison) failures(ofNames bool, compared int, what string) string {
+	list := slices.DeleteFunc(slices.Clone(c.Differences), func(d Difference) bool { return ofNames != (d.Request == "") || d.Change != ChangeFails })
 	if len(list) == 0 {
-		if verb, list = "loses", with(losses...); len(list) == 0 || 10*len(list) < 9*compared {
-			return ""
-		}
+		return ""
 	}
-	return fmt.Sprintf("in its trial, the new version (%s) %s %d of %d %s that the running one answers: %s", c.New, verb, len(list), compared, what, examples(list))
+	return fmt.Sprintf("in its trial, the new version (%s) fails for %d of %d %s that the running one answers: %s", c.New, len(list), compared, what, examples(list))
+}
+
+// lossList never returns nil, which stands for a release that measures no losses.
+func (c *Comparison) lossList() []registry.PluginLoss {
+	list := make([]registry.PluginLoss, len(c.losses))
+	for i, m := range c.losses {
+		list[i] = m.PluginLoss
+		list[i].Examples = outbound.Redact(examples(m.by))
+	}
+	return list
 }
 
 // examples describes the first differences of a list.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/plugin/artifact"
@@ -49,7 +50,7 @@ func (c *Cache) loadRemote(source, manifest, pin string) (*Module, error) {
 	}
 	d, err := artifact.Pull(context.Background(), source, pin, c.options.Download)
 	if err != nil {
-		return nil, errors.Join(refused, fmt.Errorf("download of %w", err))
+		return nil, errors.Join(refused, fmt.Errorf("%w of %w", errDownload, err))
 	}
 	f, err := vouched(d.Bundle)
 	if err != nil {
@@ -57,6 +58,34 @@ func (c *Cache) loadRemote(source, manifest, pin string) (*Module, error) {
 	}
 	c.keepDownload(d)
 	return c.admit(f)
+}
+
+var errDownload = errors.New("download")
+
+// Download gets a remote source from its server, so that [Cache.Load] finds it on the disk.
+func (c *Cache) Download(ctx context.Context, s Source) error {
+	o := c.options.Download
+	o.Once = true
+	d, err := artifact.Pull(ctx, s.Plugin, s.SHA256, o)
+	if err == nil {
+		c.keepDownload(d)
+	}
+	return err
+}
+
+func (c *Cache) noteMissing(s Source) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !slices.Contains(c.missing, s) {
+		c.missing = append(c.missing, s)
+	}
+}
+
+// EndStart returns the sources whose plugins run their last modules for lack of a download,
+// and ends [artifact.Options.Once]. No other method may be running.
+func (c *Cache) EndStart() (missing []Source) {
+	c.options.Download.Once = false
+	return slices.Clone(c.missing)
 }
 
 // downloaded returns what an earlier download has left on the disk.

@@ -84,7 +84,9 @@ func (c *Cache) writeLast(dir string, files map[string][]byte) error {
 
 // Last loads the module that a plugin ran last. If there is none, or the
 // configuration now names another path, it returns [fs.ErrNotExist].
-func (c *Cache) Last(s Source) (*Module, error) {
+func (c *Cache) Last(s Source) (*Module, error) { return c.last(s, false) }
+
+func (c *Cache) last(s Source, anyPath bool) (*Module, error) {
 	c.mu.Lock()
 	dir := filepath.Join(c.dir+lastSuffix, s.entry())
 	from, err := os.ReadFile(filepath.Join(dir, lastFrom))
@@ -92,7 +94,8 @@ func (c *Cache) Last(s Source) (*Module, error) {
 		c.lasts[s.entry()] = true
 	}
 	c.mu.Unlock()
-	if !c.keeps || errors.Is(err, fs.ErrNotExist) || err == nil && !bytes.Equal(from, s.from()) {
+	moved := err == nil && !anyPath && !bytes.Equal(from, s.from())
+	if !c.keeps || errors.Is(err, fs.ErrNotExist) || moved {
 		return nil, fs.ErrNotExist
 	} else if err = errors.Join(err, makeOurs(filepath.Dir(dir))); err != nil {
 		return nil, err

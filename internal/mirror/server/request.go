@@ -150,6 +150,15 @@ func (r *request) Header(name string) (string, bool) {
 	return "", false
 }
 
+// HeaderNames implements [registry.ListedAttrs].
+func (r *request) HeaderNames() []string {
+	names := []string{strings.ToLower(headerMethod)}
+	for i := range r.fields {
+		names = append(names, strings.Clone(strings.ToLower(r.fields[i].Name)))
+	}
+	return names
+}
+
 // PeekAll returns all values of a header, or nil. They are valid until the next call.
 func (r *request) PeekAll(name string) [][]byte {
 	r.lines = r.lines[:0]

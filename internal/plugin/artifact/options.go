@@ -1,6 +1,7 @@
 package artifact
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
 	"slices"
@@ -19,10 +20,14 @@ type Options struct {
 	Timeout         time.Duration `yaml:"timeout"`          // for all requests of one plugin; 0: DefaultTimeout
 
 	Borrowed Store `yaml:"-"` // the downloads of a node that may be running, which are only read; "": none
+	Once     bool  `yaml:"-"` // the caller repeats a download that fails with ErrUnavailable
 }
 
 // DefaultTimeout is enough for the largest module at 300 kB/s.
 const DefaultTimeout = time.Minute
+
+// Time returns how long all requests for one plugin may take.
+func (o *Options) Time() time.Duration { return cmp.Or(o.Timeout, DefaultTimeout) }
 
 // Mistakes returns what is wrong with the options. Each error begins with its key.
 func (o *Options) Mistakes() (errs []error) {

@@ -1,23 +1,24 @@
 package artifact
 
 import (
-	"cmp"
 	"context"
 	"crypto/x509"
 	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"os"
 	"strings"
+	"time"
 
 	"oras.land/oras-go/v2/registry/remote/auth"
 	"oras.land/oras-go/v2/registry/remote/credentials"
 	"oras.land/oras-go/v2/registry/remote/errcode"
-	"oras.land/oras-go/v2/registry/remote/retry"
 
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/origin"
 )
@@ -25,7 +26,11 @@ import (
 const (
 	maxRedirects = 10
 	maxErrorText = 600 // bytes; a server chooses a part of the text
+	mostTries    = 6
 )
+
+// pauses are between the tries of one push or pull.
+var pauses = retry.Backoff{Min: 250 * time.Millisecond, Max: 3 * time.Second, Jitter: 0.1}
 
 // A session has the connections for one push or pull.
 type session struct {
@@ -35,25 +40,56 @@ type session struct {
 	client    *auth.Client // sends a login only to the host that it is for, and to the token service which that host names
 }
 
-// talk runs one push or pull within the timeout, and explains its error.
+// talk runs one push or pull within the timeout, and explains its error. It repeats the whole,
+// since a connection may also break within a body.
 func talk(ctx context.Context, source string, o Options, work func(context.Context, *session) error) error {
 	s, err := newSession(source, o)
 	if err != nil {
 		return fmt.Errorf("%s: %w", Shown(source), err)
 	}
 	defer s.transport.CloseIdleConnections()
-	timeout := cmp.Or(o.Timeout, DefaultTimeout)
-	bounded, cancel := context.WithTimeout(ctx, timeout)
+	bounded, cancel := context.WithTimeout(ctx, o.Time())
 	defer cancel()
-	switch err = work(outbound.WithDials(bounded), s); {
+	err = work(outbound.WithDials(bounded), s)
+	for failures := 1; !o.Once && failures < mostTries && mayPass(err); failures++ {
+		if retry.Sleep(bounded, pauses.After(failures)) != nil {
+			break
+		}
+		err = work(outbound.WithDials(bounded), s)
+	}
+	switch {
 	case err == nil:
 		return nil
 	case ctx.Err() != nil:
 		return fmt.Errorf("%s: %w", Shown(source), ctx.Err())
-	case bounded.Err() != nil:
-		return fmt.Errorf("%s: not done after %s: a faster server expected, or a longer plugins.download.timeout (--registry-timeout)", Shown(source), timeout)
+	case bounded.Err() != nil && (errors.Is(err, context.DeadlineExceeded) || !mayPass(err)):
+		return fmt.Errorf("%s: not done after %s: a faster server expected, or a longer plugins.download.timeout (--registry-timeout)", Shown(source), o.Time())
+	case mayPass(err):
+		return unavailable(Shown(source) + ": " + explain(err))
 	}
 	return fmt.Errorf("%s: %s", Shown(source), explain(err))
+}
+
+// ErrUnavailable matches the error of a push or pull whose server may work again soon.
+var ErrUnavailable = errors.New("the server is unavailable")
+
+type unavailable string
+
+func (u unavailable) Error() string      { return string(u) }
+func (unavailable) Is(target error) bool { return target == ErrUnavailable }
+
+// mayPass reports whether an error comes from the network, or from a server that is in trouble.
+func mayPass(err error) bool {
+	if refusal, ok := errors.AsType[*errcode.ErrorResponse](err); ok {
+		code := refusal.StatusCode
+		return code == http.StatusRequestTimeout || code == http.StatusTooManyRequests || code >= http.StatusInternalServerError
+	}
+	if op, ok := errors.AsType[*net.OpError](err); ok {
+		return op.Op != "remote error" // an alert of TLS, such as for a missing certificate
+	}
+	failed, _ := errors.AsType[*url.Error](err)
+	timedOut := failed != nil && failed.Timeout()
+	return timedOut || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF)
 }
 
 func newSession(source string, o Options) (*session, error) {
@@ -75,7 +111,7 @@ func newSession(source string, o Options) (*session, error) {
 		return nil, err
 	}
 	s := &session{place: p, options: o, transport: outbound.NewThirdParty(outbound.TransportOptions{TLS: secure}, own)}
-	s.client = &auth.Client{Client: &http.Client{Transport: retry.NewTransport(s), CheckRedirect: redirect}, Cache: auth.NewCache(), Credential: logins}
+	s.client = &auth.Client{Client: &http.Client{Transport: s, CheckRedirect: redirect}, Cache: auth.NewCache(), Credential: logins}
 	s.client.SetUserAgent("edgecache")
 	return s, nil
 }

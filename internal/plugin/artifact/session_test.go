@@ -1,6 +1,7 @@
 package artifact_test
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -9,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/internal/plugin/artifact"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/internal/testkit/ociregistry"
 )
 
@@ -89,6 +91,33 @@ func TestOnlyNamedHostsAreReachedWithoutTLS(t *testing.T) {
 	s.gets("oci://"+plain+"/p:1", sample())
 	s.gets("oci://"+front+"/p:1", sample())
 	s.gets(server.URL+"/p.wasm", artifact.Bundle{Module: sample().Module})
+}
+
+func TestADownloadThatBreaksOffIsRepeated(t *testing.T) {
+	s, files := newSite(t), &ociregistry.Registry{}
+	files.Put("p.wasm", sample().Module)
+	var whole atomic.Bool
+	host := s.serve(func(w http.ResponseWriter, r *http.Request) {
+		if whole.Swap(true) {
+			files.ServeHTTP(w, r)
+			return
+		}
+		w.Header().Set("Content-Length", "6")
+		_, _ = w.Write([]byte("mod"))
+	})
+	s.gets("https://"+host+"/p.wasm", artifact.Bundle{Module: sample().Module})
+}
+
+func TestOnlyAServerThatMayComeBackIsUnavailable(t *testing.T) {
+	s := newSite(t)
+	s.options.Once = true
+	for host, want := range map[string]bool{testkit.Address(t): true, s.serve(http.NotFound): false} {
+		for _, source := range []string{"https://" + host + "/p.wasm", "oci://" + host + "/p:1"} {
+			if _, err := artifact.Pull(t.Context(), source, "", s.options); err == nil || errors.Is(err, artifact.ErrUnavailable) != want {
+				t.Errorf("%s: %v", source, err)
+			}
+		}
+	}
 }
 
 func TestAThrottledRequestIsRepeated(t *testing.T) {

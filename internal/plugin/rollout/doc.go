@@ -6,7 +6,8 @@
 //     coordinator needs a majority, so two rollouts of a plugin exclude each other.
 //  2. stage makes the member fetch the version, verify and compile it, and try it.
 //  3. switch makes one member after the other run the version.
-//  4. renew, each second, keeps the hold, and asks whether failures have risen.
+//  4. renew, each second, keeps the hold, and asks whether failures have risen. If so,
+//     recheck asks whether the former version fails too, as in an outage of the registry.
 //  5. end gives the hold back. It carries the new wanted version if all went well.
 //
 // # What lasts

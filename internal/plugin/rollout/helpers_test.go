@@ -40,13 +40,16 @@ type node struct {
 	slow                        bool   // calls take time to reach it
 	module                      string
 	counts                      registry.PluginCounts
+	found                       rollout.Recheck
+	recheckTakes                time.Duration
+	losses                      []registry.PluginLoss // nil: its release measures none
 }
 
 func inCluster(t *testing.T, test func(c *cluster, a, b, d *node)) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &cluster{t: t}
 		for i, name := range []string{"a", "b", "d"} {
-			c.nodes = append(c.nodes, &node{cluster: c, id: uint64(i + 1), name: name, dir: t.TempDir(), down: true})
+			c.nodes = append(c.nodes, &node{cluster: c, id: uint64(i + 1), name: name, dir: t.TempDir(), down: true, found: rollout.Recheck{Alone: true}})
 		}
 		for _, n := range c.nodes {
 			n.start()
@@ -142,9 +145,16 @@ func (n *node) Stage(_ context.Context, _, module string, try bool) (rollout.Sta
 		return s, errors.New("not granted")
 	}
 	if try {
-		s.Trial = &registry.PluginTrial{Names: 1, Refusal: map[string]string{"wrong": "it loses all names", n.doubts: "it fails"}[s.Version]}
+		s.Trial = &registry.PluginTrial{Names: 1, Losses: n.losses, Refusal: map[string]string{"wrong": "it loses all names", n.doubts: "it fails"}[s.Version]}
 	}
 	return s, nil
+}
+
+func (n *node) Recheck(ctx context.Context, _, _ string) (rollout.Recheck, error) {
+	n.mu.Lock()
+	found, takes := n.found, n.recheckTakes
+	n.mu.Unlock()
+	return found, retry.Sleep(ctx, takes)
 }
 
 func (n *node) Run(name, module string) error {

@@ -50,6 +50,8 @@ type Host interface {
 	Plugins() []Plugin
 	// Stage verifies and compiles a module, and with try compares it to the running one.
 	Stage(ctx context.Context, plugin, module string, try bool) (Staged, error)
+	// Recheck repeats calls that the running module has failed, with the module that ran before.
+	Recheck(ctx context.Context, plugin, former string) (Recheck, error)
 	// Run verifies a module, and makes it take over. After an error nothing has changed.
 	Run(plugin, module string) error
 }

@@ -21,6 +21,7 @@ const (
 	stepEnd    = "end"
 
 	stepCancel   = "cancel"   // of a coordinator: undo a rollout
+	stepRecheck  = "recheck"  // whether the former version fails too
 	stepWanted   = "wanted"   // the wanted versions of all plugins
 	stepPiece    = "piece"    // a part of a version's file
 	stepVersions = "versions" // what runs
@@ -52,6 +53,7 @@ type answer struct {
 	Counts   registry.PluginCounts    `json:"counts,omitzero"`
 	Failure  string                   `json:"failure,omitempty"`
 	Staged   Staged                   `json:"staged,omitzero"`
+	Recheck  Recheck                  `json:"recheck,omitzero"`
 	Wanted   map[string]wanted        `json:"wanted,omitempty"`
 	Piece    []byte                   `json:"piece,omitempty"`
 	Versions []registry.PluginVersion `json:"versions,omitempty"`
@@ -127,6 +129,8 @@ func (m *Member) step(ctx context.Context, from uint64, r *request) (a answer, e
 		err = m.switchTo(r)
 	case stepRenew:
 		return m.renew(r)
+	case stepRecheck:
+		a.Recheck, err = m.recheck(r)
 	case stepEnd:
 		err = m.end(r)
 	case stepCancel:

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/plugin/loss"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -16,6 +17,7 @@ import (
 type run struct {
 	member *Member
 	asked  registry.RolloutRequest
+	limit  loss.Limit
 	began  time.Time
 	files  *files // nil: a rollback, or the rollout has ended
 	tried  *run   // the dry run whose trials count; nil: none
@@ -36,8 +38,10 @@ type run struct {
 // A part is a member in a run.
 type part struct {
 	Peer
+	blame
 	holds  bool                  // it may have granted the hold
 	before registry.PluginCounts // of the version that ran at the beginning
+	counts registry.PluginCounts // of the new version; the run's mu protects them
 	since  time.Time             // of its switch
 	report registry.RolloutNode
 }
@@ -187,16 +191,42 @@ func (r *run) stage() error {
 			return
 		}
 		r.update(func() {
-			p.report.State, p.report.New, p.report.Trial = registry.NodeStaged, a.Staged.Version, cmp.Or(trial, a.Staged.Trial)
+			p.report.State, p.report.New, p.report.Trial = registry.NodeStaged, a.Staged.Version, r.judged(cmp.Or(trial, a.Staged.Trial), a.Staged.Version)
 			if t := p.report.Trial; err != nil {
 				p.report.State, p.report.Error = registry.NodeRefused, err.Error()
 				errs[i] = fmt.Errorf("%s: %w", p.Name, err)
 			} else if t != nil && t.Refusal != "" && !r.asked.Force {
-				errs[i] = fmt.Errorf("%s: %s; if that is meant, use --force", p.Name, t.Refusal)
+				errs[i] = fmt.Errorf("%s: %s; if that is meant, use %s", p.Name, t.Refusal, wayPast(t))
 			}
 		})
 	})
 	return cmp.Or(context.Cause(r.ctx), cmp.Or(errs...))
+}
+
+const unmeasured = "its release does not measure losses, so it cannot apply --max-loss: upgrade it, or leave that flag out"
+
+// judged returns a member's trial, which may be nil, with the refusal that follows from the
+// limit of this rollout. The member has applied the default limit.
+func (r *run) judged(trial *registry.PluginTrial, version string) *registry.PluginTrial {
+	if trial == nil {
+		return nil
+	}
+	t := *trial
+	switch {
+	case t.Losses != nil:
+		t.Refusal = cmp.Or(t.Fault, r.limit.Refusal(version, t.Losses))
+	case r.limit.IsSet():
+		t.Refusal = unmeasured
+	}
+	return &t
+}
+
+// wayPast names the flags that overrule the refusal of a trial.
+func wayPast(t *registry.PluginTrial) string {
+	if t.Losses != nil && t.Fault == "" {
+		return "a higher --max-loss, or --force"
+	}
+	return "--force"
 }
 
 // trialOf returns a member's trial in a dry run, which may be nil. It returns nil if the

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
@@ -55,7 +56,12 @@ func (p *part) objections() int {
 // fails more than before and has not had the time of the first one.
 func (r *run) observe(pause time.Duration) {
 	for retry.Sleep(r.ctx, pause) == nil {
-		each(r.holders(), func(_ int, p *part) { r.renew(r.ctx, p) }) // no failure of the last second may be missed
+		each(r.holders(), func(_ int, p *part) { // no failure of the last second may be missed
+			r.renew(r.ctx, p)
+			p.judging.Lock()
+			defer p.judging.Unlock()
+			r.judgeLocked(r.ctx, p)
+		})
 		pause = 0
 		r.update(func() {
 			for _, p := range r.parts {
@@ -72,13 +78,20 @@ func (r *run) observe(pause time.Duration) {
 
 // keepHold renews the hold of a member until ctx ends.
 func (r *run) keepHold(ctx context.Context, p *part) {
+	var judging sync.WaitGroup
+	defer judging.Wait()
 	for retry.Sleep(ctx, renewEvery) == nil {
-		r.renew(ctx, p)
+		if r.renew(ctx, p); p.judging.TryLock() {
+			judging.Go(func() { // a recheck may take longer than a hold lasts
+				defer p.judging.Unlock()
+				r.judgeLocked(ctx, p)
+			})
+		}
 	}
 }
 
-// renew renews the hold of a member. It makes the rollout fail if the member stays silent,
-// or the new version fails there.
+// renew renews the hold of a member, and notes how the new version fares there. It makes the
+// rollout fail if the member stays silent.
 func (r *run) renew(ctx context.Context, p *part) {
 	began := time.Now()
 	a, err := r.call(ctx, p, briefLimit, request{Step: stepRenew})
@@ -98,10 +111,7 @@ func (r *run) renew(ctx context.Context, p *part) {
 			}
 			more += "; see edgecache plugin failures " + r.asked.Plugin + " on that node"
 		}
-		r.update(func() { p.report.Calls, p.report.Failed, p.report.Warning = now.Calls, now.Failed, more })
-		if r.asked.Observe > 0 && rose(now, p.before) {
-			r.fail(p, fmt.Errorf("failures rose: %s", more))
-		}
+		r.update(func() { p.counts, p.report.Calls, p.report.Failed, p.report.Warning = now, now.Calls, now.Failed, more })
 	}
 }
 

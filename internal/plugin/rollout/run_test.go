@@ -58,6 +58,21 @@ func TestNothingChangesBeforeAllNodesAgree(t *testing.T) {
 	})
 }
 
+func TestTheCoordinatorAppliesTheLimitOfLosses(t *testing.T) {
+	inCluster(t, func(c *cluster, a, b, d *node) {
+		c.set(func() {
+			a.losses, b.losses = []registry.PluginLoss{}, []registry.PluginLoss{{What: "instances", Lost: 8, Of: 10, Examples: "web"}}
+		})
+		a.roll("v1", ask{}, "refused: b: in its trial, the new version (v1) loses 8 of 10 instances that the running one answers: web; "+
+			"that is 80%, and the limit is 25%; if that is meant, use a higher --max-loss, or --force")
+		a.roll("v1", ask{MaxLoss: "80%"}, "refused: d: its release does not measure losses")
+		c.set(func() { d.losses = a.losses })
+		tried := a.roll("v1", ask{MaxLoss: "80%", DryRun: true}, "tried")
+		a.roll("v1", ask{MaxLoss: "79%", After: tried.ID}, "refused: b: in its trial")
+		a.roll("v1", ask{MaxLoss: "80%"}, "done")
+	})
+}
+
 func TestATrialDoesNotCountAfterAnotherRollout(t *testing.T) {
 	inCluster(t, func(_ *cluster, a, b, _ *node) {
 		tried := a.roll("v1", ask{DryRun: true}, "tried")

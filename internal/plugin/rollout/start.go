@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/plugin/artifact"
+	"github.com/edgecache/edgecache/internal/plugin/loss"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -57,6 +58,12 @@ func (m *Member) newRun(q registry.RolloutRequest) (*run, error) {
 	}
 	r := &run{member: m, asked: q, began: time.Now(), over: make(chan struct{})}
 	r.report = registry.Rollout{ID: r.began.UTC().Format("20060102T150405-") + rand.Text()[:8], Plugin: q.Plugin, Coordinator: m.options.Node, State: registry.RolloutStaging}
+	if q.MaxLoss != "" {
+		var err error
+		if r.limit, err = loss.Parse(q.MaxLoss); err != nil {
+			return nil, fmt.Errorf("max_loss: %w", err)
+		}
+	}
 	if q.SHA256 != "" {
 		if len(q.Manifest) > artifact.MaxManifest || len(q.Signature) > artifact.MaxSignature {
 			return nil, fmt.Errorf("a manifest has at most %d bytes, and a signature %d", artifact.MaxManifest, artifact.MaxSignature)

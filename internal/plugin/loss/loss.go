@@ -1,0 +1,58 @@
+// Package loss decides whether a new version of a plugin loses too much of what the
+// running version answers.
+package loss
+
+import (
+	"fmt"
+	"math"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+// Default is the share, in percent, that may be lost if nobody sets a limit. It leaves
+// room for a registry that fails some calls during a trial.
+const Default = 25
+
+// A Limit is the greatest share that may be lost. The zero value is the default.
+type Limit struct {
+	percent float64
+	set     bool
+}
+
+var percentage = regexp.MustCompile(`^(0|[0-9]{1,3}(\.[0-9]{1,6})?%)$`)
+
+// Parse reads a limit such as "10%". It needs the sign, because 0.1 could mean two shares.
+func Parse(text string) (Limit, error) {
+	percent, _ := strconv.ParseFloat(strings.TrimSuffix(text, "%"), 64) // the pattern is stricter
+	if !percentage.MatchString(text) || percent > 100 {
+		return Limit{}, fmt.Errorf("%.20q: a share from 0%% to 100%% expected, as in 10%%", text)
+	}
+	return Limit{percent, true}, nil
+}
+
+// IsSet reports whether somebody has chosen the limit.
+func (l Limit) IsSet() bool { return l.set }
+
+// Refusal describes the worst loss of a version that is above the limit, or returns "".
+func (l Limit) Refusal(version string, losses []registry.PluginLoss) string {
+	if !l.set {
+		l.percent = Default
+	}
+	var worst registry.PluginLoss
+	for _, loss := range losses {
+		counts := l.set || !loss.Usual
+		if counts && percent(loss) > max(l.percent, percent(worst)) {
+			worst = loss
+		}
+	}
+	if worst.Lost == 0 {
+		return ""
+	}
+	return fmt.Sprintf("in its trial, the new version (%s) loses %d of %d %s that the running one answers: %s; that is %g%%, and the limit is %g%%",
+		version, worst.Lost, worst.Of, worst.What, worst.Examples, math.Ceil(10*percent(worst))/10, l.percent)
+}
+
+func percent(l registry.PluginLoss) float64 { return float64(100*l.Lost) / float64(max(l.Of, 1)) }

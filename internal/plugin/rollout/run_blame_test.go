@@ -1,0 +1,43 @@
+package rollout_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/plugin/rollout"
+	"github.com/edgecache/edgecache/registry"
+)
+
+func TestOnlyFailuresOfTheNewVersionUndoARollout(t *testing.T) {
+	alone, outage, passed := rollout.Recheck{Alone: true}, rollout.Recheck{Shared: true}, rollout.Recheck{}
+	for name, row := range map[string]struct {
+		found []rollout.Recheck // after each ten failures
+		own   bool
+		want  string
+	}{
+		"an outage":                       {[]rollout.Recheck{outage, outage, passed, passed}, false, "done"},
+		"answers that no version reads":   {[]rollout.Recheck{outage, outage}, true, "done"},
+		"a short outage":                  {[]rollout.Recheck{passed}, false, "done"},
+		"some calls keep failing":         {[]rollout.Recheck{passed, passed}, false, "undone: a: failures rose"},
+		"some calls trap":                 {[]rollout.Recheck{passed}, true, "undone: a: failures rose"},
+		"only the new one is cut off":     {[]rollout.Recheck{alone}, false, "undone: a: failures rose"},
+		"it stays down after the outage ": {[]rollout.Recheck{outage, alone}, false, "undone: a: failures rose"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inCluster(t, func(c *cluster, a, _, _ *node) {
+				c.set(func() { a.recheckTakes = 12 * time.Second }) // longer than a hold lasts
+				a.mustBegin("v1", ask{Observe: 2 * time.Minute})
+				for i, found := range row.found {
+					now := registry.PluginCounts{Calls: uint64(20 * (i + 1)), Failed: uint64(10 * (i + 1))}
+					if row.own {
+						now.Own = now.Failed
+					}
+					c.set(func() { a.found, a.counts = found, now })
+					c.pass(15 * time.Second)
+				}
+				c.pass(3 * time.Minute)
+				a.reports(row.want)
+			})
+		})
+	}
+}
