@@ -19,6 +19,8 @@ func TestTheFirstStepsPrintWhatTheirPageSays(t *testing.T) {
 	followFile(t, "docs/start/first-steps.md")
 }
 
+func TestThePageOfScriptsPrintsWhatItSays(t *testing.T) { followFile(t, "docs/extend/scripts.md") }
+
 func TestThePluginsTutorialsCommandsPrintWhatItSays(t *testing.T) {
 	followFile(t, "docs/extend/plugins-tutorial.md")
 }

@@ -4,9 +4,9 @@ package pdk
 
 import "embed"
 
-// Files are the kits in as, c, go and rust, and templates in new/KIND/LANGUAGE,
+// Files are the kits in as, c, go, js and rust, and templates in new/KIND/LANGUAGE,
 // where NAME in a file's name and {{name}} in its text stand for the plugin's.
 // new/copy.md ends the README of a copy of a built-in plugin.
 //
-//go:embed as c go rust new
+//go:embed as c go js rust new
 var Files embed.FS

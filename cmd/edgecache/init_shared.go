@@ -6,11 +6,13 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/goccy/go-yaml"
 
 	"github.com/edgecache/edgecache/internal/cli/setup"
 	"github.com/edgecache/edgecache/internal/config"
+	"github.com/edgecache/edgecache/internal/plugin/script"
 	"github.com/edgecache/edgecache/textfile"
 )
 
@@ -106,8 +108,8 @@ func addFiles(files setup.Files, dir, pattern string) error {
 		return textfile.HidePath(pattern, &fs.PathError{Op: "open", Path: pattern, Err: fs.ErrNotExist})
 	}
 	for _, path := range found {
-		if filepath.Ext(path) == ".wasm" { // the node looks for a manifest and a signature beside a module
-			beside, _ := fs.Glob(folder, path[:len(path)-len(".wasm")]+".*") // a name that is no pattern has no such files
+		if filepath.Ext(path) == ".wasm" || script.IsPath(path) { // the node looks for a manifest and a signature beside a plugin
+			beside, _ := fs.Glob(folder, strings.TrimSuffix(path, ".wasm")+".*") // a name that is no pattern has no such files
 			found = append(found, beside...)
 		}
 	}

@@ -181,7 +181,7 @@ func (f *Fixture) Unseen(n *guest.Needs, all bool) []string {
 		}
 		in := &f.record.Instances[i]
 		for name := range in.Metadata.All() {
-			note("meta", n.Meta, name, true)
+			note("meta", n.Meta, name, !slices.Contains(n.Instance, guest.FieldMetadata))
 		}
 		note("instance", n.Instance, guest.FieldNode, in.Node != "")
 		note("instance", n.Instance, guest.FieldRegion, in.Region != "")

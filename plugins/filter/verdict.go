@@ -35,6 +35,9 @@ func (e *guestError) Error() string {
 	if e.text == "" {
 		return fmt.Sprintf("the guest failed with code %d and no error_set", e.code)
 	}
+	if e.code == 0 {
+		return e.text
+	}
 	return fmt.Sprintf("the guest failed with code %d: %s", e.code, e.text)
 }
 

@@ -111,10 +111,27 @@ func (c *Cache) Close() {
 	}
 }
 
-// Key returns the name of the module's entry in the cache. It contains
-// everything on which the result of a compilation depends.
+// Key says what the cache must keep for the module. It begins with the hash of the
+// plugin's file, and ends with the name of its entry.
 func (m *Module) Key() string {
-	return fmt.Sprintf("%s-%s-%d.%d-%d.%d-%d-%s-%s", m.SHA256, m.Manifest.Kind, abiMajor, abiMinor, fuel.Version, cachedForm, m.Manifest.Limits.MemoryPages, wazeroVersion(), runtime.GOARCH)
+	if m.script != nil {
+		return m.SHA256 + "-" + m.entry()
+	}
+	return m.entry()
+}
+
+// compiledSum returns the hash of the binary that is compiled for the module.
+func (m *Module) compiledSum() string {
+	if m.script != nil {
+		return m.script.engine
+	}
+	return m.SHA256
+}
+
+// entry returns the name of the module's entry in the cache. It contains
+// everything on which the result of a compilation depends.
+func (m *Module) entry() string {
+	return fmt.Sprintf("%s-%s-%d.%d-%d.%d-%d-%s-%s", m.compiledSum(), m.Manifest.Kind, abiMajor, abiMinor, fuel.Version, cachedForm, m.Manifest.Limits.MemoryPages, wazeroVersion(), runtime.GOARCH)
 }
 
 // wazeroVersion returns the version of wazero, or "unknown" if the build does
@@ -142,7 +159,7 @@ func (c *Cache) take(m *Module, binary []byte, reread func() ([]byte, error)) er
 	if err := c.open(); err != nil {
 		return err
 	}
-	entry := filepath.Join(c.dir, m.Key())
+	entry := filepath.Join(c.dir, m.entry())
 	err := c.check(entry)
 	if err == nil {
 		m.code, m.renew = filepath.Join(entry, cachedCode), func() error { return c.renew(m, entry, reread) }
@@ -162,7 +179,7 @@ func (c *Cache) renew(m *Module, entry string, reread func() ([]byte, error)) er
 	if err != nil {
 		return err
 	}
-	if sum := sha256.Sum256(binary); hex.EncodeToString(sum[:]) != m.SHA256 {
+	if sum := sha256.Sum256(binary); hex.EncodeToString(sum[:]) != m.compiledSum() {
 		return fmt.Errorf("%s changed while it was loaded", m.Path)
 	}
 	c.mu.Lock()
@@ -289,7 +306,8 @@ func (c *Cache) Prune(keep []string) {
 	}
 	entries, err := os.ReadDir(c.dir)
 	for _, e := range entries {
-		if strings.HasPrefix(e.Name(), "new-") || e.Name() != downloads && !slices.Contains(keep, e.Name()) {
+		used := slices.ContainsFunc(keep, func(key string) bool { return strings.HasSuffix(key, e.Name()) })
+		if !used && e.Name() != downloads {
 			err = errors.Join(err, os.RemoveAll(filepath.Join(c.dir, e.Name())))
 		}
 	}

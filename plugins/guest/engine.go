@@ -28,14 +28,14 @@ type engines struct {
 }
 
 type engineKey struct {
-	module      string // see Module.Key
+	module      string // see Module.entry
 	interpreted bool
 }
 
 // engine returns the module's engine, which may not be compiled yet. The caller
 // must call leave. The engine is closed when its last user has left.
 func (m *Module) engine(interpreted bool) (e *engine, leave func()) {
-	es, key := m.engines, engineKey{m.Key(), interpreted}
+	es, key := m.engines, engineKey{m.entry(), interpreted}
 	es.mu.Lock()
 	defer es.mu.Unlock()
 	if es.byKey == nil {

@@ -37,6 +37,7 @@ var hostFuncs = map[string]hostFunc{
 	"config_get":    {types(i32, i32, i32, i32), types(i32), (*Instance).getConfig},
 	"host_features": {nil, types(i64), func(_ *Instance, stack []uint64) { stack[0] = 0 }},
 	"fuel_left":     {nil, types(i32), (*Instance).fuelLeft},
+	"script_get":    {types(i32, i32, i32, i32), types(i32), (*Instance).getScript},
 }
 
 // adapterFuncs has further functions, which only adapters may import. Their

@@ -8,9 +8,10 @@ import (
 
 	"github.com/edgecache/edgecache/internal/plugin/artifact"
 	"github.com/edgecache/edgecache/internal/plugin/builtin"
+	"github.com/edgecache/edgecache/internal/plugin/script"
 )
 
-// Load reads the module at a path, and its manifest. If manifest is "", that is
+// Load reads the module or script at a path, and its manifest. If manifest is "", that is
 // in the file beside the module, or in the module. pin is the SHA-256 hash that
 // the module must have, in hex, or "". The path builtin:NAME names a plugin that
 // is in the program, with its manifest. oci://…@sha256:… is downloaded, and so is
@@ -73,7 +74,7 @@ func (c *Cache) vouchedBundle(name string, b artifact.Bundle, pin string, pinned
 	f := &found{Bundle: b, name: name, manifestFrom: "its manifest", signatureFrom: "its signature", pinned: pinned}
 	f.reread = func() ([]byte, error) { return b.Module, nil }
 	if f.Manifest == nil {
-		f.Manifest, f.manifestFrom = customSection(b.Module, manifestSection), inModule
+		f.Manifest, f.manifestFrom = manifestWithin(b.Module), inModule(b.Module)
 	}
 	err := artifact.CheckHash(b.Module, pin)
 	if err == nil && f.Manifest == nil {
@@ -90,12 +91,20 @@ func (c *Cache) vouchedBundle(name string, b artifact.Bundle, pin string, pinned
 
 // admit checks the manifest and the module of a plugin for which somebody vouches.
 func (c *Cache) admit(f *found) (*Module, error) {
-	said, err := ParseManifest(f.Manifest)
+	said, err := parseManifestOf(f.Module, f.Manifest)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %s: %w", f.name, f.manifestFrom, err)
 	}
 	m := &Module{Path: f.name, SHA256: fmt.Sprintf("%x", sha256.Sum256(f.Module)), Manifest: *said, Size: len(f.Module), engines: &c.engines}
-	if err := c.take(m, f.Module, f.reread); err != nil {
+	binary, reread := f.Module, f.reread
+	if script.Is(f.Module) {
+		reread = func() ([]byte, error) { return script.Engine(said.Kind) }
+		if binary, err = reread(); err != nil {
+			return nil, err
+		}
+		m.script = newScriptFile(m, f.Module, binary)
+	}
+	if err := c.take(m, binary, reread); err != nil {
 		return nil, fmt.Errorf("%s: %w", f.name, err)
 	}
 	if c.keeps {
@@ -114,12 +123,21 @@ func (c *Cache) vouch(f *found) error {
 	return err
 }
 
-const inModule = "its custom section " + manifestSection
+// inModule says, for errors, where a plugin's file has its manifest.
+func inModule(file []byte) string {
+	if script.Is(file) {
+		return "its manifest"
+	}
+	return "its custom section " + manifestSection
+}
 
 // manifestText returns the manifest of a module, and where it was found. If given is a
 // path, the manifest is that file. Otherwise it is the file beside the module or, if
 // there is none, the module's custom section. A built-in plugin brings its own.
 func manifestText(path, given string, binary []byte) (text []byte, from string, err error) {
+	if script.IsPath(path) && !script.Is(binary) {
+		return nil, "", errNoScriptManifest
+	}
 	from = cmp.Or(given, artifact.ManifestPath(path))
 	if given == "" && builtin.Is(path) {
 		from = "its built-in manifest"
@@ -127,8 +145,8 @@ func manifestText(path, given string, binary []byte) (text []byte, from string, 
 	if text, err = artifact.ReadManifest(path, given); err != nil || text != nil || given != "" {
 		return text, from, err
 	}
-	if text = customSection(binary, manifestSection); text == nil {
+	if text = manifestWithin(binary); text == nil {
 		return nil, "", fmt.Errorf("no manifest: %s, or a custom section %s of the module, expected", from, manifestSection)
 	}
-	return text, inModule, nil
+	return text, inModule(binary), nil
 }

@@ -114,7 +114,7 @@ const (
 
 // isWithin reports whether a manifest is the one in the module.
 func isWithin(manifest, binary []byte) bool {
-	section := customSection(binary, manifestSection)
+	section := manifestWithin(binary)
 	return section != nil && bytes.Equal(manifest, section)
 }
 

@@ -3,6 +3,8 @@ package guest
 import (
 	"encoding/binary"
 	"slices"
+
+	"github.com/edgecache/edgecache/internal/plugin/script"
 )
 
 // manifestSection is the name of the custom section that may contain the
@@ -17,15 +19,18 @@ func WithManifest(module, manifest []byte) []byte {
 	return slices.Concat(module[:from], binary.AppendUvarint([]byte{0}, uint64(len(content))), content, module[to:])
 }
 
-// customSection returns the content of a custom section. It returns nil if
-// there is none, or if the module is malformed.
-func customSection(module []byte, name string) []byte {
-	content, _, _ := findSection(module, name)
+// manifestWithin returns the manifest that a module or a script has in it, or nil.
+func manifestWithin(file []byte) []byte {
+	if text := script.Manifest(file); text != nil {
+		return text
+	}
+	content, _, _ := findSection(file, manifestSection)
 	return content
 }
 
-// findSection is like customSection, and also returns where the whole section begins
-// and ends. If there is none, both are the end of the module.
+// findSection returns the content of a custom section, and where the whole section begins
+// and ends. If there is none, or the module is malformed, the content is nil, and both
+// are the end of the module.
 func findSection(module []byte, name string) (content []byte, from, to int) {
 	const header = 8
 	for from = header; from < len(module); from = to {

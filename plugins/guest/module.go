@@ -31,7 +31,8 @@ type Module struct {
 	renew  func() error      // compiles the module again if the machine code in the directory cannot be used; nil: it was compiled just now
 	files  map[string][]byte // the files to keep if the module runs, see last.go; nil: none
 
-	engines *engines // of the cache that loaded the module
+	script  *scriptFile // nil: the plugin is no script
+	engines *engines    // of the cache that loaded the module
 }
 
 // Budget returns the fuel for a call. For a filter, n is the number of

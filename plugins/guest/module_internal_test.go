@@ -56,7 +56,7 @@ func TestWhatIsInvalidAndWhy(t *testing.T) {
 
 func TestAFolderIsNoModule(t *testing.T) {
 	dir := t.TempDir()
-	if _, err := Load(dir, "", ""); err == nil || err.Error() != dir+" is a folder: a module in it expected, a .wasm" {
+	if _, err := Load(dir, "", ""); err == nil || err.Error() != dir+" is a folder: a module in it expected, a .wasm or .js" {
 		t.Error(err)
 	}
 }

@@ -54,7 +54,7 @@ var hexSHA256 = regexp.MustCompile(`^[0-9a-fA-F]{64}$`)
 func CheckModule(path, pin string) error {
 	var errs []error
 	if path == "" {
-		errs = append(errs, errors.New("plugin: the path of a .wasm file expected, or builtin:NAME, oci://… or https://…"))
+		errs = append(errs, errors.New("plugin: the path of a .wasm or .js file expected, or builtin:NAME, oci://… or https://…"))
 	} else if artifact.IsRemote(path) {
 		if err := artifact.CheckPinned(path, pin); err != nil {
 			errs = append(errs, fmt.Errorf("plugin: %w", err))

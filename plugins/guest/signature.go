@@ -50,7 +50,7 @@ func Sign(path, manifest string, key ed25519.PrivateKey) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", path, err)
 	}
-	if _, err := ParseManifest(text); err != nil {
+	if _, err := parseManifestOf(binary, text); err != nil {
 		return "", fmt.Errorf("%s: %w", from, err)
 	}
 	signed := statement(binary, text)
@@ -69,10 +69,10 @@ func SignModule(path string, key ed25519.PrivateKey) (string, error) {
 
 func readSignable(path string) ([]byte, error) {
 	if builtin.Is(path) {
-		return nil, fmt.Errorf("%s is a part of the program, and runs without a signature; the path of a .wasm file expected", path)
+		return nil, fmt.Errorf("%s is a part of the program, and runs without a signature; the path of a .wasm or .js file expected", path)
 	}
 	if artifact.IsRemote(path) {
-		return nil, errors.New("a plugin is signed before it is shipped; the path of a .wasm file expected")
+		return nil, errors.New("a plugin is signed before it is shipped; the path of a .wasm or .js file expected")
 	}
 	return os.ReadFile(path)
 }

@@ -15,7 +15,7 @@ func (o *Options) CheckTrusted(path string) error {
 		return err
 	}
 	if b.Manifest == nil {
-		b.Manifest = customSection(b.Module, manifestSection)
+		b.Manifest = manifestWithin(b.Module)
 	}
 	switch signed, err := o.signed("its signature", b); {
 	case err != nil:

@@ -62,7 +62,11 @@ func (r *release) writeNotices(b *build) error {
 	}
 	text := bytes.NewBufferString("edgecache contains the following modules, under their own licences.\n")
 	seen := map[string]bool{}
-	for _, line := range append([]string{"Go " + strings.TrimPrefix(runtime.Version(), "go") + "\t" + goroot}, strings.Split(modules, "\n")...) {
+	beside := []string{
+		"Go " + strings.TrimPrefix(runtime.Version(), "go") + "\t" + goroot,
+		"the JavaScript engine\t" + filepath.Join(r.repository, "internal", "plugin", "script"),
+	}
+	for _, line := range append(beside, strings.Split(modules, "\n")...) {
 		name, dir, ok := strings.Cut(line, "\t")
 		if !ok || seen[name] {
 			continue

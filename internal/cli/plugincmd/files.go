@@ -11,6 +11,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/plugin/artifact"
 	"github.com/edgecache/edgecache/internal/plugin/builtin"
+	"github.com/edgecache/edgecache/internal/plugin/script"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/plugins/adapter"
 	"github.com/edgecache/edgecache/plugins/filter"
@@ -61,6 +62,9 @@ func moduleAt(path string) (string, error) {
 		return path, nil // the caller will find out what is wrong
 	}
 	modules, _ := filepath.Glob(filepath.Join(path, "*.wasm")) // if path contains special characters of a pattern, nothing is found
+	if len(modules) == 0 {
+		modules = scriptsIn(path)
+	}
 	switch len(modules) {
 	case 1:
 		return modules[0], nil
@@ -69,6 +73,28 @@ func moduleAt(path string) (string, error) {
 	default:
 		return "", fmt.Errorf("%d modules in %s, one expected: name it, %s for example", len(modules), path, modules[0])
 	}
+}
+
+// scriptsIn returns the plugins in JavaScript that a directory has. Another script, such as
+// the configuration of a linter, counts only if none has a manifest, so that the error says so.
+func scriptsIn(dir string) (scripts []string) {
+	var others []string
+	entries, _ := os.ReadDir(dir) // the caller reports that it has found nothing
+	for _, e := range entries {
+		path := filepath.Join(dir, e.Name())
+		if !script.IsPath(path) {
+			continue
+		}
+		if text, err := artifact.ReadModule(path); err == nil && script.Is(text) {
+			scripts = append(scripts, path)
+		} else {
+			others = append(others, path)
+		}
+	}
+	if scripts == nil && len(others) == 1 {
+		return others
+	}
+	return scripts
 }
 
 // aboveIt returns the directory above the one in which a file is.

@@ -34,6 +34,7 @@ type language struct {
 }
 
 var languages = map[string]language{
+	"js":   {name: "JavaScript"},
 	"go":   {"Go", "go test ./...", "go build, for wasip1"},
 	"rust": {"Rust", "rustc --edition 2021 --test -o unit-tests {{name}}.rs && ./unit-tests", "rustc, for wasm32-unknown-unknown"},
 	"c":    {"C", "cc -std=c11 -I pdk/c -o unit-tests {{name}}_test.c && ./unit-tests", "clang, for wasm32"},
@@ -53,7 +54,7 @@ func pluginNewCommand(std streams) *cobra.Command {
 		Short: "Begin a plugin: a folder with its source, manifest, tests and kit",
 		Long: "Begin a plugin: a folder with its source, manifest, tests and kit. With --from it is a copy of a built-in plugin,\n" +
 			"which also gives the name and the language, unless you do.",
-		Example: "  edgecache plugin new mine\n" +
+		Example: "  edgecache plugin new mine --lang js\n" +
 			"  edgecache plugin new shop --kind adapter --lang rust\n" +
 			"  edgecache plugin new mine --from tenant",
 		Args: term.Args(cobra.MaximumNArgs(1)),
@@ -71,7 +72,7 @@ func pluginNewCommand(std streams) *cobra.Command {
 			return newPlugin(std, &p)
 		},
 	}
-	c.Flags().StringVar(&p.lang, "lang", "go", "go, rust, as (AssemblyScript) or c")
+	c.Flags().StringVar(&p.lang, "lang", "go", "js (JavaScript, which needs no compiler), go, rust, as (AssemblyScript) or c")
 	c.Flags().StringVar(&p.kind, "kind", "filter", "filter or adapter")
 	c.Flags().StringVar(&from, "from", "", "the built-in plugin to copy; see plugin list --builtin")
 	c.Flags().StringVar(&p.dir, "dir", "", "the folder (default: NAME)")
@@ -86,7 +87,7 @@ func (p *pluginPlan) validate() error {
 	case !newPluginName.MatchString(p.name):
 		return fmt.Errorf("%q: a letter of a-z, then up to 62 of a-z 0-9 - expected", p.name)
 	case !known:
-		return fmt.Errorf("--lang %s: go, rust, as or c expected", p.lang)
+		return fmt.Errorf("--lang %s: js, go, rust, as or c expected", p.lang)
 	case article(p.kind) == "":
 		return fmt.Errorf("--kind %s: filter or adapter expected", p.kind)
 	}
@@ -108,6 +109,10 @@ func newPlugin(std streams, p *pluginPlan) error {
 		return errors.Join(err, os.RemoveAll(p.dir)) // leave nothing behind
 	}
 	fmt.Fprintf(std.out, "%s: %s in %s. Edit %s, then:\n", p.dir, article(p.kind), lang.name, filepath.Join(p.dir, p.source()))
+	if p.lang == "js" {
+		fmt.Fprintf(std.out, "  edgecache plugin test --watch %s\n  edgecache plugin inspect %[1]s\n", p.dir)
+		return nil
+	}
 	for _, step := range [...]string{"build " + p.dir, "test " + p.module(), "bench " + p.module(), "inspect " + p.module()} {
 		fmt.Fprintf(std.out, "  edgecache plugin %s\n", step)
 	}
@@ -120,13 +125,16 @@ func article(kind string) string {
 }
 
 func (p *pluginPlan) source() string {
-	return p.name + map[string]string{"go": ".go", "rust": ".rs", "as": ".ts", "c": ".c"}[p.lang]
+	return p.name + map[string]string{"js": ".js", "go": ".go", "rust": ".rs", "as": ".ts", "c": ".c"}[p.lang]
 }
 
 func (p *pluginPlan) module() string { return filepath.Join(p.dir, p.name+".wasm") }
 
 // write writes all files of the new plugin.
 func (p *pluginPlan) write() error {
+	if p.lang == "js" {
+		return p.writeScript()
+	}
 	write := p.writeTemplate
 	if p.original != nil {
 		write = p.writeCopy
@@ -140,6 +148,16 @@ func (p *pluginPlan) write() error {
 		}
 	}
 	return p.copyTree(p.lang, path.Join("pdk", p.lang))
+}
+
+// writeScript writes a script, which has its manifest in it, with its test and the types for editors.
+func (p *pluginPlan) writeScript() error {
+	kind := path.Join("new", p.kind)
+	test := path.Join(kind, "first.yaml")
+	if p.kind == "adapter" {
+		test = path.Join(kind, "js", "first.yaml")
+	}
+	return errors.Join(p.copy(path.Join(kind, "js", "NAME.js"), p.source()), p.copy(test, "tests/first.yaml"), p.copyTree("js", ""))
 }
 
 func (p *pluginPlan) writeTemplate() error {

@@ -70,7 +70,11 @@ func pluginPullCommand(std streams) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			written, err := writeBundle(filepath.Join(dir, m.Manifest.Name+".wasm"), b)
+			file := m.Manifest.Name + ".wasm"
+			if m.IsScript() {
+				file = m.Manifest.Name + ".js"
+			}
+			written, err := writeBundle(filepath.Join(dir, file), b)
 			if err != nil {
 				return err
 			}

@@ -67,7 +67,7 @@ func ReadModule(path string) ([]byte, error) {
 		return nil, err
 	}
 	if info.IsDir() {
-		return nil, fmt.Errorf("%s is a folder: a module in it expected, a .wasm", path)
+		return nil, fmt.Errorf("%s is a folder: a module in it expected, a .wasm or .js", path)
 	}
 	if info.Size() > MaxModule {
 		return nil, fmt.Errorf("%s: %d bytes, at most %d expected: strip its symbols, as edgecache plugin build does, or leave out a large library", path, info.Size(), MaxModule)

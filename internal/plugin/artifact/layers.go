@@ -17,6 +17,7 @@ const (
 	ociManifest = "the OCI manifest"
 	maxContents = 64 << 10
 	moduleType  = "application/wasm"
+	scriptType  = "text/javascript"
 )
 
 // A layer says how one file of a bundle is stored.
@@ -26,11 +27,15 @@ type layer struct {
 	data                   *[]byte
 }
 
-func (b *Bundle) layers() []layer {
+func (b *Bundle) layers(isScript bool) []layer {
+	code := layer{"the module", moduleType, "plugin.wasm", MaxModule, &b.Module}
+	if isScript {
+		code = layer{"the script", scriptType, "plugin.js", MaxModule, &b.Module}
+	}
 	return []layer{
-		{"the module", moduleType, "plugin.wasm", MaxModule, &b.Module},
+		code,
 		{"the manifest", "application/vnd.edgecache.manifest.v1+yaml", "plugin.yaml", MaxManifest, &b.Manifest},
-		{"the signature", "application/vnd.edgecache.signature.v1", "plugin.wasm.sig", MaxSignature, &b.Signature},
+		{"the signature", "application/vnd.edgecache.signature.v1", code.title + SignatureSuffix, MaxSignature, &b.Signature},
 	}
 }
 
@@ -45,7 +50,8 @@ func unpack(contents []byte, want digest.Digest, open func(v1.Descriptor) (io.Re
 		return Bundle{}, fmt.Errorf("%s: %w", ociManifest, err)
 	}
 	var b Bundle
-	for _, l := range b.layers() {
+	isScript := slices.ContainsFunc(listed.Layers, func(d v1.Descriptor) bool { return d.MediaType == scriptType })
+	for _, l := range b.layers(isScript) {
 		found := slices.DeleteFunc(slices.Clone(listed.Layers), func(d v1.Descriptor) bool { return d.MediaType != l.mediaType })
 		var err error
 		switch {

@@ -10,6 +10,8 @@ import (
 	"github.com/opencontainers/image-spec/specs-go"
 	v1 "github.com/opencontainers/image-spec/specs-go/v1"
 	"oras.land/oras-go/v2/content"
+
+	"github.com/edgecache/edgecache/internal/plugin/script"
 )
 
 const (
@@ -55,7 +57,7 @@ func pack(b Bundle) (blobs []blob, contents []byte, err error) {
 		Config: content.NewDescriptorFromBytes(configType, []byte(config)),
 	}
 	blobs = []blob{{listed.Config, []byte(config)}}
-	for _, l := range b.layers() {
+	for _, l := range b.layers(script.Is(b.Module)) {
 		if *l.data == nil {
 			continue
 		}

@@ -1,0 +1,236 @@
+#include "engine.h"
+
+#include <malloc.h>
+#include <stdlib.h>
+#include <string.h>
+#include <wasi/api.h>
+
+IMPORT("log") void host_log(int32_t level, const char *text, uint32_t length);
+IMPORT("error_set") void host_error(const char *text, uint32_t length);
+IMPORT("config_get") int32_t host_config(const char *key, uint32_t key_length, char *buffer, uint32_t capacity);
+IMPORT("script_get") int32_t host_script(const char *name, uint32_t name_length, char *buffer, uint32_t capacity);
+
+/* What the linker reserves, less room for the C below the deepest function of a script. */
+enum { STACK = (1024 - 64) << 10 };
+
+/* QuickJS asks whether to go on after about 10 000 jumps and calls. */
+enum { ASKS_BETWEEN_NOTES = 8 };
+
+JSContext *engine;
+static JSValue kit;
+static unsigned asks;
+
+static _Noreturn void give_up(const char *why) {
+	host_error(why, strlen(why));
+	__builtin_trap();
+}
+
+/* An exception would leave a script that catches it with half of its data. */
+static void *or_give_up(void *memory) {
+	if (!memory) give_up("the script is out of memory: limits.memory_pages of its manifest raises what it may have");
+	return memory;
+}
+
+void *allocate(size_t size) { return or_give_up(malloc(size ? size : 1)); }
+void *reallocate(void *old, size_t size) { return or_give_up(realloc(old, size ? size : 1)); }
+
+static void *on_calloc(void *opaque, size_t count, size_t size) { return (void)opaque, or_give_up(calloc(count, size)); }
+static void *on_malloc(void *opaque, size_t size) { return (void)opaque, allocate(size); }
+static void *on_realloc(void *opaque, void *old, size_t size) { return (void)opaque, reallocate(old, size); }
+static void on_free(void *opaque, void *memory) { (void)opaque, free(memory); }
+static size_t size_of(const void *memory) { return malloc_usable_size((void *)memory); }
+
+int32_t number_of(JSValueConst value) {
+	int32_t number = 0;
+	JS_ToInt32(engine, &number, value);
+	return number;
+}
+
+text text_of(JSValueConst value) {
+	text t;
+	t.bytes = JS_ToCStringLen(engine, &t.length, value);
+	if (!t.bytes) give_up("the kit has passed a value that is no text");
+	return t;
+}
+
+void free_text(text t) { JS_FreeCString(engine, t.bytes); }
+
+typedef int32_t getter(const char *key, uint32_t key_length, char *buffer, uint32_t capacity);
+
+/* Returns what the host has under a key, with a zero after it, or NULL. */
+static char *get(getter *from, const char *key, int32_t *length) {
+	if ((*length = from(key, strlen(key), NULL, 0)) < 0) return NULL;
+	char *bytes = allocate(*length + 1);
+	from(key, strlen(key), bytes, *length);
+	bytes[*length] = 0;
+	return bytes;
+}
+
+static JSValue get_string(getter *from, const char *key) {
+	int32_t length;
+	char *bytes = get(from, key, &length);
+	JSValue string = bytes ? JS_NewStringLen(engine, bytes, length) : JS_UNDEFINED;
+	free(bytes);
+	return string;
+}
+
+/* The host has the modules of the kit, and the script. The key of a module differs from its
+ * name only for the script, whose name is that of the author's file. */
+static JSValue compile(const char *key, const char *name) {
+	int32_t length;
+	char *source = get(host_script, key, &length);
+	if (!source) return JS_ThrowReferenceError(engine, "no module %s", name);
+	JSValue module = JS_Eval(engine, source, length, name, JS_EVAL_TYPE_MODULE | JS_EVAL_FLAG_COMPILE_ONLY);
+	free(source);
+	return module;
+}
+
+static JSModuleDef *on_import(JSContext *js, const char *name, void *opaque) {
+	(void)opaque;
+	JSValue module = compile(name, name);
+	if (JS_IsException(module)) return NULL;
+	JS_FreeValue(js, module); /* the context has another reference */
+	return JS_VALUE_GET_PTR(module);
+}
+
+static char *refuse_import(JSContext *js, const char *from, const char *name, void *opaque) {
+	(void)from, (void)opaque;
+	JS_ThrowReferenceError(js, "cannot import '%s': a script is one file, so bundle it with what it imports", name);
+	return NULL;
+}
+
+/* Starts a module. Returns its exports, and sets done to the promise of its end. */
+static JSValue start(const char *key, const char *name, JSValue *done) {
+	JSValue module = compile(key, name);
+	if (JS_IsException(module)) return module;
+	JSModuleDef *definition = JS_VALUE_GET_PTR(module);
+	*done = JS_EvalFunction(engine, module);
+	return JS_IsException(*done) ? JS_EXCEPTION : JS_GetModuleNamespace(engine, definition);
+}
+
+NATIVE(load_script) {
+	text name = text_of(argv[0]);
+	JSValue parts[2];
+	parts[0] = start("script", name.bytes, &parts[1]);
+	free_text(name);
+	return JS_IsException(parts[0]) ? JS_EXCEPTION : JS_NewArrayFrom(js, 2, parts);
+}
+
+NATIVE(read_config) { return (void)js, get_string(host_config, ""); }
+NATIVE(read_about) { return (void)js, get_string(host_script, "about"); }
+
+NATIVE(write_log) {
+	text line = text_of(argv[1]);
+	host_log(number_of(argv[0]), line.bytes, line.length);
+	free_text(line);
+	return (void)js, JS_UNDEFINED;
+}
+
+NATIVE(set_error) {
+	text why = text_of(argv[0]);
+	host_error(why.bytes, why.length);
+	free_text(why);
+	return (void)js, JS_UNDEFINED;
+}
+
+NATIVE(run_jobs) {
+	int result;
+	while ((result = JS_ExecutePendingJob(JS_GetRuntime(js), &(JSContext *){NULL})) > 0) {}
+	return result < 0 ? JS_EXCEPTION : JS_UNDEFINED;
+}
+
+NATIVE(encode) {
+	text t = text_of(argv[0]);
+	JSValue bytes = JS_NewUint8ArrayCopy(js, (const uint8_t *)t.bytes, t.length);
+	free_text(t);
+	return bytes;
+}
+
+NATIVE(decode) {
+	size_t length;
+	const uint8_t *bytes = JS_GetUint8Array(js, &length, argv[0]);
+	return bytes ? JS_NewStringLen(js, (const char *)bytes, length) : JS_EXCEPTION;
+}
+
+NATIVE(fill_randomly) {
+	size_t length;
+	uint8_t *bytes = JS_GetUint8Array(js, &length, argv[0]);
+	return bytes ? JS_NewInt32(js, __wasi_random_get(bytes, length)) : JS_EXCEPTION;
+}
+
+void add_native(JSValueConst host, const char *name, JSCFunction *function, int arguments) {
+	JS_SetPropertyStr(engine, host, name, JS_NewCFunction(engine, function, name, arguments));
+}
+
+static JSValue invoke(const char *name, int argc, JSValueConst *argv) {
+	JSValue function = JS_GetPropertyStr(engine, kit, name);
+	JSValue result = JS_Call(engine, function, JS_UNDEFINED, argc, argv);
+	JS_FreeValue(engine, function);
+	return result;
+}
+
+/* The kit catches what a script throws, so this is for a script that has broken the kit. */
+static _Noreturn void give_up_with(JSValue error) {
+	const char *why = JS_ToCString(engine, error);
+	give_up(why ? why : "the script has thrown something that is no text");
+}
+
+int64_t call_kit(const char *name, int argc, JSValueConst *argv) {
+	asks = 0;
+	int64_t number;
+	JSValue result = invoke(name, argc, argv);
+	if (JS_IsException(result) || JS_ToInt64(engine, &number, result)) give_up_with(JS_GetException(engine));
+	return number;
+}
+
+/* The host ends a call that takes too long, and knows nothing of lines. So a call that goes on
+ * tells it now and then where it is. No JavaScript may run here: a regular expression may be at work. */
+static int note_place(JSContext *js, void *opaque) {
+	(void)js, (void)opaque;
+	if (++asks % ASKS_BETWEEN_NOTES != 0) return 0;
+	JSValue error = JS_NewError(engine);
+	JSValue stack = JS_GetPropertyStr(engine, error, "stack");
+	if (JS_IsString(stack)) {
+		text frames = text_of(stack);
+		for (const char *line = frames.bytes, *end; (end = strchr(line, '\n')); line = end + 1) {
+			if (memmem(line, end - line, "(native)", 8) || memmem(line, end - line, "(kit/", 5)) continue;
+			host_error(line, end - line);
+			break;
+		}
+		free_text(frames);
+	}
+	JS_FreeValue(engine, stack);
+	JS_FreeValue(engine, error);
+	return 0;
+}
+
+EXPORT("edgecache_abi_v1") void marker(void) {}
+EXPORT("ec_abi") int32_t abi(void) { return 1 << 16 | 4; }
+
+EXPORT("ec_init") int32_t init(void) {
+	static const JSMallocFunctions memory = {on_calloc, on_malloc, on_free, on_realloc, size_of};
+	JSRuntime *runtime = JS_NewRuntime2(&memory, NULL);
+	JS_SetMaxStackSize(runtime, STACK);
+	JS_SetModuleLoaderFunc(runtime, NULL, on_import, NULL);
+	engine = JS_NewContext(runtime);
+
+	JSValue host = JS_NewObject(engine), global = JS_GetGlobalObject(engine), done;
+	add_native(host, "load", load_script, 1);
+	add_native(host, "config", read_config, 0);
+	add_native(host, "about", read_about, 0);
+	add_native(host, "log", write_log, 2);
+	add_native(host, "error", set_error, 1);
+	add_native(host, "runJobs", run_jobs, 0);
+	add_native(host, "encode", encode, 1);
+	add_native(host, "decode", decode, 1);
+	add_native(host, "random", fill_randomly, 1);
+	add_natives(host);
+	JS_SetPropertyStr(engine, global, "edgecacheHost", host);
+	JS_FreeValue(engine, global);
+
+	if (JS_IsException(kit = start(kit_module, kit_module, &done))) give_up_with(JS_GetException(engine));
+	if (JS_PromiseState(engine, done) != JS_PROMISE_FULFILLED) give_up_with(JS_PromiseResult(engine, done));
+	JS_SetModuleLoaderFunc(runtime, refuse_import, on_import, NULL);
+	JS_SetInterruptHandler(runtime, note_place, NULL);
+	return call_kit("start", 0, NULL);
+}

@@ -1,0 +1,40 @@
+/* The engine is a guest like any other. Its C starts QuickJS and hands the host's functions
+ * to the kit, which is JavaScript and does the rest. filter.c and adapter.c each make one
+ * module with engine.c. */
+#ifndef ENGINE_H
+#define ENGINE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "quickjs.h"
+
+#define IMPORT(name) __attribute__((import_module("edgecache_v1"), import_name(name)))
+#define EXPORT(name) __attribute__((export_name(name)))
+
+/* A function that the kit can call. kit/host.js describes them all. */
+#define NATIVE(name) \
+	static JSValue name(JSContext *js, __attribute__((unused)) JSValueConst self, __attribute__((unused)) int argc, __attribute__((unused)) JSValueConst *argv)
+
+extern JSContext *engine;
+
+/* Each kind of plugin names its module of the kit, and adds its own functions to the kit's `host`. */
+extern const char kit_module[];
+void add_natives(JSValueConst host);
+void add_native(JSValueConst host, const char *name, JSCFunction *function, int arguments);
+
+/* Calls a function that the kit exports, and returns its number. */
+int64_t call_kit(const char *name, int argc, JSValueConst *argv);
+
+/* These end the call if the memory is full. */
+void *allocate(size_t size);
+void *reallocate(void *old, size_t size);
+
+int32_t number_of(JSValueConst value);
+
+/* A text is a string in UTF-8, which free_text releases. */
+typedef struct { const char *bytes; size_t length; } text;
+text text_of(JSValueConst value);
+void free_text(text t);
+
+#endif

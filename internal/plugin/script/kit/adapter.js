@@ -1,0 +1,125 @@
+// Calls the script's lookup, list and poll, and gives the host their results.
+import { heard } from "./fetch.js";
+import { Code, host } from "./host.js";
+import { brief, exported, load, report, settle } from "./script.js";
+import { dropTimers, runNextTimer } from "./timers.js";
+
+const Input = { NAME: 0, CURSOR: 3 };
+const Output = { RECORD: 0, NAMES: 1, CURSOR: 2, PAUSE: 5 };
+const Op = { UPSERT: 0, DELETE: 1, CHANGED: 2, AGAIN: 3 };
+
+/** The host waits no longer than the registry's `poll`. */
+const LONGEST_WAIT = 2 ** 31 - 1;
+
+/** @type {Record<string, any>} */
+let script;
+
+export function start() {
+  return load((exports) => {
+    exported(exports, "lookup", "name");
+    script = exports;
+  });
+}
+
+export function offers() {
+  return (script.list ? 1 : 0) | (script.poll ? 2 : 0);
+}
+
+/**
+ * Calls the script, and passes its result to use, which returns the call's code.
+ * @param {() => unknown} call
+ * @param {(result: any) => number} use
+ */
+function run(call, use) {
+  Object.assign(heard, { answered: false, trouble: undefined });
+  try {
+    const result = settle(collected(call()), runNextTimer);
+    // fetch does not throw for a status. A script that forgets to look would take an error's body for an empty registry.
+    if (!heard.answered && heard.trouble?.status) throw new Error(`${heard.trouble.request}: status ${heard.trouble.status}`);
+    heard.trouble = undefined;
+    return use(result);
+  } catch (error) {
+    report(error);
+    askForPause(heard.trouble?.retryAfter);
+    return heard.trouble?.code ?? Code.INTERNAL;
+  } finally {
+    dropTimers();
+  }
+}
+
+/**
+ * Returns a promise of the result, in which a generator or a Set has become an array.
+ * @param {any} result
+ */
+async function collected(result) {
+  const value = await result;
+  const isSequence = typeof value === "object" && (value?.[Symbol.asyncIterator] ?? value?.[Symbol.iterator]);
+  return isSequence && !Array.isArray(value) ? Array.fromAsync(value) : value;
+}
+
+/** @param {string | null | undefined} retryAfter seconds, or a date */
+function askForPause(retryAfter) {
+  if (!retryAfter) return;
+  const ms = /^\d+$/.test(retryAfter) ? Number(retryAfter) * 1000 : Date.parse(retryAfter) - Date.now();
+  if (ms > 0) host.output(Output.PAUSE, String(Math.min(ms, Number.MAX_SAFE_INTEGER)));
+}
+
+/**
+ * @param {string} from the function that has returned the record
+ * @param {any} record
+ */
+function encodeRecord(from, record) {
+  if (typeof record !== "object" || Array.isArray(record)) throw new TypeError(`${from} returned ${brief(record)}; a record such as {instances: […]} expected`);
+  if (record.instances?.some?.((/** @type {unknown} */ one) => one instanceof Promise)) throw new TypeError(`${from} returned promises as instances; await Promise.all(…) expected`);
+  return JSON.stringify(record);
+}
+
+export function lookup() {
+  return run(() => script.lookup(host.input(Input.NAME)), (record) => {
+    if (record === null) return Code.NOT_FOUND;
+    if (record === undefined) throw new TypeError("lookup returned nothing; a record expected, or null if the registry has no such name");
+    return host.output(Output.RECORD, encodeRecord("lookup", record));
+  });
+}
+
+/**
+ * @param {string} from
+ * @param {unknown} name
+ */
+function checkedName(from, name) {
+  if (typeof name !== "string" || name.includes("\n")) throw new TypeError(`${from} returned ${brief(name)} as a name; a string of one line expected`);
+  return name;
+}
+
+export function list() {
+  return run(() => script.list(), (names) => {
+    if (!Array.isArray(names)) throw new TypeError(`list returned ${brief(names)}; an array of names expected`);
+    return host.output(Output.NAMES, names.map((name) => checkedName("list", name) + "\n").join(""));
+  });
+}
+
+export function poll() {
+  return run(() => script.poll(host.input(Input.CURSOR) || undefined), (result) => {
+    const { records = [], deleted = [], changed = [], complete, cursor, wait_ms = LONGEST_WAIT } = changesOf(result);
+    if (complete) host.emit(Op.AGAIN, "", "");
+    for (const record of records) host.emit(Op.UPSERT, checkedName("poll", record?.name), encodeRecord("poll", record));
+    for (const name of deleted) host.emit(Op.DELETE, checkedName("poll", name), "");
+    for (const name of changed) host.emit(Op.CHANGED, checkedName("poll", name), "");
+    if (cursor !== undefined) host.output(Output.CURSOR, String(cursor));
+    return Math.min(Math.max(wait_ms, 0), LONGEST_WAIT);
+  });
+}
+
+/**
+ * Checks what poll has returned. A misspelled key would look like a registry without services.
+ * @param {any} result
+ * @returns {Omit<Changes, "cursor"> & {cursor?: string | number}}
+ */
+function changesOf(result) {
+  if (Array.isArray(result)) return { records: result, complete: true };
+  const keys = ["records", "deleted", "changed", "complete", "cursor", "wait_ms"];
+  if ((result?.cursor ?? "") === "" || Object.keys(result).some((key) => !keys.includes(key))) {
+    throw new TypeError(`poll returned ${brief(result)}; an array of all records, or {${keys.join(", ")}} with a cursor, expected`);
+  }
+  return result;
+}

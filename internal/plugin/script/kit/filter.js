@@ -1,0 +1,189 @@
+// Asks the script about a request, and turns its answer into a verdict of the ABI.
+import "./globals.js";
+import { about, host } from "./host.js";
+import { brief, exported, load, report, settle } from "./script.js";
+
+const PASS = 0, MASK = 2, ORDER = 3, EDIT = 4, DENY = 5, ERROR = 255;
+const CACHEABLE = 1 << 8;
+const MAX_REASON = 1024;
+
+const outBytes = new Uint8Array(host.out), outPositions = new Uint16Array(host.out);
+
+/** @type {Filter} */
+let decide;
+/** @type {Rewrite} */
+let change;
+let flags = 0;
+
+/**
+ * The instances of the last frame. The script gets a copy of the list, which it may sort.
+ * @type {Instance[]}
+ */
+let instances = [];
+
+export function start() {
+  return load((exports) => {
+    decide = exported(exports, "filter", "instances, request, service");
+    if (about.rewrites) change = exported(exports, "rewrite", "document, request, service");
+    else if (exports.rewrite) throw new TypeError("it exports rewrite, so may: [rewrite] is expected in its manifest");
+    flags = exports.cacheable === true ? CACHEABLE : 0;
+  });
+}
+
+/** @type {(action: number, a32?: number, a16?: number) => number} */
+const verdict = (action, a32 = 0, a16 = 0) => action + flags + a16 * 2 ** 16 + a32 * 2 ** 32;
+
+/** @param {boolean} unchanged whether the instances are those of the last call */
+export function filter(unchanged) {
+  try {
+    if (!unchanged) instances = host.instances();
+    const answer = settle(decide(instances.slice(), request(), service()));
+    if (Array.isArray(answer)) return keep(positionsOf(answer));
+    if (answer?.deny !== undefined) return deny(answer);
+    throw new TypeError(`filter returned ${brief(answer)}; the instances to keep, or {deny: STATUS, reason}, expected`);
+  } catch (error) {
+    report(error);
+    return ERROR;
+  }
+}
+
+export function rewrite() {
+  try {
+    const document = host.document();
+    const answer = settle(change(document, request(), service()));
+    if (typeof answer !== "string") throw new TypeError(`rewrite returned ${brief(answer)}; the text of the document expected`);
+    if (answer === document) return verdict(PASS);
+    host.replace(answer.toWellFormed());
+    return verdict(EDIT, 1);
+  } catch (error) {
+    report(error);
+    return ERROR;
+  }
+}
+
+/**
+ * Returns a prototype that throws for each property. Without it, a header that the manifest
+ * lacks would look as if no client ever sent it.
+ * @param {(name: string) => string} advice
+ */
+function refusing(advice) {
+  return new Proxy({}, {
+    get(plain, name) {
+      const probed = typeof name === "symbol" || name === "toJSON" || name === "then";
+      if (probed || name in plain) return Reflect.get(plain, name);
+      throw new ReferenceError(advice(name));
+    },
+  });
+}
+
+/** @type {(name: string, need: string) => string} */
+const undeclared = (name, need) => `${name} is not passed: needs: {${need}} in the script's manifest expected`;
+
+/** @type {Record<string, string>} */
+const attributes = { zone: "client.zone", ip: "client.ip", token: "client.token" };
+const attributeNames = about.attrs.map((attribute) => attribute.replace("client.", ""));
+
+const ofHeaders = refusing((name) => {
+  if (name === "get") return 'headers are a plain object: request.headers["name"] expected';
+  return about.headers.includes(name.toLowerCase())
+    ? `the names of headers are in lower case: ${name.toLowerCase()} expected`
+    : undeclared(`the header ${name}`, `headers: [${name.toLowerCase()}]`);
+});
+const ofQuery = refusing((name) => undeclared(`the parameter ${name}`, `query: [${name}]`));
+const ofRequest = refusing((name) =>
+  attributes[name] ? undeclared(`request.${name}`, `attrs: [${attributes[name]}]`) : `a request has no ${name}: headers, query, zone, ip or token expected`,
+);
+const ofService = refusing((name) => undeclared(`service.${name}`, `record: [${name}]`));
+
+/**
+ * Returns an object with the texts of some slots.
+ * @param {object} prototype
+ * @param {string[]} names
+ * @param {number} first the index of the first slot
+ * @param {Record<string, unknown>} object
+ * @returns {any}
+ */
+function withSlots(prototype, names, first, object = {}) {
+  for (let i = 0; i < names.length; i++) object[names[i]] = host.slot(first + i);
+  return Object.setPrototypeOf(object, prototype);
+}
+
+const firstParameter = about.headers.length, firstAttribute = firstParameter + about.query.length, firstValue = firstAttribute + about.attrs.length;
+
+/** @returns {FilterRequest} */
+function request() {
+  return withSlots(ofRequest, attributeNames, firstAttribute, {
+    headers: withSlots(ofHeaders, about.headers, 0),
+    query: withSlots(ofQuery, about.query, firstParameter),
+  });
+}
+
+const readsTags = about.record.includes("tags");
+
+/** @returns {FilterService} */
+function service() {
+  const values = withSlots(ofService, about.record, firstValue, { name: host.name() });
+  if (readsTags) values.tags = values.tags?.split("\n") ?? [];
+  return values;
+}
+
+/**
+ * Returns where the chosen instances stand in the frame.
+ * @param {any[]} chosen
+ */
+function positionsOf(chosen) {
+  const positions = [];
+  for (let i = 0, at = -1; i < chosen.length; i++) {
+    at = instances.indexOf(chosen[i], at + 1);
+    if (at < 0) return { positions: positionsByID(chosen), sorted: false };
+    positions.push(at);
+  }
+  return { positions, sorted: true };
+}
+
+/**
+ * Finds instances in any order, and copies of them, such as {...instance, score}.
+ * @param {any[]} chosen
+ */
+function positionsByID(chosen) {
+  const byID = new Map();
+  for (let at = 0; at < instances.length; at++) byID.set(instances[at].id, at);
+  return Array.from(chosen, (one, index) => {
+    const at = byID.get(one?.id);
+    if (at === undefined) throw new TypeError(`filter returned ${brief(one)} at index ${index}; each of the given instances is expected at most once`);
+    byID.delete(one.id);
+    if (one !== instances[at]) refuseChanges(instances[at], one);
+    return at;
+  });
+}
+
+/** @type {(instance: Instance, copy: any) => void} */
+function refuseChanges(instance, copy) {
+  for (const [field, value] of Object.entries(instance)) {
+    if (field in copy && copy[field] !== value && JSON.stringify(copy[field]) !== JSON.stringify(value)) {
+      throw new TypeError(`filter changed the ${field} of the instance ${instance.id}; a filter only chooses instances and their order`);
+    }
+  }
+}
+
+/** @param {{positions: number[], sorted: boolean}} choice */
+function keep({ positions, sorted }) {
+  if (!sorted && positions.some((at, i) => at < positions[i - 1])) {
+    if (positions.length > outPositions.length) throw new RangeError(`filter reordered ${positions.length} instances; at most ${outPositions.length} expected`);
+    outPositions.set(positions);
+    return verdict(ORDER, positions.length);
+  }
+  if (positions.length === instances.length) return verdict(PASS);
+  const size = (instances.length + 7) >> 3;
+  outBytes.fill(0, 0, size);
+  for (let i = 0; i < positions.length; i++) outBytes[positions[i] >> 3] |= 1 << (positions[i] & 7);
+  return verdict(MASK, size);
+}
+
+/** @param {Denial} denial */
+function deny({ deny: status, reason = "" }) {
+  if (!Number.isInteger(status) || status < 400 || status > 599) throw new RangeError(`filter returned {deny: ${brief(status)}}; a status from 400 to 599 expected`);
+  const text = host.encode(String(reason)).subarray(0, MAX_REASON);
+  outBytes.set(text);
+  return verdict(DENY, text.length, status);
+}

@@ -1,0 +1,196 @@
+package script_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/plugins/adapter"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// runAdapter runs a script that may reach one server, whose address is config.url.
+func runAdapter(t *testing.T, code string, serve http.HandlerFunc) *adapter.Adapter {
+	t.Helper()
+	server := httptest.NewServer(serve)
+	t.Cleanup(server.Close)
+	secret := filepath.Join(t.TempDir(), "token")
+	if err := os.WriteFile(secret, []byte("open-sesame"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	o := adapter.Defaults()
+	o.Name, o.Plugin, o.Timeout = "r", write(t, "kind: adapter", code), 10*testkit.Patience
+	o.Config, o.Allow, o.Secrets = map[string]any{"url": server.URL}, registry.Strings{server.URL}, map[string]adapter.Secret{"token": {File: secret}}
+	set := adapter.NewSet(modules, "", discard)
+	t.Cleanup(set.Close)
+	a, err := set.Open(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = a.Close() })
+	return a
+}
+
+// echo answers /status/N with that status, /to/N with such a redirect, and else with the request.
+func echo(w http.ResponseWriter, r *http.Request) {
+	kind, number, _ := strings.Cut(r.URL.Path[1:], "/")
+	status, _ := strconv.Atoi(number)
+	switch kind {
+	case "status":
+		w.Header().Set("Retry-After", "7")
+		w.WriteHeader(status)
+		fmt.Fprint(w, "{}")
+	case "to":
+		http.Redirect(w, r, "/there", status)
+	case "silent":
+		<-r.Context().Done()
+	case "cut":
+		w.Header().Set("Content-Length", "9")
+		fmt.Fprint(w, "[]")
+	default:
+		body, _ := io.ReadAll(r.Body)
+		w.Header()["X-Two"] = []string{"a", "b"}
+		fmt.Fprintln(w, r.Method, r.URL, r.Header.Get("Content-Type"), r.Header.Get("Authorization"), string(body))
+	}
+}
+
+// lookups returns a script whose lookup of the name N evaluates the Nth expression, in line N+3.
+func lookups(expressions ...string) string {
+	return "const get = (path, options) => fetch(config.url + path, options), say = (v) => ({metadata: {said: String(v)}}), text = async (...a) => say(await (await get(...a)).text());" +
+		"export const lookup = (n) => all[n](), all = [\nasync () => " + strings.Join(expressions, ",\nasync () => ") + "];"
+}
+
+func TestAnAdapterHasFetch(t *testing.T) {
+	cases := [][2]string{
+		{`text("/a b?c=ü#d")`, "GET /a%20b?c=%C3%BC"},
+		{`text("/", {method: "post", body: new URLSearchParams({a: "b c"})})`, "POST / application/x-www-form-urlencoded;charset=UTF-8  a=b+c"},
+		{`text("/", {method: "PUT", body: new TextEncoder().encode("xyz").subarray(1), headers: [["Content-Type", "a/b"], ["Content-Length", "1"]]})`, "PUT / a/b  yz"},
+		{`text("/", {headers: {Authorization: "Bearer ${secret.token}"}}).then((r) => say(r.metadata.said.includes("Bearer open-" + "sesame")))`, "true"},
+		{`text("/to/302", {method: "POST", body: "x"})`, "GET /there  "},
+		{`text("/to/307", {method: "POST", body: "x"})`, "POST /there text/plain;charset=UTF-8  x"},
+		{`say((await get("/to/302", {redirect: "manual"})).headers.get("Location"))`, "/there"},
+		{`say((await get("/")).headers.get("x-two"))`, "a, b"},
+		{`say((await Promise.all(Array.from({length: 40}, () => get("/")))).filter((r) => r.ok).length)`, "40"},
+		{`get("/silent", {signal: AbortSignal.timeout(1)}).catch((e) => say(e.name))`, "TimeoutError"},
+		{`get("/status/503").then(() => new Promise((r) => setTimeout(r, 1))).then(() => text("/again"))`, "GET /again"},
+		{`(await get("/status/404")).ok ? {} : null`, "not found"},
+		{`(await get("/")).json()`, "status 200, and the body is no JSON"},
+		{`get("/cut")`, "UNAVAILABLE: mine.js:"},
+		{`fetch("http://127.0.0.1:1/")`, "DENIED: mine.js:"},
+		{`get("/", {headers: {a: "b\nc: d"}})`, "has a line break"},
+		{`get("/", {method: "POST", body: {}})`, "JSON.stringify"},
+		{`({instances: (await (await get("/status/500")).json()).items ?? []})`, "/status/500: status 500"},
+		{`(await get("/status/401")).ok ? {} : null`, "/status/401: status 401"},
+		{`undefined`, "lookup returned nothing"},
+		{`[]`, "a record such as {instances: […]} expected"},
+		{`({instances: [get("/")]})`, "await Promise.all"},
+		{`({instances: [{address: "a", port: "http"}]})`, "instances[0].port"},
+		{`new Promise(() => {})`, "a promise never settles"},
+	}
+	var expressions []string
+	for _, c := range cases {
+		expressions = append(expressions, c[0])
+	}
+	a := runAdapter(t, lookups(expressions...), echo)
+	for n, c := range cases {
+		rec, err := a.Lookup(t.Context(), strconv.Itoa(n), nil)
+		got := fmt.Sprint(err)
+		if err == nil {
+			got, _ = rec.Metadata.Get("said")
+		}
+		if !strings.Contains(got, c[1]) {
+			t.Errorf("%s gives %q, want %q", c[0], got, c[1])
+		}
+	}
+	if can := a.Can(); can.List || can.Watch {
+		t.Errorf("a script with only a lookup can do %+v", can)
+	}
+}
+
+func TestAnOutageIsNotTakenForAMistakeOfTheScript(t *testing.T) {
+	const throws = `get("/status/%d").then(() => { throw new Error("no") })`
+	a := runAdapter(t, lookups(fmt.Sprintf(throws, 200), fmt.Sprintf(throws, 503), fmt.Sprintf(throws, 429)), echo)
+	for n, pause := range []time.Duration{0, 7 * time.Second, 7 * time.Second} {
+		_, err := a.Lookup(t.Context(), strconv.Itoa(n), nil)
+		wantError(t, err, fmt.Sprintf("mine.js:%d:", n+3))
+		if e, ok := errors.AsType[*registry.UpstreamError](err); !ok || e.NameOnly != (pause == 0) || e.RetryAfter != pause {
+			t.Errorf("lookup %d fails with %#v, want a pause of %s", n, err, pause)
+		}
+	}
+}
+
+func TestAnAdapterListsAndPolls(t *testing.T) {
+	a := runAdapter(t, `export const lookup = (name) => ({metadata: {name}});
+export async function* list() { yield "a"; yield* new Set(["b"]) }
+const polls = {
+  undefined: {records: [{name: "a"}, {name: "b"}], cursor: 1, wait_ms: 0},
+  1: {deleted: ["a"], changed: ["c"], cursor: "2", wait_ms: 0},
+  2: {services: [], cursor: "3"},
+};
+export const poll = (cursor) => polls[cursor];`, echo)
+	if names, err := a.List(t.Context()); err != nil || !slices.Equal(names, []string{"a", "b"}) {
+		t.Errorf("the list is %v, %v", names, err)
+	}
+	var events []registry.Event
+	err := a.Watch(t.Context(), registry.Revision{}, nil, func(e registry.Event) { events = append(events, registry.Event{Kind: e.Kind, Name: e.Name}) })
+	wantError(t, err, `poll returned {"services":[],"cursor":"3"}`)
+	want := []registry.Event{
+		{Kind: registry.EventUpsert, Name: "a"}, {Kind: registry.EventUpsert, Name: "b"}, {Kind: registry.EventSynced},
+		{Kind: registry.EventDelete, Name: "a"}, {Kind: registry.EventUpsert, Name: "c"}, {Kind: registry.EventAlive},
+	}
+	if fmt.Sprint(events) != fmt.Sprint(want) {
+		t.Errorf("the events are %v, want %v", events, want)
+	}
+}
+
+func TestAnAdapterNeedsNoLimitsForTwentyMegabytes(t *testing.T) {
+	const rows = 100_000
+	a := runAdapter(t, `export const lookup = () => null;
+export const poll = async () => Object.entries(Object.groupBy(await (await fetch(config.url)).json(), (row) => row.service))
+  .map(([name, rows]) => ({name, instances: rows.map((row) => ({id: row.id, address: row.host, port: row.port}))}));`,
+		func(w http.ResponseWriter, _ *http.Request) {
+			for i := range rows {
+				fmt.Fprintf(w, `%s{"id": "i%d", "service": "s%d", "host": "10.0.0.1", "port": 80, "labels": {"team": "shop"}, "note": "%0100d"}`, map[bool]string{true: "[", false: ","}[i == 0], i, i%1000, i)
+			}
+			fmt.Fprint(w, "]")
+		})
+	ctx, synced := context.WithCancel(t.Context())
+	defer synced()
+	instances := 0
+	err := a.Watch(ctx, registry.Revision{}, nil, func(e registry.Event) {
+		if e.Record != nil {
+			instances += len(e.Record.Instances)
+		} else {
+			synced()
+		}
+	})
+	if instances != rows {
+		t.Errorf("the poll has %d instances, want %d: %v", instances, rows, err)
+	}
+}
+
+func TestAnEndlessLookupEndsWithItsTime(t *testing.T) {
+	a := runAdapter(t, lookups("{ for (;;) await 1 }", "{ for (;;); }", "new Promise((r) => setTimeout(r, 1e9))", "say(1)"), echo)
+	for n := range 3 {
+		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+		_, err := a.Lookup(ctx, strconv.Itoa(n), nil)
+		cancel()
+		if e, ok := errors.AsType[*registry.UpstreamError](err); !ok || !e.Timeout {
+			t.Errorf("lookup %d ends with %v, want a timeout", n, err)
+		}
+	}
+	if _, err := a.Lookup(t.Context(), "3", nil); err != nil {
+		t.Error(err)
+	}
+}

@@ -1,0 +1,248 @@
+package script_test
+
+import (
+	"bytes"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/edgecache/edgecache/plugins/filter"
+	"github.com/edgecache/edgecache/registry"
+)
+
+const web = `{"name": "web", "tags": ["x", "y"], "metadata": {"owner": "shop"}, "document": {"image": "docker.io/web"}, "instances": [
+	{"id": "a", "address": "10.0.0.1", "port": 80, "tls": true, "health": "warning", "weight": 2.5, "zone": "z", "region": "r", "node": "n",
+	 "version": "1.2.3", "registered": "2026-01-02T03:04:05Z", "tags": ["t", "ü"], "metadata": {"canary": "true", "__proto__": "p"}},
+	{"id": "b", "address": "10.0.0.2"},
+	{"id": "c", "address": "10.0.0.3", "weight": 3}]}`
+
+func record(t testing.TB, text string) *registry.Record {
+	t.Helper()
+	rec, err := registry.ParseRecord([]byte(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	rec.Key.Registry = "r"
+	rec.Seal(1)
+	return rec
+}
+
+// large returns a service of which every tenth instance is a release candidate.
+func large(t testing.TB, n int) *registry.Record {
+	instances := make([]string, n)
+	for i := range instances {
+		instances[i] = fmt.Sprintf(`{"id": "i%05d", "address": "10.0.%d.%d", "port": 80, "zone": "z%d", "version": "1.%d.0%s", "tags": ["web"], "metadata": {"canary": "%t"}}`,
+			i, i/250, i%250, i%3, i, map[bool]string{true: "-rc1"}[i%10 == 0], i%10 == 0)
+	}
+	return record(t, `{"name": "large", "instances": [`+strings.Join(instances, ",")+`]}`)
+}
+
+func startFilter(t testing.TB, manifest, code string, logger *slog.Logger) (*filter.Trial, error) {
+	t.Helper()
+	m, err := modules.Load(write(t, "kind: filter, "+manifest, code), "", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	trial, err := filter.NewTrial(m, map[string]any{"share": 5}, false, logger)
+	if err == nil {
+		t.Cleanup(trial.Close)
+	}
+	return trial, err
+}
+
+func runFilter(t testing.TB, manifest, code string) *filter.Trial {
+	t.Helper()
+	trial, err := startFilter(t, manifest, code, discard)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return trial
+}
+
+// evaluator returns a function that has a filter evaluate an expression as JSON.
+func evaluator(t *testing.T, needs string, request filter.Case) func(expression string) string {
+	trial := runFilter(t, "may: [deny], needs: {query: [e], "+needs+"}",
+		"export const filter = (instances, request, service) => ({deny: 400, reason: JSON.stringify(eval(request.query.e))});")
+	rec := record(t, web)
+	return func(expression string) string {
+		request.Params = map[string]string{"e": expression}
+		out, err := trial.Call(rec, &request)
+		if err != nil {
+			return err.Error()
+		}
+		return out.Denied.Reason
+	}
+}
+
+func TestAFilterGetsPlainObjects(t *testing.T) {
+	evaluate := evaluator(t, "headers: [x-a, x-b], attrs: [client.zone, client.token], record: [tags, owner, none]",
+		filter.Case{Headers: map[string]string{"x-a": "é"}, Zone: "z", Token: "shop"})
+	for expression, want := range map[string]string{
+		"instances[0]": `{"id":"a","address":"10.0.0.1","port":80,"tls":true,"health":"warning","weight":2.5,"zone":"z","region":"r","node":"n",` +
+			`"version":"1.2.3","registered":1767323045000,"tags":["t","ü"],"metadata":{"__proto__":"p","canary":"true"}}`,
+		"instances[1]": `{"id":"b","address":"10.0.0.2","port":0,"tls":false,"health":"unknown","weight":1,"zone":"","region":"","node":"",` +
+			`"version":"","registered":0,"tags":[],"metadata":{}}`,
+		"request.headers":                            `{"x-a":"é"}`,
+		`request.headers["x-b"] ?? "none"`:           `"none"`,
+		"[request.zone, request.token]":              `["z","shop"]`,
+		"service":                                    `{"name":"web","tags":["x","y"],"owner":"shop"}`,
+		"config":                                     `{"share":5}`,
+		"[typeof fetch, typeof edgecacheHost]":       `["undefined","undefined"]`,
+		`request.headers["x-c"]`:                     "needs: {headers: [x-c]} in the script's manifest expected",
+		`request.headers["X-A"]`:                     "x-a expected",
+		`request.headers.get("x-a")`:                 "a plain object",
+		"request.query.v":                            "needs: {query: [v]}",
+		"request.ip":                                 "needs: {attrs: [client.ip]}",
+		"service.kind":                               "needs: {record: [kind]}",
+		"instances[0].port = 1":                      "read-only",
+		"instances[0].seen = true":                   "not extensible",
+		`instances[1].metadata.canary = "true"`:      "not extensible",
+		`instances[0].tags.push("x")`:                "TypeError",
+		"crypto.randomUUID() == crypto.randomUUID()": "false",
+	} {
+		if got := evaluate(expression); !strings.Contains(got, want) {
+			t.Errorf("%s is %s, want %s", expression, got, want)
+		}
+	}
+}
+
+// The values are those of Node.js 20.
+func TestScriptsHavePartsOfTheWebsPlatform(t *testing.T) {
+	evaluate := evaluator(t, "", filter.Case{})
+	for expression, want := range map[string]string{
+		`new URL("../c?x=1#f", "HTTP://u:p@Host:80/a/b/?q")`:                                 `"http://u:p@host/a/c?x=1#f"`,
+		`["", "?n", "//o/p", "/", "g/./h/..", "é x"].map(r => new URL(r, "http://h/a/b?q"))`: `["http://h/a/b?q","http://h/a/b?n","http://o/p","http://h/","http://h/a/g/","http://h/a/%C3%A9%20x"]`,
+		`(u => [u.hostname, u.port, u.origin, u.pathname])(new URL("https://[::1]:8443"))`:   `["[::1]","8443","https://[::1]:8443","/"]`,
+		`(u => (u.searchParams.set("a", "ü &"), u))(new URL("http://h/?a=1&b=%zz&a=2"))`:     `"http://h/?a=%C3%BC+%26&b=%25zz"`,
+		`[...new URLSearchParams("?a=b=c&d&e=%C3%BC+")]`:                                     `[["a","b=c"],["d",""],["e","ü "]]`,
+		`[URL.canParse("/a"), URL.canParse("http://a b/"), URL.canParse("/a", "http://h")]`:  `[false,false,true]`,
+		`[...new TextEncoder().encode("ü\ud800")]`:                                           `[195,188,239,191,189]`,
+		`new TextDecoder().decode(new Uint8Array([1, 239, 187, 191, 195, 188]).subarray(1))`: `"ü"`,
+		`[btoa("a"), atob("YQ"), String(2n ** 70n % 1000n)]`:                                 `["YQ==","a","424"]`,
+	} {
+		if got := evaluate(expression); got != want {
+			t.Errorf("%s is %s, want %s", expression, got, want)
+		}
+	}
+}
+
+func TestWhatAFilterReturnsIsTheAnswer(t *testing.T) {
+	trial, rec := runFilter(t, "needs: {query: [e]}", "export const filter = (all, request) => eval(request.query.e);"), record(t, web)
+	for _, c := range [][2]string{ // in this order, for no call may change what the next one gets
+		{"all.reverse()", "[2 1 0]"},
+		{"all.splice(1)", "[1 2]"},
+		{"all", "[0 1 2]"},
+		{"[]", "[]"},
+		{"Promise.resolve().then(() => [all[1]])", "[1]"},
+		{"all.map((one) => ({...one, score: -one.weight})).sort((a, b) => a.score - b.score)", "[2 0 1]"},
+		{"JSON.parse(JSON.stringify(all)).slice(0, 2)", "[0 1]"},
+		{"undefined", "filter returned undefined; the instances to keep"},
+		{"all[0]", `filter returned {"id":"a"`},
+		{"[all[0], all[0]]", "at index 1; each of the given instances is expected at most once"},
+		{"[all[7]]", "filter returned undefined at index 0"},
+		{"[{...all[0], port: 81}]", "filter changed the port of the instance a"},
+		{"({deny: 200})", "a status from 400 to 599 expected"},
+		{"({deny: 403})", "it would deny, and may not"},
+	} {
+		out, err := trial.Call(rec, &filter.Case{Params: map[string]string{"e": c[0]}})
+		got := fmt.Sprint(out.Kept)
+		if err != nil {
+			got = err.Error()
+		}
+		if !strings.Contains(got, c[1]) || out.Cacheable {
+			t.Errorf("%s gives %s, cacheable: %t; want %s, not cacheable", c[0], got, out.Cacheable, c[1])
+		}
+	}
+}
+
+const releases = `export const cacheable = true;
+export const filter = (all) => all.filter((one) => /^v?\d+\.\d+\.\d+$/.test(one.version));`
+
+func TestAFilterNeedsNoLimitsForTheLargestService(t *testing.T) {
+	out, err := runFilter(t, "", releases).Call(large(t, registry.MaxInstances), &filter.Case{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(out.Kept) != 9000 || slices.ContainsFunc(out.Kept, func(i int) bool { return i%10 == 0 }) || !out.Cacheable {
+		t.Errorf("it keeps %d instances, cacheable: %t; want the 9000 releases", len(out.Kept), out.Cacheable)
+	}
+}
+
+func TestAFilterRewritesADocument(t *testing.T) {
+	trial := runFilter(t, "may: [rewrite]", `export const filter = (all) => all;
+export const rewrite = (text, _, service) => text.replace("docker.io", "ü." + service.name);`)
+	got, err := trial.Rewrite(record(t, web), &filter.Case{})
+	if err != nil || !strings.Contains(string(got), `"ü.web/web"`) {
+		t.Errorf("the document is %s, %v", got, err)
+	}
+}
+
+func TestAScriptThatCannotStartSaysWhere(t *testing.T) {
+	for code, want := range map[string]string{
+		"\nexport function filter(all) { return all. }":       "mine.js:3:43: SyntaxError",
+		"\n\nconst pattern = config.none.pattern;":            "mine.js:4:",
+		"export default (all) => all;":                        "export function filter(instances, request, service) expected",
+		"module.exports = {};":                                "mine.js:2:",
+		"import _ from 'lodash';":                             "cannot import 'lodash': a script is one file",
+		"import {host} from 'kit/host.js';":                   "cannot import 'kit/host.js'",
+		"await new Promise(() => {});":                        "a promise never settles",
+		"export const filter = (a) => a, rewrite = (d) => d;": "may: [rewrite] is expected",
+	} {
+		_, err := startFilter(t, "", code, discard)
+		wantError(t, err, want)
+	}
+}
+
+func TestAFailingScriptSaysWhereAndHarmsNoLaterCall(t *testing.T) {
+	failures := [][]string{
+		{"return all[9].id", "mine.js:3:", "TypeError"},
+		{`throw "no"`, `mine.js: it has thrown "no"`},
+		{`return (async () => { await 1; throw new RangeError("late") })()`, "mine.js:5:", "RangeError: late"},
+		{"return (function deeper() { return deeper() + 1 })()", "stack"},
+		{`return JSON.parse("[".repeat(1e6))`, "stack"},
+		{"return new Promise(() => {})", "a promise never settles"},
+		{"for (const all = [];;) try { all.push(new Uint8Array(1 << 22)) } catch {}", "out of memory"},
+		{"for (;;) try { Math.abs(1) } catch {}", "it said: at filter (mine.js:10:", "has not ended"},
+		{`return /^(a+)+$/.test("a".repeat(60) + "!")`, "it said: at filter (mine.js:11:", "has not ended"},
+	}
+	code := "export function filter(all, request) { switch (request.query.n) {\n"
+	for n, f := range failures {
+		code += fmt.Sprintf("case '%d': %s\n", n, f[0])
+	}
+	trial, rec := runFilter(t, "needs: {query: [n]}", code+"} return all.slice(1) }"), record(t, web)
+	for n, f := range failures {
+		_, err := trial.Call(rec, &filter.Case{Params: map[string]string{"n": strconv.Itoa(n)}})
+		wantError(t, err, f[1:]...)
+		if out, err := trial.Call(rec, &filter.Case{}); err != nil || len(out.Kept) != 2 {
+			t.Errorf("after %s, a call keeps %v: %v", f[0], out.Kept, err)
+		}
+	}
+}
+
+func TestConsoleWritesToTheLog(t *testing.T) {
+	var log bytes.Buffer
+	_, err := startFilter(t, "", `console.warn("%d of %s:", 1, "two", {a: new Set([1n])}, undefined); export const filter = (all) => all;`, slog.New(slog.NewJSONHandler(&log, nil)))
+	if want := `"level":"WARN","msg":"plugin: 1 of two: {\"a\":[\"1\"]} undefined"`; err != nil || !strings.Contains(log.String(), want) {
+		t.Errorf("the log has %s (%v), want %s", &log, err, want)
+	}
+}
+
+// Two services take turns, so each call makes its objects anew.
+func BenchmarkFilter(b *testing.B) {
+	const canary = `export const filter = (all, request) => all.filter((one) => (one.metadata.canary === "true") === (request.headers["x-canary"] === "yes"));`
+	for _, n := range []int{20, 5000} {
+		for services := 1; services <= 2; services++ {
+			b.Run(fmt.Sprintf("instances=%d/services=%d", n, services), func(b *testing.B) {
+				trial, records := runFilter(b, "needs: {headers: [x-canary]}", canary), []*registry.Record{large(b, n), large(b, n)}
+				for i := 0; b.Loop(); i++ {
+					if _, err := trial.Call(records[i%services], &filter.Case{}); err != nil {
+						b.Fatal(err)
+					}
+				}
+			})
+		}
+	}
+}

@@ -1,0 +1,96 @@
+package guest
+
+import (
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"github.com/tetratelabs/wazero/api"
+
+	"github.com/edgecache/edgecache/internal/plugin/script"
+	"github.com/edgecache/edgecache/origin"
+)
+
+// A plugin in JavaScript is loaded, signed and shipped like a module, with its text in place
+// of the binary. What is compiled and run for it is the engine, which reads the text with
+// script_get. So all scripts of a kind share one compilation.
+
+// A scriptFile is the script of a module.
+type scriptFile struct {
+	text   []byte
+	about  []byte // JSON for the kit
+	engine string // the engine's SHA-256 hash, in hex
+}
+
+// IsScript reports whether the plugin is written in JavaScript.
+func (m *Module) IsScript() bool { return m.script != nil }
+
+var errNoScriptManifest = errors.New(`no manifest: a script begins with a comment such as /* edgecache {name: mine, kind: filter} */`)
+
+// parseManifestOf is [ParseManifest] with the defaults for this file of a plugin.
+func parseManifestOf(file, text []byte) (*Manifest, error) {
+	if !script.Is(file) {
+		return ParseManifest(text)
+	}
+	m, err := parseManifest(text, &Manifest{ABI: "1.4"})
+	switch {
+	case err != nil:
+		return nil, err
+	case len(m.Sockets) > 0 || m.DNS || m.KV:
+		return nil, errors.New("sockets, dns, kv: a script has only fetch; for these, write the adapter in Go or Rust")
+	case slices.Contains(m.Needs.Attrs, AttrZoneHash):
+		return nil, errors.New("needs.attrs: " + AttrZoneHash + ": a script compares texts; " + AttrZone + " expected")
+	case m.Kind == KindAdapter && m.HTTP == nil:
+		m.HTTP = []string{origin.Any}
+	case m.Kind == KindFilter:
+		m.Needs.Meta, m.Needs.Instance = nil, fields // a script gets whole instances
+		if m.May == nil {
+			m.May = []May{MayDrop, MayReorder}
+		}
+	}
+	return m, nil
+}
+
+// newScriptFile returns the script of a module whose path and manifest are set.
+func newScriptFile(m *Module, text, engine []byte) *scriptFile {
+	file := m.Manifest.Name + ".js" // a copy or a download has lost its name
+	if script.IsPath(m.Path) {
+		file = filepath.Base(m.Path)
+	}
+	needs := &m.Manifest.Needs
+	list := func(names []string) []string { return append([]string{}, names...) } // never null
+	about, _ := json.Marshal(map[string]any{                                      // strings cannot fail
+		"file": file, "rewrites": slices.Contains(m.Manifest.May, MayRewrite),
+		"headers": list(needs.Headers), "query": list(needs.Query), "attrs": list(needs.Attrs), "record": list(needs.Record),
+	})
+	return &scriptFile{text, about, fmt.Sprintf("%x", sha256.Sum256(engine))}
+}
+
+// part returns what the engine asks for, or nil.
+func (s *scriptFile) part(name string) []byte {
+	switch {
+	case s == nil:
+		return nil
+	case name == "script":
+		return s.text
+	case name == "about":
+		return s.about
+	}
+	return script.Kit(name)
+}
+
+// getScript copies a part of the script into the engine's buffer if it fits, and returns its length.
+func (i *Instance) getScript(stack []uint64) {
+	part := i.Program.Module.script.part(string(i.Bytes(stack[0], stack[1])))
+	if part == nil {
+		stack[0] = api.EncodeI32(CodeNotFound)
+		return
+	}
+	if len(part) <= int(uint32(stack[3])) {
+		copy(i.Bytes(stack[2], uint64(len(part))), part)
+	}
+	stack[0] = uint64(len(part))
+}
