@@ -29,19 +29,14 @@ func (i *Instance) explain(err error) error {
 	if f := i.overrun(err); f != nil {
 		return f
 	}
-	lines := strings.Split(err.Error(), "\n")
-	reason := strings.TrimSuffix(strings.TrimPrefix(lines[0], "wasm error: "), " (recovered by wazero)")
-	var trace []string
-	for _, line := range lines[1:] {
-		if line = strings.TrimSpace(line); line != "" && line != "wasm stack trace:" && len(trace) < 4 {
-			trace = append(trace, line)
-		}
+	reason, stack, _ := strings.Cut(err.Error(), "\n")
+	reason = strings.TrimSuffix(strings.TrimPrefix(reason, "wasm error: "), " (recovered by wazero)")
+	// The words come before the place, because a status shows only the beginning of the first line.
+	trap := withWords(errors.New("trap: "+reason), i.lastWords())
+	if names := functionsIn(stack); len(names) > 0 {
+		trap = fmt.Errorf("%w; in %s", trap, strings.Join(names, " < "))
 	}
-	place := strings.Join(trace, " < ")
-	if words := i.lastWords(); words != nil { // before the place, because a status shows only the beginning of the first line
-		return Fail("trap", fmt.Errorf("trap: %s; %w; in %s", reason, words, place))
-	}
-	return Fail("trap", fmt.Errorf("trap: %s, in %s", reason, place))
+	return Fail("trap", trap)
 }
 
 // withWords adds a guest's last words, which may be nil, to the line of an error.

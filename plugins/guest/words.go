@@ -94,6 +94,20 @@ func (i *Instance) lastWords() error {
 	return fmt.Errorf("it printed: %s", Printable([]byte(strings.Join(lines[:min(len(lines), mostPrinted)], "\n"))))
 }
 
+// namedFrame matches a line of wazero's stack trace: the module, the function and its type. A
+// function without a name has a dollar sign and its number there, which tells nobody anything.
+var namedFrame = regexp.MustCompile(`(?m)^\t[^.\s]*\.([^$\s].*?)\((?:[if]32|[if]64|v128|,)*\)(?: \S+)?$`)
+
+// functionsIn returns the innermost functions of a stack trace that have names.
+func functionsIn(stack string) (names []string) {
+	const most = 4
+	stack, _, _ = strings.Cut(stack, "\nGo runtime stack trace:")
+	for _, frame := range namedFrame.FindAllStringSubmatch(stack, most) {
+		names = append(names, Printable([]byte(frame[1])))
+	}
+	return names
+}
+
 // placeIn returns where a Go program panicked, from the lines of its stack
 // trace. It prefers a place in the plugin to one in the kit.
 func placeIn(stack []string) string {

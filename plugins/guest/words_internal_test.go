@@ -1,11 +1,14 @@
 package guest
 
 import (
+	"errors"
 	"log/slog"
 	"strings"
 	"testing"
 
 	"golang.org/x/time/rate"
+
+	"github.com/tetratelabs/wazero/api"
 )
 
 // The error for a call contains the first lines that the guest printed. For a
@@ -54,3 +57,19 @@ func TestAGuestOfGoThatIsOutOfMemoryHearsOfTheLimit(t *testing.T) {
 		t.Errorf("%v\nwant %s", err, want)
 	}
 }
+
+func TestATrapNamesOnlyFunctionsThatHaveNames(t *testing.T) {
+	for stack, want := range map[string]string{
+		"\t.$1553(i32) i32\n\t.$7()": "trap: unreachable",
+		"\tedgecache_v1.log(i32,i32,i32)\n\t.$9(i32) i32\n\t.main.(*T).f(i32) (i32,i64)\n\t\t0x1f: a.c:3:1\n\tm.g()": "trap: unreachable; in log < main.(*T).f < g",
+	} {
+		i := &Instance{Program: &Program{Module: &Module{}}, fuel: fullTank{}}
+		if got := i.explain(errors.New("wasm error: unreachable\nwasm stack trace:\n" + stack)).Error(); got != want {
+			t.Errorf("%q: %s, want %s", stack, got, want)
+		}
+	}
+}
+
+type fullTank struct{ api.MutableGlobal }
+
+func (fullTank) Get() uint64 { return 1 }
