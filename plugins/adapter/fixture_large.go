@@ -53,8 +53,11 @@ func (f *Fixture) RunLarge(m *guest.Module, n int, logger *slog.Logger) (size st
 // exhausted reports whether a call has run out of time, memory or fuel.
 func exhausted(err error) bool {
 	f, ok := errors.AsType[*guest.Failure](err)
-	return ok && (slices.Contains([]string{"fuel", "deadline"}, f.Kind) || strings.Contains(f.Error(), "limits.memory_pages"))
+	return ok && (f.Kind == "fuel" || f.Kind == "deadline" || outOfMemory.MatchString(f.Error()))
 }
+
+// outOfMemory matches what the kits say then. The host cannot tell it from other traps.
+var outOfMemory = regexp.MustCompile(`out of memory|limits\.memory_pages`)
 
 // idField matches a field of JSON that is named like an id, up to the start of its text.
 var idField = regexp.MustCompile(`"(?:id|\w*(?:Id|ID|_id))"\s*:\s*"`)

@@ -127,3 +127,16 @@ func placeIn(stack []string) string {
 	}
 	return at
 }
+
+// CallLimit says in words what ends a call that does not return.
+func (m *Module) CallLimit() string {
+	switch l := &m.Manifest.Limits; {
+	case l.FuelPerInstance > 0:
+		return fmt.Sprintf("fuel %d and %d for each instance", l.Fuel, l.FuelPerInstance)
+	case l.Fuel > 0:
+		return fmt.Sprintf("fuel %d", l.Fuel)
+	case m.Manifest.Kind == KindAdapter:
+		return "the registry's timeout for a lookup"
+	}
+	return fmt.Sprintf("%s of work for a call", callWork)
+}

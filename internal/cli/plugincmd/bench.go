@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -23,8 +24,8 @@ func pluginBenchCommand(std streams) *cobra.Command {
 	duration := 200 * time.Millisecond
 	c := &cobra.Command{
 		Use:   "bench [MODULE.wasm]",
-		Short: "Measure the calls of a plugin's fixtures: time, fuel, memory",
-		Long:  "Measure the calls of a plugin's fixtures: time, fuel, memory. " + defaultModule + orBuiltin,
+		Short: "Measure the calls of a plugin's fixtures: time and memory",
+		Long:  "Measure the calls of a plugin's fixtures: time and memory. " + defaultModule + orBuiltin,
 		Example: "  edgecache plugin bench mine --time 1s\n" +
 			"  edgecache plugin bench builtin:zone-affinity",
 		Args: term.Args(cobra.MaximumNArgs(1)),
@@ -43,10 +44,13 @@ func pluginBenchCommand(std streams) *cobra.Command {
 	return c
 }
 
-// benchPlugin measures the calls of all cases that do not fail.
+// benchPlugin measures all calls that answer, and fails if a case does not pass.
 func benchPlugin(w io.Writer, m *guest.Module, tests []plugins.Test, duration time.Duration) error {
-	t := term.NewTable("FIXTURE", "CASE", "INSTANCES", "NS/CALL", "FUEL", "BUDGET", "GROWN")
+	t := newBenchTable(m)
+	var failures strings.Builder
+	failed := 0
 	for _, test := range tests {
+		errs := test.Run(m, slog.New(slog.DiscardHandler))
 		var err error
 		switch f := test.(type) {
 		case *filter.Fixture:
@@ -55,20 +59,49 @@ func benchPlugin(w io.Writer, m *guest.Module, tests []plugins.Test, duration ti
 			err = benchAdapter(t, m, f, duration)
 		}
 		if err != nil {
-			return fmt.Errorf("%s: %w", test.Place(), err)
+			errs = append(errs, err)
+		}
+		if len(errs) > 0 {
+			failed++
+			printFailed(&failures, test.Place(), errs...)
 		}
 	}
 	if err := t.Print(w); err != nil {
 		return err
 	}
+	fmt.Fprint(w, failures.String())
+	if failed > 0 {
+		return fmt.Errorf("%d of %d fixtures failed", failed, len(tests))
+	}
 	_, err := fmt.Fprintf(w, "next: edgecache plugin inspect %s\n", m.Path)
 	return err
 }
 
-func benchFilter(t *term.Table, m *guest.Module, f *filter.Fixture, duration time.Duration) error {
+// A benchTable has a row for each case. It shows fuel only if the manifest limits that.
+type benchTable struct {
+	*term.Table
+	columns int
+}
+
+func newBenchTable(m *guest.Module) benchTable {
+	header := []string{"FIXTURE", "CASE", "INSTANCES", "NS/CALL", "MEMORY", "GROWN"}
+	if m.Budget(0) > 0 {
+		header = append(header, "FUEL", "BUDGET")
+	}
+	return benchTable{term.NewTable(header...), len(header)}
+}
+
+func (t benchTable) row(cells ...string) { t.Row(cells[:t.columns]...) }
+
+// failing adds a case whose call gives no answer that could be measured.
+func (t benchTable) failing(path, name string) {
+	t.row(filepath.Base(path), name, "-", "error", "-", "-", "-", "-")
+}
+
+func benchFilter(t benchTable, m *guest.Module, f *filter.Fixture, duration time.Duration) error {
 	trial, err := filter.NewTrial(m, f.Config, false, slog.New(slog.DiscardHandler))
 	if err != nil {
-		return unless(f.Init != "", err)
+		return nil // Run has judged that
 	}
 	defer trial.Close()
 	n := len(f.Record().Instances)
@@ -80,6 +113,7 @@ func benchFilter(t *term.Table, m *guest.Module, f *filter.Fixture, duration tim
 			return err
 		}
 		if call() != nil {
+			t.failing(f.Path, c.Name)
 			continue
 		}
 		first := last.Memory
@@ -87,17 +121,17 @@ func benchFilter(t *term.Table, m *guest.Module, f *filter.Fixture, duration tim
 		if err != nil {
 			return fmt.Errorf("%s: %w", c.Name, err)
 		}
-		t.Row(filepath.Base(f.Path), c.Name, fmt.Sprint(n), each, fmt.Sprint(last.Fuel), fmt.Sprint(m.Budget(n)), term.Bytes(uint64(last.Memory-first)))
+		t.row(filepath.Base(f.Path), c.Name, fmt.Sprint(n), each, term.Bytes(uint64(last.Memory)), grown(first, last.Memory), fmt.Sprint(last.Fuel), fmt.Sprint(m.Budget(n)))
 	}
 	return nil
 }
 
 // benchAdapter measures calls without the time of a registry, because a fixture
 // provides the answers.
-func benchAdapter(t *term.Table, m *guest.Module, f *adapter.Fixture, duration time.Duration) error {
+func benchAdapter(t benchTable, m *guest.Module, f *adapter.Fixture, duration time.Duration) error {
 	trial, err := adapter.NewTrial(m, f, false, slog.New(slog.DiscardHandler))
 	if err != nil {
-		return unless(f.Init != "", err)
+		return nil // Run has judged that
 	}
 	defer trial.Close()
 	for i := range f.Cases {
@@ -111,6 +145,7 @@ func benchAdapter(t *term.Table, m *guest.Module, f *adapter.Fixture, duration t
 			return err
 		}
 		if once(trial.Call) != nil {
+			t.failing(f.Path, c.Name)
 			continue
 		}
 		first, n := last.Memory, "-"
@@ -129,18 +164,13 @@ func benchAdapter(t *term.Table, m *guest.Module, f *adapter.Fixture, duration t
 		if len(f.Sockets) > 0 { // the earlier cases were repeated too, and must not count
 			each = fmt.Sprint(took.Nanoseconds() / int64(calls))
 		}
-		t.Row(filepath.Base(f.Path), c.Name, n, each, fmt.Sprint(last.Fuel), fmt.Sprint(m.Budget(0)), term.Bytes(uint64(max(last.Memory, first)-first)))
+		t.row(filepath.Base(f.Path), c.Name, n, each, term.Bytes(uint64(last.Memory)), grown(first, last.Memory), fmt.Sprint(last.Fuel), fmt.Sprint(m.Budget(0)))
 	}
 	return nil
 }
 
-// unless returns err, or nil if an error was expected.
-func unless(wanted bool, err error) error {
-	if wanted {
-		return nil
-	}
-	return err
-}
+// grown returns how much a memory has grown. It may have been replaced by a smaller one.
+func grown(first, last uint32) string { return term.Bytes(uint64(max(last, first) - first)) }
 
 // repeat calls f for a time. It returns the average time of a call, in
 // nanoseconds.

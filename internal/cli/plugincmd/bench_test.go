@@ -1,9 +1,12 @@
 package plugincmd
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 func TestASlowCallIsNotRepeatedBeyondTheTime(t *testing.T) {
@@ -20,4 +23,24 @@ func TestASlowCallIsNotRepeatedBeyondTheTime(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestABenchNamesTheCasesThatFail(t *testing.T) {
+	code, out, errs := plugin(t, "bench", "--time", "0", hostileDir+"trap-unreachable.wasm", "--manifest", zoneManifest, "--fixtures", testkit.Files(t, "f.yaml", laxFixture))
+	if code == 0 || !strings.HasSuffix(out, "f.yaml\n        any: trap: unreachable\n") || !strings.Contains(errs, "1 of 1 fixtures failed") {
+		t.Errorf("%d %s%s", code, out, errs)
+	}
+}
+
+func TestFuelIsShownOnlyIfTheManifestLimitsIt(t *testing.T) {
+	fixture := testkit.Files(t, "f.yaml", laxFixture)
+	for limits, shown := range map[string]bool{"": false, "limits: {fuel: 100000}\n": true} {
+		manifest := testkit.Files(t, "m.yaml", contentOf(t, zoneManifest)+limits)
+		for _, args := range [][]string{{"bench", "--time", "0", "--fixtures", fixture}, {"inspect"}} {
+			code, out, errs := plugin(t, append(args, zoneModule, "--manifest", manifest)...)
+			if out = strings.ToLower(out); code != 0 || !strings.Contains(out, "memory") || strings.Contains(out, " fuel ") != shown {
+				t.Errorf("%s with %q: %d %s%s", args[0], limits, code, out, errs)
+			}
+		}
+	}
 }

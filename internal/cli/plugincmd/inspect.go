@@ -69,7 +69,7 @@ func printREADME(w io.Writer, name string) error {
 }
 
 func inspectPlugin(w io.Writer, m *guest.Module) {
-	n, l := &m.Manifest.Needs, &m.Manifest.Limits
+	n := &m.Manifest.Needs
 	may := make([]string, len(m.Manifest.May))
 	for i, what := range m.Manifest.May {
 		may[i] = string(what)
@@ -81,13 +81,6 @@ func inspectPlugin(w io.Writer, m *guest.Module) {
 	if m.Manifest.DNS {
 		network = append(network, "DNS")
 	}
-	limits := fmt.Sprintf("%d KiB of memory", l.MemoryPages*64)
-	if l.Fuel > 0 {
-		limits += fmt.Sprintf(", fuel %d", l.Fuel)
-	}
-	if l.FuelPerInstance > 0 {
-		limits += fmt.Sprintf(" and %d for each instance", l.FuelPerInstance)
-	}
 	for _, line := range [...]struct {
 		key    string
 		values []string
@@ -98,7 +91,7 @@ func inspectPlugin(w io.Writer, m *guest.Module) {
 		{"sha256", []string{m.SHA256}},
 		{"may", may},
 		{"needs", slices.Concat(prefixed("header ", n.Headers), prefixed("parameter ", n.Query), n.Attrs, prefixed("metadata ", n.Meta), prefixed("instance ", n.Instance), prefixed("HTTP ", m.Manifest.HTTP), network)},
-		{"limits", []string{limits}},
+		{"limits", []string{term.Bytes(uint64(m.Manifest.Limits.MemoryPages)<<16) + " of memory", m.CallLimit()}},
 		{"imports", m.Imports},
 		{"exports", m.Exports},
 	} {

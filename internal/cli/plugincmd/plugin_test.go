@@ -13,7 +13,7 @@ import (
 
 func TestAPluginIsInspectedTestedAndMeasured(t *testing.T) {
 	code, out, errs := plugin(t, "inspect", zoneModule)
-	for _, want := range []string{"zone 1.0.0", "filter, ABI 1.0", "drop, reorder", "needs    client.zone\n", "edgecache_v1.config_get", "65536 KiB of memory\n", "filters:\n  - {name: zone, plugin: /"} {
+	for _, want := range []string{"zone 1.0.0", "filter, ABI 1.0", "drop, reorder", "needs    client.zone\n", "edgecache_v1.config_get", "limits   64MiB of memory, 1s of work for a call\n", "filters:\n  - {name: zone, plugin: /"} {
 		if code != 0 || !strings.Contains(out, want) {
 			t.Errorf("inspect: %d %s\n%s\nwant %s", code, errs, out, want)
 		}
