@@ -1,15 +1,15 @@
-//! The plugin kit for Rust, of ABI 1.2 (docs/extend/plugin-abi.md): no_std, and without
-//! dependencies.
+//! The plugin kit for Rust, of ABI 1.2 (docs/extend/plugin-abi.md), without dependencies.
+//! A filter may use std if it is built for wasm32-wasip1, and must be no_std otherwise.
 //!
 //! A filter includes it, names its two functions, and is built with
 //!
 //! ```text
-//! rustc --edition 2021 --crate-type cdylib --target wasm32-unknown-unknown -C opt-level=3 \
+//! rustc --edition 2021 --crate-type cdylib --target wasm32-wasip1 -C opt-level=3 \
 //!   -C target-feature=+bulk-memory -C panic=abort -C lto -C strip=symbols -C link-arg=-zstack-size=65536 -o x.wasm x.rs
 //! ```
 //!
 //! ```text
-//! #![cfg_attr(target_arch = "wasm32", no_std)]
+//! #![cfg_attr(target_os = "unknown", no_std)]
 //! #[path = "…/pdk/rust/edgecache.rs"]
 //! mod edgecache;
 //! edgecache::filter!(start, decide);
@@ -61,7 +61,7 @@ pub fn arena_of(least: u32) -> u32 {
 }
 
 /// Where the host writes records that are too large for the arena; 0: nowhere.
-#[cfg(target_arch = "wasm32")]
+#[cfg(all(target_arch = "wasm32", not(target_os = "wasi")))]
 pub fn room_of(least: u32) -> u32 {
     const PAGE: usize = 64 << 10;
     match core::arch::wasm32::memory_grow(0, (least as usize + PAGE - 1) / PAGE) {
@@ -294,6 +294,8 @@ macro_rules! filter {
 
         #[no_mangle]
         pub extern "C" fn ec_init() -> i32 {
+            #[cfg(target_os = "wasi")]
+            $crate::edgecache::wasi::report_panics();
             let start: fn() -> $crate::edgecache::Started = $start;
             match start() {
                 Ok(()) => 0,
@@ -378,12 +380,31 @@ pub mod host {
         }
     }
 
+    #[cfg(not(target_os = "wasi"))]
     #[panic_handler]
     fn panic(why: &core::panic::PanicInfo) -> ! {
         let mut words = Words { text: [0; 512], length: 0 };
         let _ = core::fmt::write(&mut words, format_args!("{}", why));
         unsafe { import::error_set(words.text.as_ptr(), words.length) }
         core::arch::wasm32::unreachable()
+    }
+}
+
+#[cfg(target_os = "wasi")]
+pub use wasi::room_of;
+
+/// With WASI, std handles panics and owns the memory.
+#[cfg(target_os = "wasi")]
+pub mod wasi {
+    extern crate std;
+    use std::{alloc, boxed::Box, panic, string::ToString};
+
+    pub fn report_panics() {
+        panic::set_hook(Box::new(|why| super::host::error(&why.to_string())));
+    }
+
+    pub fn room_of(least: u32) -> u32 {
+        alloc::Layout::from_size_align(least.max(1) as usize, 16).map_or(0, |room| unsafe { alloc::alloc(room) } as u32)
     }
 }
 

@@ -63,7 +63,7 @@ type module struct {
 func parse(binary []byte) (*module, error) {
 	if !bytes.HasPrefix(binary, header) {
 		if bytes.HasPrefix(binary, header[:4]) && len(binary) >= 8 && binary[6] == 1 {
-			return nil, errors.New("this is a component; a core module is expected (for Rust target wasm32-unknown-unknown, for Go wasip1)")
+			return nil, errors.New("this is a component; a core module is expected (for Rust target wasm32-wasip1, for Go wasip1)")
 		}
 		return nil, errors.New("not a WebAssembly module of version 1")
 	}

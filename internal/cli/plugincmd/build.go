@@ -37,6 +37,7 @@ type toolchain struct {
 type pluginBuild struct {
 	dir, source, module string
 	kit                 string // the directory of the plugin kits; "": not found
+	note                string // what the author should know about the toolchain's command
 }
 
 var toolchains = []toolchain{
@@ -44,8 +45,8 @@ var toolchains = []toolchain{
 	{"Go", ".go", []string{"go"}, "https://go.dev/dl, 1.24 or later", func(program string, b *pluginBuild) ([]string, []string) {
 		return []string{program, "build", "-C", b.dir, "-buildmode=c-shared", "-trimpath", "-ldflags=-s -w", "-o", b.module, "."}, []string{"GOOS=wasip1", "GOARCH=wasm"}
 	}, nil, nil},
-	{"Rust", ".rs", []string{"rustc", "/usr/bin/rustc"}, "Debian packages rustc, libstd-rust-dev-wasm32 and lld; or rustup target add wasm32-unknown-unknown", func(program string, b *pluginBuild) ([]string, []string) {
-		args := []string{program, "--edition", "2021", "--crate-type", "cdylib", "--target", rustTarget, "-C", "panic=abort",
+	{"Rust", ".rs", []string{"rustc", "/usr/bin/rustc"}, "Debian packages rustc, libstd-rust-dev-wasm32 and lld; or rustup target add " + rustWASI, func(program string, b *pluginBuild) ([]string, []string) {
+		args := []string{program, "--edition", "2021", "--crate-type", "cdylib", "--target", b.rustTarget(program), "-C", "panic=abort",
 			"-C", "lto", "-C", "strip=symbols", "-C", "target-feature=+bulk-memory", "-C", "link-arg=-zstack-size=65536", "-o", b.module, b.source,
 			"-C", "opt-level=" + b.rustLevel()}
 		if linker := rustLinker(); linker != "" {
@@ -114,6 +115,9 @@ func buildPlugin(cmd *cobra.Command, std streams, b *pluginBuild) error {
 		return fmt.Errorf("%s is not installed here, which builds %s: %s", t.programs[0], t.language, t.install)
 	}
 	args, environ := t.command(program, b)
+	if b.note != "" {
+		fmt.Fprintln(std.err, "note:", b.note)
+	}
 	fmt.Fprintln(std.out, strings.Join(append(environ, args...), " "))
 	build := exec.CommandContext(cmd.Context(), args[0], args[1:]...)
 	build.Env = append(os.Environ(), environ...)

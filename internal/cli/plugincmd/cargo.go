@@ -2,6 +2,7 @@ package plugincmd
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"os"
@@ -10,26 +11,28 @@ import (
 	"strings"
 )
 
-const (
-	cargoFile  = "Cargo.toml"
-	rustTarget = "wasm32-unknown-unknown"
-)
+const cargoFile = "Cargo.toml"
 
 // cargo builds plugins in Rust that use crates. If there is no Cargo.toml,
 // rustc builds the plugin, which needs no network.
 var cargo = toolchain{
 	language: "Rust with a " + cargoFile, source: cargoFile, programs: []string{"cargo", "/usr/bin/cargo"},
-	install: "Debian packages cargo, libstd-rust-dev-wasm32 and lld; or rustup and rustup target add " + rustTarget,
+	install: "Debian packages cargo, libstd-rust-dev-wasm32 and lld; or rustup and rustup target add " + rustWASI,
 	command: func(program string, b *pluginBuild) (args, environ []string) {
+		rustc := rustcOf(program)
+		target := b.rustTarget(rustc)
+		ofTarget := "CARGO_TARGET_" + strings.ToUpper(strings.ReplaceAll(target, "-", "_"))
 		environ = []string{
+			"RUSTC=" + rustc,
 			"CARGO_PROFILE_RELEASE_PANIC=abort", "CARGO_PROFILE_RELEASE_LTO=true", "CARGO_PROFILE_RELEASE_STRIP=symbols", "CARGO_PROFILE_RELEASE_OPT_LEVEL=" + b.rustLevel(),
-			"CARGO_TARGET_WASM32_UNKNOWN_UNKNOWN_RUSTFLAGS=-Ctarget-feature=+bulk-memory -Clink-arg=-zstack-size=65536",
+			ofTarget + "_RUSTFLAGS=-Ctarget-feature=+bulk-memory -Clink-arg=-zstack-size=65536",
 		}
 		if linker := rustLinker(); linker != "" {
-			environ = append(environ, "CARGO_TARGET_WASM32_UNKNOWN_UNKNOWN_LINKER="+linker)
+			environ = append(environ, ofTarget+"_LINKER="+linker)
 		}
-		return []string{program, "build", "--release", "--lib", "--target", rustTarget, "--manifest-path", b.source, "--message-format", "json-render-diagnostics"}, environ
+		return []string{program, "build", "--release", "--lib", "--target", target, "--manifest-path", b.source, "--message-format", "json-render-diagnostics"}, environ
 	},
+	able: func(program string) bool { return hasTarget(rustcOf(program)) },
 	take: takeCrate,
 }
 
@@ -75,33 +78,9 @@ func takeCrate(b *pluginBuild, said []byte) error {
 	return os.WriteFile(b.module, module, 0o644)
 }
 
-// rustLevel returns the optimization level. Filters run in each request and are
-// optimized for speed, and adapters for size.
-func (b *pluginBuild) rustLevel() string {
-	if b.filters() {
-		return "3"
-	}
-	return "s"
-}
-
-// rustLinker returns a linker that is installed; "": use the one of the
-// compiler.
-func rustLinker() string {
-	for _, linker := range [...]string{"rust-lld", "wasm-ld", "wasm-ld-14"} {
-		if _, err := exec.LookPath(linker); err == nil {
-			return linker
-		}
-	}
-	return ""
-}
-
-// hasTarget reports whether a Rust compiler can build for WebAssembly, because
-// the library for it is installed.
-func hasTarget(rustc string) bool {
-	dir, err := exec.Command(rustc, "--print", "target-libdir", "--target", rustTarget).Output()
-	if err != nil {
-		return false
-	}
-	_, err = os.Stat(strings.TrimSpace(string(dir)))
-	return err == nil
+// rustcOf returns the compiler that belongs to a Cargo. Cargo itself would take the first on the
+// PATH, which may be of another installation.
+func rustcOf(cargo string) string {
+	beside, _ := exec.LookPath(filepath.Join(filepath.Dir(cargo), "rustc"))
+	return cmp.Or(os.Getenv("RUSTC"), beside, "rustc")
 }

@@ -14,9 +14,6 @@ import (
 // beside it, which needs no network.
 func TestAPluginOfRustHasCrates(t *testing.T) {
 	testkit.Integration(t, "Cargo")
-	if !hasTarget("rustc") { // that of rustup hides Debian's, which scripts/install-compilers installs
-		t.Setenv("PATH", "/usr/bin"+string(filepath.ListSeparator)+os.Getenv("PATH"))
-	}
 	t.Chdir(t.TempDir())
 	if code, _, errs := plugin(t, "new", "--lang", "rust", "tier"); code != 0 {
 		t.Fatal(errs)
@@ -41,8 +38,8 @@ func TestAPluginOfRustHasCrates(t *testing.T) {
 		}
 	}
 	code, out, errs := plugin(t, "build", "tier")
-	if code != 0 && (strings.Contains(errs, "is not installed here") || strings.Contains(errs, "target may not be installed")) {
-		t.Skipf("no Cargo for %s: %s", rustTarget, errs)
+	if code != 0 && (strings.Contains(errs, "is not installed here") || strings.Contains(errs, noRustTarget)) {
+		t.Skipf("no Cargo for WebAssembly: %s", errs)
 	}
 	if code != 0 || !strings.Contains(out, "tier/tier.wasm") {
 		t.Fatalf("build: %d %s%s", code, out, errs)

@@ -36,7 +36,7 @@ type language struct {
 var languages = map[string]language{
 	"js":   {name: "JavaScript"},
 	"go":   {"Go", "go test ./...", "go build, for wasip1"},
-	"rust": {"Rust", "rustc --edition 2021 --test -o unit-tests {{name}}.rs && ./unit-tests", "rustc, for wasm32-unknown-unknown"},
+	"rust": {"Rust", "rustc --edition 2021 --test -o unit-tests {{name}}.rs && ./unit-tests", "rustc, for wasm32-wasip1"},
 	"c":    {"C", "cc -std=c11 -I pdk/c -o unit-tests {{name}}_test.c && ./unit-tests", "clang, for wasm32"},
 	"as": {"AssemblyScript", "asc {{name}}.test.ts -o test.wasm --runtime stub --exportStart _initialize --use abort=pdk/as/edgecache/abort && node pdk/as/test.mjs test.wasm",
 		"asc"},

@@ -36,7 +36,7 @@ func TestAPanicIsToldWithItsPlace(t *testing.T) {
 			if err := os.WriteFile(filepath.Join("doomed", source), []byte(strings.Replace(string(text), row.at, row.with, 1)), 0o644); err != nil {
 				t.Fatal(err)
 			}
-			if code, _, errs := plugin(t, "build", "doomed"); code != 0 && lang != "go" && (strings.Contains(errs, "is not installed here") || strings.Contains(errs, rustTarget)) {
+			if code, _, errs := plugin(t, "build", "doomed"); code != 0 && lang != "go" && (strings.Contains(errs, "is not installed here") || strings.Contains(errs, noRustTarget)) {
 				t.Skipf("%s: %s", lang, errs)
 			} else if code != 0 {
 				t.Fatal(errs)

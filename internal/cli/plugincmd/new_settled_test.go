@@ -109,7 +109,7 @@ func TestAFilterByAgeAndTags(t *testing.T) {
 				os.WriteFile("settled/tests/many.yaml", []byte(many), 0o644)); err != nil {
 				t.Fatal(err)
 			}
-			if code, _, errs := plugin(t, "build", "settled"); code != 0 && lang != "go" && (strings.Contains(errs, "is not installed here") || strings.Contains(errs, rustTarget)) {
+			if code, _, errs := plugin(t, "build", "settled"); code != 0 && lang != "go" && (strings.Contains(errs, "is not installed here") || strings.Contains(errs, noRustTarget)) {
 				t.Skipf("%s: %s", lang, errs)
 			} else if code != 0 {
 				t.Fatal(errs)

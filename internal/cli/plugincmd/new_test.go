@@ -57,7 +57,7 @@ func newWorks(t *testing.T, kind, lang string) {
 func buildsAndPasses(t *testing.T, dir, lang string) {
 	name := filepath.Base(dir)
 	code, out, errs := plugin(t, "build", dir)
-	if code != 0 && lang != "go" && (strings.Contains(errs, "is not installed here") || strings.Contains(errs, "wasm32-unknown-unknown") ||
+	if code != 0 && lang != "go" && (strings.Contains(errs, "is not installed here") || strings.Contains(errs, noRustTarget) ||
 		strings.Contains(errs, "rustup")) { // rustup may be installed without a toolchain
 		t.Skipf("%s: %s", lang, errs)
 	}

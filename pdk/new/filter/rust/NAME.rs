@@ -1,6 +1,6 @@
 //! {{name}}: instances whose metadata tier is what the header x-tier says; all of
 //! them without the header.
-#![cfg_attr(target_arch = "wasm32", no_std)]
+#![cfg_attr(target_os = "unknown", no_std)] // std needs the target wasm32-wasip1
 
 #[path = "pdk/rust/edgecache.rs"]
 mod edgecache;
