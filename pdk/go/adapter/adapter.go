@@ -17,9 +17,6 @@ var adapter struct {
 	poll   func(*Poll) (time.Duration, error)
 }
 
-// exportsList says that the module exports ec_list. The file wasm_list.go sets it.
-var exportsList bool
-
 // Adapter registers an adapter. It must be called in an init function.
 //
 // start runs once for each instance of the module, and may be nil. If it
@@ -29,8 +26,7 @@ var exportsList bool
 // if it has none.
 //
 // list returns all names, or some of them with a cursor. The host then calls
-// list again with that cursor. The first cursor is "". list may be nil, see the
-// package's documentation.
+// list again with that cursor. The first cursor is "". list may be nil.
 //
 // poll reports the changes since its last call, and returns how long the host
 // may wait before the next one. poll may be nil, too.
@@ -118,8 +114,6 @@ func doStart() int32 {
 	switch {
 	case a.lookup == nil:
 		hostError("no adapter: edgecache.Adapter was not called in an init function, or without a lookup")
-	case a.list == nil && exportsList:
-		hostError("the adapter has no list, but the module exports one: build it with -tags nolist, or delete wasm_list.go from the kit")
 	case a.start == nil:
 		return 0
 	default:
@@ -166,6 +160,9 @@ func doLookup() int32 {
 
 // doList implements ec_list.
 func doList() int32 {
+	if adapter.list == nil {
+		return int32(ErrUnsupported)
+	}
 	defer endCall()
 	cursor, _ := input(inputCursor)
 	names, next, err := adapter.list(cursor)

@@ -75,13 +75,10 @@ func TestStart(t *testing.T) {
 	if err := Start(""); err == nil || !strings.Contains(err.Error(), "without a lookup") {
 		t.Errorf("without a lookup: %v", err)
 	}
-	defer func() { exportsList = false }()
-	exportsList = true
 	Adapter(nil, found, nil, nil)
-	if err := Start(""); err == nil || !strings.Contains(err.Error(), "-tags nolist") {
-		t.Errorf("without the list that it exports: %v", err)
+	if err := Start(""); err != nil || Code(doList()) != ErrUnsupported {
+		t.Errorf("without a list: %v, %d", err, doList())
 	}
-	exportsList = false
 	if err := Start(""); err != nil || Follow("").Code != ErrUnsupported {
 		t.Errorf("without a poll: %v, %+v", err, Follow(""))
 	}

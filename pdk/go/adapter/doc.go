@@ -12,9 +12,8 @@
 //
 //	GOOS=wasip1 GOARCH=wasm go build -buildmode=c-shared -ldflags='-s -w' -o x.wasm .
 //
-// What a module exports is fixed when it is built. An adapter without list must
-// not export one: build it with -tags nolist, or delete wasm_list.go from your
-// copy of the kit. -tags nopoll and wasm_poll.go do the same for poll.
+// list and poll may be nil. A host before ABI 1.4 still calls a nil list, which then
+// fails as unsupported. For such a host, -tags nolist leaves the export out.
 //
 // A module imports only what the adapter calls, so it runs on a host with ABI 1.0
 // unless it uses [Secret], [LookupDNS], [Body] or one of these packages:

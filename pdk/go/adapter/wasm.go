@@ -192,3 +192,18 @@ func exportInit() int32 {
 
 //go:wasmexport ec_lookup
 func exportLookup() int32 { return doLookup() }
+
+// exportOffers always offers a watch, because only package stream exports one.
+//
+//go:wasmexport ec_offers
+func exportOffers() int32 {
+	const list, poll, watch = 1, 2, 4
+	offers := int32(watch)
+	if adapter.list != nil {
+		offers |= list
+	}
+	if adapter.poll != nil {
+		offers |= poll
+	}
+	return offers
+}

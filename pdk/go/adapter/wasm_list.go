@@ -2,7 +2,5 @@
 
 package edgecache
 
-func init() { exportsList = true }
-
 //go:wasmexport ec_list
 func exportList() int32 { return doList() }
