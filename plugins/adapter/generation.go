@@ -77,7 +77,7 @@ func (g *generation) runs(f *files) bool {
 
 func (g *generation) instantiate() (*instance, error) {
 	i := &instance{out: g.out, kept: g.kept}
-	i.Outer, i.Descriptors.Tap, i.Random = i, i.tap, g.out.chance.source()
+	i.Outer, i.Descriptors.Tap, i.Random, i.Roots = i, i.tap, g.out.chance.source(), g.out.roots
 	if g.out.clock != nil {
 		i.Descriptors.Script = g.out.clock
 	}

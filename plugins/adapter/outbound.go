@@ -25,6 +25,7 @@ type sender struct {
 	standIns  map[string]string       // what the guest of a fixture reads as its secrets
 	known     *outbound.Redactor      // the secrets that the guest may repeat; nil: its words stay as they are
 	tls       *tls.Config
+	roots     func() []byte  // the authorities of tls as PEM; nil: a fixture has none
 	proxy     outbound.Proxy // nil: none
 	via       origin.Via
 	transport http.RoundTripper
@@ -56,6 +57,9 @@ func newSender(m *guest.Manifest, o *Options, s *guest.Stats) (*sender, error) {
 	}
 	var err error
 	if out.tls, err = o.TLS.load(); err != nil {
+		return nil, err
+	}
+	if out.roots, err = o.TLS.roots(); err != nil {
 		return nil, err
 	}
 	if out.proxy, err = outbound.ParseProxy(o.Proxy); err != nil {

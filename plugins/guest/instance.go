@@ -1,6 +1,7 @@
 package guest
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -24,14 +25,16 @@ type Instance struct {
 
 	Descriptors descriptor.Table // the sockets that an adapter has open
 	Random      io.Reader        // only for recordings and fixtures; nil: random_get is unpredictable
+	Roots       func() []byte    // returns the file rootsPath; nil: there is none
 
 	ctx     context.Context // an instanceContext, used for all calls
 	fuel    api.MutableGlobal
 	stack   [1]uint64
-	output  []byte       // the beginning of what the guest printed in the last call
-	line    []byte       // a line that the guest has begun to print
-	clean   api.Function // ec_idle; nil: the module does not export it
-	cleaned uint64       // the value of Calls when ec_idle was last called
+	output  []byte        // the beginning of what the guest printed in the last call
+	line    []byte        // a line that the guest has begun to print
+	roots   *bytes.Reader // the file rootsPath while it is open
+	clean   api.Function  // ec_idle; nil: the module does not export it
+	cleaned uint64        // the value of Calls when ec_idle was last called
 
 	budget   budget // of the call under way, or of the last one
 	memory   memory

@@ -11,8 +11,8 @@ import (
 )
 
 // wasiFuncs has all functions of WASI preview 1, because ordinary libraries link
-// them even if they never call them. None opens anything: there are no files, arguments
-// or environment variables, and sockets come from sock_open. Printed text goes to
+// them even if they never call them. There are no arguments or environment variables, the
+// only file is rootsPath, and sockets come from sock_open. Printed text goes to
 // the log. wazero has such functions, too, but these also charge the
 // guest for the bytes that they copy.
 var wasiFuncs = map[string]hostFunc{
@@ -29,10 +29,11 @@ var wasiFuncs = map[string]hostFunc{
 	"random_get":        {types(i32, i32), types(i32), wasiRandom},
 	"sched_yield":       {nil, types(i32), wasiSays(0)},
 
-	"fd_close":            {types(i32), types(i32), ofSocket(socketClose, wasiSays(wasiBadFile))},
+	"fd_close":            {types(i32), types(i32), ofSocket(socketClose, ofRoots(rootsClose))},
 	"fd_fdstat_get":       {types(i32, i32), types(i32), ofSocket(socketStat, wasiSays(wasiBadFile))},
 	"fd_fdstat_set_flags": {types(i32, i32), types(i32), ofSocket(socketFlags, wasiSays(wasiBadFile))},
-	"fd_read":             {types(i32, i32, i32, i32), types(i32), ofSocket(socketRead, wasiSays(wasiBadFile))},
+	"fd_read":             {types(i32, i32, i32, i32), types(i32), ofSocket(socketRead, ofRoots(rootsRead))},
+	"path_open":           {types(i32, i32, i32, i32, i32, i64, i64, i32, i32), types(i32), wasiOpen},
 	"sock_shutdown":       {types(i32, i32), types(i32), ofSocket(socketShutdown, wasiSays(wasiBadFile))},
 
 	"fd_advise":               wasiOfFile(i32, i64, i64, i32),
@@ -55,7 +56,6 @@ var wasiFuncs = map[string]hostFunc{
 	"path_filestat_get":       wasiOfFile(i32, i32, i32, i32, i32),
 	"path_filestat_set_times": wasiOfFile(i32, i32, i32, i32, i64, i64, i32),
 	"path_link":               wasiOfFile(i32, i32, i32, i32, i32, i32, i32),
-	"path_open":               wasiOfFile(i32, i32, i32, i32, i32, i64, i64, i32, i32),
 	"path_readlink":           wasiOfFile(i32, i32, i32, i32, i32, i32),
 	"path_remove_directory":   wasiOfFile(i32, i32, i32),
 	"path_rename":             wasiOfFile(i32, i32, i32, i32, i32, i32),

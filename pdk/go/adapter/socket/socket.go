@@ -10,6 +10,9 @@
 // lookup. If that lookup fails on it, the host repeats the lookup in a new instance. No
 // goroutine runs between calls. An instance may have 8 connections.
 //
+// A library may also do TLS itself, with crypto/tls. Hosts since ABI 1.4 give it the
+// registry's tls.ca, or else their own authorities, as those of the system.
+//
 // Under go test the connections are real, and no grants apply.
 package socket
 

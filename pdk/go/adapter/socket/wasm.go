@@ -18,6 +18,10 @@ func importOpen(url unsafe.Pointer, length uint32, timeout int32) int32
 //go:wasmimport edgecache_v1 sock_tls
 func importTLS(fd, timeout int32) int32
 
+// Package x509 reads this file when a library first verifies a server. The host has the
+// authorities of the registry there.
+var _ = os.Setenv("SSL_CERT_FILE", "/edgecache/roots.pem")
+
 // A wire is a descriptor of the host. It does not block, so Go's poller waits for it.
 type wire struct {
 	transport
