@@ -89,6 +89,7 @@ type Case struct {
 	record *registry.Record
 	now    int64 // Now in Unix ms; 0: not set
 	cause  string
+	limit  time.Duration // of the call, on the real clock; 0: trialTime
 }
 
 // An Emit is one event that a poll must emit. One of its fields is set.

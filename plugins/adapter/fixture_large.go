@@ -41,9 +41,11 @@ func (f *Fixture) RunLarge(m *guest.Module, n int, logger *slog.Logger) (size st
 	}
 	defer t.Close()
 	size = fmt.Sprintf("lists of %d objects", longest)
-	for i := range f.Cases {
-		c := &f.Cases[i]
-		if _, err := t.Call(c); c.Error == "" && exhausted(err) {
+	for _, c := range f.Cases {
+		if c.Poll != nil {
+			c.limit = pollTime // as in a node
+		}
+		if _, err := t.Call(&c); c.Error == "" && exhausted(err) {
 			return size, fmt.Errorf("%s: %w", c.Name, err)
 		}
 	}

@@ -131,7 +131,7 @@ func (t *Trial) call(ctx context.Context, c *Case) (out Outcome, err error) {
 		}
 	} else {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, cmp.Or(c.Watch, trialTime))
+		ctx, cancel = context.WithTimeout(ctx, cmp.Or(c.Watch, c.limit, trialTime))
 		defer cancel()
 		t.gen.Stand(c.now)
 	}
