@@ -217,17 +217,9 @@ func (p *pluginPlan) copy(from, to string) error {
 	return p.create(strings.TrimSuffix(to, ".tmpl"), p.fill(string(text)))
 }
 
-// goLimits ends the manifest of an adapter in Go. With net/http or a database driver, such
-// a module needs half of the usual limit before its first call.
-const goLimits = "limits: {memory_pages: 1024}   # 64 MiB, for Go's libraries and its garbage collector\n"
-
 func (p *pluginPlan) fill(template string) string {
 	lang := languages[p.lang]
-	limits := ""
-	if p.lang == "go" {
-		limits = goLimits
-	}
-	return strings.NewReplacer("{{limits}}\n", limits, "{{name}}", p.name, "{{language}}", lang.name, "{{build}}", lang.builds,
+	return strings.NewReplacer("{{name}}", p.name, "{{language}}", lang.name, "{{build}}", lang.builds,
 		"{{native}}", strings.ReplaceAll(lang.tests, "{{name}}", p.name)).Replace(template)
 }
 
