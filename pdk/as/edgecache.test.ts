@@ -1,4 +1,4 @@
-import { CACHEABLE, Verdict, call, fail, filter, is, keep, length } from "./edgecache";
+import { CACHEABLE, Verdict, call, fail, filter, is, keep, length, toString } from "./edgecache";
 import { document, ec_rewrite, rewriter, utf8 } from "./document";
 import { Request, Sample, equal } from "./testing";
 
@@ -43,4 +43,12 @@ export function testWhatIsKnownOfAnInstance(): void {
   equal("without needs.instance", new Request("web", [new Sample("plain")]).decide(), "");
   const all = [sample("eu", ["v1", "stable"]), sample("eu", ["v1"]), sample("us", ["stable"])];
   equal("with it", new Request("web", all).decide(), "0");
+}
+
+export function testAnAttributeOutlivesItsCall(): void {
+  new Request("web", []).attribute("token-a");
+  const first = call.attribute(0);
+  new Request("web", []).attribute("token-b");
+  equal("the second", toString(call.attribute(0)), "token-b");
+  equal("the first", toString(first), "token-a");
 }

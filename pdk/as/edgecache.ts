@@ -10,9 +10,9 @@
 //   export { ec_abi, ec_arena, ec_filter, ec_init, ec_room, edgecache_abi_v1 } from "…/pdk/as/edgecache";
 //   filter(start, decide);
 //
-// A filter must not allocate in decide: nothing is freed. Strings of the frame
-// are a Text, which is a number and no string, and what is called here allocates
-// only where that is said.
+// A filter is fastest if decide does not allocate: nothing is freed, so the host replaces
+// an instance that grows. Strings of the frame are a Text, which is a number and no
+// string, and what is called here allocates only where that is said.
 
 @external("edgecache_v1", "log")
 declare function hostLog(level: i32, text: usize, length: u32): void;
@@ -30,7 +30,7 @@ const ARENA: usize = memory.data(80 << 10, 16);
 const NOTHING_MORE: usize = memory.data(32, 8);
 
 /** A string in the frame, gone when decide has returned: its length, and then its
- *  address, in 32 bits each. */
+ *  address, in 32 bits each. Only that of call.attribute stays. toString makes a copy. */
 export type Text = u64;
 
 /** What is absent. An empty text is not. */
@@ -64,6 +64,11 @@ export function equal(a: Text, b: Text): bool {
   if (a == NONE || b == NONE || length(a) != length(b)) return false;
   if (a == b) return true; // the host has equal strings of a record once
   return memory.compare(<u32>a, <u32>b, length(a)) == 0;
+}
+
+/** A text as a string, which a filter may keep, or use as the key of a Map. It allocates. */
+export function toString(t: Text): string {
+  return String.UTF8.decodeUnsafe(<u32>t, length(t));
 }
 
 /** Whether a text is this literal, of ASCII. */
@@ -224,8 +229,23 @@ export class Call {
   }
 
   /** An attribute of the request; the number is its place in the manifest's needs:
-   *  headers, then query, then attrs, then record. NONE: it is not there. */
+   *  headers, then query, then attrs, then record. NONE: it is not there. The text never
+   *  changes, so a filter may remember a token that it has checked. It allocates if the
+   *  text is not that of the last call. */
   attribute(i: u32): Text {
+    const view = this.peek(i);
+    if (view == NONE) return NONE;
+    const last = memory.data(32 * 8, 8) + 8 * i; // a call has at most 32 attributes
+    if (!equal(load<u64>(last), view)) {
+      const to = heap.alloc(length(view));
+      memory.copy(to, <u32>view, length(view));
+      store<u64>(last, ((<u64>length(view)) << 32) | (<u64>to));
+    }
+    return load<u64>(last);
+  }
+
+  /** The attribute without a copy. The next call overwrites it, so it must not be kept. */
+  peek(i: u32): Text {
     if (i >= <u32>this.attributes) return NONE;
     const slot = ARENA + this.slots + 8 * i;
     const length = load<u32>(slot, 4);
@@ -234,7 +254,7 @@ export class Call {
 
   /** Where an attribute's text lies. */
   place(i: u32): Place {
-    return this.attribute(i) == NONE ? 0 : load<u64>(ARENA + this.slots + 8 * i);
+    return this.peek(i) == NONE ? 0 : load<u64>(ARENA + this.slots + 8 * i);
   }
 
   /** Whether an attribute is there that is a number, one of attrs with #hash. */

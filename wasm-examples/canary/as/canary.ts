@@ -74,10 +74,10 @@ function place(who: Text): u32 {
 }
 
 function wants(): bool {
-  const header = call.attribute(HEADER);
+  const header = call.peek(HEADER);
   if (is(header, "always")) return true;
   if (is(header, "never")) return false;
-  const who = call.attribute(by);
+  const who = call.peek(by);
   return who != NONE && length(who) > 0 && place(who) < share;
 }
 
