@@ -24,6 +24,12 @@ func (c *Cache) Write(ctx context.Context, q *registry.WriteQuery) (out registry
 	if err != nil {
 		return out, err
 	}
+	if q.Admit != nil {
+		if err := q.Admit(registry.Key{Registry: u.Name, Name: q.Name}); err != nil {
+			u.calls.Done()
+			return out, err
+		}
+	}
 	out.Registry = u.Name
 	out.Hash, err = c.writeTo(ctx, u, q)
 	unknown := errors.Is(err, registry.ErrWriteUnknown)

@@ -26,6 +26,7 @@ type worker struct {
 	nested []byte // shop/web for a question about shop.web; empty without a tag
 
 	patient    bool // the answer may wait for a registry
+	shared     bool // it reads a socket for all clients, so it must not wait for a filter
 	lastResort bool // there is no place for waiting, so a stale answer is better than none
 
 	written marks        // the hosts and instances in the reply
@@ -66,6 +67,7 @@ const (
 	later                   // a registry must be asked, which may take long
 	foreign                 // the name belongs to somebody else
 	passedOn                // Consul must answer
+	screened                // filters must be asked, which may take long
 )
 
 // answer appends the reply to a query. limit is the most bytes that it may have,
@@ -123,6 +125,9 @@ func (w *worker) own(domain []byte, labels int) ([]byte, outcome) {
 	// Consul would take edgecache. for a domain of the Internet.
 	passesOn := len(w.s.o.Consul) > 0 && string(domain) != "edgecache"
 	t := w.q.target(labels, datacenters, passesOn)
+	if asksFilters := t.what == ofService || t.what == ofNode; asksFilters && w.shared && w.filtered() {
+		return nil, screened
+	}
 	switch t.what {
 	case apex:
 		return w.apex(), answered
@@ -153,10 +158,14 @@ func (w *worker) own(domain []byte, labels int) ([]byte, outcome) {
 // leaveToConsul deals with a name that only Consul can know. To call it missing
 // would keep clients from asking there.
 func (w *worker) leaveToConsul(passesOn bool) ([]byte, outcome) {
-	if passesOn {
+	switch {
+	case !passesOn:
+		w.r.explains = explainNotSupported
+	case w.screening() >= registry.ScreensInstances: // Consul would also name the instances that filters hide
+		w.r.explains = explainProhibited
+	default:
 		return nil, passedOn
 	}
-	w.r.explains = explainNotSupported
 	return w.r.finish(codeRefused), answered
 }
 

@@ -118,6 +118,17 @@ func (w *worker) filtered() bool {
 	return filters != nil && len(filters()) > 0
 }
 
+// screening returns the strictest screening of the registries that read from a Consul.
+func (w *worker) screening() (s registry.Screening) {
+	if !w.filtered() {
+		return s
+	}
+	for _, r := range w.s.o.Datacenters().Consuls() {
+		s = max(s, registry.ScreeningOf(w.s.o.Answerer.Filters(), r.Name))
+	}
+	return s
+}
+
 // visible returns as much of a machine as the client could learn from the instances on it
 // that the filters keep, or nil if they keep none.
 func (w *worker) visible(name string, m *machine) (seen *machine) {

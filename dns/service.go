@@ -179,6 +179,9 @@ func (w *worker) ask(name, tag string, fetch bool) error {
 		w.lookup.Select.Tags = w.tags[:]
 	}
 	err := w.s.o.Answerer.Answer(context.Background(), &w.lookup, &w.client, &w.result)
+	if err != nil && registry.Hidden(err) {
+		w.result.Answer, err = registry.Answer{}, registry.ErrNotFound
+	}
 	if w.s.o.Read != nil && err == nil {
 		w.s.o.Read(w.client.addr, w.result.Record.Key)
 	}

@@ -231,7 +231,9 @@ paths:
       tags: [lookup]
       operationId: list
       summary: List the names of services, in byte order
-      description: A name that exists while a client reads all pages is listed exactly once.
+      description: |
+        A name that exists while a client reads all pages is listed exactly once. Names that a filter denies are left out.
+        Running filters may read further parameters.
       parameters:
         - &prefix {$ref: "#/components/parameters/prefix"}
         - *kind

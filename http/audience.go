@@ -40,13 +40,16 @@ const mostUnsent = 64 << 10
 // joins lets another stream send the further events of this client, or this one those of
 // others. It does nothing and returns false if the client does not know the present state.
 func (w *stream) joins() bool {
-	if w.seat == nil || len(w.failed) > 0 {
+	if w.seat == nil || len(w.failed)+len(w.withheld) > 0 {
 		return false
 	}
 	s, t := w.server, w.seat
 	s.audiences.mu.Lock()
 	defer s.audiences.mu.Unlock()
 	if len(w.sub.Wake()) > 0 || w.filters.outdated() || w.ctx.Err() != nil {
+		return false
+	}
+	if len(w.unsteady) > 0 && w.moves != w.filters.moves.Load() { // the others may have heard a later verdict
 		return false
 	}
 	a := s.audiences.byQuestion[w.question]
@@ -148,9 +151,10 @@ func (a *audience) send() {
 // apart gives a client a stream of its own. It begins with the rest of what the others have.
 func (a *audience) apart(t *seat, rest []byte) {
 	s, w := a.port.server, *a.stream
-	w.to.Resume = w.token
+	w.to.Resume = s.reader.resumable(&w.to, w.token)
 	w.sub = s.reader.subscribe(w.to, w.attrs)
 	w.names, w.failed, w.sent = nil, map[string]bool{}, map[string]told{}
+	w.withheld, w.unsteady, w.asking = map[string]bool{}, map[string]bool{}, nil
 	w.audience, w.seat, w.judged.conn = nil, &seat{conn: t.conn, end: t.end}, t.conn
 	s.wg.Go(func() {
 		var done func()

@@ -43,6 +43,7 @@ type call struct {
 	selects  registry.Select // of the lookups of a face
 	waited   bool            // a face waits for a change: its further lookups are not noted as reads
 	stale    bool            // one of the lists or of the many lookups of a face was stale
+	unsteady bool            // a filter may judge one of its lookups otherwise later
 	away     bool            // the request waits without its handler
 	judged   judgement       // the value of query.Select.Expr, if there is one; not cleared after the request
 	result   registry.Result

@@ -50,7 +50,18 @@ func (v *visitor) Lookup(ctx context.Context, kind registry.Kind, key registry.K
 func (v *visitor) Names(ctx context.Context, q *registry.NamesQuery) (registry.NamesPage, error) {
 	ctx, cancel := context.WithTimeout(ctx, v.server.timeout)
 	defer cancel()
-	return v.server.reader.names(ctx, *q, v)
+	admitted, err := v.server.reader.admittedNames(ctx, *q, v)
+	return admitted.NamesPage, err
+}
+
+func (v *visitor) Admit(ctx context.Context, key registry.Key) error {
+	ctx, cancel := context.WithTimeout(ctx, v.server.timeout)
+	defer cancel()
+	return v.server.reader.admitWrite(ctx, key, v)
+}
+
+func (v *visitor) Screening(in string) registry.Screening {
+	return registry.ScreeningOf(v.server.filters(), in)
 }
 
 func (v *visitor) Document(rec *registry.Record, version int) ([]byte, error) {

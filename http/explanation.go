@@ -29,7 +29,10 @@ func (s *Server) explain(c *call) error {
 		return err
 	}
 	var steps []registry.FilterStep
-	err := s.reader.observed(&steps).answer(s.base, &c.query, c, &c.result)
+	err := s.reader.observed(&steps).judge(s.base, &c.query, c, &c.result)
+	if !c.administers() && s.reader.keepsSecret(err, c, c.result.Record) {
+		err, steps = s.reader.absence(&c.query, &c.result), nil
+	}
 	if errors.Is(err, registry.ErrDenied) || errors.Is(err, registry.ErrNoRegistry) {
 		return err
 	}
@@ -43,7 +46,9 @@ func (s *Server) explain(c *call) error {
 	// Whoever gets the list of members may learn who does what.
 	whole := c.port == s.admin && c.reads() == nil
 	// No filter has judged a lookup that failed, and one may have denied it.
-	if whole || x.Outcome != "failed" || len(s.filters()) == 0 {
+	unjudged := x.Outcome == "failed" && len(s.filters()) > 0
+	mayBeHidden := x.Outcome == "absent" && s.reader.denies(c.query.Registry)
+	if whole || !unjudged && !mayBeHidden {
 		x.Accounts = s.reader.explain(&c.query, c.result.Record, c)
 	}
 	if !whole {

@@ -21,6 +21,7 @@ func (r reader) observed(steps *[]registry.FilterStep) reader {
 		})
 	}
 	r.answerer = &registry.Answerer{Engine: r.answerer.Engine, Filters: func() []registry.NamedFilter { return filters }}
+	r.observes = true
 	return r
 }
 

@@ -25,3 +25,6 @@ func (s *Server) Grants() int {
 	defer s.grants.mu.Unlock()
 	return len(s.grants.byTerms)
 }
+
+// SetAskEvery sets how often those who wait ask about unsteady verdicts.
+func (s *Server) SetAskEvery(d time.Duration) { s.askEvery.Store(int64(d)) }

@@ -152,6 +152,7 @@ func (c *call) Lookup(kind registry.Kind, registryName, name string) (*registry.
 		err = s.resolve(s.base, &c.query, c, &c.result)
 	}
 	c.noteReading()
+	c.unsteady = c.unsteady || c.result.Selection.Unsteady
 	c.tellUnfiltered(c.result.Unfiltered())
 	return &c.result, err
 }
@@ -203,6 +204,7 @@ func (c *call) lookupAll(ctx context.Context, keys []registry.Key) []face.Found 
 	workers.Wait()
 	for i := range found {
 		c.stale = c.stale || found[i].Err == nil && found[i].Result.Stale
+		c.unsteady = c.unsteady || found[i].Result.Selection.Unsteady
 		c.tellUnfiltered(found[i].Result.Unfiltered())
 	}
 	c.noteReadings(keys)

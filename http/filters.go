@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 
 	"github.com/edgecache/edgecache/registry"
 )
@@ -19,6 +20,10 @@ type filterSet struct {
 	changes  []filterChange // the newest first
 	raised   registry.Owner // keeps with a record its copy under the raised index
 	replaced chan struct{}  // closed when there is a newer generation
+
+	verdicts registry.Owner // keeps with a record its unsteady verdicts
+	unsteady atomic.Bool    // there has been such a verdict
+	moves    atomic.Uint64  // how often one has changed
 }
 
 // A filterState has what decides the verdicts of a filter.
@@ -77,6 +82,7 @@ func (r reader) renewFilters(rezoned bool) {
 	}
 	r.filterSet.Store(next)
 	old.raised.Retire()
+	old.verdicts.Retire()
 	close(old.replaced)
 }
 
@@ -134,9 +140,11 @@ func (fs *filterSet) raise(a *registry.Answer) {
 
 // FiltersIndex returns the index of the last change of a filter, or 0. It is not part
 // of [face.Call], which other programs may implement.
-func (c *call) FiltersIndex() uint64 {
-	if changes := c.port.server.reader.filterSet.Load().changes; len(changes) > 0 {
-		return changes[0].index
+func (c *call) FiltersIndex() uint64 { return c.port.server.reader.filterSet.Load().index() }
+
+func (fs *filterSet) index() uint64 {
+	if len(fs.changes) > 0 {
+		return fs.changes[0].index
 	}
 	return 0
 }

@@ -1,6 +1,7 @@
 package http
 
 import (
+	"context"
 	"encoding/base64"
 	"encoding/binary"
 	"errors"
@@ -33,20 +34,34 @@ func (s *Server) list(c *call) error {
 	if c.hasIndex {
 		err = s.awaitNames(c, q)
 	}
-	var page registry.NamesPage
+	var admitted admission
 	if err == nil {
 		q.NoCache = c.reloadsList(&q)
-		page, err = s.reader.names(s.base, q, c)
+		admitted, err = s.admittedNames(s.base, q, c)
 	}
 	if err != nil {
 		return retryIfNotReady(err)
 	}
+	page := admitted.NamesPage
 	c.listHeaders(&page)
+	if c.tellUnfiltered(admitted.unfiltered); admitted.vary != "" {
+		c.vary(admitted.vary)
+	}
 	if c.matched(c.tag(`W/"l`, pageHash(&page))) {
 		return nil
 	}
 	c.compressible(appendPage(c.buffer(), &q, &page))
 	return nil
+}
+
+// admittedNames gives the filters http.timeout for a page. After that, the page is short.
+func (s *Server) admittedNames(ctx context.Context, q registry.NamesQuery, by caller) (admission, error) {
+	if s.reader.denies(q.Registry) {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, s.timeout)
+		defer cancel()
+	}
+	return s.reader.admittedNames(ctx, q, by)
 }
 
 // reloadsList reports whether the client asks for what the registry lists now. The
@@ -70,7 +85,7 @@ func (s *Server) awaitNames(c *call, q registry.NamesQuery) error {
 	q.Limit = 1
 	unchanged := func() (bool, error) {
 		page, err := s.reader.names(s.base, q, c)
-		return err == nil && page.Index == c.index, err
+		return err == nil && s.reader.listIndex(q.Registry, page.Index) == c.index, err
 	}
 	if same, err := unchanged(); !same {
 		return err

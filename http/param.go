@@ -32,7 +32,7 @@ var (
 		filtered: true,
 	}
 	valueParameters = parameterSet{once: []string{"registry", "max_age", "index", "wait"}, filtered: true}
-	listParameters  = parameterSet{once: []string{"prefix", "kind", "limit", "cursor", "index", "wait"}}
+	listParameters  = parameterSet{once: []string{"prefix", "kind", "limit", "cursor", "index", "wait"}, filtered: true}
 	watchParameters = parameterSet{
 		once:     []string{"prefix", "registry", "health", "version", "zone", "port", "filter", "kind", "max_age", "view", "authors"},
 		repeated: []string{"service", "tag"},

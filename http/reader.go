@@ -26,6 +26,7 @@ type reader struct {
 	control   Control
 	filterSet *atomic.Pointer[filterSet] // only holders of Server.mu change it
 	nextIndex func() uint64
+	observes  bool // it reports each call of a filter, so it asks each only once
 }
 
 func newReader(answerer *registry.Answerer, control Control) reader {
@@ -42,10 +43,23 @@ func newReader(answerer *registry.Answerer, control Control) reader {
 	return r
 }
 
+// answer answers a lookup. A name that a filter hides is absent.
 func (r reader) answer(ctx context.Context, q *registry.Query, by caller, out *registry.Result) error {
+	err := r.judge(ctx, q, by, out)
+	if err != nil && r.keepsSecret(err, by, out.Record) {
+		return r.absence(q, out)
+	}
+	return err
+}
+
+// judge is answer for those who may know that a filter hides a name.
+func (r reader) judge(ctx context.Context, q *registry.Query, by caller, out *registry.Result) error {
 	q.Reads = readsOf(q.Kind, by)
 	filters := r.filterSet.Load() // first, or the verdict of an old filter could get the new index
 	err := r.answerer.Answer(ctx, q, by, out)
+	if out.Selection.Unsteady && !r.observes {
+		r.noteVerdict(filters, q, by, out, err)
+	}
 	filters.raise(&out.Answer)
 	if err != nil {
 		return readableError(err, by.reads())
@@ -64,7 +78,8 @@ func (r reader) judgeServer(ctx context.Context, tools *registry.Query, by calle
 		Kind: registry.KindMCP, Name: out.Record.Key.Name, MaxAge: -1, Timeout: tools.Timeout, OnlyCached: tools.OnlyCached,
 		Select: registry.DefaultSelect, Aside: true,
 	}
-	err := r.answer(ctx, &q, by, &server)
+	err := r.judge(ctx, &q, by, &server)
+	out.Selection.Unsteady = out.Selection.Unsteady || server.Selection.Unsteady
 	out.Private = out.Private || server.Private
 	if server.Vary != "" && server.Vary != out.Vary {
 		out.Vary = strings.TrimPrefix(out.Vary+", "+server.Vary, ", ")
@@ -83,6 +98,8 @@ func (r reader) document(by caller, rec *registry.Record, version int) (document
 	return document, mediaType, unfiltered, nil
 }
 
+// names returns a page of names that no filter has judged, for callers that look each
+// name up. Others need [reader.admittedNames].
 func (r reader) names(ctx context.Context, q registry.NamesQuery, by caller) (registry.NamesPage, error) {
 	q.Reads = by.reads()
 	return r.answerer.Engine.Names(ctx, &q)

@@ -43,6 +43,7 @@ type Server struct {
 	buffers   *sync.Pool // of event writers
 	present   presence
 	tick      time.Duration // between two rounds of housekeep; tests shorten it
+	askEvery  atomic.Int64  // ns between two looks at unsteady verdicts, which tests set; 0: retryEvery
 	crowds    crowds        // of clients that wait for an answer
 	audiences audiences     // of clients that watch
 	fanOuts   lowprio.Loops // that send one answer or event to many clients

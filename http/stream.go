@@ -3,6 +3,7 @@ package http
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -34,6 +35,11 @@ type stream struct {
 	failed  map[string]bool // names whose last event was eventUnavailable
 	sent    map[string]told // the last event of each name, for up to maxTold names
 	token   string          // a client that knows it has heard of all before; "": it has to hear all again
+
+	withheld map[string]bool  // names that have failed, which the client was not told
+	unsteady map[string]bool  // names that a filter may judge otherwise later
+	asking   <-chan time.Time // says when they are looked up again; nil: there are none
+	moves    uint64           // of the filters' verdicts, before they were last looked up
 
 	question question
 	seat     *seat     // of the client, if others may send its events
@@ -76,6 +82,9 @@ func (w *stream) goOn() (stays bool) {
 	defer ping.Stop()
 	defer retry.Stop()
 	for w.err == nil {
+		if w.asking == nil && len(w.unsteady) > 0 {
+			w.asking = time.After(w.server.askingPause(time.Now()))
+		}
 		if w.joins() {
 			return true
 		}
@@ -91,6 +100,9 @@ func (w *stream) goOn() (stays bool) {
 			w.write(": ping\n\n")
 		case <-retry.C:
 			w.retry()
+		case <-w.asking:
+			w.server.watches.after(0, &judgement{}, func() {})
+			w.askAgain()
 		case <-w.ctx.Done():
 			return false
 		case <-w.server.drained:
@@ -147,18 +159,26 @@ func (w *stream) id(token string) string { return w.filters.suffix(w.attrs.may).
 // retry looks up the names again that could not be loaded, and sends the events
 // of those that now can be.
 func (w *stream) retry() {
-	if len(w.failed) == 0 {
-		return
-	}
-	var names []string
-	for name := range w.failed {
-		names = append(names, name)
-	}
+	names := slices.AppendSeq(slices.Collect(maps.Keys(w.failed)), maps.Keys(w.withheld))
 	w.each(names, func(_ int, e event) {
-		if e.kind != eventUnavailable {
+		if e.kind != eventUnavailable || w.withheld[e.name] {
 			w.send(e, "")
 		}
 	})
+}
+
+// askAgain sends the names whose unsteady verdicts have changed.
+func (w *stream) askAgain() {
+	began := time.Now()
+	w.moves = w.filters.moves.Load()
+	w.each(slices.Sorted(maps.Keys(w.unsteady)), func(_ int, e event) {
+		if e.kind != eventUnavailable || w.sent[e.name].kind != "" {
+			w.send(e, "")
+		}
+	})
+	if w.asking = nil; len(w.unsteady) > 0 {
+		w.asking = time.After(w.server.askingPause(began))
+	}
 }
 
 // list sends the event reset, all services, and the event synced.
@@ -169,7 +189,9 @@ func (w *stream) list() {
 		_, token, _ := w.sub.Take(w.names[:0])
 		clear(w.failed)
 		clear(w.sent)
-		w.token = ""
+		clear(w.withheld)
+		clear(w.unsteady)
+		w.token, w.moves = "", w.filters.moves.Load()
 		w.write("event: reset\ndata: {}\n\n")
 		w.flush()
 		index, err := w.listAll()
@@ -216,7 +238,7 @@ func (w *stream) listAll() (index uint64, err error) {
 			}
 		}
 		w.each(names, func(i int, e event) {
-			if e.kind != eventDelete { // the client has not heard of this name since the reset
+			if w.noteSteadiness(&e); e.kind != eventDelete { // the client has not heard of this name since the reset
 				send(i, e)
 			}
 		})
@@ -242,6 +264,9 @@ type event struct {
 	lasting    bool // trying again is useless until the service changes
 	unfiltered bool // a filter has failed, and the service is sent again when it works
 	respelled  bool // the prefix covers it, but the registry spells the name otherwise
+	unsteady   bool // a filter may judge the name otherwise later
+	denied     bool
+	secret     bool // the prefix covers it, and a filter denies it or may have done so
 }
 
 // each looks up names, several at the same time, and calls send with their
@@ -285,7 +310,8 @@ func (w *stream) look(name string) event {
 	}
 	err := w.server.resolve(w.ctx, &q, w.attrs, &result)
 	w.server.builders.build(&result.Answer)
-	e := event{name: name, index: result.Index}
+	e := event{name: name, index: result.Index, unsteady: result.Selection.Unsteady}
+	e.denied, e.secret = errors.Is(err, registry.ErrDenied), err != nil && w.keepsSecret(name, err)
 	e.respelled = err == nil && w.to.Prefix != nil && w.server.reader.respelled(result.Record.Key) && !slices.Contains(w.to.Names, name)
 	switch {
 	case err == nil && (result.Selection.Len(result.Record) > 0 || len(result.Record.Instances) == 0):
@@ -312,8 +338,46 @@ func (w *stream) look(name string) event {
 	return e
 }
 
-// send writes an event, unless it is a repetition or of no service of its own.
+// keepsSecret reports whether a name whose lookup has failed may be one that filters keep
+// from the client. Nobody can judge a record that is gone.
+func (w *stream) keepsSecret(name string, err error) bool {
+	r := w.server.reader
+	if w.to.Prefix == nil || !r.denies(w.to.Registry) || slices.Contains(w.to.Names, name) {
+		return false
+	}
+	lookup, ok := errors.AsType[*registry.LookupError](err)
+	if !ok || len(lookup.Registries) == 0 || errors.Is(err, registry.ErrNotFound) {
+		return true
+	}
+	return slices.ContainsFunc(lookup.Registries, func(o registry.Outcome) bool {
+		return r.admit(w.ctx, registry.Key{Registry: o.Registry, Name: name}, r.kindOf(o.Registry), w.attrs, &registry.Result{}) != nil
+	})
+}
+
+func (w *stream) noteSteadiness(e *event) {
+	if !e.unsteady {
+		delete(w.unsteady, e.name)
+	} else if !w.unsteady[e.name] {
+		w.unsteady[strings.Clone(e.name)] = true
+	}
+}
+
+// mayKnow reports whether the client may have heard of a name since the last reset.
+func (w *stream) mayKnow(name string) bool {
+	return w.sent[name].kind == eventUpsert || w.failed[name] || len(w.sent) >= maxTold
+}
+
+// send writes an event, unless it is a repetition, a secret, or of no service of its own.
 func (w *stream) send(e event, id string) {
+	if w.noteSteadiness(&e); e.secret && !w.mayKnow(e.name) {
+		if e.kind == eventUnavailable && !e.denied {
+			w.withheld[strings.Clone(e.name)] = true
+		} else {
+			delete(w.withheld, e.name)
+		}
+		return
+	}
+	delete(w.withheld, e.name)
 	if e.respelled && w.sent[e.name].kind != eventUpsert { // a client that has got it before it was listed must hear of its changes
 		delete(w.failed, e.name)
 		return

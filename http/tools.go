@@ -182,7 +182,7 @@ func (s *Server) hides(c *call, name string) bool {
 	}
 	var out registry.Result
 	q := registry.Query{Kind: registry.KindMCP, Name: name, MaxAge: -1, Timeout: atOnce, Select: registry.DefaultSelect, Aside: true}
-	err := s.reader.answer(s.base, &q, c, &out)
+	err := s.reader.judge(s.base, &q, c, &out)
 	c.tellUnfiltered(out.Unfiltered())
 	return err != nil && !errors.Is(err, registry.ErrNotFound)
 }

@@ -138,6 +138,7 @@ func (s *Server) write(c *call, q *registry.WriteQuery) error {
 	}
 	ctx, cancel := context.WithTimeout(s.base, valueTimeout)
 	defer cancel()
+	q.Admit = func(key registry.Key) error { return s.reader.admitWrite(ctx, key, c) }
 	out, err := w.Write(ctx, q)
 	conf := out.Confirmation
 	if out.Registry != "" {

@@ -43,6 +43,7 @@ func (s *Server) block(c *call) error {
 		c.judged.look = time.Time{} // a client that has closed only its own side gets an answer that takes little work
 		err := s.resolve(ctx, &c.query, c, &c.result)
 		s.builders.build(&c.result.Answer)
+		c.unsteady = c.result.Selection.Unsteady
 		return c.unchanged(err), err
 	})
 	return c.answer(err)
@@ -97,20 +98,31 @@ func (s *Server) await(ctx context.Context, c *call, to registry.Subscribe, look
 
 // lookUntilChanged is the part of await that waits. It also returns when the grant
 // ends.
-func (s *Server) lookUntilChanged(ctx context.Context, c *call, g *grant, to registry.Subscribe, look func() (unchanged bool, err error)) error {
+func (s *Server) lookUntilChanged(ctx context.Context, c *call, g *grant, to registry.Subscribe, look func() (unchanged bool, err error)) (err error) {
 	sub, filters := s.reader.subscribe(to, c), s.reader.filterSet.Load()
 	defer sub.Close()
 	over := time.NewTimer(c.wait)
 	defer over.Stop()
 	var names []string
-	// Looked up after subscribing: a change in between is not missed.
-	unchanged, err := look()
+	var unchanged bool
+	var asking <-chan time.Time
+	first := func() {
+		began := time.Now()
+		c.unsteady, asking = false, nil
+		if unchanged, err = look(); c.unsteady {
+			asking = time.After(s.askingPause(began))
+		}
+	}
 	again := func() {
 		names, _, _ = sub.Take(names[:0])
-		unchanged, err = look()
+		first()
 	}
+	first() // after subscribing, so that no change in between is missed
 	for unchanged {
 		select {
+		case <-asking:
+			s.lookups.after(0, &c.judged, again)
+			continue
 		case <-sub.Wake():
 			s.lookups.after(gather, &c.judged, again)
 			continue

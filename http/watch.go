@@ -2,6 +2,7 @@ package http
 
 import (
 	"context"
+	"errors"
 	"io"
 	"slices"
 	"strings"
@@ -63,6 +64,9 @@ func (s *Server) streamOf(c *call, ctx context.Context, g *grant, to registry.Su
 	to.Resume = filters.suffix(may).token(string(c.ctx.Request.Header.Peek("Last-Event-Id")))
 	if c.view == viewNames {
 		notices := s.reader.notices(to, c)
+		if c.port != s.admin {
+			notices = &admittedNotices{notices, s, c.fix()}
+		}
 		return func(out *eventWriter) bool {
 			defer end()
 			defer notices.Close()
@@ -70,15 +74,26 @@ func (s *Server) streamOf(c *call, ctx context.Context, g *grant, to registry.Su
 			return false
 		}
 	}
+	to.Resume = s.reader.resumable(&to, to.Resume)
 	w := &stream{
 		server: s, port: c.port, ctx: ctx, to: to, query: c.query, judged: c.judged, attrs: c.fix(), filters: filters,
 		sub: s.reader.subscribe(to, c), failed: map[string]bool{}, sent: map[string]told{},
+		withheld: map[string]bool{}, unsteady: map[string]bool{},
 	}
 	w.query.Select.Tags = slices.Clone(w.query.Select.Tags)
 	if q, ok := c.question(g); ok {
 		w.question, w.seat = q.without("Last-Event-Id"), &seat{conn: connOf(c.ctx), end: end}
 	}
 	return func(out *eventWriter) bool { return w.sendTo(out, end) }
+}
+
+// resumable returns a token from which a stream can resume, or "". A resumed stream does not
+// know which names its client has heard of, nor which verdicts are unsteady.
+func (r reader) resumable(to *registry.Subscribe, token string) string {
+	if r.filterSet.Load().unsteady.Load() || to.Prefix != nil && r.denies(to.Registry) {
+		return ""
+	}
+	return token
 }
 
 // watchQuery reads the parameters. The results stay valid after the call.
@@ -198,12 +213,15 @@ func (c *call) checkRegistry(name string) error {
 	return nil
 }
 
-// probeList returns an error if there is no list of names yet, so that the
-// request fails, and not the stream.
+// probeList returns an error if there is no list of names yet, or a filter refuses the
+// caller, so that the request fails, and not the stream.
 func (s *Server) probeList(c *call, to *registry.Subscribe) error {
 	if to.Prefix == nil {
 		return nil
 	}
-	_, err := s.reader.names(s.base, registry.NamesQuery{Registry: to.Registry, Prefix: *to.Prefix, Kind: to.Kind, Limit: 1}, c)
+	_, err := s.admittedNames(s.base, registry.NamesQuery{Registry: to.Registry, Prefix: *to.Prefix, Kind: to.Kind, Limit: 1}, c)
+	if errors.Is(err, registry.ErrFilterFailed) { // the stream tries again
+		return nil
+	}
 	return err
 }

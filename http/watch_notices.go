@@ -3,6 +3,8 @@ package http
 import (
 	"context"
 	"encoding/json"
+	"errors"
+	"slices"
 	"strconv"
 	"time"
 
@@ -19,7 +21,7 @@ const (
 )
 
 // sendNotices sends what may have changed, until ctx ends or the server
-// closes. It looks nothing up, so it is cheap for the node, and an event
+// closes. It fetches nothing, so it is cheap for the node, and an event
 // is on its way before anybody has asked for the new answer.
 func (s *Server) sendNotices(ctx context.Context, out *eventWriter, from registry.Notices, filters *filterSet, may *registry.Reads) {
 	look := time.NewTicker(lookEvery)
@@ -68,6 +70,57 @@ func (s *Server) sendNotices(ctx context.Context, out *eventWriter, from registr
 			return
 		}
 	}
+}
+
+// admittedNotices lack the names that a filter denies.
+type admittedNotices struct {
+	registry.Notices
+	server *Server
+	by     *fixedAttrs
+}
+
+// Take tells of the whole registry in place of a name that the filters may have allowed
+// before its change, because the client may hold it.
+func (a *admittedNotices) Take(buf []registry.Notice) (notices []registry.Notice, token string, reset bool) {
+	all, token, reset := a.Notices.Take(buf)
+	r := a.server.reader
+	if !r.denies("") {
+		return all, token, reset
+	}
+	by, notices := a.by.rezoned(a.server), all[:0]
+	var wholes []registry.Notice
+	for _, n := range all {
+		denied, byName := a.judge(n.Selector.Key, by)
+		whole := registry.Notice{Selector: registry.Selector{Key: registry.Key{Registry: n.Selector.Key.Registry}}, Mode: n.Mode}
+		switch {
+		case !denied:
+			notices = append(notices, n)
+		case !byName && !slices.Contains(wholes, whole):
+			wholes = append(wholes, whole)
+		}
+	}
+	return append(notices, wholes...), token, reset
+}
+
+// judge reports whether a filter denies a name, and whether its record can play no part in
+// that. A key without a registry stands for the name in each.
+func (a *admittedNotices) judge(key registry.Key, by caller) (denied, byName bool) {
+	if key.Name == "" {
+		return false, false
+	}
+	r, registries := a.server.reader, []string{key.Registry}
+	if key.Registry == "" {
+		registries = a.server.deps.RegistryNames()
+	}
+	for _, in := range registries {
+		kind := r.kindOf(in)
+		var out registry.Result
+		if err := r.admit(a.server.base, registry.Key{Registry: in, Name: key.Name}, kind, by, &out); err != nil {
+			lasting := errors.Is(err, registry.ErrDenied) && !out.Selection.Unsteady
+			return true, lasting && key.Registry != "" && hasOnlyAName(kind)
+		}
+	}
+	return false, false
 }
 
 // appendNotice appends the data of an event. It has the name, tag or prefix

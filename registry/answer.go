@@ -189,7 +189,7 @@ type Answerer struct {
 // to attrs, which may be nil if there are no filters. After an error,
 // out.Answer is valid as far as [Engine.Lookup] says.
 func (a *Answerer) Answer(ctx context.Context, q *Query, attrs Attrs, out *Result) error {
-	out.Filters, out.Vary, out.Private = out.Filters[:0], "", false
+	out.Filters, out.Vary, out.Private, out.Selection.Unsteady = out.Filters[:0], "", false, false
 	var err error
 	q.Attrs = attrs
 	out.Answer, err = a.Engine.Lookup(ctx, q)
@@ -200,41 +200,69 @@ func (a *Answerer) Answer(ctx context.Context, q *Query, attrs Attrs, out *Resul
 	if a.Filters == nil {
 		return nil
 	}
-	return a.filter(attrs, out)
+	return out.filter(a.Filters(), attrs)
 }
 
-func (a *Answerer) filter(attrs Attrs, out *Result) error {
-	filters := a.Filters()
+// Judge is [Answerer.Answer] for a sealed record that the caller has already. It runs
+// the given filters.
+func Judge(filters []NamedFilter, attrs Attrs, rec *Record, s *Select, out *Result) error {
+	out.Answer, out.Filters, out.Vary, out.Private = Answer{Record: rec, Kind: rec.Kind}, out.Filters[:0], "", false
+	s.Apply(rec, &out.Selection)
+	return out.filter(filters, attrs)
+}
+
+// StandIn returns the record that filters judge if there is none to show them.
+func StandIn(key Key, kind Kind) *Record {
+	rec := &Record{Key: key, Kind: kind}
+	rec.Seal(0)
+	return rec
+}
+
+// IsStandIn reports whether a sealed record comes from [StandIn]. Any other has an index.
+func (r *Record) IsStandIn() bool { return r.Index == 0 }
+
+// Deniers returns the filters up to the last one that may deny a name. Those before it
+// count, because they choose what it sees.
+func Deniers(filters []NamedFilter, key Key) []NamedFilter {
+	for i := len(filters) - 1; i >= 0; i-- {
+		if f := &filters[i]; !f.NeverDenies && f.covers(key) {
+			return filters[:i+1]
+		}
+	}
+	return nil
+}
+
+func (r *Result) filter(filters []NamedFilter, attrs Attrs) error {
 	for i := range filters {
 		f := &filters[i]
-		if !f.covers(out.Record.Key) {
+		if !f.covers(r.Record.Key) {
 			continue
 		}
 		if f.Varies != "" {
-			if out.Vary != "" {
-				out.Vary += ", "
+			if r.Vary != "" {
+				r.Vary += ", "
 			}
-			out.Vary += f.Varies
+			r.Vary += f.Varies
 		}
-		out.Private = out.Private || f.Private
-		err := f.Filter.Filter(attrs, out.Record, &out.Selection)
+		r.Private = r.Private || f.Private
+		err := f.Filter.Filter(attrs, r.Record, &r.Selection)
 		switch {
 		case err == nil:
-			out.Filters = append(out.Filters, FilterOutcome{f.Name, "applied"})
+			r.Filters = append(r.Filters, FilterOutcome{f.Name, "applied"})
 		case err == ErrFinal: //nolint:errorlint // it is never wrapped
-			out.Filters = append(out.Filters, FilterOutcome{f.Name, "applied"})
+			r.Filters = append(r.Filters, FilterOutcome{f.Name, "applied"})
 			return nil
 		case err == ErrMinKeep || err == ErrMinKeepFinal: //nolint:errorlint // likewise
-			out.Filters = append(out.Filters, FilterOutcome{f.Name, "min_keep"})
+			r.Filters = append(r.Filters, FilterOutcome{f.Name, "min_keep"})
 			if err == ErrMinKeepFinal { //nolint:errorlint // likewise
 				return nil
 			}
 		case errors.Is(err, ErrDenied):
 			return err
 		case f.FailClosed:
-			return &LookupError{Name: out.Record.Key.Name, Err: errors.Join(ErrFilterFailed, err)}
+			return &LookupError{Name: r.Record.Key.Name, Err: errors.Join(ErrFilterFailed, err)}
 		default:
-			out.Filters = append(out.Filters, FilterOutcome{f.Name, "skipped"})
+			r.Filters = append(r.Filters, FilterOutcome{f.Name, "skipped"})
 		}
 	}
 	return nil

@@ -70,6 +70,13 @@ func (d *Deny) Error() string { return fmt.Sprintf("filter %s denied: %s", d.Fil
 
 func (d *Deny) Unwrap() error { return ErrDenied }
 
+// Hidden reports whether an error is a denial with status 404. The client must not
+// learn that the name exists.
+func Hidden(err error) bool {
+	deny, ok := errors.AsType[*Deny](err)
+	return ok && deny.Status == 404
+}
+
 // A NamedFilter is a configured filter.
 type NamedFilter struct {
 	Name       string
@@ -81,6 +88,10 @@ type NamedFilter struct {
 	Varies     string   // request headers it reads, for Vary
 	Parameters []string // request parameters it reads
 	Private    bool     // reads the client's address
+
+	NeverDenies bool // so lists and writes need not ask it
+	NeverDrops  bool
+	FallsBack   bool // a verdict that leaves no instance is ignored, so clients can get past it
 }
 
 // covers reports whether the filter applies to the record.

@@ -67,12 +67,16 @@ type Selection struct {
 	All   bool    // all instances in the record's order; Picks is then empty
 	Picks []int32 // positions in Record.Instances
 	Port  string  // name of the endpoint that becomes the main one; "": the record's main endpoint
+
+	// Unsteady is set by a filter whose verdict may change although the record and the
+	// request do not. Those who wait for a change ask such a filter again.
+	Unsteady bool
 }
 
 // Apply fills sel with the instances of rec that s keeps. It allocates only to
 // grow Picks.
 func (s *Select) Apply(rec *Record, sel *Selection) {
-	sel.Picks, sel.Port, sel.All = sel.Picks[:0], s.Port, false
+	sel.Picks, sel.Port, sel.All, sel.Unsteady = sel.Picks[:0], s.Port, false, false
 	if s.plain() && (rec.servable || s.Health > HealthWarning) {
 		sel.All = true
 		return

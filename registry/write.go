@@ -43,6 +43,9 @@ type WriteQuery struct {
 	Reads      *Reads   // the caller writes only names that it may read
 	Registries []string // and only in these registries; none: in all
 	IfHash     []uint64 // not nil: the condition that the current record has one of these hashes
+
+	// Admit, if it is not nil, may refuse the write once its registry is known.
+	Admit func(Key) error
 }
 
 // Written is the result of a write.

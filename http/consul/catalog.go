@@ -53,7 +53,7 @@ func (a *api) node(c face.Call) error {
 		return err
 	case !bytes.Equal(v.Body.Bytes, []byte(noNode)):
 	case u != nil:
-		return u.forward(c)
+		return a.forward(c, u)
 	case v.Lack != nil:
 		return failure(v.Lack)
 	case strings.EqualFold(wanted, a.Node) && a.Datacenters().HasConsul():

@@ -36,7 +36,7 @@ func (a *api) rest(c face.Call) error {
 	case !slices.Contains(families, family):
 		return face.ErrNoRoute
 	case u != nil:
-		return u.forward(c)
+		return a.forward(c, u)
 	case a.Leaf && (!reads || a.Datacenters().HasConsul()):
 		return refuse(http.StatusForbidden, "Endpoint is blocked by agent configuration: a leaf only reads services, and the cached keys that its own token allows; "+
 			"send this to Consul, or to a member with consul.proxy")
@@ -87,8 +87,8 @@ func (a *api) upstream() *Upstream {
 // that want the leader's answer, or that of a datacenter that no registry covers.
 func (a *api) orForward(serve func(face.Call) error) func(face.Call) error {
 	return func(c face.Call) error {
-		if u := a.upstream(); u != nil && a.beyond(c) {
-			return u.forward(c)
+		if u := a.upstream(); u != nil && a.beyond(c, u) {
+			return a.forward(c, u)
 		}
 		return serve(c)
 	}
@@ -120,13 +120,16 @@ func (a *api) agentOr(own func(face.Call) error) func(face.Call) error {
 	}
 }
 
-// beyond reports whether a request wants more than the node can know.
-func (a *api) beyond(c face.Call) bool {
-	return a.consistent(c, staleServices) || a.registriesOf(c, byDatacenter.of(c)) == nil || foreignPartition(c) != ""
+// beyond reports whether a request wants more than the node can know. Under filters, the
+// node answers a consistent read itself, by reading through.
+func (a *api) beyond(c face.Call, u *Upstream) bool {
+	leaders := a.consistent(c, staleServices) && a.screenOf(c, u).level == registry.ScreensNothing
+	return leaders || a.registriesOf(c, byDatacenter.of(c)) == nil || foreignPartition(c) != ""
 }
 
 // forward lets Consul answer.
-func (u *Upstream) forward(c face.Call) error {
+func (a *api) forward(c face.Call, u *Upstream) error {
+	filters := a.screenOf(c, u)
 	writes := c.Method() != http.MethodGet && c.Method() != http.MethodHead
 	if writes {
 		c.Audit(c.Method() + " /v1/" + withoutSecrets(c.Name()))
@@ -136,6 +139,9 @@ func (u *Upstream) forward(c face.Call) error {
 			return nil, refuse(http.StatusBadRequest, "path: a path without .. expected")
 		}
 		if err := u.checkWrite(c); writes && err != nil {
+			return nil, err
+		}
+		if err := filters.checkRequest(req); err != nil {
 			return nil, err
 		}
 		forgetOwnIndex(req)
@@ -155,6 +161,9 @@ func (u *Upstream) forward(c face.Call) error {
 			wait = 0
 		}
 		changed := append(u.changedBy(req), keysChangedBy(req, u.KeyStores)...)
+		if err := filters.checkChanges(changed); err != nil {
+			return nil, err
+		}
 		resp, err := u.ask(req, wait)
 		if len(changed) == 0 && err == nil && resp.StatusCode < 400 && isHeartbeat(c.Name()) {
 			c.Audit("")
@@ -165,7 +174,7 @@ func (u *Upstream) forward(c face.Call) error {
 		if err != nil {
 			return nil, down(req, err)
 		}
-		return resp, nil
+		return filters.sift(req, resp)
 	})
 }
 

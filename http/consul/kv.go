@@ -99,7 +99,7 @@ func (a *api) keyOrForward(c face.KeysCall, q *keyQuery, u *Upstream) error {
 	if u == nil || !q.consistent && !q.wider {
 		return a.key(c, q)
 	}
-	err := u.forward(c)
+	err := a.forward(c, u)
 	if _, down := errors.AsType[downError](err); !down || q.consistent {
 		return err
 	}

@@ -24,7 +24,7 @@ func (a *api) preferConsul(c face.Call, q *query) (answered bool, err error) {
 	if list, err := c.Names(&registry.NamesQuery{Registry: u.Registry, Kind: registry.KindService, Limit: 1}); err != nil || list.Stale {
 		try.hurried = !try.final
 	}
-	if err := u.forward(try); err == nil || try.final && try.sent {
+	if err := a.forward(try, u); err == nil || try.final && try.sent {
 		return true, err
 	}
 	if try.sent && !try.refused {

@@ -115,7 +115,8 @@ type Call interface {
 	// every node knows that, or after some seconds, because what was changed
 	// cannot be undone.
 	Invalidate(changed []registry.Selector)
-	// Names returns one page of names.
+	// Names returns one page of names. No filter has judged them, so a face must
+	// show only those whose lookup succeeds.
 	Names(q *registry.NamesQuery) (registry.NamesPage, error)
 	// Document returns the document to serve, which filters may have rewritten:
 	// that of rec.Versions[version] or, for [registry.OwnDocument], the record's

@@ -94,6 +94,7 @@ type survey struct {
 	services int
 	lookups  int
 	bytes    int     // of the records that were looked up
+	refused  string  // a registry in which a filter has refused a service
 	held     []Found // the results of all lookups, unless they are more than a page
 }
 
@@ -134,9 +135,38 @@ func (w *walk) run() error {
 	}
 	if w.services == 0 {
 		w.Empty = w.Lack
+		return w.refusal()
 	}
 	return nil
 }
+
+// refusal returns the error of a filter that refuses the caller altogether, who would take
+// an empty view for the truth.
+func (w *walk) refusal() error {
+	if c, ok := w.call.(FilteredCall); ok && w.refused != "" {
+		return c.Admit(registry.Key{Registry: w.refused})
+	}
+	return nil
+}
+
+// discreet returns why a service is missing, without its name if a filter may hide that.
+func (w *walk) discreet(lack error) error {
+	if c, ok := w.call.(FilteredCall); ok && c.Screening("") == registry.ScreensNames {
+		return namelessError{lack}
+	}
+	return lack
+}
+
+type namelessError struct{ error }
+
+func (e namelessError) Error() string {
+	if errors.Is(e.error, registry.ErrFilterFailed) {
+		return "a filter has failed for a service"
+	}
+	return "a service could not be loaded from its registry"
+}
+
+func (e namelessError) Unwrap() error { return e.error }
 
 // include lets the view be as old and as stale as one of its parts.
 func (s *survey) include(age time.Duration, stale bool) {
@@ -231,13 +261,16 @@ func (w *walk) take(found []Found, outage bool) error {
 	w.lookups += len(found)
 	list, err := gapsIn(found, outage)
 	if err != nil {
-		return w.incomplete(err)
+		return w.incomplete(w.discreet(err))
 	}
 	w.takeGaps(&list)
 	for i := range found {
 		f := &found[i]
 		if f.Err == nil || errors.Is(f.Err, registry.ErrNotFound) {
 			w.fresh = min(w.fresh, f.Result.TTL)
+		}
+		if errors.Is(f.Err, registry.ErrDenied) {
+			w.refused = f.Key.Registry
 		}
 		if f.Err != nil {
 			continue
@@ -268,7 +301,7 @@ func (w *walk) takeGaps(list *List) {
 	if list.Lack == nil {
 		return
 	}
-	w.Lack = list.Lack
+	w.Lack = w.discreet(list.Lack)
 	w.records.add(1)
 	if w.filtered {
 		return

@@ -63,8 +63,8 @@ const (
 	shareOfMemory = 4    // views keep at most this part of cache.memory
 	viewOverhead  = 1024 // bytes of a view apart from its key and its body
 	defaultMemory = 64 << 20
-	// costlyWait is how long a build with an expression waits for a place. A slow
-	// expression keeps its place for seconds, and takes turns with others anyway.
+	// costlyWait is how long a build with an expression or with filters waits for a place. A
+	// slow one keeps its place for seconds, and takes turns with others anyway.
 	costlyWait = time.Second
 	// keptIdle is longer than a blocking request waits, whose index would move if
 	// its view were dropped.
@@ -139,16 +139,23 @@ func (vs *Views) get(c Call, q *ViewQuery, a *Audience) (View, error) {
 	if last := k.state.Load(); shares && vs.holds(last) {
 		return last.now()
 	}
+	start := walk{call: c, query: q, engine: vs.engine(), filtered: a.Filtered}
+	var early *surveyed
+	if a.Filtered { // a filter may be slow, and must not hold up the others
+		early = surveyOf(start)
+	}
 	k.updating.Lock()
 	defer k.updating.Unlock()
 	last := k.state.Load()
 	if shares && (last.began.After(came) || vs.holds(last)) {
 		return last.now()
 	}
-	start := walk{call: c, query: q, engine: vs.engine(), filtered: a.Filtered}
-	next, err := vs.update(start, last, a.Index)
+	if early == nil || early.overtakenBy(last) {
+		early = surveyOf(start)
+	}
+	next, err := vs.update(start, early, last, a.Index)
 	if err == nil && next.expired() { // the next survey renews that part, or leaves it out
-		next, err = vs.update(start, next, a.Index)
+		next, err = vs.update(start, surveyOf(start), next, a.Index)
 	}
 	if err != nil {
 		return View{}, err
@@ -181,16 +188,34 @@ func (s *viewState) now() (View, error) {
 	return v, nil
 }
 
-// update surveys a view, and builds it if it has changed. An error of the survey is
+// A surveyed view is a walk that has ended.
+type surveyed struct {
+	walk
+	err     error
+	began   time.Time
+	edition uint64
+}
+
+func surveyOf(w walk) *surveyed {
+	s := &surveyed{walk: w, began: time.Now()}
+	if w.engine != nil {
+		s.edition = w.engine.Edition()
+	}
+	s.err = s.run()
+	return s
+}
+
+// overtakenBy reports whether a later survey has found other records. A view must not go back.
+func (s *surveyed) overtakenBy(last *viewState) bool {
+	return last.began.After(s.began) && last.records != s.records
+}
+
+// update builds a view if its survey has found a change. An error of the survey is
 // a part of the state. One of the build concerns only this request, whose client may
 // have left.
-func (vs *Views) update(start walk, last *viewState, leastIndex uint64) (*viewState, error) {
-	next := *last
-	if next.began = time.Now(); start.engine != nil {
-		next.edition = start.engine.Edition()
-	}
-	w := start
-	if next.err = w.run(); next.err != nil {
+func (vs *Views) update(start walk, found *surveyed, last *viewState, leastIndex uint64) (*viewState, error) {
+	next, w := *last, found.walk
+	if next.began, next.edition, next.err = found.began, found.edition, found.err; next.err != nil {
 		next.fresh = 0
 		return &next, nil
 	}
@@ -214,7 +239,8 @@ func (vs *Views) update(start walk, last *viewState, leastIndex uint64) (*viewSt
 
 func (vs *Views) build(w *walk) (body Body, content uint64, err error) {
 	places, impatient := vs.builds, (<-chan time.Time)(nil)
-	if w.query.Costly {
+	asksFilters := w.filtered && w.known == nil
+	if w.query.Costly || asksFilters {
 		places, impatient = vs.costly, time.After(costlyWait)
 	}
 	select {

@@ -71,11 +71,17 @@ func (w *walk) run() error {
 	last := first[len(first)-1].text
 	rest, err := w.names.after(w.call, last, page.Index)
 	if err != nil && len(w.rows) > 0 {
-		w.next = cursor{name: last, search: w.search}
+		w.endEarly()
 		return nil
 	}
 	w.through(rest)
 	return err
+}
+
+// endEarly lets the next page begin after the last row. A later name may be one that a
+// filter hides, and the client can read the cursor.
+func (w *walk) endEarly() {
+	w.next = cursor{name: w.rows[len(w.rows)-1].Record.Key.Name, search: w.search}
 }
 
 // through looks up the names that fit, until the page is full. The steps grow,
@@ -96,7 +102,7 @@ func (w *walk) through(list []name) {
 			return
 		}
 		if w.asks >= maxAsks && len(w.rows) > 0 && i < len(list)-1 {
-			w.next = cursor{name: list[i].text, search: w.search}
+			w.endEarly()
 			return
 		}
 		keys, step = keys[:0], min(2*step, maxLookups)

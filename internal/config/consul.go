@@ -141,12 +141,6 @@ func (c *Config) validateKeys(m *strictyaml.Mistakes) {
 
 // consulWarnings say where the node lets other machines past Consul's own guards.
 func (c *Config) consulWarnings() (warnings []string) {
-	if c.Consul.Proxy != face.ProxyOff && len(c.Filters) > 0 {
-		warnings = append(warnings, "consul.proxy: filters do not see what Consul itself answers")
-	}
-	if c.DNS.Listen != "" && len(c.DNS.Consul) > 0 && len(c.Filters) > 0 {
-		warnings = append(warnings, "dns.consul: filters do not see what Consul itself answers")
-	}
 	reached := offLoopback(c.HTTP.Listen) && c.HTTP.TLS.ClientCA == ""
 	open := c.openToAll()
 	if open && c.Consul.Proxy != face.ProxyOff && slices.Contains(c.HTTP.Faces, "consul") {

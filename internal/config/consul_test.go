@@ -26,13 +26,6 @@ func TestTheProxyNeedsOneConsul(t *testing.T) {
 	}
 }
 
-func TestFiltersAndTheProxyTogetherCauseAWarning(t *testing.T) {
-	_, warnings := parse(t, "consul: {proxy: on}\nregistries: [{name: one, type: consul}]\nfilters: [{name: semver, plugin: ../../wasm-examples/semver/rust/semver.wasm}]\n", nil, nil)
-	if len(warnings) != 1 || !strings.Contains(warnings[0], "filters do not see what Consul itself answers") {
-		t.Errorf("got %q", warnings)
-	}
-}
-
 func TestMistakesAboutKeysAreNamed(t *testing.T) {
 	const cached = "registries: [{name: one, type: consul, kv: [a/]}]\n"
 	reading := func(rule string) string {

@@ -55,9 +55,6 @@ func (c *Config) validateNacos(m *strictyaml.Mistakes) {
 // nacosWarnings say where the node lets clients past its own guards, or past those of Nacos.
 func (c *Config) nacosWarnings() (warnings []string) {
 	o := c.Nacos
-	if o.Proxy != nacosface.ProxyOff && len(c.Filters) > 0 {
-		warnings = append(warnings, "nacos.proxy: filters do not see what Nacos itself answers")
-	}
 	if o.Listen != "" && offLoopback(o.Listen) && o.TLS.ClientCA == "" && !c.HTTP.Guarded() {
 		warnings = append(warnings, fmt.Sprintf("nacos.listen: whoever reaches %s can read all services, agents and MCP servers, "+
 			"with any password or none; set http.tokens", o.Listen))

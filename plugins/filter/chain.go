@@ -142,10 +142,13 @@ func (c *Chain) publish() {
 		n.Name, n.Filter = f.name, f
 		n.Registries, n.Services = f.options.Registries, f.options.Services
 		n.FailClosed = f.options.OnFailure == "closed"
-		needs := &f.current.Load().Module.Manifest.Needs
+		g := f.current.Load()
+		n.NeverDenies, n.NeverDrops = !slices.Contains(g.may, guest.MayDeny), !slices.Contains(g.may, guest.MayDrop)
+		n.FallsBack = g.least > 0
+		needs := &g.Module.Manifest.Needs
 		n.Varies, n.Private = variesBy(needs)
 		n.Parameters = needs.Query
-		if f.current.Load().rewrites != nil {
+		if g.rewrites != nil {
 			n.Rewriter = f
 		}
 	}

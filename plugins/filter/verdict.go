@@ -16,6 +16,8 @@ type decision struct {
 	final bool           // no further filter is asked
 	picks []int32        // indexes in the selection, in their new order
 	deny  *registry.Deny // the request is denied
+
+	unsteady bool // the guest has not promised the same verdict for the same call
 }
 
 // A badVerdict is a verdict that the ABI does not allow.
@@ -53,7 +55,7 @@ func (i *instance) decide(d *decision, verdict uint64, n int, picks []int32) err
 	if flags&^known != 0 {
 		return bad("flags %#x are not known of action %d", flags&^known, action)
 	}
-	d.final = flags&verdictFinal != 0
+	d.final, d.unsteady = flags&verdictFinal != 0, flags&verdictCacheable == 0
 	switch action {
 	case actPass:
 		d.pass = true
@@ -245,6 +247,7 @@ func (g *generation) allow(what guest.May, does bool) error {
 // left, the selection stays as it is, and the error is [registry.ErrMinKeep] or
 // [registry.ErrMinKeepFinal].
 func (d *decision) apply(rec *registry.Record, sel *registry.Selection, least int) error {
+	sel.Unsteady = sel.Unsteady || d.unsteady
 	switch {
 	case d.deny != nil:
 		return d.deny

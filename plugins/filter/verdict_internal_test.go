@@ -142,3 +142,14 @@ func TestNoMoreIsKeptThanThereIs(t *testing.T) {
 		}
 	}
 }
+
+func TestAVerdictThatIsNotCacheableIsUnsteady(t *testing.T) {
+	for verdict, want := range map[uint64]bool{actPass: true, actPass | verdictCacheable<<8: false} {
+		var d decision
+		sel := registry.Selection{All: true}
+		err := (&instance{}).decide(&d, verdict, 0, nil)
+		if err != nil || d.apply(&registry.Record{}, &sel, 0) != nil || sel.Unsteady != want {
+			t.Errorf("verdict %#x: unsteady %t, %v", verdict, sel.Unsteady, err)
+		}
+	}
+}

@@ -88,6 +88,9 @@ func (m *Map) Complete() bool { return m.complete }
 // more datacenters and machines than the node does.
 func (m *Map) HasConsul() bool { return len(m.consuls) > 0 }
 
+// Consuls returns the registries that read from a Consul.
+func (m *Map) Consuls() []Registry { return m.consuls }
+
 // IsConsul reports whether this registry reads from a Consul.
 func (m *Map) IsConsul(registry string) bool {
 	return slices.ContainsFunc(m.consuls, func(r Registry) bool { return r.Name == registry })

@@ -22,7 +22,9 @@ const (
 	// repeats, and it would let a late answer replace an earlier push.
 	firstPush = 500 * time.Millisecond
 
-	lookAgain = 2 * time.Second // after a lookup or a filter has failed
+	lookAgain = 2 * time.Second // after a lookup or a filter has failed, or a verdict was unsteady
+	// askingShare bounds the time that goes into unsteady verdicts, to one part in so many.
+	askingShare = 20
 )
 
 // A follower pushes the services to which one client has subscribed. It remembers
@@ -45,6 +47,9 @@ type subscription struct {
 	due     time.Time // of the next look; zero: after the next change
 	told    uint64    // the hash of the last push; 0: there was none
 	looking bool
+
+	judged    judged // of the last push
+	asksAgain bool   // the next look is only for an unsteady verdict
 }
 
 // subscribe answers a SubscribeServiceRequest. If the node cannot say which instances
@@ -137,6 +142,7 @@ func (f *follower) lookAtAllLocked() {
 }
 
 func (sub *subscription) changed() {
+	sub.asksAgain = false
 	if sub.told != 0 || sub.due.IsZero() { // the first push keeps its time
 		sub.due = time.Now()
 	}
@@ -247,15 +253,22 @@ func (f *follower) look(sub *subscription) {
 	c, allowed := f.as, f.allowed
 	f.mu.Unlock()
 	c.ctx, c.places = cl.ctx, cl.server.places.Load()
-	hosts, unfiltered, err := c.hosts(sub.service, false)
-	hash := xxhash.Sum64(hosts) | 1
+	began := time.Now()
+	hosts, by, err := c.hosts(sub.service, false)
+	hash, took := xxhash.Sum64(hosts)|1, time.Since(began)
 
 	f.mu.Lock()
 	// If it is due again and was never told, it was subscribed to anew meanwhile.
 	renewed := sub.told == 0 && sub.due.After(time.Now())
-	pushes := err == nil && allowed.Err() == nil && f.subs[sub.service] == sub && sub.told != hash && !renewed
+	byChance := sub.asksAgain && sub.told != 0 && by == sub.judged
+	wanted := allowed.Err() == nil && f.subs[sub.service] == sub && !renewed
+	news := err == nil && sub.told != hash && !byChance
+	pushes := wanted && news
 	if pushes {
 		sub.told = hash
+	}
+	if pushes || sub.told == hash {
+		sub.judged = by
 	}
 	f.mu.Unlock()
 	if pushes {
@@ -265,8 +278,12 @@ func (f *follower) look(sub *subscription) {
 
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if (err != nil || unfiltered) && sub.due.IsZero() {
-		sub.due = time.Now().Add(lookAgain)
+	switch {
+	case !sub.due.IsZero():
+	case err != nil || by.unfiltered:
+		sub.due, sub.asksAgain = time.Now().Add(lookAgain), false
+	case by.unsteady:
+		sub.due, sub.asksAgain = time.Now().Add(max(lookAgain, askingShare*took)), true
 	}
 	sub.looking = false
 	f.looks--

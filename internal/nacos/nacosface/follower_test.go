@@ -148,3 +148,16 @@ func TestSubscriptionsAreBounded(t *testing.T) {
 	testkit.Until(t, "the place is free", func() bool { return n.port.Stats().Waiters == 0 })
 	second.subscribes("web", "web 1")
 }
+
+func TestAVerdictThatChangesWithTimeIsPushed(t *testing.T) {
+	t.Parallel()
+	n := start(t, setup{})
+	var over atomic.Bool
+	n.setFilter("clock", func(_ registry.Attrs, _ *registry.Record, sel *registry.Selection) error {
+		*sel = registry.Selection{All: !over.Load(), Unsteady: true}
+		return nil
+	})
+	c := n.following("")
+	over.Store(true)
+	c.hears("web")
+}

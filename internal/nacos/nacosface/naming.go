@@ -88,9 +88,9 @@ func (c *call) lookup(s service, healthyOnly bool) (json.RawMessage, error) {
 }
 
 // hosts returns the instances of a service as JSON. As in Nacos, a service that does
-// not exist has none, and disabled ones are left out. unfiltered says that a filter
-// has failed and was skipped.
-func (c *call) hosts(s service, healthyOnly bool) (_ json.RawMessage, unfiltered bool, err error) {
+// not exist has none, and disabled ones are left out. by says how
+// the filters have judged.
+func (c *call) hosts(s service, healthyOnly bool) (_ json.RawMessage, by judged, err error) {
 	defer c.server.guard(&err)
 	sel := registry.Select{Health: registry.HealthMaintenance}
 	if healthyOnly {
@@ -98,10 +98,10 @@ func (c *call) hosts(s service, healthyOnly bool) (_ json.RawMessage, unfiltered
 	}
 	out, err := c.find(registry.KindService, s.Namespace, s.GroupName, s.ServiceName, sel)
 	if errors.Is(err, registry.ErrNotFound) {
-		return json.RawMessage("[]"), false, nil
+		return json.RawMessage("[]"), judged{unsteady: errors.Is(err, errHiddenForNow)}, nil
 	}
 	if err != nil {
-		return nil, false, err
+		return nil, by, err
 	}
 	rec, hosts, clusters := out.Record, []host{}, strings.Split(s.Clusters, ",")
 	own := c.places.isNacos(rec.Key.Registry)
@@ -120,7 +120,14 @@ func (c *call) hosts(s service, healthyOnly bool) (_ json.RawMessage, unfiltered
 		}
 	}
 	list, err := json.Marshal(hosts)
-	return list, len(out.Unfiltered()) > 0, err
+	return list, judged{out.Index, len(out.Unfiltered()) > 0, out.Selection.Unsteady}, err
+}
+
+// judged says how filters have judged a lookup.
+type judged struct {
+	index      uint64 // moves with their verdict, unless that is left to chance
+	unfiltered bool   // one has failed, and was skipped
+	unsteady   bool   // one may judge otherwise later
 }
 
 func hostOf(in *registry.Instance, s service) host {

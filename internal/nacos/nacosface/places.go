@@ -3,6 +3,7 @@ package nacosface
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"maps"
 	"net/http"
 	"slices"
@@ -100,6 +101,9 @@ func (p *Places) proxies(name string) bool {
 	return p.Proxy != nil && slices.Contains(p.Proxy.Registries, name)
 }
 
+// errHiddenForNow is the absence of a name that a filter may allow later. It reads as any other.
+var errHiddenForNow = fmt.Errorf("%w", registry.ErrNotFound)
+
 // find looks up a name. The error is [registry.ErrNotFound] only if every registry says
 // so, or if the caller may not see the name.
 func (c *call) find(kind registry.Kind, namespace, group, name string, sel registry.Select) (*registry.Result, error) {
@@ -108,13 +112,17 @@ func (c *call) find(kind registry.Kind, namespace, group, name string, sel regis
 		return nil, err
 	}
 	var failed error
+	absent := registry.ErrNotFound
 	for _, s := range sources {
 		out, err := c.Lookup(c.ctx, kind, registry.Key{Registry: s.registry, Name: s.prefix + name}, sel)
+		if out != nil && out.Selection.Unsteady {
+			absent = errHiddenForNow
+		}
 		switch {
 		case err == nil:
 			return out, nil
 		case errors.Is(err, registry.ErrDenied):
-			return nil, registry.ErrNotFound
+			return nil, absent
 		case errors.Is(err, registry.ErrNotFound), errors.Is(err, registry.ErrNoRegistry): // the token's rules hide the registry
 		case s.failOnDown || errors.Is(err, registry.ErrFilterFailed):
 			return nil, err
@@ -122,7 +130,7 @@ func (c *call) find(kind registry.Kind, namespace, group, name string, sel regis
 			failed = cmp.Or(failed, err)
 		}
 	}
-	return nil, cmp.Or(failed, registry.ErrNotFound)
+	return nil, cmp.Or(failed, absent)
 }
 
 // unlisted reports whether the last complete list of each Nacos lacks a service, and all

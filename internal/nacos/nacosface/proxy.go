@@ -64,7 +64,16 @@ func (c *call) proxy() (*Upstream, error) {
 
 // pass lets Nacos answer a request over gRPC.
 func (c *call) pass(p *rpc.Payload, scope string) (*rpc.Payload, error) {
-	if err := c.checkRules(registeredBy(p)); err != nil {
+	registered := registeredBy(p)
+	err := c.checkRules(registered)
+	switch {
+	case err != nil:
+	case strings.HasSuffix(p.Kind, "InstanceRequest"):
+		err = c.checkRegistration(registered)
+	default:
+		err = c.checkFilters(writeOf(p).subject)
+	}
+	if err != nil {
 		return nil, err
 	}
 	return c.forward(p, scope)

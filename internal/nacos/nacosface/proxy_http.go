@@ -1,6 +1,7 @@
 package nacosface
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // passed has the routes that Nacos answers, with the scope that each needs. A PUT of an
@@ -73,6 +75,14 @@ func (c *call) relay(w http.ResponseWriter, r *http.Request, path string) (statu
 	defer context.AfterFunc(allowed, cancel)()
 	deadline := time.Now().Add(u.timeout)
 	written := c.writeOfHTTP(r, path)
+	if strings.Contains(path, "/ns/instance") {
+		err = c.checkRegistration(registeredByHTTP(r.Form, path))
+	} else {
+		err = c.checkFilters(subject{kind: registry.KindMCP, namespace: r.Form.Get("namespaceId"), name: cmp.Or(written.name, r.Form.Get("mcpName"))})
+	}
+	if err != nil {
+		return 0, err
+	}
 	header, query, form := c.outgoing(r)
 	resp, err := u.send(ctx, r.Method, path+"?"+query.Encode(), header, form)
 	if err != nil {

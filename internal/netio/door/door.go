@@ -75,8 +75,13 @@ type Caller interface {
 	// Lookup looks up a name in one registry or, without one in the key, in all of the
 	// kind. The token's rules and the filters apply.
 	Lookup(ctx context.Context, kind registry.Kind, key registry.Key, s registry.Select) (*registry.Result, error)
-	// Names returns one page of the names that the token may read.
+	// Names returns one page of the names that the token may read, and no filter denies.
 	Names(ctx context.Context, q *registry.NamesQuery) (registry.NamesPage, error)
+	// Admit returns the error of a filter that denies a name, or that fails closed.
+	// For a key without a name, only a filter counts that refuses the caller altogether.
+	Admit(ctx context.Context, key registry.Key) error
+	// Screening says what filters may keep from the clients of a registry.
+	Screening(in string) registry.Screening
 	// Document returns the document of rec.Versions[version] or, for
 	// [registry.OwnDocument], the record's own, as filters have rewritten it.
 	Document(rec *registry.Record, version int) ([]byte, error)

@@ -1,0 +1,197 @@
+package http
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/edgecache/edgecache/internal/model/paging"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A concealer is an engine that helps to keep names from callers. The cache is one.
+type concealer interface {
+	Peek(key registry.Key) *registry.Record
+	Absence(q *registry.Query) (registry.Answer, error)
+}
+
+var everyInstance = registry.Select{Health: registry.HealthMaintenance}
+
+// denies reports whether a filter may deny names of a registry or, for "", of any.
+func (r reader) denies(in string) bool {
+	if in != "" && r.kindOf(in) == registry.KindTools { // the verdict on a server counts for its tools
+		in = ""
+	}
+	return registry.ScreeningOf(r.filters(), in) == registry.ScreensNames
+}
+
+// keepsSecret reports whether the caller must not learn of the record that err denies. If a
+// parameter is the only cause, as a range of versions may be, it gets the filter's reason.
+func (r reader) keepsSecret(err error, by caller, rec *registry.Record) bool {
+	if !registry.Hidden(err) {
+		return false
+	}
+	given := func(name string) bool { _, ok := by.Query(name); return ok }
+	parameterized := slices.ContainsFunc(r.filters(), func(f registry.NamedFilter) bool { return slices.ContainsFunc(f.Parameters, given) })
+	return !parameterized || rec.Kind == registry.KindTools || r.admitRecord(rec, withoutParameters{by}, &registry.Result{}) != nil
+}
+
+type withoutParameters struct{ caller }
+
+func (withoutParameters) Query(string) (string, bool) { return "", false }
+
+// absence replaces a result with that for a name that does not exist.
+func (r reader) absence(q *registry.Query, out *registry.Result) (err error) {
+	out.Filters = out.Filters[:0]
+	if engine, ok := r.answerer.Engine.(concealer); ok {
+		out.Answer, err = engine.Absence(q)
+	} else {
+		out.Answer, err = registry.Answer{Hit: true, Details: registry.DetailNegative}, &registry.LookupError{Name: strings.Clone(q.Name), Err: registry.ErrNotFound}
+	}
+	out.Index = max(out.Index, r.filterSet.Load().index(), contentBits+1)
+	return err
+}
+
+// admit asks the filters that may deny about a name, and fetches nothing. They see the
+// record that the node holds, or else one that has only the name.
+func (r reader) admit(ctx context.Context, key registry.Key, kind registry.Kind, by caller, out *registry.Result) error {
+	if out.Filters = out.Filters[:0]; kind != registry.KindTools && registry.Deniers(r.filters(), key) == nil {
+		return nil
+	}
+	var rec *registry.Record
+	if key.Name != "" {
+		rec = r.held(ctx, key, kind)
+	}
+	if rec == nil {
+		rec = registry.StandIn(key, kind)
+	}
+	if err := r.admitRecord(rec, by, out); err != nil || kind != registry.KindTools {
+		return err
+	}
+	return r.judgeServer(ctx, &registry.Query{OnlyCached: true}, by, out)
+}
+
+func (r reader) admitRecord(rec *registry.Record, by caller, out *registry.Result) error {
+	return readableError(registry.Judge(registry.Deniers(r.filters(), rec.Key), by, rec, &everyInstance, out), by.reads())
+}
+
+// held returns the record in memory or on the disk, or nil.
+func (r reader) held(ctx context.Context, key registry.Key, kind registry.Kind) *registry.Record {
+	if engine, ok := r.answerer.Engine.(concealer); ok {
+		if rec := engine.Peek(key); rec != nil {
+			return rec
+		}
+	}
+	q := registry.Query{Registry: key.Registry, Name: key.Name, Kind: kind, MaxAge: -1, OnlyCached: true, Aside: true}
+	a, _ := r.answerer.Engine.Lookup(ctx, &q) // any error says that there is none
+	return a.Record
+}
+
+// admitWrite asks the filters about a request that changes a name in a registry. A key
+// without a name stands for a request that concerns none.
+func (r reader) admitWrite(ctx context.Context, key registry.Key, by caller) error {
+	kind := r.kindOf(key.Registry)
+	switch {
+	case key.Name == "":
+		return r.refusal(ctx, key.Registry, by)
+	case registry.Deniers(r.filters(), key) != nil && !hasOnlyAName(kind) && registry.CheckName(key.Name) == nil:
+		// A filter may judge by the instances, so the node should hold them.
+		_, _ = r.answerer.Engine.Lookup(ctx, &registry.Query{Registry: key.Registry, Name: key.Name, Kind: kind, MaxAge: -1, Aside: true})
+	}
+	return r.admit(ctx, key, kind, by, &registry.Result{})
+}
+
+// hasOnlyAName reports whether the records of a kind have nothing else to judge them by.
+func hasOnlyAName(kind registry.Kind) bool { return kind == registry.KindValue || kind.Closed() }
+
+// refusal returns the error of a filter that refuses the caller whatever it asks for, as
+// a check of tokens does. To find that out, it asks about a record without a name.
+func (r reader) refusal(ctx context.Context, in string, by caller) error {
+	if err := r.admit(ctx, registry.Key{Registry: in}, r.kindOf(in), by, &registry.Result{}); !registry.Hidden(err) {
+		return err
+	}
+	return nil
+}
+
+// An admission is a page of the names that no filter denies.
+type admission struct {
+	registry.NamesPage
+	unfiltered []string // filters that have failed, and were skipped
+	vary       string
+	failed     error  // why a name is missing that the caller may be allowed to see
+	refusedIn  string // a registry in which a name was refused, and not hidden
+}
+
+// admittedNames returns a page of the names that no filter denies.
+func (r reader) admittedNames(ctx context.Context, q registry.NamesQuery, by caller) (a admission, err error) {
+	if !r.denies(q.Registry) {
+		a.NamesPage, err = r.names(ctx, q, by)
+		return a, err
+	}
+	a.Complete = true
+	limit, first := q.Limit, q.After == ""
+	q.Limit = max(limit+1, maxLimit) // most names may be denied
+	read := func(next *registry.NamesQuery) (registry.NamesPage, error) {
+		defer func() { next.NoCache = false }()
+		return r.names(ctx, *next, by)
+	}
+	for page, err := range paging.Names(q, read) {
+		if err != nil {
+			return a, err
+		}
+		a.Index, a.Age = max(a.Index, r.listIndex(q.Registry, page.Index)), max(a.Age, page.Age)
+		a.Stale, a.Complete = a.Stale || page.Stale, a.Complete && page.Complete
+		if r.admitRows(ctx, page.Rows, limit, by, &a); a.More {
+			break
+		}
+	}
+	switch {
+	case len(a.Rows) > 0:
+		return a, nil
+	case a.More:
+		return a, ctx.Err()
+	case first && a.refusedIn != "":
+		return a, errors.Join(a.failed, r.refusal(ctx, a.refusedIn, by))
+	}
+	return a, a.failed
+}
+
+// admitRows adds rows until another would follow a full page, or the time is over.
+func (r reader) admitRows(ctx context.Context, rows []registry.NameRow, limit int, by caller, a *admission) {
+	var out registry.Result
+	for _, row := range rows {
+		if a.More = ctx.Err() != nil; a.More {
+			return
+		}
+		err := r.admit(ctx, registry.Key{Registry: row.Registry, Name: row.Name}, row.Kind, by, &out)
+		if len(out.Vary) > len(a.vary) {
+			a.vary = out.Vary
+		}
+		switch {
+		case registry.Hidden(err):
+		case errors.Is(err, registry.ErrDenied):
+			a.refusedIn = row.Registry
+		case err != nil:
+			a.failed, a.Complete = registry.ErrFilterFailed, false // err has the name
+		case len(a.Rows) == limit:
+			a.More = true
+			return
+		default:
+			a.Rows = append(a.Rows, row)
+			for _, name := range out.Unfiltered() {
+				if !slices.Contains(a.unfiltered, name) {
+					a.unfiltered = append(a.unfiltered, name)
+				}
+			}
+		}
+	}
+}
+
+// listIndex returns the index of a list of names, which a change of the filters moves too.
+func (r reader) listIndex(in string, index uint64) uint64 {
+	if !r.denies(in) {
+		return index
+	}
+	return max(index, r.filterSet.Load().index())
+}
