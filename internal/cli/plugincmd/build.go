@@ -96,6 +96,10 @@ func pluginBuildCommand(std streams) *cobra.Command {
 
 func buildPlugin(cmd *cobra.Command, std streams, b *pluginBuild) error {
 	t, err := b.find()
+	if errors.Is(err, errNoSource) && len(scriptsIn(b.dir)) > 0 {
+		_, err = fmt.Fprintf(std.out, "a script needs no build; next: edgecache plugin test %s\n", b.dir)
+		return err
+	}
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/plugin/script"
 )
 
 // A watch looks at the files again and again. Events of the system would need a case for
@@ -45,8 +47,7 @@ func awaitSave(ctx context.Context, tested pluginStamps, look func() pluginStamp
 }
 
 var (
-	sourceName   = regexp.MustCompile(`\.(go|mod|sum|rs|toml|c|h|ts|yaml)$`)
-	runnableName = regexp.MustCompile(`\.(wasm|js)$`)
+	sourceName = regexp.MustCompile(`\.(go|mod|sum|rs|toml|c|h|ts|yaml)$`)
 	// ignoredName matches the files of editors, and the directories that builds write to.
 	ignoredName = regexp.MustCompile(`^[.#]|~$|^(target|node_modules)$`)
 )
@@ -74,8 +75,9 @@ func (w *watch) look() pluginStamps {
 		paths = nil
 		entries, _ := os.ReadDir(dir) // the test says what is wrong with it
 		for _, e := range entries {
-			if name := e.Name(); runnableName.MatchString(name) != p.builds && !ignoredName.MatchString(name) {
-				paths = append(paths, filepath.Join(dir, name))
+			runnable := script.IsPath(e.Name()) || filepath.Ext(e.Name()) == ".wasm"
+			if runnable != p.builds && !ignoredName.MatchString(e.Name()) {
+				paths = append(paths, filepath.Join(dir, e.Name()))
 			}
 		}
 	}

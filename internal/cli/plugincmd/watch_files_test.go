@@ -12,7 +12,7 @@ import (
 func TestWhatAWatchLooksAt(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, path := range strings.Fields(`go/m.go go/m.yaml go/go.mod go/m.wasm go/pdk/kit.go go/.#m.go go/m.go~ go/out.log go/target/x.rs go/node_modules/x.ts
-		go/tests/a.yaml go/tests/answer.json go/tests/.a.yaml.swp js/canary.js js/other.js js/edgecache.d.ts js/edgecache.yaml js/deep/x.js js/tests/a.yaml
+		go/tests/a.yaml go/tests/answer.json go/tests/.a.yaml.swp js/canary.js js/other.mjs js/edgecache.d.ts js/edgecache.yaml js/deep/x.js js/tests/a.yaml
 		zone/zone.yaml zone/tests/a.yaml zone/c/zone.c zone/c/zone.wasm zone/c/foreign.wasm`) {
 		save(t, path, "")
 	}
@@ -21,7 +21,7 @@ func TestWhatAWatchLooksAt(t *testing.T) {
 		"go": inGo, "go/m.go": inGo, "go/m.wasm": inGo, "zone/c": inC,
 		"zone/c/foreign.wasm": "zone/c/foreign.wasm zone/tests/a.yaml",
 		"js/canary.js":        "js/canary.js js/tests/a.yaml",
-		"js":                  "js/canary.js js/other.js js/tests/a.yaml",
+		"js":                  "js/canary.js js/other.mjs js/tests/a.yaml",
 	} {
 		w := watch{pluginTest: &pluginTest{}, path: path, build: pluginBuild{dir: path}}
 		if filepath.Ext(path) != "" {

@@ -136,3 +136,22 @@ func TestAWatchBuildsWhenASourceHasChanged(t *testing.T) {
 	save(t, "f.c", filepath.Join(bin, "keeps-none"))
 	s.shows(t, keepsNoneNow)
 }
+
+func TestAWatchOutlivesABrokenScript(t *testing.T) {
+	testkit.Costly(t) // it compiles the engine
+	testkit.WithoutRace(t)
+	const head = "/* edgecache\nname: f\nkind: filter\nmay: [drop, reorder]\n*/\nexport const filter = (all) => "
+	t.Setenv(cacheVariable, t.TempDir())
+	t.Chdir(t.TempDir())
+	save(t, "f.js", head+"[all[1], all[0]];")
+	save(t, "tests/f.yaml", laxFixture)
+	if code, out, errs := plugin(t, "build"); code != 0 || !strings.HasPrefix(out, "a script needs no build") {
+		t.Errorf("build: %d %s%s", code, out, errs)
+	}
+	s := watching(t, "test", "--watch", "f.js")
+	s.shows(t, "1 case, also with 5000 instances")
+	save(t, "f.js", head+"[;")
+	s.shows(t, "f.js:6:", "SyntaxError")
+	save(t, "f.js", head+"[ ];")
+	s.shows(t, keepsNoneNow)
+}
