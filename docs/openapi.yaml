@@ -3033,6 +3033,23 @@ components:
         synced: {type: integer, minimum: 0}
         problems: {type: integer, minimum: 0, description: Leaves that have some.}
         versions: {type: object, additionalProperties: {type: integer}, description: "Beyond 16 versions, the rest is `other`."}
+        tell_plugins: {type: integer, minimum: 0, description: "Leaves whose filters are known. The others, or nodes above them, run an older release. Not in `below`."}
+        plugins:
+          type: array
+          description: "The leaves that say the same of a filter, in at most 48 groups. Not in `below`."
+          items:
+            type: object
+            required: [plugin, runs, state, leaves, names]
+            additionalProperties: false
+            properties:
+              plugin: {type: string}
+              runs: {type: string, description: "Beyond 24 groups, the rest is `other`."}
+              from: {type: string, description: "`file`, `deploy` or `rollout`."}
+              sequence: {type: integer, minimum: 0, description: Of the last rollout that the leaves know.}
+              state: {type: string, description: "`follows`: they run the version of that sequence. `lags`: they are getting or compiling it. `refuses`: they cannot run it. `own`: the members' rollouts do not reach them."}
+              error: {type: string, description: Why their last attempt to run that version has failed.}
+              leaves: {type: integer, minimum: 0}
+              names: {type: array, items: {type: string}, description: Of up to three of them.}
     Tokens:
       type: object
       required: [http, admin, leaves]

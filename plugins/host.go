@@ -86,6 +86,11 @@ func (h *Host) PrepareReload(name string) (*Plan, error) {
 	return h.plan(func() (*filter.Changes, error) { return h.filters.PrepareOne(name) })
 }
 
+// PrepareAdded is [Host.Prepare] for one more filter, which comes after those of earlier.
+func (h *Host) PrepareAdded(o filter.Options, earlier []filter.Options) (*Plan, error) {
+	return h.plan(func() (*filter.Changes, error) { return h.filters.PrepareAdded(o, earlier) })
+}
+
 // PrepareNone returns a plan that leaves all filters as they are, for a change of adapters.
 func (h *Host) PrepareNone() *Plan {
 	h.mu.Lock()

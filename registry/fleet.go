@@ -56,6 +56,35 @@ type FleetTotals struct {
 	Synced   int            `json:"synced"`
 	Problems int            `json:"problems"`           // leaves that have some
 	Versions map[string]int `json:"versions,omitempty"` // beyond 16 versions, the rest is "other"
+
+	// These two are only in the totals of a whole [Fleet].
+	Plugins     []LeafPluginGroup `json:"plugins,omitempty"`
+	TellPlugins int               `json:"tell_plugins,omitempty"` // the leaves of which the filters are known; the others, or a node above them, run an older release
+}
+
+// A LeafPlugin says which version of a filter a leaf runs.
+type LeafPlugin struct {
+	Plugin   string `json:"plugin"`
+	Runs     string `json:"runs"`
+	From     string `json:"from,omitempty"`     // as in a [PluginVersion]
+	Sequence uint64 `json:"sequence,omitempty"` // of the last rollout that the leaf knows
+	State    string `json:"state"`
+	Error    string `json:"error,omitempty"` // why its last attempt to run the version of that rollout has failed
+}
+
+// The states of a filter on a leaf.
+const (
+	LeafFollows = "follows" // it runs the version of its sequence
+	LeafLags    = "lags"    // it is getting or compiling that version
+	LeafRefuses = "refuses" // it has that version, and cannot run it
+	LeafOwn     = "own"     // rollouts of the members do not reach it
+)
+
+// A LeafPluginGroup counts the leaves that say the same of a filter.
+type LeafPluginGroup struct {
+	LeafPlugin
+	Leaves int      `json:"leaves"`
+	Names  []string `json:"names"` // of up to three of them
 }
 
 // A LeafStatus is a connected leaf. Most of it is what the leaf says of itself.

@@ -86,7 +86,7 @@ func (g *globals) deploy(cmd *cobra.Command, c *client.Client, r registry.Rollou
 	if report, err = g.rollOut(cmd.Context(), c, r); err != nil {
 		return err
 	}
-	return g.printEnd(&report)
+	return g.endRollout(cmd.Context(), c, &report)
 }
 
 // confirm returns an error unless somebody at a terminal wants the switch.
@@ -134,7 +134,7 @@ func pluginRollbackCommand(g *globals) *cobra.Command {
 				if report, err = g.followRollout(cmd.Context(), c, r, report); err != nil {
 					return err
 				}
-				return g.printEnd(&report)
+				return g.endRollout(cmd.Context(), c, &report)
 			})
 		},
 	}

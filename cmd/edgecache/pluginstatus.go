@@ -52,7 +52,10 @@ func pluginListCommand(g *globals) *cobra.Command {
 				if err := printVersions(g.stdout, plugins); err != nil {
 					return err
 				}
-				return printMemberVersions(cmd.Context(), g.stdout, c)
+				if err := printMemberVersions(cmd.Context(), g.stdout, c); err != nil {
+					return err
+				}
+				return printLeafVersions(cmd.Context(), g.stdout, c)
 			})
 		},
 	}

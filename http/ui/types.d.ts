@@ -26,7 +26,11 @@ export interface Parent {
   since_ms: number; round_trip_ms: number; delay_ms: number; outbox?: number; problem?: string;
 }
 
-export interface Totals { leaves: number; synced: number; problems: number; versions?: Record<string, number> }
+export interface Totals { leaves: number; synced: number; problems: number; versions?: Record<string, number>; plugins?: PluginGroup[]; tell_plugins?: number }
+
+export interface PluginGroup { plugin: string; runs: string; from?: string; sequence?: number; state: string; error?: string; leaves: number; names: string[] }
+
+export interface PluginVersion { node: string; plugin?: string; runs?: string; from?: string; sequence?: number; error?: string }
 
 export interface Leaf {
   id: string; name: string; parent: string; depth: number; address: string; token: string; zone?: string; version: string;

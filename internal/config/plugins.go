@@ -144,10 +144,7 @@ func (c *Config) Unchecked() []string {
 // try to download.
 func (c *Config) WithoutDownloads() (offline *Config, lines []string, err error) {
 	missing := func(what, name, source, pin string) bool {
-		if !artifact.IsRemote(source) {
-			return false
-		}
-		if _, err := c.Downloads().Read(source, pin); err == nil {
+		if !c.lacksDownload(source, pin) {
 			return false
 		}
 		if refused := c.Plugins.Download.Admits(source); refused != nil {
@@ -166,4 +163,30 @@ func (c *Config) WithoutDownloads() (offline *Config, lines []string, err error)
 		}
 	}
 	return offline, lines, err
+}
+
+// WithoutManagedDownloads is like [Config.WithoutDownloads] for the managed plugins of one kind,
+// and returns the names of those that are left out. It keeps those that a node must not download.
+func (c *Config) WithoutManagedDownloads(kind string) (without *Config, missing []string) {
+	without = c.WithModules(nil)
+	for name, s := range c.ManagedSources() {
+		if s.Kind != kind || !c.lacksDownload(s.Plugin, s.SHA256) || c.Plugins.Download.Admits(s.Plugin) != nil {
+			continue
+		}
+		missing = append(missing, name)
+		if _, r := without.ManagedPlugin(name); r != nil {
+			r.Unchecked = true
+		} else {
+			without.Filters = slices.DeleteFunc(without.Filters, func(f filter.Options) bool { return f.Name == name })
+		}
+	}
+	return without, missing
+}
+
+func (c *Config) lacksDownload(source, pin string) bool {
+	if !artifact.IsRemote(source) {
+		return false
+	}
+	_, err := c.Downloads().Read(source, pin)
+	return err != nil
 }

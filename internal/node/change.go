@@ -4,12 +4,15 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"slices"
 
 	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/nacos/nacosface"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/plugins/adapter"
+	"github.com/edgecache/edgecache/plugins/filter"
 	"github.com/edgecache/edgecache/plugins/guest"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // The ways by which a change comes, as the audit log names them.
@@ -107,8 +110,11 @@ func (n *Node) planFilters(c *change, next *config.Config) (*plugins.Plan, error
 	case c.via == viaReload:
 		return n.plugins.PrepareReload(c.only.name)
 	}
-	f, _ := next.ManagedPlugin(c.only.name)
-	return n.plugins.PrepareSwitch(*f)
+	i := slices.IndexFunc(next.Filters, func(f filter.Options) bool { return f.Name == c.only.name })
+	if !slices.ContainsFunc(n.plugins.Filters(), func(f registry.NamedFilter) bool { return f.Name == c.only.name }) {
+		return n.plugins.PrepareAdded(next.Filters[i], next.Filters[:i]) // The node has started without it.
+	}
+	return n.plugins.PrepareSwitch(next.Filters[i])
 }
 
 // reopenSources returns the sources after a change.

@@ -16,16 +16,20 @@ func (n *Node) newLeaf(cfg *config.Config) (err error) {
 		return nil
 	}
 	n.policy = cfg.Parent.Unsynced
-	n.leaf, err = link.NewLeaf(link.LeafSetup{
+	o := link.LeafSetup{
 		Self: n.self(), Options: cfg.Parent, File: cfg.InDataDir(parentFile),
 		Handler: n.forParent(), Synced: n.synced, Report: n.leafReport, Logger: n.log,
-	})
+	}
+	if n.importer.learned.Load() { // A new leaf has nothing to go on with.
+		o.CutOff = n.rollouts.CutOff
+	}
+	n.leaf, err = link.NewLeaf(o)
 	return err
 }
 
 // forParent returns who gets the frames of this node's parent.
 func (n *Node) forParent() link.Handler {
-	return link.Split{Lease: n.follower, Copies: n.copiesUp}
+	return link.Split{Lease: n.follower, Deployed: n.deployedUp, Copies: n.copiesUp}
 }
 
 // openLeaf begins to dial.
@@ -50,7 +54,7 @@ func (n *Node) parentStatus() *registry.ParentStatus {
 
 func (n *Node) leafReport() link.Report {
 	_, problems := n.ready()
-	return link.Report{Synced: n.synced(), Problems: problems, DelayMS: n.parentStatus().DelayMS}
+	return link.Report{Synced: n.synced(), Problems: problems, DelayMS: n.parentStatus().DelayMS, Plugins: n.rollouts.LeafPlugins()}
 }
 
 // leafReady reports whether a leaf wants lookups, as far as its parent goes. One that has

@@ -19,6 +19,7 @@ import (
 	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/duty"
 	"github.com/edgecache/edgecache/internal/fleet/copies"
+	"github.com/edgecache/edgecache/internal/fleet/deployed"
 	"github.com/edgecache/edgecache/internal/fleet/lease"
 	"github.com/edgecache/edgecache/internal/fleet/link"
 	"github.com/edgecache/edgecache/internal/mirror/server"
@@ -83,8 +84,10 @@ type Node struct {
 	leaving  func() // makes the process end after the node has left the cluster; nil: that is not possible
 	left     atomic.Bool
 
-	rollouts *rollout.Member
-	managed  atomic.Pointer[map[string]managedPlugin] // by name; changes under reloading
+	rollouts     *rollout.Member
+	managed      atomic.Pointer[map[string]managedPlugin] // by name; changes under reloading
+	deployedUp   *deployed.Leaf                           // nil: the node has no parent
+	deployedDown *deployed.Parent
 
 	undownloaded []guest.Source // at the start; their plugins run their last copies
 
@@ -257,6 +260,7 @@ func (n *Node) Open() error {
 	}
 	n.withdrawSecrets(n.config, n.config)
 	n.openLeaf()
+	n.rollouts.Follow()
 	n.startFeeds(n.topics)
 	if n.verifier != nil {
 		n.verifier.Open()
@@ -265,6 +269,7 @@ func (n *Node) Open() error {
 	case <-named:
 	case <-time.After(datacenterPatience):
 	}
+	n.awaitPlugins()
 	if n.dns != nil {
 		if err := explainListen(n.dns.Open()); err != nil {
 			return err

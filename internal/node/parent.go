@@ -45,7 +45,8 @@ func (n *Node) openParent(cfg *config.Config) (err error) {
 
 // forLeaves returns who gets the frames of this node's leaves.
 func (n *Node) forLeaves() link.Handler {
-	return link.Split{Lease: n.leaseDown(), Copies: n.newCopiesDown()}
+	n.onClose(n.deployedDown.Close)
+	return link.Split{Lease: n.leaseDown(), Deployed: n.deployedDown, Copies: n.newCopiesDown()}
 }
 
 func (n *Node) self() link.Self {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/edgecache/edgecache/http/audit"
 	"github.com/edgecache/edgecache/internal/config"
+	"github.com/edgecache/edgecache/internal/fleet/deployed"
 	"github.com/edgecache/edgecache/internal/plugin/rollout"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
@@ -19,7 +20,8 @@ import (
 // A managedPlugin follows rollouts.
 type managedPlugin struct {
 	kind   string
-	module string // the path of the deployed module that runs; "": that of the file runs
+	module string               // the path of the deployed module that runs; "": that of the file runs
+	covers registry.NamedFilter // of a filter: only its name, registries and services
 }
 
 // setManaged notes which plugins a configuration manages, and which deployed modules they
@@ -27,7 +29,11 @@ type managedPlugin struct {
 func (n *Node) setManaged(cfg *config.Config, modules map[string]string) {
 	all := map[string]managedPlugin{}
 	for name, s := range cfg.ManagedSources() {
-		all[name] = managedPlugin{s.Kind, modules[name]}
+		p := managedPlugin{kind: s.Kind, module: modules[name]}
+		if f, _ := cfg.ManagedPlugin(name); f != nil {
+			p.covers = registry.NamedFilter{Name: name, Registries: f.Registries, Services: f.Services}
+		}
+		all[name] = p
 	}
 	n.managed.Store(&all)
 }
@@ -65,32 +71,52 @@ func (n *Node) spareFileModules(cfg *config.Config) {
 
 // loadRollouts reads which versions were deployed.
 func (n *Node) loadRollouts(cfg *config.Config) (err error) {
-	o := rollout.Options{Node: cfg.Node.Name, Logger: n.log, Ended: n.tellRollout}
+	o := rollout.Options{Node: cfg.Node.Name, Logger: n.log, Ended: n.tellRollout, Changed: n.followRollouts, ReadyAfter: cfg.Node.ReadyAfter}
+	if cfg.IsLeaf() {
+		n.deployedUp = deployed.NewLeaf(func(versions []byte, pushed bool) error { return n.rollouts.Inherit(versions, pushed) })
+		o.Parent = n.deployedUp
+	}
 	if cfg.Node.DataDir != "" {
 		o.Dir = filepath.Join(cfg.Node.DataDir, "plugins-deployed")
 	}
 	if n.rollouts, err = rollout.Load(o); err != nil {
 		return err
 	}
+	n.deployedDown = deployed.NewParent(n.rollouts)
 	modules := n.rollouts.Modules()
 	maps.DeleteFunc(modules, func(_, module string) bool { return cfg.Plugins.CheckTrusted(module) != nil })
 	n.setManaged(cfg, modules)
 	return nil
 }
 
+// followRollouts tells those who wait, and the leaves, that lags or versions may have changed.
+func (n *Node) followRollouts() {
+	n.server.FiltersChanged()
+	n.deployedDown.Changed()
+}
+
 // startDeployed starts the plugins of a kind with their deployed versions. If that fails,
 // it starts them as the file says. The node then tries each deployed version on its own,
-// and reports the one that it cannot run.
+// and reports the one that it cannot run. A member or a leaf even starts without the managed
+// plugins that it cannot download, because another node may have their deployed versions.
 func (n *Node) startDeployed(cfg *config.Config, kind string, start func(*config.Config) error) error {
 	err := start(n.withDeployed(cfg))
 	modules, all := n.deployed(), *n.managed.Load()
 	before := len(modules)
 	maps.DeleteFunc(modules, func(name, _ string) bool { return all[name].kind == kind })
-	if err == nil || len(modules) == before {
+	if err != nil && len(modules) < before {
+		n.setManaged(cfg, modules)
+		err = start(n.withDeployed(cfg))
+	}
+	if alone := !cfg.Clustered() && !cfg.IsLeaf(); err == nil || alone {
 		return err
 	}
-	n.setManaged(cfg, modules)
-	return start(n.withDeployed(cfg))
+	without, missing := n.withDeployed(cfg).WithoutManagedDownloads(kind)
+	if len(missing) == 0 || start(without) != nil {
+		return err
+	}
+	n.log.Warn("plugins: the node is not ready until it has these modules, from another node or from their server", "plugins", missing, "err", err)
+	return nil
 }
 
 // openRollouts must be called before the node joins its cluster.
@@ -113,13 +139,17 @@ type rolloutHost struct{ *Node }
 
 // Plugins implements [rollout.Host].
 func (h rolloutHost) Plugins() (list []rollout.Plugin) {
-	managed := *h.managed.Load()
+	managed := maps.Clone(*h.managed.Load())
 	for _, s := range h.plugins.Status() {
-		p := rollout.Plugin{Name: s.Name, Version: guest.VersionOf(&s), Counts: s.Running, Failure: lastFailure(&s)}
+		p := rollout.Plugin{Name: s.Name, Filter: s.Kind == guest.KindFilter, Version: guest.VersionOf(&s), Counts: s.Running, Failure: lastFailure(&s)}
 		if m := managed[s.Name]; m.kind == s.Kind {
 			p.Managed, p.Module = true, m.module
+			delete(managed, s.Name)
 		}
 		list = append(list, p)
+	}
+	for _, name := range slices.Sorted(maps.Keys(managed)) {
+		list = append(list, rollout.Plugin{Name: name, Filter: managed[name].kind == guest.KindFilter, Managed: true, Module: rollout.NoModule, Version: "nothing"})
 	}
 	return list
 }

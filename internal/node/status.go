@@ -51,7 +51,7 @@ func (n *Node) ready() (ready bool, degraded []string) {
 	degraded = append(degraded, n.feeds.degraded()...)
 	degraded = append(degraded, n.mirrorProblems()...)
 	degraded = append(degraded, n.plugins.Degraded()...)
-	degraded = append(degraded, n.rollouts.Degraded()...)
+	ready, degraded = ready && len(n.rollouts.Lags()) == 0, append(degraded, n.rollouts.Degraded()...)
 	if n.verifier != nil {
 		if fault := n.verifier.Fault(); fault != "" {
 			degraded = append(degraded, "oidc: "+fault)

@@ -30,7 +30,7 @@ func (n *Node) newDNS(cfg *config.Config) (*dns.Server, error) {
 		return nil, nil //nolint:nilnil // there is none
 	}
 	o.Datacenters, o.Timeout, o.Zone, o.Logger = n.datacenters.current.Load, cfg.HTTP.Timeout, n.server.ZoneOf, n.log
-	o.Answerer = &registry.Answerer{Engine: n.cache, Filters: n.plugins.Filters}
+	o.Answerer = &registry.Answerer{Engine: n.cache, Filters: n.filters}
 	o.Read = func(client netip.Addr, service registry.Key) { n.server.Read("dns", client, service) }
 	return dns.New(o)
 }
@@ -66,7 +66,7 @@ type leaseLeaf = lease.Leaf
 // deps returns the functions of the node that the server calls.
 func (n *Node) deps() httpd.Deps {
 	d := httpd.Deps{
-		Answerer: &registry.Answerer{Engine: n.cache, Filters: n.plugins.Filters},
+		Answerer: &registry.Answerer{Engine: n.cache, Filters: n.filters},
 		Control:  n.cache,
 		Node:     n.options.Name, Version: n.version, Zone: n.options.Zone, Durable: n.disk != nil,
 		RegistryNames: func() []string { return *n.names.Load() },

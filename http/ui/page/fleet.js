@@ -7,6 +7,7 @@ import { Alert, Empty, html, Name, Search, Section, Short, Table } from "./parts
 import { link, state, vary } from "./state.js";
 import { duration } from "./text.js";
 import { Tree } from "./tree.js";
+import { Versions } from "./versions.js";
 
 /** @import { Fleet as Answer, Leaf } from "../types" */
 
@@ -84,5 +85,6 @@ export function Fleet() {
     ${whole && above && html`<${ParentSection} parent=${above} />`}
     ${whole && fleet && (above && fleet.totals.leaves === 0 ? html`<${Section} title="Leaves"><${Empty}>No leaf is connected to this node. A member shows the whole fleet.<//><//>`
       : html`<${Totals} fleet=${fleet} />${hasTree(fleet) && html`<${Tree} members=${fleet.members ?? []} every=${every} />`}`)}
+    ${whole && fleet && html`<${Versions} totals=${fleet.totals} every=${every} />`}
     ${fleet && (!whole || fleet.totals.leaves > 0) && html`<${Leaves} fleet=${fleet} />`}`} />`;
 }

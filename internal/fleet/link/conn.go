@@ -142,8 +142,8 @@ func (c *Conn) hasRoomLocked() bool {
 // ends first. Any number of goroutines may wait, but no call of a [Handler] should.
 func (c *Conn) AwaitRoom(ctx context.Context) bool { return c.await(ctx, c.hasRoomLocked) }
 
-// AwaitLull is like AwaitRoom, for frames of [KindBodies], which yield even to those that wait for
-// room: after a [Piece] the queue is still short.
+// AwaitLull is like AwaitRoom, for the frames of package transfer, which yield even to those that
+// wait for room: after a [Piece] the queue is still short.
 func (c *Conn) AwaitLull() bool {
 	return c.await(c.ctx, func() bool { return !c.closed && c.frames < roomFrames/2 && c.bytes < (roomBytes-Piece)/2 })
 }

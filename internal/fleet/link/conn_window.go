@@ -25,7 +25,7 @@ func windowFor(parent welcome) int32 {
 
 // weight returns what a frame from a parent takes of the window.
 func weight(frame []byte) int {
-	if len(frame) == 0 || frame[0] == KindBodies {
+	if len(frame) == 0 || frame[0] == KindBodies || frame[0] == KindModules {
 		return 0
 	}
 	return len(frame)

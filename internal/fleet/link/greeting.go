@@ -32,7 +32,8 @@ type hello struct {
 	Version string `json:"version"`
 	Zone    string `json:"zone,omitempty"`
 	Token   string `json:"token,omitempty"`
-	Bodies  bool   `json:"bodies,omitempty"` // see Peer
+	Bodies  bool   `json:"bodies,omitempty"`  // see Peer
+	Plugins bool   `json:"plugins,omitempty"` // likewise
 }
 
 type welcome struct {
@@ -41,7 +42,8 @@ type welcome struct {
 	Version string      `json:"version,omitempty"`
 	Rights  savedRights `json:"rights,omitzero"`
 	Place   place       `json:"place,omitzero"`
-	Bodies  bool        `json:"bodies,omitempty"` // see Peer
+	Bodies  bool        `json:"bodies,omitempty"`  // see Peer
+	Plugins bool        `json:"plugins,omitempty"` // likewise
 }
 
 // A place says where a parent is in the fleet.

@@ -7,6 +7,9 @@ const (
 	lastCopies  = 127
 	// KindBodies is the kind of the frames of package transfer.
 	KindBodies = lastCopies
+	// KindModules is the same for the files of plugins. It is the first kind of package deployed.
+	KindModules  = 128
+	lastDeployed = 143
 )
 
 // A Handler is told what happens on connections. For one connection the calls come
@@ -21,11 +24,11 @@ type Handler interface {
 }
 
 // Split gives each frame to the handler that its kind belongs to. Lease learns of a
-// connection first, and of its end last. Either may be nil.
-type Split struct{ Lease, Copies Handler }
+// connection first, and of its end last. Each may be nil.
+type Split struct{ Lease, Deployed, Copies Handler }
 
 func (s Split) Connected(c *Conn) {
-	for _, h := range []Handler{s.Lease, s.Copies} {
+	for _, h := range []Handler{s.Lease, s.Deployed, s.Copies} {
 		if h != nil {
 			h.Connected(c)
 		}
@@ -38,11 +41,13 @@ func (s Split) Received(c *Conn, frame []byte) {
 		s.Lease.Received(c, frame)
 	case kind >= FirstCopies && kind <= lastCopies && s.Copies != nil:
 		s.Copies.Received(c, frame)
+	case kind >= KindModules && kind <= lastDeployed && s.Deployed != nil:
+		s.Deployed.Received(c, frame)
 	}
 }
 
 func (s Split) Ended(c *Conn, err error) {
-	for _, h := range []Handler{s.Copies, s.Lease} {
+	for _, h := range []Handler{s.Copies, s.Deployed, s.Lease} {
 		if h != nil {
 			h.Ended(c, err)
 		}

@@ -29,6 +29,7 @@ type LeafSetup struct {
 	Handler Handler
 	Synced  func() bool
 	Report  func() Report // called only while somebody looks at the fleet, and when Synced changes
+	CutOff  func()        // called after each attempt that has left the leaf without a parent; nil: nobody is told
 	Logger  *slog.Logger
 }
 
@@ -122,7 +123,9 @@ func (l *Leaf) run() {
 				failures = 0
 			}
 		}
-		l.failed(err)
+		if l.failed(err); l.setup.CutOff != nil && l.ctx.Err() == nil {
+			l.setup.CutOff()
+		}
 		select {
 		case <-time.After(pauses.After(failures + 1)):
 		case <-l.wake:

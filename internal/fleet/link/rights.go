@@ -14,6 +14,7 @@ type Peer struct {
 	Version string
 	Address string // as this end sees it
 	Bodies  bool   // it knows [KindBodies]; a node of 019b8db8 does not
+	Plugins bool   // it knows the frames of package deployed, and Report.Plugins; likewise
 	// Cluster and Chain are those of a parent. Chain has the names of its ancestors and
 	// its own, the member first.
 	Cluster string

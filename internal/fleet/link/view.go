@@ -25,6 +25,8 @@ type Report struct {
 	Problems []string `json:"problems,omitempty"`
 	DelayMS  float64  `json:"delay_ms,omitempty"` // of invalidations
 	IsParent bool     `json:"is_parent,omitempty"`
+
+	Plugins []registry.LeafPlugin `json:"plugins,omitempty"`
 }
 
 func cleanProblems(said []string) (problems []string) {
@@ -109,6 +111,7 @@ func (p *page) merge(q *registry.FleetQuery, from *page, deeper int) *registry.F
 	for _, version := range slices.Sorted(maps.Keys(from.Totals.Versions)) {
 		p.countVersion(plain(version, maxName), within(from.Totals.Versions[version], t.Leaves))
 	}
+	p.mergePlugins(&from.Totals, t.Leaves)
 	for _, name := range from.Missing {
 		p.miss(name)
 	}

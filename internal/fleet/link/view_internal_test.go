@@ -3,6 +3,8 @@ package link
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -19,11 +21,33 @@ func TestTheLongestPageFitsIntoAFrame(t *testing.T) {
 			ConnectedMS: 1 << 60, RoundTripMS: 1.2345678901234567e-300, DelayMS: 1.2345678901234567e-300, Below: &registry.FleetTotals{Leaves: 1 << 30, Synced: 1 << 30, Problems: 1 << 30},
 		})
 	}
+	for i := range 2 * mostGroups {
+		plugin := registry.LeafPlugin{Plugin: long, Runs: long, From: long, Sequence: 1<<63 + uint64(i), State: long, Error: long}
+		from.Totals.Plugins = append(from.Totals.Plugins, registry.LeafPluginGroup{LeafPlugin: plugin, Leaves: 1 << 30, Names: []string{long, "a" + long, "b" + long, long}})
+	}
 	var p page
 	q := &registry.FleetQuery{Limit: registry.MostFleetRows}
 	p.merge(q, &from, 1)
 	if size := len(withJSON(make([]byte, 9), p)); size > MaxFrameUp || len(p.Leaves) != q.Limit {
 		t.Errorf("%d leaves in %d bytes", len(p.Leaves), size)
+	}
+}
+
+func TestTheLongestReportIsHeard(t *testing.T) {
+	long := strings.Repeat(`"`, 2000)
+	plugins := slices.Repeat([]registry.LeafPlugin{{Plugin: long, Runs: long, From: long, Sequence: 1 << 63, State: long, Error: long}}, 2*mostPlugins)
+	if size := len(withJSON(nil, Report{Problems: cleanProblems([]string{long}), Plugins: cleanPlugins(plugins)})); size > maxReport {
+		t.Errorf("%d bytes", size)
+	}
+}
+
+func TestLeavesThatAllDifferAreStillCounted(t *testing.T) {
+	var p page
+	for i := range 200 {
+		p.group(registry.LeafPluginGroup{LeafPlugin: registry.LeafPlugin{Plugin: "p", State: registry.LeafRefuses, Error: fmt.Sprint(i)}, Leaves: 1, Names: []string{fmt.Sprint(i)}})
+	}
+	if p.sortPlugins(); len(p.Totals.Plugins) != 25 || fmt.Sprint(p.Totals.Plugins[0]) != "{{p other  0 refuses } 176 [100 101 102]}" {
+		t.Errorf("%v", p.Totals.Plugins)
 	}
 }
 

@@ -16,7 +16,7 @@ const (
 	askEvery    = 2 * time.Second // at most, however many look
 	askLimit    = 500 * time.Millisecond
 	mostSurveys = 16
-	maxReport   = 4 << 10
+	maxReport   = 24 << 10
 )
 
 // A question is a query on its way down.
@@ -43,6 +43,7 @@ func (s *session) hear(text []byte) {
 	var r Report
 	if len(text) <= maxReport && json.Unmarshal(text, &r) == nil {
 		r.Problems, r.DelayMS = cleanProblems(r.Problems), within(r.DelayMS, mostMS)
+		r.Plugins = cleanPlugins(r.Plugins)
 		s.said.Store(&r)
 	}
 }
@@ -172,6 +173,7 @@ func (p *Parent) survey(ctx context.Context, q question) *page {
 			v.page.miss(s.peer.Name)
 		}
 		v.page.add(&q.Query, s.row(p.setup.Name, v.below[s]))
+		v.page.addPlugins(s)
 	}
 	v.page.trim(&q.Query)
 	return &v.page
@@ -233,6 +235,7 @@ func (p *Parent) View(ctx context.Context, q registry.FleetQuery, members []regi
 	take(p.setup.Name, p.survey(ctx, down))
 	asked.Wait()
 	all.trim(&q)
+	all.sortPlugins()
 	fleet := registry.Fleet{Members: []registry.FleetMember{}, Totals: all.Totals, Leaves: append([]registry.LeafStatus{}, all.Leaves...), Missing: all.Missing}
 	if all.More && len(all.Leaves) > 0 {
 		fleet.Next = position(&all.Leaves[len(all.Leaves)-1])

@@ -21,8 +21,9 @@ func TestTheViewHasEachLeafOnceAndTheWorstFirst(t *testing.T) {
 			o.Report, o.Synced = func() link.Report { return r }, func() bool { return r.Synced }
 		}
 	}
-	openLeaf(t, "a", dialing(near.Addr()))
-	openLeaf(t, "b\x1b", dialing(atSite.Addr()))
+	runs := says(link.Report{Synced: true, Plugins: []registry.LeafPlugin{{Plugin: "p", Runs: "v\n", From: "deploy", Sequence: 2, State: registry.LeafFollows}}})
+	openLeaf(t, "a", dialing(near.Addr()), runs)
+	openLeaf(t, "b\x1b", dialing(atSite.Addr()), runs)
 	openLeaf(t, "y", dialing(near.Addr()), says(link.Report{Synced: true, Problems: []string{"store\nfull"}}))
 	gone := openLeaf(t, "z", dialing(atSite.Addr()), says(link.Report{}))
 	expect := func(q registry.FleetQuery, want string) {
@@ -45,8 +46,8 @@ func TestTheViewHasEachLeafOnceAndTheWorstFirst(t *testing.T) {
 			return nil
 		})
 	}
-	expect(registry.FleetQuery{Limit: 2}, "z<site[] y<near[store?full] a<near[] b?<site[] site<member-1[] {5 4 1 map[1:5]} 3")
+	expect(registry.FleetQuery{Limit: 2}, "z<site[] y<near[store?full] a<near[] b?<site[] site<member-1[] {5 4 1 map[1:5] [{{p v? deploy 2 follows } 2 [a b?]}] 5} 3")
 	gone.Close()
-	expect(registry.FleetQuery{Limit: 9, Parent: "site"}, "b?<site[] {4 4 1 map[1:4]} 2")
-	expect(registry.FleetQuery{Limit: 9, Contains: "it"}, "site<member-1[] {4 4 1 map[1:4]} 2")
+	expect(registry.FleetQuery{Limit: 9, Parent: "site"}, "b?<site[] {4 4 1 map[1:4] [{{p v? deploy 2 follows } 2 [a b?]}] 4} 2")
+	expect(registry.FleetQuery{Limit: 9, Contains: "it"}, "site<member-1[] {4 4 1 map[1:4] [{{p v? deploy 2 follows } 2 [a b?]}] 4} 2")
 }

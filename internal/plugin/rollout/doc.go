@@ -20,6 +20,16 @@
 // its own register last: if it dies before another member has the new value, the rollout
 // has not happened, also after the coordinator's return.
 //
+// # Leaves
+//
+// A parent tells its leaves the wanted versions of filters, and sends them the files: see
+// parent.go and leaf.go. A leaf has no say in a rollout, and sees only confirmed versions.
+//
+// # Lags
+//
+// A node must not answer through a filter that a confirmed version has replaced. lag.go says
+// when that is or may be so.
+//
 // # The wire
 //
 // A request and its answer are one JSON object each: see message.go. A newer version may

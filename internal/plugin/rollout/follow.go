@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -19,32 +18,64 @@ const followEvery = time.Second
 type setback struct {
 	version  version
 	err      error
+	refused  bool // the files are there
 	failures int
 	next     time.Time // of the next attempt
+}
+
+func (s *setback) String() string {
+	if s.version == fileVersion {
+		return fmt.Sprintf("this node cannot run the module of its file: %v", s.err)
+	}
+	return fmt.Sprintf("this node cannot run the deployed version: %v", s.err)
 }
 
 // follow keeps the managed plugins on the wanted versions, until the member is closed. It
 // asks each peer that has connected, and one more of them in turn.
 func (m *Member) follow() {
 	asked := map[uint64]bool{}
-	for turn := 0; retry.Sleep(m.ctx, followEvery) == nil; turn++ {
+	if m.cluster != nil {
+		m.orient(asked)
+	}
+	for turn := 0; m.pause(); turn++ {
 		m.uploads.drop(func(u *upload) bool { return time.Since(u.began) > keptFor })
-		plugins := slices.DeleteFunc(m.host.Plugins(), func(p Plugin) bool { return !p.Managed })
+		// The leaves of a member may manage a filter that the member does not.
+		plugins := slices.DeleteFunc(m.host.Plugins(), func(p Plugin) bool { return !p.Managed && !p.Filter })
 		if len(plugins) == 0 {
 			continue
 		}
+		plugins = slices.DeleteFunc(plugins, func(p Plugin) bool { return !p.Managed })
 		peers, was := m.reachable(), asked
 		var due []Peer
 		asked = map[uint64]bool{}
 		for i, p := range peers {
-			if asked[p.ID] = true; !was[p.ID] || i == turn%len(peers) {
+			if asked[p.ID] = was[p.ID]; !was[p.ID] || len(plugins) > 0 && i == turn%len(peers) {
 				due = append(due, p)
 			}
 		}
-		m.askWanted(due)
+		for _, p := range m.askWanted(due) {
+			asked[p.ID] = true
+		}
 		for _, p := range plugins {
 			m.catchUp(p)
 		}
+	}
+}
+
+// pause waits for the next look at the plugins. It returns false if the member is closed.
+func (m *Member) pause() bool {
+	select {
+	case <-m.wake:
+	case <-time.After(followEvery):
+	case <-m.ctx.Done():
+	}
+	return m.ctx.Err() == nil
+}
+
+func (m *Member) lookSoon() {
+	select {
+	case m.wake <- struct{}{}:
+	default:
 	}
 }
 
@@ -62,67 +93,91 @@ func (m *Member) allWanted() map[string]wanted {
 	return all
 }
 
-// askWanted learns the wanted versions from those peers that answer.
-func (m *Member) askWanted(peers []Peer) {
-	each(peers, func(_ int, p Peer) {
-		a, _ := m.call(m.ctx, p.ID, briefLimit, request{Step: stepWanted})
+// askWanted learns the wanted versions from peers, and returns those that have answered.
+func (m *Member) askWanted(peers []Peer) (answered []Peer) {
+	errs := make([]error, len(peers))
+	each(peers, func(i int, p Peer) {
+		var a answer
+		a, errs[i] = m.call(m.ctx, p.ID, briefLimit, request{Step: stepWanted})
 		for name, w := range a.Wanted {
 			if err := m.learn(name, w); err != nil {
 				m.log.Error("plugins: the wanted version is not on this disk", "plugin", name, "err", err)
 			}
 		}
 	})
+	for i, p := range peers {
+		if errs[i] == nil {
+			answered = append(answered, p)
+		}
+	}
+	return answered
 }
 
 // learn takes a wanted version if it is newer than the known one.
 func (m *Member) learn(name string, w wanted) error {
 	p, managed := m.managed(name)
-	return m.keep(name, func(k *kept) bool {
-		if !w.valid() || !w.after(k.Wanted) {
+	newer := false
+	err := m.keep(name, func(k *kept) bool {
+		if newer = w.valid() && w.after(k.Wanted) && !m.followsLocked(name); !newer {
 			return false
 		}
-		if k.Wanted = w; managed && p.Module == m.store.module(w.Version) {
+		delete(m.unconfirmed, name)
+		if k.Wanted, k.Follows = w, false; managed && p.Module == m.store.module(w.Version) {
 			k.Runs = w.Version // in the same write, so that a crash does not bring the old version back
 		}
 		return true
 	})
+	if newer {
+		m.review()
+		m.lookSoon()
+	}
+	return err
 }
 
-// catchUp makes a plugin run the wanted version, unless a rollout holds it or an attempt
-// has just failed.
+// catchUp makes a plugin run the wanted version, unless an attempt has just failed. It waits
+// for a rollout that holds the plugin, unless clients would be refused meanwhile.
 func (m *Member) catchUp(p Plugin) {
 	m.mu.Lock()
-	k, s, held := m.kept[p.Name], m.behind[p.Name], m.holds[p.Name] != nil
+	k, s := m.kept[p.Name], m.behind[p.Name]
+	waits := m.unsure || m.holds[p.Name] != nil && !m.lagging(p.Name)
 	m.mu.Unlock()
 	v := k.Wanted.Version
-	current := p.Module == m.store.module(v) && k.Runs == v
-	if held || current && s == nil || !current && s != nil && s.version == v && time.Now().Before(s.next) {
+	if current := p.Module == m.store.module(v) && k.Runs == v; current {
+		waits = waits || s == nil
+	} else if s != nil && s.version == v {
+		waits = waits || time.Now().Before(s.next)
+	}
+	if waits {
 		return
 	}
 	err := m.fetch(m.ctx, v, self)
-	if err == nil {
-		err = m.settle(p.Name, func(k kept) version { return k.Wanted.Version })
+	fetched := err == nil
+	if fetched {
+		err = m.settle(p.Name, func(now kept) (version, bool) { return v, now.Wanted.Version == v })
 	}
 	if err != nil {
 		_ = m.restore(p.Name) // it may have failed at the end of a rollout; err says more
 	}
-	m.note(p.Name, v, err)
+	m.note(p.Name, setback{version: v, err: err, refused: fetched})
+	m.review()
 	m.prune()
 }
 
 // restore makes a plugin run the last confirmed version that has run here, unless it runs
 // the wanted one.
 func (m *Member) restore(name string) error {
-	return m.settle(name, func(k kept) version {
-		if p, _ := m.managed(name); p.Module == m.store.module(k.Wanted.Version) {
-			return k.Wanted.Version
+	return m.settle(name, func(k kept) (version, bool) {
+		p, _ := m.managed(name)
+		if p.Module == m.store.module(k.Wanted.Version) {
+			return k.Wanted.Version, true
 		}
-		return k.Runs
+		return k.Runs, p.Module != NoModule || k.Runs != fileVersion // The file's module has just failed.
 	})
 }
 
-// settle makes a plugin run a confirmed version, unless a rollout has switched it.
-func (m *Member) settle(name string, choose func(kept) version) error {
+// settle makes a plugin run the confirmed version that choose returns, if any, unless a rollout
+// has switched it.
+func (m *Member) settle(name string, choose func(kept) (version, bool)) error {
 	m.changing.Lock()
 	defer m.changing.Unlock()
 	m.mu.Lock()
@@ -133,64 +188,72 @@ func (m *Member) settle(name string, choose func(kept) version) error {
 	if !managed || switched {
 		return nil
 	}
-	v := choose(k)
+	v, chosen := choose(k)
+	if !chosen {
+		return nil
+	}
 	if module := m.store.module(v); p.Module != module {
 		if err := m.host.Run(name, module); err != nil {
 			return err
 		}
+		m.review()
 	}
 	return m.keep(name, func(k *kept) (changed bool) {
+		delete(m.unconfirmed, name)
 		changed, k.Runs = k.Runs != v, v
 		return changed
 	})
 }
 
 // note records the result of an attempt to run the wanted version.
-func (m *Member) note(name string, v version, err error) {
+func (m *Member) note(name string, s setback) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if err == nil {
+	if s.err == nil {
 		delete(m.behind, name)
 		return
 	}
-	s := setback{version: v, err: err, failures: 1}
-	if last := m.behind[name]; last != nil && last.version == v {
+	if s.refused { // Waiting would not help.
+		delete(m.turns, name)
+	}
+	s.failures = 1
+	if last := m.behind[name]; last != nil && last.version == s.version {
 		s.failures += last.failures
 	} else if m.ctx.Err() == nil {
-		m.log.Warn("plugins: this node cannot run the deployed version", "plugin", name, "err", err)
+		m.log.Warn("plugins: this node cannot run the deployed version", "plugin", name, "err", s.err)
 	}
 	s.next = time.Now().Add(retry.Backoff{Min: followEvery, Max: time.Minute}.After(s.failures))
 	m.behind[name] = &s
 }
 
 // Retry ends the pauses after failed attempts to run wanted versions. A reload may have
-// granted what they need.
+// granted what they need, or changed which plugins are managed.
 func (m *Member) Retry() {
 	m.mu.Lock()
-	defer m.mu.Unlock()
 	for name, s := range m.behind {
-		m.behind[name] = &setback{version: s.version, err: s.err}
+		m.behind[name] = &setback{version: s.version, err: s.err, refused: s.refused}
 	}
-}
-
-// Degraded returns a line for each managed plugin that cannot run the wanted version.
-func (m *Member) Degraded() (lines []string) {
-	m.mu.Lock()
-	behind := maps.Clone(m.behind)
 	m.mu.Unlock()
-	for _, name := range slices.Sorted(maps.Keys(behind)) {
-		if _, ok := m.managed(name); ok {
-			lines = append(lines, fmt.Sprintf("plugin %s: this node cannot run the deployed version: %v", name, behind[name].err))
-		}
-	}
-	return lines
+	m.review()
+	m.lookSoon()
 }
 
-// fetch gets the files of a version from a peer, unless they are there. It asks first the
-// member that should have them.
+var errDamaged = errors.New("its copy is damaged")
+
+// fetch gets the files of a version from the parent or a peer, unless they are there. It asks
+// first the member that should have them.
 func (m *Member) fetch(ctx context.Context, v version, first uint64) error {
+	m.fetching.Lock()
+	defer m.fetching.Unlock()
 	if m.has(v) {
 		return nil
+	}
+	if m.options.Parent != nil {
+		f, err := m.downloadFromParent(ctx, v)
+		if err != nil {
+			return fmt.Errorf("the version's files have not come from the parent: %w", err)
+		}
+		return m.put(f)
 	}
 	peers := m.reachable()
 	if i := slices.IndexFunc(peers, func(p Peer) bool { return p.ID == first }); i > 0 {
@@ -221,7 +284,7 @@ func (m *Member) download(ctx context.Context, from uint64, v version) (*files, 
 		}
 	}
 	if f.version() != v {
-		return nil, errors.New("its copy is damaged")
+		return nil, errDamaged
 	}
 	return &f, nil
 }

@@ -23,9 +23,10 @@ type cluster struct {
 	t     *testing.T
 	nodes []*node
 
-	mu    sync.Mutex // protects the nodes' fields, and those below
-	ran   []string   // each change of a module, as node:module
-	loses func(to *node, request string) bool
+	mu     sync.Mutex // protects the nodes' fields, and those below
+	ran    []string   // each change of a module, as node:module
+	lagged []string   // the name of a node whenever it has had a lag
+	loses  func(to *node, request string) bool
 }
 
 type node struct {
@@ -38,6 +39,8 @@ type node struct {
 	refuses                     string // a module for which it lacks a grant
 	doubts                      string // a module that its trial refuses
 	slow                        bool   // calls take time to reach it
+	adapter                     bool
+	compiles                    time.Duration // how long Run takes
 	module                      string
 	counts                      registry.PluginCounts
 	found                       rollout.Recheck
@@ -74,14 +77,23 @@ func (c *cluster) pass(d time.Duration) {
 	synctest.Wait()
 }
 
+const readyAfter = 30 * time.Second
+
 func (n *node) start() {
-	m, err := rollout.Load(rollout.Options{Node: n.name, Dir: n.dir, Logger: slog.New(slog.DiscardHandler), Ended: func(registry.Rollout) {}})
+	var m *rollout.Member
+	m, err := rollout.Load(rollout.Options{Node: n.name, Dir: n.dir, Logger: slog.New(slog.DiscardHandler), Ended: func(registry.Rollout) {}, ReadyAfter: readyAfter,
+		Changed: func() {
+			if len(m.Lags()) > 0 {
+				n.set(func() { n.lagged = append(n.lagged, n.name) })
+			}
+		}})
 	if err != nil {
 		n.t.Fatal(err)
 	}
 	n.set(func() { n.member, n.module, n.counts = m, m.Modules()["p"], registry.PluginCounts{} })
 	m.Open(n, n)
 	n.set(func() { n.down = false })
+	m.Follow()
 }
 
 // kill ends a node so that nothing of that reaches the others, or its disk.
@@ -134,7 +146,7 @@ func wordOf(module string) string {
 func (n *node) Plugins() []rollout.Plugin {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return []rollout.Plugin{{Name: "p", Managed: !n.unmanaged, Module: n.module, Version: wordOf(n.module), Counts: n.counts, Failure: "trap"}}
+	return []rollout.Plugin{{Name: "p", Filter: !n.adapter, Managed: !n.unmanaged, Module: n.module, Version: wordOf(n.module), Counts: n.counts, Failure: "trap"}}
 }
 
 func (n *node) Stage(_ context.Context, _, module string, try bool) (rollout.Staged, error) {
@@ -158,6 +170,12 @@ func (n *node) Recheck(ctx context.Context, _, _ string) (rollout.Recheck, error
 }
 
 func (n *node) Run(name, module string) error {
+	n.mu.Lock()
+	compiles := n.compiles
+	n.mu.Unlock()
+	if compiles > 0 {
+		_ = retry.Sleep(n.t.Context(), compiles) // it ends early only with the test
+	}
 	s, err := n.Stage(n.t.Context(), name, module, false)
 	if err == nil {
 		n.set(func() {
@@ -216,5 +234,19 @@ func (c *cluster) run(want string) {
 	})
 	if strings.Join(got, " ") != want {
 		c.t.Fatalf("the nodes run %v, want %s", got, want)
+	}
+}
+
+// lags checks why a node is not ready. "" says that it is.
+func (n *node) lags(want string) {
+	n.t.Helper()
+	got := ""
+	for _, l := range n.member.Lags() {
+		if got += l.Reason; l.Failed {
+			got += ", and has failed"
+		}
+	}
+	if !strings.HasSuffix(got, want) || want == "" && got != "" {
+		n.t.Errorf("%s lags with %q, want %q", n.name, got, want)
 	}
 }

@@ -31,6 +31,7 @@ func (m *Member) begin(from uint64, r *request) (answer, error) {
 		return answer{}, errors.New("a node needs node.data_dir to keep deployed versions")
 	}
 	p, managed := m.managed(r.Plugin)
+	managed = managed && p.Module != NoModule // It has nothing to compare or go back to, and catches up afterwards.
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	switch h := m.holds[r.Plugin]; {
@@ -104,7 +105,11 @@ func (m *Member) switchTo(r *request) error {
 	}
 	m.mu.Lock()
 	v, staged := h.version, h.staged
+	if staged {
+		m.unconfirmed[r.Plugin] = v
+	}
 	m.mu.Unlock()
+	defer m.review()
 	if !staged {
 		return errors.New("no version is staged")
 	}

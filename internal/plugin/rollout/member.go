@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/edgecache/edgecache/registry"
 )
@@ -27,9 +29,13 @@ type Cluster interface {
 	Call(ctx context.Context, member uint64, request []byte) ([]byte, error)
 }
 
+// NoModule is the module of a managed plugin without which its node has started.
+const NoModule = "none"
+
 // A Plugin is one that runs in a node.
 type Plugin struct {
 	Name    string
+	Filter  bool
 	Managed bool
 	Module  string                // the path that [Host.Run] was given; "": it runs the module of the node's file
 	Version string                // for people
@@ -58,10 +64,13 @@ type Host interface {
 
 // Options configure a [Member].
 type Options struct {
-	Node   string // the node's name
-	Dir    string // "": the node has no disk, and so no managed plugins
-	Logger *slog.Logger
-	Ended  func(registry.Rollout) // is told of the rollouts that this node has coordinated
+	Node       string // the node's name
+	Dir        string // "": the node has no disk, and so no managed plugins
+	Logger     *slog.Logger
+	Ended      func(registry.Rollout) // is told of the rollouts that this node has coordinated
+	Changed    func()                 // is told that [Member.Lags] or [Member.ForLeaves] may have changed; nil: nobody is
+	Parent     Parent                 // nil: the node is no leaf
+	ReadyAfter time.Duration          // how long a new member may need to enter a cluster
 }
 
 // A Member is a node's part in rollouts. It is safe for concurrent use.
@@ -77,8 +86,13 @@ type Member struct {
 	stop context.CancelFunc
 	wg   sync.WaitGroup // added to under mu, and never once ctx has ended
 
-	changing sync.Mutex // held while a plugin changes its module; taken before writing
-	writing  sync.Mutex // held while the store changes; taken before mu
+	standing atomic.Pointer[standing] // changes under reviewing and mu
+	wake     chan struct{}            // ends the pause between two looks at the plugins
+
+	reviewing sync.Mutex // held during [Member.review]; taken before mu
+	fetching  sync.Mutex // held while files are fetched, so that they come once; taken before writing
+	changing  sync.Mutex // held while a plugin changes its module; taken before writing
+	writing   sync.Mutex // held while the store changes; taken before mu
 
 	mu     sync.Mutex // protects the fields below; never held while waiting for the disk
 	kept   map[string]kept
@@ -86,12 +100,22 @@ type Member struct {
 	behind map[string]*setback
 	runs   map[string]*run // the last rollout of each plugin that this node has coordinated
 	pinned []version       // being written, or used by a coordinator
+
+	unconfirmed map[string]version   // what a rollout has switched a plugin to, until a confirmed version runs
+	unsure      bool                 // see orient.go
+	told        *heritage            // of a leaf: the last one since its start
+	turns       map[string]time.Time // of a leaf: when its [LeafTurn] for a plugin ends
 }
 
 // Load reads what a node has kept of earlier rollouts.
 func Load(o Options) (*Member, error) {
 	m := &Member{options: o, log: o.Logger, store: store(o.Dir),
-		kept: map[string]kept{}, holds: map[string]*hold{}, behind: map[string]*setback{}, runs: map[string]*run{}}
+		kept: map[string]kept{}, holds: map[string]*hold{}, behind: map[string]*setback{}, runs: map[string]*run{},
+		unconfirmed: map[string]version{}, turns: map[string]time.Time{}, wake: make(chan struct{}, 1)}
+	m.standing.Store(&standing{})
+	if o.Changed == nil {
+		m.options.Changed = func() {}
+	}
 	if o.Dir != "" {
 		var err error
 		if m.kept, err = m.store.read(); err != nil {
@@ -115,17 +139,20 @@ func (m *Member) Modules() map[string]string {
 	return modules
 }
 
-// Open makes the plugins of a host follow the wanted versions. It must be called before
-// the first call of Serve. cluster is nil for a node that is alone.
+// Open gives the member its plugins. It must be called before the first call of Serve or
+// Inherit. cluster is nil for a leaf, and for a node that is alone.
 func (m *Member) Open(host Host, cluster Cluster) {
-	m.host, m.cluster = host, cluster
+	m.host, m.cluster, m.unsure = host, cluster, cluster != nil || m.options.Parent != nil
 	for _, p := range host.Plugins() {
 		if p.Managed {
 			_ = m.restore(p.Name) // follow tries again, and reports the error
 		}
 	}
-	m.spawn(m.follow)
+	m.review()
 }
+
+// Follow makes the plugins follow the wanted versions. The cluster must be open.
+func (m *Member) Follow() { m.spawn(m.follow) }
 
 // Close undoes the rollouts that this node coordinates, so the cluster must still carry calls.
 func (m *Member) Close() {
@@ -188,7 +215,7 @@ func (m *Member) keep(name string, change func(*kept) bool) error {
 	}
 	all := maps.Clone(m.kept)
 	m.mu.Unlock()
-	if !changed {
+	if !changed || m.store == "" {
 		return nil
 	}
 	return m.store.write(all)

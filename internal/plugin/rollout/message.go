@@ -118,7 +118,7 @@ func (m *Member) answer(ctx context.Context, from uint64, r *request) answer {
 
 func (m *Member) step(ctx context.Context, from uint64, r *request) (a answer, err error) {
 	if !r.Version.valid() || !r.Wanted.valid() {
-		return a, errors.New("a version is 64 hexadecimal digits")
+		return a, errNoVersion
 	}
 	switch r.Step {
 	case stepBegin:

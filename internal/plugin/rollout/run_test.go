@@ -188,9 +188,9 @@ func TestANodeThatCatchesUpSaysSo(t *testing.T) {
 	inCluster(t, func(c *cluster, a, _, d *node) {
 		d.kill()
 		a.roll("v1", ask{}, "done")
-		d.start()
 		c.set(func() { a.slow, c.nodes[1].slow = true, true })
-		c.pass(time.Second + time.Millisecond) // it has heard of the version, and fetches it
+		d.start()
+		c.pass(time.Millisecond) // it has heard of the version, and fetches it
 		if v := a.member.Versions(c.t.Context())[2]; v.Runs != "file" || v.Sequence != 1 || !strings.Contains(v.Error, "yet") {
 			t.Errorf("%+v", v)
 		}

@@ -26,6 +26,9 @@ func (m *Member) members() []Peer {
 // Start begins a rollout, which goes on without the caller. A rollback while another
 // rollout runs undoes that one instead, and returns its report when it has ended.
 func (m *Member) Start(ctx context.Context, q registry.RolloutRequest) (registry.Rollout, error) {
+	if err := m.checkOwn(q.Plugin); err != nil {
+		return registry.Rollout{}, err
+	}
 	if report, err := m.undoRunning(ctx, q); report != nil || err != nil {
 		return *cmp.Or(report, &registry.Rollout{}), err
 	}

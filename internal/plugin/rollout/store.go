@@ -5,11 +5,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/edgecache/edgecache/internal/base/durable"
 )
@@ -24,6 +26,8 @@ var hexSHA256 = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
 // valid reports whether a version from outside may become a part of a path.
 func (v version) valid() bool { return v == fileVersion || hexSHA256.MatchString(string(v)) }
+
+var errNoVersion = errors.New("a version is 64 hexadecimal digits")
 
 // fileNames are those under which a plugin's loader finds the parts of a version.
 var fileNames = [...]string{"module.wasm", "module.yaml", "module.wasm.sig"}
@@ -65,6 +69,8 @@ func (w wanted) valid() bool {
 type kept struct {
 	Wanted wanted  `json:"wanted"`
 	Runs   version `json:"runs"` // the last confirmed version that has run here
+	// Follows says that the node is a leaf, and Wanted has the sequence of the members.
+	Follows bool `json:"follows,omitempty"`
 }
 
 // A store is a directory with the file stateFile, and a directory for each version.
@@ -153,6 +159,15 @@ func (s store) piece(v version, file int, offset int64) ([]byte, error) {
 	piece := make([]byte, pieceSize)
 	n, _ := f.ReadAt(piece, offset) // an error shows in the hash
 	return piece[:n], nil
+}
+
+// open opens a file of a version. One that is not there is empty, which shows in the hash.
+func (s store) open(v version, name string) (io.ReadCloser, error) {
+	f, err := os.Open(filepath.Join(string(s), string(v), name))
+	if errors.Is(err, fs.ErrNotExist) {
+		return io.NopCloser(strings.NewReader("")), nil
+	}
+	return f, err
 }
 
 // prune removes all versions but some.
