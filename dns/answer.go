@@ -41,11 +41,14 @@ type worker struct {
 type client struct {
 	addr netip.Addr
 	zone func(netip.Addr) string
+
+	hurried bool // other queries wait for this goroutine
 }
 
 func (c *client) Header(string) (string, bool) { return "", false }
 func (c *client) Query(string) (string, bool)  { return "", false }
 func (c *client) ClientIP() netip.Addr         { return c.addr }
+func (c *client) Hurried() bool                { return c.hurried }
 
 func (c *client) ClientZone() string {
 	if c.zone == nil {
@@ -80,7 +83,7 @@ func (w *worker) answer(dst, query []byte, from netip.Addr, limit int, patient b
 			reply, what = w.r.finish(codeFailure), answered
 		}
 	}()
-	w.patient = patient
+	w.patient, w.client.hurried = patient, !patient
 	if reply, what = w.dispatch(dst, query, from, limit); what != answered {
 		reply = dst
 	}

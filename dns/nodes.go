@@ -3,6 +3,7 @@ package dns
 import (
 	"cmp"
 	"context"
+	"errors"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -100,7 +101,10 @@ func (w *worker) confirmed(name string, m *machine) (reply []byte, what outcome,
 		}
 	}
 	if w.filtered() {
-		if m = w.visible(name, m); m == nil {
+		var undecided bool
+		if m, undecided = w.visible(name, m); undecided {
+			return nil, later, true
+		} else if m == nil {
 			return w.r.finish(codeRefused), answered, true
 		}
 	}
@@ -130,13 +134,16 @@ func (w *worker) screening() (s registry.Screening) {
 }
 
 // visible returns as much of a machine as the client could learn from the instances on it
-// that the filters keep, or nil if they keep none.
-func (w *worker) visible(name string, m *machine) (seen *machine) {
+// that the filters keep, or nil if they keep none. undecided says that it takes a patient
+// worker to know.
+func (w *worker) visible(name string, m *machine) (seen *machine, undecided bool) {
 	for _, key := range w.view.nodes.last.Load().run[name] {
 		w.lookup = registry.Query{Registry: key.Registry, Name: key.Name, Kind: registry.KindService, MaxAge: -1, OnlyCached: true,
 			Aside: true, Select: registry.Select{Health: registry.HealthMaintenance}}
 		out := &w.result
-		if w.s.o.Answerer.Answer(w.s.ctx, &w.lookup, &w.client, out) != nil {
+		if err := w.s.o.Answerer.Answer(w.s.ctx, &w.lookup, &w.client, out); !w.patient && errors.Is(err, registry.ErrFilterFailed) {
+			return nil, true
+		} else if err != nil {
 			continue
 		}
 		out.Selection.Expand(out.Record)
@@ -144,14 +151,14 @@ func (w *worker) visible(name string, m *machine) (seen *machine) {
 			switch in := &out.Record.Instances[i]; {
 			case !strings.EqualFold(in.Node, name):
 			case m.own:
-				return m
+				return m, false
 			default:
 				seen = cmp.Or(seen, new(machine))
 				seen.addInstance(in, &out.Answer)
 			}
 		}
 	}
-	return seen
+	return seen, false
 }
 
 // machines returns a reading in which to look for a machine, or nil if that takes

@@ -3,6 +3,7 @@ package dns_test
 import (
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	miekg "github.com/miekg/dns"
@@ -112,5 +113,34 @@ func TestAMachineShowsWhatTheFiltersKeepOfIt(t *testing.T) {
 	n.putElement("db", instance("c", "172.17.0.2", 80), `{"Node": {"Address": "10.9.0.3"}, "Service": {"Address": "172.17.0.2"}}`)
 	for name, want := range map[string]string{"host-a": "10.0.0.1", "host-b": "REFUSED", "host-c": "10.9.0.3"} {
 		n.expect(t, name+".node.consul", miekg.TypeA, want)
+	}
+}
+
+func TestAFilterThatTakesLongIsNotAskedByTheListener(t *testing.T) {
+	slow := registry.FilterFunc(func(a registry.Attrs, _ *registry.Record, _ *registry.Selection) error {
+		if a.(registry.HurriedAttrs).Hurried() {
+			return registry.ErrFilterFailed
+		}
+		return nil
+	})
+	var hurried atomic.Int32
+	counted := registry.FilterFunc(func(a registry.Attrs, _ *registry.Record, _ *registry.Selection) error {
+		if a.(registry.HurriedAttrs).Hurried() {
+			hurried.Add(1)
+		}
+		return nil
+	})
+	n := start(t, func(o *dns.Options, _ *cache.Options) {
+		o.Answerer.Filters = func() []registry.NamedFilter {
+			return []registry.NamedFilter{{Name: "counted", Filter: counted}, {Name: "slow", Filter: slow}}
+		}
+	})
+	n.from.Put("web", instance("a", "10.0.0.1", 80))
+	for range 2 {
+		n.expect(t, "web.service.consul", miekg.TypeA, "10.0.0.1")
+		n.expect(t, "host-a.node.consul", miekg.TypeA, "10.0.0.1")
+	}
+	if hurried.Load() == 0 {
+		t.Error("the listener does not say that it is in a hurry")
 	}
 }

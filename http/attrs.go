@@ -1,6 +1,7 @@
 package http
 
 import (
+	"cmp"
 	"maps"
 	"net/netip"
 	"runtime/debug"
@@ -17,13 +18,14 @@ type fixedAttrs struct {
 	params  []param
 	addr    netip.Addr
 	zone    string
+	network string // the zone without the header
 	token   string
 	may     *registry.Reads
 }
 
 // fix copies the attributes of the call that filters may read.
 func (c *call) fix() *fixedAttrs {
-	a := &fixedAttrs{addr: c.ClientIP(), zone: strings.Clone(c.ClientZone()), token: c.ClientToken(), may: c.reads(), headers: map[string]string{}}
+	a := &fixedAttrs{addr: c.ClientIP(), zone: strings.Clone(c.ClientZone()), network: c.NetworkZone(), token: c.ClientToken(), may: c.reads(), headers: map[string]string{}}
 	for key, value := range c.ctx.Request.Header.All() {
 		name := strings.ToLower(string(key))
 		if _, ok := a.headers[name]; !ok {
@@ -39,9 +41,8 @@ func (c *call) fix() *fixedAttrs {
 // rezoned returns the attributes with the zone that is configured for the client now.
 func (a *fixedAttrs) rezoned(s *Server) *fixedAttrs {
 	now := *a
-	if now.zone = a.headers["edgecache-zone"]; now.zone == "" {
-		now.zone = s.ZoneOf(a.addr)
-	}
+	now.network = s.ZoneOf(a.addr)
+	now.zone = cmp.Or(a.headers["edgecache-zone"], now.network)
 	return &now
 }
 
@@ -69,6 +70,9 @@ func (a *fixedAttrs) ClientIP() netip.Addr { return a.addr }
 
 // ClientZone returns the client's zone.
 func (a *fixedAttrs) ClientZone() string { return a.zone }
+
+// NetworkZone implements [registry.ZoneAttrs].
+func (a *fixedAttrs) NetworkZone() string { return a.network }
 
 // ClientToken returns the name of the client's token.
 func (a *fixedAttrs) ClientToken() string { return a.token }

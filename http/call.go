@@ -206,8 +206,11 @@ func (c *call) findZone() string {
 	if zone := c.ctx.Request.Header.Peek("Edgecache-Zone"); len(zone) > 0 {
 		return asString(zone)
 	}
-	return c.port.server.ZoneOf(c.ClientIP())
+	return c.NetworkZone()
 }
+
+// NetworkZone implements [registry.ZoneAttrs].
+func (c *call) NetworkZone() string { return c.port.server.ZoneOf(c.ClientIP()) }
 
 // ZoneOf returns the zone that is configured for a client's network or, if there
 // is none, the zone of this node.

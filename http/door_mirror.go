@@ -76,8 +76,10 @@ func (g *mirrorGuest) ClientZone() string {
 	if zone, _ := g.Header("Edgecache-Zone"); zone != "" {
 		return zone
 	}
-	return g.door.server.ZoneOf(g.client)
+	return g.NetworkZone()
 }
+
+func (g *mirrorGuest) NetworkZone() string { return g.door.server.ZoneOf(g.client) }
 
 func (g *mirrorGuest) ClientToken() string {
 	if g.token == nil || g.token == auth.Anyone {

@@ -259,7 +259,7 @@ func (r *Result) filter(filters []NamedFilter, attrs Attrs) error {
 			}
 		case errors.Is(err, ErrDenied):
 			return err
-		case f.FailClosed:
+		case f.FailClosed, errors.Is(err, ErrFilterFailed):
 			return &LookupError{Name: r.Record.Key.Name, Err: errors.Join(ErrFilterFailed, err)}
 		default:
 			r.Filters = append(r.Filters, FilterOutcome{f.Name, "skipped"})

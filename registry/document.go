@@ -41,7 +41,7 @@ func (a *Answerer) Rewritten(attrs Attrs, rec *Record, version int) (doc []byte,
 		switch {
 		case err == nil:
 			doc = next
-		case f.FailClosed:
+		case f.FailClosed, errors.Is(err, ErrFilterFailed):
 			return nil, "", nil, &LookupError{Name: strings.Clone(rec.Key.Name), Err: errors.Join(ErrFilterFailed, err)}
 		default:
 			unfiltered = append(unfiltered, f.Name)

@@ -54,6 +54,21 @@ type ListedAttrs interface {
 	HeaderNames() []string
 }
 
+// ZoneAttrs are Attrs whose client can choose its zone. NetworkZone returns the zone that
+// the client has if it does not.
+type ZoneAttrs interface {
+	Attrs
+	NetworkZone() string
+}
+
+// HurriedAttrs are Attrs of a request that a goroutine answers for which other clients
+// wait. While Hurried returns true, a filter that would take long returns an error that
+// matches [ErrFilterFailed] instead. The caller then asks again on another goroutine.
+type HurriedAttrs interface {
+	Attrs
+	Hurried() bool
+}
+
 // ErrFinal is returned by a filter that has done its work and wants no later
 // filter to run.
 var ErrFinal = errors.New("final")

@@ -72,7 +72,7 @@ func benchUncached(b *testing.B, g *generation, rec *registry.Record) {
 		if e.memo.get(k) != nil {
 			b.Fatal("it was seen")
 		}
-		if err := g.ask(e, k, zoned("eu-1b"), rec, &sel); err != nil || len(sel.Picks) != len(rec.Instances) {
+		if err := g.ask(&question{entry: e, key: k, attrs: zoned("eu-1b"), rec: rec, sel: &sel}); err != nil || len(sel.Picks) != len(rec.Instances) {
 			b.Fatal(err, sel.Picks)
 		}
 	}

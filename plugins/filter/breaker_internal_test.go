@@ -89,7 +89,7 @@ func TestCallsOfTheOldModuleOpenNoBreakerOfTheNewOne(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range breakerRow {
-		old.failed(&old.breakers.common, benchRecord(1).Key, guest.Fail("trap", errors.New("late")), false)
+		old.failed(&old.breakers.common, &question{rec: benchRecord(1)}, guest.Fail("trap", errors.New("late")))
 	}
 	old.drop(i)
 	if s := f.Status(); s.Breaker != "closed" {

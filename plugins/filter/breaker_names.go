@@ -33,9 +33,9 @@ func (bs *breakers) all() map[registry.Key]*breaker {
 }
 
 // of returns the breaker that decides about a name.
-func (bs *breakers) of(key *registry.Key) *breaker {
+func (bs *breakers) of(key registry.Key) *breaker {
 	if m := bs.suspects.Load(); m != nil {
-		if b := (*m)[*key]; b != nil {
+		if b := (*m)[key]; b != nil {
 			return b
 		}
 	}

@@ -17,43 +17,61 @@ func (g *generation) skip() error {
 	return errBroken
 }
 
-// settle reports the result of a call to the breaker that allowed it.
-func (g *generation) settle(b *breaker, key *registry.Key, err error, trial bool) {
-	switch e, failed := err.(*guest.Failure); { //nolint:errorlint // callers do not wrap it
-	case err == guest.ErrOver: //nolint:errorlint // likewise
-		b.abstained(trial)
-	case failed:
-		g.failed(b, *key, e, trial)
-	default:
-		if b != &g.breakers.common {
-			b.made.Add(1)
-		}
-		b.succeeded(trial)
+// succeeded reports to a breaker that the guest has answered a call which it allowed.
+func (g *generation) succeeded(b *breaker, trial bool) {
+	if b != &g.breakers.common {
+		b.made.Add(1)
 	}
+	b.succeeded(trial)
 }
 
-func (g *generation) failed(b *breaker, key registry.Key, e *guest.Failure, trial bool) {
-	_ = g.report(e, key)                       // the caller has the error already
-	if e.Kind == "frame" || e.Kind == "busy" { // the guest was not called
-		b.abstained(trial)
-		return
+// failed reports a failure to the breaker that allowed the call. The common breaker does
+// not hear of it if the guest works for another name.
+func (g *generation) failed(b *breaker, q *question, e *guest.Failure) {
+	trial := q.trial
+	if b == &g.breakers.common && g.worksBeside(q.rec) {
+		b.succeeded(trial)
+		if b, _ = g.breakers.suspect(q.subject()); b == nil {
+			return
+		}
+		trial = false
 	}
-	opened := g.breakers.failed(b, key, trial, g.Stats.Called)
+	opened := g.breakers.failed(b, q.subject(), trial, g.Stats.Called)
 	switch {
 	case opened == &g.breakers.common:
-		g.warn("plugins: a filter has failed for many services, and its breaker is open", e, key)
+		g.warn("plugins: a filter has failed for many services, and its breaker is open", e, q.rec.Key, g.answers())
 	case opened != nil && len(g.breakers.all()) <= breakerNames: // for more names, the status has a list
-		g.warn("plugins: a filter's breaker is open for one service", e, key)
+		g.warn("plugins: a filter's breaker is open for one service", e, q.rec.Key, g.answers())
 	}
 }
 
-// report counts a failure, logs it if it is new, and returns it.
-func (g *generation) report(e *guest.Failure, key registry.Key) error {
+// fail reports a failure, and returns the error that leaves the request to on_failure.
+func (g *generation) fail(e *guest.Failure, key registry.Key) error {
 	g.countUnfiltered()
-	if g.failures.Note(g.Program, e, key, true) {
-		g.warn("plugins: a filter failed", e, key)
-	}
+	g.report(e, key, g.answers())
 	return e
+}
+
+// refuse reports a failure, and returns the error that refuses the request.
+func (g *generation) refuse(e *guest.Failure, key registry.Key) error {
+	if g.report(e, key, "refused"); !g.failsOpen.Load() {
+		return e
+	}
+	return refusal(e)
+}
+
+func refusal(e *guest.Failure) *guest.Failure { return guest.Fail(e.Kind, refusing{e.Err}) }
+
+// A refusing is an error that also matches [registry.ErrFilterFailed].
+type refusing struct{ error }
+
+func (r refusing) Unwrap() []error { return []error{r.error, registry.ErrFilterFailed} }
+
+// report counts a failure, and logs it if it is new. answers says what became of the request.
+func (g *generation) report(e *guest.Failure, key registry.Key, answers string) {
+	if g.failures.Note(g.Program, e, key, true) {
+		g.warn("plugins: a filter failed", e, key, answers)
+	}
 }
 
 func (g *generation) countUnfiltered() {
@@ -71,6 +89,6 @@ func (g *generation) answers() string {
 	return "refused"
 }
 
-func (g *generation) warn(message string, e *guest.Failure, key registry.Key) {
-	g.Logger.Warn(message, "service", key.Name, "registry", key.Registry, "version", g.Module.Version(), "answers", g.answers(), "kind", e.Kind, "err", e.Err)
+func (g *generation) warn(message string, e *guest.Failure, key registry.Key, answers string) {
+	g.Logger.Warn(message, "service", key.Name, "registry", key.Registry, "version", g.Module.Version(), "answers", answers, "kind", e.Kind, "err", e.Err)
 }

@@ -13,7 +13,6 @@ import (
 )
 
 // A Filter is a plugin that filters answers. It implements [registry.Filter].
-// It never waits for an instance: if all are busy, the call fails.
 type Filter struct {
 	name    string
 	cache   *guest.Cache
@@ -38,8 +37,8 @@ func New(o Options, logger *slog.Logger) (*Filter, error) {
 }
 
 // Reload makes the filter run the module that is now at its path, with new
-// options. Calls under way end with the old generation, and later ones get the
-// new one. If Reload returns an error, it has changed nothing. If neither
+// options. Calls under way end with the old generation, unless they are slow. Later
+// ones get the new one. If Reload returns an error, it has changed nothing. If neither
 // module nor options have changed, the old generation stays.
 func (f *Filter) Reload(o Options) error {
 	c, err := f.prepare(o)
@@ -143,8 +142,9 @@ func (f *Filter) build(o Options, load func() (*guest.Module, error)) (*generati
 // Close waits for the calls under way, and closes the filter.
 func (f *Filter) Close() {
 	f.mu.Lock()
-	defer f.mu.Unlock()
-	if g := f.current.Swap(nil); g != nil {
+	g := f.current.Swap(nil)
+	f.mu.Unlock()
+	if g != nil {
 		g.close()
 		<-g.over
 	}
@@ -154,7 +154,8 @@ var errClosed = guest.Fail("broken", errors.New("the filter was closed"))
 
 // Filter implements [registry.Filter]. Its error is a [*registry.Deny],
 // [registry.ErrFinal], [registry.ErrMinKeep], [registry.ErrMinKeepFinal] or a
-// [*guest.Failure]. With the last three, sel has not changed.
+// [*guest.Failure]. With the last three, sel has not changed. A failure that matches
+// [registry.ErrFilterFailed] refuses the request, also if the filter fails open.
 func (f *Filter) Filter(attrs registry.Attrs, rec *registry.Record, sel *registry.Selection) error {
 	for {
 		g := f.current.Load()
@@ -171,7 +172,10 @@ func (f *Filter) Filter(attrs registry.Attrs, rec *registry.Record, sel *registr
 func (g *generation) run(attrs registry.Attrs, rec *registry.Record, sel *registry.Selection) error {
 	e := g.frameOf(rec)
 	if refused := g.refuses(e); refused != nil {
-		return g.report(guest.Fail("frame", refused), rec.Key)
+		if namedByClient(rec) {
+			return g.refuse(guest.Fail("frame", refused), rec.Key)
+		}
+		return g.fail(guest.Fail("frame", refused), rec.Key)
 	}
 	if attrs == nil {
 		attrs = nothing{}
@@ -184,78 +188,7 @@ func (g *generation) run(attrs registry.Attrs, rec *registry.Record, sel *regist
 		g.Stats.Memoized.Add()
 		return d.apply(rec, sel, g.least)
 	}
-	return g.ask(e, key, attrs, rec, sel)
-}
-
-// ask asks the guest, if the breaker allows it.
-func (g *generation) ask(e *entryFrame, key key, attrs registry.Attrs, rec *registry.Record, sel *registry.Selection) error {
-	b := g.breakers.of(&rec.Key)
-	allowed, trial := b.allows()
-	if !allowed {
-		return g.skip()
-	}
-	err := g.consult(e, key, attrs, rec, sel)
-	g.settle(b, &rec.Key, g.replayable(err, attrs, rec, sel, nil), trial)
-	return err
-}
-
-// consult calls an instance, and applies its verdict.
-func (g *generation) consult(e *entryFrame, key key, attrs registry.Attrs, rec *registry.Record, sel *registry.Selection) error {
-	i, err := g.acquire()
-	if err != nil {
-		return err
-	}
-	verdict, n, err := g.timed(i, e, rec, sel, attrs)
-	if fresh := g.afresh(i, err); fresh != nil {
-		i = fresh
-		verdict, n, err = g.timed(i, e, rec, sel, attrs)
-	}
-	if err != nil {
-		defer g.drop(i)
-		return g.lastWords(err, e, rec, sel, attrs)
-	}
-	picks := i.picks
-	if sel.All && cap(sel.Picks) >= n {
-		picks = sel.Picks // sel selects all instances, so its Picks are free to use
-	}
-	var d decision
-	if err := i.decide(&d, verdict, n, picks); err != nil {
-		g.drop(i)
-		return verdictFailure(err)
-	}
-	if byte(verdict>>8)&verdictCacheable != 0 && i.recent.again(key, e) {
-		e.memo.put(key, d)
-	}
-	err = d.apply(rec, sel, g.least)
-	g.release(i) // after apply, because the decision uses the instance's picks
-	return err
-}
-
-// lastWords returns why a call failed. When Go panics, it needs more fuel to
-// print its message than a manifest may allow. So a call that runs out of fuel is repeated
-// with the greatest amount. If that one fails in another way, this is the real
-// reason. The caller still has the instance that failed, and thus a place in the pool.
-func (g *generation) lastWords(err error, e *entryFrame, rec *registry.Record, sel *registry.Selection, attrs registry.Attrs) error {
-	f, ok := err.(*guest.Failure) //nolint:errorlint // a call returns it as it is
-	if !ok || f.Kind != "fuel" || g.Module.Manifest.Limits.Fuel >= guest.MostFuel {
-		return err
-	}
-	i, failed := g.instantiate()
-	if failed != nil {
-		return err
-	}
-	defer i.Close()
-	i.dying = true
-	if _, _, again := i.ask(e, rec, sel, attrs); isPanic(again) {
-		return again
-	}
-	return err
-}
-
-// isPanic reports whether a call has ended as those of guests that panic do.
-func isPanic(err error) bool {
-	f, ok := err.(*guest.Failure) //nolint:errorlint // a call returns it as it is
-	return ok && (f.Kind == "trap" || f.Kind == "exit")
+	return g.ask(&question{entry: e, key: key, attrs: attrs, rec: rec, sel: sel})
 }
 
 // sampled is how many calls an instance makes for each one that is timed.

@@ -23,6 +23,7 @@ type entryFrame struct {
 	nameSize uint32
 	values   [][2]uint32 // offset and length of the values that needs.record names
 	memo     memo
+	past     past
 	err      error // why the record has no frame
 
 	offsets []uint32              // for a record that needs a room, where part contains offsets; see room.go

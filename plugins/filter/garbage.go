@@ -18,6 +18,7 @@ func (g *generation) afresh(i *instance, err error) *instance {
 		return nil
 	}
 	i.Close()
+	fresh.asker, fresh.slow = i.asker, i.slow
 	g.pool.replace(i, fresh)
 	g.Stats.Recycled.Add(1)
 	return fresh
@@ -25,7 +26,7 @@ func (g *generation) afresh(i *instance, err error) *instance {
 
 // garbageMayCause excludes failures for time, because a collection takes a small part of it.
 func garbageMayCause(f *guest.Failure) bool {
-	return f.Kind != "frame" && f.Kind != "busy" && f.Kind != "deadline"
+	return f.Kind != "busy" && f.Kind != "deadline"
 }
 
 // littered reports whether calls before the last one may have left garbage: the guest

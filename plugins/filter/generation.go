@@ -1,7 +1,6 @@
 package filter
 
 import (
-	"errors"
 	"fmt"
 	"log/slog"
 	"runtime"
@@ -32,7 +31,9 @@ type generation struct {
 	failsOpen atomic.Bool // answers go out without the filter if it fails; a reload may change that
 	clock     clock
 	pool      *pool
+	queue     *queue
 	closed    atomic.Bool
+	witness   atomic.Pointer[witness] // nil: the guest has given no verdict yet
 
 	unfiltered atomic.Uint64            // this generation's part of Stats.Unfiltered
 	samples    *samples                 // of its filter; nil: it has none, see Trial
@@ -75,7 +76,7 @@ func newGeneration(o *Options, m *guest.Module, logger *slog.Logger, s *guest.St
 		}
 		g.rewrites = &registry.Owner{}
 	}
-	g.pool = newPool(o.pool())
+	g.pool, g.queue = newPool(o.pool()), newQueue(o.pool())
 	for range min(runtime.GOMAXPROCS(0), o.pool()) {
 		i, err := g.another()
 		if err != nil {
@@ -88,8 +89,6 @@ func newGeneration(o *Options, m *guest.Module, logger *slog.Logger, s *guest.St
 	return g, nil
 }
 
-var errBusy = guest.Fail("busy", errors.New("all its instances are busy"))
-
 // acquire returns an instance, which the caller has for itself. The error is
 // guest.ErrOver if another generation has taken over.
 func (g *generation) acquire() (*instance, error) {
@@ -97,7 +96,7 @@ func (g *generation) acquire() (*instance, error) {
 		return i, nil
 	}
 	i, err := g.another()
-	if err != nil && err != errBusy && err != guest.ErrOver { //nolint:errorlint // another returns them as they are
+	if err != nil && !isBusy(err) && err != guest.ErrOver { //nolint:errorlint // another returns it as it is
 		return nil, guest.Fail("trap", fmt.Errorf("a further instance: %w", err))
 	}
 	return i, err
@@ -129,12 +128,14 @@ func (g *generation) another() (*instance, error) {
 
 // release returns an instance after a call that succeeded.
 func (g *generation) release(i *instance) {
+	i.dismiss()
 	if i.Exceeds() || i.grown() && g.renews() {
 		g.Stats.Recycled.Add(1)
 		g.drop(i)
 		return
 	}
 	g.pool.put(i)
+	g.queue.wake()
 	if g.closed.Load() {
 		g.drain()
 	}
@@ -155,6 +156,7 @@ func (g *generation) renews() bool {
 
 // drop closes an instance that must not be used again.
 func (g *generation) drop(i *instance) {
+	i.dismiss()
 	i.Close()
 	g.left(i.at)
 }
@@ -162,6 +164,7 @@ func (g *generation) drop(i *instance) {
 // left gives the place of an instance back to the pool.
 func (g *generation) left(at int) {
 	g.pool.leave(at)
+	g.queue.wake()
 	if g.closed.Load() {
 		g.drain()
 	}
@@ -173,7 +176,9 @@ func (g *generation) close() {
 	if g.rewrites != nil {
 		g.rewrites.Retire()
 	}
-	g.closed.Store(true)
+	if !g.closed.Swap(true) {
+		close(g.queue.ended)
+	}
 	g.drain()
 }
 
@@ -192,10 +197,26 @@ func (g *generation) drain() {
 	}
 }
 
-// idle lets one instance clean up, if one has worked since it last did. If all
-// others are busy meanwhile, and the pool is full, a request fails as busy.
+// shrink closes the large instances that have not worked since it last ran.
+func (g *generation) shrink() {
+	for at := range g.pool.places {
+		switch i := g.pool.takeFrom(at); {
+		case i == nil:
+		case i.size > i.began+guest.OwnMemory && i.seen == i.Calls:
+			g.Stats.Recycled.Add(1)
+			g.drop(i)
+		default:
+			i.seen = i.Calls
+			g.release(i)
+		}
+	}
+}
+
+// idle lets one instance clean up, if one has worked since it last did.
 func (g *generation) idle() {
 	g.breakers.forget()
+	g.queue.usual.Store(g.queue.usual.Load() / 2)
+	g.shrink()
 	if g.samples != nil {
 		g.samples.reopen()
 	}

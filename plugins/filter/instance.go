@@ -30,6 +30,10 @@ type instance struct {
 	recent recent
 	dying  bool // calls get the greatest amount of fuel, see lastWords
 
+	asker registry.Attrs // of the request that it works for; nil: none
+	slow  bool           // it has one of the places for slow calls, see queue
+
+	seen   uint64 // the value of Calls when shrink last ran
 	at     int    // its place in the pool
 	before uint64 // how many calls were made by earlier instances with this place
 }
@@ -47,7 +51,7 @@ func (g *generation) instantiate() (*instance, error) {
 	}
 	i.filter, i.memory = i.Guest.ExportedFunction(guest.ExportFilter), i.Guest.Memory()
 	i.look()
-	i.began = i.size
+	i.began, i.GivesWay = i.size, i.givesWay
 	g.starts.Store(int64(time.Since(began)))
 	return i, nil
 }

@@ -24,12 +24,8 @@ type failedCall struct {
 	document []byte // nil: the call was no rewrite
 }
 
-// replayable adds a replay to the error of a call, if the guest has failed.
-func (g *generation) replayable(err error, attrs registry.Attrs, rec *registry.Record, sel *registry.Selection, document []byte) error {
-	f, ok := err.(*guest.Failure) //nolint:errorlint // callers do not wrap it
-	if !ok || f.Kind == "busy" {
-		return err
-	}
+// replayable adds a replay to the failure of a call.
+func (g *generation) replayable(f *guest.Failure, attrs registry.Attrs, rec *registry.Record, sel *registry.Selection, document []byte) *guest.Failure {
 	c := &failedCall{config: g.config, request: g.caseOf(attrs), rec: rec, sel: registry.Selection{All: sel.All}, document: document}
 	if !sel.All {
 		c.sel.Picks = slices.Clone(sel.Picks)

@@ -67,19 +67,19 @@ func (g *generation) rewrite(attrs registry.Attrs, rec *registry.Record, version
 		return doc, nil
 	}
 	if refused := g.refusesDocument(d.entry, doc); refused != nil {
-		return nil, g.report(guest.Fail("frame", refused), rec.Key)
+		return nil, g.fail(guest.Fail("frame", refused), rec.Key)
 	}
-	b := g.breakers.of(&rec.Key)
-	allowed, trial := b.allows()
-	if !allowed {
-		return nil, g.skip()
+	q := question{entry: d.entry, key: key, attrs: attrs, rec: rec, sel: &registry.Selection{All: true}, doc: doc}
+	if doc == nil {
+		q.doc = []byte{}
 	}
-	next, cacheable, err := g.edit(d.entry, attrs, doc)
-	g.settle(b, &rec.Key, g.replayable(err, attrs, rec, &registry.Selection{All: true}, doc), trial)
-	if err == nil && cacheable {
-		next = d.keep(kept, &rewritten{key: key, from: doc, to: next}, own)
+	if err := g.ask(&q); err != nil {
+		return nil, err
 	}
-	return next, err
+	if q.cacheable {
+		return d.keep(kept, &rewritten{key: key, from: doc, to: q.next}, own), nil
+	}
+	return q.next, nil
 }
 
 // documentsOf returns what the record keeps of its documents.
@@ -152,30 +152,6 @@ func (g *generation) refusesDocument(e *entryFrame, doc []byte) error {
 		return errNoRoom
 	}
 	return nil
-}
-
-// edit lets an instance rewrite a document.
-func (g *generation) edit(e *entryFrame, attrs registry.Attrs, doc []byte) (next []byte, cacheable bool, err error) {
-	i, err := g.acquire()
-	if err != nil {
-		return nil, false, err
-	}
-	verdict, err := i.askToRewrite(e, attrs, doc)
-	if fresh := g.afresh(i, err); fresh != nil {
-		i = fresh
-		verdict, err = i.askToRewrite(e, attrs, doc)
-	}
-	if err == nil {
-		if next, err = i.edited(verdict, doc); err != nil {
-			err = verdictFailure(err)
-		}
-	}
-	if err != nil {
-		g.drop(i)
-		return nil, false, err
-	}
-	g.release(i)
-	return next, byte(verdict>>8)&verdictCacheable != 0, nil
 }
 
 // askToRewrite asks the guest about a document, and returns its verdict. After

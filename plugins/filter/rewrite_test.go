@@ -128,7 +128,7 @@ func TestWhatNoFilterMayMakeOfADocument(t *testing.T) {
 		"flags 0x2 are not known":                   edits(0 | 2<<8),
 		"the guest failed with code 7":              edits(255 | 7<<16),
 		"unreachable":                               edits(math.MaxUint64),
-		"has 2000900; a manifest without":         edits(math.MaxUint64 - 1),
+		"has 2000900; a manifest without":           edits(math.MaxUint64 - 1),
 	} {
 		f, rec := rewriting(t), documented(`{"a":"b"}`, 0)
 		doc, err := f.Rewrite(from, rec, registry.OwnDocument, rec.Document)

@@ -74,7 +74,9 @@ func (i *instance) makeRoomOf(need uint32, n int, things string) error {
 		return err
 	}
 	if uint32(at) == 0 || at%16 != 0 || uint64(uint32(at))+uint64(need) > uint64(i.memory.Size()) {
-		i.gen.noRoom.Store(need)
+		if !i.littered() { // otherwise what one request has left could end the filtering of large records
+			i.gen.noRoom.Store(need)
+		}
 		return guest.Fail("frame", fmt.Errorf("%s gave no %d bytes for %d %s: limits.memory_pages of the manifest raises what it may have", guest.ExportRoom, need, n, things))
 	}
 	i.room = room{at: uint32(at), size: need}

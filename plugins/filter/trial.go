@@ -78,7 +78,7 @@ func (t *Trial) Call(rec *registry.Record, attrs registry.Attrs) (Outcome, error
 	if err != nil {
 		defer t.gen.drop(i)
 		t.instance = nil
-		return out, t.gen.lastWords(err, e, rec, &sel, attrs)
+		return out, t.gen.lastWords(err, &question{entry: e, attrs: attrs, rec: rec, sel: &sel})
 	}
 	out.Denied, out.Final, out.Cacheable = d.deny, d.final, byte(verdict>>8)&verdictCacheable != 0
 	if d.deny == nil {

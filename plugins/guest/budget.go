@@ -58,10 +58,13 @@ var ErrGaveWay = Fail("busy", errors.New("a slow call gave way to others"))
 // fund begins a call that the fuel bounds if the manifest sets a limit of fuel, and
 // otherwise the time of its work.
 func (i *Instance) fund(fuel int32, work time.Duration) {
-	if i.Program.Module.Manifest.Limits.Fuel == 0 {
-		i.budget = budget{total: endless, work: work, ends: sliceFuel}
-	} else {
-		i.budget = budget{total: int64(fuel), ends: sliceFuel}
+	b := &i.budget
+	if b.began != 0 || b.before != 0 || b.grace != 0 { // most calls of filters have changed nothing but spent
+		*b = budget{}
+	}
+	b.total, b.work, b.spent, b.ends = endless, work, 0, sliceFuel
+	if i.fueled {
+		b.total, b.work = int64(fuel), 0
 	}
 	i.give()
 }

@@ -29,6 +29,7 @@ type Instance struct {
 
 	ctx     context.Context // an instanceContext, used for all calls
 	fuel    api.MutableGlobal
+	fueled  bool // the manifest sets a limit of fuel
 	stack   [1]uint64
 	output  []byte        // the beginning of what the guest printed in the last call
 	line    []byte        // a line that the guest has begun to print
@@ -60,7 +61,7 @@ func (c instanceContext) Value(key any) any {
 // Start starts an instance of the program in i, so that it can be called. If it
 // returns an error, it has closed everything that it opened.
 func (p *Program) Start(i *Instance) error {
-	i.Program = p
+	i.Program, i.fueled = p, p.Module.Manifest.Limits.Fuel != 0
 	i.ctx = instanceContext{context.Background(), i}
 	i.memory.of = i
 	var err error

@@ -14,7 +14,9 @@ import (
 )
 
 const (
-	ownMemory    = 16 << 20  // bytes that each instance may have, whatever the others do
+	// OwnMemory is how many bytes each instance may have, whatever the others do.
+	OwnMemory = 16 << 20
+
 	sharedMemory = 256 << 20 // bytes that the instances of a program may have together beyond that
 	memoryPoll   = 5 * time.Millisecond
 
@@ -92,7 +94,7 @@ func (m *memory) Reallocate(size uint64) []byte {
 // claim waits until the memory may have a size.
 func (m *memory) claim(size uint64) error {
 	all, deadline := &m.of.Program.memories, m.of.budget.ctx
-	for waited := time.Duration(0); size > ownMemory && !all.resize(m, size-ownMemory); waited += memoryPoll {
+	for waited := time.Duration(0); size > OwnMemory && !all.resize(m, size-OwnMemory); waited += memoryPoll {
 		if deadline == nil && waited > MostWait || retry.Sleep(cmp.Or(deadline, context.Background()), memoryPoll) != nil {
 			return errNoMemory
 		}
@@ -115,4 +117,4 @@ func (i *Instance) Exceeds() bool { return i.Program.memories.beyond.Load() == &
 
 // Bloated reports whether the instance has grown so much that it should not be kept
 // for calls that may never come.
-func (i *Instance) Bloated() bool { return i.Guest.Memory().Size() > i.First+ownMemory }
+func (i *Instance) Bloated() bool { return i.Guest.Memory().Size() > i.First+OwnMemory }

@@ -1,5 +1,5 @@
-name: timed
+name: touchy
 kind: filter
 abi: "1.2"
 needs: {headers: [x-mood], attrs: [client.zone]}
-may: [drop, deny]
+may: [drop, rewrite]

@@ -1,0 +1,27 @@
+  (memory (export "memory") 2 1024)
+  (func (export "ec_init") (result i32) i32.const 0)
+  (func (export "ec_arena") (param i32) (result i32) i32.const 1024)
+  (func (export "ec_room") (param i32) (result i32) (i32.shl (memory.grow (i32.const 1)) (i32.const 16)))
+  ;; Fails as the first letter of a text says: t traps, l loops, e reports an error, and v
+  ;; gives no verdict. w works for some slices, and g grows the memory by 32 MiB.
+  (func $mood (param $off i32) (result i64) (local $letter i32) (local $n i32)
+    (if (i32.eq (local.get $off) (i32.const -1)) (then (return (i64.const 0))))
+    (local.set $letter (i32.load8_u offset=1024 (local.get $off)))
+    (if (i32.eq (local.get $letter) (i32.const 116)) (then unreachable))
+    (if (i32.eq (local.get $letter) (i32.const 108)) (then (loop (br 0))))
+    (if (i32.eq (local.get $letter) (i32.const 101)) (then (return (i64.const 255))))
+    (if (i32.eq (local.get $letter) (i32.const 118)) (then (return (i64.const 200))))
+    (if (i32.eq (local.get $letter) (i32.const 103)) (then (drop (memory.grow (i32.const 512)))))
+    (if (i32.eq (local.get $letter) (i32.const 119))
+      (then (loop (br_if 0 (i32.lt_u (local.tee $n (i32.add (local.get $n) (i32.const 1))) (i32.const 500000))))))
+    (i64.const 0))
+  ;; The texts are the first two slots, and the record's name.
+  (func $moods (export "ec_rewrite") (param i32) (result i64)
+    (i64.or (call $mood (i32.load (i32.const 1072)))
+      (i64.or (call $mood (i32.load (i32.const 1088))) (call $mood (i32.load (i32.const 1096))))))
+  ;; Otherwise it keeps the first instance. It traps if there is exactly one.
+  (func (export "ec_filter") (param i32) (result i64) (local $failure i64)
+    (if (i32.eq (i32.load (i32.const 1048)) (i32.const 1)) (then unreachable))
+    (local.set $failure (call $moods (i32.const 0)))
+    (if (i64.ne (local.get $failure) (i64.const 0)) (then (return (local.get $failure))))
+    (select (i64.const 0x100000001) (i64.const 0) (i32.load (i32.const 1048))))
