@@ -145,7 +145,7 @@ func figures() []figure {
 		{"filter-go/start", "milliseconds from exec to the first answer through a filter in Go that was compiled before", "≤ 60 ms", atMost(60), by(filterStart)},
 		{"tools/start", "seconds from exec until the tools of 400 MCP servers are known, while 50 others hang and 50 refuse", "≤ 5 s", atMost(5), by(toolsStart)},
 		{"tools/search", "milliseconds of a search over these servers", "≤ 1 ms", atMost(1), by(toolsSearch)},
-		{"hostile/hit", "hits through a filter while another service's filter is asked 500 times a second that loops until its fuel is gone, against hits alone", "", nil, by(hostileHit)},
+		{"hostile/hit", "hits through a filter while eight clients keep another service's filter in an endless loop, against hits alone", "≥ 0.9", atLeast(0.9), by(hostileHit)},
 		{"fuel/plain", "time of a guest's call bounded by fuel over one without a bound, of the worst of three guests", "≤ 1.3", atMost(1.3), by(fuelPlain)},
 		{"fuel/context", "time of the same over one bounded by wazero's context option", "≤ 0.2", atMost(0.2), by(fuelContext)},
 		{"costly/hit", "99th percentile of lookups while clients send the costliest requests there are over that of the same lookups alone", "≤ 2", atMost(2), by(costlyHit)},

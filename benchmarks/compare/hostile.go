@@ -2,9 +2,11 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"path/filepath"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -12,8 +14,11 @@ import (
 // besideEvery is the time between two requests that are sent beside a load.
 const besideEvery = 2 * time.Millisecond
 
-// hostileHit compares two rates of lookups through a filter: beside requests to
-// another filter, which loops until its fuel is gone, and alone.
+// hostileClients is how many clients keep a hostile filter looping. They fill its pool on two cores.
+const hostileClients = 8
+
+// hostileHit compares two rates of lookups through a filter: beside clients whose header
+// sends another filter into an endless loop, and alone. No breaker opens for such requests.
 func hostileHit(ctx context.Context, b *bench) (result, error) {
 	module, manifest, err := b.zoneFilter(ctx, "c")
 	if err != nil {
@@ -22,19 +27,50 @@ func hostileHit(ctx context.Context, b *bench) (result, error) {
 	hostile := filepath.Join(filepath.Dir(b.examples()), "plugins", "testdata", "hostile")
 	n, err := b.startFiltered(ctx, "hostile", fmt.Sprintf(`filters:
   - {name: zone, plugin: %q, manifest: %q, services: [%s]}
-  - {name: loop, plugin: %q, manifest: %q, services: [%s-*], may: [drop, reorder, deny], on_failure: open}`,
-		module, manifest, name, filepath.Join(hostile, "loop.wasm"), filepath.Join(hostile, "hostile.yaml"), name))
+  - {name: loop, plugin: %q, manifest: %q, services: [%s-*], may: [drop, rewrite], on_failure: open}`,
+		module, manifest, name, filepath.Join(hostile, "touchy.wasm"), filepath.Join(hostile, "touchy.yaml"), name))
 	if err != nil {
 		return result{}, err
 	}
 	url := n.service(name + "-2")
-	if _, header, err := get(url); err != nil || header.Get("Edgecache-Filter") != "loop=skipped" {
-		return result{}, fmt.Errorf("Edgecache-Filter %q, %v: loop=skipped expected", header.Get("Edgecache-Filter"), err)
-	}
 	hits, asked := b.wrk(n.service(name)), new(atomic.Int64)
-	r, err := b.versus(ctx, contender{"beside a hostile filter", beside(hits, asked, url)}, contender{"alone", hits})
-	r.note = fmt.Sprintf("the hostile one was asked %d times; its breaker opens after five failures and tries again", asked.Load())
+	r, err := b.versus(ctx, contender{"beside a hostile filter", flooded(hits, asked, url)}, contender{"alone", hits})
+	if err == nil && asked.Load() == 0 {
+		err = errors.New("no request has made the hostile filter loop")
+	}
+	r.note = fmt.Sprintf("%d clients have made the hostile one loop %d times", hostileClients, asked.Load())
 	return r, err
+}
+
+// flooded returns a load during which clients make the filter of a URL loop. It waits for
+// their last answers, so that the next load runs alone.
+func flooded(load func(context.Context) (sample, error), asked *atomic.Int64, url string) func(context.Context) (sample, error) {
+	return func(ctx context.Context) (sample, error) {
+		req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+		if err != nil {
+			return sample{}, err
+		}
+		req.Header.Set("X-Mood", "loop")
+		var over atomic.Bool
+		var clients sync.WaitGroup
+		defer clients.Wait()
+		defer over.Store(true)
+		for range hostileClients {
+			clients.Go(func() {
+				for !over.Load() {
+					began := time.Now()
+					res, err := http.DefaultClient.Do(req.Clone(ctx))
+					if err != nil {
+						return
+					}
+					if _ = res.Body.Close(); time.Since(began) >= time.Second {
+						asked.Add(1)
+					}
+				}
+			})
+		}
+		return load(ctx)
+	}
 }
 
 // beside returns a load during which the URLs are requested in turn.
