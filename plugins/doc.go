@@ -14,8 +14,8 @@
 // decides where the HTTP requests of an adapter may go. docs/extend/plugin-abi.md
 // specifies the interface between host and guest, byte by byte.
 //
-// If a guest fails, only the present call fails. Fuel limits its CPU time, and
+// If a guest fails, only the present call fails. The host limits its CPU time, and
 // the number of pages limits its memory. The host checks everything that a
-// guest returns. An instance that trapped, ran out of fuel or broke the ABI is
+// guest returns. An instance that trapped, ran out of time or broke the ABI is
 // closed, and never used again.
 package plugins

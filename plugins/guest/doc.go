@@ -10,7 +10,7 @@
 //   - An [Instance] is one run of a program, with its own memory. Only one goroutine
 //     at a time may use it.
 //
-// Each call has a limited amount of fuel. If a guest does something wrong, the
+// Each call has limited time and memory. If a guest does something wrong, the
 // call returns a [Failure] with a text for the plugin's author. After that, the
 // instance must not be used again. failure_log.go decides which failures are logged
 // and shown.

@@ -16,7 +16,7 @@ const (
 	quantum     = time.Millisecond      // how long a call works before it lets others run
 	leastShare  = 0.05                  // the part of all processors that long calls get on a node that has none to spare
 	pacerSlack  = 10 * time.Millisecond // how far a plugin may be ahead of its share; a late timer must not cost it any
-	pacerMemory = 50 * time.Millisecond // a call that has not come back for so long has ended, or waits for its registry
+	pacerMemory = 50 * time.Millisecond // a plugin that has not come back for so long has no long call, or waits for its registry
 	loadSamples = 16                    // about how many of the last samples make the load
 )
 
@@ -26,11 +26,11 @@ const (
 // long calls must sleep, and leave one processor free.
 type pacer struct {
 	servers atomic.Int32 // callers of Pace that have not stopped
+	guests  atomic.Int32 // goroutines that run a guest, and are no other work for that reason
 
-	mu      sync.Mutex              // protects the fields below
-	load    float64                 // how many other goroutines have lately wanted a processor
-	paid    map[*Program]time.Time  // when each plugin's share covers the work that it has done
-	resumes map[*Instance]time.Time // when each long call went on, or will
+	mu   sync.Mutex             // protects the fields below
+	load float64                // how many other goroutines have lately wanted a processor
+	paid map[*Program]time.Time // when each plugin's share covers the work that it has done
 }
 
 var pacing pacer
@@ -45,12 +45,27 @@ func Pace() (stop func()) {
 // yield lets others run after a call has done some work.
 func (p *pacer) yield(ctx context.Context, i *Instance, work time.Duration) {
 	if p.servers.Load() > 0 {
-		if wait := p.charge(i, work, time.Now(), wanting(), runtime.GOMAXPROCS(0)); wait > 0 {
+		others := wanting() - int(p.guests.Load())
+		if wait := p.charge(i.Program, work, time.Now(), others, runtime.GOMAXPROCS(0)); wait > 0 {
+			i.computes(false)
 			_ = retry.Sleep(ctx, wait) // the next slice finds that ctx has ended
+			i.computes(true)
 			return
 		}
 	}
 	runtime.Gosched()
+}
+
+// computes tells the pacer whether the guest runs. A filter does not until its first slice is over.
+func (i *Instance) computes(runs bool) {
+	switch {
+	case runs == i.computing:
+	case runs:
+		pacing.guests.Add(1)
+	default:
+		pacing.guests.Add(-1)
+	}
+	i.computing = runs
 }
 
 // wanting returns how many goroutines run, or wait for a processor.
@@ -62,30 +77,21 @@ func wanting() int {
 
 // charge returns how long a call must wait after some work. Plugins get equal shares,
 // so that many calls of one do not slow down another.
-func (p *pacer) charge(i *Instance, work time.Duration, now time.Time, wanting, processors int) time.Duration {
+func (p *pacer) charge(plugin *Program, work time.Duration, now time.Time, others, processors int) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	maps.DeleteFunc(p.paid, func(_ *Program, t time.Time) bool { return now.Sub(t) > pacerMemory })
-	maps.DeleteFunc(p.resumes, func(_ *Instance, t time.Time) bool { return now.Sub(t) > pacerMemory })
-	if len(p.resumes) == 0 {
-		p.load, p.paid, p.resumes = 0, map[*Program]time.Time{}, map[*Instance]time.Time{}
-	}
-	others := wanting - 1
-	for call, t := range p.resumes {
-		if ago := now.Sub(t); call != i && ago >= 0 && ago < 2*quantum {
-			others--
-		}
+	if len(p.paid) == 0 {
+		p.load, p.paid = 0, map[*Program]time.Time{}
 	}
 	p.load += (float64(min(max(others, 0), processors)) - p.load) / loadSamples
 	spare := max(float64(max(processors-1, 1))-p.load, leastShare*float64(processors))
 
 	paid := now.Add(-pacerSlack - work)
-	if p.paid[i.Program].After(paid) {
-		paid = p.paid[i.Program]
+	if p.paid[plugin].After(paid) {
+		paid = p.paid[plugin]
 	}
-	p.paid[i.Program] = paid // so that this plugin counts among those that share
-	paid = paid.Add(time.Duration(float64(work) * float64(len(p.paid)) / spare))
-	wait := max(0, paid.Sub(now))
-	p.paid[i.Program], p.resumes[i] = paid, now.Add(wait)
-	return wait
+	p.paid[plugin] = paid // so that this plugin counts among those that share
+	p.paid[plugin] = paid.Add(time.Duration(float64(work) * float64(len(p.paid)) / spare))
+	return max(0, p.paid[plugin].Sub(now))
 }

@@ -8,7 +8,7 @@ import (
 
 // shares lets calls work for ten simulated seconds on two processors, beside so many other
 // goroutines. It returns which part of one processor each call has got.
-func shares(others int, calls ...*Instance) []float64 {
+func shares(others int, calls ...*Program) []float64 {
 	const span = 10 * time.Second
 	var p pacer
 	began, got, ends := time.Now(), make([]float64, len(calls)), make([]time.Duration, len(calls))
@@ -16,7 +16,7 @@ func shares(others int, calls ...*Instance) []float64 {
 		for n, i := range calls {
 			if now >= ends[n] {
 				got[n] += float64(quantum) / float64(span)
-				ends[n] = now + p.charge(i, quantum, began.Add(now), others+1, 2) + quantum
+				ends[n] = now + p.charge(i, quantum, began.Add(now), others, 2) + quantum
 			}
 		}
 	}
@@ -25,12 +25,11 @@ func shares(others int, calls ...*Instance) []float64 {
 
 func TestLongCallsGetWhatTheNodeCanSpare(t *testing.T) {
 	hostile, other := &Program{}, &Program{}
-	of := func(p *Program) *Instance { return &Instance{Program: p} }
 	for name, c := range map[string]struct{ got, want []float64 }{
-		"alone on an idle node":  {shares(0, of(other)), []float64{1}},
-		"a processor stays free": {shares(0, of(hostile), of(hostile)), []float64{0.5, 0.5}},
-		"on a node that is busy": {shares(9, of(hostile), of(hostile)), []float64{0.05, 0.05}},
-		"plugins have one share": {shares(0, of(other), of(hostile), of(hostile)), []float64{0.5, 0.25, 0.25}},
+		"alone on an idle node":  {shares(0, other), []float64{1}},
+		"a processor stays free": {shares(0, hostile, hostile), []float64{0.5, 0.5}},
+		"on a node that is busy": {shares(9, hostile, hostile), []float64{0.05, 0.05}},
+		"plugins have one share": {shares(0, other, hostile, hostile), []float64{0.5, 0.25, 0.25}},
 	} {
 		for n, want := range c.want {
 			if math.Abs(c.got[n]-want) > want/20 {
