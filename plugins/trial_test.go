@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -72,6 +73,9 @@ func TestWhichVersionsOfAFilterAreRefused(t *testing.T) {
 	}{
 		{"one name fails", "scribble", "moody", nil, "fails for 1 of 10 names that the running one answers: s3 (trap: unreachable"},
 		{"the name is not filtered", "scribble", "moody", func(o *filter.Options) { o.Services = []string{"s1"} }, ""},
+		{"it never ends", "scribble", "loop", func(o *filter.Options) {
+			o.Manifest = testkit.Files(t, "m.yaml", "{name: hostile, kind: filter, abi: '1.0', limits: {memory_pages: 256}}")
+		}, "fails for 1 of 1 names that the running one answers: s0 (deadline: "},
 		{"it failed before", "trap-divide", "moody", nil, ""},
 		{"other instances", "moody", "scribble", nil, ""},
 		{"garbage of earlier calls", "scribble", "garbage", func(o *filter.Options) {
@@ -223,6 +227,40 @@ func TestARefusedVersionDoesNotRunAfterARestart(t *testing.T) {
 	refuse()
 	bad[0].Config = map[string]any{"other": true}
 	start(bad, bad, "").Close()
+}
+
+func TestARefusedAdapterDoesNotRunAfterARestart(t *testing.T) {
+	server := testkit.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !strings.HasPrefix(r.URL.Path, "/s/") {
+			w.WriteHeader(http.StatusNotFound)
+		}
+		fmt.Fprint(w, `{"instances":[{"id":"a","address":"127.0.0.1"}]}`)
+	}))
+	o, with := adapter.Defaults(), plugins.HostOptions{Dir: filepath.Join(t.TempDir(), "cache")}
+	o.Name, o.Plugin, o.Manifest = "echo", filepath.Join(t.TempDir(), "echo.wasm"), "testdata/adapter/echo.yaml"
+	o.Allow, o.Config = []string{server.URL}, map[string]any{"url": server.URL}
+	module, err := os.ReadFile("testdata/adapter/echo.wasm")
+	if err != nil {
+		t.Fatal(err)
+	}
+	testkit.WriteFile(t, o.Plugin, string(module))
+	for _, why := range []string{"", "an earlier reload has refused this version"} {
+		h, err := plugins.NewHost(nil, with)
+		if err != nil {
+			t.Fatal(err)
+		}
+		a, err := h.OpenAdapter(o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := a.Lookup(t.Context(), "s0", nil); err != nil || !strings.Contains(a.Status().Error, why) {
+			t.Errorf("%v, %+v; want %q", err, a.Status(), why)
+		}
+		testkit.WriteFile(t, o.Plugin, strings.ReplaceAll(string(module), "/s/", "/x/"))
+		try(t, h, nil, []adapter.Options{o}, 100)
+		_ = a.Close() // it never returns an error
+		h.Close()
+	}
 }
 
 type holdsNothing struct{ guest.Held }

@@ -143,9 +143,10 @@ func (t *comparing) differ(a, b probed) (inA, inB string, differ bool) {
 
 // A probed is the answer of one version for one name.
 type probed struct {
-	text   string
-	change guest.Change     // what it would be if the other version had instances
-	rec    *registry.Record // nil: it has none
+	text    string
+	change  guest.Change     // what it would be if the other version had instances
+	rec     *registry.Record // nil: it has none
+	overran bool             // the guest was still working when its time was over
 }
 
 // instances returns how many the answer has.
@@ -178,8 +179,12 @@ func (t *comparing) compare(ctx context.Context, held *registry.Record) (goOn bo
 		return true
 	}
 	if is.change != guest.ChangeDiffers || is.instances() < was.instances() { // the registry may have changed or recovered between the two calls
+		first := is
 		if is, ok = t.ask(ctx, t.next, held); !ok {
 			return false
+		}
+		if first.overran && is.overran { // the registry has answered in between
+			is.change = guest.ChangeFails
 		}
 	}
 	t.Compared++
@@ -188,7 +193,7 @@ func (t *comparing) compare(ctx context.Context, held *registry.Record) (goOn bo
 	if t.answers = append(t.answers, answered{d, was.instances(), is.instances()}); differ {
 		t.Differences = append(t.Differences, d)
 	}
-	return true
+	return !is.overran || is.change != guest.ChangeFails // further names would only prolong the refusal
 }
 
 // ask looks up the name of a record, and does not count a failure. It returns false if
@@ -211,11 +216,11 @@ func (t *comparing) ask(trial context.Context, a *Adapter, held *registry.Record
 		a.strip(rec)
 		return found(rec, held), true
 	case errors.Is(err, registry.ErrNotFound):
-		return probed{"not found", guest.ChangeVanishes, nil}, true
+		return probed{text: "not found", change: guest.ChangeVanishes}, true
 	}
 	f := guest.Fail("broken", err)
 	errors.As(err, &f)
-	p = probed{f.Kind + ": " + f.Reason(), guest.ChangeUnreached, nil}
+	p = probed{text: f.Kind + ": " + f.Reason(), change: guest.ChangeUnreached, overran: f.Kind == "deadline"}
 	if said, _ := errors.AsType[*codeError](err); isAnswer(f.Kind, said) {
 		p.change = guest.ChangeFails
 	}
@@ -230,7 +235,7 @@ func found(rec, held *registry.Record) probed {
 		ids[i] = rec.Instances[i].ID
 	}
 	slices.Sort(ids)
-	p := probed{"instances [" + strings.Join(ids, " ") + "]", guest.ChangeDiffers, rec}
+	p := probed{text: "instances [" + strings.Join(ids, " ") + "]", change: guest.ChangeDiffers, rec: rec}
 	if len(ids) == 0 && len(held.Instances) > 0 {
 		p.change = guest.ChangeVanishes
 	}
