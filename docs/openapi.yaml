@@ -3138,6 +3138,7 @@ components:
               lost: {type: integer}
               of: {type: integer}
               usual: {type: boolean, description: It counts only if the request has max_loss.}
+              presumed: {type: boolean, description: "The node has seen no request, so it counts only if no other node has."}
               examples: {type: string}
         differences:
           type: array

@@ -158,6 +158,7 @@ func TestAFilterIsJudgedByTheRequestsThatClientsSend(t *testing.T) {
 		{"a header that nobody sends is demanded", keeping(t, 7, ""), []filter.Options{strict}, plain, "", "loses 1 of 1 plain requests"},
 		{"a header that all send is demanded", keeping(t, 7, ""), []filter.Options{strict}, ofTenant, "", ""},
 		{"nobody has asked", keeping(t, 7, header), []filter.Options{strict}, nil, "", ""},
+		{"nobody has asked, and any request is emptied", keeping(t, 7, header), keeping(t, 0, header), nil, "", "loses 10 of 10 names"},
 		{"instances are dropped", keeping(t, 7, header), keeping(t, 1, header), plain, "", ""},
 		{"the operator asks for it", []filter.Options{lenient}, []filter.Options{strict}, plain, "", ""},
 		{"requests to a mirror are denied", keeping(t, 7, header), denies, plain, registry.KindResponse, "/a/path (denied with 403)"},

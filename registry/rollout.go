@@ -90,7 +90,8 @@ type PluginLoss struct {
 	What     string `json:"what"` // for people, such as names or instances
 	Lost     int    `json:"lost"`
 	Of       int    `json:"of"`
-	Usual    bool   `json:"usual,omitempty"` // such losses are the plugin's job, so only a limit that the caller has set applies
+	Usual    bool   `json:"usual,omitempty"`    // such losses are the plugin's job, so only a limit that the caller has set applies
+	Presumed bool   `json:"presumed,omitempty"` // the node has seen no request, so it counts only if no other node has
 	Examples string `json:"examples,omitempty"`
 }
 

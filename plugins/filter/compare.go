@@ -75,17 +75,34 @@ func (c *change) compare(ctx context.Context, running *generation, held guest.He
 			names = slices.DeleteFunc(names, func(r *registry.Record) bool { return r.Key == rec.Key })
 		}
 	}
-	countsAs, tried := "", map[registry.Key]bool{}
-	if blind {
-		countsAs = "names"
-	}
+	t.Presumed = !blind && t.Compared+t.Requests == 0
+	other, tried := madeUp(slices.Concat(running.slots, c.next.slots)), map[registry.Key]bool{}
 	for _, rec := range names {
-		if !tried[rec.Key] {
-			tried[rec.Key] = true
-			t.compare(ctx, rec, nothing{}, "", countsAs)
+		if tried[rec.Key] {
+			continue
 		}
+		tried[rec.Key] = true
+		countsAs := ""
+		if blind || t.Presumed && t.ignores(ctx, rec, other) {
+			countsAs = "names"
+		}
+		t.compare(ctx, rec, nothing{}, "", countsAs)
 	}
 	return t.Comparison
+}
+
+// ignores reports whether the new version answers a request that the running one serves as it
+// answers a plain one. Without requests of clients, as on the parent of leaves, that is the
+// sign that they would all get this answer.
+func (t *comparing) ignores(ctx context.Context, rec *registry.Record, request *sample) bool {
+	if ctx.Err() != nil || t.overran {
+		return false
+	}
+	if was := t.old.answer(rec, request); was.failed || was.hidden {
+		return false
+	}
+	is := t.next.answer(rec, request)
+	return !is.failed && is == t.next.answer(rec, nothing{})
 }
 
 // compare asks both versions about one record. countsAs names the loss to which their

@@ -161,6 +161,15 @@ func (g *generation) samplesFor(ctx context.Context, next *generation) (list []*
 	return list
 }
 
+// madeUp returns a request that has a value for each attribute.
+func madeUp(slots []slot) *sample {
+	s := &sample{values: map[slot]string{{kind: slotZone}: "trial"}, ip: netip.AddrFrom4([4]byte{192, 0, 2, 1})}
+	for _, at := range slots {
+		s.values[at] = "trial"
+	}
+	return s
+}
+
 // lacks reports whether the request had a header whose value was not kept.
 func (s *sample) lacks(at slot) bool {
 	_, kept := s.values[at]

@@ -42,6 +42,7 @@ type Comparison struct {
 	Unanswered   bool // names are held, but the running version has an answer for none
 	Unsteady     bool // the running version has failed too, so the registry may be to blame for failures of the new one
 
+	Presumed  bool      // the losses rest on no request of a client
 	Candidate Candidate // the new version
 
 	running  *Module
@@ -100,8 +101,8 @@ func (c *Comparison) MeasureOne(what string, lost bool, d Difference) {
 	c.Measure(l, d)
 }
 
-// Measured reports whether the trial had anything by which a loss would show.
-func (c *Comparison) Measured() bool { return len(c.losses) > 0 }
+// Measured reports whether the trial had real answers by which a loss would show.
+func (c *Comparison) Measured() bool { return len(c.losses) > 0 && !c.Presumed }
 
 // ExpectSamePlugin makes it a reason for a refusal if the two versions are of different plugins.
 func (c *Comparison) ExpectSamePlugin() {
@@ -146,7 +147,7 @@ func (c *Comparison) lossList() []registry.PluginLoss {
 	list := make([]registry.PluginLoss, len(c.losses))
 	for i, m := range c.losses {
 		list[i] = m.PluginLoss
-		list[i].Examples = outbound.Redact(examples(m.by))
+		list[i].Presumed, list[i].Examples = c.Presumed, outbound.Redact(examples(m.by))
 	}
 	return list
 }

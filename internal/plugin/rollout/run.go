@@ -191,30 +191,42 @@ func (r *run) stage() error {
 			return
 		}
 		r.update(func() {
-			p.report.State, p.report.New, p.report.Trial = registry.NodeStaged, a.Staged.Version, r.judged(cmp.Or(trial, a.Staged.Trial), a.Staged.Version)
-			if t := p.report.Trial; err != nil {
+			p.report.State, p.report.New, p.report.Trial = registry.NodeStaged, a.Staged.Version, cmp.Or(trial, a.Staged.Trial)
+			if err != nil {
 				p.report.State, p.report.Error = registry.NodeRefused, err.Error()
 				errs[i] = fmt.Errorf("%s: %w", p.Name, err)
-			} else if t != nil && t.Refusal != "" && !r.asked.Force {
-				errs[i] = fmt.Errorf("%s: %s; if that is meant, use %s", p.Name, t.Refusal, wayPast(t))
 			}
 		})
+	})
+	r.update(func() {
+		witnessed := slices.ContainsFunc(parts, (*part).hasSeenRequests)
+		for i, p := range parts {
+			if p.report.Trial == nil || errs[i] != nil {
+				continue
+			}
+			t := r.judged(*p.report.Trial, p.report.New, witnessed)
+			if p.report.Trial = t; t.Refusal != "" && !r.asked.Force {
+				errs[i] = fmt.Errorf("%s: %s; if that is meant, use %s", p.Name, t.Refusal, wayPast(t))
+			}
+		}
 	})
 	return cmp.Or(context.Cause(r.ctx), cmp.Or(errs...))
 }
 
+func (p *part) hasSeenRequests() bool {
+	t := p.report.Trial
+	return t != nil && (t.Requests > 0 || slices.ContainsFunc(t.Losses, func(l registry.PluginLoss) bool { return !l.Presumed }))
+}
+
 const unmeasured = "its release does not measure losses, so it cannot apply --max-loss: upgrade it, or leave that flag out"
 
-// judged returns a member's trial, which may be nil, with the refusal that follows from the
-// limit of this rollout. The member has applied the default limit.
-func (r *run) judged(trial *registry.PluginTrial, version string) *registry.PluginTrial {
-	if trial == nil {
-		return nil
-	}
-	t := *trial
+// judged returns a member's trial with the refusal that follows from the limit of this rollout.
+// The member has applied the default limit. witnessed says that some member has seen requests.
+func (r *run) judged(t registry.PluginTrial, version string, witnessed bool) *registry.PluginTrial {
 	switch {
 	case t.Losses != nil:
-		t.Refusal = cmp.Or(t.Fault, r.limit.Refusal(version, t.Losses))
+		losses := slices.DeleteFunc(slices.Clone(t.Losses), func(l registry.PluginLoss) bool { return l.Presumed && witnessed })
+		t.Refusal = cmp.Or(t.Fault, r.limit.Refusal(version, losses))
 	case r.limit.IsSet():
 		t.Refusal = unmeasured
 	}

@@ -73,6 +73,15 @@ func TestTheCoordinatorAppliesTheLimitOfLosses(t *testing.T) {
 	})
 }
 
+func TestAPresumedLossCountsOnlyIfNoMemberHasSeenRequests(t *testing.T) {
+	inCluster(t, func(c *cluster, a, b, _ *node) {
+		c.set(func() { a.losses = []registry.PluginLoss{{What: "names", Lost: 1, Of: 1, Presumed: true}} })
+		a.roll("v1", ask{}, "refused: a: in its trial")
+		c.set(func() { b.losses = []registry.PluginLoss{{What: "requests", Of: 1}} })
+		a.roll("v1", ask{}, "done")
+	})
+}
+
 func TestATrialDoesNotCountAfterAnotherRollout(t *testing.T) {
 	inCluster(t, func(_ *cluster, a, b, _ *node) {
 		tried := a.roll("v1", ask{DryRun: true}, "tried")
