@@ -46,8 +46,14 @@ func newReader(answerer *registry.Answerer, control Control) reader {
 // answer answers a lookup. A name that a filter hides is absent.
 func (r reader) answer(ctx context.Context, q *registry.Query, by caller, out *registry.Result) error {
 	err := r.judge(ctx, q, by, out)
-	if err != nil && r.keepsSecret(err, by, out.Record) {
-		return r.absence(q, out)
+	if err == nil || !r.denies(q.Registry) {
+		return err
+	}
+	if r.keepsSecret(err, by, out.Record) {
+		err = r.absence(q, out)
+	}
+	if errors.Is(err, registry.ErrNotFound) { // a change of the filters may have hidden it, and all absences must look alike
+		out.Index = max(out.Index, r.filterSet.Load().index(), contentBits+1)
 	}
 	return err
 }

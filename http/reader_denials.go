@@ -49,7 +49,6 @@ func (r reader) absence(q *registry.Query, out *registry.Result) (err error) {
 	} else {
 		out.Answer, err = registry.Answer{Hit: true, Details: registry.DetailNegative}, &registry.LookupError{Name: strings.Clone(q.Name), Err: registry.ErrNotFound}
 	}
-	out.Index = max(out.Index, r.filterSet.Load().index(), contentBits+1)
 	return err
 }
 

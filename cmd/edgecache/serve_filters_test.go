@@ -192,7 +192,7 @@ func TestAModuleThatIsReplacedByABrokenOneRunsOn(t *testing.T) {
 
 func TestMistakesInFilters(t *testing.T) {
 	for what, want := range map[string]string{
-		"{name: zone}":                                               "filters[0].plugin: the path of a .wasm file expected",
+		"{name: zone}":                                               "filters[0].plugin: the path of a .wasm or .js file expected",
 		"{name: Zone, plugin: x.wasm}":                               `filters[0].name: "Zone": 1 to 63 of a-z 0-9 . - expected`,
 		"{name: a, plugin: x.wasm, may: [deny]}":                     "a filter that may deny needs a word on what is answered while it fails",
 		"{name: a, plugin: x.wasm, may: [fly]}":                      `may: "fly": some of drop, reorder, deny, rewrite expected`,
@@ -274,7 +274,7 @@ func TestAFilterReadsAParameter(t *testing.T) {
 		"/v1/services/web?v=newest":              `"title":"Denied by a filter","status":400`,
 		"/v1/services/web?v=1&v=2":               "v is given more than once",
 		"/v1/services/web?w=1":                   `unknown parameter \"w\"`,
-		"/v1/services?v=1":                       `unknown parameter \"v\"`,
+		"/v1/services?w=1":                       `unknown parameter \"w\"`,
 		"/v1/watch?service=web&v=^2":             `"id":"w2"`,
 	} {
 		ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
