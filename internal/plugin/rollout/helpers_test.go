@@ -39,6 +39,7 @@ type node struct {
 	refuses                     string // a module for which it lacks a grant
 	doubts                      string // a module that its trial refuses
 	slow                        bool   // calls take time to reach it
+	strict                      bool   // it refuses lookups while it is not synced
 	adapter                     bool
 	compiles                    time.Duration // how long Run takes
 	module                      string
@@ -81,7 +82,8 @@ const readyAfter = 30 * time.Second
 
 func (n *node) start() {
 	var m *rollout.Member
-	m, err := rollout.Load(rollout.Options{Node: n.name, Dir: n.dir, Logger: slog.New(slog.DiscardHandler), Ended: func(registry.Rollout) {}, ReadyAfter: readyAfter,
+	m, err := rollout.Load(rollout.Options{Node: n.name, Dir: n.dir, Logger: slog.New(slog.DiscardHandler), Ended: func(registry.Rollout) {},
+		ReadyAfter: readyAfter, RefusesUnsynced: n.strict,
 		Changed: func() {
 			if len(m.Lags()) > 0 {
 				n.set(func() { n.lagged = append(n.lagged, n.name) })
@@ -118,7 +120,11 @@ func (n *node) Peers() (list []rollout.Peer) {
 	return list
 }
 
-func (*node) Synced() bool { return false }
+func (n *node) Synced() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return !n.alone && !n.down
+}
 
 func (n *node) Call(ctx context.Context, member uint64, request []byte) ([]byte, error) {
 	n.mu.Lock()

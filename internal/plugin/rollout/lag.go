@@ -53,7 +53,7 @@ func (m *Member) lagLocked(p Plugin) string {
 		return "this node has no module for it yet"
 	case !p.Managed || !p.Filter:
 		return ""
-	case m.unsure:
+	case m.unsure || m.rejoins:
 		return "this node has not learned yet which version is deployed"
 	case p.Module == m.store.module(m.kept[p.Name].Wanted.Version):
 		delete(m.turns, p.Name)

@@ -24,6 +24,7 @@ type leaf struct {
 // withLeaf makes the last node of a cluster a leaf.
 func withLeaf(t *testing.T, test func(c *cluster, a, b *node, l *leaf)) {
 	inCluster(t, func(c *cluster, a, b, d *node) {
+		c.pass(time.Second) // until the members have heard each other
 		d.kill()
 		l := c.newLeaf("leaf", t.TempDir())
 		defer func() { l.member.Close() }()

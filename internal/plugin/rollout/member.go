@@ -71,6 +71,8 @@ type Options struct {
 	Changed    func()                 // is told that [Member.Lags] or [Member.ForLeaves] may have changed; nil: nobody is
 	Parent     Parent                 // nil: the node is no leaf
 	ReadyAfter time.Duration          // how long a new member may need to enter a cluster
+
+	RefusesUnsynced bool // a member refuses lookups while it is not synced
 }
 
 // A Member is a node's part in rollouts. It is safe for concurrent use.
@@ -103,6 +105,7 @@ type Member struct {
 
 	unconfirmed map[string]version   // what a rollout has switched a plugin to, until a confirmed version runs
 	unsure      bool                 // see orient.go
+	rejoins     bool                 // see [Member.followSync]
 	told        *heritage            // of a leaf: the last one since its start
 	turns       map[string]time.Time // of a leaf: when its [LeafTurn] for a plugin ends
 }
@@ -152,7 +155,11 @@ func (m *Member) Open(host Host, cluster Cluster) {
 }
 
 // Follow makes the plugins follow the wanted versions. The cluster must be open.
-func (m *Member) Follow() { m.spawn(m.follow) }
+func (m *Member) Follow() {
+	if m.spawn(m.follow); m.cluster != nil {
+		m.spawn(m.followSync)
+	}
+}
 
 // Close undoes the rollouts that this node coordinates, so the cluster must still carry calls.
 func (m *Member) Close() {

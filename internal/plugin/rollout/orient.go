@@ -48,6 +48,30 @@ func (m *Member) heardEnough(peers []Peer, answered map[uint64]bool) bool {
 	return 2*heard > len(peers)+1
 }
 
+// followSync asks all peers as soon as a member is synced again, since it may have missed a
+// rollout meanwhile. One that refuses lookups while it is not synced goes on refusing until then.
+func (m *Member) followSync() {
+	setRejoins := func(on bool) {
+		m.mu.Lock()
+		m.rejoins = on && m.options.RefusesUnsynced
+		m.mu.Unlock()
+		m.review()
+	}
+	for retry.Sleep(m.ctx, followEvery) == nil {
+		if m.cluster.Synced() || !slices.ContainsFunc(m.host.Plugins(), func(p Plugin) bool { return p.Filter }) {
+			continue
+		}
+		setRejoins(true)
+		for !m.cluster.Synced() {
+			if retry.Sleep(m.ctx, orientEvery) != nil {
+				return
+			}
+		}
+		m.askWanted(m.reachable())
+		setRejoins(false)
+	}
+}
+
 // CutOff tells a leaf that no parent takes it.
 func (m *Member) CutOff() { m.beSure() }
 

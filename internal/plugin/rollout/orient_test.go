@@ -44,3 +44,22 @@ func TestANewMemberWaitsUntilItCouldHaveEnteredACluster(t *testing.T) {
 		d.lags("")
 	})
 }
+
+func TestAMemberThatRefusesWhileUnsyncedLearnsWhatItHasMissedBeforeItAnswers(t *testing.T) {
+	inCluster(t, func(c *cluster, a, _, d *node) {
+		d.kill()
+		d.strict = true
+		d.start()
+		c.pass(time.Second / 2)
+		d.lags("")
+		c.set(func() { d.down, d.compiles = true, time.Minute })
+		c.pass(time.Second)
+		a.roll("v1", ask{}, "done")
+		c.set(func() { d.down = false })
+		d.lags("which version is deployed")
+		c.pass(time.Second / 10)
+		d.lags("the deployed version yet")
+		c.pass(time.Minute)
+		d.lags("")
+	})
+}

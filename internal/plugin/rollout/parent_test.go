@@ -19,6 +19,7 @@ func TestALeafMayFetchOnlyTheConfirmedVersionOfAFilter(t *testing.T) {
 				t.Errorf("%s: %v", file, err)
 			}
 		}
+		c.pass(time.Second) // until the members have heard each other
 		a.roll("v1", ask{}, "done")
 		earlier := running()
 		a.roll("v2", ask{}, "done")
