@@ -1,13 +1,16 @@
 package plugincmd
 
 import (
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/internal/testkit/ociregistry"
 )
 
 // withToolchains prepares a test that builds plugins with the compilers of
@@ -29,8 +32,35 @@ func TestWhatIsNewWorks(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, kind := range []string{"filter", "adapter"} {
 		for lang := range languages {
-			t.Run(kind+" "+lang, func(t *testing.T) { newWorks(t, kind, lang) })
+			if lang != "js" {
+				t.Run(kind+" "+lang, func(t *testing.T) { newWorks(t, kind, lang) })
+			}
 		}
+	}
+}
+
+func TestANewScriptPassesItsTestAndIsShipped(t *testing.T) {
+	testkit.WithoutRace(t) // one goroutine compiles the engine, ten times as slowly
+	t.Chdir(t.TempDir())
+	t.Setenv("DOCKER_CONFIG", t.TempDir())
+	server := httptest.NewServer(&ociregistry.Registry{})
+	defer server.Close()
+	tagged := "oci://" + server.Listener.Addr().String() + "/tier:1"
+	for _, args := range [][]string{
+		{"new", "--lang", "js", "tier"},
+		{"test", "tier"},
+		{"keygen", "key"},
+		{"sign", "tier", "--key", "key"},
+		{"push", "tier", tagged, "--plain-http"},
+		{"pull", tagged, "--plain-http", "--dir", "pulled"},
+	} {
+		if code, out, errs := plugin(t, args...); code != 0 {
+			t.Fatalf("%q: %d %s%s", args, code, out, errs)
+		}
+	}
+	want := []string{"pulled/tier.js", "pulled/tier.js.sig", "tier/edgecache.d.ts", "tier/jsconfig.json", "tier/tests", "tier/tier.js", "tier/tier.js.sig"}
+	if files, _ := filepath.Glob("*/*"); !slices.Equal(files, want) {
+		t.Errorf("the files are %q, want %q", files, want)
 	}
 }
 
