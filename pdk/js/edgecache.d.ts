@@ -126,7 +126,8 @@ type Poll = (cursor: string | undefined) => Awaitable<Many<NamedRecord> | Change
 // The parts of the web's platform that scripts have
 
 declare const console: Record<"debug" | "log" | "info" | "warn" | "error", (...values: unknown[]) => void>;
-declare const crypto: { getRandomValues<T extends ArrayBufferView>(array: T): T; randomUUID(): string };
+declare const crypto: { subtle: SubtleCrypto; getRandomValues<T extends ArrayBufferView>(array: T): T; randomUUID(): string };
+declare function structuredClone<T>(value: T): T;
 declare function atob(base64: string): string;
 declare function btoa(bytes: string): string;
 declare function queueMicrotask(callback: () => void): void;
@@ -136,7 +137,25 @@ declare class TextEncoder {
 }
 
 declare class TextDecoder {
-  decode(bytes?: ArrayBuffer | ArrayBufferView): string;
+  decode(bytes?: Bytes): string;
+}
+
+type Bytes = ArrayBuffer | ArrayBufferView;
+type Hash = "SHA-1" | "SHA-256" | "SHA-384" | "SHA-512";
+type AlgorithmName = "HMAC" | "RSASSA-PKCS1-v1_5" | "RSA-PSS" | "ECDSA" | "Ed25519";
+type Algorithm = AlgorithmName | { name: AlgorithmName; hash?: Hash | { name: Hash }; namedCurve?: string; saltLength?: number };
+
+interface CryptoKey {
+  readonly type: "public" | "secret";
+}
+
+interface SubtleCrypto {
+  digest(hash: Hash, data: Bytes): Promise<ArrayBuffer>;
+  /** Imports a public key as jwk or spki, or the secret of an HMAC as jwk or raw. */
+  importKey(format: "jwk" | "spki" | "raw", key: object, algorithm: Algorithm, extractable: boolean, usages: ("sign" | "verify")[]): Promise<CryptoKey>;
+  /** Signs only with HMAC. */
+  sign(algorithm: Algorithm, key: CryptoKey, data: Bytes): Promise<ArrayBuffer>;
+  verify(algorithm: Algorithm, key: CryptoKey, signature: Bytes, data: Bytes): Promise<boolean>;
 }
 
 type Pairs = Record<string, string | number | boolean> | Iterable<[string, string]>;
@@ -189,7 +208,7 @@ interface RequestInit {
   method?: string;
   /** edgecache replaces ${secret.NAME} in a value with that secret. */
   headers?: Pairs;
-  body?: string | URLSearchParams | ArrayBuffer | ArrayBufferView | null;
+  body?: string | URLSearchParams | Bytes | null;
   redirect?: "follow" | "manual" | "error";
   signal?: AbortSignal;
 }

@@ -38,6 +38,7 @@ var hostFuncs = map[string]hostFunc{
 	"host_features": {nil, types(i64), func(_ *Instance, stack []uint64) { stack[0] = 0 }},
 	"fuel_left":     {nil, types(i32), (*Instance).fuelLeft},
 	"script_get":    {types(i32, i32, i32, i32), types(i32), (*Instance).getScript},
+	"script_crypto": {types(i32, i32, i32, i32, i32, i32), types(i32), (*Instance).scriptCrypto},
 }
 
 // adapterFuncs has further functions, which only adapters may import. Their

@@ -94,3 +94,15 @@ func (i *Instance) getScript(stack []uint64) {
 	}
 	stack[0] = uint64(len(part))
 }
+
+// scriptCrypto runs [script.Crypto]. It returns the length of the result, or the negative
+// length of an error's text; either is cut to the buffer.
+func (i *Instance) scriptCrypto(stack []uint64) {
+	i.Charge(sliceFuel) // so that the host adds up the time after each operation
+	result, err := script.Crypto(i.Bytes(stack[0], stack[1]), i.Bytes(stack[2], stack[3]))
+	sign := int32(1)
+	if err != nil {
+		result, sign = []byte(err.Error()), -1
+	}
+	stack[0] = api.EncodeI32(sign * int32(copy(i.Buffer(stack[4], stack[5]), result)))
+}

@@ -81,20 +81,23 @@ func inspectPlugin(w io.Writer, m *guest.Module) {
 	if m.Manifest.DNS {
 		network = append(network, "DNS")
 	}
-	for _, line := range [...]struct {
+	type line struct {
 		key    string
 		values []string
-	}{
+	}
+	form, more := "JavaScript", []line(nil)
+	if !m.IsScript() {
+		form, more = "ABI "+m.Manifest.ABI, []line{{"imports", m.Imports}, {"exports", m.Exports}}
+	}
+	for _, line := range append([]line{
 		{"plugin", []string{strings.TrimSpace(m.Manifest.Name + " " + m.Manifest.Version)}},
-		{"kind", []string{m.Manifest.Kind + ", ABI " + m.Manifest.ABI}},
+		{"kind", []string{m.Manifest.Kind + ", " + form}},
 		{"file", []string{fmt.Sprintf("%s, %d bytes", m.Path, m.Size)}},
 		{"sha256", []string{m.SHA256}},
 		{"may", may},
 		{"needs", slices.Concat(prefixed("header ", n.Headers), prefixed("parameter ", n.Query), n.Attrs, prefixed("metadata ", n.Meta), prefixed("instance ", n.Instance), prefixed("HTTP ", m.Manifest.HTTP), network)},
 		{"limits", []string{term.Bytes(uint64(m.Manifest.Limits.MemoryPages)<<16) + " of memory", m.CallLimit()}},
-		{"imports", m.Imports},
-		{"exports", m.Exports},
-	} {
+	}, more...) {
 		text := strings.Join(line.values, ", ")
 		if text == "" {
 			text = "nothing"

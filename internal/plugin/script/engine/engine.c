@@ -9,6 +9,7 @@ IMPORT("log") void host_log(int32_t level, const char *text, uint32_t length);
 IMPORT("error_set") void host_error(const char *text, uint32_t length);
 IMPORT("config_get") int32_t host_config(const char *key, uint32_t key_length, char *buffer, uint32_t capacity);
 IMPORT("script_get") int32_t host_script(const char *name, uint32_t name_length, char *buffer, uint32_t capacity);
+IMPORT("script_crypto") int32_t host_crypto(const char *request, uint32_t request_length, const uint8_t *data, uint32_t length, char *buffer, uint32_t capacity);
 
 /* What the linker reserves, less room for the C below the deepest function of a script. */
 enum { STACK = (1024 - 64) << 10 };
@@ -158,6 +159,26 @@ NATIVE(fill_randomly) {
 	return bytes ? JS_NewInt32(js, __wasi_random_get(bytes, length)) : JS_EXCEPTION;
 }
 
+NATIVE(run_crypto) {
+	size_t length;
+	const uint8_t *data = JS_GetUint8Array(js, &length, argv[1]);
+	if (!data) return JS_EXCEPTION;
+	char result[256];
+	text request = text_of(argv[0]);
+	int32_t n = host_crypto(request.bytes, request.length, data, length, result, sizeof result);
+	free_text(request);
+	return n < 0 ? JS_ThrowTypeError(js, "%.*s", -n, result) : JS_NewUint8ArrayCopy(js, (uint8_t *)result, n);
+}
+
+NATIVE(clone) {
+	size_t length;
+	uint8_t *bytes = JS_WriteObject(js, &length, argv[0], JS_WRITE_OBJ_REFERENCE);
+	if (!bytes) return JS_EXCEPTION;
+	JSValue copy = JS_ReadObject(js, bytes, length, JS_READ_OBJ_REFERENCE);
+	js_free(js, bytes);
+	return copy;
+}
+
 void add_native(JSValueConst host, const char *name, JSCFunction *function, int arguments) {
 	JS_SetPropertyStr(engine, host, name, JS_NewCFunction(engine, function, name, arguments));
 }
@@ -224,6 +245,8 @@ EXPORT("ec_init") int32_t init(void) {
 	add_native(host, "encode", encode, 1);
 	add_native(host, "decode", decode, 1);
 	add_native(host, "random", fill_randomly, 1);
+	add_native(host, "crypto", run_crypto, 2);
+	add_native(host, "clone", clone, 1);
 	add_natives(host);
 	JS_SetPropertyStr(engine, global, "edgecacheHost", host);
 	JS_FreeValue(engine, global);

@@ -1,4 +1,5 @@
 // Calls the script's lookup, list and poll, and gives the host their results.
+import "./globals.js";
 import { heard } from "./fetch.js";
 import { Code, host } from "./host.js";
 import { brief, exported, load, report, settle } from "./script.js";

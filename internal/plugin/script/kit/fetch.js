@@ -1,5 +1,5 @@
 // fetch, over the host's HTTP. A request is complete when fetch returns, so requests never overlap.
-import { bytesOf, textOf } from "./globals.js";
+import { bytesOf, textOf } from "./bytes.js";
 import { Code, host } from "./host.js";
 import { pairsOf, URL, URLSearchParams } from "./url.js";
 

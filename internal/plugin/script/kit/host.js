@@ -11,6 +11,8 @@
  * @property {(text: string) => Uint8Array} encode
  * @property {(bytes: Uint8Array) => string} decode
  * @property {(bytes: Uint8Array) => void} random
+ * @property {(request: string, data: Uint8Array) => Uint8Array} crypto see crypto.go; it throws the host's error
+ * @property {(value: unknown) => unknown} clone
  *
  * @typedef {object} OfFilters
  * @property {() => Instance[]} instances
