@@ -26,7 +26,6 @@ type worker struct {
 	nested []byte // shop/web for a question about shop.web; empty without a tag
 
 	patient    bool // the answer may wait for a registry
-	shared     bool // it reads a socket for all clients, so it must not wait for a filter
 	lastResort bool // there is no place for waiting, so a stale answer is better than none
 
 	written marks        // the hosts and instances in the reply
@@ -70,7 +69,6 @@ const (
 	later                   // a registry must be asked, which may take long
 	foreign                 // the name belongs to somebody else
 	passedOn                // Consul must answer
-	screened                // filters must be asked, which may take long
 )
 
 // answer appends the reply to a query. limit is the most bytes that it may have,
@@ -128,9 +126,6 @@ func (w *worker) own(domain []byte, labels int) ([]byte, outcome) {
 	// Consul would take edgecache. for a domain of the Internet.
 	passesOn := len(w.s.o.Consul) > 0 && string(domain) != "edgecache"
 	t := w.q.target(labels, datacenters, passesOn)
-	if asksFilters := t.what == ofService || t.what == ofNode; asksFilters && w.shared && w.filtered() {
-		return nil, screened
-	}
 	switch t.what {
 	case apex:
 		return w.apex(), answered

@@ -1,8 +1,6 @@
 package dns_test
 
 import (
-	"sync"
-	"sync/atomic"
 	"testing"
 
 	miekg "github.com/miekg/dns"
@@ -29,34 +27,4 @@ func TestWhatAFilterHidesIsNeitherAnsweredNorLeftToConsul(t *testing.T) {
 			t.Errorf("%s: %s, want the code %d", name, describe(got), want)
 		}
 	}
-}
-
-func TestASlowFilterHoldsUpNoOtherQuery(t *testing.T) {
-	const queries = 32 // more than there are sockets
-	var holds atomic.Bool
-	var held atomic.Int32
-	all := make(chan struct{})
-	n := start(t, func(o *dns.Options, _ *cache.Options) {
-		withFilter(o, func(registry.Attrs, *registry.Record, *registry.Selection) error {
-			if !holds.Load() {
-				return nil
-			}
-			if held.Add(1) == queries {
-				close(all)
-			}
-			select {
-			case <-all:
-			case <-t.Context().Done():
-			}
-			return nil
-		})
-	})
-	n.from.Put("web", instance("a", "10.0.0.1", 80))
-	n.expect(t, "web.service.consul", miekg.TypeA, "10.0.0.1")
-	holds.Store(true)
-	var clients sync.WaitGroup
-	for range queries {
-		clients.Go(func() { n.expect(t, "web.service.consul", miekg.TypeA, "10.0.0.1") })
-	}
-	clients.Wait()
 }

@@ -33,14 +33,13 @@ type Server struct {
 	resolvers *forwarder // for names outside of the domains
 	consul    *forwarder // for names that only Consul knows
 
-	ctx      context.Context // ends with Close
-	stop     context.CancelFunc
-	running  sync.WaitGroup
-	slow     chan struct{} // has an element for each query that waits for a registry
-	screened chan struct{} // and for each that filters judge
-	streams  atomic.Int64  // open connections over TCP
-	idle     time.Duration // how long one of them may be idle
-	crowded  time.Duration // the same once there are many
+	ctx     context.Context // ends with Close
+	stop    context.CancelFunc
+	running sync.WaitGroup
+	slow    chan struct{} // has an element for each query that waits for a registry
+	streams atomic.Int64  // open connections over TCP
+	idle    time.Duration // how long one of them may be idle
+	crowded time.Duration // the same once there are many
 
 	closers []io.Closer
 	addr    string
@@ -83,7 +82,6 @@ func New(o Options) (*Server, error) {
 		o.Datacenters = func() *datacenter.Map { return fixed }
 	}
 	s := &Server{o: o, ttl: uint32(o.TTL / time.Second), serial: uint32(time.Now().Unix()), slow: make(chan struct{}, mostSlow), idle: idleStream, crowded: idleCrowded}
-	s.screened = make(chan struct{}, mostSlow)
 	s.views.Store(&map[string]*view{})
 	s.resolvers, s.consul = newForwarder(s, o.Forward), newForwarder(s, o.Consul)
 	s.worst = registry.HealthWarning

@@ -93,17 +93,8 @@ func (s *Server) serveSingly(c *socket) {
 // empty if there is no reply, or if the reply may take long and is sent later.
 func (w *worker) respond(buffer, query []byte, c *socket, back returnPath) []byte {
 	w.s.stats.queries.Add(1)
-	w.shared = true
-	return w.reply(buffer, query, c, back)
-}
-
-func (w *worker) reply(buffer, query []byte, c *socket, back returnPath) []byte {
 	from := back.client.Addr().Unmap().WithZone("")
 	reply, what := w.answer(buffer, query, from, 0, false)
-	if what == screened {
-		w.s.apart(query, c, back)
-		return reply
-	}
 	if what != answered && what != dropped && !w.s.slowly(query, from, datagram(&w.q, from), what, c, back) {
 		w.lastResort = true
 		reply, what = w.answer(buffer, query, from, 0, false)
@@ -116,24 +107,6 @@ func (w *worker) reply(buffer, query []byte, c *socket, back returnPath) []byte 
 		w.s.note(reply)
 	}
 	return reply
-}
-
-// apart answers a datagram for which filters are asked on a goroutine of its own. It has
-// other places than [Server.slowly], so that a silent registry does not use them up.
-func (s *Server) apart(query []byte, c *socket, back returnPath) {
-	select {
-	case s.screened <- struct{}{}:
-	default:
-		s.stats.refused.Add(1)
-		return
-	}
-	kept := slices.Clone(query)
-	s.running.Go(func() {
-		defer func() { <-s.screened }()
-		if reply := s.newWorker().reply(nil, kept, c, back); len(reply) > 0 {
-			c.send(reply, back)
-		}
-	})
 }
 
 // slowly answers a datagram on a goroutine of its own, and sends a reply of at most

@@ -12,7 +12,8 @@ import (
 // A client chooses its headers, parameters and zone, which instances it selects, and
 // which names it asks for. If a failure could count against the filter, the client could
 // turn the filter off. So after a failure the guest is asked again, without the client's
-// choices. Only a failure that stays counts for a breaker, and for on_failure.
+// choices. Only a failure that stays counts for a breaker, and for on_failure. One about a
+// stand-in counts for no breaker, because a single list brings thousands of them.
 
 // A past is what has lately become of the questions about a record. Times are in Unix ms.
 type past struct {
@@ -81,7 +82,7 @@ func (g *generation) blame(q *question, f *guest.Failure, b *breaker) error {
 	case namedByClient(q.rec) && g.worksBeside(q.rec):
 		g.succeeded(b, q.trial)
 		return g.refuse(f, q.rec.Key)
-	case f.Kind == "frame", g.answersOthers(q.entry, q.key):
+	case f.Kind == "frame", q.rec.IsStandIn(), g.answersOthers(q.entry, q.key):
 		b.abstained(q.trial)
 	default:
 		g.failed(b, q, f)

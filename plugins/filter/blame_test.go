@@ -137,3 +137,16 @@ type single struct {
 func (s *single) Lookup(context.Context, *registry.Query) (registry.Answer, error) {
 	return registry.Answer{Record: s.rec}, nil
 }
+
+func TestFailuresAboutStandInsOpenNoBreaker(t *testing.T) {
+	f, _, _ := touchy(t, "open")
+	for n := range 30 {
+		rec := registry.StandIn(registry.Key{Registry: "r", Name: fmt.Sprint("trap", n)}, registry.KindService)
+		if f.Filter(&request{}, rec, &registry.Selection{All: true}) == nil {
+			t.Fatal("the filter does not fail")
+		}
+	}
+	if s := f.Status(); s.Breaker != "closed" {
+		t.Errorf("the breaker is %s", s.Breaker)
+	}
+}

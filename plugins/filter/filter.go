@@ -181,7 +181,7 @@ func (g *generation) run(attrs registry.Attrs, rec *registry.Record, sel *regist
 		attrs = nothing{}
 	}
 	key := g.keyOf(attrs, sel)
-	if g.samples != nil {
+	if g.samples != nil && !rec.IsStandIn() {
 		g.sample(key, attrs, rec)
 	}
 	if d := e.memo.get(key); d != nil {
