@@ -166,3 +166,20 @@ func TestTheOthersBelieveADeliberateDeletionAtOnce(t *testing.T) {
 		}
 	})
 }
+
+func TestTheOthersBelieveADeliberateRemovalOfInstancesThatThisNodeDoesNotHold(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, cluster := newRelay(watchesAll), &teller{}
+		r := unwatched("r", s)
+		r.Watch = true
+		c := open(t, func(o *cache.Options) { o.Cluster = cluster }, r)
+		s.says("a", registry.Evidence{})
+		c.Lookup(t.Context(), query("web"))
+		s.emits(registry.Event{Kind: registry.EventSynced})
+		cluster.strictest()
+		s.emits(registry.Event{Kind: registry.EventUpsert, Name: "unheld", Record: &registry.Record{Deliberate: true, Wishes: registry.NoWishes}})
+		if mode := cluster.strictest(); mode != registry.ModeVerify {
+			t.Errorf("told with the mode %v", mode)
+		}
+	})
+}

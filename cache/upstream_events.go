@@ -31,7 +31,7 @@ func (ws *watches) applyEvent(w *watch, ev registry.Event, e registry.Evidence) 
 		}
 	case registry.EventSynced:
 		w.lastError.note(w.up.watchErrorOf(e))
-		ws.endList(w, r, asOf)
+		ws.endList(w, r, asOf, ev.Deliberate)
 	case registry.EventAlive:
 		w.lastError.note(w.up.watchErrorOf(e))
 	}
@@ -101,10 +101,10 @@ func ofAll(ev registry.Event) bool { return ev.Kind == registry.EventUnreadable 
 
 // endList is called when the watch has reported all names that exist. It
 // handles the others as deleted. From now on, the watch is gap-free.
-func (ws *watches) endList(w *watch, r reply, asOf registry.Position) {
+func (ws *watches) endList(w *watch, r reply, asOf registry.Position, deliberate bool) {
 	u := w.up
 	seen := w.reports.endList()
-	deliberate := u.can.PushEmpty && !r.evidence.Stale
+	deliberate = (deliberate || u.can.PushEmpty) && !r.evidence.Stale
 	switch {
 	case w.name != allNames:
 		if _, ok := seen[w.name]; !ok {
@@ -146,6 +146,7 @@ func (ws *watches) storeUpsert(u *upstream, name string, r reply, asOf registry.
 	if held == nil && watchesAll && !ws.wantedLocked(u, key) {
 		if ws.peers.isNewsLocked(w, nil) {
 			ws.takeChangeLocked(key, rec.Tags, rec.Revision, asOf)
+			ws.peers.noteMeantLocked(rec.Deliberate && len(rec.Instances) == 0)
 		}
 		ws.order.Unlock()
 		ws.noteUnheld(w, key)

@@ -236,3 +236,16 @@ func TestAFirstListDoesNotUndoAHardInvalidation(t *testing.T) {
 		}
 	})
 }
+
+func TestAListCanSayThatWhatItLacksWasRemovedOnPurpose(t *testing.T) {
+	for _, deliberate := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newRelay(watchesAll)
+			c := s.followed(t, registry.Revision{})
+			s.emits(registry.Event{Kind: registry.EventSynced, Deliberate: deliberate})
+			if a, err := cached(c, "web"); errors.Is(err, registry.ErrNotFound) != deliberate {
+				t.Errorf("deliberate %t: %s", deliberate, describe(a, err))
+			}
+		})
+	}
+}

@@ -41,7 +41,7 @@ func (ws *watches) noteState(u *upstream) {
 	case u.prober.loggedDown.Swap(down) == down:
 	case down:
 		ws.opts.Logger.Warn("registry down", "registry", u.Name, "err", s.LastError)
-		if u.watchesUnseen() { // a watch that is not synced confirms nothing, and keeps its back-off
+		if mayHang := u.quietLimit(false) < forever; mayHang { // a watch that is not synced confirms nothing, and keeps its back-off
 			ws.endWatches(u, func(w *watch) bool { return w.synced.Load() > 0 })
 		}
 	default:

@@ -150,14 +150,14 @@ func (p *prober) blamesRegistryLocked(pr probe, err *registry.UpstreamError) boo
 func (ws *watches) probeIfDue(u *upstream, shared bool, now time.Duration) (again time.Duration) {
 	p, s := &u.prober, u.breaker.Status()
 	shared = shared && !u.can.Local || u.lost.Load() != nil
-	watches, reaches := u.watchesUnseen(), u.reaches()
+	watches, quiet, reaches := u.watchesUnseen(), u.quietLimit(shared), u.reaches()
 	p.mu.Lock()
 	overdue := p.doubted != 0 && now-p.doubted >= max(lostAfter, 2*p.took)
 	unanswered := p.busy || s.State != breaker.Closed
 	hangs := shared && overdue && unanswered
 	again = forever
-	if watches && !shared && len(p.names) > 0 {
-		again = max(s.LastSuccess, p.last) + quietFor - now
+	if quiet < forever && len(p.names) > 0 {
+		again = max(s.LastSuccess, p.last) + quiet - now
 	}
 	idle := now - p.last
 	newFailures := s.Failures != p.failures && (!u.can.Exact || s.Streak.Failures > 0)

@@ -140,3 +140,31 @@ func (f refusesChecks) Lookup(ctx context.Context, name string, have *registry.R
 	}
 	return f.Fake.Lookup(ctx, name, have)
 }
+
+// A pausing is a source whose watch polls, and may hang in a poll for long.
+type pausing struct{ *registrytest.Fake }
+
+func (pausing) Polls() bool { return true }
+
+func (pausing) Pause() time.Duration { return time.Minute }
+
+func TestAWatchThatPollsIsCheckedWhenItsPollIsOverdue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := fill(registrytest.NewFake("r"))
+		f.Caps.WatchAll, f.Caps.Interval, f.Alive = true, time.Hour, time.Hour
+		r := watched("r", f)
+		r.Source = pausing{f}
+		c := open(t, hourly, r)
+		asked(c, "web")
+		time.Sleep(time.Second)
+		before := f.Calls("")
+		if time.Sleep(time.Minute); f.Calls("") != before {
+			t.Errorf("%d checks during its pause", f.Calls("")-before)
+		}
+		defer f.Hold()()
+		time.Sleep(12 * time.Second)
+		if a, err := cached(c, "web"); !a.Stale {
+			t.Errorf("while it hangs: %s", describe(a, err))
+		}
+	})
+}

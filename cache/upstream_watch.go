@@ -182,6 +182,19 @@ func (u *upstream) watchesUnseen() bool {
 	return !u.can.Local && u.watchCount() > 0
 }
 
+// quietLimit returns after how long a silence of a watched registry the node checks it.
+// With peers, a watch that does not poll gets routine checks instead.
+func (u *upstream) quietLimit(shared bool) time.Duration {
+	s, pauses := u.Source.(interface{ Pause() time.Duration })
+	switch {
+	case pauses && u.watchCount() > 0 && !u.declinesWatch():
+		return max(quietFor, s.Pause()+silentAfter)
+	case u.watchesUnseen() && !shared:
+		return quietFor
+	}
+	return forever
+}
+
 // A crowdedSource may have more watches than it can run at a time. Crowded says so
 // for operators, or returns nil.
 type crowdedSource interface{ Crowded() error }

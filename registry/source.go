@@ -141,8 +141,8 @@ type Event struct {
 	Name       string
 	Record     *Record  // of EventUpsert
 	Revision   Revision // of EventDelete
-	Deliberate bool
-	Err        error // of EventUnreadable
+	Deliberate bool     // of EventDelete; of EventSynced, for all names that the list lacks
+	Err        error    // of EventUnreadable
 
 	// Asked is when a source asked for what it now reports from a copy of its
 	// own. It is zero if the registry has just said so. That holds for events of
