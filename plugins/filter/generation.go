@@ -32,6 +32,7 @@ type generation struct {
 	clock     clock
 	pool      *pool
 	queue     *queue
+	sightings []sighting // of the places of the pool
 	closed    atomic.Bool
 	witness   atomic.Pointer[witness] // nil: the guest has given no verdict yet
 
@@ -217,6 +218,7 @@ func (g *generation) idle() {
 	g.breakers.forget()
 	g.queue.usual.Store(g.queue.usual.Load() / 2)
 	g.shrink()
+	g.closeUnused(time.Now())
 	if g.samples != nil {
 		g.samples.reopen()
 	}
