@@ -130,6 +130,6 @@ func openTopic(f *config.Feed, m *feed.Mapper, p parts) (registry.Feed, error) {
 
 func wasmOptions(r *config.Registry, p parts) adapter.Options {
 	o := *r.Options.(*adapter.Options)
-	o.Name, o.Documents, o.Timeout, o.Logger, o.Trace = r.Name, r.Documents, r.Timeout, p.log, p.trace
+	o.Name, o.Kind, o.Documents, o.Timeout, o.Logger, o.Trace = r.Name, r.Kind, r.Documents, r.Timeout, p.log, p.trace
 	return o
 }

@@ -10,12 +10,13 @@ const (
 	inputCursor  = 3
 	inputBeat    = 4
 
-	outputRecord  = 0
-	outputNames   = 1
-	outputCursor  = 2
-	outputVersion = 3
-	outputExpiry  = 4
-	outputPause   = 5
+	outputRecord     = 0
+	outputNames      = 1
+	outputCursor     = 2
+	outputVersion    = 3
+	outputExpiry     = 4
+	outputPause      = 5
+	outputDeliberate = 6
 
 	emitUpsert     = 0
 	emitDelete     = 1

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
@@ -117,6 +118,10 @@ func (a *Adapter) Can() registry.Capabilities {
 // Polls tells the cache that the watch makes calls of its own, and so needs no
 // check beside them.
 func (a *Adapter) Polls() bool { return true }
+
+// Pause tells the cache how long the watch of a working registry may be silent. A poll may
+// take a minute, so the cache must notice by itself that the registry hangs.
+func (a *Adapter) Pause() time.Duration { return a.options.Poll }
 
 // DeclinesWatch tells the cache that the watch is silent because the module's
 // configuration has no polls, which is no fault.

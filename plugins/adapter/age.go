@@ -88,8 +88,9 @@ func (c *call) noteSockets(i *instance) {
 	}
 }
 
-// forgetRequests begins the next round of a watch.
-func (c *call) forgetRequests() {
+// nextRound begins the next round of a watch.
+func (c *call) nextRound() {
+	c.deliberate = false
 	c.answered, c.outage, c.broken, c.asSent, c.asCame = false, nil, nil, registry.Evidence{}, registry.Evidence{}
 }
 

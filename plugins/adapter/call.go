@@ -34,7 +34,8 @@ type call struct {
 	trouble  error // the last error of a host function
 	fault    error // the call fails with this, whatever the guest returns
 
-	pause time.Duration // output: how long the registry asks to be left alone
+	pause      time.Duration // output: how long the registry asks to be left alone
+	deliberate bool          // output: what the lookup, the poll or the next commit lacks was removed on purpose
 
 	answered bool  // the registry has answered a request
 	outage   error // why it has not answered one
@@ -83,6 +84,9 @@ func (i *instance) do(f api.Function, c *call) (code int32, err error) {
 		}
 		for _, e := range c.exchanges {
 			i.drop(e)
+		}
+		if code == guest.CodeTimeout || errors.Is(c.ctx.Err(), context.DeadlineExceeded) {
+			i.noteSilence()
 		}
 		i.call = nil
 	}()

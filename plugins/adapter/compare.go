@@ -213,7 +213,7 @@ func (t *comparing) ask(trial context.Context, a *Adapter, held *registry.Record
 	})
 	switch {
 	case err == nil:
-		a.strip(rec)
+		a.settle(rec, releasesOf(held))
 		return found(rec, held), true
 	case errors.Is(err, registry.ErrNotFound):
 		return probed{text: "not found", change: guest.ChangeVanishes}, true

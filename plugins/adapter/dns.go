@@ -14,6 +14,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/tetratelabs/wazero/api"
+	"golang.org/x/time/rate"
 
 	"github.com/edgecache/edgecache/origin"
 	"github.com/edgecache/edgecache/plugins/guest"
@@ -23,8 +24,9 @@ const (
 	maxQueries  = 1024 // in a call; each target of a service may need two
 	maxRecords  = 64 << 10
 	queryFuel   = 100_000
-	queryTime   = 2 * time.Second // for one server
-	queryUDP    = 1232            // bytes of an answer that are not fragmented
+	queryTime   = 2 * time.Second  // for one server
+	queryAgain  = 30 * time.Second // until the first server is asked again after its silence
+	queryUDP    = 1232             // bytes of an answer that are not fragmented
 	resolvConf  = "/etc/resolv.conf"
 	defaultPort = 53
 )
@@ -182,9 +184,11 @@ type resolver func(context.Context, *dns.Msg) (*dns.Msg, error)
 
 // querier returns a resolver that asks the servers one after the other, until one says
 // whether there are such records. Without servers, it asks those of the system. After a
-// silent server, it begins with the one that has answered instead.
-func querier(servers []string) resolver {
+// silent server, it begins with the one that has answered instead. The first server may know
+// names that the others deny, so one query in each firstAgain begins with it again.
+func querier(servers []string, firstAgain time.Duration) resolver {
 	var answered atomic.Int64
+	returns := rate.NewLimiter(rate.Every(firstAgain), 1)
 	return func(ctx context.Context, q *dns.Msg) (*dns.Msg, error) {
 		servers := servers
 		if len(servers) == 0 {
@@ -196,6 +200,10 @@ func querier(servers []string) resolver {
 		}
 		var errs []error
 		first := int(answered.Load())
+		returning := first > 0 && returns.Allow()
+		if returning {
+			first = 0
+		}
 		for n := range servers {
 			at := (first + n) % len(servers)
 			server, patience := servers[at], queryTime
@@ -205,7 +213,8 @@ func querier(servers []string) resolver {
 			answer, err := ask(ctx, patience, server, q)
 			if err == nil {
 				// A server that answers with an error may only lack this name, and keeps its place.
-				if slices.ContainsFunc(errs, isSilence) {
+				if returning || slices.ContainsFunc(errs, isSilence) {
+					returns.Allow() // the next return is due after a whole pause
 					answered.Store(int64(at))
 				}
 				return answer, nil

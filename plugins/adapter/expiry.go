@@ -40,12 +40,13 @@ func (e expiry) left() time.Duration {
 	return max(e.in-time.Since(e.said), time.Millisecond)
 }
 
-// notModified returns the result of a lookup that has confirmed the record.
-func (c *call) notModified() error {
-	if c.expiry.in == 0 {
+// notModified returns the result of a lookup that has confirmed a record, which has
+// this much time left; 0: it does not end.
+func notModified(left time.Duration) error {
+	if left == 0 {
 		return registry.ErrNotModified
 	}
 	said := &registry.NotModified{Wishes: registry.NoWishes}
-	said.Wishes.Expires = c.expiry.in
+	said.Wishes.Expires = left
 	return said
 }

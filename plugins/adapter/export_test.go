@@ -3,10 +3,14 @@ package adapter
 import (
 	"context"
 	"net"
+	"net/http"
 	"net/url"
 )
 
-// ConnectTo makes all sockets of an adapter that has made no call yet lead to conn.
-func ConnectTo(a *Adapter, conn func() net.Conn) {
-	a.current.Load().out.dial = func(context.Context, *url.URL) (net.Conn, error) { return conn(), nil }
+// ConnectTo makes all further connections of an adapter without a call under way lead to
+// conn, which gets their place as a URL.
+func ConnectTo(a *Adapter, conn func(url string) net.Conn) {
+	out := a.current.Load().out
+	out.dial = func(_ context.Context, u *url.URL) (net.Conn, error) { return conn(u.String()), nil }
+	out.transport = &http.Transport{DialContext: func(_ context.Context, _, host string) (net.Conn, error) { return conn("http://" + host), nil }}
 }

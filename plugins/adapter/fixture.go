@@ -83,6 +83,8 @@ type Case struct {
 	Commits    []Commit      `yaml:"commits,omitempty"`    // all that have emits or are complete
 	Heartbeats int           `yaml:"heartbeats,omitempty"` // the least number of others that follow a word of the registry
 
+	Deliberate bool `yaml:"deliberate,omitempty"` // the lookup or poll must say that what it lacks was removed on purpose
+
 	Succeeds bool   `yaml:"succeeds,omitempty"` // any result will do, but no failure
 	Error    string `yaml:"error,omitempty"`    // the call must fail with an error that contains this
 

@@ -6,15 +6,20 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
 )
 
+var errNotDeliberate = errors.New("it does not say that what it lacks was removed on purpose")
+
 // judge returns an error if the result of a case was not expected.
 func (c *Case) judge(out Outcome, err error) error {
 	switch {
+	case c.Deliberate && !out.deliberate:
+		return errors.Join(errNotDeliberate, err)
 	case c.Error != "":
 		if wrong := guest.WantError(err, c.Error); wrong != nil {
 			return fmt.Errorf("it ended with %w", wrong)
@@ -45,6 +50,7 @@ func (c *Case) judgeRecord(rec *registry.Record) error {
 	switch {
 	case c.NotFound || c.NotModified:
 		return errors.New("it found a record, want that it does not")
+	case rec.Revision.Token == "" && strings.HasPrefix(c.Version, hashed): // a recording may have the host's hash of the record
 	case c.Version != "" && rec.Revision.Token != c.Version:
 		return fmt.Errorf("its version is %q, want %q", rec.Revision.Token, c.Version)
 	}
@@ -55,6 +61,7 @@ func (c *Case) judgeRecord(rec *registry.Record) error {
 // one.
 func alike(got, want *registry.Record) error {
 	for _, rec := range [...]*registry.Record{got, want} {
+		sortSets(rec, registry.KindService) // a fixture does not know the kind of its registry
 		rec.Document = canonical(rec.Document)
 		rec.Wishes.Expires = 0 // it depends on the time, so a fixture does not state it
 		for i := range rec.Versions {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/tetratelabs/wazero/api"
 
@@ -31,8 +32,8 @@ type generation struct {
 	places chan struct{}  // has one value for each instance that is working
 	polled sync.WaitGroup // watches that use this generation
 
-	mu   sync.Mutex // protects the field below
-	idle []*instance
+	mu   sync.Mutex  // protects the field below
+	idle []*instance // in the order of their last calls
 }
 
 // An instance is one run of an adapter's guest.
@@ -45,7 +46,9 @@ type instance struct {
 	tape                      *tape  // of the call under way, or of the last one
 	spent                     int64  // the fuel that the last call used
 	answer                    []byte // the record that the last lookup set
-	touched, reused           bool   // since it was acquired, it has used a socket; one of an earlier call
+	address                   lastAddress
+	worked                    time.Time // when its last call began
+	touched, reused           bool      // since it was acquired, it has used a socket; one of an earlier call
 }
 
 // newGeneration compiles a module and starts its first instances.
@@ -142,7 +145,7 @@ func (g *generation) take() *instance {
 		return nil
 	}
 	i := g.idle[n-1]
-	g.idle = g.idle[:n-1]
+	g.idle = slices.Delete(g.idle, n-1, n)
 	i.touched, i.reused = false, false
 	return i
 }
@@ -170,7 +173,8 @@ func (g *generation) release(i *instance, well bool) {
 	if well && !i.grown() && !i.Bloated() {
 		g.mu.Lock()
 		defer g.mu.Unlock()
-		g.idle = append(g.idle, i)
+		at, _ := slices.BinarySearchFunc(g.idle, i.worked, func(other *instance, t time.Time) int { return other.worked.Compare(t) })
+		g.idle = slices.Insert(g.idle, at, i)
 		return
 	}
 	if well {
@@ -215,7 +219,7 @@ func (g *generation) tidy() {
 	for at, idle := range g.idle {
 		if idle.Due() {
 			i = idle
-			g.idle = append(g.idle[:at], g.idle[at+1:]...)
+			g.idle = slices.Delete(g.idle, at, at+1)
 			break
 		}
 	}

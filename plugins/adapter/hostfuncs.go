@@ -120,6 +120,7 @@ func (i *instance) setOutput(stack []uint64) {
 		limit = maxCursor
 	case outputExpiry, outputPause:
 		limit = maxDigits
+	case outputDeliberate: // it has no text
 	default:
 		stack[0] = api.EncodeI32(guest.CodeInvalid)
 		return
@@ -139,6 +140,8 @@ func (i *instance) setOutput(stack []uint64) {
 		stack[0] = c.setExpiry(string(b))
 	case outputPause:
 		stack[0] = c.setPause(string(b))
+	case outputDeliberate:
+		c.deliberate = true
 	default:
 		text := string(b)
 		if !utf8.ValidString(text) {

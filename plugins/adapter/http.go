@@ -56,7 +56,7 @@ func (i *instance) sendHTTP(stack []uint64) {
 	}
 	c.pace()
 	sent, timeout := time.Now(), time.Duration(uint32(stack[4]))*time.Millisecond
-	e, err := i.out.send(c.ctx, r, timeout)
+	e, err := i.out.send(i.address.track(c.ctx), r, timeout)
 	c.noteRequest(sent, e, err)
 	i.tellHTTP(head, sent, e, err)
 	i.tape.sent(head, body, r, e, err)

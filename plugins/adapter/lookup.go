@@ -3,7 +3,6 @@ package adapter
 import (
 	"context"
 	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"strings"
@@ -28,17 +27,27 @@ func (a *Adapter) Lookup(ctx context.Context, name string, have *registry.Record
 		rec, err = i.lookUp(ctx, name, have)
 		return err
 	})
+	if have == nil && errors.Is(err, registry.ErrDeleted) {
+		err = registry.ErrNotFound // the cache tells its peers of each deletion, and a client can ask for any name
+	}
 	if err != nil {
 		return nil, a.failureOf(ctx, guest.ExportLookup, name, err)
 	}
 	a.stats.Well()
-	a.strip(rec)
+	a.settle(rec, releasesOf(have))
+	if rec.Revision.Token == "" {
+		if rec.Revision.Token = versionOf(rec); isConfirmable(have) && have.Revision.Token == rec.Revision.Token {
+			return nil, fmt.Errorf("registry %s: %w", a.options.Name, notModified(rec.Wishes.Expires))
+		}
+	}
 	return rec, nil
 }
 
-// strip removes the documents from a record, unless the configuration wants
-// them.
-func (a *Adapter) strip(rec *registry.Record) {
+// settle brings a record into the form that the cache gets: in a steady order, and without
+// documents unless the configuration wants them. before are the versions that it last had.
+func (a *Adapter) settle(rec *registry.Record, before []release) {
+	sortSets(rec, a.options.Kind)
+	keepOrder(rec.Versions, before)
 	if a.options.Documents {
 		return
 	}
@@ -48,17 +57,27 @@ func (a *Adapter) strip(rec *registry.Record) {
 	}
 }
 
-// hashed begins the versions that the host computes from a record's text,
+// hashed begins the versions that the host computes from a record's content,
 // because the guest gave none.
 const hashed = "sha256:"
+
+// versionOf returns such a version.
+func versionOf(rec *registry.Record) string {
+	wishes := rec.Wishes
+	wishes.Expires = 0 // it counts down
+	return fmt.Sprintf("%s%x", hashed, sha256.Sum256(fmt.Append(nil, rec.ContentHash(), wishes, len(rec.Flaws))))
+}
+
+// isConfirmable reports whether a lookup may answer that a record is not modified. That
+// would give a value that expires all its time again.
+func isConfirmable(have *registry.Record) bool {
+	return have != nil && have.Wishes.Expires == 0 && have.Revision.Token != ""
+}
 
 // lookUp makes the guest look up a name.
 func (i *instance) lookUp(ctx context.Context, name string, have *registry.Record) (*registry.Record, error) {
 	c := &call{ctx: ctx, name: name, most: maxRequests}
-	if have != nil && have.Wishes.Expires > 0 {
-		have = nil // a mere confirmation would give the value all its time again
-	}
-	if have != nil && have.Revision.Token != "" && !strings.HasPrefix(have.Revision.Token, hashed) && !have.Revision.Incomplete() {
+	if isConfirmable(have) && !strings.HasPrefix(have.Revision.Token, hashed) && !have.Revision.Incomplete() {
 		c.have = &have.Revision.Token
 	}
 	code, err := i.timed(i.lookup, c)
@@ -70,35 +89,30 @@ func (i *instance) lookUp(ctx context.Context, name string, have *registry.Recor
 		return nil, c.fault
 	case c.unanswered() != nil && (code == guest.CodeNotFound || code == guest.CodeNotModified || code == guest.CodeOK && c.recalled):
 		return nil, c.unanswered()
+	case code == guest.CodeNotFound && c.deliberate:
+		return nil, registry.ErrDeleted
 	case code == guest.CodeNotFound:
 		return nil, registry.ErrNotFound
 	case code == guest.CodeNotModified && c.have != nil:
-		return nil, c.notModified()
+		return nil, notModified(c.expiry.in)
 	case code == guest.CodeNotModified:
 		return nil, guest.Fail("output", errors.New("it returned NOT_MODIFIED, and no version was held"))
 	case code != guest.CodeOK:
 		return nil, c.failed(i.Said, code)
 	}
-	return c.found(name, have)
+	return c.found(name)
 }
 
-// found reads the record that the guest set. If its text is the same as that of
-// have, the record has not changed.
-func (c *call) found(name string, have *registry.Record) (*registry.Record, error) {
-	token := ""
-	if c.version != nil {
-		token = *c.version
-	} else {
-		sum := sha256.Sum256(c.record)
-		if token = hashed + hex.EncodeToString(sum[:]); have != nil && have.Revision.Token == token {
-			return nil, c.notModified()
-		}
-	}
+// found reads the record that the guest set.
+func (c *call) found(name string) (*registry.Record, error) {
 	rec, err := readRecord(name, c.record)
 	if err != nil {
 		return nil, guest.Fail("output", err)
 	}
-	rec.Revision.Token, rec.Wishes.Expires = token, c.expiry.in
+	if c.version != nil {
+		rec.Revision.Token = *c.version
+	}
+	rec.Wishes.Expires, rec.Deliberate = c.expiry.in, c.deliberate
 	return rec, nil
 }
 
@@ -152,7 +166,7 @@ func (i *instance) listAll(ctx context.Context) (names []string, err error) {
 // timed makes a call, and counts the call and its time.
 func (i *instance) timed(f api.Function, c *call) (int32, error) {
 	began := time.Now()
-	i.Calls++
+	i.Calls, i.worked = i.Calls+1, began
 	i.Program.Stats.Calls.Add()
 	code, err := i.do(f, c)
 	i.Program.Stats.Time(time.Since(began))
@@ -186,8 +200,9 @@ func (a *Adapter) failureOf(ctx context.Context, export, name string, err error)
 	if g.failures.Note(g.Program, f, registry.Key{Registry: a.options.Name, Name: name}, isAnswer(f.Kind, said)) {
 		a.logger.Warn("plugins: an adapter failed", "registry", a.options.Name, "service", name, "version", g.Module.Version(), "export", export, "kind", f.Kind, "err", f.Err)
 	}
+	late := errors.Is(ctx.Err(), context.DeadlineExceeded) || errors.Is(err, errSilent)
 	return &registry.UpstreamError{
-		Registry: a.options.Name, Timeout: errors.Is(ctx.Err(), context.DeadlineExceeded) || ok && said.code == guest.CodeTimeout,
+		Registry: a.options.Name, Timeout: late || ok && said.code == guest.CodeTimeout,
 		Harmless:   f.Kind == "busy", // the registry was not asked; if it hangs, the calls that hold the instances say so
 		RetryAfter: pauseOf(err),
 		NameOnly:   export == guest.ExportLookup && isAnswer(f.Kind, said),

@@ -38,6 +38,7 @@ type Options struct {
 	Resolvers registry.Strings `yaml:"resolvers,omitempty"` // the servers that dns_lookup asks; none: those of the system
 
 	Name      string         `yaml:"-"` // the registry's name
+	Kind      registry.Kind  `yaml:"-"` // of its records; "": services
 	Documents bool           `yaml:"-"` // keep the documents of records and versions
 	Timeout   time.Duration  `yaml:"-"` // the time limit of one lookup or list; 0: only that of its context
 	Logger    *slog.Logger   `yaml:"-"` // nil: discard

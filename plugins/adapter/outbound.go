@@ -36,6 +36,7 @@ type sender struct {
 	network  *origin.Network                                   // nil: as for rules
 	dial     func(context.Context, *url.URL) (net.Conn, error) // without TLS
 	query    resolver
+	silent   silentAddresses
 
 	tape  *tape  // of all calls, in a recording; nil: each call has its own
 	clock *clock // of a fixture; nil: time is real
@@ -72,7 +73,7 @@ func newSender(m *guest.Manifest, o *Options, s *guest.Stats) (*sender, error) {
 	if err != nil {
 		return nil, err
 	}
-	out.manifest, out.network, out.dial, out.query = m, network, out.dialer(nil), querier(o.Resolvers)
+	out.manifest, out.network, out.dial, out.query = m, network, out.dialer(nil), querier(o.Resolvers, queryAgain)
 	if out.via, err = origin.ParseVia("via", o.Via, granted); err != nil {
 		return nil, err
 	}
@@ -96,7 +97,9 @@ func newSender(m *guest.Manifest, o *Options, s *guest.Stats) (*sender, error) {
 // over returns a transport that connects only to addresses that the rules allow. A
 // nil resolver is that of the system.
 func (o *sender) over(resolver *net.Resolver) *http.Transport {
-	t := outbound.Transport(outbound.TransportOptions{TLS: o.tls, Resolver: resolver, Admit: o.rules.AllowAddress, Tunnel: o.proxy})
+	options := outbound.TransportOptions{TLS: o.tls, Resolver: resolver, Admit: o.rules.AllowAddress, Tunnel: o.proxy}
+	t := outbound.Transport(options)
+	t.DialContext = func(ctx context.Context, _, host string) (net.Conn, error) { return o.silent.dial(ctx, options, host) }
 	t.MaxIdleConnsPerHost, t.MaxResponseHeaderBytes = usualPool, maxHead
 	divert(t, o.via)
 	return t
@@ -154,6 +157,10 @@ func (o *sender) close() {
 	if o.login != nil {
 		o.login.Close()
 	}
+	o.closeIdle()
+}
+
+func (o *sender) closeIdle() {
 	if t, ok := o.transport.(interface{ CloseIdleConnections() }); ok {
 		t.CloseIdleConnections()
 	}

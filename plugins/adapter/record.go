@@ -91,12 +91,13 @@ func (f *Fixture) Write(path string) error {
 
 // expect sets the result of a case as the expected one.
 func (c *Case) expect(out Outcome, err error) error {
+	c.Deliberate = out.deliberate
 	for _, got := range out.watched.commits {
 		list, err := got.emits.expected()
 		if err != nil {
 			return err
 		}
-		c.Commits = append(c.Commits, Commit{Complete: got.complete, Emits: list})
+		c.Commits = append(c.Commits, Commit{Complete: got.complete, Deliberate: got.deliberate, Emits: list})
 	}
 	switch {
 	case errors.Is(err, registry.ErrNotFound):

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/edgecache/edgecache/internal/plugin/artifact"
 	"github.com/edgecache/edgecache/plugins/guest"
@@ -184,11 +185,16 @@ func (s *Set) Status() (list []registry.PluginStatus) {
 	return list
 }
 
-// CleanUp lets one instance of each adapter clean up.
+// CleanUp closes the instances that are not used, and lets one instance of each
+// adapter clean up.
 func (s *Set) CleanUp() {
+	var freed uint64
 	for _, a := range s.running() {
-		a.current.Load().tidy()
+		g := a.current.Load()
+		freed += g.closeUnused(time.Now())
+		g.tidy()
 	}
+	guest.ReturnMemory(freed)
 }
 
 // Close writes the values that adapters keep. All adapters must be closed.

@@ -72,7 +72,7 @@ func (i *instance) openSocket(stack []uint64) {
 	ctx, cancel := within(c.ctx, milliseconds(stack[2]))
 	defer cancel()
 	began := time.Now()
-	conn, err := i.out.connect(ctx, u)
+	conn, err := i.out.connect(i.address.track(ctx), u)
 	if err != nil {
 		i.noteSocket(u, began, 0, err)
 		stack[0] = c.code(c.noteBroken(err))

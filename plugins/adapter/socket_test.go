@@ -28,7 +28,7 @@ func wiredOptions(allow ...string) adapter.Options {
 // obey makes the wired guest obey commands, and returns what it has read last.
 func obey(ctx context.Context, a *adapter.Adapter, commands ...string) (string, error) {
 	rec, err := a.Lookup(ctx, "web", &registry.Record{Revision: registry.Revision{Token: strings.Join(commands, "\n") + "\n"}})
-	if err != nil {
+	if err != nil || strings.HasPrefix(rec.Revision.Token, "sha256:") { // the host's version stands for an empty one
 		return "", err
 	}
 	return rec.Revision.Token, nil

@@ -59,7 +59,7 @@ func (w *watch) follow(ctx context.Context) error {
 	code, err := i.do(i.watch, c)
 	silent := errors.Is(context.Cause(calling), errSilent) || errors.Is(c.fault, errSilent)
 	switch {
-	case silent && c.lists(w.cursor == nil):
+	case silent && !c.heard.IsZero() && c.lists(w.cursor == nil):
 		return guest.Fail("deadline", errIncomplete)
 	case silent:
 		return guest.Fail("deadline", errSilent)
@@ -162,6 +162,6 @@ func (s *stream) passOn(whole bool) error {
 	s.instance.Program.Stats.Calls.Add()
 	s.cursor = new(string)
 	c.emits, c.emitted = nil, 0
-	c.forgetRequests()
+	c.nextRound()
 	return nil
 }

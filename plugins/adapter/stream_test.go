@@ -36,7 +36,7 @@ func streaming(t *testing.T, test func(*testing.T, *streamed)) {
 		o.Config = map[string]any{"url": o.Allow[0]}
 		a := openEcho(t, o, plugins.HostOptions{})
 		ours, theirs := net.Pipe()
-		adapter.ConnectTo(a, func() net.Conn { return theirs })
+		adapter.ConnectTo(a, func(string) net.Conn { return theirs })
 		s := &streamed{server: ours, began: time.Now()}
 		ctx, cancel := context.WithCancel(t.Context())
 		ctx, meter := registry.MeterAge(ctx)
@@ -187,5 +187,27 @@ func TestAStreamOfHTTP(t *testing.T) {
 func TestAnAdapterThatDeclinesTheStreamPolls(t *testing.T) {
 	if events := first(t, wiredOptions("tcp://127.0.0.1:1"), 2, func(int) {}); !slices.Equal(events, []string{"upsert polled", "synced"}) {
 		t.Error(events)
+	}
+}
+
+func TestAGuestSaysThatARemovalIsDeliberate(t *testing.T) {
+	streaming(t, func(t *testing.T, s *streamed) {
+		for _, step := range []struct{ says, events string }{
+			{"M|C 0|C 1", "synced on purpose @1s"},
+			{"U web|C 0", "upsert web @2s|alive @2s"},
+			{"U web|M|C 0", "upsert web on purpose @3s|alive @3s"},
+			{"M|A|C 1", "delete web true @4s|synced on purpose @4s"},
+		} {
+			if got := strings.Join(s.says(time.Second, strings.Split(step.says, "|")...), "|"); got != step.events {
+				t.Errorf("%s: %q, want %q", step.says, got, step.events)
+			}
+		}
+	})
+	a := openEcho(t, wiredOptions("tcp://127.0.0.1:1"), plugins.HostOptions{})
+	for commands, want := range map[string]bool{"M\n": true, "M\nf 1\n": true, "f 0\n": false, "f 1\n": false} {
+		rec, err := a.Lookup(t.Context(), "web", &registry.Record{Revision: registry.Revision{Token: commands}})
+		if got := errors.Is(err, registry.ErrDeleted) || err == nil && rec.Deliberate; got != want {
+			t.Errorf("%q: %+v, %v", commands, rec, err)
+		}
 	}
 }

@@ -80,6 +80,8 @@ type Outcome struct {
 	polled  polled
 	watched watched
 	answer  []byte // the record of a lookup, as the guest wrote it
+
+	deliberate bool // of a lookup or a poll
 }
 
 // trialTime is the time limit of a call.
@@ -158,6 +160,7 @@ func (i *instance) try(ctx context.Context, c *Case) (out Outcome, err error) {
 	}
 	if c.Lookup != "" {
 		out.Record, err = i.lookUp(ctx, c.Lookup, have)
+		out.deliberate = errors.Is(err, registry.ErrDeleted) || err == nil && out.Record.Deliberate
 		if err == nil && len(out.Record.Flaws) > 0 { // a node would leave out the flawed part, but the plugin's author must hear of it
 			out.Record, err = nil, guest.Fail("output", errors.New(out.Record.Flaws[0].String()))
 		}
@@ -232,6 +235,7 @@ func (t *Trial) poll(ctx context.Context, cursor string) (out Outcome, err error
 	if err := emits(c.emits).flaw(); err != nil {
 		return out, err
 	}
+	out.deliberate = c.deliberate
 	out.polled = polled{emits: c.emits, wait: time.Duration(wait) * time.Millisecond}
 	if c.next != nil {
 		out.polled.cursor = *c.next

@@ -15,9 +15,10 @@ const mostCommits = 10_000
 
 // A Commit is what a watch must pass on with one commit.
 type Commit struct {
-	Complete bool          `yaml:"complete,omitempty"` // the emits are the whole state
-	By       time.Duration `yaml:"by,omitempty"`       // the latest time, from the start of the watch; 0: any
-	Emits    []Emit        `yaml:"emits,omitempty"`
+	Complete   bool          `yaml:"complete,omitempty"`   // the emits are the whole state
+	Deliberate bool          `yaml:"deliberate,omitempty"` // it must say that what it lacks was removed on purpose
+	By         time.Duration `yaml:"by,omitempty"`         // the latest time, from the start of the watch; 0: any
+	Emits      []Emit        `yaml:"emits,omitempty"`
 }
 
 // A watched is the result of a watch. Like a node, it holds back the parts of a whole
@@ -28,9 +29,10 @@ type watched struct {
 }
 
 type committed struct {
-	complete bool
-	at       time.Duration
-	emits    emits
+	complete   bool
+	deliberate bool
+	at         time.Duration
+	emits      emits
 }
 
 func (c committed) String() string {
@@ -109,7 +111,7 @@ func (w *trialWatch) commit(complete bool) error {
 		return w.passOn(whole)
 	case news && !whole:
 		w.heartbeats++
-		c.forgetRequests()
+		c.nextRound()
 	case !news && w.clock != nil:
 		return w.clock.Wait(c.ctx, idleCommit, func() bool { return false })
 	}
@@ -124,9 +126,9 @@ func (w *trialWatch) passOn(whole bool) error {
 	if err := emits(c.emits).flaw(); err != nil {
 		return err
 	}
-	w.commits = append(w.commits, committed{whole, time.Duration(w.instance.Program.Now()-w.began) * time.Millisecond, c.emits})
+	w.commits = append(w.commits, committed{whole, c.deliberate, time.Duration(w.instance.Program.Now()-w.began) * time.Millisecond, c.emits})
 	c.emits, c.emitted = nil, 0
-	c.forgetRequests()
+	c.nextRound()
 	return nil
 }
 
@@ -138,6 +140,8 @@ func (c *Case) judgeWatch(w watched) error {
 			return fmt.Errorf("commit %d: %w", i, err)
 		case got.complete != want.Complete:
 			return fmt.Errorf("commit %d is %s, want complete: %t", i, got, want.Complete)
+		case want.Deliberate && !got.deliberate:
+			return fmt.Errorf("commit %d: %w", i, errNotDeliberate)
 		case want.By > 0 && got.at > want.By:
 			return fmt.Errorf("commit %d is %s, want it by %s", i, got, want.By)
 		}

@@ -38,7 +38,7 @@ func (a *Adapter) Watch(ctx context.Context, _ registry.Revision, names []string
 	if err != nil {
 		return a.failure(ctx, guest.ExportPoll, err)
 	}
-	w := &watch{adapter: a, gen: g, instance: i, names: names, emit: emit, changed: map[string]struct{}{}}
+	w := &watch{adapter: a, gen: g, instance: i, names: names, emit: emit, changed: map[string]struct{}{}, releases: map[string][]release{}}
 	defer func() { w.instance.Close() }()
 	if i.watch != nil {
 		if err = awaitTurn(ctx); err == nil {
@@ -101,8 +101,9 @@ type watch struct {
 	emit     func(registry.Event)
 	cursor   *string // where the next poll goes on; nil: it reports all names
 
-	changed map[string]struct{} // names that were reported since the last complete list
-	due     []emitted           // names whose lookup failed and must be repeated
+	changed  map[string]struct{}  // names that were reported since the last complete list
+	releases map[string][]release // of the names that were reported with several versions
+	due      []emitted            // names whose lookup failed and must be repeated
 
 	confirmed time.Time // the date of the last poll after which nothing was due
 }
@@ -185,7 +186,7 @@ func (w *watch) pass(ctx context.Context, c *call) error {
 	for _, e := range emits {
 		if e.op == emitAnew {
 			whole = true
-			w.forget(c.emits)
+			w.forget(c.emits, c.deliberate)
 			continue
 		}
 		if len(w.names) > 0 && !slices.Contains(w.names, e.name) {
@@ -214,6 +215,7 @@ func (w *watch) pass(ctx context.Context, c *call) error {
 				continue
 			}
 		}
+		w.settle(&e, c.deliberate)
 		w.emit(e.event())
 		if w.changed[e.name] = struct{}{}; e.rec == nil && e.err == nil {
 			delete(w.changed, e.name)
@@ -223,12 +225,38 @@ func (w *watch) pass(ctx context.Context, c *call) error {
 	if whole {
 		kind = registry.EventSynced
 		clear(w.changed)
+		w.dropReleases(emits)
 	}
 	if len(w.due) > 0 { // these names have changed, so the poll does not confirm them
 		registry.Attest(ctx, registry.Evidence{Asked: w.confirmed})
 	}
-	w.emit(registry.Event{Kind: kind})
+	w.emit(registry.Event{Kind: kind, Deliberate: whole && c.deliberate})
 	return nil
+}
+
+// settle brings the record of an emit into the form that the cache gets, and notes the
+// order of its versions.
+func (w *watch) settle(e *emitted, deliberate bool) {
+	if e.rec != nil {
+		e.rec.Deliberate = e.rec.Deliberate || deliberate
+		w.adapter.settle(e.rec, w.releases[e.name])
+	}
+	if list := releasesOf(e.rec); list != nil {
+		w.releases[e.name] = list
+	} else {
+		delete(w.releases, e.name)
+	}
+}
+
+// dropReleases forgets the versions of the names that a whole state lacks.
+func (w *watch) dropReleases(all []emitted) {
+	kept := map[string][]release{}
+	for _, e := range all {
+		if list, ok := w.releases[e.name]; ok {
+			kept[e.name] = list
+		}
+	}
+	w.releases = kept
 }
 
 // event returns what the cache is told of the name.
@@ -253,12 +281,12 @@ func isOfName(err error) bool {
 // list, and are missing in all, a new complete list. The receiver would
 // otherwise count them as part of the new list, which the next Synced event
 // ends.
-func (w *watch) forget(all []emitted) {
+func (w *watch) forget(all []emitted, deliberate bool) {
 	for _, e := range all {
 		delete(w.changed, e.name)
 	}
 	for name := range w.changed {
-		w.emit(registry.Event{Kind: registry.EventDelete, Name: name})
+		w.emit(registry.Event{Kind: registry.EventDelete, Name: name, Deliberate: deliberate})
 	}
 	clear(w.changed)
 }

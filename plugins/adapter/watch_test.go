@@ -53,16 +53,17 @@ func (s *pollScript) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // told returns an event as text.
 func told(e registry.Event) string {
+	why := map[bool]string{true: " on purpose"}
 	switch e.Kind {
 	case registry.EventUpsert:
 		if len(e.Record.Instances) == 0 {
-			return "upsert " + e.Name
+			return "upsert " + e.Name + why[e.Record.Deliberate]
 		}
 		return "upsert " + e.Name + " " + e.Record.Instances[0].ID
 	case registry.EventDelete:
 		return fmt.Sprintf("delete %s %v", e.Name, e.Deliberate)
 	case registry.EventSynced:
-		return "synced"
+		return "synced" + why[e.Deliberate]
 	case registry.EventUnreadable:
 		return "unreadable " + e.Name + ": " + e.Err.Error()
 	}

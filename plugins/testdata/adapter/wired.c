@@ -79,6 +79,7 @@ static int32_t obey(const char *line, uint32_t length) {
 	case 'N': // obey the rest, and take whatever happens for "no such name"
 		obey(rest, length);
 		return NOT_FOUND;
+	case 'M': return output_set(6, 0, 0); // the removal is meant
 	case 'U': return emit(0, rest, length, TEXT("{}"));
 	case 'D': return emit(1, rest, length, 0, 0);
 	case 'A': return emit(3, 0, 0, 0, 0);
