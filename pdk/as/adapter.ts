@@ -207,6 +207,13 @@ function noCall(what: string): Answer {
   return failed(Code.Unsupported, "the adapter has no " + what);
 }
 
+/** Says that what this lookup, this poll or the next commit lacks was removed on purpose:
+ *  the last instances of a service, or a name. The node then believes that at once. Hosts
+ *  before ABI 1.4 ignore it. */
+export function deliberate(): void {
+  hostOutput(6, 0, 0);
+}
+
 /** Registers an adapter. start runs once for each instance of the module, and returns
  *  false if the configuration does not do. lookup looks a name up; held is the version
  *  that the host has, if it has one. list answers with names, after those that had the

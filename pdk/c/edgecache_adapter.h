@@ -197,6 +197,11 @@ static inline int32_t ec_found(ec_record *r, ec_string version) {
 	return code;
 }
 
+/* Says that what this lookup, this poll or the next commit lacks was removed on purpose:
+ * the last instances of a service, or a name. The node then believes that at once. Hosts
+ * before ABI 1.4 ignore it. */
+static inline void ec_deliberate(void) { ec_host_output_set(6, "", 0); }
+
 /* Lists: ec_list_name for each name, ec_list_next if there are more, with what the
  * next call is given as cursor; return 0. */
 static ec_buffer ec_names;

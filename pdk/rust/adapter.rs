@@ -181,6 +181,13 @@ pub fn expires_in(ms: u64) {
     host::output_set(host::EXPIRES, &ms.to_string());
 }
 
+/// Says that what this lookup, this poll or the next commit lacks was removed on purpose:
+/// the last instances of a service, or a name. The node then believes that at once. Hosts
+/// before ABI 1.4 ignore it.
+pub fn deliberate() {
+    host::output_set(host::DELIBERATE, "");
+}
+
 /// The time, in milliseconds since 1970 UTC.
 pub fn now() -> u64 {
     host::now_ms() as u64

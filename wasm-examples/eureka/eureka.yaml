@@ -4,3 +4,4 @@ version: 1.0.0
 kind: adapter
 abi: "1.0"
 http: ["*"]
+kv: true

@@ -15,6 +15,7 @@ pub const NEXT: i32 = 2;
 pub const VERSION: i32 = 3;
 pub const EXPIRES: i32 = 4;
 pub const RETRY_AFTER: i32 = 5;
+pub const DELIBERATE: i32 = 6;
 
 // Operations of emit.
 pub const UPSERT: i32 = 0;

@@ -12,7 +12,7 @@ mod service;
 
 use api::Api;
 use changes::Seen;
-use edgecache::{config, found, not_found, Answer, Error, Names, Poll, Started};
+use edgecache::{config, deliberate, found, not_found, Answer, Error, Names, Poll, Started};
 
 edgecache::adapter!(start, lookup, list, poll);
 
@@ -39,6 +39,7 @@ fn base(key: &str) -> Started<Option<String>> {
 
 /// The record's content is its version, because Cloud Map's revision ignores health.
 fn lookup(r: &mut Registry, name: &str, _held: Option<&str>) -> Answer {
+    deliberate(); // Cloud Map does not lose registrations
     match r.api.discover(name)? {
         Some(answer) => found(service::record_of(name, &answer)?, None),
         None => not_found(),
@@ -56,6 +57,7 @@ fn list(r: &mut Registry, cursor: Option<&str>) -> Result<Names, Error> {
 }
 
 fn poll(r: &mut Registry, poll: &mut Poll) -> Result<u32, Error> {
+    deliberate();
     changes::poll(&r.api, &mut r.seen, poll)?;
     Ok(i32::MAX as u32) // the registry's key poll shortens the pause
 }

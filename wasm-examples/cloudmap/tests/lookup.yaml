@@ -26,6 +26,6 @@ cases:
            endpoints: [{name: ipv6, address: "2001:db8::1", port: 8080}]}
         - {id: b, address: "2001:db8::2", port: 80, health: critical}
         - {id: c, address: web.example.com, health: unknown}
-  - {name: no instances, lookup: idle, record: {name: idle, instances: []}}
+  - {name: no instances, lookup: idle, deliberate: true, record: {name: idle, instances: []}}
   - {name: no such service, lookup: absent, not_found: true}
   - {name: a name that no service can have, lookup: 'a/"b', not_found: true}

@@ -26,6 +26,6 @@ cases:
       - upsert: {name: web, instances: [{id: a, address: a, health: passing}, {id: b, address: b, health: passing}]}
     cursor: "2"
   - {name: health counts and order does not, poll: "2", emits: [{upsert: {name: db, instances: [{id: d, address: d, health: critical}]}}]}
-  - {name: one cannot be read and one is gone, poll: "2", emits: [{invalidate: web}, {delete: db}], cursor: "1"}
+  - {name: one cannot be read and one is gone, deliberate: true, poll: "2", emits: [{invalidate: web}, {delete: db}], cursor: "1"}
   - {name: a cursor of another, poll: "7", emits: [{again: true}, {upsert: {name: web, instances: [{id: a, address: a, health: passing}]}}]}
   - {name: down, poll: "1", error: status 500}

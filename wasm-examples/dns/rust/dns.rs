@@ -4,7 +4,7 @@
 mod edgecache;
 
 use edgecache::dns::{self, Data, Record, Type};
-use edgecache::{config, found, not_found, record, Answer, Code, Error, Started};
+use edgecache::{config, deliberate, found, not_found, record, Answer, Code, Error, Started};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
@@ -54,7 +54,10 @@ fn lookup(zone: &mut Zone, name: &str, _held: Option<&str>) -> Answer {
     if targets.is_empty() {
         return not_found();
     }
-    targets.retain(|(target, _), _| target != "."); // RFC 2782: the service is decidedly not there
+    targets.retain(|(target, _), _| target != ".");
+    if targets.is_empty() {
+        deliberate(); // RFC 2782: the service is decidedly not there
+    }
     let weighted = targets.values().any(|(_, weight)| *weight > 0);
 
     let mut service = record(name);

@@ -14,7 +14,7 @@ mod tests;
 #[path = "docker/watch.rs"]
 mod watch;
 
-use edgecache::{found, not_found, Answer, Error, Names};
+use edgecache::{deliberate, found, not_found, Answer, Error, Names};
 use engine::Which;
 use options::Options;
 use std::collections::BTreeSet;
@@ -24,6 +24,7 @@ edgecache::adapter!(Options::read, lookup, list, _, watch);
 
 fn lookup(o: &mut Options, name: &str, _held: Option<&str>) -> Answer {
     let containers = engine::containers(o, Which::Service(name))?;
+    deliberate(); // an engine does not lose its containers when it restarts
     match container::record_of(name, &containers) {
         Some(record) => found(record, None),
         None => not_found(),

@@ -41,6 +41,6 @@ cases:
         - {id: cccccccccccc, address: "fd00::3", health: critical, metadata: {container: web-3, image: "web:1"}}
         - {id: dddddddddddd, address: "172.17.0.2", health: critical, metadata: {container: web-4, image: "web:1"}}
         - {id: eeeeeeeeeeee, address: "172.17.0.2", health: maintenance, metadata: {container: web-5, image: "web:1"}}
-  - {name: all containers are stopped, lookup: db, record: {name: db, instances: []}}
-  - {name: none has ever run, lookup: new, not_found: true}
+  - {name: all containers are stopped, lookup: db, deliberate: true, record: {name: db, instances: []}}
+  - {name: none has ever run, lookup: new, deliberate: true, not_found: true}
   - {name: names, list: [db, web]}

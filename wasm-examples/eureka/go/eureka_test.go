@@ -242,7 +242,8 @@ func TestServersAreTriedInOrder(t *testing.T) {
 	if g := got(t, edgecache.Lookup("a/b", "")); g != "timed out: GET "+one+"/apps/A%2FB: timed out; GET "+two+"/apps/A%2FB: unavailable" {
 		t.Errorf("nobody there: got %s", g)
 	}
-	for range 2 { // which then begins with the one that answered
+	for range 2 { // which then begins with the one that answered, also in another instance
+		first = 0
 		if g := got(t, edgecache.Lookup("web", "")); !strings.HasPrefix(g, `web {"id":"a"`) {
 			t.Errorf("got %s", g)
 		}

@@ -2,10 +2,19 @@ package main
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
 	edgecache "github.com/edgecache/edgecache/pdk/go/adapter"
+)
+
+const (
+	// keyOfFirst has the server that answered last. All instances of the module read it,
+	// so that only one of them waits for a server that hangs.
+	keyOfFirst = "server"
+	// longestShare is the most time that a server gets while another is left to try.
+	longestShare = 10 * time.Second
 )
 
 var (
@@ -31,12 +40,15 @@ func refusal(status int) error {
 func ask(path string, read func(server string, r *edgecache.Response) error) (server string, err error) {
 	var failures []string
 	var code edgecache.Code
+	if text, ok := edgecache.KVGet(keyOfFirst); ok {
+		first = max(slices.Index(servers, string(text)), 0)
+	}
 	for i := range servers {
 		at := (first + i) % len(servers)
 		server := servers[at]
 		var share time.Duration // the last one has all that is left
 		if left := len(servers) - i; left > 1 {
-			share = edgecache.Deadline() / time.Duration(left)
+			share = min(edgecache.Deadline()/time.Duration(left), longestShare)
 		}
 		if err := askOne(server, path, share, read); err != nil {
 			failures = append(failures, err.Error())
@@ -45,7 +57,9 @@ func ask(path string, read func(server string, r *edgecache.Response) error) (se
 			}
 			continue
 		}
-		first = at
+		if first = at; i > 0 {
+			_ = edgecache.KVSet(keyOfFirst, []byte(server), 0) // it only saves time
+		}
 		return server, nil
 	}
 	return "", edgecache.Failed(code, "%s", strings.Join(failures, "; "))

@@ -80,10 +80,22 @@ func step(old *state) (next *state, again bool, err error) {
 	edgecache.Log(edgecache.Info, err.Error())
 	again = !errors.Is(err, errNoChanges)
 	next, err = everything()
-	if err == nil {
-		next.anew = again
+	if err != nil {
+		return nil, false, err
 	}
-	return next, again, err
+	next.anew = again
+	// A server without changes does not show that it has restarted, and the host believes
+	// a deletion at once.
+	return next, again || next.lacksAnyOf(old), nil
+}
+
+func (s *state) lacksAnyOf(old *state) bool {
+	for name := range old.apps {
+		if s.apps[name] == nil {
+			return true
+		}
+	}
+	return false
 }
 
 // everything reads all applications.

@@ -68,7 +68,7 @@ var watches = []struct {
 	{"a server that was started again", []exchanged{{begins, "", beginning + "1"}, {"", all(7, "DOWN_1_UP_2_"), "2"},
 		{begins, all(2, "DOWN_1_UP_2_"), "again ; " + beginning + "3"}}},
 	{"changes are switched off", []exchanged{{begins, "", beginning + "1"},
-		{all(1, "", app("WEB", one("a", "UP"), one("b", "UP"))), "403", "upsert web a=passing b=passing; delete db; 2"},
+		{all(1, "", app("WEB", one("a", "UP"), one("b", "UP"))), "403", "again ; upsert web a=passing b=passing; 2"},
 		{all(1, "", app("WEB", one("a", "UP"), one("b", "UP"))), "404", "3"}}},
 	{"changes without a hash", []exchanged{{begins, "", beginning + "1"}, {begins, `{"applications":{"application":null}}`, "2"}}},
 	{"one change that is no list", []exchanged{{begins, "", beginning + "1"},

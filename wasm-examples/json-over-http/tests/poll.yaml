@@ -6,6 +6,7 @@ exchanges:
   - {request: GET http://registry.test/all, answer: '[{"name": "a", "instances": [{"address": "h3"}]}]'}
   - {request: GET http://registry.test/all, answer: '[{"name": "a", "instances": [{"address": "h3"}]}]'}
   - {request: GET http://registry.test/all, answer: '[{"name": "a", "instances": [{"address": "h3"}]}]'}
+  - {request: GET http://registry.test/all, answer: '[]'}
   - {request: GET http://registry.test/all, answer: '[{"name": "a", "instances": [{}]}]'}
   - {request: GET http://registry.test/all, status: 500}
 cases:
@@ -15,5 +16,6 @@ cases:
   - {name: changed, poll: "6818f43c2b048e95", emits: [{upsert: {name: a, instances: [{address: h3}]}}, {delete: b}], cursor: "294f5fa77e962c98"}
   - {name: a cursor of another, poll: ffff, emits: [{again: true}, {upsert: {name: a, instances: [{address: h3}]}}], cursor: "294f5fa77e962c98"}
   - {name: first again, poll: "", emits: [{upsert: {name: a, instances: [{address: h3}]}}], cursor: "294f5fa77e962c98"}
+  - {name: an empty list deletes nothing, poll: "294f5fa77e962c98", emits: [{again: true}]}
   - {name: what cannot be read, poll: "294f5fa77e962c98", error: "a: instances[0].address (/address): nothing is there"}
   - {name: down, poll: "294f5fa77e962c98", error: "status 500"}

@@ -13,6 +13,10 @@
 
 static int64_t poll_ms;
 
+/* In a poll: etcd has kept its data, and all services can be read. So what the poll lacks
+ * was deleted, or has expired. */
+static int sure;
+
 static int32_t start(void) {
 	ec_buffer b = {0};
 	ec_string url = ec_config_at("/url"), prefix = ec_config_at("/prefix"), every = ec_config_at("/poll_ms");
@@ -144,6 +148,7 @@ typedef struct group {
 static int32_t emit_service(service *s, int whole) {
 	unsigned char *mark = ec_mark();
 	int32_t code = complete(s);
+	if (code) sure = 0;
 	if (code == EC_INVALID && whole) code = 0;
 	else if (code) ec_log(EC_ERROR, "%.*s: not told, see what a lookup says", EC_P(s->record.name));
 	code = code ? 0 : ec_poll_upsert(&s->record);
@@ -217,7 +222,9 @@ static int32_t changes(etcd_range r, state *was) {
 	r.min_changed = was->changed + 1, r.limit = ETCD_PAGE, r.keys_only = 1;
 	int32_t code = etcd_ask(&r, &a);
 	if (code) return code;
-	if (!ec_same(a.cluster, was->cluster) || a.revision < was->changed || a.more) return 1;
+	if (!ec_same(a.cluster, was->cluster) || a.revision < was->changed) return 1;
+	sure = 1;
+	if (a.more) return 1;
 	ec_json_item at = {0};
 	while ((code = etcd_next(&a, &at, &k)) > 0) {
 		created += k.created > was->changed;
@@ -242,13 +249,11 @@ static int32_t poll(ec_string cursor) {
 	etcd_range all = etcd_below(skydns_prefix);
 	int32_t code = etcd_begin();
 	if (code) return code;
-	if (cursor.text) {
-		code = read_state(cursor, &now) ? changes(all, &now) : 1;
-		if (code < 0) return code;
-		if (code) code = ec_poll_again();
-		else return (code = ec_poll_next(state_text(now))) ? code : (int32_t)poll_ms;
-	}
-	if (!code) code = everything(all, &now);
+	sure = 0;
+	if (!cursor.text) code = everything(all, &now);
+	else code = read_state(cursor, &now) ? changes(all, &now) : 1;
+	if (code > 0 && !(code = ec_poll_again())) code = everything(all, &now);
+	if (sure) ec_deliberate();
 	if (!code) code = ec_poll_next(state_text(now));
 	return code ? code : (int32_t)poll_ms;
 }

@@ -35,5 +35,5 @@ cases:
   - {name: everything, poll: "", emits: [{upsert: {name: a.local, instances: [{id: "1", address: a, priority: 10}]}}, {upsert: {name: deep.b.local, instances: [{id: "1", address: c, priority: 10}]}}, {upsert: {name: b.local, ttl_ms: 9000, instances: [{id: "1", address: b, priority: 10}, {id: z, address: z, priority: 10}]}}], cursor: "9.4.14841639068965178418", wait_ms: 5000}
   - {name: nothing, poll: "9.4.14841639068965178418", emits: [], cursor: "9.4.14841639068965178418"}
   - {name: changed, poll: "9.4.14841639068965178418", emits: [{upsert: {name: a.local, instances: [{id: "1", address: aa, priority: 10}]}}, {delete: n.local}], cursor: "12.5.14841639068965178418"}
-  - {name: a key is gone, poll: "12.5.14841639068965178418", emits: [{again: true}, {upsert: {name: a.local, instances: [{id: "1", address: a, priority: 10}]}}], cursor: "15.1.14841639068965178418"}
+  - {name: a key is gone, deliberate: true, poll: "12.5.14841639068965178418", emits: [{again: true}, {upsert: {name: a.local, instances: [{id: "1", address: a, priority: 10}]}}], cursor: "15.1.14841639068965178418"}
   - {name: another etcd, poll: "15.1.14841639068965178418", emits: [{again: true}], cursor: "3.0.1"}

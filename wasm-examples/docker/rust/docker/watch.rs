@@ -2,7 +2,7 @@
 //! watch make their records of the same answers.
 
 use crate::container::{record_of, Container, Containers};
-use crate::edgecache::{now, Error, Watch};
+use crate::edgecache::{deliberate, now, Error, Watch};
 use crate::engine::{self, Events, Which};
 use crate::options::Options;
 use std::collections::{BTreeMap, BTreeSet};
@@ -72,6 +72,7 @@ fn take_due(turns: &mut BTreeMap<String, Turn>, at: u64) -> Vec<String> {
 /// Takes over a list of the containers that were asked for, or of all, and tells the
 /// services that have changed.
 fn update(w: &mut Watch, known: &mut Containers, listed: Containers, asked: Option<&[String]>) -> Result<(), Error> {
+    deliberate();
     let mut changed = BTreeSet::new();
     known.retain(|id, old| {
         let stays = listed.get(id).map_or_else(|| asked.map_or(false, |ids| !ids.contains(id)), |new| new == old);

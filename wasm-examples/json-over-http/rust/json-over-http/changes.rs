@@ -34,8 +34,10 @@ pub fn poll(o: &Options, seen: &mut Option<Seen>, poll: &mut Poll) -> Result<u32
     let pages = services::pages(o, &list, text)?;
     let documents = services::parse(&pages, &list)?;
     let all = services::all(o, &documents).map_err(|e| e.of(&list))?;
+    // A registry that has restarted may list nothing, and the host believes a deletion at once.
+    let before = before.filter(|s| s.names.is_empty() || !all.is_empty());
     if before.is_none() && poll.cursor().is_some() {
-        poll.again()?; // the cursor is another's
+        poll.again()?;
     }
     let old = before.map_or_else(BTreeMap::new, |s| s.names);
     let names = changed(o, all, &old, poll)?;

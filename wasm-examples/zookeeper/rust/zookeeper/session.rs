@@ -6,6 +6,7 @@ use crate::edgecache::{deadline, Code, Error};
 use crate::wire::{Fields, Frame};
 
 const TIMEOUT: i32 = 30_000; // that the session asks for, in milliseconds
+const PATIENCE: u32 = 10_000; // with an answer; ZooKeeper's own clients give up as soon after a ping
 const LONGEST: usize = 8 << 20; // frame; ZooKeeper's own clients take 1 MiB
 const CHUNK: usize = 32 << 10;
 
@@ -74,6 +75,11 @@ impl Session {
         self.timeout
     }
 
+    /// How many milliseconds an answer may take.
+    pub fn patience(&self) -> u32 {
+        self.timeout.min(PATIENCE)
+    }
+
     /// Logs in unless the session has this login already, and syncs, within so many
     /// milliseconds. A wrong password only shows later, as NoAuth.
     pub fn log_in(&mut self, login: &str, time: u32) -> Result<(), Error> {
@@ -87,7 +93,7 @@ impl Session {
     /// Returns once the server has all that its leader had, and has sent the events of it.
     /// A ping would not do, since a follower that lags answers those too.
     pub fn sync(&mut self) -> Result<(), Error> {
-        self.sync_within(self.timeout)
+        self.sync_within(self.patience())
     }
 
     fn sync_within(&mut self, time: u32) -> Result<(), Error> {
@@ -110,7 +116,7 @@ impl Session {
 
     /// The reply to the oldest request that has none yet.
     pub fn reply(&mut self) -> Result<Reply<'_>, Error> {
-        self.reply_within(self.timeout)
+        self.reply_within(self.patience())
     }
 
     fn reply_within(&mut self, time: u32) -> Result<Reply<'_>, Error> {
@@ -131,7 +137,7 @@ impl Session {
     /// Whether there is an event, or one comes within so many milliseconds.
     pub fn await_event(&mut self, time: u32) -> Result<bool, Error> {
         if self.events.is_empty() && (self.from < self.to || self.fill(time)?) {
-            if self.message(deadline().saturating_sub(self.timeout))?.is_some() {
+            if self.message(deadline().saturating_sub(self.patience()))?.is_some() {
                 return Err(self.garbage());
             }
         }

@@ -131,7 +131,8 @@ fn a_watch_confirms_only_after_a_sync() {
     h.input(host::HEARTBEAT, "20000").dialogue(begun().syncs(3).lists(4, "/services", 1, &[]).asked_to_sync(5).pauses(80_000));
     let (told, ended) = h.watch(&mut start().unwrap(), watch);
     assert_eq!((told, ended.unwrap_err().code), (vec![Told::Complete, Told::Commit], Code::Timeout));
-    assert_eq!(now(), 10_000 + 10_000 + 30_000, "a third of the session's timeout lies between two syncs");
+    assert_eq!(h.output(host::DELIBERATE), Some("".into()));
+    assert_eq!(now(), 10_000 + 10_000 + 10_000, "a third of the session's timeout lies between two syncs");
 
     let event = |kind, state| framed(reply(-1, 0).int(kind).int(state).text("/services"));
     for d in [begun().sends(event(4, 3)).asked_to_sync(3), begun().sends(event(-1, -112)).pauses(80_000)] {
