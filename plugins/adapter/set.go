@@ -188,13 +188,11 @@ func (s *Set) Status() (list []registry.PluginStatus) {
 // CleanUp closes the instances that are not used, and lets one instance of each
 // adapter clean up.
 func (s *Set) CleanUp() {
-	var freed uint64
 	for _, a := range s.running() {
 		g := a.current.Load()
-		freed += g.closeUnused(time.Now())
+		g.closeUnused(time.Now())
 		g.tidy()
 	}
-	guest.ReturnMemory(freed)
 }
 
 // Close writes the values that adapters keep. All adapters must be closed.

@@ -7,14 +7,14 @@ import (
 	"github.com/edgecache/edgecache/plugins/guest"
 )
 
-// closeUnused closes the instances that have had no call for long, and returns the size of
-// their memories. A few stay warm for the next lookups, unless they occupy a connection.
-func (g *generation) closeUnused(now time.Time) (bytes uint64) {
+// closeUnused closes the instances that have had no call for long. A few stay warm for
+// the next lookups, unless they occupy a connection.
+func (g *generation) closeUnused(now time.Time) {
 	select {
 	case g.places <- struct{}{}: // so that the generation does not end meanwhile
 		defer func() { <-g.places }()
 	default:
-		return 0 // all instances are working
+		return // all instances are working
 	}
 	var unused []*instance
 	g.mu.Lock()
@@ -29,8 +29,6 @@ func (g *generation) closeUnused(now time.Time) (bytes uint64) {
 	})
 	g.mu.Unlock()
 	for _, i := range unused {
-		bytes += uint64(i.Guest.Memory().Size())
 		i.Close()
 	}
-	return bytes
 }

@@ -20,7 +20,6 @@ func (g *generation) closeUnused(now time.Time) {
 	if g.sightings == nil {
 		g.sightings = make([]sighting, len(g.pool.places))
 	}
-	var freed uint64
 	for at := len(g.sightings) - 1; at >= 0; at-- {
 		seen, word := &g.sightings[at], g.pool.places[at].word.Load()
 		if word != seen.word {
@@ -30,9 +29,7 @@ func (g *generation) closeUnused(now time.Time) {
 			continue
 		}
 		if i := g.pool.takeFrom(at); i != nil {
-			freed += uint64(i.memory.Size())
 			g.drop(i)
 		}
 	}
-	guest.ReturnMemory(freed)
 }
