@@ -21,7 +21,7 @@ func TestMistakesOfAdapterOptionsAreToldAllAtOnce(t *testing.T) {
 		t.Fatal("they are taken")
 	}
 	for _, want := range []string{
-		"plugin: the path of a .wasm file expected",
+		"plugin: the path of a .wasm or .js file expected",
 		`sha256: "abc": 64 hexadecimal digits expected`,
 		`allow[0]: "127.0.0.1:1": `, `allow[2]: "http://x/path": no more than scheme, host and port expected`,
 		`allow[3]: "10.0.0.0/99": a network as in 10.0.0.0/8 expected`, `allow[4]: "ftp://x": scheme, host and port`,
