@@ -51,7 +51,7 @@ func TestWhatBeginsAnewIsBounded(t *testing.T) {
 	defer func() { g.close(); <-g.over }()
 	rec := benchRecord(2)
 	g.starts.Store(int64(time.Hour))
-	for range 8 {
+	for range 64 { // each adds a page, and a quarter of the limit is 64
 		if err := g.pass(rec); err != nil {
 			t.Fatal(err)
 		}

@@ -91,6 +91,7 @@ func (i *instance) ask(e *entryFrame, rec *registry.Record, sel *registry.Select
 	if i.memory.Size() != i.size {
 		i.look()
 	}
+	had := i.room.size
 	if e.offsets != nil {
 		if err := i.makeRoom(e); err != nil {
 			return 0, 0, err
@@ -106,6 +107,9 @@ func (i *instance) ask(e *entryFrame, rec *registry.Record, sel *registry.Select
 	}
 	if i.memory.Size() != i.size {
 		i.look() // the guest may have written its verdict where the memory has grown
+	}
+	if i.room.size > had { // what the guest needs for a larger record is no leak
+		i.First = i.size
 	}
 	return verdict, n, nil
 }
@@ -197,6 +201,8 @@ func (i *instance) writeSlots(e *entryFrame, attrs registry.Attrs) (size int, to
 	return t.end, t.tooLong
 }
 
-// grown reports whether the guest's memory has doubled since the start, so that
-// the instance should be replaced.
-func (i *instance) grown() bool { return i.size >= 2*i.First }
+// grown reports whether the instance should be replaced: its memory has doubled, and is
+// at least a quarter of the limit.
+func (i *instance) grown() bool {
+	return i.size >= 2*i.First && i.size >= i.gen.Module.Manifest.Limits.MemoryPages<<16/4
+}
