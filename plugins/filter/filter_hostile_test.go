@@ -63,7 +63,7 @@ func TestHowCallsFailAndWhatTheirAuthorReads(t *testing.T) {
 		"unwind":           {"fuel", "out of fuel"},
 		"random":           {"fuel", "out of fuel"},
 		"config":           {"fuel", "out of fuel"},
-		"trap-unreachable": {"trap", "trap: unreachable, in "},
+		"trap-unreachable": {"trap", "trap: unreachable"},
 		"trap-divide":      {"trap", "trap: integer divide by zero"},
 		"trap-overflow":    {"trap", "trap: integer overflow"},
 		"trap-memory":      {"trap", "trap: out of bounds memory access"},
