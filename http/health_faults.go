@@ -18,6 +18,7 @@ var faultKinds = []struct {
 	{regexp.MustCompile(`^feed [^ :]+ down\b`), "feed down"},
 	{regexp.MustCompile(`^feed `), "feed degraded"},
 	{regexp.MustCompile(`^filter `), "filter degraded"},
+	{regexp.MustCompile(`^plugin `), "plugin degraded"},
 	{regexp.MustCompile(`^store slow\b`), "store slow"},
 	{regexp.MustCompile(`^store full\b`), "store full"},
 	{regexp.MustCompile(`^no store `), "store down"},

@@ -25,7 +25,7 @@ func TestARolloutDescribesManyLeavesInFewLines(t *testing.T) {
   not yet on i: the transfer broke off
   not followed by j, with zone 1.0: the filter needs managed: true there, and on the member above
   no such filter on 3 of them
-  not known for 4 of 200 leaves: they, or nodes above them, run an older release, whose leaves need deploys of their own
+  not known for 4 of 200 leaves: they, or nodes on the way to them, run an older release; a leaf at or below one needs its own deploy
   not known for the leaves below core-3, which did not answer`
 	if got := strings.Join(describeLeaves(&fleet, 7), "\n"); got != want {
 		t.Errorf("got\n%s", got)

@@ -33,8 +33,9 @@ func pluginListCommand(g *globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "list",
 		Short: "List the plugins that a node runs, or those built into this program",
-		Long: "List the plugins that a node runs, with the share of calls that have failed in the running version. With --builtin,\n" +
-			"list those that a configuration can run with `plugin: builtin:NAME`. Their first language is that of the built-in module.",
+		Long: "List the plugins that a node runs, with the share of calls that have failed in the running version. In a fleet,\n" +
+			"also list the versions on all members and leaves. With --builtin, list those that a configuration can run with\n" +
+			"`plugin: builtin:NAME`. Their first language is that of the built-in module.",
 		Example: "  edgecache plugin list\n  edgecache plugin list --builtin -o json",
 		Args:    noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -11,6 +11,7 @@ import (
 	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/plugin/artifact"
 	"github.com/edgecache/edgecache/plugins/guest"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // downloadPauses are between the attempts to download a plugin for a node's start.
@@ -43,7 +44,9 @@ func (n *Node) followDownloads(missing []guest.Source) {
 				if n.plugins.Download(ctx, s) != nil {
 					continue
 				}
-				if err := n.reloadPlugin(s.Name, false); err != nil {
+				if err := n.reloadPlugin(s.Name, false); errors.Is(err, registry.ErrNotFound) { // The node has started without it.
+					n.rollouts.Retry()
+				} else if err != nil {
 					n.log.Warn("plugins: a module was downloaded, but does not take over", s.Kind, s.Name, "err", err)
 				}
 				return

@@ -33,6 +33,7 @@ func (n *Node) filters() []registry.NamedFilter {
 func refusing(f registry.NamedFilter, lag rollout.Lag) registry.NamedFilter {
 	r := refusal{fmt.Errorf("%w: filter %s: %s", registry.ErrUnsynced, lag.Plugin, lag.Reason)}
 	f.Filter, f.Rewriter, f.FailClosed = r, r, true
+	f.NeverDenies, f.NeverDrops, f.FallsBack = false, false, false // The newer version may do more.
 	return f
 }
 

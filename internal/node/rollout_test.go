@@ -134,7 +134,7 @@ func TestLeavesFollowAFilterThatTheyTrust(t *testing.T) {
 	member.awaitLeaves(t, "[closed open] refuses file 1 true\n[shop] follows deploy 1 false\n")
 	shop.awaitAnswer(t, "/v1/services/web", hidesOne)
 	open.awaitAnswer(t, "/v1/services/web", showsBoth)
-	for _, path := range []string{"/v1/services/web", "/v1/health/service/web", "/v1/catalog/services"} {
+	for _, path := range []string{"/v1/services/web", "/v1/health/service/web", "/v1/catalog/services", "/v1/services"} {
 		closed.awaitAnswer(t, path, `^50[03] `)
 	}
 	for _, leaf := range []fleetNode{closed, open} {
