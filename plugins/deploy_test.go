@@ -75,6 +75,7 @@ func TestATrialListensForAttributesThatOnlyTheNewFilterReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h, request := managedFilter(t, hostile("moody")[0])
 		rec := &registry.Record{Key: registry.Key{Registry: "echo", Name: "gone"}}
+		rec.Seal(1)
 		_ = h.Filters()[0].Filter.Filter(nil, rec, &registry.Selection{All: true}) // a filter that nobody has asked does not listen
 		go func() {
 			synctest.Wait()
@@ -99,6 +100,7 @@ func TestFrequentRequestsLeaveRoomForARareOne(t *testing.T) {
 		}
 		for i := range 2000 {
 			rec := &registry.Record{Key: registry.Key{Registry: "echo", Name: fmt.Sprint("n", i)}, Instances: []registry.Instance{{ID: "a"}}}
+			rec.Seal(1)
 			_ = h.Filters()[0].Filter.Filter(frequent, rec, &registry.Selection{All: true}) // a denial is no matter
 		}
 		before := stage().Requests

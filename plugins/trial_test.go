@@ -173,6 +173,7 @@ func TestAFilterIsJudgedByTheRequestsThatClientsSend(t *testing.T) {
 				rec := (&held{}).Sample(1, func(k registry.Key) bool { return k.Name == "s1" })[0]
 				if row.kind != "" {
 					rec = &registry.Record{Key: registry.Key{Registry: "mirror", Name: "/a/path"}, Kind: row.kind}
+					rec.Seal(1)
 				}
 				for _, attrs := range row.sent {
 					_ = h.Filters()[0].Filter.Filter(attrs, rec, &registry.Selection{All: true}) // the verdict is no matter
