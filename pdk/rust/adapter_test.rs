@@ -131,10 +131,11 @@ fn answers_that_are_none() {
     h.exchange(exchange("GET http://r.test/denied").error(Code::Denied));
     h.exchange(exchange("GET http://r.test/half").answer("{\"a\":").breaks());
     h.exchange(exchange("GET http://r.test/latin").answer(b"ab\xff"));
-    h.exchange(exchange("GET http://r.test/large").answer(vec![b' '; http::MOST + 1]));
+    h.exchange(exchange("GET http://r.test/large").answer(vec![b' '; 9 << 20]));
     let get = |path: &str| http::request("GET", &format!("http://r.test/{}", path)).send().and_then(|mut a| a.text()).unwrap_err();
     assert_eq!(get("denied"), Error::new(Code::Denied, "GET http://r.test/denied: not sent"));
-    assert_eq!((get("half").code, get("large").code), (Code::Unavailable, Code::TooLarge));
+    assert_eq!(get("half").code, Code::Unavailable);
+    assert_eq!(http::request("GET", "http://r.test/large").send().and_then(|mut a| a.bytes()).map(|b| b.len()), Ok(9 << 20));
     assert_eq!(get("latin"), Error::new(Code::Invalid, "GET http://r.test/latin: the answer is not UTF-8 at byte 2"));
     assert_eq!(h.open(), 0);
 }

@@ -97,3 +97,13 @@ func TestAServiceThatIsTooLargeForAFilter(t *testing.T) {
 		f.Close()
 	}
 }
+
+func TestWithoutLimitsAFilterParsesTheVersionsOfTheLargestRecord(t *testing.T) {
+	o := hostile("")
+	o.Plugin, o.Manifest = "../../wasm-examples/semver/rust/semver.wasm", "../../wasm-examples/semver/semver.yaml"
+	rec, sel := sealed(registry.MaxInstances), &registry.Selection{All: true}
+	err := newFilter(t, o).Filter(&request{query: map[string]string{"v": ">=1.1000.0"}}, rec, sel)
+	if want := registry.MaxInstances - 1000; err != nil || sel.Len(rec) != want {
+		t.Errorf("%d instances, %v; want %d", sel.Len(rec), err, want)
+	}
+}

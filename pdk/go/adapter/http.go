@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// MaxBody is how many bytes the body of an answer may have after decompression.
+// MaxBody is how many bytes one value may have for the [JSON] reader. A whole body may
+// have half of the adapter's memory.
 const MaxBody = 8 << 20
 
 // A Request is an HTTP request. It is sent only if both the manifest and the
@@ -157,8 +158,6 @@ func (r *Response) Bytes() ([]byte, error) {
 	for {
 		n, err := r.Read(all[len(all):cap(all)])
 		switch all = all[:len(all)+n]; {
-		case len(all) > MaxBody:
-			return nil, Failed(ErrTooLarge, "%s: its body has more than %d bytes", r.line, MaxBody)
 		case errors.Is(err, io.EOF):
 			return all, nil
 		case err != nil:

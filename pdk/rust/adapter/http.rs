@@ -5,9 +5,6 @@ use super::{host, Code, Error};
 use std::fmt::Write;
 use std::slice;
 
-/// The most that text and bytes read: as much as the host lets in.
-pub const MOST: usize = 8 << 20;
-
 const CHUNK: usize = 16 << 10; // by which a body grows at first
 const LEAST: usize = 1 << 10; // room that is worth a read
 
@@ -126,19 +123,15 @@ impl Response {
 
     /// The whole body.
     pub fn bytes(&mut self) -> Result<Vec<u8>, Error> {
-        let large = || format!("an answer of at most {} bytes, and for which there is memory, expected", MOST);
         let mut body = Vec::new();
         loop {
             if body.capacity() - body.len() < LEAST {
-                body.try_reserve(CHUNK).map_err(|_| self.error(Code::TooLarge, large()))?;
+                body.try_reserve(CHUNK).map_err(|_| self.error(Code::TooLarge, "an answer for which there is memory expected".to_string()))?;
             }
             let room = body.spare_capacity_mut();
             // What is there is written only, and counted once it is.
             let n = self.read(unsafe { slice::from_raw_parts_mut(room.as_mut_ptr() as *mut u8, room.len()) })?;
             unsafe { body.set_len(body.len() + n) };
-            if body.len() > MOST {
-                return Err(self.error(Code::TooLarge, large()));
-            }
             if n == 0 {
                 return Ok(body);
             }

@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"runtime"
-	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -36,7 +34,6 @@ func poll(p *edgecache.Poll) (time.Duration, error) {
 		old = state{}
 	}
 	serial, _ := strconv.Atoi(p.Cursor) // the host's, or 0
-	tidy(&old, serial)
 	next, again, err := step(&old)
 	if err != nil {
 		return 0, err
@@ -50,20 +47,6 @@ func poll(p *edgecache.Poll) (time.Duration, error) {
 	p.Next(next.cursor)
 	followed = *next
 	return time.Duration(config.pollMS) * time.Millisecond, nil
-}
-
-// tidy collects garbage in polls that have fuel to spare. What reads everything
-// may need all of it.
-func tidy(old *state, serial int) {
-	if runtime.GOOS != "wasip1" {
-		return
-	}
-	if old.cursor == "" {
-		debug.SetGCPercent(-1)
-		debug.SetMemoryLimit(48 << 20)
-	} else if old.whole || serial%16 == 0 {
-		runtime.GC()
-	}
 }
 
 // step returns what is there now, and whether what was told before cannot be

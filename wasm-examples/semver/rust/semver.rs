@@ -25,8 +25,7 @@ use version::{Range, Version};
 // The manifest's needs.
 const V: usize = 0;
 
-const MOST: usize = 1024; // instances in a call
-const MOST_SORTED: usize = 256; // of them: the fuel of a call does for no more
+const MOST_SORTED: usize = 256; // instances, so that they fit on the stack
 
 static NEWEST_FIRST: AtomicBool = AtomicBool::new(false);
 
@@ -56,18 +55,35 @@ fn decide(call: &Call) -> Verdict {
     if range.is_none() && !newest || call.count() == 0 {
         return Verdict::PASS.cacheable();
     }
-    let mut room = [MaybeUninit::<Found>::uninit(); MOST];
-    let found = find(call, range.as_ref(), &mut room);
-    if found.is_empty() {
+    let mut room = [MaybeUninit::<Found>::uninit(); MOST_SORTED];
+    let (mut keep, mut n) = (call.keep(), 0);
+    for (at, instance) in call.instances().enumerate() {
+        let version = Version::parse(instance.version());
+        let wanted = match (&range, &version) {
+            (None, _) => true,
+            (_, None) => false,
+            (Some(range), Some(v)) => range.has(v),
+        };
+        if wanted {
+            keep.add(at);
+            if let Some(place) = room.get_mut(n) {
+                place.write(Found { version, at: at as u16 });
+            }
+            n += 1;
+        }
+    }
+    if n == 0 {
         return call.deny(404, "v: no instance of this service has a version in that range").cacheable();
     }
-    let mut places = [0; MOST];
-    for (i, place) in places.iter_mut().enumerate().take(found.len()) {
+    if !newest || n > MOST_SORTED {
+        return keep.verdict().cacheable();
+    }
+    let found = unsafe { slice::from_raw_parts(room.as_ptr() as *const Found, n) }; // the first n were written
+    let mut places = [0; MOST_SORTED];
+    for (i, place) in places.iter_mut().enumerate().take(n) {
         *place = i as u16;
     }
-    if newest && found.len() <= MOST_SORTED {
-        sort(&mut places[..found.len()], |a, b| newer(&found[a as usize], &found[b as usize]));
-    }
+    sort(&mut places[..n], |a, b| newer(&found[a as usize], &found[b as usize]));
     let mut order = call.order();
     for place in &places[..found.len()] {
         order.add(found[*place as usize].at as usize);
@@ -80,23 +96,6 @@ fn decide(call: &Call) -> Verdict {
 struct Found<'a> {
     version: Option<Version<'a>>,
     at: u16,
-}
-
-fn find<'r, 'a>(call: &'a Call, range: Option<&Range>, room: &'r mut [MaybeUninit<Found<'a>>; MOST]) -> &'r [Found<'a>] {
-    let mut n = 0;
-    for (at, instance) in call.instances().take(MOST).enumerate() {
-        let version = Version::parse(instance.version());
-        let wanted = match (range, &version) {
-            (None, _) => true,
-            (_, None) => false,
-            (Some(range), Some(v)) => range.has(v),
-        };
-        if wanted {
-            room[n].write(Found { version, at: at as u16 });
-            n += 1;
-        }
-    }
-    unsafe { slice::from_raw_parts(room.as_ptr() as *const Found, n) } // the first n were written
 }
 
 /// Whether a is to come before b, which comes before it now.
