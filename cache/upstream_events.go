@@ -304,7 +304,9 @@ func (ws *watches) announce(u *upstream, key registry.Key, held *entry, out outc
 		u.noteSighting(out.entry)
 	}
 	if out.err == nil && !u.needsClient(key.Name) && !isMarker(out.entry.rec) {
-		u.prober.noteAnswered(out.entry.key.Name)
+		if first := u.prober.noteAnswered(out.entry.key.Name); first {
+			ws.wakeSettler() // without a name, it has planned no checks
+		}
 	}
 	if out.entry.rec != nil {
 		ws.watchName(u, out.entry)

@@ -57,17 +57,18 @@ type probe struct {
 	shared   bool   // peers can take over the work for the registry
 }
 
-// noteAnswered notes a name that a probe may ask for.
-func (p *prober) noteAnswered(name string) {
+// noteAnswered notes a name that a probe may ask for, and reports whether it is the first.
+func (p *prober) noteAnswered(name string) (first bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if slices.Contains(p.names, name) {
-		return
+		return false
 	}
 	if len(p.names) == probedNames {
 		p.names = slices.Delete(p.names, 0, 1)
 	}
 	p.names = append(p.names, name)
+	return len(p.names) == 1
 }
 
 // inherit copies what was known of the registry before a reload.

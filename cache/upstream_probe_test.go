@@ -168,3 +168,20 @@ func TestAWatchThatPollsIsCheckedWhenItsPollIsOverdue(t *testing.T) {
 		}
 	})
 }
+
+func TestChecksBeginWithANameThatComesAfterTheWatchHasSettled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := registrytest.NewFake("r")
+		f.Caps.WatchAll, f.Caps.Interval, f.Alive = true, time.Hour, time.Hour
+		c := open(t, hourly, watched("r", f))
+		time.Sleep(time.Minute)
+		f.Put("web", instance("a"))
+		time.Sleep(time.Second)
+		asked(c, "web")
+		defer f.Hold()()
+		time.Sleep(25 * time.Second)
+		if a, err := cached(c, "web"); !a.Stale {
+			t.Errorf("while it hangs: %s", describe(a, err))
+		}
+	})
+}

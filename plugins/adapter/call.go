@@ -86,7 +86,7 @@ func (i *instance) do(f api.Function, c *call) (code int32, err error) {
 			i.drop(e)
 		}
 		if code == guest.CodeTimeout || errors.Is(c.ctx.Err(), context.DeadlineExceeded) {
-			i.noteSilence()
+			i.noteSilence(c, err)
 		}
 		i.call = nil
 	}()

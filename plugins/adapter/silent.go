@@ -3,12 +3,14 @@ package adapter
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"net/http/httptrace"
 	"sync"
 	"sync/atomic"
 
 	"github.com/edgecache/edgecache/internal/netio/outbound"
+	"github.com/edgecache/edgecache/plugins/guest"
 )
 
 // A dialer goes on to the next address of a host only if a connection fails. A server that
@@ -75,10 +77,16 @@ func (l *lastAddress) track(ctx context.Context) context.Context {
 	})
 }
 
-// noteSilence notes that a call of the instance has timed out.
-func (i *instance) noteSilence() {
-	if address := i.address.Load(); address != nil {
-		i.out.silent.note(*address)
-		i.out.closeIdle() // they may lead to the same server
+// noteSilence notes that a call of the instance has timed out. If the host has ended the
+// call, with err, the guest could not say for whom it was waiting.
+func (i *instance) noteSilence(c *call, err error) {
+	address := i.address.Load()
+	if address == nil {
+		return
+	}
+	i.out.silent.note(*address)
+	i.out.closeIdle() // they may lead to the same server
+	if f, ended := errors.AsType[*guest.Failure](err); ended && c.touched {
+		f.Err = fmt.Errorf("%w; it was connected to %s", f.Err, *address)
 	}
 }

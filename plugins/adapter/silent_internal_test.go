@@ -84,3 +84,12 @@ func TestAnAddressThatWasSilentComesLast(t *testing.T) {
 		t.Errorf("the answers are from: %s", got)
 	}
 }
+
+func TestACallThatTheHostEndsNamesItsServer(t *testing.T) {
+	i := &instance{out: &sender{}}
+	i.address.Store(new("127.0.0.1:5432"))
+	err := guest.Fail("deadline", context.DeadlineExceeded)
+	if i.noteSilence(&call{touched: true}, err); !strings.HasSuffix(err.Error(), "; it was connected to 127.0.0.1:5432") {
+		t.Error(err)
+	}
+}
