@@ -12,7 +12,7 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// newTouchy runs a guest that loops in the zone loop, and grows in the zone grow.
+// newTouchy runs a guest that loops, works or grows if the zone or the name begins with l, w or g.
 func newTouchy(t *testing.T, pool int) *generation {
 	t.Helper()
 	m, err := guest.Load("../testdata/hostile/touchy.wasm", "../testdata/hostile/touchy.yaml", "")
@@ -36,7 +36,7 @@ func (g *generation) passFrom(attrs registry.Attrs, rec *registry.Record) error 
 
 func TestARequestWaitsForAnInstanceAndIsNeverUnfiltered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g, rec := newTouchy(t, 1), benchRecord(3)
+		g, rec := newTouchy(t, 1), named("a", 3)
 		i := g.pool.take()
 		if err := g.pass(rec); !errors.Is(err, registry.ErrFilterFailed) || g.Stats.Unfiltered.Load() != 0 {
 			t.Errorf("after the longest wait: %v, want a refusal", err)
@@ -56,7 +56,7 @@ func TestARequestWaitsForAnInstanceAndIsNeverUnfiltered(t *testing.T) {
 }
 
 func TestSlowCallsLeaveHalfOfThePool(t *testing.T) {
-	g, rec := newTouchy(t, 2), benchRecord(3)
+	g, rec := newTouchy(t, 2), named("a", 3)
 	g.queue.slow <- struct{}{} // a slow call that does not end has the only place for one,
 	held := g.pool.take()      // and an instance
 	ended := make(chan error, 1)
@@ -79,7 +79,7 @@ type hurried struct{ zoned }
 func (hurried) Hurried() bool { return true }
 
 func TestACallerThatServesManyIsNotHeldUp(t *testing.T) {
-	g, rec := newTouchy(t, 1), benchRecord(3)
+	g, rec := newTouchy(t, 1), named("a", 3)
 	if err := g.passFrom(hurried{"a"}, rec); err != nil {
 		t.Fatal(err)
 	}
@@ -96,7 +96,7 @@ func TestACallerThatServesManyIsNotHeldUp(t *testing.T) {
 func TestALargeInstanceThatIsIdleIsClosed(t *testing.T) {
 	g := newTouchy(t, 1)
 	g.starts.Store(1 << 50) // so that it is not replaced at once
-	if err := g.passFrom(zoned("grow"), benchRecord(3)); err != nil {
+	if err := g.passFrom(zoned("grow"), named("a", 3)); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []int{1, 0} {
