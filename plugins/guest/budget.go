@@ -42,7 +42,7 @@ const (
 	slowestUnit = 10 * time.Nanosecond
 
 	// maxStack bounds the bytes of a call's stack. wazero's own bound is 100 MB.
-	maxStack = 8 << 20
+	maxStack = 16 << 20
 )
 
 var (

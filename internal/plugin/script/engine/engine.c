@@ -11,8 +11,9 @@ IMPORT("config_get") int32_t host_config(const char *key, uint32_t key_length, c
 IMPORT("script_get") int32_t host_script(const char *name, uint32_t name_length, char *buffer, uint32_t capacity);
 IMPORT("script_crypto") int32_t host_crypto(const char *request, uint32_t request_length, const uint8_t *data, uint32_t length, char *buffer, uint32_t capacity);
 
-/* What the linker reserves, less room for the C below the deepest function of a script. */
-enum { STACK = (1024 - 64) << 10 };
+/* What the linker reserves, less room for the C below the deepest function of a script. That is
+ * about 1000 calls. With more, the host's bound would end a recursion first, and name no line. */
+enum { STACK = (384 - 32) << 10 };
 
 /* QuickJS asks whether to go on after about 10 000 jumps and calls. */
 enum { ASKS_BETWEEN_NOTES = 8 };
