@@ -21,8 +21,14 @@ import (
 )
 
 // runAdapter runs a script that may reach one server, whose address is config.url.
-func runAdapter(t *testing.T, code string, serve http.HandlerFunc) *adapter.Adapter {
+func runAdapter(t testing.TB, code string, serve http.HandlerFunc) *adapter.Adapter {
 	t.Helper()
+	return openAdapter(t, write(t, "kind: adapter", code), map[string]any{}, serve)
+}
+
+func openAdapter(t testing.TB, plugin string, config map[string]any, serve http.HandlerFunc) *adapter.Adapter {
+	t.Helper()
+	testkit.WithoutRace(t) // it would slow the engine's compilation tenfold, and cannot see into a guest
 	server := httptest.NewServer(serve)
 	t.Cleanup(server.Close)
 	secret := filepath.Join(t.TempDir(), "token")
@@ -30,8 +36,9 @@ func runAdapter(t *testing.T, code string, serve http.HandlerFunc) *adapter.Adap
 		t.Fatal(err)
 	}
 	o := adapter.Defaults()
-	o.Name, o.Plugin, o.Timeout = "r", write(t, "kind: adapter", code), 10*testkit.Patience
-	o.Config, o.Allow, o.Secrets = map[string]any{"url": server.URL}, registry.Strings{server.URL}, map[string]adapter.Secret{"token": {File: secret}}
+	o.Name, o.Plugin, o.Timeout = "r", plugin, 10*testkit.Patience
+	config["url"] = server.URL
+	o.Config, o.Allow, o.Secrets = config, registry.Strings{server.URL}, map[string]adapter.Secret{"token": {File: secret}}
 	set := adapter.NewSet(modules, "", discard)
 	t.Cleanup(set.Close)
 	a, err := set.Open(o)
@@ -192,5 +199,36 @@ func TestAnEndlessLookupEndsWithItsTime(t *testing.T) {
 	}
 	if _, err := a.Lookup(t.Context(), "3", nil); err != nil {
 		t.Error(err)
+	}
+}
+
+// The adapter in Rust is the built-in one for any JSON. A lookup includes its request on the loopback.
+func BenchmarkAdapter(b *testing.B) {
+	const code = `export async function lookup(name) {
+  const items = await (await fetch(config.url + "/" + encodeURIComponent(name))).json();
+  return {instances: items.map((item) => ({id: item.id, address: item.host, port: item.port, zone: item.zone}))};
+}`
+	for _, n := range []int{20, 1000} {
+		items := make([]string, n)
+		for i := range items {
+			items[i] = fmt.Sprintf(`{"id": "i%d", "host": "10.0.%d.%d", "port": 8080, "zone": "z%d"}`, i, i/250, i%250, i%3)
+		}
+		body := "[" + strings.Join(items, ",") + "]"
+		serve := func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, body) }
+		for _, language := range []string{"js", "rust"} {
+			b.Run(fmt.Sprintf("instances=%d/%s", n, language), func(b *testing.B) {
+				plugin, config := write(b, "kind: adapter", code), map[string]any{}
+				if language == "rust" {
+					plugin = "builtin:json-over-http"
+					config = map[string]any{"lookup": "{url}/{name}", "instances": "", "fields": map[string]any{"id": "/id", "address": "/host", "port": "/port", "zone": "/zone"}}
+				}
+				a := openAdapter(b, plugin, config, serve)
+				for b.Loop() {
+					if rec, err := a.Lookup(b.Context(), "web", nil); err != nil || len(rec.Instances) != n {
+						b.Fatal(rec, err)
+					}
+				}
+			})
+		}
 	}
 }

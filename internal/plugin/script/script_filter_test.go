@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/plugins/filter"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -42,6 +43,7 @@ func large(t testing.TB, n int) *registry.Record {
 
 func startFilter(t testing.TB, manifest, code string, logger *slog.Logger) (*filter.Trial, error) {
 	t.Helper()
+	testkit.WithoutRace(t) // as for adapters
 	m, err := modules.Load(write(t, "kind: filter, "+manifest, code), "", "")
 	if err != nil {
 		t.Fatal(err)
