@@ -85,7 +85,9 @@ func (p *pacer) charge(plugin *Program, work time.Duration, now time.Time, other
 		p.load, p.paid = 0, map[*Program]time.Time{}
 	}
 	p.load += (float64(min(max(others, 0), processors)) - p.load) / loadSamples
-	spare := max(float64(max(processors-1, 1))-p.load, leastShare*float64(processors))
+	// Requests that wait in the kernel are no goroutines yet. So a node that is saturated
+	// shows none in up to half of the samples, and the first one counts twice.
+	spare := max(float64(max(processors-1, 1))-p.load-min(p.load, 1), leastShare*float64(processors))
 
 	paid := now.Add(-pacerSlack - work)
 	if p.paid[plugin].After(paid) {
