@@ -37,7 +37,8 @@ func hosted(t *testing.T, base string) *adapter.Adapter {
 // TestARealServerFollowedByAHost runs the module in a host: a node's look-ups, its
 // list and its watch.
 func TestARealServerFollowedByAHost(t *testing.T) {
-	server := realServer(t)
+	// A change during a poll can leave the old answer in the server's cache, by default for three minutes.
+	server := realServer(t, "--eureka.server.response-cache-auto-expiration-in-seconds=1")
 	base := server.URL
 	register(t, server, "WEB", "web-1", "10.0.0.1")
 	register(t, server, "WEB", "web-2", "10.0.0.2")
