@@ -161,6 +161,23 @@ export const poll = (cursor) => polls[cursor];`, echo)
 	}
 }
 
+func TestAnAdapterSaysThatRemovalsAreDeliberate(t *testing.T) {
+	for _, deliberate := range []bool{false, true} {
+		a := runAdapter(t, fmt.Sprintf(`export const deliberate = %t, lookup = () => null, poll = () => [{name: "a"}];`, deliberate), echo)
+		ctx, heard := context.WithCancel(t.Context())
+		var first registry.Event
+		err := a.Watch(ctx, registry.Revision{}, nil, func(e registry.Event) {
+			if e.Name != "" {
+				first = e
+			}
+			heard()
+		})
+		if heard(); first.Record == nil || first.Record.Deliberate != deliberate {
+			t.Errorf("with deliberate = %t, the event is %+v: %v", deliberate, first, err)
+		}
+	}
+}
+
 func TestAnAdapterNeedsNoLimitsForTwentyMegabytes(t *testing.T) {
 	const rows = 100_000
 	a := runAdapter(t, `export const lookup = () => null;

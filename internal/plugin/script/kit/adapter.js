@@ -6,7 +6,7 @@ import { brief, exported, load, report, settle } from "./script.js";
 import { dropTimers, runNextTimer } from "./timers.js";
 
 const Input = { NAME: 0, CURSOR: 3 };
-const Output = { RECORD: 0, NAMES: 1, CURSOR: 2, PAUSE: 5 };
+const Output = { RECORD: 0, NAMES: 1, CURSOR: 2, PAUSE: 5, DELIBERATE: 6 };
 const Op = { UPSERT: 0, DELETE: 1, CHANGED: 2, AGAIN: 3 };
 
 /** The host waits no longer than the registry's `poll`. */
@@ -38,6 +38,7 @@ function run(call, use) {
     // fetch does not throw for a status. A script that forgets to look would take an error's body for an empty registry.
     if (!heard.answered && heard.trouble?.status) throw new Error(`${heard.trouble.request}: status ${heard.trouble.status}`);
     heard.trouble = undefined;
+    if (script.deliberate === true) host.output(Output.DELIBERATE, "");
     return use(result);
   } catch (error) {
     report(error);
@@ -71,7 +72,7 @@ function askForPause(retryAfter) {
  */
 function encodeRecord(from, record) {
   if (typeof record !== "object" || Array.isArray(record)) throw new TypeError(`${from} returned ${brief(record)}; a record such as {instances: […]} expected`);
-  if (record.instances?.some?.((/** @type {unknown} */ one) => one instanceof Promise)) throw new TypeError(`${from} returned promises as instances; await Promise.all(…) expected`);
+  if (record.instances?.[0] instanceof Promise) throw new TypeError(`${from} returned promises as instances; await Promise.all(…) expected`);
   return JSON.stringify(record);
 }
 

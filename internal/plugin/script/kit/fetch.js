@@ -71,16 +71,24 @@ class Response {
   statusText = "";
   redirected = false;
   #request;
+  #lines;
   #body;
+  /** @type {Headers | undefined} */
+  #headers;
 
   /** @param {{request: string, url: URL, status: number, lines: string, body: Uint8Array}} answer */
   constructor({ request, url, status, lines, body }) {
     this.url = url.href;
     this.status = status;
     this.ok = status >= 200 && status < 300;
-    this.headers = new Headers(Array.from(lines.matchAll(/(.+?): (.*)\n/g), (line) => line.slice(1)));
     this.#request = request;
+    this.#lines = lines;
     this.#body = body;
+  }
+
+  /** Most scripts read none, and parsing them takes longer than a small body. */
+  get headers() {
+    return (this.#headers ??= new Headers(Array.from(this.#lines.matchAll(/(.+?): (.*)\n/g), (line) => line.slice(1))));
   }
 
   async bytes() { return this.#body; }
@@ -132,7 +140,7 @@ function exchange({ method, url, headers, body, due }) {
   const request = `${method} ${url.origin}${url.pathname}`; // for errors: a query may have a secret
   const lines = Array.from(headers, ([name, value]) => `${name}: ${value}\n`).join("");
   const timeout = due === Infinity ? 0 : Math.max(due - Date.now(), 1);
-  const sent = host.send(`${method} ${url.href.replace(/#.*/, "")}\n${lines}`, body, timeout);
+  const sent = host.send(`${method} ${url.href.split("#")[0]}\n${lines}`, body, timeout);
   const [status, answerLines, answer] = typeof sent === "number" ? [0, "", sent] : sent;
   if (typeof answer === "number") {
     heard.trouble = { code: answer, status: 0, request };

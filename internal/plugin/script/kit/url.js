@@ -91,6 +91,7 @@ const escaped = (text, characters) => text.toWellFormed().replace(characters, en
  * @param {string} path
  */
 function withoutDots(path) {
+  if (path.startsWith("/") && !path.includes("/.") && !path.includes("/%2")) return path;
   const segments = path.replace(/^\//, "").split("/"), kept = [];
   for (const [at, segment] of segments.entries()) {
     const dots = segment.replace(/%2e/gi, ".");
