@@ -25,8 +25,9 @@ const (
 // network only every 10 ms while all processors have work, so yielding is not enough:
 // long calls must sleep, and leave one processor free.
 type pacer struct {
-	servers atomic.Int32 // callers of Pace that have not stopped
-	guests  atomic.Int32 // goroutines that run a guest, and are no other work for that reason
+	servers  atomic.Int32 // callers of Pace that have not stopped
+	guests   atomic.Int32 // goroutines that run a guest, and are no other work for that reason
+	sleepers sync.Map     // when the sleep of each *Instance ends
 
 	mu   sync.Mutex             // protects the fields below
 	load float64                // how many other goroutines have lately wanted a processor
@@ -45,15 +46,28 @@ func Pace() (stop func()) {
 // yield lets others run after a call has done some work.
 func (p *pacer) yield(ctx context.Context, i *Instance, work time.Duration) {
 	if p.servers.Load() > 0 {
-		others := wanting() - int(p.guests.Load())
-		if wait := p.charge(i.Program, work, time.Now(), others, runtime.GOMAXPROCS(0)); wait > 0 {
+		now := time.Now()
+		others := wanting() - int(p.guests.Load()) - p.waking(now)
+		if wait := p.charge(i.Program, work, now, others, runtime.GOMAXPROCS(0)); wait > 0 {
+			p.sleepers.Store(i, now.Add(wait))
 			i.computes(false)
 			_ = retry.Sleep(ctx, wait) // the next slice finds that ctx has ended
 			i.computes(true)
+			p.sleepers.Delete(i)
 			return
 		}
 	}
 	runtime.Gosched()
+}
+
+// waking returns how many long calls want a processor again. They are no other work either.
+func (p *pacer) waking(now time.Time) (n int) {
+	for _, end := range p.sleepers.Range {
+		if end.(time.Time).Before(now) {
+			n++
+		}
+	}
+	return n
 }
 
 // computes tells the pacer whether the guest runs. A filter does not until its first slice is over.
