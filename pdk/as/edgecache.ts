@@ -223,7 +223,7 @@ export class Call {
     return text(this.nameOff, this.nameLength);
   }
 
-  /** Whether an attribute is absent because it was longer than 4 KiB. */
+  /** Whether an attribute is absent because it was too long. */
   get tooLong(): bool {
     return (this.flags & (1 << 4)) != 0;
   }

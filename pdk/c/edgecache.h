@@ -141,7 +141,7 @@ static inline int ec_has_tag(const ec_instance *in, const char *tag, uint32_t le
 /* The time of the call, in milliseconds since 1970 UTC. A verdict that depends on
  * it is not EC_CACHEABLE. */
 static inline uint64_t ec_now(void) { return ec_call()->now_ms; }
-/* Whether an attribute is absent because it was longer than 4 KiB. */
+/* Whether an attribute is absent because it was too long. */
 static inline int ec_too_long(void) { return ec_call()->flags >> 4 & 1; }
 
 /* Where a text lies: of the texts of a record, and the client's zone with them, two

@@ -125,7 +125,7 @@ type Poll = (cursor: string | undefined) => Awaitable<Many<NamedRecord> | Change
 
 // The parts of the web's platform that scripts have
 
-declare const console: Record<"debug" | "log" | "info" | "warn" | "error", (...values: unknown[]) => void>;
+declare const console: Record<"trace" | "debug" | "log" | "info" | "dir" | "table" | "warn" | "error", (...values: unknown[]) => void>;
 declare const crypto: { subtle: SubtleCrypto; getRandomValues<T extends ArrayBufferView>(array: T): T; randomUUID(): string };
 declare function structuredClone<T>(value: T): T;
 declare function atob(base64: string): string;
@@ -232,5 +232,12 @@ declare class Headers extends PairList {
 
 declare class AbortSignal {
   private constructor();
+  readonly aborted: boolean;
   static timeout(ms: number): AbortSignal;
+}
+
+/** It stops only requests that have not been sent. AbortSignal.timeout limits the time of one. */
+declare class AbortController {
+  readonly signal: AbortSignal;
+  abort(): void;
 }

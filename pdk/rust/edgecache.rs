@@ -131,7 +131,7 @@ impl Call {
         self.text(self.frame().name, self.frame().name_length)
     }
 
-    /// Whether an attribute is absent because it was longer than 4 KiB.
+    /// Whether an attribute is absent because it was too long.
     pub fn too_long(&self) -> bool {
         self.frame().flags & 1 << 4 != 0
     }

@@ -37,8 +37,8 @@ func (c *Case) judge(out Outcome, err error) error {
 	case c.Lookup != "":
 		return c.judgeRecord(out.Record)
 	case c.List != nil:
-		got, want := slices.Sorted(slices.Values(out.Names)), slices.Sorted(slices.Values(*c.List))
-		if !slices.Equal(slices.Compact(got), want) {
+		got, want := slices.Compact(slices.Sorted(slices.Values(out.Names))), slices.Compact(slices.Sorted(slices.Values(*c.List)))
+		if !slices.Equal(got, want) {
 			return fmt.Errorf("it lists %q, want %q", got, want)
 		}
 		return nil

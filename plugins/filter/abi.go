@@ -44,9 +44,10 @@ const (
 	arenaSize    = inCap + outCap
 	arenaLeast   = 1024 // an arena must not begin below this address, where null pointers lead
 	maxInstances = 1024 // instances in an arena
-	maxAttr      = 4 << 10
-	maxAddr      = 64                          // bytes of an IP address as text
-	maxEntry     = inCap - maxAttr - 2*maxAddr // bytes of a record in a frame, with everything before it
+	maxAttr      = 16 << 10
+	maxAddr      = 64                 // bytes of an IP address as text
+	maxEntry     = 60<<10 - 2*maxAddr // bytes of a record in a frame, with everything before it
+	usualEntry   = inCap - 2*maxAttr  // a larger one goes into a room if the guest has one, so that long attributes fit
 	maxReason    = 1 << 10
 	maxRoom      = 8 << 20 // bytes of a record in a room, see room.go
 	maxDocument  = 1 << 20 // bytes of a document that a guest may rewrite, before and after

@@ -131,8 +131,8 @@ func (t *tail) zone(kind slotKind, attrs registry.Attrs) (off, length uint32) {
 
 func (t *tail) text(text string) (off, length uint32) {
 	// maxAddr bytes are left for the address, whatever else a client sends.
-	// newFrame leaves room for one text of the greatest length. Whether further
-	// texts fit depends only on values that are part of the key of verdicts.
+	// Whether a text fits depends only on the record, and on values that are part
+	// of the key of verdicts.
 	if len(text) > maxAttr || t.end+len(text) > inCap-maxAddr {
 		t.tooLong = true
 		return slotAbsent, 0

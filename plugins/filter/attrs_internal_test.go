@@ -26,21 +26,22 @@ func TestWhatAnswersVaryBy(t *testing.T) {
 func TestAttributesThatDoNotFitAreAbsent(t *testing.T) {
 	n := &guest.Needs{Headers: []string{"a", "b", "c"}, Attrs: []string{guest.AttrIP}}
 	i := &instance{gen: &generation{slots: slotsOf(n)}, view: make([]byte, arenaSize)}
+	const left = inCap - maxEntry - 2*maxAddr
 	e := &entryFrame{part: make([]byte, maxEntry-entryOff)}
 	slot := func(s int) (off, size uint32) {
 		return binary.LittleEndian.Uint32(i.view[headerSize+s*slotSize:]), binary.LittleEndian.Uint32(i.view[headerSize+s*slotSize+4:])
 	}
-	from := addressed{addr: netip.MustParseAddr("2001:db8:1111:2222:3333:4444:5555:6666"), long: strings.Repeat("x", maxAttr)}
+	from := addressed{addr: netip.MustParseAddr("2001:db8:1111:2222:3333:4444:5555:6666"), long: strings.Repeat("x", left)}
 	for _, c := range []struct {
 		long string
 		want [3]int // the length of each header; -1: absent
 		flag uint16
 	}{
-		{from.long, [...]int{maxAttr, -1, -1}, flagTooLong},
-		{from.long[:maxAttr-200], [...]int{maxAttr - 200, -1, 100}, flagTooLong},
-		{from.long[:maxAttr/2], [...]int{maxAttr / 2, maxAttr / 2, -1}, flagTooLong},
+		{from.long, [...]int{left, -1, -1}, flagTooLong},
+		{from.long[:left-200], [...]int{left - 200, -1, 100}, flagTooLong},
+		{from.long[:left/2], [...]int{left / 2, left / 2, -1}, flagTooLong},
 		{from.long[:9], [...]int{9, 9, 9}, 0},
-		{from.long + "x", [...]int{-1, -1, 100}, flagTooLong},
+		{from.long + strings.Repeat("x", maxAddr+8), [...]int{-1, -1, 100}, flagTooLong},
 	} {
 		from.long = c.long
 		size := i.write(e, &registry.Selection{All: true}, 0, from)

@@ -141,8 +141,8 @@ func (c *Chain) publish() {
 		n := &named[i]
 		n.Name, n.Filter = f.name, f
 		n.Registries, n.Services = f.options.Registries, f.options.Services
-		n.FailClosed = f.options.OnFailure == "closed"
 		g := f.current.Load()
+		n.FailClosed = !g.failsOpen.Load()
 		n.NeverDenies, n.NeverDrops = !slices.Contains(g.may, guest.MayDeny), !slices.Contains(g.may, guest.MayDrop)
 		n.FallsBack = g.least > 0
 		needs := &g.Module.Manifest.Needs

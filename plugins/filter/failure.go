@@ -28,6 +28,11 @@ func (g *generation) succeeded(b *breaker, trial bool) {
 // failed reports a failure to the breaker that allowed the call. The common breaker does
 // not hear of it if the guest works for another name.
 func (g *generation) failed(b *breaker, q *question, e *guest.Failure) {
+	if e.Kind == "deadline" {
+		g.failing.Store(nil)
+	} else {
+		g.failing.Store(new(g.requestKey(plainOf(q.attrs))))
+	}
 	trial := q.trial
 	if b == &g.breakers.common && g.worksBeside(q.rec) {
 		b.succeeded(trial)
@@ -43,6 +48,18 @@ func (g *generation) failed(b *breaker, q *question, e *guest.Failure) {
 	case opened != nil && len(g.breakers.all()) <= breakerNames: // for more names, the status has a list
 		g.warn("plugins: a filter's breaker is open for one service", e, q.rec.Key, g.answers())
 	}
+}
+
+// mayFailAgain reports whether an open breaker holds a question back. The plain request that
+// has opened it may fail for lack of a header, and then says nothing about those who send one.
+// So others are still asked, unless a failure takes the whole time of a call.
+func (g *generation) mayFailAgain(q *question) bool {
+	failing := g.failing.Load()
+	return failing == nil || *failing == g.requestKey(q.attrs)
+}
+
+func (g *generation) requestKey(attrs registry.Attrs) key {
+	return g.keyOf(attrs, &registry.Selection{All: true})
 }
 
 // fail reports a failure, and returns the error that leaves the request to on_failure.

@@ -96,7 +96,8 @@ func (c *change) commit() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.options = c.options
-	cmp.Or(c.next, f.current.Load()).failsOpen.Store(c.options.OnFailure != "closed")
+	g := cmp.Or(c.next, f.current.Load())
+	g.failsOpen.Store(!c.options.failsClosed(&g.Module.Manifest))
 	if c.next == nil {
 		return
 	}

@@ -78,12 +78,12 @@ func newFrame(rec *registry.Record, needs *guest.Needs, rooms bool) *entryFrame 
 			e.zones = append(e.zones, zoneAt{zone, zoneHash(zone), w.seen[zone]})
 		}
 	}
-	// One text of the greatest length must fit, too. So it does not depend on
-	// the client whether the record fits.
+	// Whether the record fits must not depend on the client, so space is left for its texts.
 	switch size := entryOff + len(e.part); {
-	case size <= maxEntry && e.n <= maxInstances:
+	case size <= usualEntry && e.n <= maxInstances:
 	case rooms && size <= maxRoom:
 		e.offsets = w.offsets
+	case size <= maxEntry && e.n <= maxInstances:
 	default:
 		most := map[bool]int{false: maxEntry, true: maxRoom}[rooms]
 		e.err, e.part = fmt.Errorf("%s takes %d bytes in a filter's frame, at most %d fit%s", rec.Key, size, most, unlessRooms(rooms)), nil

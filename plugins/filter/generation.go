@@ -27,6 +27,7 @@ type generation struct {
 	owner     *registry.Owner // of the frames that records keep; separate, so that unused records do not keep the generation in memory
 	rewrites  *registry.Owner // of the documents that records keep, see rewrite.go; nil: the filter rewrites none
 	breakers  breakers
+	failing   atomic.Pointer[key] // of the plain request whose failure a breaker has counted last; see mayFailAgain
 	failures  guest.FailureLog
 	failsOpen atomic.Bool // answers go out without the filter if it fails; a reload may change that
 	clock     clock

@@ -24,7 +24,7 @@ type Options struct {
 	Config     map[string]any   `yaml:"config"`     // the plugin's own configuration
 	May        []guest.May      `yaml:"may"`        // what the filter is allowed to do
 	MinKeep    int              `yaml:"min_keep"`   // if a verdict leaves fewer instances, the answer has all
-	OnFailure  string           `yaml:"on_failure"` // open: answer unfiltered; closed: answer 503; "": open, but a filter that may deny must set it
+	OnFailure  string           `yaml:"on_failure"` // open: answer unfiltered; closed: answer 503; "": see failsClosed; a filter that may deny must set it
 	Pool       int              `yaml:"pool"`       // the greatest number of instances; 0: four for each CPU
 
 	keepUnset   bool // the configuration has no min_keep, see Options.least
@@ -50,7 +50,7 @@ func (o *Options) Choose(texts map[string]string) ([]strictyaml.Field, error) {
 	return strictyaml.Fields(reflect.ValueOf(o).Elem()), nil
 }
 
-// fallbackABIs are those whose modules may rely on a default min_keep of 1.
+// fallbackABIs are those whose modules may rely on a default min_keep of 1, and on failing open.
 var fallbackABIs = []string{"1.0", "1.1", "1.2", "1.3"}
 
 // least returns how many instances a verdict must leave. A client can bring about a
@@ -60,6 +60,16 @@ func (o *Options) least(m *guest.Manifest) int {
 		return 0
 	}
 	return o.MinKeep
+}
+
+// failsClosed reports whether requests are refused while the filter fails. A filter that drops
+// instances by what a client sends may fail because the client has left that out. So by
+// default, this does not give the client all instances.
+func (o *Options) failsClosed(m *guest.Manifest) bool {
+	if o.OnFailure != "" || slices.Contains(fallbackABIs, m.ABI) {
+		return o.OnFailure == "closed"
+	}
+	return slices.Contains(m.May, guest.MayDrop) && len(m.Needs.Headers)+len(m.Needs.Query) > 0
 }
 
 // protects reports whether the options say that clients must not get past the filter.

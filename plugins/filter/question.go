@@ -28,7 +28,7 @@ type question struct {
 func (g *generation) ask(q *question) error {
 	b := g.breakers.of(q.subject())
 	var allowed bool
-	if allowed, q.trial = b.allows(); !allowed {
+	if allowed, q.trial = b.allows(); !allowed && g.mayFailAgain(q) {
 		return g.skip()
 	}
 	err := g.consult(q)

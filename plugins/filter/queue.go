@@ -118,7 +118,10 @@ func (g *generation) await(q *question) (*instance, error) {
 
 // stopped reports whether the breaker has opened while a question waited.
 func (g *generation) stopped(q *question) bool {
-	return !q.trial && !q.plain && g.breakers.of(q.subject()).opened.Load()
+	if q.trial || q.plain {
+		return false
+	}
+	return g.breakers.of(q.subject()).opened.Load() && g.mayFailAgain(q)
 }
 
 // takeSlow returns an instance whose next call may be slow.

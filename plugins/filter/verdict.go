@@ -156,9 +156,12 @@ func (i *instance) order(d *decision, count uint32, n int, picks []int32) error 
 	if int64(count) > int64(n) {
 		return bad("ORDER of %d, there are %d instances", count, n)
 	}
-	list, err := i.out(2*count, 0, outCap)
-	if err != nil {
-		return err
+	list, ok := i.view[inCap:][:min(2*count, outCap)], true
+	if 2*count > outCap { // it goes on behind the arena
+		list, ok = i.memory.Read(i.arena+inCap, 2*count)
+	}
+	if !ok {
+		return bad("ORDER of %d would end beyond its memory", count)
 	}
 	d.picks = picks[:count]
 	p := 0

@@ -3,6 +3,7 @@ package guest
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -114,7 +115,9 @@ func (i *Instance) begin() error {
 				return fmt.Errorf("%s: it was built for ABI %d.%d, this host has %d.%d", export, v>>16, v&0xffff, abiMajor, abiMinor)
 			}
 		case exportInit:
-			if code := api.DecodeI32(results[0]); code != CodeOK {
+			if code := api.DecodeI32(results[0]); code != CodeOK && i.Program.Module.IsScript() {
+				return errors.New(i.Said)
+			} else if code != CodeOK {
 				return fmt.Errorf("%s: it returned %d: %s", export, code, WordsOf(i.Said))
 			}
 		}

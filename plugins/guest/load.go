@@ -136,7 +136,7 @@ func inModule(file []byte) string {
 // there is none, the module's custom section. A built-in plugin brings its own.
 func manifestText(path, given string, binary []byte) (text []byte, from string, err error) {
 	if script.IsPath(path) && !script.Is(binary) {
-		return nil, "", errNoScriptManifest
+		return nil, "", whyNoScript(binary)
 	}
 	from = cmp.Or(given, artifact.ManifestPath(path))
 	if given == "" && builtin.Is(path) {

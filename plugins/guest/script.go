@@ -1,6 +1,7 @@
 package guest
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -28,7 +29,13 @@ type scriptFile struct {
 // IsScript reports whether the plugin is written in JavaScript.
 func (m *Module) IsScript() bool { return m.script != nil }
 
-var errNoScriptManifest = errors.New(`no manifest: a script begins with a comment such as /* edgecache {name: mine, kind: filter} */`)
+// whyNoScript explains a file that is named like a script, and has no manifest.
+func whyNoScript(file []byte) error {
+	if bytes.IndexByte(file, 0) >= 0 {
+		return errors.New("it has zero bytes, as UTF-16 does: a text in UTF-8 expected")
+	}
+	return errors.New("no manifest: a script begins with a comment such as /* edgecache {name: mine, kind: filter} */")
+}
 
 // parseManifestOf is [ParseManifest] with the defaults for this file of a plugin.
 func parseManifestOf(file, text []byte) (*Manifest, error) {

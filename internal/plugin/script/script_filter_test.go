@@ -174,9 +174,51 @@ func TestAFilterNeedsNoLimitsForTheLargestService(t *testing.T) {
 	}
 }
 
+func TestAFilterReordersTheLargestService(t *testing.T) {
+	out, err := runFilter(t, "", "export const filter = (all) => all.reverse();").Call(large(t, registry.MaxInstances), &filter.Case{})
+	if slices.Reverse(out.Kept); err != nil || len(out.Kept) != registry.MaxInstances || !slices.IsSorted(out.Kept) {
+		t.Errorf("it keeps %d instances, reversed: %t; %v", len(out.Kept), slices.IsSorted(out.Kept), err)
+	}
+}
+
+func TestAFilterGetsALongHeaderOrFails(t *testing.T) {
+	trial := runFilter(t, "may: [deny], needs: {headers: [cookie]}", "export const filter = (_, {headers}) => ({deny: 400, reason: headers.cookie.length});")
+	with := func(size int) *filter.Case {
+		return &filter.Case{Headers: map[string]string{"cookie": strings.Repeat("x", size)}}
+	}
+	for _, instances := range []int{3, 400} { // the second nearly fills the arena
+		if out, err := trial.Call(large(t, instances), with(16<<10)); err != nil || out.Denied.Reason != "16384" {
+			t.Errorf("beside %d instances, it gets %+v bytes: %v", instances, out.Denied, err)
+		}
+	}
+	_, err := trial.Call(record(t, web), with(16<<10+1))
+	wantError(t, err, "too long")
+}
+
+func TestAClientThatLeavesOutAHeaderTurnsNoScriptOff(t *testing.T) {
+	testkit.WithoutRace(t)
+	o := filter.Defaults()
+	o.Name = "tenant"
+	o.Plugin = write(t, "kind: filter, needs: {headers: [x-id]}", `export const filter = (all, {headers}) => all.filter((one) => one.id === headers["x-id"].trim());`)
+	for onFailure, closed := range map[string]bool{"": true, "open": false} {
+		o.OnFailure = onFailure
+		chain := filter.NewChain(modules, discard)
+		defer chain.Close()
+		must(chain.Prepare([]filter.Options{o})).Commit()
+		f, rec := chain.Running()[0], record(t, web)
+		for range 10 {
+			wantError(t, f.Filter.Filter(&filter.Case{}, rec, &registry.Selection{All: true}), "")
+		}
+		sel := registry.Selection{All: true}
+		err := f.Filter.Filter(&filter.Case{Headers: map[string]string{"x-id": "b"}}, rec, &sel)
+		if err != nil || !slices.Equal(sel.Picks, []int32{1}) || f.FailClosed != closed {
+			t.Errorf("on_failure %q: another client gets %v, %v; it fails closed: %t", onFailure, sel.Picks, err, f.FailClosed)
+		}
+	}
+}
+
 func TestAFilterRewritesADocument(t *testing.T) {
-	trial := runFilter(t, "may: [rewrite]", `export const filter = (all) => all;
-export const rewrite = (text, _, service) => text.replace("docker.io", "ü." + service.name);`)
+	trial := runFilter(t, "may: [rewrite]", `export const rewrite = (text, _, service) => text.replace("docker.io", "ü." + service.name);`)
 	got, err := trial.Rewrite(record(t, web), &filter.Case{})
 	if err != nil || !strings.Contains(string(got), `"ü.web/web"`) {
 		t.Errorf("the document is %s, %v", got, err)
@@ -188,7 +230,7 @@ func TestAScriptThatCannotStartSaysWhere(t *testing.T) {
 		"\nexport function filter(all) { return all. }":       "mine.js:3:43: SyntaxError",
 		"\n\nconst pattern = config.none.pattern;":            "mine.js:4:",
 		"export default (all) => all;":                        "export function filter(instances, request, service) expected",
-		"module.exports = {};":                                "mine.js:2:",
+		"module.exports = {};":                                "mine.js:2:1: ReferenceError: module is not defined; a script is an ES module",
 		"import _ from 'lodash';":                             "cannot import 'lodash': a script is one file",
 		"import {host} from 'kit/host.js';":                   "cannot import 'kit/host.js'",
 		"await new Promise(() => {});":                        "a promise never settles",
@@ -207,9 +249,11 @@ func TestAFailingScriptSaysWhereAndHarmsNoLaterCall(t *testing.T) {
 		{"return (function deeper() { return deeper() + 1 })()", "mine.js:6:", "Maximum call stack size exceeded"},
 		{`return JSON.parse("[".repeat(1e6))`, "mine.js:7:"},
 		{"return new Promise(() => {})", "a promise never settles"},
-		{"for (const all = [];;) try { all.push(new Uint8Array(1 << 22)) } catch {}", "out of memory"},
-		{"for (;;) try { Math.abs(1) } catch {}", "it said: at filter (mine.js:10:", "has not ended"},
-		{`return /^(a+)+$/.test("a".repeat(60) + "!")`, "it said: at filter (mine.js:11:", "has not ended"},
+		{"for (const all = [];;) try { all.push(new Uint8Array(1 << 22)) } catch {}", "out of memory", "mine.js:9:"},
+		{"for (;;) try { Math.abs(1) } catch {}", "last seen at filter (mine.js:10:", "has not ended"},
+		{`return /^(a+)+$/.test("a".repeat(60) + "!")`, "last seen at filter (mine.js:11:", "has not ended"},
+		{`(async () => { throw new Error("bad token") })(); return all`, "mine.js:12:", "nothing awaits it: bad token"},
+		{`return all.sort((a, b) => a.id.localeCompare(b.id, "en", {numeric: true}))`, "mine.js:13:", "no Intl"},
 	}
 	code := "export function filter(all, request) { switch (request.query.n) {\n"
 	for n, f := range failures {

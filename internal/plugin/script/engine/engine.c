@@ -1,6 +1,7 @@
 #include "engine.h"
 
 #include <malloc.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <wasi/api.h>
@@ -22,15 +23,47 @@ JSContext *engine;
 static JSValue kit;
 static unsigned asks;
 
+static const char *script_name;
+
 static _Noreturn void give_up(const char *why) {
 	host_error(why, strlen(why));
 	__builtin_trap();
 }
 
+/* Tells the host some words, and the innermost function of the script that is running. No
+ * JavaScript may run here, since a regular expression or an allocation may be at work. */
+static void say_where(const char *words) {
+	JSValue error = JS_NewError(engine), stack = JS_GetPropertyStr(engine, error, "stack");
+	text frames = text_of(stack);
+	for (const char *line = frames.bytes, *end; (end = strchr(line, '\n')); line = end + 1) {
+		/* QuickJS has no position for a function that has not called another yet. */
+		const char *missing = memmem(line, end - line, "(missing)", 9);
+		if (!missing && !memmem(line, end - line, script_name, strlen(script_name))) continue;
+		line += strspn(line, " ");
+		char said[512];
+		if (missing) snprintf(said, sizeof said, "%s %.*s(%s)", words, (int)(missing - line), line, script_name);
+		else snprintf(said, sizeof said, "%s %.*s", words, (int)(end - line), line);
+		host_error(said, strlen(said));
+		break;
+	}
+	free_text(frames);
+	JS_FreeValue(engine, stack);
+	JS_FreeValue(engine, error);
+}
+
+static void *spare; /* freed when the memory is full, so that say_where has some */
+
 /* An exception would leave a script that catches it with half of its data. */
 static void *or_give_up(void *memory) {
-	if (!memory) give_up("the script is out of memory: limits.memory_pages of its manifest raises what it may have");
-	return memory;
+	static const char full[] = "the script is out of memory (limits.memory_pages of its manifest raises that)";
+	if (memory) return memory;
+	host_error(full, sizeof full - 1);
+	if (spare && script_name) {
+		free(spare), spare = NULL;
+		JS_SetGCThreshold(JS_GetRuntime(engine), SIZE_MAX);
+		say_where(full);
+	}
+	__builtin_trap();
 }
 
 void *allocate(size_t size) { return or_give_up(malloc(size ? size : 1)); }
@@ -111,10 +144,9 @@ static JSValue start(const char *key, const char *name, JSValue *done) {
 }
 
 NATIVE(load_script) {
-	text name = text_of(argv[0]);
+	script_name = text_of(argv[0]).bytes;
 	JSValue parts[2];
-	parts[0] = start("script", name.bytes, &parts[1]);
-	free_text(name);
+	parts[0] = start("script", script_name, &parts[1]);
 	return JS_IsException(parts[0]) ? JS_EXCEPTION : JS_NewArrayFrom(js, 2, parts);
 }
 
@@ -206,24 +238,19 @@ int64_t call_kit(const char *name, int argc, JSValueConst *argv) {
 }
 
 /* The host ends a call that takes too long, and knows nothing of lines. So a call that goes on
- * tells it now and then where it is. No JavaScript may run here: a regular expression may be at work. */
+ * tells it now and then where it is. */
 static int note_place(JSContext *js, void *opaque) {
 	(void)js, (void)opaque;
-	if (++asks % ASKS_BETWEEN_NOTES != 0) return 0;
-	JSValue error = JS_NewError(engine);
-	JSValue stack = JS_GetPropertyStr(engine, error, "stack");
-	if (JS_IsString(stack)) {
-		text frames = text_of(stack);
-		for (const char *line = frames.bytes, *end; (end = strchr(line, '\n')); line = end + 1) {
-			if (memmem(line, end - line, "(native)", 8) || memmem(line, end - line, "(kit/", 5)) continue;
-			host_error(line, end - line);
-			break;
-		}
-		free_text(frames);
-	}
-	JS_FreeValue(engine, stack);
-	JS_FreeValue(engine, error);
+	if (++asks % ASKS_BETWEEN_NOTES == 0 && script_name) say_where("it was last seen");
 	return 0;
+}
+
+/* The kit looks at the list when a call ends, since a handler may come until then. */
+static void note_rejection(JSContext *js, JSValueConst promise, JSValueConst reason, bool handled, void *list) {
+	JSValue event[] = {JS_DupValue(js, promise), JS_DupValue(js, reason), JS_NewBool(js, handled)};
+	int64_t length;
+	JS_GetLength(js, *(JSValue *)list, &length);
+	JS_SetPropertyInt64(js, *(JSValue *)list, length, JS_NewArrayFrom(js, 3, event));
 }
 
 EXPORT("edgecache_abi_v1") void marker(void) {}
@@ -231,6 +258,7 @@ EXPORT("ec_abi") int32_t abi(void) { return 1 << 16 | 4; }
 
 EXPORT("ec_init") int32_t init(void) {
 	static const JSMallocFunctions memory = {on_calloc, on_malloc, on_free, on_realloc, size_of};
+	spare = allocate(32 << 10);
 	JSRuntime *runtime = JS_NewRuntime2(&memory, NULL);
 	JS_SetMaxStackSize(runtime, STACK);
 	JS_SetModuleLoaderFunc(runtime, NULL, on_import, NULL);
@@ -249,6 +277,9 @@ EXPORT("ec_init") int32_t init(void) {
 	add_native(host, "crypto", run_crypto, 2);
 	add_native(host, "clone", clone, 1);
 	add_natives(host);
+	static JSValue rejections;
+	JS_SetPropertyStr(engine, host, "rejections", JS_DupValue(engine, rejections = JS_NewArray(engine)));
+	JS_SetHostPromiseRejectionTracker(runtime, note_rejection, &rejections);
 	JS_SetPropertyStr(engine, global, "edgecacheHost", host);
 	JS_FreeValue(engine, global);
 

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-enum { IN = 64 << 10, OUT = 16 << 10, UNCHANGED = 1, TLS = 1 };
+enum { IN = 64 << 10, OUT = 20 << 10 /* for an order of 10 000 */, TLS = 1 };
 #define ABSENT 0xffffffffu
 
 /* docs/extend/plugin-abi.md specifies these. */
@@ -155,8 +155,8 @@ EXPORT("ec_room") void *give_room(uint32_t least) {
 }
 
 EXPORT("ec_filter") int64_t filter(uint32_t length) {
-	JSValue unchanged = JS_NewBool(engine, head->flags & UNCHANGED);
-	return (void)length, call_kit("filter", 1, &unchanged);
+	JSValue flags = JS_NewInt32(engine, head->flags);
+	return (void)length, call_kit("filter", 1, &flags);
 }
 
 EXPORT("ec_rewrite") int64_t rewrite(uint32_t length) { return (void)length, call_kit("rewrite", 0, NULL); }

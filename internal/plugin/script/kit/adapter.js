@@ -1,6 +1,6 @@
 // Calls the script's lookup, list and poll, and gives the host their results.
 import "./globals.js";
-import { heard } from "./fetch.js";
+import { heard, sendRequests, unsent } from "./fetch.js";
 import { Code, host } from "./host.js";
 import { brief, exported, load, report, settle } from "./script.js";
 import { dropTimers, runNextTimer } from "./timers.js";
@@ -16,10 +16,13 @@ const LONGEST_WAIT = 2 ** 31 - 1;
 let script;
 
 export function start() {
-  return load((exports) => {
+  const code = load((exports) => {
     exported(exports, "lookup", "name");
     script = exports;
   });
+  if (unsent.length === 0) return code;
+  report(new Error("fetch works within lookup, list and poll, and not at the top level"));
+  return Code.INVALID;
 }
 
 export function offers() {
@@ -32,12 +35,13 @@ export function offers() {
  * @param {(result: any) => number} use
  */
 function run(call, use) {
-  Object.assign(heard, { answered: false, trouble: undefined });
+  Object.assign(heard, { answered: false, trouble: undefined, overlooked: undefined });
   try {
-    const result = settle(collected(call()), runNextTimer);
+    const result = settle(collected(call()), () => sendRequests() || runNextTimer());
+    if (unsent.length > 0) throw new Error("it has returned before a request was sent: await fetch(…) expected, in for…of and not in forEach");
     // fetch does not throw for a status. A script that forgets to look would take an error's body for an empty registry.
-    if (!heard.answered && heard.trouble?.status) throw new Error(`${heard.trouble.request}: status ${heard.trouble.status}`);
-    heard.trouble = undefined;
+    heard.trouble = heard.overlooked ?? (!heard.answered && heard.trouble?.status ? heard.trouble : undefined);
+    if (heard.trouble) throw new Error(`${heard.trouble.request}: status ${heard.trouble.status}`);
     if (script.deliberate === true) host.output(Output.DELIBERATE, "");
     return use(result);
   } catch (error) {
@@ -46,6 +50,7 @@ function run(call, use) {
     return heard.trouble?.code ?? Code.INTERNAL;
   } finally {
     dropTimers();
+    unsent.length = 0;
   }
 }
 

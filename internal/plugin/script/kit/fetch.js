@@ -1,4 +1,4 @@
-// fetch, over the host's HTTP. A request is complete when fetch returns, so requests never overlap.
+// fetch, over the host's HTTP, which sends one request after the other.
 import { bytesOf, textOf } from "./bytes.js";
 import { Code, host } from "./host.js";
 import { pairsOf, URL, URLSearchParams } from "./url.js";
@@ -17,16 +17,30 @@ const troubles = {
   [Code.TOO_LARGE]: "the request or its answer is too large",
 };
 
+/** @typedef {{code: number, status: number, request: string, retryAfter?: string | null}} Trouble status is 0 without an answer */
+
 /** What the registry has said in the present call. */
 export const heard = {
   /** Whether some request got an answer that tells something. */
   answered: false,
-  /**
-   * What went wrong with the last request. status is 0 without an answer.
-   * @type {{code: number, status: number, request: string, retryAfter?: string | null} | undefined}
-   */
+  /** @type {Trouble | undefined} what went wrong with the last request */
   trouble: undefined,
+  /** @type {Trouble | undefined} an error whose body the script has read without a look at its status */
+  overlooked: undefined,
 };
+
+/**
+ * Requests are sent once the script waits, so those that it has not awaited are still here at its end.
+ * @type {(() => void)[]}
+ */
+export const unsent = [];
+
+/** Sends the requests that the script waits for. Returns false if there are none. */
+export function sendRequests() {
+  const requests = unsent.splice(0);
+  for (const request of requests) request();
+  return requests.length > 0;
+}
 
 class Headers {
   /** @type {Map<string, string[]>} */
@@ -71,16 +85,19 @@ class Response {
   statusText = "";
   redirected = false;
   #request;
+  #status;
   #lines;
   #body;
+  /** @type {Trouble | undefined} until the script looks at the status */
+  #unseen;
   /** @type {Headers | undefined} */
   #headers;
 
-  /** @param {{request: string, url: URL, status: number, lines: string, body: Uint8Array}} answer */
-  constructor({ request, url, status, lines, body }) {
+  /** @param {{request: string, url: URL, status: number, lines: string, body: Uint8Array, trouble?: Trouble}} answer */
+  constructor({ request, url, status, lines, body, trouble }) {
     this.url = url.href;
-    this.status = status;
-    this.ok = status >= 200 && status < 300;
+    this.#status = status;
+    this.#unseen = trouble;
     this.#request = request;
     this.#lines = lines;
     this.#body = body;
@@ -91,26 +108,48 @@ class Response {
     return (this.#headers ??= new Headers(Array.from(this.#lines.matchAll(/(.+?): (.*)\n/g), (line) => line.slice(1))));
   }
 
-  async bytes() { return this.#body; }
-  async arrayBuffer() { return this.#body.buffer; }
-  async text() { return textOf(this.#body); }
+  get status() {
+    if (heard.overlooked === this.#unseen) heard.overlooked = undefined;
+    this.#unseen = undefined;
+    return this.#status;
+  }
+
+  get ok() { return this.status >= 200 && this.status < 300; }
+
+  #read() {
+    heard.overlooked ??= this.#unseen;
+    return this.#body;
+  }
+
+  async bytes() { return this.#read(); }
+  async arrayBuffer() { return this.#read().buffer; }
+  async text() { return textOf(this.#read()); }
 
   async json() {
     try {
-      return JSON.parse(textOf(this.#body));
+      return JSON.parse(textOf(this.#read()));
     } catch (cause) {
-      throw new SyntaxError(`${this.#request}: status ${this.status}, and the body is no JSON`, { cause });
+      throw new SyntaxError(`${this.#request}: status ${this.#status}, and the body is no JSON`, { cause });
     }
   }
 }
 
-/** Only the form that limits a request's time, since nothing else runs during a request. */
 class AbortSignal {
+  aborted = false;
   due = Infinity;
 
   /** @param {number} ms */
   static timeout(ms) {
     return Object.assign(new AbortSignal(), { due: Date.now() + ms });
+  }
+}
+
+/** It stops only requests that have not been sent, since nothing else runs during a request. */
+class AbortController {
+  signal = new AbortSignal();
+
+  abort() {
+    this.signal.aborted = true;
   }
 }
 
@@ -132,7 +171,7 @@ function encodeBody(body, headers) {
 function codeOf(status) {
   if (status === 429) return Code.RATE_LIMITED;
   if (status >= 502 && status <= 504) return Code.UNAVAILABLE;
-  return status >= 500 || status === 401 ? Code.INTERNAL : Code.OK;
+  return status >= 500 || status === 401 || status === 403 ? Code.INTERNAL : Code.OK;
 }
 
 /** @param {{method: string, url: URL, headers: Headers, body: Uint8Array, due: number}} message */
@@ -144,30 +183,48 @@ function exchange({ method, url, headers, body, due }) {
   const [status, answerLines, answer] = typeof sent === "number" ? [0, "", sent] : sent;
   if (typeof answer === "number") {
     heard.trouble = { code: answer, status: 0, request };
-    const error = new TypeError(`${request}: ${troubles[answer] ?? "it cannot be sent now: fetch works within lookup, list and poll"}`);
+    const error = new TypeError(`${request}: ${troubles[answer] ?? "a call may send no more requests"}`);
     throw answer === Code.TIMEOUT ? Object.assign(error, { name: "TimeoutError" }) : error;
   }
-  const response = new Response({ request, url, status, lines: answerLines, body: answer });
   const code = codeOf(status);
-  heard.trouble = code === Code.OK ? undefined : { code, status, request, retryAfter: response.headers.get("retry-after") };
-  return response;
+  heard.trouble = code === Code.OK ? undefined : { code, status, request, retryAfter: /^retry-after: (.*)$/im.exec(answerLines)?.[1] };
+  return { status, response: new Response({ request, url, status, lines: answerLines, body: answer, trouble: heard.trouble }) };
 }
 
 /** @type {(address: string | URL, options?: RequestInit) => Promise<Response>} */
-async function fetch(address, options = {}) {
-  const headers = new Headers(options.headers);
-  for (const name of hostsOwn) headers.delete(name);
-  const due = options.signal instanceof AbortSignal ? options.signal.due : Infinity;
-  const message = { method: (options.method ?? "GET").toUpperCase(), url: new URL(String(address)), headers, body: encodeBody(options.body, headers), due };
+function fetch(address, options = {}) {
+  const caller = new Error(); // by the time of the request, the script is no longer on the stack
+  return new Promise((resolve, reject) => {
+    const headers = new Headers(options.headers);
+    for (const name of hostsOwn) headers.delete(name);
+    const due = options.signal instanceof AbortSignal ? options.signal.due : Infinity;
+    const message = { method: (options.method ?? "GET").toUpperCase(), url: new URL(String(address)), headers, body: encodeBody(options.body, headers), due };
+    unsent.push(() => {
+      try {
+        if (options.signal?.aborted) throw Object.assign(new Error("the request was aborted"), { name: "AbortError" });
+        resolve(send(message, options.redirect));
+      } catch (error) {
+        reject(Object.assign(/** @type {Error} */ (error), { stack: caller.stack }));
+      }
+    });
+  });
+}
+
+/**
+ * Sends a request, and follows its redirects.
+ * @param {Parameters<typeof exchange>[0]} message
+ * @param {RequestInit["redirect"]} redirect
+ */
+function send(message, redirect) {
   for (let redirects = 0; redirects <= MAX_REDIRECTS; redirects++) {
-    const response = exchange(message);
-    const location = [301, 302, 303, 307, 308].includes(response.status) && response.headers.get("location");
-    if (!location || options.redirect === "manual") {
+    const { status, response } = exchange(message);
+    const location = [301, 302, 303, 307, 308].includes(status) && response.headers.get("location");
+    if (!location || redirect === "manual") {
       heard.answered ||= !heard.trouble;
       return Object.assign(response, { redirected: redirects > 0 });
     }
-    if (options.redirect === "error") break;
-    follow(message, response.status, new URL(location, message.url));
+    if (redirect === "error") break;
+    follow(message, status, new URL(location, message.url));
   }
   throw new TypeError(`${message.url.origin}${message.url.pathname}: too many redirects`);
 }
@@ -191,4 +248,4 @@ function follow(message, status, url) {
   message.url = url;
 }
 
-Object.assign(globalThis, { AbortSignal, fetch, Headers });
+Object.assign(globalThis, { AbortController, AbortSignal, fetch, Headers });

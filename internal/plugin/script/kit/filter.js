@@ -5,6 +5,7 @@ import { brief, exported, load, report, settle } from "./script.js";
 
 const PASS = 0, MASK = 2, ORDER = 3, EDIT = 4, DENY = 5, ERROR = 255;
 const CACHEABLE = 1 << 8;
+const UNCHANGED = 1, TOO_LONG = 16;
 const MAX_REASON = 1024;
 
 const outBytes = new Uint8Array(host.out), outPositions = new Uint16Array(host.out);
@@ -23,7 +24,7 @@ let instances = [];
 
 export function start() {
   return load((exports) => {
-    decide = exported(exports, "filter", "instances, request, service");
+    decide = about.rewrites && !exports.filter ? (all) => all : exported(exports, "filter", "instances, request, service");
     if (about.rewrites) change = exported(exports, "rewrite", "document, request, service");
     else if (exports.rewrite) throw new TypeError("it exports rewrite, so may: [rewrite] is expected in its manifest");
     flags = exports.cacheable === true ? CACHEABLE : 0;
@@ -33,10 +34,11 @@ export function start() {
 /** @type {(action: number, a32?: number, a16?: number) => number} */
 const verdict = (action, a32 = 0, a16 = 0) => action + flags + a16 * 2 ** 16 + a32 * 2 ** 32;
 
-/** @param {boolean} unchanged whether the instances are those of the last call */
-export function filter(unchanged) {
+/** @param {number} frameFlags */
+export function filter(frameFlags) {
   try {
-    if (!unchanged) instances = host.instances();
+    if (!(frameFlags & UNCHANGED)) instances = host.instances();
+    if (frameFlags & TOO_LONG) throw new RangeError("a header or parameter of the request is too long for a filter");
     const answer = settle(decide(instances.slice(), request(), service()));
     if (Array.isArray(answer)) return keep(positionsOf(answer));
     if (answer?.deny !== undefined) return deny(answer);
@@ -169,7 +171,6 @@ function refuseChanges(instance, copy) {
 /** @param {{positions: number[], sorted: boolean}} choice */
 function keep({ positions, sorted }) {
   if (!sorted && positions.some((at, i) => at < positions[i - 1])) {
-    if (positions.length > outPositions.length) throw new RangeError(`filter reordered ${positions.length} instances; at most ${outPositions.length} expected`);
     outPositions.set(positions);
     return verdict(ORDER, positions.length);
   }

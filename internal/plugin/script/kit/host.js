@@ -13,6 +13,7 @@
  * @property {(bytes: Uint8Array) => void} random
  * @property {(request: string, data: Uint8Array) => Uint8Array} crypto see crypto.go; it throws the host's error
  * @property {(value: unknown) => unknown} clone
+ * @property {[Promise<unknown>, unknown, boolean][]} rejections promises, why they were rejected, and whether they have a handler
  *
  * @typedef {object} OfFilters
  * @property {() => Instance[]} instances

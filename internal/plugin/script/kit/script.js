@@ -11,6 +11,7 @@ import { about, Code, host } from "./host.js";
 export function settle(value, wait = () => false) {
   if (!(value instanceof Promise)) {
     host.runJobs();
+    throwUnhandled();
     return value;
   }
   /** @type {(() => any) | undefined} */
@@ -22,7 +23,20 @@ export function settle(value, wait = () => false) {
   do host.runJobs();
   while (!outcome && wait());
   if (!outcome) throw new Error("a promise never settles: nothing is left that could resolve it");
-  return outcome();
+  const result = outcome();
+  throwUnhandled();
+  return result;
+}
+
+/** A check that was not awaited must not pass for one that has succeeded. */
+function throwUnhandled() {
+  if (host.rejections.length === 0) return;
+  const unhandled = new Map();
+  for (const [promise, reason, handled] of host.rejections.splice(0)) {
+    if (handled) unhandled.delete(promise);
+    else unhandled.set(promise, reason);
+  }
+  for (const reason of unhandled.values()) throw new Error("a promise was rejected, and nothing awaits it", { cause: reason });
 }
 
 /**
@@ -58,12 +72,22 @@ export function exported(exports, name, parameters) {
  * @param {unknown} thrown
  */
 export function report(thrown) {
+  host.rejections.length = 0; // they belong to the call that has failed
   if (!(thrown instanceof Error)) {
     host.error(`${about.file}: it has thrown ${brief(thrown)}; only an Error tells its line`);
     return;
   }
-  const cause = thrown.cause instanceof Error ? `: ${thrown.cause.message}` : "";
-  host.error(`${placeOf(thrown)}: ${thrown}${cause}`);
+  const { cause, message } = thrown;
+  const place = placeOf(thrown) ?? (cause instanceof Error ? placeOf(cause) : undefined);
+  const because = cause === undefined ? "" : `: ${cause instanceof Error ? cause.message : brief(cause)}`;
+  host.error(`${place ?? about.file}: ${thrown}${because}${hintFor(message)}`);
+}
+
+/** @param {string} message */
+function hintFor(message) {
+  if (/^(module|exports|require) is not defined/.test(message)) return "; a script is an ES module, with `export function`";
+  if (message === "secret is not defined") return "; write ${secret.NAME} in plain quotes, not in backticks";
+  return "";
 }
 
 /**
@@ -75,7 +99,7 @@ function placeOf({ stack }) {
     const [, file, position] = /^ +at (?:.*? \()?(.*)(:\d+:\d+)\)?$/.exec(frame) ?? [];
     if (file === about.file) return file + position;
   }
-  return about.file;
+  return undefined;
 }
 
 /**
@@ -84,7 +108,7 @@ function placeOf({ stack }) {
  * @returns {string}
  */
 export function show(value) {
-  if (value instanceof Error) return `${placeOf(value)}: ${value}`;
+  if (value instanceof Error) return `${placeOf(value) ?? about.file}: ${value}`;
   if (typeof value !== "object" || value === null) return String(value);
   if (value instanceof RegExp) return String(value);
   if (value instanceof Promise) return "a Promise";
