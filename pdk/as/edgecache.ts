@@ -22,11 +22,11 @@ declare function hostError(text: usize, length: u32): void;
 declare function hostConfig(key: usize, keyLength: u32, buffer: usize, capacity: u32): i32;
 
 const IN: u32 = 64 << 10; // what the host writes
-const OUT: u32 = 16 << 10; // what a verdict may take
+const OUT: u32 = 20 << 10; // what a verdict may take: an order of 10 000
 const ABSENT: u32 = 0xffffffff; // as an offset
 const NUMERIC: u32 = 0xfffffffe; // as a length: the offset is the value
 
-const ARENA: usize = memory.data(80 << 10, 16);
+const ARENA: usize = memory.data(84 << 10, 16);
 const NOTHING_MORE: usize = memory.data(32, 8);
 
 /** A string in the frame, gone when decide has returned: its length, and then its

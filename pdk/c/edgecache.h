@@ -92,7 +92,7 @@ typedef struct {
 } ec_instance;
 
 #define EC_IN (64u << 10)
-#define EC_OUT (16u << 10)
+#define EC_OUT (20u << 10) /* for an order of 10 000 */
 static _Alignas(16) unsigned char ec_memory[EC_IN + EC_OUT];
 
 static inline const ec_frame *ec_call(void) { return (const ec_frame *)ec_memory; }
@@ -259,7 +259,7 @@ static inline ec_string ec_document(void) { return ec_text(ec_call()->body_off, 
  * behind them, and still count in the unchanged document. The text must stay where it is
  * until ec_rewrite has returned. There are 1024 changes at most. */
 static inline void ec_replace(uint32_t from, uint32_t to, const char *text, uint32_t length) {
-	EC_ASSERT(ec_edits < EC_OUT / 16);
+	EC_ASSERT(ec_edits < 1024);
 	uint32_t *edit = (uint32_t *)ec_out() + 4 * ec_edits++;
 	edit[0] = from, edit[1] = to, edit[2] = (uint32_t)((uintptr_t)text - (uintptr_t)ec_memory), edit[3] = length;
 }

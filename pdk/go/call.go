@@ -7,7 +7,7 @@ import (
 
 const (
 	inSize  = 64 << 10 // bytes that the host may write
-	outSize = 16 << 10 // bytes that a verdict may take
+	outSize = 20 << 10 // bytes that a verdict may take: an order of 10 000
 	aligned = 16
 
 	absent  = 0xffffffff // as an offset: there is no value

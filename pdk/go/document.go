@@ -13,7 +13,7 @@ var rewrites func(*Call, *Document) Verdict
 func Rewriter(rewrite func(c *Call, d *Document) Verdict) { rewrites = rewrite }
 
 // mostEdits is how many changes the host accepts.
-const mostEdits = outSize / 16
+const mostEdits = 1024
 
 // A Document is a document that the filter may change.
 type Document struct {

@@ -1,6 +1,6 @@
 //! A document that a filter may change.
 
-use super::{arena, Call, Verdict, IN, OUT};
+use super::{arena, Call, Verdict, IN};
 
 /// A document, such as the description of an MCP server. The call that comes with it
 /// has the request and the record, but no instances.
@@ -33,7 +33,7 @@ impl<'a> Document<'a> {
     /// Replaces the bytes of text() from one place up to another. The next call's are
     /// behind them. There are 1024 changes at most.
     pub fn replace(&mut self, from: usize, to: usize, text: &'static [u8]) {
-        assert!(self.edits < OUT / 16, "more than 1024 changes of a document");
+        assert!(self.edits < 1024, "more than 1024 changes of a document");
         let off = (text.as_ptr() as usize).wrapping_sub(arena() as usize) as u32;
         let edit = Edit { from: from as u32, to: to as u32, off, length: text.len() as u32 };
         unsafe { *(arena().add(IN) as *mut Edit).add(self.edits) = edit }

@@ -30,7 +30,7 @@ use verdict::{DENY, FAIL};
 pub use verdict::{Keep, Order, Verdict};
 
 const IN: usize = 64 << 10; // what the host writes
-const OUT: usize = 16 << 10; // what a verdict may take
+const OUT: usize = 20 << 10; // what a verdict may take: an order of 10 000
 const ABSENT: u32 = 0xffff_ffff; // as an offset
 const NUMERIC: u32 = 0xffff_fffe; // as a length: the offset is the value
 
