@@ -24,9 +24,9 @@ let instances = [];
 
 export function start() {
   return load((exports) => {
-    decide = about.rewrites && !exports.filter ? (all) => all : exported(exports, "filter", "instances, request, service");
     if (about.rewrites) change = exported(exports, "rewrite", "document, request, service");
     else if (exports.rewrite) throw new TypeError("it exports rewrite, so may: [rewrite] is expected in its manifest");
+    decide = about.rewrites && !exports.filter ? (all) => all : exported(exports, "filter", "instances, request, service");
     flags = exports.cacheable === true ? CACHEABLE : 0;
   });
 }
