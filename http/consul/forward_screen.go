@@ -64,7 +64,8 @@ func (s *screen) checkRequest(req *http.Request) error {
 	if s.level == registry.ScreensNothing {
 		return nil
 	}
-	if s.level >= registry.ScreensInstances && (reads(req, opaque) || s.foreign && namesInstances(req)) {
+	unsiftable := reads(req, opaque) || s.foreign && namesInstances(req)
+	if s.level >= registry.ScreensInstances && unsiftable {
 		return refuse(http.StatusForbidden, "Permission denied: the filters of this node cannot judge this answer; send the request to Consul itself")
 	}
 	if namesInstances(req) {

@@ -81,7 +81,8 @@ func (s *screen) judge(found []face.Found, byKey map[registry.Key][]mention, hid
 		kept, lacks := keptOf(f), false
 		for _, m := range byKey[f.Key] {
 			is, known := kept[mention{id: m.id, node: m.node}]
-			hidden[m], lacks = !is && (known || strict), lacks || !known
+			hidden[m] = !is && (known || strict)
+			lacks = lacks || !known
 		}
 		if lacks && strict && !denied {
 			unknown = append(unknown, f.Key)

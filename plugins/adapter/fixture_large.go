@@ -55,7 +55,10 @@ func (f *Fixture) RunLarge(m *guest.Module, n int, logger *slog.Logger) (size st
 // exhausted reports whether a call has run out of time, memory or fuel.
 func exhausted(err error) bool {
 	f, ok := errors.AsType[*guest.Failure](err)
-	return ok && (f.Kind == "fuel" || f.Kind == "deadline" || outOfMemory.MatchString(f.Error()))
+	if !ok {
+		return false
+	}
+	return f.Kind == "fuel" || f.Kind == "deadline" || outOfMemory.MatchString(f.Error())
 }
 
 // outOfMemory matches what the kits say then. The host cannot tell it from other traps.

@@ -48,8 +48,11 @@ func (p *pluginFiles) through(load func(*guest.Cache) (*guest.Module, error)) (*
 	}
 	m, unusable := load(guest.NewCache(c.dir, guest.Compile, guest.Options{}, slog.New(slog.DiscardHandler)))
 	if unusable == nil {
-		now := time.Now()
-		_ = os.Chtimes(filepath.Join(c.dir, m.Key()), now, now) // at worst, the entry is pruned early
+		now, entry := time.Now(), m.Key()
+		if m.IsScript() { // its entry is that of the engine
+			entry = strings.TrimPrefix(entry, m.SHA256+"-")
+		}
+		_ = os.Chtimes(filepath.Join(c.dir, entry), now, now) // at worst, the entry is pruned early
 		c.prune(mostCompiled)
 		return m, nil
 	}
