@@ -3175,6 +3175,8 @@ components:
           properties:
             calls: {type: integer}
             failed: {type: integer}
+            unfiltered: {type: integer}
+            pending: {type: integer, description: "Calls of a filter that are slow or have failed, and are not counted yet."}
             own: {type: integer, description: "Failures for which the plugin is to blame, and not an outage of its registry."}
         last_failure: {type: string, description: "Kind, cause, service and version of the last call that failed."}
         recent_failures:

@@ -182,7 +182,11 @@ func (c *call) lookupAll(ctx context.Context, keys []registry.Key) []face.Found 
 	c.query.Aside = true
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
-	attrs := c.fix()
+	wanted, done := c.whileWanted()
+	defer done()
+	survey := registry.NewSurvey(wanted)
+	defer survey.End()
+	attrs, filtered := &lister{c.fix(), survey}, len(s.filters()) > 0
 	var next atomic.Int64
 	var workers sync.WaitGroup
 	for range min(batchWorkers, len(keys)) {
@@ -191,7 +195,7 @@ func (c *call) lookupAll(ctx context.Context, keys []registry.Key) []face.Found 
 			defer s.guardWorker()
 			for {
 				i := int(next.Add(1)) - 1
-				if i >= len(keys) {
+				if i >= len(keys) || filtered && givesUp(ctx, survey) {
 					return
 				}
 				one := &found[i]
@@ -202,7 +206,11 @@ func (c *call) lookupAll(ctx context.Context, keys []registry.Key) []face.Found 
 		})
 	}
 	workers.Wait()
+	over := filtered && survey.Over()
 	for i := range found {
+		if over {
+			found[i] = face.Found{Key: keys[i], Err: registry.ErrSurveyOver}
+		}
 		c.stale = c.stale || found[i].Err == nil && found[i].Result.Stale
 		c.unsteady = c.unsteady || found[i].Result.Selection.Unsteady
 		c.tellUnfiltered(found[i].Result.Unfiltered())

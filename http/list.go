@@ -37,7 +37,9 @@ func (s *Server) list(c *call) error {
 	var admitted admission
 	if err == nil {
 		q.NoCache = c.reloadsList(&q)
-		admitted, err = s.admittedNames(s.base, q, c)
+		wanted, done := c.whileWanted()
+		defer done()
+		admitted, err = s.admittedNames(wanted, q, c)
 	}
 	if err != nil {
 		return retryIfNotReady(err)

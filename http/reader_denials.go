@@ -129,6 +129,9 @@ func (r reader) admittedNames(ctx context.Context, q registry.NamesQuery, by cal
 		return a, err
 	}
 	a.Complete = true
+	survey := registry.NewSurvey(ctx)
+	defer survey.End()
+	asker := &lister{by, survey}
 	limit, first := q.Limit, q.After == ""
 	q.Limit = max(limit+1, maxLimit) // most names may be denied
 	read := func(next *registry.NamesQuery) (registry.NamesPage, error) {
@@ -141,13 +144,17 @@ func (r reader) admittedNames(ctx context.Context, q registry.NamesQuery, by cal
 		}
 		a.Index, a.Age = max(a.Index, r.listIndex(q.Registry, page.Index)), max(a.Age, page.Age)
 		a.Stale, a.Complete = a.Stale || page.Stale, a.Complete && page.Complete
-		if r.admitRows(ctx, page.Rows, limit, by, &a); a.More {
+		if r.admitRows(ctx, page.Rows, limit, asker, &a); a.More {
 			break
 		}
 	}
 	switch {
+	case survey.Over() && ctx.Err() == nil:
+		return a, registry.ErrSurveyOver
 	case len(a.Rows) > 0:
 		return a, nil
+	case a.More && a.failed != nil:
+		return a, a.failed
 	case a.More:
 		return a, ctx.Err()
 	case first && a.refusedIn != "":
@@ -156,11 +163,11 @@ func (r reader) admittedNames(ctx context.Context, q registry.NamesQuery, by cal
 	return a, a.failed
 }
 
-// admitRows adds rows until another would follow a full page, or the time is over.
-func (r reader) admitRows(ctx context.Context, rows []registry.NameRow, limit int, by caller, a *admission) {
+// admitRows adds rows until another would follow a full page, or the survey is over.
+func (r reader) admitRows(ctx context.Context, rows []registry.NameRow, limit int, by *lister, a *admission) {
 	var out registry.Result
 	for _, row := range rows {
-		if a.More = ctx.Err() != nil; a.More {
+		if a.More = by.survey.Over(); a.More {
 			return
 		}
 		err := r.admit(ctx, registry.Key{Registry: row.Registry, Name: row.Name}, row.Kind, by, &out)
@@ -171,6 +178,9 @@ func (r reader) admitRows(ctx context.Context, rows []registry.NameRow, limit in
 		case registry.Hidden(err):
 		case errors.Is(err, registry.ErrDenied):
 			a.refusedIn = row.Registry
+		case err != nil && by.survey.Over(): // the next page begins before this name
+			a.failed, a.More = registry.ErrFilterFailed, true
+			return
 		case err != nil:
 			a.failed, a.Complete = registry.ErrFilterFailed, false // err has the name
 		case len(a.Rows) == limit:

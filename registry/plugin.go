@@ -58,6 +58,7 @@ type PluginCounts struct {
 	Own    uint64 `json:"own"`    // those of Failed for which the plugin is to blame, and not an outage of its registry
 
 	Unfiltered uint64 `json:"unfiltered,omitempty"` // answers that went out without the filter
+	Pending    uint64 `json:"pending,omitempty"`    // calls of a filter that are slow or have failed, and are not counted yet
 }
 
 // A PluginFailure stands for the failures of one kind that one version of a plugin

@@ -42,6 +42,8 @@ func gapsIn(results []Found, outage bool) (List, error) {
 		}
 		l.Lack = fmt.Errorf("service %s: %w", f.Key, f.Err)
 		switch {
+		case errors.Is(f.Err, registry.ErrSurveyOver):
+			return List{}, f.Err
 		case errors.Is(f.Err, registry.ErrUnsynced): // also if a filter says so: another node has the whole list
 			return List{}, l.Lack
 		case errors.Is(f.Err, registry.ErrFilterFailed):

@@ -260,6 +260,9 @@ func (w *walk) lookUp(keys []registry.Key, outage bool) error {
 func (w *walk) take(found []Found, outage bool) error {
 	w.lookups += len(found)
 	list, err := gapsIn(found, outage)
+	if errors.Is(err, registry.ErrSurveyOver) {
+		return err
+	}
 	if err != nil {
 		return w.incomplete(w.discreet(err))
 	}

@@ -50,17 +50,26 @@ func (g *generation) answersOthers(e *entryFrame, k key) bool {
 // blame finds the cause of a failure, counts it, and returns what becomes of the request.
 // b has allowed the call.
 func (g *generation) blame(q *question, f *guest.Failure, b *breaker) error {
+	g.blaming.Add(1)
+	defer g.blaming.Add(-1)
 	switch {
 	case f == errBroken:
 		b.abstained(q.trial)
 		return g.skip()
+	case f == errLeft:
+		b.abstained(q.trial)
+		return f
 	case isHurried(q.attrs): // the caller asks again when it can wait
 		if f != errHurried {
 			g.noteSlow(q.entry)
 		}
 		b.abstained(q.trial)
 		return errHurried
-	case f.Kind == "busy":
+	}
+	if g.doubt(q, f); isBusy(f) || isOverrun(f) {
+		noteSlowSurvey(q)
+	}
+	if isBusy(f) {
 		b.abstained(q.trial)
 		return g.refuse(f, q.rec.Key)
 	}
@@ -68,7 +77,7 @@ func (g *generation) blame(q *question, f *guest.Failure, b *breaker) error {
 	switch again := g.askPlainly(q); {
 	case isVerdict(again):
 		g.succeeded(b, q.trial)
-		if q.cacheable = false; !g.failsOpen.Load() {
+		if q.cacheable, q.atFault = false, true; !g.failsOpen.Load() {
 			return g.refuse(f, q.rec.Key)
 		}
 		g.report(f, q.rec.Key, "filtered as a plain request")

@@ -186,12 +186,15 @@ type probe struct {
 
 func (p *probe) answer(rec *registry.Record, attrs registry.Attrs) (out probed) {
 	err := p.call(func(i *instance) (err error) {
-		out, err = i.probe(rec, attrs)
+		out, err = i.probe(rec, registry.Selection{All: true}, attrs)
 		return err
 	})
 	if err == nil && !out.hidden && p.gen.rewrites != nil {
 		err = p.call(func(i *instance) error {
-			doc, err := i.probeRewrite(rec, attrs)
+			if rec.Document == nil || isSigned(rec.Document) || p.gen.refusesDocument(p.gen.bareFrame(rec), rec.Document) != nil {
+				return nil
+			}
+			doc, err := i.probeRewrite(rec, rec.Document, attrs)
 			if err == nil && !bytes.Equal(doc, rec.Document) {
 				out.text += fmt.Sprintf(", rewritten to %d bytes with crc %08x", len(doc), crc32.ChecksumIEEE(doc))
 			}
@@ -239,8 +242,8 @@ func (p *probe) once(ask func(*instance) error, dying bool) (err error) {
 	return err
 }
 
-func (i *instance) probe(rec *registry.Record, attrs registry.Attrs) (out probed, err error) {
-	e, sel := newFrame(rec, &i.gen.Module.Manifest.Needs, i.gen.rooms), registry.Selection{All: true}
+func (i *instance) probe(rec *registry.Record, sel registry.Selection, attrs registry.Attrs) (out probed, err error) {
+	e := newFrame(rec, &i.gen.Module.Manifest.Needs, i.gen.rooms)
 	if refused := i.gen.refuses(e); refused != nil {
 		return out, guest.Fail("frame", refused)
 	}
@@ -269,17 +272,20 @@ func (i *instance) probe(rec *registry.Record, attrs registry.Attrs) (out probed
 	return out, nil
 }
 
-// probeRewrite returns a record's document as the guest rewrites it.
-func (i *instance) probeRewrite(rec *registry.Record, attrs registry.Attrs) ([]byte, error) {
-	e := i.gen.bareFrame(rec)
-	if rec.Document == nil || isSigned(rec.Document) || i.gen.refusesDocument(e, rec.Document) != nil {
-		return rec.Document, nil
+// probeRewrite returns a document of a record as the guest rewrites it.
+func (i *instance) probeRewrite(rec *registry.Record, from []byte, attrs registry.Attrs) ([]byte, error) {
+	if i.gen.rewrites == nil {
+		return from, nil
 	}
-	verdict, err := i.askToRewrite(e, attrs, rec.Document)
+	e := i.gen.bareFrame(rec)
+	if refused := i.gen.refusesDocument(e, from); refused != nil {
+		return nil, guest.Fail("frame", refused)
+	}
+	verdict, err := i.askToRewrite(e, attrs, from)
 	if err != nil {
 		return nil, err
 	}
-	doc, err := i.edited(verdict, rec.Document)
+	doc, err := i.edited(verdict, from)
 	if err != nil {
 		return nil, verdictFailure(err)
 	}

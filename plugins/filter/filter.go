@@ -172,16 +172,17 @@ func (f *Filter) Filter(attrs registry.Attrs, rec *registry.Record, sel *registr
 // run applies a verdict that was kept, or asks the guest.
 func (g *generation) run(attrs registry.Attrs, rec *registry.Record, sel *registry.Selection) error {
 	e := g.frameOf(rec)
-	if refused := g.refuses(e); refused != nil {
-		if namedByClient(rec) {
-			return g.refuse(guest.Fail("frame", refused), rec.Key)
-		}
-		return g.fail(guest.Fail("frame", refused), rec.Key)
-	}
 	if attrs == nil {
 		attrs = nothing{}
 	}
 	key := g.keyOf(attrs, sel)
+	if refused := g.refuses(e); refused != nil {
+		f := guest.Fail("frame", refused)
+		if g.doubt(&question{key: key, attrs: attrs, rec: rec, sel: sel}, f); namedByClient(rec) {
+			return g.refuse(f, rec.Key)
+		}
+		return g.fail(f, rec.Key)
+	}
 	if g.samples != nil && !rec.IsStandIn() {
 		g.sample(key, attrs, rec)
 	}
@@ -222,13 +223,14 @@ func (f *Filter) Status() registry.PluginStatus {
 	s.Breaker = "closed"
 	f.stats.Report(&s)
 	if g := f.current.Load(); g != nil {
+		pending := uint64(len(g.queue.slow)) + uint64(g.blaming.Load()) // before the counts, to which they move
 		s.Breaker, s.OpenFor = g.breakers.state()
 		if s.Breaker != "closed" || g.failures.Failing() {
 			s.State = registry.PluginFailing
 		}
 		g.Module.Report(&s)
 		s.Instances, s.Running = int64(g.pool.count()), g.failures.Counts(g.pool.Calls())
-		s.Running.Unfiltered = g.unfiltered.Load()
+		s.Running.Unfiltered, s.Running.Pending = g.unfiltered.Load(), pending
 	}
 	return s
 }

@@ -29,7 +29,9 @@ type generation struct {
 	breakers  breakers
 	failing   atomic.Pointer[key] // of the plain request whose failure a breaker has counted last; see mayFailAgain
 	failures  guest.FailureLog
-	failsOpen atomic.Bool // answers go out without the filter if it fails; a reload may change that
+	doubts    doubts
+	blaming   atomic.Int32 // failures whose cause is being looked for
+	failsOpen atomic.Bool  // answers go out without the filter if it fails; a reload may change that
 	clock     clock
 	pool      *pool
 	queue     *queue
@@ -217,6 +219,7 @@ func (g *generation) shrink() {
 // idle lets one instance clean up, if one has worked since it last did.
 func (g *generation) idle() {
 	g.breakers.forget()
+	g.doubts.forget()
 	g.queue.usual.Store(g.queue.usual.Load() / 2)
 	g.shrink()
 	g.closeUnused(time.Now())

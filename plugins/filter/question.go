@@ -20,12 +20,20 @@ type question struct {
 	trial bool // it is the trial call of a breaker
 	plain bool // it is asked in place of a request that has failed, see blame.go
 
+	atFault   bool   // it has failed, and the plain request has not
 	next      []byte // the rewritten document
 	cacheable bool   // next may be kept
 }
 
-// ask asks the guest, if the breaker allows it.
 func (g *generation) ask(q *question) error {
+	if s := surveyOf(q.attrs); s != nil {
+		return g.askInSurvey(q, s)
+	}
+	return g.askOnce(q)
+}
+
+// askOnce asks the guest, if the breaker allows it.
+func (g *generation) askOnce(q *question) error {
 	b := g.breakers.of(q.subject())
 	var allowed bool
 	if allowed, q.trial = b.allows(); !allowed && g.mayFailAgain(q) {
@@ -61,10 +69,14 @@ func (g *generation) consult(q *question) error {
 	if err = g.answer(i, q); err != error(guest.ErrGaveWay) || isHurried(q.attrs) { //nolint:errorlint // a call returns it as it is
 		return err
 	}
+	noteSlowSurvey(q)
 	if i, err = g.takeSlow(q); err != nil {
 		return err
 	}
-	if err = g.answer(i, q); errors.Is(err, guest.ErrGaveWay) { // a call with a slow place gives way only to the next generation
+	if err = g.answer(i, q); errors.Is(err, guest.ErrGaveWay) { // a call with a slow place gives way only to the next generation, or if its request has ended
+		if hasEnded(q.attrs) {
+			return errLeft
+		}
 		return guest.ErrOver
 	}
 	return err
@@ -90,8 +102,7 @@ func (g *generation) answer(i *instance, q *question) error {
 	q.cacheable = byte(verdict>>8)&verdictCacheable != 0
 	if q.doc != nil {
 		if q.next, err = i.edited(verdict, q.doc); err != nil {
-			g.drop(i)
-			return verdictFailure(err)
+			return g.reject(i, err)
 		}
 		g.noteAnswer(q)
 		g.release(i)
@@ -103,8 +114,7 @@ func (g *generation) answer(i *instance, q *question) error {
 	}
 	var d decision
 	if err := i.decide(&d, verdict, n, picks); err != nil {
-		g.drop(i)
-		return verdictFailure(err)
+		return g.reject(i, err)
 	}
 	if q.cacheable && i.recent.again(q.key, q.entry) {
 		q.entry.memo.put(q.key, d)
@@ -113,6 +123,19 @@ func (g *generation) answer(i *instance, q *question) error {
 	err = d.apply(q.rec, q.sel, g.least)
 	g.release(i) // after apply, because the decision uses the instance's picks
 	return err
+}
+
+// reject gives back an instance whose verdict is none. A guest that reports an error has
+// returned in good order, and a new instance would cost far more than the call.
+func (g *generation) reject(i *instance, err error) error {
+	f := verdictFailure(err)
+	if f.Kind != "guest" {
+		g.drop(i)
+		return f
+	}
+	i.last = nil // it may have stopped halfway through the record
+	g.release(i)
+	return f
 }
 
 func (g *generation) call(i *instance, q *question) (verdict uint64, n int, err error) {
@@ -143,6 +166,11 @@ func (g *generation) lastWords(err error, q *question) error {
 		return again
 	}
 	return err
+}
+
+func isOverrun(err error) bool {
+	f, ok := errors.AsType[*guest.Failure](err)
+	return ok && f.Kind == "deadline"
 }
 
 // isPanic reports whether a call has ended as those of guests that panic do.

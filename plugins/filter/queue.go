@@ -52,12 +52,14 @@ func (w *queue) wake() {
 }
 
 // enter waits until it can add a value to a channel.
-func (w *queue) enter(places chan struct{}, limit *time.Timer) error {
+func (w *queue) enter(places chan struct{}, limit *time.Timer, q *question) error {
 	select {
 	case places <- struct{}{}:
 		return nil
 	case <-w.ended:
 		return guest.ErrOver
+	case <-endOf(q.attrs):
+		return errLeft
 	case <-limit.C:
 		return errBusy
 	}
@@ -95,7 +97,7 @@ func (g *generation) await(q *question) (*instance, error) {
 	w.waiting.Add(1)
 	defer w.wake() // one value in freed may have stood for several instances
 	defer w.waiting.Add(-1)
-	if err := w.enter(front, limit); err != nil {
+	if err := w.enter(front, limit, q); err != nil {
 		return nil, err
 	}
 	defer func() { <-front }()
@@ -110,6 +112,8 @@ func (g *generation) await(q *question) (*instance, error) {
 		case <-w.freed:
 		case <-w.ended:
 			return nil, guest.ErrOver
+		case <-endOf(q.attrs):
+			return nil, errLeft
 		case <-limit.C:
 			return nil, errBusy
 		}
@@ -126,9 +130,12 @@ func (g *generation) stopped(q *question) bool {
 
 // takeSlow returns an instance whose next call may be slow.
 func (g *generation) takeSlow(q *question) (*instance, error) {
+	if hasEnded(q.attrs) {
+		return nil, errLeft
+	}
 	limit := time.NewTimer(guest.MostWait)
 	defer limit.Stop()
-	if err := g.queue.enter(g.queue.slow, limit); err != nil {
+	if err := g.queue.enter(g.queue.slow, limit, q); err != nil {
 		return nil, err
 	}
 	i, err := g.await(q)
@@ -150,7 +157,7 @@ func (i *instance) givesWay(worked time.Duration) bool {
 		return worked >= hurriedWork
 	case worked < min(max(2*time.Duration(w.usual.Load()), leastSlow), mostSlow):
 		return false
-	case i.gen.closed.Load():
+	case i.gen.closed.Load(), hasEnded(i.asker):
 		return true
 	case i.slow:
 		return false

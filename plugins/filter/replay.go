@@ -26,11 +26,16 @@ type failedCall struct {
 
 // replayable adds a replay to the failure of a call.
 func (g *generation) replayable(f *guest.Failure, attrs registry.Attrs, rec *registry.Record, sel *registry.Selection, document []byte) *guest.Failure {
+	c := g.failedCall(attrs, rec, sel, document)
+	return f.With(&guest.Replay{Size: rec.Size() + len(document) + len(g.slots)*maxAttr, Fixture: c.fixture})
+}
+
+func (g *generation) failedCall(attrs registry.Attrs, rec *registry.Record, sel *registry.Selection, document []byte) *failedCall {
 	c := &failedCall{config: g.config, request: g.caseOf(attrs), rec: rec, sel: registry.Selection{All: sel.All}, document: document}
 	if !sel.All {
 		c.sel.Picks = slices.Clone(sel.Picks)
 	}
-	return f.With(&guest.Replay{Size: rec.Size() + len(document) + len(g.slots)*maxAttr, Fixture: c.fixture})
+	return c
 }
 
 // caseOf copies the attributes that the guest sees, because those of a request end with it.

@@ -66,12 +66,14 @@ func (g *generation) rewrite(attrs registry.Attrs, rec *registry.Record, version
 		d.keep(kept, &rewritten{key: key, from: doc, to: doc}, own)
 		return doc, nil
 	}
-	if refused := g.refusesDocument(d.entry, doc); refused != nil {
-		return nil, g.fail(guest.Fail("frame", refused), rec.Key)
-	}
 	q := question{entry: d.entry, key: key, attrs: attrs, rec: rec, sel: &registry.Selection{All: true}, doc: doc}
 	if doc == nil {
 		q.doc = []byte{}
+	}
+	if refused := g.refusesDocument(d.entry, doc); refused != nil {
+		f := guest.Fail("frame", refused)
+		g.doubt(&q, f)
+		return nil, g.fail(f, rec.Key)
 	}
 	if err := g.ask(&q); err != nil {
 		return nil, err

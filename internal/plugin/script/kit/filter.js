@@ -34,6 +34,13 @@ export function start() {
 /** @type {(action: number, a32?: number, a16?: number) => number} */
 const verdict = (action, a32 = 0, a16 = 0) => action + flags + a16 * 2 ** 16 + a32 * 2 ** 32;
 
+/** @param {unknown} error */
+function failure(error) {
+  host.runJobs(); // or they would run, and fail, in the next request
+  report(error);
+  return ERROR;
+}
+
 /** @param {number} frameFlags */
 export function filter(frameFlags) {
   try {
@@ -44,8 +51,7 @@ export function filter(frameFlags) {
     if (answer?.deny !== undefined) return deny(answer);
     throw new TypeError(`filter returned ${brief(answer)}; the instances to keep, or {deny: STATUS, reason}, expected`);
   } catch (error) {
-    report(error);
-    return ERROR;
+    return failure(error);
   }
 }
 
@@ -58,8 +64,7 @@ export function rewrite() {
     host.replace(answer.toWellFormed());
     return verdict(EDIT, 1);
   } catch (error) {
-    report(error);
-    return ERROR;
+    return failure(error);
   }
 }
 
