@@ -62,6 +62,15 @@ func (h *Host) RecheckAdapter(ctx context.Context, former adapter.Options) (alon
 	return h.adapters.Recheck(ctx, former, m)
 }
 
+// RecheckFilter is [filter.Chain.Recheck] for the former version that some options stand for.
+func (h *Host) RecheckFilter(ctx context.Context, former filter.Options) (uint64, error) {
+	m, err := h.cache.Load(former.Plugin, former.Manifest, former.SHA256)
+	if err != nil {
+		return 0, err
+	}
+	return h.filters.Recheck(ctx, former, m)
+}
+
 // Spare keeps the downloads of these sources while other versions run, so that a return to
 // them needs no server.
 func (h *Host) Spare(sources []guest.Source) { h.cache.Spare(sources) }

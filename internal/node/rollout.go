@@ -202,7 +202,7 @@ func (h rolloutHost) Stage(ctx context.Context, name, module string, try bool) (
 	return staged, err
 }
 
-// Recheck implements [rollout.Host]. A filter has no registry that could be to blame.
+// Recheck implements [rollout.Host].
 func (h rolloutHost) Recheck(ctx context.Context, name, former string) (found rollout.Recheck, err error) {
 	h.reloading.Lock()
 	cfg, _, err := h.configWith(name, former)
@@ -212,7 +212,9 @@ func (h rolloutHost) Recheck(ctx context.Context, name, former string) (found ro
 	}
 	f, r := cfg.ManagedPlugin(name)
 	if f != nil {
-		return rollout.Recheck{Alone: true}, nil
+		found.New, err = h.plugins.RecheckFilter(ctx, *f)
+		found.Counted, found.Alone = true, found.New > 0
+		return found, err
 	}
 	found.Alone, found.Shared, err = h.plugins.RecheckAdapter(ctx, wasmOptions(r, parts{}))
 	return found, err

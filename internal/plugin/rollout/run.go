@@ -41,6 +41,8 @@ type part struct {
 	blame
 	holds  bool                  // it may have granted the hold
 	before registry.PluginCounts // of the version that ran at the beginning
+	usual  registry.PluginCounts // the part of before that excuses failures; for a filter, only a recheck does
+	shared registry.PluginCounts // failures of a filter that the former version has too; the run's mu protects them
 	counts registry.PluginCounts // of the new version; the run's mu protects them
 	since  time.Time             // of its switch
 	report registry.RolloutNode
@@ -139,6 +141,9 @@ func (r *run) begin() error {
 	each(r.parts, func(_ int, p *part) {
 		// Not r.ctx: the refusal of one member would make the others seem to be away.
 		a, err := r.call(r.member.ctx, p, briefLimit, request{Step: stepBegin, By: r.member.options.Node})
+		if !a.Recheck.Counted {
+			p.usual = a.Counts
+		}
 		if p.holds, p.before = err == nil, a.Counts; isRefusal(err) {
 			r.fail(p, err)
 		}

@@ -8,10 +8,13 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// A Recheck says how the former version of an adapter fares with calls that the new one has failed.
+// A Recheck says how the former version of a plugin fares with calls that the new one has failed.
 type Recheck struct {
 	Alone  bool `json:"alone,omitempty"`  // the former version answers one that the new version still fails
 	Shared bool `json:"shared,omitempty"` // the former version fails them all too
+
+	Counted bool   `json:"counted,omitempty"` // the plugin is a filter, and New takes the place of the fields above
+	New     uint64 `json:"new,omitempty"`     // how many of all failures so far the former version would not have had
 }
 
 // A blame is what a coordinator knows about the failures of the new version on one member.
@@ -22,13 +25,13 @@ type blame struct {
 	passed  bool // failures were excused although both versions answered in the recheck
 }
 
-// judgeLocked makes the rollout fail if failures have risen on a member, and its registry is
-// not to blame. The caller holds p.judging.
+// judgeLocked makes the rollout fail if failures have risen on a member, and the new version is
+// to blame. The caller holds p.judging.
 func (r *run) judgeLocked(ctx context.Context, p *part) {
 	var now registry.PluginCounts
 	var warning string
 	r.update(func() { now, warning = p.counts, p.report.Warning })
-	if r.asked.Observe == 0 || !rose(without(now, p.excused), p.before) {
+	if r.asked.Observe == 0 || !rose(without(now, p.excused), p.usual) {
 		return
 	}
 	a, err := r.call(ctx, p, changeLimit, request{Step: stepRecheck}) // an earlier release refuses the step
@@ -37,14 +40,22 @@ func (r *run) judgeLocked(ctx context.Context, p *part) {
 	}
 	if err != nil || !p.excuse(now, a.Recheck) {
 		r.fail(p, fmt.Errorf("failures rose: %s", warning))
+	} else if a.Recheck.Counted {
+		r.update(func() {
+			if p.shared = p.excused; !failsMore(without(p.counts, p.shared), p.usual) {
+				p.report.Warning = ""
+			}
+		})
 	}
 }
 
-// excuse reports whether a recheck puts the failures so far down to the registry. If both
-// versions answer by now, a short outage may have passed. That holds only once, or a version
+// excuse reports whether a recheck puts the failures so far down to the registry, or to requests.
+// If both versions answer by now, a short outage may have passed. That holds only once, or a version
 // that fails some of its calls would stay.
 func (p *part) excuse(now registry.PluginCounts, found Recheck) bool {
 	switch {
+	case found.Counted:
+		p.excused.Own = now.Own - min(now.Own, found.New)
 	case found.Alone:
 		return false
 	case found.Shared:
@@ -55,7 +66,7 @@ func (p *part) excuse(now registry.PluginCounts, found Recheck) bool {
 		p.passed = true
 	}
 	p.excused.Failed = now.Failed - now.Own + p.excused.Own
-	return !rose(without(now, p.excused), p.before)
+	return !rose(without(now, p.excused), p.usual)
 }
 
 // without returns counts as if some failed calls had not been made.

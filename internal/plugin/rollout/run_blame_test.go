@@ -41,3 +41,32 @@ func TestOnlyFailuresOfTheNewVersionUndoARollout(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyFailuresThatAFormerFilterWouldNotHaveHadCount(t *testing.T) {
+	for fresh, want := range map[uint64]string{0: "done", 10: "undone: a: failures rose"} {
+		inCluster(t, func(c *cluster, a, _, _ *node) {
+			c.set(func() { a.counts = registry.PluginCounts{Calls: 800, Failed: 400, Own: 400} })
+			a.mustBegin("v1", ask{Observe: time.Minute})
+			c.pass(5 * time.Second)
+			c.set(func() {
+				a.found, a.counts = rollout.Recheck{Counted: true, New: fresh}, registry.PluginCounts{Calls: 40, Failed: 20, Own: 20}
+			})
+			c.pass(3 * time.Minute)
+			a.reports(want)
+		})
+	}
+}
+
+func TestARolloutWaitsForPendingCalls(t *testing.T) {
+	for failed, want := range map[uint64]string{0: "done", 5: "undone: a: failures rose"} {
+		inCluster(t, func(c *cluster, a, _, _ *node) {
+			a.mustBegin("v1", ask{Observe: 5 * time.Second})
+			c.pass(2 * time.Second)
+			c.set(func() { a.counts = registry.PluginCounts{Calls: 40, Pending: 5} })
+			c.pass(15 * time.Second)
+			c.set(func() { a.counts.Failed = failed })
+			c.pass(3 * time.Minute)
+			a.reports(want)
+		})
+	}
+}

@@ -14,8 +14,9 @@ import (
 
 const (
 	renewEvery = time.Second
-	lostAfter  = 5 * time.Second // a member that is silent for so long ends the rollout; less than holdFor
-	laterShare = 10              // members after the first are observed for this part of its time
+	lostAfter  = 5 * time.Second  // a member that is silent for so long ends the rollout; less than holdFor
+	laterShare = 10               // members after the first are observed for this part of its time
+	pendingFor = 20 * time.Second // how much longer slow calls may take to show whether they fail
 )
 
 // switchAll switches the members one by one. Those go first on which failures show soonest:
@@ -53,8 +54,9 @@ func (p *part) objections() int {
 }
 
 // observe waits for some time, or until the rollout fails. It goes on waiting while a member
-// fails more than before and has not had the time of the first one.
+// fails more than before and has not had the time of the first one, or has calls pending.
 func (r *run) observe(pause time.Duration) {
+	latest := time.Now().Add(pause + pendingFor)
 	for retry.Sleep(r.ctx, pause) == nil {
 		each(r.holders(), func(_ int, p *part) { // no failure of the last second may be missed
 			r.renew(r.ctx, p)
@@ -67,6 +69,9 @@ func (r *run) observe(pause time.Duration) {
 			for _, p := range r.parts {
 				if p.report.Warning != "" {
 					pause = max(pause, r.asked.Observe-time.Since(p.since))
+				}
+				if p.counts.Pending > 0 && r.asked.Observe > 0 {
+					pause = max(pause, time.Until(latest))
 				}
 			}
 		})
@@ -103,8 +108,10 @@ func (r *run) renew(ctx context.Context, p *part) {
 	case err != nil:
 		r.fail(p, err)
 	default:
+		var shared registry.PluginCounts
+		r.update(func() { shared = p.shared })
 		more := ""
-		if failsMore(now, p.before) {
+		if failsMore(without(now, shared), p.usual) {
 			more = fmt.Sprintf("%d of %d calls of the new version have failed, and %d of %d before", now.Failed, now.Calls, p.before.Failed, p.before.Calls)
 			if a.Failure != "" {
 				more += "; the last: " + a.Failure

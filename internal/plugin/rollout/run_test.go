@@ -103,7 +103,7 @@ func TestAllNodesGoBackIfFailuresRiseOnOne(t *testing.T) {
 		{counts{Calls: 1000, Failed: 100}, counts{Calls: 100, Failed: 20, Own: 3}, true},
 	} {
 		inCluster(t, func(c *cluster, a, b, _ *node) {
-			c.set(func() { a.counts.Calls, b.counts = 2000, row.before })
+			c.set(func() { a.counts.Calls, b.counts, b.adapter = 2000, row.before, true })
 			a.mustBegin("v1", observed)
 			c.pass(62 * time.Second)
 			c.set(func() { b.counts = row.now })
