@@ -154,8 +154,13 @@ func (c *Cache) answerStale(ctx context.Context, u *upstream, q *registry.Query,
 			f.serveStale(e, v, now, registry.DetailSWR)
 			return
 		}
+	} else if u.standsIn(e, now) {
+		wait = min(until, now+u.policy.Verify)
 	}
 	out, collapsed, ended := c.fills.fetchNow(ctx, u, e.key.Name, wanted{seen: e, client: clientOf(q), until: until}, wait)
+	if !ended && out.err == nil {
+		u.noteWait(now, c.now())
+	}
 	late := !ended || isLate(out.err)
 	switch {
 	case ended && out.err == nil && c.answerFromFetch(u, out, f):

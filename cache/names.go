@@ -135,7 +135,12 @@ func (ls *lists) namesOf(ctx context.Context, u *upstream, page *registry.NamesP
 		u.heir.listed.Store(int64(max(ls.now(), 1)))
 	}
 	s, age, fresh := u.servableList(ls.now())
-	if s != nil && q.NoCache {
+	if s != nil && s.reshaped && !u.seemsDown(ls.now()) {
+		began := ls.now()
+		ls.loadList(ctx, u, until)
+		u.noteWait(began, ls.now())
+		s, age, fresh = u.servableList(ls.now())
+	} else if s != nil && q.NoCache {
 		ls.loadList(ctx, u, min(until, ls.now()+u.Timeout))
 		s, age, fresh = u.servableList(ls.now())
 	} else if s != nil && !fresh {
@@ -147,7 +152,7 @@ func (ls *lists) namesOf(ctx context.Context, u *upstream, page *registry.NamesP
 		s, age, fresh = u.servableList(ls.now())
 	}
 	unusable := s == nil || s.partial && len(s.names) == 0
-	if unusable || s.restored && !ls.fills.disk.isLoaded() {
+	if unusable || ls.awaitsDisk(s) {
 		names, oldest := ls.namesInMemory(u, q.Bounded)
 		expired := s == nil && u.list.newest.Load() != nil
 		page.Complete, page.Stale = false, page.Stale || expired || len(names) > 0 // nobody knows which names are missing
@@ -165,6 +170,11 @@ func (ls *lists) namesOf(ctx context.Context, u *upstream, page *registry.NamesP
 		return slices.Compact(names), true
 	}
 	return ls.withoutDeleted(u, s), true
+}
+
+// awaitsDisk reports whether a list comes from a disk whose entries are still being read.
+func (ls *lists) awaitsDisk(s *nameSnapshot) bool {
+	return s.restored && !s.reshaped && !ls.fills.disk.isLoaded()
 }
 
 // renewList loads a stale list again, and waits briefly for that. After a write it waits as

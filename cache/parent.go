@@ -112,6 +112,9 @@ func (c *core) lasts(u *upstream, e *entry, now time.Duration) bool {
 // awaitRenewal waits for the fetch that a lookup has begun for an entry. A leaf renews its entries
 // later than it would have to for its own leaves, so there it begins the fetch.
 func (c *Cache) awaitRenewal(ctx context.Context, u *upstream, e *entry, until time.Duration) {
+	if u.standsIn(e, c.now()) { // the leaf's clients may be waiting, since its own entry has the former shape too
+		return
+	}
 	if now := c.now(); u.heir != nil && e.nextTry <= now && c.mem.peek(e.key) == e {
 		c.fills.fetchSoon(u, e.key.Name, e)
 	}
@@ -231,7 +234,7 @@ func failureOf(f *found) *ask.Failure {
 func (c *Cache) prepareList(ctx context.Context, u *upstream, q ask.Question, patterns []string) func() ask.Answer {
 	until := c.now() + min(q.Patience, mostPatience)
 	var page registry.NamesPage
-	if c.lists.namesOf(ctx, u, &page, &registry.NamesQuery{}, until); page.Stale && q.Holds {
+	if c.lists.namesOf(ctx, u, &page, &registry.NamesQuery{}, until); page.Stale && q.Holds && !u.listStandsIn(c.now()) {
 		u.list.mu.Lock()
 		loading := u.list.loading
 		u.list.mu.Unlock()

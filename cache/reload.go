@@ -14,7 +14,7 @@ import (
 // o, only the fields with a yaml key count. If it returns an error, it has
 // changed nothing, and the caller still owns the new sources. Otherwise the
 // cache owns them, and closes the old ones, but see [Registry.KeepSource]. If the
-// identity of a registry has changed, its entries become stale. The entries of a
+// identity of a registry has changed, its entries and its list become stale. The entries of a
 // removed registry are dropped.
 func (c *Cache) Reload(list []Registry, o Options) error {
 	if err := errors.Join(o.Validate(), checkRegistries(list)); err != nil {
@@ -177,6 +177,9 @@ func (c *Cache) install(old, us *upstreams, use func()) (changed []*upstream) {
 		u.invalidations = was.invalidations.clone()
 		u.lapsedFeed.Store(was.lapsedFeed.Load())
 		u.feedDown.Store(was.feedDown.Load())
+		if now := c.now(); was.seemsDown(now) {
+			u.suspect(now)
+		}
 		if was.sameAs(u) {
 			u.identitySince = was.identitySince
 			u.breaker.Inherit(was.breaker)
@@ -187,6 +190,7 @@ func (c *Cache) install(old, us *upstreams, use func()) (changed []*upstream) {
 			u.heir.inherit(was.heir, c.now())
 		} else {
 			u.identitySince = c.gens.Next()
+			c.lists.keepFormerList(u, was)
 			changed = append(changed, u)
 		}
 	}

@@ -44,6 +44,8 @@ type upstream struct {
 	lost    atomic.Pointer[string] // why the other nodes do this one's work for the registry; nil: they do not
 	movedAt atomic.Int64           // the cache time at which the owners of its names last changed
 
+	suspectedAt atomic.Int64 // the cache time at which it last seemed to be down, see reload_outage.go; 0: never
+
 	lapsedFeed atomic.Pointer[duty.Lease] // a feed of the registry that nobody follows; nil: there is none
 	feedDown   atomic.Bool                // one of its feeds is not alive, if only for a moment
 	fellBack   atomic.Bool                // freshness is shortened, at least for some names

@@ -142,7 +142,8 @@ func (l *nameList) misses(s *nameSnapshot) bool {
 // A nameSnapshot is one list. It never changes.
 type nameSnapshot struct {
 	partial  bool      // the registry may have further names
-	restored bool      // it comes from before a restart, and the registry has not confirmed it
+	restored bool      // it comes from before a restart or a change of shape, and the registry has not confirmed it
+	reshaped bool      // it comes from before a change of shape, so it may be another registry's
 	loaded   bool      // it comes from a call, and not from the watch
 	foldCase bool      // set holds the names in lower case
 	copy     *listCopy // nil: it does not come from a peer

@@ -118,6 +118,9 @@ func (ls *lists) storeList(u *upstream, names []string, load *listLoad, now time
 		}
 		l.calledStale.Store(load.stale)
 	}
+	if old != nil && old.reshaped { // it adds no names, and does not speak against an empty list
+		old = nil
+	}
 	if (partial || l.calledStale.Load()) && old != nil {
 		names = append(names, old.names...)
 	}

@@ -79,6 +79,18 @@ func (p *prober) inherit(old *prober) {
 	p.loggedDown.Store(old.loggedDown.Load())
 }
 
+// overdueLocked reports whether probes have brought no answer for too long.
+func (p *prober) overdueLocked(now time.Duration) bool {
+	return p.doubted != 0 && now-p.doubted >= max(lostAfter, 2*p.took)
+}
+
+// unansweredSince reports whether probes that began no earlier than a cache time are overdue.
+func (p *prober) unansweredSince(at, now time.Duration) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.doubted >= at && p.overdueLocked(now)
+}
+
 // decisiveLocked reports whether failed calls leave it open for too long whether
 // the registry is down, or whether it is back. Checks that fail settle that anyway.
 func (p *prober) decisiveLocked(s *breaker.Status, r Recheck, now time.Duration) bool {
@@ -153,9 +165,8 @@ func (ws *watches) probeIfDue(u *upstream, shared bool, now time.Duration) (agai
 	shared = shared && !u.can.Local || u.lost.Load() != nil
 	watches, quiet, reaches := u.watchesUnseen(), u.quietLimit(shared), u.reaches()
 	p.mu.Lock()
-	overdue := p.doubted != 0 && now-p.doubted >= max(lostAfter, 2*p.took)
 	unanswered := p.busy || s.State != breaker.Closed
-	hangs := shared && overdue && unanswered
+	hangs := shared && p.overdueLocked(now) && unanswered
 	again = forever
 	if quiet < forever && len(p.names) > 0 {
 		again = max(s.LastSuccess, p.last) + quiet - now

@@ -1,0 +1,77 @@
+package cache_test
+
+import (
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/registry/registrytest"
+)
+
+// reshape gives the only registry of a cache another source and identity.
+func reshape(t *testing.T, c *cache.Cache, f *registrytest.Fake, identity string) {
+	t.Helper()
+	r := unwatched("r", f)
+	r.Identity, r.Timeout = identity, time.Minute
+	if err := c.Reload([]cache.Registry{r}, cache.Defaults()); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func expectNames(t *testing.T, c *cache.Cache, n int, stale bool) {
+	t.Helper()
+	page, err := c.Names(t.Context(), &registry.NamesQuery{Limit: 10})
+	if err != nil || len(page.Rows) != n || page.Stale != stale {
+		t.Errorf("%+v, %v; want %d names, stale=%t", page, err, n, stale)
+	}
+}
+
+func TestTheListOfAFormerShapeIsServedOnlyUntilTheRegistryAnswers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		was, down, empty := registrytest.NewFake("r"), registrytest.NewFake("r"), registrytest.NewFake("r")
+		was.Put("web", instance("a"))
+		was.Put("db", instance("b"))
+		c := open(t, nil, unwatched("r", was))
+		expectNames(t, c, 2, false)
+		empty.SetDelay(time.Second)
+		reshape(t, c, empty, "slow")
+		expectNames(t, c, 0, false)
+		reshape(t, c, was, "first")
+		expectNames(t, c, 2, false)
+		down.SetError(errors.New("down"))
+		for _, identity := range []string{"second", "third"} {
+			reshape(t, c, down, identity)
+			expectNames(t, c, 2, true)
+		}
+	})
+}
+
+func TestAChangeOfShapeDoesNotForgetThatTheRegistryHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		was, hangs, back := registrytest.NewFake("r"), registrytest.NewFake("r"), registrytest.NewFake("r")
+		was.Put("web", instance("a"))
+		back.Put("web", instance("b"))
+		hangs.SetDelay(time.Hour)
+		c := open(t, nil, unwatched("r", was))
+		expectNames(t, c, 1, false)
+		beginsWith(t, "r: a")(c.Lookup(t.Context(), query("web")))
+		reshape(t, c, hangs, "second")
+		q := query("web")
+		q.Timeout = 2 * time.Second
+		beginsWith(t, "r: a")(c.Lookup(t.Context(), q)) // it finds out
+		for _, identity := range []string{"second", "third"} {
+			reshape(t, c, hangs, identity)
+			began := time.Now()
+			beginsWith(t, "r: a")(c.Lookup(t.Context(), q))
+			expectNames(t, c, 1, true)
+			if took, want := time.Since(began), 2*cache.Defaults().Verify; took != want {
+				t.Errorf("%s: a lookup and a list took %s, want %s", identity, took, want)
+			}
+		}
+		reshape(t, c, back, "fourth")
+		beginsWith(t, "r: b")(c.Lookup(t.Context(), q))
+	})
+}
