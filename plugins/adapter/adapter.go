@@ -161,6 +161,7 @@ func (a *Adapter) with(ctx context.Context, use func(*instance) error) error {
 			err = errClosed
 		}
 		if err != nil {
+			g.unserved.Add(1)
 			return err
 		}
 		err = g.sign(i, use(i))
@@ -221,7 +222,7 @@ func (a *Adapter) Status() registry.PluginStatus {
 	a.mu.Lock()
 	s := registry.PluginStatus{Name: a.options.Name, Kind: guest.KindAdapter, Generation: a.generations, State: registry.PluginOK, Error: a.failed}
 	g := a.current.Load()
-	s.Running = g.failures.Counts(a.stats.Called() - g.before)
+	s.Running = g.failures.Counts(a.stats.Called() - g.before + g.unserved.Load())
 	a.mu.Unlock()
 	if a.stats.Failing() || g.failures.Failing() {
 		s.State = registry.PluginFailing

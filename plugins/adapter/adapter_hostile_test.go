@@ -203,7 +203,8 @@ func TestCallsEndWithTheirTime(t *testing.T) {
 		{"web", "guest", "TIMEOUT: GET http://127.0.0.1:"},
 		{"x-fetch:/web", "guest", "TIMEOUT: GET http://127.0.0.1:"},
 		{"x-slow:/web", "guest", "TIMEOUT: GET http://127.0.0.1:"},
-		{"x-spin", "deadline", "its time is over: context deadline exceeded"},
+		{"x-spin", "deadline", "its time is over: context deadline exceeded; the registry's setting is timeout: 50ms, and the call had made 0 requests"},
+		{"web", "guest", "timeout: 50ms, and the call had made 1 request"},
 		{"x-spin-slow", "deadline", "its time is over: context deadline exceeded"},
 	} {
 		timesOut(t, a, row.name, row.kind, row.text)

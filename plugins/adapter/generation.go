@@ -24,8 +24,9 @@ type generation struct {
 	offers  map[string]bool // by export, the optional calls that this configuration has; the first instance sets it
 
 	failures guest.FailureLog
-	before   uint64      // how many calls earlier generations have made; the adapter's mu protects it
-	declines atomic.Bool // ec_poll has said that this configuration supports no polls
+	before   uint64        // how many calls earlier generations have made; the adapter's mu protects it
+	unserved atomic.Uint64 // calls that got no instance
+	declines atomic.Bool   // ec_poll has said that this configuration supports no polls
 
 	ending context.Context // ends when another generation has taken over, or the adapter is closed
 	end    context.CancelFunc
@@ -44,6 +45,7 @@ type instance struct {
 	kept                      *keep  // nil: the module may keep no values
 	call                      *call  // the call under way; nil: none
 	tape                      *tape  // of the call under way, or of the last one
+	requests                  int    // those of the last lookup, or of all pages of the last list
 	spent                     int64  // the fuel that the last call used
 	answer                    []byte // the record that the last lookup set
 	address                   lastAddress

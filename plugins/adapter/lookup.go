@@ -24,8 +24,9 @@ func (a *Adapter) Lookup(ctx context.Context, name string, have *registry.Record
 	ctx, end := a.options.Trace.Start(ctx, "upstream", registry.Key{Registry: a.options.Name, Name: name})
 	defer func() { end(err) }()
 	err = a.with(ctx, func(i *instance) (err error) {
+		i.requests = 0
 		rec, err = i.lookUp(ctx, name, have)
-		return err
+		return a.explainLate(ctx, i, err)
 	})
 	if have == nil && errors.Is(err, registry.ErrDeleted) {
 		err = registry.ErrNotFound // the cache tells its peers of each deletion, and a client can ask for any name
@@ -123,8 +124,9 @@ func (a *Adapter) List(ctx context.Context) (names []string, err error) {
 	ctx, end := a.options.Trace.Start(ctx, "upstream", registry.Key{Registry: a.options.Name})
 	defer func() { end(err) }()
 	err = a.with(ctx, func(i *instance) (err error) {
+		i.requests = 0
 		names, err = i.listAll(ctx)
-		return err
+		return a.explainLate(ctx, i, err)
 	})
 	if err != nil {
 		return nil, a.failure(ctx, guest.ExportList, err)
@@ -170,7 +172,25 @@ func (i *instance) timed(f api.Function, c *call) (int32, error) {
 	i.Program.Stats.Calls.Add()
 	code, err := i.do(f, c)
 	i.Program.Stats.Time(time.Since(began))
+	i.requests += c.requests
 	return code, err
+}
+
+// explainLate adds to the failure of a lookup or list that ran out of time what tells a
+// registry that hangs from an adapter that asks too much. err may be nil.
+func (a *Adapter) explainLate(ctx context.Context, i *instance, err error) error {
+	deadline, bounded := ctx.Deadline()
+	late := bounded && time.Until(deadline) <= 0 && a.options.Timeout > 0
+	if f, failed := errors.AsType[*guest.Failure](err); failed && late {
+		made := fmt.Sprintf("%d requests", i.requests)
+		if i.requests == 1 {
+			made = "1 request"
+		}
+		explained := *f // calls share some failures
+		explained.Err = fmt.Errorf("%w; the registry's setting is timeout: %s, and the call had made %s", f.Err, a.options.Timeout, made)
+		return &explained
+	}
+	return err
 }
 
 // failure counts an error of a call, and turns it into one that the cache
