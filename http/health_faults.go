@@ -12,6 +12,7 @@ var faultKinds = []struct {
 	kind   string
 }{
 	{regexp.MustCompile(`^draining$`), "draining"},
+	{regexp.MustCompile(`^loading:`), "loading"},
 	{regexp.MustCompile(`^unsynced$`), "unsynced"},
 	{regexp.MustCompile(`^registry [^ :]+ down\b`), "registry down"},
 	{regexp.MustCompile(`^registry `), "registry degraded"},

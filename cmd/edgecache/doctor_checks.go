@@ -30,7 +30,9 @@ func (p *patient) lookAtNode(_ context.Context, n *doctor.Notes) {
 		n.Saw("%s runs, %s, up %s", s.Node, state, term.Short(time.Duration(s.UptimeMS)*time.Millisecond))
 		p.lookForOtherRegistries(n)
 		for _, why := range s.Degraded {
-			if !slices.ContainsFunc(toldElsewhere, func(begin string) bool { return strings.HasPrefix(why, begin) }) {
+			if strings.HasPrefix(why, "loading:") {
+				n.Saw("%s", why)
+			} else if !slices.ContainsFunc(toldElsewhere, func(begin string) bool { return strings.HasPrefix(why, begin) }) {
 				n.Wrong("look at the node's log, which says more", "the running node says: %s", reason("", why))
 			}
 		}

@@ -75,7 +75,7 @@ func (n *Node) loadRollouts(cfg *config.Config) (err error) {
 		ReadyAfter: cfg.Node.ReadyAfter, RefusesUnsynced: cfg.Gossip.Unsynced == registry.UnsyncedRefuse}
 	if cfg.IsLeaf() {
 		n.deployedUp = deployed.NewLeaf(func(versions []byte, pushed bool) error { return n.rollouts.Inherit(versions, pushed) })
-		o.Parent = n.deployedUp
+		o.Parent = rolloutParent{n.deployedUp, n}
 	}
 	if cfg.Node.DataDir != "" {
 		o.Dir = filepath.Join(cfg.Node.DataDir, "plugins-deployed")
@@ -133,6 +133,20 @@ func (n *Node) openRollouts() {
 func (n *Node) tellRollout(r registry.Rollout) {
 	n.log.Info("plugins: a rollout has ended", "plugin", r.Plugin, "id", r.ID, "state", r.State, "reason", r.Error)
 	n.audit.Add(audit.Entry{What: "plugin-rollout", Via: "rollout", Name: r.Plugin, ID: r.ID, Detail: strings.TrimSuffix(r.State+": "+r.Error, ": ")})
+}
+
+// A rolloutParent is the parent of a leaf, for its rollouts.
+type rolloutParent struct {
+	*deployed.Leaf
+	node *Node
+}
+
+// Member implements [rollout.Parent]. The chain of a parent that is cut off begins with a leaf.
+func (p rolloutParent) Member() string {
+	if s := p.node.leaf.Status(); s.Problem == "" && len(s.Chain) > 0 {
+		return s.Chain[0]
+	}
+	return ""
 }
 
 // A rolloutHost lets rollouts change the plugins of a node.

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/netio/outbound"
@@ -47,7 +48,9 @@ func (n *Node) Plugins() []registry.PluginStatus { return n.plugins.Status() }
 // metric alike. It also returns what is wrong with the node. A fault of a registry or
 // of the disk does not make the node unready.
 func (n *Node) ready() (ready bool, degraded []string) {
-	ready, degraded = n.cache.Ready()
+	if ready, degraded = n.cache.Ready(); !ready {
+		degraded = append(degraded, n.whyLoading())
+	}
 	degraded = append(degraded, n.feeds.degraded()...)
 	degraded = append(degraded, n.mirrorProblems()...)
 	degraded = append(degraded, n.plugins.Degraded()...)
@@ -73,4 +76,13 @@ func (n *Node) ready() (ready bool, degraded []string) {
 		degraded[i] = outbound.Redact(degraded[i])
 	}
 	return ready && !n.draining.Load(), degraded
+}
+
+// whyLoading describes the first load, which a registry's rate can stretch over minutes.
+func (n *Node) whyLoading() string {
+	why := "loading: the node fetches the names to keep warm and those in use before its start, within each registry's rate, and is ready after that"
+	if limit := n.options.ReadyAfter; limit > 0 {
+		why += fmt.Sprintf(", or %s after its start (node.ready_after)", limit)
+	}
+	return why
 }

@@ -76,11 +76,3 @@ func (l *Leaf) Open(ctx context.Context, file string) (io.ReadCloser, error) {
 	}
 	return body, err
 }
-
-// Member returns the name of the member that the leaf is below, or "" without a connection.
-func (l *Leaf) Member() string {
-	if s := l.current.Load(); s != nil && len(s.conn.Peer().Chain) > 0 {
-		return s.conn.Peer().Chain[0]
-	}
-	return ""
-}
