@@ -3114,6 +3114,8 @@ components:
               new: {type: string}
               calls: {type: integer, description: Of the new version while it was observed.}
               failed: {type: integer}
+              warning: {type: string, description: Says that the share of failed calls is higher than before.}
+              outage: {type: boolean, description: "The former version fails these calls too, so the registry is to blame."}
               trial: {$ref: "#/components/schemas/PluginTrial"}
     PluginTrial:
       type: object

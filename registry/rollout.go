@@ -57,6 +57,7 @@ type RolloutNode struct {
 	Calls   uint64       `json:"calls"`             // of the new version, while it was observed
 	Failed  uint64       `json:"failed"`            // of these
 	Warning string       `json:"warning,omitempty"` // says that their share is higher than before
+	Outage  bool         `json:"outage,omitempty"`  // the former version fails these calls too, so the registry is to blame
 }
 
 // The states of a member in a rollout.

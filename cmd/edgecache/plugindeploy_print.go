@@ -133,7 +133,9 @@ func (p *rolloutProgress) print(r *registry.Rollout) {
 		text := ""
 		switch counts := fmt.Sprintf("%d of %s failed", n.Failed, term.Plural(int(n.Calls), "call")); n.State {
 		case registry.NodeConfirmed:
-			if text = "confirmed; " + counts; n.Warning != "" {
+			if text = "confirmed; " + counts; n.Outage {
+				text += ", because its registry was down, also for the former version"
+			} else if n.Warning != "" {
 				text = "confirmed, but it fails more than before: " + n.Warning
 			}
 		case registry.NodeReturned:
@@ -155,8 +157,7 @@ func (g *globals) printEnd(r *registry.Rollout) error {
 	case registry.RolloutTried:
 		return g.printResult(r, "dry run: nothing changed")
 	case registry.RolloutDone:
-		i := slices.IndexFunc(r.Nodes, func(n registry.RolloutNode) bool { return n.New != "" })
-		return g.printResult(r, fmt.Sprintf("%s runs %s (sequence %d)", r.Plugin, r.Nodes[max(i, 0)].New, r.Sequence))
+		return g.printResult(r, fmt.Sprintf("%s runs %s (sequence %d)", r.Plugin, newVersions(r), r.Sequence))
 	case registry.RolloutUndone:
 		failure = errors.New(term.Clean("the rollout was undone: " + r.Error))
 	default:
@@ -166,6 +167,24 @@ func (g *globals) printEnd(r *registry.Rollout) error {
 		return errors.Join(g.printJSON(r), failure)
 	}
 	return failure
+}
+
+// newVersions names the version after a rollout. After a return to their files, nodes may have several.
+func newVersions(r *registry.Rollout) string {
+	var versions []string
+	nodes := map[string][]string{}
+	for _, n := range r.Nodes {
+		if n.New != "" && nodes[n.New] == nil {
+			versions = append(versions, n.New)
+		}
+		nodes[n.New] = append(nodes[n.New], n.Name)
+	}
+	if len(versions) > 1 {
+		for i, v := range versions {
+			versions[i] = v + " on " + strings.Join(nodes[v], ", ")
+		}
+	}
+	return strings.Join(versions, "; ")
 }
 
 func (g *globals) printResult(r *registry.Rollout, text string) error {

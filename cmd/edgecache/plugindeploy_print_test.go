@@ -31,8 +31,10 @@ func TestTheProgressHasEachSwitchAndFailuresThatRemain(t *testing.T) {
 	p.print(&registry.Rollout{Nodes: []registry.RolloutNode{
 		{Name: "a", State: registry.NodeConfirmed, New: "v2"},
 		{Name: "b", State: registry.NodeConfirmed, New: "v2", Warning: "2 of 12"},
+		{Name: "c", State: registry.NodeConfirmed, New: "v2", Calls: 2, Failed: 2, Warning: "2 of 2", Outage: true},
 	}})
-	if want := "a switched to v2\nb switched to v2\na confirmed; 0 of 0 calls failed\nb confirmed, but it fails more than before: 2 of 12\n"; out.String() != want {
+	if want := "a switched to v2\nb switched to v2\nc switched to v2\na confirmed; 0 of 0 calls failed\nb confirmed, but it fails more than before: 2 of 12\n" +
+		"c confirmed; 2 of 2 calls failed, because its registry was down, also for the former version\n"; out.String() != want {
 		t.Error(out.String())
 	}
 }
@@ -44,5 +46,16 @@ func TestAMemberThatIsAwayHasARowUnderEachPlugin(t *testing.T) {
 		if err != nil || !strings.Contains(strings.Join(strings.Fields(out.String()), " "), plugin+" b unknown - - no connection") {
 			t.Errorf("%v\n%s", err, &out)
 		}
+	}
+}
+
+func TestTheEndNamesEachVersionThatRuns(t *testing.T) {
+	r := &registry.Rollout{Nodes: []registry.RolloutNode{{Name: "away"}, {Name: "a", New: "v1"}, {Name: "b", New: "v1"}}}
+	if got := newVersions(r); got != "v1" {
+		t.Error(got)
+	}
+	r.Nodes = append(r.Nodes, registry.RolloutNode{Name: "c", New: "v2"})
+	if got := newVersions(r); got != "v1 on a, b; v2 on c" {
+		t.Error(got)
 	}
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/internal/cli/term"
 )
 
 // reloadLimit is longer than a node works on a reload, which may compile plugins.
@@ -23,11 +25,12 @@ func reloadCommand(g *globals) *cobra.Command {
 		Example: "  edgecache reload --config /etc/edgecache/edgecache.yaml",
 		Args:    noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return g.reload("its configuration", true, "configuration reloaded", func(c *client.Client) error {
+			return g.reload("its configuration", true, func(c *client.Client) (string, error) {
+				reload := c.ReloadConfig
 				if force {
-					return c.ForceReloadConfig(cmd.Context())
+					reload = c.ForceReloadConfig
 				}
-				return c.ReloadConfig(cmd.Context())
+				return "configuration reloaded", reload(cmd.Context())
 			})
 		},
 	}
@@ -46,11 +49,15 @@ func pluginReloadCommand(g *globals) *cobra.Command {
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := args[0]
-			return g.reload("the module", name, "plugin "+name+" reloaded", func(c *client.Client) error {
+			return g.reload("the module", name, func(c *client.Client) (string, error) {
+				reload := c.ReloadPlugin
 				if force {
-					return c.ForceReloadPlugin(cmd.Context(), name)
+					reload = c.ForceReloadPlugin
 				}
-				return c.ReloadPlugin(cmd.Context(), name)
+				if err := reload(cmd.Context(), name); err != nil {
+					return "", err
+				}
+				return afterPluginReload(cmd.Context(), c, name), nil
 			})
 		},
 	}
@@ -58,8 +65,21 @@ func pluginReloadCommand(g *globals) *cobra.Command {
 	return c
 }
 
-// reload asks a node to load something again. It prints reloaded in JSON, and otherwise text.
-func (g *globals) reload(what string, reloaded any, text string, ask func(*client.Client) error) error {
+// afterPluginReload says what a reload has done. It has succeeded, even if the node tells no more.
+func afterPluginReload(ctx context.Context, c *client.Client, name string) string {
+	status, _ := c.Status(ctx)
+	versions, _ := c.PluginVersions(ctx)
+	for _, v := range versions {
+		if v.Node == status.Node && v.Plugin == name && v.From != "file" {
+			return term.Clean(fmt.Sprintf("plugin %s goes on with the deployed version %s, and ignores the module of the configuration: "+
+				"edgecache plugin rollback %[1]s --to-file returns to that", name, v.Runs))
+		}
+	}
+	return "plugin " + name + " reloaded"
+}
+
+// reload asks a node to load something again. It prints reloaded in JSON, and otherwise the text that ask returns.
+func (g *globals) reload(what string, reloaded any, ask func(*client.Client) (string, error)) error {
 	o := g.clientOptions()
 	o.Timeout = reloadLimit
 	c, err := client.New(o)
@@ -67,7 +87,7 @@ func (g *globals) reload(what string, reloaded any, text string, ask func(*clien
 		return err
 	}
 	defer c.Close()
-	err = ask(c)
+	text, err := ask(c)
 	if p, ok := errors.AsType[*client.Problem](err); ok && p.Kind() == "bad-config" {
 		return fmt.Errorf("the node refuses %s; %s", what, p.Detail)
 	}

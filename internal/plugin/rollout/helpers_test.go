@@ -1,6 +1,7 @@
 package rollout_test
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -40,6 +41,7 @@ type node struct {
 	doubts                      string // a module that its trial refuses
 	slow                        bool   // calls take time to reach it
 	strict                      bool   // it refuses lookups while it is not synced
+	scriptless                  bool   // its release runs no scripts
 	adapter                     bool
 	compiles                    time.Duration // how long Run takes
 	module                      string
@@ -130,12 +132,16 @@ func (n *node) Call(ctx context.Context, member uint64, request []byte) ([]byte,
 	n.mu.Lock()
 	to := n.nodes[member-1]
 	m, cut := to.member, n.down || to.down || n.loses != nil && n.loses(to, string(request))
-	slow := to.slow
+	slow, scriptless := to.slow, to.scriptless
 	n.mu.Unlock()
 	if cut || slow && retry.Sleep(ctx, time.Millisecond) != nil {
 		return nil, errors.New("no connection")
 	}
-	return m.Serve(ctx, n.id, request), ctx.Err()
+	answer := m.Serve(ctx, n.id, request)
+	if scriptless {
+		answer = bytes.Replace(answer, []byte(`"scripts":true`), []byte(`"scripts":false`), 1)
+	}
+	return answer, ctx.Err()
 }
 
 func wordOf(module string) string {

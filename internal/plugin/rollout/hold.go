@@ -44,7 +44,7 @@ func (m *Member) begin(from uint64, r *request) (answer, error) {
 	h.ctx, h.release = context.WithCancel(m.ctx)
 	m.holds[r.Plugin] = h
 	m.wg.Go(func() { m.expire(r.Plugin, h) })
-	return answer{Managed: managed, Running: p.Version, Counts: p.Counts, Recheck: Recheck{Counted: p.Filter},
+	return answer{Managed: managed, Scripts: true, Running: p.Version, Counts: p.Counts, Recheck: Recheck{Counted: p.Filter},
 		Wanted: map[string]wanted{r.Plugin: m.kept[r.Plugin].Wanted}}, nil
 }
 

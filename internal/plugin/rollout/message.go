@@ -49,6 +49,7 @@ type request struct {
 type answer struct {
 	Error    string                   `json:"error,omitempty"`
 	Managed  bool                     `json:"managed,omitempty"`
+	Scripts  bool                     `json:"scripts,omitempty"` // its release runs plugins in JavaScript
 	Running  string                   `json:"running,omitempty"`
 	Counts   registry.PluginCounts    `json:"counts,omitzero"`
 	Failure  string                   `json:"failure,omitempty"`

@@ -39,13 +39,14 @@ type run struct {
 type part struct {
 	Peer
 	blame
-	holds  bool                  // it may have granted the hold
-	before registry.PluginCounts // of the version that ran at the beginning
-	usual  registry.PluginCounts // the part of before that excuses failures; for a filter, only a recheck does
-	shared registry.PluginCounts // failures of a filter that the former version has too; the run's mu protects them
-	counts registry.PluginCounts // of the new version; the run's mu protects them
-	since  time.Time             // of its switch
-	report registry.RolloutNode
+	holds   bool                  // it may have granted the hold
+	scripts bool                  // its release runs them
+	before  registry.PluginCounts // of the version that ran at the beginning
+	usual   registry.PluginCounts // the part of before that excuses failures; for a filter, only a recheck does
+	shared  registry.PluginCounts // failures of a filter that the former version has too; the run's mu protects them
+	counts  registry.PluginCounts // of the new version; the run's mu protects them
+	since   time.Time             // of its switch
+	report  registry.RolloutNode
 }
 
 func (r *run) snapshot() registry.Rollout {
@@ -144,7 +145,7 @@ func (r *run) begin() error {
 		if !a.Recheck.Counted {
 			p.usual = a.Counts
 		}
-		if p.holds, p.before = err == nil, a.Counts; isRefusal(err) {
+		if p.holds, p.scripts, p.before = err == nil, a.Scripts, a.Counts; isRefusal(err) {
 			r.fail(p, err)
 		}
 		r.update(func() {
@@ -184,6 +185,8 @@ func (r *run) begin() error {
 	return nil
 }
 
+var errNoScripts = errors.New("its release of edgecache cannot run scripts: upgrade it, or stop it until then")
+
 // stage stages the version on all members. It waits for all, so that the report has every refusal.
 func (r *run) stage() error {
 	parts := r.in(registry.NodeWaiting)
@@ -194,6 +197,9 @@ func (r *run) stage() error {
 		a, err := r.call(r.ctx, p, stageLimit, request{Step: stepStage, Version: r.version, Try: try})
 		if r.ctx.Err() != nil {
 			return
+		}
+		if isRefusal(err) && !p.scripts && r.member.store.isScript(r.version) {
+			err = errNoScripts // its own words are about a missing manifest
 		}
 		r.update(func() {
 			p.report.State, p.report.New, p.report.Trial = registry.NodeStaged, a.Staged.Version, cmp.Or(trial, a.Staged.Trial)

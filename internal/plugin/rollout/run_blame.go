@@ -38,6 +38,7 @@ func (r *run) judgeLocked(ctx context.Context, p *part) {
 	if ctx.Err() != nil {
 		return
 	}
+	r.update(func() { p.report.Outage = a.Recheck.Shared })
 	if err != nil || !p.excuse(now, a.Recheck) {
 		r.fail(p, fmt.Errorf("failures rose: %s", warning))
 	} else if a.Recheck.Counted {
@@ -67,6 +68,18 @@ func (p *part) excuse(now registry.PluginCounts, found Recheck) bool {
 	}
 	p.excused.Failed = now.Failed - now.Own + p.excused.Own
 	return !rose(without(now, p.excused), p.usual)
+}
+
+// noteOutage reports for a member that fails more than before whether its registry is to blame.
+// Failures that were too few to be judged have had no recheck yet.
+func (r *run) noteOutage(p *part) {
+	suspect, outage := false, false
+	r.update(func() { suspect, outage = p.report.Warning != "" && p.counts.Own < p.counts.Failed, p.report.Outage })
+	if suspect && !outage && r.ctx.Err() == nil {
+		a, err := r.call(r.ctx, p, changeLimit, request{Step: stepRecheck})
+		outage = err == nil && a.Recheck.Shared
+	}
+	r.update(func() { p.report.Outage = suspect && outage })
 }
 
 // without returns counts as if some failed calls had not been made.

@@ -1,6 +1,7 @@
 package rollout_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -67,6 +68,21 @@ func TestARolloutWaitsForPendingCalls(t *testing.T) {
 			c.set(func() { a.counts.Failed = failed })
 			c.pass(3 * time.Minute)
 			a.reports(want)
+		})
+	}
+}
+
+func TestTheReportTellsAnOutageAndHasNoMoreFailuresThanCalls(t *testing.T) {
+	for _, outage := range []bool{true, false} {
+		inCluster(t, func(c *cluster, a, _, _ *node) {
+			a.mustBegin("v1", ask{Observe: time.Minute})
+			c.set(func() {
+				a.found, a.counts = rollout.Recheck{Shared: outage}, registry.PluginCounts{Calls: 41, Failed: 50}
+			})
+			c.pass(3 * time.Minute)
+			if n := a.reports("done").Nodes[0]; n.Outage != outage || n.Calls != 50 || !strings.HasPrefix(n.Warning, "50 of 50 calls") {
+				t.Errorf("outage=%t: %+v", outage, n)
+			}
 		})
 	}
 }

@@ -43,6 +43,7 @@ func (r *run) switchAll() error {
 		r.observe(observe)
 		observe = r.asked.Observe / laterShare
 	}
+	each(parts, func(_ int, p *part) { r.noteOutage(p) })
 	return context.Cause(r.ctx)
 }
 
@@ -110,15 +111,15 @@ func (r *run) renew(ctx context.Context, p *part) {
 	default:
 		var shared registry.PluginCounts
 		r.update(func() { shared = p.shared })
-		more := ""
+		more, calls := "", max(now.Calls, now.Failed) // some calls fail before the module counts them
 		if failsMore(without(now, shared), p.usual) {
-			more = fmt.Sprintf("%d of %d calls of the new version have failed, and %d of %d before", now.Failed, now.Calls, p.before.Failed, p.before.Calls)
+			more = fmt.Sprintf("%d of %d calls of the new version have failed, and %d of %d before", now.Failed, calls, p.before.Failed, max(p.before.Calls, p.before.Failed))
 			if a.Failure != "" {
 				more += "; the last: " + a.Failure
 			}
 			more += "; see edgecache plugin failures " + r.asked.Plugin + " on that node"
 		}
-		r.update(func() { p.counts, p.report.Calls, p.report.Failed, p.report.Warning = now, now.Calls, now.Failed, more })
+		r.update(func() { p.counts, p.report.Calls, p.report.Failed, p.report.Warning = now, calls, now.Failed, more })
 	}
 }
 

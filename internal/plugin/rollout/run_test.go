@@ -205,3 +205,15 @@ func TestANodeThatCatchesUpSaysSo(t *testing.T) {
 		}
 	})
 }
+
+func TestTheRefusalOfAScriptNamesAReleaseWithoutScripts(t *testing.T) {
+	const script = "/* edgecache {name: p, kind: filter} */"
+	inCluster(t, func(c *cluster, a, _, d *node) {
+		c.set(func() { d.refuses = script })
+		a.roll(script, ask{}, "refused: d: not granted")
+		c.set(func() { d.scriptless = true })
+		a.roll(script, ask{}, "refused: d: its release of edgecache cannot run scripts")
+		c.set(func() { d.refuses = "module" })
+		a.roll("module", ask{}, "refused: d: not granted")
+	})
+}
