@@ -220,7 +220,7 @@ func (d *disk) finishReadLocked(r *diskRead, directory uint32, s *registry.Store
 		d.noteSearchedLocked(held)
 		return nil, false
 	}
-	if u = d.ups.Load().byName[r.key.Registry]; u == nil || u.merges() {
+	if u = d.ups.Load().byName[r.key.Registry]; !u.mayHold(r.key.Name) { // a reload may have come during the read
 		d.stats.refused.Add(1)
 		return nil, false
 	}
@@ -340,7 +340,7 @@ func (d *disk) admitLocked(u *upstream, held, n *entry, r receipt) {
 func (d *disk) putBackLocked(w *write) *entry {
 	e := w.entry
 	u := d.ups.Load().byName[w.key.Registry]
-	if e == nil || u == nil || u.merges() || e.mode() == registry.ModeHard {
+	if e == nil || !u.mayHold(w.key.Name) || e.mode() == registry.ModeHard {
 		return nil
 	}
 	n := e.clone()

@@ -325,3 +325,24 @@ func TestFirstFetchAfterARestartIsSuspiciousOfEmptyAnswers(t *testing.T) {
 		closeCache(t, c)
 	})
 }
+
+func TestAReadBringsNoNameThatAReloadHasTakenAwayMeanwhile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, start := onDisk(t, tagged(), nil)
+		c := start()
+		defer closeCache(t, c)
+		release := s.stopDone("get")
+		go cached(c, "web")
+		synctest.Wait()
+		narrowed := unwatched("r", tagged())
+		narrowed.Services = []string{"other"}
+		if err := c.Reload([]cache.Registry{narrowed}, cache.Defaults()); err != nil {
+			t.Fatal(err)
+		}
+		release()
+		synctest.Wait()
+		if rec := c.Peek(registry.Key{Registry: "r", Name: "web"}); rec != nil {
+			t.Error("memory has a name that the registry does not cover")
+		}
+	})
+}

@@ -225,7 +225,9 @@ func (c *Cache) retire(old, us *upstreams) {
 	for e := range c.mem.all() {
 		// A fetch of a name that its registry no longer covers would store an absence.
 		if u := us.byName[e.key.Registry]; u == nil || !u.covers(u.Kind, e.key.Name) {
+			c.order.Lock() // or whoever is just changing the entry would put it back
 			c.mem.drop(e.key)
+			c.order.Unlock()
 		}
 	}
 	for _, u := range gone {
