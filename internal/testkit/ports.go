@@ -37,17 +37,21 @@ var owned struct {
 // socket, whatever its range of ephemeral ports is.
 func Ports(t testing.TB, n int) []string {
 	t.Helper()
-	ports, err := FreePorts(n)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, port := range ports {
-		number, _ := strconv.Atoi(port) // it was made of a number
-		release, err := hold(number)
+	const mostLost = 10
+	var ports []string
+	for lost := 0; len(ports) < n; {
+		free, err := FreePorts(1)
 		if err != nil {
-			t.Fatalf("reserving port %s: %v", port, err)
+			t.Fatal(err)
 		}
-		t.Cleanup(func() { _ = release() }) // the socket has carried nothing
+		number, _ := strconv.Atoi(free[0]) // it was made of a number
+		release, err := hold(number)
+		if err == nil {
+			t.Cleanup(func() { _ = release() }) // the socket has carried nothing
+			ports = append(ports, free[0])
+		} else if lost++; lost == mostLost { // a port that was free a moment ago may be in use
+			t.Fatalf("reserving port %d: %v", number, err)
+		}
 	}
 	return ports
 }

@@ -9,7 +9,7 @@ import (
 
 // Version is the version of the rewriter. Modules that other versions wrote
 // cannot be used.
-const Version = 4
+const Version = 3
 
 // A rewritten module has these exports in addition to its own.
 const (

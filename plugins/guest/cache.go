@@ -63,7 +63,7 @@ const (
 	cachedCode   = "code"        // the directory of wazero's compilation cache
 	cachedSums   = "sums.json"   // the checksum of each file; written last
 
-	cachedForm = 3 // the version of this format, and of the prices of fuel in the code
+	cachedForm = 4 // the version of this format, and of the prices and imports in the rewritten code
 )
 
 // open creates the directory, or checks the one that exists.
