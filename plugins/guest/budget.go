@@ -78,11 +78,7 @@ func (i *Instance) CallWithin(ctx context.Context, f api.Function) (code int32, 
 	i.Descriptors.Begin()
 	i.fund(i.Program.Module.Manifest.Limits.Fuel, 0)
 	i.budget.call, i.budget.ctx, i.stack[0] = f, ctx, 0
-	i.computes(true)
-	defer func() {
-		i.budget.ctx = nil
-		i.computes(false)
-	}()
+	defer func() { i.budget.ctx = nil }()
 	if err = f.CallWithStack(i.ctx, i.stack[:]); err != nil {
 		return 0, i.Spent(), i.explain(err)
 	}
@@ -150,7 +146,6 @@ func (i *Instance) endSlice(fuel int64) {
 		b.worked, b.unpaced = b.worked+took, b.unpaced+took
 	}
 	b.since, b.before = now, fuel
-	i.computes(true)
 	switch {
 	case b.work > 0 && b.worked > b.work:
 		panic(errTooSlow)

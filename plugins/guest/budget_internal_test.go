@@ -65,5 +65,4 @@ func TestAStoppedProcessUsesUpNoTime(t *testing.T) {
 	if i.endSlice(sliceFuel); i.Worked() != sliceFuel*slowestUnit {
 		t.Errorf("it has worked for %s", i.Worked())
 	}
-	i.computes(false)
 }

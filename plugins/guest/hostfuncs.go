@@ -99,10 +99,7 @@ func link(ctx context.Context, r wazero.Runtime, kind string, calls map[string]H
 			b.NewFunctionBuilder().WithGoModuleFunction(api.GoModuleFunc(func(ctx context.Context, _ api.Module, stack []uint64) {
 				i := ctx.Value(instanceKey{}).(*Instance)
 				i.refill()
-				computed := i.computing
-				i.computes(false) // the function may wait
 				call(i, stack)
-				i.computes(computed)
 			}), f.params, f.results).Export(name)
 		}
 		if _, err := b.Instantiate(ctx); err != nil {

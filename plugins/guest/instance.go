@@ -28,16 +28,15 @@ type Instance struct {
 	Random      io.Reader        // only for recordings and fixtures; nil: random_get is unpredictable
 	Roots       func() []byte    // returns the file rootsPath; nil: there is none
 
-	ctx       context.Context // an instanceContext, used for all calls
-	fuel      api.MutableGlobal
-	fueled    bool // the manifest sets a limit of fuel
-	computing bool // it counts among the guests of the pacer
-	stack     [1]uint64
-	output    []byte        // the beginning of what the guest printed in the last call
-	line      []byte        // a line that the guest has begun to print
-	roots     *bytes.Reader // the file rootsPath while it is open
-	clean     api.Function  // ec_idle; nil: the module does not export it
-	cleaned   uint64        // the value of Calls when ec_idle was last called
+	ctx     context.Context // an instanceContext, used for all calls
+	fuel    api.MutableGlobal
+	fueled  bool // the manifest sets a limit of fuel
+	stack   [1]uint64
+	output  []byte        // the beginning of what the guest printed in the last call
+	line    []byte        // a line that the guest has begun to print
+	roots   *bytes.Reader // the file rootsPath while it is open
+	clean   api.Function  // ec_idle; nil: the module does not export it
+	cleaned uint64        // the value of Calls when ec_idle was last called
 
 	budget   budget // of the call under way, or of the last one
 	memory   memory
@@ -130,7 +129,6 @@ func (i *Instance) begin() error {
 func (i *Instance) CallAtStart(export string, args ...uint64) ([]uint64, error) {
 	i.budget.call = i.Guest.ExportedFunction(export)
 	results, err := i.budget.call.Call(i.ctx, args...)
-	i.computes(false)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", export, i.explain(err))
 	}
@@ -148,7 +146,7 @@ func (i *Instance) Call(f api.Function, arg uint64, fuel int32) (result uint64, 
 	i.fund(fuel, callWork)
 	i.budget.call, i.stack[0] = f, arg
 	err = f.CallWithStack(i.ctx, i.stack[:])
-	if i.computes(false); err != nil {
+	if err != nil {
 		return 0, i.explain(err)
 	}
 	return i.stack[0], nil

@@ -4,20 +4,23 @@ import (
 	"context"
 	"maps"
 	"runtime"
-	"runtime/metrics"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/base/cputime"
 	"github.com/edgecache/edgecache/internal/base/retry"
 )
 
 const (
-	quantum     = time.Millisecond      // how long a call works before it lets others run
-	leastShare  = 0.05                  // the part of all processors that long calls get on a node that has none to spare
-	pacerSlack  = 10 * time.Millisecond // how far a plugin may be ahead of its share; a late timer must not cost it any
-	pacerMemory = 50 * time.Millisecond // a plugin that has not come back for so long has no long call, or waits for its registry
-	loadSamples = 16                    // about how many of the last samples make the load
+	quantum      = time.Millisecond      // how long a call works before it lets others run
+	leastShare   = 0.05                  // the part of all processors that long calls get on a node that has none to spare
+	mostOfOne    = 0.9                   // the part of a single processor that they get, so that other work can show
+	mostHeadroom = 1.5                   // the processors that stay free for other work to grow
+	pacerSlack   = 10 * time.Millisecond // how far a plugin may be ahead of its share; a late timer must not cost it any
+	pacerMemory  = 50 * time.Millisecond // a plugin that has not come back for so long has no long call, or waits for its registry
+	loadSpan     = 10 * time.Millisecond // the least time over which the load is measured
+	loadSamples  = 4                     // about how many of the last samples make the load
 )
 
 // A pacer gives the long calls of all plugins the processor time that the process
@@ -25,13 +28,13 @@ const (
 // network only every 10 ms while all processors have work, so yielding is not enough:
 // long calls must sleep, and leave one processor free.
 type pacer struct {
-	servers  atomic.Int32 // callers of Pace that have not stopped
-	guests   atomic.Int32 // goroutines that run a guest, and are no other work for that reason
-	sleepers sync.Map     // when the sleep of each *Instance ends
+	servers atomic.Int32 // callers of Pace that have not stopped
 
-	mu   sync.Mutex             // protects the fields below
-	load float64                // how many other goroutines have lately wanted a processor
-	paid map[*Program]time.Time // when each plugin's share covers the work that it has done
+	mu        sync.Mutex             // protects the fields below
+	load      float64                // how many processors the other work has lately kept busy
+	sampled   time.Time              // when the present sample of the load began
+	explained time.Duration          // the process's CPU time at that moment, and the work of long calls since
+	paid      map[*Program]time.Time // when each plugin's share covers the work that it has done
 }
 
 var pacing pacer
@@ -46,62 +49,31 @@ func Pace() (stop func()) {
 // yield lets others run after a call has done some work.
 func (p *pacer) yield(ctx context.Context, i *Instance, work time.Duration) {
 	if p.servers.Load() > 0 {
-		now := time.Now()
-		others := wanting() - int(p.guests.Load()) - p.waking(now)
-		if wait := p.charge(i.Program, work, now, others, runtime.GOMAXPROCS(0)); wait > 0 {
-			p.sleepers.Store(i, now.Add(wait))
-			i.computes(false)
+		if wait := p.charge(i.Program, work, time.Now(), cputime.Used(), runtime.GOMAXPROCS(0)); wait > 0 {
 			_ = retry.Sleep(ctx, wait) // the next slice finds that ctx has ended
-			i.computes(true)
-			p.sleepers.Delete(i)
 			return
 		}
 	}
 	runtime.Gosched()
 }
 
-// waking returns how many long calls want a processor again. They are no other work either.
-func (p *pacer) waking(now time.Time) (n int) {
-	for _, end := range p.sleepers.Range {
-		if end.(time.Time).Before(now) {
-			n++
-		}
-	}
-	return n
-}
-
-// computes tells the pacer whether the guest runs. A filter does not until its first slice is over.
-func (i *Instance) computes(runs bool) {
-	switch {
-	case runs == i.computing:
-	case runs:
-		pacing.guests.Add(1)
-	default:
-		pacing.guests.Add(-1)
-	}
-	i.computing = runs
-}
-
-// wanting returns how many goroutines run, or wait for a processor.
-func wanting() int {
-	s := []metrics.Sample{{Name: "/sched/goroutines/running:goroutines"}, {Name: "/sched/goroutines/runnable:goroutines"}}
-	metrics.Read(s)
-	return int(s[0].Value.Uint64() + s[1].Value.Uint64())
-}
-
-// charge returns how long a call must wait after some work. Plugins get equal shares,
-// so that many calls of one do not slow down another.
-func (p *pacer) charge(plugin *Program, work time.Duration, now time.Time, others, processors int) time.Duration {
+// charge returns how long a call must wait after some work. used is the CPU time of the process.
+// Plugins get equal shares, so that many calls of one do not slow down another.
+func (p *pacer) charge(plugin *Program, work time.Duration, now time.Time, used time.Duration, processors int) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	maps.DeleteFunc(p.paid, func(_ *Program, t time.Time) bool { return now.Sub(t) > pacerMemory })
-	if len(p.paid) == 0 {
-		p.load, p.paid = 0, map[*Program]time.Time{}
+	p.explained += work
+	if span := now.Sub(p.sampled); len(p.paid) == 0 {
+		p.load, p.sampled, p.explained, p.paid = 0, now, used, map[*Program]time.Time{}
+	} else if span >= loadSpan {
+		p.load += (float64(max(used-p.explained, 0))/float64(span) - p.load) / loadSamples
+		p.sampled, p.explained = now, used
 	}
-	p.load += (float64(min(max(others, 0), processors)) - p.load) / loadSamples
-	// Requests that wait in the kernel are no goroutines yet. So a node that is saturated
-	// shows none in up to half of the samples, and the first one counts twice.
-	spare := max(float64(max(processors-1, 1))-p.load-min(p.load, 1), leastShare*float64(processors))
+	// Other work shows only what it has got, and not what it wants, and its clients may run on this machine.
+	headroom := min(p.load*float64(2*processors-1), mostHeadroom)
+	idle := float64(processors) - p.load - headroom
+	spare := max(min(idle, max(float64(processors-1), mostOfOne)), leastShare*float64(processors))
 
 	paid := now.Add(-pacerSlack - work)
 	if p.paid[plugin].After(paid) {

@@ -3,6 +3,8 @@ package load
 import (
 	"math"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/base/cputime"
 )
 
 // A recorder collects what the counters have, and makes the result.
@@ -21,7 +23,7 @@ type recorder struct {
 }
 
 func newRecorder(o *Options, p *plan, counters []*counter, start time.Time) *recorder {
-	r := &recorder{o: o, counters: counters, start: start, names: p.texts, total: newPeriod(), recent: newPeriod(), spare: newPeriod(), used: processorTime()}
+	r := &recorder{o: o, counters: counters, start: start, names: p.texts, total: newPeriod(), recent: newPeriod(), spare: newPeriod(), used: cputime.Used()}
 	r.result = Result{
 		Kinds: []KindFigures{},
 		URL:   o.URL, Started: start.UTC().Truncate(time.Second), Rate: o.Rate, Connections: o.Connections, Threads: o.Threads,
@@ -89,7 +91,7 @@ func (r *recorder) finish() *Result {
 		}
 	}
 	seconds := end.Seconds()
-	r.result.Busy = math.Round((processorTime()-r.used).Seconds()/time.Since(r.start).Seconds()*100) / 100
+	r.result.Busy = math.Round((cputime.Used()-r.used).Seconds()/time.Since(r.start).Seconds()*100) / 100
 	r.result.Seconds = math.Round(seconds*1e3) / 1e3
 	all := r.total.all()
 	if len(r.o.Nodes) > 1 {

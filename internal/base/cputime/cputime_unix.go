@@ -1,14 +1,14 @@
 //go:build unix
 
-package load
+package cputime
 
 import (
 	"syscall"
 	"time"
 )
 
-// processorTime returns how long this process has used processors.
-func processorTime() time.Duration {
+// Used returns how long this process has used processors.
+func Used() time.Duration {
 	var used syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &used); err != nil {
 		return 0
