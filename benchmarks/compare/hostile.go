@@ -25,11 +25,15 @@ func hostileHit(ctx context.Context, b *bench) (result, error) {
 		return result{}, err
 	}
 	hostile := filepath.Join(filepath.Dir(b.examples()), "plugins", "testdata", "hostile")
-	n, err := b.startFiltered(ctx, "hostile", fmt.Sprintf(`filters:
+	n, config, err := b.configureFiltered("hostile", fmt.Sprintf(`filters:
   - {name: zone, plugin: %q, manifest: %q, services: [%s]}
   - {name: loop, plugin: %q, manifest: %q, services: [%s-*], may: [drop, rewrite], on_failure: open}`,
 		module, manifest, name, filepath.Join(hostile, "touchy.wasm"), filepath.Join(hostile, "touchy.yaml"), name))
 	if err != nil {
+		return result{}, err
+	}
+	// The node has no zone, because the hostile filter would also fail for eu-1b, and its breaker would open.
+	if _, err := b.exec(ctx, n, config, "/v1/services/"+name); err != nil {
 		return result{}, err
 	}
 	url := n.service(name + "-2")

@@ -93,8 +93,11 @@ func (g *generation) blame(q *question, f *guest.Failure, b *breaker) error {
 		return g.refuse(f, q.rec.Key)
 	case f.Kind == "frame", q.rec.IsStandIn(), g.answersOthers(q.entry, q.key):
 		b.abstained(q.trial)
-	default:
+	case errors.Is(again, errPlain):
 		g.failed(b, q, f)
+	default: // how the client's own request has failed must not count
+		plain, _ := errors.AsType[*guest.Failure](again)
+		g.failed(b, q, plain)
 	}
 	return g.fail(f, q.rec.Key)
 }
