@@ -153,7 +153,8 @@ func (g *generation) call(i *instance, q *question) (verdict uint64, n int, err 
 func (g *generation) lastWords(err error, q *question) error {
 	f, ok := err.(*guest.Failure) //nolint:errorlint // a call returns it as it is
 	hadLess := q.doc == nil && g.Module.Manifest.Limits.Fuel < guest.MostFuel
-	if ranOut := ok && f.Kind == "fuel"; !ranOut || !hadLess || isHurried(q.attrs) {
+	ranOut := ok && f.Kind == "fuel"
+	if !ranOut || !hadLess || isHurried(q.attrs) {
 		return err
 	}
 	i, failed := g.instantiate()
