@@ -25,7 +25,7 @@ func (l *Leaf) OpenBody(ctx context.Context, _ string, key registry.Key, id stri
 		if err != nil {
 			return nil, err
 		}
-		if !s.conn.Peer().Bodies {
+		if s.conn.Peer().Legacy() {
 			return nil, ask.ErrNoBody
 		}
 		done := s.conn.Expect()

@@ -138,7 +138,7 @@ func (n *node) connect(parent *node, rules ...string) {
 		n.line.Close()
 	}
 	n.line = link.Pipe(link.PipeOptions{Parent: counting{parent.parent, &n.frames}, Leaf: recording{n.Leaf, &n.frames}, Delay: oneWay,
-		ParentPeer: link.Peer{Name: "above", Bodies: true}, Rights: link.Rights{Reads: reads}})
+		ParentPeer: link.Peer{Name: "above", Minor: link.Minor}, Rights: link.Rights{Reads: reads}})
 	n.t.Cleanup(n.line.Close)
 	pass(10 * oneWay)
 }

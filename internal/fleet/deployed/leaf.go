@@ -33,7 +33,7 @@ func NewLeaf(inherit func(versions []byte, pushed bool) error) *Leaf { return &L
 func (l *Leaf) Connected(conn *link.Conn) {
 	s := &session{conn: conn, files: transfer.New(transfer.Options{Conn: conn, Kind: link.KindModules, Go: func(f func()) { go f() }})}
 	l.current.Store(s)
-	if !conn.Peer().Plugins {
+	if conn.Peer().Legacy() {
 		l.hear(s, nil)
 	}
 }
@@ -67,7 +67,7 @@ func (l *Leaf) Open(ctx context.Context, file string) (io.ReadCloser, error) {
 		return nil, ask.ErrNoParent
 	}
 	parent := s.conn.Peer()
-	if !parent.Plugins {
+	if parent.Legacy() {
 		return nil, fmt.Errorf("%s runs a release that passes no plugins on", parent.Name)
 	}
 	body, err := s.files.Open(ctx, transfer.Request{ID: file})

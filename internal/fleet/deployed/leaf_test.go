@@ -77,7 +77,7 @@ func (p *pair) hasHeard(t *testing.T, want string) {
 	}
 }
 
-var knows = link.Peer{Name: "core", Plugins: true}
+var knows = link.Peer{Name: "core", Minor: link.Minor}
 
 func TestALeafHearsEachChangeOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

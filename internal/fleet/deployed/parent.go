@@ -53,7 +53,7 @@ func (p *Parent) tellLocked() {
 
 // Connected implements [link.Handler].
 func (p *Parent) Connected(conn *link.Conn) {
-	if !conn.Peer().Plugins {
+	if conn.Peer().Legacy() {
 		return
 	}
 	p.mu.Lock()

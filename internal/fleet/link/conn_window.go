@@ -17,7 +17,7 @@ const (
 
 // windowFor returns gRPC's window for the frames from a parent.
 func windowFor(parent welcome) int32 {
-	if parent.Bodies {
+	if parent.Minor > 0 {
 		return wideWindow
 	}
 	return window

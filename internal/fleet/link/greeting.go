@@ -15,6 +15,9 @@ import (
 // Protocol is what a leaf asks for in the TLS handshake.
 const Protocol = "edgecache-leaf/1"
 
+// Minor is the version of [Protocol] that this node speaks. Both ends say theirs in the greeting.
+const Minor = 1
+
 // MaxDepth is how many leaves may be in a row below a member. Each uses up a part of
 // the lease.
 const MaxDepth = 4
@@ -32,8 +35,7 @@ type hello struct {
 	Version string `json:"version"`
 	Zone    string `json:"zone,omitempty"`
 	Token   string `json:"token,omitempty"`
-	Bodies  bool   `json:"bodies,omitempty"`  // see Peer
-	Plugins bool   `json:"plugins,omitempty"` // likewise
+	Minor   int    `json:"minor,omitempty"`
 }
 
 type welcome struct {
@@ -42,8 +44,7 @@ type welcome struct {
 	Version string      `json:"version,omitempty"`
 	Rights  savedRights `json:"rights,omitzero"`
 	Place   place       `json:"place,omitzero"`
-	Bodies  bool        `json:"bodies,omitempty"`  // see Peer
-	Plugins bool        `json:"plugins,omitempty"` // likewise
+	Minor   int         `json:"minor,omitempty"`
 }
 
 // A place says where a parent is in the fleet.

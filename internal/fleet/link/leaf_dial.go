@@ -240,7 +240,7 @@ func (o *offer) greet(self Self) error {
 	if o.conn.ConnectionState().NegotiatedProtocol != Protocol {
 		return errProtocol
 	}
-	if err := writeGreeting(o.conn, hello{Name: self.Name, Version: self.Version, Zone: self.Zone, Token: o.token, Bodies: true, Plugins: true}); err != nil {
+	if err := writeGreeting(o.conn, hello{Name: self.Name, Version: self.Version, Zone: self.Zone, Token: o.token, Minor: Minor}); err != nil {
 		return err
 	}
 	return readGreeting(o.conn, maxGreeting, &o.welcome)

@@ -53,11 +53,11 @@ func (l *Leaf) use(o *offer) (better *offer, err error) {
 	}
 	defer client.Close()
 	at := o.welcome.Place
-	peer := Peer{Name: o.welcome.Name, Version: o.welcome.Version, Address: o.target.name, Bodies: o.welcome.Bodies, Plugins: o.welcome.Plugins,
+	peer := Peer{Name: o.welcome.Name, Version: o.welcome.Version, Address: o.target.name, Minor: o.welcome.Minor,
 		Cluster: l.remember(at, &o.rights), Chain: names(at.Chain)}
 	u := &uplink{leaf: l, conn: newConn(&stream{g, o.socket}, peer, o.rights, MaxFrameUp), socket: o.socket, token: o.token,
 		doubted: make(chan uint64, 1)}
-	u.conn.confirms = peer.Bodies
+	u.conn.confirms = !peer.Legacy()
 	u.place.Store(&at)
 	l.setCurrent(u, "")
 	l.connects.Add(1)
@@ -114,7 +114,7 @@ func (u *uplink) ping() {
 func (u *uplink) report(kind byte) (synced bool) {
 	r := u.leaf.setup.Report()
 	r.Problems, r.IsParent = cleanProblems(r.Problems), u.leaf.below.Load() != nil
-	if r.Plugins = cleanPlugins(r.Plugins); !u.conn.Peer().Plugins { // it would drop so long a report
+	if r.Plugins = cleanPlugins(r.Plugins); u.conn.Peer().Legacy() { // it would drop so long a report
 		r.Plugins = nil
 	}
 	u.conn.Send(withJSON([]byte{kind}, r))

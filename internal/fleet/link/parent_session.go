@@ -92,7 +92,7 @@ func (p *Parent) greet(raw *socket, from netip.Addr) bool {
 	}
 	s := &session{
 		id: strings.ToLower(rand.Text()[:10]), zone: plain(h.Zone, maxName), since: time.Now(), socket: raw, opened: make(chan struct{}),
-		peer: Peer{Name: plain(h.Name, maxName), Version: plain(h.Version, maxName), Address: raw.RemoteAddr().String(), Bodies: h.Bodies, Plugins: h.Plugins},
+		peer: Peer{Name: plain(h.Name, maxName), Version: plain(h.Version, maxName), Address: raw.RemoteAddr().String(), Minor: h.Minor},
 	}
 	w, err := p.admit(s, from, h.Token)
 	if err != nil {
@@ -140,7 +140,7 @@ func (p *Parent) admit(s *session, from netip.Addr, token string) (w welcome, er
 		pass.Audit(s.peer.Name, "leaf-connect", "", err)
 		return w, err
 	}
-	w = welcome{Name: p.setup.Name, Version: p.setup.Version, Bodies: true, Plugins: true}
+	w = welcome{Name: p.setup.Name, Version: p.setup.Version, Minor: Minor}
 	w.Place, s.most = p.place()
 	switch {
 	case len(w.Place.Cluster) == 0 && p.setup.Above != nil:
@@ -194,7 +194,7 @@ func (p *Parent) serveStream(g grpc.ServerStream) error {
 	from, _ := peer.FromContext(g.Context())
 	s := from.AuthInfo.(admission).session
 	c := newConn(&stream{g, s.socket}, s.peer, s.rights, MaxFrame)
-	c.awaitsConfirms = s.peer.Bodies
+	c.awaitsConfirms = !s.peer.Legacy()
 	c.audit = func(what, detail string, err error) { s.pass.Audit(s.peer.Name, what, detail, err) }
 	p.mu.Lock()
 	_, waits := p.sessions[s]

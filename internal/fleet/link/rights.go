@@ -13,13 +13,15 @@ type Peer struct {
 	Name    string
 	Version string
 	Address string // as this end sees it
-	Bodies  bool   // it knows [KindBodies]; a node of 019b8db8 does not
-	Plugins bool   // it knows the frames of package deployed, and Report.Plugins; likewise
+	Minor   int    // see [Minor]
 	// Cluster and Chain are those of a parent. Chain has the names of its ancestors and
 	// its own, the member first.
 	Cluster string
 	Chain   []string
 }
+
+// Legacy reports whether the peer is of release 019b8db8, which knows no frame of a later [Minor].
+func (p Peer) Legacy() bool { return p.Minor == 0 }
 
 // Rights say what a leaf may do. They never change: when the token's rights do, or
 // those of a leaf above, the connection ends. Both ends know them.

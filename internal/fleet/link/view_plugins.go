@@ -31,7 +31,7 @@ func cleanPlugins(said []registry.LeafPlugin) (list []registry.LeafPlugin) {
 
 // addPlugins counts the filters of a leaf that is connected to this node.
 func (p *page) addPlugins(s *session) {
-	if !s.peer.Plugins {
+	if s.peer.Legacy() {
 		return
 	}
 	p.Totals.TellPlugins++
