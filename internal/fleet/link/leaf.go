@@ -82,7 +82,8 @@ func NewLeaf(o LeafSetup) (*Leaf, error) {
 // Open begins to dial.
 func (l *Leaf) Open() { l.wg.Go(l.run) }
 
-// Close ends the connection, and waits for the call of Ended.
+// Close delivers the frames that wait and a farewell, and waits for the call of Ended. A parent
+// that does not read holds it up for little more than a second.
 func (l *Leaf) Close() {
 	l.stop()
 	l.wg.Wait()

@@ -41,7 +41,8 @@ type uplink struct {
 // use serves a connection until it ends. It returns a better one, if that was the reason.
 func (l *Leaf) use(o *offer) (better *offer, err error) {
 	defer o.socket.Close()
-	defer context.AfterFunc(l.ctx, func() { o.socket.Close() })()
+	withoutWord := context.AfterFunc(l.ctx, func() { o.socket.Close() })
+	defer withoutWord()
 	late := time.AfterFunc(patience, func() { o.socket.Close() })
 	if _, err := o.conn.Write([]byte{0}); err != nil {
 		late.Stop()
@@ -59,6 +60,9 @@ func (l *Leaf) use(o *offer) (better *offer, err error) {
 		doubted: make(chan uint64, 1)}
 	u.conn.confirms = !peer.Legacy()
 	u.place.Store(&at)
+	if withoutWord() {
+		defer context.AfterFunc(l.ctx, u.conn.leave)()
+	}
 	l.setCurrent(u, "")
 	l.connects.Add(1)
 	l.setup.Logger.Info("connected to a parent", "parent", peer.Name, "address", o.target.String(), "token", o.rights.Token)

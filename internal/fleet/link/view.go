@@ -25,6 +25,7 @@ type Report struct {
 	Problems []string `json:"problems,omitempty"`
 	DelayMS  float64  `json:"delay_ms,omitempty"` // of invalidations
 	IsParent bool     `json:"is_parent,omitempty"`
+	Stops    bool     `json:"stops,omitempty"` // it is the last one, and the leaf will not be missed
 
 	Plugins []registry.LeafPlugin `json:"plugins,omitempty"`
 }
