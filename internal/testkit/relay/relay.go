@@ -1,10 +1,13 @@
 //go:build linux
 
 // Package relay stands between processes of a test and a server on the loopback.
-// It can fail for all of them or for one, and needs no root for that.
+// It can fail for all of them or for one, and needs no root for that. It can also be
+// a slow link, a TCP balancer or an HTTP proxy.
 package relay
 
 import (
+	"errors"
+	"io"
 	"net"
 	"slices"
 	"sync"
@@ -29,13 +32,15 @@ const (
 type Relay struct {
 	Address string // where it listens
 
-	t     testing.TB
-	wg    sync.WaitGroup
-	delay atomic.Int64 // a time.Duration
+	t        testing.TB
+	wg       sync.WaitGroup
+	dial     func(client net.Conn, servers []string) (net.Conn, error)
+	up, down lane // to the servers, and from them
+	carried  atomic.Int64
 
 	mu       sync.Mutex   // protects the fields below
 	listener net.Listener // nil while the relay is dead for all
-	to       string
+	to       []string     // the next connection tries them in this order
 	state    State
 	pids     []int // for which the state holds; none: for all
 	links    map[*link]bool
@@ -43,16 +48,31 @@ type Relay struct {
 
 type link struct {
 	client net.Conn
-	to     string
+	to     []string
 	hung   atomic.Bool
 	bytes  atomic.Int64
 }
 
 // Start listens at an address of 127.0.0.1 until the test ends. The port must
-// stay free while the relay is dead, as that of testkit.Address does.
-func Start(t testing.TB, address, to string) *Relay {
+// stay free while the relay is dead, as that of testkit.Address does. With several
+// servers the relay is a balancer: it takes them in turn, and skips one that refuses.
+func Start(t testing.TB, address string, to ...string) *Relay {
 	t.Helper()
-	r := &Relay{Address: address, t: t, to: to, links: map[*link]bool{}}
+	return start(t, address, to, dialFirst)
+}
+
+func dialFirst(_ net.Conn, servers []string) (net.Conn, error) {
+	for _, address := range servers {
+		if server, err := net.Dial("tcp", address); err == nil {
+			return server, nil
+		}
+	}
+	return nil, errors.New("no server accepts a connection")
+}
+
+func start(t testing.TB, address string, to []string, dial func(net.Conn, []string) (net.Conn, error)) *Relay {
+	t.Helper()
+	r := &Relay{Address: address, t: t, dial: dial, to: to, links: map[*link]bool{}}
 	r.Set(Open)
 	t.Cleanup(func() {
 		r.Set(Dead)
@@ -89,11 +109,19 @@ func (r *Relay) Set(state State, pids ...int) {
 func (r *Relay) Redirect(to string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.to = to
+	r.to = []string{to}
 }
 
 // Delay holds back all that clients send for this time, so that the server seems slow.
-func (r *Relay) Delay(d time.Duration) { r.delay.Store(int64(d)) }
+func (r *Relay) Delay(d time.Duration) { r.up.set(0, d) }
+
+// Slow makes the relay a link with this rate and this delay in each direction. All its
+// connections share the rate, and 0 is no limit. A new connection waits one round trip,
+// as for the handshake of TCP.
+func (r *Relay) Slow(bitsPerSecond int, delay time.Duration) {
+	r.up.set(bitsPerSecond, delay)
+	r.down.set(bitsPerSecond, delay)
+}
 
 // applyLocked reports whether the connection goes through.
 func (r *Relay) applyLocked(l *link) bool {
@@ -107,15 +135,8 @@ func (r *Relay) applyLocked(l *link) bool {
 	return false
 }
 
-// Carried returns the bytes that the open connections have carried.
-func (r *Relay) Carried() (bytes int64) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for l := range r.links {
-		bytes += l.bytes.Load()
-	}
-	return bytes
-}
+// Carried returns the bytes that all connections have carried, in both directions.
+func (r *Relay) Carried() int64 { return r.carried.Load() }
 
 // Busiest returns the index of the process whose open connections have carried
 // the most bytes.
@@ -139,6 +160,7 @@ func (r *Relay) accept(listener net.Listener) {
 		}
 		r.mu.Lock()
 		l := &link{client: c, to: r.to}
+		r.to = slices.Concat(r.to[1:], r.to[:1])
 		r.links[l] = true
 		through := r.applyLocked(l)
 		r.mu.Unlock()
@@ -154,44 +176,36 @@ func (r *Relay) accept(listener net.Listener) {
 func (r *Relay) carry(l *link, through bool) {
 	defer l.client.Close()
 	if !through {
-		l.pump(nil, l.client)
+		_, _ = io.Copy(io.Discard, l.client) // it ends with the connection
 		return
 	}
-	server, err := net.Dial("tcp", l.to)
+	_, delay := r.down.get()
+	time.Sleep(2 * delay)
+	server, err := r.dial(l.client, l.to)
 	if err != nil {
 		return
 	}
 	defer server.Close()
 	r.wg.Go(func() {
-		if l.pump(l.client, server); !l.hung.Load() {
+		if r.pump(l, &r.down, l.client, server); !l.hung.Load() {
 			l.client.Close()
 		}
 	})
-	l.pump(delayed{server, &r.delay}, l.client)
-}
-
-type delayed struct {
-	net.Conn
-	delay *atomic.Int64
-}
-
-func (c delayed) Write(b []byte) (int, error) {
-	time.Sleep(time.Duration(c.delay.Load()))
-	return c.Conn.Write(b)
+	r.pump(l, &r.up, server, l.client)
 }
 
 // pump copies bytes until a connection ends. It drops them once the link hangs.
-func (l *link) pump(to, from net.Conn) {
-	buffer := make([]byte, 8<<10)
-	for {
-		n, err := from.Read(buffer)
-		if n > 0 && !l.hung.Load() {
-			l.bytes.Add(int64(n))
-			if _, err := to.Write(buffer[:n]); err != nil {
-				return
-			}
+func (r *Relay) pump(l *link, via *lane, to, from net.Conn) {
+	packets, ended := make(chan packet, mostPackets), make(chan struct{})
+	defer close(ended)
+	r.wg.Go(func() { via.send(from, packets, ended) })
+	for p := range packets {
+		if time.Sleep(time.Until(p.due)); l.hung.Load() {
+			continue
 		}
-		if err != nil {
+		l.bytes.Add(int64(len(p.bytes)))
+		r.carried.Add(int64(len(p.bytes)))
+		if _, err := to.Write(p.bytes); err != nil {
 			return
 		}
 	}
