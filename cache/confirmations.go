@@ -98,6 +98,7 @@ func (cs *confirmations) update(inv *registry.Invalidation, conf registry.Confir
 		return
 	}
 	if cs.all == nil || !slices.Equal(cs.all.Confirmed, conf.Confirmed) || !slices.Equal(cs.all.Fenced, conf.Fenced) {
+		conf.WaitedFor = "" // other invalidations share the rest
 		cs.all = &conf
 	}
 	kept.members = cs.all

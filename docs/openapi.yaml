@@ -2740,7 +2740,7 @@ components:
           type: string
           enum: [local, quorum, all, fleet]
           default: local
-          description: "When to answer. `local`: the invalidation is on this node's disk, if it has one. `quorum`: it is on the disks of a majority. `all`: every member has applied it. `fleet`: no leaf calls anything older fresh, which takes `gossip.lease`."
+          description: "When to answer. `local`: the invalidation is on this node's disk, if it has one. `quorum`: it is on the disks of a majority. `all`: every member has applied it. `fleet`: no leaf calls anything older fresh, which takes up to `gossip.lease`."
     Refresh:
       type: object
       additionalProperties: false
@@ -2764,6 +2764,7 @@ components:
         pending: {$ref: "#/components/schemas/Strings"}
         elapsed_ms: {type: number, minimum: 0}
         refused: {type: string, description: "On a leaf: why the invalidation does not reach the members."}
+        waited_for: {type: string, description: "With `wait=fleet`: what the call has waited for, if that took more than a second."}
       example: {id: 9f2c/14/8812, members: 5, confirmed: [edge-1, edge-2], fenced: [], pending: [edge-3], elapsed_ms: 3.2}
     Report:
       type: object

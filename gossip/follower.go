@@ -29,6 +29,12 @@ type Follower interface {
 	Outwait() func(context.Context) error
 }
 
+// A confirmingFollower need not wait for the leases of leaves that have confirmed a record.
+type confirmingFollower interface {
+	// AwaitLeaves is like Outwait. Its function also says what took long.
+	AwaitLeaves(id protocol.RecordID) func(context.Context) (waitedFor string, err error)
+}
+
 // tellFollower tells the core the present terms, and the follower what follows from them.
 func (d *driver) tellFollower() {
 	if f := d.opts.Follower; f != nil {
@@ -51,18 +57,40 @@ func (d *driver) truncate(e protocol.Truncate) {
 	d.runAsync(func(n *Node) protocol.Event { return n.journal.truncate(e) })
 }
 
-// awaitFleet waits for a majority, and then for the other members and for the leases of leaves.
+// awaitFleet waits for a majority, and then for the other members and for the leaves.
 func (n *Node) awaitFleet(ctx context.Context, inv *registry.Invalidation) (registry.Confirmation, error) {
 	c, err := n.Await(ctx, inv, registry.LevelQuorum)
 	if err != nil {
 		return c.WithoutLeaves(), err
 	}
-	leases := n.opts.Follower.Outwait()
+	leaves := n.awaitLeaves(recordID(inv))
 	if c, err = n.Await(ctx, inv, registry.LevelAll); err == nil {
-		err = leases(ctx)
+		c.WaitedFor, err = leaves(ctx)
 	}
 	if err != nil {
 		c = c.WithoutLeaves()
 	}
 	return c, err
+}
+
+func (n *Node) awaitLeaves(id protocol.RecordID) func(context.Context) (waitedFor string, err error) {
+	if f, ok := n.opts.Follower.(confirmingFollower); ok {
+		return f.AwaitLeaves(id)
+	}
+	leases := n.opts.Follower.Outwait()
+	return func(ctx context.Context) (string, error) { return "", leases(ctx) }
+}
+
+// Contacts returns when the node last heard the other members. If ctx ends first, it returns the
+// contacts of a node that has just begun.
+func (n *Node) Contacts(ctx context.Context) protocol.Contacts {
+	out := make(chan protocol.Contacts, 1)
+	n.onDriver(func(d *driver) { out <- d.core.Contacts(d.now()) })
+	select {
+	case c := <-out:
+		return c
+	case <-ctx.Done():
+	case <-n.ctx.Done():
+	}
+	return protocol.Contacts{}
 }

@@ -53,13 +53,14 @@ type Confirmation struct {
 	Fenced    []string `json:"fenced"`
 	Pending   []string `json:"pending"`
 	ElapsedMS float64  `json:"elapsed_ms"`
-	Refused   string   `json:"refused,omitempty"` // on a leaf: why the invalidation does not reach the members
+	Refused   string   `json:"refused,omitempty"`    // on a leaf: why the invalidation does not reach the members
+	WaitedFor string   `json:"waited_for,omitempty"` // with wait=fleet: what took more than a second
 }
 
 // These stand in [Confirmation.Pending] for nodes whose names are not known.
 const (
 	PendingMembers = "(members)" // on a leaf, until a majority has confirmed
-	PendingLeaves  = "(leaves)"  // until their leases have run out
+	PendingLeaves  = "(leaves)"  // until they have confirmed, or their leases have run out
 )
 
 // WithoutLeaves returns the confirmation of an invalidation that leaves may still lack.

@@ -117,6 +117,9 @@ func (g *globals) printConfirmation(c client.Confirmation) error {
 		if len(c.Fenced) > 0 {
 			line += "; fenced: " + strings.Join(c.Fenced, ", ")
 		}
+		if c.WaitedFor != "" {
+			line += "; waited for " + c.WaitedFor
+		}
 		fmt.Fprintln(g.stdout, term.Clean(line))
 	}
 	return unconfirmed

@@ -44,6 +44,28 @@ func (c *Core) noteBeacon(p *peer) {
 	}
 }
 
+// Contacts say how long ago a member may have been synced by an answer of this node.
+type Contacts struct {
+	Self    NodeID
+	Steady  Time            // since this core began, or the members last changed; it knows nothing of the time before
+	Unheard map[NodeID]Time // since the last beacon of each other member, and at most Steady
+}
+
+// Contacts returns them at a time that is not before the last step.
+func (c *Core) Contacts(now Time) Contacts {
+	all := Contacts{Self: c.config.Self.Node, Steady: now - c.absences.since, Unheard: map[NodeID]Time{}}
+	for _, m := range c.allMembers() {
+		if m.Out || m.ID == all.Self {
+			continue
+		}
+		all.Unheard[m.ID] = all.Steady
+		if n := c.nodes[m.ID]; n != nil {
+			all.Unheard[m.ID] = min(all.Steady, now-n.beaconAt)
+		}
+	}
+	return all
+}
+
 // sendFence tells an origin which members were absent when this node had its
 // records. It follows a state, so that the origin knows this node's members.
 func (c *Core) sendFence(origin *peer) {

@@ -85,3 +85,20 @@ func TestAMemberThatIsBackIsWaitedForAgain(t *testing.T) {
 		t.Errorf("%+v, though the member is synced", r)
 	}
 }
+
+func TestContactsSayHowLongAMemberHasBeenUnheard(t *testing.T) {
+	c, nodes := several(t, 3)
+	a, alive, dead := nodes[0].core, nodes[1].self.Node, nodes[2].self.Node
+	c.run(20 * second)
+	c.stop(nodes[2])
+	c.run(10 * second)
+	got := a.Contacts(c.now)
+	if got.Steady < 30*second || got.Unheard[alive] > second || got.Unheard[dead]/second != 10 {
+		t.Errorf("10 s after a death: %+v", got)
+	}
+	nodes[0].step(protocol.Forget{Node: dead})
+	c.run(2 * second)
+	if got := a.Contacts(c.now); got.Steady > 2*second || len(got.Unheard) != 1 {
+		t.Errorf("2 s after a change of the members: %+v", got)
+	}
+}

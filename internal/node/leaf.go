@@ -36,7 +36,7 @@ func (n *Node) forParent() link.Handler {
 func (n *Node) openLeaf() {
 	if n.leaf != nil {
 		n.leaf.Open()
-		n.onClose(n.leaf.Close)
+		n.onClose(func() { n.follower.Resign(); n.leaf.Close() })
 	}
 }
 

@@ -36,7 +36,7 @@ func (n *Node) newFollower(cfg *config.Config) *lease.Leaf {
 func (n *Node) openLease() {
 	switch {
 	case n.lease != nil:
-		n.lease.Open(n.cache)
+		n.lease.Open(n.cache, n.gossip)
 		n.onClose(n.lease.Close)
 	case n.follower != nil:
 		n.follower.Open(n.cache)

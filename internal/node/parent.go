@@ -58,6 +58,9 @@ func (n *Node) answerMember(ctx context.Context, from uint64, request []byte) []
 	if answer := n.parent.Answer(ctx, request); answer != nil {
 		return answer
 	}
+	if answer := n.lease.Answer(ctx, request); answer != nil {
+		return answer
+	}
 	return n.rollouts.Serve(ctx, from, request)
 }
 

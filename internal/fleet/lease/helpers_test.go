@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"github.com/edgecache/edgecache/gossip/protocol"
 	"github.com/edgecache/edgecache/internal/fleet/lease"
 	"github.com/edgecache/edgecache/internal/fleet/link"
+	"github.com/edgecache/edgecache/internal/plugin/rollout"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -34,6 +36,8 @@ func pass(d time.Duration) {
 
 // A journal is a disk that outlasts the nodes of a test.
 type journal struct {
+	slow time.Duration // what the records of others take
+
 	mu               sync.Mutex // protects the fields below
 	node, epoch, seq uint64
 	texts            map[string]string
@@ -70,6 +74,7 @@ func (j *journal) Append(_ context.Context, inv *registry.Invalidation, _ regist
 }
 
 func (j *journal) Records(_ context.Context, list []registry.Received) (err error) {
+	time.Sleep(j.slow)
 	defer j.lock()()
 	for _, r := range list {
 		err = errors.Join(err, j.putLocked(r.Inv))
@@ -198,15 +203,19 @@ func (s *spy) Invalidate(ctx context.Context, inv *registry.Invalidation) error 
 	return s.Cache.Invalidate(ctx, inv)
 }
 
-// saw checks what has happened since the last call.
-func (s *spy) saw(t *testing.T, want ...string) {
-	t.Helper()
+// forget returns what has happened since the last call.
+func (s *spy) forget() (seen []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !slices.Equal(s.seen, want) {
-		t.Errorf("saw %q, want %q", s.seen, want)
+	seen, s.seen = s.seen, nil
+	return seen
+}
+
+func (s *spy) saw(t *testing.T, want ...string) {
+	t.Helper()
+	if seen := s.forget(); !slices.Equal(seen, want) {
+		t.Errorf("saw %q, want %q", seen, want)
 	}
-	s.seen = nil
 }
 
 func named(key string) registry.Selector {
@@ -224,19 +233,24 @@ func (s *spy) send(t *testing.T, mode registry.Mode, selectors ...registry.Selec
 	return inv.ID()
 }
 
-// A member is a cluster of one.
+// A member is a cluster of one, until [join].
 type member struct {
 	*lease.Member
 	alone
-	cache *spy
-	stop  func()
+	id     uint64
+	began  time.Duration
+	peers  []*member
+	mute   atomic.Bool  // it answers no calls
+	deadAt atomic.Int64 // when it sent its last beacon; 0: it is alive
+	cache  *spy
+	stop   func()
 }
 
 func openMember(t *testing.T, j *journal, setting time.Duration) *member {
 	t.Helper()
-	m := &member{Member: lease.NewMember(lease.MemberOptions{Lease: setting, Journal: j, Now: clock})}
+	m := &member{Member: lease.NewMember(lease.MemberOptions{Lease: setting, Journal: j, Now: clock}), id: j.node, began: clock()}
 	m.cache = openSpy(t, j, m)
-	m.Open(m.cache)
+	m.Open(m.cache, m)
 	var marks []protocol.Mark
 	_ = j.Epochs(func(e registry.EpochState) bool {
 		marks = append(marks, protocol.Mark{EpochID: e.EpochID(), Start: e.Start, Logged: protocol.Ranges{{From: 1, To: e.Last}}})
@@ -260,7 +274,40 @@ func (m *member) Synced() bool { return true }
 
 func (m *member) Publish(inv *registry.Invalidation, _ bool) {
 	r, _ := protocol.ParseRecord(registry.AppendInvalidation(nil, inv))
-	m.Applied([]protocol.Record{r})
+	for _, each := range append([]*member{m}, m.peers...) {
+		each.Applied([]protocol.Record{r})
+	}
+}
+
+func join(members ...*member) {
+	for i, m := range members {
+		m.peers = slices.Delete(slices.Clone(members), i, i+1)
+	}
+}
+
+func (m *member) Peers() (list []rollout.Peer) {
+	for _, p := range m.peers {
+		list = append(list, rollout.Peer{ID: p.id, Name: fmt.Sprint("core-", p.id)})
+	}
+	return list
+}
+
+func (m *member) Call(ctx context.Context, id uint64, request []byte) ([]byte, error) {
+	p := m.peers[slices.IndexFunc(m.peers, func(p *member) bool { return p.id == id })]
+	if p.mute.Load() || p.deadAt.Load() != 0 {
+		return nil, errors.New("no connection")
+	}
+	return p.Answer(ctx, request), nil
+}
+
+func (m *member) Contacts(context.Context) protocol.Contacts {
+	c := protocol.Contacts{Self: protocol.NodeID(m.id), Steady: protocol.Time(clock() - m.began), Unheard: map[protocol.NodeID]protocol.Time{}}
+	for _, p := range m.peers {
+		if c.Unheard[protocol.NodeID(p.id)] = 0; p.deadAt.Load() != 0 {
+			c.Unheard[protocol.NodeID(p.id)] = protocol.Time(clock()) - protocol.Time(p.deadAt.Load())
+		}
+	}
+	return c
 }
 
 func (m *member) Confirmation(*registry.Invalidation) registry.Confirmation {
@@ -268,12 +315,12 @@ func (m *member) Confirmation(*registry.Invalidation) registry.Confirmation {
 }
 
 func (m *member) Await(ctx context.Context, inv *registry.Invalidation, level registry.Level) (c registry.Confirmation, err error) {
-	if level == registry.LevelFleet {
-		leases := m.Outwait()
+	if c = m.Confirmation(inv); level == registry.LevelFleet {
+		leaves := m.AwaitLeaves(protocol.RecordID{EpochID: inv.EpochID(), Seq: inv.Seq})
 		m.stand()
-		err = leases(ctx)
+		c.WaitedFor, err = leaves(ctx)
 	}
-	return m.Confirmation(inv), err
+	return c, err
 }
 
 type leaf struct {

@@ -1,6 +1,8 @@
 package lease
 
 import (
+	"crypto/rand"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -56,7 +58,7 @@ func NewLeaf(o LeafOptions) *Leaf {
 		limits = parentLimits
 	}
 	l.core = core.NewLeaf((*host)(l), limits, l.readMarks())
-	l.p.core = l.core.Parent
+	l.p.core, l.p.stirred = l.core.Parent, l.core.Confirm
 	return l
 }
 
@@ -101,7 +103,22 @@ func (l *Leaf) Connected(c *link.Conn) {
 	defer l.p.mu.Unlock()
 	l.conn = c
 	l.core.Connected(l.p.now(), wire{c})
+	l.core.Introduce(newTicket())
 	l.moved.raise()
+}
+
+func newTicket() core.Ticket {
+	var b [8]byte
+	rand.Read(b[:])
+	return core.Ticket(binary.BigEndian.Uint64(b[:]))
+}
+
+// Resign gives the lease back, before the connection of a leaf that stops is closed.
+func (l *Leaf) Resign() {
+	l.p.mu.Lock()
+	defer l.p.mu.Unlock()
+	l.until.Store(0)
+	l.core.Resign(l.p.now())
 }
 
 // Ended implements [link.Handler].
@@ -125,13 +142,20 @@ func (l *Leaf) Received(c *link.Conn, frame []byte) {
 	defer l.p.mu.Unlock()
 	l.core.Received(l.p.now(), f)
 	l.until.Store(int64(l.core.Standing().Until))
-	if _, ok := f.(core.Records); ok {
+	switch f.(type) {
+	case core.Records:
 		l.p.news.raise()
 		return
+	case core.RollCall:
+		l.p.news.raise()
 	}
-	if l.moved.raise(); l.core.MustSave() && l.opts.Journal == nil {
+	l.moved.raise()
+	switch {
+	case !l.core.MustSave() && l.core.Called() == 0:
+	case l.opts.Journal == nil:
 		l.core.Saved(l.core.Log().Changes())
-	} else if l.core.MustSave() {
+		l.core.Logged(l.p.now(), l.core.Called())
+	default:
 		l.disk.urgent.raise()
 	}
 }
@@ -149,6 +173,10 @@ func (l *Leaf) tick() {
 		}
 		others := l.opts.OtherParents != nil && l.opts.OtherParents()
 		l.p.mu.Lock()
+		if l.core.Resigned() {
+			l.p.mu.Unlock()
+			return
+		}
 		now := l.p.now()
 		if l.core.Tick(now); others && l.core.Starves(now) {
 			l.conn.Close(ErrParentBehind)

@@ -157,7 +157,7 @@ type saver struct {
 func (l *Leaf) saveMarks(s *saver) {
 	l.p.mu.Lock()
 	l.disk.beginWrites()
-	w, changes := l.disk.writes, l.core.Log().Changes()
+	w, changes, call := l.disk.writes, l.core.Log().Changes(), l.core.Called()
 	l.disk.writes = &writes{}
 	var text []byte
 	if changes != s.changes {
@@ -168,6 +168,9 @@ func (l *Leaf) saveMarks(s *saver) {
 		s.spoilt, s.changes = true, 0
 		l.log.Warn("leaf: invalidations are applied, but not on disk: after a restart, this node invalidates everything")
 	}
+	l.p.mu.Lock()
+	l.core.Logged(l.p.now(), call) // also if the disk has failed: the leaf has applied the records, and can do no more
+	l.p.mu.Unlock()
 	if s.spoilt {
 		text = nil
 	}

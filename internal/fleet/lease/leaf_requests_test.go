@@ -19,7 +19,9 @@ func TestAnInvalidationGoesUpThroughALeafAndWaitsForTheFleet(t *testing.T) {
 		m, site, shop := openMember(t, newJournal(1), term), openLeaf(t, newJournal(2)), openLeaf(t, newJournal(3))
 		site.connect(t, m.Parent, mayAll)
 		shop.connect(t, site.Parent(), mayAll)
-		if took := waitsForFleet(t, shop.cache); took != term+8*delay {
+		pass(2 * term)
+		const trips = 3 * 4 * delay // the request, the wait and the roll call each cross two links and back
+		if took := waitsForFleet(t, shop.cache); took < trips || took > trips+delay {
 			t.Errorf("it took %s", took)
 		}
 		m.cache.saw(t, "soft a/web leaf shop")

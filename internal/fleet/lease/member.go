@@ -1,14 +1,12 @@
 package lease
 
 import (
-	"context"
 	"fmt"
 	"log/slog"
 	"sync"
 	"time"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
-	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/fleet/lease/core"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -24,6 +22,7 @@ type MemberOptions struct {
 // A Member is the [Parent] on a member of the cluster. It implements gossip.Follower.
 type Member struct {
 	*Parent
+	cluster  Cluster
 	journal  Journal
 	log      *slog.Logger
 	inherits signal // the hold may have risen
@@ -34,7 +33,6 @@ type Member struct {
 	// Parent.mu protects the fields below.
 	term         *core.Term
 	moment, hold time.Duration // as of the last call of Stand by a synced member
-	stood        chan struct{} // closed at the next such call; nil: nobody waits
 }
 
 // NewMember returns a member that knows which lease it had before the restart.
@@ -55,8 +53,8 @@ func NewMember(o MemberOptions) *Member {
 }
 
 // Open must be called before the node joins its cluster.
-func (m *Member) Open(c Cache) {
-	m.cache = c
+func (m *Member) Open(c Cache, cluster Cluster) {
+	m.cache, m.cluster = c, cluster
 	m.saveTerm(0)
 	m.wg.Go(func() {
 		m.spread(func() { m.Applied(nil) }) // which drops records that are too old
@@ -186,33 +184,4 @@ func (m *Member) Stand(read func() protocol.Standing) {
 	}
 	m.moment, m.hold = now-time.Duration(s.Age), time.Duration(s.Hold)
 	m.core.Stand(core.Granted(m.moment, time.Duration(s.Lease)))
-	if m.stood != nil {
-		close(m.stood)
-		m.stood = nil
-	}
-}
-
-// Outwait implements gossip.Follower.
-func (m *Member) Outwait() func(context.Context) error {
-	since := m.now()
-	return func(ctx context.Context) error {
-		for {
-			m.mu.Lock()
-			if m.stood == nil {
-				m.stood = make(chan struct{})
-			}
-			moment, hold, stood := m.moment, m.hold, m.stood
-			m.mu.Unlock()
-			if moment >= since { // so the hold was shown after the majority had the invalidation
-				return retry.Sleep(ctx, since+hold-m.now())
-			}
-			select {
-			case <-stood:
-			case <-ctx.Done():
-				return context.Cause(ctx)
-			case <-m.ctx.Done():
-				return context.Canceled
-			}
-		}
-	}
 }

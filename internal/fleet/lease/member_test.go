@@ -40,10 +40,10 @@ func TestWaitingForTheFleetOutlastsALeafThatIsCutOff(t *testing.T) {
 				if !l.Synced() {
 					t.Error("the leaf's lease has ended with its connection")
 				}
-				if took := waitsForFleet(t, m.cache); took != term || l.Synced() {
+				if took := waitsForFleet(t, m.cache); took > term || l.Synced() {
 					t.Errorf("after %s, synced: %v", took, l.Synced())
 				}
-				if took := waitsForFleet(t, m.cache); name != "as it is" && took != 5*time.Second {
+				if took := waitsForFleet(t, m.cache); took > time.Second {
 					t.Errorf("the next wait took %s", took)
 				}
 			})

@@ -27,6 +27,8 @@ type Parent struct {
 	load     load
 	// alone is the lease of a member without others, which is complete at every moment.
 	alone time.Duration
+	// stirred is called when a leaf has sent a frame or has gone, and each second.
+	stirred func(now time.Duration)
 }
 
 // A child implements [core.Wire].
@@ -39,7 +41,7 @@ type child struct {
 }
 
 func newParent(now func() time.Duration) *Parent {
-	p := &Parent{now: clockOr(now), news: newSignal(), pace: newPace(), children: map[*link.Conn]*child{}}
+	p := &Parent{now: clockOr(now), news: newSignal(), pace: newPace(), children: map[*link.Conn]*child{}, stirred: func(time.Duration) {}}
 	p.ctx, p.stop = context.WithCancel(context.Background())
 	return p
 }
@@ -70,6 +72,7 @@ func (p *Parent) spread(each func()) {
 		for _, c := range p.children {
 			p.flushLocked(now, c)
 		}
+		p.stirred(now)
 		p.mu.Unlock()
 	}
 }
@@ -108,6 +111,7 @@ func (p *Parent) Ended(conn *link.Conn, _ error) {
 	p.core.Disconnect(c.state)
 	c.state = nil
 	delete(p.children, conn)
+	p.stirred(p.now())
 }
 
 // Received implements [link.Handler].
@@ -131,6 +135,7 @@ func (p *Parent) Received(conn *link.Conn, frame []byte) {
 		}
 		p.core.Receive(now, c.state, f)
 		p.flushLocked(now, c)
+		p.stirred(now)
 	}
 }
 

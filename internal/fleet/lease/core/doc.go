@@ -24,6 +24,14 @@
 // that from when it sent the beacon. So the time never grows on the way down, and a
 // ring of leaves runs out of it. [Term] makes that hold while members' settings differ.
 //
+// # The roll call
+//
+// A caller that waits for the fleet need not wait for the lease of a leaf that has confirmed.
+// A parent sends a [RollCall] behind its records. A leaf passes it on, and answers when the
+// records are on its disk and its own leaves have answered. What remains is a [Tally] of leases
+// that may still run: those of leaves that are silent or gone. A leaf that has moved names
+// the [Ticket] of its earlier connection, which settles the lease that it got there.
+//
 // # Invalidations go up
 //
 // A leaf repeats each of its own invalidations as a [Request] until a majority of

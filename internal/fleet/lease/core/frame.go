@@ -41,6 +41,15 @@ type (
 		Level  registry.Level
 		ID     string
 	}
+
+	// An Introduction follows the first [Hello]. A leaf of 019b8db8 sends none, and answers no [RollCall].
+	Introduction struct{ Ticket Ticket }
+
+	// Present answers a [RollCall]: the leaf has the records on its disk. The tally is about its own leaves.
+	Present struct{ Tally Tally }
+
+	// A Resignation says that the leaf has given up its lease, and has passed none on.
+	Resignation struct{}
 )
 
 // These frames go down.
@@ -63,6 +72,9 @@ type (
 		Beacon           uint64
 		Age, Left, Lease time.Duration // all 0: the parent has no lease
 	}
+
+	// A RollCall follows records, and asks the leaf to confirm them with [Present].
+	RollCall struct{}
 
 	// Taken says that the parent has applied a [Request] under an id of its own.
 	Taken struct {
@@ -102,6 +114,18 @@ const (
 	kindTaken
 	kindAnswer
 )
+
+const (
+	kindIntroduction = iota + 48
+	kindRollCall
+	kindPresent
+	kindResignation
+)
+
+func (Introduction) kind() byte { return kindIntroduction }
+func (RollCall) kind() byte     { return kindRollCall }
+func (Present) kind() byte      { return kindPresent }
+func (Resignation) kind() byte  { return kindResignation }
 
 func (Hello) kind() byte   { return kindHello }
 func (Beacon) kind() byte  { return kindBeacon }

@@ -33,6 +33,8 @@ type Leaf struct {
 	places     places
 	beacons    beacons
 	outbox     outbox
+	presence   presence
+	resigned   bool
 
 	ahead   set               // the records that this leaf has and its parent lacks
 	aheadAt registry.Position // no later than the first of them; 0: not known
@@ -57,6 +59,7 @@ func (l *Leaf) CaughtUp() bool { return l.caughtUp }
 func (l *Leaf) Connected(now time.Duration, w Wire) {
 	l.wire, l.places = w, places{}
 	l.beacons.connected(now)
+	l.retireTicket(now)
 	l.hello(now)
 	l.sendRequests()
 }
@@ -74,7 +77,7 @@ func (l *Leaf) hello(now time.Duration) {
 }
 
 // Received handles a frame of the parent, which is nil if its kind is unknown. After
-// [Records], the caller flushes this leaf's own leaves.
+// [Records] and a [RollCall], the caller flushes this leaf's own leaves.
 func (l *Leaf) Received(now time.Duration, f Frame) {
 	l.places.received++
 	switch f := f.(type) {
@@ -103,8 +106,11 @@ func (l *Leaf) follow(now time.Duration, f Frame) {
 		l.places.note(l.position())
 		l.apply(now, f.List)
 	case Grant:
-		l.caughtUp = true
-		l.granted(now, f)
+		if l.caughtUp = true; !l.resigned {
+			l.granted(now, f)
+		}
+	case RollCall:
+		l.presence.call, l.presence.logged = l.CallRoll(), false
 	case Taken:
 		l.places.note(l.position())
 		l.outbox.taken(f)

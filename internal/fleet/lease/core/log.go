@@ -201,6 +201,12 @@ func (l *Log) Marks() Marks {
 	return m
 }
 
+// Has reports whether the marks list a record.
+func (l *Log) Has(id protocol.RecordID) bool {
+	e := l.epochs[id.EpochID]
+	return e != nil && e.Has.Contains(id.Seq)
+}
+
 // Changes returns a number that rises whenever the marks change.
 func (l *Log) Changes() uint64 { return l.changes }
 

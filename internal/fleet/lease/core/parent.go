@@ -27,6 +27,7 @@ type Parent struct {
 	log      *Log
 	standing Standing
 	children []*Child
+	roll     roll
 }
 
 // A Child is the connection of one leaf.
@@ -45,7 +46,8 @@ type Child struct {
 	granting bool          // held has a grant
 	dropAt   time.Duration // unless its hello has come by then; 0: never
 
-	sent uint64 // frames
+	sent       uint64 // frames
+	attendance attendance
 }
 
 // A held frame waits until the records below an index have been sent.
@@ -125,8 +127,9 @@ func (p *Parent) Connect(w Wire, rules string) *Child {
 	return c
 }
 
-// Disconnect removes a leaf, of which nothing remains.
+// Disconnect removes a leaf, of which only the end of its lease remains.
 func (p *Parent) Disconnect(c *Child) {
+	p.roll.noteGone(c.attendance.grantee)
 	last := len(p.children) - 1
 	p.children[c.at], p.children[last].at = p.children[last], c.at
 	p.children[last] = nil
@@ -136,7 +139,7 @@ func (p *Parent) Disconnect(c *Child) {
 // Leaves returns how many leaves are connected.
 func (p *Parent) Leaves() int { return len(p.children) }
 
-// Receive handles a [Hello] or a [Beacon]. The caller handles requests, and passes the
+// Receive handles a frame of a leaf. The caller handles requests and waits, and passes the
 // results to [Parent.Reply].
 func (p *Parent) Receive(now time.Duration, c *Child, f Frame) {
 	switch f := f.(type) {
@@ -146,7 +149,14 @@ func (p *Parent) Receive(now time.Duration, c *Child, f Frame) {
 		if c.welcomed && !c.granting {
 			c.granting = true
 			c.held = append(c.held, held{below: p.log.end(), standing: p.standing, beacon: f.Number})
+			c.attendance.noteGrant(now, p.standing)
 		}
+	case Introduction:
+		c.attendance.ticket = f.Ticket
+	case Present:
+		c.attendance.noteAnswer(now, f.Tally)
+	case Resignation:
+		c.attendance.ends = 0
 	}
 	p.Flush(now, c)
 }
@@ -193,6 +203,7 @@ func (p *Parent) Flush(now time.Duration, c *Child) {
 	if !c.welcomed {
 		return
 	}
+	p.call(c)
 	for c.next < p.log.end() && c.wire.HasRoom() {
 		if list := p.nextRecords(c); len(list) > 0 {
 			c.send(Records{list})

@@ -54,7 +54,12 @@ func AppendFrame(dst []byte, f Frame) []byte {
 	case Answer:
 		dst = appendText(append(binary.AppendUvarint(dst, f.Number), byte(f.Outcome)), f.Reason)
 		c := f.Confirmation
-		return appendTexts(appendTexts(appendTexts(binary.AppendUvarint(dst, uint64(c.Members)), c.Confirmed), c.Fenced), c.Pending)
+		dst = appendTexts(appendTexts(appendTexts(binary.AppendUvarint(dst, uint64(c.Members)), c.Confirmed), c.Fenced), c.Pending)
+		return appendText(dst, c.WaitedFor)
+	case Introduction:
+		return binary.BigEndian.AppendUint64(dst, uint64(f.Ticket))
+	case Present:
+		return appendTally(dst, f.Tally)
 	}
 	return dst
 }
@@ -89,8 +94,15 @@ func ParseFrame(data []byte) (Frame, error) {
 	case kindTaken:
 		f = Taken{d.Uvarint(), d.Text(mostText)}
 	case kindAnswer:
-		f = Answer{d.Uvarint(), min(Outcome(d.Byte()), Busy), d.Text(mostText),
-			registry.Confirmation{Members: int(d.upto(1 << 20)), Confirmed: d.texts(), Fenced: d.texts(), Pending: d.texts()}}
+		f = Answer{d.Uvarint(), min(Outcome(d.Byte()), Busy), d.Text(mostText), d.confirmation()}
+	case kindIntroduction:
+		f = Introduction{Ticket(d.Uint64())}
+	case kindRollCall:
+		f = RollCall{}
+	case kindPresent:
+		f = Present{d.tally()}
+	case kindResignation:
+		f = Resignation{}
 	}
 	if d.Err != nil {
 		return nil, d.Failed(fmt.Sprintf("frame of kind %d", kind))
@@ -124,6 +136,19 @@ func appendList(dst []byte, list []Mark) []byte {
 			dst = binary.AppendUvarint(binary.AppendUvarint(dst, r.From-least), r.To-r.From)
 			least = r.To + 2
 		}
+	}
+	return dst
+}
+
+func appendTally(dst []byte, t Tally) []byte {
+	dst = binary.AppendUvarint(dst, uint64(len(t.Open)))
+	for _, o := range t.Open {
+		left := min(uint64((o.Left+time.Microsecond-1)/time.Microsecond), mostDuration)
+		dst = binary.AppendUvarint(binary.BigEndian.AppendUint64(dst, uint64(o.Ticket)), left)
+	}
+	dst = binary.AppendUvarint(dst, uint64(len(t.Settled)))
+	for _, ticket := range t.Settled {
+		dst = binary.BigEndian.AppendUint64(dst, uint64(ticket))
 	}
 	return dst
 }
@@ -175,6 +200,24 @@ func (d *decoder) texts() (list []string) {
 		list = append(list, d.Text(mostText))
 	}
 	return list
+}
+
+func (d *decoder) confirmation() registry.Confirmation {
+	c := registry.Confirmation{Members: int(d.upto(1 << 20)), Confirmed: d.texts(), Fenced: d.texts(), Pending: d.texts()}
+	if d.Left() > 0 { // a parent of 019b8db8 ends here
+		c.WaitedFor = d.Text(mostText)
+	}
+	return c
+}
+
+func (d *decoder) tally() (t Tally) {
+	for range d.upto(mostTickets) {
+		t.Open = append(t.Open, Open{Ticket(d.Uint64()), d.duration()})
+	}
+	for range d.upto(mostTickets) {
+		t.Settled = append(t.Settled, Ticket(d.Uint64()))
+	}
+	return t
 }
 
 func (d *decoder) records() (list []protocol.Record) {

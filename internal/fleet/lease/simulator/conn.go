@@ -102,6 +102,11 @@ func (c *conn) alter(f core.Frame) core.Frame {
 			f.Raise = min(f.Raise, registry.ModeVerify)
 		}
 		return f
+	case core.Present:
+		if c.Fault == NoTally {
+			f.Tally.Open = nil
+		}
+		return f
 	case core.Grant:
 		if c.Fault == NewLease && f.Left > 0 || c.Fault == RingMakesLease {
 			f.Left = max(f.Lease, core.LeastLease)

@@ -111,6 +111,7 @@ func (l *leaf) dial() {
 	l.Connections++
 	l.conn, c.child, p.conns = c, p.parent.Connect(&c.down, rules), append(p.conns, c)
 	l.core.Connected(l.clock(), &c.up)
+	l.core.Introduce(core.Ticket(l.Connections))
 	l.stepped()
 }
 
@@ -144,7 +145,7 @@ func (l *leaf) stepped() {
 			}
 		})
 	}
-	if l.core.MustSave() {
+	if l.core.MustSave() || l.core.Called() != 0 {
 		l.save()
 	}
 }
@@ -152,6 +153,7 @@ func (l *leaf) stepped() {
 func (l *leaf) tick() {
 	l.tickAt = 0
 	l.core.Tick(l.clock())
+	l.core.Confirm(l.clock())
 	if len(l.parents) > 1 && l.core.Starves(l.clock()) {
 		l.conn.endAtLeaf()
 	}
@@ -164,6 +166,7 @@ func (l *leaf) save() {
 		return
 	}
 	l.saving = true
+	call := l.core.Called()
 	marks, changes, covered := l.core.Log().Marks(), l.core.Log().Changes(), l.covered
 	l.MostEpochs = max(l.MostEpochs, len(marks.List))
 	l.later(l.upto(time.Second/2), func() {
@@ -172,6 +175,7 @@ func (l *leaf) save() {
 			l.disk.covered[name].Merge(covered[name])
 		}
 		l.core.Saved(changes)
+		l.core.Logged(l.clock(), call)
 	})
 }
 

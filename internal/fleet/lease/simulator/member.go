@@ -177,6 +177,7 @@ func (s *sim) confirmed(r *record) {
 	}
 	s.truth.confirm(r)
 	s.after(s.truth.longest, func() { s.truth.fallDue(r.inv) })
+	s.pollRoll(&rollWait{record: r, until: s.now + s.truth.longest})
 	if m := r.origin; m.life == r.life {
 		m.waits = append(m.waits, fleetWait{m.clock(), r.inv})
 		if r.done != nil {

@@ -12,11 +12,12 @@ import (
 // A node is what members and leaves have in common: a clock, a cache, and leaves.
 type node struct {
 	*sim
-	name   string
-	rate   float64
-	offset time.Duration
-	up     bool
-	life   int // rises when the process ends, which cancels what it had planned
+	name     string
+	rate     float64
+	offset   time.Duration
+	up       bool
+	life     int // rises when the process ends, which cancels what it had planned
+	haltedAt time.Duration
 	cache
 	parent *core.Parent
 	conns  []*conn // to its leaves
@@ -48,7 +49,7 @@ func (n *node) later(d time.Duration, run func()) {
 }
 
 func (n *node) halt() {
-	n.up = false
+	n.up, n.haltedAt = false, n.now
 	n.life++
 	for _, c := range slices.Clone(n.conns) {
 		c.endAtParent()
@@ -66,6 +67,9 @@ func (n *node) fromLeaf(c *conn, f core.Frame) {
 	r, ok := f.(core.Request)
 	if !ok {
 		n.parent.Receive(n.clock(), c.child, f)
+		if l, ok := n.role.(*leaf); ok {
+			l.core.Confirm(l.clock())
+		}
 		return
 	}
 	inv, _ := registry.ParseInvalidation(r.Raw)

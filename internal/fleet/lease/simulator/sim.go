@@ -37,6 +37,7 @@ const (
 	NoHold         Fault = "copies ignore the leaf's own invalidations"
 	NoOutbox       Fault = "a restart empties the outbox"
 	KeepLeaves     Fault = "a parent remembers leaves that have gone"
+	NoTally        Fault = "a leaf confirms for leaves of its own that are gone"
 	RingMakesLease Fault = "a leaf grants a lease that it does not have"
 )
 
@@ -60,6 +61,7 @@ type Result struct {
 
 	Steps, Connections, Restarts, Dropped int // Dropped: connections of slow leaves
 	Records, Requests, Waits, Raises      int
+	Confirmed                             int // waits that ended before the lease
 	Answers, Fresh                        int // that were checked
 	MemberStarts, MostEpochs              int // MostEpochs: in the marks of a leaf
 	// The connections and the bytes of marks that all members have before any leaf has

@@ -21,16 +21,17 @@ func small(seed int, fault simulator.Fault) simulator.Config {
 
 func TestFleetsKeepTheirPromises(t *testing.T) {
 	testkit.WithoutRace(t)
-	var fresh, waits, dropped, raises int
+	var fresh, waits, confirmed, dropped, raises int
 	for seed := range *seeds {
 		r := simulator.Run(small(seed, ""))
 		for check, how := range r.Violations {
 			t.Errorf("seed %d: %s: %s", seed, check, how)
 		}
 		fresh, waits, dropped, raises = fresh+r.Fresh, waits+r.Waits, dropped+r.Dropped, raises+r.Raises
+		confirmed += r.Confirmed
 	}
-	if min(fresh, waits, dropped, raises) == 0 {
-		t.Errorf("too little has happened: %d fresh answers, %d waits, %d slow leaves, %d raises", fresh, waits, dropped, raises)
+	if min(fresh, waits, confirmed, dropped, raises) == 0 {
+		t.Errorf("too little has happened: %d fresh answers, %d waits, %d confirmed, %d slow leaves, %d raises", fresh, waits, confirmed, dropped, raises)
 	}
 }
 
@@ -63,6 +64,7 @@ func TestEachCheckFailsWhenItsRuleIsBroken(t *testing.T) {
 		{simulator.NoHold, simulator.CheckOrder, 0},
 		{simulator.NoOutbox, simulator.CheckRecovery, 0},
 		{simulator.KeepLeaves, simulator.CheckState, 0},
+		{simulator.NoTally, simulator.CheckLease, 0},
 		{simulator.RingMakesLease, simulator.CheckRing, 0},
 	} {
 		seed := c.seed
