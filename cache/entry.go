@@ -1,6 +1,7 @@
 package cache
 
 import (
+	"cmp"
 	"errors"
 	"sync/atomic"
 	"time"
@@ -35,6 +36,7 @@ type entry struct {
 	*staleReasons // what speaks against the entry; never nil
 
 	savedAt    atomic.Int64   // up to when the entry was confirmed, as the directory savedIn has it
+	heardLast  atomic.Int64   // up to when it was confirmed when memory replaced it; 0: memory has not
 	markedUpTo atomicPosition // mark considers the wide generations up to here
 	used       atomic.Int64   // cache time of the last lookup
 	hits       atomic.Uint64
@@ -182,7 +184,17 @@ func (e *entry) confirmedAt() time.Duration {
 	if e.watch == nil {
 		return e.confirmed
 	}
-	return max(e.confirmed, e.watch.lastHeard())
+	heard := e.watch.lastHeard()
+	if last := e.heardLast.Load(); last != 0 { // the watch may have confirmed the successor since the caller got e
+		heard = time.Duration(last)
+	}
+	return max(e.confirmed, heard)
+}
+
+// noteReplaced notes that another entry has taken the place of e.
+func (e *entry) noteReplaced() {
+	e.heardLast.Store(cmp.Or(int64(e.confirmedAt()), -1))
+	e.flags.Or(replaced)
 }
 
 const (

@@ -130,6 +130,19 @@ func TestTheFirstChangeAfterAFailureConfirmsNoOtherName(t *testing.T) {
 	})
 }
 
+func TestAChangeOfAPollConfirmsNoOtherName(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newRelay(watchesAll)
+		c := s.followed(t, registry.Revision{})
+		time.Sleep(20 * time.Second)
+		s.says("a", registry.Evidence{Asked: time.Now().Add(-time.Second)})
+		s.emits(registry.Event{Kind: registry.EventDelete, Name: "other", Deliberate: true})
+		beginsWith(t, "r: a age=20s")(cached(c, "web"))
+		s.emits(registry.Event{Kind: registry.EventAlive})
+		beginsWith(t, "r: a age=1s")(cached(c, "web"))
+	})
+}
+
 func TestOnlyTheRegistrysWordMakesAWatchedEntryYounger(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newRelay(watchesAll)

@@ -157,7 +157,7 @@ func (m *memory) putLocked(held, e *entry) {
 	if held == nil {
 		return
 	}
-	held.flags.Or(replaced)
+	held.noteReplaced()
 	if held.negative() != negative {
 		other.Invalidate(e.key)
 	}

@@ -18,7 +18,8 @@ func (ws *watches) applyEvent(w *watch, ev registry.Event, e registry.Evidence) 
 	r := reply{asked: now, received: now, watch: w}
 	r.setAge(e, now)
 	asOf := w.asOf
-	if ev.Kind == registry.EventSynced || ev.Kind == registry.EventAlive {
+	endsRound := ev.Kind == registry.EventSynced || ev.Kind == registry.EventAlive
+	if endsRound {
 		ws.place(w.up, &r, asOf) // notes how far the source's copy has come
 	}
 	if e.Stale {
@@ -35,9 +36,11 @@ func (ws *watches) applyEvent(w *watch, ev registry.Event, e registry.Evidence) 
 	case registry.EventAlive:
 		w.lastError.note(w.up.watchErrorOf(e))
 	}
-	// The first change after a failure says nothing of the other names, whose changes may follow.
-	catchingUp := ev.Kind != registry.EventSynced && ev.Kind != registry.EventAlive && w.failed
-	if w.failed = catchingUp; w.synced.Load() > 0 && !catchingUp {
+	// A change of a poll, or one after a failure, says nothing of the other names, whose changes may follow.
+	ofPoll := w.name == allNames && !e.Asked.IsZero()
+	w.failed = w.failed && !endsRound
+	confirmsAll := endsRound || !ofPoll && !w.failed
+	if confirmsAll && w.synced.Load() > 0 {
 		w.heardAt.Store(int64(r.confirmedAt()))
 		w.calledStale.Store(e.Stale)
 	}

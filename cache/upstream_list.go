@@ -96,8 +96,9 @@ func (l *nameList) current() bool {
 // confirmedAt returns the cache time at which the registry last confirmed s. This
 // node's watch says nothing about the list of a peer.
 func (l *nameList) confirmedAt(s *nameSnapshot) time.Duration {
-	if l.live.Load() && s.copy == nil {
-		return max(s.confirmed, time.Duration(l.heardAt.Load()))
+	heard := time.Duration(l.heardAt.Load()) // read first, since it may be of a list that replaces s meanwhile
+	if l.live.Load() && s.copy == nil && l.newest.Load() == s {
+		return max(s.confirmed, heard)
 	}
 	if last := l.lastConfirmed.Load(); last != nil && last.list == s {
 		return max(s.confirmed, last.at)

@@ -42,7 +42,6 @@ func (ls *lists) followList(u *upstream) {
 			fails = 0
 			u.breaker.Alive(now)
 			u.list.lastError.note(nil)
-			u.list.heardAt.Store(int64(r.confirmedAt()))
 			u.list.doubted.Store(false)
 			if wasStale := u.list.calledStale.Swap(r.evidence.Stale); wasStale && !r.evidence.Stale && names == nil {
 				names = last // only now does it prove that the other names are gone
@@ -56,6 +55,7 @@ func (ls *lists) followList(u *upstream) {
 				last = slices.Clone(names)
 				u.list.live.Store(ls.storeList(u, u.localNames(names), nil, r.confirmedAt(), asOf))
 			}
+			u.list.heardAt.Store(int64(r.confirmedAt()))
 			u.list.keepConfirmation()
 			if u.restricted() == nil {
 				u.flaws.forgetAbsent(func(name string) bool { return u.listLacks(name, now) })
@@ -147,6 +147,9 @@ func (ls *lists) storeList(u *upstream, names []string, load *listLoad, now time
 		n.confirmed = max(now, u.list.confirmedAt(old))
 	}
 	l.newest.Store(n)
+	if load == nil {
+		l.heardAt.Store(int64(now)) // after the old list has gone, and before clients are woken
+	}
 	l.listedAsOf.Store(max(asOf, l.listedAsOf.Load()))
 	l.mu.Unlock()
 	if changed {

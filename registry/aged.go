@@ -137,6 +137,12 @@ func Aged(ctx context.Context, age time.Duration) bool {
 	})
 }
 
+// AgedSince is [Aged] for a source that knows when its copy was confirmed. No
+// time is missing from that age if the source is held up before the call.
+func AgedSince(ctx context.Context, confirmed time.Time) bool {
+	return withMeter(ctx, func(m *AgeMeter) { m.copyAge, m.copiedAt = max(time.Since(confirmed), 0), confirmed })
+}
+
 // Aging is like [MeterAge] for a caller who only wants to know afterwards how
 // old the answer was.
 func Aging(ctx context.Context) (call context.Context, age func() time.Duration) {

@@ -8,6 +8,14 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
+func TestACopyKeepsTheTimeOfItsConfirmation(t *testing.T) {
+	confirmed := time.Now().Add(-time.Hour)
+	call, meter := registry.MeterAge(t.Context())
+	if !registry.AgedSince(call, confirmed) || !meter.Read().Asked.Equal(confirmed) {
+		t.Errorf("confirmed at %s, want %s", meter.Read().Asked, confirmed)
+	}
+}
+
 func TestASourceLearnsWhetherItsAgeCounts(t *testing.T) {
 	if registry.Aged(t.Context(), time.Hour) {
 		t.Error("a caller that never asked for the age takes it into account")

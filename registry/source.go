@@ -128,7 +128,7 @@ const (
 	EventUpsert EventKind = iota + 1 // Record is the name's current record
 	EventDelete                      // the name is gone; Deliberate if the registry said so explicitly
 	EventSynced                      // the list since the start or the last reset is complete
-	EventAlive                       // a sign of life: nothing changed
+	EventAlive                       // a sign of life: nothing else has changed
 	// EventUnreadable means that the name exists and nothing of it can be read.
 	// Err says why. Without a name, Err is about no single name or about all of
 	// them, and holds until the next EventSynced or EventAlive.
@@ -147,6 +147,7 @@ type Event struct {
 	// Asked is when a source asked for what it now reports from a copy of its
 	// own. It is zero if the registry has just said so. That holds for events of
 	// all kinds: EventSynced and EventAlive confirm every name as of that time.
-	// [Attest] says the same for all events of a round.
+	// [Attest] says the same for all events of a round. A change with such a date
+	// confirms no other name, so each round must end with one of these two.
 	Asked time.Time
 }

@@ -47,6 +47,7 @@ type answer struct {
 	lag      time.Duration     // since the server last heard of the leader
 	evidence registry.Evidence // set only for a watch, if a cache in between gave the answer, or if the server is doubted
 	cached   bool              // a cache gave it, which does not end a blocking query when its answer goes stale
+	asked    time.Time         // the server measured lag no earlier
 	streamed bool              // the agent answered from a stream of changes, see readHeader
 }
 
@@ -68,7 +69,7 @@ func (a *answer) doubtful(known registry.Revision) string {
 
 // doubt makes the answer stale, and as old as its server's last contact.
 func (a *answer) doubt() {
-	a.evidence = a.evidence.And(registry.Evidence{Asked: time.Now().Add(-a.lag), Relayed: true, Stale: true})
+	a.evidence = a.evidence.And(registry.Evidence{Asked: a.asked.Add(-a.lag), Relayed: true, Stale: true})
 }
 
 // ask returns Consul's answer or, if that is doubtful, the leader's. If the
@@ -206,6 +207,7 @@ func (s *Source) answer(r read, resp *fetch.Response, err error, epoch uint64) (
 	if err != nil {
 		return nil, s.unreadable(err)
 	}
+	a.asked = resp.Evidence.Asked
 	if r.watch || resp.Evidence.Relayed { // the cache dates a lookup itself
 		a.evidence = resp.Evidence
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
@@ -98,7 +97,7 @@ func (s *Source) List(ctx context.Context) ([]string, error) {
 		if err != nil {
 			return nil, err
 		}
-		registry.Aged(ctx, time.Since(r.heard))
+		registry.AgedSince(ctx, r.heard)
 		s.lend(r)
 		return r.names(s), nil
 	}

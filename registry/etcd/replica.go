@@ -128,9 +128,9 @@ func (s *Source) current(ctx context.Context) (r *replica, ok bool) {
 		return nil, false
 	}
 	r.mu.Lock()
-	age := time.Since(r.heard)
+	heard := r.heard
 	r.mu.Unlock()
-	if r.watched && age > s.Can().Interval || !registry.Aged(ctx, age) {
+	if r.watched && time.Since(heard) > s.Can().Interval || !registry.AgedSince(ctx, heard) {
 		return nil, false
 	}
 	return r, true

@@ -39,7 +39,9 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 	// A copy whose watch has failed is better than nothing, if the caller sees how
 	// old it is. It proves no absence, and may be older than what the caller has.
 	old := s.full.mirror.Load()
-	if old == nil || have != nil || old.state(name) == nil || registry.IsReadThrough(ctx) || ctx.Err() != nil || !registry.Aged(ctx, old.age()) {
+	hasName := old != nil && old.state(name) != nil
+	takesOld := have == nil && !registry.IsReadThrough(ctx) && ctx.Err() == nil
+	if !hasName || !takesOld || !registry.AgedSince(ctx, old.confirmedAt()) {
 		return nil, err
 	}
 	return s.record(old, name, have)
@@ -71,7 +73,7 @@ func (s *Source) copy(ctx context.Context, seats ...*seat) *mirror {
 
 // answer returns the record of a name from a copy that is current.
 func (s *Source) answer(ctx context.Context, m *mirror, name string, have *registry.Record) (*registry.Record, error) {
-	registry.Aged(ctx, m.age())
+	registry.AgedSince(ctx, m.confirmedAt())
 	registry.Spare(ctx)
 	return s.record(m, name, have)
 }
@@ -210,6 +212,6 @@ func (s *Source) List(ctx context.Context) ([]string, error) {
 			return nil, err
 		}
 	}
-	registry.Aged(ctx, m.age())
+	registry.AgedSince(ctx, m.confirmedAt())
 	return slices.Clone(m.list()), nil
 }

@@ -241,10 +241,10 @@ func (m *mirror) complete(began time.Time) {
 }
 
 // age returns how long ago the API confirmed the copy.
-func (m *mirror) age() time.Duration {
+func (m *mirror) confirmedAt() time.Time {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	return time.Since(m.heard)
+	return m.heard
 }
 
 // suits reports whether the copy may answer a caller who wants the state since a

@@ -46,8 +46,9 @@ func (s *Source) find(ctx context.Context, name string) (*target, error) {
 
 // findListed is find for the servers of Options.From.
 func (s *Source) findListed(ctx context.Context, name string) (*target, error) {
+	asked := time.Now()
 	a, err := s.options.Engine().Lookup(ctx, &registry.Query{Registry: s.options.From, Name: name, MaxAge: -1, Select: registry.DefaultSelect})
-	to := &target{Server: Server{Name: name}, listed: true, evidence: evidenceOf(a.Stale, a.Age)}
+	to := &target{Server: Server{Name: name}, listed: true, evidence: evidenceOf(asked, a.Stale, a.Age)}
 	switch {
 	case errors.Is(err, registry.ErrNotFound):
 		to.evidence.Stale = false // the engine says so only with a proof, however old
@@ -63,11 +64,11 @@ func (s *Source) findListed(ctx context.Context, name string) (*target, error) {
 
 // evidenceOf returns the evidence for what rests on an answer of Options.From. If that
 // is stale, a server may have moved or been withdrawn since.
-func evidenceOf(stale bool, age time.Duration) registry.Evidence {
+func evidenceOf(asked time.Time, stale bool, age time.Duration) registry.Evidence {
 	if !stale {
 		return registry.Evidence{}
 	}
-	return registry.Evidence{Asked: time.Now().Add(-age), Stale: true}
+	return registry.Evidence{Asked: asked.Add(-age), Stale: true}
 }
 
 // maxRemotes is how many addresses of one server are tried.
@@ -104,12 +105,13 @@ func (s *Source) List(ctx context.Context) ([]string, error) {
 	if s.options.From == "" {
 		return names, nil
 	}
+	asked := time.Now()
 	read := func(q *registry.NamesQuery) (registry.NamesPage, error) { return s.options.Engine().Names(ctx, q) }
 	for page, err := range paging.Names(registry.NamesQuery{Registry: s.options.From}, read) {
 		if err != nil {
 			return names, fmt.Errorf("%w: %s: %w", registry.ErrIncomplete, s.options.From, err)
 		}
-		registry.Attest(ctx, evidenceOf(page.Stale, page.Age))
+		registry.Attest(ctx, evidenceOf(asked, page.Stale, page.Age))
 		for _, row := range page.Rows {
 			if s.canAsk(ctx, row.Name) {
 				names = append(names, strings.Clone(row.Name))
@@ -182,8 +184,9 @@ func (s *Source) confirmList(ctx context.Context) bool {
 	if s.options.From == "" {
 		return true
 	}
+	asked := time.Now()
 	page, err := s.options.Engine().Names(ctx, &registry.NamesQuery{Registry: s.options.From, Limit: 1})
-	registry.Attest(ctx, evidenceOf(page.Stale, page.Age))
+	registry.Attest(ctx, evidenceOf(asked, page.Stale, page.Age))
 	return err == nil
 }
 

@@ -26,9 +26,7 @@ type Tracker struct {
 	known  map[string]entry // the names that the receiver has
 	sweeps uint64
 
-	synced  bool // the receiver has the whole state
-	changed bool // this round has emitted an event about a name
-	failing bool // the receiver holds an error that concerns no single name
+	synced bool // the receiver has the whole state
 }
 
 type entry struct {
@@ -61,7 +59,7 @@ func (t *Tracker) wants(name string) bool { return len(t.wanted) == 0 || t.wante
 // passes to the receiver.
 func (t *Tracker) Put(name string, rec *registry.Record) {
 	if t.Needs(name, rec.Revision) {
-		t.known[name], t.changed = entry{rec.Revision, t.sweeps}, true
+		t.known[name] = entry{rec.Revision, t.sweeps}
 		t.emit(registry.Event{Kind: registry.EventUpsert, Name: name, Record: rec, Revision: rec.Revision})
 	}
 }
@@ -70,7 +68,7 @@ func (t *Tracker) Put(name string, rec *registry.Record) {
 // is emitted each time, because the name stays in doubt for so long.
 func (t *Tracker) Unreadable(name string, err error) {
 	if t.wants(name) {
-		t.known[name], t.changed = entry{sweeps: t.sweeps}, true
+		t.known[name] = entry{sweeps: t.sweeps}
 		t.emit(registry.Event{Kind: registry.EventUnreadable, Name: name, Err: err})
 	}
 }
@@ -97,7 +95,6 @@ func (t *Tracker) Report(name string, rec *registry.Record, err error, deliberat
 // Fail reports an error that concerns no single name. It holds until the next
 // call of [Tracker.End], and confirms nothing.
 func (t *Tracker) Fail(err error) {
-	t.failing = true
 	t.emit(registry.Event{Kind: registry.EventUnreadable, Err: err})
 }
 
@@ -105,7 +102,6 @@ func (t *Tracker) Fail(err error) {
 func (t *Tracker) Delete(name string, deliberate bool) {
 	if _, known := t.known[name]; known {
 		delete(t.known, name)
-		t.changed = true
 		t.emit(registry.Event{Kind: registry.EventDelete, Name: name, Deliberate: deliberate})
 	}
 }
@@ -126,8 +122,8 @@ func (t *Tracker) Sweep(deliberate bool) {
 	t.sweeps++
 }
 
-// End ends a round. It emits EventSynced after the first one, and later EventAlive
-// if nothing has changed or an error is over. It emits nothing once ctx has ended:
+// End ends a round. It emits EventSynced after the first one, and later EventAlive,
+// which confirms the names that have not changed. It emits nothing once ctx has ended:
 // the round may have been cut short, and EventSynced would say that the other
 // names are gone.
 func (t *Tracker) End(ctx context.Context) {
@@ -136,11 +132,11 @@ func (t *Tracker) End(ctx context.Context) {
 		return
 	case !t.synced:
 		t.emit(registry.Event{Kind: registry.EventSynced})
-	case !t.changed || t.failing:
+	default:
 		t.emit(registry.Event{Kind: registry.EventAlive})
 	}
 	registry.EndRound(ctx)
-	t.synced, t.changed, t.failing = true, false, false
+	t.synced = true
 }
 
 // Synced reports whether the first round has ended.

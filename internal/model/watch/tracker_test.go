@@ -55,11 +55,11 @@ func TestTheStateComesFirstAndThenOnlyChanges(t *testing.T) {
 	w.end("alive")
 	w.put("a", "2")
 	w.Delete("b", true)
-	w.end("+a -b!")
+	w.end("+a -b! alive")
 	w.Delete("b", true)
 	w.end("alive")
 	w.put("b", "1")
-	w.end("+b")
+	w.end("+b alive")
 }
 
 func TestNamesThatAreNotWantedAreLeftOut(t *testing.T) {
@@ -93,10 +93,10 @@ func TestASweepDeletesWhatWasNotReported(t *testing.T) {
 	}
 	w.Unreadable("c", errors.New("garbled"))
 	w.Sweep(false)
-	w.end("?c -d -e")
+	w.end("?c -d -e alive")
 	w.put("c", "1") // the same as before it was unreadable
 	w.Sweep(true)
-	w.end("+c -a! -b!")
+	w.end("+c -a! -b! alive")
 }
 
 func TestAnErrorOfAllNamesEndsEvenInARoundWithChanges(t *testing.T) {
@@ -105,8 +105,6 @@ func TestAnErrorOfAllNamesEndsEvenInARoundWithChanges(t *testing.T) {
 	w.Fail(errors.New("a file is garbled"))
 	w.put("a", "1")
 	w.end("? +a alive")
-	w.put("a", "2")
-	w.end("+a")
 }
 
 func TestARoundThatWasCutShortIsNotSynced(t *testing.T) {
@@ -140,7 +138,7 @@ func TestOnlyTheRegistrysWordDeletesAName(t *testing.T) {
 	if err := errors.Join(w.Report("web", nil, &registry.UpstreamError{NameOnly: true}, true), w.Report("web", nil, registry.ErrNotFound, true)); err != nil {
 		t.Error(err)
 	}
-	w.end("?web -web!")
+	w.end("?web -web! alive")
 }
 
 func TestEvidenceEndsWithItsRound(t *testing.T) {
