@@ -264,7 +264,8 @@ var withLeaves = []string{
 
 func TestLeavesGetNothingThatIsForMembers(t *testing.T) {
 	t.Parallel()
-	manifests, err := render(t, append([]string{"--set-json", `mounts=[{"name": "consul", "secret": {"secretName": "consul-token"}}]`}, withLeaves...)...)
+	manifests, err := render(t, append([]string{"--set-json", `mounts=[{"name": "consul", "secret": {"secretName": "consul-token"}}]`,
+		"--set", "config.cache.ttl=77s,config.cache.memory=99MiB"}, withLeaves...)...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -278,12 +279,12 @@ func TestLeavesGetNothingThatIsForMembers(t *testing.T) {
 	if slices.Sort(kinds); strings.Join(kinds, " ") != "ConfigMap DaemonSet NetworkPolicy Service ServiceAccount" {
 		t.Errorf("the leaves have %v", kinds)
 	}
-	for _, word := range []string{"gossip", "registries", "consul-token", "sha256:", "insecure"} {
+	for _, word := range []string{"gossip", "registries", "consul-token", "sha256:", "insecure", "77s"} {
 		if strings.Contains(all, word) {
 			t.Errorf("the leaves get %s", word)
 		}
 	}
-	for _, word := range []string{"edgecache-peers:7402", `"items": [{"key": "ca.crt"`, "leaves-token/token"} {
+	for _, word := range []string{"edgecache-peers:7402", `"items": [{"key": "ca.crt"`, "leaves-token/token", "99MiB"} {
 		if !strings.Contains(all, word) {
 			t.Errorf("the leaves lack %s", word)
 		}

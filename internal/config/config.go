@@ -70,7 +70,9 @@ type NodeOptions struct {
 // Validate returns all mistakes at once.
 func (o NodeOptions) Validate() error {
 	var errs []error
-	if err := registry.CheckLabel(o.Name); err != nil {
+	if len(o.Name) > longestLabel { // a valid one has been shortened
+		errs = append(errs, fmt.Errorf("name: %q: 1 to %d characters of a-z, 0-9, '.' and '-' expected", o.Name, longestNodeName))
+	} else if err := registry.CheckLabel(o.Name); err != nil {
 		errs = append(errs, fmt.Errorf("name: %w", err))
 	}
 	if o.ReadyAfter < 0 {
@@ -120,6 +122,7 @@ func (c *Config) complete(m *strictyaml.Mistakes) {
 		host, _ := os.Hostname() // if there is no name, the node is called "local"
 		c.Node.Name = labelOf(host)
 	}
+	c.Node.Name = shortened(c.Node.Name)
 }
 
 // inherit completes the section own of a registry with the keys that it leaves
@@ -134,20 +137,6 @@ func inherit[T any](m *strictyaml.Mistakes, key string, own, section *T) {
 			f.Value.Set(from[i].Value)
 		}
 	}
-}
-
-// labelOf turns a host name into a name that a node may have.
-func labelOf(host string) string {
-	label := strings.Map(func(r rune) rune {
-		if r >= 'a' && r <= 'z' || r >= '0' && r <= '9' || r == '.' || r == '-' {
-			return r
-		}
-		return '-'
-	}, strings.ToLower(host))
-	if label = label[:min(len(label), 63)]; label == "" {
-		return "local"
-	}
-	return label
 }
 
 func (c *Config) validate(m *strictyaml.Mistakes) {

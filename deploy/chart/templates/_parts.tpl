@@ -15,6 +15,8 @@ with values of its own, and .Parent is the name by which they find the members.
 {{- $leaves := $root.Values.leaves | default dict }}
 {{- if $leaves.enabled }}
 {{- $config := deepCopy (pick $root.Values.config "node" "http" "admin" "oidc" "dns" "cache" "store" "log" "filters" "plugins") }}
+{{- /* Leaves take the other keys of this section from their parent. */}}
+{{- with pick ($config.cache | default dict) "memory" "negative_share" }}{{ $_ := set $config "cache" . }}{{ else }}{{ $_ := unset $config "cache" }}{{ end }}
 {{- range $section, $own := $leaves.config }}
 {{- if and (kindIs "map" $own) (hasKey $config $section) }}
 {{- range $key, $value := $own }}{{ $_ := set (get $config $section) $key $value }}{{ end }}
