@@ -143,6 +143,8 @@ parent:               # makes the node a leaf, which has no registries, feeds or
   token_file: ""      # one of the parent's http.tokens
   ca: ""              # authorities that sign the parents; "": those of the system
   server_name: ""     # expected in the parent's certificate; "": the host of the address
+  proxy: ""           # http://USER:PASSWORD@HOST:PORT, environment or off; "": HTTPS_PROXY, or else directly
+  proxy_file: ""      # a file with the same
   unsynced: serve-stale  # as gossip.unsynced
   insecure: false     # do not check the parent's certificate
 

@@ -15,7 +15,7 @@ func TestMistakesOfAdapterOptionsAreToldAllAtOnce(t *testing.T) {
 	o.Allow = registry.Strings{"127.0.0.1:1", "https://good.example.com", "http://x/path", "http://x 10.0.0.0/99", "ftp://x", "http://a.*.b", "", "https://other.example.com", "tcp://zk:1"}
 	o.Resolvers = registry.Strings{"10.0.0.2", "ns.example.com"}
 	o.Secrets = map[string]adapter.Secret{"A": {To: registry.Strings{"nowhere"}}, "B": {File: "./b"}}
-	o.Proxy = "socks5://user:hunter2@proxy.test:3128"
+	o.Proxy = "ftp://user:hunter2@proxy.test:3128"
 	err := o.Validate()
 	if err == nil {
 		t.Fatal("they are taken")

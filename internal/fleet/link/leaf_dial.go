@@ -7,8 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"net"
-	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -19,26 +17,6 @@ const (
 	secondBest  = time.Second            // how long a parent that is not good waits for a better one
 	mostReasons = 3
 )
-
-// A target is one address of an entry of parent.address.
-type target struct {
-	name    string // host:port
-	address string // ip:port; "": the host was not looked up yet
-}
-
-func (t target) host() string {
-	host, _, _ := net.SplitHostPort(t.name)
-	return host
-}
-
-func (t target) String() string {
-	if t.address == "" || t.address == t.name {
-		return t.name
-	}
-	return t.name + " (" + t.address + ")"
-}
-
-func (t target) blame(err error) error { return fmt.Errorf("%s: %w", t, err) }
 
 // An offer is a connection that the parent has welcomed, and that has no stream yet.
 type offer struct {
@@ -57,7 +35,7 @@ type outcome struct {
 	err   error
 }
 
-// A search tries addresses in random order, each a little after the one before, so that
+// A search tries targets in random order, each a little after the one before, so that
 // neither a parent nor a name server that hangs holds up the others.
 type search struct {
 	leaf     *Leaf
@@ -80,7 +58,9 @@ func (l *Leaf) search(ctx context.Context, last string, onlyGood bool) (*offer, 
 	l.mu.Unlock()
 	ctx, cancel := context.WithCancel(ctx)
 	for _, name := range s.options.Address {
-		s.start(func() outcome { return resolve(ctx, WithPort(name)) })
+		for _, find := range s.options.ways(WithPort(name)) {
+			s.start(func() outcome { return find(ctx) })
+		}
 	}
 	s.run(ctx)
 	cancel()
@@ -137,12 +117,10 @@ func (s *search) dialNext(ctx context.Context) {
 	if len(s.queue) == 0 {
 		return
 	}
-	i := rand.IntN(len(s.queue))
-	if s.queue[i].address == s.last && len(s.queue) > 1 {
-		i = (i + 1 + rand.IntN(len(s.queue)-1)) % len(s.queue)
-	}
-	t := s.queue[i]
-	s.queue = slices.Delete(s.queue, i, i+1)
+	rand.Shuffle(len(s.queue), func(i, j int) { s.queue[i], s.queue[j] = s.queue[j], s.queue[i] })
+	slices.SortStableFunc(s.queue, func(a, b target) int { return a.rank(s.last) - b.rank(s.last) })
+	t := s.queue[0]
+	s.queue = s.queue[1:]
 	if s.onlyGood && t.address == s.last {
 		return
 	}
@@ -169,29 +147,13 @@ func (s *search) take(o outcome) {
 	}
 }
 
-func resolve(ctx context.Context, name string) (o outcome) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	host, port, _ := net.SplitHostPort(name)
-	addrs, err := net.DefaultResolver.LookupHost(ctx, host)
-	if err != nil {
-		t := target{name: name}
-		return outcome{err: t.blame(explain(err, t))}
-	}
-	for _, addr := range addrs {
-		o.found = append(o.found, target{name, net.JoinHostPort(addr, port)})
-	}
-	return o
-}
-
 // tlsConfig reads the authorities for one handshake.
 func (o ParentOptions) tlsConfig(t target) (*tls.Config, error) {
 	pool, err := o.authorities()
 	if err != nil {
 		return nil, fmt.Errorf("parent.%w", err)
 	}
-	addr, _ := netip.ParseAddr(t.host())
-	local := (addr.IsLoopback() || t.host() == "localhost") && o.CA == "" && o.ServerName == ""
+	local := t.isLocal() && o.CA == "" && o.ServerName == ""
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, NextProtos: []string{Protocol}, RootCAs: pool,
 		ServerName: cmp.Or(o.ServerName, t.host()), InsecureSkipVerify: o.Insecure || local,
@@ -210,9 +172,9 @@ func (l *Leaf) dial(ctx context.Context, options ParentOptions, t target) (_ *of
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	raw, err := new(net.Dialer).DialContext(ctx, "tcp", t.address)
+	raw, err := t.connect(ctx)
 	if err != nil {
-		return nil, explain(err, t)
+		return nil, err
 	}
 	o.socket = &socket{Conn: raw}
 	o.conn = tls.Client(o.socket, config)

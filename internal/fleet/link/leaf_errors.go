@@ -1,18 +1,23 @@
 package link
 
 import (
-	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"strings"
 	"syscall"
+
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
-const whatToDial = "parent.address must name gossip.peer_listen of a member, or leaves.listen of a leaf"
+const (
+	whatToDial = "parent.address must name gossip.peer_listen of a member, or leaves.listen of a leaf"
+	whereProxy = "parent.proxy or HTTPS_PROXY"
+)
 
 var errProtocol = errors.New("it does not know leaves: upgrade it if it is an older edgecache; otherwise " + whatToDial)
 
@@ -31,21 +36,57 @@ func explain(err error, t target) error {
 		}
 		return errors.New("the name server does not answer for this host")
 	}
-	timeout, _ := errors.AsType[net.Error](err)
 	switch {
 	case strings.Contains(err.Error(), "no application protocol"): // alerts have no values to compare with
 		return errProtocol
-	case errors.Is(err, context.DeadlineExceeded) || timeout != nil && timeout.Timeout():
+	case isTimeout(err):
 		return errors.New("no answer in time; see that the node does not hang, and that firewalls let TCP through to this port")
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return errors.New("connection refused; start that node, or else " + whatToDial)
-	case errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET):
+	case isClosed(err):
 		return errors.New("it closed the connection; it is busy or stops, or else " + whatToDial)
 	}
+	return bare(err)
+}
+
+func isTimeout(err error) bool {
+	timeout, ok := errors.AsType[net.Error](err)
+	return ok && timeout.Timeout()
+}
+
+func isClosed(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET)
+}
+
+// bare returns an error without the local port, which differs at each try.
+func bare(err error) error {
+	if dns, ok := errors.AsType[*net.DNSError](err); ok {
+		return errors.New("its name is not resolved: " + strings.TrimSpace(dns.Err[strings.LastIndexByte(dns.Err, ':')+1:]))
+	}
 	if op, ok := errors.AsType[*net.OpError](err); ok {
-		return op.Err // without the local port, which differs at each try
+		return bare(op.Err)
 	}
 	return err
+}
+
+// explainProxy is explain for a proxy that has made no tunnel.
+func explainProxy(err error, t target) error {
+	status, _ := errors.AsType[outbound.ProxyStatus](err)
+	switch {
+	case status == http.StatusProxyAuthRequired && t.proxy.User == nil:
+		return fmt.Errorf("the proxy wants a login (%w); give it as http://USER:PASSWORD@HOST:PORT in %s", err, whereProxy)
+	case status == http.StatusProxyAuthRequired:
+		return fmt.Errorf("the proxy refuses the login (%w); correct it in %s, and see that the proxy takes Basic authentication", err, whereProxy)
+	case status >= http.StatusInternalServerError:
+		return fmt.Errorf("the proxy cannot reach the parent (%w); see that the parent runs, and that the proxy can resolve and dial it", err)
+	case status != 0:
+		return fmt.Errorf("the proxy refuses the tunnel (%w); have it allow CONNECT to %s, or let the parent listen on port 443", err, t.name)
+	case isTimeout(err):
+		return errors.New("the proxy does not answer in time; see that it does not hang, and that firewalls let it through to the parent")
+	case isClosed(err):
+		return fmt.Errorf("the proxy closed the connection; have it allow CONNECT to %s, or correct %s", t.name, whereProxy)
+	}
+	return fmt.Errorf("the proxy makes no tunnel (%s); check its scheme, port and login in %s", plain(bare(err).Error(), maxReason), whereProxy)
 }
 
 func explainCertificate(bad *tls.CertificateVerificationError, t target) error {

@@ -20,6 +20,8 @@ type ParentOptions struct {
 	TokenFile  string            `yaml:"token_file"`
 	CA         string            `yaml:"ca"`          // "": the system's authorities, and no check on the loopback
 	ServerName string            `yaml:"server_name"` // expected in the certificate; "": the host of the address
+	Proxy      string            `yaml:"proxy"`       // a URL, environment or off; "": the environment's, and also the direct way
+	ProxyFile  string            `yaml:"proxy_file"`
 	Unsynced   registry.Unsynced `yaml:"unsynced"`
 	Insecure   bool              `yaml:"insecure"` // do not check the parent's certificate
 }
@@ -60,6 +62,9 @@ func (o ParentOptions) Validate() error {
 		errs = append(errs, err)
 	}
 	if _, err := o.authorities(); err != nil {
+		errs = append(errs, err)
+	}
+	if _, _, err := o.proxy(); err != nil {
 		errs = append(errs, err)
 	}
 	if o.Insecure && (o.CA != "" || o.ServerName != "") {
@@ -113,6 +118,28 @@ func isPort(text string) bool {
 
 // token reads the token. It is "" without a file.
 func (o ParentOptions) token() (string, error) { return outbound.Token("token", "", o.TokenFile).Get() }
+
+// proxy reads the setting of the proxy, which is nil if there is none. optional says that the
+// direct way counts as well, because the environment may name a proxy for other purposes.
+func (o ParentOptions) proxy() (proxy outbound.Proxy, optional bool, err error) {
+	text := o.Proxy
+	if o.ProxyFile != "" {
+		if text, err = outbound.Token("proxy", o.Proxy, o.ProxyFile).Get(); err != nil {
+			return nil, false, err
+		}
+	}
+	switch text {
+	case "off":
+		return nil, false, nil
+	case "":
+		proxy, _ = outbound.ParseProxy(outbound.ProxyOfEnvironment) // for the same reason, it need not be valid
+		return proxy, true, nil
+	}
+	if proxy, err = outbound.ParseProxy(text); err != nil {
+		return nil, false, fmt.Errorf("proxy: off, %w", err)
+	}
+	return proxy, false, nil
+}
 
 // authorities reads the file of ca. nil stands for those of the system.
 func (o ParentOptions) authorities() (pool *x509.CertPool, err error) {
