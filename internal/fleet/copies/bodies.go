@@ -42,12 +42,12 @@ func (l *Leaf) OpenBody(ctx context.Context, _ string, key registry.Key, id stri
 
 // bodiesUp returns a leaf's end of the transfers on a connection.
 func bodiesUp(conn *link.Conn) *transfer.Mux {
-	return transfer.New(transfer.Options{Conn: conn, Kind: link.KindBodies, Go: func(f func()) { go f() }})
+	return transfer.New(conn.Transfers(link.Small, link.KindBodies, func(f func()) { go f() }))
 }
 
 // bodiesDown returns the parent's end.
 func (p *Parent) bodiesDown(conn *link.Conn) *transfer.Mux {
-	o := transfer.Options{Conn: conn, Kind: link.KindBodies, Go: p.running.Go}
+	o := conn.Transfers(link.Bodies, link.KindBodies, p.running.Go)
 	if cache, holds := p.opts.Cache.(holdingBodies); holds {
 		o.Open = func(r transfer.Request) (io.ReadCloser, error) {
 			return cache.OpenBodyFor(r.Key, r.ID, r.Offset, conn.Rights().Reads)

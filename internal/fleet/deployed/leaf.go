@@ -31,7 +31,7 @@ func NewLeaf(inherit func(versions []byte, pushed bool) error) *Leaf { return &L
 
 // Connected implements [link.Handler].
 func (l *Leaf) Connected(conn *link.Conn) {
-	s := &session{conn: conn, files: transfer.New(transfer.Options{Conn: conn, Kind: link.KindModules, Go: func(f func()) { go f() }})}
+	s := &session{conn: conn, files: transfer.New(conn.Transfers(link.Small, link.KindModules, func(f func()) { go f() }))}
 	l.current.Store(s)
 	if conn.Peer().Legacy() {
 		l.hear(s, nil)

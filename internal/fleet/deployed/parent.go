@@ -61,8 +61,9 @@ func (p *Parent) Connected(conn *link.Conn) {
 	if p.tellLocked(); p.frame != nil {
 		conn.Send(p.frame)
 	}
-	p.leaves[conn] = transfer.New(transfer.Options{Conn: conn, Kind: link.KindModules, Go: p.running.Go,
-		Open: func(r transfer.Request) (io.ReadCloser, error) { return p.store.OpenForLeaf(conn.Context(), r.ID) }})
+	o := conn.Transfers(link.Bodies, link.KindModules, p.running.Go)
+	o.Open = func(r transfer.Request) (io.ReadCloser, error) { return p.store.OpenForLeaf(conn.Context(), r.ID) }
+	p.leaves[conn] = transfer.New(o)
 }
 
 // Received implements [link.Handler].

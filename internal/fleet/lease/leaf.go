@@ -95,7 +95,16 @@ func (l *Leaf) Position(stamp uint64) (asOf registry.Position, ok bool) {
 
 type wire struct{ *link.Conn }
 
-func (w wire) Send(f core.Frame) { w.Conn.Send(core.AppendFrame(nil, f)) }
+// Send lets beacons and questions overtake a backlog of requests.
+func (w wire) Send(f core.Frame) {
+	lane := link.Urgent
+	if r, ok := f.(core.Request); ok && len(r.Raw) > core.MostSmall {
+		lane = link.Large
+	} else if ok {
+		lane = link.Medium
+	}
+	w.SendIn(lane, w.Pack(core.AppendFrame(nil, f)))
+}
 
 // Connected implements [link.Handler].
 func (l *Leaf) Connected(c *link.Conn) {

@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"bytes"
 	"context"
 	"sync"
 	"time"
@@ -21,10 +22,11 @@ type Parent struct {
 	stop  context.CancelFunc
 	wg    sync.WaitGroup
 
-	mu       sync.Mutex // protects the fields below, and those of the Member or Leaf that has this Parent
-	core     *core.Parent
-	children map[*link.Conn]*child
-	load     load
+	mu         sync.Mutex // protects the fields below, and those of the Member or Leaf that has this Parent
+	core       *core.Parent
+	children   map[*link.Conn]*child
+	load       load
+	lastPacked struct{ plain, packed []byte }
 	// alone is the lease of a member without others, which is complete at every moment.
 	alone time.Duration
 	// stirred is called when a leaf has sent a frame or has gone, and each second.
@@ -159,7 +161,23 @@ func (c *child) Send(f core.Frame) {
 		}
 		f = core.Records{List: list}
 	}
-	c.Conn.Send(core.AppendFrame(nil, f))
+	c.Conn.Send(c.packed(core.AppendFrame(nil, f)))
+}
+
+// packed compresses a frame once for all leaves that get it in a row.
+func (c *child) packed(frame []byte) []byte {
+	if c.Peer().Legacy() {
+		return frame
+	}
+	last := &c.parent.lastPacked
+	if bytes.Equal(frame, last.plain) {
+		return last.packed
+	}
+	packed := c.Pack(frame)
+	if len(packed) < len(frame) {
+		last.plain, last.packed = frame, packed
+	}
+	return packed
 }
 
 // visible returns a record without the names, tags and prefixes that the leaf may not see.

@@ -3,12 +3,15 @@ package lease_test
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/fleet/lease"
 	"github.com/edgecache/edgecache/internal/fleet/lease/core"
+	"github.com/edgecache/edgecache/internal/fleet/link"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -88,4 +91,71 @@ func TestACopyIsPlacedBeforeARecordThatHasOvertakenIt(t *testing.T) {
 			t.Errorf("positions %d and %d after %d", first, second, before)
 		}
 	})
+}
+
+// connectSlowly connects a leaf at 256 kbit/s, with a round trip of 2 s.
+func (l *leaf) connectSlowly(t *testing.T, parent *lease.Parent, rights link.Rights) *link.Line {
+	peer := link.Peer{Name: "shop", Minor: link.Minor}
+	line := link.Pipe(link.PipeOptions{Parent: parent, Leaf: l.Leaf, LeafPeer: peer, ParentPeer: peer, Rights: rights, Delay: time.Second, Rate: 32_000})
+	t.Cleanup(line.Close)
+	return line
+}
+
+// noise returns a selector of about so many bytes, which does not compress.
+func noise(from *rand.ChaCha8, bytes int) registry.Selector {
+	tag := make([]byte, bytes)
+	from.Read(tag)
+	return registry.Selector{Tag: string(tag)}
+}
+
+func TestALeafOnASlowLinkCatchesUpOnAFullLogThatGoesOnGrowing(t *testing.T) {
+	for burst, raises := range map[int]uint64{0: 0, 100: 1} {
+		synctest.Test(t, func(t *testing.T) {
+			m, l, random := openMember(t, newJournal(1), core.DefaultLease), openLeaf(t, nil), rand.NewChaCha8([32]byte{})
+			l.connect(t, m.Parent, mayAll).Close()
+			send := func(count int) {
+				for range count {
+					m.cache.send(t, registry.ModeSoft, noise(random, 30_000))
+				}
+			}
+			send(260)
+			line := l.connectSlowly(t, m.Parent, mayAll)
+			pass(20 * time.Second)
+			send(burst)
+			for range 30 {
+				send(1)
+				pass(10 * time.Second)
+			}
+			if s := l.Status(); line.AtParent.Context().Err() != nil || !s.Synced || s.Raises != raises {
+				t.Errorf("%+v, %v", s, context.Cause(line.AtParent.Context()))
+			}
+		})
+	}
+}
+
+func TestAFullOutboxCostsNoLeaseOnASlowLink(t *testing.T) {
+	for _, size := range []int{3000, 500_000} {
+		synctest.Test(t, func(t *testing.T) {
+			m, l, random := openMember(t, newJournal(1), core.DefaultLease), openLeaf(t, nil), rand.NewChaCha8([32]byte{})
+			// The records of these requests come down without their text, as for a token with rules.
+			rights := reading(t, "a/team/*")
+			rights.Invalidate = true
+			l.connectSlowly(t, m.Parent, rights)
+			pass(10 * time.Second)
+			for range 1_500_000 / size {
+				inv := &registry.Invalidation{Mode: registry.ModeSoft, Selectors: []registry.Selector{noise(random, size)}}
+				if err := l.cache.Cache.Invalidate(t.Context(), inv); err != nil {
+					t.Fatal(err)
+				}
+			}
+			for i := range 80 {
+				if pass(time.Second); !l.Synced() {
+					t.Fatalf("requests of %d bytes: unsynced after %d s", size, i)
+				}
+			}
+			if s := l.Status(); s.Outbox != 0 || s.Refused != 0 {
+				t.Errorf("%+v", s)
+			}
+		})
+	}
 }

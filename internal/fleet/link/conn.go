@@ -2,8 +2,10 @@ package link
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -13,6 +15,8 @@ import (
 const (
 	MaxFrame   = 4 << 20 // from a parent
 	MaxFrameUp = 1 << 20 // from a leaf
+	// MaxMessage takes the place of MaxFrame in [Conn.Deliver], unless the leaf is [Peer.Legacy].
+	MaxMessage = 512 << 20
 	// Piece is a good size for the pieces of something long that can wait.
 	Piece = 32 << 10
 )
@@ -21,7 +25,7 @@ const (
 	maxQueue      = 16384 // frames that wait
 	maxQueueBytes = 8 << 20
 	roomFrames    = 256
-	roomBytes     = 64 << 10
+	roomBytes     = 16 << 10
 	packFrames    = 1024 // small frames are sent together, up to this number and size
 	packBytes     = 32 << 10
 	farewell      = time.Second // for the reason of an end to reach the other side
@@ -50,25 +54,25 @@ type Conn struct {
 	end     context.CancelCauseFunc
 	writer  sync.WaitGroup // added to under mu, and never once closed is set
 
-	// See conn_window.go.
-	confirms, awaitsConfirms bool
-	untold                   int // the bytes that have come since the last confirmation; only the reader uses it
-
+	arriving arriving     // only the reader uses it
 	expected atomic.Int64 // answers that somebody waits for
 
-	mu          sync.Mutex // protects the fields below
-	queue       [][]byte   // not yet taken by the writer
-	frames      int        // in the queue or with the writer
-	bytes       int        // of these frames
-	unconfirmed int
-	writing     bool
-	closed      bool
-	late        *time.Timer   // kills the wire after Close
-	room        chan struct{} // closed when there may be room again; nil: nobody waits
+	mu      sync.Mutex // protects the fields below
+	waiting schedule
+	arrived uint64 // marks that have come, and of which the other end has not heard
+	writing bool
+	closed  bool
+	pause   *time.Timer   // starts the writer when the pace allows
+	late    *time.Timer   // kills the wire after Close
+	room    chan struct{} // closed when there may be room again; nil: nobody waits
 }
 
+// newConn returns a parent's end if longest is [MaxFrame], and otherwise a leaf's.
 func newConn(w wire, peer Peer, rights Rights, longest int) *Conn {
-	c := &Conn{wire: w, peer: peer, rights: rights, longest: longest}
+	c := &Conn{wire: w, peer: peer, rights: rights, longest: longest, waiting: newSchedule(peer)}
+	if c.arriving.longest = MaxMessage; longest == MaxFrame {
+		c.arriving.longest = MaxFrameUp
+	}
 	c.ctx, c.end = context.WithCancelCause(context.Background())
 	return c
 }
@@ -96,62 +100,80 @@ func (c *Conn) Expect() (done func()) {
 	return func() { c.expected.Add(-1) }
 }
 
-// Send queues a frame, which nobody may change afterwards. It never blocks. It returns
+// Send queues an [Urgent] frame, see [Conn.SendIn].
+func (c *Conn) Send(frame []byte) bool { return c.SendIn(Urgent, frame) }
+
+// SendIn queues a frame, which nobody may change afterwards. It never blocks. It returns
 // false if the connection has ended, or ends now because its queue is full.
-func (c *Conn) Send(frame []byte) bool {
+func (c *Conn) SendIn(l Lane, frame []byte) bool {
+	return c.queue(l, queued{frame: frame}, c.longest)
+}
+
+// Deliver is like [Conn.SendIn], but returns only when the frame has left, so that no later frame
+// overtakes it. The frame does not count towards a full queue. No call of a [Handler] should wait for it.
+func (c *Conn) Deliver(l Lane, frame []byte) bool { return c.deliver(c.ctx, l, frame) }
+
+// deliver needs a ctx that ends with the connection.
+func (c *Conn) deliver(ctx context.Context, l Lane, frame []byte) bool {
+	left := make(chan struct{})
+	if !c.queue(l, queued{frame: frame, left: left}, c.longestMessage()) {
+		return false
+	}
+	select {
+	case <-left:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+func (c *Conn) longestMessage() int {
+	if c.longest == MaxFrame && !c.peer.Legacy() {
+		return MaxMessage
+	}
+	return c.longest
+}
+
+func (c *Conn) queue(l Lane, q queued, longest int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
 	case c.closed:
-	case len(frame) == 0 || len(frame) > c.longest:
-		c.closeLocked(fmt.Errorf("a frame of %d bytes: 1 to %d expected", len(frame), c.longest))
-	case c.frames >= maxQueue || c.bytes+len(frame) > maxQueueBytes:
+	case len(q.frame) == 0 || len(q.frame) > longest:
+		c.closeLocked(fmt.Errorf("a frame of %d bytes: 1 to %d expected", len(q.frame), longest))
+	case c.waiting.frames >= maxQueue || c.waiting.bytes+q.weight() > maxQueueBytes:
 		c.closeLocked(ErrSlow)
 	default:
-		c.queueLocked(frame)
+		c.waiting.add(l, q)
+		c.wakeLocked()
 	}
 	return !c.closed
 }
 
-func (c *Conn) queueLocked(frame []byte) {
-	c.queue = append(c.queue, frame)
-	c.frames++
-	c.bytes += len(frame)
-	if c.awaitsConfirms {
-		c.unconfirmed += weight(frame)
-	}
-	if !c.writing { // an idle connection has no goroutine for writing
+// wakeLocked starts the writer. An idle connection has no goroutine for writing.
+func (c *Conn) wakeLocked() {
+	if !c.writing && !c.closed {
 		c.writing = true
 		c.writer.Go(c.write)
 	}
 }
 
-// HasRoom reports whether the queue is short. Frames that can wait are sent only
-// then, so that they neither fill the queue nor hold up urgent ones.
+// HasRoom reports whether few [Urgent] frames wait. A long run of them is sent only
+// then, so that it neither fills the queue nor holds up the other lanes.
 func (c *Conn) HasRoom() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.hasRoomLocked()
+	return !c.closed && c.waiting.hasRoom(Urgent)
 }
 
-func (c *Conn) hasRoomLocked() bool {
-	return !c.closed && c.frames < roomFrames && c.bytes < roomBytes && c.unconfirmed < window
-}
-
-// AwaitRoom waits until the queue is short. It returns false if the connection or ctx
+// AwaitRoom waits until [Conn.HasRoom]. It returns false if the connection or ctx
 // ends first. Any number of goroutines may wait, but no call of a [Handler] should.
-func (c *Conn) AwaitRoom(ctx context.Context) bool { return c.await(ctx, c.hasRoomLocked) }
+func (c *Conn) AwaitRoom(ctx context.Context) bool { return c.await(ctx, Urgent) }
 
-// AwaitLull is like AwaitRoom, for the frames of package transfer, which yield even to those that
-// wait for room: after a [Piece] the queue is still short.
-func (c *Conn) AwaitLull() bool {
-	return c.await(c.ctx, func() bool { return !c.closed && c.frames < roomFrames/2 && c.bytes < (roomBytes-Piece)/2 })
-}
-
-func (c *Conn) await(ctx context.Context, isShortLocked func() bool) bool {
+func (c *Conn) await(ctx context.Context, l Lane) bool {
 	for {
 		c.mu.Lock()
-		if isShortLocked() {
+		if !c.closed && c.waiting.hasRoom(l) {
 			c.mu.Unlock()
 			return true
 		}
@@ -170,14 +192,6 @@ func (c *Conn) await(ctx context.Context, isShortLocked func() bool) bool {
 	}
 }
 
-// shrunkLocked wakes those that wait for a short queue.
-func (c *Conn) shrunkLocked() {
-	if c.room != nil && c.bytes < roomBytes {
-		close(c.room)
-		c.room = nil
-	}
-}
-
 // Close ends the connection, and does not wait. Frames that still wait are dropped.
 // The other end is told the reason, if it still reads.
 func (c *Conn) Close(reason error) {
@@ -191,8 +205,9 @@ func (c *Conn) closeLocked(reason error) {
 		return
 	}
 	c.end(reason)
-	c.queue = nil
-	c.queueLocked(append([]byte{kindBye}, plain(context.Cause(c.ctx).Error(), maxReason)...))
+	c.waiting = schedule{} // it has no pace
+	c.waiting.add(Urgent, queued{frame: append([]byte{kindBye}, plain(context.Cause(c.ctx).Error(), maxReason)...)})
+	c.wakeLocked()
 	c.closed = true
 	c.late = time.AfterFunc(farewell, c.wire.kill)
 }
@@ -201,40 +216,51 @@ func (c *Conn) closeLocked(reason error) {
 func (c *Conn) cut(reason error) {
 	c.mu.Lock()
 	c.end(reason)
-	c.closed, c.queue = true, nil
-	if c.late != nil {
-		c.late.Stop()
+	c.closed, c.waiting = true, schedule{}
+	for _, t := range []*time.Timer{c.late, c.pause} {
+		if t != nil {
+			t.Stop()
+		}
 	}
 	c.mu.Unlock()
 	c.wire.kill()
 }
 
 func (c *Conn) write() {
-	for frames, bytes := c.take(0, 0); frames != nil; frames, bytes = c.take(len(frames), bytes) {
+	for frames := c.take(); frames != nil; frames = c.take() {
 		if c.wire.send(frames) != nil {
 			return // the reader gets the error too, and reports it
 		}
 	}
 }
 
-// take notes what was sent, and returns the next message. nil ends the writer.
-func (c *Conn) take(sentFrames, sentBytes int) (frames [][]byte, bytes int) {
+// take returns the next message. nil ends the writer.
+func (c *Conn) take() [][]byte {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.frames -= sentFrames
-	c.bytes -= sentBytes
-	c.shrunkLocked()
-	if len(c.queue) == 0 {
-		c.queue, c.writing = nil, false
-		return nil, 0
+	before := c.waiting.frames
+	frames, pause := c.waiting.next(time.Now())
+	if c.room != nil && c.waiting.frames < before {
+		close(c.room)
+		c.room = nil
 	}
-	n := 0
-	for n < min(len(c.queue), packFrames) && (n == 0 || bytes+len(c.queue[n]) <= packBytes) {
-		bytes += len(c.queue[n])
-		n++
+	if c.arrived > 0 && !c.closed {
+		frames, c.arrived = slices.Insert(frames, 0, binary.AppendUvarint([]byte{kindArrived}, c.arrived)), 0
 	}
-	frames, c.queue = c.queue[:n:n], c.queue[n:]
-	return frames, bytes
+	switch c.writing = frames != nil; {
+	case c.writing || pause == 0:
+	case c.pause == nil:
+		c.pause = time.AfterFunc(pause, c.wake)
+	default:
+		c.pause.Reset(pause)
+	}
+	return frames
+}
+
+func (c *Conn) wake() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.wakeLocked()
 }
 
 // serve reads until the connection ends, and returns why it did. own gets the frames
@@ -255,21 +281,42 @@ func (c *Conn) read(h Handler, own func(c *Conn, frame []byte)) error {
 			return err
 		}
 		for _, frame := range frames {
-			if c.confirms {
-				c.confirm(frame)
-			}
 			switch {
 			case len(frame) == 0:
 			case frame[0] == kindBye:
 				return fmt.Errorf("%s ended the connection: %s", c.peer.Name, plain(string(frame[1:]), maxReason))
 			case c.ctx.Err() != nil: // a leaf whose rights are gone must not be heard any more
-			case frame[0] == kindTaken:
-				c.confirmed(frame[1:])
-			case frame[0] >= FirstLease:
-				h.Received(c, frame)
+			case frame[0] == kindMark, frame[0] == kindArrived:
+				c.keepPace(frame)
 			default:
-				own(c, frame)
+				c.hand(frame, h, own)
 			}
 		}
+	}
+}
+
+func (c *Conn) hand(frame []byte, h Handler, own func(c *Conn, frame []byte)) {
+	switch whole, err := c.arriving.add(frame); {
+	case err != nil:
+		c.Close(err)
+	case len(whole) == 0:
+	case whole[0] >= FirstLease:
+		h.Received(c, whole)
+	default:
+		own(c, whole)
+	}
+}
+
+// keepPace acts on a frame of kindMark or kindArrived.
+func (c *Conn) keepPace(frame []byte) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if marks, _ := binary.Uvarint(frame[1:]); frame[0] == kindMark {
+		c.arrived++
+	} else if err := c.waiting.pace.Arrived(marks, time.Now()); err != nil {
+		c.closeLocked(err)
+	}
+	if c.arrived > 0 || c.waiting.frames > 0 {
+		c.wakeLocked()
 	}
 }

@@ -1,9 +1,13 @@
 // Package link is the connection between a leaf and its parent: one gRPC stream over
 // TLS 1.3, which the leaf dials. It carries frames, and knows nothing of records.
 //
-// A [Conn] is one end. Frames arrive in order, and none is missing: where one would
-// be lost, the connection ends. The first byte of a frame says whose it is, see
+// A [Conn] is one end. The frames of a [Lane] arrive in order, and none is missing: where
+// one would be lost, the connection ends. The first byte of a frame says whose it is, see
 // [Split]. [Pipe] connects two ends in memory.
+//
+// Each end sends only as much as the network delivers in little more than a round trip, and
+// cuts long frames into parts. So frames wait in the lanes, where short ones can overtake, and
+// not in the buffers of the network (conn_lanes.go). A sender may compress a frame with [Conn.Pack].
 //
 // A [Leaf] chooses a parent, and leaves one that falls silent or is not synced. A
 // [Parent] takes leaves on a listener of its own, or from the port for members. Both

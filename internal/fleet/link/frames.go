@@ -9,16 +9,19 @@ import (
 
 // These are the kinds of this package's frames.
 const (
-	kindBye    = 1 + iota // text: why the connection ends
-	kindPing              // up
-	kindPong              // down
-	kindPlace             // down: a place in JSON, when it has changed
-	kindAsk               // down: somebody looks at the fleet
-	kindAnswer            // up: a Report in JSON, after an ask
-	kindReport            // up: the same, when synced has changed
-	kindQuery             // down: a number of 8 bytes, and a question in JSON
-	kindPage              // up: that number, and a page in JSON
-	kindTaken             // up: how many more bytes have come, see conn_window.go
+	kindBye     = 1 + iota // text: why the connection ends
+	kindPing               // up
+	kindPong               // down
+	kindPlace              // down: a place in JSON, when it has changed
+	kindAsk                // down: somebody looks at the fleet
+	kindAnswer             // up: a Report in JSON, after an ask
+	kindReport             // up: the same, when synced has changed
+	kindQuery              // down: a number of 8 bytes, and a question in JSON
+	kindPage               // up: that number, and a page in JSON
+	kindMark               // asks for kindArrived, see conn_lanes.go
+	kindArrived            // how many more marks have come
+	kindPart               // a lane, and some bytes of a frame
+	kindPacked             // the size of a frame, and the frame in DEFLATE
 )
 
 // The greatest lengths in bytes of what the other end says.

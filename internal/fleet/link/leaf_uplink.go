@@ -58,7 +58,6 @@ func (l *Leaf) use(o *offer) (better *offer, err error) {
 		Cluster: l.remember(at, &o.rights), Chain: names(at.Chain)}
 	u := &uplink{leaf: l, conn: newConn(&stream{g, o.socket}, peer, o.rights, MaxFrameUp), socket: o.socket, token: o.token,
 		doubted: make(chan uint64, 1)}
-	u.conn.confirms = !peer.Legacy()
 	u.place.Store(&at)
 	if withoutWord() {
 		defer context.AfterFunc(l.ctx, u.conn.leave)()
@@ -191,7 +190,7 @@ func (u *uplink) received(c *Conn, frame []byte) {
 			u.questions.Add(1)
 			u.helpers.Go(func() {
 				defer u.questions.Add(-1)
-				c.Send(below.answerQuestion(c.ctx, append([]byte{kindPage}, body[:8]...), body[8:]))
+				c.SendIn(Medium, c.Pack(below.answerQuestion(c.ctx, append([]byte{kindPage}, body[:8]...), body[8:])))
 			})
 		}
 	}

@@ -194,7 +194,6 @@ func (p *Parent) serveStream(g grpc.ServerStream) error {
 	from, _ := peer.FromContext(g.Context())
 	s := from.AuthInfo.(admission).session
 	c := newConn(&stream{g, s.socket}, s.peer, s.rights, MaxFrame)
-	c.awaitsConfirms = !s.peer.Legacy()
 	c.audit = func(what, detail string, err error) { s.pass.Audit(s.peer.Name, what, detail, err) }
 	p.mu.Lock()
 	_, waits := p.sessions[s]

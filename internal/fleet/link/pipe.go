@@ -3,6 +3,7 @@ package link
 import (
 	"io"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -12,6 +13,7 @@ type PipeOptions struct {
 	ParentPeer, LeafPeer Peer // who the ends are
 	Rights               Rights
 	Delay                time.Duration // each way
+	Rate                 int           // bytes a second each way, behind a buffer that takes everything; 0: no limit
 }
 
 // A Line is a connection in memory, for tests. It works with synctest.
@@ -19,6 +21,7 @@ type Line struct {
 	AtParent, AtLeaf *Conn
 
 	served sync.WaitGroup
+	bytes  atomic.Int64
 
 	mu      sync.Mutex    // protects the field below
 	stalled chan struct{} // closed when frames flow again; nil: they do
@@ -27,7 +30,7 @@ type Line struct {
 // Pipe connects two handlers. Their Connected may be called after it has returned.
 func Pipe(o PipeOptions) *Line {
 	l := &Line{}
-	parent, leaf := l.wires(o.Delay)
+	parent, leaf := l.wires(o.Delay, o.Rate)
 	l.AtParent = newConn(parent, o.LeafPeer, o.Rights, MaxFrame)
 	l.AtLeaf = newConn(leaf, o.ParentPeer, o.Rights, MaxFrameUp)
 	ignore := func(*Conn, []byte) {}
@@ -49,6 +52,9 @@ func (l *Line) Stall(on bool) {
 	}
 }
 
+// Bytes returns the size of all frames that were sent, in both directions.
+func (l *Line) Bytes() int { return int(l.bytes.Load()) }
+
 // Close breaks the connection, and waits for both calls of Ended.
 func (l *Line) Close() {
 	l.AtParent.wire.kill()
@@ -56,12 +62,17 @@ func (l *Line) Close() {
 }
 
 // pipeMessages is how many messages may be under way in each direction.
-const pipeMessages = 64
+const pipeMessages, bufferedMessages = 64, 8192
 
-func (l *Line) wires(delay time.Duration) (parent, leaf *pipeWire) {
-	down, up, dead := make(chan underWay, pipeMessages), make(chan underWay, pipeMessages), make(chan struct{})
+func (l *Line) wires(delay time.Duration, rate int) (parent, leaf *pipeWire) {
+	messages := pipeMessages
+	if rate > 0 {
+		messages = bufferedMessages
+	}
+	down, up, dead := make(chan underWay, messages), make(chan underWay, messages), make(chan struct{})
 	die := sync.OnceFunc(func() { close(dead) })
-	return &pipeWire{l, delay, down, up, dead, die}, &pipeWire{l, delay, up, down, dead, die}
+	return &pipeWire{line: l, delay: delay, rate: rate, out: down, in: up, dead: dead, die: die},
+		&pipeWire{line: l, delay: delay, rate: rate, out: up, in: down, dead: dead, die: die}
 }
 
 type underWay struct {
@@ -70,18 +81,31 @@ type underWay struct {
 }
 
 type pipeWire struct {
-	line    *Line
-	delay   time.Duration
-	out, in chan underWay
-	dead    chan struct{}
-	die     func()
+	line      *Line
+	delay     time.Duration
+	out, in   chan underWay
+	dead      chan struct{}
+	die       func()
+	rate      int
+	busyUntil time.Time // only the writer uses it
 }
 
 func (w *pipeWire) kill() { w.die() }
 
 func (w *pipeWire) send(frames [][]byte) error {
+	size := 0
+	for _, f := range frames {
+		size += len(f)
+	}
+	w.line.bytes.Add(int64(size))
+	if now := time.Now(); w.busyUntil.Before(now) {
+		w.busyUntil = now
+	}
+	if w.rate > 0 {
+		w.busyUntil = w.busyUntil.Add(time.Duration(size) * time.Second / time.Duration(w.rate))
+	}
 	select {
-	case w.out <- underWay{frames, time.Now().Add(w.delay)}:
+	case w.out <- underWay{frames, w.busyUntil.Add(w.delay)}:
 		return nil
 	case <-w.dead:
 		return io.ErrClosedPipe
@@ -95,7 +119,7 @@ func (w *pipeWire) receive() ([][]byte, error) {
 	case <-w.dead:
 		return nil, io.ErrClosedPipe
 	}
-	if w.delay > 0 {
+	if w.delay > 0 || w.rate > 0 {
 		select {
 		case <-time.After(time.Until(m.due)):
 		case <-w.dead:

@@ -23,6 +23,20 @@ const (
 	overhead = packBytes + packFrames*binary.MaxVarintLen32
 )
 
+// These are gRPC's windows. A static one turns off the pings with which gRPC would find a size.
+const (
+	window     = 256 << 10
+	wideWindow = 16 << 20
+)
+
+// windowFor returns the window for the frames from a parent. It is all that holds back one without a pace.
+func windowFor(parent welcome) int32 {
+	if parent.Minor > 0 {
+		return wideWindow
+	}
+	return window
+}
+
 // A socket counts its reads and writes. Whole frames would not do as signs of life,
 // because a long one takes its time on a slow network.
 type socket struct {

@@ -91,8 +91,10 @@ func (m *Mux) takeLocked(f frame) error {
 	case f.op == opBegun:
 		in.beginLocked()
 	case f.op == opPiece:
-		m.arrived++
-		m.wakeLocked()
+		if !m.opts.Paced {
+			m.arrived++
+			m.wakeLocked()
+		}
 		return in.addLocked(f.piece)
 	default:
 		in.finishLocked(in.reasonLocked(f.whole))

@@ -98,13 +98,20 @@ func (out *outflow) send(body io.ReadCloser) (whole bool) {
 		data := appendFrame(make([]byte, 0, pieceBytes), out.mux.opts.Kind, frame{op: opPiece, number: out.number})
 		n, err := body.Read(data[len(data):min(len(data)+credit, pieceBytes)])
 		if n > 0 {
-			out.sendInTurn(data[:len(data)+n], n)
+			out.sendInTurn(out.packed(data[:len(data)+n]), n)
 		}
 		if err != nil {
 			return err == io.EOF && out.ctx.Err() == nil
 		}
 	}
 	return false
+}
+
+func (out *outflow) packed(piece []byte) []byte {
+	if pack := out.mux.opts.Pack; pack != nil && !isGiven(out.number) {
+		return pack(piece)
+	}
+	return piece
 }
 
 // awaitCredit returns how many bytes may be sent, or 0 if the body is stopped.

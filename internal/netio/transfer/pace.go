@@ -13,16 +13,24 @@ const (
 	mostPieces = 1024
 	// tolerance is how long pieces may wait in queues, besides half a round trip.
 	tolerance = 25 * time.Millisecond
+	// longestQueue takes the place of half a round trip on a very long link.
+	longestQueue = 450 * time.Millisecond
+	// A piece occupies the link for about pieceTime. Below leastPiece, headers would cost too much.
+	pieceTime  = 100 * time.Millisecond
+	leastPiece = 2 << 10
+	// nearby is the longest round trip of a local network.
+	nearby = 2 * time.Millisecond
 )
 
-// A pace bounds the bytes that have been sent and have not arrived. TCP would fill the buffers of
+// A Pace bounds the bytes that have been sent and have not arrived. TCP would fill the buffers of
 // gRPC, of the system and of the network, which takes seconds to drain on a slow link. So the
 // window follows the time that pieces take.
-type pace struct {
-	window   int
-	bytes    int // of onTheWay
-	onTheWay []sentPiece
-	shortest time.Duration // round trip
+type Pace struct {
+	window    int
+	bytes     int // of onTheWay
+	onTheWay  []sentPiece
+	shortest  time.Duration // round trip
+	busyUntil time.Time     // if the link carries a window in a round trip
 }
 
 type sentPiece struct {
@@ -31,17 +39,44 @@ type sentPiece struct {
 	ahead int // the bytes that were on the way before it
 }
 
-func (p *pace) allows() bool { return p.bytes < p.window && len(p.onTheWay) < mostPieces }
+// NewPace returns a pace that lets so many bytes go before it knows the network.
+func NewPace(first int) Pace { return Pace{window: first} }
 
-func (p *pace) sent(bytes int, now time.Time) {
+// Allows reports whether the window has room for a piece.
+func (p *Pace) Allows() bool { return p.bytes < p.window && len(p.onTheWay) < mostPieces }
+
+// Pause returns how long the next piece should wait although the window has room. A long link holds
+// seconds of bytes, which would form a queue if they all left at once.
+func (p *Pace) Pause(now time.Time) time.Duration {
+	if len(p.onTheWay) == 0 {
+		return 0
+	}
+	return max(p.busyUntil.Sub(now)-pieceTime, 0)
+}
+
+// Piece returns the size of a piece behind which no frame waits long.
+func (p *Pace) Piece() int {
+	inWindow := int(max(p.allowed()/pieceTime, 4))
+	return min(max(p.window/inWindow, leastPiece), pieceBytes)
+}
+
+// Near reports whether the other end is known to be on a local network.
+func (p *Pace) Near() bool { return p.shortest > 0 && p.shortest < nearby }
+
+// Sent notes a piece that leaves.
+func (p *Pace) Sent(bytes int, now time.Time) {
+	if len(p.onTheWay) == 0 || p.busyUntil.Before(now) {
+		p.busyUntil = now
+	}
+	p.busyUntil = p.busyUntil.Add(p.shortest * time.Duration(bytes) / time.Duration(max(p.window, bytes, 1)))
 	p.onTheWay = append(p.onTheWay, sentPiece{now, bytes, p.bytes})
 	p.bytes += bytes
 }
 
-// arrived notes that the oldest pieces have arrived.
-func (p *pace) arrived(pieces uint64, now time.Time) error {
+// Arrived notes that the oldest pieces have arrived.
+func (p *Pace) Arrived(pieces uint64, now time.Time) error {
 	if pieces > uint64(len(p.onTheWay)) {
-		return errors.New("more pieces of bodies have arrived than were sent")
+		return errors.New("the other end confirms more pieces than were sent")
 	}
 	for range pieces {
 		s := shift(&p.onTheWay)
@@ -51,12 +86,16 @@ func (p *pace) arrived(pieces uint64, now time.Time) error {
 	return nil
 }
 
+func (p *Pace) allowed() time.Duration {
+	return p.shortest + min(p.shortest/2, longestQueue) + tolerance
+}
+
 // adjust sets the window to what the network delivers in the allowed time.
-func (p *pace) adjust(s sentPiece, took time.Duration) {
+func (p *Pace) adjust(s sentPiece, took time.Duration) {
 	if s.ahead == 0 || took < p.shortest { // a piece that was alone also shows a route that has become longer
 		p.shortest = took
 	}
-	allowed := p.shortest + p.shortest/2 + tolerance
+	allowed := p.allowed()
 	// The window at most doubles, because a shaper lets a short burst pass at any speed.
 	factor := float64(allowed) / float64(max(took, allowed/2))
 	fitting := int(factor * float64(s.ahead+s.bytes))

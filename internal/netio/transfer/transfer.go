@@ -5,7 +5,8 @@
 //
 //   - The reader of a body grants a window, which bounds what it holds unread (in.go).
 //   - All bodies together have only as much on the way as the network delivers in little more
-//     than a round trip, so no queue builds up in front of an urgent frame (pace.go).
+//     than a round trip, so no queue builds up in front of an urgent frame (pace.go). A leaf's
+//     link applies this [Pace] to all its frames.
 //   - A frame is handed to the connection only when nearly nothing else waits there.
 //
 // wire.go has the frames.
@@ -57,6 +58,11 @@ type Options struct {
 	// Open answers the other end's [Mux.Open], in a goroutine of its own. Closing the body must
 	// end a Read. nil: this end has no bodies.
 	Open func(Request) (io.ReadCloser, error)
+	// Paced says that Conn has a [Pace] for all its frames. Both ends must agree.
+	Paced bool
+	// Pack may compress the frame with a piece of a body that was opened. One that is given is
+	// private, and its compressed size would tell of its content. nil: no frame is compressed.
+	Pack func(frame []byte) []byte
 }
 
 // A Mux is one end of the transfers on one connection. It runs no goroutine while there are none.
@@ -76,13 +82,13 @@ type Mux struct {
 	arrived int        // the pieces that have come, and of which the other end has not heard
 	notices [][]byte   // frames without bytes of a body, which go first
 	turns   []*outflow // those that have a piece to send
-	pace    pace
+	pace    Pace
 }
 
 // New returns a Mux that must be closed when its connection has ended.
 func New(o Options) *Mux {
 	return &Mux{opts: o, slots: make(chan struct{}, mostBodies), ended: make(chan struct{}),
-		inflows: map[uint64]*inflow{}, outflows: map[uint64]*outflow{}, pace: pace{window: firstPace}}
+		inflows: map[uint64]*inflow{}, outflows: map[uint64]*outflow{}, pace: NewPace(firstPace)}
 }
 
 // Close breaks off all transfers. It does not wait for their goroutines.
@@ -121,7 +127,7 @@ func (m *Mux) Receive(data []byte) error {
 		m.steerLocked(f)
 	case f.op == opArrived:
 		defer m.wakeLocked()
-		return m.pace.arrived(f.number, time.Now())
+		return m.pace.Arrived(f.number, time.Now())
 	case f.op == opBegun, f.op == opPiece, f.op == opEnd:
 		return m.takeLocked(f)
 	}
@@ -144,7 +150,7 @@ func (m *Mux) wakeLocked() {
 }
 
 func (m *Mux) hasFrameLocked() bool {
-	return !m.closed && (m.arrived > 0 || len(m.notices) > 0 || len(m.turns) > 0 && m.pace.allows())
+	return !m.closed && (m.arrived > 0 || len(m.notices) > 0 || len(m.turns) > 0 && m.pace.Allows())
 }
 
 func (m *Mux) write() {
@@ -173,8 +179,9 @@ func (m *Mux) next() (data []byte) {
 	default:
 		out := shift(&m.turns)
 		data, out.piece = out.piece, nil
-		out.changed.Signal()
-		m.pace.sent(len(data), time.Now())
+		if out.changed.Signal(); !m.opts.Paced {
+			m.pace.Sent(len(data), time.Now())
+		}
 	}
 	return data
 }
