@@ -137,6 +137,9 @@ func (c *Cache) Held(key registry.Key, reads *registry.Reads) (a ask.Answer, may
 	return a, true, a.Failure == nil
 }
 
+// InMemory returns the record that memory holds of a key, however old it is, or nil. It must not be served.
+func (c *Cache) InMemory(key registry.Key) *registry.Record { return c.mem.peek(key).record() }
+
 // answerLeaf returns the answer as of now. f is what the lookup has found.
 func (c *Cache) answerLeaf(u *upstream, q ask.Question, f *found) ask.Answer {
 	a := ask.Answer{Key: q.Key, Shape: u.shapeForLeaves()}

@@ -14,6 +14,10 @@
 // bodies to which answers refer (bodies.go), and responses that a mirror does not store (own.go), with
 // package transfer. It runs no goroutine for a connection that has nothing to send.
 //
+// Short answers overtake long ones, and those for which a client waits overtake the rest
+// (parent_lanes.go). A long record travels as its difference to the one that the leaf was last
+// sent (difference.go). A leaf that lacks that one says so, and asks for the whole record.
+//
 // # A lookup on a leaf
 //
 // A leaf has the same cache as a member, but its registries are descriptions without an

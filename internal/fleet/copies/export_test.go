@@ -7,3 +7,5 @@ var ErrTooMany = errTooMany
 func QuestionFrame(q ask.Question) []byte {
 	return appendQuestion(appendTimes([]byte{kindQuestions}, 0), &question{1, q})
 }
+
+func (p *Parent) Hear(n ask.News) { p.hear(n) }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/fleet/ask"
 	"github.com/edgecache/edgecache/internal/fleet/copies"
 	"github.com/edgecache/edgecache/internal/fleet/link"
 	"github.com/edgecache/edgecache/registry"
@@ -34,9 +35,26 @@ type node struct {
 	*copies.Leaf               // nil on a member
 	lacksFrom    atomic.Uint64 // the position of the first invalidation that the parent lacks; 0: none
 	unsynced     atomic.Bool
+	forgetful    atomic.Bool  // its cache shows no base
+	heard        atomic.Int64 // news
 	line         *link.Line
 	frames       frameCount
+	rate, minor  int // of the next connection
 }
+
+type leafCache struct {
+	copies.LeafCache
+	of *node
+}
+
+func (c leafCache) InMemory(key registry.Key) *registry.Record {
+	if c.of.forgetful.Load() {
+		return nil
+	}
+	return c.LeafCache.InMemory(key)
+}
+
+func (c leafCache) Heard(n ask.News) { c.of.heard.Add(1); c.LeafCache.Heard(n) }
 
 type heritage struct {
 	Policy     cache.Policy
@@ -63,7 +81,7 @@ func (n *node) open(o cache.Options) *node {
 			return text
 		}})
 	if n.Leaf != nil {
-		n.Leaf.Open(n.Cache)
+		n.Leaf.Open(leafCache{n.Cache, n})
 	}
 	if err := n.Cache.Open(); err != nil {
 		n.t.Fatal(err)
@@ -94,7 +112,7 @@ func (leafCluster) Await(context.Context, *registry.Invalidation, registry.Level
 }
 
 func orphan(t *testing.T) *node {
-	n := &node{t: t}
+	n := &node{t: t, minor: link.Minor}
 	n.Leaf = copies.NewLeaf(copies.LeafOptions{Inherit: n.inherit, Position: func(uint64) (registry.Position, bool) {
 		if first := n.lacksFrom.Load(); first != 0 {
 			return registry.Position(first - 1), true
@@ -138,7 +156,8 @@ func (n *node) connect(parent *node, rules ...string) {
 		n.line.Close()
 	}
 	n.line = link.Pipe(link.PipeOptions{Parent: counting{parent.parent, &n.frames}, Leaf: recording{n.Leaf, &n.frames}, Delay: oneWay,
-		ParentPeer: link.Peer{Name: "above", Minor: link.Minor}, Rights: link.Rights{Reads: reads}})
+		Rate: n.rate, ParentPeer: link.Peer{Name: "above", Minor: link.Minor}, LeafPeer: link.Peer{Minor: n.minor},
+		Rights: link.Rights{Reads: reads}})
 	n.t.Cleanup(n.line.Close)
 	pass(10 * oneWay)
 }

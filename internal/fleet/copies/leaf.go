@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/edgecache/edgecache/gossip/wire"
 	"github.com/edgecache/edgecache/internal/fleet/ask"
 	"github.com/edgecache/edgecache/internal/fleet/link"
 	"github.com/edgecache/edgecache/internal/netio/transfer"
@@ -16,6 +17,7 @@ import (
 // A LeafCache is the cache of a leaf.
 type LeafCache interface {
 	Time() time.Duration
+	InMemory(registry.Key) *registry.Record
 	Pushed(ask.Answer)
 	Heard(ask.News)
 }
@@ -34,8 +36,6 @@ const (
 	// reconnectWithin is how long after the start, or after the end of a connection, questions
 	// wait for the next one. After that they fail at once.
 	reconnectWithin = 2 * time.Second
-	// longestMessage bounds what the pieces of a parent add up to.
-	longestMessage = 512 << 20
 )
 
 // A Leaf asks the parent for the cache. It is a [link.Handler], and with the leaf of package
@@ -69,6 +69,7 @@ type session struct {
 	// Only the calls of a handler use these.
 	pieces []byte
 	order  uint64
+	recent recent
 }
 
 // A waiter takes what the parent sends for one question.
@@ -140,12 +141,16 @@ func (l *Leaf) send(s *session, q ask.Question, answer chan ask.Answer) {
 	defer l.mu.Unlock()
 	s.lastID++
 	s.waiting[s.lastID] = waiter{answer, q.Own}
-	s.gathered = appendQuestion(s.gathered, &question{s.lastID, q})
-	switch {
-	case q.Headers != "":
-		s.conn.Send(append([]byte{kindHeaders}, q.Headers...))
-		l.flushLocked(s)
-	case !q.Renews || len(s.gathered) >= link.Piece:
+	if !q.Renews || q.Headers != "" {
+		head := []byte{kindQuestions}
+		if q.Headers != "" && !s.conn.Peer().Legacy() {
+			head = wire.AppendText([]byte{kindRequest}, q.Headers)
+		}
+		s.conn.SendIn(link.Small, appendQuestion(appendTimes(head, l.cache.Time()), &question{s.lastID, q}))
+		return
+	}
+	switch s.gathered = appendQuestion(s.gathered, &question{s.lastID, q}); {
+	case len(s.gathered) >= link.Piece:
 		l.flushLocked(s)
 	case s.timer == nil:
 		s.timer = time.AfterFunc(gatherFor, func() {
@@ -162,7 +167,7 @@ func (l *Leaf) flushLocked(s *session) {
 		s.timer = nil
 	}
 	if len(s.gathered) > 0 {
-		s.conn.Send(append(appendTimes([]byte{kindQuestions}, l.cache.Time()), s.gathered...))
+		s.conn.SendIn(link.Later, append(appendTimes([]byte{kindQuestions}, l.cache.Time()), s.gathered...))
 		s.gathered = s.gathered[:0]
 	}
 }
@@ -192,9 +197,8 @@ func (l *Leaf) Ended(*link.Conn, error) {
 // Received implements [link.Handler].
 func (l *Leaf) Received(c *link.Conn, frame []byte) {
 	s, kind, body := l.reading, frame[0], frame[1:]
-	ofResponse := kind == kindOwnHead || kind == link.KindBodies // these may come between pieces
-	if kind == kindPiece || s.pieces != nil && !ofResponse {
-		if len(s.pieces)+len(body) > longestMessage {
+	if kind == kindPiece || s.pieces != nil {
+		if len(s.pieces)+len(body) > link.MaxMessage {
 			c.Close(errGarbled)
 			return
 		}
@@ -243,6 +247,7 @@ func (l *Leaf) take(s *session, body []byte) error {
 	}
 	asOf, placed := l.opts.Position(stamp)
 	for _, it := range items {
+		l.restore(s, &it)
 		s.order++
 		a := it.answer
 		a.Arrival = ask.Arrival{From: s.conn.Peer().Name, Connection: s.number, Order: s.order, AsOf: asOf}

@@ -43,17 +43,15 @@ func (c *child) handDown(id uint64, resp *http.Response) {
 		resp.Body.Close()
 		return
 	}
-	c.bodies.Give(id, resp.Body, func() { c.sendInTurn(head) })
+	c.bodies.Give(id, resp.Body, func() { c.sendInTurn(id, head) })
 }
 
-// sendInTurn sends a frame when there is room. If all heads took the same room at once, they
-// would overflow the queue.
-func (c *child) sendInTurn(frame []byte) {
+// sendInTurn returns when a head has left, because its body and its answer take other lanes. One
+// head waits at a time, so that answers get their turn.
+func (c *child) sendInTurn(id uint64, head []byte) {
 	c.turn <- struct{}{}
 	defer func() { <-c.turn }()
-	if c.conn.AwaitRoom(c.conn.Context()) {
-		c.conn.Send(frame)
-	}
+	c.conn.Deliver(c.laneFor(&job{id: id}, len(head)), head)
 }
 
 // takeOwn acts on a frame with the head of a response.

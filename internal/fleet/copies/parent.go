@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/edgecache/edgecache/gossip/wire"
 	"github.com/edgecache/edgecache/internal/fleet/ask"
 	"github.com/edgecache/edgecache/internal/fleet/link"
 	"github.com/edgecache/edgecache/registry"
@@ -16,6 +17,7 @@ type ParentCache interface {
 	Time() time.Duration
 	Prepare(ctx context.Context, q ask.Question, reads *registry.Reads, wait bool) (read func() ask.Answer)
 	Held(key registry.Key, reads *registry.Reads) (a ask.Answer, may, ok bool)
+	InMemory(registry.Key) *registry.Record
 	Tell(func(ask.News))
 }
 
@@ -34,6 +36,7 @@ type Parent struct {
 	opts    ParentOptions
 	seed    maphash.Seed
 	running sync.WaitGroup
+	bases   bases
 
 	mu       sync.RWMutex // protects the field below
 	children map[*link.Conn]*child
@@ -47,6 +50,7 @@ type Parent struct {
 // NewParent returns a parent that hears of the cache's changes from now on.
 func NewParent(o ParentOptions) *Parent {
 	p := &Parent{opts: o, seed: maphash.MakeSeed(), children: map[*link.Conn]*child{}}
+	p.bases.seed, p.bases.byID = p.seed, map[baseID]*base{}
 	o.Cache.Tell(p.hear)
 	return p
 }
@@ -64,7 +68,7 @@ func (p *Parent) Reloaded() {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
 	for _, c := range p.children {
-		c.change(func() { c.bequeath = true })
+		c.reloaded()
 	}
 }
 
@@ -74,7 +78,7 @@ func (p *Parent) Connected(conn *link.Conn) {
 	p.mu.Lock()
 	p.children[conn] = c
 	p.mu.Unlock()
-	c.change(func() { c.bequeath = true })
+	c.reloaded()
 }
 
 // Ended implements [link.Handler].
@@ -82,6 +86,7 @@ func (p *Parent) Ended(conn *link.Conn, _ error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.children[conn].bodies.Close()
+	p.bases.end(&p.children[conn].holds)
 	delete(p.children, conn)
 }
 
@@ -92,10 +97,12 @@ func (p *Parent) Received(conn *link.Conn, frame []byte) {
 	p.mu.RUnlock()
 	var err error
 	switch kind, body := frame[0], frame[1:]; kind {
-	case kindHeaders:
-		c.headers = string(body)
-	case kindQuestions:
-		err = c.takeQuestions(body)
+	case kindQuestions, kindRequest:
+		err = c.takeQuestions(kind, body)
+	case kindLacks:
+		r := wire.Read(body)
+		p.bases.lacks(&c.holds, readKey(&r))
+		err = garbled(&r)
 	case link.KindBodies:
 		err = c.bodies.Receive(frame)
 	}
@@ -111,7 +118,8 @@ const mostNews, mostNewsOfLeaf = 65536, 256
 // everything may have changed.
 type newsSet map[ask.News]struct{}
 
-func (s *newsSet) add(n ask.News, most int) {
+// add returns what it has added.
+func (s *newsSet) add(n ask.News, most int) ask.News {
 	if len(*s) >= most {
 		*s, n = nil, ask.News{}
 	}
@@ -119,6 +127,7 @@ func (s *newsSet) add(n ask.News, most int) {
 		*s = newsSet{}
 	}
 	(*s)[n] = struct{}{}
+	return n
 }
 
 // hear is called with locks of the cache held, so a goroutine goes through the leaves.

@@ -12,19 +12,17 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// These are the kinds of frames. A parent sends a long message as pieces and a last frame
-// with the kind of the message. Bodies travel in frames of [link.KindBodies].
+// These are the kinds of frames. Bodies travel in frames of [link.KindBodies].
 const (
 	kindQuestions = link.FirstCopies + iota // the leaf's time, then questions
-	kindPiece
-	kindHeritage // what [ParentOptions.Heritage] returns
-	kindAnswers  // a stamp, then answers and news
-	// kindHeaders has the headers of the last question in the next frame of questions. A question has
-	// no room for new fields, and earlier releases skip this kind.
-	kindHeaders
+	kindPiece                               // with a legacy peer: a part of a long message, whose last frame has its real kind
+	kindHeritage                            // what [ParentOptions.Heritage] returns
+	kindAnswers                             // a stamp, then answers and news
+	kindRequest                             // the headers of a question, and then the same as kindQuestions for that one
 	// kindOwnHead has a question's number, and the status, the length plus one, and the headers of a
 	// response for one client, see own.go. Only a question with headers gets one.
 	kindOwnHead
+	kindLacks // the key of a difference whose base the leaf lacks
 )
 
 // Window is how many questions of a leaf may be unanswered.
@@ -38,9 +36,10 @@ type question struct {
 
 // An item is the answer to a question, an answer that is pushed, or news.
 type item struct {
-	id     uint64 // of the question; 0: there was none
-	answer ask.Answer
-	news   *ask.News
+	id         uint64 // of the question; 0: there was none
+	answer     ask.Answer
+	news       *ask.News
+	difference []byte // is sent in place of the record, see difference.go
 }
 
 // These are the flags of a question.
@@ -111,15 +110,33 @@ func parseQuestions(body []byte) (sent time.Duration, list []question, err error
 	return sent, list, garbled(&r)
 }
 
+func parseRequest(body []byte) (sent time.Duration, list []question, err error) {
+	r := wire.Read(body)
+	headers := r.Text(link.MaxFrameUp)
+	if sent, list, err = parseQuestions(r.Next(r.Left())); r.Err != nil || len(list) != 1 {
+		return 0, nil, errGarbled
+	}
+	list[0].Headers = headers
+	return sent, list, err
+}
+
+func appendKey(b []byte, key registry.Key) []byte {
+	return wire.AppendText(wire.AppendText(b, key.Registry), key.Name)
+}
+
+func readKey(r *wire.Reader) registry.Key {
+	return registry.Key{Registry: r.Text(longestLabel), Name: r.Text(registry.MaxKeyName)}
+}
+
 func appendItem(b []byte, it *item) []byte {
 	b = binary.AppendUvarint(b, it.id)
 	if n := it.news; n != nil {
-		return wire.AppendText(wire.AppendText(append(b, flagNews|flag(flagList, n.List)), n.Registry), n.Name)
+		return appendKey(append(b, flagNews|flag(flagList, n.List)), n.Key)
 	}
 	a := &it.answer
-	b = append(b, flag(flagFailure, a.Failure != nil)|flag(flagSame, a.Same)|flag(flagRecord, a.Record != nil)|
+	b = append(b, flag(flagFailure, a.Failure != nil)|flag(flagSame, a.Same)|flag(flagRecord, a.Record != nil || it.difference != nil)|
 		flag(flagStale, a.Stale)|flag(flagPartial, a.Partial)|flag(flagUnsynced, a.Unsynced))
-	b = wire.AppendText(wire.AppendText(b, a.Registry), a.Name)
+	b = appendKey(b, a.Key)
 	if f := a.Failure; f != nil {
 		return appendTimes(appendCount(append(b, byte(f.Cause)), f.Status), f.RetryIn)
 	}
@@ -129,7 +146,9 @@ func appendItem(b []byte, it *item) []byte {
 		ends = time.Duration(a.Revision)
 	}
 	b = appendTimes(b, a.Confirmed, a.Carried, a.Fresh, a.Revalidate, a.Serve, a.OnError, ends, a.RetryIn)
-	if a.Record != nil {
+	if it.difference != nil {
+		b = append(binary.BigEndian.AppendUint32(b, uint32(len(it.difference))), it.difference...)
+	} else if a.Record != nil {
 		at := len(b)
 		b = registry.AppendEntry(append(b, 0, 0, 0, 0), &registry.Entry{Key: a.Key, Record: a.Record})
 		binary.BigEndian.PutUint32(b[at:], uint32(len(b)-at-4))
@@ -159,7 +178,7 @@ func parseItems(body []byte) (stamp uint64, list []item, err error) {
 func readItem(r *wire.Reader) item {
 	it := item{id: r.Uvarint()}
 	flags, a := r.Byte(), &it.answer
-	a.Registry, a.Name = r.Text(longestLabel), r.Text(registry.MaxKeyName)
+	a.Key = readKey(r)
 	switch {
 	case flags&flagNews != 0:
 		it.news = &ask.News{Key: a.Key, List: flags&flagList != 0}
@@ -176,7 +195,7 @@ func readItem(r *wire.Reader) item {
 		*t = readTime(r)
 	}
 	if flags&flagRecord != 0 {
-		a.Record = readRecord(r, a.Key)
+		a.Record, it.difference = readRecord(r, a.Key)
 	}
 	if a.Name == "" {
 		a.Revision, a.Ends = uint32(a.Ends), 0
@@ -185,25 +204,32 @@ func readItem(r *wire.Reader) item {
 	return it
 }
 
-func readRecord(r *wire.Reader, key registry.Key) *registry.Record {
+func readRecord(r *wire.Reader, key registry.Key) (rec *registry.Record, difference []byte) {
 	length := r.Next(4)
 	if r.Err != nil {
-		return nil
+		return nil, nil
 	}
 	size := binary.BigEndian.Uint32(length)
 	if uint64(size) > uint64(r.Left()) { // before it becomes an int, which may have 32 bits
 		r.Fail("an entry of %d bytes, %d are left", size, r.Left())
-		return nil
+		return nil, nil
 	}
-	e, err := registry.ParseEntry(r.Next(int(size)))
+	entry := r.Next(int(size))
+	if isDifference(entry) {
+		if entrySize(entry) > mostBase {
+			r.Fail("a difference that unpacks to %d bytes: at most %d expected", entrySize(entry), mostBase)
+		}
+		return nil, entry
+	}
+	e, err := registry.ParseEntry(entry)
 	switch {
 	case err != nil:
 		r.Fail("%w", err)
-		return nil
+		return nil, nil
 	case e.Record == nil || e.Key != key:
 		r.Fail("an entry without the record that was announced")
 	}
-	return e.Record
+	return e.Record, nil
 }
 
 func readNames(r *wire.Reader, a *ask.Answer) {

@@ -15,6 +15,9 @@ var web = registry.Key{Registry: "r", Name: "web"}
 func FuzzQuestions(f *testing.F) {
 	f.Add(QuestionFrame(ask.Question{Key: web, Shape: "s", Have: 7, Holds: true, Since: -time.Second, Patience: time.Second})[1:])
 	f.Fuzz(func(t *testing.T, body []byte) {
+		if _, list, err := parseRequest(body); err == nil && len(list) != 1 {
+			t.Errorf("a request has %d questions", len(list))
+		}
 		sent, list, err := parseQuestions(body)
 		if err != nil {
 			return
@@ -45,6 +48,7 @@ func FuzzItems(f *testing.F) {
 		{id: 2, answer: ask.Answer{Key: web, Failure: &ask.Failure{Cause: ask.Busy, Status: 429}}},
 		{id: 3, answer: ask.Answer{Key: registry.Key{Registry: "r"}, Names: []string{"a", "b"}, Tags: map[string][]string{"a": {"x"}}}},
 		{news: &ask.News{Key: web}},
+		{id: 4, answer: ask.Answer{Key: web}, difference: differ(rec, rec)},
 	}))
 	f.Fuzz(func(t *testing.T, body []byte) {
 		_, items, err := parseItems(body)
