@@ -75,9 +75,6 @@ func TestLongFramesFillALinkAndKeepNoShortOneWaitingForASecond(t *testing.T) {
 			}
 			for _, s := range []*stopwatch{&up, &down} {
 				waited := max(s.took(link.Urgent), s.took(link.Small)) - row.oneWay
-				if row.both { // confirmations wait in the other direction, so the round trip seems longer
-					waited -= time.Second / 4
-				}
 				if waited > time.Second || s.took(link.Bulk) > row.takes || down.took(link.Bulk) == 0 {
 					t.Errorf("%+v: a long frame took %v, and a short one waited %v", row, s.took(link.Bulk), waited)
 				}

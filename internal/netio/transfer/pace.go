@@ -92,7 +92,10 @@ func (p *Pace) allowed() time.Duration {
 
 // adjust sets the window to what the network delivers in the allowed time.
 func (p *Pace) adjust(s sentPiece, took time.Duration) {
-	if s.ahead == 0 || took < p.shortest { // a piece that was alone also shows a route that has become longer
+	// A route that has become longer shrinks the window until a piece is alone. One that is alone for
+	// other reasons proves nothing, because its confirmation may have waited in the other direction.
+	rerouted := s.ahead == 0 && p.window <= s.bytes
+	if p.shortest == 0 || took < p.shortest || rerouted {
 		p.shortest = took
 	}
 	allowed := p.allowed()

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/netio/transfer"
 )
 
 func TestBodiesFillALinkAndKeepNoOtherFrameWaitingLong(t *testing.T) {
@@ -34,5 +36,26 @@ func TestBodiesFillALinkAndKeepNoOtherFrameWaitingLong(t *testing.T) {
 				t.Errorf("%+v: it took %v, and a frame waited %v", row, took, waited)
 			}
 		})
+	}
+}
+
+func TestAPaceFillsARouteThatHasBecomeLonger(t *testing.T) {
+	p, now := transfer.NewPace(16<<10), time.Now()
+	for _, roundTrip := range []time.Duration{10 * time.Millisecond, 300 * time.Millisecond} {
+		bytes := 0
+		for range 40 {
+			pieces := uint64(0)
+			for bytes = 0; p.Allows(); pieces++ {
+				bytes += p.Piece()
+				p.Sent(p.Piece(), now)
+			}
+			now = now.Add(roundTrip)
+			if err := p.Arrived(pieces, now); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if bytes < 1<<20 {
+			t.Errorf("%d bytes in a round trip of %v", bytes, roundTrip)
+		}
 	}
 }
