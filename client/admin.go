@@ -144,11 +144,14 @@ func (c *Client) Fleet(ctx context.Context, q registry.FleetQuery) (registry.Fle
 	if q.Limit != 0 {
 		values.Set("limit", strconv.Itoa(q.Limit))
 	}
+	if q.Absent {
+		values.Set("absent", "true")
+	}
 	maps.DeleteFunc(values, func(_ string, v []string) bool { return v[0] == "" })
 	return get[registry.Fleet](ctx, c, "/v1/fleet?"+values.Encode())
 }
 
-// Forget removes a dead member from the cluster, given its name or id. The
+// Forget removes a dead member or a lost leaf, given its name or id. The
 // caller vouches that the member is gone for good. A *Problem of kind
 // "not-found" says that there is no such member. One of kind "bad-request" says
 // that the member is alive, or that several members have this name.

@@ -734,13 +734,15 @@ paths:
       description: |
         A member answers for the whole cluster, and a leaf for the leaves below it. Those that are not synced come first, then
         those with problems; otherwise they are ordered by name. The node asks the leaves when it is asked, at most every two
-        seconds, and waits up to three seconds for parents that do not answer.
+        seconds. It waits up to nine seconds for parents on slow links, and four for one that hangs. The first page also has
+        the leaves that are lost or refused.
       security: *read_security
       parameters:
         - {name: q, in: query, description: Only leaves whose name contains this., schema: {type: string, maxLength: 256}}
         - {name: parent, in: query, description: Only leaves that are connected to this node., schema: {type: string, maxLength: 256}}
         - {name: limit, in: query, description: The most leaves in the answer., schema: {type: integer, minimum: 1, maximum: 500, default: 100}}
         - {name: after, in: query, description: "`next` of the page before.", schema: {type: string, maxLength: 256}}
+        - {name: absent, in: query, description: "Only `lost` and `refused`. No leaf is asked, and no connected one is counted.", schema: {type: boolean, default: false}}
       responses:
         "200":
           description: One page.
@@ -788,8 +790,11 @@ paths:
     post:
       tags: [change]
       operationId: forget
-      summary: Remove a dead member from the cluster
-      description: Use this only for a member that will not come back. The others do not wait for it, and it does not count towards majorities. If it comes back, it joins as a new member.
+      summary: Remove a dead member from the cluster, or dismiss a lost leaf
+      description: |
+        Use this only for a member that will not come back. The others do not wait for it, and it does not count towards
+        majorities. If it comes back, it joins as a new member. If no member has the name or id, the lost leaves that have it
+        are dismissed, with the leaves that were behind them.
       security: [{}, {token: [admin]}]
       parameters:
         - {name: name, in: path, required: true, description: The member's name or id., schema: {type: string}}
@@ -3024,6 +3029,40 @@ components:
               below: {$ref: "#/components/schemas/FleetTotals"}
         next: {type: string, description: "The `after` of the next page. Missing on the last one."}
         missing: {type: array, items: {type: string}, description: Up to 16 parents that did not answer. Their leaves are left out.}
+        lost:
+          type: array
+          description: Up to `limit` leaves that did not stop in order, and are connected nowhere. The largest sites come first. Only members know them.
+          items:
+            type: object
+            required: [id, name, parent, address, token, version, last_seen, behind, reason, forget]
+            additionalProperties: false
+            properties:
+              id: {type: string, description: Of its process. Clones may have the same name.}
+              name: {type: string}
+              parent: {type: string, description: Its last one.}
+              address: {type: string}
+              token: {type: string, description: The name of its token.}
+              version: {type: string}
+              last_seen: {type: string, format: date-time}
+              behind: {type: integer, minimum: 0, description: "The leaves that were below it, and are connected nowhere either."}
+              reason: {type: string}
+              forget: {type: string, description: "What names it in `edgecache forget` and `POST /v1/members/{name}/forget`."}
+        refused:
+          type: array
+          description: Up to `limit` leaves that a parent has refused within the last minute, and that have not got in since. Known ones come first.
+          items:
+            type: object
+            required: [name, parent, address, known, since, last_try, reason, remedy]
+            additionalProperties: false
+            properties:
+              name: {type: string, description: As it calls itself. Empty if it has not said.}
+              parent: {type: string, description: One that refuses it.}
+              address: {type: string, description: Without a port.}
+              known: {type: boolean, description: "It has a valid token, or was connected before. Others may be strangers."}
+              since: {type: string, format: date-time}
+              last_try: {type: string, format: date-time}
+              reason: {type: string}
+              remedy: {type: string}
     FleetTotals:
       type: object
       description: Counts of the leaves at any depth, whatever the query selects.
@@ -3034,6 +3073,8 @@ components:
         synced: {type: integer, minimum: 0}
         problems: {type: integer, minimum: 0, description: Leaves that have some.}
         versions: {type: object, additionalProperties: {type: integer}, description: "Beyond 16 versions, the rest is `other`."}
+        lost: {type: integer, minimum: 0, description: "Lost leaves and sites. Only on the first page, and not in `below`."}
+        refused: {type: integer, minimum: 0, description: "Refused leaves, likewise."}
         tell_plugins: {type: integer, minimum: 0, description: "Leaves whose filters are known. The others, or nodes above them, run an older release. Not in `below`."}
         plugins:
           type: array

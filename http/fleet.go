@@ -13,7 +13,7 @@ import (
 
 const defaultFleetRows = 100
 
-var fleetParameters = parameterSet{once: []string{"q", "parent", "limit", "after"}}
+var fleetParameters = parameterSet{once: []string{"q", "parent", "limit", "after", "absent"}}
 
 // fleet answers GET /v1/fleet.
 func (s *Server) fleet(c *call) error {
@@ -45,6 +45,8 @@ func fleetQuery(c *call) (registry.FleetQuery, error) {
 			q.Parent = value
 		case p.key == "after":
 			q.After = value
+		case p.key == "absent":
+			q.Absent, err = value == "true", oneOf(value, []string{"true", "false"})
 		case p.key == "limit":
 			if q.Limit, err = strconv.Atoi(value); err != nil || q.Limit < 1 || q.Limit > registry.MostFleetRows {
 				err = fmt.Errorf("%q: a number from 1 to %d expected", value, registry.MostFleetRows)

@@ -46,6 +46,8 @@ func (s *Server) removeMember(c *call, done string, remove func(ctx context.Cont
 	ctx, cancel := context.WithTimeout(s.base, removeTimeout)
 	defer cancel()
 	switch err := remove(ctx, name); {
+	case errors.Is(err, registry.ErrNotFound) && done == "forgotten":
+		return problem.NoSuchMember.Because("there is no member %q, and no lost leaf of that name", name)
 	case errors.Is(err, registry.ErrNotFound):
 		return problem.NoSuchMember.Because("there is no member %q", name)
 	case err != nil:

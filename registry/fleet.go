@@ -1,5 +1,7 @@
 package registry
 
+import "time"
+
 // A ParentStatus is the state of a leaf's connection to its parent.
 type ParentStatus struct {
 	Connected   bool     `json:"connected"`
@@ -33,6 +35,7 @@ type FleetQuery struct {
 	Parent   string `json:"parent,omitempty"`   // only the leaves that are connected to this node
 	After    string `json:"after,omitempty"`    // the Next of the page before
 	Limit    int    `json:"limit"`
+	Absent   bool   `json:"absent,omitempty"` // only the lost and the refused leaves, for which no leaf is asked
 }
 
 // A Fleet has the members of a cluster, and a page of the leaves below them.
@@ -42,6 +45,36 @@ type Fleet struct {
 	Leaves  []LeafStatus  `json:"leaves"`
 	Next    string        `json:"next,omitempty"`
 	Missing []string      `json:"missing,omitempty"` // some parents that did not answer, and whose leaves are left out
+
+	// Only the first page has these, and up to the query's limit of each.
+	Lost    []LostLeaf    `json:"lost,omitempty"`    // those with the most leaves behind them first, then the latest
+	Refused []RefusedLeaf `json:"refused,omitempty"` // the known ones first, then the earliest
+}
+
+// A LostLeaf is a leaf that did not stop in order, and is connected nowhere.
+type LostLeaf struct {
+	ID       string    `json:"id"` // of its process; clones may have the same name
+	Name     string    `json:"name"`
+	Parent   string    `json:"parent"` // its last one
+	Address  string    `json:"address"`
+	Token    string    `json:"token"` // its name
+	Version  string    `json:"version"`
+	LastSeen time.Time `json:"last_seen"`
+	Behind   int       `json:"behind"` // the leaves that were below it, and are connected nowhere either
+	Reason   string    `json:"reason"`
+	Forget   string    `json:"forget"` // what names it in the command forget; a shell needs no quotes for it
+}
+
+// A RefusedLeaf has tried to connect within the last minute, and has not got in since.
+type RefusedLeaf struct {
+	Name    string    `json:"name"` // as it calls itself; "": it did not get that far
+	Parent  string    `json:"parent"`
+	Address string    `json:"address"` // without a port
+	Known   bool      `json:"known"`   // it has a valid token, or was connected before; others may be strangers
+	Since   time.Time `json:"since"`
+	LastTry time.Time `json:"last_try"`
+	Reason  string    `json:"reason"`
+	Remedy  string    `json:"remedy"`
 }
 
 // A FleetMember is a member with the count of the leaves below it, at any depth.
@@ -57,7 +90,9 @@ type FleetTotals struct {
 	Problems int            `json:"problems"`           // leaves that have some
 	Versions map[string]int `json:"versions,omitempty"` // beyond 16 versions, the rest is "other"
 
-	// These two are only in the totals of a whole [Fleet].
+	// These are only in the totals of a whole [Fleet], and the first two only on its first page.
+	Lost        int               `json:"lost,omitempty"`
+	Refused     int               `json:"refused,omitempty"`
 	Plugins     []LeafPluginGroup `json:"plugins,omitempty"`
 	TellPlugins int               `json:"tell_plugins,omitempty"` // the leaves of which the filters are known; the others, or a node above them, run an older release
 }

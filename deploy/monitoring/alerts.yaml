@@ -39,6 +39,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} leaves of {{ $labels.instance }} call every answer stale"
+      - alert: EdgecacheLeavesLost
+        expr: edgecache_leaves_lost > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} leaves or sites that were below {{ $labels.instance }} are connected nowhere"
       - alert: EdgecacheLeavesRefused
         expr: increase(edgecache_leaves_refused_total[5m]) > 0
         for: 15m

@@ -220,6 +220,16 @@ tests:
             exp_annotations: {summary: "3 leaves of edge-1 call every answer stale"}
   - interval: 1m
     input_series:
+      - {series: 'edgecache_leaves_lost{instance="edge-1"}', values: '0 3x19'}
+    alert_rule_test:
+      - {eval_time: 2m30s, alertname: EdgecacheLeavesLost}
+      - eval_time: 3m30s
+        alertname: EdgecacheLeavesLost
+        exp_alerts:
+          - exp_labels: {instance: edge-1, severity: warning}
+            exp_annotations: {summary: "3 leaves or sites that were below edge-1 are connected nowhere"}
+  - interval: 1m
+    input_series:
       - {series: 'edgecache_leaves_refused_total{instance="edge-1"}', values: '0+20x29'}
     alert_rule_test:
       - {eval_time: 14m, alertname: EdgecacheLeavesRefused}

@@ -26,9 +26,12 @@ func (n *Node) newGossip(cfg *config.Config) (*gossip.Node, error) {
 	o.Guests = n.guests()
 	n.lease = n.newLease(cfg)
 	o.Follower = n.lease
-	o.Flags = func() string { return n.source.Flags(n.server.AdminAddr()) }
+	o.Flags = n.flags
 	return gossip.New(o)
 }
+
+// flags returns what a command on this machine needs to reach the node.
+func (n *Node) flags() string { return n.source.Flags(n.server.AdminAddr()) }
 
 const membersLimit = time.Second // the time limit for listing the members
 
@@ -75,11 +78,14 @@ func (n *Node) mesh() gossip.MeshStats {
 	return n.gossip.Mesh()
 }
 
-// forget removes a dead member from the cluster, by its name or id. If that is
-// this node, the node leaves the cluster and ends.
+// forget removes a dead member from the cluster, or else a lost leaf, by its name or id. If
+// that is this node, the node leaves the cluster and ends.
 func (n *Node) forget(ctx context.Context, name string) error {
 	err := n.gossip.Forget(ctx, name)
 	itself := errors.Is(err, gossip.ErrSelf) || name == n.options.Name && errors.Is(err, registry.ErrNotFound) // the second case: this node has not entered the cluster yet
+	if !itself && errors.Is(err, registry.ErrNotFound) && n.parent.Dismiss(ctx, name) {
+		return nil
+	}
 	if !itself || n.leaving == nil {
 		return err
 	}

@@ -1,6 +1,10 @@
 package node
 
 import (
+	"cmp"
+	"slices"
+	"strings"
+
 	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/fleet/link"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
@@ -17,7 +21,7 @@ func (n *Node) newLeaf(cfg *config.Config) (err error) {
 	}
 	n.policy = cfg.Parent.Unsynced
 	o := link.LeafSetup{
-		Self: n.self(), Options: cfg.Parent, File: cfg.InDataDir(parentFile),
+		Self: n.self(), Options: cfg.Parent, File: cfg.InDataDir(parentFile), Process: cfg.InDataDir("process.json"),
 		Handler: n.forParent(), Synced: n.synced, Report: n.leafReport, Logger: n.log,
 	}
 	if n.importer.learned.Load() { // A new leaf has nothing to go on with.
@@ -54,6 +58,8 @@ func (n *Node) parentStatus() *registry.ParentStatus {
 
 func (n *Node) leafReport() link.Report {
 	_, problems := n.ready()
+	isKnown := func(problem string) bool { return strings.HasPrefix(problem, "registry ") } // to the members; a report may be cut short
+	slices.SortStableFunc(problems, func(a, b string) int { return cmp.Compare(truth(isKnown(a)), truth(isKnown(b))) })
 	return link.Report{Synced: n.synced(), Problems: problems, DelayMS: n.parentStatus().DelayMS, Plugins: n.rollouts.LeafPlugins()}
 }
 

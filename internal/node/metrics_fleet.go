@@ -33,6 +33,9 @@ func fleetFamilies() []family {
 			s := n.parent.Status()
 			return float64(s.Connected - s.Synced)
 		}),
+		ofParent("edgecache_leaves_lost", gauge, "Leaves and sites that were below this member, and are connected nowhere.", func(n *Node) float64 {
+			return float64(n.parent.Lost())
+		}),
 		ofParent("edgecache_leaves_limit", gauge, "The most leaves that this node takes.", func(n *Node) float64 { return float64(n.parent.Status().Limit) }),
 		ofParent("edgecache_leaves_refused_total", counter, "Connections of leaves that were refused.", func(n *Node) float64 {
 			refused, _ := n.parent.Failures()

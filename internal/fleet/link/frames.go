@@ -24,6 +24,9 @@ const (
 	kindPacked             // the size of a frame, and the frame in DEFLATE
 )
 
+// kindNews has, upwards, news in JSON: what a leaf knows of its own leaves.
+const kindNews = 24
+
 // The greatest lengths in bytes of what the other end says.
 const (
 	maxReason = 600

@@ -36,6 +36,8 @@ type hello struct {
 	Zone    string `json:"zone,omitempty"`
 	Token   string `json:"token,omitempty"`
 	Minor   int    `json:"minor,omitempty"`
+
+	Process process `json:"process,omitzero"`
 }
 
 type welcome struct {

@@ -26,9 +26,10 @@ type LeafSetup struct {
 	Self
 	Options ParentOptions
 	File    string // keeps the cluster and the rights; "": there is no disk
+	Process string // the file that keeps the ID of the last process; likewise
 	Handler Handler
 	Synced  func() bool
-	Report  func() Report // called only while somebody looks at the fleet, and when Synced changes
+	Report  func() Report // called every few seconds, and while somebody looks at the fleet
 	CutOff  func()        // called after each attempt that has left the leaf without a parent; nil: nobody is told
 	Logger  *slog.Logger
 }
@@ -37,6 +38,8 @@ type LeafSetup struct {
 type Leaf struct {
 	setup    LeafSetup
 	self     hop
+	former   string // the ID of the last process with this disk
+	started  time.Time
 	below    atomic.Pointer[Parent] // nil: it is no parent
 	targets  atomic.Int64           // how many addresses the last search had
 	connects atomic.Uint64
@@ -75,12 +78,17 @@ func NewLeaf(o LeafSetup) (*Leaf, error) {
 		setup: o, self: hop{rand.Text(), o.Name}, wake: make(chan struct{}, 1),
 		options: o.Options, cluster: m.Cluster, rights: &rights, since: time.Now(), problem: "it is being dialled",
 	}
+	l.started = time.Now()
+	_ = load(o.Process, &l.former) // without it, the members know the leaf by its name
 	l.ctx, l.stop = context.WithCancel(context.Background())
 	return l, nil
 }
 
 // Open begins to dial.
-func (l *Leaf) Open() { l.wg.Go(l.run) }
+func (l *Leaf) Open() {
+	save(l.setup.Process, l.self.ID, l.setup.Logger)
+	l.wg.Go(l.run)
+}
 
 // Close delivers the frames that wait and a farewell, and waits for the call of Ended. A parent
 // that does not read holds it up for little more than a second.
@@ -146,15 +154,23 @@ func (l *Leaf) failed(err error) {
 	}
 }
 
-// judge returns why a parent in this place will not do.
-func (l *Leaf) judge(at place) error {
-	if i := slices.Index(at.Chain, l.self); i >= 0 {
-		ring := append(names(at.Chain[i:]), l.self.Name)
+// admits returns why a parent in this place will not do for a leaf.
+func (p place) admits(leaf hop) error {
+	if i := slices.Index(p.Chain, leaf); i >= 0 {
+		ring := append(names(p.Chain[i:]), leaf.Name)
 		slices.Reverse(ring)
 		return fmt.Errorf("a ring of leaves (%s); one of them needs a member in parent.address", strings.Join(ring, " follows "))
 	}
-	if len(at.Chain) > MaxDepth {
-		return fmt.Errorf("at most %d leaves may be in a row, and it is the last of them (%s); use a parent further up", MaxDepth, strings.Join(names(at.Chain), ", "))
+	if len(p.Chain) > MaxDepth {
+		return fmt.Errorf("at most %d leaves may be in a row, and it is the last of them (%s); use a parent further up", MaxDepth, strings.Join(names(p.Chain), ", "))
+	}
+	return nil
+}
+
+// judge returns why a parent in this place will not do.
+func (l *Leaf) judge(at place) error {
+	if err := at.admits(l.self); err != nil {
+		return err
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

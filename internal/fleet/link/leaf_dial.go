@@ -20,6 +20,7 @@ const (
 
 // An offer is a connection that the parent has welcomed, and that has no stream yet.
 type offer struct {
+	process process
 	target  target
 	socket  *socket
 	conn    *tls.Conn
@@ -177,7 +178,8 @@ func (l *Leaf) dial(ctx context.Context, options ParentOptions, t target) (_ *of
 		return nil, err
 	}
 	o.socket = &socket{Conn: raw}
-	o.conn = tls.Client(o.socket, config)
+	config.NextProtos = append(config.NextProtos, namedProtocol+plain(l.setup.Name, maxName))
+	o.conn, o.process = tls.Client(o.socket, config), l.process()
 	stop := context.AfterFunc(ctx, func() { raw.Close() })
 	if err = o.greet(l.setup.Self); !stop() {
 		err = ctx.Err()
@@ -202,7 +204,7 @@ func (o *offer) greet(self Self) error {
 	if o.conn.ConnectionState().NegotiatedProtocol != Protocol {
 		return errProtocol
 	}
-	if err := writeGreeting(o.conn, hello{Name: self.Name, Version: self.Version, Zone: self.Zone, Token: o.token, Minor: Minor}); err != nil {
+	if err := writeGreeting(o.conn, hello{Name: self.Name, Version: self.Version, Zone: self.Zone, Token: o.token, Minor: Minor, Process: o.process}); err != nil {
 		return err
 	}
 	return readGreeting(o.conn, maxGreeting, &o.welcome)

@@ -36,6 +36,9 @@ type uplink struct {
 	doubted   chan uint64    // gets the socket's count of reads when the parent seems to hang
 	questions atomic.Int64   // that are being answered
 	helpers   sync.WaitGroup // end with the connection
+
+	telling sync.Mutex // protects the field below
+	teller  teller
 }
 
 // use serves a connection until it ends. It returns a better one, if that was the reason.
@@ -60,7 +63,7 @@ func (l *Leaf) use(o *offer) (better *offer, err error) {
 		doubted: make(chan uint64, 1)}
 	u.place.Store(&at)
 	if withoutWord() {
-		defer context.AfterFunc(l.ctx, u.conn.leave)()
+		defer context.AfterFunc(l.ctx, func() { u.tell(0); u.conn.leave() })()
 	}
 	l.setCurrent(u, "")
 	l.connects.Add(1)
@@ -84,7 +87,7 @@ func (l *Leaf) setCurrent(u *uplink, problem string) {
 func (u *uplink) watch() {
 	var in, out quiet
 	var unanswered int
-	synced := u.report(kindReport)
+	said := u.report(kindReport)
 	u.ping()
 	for tick := 1; retry.Sleep(u.conn.ctx, tickEvery) == nil; tick++ {
 		unheard, unsaid := in.tick(&u.socket.reads), out.tick(&u.socket.writes)
@@ -102,9 +105,8 @@ func (u *uplink) watch() {
 		case unheard >= pingAfter || unsaid >= pingAfter || unanswered >= pingUnanswered || tick%measureEvery == 0:
 			u.ping()
 		}
-		if u.leaf.setup.Synced() != synced {
-			synced = u.report(kindReport)
-		}
+		said = u.review(tick, said)
+		u.tell(tick)
 	}
 }
 
@@ -112,16 +114,6 @@ func (u *uplink) ping() {
 	if now := time.Now(); u.pinged.CompareAndSwap(nil, &now) {
 		u.conn.Send([]byte{kindPing})
 	}
-}
-
-func (u *uplink) report(kind byte) (synced bool) {
-	r := u.leaf.setup.Report()
-	r.Problems, r.IsParent = cleanProblems(r.Problems), u.leaf.below.Load() != nil
-	if r.Plugins = cleanPlugins(r.Plugins); u.conn.Peer().Legacy() { // it would drop so long a report
-		r.Plugins = nil
-	}
-	u.conn.Send(withJSON([]byte{kind}, r))
-	return r.Synced
 }
 
 // seekBetter looks for a good parent while this one is not, or seems to hang. The leaf stays until

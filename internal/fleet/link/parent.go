@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/tls"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -20,6 +21,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/fleet/roll"
 	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/internal/netio/door"
 	"github.com/edgecache/edgecache/registry"
@@ -54,9 +56,12 @@ type ParentSetup struct {
 	Members Members
 	File    string // keeps the IDs of the cluster
 	Above   *Leaf
+
+	Roll  string        // the file in which a member keeps its leaves; "": none
+	Flags func() string // what a command needs to reach this node; nil: nothing
 }
 
-// A Parent takes the connections of leaves. It keeps nothing of one that has ended.
+// A Parent takes the connections of leaves.
 type Parent struct {
 	setup       ParentSetup
 	self        hop
@@ -68,6 +73,8 @@ type Parent struct {
 	handover    handover
 	refusals    refusals
 	surveys     surveys
+	book        roll.Book
+	saving      sync.Mutex // held while the book is written
 	ctx         context.Context
 	stop        context.CancelFunc
 	wg          sync.WaitGroup // added to under mu or by what it counts, and never once closed is set
@@ -87,7 +94,8 @@ func OpenParent(o ParentSetup) (*Parent, error) {
 		greeting: map[netip.Addr]int{}, sessions: map[*session]struct{}{}, byToken: map[string]int{},
 	}
 	p.policy.Store(&o.Policy)
-	p.refusals.lines = rate.NewLimiter(0.1, 10)
+	p.refusals.lines, p.refusals.strangers = rate.NewLimiter(0.1, 10), rate.NewLimiter(0.1, 10)
+	p.loadRoll()
 	if err := errors.Join(load(o.File, &p.lineage.ids), p.loadCertificate(o.Policy.TLS)); err != nil {
 		return nil, err
 	}
@@ -101,6 +109,7 @@ func OpenParent(o ParentSetup) (*Parent, error) {
 	p.server, p.handover = newServer(p.serveStream), handover{make(chan net.Conn), p.ctx}
 	p.wg.Go(func() { _ = p.server.Serve(p.handover) }) // it fails only when the parent closes
 	p.wg.Go(p.watch)
+	p.wg.Go(p.keepRoll)
 	if p.listener != nil {
 		p.wg.Go(p.accept)
 	}
@@ -169,6 +178,9 @@ func (p *Parent) Close() {
 	}
 	p.server.Stop()
 	p.wg.Wait()
+	if p.book.Version() > 0 {
+		p.saveRoll()
+	}
 }
 
 // SetPolicy applies a policy, also to the leaves that are connected. Lower limits
@@ -239,7 +251,7 @@ func (p *Parent) watch() {
 			for _, s := range p.connected() {
 				s.follow(&at, most)
 				if sweep && s.quiet.tick(&s.socket.reads) >= leafSilence {
-					s.conn.cut(errors.New("the leaf has fallen silent"))
+					s.conn.cut(errSilent)
 				}
 			}
 			told, rights = at, most
@@ -252,6 +264,11 @@ func (p *Parent) watch() {
 func (p *Parent) Answer(ctx context.Context, request []byte) []byte {
 	if rest, ok := bytes.CutPrefix(request, []byte{callLineage}); ok {
 		return p.lineage.answer(rest)
+	}
+	if rest, ok := bytes.CutPrefix(request, []byte{callRoll}); ok {
+		var call rollCall
+		_ = json.Unmarshal(rest, &call) // what is left of it still has an answer
+		return withJSON(nil, p.answerRoll(call))
 	}
 	if rest, ok := bytes.CutPrefix(request, []byte{callView}); ok {
 		return p.answerQuestion(ctx, nil, rest)

@@ -8,14 +8,15 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/time/rate"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/peer"
 
+	"github.com/edgecache/edgecache/internal/fleet/roll"
 	"github.com/edgecache/edgecache/internal/netio/door"
 )
 
@@ -41,11 +42,14 @@ type session struct {
 	opened chan struct{} // closed when conn is set
 	conn   *Conn         // set once, under Parent.mu
 	quiet  quiet         // only for Parent.watch
+	entry  roll.Entry
 
 	told      atomic.Pointer[place]
 	said      atomic.Pointer[Report]
 	asked     atomic.Pointer[round] // the one that waits for this leaf
 	roundTrip atomic.Int64
+	hasLeaves atomic.Bool                    // it has sent news of some
+	refused   atomic.Pointer[[]roll.Refusal] // by it, or below it
 }
 
 // Serve takes a connection of which nothing has been read. It does not wait.
@@ -79,14 +83,18 @@ func (p *Parent) greet(raw *socket, from netip.Addr) bool {
 	ctx, cancel := context.WithTimeout(p.ctx, patience)
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { raw.Close() })()
+	var protocols []string
 	conn := tls.Server(raw, &tls.Config{
 		MinVersion: tls.VersionTLS13, NextProtos: []string{Protocol}, SessionTicketsDisabled: true,
-		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return p.certificate(), nil },
+		GetCertificate: func(c *tls.ClientHelloInfo) (*tls.Certificate, error) {
+			protocols = c.SupportedProtos
+			return p.certificate(), nil
+		},
 	})
 	var h hello
 	if err := readGreeting(conn, maxHello, &h); err != nil {
-		if strings.Contains(err.Error(), "certificate") { // alerts have no values to compare with
-			p.refuse(from, "", fmt.Errorf("the leaf does not trust this node's certificate, and its log says why: %w", err))
+		if slices.Contains(protocols, Protocol) && strings.Contains(err.Error(), "certificate") { // alerts have no values to compare with
+			p.refuse(from, &hello{Name: nameIn(protocols)}, false, errDistrust)
 		}
 		return false
 	}
@@ -94,12 +102,16 @@ func (p *Parent) greet(raw *socket, from netip.Addr) bool {
 		id: strings.ToLower(rand.Text()[:10]), zone: plain(h.Zone, maxName), since: time.Now(), socket: raw, opened: make(chan struct{}),
 		peer: Peer{Name: plain(h.Name, maxName), Version: plain(h.Version, maxName), Address: raw.RemoteAddr().String(), Minor: h.Minor},
 	}
+	s.entry = p.entryOf(s, h.Process)
 	w, err := p.admit(s, from, h.Token)
 	if err != nil {
-		p.refuse(from, s.peer.Name, err)
+		p.refuse(from, &h, s.pass != nil, err)
 		w.Refused = err.Error()
 		_ = writeGreeting(conn, w) // the connection ends either way
 		return false
+	}
+	if err := w.Place.admits(hop{h.Process.ID, s.peer.Name}); err != nil { // the leaf finds the same, and goes
+		p.refuse(from, &h, true, err)
 	}
 	if writeGreeting(conn, w) == nil && p.awaitStream(ctx, conn, s) {
 		return true
@@ -218,7 +230,10 @@ func (p *Parent) serveStream(g grpc.ServerStream) error {
 	at, most := p.place()
 	s.follow(&at, most)
 	p.setup.Logger.Debug("leaf connected", "leaf", s.peer.Name, "address", s.peer.Address, "token", s.pass.Token)
+	p.arrive(s)
+	s.askAlone()
 	err := c.serve(p.setup.Handler, func(_ *Conn, frame []byte) { p.received(s, frame) })
+	p.depart(s, err)
 	if s.settle(); errors.Is(err, ErrSlow) {
 		p.refusals.slow.Add(1)
 		p.warn("leaf dropped; it will connect again and catch up", "leaf", s.peer.Name, "address", s.peer.Address, "because", err)
@@ -245,30 +260,9 @@ func (p *Parent) received(s *session, frame []byte) {
 	case kindAnswer:
 		s.hear(frame[1:])
 		s.settle()
+	case kindNews:
+		p.hearNews(s, frame[1:])
 	case kindPage:
 		p.surveys.deliver(s, frame[1:])
-	}
-}
-
-// refusals count what went wrong with leaves, and keep the log short.
-type refusals struct {
-	total, slow atomic.Uint64
-	lines       *rate.Limiter
-}
-
-// Failures returns how many connections were refused, and how many leaves were
-// dropped because they did not keep up.
-func (p *Parent) Failures() (refused, slow uint64) {
-	return p.refusals.total.Load(), p.refusals.slow.Load()
-}
-
-func (p *Parent) refuse(from netip.Addr, leaf string, err error) {
-	p.refusals.total.Add(1)
-	p.warn("leaf refused", "leaf", leaf, "address", from, "told", err)
-}
-
-func (p *Parent) warn(text string, args ...any) {
-	if p.refusals.lines.Allow() {
-		p.setup.Logger.Warn(text, args...)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"sync/atomic"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
@@ -42,12 +43,19 @@ func windowFor(parent welcome) int32 {
 type socket struct {
 	net.Conn
 	reads, writes atomic.Uint64
+	heard         atomic.Int64 // the time of the last read, since the epoch
 }
+
+// epoch keeps the times of sockets on the monotonic clock.
+var epoch = time.Now()
+
+func (s *socket) lastRead() time.Time { return epoch.Add(time.Duration(s.heard.Load())) }
 
 func (s *socket) Read(b []byte) (int, error) {
 	n, err := s.Conn.Read(b)
 	if n > 0 {
 		s.reads.Add(1)
+		s.heard.Store(int64(time.Since(epoch)))
 	}
 	return n, err
 }

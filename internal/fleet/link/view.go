@@ -11,8 +11,9 @@ import (
 
 // These bound what a leaf says, so that the longest page fits into one frame.
 const (
-	mostProblems = 3
-	problemBytes = 450 // of all together
+	mostProblems = 6
+	problemBytes = 1500    // of one leaf
+	pageProblems = 200_000 // bytes, after which a page ends
 	mostVersions = 16
 	mostMissing  = 16
 	mostCounted  = 1_000_000
@@ -140,7 +141,17 @@ func (p *page) merge(q *registry.FleetQuery, from *page, deeper int) *registry.F
 // trim orders the leaves, and keeps the first ones.
 func (p *page) trim(q *registry.FleetQuery) {
 	slices.SortFunc(p.Leaves, func(a, b registry.LeafStatus) int { return cmp.Compare(position(&a), position(&b)) })
-	if len(p.Leaves) > q.Limit {
-		p.Leaves, p.More = p.Leaves[:q.Limit], true
+	n := 0
+	for bytes := 0; n < min(len(p.Leaves), q.Limit) && bytes < pageProblems; n++ {
+		bytes += len(strings.Join(p.Leaves[n].Problems, ""))
 	}
+	p.Leaves, p.More = p.Leaves[:n], p.More || n < len(p.Leaves)
+}
+
+// next returns the cursor of the page after this one, or "".
+func (p *page) next() string {
+	if !p.More || len(p.Leaves) == 0 {
+		return ""
+	}
+	return position(&p.Leaves[len(p.Leaves)-1])
 }

@@ -17,7 +17,7 @@ func TestTheLongestPageFitsIntoAFrame(t *testing.T) {
 	for range 2 * registry.MostFleetRows {
 		from.Missing = append(from.Missing, long)
 		from.Leaves = append(from.Leaves, registry.LeafStatus{
-			ID: long, Name: long, Parent: long, Address: long, Token: long, Zone: long, Version: long, Problems: []string{long[:200], long[:200], long, long},
+			ID: long, Name: long, Parent: long, Address: long, Token: long, Zone: long, Version: long, Problems: []string{long[:200], long[:pageProblems/registry.MostFleetRows-200]},
 			ConnectedMS: 1 << 60, RoundTripMS: 1.2345678901234567e-300, DelayMS: 1.2345678901234567e-300, Below: &registry.FleetTotals{Leaves: 1 << 30, Synced: 1 << 30, Problems: 1 << 30},
 		})
 	}
@@ -28,6 +28,7 @@ func TestTheLongestPageFitsIntoAFrame(t *testing.T) {
 	var p page
 	q := &registry.FleetQuery{Limit: registry.MostFleetRows}
 	p.merge(q, &from, 1)
+	p.trim(q)
 	if size := len(withJSON(make([]byte, 9), p)); size > MaxFrameUp || len(p.Leaves) != q.Limit {
 		t.Errorf("%d leaves in %d bytes", len(p.Leaves), size)
 	}

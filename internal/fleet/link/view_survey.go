@@ -4,15 +4,18 @@ import (
 	"context"
 	"encoding/binary"
 	"encoding/json"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/plugin/rollout"
 	"github.com/edgecache/edgecache/registry"
 )
 
 const (
-	viewLimit   = 3 * time.Second // for the whole fleet; each node passes on less than it has
+	viewLimit   = 9 * time.Second // for the whole fleet, just below a client's patience; each node passes on less than it has
+	overdue     = 4 * time.Second // a leaf that owes a report for so long is not waited for
 	askEvery    = 2 * time.Second // at most, however many look
 	askLimit    = 500 * time.Millisecond
 	mostSurveys = 16
@@ -44,8 +47,24 @@ func (s *session) hear(text []byte) {
 	if len(text) <= maxReport && json.Unmarshal(text, &r) == nil {
 		r.Problems, r.DelayMS = cleanProblems(r.Problems), within(r.DelayMS, mostMS)
 		r.Plugins = cleanPlugins(r.Plugins)
-		s.said.Store(&r)
+		if !s.said.Load().Stops { // an answer may follow the farewell
+			s.said.Store(&r)
+		}
 	}
+}
+
+// askAlone asks one leaf for its report, unless it still owes one.
+func (s *session) askAlone() {
+	r := &round{began: time.Now(), done: make(chan struct{})}
+	if r.waiting.Store(1); s.asked.CompareAndSwap(nil, r) {
+		s.conn.Send([]byte{kindAsk})
+	}
+}
+
+// isSilent tells a leaf that hangs from one that is far away, or whose own leaves are.
+func (s *session) isSilent() bool {
+	r := s.asked.Load()
+	return r != nil && time.Since(r.began) > overdue
 }
 
 // settle ends the wait for a leaf's report.
@@ -120,16 +139,30 @@ func (ss *surveys) ask(ctx context.Context, q question, leaves []*session) *surv
 	ss.running[number] = v
 	frame := withJSON(binary.BigEndian.AppendUint64([]byte{kindQuery}, number), q)
 	for s := range v.waiting {
+		s.askAlone()
 		s.conn.Send(frame)
 	}
-	ss.mu.Unlock()
-	select {
-	case <-v.done:
-	case <-ctx.Done():
+	for ctx.Err() == nil && v.mayGrow() {
+		ss.mu.Unlock()
+		select {
+		case <-v.done:
+		case <-ctx.Done():
+		case <-time.After(askLimit):
+		}
+		ss.mu.Lock()
 	}
-	ss.mu.Lock()
 	delete(ss.running, number)
 	return v
+}
+
+// mayGrow reports whether a page is still worth waiting for.
+func (v *survey) mayGrow() bool {
+	for s := range v.waiting {
+		if s.conn.Context().Err() == nil && !s.isSilent() {
+			return true
+		}
+	}
+	return false
 }
 
 // deliver takes the page of a leaf, if somebody waits for it. Pages are decoded one
@@ -188,7 +221,7 @@ func (s *session) row(parent string, below *registry.FleetTotals) registry.LeafS
 		Zone: s.zone, Version: s.peer.Version, Synced: said.Synced, Problems: said.Problems, DelayMS: said.DelayMS,
 		ConnectedMS: time.Since(s.since).Milliseconds(), RoundTripMS: milliseconds(time.Duration(s.roundTrip.Load())),
 	}
-	if r := s.asked.Load(); r != nil && time.Since(r.began) > askEvery {
+	if s.isSilent() {
 		l.Problems = cleanProblems(append([]string{"it does not answer; this is what it said last"}, l.Problems...))
 	}
 	if below != nil && below.Leaves > 0 {
@@ -209,12 +242,31 @@ func (p *Parent) answerQuestion(ctx context.Context, head, text []byte) []byte {
 func (p *Parent) View(ctx context.Context, q registry.FleetQuery, members []registry.MemberStatus) registry.Fleet {
 	ctx, cancel := context.WithTimeout(ctx, viewLimit)
 	defer cancel()
+	answers, silent := p.callRolls(ctx, rollCall{Absent: q.After == ""}) // it also finds the members that hang
+	all, below := &page{}, map[string]registry.FleetTotals{}
+	if !q.Absent {
+		all, below = p.surveyCluster(ctx, q, silent)
+	}
+	for _, m := range silent {
+		all.miss(m.Name)
+	}
+	fleet := registry.Fleet{Members: []registry.FleetMember{}, Totals: all.Totals, Leaves: append([]registry.LeafStatus{}, all.Leaves...), Missing: all.Missing, Next: all.next()}
+	for _, m := range members {
+		fleet.Members = append(fleet.Members, registry.FleetMember{MemberStatus: m, Below: below[m.Name]})
+	}
+	p.addAbsent(ctx, &fleet, &q, answers)
+	return fleet
+}
+
+// surveyCluster returns a page of the connected leaves, and the totals below each member. It does not ask the silent ones.
+func (p *Parent) surveyCluster(ctx context.Context, q registry.FleetQuery, silent []rollout.Peer) (all *page, below map[string]registry.FleetTotals) {
+	ctx, cancel := context.WithTimeout(ctx, viewLimit)
+	defer cancel()
 	var (
-		mu    sync.Mutex // protects all and below
-		all   page
-		below = map[string]registry.FleetTotals{}
+		mu    sync.Mutex // protects the results
 		asked sync.WaitGroup
 	)
+	all, below = &page{}, map[string]registry.FleetTotals{}
 	take := func(name string, from *page) {
 		mu.Lock()
 		defer mu.Unlock()
@@ -224,10 +276,10 @@ func (p *Parent) View(ctx context.Context, q registry.FleetQuery, members []regi
 			below[name] = *all.merge(&q, from, 0)
 		}
 	}
-	down := question{q, viewLimit * 5 / 6}
+	down := question{q, viewLimit - askLimit}
 	if p.setup.Above == nil {
 		for _, m := range p.setup.Members.Peers() {
-			if !m.TooOld {
+			if isSilent := func(other rollout.Peer) bool { return other.ID == m.ID }; !m.TooOld && !slices.ContainsFunc(silent, isSilent) {
 				asked.Go(func() { take(m.Name, p.askMember(ctx, m.ID, down)) })
 			}
 		}
@@ -236,14 +288,7 @@ func (p *Parent) View(ctx context.Context, q registry.FleetQuery, members []regi
 	asked.Wait()
 	all.trim(&q)
 	all.sortPlugins()
-	fleet := registry.Fleet{Members: []registry.FleetMember{}, Totals: all.Totals, Leaves: append([]registry.LeafStatus{}, all.Leaves...), Missing: all.Missing}
-	if all.More && len(all.Leaves) > 0 {
-		fleet.Next = position(&all.Leaves[len(all.Leaves)-1])
-	}
-	for _, m := range members {
-		fleet.Members = append(fleet.Members, registry.FleetMember{MemberStatus: m, Below: below[m.Name]})
-	}
-	return fleet
+	return all, below
 }
 
 // askMember returns nil if the member does not answer.

@@ -46,8 +46,8 @@ func TestTheViewHasEachLeafOnceAndTheWorstFirst(t *testing.T) {
 			return nil
 		})
 	}
-	expect(registry.FleetQuery{Limit: 2}, "z<site[] y<near[store?full] a<near[] b?<site[] site<member-1[] {5 4 1 map[1:5] [{{p v? deploy 2 follows } 2 [a b?]}] 5} 3")
+	expect(registry.FleetQuery{Limit: 2}, "z<site[] y<near[store?full] a<near[] b?<site[] site<member-1[] {5 4 1 map[1:5] 0 0 [{{p v? deploy 2 follows } 2 [a b?]}] 5} 3")
 	gone.Close()
-	expect(registry.FleetQuery{Limit: 9, Parent: "site"}, "b?<site[] {4 4 1 map[1:4] [{{p v? deploy 2 follows } 2 [a b?]}] 4} 2")
-	expect(registry.FleetQuery{Limit: 9, Contains: "it"}, "site<member-1[] {4 4 1 map[1:4] [{{p v? deploy 2 follows } 2 [a b?]}] 4} 2")
+	expect(registry.FleetQuery{Limit: 9, Parent: "site"}, "b?<site[] {4 4 1 map[1:4] 0 0 [{{p v? deploy 2 follows } 2 [a b?]}] 4} 2")
+	expect(registry.FleetQuery{Limit: 9, Contains: "it"}, "site<member-1[] {4 4 1 map[1:4] 0 0 [{{p v? deploy 2 follows } 2 [a b?]}] 4} 2")
 }

@@ -1,0 +1,22 @@
+package link
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/fleet/roll"
+)
+
+// States returns what the roll has of the leaves with these names.
+func (p *Parent) States(names ...string) string {
+	var states []string
+	for _, e := range p.book.Facts(roll.Question{Names: names}) {
+		states = append(states, e.Name+":"+string(e.State))
+	}
+	slices.Sort(states)
+	return strings.Join(states, " ")
+}
+
+// JudgeAt spares a test the grace.
+func (p *Parent) JudgeAt(then time.Time) { p.book.Judge(then) }

@@ -1,0 +1,75 @@
+package link
+
+import (
+	"cmp"
+	"context"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/edgecache/edgecache/internal/fleet/roll"
+	"github.com/edgecache/edgecache/internal/plugin/rollout"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// addAbsent adds the lost and the refused leaves in the members' answers to a fleet.
+func (p *Parent) addAbsent(ctx context.Context, f *registry.Fleet, q *registry.FleetQuery, answers []rollAnswer) {
+	var lost []registry.LostLeaf
+	var refused []roll.Refusal
+	for _, a := range answers {
+		lost, refused = append(lost, a.Lost...), append(refused, a.Refused...)
+	}
+	refused = p.stillOut(ctx, roll.First(registry.MostFleetRows, refused))
+	f.Totals.Lost, f.Totals.Refused = len(lost), len(refused)
+	isSelected := func(name, parent string) bool {
+		return strings.Contains(name, q.Contains) && (q.Parent == "" || parent == q.Parent)
+	}
+	slices.SortFunc(lost, func(a, b registry.LostLeaf) int {
+		return cmp.Or(cmp.Compare(b.Behind, a.Behind), b.LastSeen.Compare(a.LastSeen))
+	})
+	for _, l := range lost {
+		if isSelected(l.Name, l.Parent) && len(f.Lost) < q.Limit {
+			l.Forget, l.LastSeen = p.wordFor(&l), l.LastSeen.UTC()
+			f.Lost = append(f.Lost, l)
+		}
+	}
+	for _, r := range refused {
+		if isSelected(r.Name, r.Parent) && len(f.Refused) < q.Limit {
+			r.Since, r.LastTry = r.Since.UTC(), r.LastTry.UTC()
+			f.Refused = append(f.Refused, r.RefusedLeaf)
+		}
+	}
+}
+
+// stillOut leaves out the leaves that another member has taken. A leaf that several parents refuse
+// for the same reason gets one row.
+func (p *Parent) stillOut(ctx context.Context, rows []roll.Refusal) (out []roll.Refusal) {
+	if len(rows) == 0 {
+		return nil
+	}
+	q := roll.AboutRefused(rows)
+	answers, _ := p.callRolls(ctx, rollCall{Facts: &q})
+	for _, a := range answers {
+		rows = roll.StillOut(rows, a.Entries)
+	}
+	for _, r := range rows {
+		isTwin := func(other roll.Refusal) bool {
+			return other.Name == r.Name && other.Address == r.Address && other.Reason == r.Reason
+		}
+		if !slices.ContainsFunc(out, isTwin) {
+			out = append(out, r)
+		}
+	}
+	return out
+}
+
+var plainName = regexp.MustCompile(`^\w[\w.-]*$`)
+
+// wordFor returns what names a lost leaf in the command forget, which takes the names of members first.
+func (p *Parent) wordFor(l *registry.LostLeaf) string {
+	isMember := l.Name == p.setup.Name || slices.ContainsFunc(p.setup.Members.Peers(), func(m rollout.Peer) bool { return m.Name == l.Name })
+	if isMember || !plainName.MatchString(l.Name) {
+		return l.ID
+	}
+	return l.Name
+}

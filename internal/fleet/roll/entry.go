@@ -1,0 +1,78 @@
+package roll
+
+import (
+	"regexp"
+	"time"
+)
+
+// A State says what has become of a leaf's process.
+type State string
+
+// These are the states of an [Entry].
+const (
+	Connected State = "connected"
+	Gone      State = "gone"  // it may have moved to another parent
+	Lost      State = "lost"  // only on members
+	Ended     State = "ended" // it has stopped in order, has an heir, or was dismissed
+)
+
+// An Entry is one process of a leaf.
+type Entry struct {
+	ID     string `json:"id"`
+	Former string `json:"former,omitempty"` // the ID of the last process with its data directory
+	Heir   string `json:"heir,omitempty"`   // the ID of the process that has taken its place
+	Behind string `json:"behind,omitempty"` // the ID of the leaf above it with which it goes, or has gone
+	Turn   uint64 `json:"turn,omitempty"`   // the leaf's count of its connections, which orders what parents say
+	Legacy bool   `json:"legacy,omitempty"` // its release has no IDs, so this one stands for a connection
+
+	Name    string `json:"name"`
+	Parent  string `json:"parent"`
+	Address string `json:"address"`
+	Token   string `json:"token,omitempty"`
+	Version string `json:"version,omitempty"`
+
+	State  State  `json:"state"`
+	Ending Ending `json:"ending,omitempty"`
+
+	Started time.Time `json:"started"` // the process
+	Since   time.Time `json:"since"`   // the connection
+	Seen    time.Time `json:"seen"`    // while it is connected, this does not advance
+}
+
+// An Ending says how a connection has ended.
+type Ending string
+
+// These are the ways for a connection to end.
+const (
+	Stopped Ending = "stopped"
+	Broke   Ending = "broke"
+	Silent  Ending = "silent"
+	Above   Ending = "above" // its parent has gone
+)
+
+func (e Ending) reason() string {
+	switch e {
+	case Stopped:
+		return "it stopped in order, but its leaves have reached no other parent"
+	case Silent:
+		return "it fell silent"
+	case Above:
+		return "it has not come back since its parent was away"
+	}
+	return "its connection ended without a farewell"
+}
+
+// Shift moves the times to another clock.
+func (e *Entry) Shift(by time.Duration) {
+	e.Started, e.Since, e.Seen = e.Started.Add(by), e.Since.Add(by), e.Seen.Add(by)
+}
+
+// IsValid reports whether a book can take an entry of another node.
+func (e *Entry) IsValid() bool {
+	return validID.MatchString(e.ID) && (e.State == Connected || e.State == Ended || e.absent())
+}
+
+// An ID may become a word in a command.
+var validID = regexp.MustCompile(`^[0-9a-f]+$`)
+
+func (e *Entry) absent() bool { return e.State == Gone || e.State == Lost }

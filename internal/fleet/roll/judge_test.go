@@ -1,0 +1,178 @@
+package roll_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/fleet/roll"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A cluster has the books of two members, the senior one first.
+type cluster struct {
+	books    [2]roll.Book
+	unlisted []registry.LeafStatus
+	logged   int
+}
+
+// start returns the entry of a new process, whose name is its ID without the digits.
+func start(id, former string) *roll.Entry {
+	time.Sleep(time.Second)
+	return &roll.Entry{ID: id, Former: former, Name: strings.TrimRight(id, "0123456789"), State: roll.Connected, Started: time.Now()}
+}
+
+// connect returns the function that ends the connection.
+func (c *cluster) connect(member int, e *roll.Entry, behind ...*roll.Entry) func(roll.Ending) {
+	via, b := new(int), &c.books[member]
+	e.Turn, e.Since = e.Turn+1, time.Now()
+	b.Note(via, *e)
+	for _, shop := range behind {
+		told := *shop
+		told.Behind = e.ID
+		b.Note(via, told)
+	}
+	return func(how roll.Ending) {
+		time.Sleep(time.Second)
+		b.Depart(via, e.ID, len(behind) > 0, how, time.Now())
+	}
+}
+
+// run lets both members judge for some time, and returns their rows.
+func (c *cluster) run(d time.Duration) string {
+	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(time.Second) {
+		for i := range c.books {
+			b, absent := &c.books[i], c.books[i].Absent()
+			ev, other := roll.Evidence{Own: b.Facts(roll.About(absent)), Connected: c.unlisted}, c.books[1-i].Facts(roll.About(absent))
+			if ev.Juniors = other; i == 1 {
+				ev.Seniors, ev.Juniors = other, nil
+			}
+			b.Settle(absent, ev)
+			c.logged += len(b.Judge(time.Now()))
+			b.Trim()
+		}
+	}
+	var rows []string
+	for _, l := range append(c.books[0].Lost(), c.books[1].Lost()...) {
+		rows = append(rows, fmt.Sprint(l.ID, "+", l.Behind))
+	}
+	slices.Sort(rows)
+	return strings.Join(rows, " ")
+}
+
+func TestWhoIsLost(t *testing.T) {
+	for name, row := range map[string]struct {
+		story  func(c *cluster)
+		want   string
+		logged int
+	}{
+		"a leaf that falls silent": {func(c *cluster) { c.connect(0, start("a1", ""))(roll.Silent) }, "a1+0", 1},
+		"a leaf that stops":        {func(c *cluster) { c.connect(0, start("a1", ""))(roll.Stopped) }, "", 0},
+		"a leaf that moves and then stops": {func(c *cluster) {
+			a := start("a1", "")
+			end := c.connect(0, a)
+			c.connect(1, a)(roll.Stopped)
+			end(roll.Silent)
+		}, "", 0},
+		"a leaf that moves and then breaks": {func(c *cluster) {
+			a := start("a1", "")
+			c.connect(0, a)(roll.Broke)
+			c.connect(1, a)(roll.Broke)
+		}, "a1+0", 1},
+		"a leaf that moves below an older node": {func(c *cluster) {
+			c.connect(0, start("a1", ""))(roll.Broke)
+			c.unlisted = []registry.LeafStatus{{Name: "a"}}
+		}, "", 0},
+		"a lost leaf that is restarted": {func(c *cluster) {
+			c.connect(0, start("a1", ""))(roll.Broke)
+			c.run(time.Minute)
+			c.connect(1, start("a2", "a1"))
+		}, "", 1},
+		"a clone whose twin moves and is restarted": {func(c *cluster) {
+			a, twin := start("a1", ""), start("a2", "")
+			end := c.connect(0, twin)
+			c.connect(0, a)(roll.Broke)
+			end(roll.Broke)
+			c.connect(1, twin)(roll.Stopped)
+			c.connect(1, start("a3", "a2"))
+		}, "a1+0", 1},
+		"two clones of which one is replaced": {func(c *cluster) {
+			a, twin := start("a1", ""), start("a2", "")
+			c.connect(0, a)(roll.Broke)
+			c.connect(1, twin)(roll.Broke)
+			c.connect(1, start("a3", ""))
+		}, "a2+0", 1},
+		"a site": {func(c *cluster) { c.connect(0, start("site1", ""), start("a1", ""), start("b1", ""))(roll.Silent) }, "site1+2", 1},
+		"a site whose parent stops": {func(c *cluster) {
+			a, b := start("a1", ""), start("b1", "")
+			c.connect(0, start("site1", ""), a, b)(roll.Stopped)
+			b.Turn++
+			c.connect(1, start("other1", ""), b)
+		}, "site1+1", 1},
+		"a site's parent that stops after its leaves have moved": {func(c *cluster) {
+			a := start("a1", "")
+			c.connect(0, start("site1", ""), a)(roll.Stopped)
+			a.Turn++
+			c.connect(1, start("other1", ""), a)
+		}, "", 0},
+		"a site that returns without a shop": {func(c *cluster) {
+			site, a := start("site1", ""), start("a1", "")
+			c.connect(0, site, a, start("b1", ""))(roll.Silent)
+			c.run(time.Minute)
+			c.connect(1, site, a)
+		}, "b1+0", 2},
+		"a shop that two members miss": {func(c *cluster) {
+			a := start("a1", "")
+			a.State, a.Seen = roll.Gone, time.Now()
+			c.books[0].Note(nil, *a)
+			c.books[1].Note(nil, *a)
+		}, "a1+0", 1},
+		"a dismissed site": {func(c *cluster) {
+			c.connect(0, start("site1", ""), start("a1", ""))(roll.Silent)
+			c.run(time.Minute)
+			c.books[0].Dismiss("site")
+		}, "", 1},
+		"a leaf that does not return to a restarted member": {func(c *cluster) {
+			var before cluster
+			a := start("a1", "")
+			before.connect(0, a)
+			before.connect(0, start("b1", ""))
+			for _, e := range before.books[0].Saved() {
+				c.books[0].Note(nil, e)
+			}
+			c.connect(1, a)
+		}, "b1+0", 1},
+		"a leaf that was lost long ago": {func(c *cluster) {
+			c.connect(0, start("a1", ""))(roll.Broke)
+			c.run(time.Minute)
+			time.Sleep(roll.Kept)
+		}, "", 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var c cluster
+			row.story(&c)
+			if got := c.run(time.Minute); got != row.want || c.logged != row.logged {
+				t.Errorf("%s: %q and %d lines of the log, want %q and %d", name, got, c.logged, row.want, row.logged)
+			}
+		})
+	}
+}
+
+func TestALeafHasTimeToMoveAndTheLostAreBounded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var b roll.Book
+		for i := range roll.MostLost + 10 {
+			b.Note(nil, roll.Entry{ID: fmt.Sprint(i), State: roll.Gone, Seen: time.Now()})
+		}
+		time.Sleep(roll.Grace - time.Second)
+		early := len(b.Judge(time.Now()))
+		time.Sleep(time.Second)
+		b.Judge(time.Now())
+		if b.Trim(); early != 0 || len(b.Lost()) != roll.MostLost {
+			t.Errorf("%d are lost early, and %d in the end", early, len(b.Lost()))
+		}
+	})
+}
