@@ -102,12 +102,29 @@ func (n *Node) applyInherited(text []byte) error {
 	if same {
 		return nil
 	}
+	reshaped := h.reshapedSince(n.inherited.Load())
 	if err := n.useInheritedLocked(h); err != nil {
 		return err
 	}
-	im.text = text
+	if im.text = text; len(reshaped) > 0 {
+		n.follower.Reshaped(reshaped)
+	}
 	n.log.Info("registries learned from the parent", "registries", len(h.Registries))
 	return nil
+}
+
+// reshapedSince returns the names that stood for other registries in old, which may be nil.
+func (h *inheritedConfig) reshapedSince(old *inheritedConfig) (names []string) {
+	if old == nil {
+		return nil
+	}
+	for _, in := range h.Registries {
+		other := func(was cache.Inherited) bool { return was.Name == in.Name && was.Shape != in.Shape }
+		if len(in.Of) == 0 && slices.ContainsFunc(old.Registries, other) {
+			names = append(names, in.Name)
+		}
+	}
+	return names
 }
 
 // useInheritedLocked gives the cache the registries of h, and keeps those that have not changed.

@@ -11,7 +11,7 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// parentFile, in the data directory, says which cluster a leaf belongs to.
+// parentFile, in the data directory, has the rights that a leaf last had.
 const parentFile = "parent.json"
 
 // newLeaf makes the connection to a parent, if the node is a leaf.

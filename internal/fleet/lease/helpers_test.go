@@ -218,6 +218,15 @@ func (s *spy) saw(t *testing.T, want ...string) {
 	}
 }
 
+// sawHard is saw for the hard invalidations alone.
+func (s *spy) sawHard(t *testing.T, want ...string) {
+	t.Helper()
+	s.mu.Lock()
+	s.seen = slices.DeleteFunc(s.seen, func(text string) bool { return !strings.HasPrefix(text, "hard") })
+	s.mu.Unlock()
+	s.saw(t, want...)
+}
+
 func named(key string) registry.Selector {
 	reg, name, _ := strings.Cut(key, "/")
 	return registry.Selector{Key: registry.Key{Registry: reg, Name: name}}
@@ -239,7 +248,7 @@ type member struct {
 	alone
 	id     uint64
 	began  time.Duration
-	peers  []*member
+	peers  atomic.Pointer[[]*member]
 	mute   atomic.Bool  // it answers no calls
 	deadAt atomic.Int64 // when it sent its last beacon; 0: it is alive
 	cache  *spy
@@ -253,7 +262,7 @@ func openMember(t *testing.T, j *journal, setting time.Duration) *member {
 	m.Open(m.cache, m)
 	var marks []protocol.Mark
 	_ = j.Epochs(func(e registry.EpochState) bool {
-		marks = append(marks, protocol.Mark{EpochID: e.EpochID(), Start: e.Start, Logged: protocol.Ranges{{From: 1, To: e.Last}}})
+		marks = append(marks, protocol.Mark{EpochID: e.EpochID(), Start: e.Start, Hard: e.Start - 1, Logged: protocol.Ranges{{From: 1, To: e.Last}}})
 		return true
 	})
 	m.Begin(marks)
@@ -274,26 +283,33 @@ func (m *member) Synced() bool { return true }
 
 func (m *member) Publish(inv *registry.Invalidation, _ bool) {
 	r, _ := protocol.ParseRecord(registry.AppendInvalidation(nil, inv))
-	for _, each := range append([]*member{m}, m.peers...) {
+	for _, each := range append([]*member{m}, m.others()...) {
 		each.Applied([]protocol.Record{r})
 	}
 }
 
+func (m *member) others() []*member {
+	if list := m.peers.Load(); list != nil {
+		return *list
+	}
+	return nil
+}
+
 func join(members ...*member) {
 	for i, m := range members {
-		m.peers = slices.Delete(slices.Clone(members), i, i+1)
+		m.peers.Store(new(slices.Delete(slices.Clone(members), i, i+1)))
 	}
 }
 
 func (m *member) Peers() (list []rollout.Peer) {
-	for _, p := range m.peers {
-		list = append(list, rollout.Peer{ID: p.id, Name: fmt.Sprint("core-", p.id)})
+	for _, p := range m.others() {
+		list = append(list, rollout.Peer{ID: p.id, Name: fmt.Sprint("core-", p.id), Connected: true})
 	}
 	return list
 }
 
 func (m *member) Call(ctx context.Context, id uint64, request []byte) ([]byte, error) {
-	p := m.peers[slices.IndexFunc(m.peers, func(p *member) bool { return p.id == id })]
+	p := m.others()[slices.IndexFunc(m.others(), func(p *member) bool { return p.id == id })]
 	if p.mute.Load() || p.deadAt.Load() != 0 {
 		return nil, errors.New("no connection")
 	}
@@ -302,7 +318,7 @@ func (m *member) Call(ctx context.Context, id uint64, request []byte) ([]byte, e
 
 func (m *member) Contacts(context.Context) protocol.Contacts {
 	c := protocol.Contacts{Self: protocol.NodeID(m.id), Steady: protocol.Time(clock() - m.began), Unheard: map[protocol.NodeID]protocol.Time{}}
-	for _, p := range m.peers {
+	for _, p := range m.others() {
 		if c.Unheard[protocol.NodeID(p.id)] = 0; p.deadAt.Load() != 0 {
 			c.Unheard[protocol.NodeID(p.id)] = protocol.Time(clock()) - protocol.Time(p.deadAt.Load())
 		}

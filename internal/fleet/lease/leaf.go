@@ -26,8 +26,10 @@ type LeafOptions struct {
 	IsParent bool    // it keeps records for leaves of its own
 	// OtherParents reports whether another parent could be tried; nil: there is none.
 	OtherParents func() bool
-	Logger       *slog.Logger         // nil: discard
-	Now          func() time.Duration // nil: the time since the machine booted
+	// UnknownHistory is called when the members may be others than before; nil: nobody is told.
+	UnknownHistory func()
+	Logger         *slog.Logger         // nil: discard
+	Now            func() time.Duration // nil: the time since the machine booted
 }
 
 // A Leaf follows its parent. It implements [link.Handler], and the part of cache.Cluster that
@@ -46,6 +48,7 @@ type Leaf struct {
 	waiters  map[protocol.RecordID]chan struct{} // closed when the result changes
 	delay    time.Duration
 	raises   uint64
+	move     move
 	refusals refusals
 }
 
@@ -66,6 +69,7 @@ func NewLeaf(o LeafOptions) *Leaf {
 func (l *Leaf) Open(c Cache) {
 	l.p.cache = c
 	if l.opts.Journal != nil {
+		l.readLedger()
 		l.readOutbox()
 		l.p.wg.Go(l.write)
 	}
@@ -157,6 +161,10 @@ func (l *Leaf) Received(c *link.Conn, frame []byte) {
 		return
 	case core.RollCall:
 		l.p.news.raise()
+	}
+	if w, ok := f.(core.Welcome); ok && w.Adopt != nil && l.opts.IsParent {
+		l.disk.adopted = true
+		l.disk.urgent.raise()
 	}
 	l.moved.raise()
 	switch {
@@ -250,14 +258,6 @@ func (h *host) Apply(records []protocol.Record) registry.Position {
 		h.delay = max(time.Since(time.UnixMilli(at)), 0)
 	}
 	return list[0].PositionTaken()
-}
-
-func (h *host) Raise(mode registry.Mode) {
-	(*Leaf)(h).writeRaiseLocked(mode, h.p.cache.RaiseAll(mode))
-	if h.core.Log().Marks().Scope != 0 { // a new leaf has nothing to lose
-		h.raises++
-		h.log.Warn("leaf: the parent cannot send all invalidations that this node has missed, so it invalidates everything", "mode", mode.String())
-	}
 }
 
 func (h *host) Position() registry.Position {

@@ -31,6 +31,7 @@ type disk struct {
 	// epochs that may have any.
 	ended   map[registry.EpochID]protocol.Ranges
 	emptied bool // ended has grown
+	adopted bool // the ledger may have pages for which the journal has no records
 }
 
 type writes struct {
@@ -66,6 +67,27 @@ func (l *Leaf) readMarks() core.Marks {
 func (l *Leaf) epochs() (list []registry.EpochState) {
 	_ = l.opts.Journal.Epochs(func(e registry.EpochState) bool { list = append(list, e); return true })
 	return list
+}
+
+// readLedger completes the ledger on disk with the parent's records that are not truncated yet.
+func (l *Leaf) readLedger() {
+	if !l.opts.IsParent {
+		return
+	}
+	l.p.mu.Lock()
+	defer l.p.mu.Unlock()
+	j, log := l.opts.Journal, l.core.Log()
+	if !readLedger(j, log, log.Scope()) { // the records may be of another scope too
+		return
+	}
+	for _, m := range log.Marks().List {
+		_ = j.Range(uint64(m.Origin), m.Epoch, 1, func(_ uint64, raw []byte) bool {
+			if r, err := protocol.ParseRecord(raw); err == nil {
+				log.Learn(core.PageOf(r))
+			}
+			return true
+		})
+	}
 }
 
 // readOutbox applies the invalidations that have not reached the members again, which gives
@@ -185,14 +207,19 @@ func (l *Leaf) saveMarks(s *saver) {
 // truncate removes what has ended from the outbox, and with all also the parent's records.
 func (l *Leaf) truncate(all bool) {
 	l.p.mu.Lock()
+	all = all || l.disk.adopted
 	due := l.disk.emptied || all
-	l.disk.emptied = false
+	l.disk.emptied, l.disk.adopted = false, false
 	l.p.mu.Unlock()
 	if !due {
 		return
 	}
 	j := l.opts.Journal
-	for _, e := range l.epochs() {
+	epochs := l.epochs()
+	if all { // from here on, it knows the records of these epochs
+		l.p.saveLedger(j)
+	}
+	for _, e := range epochs {
 		present := e.Epoch == j.Epoch()
 		l.p.mu.Lock()
 		ended, own := l.disk.ended[e.EpochID()]

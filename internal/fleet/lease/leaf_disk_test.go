@@ -43,7 +43,7 @@ func TestMarksOnDiskClaimNoRecordThatTheDiskHasNotTaken(t *testing.T) {
 		l.stop()
 		l = openLeaf(t, j)
 		l.connect(t, m.Parent, mayAll)
-		l.cache.saw(t, "hard everything")
+		l.cache.saw(t, "verify everything", "hard a/web lost invalidations")
 	})
 }
 

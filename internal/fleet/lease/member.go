@@ -26,6 +26,7 @@ type Member struct {
 	journal  Journal
 	log      *slog.Logger
 	inherits signal // the hold may have risen
+	adopted  signal // the marks may have records that the ledger does not know
 
 	saving sync.Mutex // held while the term is written; protects saved
 	saved  string
@@ -37,8 +38,9 @@ type Member struct {
 
 // NewMember returns a member that knows which lease it had before the restart.
 func NewMember(o MemberOptions) *Member {
-	m := &Member{Parent: newParent(o.Now), journal: o.Journal, log: loggerOr(o.Logger), inherits: newSignal()}
+	m := &Member{Parent: newParent(o.Now), journal: o.Journal, log: loggerOr(o.Logger), inherits: newSignal(), adopted: newSignal()}
 	m.core = core.NewParent(parentLimits)
+	readLedger(o.Journal, m.core.Log(), core.WholeScope)
 	m.saved, _ = o.Journal.Identity(termName)
 	var offer, hold time.Duration
 	if _, err := fmt.Sscanf(m.saved, "%d %d", &offer, &hold); err != nil {
@@ -60,6 +62,7 @@ func (m *Member) Open(c Cache, cluster Cluster) {
 		m.spread(func() { m.Applied(nil) }) // which drops records that are too old
 	})
 	m.wg.Go(m.keepTerm)
+	m.wg.Go(m.keepLedger)
 }
 
 // keepTerm keeps the term on disk up to date, until the member is closed.
@@ -117,6 +120,7 @@ func (m *Member) BeginWith(past protocol.Past) {
 	m.alone = 0
 	m.core.Begin(m.now(), gone, kept)
 	m.core.Dropped(past)
+	m.adopted.raise()
 }
 
 // Dropped says that the node has dropped the marks of folded epochs.
@@ -150,6 +154,7 @@ func (m *Member) Raised(r protocol.Raise) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.core.Raised(r.Mode, instead)
+	m.adopted.raise()
 }
 
 // KeepsFrom implements gossip.Follower.

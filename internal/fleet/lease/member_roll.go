@@ -53,6 +53,9 @@ type rollAnswer struct {
 
 // Answer serves the call of another member. It returns nil if the call is not for this package.
 func (m *Member) Answer(ctx context.Context, request []byte) []byte {
+	if bytes.Equal(request, []byte{callLedger}) {
+		return m.answerLedger()
+	}
 	text, ours := bytes.CutPrefix(request, []byte{callRoll})
 	var q rollQuestion
 	if !ours || json.Unmarshal(text, &q) != nil {

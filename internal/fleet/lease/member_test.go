@@ -70,13 +70,13 @@ func TestAMemberKeepsRecordsForAnHour(t *testing.T) {
 		l.connect(t, m.Parent, mayAll).Close()
 		m.cache.send(t, registry.ModeSoft, named("a/gone"))
 		pass(time.Minute)
-		m.cache.send(t, registry.ModeHard, named("a/kept"))
+		m.cache.send(t, registry.ModeSoft, named("a/kept"))
 		pass(time.Hour - time.Second*30)
 		if seq, _ := m.KeepsFrom(registry.EpochID{Origin: 1, Epoch: 1}); seq != 2 {
 			t.Errorf("the journal is to keep the records from %d on", seq)
 		}
 		l.connect(t, m.Parent, mayAll)
-		l.cache.saw(t, "verify everything", "verify everything", "hard a/kept")
+		l.cache.saw(t, "verify everything", "verify everything", "soft a/kept", "verify everything")
 	})
 }
 

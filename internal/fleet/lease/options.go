@@ -38,14 +38,15 @@ type Journal interface {
 
 // These are the names of texts in the journal. No registry has a slash in its name.
 const (
-	termName  = "/lease"
-	marksName = "/marks"
+	termName   = "/lease"
+	marksName  = "/marks"
+	ledgerName = "/ledger"
 )
 
 // A parent keeps so much for leaves that are away. Another leaf keeps records only to know
 // where it has applied them.
 var (
-	parentLimits = core.Limits{Bytes: 8 << 20, Keep: time.Hour, Epochs: 512}
+	parentLimits = core.Limits{Bytes: 8 << 20, Keep: time.Hour, Epochs: 512, Ledger: 256 << 10}
 	leafLimits   = core.Limits{Bytes: 256 << 10, Keep: time.Hour, Epochs: parentLimits.Epochs}
 )
 

@@ -22,6 +22,8 @@ type Parent struct {
 	stop  context.CancelFunc
 	wg    sync.WaitGroup
 
+	ledgerSaved uint64 // see [core.Log.LedgerChanges]
+
 	mu         sync.Mutex // protects the fields below, and those of the Member or Leaf that has this Parent
 	core       *core.Parent
 	children   map[*link.Conn]*child
@@ -154,12 +156,8 @@ func (p *Parent) Stamp(conn *link.Conn) uint64 {
 }
 
 func (c *child) Send(f core.Frame) {
-	if records, ok := f.(core.Records); ok && c.Rights().Reads != nil {
-		list := make([]protocol.Record, len(records.List))
-		for i, r := range records.List {
-			list[i] = c.visible(r)
-		}
-		f = core.Records{List: list}
+	if c.Rights().Reads != nil {
+		f = c.visible(f)
 	}
 	c.Conn.Send(c.packed(core.AppendFrame(nil, f)))
 }
@@ -180,11 +178,24 @@ func (c *child) packed(frame []byte) []byte {
 	return packed
 }
 
-// visible returns a record without the names, tags and prefixes that the leaf may not see.
-func (c *child) visible(r protocol.Record) protocol.Record {
-	return mapped(r, invalidationOf(r), func(s registry.Selector) (registry.Selector, bool) {
+// visible returns a frame without the names, tags and prefixes that the leaf may not see.
+func (c *child) visible(f core.Frame) core.Frame {
+	show := func(s registry.Selector) (registry.Selector, bool) {
 		return c.parent.cache.Visible(s, c.Rights().Reads)
-	})
+	}
+	switch f := f.(type) {
+	case core.Records:
+		list := make([]protocol.Record, len(f.List))
+		for i, r := range f.List {
+			list[i] = mapped(r, invalidationOf(r), show)
+		}
+		f.List = list
+		return f
+	case core.Welcome:
+		f.Ledger = f.Ledger.Mapped(show)
+		return f
+	}
+	return f
 }
 
 // mapped returns a record with other selectors in place of those of its invalidation.

@@ -19,5 +19,5 @@
 // on their way up. While nobody asks, leaves report only whether they are synced.
 //
 // parent.go decides which leaves a parent takes, and leaf_dial.go which parent a leaf takes.
-// lineage.go tells one cluster from another, and view.go bounds what a leaf says of itself.
+// The CA and the token identify the cluster, and view.go bounds what a leaf says of itself.
 package link

@@ -51,7 +51,7 @@ type welcome struct {
 
 // A place says where a parent is in the fleet.
 type place struct {
-	Cluster []string `json:"cluster,omitempty"` // see Lineage; none: it has never been part of one
+	Cluster []string `json:"cluster,omitempty"` // see released.go; none: it has never been part of one
 	Chain   []hop    `json:"chain,omitempty"`   // the parent is the last
 	Good    bool     `json:"good,omitempty"`    // it is connected up to a member, synced, and does not stop
 }

@@ -50,7 +50,7 @@ type Leaf struct {
 
 	mu       sync.Mutex // protects the fields below
 	options  ParentOptions
-	cluster  []string // see lineage; none: it has never had a parent
+	cluster  []string // see released.go; none: it has never had a parent
 	rights   *Rights  // of the last connection
 	current  *uplink  // nil: there is none
 	waitsFor []hop    // the chain of a parent that has never reached a cluster either
@@ -171,12 +171,6 @@ func (p place) admits(leaf hop) error {
 func (l *Leaf) judge(at place) error {
 	if err := at.admits(l.self); err != nil {
 		return err
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if len(l.cluster) > 0 && len(at.Cluster) > 0 && !slices.ContainsFunc(at.Cluster, func(id string) bool { return slices.Contains(l.cluster, id) }) {
-		return fmt.Errorf("it belongs to another cluster (%s) than this leaf (%s); correct parent.address, or to move the leaf, stop it and empty its node.data_dir",
-			at.Cluster[0], l.cluster[0])
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -54,21 +55,14 @@ func TestAParentThatDoesNotKnowLeavesIsCalledOlder(t *testing.T) {
 	openLeaf(t, "leaf", dialing(old.Addr().String())).awaitProblem(t, "upgrade it if it is an older edgecache")
 }
 
-func TestALeafKeepsToItsClusterWhoeverTheMembersAre(t *testing.T) {
+func TestALeafTakesMembersThatItHasNeverMet(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "parent.json")
-	onDisk := func(o *link.LeafSetup) { o.File = file }
-	first := openParent(t, "first")
-	l := openLeaf(t, "leaf", dialing(first.Addr()), onDisk)
-	l.awaitParent(t, "first")
-	l.Close()
-
-	second := openParent(t, "second", func(p *parent, _ *link.ParentSetup) { p.peers.Store(uint64(1), first) })
-	third := openParent(t, "third", func(p *parent, _ *link.ParentSetup) { p.peers.Store(uint64(2), second) })
-	l = openLeaf(t, "leaf", dialing(openParent(t, "stranger").Addr()), onDisk)
-	l.awaitProblem(t, "it belongs to another cluster")
-	l.SetOptions(dialing(third.Addr()))
-	l.awaitParent(t, "third")
+	if err := os.WriteFile(file, []byte(`{"cluster": ["t1-lost"]}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	l := openLeaf(t, "leaf", dialing(openParent(t, "rebuilt").Addr()), func(o *link.LeafSetup) { o.File = file })
+	l.awaitParent(t, "rebuilt")
 }
 
 func TestALeafMovesFromAParentThatIsNotSyncedOnlyToOneThatIs(t *testing.T) {

@@ -24,6 +24,7 @@ import (
 	"github.com/edgecache/edgecache/internal/fleet/roll"
 	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/plugin/rollout"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -32,6 +33,16 @@ const (
 	sweepEvery  = 10 // ticks
 	leafSilence = 3  // sweeps without a byte, after which a leaf counts as gone
 )
+
+// callView is the first byte of a call between members. Those of package rollout begin with a brace.
+const callView = 'V'
+
+// Members are the other members of a parent's cluster.
+type Members interface {
+	Peers() []rollout.Peer
+	Call(ctx context.Context, member uint64, request []byte) ([]byte, error)
+	Synced() bool
+}
 
 // Self is what a node says of itself.
 type Self struct{ Name, Version, Zone string }
@@ -65,7 +76,7 @@ type ParentSetup struct {
 type Parent struct {
 	setup       ParentSetup
 	self        hop
-	lineage     lineage
+	ids         clusterIDs
 	certificate func() *tls.Certificate
 	policy      atomic.Pointer[Policy]
 	listener    net.Listener // nil: connections come through Serve
@@ -90,13 +101,13 @@ type Parent struct {
 // OpenParent starts a parent. It listens only if the policy has an address.
 func OpenParent(o ParentSetup) (*Parent, error) {
 	p := &Parent{
-		setup: o, self: hop{rand.Text(), o.Name}, lineage: lineage{file: o.File, log: o.Logger},
+		setup: o, self: hop{rand.Text(), o.Name}, ids: clusterIDs{file: o.File, log: o.Logger},
 		greeting: map[netip.Addr]int{}, sessions: map[*session]struct{}{}, byToken: map[string]int{},
 	}
 	p.policy.Store(&o.Policy)
 	p.refusals.lines, p.refusals.strangers = rate.NewLimiter(0.1, 10), rate.NewLimiter(0.1, 10)
 	p.loadRoll()
-	if err := errors.Join(load(o.File, &p.lineage.ids), p.loadCertificate(o.Policy.TLS)); err != nil {
+	if err := errors.Join(load(o.File, &p.ids.ids), p.loadCertificate(o.Policy.TLS)); err != nil {
 		return nil, err
 	}
 	if o.Policy.Listen != "" {
@@ -115,8 +126,6 @@ func OpenParent(o ParentSetup) (*Parent, error) {
 	}
 	if o.Above != nil {
 		o.Above.below.Store(p)
-	} else {
-		p.wg.Go(func() { p.lineage.spread(p.ctx, o.Members) })
 	}
 	return p, nil
 }
@@ -235,7 +244,8 @@ func (p *Parent) place() (at place, most *Rights) {
 	if above := p.setup.Above; above != nil {
 		at, most = above.place()
 	} else {
-		at = place{Cluster: p.lineage.known(), Chain: []hop{p.self}, Good: p.setup.Members.Synced()}
+		synced := p.setup.Members.Synced()
+		at = place{Cluster: p.ids.shown(synced), Chain: []hop{p.self}, Good: synced}
 	}
 	at.Good = at.Good && !p.setup.Draining()
 	return at, most
@@ -262,8 +272,8 @@ func (p *Parent) watch() {
 // Answer serves the call of another member. It returns nil if the call is not for
 // this package.
 func (p *Parent) Answer(ctx context.Context, request []byte) []byte {
-	if rest, ok := bytes.CutPrefix(request, []byte{callLineage}); ok {
-		return p.lineage.answer(rest)
+	if rest, ok := bytes.CutPrefix(request, []byte{callIDs}); ok {
+		return p.ids.answer(rest)
 	}
 	if rest, ok := bytes.CutPrefix(request, []byte{callRoll}); ok {
 		var call rollCall

@@ -34,26 +34,51 @@ func (m *Member) Inherit(text []byte, pushed bool) error {
 			return err
 		}
 	}
-	for name, w := range told.Filters {
+	for _, w := range told.Filters {
 		if !w.valid() {
 			return errNoVersion
 		}
+	}
+	m.inheriting.Lock()
+	defer m.inheriting.Unlock()
+	m.adopt(&told, pushed)
+	m.disowned = false
+	return nil
+}
+
+// Disown says that the members may be others than those whose sequences the leaf has. Their
+// versions may have come already or come next, so the leaf takes both as they are.
+func (m *Member) Disown() {
+	m.inheriting.Lock()
+	defer m.inheriting.Unlock()
+	m.mu.Lock()
+	told := m.told
+	m.mu.Unlock()
+	if m.disowned = true; told != nil {
+		m.adopt(told, false)
+	}
+}
+
+func (m *Member) adopt(told *heritage, pushed bool) {
+	for name, w := range told.Filters {
 		if err := m.keep(name, func(k *kept) bool { return m.adoptLocked(name, k, w, pushed) }); err != nil {
 			m.log.Error("plugins: the wanted version is not on this disk", "plugin", name, "err", err)
 		}
 	}
 	m.mu.Lock()
-	m.told, m.unsure = &told, false
+	m.told, m.unsure = told, false
 	m.mu.Unlock()
 	m.Retry()
-	return nil
 }
 
 // adoptLocked puts the parent's version in the leaf's register, unless that has a newer one from
 // another parent. The sequence of the leaf's own rollouts says nothing about that of the members.
 func (m *Member) adoptLocked(name string, k *kept, w wanted, pushed bool) (changed bool) {
+	// Members that were restored from a backup count on from an earlier sequence, but at a later time.
+	newer := w.after(k.Wanted) || w.Rollout > k.Wanted.Rollout
+	replaces := newer || m.disowned && w.Rollout != k.Wanted.Rollout
 	switch {
-	case k.Follows && !w.after(k.Wanted):
+	case k.Follows && !replaces:
 		return false
 	case w.Sequence == 0: // The leaf's own version goes on until the members deploy their first.
 		w.Version = k.Wanted.Version

@@ -103,6 +103,32 @@ func TestALeafFollowsDeploysAndRollbacksAndKeepsThem(t *testing.T) {
 	})
 }
 
+func TestALeafFollowsOtherMembersWhateverTheirSequence(t *testing.T) {
+	withLeaf(t, func(_ *cluster, a, _ *node, l *leaf) {
+		a.roll("v1", ask{}, "done")
+		backup := a.member.ForLeaves()
+		a.roll("v2", ask{}, "done")
+		inherit := func(text []byte, sequence uint64) {
+			t.Helper()
+			if err := l.member.Inherit(text, false); err != nil {
+				t.Fatal(err)
+			}
+			if synctest.Wait(); l.member.LeafPlugins()[0].Sequence != sequence {
+				t.Errorf("%+v, want the sequence %d", l.member.LeafPlugins()[0], sequence)
+			}
+		}
+		l.hear(a)
+		inherit(backup, 2)
+		l.member.Disown()
+		inherit(backup, 1)
+		l.hear(a)
+		l.member.Disown()
+		inherit(backup, 1)
+		l.hear(a)
+		inherit([]byte(strings.Replace(string(backup), `"rollout":"2`, `"rollout":"3`, 1)), 1)
+	})
+}
+
 func TestALeafHasATurnOnlyIfItWasConnected(t *testing.T) {
 	withLeaf(t, func(c *cluster, a, b *node, l *leaf) {
 		l.hear(a)

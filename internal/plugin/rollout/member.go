@@ -84,6 +84,9 @@ type Member struct {
 	cluster Cluster // nil: the node is alone
 	uploads uploads
 
+	inheriting sync.Mutex // is taken before the other locks, and protects disowned
+	disowned   bool       // see [Member.Disown]
+
 	ctx  context.Context
 	stop context.CancelFunc
 	wg   sync.WaitGroup // added to under mu, and never once ctx has ended

@@ -8,13 +8,15 @@
 // Every node has a [Log]: marks that say which records it has applied, and the
 // newest records themselves. A leaf shows its marks in a [Hello]. The parent sends
 // what the leaf lacks, and then each new record. If some are gone, the leaf
-// invalidates everything instead. So a parent keeps nothing for a leaf that is away.
+// invalidates everything with verify instead, and with hard what the parent's [Ledger]
+// says of them. So a parent keeps nothing for a single leaf that is away.
 //
 // Marks claim that every entry of the node considers these records. A parent that is
 // behind has copies that do not. So the leaf places such copies before the first
 // record that the parent lacks, see [Leaf.Position]. If the parent proves that no
 // majority has that record, the leaf takes it out of its marks, and applies it again
-// should it ever come.
+// should it ever come. The members may also have lost it with their disks, so the leaf
+// verifies all its entries then, see [Cause].
 //
 // # The lease
 //

@@ -59,6 +59,8 @@ type (
 		Raise registry.Mode // the leaf invalidates everything with this mode
 		Adopt *Marks        // the records that this replaces; nil: none
 		Ahead []Mark        // the leaf's records that the parent lacks
+		// Ledger says what the hard ones among the replaced records have covered.
+		Ledger Ledger
 	}
 
 	// Again says that the parent's marks have changed by other means than new records.

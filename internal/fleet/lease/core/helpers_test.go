@@ -23,11 +23,20 @@ func (w *wire) HasRoom() bool     { return true }
 func (w *wire) Close(error)       {}
 
 type host struct {
-	position registry.Position
-	raised   registry.Mode
+	position  registry.Position
+	raised    registry.Mode
+	causes    []core.Cause
+	withdrawn []registry.Selector
 }
 
-func (h *host) Raise(m registry.Mode)              { h.position, h.raised = h.position+1, max(h.raised, m) }
+func (h *host) Raise(m registry.Mode, why core.Cause) {
+	h.position, h.raised, h.causes = h.position+1, max(h.raised, m), append(h.causes, why)
+}
+
+func (h *host) Withdraw(list []registry.Selector) {
+	h.position, h.withdrawn = h.position+1, append(h.withdrawn, list...)
+}
+
 func (h *host) Position() registry.Position        { return h.position }
 func (*host) Ended(protocol.RecordID, core.Result) {}
 

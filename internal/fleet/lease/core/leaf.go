@@ -13,7 +13,9 @@ type Host interface {
 	// position of the first.
 	Apply(records []protocol.Record) registry.Position
 	// Raise does the same for an invalidation of everything.
-	Raise(mode registry.Mode)
+	Raise(mode registry.Mode, why Cause)
+	// Withdraw does the same for a hard invalidation that stands for records which are gone.
+	Withdraw(selectors []registry.Selector)
 	// Position returns that of the newest invalidation. If one of the leaf's own is
 	// applied and not yet submitted, it returns the position before that one.
 	Position() registry.Position
@@ -30,6 +32,7 @@ type Leaf struct {
 	welcomed   bool
 	caughtUp   bool // a grant has come since the welcome
 	welcomedAt time.Duration
+	rejoined   bool // a welcome has come since the last lease
 	places     places
 	beacons    beacons
 	outbox     outbox
@@ -107,6 +110,7 @@ func (l *Leaf) follow(now time.Duration, f Frame) {
 		l.apply(now, f.List)
 	case Grant:
 		if l.caughtUp = true; !l.resigned {
+			l.endLapse(now, f)
 			l.granted(now, f)
 		}
 	case RollCall:
@@ -123,20 +127,26 @@ func (l *Leaf) follow(now time.Duration, f Frame) {
 func (l *Leaf) welcome(now time.Duration, w Welcome) {
 	l.welcomed, l.caughtUp, l.welcomedAt = true, false, now
 	l.places.begin()
-	l.ahead, l.aheadAt = set{}, 0
-	for _, m := range w.Ahead {
-		if len(m.Has) > 0 {
-			l.ahead[m.EpochID] = m.Has
-		}
-	}
+	ahead, folded := w.splitAhead()
+	l.ahead, l.aheadAt, l.rejoined = ahead, 0, l.standing.Until != 0
 	if index, ok := l.log.find(l.ahead); ok && len(l.ahead) > 0 {
 		l.aheadAt = l.log.entries[index-l.log.first].position
 	}
-	if w.Raise > registry.ModeNone {
-		l.host.Raise(w.Raise)
+	unknown := sharesNothing(l.log.Marks(), w)
+	if unknown {
+		l.host.Raise(max(w.Raise, registry.ModeVerify), UnknownHistory)
+		l.standing, l.rejoined = Standing{}, false // it is the lease of other members
+		l.withdraw()
+	} else if w.Raise > registry.ModeNone {
+		l.host.Raise(w.Raise, Gap)
+	}
+	if missed := w.Ledger.Missed(); len(missed) > 0 && w.Raise < registry.ModeHard {
+		l.host.Withdraw(missed)
 	}
 	if w.Adopt != nil {
+		l.log.forget(folded)
 		l.adopt(*w.Adopt)
+		l.log.Learn(w.Ledger...)
 		l.again(registry.ModeNone)
 	} else if w.Raise > registry.ModeNone {
 		l.again(w.Raise)
@@ -149,7 +159,7 @@ func (l *Leaf) adopt(m Marks) {
 	withdraws := old.scope != 0 && old.scope != m.Scope || old.folded != 0 && old.folded != m.Folded
 	if old.scope != m.Scope {
 		l.log.reset(m)
-		l.standing = Standing{} // the new parent may be behind the one that granted it
+		l.standing, l.rejoined = Standing{}, false // the new parent may be behind the one that granted it
 	} else {
 		l.log.folded, l.log.foldedHard = m.Folded, m.FoldedHard
 		l.log.changes++
@@ -181,10 +191,19 @@ func (l *Leaf) tidy() {
 	}
 }
 
-// excuse takes the records that the parent lacks out of the marks, because no majority
-// has them. Otherwise one record of a member that has died would make all copies stale.
+// excuse gives up the records that the parent lacks, because no majority has them. Otherwise
+// one record of a member that has died would make all copies stale for ever.
 func (l *Leaf) excuse() {
+	l.host.Raise(registry.ModeVerify, UnknownHistory)
+	l.withdraw()
+}
+
+// withdraw takes the records that the parent lacks out of the marks.
+func (l *Leaf) withdraw() {
 	l.log.forget(l.ahead)
+	for id, records := range l.ahead {
+		l.log.ledger.forget(id, records)
+	}
 	if l.withdrawn == 0 || l.aheadAt < l.withdrawnAt {
 		l.withdrawnAt = l.aheadAt
 	}

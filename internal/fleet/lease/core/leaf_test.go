@@ -31,8 +31,8 @@ func TestARecordThatNoMajorityHasHoldsCopiesBackOnlyUntilTheParentProvesThat(t *
 	c.talk(3 * time.Second)
 	expect("while the marks on disk have the record", 1)
 	l.Saved(l.Log().Changes())
-	expect("at last", 2)
-	if connect(4*time.Second, dead, l); h.position != 3 {
+	expect("at last, after all was raised", 3)
+	if connect(4*time.Second, dead, l); h.position != 4 {
 		t.Error("the record was not applied again when it came back")
 	}
 }

@@ -15,6 +15,7 @@ type Limits struct {
 	Bytes  int           // of the records that it keeps, see [Cost]
 	Keep   time.Duration // how long it keeps a record
 	Epochs int           // older ones are folded, see [Marks]
+	Ledger int           // bytes of its [Ledger]; 0: it keeps none
 }
 
 // Cost returns about how much memory a kept record takes.
@@ -29,6 +30,8 @@ type Log struct {
 	foldedHard bool
 	epochs     map[registry.EpochID]*epoch
 	changes    uint64 // rises with each change of the marks
+
+	ledger ledger
 
 	entries []entry
 	first   uint64 // the index of entries[0]; indexes are never used again
@@ -50,12 +53,16 @@ type entry struct {
 
 // NewLog returns a log that has these marks, and keeps no records yet.
 func NewLog(limits Limits, marks Marks) *Log {
-	l := &Log{limits: limits}
+	l := &Log{limits: limits, ledger: ledger{pages: map[registry.EpochID]*page{}}}
 	l.reset(marks)
 	return l
 }
 
 func (l *Log) reset(m Marks) {
+	if l.scope != 0 && l.scope != m.Scope {
+		l.ledger = ledger{pages: map[registry.EpochID]*page{}, changes: l.ledger.changes}
+	}
+	l.ledger.changes++ // it is kept with its scope
 	l.scope, l.folded, l.foldedHard = m.Scope, m.Folded, m.FoldedHard
 	l.epochs, l.entries, l.first, l.bytes = map[registry.EpochID]*epoch{}, nil, l.end(), 0
 	l.changes++
@@ -83,6 +90,7 @@ func (l *Log) adopt(list []Mark) {
 			e := l.change(m.EpochID)
 			e.Has.Unite(m.Has)
 			e.Hard, e.hardGone = max(e.Hard, m.Hard), max(e.hardGone, m.Hard)
+			l.Learn(Page{EpochID: m.EpochID, Known: above(m.Has, m.Hard)})
 		}
 	}
 }
@@ -98,6 +106,7 @@ func (l *Log) add(now time.Duration, r protocol.Record, position registry.Positi
 	if registry.ModeOf(r.Raw) == registry.ModeHard {
 		e.Hard = max(e.Hard, r.ID.Seq)
 	}
+	l.Learn(PageOf(r))
 	l.entries = append(l.entries, entry{r, now, position})
 	l.bytes += Cost(r.Raw)
 }
@@ -206,6 +215,9 @@ func (l *Log) Has(id protocol.RecordID) bool {
 	e := l.epochs[id.EpochID]
 	return e != nil && e.Has.Contains(id.Seq)
 }
+
+// Scope returns that of the marks.
+func (l *Log) Scope() uint64 { return l.scope }
 
 // Changes returns a number that rises whenever the marks change.
 func (l *Log) Changes() uint64 { return l.changes }

@@ -29,8 +29,8 @@ type Marks struct {
 	List       []Mark // the epoch that changed longest ago is first
 }
 
-// wholeScope is the scope of members, and of leaves that may read everything.
-const wholeScope = 1
+// WholeScope is the scope of members, and of leaves that may read everything.
+const WholeScope = 1
 
 // narrowed returns the scope of a leaf whose token has these rules.
 func narrowed(parent uint64, rules string) uint64 {
@@ -43,6 +43,16 @@ func narrowed(parent uint64, rules string) uint64 {
 
 // A set has records of several epochs. No epoch in it is empty.
 type set map[registry.EpochID]protocol.Ranges
+
+func setOf(list []Mark) set {
+	s := set{}
+	for _, m := range list {
+		if len(m.Has) > 0 {
+			s[m.EpochID] = m.Has
+		}
+	}
+	return s
+}
 
 func (s set) contains(id protocol.RecordID) bool { return s[id.EpochID].Contains(id.Seq) }
 

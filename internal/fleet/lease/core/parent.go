@@ -68,7 +68,7 @@ func (p *Parent) Log() *Log { return p.log }
 // Begin starts over with what a member's journal has: records that are gone, and records
 // that it keeps, oldest first.
 func (p *Parent) Begin(now time.Duration, gone []Mark, kept []protocol.Record) {
-	p.log.reset(Marks{Scope: wholeScope, List: gone})
+	p.log.reset(Marks{Scope: WholeScope, List: gone})
 	p.standing = Standing{}
 	p.Add(now, kept)
 	p.again(registry.ModeNone)

@@ -35,10 +35,7 @@ func AppendFrame(dst []byte, f Frame) []byte {
 	case Wait:
 		return appendText(appendText(binary.AppendUvarint(dst, f.Number), string(f.Level)), f.ID)
 	case Welcome:
-		dst = appendBool(appendList(append(dst, byte(f.Raise)), f.Ahead), f.Adopt != nil)
-		if f.Adopt != nil {
-			dst = AppendMarks(dst, *f.Adopt)
-		}
+		return appendWelcome(dst, f)
 	case Records:
 		dst = binary.AppendUvarint(dst, uint64(len(f.List)))
 		for _, r := range f.List {
@@ -80,11 +77,7 @@ func ParseFrame(data []byte) (Frame, error) {
 	case kindWait:
 		f = Wait{d.Uvarint(), registry.Level(d.Text(mostText)), d.Text(mostText)}
 	case kindWelcome:
-		w := Welcome{Raise: min(registry.Mode(d.Byte()), registry.ModeHard), Ahead: d.list()}
-		if d.Byte() != 0 {
-			w.Adopt = new(d.marks())
-		}
-		f = w
+		f = d.welcome()
 	case kindAgain:
 		f = Again{}
 	case kindRecords:

@@ -13,6 +13,9 @@ type cache struct {
 	position registry.Position
 	covered  covered
 	entries  [names]entry
+	// mayLose says that a parent which is a leaf could not tell what it has folded. It folds epochs
+	// that still run, after as many others as its marks list.
+	mayLose bool
 }
 
 type covered [names]registry.Generation

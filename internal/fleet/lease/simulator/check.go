@@ -50,6 +50,9 @@ func (l *leaf) check() {
 	for name := range names {
 		e, served, fresh := l.look(name)
 		if !served {
+			if e.held && neverHard(name) && !l.mayLose {
+				l.violated(CheckAnswer, "%s has lost name %d", l.name, name)
+			}
 			continue
 		}
 		l.Answers++
@@ -80,15 +83,20 @@ func (l *leaf) check() {
 func (s *sim) checkRecovered() {
 	leaves := s.leaves[:len(s.leaves)-len(s.ring)]
 	connections := s.Connections
-	for range 20 {
-		for _, l := range leaves {
-			l.fetch(0)
+	for name := 0; name < names; name += 2 { // rights may hide the others
+		stale := slices.Clone(leaves)
+		for i := 0; i < 20 && (name == 0 || len(stale) > 0); i++ {
+			for _, l := range leaves {
+				l.fetch(name)
+			}
+			s.runFor(time.Second)
+			stale = slices.DeleteFunc(stale, func(l *leaf) bool {
+				e, _, fresh := l.look(name)
+				return fresh && e.version == s.truth.versions[name]
+			})
 		}
-		s.runFor(time.Second)
-	}
-	for _, l := range leaves {
-		if e, _, fresh := l.look(0); !fresh && !(l.synced() && l.modeOf(0) == registry.ModeNone && e.version == s.truth.versions[0]) {
-			s.violated(CheckRecovery, "%s has nothing current: %+v; synced: %v; the registry has version %d", l.name, e, l.synced(), s.truth.versions[0])
+		for _, l := range stale {
+			s.violated(CheckRecovery, "%s has nothing current of name %d: %+v; synced: %v", l.name, name, l.entries[name], l.synced())
 		}
 	}
 	if s.Connections > connections {

@@ -97,10 +97,15 @@ func (c *conn) alter(f core.Frame) core.Frame {
 		case NoAhead:
 			f.Ahead = nil
 		case NoRaise:
-			f.Raise = registry.ModeNone
+			f.Raise, f.Ledger = registry.ModeNone, nil
 		case MildRaise:
-			f.Raise = min(f.Raise, registry.ModeVerify)
+			f.Raise, f.Ledger = min(f.Raise, registry.ModeVerify), nil
+		case NoLedger:
+			if len(f.Ledger.Missed()) > 0 {
+				f.Raise = registry.ModeHard
+			}
 		}
+		f.Ledger = f.Ledger.Mapped(func(s registry.Selector) (registry.Selector, bool) { return s, !c.hides(nameIn(s)) })
 		return f
 	case core.Present:
 		if c.Fault == NoTally {

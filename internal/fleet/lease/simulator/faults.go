@@ -2,6 +2,7 @@ package simulator
 
 import (
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/fleet/lease/core"
@@ -19,7 +20,12 @@ func (s *sim) startFaults() {
 	if s.Seed%2 == 1 {
 		s.every(8*time.Second, s.changeLease)
 	}
+	if s.Seed%4 >= 2 {
+		s.after(s.upto(s.For*3/4), s.loseMembers)
+	}
 	s.every(40*time.Second/time.Duration(s.Sites), s.cutSite)
+	s.every(90*time.Second/time.Duration(s.Sites), s.restartSite)
+	s.every(240*time.Second/perLeaf, s.onLeaf(s.switchOff))
 	s.every(40*time.Second/perLeaf, s.onLeaf(s.disturb))
 	s.every(60*time.Second/perLeaf, s.onLeaf(s.killLeaf))
 	s.every(90*time.Second/perLeaf, s.onLeaf(s.sleep))
@@ -46,6 +52,9 @@ func (s *sim) change() {
 	name := s.rand.IntN(1 + s.rand.IntN(names))
 	s.truth.versions[name]++
 	inv := invalidation(name, s.truth.versions[name], registry.Mode(1+s.rand.IntN(3)))
+	if neverHard(name) {
+		inv.Mode = min(inv.Mode, registry.ModeVerify)
+	}
 	if s.oneIn(3) {
 		s.onLeaf(func(l *leaf) {
 			s.Requests++
@@ -83,6 +92,48 @@ func (s *sim) killMember() {
 		m.halt()
 		s.after(s.upto(10*time.Second), m.start)
 	}
+}
+
+// loseMembers cuts a site off, and soon replaces all members by ones with empty disks, or with
+// backups from the time of the cut. A restore takes a lease, or else nothing need show it.
+func (s *sim) loseMembers() {
+	var backups [3][]*record
+	down := s.upto(5 * time.Second)
+	if s.oneIn(2) {
+		down += 30 * time.Second
+		for i, m := range s.members {
+			backups[i] = slices.Clone(m.journal)
+		}
+	}
+	s.cutSite()
+	s.after(s.upto(10*time.Second), func() {
+		s.Rebuilds++
+		s.truth.dueHard, s.rebuiltAt = [names]int{}, s.now+down
+		for i, m := range s.members {
+			m.halt()
+			for _, r := range m.journal[len(backups[i]):] {
+				r.has[i] = false
+			}
+			m.journal, m.cache = backups[i], cache{}
+			s.after(down, m.start)
+		}
+	})
+}
+
+// restartSite restarts both parents of a site with their disks.
+func (s *sim) restartSite() {
+	for _, l := range s.leaves[s.rand.IntN(s.Sites)*s.PerSite:][:2] {
+		if l.up {
+			l.stop()
+			s.after(s.upto(5*time.Second), l.start)
+		}
+	}
+}
+
+// switchOff keeps a leaf away for longer than its parents keep records.
+func (s *sim) switchOff(l *leaf) {
+	l.stop()
+	s.after(limits.Keep+s.upto(20*time.Second), l.start)
 }
 
 // changeLease reloads one member, or all.

@@ -33,6 +33,7 @@ type leaf struct {
 // A disk has the entries at once, and invalidations and marks some time later.
 type disk struct {
 	marks   core.Marks
+	ledger  core.Ledger
 	covered covered
 	outbox  map[uint64]*registry.Invalidation // by sequence
 	seq     uint64
@@ -67,7 +68,11 @@ func (s *sim) newLeaf(name string, site int, parents []*node) *leaf {
 
 func (l *leaf) start() {
 	l.covered, l.applied, l.saving, l.done = l.disk.covered, [names]int{}, false, map[protocol.RecordID]func(){}
+	for name := range l.entries {
+		l.entries[name].stale = true
+	}
 	l.core = core.NewLeaf(l, limits, l.disk.marks)
+	l.core.Log().Learn(l.disk.ledger...)
 	l.parent = l.core.Parent
 	if l.Fault == NoOutbox {
 		clear(l.disk.outbox)
@@ -96,7 +101,8 @@ func (l *leaf) dial() {
 	l.next++
 	p := l.parents[l.next%len(l.parents)]
 	_, far := p.role.(*member)
-	if !p.up || far && l.now < l.cutTill[l.site] {
+	refuses := l.Fault == NoStrangers && l.Rebuilds > 0
+	if cut := l.now < l.cutTill[l.site] || refuses; !p.up || far && cut {
 		l.later(time.Second, l.dial)
 		return
 	}
@@ -128,6 +134,10 @@ func (l *leaf) ask() {
 func (l *leaf) fromParent(f core.Frame) {
 	if w, ok := f.(core.Welcome); ok && w.Adopt != nil && w.Adopt.Scope != l.core.Log().Marks().Scope {
 		l.applied = [names]int{} // the leaf is not synced until its new parent is
+	}
+	if w, ok := f.(core.Welcome); ok && w.Raise == registry.ModeHard && l.Fault != NoLedger {
+		_, isLeaf := l.conn.parent.role.(*leaf)
+		l.mayLose = l.mayLose || isLeaf && w.Adopt.Folded != 0
 	}
 	l.core.Received(l.clock(), f)
 	l.flush()
@@ -168,9 +178,10 @@ func (l *leaf) save() {
 	l.saving = true
 	call := l.core.Called()
 	marks, changes, covered := l.core.Log().Marks(), l.core.Log().Changes(), l.covered
+	ledger := l.core.Log().Ledger()
 	l.MostEpochs = max(l.MostEpochs, len(marks.List))
 	l.later(l.upto(time.Second/2), func() {
-		l.saving, l.disk.marks = false, marks
+		l.saving, l.disk.marks, l.disk.ledger = false, marks, ledger
 		for name := range covered {
 			l.disk.covered[name].Merge(covered[name])
 		}
@@ -211,11 +222,26 @@ func (l *leaf) Apply(records []protocol.Record) registry.Position {
 }
 
 // Raise implements core.Host.
-func (l *leaf) Raise(mode registry.Mode) {
+func (l *leaf) Raise(mode registry.Mode, why core.Cause) {
+	if why == core.UnknownHistory {
+		l.applied = [names]int{} // nobody else may know of these
+	}
+	if why != core.Gap && l.Fault == NoDoubt {
+		return
+	}
 	l.Raises++
 	l.position++
 	for name := range l.covered {
 		l.covered[name].Raise(mode, l.position)
+	}
+}
+
+// Withdraw implements core.Host.
+func (l *leaf) Withdraw(selectors []registry.Selector) {
+	l.Withdrawals++
+	l.position++
+	for _, s := range selectors {
+		l.covered[nameIn(s)].Raise(registry.ModeHard, l.position)
 	}
 }
 

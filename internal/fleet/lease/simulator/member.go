@@ -72,6 +72,9 @@ func (m *member) set(lease time.Duration) {
 }
 
 func (m *member) start() {
+	if m.up || m.now < m.rebuiltAt {
+		return
+	}
 	m.MemberStarts++
 	m.up, m.epoch, m.seq, m.waits, m.others = true, m.rand.Uint64(), 0, nil, [3]reached{}
 	m.term, m.parent = core.NewTerm(m.clock(), m.setting, m.offer, m.hold), core.NewParent(limits)
@@ -176,7 +179,14 @@ func (s *sim) confirmed(r *record) {
 		return
 	}
 	s.truth.confirm(r)
-	s.after(s.truth.longest, func() { s.truth.fallDue(r.inv) })
+	rebuilds := s.Rebuilds
+	s.after(s.truth.longest, func() {
+		inv := *r.inv
+		if s.Rebuilds != rebuilds {
+			inv.Mode = registry.ModeVerify // no node may know any more that it was hard
+		}
+		s.truth.fallDue(&inv)
+	})
 	s.pollRoll(&rollWait{record: r, until: s.now + s.truth.longest})
 	if m := r.origin; m.life == r.life {
 		m.waits = append(m.waits, fleetWait{m.clock(), r.inv})

@@ -88,7 +88,12 @@ func invalidation(name, version int, mode registry.Mode) *registry.Invalidation 
 	return &registry.Invalidation{Mode: mode, At: int64(version), Selectors: []registry.Selector{{Key: registry.Key{Name: string(rune('a' + name))}}}}
 }
 
-func nameOf(inv *registry.Invalidation) int { return int(inv.Selectors[0].Key.Name[0] - 'a') }
+func nameOf(inv *registry.Invalidation) int { return nameIn(inv.Selectors[0]) }
+
+func nameIn(s registry.Selector) int { return int(s.Key.Name[0] - 'a') }
+
+// neverHard reports whether a name gets only milder invalidations.
+func neverHard(name int) bool { return name%4 >= 2 }
 
 func recordOf(inv *registry.Invalidation) protocol.Record {
 	return protocol.Record{ID: protocol.RecordID{EpochID: inv.EpochID(), Seq: inv.Seq}, Raw: registry.AppendInvalidation(nil, inv)}

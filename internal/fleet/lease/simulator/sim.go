@@ -39,6 +39,9 @@ const (
 	KeepLeaves     Fault = "a parent remembers leaves that have gone"
 	NoTally        Fault = "a leaf confirms for leaves of its own that are gone"
 	RingMakesLease Fault = "a leaf grants a lease that it does not have"
+	NoLedger       Fault = "a hard record that is gone covers everything"
+	NoDoubt        Fault = "a leaf takes rebuilt members for the old ones"
+	NoStrangers    Fault = "a leaf refuses rebuilt members"
 )
 
 // A Check is one promise.
@@ -49,6 +52,7 @@ const (
 	CheckAge      Check = "no age is too low"
 	CheckLease    Check = "nothing covered is fresh after the lease"
 	CheckHard     Check = "a synced leaf serves nothing that is covered with hard"
+	CheckAnswer   Check = "a name that nobody invalidates with hard stays servable"
 	CheckOrder    Check = "a leaf does not go back behind an invalidation that it has applied"
 	CheckRing     Check = "a ring of leaves is not synced"
 	CheckRecovery Check = "the fleet recovers"
@@ -63,6 +67,7 @@ type Result struct {
 	Records, Requests, Waits, Raises      int
 	Confirmed                             int // waits that ended before the lease
 	Answers, Fresh                        int // that were checked
+	Withdrawals, Rebuilds                 int
 	MemberStarts, MostEpochs              int // MostEpochs: in the marks of a leaf
 	// The connections and the bytes of marks that all members have before any leaf has
 	// come, and after all have gone.
@@ -80,7 +85,7 @@ const (
 )
 
 // limits are small, so that records are gone and epochs are folded in a short run.
-var limits = core.Limits{Bytes: 6000, Keep: 30 * time.Second, Epochs: 6}
+var limits = core.Limits{Bytes: 6000, Keep: 30 * time.Second, Epochs: 6, Ledger: 2000}
 
 type sim struct {
 	Config
@@ -94,6 +99,8 @@ type sim struct {
 	ring    [2]*leaf
 	cutTill []time.Duration // by site: until when it cannot reach the members
 	truth   truth
+
+	rebuiltAt time.Duration // no member starts earlier
 }
 
 // Run runs a fleet.

@@ -52,20 +52,23 @@ func TestEachCheckFailsWhenItsRuleIsBroken(t *testing.T) {
 		seed  int
 	}{
 		{simulator.NoTransit, simulator.CheckAge, 0},
-		{simulator.NoStamp, simulator.CheckLease, 8},
+		{simulator.NoStamp, simulator.CheckLease, 28},
 		{simulator.NoAhead, simulator.CheckOrder, 2},
-		{simulator.NoRaise, simulator.CheckLease, 0},
+		{simulator.NoRaise, simulator.CheckLease, 1},
 		{simulator.MildRaise, simulator.CheckHard, 0},
 		{simulator.NewLease, simulator.CheckLease, 0},
-		{simulator.OwnLease, simulator.CheckLease, 3},
+		{simulator.OwnLease, simulator.CheckLease, 11},
 		{simulator.ShortHold, simulator.CheckLease, 3},
 		{simulator.NoSleep, simulator.CheckLease, 0},
-		{simulator.NoScope, simulator.CheckLease, 0},
+		{simulator.NoScope, simulator.CheckLease, 12},
 		{simulator.NoHold, simulator.CheckOrder, 0},
 		{simulator.NoOutbox, simulator.CheckRecovery, 0},
 		{simulator.KeepLeaves, simulator.CheckState, 0},
 		{simulator.NoTally, simulator.CheckLease, 0},
 		{simulator.RingMakesLease, simulator.CheckRing, 0},
+		{simulator.NoLedger, simulator.CheckAnswer, 0},
+		{simulator.NoDoubt, simulator.CheckLease, 62},
+		{simulator.NoStrangers, simulator.CheckRecovery, 2},
 	} {
 		seed := c.seed
 		for ; simulator.Run(small(seed, c.fault)).Violations[c.check] == ""; seed++ {
