@@ -2854,7 +2854,7 @@ components:
             address: {type: string}
             version: {type: string}
             chain: {type: array, items: {type: string}, description: "The nodes above this one, the member first."}
-            cluster: {type: string, description: The id of the cluster. Missing until the leaf has had a parent.}
+            cluster: {type: string, description: An id that only release 019b8db8 compares. Missing until the leaf has had a parent.}
             token: {type: string, description: The name of the leaf's token.}
             since_ms: {type: integer, minimum: 0, description: "How long the leaf has been connected, or not."}
             round_trip_ms: {type: number, minimum: 0}

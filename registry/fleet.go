@@ -9,7 +9,7 @@ type ParentStatus struct {
 	Address     string   `json:"address,omitempty"`
 	Version     string   `json:"version,omitempty"`
 	Chain       []string `json:"chain,omitempty"`   // the member first, the parent last
-	Cluster     string   `json:"cluster,omitempty"` // the one that the leaf belongs to
+	Cluster     string   `json:"cluster,omitempty"` // an ID that only release 019b8db8 compares
 	Token       string   `json:"token,omitempty"`   // its name
 	SinceMS     int64    `json:"since_ms"`          // how long it has been connected, or not
 	RoundTripMS float64  `json:"round_trip_ms"`

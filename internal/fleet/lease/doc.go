@@ -17,5 +17,8 @@
 //  4. For wait=fleet, each member calls the roll of its leaves, and the member that has
 //     the caller adds up what remains (member_roll.go).
 //
+// Members, and leaves that are parents, keep their ledger on disk: see parent_ledger.go, and
+// member_ledger.go for a member that is new.
+//
 // Package simulator runs whole fleets of package core.
 package lease

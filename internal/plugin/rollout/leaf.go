@@ -75,7 +75,7 @@ func (m *Member) adopt(told *heritage, pushed bool) {
 // another parent. The sequence of the leaf's own rollouts says nothing about that of the members.
 func (m *Member) adoptLocked(name string, k *kept, w wanted, pushed bool) (changed bool) {
 	// Members that were restored from a backup count on from an earlier sequence, but at a later time.
-	newer := w.after(k.Wanted) || w.Rollout > k.Wanted.Rollout
+	newer := w.after(k.Wanted) || w.began() > k.Wanted.began()
 	replaces := newer || m.disowned && w.Rollout != k.Wanted.Rollout
 	switch {
 	case k.Follows && !replaces:

@@ -62,6 +62,12 @@ func (w wanted) after(other wanted) bool {
 	return w.Sequence > other.Sequence || w.Sequence == other.Sequence && w.Rollout > other.Rollout
 }
 
+// began returns the time of the rollout, as a text that sorts like it.
+func (w wanted) began() string {
+	at, _, _ := strings.Cut(w.Rollout, "-")
+	return at
+}
+
 func (w wanted) valid() bool {
 	return w.Version.valid() && len(w.Earlier) <= mostEarlier && !slices.ContainsFunc(w.Earlier, func(v version) bool { return !v.valid() })
 }
