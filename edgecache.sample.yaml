@@ -146,6 +146,7 @@ parent:               # makes the node a leaf, which has no registries, feeds or
   proxy: ""           # http://USER:PASSWORD@HOST:PORT, environment or off; "": HTTPS_PROXY, or else directly
   proxy_file: ""      # a file with the same
   unsynced: serve-stale  # as gossip.unsynced
+  warm: all           # none: the leaf does not keep what its parent keeps warm
   insecure: false     # do not check the parent's certificate
 
 leaves:               # this node as a parent

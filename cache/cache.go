@@ -88,7 +88,8 @@ func (c *Cache) makeParts() {
 	}
 	c.peers = newPeers(core, c.disk)
 	c.entries = &entries{core: core, disk: c.disk}
-	c.fills = &fills{core: core, disk: c.disk, peers: c.peers, entries: c.entries, refresher: c.refresher, workers: workers.New(&c.wg, c.ctx.Done())}
+	c.fills = &fills{core: core, disk: c.disk, peers: c.peers, entries: c.entries, refresher: c.refresher, workers: workers.New(&c.wg, c.ctx.Done()),
+		asking: map[registry.Key]*flight{}}
 	c.bodies = newBodies(o, c.disk, c.fills.loseBody)
 	c.lists = &lists{core: core, fills: c.fills}
 	c.lists.cluster, _ = core.opts.Cluster.(listCluster)

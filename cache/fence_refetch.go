@@ -22,6 +22,7 @@ func (f *fence) refetchLocked(u *upstream, e *entry) {
 // refetchWarmLocked does so for the names of the option warm that a wide selector covers.
 // Finding the other entries would take a walk through all of them.
 func (f *fence) refetchWarmLocked(us *upstreams, u *upstream, s registry.Selector) {
+	u.lookSoon()
 	for name := range u.warm.names {
 		if e := f.mem.peek(registry.Key{Registry: u.Name, Name: name}); e != nil && us.covers(s, e.key, tagsOf(e.rec)) {
 			f.refetchLocked(u, e)

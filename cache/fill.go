@@ -30,6 +30,7 @@ type fills struct {
 	entries   *entries
 	refresher *refresher
 	workers   *workers.Pool
+	asking    map[registry.Key]*flight // see awaitTurn; the order lock protects it
 	// announce tells subscribers that a flight ended, and begins a watch if
 	// needed.
 	announce func(u *upstream, key registry.Key, held *entry, out outcome)

@@ -19,15 +19,17 @@ import (
 
 // A parentCluster is the [Cluster] of a leaf.
 type parentCluster interface {
-	// Ask fails if no parent answers.
+	// Ask fails if no parent answers. It waits for as long as the parent sends something.
 	Ask(ctx context.Context, q ask.Question) (ask.Answer, error)
 }
 
 const (
 	// mostPatience bounds how long a parent works on one question.
 	mostPatience = time.Minute
-	// travelPatience is the time that a question and its answer get besides.
+	// travelPatience is the time that a mirror's client gives a question and its answer besides.
 	travelPatience = 5 * time.Second
+	// lateAfter is how long a question may take, besides its round trip, before it counts as late.
+	lateAfter = time.Second
 	// A parent may lack an invalidation of its leaf for a moment. The leaf asks again after
 	// pauses that double between these bounds.
 	firstAskAgain, lastAskAgain = 10 * time.Millisecond, 640 * time.Millisecond
@@ -41,21 +43,32 @@ func (u *upstream) question(ctx context.Context, key registry.Key) ask.Question 
 
 // askParent returns the parent's reply for a flight, and its position.
 func (fs *fills) askParent(ctx context.Context, f *flight, h holding) (r reply, asOf registry.Position) {
-	u := f.up
+	u, link := f.up, ctx
+	if !u.can.Exact {
+		if h = fs.awaitTurn(ctx, f, h); ctx.Err() != nil {
+			return reply{err: u.failure(ctx, ctx.Err()), asked: f.started, received: fs.now()}, f.asOf
+		}
+		defer fs.endTurn(f)
+		link = fs.ctx // the answer will cross the link even if an invalidation voids the flight
+	}
 	q := u.question(ctx, f.key)
-	q.Have, q.Holds, q.Renews = recordDigest(h.have), h.servable, h.fresh
+	q.Warms = isWarming(ctx)
+	q.Holds, q.Renews = h.servable, h.fresh || q.Warms
 	var outranked time.Duration // when the parent's answer was found to be older than this node's
 	for pause := firstAskAgain; ; pause *= 2 {
 		if q.Since = time.Duration(f.since.Load()); outranked != 0 {
 			q.Since = max(q.Since, outranked)
 		}
-		q.Renews = q.Renews && q.Since == 0
+		q.Have, q.Renews, q.Warms = recordDigest(h.have), q.Renews && q.Since == 0, q.Warms && q.Since == 0
 		q.Patience = min(max(time.Duration(f.until.Load())-fs.now(), u.fillBudget()), mostPatience)
-		a, err := fs.ask(ctx, u, q)
+		a, err := fs.ask(link, u, q)
 		if err != nil {
 			r, asOf = reply{err: err, asked: f.started, received: fs.now()}, f.asOf
 		} else {
 			r, asOf = fs.replyOfParent(u, &a, h.have), a.AsOf
+		}
+		if r.err == nil && r.rec != nil && !u.can.Exact { // no further question has it sent again
+			h.have = r.rec
 		}
 		since := time.Duration(f.since.Load())
 		tooOld := r.err == nil && since != 0 && r.confirmedAt() < since
@@ -75,9 +88,36 @@ func (fs *fills) askParent(ctx context.Context, f *flight, h holding) (r reply, 
 		if outdated && wanted && retry.Sleep(ctx, pause) == nil {
 			continue
 		}
-		r.awaited, r.tooOld = q.Holds || behind, tooOld
+		r.awaited, r.tooOld, r.warms = q.Holds || behind, tooOld, q.Warms
 		fs.stats.countFill(&r)
 		return r, asOf
+	}
+}
+
+// awaitTurn waits for a voided flight of the key whose answer is late, and returns what is held
+// then. Otherwise a record that changes faster than it crosses the link would fill the link.
+func (fs *fills) awaitTurn(ctx context.Context, f *flight, h holding) holding {
+	late := lateAfter + fs.travel()
+	fs.order.Lock()
+	defer fs.order.Unlock()
+	for earlier := fs.asking[f.key]; earlier != nil; earlier = fs.asking[f.key] {
+		if fs.now()-earlier.started < late || ctx.Err() != nil {
+			return h
+		}
+		fs.order.Unlock()
+		fs.await(ctx, earlier, forever)
+		fs.order.Lock()
+		h = fs.holdingLocked(f)
+	}
+	fs.asking[f.key] = f
+	return h
+}
+
+func (fs *fills) endTurn(f *flight) {
+	fs.order.Lock()
+	defer fs.order.Unlock()
+	if fs.asking[f.key] == f {
+		delete(fs.asking, f.key)
 	}
 }
 
@@ -101,7 +141,7 @@ func (c *Cache) lookupYoung(ctx context.Context, q *registry.Query) (registry.An
 
 // ask asks the parent once. The answer is also returned if it is a failure.
 func (c *core) ask(ctx context.Context, u *upstream, q ask.Question) (ask.Answer, *registry.UpstreamError) {
-	call, cancel := context.WithTimeout(ctx, q.Patience+travelPatience)
+	call, cancel := context.WithTimeout(ctx, keyPatience)
 	defer cancel()
 	u.breaker.CountCall()
 	a, err := c.parent.Ask(call, q)

@@ -62,13 +62,14 @@ func (ls *lists) askParentForList(u *upstream, news uint64) (pause time.Duration
 	return 0
 }
 
-// outdate notes that the parent has another list, or may have. A list in use is loaded at once.
+// outdate notes that the parent has another list, or may have. A list that is in use or kept is loaded at once.
 func (ls *lists) outdate(u *upstream) {
 	u.heir.news.Add(1)
 	u.list.mu.Lock()
 	u.list.aged = false
 	u.list.mu.Unlock()
-	if u.can.List && u.list.newest.Load() != nil && (ls.listedWithin(u, u.policy.Idle) || ls.subs.FollowsLists()) {
+	inUse := u.list.newest.Load() != nil && (ls.listedWithin(u, u.policy.Idle) || ls.subs.FollowsLists())
+	if u.can.List && inUse || u.keepsList() {
 		ls.loadFromSource(u.ctx, u, 0)
 	} else {
 		ls.subs.NotifyList(u.Name) // leaves of this node may hold it

@@ -27,6 +27,9 @@ type Inherited struct {
 	FoldCase   bool       `json:",omitempty"`
 	AnyKey     bool       `json:",omitempty"`
 	FailOnDown bool       `json:",omitempty"`
+	WarmAll    bool       `json:",omitempty"`
+	WarmUpTo   int        `json:",omitempty"`
+	Warm       []string   `json:",omitempty"`
 	Timeout    time.Duration
 	Retries    int
 	Overrides  Overrides
@@ -45,6 +48,7 @@ type heir struct {
 func (in Inherited) Registry() Registry {
 	h := &heir{Inherited: in}
 	r := Registry{Name: in.Name, Type: in.Type, Kind: in.Kind, Of: in.Of, Shape: in.Shape, heir: h, Watch: true, WarmWatched: in.Kind != registry.KindResponse,
+		WarmAll: in.WarmAll, WarmUpTo: in.WarmUpTo, Warm: in.Warm,
 		Timeout: in.Timeout, Retries: in.Retries, FailOnDown: in.FailOnDown, Overrides: in.Overrides}
 	if len(in.Of) == 0 {
 		r.Source = h
@@ -71,7 +75,8 @@ func (h *heir) Lookup(context.Context, string, *registry.Record) (*registry.Reco
 }
 
 func (h *heir) Can() registry.Capabilities {
-	return registry.Capabilities{List: h.Lists, FoldCase: h.FoldCase, AnyKey: h.AnyKey, PushEmpty: true, Exact: h.Kind == registry.KindResponse}
+	return registry.Capabilities{List: h.Lists, FoldCase: h.FoldCase, AnyKey: h.AnyKey, PushEmpty: true,
+		Exact: h.Kind == registry.KindResponse, Parallel: leafParallel}
 }
 
 func (h *heir) ListedTags() map[string][]string {
@@ -129,6 +134,7 @@ func (c *Cache) Bequeath(reads *registry.Reads) []Inherited {
 			}
 		}
 		in.Aside = in.Aside || reads != nil && slices.ContainsFunc(us.all, func(m *upstream) bool { return m.has(u) && !reads.Reach(m.Name) })
+		u.bequeathWarm(&in, patterns)
 		list = append(list, in)
 	}
 	return list

@@ -53,8 +53,7 @@ func (es *entries) storeFromParentLocked(u *upstream, key registry.Key, held *en
 		r.copied = false // no peer will announce that the old record is withdrawn
 		es.passLocked(u, held, n, &r)
 	case n.rec != nil || n.mode() == registry.ModeNone:
-		es.replaceLocked(held, n)
-		out.stored = true
+		out.stored = es.placeLocked(u, held, n, &r)
 	}
 	return out
 }
@@ -114,12 +113,16 @@ func (u *upstream) renewAt(e *entry) time.Duration {
 	if e.rec == nil || ahead < time.Millisecond {
 		return end
 	}
-	grid := time.Duration(1) << (bits.Len64(uint64(ahead*2/5)) - 1)
-	return (end - ahead/2).Truncate(grid)
+	return onGrid(end-ahead/2, ahead*2/5)
 }
 
-// Pushed stores an answer that the parent has sent unasked, if this node holds the key, is
-// fetching it, or has a client that follows it.
+// onGrid makes a time earlier by less than most, so that times which are close become equal.
+func onGrid(t, most time.Duration) time.Duration {
+	return t.Truncate(time.Duration(1) << (bits.Len64(uint64(max(most, 1))) - 1))
+}
+
+// Pushed stores an answer that the parent has sent unasked, if this node holds the key, keeps it
+// warm, is fetching it, or has a client that follows it.
 func (c *Cache) Pushed(a ask.Answer) {
 	u := c.ups.Load().byName[a.Registry]
 	if !u.mayHold(a.Name) || u.heir == nil || u.heir.Shape != a.Shape {
@@ -137,8 +140,13 @@ func (c *Cache) Pushed(a ask.Answer) {
 	usable := r.err == nil && !c.lacksBody(r.rec) // a body crosses the link only if a client wants it
 	c.order.Lock()
 	held := c.mem.peek(a.Key)
-	if usable && !c.retiredLocked(u) && c.awaitsLocked(a.Key, held) {
+	r.warms = !c.awaitsLocked(a.Key, held)
+	wanted := !r.warms || u.keeps(a.Name)
+	if usable && wanted && !c.retiredLocked(u) {
 		out = c.entries.storeFromParentLocked(u, a.Key, held, r, a.AsOf)
+		if c.disk != nil && r.warms {
+			c.disk.outdateUnheldLocked(u, held, &r, nil, out)
+		}
 		c.refresher.scheduleLocked(u, out)
 	}
 	c.order.Unlock()
@@ -183,6 +191,7 @@ func (c *Cache) doubtName(u *upstream, key registry.Key) {
 		c.refresher.advanceLocked(held, c.now()+leastPause, c.now())
 	}
 	c.order.Unlock()
+	u.warm.changeCopy(key.Name, func(c *keptCopy) { c.checkedAt = 0 })
 	c.notices.changed(key, 0)
 	if c.subs.Follows(key) {
 		c.subs.Notify(key)
@@ -216,6 +225,7 @@ func (c *Cache) recheck(only *upstream) {
 		c.voidReceiptsLocked(u)
 		c.order.Unlock()
 		c.lists.outdate(u)
+		u.lookSoon()
 	}
 	c.spawn(func() {
 		for e := range c.mem.all() {

@@ -49,7 +49,7 @@ type load struct {
 func (l *loads) first() {
 	warms := false
 	for _, u := range l.ups.Load().all {
-		warms = warms || u.warms() || u.WarmWatched && l.disk != nil
+		warms = warms || u.warmsAtStart() || u.WarmWatched && l.disk != nil
 	}
 	l.mu.Lock()
 	l.started, l.loaded = l.now(), !warms
@@ -79,11 +79,11 @@ func (l *loads) run(what string, targets func(ctx context.Context, yield func(ta
 		l.current = n
 		n.report.Started = time.Now().UTC()
 		l.mu.Unlock()
-		var since time.Duration // at the start, a copy that a source has will do
+		ctx, since := warming(l.ctx), time.Duration(0) // at the start, a copy that a source has will do
 		if what != "" {
-			since = l.now()
+			ctx, since = l.ctx, l.now()
 		}
-		l.load(l.ctx, since, targets, func(item registry.ReportItem) { l.add(n, item) })
+		l.load(ctx, since, targets, func(item registry.ReportItem) { l.add(n, item) })
 		l.end(n)
 	})
 	if !started {
@@ -279,6 +279,7 @@ func (c *Cache) Ready() (ready bool, degraded []string) {
 	l := c.loads
 	l.mu.Lock()
 	ready = l.loaded || c.opts.ReadyAfter > 0 && now-l.started >= c.opts.ReadyAfter
+	ready = ready || c.parent != nil && now-l.started >= leafReadyAfter
 	l.mu.Unlock()
 	for _, u := range c.ups.Load().all {
 		degraded = append(degraded, u.degraded(now)...)

@@ -21,7 +21,7 @@ type target struct {
 func (l *loads) warmTargets(ctx context.Context, yield func(target)) {
 	for _, u := range l.ups.Load().all {
 		for _, name := range u.Warm {
-			if u.warms() && u.warm.names[name] {
+			if u.warmsAtStart() && u.warm.names[name] {
 				yield(target{u, name})
 			}
 		}
@@ -36,7 +36,7 @@ func (l *loads) warmTargets(ctx context.Context, yield func(target)) {
 	lists := make(chan []target)
 	waiting := 0
 	for _, u := range l.ups.Load().all {
-		if u.warmsList() && l.spawn(func() { lists <- l.firstList(ctx, u.Name) }) {
+		if u.warmsAtStart() && u.warmsList() && l.spawn(func() { lists <- l.firstList(ctx, u.Name) }) {
 			waiting++
 		}
 	}

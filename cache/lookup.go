@@ -148,14 +148,14 @@ func (c *Cache) answerStale(ctx context.Context, u *upstream, q *registry.Query,
 	}
 	wait := until
 	if v.State == freshness.Stale {
-		wait = min(until, now+u.policy.Verify)
+		wait = min(until, now+c.verifyWait(u))
 		if u.policy.Verify == 0 || e.mode() == registry.ModeSoft {
 			c.fills.fetchSoon(u, e.key.Name, e)
 			f.serveStale(e, v, now, registry.DetailSWR)
 			return
 		}
 	} else if u.standsIn(e, now) {
-		wait = min(until, now+u.policy.Verify)
+		wait = min(until, now+c.verifyWait(u))
 	}
 	out, collapsed, ended := c.fills.fetchNow(ctx, u, e.key.Name, wanted{seen: e, client: clientOf(q), until: until}, wait)
 	if !ended && out.err == nil {

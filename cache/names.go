@@ -141,7 +141,7 @@ func (ls *lists) namesOf(ctx context.Context, u *upstream, page *registry.NamesP
 		u.noteWait(began, ls.now())
 		s, age, fresh = u.servableList(ls.now())
 	} else if s != nil && q.NoCache {
-		ls.loadList(ctx, u, min(until, ls.now()+u.Timeout))
+		ls.loadList(ctx, u, min(until, ls.now()+u.Timeout+ls.travel()))
 		s, age, fresh = u.servableList(ls.now())
 	} else if s != nil && !fresh {
 		ls.renewList(ctx, u, until)
@@ -182,10 +182,10 @@ func (ls *lists) awaitsDisk(s *nameSnapshot) bool {
 func (ls *lists) renewList(ctx context.Context, u *upstream, until time.Duration) {
 	written := u.list.lastHard.Load()
 	if !u.list.awaitsWrite(written) {
-		ls.loadList(ctx, u, min(until, ls.now()+u.policy.Verify))
+		ls.loadList(ctx, u, min(until, ls.now()+ls.verifyWait(u)))
 		return
 	}
-	until = min(until, ls.now()+u.Timeout)
+	until = min(until, ls.now()+u.Timeout+ls.travel())
 	if ls.loadList(ctx, u, until); u.list.awaitsWrite(written) { // that load may have begun before the write
 		ls.loadList(ctx, u, until)
 	}

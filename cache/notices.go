@@ -71,10 +71,16 @@ func (ns *notices) changed(key registry.Key, index uint64) {
 	ns.add(registry.Notice{Selector: registry.Selector{Key: key}, Index: index})
 }
 
+func (ns *notices) tellLeaves(n ask.News) {
+	if hear := ns.leaves.Load(); hear != nil {
+		(*hear)(n)
+	}
+}
+
 // add tells all clients that follow what n covers.
 func (ns *notices) add(n registry.Notice) {
-	if hear := ns.leaves.Load(); hear != nil && n.Mode == registry.ModeNone {
-		(*hear)(ask.News{Key: n.Selector.Key})
+	if n.Mode == registry.ModeNone {
+		ns.tellLeaves(ask.News{Key: n.Selector.Key})
 	}
 	if ns.hidden(n.Selector.Key.Registry) {
 		return

@@ -33,6 +33,10 @@ type Options struct {
 	Logger     *slog.Logger      `yaml:"-"` // nil: discard
 	Trace      registry.Trace    `yaml:"-"` // nil: off
 
+	// RoundTrip returns how long a question of a leaf takes to a member and back, or 0 if it has no
+	// parent. It must not wait. It may be nil.
+	RoundTrip func() time.Duration `yaml:"-"`
+
 	// Respell returns the further selectors that an invalidation of this node needs, because a
 	// server stores a name in another spelling than its clients write. It may be nil.
 	Respell func([]registry.Selector) []registry.Selector `yaml:"-"`

@@ -42,10 +42,16 @@ func (c *Cache) Prepare(ctx context.Context, q ask.Question, reads *registry.Rea
 	until := now + min(q.Patience, mostPatience)
 	revalidate := u.can.Exact && !c.synced() // see revalidateHTTP
 	wantsFetch := q.Since != 0 || revalidate
+	if q.Warms && !wantsFetch {
+		if read := c.prepareResting(u, q); read != nil {
+			return read
+		}
+		ctx = warming(ctx)
+	}
 	if !wait && (wantsFetch || !c.lasts(u, c.mem.peek(q.Key), now)) {
 		return nil
 	}
-	query := registry.Query{Registry: u.Name, Name: q.Name, Kind: u.Kind, MaxAge: -1, OnlyCached: !wait}
+	query := registry.Query{Registry: u.Name, Name: q.Name, Kind: u.Kind, MaxAge: -1, OnlyCached: !wait, Aside: q.Warms}
 	if q.Since != 0 {
 		query.MaxAge = max(now-q.Since, 0)
 	}

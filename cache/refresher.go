@@ -252,6 +252,12 @@ func (r *refresher) wanted(u *upstream, item dueItem, now time.Duration) bool {
 		e.due.Store(0)
 		return false
 	}
+	if !asked && u.heir != nil {
+		if at := u.restsUntil(e); at > now {
+			r.putLocked(e, at)
+			return false
+		}
+	}
 	watched := e.watch != nil && e.watch.live(now)
 	if watched && e.mode() == registry.ModeNone && !unsettled {
 		r.putLocked(e, now+max(e.windows.Fresh, e.watch.interval()))

@@ -245,7 +245,11 @@ func (u *upstream) calledLate(in time.Duration) *registry.UpstreamError {
 
 // tooSlow returns the error of a lookup whose time ended before its fetch did.
 func (u *upstream) tooSlow() *registry.UpstreamError {
-	return &registry.UpstreamError{Registry: u.Name, Timeout: true, Err: errors.New("no answer within the lookup's time")}
+	text := "no answer within the lookup's time"
+	if u.heir != nil && !u.can.Exact {
+		text += ": the parent's answer is still on its way, and this leaf will keep it, so ask again"
+	}
+	return &registry.UpstreamError{Registry: u.Name, Timeout: true, Err: errors.New(text)}
 }
 
 // isLate reports whether err is one of calledLate. Then the registry itself has

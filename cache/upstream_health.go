@@ -167,8 +167,8 @@ func (u *upstream) degraded(now time.Duration) (reasons []string) {
 	case watchErr != "":
 		say(": %s", watchErr)
 	}
-	if n := u.warm.lacking(); n > 0 {
-		say(": cache.memory has no room for %d of the names to keep warm", n)
+	for _, fault := range u.warm.faults() {
+		say(": %s", fault)
 	}
 	if err := u.crowded(); err != nil {
 		say(": %v", err)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache/internal/ratelimit"
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/fleet/ask"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -177,7 +178,10 @@ func (ls *lists) listChanged(u *upstream, old, n *nameSnapshot) {
 		ls.recheckSpellings(u, old, n)
 	}
 	wasFew := old == nil || len(old.names) <= u.WarmUpTo
-	if u.warmsIfFew() && wasFew && len(n.names) > u.WarmUpTo {
+	if u.warmsIfFew() && (old == nil || wasFew == u.outgrown()) {
+		ls.notices.tellLeaves(ask.News{Heritage: true})
+	}
+	if u.lookSoon(); wasFew && u.outgrown() {
 		ls.opts.Logger.Info("registry lists too many names to keep them warm, so an outage finds only those in use; to keep all, set warm: all",
 			"registry", u.Name, "names", len(n.names))
 	}

@@ -2,9 +2,12 @@ package cache
 
 import (
 	"cmp"
+	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/edgecache/edgecache/registry"
@@ -16,12 +19,19 @@ type warmSet struct {
 	names    map[string]bool
 	patterns []string
 	wake     chan struct{} // holds one value: queue is not empty
+	look     chan struct{} // holds one value: a leaf's next look at the names is due
+
+	diskTight atomic.Bool // a leaf's disk had no room at the last look
 
 	mu      sync.Mutex // protects the fields below
 	queue   nameQueue
 	queued  map[string]bool
 	tries   map[string]warmTry
 	evicted int // how many names memory had no room for, at the last look
+
+	// Only a leaf has these, see leaf_warm_room.go.
+	copies   map[string]keptCopy
+	tooSmall []string
 }
 
 // A warmTry says when a name was last fetched or seen in memory.
@@ -31,7 +41,8 @@ type warmTry struct {
 }
 
 func newWarmSet(r *Registry) *warmSet {
-	w := &warmSet{names: map[string]bool{}, wake: make(chan struct{}, 1), queued: map[string]bool{}, tries: map[string]warmTry{}}
+	w := &warmSet{names: map[string]bool{}, wake: make(chan struct{}, 1), look: make(chan struct{}, 1),
+		queued: map[string]bool{}, tries: map[string]warmTry{}, copies: map[string]keptCopy{}}
 	for _, name := range r.Warm {
 		if strings.ContainsAny(name, "*?") && r.Source != nil && r.Source.Can().List {
 			w.patterns = append(w.patterns, name)
@@ -42,8 +53,12 @@ func newWarmSet(r *Registry) *warmSet {
 	return w
 }
 
-// warms reports whether the first load fetches names of the registry that nobody has asked for.
+// warms reports whether the node fetches names of the registry that nobody has asked for.
 func (u *upstream) warms() bool { return !u.merges() && (u.WarmAll || len(u.Warm) > 0) }
+
+// warmsAtStart reports whether the first load does that. A leaf is ready without them, because
+// its parent has them.
+func (u *upstream) warmsAtStart() bool { return u.warms() && u.heir == nil }
 
 // warmsList reports whether the registry's list says which names those are.
 func (u *upstream) warmsList() bool { return u.can.List && (u.WarmAll || len(u.warm.patterns) > 0) }
@@ -51,6 +66,12 @@ func (u *upstream) warmsList() bool { return u.can.List && (u.WarmAll || len(u.w
 // warmsIfFew reports whether the length of the list decides which names are kept.
 func (u *upstream) warmsIfFew() bool {
 	return u.can.List && u.WarmUpTo > 0 && !u.WarmAll && !u.merges()
+}
+
+// outgrown reports whether the list is known to be too long for its names to be kept.
+func (u *upstream) outgrown() bool {
+	s := u.list.newest.Load()
+	return u.warmsIfFew() && s != nil && len(s.names) > u.WarmUpTo
 }
 
 // keepsAll reports whether every name of the registry is kept at hand now.
@@ -120,20 +141,34 @@ func (w *warmSet) done(name string, now time.Duration) {
 	w.tries[name] = warmTry{now, w.tries[name].again}
 }
 
+// lookSoon has a leaf look for missing names before that is due. A member's rate is not to be
+// spent on each invalidation.
+func (u *upstream) lookSoon() {
+	if u.heir == nil {
+		return
+	}
+	select {
+	case u.warm.look <- struct{}{}:
+	default: // a look is due already
+	}
+}
+
 // inherit copies what was fetched for a replaced registry.
 func (w *warmSet) inherit(old *warmSet) {
 	old.mu.Lock()
 	defer old.mu.Unlock()
-	for name, try := range old.tries {
-		w.tries[name] = try
-	}
+	maps.Copy(w.tries, old.tries)
+	maps.Copy(w.copies, old.copies)
 }
 
-// lacking returns for how many names memory has no room.
-func (w *warmSet) lacking() int {
+// faults says what has no room for the names.
+func (w *warmSet) faults() []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.evicted
+	if w.evicted > 0 {
+		return []string{fmt.Sprintf("cache.memory has no room for %d of the names to keep warm", w.evicted)}
+	}
+	return w.tooSmall
 }
 
 // warmEvery returns the pause between two looks at the names that are kept.
@@ -165,9 +200,15 @@ func (l *loads) keepWarm(u *upstream) {
 		slots <- struct{}{}
 		seen := l.mem.peek(registry.Key{Registry: u.Name, Name: name})
 		fetches.Go(func() {
-			l.fills.fetchNow(u.ctx, u, name, wanted{seen: seen}, l.now()+keyPatience)
+			if u.heir != nil {
+				l.warmFromParent(u, name, wanted{seen: seen})
+			} else {
+				l.fills.fetchNow(u.ctx, u, name, wanted{seen: seen}, l.now()+keyPatience)
+			}
 			u.warm.done(name, l.now())
-			<-slots
+			if <-slots; seen == nil && len(slots) == 0 { // it is known by now what has found no room
+				u.lookSoon()
+			}
 		})
 	}
 }

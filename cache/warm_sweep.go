@@ -20,12 +20,12 @@ const longestListPause = 10 * time.Minute
 // the refresher. At the start, the first load goes first.
 func (l *loads) sweepWarm(u *upstream, start bool) {
 	var pause, nextList time.Duration
-	if start && u.warms() {
+	if start && u.warmsAtStart() {
 		pause = u.warmEvery()
 	} else if start && l.disk != nil {
 		l.disk.waitLoaded()
 	}
-	for inVain := 0; retry.Sleep(u.ctx, pause) == nil; pause = u.warmEvery() {
+	for inVain := 0; u.awaitLook(pause); pause = u.warmEvery() {
 		needsList := u.warmsList() || u.warmsIfFew() && l.now() >= nextList
 		if needsList && !l.listFollowed(u) {
 			l.lists.loadList(u.ctx, u, l.now()+u.fillBudget())
@@ -35,8 +35,29 @@ func (l *loads) sweepWarm(u *upstream, start bool) {
 				nextList = l.now() + retry.Backoff{Min: u.warmEvery(), Max: longestListPause}.After(inVain)
 			}
 		}
-		l.queueMissing(u)
+		if u.heir != nil {
+			l.queueLacking(u)
+		} else {
+			l.queueMissing(u)
+		}
 	}
+}
+
+// leastLookPause keeps many invalidations from causing as many looks.
+const leastLookPause = 250 * time.Millisecond
+
+// awaitLook waits for the next look at the names, and returns false if there will be none.
+func (u *upstream) awaitLook(pause time.Duration) bool {
+	least := min(pause, leastLookPause)
+	if retry.Sleep(u.ctx, least) != nil {
+		return false
+	}
+	select {
+	case <-time.After(pause - least):
+	case <-u.warm.look:
+	case <-u.ctx.Done():
+	}
+	return u.ctx.Err() == nil
 }
 
 // listFollowed reports whether the node knows of new names without asking for
@@ -47,7 +68,7 @@ func (l *loads) listFollowed(u *upstream) bool {
 		return false
 	}
 	_, fresh := u.listAge(s, u.policy.TTL, now)
-	return fresh || l.watchedWhole(u, now)
+	return fresh || l.watchedWhole(u, now) || u.listRests(s, now)
 }
 
 func (l *loads) watchedWhole(u *upstream, now time.Duration) bool {

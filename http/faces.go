@@ -180,6 +180,9 @@ func (c *call) lookupAll(ctx context.Context, keys []registry.Key) []face.Found 
 	s := c.port.server
 	found := make([]face.Found, len(keys))
 	c.query.Aside = true
+	if leaf, ok := s.reader.answerer.Engine.(interface{ Prefetch([]registry.Key) }); ok && c.query.MaxAge < 0 {
+		leaf.Prefetch(keys)
+	}
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
 	wanted, done := c.whileWanted()

@@ -116,7 +116,7 @@ func (t *toolSearch) scope() *registry.NamesQuery {
 }
 
 // awaitParent gives a leaf a moment to get the lists of a page. A member keeps them warm,
-// but a leaf holds only what it was asked for.
+// but a leaf may be new, or keep nothing warm.
 func (s *Server) awaitParent(c *call, t *toolSearch) {
 	if e, ok := s.reader.answerer.Engine.(interface{ IsLeaf() bool }); !ok || !e.IsLeaf() {
 		return

@@ -99,6 +99,15 @@ func (s *Store) Status() registry.StoreStatus {
 	return st
 }
 
+// Headroom returns max_bytes, and whether the store is about to evict entries, or does so.
+func (s *Store) Headroom() (limit uint64, tight bool) {
+	const near = 0.8
+	h := s.room
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.max, h.reason != "" || float64(h.used) > near*float64(h.below(evictUntil))
+}
+
 // slow returns what stalls, or "" if nothing does.
 func (s *Store) slow(d *directory) string {
 	if lasts := s.stalled(d); lasts > 0 {

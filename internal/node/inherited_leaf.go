@@ -10,10 +10,12 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/internal/base/durable"
 	"github.com/edgecache/edgecache/internal/config"
+	"github.com/edgecache/edgecache/internal/fleet/link"
 	"github.com/edgecache/edgecache/internal/model/datacenter"
 	"github.com/edgecache/edgecache/internal/nacos/nacosface"
 )
@@ -24,7 +26,9 @@ type importer struct {
 	file       string // "": the leaf has no disk
 	datacenter string
 	nacos      nacosface.Options
-	learned    atomic.Bool // the cache and all ports have an inherited configuration
+	cold       bool                      // the leaf keeps nothing warm
+	uplink     atomic.Pointer[link.Leaf] // the cache is older
+	learned    atomic.Bool               // the cache and all ports have an inherited configuration
 
 	mu      sync.Mutex       // protects the fields below, and lets one inherited configuration at a time be applied
 	text    []byte           // of the inherited configuration in use
@@ -35,7 +39,8 @@ type importer struct {
 
 // readInherited returns the registries and the inherited configuration that a leaf had before its restart, if any.
 func (n *Node) readInherited(cfg *config.Config) ([]cache.Registry, *inheritedConfig) {
-	n.importer = &importer{file: cfg.InDataDir("registries.json"), datacenter: cfg.Consul.Datacenter, nacos: cfg.Nacos, memory: cfg.Cache}
+	n.importer = &importer{file: cfg.InDataDir("registries.json"), datacenter: cfg.Consul.Datacenter, nacos: cfg.Nacos, memory: cfg.Cache,
+		cold: cfg.Parent.Warm == link.WarmNone}
 	if n.importer.file == "" {
 		return nil, nil
 	}
@@ -62,10 +67,17 @@ func (im *importer) parse(text []byte) (*inheritedConfig, error) {
 	if err := json.Unmarshal(text, h); err != nil {
 		return nil, err
 	}
+	for i, in := range h.Registries {
+		if im.cold {
+			h.Registries[i] = in.Cold()
+		}
+	}
 	o := im.options(h)
 	o.Registries = h.registries()
 	return h, o.Check()
 }
+
+func (im *importer) roundTrip() time.Duration { return im.uplink.Load().RoundTrip() }
 
 func (im *importer) options(h *inheritedConfig) cache.Options {
 	o := im.memory

@@ -28,6 +28,7 @@ func (n *Node) newLeaf(cfg *config.Config) (err error) {
 		o.CutOff = n.rollouts.CutOff
 	}
 	n.leaf, err = link.NewLeaf(o)
+	n.importer.uplink.Store(n.leaf)
 	return err
 }
 

@@ -51,6 +51,7 @@ func (n *Node) cacheOptions(cfg *config.Config, regs []cache.Registry) cache.Opt
 	}
 	if n.copiesUp != nil {
 		o.Cluster, o.Unsynced = leafCluster{n.follower, n.copiesUp}, cfg.Parent.Unsynced
+		o.RoundTrip = n.importer.roundTrip
 	}
 	return o
 }

@@ -24,7 +24,8 @@ type Question struct {
 	Shape    string        // of the registry, as the parent has described it
 	Have     uint64        // a digest of the record or list that the leaf has; 0: none
 	Holds    bool          // the leaf has something to serve meanwhile, so it gains nothing from a stale answer
-	Renews   bool          // that is still fresh, and no client waits
+	Renews   bool          // no client waits
+	Warms    bool          // the leaf only keeps the name warm, so it is not in use; Renews is set too
 	AnyKey   bool          // the leaf can read the names of any keys; one of 019b8db8 would hang up on them
 	Bodies   bool          // the leaf can read bodies from this node; one of 019b8db8 cannot
 	Since    time.Duration // the registry must have confirmed the answer since then; 0: any will do
@@ -100,4 +101,6 @@ const (
 type News struct {
 	registry.Key
 	List bool // only the registry's list of names has
+
+	Heritage bool // only what leaves learn of the registries has; such news stay on the parent
 }

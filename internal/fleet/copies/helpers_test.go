@@ -1,6 +1,7 @@
 package copies_test
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -39,7 +40,10 @@ type node struct {
 	heard        atomic.Int64 // news
 	line         *link.Line
 	frames       frameCount
-	rate, minor  int // of the next connection
+	rate, minor  int                  // of the next connection
+	delay        time.Duration        // of its next link; 0: oneWay
+	roundTrip    atomic.Int64         // to the member
+	own          func(*cache.Options) // what a leaf sets itself; may be nil
 }
 
 type leafCache struct {
@@ -111,15 +115,19 @@ func (leafCluster) Await(context.Context, *registry.Invalidation, registry.Level
 	return registry.Confirmation{}, nil
 }
 
-func orphan(t *testing.T) *node {
-	n := &node{t: t, minor: link.Minor}
+func orphan(t *testing.T) *node { return (&node{t: t}).asLeaf() }
+
+func (n *node) asLeaf() *node {
+	n.minor = link.Minor
 	n.Leaf = copies.NewLeaf(copies.LeafOptions{Inherit: n.inherit, Position: func(uint64) (registry.Position, bool) {
 		if first := n.lacksFrom.Load(); first != 0 {
 			return registry.Position(first - 1), true
 		}
 		return n.Began(func(_, _ uint64) uint64 { return math.MaxUint64 })
 	}})
-	return n.open(options(func(o *cache.Options) { o.Cluster = leafCluster{n.Leaf, &n.unsynced} }))
+	o := options(n.own)
+	o.Cluster, o.RoundTrip = leafCluster{n.Leaf, &n.unsynced}, func() time.Duration { return time.Duration(n.roundTrip.Load()) }
+	return n.open(o)
 }
 
 func leafOf(parent *node, rules ...string) *node {
@@ -137,7 +145,7 @@ func (n *node) inherit(text []byte) error {
 	for _, in := range h.Registries {
 		list = append(list, in.Registry())
 	}
-	return n.reload(func(o *cache.Options) { o.Policy = h.Policy }, list...)
+	return n.reload(func(o *cache.Options) { *o = options(n.own); o.Policy = h.Policy }, list...)
 }
 
 func (n *node) reload(change func(*cache.Options), list ...cache.Registry) error {
@@ -148,6 +156,11 @@ func (n *node) reload(change func(*cache.Options), list ...cache.Registry) error
 }
 
 func (n *node) connect(parent *node, rules ...string) {
+	n.dial(parent, rules...)
+	pass(10*oneWay + n.delay)
+}
+
+func (n *node) dial(parent *node, rules ...string) {
 	reads, err := registry.ParseReads(rules)
 	if err != nil {
 		n.t.Fatal(err)
@@ -155,11 +168,11 @@ func (n *node) connect(parent *node, rules ...string) {
 	if n.line != nil {
 		n.line.Close()
 	}
-	n.line = link.Pipe(link.PipeOptions{Parent: counting{parent.parent, &n.frames}, Leaf: recording{n.Leaf, &n.frames}, Delay: oneWay,
+	n.line = link.Pipe(link.PipeOptions{Parent: counting{parent.parent, &n.frames}, Leaf: recording{n.Leaf, &n.frames}, Delay: cmp.Or(n.delay, oneWay),
 		Rate: n.rate, ParentPeer: link.Peer{Name: "above", Minor: link.Minor}, LeafPeer: link.Peer{Minor: n.minor},
 		Rights: link.Rights{Reads: reads}})
 	n.t.Cleanup(n.line.Close)
-	pass(10 * oneWay)
+	n.roundTrip.Store(int64(2*n.delay) + parent.roundTrip.Load())
 }
 
 // A frameCount has how many frames a leaf has sent, and all bytes that it has got.

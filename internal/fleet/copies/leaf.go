@@ -2,6 +2,7 @@ package copies
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"sync"
@@ -36,13 +37,16 @@ const (
 	// reconnectWithin is how long after the start, or after the end of a connection, questions
 	// wait for the next one. After that they fail at once.
 	reconnectWithin = 2 * time.Second
+	// silencePatience is how long a parent may send nothing, besides the patience of a question.
+	silencePatience = 10 * time.Second
 )
 
 // A Leaf asks the parent for the cache. It is a [link.Handler], and with the leaf of package
 // lease it is the cache's cluster.
 type Leaf struct {
-	opts  LeafOptions
-	cache LeafCache
+	opts    LeafOptions
+	cache   LeafCache
+	warming chan struct{} // has a value for each question that only warms; the rest of the window is for clients
 
 	mu          sync.Mutex    // protects the fields below, and those of the session that say so
 	session     *session      // nil: there is no connection, or its parent has not said its registries
@@ -80,40 +84,66 @@ type waiter struct {
 
 // NewLeaf returns a leaf that must be opened before it gets a connection or a question.
 func NewLeaf(o LeafOptions) *Leaf {
-	return &Leaf{opts: o, changed: make(chan struct{})}
+	return &Leaf{opts: o, changed: make(chan struct{}), warming: make(chan struct{}, Window/2)}
 }
 
 // Open gives the leaf its cache.
 func (l *Leaf) Open(c LeafCache) { l.cache, l.lostAt = c, time.Now() }
 
-// Ask returns the parent's answer. If the connection ends meanwhile, it asks the next parent.
+// Ask returns the parent's answer, however long the link takes for it. If the connection ends
+// meanwhile, it asks the next parent.
 func (l *Leaf) Ask(ctx context.Context, q ask.Question) (ask.Answer, error) {
 	q.Bodies = true
+	if q.Warms {
+		select {
+		case l.warming <- struct{}{}:
+			defer func() { <-l.warming }()
+		case <-ctx.Done():
+			return ask.Answer{}, ctx.Err()
+		}
+	}
 	for {
 		s, err := l.awaitSession(ctx)
 		if err != nil {
 			return ask.Answer{}, err
 		}
-		defer s.conn.Expect()()
-		slots, answer := s.slots, make(chan ask.Answer, 1)
-		for ended := false; !ended; {
-			select {
-			case slots <- struct{}{}:
-				slots = nil
-				l.send(s, q, answer)
-			case a := <-answer:
-				if a.Key != q.Key {
-					return ask.Answer{}, errGarbled
-				}
-				return a, nil
-			case <-s.conn.Context().Done():
-				l.lose(s)
-				ended = true
-			case <-ctx.Done():
-				return ask.Answer{}, fmt.Errorf("the parent %s does not answer: %w", s.conn.Peer().Name, ctx.Err())
+		if a, err := l.askOn(ctx, s, q); err != errEnded {
+			return a, err
+		}
+		l.lose(s)
+	}
+}
+
+var errEnded = errors.New("the connection has ended")
+
+func (l *Leaf) askOn(ctx context.Context, s *session, q ask.Question) (ask.Answer, error) {
+	defer s.conn.Expect()()
+	silence, progress := time.NewTicker(q.Patience+silencePatience), s.conn.Progress()
+	defer silence.Stop()
+	slots, answer := s.slots, make(chan ask.Answer, 1)
+	var err error
+	for err == nil {
+		select {
+		case slots <- struct{}{}:
+			slots = nil
+			l.send(s, q, answer)
+		case a := <-answer:
+			if a.Key != q.Key {
+				return ask.Answer{}, errGarbled
 			}
+			return a, nil
+		case <-s.conn.Context().Done():
+			return ask.Answer{}, errEnded
+		case <-silence.C:
+			if s.conn.Progress() == progress {
+				err = context.DeadlineExceeded
+			}
+			progress = s.conn.Progress()
+		case <-ctx.Done():
+			err = ctx.Err()
 		}
 	}
+	return ask.Answer{}, fmt.Errorf("the parent %s does not answer: %w", s.conn.Peer().Name, err)
 }
 
 func (l *Leaf) awaitSession(ctx context.Context) (*session, error) {

@@ -49,6 +49,7 @@ const (
 	flagSince
 	flagAnyKey
 	flagBodies
+	flagWarms
 )
 
 // These are the flags of an item.
@@ -82,7 +83,7 @@ func appendTimes(b []byte, times ...time.Duration) []byte {
 func appendQuestion(b []byte, q *question) []byte {
 	b = binary.AppendUvarint(b, q.id)
 	b = append(b, flag(flagHolds, q.Holds)|flag(flagRenews, q.Renews)|flag(flagSince, q.Since != 0)|
-		flag(flagAnyKey, q.AnyKey)|flag(flagBodies, q.Bodies))
+		flag(flagAnyKey, q.AnyKey)|flag(flagBodies, q.Bodies)|flag(flagWarms, q.Warms))
 	b = wire.AppendText(wire.AppendText(wire.AppendText(b, q.Registry), q.Name), q.Shape)
 	return appendTimes(binary.AppendUvarint(b, q.Have), q.Since, q.Patience)
 }
@@ -98,7 +99,7 @@ func parseQuestions(body []byte) (sent time.Duration, list []question, err error
 		}
 		q := question{id: r.Uvarint()}
 		flags := r.Byte()
-		q.Holds, q.Renews = flags&flagHolds != 0, flags&flagRenews != 0
+		q.Holds, q.Renews, q.Warms = flags&flagHolds != 0, flags&flagRenews != 0, flags&flagWarms != 0
 		q.AnyKey, q.Bodies = flags&flagAnyKey != 0, flags&flagBodies != 0
 		q.Registry, q.Name, q.Shape = r.Text(longestLabel), r.Text(registry.MaxKeyName), r.Text(longestLabel)
 		q.Have, q.Since, q.Patience = r.Uvarint(), readTime(&r), readTime(&r)

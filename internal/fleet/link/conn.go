@@ -56,6 +56,7 @@ type Conn struct {
 
 	arriving arriving     // only the reader uses it
 	expected atomic.Int64 // answers that somebody waits for
+	progress atomic.Uint64
 
 	mu      sync.Mutex // protects the fields below
 	waiting schedule
@@ -99,6 +100,9 @@ func (c *Conn) Expect() (done func()) {
 	c.expected.Add(1)
 	return func() { c.expected.Add(-1) }
 }
+
+// Progress counts the frames of package copies, and the parts of long frames, that have come.
+func (c *Conn) Progress() uint64 { return c.progress.Load() }
 
 // Send queues an [Urgent] frame, see [Conn.SendIn].
 func (c *Conn) Send(frame []byte) bool { return c.SendIn(Urgent, frame) }
@@ -296,7 +300,11 @@ func (c *Conn) read(h Handler, own func(c *Conn, frame []byte)) error {
 }
 
 func (c *Conn) hand(frame []byte, h Handler, own func(c *Conn, frame []byte)) {
-	switch whole, err := c.arriving.add(frame); {
+	whole, err := c.arriving.add(frame)
+	if len(whole) == 0 || whole[0] >= FirstCopies {
+		c.progress.Add(1)
+	}
+	switch {
 	case err != nil:
 		c.Close(err)
 	case len(whole) == 0:

@@ -43,6 +43,7 @@ type Leaf struct {
 	below    atomic.Pointer[Parent] // nil: it is no parent
 	targets  atomic.Int64           // how many addresses the last search had
 	connects atomic.Uint64
+	toMember atomic.Int64  // see RoundTrip
 	wake     chan struct{} // ends a pause
 	ctx      context.Context
 	stop     context.CancelFunc

@@ -72,6 +72,7 @@ func (l *Leaf) use(o *offer) (better *offer, err error) {
 	u.helpers.Go(func() { better = u.seekBetter(o.target.address) })
 	err = u.conn.serve(l.setup.Handler, u.received)
 	l.setCurrent(nil, "the connection has ended")
+	l.toMember.Store(0)
 	u.helpers.Wait()
 	return better, o.target.blame(err)
 }
@@ -162,6 +163,7 @@ func (u *uplink) received(c *Conn, frame []byte) {
 	case kindPong:
 		if sent := u.pinged.Swap(nil); sent != nil {
 			u.roundTrip.Store(int64(time.Since(*sent)))
+			u.leaf.noteRoundTrip(time.Since(*sent), body)
 		}
 	case kindPlace:
 		var at place

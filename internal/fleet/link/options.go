@@ -23,8 +23,12 @@ type ParentOptions struct {
 	Proxy      string            `yaml:"proxy"`       // a URL, environment or off; "": the environment's, and also the direct way
 	ProxyFile  string            `yaml:"proxy_file"`
 	Unsynced   registry.Unsynced `yaml:"unsynced"`
+	Warm       string            `yaml:"warm"`     // WarmAll or WarmNone
 	Insecure   bool              `yaml:"insecure"` // do not check the parent's certificate
 }
+
+// These say how much a leaf keeps of what its parent keeps warm.
+const WarmAll, WarmNone = "all", "none"
 
 // LeavesOptions are the section `leaves`, which is about a node as a parent.
 type LeavesOptions struct {
@@ -42,7 +46,9 @@ type TLS struct {
 	Key  string `yaml:"key"`
 }
 
-func ParentDefaults() ParentOptions { return ParentOptions{Unsynced: registry.UnsyncedServeStale} }
+func ParentDefaults() ParentOptions {
+	return ParentOptions{Unsynced: registry.UnsyncedServeStale, Warm: WarmAll}
+}
 
 func LeavesDefaults() LeavesOptions { return LeavesOptions{Max: 4096} }
 
@@ -69,6 +75,9 @@ func (o ParentOptions) Validate() error {
 	}
 	if o.Insecure && (o.CA != "" || o.ServerName != "") {
 		bad("insecure: it turns off the check that ca and server_name are for; remove one or the other")
+	}
+	if o.Warm != "" && o.Warm != WarmAll && o.Warm != WarmNone {
+		bad("warm: %q: all or none expected; the members' option warm and the rules of the leaf's token choose the names", o.Warm)
 	}
 	switch o.Unsynced {
 	case registry.UnsyncedServeStale, registry.UnsyncedRevalidate, registry.UnsyncedRefuse:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/tls"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
@@ -254,7 +255,7 @@ func (s *session) follow(at *place, most *Rights) {
 func (p *Parent) received(s *session, frame []byte) {
 	switch frame[0] {
 	case kindPing:
-		s.conn.Send([]byte{kindPong})
+		s.conn.Send(binary.AppendUvarint([]byte{kindPong}, uint64(p.setup.Above.RoundTrip())))
 	case kindReport:
 		s.hear(frame[1:])
 	case kindAnswer:

@@ -1,0 +1,88 @@
+package cache
+
+import (
+	"time"
+
+	"github.com/edgecache/edgecache/cache/internal/freshness"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// The waits of a lookup are meant for a registry. On a leaf, the links to a member come on top.
+
+// travel returns the time to allow for the way to a member and back. It is 0 on a member, and
+// on a leaf whose answers would be stale anyway.
+func (c *core) travel() time.Duration {
+	if c.opts.RoundTrip == nil || !c.synced() {
+		return 0
+	}
+	return c.opts.RoundTrip() * 3 / 2
+}
+
+// verifyWait returns how long a lookup waits for the renewal of a stale answer.
+func (c *core) verifyWait(u *upstream) time.Duration {
+	if u.policy.Verify == 0 {
+		return 0
+	}
+	return u.policy.Verify + c.travel()
+}
+
+// askAhead has a far leaf ask all registries for a name at once, if a lookup that asked one after
+// the other would run out of time on the way.
+func (c *Cache) askAhead(order []*upstream, q *registry.Query, left time.Duration) {
+	travel, asked := c.travel(), 0
+	for _, u := range order {
+		asked += len(u.listers())
+	}
+	if q.OnlyCached || q.Aside || travel*time.Duration(asked) <= left/2 {
+		return
+	}
+	for _, u := range order {
+		if !u.answers(q) || q.Registry == "" && !u.joins(q.Kind) {
+			continue
+		}
+		found := false
+		for _, part := range u.listers() {
+			c.fetchUnlessFresh(part, q.Name)
+			found = found || c.mem.peek(registry.Key{Registry: part.Name, Name: q.Name}).record() != nil
+		}
+		if found {
+			return
+		}
+	}
+}
+
+// mostPrefetched bounds the fetches that one request begins at once.
+const mostPrefetched = 4096
+
+// Prefetch has a leaf ask its parent at once for keys that a request is about to look up, a few
+// at a time. Each of these rounds would take a round trip.
+func (c *Cache) Prefetch(keys []registry.Key) {
+	if c.travel() == 0 {
+		return
+	}
+	us, begun := c.ups.Load(), 0
+	for _, key := range keys {
+		u := us.byName[key.Registry]
+		if u == nil || begun >= mostPrefetched {
+			continue
+		}
+		for _, part := range u.listers() {
+			if c.fetchUnlessFresh(part, key.Name) {
+				begun++
+			}
+		}
+	}
+}
+
+// fetchUnlessFresh begins the fetch that a lookup would begin, and reports whether there is one.
+func (c *Cache) fetchUnlessFresh(u *upstream, name string) bool {
+	if u.can.Exact || !u.mayHold(name) {
+		return false
+	}
+	e, now := c.mem.peek(registry.Key{Registry: u.Name, Name: name}), c.now()
+	if e != nil && c.evaluate(u, e, now).State == freshness.Fresh || u.backingOff(e, now) {
+		return false
+	}
+	c.fills.fetchSoon(u, name, e)
+	return true
+}

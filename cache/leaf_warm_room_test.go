@@ -1,0 +1,101 @@
+package cache_test
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/fleet/ask"
+	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/registry/registrytest"
+)
+
+// A nearParent is the cluster of a leaf that asks a cache in the same process. Both must have begun
+// at the same time.
+type nearParent struct {
+	cache.Cluster
+	parent  *cache.Cache
+	leaf    atomic.Pointer[cache.Cache]
+	cutOff  atomic.Bool
+	records atomic.Int64 // how many were sent
+}
+
+func (p *nearParent) Synced() bool                         { return true }
+func (p *nearParent) Owns(registry.Key) bool               { return false }
+func (p *nearParent) Publish(*registry.Invalidation, bool) {}
+
+func (p *nearParent) Ask(ctx context.Context, q ask.Question) (ask.Answer, error) {
+	if time.Sleep(time.Millisecond); p.cutOff.Load() {
+		return ask.Answer{}, ask.ErrNoParent
+	}
+	a := p.parent.Prepare(ctx, q, nil, true)()
+	a.AsOf, _ = p.leaf.Load().Began(func(_, _ uint64) uint64 { return math.MaxUint64 })
+	if a.Record != nil {
+		p.records.Add(1)
+	}
+	return a, nil
+}
+
+type tightStore struct{ *mapStore }
+
+func (tightStore) Headroom() (uint64, bool) { return 1 << 20, true }
+
+const keptNames = 100
+
+func smallLeaf(t *testing.T, store cache.Store, journal cache.Journal) (*cache.Cache, *nearParent) {
+	f := registrytest.NewFake("r")
+	for i := range keptNames {
+		in := instance("a")
+		in.ID = strings.Repeat("a", 20<<10)
+		f.Put(fmt.Sprint("svc-", i), in)
+	}
+	r := unwatched("r", f)
+	r.WarmAll = true
+	p := &nearParent{parent: open(t, nil, r)}
+	leaf := open(t, func(o *cache.Options) { o.Memory, o.Cluster, o.Store, o.Journal = 1<<20, p, store, journal },
+		p.parent.Bequeath(nil)[0].Registry())
+	p.leaf.Store(leaf)
+	time.Sleep(5 * time.Second)
+	return leaf, p
+}
+
+func TestASmallLeafKeepsOnDiskWhatMemoryHasNoRoomFor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := newMapStore()
+		leaf, p := smallLeaf(t, store, store)
+		if _, degraded := leaf.Ready(); !strings.Contains(fmt.Sprint(degraded), "only the disk has them") {
+			t.Errorf("degraded: %q", degraded)
+		}
+		time.Sleep(5 * time.Minute)
+		leaf.Heard(ask.News{})
+		time.Sleep(5 * time.Minute)
+		if sent := p.records.Load(); sent != keptNames {
+			t.Errorf("%d records were sent for %d names", sent, keptNames)
+		}
+		leaf.Apply(&registry.Invalidation{Mode: registry.ModeHard, Selectors: []registry.Selector{{All: true}}})
+		time.Sleep(time.Minute)
+		p.cutOff.Store(true)
+		for i := range keptNames {
+			if _, err := leaf.Lookup(t.Context(), query(fmt.Sprint("svc-", i))); err != nil {
+				t.Fatal(err)
+			}
+		}
+	})
+}
+
+func TestALeafWithASmallStoreSaysSoAndDoesNotFetchAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := newMapStore()
+		leaf, p := smallLeaf(t, tightStore{store}, store)
+		time.Sleep(10 * time.Minute)
+		if _, degraded := leaf.Ready(); !strings.Contains(fmt.Sprint(degraded), "store.max_bytes") || p.records.Load() != keptNames {
+			t.Errorf("%d records were sent; degraded: %q", p.records.Load(), degraded)
+		}
+	})
+}
