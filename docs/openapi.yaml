@@ -541,6 +541,11 @@ paths:
         remove all nodes from the load balancer. A node that is stopping is not ready. A caller who may not read
         `/v1/status` gets only the kinds of faults, such as `registry down`.
       security: []
+      parameters:
+        - name: synced
+          in: query
+          description: Also answer 503 while the node is not synced. This is the health check for a balancer of leaves.
+          schema: {type: boolean, enum: [true]}
       responses:
         "200":
           description: Ready.

@@ -1,9 +1,12 @@
 package http
 
 import (
+	"slices"
+
 	"github.com/valyala/fasthttp"
 
 	"github.com/edgecache/edgecache/http/internal/auth"
+	"github.com/edgecache/edgecache/http/internal/problem"
 )
 
 // healthz answers 200 as long as the process can answer.
@@ -16,12 +19,20 @@ func (s *Server) healthz(c *call) error {
 	}{"ok"})
 }
 
-// readyz tells load balancers whether to send requests to this node.
+var readyParameters = parameterSet{once: []string{"synced"}}
+
+// readyz tells load balancers whether to send requests to this node, or with synced, leaves.
 func (s *Server) readyz(c *call) error {
-	if err := noParameters(c); err != nil {
+	if err := c.parse(&readyParameters); err != nil {
 		return err
 	}
 	ready, degraded := s.deps.Ready()
+	if c.has("synced") {
+		if value := c.params[0].value; value != "true" {
+			return problem.BadRequest("synced", "synced: %q: true expected", value)
+		}
+		ready = ready && !slices.Contains(degraded, "unsynced")
+	}
 	if s.draining.Load() {
 		ready, degraded = false, append([]string{"draining"}, degraded...)
 	}

@@ -52,6 +52,9 @@ func TestReadinessHasReasonsOnlyForWhoMayReadTheStatus(t *testing.T) {
 				t.Errorf("%+v, admin port %t: %s", row, address == s.AdminAddr(), answer)
 			}
 		}
+		if status, _ := askWhole(t, "GET", "http://"+s.Addr()+"/readyz?synced=true", row.secret, ""); status != 503 {
+			t.Errorf("%+v: a balancer of leaves gets %d from a node that is unsynced", row, status)
+		}
 		if err := s.Close(); err != nil {
 			t.Error(err)
 		}

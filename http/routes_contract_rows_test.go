@@ -242,6 +242,8 @@ var contractFaults = []contractRow{
 	{at: "open/data", target: "/readyz", status: 200, match: `{"ready":true,"degraded":[]}`},
 	{at: "tokens/admin", target: "/readyz", status: 200},
 	{at: "cold/data", target: "/readyz", status: 503, match: `{"ready":false,"degraded":["loading"]}`},
+	{at: "open/data", target: "/readyz?synced=true", status: 200},
+	{at: "open/data", target: "/readyz?synced=maybe", status: 400, word: "bad-request"},
 	{at: "open/data", target: "/readyz?x=1", status: 400, word: "bad-request"},
 	{at: "open/data", target: "/nothing", status: 404, word: "no-such-route"},
 	{at: "open/data", method: "PUT", target: lookupWeb, status: 405, word: "method", want: "Allow: GET, HEAD"},

@@ -71,7 +71,7 @@ func examine(ctx context.Context, g *globals, source config.Source) []doctor.Rep
 		{Subject: "mirrors", Look: p.lookAtMirrors},
 		{Subject: "clock", Look: p.lookAtClock},
 		{Subject: "peers", Look: p.lookAtPeers},
-		{Subject: "parents", Look: p.lookAtParents},
+		{Subject: "parents", Look: p.lookAtParents, Limit: parentsLimit},
 		{Subject: "plugins", Look: p.lookAtPlugins},
 		{Subject: "feeds", Look: p.lookAtFeeds},
 	}, lookLimit)...)

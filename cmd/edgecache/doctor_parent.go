@@ -3,10 +3,14 @@ package main
 import (
 	"context"
 	"strings"
+	"time"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
 	"github.com/edgecache/edgecache/internal/node"
 )
+
+// parentsLimit is enough for a greeting over a round trip of some seconds.
+const parentsLimit = 30 * time.Second
 
 // lookAtParents asks each address of parent.address whether it would take this leaf.
 func (p *patient) lookAtParents(ctx context.Context, n *doctor.Notes) {

@@ -2,10 +2,18 @@ package transport
 
 import (
 	"crypto/tls"
+	"errors"
 	"io"
 	"net"
 	"slices"
+	"time"
 )
+
+// guestPatience is the limit for the first bytes. A guest may be far away, behind a proxy that is near.
+const guestPatience = 10 * time.Second
+
+// errMute is no refusal, because the health check of a balancer for guests ends that way.
+var errMute = errors.New("the client has sent nothing")
 
 // Guests are the clients of another protocol on the port for streams. The transport
 // hands their connections over before it has said anything, so they get none of its
@@ -19,7 +27,7 @@ type Guests struct {
 
 // asksFor reports whether a client begins a TLS handshake for a protocol. Reading from
 // the returned connection begins with the first byte again.
-func asksFor(raw net.Conn, protocol string) (_ net.Conn, asks bool) {
+func asksFor(raw net.Conn, protocol string) (_ *replaying, asks bool) {
 	peek := &peeking{Conn: raw}
 	_ = tls.Server(peek, &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		asks = slices.Contains(hello.SupportedProtos, protocol)

@@ -86,11 +86,17 @@ func (t *Transport) welcome(raw net.Conn, dialed bool) (*proven, error) {
 		return nil, err
 	}
 	if guests := t.options.Guests; !dialed && guests.Serve != nil {
-		var guest bool
-		if raw, guest = asksFor(raw, guests.Protocol); guest {
-			guests.Serve(raw)
+		raw.SetDeadline(time.Now().Add(max(t.handshakeLimit, guestPatience)))
+		replay, guest := asksFor(raw, guests.Protocol)
+		switch {
+		case guest:
+			guests.Serve(replay)
 			return nil, credentials.ErrConnDispatched
+		case len(replay.first) == 0:
+			return nil, errMute
 		}
+		raw = replay
+		raw.SetDeadline(time.Now().Add(t.handshakeLimit))
 	}
 	s := session{label: t.options.Label, keys: t.options.Keys()}
 	if len(s.keys) > MaxKeys {

@@ -155,6 +155,24 @@ func TestStrangersThatDial(t *testing.T) {
 	}
 }
 
+func TestAHealthCheckOfThePortForGuestsIsNotLogged(t *testing.T) {
+	log := newSink()
+	n := start(t, transport.Options{Logger: log.logger(), Guests: transport.Guests{Protocol: "guest", Serve: func(c net.Conn) { c.Close() }}})
+	for _, request := range []string{"", "GET / HTTP/1.1\r\n\r\n"} {
+		conn, err := net.Dial("tcp", n.Addr().String())
+		if err != nil {
+			t.Fatal(err)
+		}
+		io.WriteString(conn, request)
+		conn.(*net.TCPConn).CloseWrite()
+		io.ReadAll(conn)
+		conn.Close()
+	}
+	if line := await(t, log.lines); !strings.Contains(line, "does not speak TLS") {
+		t.Errorf("logged %q", line)
+	}
+}
+
 func TestAProgramThatIsNoNodeDoesNotCountAsOne(t *testing.T) {
 	plain, encrypted := httptest.NewServer(nil), httptest.NewTLSServer(nil)
 	defer plain.Close()

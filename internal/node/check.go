@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"errors"
-	"time"
 
 	"github.com/edgecache/edgecache/gossip"
 	"github.com/edgecache/edgecache/internal/config"
@@ -60,13 +59,8 @@ func (uncheckedSource) Lookup(context.Context, string, *registry.Record) (*regis
 	return nil, errors.New("its plugin is not downloaded")
 }
 
-// probeLimit is below the time that doctor gives a check.
-const probeLimit = 4 * time.Second
-
 // ProbeParents asks each address of parent.address whether it would take this leaf.
 func ProbeParents(ctx context.Context, c *config.Config) ([]link.Probe, error) {
-	ctx, cancel := context.WithTimeout(ctx, probeLimit)
-	defer cancel()
 	l, err := link.NewLeaf(link.LeafSetup{Self: link.Self{Name: c.Node.Name}, Options: c.Parent, File: c.InDataDir(parentFile)})
 	if err != nil {
 		return nil, err

@@ -24,6 +24,7 @@ func (n *Node) newLeaf(cfg *config.Config) (err error) {
 		Self: n.self(), Options: cfg.Parent, File: cfg.InDataDir(parentFile), Process: cfg.InDataDir("process.json"),
 		Handler: n.forParent(), Synced: n.synced, Report: n.leafReport, Logger: n.log,
 	}
+	o.Starves = func() bool { return n.follower.Starves() }
 	if n.importer.learned.Load() { // A new leaf has nothing to go on with.
 		o.CutOff = n.rollouts.CutOff
 	}

@@ -25,7 +25,7 @@ func (n *Node) newFollower(cfg *config.Config) *lease.Leaf {
 		return nil
 	}
 	o := lease.LeafOptions{Name: cfg.Node.Name, IsParent: cfg.Leaves.Listen != "", Logger: n.log,
-		OtherParents: func() bool { return n.leaf.OtherParents() }, UnknownHistory: func() { n.rollouts.Disown() }}
+		UnknownHistory: func() { n.rollouts.Disown() }}
 	if n.disk != nil {
 		o.Journal = n.disk
 	}

@@ -4,6 +4,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -41,6 +42,7 @@ type Check struct {
 	// SlowIfBusy says that the check only asks the kernel. If it is late, nothing
 	// hangs, but the machine has much to do.
 	SlowIfBusy bool
+	Limit      time.Duration // 0: that of [Run]
 }
 
 // Notes are what a check has found so far. They are safe for concurrent use, so
@@ -85,23 +87,23 @@ func (n *Notes) Report() Report {
 // A check that has not ended within the limit is left behind, and costs the
 // others nothing.
 func Run(ctx context.Context, checks []Check, limit time.Duration) []Report {
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
+	began := time.Now()
 	notes, ended := make([]*Notes, len(checks)), make([]chan struct{}, len(checks))
 	for i, c := range checks {
 		notes[i], ended[i] = &Notes{report: Report{Subject: c.Subject}}, make(chan struct{})
 		go func() {
 			defer close(ended[i])
+			ctx, cancel := context.WithTimeout(ctx, cmp.Or(c.Limit, limit))
+			defer cancel()
 			c.Look(ctx, notes[i])
 		}()
 	}
-	late, stop := context.WithTimeout(context.Background(), limit+grace)
-	defer stop()
 	reports := make([]Report, len(checks))
 	for i := range checks {
+		limit := cmp.Or(checks[i].Limit, limit)
 		select {
 		case <-ended[i]:
-		case <-late.Done():
+		case <-time.After(limit + grace - time.Since(began)):
 			select {
 			case <-ended[i]: // both had happened
 			default:

@@ -3,7 +3,6 @@ package lease
 import (
 	"crypto/rand"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"log/slog"
 	"math"
@@ -16,16 +15,11 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// ErrParentBehind ends the connection to a parent that renews no lease.
-var ErrParentBehind = errors.New("the parent is not synced, so this leaf tries another")
-
 // LeafOptions configure a [Leaf].
 type LeafOptions struct {
 	Name     string
 	Journal  Journal // nil: the leaf has no disk
 	IsParent bool    // it keeps records for leaves of its own
-	// OtherParents reports whether another parent could be tried; nil: there is none.
-	OtherParents func() bool
 	// UnknownHistory is called when the members may be others than before; nil: nobody is told.
 	UnknownHistory func()
 	Logger         *slog.Logger         // nil: discard
@@ -88,6 +82,13 @@ func (l *Leaf) Parent() *Parent { return l.p }
 // Synced reports whether the leaf has every invalidation that a majority of the members had
 // a lease ago.
 func (l *Leaf) Synced() bool { return int64(l.p.now()) < l.until.Load() }
+
+// Starves reports whether the leaf should try another parent, because this one renews no lease.
+func (l *Leaf) Starves() bool {
+	l.p.mu.Lock()
+	defer l.p.mu.Unlock()
+	return l.core.Starves(l.p.now())
+}
 
 // Position returns the position up to which a copy with a stamp of [Parent.Stamp] considers
 // this leaf's invalidations. The copy must have just arrived. If ok is false, it is not fresh.
@@ -188,16 +189,13 @@ func (l *Leaf) tick() {
 		case <-l.moved:
 		case <-timer.C:
 		}
-		others := l.opts.OtherParents != nil && l.opts.OtherParents()
 		l.p.mu.Lock()
 		if l.core.Resigned() {
 			l.p.mu.Unlock()
 			return
 		}
 		now := l.p.now()
-		if l.core.Tick(now); others && l.core.Starves(now) {
-			l.conn.Close(ErrParentBehind)
-		}
+		l.core.Tick(now)
 		due := l.core.Due(now)
 		if until := l.core.Standing().Until; until > now {
 			due = min(due, until)

@@ -20,3 +20,6 @@ func (p *Parent) States(names ...string) string {
 
 // JudgeAt spares a test the grace.
 func (p *Parent) JudgeAt(then time.Time) { p.book.Judge(then) }
+
+// DialWith replaces TCP. It must be called before Open.
+func (l *Leaf) DialWith(d dialer) { l.dialTCP = d }

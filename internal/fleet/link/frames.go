@@ -22,6 +22,7 @@ const (
 	kindArrived            // how many more marks have come
 	kindPart               // a lane, and some bytes of a frame
 	kindPacked             // the size of a frame, and the frame in DEFLATE
+	kindScout              // down: the number of the parent's leaves, see parent_spread.go
 )
 
 // kindNews has, upwards, news in JSON: what a leaf knows of its own leaves.

@@ -23,8 +23,8 @@ const Minor = 1
 const MaxDepth = 4
 
 const (
-	patience    = 5 * time.Second // from the first byte of a connection to its stream
-	maxGreeting = 256 << 10       // bytes, mostly for the rules of tokens
+	patience    = 10 * time.Second // for each step of a greeting, which takes one or two round trips
+	maxGreeting = 256 << 10        // bytes, mostly for the rules of tokens
 	maxHello    = 32 << 10
 )
 
@@ -33,6 +33,7 @@ const (
 type hello struct {
 	Name    string `json:"name"`
 	Version string `json:"version"`
+	Scouts  bool   `json:"scouts,omitempty"` // the leaf has a parent, so it loses nothing if this one is full
 	Zone    string `json:"zone,omitempty"`
 	Token   string `json:"token,omitempty"`
 	Minor   int    `json:"minor,omitempty"`
@@ -46,6 +47,7 @@ type welcome struct {
 	Version string      `json:"version,omitempty"`
 	Rights  savedRights `json:"rights,omitzero"`
 	Place   place       `json:"place,omitzero"`
+	Leaves  int         `json:"leaves,omitempty"` // others that the parent has let in
 	Minor   int         `json:"minor,omitempty"`
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"reflect"
 	"slices"
 	"strings"
@@ -29,6 +30,7 @@ type LeafSetup struct {
 	Process string // the file that keeps the ID of the last process; likewise
 	Handler Handler
 	Synced  func() bool
+	Starves func() bool   // reports whether the parent renews no lease, whatever it says of itself; nil: never
 	Report  func() Report // called every few seconds, and while somebody looks at the fleet
 	CutOff  func()        // called after each attempt that has left the leaf without a parent; nil: nobody is told
 	Logger  *slog.Logger
@@ -42,6 +44,8 @@ type Leaf struct {
 	started  time.Time
 	below    atomic.Pointer[Parent] // nil: it is no parent
 	targets  atomic.Int64           // how many addresses the last search had
+	lastTrip atomic.Int64           // see trip
+	dialTCP  dialer
 	connects atomic.Uint64
 	toMember atomic.Int64  // see RoundTrip
 	wake     chan struct{} // ends a pause
@@ -76,7 +80,7 @@ func NewLeaf(o LeafSetup) (*Leaf, error) {
 		return nil, fmt.Errorf("%s: %w", o.File, err)
 	}
 	l := &Leaf{
-		setup: o, self: hop{rand.Text(), o.Name}, wake: make(chan struct{}, 1),
+		setup: o, self: hop{rand.Text(), o.Name}, wake: make(chan struct{}, 1), dialTCP: new(net.Dialer).DialContext,
 		options: o.Options, cluster: m.Cluster, rights: &rights, since: time.Now(), problem: "it is being dialled",
 	}
 	l.started = time.Now()
@@ -115,31 +119,29 @@ func (l *Leaf) SetOptions(o ParentOptions) {
 	}
 }
 
-// OtherParents reports whether the leaf knows more than one address.
-func (l *Leaf) OtherParents() bool { return l.targets.Load() > 1 }
-
 // Connects returns how many connections the leaf has had.
 func (l *Leaf) Connects() uint64 { return l.connects.Load() }
 
 func (l *Leaf) run() {
 	pauses := retry.Backoff{Min: 250 * time.Millisecond, Max: 4 * time.Second, Jitter: 0.9}
-	var last string // the address that was used last
-	for failures := 0; l.ctx.Err() == nil; failures++ {
-		next, err := l.search(l.ctx, last, false)
-		for next != nil {
+	failures := -1
+	pause := func() time.Duration {
+		if failures++; failures == 0 {
+			return 0
+		}
+		return pauses.After(failures)
+	}
+	for w := (wish{wanted: (*offer).isGood, settles: true, stagger: stagger}); l.ctx.Err() == nil; {
+		for next := l.seek(l.ctx, w, pause, l.failed); next != nil; {
 			began := time.Now()
-			last = next.target.address
+			w.last = next.target
+			var err error
 			if next, err = l.use(next); time.Since(began) >= steady {
 				failures = 0
 			}
-		}
-		if l.failed(err); l.setup.CutOff != nil && l.ctx.Err() == nil {
-			l.setup.CutOff()
-		}
-		select {
-		case <-time.After(pauses.After(failures + 1)):
-		case <-l.wake:
-		case <-l.ctx.Done():
+			if next == nil {
+				l.failed(err)
+			}
 		}
 	}
 }
@@ -152,6 +154,9 @@ func (l *Leaf) failed(err error) {
 	l.mu.Unlock()
 	if !known && l.ctx.Err() == nil {
 		l.setup.Logger.Warn("no parent", "because", err)
+	}
+	if l.setup.CutOff != nil && l.ctx.Err() == nil {
+		l.setup.CutOff()
 	}
 }
 

@@ -6,146 +6,53 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
-	"strings"
 	"time"
+
+	"google.golang.org/grpc"
 )
 
-const (
-	stagger     = 300 * time.Millisecond // the head start of each address
-	secondBest  = time.Second            // how long a parent that is not good waits for a better one
-	mostReasons = 3
-)
+// greetingTrips is how many round trips it takes until a leaf has the welcome: for TCP, TLS and the hello.
+const greetingTrips = 3
 
-// An offer is a connection that the parent has welcomed, and that has no stream yet.
+// An offer is a connection that the parent has welcomed.
 type offer struct {
 	process process
 	target  target
 	socket  *socket
 	conn    *tls.Conn
 	token   string
+	scouts  bool
 	welcome welcome
 	rights  Rights
+	trip    time.Duration // from the hello to the welcome
+
+	client *grpc.ClientConn // nil: there is no stream yet
+	stream grpc.ClientStream
 }
 
-// An outcome is the end of a step in a search. It has one of its fields.
-type outcome struct {
-	found []target
-	offer *offer
-	err   error
+func (o *offer) isGood() bool { return o.welcome.Place.Good }
+
+// open opens the stream, unless it is open.
+func (o *offer) open() (err error) {
+	if o.client != nil {
+		return nil
+	}
+	defer time.AfterFunc(patience, func() { o.socket.Close() }).Stop()
+	if _, err := o.conn.Write([]byte{0}); err != nil {
+		return explain(err, o.target)
+	}
+	if o.client, o.stream, err = openStream(o.conn, windowFor(o.welcome)); err != nil {
+		return errors.New("it broke off the connection")
+	}
+	return nil
 }
 
-// A search tries targets in random order, each a little after the one before, so that
-// neither a parent nor a name server that hangs holds up the others.
-type search struct {
-	leaf     *Leaf
-	options  ParentOptions
-	last     string // the address that comes last
-	onlyGood bool   // and last is left out
-
-	queue    []target
-	known    int // addresses
-	running  int
-	outcomes chan outcome
-	best     *offer
-	reasons  []string
-}
-
-// search returns a parent, a good one if there is any.
-func (l *Leaf) search(ctx context.Context, last string, onlyGood bool) (*offer, error) {
-	l.mu.Lock()
-	s := &search{leaf: l, options: l.options, last: last, onlyGood: onlyGood, outcomes: make(chan outcome)}
-	l.mu.Unlock()
-	ctx, cancel := context.WithCancel(ctx)
-	for _, name := range s.options.Address {
-		for _, find := range s.options.ways(WithPort(name)) {
-			s.start(func() outcome { return find(ctx) })
-		}
+func (o *offer) close() {
+	if o.client != nil {
+		o.client.Close()
 	}
-	s.run(ctx)
-	cancel()
-	for ; s.running > 0; s.running-- {
-		if o := (<-s.outcomes).offer; o != nil {
-			o.socket.Close()
-		}
-	}
-	l.targets.Store(int64(max(s.known, len(s.options.Address))))
-	if s.best != nil {
-		return s.best, nil
-	}
-	slices.Sort(s.reasons)
-	if more := len(s.reasons) - mostReasons; more > 0 {
-		s.reasons = append(s.reasons[:mostReasons], fmt.Sprintf("and %d more", more))
-	}
-	return nil, errors.New(strings.Join(s.reasons, "; "))
-}
-
-func (s *search) start(step func() outcome) {
-	s.running++
-	go func() { s.outcomes <- step() }()
-}
-
-func (s *search) run(ctx context.Context) {
-	// Names get a moment to resolve, so that the fastest does not get all leaves.
-	next := time.NewTimer(stagger)
-	defer next.Stop()
-	var enough <-chan time.Time
-	for s.running > 0 || len(s.queue) > 0 {
-		if s.running == 0 {
-			next.Reset(0)
-		}
-		select {
-		case <-next.C:
-			next.Reset(stagger)
-			s.dialNext(ctx)
-		case o := <-s.outcomes:
-			if s.take(o); s.best != nil && s.best.welcome.Place.Good {
-				return
-			}
-			if s.best != nil && enough == nil {
-				enough = time.After(secondBest)
-			}
-		case <-enough:
-			return
-		case <-ctx.Done():
-			return
-		}
-	}
-}
-
-func (s *search) dialNext(ctx context.Context) {
-	if len(s.queue) == 0 {
-		return
-	}
-	rand.Shuffle(len(s.queue), func(i, j int) { s.queue[i], s.queue[j] = s.queue[j], s.queue[i] })
-	slices.SortStableFunc(s.queue, func(a, b target) int { return a.rank(s.last) - b.rank(s.last) })
-	t := s.queue[0]
-	s.queue = s.queue[1:]
-	if s.onlyGood && t.address == s.last {
-		return
-	}
-	s.start(func() outcome {
-		o, err := s.leaf.dial(ctx, s.options, t)
-		if err != nil {
-			return outcome{err: t.blame(err)}
-		}
-		return outcome{offer: o}
-	})
-}
-
-func (s *search) take(o outcome) {
-	s.running--
-	s.queue, s.known = append(s.queue, o.found...), s.known+len(o.found)
-	if o.err != nil {
-		s.reasons = append(s.reasons, o.err.Error())
-	}
-	if o.offer != nil && (o.offer.welcome.Place.Good || s.best == nil && !s.onlyGood) {
-		s.best, o.offer = o.offer, s.best
-	}
-	if o.offer != nil {
-		o.offer.socket.Close()
-	}
+	o.socket.Close()
 }
 
 // tlsConfig reads the authorities for one handshake.
@@ -162,8 +69,8 @@ func (o ParentOptions) tlsConfig(t target) (*tls.Config, error) {
 }
 
 // dial greets the parent at one address.
-func (l *Leaf) dial(ctx context.Context, options ParentOptions, t target) (_ *offer, err error) {
-	o := &offer{target: t}
+func (l *Leaf) dial(ctx context.Context, options ParentOptions, t target, scouts bool) (_ *offer, err error) {
+	o := &offer{target: t, scouts: scouts}
 	if o.token, err = options.token(); err != nil {
 		return nil, fmt.Errorf("parent.%w", err)
 	}
@@ -171,9 +78,7 @@ func (l *Leaf) dial(ctx context.Context, options ParentOptions, t target) (_ *of
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	raw, err := t.connect(ctx)
+	raw, err := t.connect(ctx, l.dialTCP)
 	if err != nil {
 		return nil, err
 	}
@@ -198,13 +103,18 @@ func (l *Leaf) dial(ctx context.Context, options ParentOptions, t target) (_ *of
 
 // greet sends the token only to a parent whose certificate and protocol are right.
 func (o *offer) greet(self Self) error {
+	defer o.conn.SetDeadline(time.Time{})
+	_ = o.conn.SetDeadline(time.Now().Add(patience)) // it fails only if the connection is closed, and then so does the rest
 	if err := o.conn.Handshake(); err != nil {
 		return err
 	}
 	if o.conn.ConnectionState().NegotiatedProtocol != Protocol {
 		return errProtocol
 	}
-	if err := writeGreeting(o.conn, hello{Name: self.Name, Version: self.Version, Zone: self.Zone, Token: o.token, Minor: Minor, Process: o.process}); err != nil {
+	sent := time.Now()
+	defer func() { o.trip = time.Since(sent) }()
+	_ = o.conn.SetDeadline(sent.Add(patience))
+	if err := writeGreeting(o.conn, hello{Name: self.Name, Version: self.Version, Zone: self.Zone, Token: o.token, Minor: Minor, Process: o.process, Scouts: o.scouts}); err != nil {
 		return err
 	}
 	return readGreeting(o.conn, maxGreeting, &o.welcome)

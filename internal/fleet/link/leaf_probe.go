@@ -50,7 +50,7 @@ func (l *Leaf) probeName(ctx context.Context, name string) []Probe {
 }
 
 func (l *Leaf) probe(ctx context.Context, t target) Probe {
-	o, err := l.dial(ctx, l.setup.Options, t)
+	o, err := l.dial(ctx, l.setup.Options, t, false)
 	if err != nil {
 		return Probe{Address: t.String(), Err: err}
 	}

@@ -49,27 +49,34 @@ func resolve(ctx context.Context, name string) (o outcome) {
 	return o
 }
 
-// rank is lower for a target that is tried earlier. last is the address that was used last.
-func (t target) rank(last string) (rank int) {
-	if t.address == last {
-		rank = 2
+// rank is lower for a target that is tried earlier. A leaf keeps to the way that has worked, and begins
+// with the proxy. The target that it used last comes behind the others of that way.
+func (t target) rank(last target) int {
+	wasDirect := last.address != "" && last.proxy == nil
+	switch {
+	case wasDirect != (t.proxy == nil):
+		return 2
+	case t.address == last.address:
+		return 1
 	}
-	if t.proxy == nil {
-		rank++
-	}
-	return rank
+	return 0
 }
 
+// A dialer is [net.Dialer.DialContext], or the network of a test.
+type dialer func(ctx context.Context, network, address string) (net.Conn, error)
+
 // connect returns a connection on which nothing was said to the parent yet.
-func (t target) connect(ctx context.Context) (net.Conn, error) {
+func (t target) connect(ctx context.Context, dial dialer) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
 	if t.proxy == nil {
-		conn, err := new(net.Dialer).DialContext(ctx, "tcp", t.address)
+		conn, err := dial(ctx, "tcp", t.address)
 		if err != nil {
 			return nil, explain(err, t)
 		}
 		return conn, nil
 	}
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", outbound.ProxyAddress(t.proxy))
+	conn, err := dial(ctx, "tcp", outbound.ProxyAddress(t.proxy))
 	if err != nil {
 		return nil, fmt.Errorf("the proxy cannot be reached (%w); start it, or correct %s", bare(err), whereProxy)
 	}

@@ -148,7 +148,7 @@ func TestALeafWithAQuestionMovesEarlierToAParentThatAnswers(t *testing.T) {
 	conns, _, _ := l.seen()
 	defer conns[0].Expect()()
 	l.awaitParent(t, "b")
-	if _, _, ends := l.seen(); !strings.Contains(fmt.Sprint(ends), "another parent does") {
+	if _, _, ends := l.seen(); !strings.Contains(fmt.Sprint(ends), "a new connection does") {
 		t.Errorf("the connection ended with %v", ends)
 	}
 }

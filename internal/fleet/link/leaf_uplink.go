@@ -3,7 +3,6 @@ package link
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -15,14 +14,20 @@ import (
 // These are counted in ticks. With the default lease, a leaf sends a beacon before a ping is
 // due, and the parent answers it. Pings in between would double what idle leaves cost a parent.
 const (
-	pingAfter     = 7  // without a byte in one of the directions
-	parentSilence = 12 // without a byte from the parent, after which it counts as gone
-	measureEvery  = 120
+	pingAfter    = 7 // without a byte in one of the directions
+	measureEvery = 120
+	// These count the silence of the parent. A new connection has its time before the old one is given up.
+	doubtSilence  = 10 // plus a round trip
+	parentSilence = 12 // plus silentTrips round trips
+	silentTrips   = greetingTrips + 2
 	// These count the silence while a question waits, whose client gives up before parentSilence.
 	pingUnanswered  = 2
 	doubtUnanswered = 5 // plus doubtTrips round trips
 	doubtTrips      = 4
 )
+
+// longestTrip bounds the round trip that the limits follow.
+const longestTrip = 4 * time.Second
 
 // An uplink is the connection that a leaf uses.
 type uplink struct {
@@ -33,7 +38,7 @@ type uplink struct {
 	place     atomic.Pointer[place]
 	pinged    atomic.Pointer[time.Time] // nil: no ping is under way
 	roundTrip atomic.Int64
-	doubted   chan uint64    // gets the socket's count of reads when the parent seems to hang
+	moving
 	questions atomic.Int64   // that are being answered
 	helpers   sync.WaitGroup // end with the connection
 
@@ -43,24 +48,20 @@ type uplink struct {
 
 // use serves a connection until it ends. It returns a better one, if that was the reason.
 func (l *Leaf) use(o *offer) (better *offer, err error) {
-	defer o.socket.Close()
+	defer o.close()
 	withoutWord := context.AfterFunc(l.ctx, func() { o.socket.Close() })
 	defer withoutWord()
-	late := time.AfterFunc(patience, func() { o.socket.Close() })
-	if _, err := o.conn.Write([]byte{0}); err != nil {
-		late.Stop()
-		return nil, o.target.blame(explain(err, o.target))
+	if err := o.open(); err != nil {
+		l.setCurrent(nil, "the connection has ended")
+		return nil, o.target.blame(err)
 	}
-	client, g, err := openStream(o.conn, windowFor(o.welcome))
-	if late.Stop(); err != nil {
-		return nil, o.target.blame(errors.New("it broke off the connection"))
-	}
-	defer client.Close()
 	at := o.welcome.Place
 	peer := Peer{Name: o.welcome.Name, Version: o.welcome.Version, Address: o.target.name, Minor: o.welcome.Minor,
 		Cluster: l.remember(at, &o.rights), Chain: names(at.Chain)}
-	u := &uplink{leaf: l, conn: newConn(&stream{g, o.socket}, peer, o.rights, MaxFrameUp), socket: o.socket, token: o.token,
-		doubted: make(chan uint64, 1)}
+	u := &uplink{leaf: l, conn: newConn(&stream{o.stream, o.socket}, peer, o.rights, MaxFrameUp), socket: o.socket, token: o.token,
+		moving: moving{from: o, began: time.Now()}}
+	u.roundTrip.Store(int64(o.trip))
+	u.measured(o.trip)
 	u.place.Store(&at)
 	if withoutWord() {
 		defer context.AfterFunc(l.ctx, func() { u.tell(0); u.conn.leave() })()
@@ -69,11 +70,12 @@ func (l *Leaf) use(o *offer) (better *offer, err error) {
 	l.connects.Add(1)
 	l.setup.Logger.Info("connected to a parent", "parent", peer.Name, "address", o.target.String(), "token", o.rights.Token)
 	u.helpers.Go(u.watch)
-	u.helpers.Go(func() { better = u.seekBetter(o.target.address) })
-	err = u.conn.serve(l.setup.Handler, u.received)
-	l.setCurrent(nil, "the connection has ended")
-	l.toMember.Store(0)
+	err = u.conn.serve(notingBodies{l.setup.Handler, &u.moving}, u.received)
 	u.helpers.Wait()
+	if better = u.better.Load(); better == nil { // otherwise its own leaves would look for another parent
+		l.toMember.Store(0)
+		l.setCurrent(nil, "the connection has ended")
+	}
 	return better, o.target.blame(err)
 }
 
@@ -95,21 +97,27 @@ func (u *uplink) watch() {
 		if unanswered++; unheard == 0 || u.conn.expected.Load() == 0 {
 			unanswered = 0
 		}
-		switch {
-		case unheard >= parentSilence:
-			u.conn.cut(fmt.Errorf("it has been silent for %v", parentSilence*tickEvery))
-		case unanswered == doubtUnanswered+int(doubtTrips*time.Duration(u.roundTrip.Load())/tickEvery):
-			select {
-			case u.doubted <- in.last:
-			default: // a search is under way
-			}
-		case unheard >= pingAfter || unsaid >= pingAfter || unanswered >= pingUnanswered || tick%measureEvery == 0:
+		trips := func(n time.Duration) int { return int(n * u.leaf.trip() / tickEvery) }
+		if unheard >= parentSilence+trips(silentTrips) {
+			u.conn.cut(fmt.Errorf("it has been silent for %v", time.Duration(unheard)*tickEvery))
+		}
+		if idle := max(unheard, unsaid) >= pingAfter; idle || unanswered >= pingUnanswered || tick%measureEvery == 0 {
 			u.ping()
 		}
+		u.ponder(unheard >= doubtSilence+trips(1) || unanswered >= doubtUnanswered+trips(doubtTrips))
 		said = u.review(tick, said)
 		u.tell(tick)
 	}
 }
+
+// measured notes a round trip. Limits follow the shorter of the last two, because one may have met a stall.
+func (u *uplink) measured(trip time.Duration) {
+	before := time.Duration(u.roundTrip.Swap(int64(trip)))
+	u.leaf.lastTrip.Store(int64(min(trip, before, longestTrip)))
+}
+
+// trip returns the round trip to the parent, or to the last one. It is 0 before the first.
+func (l *Leaf) trip() time.Duration { return time.Duration(l.lastTrip.Load()) }
 
 func (u *uplink) ping() {
 	if now := time.Now(); u.pinged.CompareAndSwap(nil, &now) {
@@ -117,52 +125,11 @@ func (u *uplink) ping() {
 	}
 }
 
-// seekBetter looks for a good parent while this one is not, or seems to hang. The leaf stays until
-// it has found one, because stale answers are better than none.
-func (u *uplink) seekBetter(current string) *offer {
-	pauses := retry.Backoff{Min: time.Second, Max: 30 * time.Second, Jitter: 0.5}
-	for failures := 0; ; {
-		select {
-		case <-u.conn.ctx.Done():
-			return nil
-		case reads := <-u.doubted:
-			if better := u.overtake(current, reads); better != nil {
-				return better
-			}
-		case <-time.After(pauses.After(failures)):
-			if u.place.Load().Good {
-				failures = 0
-				continue
-			}
-			if better, _ := u.leaf.search(u.conn.ctx, current, true); better != nil {
-				u.conn.Close(errors.New("the leaf has found a parent that is synced"))
-				return better
-			}
-			failures++
-		}
-	}
-}
-
-// overtake returns another parent if that completes a handshake before this one sends a single
-// byte. A slow or lossy link holds up both, so it does not make the leaf move.
-func (u *uplink) overtake(current string, reads uint64) *offer {
-	better, _ := u.leaf.search(u.conn.ctx, current, true)
-	if better == nil {
-		return nil
-	}
-	if u.socket.reads.Load() != reads {
-		better.socket.Close()
-		return nil
-	}
-	u.conn.cut(errors.New("it does not answer, and another parent does"))
-	return better
-}
-
 func (u *uplink) received(c *Conn, frame []byte) {
 	switch body := frame[1:]; frame[0] {
 	case kindPong:
 		if sent := u.pinged.Swap(nil); sent != nil {
-			u.roundTrip.Store(int64(time.Since(*sent)))
+			u.measured(time.Since(*sent))
 			u.leaf.noteRoundTrip(time.Since(*sent), body)
 		}
 	case kindPlace:
@@ -177,6 +144,8 @@ func (u *uplink) received(c *Conn, frame []byte) {
 		}
 		u.leaf.remember(at, c.Rights())
 		u.place.Store(&at)
+	case kindScout:
+		u.scout(body)
 	case kindAsk:
 		u.report(kindAnswer)
 	case kindQuery:

@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"net"
 	"net/netip"
 	"slices"
@@ -82,6 +81,7 @@ type Parent struct {
 	listener    net.Listener // nil: connections come through Serve
 	server      *grpc.Server
 	handover    handover
+	greeters    greeters
 	refusals    refusals
 	surveys     surveys
 	book        roll.Book
@@ -92,17 +92,15 @@ type Parent struct {
 
 	mu       sync.Mutex // protects the fields below
 	closed   bool
-	greeting map[netip.Addr]int // handshakes under way
-	greeters int                // their sum
-	sessions map[*session]struct{}
-	byToken  map[string]int
+	sessions map[leafID][]*session
+	byToken  map[string]int // leaves
 }
 
 // OpenParent starts a parent. It listens only if the policy has an address.
 func OpenParent(o ParentSetup) (*Parent, error) {
 	p := &Parent{
 		setup: o, self: hop{rand.Text(), o.Name}, ids: clusterIDs{file: o.File, log: o.Logger},
-		greeting: map[netip.Addr]int{}, sessions: map[*session]struct{}{}, byToken: map[string]int{},
+		sessions: map[leafID][]*session{}, byToken: map[string]int{},
 	}
 	p.policy.Store(&o.Policy)
 	p.refusals.lines, p.refusals.strangers = rate.NewLimiter(0.1, 10), rate.NewLimiter(0.1, 10)
@@ -220,10 +218,13 @@ func (o *Policy) allows(pass *door.Pass) error {
 }
 
 // connected returns the sessions that have a stream.
-func (p *Parent) connected() []*session {
+func (p *Parent) connected() (list []*session) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return slices.DeleteFunc(slices.Collect(maps.Keys(p.sessions)), func(s *session) bool { return s.conn == nil })
+	for _, sessions := range p.sessions {
+		list = append(list, sessions...)
+	}
+	return slices.DeleteFunc(list, func(s *session) bool { return s.conn == nil })
 }
 
 // Status counts the leaves that are connected.
@@ -255,6 +256,7 @@ func (p *Parent) place() (at place, most *Rights) {
 func (p *Parent) watch() {
 	var told place
 	var rights *Rights
+	var spreader spreader
 	for tick := 1; retry.Sleep(p.ctx, tickEvery) == nil; tick++ {
 		at, most := p.place()
 		if sweep := tick%sweepEvery == 0; sweep || !at.equal(told) || most != rights {
@@ -265,6 +267,9 @@ func (p *Parent) watch() {
 				}
 			}
 			told, rights = at, most
+		}
+		if tick%sweepEvery == 0 && at.Good {
+			spreader.sweep(p.connected(), p.members())
 		}
 	}
 }

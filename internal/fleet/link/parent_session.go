@@ -1,6 +1,7 @@
 package link
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/tls"
@@ -21,19 +22,22 @@ import (
 	"github.com/edgecache/edgecache/internal/netio/door"
 )
 
-// Handshakes that may be under way. One address, which may be that of a whole site,
-// cannot take all places.
-const (
-	maxGreeters   = 512
-	maxGreetersAt = 128
+// maxSessions bounds those of one leaf, which greets several addresses at a time.
+const maxSessions = 16
+
+var (
+	errRights   = errors.New("the leaf's token is gone or has expired, or its rights have changed")
+	errReplaced = errors.New("the leaf has connected again")
 )
 
-var errRights = errors.New("the leaf's token is gone or has expired, or its rights have changed")
+// A leafID tells leaves apart. One that names no process is another leaf with each session.
+type leafID struct{ token, process string }
 
 // A session is a leaf that was let in.
 type session struct {
 	id     string
 	peer   Peer
+	leaf   leafID
 	zone   string
 	since  time.Time
 	socket *socket
@@ -44,6 +48,8 @@ type session struct {
 	conn   *Conn         // set once, under Parent.mu
 	quiet  quiet         // only for Parent.watch
 	entry  roll.Entry
+
+	scouted time.Time // see spreader
 
 	told      atomic.Pointer[place]
 	said      atomic.Pointer[Report]
@@ -59,30 +65,26 @@ func (p *Parent) Serve(raw net.Conn) {
 	addr := from.Addr().Unmap()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.closed || p.greeters >= maxGreeters || p.greeting[addr] >= maxGreetersAt {
+	conn := &socket{Conn: raw}
+	if p.closed || !p.greeters.enter(conn, addr) {
 		p.refusals.total.Add(1)
 		raw.Close()
 		return
 	}
-	p.greeters++
-	p.greeting[addr]++
 	p.wg.Go(func() {
-		if !p.greet(&socket{Conn: raw}, addr) {
+		if !p.greet(conn, addr) {
 			raw.Close()
 		}
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.greeters--
-		if p.greeting[addr]--; p.greeting[addr] == 0 {
-			delete(p.greeting, addr)
-		}
+		p.greeters.leave(conn)
 	})
 }
 
 // greet reports whether a connection has become a leaf's stream.
 func (p *Parent) greet(raw *socket, from netip.Addr) bool {
-	ctx, cancel := context.WithTimeout(p.ctx, patience)
+	ctx, cancel := context.WithCancel(p.ctx)
 	defer cancel()
+	late := time.AfterFunc(patience, cancel)
+	defer late.Stop()
 	defer context.AfterFunc(ctx, func() { raw.Close() })()
 	var protocols []string
 	conn := tls.Server(raw, &tls.Config{
@@ -104,9 +106,12 @@ func (p *Parent) greet(raw *socket, from netip.Addr) bool {
 		peer: Peer{Name: plain(h.Name, maxName), Version: plain(h.Version, maxName), Address: raw.RemoteAddr().String(), Minor: h.Minor},
 	}
 	s.entry = p.entryOf(s, h.Process)
+	s.leaf.process, s.scouted = cmp.Or(plain(h.Process.ID, maxName), s.id), s.since
 	w, err := p.admit(s, from, h.Token)
 	if err != nil {
-		p.refuse(from, &h, s.pass != nil, err)
+		if !h.Scouts || s.pass == nil {
+			p.refuse(from, &h, s.pass != nil, err)
+		}
 		w.Refused = err.Error()
 		_ = writeGreeting(conn, w) // the connection ends either way
 		return false
@@ -114,21 +119,25 @@ func (p *Parent) greet(raw *socket, from netip.Addr) bool {
 	if err := w.Place.admits(hop{h.Process.ID, s.peer.Name}); err != nil { // the leaf finds the same, and goes
 		p.refuse(from, &h, true, err)
 	}
+	p.greeters.leave(raw)
+	late.Reset(patience)
 	if writeGreeting(conn, w) == nil && p.awaitStream(ctx, conn, s) {
 		return true
 	}
 	return !p.remove(s, false)
 }
 
-// awaitStream hands a connection to gRPC once the leaf has sent one byte. A leaf that
-// prefers another parent closes the connection instead.
+// awaitStream waits for the one byte with which a leaf takes the offer. A leaf that prefers another
+// parent closes the connection instead. gRPC may speak before that, which saves a round trip.
 func (p *Parent) awaitStream(ctx context.Context, conn *tls.Conn, s *session) bool {
-	if _, err := conn.Read(make([]byte, 1)); err != nil {
-		return false
-	}
+	taken := make(chan struct{})
 	select {
-	case p.handover.conns <- sessionConn{conn, s}:
+	case p.handover.conns <- sessionConn{readLater{conn, taken}, s}:
 	case <-ctx.Done():
+	}
+	_, err := conn.Read(make([]byte, 1))
+	if close(taken); err != nil {
+		return false
 	}
 	select {
 	case <-s.opened:
@@ -136,6 +145,17 @@ func (p *Parent) awaitStream(ctx context.Context, conn *tls.Conn, s *session) bo
 	case <-ctx.Done():
 		return false
 	}
+}
+
+// A readLater is not read before a channel is closed.
+type readLater struct {
+	net.Conn
+	begin chan struct{}
+}
+
+func (c readLater) Read(b []byte) (int, error) {
+	<-c.begin
+	return c.Conn.Read(b)
 }
 
 // admit gives a session its rights and its place, or says why not.
@@ -169,21 +189,46 @@ func (p *Parent) admit(s *session, from netip.Addr, token string) (w welcome, er
 	s.told.Store(&at)
 	s.said.Store(&Report{})
 	w.Rights = s.rights.saved()
-	return w, p.add(s, policy)
+	w.Leaves, err = p.add(s, policy)
+	return w, err
 }
 
-func (p *Parent) add(s *session, policy *Policy) error {
+// add returns how many other leaves there are. The sessions of one leaf share a place, so one that a
+// NAT has forgotten does not keep the next out.
+func (p *Parent) add(s *session, policy *Policy) (others int, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	switch token := s.pass.Token; {
+	s.leaf.token = s.pass.Token
+	switch token, has := s.leaf.token, len(p.sessions[s.leaf]); {
+	case has >= maxSessions:
+		return 0, fmt.Errorf("it has %d connections of this leaf already; name it fewer times in parent.address", has)
+	case has > 0:
 	case len(p.sessions) >= policy.Max:
-		return fmt.Errorf("it has %d leaves, which is its leaves.max; raise that, or add parents", policy.Max)
+		return 0, fmt.Errorf("it has %d leaves, which is its leaves.max; raise that, or add parents", policy.Max)
 	case policy.PerToken > 0 && p.byToken[token] >= policy.PerToken:
-		return fmt.Errorf("it has %d leaves with token %s, which is its leaves.per_token; raise that, or use another token", policy.PerToken, token)
+		return 0, fmt.Errorf("it has %d leaves with token %s, which is its leaves.per_token; raise that, or use another token", policy.PerToken, token)
+	default:
+		p.byToken[token]++
 	}
-	p.sessions[s] = struct{}{}
-	p.byToken[s.pass.Token]++
-	return nil
+	p.sessions[s.leaf] = append(p.sessions[s.leaf], s)
+	return len(p.sessions) - 1, nil
+}
+
+// begin gives a session its stream, unless it has had one, and ends the earlier ones of its leaf.
+func (p *Parent) begin(s *session, c *Conn) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	sessions := p.sessions[s.leaf]
+	if s.conn != nil || !slices.Contains(sessions, s) {
+		return false
+	}
+	for _, earlier := range sessions[:slices.Index(sessions, s)] {
+		if earlier.conn != nil {
+			earlier.conn.cut(errReplaced)
+		}
+	}
+	s.conn = c
+	return true
 }
 
 // remove forgets a session, and reports whether it did. One that has a stream stays
@@ -194,11 +239,14 @@ func (p *Parent) remove(s *session, ended bool) bool {
 	if s.conn != nil && !ended {
 		return false
 	}
-	delete(p.sessions, s)
-	if p.byToken[s.pass.Token]--; p.byToken[s.pass.Token] == 0 {
-		delete(p.byToken, s.pass.Token)
-	}
 	s.pass.Release()
+	if p.sessions[s.leaf] = slices.DeleteFunc(p.sessions[s.leaf], func(other *session) bool { return other == s }); len(p.sessions[s.leaf]) > 0 {
+		return true
+	}
+	delete(p.sessions, s.leaf)
+	if p.byToken[s.leaf.token]--; p.byToken[s.leaf.token] == 0 {
+		delete(p.byToken, s.leaf.token)
+	}
 	return true
 }
 
@@ -208,13 +256,7 @@ func (p *Parent) serveStream(g grpc.ServerStream) error {
 	s := from.AuthInfo.(admission).session
 	c := newConn(&stream{g, s.socket}, s.peer, s.rights, MaxFrame)
 	c.audit = func(what, detail string, err error) { s.pass.Audit(s.peer.Name, what, detail, err) }
-	p.mu.Lock()
-	_, waits := p.sessions[s]
-	if waits = waits && s.conn == nil; waits {
-		s.conn = c
-	}
-	p.mu.Unlock()
-	if !waits {
+	if !p.begin(s, c) {
 		return errors.New("a connection has one stream")
 	}
 	close(s.opened)
