@@ -342,18 +342,20 @@ func (m *member) Await(ctx context.Context, inv *registry.Invalidation, level re
 type leaf struct {
 	*lease.Leaf
 	alone
-	cache *spy
-	stop  func()
+	hasOtherParents *atomic.Bool
+	cache           *spy
+	stop            func()
 }
 
 // openLeaf opens a leaf. j may be nil.
 func openLeaf(t *testing.T, j *journal) *leaf {
 	t.Helper()
-	o := lease.LeafOptions{Name: "leaf", IsParent: true, Now: clock}
+	others := new(atomic.Bool)
+	o := lease.LeafOptions{Name: "leaf", IsParent: true, Now: clock, OtherParents: others.Load}
 	if j != nil {
 		o.Journal = j
 	}
-	l := &leaf{Leaf: lease.NewLeaf(o)}
+	l := &leaf{Leaf: lease.NewLeaf(o), hasOtherParents: others}
 	l.cache = openSpy(t, j, l)
 	l.Open(l.cache)
 	l.stop = sync.OnceFunc(func() { l.Close(); l.cache.Close() })

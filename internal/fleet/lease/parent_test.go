@@ -119,6 +119,7 @@ func TestALeafOnASlowLinkCatchesUpOnAFullLogThatGoesOnGrowing(t *testing.T) {
 				}
 			}
 			send(260)
+			l.hasOtherParents.Store(true)
 			line := l.connectSlowly(t, m.Parent, mayAll)
 			pass(20 * time.Second)
 			send(burst)

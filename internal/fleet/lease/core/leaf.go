@@ -108,6 +108,7 @@ func (l *Leaf) follow(now time.Duration, f Frame) {
 	case Records:
 		l.places.note(l.position())
 		l.apply(now, f.List)
+		l.excuseBacklog(now)
 	case Grant:
 		if l.caughtUp = true; !l.resigned {
 			l.endLapse(now, f)

@@ -22,6 +22,7 @@ const (
 type beacons struct {
 	last      uint64                     // the number of the last one
 	first     uint64                     // on this connection
+	answered  uint64                     // the last one for which a grant has come
 	sent      [beaconsKept]time.Duration // by number
 	renewedAt time.Duration              // when the lease last grew, or the connection began
 	fruitless int                        // connections since the lease last grew
@@ -49,6 +50,7 @@ func (l *Leaf) sentAt(beacon uint64) (at time.Duration, ok bool) {
 }
 
 func (l *Leaf) granted(now time.Duration, g Grant) {
+	l.beacons.answered = g.Beacon
 	sent, ok := l.sentAt(g.Beacon)
 	if !ok || g.Left == 0 {
 		return
@@ -63,6 +65,16 @@ func (l *Leaf) granted(now time.Duration, g Grant) {
 	l.standing.Until, l.standing.Lease = max(l.standing.Until, until), g.Lease
 	if len(l.ahead) > 0 && moment >= l.welcomedAt {
 		l.excuse()
+	}
+}
+
+// excuseBacklog is called when records have come. If grants are stuck behind them, the link is slow,
+// and the leaf would get its lease no sooner from another parent.
+func (l *Leaf) excuseBacklog(now time.Duration) {
+	b := &l.beacons
+	oldest := max(b.answered+1, b.first)
+	if sent, recent := l.sentAt(oldest); oldest <= b.last && (!recent || now-sent > beaconLatest) {
+		b.renewedAt = now
 	}
 }
 
