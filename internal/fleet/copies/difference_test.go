@@ -105,3 +105,15 @@ func TestALeafThatLacksTheBaseGetsTheWholeRecord(t *testing.T) {
 		})
 	}
 }
+
+func TestADocumentThatRepeatsTheInstancesCostsLittleMore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, rec := fake(), crowd(80)
+		rec.Document = fmt.Appendf(nil, "%q", fmt.Sprint(rec.Instances))
+		f.PutRecord(rec)
+		leaf := leafOf(member(t, nil, polled("r", f)))
+		if leaf.hasPort(80); leaf.line.Bytes() > 200*80*3/2 {
+			t.Errorf("%d bytes", leaf.line.Bytes())
+		}
+	})
+}

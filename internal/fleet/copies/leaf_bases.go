@@ -31,11 +31,12 @@ func (l *Leaf) restore(s *session, it *item) {
 
 // patched returns nil if the leaf has no record that fits a difference.
 func (l *Leaf) patched(r *recent, key registry.Key, difference []byte) *registry.Record {
-	for _, base := range append(r.records[:], l.cache.InMemory(key)) {
-		if base != nil && base.Key == key && base.Hash() == baseOf(difference) {
-			rec, _ := patch(base, difference) // the whole record is the cure for each error
-			return rec
+	var base *registry.Record
+	for _, rec := range append(r.records[:], l.cache.InMemory(key)) {
+		if rec != nil && rec.Key == key && rec.Hash() == baseOf(difference) {
+			base = rec
 		}
 	}
-	return nil
+	rec, _ := patch(key, base, difference) // the whole record is the cure for each error
+	return rec
 }

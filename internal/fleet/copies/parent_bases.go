@@ -33,8 +33,14 @@ type base struct {
 	// bases.mu protects these.
 	rec        *registry.Record // nil: it is forgotten
 	holders    int
-	to         weak.Pointer[registry.Record]
-	difference func() []byte // to that record, computed once for all leaves
+	last       step
+	difference func() []byte // that of last, computed once for all leaves
+}
+
+// A step leads from a base, or from nothing, to a record.
+type step struct {
+	from *registry.Record
+	to   weak.Pointer[registry.Record]
 }
 
 // holdings are the bases of one leaf.
@@ -80,16 +86,21 @@ func (b *bases) isLacked(h *holdings, key registry.Key) bool {
 	return known && held == nil
 }
 
-// difference returns the one from what a leaf has to a record, or nil.
-func (b *bases) difference(h *holdings, rec *registry.Record) []byte {
+// difference returns the one from what a leaf has to a record, or nil. With alone, it returns one
+// that needs no base, for the record that was just noted.
+func (b *bases) difference(h *holdings, rec *registry.Record, alone bool) []byte {
 	b.mu.Lock()
 	held := h.byKey[maphash.Comparable(b.seed, rec.Key)]
 	if held == nil || held.rec == nil || held.rec.Key != rec.Key {
 		b.mu.Unlock()
 		return nil
 	}
-	if from := held.rec; held.to.Value() != rec {
-		held.to, held.difference = weak.Make(rec), sync.OnceValue(func() []byte { return differ(from, rec) })
+	s := step{held.rec, weak.Make(rec)}
+	if alone {
+		s.from = nil
+	}
+	if held.last != s {
+		held.last, held.difference = s, sync.OnceValue(func() []byte { return differ(s.from, rec) })
 	}
 	difference := held.difference
 	b.mu.Unlock()
@@ -142,5 +153,5 @@ func (b *bases) makeRoomLocked(bytes int) {
 func (b *bases) forgetLocked(held *base) {
 	delete(b.byID, baseID{held.rec.Key, held.rec.Hash()})
 	b.bytes -= chargeOf(held.rec)
-	held.rec, held.difference = nil, nil
+	*held = base{holders: held.holders}
 }

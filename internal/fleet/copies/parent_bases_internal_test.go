@@ -24,7 +24,7 @@ func TestBasesAreSharedAndBounded(t *testing.T) {
 	first, second := value("a", document), value("a", append([]byte("new"), document...))
 	b.note(&one, first.Key, first)
 	b.note(&other, first.Key, first.WithIndex(7))
-	if d := b.difference(&one, second); len(b.byID) != 1 || &d[0] != &b.difference(&other, second)[0] {
+	if d := b.difference(&one, second, false); len(b.byID) != 1 || &d[0] != &b.difference(&other, second, false)[0] {
 		t.Errorf("%d bases, or two differences", len(b.byID))
 	}
 	for i := range mostHoldings + 100 {
@@ -48,10 +48,10 @@ func TestADifferenceLeadsToItsRecordOrToAnError(t *testing.T) {
 		rand.NewChaCha8([32]byte{}).Read(document)
 		from, to := value("a", document), value("a", slices.Insert(slices.Clone(document), size/3, 1, 2, 3))
 		d := differ(from, to)
-		if got, err := patch(from.WithIndex(9), d); err != nil || !bytes.Equal(got.Document, to.Document) || len(d) > 1000 {
+		if got, err := patch(from.Key, from.WithIndex(9), d); err != nil || !bytes.Equal(got.Document, to.Document) || len(d) > 1000 {
 			t.Fatalf("%d bytes: a difference of %d, %v", size, len(d), err)
 		}
-		if _, err := patch(value("a", document[1:]), d); err == nil {
+		if _, err := patch(from.Key, value("a", document[1:]), d); err == nil {
 			t.Errorf("%d bytes: another base fits", size)
 		}
 		for range 500_000 / size {
@@ -59,7 +59,7 @@ func TestADifferenceLeadsToItsRecordOrToAnError(t *testing.T) {
 			if damaged[1+random.IntN(len(d)-1)] = byte(random.Uint32()); entrySize(damaged) > mostBase {
 				continue
 			}
-			if got, err := patch(from, damaged); err == nil && !bytes.Equal(got.Document, to.Document) {
+			if got, err := patch(from.Key, from, damaged); err == nil && !bytes.Equal(got.Document, to.Document) {
 				t.Fatalf("%x leads to another record", damaged)
 			}
 		}

@@ -92,6 +92,7 @@ func (c *child) gather(m *message, l link.Lane, j job) {
 	}
 	if may {
 		c.noteSent(&it)
+		c.compressAlone(&it)
 		m.add(&it)
 	}
 }
@@ -112,7 +113,7 @@ func (c *child) read(j *job) (it item, may bool) {
 	}
 	a := &it.answer
 	if a.Confirmed, a.Carried = j.anchor.ToLeaf(a.Confirmed, a.Carried); j.based && isBase(a.Record) {
-		it.difference = c.parent.bases.difference(&c.holds, a.Record)
+		it.difference = c.parent.bases.difference(&c.holds, a.Record, false)
 	}
 	return it, true
 }
@@ -128,6 +129,15 @@ func (c *child) noteSent(it *item) {
 		rec = c.parent.opts.Cache.InMemory(a.Key)
 	}
 	c.parent.bases.note(&c.holds, a.Key, rec)
+}
+
+// compressAlone gives a long record that has no difference one without a base.
+func (c *child) compressAlone(it *item) {
+	rec := it.answer.Record
+	long := isBase(rec) && rec.Size() >= leastAlone
+	if it.difference == nil && long && c.conn.Packs(rec.Size()) {
+		it.difference = c.parent.bases.difference(&c.holds, rec, true)
+	}
 }
 
 // sizeOf estimates the bytes of an item.

@@ -37,7 +37,7 @@ const (
 
 // Transfers returns the options for an end of package transfer that sends in a lane.
 func (c *Conn) Transfers(l Lane, kind byte, start func(func())) transfer.Options {
-	return transfer.Options{Conn: inLane{c, l}, Kind: kind, Go: start, Paced: true, Pack: c.packUnlessNear}
+	return transfer.Options{Conn: inLane{c, l}, Kind: kind, Go: start, Paced: true, Pack: c.Pack}
 }
 
 type inLane struct {

@@ -14,7 +14,9 @@ import (
 const (
 	// leastPacked is the shortest frame that is worth compressing.
 	leastPacked = 512
-	packLevel   = 4
+	// mostNear is the longest one on a local network, which carries bytes faster than they are compressed.
+	mostNear  = 16 << 10
+	packLevel = 4
 	// mostRatio is more than DEFLATE can reach.
 	mostRatio = 1040
 )
@@ -32,7 +34,7 @@ var (
 // handler there gets the frame as it was. The size of the result tells of the content, so a frame
 // must not have both one client's text and another's secret.
 func (c *Conn) Pack(frame []byte) []byte {
-	if c.peer.Legacy() || len(frame) < leastPacked || len(frame) > c.longestMessage() {
+	if !c.Packs(len(frame)) || len(frame) > c.longestMessage() {
 		return frame
 	}
 	out := bytes.NewBuffer(binary.AppendUvarint([]byte{kindPacked}, uint64(len(frame))))
@@ -47,15 +49,14 @@ func (c *Conn) Pack(frame []byte) []byte {
 	return out.Bytes()
 }
 
-// packUnlessNear spares a local network, which carries a body faster than it is compressed.
-func (c *Conn) packUnlessNear(frame []byte) []byte {
-	c.mu.Lock()
-	near := c.waiting.pace.Near()
-	c.mu.Unlock()
-	if near {
-		return frame
+// Packs reports whether so many bytes are worth compressing for the other end.
+func (c *Conn) Packs(size int) bool {
+	if c.peer.Legacy() || size < leastPacked {
+		return false
 	}
-	return c.Pack(frame)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return size <= mostNear || !c.waiting.pace.Near()
 }
 
 // unpack reads what follows kindPacked.
