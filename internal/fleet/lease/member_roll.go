@@ -16,7 +16,7 @@ import (
 )
 
 // callRoll is the first byte of the call between members.
-const callRoll = 'R'
+const callRoll = 'W'
 
 const (
 	// A member asks the others again after this share of the time that it has waited, so it
