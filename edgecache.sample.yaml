@@ -131,7 +131,7 @@ gossip:               # the cluster; with these defaults the node is alone
     key: ""
     ca: ""            # authorities that sign all nodes
   forget: 72h         # a member that does not answer for this long is forgotten; 0s: only by `edgecache forget`
-  expect: 0           # a new cluster begins only once so many nodes have met; 0: a node alone begins one after node.ready_after
+  expect: 0           # a new cluster begins only once so many nodes have met; 0: once they outnumber the silent addresses of join
   leave_on_terminate: false  # leave the cluster on SIGTERM, for nodes that may never come back
   lease: 15s          # a leaf that is cut off calls nothing fresh after so long
   raise_every: 1s     # if missed invalidations are gone, everything is invalidated instead, at most this often

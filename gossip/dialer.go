@@ -53,7 +53,8 @@ func (d *dialer) redial() {
 			d.try(address, dialing[address])
 		}
 		all := len(missing) == 0 && d.metSeeds()
-		d.post(protocol.Searched{All: all, Refused: d.unreached.byNode() || d.refusals.ofThis() != ""})
+		silent := len(d.silentSeeds())
+		d.post(protocol.Searched{All: all, Refused: d.refused(silent), Silent: silent})
 		select {
 		case <-tick.C:
 		case <-d.ctx.Done():

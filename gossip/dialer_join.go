@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -87,6 +88,53 @@ func (d *dialer) metSeeds() bool {
 		}
 	}
 	return true
+}
+
+// silentSeeds returns the addresses in gossip.join at which this node has met nobody.
+// Of a host with IPv4 and IPv6, it counts the family in which fewer are silent,
+// because a node may listen on only one.
+func (n *Node) silentSeeds() (silent []string) {
+	for _, s := range n.seeds {
+		found := s.found.Load()
+		switch {
+		case s.address == n.reachedAt(): // behind NAT, a node may not reach itself there
+		case found == nil:
+			silent = append(silent, s.address)
+		default:
+			silent = append(silent, n.silentAmong(*found)...)
+		}
+	}
+	slices.Sort(silent)
+	return slices.Compact(silent)
+}
+
+func (n *Node) silentAmong(addresses []string) []string {
+	byFamily := map[bool][]string{}
+	for _, address := range addresses {
+		v6 := strings.HasPrefix(address, "[")
+		silent := byFamily[v6]
+		if !n.peers.hasAddress(address, n.self) {
+			silent = append(silent, address)
+		}
+		byFamily[v6] = silent
+	}
+	v4, hasV4 := byFamily[false]
+	if v6, hasV6 := byFamily[true]; !hasV4 || hasV6 && len(v6) < len(v4) {
+		return v6
+	}
+	return v4
+}
+
+// met returns how many nodes are connected, including this one.
+func (n *Node) met() int { return n.peers.others(n.self()) + 1 }
+
+// refused reports whether a refusal forbids this node to begin a cluster. Nodes that
+// have no cluster themselves forbid it only to a minority, so that two groups with
+// different keys do not begin one each.
+func (n *Node) refused(silent int) bool {
+	attached, unattached := n.unreached.byNodes()
+	outnumbered := unattached && n.met() <= silent
+	return attached || outnumbered || n.refusals.ofThis() != ""
 }
 
 // resolve returns all addresses of a host. If they cannot be looked up, it

@@ -19,7 +19,7 @@ func TestAJoinAddressWhereNobodyAnswersIsToldOf(t *testing.T) {
 	fake := registrytest.NewFake("r")
 	nobody := unusedAddresses(t, 1)[0]
 	m := newMember(t, "edge-1", fake, func(o *gossip.Options) {
-		o.Join, o.ReadyAfter = []string{nobody}, time.Second
+		o.Join, o.ReadyAfter, o.Expect = []string{nobody}, time.Second, 1
 	})
 	m.start()
 	told := func() bool {
@@ -37,6 +37,48 @@ func TestAJoinAddressWhereNobodyAnswersIsToldOf(t *testing.T) {
 		}
 		return nil
 	})
+}
+
+func TestANewNodeThatReachesOnlyItselfWaitsForTheOthers(t *testing.T) {
+	t.Parallel()
+	fake := registrytest.NewFake("r")
+	start := func(name string, join func(o *gossip.Options) []string) *member {
+		m := newMember(t, name, fake, func(o *gossip.Options) { o.ReadyAfter, o.Join = time.Millisecond, join(o) })
+		m.start()
+		return m
+	}
+	nobody := unusedAddresses(t, 2)
+	cutOff := start("cut-off", func(o *gossip.Options) []string { return []string{o.PeerListen, nobody[0]} })
+	byName := start("by-name", func(o *gossip.Options) []string {
+		return []string{strings.Replace(o.PeerListen, "127.0.0.1", "localhost", 1)}
+	})
+	behindNAT := start("behind-nat", func(o *gossip.Options) []string {
+		o.Advertise = nobody[1]
+		return nobody[1:]
+	})
+	byName.mustSync(true)
+	behindNAT.mustSync(true)
+	if cutOff.mustSay("may run at " + nobody[0] + ": start those nodes, or set gossip.expect to 1"); cutOff.node.Synced() {
+		t.Error("it is synced")
+	}
+}
+
+func TestOneNodeWithAnotherKeyKeepsNoClusterFromBeginning(t *testing.T) {
+	t.Parallel()
+	fake, addresses := registrytest.NewFake("r"), unusedAddresses(t, 3)
+	var all []*member
+	for i, key := range []string{secondKey, firstKey, firstKey} {
+		m := newMember(t, fmt.Sprint("edge-", i), fake, func(o *gossip.Options) {
+			o.PeerListen, o.Join, o.SecretFile, o.ReadyAfter = addresses[i], addresses, secretFile(t, key), time.Millisecond
+		})
+		m.start()
+		all = append(all, m)
+	}
+	all[1].mustSync(true)
+	all[2].mustSync(true)
+	if all[0].mustSay("no key in common"); all[0].node.Synced() {
+		t.Error("the node with the other key is synced")
+	}
 }
 
 func TestAJoinAddressWhereNobodyAnswersIsTriedAgain(t *testing.T) {

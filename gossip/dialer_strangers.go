@@ -19,7 +19,7 @@ const (
 )
 
 // strangers has the nodes of other clusters that this node has met because one
-// of them took over the address of a member.
+// of them took over the address of a member, or cannot merge with this cluster yet.
 type strangers struct {
 	mu  sync.Mutex         // protects met
 	met map[string]meeting // by the address that this node dialed, or else by the one that the stranger gives
@@ -75,10 +75,15 @@ func (s *strangers) gossipingAt(address string) (id protocol.NodeID, ok bool) {
 }
 
 // noteStranger notes that the peer of a stream is of another cluster.
-func (d *driver) noteStranger(s *transport.Stream) {
+func (d *driver) noteStranger(s *transport.Stream, why protocol.Reason) {
 	of, ok := d.peers.of(s)
-	if address := cmp.Or(s.Address(), of.hello.Address); ok && d.strangers.note(address, of.hello) {
-		d.log.Warn("gossip: a node of another cluster is ignored; it has this cluster's key or CA, so give each cluster its own, or a gossip.label",
-			"node", of.hello.Name, "address", address, "because", protocol.ReasonStranger.String())
+	address := cmp.Or(s.Address(), of.hello.Address)
+	if !ok || !d.strangers.note(address, of.hello) {
+		return
 	}
+	advice := "it has this cluster's key or CA, so give each cluster its own, or a gossip.label"
+	if why == protocol.ReasonStranded {
+		advice = "if the unsynced one is left from before a rebuild, run there: " + forgetFailed
+	}
+	d.log.Warn("gossip: a node of another cluster is ignored; "+advice, "node", of.hello.Name, "address", address, "because", why.String())
 }

@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -59,17 +60,18 @@ func (d *dialer) noteReached(address string) {
 	}
 }
 
-// byNode reports whether a node answers at one of the addresses. Another program
-// there does not count, because it has no cluster.
-func (u *unreached) byNode() bool {
+// byNodes reports whether nodes answer at the addresses that may have a cluster, and
+// nodes that have none. Another program there does not count.
+func (u *unreached) byNodes() (attached, unattached bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for _, f := range u.why {
 		if time.Since(f.last) < refusedFor && transport.NodeAnswered(f.err) {
-			return true
+			none := errors.Is(f.err, transport.ErrUnattached)
+			attached, unattached = attached || !none, unattached || none
 		}
 	}
-	return false
+	return attached, unattached
 }
 
 // refused returns the errors of addresses where somebody answers, but refuses

@@ -45,8 +45,8 @@ func TestARefusalIsLoggedOnceThoughNobodyAnsweredBefore(t *testing.T) {
 	}
 }
 
-// A node that finds nobody begins a cluster. One that is refused does not, and
-// says why until it is let in.
+// With expect: 1, a node that finds nobody begins a cluster. One that is refused
+// does not, and says why until it is let in.
 func TestWhoIsRefusedWaitsToBeLetIn(t *testing.T) {
 	t.Parallel()
 	const alone = 3 * time.Second
@@ -63,12 +63,12 @@ func TestWhoIsRefusedWaitsToBeLetIn(t *testing.T) {
 		{"too old for peer " + newer, func(o *gossip.Options) { o.Join = []string{newer} }},
 	} {
 		refused[row.says] = joiner(t, "edge-2", first, firstKey, func(o *gossip.Options) {
-			o.ReadyAfter = alone
+			o.ReadyAfter, o.Expect = alone, 1
 			row.change(o)
 		})
 	}
 	nobody := joiner(t, "edge-3", first, firstKey, func(o *gossip.Options) {
-		o.ReadyAfter, o.Join = alone, unusedAddresses(t, 1)
+		o.ReadyAfter, o.Expect, o.Join = alone, 1, unusedAddresses(t, 1)
 	})
 	nobody.mustSync(true)
 	for says, m := range refused {

@@ -29,6 +29,7 @@ type driver struct {
 	memberFile memberFile
 	unlogged   unlogged
 
+	certified     map[protocol.NodeID][]protocol.NodeID // see noteCertified
 	keyComparison keyComparison
 	keySharing    keySharing
 	syncedLog     syncedLog
@@ -85,7 +86,7 @@ func (d *driver) drive() {
 		case <-check.C:
 			d.step(protocol.Tick{})
 			d.toMeet.Store(new(d.core.ToMeet()))
-			d.expectsNone.Store(d.core.Expects() == 0)
+			d.expects.Store(int64(d.core.Expects()))
 			d.followJournal()
 			d.tellFollower()
 			d.noteOwners()

@@ -24,11 +24,8 @@ func (d *driver) needsOperator() string {
 	if len(names) == 0 {
 		return ""
 	}
-	if len(names) > mostNamed {
-		names = append(names[:mostNamed], "others")
-	}
 	return fmt.Sprintf("there is no majority without %s: start them with their old disks, or if those are gone for good, run: %s",
-		strings.Join(names, ", "), d.forgetCommand())
+		strings.Join(someOf(names), ", "), d.forgetCommand())
 }
 
 const forgetFailed = "edgecache forget --failed"
@@ -79,12 +76,28 @@ func mayAgree(views []protocol.MemberView) bool {
 	return in.members == 0 && all.answer == all.members || all.answer > all.members/2 && in.answer > in.members/2
 }
 
-// expecting says how many nodes this one waits for before it begins a cluster,
-// or returns "".
+// expecting says for which nodes this one waits before it begins a cluster, and
+// after a colon what to do. It returns "" if it waits for none.
 func (n *Node) expecting() string {
-	met := n.peers.others(n.self()) + 1
-	if met >= n.opts.Expect || n.expectsNone.Load() || slices.ContainsFunc(n.members.staying(), protocol.Member.Counts) {
+	met := n.met()
+	if met >= int(n.expects.Load()) || !n.members.noneCounts() {
 		return ""
 	}
-	return fmt.Sprintf("this node waits for %d nodes to begin a cluster, and has met %d, itself included: start the others, with a common node in gossip.join", n.opts.Expect, met)
+	if n.opts.Expect > 0 {
+		return fmt.Sprintf("this node waits for %d nodes to begin a cluster, and has met %d, itself included: start the others, with a common node in gossip.join", n.opts.Expect, met)
+	}
+	silent := n.silentSeeds()
+	if len(silent) == 0 || n.refused(len(silent)) {
+		return ""
+	}
+	return fmt.Sprintf("this node is new, and begins no cluster while one may run at %s: "+
+		"start those nodes, or set gossip.expect to %d on the nodes that run, and restart them", strings.Join(someOf(silent), ", "), met)
+}
+
+// someOf shortens a list of names for one line of the log.
+func someOf(names []string) []string {
+	if len(names) > mostNamed {
+		return append(names[:mostNamed], "others")
+	}
+	return names
 }

@@ -175,6 +175,22 @@ func TestNoWayBackForWhoWasExpelled(t *testing.T) {
 // If one of two nodes is silent, the other one cannot expel it, because it may
 // itself be the one that was cut off. An operator who knows better forgets the
 // silent one first.
+func TestTheCertificateOfAnExpelledMemberLetsNobodyIn(t *testing.T) {
+	t.Parallel()
+	certify := certified(t)
+	all := clusterWith(t, certify, "edge-1", "edge-2", "edge-3")
+	all[0].expel("edge-3")
+	all[2].stop()
+	join := func(name string, change func(*gossip.Options)) *member {
+		m := newMember(t, name, all[0].fake, change)
+		m.options.Join = []string{all[0].node.Address()}
+		m.start()
+		return m
+	}
+	join("disguised", func(o *gossip.Options) { o.TLS = all[2].options.TLS }).mustSay("the members refuse this node")
+	join("edge-3", certify).mustSync(true)
+}
+
 func TestASilentMemberIsForgottenAndThenExpelled(t *testing.T) {
 	t.Parallel()
 	all := sealedCluster(t, "edge-1", "edge-2")

@@ -23,7 +23,7 @@ func (d *driver) begin() error {
 	d.life++
 	d.identity = d.hello()
 	d.forgetUnlogged()
-	config := protocol.Config{Self: d.identity, Join: len(d.opts.Join) > 0, Expect: d.opts.Expect,
+	config := protocol.Config{Self: d.identity, Join: len(d.opts.Join) > 0, Expect: d.opts.Expect, Silent: len(d.opts.Join),
 		Alone: protocol.Time(d.opts.ReadyAfter), Raise: protocol.Time(d.opts.RaiseEvery), Marks: marks, Members: members}
 	if d.readsFolds() {
 		config.FoldAt, config.Folds = foldAt, folds

@@ -18,6 +18,10 @@ func (d *driver) openStream(conn protocol.Conn, s *transport.Stream, said, heard
 		return
 	}
 	e := protocol.Connected{Conn: conn, Peer: heard, Dialed: s.Dialed(), Keys: keyring.IDs(s.Keys())}
+	if d.opts.AgreesOnKey() {
+		e.Keys = keyring.IDs([][]byte{s.PublicKey()})
+		d.noteCertified(heard.Node, e.Keys)
+	}
 	e.Redialed = e.Dialed && !d.joins(s.Address())
 	switch {
 	case heard.Number == 0:
@@ -47,8 +51,8 @@ func (d *driver) closeStream(e protocol.Close) {
 		return
 	}
 	d.dropStream(e.Conn)
-	if e.Reason == protocol.ReasonStranger {
-		d.noteStranger(s)
+	if e.Reason == protocol.ReasonStranger || e.Reason == protocol.ReasonStranded {
+		d.noteStranger(s, e.Reason)
 		s.Close()
 		return
 	}

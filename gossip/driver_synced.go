@@ -84,7 +84,7 @@ func (l *syncedLog) note(now time.Duration, synced bool) (log bool, unlogged int
 func (d *driver) explain() (because, remedy string) {
 	if text := d.expecting(); text != "" {
 		because, _, _ = strings.Cut(text, ": ")
-		return because, "Start the other nodes, with a common node in `gossip.join`. If they run, `edgecache doctor` checks their addresses and the key. If there are no more, lower `gossip.expect` on each node, and restart it."
+		return because, "Start the other nodes, with a common node in `gossip.join`. If they run, `edgecache doctor` checks their addresses and the key. If there are no more, set `gossip.expect` on each node to the number that run, and restart it."
 	}
 	because, remedy = whyUnsynced(d.core.View())
 	return because, strings.Replace(remedy, forgetFailed, d.forgetCommand(), 1)
@@ -111,9 +111,7 @@ func whyUnsynced(views []protocol.MemberView) (because, remedy string) {
 	}
 	answering := members - len(silent)
 	slices.Sort(silent)
-	if len(silent) > mostNamed {
-		silent = append(silent[:mostNamed], "others")
-	}
+	silent = someOf(silent)
 	switch {
 	case self.Expelled:
 		return "it was expelled", "Stop it, remove its `node.data_dir`, give it the key that the members use now, and start it."

@@ -51,6 +51,13 @@ func (m *members) anyExpelled() bool {
 	return m.hasExpelled
 }
 
+// noneCounts reports whether this node knows of no cluster.
+func (m *members) noneCounts() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return !slices.ContainsFunc(m.list, protocol.Member.Counts)
+}
+
 // staying returns those that are not out.
 func (m *members) staying() []protocol.Member {
 	m.mu.Lock()

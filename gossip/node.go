@@ -45,11 +45,11 @@ type Node struct {
 	seeds  []*seed                            // one for each address of gossip.join
 	toMeet atomic.Pointer[[]protocol.Contact] // see [protocol.Core.ToMeet]
 
-	expectsNone atomic.Bool // see [protocol.Core.Expects]
-	strangers   strangers
-	refusals    refusals
-	unreached   unreached
-	problems    atomic.Pointer[problems]
+	expects   atomic.Int64 // see [protocol.Core.Expects]
+	strangers strangers
+	refusals  refusals
+	unreached unreached
+	problems  atomic.Pointer[problems]
 
 	left chan protocol.Left // the result of Leave
 
@@ -92,7 +92,7 @@ func (n *Node) Open(local Local) error {
 	n.transport, err = transport.New(transport.Options{
 		Listen: n.opts.PeerListen, Label: n.opts.Label, Insecure: n.opts.Insecure, Logger: n.log,
 		TLS:  transport.TLS(n.opts.TLS),
-		Keys: n.keys.ForStreams, Hello: n.sayHello, Guests: n.opts.Guests,
+		Keys: n.keys.ForStreams, Hello: n.sayHello, Guests: n.opts.Guests, Unattached: n.members.noneCounts,
 		Opened: n.streamOpened, Received: n.received, Overflowed: n.overflowed, Closed: n.streamClosed,
 	})
 	if err != nil {

@@ -31,13 +31,13 @@ type Options struct {
 	Lease      time.Duration     `yaml:"lease"`       // how long a leaf is synced without news; the Follower applies it
 	Insecure   bool              `yaml:"insecure"`    // allow peers off loopback even without a secret and TLS
 
-	Expect           int  `yaml:"expect"`             // a new cluster begins only once so many nodes have met; 0: see ReadyAfter
+	Expect           int  `yaml:"expect"`             // a new cluster begins only once so many nodes have met; 0: once they outnumber the silent addresses of Join
 	LeaveOnTerminate bool `yaml:"leave_on_terminate"` // the program calls [Node.LeaveUnlessLast] before it ends
 
 	Name       string        `yaml:"-"` // the node's name
 	Zone       string        `yaml:"-"`
 	Version    string        `yaml:"-"`
-	ReadyAfter time.Duration `yaml:"-"` // if no other node was found by then, this one begins a cluster alone
+	ReadyAfter time.Duration `yaml:"-"` // so long a new cluster waits for all addresses of Join
 	KeptKeys   string        `yaml:"-"` // the file for changed keys if SecretFile cannot be written; "": none
 	Flags      func() string `yaml:"-"` // what commands in advice need to reach this node, after a space; nil: nothing
 	Log        Log           `yaml:"-"`

@@ -128,5 +128,5 @@ func (n *Node) knownKey() string {
 			return fmt.Sprintf("an expelled member knows key %s: remove it", keyring.Fingerprint(keys[i]))
 		}
 	}
-	return ""
+	return n.barredCertificate()
 }

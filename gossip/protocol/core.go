@@ -34,8 +34,9 @@ const (
 type Config struct {
 	Self    Hello
 	Join    bool     // there are addresses at which to look for a cluster
-	Alone   Time     // with Join: the node begins a cluster after this time, if it found nobody
-	Expect  int      // the node begins no cluster before so many nodes have met, itself included
+	Alone   Time     // with Join: the node begins a cluster after this time, although some addresses are silent
+	Expect  int      // the node begins no cluster before so many nodes have met, itself included; 0: more than there are silent addresses
+	Silent  int      // as in [Searched], until the first of these
 	Raise   Time     // the least time between two raises of everything; 0: a second
 	Marks   []Mark   // what the journal has logged
 	Members []Member // as they were last saved
@@ -90,6 +91,7 @@ type Core struct {
 
 	entry         entry
 	searched      bool // all addresses that could know of a cluster are connected
+	silent        int  // see [Searched]
 	refused       bool // a node that may know of a cluster keeps this one out
 	lastRefused   Time // when refused was last true; 0: never
 	leave         leave
@@ -113,7 +115,7 @@ type Core struct {
 
 // New returns the core of a node that starts now.
 func New(now Time, config Config) *Core {
-	c := &Core{config: config, start: now, now: now, truncatedAt: now, absences: absences{since: now},
+	c := &Core{config: config, silent: config.Silent, start: now, now: now, truncatedAt: now, absences: absences{since: now},
 		epochs: map[EpochID]*epoch{}, withHoles: map[EpochID]*epoch{}, withAside: map[EpochID]*epoch{},
 		members: map[NodeID]Member{}, partings: partings{of: map[NodeID]*parting{}},
 		peers: map[Conn]*peer{}, streams: map[NodeID]*peer{}, nodes: map[NodeID]*node{},
@@ -189,7 +191,7 @@ func (c *Core) Step(now Time, e Event) []Effect {
 	case Unawait:
 		c.unawait(e.Tokens)
 	case Searched:
-		c.searched, c.refused = e.All, e.Refused
+		c.searched, c.refused, c.silent = e.All, e.Refused, e.Silent
 		if e.Refused {
 			c.lastRefused = c.now
 		}

@@ -83,7 +83,8 @@
 // then. So every majority that forms without the newcomer contains a member
 // that knows of it. When nodes with different lists of members meet, they merge
 // the lists. Nodes of two clusters meet only if one looks for a cluster at the
-// other's address. A node that dials a member and finds a stranger hangs up.
+// other's address. A node that dials a member and finds a stranger hangs up. So
+// does one whose majority the dead members of an unsynced stranger would take.
 // Nodes that wait for others to begin a cluster introduce their peers to each
 // other, so all meet even if they know only one address.
 //

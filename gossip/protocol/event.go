@@ -84,8 +84,12 @@ type (
 	// Searched says how the search for a cluster goes. All says whether every
 	// address at which this node looks is connected. Refused says that a node
 	// answers at one of them, but does not let this node in, or is not let in by
-	// this node.
-	Searched struct{ All, Refused bool }
+	// this node. Silent is at how many of the addresses that it was given it has
+	// met nobody.
+	Searched struct {
+		All, Refused bool
+		Silent       int
+	}
 
 	// Show asks the core to send a peer what this node has logged since the
 	// last state. The caller needs that before it sends something that is valid

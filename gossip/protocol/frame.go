@@ -107,6 +107,7 @@ const (
 	ReasonExpelled                    // the node was expelled
 	ReasonBarred                      // the node is no member, and all its keys are barred
 	ReasonStranger                    // the node is of another cluster, and neither end wants to join the other; never sent
+	ReasonStranded                    // the node is of another cluster, and a merge could cost the majority; never sent
 )
 
 func (r Reason) String() string {
@@ -131,6 +132,8 @@ func (r Reason) String() string {
 		return "it is not a member, and an expelled member knew all its keys: give it a newer key"
 	case ReasonStranger:
 		return "an address of a dead member is in use again, in the other cluster"
+	case ReasonStranded:
+		return "one of the two clusters is unsynced, and its dead members would take the majority from the other"
 	}
 	return "unknown"
 }

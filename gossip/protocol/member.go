@@ -84,7 +84,7 @@ func (c *Core) mergeMember(m Member) {
 		c.inheritHolds()
 	}
 	if old.Counts() && n.Out && m.ID != c.config.Self.Node {
-		c.config.Expect = 0 // this node has found its cluster, and carries it on if that was the last member
+		c.config.Expect = 1 // this node has found its cluster, and carries it on if that was the last member
 	}
 	c.members[m.ID] = n
 	c.membersVersion++

@@ -1,5 +1,7 @@
 package protocol
 
+import "cmp"
+
 // An entry says how far this node has come in entering the cluster.
 type entry struct {
 	done    bool   // this node counts itself among the members
@@ -80,7 +82,7 @@ func (c *Core) mayBegin() bool {
 	if !c.config.Join && c.config.Expect <= 1 {
 		return true
 	}
-	if c.refused || c.Met() < c.config.Expect || len(c.ToMeet()) > 0 {
+	if c.refused || c.Met() < c.Expects() || len(c.ToMeet()) > 0 {
 		return false
 	}
 	waited := c.now - max(c.start, c.lastRefused)
@@ -96,7 +98,9 @@ func (c *Core) mayBegin() bool {
 }
 
 // Expects returns how many nodes must have met before this one begins a cluster.
-func (c *Core) Expects() int { return c.config.Expect }
+// Unless it was told a number, they must outnumber the silent addresses, where a
+// cluster may run from which this node is cut off.
+func (c *Core) Expects() int { return cmp.Or(c.config.Expect, c.silent+1) }
 
 // Met returns how many nodes are connected, including this one. They need not
 // be members.

@@ -98,6 +98,35 @@ func TestNoClusterBeginsBeforeTheExpectedNodesHaveMet(t *testing.T) {
 	}
 }
 
+func TestNewNodesMustOutnumberTheSilentAddresses(t *testing.T) {
+	for _, row := range []struct {
+		nodes, silent, expect int
+		begins                bool
+	}{{1, 0, 0, true}, {1, 1, 0, false}, {2, 1, 0, true}, {2, 2, 0, false}, {1, 2, 1, true}, {2, 3, 2, true}} {
+		c := newCluster(t)
+		for id := range protocol.NodeID(row.nodes) {
+			n := c.start(id+1, protocol.Config{Join: true, Alone: second, Expect: row.expect})
+			n.step(protocol.Searched{Silent: row.silent})
+			c.connectAll(n)
+		}
+		if c.run(5 * second); (c.nodes[0].until != 0) != row.begins {
+			t.Errorf("%+v: synced until %d", row, c.nodes[0].until)
+		}
+	}
+}
+
+func TestANodeBeginsNoClusterBeforeItHasCountedTheSilentAddresses(t *testing.T) {
+	c := newCluster(t)
+	n := c.start(2, protocol.Config{Join: true, Alone: second, Silent: 1})
+	c.run(2 * second)
+	n.step(protocol.Connected{Conn: 9, Peer: protocol.Hello{Major: protocol.Major, Minor: protocol.Minor, Node: 1, Epoch: 1}})
+	n.step(protocol.Searched{All: true})
+	n.step(protocol.Disconnected{Conn: 9})
+	if c.run(second); n.until != 0 {
+		t.Errorf("synced until %d in a cluster of its own", n.until)
+	}
+}
+
 func TestANodeThatFindsAClusterExpectsNobodyElse(t *testing.T) {
 	c, a, b := pair(t)
 	n := c.start(3, protocol.Config{Join: true, Alone: second, Expect: 5})

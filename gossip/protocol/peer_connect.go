@@ -19,7 +19,7 @@ func (c *Core) connect(e Connected) {
 	case e.Peer.Node == self.Node && e.Peer.Epoch == self.Epoch:
 		c.close(p, ReasonSelf)
 	case !known && e.Redialed && e.Peer.Node != self.Node && !c.wasIntroduced(e.Peer.Node):
-		c.closeStranger(p)
+		c.closeStranger(p, ReasonStranger)
 	case c.closeBarred(p):
 	case e.Peer.Node == self.Node:
 		c.meetTwin(p)
@@ -119,6 +119,7 @@ func (c *Core) disconnect(conn Conn) {
 	}
 	if c.streams[p.hello.Node] == p {
 		delete(c.streams, p.hello.Node)
+		c.silent++ // until the next search knows better
 	}
 	c.searched = false // the peer may know of a cluster, and not have said so yet
 	for _, e := range c.withHoles {

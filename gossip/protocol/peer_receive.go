@@ -73,6 +73,10 @@ func (c *Core) receiveState(p *peer, s State) {
 		c.close(p, ReasonProtocol)
 		return
 	}
+	if !p.receivedFull && c.mergeWaits(s) {
+		c.closeStranger(p, ReasonStranded)
+		return
+	}
 	if s.Full {
 		if !c.forgetShown(p, n, s.Marks) {
 			return

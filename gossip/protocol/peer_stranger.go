@@ -1,13 +1,15 @@
 package protocol
 
+import "slices"
+
 // avoidsStrangers is the first minor version whose nodes close the stream when
 // they dial a member and find a stranger.
 const avoidsStrangers = 5
 
 // closeStranger closes a stream to a node of another cluster. It sends no
 // reason, since an older node would log that at each of its tries.
-func (c *Core) closeStranger(p *peer) {
-	c.do(Close{Conn: p.conn, Reason: ReasonStranger})
+func (c *Core) closeStranger(p *peer, why Reason) {
+	c.do(Close{Conn: p.conn, Reason: why})
 	c.disconnect(p.conn)
 }
 
@@ -16,7 +18,7 @@ func (c *Core) closeStranger(p *peer) {
 func (c *Core) screen(p *peer, s State) {
 	p.screened = false
 	if c.mistakenBy(s.Members) {
-		c.closeStranger(p)
+		c.closeStranger(p, ReasonStranger)
 	} else {
 		c.use(p)
 	}
@@ -36,4 +38,43 @@ func (c *Core) mistakenBy(members []Member) (mistaken bool) {
 		}
 	}
 	return mistaken
+}
+
+// mergeWaits reports whether a peer's first state is that of another cluster, and one
+// of the two could take the majority from the other. If only one end sees that and the
+// other merges the lists, the two have a member in common, and their next stream
+// completes the merge.
+func (c *Core) mergeWaits(s State) bool {
+	common := func(m Member) bool {
+		_, known := c.members[m.ID]
+		return known && !m.Key
+	}
+	if slices.ContainsFunc(s.Members, common) {
+		return false
+	}
+	own := c.allMembers()
+	return s.Unsynced && outvotes(s.Members, s.Entered, own) || !c.isSynced() && outvotes(own, c.entry.done, s.Members)
+}
+
+// outvotes reports whether a cluster would have no majority after a merge with the
+// list of an unsynced node, if all other members in that list are dead.
+func outvotes(list []Member, entered bool, cluster []Member) bool {
+	var floor uint64
+	alive, dead := 0, 0
+	for _, m := range cluster {
+		if m.ID == floorID {
+			floor = m.Entry
+		} else if m.Counts() {
+			alive++
+		}
+	}
+	for _, m := range list {
+		if m.Counts() && m.Entry > floor {
+			dead++
+		}
+	}
+	if alive > 0 && entered {
+		alive, dead = alive+1, dead-1
+	}
+	return alive > 0 && dead >= alive
 }

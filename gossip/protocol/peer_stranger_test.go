@@ -34,3 +34,23 @@ func TestOnlyJoiningUnitesWithAStranger(t *testing.T) {
 		}
 	}
 }
+
+func TestAnUnsyncedStrangerUnitesOnlyIfTheMajorityHolds(t *testing.T) {
+	for _, row := range []struct {
+		dead              int
+		unsynced, entered bool
+		unites            bool
+	}{{3, true, true, true}, {4, true, true, false}, {2, true, false, true}, {3, true, false, false}, {9, false, true, true}} {
+		c, all := several(t, 3)
+		members := []protocol.Member{{ID: 70, Entry: 1, In: true, Out: !row.entered}}
+		for i := range protocol.NodeID(row.dead) {
+			members = append(members, protocol.Member{ID: 71 + i, Entry: 1, In: true})
+		}
+		n := all[0]
+		n.step(protocol.Connected{Conn: c.conns + 2, Peer: protocol.Hello{Major: protocol.Major, Minor: protocol.Minor, Node: 70, Epoch: 1}})
+		n.step(protocol.Received{Conn: c.conns + 2, Frame: protocol.State{Full: true, Entered: row.entered, Unsynced: row.unsynced, Members: members}})
+		if united := len(n.core.Members()) > 3; united != row.unites {
+			t.Errorf("%+v: united %t", row, united)
+		}
+	}
+}

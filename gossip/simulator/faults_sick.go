@@ -8,7 +8,8 @@ const recovery = 5 * protocol.Second
 // onlySickness reports whether nothing in this run excuses a healthy member for
 // being unsynced.
 func (s *sim) onlySickness() bool {
-	return s.Faults&^(SickMembers|RegistryCuts|PeerCopies|Versions) == 0 && s.Nodes >= 3 && !s.Absences
+	oneIsAway := s.Absences || s.CutOff || s.Stranded > 0
+	return s.Faults&^(SickMembers|RegistryCuts|PeerCopies|Versions) == 0 && s.Nodes >= 3 && !oneIsAway
 }
 
 // sicken harms the links of one member, to all others or only to some.

@@ -23,3 +23,21 @@ func TestNodesThatKnowOneAddressBeginOneCluster(t *testing.T) {
 		}
 	}
 }
+
+func TestANewNodeThatIsCutOffBeginsNoClusterOfItsOwn(t *testing.T) {
+	for seed := range uint64(max(*foundings, testkit.Rounds(4))) {
+		o := simulator.Options{Seed: seed, Nodes: 3 + int(seed%3), Length: 12 * protocol.Second, CutOff: true}
+		if r := simulator.Run(o); len(r.Violations) > 0 || r.Acked["quorum"] == 0 {
+			t.Errorf("%+v: %q, acknowledged %v", o, r.Violations, r.Acked)
+		}
+	}
+}
+
+func TestANodeThatIsLeftFromAnotherClusterTakesNoMajority(t *testing.T) {
+	for seed := range uint64(max(*foundings, testkit.Rounds(4))) {
+		o := simulator.Options{Seed: seed, Nodes: 2 + int(seed%2), Length: 20 * protocol.Second, Stranded: 4 - int(seed/2%4)}
+		if r := simulator.Run(o); len(r.Violations) > 0 {
+			t.Errorf("%+v: %s", o, r.Violations[0])
+		}
+	}
+}

@@ -150,7 +150,7 @@ func (n *node) redial() {
 		delete(to, a.peer.from)
 	}
 	delete(to, n) // it may be in the list of members
-	n.step(protocol.Searched{All: len(to) == 0})
+	n.step(protocol.Searched{All: len(to) == 0, Silent: len(to)})
 	for _, o := range n.s.nodes {
 		if to[o] {
 			n.s.dial(n, o)

@@ -22,7 +22,8 @@ func (s *sim) forget(n *node) bool {
 func (s *sim) operate() {
 	s.after(s.upTo(3*protocol.Second), s.operate)
 	o := s.nodes[s.rng.IntN(len(s.nodes))]
-	if !o.up || o.paused {
+	waits := s.Stranded > 0 && !s.calm
+	if !o.up || o.paused || waits {
 		return
 	}
 	alive := map[protocol.NodeID]bool{}

@@ -16,6 +16,12 @@ type Options struct {
 	// Expect is that of [protocol.Config]. If it is set, nodes know only the address of
 	// the first one, and faults begin while they start.
 	Expect int
+	// CutOff keeps the first node from all others until the faults end. No node
+	// waits long for silent addresses then.
+	CutOff bool
+	// Stranded is the number of dead members on the disk of one more node, which is
+	// left from another cluster. Nobody forgets them until the faults end.
+	Stranded int
 	// Absences takes one member after the other away for long, besides the Faults.
 	Absences bool
 	Break    Break // for testing the simulator itself
@@ -114,6 +120,12 @@ func Run(o Options) Result {
 	}
 	for range o.Nodes {
 		s.addNode()
+	}
+	if o.CutOff {
+		s.cutOffFirst()
+	}
+	if o.Stranded > 0 {
+		s.after(12*protocol.Second, s.addStranded)
 	}
 	starts, quiet := protocol.Second, 10*protocol.Second
 	if o.Expect > 0 {

@@ -27,7 +27,7 @@ type authInfo struct {
 	credentials.CommonAuthInfo
 	raw   net.Conn
 	claim func() bool // the stream takes over: the end of the transport no longer closes the connection
-	keys  [][]byte
+	conn  *proven
 }
 
 // A waiting connection has no stream yet, and ends with the transport.
@@ -57,7 +57,7 @@ func (c credential) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInf
 		return nil, nil, err
 	}
 	claim := context.AfterFunc(t.ctx, func() { raw.Close() })
-	return waiting{conn, claim}, authInfo{common, raw, claim, conn.keys}, nil
+	return waiting{conn, claim}, authInfo{common, raw, claim, conn}, nil
 }
 
 func (c credential) ClientHandshake(_ context.Context, _ string, _ net.Conn) (net.Conn, credentials.AuthInfo, error) {
@@ -91,7 +91,7 @@ func (t *Transport) accept(link grpc.ServerStream) error {
 		return errors.New("a stream without a handshake")
 	}
 	s := t.newStream(p.Addr, "", func() { auth.raw.Close() })
-	s.keys, s.local = auth.keys, auth.raw.LocalAddr()
+	s.keys, s.certified, s.local = auth.conn.keys, auth.conn.certified(), auth.raw.LocalAddr()
 	if err := t.add(s); err != nil {
 		t.logRefused(host(p.Addr), err)
 		return status.Error(codes.ResourceExhausted, err.Error())

@@ -37,6 +37,11 @@ func (t *Transport) CertificateEnd() time.Time {
 	return t.certificates().Certificate.Leaf.NotAfter
 }
 
+// PublicKey returns the key in this node's certificate. It needs [Options.TLS].
+func (t *Transport) PublicKey() []byte {
+	return t.certificates().Certificate.Leaf.RawSubjectPublicKeyInfo
+}
+
 // tlsConfig returns the configuration of one handshake.
 func (t *Transport) tlsConfig() *tls.Config {
 	b := t.certificates()

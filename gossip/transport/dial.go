@@ -68,7 +68,7 @@ func (t *Transport) run(ctx context.Context, address string, opened chan<- error
 	life, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	s := t.newStream(raw.RemoteAddr(), address, func() { cancel(); raw.Close() })
-	s.keys, s.local = conn.keys, raw.LocalAddr()
+	s.keys, s.certified, s.local = conn.keys, conn.certified(), raw.LocalAddr()
 	if err := t.add(s); err != nil {
 		return err
 	}

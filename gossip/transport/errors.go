@@ -21,6 +21,9 @@ var (
 	ErrClosed      = errors.New("transport closed")
 	ErrBusy        = errors.New("too many peers")
 
+	// ErrUnattached comes with ErrLabel or ErrKeys if the peer says that it has no cluster.
+	ErrUnattached = errors.New("it has no cluster yet")
+
 	errRefused    = errors.New("refused by the peer")
 	errGossipPort = fmt.Errorf("%w: this is a node's gossip port", ErrStranger)
 )

@@ -21,7 +21,7 @@ import (
 //
 //	accepted: label, nonce
 //	dialed:   label, nonce, proofs
-//	accepted: verdict, proofs if it is welcome
+//	accepted: verdict, and then proofs if it is welcome, or else noCluster if that is so
 //
 // A label is preceded by its length in one byte. Proofs are preceded by their
 // number in one byte, and have 32 bytes each.
@@ -29,6 +29,7 @@ const (
 	welcome    = 0
 	otherLabel = 1
 	noKey      = 2
+	noCluster  = 3 // 019b8db8 neither sends nor reads it
 
 	nonceSize = 32
 	proofText = "edgecache peer v1"
@@ -42,12 +43,22 @@ type session struct {
 	nonces   [2][]byte // of the end that dialed, and of the other one
 	label    string
 	common   [][]byte // the keys that both ends have
+
+	unattached func() bool // see Options
 }
 
 // A proven connection leads to a peer that was let in.
 type proven struct {
 	*tls.Conn
 	keys [][]byte // that both ends have
+}
+
+// certified returns the public key in the peer's certificate, or nil if it has shown none.
+func (p *proven) certified() []byte {
+	if chain := p.ConnectionState().PeerCertificates; len(chain) > 0 {
+		return chain[0].RawSubjectPublicKeyInfo
+	}
+	return nil
 }
 
 // handshake finds out whether the peer on a connection is let in. If not, it
@@ -98,7 +109,7 @@ func (t *Transport) welcome(raw net.Conn, dialed bool) (*proven, error) {
 		raw = replay
 		raw.SetDeadline(time.Now().Add(t.handshakeLimit))
 	}
-	s := session{label: t.options.Label, keys: t.options.Keys()}
+	s := session{label: t.options.Label, keys: t.options.Keys(), unattached: t.options.Unattached}
 	if len(s.keys) > MaxKeys {
 		s.keys = s.keys[:MaxKeys]
 	}
@@ -137,7 +148,8 @@ func (s *session) dial() error {
 		// The peer is told this node's label, so that it can report the
 		// difference too, but it gets no proofs.
 		s.conn.Write(append(greeting, 0))
-		return s.otherLabel(label)
+		s.read(1) // its verdict
+		return s.refusedBy(s.otherLabel(label))
 	}
 	if _, err := s.conn.Write(s.appendProofs(greeting, "client")); err != nil {
 		return err
@@ -152,7 +164,7 @@ func (s *session) dial() error {
 	case otherLabel:
 		return fmt.Errorf("the peer refuses this node: %w", ErrLabel)
 	case noKey:
-		return fmt.Errorf("the peer refuses this node: %w", ErrKeys)
+		return s.refusedBy(fmt.Errorf("the peer refuses this node: %w", ErrKeys))
 	}
 	return fmt.Errorf("%w: verdict %d", ErrStranger, verdict[0])
 }
@@ -169,15 +181,31 @@ func (s *session) accept() error {
 	s.nonces = [2][]byte{theirs, mine}
 	proven := s.verify("client") // read even if the labels differ: unread bytes would reset the connection
 	if label != s.label {
-		s.conn.Write([]byte{otherLabel})
+		s.refuse(otherLabel)
 		return s.otherLabel(label)
 	}
 	if proven != nil {
-		s.conn.Write([]byte{noKey})
+		s.refuse(noKey)
 		return proven
 	}
 	_, err = s.conn.Write(s.appendProofs([]byte{welcome}, "server"))
 	return err
+}
+
+func (s *session) refuse(verdict byte) {
+	said := []byte{verdict}
+	if s.unattached != nil && s.unattached() {
+		said = append(said, noCluster)
+	}
+	s.conn.Write(said)
+}
+
+// refusedBy completes a refusal with what the peer says after its verdict.
+func (s *session) refusedBy(refusal error) error {
+	if said, err := s.read(1); err == nil && said[0] == noCluster {
+		return fmt.Errorf("%w; %w", refusal, ErrUnattached)
+	}
+	return refusal
 }
 
 func (s *session) otherLabel(theirs string) error {

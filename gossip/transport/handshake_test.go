@@ -68,6 +68,18 @@ func TestRefused(t *testing.T) {
 	}
 }
 
+func TestARefusalSaysWhetherThePeerHasACluster(t *testing.T) {
+	for _, none := range []bool{true, false} {
+		l := start(t, transport.Options{Keys: keys("k"), Unattached: func() bool { return none }})
+		for _, dialer := range []transport.Options{{Keys: keys("l")}, {Keys: keys("k"), Label: "x"}} {
+			err := dial(t, start(t, dialer), l.Addr().String())
+			if !transport.NodeAnswered(err) || errors.Is(err, transport.ErrUnattached) != none {
+				t.Errorf("unattached %t: %v", none, err)
+			}
+		}
+	}
+}
+
 func TestKeyRotation(t *testing.T) {
 	var mu sync.Mutex
 	rings := [2]func() [][]byte{keys("a"), keys("a")}

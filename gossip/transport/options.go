@@ -42,6 +42,8 @@ type Options struct {
 	Insecure bool            // serve and dial any address, even without certificate files and keys
 	Guests   Guests          // clients of another protocol on the same port; zero: there are none
 
+	Unattached func() bool // reports whether the node has no cluster, which it tells those that it refuses; may be nil
+
 	Opened     func(s *Stream)               // both ends have said hello
 	Received   func(s *Stream, frame []byte) // called in the order of the frames; may keep the frame
 	Overflowed func(s *Stream)               // frames were dropped, and the queue is empty again

@@ -27,6 +27,7 @@ type Stream struct {
 	said      []byte // what this end said first
 	hello     []byte // what the peer said first
 	keys      [][]byte
+	certified []byte
 	kill      func() // ends the link at once
 	link      interface {
 		SendMsg(m any) error
@@ -72,6 +73,10 @@ func (s *Stream) Said() []byte { return s.said }
 // Keys returns the keys that both ends had in the handshake. The caller must
 // not change them.
 func (s *Stream) Keys() [][]byte { return s.keys }
+
+// PublicKey returns the key in the peer's certificate, or nil. It proves something
+// only with [Options.TLS]. The caller must not change it.
+func (s *Stream) PublicKey() []byte { return s.certified }
 
 // Dialed reports whether this end opened the stream.
 func (s *Stream) Dialed() bool { return s.address != "" }
