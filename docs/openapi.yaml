@@ -835,12 +835,80 @@ paths:
       security: [{token: [admin]}]
       responses:
         "200":
-          description: The lists `http.tokens`, `admin.tokens` and `leaves.tokens` of the configuration in force.
+          description: The lists `http.tokens`, `admin.tokens` and `leaves.tokens` in force, after rotations and revocations.
           headers: *json_headers
           content: {application/json: {schema: {$ref: "#/components/schemas/Tokens"}}}
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+  /v1/tokens/{name}/status:
+    servers: *admin
+    parameters: &token_name
+      - {name: name, in: path, required: true, schema: {type: string}, description: The token's name in `http.tokens` or `admin.tokens`.}
+    get:
+      tags: [inspect]
+      operationId: tokenStatus
+      summary: How far the rotation of a token has come, on all members
+      security: [{}, {token: [admin]}]
+      responses:
+        "200": &token_done
+          description: All members have confirmed the state.
+          headers: *json_headers
+          content: {application/json: {schema: {$ref: "#/components/schemas/TokenReport"}}}
+        "202": &token_unconfirmed
+          description: A member has not confirmed. It follows when it is back.
+          headers: *json_headers
+          content: {application/json: {schema: {$ref: "#/components/schemas/TokenReport"}}}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+  /v1/tokens/{name}/rotate:
+    servers: *admin
+    parameters: *token_name
+    post:
+      tags: [change]
+      operationId: tokenRotate
+      summary: Have all members accept a successor of a token too, and hand it to their leaves
+      description: Until the rotation is finished, a repeated request returns the same successor.
+      security: [{}, {token: [admin]}]
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties: {token: {type: string, minLength: 32, maxLength: 128, description: The successor. By default the node makes one.}}
+      responses: &token_responses
+        "200": *token_done
+        "202": *token_unconfirmed
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/MediaType"}
+  /v1/tokens/{name}/finish:
+    servers: *admin
+    parameters: *token_name
+    post:
+      tags: [change]
+      operationId: tokenFinish
+      summary: Have all members accept only the successor
+      description: The answer is 400 while connected leaves need the old token, unless `force` is set.
+      security: [{}, {token: [admin]}]
+      requestBody:
+        content: {application/json: {schema: {type: object, additionalProperties: false, properties: {force: {type: boolean}}}}}
+      responses: *token_responses
+  /v1/tokens/{name}/revoke:
+    servers: *admin
+    parameters: *token_name
+    post:
+      tags: [change]
+      operationId: tokenRevoke
+      summary: End a token and its successors on all members, for good
+      security: [{}, {token: [admin]}]
+      requestBody:
+        content: {application/json: {schema: {type: object, additionalProperties: false}}}
+      responses: *token_responses
   /v1/keyring:
     servers: *admin
     get:
@@ -3097,11 +3165,40 @@ components:
               error: {type: string, description: Why their last attempt to run that version has failed.}
               leaves: {type: integer, minimum: 0}
               names: {type: array, items: {type: string}, description: Of up to three of them.}
+    TokenReport:
+      type: object
+      required: [name, state, done, members, moved, waiting, leaves]
+      additionalProperties: false
+      properties:
+        name: {type: string}
+        state: {type: string, enum: [valid, rotating, revoked]}
+        done: {type: boolean, description: All members have confirmed the state.}
+        members:
+          type: array
+          items:
+            type: object
+            required: [name]
+            additionalProperties: false
+            properties: {name: {type: string}, error: {type: string, description: Why it has not confirmed.}}
+        moved: {type: integer, description: Connected leaves that have the newest token for good.}
+        waiting: {type: integer, description: Connected leaves that need an older one.}
+        leaves:
+          type: array
+          description: Of those that wait, up to 100 of each member.
+          items:
+            type: object
+            required: [name, parent, address, needs]
+            additionalProperties: false
+            properties: {name: {type: string}, parent: {type: string}, address: {type: string}, needs: {type: string, description: Why it waits.}}
+        token: {type: string, description: "The successor, in the answer to a step until its rotation has ended."}
+        sha256: {type: string, description: "Its hash, in the answer to a step."}
+        former: {type: array, items: {type: string}, description: "The hashes that a step replaces or revokes, unless the admin port is open to all."}
     Tokens:
       type: object
       required: [http, admin, leaves]
       additionalProperties: false
       properties:
+        successors: {type: array, items: {type: string}, description: "The hashes that stand for some of these tokens too, while they are being rotated."}
         http: &token_list
           type: array
           items:

@@ -60,6 +60,10 @@ type Deps struct {
 	ReloadPlugin  func(name string) error         // returns registry.ErrNotFound if there is no such plugin; nil: there are none
 	Reload        func(ctx context.Context) error // reads the configuration again; after an error, the old one stays
 	Rollouts      Rollouts                        // nil: there are no plugins
+	// InForce returns the hashes that stand for that of a configured token; nil: only its own.
+	InForce func(sha256 string) []string
+	// TokenStep rotates or revokes a token, or reports on it; nil: the node cannot.
+	TokenStep func(ctx context.Context, name string, step registry.TokenStep) (registry.TokenReport, error)
 	// ForcePlugin and ForceReload do the same without a trial of new versions of
 	// plugins. nil: there is no trial.
 	ForcePlugin func(name string) error

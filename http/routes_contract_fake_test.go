@@ -393,6 +393,7 @@ func (n *contractNode) deps() http.Deps {
 		ReloadPlugin: func(name string) error {
 			return map[string]error{"zone": nil, "broken": errors.New("export ec_filter (i32) -> (i64) is missing"), "none": registry.ErrNotFound}[name]
 		},
+		TokenStep: contractTokenStep,
 		Keyring: func(context.Context) (registry.KeyringReport, error) {
 			if n.engine.notReady.Load() {
 				return registry.KeyringReport{}, nil

@@ -1,6 +1,8 @@
 package http_test
 
 import (
+	"context"
+	"errors"
 	"slices"
 	"strings"
 
@@ -22,7 +24,8 @@ var contractKeyring = slices.Concat([]contractRow{
 	{at: "tokens/admin", target: "/v1/tokens", header: bearer + "read-secret", status: 403, word: "forbidden"},
 	{at: "tokens/admin", target: "/v1/tokens?x=1", header: bearer + "root-secret", status: 400, word: "bad-request"},
 	{at: "tokens/admin", target: "/v1/tokens", header: bearer + "root-secret", status: 200, match: `{"http":[],"admin":[],"leaves":[]}`},
-}, keyringRows("install"), keyringRows("use"), keyringRows("remove"))
+}, keyringRows("install"), keyringRows("use"), keyringRows("remove"),
+	tokenRows("status"), tokenRows("rotate"), tokenRows("finish"), tokenRows("revoke"))
 
 // keyringRows has the rows that all steps share.
 func keyringRows(step string) []contractRow {
@@ -42,4 +45,35 @@ func keyringRows(step string) []contractRow {
 		{at: "tokens/admin", target: target, header: jsonType + "\n" + bearer + "ci-secret", body: `{"key":"a key of a cluster"}`, status: 403, word: "forbidden"},
 		{at: "tokens/admin", target: target, header: jsonType + "\n" + bearer + "root-secret", body: `{"key":"a key of a cluster"}`, status: 200},
 	}
+}
+
+// contractTokenStep knows the tokens leaf and away, of which a member does not hear.
+func contractTokenStep(_ context.Context, name string, _ registry.TokenStep) (registry.TokenReport, error) {
+	if name != "leaf" && name != "away" {
+		return registry.TokenReport{}, errors.New("this node has no such token")
+	}
+	return registry.TokenReport{
+		Name: name, State: registry.TokenRotating, Done: name == "leaf", Members: []registry.TokenMember{{Name: "edge-1"}},
+		Waiting: 1, Leaves: []registry.TokenLeaf{{Name: "shop", Parent: "edge-1", Address: "10.0.0.7:4000", Needs: "it has no disk"}}, Former: []string{"9f86"},
+	}, nil
+}
+
+func tokenRows(step string) []contractRow {
+	target, body := "/v1/tokens/leaf/"+step, map[string]string{"rotate": `{"token":"the-successor-of-the-token-of-leaves"}`, "finish": `{"force":true}`, "revoke": "{}"}[step]
+	var rows []contractRow
+	if step != "status" {
+		rows = []contractRow{
+			{at: "open/admin", target: target, header: jsonType, body: `{"froce":true}`, status: 400, word: "bad-request"},
+			{at: "open/admin", target: target, header: "Content-Type: text/plain", body: `now`, status: 415, word: "media-type"},
+			{at: "open/admin", target: target, header: jsonType, body: strings.Repeat(" ", 65<<10), status: 413, word: "too-large"},
+		}
+	}
+	return append(rows, []contractRow{
+		{at: "open/admin", target: target, header: jsonType, body: body, status: 200, match: `"needs":"it has no disk"}]}`},
+		{at: "open/admin", target: "/v1/tokens/away/" + step, header: jsonType, body: body, status: 202},
+		{at: "open/admin", target: "/v1/tokens/other/" + step, header: jsonType, body: body, status: 400, word: "bad-request"},
+		{at: "tokens/admin", target: target, header: jsonType, body: body, status: 401, word: "unauthenticated"},
+		{at: "tokens/admin", target: target, header: jsonType + "\n" + bearer + "ci-secret", body: body, status: 403, word: "forbidden"},
+		{at: "tokens/admin", target: target, header: jsonType + "\n" + bearer + "root-secret", body: body, status: 200, match: `"former":["9f86"]`},
+	}...)
 }

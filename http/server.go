@@ -129,16 +129,23 @@ func (s *Server) configure(o Options, a AdminOptions) error {
 	if (o.Issued != nil || a.Issued != nil) && s.deps.Verify == nil {
 		return errors.New("tokens of an issuer need Deps.Verify")
 	}
-	err := errors.Join(s.data.setTokens("http", o.Tokens, o.Issued, o.WithoutTokens), s.admin.setTokens("admin", a.Tokens, a.Issued, a.WithoutTokens))
+	err := s.setTokens(o, a)
 	s.data.setDataGates(o)
 	s.admin.setAdminGate(a)
 	return err
 }
 
+func (s *Server) setTokens(o Options, a AdminOptions) error {
+	return errors.Join(s.data.setTokens("http", o.Tokens, o.Issued, o.WithoutTokens), s.admin.setTokens("admin", a.Tokens, a.Issued, a.WithoutTokens))
+}
+
 // setTokens replaces the tokens of a port. section is its part of the configuration.
 func (p *port) setTokens(section string, tokens []Token, claims *Claims, without string) error {
 	deps := &p.server.deps
-	err := p.tokens.Replace(tokens, claims, auth.Issuer{Verify: deps.Verify, Reverify: deps.Reverify}, without)
+	if len(tokens) > 0 { // all of them may be revoked
+		without = PortClosed
+	}
+	err := p.tokens.Replace(p.server.inForce(tokens), claims, auth.Issuer{Verify: deps.Verify, Reverify: deps.Reverify}, without)
 	switch {
 	case !p.tokens.Current().Closed():
 	case without == "" && !deps.Durable:
@@ -226,6 +233,7 @@ func (s *Server) SetLive(o Options, a AdminOptions) error {
 	s.options.Tokens, s.options.Issued, s.options.CORS, s.options.Zones = o.Tokens, o.Issued, o.CORS, o.Zones
 	s.options.Limits, s.options.MaxAge, s.options.TrustedProxies = o.Limits, o.MaxAge, o.TrustedProxies
 	s.admins.Tokens, s.admins.Issued, s.admins.Hosts = a.Tokens, a.Issued, a.Hosts
+	s.options.WithoutTokens, s.admins.WithoutTokens = o.WithoutTokens, a.WithoutTokens
 	if was := s.live.Swap(newLive(s.options)); !slices.Equal(was.zones, s.live.Load().zones) {
 		s.reader.renewFilters(true)
 	}

@@ -82,7 +82,7 @@ func (p *patient) lookAtMembers(n *doctor.Notes) {
 			n.Wrong("start it, or if it is gone for good: edgecache forget "+p.nameOrID(&m)+p.source.Flags(p.cfg.Admin.Listen), "member %s does not answer the running node", m.Name)
 		case m.Warning:
 			alive++
-			n.Doubt("give all nodes the same registries, feeds and plugins, unless they differ on purpose; `edgecache doctor` on that node checks what it reaches",
+			n.Doubt("give all nodes the same registries, feeds, plugins and tokens, unless they differ on purpose; `edgecache doctor` on that node checks what it reaches",
 				"member %s: %s", m.Name, m.Problem)
 		case m.Problem != "":
 			n.Wrong(mend, "member %s: %s", m.Name, what)

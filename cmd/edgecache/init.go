@@ -13,7 +13,10 @@ import (
 	"github.com/edgecache/edgecache/internal/cli/term"
 )
 
-const day = 24 * time.Hour
+const (
+	day        = 24 * time.Hour
+	defaultDir = "cluster"
+)
 
 // initFlags are the flags of `init`.
 type initFlags struct {
@@ -53,7 +56,7 @@ func initCommand(g *globals) *cobra.Command {
 		},
 	}
 	flags := c.Flags()
-	flags.StringVar(&f.dir, "dir", "cluster", "directory for the folders")
+	flags.StringVar(&f.dir, "dir", defaultDir, "directory for the folders")
 	flags.StringVar(&f.config, "config", "", "sections for all these nodes, such as registries (default: those of the first members)")
 	flags.StringVar(&f.role, "role", string(setup.Member), "member, leaf, or parent: a leaf that takes leaves")
 	flags.StringSliceVar(&f.plan.Parents, "parent", nil, "HOST or HOST:PORT that these leaves dial; repeatable (default: the members)")

@@ -18,12 +18,17 @@ import (
 func tokenCommand(g *globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "token",
-		Short:   "Make tokens for clients, leaves and operators",
+		Short:   "Make, rotate and revoke tokens",
 		Example: "  edgecache token new ci --scope invalidate",
 		Args:    term.Args(noCommand),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	c.AddCommand(newTokenCommand(g))
+	for _, asking := range []*cobra.Command{rotateTokenCommand(g), tokenStatusCommand(g), revokeTokenCommand(g)} {
+		asking.ValidArgsFunction = cobra.NoFileCompletions
+		g.clientFlags(asking)
+		c.AddCommand(asking)
+	}
 	return c
 }
 

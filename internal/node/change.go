@@ -167,6 +167,7 @@ func (n *Node) takeOver(ctx context.Context, c *change, opened sources) error {
 	}
 	n.datacenters.follow(cfg)
 	n.handler.apply(cfg.Log)
+	n.rotations.Configure(configuredTokens(cfg))
 	n.reloadFleet(cfg)
 	if n.lease != nil {
 		n.lease.SetLease(leaseOf(cfg))

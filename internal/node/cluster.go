@@ -45,7 +45,7 @@ func (n *Node) Members() []registry.MemberStatus {
 	ctx, cancel := context.WithTimeout(context.Background(), membersLimit)
 	defer cancel()
 	heard := n.gossip.Duties().Members()
-	return withDuties(withFindings(n.gossip.Members(ctx), heard), heard)
+	return withDuties(withFindings(n.gossip.Members(ctx), n.findings(heard)), heard)
 }
 
 // announce changes what the node tells the other members about itself, if there

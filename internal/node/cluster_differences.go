@@ -2,10 +2,12 @@ package node
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
 	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/duty"
+	"github.com/edgecache/edgecache/internal/fleet/tokens"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/plugins/filter"
 	"github.com/edgecache/edgecache/plugins/guest"
@@ -35,14 +37,26 @@ func (n *Node) pluginFingerprints() (list []duty.Plugin) {
 	return list
 }
 
+// findings returns, by the ID of a member, what it cannot reach and where it differs from the others.
+func (n *Node) findings(heard []duty.Member) map[string]string {
+	found, ofDuties := map[string]string{}, duty.Findings(heard)
+	for _, m := range heard {
+		text, member := ofDuties[m.ID], m.ID
+		if m.Self {
+			member = 0
+		}
+		if differs := n.rotations.Finding(member); differs != "" {
+			text = strings.TrimPrefix(text+"; "+differs+"; "+tokens.Cure, "; ")
+		}
+		found[protocol.NodeID(m.ID).String()] = text
+	}
+	return found
+}
+
 // withFindings gives each member without another problem a warning if it differs
 // from the others, or cannot reach a registry. The node is not degraded by that,
 // since nodes may differ on purpose, and each reports its own outages.
-func withFindings(list []registry.MemberStatus, heard []duty.Member) []registry.MemberStatus {
-	found := map[string]string{}
-	for id, text := range duty.Findings(heard) {
-		found[protocol.NodeID(id).String()] = text
-	}
+func withFindings(list []registry.MemberStatus, found map[string]string) []registry.MemberStatus {
 	for i := range list {
 		if m := &list[i]; m.State == "alive" && m.Problem == "" && found[m.ID] != "" {
 			m.Problem, m.Warning = found[m.ID], true

@@ -22,6 +22,7 @@ func (n *Node) newLeaf(cfg *config.Config) (err error) {
 	n.policy = cfg.Parent.Unsynced
 	o := link.LeafSetup{
 		Self: n.self(), Options: cfg.Parent, File: cfg.InDataDir(parentFile), Process: cfg.InDataDir("process.json"),
+		Tokens:  cfg.InDataDir(successorsFile),
 		Handler: n.forParent(), Synced: n.synced, Report: n.leafReport, Logger: n.log,
 	}
 	o.Starves = func() bool { return n.follower.Starves() }

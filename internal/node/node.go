@@ -22,6 +22,7 @@ import (
 	"github.com/edgecache/edgecache/internal/fleet/deployed"
 	"github.com/edgecache/edgecache/internal/fleet/lease"
 	"github.com/edgecache/edgecache/internal/fleet/link"
+	"github.com/edgecache/edgecache/internal/fleet/tokens"
 	"github.com/edgecache/edgecache/internal/mirror/server"
 	"github.com/edgecache/edgecache/internal/nacos/nacosface"
 	"github.com/edgecache/edgecache/internal/plugin/rollout"
@@ -84,6 +85,8 @@ type Node struct {
 	leaving  func() // makes the process end after the node has left the cluster; nil: that is not possible
 	left     atomic.Bool
 
+	rotations *tokens.Keeper
+
 	rollouts     *rollout.Member
 	managed      atomic.Pointer[map[string]managedPlugin] // by name; changes under reloading
 	deployedUp   *deployed.Leaf                           // nil: the node has no parent
@@ -114,7 +117,7 @@ func New(cfg *config.Config, o Options) (*Node, error) {
 	}
 	n.tellBudget(cfg)
 	n.audit = newAudit(cfg, n.log)
-	for _, step := range []func(*config.Config) error{n.newBase, n.newEngine, n.newLeaf, n.newServers} {
+	for _, step := range []func(*config.Config) error{n.newBase, n.newEngine, n.newLeaf, n.loadRotations, n.newServers} {
 		if err := step(cfg); err != nil {
 			return nil, errors.Join(err, n.Close())
 		}
@@ -258,6 +261,8 @@ func (n *Node) Open() error {
 			return err
 		}
 	}
+	n.rotations.Open()
+	n.onClose(n.rotations.Close)
 	n.withdrawSecrets(n.config, n.config)
 	n.openLeaf()
 	n.rollouts.Follow()

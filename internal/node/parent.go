@@ -22,7 +22,7 @@ func (n *Node) guests() transport.Guests {
 func (n *Node) openParent(cfg *config.Config) (err error) {
 	o := link.ParentSetup{
 		Self: n.self(), Policy: cfg.LeafPolicy(),
-		Admit: n.server.AdmitLeaf, Draining: n.draining.Load, Logger: n.log,
+		Admit: n.server.AdmitLeaf, Rotations: n.rotations, Draining: n.draining.Load, Logger: n.log,
 	}
 	switch {
 	case n.gossip != nil:
@@ -60,6 +60,9 @@ func (n *Node) answerMember(ctx context.Context, from uint64, request []byte) []
 		return answer
 	}
 	if answer := n.lease.Answer(ctx, request); answer != nil {
+		return answer
+	}
+	if answer := n.rotations.Answer(from, request); answer != nil {
 		return answer
 	}
 	return n.rollouts.Serve(ctx, from, request)

@@ -96,7 +96,7 @@ func (n *Node) deps() httpd.Deps {
 	if n.verifier != nil {
 		d.Verify, d.Reverify = n.verifier.Verify, n.verifier.Reverify
 	}
-	d.Tokens = n.tokens
+	d.Tokens, d.InForce, d.TokenStep = n.tokens, n.rotations.InForce, n.rotations.Do
 	if n.gossip != nil {
 		d.Forget, d.Expel, d.Keyring, d.Rotate = n.forget, n.gossip.Expel, n.gossip.Keyring, n.gossip.Rotate
 	} else if n.config.IsLeaf() {
@@ -137,11 +137,4 @@ func (n *Node) pluginOptions(cfg *config.Config) plugins.HostOptions {
 		o.Dir, o.Values = cfg.PluginDir(), filepath.Join(cfg.Node.DataDir, "plugin-values")
 	}
 	return o
-}
-
-// tokens returns the tokens of the configuration in force.
-func (n *Node) tokens() httpd.TokenLists {
-	n.reloading.Lock()
-	defer n.reloading.Unlock()
-	return httpd.TokenLists{HTTP: n.config.HTTP.Tokens, Admin: n.config.Admin.Tokens, Leaves: n.config.Leaves.Tokens}
 }

@@ -15,6 +15,9 @@
 // with the leaf's rights and its own place, which is its cluster and its ancestors.
 // Changes of the place go down the tree, so each leaf sees a ring or too great a depth.
 //
+// While a token is rotated, a parent sends its successor to the leaves that came with it. They
+// keep it, and name all their tokens in each greeting: see parent_token.go and leaf_token.go.
+//
 // The view of the fleet is a query that goes down the tree, and pages that are merged
 // on their way up. While nobody asks, leaves report only whether they are synced.
 //

@@ -25,6 +25,9 @@ const (
 	kindScout              // down: the number of the parent's leaves, see parent_spread.go
 )
 
+// kindToken has, downwards, the successor of the leaf's token, and upwards a tokenTaken in JSON.
+const kindToken = 20
+
 // kindNews has, upwards, news in JSON: what a leaf knows of its own leaves.
 const kindNews = 24
 

@@ -39,6 +39,9 @@ type hello struct {
 	Minor   int    `json:"minor,omitempty"`
 
 	Process process `json:"process,omitzero"`
+
+	Successors []string `json:"successors,omitempty"` // of Token, the newest first
+	Forgets    bool     `json:"forgets,omitempty"`    // a restart loses them
 }
 
 type welcome struct {

@@ -28,6 +28,7 @@ type LeafSetup struct {
 	Options ParentOptions
 	File    string // keeps the cluster and the rights; "": there is no disk
 	Process string // the file that keeps the ID of the last process; likewise
+	Tokens  string // the file that keeps the successors of the token; likewise
 	Handler Handler
 	Synced  func() bool
 	Starves func() bool   // reports whether the parent renews no lease, whatever it says of itself; nil: never
@@ -52,6 +53,8 @@ type Leaf struct {
 	ctx      context.Context
 	stop     context.CancelFunc
 	wg       sync.WaitGroup
+
+	successors successors
 
 	mu       sync.Mutex // protects the fields below
 	options  ParentOptions
@@ -85,6 +88,8 @@ func NewLeaf(o LeafSetup) (*Leaf, error) {
 	}
 	l.started = time.Now()
 	_ = load(o.Process, &l.former) // without it, the members know the leaf by its name
+	l.successors.file, l.successors.log = o.Tokens, o.Logger
+	l.successors.load()
 	l.ctx, l.stop = context.WithCancel(context.Background())
 	return l, nil
 }

@@ -86,7 +86,7 @@ func (l *Leaf) dial(ctx context.Context, options ParentOptions, t target, scouts
 	config.NextProtos = append(config.NextProtos, namedProtocol+plain(l.setup.Name, maxName))
 	o.conn, o.process = tls.Client(o.socket, config), l.process()
 	stop := context.AfterFunc(ctx, func() { raw.Close() })
-	if err = o.greet(l.setup.Self); !stop() {
+	if err = o.greet(l.setup.Self, &l.successors); !stop() {
 		err = ctx.Err()
 	}
 	if err != nil {
@@ -102,7 +102,7 @@ func (l *Leaf) dial(ctx context.Context, options ParentOptions, t target, scouts
 }
 
 // greet sends the token only to a parent whose certificate and protocol are right.
-func (o *offer) greet(self Self) error {
+func (o *offer) greet(self Self, kept *successors) error {
 	defer o.conn.SetDeadline(time.Time{})
 	_ = o.conn.SetDeadline(time.Now().Add(patience)) // it fails only if the connection is closed, and then so does the rest
 	if err := o.conn.Handshake(); err != nil {
@@ -114,7 +114,7 @@ func (o *offer) greet(self Self) error {
 	sent := time.Now()
 	defer func() { o.trip = time.Since(sent) }()
 	_ = o.conn.SetDeadline(sent.Add(patience))
-	if err := writeGreeting(o.conn, hello{Name: self.Name, Version: self.Version, Zone: self.Zone, Token: o.token, Minor: Minor, Process: o.process, Scouts: o.scouts}); err != nil {
+	if err := writeGreeting(o.conn, kept.addTo(hello{Name: self.Name, Version: self.Version, Zone: self.Zone, Token: o.token, Minor: Minor, Process: o.process, Scouts: o.scouts})); err != nil {
 		return err
 	}
 	return readGreeting(o.conn, maxGreeting, &o.welcome)

@@ -146,6 +146,8 @@ func (u *uplink) received(c *Conn, frame []byte) {
 		u.place.Store(&at)
 	case kindScout:
 		u.scout(body)
+	case kindToken:
+		u.takeSuccessor(string(body))
 	case kindAsk:
 		u.report(kindAnswer)
 	case kindQuery:

@@ -56,11 +56,12 @@ type Policy struct {
 // ParentSetup is what a [Parent] needs.
 type ParentSetup struct {
 	Self
-	Policy   Policy // its Listen and TLS count for the parent's whole life
-	Handler  Handler
-	Admit    func(from netip.Addr, token string) (*door.Pass, error)
-	Draining func() bool
-	Logger   *slog.Logger
+	Policy    Policy // its Listen and TLS count for the parent's whole life
+	Handler   Handler
+	Admit     func(from netip.Addr, token string) (*door.Pass, error)
+	Rotations Rotations // nil: no token is ever replaced
+	Draining  func() bool
+	Logger    *slog.Logger
 
 	// A member has the first two, and a leaf the third.
 	Members Members

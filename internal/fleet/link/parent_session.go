@@ -51,6 +51,8 @@ type session struct {
 
 	scouted time.Time // see spreader
 
+	credential credential
+
 	told      atomic.Pointer[place]
 	said      atomic.Pointer[Report]
 	asked     atomic.Pointer[round] // the one that waits for this leaf
@@ -107,7 +109,7 @@ func (p *Parent) greet(raw *socket, from netip.Addr) bool {
 	}
 	s.entry = p.entryOf(s, h.Process)
 	s.leaf.process, s.scouted = cmp.Or(plain(h.Process.ID, maxName), s.id), s.since
-	w, err := p.admit(s, from, h.Token)
+	w, err := p.admit(s, from, s.credential.choose(&h, p.setup.Rotations))
 	if err != nil {
 		if !h.Scouts || s.pass == nil {
 			p.refuse(from, &h, s.pass != nil, err)
@@ -261,17 +263,13 @@ func (p *Parent) serveStream(g grpc.ServerStream) error {
 	}
 	close(s.opened)
 	defer p.remove(s, true)
-	defer context.AfterFunc(s.pass.Allowed, func() {
-		if p.setup.Draining() { // the end of the data port ends all passes
-			c.Close(errors.New("it stops"))
-		}
-		c.Close(errRights)
-	})()
+	defer p.guard(s)()
 	if err := p.policy.Load().allows(s.pass); err != nil { // it may have changed since the greeting, like the place
 		c.Close(err)
 	}
 	at, most := p.place()
 	s.follow(&at, most)
+	p.offerSuccessor(s)
 	p.setup.Logger.Debug("leaf connected", "leaf", s.peer.Name, "address", s.peer.Address, "token", s.pass.Token)
 	p.arrive(s)
 	s.askAlone()
@@ -305,6 +303,8 @@ func (p *Parent) received(s *session, frame []byte) {
 		s.settle()
 	case kindNews:
 		p.hearNews(s, frame[1:])
+	case kindToken:
+		p.switchToken(s, frame[1:])
 	case kindPage:
 		p.surveys.deliver(s, frame[1:])
 	}

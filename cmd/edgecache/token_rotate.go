@@ -1,0 +1,205 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/internal/cli/setup"
+	"github.com/edgecache/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/textfile"
+)
+
+// tokenFlags are the flags of the commands that change a token on all members.
+type tokenFlags struct {
+	step          registry.TokenStep
+	dir, save, to string
+	finish        bool
+}
+
+func rotateTokenCommand(g *globals) *cobra.Command {
+	f := &tokenFlags{step: registry.TokenStep{Action: registry.TokenRotate}}
+	c := &cobra.Command{
+		Use:   "rotate NAME",
+		Short: "Replace a token on all members, and on the leaves that use it",
+		Long: "Make a successor with the same rights. All members accept it beside the old token, and hand it to each leaf that\n" +
+			"comes with the old one. --finish ends the old token. Both steps update the folders of init, and may be repeated.\n" +
+			"Whoever has the old token gets the new one too, so revoke a token that was stolen.",
+		Example: "  edgecache token rotate leaf\n  edgecache token status leaf\n  edgecache token rotate leaf --finish",
+		Args: func(cmd *cobra.Command, args []string) error {
+			if f.step.Force && !f.finish {
+				return errors.New("--force goes with --finish")
+			}
+			if f.to != "" && f.finish {
+				return errors.New("--to begins a rotation, so it takes no --finish")
+			}
+			return oneToken(cmd, args)
+		},
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if f.finish {
+				f.step.Action = registry.TokenFinish
+			}
+			if f.to != "" {
+				if f.step.Token, err = textfile.ReadSecret(f.to); err != nil {
+					return fmt.Errorf("--to: %w", err)
+				}
+			}
+			return g.changeToken(cmd.Context(), args[0], f)
+		},
+	}
+	flags := c.Flags()
+	flags.BoolVar(&f.finish, "finish", false, "end the old token, unless connected leaves need it")
+	flags.BoolVar(&f.step.Force, "force", false, "with --finish: even if they do")
+	flags.StringVar(&f.save, "save", "", "also write the new token to this new file")
+	flags.StringVar(&f.to, "to", "", "take the new token from this file, as for the second parent of a site")
+	dirFlag(c, &f.dir)
+	return c
+}
+
+func tokenStatusCommand(g *globals) *cobra.Command {
+	return &cobra.Command{
+		Use:     "status NAME",
+		Short:   "Show which leaves still need the old token of a rotation",
+		Example: "  edgecache token status leaf",
+		Args:    oneToken,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return g.changeToken(cmd.Context(), args[0], &tokenFlags{})
+		},
+	}
+}
+
+func revokeTokenCommand(g *globals) *cobra.Command {
+	f := &tokenFlags{step: registry.TokenStep{Action: registry.TokenRevoke}}
+	c := &cobra.Command{
+		Use:   "revoke NAME",
+		Short: "End a token on all members, for good",
+		Long: "End the token of this name and its successors on both ports of all members, for good. Members that are down or\n" +
+			"set up again learn it from the others. The parent of a site has its own tokens, so run the command for it too.",
+		Example: "  edgecache token revoke ci",
+		Args:    oneToken,
+		RunE:    func(cmd *cobra.Command, args []string) error { return g.changeToken(cmd.Context(), args[0], f) },
+	}
+	dirFlag(c, &f.dir)
+	return c
+}
+
+func oneToken(_ *cobra.Command, args []string) error {
+	if len(args) != 1 {
+		return errors.New("the NAME of one token in http.tokens or admin.tokens expected, such as leaf")
+	}
+	return registry.CheckLabel(args[0])
+}
+
+func dirFlag(c *cobra.Command, dir *string) {
+	c.Flags().StringVar(dir, "dir", "", "directory with the folders of init to update (default: that of --config, else "+defaultDir+")")
+}
+
+// initDir returns the directory in which init has written a cluster, or "".
+func (g *globals) initDir(given string) (string, error) {
+	if given != "" && !setup.HasCluster(given) {
+		return "", fmt.Errorf("--dir %s: the directory in which `edgecache init HOST…` wrote the members expected", given)
+	}
+	dirs := []string{given, filepath.Join(filepath.Dir(g.config), ".."), defaultDir}
+	for _, dir := range dirs {
+		if dir != "" && setup.HasCluster(dir) {
+			return dir, nil
+		}
+	}
+	return "", nil
+}
+
+func (g *globals) changeToken(ctx context.Context, name string, f *tokenFlags) error {
+	dir, err := g.initDir(f.dir)
+	if err != nil {
+		return err
+	}
+	return g.ask(func(c *client.Client) error {
+		report, err := c.ChangeToken(ctx, name, f.step)
+		if err != nil {
+			return err
+		}
+		files, unwritten := keepToken(report, dir, f.save)
+		if isKept := dir+f.save+f.to != ""; !isKept && report.State == registry.TokenRotating && f.step.Action != "" {
+			fmt.Fprintln(g.stderr, "note: no file has the new token, which new leaves and other clients need; repeat the command with --save FILE")
+		}
+		report.Token, report.SHA256, report.Former = "", "", nil
+		if g.output == "json" {
+			err = g.printJSON(report)
+		} else {
+			err = printTokenReport(g.stdout, &report, f.step.Action, files)
+		}
+		return errors.Join(err, unwritten, unconfirmedToken(&report))
+	})
+}
+
+// keepToken returns the files that it has written.
+func keepToken(report registry.TokenReport, dir, save string) (files []string, err error) {
+	if dir != "" {
+		files, err = setup.FollowToken(dir, report)
+	}
+	if saved, _ := textfile.ReadSecret(save); save == "" || saved != "" && setup.Hash(saved) == report.SHA256 {
+		return files, err
+	}
+	if report.Token == "" {
+		return files, errors.Join(err, errors.New("--save: the members know the secret only during a rotation; begin another"))
+	}
+	if failure := saveNew(save, report.Token+"\n"); failure != nil {
+		return files, errors.Join(err, fmt.Errorf("--save: %w", failure))
+	}
+	return append(files, save), err
+}
+
+func unconfirmedToken(report *registry.TokenReport) error {
+	var missing []string
+	for _, m := range report.Members {
+		if m.Error != "" {
+			missing = append(missing, m.Name+": "+m.Error)
+		}
+	}
+	if len(missing) == 0 {
+		return nil
+	}
+	return &exitError{code: exitUnconfirmed, err: errors.New(term.Clean("not confirmed by " + strings.Join(missing, "; ") + "; a member that is away follows when it is back"))}
+}
+
+func printTokenReport(w io.Writer, r *registry.TokenReport, action string, files []string) error {
+	state := map[string]string{
+		registry.TokenValid:    "only its newest secret is valid",
+		registry.TokenRotating: "the old and the new secret are valid",
+		registry.TokenRevoked:  "revoked; the parents of sites and leaves have their own lists of tokens",
+	}[r.State]
+	fmt.Fprintln(w, term.Clean("token "+r.Name+": "+state))
+	printUpdated(w, files)
+	if r.State == registry.TokenRevoked {
+		return nil
+	}
+	if action == registry.TokenRotate { // the leaves are only just getting it
+		fmt.Fprintf(w, "next: edgecache token status %s\n", r.Name)
+		return nil
+	}
+	fmt.Fprintf(w, "connected leaves: %d with the newest token, %d without\n", r.Moved, r.Waiting)
+	if len(r.Leaves) > 0 {
+		t := term.NewTable("LEAF", "PARENT", "ADDRESS", "WHY")
+		for _, l := range r.Leaves {
+			t.Row(l.Name, l.Parent, l.Address, l.Needs)
+		}
+		return t.Print(w)
+	}
+	if r.State == registry.TokenRotating {
+		fmt.Fprintf(w, "next, once the leaves that are off have connected too: edgecache token rotate %s --finish\n", r.Name)
+	}
+	return nil
+}
+
+func printUpdated(w io.Writer, files []string) {
+	for _, file := range files {
+		fmt.Fprintln(w, "updated", forShell(file))
+	}
+}

@@ -1,0 +1,85 @@
+package tokens
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+func TestRotationsReachMembersThatAreAwayNewOrRebuilt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, "a", "b", "c")
+		old := "first"
+		for range 2 {
+			c.stop("c")
+			report := c.at("a").do(registry.TokenRotate, "leaf")
+			next := report.Token
+			if again := c.at("b").do(registry.TokenRotate, "leaf"); report.Done || again.Token != next || again.State != registry.TokenRotating {
+				t.Fatalf("%+v, and then %+v", report, again)
+			}
+			c.start("c", c.at("c").file, usual)
+			c.accept(map[string]bool{old: true, next: true})
+			if got, _ := c.at("c").Successor(old); got != next {
+				t.Errorf("a leaf would get %q, want %q", got, next)
+			}
+			if status := c.at("c").do("", "leaf"); status.Token != "" || status.Former != nil || !status.Done {
+				t.Errorf("the status is %+v", status)
+			}
+			c.stop("b")
+			if report = c.at("c").do(registry.TokenFinish, "leaf"); report.SHA256 != hashOf(next) || !slices.Contains(report.Former, hashOf(old)) {
+				t.Errorf("the end is reported as %+v", report)
+			}
+			c.start("b", c.at("b").file, usual)
+			c.stop("a")
+			c.start("a", filepath.Join(t.TempDir(), "empty"), usual)
+			c.accept(map[string]bool{"first": false, old: false, next: true, "reads": true})
+			for _, name := range []string{"a", "b", "c"} {
+				if text, _ := os.ReadFile(c.at(name).file); strings.Contains(string(text), next) || strings.Contains(string(text), hashOf("first")) {
+					t.Errorf("the disk of %s has %s", name, text)
+				}
+			}
+			old = next
+		}
+		c.start("d", filepath.Join(t.TempDir(), "empty"), append([]Token{token(HTTP, "leaf", old)}, usual[1:]...))
+		if got := c.at("d").Finding(0); got != "" {
+			t.Errorf("a member whose file has the successor %s", got)
+		}
+		next := c.at("d").do(registry.TokenRotate, "leaf").Token
+		c.accept(map[string]bool{old: true, next: true})
+		c.at("a").do(registry.TokenRevoke, "leaf")
+		c.accept(map[string]bool{old: false, next: false, "reads": true})
+	})
+}
+
+func TestARevocationEndsATokenThatOnlyAnotherMemberHas(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, "a")
+		c.start("b", filepath.Join(t.TempDir(), "empty"), append(slices.Clone(usual), token(Admin, "ci", "leaked")))
+		if report := c.at("a").do(registry.TokenRevoke, "ci"); report.State != registry.TokenRevoked || !report.Done {
+			t.Errorf("%+v", report)
+		}
+		pass(lookEvery)
+		c.accept(map[string]bool{"leaked": false, "rules": true})
+		if got := c.at("a").Finding('b'); got != "" {
+			t.Errorf("b still %s", got)
+		}
+	})
+}
+
+func TestStepsThatWouldDoHarmAreRefused(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := newCluster(t, "a").at("a")
+		rotate := func(to string) registry.TokenStep { return registry.TokenStep{Action: registry.TokenRotate, Token: to} }
+		a.refuses("laef", rotate(""), "it has [admin, client, leaf]")
+		a.refuses("leaf", rotate("short"), "32 to 128 characters")
+		a.refuses("leaf", rotate(a.do(registry.TokenRotate, "admin").Token), "a new one expected")
+		a.refuses("admin", registry.TokenStep{Action: registry.TokenRevoke}, "no token with the scope admin would be left")
+		a.do(registry.TokenRevoke, "client")
+		a.refuses("client", rotate(""), "is revoked")
+	})
+}
