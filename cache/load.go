@@ -183,7 +183,10 @@ func (l *loads) load(ctx context.Context, since time.Duration, targets func(ctx 
 func (l *loads) refreshNow(ctx context.Context, u *upstream, name string, since time.Duration) registry.ReportItem {
 	began := l.now()
 	item := registry.ReportItem{Name: name, Registry: u.Name}
-	out, _, ended := l.fills.fetchNow(ctx, u, name, wanted{notBefore: since, direct: since != 0, seen: mustFetch}, began+keyPatience)
+	out, ended := outcome{result: "unchanged"}, true
+	if since != 0 || !l.broughtByPoll(ctx, u, name) {
+		out, _, ended = l.fills.fetchNow(ctx, u, name, wanted{notBefore: since, direct: since != 0, seen: mustFetch}, began+keyPatience)
+	}
 	item.ElapsedMS = milliseconds(l.now() - began)
 	if u.keeps(name) {
 		u.warm.done(name, l.now())

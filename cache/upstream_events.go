@@ -179,7 +179,8 @@ func (ws *watches) storeUpsert(u *upstream, name string, r reply, asOf registry.
 
 // wantedLocked reports whether a name is to be stored although memory has no entry of it.
 func (ws *watches) wantedLocked(u *upstream, key registry.Key) bool {
-	return u.keeps(key.Name) || ws.flights[key] != nil || ws.subs.Follows(key)
+	awaited := ws.flights[key] != nil || ws.subs.Follows(key)
+	return awaited || u.keeps(key.Name) || ws.keepsFirstPoll(u)
 }
 
 // noteUnheld tells the caches of clients of a change to a name that this node

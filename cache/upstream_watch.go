@@ -176,10 +176,7 @@ func (u *upstream) watchError() string {
 // watchesUnseen reports whether this node relies on a watch that would not notice
 // soon that the registry hangs. One that polls does, as soon as it matters.
 func (u *upstream) watchesUnseen() bool {
-	if p, ok := u.Source.(interface{ Polls() bool }); ok && p.Polls() {
-		return false
-	}
-	return !u.can.Local && u.watchCount() > 0
+	return !u.polls() && !u.can.Local && u.watchCount() > 0
 }
 
 // quietLimit returns after how long a silence of a watched registry the node checks it.

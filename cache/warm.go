@@ -202,7 +202,7 @@ func (l *loads) keepWarm(u *upstream) {
 		fetches.Go(func() {
 			if u.heir != nil {
 				l.warmFromParent(u, name, wanted{seen: seen})
-			} else {
+			} else if !l.broughtByPoll(u.ctx, u, name) {
 				l.fills.fetchNow(u.ctx, u, name, wanted{seen: seen}, l.now()+keyPatience)
 			}
 			u.warm.done(name, l.now())

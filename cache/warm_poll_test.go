@@ -1,0 +1,58 @@
+package cache_test
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/registry/registrytest"
+)
+
+// A slowPoller takes its time for the list and for the first poll.
+type slowPoller struct {
+	*registrytest.Fake
+	list, poll time.Duration
+}
+
+func (slowPoller) Polls() bool { return true }
+
+func (s slowPoller) List(ctx context.Context) ([]string, error) {
+	time.Sleep(s.list)
+	return s.Fake.List(ctx)
+}
+
+func (s slowPoller) Watch(ctx context.Context, from registry.Revision, names []string, emit func(registry.Event)) error {
+	time.Sleep(s.poll)
+	return s.Fake.Watch(ctx, from, names, emit)
+}
+
+func TestWarmingWaitsForTheFirstPoll(t *testing.T) {
+	for name, c := range map[string]struct {
+		upTo       int
+		list, poll time.Duration
+		calls      int
+	}{
+		"all":                   {0, 0, time.Second, 0},
+		"few, the list is fast": {10, 0, time.Second, 0},
+		"few, the poll is fast": {10, time.Second, 0, 0},
+		"the poll hangs":        {0, 0, 9 * time.Second, 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := registrytest.NewFake("r")
+				f.Caps.WatchList = false
+				f.Put("db", instance("a"))
+				f.Put("web", instance("b"))
+				r := watched("r", f)
+				r.Source, r.WarmAll, r.WarmUpTo = slowPoller{f, c.list, c.poll}, c.upTo == 0, c.upTo
+				cache := open(t, nil, r)
+				time.Sleep(10 * time.Second)
+				if got := atHand(cache, "db", "web"); got != "ab" || f.Calls("") != c.calls {
+					t.Errorf("memory has %s after %d lookups, want ab after %d", got, f.Calls(""), c.calls)
+				}
+			})
+		})
+	}
+}
