@@ -111,3 +111,29 @@ func TestAFarLeafWaitsForTheRoundTrip(t *testing.T) {
 		}
 	})
 }
+
+func TestANewLeafLoadsAThousandServicesOnASlowLinkAndLookupsOvertake(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, names := fake("other"), numbered(1000)
+		for _, name := range names {
+			f.Put(name, instance(incompressible(2000)))
+		}
+		r := watched("r", f)
+		r.Warm = []string{"svc-*"}
+		leaf := (&node{t: t, delay: 300 * time.Millisecond, rate: 64_000}).asLeaf()
+		leaf.connect(member(t, nil, r))
+		pass(5 * time.Second)
+		began := time.Now()
+		if leaf.says("a", "other"); time.Since(began) > 1500*time.Millisecond {
+			t.Errorf("a lookup has taken %s", time.Since(began))
+		}
+		t.Log(time.Since(began))
+		for i := 0; i < 54 && leaf.Memory().Entries <= len(names); i++ {
+			pass(time.Second)
+		}
+		t.Log(time.Now(), leaf.line.Bytes())
+		if got := leaf.Memory().Entries; got <= len(names) {
+			t.Errorf("%d entries after a minute", got)
+		}
+	})
+}
