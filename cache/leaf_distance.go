@@ -51,8 +51,8 @@ func (c *Cache) askAhead(order []*upstream, q *registry.Query, left time.Duratio
 	}
 }
 
-// mostPrefetched bounds the fetches that one request begins at once.
-const mostPrefetched = 4096
+// mostPrefetched bounds the fetches that one request begins at once, because other lookups wait behind them.
+const mostPrefetched = 1024
 
 // Prefetch has a leaf ask its parent at once for keys that a request is about to look up, a few
 // at a time. Each of these rounds would take a round trip.

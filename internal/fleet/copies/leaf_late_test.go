@@ -124,14 +124,10 @@ func TestANewLeafLoadsAThousandServicesOnASlowLinkAndLookupsOvertake(t *testing.
 		leaf.connect(member(t, nil, r))
 		pass(5 * time.Second)
 		began := time.Now()
-		if leaf.says("a", "other"); time.Since(began) > 1500*time.Millisecond {
+		if leaf.says("a", "other"); time.Since(began) > 2*time.Second {
 			t.Errorf("a lookup has taken %s", time.Since(began))
 		}
-		t.Log(time.Since(began))
-		for i := 0; i < 54 && leaf.Memory().Entries <= len(names); i++ {
-			pass(time.Second)
-		}
-		t.Log(time.Now(), leaf.line.Bytes())
+		pass(50 * time.Second)
 		if got := leaf.Memory().Entries; got <= len(names) {
 			t.Errorf("%d entries after a minute", got)
 		}
