@@ -111,9 +111,9 @@ func TestASecureClusterTakesThreeSteps(t *testing.T) {
 	}
 	key := testkit.Files(t, "new.key", "the-key-of-the-day-after")
 	d.run("keyring", "install", key, config)
-	d.run("keyring", "use", key, config)
+	d.run("keyring", "use", key, "--config", first.config)
 	d.refuses("copy the key in use", "127.0.0.5")
-	testkit.CopyFile(t, key, filepath.Join(d.dir, "operator", "cluster.key"))
+	d.run("keyring", "use", key, config) // beside the folders
 	d.init("127.0.0.5")
 	added := filepath.Join(d.dir, "127.0.0.5", "edgecache.yaml")
 	if text, err := os.ReadFile(added); err != nil || strings.Contains(string(text), `"client"`) {
@@ -126,7 +126,12 @@ func TestASecureClusterTakesThreeSteps(t *testing.T) {
 		t.Errorf("members:\n%s", out)
 	}
 
+	d.run("token", "rotate", "leaf", config)
 	d.init("--role", "parent", "127.0.0.6")
+	d.run("token", "rotate", "leaf", "--finish", config)
+	if text, err := os.ReadFile(filepath.Join(d.dir, "127.0.0.6", "edgecache.yaml")); err != nil || !strings.Contains(string(text), "127.0.0.5:") {
+		t.Errorf("the parent does not dial the new member, or %v:\n%s", err, text)
+	}
 	d.init("--role", "leaf", "shops", "--parent", "127.0.0.6:"+d.peerPort())
 	d.start("127.0.0.6")
 	d.start("shops")

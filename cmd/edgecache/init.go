@@ -34,8 +34,8 @@ func initCommand(g *globals) *cobra.Command {
 		Short: "Write the configuration, key, certificates and tokens of a secure cluster",
 		Long: "Write a folder for each host, with its configuration, the cluster key, certificates and tokens. Copy each folder\n" +
 			"to its host, and start the node. A HOST is the name or the IP address by which others reach the machine.\n" +
-			"The folder " + setup.OperatorFolder + " has the CA's key, and stays with you. Run init again to add hosts; it never overwrites a file.\n" +
-			"A later member or parent gets the tokens that the members accept by then, so init asks them.",
+			"The folder " + setup.OperatorFolder + " has the CA's key, and stays with you. Run init again to add hosts; it never overwrites a folder.\n" +
+			"Later nodes get the tokens and the addresses that the members have by then, so init asks them.",
 		Example: "  edgecache init edge-1.example.com edge-2.example.com edge-3.example.com --config registries.yaml\n" +
 			"  edgecache init 127.0.0.2 127.0.0.3 127.0.0.4     # try it on this machine\n" +
 			"  edgecache init edge-4.example.com                # add a member\n" +
@@ -60,6 +60,7 @@ func initCommand(g *globals) *cobra.Command {
 	flags.StringVar(&f.config, "config", "", "sections for all these nodes, such as registries (default: those of the first members)")
 	flags.StringVar(&f.role, "role", string(setup.Member), "member, leaf, or parent: a leaf that takes leaves")
 	flags.StringSliceVar(&f.plan.Parents, "parent", nil, "HOST or HOST:PORT that these leaves dial; repeatable (default: the members)")
+	flags.StringVar(&f.plan.Site, "site", "", "a parent of the site that is behind --parent, if that is a load balancer")
 	flags.StringVar(&f.like, "like", "", "take the tokens from this present configuration of a member, and ask no member")
 	flags.IntVar(&f.plan.Port, "port", setup.DefaultPort, "data port; a node also uses the next three")
 	flags.Uint16Var(&f.days, "days", uint16(setup.DefaultValidity/day), "how long the certificates are valid")
@@ -74,9 +75,9 @@ func (f *initFlags) checkUsage(cmd *cobra.Command, hosts []string) error {
 	if !f.renew && len(hosts) == 0 {
 		return errors.New("a HOST expected for each node, or with --role leaf a name for the folder")
 	}
-	for _, flag := range []string{"role", "parent", "port", "like"} {
+	for _, flag := range []string{"role", "parent", "site", "port", "like"} {
 		if f.renew && cmd.Flags().Changed(flag) {
-			return fmt.Errorf("--renew changes nothing but the dates of certificates, so it takes no --%s", flag)
+			return fmt.Errorf("--renew keeps the keys and hosts of certificates, so it takes no --%s", flag)
 		}
 	}
 	return nil
@@ -95,6 +96,9 @@ func (g *globals) initHosts(ctx context.Context, f *initFlags) (err error) {
 		return err
 	}
 	printNextSteps(g.stdout, f, r)
+	for _, warning := range r.Warnings {
+		fmt.Fprintln(g.stderr, "warning:", warning)
+	}
 	cfg, err := decodeFile(filepath.Join(f.dir, r.Folders[0].Name, setup.ConfigFile))
 	if err != nil {
 		return err

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,9 +26,13 @@ func (f *initFlags) presentTokens(ctx context.Context, c setup.Cluster) (setup.T
 		return tokensIn(f.like)
 	}
 	tokens, errs := make([]setup.Tokens, len(c.Members)), make([]error, len(c.Members))
+	present := make([]setup.Present, len(c.Members))
 	var asking sync.WaitGroup
 	for i, address := range c.Members {
-		asking.Go(func() { tokens[i], errs[i] = askMember(ctx, c, address, f.plan.Role == setup.Member) })
+		asking.Go(func() {
+			tokens[i], errs[i] = askMember(ctx, c, address, f.plan.Role == setup.Member)
+			present[i], tokens[i].Present = tokens[i].Present, setup.Present{}
+		})
 	}
 	asking.Wait()
 	first := slices.Index(errs, nil)
@@ -47,6 +52,7 @@ func (f *initFlags) presentTokens(ctx context.Context, c setup.Cluster) (setup.T
 	if len(tokens[first].HTTP) == 0 {
 		return setup.Tokens{}, errors.New("the members have no http.tokens, so a new node may be open to all; add a token and reload, or if that is meant, give --like")
 	}
+	tokens[first].Present = present[first]
 	return tokens[first], nil
 }
 
@@ -68,10 +74,33 @@ func askMember(ctx context.Context, cluster setup.Cluster, address string, key b
 		return setup.Tokens{}, &unreachedError{fmt.Errorf("  %w", err)}
 	}
 	tokens := setup.Tokens{HTTP: byName(said.HTTP), Admin: byName(said.Admin), Leaves: slices.Sorted(slices.Values(said.Leaves))}
-	if key {
+	tokens.Successors = slices.Sorted(slices.Values(said.Successors))
+	if tokens.Present, err = askPresent(ctx, c); err == nil && key {
 		err = checkKey(ctx, c, cluster.KeyFile)
 	}
 	return tokens, err
+}
+
+// askPresent leaves out the addresses while the member is not synced, since it may not know all.
+func askPresent(ctx context.Context, c *client.Client) (p setup.Present, err error) {
+	status, statusErr := c.Status(ctx)
+	members, membersErr := c.Members(ctx)
+	registries, registriesErr := c.Registries(ctx)
+	if err := cmp.Or(statusErr, membersErr, registriesErr); err != nil {
+		return p, &unreachedError{fmt.Errorf("  %w", err)}
+	}
+	for _, m := range members {
+		if isGone := m.State == "left" || m.State == "expelled"; status.Synced && !isGone && m.Address != "" {
+			p.Join = append(p.Join, m.Address)
+		}
+	}
+	p.Join = slices.Compact(slices.Sorted(slices.Values(p.Join)))
+	for _, r := range registries {
+		if p.Registries = append(p.Registries, r.Name); r.Type == "http" {
+			p.Mirrors = append(p.Mirrors, r.Name)
+		}
+	}
+	return p, nil
 }
 
 // checkKey returns an error if a file lacks the key in use, or has one that the

@@ -69,7 +69,8 @@ func describeShared(p *setup.Plan) error {
 		p.Listens = append(p.Listens, o.Listen)
 	}
 	for i := range cfg.Registries {
-		if r := &cfg.Registries[i]; r.Mirror() != nil {
+		r := &cfg.Registries[i]
+		if p.Registries = append(p.Registries, r.Name); r.Mirror() != nil {
 			p.Mirrors = append(p.Mirrors, r.Name)
 		}
 	}

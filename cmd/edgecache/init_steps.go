@@ -56,9 +56,13 @@ func printNextSteps(w io.Writer, f *initFlags, r *setup.Result) {
 }
 
 func printCopySteps(w io.Writer, role setup.Role, folder string) {
-	to := "its host"
-	if role == setup.Leaf {
+	to, key := "its host", ""
+	switch role {
+	case setup.Leaf:
 		to = "any number of machines"
+	case setup.Member: // the service may write only there, and rewrites the key when that changes
+		key = "  sudo install -d -o edgecache /etc/edgecache/keys && sudo install -o edgecache -m 600 " + folder + "/cluster.key /etc/edgecache/keys\n" +
+			"  sudo ln -sf keys/cluster.key /etc/edgecache/cluster.key\n"
 	}
 	fmt.Fprintf(w, `
 Copy each folder to %s, and start the node there:
@@ -66,8 +70,8 @@ Copy each folder to %s, and start the node there:
 or, with the package:
   sudo cp -rb %[2]s/. /etc/edgecache
   sudo chgrp -R edgecache /etc/edgecache && sudo chmod -R g+rX /etc/edgecache
-  sudo systemctl restart edgecache
-`, to, folder)
+%[3]s  sudo systemctl restart edgecache
+`, to, folder, key)
 }
 
 var plainWord = regexp.MustCompile(`^[\w./:@%+,=-]+$`)

@@ -15,7 +15,7 @@ func TestInitWritesFoldersThatPassTheCheckWhereverTheyAre(t *testing.T) {
 	t.Chdir(t.TempDir())
 	said := expectRun(t, 0, "sudo cp -rb edge-1.example/. /etc/edgecache", "init", "edge-1.example", "10.0.0.2", "--config", config)
 	const like = "--like=cluster/10.0.0.2/edgecache.yaml"
-	expectRun(t, 0, "wrote", "init", "--role", "leaf", "branches")
+	expectRun(t, 0, "wrote", "init", "--role", "leaf", "branches", like)
 	expectRun(t, 1, "is not in admin.tokens", "init", "edge-9", "--like", "cluster/branches/edgecache.yaml")
 	said += expectRun(t, 0, "https://[fd00::3]:7400", "init", "fd00::3", like)
 	said += expectRun(t, 0, "do not apply to leaves", "init", "--role", "parent", "site-1", like)
@@ -53,7 +53,7 @@ func TestInitLetsLeavesInvalidateOnlyTheMirrors(t *testing.T) {
 	t.Chdir(t.TempDir())
 	expectRun(t, 0, "", "init", "edge-1.example", "--config", config)
 	expectRun(t, 0, "", "init", "--role", "parent", "site-1", "--like=cluster/edge-1.example/edgecache.yaml")
-	expectRun(t, 0, "invalidates only the mirrors", "init", "--role", "leaf", "shops")
+	expectRun(t, 0, "invalidates only the mirrors", "init", "--role", "leaf", "shops", "--like=cluster/edge-1.example/edgecache.yaml")
 	for _, folder := range []string{"edge-1.example", "site-1"} {
 		text, err := os.ReadFile(filepath.Join("cluster", folder, "edgecache.yaml"))
 		if err != nil || strings.Count(string(text), `scopes: [read, invalidate], registries: ["api"]`) != 1 {

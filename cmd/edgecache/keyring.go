@@ -5,11 +5,14 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/gossip"
+	"github.com/edgecache/edgecache/internal/cli/setup"
 	"github.com/edgecache/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/textfile"
@@ -82,10 +85,27 @@ func rotateCommand(g *globals, step registry.KeyringStep, short string) *cobra.C
 				if err != nil {
 					return err
 				}
-				return g.printKeyring(report)
+				if err := g.printKeyring(report); err != nil {
+					return err
+				}
+				return g.followKey(step, key, report)
 			})
 		},
 	}
+}
+
+// followKey updates the folders of init, if the command runs beside them.
+func (g *globals) followKey(step registry.KeyringStep, key string, report registry.KeyringReport) error {
+	dir, err := g.initDir("")
+	if dir == "" || len(report.Members) == 0 {
+		return err
+	}
+	files, err := setup.FollowKey(dir, step, key, func(file string) bool {
+		own, _ := gossip.KeysIn(file) // init reports a file that it cannot read
+		return slices.ContainsFunc(own, func(k string) bool { return slices.Contains(report.Members[0].Keys, k) })
+	})
+	printUpdated(g.stderr, files)
+	return err
 }
 
 // readKey reads a key from a file. A key is never an argument, because other

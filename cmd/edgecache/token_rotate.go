@@ -7,6 +7,7 @@ import (
 	"io"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -135,8 +136,22 @@ func (g *globals) changeToken(ctx context.Context, name string, f *tokenFlags) e
 		} else {
 			err = printTokenReport(g.stdout, &report, f.step.Action, files)
 		}
+		if f.step.Action == "" && report.State == registry.TokenRotating {
+			g.warnOfLostLeaves(ctx, c, name)
+		}
 		return errors.Join(err, unwritten, unconfirmedToken(&report))
 	})
+}
+
+// warnOfLostLeaves names the leaves that may have missed a rotation.
+func (g *globals) warnOfLostLeaves(ctx context.Context, c *client.Client, token string) {
+	fleet, _ := c.Fleet(ctx, registry.FleetQuery{Limit: firstLeaves}) // the report stands without them
+	for _, l := range fleet.Lost {
+		if l.Token == token {
+			fmt.Fprintln(g.stderr, term.Clean(fmt.Sprintf("warning: leaf %s, last below %s, is lost since %s; if it has missed the rotation, --finish locks it out",
+				l.Name, l.Parent, l.LastSeen.Local().Format(time.DateTime))))
+		}
+	}
 }
 
 // keepToken returns the files that it has written.

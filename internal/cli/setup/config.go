@@ -69,6 +69,14 @@ parent:
   ca: ./ca.pem
 `
 
+func (u uplink) section() string {
+	text := fmt.Sprintf(parentSection, list(u.addresses))
+	if u.serverName != "" {
+		text += "  server_name: " + u.serverName + " # in the certificates of all these parents\n"
+	}
+	return text
+}
+
 const leavesSection = `
 leaves:
   listen: %q
@@ -86,15 +94,15 @@ func (o *operator) memberConfig(h host, expect int, tokens Tokens) string {
 		fmt.Sprintf(memberSections, h.listen(peerPort), h.listen(gossipPort), h.at(peerPort), list(o.join), expect, list(tokens.Leaves))
 }
 
-func parentConfig(h host, tokens Tokens, parents []string) string {
-	return serverConfig(h, tokens) + fmt.Sprintf(parentSection, list(parents)) + fmt.Sprintf(leavesSection, h.listen(peerPort))
+func parentConfig(h host, tokens Tokens, above uplink) string {
+	return serverConfig(h, tokens) + above.section() + fmt.Sprintf(leavesSection, h.listen(peerPort))
 }
 
 // leafConfig names no node, so that many machines can have the same file. The
 // ports keep their defaults unless the operator has moved them.
-func leafConfig(parents []string, port int) string {
+func leafConfig(above uplink, port int) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, nodeSection+parentSection, "", list(parents))
+	b.WriteString(fmt.Sprintf(nodeSection, "") + above.section())
 	if port == DefaultPort {
 		b.WriteString("\nhttp: {cors: [none]}\n")
 	} else {

@@ -39,14 +39,16 @@ type operator struct {
 	root, members *authority
 	tokens        map[string]string // by file
 	join          []string          // host:port of the members that later nodes dial
+	joinChanged   bool              // the members have told of others than the file has
 }
 
 // newOperator makes the authorities and secrets of a new cluster.
 func newOperator(founders []host, shared Files) (*operator, error) {
-	f := Files{joinFile: []byte("# The members that later nodes dial. Keep this list up to date.\n")}
+	var join []string
 	for _, h := range founders {
-		f[joinFile] = append(f[joinFile], h.at(peerPort)+"\n"...)
+		join = append(join, h.at(peerPort))
 	}
+	f := Files{joinFile: joinList(join)}
 	for _, name := range []string{clusterKeyFile, adminToken, ClientToken, leafToken} {
 		f[name] = []byte(NewSecret() + "\n")
 	}

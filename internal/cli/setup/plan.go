@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"net"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"time"
@@ -30,6 +29,7 @@ type Plan struct {
 	Role     Role
 	Hosts    []string // for leaves, the names of folders, each for any number of machines
 	Parents  []string // HOST or HOST:PORT that leaves dial; none: the members
+	Site     string   // a parent of the site that is behind Parents; "": they tell
 	Port     int      // the data port
 	Validity time.Duration
 	// Shared goes into every folder. Its ConfigFile follows the sections in
@@ -38,10 +38,12 @@ type Plan struct {
 	// Mirrors are the names of the mirrors in Shared. Leaves may invalidate those, so that a
 	// write through a leaf reaches all nodes.
 	Mirrors []string
+	// Registries are the names of all registries in Shared.
+	Registries []string
 	// Listens are the values of the keys `listen` in Shared.
 	Listens []string
-	// Tokens returns the tokens that the members of a cluster accept now. It is called
-	// for later members and parents, which must accept none that was revoked.
+	// Tokens returns the tokens that the members of a cluster accept now. Later
+	// nodes must neither accept nor use one that was revoked.
 	Tokens func(Cluster) (Tokens, error)
 }
 
@@ -60,11 +62,12 @@ type Result struct {
 	ClientToken bool
 	// OwnAddresses says that the Listens of the plan have got the address of each node.
 	OwnAddresses bool
+	Warnings     []string
 }
 
 // Write writes a folder for each host into dir. The first members found the
-// cluster, and also get the operator's folder. Write changes no file that exists,
-// and leaves nothing behind if it fails.
+// cluster, and also get the operator's folder. Write changes no file that exists but
+// the list of the members, and leaves nothing behind if it fails.
 func (p Plan) Write(dir string) (*Result, error) {
 	hosts, err := parseHosts(p.Hosts, p.Port)
 	parents, badParents := parseParents(p.Parents)
@@ -79,22 +82,22 @@ func (p Plan) Write(dir string) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
+	var s secrets
 	if r.Founded {
-		folders[OperatorFolder] = o.files
-	}
-	if len(parents) == 0 {
-		parents = o.join
-	}
-	s, err := p.secretsFor(o, dir, parents, r.Founded)
-	if err != nil {
+		folders[OperatorFolder], s = o.files, p.firstSecrets(o)
+	} else if s, err = p.laterSecrets(o, dir, parents, r); err != nil {
 		return nil, err
 	}
-	r.ClientToken = accepts(s.members.HTTP, o.tokens[ClientToken])
+	var names []string
+	for _, h := range hosts {
+		names = append(names, h.name())
+	}
+	r.ClientToken = s.members.accept(s.members.HTTP, o.tokens[ClientToken])
 	for _, h := range hosts {
 		if p.Role == Parent {
-			folders[siteFolder(h)] = Files{leafToken: []byte(s.below + "\n")}
+			folders[siteFolder(h.name())] = Files{leafToken: []byte(s.below + "\n")}
 		}
-		own, err := p.filesOf(o, h, parents, s, r)
+		own, err := p.filesOf(o, h, names, s, r)
 		if err != nil {
 			return nil, err
 		}
@@ -112,7 +115,10 @@ func (p Plan) Write(dir string) (*Result, error) {
 		}
 		r.Folders = append(r.Folders, f)
 	}
-	return r, writeFolders(dir, folders)
+	if err := writeFolders(dir, folders); err != nil {
+		return nil, err
+	}
+	return r, o.saveJoin(dir)
 }
 
 // Check returns the mistakes of a plan that do not depend on any file.
@@ -127,6 +133,8 @@ func (p Plan) validate(hosts []host) error {
 	switch {
 	case p.Role != Member && p.Role != Leaf && p.Role != Parent:
 		errs = append(errs, fmt.Errorf("--role %s: member, leaf or parent expected", p.Role))
+	case p.Site != "" && len(p.Parents) == 0:
+		errs = append(errs, errors.New("--site says who is behind --parent, so it needs that flag"))
 	case p.Role == Member && len(p.Parents) > 0:
 		errs = append(errs, errors.New("a member has no --parent; --role leaf or --role parent expected"))
 	case p.Role == Member && slices.ContainsFunc(hosts, func(h host) bool { return h.isLoopback() != hosts[0].isLoopback() }):
@@ -158,54 +166,20 @@ func parseParents(texts []string) (addresses []string, err error) {
 	return addresses, nil
 }
 
-// secrets are the tokens of a plan's nodes.
-type secrets struct {
-	members      Tokens // what the members accept; empty for leaves
-	above, below string // with which the nodes dial their parents, and their leaves dial them
-}
-
-func (p Plan) secretsFor(o *operator, dir string, parents []string, founded bool) (s secrets, err error) {
-	if founded {
-		s.members = ownTokens(o.tokens[leafToken], o.tokens[adminToken])
-		if leaf := &s.members.HTTP[0]; len(p.Mirrors) > 0 {
-			leaf.Scopes, leaf.Registries = append(leaf.Scopes, "invalidate"), p.Mirrors
-		}
-		s.members.HTTP = slices.Insert(s.members.HTTP, 0, hashed("client", o.tokens[ClientToken], "read"))
-		return s, nil
-	}
-	if s.above, err = o.tokenBelow(dir, parents); err != nil || p.Role == Leaf {
-		return s, err
-	}
-	c, err := o.cluster(dir)
-	if err != nil {
-		return s, err
-	}
-	if s.members, err = p.Tokens(c); err != nil {
-		return s, err
-	}
-	s.below = NewSecret()
-	switch {
-	case !accepts(s.members.Admin, c.AdminToken):
-		err = fmt.Errorf("%s is not in admin.tokens of the members; write one of those tokens into the file", c.AdminTokenFile)
-	case p.Role == Parent && s.above == o.tokens[leafToken] && !accepts(s.members.HTTP, s.above):
-		err = fmt.Errorf("%s is not in http.tokens of the members; write a token for leaves into the file", filepath.Join(dir, OperatorFolder, leafToken))
-	}
-	return s, err
-}
-
-// filesOf returns the files of a host, without the shared ones.
-func (p Plan) filesOf(o *operator, h host, parents []string, s secrets, r *Result) (Files, error) {
-	f := Files{CAFile: o.files[CAFile]}
+// filesOf returns the files of a host, without the shared ones. all are the names of the plan's nodes.
+func (p Plan) filesOf(o *operator, h host, all []string, s secrets, r *Result) (Files, error) {
+	f, common := Files{CAFile: o.files[CAFile]}, membersName
 	switch p.Role {
 	case Leaf:
-		f[leafToken], f[ConfigFile] = []byte(s.above+"\n"), []byte(leafConfig(parents, p.Port))
+		f[leafToken], f[ConfigFile] = []byte(s.above.token+"\n"), []byte(leafConfig(s.above, p.Port))
 		return f, nil
 	case Parent:
-		if slices.Contains(parents, h.at(peerPort)) {
+		if slices.Contains(s.above.addresses, h.at(peerPort)) {
 			return nil, fmt.Errorf("%s would be its own parent; --parent names the nodes above it", h.address)
 		}
+		common = siteName(all)
 		admin := NewSecret() // that of the members would let a stolen parent rule them
-		f[adminToken], f[leafToken], f[ConfigFile] = []byte(admin+"\n"), []byte(s.above+"\n"), []byte(parentConfig(h, parentTokens(s.members, s.below, admin), parents))
+		f[adminToken], f[leafToken], f[ConfigFile] = []byte(admin+"\n"), []byte(s.above.token+"\n"), []byte(parentConfig(h, parentTokens(s.members, s.below, admin), s.above))
 	case Member:
 		expect := len(o.join)
 		if !r.Founded {
@@ -221,7 +195,9 @@ func (p Plan) filesOf(o *operator, h host, parents []string, s secrets, r *Resul
 		return nil, err
 	}
 	f[keyFile] = keyPEM
-	f[CertFile], err = o.certify(identityOf(h, key.Public(), p.Role == Member), r.End)
+	id := identityOf(h, key.Public(), p.Role == Member)
+	id.names = append(id.names, common)
+	f[CertFile], err = o.certify(id, r.End)
 	return f, err
 }
 

@@ -30,7 +30,7 @@ func Renew(dir string, hosts []string, validity time.Duration) (folder string, r
 		if err != nil {
 			return "", nil, err
 		}
-		if renewed[filepath.Join(name, CertFile)], err = o.certify(id, r.End); err != nil {
+		if renewed[filepath.Join(name, CertFile)], err = o.certify(withCommonName(dir, name, id), r.End); err != nil {
 			return "", nil, err
 		}
 		r.Folders = append(r.Folders, Folder{Name: name})

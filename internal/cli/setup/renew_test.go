@@ -1,7 +1,11 @@
 package setup_test
 
 import (
+	"crypto/rand"
+	"crypto/tls"
 	"crypto/x509"
+	"encoding/pem"
+	"errors"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -38,5 +42,35 @@ func TestRenewalSignsNoStrangersKey(t *testing.T) {
 	testkit.CopyFile(t, testkit.NewAuthority(t, "a").CertFile, filepath.Join(dir, "a", "node.pem"))
 	if _, _, err := setup.Renew(dir, []string{"a"}, time.Hour); err == nil || !strings.Contains(err.Error(), "not signed by the CA") {
 		t.Errorf("Renew: %v", err)
+	}
+}
+
+func TestRenewalAddsTheCommonNameToOlderCertificates(t *testing.T) {
+	dir := written(t, plan(setup.Member, "member"), plan(setup.Parent, "a1", "a2"))
+	t.Chdir(dir)
+	for node, ca := range map[string]string{"member": "operator/members-ca", "a2": "operator/ca"} {
+		own, ownErr := tls.LoadX509KeyPair(node+"/node.pem", node+"/node.key")
+		signer, signerErr := tls.LoadX509KeyPair(ca+".pem", ca+".key")
+		if err := errors.Join(ownErr, signerErr); err != nil {
+			t.Fatal(err)
+		}
+		own.Leaf.DNSNames = []string{node}
+		der, err := x509.CreateCertificate(rand.Reader, own.Leaf, signer.Leaf, own.Leaf.PublicKey, signer.PrivateKey)
+		if err != nil {
+			t.Fatal(err)
+		}
+		testkit.WriteFile(t, node+"/node.pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})))
+	}
+	if r, err := below(plan(setup.Leaf, "shops"), "a1", "lb").Write(dir); err != nil || !strings.Contains(strings.Join(r.Warnings, ""), "certificate of a2 lacks the name") {
+		t.Errorf("leaves behind a balancer: %+v, %v", r, err)
+	}
+	folder, _, err := setup.Renew(".", nil, time.Hour)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for node, name := range map[string]string{"member": "members.edgecache.internal", "a2": "a1.site.edgecache.internal"} {
+		if err := verify(t, filepath.Join(folder, node, "node.pem"), node+"/node.key", "operator/ca.pem", x509.VerifyOptions{DNSName: name}); err != nil {
+			t.Errorf("%s: %v", node, err)
+		}
 	}
 }

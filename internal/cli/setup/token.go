@@ -19,6 +19,8 @@ type Token struct {
 type Tokens struct {
 	HTTP, Admin []Token
 	Leaves      []string // the names of those that leaves may use; none: all
+	Successors  []string // the hashes that stand for some of them too, during a rotation
+	Present
 }
 
 // NewSecret returns a token or a cluster key with 260 random bits.
@@ -78,6 +80,11 @@ func parentTokens(members Tokens, leaf, admin string) Tokens {
 		}
 	}
 	return own
+}
+
+// accept reports whether one of the node's lists has a token, or will have it after a rotation.
+func (t Tokens) accept(list []Token, token string) bool {
+	return accepts(list, token) || slices.Contains(t.Successors, Hash(token))
 }
 
 // accepts reports whether a list has a token.

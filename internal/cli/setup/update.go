@@ -67,6 +67,30 @@ func replaceSecret(dir string, r registry.TokenReport) ([]string, error) {
 	return changed, err
 }
 
+// FollowKey makes the folders in dir follow the use or the removal of a key, and returns the
+// files that it has changed. isOurs reports whether a file has a key of that cluster.
+func FollowKey(dir string, step registry.KeyringStep, key string, isOurs func(file string) bool) ([]string, error) {
+	if step == registry.KeyringInstall || !isOurs(filepath.Join(dir, OperatorFolder, clusterKeyFile)) {
+		return nil, nil
+	}
+	return rewrite(dir, []string{"*/" + clusterKeyFile}, func(text []byte) []byte {
+		var keys []string
+		for _, line := range textfile.Lines(text) {
+			if !strings.HasPrefix(line.Text, "#") {
+				keys = append(keys, line.Text)
+			}
+		}
+		next := slices.DeleteFunc(slices.Clone(keys), func(k string) bool { return k == key })
+		if step == registry.KeyringUse {
+			next = slices.Insert(next, 0, key)
+		}
+		if len(next) == 0 || slices.Equal(keys, next) {
+			return text
+		}
+		return []byte(strings.Join(next, "\n") + "\n")
+	})
+}
+
 // rewrite edits the files in dir that match a pattern, and returns those that have changed.
 func rewrite(dir string, patterns []string, edit func(text []byte) []byte) (changed []string, err error) {
 	for _, pattern := range patterns {
