@@ -19,7 +19,7 @@ const (
 )
 
 // Cure says what to do about a finding.
-const Cure = "give all members the same entry and run edgecache reload, or end the token on all: edgecache token revoke NAME"
+const Cure = "give all members the same entry and run edgecache reload, or if the token should be gone: edgecache token revoke NAME"
 
 // A print describes a token to other members. Its key is the section, a space and the name.
 type print struct {

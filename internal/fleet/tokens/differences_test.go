@@ -54,6 +54,8 @@ func TestOnlyADifferenceThatOutlastsAReloadIsAFinding(t *testing.T) {
 		c.at("b").Configure([]Token{token(Admin, "admin", "of b")})
 		pass(reloadsTake + time.Second)
 		expect("lacks token leaf of http.tokens, unlike a, c")
+		c.at("a").do(registry.TokenRotate, "leaf")
+		c.at("a").refuses("leaf", registry.TokenStep{Action: registry.TokenFinish}, "the release of member o")
 		if report := c.at("a").do(registry.TokenRevoke, "leaf"); report.Done || report.Members[3].Error != errTooOld.Error() {
 			t.Errorf("a member of an older release confirms: %+v", report)
 		}

@@ -32,10 +32,10 @@ func (k *Keeper) Do(ctx context.Context, name string, step registry.TokenStep) (
 		err = errors.New("this member is not synced, so it may not see all leaves; ask one that is")
 	case step.Action == registry.TokenRotate:
 		change, err = k.rotate(s, t, step.Token)
-	case report.Waiting > 0 && k.isRotating(s, t) && !step.Force:
-		err = fmt.Errorf("connected leaves still need the old token (%d); edgecache token status %s names them, and --force locks them out", report.Waiting, name)
 	default:
-		change = k.finish(s, t)
+		if change = k.finish(s, t); len(change) > 0 && !step.Force {
+			err = whoWaits(&report)
+		}
 	}
 	if err == nil && len(change) > 0 {
 		err = k.allow(s, change)
@@ -66,8 +66,17 @@ func (k *Keeper) find(s *state, name string) (Token, error) {
 	return Token{}, fmt.Errorf("this node has no token %q; it has [%s]", name, strings.Join(slices.Compact(names), ", "))
 }
 
-func (k *Keeper) isRotating(s *state, t Token) bool {
-	return len(s.record.family(k.idOf(t.SHA256))) > 1
+// whoWaits returns an error if the end of a rotation would lock out leaves that are connected.
+func whoWaits(report *registry.TokenReport) error {
+	if report.Waiting > 0 {
+		return fmt.Errorf("connected leaves still need the old token (%d); edgecache token status %s names them, and --force locks them out", report.Waiting, report.Name)
+	}
+	for _, m := range report.Members {
+		if m.Error == errTooOld.Error() {
+			return fmt.Errorf("the release of member %s cannot give its leaves the new token; upgrade it first, or give --force", m.Name)
+		}
+	}
+	return nil
 }
 
 // rotate adds a successor, unless the token has one that leaves are getting.
