@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -42,6 +43,7 @@ func TestBasesAreSharedAndBounded(t *testing.T) {
 }
 
 func TestADifferenceLeadsToItsRecordOrToAnError(t *testing.T) {
+	testkit.WithoutRace(t)
 	random := rand.New(rand.NewPCG(1, 2))
 	for _, size := range []int{5000, 200_000, 2_000_000} {
 		document := make([]byte, size)

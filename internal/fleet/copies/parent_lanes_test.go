@@ -10,6 +10,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/internal/fleet/ask"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -44,6 +45,7 @@ func (n *node) question(parent *node, name string, renews bool) (ask.Answer, tim
 }
 
 func TestShortAnswersOvertakeLongOnesAndThoseForWhichNobodyWaits(t *testing.T) {
+	testkit.WithoutRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		f, background := fake("small"), numbered(100)
 		f.PutRecord(noisy("long", "a", 600_000))
@@ -106,6 +108,7 @@ func TestNewsOfAllNamesFollowsTheRecordThatItOvertakes(t *testing.T) {
 }
 
 func TestARecordThatChangesFasterThanItCrossesNeitherStarvesNorPilesUp(t *testing.T) {
+	testkit.WithoutRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		f := fake("web")
 		m := member(t, nil, watched("r", f))

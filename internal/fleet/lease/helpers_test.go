@@ -342,20 +342,18 @@ func (m *member) Await(ctx context.Context, inv *registry.Invalidation, level re
 type leaf struct {
 	*lease.Leaf
 	alone
-	hasOtherParents *atomic.Bool
-	cache           *spy
-	stop            func()
+	cache *spy
+	stop  func()
 }
 
 // openLeaf opens a leaf. j may be nil.
 func openLeaf(t *testing.T, j *journal) *leaf {
 	t.Helper()
-	others := new(atomic.Bool)
-	o := lease.LeafOptions{Name: "leaf", IsParent: true, Now: clock, OtherParents: others.Load}
+	o := lease.LeafOptions{Name: "leaf", IsParent: true, Now: clock}
 	if j != nil {
 		o.Journal = j
 	}
-	l := &leaf{Leaf: lease.NewLeaf(o), hasOtherParents: others}
+	l := &leaf{Leaf: lease.NewLeaf(o)}
 	l.cache = openSpy(t, j, l)
 	l.Open(l.cache)
 	l.stop = sync.OnceFunc(func() { l.Close(); l.cache.Close() })

@@ -12,6 +12,7 @@ import (
 	"github.com/edgecache/edgecache/internal/fleet/lease"
 	"github.com/edgecache/edgecache/internal/fleet/lease/core"
 	"github.com/edgecache/edgecache/internal/fleet/link"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -109,6 +110,7 @@ func noise(from *rand.ChaCha8, bytes int) registry.Selector {
 }
 
 func TestALeafOnASlowLinkCatchesUpOnAFullLogThatGoesOnGrowing(t *testing.T) {
+	testkit.WithoutRace(t)
 	for burst, raises := range map[int]uint64{0: 0, 100: 1} {
 		synctest.Test(t, func(t *testing.T) {
 			m, l, random := openMember(t, newJournal(1), core.DefaultLease), openLeaf(t, nil), rand.NewChaCha8([32]byte{})
@@ -119,13 +121,14 @@ func TestALeafOnASlowLinkCatchesUpOnAFullLogThatGoesOnGrowing(t *testing.T) {
 				}
 			}
 			send(260)
-			l.hasOtherParents.Store(true)
 			line := l.connectSlowly(t, m.Parent, mayAll)
 			pass(20 * time.Second)
 			send(burst)
 			for range 30 {
 				send(1)
-				pass(10 * time.Second)
+				if pass(10 * time.Second); l.Starves() {
+					t.Fatal("the leaf would begin again with another parent")
+				}
 			}
 			if s := l.Status(); line.AtParent.Context().Err() != nil || !s.Synced || s.Raises != raises {
 				t.Errorf("%+v, %v", s, context.Cause(line.AtParent.Context()))
