@@ -7,13 +7,15 @@ import (
 
 const (
 	// A leaf sends a beacon when a quarter of its time is used up. So the beacons of one
-	// that is close to the members are rare, and each tier keeps most of the lease.
+	// that is close to the members are rare, and each tier keeps most of the lease. Some round
+	// trips do not count as its time: one for the grant, and the others for a packet that is lost.
+	beaconTrips   = 3
 	beaconShare   = 4
 	beaconSoonest = time.Second / 2
 	beaconLatest  = 5 * time.Second
 	beaconIdle    = time.Second // without a lease
 
-	beaconsKept = 16
+	beaconsKept = 32
 	// leastRenewal is more than a lease creeps forward by delays that vary.
 	leastRenewal = time.Second / 4
 	mostPatience = 3 // doublings
@@ -25,12 +27,21 @@ type beacons struct {
 	answered  uint64                     // the last one for which a grant has come
 	sent      [beaconsKept]time.Duration // by number
 	renewedAt time.Duration              // when the lease last grew, or the connection began
+	trips     [2]time.Duration           // from a beacon to its grant, the last two times
 	fruitless int                        // connections since the lease last grew
 }
 
 func (b *beacons) connected(now time.Duration) {
 	b.first, b.renewedAt = b.last+1, now
 	b.fruitless++
+}
+
+// far returns the round trip if it is long enough to matter. A single one may have met a stall.
+func (b *beacons) far() time.Duration {
+	if trip := min(b.trips[0], b.trips[1]); trip >= beaconSoonest {
+		return trip
+	}
+	return 0
 }
 
 func (l *Leaf) sendBeacon(now time.Duration) {
@@ -55,6 +66,7 @@ func (l *Leaf) granted(now time.Duration, g Grant) {
 	if !ok || g.Left == 0 {
 		return
 	}
+	l.beacons.trips = [2]time.Duration{now - sent, l.beacons.trips[0]}
 	moment, until := sent-g.Age-g.Age/driftShare, sent+min(g.Left, MostLease)
 	if l.standing.Until == 0 || moment > l.standing.Moment {
 		if l.standing.Until == 0 || moment > l.standing.Moment+leastRenewal {
@@ -87,7 +99,8 @@ func (l *Leaf) Due(now time.Duration) time.Duration {
 	if l.standing.Until <= sent || len(l.ahead) > 0 {
 		return sent + beaconIdle
 	}
-	return sent + min(max((l.standing.Until-sent)/beaconShare, beaconSoonest), beaconLatest)
+	left := l.standing.Until - sent - beaconTrips*l.beacons.far()
+	return sent + min(max(left/beaconShare, beaconSoonest), beaconLatest)
 }
 
 // Tick sends a beacon if one is due.
@@ -105,6 +118,6 @@ func (l *Leaf) Tick(now time.Duration) {
 // nothing and the lease is about to end. If that does not help, it takes longer each time.
 func (l *Leaf) Starves(now time.Duration) bool {
 	lease := cmp.Or(l.standing.Lease, DefaultLease)
-	patience := max(lease/2, 3*time.Second) << min(max(l.beacons.fruitless-1, 0), mostPatience)
+	patience := (max(lease/2, 3*time.Second) + l.beacons.far()) << min(max(l.beacons.fruitless-1, 0), mostPatience)
 	return l.wire != nil && now-l.beacons.renewedAt > patience && l.standing.Until-now < lease/4
 }

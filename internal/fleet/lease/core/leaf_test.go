@@ -57,3 +57,25 @@ func TestALeafLeavesAParentThatRenewsNothingBeforeItsLeaseEnds(t *testing.T) {
 		t.Errorf("it starves with %s left", left)
 	}
 }
+
+func TestAFarLeafHasTimeLeftForAPacketThatIsLost(t *testing.T) {
+	const trip = 3 * time.Second
+	p, l := core.NewParent(limits), core.NewLeaf(&host{}, limits, core.Marks{})
+	p.Begin(1, nil, nil)
+	c := connect(time.Second, p, l)
+	underWay := map[time.Duration][]core.Frame{}
+	for now := time.Second; now < time.Minute; now += 100 * time.Millisecond {
+		for _, f := range underWay[now] {
+			l.Received(now, f)
+		}
+		l.Tick(now)
+		p.Stand(core.Granted(now-time.Second, core.DefaultLease))
+		for _, f := range c.up.frames {
+			p.Receive(now, c.child, f)
+		}
+		underWay[now+trip], c.up.frames, c.down.frames = c.down.frames, nil, nil
+		if left := l.Standing().Until - now; now > 20*time.Second && left < 3*trip {
+			t.Fatalf("at %s, %s of the lease are left", now, left)
+		}
+	}
+}
