@@ -18,9 +18,14 @@
 // While a token is rotated, a parent sends its successor to the leaves that came with it. They
 // keep it, and name all their tokens in each greeting: see parent_token.go and leaf_token.go.
 //
+// An address may hide several parents, so a leaf knows a parent by the last hop of its place. It
+// keeps a connection until it has a better one, and its limits follow the round trip. Parents
+// send some of their leaves to look for one with fewer (parent_spread.go).
+//
 // The view of the fleet is a query that goes down the tree, and pages that are merged
 // on their way up. While nobody asks, leaves report only whether they are synced.
 //
-// parent.go decides which leaves a parent takes, and leaf_dial.go which parent a leaf takes.
+// parent.go decides which leaves a parent takes, leaf_search.go which parent a leaf takes, and
+// leaf_move.go when it takes another.
 // The CA and the token identify the cluster, and view.go bounds what a leaf says of itself.
 package link

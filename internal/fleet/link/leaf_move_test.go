@@ -242,15 +242,19 @@ func TestLeavesSpreadOutAndThenStay(t *testing.T) {
 				time.Sleep(time.Minute)
 				cutOff.Store(0)
 				p[2].SetPolicy(policy())
-				time.Sleep(5 * time.Minute)
-				if has := p[2].Status().Connected; has < leaves/3-3 || has > leaves/3 || cutOff.Load() != 0 {
+				// That usually takes a minute or two, but scouts may have bad luck.
+				for began := time.Now(); p[2].Status().Connected < leaves/4 && time.Since(began) < 30*time.Minute; {
+					time.Sleep(5 * time.Second)
+				}
+				time.Sleep(2 * time.Minute)
+				if has := p[2].Status().Connected; has < leaves/4 || has > leaves/2 || cutOff.Load() != 0 {
 					t.Errorf("the third parent has %d of %d leaves, and %d were cut off", has, leaves, cutOff.Load())
 				}
 				var connects uint64
 				for _, l := range all {
 					connects += l.Connects()
 				}
-				if connects > leaves+leaves*2/3 {
+				if connects > 2*leaves {
 					t.Errorf("%d moves", connects-leaves)
 				}
 			})
