@@ -212,6 +212,13 @@ func TestALeafThatANATHasForgottenTakesItsOwnPlace(t *testing.T) {
 		if refused, _ := p.Failures(); l.Connects() != 2 || p.Status().Connected != 1 || refused != 0 {
 			t.Errorf("%d connections, of which the parent shows %d; %d refusals", l.Connects(), p.Status().Connected, refused)
 		}
+
+		n.forgotten.Store(n.dials.Load())
+		l.Close()
+		time.Sleep(5 * time.Second)
+		if n.leaf(n.direct(p)).hasAfter(t, 3*time.Second, "core"); p.Status().Connected != 1 {
+			t.Errorf("after a power cut, the parent shows %d leaves", p.Status().Connected)
+		}
 	})
 }
 

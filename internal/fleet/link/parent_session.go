@@ -201,19 +201,38 @@ func (p *Parent) add(s *session, policy *Policy) (others int, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s.leaf.token = s.pass.Token
-	switch token, has := s.leaf.token, len(p.sessions[s.leaf]); {
-	case has >= maxSessions:
+	if len(p.sessions[s.leaf]) == 0 {
+		if err := p.takePlaceLocked(s, policy); err != nil {
+			return 0, err
+		}
+	}
+	if has := len(p.sessions[s.leaf]); has >= maxSessions {
 		return 0, fmt.Errorf("it has %d connections of this leaf already; name it fewer times in parent.address", has)
-	case has > 0:
-	case len(p.sessions) >= policy.Max:
-		return 0, fmt.Errorf("it has %d leaves, which is its leaves.max; raise that, or add parents", policy.Max)
-	case policy.PerToken > 0 && p.byToken[token] >= policy.PerToken:
-		return 0, fmt.Errorf("it has %d leaves with token %s, which is its leaves.per_token; raise that, or use another token", policy.PerToken, token)
-	default:
-		p.byToken[token]++
 	}
 	p.sessions[s.leaf] = append(p.sessions[s.leaf], s)
 	return len(p.sessions) - 1, nil
+}
+
+// takePlaceLocked finds a place for the first session of a leaf. If there is none, the leaf gets that
+// of a silent namesake, which it may have been before a power cut, or which names no process.
+func (p *Parent) takePlaceLocked(s *session, policy *Policy) (full error) {
+	switch token := s.leaf.token; {
+	case len(p.sessions) >= policy.Max:
+		full = fmt.Errorf("it has %d leaves, which is its leaves.max; raise that, or add parents", policy.Max)
+	case policy.PerToken > 0 && p.byToken[token] >= policy.PerToken:
+		full = fmt.Errorf("it has %d leaves with token %s, which is its leaves.per_token; raise that, or use another token", policy.PerToken, token)
+	default:
+		p.byToken[token]++
+		return nil
+	}
+	for id, sessions := range p.sessions {
+		isNamesake := id.token == s.leaf.token && sessions[0].peer.Name == s.peer.Name
+		if isNamesake && time.Since(sessions[0].socket.lastRead()) > doubtSilence*tickEvery {
+			s.leaf = id
+			return nil
+		}
+	}
+	return full
 }
 
 // begin gives a session its stream, unless it has had one, and ends the earlier ones of its leaf.
