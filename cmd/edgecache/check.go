@@ -36,10 +36,11 @@ func configFlags(c *cobra.Command, s *config.Source) {
 func checkCommand(g *globals) *cobra.Command {
 	var source config.Source
 	c := &cobra.Command{
-		Use:     "check",
-		Short:   "Validate the configuration and print it as it takes effect, secrets masked",
-		Example: "  edgecache check --config edgecache.yaml",
-		Args:    term.Args(noArguments),
+		Use:        "check",
+		SuggestFor: []string{"validate", "verify", "lint", "test"},
+		Short:      "Validate the configuration and print it as it takes effect, secrets masked",
+		Example:    "  edgecache check --config edgecache.yaml",
+		Args:       term.Args(noArguments),
 		RunE: func(*cobra.Command, []string) error {
 			source.Environ = os.Environ()
 			return check(g, source)
@@ -68,6 +69,9 @@ func check(g *globals, source config.Source) error {
 	}
 	if err := node.Check(cfg, g.nodeOptions(source)); err != nil {
 		return err
+	}
+	for _, w := range node.UnreadableFiles(cfg) {
+		fmt.Fprintln(g.stderr, "warning:", w)
 	}
 	text, err := cfg.Effective()
 	if err != nil {

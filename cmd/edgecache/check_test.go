@@ -59,6 +59,18 @@ func TestCheckFailsOnMistakes(t *testing.T) {
 	}
 }
 
+func TestCheckWarnsOfAServicesFileThatIsMissingOrBroken(t *testing.T) {
+	t.Chdir(filepath.Dir(testkit.Files(t, "sound.yaml", webFile, "broken.yaml", "services: [{name: web, instanzes: []}]\n")))
+	for file, want := range map[string]string{"sound.yaml": "", "broken.yaml": "instanzes", "missing.yaml": "missing.yaml"} {
+		testkit.WriteFile(t, "edgecache.yaml", "registries: [{name: a, type: file, path: "+file+"}]\n")
+		var stderr bytes.Buffer
+		code := run(t.Context(), []string{"check", "--config", "edgecache.yaml"}, io.Discard, &stderr)
+		if said := stderr.String(); code != 0 || !strings.Contains(said, want) || strings.Contains(said, "warning") != (want != "") {
+			t.Errorf("%s: exit %d, %q", file, code, said)
+		}
+	}
+}
+
 // TestCheckLeavesARunningNodeAlone checks the configuration of a node that is
 // running, and is in a cluster.
 func TestCheckLeavesARunningNodeAlone(t *testing.T) {

@@ -166,8 +166,8 @@ func TestListsAndRegistriesFromTheEnvironment(t *testing.T) {
 	if len(cfg.HTTP.CORS) != 2 || len(cfg.HTTP.Zones["eu-1a"]) != 1 {
 		t.Errorf("cors = %q, zones = %q", cfg.HTTP.CORS, cfg.HTTP.Zones)
 	}
-	if len(warnings) != 2 || !strings.Contains(warnings[0], "CAHCE") || !strings.Contains(warnings[1], "NOBODY") {
-		t.Errorf("warnings = %q, want one for each unknown variable", warnings)
+	if len(warnings) != 3 || !strings.Contains(warnings[0], "CAHCE") || !strings.Contains(warnings[1], "NOBODY") {
+		t.Errorf("warnings = %q, want one for each unknown variable, and one for the zones", warnings)
 	}
 }
 

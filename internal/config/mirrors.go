@@ -174,12 +174,8 @@ func leadsTo(address, listen string) bool {
 	return err == nil && onLoopback(u.Host) && Collide(u.Host, listen)
 }
 
-// mirrorWarnings say where strangers can use an origin through the node, and what has no effect.
+// mirrorWarnings say where strangers can use an origin through the node.
 func (c *Config) mirrorWarnings() (warnings []string) {
-	onlyMirrors := len(c.Registries) > 0 && !slices.ContainsFunc(c.Registries, func(r Registry) bool { return r.Mirror() == nil })
-	if onlyMirrors && c.Cache.TTL != Defaults().Cache.TTL {
-		warnings = append(warnings, "cache.ttl does not count for a mirror; with --origin give --ttl, or else "+notForMirrors["ttl"])
-	}
 	for _, o := range c.MirrorPorts {
 		guarded := o.OwnCredential() || o.ListenTLS.ClientCA != ""
 		// With tokens on the data port, the operator does not trust all who reach the loopback.

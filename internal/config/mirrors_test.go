@@ -63,14 +63,6 @@ func TestAMirrorThatAllCanReachIsAWarning(t *testing.T) {
 	}
 }
 
-func TestATTLThatNoMirrorHeedsIsAWarning(t *testing.T) {
-	for rest, want := range map[string]bool{"": false, "cache: {ttl: 10m}": true, "  - {name: c, type: consul}\ncache: {ttl: 10m}": false} {
-		_, warnings, err := parseMirror("", rest)
-		if got := strings.Contains(fmt.Sprint(warnings), "cache.ttl does not count"); err != nil || got != want {
-			t.Errorf("%q: %q, %v", rest, warnings, err)
-		}
-	}
-}
 
 func TestThePrintedMirrorCanBeReadAgainAndHasNoSecret(t *testing.T) {
 	cfg, _, err := parseMirror(`headers: {X-Api-Key: s3cret-of-the-node}, rules: [{path: "/a*", ttl: 0s}, {path: "/b*", invalidate: none, status_ttl: {404: 1m}, response_headers: {X-A: ""}}]`, aToken)

@@ -106,6 +106,9 @@ func unknownType(name string, types []string) string {
 	if p, err := builtin.Find(name, "adapter"); err == nil {
 		return fmt.Sprintf("%s is a built-in plugin; type: wasm, plugin: %s%[1]s expected", p.Name, builtin.Prefix)
 	}
+	if slices.Contains([]string{"mirror", "proxy", "origin"}, name) {
+		return fmt.Sprintf("%q: a mirror of an HTTP API has type: http", name)
+	}
 	if slices.Contains(laterTypes, name) {
 		return fmt.Sprintf("%s is not in this version; one of %s expected", name, strings.Join(types, ", "))
 	}

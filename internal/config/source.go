@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/file"
@@ -78,6 +77,7 @@ func (s Source) Parse(text []byte) (*Config, []string, error) {
 	if s.File == "" && len(cfg.Registries) == 0 && !cfg.IsLeaf() {
 		cfg.Registries = []Registry{servicesRegistry()}
 	}
+	warnings = append(warnings, s.resolveReferences(cfg)...)
 	cfg.complete(m)
 	m.Validate(func() { cfg.validate(m) })
 	if err := m.Err(); err != nil {
@@ -86,9 +86,7 @@ func (s Source) Parse(text []byte) (*Config, []string, error) {
 	if len(cfg.Registries) == 0 && !cfg.IsLeaf() {
 		warnings = append(warnings, "there are no registries: every lookup is not found")
 	}
-	if cfg.IsLeaf() && cfg.Cache.Policy != cache.Defaults().Policy {
-		warnings = append(warnings, "cache: a leaf takes TTLs and all else but memory and negative_share from its parent; set them on the members")
-	}
+	warnings = append(warnings, cfg.idleWarnings()...)
 	if w := cfg.DNS.Warning(); w != "" {
 		warnings = append(warnings, w)
 	}

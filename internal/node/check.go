@@ -3,6 +3,10 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"time"
 
 	"github.com/edgecache/edgecache/gossip"
 	"github.com/edgecache/edgecache/internal/config"
@@ -25,6 +29,40 @@ func Check(cfg *config.Config, o Options) error {
 		return err
 	}
 	return cfg.Gossip.Check()
+}
+
+// checkPatience bounds the reading of a registry's files.
+const checkPatience = 30 * time.Second
+
+// UnreadableFiles returns a warning for each registry of files that cannot read them all. The node
+// would start, because somebody may write or mend a file later.
+func UnreadableFiles(cfg *config.Config) (warnings []string) {
+	if _, err := os.Stat(config.ServicesFile); err != nil && cfg.UsesServicesFile() {
+		return nil // the node writes a sample
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), checkPatience)
+	defer cancel()
+	for i := range cfg.Registries {
+		if r := &cfg.Registries[i]; r.Type == "file" {
+			if err := readAll(ctx, r); err != nil {
+				warnings = append(warnings, fmt.Sprintf("%v; lookups that need this fail until it is mended", err))
+			}
+		}
+	}
+	return warnings
+}
+
+func readAll(ctx context.Context, r *config.Registry) error {
+	a, err := openAdapter(r, parts{log: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		return err
+	}
+	defer a.Close()
+	names, err := a.(registry.Lister).List(ctx)
+	for i := 0; err == nil && i < len(names); i++ { // a wrong entry fails only its own name
+		_, err = a.Lookup(ctx, names[i], nil)
+	}
+	return err
 }
 
 // Try makes a node that the caller closes and never opens. Another one may be

@@ -45,7 +45,7 @@ func (c Credentials) Header() (http.Header, error) {
 		}
 	}
 	for name, value := range c.Headers {
-		if IsSecretName(name) && !reference.MatchString(value) {
+		if IsSecretName(name) && !Reference.MatchString(value) {
 			remember(HeaderParts(name, value)...)
 		}
 	}
@@ -60,15 +60,15 @@ func (c Credentials) Header() (http.Header, error) {
 
 func (c Credentials) token() Secret { return Token("token", "", c.TokenFile) }
 
-// reference is the place of a secret in the value of a header.
-var reference = regexp.MustCompile(`\$\{(env\.|file\.)?([^}]*)\}`)
+// Reference is the place of a secret in a text. Its first group is empty if the text only looks like one.
+var Reference = regexp.MustCompile(`\$\{(env\.|file\.)?([^}]*)\}`)
 
 // fill replaces ${env.NAME} and ${file./path} in the value of a header. Its
 // errors never quote a secret.
 func fill(value string) (string, error) {
 	var failed error
-	filled := reference.ReplaceAllStringFunc(value, func(found string) string {
-		part := reference.FindStringSubmatch(found)
+	filled := Reference.ReplaceAllStringFunc(value, func(found string) string {
+		part := Reference.FindStringSubmatch(found)
 		text, err := "", error(nil)
 		switch part[1] {
 		case "env.":
