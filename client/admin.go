@@ -40,6 +40,7 @@ type InvalidateOptions struct {
 	Mode    string         // soft, verify (default) or hard
 	Wait    registry.Level // "": local
 	Timeout time.Duration  // how long to wait, at most 60 s; 0: the node's default
+	Count   bool           // have the node set Matched in the confirmation, which may walk all its entries
 }
 
 // allWait is how long a node waits by default until all members have confirmed
@@ -74,7 +75,11 @@ func (c *Client) Invalidate(ctx context.Context, sel Selectors, o InvalidateOpti
 	} else if wait == 0 && o.Wait == registry.LevelFleet {
 		wait = fleetWait
 	}
-	return c.confirmation(ctx, call{method: http.MethodPost, path: "/v1/invalidate", body: body, wait: wait})
+	k := call{method: http.MethodPost, path: "/v1/invalidate", body: body, wait: wait}
+	if o.Count {
+		k.header = http.Header{"Prefer": {"count"}}
+	}
+	return c.confirmation(ctx, k)
 }
 
 // Invalidation returns how far the invalidation with this id has got. A node

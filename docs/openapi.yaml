@@ -569,6 +569,8 @@ paths:
         to one registry; alone, it selects everything in that registry. The invalidation also covers lists of names, and the
         knowledge that a service does not exist. It is applied as a whole. Repeating a request is harmless.
       security: [{}, {token: [invalidate]}]
+      parameters:
+        - {name: Prefer, in: header, schema: {type: string, enum: [count]}, description: "`count` asks for `matched` in the answer."}
       requestBody:
         required: true
         content:
@@ -2842,6 +2844,7 @@ components:
         pending: {$ref: "#/components/schemas/Strings"}
         elapsed_ms: {type: number, minimum: 0}
         refused: {type: string, description: "On a leaf: why the invalidation does not reach the members."}
+        matched: {type: integer, minimum: 0, description: "With `Prefer: count`: the records in this node's memory that the invalidation covered, among those that the token may read."}
         waited_for: {type: string, description: "With `wait=fleet`: what the call has waited for, if that took more than a second."}
       example: {id: 9f2c/14/8812, members: 5, confirmed: [edge-1, edge-2], fenced: [], pending: [edge-3], elapsed_ms: 3.2}
     Report:

@@ -67,7 +67,7 @@ Age: 0
 {"age_ms":984,"stale":false,"name":"example",…,
  "instances":[{"id":"example-1",…
 $ edgecache invalidate example
-d0df4db644b8d2dd/db517f392859add6/1 confirmed by 1 of 1 member in 3.6ms
+d0df4db644b8d2dd/db517f392859add6/1 confirmed by 1 of 1 member in 3.6ms; matched 1 in this node's memory
 ` + "```" + `
 
 Save this as ` + "`a.txt`" + `:

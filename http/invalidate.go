@@ -11,6 +11,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/edgecache/edgecache/http/audit"
+	"github.com/edgecache/edgecache/http/internal/auth"
 	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/registry"
@@ -51,6 +52,7 @@ func (s *Server) invalidate(c *call) error {
 	// invalidation must be applied as a whole once it has begun.
 	wait, cancel := context.WithTimeout(s.base, b.Timeout)
 	defer cancel()
+	matched := s.matching(c, selectors)
 	err = s.deps.Control.Invalidate(wait, inv)
 	if err != nil && !errors.Is(err, registry.ErrNotDurable) {
 		return err
@@ -69,7 +71,7 @@ func (s *Server) invalidate(c *call) error {
 	} else {
 		confirmation, err = s.deps.Control.Await(wait, inv.ID(), b.Wait)
 	}
-	if err == nil {
+	if confirmation.Matched = matched; err == nil {
 		return s.confirm(c, fasthttp.StatusOK, confirmation)
 	}
 	if !timedOut(err) {
@@ -77,6 +79,21 @@ func (s *Server) invalidate(c *call) error {
 	}
 	c.ctx.Response.Header.Set(fasthttp.HeaderLocation, "/v1/invalidations/"+inv.ID())
 	return s.confirm(c, fasthttp.StatusAccepted, confirmation)
+}
+
+// A counter is a [Control] that can say what an invalidation would cover.
+type counter interface {
+	Matching(selectors []registry.Selector, reads *registry.Reads) int
+}
+
+// matching counts only for a caller who asks, because that may walk all entries, and who may
+// read, because the count tells which names exist.
+func (s *Server) matching(c *call, selectors []registry.Selector) *int {
+	prefer, _ := c.Header("Prefer")
+	if cache, can := s.deps.Control.(counter); can && strings.Contains(prefer, "count") && c.token.Allows(auth.ScopeRead) {
+		return new(cache.Matching(selectors, c.reads()))
+	}
+	return nil
 }
 
 // awaitFleet waits for a majority until ctx ends, and then for as long as the lease is.

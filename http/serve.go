@@ -119,7 +119,7 @@ func (p *port) handle(c *call) error {
 	}
 	r, err := p.table.find(c, path)
 	if err != nil {
-		return err
+		return p.withHint(c, path, err)
 	}
 	c.class = r.class
 	if r.scope != "" {
@@ -134,6 +134,18 @@ func (p *port) handle(c *call) error {
 		return err
 	}
 	return c.refusal
+}
+
+// withHint says where a person finds what the data port does not have.
+func (p *port) withHint(c *call, path []byte, err error) error {
+	if p != p.server.data || problem.Of(err).Status != fasthttp.StatusNotFound {
+		return err
+	}
+	if _, absent := p.server.admin.table.find(c, path); absent != nil && string(path) != "/" {
+		return err
+	}
+	return problem.NoSuchRoute.Because("%v; this port answers lookups such as /v1/services/NAME, "+
+		"and the dashboard, metrics and status are on the admin port (admin.listen, by default 7401)", face.ErrNoRoute)
 }
 
 // allowed counts the request towards the client's rate, and reports whether the

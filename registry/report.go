@@ -54,6 +54,7 @@ type Confirmation struct {
 	Pending   []string `json:"pending"`
 	ElapsedMS float64  `json:"elapsed_ms"`
 	Refused   string   `json:"refused,omitempty"`    // on a leaf: why the invalidation does not reach the members
+	Matched   *int     `json:"matched,omitempty"`    // if asked for: the records in this node's memory that it covered
 	WaitedFor string   `json:"waited_for,omitempty"` // with wait=fleet: what took more than a second
 }
 

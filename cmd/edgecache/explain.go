@@ -56,7 +56,7 @@ func (g *globals) explainProblem(p *client.Problem) error {
 	case p.Kind() == "forbidden" && strings.Contains(p.Detail, "scope"):
 		return fmt.Errorf("%w; a token with that scope is needed", p)
 	case p.Kind() == "no-such-route":
-		return fmt.Errorf("%w; --address must be the node's admin port", p)
+		return fmt.Errorf("%s does not have this route; --address must be the node's admin port (admin.listen, by default %s), and the node as new as this program", g.address, defaultHost)
 	case errors.Is(p, client.ErrNotFound):
 		return &exitError{code: exitNotFound, err: p}
 	}

@@ -1,14 +1,15 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
@@ -117,6 +118,9 @@ func (g *globals) get(cmd *cobra.Command, c *client.Client, name string, f *getF
 	if err != nil {
 		return err
 	}
+	if s.Kind == registry.KindValue && g.output != "json" {
+		return g.printValue(cmd.Context(), c, s, q)
+	}
 	return g.printService(s)
 }
 
@@ -179,24 +183,46 @@ func newServiceJSON(s *client.Service) serviceJSON {
 	return serviceJSON{s.Freshness.Age.Milliseconds(), s.Freshness.Stale, s}
 }
 
+// headline returns the first line about a record. parts say what it holds.
+func headline(s *client.Service, parts ...string) string {
+	age := "age " + term.Freshness(s.Freshness.Age, s.Freshness.Stale)
+	if details := s.Freshness.Details(); len(details) > 0 {
+		age += " (" + strings.Join(details, ", ") + ")"
+	}
+	what := fmt.Sprintf("%s  %s of %s", term.Clean(s.Name), s.Kind, term.Clean(s.Registry))
+	return strings.Join(slices.Concat([]string{what}, parts, []string{age, fmt.Sprint("index ", s.Index)}), ", ")
+}
+
+// mostShown is the length of the longest value that get prints without --view document.
+const mostShown = 4 << 10
+
+func (g *globals) printValue(ctx context.Context, c *client.Client, s *client.Service, q client.Query) error {
+	q.Registry, q.MaxAge = s.Registry, 0 // the lookup has just asked
+	value, _, err := c.Document(ctx, s.Name, q)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintln(g.stdout, headline(s, term.Plural(len(value), "byte")))
+	if len(value) > mostShown || !utf8.Valid(value) {
+		value = []byte("(--view document prints the value as it is)")
+	}
+	_, err = fmt.Fprintln(g.stdout, strings.TrimSuffix(string(value), "\n"))
+	return err
+}
+
 func (g *globals) printService(s *client.Service) error {
 	if g.output == "json" {
 		return g.printJSON(newServiceJSON(s))
 	}
-	head := fmt.Sprintf("%s  %s of %s, %s, age %s", term.Clean(s.Name), s.Kind, term.Clean(s.Registry),
-		term.Plural(len(s.Instances), "instance"), term.Freshness(s.Freshness.Age, s.Freshness.Stale))
-	if details := s.Freshness.Details(); len(details) > 0 {
-		head += " (" + strings.Join(details, ", ") + ")"
-	}
-	fmt.Fprintf(g.stdout, "%s, index %d\n", head, s.Index)
-	t := term.NewTable("ID", "ADDRESS", "HEALTH", "ZONE", "VERSION", "WEIGHT", "TAGS")
+	fmt.Fprintln(g.stdout, headline(s, term.Plural(len(s.Instances), "instance")))
+	t := term.NewTable("ID", "ADDRESS", "HEALTH", "REGION", "ZONE", "VERSION", "WEIGHT", "TAGS")
 	for i := range s.Instances {
 		in := &s.Instances[i]
 		weight := ""
 		if in.Weight != nil {
 			weight = strconv.FormatFloat(*in.Weight, 'f', -1, 64)
 		}
-		t.Row(in.ID, address(in), in.Health, cmp.Or(in.Zone, in.Region), in.Version, weight, term.Clip(strings.Join(in.Tags, ","), 40))
+		t.Row(in.ID, address(in), in.Health, in.Region, in.Zone, in.Version, weight, term.Clip(strings.Join(in.Tags, ","), 40))
 	}
 	if err := t.Print(g.stdout); err != nil {
 		return err

@@ -12,6 +12,7 @@ import (
 
 	"github.com/edgecache/edgecache/client"
 	"github.com/edgecache/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -45,8 +46,9 @@ func invalidateCommand(g *globals) *cobra.Command {
 	var mode, wait string
 	var timeout time.Duration
 	cmd := &cobra.Command{
-		Use:   "invalidate [NAME…]",
-		Short: "Invalidate services on all nodes",
+		Use:        "invalidate [NAME…]",
+		SuggestFor: []string{"purge", "evict", "flush", "ban"},
+		Short:      "Invalidate services on all nodes",
 		Long: "Invalidate services on all nodes. --mode says what may still be served of them:\n" +
 			"  soft    the old answer, stale, while it is fetched\n" +
 			"  verify  the old answer only if the registry cannot be reached\n" +
@@ -65,8 +67,11 @@ func invalidateCommand(g *globals) *cobra.Command {
 			}
 			return g.ask(func(c *client.Client) error {
 				done, err := c.Invalidate(cmd.Context(), sel, client.InvalidateOptions{
-					Mode: mode, Wait: registry.Level(wait), Timeout: timeout,
+					Mode: mode, Wait: registry.Level(wait), Timeout: timeout, Count: true,
 				})
+				if err != nil || done.Matched != nil && *done.Matched == 0 {
+					defer g.hintAtSelectors(sel)
+				}
 				if err != nil {
 					return err
 				}
@@ -79,6 +84,28 @@ func invalidateCommand(g *globals) *cobra.Command {
 	cmd.Flags().StringVar(&wait, "wait", "local", "until it is confirmed by: local, quorum, all or fleet")
 	cmd.Flags().DurationVar(&timeout, "timeout", 0, "wait at most so long, up to 60s (default 2s, with --wait all 6s, with fleet 6s and the lease)")
 	return cmd
+}
+
+// hintAtSelectors says what may have been meant by selectors that were refused, or have matched nothing.
+func (g *globals) hintAtSelectors(sel client.Selectors) {
+	texts := slices.Clone(sel.Prefixes)
+	for _, k := range sel.Services {
+		if strings.HasPrefix(k.Name, "/") || strings.Contains(k.Name, "://") {
+			fmt.Fprintln(g.stderr, term.Clean("note: for the response of a mirror, give --url "+config.QuoteForShell(k.Name)))
+			return
+		}
+		texts = append(texts, k.Name)
+	}
+	for _, text := range texts {
+		if start, _, wild := strings.Cut(text, "*"); wild {
+			meant := "--prefix " + config.QuoteForShell(start) + " selects the names that begin so"
+			if start == "" {
+				meant = "--all selects everything"
+			}
+			fmt.Fprintln(g.stderr, term.Clean("note: * is no wildcard here; "+meant))
+			return
+		}
+	}
 }
 
 // whatWouldHelp returns advice for an invalidation that some members did not
@@ -113,6 +140,9 @@ func (g *globals) printConfirmation(c client.Confirmation) error {
 		line := fmt.Sprintf("%s confirmed by %d of %s in %s", c.ID, len(c.Confirmed), term.Plural(c.Members, "member"), term.Milliseconds(c.ElapsedMS))
 		if slices.Contains(c.Pending, registry.PendingMembers) {
 			line = c.ID + " is on this leaf's disk, and goes on to the members"
+		}
+		if c.Matched != nil {
+			line += fmt.Sprintf("; matched %d in this node's memory", *c.Matched)
 		}
 		if len(c.Fenced) > 0 {
 			line += "; fenced: " + strings.Join(c.Fenced, ", ")

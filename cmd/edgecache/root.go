@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/edgecache/edgecache/internal/cli/term"
 )
@@ -42,10 +43,11 @@ func rootCommand(g *globals) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "edgecache",
 		Short: "A WebAssembly-extensible edge cache for registry lookups",
-		Long: "edgecache answers lookups of services, MCP servers and agents from memory, also while their registry is down.\n" +
+		Long: "edgecache caches lookups of services, MCP servers and agents, and HTTP APIs. It answers while their source is down.\n" +
 			"Its nodes form a gossip cluster, keep their entries on disk, and run WASM plugins as adapters and filters.",
 		Example: "  edgecache demo                              # a tour with three nodes\n" +
 			"  edgecache serve --config edgecache.yaml     # run a node\n" +
+			"  edgecache serve --origin http://api:8080    # cache an HTTP API\n" +
 			"  edgecache init edge-1 edge-2 edge-3         # write the files of a secure cluster\n" +
 			"  edgecache get web                           # look up a service\n" +
 			"  edgecache invalidate web --wait all         # return once all members have applied it\n" +
@@ -72,7 +74,12 @@ func rootCommand(g *globals) *cobra.Command {
 	root.PersistentFlags().Lookup("config").Hidden = true
 	root.SetOut(g.stdout)
 	root.SetErr(g.stderr)
-	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error { return term.Usage(cmd, err) })
+	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
+		if short, ok := errors.AsType[*pflag.NotExistError](err); ok && slices.Contains([]string{"c", "f"}, short.GetSpecifiedName()) {
+			err = fmt.Errorf("%w; did you mean --config?", err)
+		}
+		return term.Usage(cmd, err)
+	})
 	root.AddCommand(initCommand(g), tokenCommand(g))
 	root.AddCommand(serveCommand(g), checkCommand(g), doctorCommand(g), pluginCommand(g), compileCommand(), versionCommand(g), auditCommand(g), demoCommand(g))
 	for _, c := range clientCommands(g) {
@@ -113,7 +120,13 @@ func noCommand(root *cobra.Command, args []string) error {
 	}
 	root.SuggestionsMinimumDistance = 2
 	err := fmt.Errorf("unknown command %q", args[0])
-	if near := root.SuggestionsFor(args[0]); len(near) > 0 {
+	near := root.SuggestionsFor(args[0])
+	for _, c := range root.Commands() {
+		if slices.Contains(c.SuggestFor, args[0]) { // validate is spelled much like invalidate, but means check
+			near = []string{c.Name()}
+		}
+	}
+	if len(near) > 0 {
 		err = fmt.Errorf("%w; did you mean %s?", err, strings.Join(near, " or "))
 	}
 	return err

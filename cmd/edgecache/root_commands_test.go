@@ -158,9 +158,25 @@ func TestExitCodesAndHints(t *testing.T) {
 }
 
 func TestAnUnknownCommandNamesTheNearest(t *testing.T) {
-	var out, errs bytes.Buffer
-	if code := run(t.Context(), []string{"srve"}, &out, &errs); code != 2 || !strings.Contains(errs.String(), "did you mean serve?") {
-		t.Errorf("srve = %d, %q; want 2 and the nearest command", code, errs.String())
+	for typed, meant := range map[string]string{"srve": "serve", "run": "serve", "purge": "invalidate", "validate": "check", "serve -c my.yaml": "--config"} {
+		var errs bytes.Buffer
+		if code := run(t.Context(), strings.Fields(typed), io.Discard, &errs); code != 2 || !strings.Contains(errs.String(), "did you mean "+meant+"?") {
+			t.Errorf("%s = %d, %q; want 2 and %s", typed, code, errs.String(), meant)
+		}
+	}
+}
+
+func TestGetPrintsAValueAndTellsRegionsFromZones(t *testing.T) {
+	node := newFakeNode(t, map[string]fakeAnswer{
+		"GET /v1/services/theme":              {200, `{"name":"theme","registry":"r","kind":"value"}`},
+		"GET /v1/registries/r/services/theme": {200, `{"colour":"blue"}`},
+		"GET /v1/services/web":                {200, `{"name":"web","registry":"r","kind":"service","instances":[{"id":"a","region":"dc1"}]}`},
+	})
+	if _, out, errs := command(t, node.URL, "get", "theme"); !strings.Contains(out, "17 bytes") || !strings.HasSuffix(out, "\n{\"colour\":\"blue\"}\n") {
+		t.Errorf("a value: %s%s", out, errs)
+	}
+	if _, out, errs := command(t, node.URL, "get", "web"); !strings.Contains(out, "REGION") || strings.Contains(out, "ZONE") {
+		t.Errorf("a region: %s%s", out, errs)
 	}
 }
 

@@ -17,8 +17,9 @@ import (
 func serveCommand(g *globals) *cobra.Command {
 	var source config.Source
 	c := &cobra.Command{
-		Use:   "serve",
-		Short: "Run a node",
+		Use:        "serve",
+		SuggestFor: []string{"run", "start", "agent", "server"},
+		Short:      "Run a node",
 		Long: "Run a node until SIGTERM or Ctrl-C; a second signal ends it at once. SIGHUP reloads the configuration.\n" +
 			"With --origin, the node is a mirror of that HTTP API: clients change their base URL to http://" + config.OriginListen + ".\n" +
 			"Every key can be set by --set, or by the environment: http.listen is EDGECACHE_HTTP_LISTEN.",
