@@ -85,15 +85,27 @@ func withPorts(text string, ports map[string]string) string {
 // openShell starts the shell. When the test ends, the shell and everything that
 // was started in it are killed.
 func (r *reader) openShell(steps []step) {
-	for _, tool := range []string{"bash", "curl"} {
+	uses := func(program string) bool {
+		return slices.ContainsFunc(steps, func(s step) bool { return strings.HasPrefix(s.command, program+" ") })
+	}
+	tools := []string{"bash", "curl"}
+	if uses("python3") {
+		tools = append(tools, "python3")
+	}
+	for _, tool := range tools {
 		if _, err := exec.LookPath(tool); err != nil {
 			testkit.Missing(r.t, "a reader of the manual needs "+tool)
 		}
 	}
 	bin := r.t.TempDir()
 	programs := map[string]string{"edgecache": shipped(r.t)}
-	if slices.ContainsFunc(steps, func(s step) bool { return strings.HasPrefix(s.command, "consul ") }) {
+	if uses("consul") {
 		programs["consul"] = testkit.Installed(r.t, "consul", "usr/bin/consul")
+	}
+	if uses("redis-server") {
+		for _, name := range []string{"redis-server", "redis-cli"} {
+			programs[name] = testkit.Installed(r.t, "redis-newest", "bin", name)
+		}
 	}
 	for name, program := range programs {
 		if err := os.Symlink(program, filepath.Join(bin, name)); err != nil {
@@ -163,7 +175,7 @@ func (r *reader) take(s step) error {
 }
 
 var (
-	onlyReads = regexp.MustCompile(`^(curl|edgecache (get|list|status|members))\b`)
+	onlyReads = regexp.MustCompile(`^(curl|consul catalog|edgecache (get|list|status|members))\b`)
 	changes   = regexp.MustCompile(` (-X|-d|--data\S*|--json) `)
 )
 

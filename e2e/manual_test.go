@@ -15,8 +15,11 @@ import (
 
 func TestReadmesCommandsPrintWhatItSays(t *testing.T) { followFile(t, "README.md") }
 
-func TestTheFirstStepsPrintWhatTheirPageSays(t *testing.T) {
-	followFile(t, "docs/start/first-steps.md")
+func TestTheQuickStartsPrintWhatTheySay(t *testing.T) {
+	t.Parallel()
+	for _, page := range []string{"consul", "http", "mcp", "redis"} {
+		t.Run(page, func(t *testing.T) { followFile(t, "docs/start/"+page+".md") })
+	}
 }
 
 func TestThePageOfScriptsPrintsWhatItSays(t *testing.T) { followFile(t, "docs/extend/scripts.md") }
