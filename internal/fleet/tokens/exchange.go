@@ -81,6 +81,7 @@ func (k *Keeper) take(from uint64, text []byte) (m message, err error) {
 		return message{}, err
 	}
 	err = k.learn(m.Record)
+	k.trust()
 	prints := map[string]print{}
 	maps.Copy(prints, m.Prints)
 	k.mu.Lock()
@@ -135,7 +136,11 @@ func (k *Keeper) spread(ctx context.Context) {
 	var calls sync.WaitGroup
 	defer calls.Wait()
 	for {
-		peers := slices.DeleteFunc(k.options.Members.Peers(), func(p rollout.Peer) bool { return !p.Connected })
+		peers := k.options.Members.Peers()
+		if len(peers) == 0 && k.options.Members.Synced() { // it is the only member
+			k.trust()
+		}
+		peers = slices.DeleteFunc(peers, func(p rollout.Peer) bool { return !p.Connected })
 		for p, h := range k.due(peers) {
 			calls.Go(func() { k.inform(ctx, p, h) })
 		}

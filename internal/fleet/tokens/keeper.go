@@ -46,7 +46,7 @@ type Options struct {
 	File    string  // keeps the record; "": there is no disk
 	Members Members // nil: the node is in no cluster
 	Issued  bool    // the admin port also takes tokens of an issuer
-	// Changed is called after the record has changed, by one goroutine at a time.
+	// Changed is called after the answers of the keeper have changed, by one goroutine at a time.
 	Changed func()
 	// Leaves returns the node's own leaves that have come with the token of this name.
 	Leaves func(name string) []registry.TokenLeaf
@@ -58,6 +58,9 @@ type Keeper struct {
 	options Options
 	ids     sync.Map // id by hash, because it is slow to compute
 	now     atomic.Pointer[state]
+	// current is set once the node has compared its record with another member's. Until then, the
+	// rotations on its disk may have ended, and a revoked secret must not fetch its successor.
+	current atomic.Bool
 	wake    chan struct{}
 	stop    context.CancelFunc
 	wg      sync.WaitGroup
@@ -101,6 +104,7 @@ func Load(o Options, configured []Token) (*Keeper, error) {
 		return nil, fmt.Errorf("%s says which tokens are rotated or revoked: %w; restore it, or delete it if other members can tell this node", o.File, err)
 	}
 	k := &Keeper{options: o, wake: make(chan struct{}, 1), stop: func() {}, heard: map[uint64]*heard{}}
+	k.current.Store(o.Members == nil)
 	k.use(r, configured)
 	return k, nil
 }
@@ -139,7 +143,7 @@ func (k *Keeper) use(r record, configured []Token) {
 	}
 	for _, t := range configured {
 		hashes := k.inForce(r, t.SHA256)
-		if len(hashes) == 0 && (was == nil || len(k.inForce(was.record, t.SHA256)) > 0 || !slices.Contains(was.configured, t)) {
+		if len(hashes) == 0 && !k.wasRevoked(was, t) {
 			k.options.Logger.Warn("a token of the configuration is revoked for good: remove its entry, or give it a new secret with edgecache token new", "token", t.Name, "list", t.Section+".tokens")
 		}
 		for i, hash := range hashes {
@@ -153,6 +157,19 @@ func (k *Keeper) use(r record, configured []Token) {
 	select {
 	case k.wake <- struct{}{}:
 	default:
+	}
+}
+
+func (k *Keeper) wasRevoked(was *state, t Token) bool {
+	return was != nil && slices.Contains(was.configured, t) && len(k.inForce(was.record, t.SHA256)) == 0
+}
+
+// trust lets the node hand out successors.
+func (k *Keeper) trust() {
+	if !k.current.Swap(true) {
+		k.changing.Lock()
+		defer k.changing.Unlock()
+		k.options.Changed()
 	}
 }
 
@@ -223,5 +240,8 @@ func (k *Keeper) Accepts(secret string) bool {
 // Successor reports whether a rotation is replacing a secret, and returns with what.
 func (k *Keeper) Successor(secret string) (successor string, old bool) {
 	s := k.now.Load().accepted[hashOf(secret)]
+	if !k.current.Load() {
+		return "", s.old
+	}
 	return s.successor, s.old
 }

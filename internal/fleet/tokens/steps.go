@@ -43,6 +43,9 @@ func (k *Keeper) Do(ctx context.Context, name string, step registry.TokenStep) (
 	if err != nil {
 		return registry.TokenReport{}, err
 	}
+	if step.Action == registry.TokenRotate { // the other members may all be of an older release
+		k.trust()
+	}
 	if len(change) > 0 {
 		_ = k.learn(change) // the survey tries again, and reports it
 		report = k.survey(ctx, name)
@@ -83,7 +86,7 @@ func whoWaits(report *registry.TokenReport) error {
 func (k *Keeper) rotate(s *state, t Token, secret string) (record, error) {
 	newest := last(s.record.family(k.idOf(t.SHA256)))
 	before := s.record.entryOf(newest)
-	if secret == "" && before.Secret != "" || secret != "" && hashOf(secret) == before.SHA256 {
+	if hashOf(cmp.Or(secret, before.Secret)) == before.SHA256 {
 		return nil, nil
 	}
 	secret = cmp.Or(secret, strings.ToLower(rand.Text()+rand.Text()))

@@ -56,6 +56,20 @@ func TestRotationsReachMembersThatAreAwayNewOrRebuilt(t *testing.T) {
 	})
 }
 
+func TestAMemberThatMayHaveMissedTheEndOfARotationHandsOutNoSuccessor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, "a", "b")
+		c.at("a").do(registry.TokenRotate, "leaf")
+		c.stop("b")
+		c.at("a").do(registry.TokenFinish, "leaf")
+		c.stop("a")
+		c.start("b", c.at("b").file, usual)
+		if got, _ := c.at("b").Successor("first"); got != "" {
+			t.Error("the revoked token fetches its successor")
+		}
+	})
+}
+
 func TestARevocationEndsATokenThatOnlyAnotherMemberHas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, "a")
