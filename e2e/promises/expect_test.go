@@ -174,6 +174,7 @@ func (r *run) recover() {
 	}
 	if r.shape.leaves {
 		r.conceal()
+		r.usesProxy()
 	}
 	if r.driver.kind == mirrored {
 		r.keepPrivate()

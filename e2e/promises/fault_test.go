@@ -39,9 +39,15 @@ var faults = []*fault{
 	{name: "verify", play: func(r *run) { r.invalidateAndRestart("verify") }},
 	{name: "hard", play: func(r *run) { r.invalidateAndRestart("hard") }},
 	{name: "link", fits: withLeaves, play: (*run).cutLink},
-	{name: "parent", fits: withLeaves, play: (*run).killParents},
+	{name: "parent", fits: withNewLeaves, play: (*run).killParents},
 	{name: "leaf", fits: withLeaves, play: (*run).killLeaf},
 	{name: "revoked", fits: withLeaves, play: (*run).revoke},
+	{name: "confirmed", fits: withNewLeaves, play: (*run).confirm},
+	{name: "forgotten", fits: withNewLeaves, play: (*run).forgetLeases},
+	{name: "unsynced", fits: withNewLeaves, play: (*run).leaveUnsynced},
+	{name: "rebuilt", fits: withNewLeaves, play: (*run).rebuild},
+	{name: "missed", fits: func(d *driver, s *shape) bool { return withNewLeaves(d, s) && d.kind == service }, play: (*run).missHard},
+	{name: "unasked", fits: func(d *driver, s *shape) bool { return withNewLeaves(d, s) && d.kind == service && !d.unlisted }, play: (*run).serveUnasked},
 }
 
 func inCluster(_ *driver, s *shape) bool { return s.cluster }

@@ -47,10 +47,13 @@ var lastName = names[len(names)-1]
 // oddNames have what some protocols cannot write: a capital, and a slash.
 var oddNames = []string{"n0Big", "n0a/web"}
 
+// unaskedNames are those that no reader asks for, not even by a prefix.
+var unaskedNames = []string{"muted", "missed"}
+
 // stamped are the keys that can have a stamp.
 var stamped = func() (keys []key) {
 	for _, colour := range []string{"", "blue-", "green-"} {
-		for _, name := range slices.Concat([]string{hiddenName}, names, oddNames, []string{badName}) {
+		for _, name := range slices.Concat([]string{hiddenName}, names, oddNames, []string{badName}, unaskedNames) {
 			keys = append(keys, key{colour, name})
 		}
 	}

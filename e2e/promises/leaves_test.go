@@ -26,22 +26,6 @@ const (
 	branchIndex = 4
 )
 
-// fleet is three members that are alike, a leaf of theirs, and a leaf of that leaf.
-var fleet = &shape{name: "leaves", nodes: 5, cluster: true, equal: true, leaves: true, unpaired: true, vary: func(n *node, i int) {
-	var parents []*node
-	switch r := n.run; i {
-	case siteIndex:
-		parents = r.nodes[:siteIndex]
-	case branchIndex:
-		parents = r.nodes[siteIndex:]
-	}
-	for _, parent := range parents {
-		n.links = append(n.links, relay.Start(n.run.t, n.run.address(), parent.peer))
-	}
-}}
-
-func withLeaves(_ *driver, s *shape) bool { return s.leaves }
-
 func (n *node) isLeaf() bool { return n.links != nil }
 
 func (r *run) leaves() []*node {
@@ -75,19 +59,22 @@ func (n *node) hang(config object) {
 		takes("branch", branchToken, own)
 		secret, config["leaves"].(object)["listen"] = siteToken, n.peer
 	}
-	var addresses []string
-	for _, link := range n.links {
-		addresses = append(addresses, link.Address)
-	}
 	testkit.WriteFile(r.t, filepath.Join(n.process.Dir, "token"), secret)
-	config["parent"] = object{"address": addresses, "token_file": "token"}
+	config["parent"] = with(n.uplink, object{"token_file": "token"})
 	if r.driver.kind == mirrored {
 		config["mirrors"] = []object{{"name": "r", "listen": n.mirror}}
+	}
+	if n.deserted {
+		port["listen"] = r.address()
+		delete(config, "dns")
+		delete(config, "nacos")
 	}
 	for _, section := range []string{"cache", "registries", "feeds", "gossip"} {
 		delete(config, section)
 	}
 }
+
+func (r *run) members() []*node { return slices.DeleteFunc(slices.Clone(r.nodes), (*node).isLeaf) }
 
 // parentName returns the name of a leaf's parent, or an error unless the leaf is
 // connected and synced.
@@ -120,7 +107,7 @@ func (r *run) conceal() {
 
 // invalidateFleet sends an invalidation to a node, and waits for all leaves. It binds
 // them also if they are cut off or dead. Only a leaf that is synced must know of hard.
-func (r *run) invalidateFleet(at *node, mode string, selectors object, covered []string) {
+func (r *run) invalidateFleet(at *node, mode string, selectors object, covered []string) (took time.Duration) {
 	began := now()
 	var c client.Confirmation
 	r.await(invalidated, "wait=fleet ends", func() error {
@@ -132,6 +119,11 @@ func (r *run) invalidateFleet(at *node, mode string, selectors object, covered [
 		return err
 	})
 	during := span{began, now()}
+	for _, n := range slices.Backward(r.leaves()) { // an early confirmation shows only while the invalidation is on its way
+		p := n.protocols()[0]
+		answers, _ := p.read(n, r.sample(p, n, covered)) // after hard it may fail
+		n.heard(p.name, answers...)
+	}
 	r.note("%s and %v confirm the %s invalidation of %s for the fleet", at.name, c.Confirmed, mode, text(selectors))
 	all := []invalidation{{during, mode == "hard", covered, c.Confirmed}}
 	for _, n := range r.leaves() {
@@ -144,6 +136,7 @@ func (r *run) invalidateFleet(at *node, mode string, selectors object, covered [
 		}
 	}
 	r.record(func() { r.invalidations = append(r.invalidations, all...) })
+	return during.to - during.from
 }
 
 func (n *node) connect(state relay.State) {
@@ -178,22 +171,35 @@ func (r *run) cutLink() {
 	r.note("%s has its link again", site.name)
 }
 
+// steer leaves the first leaf only its link to one member, and waits until it has that parent.
+func (r *run) steer(member int) {
+	site := r.nodes[siteIndex]
+	for _, link := range slices.Delete(slices.Clone(site.links), member, member+1) {
+		link.Set(relay.Dead)
+	}
+	r.meet(site, r.nodes[member])
+}
+
+// meet waits until a leaf is connected to a parent, which need not be synced.
+func (r *run) meet(leaf, parent *node) {
+	r.await(recovers, "a leaf finds the only parent that it can reach", func() error {
+		var status struct{ Parent registry.ParentStatus }
+		err := leaf.manage(http.MethodGet, "/v1/status", nil, &status)
+		if err == nil && (!status.Parent.Connected || status.Parent.Name != parent.name) {
+			err = fmt.Errorf("%s has the parent %+v, and not %s", leaf.name, status.Parent, parent.name)
+		}
+		return err
+	})
+}
+
 // killParents kills the member that does most for the others, once it is the parent
 // of the first leaf too. While the member starts again, that leaf is dead.
 func (r *run) killParents() {
 	member, site, branch := r.worker(), r.nodes[siteIndex], r.nodes[branchIndex]
 	r.orphan(site, branch)
 	if i := slices.Index(r.nodes, member); i < siteIndex {
-		for _, link := range slices.Delete(slices.Clone(site.links), i, i+1) {
-			link.Set(relay.Dead)
-		}
-		r.await(recovers, "a leaf finds the only parent that it can reach", func() error {
-			parent, err := site.parentName()
-			if err == nil && parent != member.name {
-				err = fmt.Errorf("its parent is %s", parent)
-			}
-			return err
-		})
+		r.steer(i)
+		r.await(recovers, "the leaf is synced", site.inStep)
 		site.connect(relay.Open)
 	}
 	r.allow(member.name, forever)
@@ -232,11 +238,9 @@ func (r *run) killLeaf() {
 // written after that.
 func (r *run) revoke() {
 	set := func(revoked bool) {
-		for _, n := range r.nodes {
-			if !n.isLeaf() {
-				n.revoked = revoked
-				n.reload()
-			}
+		for _, n := range r.members() {
+			n.revoked = revoked
+			n.reload()
 		}
 	}
 	r.idle()

@@ -24,6 +24,7 @@ const (
 	guestToken  = planted + "-guest"  // which a fault withdraws
 	tenantToken = planted + "-tenant" // which a fault narrows
 	childToken  = planted + "-child"  // may read all names, as a node must that caches the keys of another
+	clusterKey  = planted + "-key-of-the-cluster"
 )
 
 // A node is a process of edgecache.
@@ -45,8 +46,11 @@ type node struct {
 	strict  bool   // the guest's token is withdrawn, and the tenant's is narrowed
 	filter  object // nil: none
 
-	links   []*relay.Relay // of a leaf: to each of its parents
-	revoked bool           // the token of its leaves is withdrawn
+	links    []*relay.Relay // of a leaf: to each of its parents
+	uplink   object         // of a leaf: the keys of the section parent that lead to these links
+	proxy    *relay.Relay   // before these links; nil: none
+	deserted bool           // of a leaf: no client reaches it
+	revoked  bool           // the token of its leaves is withdrawn
 
 	ctx      context.Context // ends its readers
 	token    string          // with which it is read
@@ -88,8 +92,12 @@ func (r *run) newNode() *node {
 	}
 	r.nodes = append(r.nodes, n)
 	n.process = testkit.NewProcess(r.t, program, "serve", "--config", "edgecache.yaml")
-	testkit.WriteFile(r.t, filepath.Join(n.process.Dir, "secret"), planted+"-key-of-the-cluster")
+	n.setKey(clusterKey)
 	return n
+}
+
+func (n *node) setKey(key string) {
+	testkit.WriteFile(n.run.t, filepath.Join(n.process.Dir, "secret"), key)
 }
 
 func (n *node) advertised() string {
@@ -258,7 +266,7 @@ func (n *node) inStep() error {
 			good++
 		}
 	}
-	if good != len(n.run.nodes)-len(n.run.leaves()) {
+	if good != len(n.run.members()) {
 		return fmt.Errorf("%s has the members %+v", n.name, list.Members)
 	}
 	return nil

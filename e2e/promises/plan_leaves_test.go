@@ -35,11 +35,15 @@ func addLeaves(cases []scenario) []scenario {
 	for _, want := range []struct {
 		kind  registry.Kind
 		fault string
-	}{{service, "link"}, {agent, "leaf"}, {tools, "revoked"}, {service, "parent"}, {keys, "parent"}, {mcp, "parent"}} {
+		shape *shape
+	}{
+		{service, "link", slowFleet}, {agent, "leaf", slowFleet}, {tools, "revoked", fleet},
+		{service, "parent", balancedFleet}, {keys, "parent", fleet}, {mcp, "parent", fleet},
+	} {
 		included := faultNamed(includes[want.fault])
 		for i, s := range cases {
 			if at := slices.Index(s.faults, included); at >= 0 && s.shape.name == "alike" && s.driver.kind == want.kind && s.driver.registry != "wasm" {
-				cases[i].shape, cases[i].faults = fleet, slices.Replace(slices.Clone(s.faults), at, at+1, faultNamed(want.fault))
+				cases[i].shape, cases[i].faults = want.shape, slices.Replace(slices.Clone(s.faults), at, at+1, faultNamed(want.fault))
 				break
 			}
 		}
@@ -49,7 +53,7 @@ func addLeaves(cases []scenario) []scenario {
 
 // A new driver changes the plan, which may then lack a case that addLeaves looks for.
 func checkLeavesInPlan(t *testing.T, cases []scenario) {
-	cases = slices.DeleteFunc(slices.Clone(cases), func(s scenario) bool { return s.shape != fleet })
+	cases = slices.DeleteFunc(slices.Clone(cases), func(s scenario) bool { return !s.shape.leaves })
 	for name := range includes {
 		if !slices.ContainsFunc(cases, func(s scenario) bool { return s.has(name) }) {
 			t.Errorf("no case has the fault %s; change the table in addLeaves", name)

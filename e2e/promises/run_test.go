@@ -198,7 +198,13 @@ func (r *run) putSteady() {
 	}
 }
 
-func (r *run) steady() []string { return append([]string{hiddenName, badName}, r.odd()...) }
+func (r *run) steady() []string {
+	all := append([]string{hiddenName, badName}, r.odd()...)
+	if r.has("unasked") {
+		all = append(all, unaskedNames...)
+	}
+	return all
+}
 
 // odd returns the odd names, if an outage will ask for them.
 func (r *run) odd() []string {

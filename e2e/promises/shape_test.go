@@ -43,7 +43,7 @@ var shapes = []*shape{
 	{name: "mixed", nodes: 3, cluster: true, equal: true, release: lastRelease, vary: secondIsOld},
 	// The plan has no case of this shape, because CI would have to build one more program.
 	{name: "older", nodes: 3, cluster: true, equal: true, release: earlierRelease, unpaired: true, fits: inEarlierRelease, vary: secondIsOld},
-	fleet,
+	fleet, slowFleet, proxiedFleet, balancedFleet, oldMemberFleet, oldSiteFleet,
 	small,
 }
 
@@ -95,6 +95,11 @@ func (n *node) registries() []object {
 	if d.registry != "mcp" { // its interval says how long an answer is fresh
 		entry["ttl"] = n.ttl.String()
 	}
+	if n.run.has("unasked") {
+		entry["warm"] = "all"
+	} else if n.run.has("missed") {
+		entry["warm"] = "watched"
+	}
 	if d.kind == keys {
 		entry = with(entry, object{"kind": service, "kv": []string{n.prefix()}})
 	}
@@ -138,7 +143,11 @@ func (n *node) prefix() string { return n.run.server.folder + n.colour }
 // promise returns what the node owes. Behind another node, the delays add up.
 func (n *node) promise() promise {
 	if n.parent == nil {
-		return n.run.driver.promise(n.ttl, n.watches)
+		p := n.run.driver.promise(n.ttl, n.watches)
+		if n.isLeaf() && n.run.shape == slowFleet {
+			p.arrival, p.lists = p.arrival+slowArrival, p.lists+slowArrival
+		}
+		return p
 	}
 	p, own := n.parent.promise(), n.ttl
 	if n.run.driver.kind == mcp {

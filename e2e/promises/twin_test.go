@@ -91,11 +91,7 @@ func (r *twinRun) startNodes(sections func(n *node) object) {
 		}
 		if n.isLeaf() {
 			testkit.WriteFile(r.t, filepath.Join(n.process.Dir, "token"), siteToken)
-			var parents []string
-			for _, link := range n.links {
-				parents = append(parents, link.Address)
-			}
-			config["parent"] = object{"address": parents, "token_file": "token"}
+			config["parent"] = with(n.uplink, object{"token_file": "token"})
 		} else {
 			config["cache"] = object{"recheck": object{"min": "250ms", "max": longestRecheck.String()}, "empty": object{"grace": "1s"}}
 		}

@@ -1,0 +1,87 @@
+//go:build linux
+
+package promises_test
+
+import (
+	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit/relay"
+)
+
+const (
+	slowRate  = 512_000 // bits a second
+	slowDelay = 300 * time.Millisecond
+	// A change may take an invalidation, a question and its answer, each behind other frames.
+	slowArrival = 2 * 3 * slowDelay
+
+	proxyLogin = "branch:" + planted + "-proxy"
+)
+
+// These shapes have three members that are alike, a leaf of theirs, and a leaf of that leaf.
+var (
+	fleet = newFleet("leaves", "", func(*node, int) {})
+
+	slowFleet = newFleet("slow-leaves", "", func(n *node, i int) {
+		if i == siteIndex {
+			for _, link := range n.links {
+				link.Slow(slowRate, slowDelay)
+			}
+		}
+	})
+	proxiedFleet = newFleet("proxied-leaves", "", func(n *node, _ int) {
+		if n.isLeaf() {
+			n.proxy = relay.StartProxy(n.run.t, n.run.address(), proxyLogin, n.linkAddresses()...)
+			n.uplink["proxy"] = "http://" + proxyLogin + "@" + n.proxy.Address
+		}
+	})
+	balancedFleet = newFleet("balanced-leaves", "", func(n *node, i int) {
+		if i == siteIndex {
+			n.uplink["address"] = []string{relay.Start(n.run.t, n.run.address(), n.linkAddresses()...).Address}
+		}
+	})
+
+	// The second member runs the release, and is the only parent that the first leaf knows.
+	oldMemberFleet = newFleet("old-member", lastRelease, func(n *node, i int) {
+		if secondIsOld(n, i); i == siteIndex {
+			n.uplink["address"] = []string{n.links[1].Address}
+		}
+	})
+	oldSiteFleet = newFleet("old-leaf", lastRelease, func(n *node, i int) { n.old = i == siteIndex })
+)
+
+func newFleet(name, release string, vary func(n *node, i int)) *shape {
+	return &shape{name: name, nodes: 5, cluster: true, equal: true, leaves: true, release: release, unpaired: true, vary: func(n *node, i int) {
+		var parents []*node
+		switch r := n.run; i {
+		case siteIndex:
+			parents = r.nodes[:siteIndex]
+		case branchIndex:
+			parents = r.nodes[siteIndex:]
+		}
+		for _, parent := range parents {
+			n.links = append(n.links, relay.Start(n.run.t, n.run.address(), parent.peer))
+		}
+		n.uplink = object{"address": n.linkAddresses()}
+		vary(n, i)
+	}}
+}
+
+func withLeaves(_ *driver, s *shape) bool { return s.leaves }
+
+func withNewLeaves(_ *driver, s *shape) bool { return s.leaves && s.release == "" }
+
+func (n *node) linkAddresses() (all []string) {
+	for _, link := range n.links {
+		all = append(all, link.Address)
+	}
+	return all
+}
+
+// usesProxy demands that no leaf has gone past its proxy, which nothing on the loopback prevents.
+func (r *run) usesProxy() {
+	for _, n := range r.leaves() {
+		if n.proxy != nil && n.proxy.Carried() == 0 {
+			r.violate(recovers, "%s has a parent, but has sent nothing through its proxy", n.name)
+		}
+	}
+}
