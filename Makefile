@@ -8,7 +8,7 @@ LEAVES    ?= 50
 GO        := "$(CURDIR)/scripts/go"
 
 .DEFAULT_GOAL := help
-.PHONY: help build run test race integration servers tiers promises fleet lint fuzz torture endure bench compare peers wasm dist clean
+.PHONY: help build run test race integration servers tiers promises fleet link lint fuzz torture endure bench compare peers wasm dist clean
 
 help: ## list the targets
 	@sed -n 's/^\([a-z]*\):.*## \(.*\)/\1\t\2/p' $(MAKEFILE_LIST) | expand -t 13
@@ -40,6 +40,10 @@ promises: ## hold every registry, protocol, shape of cluster and fault to the pr
 
 fleet: ## measure three members and LEAVES (50) leaves as real processes, some behind NAT and far away; needs root
 	$(GO) test ./e2e/fleet -vet=off -count=1 -v -timeout 1h -fleet -leaves=$(LEAVES) $(ARGS)
+
+link: ## measure what a leaf gets over a slow link, and what it costs; needs root; ARGS=-program=… takes another edgecache
+	scripts/install-consul
+	$(GO) test ./e2e/fleet -vet=off -count=1 -v -timeout 1h -run '^TestLeavesOnASlowLink$$' -link $(ARGS)
 
 lint: ## vet, staticcheck, gofmt, tidy go.mod, known vulnerabilities
 	scripts/lint

@@ -5,6 +5,7 @@ package fleet_test
 import (
 	"flag"
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -48,19 +49,19 @@ func TestAFleetOfRealProcesses(t *testing.T) {
 		t.Fatalf("%d leaves: 6 to %d expected", *leaves, registry.MostFleetRows)
 	}
 	if os.Getenv(inside) == "" {
-		startInside(t)
+		startInside(t, "nft", "sysctl")
 		return
 	}
 	core := newCore(t)
 	var alone int64
 	if !t.Run("without leaves", func(t *testing.T) {
-		f := newFleet(t, core)
+		f := newPlainFleet(t, core)
 		f.load(f.members, *lasts, nil)
 		alone = f.calls.Load()
 	}) {
 		return
 	}
-	f := newFleet(t, core)
+	f := newPlainFleet(t, core)
 	f.grow(core, *leaves)
 	r := f.load(slices.Concat(f.leaves, f.members), *lasts, nil)
 	calls := f.calls.Load()
@@ -72,11 +73,22 @@ func TestAFleetOfRealProcesses(t *testing.T) {
 	f.killLeaves()
 }
 
+// newPlainFleet has a registry without a list and without a watch.
+func newPlainFleet(t *testing.T, core *place) *fleet {
+	f := newFleet(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprintf(w, `{"name":%q,"instances":[{"address":"127.0.0.1","port":8080}]}`, r.URL.Path[1:])
+	}))
+	f.startMembers(core, func(*node) object {
+		return object{"cache": object{"ttl": ttl.String()}, "registries": []object{{"name": "r", "type": "httpjson", "address": f.registry, "path": "/{name}"}}}
+	})
+	return f
+}
+
 // startInside runs this test again in a new network namespace.
-func startInside(t *testing.T) {
-	for _, tool := range []string{"ip", "nft", "nsenter", "sysctl", "unshare"} {
+func startInside(t *testing.T, tools ...string) {
+	for _, tool := range append(tools, "ip", "nsenter", "unshare") {
 		if _, err := exec.LookPath(tool); err != nil || os.Geteuid() != 0 {
-			t.Fatalf("this test needs root, and the packages iproute2, nftables, procps and util-linux: user %d, %v", os.Geteuid(), err)
+			t.Fatalf("this test needs root, and programs of the packages iproute2, nftables, procps and util-linux: user %d, %v", os.Geteuid(), err)
 		}
 	}
 	path, err := filepath.Abs(*program)
@@ -88,7 +100,8 @@ func startInside(t *testing.T) {
 		t.Fatal(err)
 	}
 	cmd := exec.Command(os.Args[0], append(os.Args[1:], "-program", path)...)
-	cmd.Env, cmd.Stdout, cmd.Stderr = []string{inside + "=1", "PATH=" + os.Getenv("PATH"), "TMPDIR=" + os.TempDir()}, os.Stdout, os.Stderr
+	cmd.Env = []string{inside + "=1", "PATH=" + os.Getenv("PATH"), "HOME=" + os.Getenv("HOME"), "TMPDIR=" + os.TempDir(), "EDGECACHE_TEST_SERVERS=all"}
+	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
 	if err := cmd.Run(); err != nil {
 		t.Fatal(err)

@@ -3,12 +3,15 @@
 package fleet_test
 
 import (
+	"context"
 	"fmt"
+	"net"
+	"net/http"
 	"os"
 	"os/exec"
+	"runtime"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -23,6 +26,7 @@ const coreHost = "10.0.0.1"
 // A place is a network namespace in which nodes run.
 type place struct {
 	enter  []string      // the start of a command that runs there; none: the test's own
+	pid    string        // of a process in it; "": it is the test's own
 	host   string        // at which its nodes reach each other
 	front  string        // at which the test reaches them without a delay
 	public string        // from which the members see them come
@@ -55,7 +59,7 @@ func newNamespace(t *testing.T) (*place, string) {
 		}
 		return nil
 	})
-	p := &place{enter: []string{"nsenter", "--target", pid, "--net"}}
+	p := &place{enter: []string{"nsenter", "--target", pid, "--net"}, pid: pid}
 	p.run(t, "ip link set lo up")
 	return p, pid
 }
@@ -68,7 +72,7 @@ func newBranch(t *testing.T, core *place, number int, delay time.Duration) *plac
 	router, between := newNamespace(t)
 	branch.host, branch.front, branch.public, branch.delay = "192.168.0.2", fmt.Sprintf("172.16.%d.2", number), fmt.Sprintf("10.1.%d.2", number), delay
 	front, wide := fmt.Sprint("front", number), fmt.Sprint("wide", number)
-	delayPackets(t, openTunnel(t, wide), openTunnel(t, "wan"), delay)
+	newLine(t, openTunnel(t, wide), openTunnel(t, "wan"), 0, delay)
 	core.run(t, "ip link set wan netns "+between,
 		fmt.Sprintf("ip address add 10.1.%d.1/24 dev %s", number, wide), "ip link set "+wide+" up",
 		"ip link add name "+front+" type veth peer name front netns "+inside,
@@ -100,37 +104,43 @@ func openTunnel(t *testing.T, name string) *os.File {
 	return os.NewFile(uintptr(fd), name)
 }
 
-// delayPackets joins two tunnels until the test ends. It delays packets as netem would,
-// which not every kernel has. So the handshakes and acknowledgements of TCP are late too.
-func delayPackets(t *testing.T, a, b *os.File, delay time.Duration) {
-	type packet struct {
-		bytes []byte
-		due   time.Time
-	}
-	var all sync.WaitGroup
-	for from, to := range map[*os.File]*os.File{a: b, b: a} {
-		line := make(chan packet, 1<<14)
-		all.Go(func() {
-			defer close(line)
-			for {
-				bytes := make([]byte, 1500)
-				n, err := from.Read(bytes)
-				if err != nil {
-					return
-				}
-				line <- packet{bytes[:n], time.Now().Add(delay)}
+// newFarPlace makes a network that is joined to the members' by one line, without a router.
+func newFarPlace(t *testing.T, core *place, bitsPerSecond int, delay time.Duration) (*place, *line) {
+	far, pid := newNamespace(t)
+	far.host, far.front = "10.2.0.2", "127.0.0.1"
+	l := newLine(t, openTunnel(t, "wide"), openTunnel(t, "wan"), bitsPerSecond, delay)
+	core.run(t, "ip link set wan netns "+pid, "ip address add 10.2.0.1/24 dev wide", "ip link set wide up")
+	far.run(t, "ip address add "+far.host+"/24 dev wan", "ip link set wan up", "ip route add default dev wan")
+	return far, l
+}
+
+// dial connects from inside the place, so the connection does not cross its line.
+func (p *place) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	if p.pid != "" {
+		runtime.LockOSThread()
+		defer runtime.UnlockOSThread()
+		home, err := os.Open("/proc/thread-self/ns/net")
+		if err != nil {
+			return nil, err
+		}
+		defer home.Close()
+		there, err := os.Open("/proc/" + p.pid + "/ns/net")
+		if err != nil {
+			return nil, err
+		}
+		defer there.Close()
+		if err := unix.Setns(int(there.Fd()), unix.CLONE_NEWNET); err != nil {
+			return nil, err
+		}
+		defer func() {
+			if err := unix.Setns(int(home.Fd()), unix.CLONE_NEWNET); err != nil {
+				panic(err) // other goroutines would run in the wrong network
 			}
-		})
-		all.Go(func() {
-			for p := range line {
-				<-time.After(time.Until(p.due))
-				_, _ = to.Write(p.bytes) // an interface that is down loses it
-			}
-		})
+		}()
 	}
-	t.Cleanup(func() {
-		a.Close()
-		b.Close()
-		all.Wait()
-	})
+	return new(net.Dialer).DialContext(ctx, network, address)
+}
+
+func (p *place) client() *http.Client {
+	return &http.Client{Transport: &http.Transport{DialContext: p.dial, DisableKeepAlives: true}, Timeout: testkit.Patience}
 }

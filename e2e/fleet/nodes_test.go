@@ -3,6 +3,7 @@
 package fleet_test
 
 import (
+	"bufio"
 	"crypto/sha256"
 	"crypto/x509"
 	"encoding/json"
@@ -12,6 +13,7 @@ import (
 	"net/http/httptest"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -35,44 +37,47 @@ type fleet struct {
 	calls           atomic.Int64 // of the registry
 	peers           []string     // of the members
 	members, leaves []*node
+	mirror          string // the name of a mirror that the leaves serve; "": none
 }
 
 type node struct {
-	name                      string
-	place                     *place
-	group                     string // of a leaf: how it is connected
-	data, admin, peer, gossip string
-	process                   *testkit.Process
+	name                              string
+	place                             *place
+	group                             string // of a leaf: how it is connected
+	data, admin, peer, gossip, mirror string
+	process                           *testkit.Process
 }
 
-func newFleet(t *testing.T, core *place) *fleet {
+// newFleet starts the registry.
+func newFleet(t *testing.T, registry http.Handler) *fleet {
 	f := &fleet{t: t, authority: testkit.NewAuthority(t, "fleet")}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		f.calls.Add(1)
-		fmt.Fprintf(w, `{"name":%q,"instances":[{"address":"127.0.0.1","port":8080}]}`, r.URL.Path[1:])
+		registry.ServeHTTP(w, r)
 	}))
 	t.Cleanup(server.Close)
 	f.registry = server.URL
+	return f
+}
+
+func (f *fleet) startMembers(core *place, sections func(*node) object) {
 	for i := range 3 {
 		n := f.newNode(fmt.Sprint("member-", i+1), core)
 		f.members, f.peers = append(f.members, n), append(f.peers, n.peer)
 	}
 	for _, n := range f.members {
-		f.start(n, object{
-			"gossip":     object{"peer_listen": n.peer, "listen": n.gossip, "join": f.peers, "secret_file": "secret", "expect": 3},
-			"leaves":     object{"tls": f.certify(n)},
-			"cache":      object{"ttl": ttl.String()},
-			"registries": []object{{"name": "r", "type": "httpjson", "address": f.registry, "path": "/{name}"}},
-		})
+		config := sections(n)
+		config["gossip"] = object{"peer_listen": n.peer, "listen": n.gossip, "join": f.peers, "secret_file": "secret", "expect": 3}
+		config["leaves"] = object{"tls": f.certify(n)}
+		f.start(n, config)
 	}
-	testkit.Eventually(t, "the members are in step", f.inStep)
-	return f
+	testkit.Eventually(f.t, "the members are in step", f.inStep)
 }
 
 func (f *fleet) newNode(name string, at *place) *node {
 	port := 20000 + 10*(len(f.members)+len(f.leaves)) // the namespaces have no other programs
 	return &node{name: name, place: at, data: fmt.Sprint(at.front, ":", port), admin: fmt.Sprint("127.0.0.1:", port+1),
-		peer: fmt.Sprint(at.host, ":", port+2), gossip: fmt.Sprint(at.host, ":", port+3)}
+		peer: fmt.Sprint(at.host, ":", port+2), gossip: fmt.Sprint(at.host, ":", port+3), mirror: fmt.Sprint("127.0.0.1:", port+4)}
 }
 
 // certify returns the section tls of a parent.
@@ -110,6 +115,9 @@ func (f *fleet) addLeaf(at *place, group string, site *node, isParent bool) *nod
 		parents = []string{site.peer}
 	}
 	config := object{"parent": object{"address": parents, "token_file": "token", "ca": f.authority.CertFile}}
+	if f.mirror != "" {
+		config["mirrors"] = []object{{"name": f.mirror, "listen": n.mirror}}
+	}
 	if isParent {
 		config["leaves"] = object{"listen": n.peer, "tls": f.certify(n)}
 	}
@@ -154,7 +162,7 @@ func (f *fleet) view() (view registry.Fleet, err error) {
 	return view, err
 }
 
-// manage asks a member's admin port, by POST if there is a body.
+// manage asks the admin port, by POST if there is a body.
 func (n *node) manage(path, body string, into any) error {
 	method := http.MethodGet
 	if body != "" {
@@ -164,9 +172,8 @@ func (n *node) manage(path, body string, into any) error {
 	if err != nil {
 		return err
 	}
-	req.Close = true
 	req.Header.Set("Content-Type", "application/json")
-	resp, err := (&http.Client{Timeout: testkit.Patience}).Do(req)
+	resp, err := n.place.client().Do(req)
 	if err != nil {
 		return err
 	}
@@ -175,6 +182,30 @@ func (n *node) manage(path, body string, into any) error {
 		return fmt.Errorf("%s answers %s with status %d", n.name, path, resp.StatusCode)
 	}
 	return json.NewDecoder(resp.Body).Decode(into)
+}
+
+// metric returns a counter or a gauge, or 0 while the node does not answer.
+func (n *node) metric(name string) (value int) {
+	resp, err := n.place.client().Get("http://" + n.admin + "/metrics")
+	if err != nil {
+		return 0
+	}
+	defer resp.Body.Close()
+	for lines := bufio.NewScanner(resp.Body); lines.Scan(); {
+		if text, found := strings.CutPrefix(lines.Text(), name+" "); found {
+			value, _ = strconv.Atoi(text) // these metrics count
+		}
+	}
+	return value
+}
+
+func (n *node) synced() error {
+	var status registry.NodeStatus
+	err := n.manage("/v1/status", "", &status)
+	if err == nil && !status.Synced {
+		err = fmt.Errorf("%s has the parent %+v", n.name, status.Parent)
+	}
+	return err
 }
 
 // inStep returns an error unless each member knows three members, all alive and synced,
