@@ -37,8 +37,8 @@ func addLeaves(cases []scenario) []scenario {
 		fault string
 		shape *shape
 	}{
-		{service, "link", slowFleet}, {agent, "leaf", slowFleet}, {tools, "revoked", fleet},
-		{service, "parent", balancedFleet}, {keys, "parent", fleet}, {mcp, "parent", fleet},
+		{service, "link", slowFleet}, {agent, "leaf", slowFleet}, {tools, "revoked", proxiedFleet},
+		{service, "parent", balancedFleet}, {keys, "parent", proxiedFleet}, {mcp, "parent", fleet},
 	} {
 		included := faultNamed(includes[want.fault])
 		for i, s := range cases {
@@ -52,11 +52,16 @@ func addLeaves(cases []scenario) []scenario {
 }
 
 // A new driver changes the plan, which may then lack a case that addLeaves looks for.
-func checkLeavesInPlan(t *testing.T, cases []scenario) {
-	cases = slices.DeleteFunc(slices.Clone(cases), func(s scenario) bool { return !s.shape.leaves })
-	for name := range includes {
-		if !slices.ContainsFunc(cases, func(s scenario) bool { return s.has(name) }) {
-			t.Errorf("no case has the fault %s; change the table in addLeaves", name)
+func checkLeavesInPlan(t *testing.T, all []scenario) {
+	cases := slices.DeleteFunc(slices.Clone(all), func(s scenario) bool { return !s.shape.leaves })
+	for _, f := range faults {
+		if !slices.ContainsFunc(all, func(s scenario) bool { return s.has(f.name) }) {
+			t.Errorf("no case has the fault %s; change the table in addLeaves, or the cases of a driver", f.name)
+		}
+	}
+	for _, shape := range shapes {
+		if shape.leaves && !slices.ContainsFunc(cases, func(s scenario) bool { return s.shape == shape }) {
+			t.Errorf("no case has the shape %s; change the table in addLeaves", shape.name)
 		}
 	}
 	for _, p := range protocols {
