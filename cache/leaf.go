@@ -45,10 +45,10 @@ func (u *upstream) question(ctx context.Context, key registry.Key) ask.Question 
 func (fs *fills) askParent(ctx context.Context, f *flight, h holding) (r reply, asOf registry.Position) {
 	u, link := f.up, ctx
 	if !u.can.Exact {
+		defer fs.endTurn(f)
 		if h = fs.awaitTurn(ctx, f, h); ctx.Err() != nil {
 			return reply{err: u.failure(ctx, ctx.Err()), asked: f.started, received: fs.now()}, f.asOf
 		}
-		defer fs.endTurn(f)
 		link = fs.ctx // the answer will cross the link even if an invalidation voids the flight
 	}
 	q := u.question(ctx, f.key)

@@ -48,14 +48,12 @@ const leastLookPause = 250 * time.Millisecond
 
 // awaitLook waits for the next look at the names, and returns false if there will be none.
 func (u *upstream) awaitLook(pause time.Duration) bool {
-	least := min(pause, leastLookPause)
-	if retry.Sleep(u.ctx, least) != nil {
-		return false
-	}
-	select {
-	case <-time.After(pause - least):
-	case <-u.warm.look:
-	case <-u.ctx.Done():
+	if pause > 0 && retry.Sleep(u.ctx, min(pause, leastLookPause)) == nil && pause > leastLookPause {
+		select {
+		case <-time.After(pause - leastLookPause):
+		case <-u.warm.look:
+		case <-u.ctx.Done():
+		}
 	}
 	return u.ctx.Err() == nil
 }

@@ -133,3 +133,18 @@ func TestANewLeafLoadsAThousandServicesOnASlowLinkAndLookupsOvertake(t *testing.
 		}
 	})
 }
+
+func TestAFlightThatIsVoidedBeforeItAsksHoldsUpNoLaterOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		names := numbered(20)
+		leaf := farLeafOf(member(t, nil, polled("r", fake(names...))), oneWay)
+		for _, name := range names {
+			leaf.Prefetch([]registry.Key{{Registry: "r", Name: name}})
+			leaf.invalidate(registry.ModeVerify, name)
+		}
+		pass(time.Minute)
+		for _, name := range names {
+			leaf.says("a", name)
+		}
+	})
+}
