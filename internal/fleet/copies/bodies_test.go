@@ -114,3 +114,24 @@ func TestRequestsPassForAWhileIfTheParentLacksTheBody(t *testing.T) {
 		}
 	})
 }
+
+func TestASharedBodyIsCompressedAndAClientsOwnIsNot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		above, _ := holding(t)
+		leaf := leafOf(above)
+		shared, err := leaf.Leaf.OpenBody(t.Context(), "", bodyKey, "0f", 7)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if n, err := io.CopyN(io.Discard, shared, 100_000); err != nil || leaf.line.Bytes() > 10_000 {
+			t.Errorf("%d shared bytes take %d, %v", n, leaf.line.Bytes(), err)
+		}
+		own, _, other := handedDown(t, strings.NewReader(longBody))
+		if n, err := io.CopyN(io.Discard, own.Body, 100_000); err != nil || other.line.Bytes() < 100_000 {
+			t.Errorf("%d private bytes take %d, %v", n, other.line.Bytes(), err)
+		}
+		shared.Close()
+		own.Body.Close()
+		pass(time.Second)
+	})
+}

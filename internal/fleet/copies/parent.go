@@ -36,7 +36,7 @@ type Parent struct {
 	opts    ParentOptions
 	seed    maphash.Seed
 	running sync.WaitGroup
-	bases   bases
+	bases   *bases
 
 	mu       sync.RWMutex // protects the field below
 	children map[*link.Conn]*child
@@ -49,8 +49,7 @@ type Parent struct {
 
 // NewParent returns a parent that hears of the cache's changes from now on.
 func NewParent(o ParentOptions) *Parent {
-	p := &Parent{opts: o, seed: maphash.MakeSeed(), children: map[*link.Conn]*child{}}
-	p.bases.seed, p.bases.byID = p.seed, map[baseID]*base{}
+	p := &Parent{opts: o, seed: maphash.MakeSeed(), bases: newBases(), children: map[*link.Conn]*child{}}
 	o.Cache.Tell(p.hear)
 	return p
 }

@@ -2,6 +2,7 @@ package copies
 
 import (
 	"hash/maphash"
+	"runtime"
 	"sync"
 	"weak"
 
@@ -17,7 +18,8 @@ const (
 // bases are the records that leaves were last sent, each once. Beyond the limits, random ones are
 // forgotten, and their next change crosses the link whole.
 type bases struct {
-	seed maphash.Seed
+	seed   maphash.Seed
+	coders chan struct{} // has a value for each difference that is being computed, which takes megabytes
 
 	mu    sync.Mutex // protects the fields below, all holdings, and the fields of a base that say so
 	byID  map[baseID]*base
@@ -47,6 +49,10 @@ type step struct {
 type holdings struct {
 	byKey map[uint64]*base // by a hash of the key; a nil value: the leaf has said that it lacks the base
 	ended bool
+}
+
+func newBases() *bases {
+	return &bases{seed: maphash.MakeSeed(), coders: make(chan struct{}, max(runtime.GOMAXPROCS(0), 2)), byID: map[baseID]*base{}}
 }
 
 // chargeOf counts a base twice, since its difference may be as long.
@@ -100,7 +106,11 @@ func (b *bases) difference(h *holdings, rec *registry.Record, alone bool) []byte
 		s.from = nil
 	}
 	if held.last != s {
-		held.last, held.difference = s, sync.OnceValue(func() []byte { return differ(s.from, rec) })
+		held.last, held.difference = s, sync.OnceValue(func() []byte {
+			b.coders <- struct{}{}
+			defer func() { <-b.coders }()
+			return differ(s.from, rec)
+		})
 	}
 	difference := held.difference
 	b.mu.Unlock()

@@ -3,7 +3,6 @@ package copies
 import (
 	"bytes"
 	"fmt"
-	"hash/maphash"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -19,7 +18,7 @@ func value(name string, document []byte) *registry.Record {
 }
 
 func TestBasesAreSharedAndBounded(t *testing.T) {
-	b := bases{seed: maphash.MakeSeed(), byID: map[baseID]*base{}}
+	b := newBases()
 	var one, other holdings
 	document := make([]byte, 20_000)
 	first, second := value("a", document), value("a", append([]byte("new"), document...))
