@@ -3047,6 +3047,7 @@ components:
               delay_ms: {type: number, minimum: 0}
               problem: {type: string, description: "What is wrong with the name, keys or version of a member that is alive. Otherwise, which of its registries, feeds or plugins differ from those of other members, and which it cannot reach."}
               warning: {type: boolean, description: "The problem is a difference or a lost registry, and does not make this node degraded."}
+              certificates: {type: array, items: {type: string}, description: "Its certificates that end soon or have ended, each with the way to renew it."}
               duties:
                 type: object
                 description: What the member says it has. Missing if it does not answer, or is too old to tell.

@@ -34,6 +34,16 @@ func (n *Node) joins(address string) bool {
 	})
 }
 
+// joinsOnlyItself reports whether gossip.join names no other node than this one. It is true without gossip.join.
+func (n *Node) joinsOnlyItself() bool {
+	isOther := func(address string) bool { return !n.peers.hasAddress(address, n.self) }
+	return !slices.ContainsFunc(n.seeds, func(s *seed) bool {
+		found := s.found.Load()
+		mayBeOther := found == nil || len(*found) == 0 || slices.ContainsFunc(*found, isOther)
+		return mayBeOther && s.address != n.opts.Advertise
+	})
+}
+
 // seek dials the addresses of a seed until the node is closed.
 func (d *dialer) seek(s *seed) {
 	for pause := time.Duration(0); retry.Sleep(d.ctx, pause) == nil; {

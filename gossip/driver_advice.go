@@ -19,6 +19,9 @@ func (d *driver) needsOperator() string {
 	if text := d.expecting(); text != "" {
 		return text
 	}
+	if fault := d.certificateFault(); fault != "" {
+		return "there is no majority, since " + fault + ": " + d.certificateRemedy()
+	}
 	_, alive := d.allHellos()
 	names := blockers(d.core.View(), alive)
 	if len(names) == 0 {

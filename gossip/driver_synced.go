@@ -87,6 +87,9 @@ func (d *driver) explain() (because, remedy string) {
 		return because, "Start the other nodes, with a common node in `gossip.join`. If they run, `edgecache doctor` checks their addresses and the key. If there are no more, set `gossip.expect` on each node to the number that run, and restart it."
 	}
 	because, remedy = whyUnsynced(d.core.View())
+	if fault := d.certificateFault(); fault != "" {
+		return because + "; " + fault, d.certificateRemedy()
+	}
 	return because, strings.Replace(remedy, forgetFailed, d.forgetCommand(), 1)
 }
 

@@ -12,7 +12,8 @@ import (
 // 5. The first byte is the kind. Numbers are varints. Strings and lists are
 // preceded by their length.
 //
-//	announcement = bits (1 draining), list of duties (registries), list of duties (feeds), list of plugins
+//	announcement = bits (1 draining), list of duties (registries), list of duties (feeds), list of plugins,
+//	               and unless it is empty a list of texts (certificates that end)
 //	duty         = name, fingerprint, bits (1 reaches, 2 watches, 4 whole, 8 follows), term, trouble
 //	plugin       = name, fingerprint
 //	request      = registry, fingerprint, list of names
@@ -81,7 +82,11 @@ func readText(r *wire.Reader) string { return r.Text(r.Left()) }
 func appendAnnouncement(dst []byte, a *duty.Announcement) []byte {
 	dst = append(dst, kindAnnouncement, packBits(a.Draining, a.NewShapes))
 	dst = appendList(appendList(dst, a.Registries, appendDuty), a.Feeds, appendDuty)
-	return appendList(dst, a.Plugins, func(dst []byte, p duty.Plugin) []byte { return appendPair(dst, p.Name, p.Fingerprint) })
+	dst = appendList(dst, a.Plugins, func(dst []byte, p duty.Plugin) []byte { return appendPair(dst, p.Name, p.Fingerprint) })
+	if len(a.Certificates) == 0 {
+		return dst
+	}
+	return appendList(dst, a.Certificates, wire.AppendText)
 }
 
 func appendDuty(dst []byte, d duty.Duty) []byte {
@@ -121,6 +126,9 @@ func parseDutyFrame(data []byte) (frame any, err error) {
 		a.Plugins = readList(&r, "plugins", leastPlugin, func(r *wire.Reader) duty.Plugin {
 			return duty.Plugin{Name: readText(r), Fingerprint: readText(r)}
 		})
+		if r.Left() > 0 {
+			a.Certificates = readList(&r, "certificates", 1, readText)
+		}
 		frame = a
 	case kindRequest:
 		frame = duty.Request{Registry: readText(&r), Fingerprint: readText(&r), Names: readList(&r, "names", 1, readText)}

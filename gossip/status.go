@@ -84,7 +84,7 @@ func (n *Node) Degraded() []string {
 	}
 	refused := n.unreached.refused()
 	list = append(list, refused...)
-	if len(refused) == 0 && len(n.opts.Join) > 0 && !n.peers.met(n.self()) {
+	if len(refused) == 0 && !n.peers.met(n.self()) && !n.joinsOnlyItself() {
 		list = append(list, "no other node answers at the addresses of gossip.join: "+strings.Join(n.opts.Join, ", "))
 	}
 	if text := n.knownKey(); text != "" {

@@ -24,7 +24,7 @@ func (s *Server) AdmitLeaf(from netip.Addr, secret string) (*door.Pass, error) {
 	if token, err = auth.Admit(token, err, auth.ScopeRead); err != nil {
 		detail := problem.Of(err).Detail
 		if detail == auth.NeedsToken {
-			detail = "the token is none of its http.tokens; put one with the scope read into the file of parent.token_file"
+			detail = "the token is none of its http.tokens; put one with the scope read into the file of the leaf's parent.token_file, or add this one and run `edgecache reload` on the parent"
 		}
 		s.auditLeaf(token, from, "", "leaf-connect", "", errors.New(detail))
 		return nil, errors.New(detail)

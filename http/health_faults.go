@@ -25,6 +25,7 @@ var faultKinds = []struct {
 	{regexp.MustCompile(`^no store `), "store down"},
 	{regexp.MustCompile(`^no parent:`), "no parent"},
 	{regexp.MustCompile(`^parent `), "parent degraded"},
+	{regexp.MustCompile(`^certificate `), "certificate ends"},
 	{regexp.MustCompile(`^oidc:`), "oidc degraded"},
 	{regexp.MustCompile(`^audit log:`), "audit log degraded"},
 	{regexp.MustCompile(`^this node was expelled `), "expelled"},

@@ -14,6 +14,8 @@ type MemberStatus struct {
 	Problem string        `json:"problem,omitempty"` // a text for people: what is wrong with a member that is alive
 	Warning bool          `json:"warning,omitempty"` // the problem may be intended, or other members make up for it
 	Duties  *MemberDuties `json:"duties,omitempty"`  // nil: it does not answer, or its version is too old to tell
+
+	Certificates Lines `json:"certificates,omitempty"` // texts for people: those that end soon or have ended, and how to renew them
 }
 
 // MemberDuties are the registries and feeds that a member says it has.

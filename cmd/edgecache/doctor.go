@@ -72,6 +72,7 @@ func examine(ctx context.Context, g *globals, source config.Source) []doctor.Rep
 		{Subject: "clock", Look: p.lookAtClock},
 		{Subject: "peers", Look: p.lookAtPeers},
 		{Subject: "parents", Look: p.lookAtParents, Limit: parentsLimit},
+		{Subject: "leaves", Look: func(ctx context.Context, n *doctor.Notes) { p.lookAtLeaves(ctx, g, n) }, Limit: leavesLimit},
 		{Subject: "plugins", Look: p.lookAtPlugins},
 		{Subject: "feeds", Look: p.lookAtFeeds},
 	}, lookLimit)...)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -14,11 +15,12 @@ import (
 	httpd "github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/internal/config"
+	"github.com/edgecache/edgecache/internal/netio/certs"
 )
 
 // toldElsewhere has the beginnings of what a node says of itself that other
 // checks find, too.
-var toldElsewhere = []string{"registry ", "feed ", "member ", "unsynced", "parent ", "no other node answers"}
+var toldElsewhere = []string{"registry ", "feed ", "member ", "unsynced", "parent ", "certificate ", "no other node answers"}
 
 func (p *patient) lookAtNode(_ context.Context, n *doctor.Notes) {
 	switch s := p.running; {
@@ -39,6 +41,8 @@ func (p *patient) lookAtNode(_ context.Context, n *doctor.Notes) {
 	case p.frozen:
 		n.Wrong("ask again, and look at the machine's load and the node's log; `kill -CONT` wakes a process that was stopped",
 			"the node is frozen or overloaded: %s holds admin.listen, and has not answered within %s", p.process, askLimit)
+	case p.process != nil && errors.As(p.silent, new(*endedError)):
+		n.Doubt("renew it, and run doctor again", "the node runs, but cannot be asked how it is: %v", p.silent)
 	case p.process != nil:
 		n.Doubt("give a token with --token-file or EDGECACHE_TOKEN, and the authorities with --ca", "the node runs, but does not say how it is: %v", p.silent)
 	case p.other != "":
@@ -76,6 +80,16 @@ func (p *patient) lookAtSecrets(_ context.Context, n *doctor.Notes) {
 
 func (p *patient) lookAtCertificates(_ context.Context, n *doctor.Notes) {
 	now := time.Now()
+	for _, e := range new(certs.Watch).Endings(p.cfg.CertificateFiles(), p.cfg.Node.Name, now) {
+		n.Wrong(e.Remedy, "%s", e.What)
+	}
+	for _, m := range p.members {
+		for _, text := range m.Certificates.List() {
+			if what, mend, _ := strings.Cut(text, "; "); m.Name != p.cfg.Node.Name {
+				n.Wrong(mend, "member %s: %s", m.Name, what)
+			}
+		}
+	}
 	look := func(section, listen string, o httpd.TLSOptions, hosts []string) {
 		if o.Cert == "" {
 			return

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"time"
@@ -29,6 +30,7 @@ func (p *patient) lookAtParents(ctx context.Context, n *doctor.Notes) {
 				mend = "see \"A leaf has no parent\" in docs/operate/troubleshooting.md"
 			}
 			n.Wrong(mend, "%s: %s", probe.Address, what)
+		case !probe.Good && p.troubleAbove() != "": // it is told below
 		case !probe.Good:
 			n.Doubt("run edgecache doctor there", "%s at %s takes this leaf, but is not synced, or stops", probe.Name, probe.Address)
 		default:
@@ -38,7 +40,22 @@ func (p *patient) lookAtParents(ctx context.Context, n *doctor.Notes) {
 	if p.cfg.Parent.Insecure {
 		n.Doubt("set parent.ca instead", "with parent.insecure, whoever answers at parent.address gets the token, and decides what this leaf serves")
 	}
-	if s := p.running; s != nil && s.Parent != nil && s.Parent.Connected && !s.Synced {
+	if trouble := p.troubleAbove(); trouble != "" {
+		what, mend, _ := strings.Cut(trouble, "; ")
+		n.Wrong(cmp.Or(mend, "run edgecache doctor there"), "parent %s: %s", p.running.Parent.Name, what)
+	} else if p.isConnected() && !p.running.Synced {
 		n.Wrong("`edgecache status` says why", "the running node may lack invalidations, and calls every answer stale")
 	}
+}
+
+func (p *patient) isConnected() bool {
+	return p.running != nil && p.running.Parent != nil && p.running.Parent.Connected
+}
+
+// troubleAbove returns what is wrong with the parent that the running node is connected to.
+func (p *patient) troubleAbove() string {
+	if !p.isConnected() {
+		return ""
+	}
+	return p.running.Parent.Problem
 }

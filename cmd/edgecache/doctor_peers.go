@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"slices"
 	"strings"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
@@ -44,9 +45,9 @@ func (p *patient) lookAtPeers(ctx context.Context, n *doctor.Notes) {
 		what, _, _ := strings.Cut(err.Error(), "; set gossip.join") // that is the advice
 		n.Wrong(mendPeer(err), "%s", strings.TrimPrefix(what, "peer "))
 	}
-	p.lookAtMembers(n)
+	p.lookAtMembers(n, slices.ContainsFunc(errs, func(err error) bool { return errors.Is(err, transport.ErrCertificate) }))
 	if p.running != nil && o.Advertise != "" {
-		if errs, err := o.Probe(ctx, []string{o.Advertise}); err == nil && errs[0] != nil {
+		if errs, err := o.Probe(ctx, []string{o.Advertise}); err == nil && errs[0] != nil && !errors.Is(errs[0], transport.ErrCertificate) {
 			n.Doubt("set gossip.advertise to an address that leads to gossip.peer_listen of this node", "gossip.advertise, by which others reach this node, does not lead here: %v", errs[0])
 		}
 	}
@@ -71,13 +72,16 @@ func lookAtMesh(ctx context.Context, n *doctor.Notes, o gossip.Options, peer str
 	}
 }
 
-func (p *patient) lookAtMembers(n *doctor.Notes) {
+// lookAtMembers advises forgetting a silent member only if no certificate is refused, which makes members silent.
+func (p *patient) lookAtMembers(n *doctor.Notes, refusedCertificate bool) {
 	if p.running == nil {
 		return
 	}
 	alive := 0
 	for _, m := range p.members {
 		switch what, mend, _ := strings.Cut(m.Problem, ": "); {
+		case refusedCertificate && (m.State == "failed" || m.State == "suspect"):
+			n.Wrong("mend the certificates first", "member %s does not answer the running node", m.Name)
 		case m.State == "failed" || m.State == "suspect":
 			n.Wrong("start it, or if it is gone for good: edgecache forget "+p.nameOrID(&m)+p.source.Flags(p.cfg.Admin.Listen), "member %s does not answer the running node", m.Name)
 		case m.Warning:
@@ -147,6 +151,8 @@ func mendPeer(err error) string {
 		return "give all nodes the same key in gossip.secret_file"
 	case errors.Is(err, transport.ErrLabel):
 		return "give all nodes the same gossip.label"
+	case errors.Is(err, transport.ErrCertificate) && strings.Contains(err.Error(), "expired"): // alerts have no values to compare with
+		return "renew the certificate that has ended; `edgecache doctor` on its node says how"
 	case errors.Is(err, transport.ErrCertificate):
 		return "give all nodes certificates of one authority, and name that in gossip.tls.ca"
 	case errors.Is(err, transport.ErrUnprotected):

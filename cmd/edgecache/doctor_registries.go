@@ -25,6 +25,9 @@ func (p *patient) lookAtRegistries(ctx context.Context, n *doctor.Notes) {
 	defer close(p.asked)
 	if p.cfg.IsLeaf() {
 		p.askOriginsOfLeaf(ctx, n)
+		if !p.isConnected() || p.troubleAbove() != "" { // then no registry is at fault, and another check names the cause
+			return
+		}
 		for _, why := range p.ailments("") {
 			n.Wrong("run edgecache doctor on a member; a leaf asks no registry itself", "the running node says: %s", reason("", why))
 		}

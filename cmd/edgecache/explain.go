@@ -1,6 +1,7 @@
 package main
 
 import (
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -10,9 +11,11 @@ import (
 	"regexp"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/edgecache/edgecache/client"
 	"github.com/edgecache/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/internal/netio/certs"
 )
 
 // explain adds advice to an error of the client.
@@ -34,6 +37,9 @@ func (g *globals) explain(address string, err error) error {
 		if e.Timeout() {
 			return fmt.Errorf("no answer from %s in time: %w", address, e.Err)
 		}
+		if bad, ok := errors.AsType[x509.CertificateInvalidError](e.Err); ok && bad.Reason == x509.Expired {
+			return &endedError{address, bad.Cert}
+		}
 		if strings.Contains(e.Err.Error(), "certificate") {
 			return fmt.Errorf("%s: %w (--ca names the file of the authority)", address, e.Err)
 		}
@@ -43,6 +49,20 @@ func (g *globals) explain(address string, err error) error {
 		return fmt.Errorf("%s: %w", address, e.Err)
 	}
 	return err
+}
+
+// An endedError says that a node's certificate, or one of its authorities, is not valid now.
+type endedError struct {
+	address string
+	cert    *x509.Certificate
+}
+
+func (e *endedError) Error() string {
+	which := fmt.Sprintf("the certificate %q of %s", e.cert.Subject.CommonName, e.address)
+	if time.Now().Before(e.cert.NotBefore) {
+		return fmt.Sprintf("%s begins on %s; set this machine's clock, or wait", which, certs.Day(e.cert.NotBefore))
+	}
+	return fmt.Sprintf("%s ended on %s; %s", which, certs.Day(e.cert.NotAfter), certs.Renewal(e.cert, ""))
 }
 
 func (g *globals) explainProblem(p *client.Problem) error {

@@ -2,12 +2,16 @@ package main
 
 import (
 	"crypto/sha256"
+	"crypto/x509"
 	"encoding/hex"
 	"fmt"
+	"net/url"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/edgecache/edgecache/internal/config"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 func TestWhatATokenMayNotSaysWhatWouldHelp(t *testing.T) {
@@ -60,5 +64,14 @@ func TestAReasonBeginsWithItsCause(t *testing.T) {
 		if got := reason("a", text); got != want {
 			t.Errorf("reason(%q)\n= %q, want\n  %q", text, got, want)
 		}
+	}
+}
+
+func TestACertificateThatHasEndedIsNamed(t *testing.T) {
+	cert := testkit.NewAuthority(t, "edgecache ABCDEF23").Issue(t, "localhost", func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Minute) })
+	_, bad := cert.TLS.Leaf.Verify(x509.VerifyOptions{})
+	got := new(globals).explain("https://localhost:7401", &url.Error{Err: bad}).Error()
+	if !strings.Contains(got, "ended on") || !strings.Contains(got, "`edgecache init --renew localhost`") {
+		t.Error(got)
 	}
 }

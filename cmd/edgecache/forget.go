@@ -19,11 +19,12 @@ func forgetCommand(g *globals) *cobra.Command {
 	var failed bool
 	cmd := &cobra.Command{
 		Use:   "forget NODE... | --failed",
-		Short: "Remove dead nodes from the cluster, or make a node leave",
+		Short: "Remove dead nodes or lost leaves, or make a node leave",
 		Long: "Remove dead nodes from the cluster, by their names or ids: nobody waits for them any more, and they do\n" +
 			"not count in majorities. They must be gone for good: one that comes back joins again.\n" +
 			"The node that is asked itself drains, leaves the cluster and ends, so name it last. One that lives on\n" +
-			"and does not want to go is expelled, see edgecache members expel.",
+			"and does not want to go is expelled, see edgecache members expel.\n" +
+			"A name or id that no member has dismisses the lost leaves that have it, with the leaves that were behind them.",
 		Example: "  edgecache forget edge-3 edge-4\n  edgecache forget --failed",
 		Args: func(_ *cobra.Command, args []string) error {
 			if failed == (len(args) > 0) {

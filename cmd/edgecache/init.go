@@ -119,6 +119,10 @@ func (g *globals) renew(f *initFlags) error {
 		fmt.Fprintln(g.stdout, "  "+filepath.Join(f.dir, folder, node.Name, setup.CertFile))
 	}
 	fmt.Fprintf(g.stdout, "\nCopy each over %s on its host, and in the host's folder in %s.\n", setup.CertFile, f.dir)
+	if r.NewAuthorities {
+		fmt.Fprintf(g.stdout, "The CA would have ended first, so it is renewed too, with the same keys. Copy the other files in %s likewise,\n"+
+			"also those of the leaves and of %s. The order does not matter.\n", filepath.Join(f.dir, folder), setup.OperatorFolder)
+	}
 	fmt.Fprintln(g.stdout, "A running node uses it within 10 seconds, without a restart.")
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -38,7 +39,7 @@ func membersCommand(g *globals) *cobra.Command {
 				t := term.NewTable("NAME", "STATE", "ADDRESS", "ZONE", "VERSION", "SYNCED", "LAG", "DELAY", "ID", "PROBLEM")
 				for _, m := range members {
 					synced, lag, delay := progress(&m)
-					t.Row(m.Name, m.State, m.Address, m.Zone, m.Version, synced, lag, delay, m.ID, m.Problem)
+					t.Row(m.Name, m.State, m.Address, m.Zone, m.Version, synced, lag, delay, m.ID, problemOf(&m))
 				}
 				if err := t.Print(g.stdout); err != nil {
 					return err
@@ -52,6 +53,14 @@ func membersCommand(g *globals) *cobra.Command {
 	}
 	cmd.AddCommand(leavesCommand(g), expelCommand(g))
 	return cmd
+}
+
+func problemOf(m *registry.MemberStatus) string {
+	problems := m.Certificates.List()
+	if m.Problem != "" {
+		problems = append([]string{m.Problem}, problems...)
+	}
+	return strings.Join(problems, "; ")
 }
 
 // printWaiting says why a node knows no members, not even itself.

@@ -25,7 +25,7 @@ func leavesCommand(g *globals) *cobra.Command {
 		Use:   "leaves [PART]",
 		Short: "List all leaves, or those with PART in their name",
 		Long: "List the leaves that are connected, at any depth: first those that are not synced, then those with problems.\n" +
-			"A member lists those of the whole cluster, and a leaf those below it.",
+			"The lost and the refused ones follow. A member lists those of the whole cluster, and a leaf those below it.",
 		Example: "  edgecache members leaves\n  edgecache members leaves till --parent site-7",
 		Args:    term.Args(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -71,7 +71,7 @@ func askAroundMembers(ctx context.Context, c *client.Client) (a aroundMembers, e
 		return a, err
 	}
 	fleet, err := c.Fleet(ctx, registry.FleetQuery{Limit: firstLeaves})
-	if fleet.Totals.Leaves > 0 {
+	if t := fleet.Totals; t.Leaves+t.Lost+t.Refused > 0 {
 		a.fleet = &fleet
 	}
 	return a, err
@@ -83,6 +83,12 @@ func (a aroundMembers) addTo(output map[string]any) map[string]any {
 	}
 	if a.fleet != nil {
 		output["totals"], output["leaves"] = a.fleet.Totals, a.fleet.Leaves
+		if len(a.fleet.Lost) > 0 {
+			output["lost"] = a.fleet.Lost
+		}
+		if len(a.fleet.Refused) > 0 {
+			output["refused"] = a.fleet.Refused
+		}
 	}
 	return output
 }
@@ -97,7 +103,7 @@ func (a aroundMembers) print(w io.Writer) error {
 	}
 	fmt.Fprintln(w)
 	err := printLeaves(w, a.fleet)
-	if a.fleet.Next != "" {
+	if t := a.fleet.Totals; a.fleet.Next != "" || max(t.Lost, t.Refused) > firstLeaves {
 		fmt.Fprintln(w, "to list all: edgecache members leaves")
 	}
 	return err
@@ -115,6 +121,12 @@ func printLeaves(w io.Writer, f *registry.Fleet) error {
 		}
 	}
 	line := fmt.Sprintf("leaves: %d connected, %d synced, %d with problems", f.Totals.Leaves, f.Totals.Synced, f.Totals.Problems)
+	if f.Totals.Lost > 0 {
+		line += fmt.Sprintf(", %d lost", f.Totals.Lost)
+	}
+	if f.Totals.Refused > 0 {
+		line += fmt.Sprintf(", %d refused", f.Totals.Refused)
+	}
 	for _, version := range slices.Sorted(maps.Keys(f.Totals.Versions)) {
 		line += fmt.Sprintf("; %d of version %s", f.Totals.Versions[version], version)
 	}
@@ -122,7 +134,7 @@ func printLeaves(w io.Writer, f *registry.Fleet) error {
 	if len(f.Missing) > 0 {
 		term.WriteWrapped(w, term.Clean("left out, because they do not answer: the leaves of "+strings.Join(f.Missing, ", ")))
 	}
-	return nil
+	return printAbsent(w, f)
 }
 
 func printParent(w io.Writer, p *registry.ParentStatus) {

@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -131,6 +132,7 @@ func recognise(cert, ca string) *tls.Config {
 	switch {
 	case err != nil:
 		return nil
+	case time.Now().After(leaf.NotAfter): // no CA vouches for it, and the node must still be able to say what is wrong
 	case ca != "" && len(leaf.DNSNames) > 0:
 		return &tls.Config{ServerName: strings.Replace(leaf.DNSNames[0], "*", "node", 1)}
 	case ca != "" && len(leaf.IPAddresses) > 0:

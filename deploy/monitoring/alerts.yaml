@@ -104,11 +104,11 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses the new module of the plugin {{ $labels.plugin }}, and runs the old one"
       - alert: EdgecacheCertificateEnds
-        expr: edgecache_node_certificate_end_timestamp_seconds - time() < 7 * 24 * 3600
+        expr: edgecache_node_certificates_ending > 0
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: "The certificate of {{ $labels.instance }} for the port {{ $labels.port }} ends in {{ $value | humanizeDuration }}"
+          summary: "A certificate of {{ $labels.instance }} ends soon, or has ended; edgecache members names it"
       - alert: EdgecacheTokenIssuerDown
         expr: edgecache_node_oidc_failing == 1
         for: 10m

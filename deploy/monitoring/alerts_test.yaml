@@ -147,15 +147,14 @@ tests:
             exp_annotations: {summary: "edge-1 refuses the new module of the plugin zones, and runs the old one"}
   - interval: 1m
     input_series:
-      - {series: 'edgecache_node_certificate_end_timestamp_seconds{instance="edge-1",port="data"}', values: '604860x20'}
-      - {series: 'edgecache_node_certificate_end_timestamp_seconds{instance="edge-1",port="admin"}', values: 'Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf'}
+      - {series: 'edgecache_node_certificates_ending{instance="edge-1"}', values: '0 1x19'}
     alert_rule_test:
       - {eval_time: 10m30s, alertname: EdgecacheCertificateEnds}
       - eval_time: 12m
         alertname: EdgecacheCertificateEnds
         exp_alerts:
-          - exp_labels: {instance: edge-1, port: data, severity: critical}
-            exp_annotations: {summary: "The certificate of edge-1 for the port data ends in 6d 23h 49m 0s"}
+          - exp_labels: {instance: edge-1, severity: critical}
+            exp_annotations: {summary: "A certificate of edge-1 ends soon, or has ended; edgecache members names it"}
   - interval: 1m
     input_series:
       - {series: 'edgecache_audit_lost_total{instance="edge-1"}', values: '0 0 0 7x9'}

@@ -26,7 +26,7 @@ export interface Parent {
   since_ms: number; round_trip_ms: number; delay_ms: number; outbox?: number; problem?: string;
 }
 
-export interface Totals { leaves: number; synced: number; problems: number; versions?: Record<string, number>; plugins?: PluginGroup[]; tell_plugins?: number }
+export interface Totals { leaves: number; synced: number; problems: number; versions?: Record<string, number>; plugins?: PluginGroup[]; tell_plugins?: number; lost?: number; refused?: number }
 
 export interface PluginGroup { plugin: string; runs: string; from?: string; sequence?: number; state: string; error?: string; leaves: number; names: string[] }
 
@@ -39,10 +39,14 @@ export interface Leaf {
 
 export interface FleetMember extends Member { below: Totals }
 
-export interface Fleet { members: FleetMember[] | null; totals: Totals; leaves: Leaf[] | null; next?: string; missing?: string[] }
+export interface Fleet { members: FleetMember[] | null; totals: Totals; leaves: Leaf[] | null; next?: string; missing?: string[]; lost?: LostLeaf[]; refused?: RefusedLeaf[] }
+
+export interface LostLeaf { id: string; name: string; parent: string; address: string; last_seen: string; behind: number; reason: string; forget: string }
+
+export interface RefusedLeaf { name: string; parent: string; address: string; known: boolean; since: string; reason: string; remedy: string }
 
 export interface Member {
-  id?: string; name: string; state: string; address: string; zone: string; version: string;
+  id?: string; name: string; state: string; address: string; zone: string; version: string; certificates?: string[];
   synced: boolean; lag: number; delay_ms: number; problem?: string; warning?: boolean;
   duties?: { registries?: Duty[]; feeds?: Duty[]; draining?: boolean };
 }

@@ -13,6 +13,8 @@ type Announcement struct {
 	Plugins    []Plugin // plugins, filters and whatever else should be the same on all nodes
 	Draining   bool     // the node is about to stop, so others should take its work
 	NewShapes  bool     // its fingerprints can leave out fallback_ttl, which those of 019b8db8 cannot
+
+	Certificates []string // those that end soon, for operators
 }
 
 // A Duty is a registry or a feed of a member.
@@ -39,8 +41,9 @@ type Plugin struct{ Name, Fingerprint string }
 
 // Equal reports whether two announcements say the same.
 func (a *Announcement) Equal(b *Announcement) bool {
-	return a.Draining == b.Draining && a.NewShapes == b.NewShapes && slices.Equal(a.Registries, b.Registries) &&
-		slices.Equal(a.Feeds, b.Feeds) && slices.Equal(a.Plugins, b.Plugins)
+	sameState := a.Draining == b.Draining && a.NewShapes == b.NewShapes && slices.Equal(a.Certificates, b.Certificates)
+	sameParts := slices.Equal(a.Registries, b.Registries) && slices.Equal(a.Feeds, b.Feeds) && slices.Equal(a.Plugins, b.Plugins)
+	return sameState && sameParts
 }
 
 // A Member is a node that is heard, with what it has announced.

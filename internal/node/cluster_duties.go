@@ -9,8 +9,8 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// withDuties adds to each member that is heard the registries and feeds that it has
-// announced.
+// withDuties adds to each member that is heard the registries, feeds and ending certificates
+// that it has announced.
 func withDuties(list []registry.MemberStatus, heard []duty.Member) []registry.MemberStatus {
 	said, own := map[string]*duty.Announcement{}, new(duty.Announcement)
 	for _, m := range heard {
@@ -20,6 +20,7 @@ func withDuties(list []registry.MemberStatus, heard []duty.Member) []registry.Me
 	}
 	for i := range list {
 		if a := said[list[i].ID]; a != nil {
+			list[i].Certificates = registry.JoinLines(a.Certificates)
 			list[i].Duties = &registry.MemberDuties{
 				Registries: describeDuties(a.Registries, own.Registries), Feeds: describeDuties(a.Feeds, own.Feeds), Draining: a.Draining,
 			}

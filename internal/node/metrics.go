@@ -112,6 +112,9 @@ func nodeFamilies() []family {
 				e(ending(end), port)
 			}
 		}},
+		one("edgecache_node_certificates_ending", gauge, "Files with a certificate that ends soon, or has ended.", func(s *snapshot) float64 {
+			return float64(len(s.node.ending.list()))
+		}),
 		one("edgecache_node_oidc_failing", gauge, "1 while the keys of the OIDC issuer cannot be renewed.", func(s *snapshot) float64 {
 			return truth(s.node.verifier != nil && s.node.verifier.Fault() != "")
 		}),

@@ -75,6 +75,7 @@ type Node struct {
 	metrics  *metrics
 	audit    *audit.Log // nil: it is off
 	heard    heard
+	ending   endingCertificates
 	started  time.Time
 	options  config.NodeOptions
 	policy   registry.Unsynced
@@ -264,6 +265,7 @@ func (n *Node) Open() error {
 	n.rotations.Open()
 	n.onClose(n.rotations.Close)
 	n.withdrawSecrets(n.config, n.config)
+	n.followCertificates()
 	n.openLeaf()
 	n.rollouts.Follow()
 	n.startFeeds(n.topics)

@@ -64,6 +64,7 @@ func (n *Node) ready() (ready bool, degraded []string) {
 		degraded = append(degraded, n.disk.Degraded()...)
 	}
 	degraded = append(degraded, n.audit.Degraded()...)
+	degraded = append(degraded, n.ending.list()...)
 	if n.gossip != nil {
 		degraded = append(degraded, n.gossip.Degraded()...)
 		ready = ready && (n.policy != registry.UnsyncedRefuse || n.gossip.Synced())

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/textfile"
 )
 
@@ -19,31 +20,18 @@ type Certificate struct {
 	Hosts     []string // the names and addresses by which clients ask for it
 }
 
-// endsSoon is how long before its end a certificate is reported, as the alert
-// EdgecacheCertificateEnds does.
-const endsSoon = 7 * 24 * time.Hour
-
-// Look looks at the certificate's dates, its chain and its names.
+// Look looks at the certificate's begin, its chain and its names. A [certs.Watch] finds its end.
 func (c Certificate) Look(n *Notes, now time.Time) {
 	pair, err := textfile.ReadKeyPair(c.Cert, c.Key)
 	if err != nil {
 		n.Wrong(fmt.Sprintf("correct %s.cert and %[1]s.key: both files must be readable, and of one pair", c.Section), "%s: %v", c.Section, err)
 		return
 	}
-	renew := "renew " + c.Cert + "; a running node reads it by itself"
 	leaf := pair.Leaf
-	switch left := leaf.NotAfter.Sub(now); {
-	case left <= 0:
-		n.Wrong(renew, "%s: the certificate ended on %s", c.Section, day(leaf.NotAfter))
-	case now.Before(leaf.NotBefore):
-		n.Wrong("set this machine's clock, or wait", "%s: the certificate begins on %s", c.Section, day(leaf.NotBefore))
-	case left < endsSoon && left < leaf.NotAfter.Sub(leaf.NotBefore)/3: // some live for days only, and are renewed in time
-		n.Wrong(renew, "%s: the certificate ends on %s, in %d hours", c.Section, day(leaf.NotAfter), int(left.Hours()))
-	case left < endsSoon:
-		n.Doubt("unless a program renews it in time, "+renew, "%s: the certificate ends on %s, in %d hours", c.Section, day(leaf.NotAfter), int(left.Hours()))
-	default:
-		n.Saw("%s until %s", c.Section, day(leaf.NotAfter))
+	if now.Before(leaf.NotBefore) {
+		n.Wrong("set this machine's clock, or wait", "%s: the certificate begins on %s", c.Section, certs.Day(leaf.NotBefore))
 	}
+	n.Saw("%s until %s", c.Section, certs.Day(leaf.NotAfter))
 	chain := make([]*x509.Certificate, 0, len(pair.Certificate))
 	for _, der := range pair.Certificate {
 		cert, err := x509.ParseCertificate(der)
@@ -59,8 +47,6 @@ func (c Certificate) Look(n *Notes, now time.Time) {
 	c.lookAtSigners(n, chain)
 	c.lookAtNames(n, leaf)
 }
-
-func day(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
 
 // inOrder returns an error if a certificate of a chain did not sign the one
 // before it.

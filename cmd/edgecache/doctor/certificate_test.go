@@ -14,7 +14,6 @@ func TestCertificates(t *testing.T) {
 	ca, other := testkit.NewAuthority(t, "ours"), testkit.NewAuthority(t, "other")
 	node := ca.Issue(t, "edge-1", func(c *x509.Certificate) { c.DNSNames = []string{"edge-1"} })
 	server := ca.Issue(t, "edge-1", func(c *x509.Certificate) { c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth} })
-	brief := ca.Issue(t, "edge-1", func(c *x509.Certificate) { c.NotAfter = time.Now().Add(72 * time.Hour) })
 	authority, stranger := ca.CertFile, other.CertFile
 	cert, key := testkit.Files(t, "chain.pem", ""), node.KeyFile
 	testkit.WriteFile(t, cert, string(node.CertPEM)+string(ca.CertPEM))
@@ -34,8 +33,6 @@ func TestCertificates(t *testing.T) {
 		{"one that is not for clients", doctor.Certificate{Cert: serverCert, Key: serverKey, CA: authority}, 0, "[true]"},
 		{"a chain that does not fit", doctor.Certificate{Cert: disorder, Key: disorderKey}, 0, "[true]"},
 		{"before its begin", doctor.Certificate{Cert: cert, Key: key}, -2 * time.Hour, "[true]"},
-		{"a new one for three days", doctor.Certificate{Cert: brief.CertFile, Key: brief.KeyFile}, 0, "[false]"},
-		{"in its last week", doctor.Certificate{Cert: cert, Key: key}, 360 * 24 * time.Hour, "[true]"},
 	} {
 		n := &doctor.Notes{}
 		tc.c.Look(n, time.Now().Add(tc.after))

@@ -1,5 +1,6 @@
 // The whole fleet. However many leaves there are, the node sends their totals and one page of them.
 
+import { Absent } from "./absent.js";
 import { Asking } from "./asking.js";
 import { LeafState, leavesBelow, parentOf, ParentSection, problems } from "./leaves.js";
 import { hasProblem, isMember, isWell } from "./members.js";
@@ -26,11 +27,13 @@ function Totals({ fleet: { members, totals, missing } }) {
   const versions = new Map(Object.entries(totals.versions ?? {}));
   for (const { version } of now) if (version) versions.set(version, (versions.get(version) ?? 0) + 1);
   const unsynced = totals.leaves - totals.synced;
-  return html`<${Section} title=${state.status?.parent ? "Below this node" : "Fleet"} hint=${totals.leaves > 0 ? "A leaf counts while it is connected." : "No leaf is connected."}>
+  return html`<${Section} title=${state.status?.parent ? "Below this node" : "Fleet"} hint=${totals.leaves === 0 && "No leaf is connected."}>
     <dl class="totals">
       ${now.length > 0 && html`<${Total} title="Members in sync" n=${well} of=${now.length} mood=${well < now.length ? "warn" : ""} />
         <${Total} title="Members with problems" n=${troubled} mood=${troubled > 0 ? "warn" : ""} />`}
       <${Total} title="Leaves" n=${totals.leaves} />
+      ${!!totals.lost && html`<${Total} title="Lost" n=${totals.lost} mood="bad" />`}
+      ${!!totals.refused && html`<${Total} title="Refused" n=${totals.refused} mood="warn" />`}
       <${Total} title="Leaves not in sync" n=${unsynced} mood=${unsynced > 0 ? "bad" : ""} />
       <${Total} title="Leaves with problems" n=${totals.problems} mood=${totals.problems > 0 ? "warn" : ""} />
       ${versions.size > 0 && html`<div class="versions"><dt>Versions</dt><dd><ul>${[...versions].sort((a, b) => b[1] - a[1]).map(([version, n]) =>
@@ -84,7 +87,9 @@ export function Fleet() {
     ${problem && html`<${Alert}><${Name}>${problem}<//><//>`}
     ${whole && above && html`<${ParentSection} parent=${above} />`}
     ${whole && fleet && (above && fleet.totals.leaves === 0 ? html`<${Section} title="Leaves"><${Empty}>No leaf is connected to this node. A member shows the whole fleet.<//><//>`
-      : html`<${Totals} fleet=${fleet} />${hasTree(fleet) && html`<${Tree} members=${fleet.members ?? []} every=${every} />`}`)}
+      : html`<${Totals} fleet=${fleet} />`)}
+    ${fleet && html`<${Absent} fleet=${fleet} />`}
+    ${whole && fleet && hasTree(fleet) && html`<${Tree} members=${fleet.members ?? []} every=${every} />`}
     ${whole && fleet && html`<${Versions} totals=${fleet.totals} every=${every} />`}
     ${fleet && (!whole || fleet.totals.leaves > 0) && html`<${Leaves} fleet=${fleet} />`}`} />`;
 }

@@ -7,7 +7,7 @@ import { count, duration, plural } from "./text.js";
 
 /** @import { Leaf, Parent, Totals } from "../types" */
 
-const shownProblems = 3;
+const shownProblems = 6;
 
 /** @param {{leaf: Leaf}} props */
 export function LeafState({ leaf }) {

@@ -1,6 +1,6 @@
 // The members of the cluster: all in a table, and each on a page of its own.
 
-import { Empty, html, Name, Section, Short, State, Table } from "./parts.js";
+import { Empty, html, Name, Prose, Section, Short, State, Table } from "./parts.js";
 import { link, state } from "./state.js";
 import { count, duration, plain, plural } from "./text.js";
 
@@ -24,10 +24,13 @@ export const isMember = (m) => m.state !== "left" && m.state !== "expelled";
 export const isWell = (m) => memberState(m)[0] === "good";
 
 /**
- * A member that is in sync has a problem too if it cannot reach a registry, or differs from the others.
+ * A member that is in sync has a problem too if it cannot reach a registry, differs from the others, or has a certificate that ends.
  * @param {Member} m
  */
-export const hasProblem = (m) => !isWell(m) || !!m.problem;
+export const hasProblem = (m) => !isWell(m) || problemsOf(m).length > 0;
+
+/** @param {Member} m */
+export const problemsOf = (m) => [...(m.problem ? [m.problem] : []), ...(m.certificates ?? [])];
 
 /** @param {Member} m */
 export const isSelf = (m) => m.name === state.status?.node && m.state === "alive";
@@ -51,7 +54,7 @@ const findMember = (name, id) => state.members?.find((m) => (id ? m.id === id : 
 /** @param {{members: Member[]}} props */
 export function Members({ members }) {
   return html`<${Table} label="Members" rows=${members} id=${(/** @type {Member} */ m) => m.id || m.name}
-    note=${(/** @type {Member} */ m) => m.problem && html`<${Name}>${m.problem}<//>`}
+    note=${(/** @type {Member} */ m) => problemsOf(m).length > 0 && html`<ul class="problems">${problemsOf(m).map((text) => html`<li><${Prose} text=${text} /></li>`)}</ul>`}
     columns=${/** @type {Column<Member>[]} */ ([
       { title: "Node", cell: (m) => html`<${NodeLink} name=${m.name} id=${m.id} />${isSelf(m) && html` <small>this node</small>`}` },
       { title: "State", cell: (m) => html`<${MemberState} member=${m} />` },
@@ -84,7 +87,7 @@ export function MemberPage({ name, id }) {
   const { registries, feeds } = m.duties ?? {};
   return html`${up}
     <${Section} title=${m.name} hint=${html`<${MemberState} member=${m} />${isSelf(m) && ", this node"}`}>
-      ${m.problem && html`<p class="degraded"><${Name}>${m.problem}<//></p>`}
+      ${problemsOf(m).map((text) => html`<p class="degraded"><${Prose} text=${text} /></p>`)}
       <dl>
         ${m.address && html`<div><dt>Address</dt><dd><code><${Name}>${m.address}<//></code></dd></div>`}
         ${m.version && html`<div><dt>Version</dt><dd><code><${Name}>${m.version}<//></code></dd></div>`}

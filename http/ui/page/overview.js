@@ -1,5 +1,6 @@
 // The first view: how the node, its cluster and its registries are.
 
+import { AbsentNotice } from "./absent.js";
 import { ParentSection } from "./leaves.js";
 import { isMember, isWell, Members } from "./members.js";
 import { Mirrors } from "./mirrors.js";
@@ -112,6 +113,7 @@ export function Overview() {
   const wrong = status.degraded.filter((why) => why !== "unsynced" || !status.unsynced); // each view explains that one
   return html`
     ${wrong.length > 0 && html`<ul class="degraded" aria-label="What is wrong">${wrong.map((why) => html`<li key=${why}><${Prose} text=${why} /></li>`)}</ul>`}
+    ${status.leaves && html`<${AbsentNotice} />`}
     ${history && html`<${Traffic} history=${history} />`}
     ${status.parent ? html`<${ParentSection} parent=${status.parent} />` : members && html`<${Cluster} members=${members} />`}
     ${registries && html`<${Registries} registries=${registries} />`}

@@ -2,7 +2,7 @@
 
 import { Asking } from "./asking.js";
 import { LeafState, leavesBelow, problems } from "./leaves.js";
-import { hasProblem, isMember, isSelf, MemberState, NodeLink } from "./members.js";
+import { hasProblem, isMember, isSelf, MemberState, NodeLink, problemsOf } from "./members.js";
 import { Alert, Empty, html, Name, Section, Short, Table } from "./parts.js";
 import { link, state, update, vary } from "./state.js";
 import { duration } from "./text.js";
@@ -73,7 +73,7 @@ export function Tree({ members, every }) {
       ${problem && html`<${Alert}><${Name}>${problem}<//><//>`}
       ${!self && few && top.length === 0 ? html`<${Empty}>No member has a problem.<//>` : html`<div class="tree"><${Table} label="Members and sites" columns=${columns} rows=${unfold(top, below)} id=${(/** @type {Row} */ r) => r.key}
         note=${(/** @type {Row} */ r) => {
-          const list = problems(r.member?.problem ? [r.member.problem] : r.leaf?.problems);
+          const list = problems(r.member ? problemsOf(r.member) : r.leaf?.problems);
           return list && html`<div class="twig"><span class="fold"></span>${list}</div>`;
         }} /></div>`}
     <//>`;

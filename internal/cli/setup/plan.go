@@ -63,6 +63,8 @@ type Result struct {
 	// OwnAddresses says that the Listens of the plan have got the address of each node.
 	OwnAddresses bool
 	Warnings     []string
+
+	NewAuthorities bool // a renewal has written those too
 }
 
 // Write writes a folder for each host into dir. The first members found the

@@ -12,6 +12,7 @@ import (
 // Renew writes new certificates for hosts that have a folder in dir, or for all of
 // them, into a new folder there, whose name it returns. Each is for the key, names
 // and role of the old one. So only one file changes on the host, and it is no secret.
+// If the authorities would end before the certificates, they are renewed too.
 func Renew(dir string, hosts []string, validity time.Duration) (folder string, r *Result, err error) {
 	o, err := readOperator(dir)
 	if err != nil {
@@ -22,6 +23,12 @@ func Renew(dir string, hosts []string, validity time.Duration) (folder string, r
 		return "", nil, err
 	}
 	r, renewed := &Result{End: time.Now().Add(validity)}, Files{}
+	if r.End.After(o.root.cert.NotAfter.Add(-certs.Notice)) || r.End.After(o.members.cert.NotAfter.Add(-certs.Notice)) {
+		if renewed, err = o.renewAuthorities(dir); err != nil {
+			return "", nil, err
+		}
+		r.NewAuthorities = true
+	}
 	for _, name := range names {
 		if _, err := os.Stat(filepath.Join(dir, name, CertFile)); err != nil {
 			return "", nil, fmt.Errorf("%w; a member or parent expected, since leaves have no certificate; if %s is one, copy the host's %s there", err, name, CertFile)
@@ -35,8 +42,45 @@ func Renew(dir string, hosts []string, validity time.Duration) (folder string, r
 		}
 		r.Folders = append(r.Folders, Folder{Name: name})
 	}
-	folder = "renewed-" + time.Now().UTC().Format("20060102-150405")
+	folder = renewalFolder(dir)
 	return folder, r, writeFolders(dir, map[string]Files{folder: renewed})
+}
+
+// renewalFolder returns a name that is free, also if hosts are renewed one after the other within a second.
+func renewalFolder(dir string) string {
+	for at := time.Now().UTC(); ; at = at.Add(time.Second) {
+		folder := "renewed-" + at.Format("20060102-150405")
+		if _, err := os.Lstat(filepath.Join(dir, folder)); err != nil {
+			return folder
+		}
+	}
+}
+
+// renewAuthorities gives both authorities a new end, and returns their files for each folder that has them.
+// They keep their names and keys, so nodes with the old files and with the new ones trust each other.
+func (o *operator) renewAuthorities(dir string) (Files, error) {
+	for _, a := range []struct {
+		*authority
+		file string
+	}{{o.root, CAFile}, {o.members, membersCAFile}} {
+		template := *a.cert
+		template.SerialNumber, template.NotAfter = nil, time.Now().AddDate(authorityYears, 0, 0)
+		text, err := o.root.sign(&template, a.cert.PublicKey)
+		if err != nil {
+			return nil, err
+		}
+		o.files[a.file], a.cert.NotAfter = text, template.NotAfter
+	}
+	renewed := Files{}
+	entries, err := os.ReadDir(dir)
+	for _, e := range entries {
+		for _, file := range []string{CAFile, membersCAFile} {
+			if _, err := os.Stat(filepath.Join(dir, e.Name(), file)); err == nil {
+				renewed[filepath.Join(e.Name(), file)] = o.files[file]
+			}
+		}
+	}
+	return renewed, err
 }
 
 func foldersToRenew(dir string, texts []string) (names []string, err error) {

@@ -37,6 +37,22 @@ func TestRenewalKeepsKeysNamesAndRoles(t *testing.T) {
 	}
 }
 
+func TestAuthoritiesThatWouldEndFirstAreRenewedAndOldFilesGoOnWorking(t *testing.T) {
+	t.Chdir(written(t, plan(setup.Member, "member"), plan(setup.Leaf, "leaves")))
+	first, _, err := setup.Renew(".", nil, time.Hour)
+	folder, r, again := setup.Renew(".", nil, time.Until(time.Now().AddDate(20, 0, -1)))
+	if errors.Join(err, again) != nil || first == folder || !r.NewAuthorities {
+		t.Fatalf("Renew = %s, %v, and then %s, %v", first, err, folder, again)
+	}
+	for _, cert := range []string{".", folder} {
+		for _, ca := range []string{"leaves/ca.pem", "member/members-ca.pem", folder + "/leaves/ca.pem", folder + "/operator/members-ca.pem"} {
+			if err := verify(t, cert+"/member/node.pem", "member/node.key", ca, x509.VerifyOptions{DNSName: "member"}); err != nil {
+				t.Errorf("%s with %s: %v", cert, ca, err)
+			}
+		}
+	}
+}
+
 func TestRenewalSignsNoStrangersKey(t *testing.T) {
 	dir := written(t, plan(setup.Member, "a"))
 	testkit.CopyFile(t, testkit.NewAuthority(t, "a").CertFile, filepath.Join(dir, "a", "node.pem"))

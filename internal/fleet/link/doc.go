@@ -23,7 +23,9 @@
 // send some of their leaves to look for one with fewer (parent_spread.go).
 //
 // The view of the fleet is a query that goes down the tree, and pages that are merged
-// on their way up. While nobody asks, leaves report only whether they are synced.
+// on their way up. While nobody asks, leaves report only when their state changes. A
+// parent waits for the page of a site as long as that site answers at all. The files
+// roll_*.go feed package roll, which knows the leaves that are lost or refused.
 //
 // parent.go decides which leaves a parent takes, leaf_search.go which parent a leaf takes, and
 // leaf_move.go when it takes another.

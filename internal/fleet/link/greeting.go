@@ -59,6 +59,7 @@ type place struct {
 	Cluster []string `json:"cluster,omitempty"` // see released.go; none: it has never been part of one
 	Chain   []hop    `json:"chain,omitempty"`   // the parent is the last
 	Good    bool     `json:"good,omitempty"`    // it is connected up to a member, synced, and does not stop
+	CutOff  string   `json:"cut_off,omitempty"` // the name of the leaf in the chain that has no parent
 }
 
 // A hop is one process. Names would not do, because clones share them.
@@ -68,10 +69,12 @@ type hop struct {
 }
 
 func (p place) equal(q place) bool {
-	return p.Good == q.Good && slices.Equal(p.Cluster, q.Cluster) && slices.Equal(p.Chain, q.Chain)
+	sameState := p.Good == q.Good && p.CutOff == q.CutOff
+	return sameState && slices.Equal(p.Cluster, q.Cluster) && slices.Equal(p.Chain, q.Chain)
 }
 
 func (p place) cleaned() place {
+	p.CutOff = plain(p.CutOff, maxName)
 	p.Cluster = mergeIDs(nil, p.Cluster)
 	p.Chain = slices.Clone(p.Chain[max(len(p.Chain)-2*MaxDepth, 0):])
 	for i, h := range p.Chain {

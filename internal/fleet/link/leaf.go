@@ -206,10 +206,10 @@ func (l *Leaf) place() (place, *Rights) {
 	synced := l.setup.Synced()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	at := place{Cluster: l.cluster}
+	at := place{Cluster: l.cluster, CutOff: l.self.Name}
 	if l.current != nil {
 		above := l.current.place.Load()
-		at.Chain, at.Good = above.Chain, above.Good && synced
+		at.Chain, at.Good, at.CutOff = above.Chain, above.Good && synced, above.CutOff
 	} else if len(l.cluster) == 0 {
 		at.Chain = l.waitsFor
 	}
@@ -229,7 +229,9 @@ func (l *Leaf) Status() registry.ParentStatus {
 		peer, at := u.conn.Peer(), u.place.Load()
 		s.Connected, s.Name, s.Address, s.Version, s.Token = true, peer.Name, peer.Address, peer.Version, u.conn.Rights().Token
 		s.Chain, s.RoundTripMS = names(at.Chain), milliseconds(time.Duration(u.roundTrip.Load()))
-		if !at.Good {
+		if at.CutOff != "" {
+			s.Problem = "it is not synced, because " + at.CutOff + " has no connection to the members; run `edgecache doctor` on " + at.CutOff
+		} else if !at.Good {
 			s.Problem = "it is not synced, or stops"
 		}
 	}

@@ -206,12 +206,12 @@ func (p *Parent) SetPolicy(policy Policy) {
 func (o *Policy) allows(pass *door.Pass) error {
 	switch {
 	case o.Max == 0:
-		return errors.New("it takes no leaves, since its leaves.max is 0")
+		return errors.New("it takes no leaves, since its leaves.max is 0; raise that and run `edgecache reload` on the parent, or take it out of parent.address")
 	case pass.Anonymous && !o.Loopback && !o.Insecure:
 		return errors.New("it has no http.tokens, and takes no leaves without them; add a token there, or set leaves.insecure")
 	case pass.Anonymous:
 	case len(o.Tokens) > 0 && !slices.Contains(o.Tokens, pass.Token):
-		return fmt.Errorf("token %s is not among its leaves.tokens; add it there, or use one of those", pass.Token)
+		return fmt.Errorf("token %s is not among its leaves.tokens; add it there and run `edgecache reload` on the parent, or give the leaf one of those tokens", pass.Token)
 	case len(o.Tokens) == 0 && o.Bypassed != "":
 		return fmt.Errorf("it has %s, which leaves bypass; to allow that, add token %s to its leaves.tokens", o.Bypassed, pass.Token)
 	}

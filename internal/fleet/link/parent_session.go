@@ -112,7 +112,7 @@ func (p *Parent) greet(raw *socket, from netip.Addr) bool {
 	w, err := p.admit(s, from, s.credential.choose(&h, p.setup.Rotations))
 	if err != nil {
 		if !h.Scouts || s.pass == nil {
-			p.refuse(from, &h, s.pass != nil, err)
+			p.refuse(from, &h, s.pass != nil && !s.pass.Anonymous, err)
 		}
 		w.Refused = err.Error()
 		_ = writeGreeting(conn, w) // the connection ends either way
@@ -218,9 +218,9 @@ func (p *Parent) add(s *session, policy *Policy) (others int, err error) {
 func (p *Parent) takePlaceLocked(s *session, policy *Policy) (full error) {
 	switch token := s.leaf.token; {
 	case len(p.sessions) >= policy.Max:
-		full = fmt.Errorf("it has %d leaves, which is its leaves.max; raise that, or add parents", policy.Max)
+		full = fmt.Errorf("it has %d leaves, which is its leaves.max; raise that and run `edgecache reload` on the parent, or add parents", policy.Max)
 	case policy.PerToken > 0 && p.byToken[token] >= policy.PerToken:
-		full = fmt.Errorf("it has %d leaves with token %s, which is its leaves.per_token; raise that, or use another token", policy.PerToken, token)
+		full = fmt.Errorf("it has %d leaves with token %s, which is its leaves.per_token; raise that and run `edgecache reload` on the parent, or use another token", policy.PerToken, token)
 	default:
 		p.byToken[token]++
 		return nil

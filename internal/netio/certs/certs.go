@@ -1,6 +1,8 @@
 // Package certs keeps a server's certificate and its trusted authorities current
 // while their files are renewed. If the new files are missing or incomplete, or the
 // key does not fit, the old certificate stays in use.
+//
+// end.go decides when the end of a certificate is near, and says how to renew it.
 package certs
 
 import (
@@ -140,8 +142,10 @@ func (r *Reloader) loadLocked(before stamp) (err error) {
 	return nil
 }
 
-func (r *Reloader) stamp() (s stamp) {
-	for i, file := range []string{r.options.Cert, r.options.Key, r.options.CA} {
+func (r *Reloader) stamp() stamp { return stampOf(r.options.Cert, r.options.Key, r.options.CA) }
+
+func stampOf(cert, key, ca string) (s stamp) {
+	for i, file := range []string{cert, key, ca} {
 		if info, err := os.Stat(file); err == nil {
 			s[i].modified, s[i].size = info.ModTime().UnixNano(), info.Size()
 		}

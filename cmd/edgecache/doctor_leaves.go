@@ -1,0 +1,103 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// leavesLimit lets the running node wait for sites on slow links.
+const leavesLimit = 2 * lookLimit
+
+// lookAtLeaves tells what is wrong with the leaves of the whole cluster, or on a leaf with those below it.
+func (p *patient) lookAtLeaves(ctx context.Context, g *globals, n *doctor.Notes) {
+	if p.running == nil || p.running.Leaves == nil {
+		return
+	}
+	err := g.ask(func(c *client.Client) error {
+		fleet, err := c.Fleet(ctx, registry.FleetQuery{Limit: registry.MostFleetRows})
+		noteLeaves(n, &fleet, p.source.Flags(p.cfg.Admin.Listen))
+		return err
+	})
+	if err != nil {
+		n.Doubt("run doctor again", "the running node does not tell of its leaves: %v", err)
+	}
+}
+
+// noteLeaves notes the troubles of a fleet. flags make a command reach the node.
+func noteLeaves(n *doctor.Notes, f *registry.Fleet, flags string) {
+	listAll := "`edgecache members leaves" + flags + "` lists them"
+	for _, l := range f.Lost[:min(len(f.Lost), firstLeaves)] {
+		behind := ""
+		if l.Behind > 0 {
+			behind = fmt.Sprintf(", with %d behind it", l.Behind)
+		}
+		n.Wrong("start it or repair its link, or if it is gone for good: edgecache forget "+l.Forget+flags,
+			"leaf %s is lost%s: %s; it was last seen %s, at %s below %s", l.Name, behind, l.Reason, ago(l.LastSeen), l.Address, l.Parent)
+	}
+	for _, r := range f.Refused[:min(len(f.Refused), firstLeaves)] {
+		note := n.Doubt // anybody can be refused
+		if r.Known {
+			note = n.Wrong
+		}
+		note(r.Remedy, "leaf %s at %s is refused by %s, first %s: %s", refusedName(&r), r.Address, r.Parent, ago(r.Since), r.Reason)
+	}
+	if max(f.Totals.Lost, f.Totals.Refused) > firstLeaves {
+		n.Doubt(listAll, "in all, %d are lost and %d refused", f.Totals.Lost, f.Totals.Refused)
+	}
+	problems := problemsOfLeaves(f.Leaves)
+	for _, problem := range problems[:min(len(problems), firstLeaves)] {
+		what, mend, hasMend := strings.Cut(problem.text, "; ")
+		if !hasMend {
+			mend = "run edgecache doctor there"
+		}
+		note := n.Doubt // it may pass, and keeps only that leaf from working
+		if strings.HasPrefix(what, "certificate ") {
+			note = n.Wrong
+		}
+		note(mend, "%s: %s", problem.who(), what)
+	}
+	if len(problems) > firstLeaves {
+		n.Doubt(listAll, "the leaves report %d more problems", len(problems)-firstLeaves)
+	}
+	if len(f.Missing) > 0 && f.Totals.Leaves > 0 {
+		n.Doubt("run edgecache doctor there", "nothing is known of the leaves of %s, which did not answer", strings.Join(f.Missing, ", "))
+	}
+	if f.Totals.Leaves > 0 {
+		n.Saw("%d connected, %d synced", f.Totals.Leaves, f.Totals.Synced)
+	}
+}
+
+// A sharedProblem is what some leaves report alike.
+type sharedProblem struct {
+	text   string
+	leaves []string
+}
+
+func (p sharedProblem) who() string {
+	const examples = 3
+	return someLeaves(&registry.LeafPluginGroup{Leaves: len(p.leaves), Names: p.leaves[:min(len(p.leaves), examples)]})
+}
+
+// problemsOfLeaves groups the leaves that report the same. It leaves out the outages of registries,
+// which the check of the registries finds.
+func problemsOfLeaves(leaves []registry.LeafStatus) (groups []sharedProblem) {
+	at := map[string]int{}
+	for _, l := range leaves {
+		for _, problem := range l.Problems {
+			if strings.HasPrefix(problem, "registry ") && strings.Contains(problem, " down") {
+				continue
+			}
+			if _, known := at[problem]; !known {
+				at[problem], groups = len(groups), append(groups, sharedProblem{text: problem})
+			}
+			g := &groups[at[problem]]
+			g.leaves = append(g.leaves, l.Name)
+		}
+	}
+	return groups
+}

@@ -1,0 +1,31 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
+	"github.com/edgecache/edgecache/registry"
+)
+
+func TestDoctorFailsForLostAndKnownLeavesButNotForStrangers(t *testing.T) {
+	small := []string{"registry apps down: no answer", "too small; raise cache.memory"}
+	fleet := &registry.Fleet{
+		Lost:    []registry.LostLeaf{{Name: "site", Forget: "site", Behind: 2}},
+		Refused: []registry.RefusedLeaf{{Name: "shop", Known: true, Remedy: "raise that"}, {Remedy: "put one"}},
+		Leaves:  []registry.LeafStatus{{Name: "a", Problems: small}, {Name: "b", Problems: append(small, "certificate x ends; renew it")}},
+	}
+	n := &doctor.Notes{}
+	noteLeaves(n, fleet, " --config f")
+	wants := []string{"true leaf site is lost, with 2 behind it", "true leaf shop at", "false leaf (no name) at", "false a, b: too small raise cache.memory", "true b: certificate x ends renew it"}
+	findings := n.Report().Findings
+	if len(findings) != len(wants) || !strings.HasSuffix(findings[0].Mend, "edgecache forget site --config f") {
+		t.Fatalf("%+v", findings)
+	}
+	for i, f := range findings {
+		if got := fmt.Sprintf("%v %s %s", f.Wrong, f.What, f.Mend); !strings.HasPrefix(got, wants[i]) {
+			t.Errorf("got %s, want %s", got, wants[i])
+		}
+	}
+}
