@@ -17,7 +17,7 @@ func TestASurveyWaitsForASiteThatIsFarAwayButOnlyOnceForOneThatHangs(t *testing.
 		defer l.Close()
 		site := &session{conn: l.AtParent, pass: &door.Pass{}, peer: Peer{Name: "site"}}
 		site.said.Store(&Report{Synced: true, IsParent: true})
-		p := &Parent{sessions: map[*session]struct{}{site: {}}}
+		p := &Parent{sessions: map[leafID][]*session{{}: {site}}}
 		expect := func(want string) {
 			t.Helper()
 			began := time.Now()

@@ -67,6 +67,9 @@ func (b *Book) Note(via any, e Entry) (wasLost bool) {
 }
 
 func (l *line) outdates(e *Entry) bool {
+	if l.hasStopped() || e.hasStopped() {
+		return l.hasStopped()
+	}
 	if l.Turn != e.Turn {
 		return l.Turn > e.Turn
 	}
@@ -90,7 +93,7 @@ func (b *Book) Depart(via any, id string, isParent bool, how Ending, seen time.T
 			}
 		}
 	}
-	if l := b.lines[id]; l != nil && l.via == via {
+	if l := b.lines[id]; l != nil && (l.via == via || how == Stopped) {
 		l.Ending, l.Seen = how, seen
 		b.setLocked(l, state)
 	}

@@ -75,4 +75,7 @@ func (e *Entry) IsValid() bool {
 // An ID may become a word in a command.
 var validID = regexp.MustCompile(`^[0-9a-f]+$`)
 
+// hasStopped is true whatever other connections say, since a leaf has two while it moves.
+func (e *Entry) hasStopped() bool { return e.State == Ended && e.Ending == Stopped }
+
 func (e *Entry) absent() bool { return e.State == Gone || e.State == Lost }

@@ -142,6 +142,8 @@ func (l *line) yields(facts []Entry, isSenior bool) bool {
 		switch {
 		case f.ID != l.ID:
 			return false
+		case f.hasStopped():
+			return true
 		case f.Turn != l.Turn:
 			return f.Turn > l.Turn
 		case f.State == l.State:

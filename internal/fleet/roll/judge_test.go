@@ -77,6 +77,12 @@ func TestWhoIsLost(t *testing.T) {
 			c.connect(1, a)(roll.Stopped)
 			end(roll.Silent)
 		}, "", 0},
+		"a leaf that stops while it moves": {func(c *cluster) {
+			a := start("a1", "")
+			end := c.connect(0, a)
+			c.connect(1, a)(roll.Broke)
+			end(roll.Stopped)
+		}, "", 0},
 		"a leaf that moves and then breaks": {func(c *cluster) {
 			a := start("a1", "")
 			c.connect(0, a)(roll.Broke)
