@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/fleet/roll"
@@ -56,7 +57,7 @@ func (p *Parent) logBack(e roll.Entry) { p.setup.Logger.Info("lost leaf is back"
 func (p *Parent) depart(s *session, err error) {
 	said, how := s.said.Load(), roll.Broke
 	switch {
-	case said.Stops:
+	case said.Stops, strings.HasSuffix(err.Error(), errStops.Error()): // the report may have been stuck behind other frames
 		how = roll.Stopped
 	case p.setup.Above != nil && p.setup.Draining(): // the member misses these leaves together with this node
 		return
