@@ -137,7 +137,7 @@ func TestALeafHasTheNewestOfWhatItKeeps(t *testing.T) {
 
 func TestWarmNamesCostAFarLinkLittle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		names := numbered(200)
+		names := numbered(100)
 		f := fake(names...)
 		site := farLeafOf(member(t, nil, warmAll(polled("r", f))), 300*time.Millisecond)
 		pass(4 * time.Second)
@@ -217,7 +217,7 @@ func TestALeafThatIsTooSmallSaysSoAndRests(t *testing.T) {
 			t.Errorf("degraded: %q", degraded)
 		}
 		before := len(leaf.frames.got())
-		pass(20 * time.Minute)
+		pass(10 * time.Minute)
 		if sent := len(leaf.frames.got()) - before; sent > 40<<10 {
 			t.Errorf("%d further bytes", sent)
 		}

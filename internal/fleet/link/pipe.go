@@ -119,9 +119,9 @@ func (w *pipeWire) receive() ([][]byte, error) {
 	case <-w.dead:
 		return nil, io.ErrClosedPipe
 	}
-	if w.delay > 0 || w.rate > 0 {
+	if left := time.Until(m.due); left > 0 { // under synctest, timers of no length can crash the race detector
 		select {
-		case <-time.After(time.Until(m.due)):
+		case <-time.After(left):
 		case <-w.dead:
 			return nil, io.ErrClosedPipe
 		}
