@@ -137,7 +137,7 @@ func schema(t *testing.T) object {
 	sections["feeds"] = entries(FeedTypes(), func(name string) object {
 		f := defaultFeed(name)
 		f.Options = feedTypes()[name].options()
-		return meaningsOn(t, "connect/"+name, "connect/feeds", "connect/feed-writes").section("", f.fields())
+		return meaningsOn(t, "connect/"+name, "connect/feeds", "connect/feed-writes", "connect/registries").section("", f.fields())
 	})
 	sections["filters"] = meaningsOn(t, "extend/plugins").value("", reflect.ValueOf(&Defaults().Filters).Elem())
 	return root

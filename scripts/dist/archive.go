@@ -39,6 +39,7 @@ func (r *release) writeArchive(b *build) error {
 		{name: "LICENSE", source: filepath.Join(r.repository, "LICENSE"), mode: 0o644},
 		{name: "THIRD-PARTY-NOTICES", source: b.notices, mode: 0o644},
 		{name: "edgecache.sample.yaml", source: filepath.Join(r.repository, "edgecache.sample.yaml"), mode: 0o644},
+		{name: "edgecache.schema.json", source: filepath.Join(r.repository, "edgecache.schema.json"), mode: 0o644},
 		{name: "completions/edgecache.bash", source: r.manual("edgecache"), mode: 0o644},
 		{name: "completions/_edgecache", source: r.manual("_edgecache"), mode: 0o644},
 		{name: "completions/edgecache.fish", source: r.manual("edgecache.fish"), mode: 0o644},

@@ -70,6 +70,7 @@ func (r *release) contents(b *build) (files.Contents, error) {
 		{Source: filepath.Join(r.repository, "LICENSE"), Destination: doc + "copyright"},
 		{Source: b.notices, Destination: doc + "THIRD-PARTY-NOTICES"},
 		{Source: filepath.Join(r.repository, "edgecache.sample.yaml"), Destination: doc + "edgecache.sample.yaml"},
+		{Source: filepath.Join(r.repository, "edgecache.schema.json"), Destination: "/usr/share/edgecache/edgecache.schema.json"},
 		{Source: r.manual("edgecache"), Destination: "/usr/share/bash-completion/completions/edgecache"},
 		{Source: r.manual("_edgecache"), Destination: "/usr/share/zsh/site-functions/_edgecache"},
 		{Source: r.manual("edgecache.fish"), Destination: "/usr/share/fish/vendor_completions.d/edgecache.fish"},

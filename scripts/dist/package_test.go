@@ -25,6 +25,7 @@ var installed = map[string]string{
 	"/usr/share/zsh/site-functions/_edgecache":            "-rw-r--r--",
 	"/usr/share/fish/vendor_completions.d/edgecache.fish": "-rw-r--r--",
 	"/usr/share/edgecache/plugins/postgres.wasm":          "-rw-r--r--",
+	"/usr/share/edgecache/edgecache.schema.json":          "-rw-r--r--",
 	"/usr/share/doc/edgecache/copyright":                  "-rw-r--r--",
 	"/usr/share/doc/edgecache/THIRD-PARTY-NOTICES":        "-rw-r--r--",
 }
