@@ -60,8 +60,9 @@ func (p *Pace) Piece() int {
 	return min(max(p.window/inWindow, leastPiece), pieceBytes)
 }
 
-// Near reports whether the other end is known to be on a local network.
-func (p *Pace) Near() bool { return p.shortest > 0 && p.shortest < nearby }
+// Near reports whether the other end is known to be on a local network. A slow link behind a
+// shaper has a short round trip too, but its window stays small.
+func (p *Pace) Near() bool { return p.shortest > 0 && p.shortest < nearby && p.window >= firstPace }
 
 // Sent notes a piece that leaves.
 func (p *Pace) Sent(bytes int, now time.Time) {

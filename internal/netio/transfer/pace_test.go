@@ -59,3 +59,26 @@ func TestAPaceFillsARouteThatHasBecomeLonger(t *testing.T) {
 		}
 	}
 }
+
+func TestAShapedLinkIsNoLocalNetworkHoweverShortItsRoundTrip(t *testing.T) {
+	for perByte, want := range map[time.Duration]bool{10 * time.Nanosecond: true, 16 * time.Microsecond: false} {
+		p, now := transfer.NewPace(16<<10), time.Now()
+		for round := range 100 {
+			pieces := uint64(0)
+			sent := 0
+			for ; p.Allows(); pieces++ {
+				sent += p.Piece()
+				p.Sent(p.Piece(), now)
+			}
+			if now = now.Add(200 * time.Microsecond); round > 0 { // a shaper lets the first burst pass
+				now = now.Add(time.Duration(sent) * perByte)
+			}
+			if err := p.Arrived(pieces, now); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if p.Near() != want {
+			t.Errorf("%s for a byte: near is %v", perByte, !want)
+		}
+	}
+}
