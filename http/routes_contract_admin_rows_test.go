@@ -146,7 +146,7 @@ var contractInspections = slices.Concat(
 	inspectionRows("/v1/status", `"memory":{"entries":0,"bytes":0,"limit":0},"store":{"state":"full","bytes":1,"limit":4,"entries":2,"journal":3,"error":"2% of the file system is free"},"lookups":{"hits":0,"stale":0,"misses":0,"negative":0,"errors":0}`),
 	inspectionRows("/v1/fleet", `{"members":[],"totals":{"leaves":0,"synced":0,"problems":0},"leaves":[]}`),
 	[]contractRow{
-		{at: "open/admin", target: "/v1/fleet?q=shop&parent=site-1&limit=500&after=2+shop-1+a", status: 200},
+		{at: "open/admin", target: "/v1/fleet?absent=false&q=shop&parent=site-1&limit=500&after=2+shop-1+a", status: 200},
 		{at: "open/admin", target: "/v1/fleet?limit=501", status: 400, word: "bad-request", match: `from 1 to 500`},
 	},
 	inspectionRows("/v1/members", `{"members":[{"name":"edge-1","state":"alive"`),
