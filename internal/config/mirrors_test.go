@@ -63,7 +63,6 @@ func TestAMirrorThatAllCanReachIsAWarning(t *testing.T) {
 	}
 }
 
-
 func TestThePrintedMirrorCanBeReadAgainAndHasNoSecret(t *testing.T) {
 	cfg, _, err := parseMirror(`headers: {X-Api-Key: s3cret-of-the-node}, rules: [{path: "/a*", ttl: 0s}, {path: "/b*", invalidate: none, status_ttl: {404: 1m}, response_headers: {X-A: ""}}]`, aToken)
 	if err != nil {
