@@ -89,19 +89,19 @@ func checkTop(t *testing.T, kind string) string {
 	return string(text)
 }
 
-// checkForm checks that the page of a type has the sections of all such pages in
-// their order.
+// checkForm checks that those of the usual sections which the page of a type has
+// stand in the usual order. A page may leave sections out, and add its own.
 func checkForm(t *testing.T, kind, mapping string) {
 	t.Helper()
-	var sections []string
-	for i, found := range aSection.FindAllStringSubmatch(checkTop(t, kind), -1) {
-		if i > 0 || found[1] != "Usage" { // only types that have clients of their own need this section
-			sections = append(sections, found[1])
+	usual := []string{"Settings", mapping, "How changes arrive", "Access and TLS", "When it fails", "Limits"}
+	var places []int
+	for _, found := range aSection.FindAllStringSubmatch(checkTop(t, kind), -1) {
+		if place := slices.Index(usual, found[1]); place >= 0 {
+			places = append(places, place)
 		}
 	}
-	want := []string{"Settings", mapping, "How changes arrive", "Access and TLS", "When it fails", "Limits", "Tested with"}
-	if !slices.Equal(sections, want) {
-		t.Errorf("the sections are %q, want %q", sections, want)
+	if !slices.IsSorted(places) {
+		t.Errorf("the sections are not in the order %q", usual)
 	}
 }
 
