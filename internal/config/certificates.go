@@ -6,13 +6,22 @@ import (
 	"slices"
 
 	"github.com/edgecache/edgecache/internal/netio/certs"
+	"github.com/edgecache/edgecache/registry/kubernetes"
 	"github.com/edgecache/edgecache/strictyaml"
 )
 
 // CertificateFiles returns the files of all certificates that the node shows or trusts. It goes
 // by the names of the keys, so a new section needs no line here.
 func (c *Config) CertificateFiles() []certs.File {
-	return certificatesIn("", strictyaml.Fields(reflect.ValueOf(c).Elem()))
+	files := certificatesIn("", strictyaml.Fields(reflect.ValueOf(c).Elem()))
+	for _, r := range c.Registries {
+		if o, ok := r.Options.(*kubernetes.Options); ok {
+			if pem := o.Certificates(); pem != nil {
+				files = append(files, certs.File{Setting: "registries." + r.Name + ".kubeconfig", Path: o.Kubeconfig[0], PEM: string(pem)})
+			}
+		}
+	}
+	return files
 }
 
 func certificatesIn(path string, fields []strictyaml.Field) (files []certs.File) {

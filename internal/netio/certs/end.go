@@ -69,6 +69,7 @@ type File struct {
 	Setting string // the key of the configuration that names it
 	Path    string
 	Key     string // the file of the private key; "": the certificates are authorities
+	PEM     string // the certificates, if the file has another format
 }
 
 // An Ending is a file with a certificate that ends soon, or has ended.
@@ -96,7 +97,7 @@ func (w *Watch) Endings(files []File, node string, now time.Time) (endings []End
 	before := w.read
 	w.read = map[File]content{}
 	for i, f := range files {
-		samePath := func(other File) bool { return other.Path == f.Path }
+		samePath := func(other File) bool { return other.Path == f.Path && other.PEM == f.PEM }
 		if slices.ContainsFunc(files[:i], samePath) {
 			continue
 		}
@@ -120,7 +121,9 @@ func (f File) reread(before content) content {
 		return before
 	}
 	text, err := textfile.ReadPEM(f.Path)
-	if err == nil && f.Key != "" {
+	if f.PEM != "" {
+		text, err = []byte(f.PEM), nil
+	} else if err == nil && f.Key != "" {
 		_, err = textfile.ReadKeyPair(f.Path, f.Key)
 	}
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
@@ -151,7 +154,9 @@ func (f File) ending(all []*x509.Certificate, settings, node string, now time.Ti
 		return Ending{}, false
 	}
 	c, which, verb := slices.MinFunc(ending, byEnd), "", "ends"
-	if f.Key == "" || c != all[0] {
+	if f.PEM != "" {
+		which = fmt.Sprintf("%.64q in ", c.Subject.CommonName)
+	} else if f.Key == "" || c != all[0] {
 		which = fmt.Sprintf("of the authority %.64q in ", cmp.Or(c.Subject.CommonName, c.Subject.String()))
 	}
 	if now.After(c.NotAfter) {
