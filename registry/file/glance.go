@@ -12,7 +12,7 @@ import (
 
 // A look checks every file, so a look for each name would cost the square of
 // their number. With more than a few files, lookups rely on the last look for a
-// while, which grows with the cost of a look.
+// while, which grows with the cost of a look. After an invalidation they do not.
 const (
 	fewFiles    = 100
 	reliedLeast = time.Second

@@ -230,7 +230,9 @@ func TestRealNacosIsMapped(t *testing.T) {
 
 // BenchmarkPushOfRealNacos measures the time from the beginning of a
 // registration until a watch shows it, for ten services at a time. Nearly all of
-// it is Nacos's own delay of pushes.
+// it is Nacos's own delay of pushes. Run it with
+//
+//	EDGECACHE_TEST_SERVERS=installed go test ./registry/nacos -run '^$' -bench Push -benchtime 200x
 func BenchmarkPushOfRealNacos(b *testing.B) {
 	const services = 10
 	times := make(chan time.Duration, b.N)

@@ -3,7 +3,8 @@
 // The node that follows a stream reads it by an ephemeral consumer, from the
 // place that a bookmark remembers. Whatever goes wrong ends the connection, and
 // Follow with it. The next call looks at everything anew, so there is one way to
-// begin, after a start as well as after a failure.
+// begin, after a start as well as after a failure. The bookmark is written about
+// once a second.
 package nats
 
 import (

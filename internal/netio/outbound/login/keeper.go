@@ -34,7 +34,8 @@ func (c *credential) same(d *credential) bool {
 	return c.token == d.token && c.id == d.id && c.secret == d.secret
 }
 
-// prepare sets the times of a new credential, and has its secrets hidden.
+// prepare sets the times of a new credential, and has its secrets hidden. The first
+// request after three quarters of its life renews it, and does not wait for that.
 func (c *credential) prepare(source string, now time.Time) {
 	use := longestUse
 	if !c.expires.IsZero() {
