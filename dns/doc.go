@@ -15,7 +15,9 @@
 //
 // An answer says what the node knows. In an outage it has a TTL of 30 s (RFC 8767).
 // NXDOMAIN means that every registry said no. If nobody can know at the moment,
-// the answer is SERVFAIL.
+// the answer is SERVFAIL. Unlike in Consul, a service without a healthy instance is
+// NOERROR, because after NXDOMAIN resolvers may take all names below it for missing
+// (RFC 8020).
 //
 // Most queries are answered on the goroutine that reads the socket: socket.go
 // reads them, question.go parses them, name.go finds out what they ask for,
