@@ -105,7 +105,7 @@ func TestASampleOfAPage(t *testing.T) {
 }
 
 // TestTheTutorialsFilterInEachLanguage builds the filter of docs/extend/plugins-tutorial.md from
-// each of the sources that the page has, and runs the page's fixture.
+// each of the sources that the page links to, and runs the page's fixture.
 func TestTheTutorialsFilterInEachLanguage(t *testing.T) {
 	withCompilers(t)
 	t.Parallel()
@@ -122,7 +122,7 @@ func TestTheTutorialsFilterInEachLanguage(t *testing.T) {
 		t.Fatal(err)
 	}
 	binary := shipped(t)
-	for lang, source := range map[string]struct{ block, file string }{"rust": {"rust", "settled.rs"}, "c": {"c", "settled.c"}, "as": {"ts", "settled.ts"}} {
+	for lang, source := range map[string]string{"rust": "settled.rs", "c": "settled.c", "as": "settled.ts"} {
 		t.Run(lang, func(t *testing.T) {
 			dir := t.TempDir()
 			plugin := func(args ...string) (string, error) {
@@ -134,9 +134,7 @@ func TestTheTutorialsFilterInEachLanguage(t *testing.T) {
 			if out, err := plugin("new", "--lang", lang, "settled"); err != nil {
 				t.Fatalf("%v\n%s", err, out)
 			}
-			_, text, _ := strings.Cut(string(page), "\n```"+source.block+"\n")
-			text, _, _ = strings.Cut(text, "```")
-			writeFile(t, filepath.Join(dir, "settled", source.file), text)
+			writeFile(t, filepath.Join(dir, "settled", source), tutorialSource(t, source))
 			for _, s := range steps {
 				if strings.HasPrefix(s.file, "settled/") && strings.HasSuffix(s.file, ".yaml") {
 					writeFile(t, filepath.Join(dir, s.file), s.text)
@@ -159,23 +157,27 @@ func TestTheTutorialsFilterInEachLanguage(t *testing.T) {
 func TestTheSocketTutorialsRustBuilds(t *testing.T) {
 	withCompilers(t)
 	t.Parallel()
-	page, err := os.ReadFile("../docs/extend/socket-tutorial.md")
-	if err != nil {
-		t.Fatal(err)
-	}
 	dir := filepath.Join(t.TempDir(), "roster")
 	if out, err := exec.Command(shipped(t), "plugin", "new", "--kind", "adapter", "--lang", "rust", "--dir", dir, "roster").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	_, source, _ := strings.Cut(string(page), "\n```rust\n")
-	source, _, _ = strings.Cut(source, "```")
-	writeFile(t, filepath.Join(dir, "roster.rs"), source)
+	writeFile(t, filepath.Join(dir, "roster.rs"), tutorialSource(t, "roster.rs"))
 	out, err := exec.Command(shipped(t), "plugin", "build", dir).CombinedOutput()
 	if strings.Contains(string(out), "is not installed here") || strings.Contains(string(out), "target may not be installed") {
 		t.Skip(string(out))
 	} else if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
+}
+
+// tutorialSource returns a tutorial's plugin in another language than Go.
+func tutorialSource(t *testing.T, name string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join("../wasm-examples/tutorials", name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
 }
 
 // withCompilers is for tests that build plugins in other languages than Go.
