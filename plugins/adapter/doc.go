@@ -11,7 +11,11 @@
 // read ahead is decided in plugins/internal/descriptor.
 //
 // A [Set] has all adapters of a node. If a reload does not change an adapter,
-// the adapter goes on running.
+// the adapter goes on running. A new module may read the same data differently, so
+// the answers of the former one become stale. While the registry is known to fail or
+// hang, a client waits only for cache.verify before it gets such an answer. If only
+// the new module can list or watch, the node begins to do so. The lines of plugin logs
+// begin anew when a reload of the configuration changes the registry or its module.
 //
 // A [Trial] and a [Fixture] run a module without a node, with recorded answers
 // of its registry. [Record] records these answers.

@@ -14,4 +14,50 @@
 //
 // A [Chain] has all filters of a configuration. A [Trial] and a [Fixture] run a
 // module without a node, so that its author can test it.
+//
+// # Failures
+//
+// After a failure, the guest is asked about the plain request: the same token and
+// address, without the client's headers, parameters and zone. If that fails too, it
+// is asked about all instances in place of the selected ones. The same holds for
+// rewrites. Every failure is counted and logged. A breaker counts it only if the
+// plain request has failed too, and no other request for the service has worked
+// within 10 s. An open breaker holds back only the plain request that has failed,
+// unless the failure was one of time. Kept verdicts apply meanwhile.
+//
+// Each service that has failed has its own breaker: see breaker.go and
+// breaker_names.go. The common breaker counts only the first failure of a service, and
+// only if the guest has also stopped working for the service that it answered last.
+//
+// A list stops asking once its request has made the guest fail for mostFaults names
+// in a row. With on_failure: open, the other names get the verdict of the plain
+// request. With closed, the list gets 503. A list also ends when its client has gone,
+// or slow calls have used up http.timeout. queue.go keeps slow calls from taking the
+// whole pool.
+//
+// # Clients that wait
+//
+// For watches, blocking lookups and subscriptions, the node asks again every 2 s for
+// a verdict that is not cacheable, or less often if that takes over 0.1 s. If the
+// verdict has changed, the service gets a higher index for that client. A verdict
+// that differs from call to call counts as chance, and wakes nobody. A list of names
+// shows such a change when the client asks again.
+//
+// The services that a filter covers also get a higher index when the node starts, and
+// when a reload adds, removes or changes the filter. A change of http.zones does the
+// same if the filter reads who the client is.
+//
+// # The trial of a new version
+//
+// A filter keeps samples of requests in memory, also of those to mirrors: the
+// attributes that its manifest names, who the client is, and the names of the other
+// headers. If the new version reads further attributes, the trial first listens to
+// requests: see sample.go. Only requests that clients have sent count, so a version
+// may deny plain requests if nobody sends them. The output names the attributes of a
+// request and never their values, so a failure for such a request shows only its kind.
+//
+// A filter that reads nothing of requests is judged by the names in memory. So is any
+// filter on a node that has seen no request, such as a parent of leaves. There a name
+// counts if a plain request and one with made-up values get the same answer. A deploy
+// does without that guess if another member has seen requests.
 package filter

@@ -13,7 +13,13 @@
 // Each call has limited time and memory. If a guest does something wrong, the
 // call returns a [Failure] with a text for the plugin's author. After that, the
 // instance must not be used again. failure_log.go decides which failures are logged
-// and shown.
+// and shown. plugin logs takes at most 100 lines and 10 failures a second from a plugin.
+//
+// pacer.go keeps long calls from delaying the rest of the node. They leave one
+// processor free, and each plugin gets an equal part of their share. memory.go bounds
+// the memory of a program's instances. An instance that has grown by more than
+// [OwnMemory] is closed after an adapter's lookup, or when a filter has not needed it
+// for 10 to 20 s.
 //
 // A new version of a plugin is first tried on records that the node holds.
 // comparison.go decides when it is refused.

@@ -10,6 +10,27 @@
 //     recheck asks whether the former version fails too, as in an outage of the registry.
 //  5. end gives the hold back. It carries the new wanted version if all went well.
 //
+// # The trial
+//
+// For a filter, it shows differences in the instances and their order, in denials and in
+// rewritten documents. For an adapter, it shows the first difference of each record, and the
+// names of its list and its watch. Even if the running version's list or watch cannot be
+// compared, a version is refused whose own is empty although lookups find names. Staging also
+// checks that the member could go back.
+//
+// # Going back
+//
+// A member repeats a filter's failed calls with the former version, and only those count that
+// this version answers. It repeats some of an adapter's failed calls with both versions:
+//
+//   - If the former version fails too, the registry is down, and the failures so far do not count.
+//   - If only the new version fails, the rollout goes back.
+//   - If both answer, a short outage has passed. If failures then rise again without an outage,
+//     the rollout goes back.
+//
+// A member with more failures than before, but too few to go back, is observed for as long as
+// the first one.
+//
 // # What lasts
 //
 // A version that runs under a hold is never written down as the one to run. So a member
@@ -24,6 +45,8 @@
 //
 // A parent tells its leaves the wanted versions of filters, and sends them the files: see
 // parent.go and leaf.go. A leaf has no say in a rollout, and sees only confirmed versions.
+// Invalidations and answers overtake a module on the link. A leaf keeps the files on its disk,
+// so a site's parent with a disk fetches each version once.
 //
 // # Lags
 //
