@@ -15,6 +15,7 @@ var contractChanges = slices.Concat(selectorRows(invalidateURL), selectorRows(re
 		want: "Cache-Control: no-cache", match: `{"id":"9f2c/14/88` + "\n" + `"members":2,"confirmed":["edge-1"],"fenced":[],"pending":[],"elapsed_ms":3.2}`},
 	{at: "open/admin", target: invalidateURL, header: jsonType, status: 200, body: `{"all":true,"mode":"soft","wait":"quorum"}`},
 	{at: "open/admin", target: invalidateURL, header: jsonType, status: 200, body: `{"all":true,"mode":"hard"}`},
+	{at: "open/admin", target: invalidateURL, header: jsonType + "\nPrefer: count", status: 200, body: `{"all":true}`, match: `"matched":2`},
 	{at: "open/admin", target: invalidateURL, header: jsonType, status: 202, body: `{"all":true,"wait":"all","timeout":"10ms"}`,
 		want: "Location: ~/v1/invalidations/9f2c/14/88", match: `"pending":["edge-2"]`},
 	{at: "open/admin", target: invalidateURL, header: jsonType, status: 400, word: "bad-request", body: `{"all":true,"mode":"gentle"}`, match: `"parameter":"mode"`},

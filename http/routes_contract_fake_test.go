@@ -245,6 +245,8 @@ func (f *contractControl) last() *registry.Invalidation {
 
 func (f *contractControl) Upsert(context.Context, *registry.Record) error { return nil }
 
+func (f *contractControl) Matching([]registry.Selector, *registry.Reads) int { return 2 }
+
 func (f *contractControl) Await(ctx context.Context, id string, level registry.Level) (registry.Confirmation, error) {
 	c := registry.Confirmation{ID: id, Members: 2, Confirmed: []string{"edge-1"}, ElapsedMS: 3.2}
 	if level != registry.LevelAll {

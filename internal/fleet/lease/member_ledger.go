@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/fleet/callkind"
 	"github.com/edgecache/edgecache/internal/fleet/lease/core"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -14,7 +15,6 @@ import (
 // asks for their ledgers, or else its leaves would lose everything in place of these records.
 
 const (
-	callLedger   = 'H' // the first byte of that call between members, and of its answer
 	askEvery     = time.Second
 	callPatience = 10 * time.Second
 )
@@ -23,7 +23,7 @@ func (m *Member) answerLedger() []byte {
 	m.mu.Lock()
 	pages := m.core.Log().Ledger()
 	m.mu.Unlock()
-	return core.AppendLedger([]byte{callLedger}, pages)
+	return core.AppendLedger([]byte{callkind.Ledger}, pages)
 }
 
 // keepLedger completes the ledger and keeps it on disk, until the member is closed.
@@ -62,8 +62,8 @@ func (m *Member) completeLedger(peer uint64) bool {
 	}
 	ctx, cancel := context.WithTimeout(m.ctx, callPatience)
 	defer cancel()
-	answer, err := m.cluster.Call(ctx, peer, []byte{callLedger})
-	if text, ok := bytes.CutPrefix(answer, []byte{callLedger}); ok { // an earlier release answers otherwise
+	answer, err := m.cluster.Call(ctx, peer, []byte{callkind.Ledger})
+	if text, ok := bytes.CutPrefix(answer, []byte{callkind.Ledger}); ok { // an earlier release answers otherwise
 		pages, _ := core.ParseLedger(text)
 		pages = pages.Mapped(func(s registry.Selector) (registry.Selector, bool) { return m.tellable(peer, s), true })
 		m.mu.Lock()

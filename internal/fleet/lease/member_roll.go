@@ -11,12 +11,10 @@ import (
 
 	"github.com/edgecache/edgecache/gossip/protocol"
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/fleet/callkind"
 	"github.com/edgecache/edgecache/internal/fleet/lease/core"
 	"github.com/edgecache/edgecache/internal/plugin/rollout"
 )
-
-// callRoll is the first byte of the call between members.
-const callRoll = 'W'
 
 const (
 	// A member asks the others again after this share of the time that it has waited, so it
@@ -53,10 +51,10 @@ type rollAnswer struct {
 
 // Answer serves the call of another member. It returns nil if the call is not for this package.
 func (m *Member) Answer(ctx context.Context, request []byte) []byte {
-	if bytes.Equal(request, []byte{callLedger}) {
+	if bytes.Equal(request, []byte{callkind.Ledger}) {
 		return m.answerLedger()
 	}
-	text, ours := bytes.CutPrefix(request, []byte{callRoll})
+	text, ours := bytes.CutPrefix(request, []byte{callkind.Roll})
 	var q rollQuestion
 	if !ours || json.Unmarshal(text, &q) != nil {
 		return nil
@@ -189,7 +187,7 @@ func (w *rollWait) ask(ctx context.Context, peers []rollout.Peer) map[uint64]*ro
 		question, _ := json.Marshal(rollQuestion{w.record, w.calls[p.ID]})
 		wg.Go(func() {
 			var a *rollAnswer
-			text, err := w.cluster.Call(ctx, p.ID, append([]byte{callRoll}, question...))
+			text, err := w.cluster.Call(ctx, p.ID, append([]byte{callkind.Roll}, question...))
 			if err == nil && json.Unmarshal(text, &a) == nil {
 				theirs[i] = a
 			}

@@ -5,13 +5,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/fleet/roll"
+	"github.com/edgecache/edgecache/internal/fleet/census"
 )
 
-// States returns what the roll has of the leaves with these names.
+// States returns what the census has of the leaves with these names.
 func (p *Parent) States(names ...string) string {
 	var states []string
-	for _, e := range p.book.Facts(roll.Question{Names: names}) {
+	for _, e := range p.book.Facts(census.Question{Names: names}) {
 		states = append(states, e.Name+":"+string(e.State))
 	}
 	slices.Sort(states)

@@ -39,20 +39,21 @@ type LeafSetup struct {
 
 // A Leaf keeps a connection to one of its parents.
 type Leaf struct {
-	setup    LeafSetup
-	self     hop
-	former   string // the ID of the last process with this disk
-	started  time.Time
-	below    atomic.Pointer[Parent] // nil: it is no parent
-	targets  atomic.Int64           // how many addresses the last search had
-	lastTrip atomic.Int64           // see trip
-	dialTCP  dialer
-	connects atomic.Uint64
-	toMember atomic.Int64  // see RoundTrip
-	wake     chan struct{} // ends a pause
-	ctx      context.Context
-	stop     context.CancelFunc
-	wg       sync.WaitGroup
+	setup      LeafSetup
+	self       hop
+	former     string // the ID of the last process with this disk
+	started    time.Time
+	below      atomic.Pointer[Parent] // nil: it is no parent
+	targets    atomic.Int64           // how many addresses the last search had
+	lastTrip   atomic.Int64           // see trip
+	dialTCP    dialer
+	connects   atomic.Uint64
+	distrusted sync.Map      // the entries of parent.address whose certificate was wrong at the last try
+	toMember   atomic.Int64  // see RoundTrip
+	wake       chan struct{} // ends a pause
+	ctx        context.Context
+	stop       context.CancelFunc
+	wg         sync.WaitGroup
 
 	successors successors
 

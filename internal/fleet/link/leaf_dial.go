@@ -83,15 +83,23 @@ func (l *Leaf) dial(ctx context.Context, options ParentOptions, t target, scouts
 		return nil, err
 	}
 	o.socket = &socket{Conn: raw}
-	config.NextProtos = append(config.NextProtos, namedProtocol+plain(l.setup.Name, maxName))
+	named := namedProtocol
+	if _, doubted := l.distrusted.Load(t.name); doubted {
+		named += plain(l.setup.Name, maxName)
+	}
+	config.NextProtos = append(config.NextProtos, named)
 	o.conn, o.process = tls.Client(o.socket, config), l.process()
 	stop := context.AfterFunc(ctx, func() { raw.Close() })
 	if err = o.greet(l.setup.Self, &l.successors); !stop() {
 		err = ctx.Err()
 	}
+	if _, unverified := errors.AsType[*tls.CertificateVerificationError](err); unverified {
+		l.distrusted.Store(t.name, true)
+	}
 	if err != nil {
 		err = explain(err, t)
 	} else {
+		l.distrusted.Delete(t.name)
 		err = l.consider(o)
 	}
 	if err != nil {

@@ -20,7 +20,8 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/fleet/roll"
+	"github.com/edgecache/edgecache/internal/fleet/callkind"
+	"github.com/edgecache/edgecache/internal/fleet/census"
 	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/internal/netio/door"
 	"github.com/edgecache/edgecache/internal/plugin/rollout"
@@ -32,9 +33,6 @@ const (
 	sweepEvery  = 10 // ticks
 	leafSilence = 3  // sweeps without a byte, after which a leaf counts as gone
 )
-
-// callView is the first byte of a call between members. Those of package rollout begin with a brace.
-const callView = 'V'
 
 // Members are the other members of a parent's cluster.
 type Members interface {
@@ -68,8 +66,8 @@ type ParentSetup struct {
 	File    string // keeps the IDs of the cluster
 	Above   *Leaf
 
-	Roll  string        // the file in which a member keeps its leaves; "": none
-	Flags func() string // what a command needs to reach this node; nil: nothing
+	Census string        // the file in which a member keeps its leaves; "": none
+	Flags  func() string // what a command needs to reach this node; nil: nothing
 }
 
 // A Parent takes the connections of leaves.
@@ -85,7 +83,7 @@ type Parent struct {
 	greeters    greeters
 	refusals    refusals
 	surveys     surveys
-	book        roll.Book
+	book        census.Book
 	saving      sync.Mutex // held while the book is written
 	ctx         context.Context
 	stop        context.CancelFunc
@@ -105,7 +103,7 @@ func OpenParent(o ParentSetup) (*Parent, error) {
 	}
 	p.policy.Store(&o.Policy)
 	p.refusals.lines, p.refusals.strangers = rate.NewLimiter(0.1, 10), rate.NewLimiter(0.1, 10)
-	p.loadRoll()
+	p.loadCensus()
 	if err := errors.Join(load(o.File, &p.ids.ids), p.loadCertificate(o.Policy.TLS)); err != nil {
 		return nil, err
 	}
@@ -119,7 +117,7 @@ func OpenParent(o ParentSetup) (*Parent, error) {
 	p.server, p.handover = newServer(p.serveStream), handover{make(chan net.Conn), p.ctx}
 	p.wg.Go(func() { _ = p.server.Serve(p.handover) }) // it fails only when the parent closes
 	p.wg.Go(p.watch)
-	p.wg.Go(p.keepRoll)
+	p.wg.Go(p.keepCensus)
 	if p.listener != nil {
 		p.wg.Go(p.accept)
 	}
@@ -187,7 +185,7 @@ func (p *Parent) Close() {
 	p.server.Stop()
 	p.wg.Wait()
 	if p.book.Version() > 0 {
-		p.saveRoll()
+		p.saveCensus()
 	}
 }
 
@@ -278,15 +276,15 @@ func (p *Parent) watch() {
 // Answer serves the call of another member. It returns nil if the call is not for
 // this package.
 func (p *Parent) Answer(ctx context.Context, request []byte) []byte {
-	if rest, ok := bytes.CutPrefix(request, []byte{callIDs}); ok {
+	if rest, ok := bytes.CutPrefix(request, []byte{callkind.ClusterIDs}); ok {
 		return p.ids.answer(rest)
 	}
-	if rest, ok := bytes.CutPrefix(request, []byte{callRoll}); ok {
-		var call rollCall
+	if rest, ok := bytes.CutPrefix(request, []byte{callkind.Census}); ok {
+		var call censusCall
 		_ = json.Unmarshal(rest, &call) // what is left of it still has an answer
-		return withJSON(nil, p.answerRoll(call))
+		return withJSON(nil, p.answerCensus(call))
 	}
-	if rest, ok := bytes.CutPrefix(request, []byte{callView}); ok {
+	if rest, ok := bytes.CutPrefix(request, []byte{callkind.View}); ok {
 		return p.answerQuestion(ctx, nil, rest)
 	}
 	return nil

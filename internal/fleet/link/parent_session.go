@@ -18,7 +18,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/peer"
 
-	"github.com/edgecache/edgecache/internal/fleet/roll"
+	"github.com/edgecache/edgecache/internal/fleet/census"
 	"github.com/edgecache/edgecache/internal/netio/door"
 )
 
@@ -47,7 +47,7 @@ type session struct {
 	opened chan struct{} // closed when conn is set
 	conn   *Conn         // set once, under Parent.mu
 	quiet  quiet         // only for Parent.watch
-	entry  roll.Entry
+	entry  census.Entry
 
 	scouted time.Time // see spreader
 
@@ -57,8 +57,8 @@ type session struct {
 	said      atomic.Pointer[Report]
 	asked     atomic.Pointer[round] // the one that waits for this leaf
 	roundTrip atomic.Int64
-	hasLeaves atomic.Bool                    // it has sent news of some
-	refused   atomic.Pointer[[]roll.Refusal] // by it, or below it
+	hasLeaves atomic.Bool                      // it has sent news of some
+	refused   atomic.Pointer[[]census.Refusal] // by it, or below it
 }
 
 // Serve takes a connection of which nothing has been read. It does not wait.
@@ -98,7 +98,8 @@ func (p *Parent) greet(raw *socket, from netip.Addr) bool {
 	})
 	var h hello
 	if err := readGreeting(conn, maxHello, &h); err != nil {
-		if slices.Contains(protocols, Protocol) && strings.Contains(err.Error(), "certificate") { // alerts have no values to compare with
+		namesItselfNext := slices.Contains(protocols, namedProtocol)
+		if slices.Contains(protocols, Protocol) && !namesItselfNext && strings.Contains(err.Error(), "certificate") { // alerts have no values to compare with
 			p.refuse(from, &hello{Name: nameIn(protocols)}, false, errDistrust)
 		}
 		return false

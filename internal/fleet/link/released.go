@@ -12,7 +12,6 @@ import (
 // nodes judge nobody by them. They only pass them on, and keep them on disk for a rollback.
 
 const (
-	callIDs = 'L' // the first byte of a call between members
 	mostIDs = 16
 	// commonID is the ID of every cluster. It sorts first, so no node drops it.
 	commonID = "0"

@@ -7,19 +7,19 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/edgecache/edgecache/internal/fleet/roll"
+	"github.com/edgecache/edgecache/internal/fleet/census"
 	"github.com/edgecache/edgecache/internal/plugin/rollout"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // addAbsent adds the lost and the refused leaves in the members' answers to a fleet.
-func (p *Parent) addAbsent(ctx context.Context, f *registry.Fleet, q *registry.FleetQuery, answers []rollAnswer) {
+func (p *Parent) addAbsent(ctx context.Context, f *registry.Fleet, q *registry.FleetQuery, answers []censusAnswer) {
 	var lost []registry.LostLeaf
-	var refused []roll.Refusal
+	var refused []census.Refusal
 	for _, a := range answers {
 		lost, refused = append(lost, a.Lost...), append(refused, a.Refused...)
 	}
-	refused = p.stillOut(ctx, roll.First(registry.MostFleetRows, refused))
+	refused = p.stillOut(ctx, census.First(registry.MostFleetRows, refused))
 	f.Totals.Lost, f.Totals.Refused = len(lost), len(refused)
 	isSelected := func(name, parent string) bool {
 		return strings.Contains(name, q.Contains) && (q.Parent == "" || parent == q.Parent)
@@ -43,17 +43,17 @@ func (p *Parent) addAbsent(ctx context.Context, f *registry.Fleet, q *registry.F
 
 // stillOut leaves out the leaves that another member has taken. A leaf that several parents refuse
 // for the same reason gets one row.
-func (p *Parent) stillOut(ctx context.Context, rows []roll.Refusal) (out []roll.Refusal) {
+func (p *Parent) stillOut(ctx context.Context, rows []census.Refusal) (out []census.Refusal) {
 	if len(rows) == 0 {
 		return nil
 	}
-	q := roll.AboutRefused(rows)
-	answers, _ := p.callRolls(ctx, rollCall{Facts: &q})
+	q := census.AboutRefused(rows)
+	answers, _ := p.askCensuses(ctx, censusCall{Facts: &q})
 	for _, a := range answers {
-		rows = roll.StillOut(rows, a.Entries)
+		rows = census.StillOut(rows, a.Entries)
 	}
 	for _, r := range rows {
-		isTwin := func(other roll.Refusal) bool {
+		isTwin := func(other census.Refusal) bool {
 			return other.Name == r.Name && other.Address == r.Address && other.Reason == r.Reason
 		}
 		if !slices.ContainsFunc(out, isTwin) {

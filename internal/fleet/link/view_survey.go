@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/fleet/callkind"
 	"github.com/edgecache/edgecache/internal/plugin/rollout"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -242,7 +243,7 @@ func (p *Parent) answerQuestion(ctx context.Context, head, text []byte) []byte {
 func (p *Parent) View(ctx context.Context, q registry.FleetQuery, members []registry.MemberStatus) registry.Fleet {
 	ctx, cancel := context.WithTimeout(ctx, viewLimit)
 	defer cancel()
-	answers, silent := p.callRolls(ctx, rollCall{Absent: q.After == ""}) // it also finds the members that hang
+	answers, silent := p.askCensuses(ctx, censusCall{Absent: q.After == ""}) // it also finds the members that hang
 	all, below := &page{}, map[string]registry.FleetTotals{}
 	if !q.Absent {
 		all, below = p.surveyCluster(ctx, q, silent)
@@ -293,7 +294,7 @@ func (p *Parent) surveyCluster(ctx context.Context, q registry.FleetQuery, silen
 
 // askMember returns nil if the member does not answer.
 func (p *Parent) askMember(ctx context.Context, member uint64, q question) (from *page) {
-	answer, err := p.setup.Members.Call(ctx, member, withJSON([]byte{callView}, q))
+	answer, err := p.setup.Members.Call(ctx, member, withJSON([]byte{callkind.View}, q))
 	if err != nil || json.Unmarshal(answer, &from) != nil {
 		return nil
 	}

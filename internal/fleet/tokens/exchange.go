@@ -10,12 +10,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/fleet/callkind"
 	"github.com/edgecache/edgecache/internal/plugin/rollout"
 	"github.com/edgecache/edgecache/registry"
 )
-
-// callTokens is the first byte of this package's calls and answers.
-const callTokens = 'T'
 
 const (
 	lookEvery   = 200 * time.Millisecond // for members that have come or gone
@@ -51,7 +49,7 @@ func (k *Keeper) message(s *state) *message { return &message{Record: s.record, 
 
 func (m *message) encode() []byte {
 	text, _ := json.Marshal(m) // its types cannot fail
-	return append([]byte{callTokens}, text...)
+	return append([]byte{callkind.Tokens}, text...)
 }
 
 // Answer serves the call of another member. It returns nil if the call is not for this package.
@@ -70,7 +68,7 @@ func (k *Keeper) Answer(from uint64, request []byte) []byte {
 
 // take applies the message of a member.
 func (k *Keeper) take(from uint64, text []byte) (m message, err error) {
-	text, ours := bytes.CutPrefix(text, []byte{callTokens})
+	text, ours := bytes.CutPrefix(text, []byte{callkind.Tokens})
 	if !ours {
 		return m, errTooOld
 	}

@@ -9,29 +9,28 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/fleet/roll"
+	"github.com/edgecache/edgecache/internal/fleet/callkind"
+	"github.com/edgecache/edgecache/internal/fleet/census"
 	"github.com/edgecache/edgecache/internal/plugin/rollout"
 	"github.com/edgecache/edgecache/registry"
 )
 
 const (
-	callRoll = 'R'
-
-	rollEvery   = time.Second // and a millisecond for each entry that was saved or asked about
-	rollLimit   = 2500 * time.Millisecond
+	censusEvery = time.Second // and a millisecond for each entry that was saved or asked about
+	censusLimit = 2500 * time.Millisecond
 	askedAtOnce = 200
 	saveAgain   = 5 * time.Minute // the file says when connected leaves were last seen
 	listAgain   = 10 * time.Second
 )
 
-// A rollCall is a member's request to the roll of another one. It has one of the fields.
-type rollCall struct {
-	Facts   *roll.Question `json:"facts,omitempty"`
-	Absent  bool           `json:"absent,omitempty"`
-	Dismiss string         `json:"dismiss,omitempty"`
+// A censusCall is a member's request to the census of another one. It has one of the fields.
+type censusCall struct {
+	Facts   *census.Question `json:"facts,omitempty"`
+	Absent  bool             `json:"absent,omitempty"`
+	Dismiss string           `json:"dismiss,omitempty"`
 }
 
-type rollAnswer struct {
+type censusAnswer struct {
 	news
 	Book      string              `json:"book"` // orders the members
 	Lost      []registry.LostLeaf `json:"lost,omitempty"`
@@ -39,8 +38,8 @@ type rollAnswer struct {
 	HasLegacy bool                `json:"has_legacy,omitempty"`
 }
 
-func (p *Parent) answerRoll(call rollCall) rollAnswer {
-	a := rollAnswer{news: news{Now: time.Now()}, Book: p.self.ID}
+func (p *Parent) answerCensus(call censusCall) censusAnswer {
+	a := censusAnswer{news: news{Now: time.Now()}, Book: p.self.ID}
 	switch {
 	case call.Facts != nil:
 		a.Entries, a.HasLegacy = p.book.Facts(*call.Facts), p.book.HasLegacy()
@@ -48,18 +47,18 @@ func (p *Parent) answerRoll(call rollCall) rollAnswer {
 		a.Lost, a.Refused = p.book.Lost(), p.refusedBelow()
 	case call.Dismiss != "" && p.book.Dismiss(call.Dismiss):
 		a.Dismissed = true
-		p.saveRoll()
+		p.saveCensus()
 	}
 	return a
 }
 
-// callRolls returns the answers of this node, which comes first, and of the other members that are connected.
-func (p *Parent) callRolls(ctx context.Context, call rollCall) (answers []rollAnswer, silent []rollout.Peer) {
-	answers = []rollAnswer{p.answerRoll(call)}
+// askCensuses returns the answers of this node, which comes first, and of the other members that are connected.
+func (p *Parent) askCensuses(ctx context.Context, call censusCall) (answers []censusAnswer, silent []rollout.Peer) {
+	answers = []censusAnswer{p.answerCensus(call)}
 	if p.setup.Above != nil {
 		return answers, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, rollLimit)
+	ctx, cancel := context.WithTimeout(ctx, censusLimit)
 	defer cancel()
 	var (
 		mu    sync.Mutex // protects the results
@@ -70,8 +69,8 @@ func (p *Parent) callRolls(ctx context.Context, call rollCall) (answers []rollAn
 			continue
 		}
 		asked.Go(func() {
-			var a rollAnswer
-			text, err := p.setup.Members.Call(ctx, m.ID, withJSON([]byte{callRoll}, call))
+			var a censusAnswer
+			text, err := p.setup.Members.Call(ctx, m.ID, withJSON([]byte{callkind.Census}, call))
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil || json.Unmarshal(text, &a) != nil {
@@ -92,17 +91,17 @@ func (p *Parent) callRolls(ctx context.Context, call rollCall) (answers []rollAn
 
 // Dismiss makes all members forget the lost leaves with a name or an ID, and reports whether there were any.
 func (p *Parent) Dismiss(ctx context.Context, leaf string) bool {
-	answers, _ := p.callRolls(ctx, rollCall{Dismiss: leaf})
-	return slices.ContainsFunc(answers, func(a rollAnswer) bool { return a.Dismissed })
+	answers, _ := p.askCensuses(ctx, censusCall{Dismiss: leaf})
+	return slices.ContainsFunc(answers, func(a censusAnswer) bool { return a.Dismissed })
 }
 
 // Lost counts the lost leaves and sites that were below this member.
 func (p *Parent) Lost() int { return len(p.book.Lost()) }
 
-// loadRoll reads what the member's last process knew. Without that it only misses fewer leaves.
-func (p *Parent) loadRoll() {
-	var entries []roll.Entry
-	if err := load(p.setup.Roll, &entries); err != nil {
+// loadCensus reads what the member's last process knew. Without that it only misses fewer leaves.
+func (p *Parent) loadCensus() {
+	var entries []census.Entry
+	if err := load(p.setup.Census, &entries); err != nil {
 		p.setup.Logger.Warn("the leaves that were lost before the restart are forgotten", "err", err)
 	}
 	for _, e := range entries {
@@ -110,42 +109,42 @@ func (p *Parent) loadRoll() {
 	}
 }
 
-func (p *Parent) saveRoll() (entries int) {
-	if p.setup.Roll == "" {
+func (p *Parent) saveCensus() (entries int) {
+	if p.setup.Census == "" {
 		return 0
 	}
 	p.saving.Lock()
 	defer p.saving.Unlock()
 	saved := p.book.Saved()
-	save(p.setup.Roll, saved, p.setup.Logger)
+	save(p.setup.Census, saved, p.setup.Logger)
 	return len(saved)
 }
 
-// keepRoll trims the roll, and on a member also judges and saves it.
-func (p *Parent) keepRoll() {
+// keepCensus trims the census, and on a member also judges and saves it.
+func (p *Parent) keepCensus() {
 	var saved, listed time.Time
 	var version uint64
-	for work := 0; retry.Sleep(p.ctx, rollEvery+time.Duration(work)*time.Millisecond) == nil; {
+	for work := 0; retry.Sleep(p.ctx, censusEvery+time.Duration(work)*time.Millisecond) == nil; {
 		if work = 0; p.setup.Above == nil {
 			work = p.judge(&listed)
 		}
 		if now := p.book.Version(); now != version || now > 0 && time.Since(saved) > saveAgain {
 			p.book.Trim()
 			version, saved = now, time.Now()
-			work += p.saveRoll()
+			work += p.saveCensus()
 		}
 	}
 }
 
 // judge asks the other members about the leaves that this one misses, and returns their number.
-// listed is when it last looked for the leaves that no roll has.
+// listed is when it last looked for the leaves that no census has.
 func (p *Parent) judge(listed *time.Time) int {
 	began, absent := time.Now(), p.book.Absent()
 	isSure := len(absent) > 0 && p.setup.Members.Synced() // else the leaves may be with the majority
 	var unlisted []registry.LeafStatus
 	for some := range slices.Chunk(absent, askedAtOnce) {
-		q := roll.About(some)
-		answers, silent := p.callRolls(p.ctx, rollCall{Facts: &q})
+		q := census.About(some)
+		answers, silent := p.askCensuses(p.ctx, censusCall{Facts: &q})
 		ev, hasLegacy := evidenceOf(answers)
 		if hasLegacy && time.Since(*listed) >= listAgain {
 			unlisted, *listed = p.allLeaves(), time.Now()
@@ -172,7 +171,7 @@ func (p *Parent) flags() string {
 	return p.setup.Flags()
 }
 
-func evidenceOf(answers []rollAnswer) (ev roll.Evidence, hasLegacy bool) {
+func evidenceOf(answers []censusAnswer) (ev census.Evidence, hasLegacy bool) {
 	for _, a := range answers {
 		hasLegacy = hasLegacy || a.HasLegacy
 		switch cmp.Compare(a.Book, answers[0].Book) {

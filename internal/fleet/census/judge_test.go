@@ -1,4 +1,4 @@
-package roll_test
+package census_test
 
 import (
 	"fmt"
@@ -8,25 +8,25 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/fleet/roll"
+	"github.com/edgecache/edgecache/internal/fleet/census"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // A cluster has the books of two members, the senior one first.
 type cluster struct {
-	books    [2]roll.Book
+	books    [2]census.Book
 	unlisted []registry.LeafStatus
 	logged   int
 }
 
 // start returns the entry of a new process, whose name is its ID without the digits.
-func start(id, former string) *roll.Entry {
+func start(id, former string) *census.Entry {
 	time.Sleep(time.Second)
-	return &roll.Entry{ID: id, Former: former, Name: strings.TrimRight(id, "0123456789"), State: roll.Connected, Started: time.Now()}
+	return &census.Entry{ID: id, Former: former, Name: strings.TrimRight(id, "0123456789"), State: census.Connected, Started: time.Now()}
 }
 
 // connect returns the function that ends the connection.
-func (c *cluster) connect(member int, e *roll.Entry, behind ...*roll.Entry) func(roll.Ending) {
+func (c *cluster) connect(member int, e *census.Entry, behind ...*census.Entry) func(census.Ending) {
 	via, b := new(int), &c.books[member]
 	e.Turn, e.Since = e.Turn+1, time.Now()
 	b.Note(via, *e)
@@ -35,7 +35,7 @@ func (c *cluster) connect(member int, e *roll.Entry, behind ...*roll.Entry) func
 		told.Behind = e.ID
 		b.Note(via, told)
 	}
-	return func(how roll.Ending) {
+	return func(how census.Ending) {
 		time.Sleep(time.Second)
 		b.Depart(via, e.ID, len(behind) > 0, how, time.Now())
 	}
@@ -46,7 +46,7 @@ func (c *cluster) run(d time.Duration) string {
 	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(time.Second) {
 		for i := range c.books {
 			b, absent := &c.books[i], c.books[i].Absent()
-			ev, other := roll.Evidence{Own: b.Facts(roll.About(absent)), Connected: c.unlisted}, c.books[1-i].Facts(roll.About(absent))
+			ev, other := census.Evidence{Own: b.Facts(census.About(absent)), Connected: c.unlisted}, c.books[1-i].Facts(census.About(absent))
 			if ev.Juniors = other; i == 1 {
 				ev.Seniors, ev.Juniors = other, nil
 			}
@@ -69,75 +69,75 @@ func TestWhoIsLost(t *testing.T) {
 		want   string
 		logged int
 	}{
-		"a leaf that falls silent": {func(c *cluster) { c.connect(0, start("a1", ""))(roll.Silent) }, "a1+0", 1},
-		"a leaf that stops":        {func(c *cluster) { c.connect(0, start("a1", ""))(roll.Stopped) }, "", 0},
+		"a leaf that falls silent": {func(c *cluster) { c.connect(0, start("a1", ""))(census.Silent) }, "a1+0", 1},
+		"a leaf that stops":        {func(c *cluster) { c.connect(0, start("a1", ""))(census.Stopped) }, "", 0},
 		"a leaf that moves and then stops": {func(c *cluster) {
 			a := start("a1", "")
 			end := c.connect(0, a)
-			c.connect(1, a)(roll.Stopped)
-			end(roll.Silent)
+			c.connect(1, a)(census.Stopped)
+			end(census.Silent)
 		}, "", 0},
 		"a leaf that stops while it moves": {func(c *cluster) {
 			a := start("a1", "")
 			end := c.connect(0, a)
-			c.connect(1, a)(roll.Broke)
-			end(roll.Stopped)
+			c.connect(1, a)(census.Broke)
+			end(census.Stopped)
 		}, "", 0},
 		"a leaf that moves and then breaks": {func(c *cluster) {
 			a := start("a1", "")
-			c.connect(0, a)(roll.Broke)
-			c.connect(1, a)(roll.Broke)
+			c.connect(0, a)(census.Broke)
+			c.connect(1, a)(census.Broke)
 		}, "a1+0", 1},
 		"a leaf that moves below an older node": {func(c *cluster) {
-			c.connect(0, start("a1", ""))(roll.Broke)
+			c.connect(0, start("a1", ""))(census.Broke)
 			c.unlisted = []registry.LeafStatus{{Name: "a"}}
 		}, "", 0},
 		"a lost leaf that is restarted": {func(c *cluster) {
-			c.connect(0, start("a1", ""))(roll.Broke)
+			c.connect(0, start("a1", ""))(census.Broke)
 			c.run(time.Minute)
 			c.connect(1, start("a2", "a1"))
 		}, "", 1},
 		"a clone whose twin moves and is restarted": {func(c *cluster) {
 			a, twin := start("a1", ""), start("a2", "")
 			end := c.connect(0, twin)
-			c.connect(0, a)(roll.Broke)
-			end(roll.Broke)
-			c.connect(1, twin)(roll.Stopped)
+			c.connect(0, a)(census.Broke)
+			end(census.Broke)
+			c.connect(1, twin)(census.Stopped)
 			c.connect(1, start("a3", "a2"))
 		}, "a1+0", 1},
 		"two clones of which one is replaced": {func(c *cluster) {
 			a, twin := start("a1", ""), start("a2", "")
-			c.connect(0, a)(roll.Broke)
-			c.connect(1, twin)(roll.Broke)
+			c.connect(0, a)(census.Broke)
+			c.connect(1, twin)(census.Broke)
 			c.connect(1, start("a3", ""))
 		}, "a2+0", 1},
-		"a site": {func(c *cluster) { c.connect(0, start("site1", ""), start("a1", ""), start("b1", ""))(roll.Silent) }, "site1+2", 1},
+		"a site": {func(c *cluster) { c.connect(0, start("site1", ""), start("a1", ""), start("b1", ""))(census.Silent) }, "site1+2", 1},
 		"a site whose parent stops": {func(c *cluster) {
 			a, b := start("a1", ""), start("b1", "")
-			c.connect(0, start("site1", ""), a, b)(roll.Stopped)
+			c.connect(0, start("site1", ""), a, b)(census.Stopped)
 			b.Turn++
 			c.connect(1, start("other1", ""), b)
 		}, "site1+1", 1},
 		"a site's parent that stops after its leaves have moved": {func(c *cluster) {
 			a := start("a1", "")
-			c.connect(0, start("site1", ""), a)(roll.Stopped)
+			c.connect(0, start("site1", ""), a)(census.Stopped)
 			a.Turn++
 			c.connect(1, start("other1", ""), a)
 		}, "", 0},
 		"a site that returns without a shop": {func(c *cluster) {
 			site, a := start("site1", ""), start("a1", "")
-			c.connect(0, site, a, start("b1", ""))(roll.Silent)
+			c.connect(0, site, a, start("b1", ""))(census.Silent)
 			c.run(time.Minute)
 			c.connect(1, site, a)
 		}, "b1+0", 2},
 		"a shop that two members miss": {func(c *cluster) {
 			a := start("a1", "")
-			a.State, a.Seen = roll.Gone, time.Now()
+			a.State, a.Seen = census.Gone, time.Now()
 			c.books[0].Note(nil, *a)
 			c.books[1].Note(nil, *a)
 		}, "a1+0", 1},
 		"a dismissed site": {func(c *cluster) {
-			c.connect(0, start("site1", ""), start("a1", ""))(roll.Silent)
+			c.connect(0, start("site1", ""), start("a1", ""))(census.Silent)
 			c.run(time.Minute)
 			c.books[0].Dismiss("site")
 		}, "", 1},
@@ -152,9 +152,9 @@ func TestWhoIsLost(t *testing.T) {
 			c.connect(1, a)
 		}, "b1+0", 1},
 		"a leaf that was lost long ago": {func(c *cluster) {
-			c.connect(0, start("a1", ""))(roll.Broke)
+			c.connect(0, start("a1", ""))(census.Broke)
 			c.run(time.Minute)
-			time.Sleep(roll.Kept)
+			time.Sleep(census.Kept)
 		}, "", 1},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -169,15 +169,15 @@ func TestWhoIsLost(t *testing.T) {
 
 func TestALeafHasTimeToMoveAndTheLostAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var b roll.Book
-		for i := range roll.MostLost + 10 {
-			b.Note(nil, roll.Entry{ID: fmt.Sprint(i), State: roll.Gone, Seen: time.Now()})
+		var b census.Book
+		for i := range census.MostLost + 10 {
+			b.Note(nil, census.Entry{ID: fmt.Sprint(i), State: census.Gone, Seen: time.Now()})
 		}
-		time.Sleep(roll.Grace - time.Second)
+		time.Sleep(census.Grace - time.Second)
 		early := len(b.Judge(time.Now()))
 		time.Sleep(time.Second)
 		b.Judge(time.Now())
-		if b.Trim(); early != 0 || len(b.Lost()) != roll.MostLost {
+		if b.Trim(); early != 0 || len(b.Lost()) != census.MostLost {
 			t.Errorf("%d are lost early, and %d in the end", early, len(b.Lost()))
 		}
 	})

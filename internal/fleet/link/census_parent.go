@@ -9,15 +9,15 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/fleet/roll"
+	"github.com/edgecache/edgecache/internal/fleet/census"
 )
 
 const idBytes = 12
 
 var errSilent = errors.New("the leaf has fallen silent")
 
-// rollID returns the ID under which a process is shown. Whoever has read that cannot pass as the process.
-func rollID(said string) string {
+// censusID returns the ID under which a process is shown. Whoever has read that cannot pass as the process.
+func censusID(said string) string {
 	if said == "" {
 		return ""
 	}
@@ -26,14 +26,14 @@ func rollID(said string) string {
 }
 
 // entryOf returns the entry of a leaf that has just greeted.
-func (p *Parent) entryOf(s *session, says process) roll.Entry {
-	e := roll.Entry{
-		ID: rollID(says.ID), Former: rollID(says.Former), Turn: says.Turn, State: roll.Connected,
+func (p *Parent) entryOf(s *session, says process) census.Entry {
+	e := census.Entry{
+		ID: censusID(says.ID), Former: censusID(says.Former), Turn: says.Turn, State: census.Connected,
 		Name: s.peer.Name, Parent: p.setup.Name, Address: s.peer.Address, Version: s.peer.Version,
 		Started: s.since.Add(-max(says.Age, 0)), Since: s.since, Seen: s.since,
 	}
 	if says.ID == "" {
-		e.ID, e.Legacy = rollID(s.id), true
+		e.ID, e.Legacy = censusID(s.id), true
 	}
 	return e
 }
@@ -45,31 +45,31 @@ func (p *Parent) arrive(s *session) {
 	p.note(s, s.entry)
 }
 
-func (p *Parent) note(s *session, e roll.Entry) {
-	if wasLost := p.book.Note(s, e); wasLost && e.State == roll.Connected {
+func (p *Parent) note(s *session, e census.Entry) {
+	if wasLost := p.book.Note(s, e); wasLost && e.State == census.Connected {
 		p.logBack(e)
 	}
 }
 
-func (p *Parent) logBack(e roll.Entry) { p.setup.Logger.Info("lost leaf is back", "leaf", e.Name) }
+func (p *Parent) logBack(e census.Entry) { p.setup.Logger.Info("lost leaf is back", "leaf", e.Name) }
 
 // depart notes the end of a leaf's stream.
 func (p *Parent) depart(s *session, err error) {
-	said, how := s.said.Load(), roll.Broke
+	said, how := s.said.Load(), census.Broke
 	switch {
 	case said.Stops, strings.HasSuffix(err.Error(), errStops.Error()): // the report may have been stuck behind other frames
-		how = roll.Stopped
+		how = census.Stopped
 	case p.setup.Above != nil && p.setup.Draining(): // the member misses these leaves together with this node
 		return
 	case errors.Is(err, errSilent):
-		how = roll.Silent
+		how = census.Silent
 	case s.entry.Legacy && !said.IsParent: // it has no farewell, and most that close their socket stop in order
-		how = roll.Stopped
+		how = census.Stopped
 	}
 	p.book.Depart(s, s.entry.ID, s.hasLeaves.Load(), how, s.socket.lastRead())
 }
 
-// hearNews takes a part of the roll of a leaf that is a parent.
+// hearNews takes a part of the census of a leaf that is a parent.
 func (p *Parent) hearNews(s *session, text []byte) {
 	var n news
 	if json.Unmarshal(text, &n) != nil {
@@ -78,10 +78,10 @@ func (p *Parent) hearNews(s *session, text []byte) {
 	n.clean(newsEntries, newsRefusals)
 	s.hasLeaves.Store(true)
 	for _, e := range n.Entries {
-		if e.State == roll.Connected {
+		if e.State == census.Connected {
 			e.Behind = s.entry.ID
 		}
-		if e.ID != s.entry.ID && e.State != roll.Lost {
+		if e.ID != s.entry.ID && e.State != census.Lost {
 			p.note(s, e)
 		}
 	}
@@ -99,7 +99,7 @@ func (p *Parent) hearNews(s *session, text []byte) {
 // clean bounds what another node has said, and moves its times to this node's clock.
 func (n *news) clean(mostEntries, mostRefusals int) {
 	by := time.Since(n.Now)
-	n.Entries = slices.DeleteFunc(n.Entries[:min(len(n.Entries), mostEntries)], func(e roll.Entry) bool { return !e.IsValid() })
+	n.Entries = slices.DeleteFunc(n.Entries[:min(len(n.Entries), mostEntries)], func(e census.Entry) bool { return !e.IsValid() })
 	for i := range n.Entries {
 		e := &n.Entries[i]
 		e.Shift(by)

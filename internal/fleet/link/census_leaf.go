@@ -3,12 +3,13 @@ package link
 import (
 	"time"
 
-	"github.com/edgecache/edgecache/internal/fleet/roll"
+	"github.com/edgecache/edgecache/internal/fleet/census"
 )
 
 const (
-	// namedProtocol and a name follow [Protocol] in a leaf's handshake. A leaf that does not
-	// trust its parent sends no hello, and the operator must still learn which one it is.
+	// namedProtocol follows [Protocol] in a leaf's handshake. A leaf that does not trust its parent
+	// sends no hello, and the operator must still learn which one it is. So that leaf appends
+	// its name at its next try. Others do not, because this part of the handshake is not encrypted.
 	namedProtocol = "edgecache-leaf-name/"
 
 	newsEntries  = 100 // in one frame
@@ -28,14 +29,14 @@ func (l *Leaf) process() process {
 	return process{ID: l.self.ID, Former: l.former, Turn: l.connects.Load(), Age: time.Since(l.started)}
 }
 
-// news are a part of one parent's roll, for another node.
+// news are a part of one parent's census, for another node.
 type news struct {
-	Now     time.Time      `json:"now"` // by the sender's clock; zero: the sender is too old to have a roll
-	Entries []roll.Entry   `json:"entries,omitempty"`
-	Refused []roll.Refusal `json:"refused,omitzero"` // nil: as before
+	Now     time.Time        `json:"now"` // by the sender's clock; zero: the sender is too old to have a census
+	Entries []census.Entry   `json:"entries,omitempty"`
+	Refused []census.Refusal `json:"refused,omitzero"` // nil: as before
 }
 
-// A teller passes the roll of a leaf that is a parent up one connection.
+// A teller passes the census of a leaf that is a parent up one connection.
 type teller struct {
 	cursor  uint64
 	refused bool // the parent has rows of refusals
@@ -44,7 +45,7 @@ type teller struct {
 // tellChanges sends what has changed in the book, as far as the connection has room.
 func (t *teller) tellChanges(c *Conn, below *Parent) {
 	for c.HasRoom() {
-		var entries []roll.Entry
+		var entries []census.Entry
 		if entries, t.cursor = below.book.Changes(t.cursor, newsEntries); len(entries) == 0 {
 			return
 		}
@@ -53,9 +54,9 @@ func (t *teller) tellChanges(c *Conn, below *Parent) {
 }
 
 func (t *teller) tellRefusals(c *Conn, below *Parent) {
-	if rows := roll.First(newsRefusals, below.refusedBelow()); len(rows) > 0 || t.refused {
+	if rows := census.First(newsRefusals, below.refusedBelow()); len(rows) > 0 || t.refused {
 		t.refused = len(rows) > 0
-		c.Send(withJSON([]byte{kindNews}, news{Now: time.Now(), Refused: append([]roll.Refusal{}, rows...)}))
+		c.Send(withJSON([]byte{kindNews}, news{Now: time.Now(), Refused: append([]census.Refusal{}, rows...)}))
 	}
 }
 

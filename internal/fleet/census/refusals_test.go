@@ -1,4 +1,4 @@
-package roll_test
+package census_test
 
 import (
 	"fmt"
@@ -6,17 +6,17 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/fleet/roll"
+	"github.com/edgecache/edgecache/internal/fleet/census"
 	"github.com/edgecache/edgecache/registry"
 )
 
-func refusal(name, address string, known bool) roll.Refusal {
-	return roll.Refusal{ID: name + "1", RefusedLeaf: registry.RefusedLeaf{Name: name, Address: address, Known: known, Reason: fmt.Sprint(known)}}
+func refusal(name, address string, known bool) census.Refusal {
+	return census.Refusal{ID: name + "1", RefusedLeaf: registry.RefusedLeaf{Name: name, Address: address, Known: known, Reason: fmt.Sprint(known)}}
 }
 
 func TestStrangersPushNoRowOutAndTakeNoRoomOfKnownLeaves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var all roll.Refusals
+		var all census.Refusals
 		all.Note(refusal("new", "10.0.0.1", false))
 		time.Sleep(time.Second)
 		for i := range 5000 {
@@ -24,7 +24,7 @@ func TestStrangersPushNoRowOutAndTakeNoRoomOfKnownLeaves(t *testing.T) {
 		}
 		all.Note(refusal("shop", "10.0.0.1", true))
 		all.Note(refusal("shop", "10.0.0.1", false))
-		rows := roll.First(500, all.Rows())
+		rows := census.First(500, all.Rows())
 		if got := fmt.Sprint(len(rows), rows[0].Name, rows[0].Reason, rows[1].Name); got != "129shoptruenew" {
 			t.Errorf("got %s", got)
 		}
@@ -42,15 +42,15 @@ func TestARowGoesWhenItsLeafGetsInButNotWhenItsCloneDoes(t *testing.T) {
 	r.LastTry = time.Now()
 	before, after := r.LastTry.Add(-time.Hour), r.LastTry.Add(time.Second)
 	for name, row := range map[string]struct {
-		fact roll.Entry
+		fact census.Entry
 		rows int
 	}{
-		"it is connected elsewhere": {roll.Entry{ID: "shop1", Name: "shop", State: roll.Connected, Since: before}, 0},
-		"it was connected":          {roll.Entry{ID: "shop1", Name: "shop", State: roll.Lost, Since: before}, 1},
-		"it is restarted":           {roll.Entry{ID: "shop2", Name: "shop", State: roll.Connected, Started: after, Since: after}, 0},
-		"its clone moves":           {roll.Entry{ID: "shop2", Name: "shop", State: roll.Connected, Started: before, Since: after}, 1},
+		"it is connected elsewhere": {census.Entry{ID: "shop1", Name: "shop", State: census.Connected, Since: before}, 0},
+		"it was connected":          {census.Entry{ID: "shop1", Name: "shop", State: census.Lost, Since: before}, 1},
+		"it is restarted":           {census.Entry{ID: "shop2", Name: "shop", State: census.Connected, Started: after, Since: after}, 0},
+		"its clone moves":           {census.Entry{ID: "shop2", Name: "shop", State: census.Connected, Started: before, Since: after}, 1},
 	} {
-		if got := len(roll.StillOut([]roll.Refusal{r}, []roll.Entry{row.fact})); got != row.rows {
+		if got := len(census.StillOut([]census.Refusal{r}, []census.Entry{row.fact})); got != row.rows {
 			t.Errorf("%s: %d rows", name, got)
 		}
 	}
