@@ -112,6 +112,13 @@
 // invalidation its id and makes it durable, and the cluster sends it to the other nodes.
 // There, [Cache.Receive] applies it through the fence first, and logs it afterwards.
 //
+// After a hard invalidation, the cache fetches a watched or warm name at once, so that a later
+// outage finds a record. If further hard invalidations overtake each fetch, a lookup gets what
+// the registry had after the lookup began, as stale.
+//
+// The registry may not know of the change yet. An unchanged answer is therefore fresh for one
+// second only, and the cache asks again after 1, 2 and 4 s before it believes that answer.
+//
 // # A change in a registry
 //
 // A watch reports the new record of a name. A changed record takes the next position,
@@ -127,6 +134,29 @@
 //
 // upstream_watch_needs.go sees to it that some node watches each name that is held, and
 // upstream_fallback.go shortens freshness while nobody follows a watch or a feed.
+//
+// # A registry that fails
+//
+// A name that has failed is asked again after the pause of Policy.Recheck. A write or a hard
+// invalidation of the name ends the pause. So does verify, if the registry did not answer
+// at all. Package breaker has the counts at which the breaker opens. An open breaker allows
+// one probe for each pause.
+//
+// A registry with few names may never reach those counts. So while calls fail and none
+// succeeds, the node probes another name or the list. If that fails too, the status and the
+// metric edgecache_registry_up say that the registry is down, until a call succeeds. They
+// also say so if an adapter has only an old copy, or reaches none of its agents or servers.
+//
+// A watch may seem connected while its registry hangs, so the node checks watched registries
+// with lookups. upstream_probe.go has the times. A watch that polls gets no checks, because it
+// fails at its next poll. The watch of a WebAssembly adapter gets them on any node, once it
+// has been silent for 2 s longer than its poll.
+//
+// A watch does not count as working while its registry is down. The list of names then proves
+// no absence until its watch gives a new sign of life. While freshness is shortened, the list
+// proves an absence only for Policy.FallbackTTL after each sign of life. A watch of all names
+// that is still reading its first list counts as working, for as long as a sign of life would
+// keep answers fresh.
 //
 // # A write
 //

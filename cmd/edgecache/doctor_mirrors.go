@@ -128,5 +128,5 @@ func explainPass(reason, key string) (because, mend string) {
 	case "size":
 		return "the responses are too large", "raise store.max_bytes or " + key + ".max_body, or give these paths a rule with pass"
 	}
-	return "of the reason " + reason, `see "See what it does" in docs/connect/http.md`
+	return "of the reason " + reason, `see "Why a read passes" in docs/reference/mirrors.md`
 }

@@ -104,7 +104,7 @@ const (
 )
 
 // drivers needs a row for each type of registry with each of its kinds, and for each
-// type of feed. The times are those of docs/start/freshness.md.
+// type of feed. The times are those of docs/reference/freshness.md.
 var drivers = []*driver{
 	{name: "a2a", registry: "a2a", kind: agent, open: openA2A, fixedNames: true, login: true},
 	{name: "cloudmap", registry: "wasm", kind: service, open: openCloudMap, installs: []string{"moto"}, follows: true, arrival: poll + motoRound, alive: 2 * time.Minute, plainNames: true, newPlugin: true,

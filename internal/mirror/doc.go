@@ -26,6 +26,14 @@
 //     be shared, and for how long.
 //  5. The server answers conditions, ranges and HEAD from the whole record.
 //
+// Requests for a URL of which the node knows nothing wait for the response to the first one,
+// and share it only if it is fresh. Without a copy, HEAD is fetched as GET, because clients of
+// container registries ask for a tag only with HEAD, and need it in an outage.
+//
+// A URL without a copy is tried for each request, and one that gets an error status at the pace
+// of recheck. While the origin cannot be reached, one request for a copy tries it every
+// recheck.min, or about three times per timeout if the origin is silent.
+//
 // A write passes. The server then invalidates its URL on all nodes, before the client has
 // its answer. selector.go says which names that covers. The cache does the same for a response
 // that the origin withdraws, see [Withdraws].

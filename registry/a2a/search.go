@@ -14,7 +14,20 @@ import (
 )
 
 // A search looks for the card of an agent at its places. A place that fails may
-// still have the card, so a failure never selects another document.
+// still have the card, so a failure never selects another document. A 5xx, a 429
+// and a failed connection are failures.
+//
+// For an agent at https://example.com/trip, the card at the root of the host may be
+// another agent's. The search takes that card only in these cases:
+//
+//   - One of its interfaces is at or below https://example.com/trip.
+//   - The agent has no card below /trip, and an interface has that path on another
+//     host, as behind a proxy.
+//   - Both paths below /trip answer 404, 405 or 410.
+//
+// In the last two cases, each fetch looks below /trip again. Otherwise the source asks
+// only where it found the card. It searches again every hour, after a restart and
+// after an invalidation.
 type search struct {
 	source *Source
 	agent  *agent

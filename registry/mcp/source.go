@@ -8,7 +8,10 @@
 // where it was. From then on the source asks for changes every few minutes, and
 // scans the registry again once a day to find what nobody announced. The calls
 // of Watch and WatchList do this work: one of them at a time. Without any, each
-// lookup asks the registry.
+// lookup asks the registry. The first list waits for the scan for up to the timeout.
+//
+// The source finds out by itself whether a registry has only /v0, cannot report
+// changes, or does not mark deletions.
 //
 // # What counts as an answer
 //

@@ -8,6 +8,15 @@
 //
 // One caller at a time talks to a server. While a watch holds a session with it,
 // lookups read the list in that session.
+//
+// The source first asks in the protocol 2026-07-28. If the server fails that request,
+// or is silent for a third of the timeout, it falls back on initialize. If a server from
+// a registry does not answer, the source tries its replicas with the same path, and then
+// those of the other transport.
+//
+// If the registry replaces all addresses of a server, its watch asks the new address at
+// once, unless streams is 0. If that address does not answer, the old list stays until
+// its TTL ends.
 package tools
 
 import (

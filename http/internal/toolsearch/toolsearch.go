@@ -2,6 +2,27 @@
 //
 // An [Index] finds the tools of one server that contain all words of a search. A
 // [Corpus] ranks the tools or skills of all servers or agents for a sentence.
+//
+// # Ranking
+//
+// An entry whose name is the query comes first. Next comes one whose name differs only
+// in case, or whose title is the query. Any other score is a weighted sum of BM25 over
+// four fields, with the weights of rank.go:
+//
+//	field        of a tool                                 of a skill
+//	name         name and title                            id and name
+//	description  description                               description and tags
+//	owner        the server's name, title, and             the agent's name and
+//	             description or instructions               description
+//	details      names, descriptions and enum values       examples
+//	             of parameters
+//
+// Equal scores are in the order of the servers' names, so nodes with the same records
+// answer alike.
+//
+// English words are reduced by the Snowball stemmer. Stop words count only in names. In
+// names, words with the same first four letters match at a lower weight. Scripts without
+// spaces match by pairs of characters, and at a lower weight by single characters.
 package toolsearch
 
 import (

@@ -10,6 +10,9 @@
 //	passing   if it outgrows its limit or the disk: the download ends, and nothing stays. The first
 //	          client takes over the sender, and each other one gets its own
 //
+// The cache lets no client join a download that has been silent for a tenth of the mirror's
+// timeout. Members that have all asked the origin for one body go on with a single download.
+//
 // Only the cache knows which files a record still refers to. It tells [Store.Sweep], so there are
 // no reference counts to lose in a crash. Files are not synced: their checksums show what a power
 // cut has left of them.
