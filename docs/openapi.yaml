@@ -1321,7 +1321,7 @@ paths:
       operationId: searchEntries
       summary: Search, sort and count the entries in memory
       description: >-
-        A search passes over all of memory, for 5 s at most. One runs at a time, and another one that has waited for 5 s gets
+        A search passes over all of memory at a low priority, for 5 s at most. One runs at a time, and another one that has waited for 5 s gets
         429. If the node has filters, only a token with the scope `admin` learns of health, instances and tags.
       security: *read_security
       parameters:
@@ -1341,7 +1341,7 @@ paths:
           schema: {type: string, enum: [fresh, stale, negative]}
         - name: health
           in: query
-          description: Only records whose summary has this health.
+          description: Only records whose summary has this health. With `critical` no instance is healthy, and with `warning` some are.
           schema: {type: string, enum: [critical, warning, passing, unknown, empty]}
         - name: sort
           in: query
@@ -3016,7 +3016,7 @@ components:
             properties:
               address: {type: string, description: "The IP address of the client, as trusted proxies tell it."}
               token: {type: string, description: The name of its token.}
-              way: {type: string, description: "`lookup`, `blocking`, `batch`, `watch`, or the protocol: `a2a`, `catalog`, `consul`, `dns`, `mcp`, `nacos` or `prometheus`."}
+              way: {type: string, description: "`lookup`, `blocking` (a lookup with `index`), `batch`, `watch`, `mirror`, or the protocol: `a2a`, `catalog`, `consul`, `dns`, `mcp`, `nacos` or `prometheus`."}
               registry: {type: string, description: The registry that answered or was asked for.}
               service: {type: string}
               prefix: {type: string, description: "Instead of `service`: the client watches all names that begin with this."}
