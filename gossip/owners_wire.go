@@ -13,7 +13,7 @@ import (
 // preceded by their length.
 //
 //	announcement = bits (1 draining), list of duties (registries), list of duties (feeds), list of plugins,
-//	               and unless it is empty a list of texts (certificates that end)
+//	               list of texts (certificates that end), which 019b8db8 leaves out
 //	duty         = name, fingerprint, bits (1 reaches, 2 watches, 4 whole, 8 follows), term, trouble
 //	plugin       = name, fingerprint
 //	request      = registry, fingerprint, list of names
@@ -83,9 +83,6 @@ func appendAnnouncement(dst []byte, a *duty.Announcement) []byte {
 	dst = append(dst, kindAnnouncement, packBits(a.Draining, a.NewShapes))
 	dst = appendList(appendList(dst, a.Registries, appendDuty), a.Feeds, appendDuty)
 	dst = appendList(dst, a.Plugins, func(dst []byte, p duty.Plugin) []byte { return appendPair(dst, p.Name, p.Fingerprint) })
-	if len(a.Certificates) == 0 {
-		return dst
-	}
 	return appendList(dst, a.Certificates, wire.AppendText)
 }
 

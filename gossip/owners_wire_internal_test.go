@@ -33,7 +33,8 @@ func TestFramesAboutDutiesAreReadAsWritten(t *testing.T) {
 			t.Errorf("%+v, %v; want %+v", got, err, want)
 		}
 		for n := range data {
-			if got, err := parseDutyFrame(data[:n]); err == nil {
+			got, err := parseDutyFrame(data[:n])
+			if _, released := got.(*duty.Announcement); err == nil && !(released && n == len(data)-1) { // it ends before the empty list of certificates
 				t.Errorf("%d of %d bytes are read as %+v", n, len(data), got)
 			}
 		}
