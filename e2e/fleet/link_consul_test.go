@@ -169,6 +169,9 @@ func measureChanges(t *testing.T, core *place) {
 	c := newCatalog(t, core, slices.Concat(byService["similar"], byService["random"]))
 	far, link := newFarPlace(t, core, linkRate, linkDelay)
 	leaf := c.addSyncedLeaf(far)
+	for name := range byService {
+		testkit.Eventually(t, "the leaf has the service", func() error { return leaf.hasPort(name, 80) })
+	}
 	for _, name := range []string{"similar", "random"} {
 		var costs []int64
 		for i := range 1 + changes {
@@ -180,7 +183,7 @@ func measureChanges(t *testing.T, core *place) {
 				<-time.After(2 * linkDelay)
 			}))
 		}
-		costs = slices.Sorted(slices.Values(costs[1:])) // the first brings the whole service
+		costs = slices.Sorted(slices.Values(costs[1:])) // the first may meet the end of the download
 		figure("one changed port among %d %s instances: median %d bytes, most %d of %d", instances, name, costs[changes/2], costs[changes-1], changes)
 	}
 }
