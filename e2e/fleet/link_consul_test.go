@@ -7,11 +7,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"log"
 	"math/rand/v2"
 	"net/http"
-	"net/http/httputil"
-	"net/url"
 	"slices"
 	"testing"
 	"time"
@@ -34,9 +31,7 @@ type catalog struct {
 
 func newCatalog(t *testing.T, core *place, instances []instance) *catalog {
 	consul := testkit.StartConsul(t, "-log-level", "warn", "-hcl", "connect {enabled = false}", "-hcl", "limits {http_max_conns_per_client = 10000}")
-	counter := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: consul.HTTP})
-	counter.ErrorLog = log.New(io.Discard, "", 0) // members end their blocking queries
-	c := &catalog{newFleet(t, counter), consul}
+	c := &catalog{&fleet{t: t, authority: testkit.NewAuthority(t, "fleet"), registry: consul.URL()}, consul}
 	for i := range machines {
 		c.put("/v1/catalog/register", object{"Node": machineOf(i), "Address": fmt.Sprint("10.9.0.", 1+i)})
 	}
@@ -111,11 +106,8 @@ func measureWarming(t *testing.T, core *place) {
 
 	began, before := time.Now(), link.bytes.Load()
 	leaf := c.addSyncedLeaf(far)
-	for end := time.Now().Add(10 * time.Second); leaf.metric(entries) == 0 && time.Now().Before(end); {
-		<-time.After(100 * time.Millisecond)
-	}
-	asks, how := leaf.metric(entries) == 0, "by itself"
-	if asks { // the leaves of a release may not inherit warm
+	asks, how := !leaf.inherits(), "by itself"
+	if asks {
 		how = "only because a client asks for them"
 		began = time.Now()
 	}
@@ -125,23 +117,20 @@ func measureWarming(t *testing.T, core *place) {
 	<-time.After(5 * time.Second)
 	idle := link.during(func() { <-time.After(*idleFor) })
 	figure("that leaf, idle for %v: %.0f bytes a second", *idleFor, float64(idle)/idleFor.Seconds())
-	leaf.process.Kill()
+}
 
-	for _, count := range []int{1, 50} {
-		began, before := time.Now(), c.calls.Load()
-		var leaves []*node
-		for range count {
-			leaves = append(leaves, c.addLeaf(core, "", nil, false))
-		}
-		c.fill(leaves, names, asks)
-		figure("calls of the registry until %d new leaves on a fast link hold them: %d in %.1f s", count, c.calls.Load()-before, time.Since(began).Seconds())
+// inherits reports whether a synced leaf loads names by itself, which that of a release may not.
+func (n *node) inherits() bool {
+	for end := time.Now().Add(10 * time.Second); n.metric(entries) == 0 && time.Now().Before(end); {
+		<-time.After(100 * time.Millisecond)
 	}
+	return n.metric(entries) > 0
 }
 
 // fill waits until the nodes hold all names, and with asks has a client ask for them.
 func (f *fleet) fill(nodes []*node, names []string, asks bool) {
 	const batch = 100
-	deadline := time.Now().Add(5 * testkit.Patience)
+	deadline := time.Now().Add(3 * testkit.Patience)
 	for _, n := range nodes {
 		for ; n.metric(entries) < len(names); <-time.After(100 * time.Millisecond) {
 			if time.Now().After(deadline) {

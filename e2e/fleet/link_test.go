@@ -50,6 +50,7 @@ func TestLeavesOnASlowLink(t *testing.T) {
 	}
 	figure("the slow link has %d kbit/s and a round trip of %v; TCP uses %s", linkRate/1000, 2*linkDelay, strings.TrimSpace(string(congestion)))
 	t.Run("warm", func(t *testing.T) { measureWarming(t, core) })
+	t.Run("start", func(t *testing.T) { measureStarts(t, core) })
 	t.Run("invalidation", func(t *testing.T) { measureInvalidations(t, core) })
 	t.Run("change", func(t *testing.T) { measureChanges(t, core) })
 	t.Run("wait", func(t *testing.T) { measureWaits(t, core) })
@@ -80,6 +81,38 @@ func noise(random *rand.ChaCha8, length int) string {
 	bytes := make([]byte, length*3/4)
 	_, _ = random.Read(bytes) // it never fails
 	return base64.RawURLEncoding.EncodeToString(bytes)
+}
+
+// measureStarts has a registry without a watch and a long TTL, so the members make no calls of their own meanwhile.
+func measureStarts(t *testing.T, core *place) {
+	var names []string
+	var list []object
+	for i := range services {
+		names = append(names, fmt.Sprint("service-", i))
+		list = append(list, object{"name": names[i]})
+	}
+	f := newFleet(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var answer any = list
+		if name, isOne := strings.CutPrefix(r.URL.Path, "/services/"); isOne {
+			answer = object{"name": name, "instances": []object{{"address": addressOf(0), "port": 80}}}
+		}
+		_ = json.NewEncoder(w).Encode(answer) // the member would ask again
+	}))
+	f.startMembers(core, func(*node) object {
+		return object{"registries": []object{{"name": "r", "type": "httpjson", "address": f.registry, "path": "/services/{name}", "list": "/services", "warm": "all", "ttl": "1h"}}}
+	})
+	f.fill(f.members, names, false)
+	asks := !f.addSyncedLeaf(core).inherits()
+	<-time.After(3 * time.Second) // for the members' last calls
+	for _, count := range []int{1, 50} {
+		began, before := time.Now(), f.calls.Load()
+		var leaves []*node
+		for range count {
+			leaves = append(leaves, f.addLeaf(core, "", nil, false))
+		}
+		f.fill(leaves, names, asks)
+		figure("calls of the registry until %d new leaves on a fast link hold %d warm names: %d in %.1f s", count, services, f.calls.Load()-before, time.Since(began).Seconds())
+	}
 }
 
 // largeThings is a registry with one large service, and an origin with one large body.
