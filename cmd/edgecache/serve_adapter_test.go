@@ -140,7 +140,7 @@ func (s *served) reload(path string) {
 // nothing may change.
 func TestReloadingAnAdapterAsksAnew(t *testing.T) {
 	c := newCountedRegistry(t)
-	config, module := withAdapter(t, c.url, ", watch: false")
+	config, module := withAdapter(t, c.url, ", watch: false, warm: watched") // warming might ask beside the first lookup
 	echoWithout(t, module)
 	s := startServe(t, "--config", config)
 	if id, stale := s.web(); id != "one" || stale {
