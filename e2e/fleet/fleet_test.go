@@ -81,6 +81,7 @@ func newPlainFleet(t *testing.T, core *place) *fleet {
 	f.startMembers(core, func(*node) object {
 		return object{"cache": object{"ttl": ttl.String()}, "registries": []object{{"name": "r", "type": "httpjson", "address": f.registry, "path": "/{name}"}}}
 	})
+	testkit.Eventually(t, "the members are in step", f.inStep)
 	return f
 }
 

@@ -71,7 +71,9 @@ func (f *fleet) startMembers(core *place, sections func(*node) object) {
 		config["leaves"] = object{"tls": f.certify(n)}
 		f.start(n, config)
 	}
-	testkit.Eventually(f.t, "the members are in step", f.inStep)
+	for _, n := range f.members {
+		testkit.Eventually(f.t, "the members are synced", n.synced)
+	}
 }
 
 func (f *fleet) newNode(name string, at *place) *node {
@@ -203,7 +205,7 @@ func (n *node) synced() error {
 	var status registry.NodeStatus
 	err := n.manage("/v1/status", "", &status)
 	if err == nil && !status.Synced {
-		err = fmt.Errorf("%s has the parent %+v", n.name, status.Parent)
+		err = fmt.Errorf("%s is not synced, and has the parent %+v", n.name, status.Parent)
 	}
 	return err
 }
