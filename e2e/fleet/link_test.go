@@ -139,7 +139,7 @@ func measureInvalidations(t *testing.T, core *place) {
 	f.startMembers(core, func(n *node) object {
 		return object{"registries": []object{
 			{"name": "r", "type": "httpjson", "address": f.registry, "path": "/{name}"},
-			{"name": f.mirror, "type": "http", "address": f.registry, "listen": n.mirror, "max_body": "64MiB"},
+			{"name": f.mirror, "type": "http", "address": f.registry, "listen": n.mirror, "max_body": "32MiB"},
 		}}
 	})
 	far, link := newFarPlace(t, core, linkRate, linkDelay)
