@@ -47,3 +47,9 @@ func Packed(c *Cache) (count, bytes int) {
 	c.mem.records.CleanUp()
 	return c.mem.packed.EstimatedSize(), int(c.mem.extras.packed.Load())
 }
+
+// Lose has the node take a registry for lost, as probes that hang would in a cluster.
+func Lose(c *Cache, name string) {
+	c.watches.loseRegistry(c.ups.Load().byName[name], hangsReason)
+	c.watches.wakeSettler()
+}

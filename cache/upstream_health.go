@@ -58,6 +58,12 @@ func (ws *watches) loseRegistry(u *upstream, why string) {
 	ws.endWatches(u, func(*watch) bool { return true })
 }
 
+func (ws *watches) regainRegistry(u *upstream) {
+	if u.lost.Swap(nil) != nil {
+		ws.opts.Logger.Info("registry reached again: this node takes its work back", "registry", u.Name)
+	}
+}
+
 const hangsReason = "it does not answer"
 
 // noteStillLost makes the failure of a probe the reason why the registry is lost,

@@ -181,9 +181,15 @@ func (ws *watches) probeIfDue(u *upstream, shared bool, now time.Duration) (agai
 	next := probe{decisive: p.decisiveLocked(&s, u.policy.Recheck, now), shared: shared}
 	check := forItself || forPeers
 	due := (next.decisive || check) && !p.busy
+	nameless := false
 	if due {
 		next.name = p.nameLocked(u, &s, next.decisive)
-		due = !u.can.Exact || next.name != ""
+		nameless = u.can.Exact && next.name == ""
+		due = !nameless
+	}
+	back := nameless && s.Streak.Failures == 0 // only the calls of clients can show that
+	if back {
+		p.fails, p.doubted = 0, 0
 	}
 	if due {
 		p.busy, p.doubted = true, cmp.Or(p.doubted, now)
@@ -192,7 +198,9 @@ func (ws *watches) probeIfDue(u *upstream, shared bool, now time.Duration) (agai
 		again = 0
 	}
 	p.mu.Unlock()
-	if hangs {
+	if back {
+		ws.regainRegistry(u)
+	} else if hangs {
 		ws.loseRegistry(u, hangsReason)
 	}
 	if due {
@@ -221,8 +229,8 @@ func (ws *watches) probe(u *upstream, pr probe) {
 		ws.loseRegistry(u, clipped(r.err.Err.Error()))
 	case down:
 		u.breaker.ConfirmStreak()
-	case answered && u.lost.Swap(nil) != nil:
-		ws.opts.Logger.Info("registry reached again: this node takes its work back", "registry", u.Name)
+	case answered:
+		ws.regainRegistry(u)
 	}
 	ws.wakeSettler()
 }

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -182,6 +183,26 @@ func TestChecksBeginWithANameThatComesAfterTheWatchHasSettled(t *testing.T) {
 		time.Sleep(25 * time.Second)
 		if a, err := cached(c, "web"); !a.Stale {
 			t.Errorf("while it hangs: %s", describe(a, err))
+		}
+	})
+}
+
+func TestAnOriginThatOnlyClientsCanAskIsBackWhenItAnswersThem(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := newOrigin(0)
+		c := open(t, nil, mirrorOf(o))
+		isDown := func() bool {
+			response(t.Context(), c, request(personal))
+			time.Sleep(10 * time.Second)
+			return c.Registries()[0].State == "down"
+		}
+		o.failsWith(errRefused)
+		isDown()
+		if cache.Lose(c, "m"); !isDown() {
+			t.Error("the origin fails, and is not down")
+		}
+		if o.has("one"); isDown() {
+			t.Error("the origin answers, and is still down")
 		}
 	})
 }
