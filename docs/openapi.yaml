@@ -3194,9 +3194,10 @@ components:
             required: [name, parent, address, needs]
             additionalProperties: false
             properties: {name: {type: string}, parent: {type: string}, address: {type: string}, needs: {type: string, description: Why it waits.}}
+        for_leaves: {type: boolean, description: Leaves may connect with the token.}
         token: {type: string, description: "The successor, in the answer to a step until its rotation has ended."}
-        sha256: {type: string, description: "Its hash, in the answer to a step."}
-        former: {type: array, items: {type: string}, description: "The hashes that a step replaces or revokes, unless the admin port is open to all."}
+        sha256: {type: string, description: Its hash.}
+        former: {type: array, items: {type: string}, description: "The hashes that are replaced or revoked, unless the admin port is open to all."}
     Tokens:
       type: object
       required: [http, admin, leaves]

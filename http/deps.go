@@ -62,6 +62,8 @@ type Deps struct {
 	Rollouts      Rollouts                        // nil: there are no plugins
 	// InForce returns the hashes that stand for that of a configured token; nil: only its own.
 	InForce func(sha256 string) []string
+	// Ended says why a token that was valid is refused, if that is known; nil: it never is.
+	Ended func(token string) error
 	// TokenStep rotates or revokes a token, or reports on it; nil: the node cannot.
 	TokenStep func(ctx context.Context, name string, step registry.TokenStep) (registry.TokenReport, error)
 	// ForcePlugin and ForceReload do the same without a trial of new versions of
@@ -97,6 +99,9 @@ func (d Deps) withDefaults() Deps {
 			claims, _, err := verify(token)
 			return claims, err
 		}
+	}
+	if d.Ended == nil {
+		d.Ended = func(string) error { return nil }
 	}
 	if d.Lookups == nil {
 		d.Lookups = func() registry.LookupStatus { return registry.LookupStatus{} }

@@ -23,8 +23,10 @@ func (s *Server) AdmitLeaf(from netip.Addr, secret string) (*door.Pass, error) {
 	token, err := access.Check([]byte(credential))
 	if token, err = auth.Admit(token, err, auth.ScopeRead); err != nil {
 		detail := problem.Of(err).Detail
-		if detail == auth.NeedsToken {
-			detail = "the token is none of its http.tokens; put one with the scope read into the file of the leaf's parent.token_file, or add this one and run `edgecache reload` on the parent"
+		if ended := s.deps.Ended(secret); ended != nil {
+			detail = ended.Error()
+		} else if detail == auth.NeedsToken {
+			detail = "the token is none of its http.tokens; put one with the scope read into the file of the leaf's parent.token_file, or add this one and reload the parent"
 		}
 		s.auditLeaf(token, from, "", "leaf-connect", "", errors.New(detail))
 		return nil, errors.New(detail)

@@ -31,8 +31,10 @@ type TokenReport struct {
 	Waiting int           `json:"waiting"` // those that have not
 	Leaves  []TokenLeaf   `json:"leaves"`  // of those that wait, up to 100 of each member
 
-	// These are only in the answer to a step, for the operator's own files.
-	Token  string   `json:"token,omitempty"`  // the successor, until its rotation has ended
+	ForLeaves bool `json:"for_leaves,omitempty"` // leaves may connect with the token
+
+	// These are for the operator's own files.
+	Token  string   `json:"token,omitempty"`  // the successor, in the answer to a step until its rotation has ended
 	SHA256 string   `json:"sha256,omitempty"` // of the newest successor
 	Former []string `json:"former,omitempty"` // the hashes that it replaces, or that are revoked
 }

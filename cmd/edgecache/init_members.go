@@ -42,7 +42,7 @@ func (f *initFlags) presentTokens(ctx context.Context, c setup.Cluster) (setup.T
 		case err != nil && !unreached:
 			return setup.Tokens{}, err
 		case err == nil && !reflect.DeepEqual(tokens[i], tokens[first]):
-			return setup.Tokens{}, fmt.Errorf("%s and %s accept different tokens; give them the same and run edgecache reload, or name the right configuration with --like", c.Members[first], c.Members[i])
+			return setup.Tokens{}, fmt.Errorf("%s and %s accept different tokens; give them the same and reload them, or name the right configuration with --like", c.Members[first], c.Members[i])
 		}
 	}
 	if first < 0 {

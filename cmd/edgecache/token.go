@@ -122,7 +122,11 @@ func (g *globals) printToken(t httpd.Token, secret, save string) error {
 	if slices.ContainsFunc(t.Scopes, func(s string) bool { return s != "read" && s != "write" }) {
 		list = "admin.tokens (for leaves and the data port: http.tokens)"
 	}
-	_, err := fmt.Fprintf(g.stdout, "%s\n\nAdd this to %s on each node, and run edgecache reload:\n\n    %s\n", first, list, entry)
+	reload := "reload each"
+	if g.config != "" {
+		reload += ", as with edgecache reload --config " + forShell(g.config)
+	}
+	_, err := fmt.Fprintf(g.stdout, "%s\n\nAdd this to %s on each node, and %s:\n\n    %s\n", first, list, reload, entry)
 	return err
 }
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,7 +32,8 @@ func rotateTokenCommand(g *globals) *cobra.Command {
 		Use:   "rotate NAME",
 		Short: "Replace a token on all members, and on the leaves that use it",
 		Long: "Make a successor with the same rights. All members accept it beside the old token, and hand it to each leaf that\n" +
-			"comes with the old one. --finish ends the old token. Both steps update the folders of init, and may be repeated.\n" +
+			"comes with the old one. --finish ends the old token, and updates the folders of init. Both steps may be repeated,\n" +
+			"and also go to the parents of sites whose folders have the token.\n" +
 			"Whoever has the old token gets the new one too, so revoke a token that was stolen.",
 		Example: "  edgecache token rotate leaf\n  edgecache token status leaf\n  edgecache token rotate leaf --finish",
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -52,28 +54,29 @@ func rotateTokenCommand(g *globals) *cobra.Command {
 					return fmt.Errorf("--to: %w", err)
 				}
 			}
-			return g.changeToken(cmd.Context(), args[0], f)
+			return g.changeToken(cmd, args[0], f)
 		},
 	}
 	flags := c.Flags()
 	flags.BoolVar(&f.finish, "finish", false, "end the old token, unless connected leaves need it")
 	flags.BoolVar(&f.step.Force, "force", false, "with --finish: even if they do")
 	flags.StringVar(&f.save, "save", "", "also write the new token to this new file")
-	flags.StringVar(&f.to, "to", "", "take the new token from this file, as for the second parent of a site")
+	flags.StringVar(&f.to, "to", "", "take the new token from this file")
 	dirFlag(c, &f.dir)
 	return c
 }
 
 func tokenStatusCommand(g *globals) *cobra.Command {
-	return &cobra.Command{
+	f := &tokenFlags{}
+	c := &cobra.Command{
 		Use:     "status NAME",
 		Short:   "Show which leaves still need the old token of a rotation",
 		Example: "  edgecache token status leaf",
 		Args:    oneToken,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return g.changeToken(cmd.Context(), args[0], &tokenFlags{})
-		},
+		RunE:    func(cmd *cobra.Command, args []string) error { return g.changeToken(cmd, args[0], f) },
 	}
+	dirFlag(c, &f.dir)
+	return c
 }
 
 func revokeTokenCommand(g *globals) *cobra.Command {
@@ -82,10 +85,10 @@ func revokeTokenCommand(g *globals) *cobra.Command {
 		Use:   "revoke NAME",
 		Short: "End a token on all members, for good",
 		Long: "End the token of this name and its successors on both ports of all members, for good. Members that are down or\n" +
-			"set up again learn it from the others. The parent of a site has its own tokens, so run the command for it too.",
+			"set up again learn it from the others. The command also goes to the parents of sites whose folders have the token.",
 		Example: "  edgecache token revoke ci",
 		Args:    oneToken,
-		RunE:    func(cmd *cobra.Command, args []string) error { return g.changeToken(cmd.Context(), args[0], f) },
+		RunE:    func(cmd *cobra.Command, args []string) error { return g.changeToken(cmd, args[0], f) },
 	}
 	dirFlag(c, &f.dir)
 	return c
@@ -99,7 +102,7 @@ func oneToken(_ *cobra.Command, args []string) error {
 }
 
 func dirFlag(c *cobra.Command, dir *string) {
-	c.Flags().StringVar(dir, "dir", "", "directory with the folders of init to update (default: that of --config, else "+defaultDir+")")
+	c.Flags().StringVar(dir, "dir", "", "directory with the folders of init (default: that of --config, else "+defaultDir+")")
 }
 
 // initDir returns the directory in which init has written a cluster, or "".
@@ -116,31 +119,78 @@ func (g *globals) initDir(given string) (string, error) {
 	return "", nil
 }
 
-func (g *globals) changeToken(ctx context.Context, name string, f *tokenFlags) error {
+// givenFlags returns the flags that the next command needs as well, each behind a space.
+func givenFlags(cmd *cobra.Command, names ...string) (flags string) {
+	for _, name := range names {
+		if f := cmd.Flags().Lookup(name); f != nil && f.Changed {
+			flags += " --" + name + " " + forShell(f.Value.String())
+		}
+	}
+	return flags
+}
+
+func (g *globals) changeToken(cmd *cobra.Command, name string, f *tokenFlags) error {
+	ctx, same := cmd.Context(), name+givenFlags(cmd, "config", "address", "token-file", "ca", "dir")
 	dir, err := g.initDir(f.dir)
 	if err != nil {
 		return err
 	}
 	return g.ask(func(c *client.Client) error {
+		h, err := findHolders(ctx, c, dir)
+		if err != nil {
+			return err
+		}
+		if f.finish && !f.step.Force {
+			if err := h.checkFinish(ctx, c, name, same); err != nil {
+				return err
+			}
+		}
 		report, err := c.ChangeToken(ctx, name, f.step)
 		if err != nil {
 			return err
 		}
-		files, unwritten := keepToken(report, dir, f.save)
-		if isKept := dir+f.save+f.to != ""; !isKept && report.State == registry.TokenRotating && f.step.Action != "" {
+		parents := h.follow(ctx, &report, f.step)
+		var files []string
+		var unwritten error
+		if f.step.Action != "" {
+			files, unwritten = keepToken(report, dir, h.inStep(parents), f.save)
+		}
+		file := cmp.Or(f.to, f.save, h.fileWith(report.SHA256))
+		if file == "" && f.step.Action == registry.TokenRotate {
 			fmt.Fprintln(g.stderr, "note: no file has the new token, which new leaves and other clients need; repeat the command with --save FILE")
 		}
+		behind := h.behind(parents, &report, file)
+		failure := errors.Join(unwritten, unconfirmedToken(&report), behind)
+		addParents(&report, parents)
 		report.Token, report.SHA256, report.Former = "", "", nil
 		if g.output == "json" {
 			err = g.printJSON(report)
-		} else {
-			err = printTokenReport(g.stdout, &report, f.step.Action, files)
+		} else if err = printTokenReport(g.stdout, &report, f.step.Action, files); behind == nil {
+			printNextTokenStep(g.stdout, &report, f.step.Action, same)
 		}
 		if f.step.Action == "" && report.State == registry.TokenRotating {
 			g.warnOfLostLeaves(ctx, c, name)
 		}
-		return errors.Join(err, unwritten, unconfirmedToken(&report))
+		ends := f.finish || f.step.Action == registry.TokenRevoke
+		if ends && (dir == "" || !report.ForLeaves) {
+			fmt.Fprintln(g.stderr, "note: if you have put the token into the configuration of other parents or leaves, send the same commands to each")
+		}
+		if dir != "" && f.step.Action != "" {
+			g.warnOfDeadTokens(dir, &report)
+		}
+		return errors.Join(err, failure)
 	})
+}
+
+func (g *globals) warnOfDeadTokens(dir string, r *registry.TokenReport) {
+	dead := strings.Join(setup.DeadLeafTokens(dir), ", ")
+	switch {
+	case dead == "" || !r.ForLeaves:
+	case r.State == registry.TokenRevoked:
+		fmt.Fprintln(g.stderr, "warning: to let the remaining leaves in again,", setup.NewLeafToken("their token_file, and over "+dead))
+	case r.State == registry.TokenValid:
+		fmt.Fprintf(g.stderr, "warning: no configuration in %s has the token in %s; copy the present one over each\n", dir, dead)
+	}
 }
 
 // warnOfLostLeaves names the leaves that may have missed a rotation.
@@ -155,9 +205,9 @@ func (g *globals) warnOfLostLeaves(ctx context.Context, c *client.Client, token 
 }
 
 // keepToken returns the files that it has written.
-func keepToken(report registry.TokenReport, dir, save string) (files []string, err error) {
+func keepToken(report registry.TokenReport, dir string, configs []string, save string) (files []string, err error) {
 	if dir != "" {
-		files, err = setup.FollowToken(dir, report)
+		files, err = setup.FollowToken(dir, report, configs)
 	}
 	if saved, _ := textfile.ReadSecret(save); save == "" || saved != "" && setup.Hash(saved) == report.SHA256 {
 		return files, err
@@ -188,29 +238,41 @@ func printTokenReport(w io.Writer, r *registry.TokenReport, action string, files
 	state := map[string]string{
 		registry.TokenValid:    "only its newest secret is valid",
 		registry.TokenRotating: "the old and the new secret are valid",
-		registry.TokenRevoked:  "revoked; the parents of sites and leaves have their own lists of tokens",
+		registry.TokenRevoked:  "revoked",
 	}[r.State]
-	fmt.Fprintln(w, term.Clean("token "+r.Name+": "+state))
-	printUpdated(w, files)
-	if r.State == registry.TokenRevoked {
-		return nil
+	var nodes []string
+	for _, m := range r.Members {
+		if m.Error == "" {
+			nodes = append(nodes, m.Name)
+		}
 	}
-	if action == registry.TokenRotate { // the leaves are only just getting it
-		fmt.Fprintf(w, "next: edgecache token status %s\n", r.Name)
+	fmt.Fprintln(w, term.Clean("token "+r.Name+": "+state+" on "+strings.Join(nodes, ", ")))
+	printUpdated(w, files)
+	if !r.ForLeaves || r.State == registry.TokenRevoked || action == registry.TokenRotate { // the leaves are only just getting it
 		return nil
 	}
 	fmt.Fprintf(w, "connected leaves: %d with the newest token, %d without\n", r.Moved, r.Waiting)
-	if len(r.Leaves) > 0 {
-		t := term.NewTable("LEAF", "PARENT", "ADDRESS", "WHY")
-		for _, l := range r.Leaves {
-			t.Row(l.Name, l.Parent, l.Address, l.Needs)
-		}
-		return t.Print(w)
+	if len(r.Leaves) == 0 {
+		return nil
 	}
-	if r.State == registry.TokenRotating {
-		fmt.Fprintf(w, "next, once the leaves that are off have connected too: edgecache token rotate %s --finish\n", r.Name)
+	t := term.NewTable("LEAF", "PARENT", "ADDRESS", "WHY")
+	for _, l := range r.Leaves {
+		t.Row(l.Name, l.Parent, l.Address, l.Needs)
 	}
-	return nil
+	return t.Print(w)
+}
+
+// printNextTokenStep gets the name of the token and the flags in same.
+func printNextTokenStep(w io.Writer, r *registry.TokenReport, action, same string) {
+	switch {
+	case r.State != registry.TokenRotating:
+	case !r.ForLeaves:
+		fmt.Fprintf(w, "next, once its users have the new one: edgecache token rotate %s --finish\n", same)
+	case action == registry.TokenRotate:
+		fmt.Fprintf(w, "next: edgecache token status %s\n", same)
+	case r.Waiting == 0:
+		fmt.Fprintf(w, "next, once the leaves that are off have connected too: edgecache token rotate %s --finish\n", same)
+	}
 }
 
 func printUpdated(w io.Writer, files []string) {

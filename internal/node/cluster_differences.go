@@ -7,7 +7,6 @@ import (
 	"github.com/edgecache/edgecache/gossip/protocol"
 	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/duty"
-	"github.com/edgecache/edgecache/internal/fleet/tokens"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/plugins/filter"
 	"github.com/edgecache/edgecache/plugins/guest"
@@ -46,7 +45,7 @@ func (n *Node) findings(heard []duty.Member) map[string]string {
 			member = 0
 		}
 		if differs := n.rotations.Finding(member); differs != "" {
-			text = strings.TrimPrefix(text+"; "+differs+"; "+tokens.Cure, "; ")
+			text = strings.TrimPrefix(text+"; "+differs+"; "+n.rotations.Cure(differs), "; ")
 		}
 		found[protocol.NodeID(m.ID).String()] = text
 	}

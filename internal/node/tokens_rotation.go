@@ -21,7 +21,7 @@ const (
 func (n *Node) loadRotations(cfg *config.Config) (err error) {
 	o := tokens.Options{
 		Node: cfg.Node.Name, File: cfg.InDataDir(rotationsFile), Issued: cfg.Admin.Issued != nil,
-		Changed: n.followRotations, Leaves: n.leavesWith, Logger: n.log,
+		Changed: n.followRotations, Leaves: n.leavesWith, Logger: n.log, Flags: n.source.Flags(cfg.Admin.Listen),
 	}
 	if n.gossip != nil {
 		o.Members = n.gossip
@@ -34,7 +34,7 @@ func configuredTokens(cfg *config.Config) (list []tokens.Token) {
 	sorted := func(texts []string) []string { return slices.Compact(slices.Sorted(slices.Values(texts))) }
 	add := func(section string, t httpd.Token, forLeaves bool) {
 		list = append(list, tokens.Token{
-			Section: section, Name: t.Name, SHA256: strings.ToLower(t.SHA256),
+			Section: section, Name: t.Name, SHA256: strings.ToLower(t.SHA256), ForLeaves: forLeaves,
 			Rights: fmt.Sprintf("%q %q %q %t", sorted(t.Scopes), sorted(t.Registries), sorted(t.Read), forLeaves),
 			Rules:  section == tokens.Admin && slices.Contains(t.Scopes, "admin") && len(t.Read) == 0,
 		})

@@ -92,7 +92,7 @@ func TestALeafFollowsTheRotationOfItsToken(t *testing.T) {
 	if _, err := do(registry.TokenRevoke, false); err != nil {
 		t.Fatal(err)
 	}
-	shop.awaitProblem(t, "no token left")
+	shop.awaitProblem(t, "the token is revoked")
 	hub = hub.restarted(t)
 	if got := answerOf(t, hub.Addrs().HTTP, "/v1/services", ""); !strings.HasPrefix(got, "401") {
 		t.Errorf("a port whose tokens are all revoked answers %s", got)

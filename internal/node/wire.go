@@ -96,7 +96,7 @@ func (n *Node) deps() httpd.Deps {
 	if n.verifier != nil {
 		d.Verify, d.Reverify = n.verifier.Verify, n.verifier.Reverify
 	}
-	d.Tokens, d.InForce, d.TokenStep = n.tokens, n.rotations.InForce, n.rotations.Do
+	d.Tokens, d.InForce, d.Ended, d.TokenStep = n.tokens, n.rotations.InForce, n.rotations.Ended, n.rotations.Do
 	if n.gossip != nil {
 		d.Forget, d.Expel, d.Keyring, d.Rotate = n.forget, n.gossip.Expel, n.gossip.Keyring, n.gossip.Rotate
 	} else if n.config.IsLeaf() {

@@ -2,11 +2,13 @@ package setup
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/base/durable"
+	"github.com/edgecache/edgecache/internal/config"
 )
 
 // Present is what the members use, besides their tokens. The zero value says that it is not known.
@@ -45,6 +47,9 @@ func (p Plan) laterSecrets(o *operator, dir string, parents []string, r *Result)
 		if err := o.checkLeafToken(dir, s.members, r); err != nil {
 			return s, err
 		}
+	}
+	if err := s.above.checkSiteToken(dir); err != nil {
+		return s, err
 	}
 	if len(s.members.Join) > 0 && !slices.Equal(slices.Sorted(slices.Values(o.join)), s.members.Join) {
 		o.join, o.joinChanged = s.members.Join, true
@@ -85,8 +90,8 @@ func (o *operator) checkLeafToken(dir string, members Tokens, r *Result) error {
 	}
 	forLeaves := slices.DeleteFunc(slices.Clone(members.HTTP), func(t Token) bool { return len(members.Leaves) > 0 && !slices.Contains(members.Leaves, t.Name) })
 	if !members.accept(forLeaves, o.tokens[leafToken]) {
-		return fmt.Errorf("%s is not in http.tokens of the members, or not for leaves; write a token for leaves into the file, or make one with `edgecache token rotate NAME --save FILE`",
-			filepath.Join(dir, OperatorFolder, leafToken))
+		file := filepath.Join(dir, OperatorFolder, leafToken)
+		return fmt.Errorf("%s is not in http.tokens of the members, or not for leaves; %s", file, o.leafTokenCure(dir, file, members.HTTP, forLeaves))
 	}
 	for _, t := range forLeaves {
 		beyond := slices.DeleteFunc(slices.Clone(members.Mirrors), t.invalidates)
@@ -96,6 +101,29 @@ func (o *operator) checkLeafToken(dir string, members Tokens, r *Result) error {
 		}
 	}
 	return nil
+}
+
+func (o *operator) leafTokenCure(dir, file string, all, forLeaves []Token) string {
+	switch {
+	case accepts(all, o.tokens[leafToken]):
+		return "add its name to their leaves.tokens and reload them, or write a token for leaves into the file"
+	case len(forLeaves) == 0:
+		return NewLeafToken(file)
+	}
+	name := forLeaves[max(0, slices.IndexFunc(forLeaves, func(t Token) bool { return t.Name == "leaf" }))].Name
+	member := append(MemberConfigs(dir), filepath.Join(dir, nodeAt(o.join[0]), ConfigFile))[0]
+	return fmt.Sprintf("if it was revoked or replaced, write the present one into the file; if the members are rebuilt from older files, run `edgecache token rotate %s --to %s --config %s`",
+		name, config.QuoteForShell(file), config.QuoteForShell(member))
+}
+
+// checkSiteToken goes by the folder of the parent, because the operator may not reach a site.
+func (u uplink) checkSiteToken(dir string) error {
+	parent, file := filepath.Join(dir, u.site, ConfigFile), filepath.Join(dir, siteFolder(u.site), leafToken)
+	if _, err := os.Stat(parent); u.site == "" || err != nil || hasHash(parent, Hash(u.token)) {
+		return nil
+	}
+	return fmt.Errorf("%s is not in http.tokens of %s; write the site's present token into the file, or if it is revoked, %s",
+		file, parent, NewLeafToken(strings.Join(append(filesWith(dir, leafToken, Hash(u.token)), "the token_file of its leaves"), ", ")))
 }
 
 func (t Token) invalidates(registry string) bool {

@@ -17,6 +17,7 @@ func TestLaterNodesAreHeldToWhatTheMembersUse(t *testing.T) {
 		want   string
 	}{
 		{setup.Leaf, func(m *setup.Tokens) error { m.HTTP = m.HTTP[1:]; return nil }, "error: .*leaf.token is not in http.tokens"},
+		{setup.Leaf, func(m *setup.Tokens) error { m.HTTP[0].SHA256 = "01d"; return nil }, "error: .*token rotate leaf --to .*leaf.token --config "},
 		{setup.Leaf, func(m *setup.Tokens) error { m.Leaves = m.Leaves[1:]; return nil }, "error: .*not for leaves"},
 		{setup.Leaf, func(m *setup.Tokens) error {
 			m.Successors, m.HTTP[0].SHA256 = []string{m.HTTP[0].SHA256}, "01d"

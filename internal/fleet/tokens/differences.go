@@ -3,6 +3,7 @@ package tokens
 import (
 	"errors"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -18,8 +19,16 @@ const (
 	reloadsTake = 10 * time.Second
 )
 
+var tokenInFinding = regexp.MustCompile(`token (\S+) of \w+\.tokens`)
+
 // Cure says what to do about a finding.
-const Cure = "give all members the same entry and run edgecache reload, or if the token should be gone: edgecache token revoke NAME"
+func (k *Keeper) Cure(finding string) string {
+	cure := "give all members the same entry and reload each, as with edgecache reload" + k.options.Flags
+	if named := tokenInFinding.FindStringSubmatch(finding); named != nil {
+		cure += ", or if the token should be gone: edgecache token revoke " + named[1] + k.options.Flags
+	}
+	return cure
+}
 
 // A print describes a token to other members. Its key is the section, a space and the name.
 type print struct {
@@ -44,6 +53,14 @@ func (r record) current(configured map[string]print) map[string]print {
 		}
 	}
 	return prints
+}
+
+// hasAnother reports whether a member has a token of the data port with a secret that no
+// rotation ties to this node's. Neither can tell which is the newer.
+func (s *state) hasAnother(theirs map[string]print, name string) bool {
+	key := HTTP + " " + name
+	own, other := s.prints[key].ID, theirs[key].ID
+	return own != "" && other != "" && !slices.Equal(s.record.family(own), s.record.family(other))
 }
 
 func checkPrints(prints map[string]print) error {
@@ -84,7 +101,7 @@ func (k *Keeper) compare(peers []rollout.Peer) {
 	}
 	for _, m := range members {
 		if text := found[m.id]; text != "" && text != k.findings[m.id] {
-			k.options.Logger.Warn("members accept different tokens: "+Cure, "member", m.node, "difference", text)
+			k.options.Logger.Warn("members accept different tokens: "+k.Cure(text), "member", m.node, "difference", text)
 		}
 	}
 	k.findings = found

@@ -61,3 +61,18 @@ func TestOnlyADifferenceThatOutlastsAReloadIsAFinding(t *testing.T) {
 		}
 	})
 }
+
+func TestLeavesOfAMemberWithAnotherSecretDoNotCountAsMoved(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, "a")
+		c.start("b", filepath.Join(t.TempDir(), "empty"), append([]Token{token(HTTP, "leaf", "retired")}, usual[1:]...))
+		c.at("b").options.Leaves = func(string) []registry.TokenLeaf { return []registry.TokenLeaf{{Name: "shop"}} }
+		a := c.at("a")
+		if r := a.do("", "leaf"); r.Moved != 0 || r.Waiting != 1 || r.Done {
+			t.Errorf("%+v", r)
+		}
+		if cure := a.Cure(a.Finding(0) + a.Finding('b')); !strings.HasSuffix(cure, "edgecache token revoke leaf") {
+			t.Errorf("the cure is %q", cure)
+		}
+	})
+}

@@ -58,11 +58,14 @@ func (k *Keeper) Answer(from uint64, request []byte) []byte {
 	if errors.Is(err, errTooOld) {
 		return nil
 	}
-	answer := k.message(k.now.Load())
+	s := k.now.Load()
+	answer, differs := k.message(s), s.hasAnother(call.Prints, call.About)
 	if err != nil {
 		answer.Error = err.Error()
+	} else if differs {
+		answer.Error = "it has another secret for the token; give all members the same entry, and reload them"
 	}
-	k.addLeaves(answer, call.About)
+	k.addLeaves(answer, call.About, differs)
 	return answer.encode()
 }
 
@@ -100,11 +103,16 @@ func (k *Keeper) heardLocked(member uint64) *heard {
 }
 
 // addLeaves counts the node's leaves with a token, and names some of those that need the old secret.
-func (k *Keeper) addLeaves(m *message, token string) {
+func (k *Keeper) addLeaves(m *message, token string, differs bool) {
 	if token == "" {
 		return
 	}
 	all := k.options.Leaves(token)
+	if differs {
+		for i := range all {
+			all[i].Needs = "its parent has another secret for the token than the member that was asked"
+		}
+	}
 	waiting := slices.DeleteFunc(slices.Clone(all), func(l registry.TokenLeaf) bool { return l.Needs == "" })
 	m.Leaves, m.Waiting, m.Moved = waiting[:min(len(waiting), mostLeaves)], len(waiting), len(all)-len(waiting)
 }

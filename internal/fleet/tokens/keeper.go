@@ -31,6 +31,7 @@ type Token struct {
 	SHA256        string // in lower case
 	Rights        string // differs between tokens that allow different things
 	Rules         bool   // it lets its holder take the steps of this package
+	ForLeaves     bool
 }
 
 // Members are the other members of a node's cluster.
@@ -46,6 +47,7 @@ type Options struct {
 	File    string  // keeps the record; "": there is no disk
 	Members Members // nil: the node is in no cluster
 	Issued  bool    // the admin port also takes tokens of an issuer
+	Flags   string  // with which a command reaches the node, each behind a space
 	// Changed is called after the answers of the keeper have changed, by one goroutine at a time.
 	Changed func()
 	// Leaves returns the node's own leaves that have come with the token of this name.
@@ -235,6 +237,22 @@ func (k *Keeper) inForce(r record, hash string) (hashes []string) {
 func (k *Keeper) Accepts(secret string) bool {
 	_, ok := k.now.Load().accepted[hashOf(secret)]
 	return ok
+}
+
+// Ended returns what a leaf is told whose secret a step has ended, and nil for any other.
+func (k *Keeper) Ended(secret string) error {
+	r := k.now.Load().record
+	if len(r) == 0 {
+		return nil
+	}
+	own := idOf(hashOf(secret)) // strangers must not fill k.ids
+	switch {
+	case len(r.family(own)) == 0:
+		return errors.New("the token is revoked; put another into the file of the leaf's parent.token_file, such as one that `edgecache token new` makes for the parent's http.tokens")
+	case r[own].Fate == replaced:
+		return errors.New("the token was replaced by a rotation; put the new one into the file of the leaf's parent.token_file")
+	}
+	return nil
 }
 
 // Successor reports whether a rotation is replacing a secret, and returns with what.

@@ -72,7 +72,7 @@ func (k *Keeper) find(s *state, name string) (Token, error) {
 // whoWaits returns an error if the end of a rotation would lock out leaves that are connected.
 func whoWaits(report *registry.TokenReport) error {
 	if report.Waiting > 0 {
-		return fmt.Errorf("connected leaves still need the old token (%d); edgecache token status %s names them, and --force locks them out", report.Waiting, report.Name)
+		return fmt.Errorf("connected leaves still need the old token (%d); its status names them, and --force locks them out", report.Waiting)
 	}
 	for _, m := range report.Members {
 		if m.Error == errTooOld.Error() {
@@ -96,7 +96,7 @@ func (k *Keeper) rotate(s *state, t Token, secret string) (record, error) {
 	hash := hashOf(secret)
 	_, isKnown := s.record[k.idOf(hash)]
 	if isKnown || slices.ContainsFunc(s.configured, func(t Token) bool { return t.SHA256 == hash }) {
-		return nil, errors.New("the successor is or was a token already; a new one expected")
+		return nil, errors.New("the successor is or was a token already; a new one expected, which the node makes without --to")
 	}
 	return record{newest: before, k.idOf(hash): {Family: before.Family, Turn: before.Turn + 1, SHA256: hash, Secret: secret}}, nil
 }
@@ -182,14 +182,14 @@ func (k *Keeper) survey(ctx context.Context, name string) registry.TokenReport {
 	}
 	asking.Wait()
 	var own message
-	k.addLeaves(&own, name)
+	k.addLeaves(&own, name, false)
 	add(k.options.Node, &own, k.learn(nil))
 	slices.SortFunc(report.Members, func(a, b registry.TokenMember) int { return cmp.Compare(a.Name, b.Name) })
 	slices.SortFunc(report.Leaves, func(a, b registry.TokenLeaf) int { return cmp.Compare(a.Name, b.Name) })
 	return report
 }
 
-// describe adds the state of a token, and after a step what the operator's own files need.
+// describe adds the state of a token, and what the operator's own files need.
 func (k *Keeper) describe(report *registry.TokenReport, t Token, step registry.TokenStep, after, before record) {
 	own := k.idOf(t.SHA256)
 	family := after.family(own)
@@ -201,12 +201,14 @@ func (k *Keeper) describe(report *registry.TokenReport, t Token, step registry.T
 	default:
 		report.State = registry.TokenValid
 	}
-	if step.Action == "" || t.SHA256 == "" {
+	if report.ForLeaves = t.ForLeaves; t.SHA256 == "" {
 		return
 	}
 	if len(family) > 0 {
-		report.Token = cmp.Or(after[last(family)].Secret, before[last(family)].Secret)
 		report.SHA256 = after[last(family)].SHA256
+		if step.Action != "" {
+			report.Token = cmp.Or(after[last(family)].Secret, before[last(family)].Secret)
+		}
 	}
 	report.Former = []string{t.SHA256}
 	for _, e := range after {

@@ -1,6 +1,7 @@
 package tokens
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -27,7 +28,7 @@ func TestRotationsReachMembersThatAreAwayNewOrRebuilt(t *testing.T) {
 			if got, _ := c.at("c").Successor(old); got != next {
 				t.Errorf("a leaf would get %q, want %q", got, next)
 			}
-			if status := c.at("c").do("", "leaf"); status.Token != "" || status.Former != nil || !status.Done {
+			if status := c.at("c").do("", "leaf"); status.Token != "" || status.SHA256 != hashOf(next) || !status.Done {
 				t.Errorf("the status is %+v", status)
 			}
 			c.stop("b")
@@ -42,6 +43,9 @@ func TestRotationsReachMembersThatAreAwayNewOrRebuilt(t *testing.T) {
 				if text, _ := os.ReadFile(c.at(name).file); strings.Contains(string(text), next) || strings.Contains(string(text), hashOf("first")) {
 					t.Errorf("the disk of %s has %s", name, text)
 				}
+			}
+			if err := c.at("a").Ended(old); !strings.Contains(fmt.Sprint(err), "replaced by a rotation") || c.at("a").Ended(next) != nil {
+				t.Errorf("a leaf with the old token is told %v", err)
 			}
 			old = next
 		}
