@@ -8,8 +8,28 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/internal/cli/setup"
+	"github.com/edgecache/edgecache/internal/config"
+	"github.com/edgecache/edgecache/internal/node"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
+
+// openBesideOthers is runNode without its search for goroutines, which would find those of the other nodes.
+func openBesideOthers(t *testing.T, text string) (admin string) {
+	t.Helper()
+	cfg, _, err := config.Source{}.Parse([]byte(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	n, err := node.New(cfg, node.Options{Version: version(), Compile: compileInChild})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { n.Close() })
+	if err := n.Open(); err != nil {
+		t.Fatal(err)
+	}
+	return "http://" + n.Addrs().Admin
+}
 
 func TestStepsOfATokenReachTheParentsThatHaveIt(t *testing.T) {
 	t.Chdir(t.TempDir())
@@ -33,7 +53,7 @@ http: {listen: "127.0.0.1:0", drain: 0s, tokens: [{name: leaf, sha256: %q, scope
 admin: {listen: "127.0.0.1:0", tokens: [{name: admin, sha256: %q, scopes: [admin]}]}
 leaves: {tokens: [leaf]}
 `, node, t.TempDir(), setup.Hash(leaf), setup.Hash("reads"), setup.Hash("rules-"+node)) + parent
-		files[node] = text + fmt.Sprintf("cli: {address: %q, token_file: cluster/%s/admin.token}\n", runNode(t, text, nil), node)
+		files[node] = text + fmt.Sprintf("cli: {address: %q, token_file: cluster/%s/admin.token}\n", openBesideOthers(t, text), node)
 		write("cluster/"+node+"/admin.token", "rules-"+node)
 		write("cluster/"+node+"/edgecache.yaml", files[node])
 	}
