@@ -158,7 +158,7 @@ func TestOnlyTheRegistrysWordMakesAWatchedEntryYounger(t *testing.T) {
 		s.says("a", registry.Evidence{Asked: time.Now(), Relayed: true, Stale: true})
 		s.emits(registry.Event{Kind: registry.EventAlive})
 		beginsWith(t, "r: a stale age=0s")(cached(c, "web"))
-		if _, degraded := c.Ready(); !strings.Contains(strings.Join(degraded, ""), "not fresh") {
+		if _, degraded := c.Ready(); !strings.Contains(strings.Join(degraded, ""), "already stale") {
 			t.Errorf("degraded: %q; want the stale answer", degraded)
 		}
 		s.says("a", registry.Evidence{})

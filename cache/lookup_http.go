@@ -71,7 +71,9 @@ func (l *httpLookup) reevaluate() time.Duration {
 func (l *httpLookup) young() bool { return l.verdict.Within(l.q.MaxAge) }
 
 func (l *httpLookup) serveHeld(now time.Duration, d registry.Details, f *found) {
-	l.held.touch(now)
+	if comesAgain := l.q.Tentative && l.verdict.State != freshness.Fresh; !comesAgain {
+		l.held.touch(now)
+	}
 	f.serve(l.held, l.verdict)
 	f.hit, f.details = true, f.details|d
 }

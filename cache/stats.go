@@ -119,6 +119,14 @@ func (c *Cache) Lookups() registry.LookupStatus {
 		Negative: c.stats.negative.Load(), Errors: c.stats.errors.Load()}
 }
 
+// Calls returns how many calls the present registries have got from this node.
+func (c *Cache) Calls() (calls uint64) {
+	for _, u := range c.ups.Load().all {
+		calls += u.breaker.Status().Calls
+	}
+	return calls
+}
+
 // Memory returns the use of the memory budget.
 func (c *Cache) Memory() registry.MemoryStatus {
 	s := c.mem.status()

@@ -177,9 +177,9 @@ func (u *upstream) fallbackReason() string {
 	case u.needs.short == 0:
 		return ""
 	case u.can.WatchAll:
-		return "nobody watches it"
+		return "its watch for changes does not work"
 	}
-	return fmt.Sprintf("nobody watches %d of its names", u.needs.short)
+	return fmt.Sprintf("the watch for changes does not work for %d of its names", u.needs.short)
 }
 
 // noteFallback notes when a registry falls back on polling, and when that ends.
@@ -187,11 +187,11 @@ func (ws *watches) noteFallback(u *upstream) {
 	why := u.fallbackReason()
 	switch was := u.fellBack.Swap(why != ""); {
 	case why != "" && !was:
-		ws.opts.Logger.Warn("changes are not followed, so freshness is shortened", "registry", u.Name, "because", why, "fallback_ttl", u.fallbackTTL())
+		ws.opts.Logger.Warn("changes do not arrive, so the node polls: answers are fresh for at most fallback_ttl", "registry", u.Name, "because", why, "fallback_ttl", u.fallbackTTL())
 		if u.list.live.Load() {
 			ws.recallAbsences(u)
 		}
 	case why == "" && was:
-		ws.opts.Logger.Info("changes are followed again", "registry", u.Name)
+		ws.opts.Logger.Info("changes arrive again", "registry", u.Name)
 	}
 }

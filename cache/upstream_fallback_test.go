@@ -67,7 +67,7 @@ func TestASingleNodeShortensFreshnessWhenItsWatchEnds(t *testing.T) {
 				end(f)
 				time.Sleep(15 * time.Second)
 				_, degraded := c.Ready()
-				if a, err := cached(c, "web"); a.TTL > 5*time.Second || !strings.Contains(strings.Join(degraded, ";"), "nobody watches") {
+				if a, err := cached(c, "web"); a.TTL > 5*time.Second || !strings.Contains(strings.Join(degraded, ";"), "watch for changes does not work") {
 					t.Errorf("%s, fresh for %s; degraded: %q", describe(a, err), a.TTL, degraded)
 				}
 			})
@@ -221,7 +221,7 @@ func TestFreshnessIsWholeAgainIfALookupEndsTheOutageBeforeTheWatchDoes(t *testin
 			c.Lookup(t.Context(), now("web"))
 			time.Sleep(20 * time.Second)
 		}
-		if _, degraded := c.Ready(); !strings.Contains(strings.Join(degraded, ";"), "nobody watches") {
+		if _, degraded := c.Ready(); !strings.Contains(strings.Join(degraded, ";"), "watch for changes does not work") {
 			t.Fatalf("in the outage, degraded is %q", degraded)
 		}
 		mend()

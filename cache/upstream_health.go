@@ -40,7 +40,7 @@ func (ws *watches) noteState(u *upstream) {
 	switch {
 	case u.prober.loggedDown.Swap(down) == down:
 	case down:
-		ws.opts.Logger.Warn("registry down", "registry", u.Name, "err", s.LastError)
+		ws.opts.Logger.Warn("registry down: clients get what is cached for as long as stale_if_error allows; edgecache status says more", "registry", u.Name, "err", s.LastError)
 		if mayHang := u.quietLimit(false) < forever; mayHang { // a watch that is not synced confirms nothing, and keeps its back-off
 			ws.endWatches(u, func(w *watch) bool { return w.synced.Load() > 0 })
 		}
@@ -137,7 +137,11 @@ func (u *upstream) backendHealth(now time.Duration) (why string, down bool) {
 		return fmt.Sprintf("the origin has answered the last request with status %d", s.code), false
 	}
 	if now < time.Duration(u.old.until.Load()) {
-		return "its answers are not fresh when they come", !u.old.relayed.Load()
+		why = "its answers are already stale when they arrive"
+		if u.heir != nil {
+			why += " from the parent; `edgecache status` on a member says why"
+		}
+		return why, !u.old.relayed.Load()
 	}
 	return "", false
 }

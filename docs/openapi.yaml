@@ -2887,6 +2887,20 @@ components:
           required: [because, clients_get, remedy]
           additionalProperties: false
           properties: {because: {type: string}, clients_get: {type: string}, remedy: {type: string}}
+        outages:
+          type: array
+          description: What the node does not reach. The texts are sentences for people, with times as in RFC 3339.
+          items:
+            type: object
+            required: [of, what, clients_get, remedy, reasons]
+            additionalProperties: false
+            properties:
+              of: {type: string, enum: [registry, mirror, feed, parent]}
+              name: {type: string}
+              what: {type: string}
+              clients_get: {type: string}
+              remedy: {type: string}
+              reasons: {type: array, items: {type: string}, description: The lines of `degraded` that this explains.}
         memory:
           type: object
           required: [entries, bytes, limit]
@@ -3001,6 +3015,13 @@ components:
         misses: *counts
         negative: *counts
         errors: *counts
+        calls: {type: integer, minimum: 0, description: "The calls from this node to registries, or to its parent, in all steps together."}
+        latency:
+          type: array
+          description: |
+            A sample of the lookups on the data port that waited for no change, in all steps together. Item i counts those that took
+            less than 2^i microseconds but no less than half of that, and the last item all longer ones.
+          items: {type: integer, minimum: 0}
     Readers:
       type: object
       required: [readers, complete, elapsed_ms]
@@ -3542,6 +3563,7 @@ components:
         until: {type: string, format: date-time}
         left_ms: {type: integer, description: Negative once it has passed.}
         by: {type: string, enum: [ttl, negative_ttl, stale_if_error, wish, expiry, watch, unfollowed, provisional]}
+        source: {type: string, description: "For people: the rule of a mirror that sets the end, or the origin's headers."}
     Readiness:
       type: object
       required: [ready, degraded]

@@ -47,6 +47,7 @@ type Deps struct {
 	RegistryNames func() []string // in the order of the configuration
 	Status        func() registry.NodeStatus
 	Lookups       func() registry.LookupStatus // counts for GET /v1/history; nil: it stays empty
+	Calls         func() uint64                // how many calls the registries have got, likewise
 	Members       func() []registry.MemberStatus
 	Fleet         func(ctx context.Context, q registry.FleetQuery) registry.Fleet                                  // nil: it is empty
 	Forget        func(ctx context.Context, member string) error                                                   // removes a dead member; nil: the node has no cluster
@@ -105,6 +106,9 @@ func (d Deps) withDefaults() Deps {
 	}
 	if d.Lookups == nil {
 		d.Lookups = func() registry.LookupStatus { return registry.LookupStatus{} }
+	}
+	if d.Calls == nil {
+		d.Calls = func() uint64 { return 0 }
 	}
 	if d.Plugins == nil {
 		d.Plugins = func() []registry.PluginStatus { return nil }

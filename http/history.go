@@ -17,13 +17,30 @@ const (
 // A history has the lookups of the last hour in steps of ten seconds. It reads
 // the cache's counters, so lookups do nothing for it.
 type history struct {
-	mu     sync.Mutex                              // protects the fields below
-	totals [historySteps + 1]registry.LookupStatus // a ring of the counters, one total more than there are steps
-	taken  int                                     // how many totals were taken in all
-	until  time.Time                               // when the last one was taken
+	mu     sync.Mutex               // protects the fields below
+	totals [historySteps + 1]totals // a ring of the counters, one total more than there are steps
+	taken  int                      // how many totals were taken in all
+	until  time.Time                // when the last one was taken
 }
 
-func (h *history) take(now time.Time, total registry.LookupStatus) {
+// totals are the counters at one moment.
+type totals struct {
+	registry.LookupStatus
+	calls   uint64 // of registries; it falls when a reload replaces one
+	latency [latencyBuckets]uint64
+}
+
+func (s *Server) totals() totals {
+	t := totals{LookupStatus: s.deps.Lookups(), calls: s.deps.Calls()}
+	for i := range s.shards {
+		for b := range t.latency {
+			t.latency[b] += s.shards[i].lookups[b].Load()
+		}
+	}
+	return t
+}
+
+func (h *history) take(now time.Time, total totals) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.totals[h.taken%len(h.totals)] = total
@@ -41,6 +58,10 @@ type lookupHistory struct {
 	Misses   []uint64  `json:"misses"`
 	Negative []uint64  `json:"negative"`
 	Errors   []uint64  `json:"errors"`
+
+	// These are of all steps together.
+	Calls   uint64                 `json:"calls"`
+	Latency [latencyBuckets]uint64 `json:"latency"` // as [Latency.Buckets]
 }
 
 func (h *history) steps() lookupHistory {
@@ -58,6 +79,10 @@ func (h *history) steps() lookupHistory {
 		out.Misses = append(out.Misses, b.Misses-a.Misses)
 		out.Negative = append(out.Negative, b.Negative-a.Negative)
 		out.Errors = append(out.Errors, b.Errors-a.Errors)
+		out.Calls += b.calls - min(a.calls, b.calls)
+		for bucket := range out.Latency {
+			out.Latency[bucket] += b.latency[bucket] - a.latency[bucket]
+		}
 	}
 	return out
 }
@@ -67,7 +92,7 @@ func (s *Server) keepHistory() {
 	tick := time.NewTicker(historyStep)
 	defer tick.Stop()
 	for now := time.Now(); ; {
-		s.past.take(now, s.deps.Lookups())
+		s.past.take(now, s.totals())
 		select {
 		case <-s.base.Done():
 			return

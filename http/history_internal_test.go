@@ -3,8 +3,6 @@ package http
 import (
 	"testing"
 	"time"
-
-	"github.com/edgecache/edgecache/registry"
 )
 
 func TestHistoryKeepsTheLastHour(t *testing.T) {
@@ -14,7 +12,7 @@ func TestHistoryKeepsTheLastHour(t *testing.T) {
 		t.Errorf("a new history has the steps %v, want []", got.Hits)
 	}
 	// In step n come n hits, 2n stale answers and so on.
-	var total registry.LookupStatus
+	var total totals
 	began := time.Unix(1_700_000_000, 0)
 	for n := range uint64(3 * historySteps) {
 		total.Hits += n
@@ -22,9 +20,14 @@ func TestHistoryKeepsTheLastHour(t *testing.T) {
 		total.Misses += 3 * n
 		total.Negative += 4 * n
 		total.Errors += 5 * n
+		total.calls += 2
+		total.latency[4] += 3
 		h.take(began.Add(time.Duration(n)*historyStep), total)
 		got := h.steps()
 		known := min(int(n), historySteps)
+		if got.Calls != uint64(2*known) || got.Latency[4] != uint64(3*known) {
+			t.Fatalf("%d calls and the latencies %v in %d steps", got.Calls, got.Latency, known)
+		}
 		for factor, list := range [][]uint64{got.Hits, got.Stale, got.Misses, got.Negative, got.Errors} {
 			if len(list) != known {
 				t.Fatalf("%d steps after %d, want %d", len(list), n, known)

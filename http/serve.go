@@ -33,7 +33,8 @@ func (p *port) serve(ctx *fasthttp.RequestCtx) {
 	}
 	c.keepPrivate()
 	if !start.IsZero() {
-		c.shard.time(time.Since(start))
+		reads := c.class == classLookup || c.class == classFace
+		c.shard.time(time.Since(start), reads && c.wait < 0 && p == s.data)
 	}
 }
 

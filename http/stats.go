@@ -38,7 +38,8 @@ const sampled = 64
 type shard struct {
 	requests [classes][6]atomic.Uint64 // by status / 100
 	latency  [latencyBuckets]atomic.Uint64
-	micros   atomic.Uint64 // the sum of the calls that were timed
+	lookups  [latencyBuckets]atomic.Uint64 // the part of latency that is of lookups which wait for no change
+	micros   atomic.Uint64                 // the sum of the calls that were timed
 	_        [64]byte
 }
 
@@ -46,9 +47,13 @@ func (s *shard) count(c class, status int) {
 	s.requests[c][min(status/100, 5)].Add(1)
 }
 
-func (s *shard) time(d time.Duration) {
+func (s *shard) time(d time.Duration, lookup bool) {
 	us := uint64(max(d.Microseconds(), 0))
-	s.latency[min(bits.Len64(us), latencyBuckets-1)].Add(1)
+	bucket := min(bits.Len64(us), latencyBuckets-1)
+	s.latency[bucket].Add(1)
+	if lookup {
+		s.lookups[bucket].Add(1)
+	}
 	s.micros.Add(us)
 }
 

@@ -62,6 +62,8 @@ type Bound struct {
 	// By is ttl, negative_ttl, stale_if_error, wish, expiry, watch, unfollowed or
 	// provisional.
 	By string `json:"by"`
+	// Source says to people what in a mirror sets the end: a rule, or the origin's headers.
+	Source string `json:"source,omitempty"`
 }
 
 // A Follower is a watch or a feed that reports the changes of a name.

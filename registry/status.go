@@ -11,6 +11,7 @@ type NodeStatus struct {
 	Degraded []string        `json:"degraded"`
 	Synced   bool            `json:"synced"`
 	Unsynced *UnsyncedStatus `json:"unsynced,omitempty"` // nil: it is synced
+	Outages  []Outage        `json:"outages,omitempty"`
 	Memory   MemoryStatus    `json:"memory"`
 	Store    *StoreStatus    `json:"store,omitempty"` // nil: no disk
 	Lookups  LookupStatus    `json:"lookups"`
@@ -27,6 +28,17 @@ type UnsyncedStatus struct {
 	Because    string `json:"because"`
 	ClientsGet string `json:"clients_get"`
 	Remedy     string `json:"remedy"` // whole sentences, with commands and keys in backticks
+}
+
+// An Outage explains to people that a node does not reach something. Its texts are whole
+// sentences, with commands and keys in backticks, and times as in RFC 3339.
+type Outage struct {
+	Of         string   `json:"of"` // registry, mirror, feed or parent
+	Name       string   `json:"name,omitempty"`
+	What       string   `json:"what"`
+	ClientsGet string   `json:"clients_get"`
+	Remedy     string   `json:"remedy"`
+	Reasons    []string `json:"reasons"` // the lines of [NodeStatus.Degraded] that it explains
 }
 
 // A NacosStatus tells of the clients of Nacos that a node serves.

@@ -180,7 +180,7 @@ func TestDoctorRepeatsWhatTheRunningNodeSaysOfItsRegistries(t *testing.T) {
 registries: [{name: apps, type: httpjson, path: "/{name}", address: "`+relay.URL+`"}]
 `)
 	leaf, _ := withPorts(t, portsFile+`parent: {address: ["127.0.0.1:`+ports["PEER"]+`"]}`)
-	const fault = "registry apps: its answers are not fresh when they come"
+	const fault = "registry apps: its answers are already stale when they arrive"
 	for _, config := range []string{member, leaf} {
 		p := startProcess(t, "--config", config)
 		testkit.Eventually(t, "the fault in the status", func() error {
@@ -191,7 +191,7 @@ registries: [{name: apps, type: httpjson, path: "/{name}", address: "`+relay.URL
 			return nil
 		})
 		_, found := diagnose(t, config)
-		expectFinding(t, found, "registries", config == leaf, "its answers are not fresh", "")
+		expectFinding(t, found, "registries", config == leaf, "its answers are already stale", "")
 	}
 }
 

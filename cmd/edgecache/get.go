@@ -185,7 +185,7 @@ func newServiceJSON(s *client.Service) serviceJSON {
 
 // headline returns the first line about a record. parts say what it holds.
 func headline(s *client.Service, parts ...string) string {
-	age := "age " + term.Freshness(s.Freshness.Age, s.Freshness.Stale)
+	age := term.Freshness(s.Freshness.Age, s.Freshness.Stale)
 	if details := s.Freshness.Details(); len(details) > 0 {
 		age += " (" + strings.Join(details, ", ") + ")"
 	}

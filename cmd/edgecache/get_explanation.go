@@ -122,7 +122,7 @@ func followerText(f registry.Follower) string {
 }
 
 func boundText(b *registry.Bound) string {
-	by := cmp.Or(map[string]string{
+	by := cmp.Or(b.Source, map[string]string{
 		"wish":        "what the registry asks for",
 		"expiry":      "the end of the value",
 		"watch":       "the watch, whose signs of life renew it",

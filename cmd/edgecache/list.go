@@ -66,7 +66,7 @@ func (g *globals) list(cmd *cobra.Command, c *client.Client, q client.ListQuery)
 	if err := t.Print(g.stdout); err != nil {
 		return err
 	}
-	note := term.Plural(len(all.Services), "service") + ", age " + term.Freshness(all.Age(), all.Stale)
+	note := term.Plural(len(all.Services), "service") + ", " + term.Freshness(all.Age(), all.Stale)
 	if !all.Complete {
 		note += "; not complete: a registry cannot list its names, or has not yet"
 	}

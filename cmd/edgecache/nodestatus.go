@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -209,4 +210,20 @@ func printDegraded(w io.Writer, s registry.NodeStatus) {
 			term.WriteWrapped(w, "degraded: "+term.Clean(reason("", why)))
 		}
 	}
+	for _, o := range s.Outages {
+		if o.Of != "parent" || s.Unsynced == nil { // or else the first line has said it
+			term.WriteWrapped(w, term.Clean("outage: "+o.What+" "+withLocalTimes(o.ClientsGet)+" "+o.Remedy))
+		}
+	}
+}
+
+var utcTime = regexp.MustCompile(`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ`)
+
+func withLocalTimes(text string) string {
+	return utcTime.ReplaceAllStringFunc(text, func(utc string) string {
+		if t, err := time.Parse(time.RFC3339, utc); err == nil {
+			return clockText(t)
+		}
+		return utc
+	})
 }

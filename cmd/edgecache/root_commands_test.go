@@ -77,7 +77,7 @@ const staleWeb = `{"age_ms":180500,"stale":true,"name":"web","registry":"consul"
 func TestGetPrintsAlignedColumns(t *testing.T) {
 	node := newFakeNode(t, map[string]fakeAnswer{"GET /v1/registries/consul/services/web": {200, staleWeb}})
 	code, out, errs := command(t, node.URL, "get", "web", "--registry", "consul", "--zone", "z", "--tag", "a", "--tag", "b,c", "--max-age", "0s")
-	want := `web  service of consul, 2 instances, age stale 3m (stale-if-error), index 42
+	want := `web  service of consul, 2 instances, stale, age 3m (stale-if-error), index 42
 ID          ADDRESS        HEALTH   ZONE   VERSION  WEIGHT  TAGS
 web-1       10.0.0.1:8080  passing  eu-1a  1.4.2    1       a,b
 web-long-2  [fd00::1]:80   warning  eu-1b  1.4.2            \u001b[31mred
@@ -212,7 +212,7 @@ func TestWatchPrintsChangesUntilInterrupted(t *testing.T) {
 		output string
 		want   []string
 	}{
-		{"table", []string{"upsert       web", "2 instances, stale 3m", "1 service, changes follow", "+web-3, ~web-long-2 passing, -web-1", "delete       web"}},
+		{"table", []string{"upsert       web", "2 instances, stale, age 3m", "1 service, changes follow", "+web-3, ~web-long-2 passing, -web-1", "delete       web"}},
 		{"json", []string{`{"event":"reset"}`, `"service":{"age_ms":180500,"stale":true,"name":"web"`, `{"event":"delete","id":"3","name":"web","registry":"consul","index":43}`}},
 	} {
 		ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)

@@ -60,7 +60,7 @@ registries:
 	for args, want := range map[string]string{
 		"list":                             `(?s)/a\?api_key=\[not shown\] +origin +fresh.*2 responses`,
 		"list --registry tidy --prefix /b": `(?s)/b\?x=1 +tidy +fresh.*1 response`,
-		"get /a?api_key=s3cret --explain":  `(?s)/a\?api_key=\[not shown\]  fresh.*origin: fresh.*confirmed`,
+		"get /a?api_key=s3cret --explain":  `(?s)/a\?api_key=\[not shown\]  fresh.*origin: fresh.*confirmed.*set by the rule for /?\*`,
 		"get http://mirror/c --explain":    `/c  not stored`,
 	} {
 		code, out, errs := command(t, s.base, strings.Fields(args)...)
@@ -92,4 +92,25 @@ func TestMistakesInTheFlagsOfAMirrorNameTheFlag(t *testing.T) {
 			t.Errorf("%s: %d %s", args, code, &errs)
 		}
 	}
+}
+
+func TestAMirrorCountsEachReadOnceAndExplainsAnOutage(t *testing.T) {
+	t.Chdir(t.TempDir())
+	origin := testkit.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "without a TTL") }))
+	testkit.WriteFile(t, "edgecache.yaml", twoPorts+"store: {min_free: 0%}\n")
+	s := startServe(t, "--config", "edgecache.yaml", "--origin", origin.URL, "--listen", "127.0.0.1:0")
+	url := regexp.MustCompile(`msg=mirror registry=origin url=(\S+)`).FindStringSubmatch(s.log.String())[1] + "/a"
+	for range 3 {
+		s.request("GET", url)
+	}
+	if _, out, _ := command(t, s.base, "get", "/a", "--explain", "--json"); !strings.Contains(out, `"hits": 3`) || !strings.Contains(out, "the origin's headers") {
+		t.Errorf("after three reads: %s", out)
+	}
+	origin.Close()
+	told := regexp.MustCompile(`outage: The origin of mirror "origin" is down. Clients get the cached response until \d{4}-\d\d-\d\d \d\d:`)
+	testkit.Until(t, "status tells of the outage", func() bool {
+		s.request("GET", url)
+		_, out, _ := command(t, s.base, "status")
+		return told.MatchString(out)
+	})
 }

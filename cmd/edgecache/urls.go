@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -87,6 +88,9 @@ func (g *globals) explainURL(ctx context.Context, c *client.Client, mirrors []st
 		if row.Account == nil {
 			lines = append(lines, row.Registry+": on "+row.Tier)
 		} else {
+			if b := row.Account.Fresh; b != nil && (b.By == "wish" || b.By == "ttl") { // a leaf does not know which
+				b.Source = cmp.Or(b.Source, "the mirror's rule or the origin's headers")
+			}
 			lines = append(lines, accountLines(row.Account)...)
 		}
 	}

@@ -35,6 +35,7 @@ func (n *Node) Status() registry.NodeStatus {
 		clients := n.nacos.Stats().NacosStatus
 		s.Nacos = &clients
 	}
+	s.Outages = n.outages(&s)
 	return s
 }
 

@@ -6,6 +6,8 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
+const parentRemedy = "Start a node of `parent.address`, repair the network to it, or mend what it refuses. `edgecache doctor` checks the connection."
+
 // whyUnsynced explains why a member or a leaf is not synced. It returns nil if the node
 // has become synced meanwhile.
 func (n *Node) whyUnsynced() *registry.UnsyncedStatus {
@@ -28,7 +30,7 @@ func (n *Node) whyLeafIsUnsynced(p *registry.ParentStatus) *registry.UnsyncedSta
 		why.ClientsGet = "no services until it has met a parent"
 	}
 	if !p.Connected {
-		why.Remedy = "Start a node of `parent.address`, repair the network to it, or mend what it refuses. `edgecache doctor` checks the connection."
+		why.Remedy = parentRemedy
 	}
 	return why
 }

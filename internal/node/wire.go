@@ -73,6 +73,7 @@ func (n *Node) deps() httpd.Deps {
 		RegistryNames: func() []string { return *n.names.Load() },
 		Status:        n.Status,
 		Lookups:       n.cache.Lookups,
+		Calls:         n.cache.Calls,
 		Members:       n.Members,
 		Fleet:         n.Fleet,
 		Registries:    n.cache.Registries,

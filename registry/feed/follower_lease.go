@@ -122,7 +122,7 @@ func (f *Follower) standBy() {
 
 func (f *Follower) loseLocked(err error) {
 	if f.err == nil {
-		f.o.Logger.Warn("feed lost", "feed", f.o.Name, "err", err)
+		f.o.Logger.Warn("feed down: its changes do not arrive until this node or another follows it again", "feed", f.o.Name, "err", err)
 	}
 	f.heard, f.renewed, f.err = time.Time{}, time.Time{}, err
 }

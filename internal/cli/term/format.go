@@ -48,12 +48,12 @@ func tenths(d, unit time.Duration) string {
 
 func Milliseconds(ms float64) string { return Short(time.Duration(ms * float64(time.Millisecond))) }
 
-// Freshness returns an age as text: "412ms", or "stale 3m".
+// Freshness returns an age as text: "age 412ms", or "stale, age 3m".
 func Freshness(age time.Duration, stale bool) string {
 	if stale {
-		return "stale " + Short(age)
+		return "stale, age " + Short(age)
 	}
-	return Short(age)
+	return "age " + Short(age)
 }
 
 // Bytes returns a number of bytes as text: 812B, 3.4KiB, 256MiB.

@@ -122,9 +122,9 @@ func (c *conn) unanswered(err error, more string) *refusal {
 		return refuse(http.StatusBadGateway, "%s", why)
 	}
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, registry.ErrRegistryTimeout) {
-		return refuse(http.StatusGatewayTimeout, "the origin of the mirror %s has not answered in time%s", c.server.name, more)
+		return refuse(http.StatusGatewayTimeout, "mirror %q got no answer from its origin in time%s; `edgecache doctor` checks the origin", c.server.name, more)
 	}
-	return refuse(http.StatusBadGateway, "the origin of the mirror %s has not answered%s", c.server.name, more)
+	return refuse(http.StatusBadGateway, "mirror %q got no answer from its origin%s; `edgecache doctor` checks the origin", c.server.name, more)
 }
 
 // relay answers as the origin did.

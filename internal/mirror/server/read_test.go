@@ -285,7 +285,7 @@ func TestAClientMayAskForANewerResponseButGetsTheCopyIfTheOriginFails(t *testing
 func TestAnErrorOfTheMirrorDoesNotNameTheOrigin(t *testing.T) {
 	n := start(t, func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
 	for _, request := range []string{"GET /a", "OPTIONS /a", "POST /a"} {
-		if r := n.expect(502, request); !strings.Contains(r.body, "the origin of the mirror api has not answered") || strings.Contains(r.body, "127.") {
+		if r := n.expect(502, request); !strings.Contains(r.body, "got no answer from its origin") || strings.Contains(r.body, "127.") {
 			t.Errorf("%s: %s", request, r)
 		}
 	}

@@ -86,6 +86,29 @@ func judge(o *mirror.Options, rule *mirror.Rule, status int, h http.Header, now 
 	return v
 }
 
+// WindowSources says to people what has set the TTL of a response, and what its time in an
+// outage. It returns "" for a window that the registry's settings or an earlier rule have set.
+func (s *Source) WindowSources(rec *registry.Record) (fresh, served string) {
+	const origin = "the origin's headers"
+	path, _, _ := strings.Cut(rec.Key.Name, "#")
+	rule := s.options.Rule("/" + path)
+	switch ttl, ruled := rule.TTLOf(mirror.Status(rec)); {
+	case !ruled && rec.Wishes.TTL <= 0:
+		fresh = origin + ", which allow no TTL; a rule can set one"
+	case !ruled:
+		fresh = origin
+	case ttl == rec.Wishes.TTL:
+		fresh = "the rule for " + rule.Path
+	}
+	switch {
+	case rule.StaleIfError != nil && *rule.StaleIfError == rec.Wishes.StaleIfError:
+		served = "the rule for " + rule.Path
+	case rec.Wishes.StaleIfError >= 0:
+		served = origin
+	}
+	return fresh, served
+}
+
 // cdnCookies begin the names of the cookies with which CDNs and load balancers track clients.
 var cdnCookies = []string{"__cf_bm=", "__cflb=", "__cfruid=", "_cfuvid=", "AWSALB", "AWSELB", "ARRAffinity", "BIGipServer", "GCLB=",
 	"ak_bmsc=", "bm_sv=", "bm_sz=", "incap_ses_", "visid_incap_"}

@@ -1,0 +1,152 @@
+package node
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// outages explains what the node does not reach: its parent, registries and feeds. s has all else.
+func (n *Node) outages(s *registry.NodeStatus) (list []registry.Outage) {
+	if s.Parent != nil && !s.Parent.Connected { // a leaf asks all registries through its parent
+		return []registry.Outage{n.parentOutage(s)}
+	}
+	down := slices.DeleteFunc(n.cache.Registries(), func(r registry.RegistryStatus) bool { return r.State != "down" })
+	if len(down) > 0 {
+		reserves := n.cache.Reserves()
+		for _, r := range down {
+			if reserve := reserves[r.Name]; reserve != nil { // a reload may have come in between
+				list = append(list, n.registryOutage(s, &r, reserve))
+			}
+		}
+	}
+	for _, f := range s.Feeds {
+		if f.State != "down" {
+			continue
+		}
+		if i := slices.IndexFunc(list, func(o registry.Outage) bool { return o.Name == f.Name }); i >= 0 {
+			list[i].Reasons = append(list[i].Reasons, beginWith(s.Degraded, "feed "+f.Name+" ")...) // the registry's own feed
+		} else {
+			list = append(list, n.feedOutage(s, f.Name))
+		}
+	}
+	return list
+}
+
+func (n *Node) registryOutage(s *registry.NodeStatus, r *registry.RegistryStatus, reserve *cache.Reserve) registry.Outage {
+	o := registry.Outage{Of: "registry", Name: r.Name,
+		Reasons: beginWith(s.Degraded, "registry "+r.Name+" ", "registry "+r.Name+":"),
+		Remedy:  "Start the registry, repair the network to it, or mend what it refuses. `edgecache doctor` checks the connection."}
+	subject, others := "registry "+r.Name, "Names that are not cached fail."
+	switch {
+	case r.Kind == registry.KindResponse:
+		o.Of, subject = "mirror", "origin of mirror "+strconv.Quote(r.Name)
+		o.Remedy = "Start the origin, or repair the network to it. `edgecache doctor` checks the connection."
+		others = "Writes and all other requests fail."
+	case reserve.Merge != "":
+		others = "For other names, the merge " + reserve.Merge + " lacks what this registry has."
+	case reserve.Next:
+		others = "Names that are not cached fail, unless a later registry has them."
+	}
+	o.What = "The " + subject + " is down."
+	switch {
+	case n.refuses(s):
+		o.ClientsGet = "Clients get " + s.Unsynced.ClientsGet + ", because this node is not synced."
+	case reserve.Peer:
+		o.What = "This node does not reach the " + subject + "."
+		o.ClientsGet = "Clients still get what can be cached, through another member that reaches it."
+		o.Remedy = "Repair the network from this node. `edgecache doctor` checks the connection."
+	default:
+		o.ClientsGet = cachedText(s, reserve, r.Kind) + " " + others
+	}
+	if s.Parent != nil {
+		o.Remedy = "This leaf asks through its parent. Run `edgecache status` on a member, which says why."
+	}
+	return o
+}
+
+// refuses reports whether the node answers no lookup.
+func (n *Node) refuses(s *registry.NodeStatus) bool {
+	return s.Unsynced != nil && n.policy == registry.UnsyncedRefuse
+}
+
+func (n *Node) parentOutage(s *registry.NodeStatus) registry.Outage {
+	o := registry.Outage{Of: "parent", Name: s.Parent.Name, What: "This leaf has no connection to a parent.",
+		Reasons: beginWith(s.Degraded, "no parent:", "registry "), Remedy: parentRemedy}
+	var all cache.Reserve
+	for _, reserve := range n.cache.Reserves() {
+		all.Add(*reserve)
+	}
+	o.ClientsGet = cachedText(s, &all, "") + " Names that are not cached fail, and invalidations do not arrive."
+	if len(s.Mirrors) > 0 {
+		o.ClientsGet += " A mirror with an `address` asks its origin itself."
+	}
+	if n.refuses(s) {
+		o.ClientsGet = "Clients get " + s.Unsynced.ClientsGet + "."
+	} else if s.Unsynced != nil && all.Records > 0 {
+		o.ClientsGet += " The lease has ended, so cached answers are marked as stale."
+	}
+	return o
+}
+
+func (n *Node) feedOutage(s *registry.NodeStatus, name string) registry.Outage {
+	o := registry.Outage{Of: "feed", Name: name, What: "The feed " + name + " is down.",
+		ClientsGet: "Clients notice nothing while another member follows the feed.",
+		Remedy:     "Start the feed's server, repair the network to it, or mend what it refuses.",
+		Reasons:    beginWith(s.Degraded, "feed "+name+" ")}
+	polled, ttl := n.cache.PolledFor(name)
+	for _, r := range polled {
+		o.Reasons = append(o.Reasons, beginWith(s.Degraded, "registry "+r+": feed "+name+" ")...)
+	}
+	if len(polled) > 0 {
+		which := strings.Join(polled, ", ")
+		if len(polled) > 3 {
+			which = fmt.Sprint(len(polled), " registries")
+		}
+		o.ClientsGet = fmt.Sprintf("The node polls %s instead, so clients get answers that are fresh for at most %s (`fallback_ttl`).", which, ttl)
+	}
+	return o
+}
+
+// recordNouns has what people call one record of a kind.
+var recordNouns = map[registry.Kind]string{registry.KindService: "service", registry.KindResponse: "response", registry.KindValue: "value"}
+
+// cachedText returns a sentence about what clients get from the cache, and for how long.
+func cachedText(s *registry.NodeStatus, r *cache.Reserve, kind registry.Kind) string {
+	noun := cmp.Or(recordNouns[kind], "record")
+	moreOnDisk := s.Store != nil && s.Store.Entries > uint64(s.Memory.Entries)
+	switch {
+	case r.Uncounted, r.Records == 0 && moreOnDisk:
+		return "Clients get each cached " + noun + " for as long as `stale_if_error` allows."
+	case r.Records == 0:
+		return "No cached " + noun + " may be served."
+	}
+	what, until := "the cached "+noun, "until "+r.First.Format(time.RFC3339)
+	if r.Records > 1 {
+		what = fmt.Sprintf("the %d cached %ss", r.Records, noun)
+	}
+	if r.Last.Sub(r.First) > time.Minute {
+		until += ", and some of them until " + r.Last.Format(time.RFC3339)
+	}
+	if moreOnDisk {
+		return "Clients get " + what + " " + until + ", and what only the disk has for as long as `stale_if_error` allows."
+	}
+	return "Clients get " + what + " " + until + "."
+}
+
+// beginWith returns the reasons that have one of the prefixes.
+func beginWith(reasons []string, prefixes ...string) []string {
+	found := []string{}
+	for _, reason := range reasons {
+		if slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(reason, prefix) }) {
+			found = append(found, reason)
+		}
+	}
+	return found
+}

@@ -1,0 +1,32 @@
+package node
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/registry"
+)
+
+func TestAnOutageSaysWhatClientsGet(t *testing.T) {
+	t.Parallel()
+	end := time.Date(2030, 1, 2, 15, 35, 0, 0, time.UTC)
+	s := &registry.NodeStatus{Degraded: []string{"registry r down 3s: refused", "registry r2 down: refused"}}
+	for want, reserve := range map[string]cache.Reserve{
+		"The registry r is down. Clients get the 3 cached services until 2030-01-02T15:35:00Z. Names that are not cached fail.": {Records: 3, First: end, Last: end},
+
+		"and some of them until 2030-01-02T16:35:00Z.":                        {Records: 2, First: end, Last: end.Add(time.Hour)},
+		"No cached service may be served.":                                    {},
+		"each cached service for as long as":                                  {Uncounted: true},
+		"fail, unless a later registry has them.":                             {Next: true},
+		"the merge all lacks":                                                 {Merge: "all"},
+		"This node does not reach the registry r. Clients still get what can": {Peer: true},
+	} {
+		o := new(Node).registryOutage(s, &registry.RegistryStatus{Name: "r", Kind: registry.KindService}, &reserve)
+		if !strings.Contains(o.What+" "+o.ClientsGet, want) || !slices.Equal(o.Reasons, s.Degraded[:1]) {
+			t.Errorf("%+v, want %q", o, want)
+		}
+	}
+}
