@@ -26,7 +26,7 @@ func TestTheDashboardOfACluster(t *testing.T) {
 
 	// The test has no mouse, so each thing that it does can be done by keyboard.
 	b := openTab(t, nodes[0].admin+"/")
-	b.shows("3 of 3 nodes in sync", "edge-1 this node", "edge-3", "services file", "Mirrors", "api 127.0.0.1:")
+	b.shows("3 of 3 nodes in sync", "edge-1 this node", "edge-3", "services file", "Hit ratio", "Calls spared", "Mirrors", "api 127.0.0.1:")
 
 	b.reach("Entries")
 	b.enter()
@@ -62,7 +62,7 @@ func TestTheDashboardOfACluster(t *testing.T) {
 	b.shows("The whole fleet", "services", "reachable")
 
 	b.reads(`location.hash = "/entry?registry=api&name=a%23"`)
-	b.shows("This is a response of a mirror.")
+	b.shows("/a", "This is a response of a mirror.")
 
 	var view struct{ Members []struct{ Address string } }
 	if err := json.Unmarshal(nodes[0].ask(http.MethodGet, "/v1/members", "").body, &view); err != nil {

@@ -14,11 +14,13 @@ export interface Mirror {
 
 export interface Unsynced { because: string; clients_get: string; remedy: string }
 
+export interface Outage { of: string; name?: string; what: string; clients_get: string; remedy: string; reasons: string[] }
+
 export interface Status {
   node: string; version: string; uptime_ms: number; ready: boolean; degraded: string[]; synced: boolean; unsynced?: Unsynced;
   memory: { entries: number; bytes: number; limit: number };
   store?: { state: string; bytes: number; limit: number; entries: number; journal: number; error?: string };
-  lookups: Lookups; feeds?: Feed[]; mirrors?: Mirror[]; parent?: Parent; leaves?: { connected: number; synced: number; limit: number };
+  outages?: Outage[]; lookups: Lookups; feeds?: Feed[]; mirrors?: Mirror[]; parent?: Parent; leaves?: { connected: number; synced: number; limit: number };
 }
 
 export interface Parent {
@@ -68,12 +70,13 @@ export interface Plugin {
 export interface History {
   step_ms: number; until: string;
   hits: number[]; stale: number[]; misses: number[]; negative: number[]; errors: number[];
+  calls?: number; latency?: number[];
 }
 
 export interface Entry {
   name: string; registry: string; state: string; tier: string;
   age_ms: number; ttl_ms: number; index: number; bytes: number; hits: number;
-  owner?: string; summary?: Summary;
+  owner?: string; summary?: Summary; account?: Account;
 }
 
 export interface Summary { health: string; instances: number; healthy: number; tags?: string[]; more_tags?: boolean }
@@ -81,7 +84,9 @@ export interface Summary { health: string; instances: number; healthy: number; t
 export interface FoundEntries { entries: Entry[]; matching: number; total: number; complete: boolean; bare?: boolean }
 
 /** What the node holds of a name in one registry. */
-export interface Account { registry?: string; because?: string; owner?: string }
+export interface Account { registry?: string; because?: string; owner?: string; fresh?: Bound; served?: Bound }
+
+export interface Bound { until: string; left_ms: number; source?: string }
 
 export interface Instance {
   id?: string; address?: string; port?: number; protocol?: string; url?: string; health?: string; weight?: number;

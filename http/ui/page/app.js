@@ -8,6 +8,7 @@ import { Fleet } from "./fleet.js";
 import { Invalidate } from "./invalidate.js";
 import { MemberPage } from "./members.js";
 import { begin, hasToken, keepToken } from "./node.js";
+import { Outage } from "./outages.js";
 import { Overview } from "./overview.js";
 import { Alert, html, Name, Prose, State } from "./parts.js";
 import { Client } from "./readers.js";
@@ -62,7 +63,7 @@ function nodeState(s) {
 }
 
 /** @param {{why: import("../types").Unsynced}} props */
-const Unsynced = ({ why }) => html`<div class="alert unsynced" role="status">
+const Unsynced = ({ why }) => html`<div class="alert explained" role="status">
   <p><strong>This node is not synced, so clients get <${Prose} text=${why.clients_get} />.</strong></p>
   <dl><dt>Why</dt><dd><${Prose} text=${`${why.because[0].toUpperCase()}${why.because.slice(1)}.`} /></dd><dt>What to do</dt><dd><${Prose} text=${why.remedy} /></dd></dl>
 </div>`;
@@ -82,11 +83,12 @@ function Head() {
 function Page() {
   if (state.locked !== undefined) return html`<${Locked} />`;
   const { silent, trouble, refused, status } = state;
+  const cutOff = status?.outages?.find((o) => o.of === "parent"); // it also says why the leaf is not synced
   return html`<${Head} />
     <main id="main" tabindex="-1">
       ${silent && html`<${Alert}>The node has not answered since ${clock(silent)}${trouble && `: ${plain(trouble)}`}. ${status ? "This is what it said before." : ""}<//>`}
       ${refused && html`<${Alert}>A part of this page is missing: <${Name}>${refused}<//><//>`}
-      ${status?.unsynced && html`<${Unsynced} why=${status.unsynced} />`}
+      ${cutOff ? html`<${Outage} outage=${cutOff} />` : status?.unsynced && html`<${Unsynced} why=${status.unsynced} />`}
       <${View} />
     </main>`;
 }

@@ -3,6 +3,7 @@
 import { Asking } from "./asking.js";
 import { NodeLink } from "./members.js";
 import { Alert, Choice, Empty, html, Name, Search, Section, State, Table } from "./parts.js";
+import { isMirror, titleOf, variantOf } from "./responses.js";
 import { link, state, vary } from "./state.js";
 import { bytes, count, duration, plural } from "./text.js";
 
@@ -34,7 +35,8 @@ const tags = (s) => s.tags && html`<span class="tags">
 
 /** @type {Column<Entry>[]} */
 const columns = [
-  { title: "Name", sort: "name", cell: (e) => html`<a href=${link("/entry", { registry: e.registry, name: e.name })}><${Name}>${e.name}<//></a>` },
+  { title: "Name", sort: "name", cell: (e) => html`<a href=${link("/entry", { registry: e.registry, name: e.name })}><${Name}>${titleOf(e.registry, e.name)}<//></a>
+    ${isMirror(e.registry) && html`<small class="variant"><${Name}>${variantOf(e.name)}<//></small>`}` },
   { title: "Registry", sort: "registry", cell: (e) => html`<${Name}>${e.registry}<//>` },
   { title: "Instances", sort: "-instances", number: true, only: (e) => e.summary, cell: (e) => e.summary && count(e.summary.instances) },
   { title: "Health", sort: "health", only: (e) => e.summary, cell: (e) => e.summary && health(e.summary) },
@@ -76,10 +78,13 @@ function Pages({ found, offset }) {
   </nav>`;
 }
 
+/** The name of a response lacks the slash with which its URL begins. @param {string} [text] */
+const unrooted = (text) => (state.status?.mirrors ? text?.replace(/^\//, "") : text);
+
 /** The entries in memory, which the node can search, sort and count. */
 function InMemory() {
   const { q, registry, state: only, health, sort, offset } = Object.fromEntries(state.place.searchParams);
-  const path = link("v1/entries/search", { q, registry, state: only, health, sort, offset, limit: String(pageSize) }).slice(1);
+  const path = link("v1/entries/search", { q: unrooted(q), registry, state: only, health, sort, offset, limit: String(pageSize) }).slice(1);
   return html`<${Asking} path=${path} every=${every} draw=${(/** @type {FoundEntries | undefined} */ found, /** @type {string} */ problem) => html`
     <${Section} title="Entries" hint=${html`${found && total(found)}${state.status?.store && html` <a href=${link("/entries", { in: "disk", registry })}>Include the disk</a>`}`}>
       <${Search} title="Search names and tags" field="q">
@@ -97,7 +102,7 @@ function InMemory() {
 /** All entries. The disk has them in the order of their names, and only that is cheap to read. */
 function WithDisk() {
   const { prefix, registry, state: only, cursor } = Object.fromEntries(state.place.searchParams);
-  const path = link("v1/entries", { prefix, registry, state: only, cursor, limit: String(pageSize) }).slice(1);
+  const path = link("v1/entries", { prefix: isMirror(registry) ? unrooted(prefix) : prefix, registry, state: only, cursor, limit: String(pageSize) }).slice(1);
   return html`<${Asking} path=${path} every=${every} draw=${(/** @type {{entries: Entry[], cursor?: string} | undefined} */ page, /** @type {string} */ problem) => html`
     <${Section} title="Entries" hint=${html`in memory and on disk, by name <a href=${link("/entries", { registry })}>Search the memory</a>`}>
       <${Search} title="Names that begin with" field="prefix">

@@ -4,6 +4,7 @@ import { Component } from "./lib/preact.js";
 import { NodeLink } from "./members.js";
 import { Alert, Empty, html, Name, Section, State, Table } from "./parts.js";
 import { Readers } from "./readers.js";
+import { isMirror, Response, titleOf } from "./responses.js";
 import { link, state } from "./state.js";
 import { invalidate, Orders, refresh } from "./invalidate.js";
 import { ask, send } from "./node.js";
@@ -27,9 +28,6 @@ const columns = [
   { title: "Version", only: (i) => i.version, cell: (i) => i.version && html`<${Name}>${i.version}<//>` },
   { title: "Tags", only: (i) => i.tags, cell: (i) => i.tags && html`<${Name}>${i.tags.join(", ")}<//>` },
 ];
-
-/** @param {string} registry */
-const isMirror = (registry) => !!state.registries?.some((r) => r.name === registry && r.kind === "response");
 
 /** @typedef {{service?: Service, account?: Account, cacheStatus?: string, problem?: string, at: number, all: boolean, text?: string}} Held */
 
@@ -89,8 +87,8 @@ export class Entry extends Component {
     const mirrored = isMirror(registry);
     const age = service && service.age_ms + Math.max(state.now - at, 0);
     return html`<p class="up"><a href=${link("/entries", { registry })}>All entries of <${Name}>${registry}<//></a></p>
-      <${Section} title=${name} hint=${service && html`<${State} mood=${service.stale ? "warn" : "good"}>${service.stale ? "stale" : "fresh"}<//>`}>
-        ${mirrored ? html`<${Empty}>This is a response of a mirror. It may be for one client only, so nothing but the mirror's own port shows it.<//>`
+      <${Section} title=${titleOf(registry, name)} hint=${service && html`<${State} mood=${service.stale ? "warn" : "good"}>${service.stale ? "stale" : "fresh"}<//>`}>
+        ${mirrored ? html`<${Response} registry=${registry} name=${name} /><${Empty}>This is a response of a mirror. It may be for one client only, so nothing but the mirror's own port shows its content.<//>`
           : problem && html`<${Alert}><${Name}>${problem}<//><//>`}
         ${service && html`<dl>
           <div><dt>Registry</dt><dd><${Name}>${service.registry}<//></dd></div>
@@ -105,7 +103,7 @@ export class Entry extends Component {
           ${Object.entries(service.metadata ?? {}).map(([key, value]) => html`<div key=${key}><dt><${Name}>${key}<//></dt><dd><${Name}>${value}<//></dd></div>`)}
         </dl>`}
         <p class="buttons">
-          <button class="main" onClick=${() => invalidate(selected, name, "verify")}>Invalidate on all nodes</button>
+          <button class="main" onClick=${() => invalidate(selected, titleOf(registry, name), "verify")}>Invalidate on all nodes</button>
           ${!mirrored && html`<button onClick=${() => refresh(selected, name).then(() => this.load())}>Fetch again on this node</button>`}
         </p>
         <${Orders} />

@@ -44,9 +44,9 @@ export function parentOf({ parent, depth }) {
  */
 export function ParentSection({ parent: p }) {
   const since = duration(Math.floor(p.since_ms / 1000) * 1000);
-  // The overview has the problem among all that is wrong.
+  // The overview has the problem among all that is wrong, and each view tells of a lost connection.
   return html`<${Section} title="Parent" hint=${html`<${State} mood=${p.connected ? "good" : "bad"}>${p.connected ? "connected" : "not connected"}<//> for ${since}`}>
-    ${p.problem && state.place.pathname !== "/" && html`<p class="degraded"><${Prose} text=${p.problem} /></p>`}
+    ${p.connected && p.problem && state.place.pathname !== "/" && html`<p class="degraded"><${Prose} text=${p.problem} /></p>`}
     ${p.chain && html`<ol class="chain" aria-label="The way from the cluster to this node">
       ${p.chain.map((name, i) => html`<li><b><${Name}>${name}<//></b> <small>${i === 0 ? "member" : "leaf"}</small></li>`)}
       <li><b><${Name}>${state.status?.node}<//></b> <small>this node</small></li></ol>`}

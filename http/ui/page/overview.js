@@ -4,6 +4,7 @@ import { AbsentNotice } from "./absent.js";
 import { ParentSection } from "./leaves.js";
 import { isMember, isWell, Members } from "./members.js";
 import { Mirrors } from "./mirrors.js";
+import { Outage } from "./outages.js";
 import { Empty, html, Name, Prose, Section, State, Table } from "./parts.js";
 import { link, state } from "./state.js";
 import { ago, bytes, count, duration, plural } from "./text.js";
@@ -26,11 +27,10 @@ const registryMoods = { up: "good", degraded: "warn", down: "bad", disabled: "id
 
 /** @param {Registry} r */
 function registryNote(r) {
-  const why = r.state === "down" && r.last_error?.replace(`registry ${r.name}: `, "");
-  const wait = r.next_try ? Date.parse(r.next_try) - state.now : 0;
-  if (!why && r.left_out === 0) return null;
+  const wait = r.state === "down" && r.next_try ? Date.parse(r.next_try) - state.now : 0;
+  if (wait < 1000 && r.left_out === 0) return null;
   const flaws = r.flaws ?? [];
-  return html`${why && html`<p><${Name}>${why}<//>${wait >= 1000 && `; the next try is in ${duration(wait)}`}</p>`}
+  return html`${wait >= 1000 && html`<p>The next try is in ${duration(wait)}.</p>`}
     ${r.left_out > 0 && html`<details><summary>Something of ${plural(r.left_out, "service")} cannot be read and is left out</summary>
       <ul>${flaws.map((flaw) => html`<li key=${flaw}><${Name}>${flaw}<//></li>`)}</ul>
       ${r.left_out > flaws.length && html`<p>and ${count(r.left_out - flaws.length)} more</p>`}</details>`}`;
@@ -58,7 +58,7 @@ const feedMoods = { following: "good", starting: "warn", down: "bad", standby: "
 
 /** @param {{feeds: Feed[]}} props */
 const Feeds = ({ feeds }) => html`<${Section} title="Feeds">
-  <${Table} label="Feeds" rows=${feeds} id=${(/** @type {Feed} */ f) => f.name} note=${(/** @type {Feed} */ f) => f.last_error && html`<${Name}>${f.last_error}<//>`}
+  <${Table} label="Feeds" rows=${feeds} id=${(/** @type {Feed} */ f) => f.name} note=${(/** @type {Feed} */ f) => f.state !== "down" && f.last_error && html`<${Name}>${f.last_error}<//>`}
     columns=${/** @type {import("./parts.js").Column<Feed>[]} */ ([
       { title: "Feed", cell: (f) => html`<${Name}>${f.name}<//>` },
       { title: "State", cell: (f) => html`<${State} mood=${feedMoods[f.state] ?? "warn"}>${f.state}<//>` },
@@ -110,8 +110,12 @@ const Room = ({ status: { memory, store } }) => html`<div class="room">
 export function Overview() {
   const { status, members, registries, plugins, history } = state;
   if (!status) return null;
-  const wrong = status.degraded.filter((why) => why !== "unsynced" || !status.unsynced); // each view explains that one
+  const outages = status.outages ?? [];
+  const explained = new Set([...outages.flatMap((o) => o.reasons), status.unsynced && "unsynced"]);
+  const wrong = status.degraded.filter((why) => !explained.has(why));
+  // Each view begins with the outage of a parent.
   return html`
+    ${outages.filter((o) => o.of !== "parent").map((o) => html`<${Outage} key="${o.of} ${o.name}" outage=${o} />`)}
     ${wrong.length > 0 && html`<ul class="degraded" aria-label="What is wrong">${wrong.map((why) => html`<li key=${why}><${Prose} text=${why} /></li>`)}</ul>`}
     ${status.leaves && html`<${AbsentNotice} />`}
     ${history && html`<${Traffic} history=${history} />`}

@@ -37,6 +37,17 @@ export function duration(ms) {
 /** @param {number | string} at milliseconds, or as the API writes times */
 export const clock = (at) => clockTime.format(new Date(at));
 
+/** Returns "15:35", "15:35 tomorrow" or "15:35 on 3 Jan". @param {string} at @param {number} now */
+export function moment(at, now) {
+  const time = new Date(at);
+  const days = Math.round((new Date(at).setHours(0, 0, 0, 0) - new Date(now).setHours(0, 0, 0, 0)) / 864e5);
+  const day = ["", " tomorrow"][days] ?? ` on ${time.toLocaleDateString("en-GB", { day: "numeric", month: "short", year: days > 300 ? "numeric" : undefined })}`;
+  return time.toLocaleTimeString("en-GB", { hour: "2-digit", minute: "2-digit" }) + day;
+}
+
+/** @param {string} text with times as the API writes them @param {number} now */
+export const withLocalTimes = (text, now) => text.replace(/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ/g, (at) => moment(at, now));
+
 /** @param {string} at @param {number} now */
 export const ago = (at, now) => `${duration(Math.max(Math.floor((now - Date.parse(at)) / 1000) * 1000, 0))} ago`;
 

@@ -1,6 +1,7 @@
 // The charts of the lookups in the last hour.
 
 import { html, Section } from "./parts.js";
+import { Savings } from "./savings.js";
 import { state, update } from "./state.js";
 import { clock, duration, rate } from "./text.js";
 
@@ -21,12 +22,13 @@ const lines = /** @type {const} */ ([
 const width = (counts) => Math.max(counts.length, leastSteps);
 
 /**
- * Returns the outline of a chart, the youngest step at the right edge.
+ * Returns the outline of a chart, the youngest step at the right edge. All charts have one scale, which is that of square
+ * roots, so that a few errors still show beside many hits.
  * @param {number[]} counts @param {number} most
  */
 function outline(counts, most) {
   const first = width(counts) - counts.length;
-  return counts.map((n, i) => `${i ? "L" : "M"}${first + i + 0.5} ${(height - 1 - (n / most) * (height - 4)).toFixed(1)}`).join("");
+  return counts.map((n, i) => `${i ? "L" : "M"}${first + i + 0.5} ${(height - 1 - Math.sqrt(n / most) * (height - 4)).toFixed(1)}`).join("");
 }
 
 /** @param {PointerEvent & {currentTarget: Element}} event */
@@ -51,10 +53,10 @@ function step(event) {
   aim(to[/** @type {keyof typeof to} */ (event.key)]);
 }
 
-/** @param {{counts: number[], perSecond: number, title: string, hint: string, kind: string}} props */
-function Chart({ counts, perSecond, title, hint, kind }) {
+/** @param {{counts: number[], top: number, perSecond: number, title: string, hint: string, kind: string}} props */
+function Chart({ counts, top, perSecond, title, hint, kind }) {
   const most = Math.max(...counts, 1);
-  const line = outline(counts, most);
+  const line = outline(counts, top);
   const at = counts.length - 1 - (state.moment ?? 0);
   const steps = width(counts);
   const x = steps - 0.5 - (state.moment ?? 0);
@@ -75,11 +77,13 @@ export function Traffic({ history }) {
   const at = state.moment ?? 0;
   const time = clock(Date.parse(history.until) - at * history.step_ms);
   const words = lines.map(([field, title]) => `${title} ${rate((history[field][known - 1 - at] ?? 0) / perSecond)}`).join(", ");
+  const top = Math.max(...lines.flatMap(([field]) => history[field]), 1);
   const hint = known === 0 ? "The first numbers come after ten seconds." : state.moment === undefined ? `in the last ${duration(width(history.hits) * history.step_ms)}` : `at ${time}`;
   return html`<${Section} title="Lookups" hint=${hint}>
+    <${Savings} history=${history} />
     <div class="charts" role="slider" tabindex="0" aria-label="Lookups in the last hour; the arrow keys choose a time" aria-orientation="horizontal"
       aria-valuemin=${1 - Math.max(known, 1)} aria-valuemax="0" aria-valuenow=${-at} aria-valuetext="${time}: ${words}" onKeyDown=${step} onBlur=${() => aim(undefined)}>
-      ${lines.map(([field, title, what]) => html`<${Chart} key=${field} kind=${field} title=${title} hint=${what} counts=${history[field]} perSecond=${perSecond} />`)}
+      ${lines.map(([field, title, what]) => html`<${Chart} key=${field} kind=${field} title=${title} hint=${what} counts=${history[field]} top=${top} perSecond=${perSecond} />`)}
     </div>
   <//>`;
 }

@@ -76,7 +76,7 @@ func Run(ctx context.Context, o Options) (err error) {
 		fmt.Fprintln(o.Node.Log, "edgecache:", err)
 	}
 	t.farewell()
-	<-ctx.Done()
+	t.keepBusy(ctx)
 	return nil
 }
 

@@ -45,6 +45,7 @@ func overview() script {
 			"curl -i {data}/v1/services/payments",
 			"edgecache top --address {admin}",
 			"edgecache demo --detail    # watches, a network partition, Consul's API and DNS",
+			"edgecache serve --origin URL --listen 127.0.0.1:7480    # after Ctrl-C: a mirror caches any HTTP API",
 		},
 	}
 }

@@ -99,7 +99,7 @@ func (t *tour) gather(ctx context.Context) error {
 
 func (t *tour) farewell() {
 	filled := strings.NewReplacer("edgecache ", t.program+" ", "{data}", t.data(), "{admin}", t.admin())
-	fmt.Fprintf(t.out, "\nNodes and registry stay up until Ctrl-C. Try:\n%s\nThe dashboard: %s/ui/\n",
+	fmt.Fprintf(t.out, "\nNodes and registry stay up until Ctrl-C, with a little traffic. Try:\n%s\nThe dashboard: %s/ui/\n",
 		indent(filled.Replace(strings.Join(t.suggest, "\n"))), t.admin())
 }
 

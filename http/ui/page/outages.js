@@ -1,0 +1,12 @@
+// What the node does not reach, what its clients get meanwhile, and what to do.
+
+import { html, Prose } from "./parts.js";
+import { state } from "./state.js";
+import { withLocalTimes } from "./text.js";
+
+/** @param {{outage: import("../types").Outage}} props */
+export const Outage = ({ outage: o }) => html`<div class="alert explained" role="status">
+  <p><strong><${Prose} text=${o.what} /></strong> <${Prose} text=${withLocalTimes(o.clients_get, state.now)} /></p>
+  <dl><dt>What to do</dt><dd><${Prose} text=${o.remedy} /></dd></dl>
+  ${o.reasons.length > 0 && html`<details><summary>Details</summary><ul>${o.reasons.map((why) => html`<li><${Prose} text=${why} /></li>`)}</ul></details>`}
+</div>`;

@@ -1,0 +1,38 @@
+// What the cache has achieved in the time that the charts show.
+
+import { html } from "./parts.js";
+import { count, duration, plural } from "./text.js";
+
+/** @param {number[]} counts */
+const sum = (counts) => counts.reduce((all, n) => all + n, 0);
+
+/** Rounds down, so that 100 % means all. @param {number} part @param {number} whole */
+const percent = (part, whole) => `${Math.floor((1000 * part) / whole) / 10} %`;
+
+/**
+ * Returns the time within which a share of the lookups was answered.
+ * @param {number[]} buckets bucket i counts those below 2^i µs @param {number} share
+ */
+function within(buckets, share) {
+  let left = share * sum(buckets);
+  const bucket = buckets.findIndex((n) => (left -= n) <= 0);
+  if (bucket === buckets.length - 1) return `over ${duration(2 ** (bucket - 1) / 1000)}`;
+  return `under ${2 ** bucket < 1000 ? `${2 ** bucket} µs` : duration(2 ** bucket / 1000)}`;
+}
+
+/** @param {{title: string, value: string | false, children?: any}} props */
+const Figure = ({ title, value, children }) => html`<div><dt>${title}</dt><dd><strong>${value || "–"}</strong><small>${children}</small></dd></div>`;
+
+/** @param {{history: import("../types").History}} props */
+export function Savings({ history: h }) {
+  const cached = sum(h.hits) + sum(h.stale);
+  const named = cached + sum(h.misses) + sum(h.errors); // unknown names are not counted by where the answer came from
+  const answered = cached + sum(h.misses) + sum(h.negative);
+  const { calls = 0, latency = [] } = h;
+  const timed = sum(latency) > 0;
+  return html`<dl class="totals savings">
+    <${Figure} title="Hit ratio" value=${named > 0 && percent(cached, named)}>${named > 0 ? `${count(cached)} from the cache, fresh or stale` : "no lookups"}<//>
+    <${Figure} title="Median latency" value=${timed && within(latency, 0.5)}>${timed ? `99 % ${within(latency, 0.99)}, inside the node` : "too few lookups on the data port"}<//>
+    <${Figure} title="Calls spared" value=${answered > 0 && count(Math.max(answered - calls, 0))}>${plural(answered, "answer")} took ${plural(calls, "call")} from this node<//>
+  </dl>`;
+}
