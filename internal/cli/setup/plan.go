@@ -45,6 +45,8 @@ type Plan struct {
 	// Tokens returns the tokens that the members of a cluster accept now. Later
 	// nodes must neither accept nor use one that was revoked.
 	Tokens func(Cluster) (Tokens, error)
+	// Quote makes a path fit for the commands that errors advise.
+	Quote func(path string) string
 }
 
 // A Folder is one that was written for a node.

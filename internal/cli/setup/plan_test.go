@@ -16,7 +16,7 @@ import (
 )
 
 func plan(role setup.Role, hosts ...string) setup.Plan {
-	return setup.Plan{Role: role, Hosts: hosts, Port: setup.DefaultPort, Validity: setup.DefaultValidity, Tokens: laterTokens}
+	return setup.Plan{Role: role, Hosts: hosts, Port: setup.DefaultPort, Validity: setup.DefaultValidity, Tokens: laterTokens, Quote: filepath.ToSlash}
 }
 
 // laterTokens are those of members that have revoked the token client, and have two

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/base/durable"
-	"github.com/edgecache/edgecache/internal/config"
 )
 
 // Present is what the members use, besides their tokens. The zero value says that it is not known.
@@ -44,7 +43,7 @@ func (p Plan) laterSecrets(o *operator, dir string, parents []string, r *Result)
 		}
 	}
 	if p.Role != Member && s.above.site == "" {
-		if err := o.checkLeafToken(dir, s.members, r); err != nil {
+		if err := o.checkLeafToken(dir, s.members, p.Quote, r); err != nil {
 			return s, err
 		}
 	}
@@ -84,14 +83,14 @@ func (p Plan) askMembers(o *operator, dir string, r *Result) (Tokens, error) {
 }
 
 // checkLeafToken returns an error if the members would refuse the operator's token for leaves.
-func (o *operator) checkLeafToken(dir string, members Tokens, r *Result) error {
+func (o *operator) checkLeafToken(dir string, members Tokens, quote func(string) string, r *Result) error {
 	if len(members.HTTP) == 0 {
 		return nil
 	}
 	forLeaves := slices.DeleteFunc(slices.Clone(members.HTTP), func(t Token) bool { return len(members.Leaves) > 0 && !slices.Contains(members.Leaves, t.Name) })
 	if !members.accept(forLeaves, o.tokens[leafToken]) {
 		file := filepath.Join(dir, OperatorFolder, leafToken)
-		return fmt.Errorf("%s is not in http.tokens of the members, or not for leaves; %s", file, o.leafTokenCure(dir, file, members.HTTP, forLeaves))
+		return fmt.Errorf("%s is not in http.tokens of the members, or not for leaves; %s", file, o.leafTokenCure(dir, file, members.HTTP, forLeaves, quote))
 	}
 	for _, t := range forLeaves {
 		beyond := slices.DeleteFunc(slices.Clone(members.Mirrors), t.invalidates)
@@ -103,7 +102,7 @@ func (o *operator) checkLeafToken(dir string, members Tokens, r *Result) error {
 	return nil
 }
 
-func (o *operator) leafTokenCure(dir, file string, all, forLeaves []Token) string {
+func (o *operator) leafTokenCure(dir, file string, all, forLeaves []Token, quote func(string) string) string {
 	switch {
 	case accepts(all, o.tokens[leafToken]):
 		return "add its name to their leaves.tokens and reload them, or write a token for leaves into the file"
@@ -113,7 +112,7 @@ func (o *operator) leafTokenCure(dir, file string, all, forLeaves []Token) strin
 	name := forLeaves[max(0, slices.IndexFunc(forLeaves, func(t Token) bool { return t.Name == "leaf" }))].Name
 	member := append(MemberConfigs(dir), filepath.Join(dir, nodeAt(o.join[0]), ConfigFile))[0]
 	return fmt.Sprintf("if it was revoked or replaced, write the present one into the file; if the members are rebuilt from older files, run `edgecache token rotate %s --to %s --config %s`",
-		name, config.QuoteForShell(file), config.QuoteForShell(member))
+		name, quote(file), quote(member))
 }
 
 // checkSiteToken goes by the folder of the parent, because the operator may not reach a site.
