@@ -35,6 +35,7 @@ type Cache struct {
 
 	confirmations confirmations
 	cutOff        cutOff
+	loans         loans
 	derived       *derivedTable
 	walks         walks
 	views         nameViews

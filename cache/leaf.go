@@ -1,6 +1,7 @@
 package cache
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -186,6 +187,8 @@ func (c *core) replyOfParent(u *upstream, a *ask.Answer, have *registry.Record) 
 	r := reply{copied: true, parent: a, rec: a.Record, mode: a.Mode, from: a.From, asked: a.Confirmed, received: c.now()}
 	if a.Same {
 		r.rec = have
+	} else {
+		r.rec = withHeldDocument(r.rec, cmp.Or(have, c.mem.peek(a.Key).record()))
 	}
 	switch {
 	case a.Same && have == nil, r.rec != nil && (r.rec.Key != a.Key || r.rec.Kind != u.Kind):

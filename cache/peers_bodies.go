@@ -63,6 +63,9 @@ func (c *Cache) OpenBodyFor(key registry.Key, id string, offset int64, reads *re
 	if u, _ := c.askedFor(key, reads); u == nil {
 		return nil, bodies.ErrMissing
 	}
+	if document := c.openDocument(key, id, offset); document != nil {
+		return document, nil
+	}
 	body, err := c.openBody(key, id, offset)
 	if err != nil {
 		return nil, err

@@ -13,6 +13,7 @@ import (
 
 // holdingBodies is a [ParentCache] whose records may refer to bodies. Closing a body ends a Read.
 type holdingBodies interface {
+	Referring(*registry.Record) *registry.Record
 	OpenBodyFor(key registry.Key, id string, offset int64, reads *registry.Reads) (io.ReadCloser, error)
 }
 

@@ -34,6 +34,8 @@ func (c holdingCache) OpenBodyFor(key registry.Key, id string, offset int64, rea
 	return c.body, nil
 }
 
+func (holdingCache) Referring(rec *registry.Record) *registry.Record { return rec }
+
 func holding(t *testing.T) (*node, *originBody) {
 	above, body := member(t, nil), &originBody{from: strings.NewReader(longBody)}
 	text, _ := json.Marshal(heritage{Policy: *above.policy.Load()}) // these types always can be

@@ -34,7 +34,7 @@ const (
 var errUnpatched = errors.New("a difference does not lead to its record")
 
 // isBase reports whether a record takes part in differences. The responses of a mirror do not,
-// because two of them may have been made for different clients. rec may be nil.
+// because two of them may have been made for different clients; they refer to their long bodies. rec may be nil.
 func isBase(rec *registry.Record) bool {
 	sized := rec != nil && rec.Size() >= leastBase && rec.Size() <= mostBase
 	return sized && rec.Kind != registry.KindResponse
