@@ -143,6 +143,9 @@ func (c *Cache) describe(a *registry.Account, u *upstream, e *entry, now time.Du
 	default:
 		a.State = "stale"
 	}
+	if answer.Reason == freshness.PastTTL && e.windows.Fresh < c.RoundTrip() {
+		a.Because = "its TTL is shorter than this leaf's round trip to the members"
+	}
 	return v.State
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/fleet/ask"
 	"github.com/edgecache/edgecache/internal/mirror"
@@ -185,6 +186,9 @@ func (u *upstream) failureOfParent(a *ask.Answer) *registry.UpstreamError {
 // that the parent was asked about.
 func (c *core) replyOfParent(u *upstream, a *ask.Answer, have *registry.Record) reply {
 	r := reply{copied: true, parent: a, rec: a.Record, mode: a.Mode, from: a.From, asked: a.Confirmed, received: c.now()}
+	if a.Settled > 0 {
+		a.Fresh = max(a.Fresh, freshness.ProvisionalAfar(c.travel(), a.Settled))
+	}
 	if a.Same {
 		r.rec = have
 	} else {
@@ -254,6 +258,14 @@ func mixText(sum uint64, text string) uint64 {
 
 // IsLeaf reports whether the cache asks a parent instead of registries.
 func (c *Cache) IsLeaf() bool { return c.parent != nil }
+
+// RoundTrip returns how long a question takes to a member and back. It is 0 on a member, and on a leaf without a parent.
+func (c *Cache) RoundTrip() time.Duration {
+	if c.opts.RoundTrip == nil {
+		return 0
+	}
+	return c.opts.RoundTrip()
+}
 
 // Time returns the cache time, by which the values of package ask count.
 func (c *Cache) Time() time.Duration { return c.now() }

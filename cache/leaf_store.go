@@ -78,7 +78,7 @@ func (es *entries) outranksParentLocked(u *upstream, held *entry, r *reply) bool
 func (es *entries) entryOfParentLocked(u *upstream, key registry.Key, held *entry, r *reply, asOf registry.Position) (*entry, outcome) {
 	a := r.parent
 	n := &entry{staleReasons: &noReasons, key: key, asOf: asOf, confirmed: r.confirmedAt(), by: &provenance{means: "peer", peer: a.From, arrival: a.Arrival, carried: a.Carried},
-		relay: &freshness.Relay{Windows: freshness.Windows(a.Windows), Parent: true}}
+		relay: &freshness.Relay{Windows: freshness.Windows(a.Windows), Parent: true, Settled: a.Settled}}
 	out := outcome{entry: n, result: "changed", fwdStatus: 200, current: true}
 	switch {
 	case r.rec != nil:

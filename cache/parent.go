@@ -218,6 +218,7 @@ func (c *core) buildAnswer(u *upstream, e *entry, served bool, now time.Duration
 		a.Carried = e.by.carried
 	}
 	a.Windows = ask.Windows(u.freshness.ForLeaf(u.factsOf(e, now).Windows, v))
+	a.Settled = u.freshness.Settled(u.presentBasis(e))
 	pausing := u.failing(e) || e.empties > 0 || e.behindSince > 0
 	if a.Stale && (pausing || v.State == freshness.Fresh) {
 		a.RetryIn = max(e.nextTry-now, u.breaker.RetryIn(now), time.Millisecond)

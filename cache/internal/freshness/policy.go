@@ -255,7 +255,7 @@ func (p *Policy) FreshBy(b Basis, v Verdict) string {
 		return "watch"
 	case w.Ends > 0 && w.Fresh == w.Ends:
 		return "expiry"
-	case b.Provisional:
+	case b.Provisional, b.Relay != nil && b.Relay.Settled > 0:
 		return "provisional"
 	case b.Unfollowed, b.Cutoff > 0 && w.Fresh == b.Cutoff:
 		return "unfollowed"

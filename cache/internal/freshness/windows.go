@@ -58,6 +58,8 @@ type Relay struct {
 	Windows
 	Parent bool
 	Age    time.Duration // of the answer when it came
+
+	Settled time.Duration // only of a parent, see [Policy.Settled]
 }
 
 // Restore returns a relay with which an entry that has the windows w is fresh up to
@@ -73,3 +75,24 @@ func Restore(w Windows, fresh time.Duration, parent bool) *Relay {
 
 // provisionalTTL is short, because the answer may come from a server that lags behind.
 const provisionalTTL = time.Second
+
+// ProvisionalAfar returns the age up to which a leaf calls a provisional answer fresh. It must last for
+// the way down, and for that of its renewal. The member's own rechecks go on, and it pushes a change.
+func ProvisionalAfar(travel, settled time.Duration) time.Duration {
+	return min(provisionalTTL+2*travel, settled)
+}
+
+// Settled returns the age up to which a provisional answer would otherwise be fresh, and 0 for any other.
+func (p *Policy) Settled(b Basis) time.Duration {
+	var settled time.Duration
+	switch {
+	case b.Provisional:
+		b.Provisional = false
+		settled = p.Windows(b).Fresh
+	case b.Relay != nil && b.Relay.Settled > 0:
+		relay := *b.Relay
+		relay.Fresh, b.Relay = relay.Settled, &relay
+		settled = p.Windows(b).Fresh
+	}
+	return settled
+}

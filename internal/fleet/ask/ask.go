@@ -54,6 +54,7 @@ type Answer struct {
 	Confirmed time.Duration // when the registry last confirmed it, at the latest
 	Carried   time.Duration // the part of the age that clocks of nodes above have measured
 	Windows
+	Settled  time.Duration // if Fresh is short only because the answer is provisional, what it would be otherwise; else 0
 	Mode     registry.Mode // of the strictest invalidation that covers it on the parent
 	Stale    bool
 	Unsynced bool // it is stale only because a node above may lack invalidations

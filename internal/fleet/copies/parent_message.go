@@ -112,7 +112,9 @@ func (c *child) read(j *job) (it item, may bool) {
 		it.answer = j.read()
 	}
 	a := &it.answer
-	if cache, holds := c.parent.opts.Cache.(holdingBodies); holds && !c.conn.Peer().Legacy() {
+	if c.conn.Peer().Legacy() {
+		a.Settled = 0
+	} else if cache, holds := c.parent.opts.Cache.(holdingBodies); holds {
 		a.Record = cache.Referring(a.Record)
 	}
 	if a.Confirmed, a.Carried = j.anchor.ToLeaf(a.Confirmed, a.Carried); j.based && isBase(a.Record) {

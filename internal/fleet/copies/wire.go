@@ -64,6 +64,9 @@ const (
 	flagUnsynced
 )
 
+// modeSettled, beside the mode of an answer, says that Settled follows. A legacy leaf gets none.
+const modeSettled = 1 << 7
+
 func flag(f byte, set bool) byte {
 	if set {
 		return f
@@ -141,7 +144,10 @@ func appendItem(b []byte, it *item) []byte {
 	if f := a.Failure; f != nil {
 		return appendTimes(appendCount(append(b, byte(f.Cause)), f.Status), f.RetryIn)
 	}
-	b = append(wire.AppendText(b, a.Shape), byte(a.Mode))
+	b = append(wire.AppendText(b, a.Shape), byte(a.Mode)|flag(modeSettled, a.Settled != 0))
+	if a.Settled != 0 {
+		b = appendTimes(b, a.Settled)
+	}
 	ends := a.Ends
 	if a.Name == "" { // an item has no room for new fields, and no release reads Ends of a list
 		ends = time.Duration(a.Revision)
@@ -189,8 +195,13 @@ func readItem(r *wire.Reader) item {
 		return it
 	}
 	a.Same, a.Stale, a.Partial, a.Unsynced = flags&flagSame != 0, flags&flagStale != 0, flags&flagPartial != 0, flags&flagUnsynced != 0
-	if a.Shape, a.Mode = r.Text(longestLabel), registry.Mode(r.Byte()); a.Mode > registry.ModeHard {
+	a.Shape = r.Text(longestLabel)
+	mode := r.Byte()
+	if a.Mode = registry.Mode(mode &^ modeSettled); a.Mode > registry.ModeHard {
 		r.Fail("mode %d", a.Mode)
+	}
+	if mode&modeSettled != 0 {
+		a.Settled = readTime(r)
 	}
 	for _, t := range []*time.Duration{&a.Confirmed, &a.Carried, &a.Fresh, &a.Revalidate, &a.Serve, &a.OnError, &a.Ends, &a.RetryIn} {
 		*t = readTime(r)
