@@ -47,9 +47,12 @@ type InvalidateOptions struct {
 // an invalidation.
 const allWait = 6 * time.Second
 
+// travelWait is the most that a leaf adds to that for its round trips to the members.
+const travelWait = 30 * time.Second
+
 // fleetWait is how long a node may wait by default for a majority, and then for the
 // longest lease that leaves can have.
-const fleetWait = 5*time.Minute + 2*allWait
+const fleetWait = 5*time.Minute + 2*allWait + travelWait
 
 // A Confirmation says which members have an invalidation. Done is false if the
 // requested level was not reached in time. The invalidation goes on then, and
@@ -70,8 +73,8 @@ func (c *Client) Invalidate(ctx context.Context, sel Selectors, o InvalidateOpti
 		Timeout string         `json:"timeout,omitempty"`
 	}{sel, o.Mode, o.Wait, timeoutText(o.Timeout)}
 	wait := o.Timeout
-	if wait == 0 && o.Wait == registry.LevelAll {
-		wait = allWait
+	if wait == 0 && (o.Wait == registry.LevelQuorum || o.Wait == registry.LevelAll) {
+		wait = allWait + travelWait
 	} else if wait == 0 && o.Wait == registry.LevelFleet {
 		wait = fleetWait
 	}

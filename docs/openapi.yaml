@@ -2808,7 +2808,7 @@ components:
           type: string
           description: |
             At most 60s. The default is 2s, or 6s with `wait: all`, because a member that does not answer is waited for up to 4 s after a
-            majority confirmed.
+            majority confirmed. A leaf adds three round trips to the members to the default.
         mode:
           type: string
           enum: [soft, verify, hard]

@@ -187,7 +187,7 @@ func (c *call) Replaced(changed []registry.Selector) {
 // invalidateAll invalidates, waits for all nodes, and notes that in e. It logs the first
 // of several errors in a row.
 func (s *Server) invalidateAll(mode registry.Mode, changed []registry.Selector, by string, e *audit.Entry) error {
-	ctx, cancel := context.WithTimeout(s.base, allTimeout)
+	ctx, cancel := context.WithTimeout(s.base, allTimeout+s.travel())
 	defer cancel()
 	inv := &registry.Invalidation{Mode: mode, Selectors: slices.Clone(changed), At: time.Now().UnixMilli(), By: by}
 	err := s.deps.Control.Invalidate(ctx, inv)

@@ -44,6 +44,9 @@ func (s *Server) invalidate(c *call) error {
 		if b.Wait == registry.LevelAll || b.Wait == registry.LevelFleet {
 			b.Timeout = allTimeout
 		}
+		if b.Wait != registry.LevelLocal {
+			b.Timeout += s.travel()
+		}
 	}
 	c.tell().Mode, c.tell().Wait = b.Mode.String(), string(b.Wait)
 	inv := &registry.Invalidation{Mode: b.Mode, Selectors: selectors, At: time.Now().UnixMilli(), By: c.author()}
@@ -79,6 +82,18 @@ func (s *Server) invalidate(c *call) error {
 	}
 	c.ctx.Response.Header.Set(fasthttp.HeaderLocation, "/v1/invalidations/"+inv.ID())
 	return s.confirm(c, fasthttp.StatusAccepted, confirmation)
+}
+
+// A distant is a [Control] that may be that of a leaf.
+type distant interface{ RoundTrip() time.Duration }
+
+// travel is what a leaf adds to the default waits for members: a round trip each for the majority and
+// for all, and one to spare. Clients allow 30 s for it.
+func (s *Server) travel() time.Duration {
+	if leaf, can := s.deps.Control.(distant); can {
+		return 3 * leaf.RoundTrip()
+	}
+	return 0
 }
 
 // A counter is a [Control] that can say what an invalidation would cover.
