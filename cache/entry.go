@@ -389,7 +389,7 @@ func (e *entry) pace(u *upstream, held *entry, r *reply) {
 		if e.rec != nil { // an absence with a failure would be no absence
 			e.failure = &registry.UpstreamError{Registry: u.Name, Err: errParentStale}
 		}
-		if !a.Unsynced { // that is no fault of the registry, and the lease tells of it
+		if !a.Unsynced && !r.lapsed { // that is no fault of the registry, and the lease tells of it
 			u.old.relayed.Store(true)
 			u.old.until.Store(int64(e.nextTry + u.policy.Recheck.Min))
 		}

@@ -50,6 +50,8 @@ func (c *Cache) Registries() []registry.RegistryStatus {
 			if g.LastSuccess = time.Duration(u.old.newest.Load()); g.LastSuccess == 0 { // the breaker has only heard the adapter
 				g.LastSuccess = -1
 			}
+		case u.heir != nil && !c.synced():
+			s.State, s.LastError = "degraded", "this leaf is not synced with a parent"
 		case backendErr != "":
 			s.State, s.LastError = "degraded", backendErr
 		case !u.reaches():

@@ -185,7 +185,7 @@ func (u *upstream) failureOfParent(a *ask.Answer) *registry.UpstreamError {
 // replyOfParent turns an answer that is no failure into a reply. have is the record
 // that the parent was asked about.
 func (c *core) replyOfParent(u *upstream, a *ask.Answer, have *registry.Record) reply {
-	r := reply{copied: true, parent: a, rec: a.Record, mode: a.Mode, from: a.From, asked: a.Confirmed, received: c.now()}
+	r := reply{copied: true, parent: a, rec: a.Record, mode: a.Mode, from: a.From, asked: a.Confirmed, received: c.now(), lapsed: !c.synced()}
 	if a.Settled > 0 {
 		a.Fresh = max(a.Fresh, freshness.ProvisionalAfar(c.travel(), a.Settled))
 	}

@@ -39,6 +39,7 @@ type reply struct {
 	parent  *ask.Answer // what the parent of this leaf has said; nil: no parent has
 	awaited bool        // only of a parent: it has had its time to get a better answer
 	warms   bool        // only of a parent: no client has asked for it
+	lapsed  bool        // only of a parent: this leaf was not synced when it came
 	tooOld  bool        // only of a parent: a caller wants a newer answer
 }
 

@@ -254,6 +254,9 @@ func (l *Leaf) Received(c *link.Conn, frame []byte) {
 }
 
 func (l *Leaf) inherit(s *session, heritage []byte) error {
+	l.mu.Lock()
+	l.lostAt = time.Now() // a registry asks as soon as it is learned, which is before the session is set
+	l.mu.Unlock()
 	if err := l.opts.Inherit(heritage); err != nil {
 		return fmt.Errorf("the leaf cannot use the parent's registries: %w", err)
 	}
