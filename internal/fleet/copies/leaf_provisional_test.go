@@ -9,20 +9,13 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-func farLeafOf(parent *node) *node {
-	n := (&node{t: parent.t, delay: time.Second}).asLeaf()
-	n.connect(parent)
-	pass(5 * time.Second)
-	return n
-}
-
 func TestAProvisionalAnswerIsFreshOnAFarLeafUntilItsChangeIsPushed(t *testing.T) {
 	for _, mode := range []registry.Mode{registry.ModeVerify, registry.ModeHard} {
 		synctest.Test(t, func(t *testing.T) {
 			f := fake("web")
 			m := member(t, nil, polled("r", f))
 			site := leafOf(m)
-			shop := farLeafOf(site)
+			shop := farLeafOf(site, time.Second)
 			shop.says("a", "web")
 			for _, n := range []*node{m, site, shop} {
 				n.invalidate(mode, "web")
@@ -31,7 +24,7 @@ func TestAProvisionalAnswerIsFreshOnAFarLeafUntilItsChangeIsPushed(t *testing.T)
 			shop.says("a", "web", onlyCached)
 			f.Put("web", instance("b"))
 			pass(3 * time.Second)
-			shop.says("a b", "web", onlyCached)
+			shop.says("b", "web", onlyCached)
 		})
 	}
 }
@@ -39,7 +32,7 @@ func TestAProvisionalAnswerIsFreshOnAFarLeafUntilItsChangeIsPushed(t *testing.T)
 func TestDistanceDoesNotExtendTheTTLOfAProvisionalAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := member(t, func(o *cache.Options) { o.Policy.TTL = 1500 * time.Millisecond }, polled("r", fake("web")))
-		leaf := farLeafOf(m)
+		leaf := farLeafOf(m, time.Second)
 		leaf.says("a stale", "web")
 		m.invalidate(registry.ModeVerify, "web")
 		leaf.invalidate(registry.ModeVerify, "web")
