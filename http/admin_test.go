@@ -163,6 +163,20 @@ func TestOnlyANodeWithADiskSpeaksOfDurability(t *testing.T) {
 	}
 }
 
+func TestOnlyTheDefaultWaitForMembersAllowsForALeafsRoundTrips(t *testing.T) {
+	n := newContractNode()
+	n.control.roundTrip = time.Hour
+	url := openAdmin(t, n, nil) + invalidateURL
+	for fields, longer := range map[string]bool{`"wait":"quorum"`: true, `"wait":"local"`: false, `"wait":"quorum","timeout":"60s"`: false} {
+		request(t, "POST", url, jsonType, `{"all":true,`+fields+`}`)
+		n.control.mu.Lock()
+		if allowed := n.control.allowed; allowed > 2*time.Hour != longer {
+			t.Errorf("%s: it may take %s", fields, allowed)
+		}
+		n.control.mu.Unlock()
+	}
+}
+
 func TestReloadReplacesTokensAtOnce(t *testing.T) {
 	n := newContractNode()
 	o, a := http.Defaults(), http.AdminDefaults()

@@ -193,6 +193,9 @@ type contractControl struct {
 	invs []*registry.Invalidation
 	refs [][]registry.Selector
 	none bool // there is no report yet
+
+	roundTrip time.Duration
+	allowed   time.Duration // how long the last Await could have waited
 }
 
 func (f *contractControl) Invalidate(ctx context.Context, inv *registry.Invalidation) error {
@@ -247,7 +250,14 @@ func (f *contractControl) Upsert(context.Context, *registry.Record) error { retu
 
 func (f *contractControl) Matching([]registry.Selector, *registry.Reads) int { return 2 }
 
+func (f *contractControl) RoundTrip() time.Duration { return f.roundTrip }
+
 func (f *contractControl) Await(ctx context.Context, id string, level registry.Level) (registry.Confirmation, error) {
+	if end, ok := ctx.Deadline(); ok {
+		f.mu.Lock()
+		f.allowed = time.Until(end)
+		f.mu.Unlock()
+	}
 	c := registry.Confirmation{ID: id, Members: 2, Confirmed: []string{"edge-1"}, ElapsedMS: 3.2}
 	if level != registry.LevelAll {
 		return c, nil
