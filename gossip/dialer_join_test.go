@@ -79,6 +79,12 @@ func TestOneNodeWithAnotherKeyKeepsNoClusterFromBeginning(t *testing.T) {
 	if all[0].mustSay("no key in common"); all[0].node.Synced() {
 		t.Error("the node with the other key is synced")
 	}
+	testkit.Eventually(t, "the advice", func() error {
+		if why := all[0].node.WhyUnsynced(t.Context()); why == nil || !strings.HasPrefix(why.Remedy, "Give all nodes the same key") {
+			return fmt.Errorf("%+v", why)
+		}
+		return nil
+	})
 }
 
 func TestAJoinAddressWhereNobodyAnswersIsTriedAgain(t *testing.T) {

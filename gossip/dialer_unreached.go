@@ -87,3 +87,15 @@ func (u *unreached) refused() (list []string) {
 	slices.Sort(list)
 	return list
 }
+
+// failsWith reports whether some address has just failed with an error.
+func (u *unreached) failsWith(target error) bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for _, f := range u.why {
+		if time.Since(f.last) < refusedFor && errors.Is(f.err, target) {
+			return true
+		}
+	}
+	return false
+}

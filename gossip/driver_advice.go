@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
+	"github.com/edgecache/edgecache/gossip/transport"
 )
 
 // needsOperator says why this node will not become synced unless somebody acts,
@@ -31,7 +32,11 @@ func (d *driver) needsOperator() string {
 		strings.Join(someOf(names), ", "), d.forgetCommand())
 }
 
-const forgetFailed = "edgecache forget --failed"
+const (
+	forgetFailed = "edgecache forget --failed"
+	keyFault     = "it has no key in common with a node that runs"
+	keyRemedy    = "Give all nodes the same key in `gossip.secret_file`, and restart those that had another."
+)
 
 // forgetCommand returns the command that makes this node forget the failed
 // members.
@@ -87,7 +92,11 @@ func (n *Node) expecting() string {
 		return ""
 	}
 	if n.opts.Expect > 0 {
-		return fmt.Sprintf("this node waits for %d nodes to begin a cluster, and has met %d, itself included: start the others, with a common node in gossip.join", n.opts.Expect, met)
+		waits := fmt.Sprintf("this node waits for %d nodes to begin a cluster, and has met %d, itself included", n.opts.Expect, met)
+		if n.unreached.failsWith(transport.ErrKeys) {
+			return keyFault + "; " + waits + ": give all nodes the same key in gossip.secret_file"
+		}
+		return waits + ": start the others, with a common node in gossip.join"
 	}
 	silent := n.silentSeeds()
 	if len(silent) == 0 || n.refused(len(silent)) {

@@ -1,7 +1,6 @@
 package gossip
 
 import (
-	"errors"
 	"time"
 
 	"github.com/edgecache/edgecache/gossip/transport"
@@ -14,13 +13,8 @@ func (n *Node) certificateFault() string {
 	if end := n.CertificateEnd(); !end.IsZero() && time.Now().After(end) {
 		return "its certificate in gossip.tls ended on " + certs.Day(end)
 	}
-	u := &n.unreached
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	for _, f := range u.why {
-		if time.Since(f.last) < refusedFor && errors.Is(f.err, transport.ErrCertificate) {
-			return "it and another member do not accept each other's certificates"
-		}
+	if n.unreached.failsWith(transport.ErrCertificate) {
+		return "it and another member do not accept each other's certificates"
 	}
 	return ""
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
+	"github.com/edgecache/edgecache/gossip/transport"
 )
 
 const (
@@ -84,13 +85,20 @@ func (l *syncedLog) note(now time.Duration, synced bool) (log bool, unlogged int
 func (d *driver) explain() (because, remedy string) {
 	if text := d.expecting(); text != "" {
 		because, _, _ = strings.Cut(text, ": ")
+		if d.unreached.failsWith(transport.ErrKeys) {
+			return because, keyRemedy
+		}
 		return because, "Start the other nodes, with a common node in `gossip.join`. If they run, `edgecache doctor` checks their addresses and the key. If there are no more, set `gossip.expect` on each node to the number that run, and restart it."
 	}
 	because, remedy = whyUnsynced(d.core.View())
 	if fault := d.certificateFault(); fault != "" {
 		return because + "; " + fault, d.certificateRemedy()
 	}
-	return because, strings.Replace(remedy, forgetFailed, d.forgetCommand(), 1)
+	remedy = strings.Replace(remedy, forgetFailed, d.forgetCommand(), 1)
+	if d.unreached.failsWith(transport.ErrKeys) && !d.members.expelled(d.self()) { // the other node may be an expelled one
+		return keyFault + "; " + because, keyRemedy + " If that node is no member: " + remedy
+	}
+	return because, remedy
 }
 
 // whyUnsynced explains why a node that sees these members is not synced, and
