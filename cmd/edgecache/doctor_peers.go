@@ -6,11 +6,13 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
 	"github.com/edgecache/edgecache/gossip"
 	"github.com/edgecache/edgecache/gossip/transport"
 	"github.com/edgecache/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -43,7 +45,11 @@ func (p *patient) lookAtPeers(ctx context.Context, n *doctor.Notes) {
 			continue
 		}
 		what, _, _ := strings.Cut(err.Error(), "; set gossip.join") // that is the advice
-		n.Wrong(mendPeer(err), "%s", strings.TrimPrefix(what, "peer "))
+		mend := mendPeer(err)
+		if errors.Is(err, transport.ErrCertificate) && p.hasEndedCertificate() { // an authority that has ended counts as unknown
+			mend = "mend this node's certificates that have ended first"
+		}
+		n.Wrong(mend, "%s", strings.TrimPrefix(what, "peer "))
 	}
 	p.lookAtMembers(n, slices.ContainsFunc(errs, func(err error) bool { return errors.Is(err, transport.ErrCertificate) }))
 	if p.running != nil && o.Advertise != "" {
@@ -51,6 +57,11 @@ func (p *patient) lookAtPeers(ctx context.Context, n *doctor.Notes) {
 			n.Doubt("set gossip.advertise to an address that leads to gossip.peer_listen of this node", "gossip.advertise, by which others reach this node, does not lead here: %v", errs[0])
 		}
 	}
+}
+
+func (p *patient) hasEndedCertificate() bool {
+	files := slices.DeleteFunc(p.cfg.CertificateFiles(), func(f certs.File) bool { return !strings.HasPrefix(f.Setting, "gossip.") })
+	return slices.ContainsFunc(new(certs.Watch).Endings(files, "", time.Now()), func(e certs.Ending) bool { return e.IsOver })
 }
 
 // lookAtMesh finds out whether UDP reaches the gossip port of a peer. Nodes usually

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -38,7 +40,8 @@ func (g *globals) explain(address string, err error) error {
 			return fmt.Errorf("no answer from %s in time: %w", address, e.Err)
 		}
 		if bad, ok := errors.AsType[x509.CertificateInvalidError](e.Err); ok && bad.Reason == x509.Expired {
-			return &endedError{address, bad.Cert}
+			shown, _ := errors.AsType[*tls.CertificateVerificationError](e.Err)
+			return &endedError{address, bad.Cert, shown != nil && !slices.ContainsFunc(shown.UnverifiedCertificates, bad.Cert.Equal)}
 		}
 		if strings.Contains(e.Err.Error(), "certificate") {
 			return fmt.Errorf("%s: %w (--ca names the file of the authority)", address, e.Err)
@@ -55,12 +58,16 @@ func (g *globals) explain(address string, err error) error {
 type endedError struct {
 	address string
 	cert    *x509.Certificate
+	isOwn   bool // it is an authority that this command trusts
 }
 
 func (e *endedError) Error() string {
 	which := fmt.Sprintf("the certificate %q of %s", e.cert.Subject.CommonName, e.address)
 	if time.Now().Before(e.cert.NotBefore) {
 		return fmt.Sprintf("%s begins on %s; set this machine's clock, or wait", which, certs.Day(e.cert.NotBefore))
+	}
+	if e.isOwn {
+		return fmt.Sprintf("the authority %q in the file of --ca or cli.ca ended on %s; %s", e.cert.Subject.CommonName, certs.Day(e.cert.NotAfter), certs.Replacement(e.cert))
 	}
 	return fmt.Sprintf("%s ended on %s; %s", which, certs.Day(e.cert.NotAfter), certs.Renewal(e.cert, ""))
 }

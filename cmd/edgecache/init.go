@@ -47,6 +47,9 @@ func initCommand(g *globals) *cobra.Command {
 		RunE: func(cmd *cobra.Command, hosts []string) error {
 			f.plan.Hosts, f.plan.Role, f.plan.Validity = hosts, setup.Role(f.role), time.Duration(f.days)*day
 			if f.renew {
+				if !cmd.Flags().Changed("dir") {
+					f.dir = setup.DirToRenew(f.dir)
+				}
 				return g.renew(f)
 			}
 			if err := f.plan.Check(); err != nil {

@@ -46,6 +46,20 @@ func Renew(dir string, hosts []string, validity time.Duration) (folder string, r
 	return folder, r, writeFolders(dir, map[string]Files{folder: renewed})
 }
 
+// DirToRenew returns the usual directory, unless that has no cluster and exactly one other does, in or just
+// below the working directory. A node that advises the renewal cannot know where init has written its files.
+func DirToRenew(usual string) string {
+	if _, err := os.Lstat(filepath.Join(usual, OperatorFolder)); err == nil {
+		return usual
+	}
+	here, _ := filepath.Glob(filepath.Join(OperatorFolder, caKeyFile)) // the patterns are valid
+	below, _ := filepath.Glob(filepath.Join("*", OperatorFolder, caKeyFile))
+	if keys := append(here, below...); len(keys) == 1 {
+		return filepath.Dir(filepath.Dir(keys[0]))
+	}
+	return usual
+}
+
 // renewalFolder returns a name that is free, also if hosts are renewed one after the other within a second.
 func renewalFolder(dir string) string {
 	for at := time.Now().UTC(); ; at = at.Add(time.Second) {

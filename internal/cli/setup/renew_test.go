@@ -90,3 +90,16 @@ func TestRenewalAddsTheCommonNameToOlderCertificates(t *testing.T) {
 		}
 	}
 }
+
+func TestARenewalFindsTheOnlyClusterNearby(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, step := range [][2]string{{"fleet", "fleet"}, {"other", "cluster"}} {
+		p := plan(setup.Member, "member")
+		if _, err := p.Write(step[0]); err != nil {
+			t.Fatal(err)
+		}
+		if got := setup.DirToRenew("cluster"); got != step[1] {
+			t.Errorf("with %s: %s", step[0], got)
+		}
+	}
+}

@@ -8,9 +8,12 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"syscall"
+	"time"
 
+	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
@@ -106,6 +109,9 @@ func explainCertificate(bad *tls.CertificateVerificationError, t target) error {
 		return fmt.Errorf("its certificate is signed by %q, which this leaf does not trust; put that authority into the file of parent.ca", plain(cert.Issuer.String(), maxReason/2))
 	}
 	if invalid, ok := errors.AsType[x509.CertificateInvalidError](bad.Err); ok && invalid.Reason == x509.Expired {
+		if isOwn := !slices.ContainsFunc(bad.UnverifiedCertificates, invalid.Cert.Equal); isOwn && time.Now().After(invalid.Cert.NotAfter) {
+			return fmt.Errorf("the authority in this leaf's parent.ca ended on %s; %s", certs.Day(invalid.Cert.NotAfter), certs.Replacement(invalid.Cert))
+		}
 		return fmt.Errorf("a certificate of it is valid only from %s to %s; renew it, or set this machine's clock",
 			invalid.Cert.NotBefore.Format("2006-01-02 15:04"), invalid.Cert.NotAfter.Format("2006-01-02 15:04"))
 	}

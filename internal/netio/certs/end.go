@@ -64,6 +64,19 @@ func Renewal(c *x509.Certificate, node string) string {
 	return "run `" + command + "` where you ran init, and copy the new node.pem to that host"
 }
 
+// Replacement says what to do about an authority that a node trusts, and that ends. The node cannot
+// know whether the authority has been renewed already.
+func Replacement(c *x509.Certificate) string {
+	if !isOfInit(c) {
+		return "put its successor into the file, take the old one out, and run `edgecache reload`"
+	}
+	file := "ca.pem"
+	if strings.HasPrefix(c.Subject.CommonName, "edgecache members ") {
+		file = "members-ca.pem"
+	}
+	return "copy cluster/operator/" + file + " over it from where you ran init, or if that ends too, run `edgecache init --renew` there"
+}
+
 // A File has certificates that a node shows or trusts.
 type File struct {
 	Setting string // the key of the configuration that names it
@@ -75,6 +88,7 @@ type File struct {
 // An Ending is a file with a certificate that ends soon, or has ended.
 type Ending struct {
 	What, Remedy string // they stay the same until the certificate ends
+	IsOver       bool
 }
 
 func (e Ending) String() string { return e.What + "; " + e.Remedy }
@@ -163,9 +177,10 @@ func (f File) ending(all []*x509.Certificate, settings, node string, now time.Ti
 		verb = "ended"
 	}
 	path, _ := filepath.Abs(f.Path) // the reader may be on another machine
-	e := Ending{fmt.Sprintf("certificate %s%s (%s) %s on %s", which, cmp.Or(path, f.Path), settings, verb, Day(c.NotAfter)), Renewal(c, node)}
-	if f.Key == "" && !isOfInit(c) {
-		e.Remedy = "put its successor into the file, take the old one out, and run `edgecache reload`"
+	what := fmt.Sprintf("certificate %s%s (%s) %s on %s", which, cmp.Or(path, f.Path), settings, verb, Day(c.NotAfter))
+	e := Ending{What: what, Remedy: Renewal(c, node), IsOver: now.After(c.NotAfter)}
+	if f.Key == "" && (c.IsCA || !isOfInit(c)) {
+		e.Remedy = Replacement(c)
 	}
 	return e, true
 }

@@ -56,7 +56,7 @@ func TestAWatchNamesChainsAndAuthoritiesAndGoesByUsableFiles(t *testing.T) {
 		endings := w.Endings(files, "edge-1", time.Now())
 		for _, want := range wants {
 			if len(endings) != len(wants) || !strings.Contains(fmt.Sprint(endings), want) {
-				t.Errorf("%q, want %q", endings, want)
+				t.Errorf("%v, want %q", endings, want)
 			}
 		}
 	}
@@ -67,4 +67,14 @@ func TestAWatchNamesChainsAndAuthoritiesAndGoesByUsableFiles(t *testing.T) {
 	expect(own.CertFile+" (a.cert, b.cert) ends on", ofChain)
 	testkit.WriteFile(t, own.KeyFile, string(next.KeyPEM))
 	expect(ofChain)
+}
+
+func TestATrustedAuthorityOfInitIsReplacedBeforeItIsRenewed(t *testing.T) {
+	for name, want := range map[string]string{"edgecache ABCDEF23": "ca.pem", "edgecache members ABCDEF23": "members-ca.pem"} {
+		file := certs.File{Setting: "parent.ca", Path: testkit.NewAuthority(t, name, living(700*day, day)).CertFile}
+		endings := new(certs.Watch).Endings([]certs.File{file}, "", time.Now())
+		if len(endings) != 1 || !strings.HasPrefix(endings[0].Remedy, "copy cluster/operator/"+want) {
+			t.Errorf("%s: %v", name, endings)
+		}
+	}
 }
