@@ -3130,21 +3130,11 @@ components:
         lost:
           type: array
           description: Up to `limit` leaves that did not stop in order, and are connected nowhere. The largest sites come first. Only members know them.
-          items:
-            type: object
-            required: [id, name, parent, address, token, version, last_seen, behind, reason, forget]
-            additionalProperties: false
-            properties:
-              id: {type: string, description: Of its process. Clones may have the same name.}
-              name: {type: string}
-              parent: {type: string, description: Its last one.}
-              address: {type: string}
-              token: {type: string, description: The name of its token.}
-              version: {type: string}
-              last_seen: {type: string, format: date-time}
-              behind: {type: integer, minimum: 0, description: "The leaves that were below it, and are connected nowhere either."}
-              reason: {type: string}
-              forget: {type: string, description: "What names it in `edgecache forget` and `POST /v1/members/{name}/forget`."}
+          items: {$ref: "#/components/schemas/LostLeaf"}
+        awaited:
+          type: array
+          description: Up to `limit` leaves that are connected nowhere, and not lost yet. `edgecache members` calls them missing.
+          items: {$ref: "#/components/schemas/LostLeaf"}
         refused:
           type: array
           description: Up to `limit` leaves that a parent has refused within the last minute, and that have not got in since. Known ones come first.
@@ -3161,6 +3151,22 @@ components:
               last_try: {type: string, format: date-time}
               reason: {type: string}
               remedy: {type: string}
+    LostLeaf:
+      type: object
+      required: [id, name, parent, address, token, version, last_seen, behind, reason, forget, command]
+      additionalProperties: false
+      properties:
+        id: {type: string, description: Of its process. Clones may have the same name.}
+        name: {type: string}
+        parent: {type: string, description: Its last one.}
+        address: {type: string}
+        token: {type: string, description: The name of its token.}
+        version: {type: string}
+        last_seen: {type: string, format: date-time}
+        behind: {type: integer, minimum: 0, description: "The leaves that were below it, and are connected nowhere either."}
+        reason: {type: string}
+        forget: {type: string, description: "What names it in `edgecache forget` and `POST /v1/members/{name}/forget`."}
+        command: {type: string, description: "That command, for the machine of the member that was asked."}
     FleetTotals:
       type: object
       description: Counts of the leaves at any depth, whatever the query selects.

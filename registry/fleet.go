@@ -48,6 +48,7 @@ type Fleet struct {
 
 	// Only the first page has these, and up to the query's limit of each.
 	Lost    []LostLeaf    `json:"lost,omitempty"`    // those with the most leaves behind them first, then the latest
+	Awaited []LostLeaf    `json:"awaited,omitempty"` // connected nowhere, and not lost yet; in the same order
 	Refused []RefusedLeaf `json:"refused,omitempty"` // the known ones first, then the earliest
 }
 
@@ -62,7 +63,8 @@ type LostLeaf struct {
 	LastSeen time.Time `json:"last_seen"`
 	Behind   int       `json:"behind"` // the leaves that were below it, and are connected nowhere either
 	Reason   string    `json:"reason"`
-	Forget   string    `json:"forget"` // what names it in the command forget; a shell needs no quotes for it
+	Forget   string    `json:"forget"`  // what names it in the command forget; a shell needs no quotes for it
+	Command  string    `json:"command"` // that command, for the machine of the member that was asked
 }
 
 // A RefusedLeaf has tried to connect within the last minute, and has not got in since.

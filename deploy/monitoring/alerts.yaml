@@ -44,7 +44,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} leaves or sites that were below {{ $labels.instance }} are connected nowhere"
+          summary: "{{ $value }} leaves or sites are connected nowhere, says {{ $labels.instance }}"
       - alert: EdgecacheLeavesRefused
         expr: increase(edgecache_leaves_refused_total[5m]) > 0
         for: 15m

@@ -226,7 +226,7 @@ tests:
         alertname: EdgecacheLeavesLost
         exp_alerts:
           - exp_labels: {instance: edge-1, severity: warning}
-            exp_annotations: {summary: "3 leaves or sites that were below edge-1 are connected nowhere"}
+            exp_annotations: {summary: "3 leaves or sites are connected nowhere, says edge-1"}
   - interval: 1m
     input_series:
       - {series: 'edgecache_leaves_refused_total{instance="edge-1"}', values: '0+20x29'}

@@ -33,7 +33,7 @@ func fleetFamilies() []family {
 			s := n.parent.Status()
 			return float64(s.Connected - s.Synced)
 		}),
-		ofParent("edgecache_leaves_lost", gauge, "Leaves and sites that were below this member, and are connected nowhere.", func(n *Node) float64 {
+		ofParent("edgecache_leaves_lost", gauge, "Leaves and sites that are connected nowhere. Each counts at one member.", func(n *Node) float64 {
 			return float64(n.parent.Lost())
 		}),
 		ofParent("edgecache_leaves_limit", gauge, "The most leaves that this node takes.", func(n *Node) float64 { return float64(n.parent.Status().Limit) }),

@@ -8,10 +8,12 @@ import { ago, count, plural } from "./text.js";
 /** @import { Fleet, LostLeaf, RefusedLeaf } from "../types" */
 /** @import { Column } from "./parts.js" */
 
-/** @type {Column<LostLeaf>[]} */
+/** @typedef {LostLeaf & {command?: string, awaited?: boolean}} AbsentLeaf */
+
+/** @type {Column<AbsentLeaf>[]} */
 const lostColumns = [
   { title: "Leaf", cell: (l) => html`<${Name}>${l.name}<//>` },
-  { title: "State", cell: () => html`<${State} mood="bad">lost<//>` },
+  { title: "State", cell: (l) => html`<${State} mood=${l.awaited ? "warn" : "bad"}>${l.awaited ? "missing" : "lost"}<//>` },
   { title: "Last seen", cell: (l) => html`<time title=${l.last_seen}>${ago(l.last_seen, state.now)}</time>` },
   { title: "Behind it", only: (l) => l.behind, cell: (l) => l.behind > 0 && plural(l.behind, "leaf", "leaves") },
   { title: "Parent", cell: (l) => html`<${Short} text=${l.parent} />` },
@@ -30,11 +32,15 @@ const refusedColumns = [
 /** @param {unknown[]} rows @param {number} [total] */
 const partOf = (rows, total = 0) => total > rows.length && `${count(rows.length)} of ${count(total)}`;
 
-/** @param {{fleet: Fleet}} props */
-export const Absent = ({ fleet: { lost, refused, totals } }) => html`
+/** @param {{fleet: Fleet & {awaited?: LostLeaf[]}}} props */
+export const Absent = ({ fleet: { lost, awaited, refused, totals } }) => html`
   ${lost && html`<${Section} title="Lost leaves" hint=${partOf(lost, totals.lost)}>
     <${Table} label="Lost leaves" rows=${lost} columns=${lostColumns}
-      note=${(/** @type {LostLeaf} */ l) => html`<${Name}>${l.reason}<//>; if it is gone for good, run <code>edgecache forget <${Name}>${l.forget}<//></code>`} />
+      note=${(/** @type {AbsentLeaf} */ l) => html`<${Name}>${l.reason}<//>; if it is gone for good, run <code><${Name}>${l.command ?? `edgecache forget ${l.forget}`}<//></code>`} />
+  <//>`}
+  ${awaited && html`<${Section} title="Missing leaves">
+    <${Table} label="Missing leaves" rows=${awaited.map((l) => ({ ...l, awaited: true }))} columns=${lostColumns}
+      note=${(/** @type {AbsentLeaf} */ l) => html`<${Name}>${l.reason}<//>`} />
   <//>`}
   ${refused && html`<${Section} title="Refused leaves" hint=${partOf(refused, totals.refused)}>
     <${Table} label="Refused leaves" rows=${refused} columns=${refusedColumns}

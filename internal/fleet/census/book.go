@@ -32,19 +32,15 @@ type line struct {
 	change uint64    // the book's count at its last change
 	missed time.Time // when its grace began
 	told   bool      // it was passed up since that change
+	sought bool      // since that change, it was found at no member
 }
 
 func (b *Book) setLocked(l *line, state State) {
 	b.changes++
-	l.State, l.change, l.missed, l.told = state, b.changes, time.Now(), false
+	l.State, l.change, l.missed, l.told, l.sought = state, b.changes, time.Now(), false, false
 	if state != Connected {
 		l.via = nil
 	}
-}
-
-func (b *Book) dropLocked(l *line) {
-	b.changes++
-	delete(b.lines, l.ID)
 }
 
 // Note takes what a connection says of a leaf: of its own, or of one below that.
@@ -53,9 +49,27 @@ func (b *Book) Note(via any, e Entry) (wasLost bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	known := b.lines[e.ID]
-	isFull := known == nil && len(b.lines) >= mostEntries
-	if isFull || known != nil && known.outdates(&e) {
+	if known != nil && known.outdates(&e) {
 		return false
+	}
+	b.putLocked(via, e)
+	return known != nil && isShown(known)
+}
+
+// Adopt takes the entries of another member, unless this book knows better.
+func (b *Book) Adopt(entries []Entry) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, e := range entries {
+		if known := b.lines[e.ID]; known == nil || e.supersedes(&known.Entry) {
+			b.putLocked(nil, e)
+		}
+	}
+}
+
+func (b *Book) putLocked(via any, e Entry) {
+	if b.lines[e.ID] == nil && len(b.lines) >= mostEntries {
+		return
 	}
 	if b.lines == nil {
 		b.lines = map[string]*line{}
@@ -63,7 +77,6 @@ func (b *Book) Note(via any, e Entry) (wasLost bool) {
 	l := &line{Entry: e, via: via}
 	b.lines[e.ID] = l
 	b.setLocked(l, e.State)
-	return known != nil && isShown(known)
 }
 
 func (l *line) outdates(e *Entry) bool {
@@ -123,18 +136,34 @@ func (b *Book) HasLegacy() bool {
 func (b *Book) Changes(after uint64, most int) (entries []Entry, next uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if after == b.changes {
-		return nil, after
-	}
-	changed := b.selectLocked(func(l *line) bool { return l.change > after && !(l.told && l.absent()) })
-	slices.SortFunc(changed, func(x, y *line) int { return cmp.Compare(x.change, y.change) })
-	if next = b.changes; len(changed) > most {
-		changed, next = changed[:most], changed[most-1].change
-	}
+	changed, next := b.changedLocked(after, most, func(l *line) bool { return !l.told || !l.absent() })
 	for _, l := range changed {
 		entries, l.told = append(entries, l.Entry), true
 	}
 	return entries, next
+}
+
+// Since is like Changes, for a member that keeps a copy of this book.
+func (b *Book) Since(after uint64) (entries []Entry, next uint64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	changed, next := b.changedLocked(after, MostFacts, func(*line) bool { return true })
+	for _, l := range changed {
+		entries = append(entries, l.Entry)
+	}
+	return entries, next
+}
+
+func (b *Book) changedLocked(after uint64, most int, wanted func(*line) bool) (changed []*line, next uint64) {
+	if after == b.changes {
+		return nil, after
+	}
+	changed = b.selectLocked(func(l *line) bool { return l.change > after && wanted(l) })
+	slices.SortFunc(changed, func(x, y *line) int { return cmp.Compare(x.change, y.change) })
+	if next = b.changes; len(changed) > most {
+		changed, next = changed[:most], changed[most-1].change
+	}
+	return changed, next
 }
 
 func (b *Book) selectLocked(wanted func(*line) bool) (lines []*line) {
@@ -153,17 +182,20 @@ func (b *Book) Version() uint64 {
 	return b.changes
 }
 
-// Saved returns the entries as the next process must see them, which has none of the connections.
-func (b *Book) Saved() []Entry {
+// Saved returns the entries as another process must see them, which has none of the connections.
+// seen is when these were last known to be there.
+func (b *Book) Saved(seen time.Time) []Entry {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	entries, now := make([]Entry, 0, len(b.lines)), time.Now()
+	entries := make([]Entry, 0, len(b.lines))
 	for _, l := range b.lines {
 		e := l.Entry
 		if e.State == Connected {
-			e.State, e.Ending, e.Seen = Gone, Above, now
+			e.State, e.Ending, e.Seen = Gone, Above, seen
 		}
-		entries = append(entries, e)
+		if e.State != Ceded {
+			entries = append(entries, e)
+		}
 	}
 	return entries
 }
@@ -174,8 +206,9 @@ func (b *Book) Trim() {
 	defer b.mu.Unlock()
 	maps.DeleteFunc(b.lines, func(_ string, l *line) bool { return l.State != Connected && time.Since(l.Seen) > Kept })
 	over := b.selectLocked(func(l *line) bool { return l.State == Ended || l.told && l.absent() })
-	for _, l := range beyond(mostEnded, over) {
-		b.dropLocked(l)
+	ceded := b.selectLocked(func(l *line) bool { return l.State == Ceded })
+	for _, l := range slices.Concat(beyond(mostEnded, over), beyond(mostEnded, ceded)) {
+		delete(b.lines, l.ID)
 	}
 	for _, l := range beyond(MostLost, b.selectLocked(isShown)) {
 		b.dismissLocked(l)

@@ -2,6 +2,7 @@ package census
 
 import (
 	"regexp"
+	"slices"
 	"time"
 )
 
@@ -14,6 +15,7 @@ const (
 	Gone      State = "gone"  // it may have moved to another parent
 	Lost      State = "lost"  // only on members
 	Ended     State = "ended" // it has stopped in order, has an heir, or was dismissed
+	Ceded     State = "ceded" // another member knows better; only the copies of this book are told
 )
 
 // An Entry is one process of a leaf.
@@ -69,8 +71,27 @@ func (e *Entry) Shift(by time.Duration) {
 
 // IsValid reports whether a book can take an entry of another node.
 func (e *Entry) IsValid() bool {
-	return validID.MatchString(e.ID) && (e.State == Connected || e.State == Ended || e.absent())
+	return validID.MatchString(e.ID) && slices.Contains(byWeight, e.State)
 }
+
+// byWeight has the states in the order in which they prevail if two members know the same connection.
+var byWeight = []State{Ceded, Gone, Lost, Ended, Connected}
+
+// supersedes reports whether a member's entry tells more of a process than that of another member.
+func (e *Entry) supersedes(other *Entry) bool {
+	areOver := e.isOver() && other.isOver()
+	switch {
+	case e.hasStopped() || other.hasStopped():
+		return !other.hasStopped()
+	case e.Turn != other.Turn:
+		return e.Turn > other.Turn
+	case areOver && e.Seen.Sub(other.Seen).Abs() > Grace: // a leaf keeps its turn while its site goes and returns
+		return e.Seen.After(other.Seen)
+	}
+	return slices.Index(byWeight, e.State) > slices.Index(byWeight, other.State)
+}
+
+func (e *Entry) isOver() bool { return e.absent() || e.State == Ended }
 
 // An ID may become a word in a command.
 var validID = regexp.MustCompile(`^[0-9a-f]+$`)

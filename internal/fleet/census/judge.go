@@ -12,8 +12,10 @@ import (
 const (
 	// Grace lets a leaf on a slow link reach another parent, or be restarted.
 	Grace = 20 * time.Second
-	// mostFacts fit into one call between members.
-	mostFacts = 1000
+	// moving lets a leaf reach another parent before it is shown as missing.
+	moving = 3 * time.Second
+	// MostFacts fit into one call between members.
+	MostFacts = 1000
 )
 
 // A Question names the leaves of which a member wants to hear.
@@ -52,8 +54,8 @@ func (b *Book) Facts(q Question) (facts []Entry) {
 	defer b.mu.Unlock()
 	alike := b.selectLocked(func(l *line) bool { return !isExact(l) && (names[l.Name] || hosts[hostOf(l.Address)]) })
 	slices.SortFunc(alike, func(x, y *line) int { return cmp.Compare(y.change, x.change) })
-	all := append(b.selectLocked(isExact), alike...)
-	for _, l := range all[:min(len(all), mostFacts)] {
+	all := slices.DeleteFunc(append(b.selectLocked(isExact), alike...), func(l *line) bool { return l.State == Ceded })
+	for _, l := range all[:min(len(all), MostFacts)] {
 		facts = append(facts, l.Entry)
 	}
 	return facts
@@ -92,12 +94,12 @@ func unlisted(connected []registry.LeafStatus, facts []Entry) map[string]bool {
 }
 
 // Settle stops missing those of the asked leaves that the evidence accounts for. It returns the
-// lost ones among them.
+// lost ones among them that are back.
 func (b *Book) Settle(asked []Entry, ev Evidence) (back []Entry) {
 	facts := slices.Concat(ev.Own, ev.Seniors, ev.Juniors)
-	taken, known, elsewhere := map[string]bool{}, map[string]bool{}, unlisted(ev.Connected, facts)
+	byID, byHeir, elsewhere := map[string][]Entry{}, map[string][]Entry{}, unlisted(ev.Connected, facts)
 	for _, f := range facts {
-		known[f.ID], taken[f.Heir] = true, true
+		byID[f.ID], byHeir[f.Heir] = append(byID[f.ID], f), append(byHeir[f.Heir], f)
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -108,15 +110,19 @@ func (b *Book) Settle(asked []Entry, ev Evidence) (back []Entry) {
 		}
 		shown := isShown(l)
 		heir := slices.IndexFunc(facts, func(f Entry) bool {
-			isFree := f.Name == l.Name && !known[f.Former] && !taken[f.ID]
-			return l.precedes(&f) && (f.Former == l.ID || isFree)
+			if f.Former != l.ID && f.Name != l.Name || !l.precedes(&f) {
+				return false
+			}
+			return f.Former == l.ID || !slices.ContainsFunc(slices.Concat(byID[f.Former], byHeir[f.ID]), l.ranBeside)
 		})
 		switch {
 		case heir >= 0:
-			l.Heir, taken[facts[heir].ID] = facts[heir].ID, true
+			l.Heir = facts[heir].ID
+			byHeir[l.Heir] = append(byHeir[l.Heir], l.Entry)
 			b.setLocked(l, Ended)
 		case elsewhere[l.Name], l.yields(ev.Seniors, true), l.yields(ev.Juniors, false):
-			b.dropLocked(l)
+			b.setLocked(l, Ceded)
+			shown = shown && (elsewhere[l.Name] || slices.ContainsFunc(byID[l.ID], func(f Entry) bool { return f.State == Connected }))
 		default:
 			continue
 		}
@@ -139,18 +145,13 @@ func (l *line) precedes(f *Entry) bool {
 // yields reports whether another member knows better what has become of this process.
 func (l *line) yields(facts []Entry, isSenior bool) bool {
 	return slices.ContainsFunc(facts, func(f Entry) bool {
-		switch {
-		case f.ID != l.ID:
-			return false
-		case f.hasStopped():
-			return true
-		case f.Turn != l.Turn:
-			return f.Turn > l.Turn
-		case f.State == l.State:
-			return isSenior
-		}
-		return f.State != Gone
+		return f.ID == l.ID && (f.supersedes(&l.Entry) || isSenior && !l.supersedes(&f))
 	})
+}
+
+// ranBeside reports whether another process ran at the same time as this one, and so was a clone.
+func (l *line) ranBeside(other Entry) bool {
+	return other.State == Connected || !other.Seen.Before(l.Started) && !l.Seen.Before(other.Started)
 }
 
 // Judge calls the leaves lost whose grace had ended when the other members were asked. It
@@ -174,6 +175,8 @@ func (b *Book) Judge(asked time.Time) []registry.LostLeaf {
 		case l.State == Gone && asked.Sub(l.missed) >= Grace:
 			b.setLocked(l, Lost)
 			lost = append(lost, l)
+		default:
+			l.sought = !asked.Before(l.missed) && asked.Sub(l.Seen) >= moving
 		}
 	}
 	return rowsOf(slices.DeleteFunc(lost, func(l *line) bool { return !isShown(l) }), behind)
@@ -220,6 +223,14 @@ func (b *Book) Lost() []registry.LostLeaf {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return rowsOf(b.selectLocked(isShown), b.behindLocked())
+}
+
+// Awaited returns a row for each leaf or site that is connected nowhere, and is not lost yet.
+func (b *Book) Awaited() []registry.LostLeaf {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	awaited := b.selectLocked(func(l *line) bool { return l.State == Gone && l.sought && l.Behind == "" })
+	return rowsOf(awaited[:min(len(awaited), MostLost)], b.behindLocked())
 }
 
 // Dismiss stops missing the leaves with a name or an ID, and those behind them. It reports whether there were any.

@@ -146,11 +146,36 @@ func TestWhoIsLost(t *testing.T) {
 			a := start("a1", "")
 			before.connect(0, a)
 			before.connect(0, start("b1", ""))
-			for _, e := range before.books[0].Saved() {
+			for _, e := range before.books[0].Saved(time.Now()) {
 				c.books[0].Note(nil, e)
 			}
 			c.connect(1, a)
 		}, "b1+0", 1},
+		"a leaf that runs once with an empty disk, and then with its own": {func(c *cluster) {
+			c.connect(0, start("a1", ""))(census.Broke)
+			c.connect(0, start("a2", ""))(census.Broke)
+			c.connect(1, start("a3", "a1"))
+		}, "", 0},
+		"a lost site that two members have adopted": {func(c *cluster) {
+			var gone cluster
+			gone.connect(0, start("site1", ""), start("a1", ""))(census.Silent)
+			gone.run(time.Minute)
+			c.books[0].Adopt(gone.books[0].Saved(time.Now()))
+			c.books[1].Adopt(gone.books[0].Saved(time.Now()))
+		}, "site1+1", 0},
+		"a site that was dismissed while its member was away": {func(c *cluster) {
+			c.connect(0, start("site1", ""), start("a1", ""))(census.Silent)
+			c.run(time.Minute)
+			c.books[1].Adopt(c.books[0].Saved(time.Now()))
+			c.books[1].Dismiss("site")
+		}, "", 1},
+		"a dismissed site that returns, and is lost again": {func(c *cluster) {
+			site, a := start("site1", ""), start("a1", "")
+			c.connect(0, site, a)(census.Silent)
+			c.run(time.Minute)
+			c.books[0].Dismiss("site")
+			c.connect(1, site, a)(census.Silent)
+		}, "site1+1", 2},
 		"a leaf that was lost long ago": {func(c *cluster) {
 			c.connect(0, start("a1", ""))(census.Broke)
 			c.run(time.Minute)
@@ -179,6 +204,25 @@ func TestALeafHasTimeToMoveAndTheLostAreBounded(t *testing.T) {
 		b.Judge(time.Now())
 		if b.Trim(); early != 0 || len(b.Lost()) != census.MostLost {
 			t.Errorf("%d are lost early, and %d in the end", early, len(b.Lost()))
+		}
+	})
+}
+
+func TestASilentSiteIsAwaitedButNoLeafThatMoves(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var c cluster
+		a := start("a1", "")
+		cut, end := c.connect(0, start("site1", ""), start("b1", "")), c.connect(0, a)
+		cut(census.Silent)
+		time.Sleep(2 * time.Second)
+		end(census.Broke)
+		c.run(2 * time.Second)
+		if rows := c.books[0].Awaited(); len(rows) != 1 || rows[0].Name != "site" || rows[0].Behind != 1 {
+			t.Errorf("awaited: %v", rows)
+		}
+		c.connect(1, a)
+		if lost := c.run(time.Minute); lost != "site1+1" || len(c.books[0].Awaited()) > 0 {
+			t.Errorf("lost: %s, awaited: %v", lost, c.books[0].Awaited())
 		}
 	})
 }

@@ -99,6 +99,8 @@ func (r *Refusal) isOf(e *Entry) bool {
 	return r.Name == e.Name || r.Name == "" && r.Address == hostOf(e.Address)
 }
 
+func (r *Refusal) isAt(e *Entry) bool { return r.Name == e.Name && r.Address == hostOf(e.Address) }
+
 // First orders the rows, the known leaves first and then the earliest, and returns the first ones.
 func First(most int, rows []Refusal) []Refusal {
 	slices.SortStableFunc(rows, func(a, b Refusal) int {
@@ -124,12 +126,24 @@ func AboutRefused(rows []Refusal) (q Question) {
 }
 
 // StillOut returns the rows whose leaves have not got in anywhere since their last try.
+// The row of one that was in meanwhile begins when it went.
 func StillOut(rows []Refusal, facts []Entry) []Refusal {
+	for i := range rows {
+		r := &rows[i]
+		for _, f := range facts {
+			wasIn := f.State != Connected && (f.ID == r.ID || r.isAt(&f))
+			if wasIn && f.Seen.After(r.Since) {
+				r.Since = slices.MinFunc([]time.Time{f.Seen, r.LastTry}, time.Time.Compare)
+			}
+		}
+	}
 	return slices.DeleteFunc(rows, func(r Refusal) bool {
 		return slices.ContainsFunc(facts, func(f Entry) bool {
 			switch {
 			case f.ID == r.ID:
 				return f.State == Connected || f.Since.After(r.LastTry)
+			case r.ID == "" && r.isAt(&f) && f.State == Connected: // it has looked for another parent, or doctor ran there
+				return true
 			case r.ID == "":
 				return r.isOf(&f) && f.Since.After(r.LastTry.Add(-sideBySide))
 			}

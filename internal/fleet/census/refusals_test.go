@@ -55,3 +55,16 @@ func TestARowGoesWhenItsLeafGetsInButNotWhenItsCloneDoes(t *testing.T) {
 		}
 	}
 }
+
+func TestARowIsNotOfAConnectedLeafAndBeginsWhenItsLeafLastWent(t *testing.T) {
+	r, now := refusal("shop", "10.0.0.1", false), time.Now()
+	r.ID, r.Since, r.LastTry = "", now.Add(-time.Minute), now
+	fact := census.Entry{ID: "shop1", Name: "shop", Address: "10.0.0.1:5", State: census.Connected, Since: now.Add(-30 * time.Second)}
+	if rows := census.StillOut([]census.Refusal{r}, []census.Entry{fact}); len(rows) > 0 {
+		t.Errorf("while it is connected: %v", rows)
+	}
+	fact.State, fact.Seen = census.Gone, now.Add(-14*time.Second)
+	if rows := census.StillOut([]census.Refusal{r}, []census.Entry{fact}); len(rows) != 1 || !rows[0].Since.Equal(fact.Seen) {
+		t.Errorf("after it went: %v", rows)
+	}
+}

@@ -28,12 +28,16 @@ type censusCall struct {
 	Facts   *census.Question `json:"facts,omitempty"`
 	Absent  bool             `json:"absent,omitempty"`
 	Dismiss string           `json:"dismiss,omitempty"`
+	Copy    *bookmark        `json:"copy,omitempty"`
+	Stopped *news            `json:"stopped,omitempty"`
 }
 
 type censusAnswer struct {
 	news
 	Book      string              `json:"book"` // orders the members
 	Lost      []registry.LostLeaf `json:"lost,omitempty"`
+	Awaited   []registry.LostLeaf `json:"awaited,omitempty"`
+	Next      uint64              `json:"next,omitempty"` // of a bookmark
 	Dismissed bool                `json:"dismissed,omitempty"`
 	HasLegacy bool                `json:"has_legacy,omitempty"`
 }
@@ -44,10 +48,18 @@ func (p *Parent) answerCensus(call censusCall) censusAnswer {
 	case call.Facts != nil:
 		a.Entries, a.HasLegacy = p.book.Facts(*call.Facts), p.book.HasLegacy()
 	case call.Absent:
-		a.Lost, a.Refused = p.book.Lost(), p.refusedBelow()
-	case call.Dismiss != "" && p.book.Dismiss(call.Dismiss):
-		a.Dismissed = true
-		p.saveCensus()
+		a.Lost, a.Awaited, a.Refused = p.book.Lost(), p.book.Awaited(), p.refusedBelow()
+	case call.Copy != nil && call.Copy.Book == p.self.ID:
+		a.Entries, a.Next = p.book.Since(call.Copy.After)
+	case call.Copy != nil:
+		a.Entries, a.Next = p.book.Since(0)
+	case call.Stopped != nil:
+		call.Stopped.clean(newsEntries, 0)
+		p.book.Adopt(call.Stopped.Entries)
+	case call.Dismiss != "":
+		p.book.Adopt(p.copies.lost()) // their member may hang, or be killed next
+		a.Dismissed = p.book.Dismiss(call.Dismiss)
+		p.saveCensus(false)
 	}
 	return a
 }
@@ -58,35 +70,55 @@ func (p *Parent) askCensuses(ctx context.Context, call censusCall) (answers []ce
 	if p.setup.Above != nil {
 		return answers, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, censusLimit)
-	defer cancel()
 	var (
 		mu    sync.Mutex // protects the results
 		asked sync.WaitGroup
 	)
 	for _, m := range p.setup.Members.Peers() {
-		if !m.Connected || m.TooOld {
+		if !hasCensus(m) {
 			continue
 		}
 		asked.Go(func() {
-			var a censusAnswer
-			text, err := p.setup.Members.Call(ctx, m.ID, withJSON([]byte{callkind.Census}, call))
+			a, ok := p.askCensus(ctx, m.ID, call)
 			mu.Lock()
 			defer mu.Unlock()
-			if err != nil || json.Unmarshal(text, &a) != nil {
+			if ok {
+				answers = append(answers, a)
+			} else {
 				silent = append(silent, m)
-				return
 			}
-			a.HasLegacy = a.HasLegacy || a.Now.IsZero()
-			for i := range a.Lost {
-				a.Lost[i].LastSeen = a.Lost[i].LastSeen.Add(time.Since(a.Now))
-			}
-			a.clean(len(a.Entries), mostRefused)
-			answers = append(answers, a)
 		})
 	}
 	asked.Wait()
 	return answers, silent
+}
+
+func hasCensus(m rollout.Peer) bool { return m.Connected && !m.TooOld }
+
+func (p *Parent) askCensus(ctx context.Context, member uint64, call censusCall) (a censusAnswer, ok bool) {
+	ctx, cancel := context.WithTimeout(ctx, censusLimit)
+	defer cancel()
+	text, err := p.setup.Members.Call(ctx, member, withJSON([]byte{callkind.Census}, call))
+	if err != nil || json.Unmarshal(text, &a) != nil {
+		return a, false
+	}
+	a.HasLegacy = a.HasLegacy || a.Now.IsZero()
+	for _, rows := range [][]registry.LostLeaf{a.Lost, a.Awaited} {
+		for i := range rows {
+			rows[i].LastSeen = rows[i].LastSeen.Add(time.Since(a.Now))
+		}
+	}
+	a.clean(census.MostFacts, mostRefused)
+	return a, true
+}
+
+// keepFarewell sees that nobody misses a leaf that has stopped in order, even if this member is killed next.
+func (p *Parent) keepFarewell(id string) {
+	stopped := slices.DeleteFunc(p.book.Facts(census.Question{IDs: []string{id}}), func(e census.Entry) bool { return e.State != census.Ended })
+	if len(stopped) > 0 {
+		p.wg.Go(func() { p.askCensuses(p.ctx, censusCall{Stopped: &news{Now: time.Now(), Entries: stopped}}) })
+	}
+	p.saveCensus(false)
 }
 
 // Dismiss makes all members forget the lost leaves with a name or an ID, and reports whether there were any.
@@ -95,7 +127,7 @@ func (p *Parent) Dismiss(ctx context.Context, leaf string) bool {
 	return slices.ContainsFunc(answers, func(a censusAnswer) bool { return a.Dismissed })
 }
 
-// Lost counts the lost leaves and sites that were below this member.
+// Lost counts the lost leaves and sites that this member keeps. Each has one keeper.
 func (p *Parent) Lost() int { return len(p.book.Lost()) }
 
 // loadCensus reads what the member's last process knew. Without that it only misses fewer leaves.
@@ -104,21 +136,27 @@ func (p *Parent) loadCensus() {
 	if err := load(p.setup.Census, &entries); err != nil {
 		p.setup.Logger.Warn("the leaves that were lost before the restart are forgotten", "err", err)
 	}
-	for _, e := range entries {
-		p.book.Note(nil, e)
-	}
+	p.book.Adopt(entries)
 }
 
-func (p *Parent) saveCensus() (entries int) {
+// saveCensus writes the book and the copies if they have changed, or anyway if they are not empty.
+func (p *Parent) saveCensus(anyway bool) (entries int) {
 	if p.setup.Census == "" {
 		return 0
 	}
+	needed := p.censusVersion()
 	p.saving.Lock()
 	defer p.saving.Unlock()
-	saved := p.book.Saved()
+	if needed == 0 || p.savedVersion >= needed && !anyway {
+		return 0
+	}
+	p.savedVersion = p.censusVersion()
+	saved := append(p.book.Saved(time.Now()), p.copies.saved()...)
 	save(p.setup.Census, saved, p.setup.Logger)
 	return len(saved)
 }
+
+func (p *Parent) censusVersion() uint64 { return p.book.Version() + p.copies.version() }
 
 // keepCensus trims the census, and on a member also judges and saves it.
 func (p *Parent) keepCensus() {
@@ -126,12 +164,13 @@ func (p *Parent) keepCensus() {
 	var version uint64
 	for work := 0; retry.Sleep(p.ctx, censusEvery+time.Duration(work)*time.Millisecond) == nil; {
 		if work = 0; p.setup.Above == nil {
+			p.copyBooks()
 			work = p.judge(&listed)
 		}
-		if now := p.book.Version(); now != version || now > 0 && time.Since(saved) > saveAgain {
+		if now := p.censusVersion(); now != version || now > 0 && time.Since(saved) > saveAgain {
 			p.book.Trim()
 			version, saved = now, time.Now()
-			work += p.saveCensus()
+			work += p.saveCensus(true)
 		}
 	}
 }
@@ -157,18 +196,19 @@ func (p *Parent) judge(listed *time.Time) int {
 	}
 	if isSure {
 		for _, l := range p.book.Judge(began) {
-			p.setup.Logger.Warn("leaf lost; if it is gone for good, run: edgecache forget "+p.wordFor(&l)+p.flags(), "leaf", l.Name, "address", l.Address,
+			p.setup.Logger.Warn("leaf lost; if it is gone for good, run: "+p.forgetCommand(&l), "leaf", l.Name, "address", l.Address,
 				"parent", l.Parent, "last_seen", l.LastSeen.UTC().Format(time.RFC3339), "behind", l.Behind, "because", l.Reason)
 		}
 	}
 	return len(absent)
 }
 
-func (p *Parent) flags() string {
-	if p.setup.Flags == nil {
-		return ""
+func (p *Parent) forgetCommand(l *registry.LostLeaf) string {
+	command := "edgecache forget " + p.wordFor(l)
+	if p.setup.Flags != nil {
+		command += p.setup.Flags()
 	}
-	return p.setup.Flags()
+	return command
 }
 
 func evidenceOf(answers []censusAnswer) (ev census.Evidence, hasLegacy bool) {

@@ -67,6 +67,9 @@ func (p *Parent) depart(s *session, err error) {
 		how = census.Stopped
 	}
 	p.book.Depart(s, s.entry.ID, s.hasLeaves.Load(), how, s.socket.lastRead())
+	if how == census.Stopped && p.setup.Above == nil {
+		p.keepFarewell(s.entry.ID)
+	}
 }
 
 // hearNews takes a part of the census of a leaf that is a parent.
@@ -81,7 +84,7 @@ func (p *Parent) hearNews(s *session, text []byte) {
 		if e.State == census.Connected {
 			e.Behind = s.entry.ID
 		}
-		if e.ID != s.entry.ID && e.State != census.Lost {
+		if isVerdict := e.State == census.Lost || e.State == census.Ceded; e.ID != s.entry.ID && !isVerdict {
 			p.note(s, e)
 		}
 	}

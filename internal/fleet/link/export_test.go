@@ -23,3 +23,6 @@ func (p *Parent) JudgeAt(then time.Time) { p.book.Judge(then) }
 
 // DialWith replaces TCP. It must be called before Open.
 func (l *Leaf) DialWith(d dialer) { l.dialTCP = d }
+
+// Copied counts the leaves in the copies of other members' books.
+func (p *Parent) Copied() int { return len(p.copies.saved()) }

@@ -72,22 +72,24 @@ type ParentSetup struct {
 
 // A Parent takes the connections of leaves.
 type Parent struct {
-	setup       ParentSetup
-	self        hop
-	ids         clusterIDs
-	certificate func() *tls.Certificate
-	policy      atomic.Pointer[Policy]
-	listener    net.Listener // nil: connections come through Serve
-	server      *grpc.Server
-	handover    handover
-	greeters    greeters
-	refusals    refusals
-	surveys     surveys
-	book        census.Book
-	saving      sync.Mutex // held while the book is written
-	ctx         context.Context
-	stop        context.CancelFunc
-	wg          sync.WaitGroup // added to under mu or by what it counts, and never once closed is set
+	setup        ParentSetup
+	self         hop
+	ids          clusterIDs
+	certificate  func() *tls.Certificate
+	policy       atomic.Pointer[Policy]
+	listener     net.Listener // nil: connections come through Serve
+	server       *grpc.Server
+	handover     handover
+	greeters     greeters
+	refusals     refusals
+	surveys      surveys
+	book         census.Book
+	copies       bookCopies
+	saving       sync.Mutex // held while the book is written; protects the field below
+	savedVersion uint64
+	ctx          context.Context
+	stop         context.CancelFunc
+	wg           sync.WaitGroup // added to under mu or by what it counts, and never once closed is set
 
 	mu       sync.Mutex // protects the fields below
 	closed   bool
@@ -103,6 +105,7 @@ func OpenParent(o ParentSetup) (*Parent, error) {
 	}
 	p.policy.Store(&o.Policy)
 	p.refusals.lines, p.refusals.strangers = rate.NewLimiter(0.1, 10), rate.NewLimiter(0.1, 10)
+	p.copies.of = map[uint64]*bookCopy{}
 	p.loadCensus()
 	if err := errors.Join(load(o.File, &p.ids.ids), p.loadCertificate(o.Policy.TLS)); err != nil {
 		return nil, err
@@ -184,9 +187,7 @@ func (p *Parent) Close() {
 	}
 	p.server.Stop()
 	p.wg.Wait()
-	if p.book.Version() > 0 {
-		p.saveCensus()
-	}
+	p.saveCensus(true)
 }
 
 // SetPolicy applies a policy, also to the leaves that are connected. Lower limits

@@ -12,33 +12,47 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// addAbsent adds the lost and the refused leaves in the members' answers to a fleet.
-func (p *Parent) addAbsent(ctx context.Context, f *registry.Fleet, q *registry.FleetQuery, answers []censusAnswer) {
-	var lost []registry.LostLeaf
+// addAbsent adds the lost, the awaited and the refused leaves in the members' answers to a fleet.
+func (p *Parent) addAbsent(ctx context.Context, f *registry.Fleet, q *registry.FleetQuery, answers []censusAnswer, silent []rollout.Peer) {
+	var lost, awaited []registry.LostLeaf
 	var refused []census.Refusal
 	for _, a := range answers {
-		lost, refused = append(lost, a.Lost...), append(refused, a.Refused...)
+		lost, awaited, refused = append(lost, a.Lost...), append(awaited, a.Awaited...), append(refused, a.Refused...)
 	}
+	listed := map[string]bool{} // two members have a row while one takes it over
+	isListed := func(l registry.LostLeaf) bool {
+		was := listed[l.ID]
+		listed[l.ID] = true
+		return was
+	}
+	lost = slices.DeleteFunc(append(lost, p.copies.rowsOf(silent)...), isListed)
+	awaited = slices.DeleteFunc(awaited, isListed)
 	refused = p.stillOut(ctx, census.First(registry.MostFleetRows, refused))
 	f.Totals.Lost, f.Totals.Refused = len(lost), len(refused)
-	isSelected := func(name, parent string) bool {
-		return strings.Contains(name, q.Contains) && (q.Parent == "" || parent == q.Parent)
-	}
-	slices.SortFunc(lost, func(a, b registry.LostLeaf) int {
-		return cmp.Or(cmp.Compare(b.Behind, a.Behind), b.LastSeen.Compare(a.LastSeen))
-	})
-	for _, l := range lost {
-		if isSelected(l.Name, l.Parent) && len(f.Lost) < q.Limit {
-			l.Forget, l.LastSeen = p.wordFor(&l), l.LastSeen.UTC()
-			f.Lost = append(f.Lost, l)
-		}
-	}
+	f.Lost, f.Awaited = p.firstLost(q, lost), p.firstLost(q, awaited)
 	for _, r := range refused {
-		if isSelected(r.Name, r.Parent) && len(f.Refused) < q.Limit {
+		if isSelected(q, r.Name, r.Parent) && len(f.Refused) < q.Limit {
 			r.Since, r.LastTry = r.Since.UTC(), r.LastTry.UTC()
 			f.Refused = append(f.Refused, r.RefusedLeaf)
 		}
 	}
+}
+
+func isSelected(q *registry.FleetQuery, name, parent string) bool {
+	return strings.Contains(name, q.Contains) && (q.Parent == "" || parent == q.Parent)
+}
+
+func (p *Parent) firstLost(q *registry.FleetQuery, all []registry.LostLeaf) (first []registry.LostLeaf) {
+	slices.SortFunc(all, func(a, b registry.LostLeaf) int {
+		return cmp.Or(cmp.Compare(b.Behind, a.Behind), b.LastSeen.Compare(a.LastSeen))
+	})
+	for _, l := range all {
+		if isSelected(q, l.Name, l.Parent) && len(first) < q.Limit {
+			l.Forget, l.Command, l.LastSeen = p.wordFor(&l), p.forgetCommand(&l), l.LastSeen.UTC()
+			first = append(first, l)
+		}
+	}
+	return first
 }
 
 // stillOut leaves out the leaves that another member has taken. A leaf that several parents refuse

@@ -255,7 +255,9 @@ func (p *Parent) View(ctx context.Context, q registry.FleetQuery, members []regi
 	for _, m := range members {
 		fleet.Members = append(fleet.Members, registry.FleetMember{MemberStatus: m, Below: below[m.Name]})
 	}
-	p.addAbsent(ctx, &fleet, &q, answers)
+	if q.After == "" {
+		p.addAbsent(ctx, &fleet, &q, answers, silent)
+	}
 	return fleet
 }
 
