@@ -106,19 +106,25 @@ func (g *globals) printFindings(reports []doctor.Report) error {
 		for _, r := range reports {
 			printReport(g.stdout, r)
 		}
-		summary := "nothing is wrong"
-		if wrong > 0 {
-			summary = term.Plural(wrong, "thing") + " to mend"
-		}
-		if doubts > 0 {
-			summary += ", " + term.Plural(doubts, "thing") + " to think about"
-		}
-		fmt.Fprintln(g.stdout, "\n"+summary)
+		fmt.Fprintln(g.stdout, "\n"+verdict(wrong, doubts))
 	}
 	if wrong > 0 {
 		return &exitError{code: exitFailed}
 	}
 	return nil
+}
+
+func verdict(wrong, doubts int) string {
+	toMend, toThink := term.Plural(wrong, "thing")+" to mend", term.Plural(doubts, "thing")+" to think about"
+	switch {
+	case wrong > 0 && doubts > 0:
+		return toMend + ", " + toThink
+	case wrong > 0:
+		return toMend
+	case doubts > 0:
+		return toThink
+	}
+	return "nothing is wrong"
 }
 
 func printReport(w io.Writer, r doctor.Report) {

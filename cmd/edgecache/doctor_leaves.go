@@ -32,16 +32,14 @@ func (p *patient) lookAtLeaves(ctx context.Context, g *globals, n *doctor.Notes)
 func noteLeaves(n *doctor.Notes, f *registry.Fleet, flags string) {
 	listAll := "`edgecache members leaves" + flags + "` lists them"
 	for _, l := range f.Lost[:min(len(f.Lost), firstLeaves)] {
-		behind := ""
-		if l.Behind > 0 {
-			behind = fmt.Sprintf(", with %d behind it", l.Behind)
-		}
-		n.Wrong("start it or repair its link, or if it is gone for good: edgecache forget "+l.Forget+flags,
-			"leaf %s is lost%s: %s; it was last seen %s, at %s below %s", l.Name, behind, l.Reason, ago(l.LastSeen), l.Address, l.Parent)
+		n.Wrong("start it or repair its link, or if it is gone for good: edgecache forget "+l.Forget+flags, "%s", describeAbsent(&l, "lost"))
+	}
+	for _, l := range f.Awaited[:min(len(f.Awaited), firstLeaves)] {
+		n.Doubt("run doctor again in half a minute; by then it is back or lost", "%s", describeAbsent(&l, "missing"))
 	}
 	for _, r := range f.Refused[:min(len(f.Refused), firstLeaves)] {
-		note := n.Doubt // anybody can be refused
-		if r.Known {
+		note := n.Doubt // anybody can be refused, but if nobody gets in, the members may have the wrong token
+		if r.Known || f.Totals.Leaves == 0 {
 			note = n.Wrong
 		}
 		note(r.Remedy, "leaf %s at %s is refused by %s, first %s: %s", refusedName(&r), r.Address, r.Parent, ago(r.Since), r.Reason)
@@ -70,6 +68,13 @@ func noteLeaves(n *doctor.Notes, f *registry.Fleet, flags string) {
 	if f.Totals.Leaves > 0 {
 		n.Saw("%d connected, %d synced", f.Totals.Leaves, f.Totals.Synced)
 	}
+}
+
+func describeAbsent(l *registry.LostLeaf, state string) string {
+	if l.Behind > 0 {
+		state += fmt.Sprintf(", with %d behind it", l.Behind)
+	}
+	return fmt.Sprintf("leaf %s is %s: %s; it was last seen %s, at %s below %s", l.Name, state, l.Reason, ago(l.LastSeen), l.Address, l.Parent)
 }
 
 // A sharedProblem is what some leaves report alike.

@@ -12,13 +12,15 @@ import (
 func TestDoctorFailsForLostAndKnownLeavesButNotForStrangers(t *testing.T) {
 	small := []string{"registry apps down: no answer", "too small; raise cache.memory"}
 	fleet := &registry.Fleet{
+		Totals:  registry.FleetTotals{Leaves: 2},
+		Awaited: []registry.LostLeaf{{Name: "far"}},
 		Lost:    []registry.LostLeaf{{Name: "site", Forget: "site", Behind: 2}},
 		Refused: []registry.RefusedLeaf{{Name: "shop", Known: true, Remedy: "raise that"}, {Remedy: "put one"}},
 		Leaves:  []registry.LeafStatus{{Name: "a", Problems: small}, {Name: "b", Problems: append(small, "certificate x ends; renew it")}},
 	}
 	n := &doctor.Notes{}
 	noteLeaves(n, fleet, " --config f")
-	wants := []string{"true leaf site is lost, with 2 behind it", "true leaf shop at", "false leaf (no name) at", "false a, b: too small raise cache.memory", "true b: certificate x ends renew it"}
+	wants := []string{"true leaf site is lost, with 2 behind it", "false leaf far is missing", "true leaf shop at", "false leaf (no name) at", "false a, b: too small raise cache.memory", "true b: certificate x ends renew it"}
 	findings := n.Report().Findings
 	if len(findings) != len(wants) || !strings.HasSuffix(findings[0].Mend, "edgecache forget site --config f") {
 		t.Fatalf("%+v", findings)
@@ -27,5 +29,16 @@ func TestDoctorFailsForLostAndKnownLeavesButNotForStrangers(t *testing.T) {
 		if got := fmt.Sprintf("%v %s %s", f.Wrong, f.What, f.Mend); !strings.HasPrefix(got, wants[i]) {
 			t.Errorf("got %s, want %s", got, wants[i])
 		}
+	}
+}
+
+func TestDoctorFailsIfAllLeavesAreRefusedAndIsNotSureWithDoubts(t *testing.T) {
+	n := &doctor.Notes{}
+	noteLeaves(n, &registry.Fleet{Refused: []registry.RefusedLeaf{{Name: "shop"}}}, "")
+	if findings := n.Report().Findings; len(findings) != 1 || !findings[0].Wrong {
+		t.Errorf("%+v", findings)
+	}
+	if got := verdict(0, 2); got != "2 things to think about" {
+		t.Error(got)
 	}
 }

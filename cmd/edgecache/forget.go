@@ -37,12 +37,34 @@ func forgetCommand(g *globals) *cobra.Command {
 				if failed {
 					return g.forgetFailed(cmd.Context(), c)
 				}
-				return g.forgetEach(args, func(name string) error { return c.Forget(cmd.Context(), name) })
+				return g.forgetNamed(cmd.Context(), c, args)
 			})
 		},
 	}
 	cmd.Flags().BoolVar(&failed, "failed", false, "remove all members whose state is failed")
 	return cmd
+}
+
+func (g *globals) forgetNamed(ctx context.Context, c *client.Client, names []string) error {
+	asked, _ := c.Status(ctx) // it only chooses the words
+	done := []string{}
+	err := g.forgetEach(names, func(name string) error {
+		if err := c.Forget(ctx, name); err != nil {
+			return err
+		}
+		outcome := "is forgotten"
+		if name == asked.Node {
+			outcome = "drains, and then leaves the cluster"
+		}
+		if done = append(done, name); g.output != "json" {
+			fmt.Fprintln(g.stdout, term.Clean(name), outcome)
+		}
+		return nil
+	})
+	if g.output == "json" && len(done) > 0 {
+		return errors.Join(err, g.printJSON(map[string][]string{"forgotten": done}))
+	}
+	return err
 }
 
 // forgetEach goes on after a member that the node refuses to forget, and ends if

@@ -27,3 +27,18 @@ func TestForgetWaitsForSuspectsOnlyIfTheNodeIsUnsynced(t *testing.T) {
 		expectRun(t, 0, want, "forget", "--failed", "--address", admin.URL)
 	}
 }
+
+func TestMembersAdvisesAForgetThatReachesTheNodeAndSaysWhatItDid(t *testing.T) {
+	admin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		if r.URL.Path == "/v1/fleet" {
+			fmt.Fprint(w, `{"lost":[{"name":"site","forget":"site"}],"awaited":[{"name":"shop"}]}`)
+		} else {
+			fmt.Fprint(w, `{}`)
+		}
+	}))
+	t.Cleanup(admin.Close)
+	expectRun(t, 0, "edgecache forget site --address "+admin.URL, "members", "leaves", "--address", admin.URL)
+	expectRun(t, 0, "shop  missing", "members", "leaves", "--address", admin.URL)
+	expectRun(t, 0, "site is forgotten", "forget", "site", "--address", admin.URL)
+}

@@ -44,7 +44,7 @@ func membersCommand(g *globals) *cobra.Command {
 				if err := t.Print(g.stdout); err != nil {
 					return err
 				}
-				if err := around.print(g.stdout); err != nil {
+				if err := around.print(g.stdout, g.given); err != nil {
 					return err
 				}
 				return g.printOutsider(cmd.Context(), c, members)

@@ -4,10 +4,14 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"github.com/edgecache/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -15,18 +19,34 @@ func ago(t time.Time) string { return term.Short(max(time.Since(t), time.Second)
 
 func refusedName(r *registry.RefusedLeaf) string { return cmp.Or(r.Name, "(no name)") }
 
-// printAbsent prints the lost and the refused leaves, and what to do about them.
-func printAbsent(w io.Writer, f *registry.Fleet) error {
-	if len(f.Lost) > 0 {
+// givenFlags repeats those of some flags that the user has set.
+func givenFlags(cmd *cobra.Command, names ...string) (given string) {
+	for _, name := range names {
+		if f := cmd.Flag(name); f != nil && f.Changed {
+			given += " --" + name + " " + config.QuoteForShell(f.Value.String())
+		}
+	}
+	return given
+}
+
+// printAbsent prints the lost, the missing and the refused leaves, and what to do about them. flags make a command reach the node.
+func printAbsent(w io.Writer, f *registry.Fleet, flags string) error {
+	if len(f.Lost)+len(f.Awaited) > 0 {
 		fmt.Fprintln(w)
 		t := term.NewTable("LEAF", "STATE", "PARENT", "ADDRESS", "LAST SEEN", "LEAVES BEHIND", "ID", "REASON")
-		for _, l := range f.Lost {
-			t.Row(l.Name, "lost", l.Parent, l.Address, ago(l.LastSeen), strconv.Itoa(l.Behind), l.ID, l.Reason)
+		for i, l := range slices.Concat(f.Lost, f.Awaited) {
+			state := "lost"
+			if i >= len(f.Lost) {
+				state = "missing"
+			}
+			t.Row(l.Name, state, l.Parent, l.Address, ago(l.LastSeen), strconv.Itoa(l.Behind), l.ID, l.Reason)
 		}
 		if err := t.Print(w); err != nil {
 			return err
 		}
-		fmt.Fprintln(w, "to dismiss one that is gone for good: edgecache forget "+term.Clean(f.Lost[0].Forget))
+	}
+	if len(f.Lost) > 0 {
+		fmt.Fprintln(w, "to dismiss one that is gone for good: edgecache forget "+term.Clean(f.Lost[0].Forget+flags))
 	}
 	if len(f.Refused) == 0 {
 		return nil

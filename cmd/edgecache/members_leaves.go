@@ -38,7 +38,7 @@ func leavesCommand(g *globals) *cobra.Command {
 				if g.output == "json" {
 					return g.printJSON(fleet)
 				}
-				return printLeaves(g.stdout, &fleet)
+				return printLeaves(g.stdout, &fleet, g.given)
 			})
 		},
 	}
@@ -71,7 +71,7 @@ func askAroundMembers(ctx context.Context, c *client.Client) (a aroundMembers, e
 		return a, err
 	}
 	fleet, err := c.Fleet(ctx, registry.FleetQuery{Limit: firstLeaves})
-	if t := fleet.Totals; t.Leaves+t.Lost+t.Refused > 0 {
+	if t := fleet.Totals; t.Leaves+t.Lost+t.Refused+len(fleet.Awaited) > 0 {
 		a.fleet = &fleet
 	}
 	return a, err
@@ -86,6 +86,9 @@ func (a aroundMembers) addTo(output map[string]any) map[string]any {
 		if len(a.fleet.Lost) > 0 {
 			output["lost"] = a.fleet.Lost
 		}
+		if len(a.fleet.Awaited) > 0 {
+			output["awaited"] = a.fleet.Awaited
+		}
 		if len(a.fleet.Refused) > 0 {
 			output["refused"] = a.fleet.Refused
 		}
@@ -93,7 +96,7 @@ func (a aroundMembers) addTo(output map[string]any) map[string]any {
 	return output
 }
 
-func (a aroundMembers) print(w io.Writer) error {
+func (a aroundMembers) print(w io.Writer, flags string) error {
 	if a.parent != nil {
 		fmt.Fprintln(w, "\nThis node is a leaf; a member lists the cluster.")
 		printParent(w, a.parent)
@@ -102,14 +105,14 @@ func (a aroundMembers) print(w io.Writer) error {
 		return nil
 	}
 	fmt.Fprintln(w)
-	err := printLeaves(w, a.fleet)
+	err := printLeaves(w, a.fleet, flags)
 	if t := a.fleet.Totals; a.fleet.Next != "" || max(t.Lost, t.Refused) > firstLeaves {
-		fmt.Fprintln(w, "to list all: edgecache members leaves")
+		fmt.Fprintln(w, "to list all: edgecache members leaves"+flags)
 	}
 	return err
 }
 
-func printLeaves(w io.Writer, f *registry.Fleet) error {
+func printLeaves(w io.Writer, f *registry.Fleet, flags string) error {
 	if len(f.Leaves) > 0 {
 		t := term.NewTable("LEAF", "PARENT", "ADDRESS", "TOKEN", "VERSION", "SYNCED", "ROUND TRIP", "DELAY", "PROBLEM")
 		for _, l := range f.Leaves {
@@ -134,7 +137,7 @@ func printLeaves(w io.Writer, f *registry.Fleet) error {
 	if len(f.Missing) > 0 {
 		term.WriteWrapped(w, term.Clean("left out, because they do not answer: the leaves of "+strings.Join(f.Missing, ", ")))
 	}
-	return printAbsent(w, f)
+	return printAbsent(w, f, flags)
 }
 
 func printParent(w io.Writer, p *registry.ParentStatus) {

@@ -31,6 +31,7 @@ type globals struct {
 	tokenFrom string // where token comes from, for errors
 	tokenFile string
 	config    string // the node's configuration file; "": none
+	given     string // the flags by which the user has named the node, for a command that is advised
 }
 
 const (
@@ -141,6 +142,7 @@ func (g *globals) clientFlags(c *cobra.Command) {
 	flags.StringVar(&g.ca, "ca", "", "PEM file of the authorities that sign the node's certificate")
 	flags.StringVarP(&g.output, "output", "o", "table", "table or json")
 	c.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
+		g.given = givenFlags(cmd, "config", "address", "token-file", "ca")
 		if err := g.resolve(cmd); err != nil {
 			return err
 		}
