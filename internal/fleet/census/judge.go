@@ -12,8 +12,8 @@ import (
 const (
 	// Grace lets a leaf on a slow link reach another parent, or be restarted.
 	Grace = 20 * time.Second
-	// moving lets a leaf reach another parent before it is shown as missing.
-	moving = 3 * time.Second
+	// moving lets the news of a leaf's next parent arrive before the leaf is shown as missing.
+	moving = time.Second
 	// MostFacts fit into one call between members.
 	MostFacts = 1000
 )

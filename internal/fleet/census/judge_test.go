@@ -214,9 +214,8 @@ func TestASilentSiteIsAwaitedButNoLeafThatMoves(t *testing.T) {
 		a := start("a1", "")
 		cut, end := c.connect(0, start("site1", ""), start("b1", "")), c.connect(0, a)
 		cut(census.Silent)
-		time.Sleep(2 * time.Second)
 		end(census.Broke)
-		c.run(2 * time.Second)
+		c.run(time.Second)
 		if rows := c.books[0].Awaited(); len(rows) != 1 || rows[0].Name != "site" || rows[0].Behind != 1 {
 			t.Errorf("awaited: %v", rows)
 		}
