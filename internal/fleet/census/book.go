@@ -28,16 +28,16 @@ type Book struct {
 // A line is an entry with what concerns only this book.
 type line struct {
 	Entry
-	via    any       // the connection that has told of it
-	change uint64    // the book's count at its last change
-	missed time.Time // when its grace began
-	told   bool      // it was passed up since that change
-	sought bool      // since that change, it was found at no member
+	via     any       // the connection that has told of it
+	change  uint64    // the book's count at its last change
+	missed  time.Time // when its grace began
+	told    bool      // it was passed up since that change
+	awaited bool      // it is shown as missing
 }
 
 func (b *Book) setLocked(l *line, state State) {
 	b.changes++
-	l.State, l.change, l.missed, l.told, l.sought = state, b.changes, time.Now(), false, false
+	l.State, l.change, l.missed, l.told, l.awaited = state, b.changes, time.Now(), false, false
 	if state != Connected {
 		l.via = nil
 	}
@@ -109,6 +109,7 @@ func (b *Book) Depart(via any, id string, isParent bool, how Ending, seen time.T
 	if l := b.lines[id]; l != nil && (l.via == via || how == Stopped) {
 		l.Ending, l.Seen = how, seen
 		b.setLocked(l, state)
+		l.awaited = how != Stopped && !l.Legacy // a leaf that moves has its next parent by now, and keeps its ID
 	}
 }
 

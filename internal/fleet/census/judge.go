@@ -175,8 +175,8 @@ func (b *Book) Judge(asked time.Time) []registry.LostLeaf {
 		case l.State == Gone && asked.Sub(l.missed) >= Grace:
 			b.setLocked(l, Lost)
 			lost = append(lost, l)
-		default:
-			l.sought = !asked.Before(l.missed) && asked.Sub(l.Seen) >= moving
+		case !asked.Before(l.missed) && asked.Sub(l.Seen) >= moving:
+			l.awaited = true
 		}
 	}
 	return rowsOf(slices.DeleteFunc(lost, func(l *line) bool { return !isShown(l) }), behind)
@@ -225,11 +225,12 @@ func (b *Book) Lost() []registry.LostLeaf {
 	return rowsOf(b.selectLocked(isShown), b.behindLocked())
 }
 
-// Awaited returns a row for each leaf or site that is connected nowhere, and is not lost yet.
+// Awaited returns a row for each leaf or site that has gone, and is not lost yet. One that has
+// just gone may be with another member.
 func (b *Book) Awaited() []registry.LostLeaf {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	awaited := b.selectLocked(func(l *line) bool { return l.State == Gone && l.sought && l.Behind == "" })
+	awaited := b.selectLocked(func(l *line) bool { return l.State == Gone && l.awaited && l.Behind == "" })
 	return rowsOf(awaited[:min(len(awaited), MostLost)], b.behindLocked())
 }
 

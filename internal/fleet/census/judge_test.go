@@ -208,18 +208,14 @@ func TestALeafHasTimeToMoveAndTheLostAreBounded(t *testing.T) {
 	})
 }
 
-func TestASilentSiteIsAwaitedButNoLeafThatMoves(t *testing.T) {
+func TestASiteIsAwaitedFromItsSilenceUntilItIsLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c cluster
-		a := start("a1", "")
-		cut, end := c.connect(0, start("site1", ""), start("b1", "")), c.connect(0, a)
-		cut(census.Silent)
-		end(census.Broke)
-		c.run(time.Second)
+		c.connect(0, start("a1", ""))(census.Stopped)
+		c.connect(0, start("site1", ""), start("b1", ""))(census.Silent)
 		if rows := c.books[0].Awaited(); len(rows) != 1 || rows[0].Name != "site" || rows[0].Behind != 1 {
 			t.Errorf("awaited: %v", rows)
 		}
-		c.connect(1, a)
 		if lost := c.run(time.Minute); lost != "site1+1" || len(c.books[0].Awaited()) > 0 {
 			t.Errorf("lost: %s, awaited: %v", lost, c.books[0].Awaited())
 		}

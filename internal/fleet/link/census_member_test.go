@@ -92,3 +92,18 @@ func TestEachMemberSeesTheLeavesThatAnyParentRefusesUntilTheyGetIn(t *testing.T)
 	extra.SetOptions(dialing(near.Addr()))
 	awaitAbsent(t, near, first+rest)
 }
+
+func TestALeafThatHasMovedToAnotherMemberIsNotAwaited(t *testing.T) {
+	t.Parallel()
+	far, near := openParent(t, "member-1"), openParent(t, "near")
+	leaf := openLeaf(t, "shop", dialing(near.Addr()))
+	testkit.Until(t, "the arrival", func() bool { return near.States("shop") == "shop:connected" })
+	leaf.SetOptions(dialing(far.Addr()))
+	awaited := func() int {
+		return len(near.View(t.Context(), registry.FleetQuery{Limit: 9, Absent: true}, nil).Awaited)
+	}
+	testkit.Until(t, "the move", func() bool { return far.States("shop") == "shop:connected" && near.States("shop") != "shop:connected" })
+	if near.peers.Store(uint64(1), far); awaited() > 0 {
+		t.Error("it is awaited")
+	}
+}
