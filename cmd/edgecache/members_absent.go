@@ -8,26 +8,13 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/spf13/cobra"
-
 	"github.com/edgecache/edgecache/internal/cli/term"
-	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/registry"
 )
 
 func ago(t time.Time) string { return term.Short(max(time.Since(t), time.Second)) + " ago" }
 
 func refusedName(r *registry.RefusedLeaf) string { return cmp.Or(r.Name, "(no name)") }
-
-// givenFlags repeats those of some flags that the user has set.
-func givenFlags(cmd *cobra.Command, names ...string) (given string) {
-	for _, name := range names {
-		if f := cmd.Flag(name); f != nil && f.Changed {
-			given += " --" + name + " " + config.QuoteForShell(f.Value.String())
-		}
-	}
-	return given
-}
 
 // printAbsent prints the lost, the missing and the refused leaves, and what to do about them. flags make a command reach the node.
 func printAbsent(w io.Writer, f *registry.Fleet, flags string) error {
