@@ -270,16 +270,13 @@ func (c *Cache) listForLeaf(u *upstream, q ask.Question, patterns []string) ask.
 	if a.Fresh = max(ttl, age+min(u.listLeft(now), u.fallbackTTL())); u.heir != nil && s.copy != nil {
 		a.Fresh, a.Carried = max(s.copy.watchedUntil-a.Confirmed, 0), s.copy.carried
 	}
-	whole := patterns == nil || slices.Contains(patterns, "*")
-	if whole { // it moves with every name; without it and the tags, a leaf reads its services
-		a.Revision = u.tags.revision()
-	}
+	a.Revision = u.tags.revision()
 	a.Names = slices.DeleteFunc(slices.Clone(c.lists.withoutDeleted(u, s)), func(name string) bool {
 		return !registry.MatchAny(patterns, name) || !q.AnyKey && registry.NeedsAnyKey(name)
 	})
 	for _, name := range a.Names {
 		tags, _, ok := c.ListedTags(registry.Key{Registry: u.Name, Name: name})
-		if !ok || !whole {
+		if !ok {
 			continue
 		}
 		if a.Tags == nil {

@@ -34,5 +34,5 @@ func (c *call) Audience() face.Audience {
 		}
 	}
 	noted := s.readers.Sampling() && !c.waited || c.noCache()
-	return face.Audience{Views: s.views, Key: key.String(), Filtered: len(filters) > 0, Noted: noted, Index: c.FiltersIndex(), Reads: c.reads()}
+	return face.Audience{Views: s.views, Key: key.String(), Filtered: len(filters) > 0, Noted: noted, Index: c.FiltersIndex()}
 }

@@ -1,17 +1,14 @@
 package consul_test
 
 import (
-	"crypto/sha256"
 	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/edgecache/edgecache/cache"
-	httpd "github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/http/face/facetest"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
-	upstream "github.com/edgecache/edgecache/registry/consul"
 	"github.com/edgecache/edgecache/registry/consul/consultest"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -96,31 +93,4 @@ func TestAnotherPortEndsTheBlockingQueriesOfAllLists(t *testing.T) {
 			}
 		}
 	}
-}
-
-func TestTheIndexOfServicesMovesOnlyWithNamesThatTheTokenMayRead(t *testing.T) {
-	t.Parallel()
-	s := server(t)
-	source, err := upstream.New(upstream.Options{Name: "consul", Address: registry.Strings{s.URL()}, Timeout: testkit.Patience})
-	if err != nil {
-		t.Fatal(err)
-	}
-	n := facetest.Serve(t, faces(), func(c *cache.Options, o *httpd.Options, _ *registry.Answerer) {
-		c.Registries = []cache.Registry{{Name: "consul", Type: "consul", Kind: registry.KindService, Source: source, Watch: true}}
-		for name, rule := range map[string]string{"some": "*/web", "all": "consul"} {
-			o.Tokens = append(o.Tokens, httpd.Token{Name: name, SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte(name))), Scopes: []string{"read"}, Read: []string{rule}})
-		}
-	})
-	list := func(token string) facetest.Reply {
-		return n.Get(t, "/v1/catalog/services", "Authorization: Bearer "+token)
-	}
-	index := func() string { return list("some").Header.Get("X-Consul-Index") }
-	first := index()
-	s.Put(consultest.Instance{ID: "hidden", Name: "hidden", Port: 1})
-	testkit.Until(t, "the other name is listed", func() bool { return strings.Contains(list("all").Body, "hidden") })
-	if now := index(); now != first {
-		t.Errorf("the index went from %s to %s", first, now)
-	}
-	s.Put(consultest.Instance{ID: "web-9", Name: "web", Port: 1})
-	testkit.Until(t, "the index has moved", func() bool { return index() != first })
 }

@@ -111,7 +111,6 @@ type walk struct {
 	survey
 	call     Call
 	query    *ViewQuery
-	reads    *registry.Reads
 	engine   Engine  // may be nil
 	filtered bool    // filters judge the lookups
 	builder  Builder // nil: the walk only surveys
@@ -213,9 +212,6 @@ func (w *walk) keys() (keys []registry.Key, err error) {
 // was enough.
 func (w *walk) takeListed(key registry.Key) bool {
 	if !w.query.Tags || w.filtered || w.engine == nil {
-		return false
-	}
-	if w.reads != nil && !slices.Contains(w.reads.Patterns(key.Registry), "*") { // the list's index moves with the other names too
 		return false
 	}
 	tags, index, ok := w.engine.ListedTags(key)

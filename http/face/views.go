@@ -37,8 +37,6 @@ type Audience struct {
 	Filtered bool   // filters judge their lookups
 	Noted    bool   // each request must make lookups of its own, because it says no-cache, or somebody wants to know who reads
 	Index    uint64 // of the last change of a filter
-
-	Reads *registry.Reads // their rules; nil: they may read all names
 }
 
 // ViewOf returns the present state of a view. Calls of package http share views. Any
@@ -141,7 +139,7 @@ func (vs *Views) get(c Call, q *ViewQuery, a *Audience) (View, error) {
 	if last := k.state.Load(); shares && vs.holds(last) {
 		return last.now()
 	}
-	start := walk{call: c, query: q, engine: vs.engine(), filtered: a.Filtered, reads: a.Reads}
+	start := walk{call: c, query: q, engine: vs.engine(), filtered: a.Filtered}
 	var early *surveyed
 	if a.Filtered { // a filter may be slow, and must not hold up the others
 		early = surveyOf(start)

@@ -279,27 +279,3 @@ func TestALeafThatAsksTooMuchAtOnceIsDropped(t *testing.T) {
 		}
 	})
 }
-
-// A taggedSource lists tags, as Consul does.
-type taggedSource struct{ *registrytest.Fake }
-
-func (taggedSource) ListedTags() map[string][]string { return map[string][]string{"web": {"v1"}} }
-func (taggedSource) ListedRevision() uint32          { return 7 }
-
-func TestOnlyALeafThatMayReadAllNamesGetsTheRevisionAndTagsOfAList(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := fake("db", "web")
-		r := watched("r", f)
-		r.Source = taggedSource{f}
-		m := member(t, nil, r)
-		for rule, whole := range map[string]bool{"r": true, "r/web": false} {
-			a, err := leafOf(m, rule).Ask(t.Context(), ask.Question{Key: registry.Key{Registry: "r"}, Shape: m.Bequeath(nil)[0].Shape, Patience: time.Second})
-			if err != nil || len(a.Names) == 0 {
-				t.Fatalf("%+v, %v", a, err)
-			}
-			if a.Revision != 0 != whole || len(a.Tags) > 0 != whole {
-				t.Errorf("%s: revision %d, tags %v", rule, a.Revision, a.Tags)
-			}
-		}
-	})
-}
