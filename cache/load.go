@@ -183,9 +183,12 @@ func (l *loads) load(ctx context.Context, since time.Duration, targets func(ctx 
 func (l *loads) refreshNow(ctx context.Context, u *upstream, name string, since time.Duration) registry.ReportItem {
 	began := l.now()
 	item := registry.ReportItem{Name: name, Registry: u.Name}
-	out, ended := outcome{result: "unchanged"}, true
+	out, ended, seen := outcome{result: "unchanged"}, true, mustFetch
+	if isWarming(ctx) { // during the first load, a client or a leaf may have had it fetched
+		seen = nil
+	}
 	if since != 0 || !l.broughtByPoll(ctx, u, name) {
-		out, _, ended = l.fills.fetchNow(ctx, u, name, wanted{notBefore: since, direct: since != 0, seen: mustFetch}, began+keyPatience)
+		out, _, ended = l.fills.fetchNow(ctx, u, name, wanted{notBefore: since, direct: since != 0, seen: seen}, began+keyPatience)
 	}
 	item.ElapsedMS = milliseconds(l.now() - began)
 	if u.keeps(name) {
@@ -197,7 +200,7 @@ func (l *loads) refreshNow(ctx context.Context, u *upstream, name string, since 
 	case out.err != nil:
 		item.Result, item.Error, item.Retries = "failed", outbound.Redact(out.err.Error()), out.retries
 	default:
-		item.Result, item.Retries = out.result, out.retries
+		item.Result, item.Retries = cmp.Or(out.result, "unchanged"), out.retries
 	}
 	if e := l.mem.peek(registry.Key{Registry: u.Name, Name: name}); e != nil && e.rec != nil && len(e.rec.Instances) > 0 {
 		item.Transport = e.rec.Instances[0].Main().Protocol

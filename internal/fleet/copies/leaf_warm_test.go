@@ -195,6 +195,19 @@ func TestLeavesThatStartTogetherCauseNoMoreCallsThanOne(t *testing.T) {
 	}
 }
 
+func TestTheFirstLoadSkipsANameThatALeafHasAskedFor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := fake(append(numbered(40), "web")...)
+		r := warmAll(polled("r", f))
+		r.Rate = 5
+		leafOf(member(t, nil, r), "r/web").says("a", "web")
+		pass(15 * time.Second)
+		if calls := f.Calls("web"); calls != 1 {
+			t.Errorf("%d calls", calls)
+		}
+	})
+}
+
 func TestALeafThatIsTooSmallSaysSoAndRests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := fake("used")
