@@ -80,9 +80,12 @@ func (c *Cache) account(u *upstream, name string) registry.Account {
 	}
 	switch s := u.breaker.Status(); {
 	case st == freshness.Expired && u.lacks(name, now):
-		heard := time.Duration(u.list.heardAt.Load())
-		a = registry.Account{Registry: u.Name, State: "absent", Confirmed: c.witness(&byList, heard, now),
-			Fresh: c.bound(now+max(u.listLeft(now), 0), now, "watch"), Followers: []registry.Follower{{Kind: "watch", Node: c.opts.Node, Self: true, Live: true}}}
+		v := u.listedAbsence(now)
+		a = registry.Account{Registry: u.Name, State: "absent", Confirmed: c.witness(&byList, now-v.Age, now),
+			Fresh: c.bound(now+v.TTL, now, "watch"), Followers: []registry.Follower{}}
+		if u.heir == nil {
+			a.Followers = append(a.Followers, registry.Follower{Kind: "watch", Node: c.opts.Node, Self: true, Live: true})
+		}
 	case a.Error == "" && st != freshness.Fresh && s.State != breaker.Closed:
 		a.Error, a.NextTry = s.LastError, new(c.times.wall(s.NextProbe).UTC())
 	}

@@ -39,11 +39,15 @@ func (ls *lists) askParentForList(u *upstream, news uint64) (pause time.Duration
 	if q.Registry = u.Name; held != nil && held.copy != nil {
 		q.Have = held.copy.digest
 	}
+	q.Proof = u.needsProof(ls.now())
 	a, err := ls.ask(u.ctx, u, q)
 	if err != nil || a.Same && q.Have == 0 {
 		return u.policy.Recheck.Min
 	}
 	cp := &listCopy{fresh: !a.Stale, watchedUntil: a.Confirmed + a.Fresh, news: news, connection: a.Connection, carried: a.Carried}
+	if a.Serve > 0 && !a.Stale {
+		cp.provesUntil = a.Confirmed + a.Serve
+	}
 	if a.Same {
 		a.Names, a.Tags = held.copy.names, held.copy.tags
 	}
@@ -83,7 +87,7 @@ func (ls *lists) listedWithin(u *upstream, d time.Duration) bool {
 
 // renewLists keeps the lists that are in use fresh, until ctx ends.
 func (ls *lists) renewLists(ctx context.Context) {
-	const every = time.Second
+	const every, ahead = 500 * time.Millisecond, 2 * time.Second
 	for retry.Sleep(ctx, every) == nil {
 		for _, u := range ls.ups.Load().all {
 			s := u.list.newest.Load()
@@ -91,11 +95,56 @@ func (ls *lists) renewLists(ctx context.Context) {
 				continue
 			}
 			outdated := s.copy == nil || !s.copy.fresh || s.copy.news != u.heir.news.Load()
-			if outdated && ls.subs.FollowsLists() || ls.listedWithin(u, u.policy.TTL) && (outdated || s.copy.watchedUntil < ls.now()+2*every) {
+			soon := ls.now() + max(ahead, ls.travel()+every)
+			forLists := ls.listedWithin(u, u.policy.TTL) && (outdated || s.copy.watchedUntil < soon)
+			forAbsences := u.needsProof(ls.now()) && s.copy.hasProved() && s.copy.provesUntil < soon
+			if forLists || forAbsences || outdated && ls.subs.FollowsLists() {
 				ls.loadFromSource(ctx, u, 0)
 			}
 		}
 	}
+}
+
+// A lookup passes the registries that lack its name before it reaches the one that has it. So that it
+// need not ask the parent for each absence, a leaf's list proves them for as long as the parent would
+// call one fresh, and is renewed ahead while lookups rely on it.
+
+// provesToLeaf returns how much longer the list proves absences to a leaf that gets the names which
+// match patterns.
+func (u *upstream) provesToLeaf(patterns []string, now time.Duration) time.Duration {
+	left := min(u.listedAbsence(now).TTL, u.policy.NegativeTTL)
+	mayLackSpelling := u.can.FoldCase && patterns != nil && !slices.Contains(patterns, "*")
+	if mayLackSpelling || u.provingList(now) == nil || u.restricted() != nil {
+		return 0
+	}
+	return left
+}
+
+func (cp *listCopy) hasProved() bool { return cp != nil && cp.provesUntil != 0 }
+
+// vouchesFor reports whether the parent's word that a list proves absences still holds. cp may be nil.
+func (h *heir) vouchesFor(cp *listCopy, now time.Duration) bool {
+	return cp.hasProved() && now < cp.provesUntil && cp.news == h.news.Load()
+}
+
+// noteMiss notes that a lookup has found no record of a name in memory.
+func (u *upstream) noteMiss(name string, now time.Duration) {
+	if s := u.list.newest.Load(); s != nil && !s.has(name) {
+		u.needProof(now)
+	}
+}
+
+// needProof has a leaf renew its list ahead. One that it does not keep anyway would cross the link
+// with each change.
+func (u *upstream) needProof(now time.Duration) {
+	if u.heir != nil && u.keepsList() {
+		u.heir.missed.Store(int64(max(now, 1)))
+	}
+}
+
+func (u *upstream) needsProof(now time.Duration) bool {
+	at := time.Duration(u.heir.missed.Load())
+	return at != 0 && now-at <= u.policy.TTL
 }
 
 // listDigest is equal for lists that a leaf need not be sent again. It is never 0.

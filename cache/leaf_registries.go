@@ -42,6 +42,7 @@ type heir struct {
 	revision atomic.Uint32                       // of the same list
 	news     atomic.Uint64                       // how often the parent has said that its list has changed
 	listed   atomic.Int64                        // the cache time at which a client last wanted the list; 0: never
+	missed   atomic.Int64                        // the same for a lookup of a name that the list lacks
 }
 
 // Registry returns the registry for the cache of a leaf.

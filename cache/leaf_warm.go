@@ -16,9 +16,8 @@ import (
 // a lookup has the parent confirm it, and an outage finds its age too high by at most the rest.
 
 const (
-	// leafParallel is how many names of one registry a leaf loads at the same time. More would
-	// fill the link no better, and hold up a client that wants one of them.
-	leafParallel = 64
+	// A leaf loads between so many names of one registry at the same time, see warmSlots.
+	leafParallel, mostLeafParallel = 64, 256
 	// longestRest ends within the default stale_while_revalidate.
 	longestRest = 4 * time.Minute
 	// restPart is the part of an entry's life that a rest may take from an outage.
@@ -122,6 +121,26 @@ func (c *Cache) prepareResting(u *upstream, q ask.Question) func() ask.Answer {
 		}
 		return a
 	}
+}
+
+// warmingProgress returns how many of its warm names a leaf has got, while it is fetching others
+// for the first time. Otherwise it returns nil.
+func (u *upstream) warmingProgress() *registry.WarmingStatus {
+	if u.heir == nil || u.merges() {
+		return nil
+	}
+	names, w, missing := u.warmNames(), u.warm, 0
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, name := range names {
+		if _, got := w.copies[name]; !got && w.queued[name] {
+			missing++
+		}
+	}
+	if missing == 0 {
+		return nil
+	}
+	return &registry.WarmingStatus{Done: len(names) - missing, Names: len(names)}
 }
 
 // keepsList reports whether the node needs the list to know which names to keep.

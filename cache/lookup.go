@@ -99,6 +99,9 @@ func (c *Cache) lookupOne(ctx context.Context, u *upstream, q *registry.Query, n
 		e.watch.noteUse(now)
 	}
 	v := c.evaluate(u, e, now)
+	if q.Aside && u.heir != nil && c.answerSurvey(ctx, u, q, e, v, now, until, f) {
+		return
+	}
 	if v.State == freshness.Fresh && v.Within(q.MaxAge) {
 		e.touch(now)
 		f.serve(e, v)
@@ -117,6 +120,31 @@ func (c *Cache) lookupOne(ctx context.Context, u *upstream, q *registry.Query, n
 	default:
 		c.answerMiss(ctx, u, q, e, v, now, until, f)
 	}
+}
+
+// answerSurvey answers a lookup of a leaf's survey from a record that may be served, and reports whether
+// it did. A name that is confirmed in runs does not count as in use, which would have it renewed alone.
+func (c *Cache) answerSurvey(ctx context.Context, u *upstream, q *registry.Query, e *entry, v freshness.Verdict, now, until time.Duration, f *found) bool {
+	s := surveyOf(ctx)
+	usable := v.Servable() && v.Within(q.MaxAge) && !e.windows.Ended(v.Age)
+	if !usable || s.until == forever || u.can.Exact {
+		return false
+	}
+	switch inRuns := s.confirmsInRuns(u, e); {
+	case v.State == freshness.Fresh && !inRuns:
+		return false
+	case v.State == freshness.Fresh:
+		f.serve(e, v)
+		f.hit = true
+	case inRuns && !c.awaitsRuns(u, s):
+		f.serveStale(e, v, now, registry.DetailVerifyTimeout)
+	default:
+		if f.atRest = inRuns; !inRuns {
+			e.used.Store(int64(now))
+		}
+		c.answerStale(ctx, u, q, e, v, now, min(until, s.until), f)
+	}
+	return true
 }
 
 // answerStale answers from an entry that is not fresh, but may be served.
@@ -237,7 +265,9 @@ func (c *Cache) answerFromFetch(u *upstream, out outcome, f *found) bool {
 	if !v.Servable() && (!forWaiters || purged) {
 		return false
 	}
-	e.touch(now)
+	if !f.atRest {
+		e.touch(now)
+	}
 	f.serve(e, v)
 	f.stored, f.fwdStatus = out.stored, out.fwdStatus
 	if out.copied {
@@ -251,6 +281,9 @@ func (c *Cache) answerFromFetch(u *upstream, out outcome, f *found) bool {
 // has, or nil. If e is only too old for q, ErrTooOld says so in case the
 // registry fails.
 func (c *Cache) answerMiss(ctx context.Context, u *upstream, q *registry.Query, e *entry, v freshness.Verdict, now, until time.Duration, f *found) {
+	if u.heir != nil {
+		u.noteMiss(q.Name, now)
+	}
 	disk, patient := diskUnasked, false
 	if c.disk != nil && !e.known() && !u.lacks(q.Name, now) {
 		var got *entry

@@ -21,6 +21,8 @@ const (
 
 // found is what one registry contributes to a lookup.
 type found struct {
+	atRest bool // the lookup does not count as a use of the entry
+
 	class     class
 	entry     *entry           // for classFound and classAbsent; nil if a list of names proves the absence
 	rec       *registry.Record // for classFound

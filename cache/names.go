@@ -144,7 +144,7 @@ func (ls *lists) namesOf(ctx context.Context, u *upstream, page *registry.NamesP
 		ls.loadList(ctx, u, min(until, ls.now()+u.Timeout+ls.travel()))
 		s, age, fresh = u.servableList(ls.now())
 	} else if s != nil && !fresh {
-		ls.renewList(ctx, u, until)
+		ls.renewList(ctx, u, min(until, surveyOf(ctx).until))
 		s, age, fresh = u.servableList(ls.now())
 	}
 	if s == nil {

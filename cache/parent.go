@@ -35,7 +35,9 @@ func (c *Cache) Prepare(ctx context.Context, q ask.Question, reads *registry.Rea
 		return failing(q.Key, ask.Failure{Cause: ask.Unsynced})
 	case q.Name == "" && wait:
 		return c.prepareList(ctx, u, q, patterns)
-	case q.Name == "":
+	case q.Through != "" && wait:
+		return c.prepareRun(ctx, u, q, patterns)
+	case q.Name == "" || q.Through != "":
 		return nil
 	}
 	now := c.now()
@@ -154,11 +156,14 @@ func (c *Cache) answerLeaf(u *upstream, q ask.Question, f *found) ask.Answer {
 		a.Failure = failureOf(f)
 		return a
 	}
-	if f.class == classAbsent && e == nil && u.lacks(q.Name, now) {
-		if a.Confirmed = time.Duration(u.list.heardAt.Load()); !c.synced() {
+	if v := u.listedAbsence(now); f.class == classAbsent && e == nil && u.lacks(q.Name, now) {
+		if s := u.list.newest.Load(); s.copy != nil {
+			a.Carried = s.copy.carried
+		}
+		if a.Confirmed = now - v.Age; !c.synced() {
 			a.Stale, a.Unsynced, a.RetryIn = true, true, time.Millisecond
 		}
-		fresh := now - a.Confirmed + min(u.listLeft(now), u.policy.NegativeTTL)
+		fresh := v.Age + min(v.TTL, u.policy.NegativeTTL)
 		a.Windows = ask.Windows{Fresh: fresh, Revalidate: fresh, Serve: fresh}
 		return a
 	}
@@ -243,6 +248,9 @@ func failureOf(f *found) *ask.Failure {
 // prepareList is Prepare for the list of a registry.
 func (c *Cache) prepareList(ctx context.Context, u *upstream, q ask.Question, patterns []string) func() ask.Answer {
 	until := c.now() + min(q.Patience, mostPatience)
+	if q.Proof {
+		u.needProof(c.now())
+	}
 	var page registry.NamesPage
 	if c.lists.namesOf(ctx, u, &page, &registry.NamesQuery{}, until); page.Stale && q.Holds && !u.listStandsIn(c.now()) {
 		u.list.mu.Lock()
@@ -263,6 +271,7 @@ func (c *Cache) listForLeaf(u *upstream, q ask.Question, patterns []string) ask.
 		return a
 	}
 	age, fresh := u.listAge(s, ttl, now)
+	proves := u.provesToLeaf(patterns, now)
 	if u.list.newest.Load() != s { // the age may be that of the newer list
 		age, fresh = now-s.confirmed, false
 	}
@@ -271,6 +280,9 @@ func (c *Cache) listForLeaf(u *upstream, q ask.Question, patterns []string) ask.
 		a.Fresh, a.Carried = max(s.copy.watchedUntil-a.Confirmed, 0), s.copy.carried
 	}
 	a.Revision = u.tags.revision()
+	if proves > 0 && !a.Stale {
+		a.Serve = age + proves
+	}
 	a.Names = slices.DeleteFunc(slices.Clone(c.lists.withoutDeleted(u, s)), func(name string) bool {
 		return !registry.MatchAny(patterns, name) || !q.AnyKey && registry.NeedsAnyKey(name)
 	})

@@ -224,14 +224,25 @@ func (u *upstream) listLeft(now time.Duration) time.Duration {
 	return time.Duration(l.heardAt.Load()) + lasts - now
 }
 
-// listLacks reports whether a complete list, which its watch confirms, lacks a name.
-func (u *upstream) listLacks(name string, now time.Duration) bool {
-	if u.listLeft(now) < 0 || !u.list.current() {
-		return false
+// provingList returns the list if it is complete and a watch confirms it, be it that of a leaf's
+// member. Otherwise it returns nil.
+func (u *upstream) provingList(now time.Duration) *nameSnapshot {
+	watched := u.heir != nil || u.listLeft(now) >= 0
+	if !watched || !u.list.current() {
+		return nil
 	}
-	s := u.list.newest.Load()
-	complete := s != nil && !s.partial
-	return complete && s.copy == nil && !s.has(name)
+	switch s := u.list.newest.Load(); {
+	case s == nil || s.partial:
+	case u.heir != nil && u.heir.vouchesFor(s.copy, now), u.heir == nil && s.copy == nil:
+		return s
+	}
+	return nil
+}
+
+// listLacks reports whether such a list lacks a name.
+func (u *upstream) listLacks(name string, now time.Duration) bool {
+	s := u.provingList(now)
+	return s != nil && !s.has(name)
 }
 
 // lacks reports whether the list proves that a name does not exist. A list that
@@ -242,6 +253,9 @@ func (u *upstream) lacks(name string, now time.Duration) bool {
 
 // listedAbsence returns the verdict on an absence that the list proves.
 func (u *upstream) listedAbsence(now time.Duration) freshness.Verdict {
+	if s := u.list.newest.Load(); u.heir != nil && s != nil && s.copy != nil {
+		return freshness.Verdict{Age: max(now-s.confirmed, 0), TTL: max(s.copy.provesUntil-now, 0)}
+	}
 	return freshness.Verdict{Age: max(now-time.Duration(u.list.heardAt.Load()), 0), TTL: max(u.listLeft(now), 0)}
 }
 

@@ -36,12 +36,13 @@ type listCopy struct {
 	watchedUntil time.Duration // up to this cache time, the peer's watch confirms it
 
 	// The fields below are those of a leaf.
-	connection uint64        // on which the list came
-	news       uint64        // heir.news before it was asked for
-	carried    time.Duration // as in the parent's answer
-	names      []string
-	tags       map[string][]string
-	digest     uint64
+	connection  uint64        // on which the list came
+	news        uint64        // heir.news before it was asked for
+	carried     time.Duration // as in the parent's answer
+	provesUntil time.Duration // up to this cache time, it proves absences; 0: it never did
+	names       []string
+	tags        map[string][]string
+	digest      uint64
 }
 
 // follows reports whether a parent has sent this list after s.

@@ -32,6 +32,7 @@ type warmSet struct {
 	// Only a leaf has these, see leaf_warm_room.go.
 	copies   map[string]keptCopy
 	tooSmall []string
+	round    round // the last one, see leaf_warm_runs.go
 }
 
 // A warmTry says when a name was last fetched or seen in memory.
@@ -187,26 +188,28 @@ func (l *loads) keepWarm(u *upstream) {
 	if u.Rate > 0 && !u.can.Local { // so that lists and refreshes wait no longer than a second behind them
 		most = min(most, max(int(u.Rate), 1))
 	}
-	slots := make(chan struct{}, most)
+	slots := newWarmSlots(u, most)
 	for u.ctx.Err() == nil {
 		name, ok := u.warm.take(func(name string) bool { return l.fills.peers.asksOwner(u, name) })
 		if !ok {
+			slots.reset()
 			select {
 			case <-u.warm.wake:
 			case <-u.ctx.Done():
 			}
 			continue
 		}
-		slots <- struct{}{}
+		slots.take()
 		seen := l.mem.peek(registry.Key{Registry: u.Name, Name: name})
 		fetches.Go(func() {
+			began := l.now()
 			if u.heir != nil {
 				l.warmFromParent(u, name, wanted{seen: seen})
 			} else if !l.broughtByPoll(u.ctx, u, name) {
 				l.fills.fetchNow(u.ctx, u, name, wanted{seen: seen}, l.now()+keyPatience)
 			}
 			u.warm.done(name, l.now())
-			if <-slots; seen == nil && len(slots) == 0 { // it is known by now what has found no room
+			if idle := slots.give(l.now()-began < l.travel()); seen == nil && idle { // it is known by now what has found no room
 				u.lookSoon()
 			}
 		})

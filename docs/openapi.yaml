@@ -3418,6 +3418,12 @@ components:
               next_try: {type: string, format: date-time}
               calls: {type: integer, minimum: 0}
               failures: {type: integer, minimum: 0}
+              warming:
+                type: object
+                description: Only while a leaf is fetching warm names that it lacks.
+                required: [done, names]
+                additionalProperties: false
+                properties: {done: {type: integer, minimum: 0}, names: {type: integer, minimum: 1}}
               left_out: {type: integer, minimum: 0, description: Services with a part that cannot be read. The node serves the rest of them.}
               flaws:
                 type: array

@@ -31,7 +31,8 @@ type call struct {
 	seen    headerSet
 	tick    uint32 // how many requests this call has answered; each 64th is timed
 
-	filterSet *filterSet // the filters when the request came
+	filterSet   *filterSet // the filters when the request came
+	firstPageAt time.Time  // see surveying
 
 	registry string // the parameter {registry} of the path
 	name     string // the last parameter of the path
@@ -80,6 +81,7 @@ func (c *call) release(s *Server) {
 	c.filterSet, c.access, c.scope, c.refusal = nil, nil, "", nil
 	c.registry, c.name, c.search, c.class = "", "", nil, classOther
 	c.protocol, c.late, c.waited, c.away, c.stale = "", "", false, false, false
+	c.firstPageAt = time.Time{}
 	c.view, c.wait, c.index, c.hasIndex, c.params = viewRecord, -1, 0, false, c.params[:0]
 	c.query = registry.Query{}
 	c.result.Answer = registry.Answer{}

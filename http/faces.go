@@ -180,8 +180,8 @@ func (c *call) lookupAll(ctx context.Context, keys []registry.Key) []face.Found 
 	s := c.port.server
 	found := make([]face.Found, len(keys))
 	c.query.Aside = true
-	if leaf, ok := s.reader.answerer.Engine.(interface{ Prefetch([]registry.Key) }); ok && c.query.MaxAge < 0 {
-		leaf.Prefetch(keys)
+	if c.query.MaxAge < 0 {
+		ctx = c.surveying(ctx, keys)
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
@@ -222,6 +222,25 @@ func (c *call) lookupAll(ctx context.Context, keys []registry.Key) []face.Found 
 	return found
 }
 
+// A surveyEngine is an engine that may be a leaf.
+type surveyEngine interface {
+	Survey(ctx context.Context, keys []registry.Key, began time.Time, patience time.Duration) context.Context
+}
+
+// surveying returns the context for a page of keys or names. All pages of an answer share one
+// timeout for renewals, of which a tenth is left for writing it.
+func (c *call) surveying(ctx context.Context, keys []registry.Key) context.Context {
+	s := c.port.server
+	engine, ok := s.reader.answerer.Engine.(surveyEngine)
+	if !ok {
+		return ctx
+	}
+	if c.firstPageAt.IsZero() {
+		c.firstPageAt = time.Now()
+	}
+	return engine.Survey(ctx, keys, c.firstPageAt, s.timeout-s.timeout/10)
+}
+
 var errPanicked = problem.Internal.Because("the error is in the log")
 
 // Names implements [face.Call].
@@ -236,7 +255,7 @@ func (c *call) ReadNamesThrough(q *registry.NamesQuery) (registry.NamesPage, err
 
 func (c *call) namesPage(ctx context.Context, q *registry.NamesQuery) (registry.NamesPage, error) {
 	s := c.port.server
-	ctx, cancel := context.WithTimeout(ctx, s.timeout)
+	ctx, cancel := context.WithTimeout(c.surveying(ctx, nil), s.timeout)
 	defer cancel()
 	asked := *q
 	asked.NoCache = c.reloadsList(q)
@@ -260,7 +279,7 @@ func (c *call) Await(to registry.Subscribe, wait time.Duration, look func() (cha
 	}
 	c.waited = true
 	return s.await(ctx, c, to, func() (unchanged bool, err error) {
-		c.stale = false
+		c.stale, c.firstPageAt = false, time.Time{}
 		c.ctx.Response.Header.Del(headerFilter)
 		changed, err := look()
 		return !changed && (err == nil || errors.Is(err, registry.ErrNotFound)), err

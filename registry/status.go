@@ -104,6 +104,14 @@ type RegistryStatus struct {
 	Failures  uint64      `json:"failures"`
 	LeftOut   int         `json:"left_out"`        // number of services with a part that cannot be read
 	Flaws     Lines       `json:"flaws,omitempty"` // the first of these services, with the reasons
+
+	Warming *WarmingStatus `json:"warming,omitempty"` // nil: this is no leaf, or it is fetching no warm name that it lacks
+}
+
+// A WarmingStatus says how far a leaf is with the names that it keeps warm.
+type WarmingStatus struct {
+	Done  int `json:"done"`
+	Names int `json:"names"`
 }
 
 // A WatchStatus says how many watches on the registry are live, and which node

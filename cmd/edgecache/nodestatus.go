@@ -115,7 +115,15 @@ func printRegistries(w io.Writer, registries []registry.RegistryStatus) error {
 		t.Row(r.Name, r.Type, string(r.Kind), r.State, r.Breaker, strconv.Itoa(r.Services), strconv.Itoa(r.Watch.Live),
 			strconv.FormatUint(r.Calls, 10), strconv.FormatUint(r.Failures, 10), last, problem)
 	}
-	return t.Print(w)
+	if err := t.Print(w); err != nil {
+		return err
+	}
+	for _, r := range registries {
+		if r.Warming != nil {
+			fmt.Fprintf(w, "registry %s: warming, %d of %d names\n", term.Clean(r.Name), r.Warming.Done, r.Warming.Names)
+		}
+	}
+	return nil
 }
 
 // printFlaws prints what is left out of the registries' data. If that concerns

@@ -28,9 +28,14 @@ type Question struct {
 	Warms    bool          // the leaf only keeps the name warm, so it is not in use; Renews is set too
 	AnyKey   bool          // the leaf can read the names of any keys; one of 019b8db8 would hang up on them
 	Bodies   bool          // the leaf can read bodies from this node; one of 019b8db8 cannot
+	Proof    bool          // lookups on the leaf rely on the list to prove absences
 	Since    time.Duration // the registry must have confirmed the answer since then; 0: any will do
 	Patience time.Duration // how long the parent may take
 	Headers  string        // those of the request to a mirror that the name lacks; "": none
+
+	// Through is the last name of a run of warm names that begins with the key, and Have is a digest of
+	// all their records then. The answer is Same, with times that hold for each of them, or a failure.
+	Through string
 
 	// Own is called before the answer if the question has fetched a response that only its client
 	// may get. It must have the body closed. It is nil if the question has no Headers.
@@ -66,7 +71,8 @@ type Answer struct {
 
 // Windows are the ages up to which an answer is fresh, is served while it is renewed,
 // is served at all, is served while the registry fails, and is the value of its key. For
-// the last two, 0 means no limit.
+// the last two, 0 means no limit. Of a list, Serve is the age up to which it proves that the
+// names which it lacks do not exist.
 type Windows struct{ Fresh, Revalidate, Serve, OnError, Ends time.Duration }
 
 // An Arrival says how an answer came to the leaf.

@@ -107,6 +107,9 @@ func (l *Leaf) Ask(ctx context.Context, q ask.Question) (ask.Answer, error) {
 		if err != nil {
 			return ask.Answer{}, err
 		}
+		if q.Through != "" && s.conn.Peer().Legacy() {
+			return ask.Answer{}, errors.ErrUnsupported
+		}
 		if a, err := l.askOn(ctx, s, q); err != errEnded {
 			return a, err
 		}

@@ -1,7 +1,10 @@
 package copies_test
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -235,5 +238,131 @@ func TestALeafThatIsTooSmallSaysSoAndRests(t *testing.T) {
 			t.Errorf("%d further bytes", sent)
 		}
 		leaf.holds("used", "used")
+	})
+}
+
+func TestAFarLeafsListProvesAbsencesWhileTheMembersDoes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		first := fake("db")
+		site := farLeafOf(member(t, nil, warmAll(watched("a", first)), warmAll(watched("b", fake("web")))), time.Second)
+		leaf := leafOf(site)
+		pass(time.Minute)
+		for i := range 100 {
+			began := time.Now()
+			if leaf.says("a", "web"); i > 3 && time.Since(began) > time.Second/10 {
+				t.Fatalf("lookup %d has waited %s", i, time.Since(began))
+			}
+			pass(700 * time.Millisecond)
+		}
+		first.Put("web", instance("b"))
+		pass(5 * time.Second)
+		leaf.says("b", "web")
+
+		leaf.says(registry.ErrNotFound.Error(), "new", onlyCached, func(q *registry.Query) { q.Registry = "a" })
+		site.line.Stall(true)
+		pass(6 * time.Second)
+		if _, err := leaf.ask("other", func(q *registry.Query) { q.Registry = "a" }); errors.Is(err, registry.ErrNotFound) {
+			t.Error("a list that nobody has confirmed proves an absence")
+		}
+	})
+}
+
+// survey looks up the names in pages, as a request for all services does, and returns the stale ones.
+func (n *node) survey(names []string) (stale []string) {
+	n.t.Helper()
+	began := time.Now()
+	for page := range slices.Chunk(names, 100) {
+		var keys []registry.Key
+		for _, name := range page {
+			keys = append(keys, registry.Key{Registry: "r", Name: name})
+		}
+		ctx := n.Survey(context.Background(), keys, began, 5*time.Second)
+		for _, name := range page {
+			a, err := n.Lookup(ctx, &registry.Query{Registry: "r", Name: name, MaxAge: -1, Timeout: 5 * time.Second, Aside: true})
+			if err != nil {
+				n.t.Fatal(err)
+			}
+			if a.Stale {
+				stale = append(stale, name)
+			}
+		}
+	}
+	if took := time.Since(began); took > 5*time.Second {
+		n.t.Errorf("it has taken %s", took)
+	}
+	return stale
+}
+
+func TestAFarLeafHasItsWarmNamesConfirmedInRuns(t *testing.T) {
+	for _, registryOf := range []func(string, *registrytest.Fake) cache.Registry{polled, watched} {
+		synctest.Test(t, func(t *testing.T) {
+			names := numbered(300)
+			f := fake(names...)
+			m := member(t, nil, warmAll(registryOf("r", f)))
+			site := farLeafOf(m, time.Second)
+			leaf := leafOf(site, "r/svc-1*", "r/svc-2*")
+			readable := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name[4] != '1' && name[4] != '2' })
+			pass(90 * time.Second)
+			before := len(site.frames.got())
+			if stale := leaf.survey(readable); len(stale) > 0 {
+				t.Errorf("%d are stale", len(stale))
+			}
+			for _, name := range readable {
+				here, there := leaf.says("a", name, onlyCached, func(q *registry.Query) { q.Aside = true }), m.says("a", name, onlyCached)
+				if here.TTL > there.TTL {
+					t.Fatalf("%s is fresh for %s, but for %s on the member", name, here.TTL, there.TTL)
+				}
+			}
+			if sent := len(site.frames.got()) - before; sent > 1000 {
+				t.Errorf("%d bytes", sent)
+			}
+
+			pass(3 * time.Minute)
+			site.line.Stall(true)
+			pass(40 * time.Second)
+			if stale := site.survey(names); len(stale) != len(names) {
+				t.Errorf("only %d are stale without a parent", len(stale))
+			}
+		})
+	}
+}
+
+func TestARunConfirmsNoNameThatTheParentDoubts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		names := numbered(300)
+		f := fake(names...)
+		m := member(t, nil, warmAll(polled("r", f)))
+		leaf := farLeafOf(m, time.Second)
+		pass(90 * time.Second)
+		f.Put("svc-7", instance("b"))
+		m.invalidate(registry.ModeHard, "svc-7") // the leaf does not hear of it
+		if stale := leaf.survey(names); len(stale) > 0 {
+			t.Errorf("%d are stale", len(stale))
+		}
+		leaf.says("b", "svc-7", onlyCached)
+
+		pass(time.Minute)
+		leaf.survey(names)
+		before := len(leaf.frames.got())
+		pass(time.Minute)
+		if sent := len(leaf.frames.got()) - before; sent > 2000 {
+			t.Errorf("%d bytes of renewals after a survey", sent)
+		}
+	})
+}
+
+func TestAFarLeafWarmsManyNamesAtOnceAndSaysHowFarItIs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := member(t, nil, warmAll(watched("r", fake(numbered(700)...))))
+		pass(time.Minute)
+		leaf := farLeafOf(m, time.Second)
+		pass(5 * time.Second)
+		if w := leaf.Registries()[0].Warming; w == nil || w.Names != 700 || w.Done != leaf.Registries()[0].Services {
+			t.Errorf("warming: %+v", w)
+		}
+		pass(14 * time.Second)
+		if s := leaf.Registries()[0]; s.Warming != nil || s.Services != 700 {
+			t.Errorf("%d names, warming: %+v", s.Services, s.Warming)
+		}
 	})
 }

@@ -50,6 +50,8 @@ const (
 	flagAnyKey
 	flagBodies
 	flagWarms
+	flagProof
+	flagThrough
 )
 
 // These are the flags of an item.
@@ -86,8 +88,12 @@ func appendTimes(b []byte, times ...time.Duration) []byte {
 func appendQuestion(b []byte, q *question) []byte {
 	b = binary.AppendUvarint(b, q.id)
 	b = append(b, flag(flagHolds, q.Holds)|flag(flagRenews, q.Renews)|flag(flagSince, q.Since != 0)|
-		flag(flagAnyKey, q.AnyKey)|flag(flagBodies, q.Bodies)|flag(flagWarms, q.Warms))
+		flag(flagAnyKey, q.AnyKey)|flag(flagBodies, q.Bodies)|flag(flagWarms, q.Warms)|
+		flag(flagProof, q.Proof)|flag(flagThrough, q.Through != ""))
 	b = wire.AppendText(wire.AppendText(wire.AppendText(b, q.Registry), q.Name), q.Shape)
+	if q.Through != "" {
+		b = wire.AppendText(b, q.Through)
+	}
 	return appendTimes(binary.AppendUvarint(b, q.Have), q.Since, q.Patience)
 }
 
@@ -103,8 +109,11 @@ func parseQuestions(body []byte) (sent time.Duration, list []question, err error
 		q := question{id: r.Uvarint()}
 		flags := r.Byte()
 		q.Holds, q.Renews, q.Warms = flags&flagHolds != 0, flags&flagRenews != 0, flags&flagWarms != 0
-		q.AnyKey, q.Bodies = flags&flagAnyKey != 0, flags&flagBodies != 0
+		q.AnyKey, q.Bodies, q.Proof = flags&flagAnyKey != 0, flags&flagBodies != 0, flags&flagProof != 0
 		q.Registry, q.Name, q.Shape = r.Text(longestLabel), r.Text(registry.MaxKeyName), r.Text(longestLabel)
+		if flags&flagThrough != 0 {
+			q.Through = r.Text(registry.MaxKeyName)
+		}
 		q.Have, q.Since, q.Patience = r.Uvarint(), readTime(&r), readTime(&r)
 		if q.id == 0 || flags&flagSince != 0 != (q.Since != 0) {
 			r.Fail("a question without a number, or with wrong flags")

@@ -1,0 +1,230 @@
+package cache
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/edgecache/edgecache/cache/internal/freshness"
+	"github.com/edgecache/edgecache/internal/fleet/ask"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A request for all services finds thousands of warm names at rest, and a question for each would
+// fill a slow link. So the leaf asks about runs of names that follow each other in the list, with one
+// digest of their records. If the parent has the same records, and all are fresh, it answers with the
+// oldest confirmation and the earliest end of freshness. Any other run is asked for name by name.
+
+const (
+	// runLength is how many names share a question, and so how many one difference costs.
+	runLength = 128
+	// leastSurvey is the number of keys below which a request asks for each.
+	leastSurvey = 8
+)
+
+// A survey is a request for many names.
+type survey struct {
+	until time.Duration // from then on, it waits for the renewal of nothing that may be served
+	many  bool          // it has so many keys that it gets warm ones confirmed in runs
+}
+
+type surveyKey struct{}
+
+// Survey prepares a leaf for a page of the keys that a request looks up, and returns the context for
+// these lookups and for its lists. All its pages together wait for renewals no longer than patience.
+func (c *Cache) Survey(ctx context.Context, keys []registry.Key, began time.Time, patience time.Duration) context.Context {
+	if c.parent == nil {
+		return ctx
+	}
+	start := c.now() - time.Since(began)
+	s := survey{until: start + patience, many: len(keys) >= leastSurvey}
+	us, rounds := c.ups.Load(), map[*upstream]chan struct{}{}
+	var single, inRuns []registry.Key
+	for _, key := range keys {
+		for _, u := range us.byName[key.Registry].listersIfAny() {
+			key := registry.Key{Registry: u.Name, Name: key.Name}
+			e := c.mem.peek(key)
+			switch {
+			case !s.confirmsInRuns(u, e):
+				single = append(single, key)
+			case c.evaluate(u, e, c.now()).State != freshness.Fresh:
+				if inRuns = append(inRuns, key); rounds[u] == nil {
+					rounds[u] = c.roundSince(u, start)
+				}
+			}
+		}
+	}
+	c.Prefetch(single)
+	for u, done := range rounds {
+		if c.awaitsRuns(u, s) {
+			c.awaitDone(ctx, done, s.until)
+		}
+	}
+	c.Prefetch(slices.DeleteFunc(inRuns, func(key registry.Key) bool { return !c.awaitsRuns(us.byName[key.Registry], s) }))
+	return context.WithValue(ctx, surveyKey{}, s)
+}
+
+// awaitsRuns reports whether a survey still waits for the confirmation of names at rest.
+func (c *core) awaitsRuns(u *upstream, s survey) bool {
+	return c.now() < s.until && c.synced() && u.policy.Verify > 0
+}
+
+// listersIfAny is listers for a registry that may be nil.
+func (u *upstream) listersIfAny() []*upstream {
+	if u == nil {
+		return nil
+	}
+	return u.listers()
+}
+
+// surveyOf returns the survey that a context belongs to, or one that changes nothing.
+func surveyOf(ctx context.Context) survey {
+	if s, ok := ctx.Value(surveyKey{}).(survey); ok {
+		return s
+	}
+	return survey{until: forever}
+}
+
+// confirmsInRuns reports whether the survey leaves an entry at rest. e may be nil.
+func (s survey) confirmsInRuns(u *upstream, e *entry) bool {
+	if !s.many || e.record() == nil {
+		return false
+	}
+	list := u.list.newest.Load()
+	return list != nil && len(list.names) > runLength && u.keeps(e.key.Name)
+}
+
+// A round confirms all runs of a registry.
+type round struct {
+	done  chan struct{}
+	ended time.Duration // forever: it has not
+}
+
+// roundSince returns the end of a round that had not ended at a cache time, and begins it if there is none.
+func (c *Cache) roundSince(u *upstream, since time.Duration) chan struct{} {
+	w := u.warm
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.round.done != nil && w.round.ended >= since {
+		return w.round.done
+	}
+	done := make(chan struct{})
+	w.round = round{done, forever}
+	begun := c.spawn(func() {
+		var runs sync.WaitGroup
+		for run := range slices.Chunk(u.list.newest.Load().names, runLength) {
+			runs.Go(func() { c.confirmRun(u.ctx, u, run[0], run[len(run)-1]) })
+		}
+		runs.Wait()
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.round.ended = c.now()
+		close(done)
+	})
+	if !begun {
+		close(done)
+	}
+	return done
+}
+
+// heldRun returns the entries with the records of the warm names from first to last.
+func (c *core) heldRun(u *upstream, first, last string) (run []*entry) {
+	s := u.list.newest.Load()
+	if s == nil {
+		return nil
+	}
+	from, _ := slices.BinarySearch(s.names, first)
+	for _, name := range s.names[from:] {
+		if name > last {
+			break
+		}
+		if e := c.mem.peek(registry.Key{Registry: u.Name, Name: name}); e.record() != nil && u.keeps(name) {
+			run = append(run, e)
+		}
+	}
+	return run
+}
+
+func mixRecord(sum uint64, rec *registry.Record) uint64 {
+	return mix(mixText(sum, rec.Key.Name), recordDigest(rec))
+}
+
+// confirmRun has the parent confirm a run, unless all of it outlasts the question.
+func (c *Cache) confirmRun(ctx context.Context, u *upstream, first, last string) {
+	run, now, needed := c.heldRun(u, first, last), c.now(), c.travel()+lateAfter
+	if !slices.ContainsFunc(run, func(e *entry) bool { return c.evaluate(u, e, now).TTL < needed }) {
+		return
+	}
+	q := u.question(ctx, run[0].key)
+	q.Through, q.Holds, q.Renews = run[len(run)-1].key.Name, true, true
+	for _, e := range run {
+		q.Have = mixRecord(q.Have, e.rec)
+	}
+	ctx, cancel := context.WithTimeout(ctx, keyPatience)
+	defer cancel()
+	a, err := c.parent.Ask(ctx, q)
+	if confirmed := err == nil && a.Same && !a.Stale; !confirmed {
+		return
+	}
+	a.Confirmed = min(a.Confirmed, c.now())
+	c.order.Lock()
+	defer c.order.Unlock()
+	for _, e := range run {
+		if c.mem.peek(e.key) == e && !c.retiredLocked(u) {
+			c.prolongLocked(u, e, &a)
+		}
+	}
+}
+
+// prolongLocked applies the confirmation of its run to an entry, if only its age speaks against that.
+// The entry keeps its arrival, so that whatever the parent sends of the name replaces it.
+func (c *Cache) prolongLocked(u *upstream, e *entry, a *ask.Answer) {
+	e.raise(c.modeOfLocked(e))
+	followed := e.followedByParent() && e.arrival().Connection == a.Connection
+	end := a.Confirmed + a.Fresh
+	if !followed || e.partial || end <= e.confirmed+e.windows.Fresh {
+		return
+	}
+	n, by, relay := e.clone(), *e.by, *e.relay
+	if a.Confirmed > e.confirmed {
+		n.confirmed, by.carried = a.Confirmed, a.Carried
+	}
+	w := &relay.Windows
+	if w.Fresh = min(end-n.confirmed, w.Serve); w.Ends > 0 {
+		w.Fresh = min(w.Fresh, w.Ends)
+	}
+	w.Revalidate = max(w.Revalidate, w.Fresh)
+	n.by, n.relay, n.staleReasons = &by, &relay, &noReasons
+	n.flags.Or(refreshBegun)
+	u.setWindows(n)
+	c.entries.replaceLocked(e, n)
+}
+
+// prepareRun is Prepare for a run. It causes no call to a registry.
+func (c *Cache) prepareRun(ctx context.Context, u *upstream, q ask.Question, patterns []string) func() ask.Answer {
+	if u.heir != nil {
+		c.confirmRun(ctx, u, q.Name, q.Through)
+	}
+	return func() ask.Answer {
+		differs := failing(q.Key, ask.Failure{Cause: ask.Overrun})
+		out := ask.Answer{Key: q.Key, Shape: q.Shape, Same: true, Confirmed: forever}
+		sum, end := uint64(0), time.Duration(forever)
+		for _, e := range c.heldRun(u, q.Name, q.Through) {
+			if !registry.MatchAny(patterns, e.key.Name) {
+				continue
+			}
+			a := c.answerLeaf(u, ask.Question{Key: e.key}, &found{class: classFound})
+			if a.Record == nil || a.Stale || a.Partial {
+				return differs()
+			}
+			sum, end = mixRecord(sum, a.Record), min(end, a.Confirmed+a.Fresh)
+			out.Confirmed, out.Carried = min(out.Confirmed, a.Confirmed), max(out.Carried, a.Carried)
+		}
+		if sum != q.Have || end == forever {
+			return differs()
+		}
+		out.Fresh = end - out.Confirmed
+		return out
+	}
+}
