@@ -184,7 +184,8 @@ func (l *loads) refreshNow(ctx context.Context, u *upstream, name string, since 
 	began := l.now()
 	item := registry.ReportItem{Name: name, Registry: u.Name}
 	out, ended, seen := outcome{result: "unchanged"}, true, mustFetch
-	if isWarming(ctx) { // during the first load, a client or a leaf may have had it fetched
+	held := l.mem.peek(registry.Key{Registry: u.Name, Name: name})
+	if fetched := held != nil && held.by != &byWatch; fetched && isWarming(ctx) { // for a client or a leaf, during the first load
 		seen = nil
 	}
 	if since != 0 || !l.broughtByPoll(ctx, u, name) {
