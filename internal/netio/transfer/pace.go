@@ -11,9 +11,10 @@ const (
 	fastestPace = 8 << 20
 	// mostPieces bounds the pieces on the way, however short they are.
 	mostPieces = 1024
-	// tolerance is how long pieces may wait in queues, besides half a round trip.
+	// tolerance is how long pieces may wait in queues, besides a quarter of a round trip. With half
+	// of one, TCP overruns a router that queues for one round trip, and each loss holds up all frames.
 	tolerance = 25 * time.Millisecond
-	// longestQueue takes the place of half a round trip on a very long link.
+	// longestQueue takes the place of that quarter on a very long link.
 	longestQueue = 450 * time.Millisecond
 	// A piece occupies the link for about pieceTime. Below leastPiece, headers would cost too much.
 	pieceTime  = 100 * time.Millisecond
@@ -88,7 +89,7 @@ func (p *Pace) Arrived(pieces uint64, now time.Time) error {
 }
 
 func (p *Pace) allowed() time.Duration {
-	return p.shortest + min(p.shortest/2, longestQueue) + tolerance
+	return p.shortest + min(p.shortest/4, longestQueue) + tolerance
 }
 
 // adjust sets the window to what the network delivers in the allowed time.
