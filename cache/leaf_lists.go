@@ -98,7 +98,8 @@ func (ls *lists) renewLists(ctx context.Context) {
 			soon := ls.now() + max(ahead, ls.travel()+every)
 			forLists := ls.listedWithin(u, u.policy.TTL) && (outdated || s.copy.watchedUntil < soon)
 			forAbsences := u.needsProof(ls.now()) && s.copy.hasProved() && s.copy.provesUntil < soon
-			if forLists || forAbsences || outdated && ls.subs.FollowsLists() {
+			forWatches := outdated && ls.subs.FollowsLists()
+			if forLists || forAbsences || forWatches {
 				ls.loadFromSource(ctx, u, 0)
 			}
 		}

@@ -49,7 +49,8 @@ type load struct {
 func (l *loads) first() {
 	warms := false
 	for _, u := range l.ups.Load().all {
-		warms = warms || u.warmsAtStart() || u.WarmWatched && l.disk != nil
+		fromDisk := u.WarmWatched && l.disk != nil
+		warms = warms || u.warmsAtStart() || fromDisk
 	}
 	l.mu.Lock()
 	l.started, l.loaded = l.now(), !warms

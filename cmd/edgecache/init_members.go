@@ -90,7 +90,8 @@ func askPresent(ctx context.Context, c *client.Client) (p setup.Present, err err
 		return p, &unreachedError{fmt.Errorf("  %w", err)}
 	}
 	for _, m := range members {
-		if isGone := m.State == "left" || m.State == "expelled"; status.Synced && !isGone && m.Address != "" {
+		isGone := m.State == "left" || m.State == "expelled"
+		if status.Synced && !isGone && m.Address != "" {
 			p.Join = append(p.Join, m.Address)
 		}
 	}

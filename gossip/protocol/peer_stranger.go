@@ -53,7 +53,9 @@ func (c *Core) mergeWaits(s State) bool {
 		return false
 	}
 	own := c.allMembers()
-	return s.Unsynced && outvotes(s.Members, s.Entered, own) || !c.isSynced() && outvotes(own, c.entry.done, s.Members)
+	theirsWould := s.Unsynced && outvotes(s.Members, s.Entered, own)
+	oursWould := !c.isSynced() && outvotes(own, c.entry.done, s.Members)
+	return theirsWould || oursWould
 }
 
 // outvotes reports whether a cluster would have no majority after a merge with the

@@ -145,7 +145,8 @@ func (l *line) precedes(f *Entry) bool {
 // yields reports whether another member knows better what has become of this process.
 func (l *line) yields(facts []Entry, isSenior bool) bool {
 	return slices.ContainsFunc(facts, func(f Entry) bool {
-		return f.ID == l.ID && (f.supersedes(&l.Entry) || isSenior && !l.supersedes(&f))
+		prevails := f.supersedes(&l.Entry) || isSenior && !l.supersedes(&f)
+		return f.ID == l.ID && prevails
 	})
 }
 

@@ -42,7 +42,8 @@ func (c *child) hear(n ask.News, hash uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	readable := c.anyKey || !registry.NeedsAnyKey(n.Name) // asked may also have what the leaf has never asked for
-	if readable && c.asked != nil && (n.Registry == "" || c.asked.has(hash)) {
+	wanted := c.asked != nil && (n.Registry == "" || c.asked.has(hash))
+	if readable && wanted {
 		c.addNewsLocked(n)
 	}
 }

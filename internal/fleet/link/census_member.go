@@ -189,7 +189,8 @@ func (p *Parent) judge(listed *time.Time) int {
 			unlisted, *listed = p.allLeaves(), time.Now()
 		}
 		ev.Connected = unlisted
-		isSure = isSure && len(silent) == 0 && (!hasLegacy || listed.After(began))
+		seesAll := !hasLegacy || listed.After(began)
+		isSure = isSure && len(silent) == 0 && seesAll
 		for _, e := range p.book.Settle(some, ev) {
 			p.logBack(e)
 		}

@@ -118,7 +118,8 @@ func (e entry) isWellFormed() bool {
 	sum, err := hex.DecodeString(e.SHA256)
 	hasHash := err == nil && len(sum) == sha256.Size
 	fitsHash := e.Secret == "" || checkSecret(e.Secret) == nil && hashOf(e.Secret) == e.SHA256
-	return (hasHash || e.SHA256 == "") && fitsHash && e.Fate <= revoked
+	hashOrNone := hasHash || e.SHA256 == ""
+	return hashOrNone && fitsHash && e.Fate <= revoked
 }
 
 func checkSecret(secret string) error {

@@ -150,7 +150,8 @@ func (m *Mux) wakeLocked() {
 }
 
 func (m *Mux) hasFrameLocked() bool {
-	return !m.closed && (m.arrived > 0 || len(m.notices) > 0 || len(m.turns) > 0 && m.pace.Allows())
+	hasNotice, hasPiece := m.arrived > 0 || len(m.notices) > 0, len(m.turns) > 0 && m.pace.Allows()
+	return !m.closed && (hasNotice || hasPiece)
 }
 
 func (m *Mux) write() {

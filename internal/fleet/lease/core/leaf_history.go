@@ -43,7 +43,8 @@ func (w Welcome) splitAhead() (ahead, folded set) {
 
 // sharesNothing reports whether the parent that sends a welcome has none of a leaf's records.
 func sharesNothing(leaf Marks, w Welcome) bool {
-	if len(leaf.List) == 0 || w.Adopt != nil && w.Adopt.Folded != 0 && w.Adopt.Folded == leaf.Folded {
+	sameFolds := w.Adopt != nil && w.Adopt.Folded != 0 && w.Adopt.Folded == leaf.Folded
+	if len(leaf.List) == 0 || sameFolds {
 		return false
 	}
 	if w.Adopt != nil && w.Adopt.Scope != leaf.Scope { // then it has all marks of the parent

@@ -102,7 +102,8 @@ func (l *leaf) dial() {
 	p := l.parents[l.next%len(l.parents)]
 	_, far := p.role.(*member)
 	refuses := l.Fault == NoStrangers && l.Rebuilds > 0
-	if cut := l.now < l.cutTill[l.site] || refuses; !p.up || far && cut {
+	cut := l.now < l.cutTill[l.site] || refuses
+	if !p.up || far && cut {
 		l.later(time.Second, l.dial)
 		return
 	}
