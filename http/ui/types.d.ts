@@ -41,9 +41,9 @@ export interface Leaf {
 
 export interface FleetMember extends Member { below: Totals }
 
-export interface Fleet { members: FleetMember[] | null; totals: Totals; leaves: Leaf[] | null; next?: string; missing?: string[]; lost?: LostLeaf[]; refused?: RefusedLeaf[] }
+export interface Fleet { members: FleetMember[] | null; totals: Totals; leaves: Leaf[] | null; next?: string; missing?: string[]; lost?: LostLeaf[]; awaited?: LostLeaf[]; refused?: RefusedLeaf[] }
 
-export interface LostLeaf { id: string; name: string; parent: string; address: string; last_seen: string; behind: number; reason: string; forget: string }
+export interface LostLeaf { id: string; name: string; parent: string; address: string; last_seen: string; behind: number; reason: string; forget: string; command?: string }
 
 export interface RefusedLeaf { name: string; parent: string; address: string; known: boolean; since: string; reason: string; remedy: string }
 

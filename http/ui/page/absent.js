@@ -8,7 +8,7 @@ import { ago, count, plural } from "./text.js";
 /** @import { Fleet, LostLeaf, RefusedLeaf } from "../types" */
 /** @import { Column } from "./parts.js" */
 
-/** @typedef {LostLeaf & {command?: string, awaited?: boolean}} AbsentLeaf */
+/** @typedef {LostLeaf & {awaited?: boolean}} AbsentLeaf */
 
 /** @type {Column<AbsentLeaf>[]} */
 const lostColumns = [
@@ -32,7 +32,7 @@ const refusedColumns = [
 /** @param {unknown[]} rows @param {number} [total] */
 const partOf = (rows, total = 0) => total > rows.length && `${count(rows.length)} of ${count(total)}`;
 
-/** @param {{fleet: Fleet & {awaited?: LostLeaf[]}}} props */
+/** @param {{fleet: Fleet}} props */
 export const Absent = ({ fleet: { lost, awaited, refused, totals } }) => html`
   ${lost && html`<${Section} title="Lost leaves" hint=${partOf(lost, totals.lost)}>
     <${Table} label="Lost leaves" rows=${lost} columns=${lostColumns}
