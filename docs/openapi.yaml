@@ -539,7 +539,10 @@ paths:
       description: |
         A registry, disk or peer that is down is listed in `degraded`, but the node stays ready: otherwise one outage would
         remove all nodes from the load balancer. A node that is stopping is not ready. A caller who may not read
-        `/v1/status` gets only the kinds of faults, such as `registry down`.
+        `/v1/status` gets only the kinds of faults: `registry down`, `registry degraded`, `feed down`, `feed degraded`,
+        `filter degraded`, `plugin degraded`, `store down`, `store slow`, `store full`, `certificate ends`, `oidc degraded`,
+        `audit log degraded`, `cluster degraded`, `no parent`, `parent degraded`, `unsynced`, `expelled`, `loading`, `draining`
+        and `other`.
       security: []
       parameters:
         - name: synced
