@@ -20,11 +20,11 @@ const (
 
 // initFlags are the flags of `init`.
 type initFlags struct {
-	plan              setup.Plan
-	dir, config, role string
-	like              string
-	days              uint16
-	renew             bool
+	plan            setup.Plan
+	dir, file, role string
+	like            string
+	days            uint16
+	renew           bool
 }
 
 func initCommand(g *globals) *cobra.Command {
@@ -36,7 +36,7 @@ func initCommand(g *globals) *cobra.Command {
 			"to its host, and start the node. A HOST is the name or the IP address by which others reach the machine.\n" +
 			"The folder " + setup.OperatorFolder + " has the CA's key, and stays with you. Run init again to add hosts; it never overwrites a folder.\n" +
 			"Later nodes get the tokens and the addresses that the members have by then, so init asks them.",
-		Example: "  edgecache init edge-1.example.com edge-2.example.com edge-3.example.com --config registries.yaml\n" +
+		Example: "  edgecache init edge-1.example.com edge-2.example.com edge-3.example.com --shared registries.yaml\n" +
 			"  edgecache init 127.0.0.2 127.0.0.3 127.0.0.4     # try it on this machine\n" +
 			"  edgecache init edge-4.example.com                # add a member\n" +
 			"  edgecache init --role leaf branches              # one folder for any number of leaves\n" +
@@ -60,7 +60,9 @@ func initCommand(g *globals) *cobra.Command {
 	}
 	flags := c.Flags()
 	flags.StringVar(&f.dir, "dir", defaultDir, "directory for the folders")
-	flags.StringVar(&f.config, "config", "", "sections for all these nodes, such as registries (default: those of the first members)")
+	flags.StringVar(&f.file, "shared", "", "file with sections for all these nodes, such as registries (default: those of the first members)")
+	flags.StringVar(&f.file, "config", "", "another name of --shared")
+	flags.Lookup("config").Hidden = true
 	flags.StringVar(&f.role, "role", string(setup.Member), "member, leaf, or parent: a leaf that takes leaves")
 	flags.StringSliceVar(&f.plan.Parents, "parent", nil, "HOST or HOST:PORT that these leaves dial; repeatable (default: the members)")
 	flags.StringVar(&f.plan.Site, "site", "", "a parent of the site that is behind --parent, if that is a load balancer")

@@ -19,8 +19,8 @@ import (
 // shared returns what all nodes of the plan have in their folders. Later members
 // get what the first ones got, since members that differ share no records.
 func (f *initFlags) shared() (setup.Files, error) {
-	if f.config != "" {
-		return readShared(f.config, f.plan.Role)
+	if f.file != "" {
+		return readShared(f.file, f.plan.Role)
 	}
 	if f.plan.Role != setup.Member {
 		return nil, nil

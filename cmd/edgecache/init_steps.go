@@ -50,8 +50,8 @@ func printNextSteps(w io.Writer, f *initFlags, r *setup.Result) {
 	if f.plan.Role != setup.Member {
 		fmt.Fprintln(w, "\nThe leaves' token reads, and invalidates only the mirrors of the first members, if they have any.\nFor more, change its entry in http.tokens above the leaves.")
 	}
-	if f.plan.Role != setup.Member && f.config == "" {
-		fmt.Fprintln(w, "\nThe filters of the members do not apply to leaves; --config gives leaves their own.")
+	if f.plan.Role != setup.Member && f.file == "" {
+		fmt.Fprintln(w, "\nThe filters of the members do not apply to leaves; --shared gives leaves their own.")
 	}
 }
 

@@ -13,7 +13,7 @@ func TestInitWritesFoldersThatPassTheCheckWhereverTheyAre(t *testing.T) {
 	config := testkit.Files(t, "registries.yaml", "# ours\nregistries: [{name: own, type: file, path: '*.json'}, {name: c, type: consul, address: 'http://127.0.0.1:1', token_file: c.token}]",
 		"web.json", `{"services": []}`, "c.token", "the-token-of-consul", "json.yaml", `{"cache": {"memory": "77MiB"}}`)
 	t.Chdir(t.TempDir())
-	said := expectRun(t, 0, "sudo cp -rb edge-1.example/. /etc/edgecache", "init", "edge-1.example", "10.0.0.2", "--config", config)
+	said := expectRun(t, 0, "sudo cp -rb edge-1.example/. /etc/edgecache", "init", "edge-1.example", "10.0.0.2", "--shared", config)
 	const like = "--like=cluster/10.0.0.2/edgecache.yaml"
 	expectRun(t, 0, "wrote", "init", "--role", "leaf", "branches", like)
 	expectRun(t, 1, "is not in admin.tokens", "init", "edge-9", "--like", "cluster/branches/edgecache.yaml")

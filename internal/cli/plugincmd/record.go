@@ -41,7 +41,7 @@ func pluginRecordCommand(std streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "record [MODULE.wasm] --allow ORIGIN --lookup NAME",
 		Short:   "Have an adapter ask its real registry, and write a fixture of it",
-		Example: "  edgecache plugin record shop --config '{\"url\": \"http://127.0.0.1:8080\"}' --allow http://127.0.0.1:8080 --lookup web",
+		Example: "  edgecache plugin record shop --settings '{\"url\": \"http://127.0.0.1:8080\"}' --allow http://127.0.0.1:8080 --lookup web",
 		Args:    term.Args(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			cases := r.cases()
@@ -53,15 +53,16 @@ func pluginRecordCommand(std streams) *cobra.Command {
 	}
 	r.files.flags(c, false)
 	r.files.remoteFlags(c)
-	r.config = "{}"
-	c.Flags().Func("config", "the plugin's configuration, as `JSON` (default {})", func(text string) error {
+	c.Flags().StringVar(&r.config, "settings", "{}", "the plugin's settings, as `JSON`")
+	c.Flags().Func("config", "another name of --settings", func(text string) error {
 		if ext := filepath.Ext(text); ext == ".yaml" || ext == ".yml" { // scripts pass a node's file to all commands
-			fmt.Fprintf(std.err, "warning: --config %s is ignored; here it takes the plugin's configuration, as JSON\n", text)
+			fmt.Fprintf(std.err, "warning: --config %s is ignored; give the plugin's settings with --settings, as JSON\n", text)
 		} else {
 			r.config = text
 		}
 		return nil
 	})
+	c.Flags().Lookup("config").Hidden = true
 	c.Flags().StringArrayVar(&r.allow, "allow", nil, "an origin, a socket or names in the DNS that it may reach; repeatable")
 	c.Flags().StringArrayVar(&r.resolvers, "resolver", nil, "a DNS server for its queries; repeatable (default: the system's)")
 	c.Flags().StringToStringVar(&r.via, "via", nil, "ORIGIN=PATH, for HTTP over a Unix socket; repeatable")
@@ -118,7 +119,7 @@ func (r *recorder) record(cmd *cobra.Command, std streams, path string, cases []
 	o.TLS.CA, o.SHA256 = r.ca, m.SHA256
 	o.Plugin, o.Allow, o.Secrets = m.Path, r.allow, map[string]adapter.Secret{}
 	if err := json.NewDecoder(strings.NewReader(r.config)).Decode(&o.Config); err != nil {
-		return fmt.Errorf("--config: %w", err)
+		return fmt.Errorf("--settings: %w", err)
 	}
 	if err := strictyaml.Unmarshal([]byte(r.auth), &o.Auth); err != nil {
 		return fmt.Errorf("--auth: %w", err)

@@ -37,7 +37,7 @@ func TestAnAdapterWithSocketsIsInspectedRecordedAndMeasured(t *testing.T) {
 		args []string
 	}{
 		{`allow: ["tcp://HOST:PORT"]`, []string{"inspect"}},
-		{"1 socket, 2 cases", []string{"record", "--config", `{"url": "` + url + `"}`, "--allow", url, "--lookup", "web", "--watch", "1h", "-o", fixture}},
+		{"1 socket, 2 cases", []string{"record", "--settings", `{"url": "` + url + `"}`, "--allow", url, "--lookup", "web", "--watch", "1h", "-o", fixture}},
 		{"1 fixture, 2 cases", []string{"test", "--fixtures", fixture}},
 		{"lookup web", []string{"bench", "--fixtures", fixture, "--time", "1ms"}},
 	} {

@@ -138,7 +138,7 @@ func (p Plan) otherRegistries(present []string) []string {
 	}
 	present = slices.Sorted(slices.Values(slices.DeleteFunc(slices.Clone(present), isPart)))
 	if own := slices.Sorted(slices.Values(p.Registries)); len(present) > 0 && !slices.Equal(own, present) {
-		return []string{fmt.Sprintf("the members have the registries %s, and the new folders %s; delete those folders, and run init again with the members' present sections in --config",
+		return []string{fmt.Sprintf("the members have the registries %s, and the new folders %s; delete those folders, and run init again with the members' present sections in --shared",
 			list(present), list(own))}
 	}
 	return nil
