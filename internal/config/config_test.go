@@ -93,6 +93,15 @@ func TestSetWinsOverEnvironmentOverFileOverDefaults(t *testing.T) {
 	}
 }
 
+func TestTheFileWinsOverTheImagesDataPort(t *testing.T) {
+	for file, want := range map[string]string{"": ":7400", "http: {timeout: 3s}": ":7400", "http: {listen: '127.0.0.1:7400'}": "127.0.0.1:7400"} {
+		cfg, warnings := parse(t, file, []string{"EDGECACHE_DEFAULT_HTTP_LISTEN=:7400"}, nil)
+		if cfg.HTTP.Listen != want || strings.Contains(strings.Join(warnings, " "), "EDGECACHE_") {
+			t.Errorf("%q: listens on %s, want %s; warnings %q", file, cfg.HTTP.Listen, want, warnings)
+		}
+	}
+}
+
 func TestEveryKeyCanBeSetByEnvironmentAndFlag(t *testing.T) {
 	text := "registries: [{name: c.1, type: consul}]\n"
 	cfg, _ := parse(t, text, nil, nil)

@@ -109,6 +109,10 @@ func variable(path string) string {
 // configuration.
 var clientVariables = []string{"EDGECACHE_ADDR", "EDGECACHE_TOKEN", "EDGECACHE_PLUGIN_CACHE"}
 
+// defaultListen is the variable with which the container image opens the data port, unless the
+// user's file says where to listen.
+const defaultListen = "EDGECACHE_DEFAULT_HTTP_LISTEN"
+
 // testVariables begins the names of the variables that steer the project's tests. The nodes
 // of those tests inherit them.
 const testVariables = "EDGECACHE_TEST_"
@@ -137,7 +141,7 @@ func applyEnviron(m *strictyaml.Mistakes, c *Config, environ []string) (warnings
 		switch {
 		case i >= 0:
 			strictyaml.SetText(m, settings[i].key, settings[i].value, name, value)
-		case kubernetesVariable.MatchString(name), strings.HasPrefix(name, testVariables):
+		case name == defaultListen, kubernetesVariable.MatchString(name), strings.HasPrefix(name, testVariables):
 		default:
 			warnings = append(warnings, name+" is not a setting; ignored")
 		}

@@ -55,6 +55,11 @@ func (s Source) decode(text []byte) (cfg *Config, warnings []string, m *strictya
 	m = strictyaml.NewMistakes(s.File, text)
 	m.Later = laterSections
 	cfg = Defaults()
+	for _, e := range s.Environ {
+		if listen, ok := strings.CutPrefix(e, defaultListen+"="); ok && listen != "" {
+			cfg.HTTP.Listen = WithoutCR(listen)
+		}
+	}
 	strictyaml.Decode(m, text, cfg)
 	if cfg.Node.RelativeTo != relativeToFile {
 		cfg.findBeside(s.File) // before the environment and the flags, whose paths have nothing to do with the file

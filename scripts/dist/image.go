@@ -86,7 +86,7 @@ func (r *release) imageConfig(b *build, img v1.Image) *v1.ConfigFile {
 		WorkingDir: stateDir,
 		Volumes:    map[string]struct{}{stateDir: {}},
 		// Only the container's own address can be published by -p.
-		Env:          []string{"PATH=/usr/bin", "EDGECACHE_HTTP_LISTEN=:7400"},
+		Env:          []string{"PATH=/usr/bin", "EDGECACHE_DEFAULT_HTTP_LISTEN=:7400"},
 		ExposedPorts: map[string]struct{}{"7400/tcp": {}},
 		Labels: map[string]string{
 			"org.opencontainers.image.title":    "edgecache",
