@@ -41,18 +41,3 @@ func FuzzSelectorBody(f *testing.F) {
 		}
 	})
 }
-
-// FuzzEntriesCursor checks that only cursors are accepted that entriesCursor
-// returns.
-func FuzzEntriesCursor(f *testing.F) {
-	f.Add(entriesCursor(registry.Key{Registry: "consul", Name: "web"}))
-	f.Add("")
-	f.Add("YQBi")
-	f.Add("YQ\nBi")
-	f.Fuzz(func(t *testing.T, cursor string) {
-		k, err := parseEntriesCursor(cursor)
-		if err == nil && entriesCursor(k) != cursor {
-			t.Errorf("%q is taken for %q", cursor, entriesCursor(k))
-		}
-	})
-}

@@ -29,7 +29,7 @@ type call struct {
 	shard   *shard          // the counters for this call
 	class   class
 	seen    headerSet
-	tick    uint32 // how many requests this call has answered; each 64th is timed
+	tick    uint32 // counts the requests of this call from a random start; each 64th is timed
 
 	filterSet   *filterSet // the filters when the request came
 	firstPageAt time.Time  // see surveying

@@ -1,9 +1,8 @@
 package http
 
 import (
-	"encoding/base64"
 	"encoding/json"
-	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/valyala/fasthttp"
@@ -50,12 +49,17 @@ func (s *Server) entries(c *call) error {
 	if err != nil {
 		return err
 	}
+	asked := q.Prefix
+	q.Prefix = mirror.BeforeOpenSecret(asked)
 	rows, more := s.reader.entries(q, c)
 	cursor := ""
 	if more && len(rows) > 0 {
 		last := rows[len(rows)-1]
-		cursor = entriesCursor(registry.Key{Registry: last.Registry, Name: last.Name})
+		cursor = s.cursors.after(registry.Key{Registry: last.Registry, Name: last.Name})
 	}
+	rows = slices.DeleteFunc(rows, func(row registry.EntryRow) bool { // only mirrors hide parts of names
+		return !strings.HasPrefix(row.Name, asked) && s.reader.kindOf(row.Registry) != registry.KindResponse
+	})
 	explains, _ := c.Query("explain")
 	for i := range rows {
 		if explains == "true" {
@@ -99,7 +103,7 @@ func (s *Server) entriesQuery(c *call) (registry.EntriesQuery, error) {
 		case "limit":
 			q.Limit, err = parseLimit(value)
 		case "cursor":
-			q.After, err = parseEntriesCursor(value)
+			q.After, err = s.cursors.parse(value)
 		case "explain":
 			err = oneOf(value, []string{"true", "false"})
 		}
@@ -108,19 +112,4 @@ func (s *Server) entriesQuery(c *call) (registry.EntriesQuery, error) {
 		}
 	}
 	return q, nil
-}
-
-// entriesCursor returns the cursor for the page after an entry. Names cannot
-// contain control characters, so one separates the two parts.
-func entriesCursor(k registry.Key) string {
-	return base64.RawURLEncoding.EncodeToString([]byte(k.Name + "\x00" + k.Registry))
-}
-
-func parseEntriesCursor(cursor string) (registry.Key, error) {
-	raw, err := decodeCursor(cursor)
-	name, reg, ok := strings.Cut(string(raw), "\x00")
-	if err != nil || !ok || registry.CheckKeyName(name) != nil || registry.CheckLabel(reg) != nil {
-		return registry.Key{}, fmt.Errorf("%q is not of this list; give the cursor of the page before", cursor)
-	}
-	return registry.Key{Registry: reg, Name: name}, nil
 }

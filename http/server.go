@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"runtime"
 	"slices"
 	"strings"
@@ -48,6 +49,7 @@ type Server struct {
 	audiences audiences     // of clients that watch
 	fanOuts   lowprio.Loops // that send one answer or event to many clients
 	past      history
+	cursors   entryCursors
 	refusals  refusals
 	grants    grants
 	views     *face.Views
@@ -89,7 +91,7 @@ func New(o Options, a AdminOptions, d Deps) (*Server, error) {
 		deps: d, reader: read, options: o, admins: a, timeout: o.Timeout, public: strings.TrimRight(o.PublicURL, "/"),
 		shards: make([]shard, max(4, runtime.GOMAXPROCS(0))), drained: make(chan struct{}),
 		conns: map[*conn]struct{}{}, tick: time.Second,
-		turns: newTurns(), buffers: newBuffers(), searching: make(chan struct{}, 1),
+		turns: newTurns(), buffers: newBuffers(), searching: make(chan struct{}, 1), cursors: newEntryCursors(),
 	}
 	s.crowds.byQuestion, s.audiences.byQuestion = map[question]*crowd{}, map[question]*audience{}
 	s.views = face.NewViews(s.reader.answerer)
@@ -97,7 +99,10 @@ func New(o Options, a AdminOptions, d Deps) (*Server, error) {
 	s.skillFinder = newFinder(registry.KindAgent, toolsearch.ReadSkills, s.reader.answerer)
 	s.grants.byTerms, s.refusals.byWho = map[terms]*grant{}, map[string]*refused{}
 	s.lookups, s.watches = &queue{turns: s.turns, wg: &s.wg}, &queue{turns: s.turns, wg: &s.wg}
-	s.calls.New = func() any { return &call{shard: &s.shards[int(s.turn.Add(1))%len(s.shards)]} }
+	s.calls.New = func() any {
+		// The pool drops idle calls, so those of a quiet node would never count from 0 to a sample.
+		return &call{shard: &s.shards[int(s.turn.Add(1))%len(s.shards)], tick: rand.Uint32()}
+	}
 	s.base, s.stop = context.WithCancel(context.Background())
 	s.live.Store(newLive(o))
 	s.data = newPort(s, "data", append(slices.Clone(nativeRoutes), faceRoutes(d.Faces, &o)...), o.Limits.RequestsPerSecond)

@@ -274,4 +274,10 @@ func TestStatsCountByRouteAndStatus(t *testing.T) {
 	if timed == 0 && !raceEnabled {
 		t.Error("no call was timed")
 	}
+	all := stats.Latency.Estimated()
+	for i, n := range stats.Latency.Buckets {
+		if all.Buckets[i] != 64*n || all.Sum != 64*stats.Latency.Sum {
+			t.Fatalf("the sample %v stands for %v", stats.Latency, all)
+		}
+	}
 }

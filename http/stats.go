@@ -98,6 +98,15 @@ type Latency struct {
 	Sum     time.Duration
 }
 
+// Estimated returns the histogram of all calls, as the timed ones suggest it.
+func (l Latency) Estimated() Latency {
+	for i := range l.Buckets {
+		l.Buckets[i] *= sampled
+	}
+	l.Sum *= sampled
+	return l
+}
+
 // Stats returns a copy of the counters.
 func (s *Server) Stats() Stats {
 	out := Stats{

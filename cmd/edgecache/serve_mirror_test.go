@@ -60,6 +60,7 @@ registries:
 	for args, want := range map[string]string{
 		"list":                             `(?s)/a\?api_key=\[not shown\] +origin +fresh.*2 responses`,
 		"list --registry tidy --prefix /b": `(?s)/b\?x=1 +tidy +fresh.*1 response`,
+		"list --prefix /a?api_key=guess":   `(?s)/a\?api_key=\[not shown\] +origin +fresh.*1 response`,
 		"get /a?api_key=s3cret --explain":  `(?s)/a\?api_key=\[not shown\]  fresh.*origin: fresh.*confirmed.*set by the rule for /?\*`,
 		"get http://mirror/c --explain":    `/c  not stored`,
 	} {

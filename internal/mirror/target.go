@@ -144,3 +144,13 @@ func Shown(name string) string {
 	}
 	return path + "?" + strings.Join(pairs, "&") + rest[len(query):]
 }
+
+// BeforeOpenSecret cuts a prefix of names that ends within a value which [Shown] hides. Whoever
+// could search by such prefixes would find the value letter by letter.
+func BeforeOpenSecret(prefix string) string {
+	if shown := Shown(prefix); shown == prefix || !strings.HasSuffix(shown, hidden) || strings.Contains(prefix, "#") {
+		return prefix
+	}
+	pair := max(strings.IndexByte(prefix, '?'), strings.LastIndexByte(prefix, '&'))
+	return prefix[:pair+strings.IndexByte(prefix[pair:], '=')+1]
+}

@@ -33,3 +33,19 @@ func TestAShownNameHasNoSecretOfItsQuery(t *testing.T) {
 		}
 	}
 }
+
+func TestAPrefixDoesNotReachIntoASecret(t *testing.T) {
+	for prefix, want := range map[string]string{
+		"a?api_key=s":          "a?api_key=",
+		"a&b=1?api_key=s==":    "a&b=1?api_key=",
+		"a?token=t&api_key=s":  "a?token=t&api_key=",
+		"a?api_key=s3cret&b=1": "a?api_key=s3cret&b=1",
+		"a?api_key=s3cret#":    "a?api_key=s3cret#",
+		"a?b=1":                "a?b=1",
+		"api_key=s":            "api_key=s",
+	} {
+		if got := mirror.BeforeOpenSecret(prefix); got != want {
+			t.Errorf("%s is cut to %s, want %s", prefix, got, want)
+		}
+	}
+}

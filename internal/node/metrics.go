@@ -60,7 +60,8 @@ const (
 
 // These are the names of the histograms.
 const (
-	requestSeconds = "edgecache_http_request_seconds"
+	requestSeconds = "edgecache_http_request_duration_seconds"
+	sampleSeconds  = "edgecache_http_request_seconds"
 	delaySeconds   = "edgecache_gossip_delay_seconds"
 )
 
@@ -187,6 +188,7 @@ type metrics struct {
 	families []family
 	descs    []*prometheus.Desc
 	latency  *prometheus.Desc
+	sample   *prometheus.Desc
 	delay    *prometheus.Desc
 	gatherer *prometheus.Registry
 }
@@ -196,7 +198,8 @@ func newMetrics(n *Node) *metrics {
 	for _, f := range m.families {
 		m.descs = append(m.descs, prometheus.NewDesc(f.name, f.help, f.labels, nil))
 	}
-	m.latency = prometheus.NewDesc(requestSeconds, "Time of handlers, waiting included, of one request in 64.", nil, nil)
+	m.latency = prometheus.NewDesc(requestSeconds, "Time of handlers, waiting included, estimated from a sample of the requests.", nil, nil)
+	m.sample = prometheus.NewDesc(sampleSeconds, "Time of handlers, waiting included, of one request in 64.", nil, nil)
 	m.delay = prometheus.NewDesc(delaySeconds, "Time until a member had logged a record of this node and said so.", nil, nil)
 	m.gatherer.MustRegister(m, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return m
@@ -208,6 +211,7 @@ func (m *metrics) Describe(out chan<- *prometheus.Desc) {
 		out <- d
 	}
 	out <- m.latency
+	out <- m.sample
 	out <- m.delay
 }
 
@@ -236,7 +240,8 @@ func (m *metrics) Collect(out chan<- prometheus.Metric) {
 			out <- prometheus.MustNewConstMetric(m.descs[i], f.kind, value, labels...)
 		})
 	}
-	out <- m.node.tracing.lookups.attach(histogram(m.latency, s.http.Latency))
+	out <- m.node.tracing.lookups.attach(histogram(m.latency, s.http.Latency.Estimated()))
+	out <- m.node.tracing.lookups.attach(histogram(m.sample, s.http.Latency))
 	delays := gossip.Delays{}
 	if m.node.gossip != nil {
 		delays = m.node.gossip.Delays()

@@ -13,7 +13,7 @@ import (
 )
 
 func TestEveryMetricIsDocumentedAndEveryDocumentedOneExists(t *testing.T) {
-	want := map[string]string{requestSeconds: "histogram ", delaySeconds: "histogram "}
+	want := map[string]string{requestSeconds: "histogram ", sampleSeconds: "histogram ", delaySeconds: "histogram "}
 	for _, f := range families() {
 		kind := "gauge"
 		if f.kind == counter {
