@@ -31,6 +31,27 @@
 //   - calls carries requests and answers between members, for rollouts of plugins.
 //   - journal gives the protocol access to the log on disk.
 //
+// # What a cluster costs
+//
+// Each node has a stream to every other, and asks on each once a second what the
+// peer has. This traffic, not the invalidations, is most of the cost of a large
+// cluster. It cannot be thinned out much: to be synced, a node must hear from a
+// majority every few seconds, and a member that is not asked would count as failed
+// and own no names.
+//
+// With up to 65 nodes, the origin sends a record to all others. In a larger cluster
+// it sends the record to eight, and each node passes it on to eight. That misses
+// about one node in three thousand, which notices the hole within a second.
+//
+// Each epoch that has issued a record costs a mark: about 25 bytes on each new
+// stream, and 150 bytes of memory for each peer. All marks must fit into one frame,
+// which holds about 1.3 million, or 170 000 on older nodes. So the members fold the
+// marks of foldAt ended epochs, while all are connected and none is an older node,
+// and keep the last 16 folds. A fold invalidates nothing on a node that has all its
+// records. Any other node, and each older one, invalidates everything for it. A disk
+// from before the oldest fold makes all members do that once, because they cannot
+// tell its marks from records that they have missed.
+//
 // # Goroutines
 //
 // One goroutine runs the driver. Other goroutines send it events with

@@ -17,6 +17,18 @@
 //  4. For wait=fleet, each member calls the roll of its leaves, and the member that has
 //     the caller adds up what remains (member_roll.go).
 //
+// # Catching up
+//
+// A parent keeps the records of the last hour, up to about 50 000 (options.go), and sends a
+// leaf each one that it has missed. A leaf that has missed more invalidates everything with
+// verify, and with hard what the ledger names. A full ledger replaces the oldest names of its
+// busiest registry by common prefixes. A leaf that has missed nothing, but whose lease has
+// ended, has each entry confirmed once.
+//
+// A leaf whose token has rules hears only of names that it may read. For a tag, or a prefix
+// that overlaps its rules, it gets an invalidation of the whole registry. For a merge of which
+// it may read only parts, it gets an invalidation that names no registry.
+//
 // Members, and leaves that are parents, keep their ledger on disk: see parent_ledger.go, and
 // member_ledger.go for a member that is new.
 //

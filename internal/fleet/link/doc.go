@@ -22,6 +22,11 @@
 // keeps a connection until it has a better one, and its limits follow the round trip. Parents
 // send some of their leaves to look for one with fewer (parent_spread.go).
 //
+// A leaf dials again after five seconds and a round trip of silence, or sooner while a lookup
+// waits (leaf_uplink.go). Connecting takes four round trips, so above one second of round
+// trip, a broken connection may outlast the default lease. A parent never waits for a slow
+// leaf: it ends the connection, and the leaf catches up.
+//
 // The view of the fleet is a query that goes down the tree, and pages that are merged
 // on their way up. While nobody asks, leaves report only when their state changes. A
 // parent waits for the page of a site as long as that site answers at all. The files
