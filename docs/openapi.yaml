@@ -233,6 +233,7 @@ paths:
       summary: List the names of services, in byte order
       description: |
         A name that exists while a client reads all pages is listed exactly once. Names that a filter denies are left out.
+        `Cache-Control: no-cache` loads the list again.
         Running filters may read further parameters.
       parameters:
         - &prefix {$ref: "#/components/parameters/prefix"}
@@ -428,10 +429,15 @@ paths:
         `Last-Event-ID` to the same node resumes after that event, as long as the node remembers the event. The request
         needs `service` or `prefix`; an empty `prefix` selects all names.
 
+        A client that resumes gets `reset` if it has missed more than 65 536 changes, if filters or the token's rules have
+        changed, if a filter's verdict may change with time, or if the watch has a `prefix` and a filter may deny. A watch
+        ends when its token is removed or changed.
+
         With `view=names`, the node sends no services. It tells caches what may have changed, also of names that it does
         not hold. The events are `change` (data: a Notice), `reset` (anything may have changed) and `synced` (all changes
         up to here were sent). `synced` comes at the beginning, and then every 5 s, unless the node itself may lack changes. The parameters that select instances,
-        `version` and `max_age` are errors then.
+        `version` and `max_age` are errors then. If a filter denies a name, the event names only its registry, and for a
+        value there is no event.
       parameters:
         - name: service
           in: query
@@ -573,7 +579,7 @@ paths:
         knowledge that a service does not exist. It is applied as a whole. Repeating a request is harmless.
       security: [{}, {token: [invalidate]}]
       parameters:
-        - {name: Prefer, in: header, schema: {type: string, enum: [count]}, description: "`count` asks for `matched` in the answer."}
+        - {name: Prefer, in: header, schema: {type: string, enum: [count]}, description: "`count` asks for `matched` in the answer, and needs the scope `read`. Counting walks all entries, unless the request has only names."}
       requestBody:
         required: true
         content:
@@ -632,8 +638,9 @@ paths:
       operationId: refresh
       summary: Fetch services again now
       description: |
-        This node asks the registries for the selected services, several at a time. If a call fails, the node keeps the
-        answer that it has.
+        This node asks the registries for the selected services, several at a time, also for those that a registry lists
+        and the node does not hold. If a call fails, the node keeps the answer that it has. `all` leaves mirrors out, so
+        select one by `registry` or `urls`. Entries for a single credential are never refreshed.
       security: [{}, {token: [invalidate]}]
       requestBody:
         required: true
@@ -1389,7 +1396,8 @@ paths:
       summary: Who reads a service, or what a client reads
       description: >-
         The node counts lookups for as long as the request says, and then answers. It needs `service`, `address` or
-        `token`. If there are several, a reader must fit all of them.
+        `token`. If there are several, a reader must fit all of them. Clients of the admin port are not counted. A near cache
+        shows only its watch while it reads from its own memory.
       security: *read_security
       parameters:
         - name: service
@@ -2047,7 +2055,8 @@ components:
       in: query
       description: |
         `document` is the registry's own bytes, `addresses` is one `host:port`, `[v6]:port` or `unix:/path` a line.
-        `document` cannot be combined with `health`, `tag`, `zone`, `port` and `filter`.
+        `document` cannot be combined with `health`, `tag`, `zone`, `port` and `filter`; `version` selects a published version.
+        A document that a browser could run comes as plain text.
       schema: {type: string, enum: [record, document, addresses], default: record}
     kind:
       name: kind
@@ -2116,7 +2125,7 @@ components:
     cache_control:
       name: Cache-Control
       in: header
-      description: "`max-age=n` works as `max_age`, and `no-cache` as `max_age=0s`. With `only-if-cached`, the node asks no registry."
+      description: "`max-age=n` works as `max_age`, and `no-cache` as `max_age=0s`. Beside `max_age`, the lower age counts. With `only-if-cached`, the node asks no registry."
       schema: {type: string}
       example: no-cache
     if_none_match:
@@ -2554,7 +2563,7 @@ components:
         registry: {type: string}
         kind: {$ref: "#/components/schemas/Kind"}
         revision: {type: string, description: "The registry's own version of this state, for information only. It may begin with `incomplete` if a part of the service cannot be read."}
-        index: {type: integer, minimum: 0}
+        index: {type: integer, minimum: 0, description: "Changes with the content or its filters, and always rises on one node. It is exact in JavaScript."}
         instances: {type: array, items: {$ref: "#/components/schemas/Instance"}}
         metadata: {$ref: "#/components/schemas/StringMap"}
         tags: {$ref: "#/components/schemas/Strings"}
@@ -2567,11 +2576,11 @@ components:
         id: {type: string}
         address: {type: string}
         port: {type: integer, minimum: 1, maximum: 65535}
-        protocol: {type: string}
+        protocol: {type: string, description: "`tcp`, `udp`, `http`, `https`, `grpc`, `unix`, `sse`, `streamable-http`, `jsonrpc`, or another word of the registry."}
         tls: {type: boolean}
         url: {type: string}
         health: {$ref: "#/components/schemas/Health"}
-        weight: {type: number, minimum: 0}
+        weight: {type: number, minimum: 0, description: Has two decimals.}
         priority: {type: integer, minimum: 0}
         region: {type: string}
         zone: {type: string}
@@ -2580,7 +2589,7 @@ components:
         tags: {$ref: "#/components/schemas/Strings"}
         metadata: {$ref: "#/components/schemas/StringMap"}
         registered: {type: string, format: date-time}
-        endpoints: {type: array, items: {$ref: "#/components/schemas/Endpoint"}}
+        endpoints: {type: array, items: {$ref: "#/components/schemas/Endpoint"}, description: "The main one, which also stands in the instance, comes first. Left out if there is only one and it has no name."}
     Endpoint:
       type: object
       required: [name]
@@ -2621,7 +2630,7 @@ components:
         index: {type: integer, minimum: 0}
         age_ms: {type: integer, minimum: 0}
         stale: {type: boolean}
-        complete: {type: boolean, description: "false: a registry cannot list its names, or has not done so yet. The list has only the names that the node has seen."}
+        complete: {type: boolean, description: "false: a registry cannot list its names, or has not done so yet. The list has only the names that the node has seen. If the registry has failed, the list is stale, and as old as its oldest entry."}
         cursor: {type: string, description: For the next page. The last page has none.}
     Tools:
       type: object
@@ -2789,7 +2798,7 @@ components:
               stale: {type: boolean}
               name: {type: string}
               registry: {type: string}
-              index: {type: integer}
+              index: {type: integer, description: "Also with `not-found`; for a value, it rises with each deletion."}
               tags: {$ref: "#/components/schemas/Strings"}
     Invalidate:
       type: object
@@ -2811,7 +2820,7 @@ components:
           type: string
           description: |
             At most 60s. The default is 2s, or 6s with `wait: all`, because a member that does not answer is waited for up to 4 s after a
-            majority confirmed. A leaf adds three round trips to the members to the default.
+            majority confirmed. With `wait: fleet` it is 6s for a majority, and then up to a lease. A leaf adds three round trips to the members to the default.
         mode:
           type: string
           enum: [soft, verify, hard]
@@ -2844,7 +2853,7 @@ components:
         members: {type: integer, minimum: 1}
         confirmed: {$ref: "#/components/schemas/Strings"}
         fenced: {$ref: "#/components/schemas/Strings"}
-        pending: {$ref: "#/components/schemas/Strings"}
+        pending: {type: array, items: {type: string}, description: "Names of members; `(leaves)` with `wait: fleet`; on a leaf `(members)`, until a majority has the invalidation."}
         elapsed_ms: {type: number, minimum: 0}
         refused: {type: string, description: "On a leaf: why the invalidation does not reach the members."}
         matched: {type: integer, minimum: 0, description: "With `Prefer: count`: the records in this node's memory that the invalidation covered, among those that the token may read."}
