@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -25,8 +26,14 @@ func TestAScrapeShowsEveryMetric(t *testing.T) {
 		t.Fatalf("metrics: %d %s", status, body)
 	}
 	for _, row := range testkit.ManualRows(t, "reference/metrics.md", "| name | type | labels | meaning |") {
-		if name := strings.Trim(row[0], "`"); !strings.Contains(body, "\n# TYPE "+name+" ") {
+		name := strings.Trim(row[0], "`")
+		if !strings.Contains(body, "\n# TYPE "+name+" ") {
 			t.Errorf("%s is not in the scrape", name)
+		}
+		// A row that ends in a list after a colon gives the values of its first label. A route
+		// has no series until it is asked for.
+		if _, list, ok := strings.Cut(row[3], ": `"); ok && !strings.Contains(row[2], "`route`") {
+			testkit.SameWords(t, "of "+name+" the value", labelValues(body, name, testkit.CodeSpans(row[2])[0]), testkit.CodeSpans("`"+list))
 		}
 	}
 	for _, path := range []string{"alerts.yaml", "board.json"} {
@@ -50,4 +57,13 @@ func TestAScrapeShowsEveryMetric(t *testing.T) {
 		}
 	}
 	s.end(0)
+}
+
+// labelValues returns the values that a label of a metric has in a scrape.
+func labelValues(scrape, metric, label string) (values []string) {
+	for _, found := range regexp.MustCompile(`\n`+metric+`\{.*?`+label+`="([^"]*)"`).FindAllStringSubmatch(scrape, -1) {
+		values = append(values, found[1])
+	}
+	slices.Sort(values)
+	return slices.Compact(values)
 }
