@@ -30,9 +30,11 @@ const (
 var groups = []string{"keyring", "plugin", "token"}
 
 // TestTheManualHasEveryCommandAndFlag compares the tables of the manual with
-// the commands. It ignores the flags and commands that cobra adds for help.
+// the commands, and their flags with the defaults. It ignores the flags and commands that
+// cobra adds for help.
 func TestTheManualHasEveryCommandAndFlag(t *testing.T) {
-	var commands, flags []string
+	var commands, clients []string
+	flags := map[string]*pflag.Flag{}
 	var walk func(path string, c *cobra.Command)
 	walk = func(path string, c *cobra.Command) {
 		if c.Hidden {
@@ -44,19 +46,20 @@ func TestTheManualHasEveryCommandAndFlag(t *testing.T) {
 		}
 		c.LocalFlags().VisitAll(func(f *pflag.Flag) {
 			if f.Name != "help" && c.Parent() != nil {
-				flags = append(flags, path+" --"+f.Name)
+				flags[path+" --"+f.Name] = f
+			}
+			if f.Name == "address" {
+				clients = append(clients, path)
 			}
 		})
 		for _, sub := range c.Commands() {
 			walk(path, sub)
 		}
 	}
-	g := &globals{}
-	for _, c := range rootCommand(g).Commands() {
+	for _, c := range rootCommand(&globals{}).Commands() {
 		walk("", c)
 	}
 	commands = append(commands, "completion") // cobra adds this command when the program runs
-	clients := clientCommands(g)
 
 	var namedCommands, namedFlags []string
 	const page = "reference/cli.md"
@@ -68,18 +71,28 @@ func TestTheManualHasEveryCommandAndFlag(t *testing.T) {
 	for _, row := range testkit.ManualRows(t, page, flagTable) {
 		of := testkit.CodeSpans(row[1])
 		if row[1] == allClients {
-			for _, c := range clients {
-				of = append(of, c.Name())
-			}
+			of = clients
 		}
 		for _, flag := range testkit.CodeSpans(row[0]) {
 			for _, command := range of {
-				namedFlags = append(namedFlags, command+" "+flag)
+				name := command + " " + flag
+				namedFlags = append(namedFlags, name)
+				if value := defaultOf(flags[name]); value != "" && !slices.Contains(testkit.CodeSpans(row[2]), value) {
+					t.Errorf("docs/%s does not give %s the default `%s`", page, name, value)
+				}
 			}
 		}
 	}
 	testkit.SameWords(t, "the command", commands, namedCommands)
-	testkit.SameWords(t, "the flag", flags, namedFlags)
+	testkit.SameWords(t, "the flag", slices.Collect(maps.Keys(flags)), namedFlags)
+}
+
+// defaultOf returns the default of a flag as the manual writes it, or "" if it has none.
+func defaultOf(f *pflag.Flag) string {
+	if f == nil || slices.Contains([]string{"false", "0", "0s"}, f.DefValue) {
+		return ""
+	}
+	return strings.Replace(strings.Trim(f.DefValue, "[]{}"), "m0s", "m", 1)
 }
 
 // withoutArguments returns the name of a command. Its arguments are in capitals
