@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -21,12 +23,15 @@ import (
 // A reader follows a page of the manual, in a folder and a shell of its own.
 type reader struct {
 	t       *testing.T
-	page    string
 	folder  string
 	logs    string // a folder for the output of background commands
 	typed   io.Writer
 	printed *os.File
 	lines   *bufio.Reader // reads printed
+	leave   func()        // kills the shell, and everything that was started in it
+
+	took  time.Duration // how long the last command ran
+	tries int           // how often a command may run that the page tells to run later
 
 	// Other tests may use the ports that are on the page. So ports maps each
 	// port of the page to a free one, and pages maps it back.
@@ -41,14 +46,39 @@ func followPage(t *testing.T, page, text string) {
 	if err != nil {
 		t.Fatalf("%s: %v", page, err)
 	}
-	r := &reader{t: t, page: page, folder: t.TempDir(), logs: t.TempDir()}
+	// The pages keep the node's timeouts, which a stall of the machine lets expire. So
+	// after a slow failure another reader begins at the top. That hides no wrong page,
+	// because each reader has only nodes of its own.
+	const mostReaders, slow = 3, time.Second
+	for readers := 1; ; readers++ {
+		r := newReader(t, steps)
+		err := r.follow(steps)
+		switch {
+		case err == nil:
+			return
+		case r.took < slow || readers == mostReaders:
+			t.Fatalf("%s, %v", page, err)
+		}
+		t.Logf("%s, %v\nThat took %v, so the machine may have stalled.", page, err, r.took)
+	}
+}
+
+func newReader(t *testing.T, steps []step) *reader {
+	r := &reader{t: t, folder: t.TempDir(), logs: t.TempDir(), tries: int(fewSeconds / betweenTries)}
 	r.choosePorts(steps)
 	r.openShell(steps)
+	return r
+}
+
+// follow takes the steps up to the first that does not work, and leaves the shell.
+func (r *reader) follow(steps []step) error {
+	defer r.leave()
 	for _, s := range steps {
 		if err := r.take(s); err != nil {
-			t.Fatalf("%s, line %d: %v", page, s.line, err)
+			return fmt.Errorf("line %d: %w", s.line, err)
 		}
 	}
+	return nil
 }
 
 var (
@@ -82,8 +112,6 @@ func withPorts(text string, ports map[string]string) string {
 	})
 }
 
-// openShell starts the shell. When the test ends, the shell and everything that
-// was started in it are killed.
 func (r *reader) openShell(steps []step) {
 	uses := func(program string) bool {
 		return slices.ContainsFunc(steps, func(s step) bool { return strings.HasPrefix(s.command, program+" ") })
@@ -139,45 +167,113 @@ func (r *reader) openShell(steps []step) {
 		r.t.Fatal(err)
 	}
 	r.typed, r.printed, r.lines = typed, printed, bufio.NewReader(printed)
-	r.t.Cleanup(func() {
+	r.leave = func() {
 		err := syscall.Kill(-shell.Process.Pid, syscall.SIGKILL)
 		_ = shell.Wait() // the error only says that it was killed
 		_, stays := io.Copy(io.Discard, gone)
 		if err := errors.Join(err, stays, gone.Close(), printed.Close()); err != nil {
 			r.t.Error(err)
 		}
-	})
+	}
 }
 
 // take does one step of the page.
 func (r *reader) take(s step) error {
-	if s.command == "" {
+	switch {
+	case s.command == "":
 		return r.write(s)
+	case strings.HasSuffix(s.command, " &"):
+		return r.start(s)
+	case later.MatchString(s.command):
+		return r.repeat(s)
 	}
-	command := withPorts(s.command, r.ports)
-	if command, ok := strings.CutSuffix(command, " &"); ok {
-		log := filepath.Join(r.logs, fmt.Sprint(s.line))
-		r.run(command + " >" + log + " 2>&1 &")
-		// A node compiles its plugins before it serves.
-		within(r.t, 5*deadline, fmt.Sprintf("%s, line %d", r.page, s.line), func() error {
-			text, err := os.ReadFile(log)
-			return errors.Join(err, r.compare(s, string(text), true))
-		})
-		return nil
-	}
-	if !onlyReads.MatchString(command) || changes.MatchString(command) {
-		return r.compare(s, r.run(command), false)
-	}
-	// If the expected answer is not there yet, the command is repeated, as a
-	// person would do. Some answers change only when a TTL ends.
-	within(r.t, 3*deadline, fmt.Sprintf("%s, line %d", r.page, s.line), func() error { return r.compare(s, r.run(command), false) })
-	return nil
+	return r.try(s)
 }
 
-var (
-	onlyReads = regexp.MustCompile(`^(curl|consul catalog|edgecache (get|list|status|members))\b`)
-	changes   = regexp.MustCompile(` (-X|-d|--data\S*|--json) `)
+func (r *reader) try(s step) error { return r.compare(s, r.run(withPorts(s.command, r.ports)), false) }
+
+// later matches the comments by which a page tells its reader to wait before a command.
+var later = regexp.MustCompile(`\s# (a moment|a few seconds) later$`)
+
+const (
+	// fewSeconds is half of the default TTL, so that a page fails if only the end
+	// of a TTL makes it true.
+	fewSeconds   = 15 * time.Second
+	betweenTries = 250 * time.Millisecond
 )
+
+// repeat runs a command until it prints what the page shows. It counts tries and
+// not time, so a stall of the machine costs one try, however long it lasts.
+func (r *reader) repeat(s step) error {
+	tick := time.NewTicker(betweenTries)
+	defer tick.Stop()
+	for tries := 1; ; tries++ {
+		err := r.try(s)
+		if err == nil || tries == r.tries {
+			return err
+		}
+		if err := r.awaitDisk(); err != nil {
+			return err
+		}
+		<-tick.C
+	}
+}
+
+// awaitDisk stalls while the disk does, which the nodes then wait for too.
+func (r *reader) awaitDisk() error {
+	f, err := os.Create(filepath.Join(r.logs, "synced"))
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(), f.Close())
+}
+
+// start runs a command in the background, and waits until its program is up and
+// has printed what the page shows.
+func (r *reader) start(s step) error {
+	log := filepath.Join(r.logs, fmt.Sprint(s.line))
+	r.run(withPorts(strings.TrimSuffix(s.command, " &"), r.ports) + " >" + log + " 2>&1 &")
+	end := time.Now().Add(5 * deadline) // a node compiles its plugins before it serves
+	for {
+		late, exited := time.Now().After(end), r.run("kill -0 $!") != ""
+		text, err := os.ReadFile(log)
+		if err = errors.Join(err, r.isUp(s.command), r.compare(s, string(text), true)); err == nil {
+			return nil
+		}
+		if late || exited {
+			return fmt.Errorf("the program does not come up, and has printed %q: %w", text, err)
+		}
+		<-time.After(50 * time.Millisecond)
+	}
+}
+
+var adminPort = regexp.MustCompile(`admin\.listen=\S*:(\d+)`)
+
+// isUp returns nil if the node of a command is ready, or if another program
+// listens on the ports that its command names.
+func (r *reader) isUp(command string) error {
+	if strings.HasPrefix(command, "edgecache serve") {
+		port := "7401"
+		if set := adminPort.FindStringSubmatch(command); set != nil {
+			port = set[1]
+		}
+		a, err := try(http.MethodGet, "http://127.0.0.1:"+r.ports[port]+"/readyz", "")
+		if err == nil && a.status != http.StatusOK {
+			err = fmt.Errorf("the node is not ready: %s", a.body)
+		}
+		return err
+	}
+	for _, port := range aPort.FindAllString(command, -1) {
+		if free, ok := r.ports[port]; ok {
+			conn, err := net.Dial("tcp", "127.0.0.1:"+free)
+			if err != nil {
+				return err
+			}
+			_ = conn.Close() // it has carried nothing
+		}
+	}
+	return nil
+}
 
 func (r *reader) compare(s step, printed string, background bool) error {
 	if host, err := os.Hostname(); err == nil { // on the page, the machine is called vm
@@ -236,7 +332,8 @@ const ended = "-- that was all --\n"
 // run runs a command in the shell, and returns what it printed.
 func (r *reader) run(command string) string {
 	r.t.Helper()
-	if err := r.printed.SetReadDeadline(time.Now().Add(4 * deadline)); err != nil {
+	began := time.Now()
+	if err := r.printed.SetReadDeadline(began.Add(4 * deadline)); err != nil {
 		r.t.Fatal(err)
 	}
 	if _, err := fmt.Fprintf(r.typed, "{\n%s\n} </dev/null\nprintf %%s\\\\n '%s'\n", command, strings.TrimSpace(ended)); err != nil {
@@ -246,9 +343,42 @@ func (r *reader) run(command string) string {
 		line, err := r.lines.ReadString('\n')
 		line, last := strings.CutSuffix(line, ended)
 		if out += line; last {
+			r.took = time.Since(began)
 			return out
 		} else if err != nil {
-			r.t.Fatalf("%s: this does not end (in the page, ' &' has it run in the background): %v\n$ %s\n%s", r.page, err, command, out)
+			r.t.Fatalf("this does not end (in the page, ' &' has it run in the background): %v\n$ %s\n%s", err, command, out)
 		}
 	}
+}
+
+func TestAReaderTriesOnlyAsOftenAsThePageSays(t *testing.T) {
+	t.Parallel()
+	const count = "$ echo run >>runs; grep -c run runs"
+	for name, tc := range map[string]struct{ block, runs, fault string }{
+		"a command runs once":          {block: count + "\n2\n", runs: "run\n", fault: "prints\n1\n"},
+		"so does one that only reads":  {block: "$ curl -V >/dev/null; " + count[2:] + "\n2\n", runs: "run\n", fault: "prints\n1\n"},
+		"another comment is no wait":   {block: count + " # after the TTL\n2\n", runs: "run\n", fault: "prints\n1\n"},
+		"a wait ends with the answer":  {block: count + " # a moment later\n2\n", runs: "run\nrun\n"},
+		"a wait ends after its tries":  {block: count + " # a few seconds later\n4\n", runs: "run\nrun\nrun\n", fault: "prints\n3\n"},
+		"a program that exits is dead": {block: "$ edgecache serve --config absent.yaml &\n" + count + "\n1\n", fault: "absent.yaml"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			steps := commandsOf(tc.block, 1)
+			r := newReader(t, steps)
+			r.tries = 3
+			err := r.follow(steps)
+			if (err == nil) != (tc.fault == "") || !strings.Contains(fmt.Sprint(err), tc.fault) {
+				t.Errorf("got %v, want %q", err, tc.fault)
+			}
+			if runs, _ := os.ReadFile(filepath.Join(r.folder, "runs")); string(runs) != tc.runs { // there is no file without a run
+				t.Errorf("the runs are %q, want %q", runs, tc.runs)
+			}
+		})
+	}
+}
+
+func TestAfterAStallAnotherReaderBeginsAtTheTop(t *testing.T) {
+	t.Parallel()
+	stalled := t.TempDir()
+	followPage(t, "a page", "```console\n$ mkdir once\n$ rmdir "+stalled+" 2>/dev/null && sleep 1 && echo timeout\n```\n")
 }

@@ -40,7 +40,11 @@ func TestTheSocketTutorialsCommandsPrintWhatItSays(t *testing.T) {
 // folder, and compares what they see with what the page shows.
 //
 //   - In a block of ```console, a line that begins with "$ " is a command, and its output
-//     follows. "…" stands for anything. A command that ends in " &" runs in the background.
+//     follows. "…" stands for anything. A command runs once.
+//   - A command that ends in " &" runs in the background. The reader goes on when the program
+//     has printed what the page shows and listens, or, if it is a node, is ready.
+//   - A command that ends in "# a moment later" or "# a few seconds later" is repeated for
+//     [fewSeconds]. So it must change nothing.
 //   - A block after a sentence such as "Save this as `edgecache.yaml`:" is that file.
 //     "Replace" writes the file anew, "Add" appends, and "Change" applies a ```diff.
 //   - Commands that cannot run here, such as those that need root, stand in ```text.
