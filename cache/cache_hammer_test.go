@@ -15,7 +15,7 @@ import (
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
-// hammerFor is how long each hammer runs.
+// hammerFor is how long the cache is reloaded under load.
 const hammerFor = 400 * time.Millisecond
 
 // hammered returns registries of all kinds, so that every part of the cache has
@@ -129,7 +129,10 @@ func TestCloseUnderLoadLeavesNothing(t *testing.T) {
 			t.Fatal(err)
 		}
 		stop := hammer(t, c, fakes)
-		time.Sleep(hammerFor / 4)
+		testkit.Until(t, "the cache is under load", func() bool {
+			s := c.Stats()
+			return min(s.Fills, s.Invalidations, s.WatchEvents) >= 10
+		})
 		if err := c.Close(); err != nil {
 			t.Errorf("Close: %v", err)
 		}
