@@ -3,6 +3,7 @@ package e2e_test
 import (
 	"fmt"
 	"net/http"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -37,28 +38,38 @@ func crowd(t *testing.T, n int, url string) map[int]int {
 	return statuses
 }
 
-// A gate counts the requests to a registry by their path, and delays each of
-// them. It counts the blocking queries of a watch separately, in followers.
+// A gate counts the requests to Consul by their path, and the blocking queries of a
+// watch separately, in followers. It delays the first lookup of a service, and holds
+// further ones until open is closed.
 type gate struct {
+	open chan struct{}
+
 	mu                 sync.Mutex // protects the fields below
 	lookups, followers map[string]int
-	delay              time.Duration
 }
 
 func (g *gate) pass(w http.ResponseWriter, r *http.Request, next http.Handler) {
+	ofService := strings.HasPrefix(r.URL.Path, "/v1/health/service/")
+	switch query := r.URL.Query(); {
+	case query.Has("consistent"): // with this a node checks a quiet registry, whatever its clients do
+	case query.Has("index"):
+		g.add(g.followers, r.URL.Path)
+	case g.add(g.lookups, r.URL.Path) == 1 && ofService:
+		<-time.After(2 * time.Second) // the registry is slow
+	case ofService:
+		select {
+		case <-g.open:
+		case <-r.Context().Done():
+		}
+	}
+	next.ServeHTTP(w, r)
+}
+
+func (g *gate) add(to map[string]int, path string) int {
 	g.mu.Lock()
-	if r.URL.Query().Get("index") == "" {
-		g.lookups[r.URL.Path]++
-	} else {
-		g.followers[r.URL.Path]++
-	}
-	delay := g.delay
-	g.mu.Unlock()
-	select {
-	case <-time.After(delay):
-		next.ServeHTTP(w, r)
-	case <-r.Context().Done():
-	}
+	defer g.mu.Unlock()
+	to[path]++
+	return to[path]
 }
 
 func TestAThousandFirstLookupsAreOneCall(t *testing.T) {
@@ -70,10 +81,10 @@ func TestAThousandFirstLookupsAreOneCall(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(c.Stop)
-	g := &gate{lookups: map[string]int{}, followers: map[string]int{}, delay: 2 * time.Second}
-	config := loopback + `cache: {negative_ttl: 10m}
+	g := &gate{open: make(chan struct{}), lookups: map[string]int{}, followers: map[string]int{}}
+	config := loopback + `cache: {ttl: 10m, negative_ttl: 10m}
 registries:
-  - {name: consul, type: consul, address: ["` + c.URL() + `"], timeout: 1m, services: ["web", "ghost"], warm: watched}
+  - {name: consul, type: consul, address: ["` + c.URL() + `"], timeout: 10m, services: ["web", "ghost"], warm: watched}
 `
 	c.SetFault(g.pass)
 	n := start(t, config, "--set", "http.timeout=1m", "--set", "http.limits.read=1m")
@@ -87,9 +98,11 @@ registries:
 	if got := crowd(t, callers, n.data+"/v1/services/web"); got[200] != callers {
 		t.Errorf("statuses %v, want %d times 200", got, callers)
 	}
-	if n := g.count(g.lookups, "/v1/health/service/web"); n > 2 { // the second call begins the watch
+	// The second call begins the watch. While that is held, no stall makes the watch begin again.
+	if n := g.count(g.lookups, "/v1/health/service/web"); n > 2 {
 		t.Errorf("%d calls for web, want one and that of its watch", n)
 	}
+	close(g.open)
 	testkit.Eventually(t, "one watch follows web", func() error {
 		if live := n.metric("edgecache_cache_watches"); live != 1 || g.count(g.followers, "/v1/health/service/web") == 0 {
 			return fmt.Errorf("%v watches", live)
