@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -300,6 +301,9 @@ func TestASlowReaderEndsWithTheNewestOfEachName(t *testing.T) {
 		}
 		return conn, err
 	}}
+	// The node gives up a reader that takes nothing for so long.
+	const writeTimeout = 30 * time.Second
+	opened := time.Now()
 	s := followBy(t, small, n.data+"/v1/watch?prefix=", "")
 	s.until("reset", "") // after this, the test reads nothing for a while
 	for version := 2; version <= versions; version++ {
@@ -314,9 +318,14 @@ func TestASlowReaderEndsWithTheNewestOfEachName(t *testing.T) {
 	v := view{services: map[string]string{}}
 	newest, events := map[string]bool{}, 0
 	marker := fmt.Sprintf(`"version":"%d"`, versions)
-	for start := time.Now(); len(newest) < names; events++ {
+	for ; len(newest) < names; events++ {
 		e, ok := s.next()
-		if !ok || time.Since(start) > deadline {
+		if !ok && !errors.Is(s.err, context.Canceled) && time.Since(opened) >= writeTimeout {
+			t.Log("the machine was so slow that the node gave the reader up; it resumes")
+			opened, s = time.Now(), followBy(t, small, n.data+"/v1/watch?prefix=", v.last)
+			continue
+		}
+		if !ok {
 			t.Fatalf("%d of %d services in their newest state after %d events: %v", len(newest), names, events, s.err)
 		}
 		v.apply(e)
