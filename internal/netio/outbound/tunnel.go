@@ -48,11 +48,13 @@ func ParseProxy(text string) (Proxy, error) {
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Port() == "" || !isProxy(u) {
-		return nil, errors.New("http://HOST:PORT, http://USER:PASSWORD@HOST:PORT or environment expected" + loginInURL)
+		return nil, errors.New("http://HOST:PORT, http://USER:PASSWORD@HOST:PORT or environment expected" + otherProxies + loginInURL)
 	}
 	rememberLogin(u)
 	return func(string) *url.URL { return u }, nil
 }
+
+const otherProxies = "; https:// and socks5:// also work"
 
 // environmentProxy takes HTTPS_PROXY for all hosts, because each connection is a tunnel.
 func environmentProxy() (Proxy, error) {
@@ -62,7 +64,7 @@ func environmentProxy() (Proxy, error) {
 	case config.HTTPSProxy == "":
 		return nil, nil
 	case err != nil || named == nil || !isProxy(named):
-		return nil, errors.New("HTTPS_PROXY: http://HOST:PORT or http://USER:PASSWORD@HOST:PORT expected" + loginInURL)
+		return nil, errors.New("HTTPS_PROXY: http://HOST:PORT or http://USER:PASSWORD@HOST:PORT expected" + otherProxies + loginInURL)
 	}
 	rememberLogin(named)
 	choose := config.ProxyFunc()
