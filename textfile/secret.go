@@ -10,13 +10,13 @@ import (
 	"unicode"
 )
 
-// ReadSecret returns the only secret in a file, such as a token. It ignores
-// blank lines and comments. Its errors never quote the text. They do not quote
-// the path either if that may be the secret itself.
+// ReadSecret returns the only secret, such as a token, in a file or a [Variable].
+// It ignores blank lines and comments. Its errors never quote the text. They do
+// not quote the path either if that may be the secret itself.
 func ReadSecret(path string) (string, error) {
-	text, err := Read(path)
+	text, err := ReadSecretText(path)
 	if err != nil {
-		return "", HidePath(path, err)
+		return "", err
 	}
 	secret, err := ParseSecret(text)
 	if err != nil {

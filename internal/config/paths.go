@@ -118,7 +118,7 @@ func (c *Config) eachInput(change func(key, path string) string) {
 		}
 		switch v.Kind() {
 		case reflect.String:
-			if path := v.String(); isInput(key) && path != "" && !filepath.IsAbs(path) && !builtin.Is(path) && !artifact.IsRemote(path) {
+			if path := v.String(); isInput(key) && isRelative(path) {
 				v.SetString(change(key, path))
 			}
 		case reflect.Struct:
@@ -141,6 +141,11 @@ func (c *Config) eachInput(change func(key, path string) string) {
 		}
 	}
 	walk("", reflect.ValueOf(c).Elem())
+}
+
+func isRelative(path string) bool {
+	noFile := builtin.Is(path) || artifact.IsRemote(path) || isVariable(path)
+	return path != "" && !noFile && !filepath.IsAbs(path)
 }
 
 // inputKeys are the endings of the keys that name a file which the node reads.

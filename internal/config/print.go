@@ -37,7 +37,7 @@ func plain(v reflect.Value) any {
 		return n
 	}
 	if server, ok := v.Interface().(tools.Server); ok {
-		server.URL = server.Redacted()
+		server.URL = outbound.RedactKnown(server.Redacted())
 		return plainObject(strictyaml.Fields(reflect.ValueOf(&server).Elem()))
 	}
 	if config, ok := v.Interface().(map[string]any); ok { // of a plugin

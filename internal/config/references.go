@@ -12,16 +12,22 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/netio/outbound"
+	"github.com/edgecache/edgecache/registry/tools"
 	"github.com/edgecache/edgecache/strictyaml"
+	"github.com/edgecache/edgecache/textfile"
 )
 
 // references replaces ${env.NAME} and ${file.PATH} in secrets. It does so while the configuration is
 // read, so that fingerprints and reloads compare the secrets themselves. A reference that leads
 // nowhere is a warning and stays as it is, because it may be a part of a real password.
+//
+// A key that names the file of a secret may be one reference as a whole. A variable stays
+// in such a key, and [textfile.ReadSecret] reads it in place of the file.
 type references struct {
 	environ  []string
 	dir      string // where relative paths start
 	warnings []string
+	failed   []string // the references that lead nowhere
 }
 
 // fillsItsHeaders has the types whose adapters replace references at each request.
@@ -29,6 +35,7 @@ var fillsItsHeaders = []string{"http", "a2a", "tools"}
 
 var (
 	wholeFile     = regexp.MustCompile(`^\$\{file\.([^}]+)\}$`)
+	anyReference  = regexp.MustCompile(`\$\{(env|file)\.[^}]*\}`)
 	shellVariable = regexp.MustCompile(`\$\{[A-Z_][A-Z0-9_]*\}`)
 )
 
@@ -47,7 +54,64 @@ func (s Source) resolveReferences(c *Config) []string {
 	for i := range c.Filters {
 		c.Filters[i].Config = r.inSettings(fmt.Sprintf("filters[%d].config", i), c.Filters[i].Config)
 	}
+	r.inAddresses("parent.proxy", reflect.ValueOf(&c.Parent.Proxy).Elem())
+	r.warnOfOthers(c)
 	return r.warnings
+}
+
+// unwrapFiles lets ${file.PATH} mean PATH in the keys that name a file anyway.
+func (c *Config) unwrapFiles() {
+	c.eachInput(func(_, path string) string { return wholeFile.ReplaceAllString(path, "$1") })
+}
+
+func isVariable(path string) bool {
+	_, ok := textfile.Variable(path)
+	return ok
+}
+
+// namesSecretFile reports whether a key names a file with a secret, other than a PEM file.
+func namesSecretFile(key string) bool {
+	return strings.HasSuffix(key, "_file") && key != "oidc.ca_file" || key == "secrets.file"
+}
+
+// warnOfOthers names the keys in which a reference is left that nobody will replace.
+func (r *references) warnOfOthers(c *Config) {
+	look := func(at string, fields []strictyaml.Field, fillsHeaders bool) {
+		for _, o := range optionsOf(fields) {
+			if !fillsHeaders || !strings.HasSuffix("."+o.key, ".headers") {
+				r.warnOf(at+o.path, o)
+			}
+		}
+	}
+	for i := range c.Registries {
+		look(fmt.Sprintf("registries[%d].", i), c.Registries[i].fields(), slices.Contains(fillsItsHeaders, c.Registries[i].Type))
+	}
+	for i := range c.Feeds {
+		look(fmt.Sprintf("feeds[%d].", i), c.Feeds[i].fields(), false)
+	}
+	look("", slices.DeleteFunc(strictyaml.Fields(reflect.ValueOf(c).Elem()), func(f strictyaml.Field) bool {
+		return f.Key == "registries" || f.Key == "feeds"
+	}), false)
+}
+
+// warnOf quotes nothing of the value, which may be a secret.
+func (r *references) warnOf(key string, o option) {
+	text := fmt.Sprint(o.value)
+	if name, ok := textfile.Variable(text); ok && namesSecretFile(o.key) {
+		if value := r.variable(name); filepath.IsAbs(value) && exists(value) {
+			r.warnings = append(r.warnings, key+": the variable "+name+" has the path of a file, which is taken for the secret itself; write that path here")
+		}
+		return
+	}
+	isLeft := func(found string) bool { return !slices.Contains(r.failed, found) }
+	if !slices.ContainsFunc(anyReference.FindAllString(text, -1), isLeft) {
+		return
+	}
+	rule := "work only in secrets"
+	if namesSecretFile(o.key) {
+		rule = "work here only as the whole value"
+	}
+	r.warnings = append(r.warnings, key+": ${env.NAME} and ${file.PATH} "+rule+", so the text is used as it is written")
 }
 
 func (r *references) inFields(at string, fields []strictyaml.Field, withHeaders bool) {
@@ -60,6 +124,10 @@ func (r *references) inFields(at string, fields []strictyaml.Field, withHeaders 
 		case *map[string]string:
 			if f.Key == "headers" && withHeaders {
 				r.inHeaders(key, *value)
+			}
+		case *[]tools.Server: // some servers take their key in the URL
+			for i := range *value {
+				r.inAddresses(fmt.Sprintf("%s[%d].url", key, i), reflect.ValueOf(&(*value)[i].URL).Elem())
 			}
 		default:
 			switch {
@@ -126,6 +194,7 @@ func (r *references) fill(key, text string, escape func(string) string) string {
 		secret, err := r.read(part[1], part[2])
 		if err != nil {
 			r.warnings = append(r.warnings, fmt.Sprintf("%s: %v, so the reference to it is sent as it is written", key, err))
+			r.failed = append(r.failed, found)
 			return found
 		}
 		if escape != nil {
@@ -139,12 +208,19 @@ func (r *references) read(kind, name string) (string, error) {
 	if kind == "file." {
 		return outbound.ReadSecret(r.path(name))
 	}
-	for _, variable := range slices.Backward(r.environ) {
-		if value, ok := strings.CutPrefix(variable, name+"="); ok && value != "" {
-			return outbound.Password(name, WithoutCR(value), "").Get()
-		}
+	if value := r.variable(name); value != "" {
+		return outbound.Password(name, value, "").Get()
 	}
 	return "", errors.New("the environment has no variable " + name)
+}
+
+func (r *references) variable(name string) string {
+	for _, variable := range slices.Backward(r.environ) {
+		if value, ok := strings.CutPrefix(variable, name+"="); ok && value != "" {
+			return WithoutCR(value)
+		}
+	}
+	return ""
 }
 
 func (r *references) path(name string) string {

@@ -63,3 +63,49 @@ func TestAReferenceThatLeadsNowhereIsAWarningAndStaysAsItIs(t *testing.T) {
 		}
 	}
 }
+
+func TestAReferenceStandsForEachFileOfASecret(t *testing.T) {
+	const secret = "made-up-0123456789-abcdefghijklmnopqrstuvwxyz"
+	t.Setenv("KEY", secret)
+	file := filepath.ToSlash(testkit.Files(t, "key", secret))
+	for name, text := range map[string]string{"member": `
+gossip: {listen: "127.0.0.1:7946", secret_file: "REF"}
+cli: {token_file: "REF"}
+http: {without_tokens: closed}
+registries:
+  - {name: a, type: http, address: "https://a.test", listen: "127.0.0.1:7480", token_file: "REF", headers: {X-Key: "${env.KEY}"}}
+  - {name: b, type: httpjson, address: "https://a.test", path: "/{name}", auth: {oauth2: {token_url: "https://a.test", client_id: c, client_secret_file: "REF"}}}
+  - {name: c, type: httpjson, address: "https://a.test", path: "/{name}", auth: {sigv4: {region: r, service: s, access_key_id_file: "REF", secret_access_key_file: "REF"}}}
+  - {name: d, type: tools, servers: [{name: s, url: "https://a.test/mcp?key=${env.KEY}", token_file: "REF"}]}
+  - {name: e, type: a2a, agents: [{name: s, url: "https://a.test", token_file: "REF"}]}
+  - {name: f, type: wasm, plugin: "builtin:json-over-http", allow: "https://a.test", secrets: {key: {file: "REF"}}}
+`, "leaf": `parent: {address: ["a.test:7402"], token_file: "REF", proxy: "http://jo:${env.KEY}@a.test:3128"}`} {
+		for _, reference := range []string{"${env.KEY}", "${file." + file + "}"} {
+			cfg, warnings := parse(t, strings.ReplaceAll(text, "REF", reference), []string{"KEY=" + secret}, nil)
+			shown, err := cfg.Effective()
+			if said := strings.Join(warnings, "\n"); err != nil || strings.Contains(shown+said, "made-up") || strings.Contains(said, "${") {
+				t.Errorf("%s with %s: %v\n%s\n%s", name, reference, err, said, shown)
+			}
+			for key, path := range cfg.SecretFiles() {
+				if path != file {
+					t.Errorf("%s: %s counts as a file", key, path)
+				}
+			}
+		}
+	}
+}
+
+func TestAReferenceThatNobodyReplacesIsAWarning(t *testing.T) {
+	for text, want := range map[string]string{
+		`registries: [{name: a, type: redis, address: "127.0.0.1:1", username: "${env.KEY}", password: p}]`: "registries[0].username: ${env.NAME} and ${file.PATH} work only in secrets",
+		`filters: [{name: f, plugin: "builtin:zone-affinity", config: {label: "${file./a}"}}]`:              "filters[0].config: ${env.NAME} and",
+		`node: {data_dir: "${env.KEY}"}`:     "node.data_dir: ${env.NAME} and",
+		`cli: {token_file: "${env.KEY}/a"}`:  "cli.token_file: ${env.NAME} and ${file.PATH} work here only as the whole value",
+		`cli: {token_file: "${env.A_PATH}"}`: "cli.token_file: the variable A_PATH has the path of a file",
+	} {
+		_, warnings := parse(t, text, []string{"KEY=made-up", "A_PATH=" + testkit.Files(t, "key", "made-up")}, nil)
+		if !slices.ContainsFunc(warnings, func(w string) bool { return strings.HasPrefix(w, want) }) {
+			t.Errorf("%s: %q, want %q", text, warnings, want)
+		}
+	}
+}

@@ -93,7 +93,10 @@ func (c *Config) SecretFiles() iter.Seq2[string, string] {
 	return func(yield func(key, file string) bool) {
 		for _, l := range c.settings() {
 			secret := strings.HasSuffix(l.path, "_file") || strings.HasSuffix(l.path, "tls.key")
-			if secret && l.value.Kind() == reflect.String && l.value.Len() > 0 && !yield(l.path, l.value.String()) {
+			if !secret || l.value.Kind() != reflect.String {
+				continue
+			}
+			if file := l.value.String(); file != "" && !isVariable(file) && !yield(l.path, file) {
 				return
 			}
 		}

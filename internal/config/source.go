@@ -67,6 +67,7 @@ func (s Source) decode(text []byte) (cfg *Config, warnings []string, m *strictya
 	s.addOrigin(m, cfg)
 	warnings = applyEnviron(m, cfg, s.Environ)
 	applySets(m, cfg, s.Sets)
+	cfg.unwrapFiles()
 	if cfg.Node.RelativeTo == relativeToFile {
 		cfg.countFrom(filepath.Dir(s.File))
 	}

@@ -25,9 +25,9 @@ func readKeys(path string) (f keyFile, err error) {
 	if path == "" {
 		return f, nil
 	}
-	data, err := os.ReadFile(path)
+	data, err := textfile.ReadSecretBytes(path)
 	if err != nil {
-		return f, textfile.HidePath(path, err)
+		return f, err
 	}
 	text, err := textfile.Decode(data)
 	isText := err == nil
@@ -88,6 +88,9 @@ func (f keyFile) write(path string) error {
 // replaceFile replaces a file in one step. If path is a link, it replaces the
 // file that the link leads to. Only the owner may read the new file.
 func replaceFile(path string, data []byte) (err error) {
+	if _, ok := textfile.Variable(path); ok {
+		return fmt.Errorf("%s is a variable", path)
+	}
 	if path, err = filepath.EvalSymlinks(path); err != nil {
 		return err
 	}

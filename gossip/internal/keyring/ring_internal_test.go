@@ -60,6 +60,20 @@ func wantOnlyKey(t *testing.T, k *Ring, want string) {
 	}
 }
 
+func TestKeysFromAVariableOutliveARotationAndARestart(t *testing.T) {
+	t.Setenv("KEY", oneKey)
+	o := paths{secret: "${env.KEY}", kept: filepath.Join(t.TempDir(), "keys")}
+	k := resumed(t, o, oneKey)
+	for i, step := range []registry.KeyringStep{registry.KeyringInstall, registry.KeyringUse, registry.KeyringRemove} {
+		if err := k.Step(step, []string{otherKey, otherKey, oneKey}[i]); err != nil {
+			t.Fatal(err)
+		}
+	}
+	k.readAgain()
+	wantOnlyKey(t, k, otherKey)
+	resumed(t, o, otherKey)
+}
+
 func TestKeysThatTheFileCannotTakeOutliveARestart(t *testing.T) {
 	k, o := rotatedAside(t)
 	overwrite(t, o.secret, "# only a comment is new\n"+oneKey)

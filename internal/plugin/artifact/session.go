@@ -10,7 +10,6 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 	"time"
 
@@ -21,6 +20,7 @@ import (
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/origin"
+	"github.com/edgecache/edgecache/textfile"
 )
 
 const (
@@ -141,12 +141,16 @@ func (o *Options) logins() (auth.CredentialFunc, error) {
 	if o.CredentialsFile == "" {
 		return nil, nil
 	}
-	f, err := os.Open(o.CredentialsFile) // the library takes a missing file for an empty one
+	text, err := textfile.ReadSecretBytes(o.CredentialsFile) // the library takes a missing file for an empty one
 	if err != nil {
 		return nil, err
 	}
-	_ = f.Close() // nothing was written
-	store, err := credentials.NewStore(o.CredentialsFile, credentials.StoreOptions{})
+	var store credentials.Store
+	if _, ok := textfile.Variable(o.CredentialsFile); ok {
+		store, err = credentials.NewMemoryStoreFromDockerConfig(text)
+	} else { // only this store runs credential helpers
+		store, err = credentials.NewStore(o.CredentialsFile, credentials.StoreOptions{})
+	}
 	if err != nil {
 		return nil, fmt.Errorf(`%s: JSON as in Docker's config.json expected: {"auths": {"HOST": {"auth": "BASE64"}}}`, o.CredentialsFile)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -39,6 +40,11 @@ func TestCredentialsFollowNoRedirectToAnotherHost(t *testing.T) {
 	s.options.TLS.Cert, s.options.TLS.Key = client.CertFile, client.KeyFile
 	s.gets("oci://"+front+"/p:1", sample())
 	s.gets("https://"+front+"/p.wasm?key="+password, artifact.Bundle{Module: sample().Module})
+
+	logins, _ := os.ReadFile(s.options.CredentialsFile)
+	t.Setenv("LOGINS", string(logins))
+	s.options.CredentialsFile = "${env.LOGINS}"
+	s.gets("oci://"+front+"/p:1", sample())
 }
 
 func TestALoginIsExchangedForAToken(t *testing.T) {

@@ -85,13 +85,18 @@ func (o *Options) login() (list []nats.Option, err error) {
 	case token != "":
 		list = append(list, nats.Token(token))
 	case o.CredentialsFile != "":
-		list = append(list, nats.UserCredentials(o.CredentialsFile))
-	case o.NKeyFile != "":
-		key, err := nats.NkeyOptionFromSeed(o.NKeyFile)
+		text, err := textfile.ReadSecretBytes(o.CredentialsFile)
 		if err != nil {
-			return nil, fmt.Errorf("nkey_file: %w", err)
+			return nil, fmt.Errorf("credentials_file: %w", err)
 		}
-		list = append(list, key)
+		list = append(list, nats.UserCredentialBytes(text))
+	case o.NKeyFile != "":
+		pair, err := readSeed("nkey_file", o.NKeyFile)
+		if err != nil {
+			return nil, err
+		}
+		public, _ := pair.PublicKey() // the seed has been checked
+		list = append(list, nats.Nkey(public, pair.Sign))
 	}
 	if o.TLS == (fetch.TLS{}) {
 		return list, nil // the client encrypts all the same if the server or the address asks for it

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -152,16 +151,20 @@ func checkSeed(key, file string) error {
 	if file == "" {
 		return nil
 	}
-	text, err := os.ReadFile(file)
+	_, err := readSeed(key, file)
+	return err
+}
+
+func readSeed(key, file string) (nkeys.KeyPair, error) {
+	text, err := textfile.ReadSecretBytes(file)
 	if err != nil {
-		return fmt.Errorf("%s: %w", key, err)
+		return nil, fmt.Errorf("%s: %w", key, err)
 	}
 	pair, err := nkeys.ParseDecoratedUserNKey(text)
 	if err != nil {
-		return fmt.Errorf("%s: %s has no seed of a user, which begins with SU", key, file)
+		return nil, fmt.Errorf("%s: %s has no seed of a user, which begins with SU", key, file)
 	}
-	pair.Wipe()
-	return nil
+	return pair, nil
 }
 
 // group returns the key under which the place is remembered.

@@ -1,6 +1,8 @@
 package nats_test
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -38,6 +40,18 @@ func TestAPasswordWithACommaIsRefusedAndNotQuoted(t *testing.T) {
 	o := nats.Defaults()
 	o.Stream, o.Address = "USERS", registry.Strings{"app:hush,hush@127.0.0.1:4222"}
 	if err := o.Validate(); err == nil || strings.Contains(err.Error(), "hush") {
+		t.Error(err)
+	}
+}
+
+func TestASeedMayBeInAVariable(t *testing.T) {
+	dir := t.TempDir()
+	writeSecrets(t, dir)
+	seed, _ := os.ReadFile(filepath.Join(dir, "seed"))
+	t.Setenv("SEED", string(seed))
+	o := nats.Defaults()
+	o.NKeyFile = "${env.SEED}"
+	if err := o.Validate(); err != nil && strings.Contains(err.Error(), "nkey_file") {
 		t.Error(err)
 	}
 }

@@ -49,9 +49,9 @@ func (o SigV4) readProfile() (*credential, error) {
 		}
 		path = filepath.Join(home, ".aws", "credentials")
 	}
-	text, err := textfile.Read(path)
+	text, err := textfile.ReadSecretText(path)
 	if err != nil {
-		return nil, fmt.Errorf("shared_file: %w", textfile.HidePath(path, err))
+		return nil, fmt.Errorf("shared_file: %w", err)
 	}
 	values, section := map[string]string{}, ""
 	for line := range strings.Lines(string(textfile.LineFeeds(text))) {
