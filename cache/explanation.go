@@ -106,7 +106,7 @@ type windowNamer interface {
 func (c *Cache) describe(a *registry.Account, u *upstream, e *entry, now time.Duration) freshness.State {
 	v := c.evaluate(u, e, now)
 	if e.fails > 0 && e.failure != nil {
-		a.Error, a.NextTry = outbound.Redact(e.failure.Error()), new(c.times.wall(e.nextTry).UTC())
+		a.Error, a.NextTry = outbound.Describe(e.failure), new(c.times.wall(e.nextTry).UTC())
 	}
 	if !e.known() {
 		if e.passed != nil && e.fails == 0 {

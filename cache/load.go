@@ -200,7 +200,7 @@ func (l *loads) refreshNow(ctx context.Context, u *upstream, name string, since 
 	case !ended:
 		item.Result, item.Error = "failed", "no answer in time"
 	case out.err != nil:
-		item.Result, item.Error, item.Retries = "failed", outbound.Redact(out.err.Error()), out.retries
+		item.Result, item.Error, item.Retries = "failed", outbound.Describe(out.err), out.retries
 	default:
 		item.Result, item.Retries = cmp.Or(out.result, "unchanged"), out.retries
 	}

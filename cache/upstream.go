@@ -224,13 +224,13 @@ func (u *upstream) pacing(ctx context.Context, t *ratelimit.Ticket) context.Cont
 }
 
 // errBreakerOpen is why a call was not made.
-var errBreakerOpen = errors.New("not asked: it failed too often lately")
+var errBreakerOpen = errors.New("the node has paused its calls")
 
 // notAsked returns the error for a call that the open breaker forbids.
 func (u *upstream) notAsked(retryIn time.Duration) *registry.UpstreamError {
 	err := errBreakerOpen
 	if last := u.breaker.Status().LastError; last != "" {
-		err = fmt.Errorf("%w; the last error: %s", errBreakerOpen, last)
+		err = fmt.Errorf("%s; after this and other failures, %w", strings.TrimPrefix(last, "registry "+u.Name+": "), errBreakerOpen)
 	}
 	return &registry.UpstreamError{Registry: u.Name, Err: err, RetryAfter: retryIn, Harmless: true}
 }

@@ -139,7 +139,7 @@ func (f *flaws) noteReply(name string, r *reply, foreign bool) {
 	case r.err == nil: // the name is gone, or its record was confirmed, which never happens to one with flaws: see registry.Revision.Incomplete
 		f.note(name, "")
 	case r.err != nil && breaker.IsNameError(r.err):
-		f.note(name, clipped(r.err.Err.Error()))
+		f.note(name, causeOf(r.err))
 		f.noteFailed(name, r.err, foreign)
 	}
 }
@@ -177,8 +177,16 @@ func describeFlaws(list []registry.Flaw) string {
 	return clipped(fmt.Sprintf("%s (and %d more)", list[0], len(list)-1))
 }
 
+// causeOf returns an error for a place that names the registry already.
+func causeOf(err *registry.UpstreamError) string {
+	if err.Status < 400 { // such a status explains nothing
+		return clipped(err.Err.Error())
+	}
+	return clipped(strings.TrimPrefix(err.Error(), "registry "+err.Registry+": "))
+}
+
 func clipped(text string) string {
-	text, _, _ = strings.Cut(outbound.Redact(text), "\n") // the lines that follow are an excerpt of the source
+	text, _, _ = strings.Cut(outbound.Plain(outbound.Redact(text)), "\n") // the lines that follow are an excerpt of the source
 	if r := []rune(text); len(r) > flawLength {
 		return string(r[:flawLength]) + "…"
 	}

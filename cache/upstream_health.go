@@ -74,7 +74,7 @@ func (u *upstream) noteStillLost(err *registry.UpstreamError) {
 	if was == nil || !registryFailed {
 		return
 	}
-	why := clipped(err.Err.Error())
+	why := causeOf(err)
 	if err.Timeout {
 		why = hangsReason
 	}

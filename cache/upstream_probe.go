@@ -226,7 +226,7 @@ func (ws *watches) probe(u *upstream, pr probe) {
 	u.noteStillLost(r.err)
 	switch answered, down := u.prober.note(pr, &r, ws.now(), u.breaker.Status().Failures); {
 	case down && pr.shared && !pr.decisive:
-		ws.loseRegistry(u, clipped(r.err.Err.Error()))
+		ws.loseRegistry(u, causeOf(r.err))
 	case down:
 		u.breaker.ConfirmStreak()
 	case answered:

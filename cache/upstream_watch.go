@@ -110,7 +110,7 @@ type watchError struct{ text atomic.Pointer[string] }
 func (e *watchError) note(err *registry.UpstreamError) {
 	switch {
 	case err != nil:
-		text := clipped(err.Err.Error())
+		text := causeOf(err)
 		e.text.Store(&text)
 	case e.text.Load() != nil:
 		e.text.Store(nil)

@@ -38,11 +38,14 @@ func readableError(err error, may *registry.Reads) error {
 	}
 	shown := *l // other callers may share the error
 	shown.Registries = slices.Clone(l.Registries)
+	if l.Err == registry.ErrRegistryFailed || l.Err == registry.ErrRegistryTimeout {
+		shown.Err = fmt.Errorf("%w, and no cached answer may be served", l.Err)
+	}
 	for i, o := range l.Registries {
 		switch {
 		case o.Err == nil:
 		case may == nil:
-			shown.Registries[i].Err = &reworded{outbound.Redact(o.Err.Error()), o.Err}
+			shown.Registries[i].Err = &reworded{outbound.Describe(o.Err), o.Err}
 		default:
 			shown.Registries[i].Err = &reworded{fmt.Sprintf("registry %s: %s", o.Registry, withheld), o.Err}
 		}

@@ -65,4 +65,7 @@ func TestErrorsTellNoSecretAndNoNameBeyondTheToken(t *testing.T) {
 			t.Errorf("%s with some names: %s", r[1], answer)
 		}
 	}
+	if _, answer := askWhole(t, "GET", data+"/v1/services/open-1", "limited-secret", ""); !strings.Contains(answer, "registry failed, and no cached answer may be served; ") {
+		t.Errorf("the error does not say why the cache is of no help: %s", answer)
+	}
 }

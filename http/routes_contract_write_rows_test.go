@@ -56,7 +56,7 @@ func writeRows(method string) []contractRow {
 		{at: "open/data", target: "/v1/values/a//b", status: 400, word: "bad-request"},
 		{at: "open/data", target: valueWeb + "?registry=none", status: 404, word: "no-such-registry"},
 		{at: "open/data", target: "/v1/values/fixed", status: 405, word: "read-only", want: "Allow: GET, HEAD"},
-		{at: "open/data", target: "/v1/values/down", status: 502, word: "write-failed", match: "nothing was written; registry consul: EOF"},
+		{at: "open/data", target: "/v1/values/down", status: 502, word: "write-failed", match: "nothing was written; registry consul: it closed the connection"},
 		{at: "open/data", target: "/v1/values/silent", status: 504, word: "write-unknown"},
 		{at: "open/data", target: "/v1/values/unconfirmed", status: 504, word: "write-unconfirmed"},
 		{at: "open/data", target: valueWeb, header: "Origin: https://app.example.com", status: 403, word: "forbidden", match: "web page"},

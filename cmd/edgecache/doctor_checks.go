@@ -16,6 +16,7 @@ import (
 	"github.com/edgecache/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/netio/certs"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
 // toldElsewhere has the beginnings of what a node says of itself that other
@@ -197,10 +198,14 @@ func (p *patient) lookAtFeeds(_ context.Context, n *doctor.Notes) {
 		return
 	}
 	for _, f := range p.running.Feeds {
-		if f.LastError != "" {
-			n.Wrong("docs/connect/feeds.md lists the reasons", "%s is %s: %s", f.Name, f.State, reason(f.Name, f.LastError))
-		} else {
+		if f.LastError == "" {
 			n.Saw("%s %s", f.Name, f.State)
+			continue
 		}
+		mend := "docs/connect/feeds.md lists the reasons"
+		if f.State == "down" {
+			mend = outbound.Server{Noun: "feed's server", Address: "its address", TLS: "tls"}.Remedy(f.LastError) + "; " + mend
+		}
+		n.Wrong(mend, "%s is %s: %s", f.Name, f.State, reason(f.Name, f.LastError))
 	}
 }

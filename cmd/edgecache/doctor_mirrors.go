@@ -13,6 +13,7 @@ import (
 	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/upstream"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -49,7 +50,8 @@ func (p *patient) askOriginsOfLeaf(ctx context.Context, n *doctor.Notes) {
 				err = p.askOrigin(ctx, o.Name, origin)
 			}
 			if err != nil {
-				n.Wrong("open the way to it, or correct "+key+".address", "%s: writes and requests that pass would fail: %v", o.Name, err)
+				server := outbound.Server{Noun: "origin", Address: key + ".address", TLS: key + ".tls"}
+				n.Wrong(server.Remedy(err.Error()), "%s: writes and requests that pass would fail: %s", o.Name, reason(o.Name, err.Error()))
 			}
 		})
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"os"
 	"slices"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
 	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/mirror/upstream"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/internal/node"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
@@ -205,26 +205,15 @@ func followOnce(ctx context.Context, src node.Adapter, name string) error {
 	return fmt.Errorf("changes cannot be followed: %w", err)
 }
 
-// refusals are parts of what registries say if an account lacks a right.
-var refusals = []string{"status 401", "status 403", "acl", "permission", "noperm", "noauth", "wrongpass", "forbidden", "unauth", "not authorized", "authentication"}
-
 // mendRegistry returns what to do about the error of a registry.
 func mendRegistry(r *config.Registry, err error) string {
-	key := r.AddressKey()
-	text := strings.ToLower(err.Error())
-	if strings.Contains(text, "larger than the cap") && r.Kind == registry.KindKeys {
-		return "name longer prefixes in registries." + r.ConfiguredName() + ".kv"
+	section := "registries." + r.ConfiguredName()
+	if strings.Contains(err.Error(), "larger than the cap") && r.Kind == registry.KindKeys {
+		return "name longer prefixes in " + section + ".kv"
 	}
-	for _, part := range refusals {
-		if strings.Contains(text, part) {
-			return fmt.Sprintf("give the account of registry %s the rights that the manual lists for type %s, or correct its credentials", r.ConfiguredName(), r.Type)
-		}
+	server := outbound.Server{Noun: "registry", Address: r.AddressKey(), TLS: section + ".tls", Files: r.Type == "file"}
+	if r.Mirror() != nil {
+		server.Noun = "origin"
 	}
-	if _, ok := errors.AsType[*net.DNSError](err); ok {
-		return "correct the host in " + key + ", or this machine's DNS"
-	}
-	if strings.Contains(text, "x509") || strings.Contains(text, "tls:") {
-		return "name the authorities that sign the registry's certificate in registries." + r.ConfiguredName() + ".tls.ca, or renew that certificate"
-	}
-	return "start the registry or open the way to it, or correct " + key
+	return server.Remedy(err.Error())
 }

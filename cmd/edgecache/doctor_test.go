@@ -146,7 +146,7 @@ func TestDoctorFindsFaults(t *testing.T) {
 		{"a mistake", "cache: {tll: 1s}\n", "configuration", true, "cache.tll: unknown key", "correct it"},
 		{"a file without a plugin", portsFile + "filters: [{name: f, plugin: DIR/none.wasm}]\n", "configuration", true, "none.wasm", "correct it"},
 		{"a registry that is dead", portsFile + "registries: [{name: dead, type: consul, address: \"http://127.0.0.1:OTHER\"}]\n", "registries", true, "dead: connection refused", "registries.dead.address"},
-		{"a registry that refuses", portsFile + "registries: [{name: strict, type: consul, address: \"" + refuses.URL + "\"}]\n", "registries", true, "Permission denied", "the rights that the manual lists for type consul"},
+		{"a registry that refuses", portsFile + "registries: [{name: strict, type: consul, address: \"" + refuses.URL + "\"}]\n", "registries", true, "Permission denied", "the rights that the manual lists for its type"},
 		{"another time", portsFile + "registries: [{name: late, type: httpjson, path: \"/{name}\", address: \"" + late.URL + "\"}]\n", "clock", true, "ahead of that of late", "timedatectl"},
 		{"a certificate that ends tomorrow", tls(tomorrow, tomorrowKey), "certificates", true, tomorrow + " (http.tls.cert) ends on", "renew it, and replace the file"},
 		{"a certificate that has ended", tls(ended, endedKey), "certificates", true, ended + " (http.tls.cert) ended on", "renew it, and replace the file"},

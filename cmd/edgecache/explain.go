@@ -18,6 +18,7 @@ import (
 	"github.com/edgecache/edgecache/client"
 	"github.com/edgecache/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/internal/netio/certs"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
 // explain adds advice to an error of the client.
@@ -103,22 +104,29 @@ func byRegistry(p *client.Problem) error {
 	}
 	short := *p
 	short.Detail, _, _ = strings.Cut(p.Detail, "; registry ") // the lines below say the same
-	return fmt.Errorf("%w%s", &short, lines)
+	return fmt.Errorf("%w%s\n  `edgecache doctor` on the node's machine says what to do", &short, lines)
 }
 
 var (
 	// This is an excerpt of a file in an error, with the mark below it.
 	excerptLine = regexp.MustCompile(`\n\s+(\d+ \||\^)[^\n]*`)
-	// This is a URL in an error, perhaps with a method, the text that Go's packages
-	// add to it, and the cause.
-	addressFirst = regexp.MustCompile(`((?:\b[A-Z]+ )?https?://[^\s]+): (?:(?:dial|read|write) tcp \S+: (?:connect: |read: |write: )?|http: |tls: )?([^;]+)$`)
+	// This is a URL in an error, perhaps with a method, the words that Go adds
+	// to a rare failure of a dial, the cause, and its detail.
+	addressFirst = regexp.MustCompile(`((?:\b[A-Z]+ )?https?://[^\s]+): (?:dial tcp \S+: connect: )?([^;]+?)(?: \(([^;()]+)\))?(;|$)`)
 )
 
 // reason shortens the error of a registry for a place where the registry is
-// named already. The cause comes first, and then the URL.
+// named already. The cause comes first, in plain words, and then the URL.
 func reason(registry, text string) string {
-	text = excerptLine.ReplaceAllString(text, "")
+	text = excerptLine.ReplaceAllString(outbound.Plain(text), "")
 	text = strings.ReplaceAll(text, "registry "+registry+": ", "")
 	text = strings.Join(strings.Fields(text), " ")
-	return addressFirst.ReplaceAllString(text, "$2 ($1)")
+	return addressFirst.ReplaceAllStringFunc(text, func(found string) string {
+		part := addressFirst.FindStringSubmatch(found)
+		address, cause, detail, end := part[1], part[2], part[3], part[4]
+		if detail != "" {
+			address += ": " + detail
+		}
+		return cause + " (" + address + ")" + end
+	})
 }

@@ -45,7 +45,8 @@ func TestEachRegistryThatFailedHasALine(t *testing.T) {
 		"detail":"web: registry failed; registry a: http://10.0.0.1:80: dial tcp 10.0.0.1:80: connect: connection refused; registry b: s.yaml: line 3: no",
 		"registries":[{"registry":"a","outcome":"down","error":"registry a: http://10.0.0.1:80: dial tcp 10.0.0.1:80: connect: connection refused"},
 		{"registry":"c","outcome":"absent"},{"registry":"b","outcome":"down","error":"registry b: s.yaml: line 3: no\n    3 | x\n        ^"}]}`}})
-	want := "edgecache: web: registry failed (502 registry-failed)\n  a: connection refused (http://10.0.0.1:80)\n  b: s.yaml: line 3: no\n"
+	want := "edgecache: web: registry failed (502 registry-failed)\n  a: connection refused (http://10.0.0.1:80)\n  b: s.yaml: line 3: no\n" +
+		"  `edgecache doctor` on the node's machine says what to do\n"
 	if code, _, errs := command(t, node.URL, "get", "web"); code != exitFailed || errs != want {
 		t.Errorf("get = %d\n%swant\n%s", code, errs, want)
 	}
@@ -54,10 +55,11 @@ func TestEachRegistryThatFailedHasALine(t *testing.T) {
 func TestAReasonBeginsWithItsCause(t *testing.T) {
 	for text, want := range map[string]string{
 		"registry a: http://10.0.0.1:80: dial tcp 10.0.0.1:80: connect: connection refused":                                       "connection refused (http://10.0.0.1:80)",
-		"registry a: https://a.test: tls: failed to verify certificate: x509: certificate signed by unknown authority":            "failed to verify certificate: x509: certificate signed by unknown authority (https://a.test)",
+		"registry a: https://a.test: tls: failed to verify certificate: x509: certificate signed by unknown authority":            "its certificate is from an authority that this node does not trust (https://a.test: x509: certificate signed by unknown authority)",
 		"registry a: not asked: it failed too often lately; the last error: registry a: http://b.test:80: status 500: {\"e\": 1}": "not asked: it failed too often lately; the last error: status 500: {\"e\": 1} (http://b.test:80)",
 		"registry a: s.yaml: YAML: line 3, column 28: no '}'\n    3 |   - {name: x\n              ^":                              "s.yaml: YAML: line 3, column 28: no '}'",
 		"registry a: DENIED: GET https://a.test/x: status 401":                                                                    "DENIED: status 401 (GET https://a.test/x)",
+		"registry a: http://b.test: EOF; after this and other failures, the node has paused its calls":                            "it closed the connection (http://b.test); after this and other failures, the node has paused its calls",
 		"connection\n refused":   "connection refused",
 		"registry b: of another": "registry b: of another",
 	} {

@@ -31,7 +31,7 @@ func (g *globals) getExplanation(ctx context.Context, c *client.Client, name str
 	lines := []string{head}
 	switch {
 	case x.Error != "":
-		lines = append(lines, x.Error)
+		lines = append(lines, reason("", x.Error))
 	case len(x.Accounts) == 0:
 		lines = append(lines, "no registry is asked for this name")
 	}
@@ -79,7 +79,7 @@ func accountLines(a *registry.Account) []string {
 		row("invalidation", coveringText(a.Invalidation))
 	}
 	if a.Error != "" {
-		row("last fetch", a.Error)
+		row("last fetch", reason(a.Registry, a.Error))
 	}
 	if a.NextTry != nil {
 		row("next try", "at "+clockText(*a.NextTry))

@@ -3,12 +3,14 @@ package node
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -33,7 +35,7 @@ func (n *Node) outages(s *registry.NodeStatus) (list []registry.Outage) {
 		if i := slices.IndexFunc(list, func(o registry.Outage) bool { return o.Name == f.Name }); i >= 0 {
 			list[i].Reasons = append(list[i].Reasons, beginWith(s.Degraded, "feed "+f.Name+" ")...) // the registry's own feed
 		} else {
-			list = append(list, n.feedOutage(s, f.Name))
+			list = append(list, n.feedOutage(s, f.Name, f.LastError))
 		}
 	}
 	return list
@@ -42,12 +44,12 @@ func (n *Node) outages(s *registry.NodeStatus) (list []registry.Outage) {
 func (n *Node) registryOutage(s *registry.NodeStatus, r *registry.RegistryStatus, reserve *cache.Reserve) registry.Outage {
 	o := registry.Outage{Of: "registry", Name: r.Name,
 		Reasons: beginWith(s.Degraded, "registry "+r.Name+" ", "registry "+r.Name+":"),
-		Remedy:  "Start the registry, repair the network to it, or mend what it refuses. `edgecache doctor` checks the connection."}
+		Remedy:  remedyOf(outbound.Server{Noun: "registry", Files: r.Type == "file"}, r.LastError) + askDoctor}
 	subject, others := "registry "+r.Name, "Names that are not cached fail."
 	switch {
 	case r.Kind == registry.KindResponse:
 		o.Of, subject = "mirror", "origin of mirror "+strconv.Quote(r.Name)
-		o.Remedy = "Start the origin, or repair the network to it. `edgecache doctor` checks the connection."
+		o.Remedy = remedyOf(outbound.Server{Noun: "origin"}, r.LastError) + askDoctor
 		others = "Writes and all other requests fail."
 	case reserve.Merge != "":
 		others = "For other names, the merge " + reserve.Merge + " lacks what this registry has."
@@ -61,7 +63,7 @@ func (n *Node) registryOutage(s *registry.NodeStatus, r *registry.RegistryStatus
 	case reserve.Peer:
 		o.What = "This node does not reach the " + subject + "."
 		o.ClientsGet = "Clients still get what can be cached, through another member that reaches it."
-		o.Remedy = "Repair the network from this node. `edgecache doctor` checks the connection."
+		o.Remedy = "Repair the network from this node." + askDoctor
 	default:
 		o.ClientsGet = cachedText(s, reserve, r.Kind) + " " + others
 	}
@@ -70,6 +72,20 @@ func (n *Node) registryOutage(s *registry.NodeStatus, r *registry.RegistryStatus
 	}
 	return o
 }
+
+const askDoctor = " `edgecache doctor` checks the connection."
+
+// remedyOf returns a sentence about what to do.
+func remedyOf(server outbound.Server, lastError string) string {
+	server.Address, server.TLS = "its address", "tls"
+	if server.Files {
+		server.Address = "`path`"
+	}
+	text := tlsKey.ReplaceAllString(server.Remedy(lastError), "`$0`")
+	return strings.ToUpper(text[:1]) + text[1:] + "."
+}
+
+var tlsKey = regexp.MustCompile(`tls\.\w+`)
 
 // refuses reports whether the node answers no lookup.
 func (n *Node) refuses(s *registry.NodeStatus) bool {
@@ -95,10 +111,10 @@ func (n *Node) parentOutage(s *registry.NodeStatus) registry.Outage {
 	return o
 }
 
-func (n *Node) feedOutage(s *registry.NodeStatus, name string) registry.Outage {
+func (n *Node) feedOutage(s *registry.NodeStatus, name, lastError string) registry.Outage {
 	o := registry.Outage{Of: "feed", Name: name, What: "The feed " + name + " is down.",
 		ClientsGet: "Clients notice nothing while another member follows the feed.",
-		Remedy:     "Start the feed's server, repair the network to it, or mend what it refuses.",
+		Remedy:     remedyOf(outbound.Server{Noun: "feed's server"}, lastError),
 		Reasons:    beginWith(s.Degraded, "feed "+name+" ")}
 	polled, ttl := n.cache.PolledFor(name)
 	for _, r := range polled {

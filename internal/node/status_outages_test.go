@@ -30,3 +30,17 @@ func TestAnOutageSaysWhatClientsGet(t *testing.T) {
 		}
 	}
 }
+
+func TestTheRemedyOfAnOutageFitsItsCause(t *testing.T) {
+	t.Parallel()
+	for want, r := range map[string]registry.RegistryStatus{
+		"Start the origin or":                       {Kind: registry.KindResponse, LastError: "connection refused"},
+		"Correct the credentials for the registry,": {LastError: "HTTP status 403: no"},
+		"the registry's certificate in `tls.ca`":    {LastError: "x509: certificate signed by unknown authority"},
+		"Correct the file,":                         {Type: "file", LastError: "permission denied"},
+	} {
+		if o := new(Node).registryOutage(&registry.NodeStatus{}, &r, &cache.Reserve{}); !strings.Contains(o.Remedy, want) {
+			t.Errorf("%s: %q, want %q", r.LastError, o.Remedy, want)
+		}
+	}
+}

@@ -243,13 +243,13 @@ func (f *Follower) Status() registry.FeedStatus {
 		s.LastError = "on " + f.lease.Node + ": " + f.lease.Trouble
 	case !f.leading:
 	case f.err != nil:
-		s.State, s.LastError = "down", outbound.Redact(f.err.Error())
+		s.State, s.LastError = "down", outbound.Describe(f.err)
 	case f.heard.IsZero():
 		s.State = "starting"
 	default:
 		s.State = "following"
 		if f.trouble != nil {
-			s.LastError = outbound.Redact(f.trouble.Error())
+			s.LastError = outbound.Describe(f.trouble)
 		}
 	}
 	return s

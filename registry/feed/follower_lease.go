@@ -122,7 +122,7 @@ func (f *Follower) standBy() {
 
 func (f *Follower) loseLocked(err error) {
 	if f.err == nil {
-		f.o.Logger.Warn("feed down: its changes do not arrive until this node or another follows it again", "feed", f.o.Name, "err", err)
+		f.o.Logger.Warn("feed down: its changes do not arrive until this node or another follows it again; edgecache status says more", "feed", f.o.Name, "err", outbound.Describe(err))
 	}
 	f.heard, f.renewed, f.err = time.Time{}, time.Time{}, err
 }
@@ -174,7 +174,7 @@ func (f *Follower) judge() role {
 	}
 	own := duty.Duty{Name: f.o.Name, Fingerprint: f.o.Fingerprint, Reaches: f.err == nil, Follows: !f.heard.IsZero()}
 	if err := cmp.Or(f.err, f.trouble); err != nil {
-		text := outbound.Redact(err.Error())
+		text := outbound.Describe(err)
 		own.Trouble = strings.ToValidUTF8(text[:min(len(text), longestTrouble)], "")
 	}
 	lease := f.leaseOf(own, r)

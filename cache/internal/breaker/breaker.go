@@ -200,7 +200,7 @@ func (b *Breaker) succeeded(now time.Duration, name string) {
 
 func (b *Breaker) failed(now time.Duration, name string, err *registry.UpstreamError) {
 	b.mu.Lock()
-	b.lastError = outbound.Redact(err.Error())
+	b.lastError = outbound.Describe(err)
 	b.countLocked(now, name, err)
 	first := b.streak.Failures == 0
 	if b.streak.Failures++; first {
@@ -267,7 +267,7 @@ func (b *Breaker) CountFailure(err *registry.UpstreamError) {
 	b.failures.Add(1)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.lastError = outbound.Redact(err.Error())
+	b.lastError = outbound.Describe(err)
 }
 
 // ExcuseFailures makes [Status.Down] disregard that the calls so far have failed.

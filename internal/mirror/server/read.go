@@ -249,9 +249,9 @@ func (c *conn) deliver(got *found) error {
 	case o.leaf && o.Address != "" && mirror.HasHeaders(c.query.Name): // a parent of an earlier release takes no headers
 		return c.pass(reasonName)
 	case o.leaf:
-		return refuse(http.StatusBadGateway, "this leaf has got no response from its parent, and no copy may be served; `edgecache status` says why")
+		return refuse(http.StatusBadGateway, "this leaf has got no response from its parent, and no cached response may be served; `edgecache status` says why")
 	}
-	return c.unanswered(err, ", and no copy may be served")
+	return c.unanswered(err, ", and no cached response may be served")
 }
 
 // lacksParent reports whether a leaf's lookup has failed for want of a parent. After any other

@@ -111,7 +111,7 @@ func (c *call) forward(p *rpc.Payload, scope string) (*rpc.Payload, error) {
 }
 
 func unreachable(cause error) error {
-	return refuse(http.StatusServiceUnavailable, "Nacos cannot be reached, and has not got the request: %.300s", outbound.Redact(cause.Error()))
+	return refuse(http.StatusServiceUnavailable, "Nacos cannot be reached, and has not got the request: %.300s", outbound.Describe(cause))
 }
 
 var errUnanswered = refuse(http.StatusBadGateway, "Nacos has not answered; it may or may not have carried out the request")
