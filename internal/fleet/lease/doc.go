@@ -25,6 +25,9 @@
 // busiest registry by common prefixes. A leaf that has missed nothing, but whose lease has
 // ended, has each entry confirmed once.
 //
+// A ledger has pages for at most 2048 epochs, four times core.Limits.Epochs. For a missed hard
+// record that no page covers, a leaf invalidates everything with hard.
+//
 // A leaf whose token has rules hears only of names that it may read. For a tag, or a prefix
 // that overlaps its rules, it gets an invalidation of the whole registry. For a merge of which
 // it may read only parts, it gets an invalidation that names no registry.
