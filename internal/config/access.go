@@ -11,6 +11,7 @@ import (
 	httpd "github.com/edgecache/edgecache/http"
 	face "github.com/edgecache/edgecache/http/consul"
 	"github.com/edgecache/edgecache/oidc"
+	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/redis"
 	"github.com/edgecache/edgecache/strictyaml"
@@ -134,7 +135,25 @@ func (c *Config) SaferValues() (notes []string) {
 	if c.OIDC.Issuer != "" && !c.OIDC.EndAtExpiry {
 		notes = append(notes, "oidc.end_at_expiry: watches and blocking requests go on after their token has expired; set it to true")
 	}
+	for i := range c.Registries {
+		if f := c.filterThatHides(&c.Registries[i]); f != "" && c.Registries[i].Documents {
+			notes = append(notes, fmt.Sprintf("registries.%s.documents: clients that ask with view=document also get the instances "+
+				"that the filter %s drops; set it to false", c.Registries[i].Name, f))
+		}
+	}
 	return notes
+}
+
+// filterThatHides returns the name of a filter that keeps a registry's instances from some
+// clients even while it fails, or "".
+func (c *Config) filterThatHides(r *Registry) string {
+	for _, f := range c.Filters {
+		protects := f.OnFailure == "closed" && slices.Contains(f.May, guest.MayDrop)
+		if protects && r.Kind == registry.KindService && registry.MatchAny(f.Registries, r.Name) {
+			return f.Name
+		}
+	}
+	return ""
 }
 
 // writeWarnings say who can write values although the operator may not mean that.

@@ -66,7 +66,10 @@ func TestWritesThatMayNotBeMeantCauseAWarning(t *testing.T) {
 func TestDefaultsThatAreNotTheSafestAreNamed(t *testing.T) {
 	const issuer = "oidc: {issuer: \"https://login.example.com\", roles: [{claim: sub, value: jo, scopes: [read]}]"
 	token := "tokens: [{name: a, scopes: [read], sha256: " + strings.Repeat("a", 64) + "}]"
+	const filter = "filters: [{name: t, plugin: 'builtin:tenant', on_failure: closed}]\nregistries: [{name: c, type: consul"
 	for text, want := range map[string]string{
+		filter + "}]":                                   "registries.c.documents",
+		filter + ", documents: false}]":                 "",
 		"http: {" + token + "}":                         "http.without_tokens",
 		"admin: {" + token + "}":                        "admin.without_tokens",
 		"http: {without_tokens: closed, " + token + "}": "",
