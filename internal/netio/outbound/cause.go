@@ -2,6 +2,7 @@ package outbound
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -9,6 +10,7 @@ import (
 // texts, because errors come as texts from other nodes, plugins and gRPC.
 type cause struct {
 	goes   *regexp.Regexp // what Go says, of which the groups before, at and detail stay
+	hints  []string       // goes matches only a text with one of these; nil: any
 	words  string         // what people read instead
 	sign   *regexp.Regexp // in place of goes and words, for a text that is plain enough
 	remedy string         // {server}, {address} and {tls} stand for the fields of a [Server]
@@ -33,25 +35,30 @@ var causes = []cause{
 	{sign: regexp.MustCompile(`status 5\d\d\b`), remedy: "look at the log of the {server}, or of a proxy before it: it is reached, and reports an error"},
 	{goes: regexp.MustCompile(`invalid character '<' looking for beginning of value`), words: "the answer is HTML or XML, not JSON",
 		remedy: "see that {address} names the API of the {server}, and that no proxy or login page answers in its place"},
-	{goes: regexp.MustCompile(`(?:dial tcp: )?lookup (?P<at>\S+?)(?: on \S+)?: no such host`), words: "there is no such host", remedy: renameIt},
-	{goes: regexp.MustCompile(`(?:dial tcp: )?(?P<detail>lookup \S+ on \S+:\d+: [^;]+)`), words: "the name server cannot resolve the host", remedy: renameIt},
-	{goes: regexp.MustCompile(socket + `connect: connection refused`), words: "connection refused", remedy: startIt},
-	{goes: regexp.MustCompile(socket + `connect: (?:network is unreachable|no route to host)`), words: "the network has no route to the host",
-		remedy: "repair the network to the {server}, or correct {address}"},
-	{goes: certificate(`certificate signed by unknown authority`), words: "its certificate is from an authority that this node does not trust", remedy: trustIt},
-	{goes: certificate(`certificate has expired or is not yet valid[^;]*`), words: "its certificate is out of date",
-		remedy: "renew the {server}'s certificate, or set this machine's clock"},
-	{goes: certificate(`(?:certificate is valid for|certificate is not valid for any|cannot validate certificate for) [^;]*`), words: "its certificate is for another host",
-		remedy: "write a host of the certificate into {address}, or into {tls}.server_name"},
-	{goes: regexp.MustCompile(`tls: first record does not look like a TLS handshake|http: server gave HTTP response to HTTPS client`), words: "it does not speak TLS",
-		remedy: "correct the scheme or the port in {address}"},
+	{goes: regexp.MustCompile(`(?:dial tcp: )?lookup (?P<at>\S+?)(?: on \S+)?: no such host`), hints: []string{"lookup "},
+		words: "there is no such host", remedy: renameIt},
+	{goes: regexp.MustCompile(`(?:dial tcp: )?(?P<detail>lookup \S+ on \S+:\d+: [^;]+)`), hints: []string{"lookup "},
+		words: "the name server cannot resolve the host", remedy: renameIt},
+	{goes: regexp.MustCompile(socket + `connect: connection refused`), hints: []string{"connect: connection refused"},
+		words: "connection refused", remedy: startIt},
+	{goes: regexp.MustCompile(socket + `connect: (?:network is unreachable|no route to host)`), hints: []string{"unreachable", "no route"},
+		words: "the network has no route to the host", remedy: "repair the network to the {server}, or correct {address}"},
+	{goes: certificate(`certificate signed by unknown authority`), hints: []string{"x509"},
+		words: "its certificate is from an authority that this node does not trust", remedy: trustIt},
+	{goes: certificate(`certificate has expired or is not yet valid[^;]*`), hints: []string{"x509"},
+		words: "its certificate is out of date", remedy: "renew the {server}'s certificate, or set this machine's clock"},
+	{goes: certificate(`(?:certificate is valid for|certificate is not valid for any|cannot validate certificate for) [^;]*`), hints: []string{"x509"},
+		words: "its certificate is for another host", remedy: "write a host of the certificate into {address}, or into {tls}.server_name"},
+	{goes: regexp.MustCompile(`tls: first record does not look like a TLS handshake|http: server gave HTTP response to HTTPS client`), hints: []string{"TLS", "HTTPS"},
+		words: "it does not speak TLS", remedy: "correct the scheme or the port in {address}"},
 	{goes: regexp.MustCompile(`(?P<detail>remote error: tls: (?:certificate required|bad certificate|unknown certificate authority))`), words: "it demands a client certificate that it trusts",
 		remedy: "give this node such a certificate in {tls}.cert and {tls}.key"},
 	{sign: regexp.MustCompile(`x509: |tls: `), remedy: trustIt},
 	{goes: regexp.MustCompile(`no whole response in time: (?:` + socket + `i/o timeout|context deadline exceeded)`), words: "no whole response in time", remedy: unblockIt},
-	{goes: regexp.MustCompile(socket + `(?:i/o timeout|connect: connection timed out)|context deadline exceeded`), words: "no answer in time", remedy: unblockIt},
-	{goes: regexp.MustCompile(socket + `(?:read: connection reset by peer|write: broken pipe)|` + alone + `(?:unexpected )?EOF\b`), words: "it closed the connection",
-		remedy: "see that the {server} is not restarting or overloaded, and check the scheme and the port in {address}"},
+	{goes: regexp.MustCompile(socket + `(?:i/o timeout|connect: connection timed out)|context deadline exceeded`), hints: []string{"time", "deadline"},
+		words: "no answer in time", remedy: unblockIt},
+	{goes: regexp.MustCompile(socket + `(?:read: connection reset by peer|write: broken pipe)|` + alone + `(?:unexpected )?EOF\b`), hints: []string{"reset", "pipe", "EOF"},
+		words: "it closed the connection", remedy: "see that the {server} is not restarting or overloaded, and check the scheme and the port in {address}"},
 	{sign: regexp.MustCompile(`it does not answer|no answer within`), remedy: unblockIt},
 	{sign: regexp.MustCompile(`(?i)\bacl\b|permission|forbidden|noperm|noauth|wrongpass|unauth|not authorized|authentication|authorization`), remedy: mendLogin},
 }
@@ -69,11 +76,17 @@ func Describe(err error) string { return Plain(Redact(err.Error())) }
 // in its place. A second call changes nothing.
 func Plain(text string) string {
 	for i := range causes {
-		if c := &causes[i]; c.goes != nil {
+		if c := &causes[i]; c.goes != nil && c.mayBeIn(text) {
 			text = c.reword(text)
 		}
 	}
 	return text
+}
+
+// mayBeIn spares most texts the regular expression, because each lookup that fails in an
+// outage has its error reworded.
+func (c *cause) mayBeIn(text string) bool {
+	return c.hints == nil || slices.ContainsFunc(c.hints, func(hint string) bool { return strings.Contains(text, hint) })
 }
 
 func (c *cause) reword(text string) string {
