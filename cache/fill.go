@@ -85,7 +85,8 @@ func (f *flight) ended() bool {
 type outcome struct {
 	entry     *entry // what is known now; nil: nothing that may be served
 	err       *registry.UpstreamError
-	result    string // as in registry.ReportItem
+	noNewer   *registry.UpstreamError // as in reply
+	result    string                  // as in registry.ReportItem
 	retries   int
 	stored    bool // the fetch changed the entry in memory
 	copied    bool // a peer gave the answer
@@ -524,6 +525,8 @@ func (fs *fills) askSource(ctx context.Context, f *flight, have *registry.Record
 			r, v = latest, fs.assess(f, &latest, have)
 		case v.useless != nil:
 			return latest, f.asOf
+		default:
+			r.noNewer = latest.err
 		}
 	}
 	if v.useless != nil {
@@ -745,7 +748,7 @@ func (fs *fills) storeReply(f *flight, r reply, have *registry.Record, asOf regi
 	if fs.disk != nil && held.record() == nil && f.disk != diskNothing {
 		fs.disk.outdateUnheldLocked(u, held, &r, have, out)
 	}
-	out.retries, out.copied, out.firsthand = r.retries, r.copied, r.firsthand
+	out.retries, out.copied, out.firsthand, out.noNewer = r.retries, r.copied, r.firsthand, r.noNewer
 	fs.refresher.scheduleLocked(u, out)
 	fs.order.Unlock()
 	fs.announce(u, f.key, held, out)

@@ -196,6 +196,9 @@ func (l *loads) refreshNow(ctx context.Context, u *upstream, name string, since 
 	if u.keeps(name) {
 		u.warm.done(name, l.now())
 	}
+	if since != 0 { // an old copy serves lookups, but does not tell an operator that nothing has changed
+		out.err = cmp.Or(out.err, out.noNewer)
+	}
 	switch {
 	case !ended:
 		item.Result, item.Error = "failed", "no answer in time"

@@ -18,8 +18,9 @@ type reply struct {
 	unchanged  bool                // the registry confirmed the record that it was asked about
 	wishes     *registry.Freshness // only if unchanged: the freshness that the registry asks for from now on; nil: the same as before
 	err        *registry.UpstreamError
-	asked      time.Duration // when the call began
-	age        time.Duration // how old the answer was already when the registry gave it
+	noNewer    *registry.UpstreamError // why the answer is from the source's copy, although a newer one was asked for
+	asked      time.Duration           // when the call began
+	age        time.Duration           // how old the answer was already when the registry gave it
 	evidence   registry.Evidence
 	received   time.Duration
 	retries    int

@@ -182,3 +182,22 @@ func TestAParentIsAskedForANameThatItsPartialListLacks(t *testing.T) {
 		}
 	}
 }
+
+func TestARefreshInAnOutageFailsAlthoughTheCopyAnswers(t *testing.T) {
+	s := start(t, "a.b/held")
+	c := node(t, open(t, s.URL(), "", func(o *mcp.Options) { o.Interval = time.Hour }))
+	testkit.Until(t, "the watch keeps the entry fresh", func() bool {
+		a, err := look(t, c, "a.b/held")
+		return err == nil && a.TTL > time.Hour
+	})
+	s.Stop()
+	for _, name := range []string{"a.b/held", "a.b/absent"} {
+		report, err := c.Refresh(t.Context(), []registry.Selector{{Key: registry.Key{Registry: "mcp", Name: name}}})
+		if err != nil || len(report.Services) != 1 || report.Services[0].Result != "failed" || report.Services[0].Error == "" {
+			t.Errorf("%s: %+v, %v; want a failure with its reason", name, report.Services, err)
+		}
+	}
+	if _, err := look(t, c, "a.b/held"); err != nil {
+		t.Errorf("after the refresh: %v", err)
+	}
+}
