@@ -65,6 +65,8 @@ func (d *Document) syntaxError(at position, message string) *Error {
 		message = "the fence of a code block in Markdown is no YAML: take it out"
 	case strings.Contains(message, "map key-value is pre-defined"):
 		message = "indented otherwise than the keys beside it"
+	case strings.Contains(message, "non-map value is specified") && strings.HasPrefix(strings.TrimSpace(d.line(at.line)), "- "):
+		message = "an item where a key is expected; indent it like the other items of its list"
 	case strings.Contains(message, "'\t' that cannot start"):
 		message = "a tab; YAML is indented with spaces"
 	}

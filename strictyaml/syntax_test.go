@@ -7,6 +7,7 @@ import (
 
 func TestACommentInJSONIsNamed(t *testing.T) {
 	for text, want := range map[string]string{
+		"hosts:\n  - a\n- b\n":                              "x.yaml:3:1: an item where a key is expected",
 		"// all\n{\n  \"name\": \"a\"\n}":                   "x.yaml:1:1: JSON has no comments",
 		"{\n  // who\n  \"name\": \"a\"\n}":                 "x.yaml:2:3: JSON has no comments",
 		"{\n  \"name\": \"a\", // who\n\n  \"on\": true\n}": "x.yaml:2:16: JSON has no comments",
