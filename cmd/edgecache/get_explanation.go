@@ -132,7 +132,11 @@ func boundText(b *registry.Bound) string {
 	if b.LeftMS < 0 {
 		return "until " + spanText(-b.LeftMS) + " ago, set by " + by
 	}
-	return "for " + spanText(b.LeftMS) + ", until " + clockText(b.Until) + ", set by " + by
+	left := spanText(b.LeftMS)
+	if d := time.Duration(b.LeftMS) * time.Millisecond; d > time.Minute && d < 10*time.Minute {
+		left = d.Truncate(time.Second).String() // whole minutes would seem to contradict the clock time
+	}
+	return "for " + left + ", until " + clockText(b.Until) + ", set by " + by
 }
 
 func coveringText(c *registry.Covering) string {

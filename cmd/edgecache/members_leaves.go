@@ -38,6 +38,9 @@ func leavesCommand(g *globals) *cobra.Command {
 				if g.output == "json" {
 					return g.printJSON(fleet)
 				}
+				if status, err := c.Status(cmd.Context()); err == nil && status.Parent != nil {
+					fmt.Fprintln(g.stderr, "note: this node is a leaf, and knows only the leaves below it; a member lists all")
+				}
 				return printLeaves(g.stdout, &fleet, g.given)
 			})
 		},

@@ -37,6 +37,9 @@ func TestTheCommandsTellOfLeavesAndTheirParents(t *testing.T) {
 			return nil
 		})
 	}
+	if _, _, errs := command(t, leaf.base, "members", "leaves"); !strings.Contains(errs, "this node is a leaf") {
+		t.Errorf("a leaf lists no leaves, and says %q", errs)
+	}
 	for _, args := range []string{"forget --failed", "forget edge-1", "members expel edge-1", "keyring list"} {
 		expectRun(t, exitFailed, "this node is a leaf", append(strings.Fields(args), "--address", leaf.base)...)
 	}
