@@ -156,6 +156,8 @@ func (r row) line(o outcome, commit string) string {
 		value += fmt.Sprintf(" (%s against %s)", rate(o.sides[0]), rate(o.sides[1]))
 		method = "rates, "
 		conditions += limit(o.result)
+	case r.unit == ofTheRule:
+		conditions += "; " + o.note
 	}
 	return fmt.Sprintf("| %s | %s | %s | %s`%s` | `%s` |", r.what, value, conditions, method, commit, r.figure)
 }

@@ -15,6 +15,9 @@ type row struct {
 	bar          string // its label in the chart; "": it has no bar
 }
 
+// ofTheRule is the unit of resident/*, whose rows also show the peaks.
+const ofTheRule = "of twice `cache.memory` plus 256 MiB"
+
 // pageSections returns the figures of the manual's page. A run has entries on
 // disk for the restart, and lets clients wait for a change.
 func pageSections(entries, clients int) []section {
@@ -34,6 +37,8 @@ func pageSections(entries, clients int) []section {
 			{"dns/unbound", "×", "a DNS answer, against the faster of unbound and dnsmasq", "A and SRV over UDP, 5 instances", "DNS, unbound or dnsmasq"},
 			{"consul-face/consul", "×", "an answer of Consul's health API, against Consul", "20 instances, no gzip", ""},
 			{"consul-face/gzip", "×", "the same with gzip, which Consul's Go client asks for", "20 instances", ""},
+			{"consul-catalog/services", "×", "the list of all services, against Consul", "1 000 services on 50 machines", ""},
+			{"consul-catalog/critical", "×", "the list of the failing checks, against Consul", "10 checks among those services", ""},
 			{"outage/hit", "×", "hits a second while the registry is down, against up", "the circuit breaker is open", ""},
 			{"near/redis", "×", "reads a second from a Go [near cache](../connect/near.md), against `GET` of Redis", "1 KB, one caller who waits for each answer", ""},
 			{"load/wrk", "×", "requests a second that `edgecache load` sends, against wrk", "one core", ""},
@@ -51,10 +56,14 @@ func pageSections(entries, clients int) []section {
 		{"Memory", "", []row{
 			{"memory/cold", "KB", "`cache.memory` for each service that was looked up once", "1 KB, 6 instances; 16 000 names, 16 MiB", ""},
 			{"memory/readers", "MiB", "what 100 readers of one body add to a mirror's peak resident memory", "2 GB, during the download and after it; 99 of them read slowly, and leave when the first has all", ""},
+			{"resident/5000", ofTheRule, "peak memory of the process, with every protocol in use", "5 000 services of 50 instances", ""},
+			{"resident/50000", ofTheRule, "the same with more names", "50 000 services of 5 instances", ""},
+			{"resident/file", ofTheRule, "the same with a `file` registry, which the node holds whole", "50 000 services of 3 instances", ""},
 		}},
 		{"WebAssembly plugins", "Hits through a WebAssembly filter (verdict cached), against no filter", []row{
 			{"filter-rust/hit", "×", "a hit through a filter in Rust, against no filter", "reorders 20 instances, verdict is cached", "filter in Rust"},
 			{"filter-go/hit", "×", "a hit through a filter in Go, against no filter", "reorders 20 instances, verdict is cached", "filter in Go"},
+			{"hostile/hit", "×", "hits a second while eight calls of another name's filter loop endlessly, against hits alone", "the node has one core", ""},
 			{"adapter-go/over", "µs", "time that an adapter in Go adds to a fetch", "8 instances, one HTTP request", ""},
 		}},
 		{"Changes", "", []row{
