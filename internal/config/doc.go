@@ -14,6 +14,7 @@
 //     configuration must keep its digests from one version to the next.
 //   - reload.go lists the keys that can change without a restart.
 //   - paths.go lists the keys that name files, and says where relative paths start.
+//   - idle.go and slips.go warn of keys without effect, and of values that are hardly meant.
 //   - settings.go maps keys to environment variables and --set, and print.go prints
 //     the effective configuration without its secrets.
 package config

@@ -50,7 +50,26 @@ func (r *Registry) idleRules() []idleKeys {
 		{"ask watch timeout retries rate documents", r.Type == "merge", "a merge asks no registry itself; set it in the parts"},
 		{"rate", r.Type == "file", "files have no rate limit"},
 		{"group clusters", r.Type == "nacos" && r.Kind != "service", "it is only for kind: service"},
+		{"tls", r.speaksPlainHTTP(), needsHTTPS},
 	}
+}
+
+const needsHTTPS = "it is for an address with https://"
+
+// speaksPlainHTTP reports whether all that a registry asks has a URL with http://.
+func (r *Registry) speaksPlainHTTP() (plain bool) {
+	for _, o := range optionsOf(r.fields()) {
+		text, _ := o.value.(string)
+		switch section, _, _ := strings.Cut(o.key, "."); {
+		case slices.Contains([]string{"auth", "from", "proxy", "agents", "catalogs"}, section): // these lead to other servers
+			return false
+		case slices.Contains([]string{"address", "hosts", "servers.url", "allow"}, o.key):
+			if plain = strings.HasPrefix(text, "http://") && !strings.Contains(text, " "); !plain {
+				return false
+			}
+		}
+	}
+	return plain
 }
 
 // idleWarnings name the keys that differ from their defaults, and have no effect where they stand.
@@ -70,6 +89,12 @@ func (c *Config) idleWarnings() (warnings []string) {
 			if differ(f.Value, defaults[j].Value) {
 				warnings = appendIdle(warnings, fmt.Sprintf("registries[%d].", i), f.Key, r.idleRules())
 			}
+		}
+	}
+	for i, l := range c.Mirrors {
+		// The authority also counts for the second hosts, which a leaf learns from its parent.
+		if strings.HasPrefix(l.Address, "http://") && l.TLS.Cert+l.TLS.ServerName != "" {
+			warnings = append(warnings, fmt.Sprintf("mirrors[%d].tls has no effect: %s", i, needsHTTPS))
 		}
 	}
 	return warnings

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
+	"os"
 	"path/filepath"
 	"reflect"
 	"regexp"
@@ -37,6 +38,7 @@ var (
 	wholeFile     = regexp.MustCompile(`^\$\{file\.([^}]+)\}$`)
 	anyReference  = regexp.MustCompile(`\$\{(env|file)\.[^}]*\}`)
 	shellVariable = regexp.MustCompile(`\$\{[A-Z_][A-Z0-9_]*\}`)
+	bareVariable  = regexp.MustCompile(`(^|[ :])\$[A-Z][A-Z0-9_]*$`) // elsewhere, a $ is likely a part of a password
 )
 
 // resolveReferences replaces them in all secrets, and returns warnings.
@@ -89,9 +91,7 @@ func (r *references) warnOfOthers(c *Config) {
 	for i := range c.Feeds {
 		look(fmt.Sprintf("feeds[%d].", i), c.Feeds[i].fields(), false)
 	}
-	look("", slices.DeleteFunc(strictyaml.Fields(reflect.ValueOf(c).Elem()), func(f strictyaml.Field) bool {
-		return f.Key == "registries" || f.Key == "feeds"
-	}), false)
+	look("", c.sections(), false)
 }
 
 // warnOf quotes nothing of the value, which may be a secret.
@@ -149,7 +149,20 @@ func (r *references) inSecret(key string, text, file reflect.Value) {
 		file.SetString(r.path(path[1]))
 		filled = ""
 	}
+	if r.namesFile(filled) {
+		r.warnings = append(r.warnings, fmt.Sprintf("%s: the path of a file is sent as it is written; %s_file reads the file", key, key[strings.LastIndexByte(key, '.')+1:]))
+	}
 	text.SetString(filled)
+}
+
+// namesFile reports whether a secret is the path of a file. A plain word is not, because
+// a password such as redis may be the name of a file by chance.
+func (r *references) namesFile(secret string) bool {
+	if !strings.ContainsAny(secret, `./\`) {
+		return false
+	}
+	info, err := os.Stat(r.path(secret))
+	return err == nil && info.Mode().IsRegular()
 }
 
 func (r *references) inHeaders(key string, headers map[string]string) {
@@ -185,6 +198,8 @@ func (r *references) inSettings(key string, settings map[string]any) map[string]
 func (r *references) fill(key, text string, escape func(string) string) string {
 	if shellVariable.MatchString(text) {
 		r.warnings = append(r.warnings, key+": ${NAME} is sent as it is written; ${env.NAME} stands for a variable")
+	} else if bareVariable.MatchString(text) {
+		r.warnings = append(r.warnings, key+": $NAME is sent as it is written; ${env.NAME} stands for a variable")
 	}
 	return outbound.Reference.ReplaceAllStringFunc(text, func(found string) string {
 		part := outbound.Reference.FindStringSubmatch(found)

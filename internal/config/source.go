@@ -68,6 +68,7 @@ func (s Source) decode(text []byte) (cfg *Config, warnings []string, m *strictya
 	warnings = applyEnviron(m, cfg, s.Environ)
 	applySets(m, cfg, s.Sets)
 	cfg.unwrapFiles()
+	warnings = append(warnings, cfg.homeWarnings()...)
 	if cfg.Node.RelativeTo == relativeToFile {
 		cfg.countFrom(filepath.Dir(s.File))
 	}
@@ -93,6 +94,8 @@ func (s Source) Parse(text []byte) (*Config, []string, error) {
 		warnings = append(warnings, "there are no registries: every lookup is not found")
 	}
 	warnings = append(warnings, cfg.idleWarnings()...)
+	warnings = append(warnings, cfg.nameWarnings()...)
+	warnings = append(warnings, cfg.globWarnings()...)
 	if w := cfg.DNS.Warning(); w != "" {
 		warnings = append(warnings, w)
 	}
