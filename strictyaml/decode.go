@@ -168,13 +168,29 @@ func (d *decoder) object(n *node, path string, fields ...Field) {
 		case path == "" && slices.Contains(d.mistakes.Later, p.key):
 			d.mistakes.at(p.key, p.position, "not in this version")
 		default:
-			known := make([]string, len(fields))
-			for i, f := range fields {
-				known[i] = f.Key
+			known := inSections(p.key, fields)
+			if known == nil {
+				for _, f := range fields {
+					known = append(known, f.Key)
+				}
 			}
 			d.mistakes.at(joinPath(path, shownKey(p.key)), p.position, "%s", UnknownKey(p.key, known))
 		}
 	}
+}
+
+// inSections returns the paths at which the sections among the fields have a key.
+func inSections(key string, fields []Field) (paths []string) {
+	for _, f := range fields {
+		if f.Key == key {
+			paths = append(paths, key)
+		} else if f.Value.Kind() == reflect.Struct {
+			for _, path := range inSections(key, Fields(f.Value)) {
+				paths = append(paths, f.Key+"."+path)
+			}
+		}
+	}
+	return paths
 }
 
 // choose reads a mapping into the fields that dst chooses.

@@ -162,8 +162,13 @@ func (m *Mistakes) render(e mistake) string {
 const maxGuessed = 64
 
 // UnknownKey returns a text that says that a key is unknown, and which one was
-// probably meant.
+// probably meant. The same key in a section comes before a similar one.
 func UnknownKey(key string, known []string) string {
+	same := slices.DeleteFunc(slices.Clone(known), func(k string) bool { return !strings.HasSuffix(k, "."+key) })
+	if len(same) > 0 {
+		slices.Sort(same)
+		return fmt.Sprintf("unknown key; did you mean %s?", strings.Join(same, " or "))
+	}
 	best, distance := "", len(key)/3+2
 	for _, k := range known {
 		if len(key) > maxGuessed {

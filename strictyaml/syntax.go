@@ -23,6 +23,9 @@ func Explain(text []byte, line, column int, message string) *Error {
 // foreignComment matches a line with a comment as JavaScript has them.
 var foreignComment = regexp.MustCompile(`(?:^|[,{}\[\]])\s*(//|/\*)|["\d]\s+(//|/\*)`)
 
+// bareReference matches a line up to where the parser stumbles over a reference without quotes.
+var bareReference = regexp.MustCompile(`\$\{([\w./-]+\}@)?$`)
+
 var errComment = errors.New("JSON has no comments, and those of YAML begin with #: take the comment out")
 
 // commentInBrackets returns the first such comment that YAML would take for a key
@@ -60,7 +63,11 @@ func (d *Document) syntaxError(at position, message string) *Error {
 			}
 		}
 	}
+	upTo := []rune(d.line(at.line))
+	upTo = upTo[:min(max(at.column, 0), len(upTo))]
 	switch {
+	case bareReference.MatchString(string(upTo)):
+		message = `within {…} and […], a value with ${…} needs quotes, as in "${env.NAME}"`
 	case strings.HasPrefix(d.line(at.line), "```"):
 		message = "the fence of a code block in Markdown is no YAML: take it out"
 	case strings.Contains(message, "map key-value is pre-defined"):

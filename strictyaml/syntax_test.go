@@ -34,3 +34,14 @@ func TestLinesAreCountedAlikeWithAllLineEnds(t *testing.T) {
 		}
 	}
 }
+
+func TestAReferenceInBracketsNeedsQuotes(t *testing.T) {
+	for _, text := range []string{"{name: ${env.A}}", "hosts: [a,\n  ${env.A}]", "{name: é ${env.A}, on: true}", "{name: http://u:${env.A}@x}"} {
+		if _, wrong := read(text); !strings.Contains(wrong, "a value with ${…} needs quotes") {
+			t.Errorf("%q: %q", text, wrong)
+		}
+	}
+	if _, wrong := read("{name: '${env.A}' on: true}"); wrong == "" || strings.Contains(wrong, "needs quotes") {
+		t.Errorf("a missing comma: %q", wrong)
+	}
+}

@@ -344,3 +344,15 @@ func FuzzConfig(f *testing.F) {
 		}
 	})
 }
+
+func TestAKeyOutsideOfItsSectionIsShownItsPlace(t *testing.T) {
+	for want, got := range map[string]string{
+		"1: ttl: unknown key; did you mean cache.ttl or dns.ttl?":    refused(t, "ttl: 5s", nil, nil),
+		"--set ttl: unknown key; did you mean cache.ttl or dns.ttl?": refused(t, "", nil, []string{"ttl=5s"}),
+		"registries[0].ca: unknown key; did you mean tls.ca?":        refused(t, "registries: [{name: a, type: consul, ca: x}]", nil, nil),
+	} {
+		if !strings.Contains(got, want) {
+			t.Errorf("%s\nwant %s", got, want)
+		}
+	}
+}
