@@ -46,7 +46,7 @@ func TestTheDetailedDemoShowsWhatItClaims(t *testing.T) {
 	if code := run(t.Context(), append(demoAnywhere, "--detail", "--exit"), &out, &errs); code != 0 {
 		t.Fatalf("demo --detail --exit = %d: %s\n%s", code, &errs, &out)
 	}
-	wantShown(t, out.String(), "fwd=miss", "; hit; ", "+checkout-", "confirmed by 1 of 1 member", "# 1 of 1, since it waits for the node that was asked alone",
+	wantShown(t, out.String(), "fwd=miss", "; hit; ", "+checkout-", "confirmed by this node", "# it waits only for the node that was asked",
 		"stale-if-error", "curl -si http://127.0.0.1:", " get checkout", "Age: ", "X-Consul-LastContact: ",
 		"dig +short checkout.service.consul SRV @127.0.0.1", ".addr.dc1.consul.", `[{"targets":["10.`)
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,7 +13,6 @@ import (
 
 	"github.com/edgecache/edgecache/client"
 	"github.com/edgecache/edgecache/internal/cli/term"
-	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -41,6 +41,18 @@ func (f *selectorFlags) resolve(cmd *cobra.Command, names []string) (client.Sele
 	return sel, nil
 }
 
+// warnOfAll warns if --all makes other selectors pointless. advice ends the line.
+func (g *globals) warnOfAll(sel client.Selectors, advice string) {
+	if !sel.All || len(sel.Services)+len(sel.Tags)+len(sel.Prefixes)+len(sel.URLs) == 0 {
+		return
+	}
+	all := "everything"
+	if sel.Registry != "" {
+		all += " in " + sel.Registry
+	}
+	fmt.Fprintln(g.stderr, term.Clean("warning: --all selects "+all+", whatever else is named"+advice))
+}
+
 func invalidateCommand(g *globals) *cobra.Command {
 	var flags selectorFlags
 	var mode, wait string
@@ -65,17 +77,20 @@ func invalidateCommand(g *globals) *cobra.Command {
 			if _, err := registry.ParseMode(mode); err != nil {
 				return term.Usage(cmd, fmt.Errorf("--mode: %w", err))
 			}
+			g.warnOfAll(sel, "; to wait for all members, give --wait all")
 			return g.ask(func(c *client.Client) error {
 				done, err := c.Invalidate(cmd.Context(), sel, client.InvalidateOptions{
 					Mode: mode, Wait: registry.Level(wait), Timeout: timeout, Count: true,
 				})
-				if err != nil || done.Matched != nil && *done.Matched == 0 {
-					defer g.hintAtSelectors(sel)
-				}
 				if err != nil {
+					g.note(hintAtSyntax(sel))
 					return err
 				}
-				return g.printConfirmation(done)
+				if done.Matched != nil && *done.Matched == 0 {
+					defer func() { g.note(hintAtNoMatch(cmd.Context(), c, sel)) }()
+				}
+				unawaited := registry.Level(wait) == registry.LevelLocal && g.output != "json" && hasOtherMembers(cmd.Context(), c, done)
+				return g.printConfirmation(done, unawaited)
 			})
 		},
 	}
@@ -86,26 +101,14 @@ func invalidateCommand(g *globals) *cobra.Command {
 	return cmd
 }
 
-// hintAtSelectors says what may have been meant by selectors that were refused, or have matched nothing.
-func (g *globals) hintAtSelectors(sel client.Selectors) {
-	texts := slices.Clone(sel.Prefixes)
-	for _, k := range sel.Services {
-		if strings.HasPrefix(k.Name, "/") || strings.Contains(k.Name, "://") {
-			fmt.Fprintln(g.stderr, term.Clean("note: for the response of a mirror, give --url "+config.QuoteForShell(k.Name)))
-			return
-		}
-		texts = append(texts, k.Name)
+// hasOtherMembers reports whether a confirmation counts only the node itself, although that is one of
+// several members. Only a token that may read, and so got a count, can learn that.
+func hasOtherMembers(ctx context.Context, c *client.Client, done client.Confirmation) bool {
+	if done.Members != 1 || len(done.Pending) > 0 || done.Matched == nil {
+		return false
 	}
-	for _, text := range texts {
-		if start, _, wild := strings.Cut(text, "*"); wild {
-			meant := "--prefix " + config.QuoteForShell(start) + " selects the names that begin so"
-			if start == "" {
-				meant = "--all selects everything"
-			}
-			fmt.Fprintln(g.stderr, term.Clean("note: * is no wildcard here; "+meant))
-			return
-		}
-	}
+	members, _ := c.Members(ctx)
+	return len(members) > 1
 }
 
 // whatWouldHelp returns advice for an invalidation that some members did not
@@ -127,7 +130,8 @@ func whatWouldHelp(c client.Confirmation) string {
 	return fmt.Sprintf("no majority of the %s confirmed it: start those that are down, or remove members that are gone for good with edgecache forget", term.Plural(c.Members, "member"))
 }
 
-func (g *globals) printConfirmation(c client.Confirmation) error {
+// printConfirmation prints who has confirmed. unawaited says that there are members which c does not count.
+func (g *globals) printConfirmation(c client.Confirmation, unawaited bool) error {
 	var unconfirmed error
 	if !c.Done {
 		unconfirmed = &exitError{code: exitUnconfirmed, err: errors.New(term.Clean(fmt.Sprintf("%s: not confirmed in time by %s; the invalidation continues; %s",
@@ -140,6 +144,8 @@ func (g *globals) printConfirmation(c client.Confirmation) error {
 		line := fmt.Sprintf("%s confirmed by %d of %s in %s", c.ID, len(c.Confirmed), term.Plural(c.Members, "member"), term.Milliseconds(c.ElapsedMS))
 		if slices.Contains(c.Pending, registry.PendingMembers) {
 			line = c.ID + " is on this leaf's disk, and goes on to the members"
+		} else if unawaited {
+			line = fmt.Sprintf("%s confirmed by this node in %s, and goes on to the other members", c.ID, term.Milliseconds(c.ElapsedMS))
 		}
 		if c.Matched != nil {
 			line += fmt.Sprintf("; matched %d in this node's memory", *c.Matched)

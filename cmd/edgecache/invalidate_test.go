@@ -22,3 +22,32 @@ func TestWhoHasWaitedLongEnoughGetsNoAdviceToWaitLonger(t *testing.T) {
 		}
 	}
 }
+
+func TestAllBesideAnotherSelectorGetsAWarning(t *testing.T) {
+	node := newFakeNode(t, map[string]fakeAnswer{
+		"POST /v1/invalidate": {200, `{"id":"a","members":1,"confirmed":["a"]}`},
+		"POST /v1/refresh":    {200, `{"id":"r"}`},
+	})
+	for args, want := range map[string]string{
+		"invalidate web --all":                   "warning: --all selects everything, whatever else is named; to wait for all members, give --wait all\n",
+		"invalidate --url /a --all --registry r": "warning: --all selects everything in r, whatever else is named;",
+		"refresh --tag t --all":                  "warning: --all selects everything, whatever else is named\n",
+		"invalidate --all --registry r":          "",
+	} {
+		code, _, errs := command(t, node.URL, strings.Fields(args)...)
+		if code != exitDone || !strings.HasPrefix(errs, want) || want == "" && errs != "" {
+			t.Errorf("%s = %d, %q; want %q", args, code, errs, want)
+		}
+	}
+}
+
+func TestAMemberThatConfirmsAloneIsNotCalledTheWholeCluster(t *testing.T) {
+	node := newFakeNode(t, map[string]fakeAnswer{
+		"POST /v1/invalidate": {200, `{"id":"a/1/2","members":1,"confirmed":["a"],"elapsed_ms":3.2,"matched":1}`},
+		"GET /v1/members":     {200, `{"members":[{"name":"a"},{"name":"b"},{"name":"c"}]}`},
+	})
+	want := "a/1/2 confirmed by this node in 3.2ms, and goes on to the other members; matched 1 in this node's memory\n"
+	if _, out, errs := command(t, node.URL, "invalidate", "web"); out != want {
+		t.Errorf("%q %q, want %q", out, errs, want)
+	}
+}

@@ -34,6 +34,7 @@ func refreshCommand(g *globals) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			g.warnOfAll(sel, "")
 			return g.ask(func(c *client.Client) error {
 				report, err := c.Refresh(cmd.Context(), sel, timeout)
 				if err != nil {

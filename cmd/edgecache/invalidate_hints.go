@@ -1,0 +1,116 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/internal/base/suggest"
+	"github.com/edgecache/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/internal/config"
+	"github.com/edgecache/edgecache/internal/mirror"
+)
+
+// maxComparedNames is among how many cached names the nearest to a mistyped one is sought.
+const maxComparedNames = 1000
+
+// note prints a hint, if there is one.
+func (g *globals) note(hint string) {
+	if hint != "" {
+		fmt.Fprintln(g.stderr, term.Clean("note: "+hint))
+	}
+}
+
+// hintAtSyntax says what may have been meant by selectors, judged by their text alone.
+func hintAtSyntax(sel client.Selectors) string {
+	texts := slices.Clone(sel.Prefixes)
+	for _, k := range sel.Services {
+		if strings.HasPrefix(k.Name, "/") || strings.Contains(k.Name, "://") {
+			return "for the response of a mirror, give --url " + config.QuoteForShell(k.Name)
+		}
+		texts = append(texts, k.Name)
+	}
+	for _, text := range texts {
+		if start, _, wild := strings.Cut(text, "*"); wild && start == "" {
+			return "* is no wildcard here; --all selects everything"
+		} else if wild {
+			return "* is no wildcard here; --prefix " + config.QuoteForShell(start) + " selects the names that begin so"
+		}
+	}
+	return ""
+}
+
+// hintAtNoMatch says what may have been meant by selectors that have matched nothing. It judges by the
+// first name or URL, and asks only for what the node has cached. If that fails, there is no hint.
+func hintAtNoMatch(ctx context.Context, c *client.Client, sel client.Selectors) string {
+	switch hint := hintAtSyntax(sel); {
+	case hint != "":
+		return hint
+	case len(sel.Services) > 0:
+		return hintAtName(ctx, c, sel.Registry, sel.Services[0].Name)
+	case len(sel.URLs) > 0:
+		return hintAtURL(ctx, c, sel.Registry, sel.URLs[0])
+	}
+	return ""
+}
+
+func hintAtName(ctx context.Context, c *client.Client, within, name string) string {
+	switch {
+	case name == "all":
+		return "all is taken as a name; --all selects everything"
+	case strings.Contains(name, ","):
+		return "names are separated by spaces, not commas"
+	}
+	first, rest, _ := strings.Cut(name, "/")
+	registries, _ := c.Registries(ctx)
+	for _, r := range registries {
+		if r.Name == name {
+			return fmt.Sprintf("%s is a registry; --registry %[1]s selects all of it", name)
+		} else if r.Name == first && within == "" {
+			return fmt.Sprintf("for a name in the registry %s, give %s --registry %[1]s", first, config.QuoteForShell(rest))
+		}
+	}
+	cached := cachedNames(ctx, c, client.EntriesQuery{Registry: within, Limit: maxComparedNames})
+	if near := nearestName(name, cached); near != "" && near != name {
+		return "did you mean " + config.QuoteForShell(near) + "?"
+	}
+	return ""
+}
+
+// nearestName is [suggest.Nearest], but also finds a short name in which two letters were swapped.
+func nearestName(name string, known []string) string {
+	for i := 1; i < len(name); i++ {
+		swapped := []byte(name)
+		swapped[i-1], swapped[i] = name[i], name[i-1]
+		if slices.Contains(known, string(swapped)) {
+			return string(swapped)
+		}
+	}
+	return suggest.Nearest(name, known)
+}
+
+func hintAtURL(ctx context.Context, c *client.Client, within, url string) string {
+	if strings.Contains(url, "?") {
+		return ""
+	}
+	prefix := mirror.Encoded(mirror.TargetOf(url)) + "?"
+	if len(cachedNames(ctx, c, client.EntriesQuery{Registry: within, Prefix: prefix[1:], Limit: 1})) == 0 {
+		return ""
+	}
+	return "--url takes a URL with its query; --prefix " + config.QuoteForShell(prefix) + " selects this path with any query"
+}
+
+// cachedNames returns the names of the first q.Limit entries.
+func cachedNames(ctx context.Context, c *client.Client, q client.EntriesQuery) (names []string) {
+	for row, err := range c.Entries(ctx, q) {
+		if err != nil {
+			break
+		}
+		if names = append(names, row.Name); len(names) == q.Limit {
+			break
+		}
+	}
+	return names
+}
