@@ -92,6 +92,14 @@ func (c *Client) Entries(ctx context.Context, q EntriesQuery) iter.Seq2[registry
 	})
 }
 
+// MostRead returns the entries in the node's memory that have the most hits, at most 1000. The
+// node passes over all its entries for that.
+func (c *Client) MostRead(ctx context.Context, limit int) (registry.FoundEntries, error) {
+	var found registry.FoundEntries
+	_, err := c.call(ctx, call{path: "/v1/entries/search", query: url.Values{"sort": {"-hits"}, "limit": {strconv.Itoa(limit)}}}, &found)
+	return found, err
+}
+
 // walk returns the rows of all pages that fetch returns. It calls fetch with ""
 // first, and then with the cursor of the last page.
 func walk[T any](fetch func(cursor string) ([]T, string, error)) iter.Seq2[T, error] {

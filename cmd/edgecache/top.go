@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,6 +22,7 @@ import (
 
 const (
 	maxTopEntries = 5000 // how many entries are read for one frame, so that the node has little work
+	mostRead      = 1000 // of a node that has more, so many with the most hits are read instead
 	defaultRows   = 15
 	asManyAsFit   = -1 // as the number of rows: as many as fit on the terminal
 )
@@ -94,6 +96,9 @@ type sample struct {
 	status     registry.NodeStatus
 	registries []registry.RegistryStatus
 	entries    []registry.EntryRow
+
+	part         string // which entries these are, if the node has more
+	unlistedHits uint64 // the most hits that any other entry can have
 }
 
 func takeSample(ctx context.Context, c *client.Client) (sample, error) {
@@ -109,10 +114,28 @@ func takeSample(ctx context.Context, c *client.Client) (sample, error) {
 			return s, err
 		}
 		if s.entries = append(s.entries, row); len(s.entries) == maxTopEntries {
+			s.takeMostRead(ctx, c)
 			break
 		}
 	}
 	return s, nil
+}
+
+// takeMostRead replaces the first entries by those with the most hits. The first ones stay if the
+// node cannot search in time.
+func (s *sample) takeMostRead(ctx context.Context, c *client.Client) {
+	found, err := c.MostRead(ctx, mostRead)
+	if err != nil || !found.Complete {
+		s.part, s.unlistedHits = fmt.Sprintf("the first %d entries", maxTopEntries), math.MaxUint64
+		return
+	}
+	s.part, s.entries = fmt.Sprintf("the %d entries with the most hits", mostRead), nil
+	for _, e := range found.Entries {
+		s.entries = append(s.entries, e.EntryRow)
+	}
+	if len(s.entries) == mostRead {
+		s.unlistedHits = s.entries[mostRead-1].Hits
+	}
 }
 
 // A topFrame has the changes between two samples. Rates are per second.
@@ -122,6 +145,8 @@ type topFrame struct {
 	Registries []registry.RegistryStatus `json:"registries"`
 	Entries    []topEntry                `json:"entries"`
 	Truncated  bool                      `json:"truncated"` // the node has more entries than were read
+
+	part string // which ones were read then
 }
 
 type lookupRates struct {
@@ -147,7 +172,7 @@ func newFrame(before, now sample, rows int) topFrame {
 	}
 	a, b := before.status.Lookups, now.status.Lookups
 	f := topFrame{
-		Status: now.status, Registries: now.registries, Entries: []topEntry{}, Truncated: len(now.entries) == maxTopEntries,
+		Status: now.status, Registries: now.registries, Entries: []topEntry{}, Truncated: now.part != "", part: now.part,
 		Rates: lookupRates{rate(a.Hits, b.Hits), rate(a.Stale, b.Stale), rate(a.Misses, b.Misses), rate(a.Negative, b.Negative), rate(a.Errors, b.Errors)},
 	}
 	hits := map[registry.Key]uint64{}
@@ -155,7 +180,11 @@ func newFrame(before, now sample, rows int) topFrame {
 		hits[registry.Key{Registry: e.Registry, Name: e.Name}] = e.Hits
 	}
 	for _, e := range now.entries {
-		f.Entries = append(f.Entries, topEntry{e, rate(hits[registry.Key{Registry: e.Registry, Name: e.Name}], e.Hits)})
+		had, listed := hits[registry.Key{Registry: e.Registry, Name: e.Name}]
+		if !listed {
+			had = before.unlistedHits
+		}
+		f.Entries = append(f.Entries, topEntry{e, rate(had, e.Hits)})
 	}
 	slices.SortStableFunc(f.Entries, func(x, y topEntry) int {
 		return cmp.Or(cmp.Compare(y.Rate, x.Rate), cmp.Compare(y.Hits, x.Hits))
@@ -202,7 +231,7 @@ func (f *topFrame) write(w io.Writer) error {
 		return err
 	}
 	if f.Truncated {
-		fmt.Fprintf(w, "(the busiest of the first %d entries)\n", maxTopEntries)
+		fmt.Fprintf(w, "(the busiest of %s)\n", f.part)
 	}
 	return nil
 }
