@@ -21,6 +21,9 @@ import (
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
+// needsAdminPort is the advice for an answer that no admin port would give.
+const needsAdminPort = "--address must be the node's admin port (admin.listen, by default " + defaultHost + ")"
+
 // explain adds advice to an error of the client.
 func (g *globals) explain(address string, err error) error {
 	if err == nil {
@@ -52,6 +55,9 @@ func (g *globals) explain(address string, err error) error {
 		}
 		return fmt.Errorf("%s: %w", address, e.Err)
 	}
+	if strings.HasSuffix(err.Error(), "(is it an edgecache node?)") {
+		return fmt.Errorf("%w; %s", err, needsAdminPort)
+	}
 	return err
 }
 
@@ -74,6 +80,7 @@ func (e *endedError) Error() string {
 }
 
 func (g *globals) explainProblem(p *client.Problem) error {
+	isForeign := !strings.HasPrefix(p.Type, client.ProblemPrefix) // as from a mirror's origin, or from Consul behind the data port
 	switch {
 	case p.Kind() == "unauthenticated" && g.token != "":
 		return fmt.Errorf("%w; the node refused the token from %s", p, g.tokenFrom)
@@ -84,7 +91,11 @@ func (g *globals) explainProblem(p *client.Problem) error {
 	case p.Kind() == "forbidden" && strings.Contains(p.Detail, "scope"):
 		return fmt.Errorf("%w; a token with that scope is needed", p)
 	case p.Kind() == "no-such-route":
-		return fmt.Errorf("%s does not have this route; --address must be the node's admin port (admin.listen, by default %s), and the node as new as this program", g.address, defaultHost)
+		return fmt.Errorf("%s does not have this route; %s, and the node as new as this program", g.address, needsAdminPort)
+	case isForeign && errors.Is(p, client.ErrNotFound):
+		return &exitError{code: exitNotFound, err: fmt.Errorf("%w; %s", p, needsAdminPort)}
+	case isForeign:
+		return fmt.Errorf("%w; %s", p, needsAdminPort)
 	case errors.Is(p, client.ErrNotFound):
 		return &exitError{code: exitNotFound, err: p}
 	}

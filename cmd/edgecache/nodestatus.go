@@ -36,6 +36,9 @@ func statusCommand(g *globals) *cobra.Command {
 				if err != nil {
 					return err
 				}
+				if status.Node == "" {
+					return fmt.Errorf("%s does not answer with the status of a node; %s", c.Address(), needsAdminPort)
+				}
 				registries, err := c.Registries(cmd.Context())
 				if err != nil {
 					return err
