@@ -72,7 +72,7 @@ func (g *globals) listURLs(ctx context.Context, c *client.Client, mirrors []stri
 func (g *globals) explainURL(ctx context.Context, c *client.Client, mirrors []string, target string) error {
 	of, err := mirror.URLSelector("", target)
 	if err != nil {
-		return fmt.Errorf("%s: %w", target, err)
+		return fmt.Errorf("%s: %w", mirror.Shown(target), err)
 	}
 	rows, err := responsesOf(ctx, c, mirrors, client.EntriesQuery{Prefix: of.Prefix, Explain: true})
 	if err != nil {
@@ -95,8 +95,8 @@ func (g *globals) explainURL(ctx context.Context, c *client.Client, mirrors []st
 		}
 	}
 	if len(rows) == 0 {
-		lines = []string{"", target + "  not stored",
-			"Nobody has asked this node for it, its body is still arriving or was evicted, or its requests pass: edgecache status says why. If a rule drops or sorts parameters, write them as edgecache list does."}
+		lines = []string{"", mirror.Shown(target) + "  not stored",
+			"Nobody has asked this node for it, it was evicted or purged with --mode hard, its body is still arriving, or its requests pass: edgecache status says why. If a rule drops or sorts parameters, write them as edgecache list does."}
 	}
 	for _, line := range lines[1:] {
 		fmt.Fprintln(g.stdout, term.Clean(line))
