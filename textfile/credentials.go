@@ -9,7 +9,7 @@ var (
 	scheme       = regexp.MustCompile(`^\s*[\w+.-]+://`)
 	userOfURL    = regexp.MustCompile(`://[^/?#\s"']*@`)
 	userOfHost   = regexp.MustCompile(`(^|[\s,"'(])[^\s/@:,"'(]*:[^\s/"']*[^\s/"'@]@([\w.-]+:\d+\b|\[)`) // as in app:password@host:4222
-	valueInQuery = regexp.MustCompile(`([?&][^=&#\s"']+=)[^&#\s"']+`)
+	valueInQuery = regexp.MustCompile(`([?&][^=&#\s"']+=)(?:\[not shown\]|[^&#\s"'])+`)                  // a mirror may have hidden the value already
 )
 
 // placeholder is a value in a query that is filled in later. It is no secret.

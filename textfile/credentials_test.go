@@ -18,6 +18,7 @@ func TestURLsLoseTheirCredentials(t *testing.T) {
 		"app:s3cret@host:4222, b:s3cret@[::1]:4222":          "***@host:4222, ***@[::1]:4222",
 		"user:alice@example.com in public:GROUP@@web:1":      "user:alice@example.com in public:GROUP@@web:1",
 		"/scope/@vendor/web":                                 "/scope/@vendor/web",
+		"prefix a?key=[not shown]&z=1# in api":               "prefix a?key=***&z=***# in api",
 		"is it a = b? c=d":                                   "is it a = b? c=d",
 	} {
 		if got := textfile.WithoutCredentials(text); got != want {
