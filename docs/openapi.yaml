@@ -1294,6 +1294,7 @@ paths:
       tags: [inspect]
       operationId: entries
       summary: What is cached, by name and then registry
+      description: The name of a mirror's response is its URL without the first slash, so `prefix=r/` finds `/r/1`.
       security: *read_security
       parameters:
         - name: registry
