@@ -69,7 +69,9 @@ var damages = []struct {
 	}},
 	{"one byte of a log", func(t *testing.T, dir string) {
 		for _, path := range files(t, dir, "*.log") {
-			flip(t, path, 0.3, 0.3001)
+			if info, err := os.Stat(path); err == nil { // near the start, because damage after the last syncs looks like a crash
+				flip(t, path, 100/float64(info.Size()+102), 102/float64(info.Size()+102))
+			}
 		}
 	}},
 	{"bytes of the manifest", func(t *testing.T, dir string) {

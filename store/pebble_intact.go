@@ -20,7 +20,7 @@ import (
 // since, and delete them with the invalidations in them. So this file checks
 // both logs before a directory is opened. It never takes for damage what a
 // crash may leave. In the WAL, it may miss damage to what was written after the
-// last sync but one.
+// last sync but two.
 
 // intact returns an error if the MANIFEST or the newest WAL is damaged.
 func intact(fs vfs.FS, path string) error {
@@ -95,7 +95,7 @@ const (
 type chunk struct {
 	end    int
 	starts bool   // it is the first or only chunk of a record
-	synced uint64 // when it was written, the file was synced up to this byte
+	synced uint64 // when it was written, the file was synced at least up to this byte
 }
 
 func (l logFile) check(name string) error {
@@ -192,15 +192,25 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // place was durable. In a MANIFEST every record is synced, so any later record
 // proves it. In a WAL, a later chunk does if it says that the file was synced
 // beyond that place.
+//
+// That number leaves out the blocks that large batches have filled, so it can lag by
+// most of the file. But it rises only when a sync ends. If later chunks have three
+// values, two syncs have ended since the place was written, and the second began after that.
 func (l logFile) followed(unreadable int) bool {
-	shows := func(at int) (chunk, bool) {
-		c, ok := l.chunk(at)
-		return c, ok && (l.number == 0 && c.starts || c.synced > uint64(unreadable))
+	values, last := 0, uint64(0)
+	proves := func(c chunk) bool {
+		if l.number == 0 {
+			return c.starts
+		}
+		if values == 0 || c.synced > last {
+			values, last = values+1, c.synced
+		}
+		return c.synced > uint64(unreadable) || values == 3
 	}
 	block := (unreadable/logBlock + 1) * logBlock
 	// Nobody knows where the next chunk begins, so try every byte.
 	for at := unreadable + 1; at < min(block, len(l.data)); at++ {
-		if _, ok := shows(at); ok {
+		if c, ok := l.chunk(at); ok && proves(c) {
 			return true
 		}
 	}
@@ -211,7 +221,7 @@ func (l logFile) followed(unreadable int) bool {
 			if end || !ok {
 				break
 			}
-			if c.synced > uint64(unreadable) || l.number == 0 && c.starts {
+			if proves(c) {
 				return true
 			}
 			at = c.end

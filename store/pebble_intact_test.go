@@ -178,3 +178,27 @@ func TestADirectoryThatOpensNotToTheEndEndsNoProcess(t *testing.T) {
 		mustClose(t, mustOpen(t, o))
 	}
 }
+
+func TestDamageAmongLargeEntriesInTheWALIsFound(t *testing.T) {
+	t.Parallel()
+	mem := vfs.NewCrashableMem()
+	s := mustOpen(t, memOptions(mem))
+	defer mustClose(t, s)
+	if err := tryPut(t, s, testEntry("large", 1, 200<<10)); err != nil {
+		t.Fatal(err)
+	}
+	for i := range 4 {
+		if err := invalidate(t, s, tagOf(i), registry.Position(10+i)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	data := newestFile(t, mem.CrashClone(vfs.CrashCloneCfg{}), "", ".log")
+	l := logFile{data, binary.LittleEndian.Uint32(data[7:])}
+	if _, damaged := l.damage(); damaged || len(data) < 4*logBlock {
+		t.Fatalf("a WAL of %d bytes, damaged %t; want a sound one of several blocks", len(data), damaged)
+	}
+	data[len(data)/2] ^= 1
+	if _, damaged := l.damage(); !damaged {
+		t.Error("the damage is taken for a crash, so the invalidations behind it are dropped in silence")
+	}
+}
