@@ -64,7 +64,7 @@ func followPage(t *testing.T, page, text string) {
 }
 
 func newReader(t *testing.T, steps []step) *reader {
-	r := &reader{t: t, folder: t.TempDir(), logs: t.TempDir(), tries: int(fewSeconds / betweenTries)}
+	r := &reader{t: t, folder: t.TempDir(), logs: t.TempDir(), tries: int(longestWait / betweenTries)}
 	r.choosePorts(steps)
 	r.openShell(steps)
 	return r
@@ -196,9 +196,9 @@ func (r *reader) try(s step) error { return r.compare(s, r.run(withPorts(s.comma
 var later = regexp.MustCompile(`\s# (a moment|a few seconds) later$`)
 
 const (
-	// fewSeconds is half of the default TTL, so that a page fails if only the end
+	// longestWait is half of the default TTL, so that a page fails if only the end
 	// of a TTL makes it true.
-	fewSeconds   = 15 * time.Second
+	longestWait  = 15 * time.Second
 	betweenTries = 250 * time.Millisecond
 )
 

@@ -312,22 +312,6 @@ func (n *node) metric(line string) (value float64) {
 	return value
 }
 
-// within is testkit.Eventually for what takes long on a quiet machine too.
-func within(t *testing.T, limit time.Duration, what string, check func() error) {
-	t.Helper()
-	end := time.Now().Add(limit)
-	for {
-		err := check()
-		if err == nil {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatalf("%s: not within %s: %v", what, limit, err)
-		}
-		<-time.After(100 * time.Millisecond)
-	}
-}
-
 func writeFile(t *testing.T, path, text string) {
 	t.Helper()
 	next := path + ".next" // the file is renamed at the end, so that nobody reads half of it
