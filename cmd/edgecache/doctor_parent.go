@@ -18,7 +18,7 @@ func (p *patient) lookAtParents(ctx context.Context, n *doctor.Notes) {
 	if !p.cfg.IsLeaf() {
 		return
 	}
-	probes, err := node.ProbeParents(ctx, p.cfg)
+	probes, newerToken, err := node.ProbeParents(ctx, p.cfg)
 	if err != nil {
 		n.Wrong("a leaf without that file takes the first cluster that it reaches", "%v", err)
 	}
@@ -36,6 +36,10 @@ func (p *patient) lookAtParents(ctx context.Context, n *doctor.Notes) {
 		default:
 			n.Saw("%s at %s takes this leaf", probe.Name, probe.Address)
 		}
+	}
+	if newerToken {
+		n.Doubt("put the new token there, or the leaf is locked out if it loses its disk",
+			"parent.token_file has an old token, and the leaf uses the one that a rotation has left in its data directory")
 	}
 	if p.cfg.Parent.Insecure {
 		n.Doubt("set parent.ca instead", "with parent.insecure, whoever answers at parent.address gets the token, and decides what this leaf serves")

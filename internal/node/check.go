@@ -97,12 +97,16 @@ func (uncheckedSource) Lookup(context.Context, string, *registry.Record) (*regis
 	return nil, errors.New("its plugin is not downloaded")
 }
 
-// ProbeParents asks each address of parent.address whether it would take this leaf.
-func ProbeParents(ctx context.Context, c *config.Config) ([]link.Probe, error) {
-	l, err := link.NewLeaf(link.LeafSetup{Self: link.Self{Name: c.Node.Name}, Options: c.Parent, File: c.InDataDir(parentFile)})
+// ProbeParents asks each address of parent.address whether it would take this leaf. It also
+// reports whether the leaf keeps a newer token than the configured one.
+func ProbeParents(ctx context.Context, c *config.Config) (probes []link.Probe, newerToken bool, err error) {
+	l, err := link.NewLeaf(link.LeafSetup{
+		Self: link.Self{Name: c.Node.Name}, Options: c.Parent, File: c.InDataDir(parentFile),
+		Tokens: c.InDataDir(successorsFile), Logger: slog.New(slog.DiscardHandler),
+	})
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	defer l.Close()
-	return l.Probe(ctx), nil
+	return l.Probe(ctx), l.KeepsNewerToken(), nil
 }

@@ -76,6 +76,15 @@ func TestALeafFollowsTheRotationOfItsToken(t *testing.T) {
 		t.Errorf("the leaf's file: %v, %v", info, err)
 	}
 
+	if probes, newer, err := ProbeParents(t.Context(), shop.config); err != nil || !newer || len(probes) != 1 || probes[0].Err != nil {
+		t.Errorf("a probe with the kept token: %v, newer: %t, %v", probes, newer, err)
+	}
+	testkit.WriteFile(t, tokenFile, report.Token)
+	if _, newer, err := ProbeParents(t.Context(), shop.config); err != nil || newer {
+		t.Errorf("a probe with the new token in the file: newer: %t, %v", newer, err)
+	}
+	testkit.WriteFile(t, tokenFile, "first\n")
+
 	connected := func() bool { return shop.Status().Parent.Connected }
 	hub, shop = hub.restarted(t), shop.restarted(t)
 	testkit.Until(t, "a connection with the kept token", connected)

@@ -79,6 +79,12 @@ func (s *successors) keep(ofFile, successor string) (saved bool) {
 	return !s.unsaved
 }
 
+// KeepsNewerToken reports whether a parent has given the leaf a successor of the token in its token_file.
+func (l *Leaf) KeepsNewerToken() bool {
+	token, err := l.setup.Options.token()
+	return err == nil && len(l.successors.addTo(hello{Token: token}).Successors) > 0
+}
+
 // takeSuccessor keeps the token that the parent offers, and then says so.
 func (u *uplink) takeSuccessor(token string) {
 	if token != "" && token == plain(token, maxToken) {
