@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -156,8 +155,6 @@ func ending(at time.Time) float64 {
 }
 
 // reloads counts reloads by result.
-type reloads struct{ done, refused atomic.Uint64 }
-
 // one returns a metric that has a single value.
 func one(name string, kind prometheus.ValueType, help string, value func(*snapshot) float64) family {
 	return family{name, kind, help, nil, func(s *snapshot, e emit) { e(value(s)) }}

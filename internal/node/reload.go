@@ -3,12 +3,27 @@ package node
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 
 	"github.com/coreos/go-systemd/v22/daemon"
 
 	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/registry"
 )
+
+// reloads has the outcomes of the reloads of the configuration.
+type reloads struct {
+	done, refused atomic.Uint64
+	lastRefused   atomic.Bool
+}
+
+// degraded does not quote the error, which may have lines of the file.
+func (r *reloads) degraded() []string {
+	if !r.lastRefused.Load() {
+		return nil
+	}
+	return []string{"the last reload was refused, so the node runs its former configuration; run edgecache reload, which says why"}
+}
 
 // reload reads the configuration again, and applies it as a whole. If it
 // returns an error, nothing has changed.
@@ -28,6 +43,7 @@ func (n *Node) reloadAll(ctx context.Context, force bool) error {
 	if err == nil {
 		err = n.apply(ctx, change{via: viaReload, config: cfg, modules: n.deployed(), try: !force})
 	}
+	n.reloads.lastRefused.Store(err != nil)
 	if err != nil {
 		n.reloads.refused.Add(1)
 		return err

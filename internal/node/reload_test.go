@@ -80,6 +80,20 @@ func (f fleetNode) reloadWith(t *testing.T, text string) {
 	}
 }
 
+func TestTheStatusTellsOfARefusedReloadUntilOneSucceeds(t *testing.T) {
+	t.Parallel()
+	n := openFleetNode(t, "edge", openPort)
+	told := func() string { return strings.Join(n.Status().Degraded, "\n") }
+	testkit.WriteFile(t, n.file, n.head+openPort+"cache: {hush: 1s}\n")
+	if err := n.reload(t.Context()); err == nil || !strings.Contains(told(), "the last reload was refused") || strings.Contains(told(), "hush") {
+		t.Errorf("the status has %q after %v", told(), err)
+	}
+	testkit.Until(t, "a ready node", func() bool { return n.Status().Ready })
+	if n.reloadWith(t, openPort); strings.Contains(told(), "reload") {
+		t.Errorf("the status has %q after a good reload", told())
+	}
+}
+
 // running returns the sources of the node's registries, and the followers of its feeds.
 func (f fleetNode) running() map[string]any {
 	parts := map[string]any{}

@@ -66,6 +66,7 @@ func (n *Node) ready() (ready bool, degraded []string) {
 	}
 	degraded = append(degraded, n.audit.Degraded()...)
 	degraded = append(degraded, n.ending.list()...)
+	degraded = append(degraded, n.reloads.degraded()...)
 	if n.gossip != nil {
 		degraded = append(degraded, n.gossip.Degraded()...)
 		ready = ready && (n.policy != registry.UnsyncedRefuse || n.gossip.Synced())
