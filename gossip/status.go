@@ -90,6 +90,9 @@ func (n *Node) Degraded() []string {
 	if text := n.knownKey(); text != "" {
 		list = append(list, text)
 	}
+	if n.keys.FileIsOutdated() {
+		list = append(list, "gossip.secret_file has old keys, and cannot be written; put the present keys there, or the node may be locked out if it loses its disk")
+	}
 	ctx, cancel := context.WithTimeout(n.ctx, time.Second)
 	defer cancel()
 	for _, m := range n.Members(ctx) {

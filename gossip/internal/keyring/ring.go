@@ -13,6 +13,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -36,6 +37,7 @@ type Ring struct {
 	changing sync.Mutex  // held during a change of the keys and the file; protects lastRead and inFile
 	inFile   [][]byte    // the keys that the file had when it was last read or written
 	lastRead fs.FileInfo // the file when it was last read; nil: it was not there
+	outdated atomic.Bool // the file could not take the present keys
 
 	mu   sync.Mutex // protects keys; not held during disk access, because handshakes need it
 	keys [][]byte
@@ -54,6 +56,7 @@ func Open(path, keptAt string, log *slog.Logger) (*Ring, error) {
 	case err != nil:
 		return nil, err
 	case restored:
+		k.outdated.Store(true)
 		k.warnKept()
 		return k, nil
 	}
@@ -93,6 +96,9 @@ func read(path string, log *slog.Logger) (*Ring, error) {
 
 // HasFile reports whether there is a secret_file. Without one there are no keys.
 func (k *Ring) HasFile() bool { return k.path != "" }
+
+// FileIsOutdated reports whether a rotation has changed the keys, and secret_file could not take them.
+func (k *Ring) FileIsOutdated() bool { return k.outdated.Load() }
 
 // Memberlist returns the same keys for memberlist, or nil if there are none. The
 // result follows later changes.
@@ -294,6 +300,7 @@ func (k *Ring) saveLocked(keys [][]byte) error {
 
 // keepLocked keeps keys that could not be written to secret_file for a reason.
 func (k *Ring) keepLocked(keys [][]byte, reason error) error {
+	k.outdated.Store(true)
 	if k.keptAt != "" {
 		data, err := json.Marshal(keptKeys{digest(k.inFile), keys})
 		if err == nil {
@@ -311,6 +318,7 @@ func (k *Ring) keepLocked(keys [][]byte, reason error) error {
 // dropKeptLocked removes the kept keys, so that they do not return if secret_file
 // gets its former keys again.
 func (k *Ring) dropKeptLocked() error {
+	k.outdated.Store(false)
 	if k.keptAt == "" {
 		return nil
 	}

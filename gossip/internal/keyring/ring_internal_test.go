@@ -103,6 +103,18 @@ func TestAFileWithOtherKeysWinsOverKeptKeys(t *testing.T) {
 	}
 }
 
+func TestAFileIsOutdatedUntilItHasThePresentKeys(t *testing.T) {
+	k, o := rotatedAside(t)
+	if !k.FileIsOutdated() || !resumed(t, o, otherKey).FileIsOutdated() {
+		t.Error("a file with the old key is not outdated")
+	}
+	overwrite(t, o.secret, "# the new one\n"+otherKey)
+	k.readAgain()
+	if k.FileIsOutdated() || resumed(t, o, otherKey).FileIsOutdated() {
+		t.Error("a file with the present key is outdated")
+	}
+}
+
 func TestDamagedKeptKeysDoNotBringTheOldKeyBack(t *testing.T) {
 	_, o := rotatedAside(t)
 	testkit.WriteFile(t, o.kept, `{"keys":`)
