@@ -33,11 +33,7 @@ func (p *patient) lookAtNode(_ context.Context, n *doctor.Notes) {
 		n.Saw("%s runs, %s, up %s", s.Node, state, term.Short(time.Duration(s.UptimeMS)*time.Millisecond))
 		p.lookForOtherRegistries(n)
 		for _, why := range s.Degraded {
-			if strings.HasPrefix(why, "loading:") {
-				n.Saw("%s", why)
-			} else if !slices.ContainsFunc(toldElsewhere, func(begin string) bool { return strings.HasPrefix(why, begin) }) {
-				n.Wrong("look at the node's log, which says more", "the running node says: %s", reason("", why))
-			}
+			noteDegraded(n, why)
 		}
 	case p.frozen:
 		n.Wrong("ask again, and look at the machine's load and the node's log; `kill -CONT` wakes a process that was stopped",
@@ -51,6 +47,21 @@ func (p *patient) lookAtNode(_ context.Context, n *doctor.Notes) {
 			"node %s answers at admin.listen, but this configuration is that of node %s", p.other, p.cfg.Node.Name)
 	default:
 		n.Saw("it does not run, or not with this admin.listen")
+	}
+}
+
+// noteDegraded notes one of the faults that the running node reports.
+func noteDegraded(n *doctor.Notes, why string) {
+	begins := func(text string) bool { return strings.HasPrefix(why, text) }
+	switch what, mend, _ := strings.Cut(why, "; "); {
+	case begins("loading:"):
+		n.Saw("%s", why)
+	case begins("gossip.secret_file "):
+		n.Doubt(mend, "%s", what)
+	case begins("the last reload "):
+		n.Wrong(mend, "%s", what)
+	case !slices.ContainsFunc(toldElsewhere, begins):
+		n.Wrong("look at the node's log, which says more", "the running node says: %s", reason("", why))
 	}
 }
 

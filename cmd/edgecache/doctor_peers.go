@@ -97,8 +97,7 @@ func (p *patient) lookAtMembers(n *doctor.Notes, refusedCertificate bool) {
 			n.Wrong("start it, or if it is gone for good: edgecache forget "+p.nameOrID(&m)+p.source.Flags(p.cfg.Admin.Listen), "member %s does not answer the running node", m.Name)
 		case m.Warning:
 			alive++
-			n.Doubt("give all nodes the same registries, feeds, plugins and tokens, unless they differ on purpose; `edgecache doctor` on that node checks what it reaches",
-				"member %s: %s", m.Name, m.Problem)
+			n.Doubt(mendWarning(m.Problem), "member %s: %s", m.Name, m.Problem)
 		case m.Problem != "":
 			n.Wrong(mend, "member %s: %s", m.Name, what)
 		case m.State == "alive":
@@ -111,6 +110,17 @@ func (p *patient) lookAtMembers(n *doctor.Notes, refusedCertificate bool) {
 		n.Wrong("let most members run and reach each other; `edgecache members` shows them", "the running node may lack invalidations, and calls every answer stale")
 	}
 	n.Saw("%s alive", term.Plural(alive, "member"))
+}
+
+// mendWarning returns what to do about a member that cannot reach something, or differs from the others.
+func mendWarning(problem string) string {
+	const askIt = "`edgecache doctor` on that node checks what it reaches"
+	for finding := range strings.SplitSeq(problem, "; ") {
+		if !strings.HasPrefix(finding, "cannot reach ") && !strings.HasPrefix(finding, "and ") { // as in "and 2 more"
+			return "give all nodes the same registries, feeds, plugins and tokens, unless they differ on purpose; " + askIt
+		}
+	}
+	return askIt + ", and says how to mend it"
 }
 
 // nameOrID returns what names a member in a command: its id if a successor has

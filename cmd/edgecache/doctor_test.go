@@ -306,6 +306,30 @@ func TestDoctorFindsPeersThatAreGoneOrMistaken(t *testing.T) {
 	expectFinding(t, found, "peers", true, "member edge-1 does not answer", "edgecache forget edge-1")
 }
 
+func TestDoctorAdvisesTheSameSettingsOnlyToMembersThatDiffer(t *testing.T) {
+	for problem, differs := range map[string]bool{
+		"cannot reach registry a":                                 false,
+		"cannot reach the broker of feed b; and 2 more":           false,
+		"cannot reach registry a; registry a differs from edge-2": true,
+	} {
+		if mend := mendWarning(problem); strings.Contains(mend, "the same") != differs {
+			t.Errorf("%s: %s", problem, mend)
+		}
+	}
+}
+
+func TestDoctorTellsOfAnOldKeyAndOfARefusedReload(t *testing.T) {
+	t.Setenv("CLUSTER_KEY", "the-key-of-the-first-day")
+	config, _ := withPorts(t, portsFile+`gossip: {peer_listen: "127.0.0.1:PEER", listen: "127.0.0.1:GOSSIP", secret_file: "${env.CLUSTER_KEY}"}`+"\n"+oneFile)
+	p := startProcess(t, "--config", config)
+	expectRun(t, 0, "", "keyring", "install", testkit.Files(t, "new.key", "the-key-of-the-day-after"), "--config", config)
+	testkit.WriteFile(t, config, string(contentOf(t, config))+"store: {min_free: 1%}\n")
+	p.request("POST", p.base+"/v1/config/reload")
+	_, found := diagnose(t, config)
+	expectFinding(t, found, "node", false, "gossip.secret_file has old keys", "put the present keys there")
+	expectFinding(t, found, "node", true, "the last reload was refused", "edgecache reload")
+}
+
 func TestDoctorPrintsTwoLinesForAFinding(t *testing.T) {
 	config, ports := withPorts(t, portsFile+"registries: [{name: dead, type: consul, address: \"http://127.0.0.1:OTHER\"}]\n")
 	var out bytes.Buffer

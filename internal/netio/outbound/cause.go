@@ -60,7 +60,7 @@ var causes = []cause{
 	{goes: regexp.MustCompile(socket + `(?:read: connection reset by peer|write: broken pipe)|` + alone + `(?:unexpected )?EOF\b`), hints: []string{"reset", "pipe", "EOF"},
 		words: "it closed the connection", remedy: "see that the {server} is not restarting or overloaded, and check the scheme and the port in {address}"},
 	{sign: regexp.MustCompile(`it does not answer|no answer within`), remedy: unblockIt},
-	{sign: regexp.MustCompile(`(?i)\bacl\b|permission|forbidden|noperm|noauth|wrongpass|unauth|not authorized|authentication|authorization`), remedy: mendLogin},
+	{sign: regexp.MustCompile(`(?i)\bacls?\b|use a token|permission|forbidden|noperm|noauth|wrongpass|unauth|not authorized|authentication|authorization`), remedy: mendLogin},
 }
 
 const mendLogin = "correct the credentials for the {server}, or give their account the rights that the manual lists for its type"

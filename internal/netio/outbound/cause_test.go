@@ -36,6 +36,8 @@ func TestGosErrorsBecomePlainWordsWithARemedy(t *testing.T) {
 		{"invalid character '<' looking for beginning of value", "the answer is HTML or XML, not JSON", "login page"},
 		{"http://authentication.test: EOF", "http://authentication.test: it closed the connection", "restarting"},
 		{"WRONGPASS no", "WRONGPASS no", "credentials"},
+		{"the ACLs hide keys", "the ACLs hide keys", "credentials"},
+		{"nothing is listed: use a token", "nothing is listed: use a token", "credentials"},
 		{"HTTP status 403: no", "HTTP status 403: no", "credentials"},
 		{"HTTP status 500: rpc: context deadline exceeded", "HTTP status 500: rpc: no answer in time", "the log of the origin"},
 	} {
