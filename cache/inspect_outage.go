@@ -10,15 +10,18 @@ import (
 // reserveWalk bounds the entries that Reserves looks at, because a dashboard asks every two seconds.
 const reserveWalk = 20_000
 
-// A Reserve says how the lookups of a registry fare while this node does not reach it.
+// A Reserve says how the lookups of a registry fare while this node does not reach it, or gets errors.
 type Reserve struct {
 	Records     int       // in memory, that may still be served
 	First, Last time.Time // when the first and the last of them expires
 	Uncounted   bool      // memory has too many entries, so the fields above say nothing
 
-	Peer  bool   // another member reaches the registry, and fetches for this node
+	Peer  bool   // another member fetches for this node, and has reported no failure; it may not have tried yet
 	Merge string // a merge that has the registry as a part
 	Next  bool   // a lookup that fails here goes on to another registry
+
+	Status  int  // only of a mirror: the origin has failed the last request with this; 0: it has not
+	Refused bool // only of a mirror: the origin refuses the node's credential
 }
 
 // Add counts the records of another registry too.
@@ -42,7 +45,8 @@ func (c *Cache) Reserves() map[string]*Reserve {
 	tooMany := c.mem.entries() > reserveWalk
 	all := make(map[string]*Reserve, len(us.all))
 	for _, u := range us.all {
-		all[u.Name] = &Reserve{Uncounted: tooMany, Peer: c.peers.ownerReaches(u, allNames), Next: us.goesOnAfter(u)}
+		all[u.Name] = &Reserve{Uncounted: tooMany, Peer: c.peers.ownerReaches(u, allNames), Next: us.goesOnAfter(u),
+			Status: u.failedStatus(now), Refused: u.refusal() != nil}
 	}
 	for _, merge := range us.all {
 		for _, part := range merge.parts {

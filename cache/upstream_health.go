@@ -40,7 +40,7 @@ func (ws *watches) noteState(u *upstream) {
 	switch {
 	case u.prober.loggedDown.Swap(down) == down:
 	case down:
-		ws.opts.Logger.Warn("registry down: clients get what is cached for as long as stale_if_error allows; edgecache status says more", "registry", u.Name, "err", s.LastError)
+		ws.opts.Logger.Warn("registry down: clients get only what is cached and may still be served; edgecache status says more", "registry", u.Name, "err", s.LastError)
 		if mayHang := u.quietLimit(false) < forever; mayHang { // a watch that is not synced confirms nothing, and keeps its back-off
 			ws.endWatches(u, func(w *watch) bool { return w.synced.Load() > 0 })
 		}
@@ -124,6 +124,22 @@ func (u *upstream) noteStatus(r *reply) {
 	}
 }
 
+// failedStatus returns the status with which the last call has failed, or 0 if that is long ago.
+func (u *upstream) failedStatus(now time.Duration) int {
+	if s := u.old.status.Load(); s != nil && now-s.at < passingLasts {
+		return s.code
+	}
+	return 0
+}
+
+// refusal returns an error while the origin of a mirror refuses the node's credential.
+func (u *upstream) refusal() error {
+	if origin, ok := u.Source.(interface{ Refusal() error }); ok {
+		return origin.Refusal()
+	}
+	return nil
+}
+
 // backendHealth returns what is wrong behind the adapter, or "", and whether that
 // means that the registry is down.
 func (u *upstream) backendHealth(now time.Duration) (why string, down bool) {
@@ -133,8 +149,11 @@ func (u *upstream) backendHealth(now time.Duration) (why string, down bool) {
 	if s := u.list.newest.Load(); s != nil && len(s.names) > 0 && u.flaws.unreached(s.names) {
 		return "the server of no name can be reached", true
 	}
-	if s := u.old.status.Load(); s != nil && now-s.at < passingLasts {
-		return fmt.Sprintf("the origin has answered the last request with status %d", s.code), false
+	if status := u.failedStatus(now); status != 0 {
+		return fmt.Sprintf("the origin has answered the last request with status %d", status), false
+	}
+	if err := u.refusal(); err != nil {
+		return err.Error(), false
 	}
 	if now < time.Duration(u.old.until.Load()) {
 		why = "its answers are already stale when they arrive"

@@ -18,7 +18,8 @@ import (
 )
 
 // askOrigin asks for the head of a mirror's base URL. Few APIs have anything there, so
-// every status counts as an answer, except those of a gateway without a server behind it.
+// every status counts as an answer, except those of a gateway without a server behind it,
+// and a refusal of the node's credential.
 func (p *patient) askOrigin(ctx context.Context, name string, origin *upstream.Source) error {
 	sent := time.Now()
 	resp, err := origin.Send(ctx, mirror.Passed{Method: http.MethodHead, Target: "/"})
@@ -32,7 +33,7 @@ func (p *patient) askOrigin(ctx context.Context, name string, origin *upstream.S
 	if resp.StatusCode >= http.StatusBadGateway && resp.StatusCode <= http.StatusGatewayTimeout {
 		return fmt.Errorf("the origin answers with status %d", resp.StatusCode)
 	}
-	return nil
+	return origin.Refusal()
 }
 
 // askOriginsOfLeaf asks the addresses to which a leaf sends the requests that pass.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"fmt"
 	"io"
 	"net/http"
@@ -115,4 +116,23 @@ func TestAMirrorCountsEachReadOnceAndExplainsAnOutage(t *testing.T) {
 		_, out, _ := command(t, s.base, "status")
 		return told.MatchString(out)
 	})
+}
+
+func TestStatusExplainsAnOriginThatAnswersWithErrors(t *testing.T) {
+	t.Chdir(t.TempDir())
+	origin := testkit.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		w.WriteHeader(map[string]int{"/fails": 503, "/refuses": 401}[req.URL.Path])
+	}))
+	tokens := fmt.Sprintf("http: {tokens: [{name: app, sha256: %x, scopes: [read]}], ", sha256.Sum256([]byte("s3cret")))
+	testkit.WriteFile(t, "edgecache.yaml", strings.Replace(twoPorts, "http: {", tokens, 1)+"store: {min_free: 0%}\n"+
+		"registries: [{name: api, type: http, listen: '127.0.0.1:0', address: '"+origin.URL+"', headers: {Authorization: Bearer old}}]\n")
+	s := startServe(t, "--config", "edgecache.yaml")
+	url := "http://app:s3cret@" + regexp.MustCompile(`msg=mirror registry=api url=http://(\S+)`).FindStringSubmatch(s.log.String())[1]
+	for path, want := range map[string]string{"/fails": "fails requests with status 503.", "/refuses": "refuses this node's credential."} {
+		testkit.Until(t, "status says that the origin "+want, func() bool {
+			s.request("GET", url+path)
+			_, out, _ := command(t, s.base, "status")
+			return strings.Contains(strings.Join(strings.Fields(out), " "), `outage: The origin of mirror "api" `+want)
+		})
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
@@ -19,13 +20,18 @@ func (n *Node) outages(s *registry.NodeStatus) (list []registry.Outage) {
 	if s.Parent != nil && !s.Parent.Connected { // a leaf asks all registries through its parent
 		return []registry.Outage{n.parentOutage(s)}
 	}
-	down := slices.DeleteFunc(n.cache.Registries(), func(r registry.RegistryStatus) bool { return r.State != "down" })
-	if len(down) > 0 {
-		reserves := n.cache.Reserves()
-		for _, r := range down {
-			if reserve := reserves[r.Name]; reserve != nil { // a reload may have come in between
-				list = append(list, n.registryOutage(s, &r, reserve))
-			}
+	reserves := sync.OnceValue(n.cache.Reserves)
+	for _, r := range n.cache.Registries() {
+		ailingMirror := r.Kind == registry.KindResponse && r.State == "degraded"
+		if r.State != "down" && !ailingMirror {
+			continue
+		}
+		reserve := reserves()[r.Name]
+		if reserve == nil { // a reload has come in between
+			continue
+		}
+		if r.State == "down" || reserve.Status != 0 || reserve.Refused {
+			list = append(list, n.registryOutage(s, &r, reserve))
 		}
 	}
 	for _, f := range s.Feeds {
@@ -57,21 +63,33 @@ func (n *Node) registryOutage(s *registry.NodeStatus, r *registry.RegistryStatus
 		others = "Names that are not cached fail, unless a later registry has them."
 	}
 	o.What = "The " + subject + " is down."
-	switch {
-	case n.refuses(s):
-		o.ClientsGet = "Clients get " + s.Unsynced.ClientsGet + ", because this node is not synced."
+	cached := cachedText(s, reserve, r.Kind)
+	switch answers := r.State == "degraded"; {
+	case answers && reserve.Status != 0: // that may concern one URL, or all
+		o.What = fmt.Sprintf("The %s fails requests with status %d.", subject, reserve.Status)
+		o.ClientsGet = "Where it fails, " + lowerFirst(cached) + " Without a copy, they get the origin's error."
+		o.Remedy = "Look at the log of the origin, or of a proxy before it."
+	case answers && reserve.Refused:
+		o.What = "The " + subject + " refuses this node's credential."
+		o.ClientsGet = "Clients get its 401 for what is not fresh in the cache, and each refusal withdraws the copy."
+		o.Remedy = "Correct the mirror's `token_file`, or correct its `headers` and reload."
 	case reserve.Peer:
 		o.What = "This node does not reach the " + subject + "."
-		o.ClientsGet = "Clients still get what can be cached, through another member that reaches it."
-		o.Remedy = "Repair the network from this node." + askDoctor
+		o.ClientsGet = "If another member reaches it, clients still get what can be cached. If none does, " + lowerFirst(cached) + " " + others
+		o.Remedy += " If only this node fails that check, repair the network from it."
 	default:
-		o.ClientsGet = cachedText(s, reserve, r.Kind) + " " + others
+		o.ClientsGet = cached + " " + others
+	}
+	if n.refuses(s) {
+		o.ClientsGet = "Clients get " + s.Unsynced.ClientsGet + ", because this node is not synced."
 	}
 	if s.Parent != nil {
 		o.Remedy = "This leaf asks through its parent. Run `edgecache status` on a member, which says why."
 	}
 	return o
 }
+
+func lowerFirst(text string) string { return strings.ToLower(text[:1]) + text[1:] }
 
 const askDoctor = " `edgecache doctor` checks the connection."
 
@@ -134,12 +152,16 @@ func (n *Node) feedOutage(s *registry.NodeStatus, name, lastError string) regist
 var recordNouns = map[registry.Kind]string{registry.KindService: "service", registry.KindResponse: "response", registry.KindValue: "value"}
 
 // cachedText returns a sentence about what clients get from the cache, and for how long.
+// Of entries that are not counted, it promises none.
 func cachedText(s *registry.NodeStatus, r *cache.Reserve, kind registry.Kind) string {
+	const ifServable = " only if `stale_if_error` allows it and no hard invalidation covers it."
 	noun := cmp.Or(recordNouns[kind], "record")
 	moreOnDisk := s.Store != nil && s.Store.Entries > uint64(s.Memory.Entries)
 	switch {
-	case r.Uncounted, r.Records == 0 && moreOnDisk:
-		return "Clients get each cached " + noun + " for as long as `stale_if_error` allows."
+	case r.Uncounted:
+		return "Clients get a cached " + noun + ifServable
+	case r.Records == 0 && moreOnDisk:
+		return "No " + noun + " in memory may be served, and one on the disk" + ifServable
 	case r.Records == 0:
 		return "No cached " + noun + " may be served."
 	}
@@ -151,7 +173,7 @@ func cachedText(s *registry.NodeStatus, r *cache.Reserve, kind registry.Kind) st
 		until += ", and some of them until " + r.Last.Format(time.RFC3339)
 	}
 	if moreOnDisk {
-		return "Clients get " + what + " " + until + ", and what only the disk has for as long as `stale_if_error` allows."
+		return "Clients get " + what + " " + until + ". They get another one from the disk" + ifServable
 	}
 	return "Clients get " + what + " " + until + "."
 }

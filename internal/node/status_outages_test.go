@@ -17,16 +17,26 @@ func TestAnOutageSaysWhatClientsGet(t *testing.T) {
 	for want, reserve := range map[string]cache.Reserve{
 		"The registry r is down. Clients get the 3 cached services until 2030-01-02T15:35:00Z. Names that are not cached fail.": {Records: 3, First: end, Last: end},
 
-		"and some of them until 2030-01-02T16:35:00Z.":                        {Records: 2, First: end, Last: end.Add(time.Hour)},
-		"No cached service may be served.":                                    {},
-		"each cached service for as long as":                                  {Uncounted: true},
-		"fail, unless a later registry has them.":                             {Next: true},
-		"the merge all lacks":                                                 {Merge: "all"},
-		"This node does not reach the registry r. Clients still get what can": {Peer: true},
+		"and some of them until 2030-01-02T16:35:00Z.":   {Records: 2, First: end, Last: end.Add(time.Hour)},
+		"No cached service may be served.":               {},
+		"a cached service only if":                       {Uncounted: true},
+		"fail, unless a later registry has them.":        {Next: true},
+		"the merge all lacks":                            {Merge: "all"},
+		"If none does, no cached service may be served.": {Peer: true},
 	} {
 		o := new(Node).registryOutage(s, &registry.RegistryStatus{Name: "r", Kind: registry.KindService}, &reserve)
 		if !strings.Contains(o.What+" "+o.ClientsGet, want) || !slices.Equal(o.Reasons, s.Degraded[:1]) {
 			t.Errorf("%+v, want %q", o, want)
+		}
+	}
+}
+
+func TestAnOutagePromisesNothingOfTheDisk(t *testing.T) {
+	t.Parallel()
+	s := &registry.NodeStatus{Store: &registry.StoreStatus{Entries: 10}}
+	for _, reserve := range []cache.Reserve{{}, {Records: 2}} {
+		if text := cachedText(s, &reserve, registry.KindService); !strings.Contains(text, "disk only if") {
+			t.Errorf("with %d records: %s", reserve.Records, text)
 		}
 	}
 }

@@ -31,6 +31,7 @@ type Source struct {
 	hosts         secondHosts
 	passes        *outbound.Inline // for the reads that pass; it leaves some to reads
 	identity      string
+	refusal       *refusal
 }
 
 // New returns a source, or all mistakes in the options. It makes no request.
@@ -46,7 +47,7 @@ func New(o mirror.Options) (*Source, error) {
 	if err := errors.Join(urlErr, tlsErr, tokenErr, hostsErr); err != nil {
 		return nil, err
 	}
-	s := &Source{options: o, base: base, ownCredential: o.OwnCredential(), token: token, hosts: hosts}
+	s := &Source{options: o, base: base, ownCredential: o.OwnCredential(), token: token, hosts: hosts, refusal: new(refusal)}
 	transport := func() *http.Transport {
 		t := outbound.Transport(outbound.TransportOptions{TLS: config})
 		t.DisableCompression = true // bodies are stored as they came
