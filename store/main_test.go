@@ -35,7 +35,8 @@ func leakedGoroutine() string {
 	stacks := make([]byte, 16<<20)
 	stacks = stacks[:runtime.Stack(stacks, true)]
 	for _, stack := range strings.Split(string(stacks), "\n\n")[1:] { // the first is the caller's
-		if strings.Contains(stack, "edgecache/store.") && !strings.Contains(stack, blockedIn) && !strings.Contains(stack, "pebble/v2.(*DB)") {
+		inPebble := strings.Contains(stack, "pebble/v2.(*DB)") || strings.Contains(stack, "pebble/v2.Open(")
+		if strings.Contains(stack, "edgecache/store.") && !strings.Contains(stack, blockedIn) && !inPebble {
 			return stack
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -63,5 +64,24 @@ func TestASlowStartCostsNeitherEntriesNorTheID(t *testing.T) {
 				time.Sleep(time.Minute) // lets Pebble's monitors end
 			})
 		})
+	}
+}
+
+func TestAStoreOpensAlthoughItsWALCannotBeFlushed(t *testing.T) {
+	t.Parallel()
+	var f faults
+	f.on(func(op errorfs.Op) error {
+		if op.Kind == errorfs.OpFileWrite && strings.HasPrefix(op.Path, directoryPath("/data", 1)) && strings.HasSuffix(op.Path, ".sst") {
+			return syscall.EIO
+		}
+		return nil
+	})
+	left := killedWith(t, 0, false)
+	o := memOptions(left)
+	o.FS, o.Patient = f.over(left), true
+	s := mustOpen(t, o)
+	defer mustClose(t, s)
+	if got := raisedTags(t, s); got[tagOf(0)] == 0 || got["last"] == 0 {
+		t.Errorf("the invalidations %v are in force, want all that were acknowledged", got)
 	}
 }

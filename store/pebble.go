@@ -186,6 +186,7 @@ func openGuarded(fs vfs.FS, path string, m *pebble.Merger, o Options, h hooks) (
 	opts.Cache = h.cache
 	opts.Logger = log
 	opts.EventListener = listener(log, h, guard)
+	defer limitFailuresOfOpen(opts.EventListener, h.died)()
 	// If the MANIFEST is lost, Pebble would take the directory for a new one,
 	// and delete its tables as leftovers.
 	opts.ErrorIfNotExists = begun
@@ -197,6 +198,24 @@ func openGuarded(fs vfs.FS, path string, m *pebble.Merger, o Options, h hooks) (
 		guard.armed.Store(true)
 	}
 	return db, err
+}
+
+// mostFailuresOfOpen leaves time for a full disk to get room, see hooks.full.
+const mostFailuresOfOpen = 10
+
+// limitFailuresOfOpen gives a directory up if its flushes keep failing before opened is called.
+// Pebble does not open until it has flushed the WAL, and tries that for ever.
+func limitFailuresOfOpen(l *pebble.EventListener, died func(error)) (opened func()) {
+	var failures atomic.Int32
+	var open atomic.Bool
+	report := l.BackgroundError
+	l.BackgroundError = func(err error) {
+		if !open.Load() && failures.Add(1) == mostFailuresOfOpen {
+			failAndBlock(died, fmt.Errorf("its WAL cannot be flushed: %w", plain{err}))
+		}
+		report(err)
+	}
+	return func() { open.Store(true) }
 }
 
 // hasFiles reports whether a directory holds anything but a lock.
