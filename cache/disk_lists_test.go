@@ -8,6 +8,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
 func names(t *testing.T, c *cache.Cache) (text string, page registry.NamesPage, err error) {
@@ -61,6 +62,30 @@ func TestAListSurvivesARestartDuringAnOutage(t *testing.T) {
 		c = openOver(t, s, nil, r)
 		if got, _, err := names(t, c); err == nil && got != "" {
 			t.Errorf("another registry has %q", got)
+		}
+		closeCache(t, c)
+	})
+}
+
+func TestANodeWithItsListOnDiskIsReadyWhileTheRegistryIsDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, s := fill(registrytest.NewFake("r")), newMapStore()
+		r := unwatched("r", f)
+		r.WarmAll = true
+		c := openOver(t, s, nil, r)
+		time.Sleep(time.Minute)
+		closeCache(t, c)
+		f.SetError(errors.New("down"))
+		f.Put("late", instance("a"))
+		c = openOver(t, s, nil, r)
+		time.Sleep(5 * time.Second)
+		if ready, degraded := c.Ready(); !ready || len(degraded) == 0 {
+			t.Errorf("ready=%t degraded=%v, want ready and degraded", ready, degraded)
+		}
+		f.SetError(nil)
+		time.Sleep(5 * time.Minute)
+		if a, err := c.Lookup(t.Context(), query("late")); err != nil || !a.Hit {
+			t.Errorf("after the registry came up: hit=%t, %v; want it warmed", a.Hit, err)
 		}
 		closeCache(t, c)
 	})

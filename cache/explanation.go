@@ -26,6 +26,7 @@ var (
 	byRelay       = provenance{means: "relay"}
 	byFeed        = provenance{means: "feed"}
 	byList        = provenance{means: "list"}
+	byExclusion   = provenance{means: "exclusion"}
 	byDisk        = provenance{means: "disk"}
 )
 

@@ -645,6 +645,11 @@ func transient(err *registry.UpstreamError) bool {
 func (fs *fills) askOnce(ctx context.Context, f *flight, have *registry.Record) reply {
 	u, name := f.up, f.key.Name
 	r := reply{asked: fs.now(), latest: registry.IsReadThrough(ctx)}
+	if u.excludes(name) {
+		r.absent, r.excluded, r.received = true, true, r.asked
+		fs.stats.countFill(&r)
+		return r
+	}
 	if r.err = fs.awaitCall(ctx, u, &f.ticket, f.insists, func() time.Duration { return time.Duration(f.until.Load()) - fs.now() }); r.err != nil {
 		return r
 	}
@@ -680,7 +685,11 @@ func (fs *fills) askOnce(ctx context.Context, f *flight, have *registry.Record) 
 	if spared() {
 		u.limiter.Refund()
 	}
-	u.breaker.Done(r.received, name, r.err)
+	if spared() && r.absent && r.evidence.Asked.IsZero() {
+		u.breaker.DoneUnasked()
+	} else {
+		u.noteCall(name, &r)
+	}
 	if u.can.Exact { // a URL may hold a secret, and one that fails is no flaw of the origin's data
 		u.noteStatus(&r)
 		u.noteSilence(name, r.err, r.received)

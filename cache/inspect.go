@@ -48,8 +48,8 @@ func (c *Cache) Registries() []registry.RegistryStatus {
 			s.State = "down"
 		case down:
 			s.State, s.LastError = "down", backendErr
-			if g.LastSuccess = time.Duration(u.old.newest.Load()); g.LastSuccess == 0 { // the breaker has only heard the adapter
-				g.LastSuccess = -1
+			if g.LastHeard = time.Duration(u.old.newest.Load()); g.LastHeard == 0 { // the breaker has only heard the adapter
+				g.LastHeard = -1
 			}
 		case u.heir != nil && !c.synced():
 			s.State, s.LastError = "degraded", "this leaf is not synced with a parent"
@@ -68,8 +68,8 @@ func (c *Cache) Registries() []registry.RegistryStatus {
 			next := c.times.wall(g.NextProbe).UTC()
 			s.NextTry = &next
 		}
-		if g.LastSuccess >= 0 {
-			ok := c.times.wall(g.LastSuccess).UTC()
+		if g.LastHeard >= 0 {
+			ok := c.times.wall(g.LastHeard).UTC()
 			s.LastOK = &ok
 		}
 		u.mu.Lock()

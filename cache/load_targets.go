@@ -49,7 +49,8 @@ func (l *loads) warmTargets(ctx context.Context, yield func(target)) {
 
 // firstList asks for a registry's list until there is one, and returns a target
 // for each name. It returns none if ctx ends, or if a reload removes the
-// registry.
+// registry. Nor does it wait for a registry that is down if the disk had its list:
+// the node answers from there, and the sweep warms the names when it is back.
 func (l *loads) firstList(ctx context.Context, of string) (all []target) {
 	for fails := 1; ; fails++ {
 		u := l.ups.Load().byName[of]
@@ -64,6 +65,9 @@ func (l *loads) firstList(ctx context.Context, of string) (all []target) {
 				all = append(all, target{u, name})
 			}
 			return all
+		}
+		if s := u.list.newest.Load(); s != nil && s.restored && !u.reaches() {
+			return nil
 		}
 		if retry.Sleep(ctx, backoff(u.policy.Recheck, fails)) != nil {
 			return nil

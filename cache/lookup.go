@@ -400,7 +400,7 @@ func (c *Cache) answerUnasked(u *upstream, q *registry.Query, e *entry, usable b
 		return true
 	}
 	in := u.breaker.RetryIn(now)
-	if in <= time.Millisecond || c.peers.ownerReaches(u, q.Name) {
+	if in <= time.Millisecond || u.excludes(q.Name) || c.peers.ownerReaches(u, q.Name) {
 		return false
 	}
 	peersMayHelp := c.opts.Cluster != nil && (!e.known() || c.peers.asksOwner(u, q.Name))

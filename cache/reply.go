@@ -14,6 +14,7 @@ type reply struct {
 	hash       uint64 // of the content of rec, see setKey
 	absent     bool
 	deliberate bool                // only if absent: the name was deleted on purpose, so no second answer must confirm that
+	excluded   bool                // only if absent: the registry cannot have the name, and was not asked
 	watch      *watch              // the watch that brought the reply; nil: a fetch did
 	unchanged  bool                // the registry confirmed the record that it was asked about
 	wishes     *registry.Freshness // only if unchanged: the freshness that the registry asks for from now on; nil: the same as before
@@ -123,6 +124,8 @@ func (r *reply) provenance() *provenance {
 		return &provenance{means: "peer", peer: r.from}
 	case r.learned:
 		return &byFeed
+	case r.excluded:
+		return &byExclusion
 	case r.watch != nil:
 		return &byWatch
 	case r.evidence.Relayed:

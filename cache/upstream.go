@@ -177,6 +177,12 @@ func (u *upstream) upstreamName(name string) string {
 	return strings.ReplaceAll(u.Ask, nameVariable, name)
 }
 
+// excludes reports whether the source says that it cannot have a name.
+func (u *upstream) excludes(name string) bool {
+	s, ok := u.Source.(registry.Excluder)
+	return ok && s.Excludes(u.upstreamName(name))
+}
+
 // localName is the inverse of upstreamName. ok is false if no lookup can lead
 // to this name.
 func (u *upstream) localName(asked string) (name string, ok bool) {

@@ -307,7 +307,8 @@ func (ws *watches) announce(u *upstream, key registry.Key, held *entry, out outc
 		}
 		u.noteSighting(out.entry)
 	}
-	if out.err == nil && !u.needsClient(key.Name) && !isMarker(out.entry.rec) {
+	probeMayAsk := !u.needsClient(key.Name) && !u.excludes(key.Name)
+	if out.err == nil && probeMayAsk && !isMarker(out.entry.rec) {
 		if first := u.prober.noteAnswered(out.entry.key.Name); first {
 			ws.wakeSettler() // without a name, it has planned no checks
 		}

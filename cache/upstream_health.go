@@ -85,6 +85,15 @@ func (u *upstream) noteStillLost(err *registry.UpstreamError) {
 // copy of its own, it asks a cache in between, or each name has its own server.
 // The breaker sees no failure then, but the operator must be told.
 
+// noteCall tells the breaker how a call has ended. name is "" for the list.
+func (u *upstream) noteCall(name string, r *reply) {
+	if ownCopy := r.age > 0 && !r.evidence.Relayed; ownCopy && r.err == nil {
+		u.breaker.DoneFromCopy(r.received, name, r.confirmedAt())
+		return
+	}
+	u.breaker.Done(r.received, name, r.err)
+}
+
 // oldAnswers notes until when a registry counts as giving answers that are not
 // fresh. Without further calls nobody would notice the end of that, so it lapses.
 type oldAnswers struct {
@@ -96,6 +105,9 @@ type oldAnswers struct {
 
 // noteAge notes whether the entry that a fetch has just made is old already.
 func (u *upstream) noteAge(e *entry, r *reply) {
+	if r.excluded {
+		return
+	}
 	if !r.copied && !r.learned {
 		u.old.newest.Store(max(u.old.newest.Load(), int64(r.confirmedAt()))) // the caller holds the order lock
 	}
@@ -145,6 +157,9 @@ func (u *upstream) refusal() error {
 func (u *upstream) backendHealth(now time.Duration) (why string, down bool) {
 	if watchErr := u.watchError(); u.can.Replica && watchErr != "" {
 		return watchErr, true // only the watch of a replica talks to the registry
+	}
+	if s := u.breaker.Status(); u.can.Replica && s.Unheard {
+		return clipped(strings.TrimPrefix(s.LastError, "registry "+u.Name+": ")), true
 	}
 	if s := u.list.newest.Load(); s != nil && len(s.names) > 0 && u.flaws.unreached(s.names) {
 		return "the server of no name can be reached", true

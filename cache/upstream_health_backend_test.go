@@ -2,7 +2,10 @@ package cache_test
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"io"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -86,6 +89,90 @@ func TestARegistryThatIsDownBeyondItsAdapterWasLastOKBefore(t *testing.T) {
 		if ok := c.Registries()[0].LastOK; ok == nil || time.Since(*ok) < time.Hour {
 			t.Errorf("last OK at %v, and it is %v; want a time before the outage", ok, time.Now())
 		}
+	})
+}
+
+// A deadSource can have only names that begin with user, and fails for those.
+type deadSource struct{}
+
+func (deadSource) Can() registry.Capabilities { return registry.Capabilities{} }
+
+func (deadSource) Lookup(ctx context.Context, name string, _ *registry.Record) (*registry.Record, error) {
+	if strings.HasPrefix(name, "user") {
+		return nil, io.EOF
+	}
+	registry.Spare(ctx)
+	return nil, registry.ErrNotFound
+}
+
+type deadExcluder struct{ deadSource }
+
+func (deadExcluder) Excludes(name string) bool { return !strings.HasPrefix(name, "user") }
+
+func TestANameThatARegistryCannotHaveEndsNoOutage(t *testing.T) {
+	for means, s := range map[string]registry.Source{"fetch": deadSource{}, "exclusion": deadExcluder{}} {
+		synctest.Test(t, func(t *testing.T) {
+			c := open(t, nil, unwatched("r", s))
+			c.Lookup(t.Context(), query("user"))
+			if means == "exclusion" { // it is absent also while the breaker is open
+				for i := range 10 {
+					c.Lookup(t.Context(), query(fmt.Sprint("user", i)))
+				}
+			}
+			if _, err := c.Lookup(t.Context(), query("other")); !errors.Is(err, registry.ErrNotFound) {
+				t.Fatalf("%s: got %v, want ErrNotFound", means, err)
+			}
+			if got := c.Explain(query("other"), "r")[0].Confirmed; got == nil || got.Means != means {
+				t.Errorf("confirmed by %+v, want %s", got, means)
+			}
+			if got := c.Registries()[0]; got.State != "down" || got.LastOK != nil {
+				t.Errorf("%s: the registry is %s, and was last OK at %v; want down and never", means, got.State, got.LastOK)
+			}
+		})
+	}
+}
+
+// A stuckCopy answers from a copy that it can renew only while its registry is up.
+type stuckCopy struct {
+	confirmed time.Time
+	up        atomic.Bool
+}
+
+func (*stuckCopy) Can() registry.Capabilities { return registry.Capabilities{Replica: true} }
+
+func (s *stuckCopy) Lookup(ctx context.Context, _ string, _ *registry.Record) (*registry.Record, error) {
+	switch {
+	case s.up.Load():
+	case registry.IsReadThrough(ctx):
+		return nil, io.EOF
+	default:
+		registry.AgedSince(ctx, s.confirmed)
+	}
+	return &registry.Record{Instances: []registry.Instance{instance("a")}, Wishes: registry.NoWishes}, nil
+}
+
+func TestTheCopyOfASourceHidesNoFailureOfItsRegistry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &stuckCopy{confirmed: time.Now().Add(time.Second)}
+		c := open(t, nil, unwatched("r", s))
+		refresh := func() { c.Refresh(t.Context(), []registry.Selector{{Key: registry.Key{Registry: "r", Name: "web"}}}) }
+		time.Sleep(3 * time.Second)
+		lookUp := func(name string) {
+			if _, err := c.Lookup(t.Context(), query(name)); err != nil {
+				t.Fatal(err)
+			}
+			if ok := c.Registries()[0].LastOK; ok == nil || !ok.Equal(s.confirmed) {
+				t.Errorf("last OK at %v, want %v", ok, s.confirmed)
+			}
+		}
+		lookUp("web")
+		wantState(t, c, "up")
+		refresh()
+		lookUp("db")
+		wantState(t, c, "down")
+		s.up.Store(true)
+		refresh()
+		wantState(t, c, "up")
 	})
 }
 

@@ -351,6 +351,6 @@ func (ls *lists) askList(u *upstream, call listCall) (r listReply) {
 		r.err = u.failure(ctx, err)
 	}
 	u.flaws.note(ofList, lacks)
-	u.breaker.Done(ls.now(), "", r.err)
+	u.noteCall("", &r.reply)
 	return r
 }

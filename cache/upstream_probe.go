@@ -115,7 +115,7 @@ func (p *prober) nameLocked(u *upstream, s *breaker.Status, decisive bool) strin
 		return failed
 	case decisive && (failed == "" || canList):
 		return ""
-	case decisive || len(p.names) > 0:
+	case decisive || len(p.names) > 0, failed != "" && u.excludes(anyName):
 		return failed
 	}
 	return anyName

@@ -3554,7 +3554,7 @@ components:
           properties:
             at: {type: string, format: date-time}
             age_ms: {type: integer, minimum: 0}
-            means: {type: string, enum: [fetch, not-modified, watch, list, adapter-copy, relay, feed, peer, disk]}
+            means: {type: string, enum: [fetch, not-modified, watch, list, exclusion, adapter-copy, relay, feed, peer, disk]}
             peer: {type: string, description: The node that gave its copy.}
         fresh: {$ref: "#/components/schemas/Bound"}
         served: {$ref: "#/components/schemas/Bound"}

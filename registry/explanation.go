@@ -49,8 +49,8 @@ type Account struct {
 type Witness struct {
 	At    time.Time `json:"at"`
 	AgeMS int64     `json:"age_ms"`
-	// Means is fetch, not-modified, watch, list, adapter-copy, relay, feed, peer
-	// or disk.
+	// Means is fetch, not-modified, watch, list, exclusion, adapter-copy, relay,
+	// feed, peer or disk.
 	Means string `json:"means"`
 	Peer  string `json:"peer,omitempty"`
 }

@@ -92,6 +92,13 @@ type RestrictedLister interface {
 	Restricted() error
 }
 
+// An Excluder is a Source that knows without a call that it cannot have some names,
+// such as those outside its prefix. The engine takes them for absent, also during an
+// outage, and learns nothing from that about the registry's health.
+type Excluder interface {
+	Excludes(name string) bool
+}
+
 // ErrWithheld marks a restriction that is the operator's choice, such as a token for some
 // names only. It does not count as a fault of the registry.
 var ErrWithheld = errors.New("may be hidden from the token")

@@ -15,7 +15,8 @@ func Sparing(ctx context.Context) (lookup context.Context, spared func() bool) {
 	return context.WithValue(ctx, spareKey{}, &said), said.Load
 }
 
-// Spare is called by a source when a lookup shares the call of another one.
+// Spare is called by a source when a lookup makes no call of its own. An absence
+// that it then reports without an age is no sign that the registry answers.
 func Spare(ctx context.Context) {
 	if said, ok := ctx.Value(spareKey{}).(*atomic.Bool); ok {
 		said.Store(true)

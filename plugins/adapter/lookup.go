@@ -83,6 +83,9 @@ func (i *instance) lookUp(ctx context.Context, name string, have *registry.Recor
 	}
 	code, err := i.timed(i.lookup, c)
 	i.answer = c.record
+	if silent := c.requests+c.queries == 0 && !c.touched; silent && code == guest.CodeNotFound {
+		registry.Spare(ctx)
+	}
 	switch {
 	case err != nil:
 		return nil, err

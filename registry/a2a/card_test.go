@@ -180,7 +180,7 @@ func TestAnAgentWithoutACardCostsItselfAlone(t *testing.T) {
 		t.Errorf("an interface that nobody can call: %v", err)
 	}
 	found(t, source, "good")
-	if _, err := lookup(t, source, "other", nil); !errors.Is(err, registry.ErrNotFound) {
+	if _, err := lookup(t, source, "other", nil); !errors.Is(err, registry.ErrNotFound) || !source.Excludes("other") || source.Excludes("good") {
 		t.Errorf("a name that is not configured: %v", err)
 	}
 	listed(t, source, "broken", "down", "good", "html", "huge", "none", "unusable")

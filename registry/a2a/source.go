@@ -82,6 +82,11 @@ func (s *Source) bounded(ctx context.Context) (context.Context, context.CancelFu
 	return ctx, func() {}
 }
 
+// Excludes implements [registry.Excluder].
+func (s *Source) Excludes(name string) bool {
+	return s.agents[name] == nil && len(s.directory.roots) == 0
+}
+
 // Lookup implements [registry.Source]. All its errors concern one agent alone,
 // because agents have nothing to do with each other.
 func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record) (*registry.Record, error) {

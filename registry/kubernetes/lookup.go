@@ -47,6 +47,12 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 	return s.record(old, name, have)
 }
 
+// Excludes implements [registry.Excluder].
+func (s *Source) Excludes(name string) bool {
+	_, _, ok := s.split(name)
+	return !ok
+}
+
 // split returns the namespace and the service in a name. ok is false if the
 // source can have no such service.
 func (s *Source) split(name string) (namespace, service string, ok bool) {

@@ -98,7 +98,7 @@ func TestOnlyTheChosenServicesAreRead(t *testing.T) {
 	if names, err := s.List(t.Context()); err != nil || !slices.Equal(names, []string{"a/web", "b/web"}) {
 		t.Errorf("got %q, %v", names, err)
 	}
-	if _, err := lookup(t, s, "c/web"); !errors.Is(err, registry.ErrNotFound) {
+	if _, err := lookup(t, s, "c/web"); !errors.Is(err, registry.ErrNotFound) || !s.Excludes("c/web") || s.Excludes("a/web") {
 		t.Errorf("got %v, want ErrNotFound", err)
 	}
 	labelled := slice("api", 80, "10.0.0.1")

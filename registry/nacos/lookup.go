@@ -37,6 +37,12 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 	return rec, nil
 }
 
+// Excludes implements [registry.Excluder].
+func (s *Source) Excludes(name string) bool {
+	_, ok := s.options.service(name)
+	return !ok
+}
+
 func (s *Source) notFound(name string) error {
 	return fmt.Errorf("registry %s: service %q: %w", s.options.Name, name, registry.ErrNotFound)
 }

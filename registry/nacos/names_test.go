@@ -49,7 +49,7 @@ func TestNamesThatNacosCannotHaveAreNotFound(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, name := range []string{"a b", "a@@b", ""} {
-		if _, err := lookup(t, s, name); !isNotFound(err) {
+		if _, err := lookup(t, s, name); !isNotFound(err) || !s.Excludes(name) {
 			t.Errorf("%q: got %v, want ErrNotFound", name, err)
 		}
 	}

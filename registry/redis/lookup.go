@@ -14,7 +14,6 @@ import (
 func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record) (*registry.Record, error) {
 	key, ok := s.keyOf(name)
 	if !ok {
-		registry.Spare(ctx)
 		return nil, registry.ErrNotFound
 	}
 	client, err := s.link.get(ctx)
@@ -72,6 +71,12 @@ func (s *Source) lastResort(ctx context.Context, name string, v *value, said his
 	s.wish(&rec.Wishes, v.left, evidence.Age(), false)
 	rec.Wishes.NoStore = true
 	return rec, nil
+}
+
+// Excludes implements [registry.Excluder].
+func (s *Source) Excludes(name string) bool {
+	_, ok := s.keyOf(name)
+	return !ok
 }
 
 // keyOf returns the key that has a name, and whether it belongs to the registry.

@@ -80,7 +80,7 @@ func TestNamesOutsideThePrefixesAreNotAskedFor(t *testing.T) {
 	src := s.open(func(o *redis.Options) { o.Prefix = registry.Strings{"user:", "team:"} })
 	s.do("MSET user:1 a team:1 b other:1 c")
 	for name, want := range map[string]bool{"user:1": true, "team:1": true, "other:1": false, "user": false} {
-		if _, err := lookup(t, src, name, nil); errors.Is(err, registry.ErrNotFound) == want {
+		if _, err := lookup(t, src, name, nil); errors.Is(err, registry.ErrNotFound) == want || src.Excludes(name) == want {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -59,6 +59,11 @@ func (s *Source) Close() error {
 	return nil
 }
 
+// Excludes implements [registry.Excluder].
+func (s *Source) Excludes(name string) bool {
+	return s.options.From == "" && !slices.ContainsFunc(s.options.Servers, func(own Server) bool { return own.Name == name })
+}
+
 // Lookup implements [registry.Source]. All its errors are about this one server.
 func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record) (*registry.Record, error) {
 	to, err := s.find(ctx, name)

@@ -164,7 +164,7 @@ func TestUnchangedListIsConfirmed(t *testing.T) {
 
 func TestNamesOfNobodyAreNotFound(t *testing.T) {
 	s := open(t, nil, tools.Server{Name: "weather", URL: serve(t, http.NotFoundHandler())})
-	if _, err := lookup(t, s, "maps"); !errors.Is(err, registry.ErrNotFound) {
+	if _, err := lookup(t, s, "maps"); !errors.Is(err, registry.ErrNotFound) || !s.Excludes("maps") || s.Excludes("weather") {
 		t.Errorf("%v", err)
 	}
 	if list, err := s.List(t.Context()); err != nil || fmt.Sprint(list) != "[weather]" {

@@ -63,13 +63,14 @@ type Breaker struct {
 	nextProbe     time.Duration // when the next probe may be made
 	probeDeadline time.Duration // until when the result of a probe is awaited; 0: none is under way
 	lastSuccess   time.Duration
+	contact       contact
 	lastError     string
 	streak        Streak
 }
 
 // New returns a closed breaker.
 func New(o Options) *Breaker {
-	b := &Breaker{opts: o, lastSuccess: -1}
+	b := &Breaker{opts: o, lastSuccess: -1, contact: contact{heard: -1}}
 	b.closedAt.Store(-1)
 	return b
 }
@@ -81,6 +82,7 @@ func (b *Breaker) Inherit(old *Breaker) {
 	defer old.mu.Unlock()
 	b.unreached, b.window, b.attempts, b.nextProbe = old.unreached, old.window, old.attempts, old.nextProbe
 	b.lastSuccess, b.lastError, b.streak = old.lastSuccess, old.lastError, old.streak
+	b.contact = old.contact
 	b.open.Store(old.open.Load())
 	b.closedAt.Store(old.closedAt.Load())
 	b.calls.Store(old.calls.Load())
@@ -149,10 +151,10 @@ func (b *Breaker) Done(now time.Duration, name string, err *registry.UpstreamErr
 	b.calls.Add(1)
 	switch {
 	case err == nil:
-		b.succeeded(now, name)
+		b.succeeded(now, name, now)
 	case err.NameOnly:
 		b.failures.Add(1)
-		b.succeeded(now, "")
+		b.succeeded(now, "", now)
 	case err.Harmless:
 		b.mu.Lock()
 		b.probeDeadline = 0
@@ -163,25 +165,44 @@ func (b *Breaker) Done(now time.Duration, name string, err *registry.UpstreamErr
 	}
 }
 
+// DoneFromCopy is Done for an answer from the source's own copy, which the registry
+// confirmed at the given time. It closes the breaker, which must not keep callers
+// from the copy.
+func (b *Breaker) DoneFromCopy(now time.Duration, name string, confirmed time.Duration) {
+	b.calls.Add(1)
+	b.succeeded(now, name, confirmed)
+}
+
+// DoneUnasked is Done for a call that the source answered without the registry. If
+// it was a probe, the next call takes its place.
+func (b *Breaker) DoneUnasked() {
+	b.calls.Add(1)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.nextProbe, b.probeDeadline = 0, 0
+}
+
 // Alive records a sign of life that is no call, such as an event of a watch. It
 // closes the breaker.
 func (b *Breaker) Alive(now time.Duration) {
 	if b.open.Load() {
-		b.succeeded(now, "")
+		b.succeeded(now, "", now)
 		return
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.endStreakLocked(now)
+	b.contact.hear(now)
 }
 
 func (b *Breaker) endStreakLocked(now time.Duration) {
 	b.unreached, b.nameErrors, b.lastSuccess, b.streak = 0, 0, now, Streak{}
 }
 
-func (b *Breaker) succeeded(now time.Duration, name string) {
+func (b *Breaker) succeeded(now time.Duration, name string, heard time.Duration) {
 	b.mu.Lock()
 	b.endStreakLocked(now)
+	b.contact.hear(heard)
 	b.probeDeadline = 0
 	delete(b.failingNames, name)
 	b.window.at(now).calls++
@@ -202,6 +223,9 @@ func (b *Breaker) failed(now time.Duration, name string, err *registry.UpstreamE
 	b.mu.Lock()
 	b.lastError = outbound.Describe(err)
 	b.countLocked(now, name, err)
+	if !IsNameError(err) {
+		b.contact.missed, b.contact.broken = now, true
+	}
 	first := b.streak.Failures == 0
 	if b.streak.Failures++; first {
 		b.streak.Began = now
@@ -278,6 +302,7 @@ func (b *Breaker) Status() Status {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	s := Status{State: Closed, LastSuccess: b.lastSuccess, LastError: b.lastError,
+		LastHeard: b.contact.heard, Unheard: b.contact.broken,
 		Calls: b.calls.Load(), Failures: b.failures.Load(), Streak: b.streak, excused: b.excused.Load()}
 	if b.open.Load() {
 		s.State, s.NextProbe = Open, b.nextProbe
@@ -302,6 +327,8 @@ const (
 type Status struct {
 	State           State
 	LastSuccess     time.Duration // -1: no call has succeeded
+	LastHeard       time.Duration // like LastSuccess, but an answer from a copy counts as of its confirmation
+	Unheard         bool          // a call has not reached the registry since then
 	NextProbe       time.Duration // 0 if the breaker is closed
 	LastError       string        // without secrets
 	Calls, Failures uint64
@@ -322,6 +349,17 @@ type Streak struct {
 	Began, Last time.Duration // when the first and the last call failed
 	LastName    string        // of the last failure that concerned a single name
 	confirmed   bool          // see [Breaker.ConfirmStreak]
+}
+
+// A contact is what is known of the registry itself, whatever copies have answered.
+type contact struct {
+	heard  time.Duration // its newest word; -1: there is none
+	missed time.Duration // when a call last failed to reach it
+	broken bool          // no word is as new as that
+}
+
+func (c *contact) hear(at time.Duration) {
+	c.heard, c.broken = max(c.heard, at), c.broken && at < c.missed
 }
 
 // A window counts the calls of the last seconds, in a ring.
