@@ -78,8 +78,8 @@ func TestANodeServesTheWholeCopyDuringAnOutage(t *testing.T) {
 		}
 	}
 	report, err := c.Refresh(t.Context(), []registry.Selector{{All: true}})
-	if failed := slices.DeleteFunc(report.Services, func(i registry.ReportItem) bool { return i.Result != "failed" }); err != nil || len(failed) > 0 {
-		t.Errorf("a refresh of all during the outage: %+v, %v", failed, err)
+	if failed := slices.DeleteFunc(report.Services, func(i registry.ReportItem) bool { return i.Result != "failed" }); err != nil || len(failed) != 150 {
+		t.Errorf("a refresh of all during the outage: %d failed, %v; want all", len(failed), err)
 	}
 	if a, err := look(t, c, "a.b/server-0141"); err != nil || !a.Stale {
 		t.Errorf("after the refresh: stale %t, %v; want the record with its age", a.Stale, err)
