@@ -91,8 +91,9 @@ func TestHowAdaptersFailAndWhatTheirAuthorReads(t *testing.T) {
 			t.Errorf("%s: beside it calls %s", row.name, calls)
 		}
 	}
-	if _, err := a.Lookup(t.Context(), "x-code:1", nil); !errors.Is(err, registry.ErrNotFound) {
-		t.Error(err)
+	ctx, spared := registry.Sparing(t.Context())
+	if _, err := a.Lookup(ctx, "x-code:1", nil); !errors.Is(err, registry.ErrNotFound) || !spared() {
+		t.Errorf("%v, spared %t; want an absence without a request", err, spared())
 	}
 	if s := beside.Status(); len(s.Failures) > 0 || s.Instances != 1 {
 		t.Errorf("beside: status %+v", s)
