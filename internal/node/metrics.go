@@ -154,7 +154,6 @@ func ending(at time.Time) float64 {
 	return float64(at.Unix())
 }
 
-// reloads counts reloads by result.
 // one returns a metric that has a single value.
 func one(name string, kind prometheus.ValueType, help string, value func(*snapshot) float64) family {
 	return family{name, kind, help, nil, func(s *snapshot, e emit) { e(value(s)) }}
