@@ -120,7 +120,7 @@ func probes(r http.Route) (targets, bodies []string) {
 	return targets, []string{""}
 }
 
-var moving = regexp.MustCompile(`(?m)("(age_ms|ttl_ms|elapsed_ms|index|at|id|started)":"?[^,}]+|^id: .*|^(Age|X-Consul-\w+|Edgecache-Index|Etag|Content-Length): .*)`)
+var moving = regexp.MustCompile(`(?m)("(age_ms|ttl_ms|elapsed_ms|index|at|id|started)":"?[^,}]+|; ttl=\d+|^id: .*|^(Age|X-Consul-\w+|Edgecache-Index|Etag|Content-Length): .*)`)
 
 // TestALimitedTokenReadsNothingElse sends requests to every route of both ports and
 // all faces. A new route is among them by itself.
