@@ -6,6 +6,8 @@
 //     [WithoutEcho] hides the credentials of a request in its answer.
 //     [IsSecretName] recognizes secrets in the data of plugins, and
 //     recognize_key.go decides whether a text without a name may be a key.
+//   - [Describe] puts the error of a source into plain words, and [Server.Remedy] says
+//     what to do about it.
 //   - [TLS] is the section `tls` of a registry or a feed.
 //   - [Transport] makes HTTP connections, and may check each address first.
 //     [ThirdParty] is the transport for URLs that the operator did not write.
