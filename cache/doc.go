@@ -130,7 +130,8 @@
 // In a cluster, only the owner of a name watches it. The owner logs the change as a soft
 // invalidation, sends that to all members, and then pushes the new record. A deliberate
 // deletion is a verify invalidation, so that the members believe it at once. If each node
-// has a whole copy of the registry, each owns all names.
+// has a whole copy of the registry, each owns all names. Changes that no other member would use
+// are told only when one asks for a promise, see peers_untold.go.
 //
 // upstream_watch_needs.go sees to it that some node watches each name that is held, and
 // upstream_fallback.go shortens freshness while nobody follows a watch or a feed.

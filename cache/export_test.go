@@ -53,3 +53,6 @@ func Lose(c *Cache, name string) {
 	c.watches.loseRegistry(c.ups.Load().byName[name], hangsReason)
 	c.watches.wakeSettler()
 }
+
+// MaxAnnounced is how many untold changes a node keeps singly.
+const MaxAnnounced = maxAnnounced

@@ -26,6 +26,7 @@ type crew struct {
 	mu    sync.Mutex // protects the fields below, and those of the mates
 	mates []*mate
 	ids   []string // of the instances that all names have had, so that a new node gets the same revisions
+	deaf  bool     // announcements are still on their way, so the tables stay as they are
 }
 
 // A mate is one node of a crew. It is the cache's Cluster.
@@ -78,7 +79,9 @@ func (c *crew) join(change func(*cache.Registry)) *mate {
 func (c *crew) change(do func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	do()
+	if do(); c.deaf {
+		return
+	}
 	for _, self := range c.mates {
 		var members []duty.Member
 		for _, m := range c.mates {

@@ -24,12 +24,13 @@ type peers struct {
 
 	// The order lock protects the fields below.
 	history *generation.History
-	changes []change // the changes of which the other nodes have yet to be told
+	changes []change          // the changes of which the other nodes have yet to be told
+	untold  map[string]untold // by the names of registries
 }
 
 func newPeers(c *core, d *disk) *peers {
 	duties, _ := c.opts.Cluster.(dutyCluster)
-	return &peers{core: c, disk: d, duties: duties, queued: make(chan struct{}, 1), history: generation.NewHistory()}
+	return &peers{core: c, disk: d, duties: duties, queued: make(chan struct{}, 1), history: generation.NewHistory(), untold: map[string]untold{}}
 }
 
 // owns reports whether this node owns a name, and so asks the registry for it

@@ -27,9 +27,12 @@ const (
 
 // queueChangeLocked queues a change of which the other nodes are to be told.
 func (ps *peers) queueChangeLocked(key registry.Key, position registry.Position, seen registry.Revision) {
-	if ps.opts.Cluster == nil || ps.parent != nil || ps.watchesAlone(key.Registry) {
-		return
+	if ps.opts.Cluster != nil && ps.parent == nil && !ps.withholdLocked(key, seen) {
+		ps.tellLocked(key, position, seen)
 	}
+}
+
+func (ps *peers) tellLocked(key registry.Key, position registry.Position, seen registry.Revision) {
 	ps.history.Reserve(position)
 	if len(ps.changes) >= maxChanges {
 		ps.gatherChangesLocked()

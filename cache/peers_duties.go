@@ -58,14 +58,6 @@ func (ps *peers) dutyOf(u *upstream) duty.Duty {
 	return d
 }
 
-// watchesAlone reports whether no other member gains from this node's watches of
-// a registry: each has another fingerprint and watches for itself, or lacks the
-// registry. A change that they were told of would only make their entries stale.
-func (ps *peers) watchesAlone(registryName string) bool {
-	g := ps.table().Registry(registryName)
-	return g.Apart() && g.Own.Watches
-}
-
 // ownerReaches reports whether a fetch of a name goes to another node, which says
 // that it reaches the registry. Then this node's breaker means nothing to a lookup.
 func (ps *peers) ownerReaches(u *upstream, name string) bool {

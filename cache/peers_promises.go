@@ -38,6 +38,7 @@ func (c *Cache) WatchFor(r duty.Request) duty.Reply {
 		reply.Promises = append(reply.Promises, promise)
 	}
 	u.mu.Unlock()
+	c.peers.tellUntold(u) // after the promises, which a later change that is withheld ends
 	for _, name := range start {
 		c.watches.startWatch(u, name)
 	}

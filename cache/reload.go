@@ -219,6 +219,7 @@ func (c *Cache) retire(old, us *upstreams) {
 		if us.byName[u.Name] == nil {
 			c.order.Lock()
 			c.gens.RaiseWide(registry.Selector{Key: registry.Key{Registry: u.Name}}, registry.ModeHard, c.gens.Next())
+			delete(c.peers.untold, u.Name)
 			c.order.Unlock()
 		}
 	}
