@@ -111,7 +111,8 @@ func (r *run) costOfRereading() error {
 		costs = append(costs, fmt.Errorf("the nodes have applied %d invalidations", count))
 	}
 	// A few fetches happen without a reload too. Many do with a short TTL, or after evictions.
-	keepsEntries := r.shape != small && !slices.ContainsFunc(r.nodes, func(n *node) bool { return n.ttl != longTTL })
+	// And after an outage, a release may ask the owner for a younger copy all the time.
+	keepsEntries := r.shape != small && !slices.ContainsFunc(r.nodes, func(n *node) bool { return n.ttl != longTTL || n.old })
 	if count := fetches(); keepsEntries && count >= len(names) {
 		costs = append(costs, fmt.Errorf("the nodes have fetched %d times", count))
 	}
