@@ -2857,7 +2857,7 @@ components:
       additionalProperties: false
       properties:
         id: {type: string}
-        members: {type: integer, minimum: 1}
+        members: {type: integer, minimum: 1, description: "With `wait: local`, a member's first answer counts only that member."}
         confirmed: {$ref: "#/components/schemas/Strings"}
         fenced: {$ref: "#/components/schemas/Strings"}
         pending: {type: array, items: {type: string}, description: "Names of members; `(leaves)` with `wait: fleet`; on a leaf `(members)`, until a majority has the invalidation."}
@@ -2900,6 +2900,7 @@ components:
         ready: {type: boolean}
         degraded: {$ref: "#/components/schemas/Strings"}
         synced: {type: boolean}
+        config_needs: {type: string, enum: [reload, restart], description: "What applies the edits of the node's configuration file, while there are any."}
         unsynced:
           type: object
           description: Texts for people, while the node is not synced.

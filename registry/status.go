@@ -21,7 +21,15 @@ type NodeStatus struct {
 
 	Parent *ParentStatus `json:"parent,omitempty"` // nil: it is no leaf
 	Leaves *LeavesStatus `json:"leaves,omitempty"` // nil: it has no port for leaves
+
+	ConfigNeeds string `json:"config_needs,omitempty"` // what applies the edits of its configuration file; "": there are none
 }
+
+// These are the values of [NodeStatus.ConfigNeeds].
+const (
+	NeedsReload  = "reload"
+	NeedsRestart = "restart"
+)
 
 // An UnsyncedStatus explains to people why a node is not synced.
 type UnsyncedStatus struct {

@@ -53,13 +53,16 @@ const lookLimit = 5 * time.Second
 func examine(ctx context.Context, g *globals, source config.Source) []doctor.Report {
 	notes := &doctor.Notes{}
 	p := newPatient(notes, g.nodeOptions(source))
+	if p != nil {
+		defer p.close()
+		p.askNode(ctx, g)
+		p.lookForEdits(notes)
+	}
 	configuration := notes.Report()
 	configuration.Subject = "configuration"
 	if p == nil {
 		return []doctor.Report{configuration}
 	}
-	defer p.close()
-	p.askNode(ctx, g)
 	return append([]doctor.Report{configuration}, doctor.Run(ctx, []doctor.Check{
 		{Subject: "node", Look: p.lookAtNode},
 		{Subject: "secrets", Look: p.lookAtSecrets},

@@ -17,6 +17,7 @@ import (
 	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // toldElsewhere has the beginnings of what a node says of itself that other
@@ -43,10 +44,25 @@ func (p *patient) lookAtNode(_ context.Context, n *doctor.Notes) {
 	case p.process != nil:
 		n.Doubt("give a token with --token-file or EDGECACHE_TOKEN, and the authorities with --ca", "the node runs, but does not say how it is: %v", p.silent)
 	case p.other != "":
-		n.Doubt("if that is the node you mean, give doctor the same --config, --set and environment, such as --set node.name="+p.other,
+		n.Doubt("if that is the node you mean, give doctor the same --config, --set and environment, such as --set node.name="+p.other+", or restart it after an edit",
 			"node %s answers at admin.listen, but this configuration is that of node %s", p.other, p.cfg.Node.Name)
 	default:
 		n.Saw("it does not run, or not with this admin.listen")
+	}
+}
+
+// lookForEdits notices that the running node does not do what its file says. That is no
+// fault, because a careful operator runs doctor between an edit and the reload.
+func (p *patient) lookForEdits(n *doctor.Notes) {
+	if p.running == nil {
+		return
+	}
+	const what = "the node's file was edited, and the running node still uses the former settings"
+	switch p.running.ConfigNeeds {
+	case registry.NeedsReload:
+		n.Doubt("run edgecache reload"+p.source.Flags(p.cfg.Admin.Listen), what)
+	case registry.NeedsRestart:
+		n.Doubt("restart the node; edgecache reload would refuse this edit", what)
 	}
 }
 

@@ -330,6 +330,23 @@ func TestDoctorTellsOfAnOldKeyAndOfARefusedReload(t *testing.T) {
 	expectFinding(t, found, "node", true, "the last reload was refused", "edgecache reload")
 }
 
+func TestDoctorNoticesAnEditThatTheNodeHasNotApplied(t *testing.T) {
+	config, _ := withPorts(t, portsFile+oneFile)
+	startServe(t, "--config", config)
+	testkit.WriteFile(t, config, string(contentOf(t, config))+"cache: {ttl: 1s}\n")
+	_, found := diagnose(t, config)
+	expectFinding(t, found, "configuration", false, "was edited", "edgecache reload --config ")
+
+	expectRun(t, exitDone, "", "reload", "--config", config)
+	if _, found = diagnose(t, config); len(found.Checks[0].Findings) > 0 {
+		t.Errorf("after a reload: %+v", found.Checks[0])
+	}
+
+	testkit.WriteFile(t, config, string(contentOf(t, config))+"store: {min_free: 1%}\n")
+	_, found = diagnose(t, config)
+	expectFinding(t, found, "configuration", false, "was edited", "restart the node")
+}
+
 func TestDoctorPrintsTwoLinesForAFinding(t *testing.T) {
 	config, ports := withPorts(t, portsFile+"registries: [{name: dead, type: consul, address: \"http://127.0.0.1:OTHER\"}]\n")
 	var out bytes.Buffer

@@ -1,11 +1,15 @@
 package config
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"os"
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/edgecache/edgecache/registry"
 )
 
 // liveKeys are the keys that a reload can change, together with all keys below
@@ -39,6 +43,29 @@ func RefuseChanges(old, next *Config) error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// Needs returns what would apply the edits that the file has got since its text was applied:
+// [registry.NeedsReload] or [registry.NeedsRestart]. It returns "" if no setting has changed,
+// or if the file cannot be read again.
+func (s Source) Needs(applied []byte) string {
+	if info, err := os.Stat(s.File); err != nil || !info.Mode().IsRegular() { // Opening a pipe would block.
+		return ""
+	}
+	text, err := s.Read()
+	if err != nil || bytes.Equal(text, applied) {
+		return ""
+	}
+	old, _, _ := s.decode(applied)
+	next, _, mistakes := s.decode(text)
+	switch {
+	case mistakes.Err() != nil: // A reload names them.
+	case reflect.DeepEqual(old, next):
+		return ""
+	case RefuseChanges(old, next) != nil:
+		return registry.NeedsRestart
+	}
+	return registry.NeedsReload
 }
 
 func isLive(path string) bool {

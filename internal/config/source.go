@@ -32,14 +32,15 @@ type Source struct {
 // Load reads and checks the configuration. The caller must log the warnings.
 // The error names all mistakes.
 func (s Source) Load() (cfg *Config, warnings []string, err error) {
-	text, err := s.read()
+	text, err := s.Read()
 	if err != nil {
 		return nil, nil, err
 	}
 	return s.Parse(text)
 }
 
-func (s Source) read() ([]byte, error) {
+// Read returns the text of the configuration file, or nil if there is none.
+func (s Source) Read() ([]byte, error) {
 	if s.File == "" {
 		return nil, nil
 	}
@@ -139,7 +140,7 @@ var leadToTheNode = []string{"node", "admin", "audit", "cli"}
 // that the configuration names, and overlooks mistakes in most sections, so that
 // the command also reaches a node whose file is being edited.
 func (s Source) Peek() (*Config, error) {
-	text, err := s.read()
+	text, err := s.Read()
 	if err != nil {
 		return nil, err
 	}

@@ -15,6 +15,24 @@ import (
 type reloads struct {
 	done, refused atomic.Uint64
 	lastRefused   atomic.Bool
+	applied       atomic.Pointer[[]byte] // the text of the file that is in force; nil: unknown
+}
+
+// configNeeds says what would apply the edits of the configuration file. The node compares the
+// texts itself, because a digest in the status would let a reader test guesses of a secret.
+func (n *Node) configNeeds() string {
+	if text := n.reloads.applied.Load(); text != nil {
+		return n.source.Needs(*text)
+	}
+	return ""
+}
+
+// load is [config.Source.Load], and also returns the text of the file.
+func load(s config.Source) (text []byte, cfg *config.Config, warnings []string, err error) {
+	if text, err = s.Read(); err == nil {
+		cfg, warnings, err = s.Parse(text)
+	}
+	return text, cfg, warnings, err
 }
 
 // degraded does not quote the error, which may have lines of the file.
@@ -36,7 +54,7 @@ func (n *Node) reloadAll(ctx context.Context, force bool) error {
 	n.tellSystemd(reloadingState())
 	defer n.tellSystemd(daemon.SdNotifyReady)
 	old := n.config
-	cfg, warnings, err := n.source.Load()
+	text, cfg, warnings, err := load(n.source)
 	if err == nil {
 		err = config.RefuseChanges(old, cfg)
 	}
@@ -48,6 +66,7 @@ func (n *Node) reloadAll(ctx context.Context, force bool) error {
 		n.reloads.refused.Add(1)
 		return err
 	}
+	n.reloads.applied.Store(&text)
 	n.followReload(old, cfg)
 	for _, w := range warnings {
 		n.log.Warn(w)

@@ -24,7 +24,7 @@ import (
 // node leaves its cluster. Then it drains and closes the node. Each signal on
 // hangups reloads the configuration.
 func Serve(ctx context.Context, o Options, hangups <-chan os.Signal) error {
-	cfg, warnings, err := o.Source.Load()
+	text, cfg, warnings, err := load(o.Source)
 	if err != nil {
 		return err
 	}
@@ -43,6 +43,7 @@ func Serve(ctx context.Context, o Options, hangups <-chan os.Signal) error {
 	if err != nil {
 		return err
 	}
+	n.reloads.applied.Store(&text)
 	ctx, n.leaving = context.WithCancel(ctx)
 	defer n.leaving()
 	if err := n.Open(); err != nil {
