@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -18,8 +19,8 @@ import (
 )
 
 // askOrigin asks for the head of a mirror's base URL. Few APIs have anything there, so
-// every status counts as an answer, except those of a gateway without a server behind it,
-// and a refusal of the node's credential.
+// every status counts as an answer, except those of a gateway without a server behind it.
+// A refusal of the node's credential is [errBaseRefused], unless the running node reports one too.
 func (p *patient) askOrigin(ctx context.Context, name string, origin *upstream.Source) error {
 	sent := time.Now()
 	resp, err := origin.Send(ctx, mirror.Passed{Method: http.MethodHead, Target: "/"})
@@ -33,7 +34,19 @@ func (p *patient) askOrigin(ctx context.Context, name string, origin *upstream.S
 	if resp.StatusCode >= http.StatusBadGateway && resp.StatusCode <= http.StatusGatewayTimeout {
 		return fmt.Errorf("the origin answers with status %d", resp.StatusCode)
 	}
-	return origin.Refusal()
+	refusal := origin.Refusal()
+	if refusal == nil || len(p.ailments(name+": "+refusal.Error())) > 0 {
+		return refusal
+	}
+	return errBaseRefused
+}
+
+// errBaseRefused proves no fault, because many APIs refuse every credential at their base URL.
+var errBaseRefused = errors.New("the origin answers 401 at its base URL; the credential may be wrong, but many APIs answer so to a valid one too")
+
+// noteBaseRefused says how to find out what doctor cannot know.
+func noteBaseRefused(n *doctor.Notes, name string) {
+	n.Doubt("ask the mirror for a URL that the API has; if that gets 401 too, correct token_file or headers", "%s: %v", name, errBaseRefused)
 }
 
 // askOriginsOfLeaf asks the addresses to which a leaf sends the requests that pass.
@@ -50,7 +63,9 @@ func (p *patient) askOriginsOfLeaf(ctx context.Context, n *doctor.Notes) {
 				defer origin.Close()
 				err = p.askOrigin(ctx, o.Name, origin)
 			}
-			if err != nil {
+			if errors.Is(err, errBaseRefused) {
+				noteBaseRefused(n, o.Name)
+			} else if err != nil {
 				server := outbound.Server{Noun: "origin", Address: key + ".address", TLS: key + ".tls"}
 				n.Wrong(server.Remedy(err.Error()), "%s: writes and requests that pass would fail: %s", o.Name, reason(o.Name, err.Error()))
 			}

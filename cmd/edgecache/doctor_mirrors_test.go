@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
+	"github.com/edgecache/edgecache/internal/config"
+	"github.com/edgecache/edgecache/internal/node"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -38,6 +40,24 @@ func TestOperatorsSeeWhyAMirrorStoresNothing(t *testing.T) {
 		`edgecache_mirror_requests_total{outcome="pass",registry="api"} 20`, `edgecache_mirror_passed_total{reason="vary",registry="api"} 20`} {
 		if !strings.Contains(status+metrics, want) {
 			t.Errorf("neither the metrics nor the status have %q:\n%s", want, status)
+		}
+	}
+}
+
+func TestDoctorCallsACredentialWrongOnlyIfTheRunningNodeDoes(t *testing.T) {
+	origin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) }))
+	defer origin.Close()
+	tokens := "http: {tokens: [{name: app, sha256: " + strings.Repeat("00", 32) + ", scopes: [read]}], "
+	file, _ := withPorts(t, strings.Replace(portsFile, "http: {", tokens, 1)+
+		`registries: [{name: api, type: http, address: "`+origin.URL+`", listen: "127.0.0.1:0", headers: {X-Api-Key: a-key-of-the-node}}]`)
+	for told, wrong := range map[string]bool{"": false, "registry api: the origin refuses this node's credential with status 401": true} {
+		var notes doctor.Notes
+		p := newPatient(new(doctor.Notes), node.Options{Source: config.Source{File: file}})
+		p.running = &nodeState{NodeStatus: registry.NodeStatus{Degraded: []string{told}}}
+		p.lookAtRegistries(t.Context(), &notes)
+		p.close()
+		if found := notes.Report().Findings; len(found) != 1 || found[0].Wrong != wrong || !strings.Contains(found[0].What, "401") {
+			t.Errorf("the node says %q: %+v, want wrong: %t", told, found, wrong)
 		}
 	}
 }

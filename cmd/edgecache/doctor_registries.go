@@ -46,6 +46,10 @@ func (p *patient) lookAtRegistries(ctx context.Context, n *doctor.Notes) {
 	asking.Wait()
 	for i, err := range errs {
 		r := &all[i]
+		if errors.Is(err, errBaseRefused) {
+			noteBaseRefused(n, r.Name)
+			err = nil
+		}
 		if err == nil {
 			err = p.toldOf(r.Name)
 		}
