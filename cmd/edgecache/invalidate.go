@@ -89,7 +89,7 @@ func invalidateCommand(g *globals) *cobra.Command {
 				if done.Matched != nil && *done.Matched == 0 {
 					defer func() { g.note(hintAtNoMatch(cmd.Context(), c, sel)) }()
 				}
-				unawaited := registry.Level(wait) == registry.LevelLocal && g.output != "json" && hasOtherMembers(cmd.Context(), c, done)
+				unawaited := registry.Level(wait) == registry.LevelLocal && g.output != "json" && mayHaveOtherMembers(cmd.Context(), c, done)
 				return g.printConfirmation(done, unawaited)
 			})
 		},
@@ -101,14 +101,14 @@ func invalidateCommand(g *globals) *cobra.Command {
 	return cmd
 }
 
-// hasOtherMembers reports whether a confirmation counts only the node itself, although that is one of
-// several members. Only a token that may read, and so got a count, can learn that.
-func hasOtherMembers(ctx context.Context, c *client.Client, done client.Confirmation) bool {
-	if done.Members != 1 || len(done.Pending) > 0 || done.Matched == nil {
+// mayHaveOtherMembers reports whether a confirmation counts only the node itself, although that may be
+// one of several members. The invalidation's state counts them all, and its author's token may read that.
+func mayHaveOtherMembers(ctx context.Context, c *client.Client, done client.Confirmation) bool {
+	if done.Members != 1 || len(done.Pending) > 0 {
 		return false
 	}
-	members, _ := c.Members(ctx)
-	return len(members) > 1
+	state, err := c.Invalidation(ctx, done.ID)
+	return err != nil || state.Members != 1
 }
 
 // whatWouldHelp returns advice for an invalidation that some members did not
@@ -130,7 +130,7 @@ func whatWouldHelp(c client.Confirmation) string {
 	return fmt.Sprintf("no majority of the %s confirmed it: start those that are down, or remove members that are gone for good with edgecache forget", term.Plural(c.Members, "member"))
 }
 
-// printConfirmation prints who has confirmed. unawaited says that there are members which c does not count.
+// printConfirmation prints who has confirmed. unawaited says that there may be members which c does not count.
 func (g *globals) printConfirmation(c client.Confirmation, unawaited bool) error {
 	var unconfirmed error
 	if !c.Done {

@@ -43,10 +43,11 @@ func TestAllBesideAnotherSelectorGetsAWarning(t *testing.T) {
 
 func TestAMemberThatConfirmsAloneIsNotCalledTheWholeCluster(t *testing.T) {
 	node := newFakeNode(t, map[string]fakeAnswer{
-		"POST /v1/invalidate": {200, `{"id":"a/1/2","members":1,"confirmed":["a"],"elapsed_ms":3.2,"matched":1}`},
-		"GET /v1/members":     {200, `{"members":[{"name":"a"},{"name":"b"},{"name":"c"}]}`},
+		"POST /v1/invalidate":         {200, `{"id":"a/1/2","members":1,"confirmed":["a"],"elapsed_ms":3.2}`},
+		"GET /v1/members":             {403, `{"type":"urn:edgecache:forbidden"}`},
+		"GET /v1/invalidations/a/1/2": {202, `{"id":"a/1/2","members":3,"confirmed":["a"],"pending":["b","c"]}`},
 	})
-	want := "a/1/2 confirmed by this node in 3.2ms, and goes on to the other members; matched 1 in this node's memory\n"
+	want := "a/1/2 confirmed by this node in 3.2ms, and goes on to the other members\n"
 	if _, out, errs := command(t, node.URL, "invalidate", "web"); out != want {
 		t.Errorf("%q %q, want %q", out, errs, want)
 	}
