@@ -85,7 +85,12 @@ func (c *call) through(name string, serve func(face.Call) error) error {
 			return err
 		}
 	}
-	return serve(c)
+	err := serve(c)
+	if errors.Is(err, face.ErrNoRoute) { // Consul's face gets all unknown paths below /v1/
+		path, _ := splitTarget(c.ctx.Request.Header.RequestURI())
+		return c.port.withHint(c, path, err)
+	}
+	return err
 }
 
 // With the following methods, a call implements [face.Call].
