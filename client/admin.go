@@ -94,6 +94,9 @@ func (c *Client) Invalidation(ctx context.Context, id string) (Confirmation, err
 func (c *Client) confirmation(ctx context.Context, k call) (Confirmation, error) {
 	var out Confirmation
 	a, err := c.call(ctx, k, &out.Confirmation)
+	if err == nil && out.ID == "" {
+		return out, c.unconfirmed(k, a)
+	}
 	out.Done = a.status == http.StatusOK
 	return out, err
 }
@@ -114,7 +117,8 @@ func (c *Client) Refresh(ctx context.Context, sel Selectors, timeout time.Durati
 	if timeout == 0 {
 		timeout = refreshWait
 	}
-	a, err := c.do(ctx, call{method: http.MethodPost, path: "/v1/refresh", body: body, wait: timeout})
+	k := call{method: http.MethodPost, path: "/v1/refresh", body: body, wait: timeout}
+	a, err := c.do(ctx, k)
 	if err != nil {
 		return registry.Report{}, err
 	}
@@ -122,9 +126,11 @@ func (c *Client) Refresh(ctx context.Context, sel Selectors, timeout time.Durati
 		return registry.Report{Running: true}, nil
 	}
 	var report registry.Report
-	err = json.Unmarshal(a.body, &report)
+	if json.Unmarshal(a.body, &report) != nil || report.ID == "" && !report.Running {
+		return registry.Report{}, c.unconfirmed(k, a)
+	}
 	report.Running = report.Running || a.status == http.StatusAccepted
-	return report, err
+	return report, nil
 }
 
 // Report returns the report of the node's last load or refresh.
@@ -164,19 +170,18 @@ func (c *Client) Fleet(ctx context.Context, q registry.FleetQuery) (registry.Fle
 // "not-found" says that there is no such member. One of kind "bad-request" says
 // that the member is alive, or that several members have this name.
 func (c *Client) Forget(ctx context.Context, member string) error {
-	return c.removeMember(ctx, member, "forget")
+	return c.removeMember(ctx, member, "forget", "forgotten")
 }
 
 // Expel removes a member from the cluster, given its name or id, even if the
 // member is alive. To keep it out, the key that it knows has to be removed as
 // well, see [Client.Rotate].
 func (c *Client) Expel(ctx context.Context, member string) error {
-	return c.removeMember(ctx, member, "expel")
+	return c.removeMember(ctx, member, "expel", "expelled")
 }
 
-func (c *Client) removeMember(ctx context.Context, member, how string) error {
-	_, err := c.do(ctx, call{method: http.MethodPost, path: "/v1/members/" + url.PathEscape(member) + "/" + how, body: struct{}{}})
-	return err
+func (c *Client) removeMember(ctx context.Context, member, how, done string) error {
+	return c.change(ctx, "/v1/members/"+url.PathEscape(member)+"/"+how, nil, done)
 }
 
 // Registries returns the registries as the node sees them.
@@ -220,7 +225,18 @@ func (c *Client) ForceReloadConfig(ctx context.Context) error {
 }
 
 func (c *Client) reload(ctx context.Context, path string, query url.Values) error {
-	_, err := c.do(ctx, call{method: http.MethodPost, path: path, query: query, body: struct{}{}})
+	return c.change(ctx, path, query, "reloaded")
+}
+
+// change asks for a change that the node confirms with the field done. The status alone
+// proves nothing, because some servers answer 200 to every request.
+func (c *Client) change(ctx context.Context, path string, query url.Values, done string) error {
+	k := call{method: http.MethodPost, path: path, query: query, body: struct{}{}}
+	var fields map[string]any
+	a, err := c.call(ctx, k, &fields)
+	if err == nil && fields[done] == nil {
+		return c.unconfirmed(k, a)
+	}
 	return err
 }
 

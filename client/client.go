@@ -209,6 +209,11 @@ func (c *Client) call(ctx context.Context, k call, out any, ok ...int) (answer, 
 	return a, nil
 }
 
+// unconfirmed returns the error for a success that lacks what a node confirms a change with.
+func (c *Client) unconfirmed(k call, a answer) error {
+	return fmt.Errorf("%s%s: status %d without a confirmation (is it an edgecache node?)", c.base, k.path, a.status)
+}
+
 // escape escapes a name for the end of a path. Slashes in the name stay, unless
 // a proxy might clean the path of them.
 func escape(name string) string {

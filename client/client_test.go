@@ -296,7 +296,7 @@ func TestTheAdministratorsCallsSpeakTheInterface(t *testing.T) {
 		"GET /v1/entries":                 `{"entries":[{"name":"web","state":"fresh"}]}`,
 		"GET /v1/plugins":                 `{"plugins":[{"name":"zone","breaker":"closed","failures":{"fuel":2}}]}`,
 		"POST /v1/plugins/zone/reload":    `{"reloaded":"zone"}`,
-		"POST /v1/config/reload":          `{}`,
+		"POST /v1/config/reload":          `{"reloaded":true}`,
 	}
 	status := http.StatusOK
 	c := serve(t, func(w http.ResponseWriter, r *http.Request) {

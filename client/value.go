@@ -106,7 +106,7 @@ func (c *Client) write(ctx context.Context, name string, k call, o WriteOptions)
 	var connected atomic.Bool
 	a, err := c.do(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }}), k)
 	if err == nil && (json.Unmarshal(a.body, &out.Confirmation) != nil || out.ID == "") {
-		err = fmt.Errorf("%s%s: status %d without a confirmation (is it an edgecache node?)", c.base, k.path, a.status)
+		err = c.unconfirmed(k, a)
 	}
 	if err != nil && connected.Load() && !tellsOutcome(err) {
 		err = fmt.Errorf("%w: %w", ErrWriteUnknown, err)

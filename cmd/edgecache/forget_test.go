@@ -20,7 +20,7 @@ func TestForgetWaitsForSuspectsOnlyIfTheNodeIsUnsynced(t *testing.T) {
 			if r.URL.Path == "/v1/members" {
 				fmt.Fprintf(w, `{"members":[{"name":"b","id":"2","state":%q}]}`, state)
 			} else {
-				fmt.Fprintf(w, `{"synced":%t}`, synced)
+				fmt.Fprintf(w, `{"synced":%t,"forgotten":"2"}`, synced)
 			}
 		}))
 		t.Cleanup(admin.Close)
@@ -34,7 +34,7 @@ func TestMembersAdvisesAForgetThatReachesTheNodeAndSaysWhatItDid(t *testing.T) {
 		if r.URL.Path == "/v1/fleet" {
 			fmt.Fprint(w, `{"lost":[{"name":"site","forget":"site"}],"awaited":[{"name":"shop"}]}`)
 		} else {
-			fmt.Fprint(w, `{}`)
+			fmt.Fprint(w, `{"forgotten":"site"}`)
 		}
 	}))
 	t.Cleanup(admin.Close)
