@@ -13,10 +13,10 @@ info:
     Times are RFC 3339 in UTC. Durations are written as `250ms` or `36h`.
 
     HEAD works wherever GET does, except on a watch and with `index` or `wait`, where it gets 400. Any other method of a
-    known path gets 405 and `Allow`. An unknown path gets 404.
+    known path gets 405 `method` and `Allow`. An unknown path gets 404.
 
-    Errors are `application/problem+json` (RFC 9457). A request that is not HTTP, or larger than the limits, is
-    answered with 400, 408, 413, 414 or 431, and the connection is closed.
+    Errors are `application/problem+json` (RFC 9457). A defect of the node is 500 `internal`. A request that is not HTTP, or
+    larger than the limits, gets 400, 413, 414 or 431, and one that is too slow 408 `bad-request`. Its connection is closed.
 
     The admin port answers 403 if `Host` is not a loopback name, in its certificate or in `admin.hosts`, and if a web page of another
     site asks. It sends no CORS headers. A data port on the loopback without TLS answers 403 to a client that needs no

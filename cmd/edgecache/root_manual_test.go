@@ -1,7 +1,10 @@
 package main
 
 import (
+	"fmt"
 	"maps"
+	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -205,6 +208,90 @@ func TestTheManualHasEveryFieldAndError(t *testing.T) {
 		}
 	}
 	testkit.SameWords(t, "the parameter", parameters, first("| parameter | selects |"))
+}
+
+func TestTheManualHasEveryExitCode(t *testing.T) {
+	meanings := map[string]string{
+		"exitDone": "done", "exitFailed": "failed", "exitUsage": "wrong usage",
+		"exitNotFound": "not found", "exitUnconfirmed": "not confirmed", "exitMissed": "missed a limit",
+	}
+	manual := map[string]string{}
+	var named, program []string
+	for _, row := range testkit.ManualRows(t, "reference/cli.md", "| exit code | meaning |") {
+		manual[row[0]], named = row[1], append(named, row[0])
+	}
+	for _, constant := range regexp.MustCompile(`(?m)^\t(exit\w+) += (\d+)`).FindAllStringSubmatch(string(contentOf(t, "run.go")), -1) {
+		name, code := constant[1], constant[2]
+		program = append(program, code)
+		if want, known := meanings[name]; !known || !strings.Contains(manual[code], want) {
+			t.Errorf("%s is %s, which the manual explains as %q, want %q", name, code, manual[code], want)
+		}
+	}
+	testkit.SameWords(t, "the exit code", program, named)
+}
+
+func TestTheManualHasTheStatusesOfEveryError(t *testing.T) {
+	var manual []string
+	for _, row := range testkit.ManualRows(t, "reference/api.md", "| type | status | meaning |") {
+		words, statuses := testkit.CodeSpans(row[0]), strings.Split(row[1], ", ")
+		for _, word := range words {
+			for _, status := range statuses {
+				manual = append(manual, word+" "+status)
+			}
+		}
+	}
+	testkit.SameWords(t, "the error", errorStatuses(t), manual)
+}
+
+// TestOpenAPIHasTheStatusesOfEveryError looks at the types that the descriptions of responses name.
+func TestOpenAPIHasTheStatusesOfEveryError(t *testing.T) {
+	spec, err := apitest.Load("../../docs/openapi.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	program := errorStatuses(t)
+	shared := spec.Root["components"].(map[string]any)["responses"].(map[string]any)
+	declared := map[string]bool{}
+	declare := func(status string, response map[string]any) {
+		if ref, ok := response["$ref"].(string); ok {
+			response = shared[strings.TrimPrefix(ref, "#/components/responses/")].(map[string]any)
+		}
+		for _, word := range testkit.CodeSpans(response["description"].(string)) {
+			if slices.ContainsFunc(program, func(pair string) bool { return strings.HasPrefix(pair, word+" ") }) {
+				declared[word+" "+status] = true
+			}
+		}
+	}
+	for _, p := range spec.Paths {
+		for _, method := range p.Methods() {
+			responses, _ := p.Operation(method)["responses"].(map[string]any)
+			for status, response := range responses {
+				declare(status, response.(map[string]any))
+			}
+		}
+	}
+	// The introduction has the errors that any request may get, as in "500 `internal`".
+	introduction := spec.Root["info"].(map[string]any)["description"].(string)
+	for _, found := range regexp.MustCompile("(\\d{3})\\s`([a-z-]+)`").FindAllStringSubmatch(introduction, -1) {
+		declared[found[2]+" "+found[1]] = true
+	}
+	testkit.SameWords(t, "in openapi.yaml the error", program, slices.Collect(maps.Keys(declared)))
+}
+
+// errorStatuses returns each type of error with each of its statuses, as in "too-large 413". It
+// reads the source, because the kinds are variables that no list holds.
+func errorStatuses(t *testing.T) (pairs []string) {
+	t.Helper()
+	statuses := map[string]int{}
+	for status := http.StatusBadRequest; status < 600; status++ {
+		statuses[strings.ReplaceAll(http.StatusText(status), " ", "")] = status
+	}
+	source := string(contentOf(t, "../../http/internal/problem/kind.go"))
+	for _, kind := range regexp.MustCompile(`fasthttp\.Status(\w+), "([a-z-]+)"`).FindAllStringSubmatch(source, -1) {
+		pairs = append(pairs, fmt.Sprint(kind[2], " ", statuses[kind[1]]))
+	}
+	slices.Sort(pairs)
+	return slices.Compact(pairs)
 }
 
 // scopesOf returns the scopes that allow an operation, apart from admin.
