@@ -41,15 +41,22 @@ func isThisMachine(address string) bool {
 	return host == "" || host == "localhost" || err == nil && (ip.Unmap().IsLoopback() || ip.IsUnspecified())
 }
 
-// tlsLimit is how long speaksTLS waits for an answer.
+// tlsLimit is how long greetTLS waits for an answer.
 const tlsLimit = 2 * time.Second
 
-// speaksTLS reports whether the port of a URL answers a TLS handshake. It sends
-// nothing afterwards, so it does not matter whose certificate the port has.
+// speaksTLS reports whether the port of a URL answers a TLS handshake.
 func speaksTLS(address string) bool {
+	err := greetTLS(address)
+	_, refused := errors.AsType[tls.AlertError](err) // the server speaks TLS, but refuses the handshake, for example because it wants a certificate
+	return err == nil || refused
+}
+
+// greetTLS offers HTTP in a TLS handshake with the port of a URL. It sends
+// nothing afterwards, so it does not matter whose certificate the port has.
+func greetTLS(address string) error {
 	u, err := url.Parse(address)
 	if err != nil {
-		return false
+		return err
 	}
 	host := u.Host
 	if u.Port() == "" {
@@ -57,12 +64,10 @@ func speaksTLS(address string) bool {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), tlsLimit)
 	defer cancel()
-	dialer := tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true}}
+	dialer := tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"http/1.1"}}}
 	conn, err := dialer.DialContext(ctx, "tcp", host)
 	if err == nil {
 		conn.Close()
-		return true
 	}
-	_, refused := errors.AsType[tls.AlertError](err) // the server speaks TLS, but refuses the handshake, for example because it wants a certificate
-	return refused
+	return err
 }

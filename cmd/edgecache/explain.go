@@ -5,14 +5,12 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/url"
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/edgecache/edgecache/client"
@@ -21,13 +19,13 @@ import (
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
-// needsAdminPort is the advice for an answer that no admin port would give.
-const needsAdminPort = "--address must be the node's admin port (admin.listen, by default " + defaultHost + ")"
-
 // explain adds advice to an error of the client.
 func (g *globals) explain(address string, err error) error {
 	if err == nil {
 		return nil
+	}
+	if wrong := wrongPort(address, err); wrong != nil {
+		return wrong
 	}
 	if p, ok := errors.AsType[*client.Problem](err); ok {
 		return g.explainProblem(p)
@@ -50,13 +48,10 @@ func (g *globals) explain(address string, err error) error {
 		if strings.Contains(e.Err.Error(), "certificate") {
 			return fmt.Errorf("%s: %w (--ca names the file of the authority)", address, e.Err)
 		}
-		if (errors.Is(e, io.EOF) || errors.Is(e, syscall.ECONNRESET)) && strings.HasPrefix(address, "http://") && speaksTLS(address) {
+		if hangsUpOnPlainHTTP(address, e) && speaksTLS(address) {
 			return fmt.Errorf("%s speaks TLS: --address https://%s expected (--ca names the file of its authority)", address, host)
 		}
 		return fmt.Errorf("%s: %w", address, e.Err)
-	}
-	if strings.HasSuffix(err.Error(), "(is it an edgecache node?)") {
-		return fmt.Errorf("%w; %s", err, needsAdminPort)
 	}
 	return err
 }
@@ -80,7 +75,6 @@ func (e *endedError) Error() string {
 }
 
 func (g *globals) explainProblem(p *client.Problem) error {
-	isForeign := !strings.HasPrefix(p.Type, client.ProblemPrefix) // as from a mirror's origin, or from Consul behind the data port
 	switch {
 	case p.Kind() == "unauthenticated" && g.token != "":
 		return fmt.Errorf("%w; the node refused the token from %s", p, g.tokenFrom)
@@ -91,11 +85,7 @@ func (g *globals) explainProblem(p *client.Problem) error {
 	case p.Kind() == "forbidden" && strings.Contains(p.Detail, "scope"):
 		return fmt.Errorf("%w; a token with that scope is needed", p)
 	case p.Kind() == "no-such-route":
-		return fmt.Errorf("%s does not have this route; %s, and the node as new as this program", g.address, needsAdminPort)
-	case isForeign && errors.Is(p, client.ErrNotFound):
-		return &exitError{code: exitNotFound, err: fmt.Errorf("%w; %s", p, needsAdminPort)}
-	case isForeign:
-		return fmt.Errorf("%w; %s", p, needsAdminPort)
+		return fmt.Errorf("%s does not have this route, so the node is older than this program, or this is not its admin port; %s", g.address, needsAdminPort)
 	case errors.Is(p, client.ErrNotFound):
 		return &exitError{code: exitNotFound, err: p}
 	}

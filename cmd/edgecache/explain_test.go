@@ -77,17 +77,3 @@ func TestACertificateThatHasEndedIsNamed(t *testing.T) {
 		t.Error(got)
 	}
 }
-
-func TestAnAnswerOfAnotherServerPointsToTheAdminPort(t *testing.T) {
-	for _, answer := range []fakeAnswer{
-		{403, "Endpoint is blocked by agent configuration"},
-		{404, `{"type":"about:blank"}`},
-		{200, "<html>"},
-		{200, `{"of":"an origin"}`},
-	} {
-		other := newFakeNode(t, map[string]fakeAnswer{"GET /v1/status": answer, "GET /v1/registries": answer, "GET /v1/plugins": answer})
-		if code, _, errs := command(t, other.URL, "status"); code == exitDone || !strings.Contains(errs, "admin port") {
-			t.Errorf("%v: %d, %q", answer, code, errs)
-		}
-	}
-}

@@ -69,6 +69,9 @@ func (g *globals) printWaiting(ctx context.Context, c *client.Client) error {
 	if err != nil {
 		return err
 	}
+	if s.Node == "" {
+		return notAdminPort(c.Address(), "it does not answer with the status of a node")
+	}
 	fmt.Fprintln(g.stdout, term.Clean(s.Node)+" is not a member yet")
 	printDegraded(g.stdout, s)
 	return nil

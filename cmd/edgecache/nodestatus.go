@@ -37,7 +37,7 @@ func statusCommand(g *globals) *cobra.Command {
 					return err
 				}
 				if status.Node == "" {
-					return fmt.Errorf("%s does not answer with the status of a node; %s", c.Address(), needsAdminPort)
+					return notAdminPort(c.Address(), "it does not answer with the status of a node")
 				}
 				registries, err := c.Registries(cmd.Context())
 				if err != nil {

@@ -84,6 +84,9 @@ func (g *globals) write(done, name string, send func(*client.Client) (client.Wri
 	err := g.ask(func(c *client.Client) (err error) {
 		out, err = send(c)
 		if errors.Is(err, client.ErrWriteUnknown) || errors.Is(err, client.ErrWriteUnconfirmed) {
+			if wrong := wrongPort(c.Address(), err); wrong != nil {
+				err = fmt.Errorf("%w: %w", client.ErrWriteUnknown, wrong)
+			}
 			doubt = &exitError{code: exitUnconfirmed, err: err} // advice would take the place of these words
 			return nil
 		}
