@@ -691,7 +691,7 @@ func (fs *fills) askOnce(ctx context.Context, f *flight, have *registry.Record) 
 		u.noteCall(name, &r)
 	}
 	if u.can.Exact { // a URL may hold a secret, and one that fails is no flaw of the origin's data
-		u.noteStatus(&r)
+		u.noteRequest(&r)
 		u.noteSilence(name, r.err, r.received)
 		r.firsthand = r.err == nil
 	} else {

@@ -34,6 +34,7 @@ type upstream struct {
 	tags       listedTags
 	warm       *warmSet
 	old        oldAnswers
+	failed     atomic.Pointer[failedRequest] // only of a mirror; nil: the last request has not failed
 	prober     prober
 	silence    silence
 	writes     writeGroups

@@ -100,7 +100,6 @@ type oldAnswers struct {
 	until   atomic.Int64 // cache time
 	relayed atomic.Bool  // they come from a cache in between, which itself answers
 	newest  atomic.Int64 // cache time of the newest confirmation that an answer has brought; 0: none
-	status  atomic.Pointer[badStatus]
 }
 
 // noteAge notes whether the entry that a fetch has just made is old already.
@@ -121,27 +120,33 @@ func (u *upstream) noteAge(e *entry, r *reply) {
 	}
 }
 
-// A badStatus is the status with which the last call of an exact source has failed.
-type badStatus struct {
-	code int
-	at   time.Duration
+// A failedRequest says how the last request to a mirror's origin has failed. One URL may fail
+// alone, so that does not make the origin count as down.
+type failedRequest struct {
+	status int           // 0: there was no answer
+	cause  string        // why there was none
+	until  time.Duration // the cache time at which it lapses, because no client may ask again
 }
 
-// noteStatus notes how a call of an exact source has ended.
-func (u *upstream) noteStatus(r *reply) {
-	if r.err != nil && r.err.Status != 0 {
-		u.old.status.Store(&badStatus{r.err.Status, r.received})
-	} else if u.old.status.Load() != nil {
-		u.old.status.Store(nil)
+// noteRequest notes how a call of an exact source has ended.
+func (u *upstream) noteRequest(r *reply) {
+	switch err := r.err; {
+	case err != nil && err.Status != 0:
+		u.failed.Store(&failedRequest{status: err.Status, until: r.received + passingLasts})
+	case err != nil && err.Harmless: // the node has given up, which says nothing about the origin
+	case err != nil && !err.NameOnly: // it lasts until a probe has decided whether the origin is down
+		u.failed.Store(&failedRequest{cause: causeOf(err), until: r.received + u.policy.Recheck.probeAfter() + passingLasts})
+	case u.failed.Load() != nil:
+		u.failed.Store(nil)
 	}
 }
 
-// failedStatus returns the status with which the last call has failed, or 0 if that is long ago.
-func (u *upstream) failedStatus(now time.Duration) int {
-	if s := u.old.status.Load(); s != nil && now-s.at < passingLasts {
-		return s.code
+// lastFailed returns how the last request has failed, or the zero value if it has not, or long ago.
+func (u *upstream) lastFailed(now time.Duration) failedRequest {
+	if f := u.failed.Load(); f != nil && now < f.until {
+		return *f
 	}
-	return 0
+	return failedRequest{}
 }
 
 // refusal returns an error while the origin of a mirror refuses the node's credential.
@@ -164,8 +169,11 @@ func (u *upstream) backendHealth(now time.Duration) (why string, down bool) {
 	if s := u.list.newest.Load(); s != nil && len(s.names) > 0 && u.flaws.unreached(s.names) {
 		return "the server of no name can be reached", true
 	}
-	if status := u.failedStatus(now); status != 0 {
-		return fmt.Sprintf("the origin has answered the last request with status %d", status), false
+	switch last := u.lastFailed(now); {
+	case last.status != 0:
+		return fmt.Sprintf("the origin has answered the last request with status %d", last.status), false
+	case last.cause != "" && u.reaches(): // otherwise it counts as down
+		return "the origin has not answered the last request: " + last.cause, false
 	}
 	if err := u.refusal(); err != nil {
 		return err.Error(), false

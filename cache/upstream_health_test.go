@@ -156,3 +156,32 @@ func TestARegistryWithoutPeersOrWatchesIsNotChecked(t *testing.T) {
 		}
 	})
 }
+
+func TestOneRequestWithoutAnAnswerIsReportedUntilTheOriginAnswersOrIsDown(t *testing.T) {
+	withMirror(t, 0, func(t *testing.T, c *cache.Cache, o *httpOrigin) {
+		mustBe := func(state, why string) {
+			t.Helper()
+			synctest.Wait()
+			ready, degraded := c.Ready()
+			if s := c.Registries()[0]; s.State != state || !ready || !strings.HasSuffix(strings.Join(degraded, ""), why) {
+				t.Fatalf("the mirror is %s, want %s; ready: %t; degraded: %q, want %q", s.State, state, ready, degraded, why)
+			}
+		}
+		const unanswered = "registry m: the origin has not answered the last request: connection refused"
+		o.failsWith(errRefused)
+		mustGet(t, c, "other#", "error")
+		mustBe("degraded", unanswered)
+		o.has("two")
+		mustGet(t, c, page, "two")
+		mustBe("up", "")
+
+		o.failsWith(errRefused)
+		mustGet(t, c, page, "two stale")
+		o.asked()
+		time.Sleep(time.Minute - time.Second)
+		mustBe("degraded", unanswered)
+		mustBeAsked(t, o)
+		time.Sleep(5 * time.Second)
+		mustBe("down", "connection refused")
+	})
+}

@@ -98,8 +98,11 @@ func (p *prober) decisiveLocked(s *breaker.Status, r Recheck, now time.Duration)
 	if s.Streak.Failures == 0 || p.fails > 0 || tooSoon {
 		return false
 	}
-	return s.Streak.Failures > 1 && !s.Silent() || now-s.Streak.Last > 2*r.Max
+	return s.Streak.Failures > 1 && !s.Silent() || now-s.Streak.Last > r.probeAfter()
 }
+
+// probeAfter is how long a failure may be the last call before a probe follows it.
+func (r Recheck) probeAfter() time.Duration { return 2 * r.Max }
 
 // nameLocked returns what to ask for. A name that works is best, since it tells a
 // broken name from a broken registry. The list does too, but costs more.

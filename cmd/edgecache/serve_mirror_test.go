@@ -110,6 +110,11 @@ func TestAMirrorCountsEachReadOnceAndExplainsAnOutage(t *testing.T) {
 		t.Errorf("after three reads: %s", out)
 	}
 	origin.Close()
+	s.request("GET", url)
+	first := regexp.MustCompile(`outage: The origin of mirror "origin" (has not answered the last request|is down)\..* the cached response until .* Start the origin`)
+	if _, out, _ := command(t, s.base, "status"); !first.MatchString(strings.Join(strings.Fields(out), " ")) {
+		t.Errorf("after one request without an answer: %s", out)
+	}
 	told := regexp.MustCompile(`outage: The origin of mirror "origin" is down. Clients get the cached response until \d{4}-\d\d-\d\d \d\d:`)
 	testkit.Until(t, "status tells of the outage", func() bool {
 		s.request("GET", url)

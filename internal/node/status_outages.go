@@ -30,7 +30,7 @@ func (n *Node) outages(s *registry.NodeStatus) (list []registry.Outage) {
 		if reserve == nil { // a reload has come in between
 			continue
 		}
-		if r.State == "down" || reserve.Status != 0 || reserve.Refused {
+		if r.State == "down" || reserve.OriginFails() {
 			list = append(list, n.registryOutage(s, &r, reserve))
 		}
 	}
@@ -69,6 +69,12 @@ func (n *Node) registryOutage(s *registry.NodeStatus, r *registry.RegistryStatus
 		o.What = fmt.Sprintf("The %s fails requests with status %d.", subject, reserve.Status)
 		o.ClientsGet = "Where it fails, " + lowerFirst(cached) + " Without a copy, they get the origin's error."
 		o.Remedy = "Look at the log of the origin, or of a proxy before it."
+	case answers && reserve.Unanswered: // so may that
+		o.What = "The " + subject + " has not answered the last request."
+		o.ClientsGet = "Where it does not answer, " + lowerFirst(cached) + " Without a copy, they get 502 or 504."
+		if reserve.Peer {
+			o.ClientsGet += " Another member may still reach it, and fetch what can be cached."
+		}
 	case answers && reserve.Refused:
 		o.What = "The " + subject + " refuses this node's credential."
 		o.ClientsGet = "Clients get its 401 for what is not fresh in the cache, and each refusal withdraws the copy."
