@@ -37,6 +37,8 @@ type Own struct {
 	Response *http.Response
 	// Exchange has the headers that describe this exchange, see [IsPerExchange].
 	Exchange http.Header
+	// Status is what the origin has answered, or 0 if this node has not asked it for this client.
+	Status int
 }
 
 type ticketKey struct{}
@@ -183,16 +185,16 @@ func (t *Ticket) Header() http.Header {
 	return h
 }
 
-// Note keeps those headers of a response that describe its exchange. The ticket may be nil.
-func (t *Ticket) Note(response http.Header) {
+// Note keeps the status of a response, and those headers that describe its exchange. The ticket may be nil.
+func (t *Ticket) Note(resp *http.Response) {
 	if t == nil || t.back == nil {
 		return
 	}
-	exchange := response.Clone()
+	exchange := resp.Header.Clone()
 	maps.DeleteFunc(exchange, func(name string, _ []string) bool { return !IsPerExchange(name) })
 	t.back.mu.Lock()
 	defer t.back.mu.Unlock()
-	t.back.own.Exchange = exchange
+	t.back.own.Exchange, t.back.own.Status = exchange, resp.StatusCode
 }
 
 // Give hands an open response to the ticket's client, in place of an earlier one. It

@@ -137,6 +137,9 @@ func TestALeafServesTheMirrorOfItsParent(t *testing.T) {
 		kiosk.mustAnswer(t, "200 "+value, "GET /a")
 	}
 	kiosk.mustAnswer(t, "200 two", long, "Cache-Control", "no-cache")
+	if _, h := exchange(kiosk.Status().Mirrors[0].Listen, "GET /a"); strings.Contains(h.Get("Cache-Status"), "fwd-status") {
+		t.Errorf("a leaf does not know the origin's status, but says %q", h.Get("Cache-Status"))
+	}
 
 	shop.mustAnswer(t, "200 two Bearer alice", long, "Authorization", "Bearer alice")
 	shop.mustAnswer(t, "200 two", "GET /a?private")

@@ -237,6 +237,7 @@ func (c *conn) deliver(got *found) error {
 	}
 	switch {
 	case err == nil && !outlived:
+		a.FwdStatus = got.own.Status // that of the cache says only whether the record has changed
 		return c.answer(a, got.own.Exchange)
 	case outlived, a.FwdStatus != 0: // another client has got the origin's own error
 		return c.pass(mirror.ReasonStatus)

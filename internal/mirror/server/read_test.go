@@ -312,9 +312,31 @@ func TestALargeResponseStreamsBeforeItHasEnded(t *testing.T) {
 }
 
 func TestCacheStatusHasTheStatusOfTheOrigin(t *testing.T) {
-	n := start(t, http.NotFound)
-	if r := n.expect(404, "GET /a"); !strings.Contains(r.how(), "fwd-status=404") {
-		t.Errorf("%s", r)
+	n := start(t, func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Cache-Control", "max-age="+r.URL.RawQuery)
+		switch {
+		case r.URL.Path == "/missing":
+			http.NotFound(w, r)
+		case r.Header.Get("If-None-Match") != "":
+			w.WriteHeader(http.StatusNotModified)
+		case r.URL.Path == "/tagged":
+			w.Header().Set("Etag", `"1"`)
+		}
+	})
+	for _, tc := range []struct {
+		target               string
+		status, first, again int
+	}{
+		{"/missing?0", 404, 404, 404},
+		{"/plain?0", 200, 200, 200},
+		{"/tagged?0", 200, 200, 304},
+		{"/tagged?3600", 200, 200, 304},
+	} {
+		for _, want := range []int{tc.first, tc.again} {
+			if r := n.expect(tc.status, "GET "+tc.target, "Cache-Control: no-cache"); !strings.Contains(r.how(), fmt.Sprint("fwd-status=", want)) {
+				t.Errorf("%s: %s, want fwd-status=%d", tc.target, r.how(), want)
+			}
+		}
 	}
 }
 

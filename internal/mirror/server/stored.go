@@ -179,9 +179,6 @@ func (c *conn) beginStored(status int, lines string, h *head, a *registry.Answer
 	default:
 		c.count(outcomeMiss)
 	}
-	if a.FwdStatus == http.StatusOK { // the cache says that of each record that it has fetched
-		a.FwdStatus = h.Status
-	}
 	c.begin(status)
 	c.out = append(c.out, lines...)
 	c.describeExchange(h, a)

@@ -119,7 +119,7 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 	}
 	defer detach()
 	s.options.Rule(f.request.Target).DropSetCookies(resp.Header)
-	f.ticket.Note(resp.Header)
+	f.ticket.Note(resp)
 	rec, err := f.answer(ctx, resp)
 	if _, said := errors.AsType[*registry.UpstreamError](err); err == nil || said || errors.Is(err, registry.ErrNotModified) {
 		return rec, err
