@@ -42,7 +42,7 @@ func (c *Cache) Registries() []registry.RegistryStatus {
 		leftOut, shown := u.flaws.status()
 		s.LeftOut, s.Flaws = leftOut, registry.JoinLines(shown)
 		watchErr := u.watchError()
-		backendErr, down := u.backendHealth(now)
+		backendErr, down := c.backendHealth(u, now)
 		switch {
 		case g.Down():
 			s.State = "down"

@@ -20,13 +20,13 @@ type Reserve struct {
 	Merge string // a merge that has the registry as a part
 	Next  bool   // a lookup that fails here goes on to another registry
 
-	Status     int  // only of a mirror: the origin has failed the last request with this; 0: it has not
-	Unanswered bool // only of a mirror: the origin has not answered the last request
-	Refused    bool // only of a mirror: the origin refuses the node's credential
+	Status     int   // only of a mirror: the origin has failed the last request with this; 0: it has not
+	Unanswered bool  // only of a mirror: the origin has not answered the last request
+	Refusal    error // only of a mirror: see Options.Refusal
 }
 
 // OriginFails reports whether the origin of a mirror fails or refuses requests.
-func (r *Reserve) OriginFails() bool { return r.Status != 0 || r.Unanswered || r.Refused }
+func (r *Reserve) OriginFails() bool { return r.Status != 0 || r.Unanswered || r.Refusal != nil }
 
 // Add counts the records of another registry too.
 func (r *Reserve) Add(other Reserve) {
@@ -51,7 +51,7 @@ func (c *Cache) Reserves() map[string]*Reserve {
 	for _, u := range us.all {
 		last := u.lastFailed(now)
 		all[u.Name] = &Reserve{Uncounted: tooMany, Peer: c.peers.ownerReaches(u, allNames), Next: us.goesOnAfter(u),
-			Status: last.status, Unanswered: last.cause != "", Refused: u.refusal() != nil}
+			Status: last.status, Unanswered: last.cause != "", Refusal: c.refusal(u)}
 	}
 	for _, merge := range us.all {
 		for _, part := range merge.parts {

@@ -293,7 +293,7 @@ func (c *Cache) Ready() (ready bool, degraded []string) {
 	ready = ready || c.parent != nil && now-l.started >= leafReadyAfter
 	l.mu.Unlock()
 	for _, u := range c.ups.Load().all {
-		degraded = append(degraded, u.degraded(now)...)
+		degraded = append(degraded, c.degraded(u, now)...)
 	}
 	return ready, degraded
 }

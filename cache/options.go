@@ -40,6 +40,10 @@ type Options struct {
 	// Respell returns the further selectors that an invalidation of this node needs, because a
 	// server stores a name in another spelling than its clients write. It may be nil.
 	Respell func([]registry.Selector) []registry.Selector `yaml:"-"`
+
+	// Refusal returns an error while the origin of a mirror refuses the credential for all clients.
+	// It serves only the status, and must not wait. It may be nil.
+	Refusal func(mirror string) error `yaml:"-"`
 }
 
 // A Policy says how long answers may be served. Each registry may override any

@@ -149,17 +149,17 @@ func (u *upstream) lastFailed(now time.Duration) failedRequest {
 	return failedRequest{}
 }
 
-// refusal returns an error while the origin of a mirror refuses the node's credential.
-func (u *upstream) refusal() error {
-	if origin, ok := u.Source.(interface{ Refusal() error }); ok {
-		return origin.Refusal()
+// refusal returns an error while the origin of a mirror refuses the credential for all clients.
+func (c *core) refusal(u *upstream) error {
+	if !u.can.Exact || c.opts.Refusal == nil {
+		return nil
 	}
-	return nil
+	return c.opts.Refusal(u.Name)
 }
 
 // backendHealth returns what is wrong behind the adapter, or "", and whether that
 // means that the registry is down.
-func (u *upstream) backendHealth(now time.Duration) (why string, down bool) {
+func (c *core) backendHealth(u *upstream, now time.Duration) (why string, down bool) {
 	if watchErr := u.watchError(); u.can.Replica && watchErr != "" {
 		return watchErr, true // only the watch of a replica talks to the registry
 	}
@@ -175,7 +175,7 @@ func (u *upstream) backendHealth(now time.Duration) (why string, down bool) {
 	case last.cause != "" && u.reaches(): // otherwise it counts as down
 		return "the origin has not answered the last request: " + last.cause, false
 	}
-	if err := u.refusal(); err != nil {
+	if err := c.refusal(u); err != nil {
 		return err.Error(), false
 	}
 	if now < time.Duration(u.old.until.Load()) {
@@ -199,12 +199,12 @@ func noAnswer(err *registry.UpstreamError) bool {
 }
 
 // degraded returns everything that is wrong with the registry, for operators.
-func (u *upstream) degraded(now time.Duration) (reasons []string) {
+func (c *core) degraded(u *upstream, now time.Duration) (reasons []string) {
 	say := func(format string, args ...any) {
 		reasons = append(reasons, "registry "+u.Name+fmt.Sprintf(format, args...))
 	}
 	watchErr := u.watchError()
-	backendErr, down := u.backendHealth(now)
+	backendErr, down := c.backendHealth(u, now)
 	switch s := u.breaker.Status(); {
 	case s.Down() && s.LastSuccess >= 0:
 		say(" down %s: %s", (now - s.Streak.Began).Round(time.Second), cmp.Or(watchErr, u.unreached()))

@@ -208,6 +208,16 @@ func (m *mirrors) list() []*mirrorPort {
 	return nil
 }
 
+// refusal is [cache.Options.Refusal].
+func (m *mirrors) refusal(name string) error {
+	for _, p := range m.list() {
+		if p.name == name {
+			return p.server.Refusal()
+		}
+	}
+	return nil
+}
+
 // respell is [cache.Options.Respell]. A purge names a URL as clients write it, and a rule may
 // drop or sort its parameters.
 func (m *mirrors) respell(selectors []registry.Selector) (more []registry.Selector) {

@@ -15,7 +15,7 @@ import (
 )
 
 // A storeOrigin answers each GET with what was last PUT, and with the request's Accept-Language
-// and Authorization. The query is the response's Cache-Control.
+// and Authorization. The query is the response's Cache-Control. It refuses the path /refused.
 type storeOrigin struct {
 	*httptest.Server
 	mu    sync.Mutex // protects the fields below
@@ -31,6 +31,10 @@ func newStoreOrigin(t *testing.T) *storeOrigin {
 		defer o.mu.Unlock()
 		if r.Method == http.MethodPut {
 			o.value = string(body)
+			return
+		}
+		if r.URL.Path == "/refused" {
+			http.Error(w, "the token has ended", http.StatusUnauthorized)
 			return
 		}
 		o.reads++
@@ -147,6 +151,9 @@ func TestALeafServesTheMirrorOfItsParent(t *testing.T) {
 		kiosk.mustAnswer(t, "200 two", "GET /a?private")
 	}
 	kiosk.mustAnswer(t, "502 set mirrors.api.address", "PUT /a lost")
+	if kiosk.mustAnswer(t, "401 has ended", "GET /refused"); kiosk.mirrors.refusal("api") != nil {
+		t.Error("a refusal counts as a fault, although the members have no credential")
+	}
 
 	shop.mustAnswer(t, "200", "PUT /a four")
 	shop.mustAnswer(t, "200 four", long)
@@ -173,7 +180,18 @@ func TestALeafServesTheMirrorOfItsParent(t *testing.T) {
 	const privileged = "200 four Bearer the-token-of-narrow"
 	shop.mustAnswer(t, privileged, long, "Authorization", "Bearer the-token-of-all")
 
-	shop.mustAnswer(t, privileged, "GET /d", "Authorization", "Bearer the-token-of-all")
+	refusals := 0
+	testkit.Until(t, "the leaf tells of the refusal", func() bool {
+		refusals++
+		shop.mustAnswer(t, "401 has ended", fmt.Sprint("GET /refused?", refusals), "Authorization", "Bearer the-token-of-all")
+		o := shop.Status().Outages
+		return len(o) == 1 && strings.HasSuffix(o[0].What, "refuses the members' credential.") && strings.HasPrefix(o[0].Remedy, "On the members")
+	})
+	testkit.Until(t, "the refusal ends", func() bool {
+		shop.mustAnswer(t, privileged, "GET /d", "Authorization", "Bearer the-token-of-all")
+		return len(shop.Status().Outages) == 0
+	})
+
 	stale := func() uint64 { return shop.mirrors.list()[0].server.Stats().Requests["stale"] }
 	before := stale()
 	origin.Close()

@@ -2,6 +2,7 @@ package node
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -75,9 +77,16 @@ func (n *Node) registryOutage(s *registry.NodeStatus, r *registry.RegistryStatus
 		if reserve.Peer {
 			o.ClientsGet += " Another member may still reach it, and fetch what can be cached."
 		}
-	case answers && reserve.Refused:
+	case answers && errors.Is(reserve.Refusal, mirror.ErrMembersRefused):
+		o.What, o.ClientsGet = "The "+subject+" refuses the members' credential.", refusedText
+		o.Remedy = "On the members, correct the mirror's `token_file`, or correct its `headers` and reload."
+	case answers && reserve.Refusal != nil && s.Parent != nil:
 		o.What = "The " + subject + " refuses this node's credential."
-		o.ClientsGet = "Clients get its 401 for what is not fresh in the cache, and each refusal withdraws the copy."
+		o.ClientsGet = "Clients get its 401 for writes, and for reads that pass."
+		o.Remedy = "Correct the `token_file` of the mirror on this leaf."
+	case answers && reserve.Refusal != nil:
+		o.What = "The " + subject + " refuses this node's credential."
+		o.ClientsGet = refusedText
 		o.Remedy = "Correct the mirror's `token_file`, or correct its `headers` and reload."
 	case reserve.Peer:
 		o.What = "This node does not reach the " + subject + "."
@@ -89,11 +98,13 @@ func (n *Node) registryOutage(s *registry.NodeStatus, r *registry.RegistryStatus
 	if n.refuses(s) {
 		o.ClientsGet = "Clients get " + s.Unsynced.ClientsGet + ", because this node is not synced."
 	}
-	if s.Parent != nil {
+	if s.Parent != nil && (r.State == "down" || reserve.Refusal == nil) {
 		o.Remedy = "This leaf asks through its parent. Run `edgecache status` on a member, which says why."
 	}
 	return o
 }
+
+const refusedText = "Clients get its 401 for what is not fresh in the cache, and each refusal withdraws the copy."
 
 func lowerFirst(text string) string { return strings.ToLower(text[:1]) + text[1:] }
 

@@ -38,7 +38,7 @@ func (n *Node) newDNS(cfg *config.Config) (*dns.Server, error) {
 func (n *Node) cacheOptions(cfg *config.Config, regs []cache.Registry) cache.Options {
 	o := cfg.Cache
 	o.Registries, o.Node, o.ReadyAfter = regs, cfg.Node.Name, cfg.Node.ReadyAfter
-	o.Logger, o.Trace, o.Respell = n.log, n.tracing.trace, n.mirrors.respell
+	o.Logger, o.Trace, o.Respell, o.Refusal = n.log, n.tracing.trace, n.mirrors.respell, n.mirrors.refusal
 	if h := n.inherited.Load(); h != nil {
 		o.Policy = h.Policy
 	}

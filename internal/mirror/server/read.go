@@ -181,6 +181,7 @@ func (c *conn) fetch() (got found) {
 	ctx, ticket := c.setup.NewTicket(c.server.base, q.Name, c.fieldsForOrigin())
 	got.Answer, got.err = c.guest.Lookup(ctx, q)
 	got.own, got.final = ticket.TakeAll(), true
+	c.noteRefusal(&got)
 	return got
 }
 

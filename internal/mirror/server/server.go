@@ -75,6 +75,8 @@ type Server struct {
 	headers  headerNotes
 	draining atomic.Bool
 
+	ofMembers mirror.Refusal // only on a leaf
+
 	base    context.Context // ends a while after Close has begun
 	stop    context.CancelFunc
 	serving context.Context // ends when Close begins

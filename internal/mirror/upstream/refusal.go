@@ -10,21 +10,18 @@ import (
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
-// refusalLasts is how long a refusal is reported, and the least time between two lines of the
-// log. It lapses, because a node may have no reason to ask the origin again.
-const refusalLasts = 30 * time.Second
-
 var errRefused = errors.New("the origin refuses this node's credential with status 401")
 
-// A refusal has the times at which the origin has last refused the node's credential, and the log has said so.
-type refusal struct{ at, logged atomic.Pointer[time.Time] }
-
-func isRecent(t *time.Time) bool { return t != nil && time.Since(*t) < refusalLasts }
+// A refusal is that of the node's credential.
+type refusal struct {
+	mirror.Refusal
+	logged atomic.Pointer[time.Time] // when the log has last said so
+}
 
 // Refusal returns an error if the origin has lately refused the node's credential, and has
 // accepted no request since. Such a response is no failure of a lookup, because it withdraws.
 func (s *Source) Refusal() error {
-	if isRecent(s.refusal.at.Load()) {
+	if s.refusal.Holds() {
 		return errRefused
 	}
 	return nil
@@ -35,12 +32,13 @@ func (s *Source) Refusal() error {
 func (s *Source) noteRefusal(sent http.Header, resp *http.Response) {
 	switch r := s.refusal; {
 	case resp.Request != nil && resp.Request.URL.Host != s.base.Host: // a second host gets no credential
-	case resp.StatusCode < http.StatusBadRequest && r.at.Load() != nil:
-		r.at.Store(nil)
+	case resp.StatusCode < http.StatusBadRequest:
+		r.Accepted(time.Now())
 	case resp.StatusCode == http.StatusUnauthorized && s.onlyOwnCredential(sent):
 		now := time.Now()
-		r.at.Store(&now)
-		if last := r.logged.Load(); !isRecent(last) && r.logged.CompareAndSwap(last, &now) {
+		r.Refused(now)
+		last := r.logged.Load()
+		if due := last == nil || now.Sub(*last) >= mirror.RefusalLasts; due && r.logged.CompareAndSwap(last, &now) {
 			s.options.Logger.Warn("the origin refuses this node's credential: correct headers or token_file", "registry", s.options.Name, "status", resp.StatusCode)
 		}
 	}

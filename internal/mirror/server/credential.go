@@ -1,0 +1,38 @@
+package server
+
+import (
+	"net/http"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+)
+
+// Refusal returns an error while the origin refuses the credential with which this node, or the
+// members above this leaf, ask for all clients.
+func (s *Server) Refusal() error {
+	if s.ofMembers.Holds() {
+		return mirror.ErrMembersRefused
+	}
+	if origin, ok := s.setup.Load().upstream.(interface{ Refusal() error }); ok {
+		return origin.Refusal()
+	}
+	return nil
+}
+
+// noteRefusal notes what a response from a leaf's parent says of the members' credential. No
+// credential of a client goes to the parent, so a 401 is about theirs.
+func (c *conn) noteRefusal(got *found) {
+	if !c.setup.Guarded || got.err != nil {
+		return
+	}
+	status := c.setup.headOf(got.Record).Status
+	if own := got.own.Response; own != nil {
+		status = own.StatusCode
+	}
+	switch at := time.Now().Add(-got.Age); {
+	case status == http.StatusUnauthorized:
+		c.server.ofMembers.Refused(at)
+	case status != 0 && status < http.StatusBadRequest:
+		c.server.ofMembers.Accepted(at)
+	}
+}
