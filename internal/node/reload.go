@@ -15,16 +15,7 @@ import (
 type reloads struct {
 	done, refused atomic.Uint64
 	lastRefused   atomic.Bool
-	applied       atomic.Pointer[[]byte] // the text of the file that is in force; nil: unknown
-}
-
-// configNeeds says what would apply the edits of the configuration file. The node compares the
-// texts itself, because a digest in the status would let a reader test guesses of a secret.
-func (n *Node) configNeeds() string {
-	if text := n.reloads.applied.Load(); text != nil {
-		return n.source.Needs(*text)
-	}
-	return ""
+	edits         edits
 }
 
 // load is [config.Source.Load], and also returns the text of the file.
@@ -66,7 +57,7 @@ func (n *Node) reloadAll(ctx context.Context, force bool) error {
 		n.reloads.refused.Add(1)
 		return err
 	}
-	n.reloads.applied.Store(&text)
+	n.reloads.edits.applied.Store(&text)
 	n.followReload(old, cfg)
 	for _, w := range warnings {
 		n.log.Warn(w)

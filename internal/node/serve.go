@@ -43,7 +43,7 @@ func Serve(ctx context.Context, o Options, hangups <-chan os.Signal) error {
 	if err != nil {
 		return err
 	}
-	n.reloads.applied.Store(&text)
+	n.reloads.edits.applied.Store(&text)
 	ctx, n.leaving = context.WithCancel(ctx)
 	defer n.leaving()
 	if err := n.Open(); err != nil {

@@ -16,7 +16,7 @@ func (n *Node) Status() registry.NodeStatus {
 	}
 	s := registry.NodeStatus{
 		Node: n.options.Name, Version: n.version, UptimeMS: time.Since(n.started).Milliseconds(),
-		Ready: ready, Degraded: degraded, Synced: n.synced(), ConfigNeeds: n.configNeeds(),
+		Ready: ready, Degraded: degraded, Synced: n.synced(), ConfigNeeds: n.reloads.edits.need(n.source.Needs),
 		Memory: n.cache.Memory(), Lookups: n.cache.Lookups(), Feeds: n.feeds.status(), Mirrors: n.mirrors.status(),
 	}
 	if !s.Synced {
