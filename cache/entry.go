@@ -380,6 +380,7 @@ func (e *entry) pace(u *upstream, held *entry, r *reply) {
 	}
 	switch stale := a.Stale || e.mode() > registry.ModeNone; {
 	case u.can.Exact: // only lookups ask, and the parent has its own back-off
+		u.noteRelayed(r)
 	case stale && staysStale:
 		e.ownReasons()
 		if e.fails = 1; held != nil {

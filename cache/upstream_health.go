@@ -120,6 +120,20 @@ func (u *upstream) noteAge(e *entry, r *reply) {
 	}
 }
 
+// noteRelayed notes whether a leaf's parent has sent a response that only an outage allows it to
+// serve. That ends with a response which the origin has confirmed since.
+func (u *upstream) noteRelayed(r *reply) {
+	a := r.parent
+	inOutage := a.RetryIn > 0 || r.received-r.confirmedAt() > a.Revalidate
+	switch until := time.Duration(u.old.until.Load()); {
+	case a.Stale && inOutage && !r.lapsed:
+		u.old.relayed.Store(true)
+		u.old.until.Store(int64(r.received + passingLasts))
+	case !a.Stale && r.confirmedAt() >= until-passingLasts:
+		u.old.until.Store(0)
+	}
+}
+
 // A failedRequest says how the last request to a mirror's origin has failed. One URL may fail
 // alone, so that does not make the origin count as down.
 type failedRequest struct {

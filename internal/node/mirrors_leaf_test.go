@@ -198,6 +198,10 @@ func TestALeafServesTheMirrorOfItsParent(t *testing.T) {
 	if shop.mustAnswer(t, privileged, "GET /d", "Authorization", "Bearer the-token-of-all"); stale() != before+1 {
 		t.Error("the parent's copy in an outage does not count as stale")
 	}
+	testkit.Until(t, "the leaf tells of the outage", func() bool {
+		shop.mustAnswer(t, privileged, "GET /d", "Authorization", "Bearer the-token-of-all")
+		return strings.Contains(strings.Join(shop.Status().Degraded, "\n"), "registry api: its answers are already stale")
+	})
 
 	hub.Close()
 	shop.Close()
