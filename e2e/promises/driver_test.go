@@ -64,6 +64,7 @@ type driver struct {
 	fragile    bool // a record that cannot be read ends its watch, as its page says
 	declines   bool // it has a watch, which its configuration turns off
 	login      bool // the server can refuse the nodes' credentials
+	loginLists bool // it then still answers lookups, so leaves see no fault
 	newPlugin  bool // the earlier release cannot run its plugin
 	padded     bool // a node keeps the padding that serve adds to its answers in the shape small
 	longOnly   bool // the driver before it has the same name, and the short TTL
@@ -125,7 +126,7 @@ var drivers = []*driver{
 	{name: "http", registry: "http", kind: mirrored, open: openMirrored, unlisted: true, padded: true,
 		few: []string{"settings/short/dead+kill+hard", "mixed/short/hung+verify+restored", "leaves/short/link+leaf+parent"}},
 	{name: "http", registry: "http", feed: "kafka", kind: mirrored, open: openPurgedMirror, follows: true, longOnly: true, unlisted: true, padded: true,
-		few: []string{"leaves/long/link", "small/long/verify"}},
+		few: []string{"leaves/long/link+dead", "small/long/verify"}},
 	{name: "httpjson", registry: "httpjson", kind: service, open: openHTTPJSON, login: true, padded: true},
 	{name: "httpjson-poll", registry: "httpjson", kind: service, open: openPolledJSON, follows: true, listFollows: true, arrival: poll, alive: 2 * time.Minute, login: true,
 		also: []string{"old-member/long/link+hard"}},
@@ -147,7 +148,7 @@ var drivers = []*driver{
 	{name: "wasm", registry: "wasm", kind: service, open: openWASM, fragile: true, follows: true, arrival: poll, alive: 2 * time.Minute, login: true},
 	{name: "wasm-unpolled", registry: "wasm", kind: service, open: openUnpolledWASM, declines: true, login: true,
 		few: []string{"one/short/mute+dead+refused"}}, // with three faults it begins early, and ends long before the plan
-	{name: "zookeeper", registry: "wasm", kind: service, open: openZooKeeper, installs: []string{"zookeeper"}, follows: true, alive: 2 * time.Minute, login: true, newPlugin: true,
+	{name: "zookeeper", registry: "wasm", kind: service, open: openZooKeeper, installs: []string{"zookeeper"}, follows: true, alive: 2 * time.Minute, login: true, loginLists: true, newPlugin: true,
 		few: []string{"alike/long/dead+kill+bad", "one/long/hung+refused+restored"}},
 }
 

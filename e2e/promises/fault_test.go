@@ -23,7 +23,7 @@ type fault struct {
 var faults = []*fault{
 	{name: "dead", play: (*run).dead},
 	{name: "hung", fits: func(d *driver, _ *shape) bool { return !d.local }, play: (*run).hung},
-	{name: "refused", fits: func(d *driver, _ *shape) bool { return d.login }, play: (*run).refused},
+	{name: "refused", fits: func(d *driver, s *shape) bool { return d.login && !(d.loginLists && s.leaves) }, play: (*run).refused},
 	{name: "idle", play: (*run).idle},
 	{name: "mute", fits: func(d *driver, _ *shape) bool { return d.declines }, play: (*run).mute},
 	{name: "empty", play: (*run).empty},
