@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
 	"github.com/edgecache/edgecache/registry/jsonfields"
@@ -27,19 +28,32 @@ const (
 )
 
 // A lister lets one caller at a time fetch the list. Waiting callers share the
-// result of a fetch that began after their call. They never share an earlier
-// one, which the registry may have answered before the change that they want to
-// see.
+// result of a fetch that began after their call. The registry may have answered an
+// earlier one before the change that they want to see.
 type lister struct {
 	sequence atomic.Uint64
 	turn     chan struct{} // holds a value while a caller fetches the list; protects the fields below
 
-	began   uint64    // sequence at the start of the last fetch
-	at      time.Time // of that start
-	through bool      // whether it asked for the registry's latest state
-	err     error     // the error of that fetch
+	began   uint64        // sequence at the start of the last fetch
+	at      time.Time     // of that start
+	took    time.Duration // how long it lasted
+	through bool          // whether it asked for the registry's latest state
+	err     error         // the error of that fetch
 	good    *listing
 	skipped int // number of items without a name in the last listing
+}
+
+// reuseFactor says for how many times the duration of its fetch a list is used again.
+const reuseFactor = 10
+
+// reuses reports whether the last list may answer a lookup that came after it. A node that
+// loads or renews all names would otherwise fetch the list for every few of them. Clients
+// get a new one, and only a new one proves an absence. The caller has the turn.
+func (l *lister) reuses(ctx context.Context, name string) bool {
+	recent := l.err == nil && time.Since(l.at) < reuseFactor*l.took
+	newEnough := !registry.IsReadThrough(ctx) || l.through && l.at.After(registry.WantedSince(ctx))
+	usable := recent && newEnough && !watch.InUse(ctx)
+	return usable && name != "" && l.good.items[name] != nil
 }
 
 // A listing is a complete list. It is never changed.
@@ -57,7 +71,10 @@ type listing struct {
 func (l *listing) sortedNames() []string { return slices.Sorted(maps.Keys(l.items)) }
 
 // listing returns a list whose fetch began after this call.
-func (s *Source) listing(ctx context.Context) (*listing, error) {
+func (s *Source) listing(ctx context.Context) (*listing, error) { return s.listingFor(ctx, "") }
+
+// listingFor is listing for the lookup of a name, for which an earlier list may do.
+func (s *Source) listingFor(ctx context.Context, name string) (*listing, error) {
 	l := &s.list
 	came := l.sequence.Add(1)
 	select {
@@ -73,12 +90,16 @@ func (s *Source) listing(ctx context.Context) (*listing, error) {
 		}
 		return l.good, l.err
 	}
+	if l.reuses(ctx, name) && registry.Attest(ctx, l.good.evidence.And(registry.Evidence{Asked: l.at})) {
+		registry.Spare(ctx)
+		return l.good, nil
+	}
 	began, at := l.sequence.Add(1), time.Now()
 	got, err := s.fetchList(ctx, l.good)
 	if err != nil && ctx.Err() != nil {
 		return nil, err // this caller's context ended; that says nothing for the next one
 	}
-	l.began, l.at, l.through, l.err = began, at, registry.IsReadThrough(ctx), err
+	l.began, l.at, l.took, l.through, l.err = began, at, time.Since(at), registry.IsReadThrough(ctx), err
 	if err != nil {
 		return nil, err
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 func (s *Source) lookupInList(ctx context.Context, name string, have *registry.Record) (*registry.Record, error) {
-	l, err := s.listing(ctx)
+	l, err := s.listingFor(ctx, name)
 	if err != nil {
 		return nil, err
 	}
