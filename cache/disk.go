@@ -27,7 +27,7 @@ type disk struct {
 	store     Store
 
 	wake    chan struct{}  // holds one value: there is something to write
-	drained chan struct{}  // holds one value: changes were dropped, and now there is room
+	drained chan struct{}  // holds one value: changes were dropped or evicted, and now there is room
 	quit    chan struct{}  // closed by Close, once nothing more is queued
 	done    chan struct{}  // closed when the writer ends; nil: it was not started
 	running sync.WaitGroup // goroutines that may be stuck in the store

@@ -20,8 +20,8 @@ const (
 
 // backfill regularly queues the entries in memory that the disk lacks. These
 // are writes that were dropped or failed, all entries after the store began a
-// fresh directory, and entries that a watch confirmed, since a watch queues no
-// write for that.
+// fresh directory or got over a shortage of space, and entries that a watch
+// confirmed, since a watch queues no write for that.
 func (d *disk) backfill() {
 	for d.awaitBackfill() {
 		noted := 0
@@ -58,10 +58,43 @@ func (d *disk) noteRoomLocked() {
 		return
 	}
 	d.overflowed = false
+	d.wakeBackfill()
+}
+
+func (d *disk) wakeBackfill() {
 	select {
 	case d.drained <- struct{}{}:
 	default: // a pass is due already
 	}
+}
+
+// regained returns the channel on which the store tells that it has room again for
+// entries that it evicted. It is nil if the store tells nothing.
+func (d *disk) regained() <-chan struct{} {
+	if s, ok := d.store.(interface{ Regained() <-chan struct{} }); ok {
+		return s.Regained()
+	}
+	return nil
+}
+
+// forgetSaved takes back all notes that the disk has a record, since the store does not
+// say which ones it evicted, and begins a pass. Only the writer may call it: a batch under
+// way would note entries as saved that it has only confirmed.
+func (d *disk) forgetSaved() {
+	d.order.Lock()
+	d.mem.packed.InvalidateAll() // their entries would count as saved
+	d.order.Unlock()
+	for k := range d.mem.records.Keys() {
+		d.order.Lock() // an entry that replaces another one takes over its note
+		if e := d.mem.peek(k); e != nil {
+			e.savedIn.Store(0)
+		}
+		d.order.Unlock()
+	}
+	for _, u := range d.ups.Load().all {
+		u.warm.forgetSaved()
+	}
+	d.wakeBackfill()
 }
 
 // queueWriteAgain queues an entry in memory if lacks says so. It reports

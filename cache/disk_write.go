@@ -43,9 +43,12 @@ func (d *disk) runWriter() {
 	defer close(d.done)
 	defer d.writeRest()
 	due := d.now() - ungathered*gatherFor // when the next batch is due, if batches are written steadily
+	regained := d.regained()
 	for {
 		select {
 		case <-d.wake:
+		case <-regained:
+			d.forgetSaved()
 		case <-d.quit:
 			return
 		}

@@ -101,6 +101,16 @@ func (w *warmSet) changeCopy(name string, change func(*keptCopy)) {
 	}
 }
 
+// forgetSaved has the leaf fetch the records again that only its disk had.
+func (w *warmSet) forgetSaved() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for name, c := range w.copies {
+		c.onDisk = false
+		w.copies[name] = c
+	}
+}
+
 // A copyState says what a name needs that memory lacks.
 type copyState uint8
 

@@ -149,6 +149,8 @@ func (s *Store) Degraded() []string {
 	}
 	if reason := s.room.full(); reason != "" {
 		list = append(list, "store full: "+reason)
+	} else if reason := s.room.lacking(); reason != "" {
+		list = append(list, "store full earlier: "+reason)
 	}
 	return list
 }

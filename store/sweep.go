@@ -144,7 +144,7 @@ func (s *Store) expire(d *directory) error {
 // evict deletes entries until the rest has enough space, beginning with those
 // that expire first. Then it compacts, which frees the space.
 func (s *Store) evict(d *directory) error {
-	for excess := s.lastingExcess(d); excess > 0; excess = s.lastingExcess(d) {
+	for excess, scarce := s.lastingExcess(d); excess > 0; excess, scarce = s.lastingExcess(d) {
 		var gone, removed uint64
 		for gone < excess {
 			hold, rest := sweepHold, time.Duration(evictRest)
@@ -152,6 +152,9 @@ func (s *Store) evict(d *directory) error {
 				hold, rest = urgentHold, evictUrgent
 			}
 			n, bytes, err := s.sweepEntries(d, math.MaxInt64, excess-gone, hold, rest)
+			if scarce && bytes > 0 {
+				s.room.noteShortage()
+			}
 			if err != nil {
 				return err
 			}
@@ -160,7 +163,7 @@ func (s *Store) evict(d *directory) error {
 			}
 			gone, removed = gone+bytes, removed+uint64(n)
 		}
-		if removed > 0 {
+		if removed > 0 && !scarce {
 			s.log.Info("store: entries are evicted", "bytes", gone, "looked at", removed)
 		}
 		if err := s.compact(d); err != nil || removed == 0 {

@@ -38,7 +38,7 @@ func (s *Store) compact(d *directory) (err error) {
 		if err := d.db.Compact(s.ctx, r[0], r[1], false); err != nil {
 			return err
 		}
-		if s.lastingExcess(d) == 0 {
+		if excess, _ := s.lastingExcess(d); excess == 0 {
 			return nil
 		}
 		if s.room.full() == "" {
@@ -51,7 +51,7 @@ func (s *Store) compact(d *directory) (err error) {
 // lastingExcess measures how many bytes of entries must go. Tables that Pebble is
 // rewriting, or has yet to delete, do not count: on a slow disk, all entries would be
 // evicted in their place.
-func (s *Store) lastingExcess(d *directory) uint64 {
+func (s *Store) lastingExcess(d *directory) (n uint64, scarce bool) {
 	passing := func() uint64 {
 		m := d.db.Metrics()
 		return m.Table.ObsoleteSize + m.Table.ZombieSize + uint64(max(m.Compact.InProgressBytes, 0))

@@ -27,7 +27,7 @@ const (
 	fullUntil  = 1.3  // until no more than this is used
 	evictAbove = 1.5  // when more is used, entries are evicted
 	evictUntil = 2.0  // until no more than this is used
-	freeMargin = 1.10 // times min_free: with less free space entries are evicted, and with more a full disk counts as free again
+	freeMargin = 1.10 // times min_free: with less free space entries are evicted if that helps, and with more a full disk counts as free again
 
 	ballastName  = "ballast"
 	ballastBytes = 64 << 20
@@ -45,21 +45,23 @@ type headroom struct {
 	min float64 // the share of the file system that must be free
 	log *slog.Logger
 
-	failing rarely          // limits how often failures are logged
-	closing <-chan struct{} // closed when the store is
+	failing  rarely          // limits how often failures are logged
+	closing  <-chan struct{} // closed when the store is
+	regained chan struct{}   // see [Store.Regained]
 
-	mu      sync.Mutex   // protects the fields below; never held over a call of fs
-	used    uint64       // bytes of the directory in use
-	sharer  func() int64 // see [Store.ShareWith]; nil: there is none
-	beside  uint64       // bytes of its files
-	usage   vfs.DiskUsage
-	noSpace bool   // a write has failed for lack of space since the last check
-	reason  string // why no entries may be written; "": they may
-	ballast bool   // the ballast exists
+	mu       sync.Mutex   // protects the fields below; never held over a call of fs
+	used     uint64       // bytes of the directory in use
+	sharer   func() int64 // see [Store.ShareWith]; nil: there is none
+	beside   uint64       // bytes of its files
+	usage    vfs.DiskUsage
+	noSpace  bool      // a write has failed for lack of space since the last check
+	reason   string    // why no entries may be written; "": they may
+	ballast  bool      // the ballast exists
+	shortage *shortage // nil: none
 }
 
 func newHeadroom(o Options) *headroom {
-	return &headroom{fs: o.FS, dir: o.Dir, max: uint64(o.MaxBytes), min: float64(o.MinFree), log: o.Logger}
+	return &headroom{fs: o.FS, dir: o.Dir, max: uint64(o.MaxBytes), min: float64(o.MinFree), log: o.Logger, regained: make(chan struct{}, 1)}
 }
 
 // diskFull is called when a write has failed for lack of space. It deletes the
@@ -108,6 +110,7 @@ func (h *headroom) check(number uint32) {
 	case before != "" && reason == "":
 		h.log.Warn("store: there is space again, so entries are written again", "full", false)
 	}
+	h.endShortage()
 	if make {
 		h.makeBallast()
 	}
@@ -160,6 +163,13 @@ func (h *headroom) leastLocked() uint64 { return uint64(h.min * float64(h.usage.
 // missingLocked returns the free space below which entries are evicted.
 func (h *headroom) missingLocked() uint64 { return uint64(float64(h.leastLocked()) * freeMargin) }
 
+// spareLocked returns how many bytes the files beside the directory may have, or entries
+// take in their place, at a safe distance from eviction for free space. It may be negative.
+func (h *headroom) spareLocked() int64 {
+	keptFree := uint64(float64(h.missingLocked())*freeMargin) + 2*h.ballastSizeLocked()
+	return int64(h.beside+h.usage.AvailBytes) - int64(keptFree)
+}
+
 // full returns why no entries may be written, or "" if they may.
 func (h *headroom) full() string {
 	h.mu.Lock()
@@ -175,20 +185,29 @@ func (h *headroom) bytes() uint64 {
 }
 
 // excess returns how many bytes of entries should be evicted.
-func (h *headroom) excess() uint64 { return h.excessWithout(0) }
+func (h *headroom) excess() uint64 {
+	n, _ := h.excessWithout(0)
+	return n
+}
 
-// excessWithout returns the excess that is left once some bytes are freed.
-func (h *headroom) excessWithout(freed uint64) uint64 {
+// excessWithout returns the excess that is left once some bytes are freed. scarce
+// says that the file system lacks free space, whatever max_bytes allows.
+func (h *headroom) excessWithout(freed uint64) (n uint64, scarce bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	var n uint64
-	if used := h.used - min(h.used, freed); used > h.below(evictAbove) {
+	used := h.used - min(h.used, freed)
+	if used > h.below(evictAbove) {
 		n = used - h.below(evictUntil)
 	}
 	if want, free := h.missingLocked(), h.usage.AvailBytes+freed; free < want {
-		n = max(n, uint64(float64(want)*freeMargin)-free)
+		// Above min_free, eviction only keeps the disk from getting full. A store that is
+		// small beside what others write would lose everything, and prevent nothing.
+		lacks := uint64(float64(want)*freeMargin) - free
+		if free < h.leastLocked() || lacks <= used/2 {
+			return max(n, lacks), true
+		}
 	}
-	return n
+	return n, false
 }
 
 func (h *headroom) ballastPath() string { return h.fs.PathJoin(h.dir, ballastName) }

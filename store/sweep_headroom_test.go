@@ -54,7 +54,7 @@ func TestADiskIsFullBelowMinFreeAndForAMarginAbove(t *testing.T) {
 		full   bool
 		excess bool
 	}{
-		{60, false, false}, {54, false, true}, {49, true, true}, {52, true, true}, {54, true, true}, {56, false, false}, {51, false, true},
+		{60, false, false}, {54, false, false}, {49, true, true}, {52, true, false}, {54, true, false}, {56, false, false}, {51, false, false},
 	} {
 		setFree(mem, c.free)
 		h.check(1)

@@ -19,8 +19,7 @@ func (s *Store) Room() int64 {
 	forEntries := h.used + uint64(slackOf(h.max))
 	room := int64(h.max - min(forEntries, h.max/2))
 	if h.usage.TotalBytes > 0 {
-		keptFree := uint64(float64(h.missingLocked())*freeMargin) + 2*h.ballastSizeLocked()
-		room = min(room, int64(h.beside+h.usage.AvailBytes)-int64(keptFree))
+		room = min(room, h.spareLocked())
 	}
 	return max(room, 0)
 }
