@@ -147,6 +147,9 @@ func (c *core) ask(ctx context.Context, u *upstream, q ask.Question) (ask.Answer
 	defer cancel()
 	u.breaker.CountCall()
 	a, err := c.parent.Ask(call, q)
+	if err == nil && u.can.Exact {
+		u.noteParentsRequest(&a, c.now())
+	}
 	var failed *registry.UpstreamError
 	switch {
 	case err != nil:

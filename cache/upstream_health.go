@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/fleet/ask"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -155,6 +156,24 @@ func (u *upstream) noteRequest(r *reply) {
 	}
 }
 
+// noteParentsRequest is noteRequest on a leaf. The parent also answers from its cache, so only a
+// response that the origin has confirmed since ends a failure.
+func (u *upstream) noteParentsRequest(a *ask.Answer, now time.Duration) {
+	switch last := u.failed.Load(); {
+	case a.Failure == nil:
+		if last != nil && a.Confirmed >= last.until-passingLasts {
+			u.failed.CompareAndSwap(last, nil)
+		}
+	case a.Failure.Cause != ask.Failed && a.Failure.Cause != ask.TimedOut: // the parent has not asked
+	case a.Failure.Status != 0:
+		u.failed.Store(&failedRequest{status: a.Failure.Status, until: now + passingLasts})
+	default:
+		u.failed.Store(&failedRequest{cause: "the parent has got no response; " + memberSaysWhy, until: now + passingLasts})
+	}
+}
+
+const memberSaysWhy = "`edgecache status` on a member says why"
+
 // lastFailed returns how the last request has failed, or the zero value if it has not, or long ago.
 func (u *upstream) lastFailed(now time.Duration) failedRequest {
 	if f := u.failed.Load(); f != nil && now < f.until {
@@ -195,7 +214,7 @@ func (c *core) backendHealth(u *upstream, now time.Duration) (why string, down b
 	if now < time.Duration(u.old.until.Load()) {
 		why = "its answers are already stale when they arrive"
 		if u.heir != nil {
-			why += " from the parent; `edgecache status` on a member says why"
+			why += " from the parent; " + memberSaysWhy
 		}
 		return why, !u.old.relayed.Load()
 	}

@@ -202,6 +202,12 @@ func TestALeafServesTheMirrorOfItsParent(t *testing.T) {
 		shop.mustAnswer(t, privileged, "GET /d", "Authorization", "Bearer the-token-of-all")
 		return strings.Contains(strings.Join(shop.Status().Degraded, "\n"), "registry api: its answers are already stale")
 	})
+	testkit.Until(t, "the leaf tells of a request without a copy", func() bool {
+		shop.mustAnswer(t, "502 no answer from its origin", "GET /new", "Authorization", "Bearer the-token-of-all")
+		shop.mustAnswer(t, privileged, "GET /d", "Authorization", "Bearer the-token-of-all") // a copy ends nothing
+		o := shop.Status().Outages
+		return len(o) == 1 && strings.HasSuffix(o[0].What, "has not answered the last request.") && strings.Contains(o[0].Remedy, "on a member")
+	})
 
 	hub.Close()
 	shop.Close()

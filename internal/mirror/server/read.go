@@ -251,7 +251,7 @@ func (c *conn) deliver(got *found) error {
 	case o.leaf && o.Address != "" && mirror.HasHeaders(c.query.Name): // a parent of an earlier release takes no headers
 		return c.pass(reasonName)
 	case o.leaf:
-		return refuse(http.StatusBadGateway, "this leaf has got no response from its parent, and no cached response may be served; `edgecache status` says why")
+		return refuse(http.StatusBadGateway, "mirror %q got no answer from its origin by way of a parent, and no cached response may be served; `edgecache status` says why", c.server.name)
 	}
 	return c.unanswered(err, ", and no cached response may be served")
 }
