@@ -208,7 +208,7 @@ func (c *core) backendHealth(u *upstream, now time.Duration) (why string, down b
 	case last.cause != "" && u.reaches(): // otherwise it counts as down
 		return "the origin has not answered the last request: " + last.cause, false
 	}
-	if err := c.refusal(u); err != nil {
+	if err := c.refusal(u); err != nil && u.reaches() { // an outage may have begun since
 		return err.Error(), false
 	}
 	if now < time.Duration(u.old.until.Load()) {

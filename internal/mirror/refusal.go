@@ -2,16 +2,31 @@ package mirror
 
 import (
 	"errors"
+	"strings"
 	"sync/atomic"
 	"time"
 )
 
-// RefusalLasts is how long a refusal is reported. It lapses, because a node may have no
-// reason to ask the origin again.
-const RefusalLasts = 30 * time.Second
+// ErrRefused is what a node reports while the origin refuses the requests that it makes itself.
+var ErrRefused = errors.New("the origin refuses this node's credential with status 401")
 
 // ErrMembersRefused is what a leaf reports while the origin refuses the requests that the members make for it.
 var ErrMembersRefused = errors.New("the origin refuses the members' credential with status 401")
+
+// MendRefusal returns what to do about a fault that a member or a leaf reports, or "" if the
+// fault is no refusal of a credential.
+func MendRefusal(fault string, ofLeaf bool) string {
+	const correct = "correct the mirror's `token_file`, or correct its `headers` and reload"
+	switch {
+	case strings.HasSuffix(fault, ErrMembersRefused.Error()):
+		return "on the members, " + correct
+	case !strings.HasSuffix(fault, ErrRefused.Error()):
+		return ""
+	case ofLeaf:
+		return "correct the `token_file` of the mirror on the leaf"
+	}
+	return correct
+}
 
 // A Refusal notes whether the origin refuses a credential. It is safe for concurrent use.
 type Refusal struct{ at atomic.Pointer[time.Time] }
@@ -26,8 +41,8 @@ func (r *Refusal) Accepted(at time.Time) {
 	}
 }
 
-// Holds reports whether the origin has lately refused the credential, and has not accepted it since.
-func (r *Refusal) Holds() bool {
+// Holds reports whether the origin has refused the credential within a time, and has not accepted it since.
+func (r *Refusal) Holds(within time.Duration) bool {
 	at := r.at.Load()
-	return at != nil && time.Since(*at) < RefusalLasts
+	return at != nil && time.Since(*at) < within
 }

@@ -79,15 +79,12 @@ func (n *Node) registryOutage(s *registry.NodeStatus, r *registry.RegistryStatus
 		}
 	case answers && errors.Is(reserve.Refusal, mirror.ErrMembersRefused):
 		o.What, o.ClientsGet = "The "+subject+" refuses the members' credential.", refusedText
-		o.Remedy = "On the members, correct the mirror's `token_file`, or correct its `headers` and reload."
 	case answers && reserve.Refusal != nil && s.Parent != nil:
 		o.What = "The " + subject + " refuses this node's credential."
 		o.ClientsGet = "Clients get its 401 for writes, and for reads that pass."
-		o.Remedy = "Correct the `token_file` of the mirror on this leaf."
 	case answers && reserve.Refusal != nil:
 		o.What = "The " + subject + " refuses this node's credential."
 		o.ClientsGet = refusedText
-		o.Remedy = "Correct the mirror's `token_file`, or correct its `headers` and reload."
 	case reserve.Peer:
 		o.What = "This node does not reach the " + subject + "."
 		o.ClientsGet = "If another member reaches it, clients still get what can be cached. If none does, " + lowerFirst(cached) + " " + others
@@ -98,7 +95,9 @@ func (n *Node) registryOutage(s *registry.NodeStatus, r *registry.RegistryStatus
 	if n.refuses(s) {
 		o.ClientsGet = "Clients get " + s.Unsynced.ClientsGet + ", because this node is not synced."
 	}
-	if s.Parent != nil && (r.State == "down" || reserve.Refusal == nil) {
+	if mend := mirror.MendRefusal(r.LastError, s.Parent != nil); mend != "" {
+		o.Remedy = sentence(mend)
+	} else if s.Parent != nil {
 		o.Remedy = "This leaf asks through its parent. Run `edgecache status` on a member, which says why."
 	}
 	return o
@@ -116,9 +115,10 @@ func remedyOf(server outbound.Server, lastError string) string {
 	if server.Files {
 		server.Address = "`path`"
 	}
-	text := tlsKey.ReplaceAllString(server.Remedy(lastError), "`$0`")
-	return strings.ToUpper(text[:1]) + text[1:] + "."
+	return sentence(tlsKey.ReplaceAllString(server.Remedy(lastError), "`$0`"))
 }
+
+func sentence(text string) string { return strings.ToUpper(text[:1]) + text[1:] + "." }
 
 var tlsKey = regexp.MustCompile(`tls\.\w+`)
 

@@ -7,10 +7,13 @@ import (
 	"github.com/edgecache/edgecache/internal/mirror"
 )
 
+// membersRefusalLasts is short, because a leaf does not learn that the members have another credential.
+const membersRefusalLasts = 30 * time.Second
+
 // Refusal returns an error while the origin refuses the credential with which this node, or the
 // members above this leaf, ask for all clients.
 func (s *Server) Refusal() error {
-	if s.ofMembers.Holds() {
+	if s.ofMembers.Holds(membersRefusalLasts) {
 		return mirror.ErrMembersRefused
 	}
 	if origin, ok := s.setup.Load().upstream.(interface{ Refusal() error }); ok {

@@ -13,3 +13,11 @@ func Judge(strict bool, rule mirror.Rule, status int, h http.Header, now time.Ti
 	v := judge(&mirror.Options{Strict: strict}, &rule, status, h, now)
 	return v.why, v.windows, v.age
 }
+
+// NoteRefusal notes a 401 for a request with the node's credential, without a connection.
+func (s *Source) NoteRefusal() error {
+	sent := http.Header{}
+	err := s.addConfigured(sent)
+	s.noteRefusal(sent, &http.Response{StatusCode: http.StatusUnauthorized})
+	return err
+}

@@ -2,10 +2,14 @@ package upstream_test
 
 import (
 	"log/slog"
+	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/mirror/upstream"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
@@ -23,6 +27,36 @@ func TestARefusalOfTheNodesCredentialIsToldUntilTheOriginAccepts(t *testing.T) {
 	if r.send("GET", "/a", "", ""); r.Refusal() != nil {
 		t.Errorf("after a success: %v", r.Refusal())
 	}
+}
+
+func TestWithoutRequestsARefusalLastsUntilTheCredentialChangesOrAnHourHasPassed(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "token")
+	testkit.WriteFile(t, file, "the-old-token")
+	synctest.Test(t, func(t *testing.T) {
+		s, err := upstream.New(mirror.Options{Name: "api", Address: "http://127.0.0.1:1", Listen: "127.0.0.1:0", TokenFile: file})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.Close()
+		refuse := func() {
+			if err := s.NoteRefusal(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		after := func(wait time.Duration, want error) {
+			t.Helper()
+			if time.Sleep(wait); s.Refusal() != want {
+				t.Fatalf("after %s: %v, want %v", wait, s.Refusal(), want)
+			}
+		}
+		refuse()
+		after(time.Minute, mirror.ErrRefused)
+		testkit.WriteFile(t, file, "the-new-token")
+		after(5*time.Second, nil)
+		refuse()
+		after(59*time.Minute, mirror.ErrRefused)
+		after(time.Minute, nil)
+	})
 }
 
 func TestOtherRefusalsAreNoFaultOfTheNode(t *testing.T) {

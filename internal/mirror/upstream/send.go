@@ -101,13 +101,10 @@ func (s *Source) request(ctx context.Context, r mirror.Passed) (*http.Request, e
 	u.RawPath = s.base.EscapedPath() + path
 	u.Path, _ = url.PathUnescape(u.RawPath) // CheckTarget has seen the escapes
 
-	configured, err := outbound.Credentials{Headers: s.options.Headers}.Header()
-	if err != nil {
+	delete(r.Header, "Host")
+	if err := s.addConfigured(r.Header); err != nil {
 		return nil, withoutSecrets(err)
 	}
-	delete(r.Header, "Host")
-	maps.Copy(r.Header, configured)
-	outbound.Authorize(r.Header, nil, s.token.Get())
 	if s.options.Inject != nil {
 		s.options.Inject(ctx, r.Header)
 	}
@@ -117,6 +114,17 @@ func (s *Source) request(ctx context.Context, r mirror.Passed) (*http.Request, e
 		req.Body, req.ContentLength = io.NopCloser(r.Body), r.Length
 	}
 	return req.WithContext(outbound.WithDials(ctx)), nil
+}
+
+// addConfigured adds the keys `headers` and `token_file`, with the secrets that their files have now.
+func (s *Source) addConfigured(h http.Header) error {
+	configured, err := outbound.Credentials{Headers: s.options.Headers}.Header()
+	if err != nil {
+		return err
+	}
+	maps.Copy(h, configured)
+	outbound.Authorize(h, nil, s.token.Get())
+	return nil
 }
 
 // logsConnectionIn reports whether a credential may count for all later requests on its

@@ -90,6 +90,7 @@ func (s *Source) NamesOf(name, description string) []string {
 
 // Close closes idle connections. Running requests end with their contexts and bodies.
 func (s *Source) Close() error {
+	s.refusal.Accepted(time.Now()) // so that followCredential ends
 	s.passes.CloseIdleConnections()
 	s.writes.CloseIdleConnections()
 	s.hosts.transport.CloseIdleConnections()
