@@ -1,12 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
 
 	"github.com/edgecache/edgecache/client"
 	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
+	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -51,7 +53,7 @@ func noteLeaves(n *doctor.Notes, f *registry.Fleet, flags string) {
 	for _, problem := range problems[:min(len(problems), firstLeaves)] {
 		what, mend, hasMend := strings.Cut(problem.text, "; ")
 		if !hasMend {
-			mend = "run edgecache doctor there"
+			mend = cmp.Or(mirror.MendRefusal(what, true), "run edgecache doctor there")
 		}
 		note := n.Doubt // it may pass, and keeps only that leaf from working
 		if strings.HasPrefix(what, "certificate ") {

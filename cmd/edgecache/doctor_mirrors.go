@@ -67,7 +67,8 @@ func (p *patient) askOriginsOfLeaf(ctx context.Context, n *doctor.Notes) {
 				noteBaseRefused(n, o.Name)
 			} else if err != nil {
 				server := outbound.Server{Noun: "origin", Address: key + ".address", TLS: key + ".tls"}
-				n.Wrong(server.Remedy(err.Error()), "%s: writes and requests that pass would fail: %s", o.Name, reason(o.Name, err.Error()))
+				mend := cmp.Or(mirror.MendRefusal(err.Error(), true), server.Remedy(err.Error()))
+				n.Wrong(mend, "%s: writes and requests that pass would fail: %s", o.Name, reason(o.Name, err.Error()))
 			}
 		})
 	}

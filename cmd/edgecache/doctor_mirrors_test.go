@@ -9,6 +9,7 @@ import (
 
 	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
 	"github.com/edgecache/edgecache/internal/config"
+	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/node"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -60,6 +61,33 @@ func TestDoctorCallsACredentialWrongOnlyIfTheRunningNodeDoes(t *testing.T) {
 			t.Errorf("the node says %q: %+v, want wrong: %t", told, found, wrong)
 		}
 	}
+}
+
+func TestEachDoctorGivesTheRemedyForARefusedCredential(t *testing.T) {
+	origin := httptest.NewServer(http.NotFoundHandler())
+	defer origin.Close()
+	expect := func(notes *doctor.Notes, wrong bool, mend string) {
+		t.Helper()
+		if found := notes.Report().Findings; len(found) != 1 || found[0].Wrong != wrong || !strings.HasPrefix(found[0].Mend, mend) {
+			t.Errorf("%+v, want %q, wrong: %t", found, mend, wrong)
+		}
+	}
+	examine := func(text string, refusal error) *doctor.Notes {
+		file, _ := withPorts(t, portsFile+text)
+		p, notes := newPatient(new(doctor.Notes), node.Options{Source: config.Source{File: file}}), new(doctor.Notes)
+		defer p.close()
+		p.running = &nodeState{NodeStatus: registry.NodeStatus{Degraded: []string{"registry api: " + refusal.Error()}, Parent: &registry.ParentStatus{Connected: true}}}
+		p.lookAtRegistries(t.Context(), notes)
+		return notes
+	}
+	const leaf, onMembers = `parent: {address: ["127.0.0.1:PEER"]}`, "on the members, correct the mirror's `token_file`"
+	expect(examine(`registries: [{name: api, type: http, address: "`+origin.URL+`", listen: "127.0.0.1:0"}]`, mirror.ErrRefused), true, "correct the mirror's `token_file`")
+	expect(examine(leaf, mirror.ErrMembersRefused), true, onMembers)
+	expect(examine(leaf, mirror.ErrRefused), true, "correct the `token_file` of the mirror on the leaf")
+
+	notes := new(doctor.Notes)
+	noteLeaves(notes, &registry.Fleet{Leaves: []registry.LeafStatus{{Name: "a", Problems: []string{"registry api: " + mirror.ErrMembersRefused.Error()}}}}, "")
+	expect(notes, false, onMembers)
 }
 
 func TestDoctorNamesOldMembersAndNoPassesThatRulesAskFor(t *testing.T) {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
 	"github.com/edgecache/edgecache/internal/config"
+	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/upstream"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/internal/node"
@@ -29,7 +31,8 @@ func (p *patient) lookAtRegistries(ctx context.Context, n *doctor.Notes) {
 			return
 		}
 		for _, why := range p.ailments("") {
-			n.Wrong("run edgecache doctor on a member; a leaf asks no registry itself", "the running node says: %s", reason("", why))
+			mend := cmp.Or(mirror.MendRefusal(why, true), "run edgecache doctor on a member; a leaf asks no registry itself")
+			n.Wrong(mend, "the running node says: %s", reason("", why))
 		}
 		return
 	}
@@ -58,7 +61,11 @@ func (p *patient) lookAtRegistries(ctx context.Context, n *doctor.Notes) {
 			n.Wrong(mendRegistry(r, err), "%s: %s", r.Name, reason(r.Name, err.Error()))
 		case len(ailments) > 0:
 			for _, why := range ailments {
-				n.Doubt("see docs/operate/troubleshooting.md", "the running node says: %s", reason("", why))
+				note, mend := n.Wrong, mirror.MendRefusal(why, false)
+				if mend == "" {
+					note, mend = n.Doubt, "see docs/operate/troubleshooting.md"
+				}
+				note(mend, "the running node says: %s", reason("", why))
 			}
 		case isAsked(r):
 			n.Saw("%s answers", r.Name)
@@ -211,6 +218,9 @@ func followOnce(ctx context.Context, src node.Adapter, name string) error {
 
 // mendRegistry returns what to do about the error of a registry.
 func mendRegistry(r *config.Registry, err error) string {
+	if mend := mirror.MendRefusal(err.Error(), false); mend != "" {
+		return mend
+	}
 	section := "registries." + r.ConfiguredName()
 	if strings.Contains(err.Error(), "larger than the cap") && r.Kind == registry.KindKeys {
 		return "name longer prefixes in " + section + ".kv"
