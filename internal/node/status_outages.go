@@ -53,16 +53,20 @@ func (n *Node) registryOutage(s *registry.NodeStatus, r *registry.RegistryStatus
 	o := registry.Outage{Of: "registry", Name: r.Name,
 		Reasons: beginWith(s.Degraded, "registry "+r.Name+" ", "registry "+r.Name+":"),
 		Remedy:  remedyOf(outbound.Server{Noun: "registry", Files: r.Type == "file"}, r.LastError) + askDoctor}
-	subject, others := "registry "+r.Name, "Names that are not cached fail."
+	uncached, otherRequests := "Names that are not cached", "Writes and all other requests fail."
+	if n.gossip != nil { // members lend each other their copies
+		uncached, otherRequests = "Names that no member has cached", "Writes fail, and so do other requests unless another member has a copy."
+	}
+	subject, others := "registry "+r.Name, uncached+" fail."
 	switch {
 	case r.Kind == registry.KindResponse:
 		o.Of, subject = "mirror", "origin of mirror "+strconv.Quote(r.Name)
 		o.Remedy = remedyOf(outbound.Server{Noun: "origin"}, r.LastError) + askDoctor
-		others = "Writes and all other requests fail."
+		others = otherRequests
 	case reserve.Merge != "":
 		others = "For other names, the merge " + reserve.Merge + " lacks what this registry has."
 	case reserve.Next:
-		others = "Names that are not cached fail, unless a later registry has them."
+		others = uncached + " fail, unless a later registry has them."
 	}
 	o.What = "The " + subject + " is down."
 	cached := cachedText(s, reserve, r.Kind)
@@ -180,7 +184,7 @@ func cachedText(s *registry.NodeStatus, r *cache.Reserve, kind registry.Kind) st
 	case r.Records == 0 && moreOnDisk:
 		return "No " + noun + " in memory may be served, and one on the disk" + ifServable
 	case r.Records == 0:
-		return "No cached " + noun + " may be served."
+		return "No " + noun + " in this node's cache may be served."
 	}
 	what, until := "the cached "+noun, "until "+r.First.Format(time.RFC3339)
 	if r.Records > 1 {

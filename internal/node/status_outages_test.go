@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/gossip"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -17,16 +18,26 @@ func TestAnOutageSaysWhatClientsGet(t *testing.T) {
 	for want, reserve := range map[string]cache.Reserve{
 		"The registry r is down. Clients get the 3 cached services until 2030-01-02T15:35:00Z. Names that are not cached fail.": {Records: 3, First: end, Last: end},
 
-		"and some of them until 2030-01-02T16:35:00Z.":   {Records: 2, First: end, Last: end.Add(time.Hour)},
-		"No cached service may be served.":               {},
-		"a cached service only if":                       {Uncounted: true},
-		"fail, unless a later registry has them.":        {Next: true},
-		"the merge all lacks":                            {Merge: "all"},
-		"If none does, no cached service may be served.": {Peer: true},
+		"and some of them until 2030-01-02T16:35:00Z.":                 {Records: 2, First: end, Last: end.Add(time.Hour)},
+		"No service in this node's cache may be served.":               {},
+		"a cached service only if":                                     {Uncounted: true},
+		"fail, unless a later registry has them.":                      {Next: true},
+		"the merge all lacks":                                          {Merge: "all"},
+		"If none does, no service in this node's cache may be served.": {Peer: true},
 	} {
 		o := new(Node).registryOutage(s, &registry.RegistryStatus{Name: "r", Kind: registry.KindService}, &reserve)
 		if !strings.Contains(o.What+" "+o.ClientsGet, want) || !slices.Equal(o.Reasons, s.Degraded[:1]) {
 			t.Errorf("%+v, want %q", o, want)
+		}
+	}
+}
+
+func TestAMembersOutageAllowsForTheCopiesOfOthers(t *testing.T) {
+	t.Parallel()
+	member := &Node{gossip: new(gossip.Node)}
+	for kind, want := range map[registry.Kind]string{registry.KindService: "Names that no member has cached fail.", registry.KindResponse: "unless another member has a copy."} {
+		if o := member.registryOutage(&registry.NodeStatus{}, &registry.RegistryStatus{Kind: kind}, &cache.Reserve{}); !strings.HasSuffix(o.ClientsGet, want) {
+			t.Errorf("%q, want %q", o.ClientsGet, want)
 		}
 	}
 }
