@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,6 +40,9 @@ func (p *patient) lookAtNode(_ context.Context, n *doctor.Notes) {
 	case p.frozen:
 		n.Wrong("ask again, and look at the machine's load and the node's log; `kill -CONT` wakes a process that was stopped",
 			"the node is frozen or overloaded: %s holds admin.listen, and has not answered within %s", p.process, askLimit)
+	case p.elsewhere:
+		n.Doubt("restart the node if admin.listen or admin.tls was edited, or else give doctor the node's --config, --set and environment",
+			"the node runs as %s, but does not answer at admin.listen, %s", p.process, p.cfg.Admin.Listen)
 	case p.process != nil && errors.As(p.silent, new(*endedError)):
 		n.Doubt("renew it, and run doctor again", "the node runs, but cannot be asked how it is: %v", p.silent)
 	case p.process != nil:
@@ -54,16 +58,23 @@ func (p *patient) lookAtNode(_ context.Context, n *doctor.Notes) {
 // lookForEdits notices that the running node does not do what its file says. That is no
 // fault, because a careful operator runs doctor between an edit and the reload.
 func (p *patient) lookForEdits(n *doctor.Notes) {
-	if p.running == nil {
-		return
+	if mend := p.applyEdits(); mend != "" {
+		n.Doubt(mend, "the node's file was edited, and the running node still uses the former settings")
 	}
-	const what = "the node's file was edited, and the running node still uses the former settings"
+}
+
+// applyEdits returns how to apply the edits that the running node reports, or "".
+func (p *patient) applyEdits() string {
+	if p.running == nil {
+		return ""
+	}
 	switch p.running.ConfigNeeds {
 	case registry.NeedsReload:
-		n.Doubt("run edgecache reload"+p.source.Flags(p.cfg.Admin.Listen), what)
+		return "run edgecache reload" + p.source.Flags(p.cfg.Admin.Listen)
 	case registry.NeedsRestart:
-		n.Doubt("restart the node; edgecache reload would refuse this edit", what)
+		return "restart the node; edgecache reload would refuse this edit"
 	}
+	return ""
 }
 
 // noteDegraded notes one of the faults that the running node reports.
@@ -139,8 +150,8 @@ func (p *patient) lookAtCertificates(_ context.Context, n *doctor.Notes) {
 	}
 }
 
-func (p *patient) lookAtPorts(_ context.Context, n *doctor.Notes) {
-	c := p.cfg
+// portsOf returns the ports at which a configuration lets a node listen.
+func portsOf(c *config.Config) []doctor.Port {
 	ports := []doctor.Port{{Key: "http.listen", Address: c.HTTP.Listen, TCP: true}, {Key: "admin.listen", Address: c.Admin.Listen, TCP: true}}
 	if c.DNS.Listen != "" {
 		ports = append(ports, doctor.Port{Key: "dns.listen", Address: c.DNS.Listen, TCP: true, UDP: true})
@@ -160,8 +171,12 @@ func (p *patient) lookAtPorts(_ context.Context, n *doctor.Notes) {
 			ports = append(ports, doctor.Port{Key: "gossip.listen", Address: c.Gossip.Listen, TCP: true, UDP: true})
 		}
 	}
-	doctor.LookAtPorts(n, ports, p.process)
-	if faces := c.OpenToPages(); len(faces) > 0 {
+	return ports
+}
+
+func (p *patient) lookAtPorts(_ context.Context, n *doctor.Notes) {
+	doctor.LookAtPorts(n, portsOf(p.cfg), p.process, cmp.Or(p.applyEdits(), "restart the node, if its configuration has changed since it began"))
+	if faces := p.cfg.OpenToPages(); len(faces) > 0 {
 		n.Doubt("set http.cors to the origins that may, or to [none]",
 			"http.cors is empty, so any web page in a browser that reaches this node may read what it serves as %s", strings.Join(faces, ", "))
 	}

@@ -24,12 +24,13 @@ type patient struct {
 	cfg    *config.Config
 	made   *node.Node // a node with this configuration, which never opens
 
-	running *nodeState // what the running node says; nil: it does not run, or does not tell
-	members []registry.MemberStatus
-	silent  error          // why a running node does not tell
-	frozen  bool           // admin.listen takes connections, and gives no answer in time
-	process *doctor.Holder // of the running node; nil: it does not run
-	other   string         // the name of another node that answers at admin.listen; "": there is none
+	running   *nodeState // what the running node says; nil: it does not run, or does not tell
+	members   []registry.MemberStatus
+	silent    error          // why a running node does not tell
+	frozen    bool           // admin.listen takes connections, and gives no answer in time
+	elsewhere bool           // the node runs, but not with this admin port
+	process   *doctor.Holder // of the running node; nil: it does not run
+	other     string         // the name of another node that answers at admin.listen; "": there is none
 
 	dates doctor.Offsets
 	asked chan struct{} // closed when the registries have been asked
@@ -121,6 +122,7 @@ func (p *patient) askNode(ctx context.Context, g *globals) {
 		p.members, err = c.Members(ctx)
 	}
 	if err != nil && !isNode(err) && !isLate(err) {
+		p.findByDisk()
 		return
 	}
 	holder := doctor.HolderOf(address)
@@ -133,6 +135,18 @@ func (p *patient) askNode(ctx context.Context, g *globals) {
 		return
 	}
 	p.running = &s
+}
+
+// findByDisk finds a node that runs with other settings for its admin port, as it does after an edit.
+// It has the data directory, and one of the ports.
+func (p *patient) findByDisk() {
+	for _, port := range portsOf(p.cfg) {
+		holder := doctor.HolderOf(port.Address)
+		if holder.PID != 0 && holder.Locks(filepath.Join(p.cfg.Node.DataDir, "LOCK")) {
+			p.process, p.elsewhere = &holder, true
+			return
+		}
+	}
 }
 
 // isLate reports whether a connection was taken, and no answer came in time.

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 func TestDoctorAdvisesNobodyToEndAFrozenNode(t *testing.T) {
@@ -18,6 +20,18 @@ func TestDoctorAdvisesNobodyToEndAFrozenNode(t *testing.T) {
 	_, found := diagnose(t, config)
 	expectFinding(t, found, "node", true, "frozen or overloaded", "ask again")
 	if text := fmt.Sprint(found); strings.Contains(text, "end that process") {
+		t.Error(text)
+	}
+}
+
+func TestDoctorKnowsTheNodeAfterAnEditOfItsAdminPort(t *testing.T) {
+	t.Parallel()
+	config, ports := withPorts(t, portsFile+oneFile)
+	startProcess(t, "--config", config)
+	testkit.WriteFile(t, config, strings.Replace(string(contentOf(t, config)), "127.0.0.1:"+ports["ADMIN"], "127.0.0.1:"+ports["OTHER"], 1))
+	_, found := diagnose(t, config)
+	expectFinding(t, found, "node", false, "does not answer at admin.listen", "if admin.listen or admin.tls was edited")
+	if text := fmt.Sprint(found); strings.Contains(text, "end that process") || strings.Contains(text, "is in use by") {
 		t.Error(text)
 	}
 }

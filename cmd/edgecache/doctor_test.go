@@ -347,6 +347,14 @@ func TestDoctorNoticesAnEditThatTheNodeHasNotApplied(t *testing.T) {
 	expectFinding(t, found, "configuration", false, "was edited", "restart the node")
 }
 
+func TestDoctorAdvisesOnlyAReloadForTheNewPortOfAMirror(t *testing.T) {
+	config, ports := withPorts(t, portsFile+`registries: [{name: api, type: http, address: "`+deadURL(t)+`", listen: "127.0.0.1:0"}]`)
+	startServe(t, "--config", config)
+	testkit.WriteFile(t, config, strings.Replace(string(contentOf(t, config)), `"127.0.0.1:0"`, `"127.0.0.1:`+ports["OTHER"]+`"`, 1))
+	_, found := diagnose(t, config)
+	expectFinding(t, found, "ports", false, "registries.api.listen: ", "edgecache reload --config ")
+}
+
 func TestDoctorPrintsTwoLinesForAFinding(t *testing.T) {
 	config, ports := withPorts(t, portsFile+"registries: [{name: dead, type: consul, address: \"http://127.0.0.1:OTHER\"}]\n")
 	var out bytes.Buffer

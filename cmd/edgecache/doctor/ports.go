@@ -31,18 +31,18 @@ func (h Holder) String() string {
 }
 
 // LookAtPorts finds out whether a node can listen at its ports. If it runs, own
-// is the process that holds its admin port.
-func LookAtPorts(n *Notes, ports []Port, own *Holder) {
+// is its process, and apply says how to make it listen at a new address.
+func LookAtPorts(n *Notes, ports []Port, own *Holder, apply string) {
 	for _, p := range ports {
 		if strings.HasSuffix(p.Address, ":0") { // the system chooses one that is free
 			continue
 		}
 		well := true
 		if p.TCP {
-			well = p.try(n, "tcp", own)
+			well = p.try(n, "tcp", own, apply)
 		}
 		if p.UDP && well {
-			well = p.try(n, "udp", own)
+			well = p.try(n, "udp", own, apply)
 		}
 		if well {
 			n.Saw("%s", p.Address)
@@ -50,11 +50,11 @@ func LookAtPorts(n *Notes, ports []Port, own *Holder) {
 	}
 }
 
-func (p Port) try(n *Notes, network string, own *Holder) (well bool) {
+func (p Port) try(n *Notes, network string, own *Holder, apply string) (well bool) {
 	err := listen(network, p.Address)
 	switch {
 	case err == nil && own != nil:
-		n.Doubt("restart the node, if its configuration has changed since it began", "%s: the node runs, but does not listen at %s (%s)", p.Key, p.Address, network)
+		n.Doubt(apply, "%s: the node runs, but does not listen at %s (%s)", p.Key, p.Address, network)
 	case err == nil:
 		return true
 	case errors.Is(err, syscall.EADDRINUSE):
