@@ -547,8 +547,8 @@ paths:
         remove all nodes from the load balancer. A node that is stopping is not ready. A caller who may not read
         `/v1/status` gets only the kinds of faults: `registry down`, `registry degraded`, `feed down`, `feed degraded`,
         `filter degraded`, `plugin degraded`, `store down`, `store slow`, `store full`, `certificate ends`, `oidc degraded`,
-        `audit log degraded`, `cluster degraded`, `no parent`, `parent degraded`, `unsynced`, `expelled`, `loading`, `draining`
-        and `other`.
+        `audit log degraded`, `cluster degraded`, `no parent`, `parent degraded`, `unsynced`, `expelled`, `loading`, `draining`,
+        `reload refused` and `other`.
       security: []
       parameters:
         - name: synced

@@ -24,12 +24,16 @@ var faultKinds = []struct {
 	{regexp.MustCompile(`^store full\b`), "store full"},
 	{regexp.MustCompile(`^no store `), "store down"},
 	{regexp.MustCompile(`^no parent:`), "no parent"},
-	{regexp.MustCompile(`^parent `), "parent degraded"},
+	{regexp.MustCompile(`^(parent|an invalidation did not reach) `), "parent degraded"},
+	{regexp.MustCompile(`^(mirror|this leaf has not learned the mirror) `), "registry degraded"},
+	{regexp.MustCompile(`^the last reload `), "reload refused"},
 	{regexp.MustCompile(`^certificate `), "certificate ends"},
 	{regexp.MustCompile(`^oidc:`), "oidc degraded"},
 	{regexp.MustCompile(`^audit log:`), "audit log degraded"},
 	{regexp.MustCompile(`^this node was expelled `), "expelled"},
-	{regexp.MustCompile(`^(member|peer|no other node|an expelled member) `), "cluster degraded"},
+	{regexp.MustCompile(`^(member|peer|no other node|an expelled member|gossip\.secret_file) `), "cluster degraded"},
+	{regexp.MustCompile(`^(this node (waits for|is new|is too old)|the members refuse|there is no majority)\b`), "cluster degraded"},
+	{regexp.MustCompile(`^it has no key in common `), "cluster degraded"},
 	{regexp.MustCompile(``), "other"},
 }
 
