@@ -32,6 +32,9 @@ func (g *globals) explain(address string, err error) error {
 	}
 	host := address[strings.Index(address, "://")+len("://"):]
 	if errors.Is(err, http.ErrSchemeMismatch) {
+		if wrong := wrongPlainPort(address, host); wrong != nil {
+			return wrong
+		}
 		return fmt.Errorf("%s does not speak TLS; --address http://%s asks it without, and would send a token unencrypted", address, host)
 	}
 	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" {

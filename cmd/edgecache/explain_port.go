@@ -1,6 +1,8 @@
 package main
 
 import (
+	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -30,10 +32,26 @@ func wrongPort(address string, err error) error {
 	case !ofConnection: // the text may quote what a registry has done to the node
 	case strings.Contains(err.Error(), "malformed HTTP"):
 		return notAdminPort(address, "it does not speak HTTP")
+	case errors.As(err, new(tls.RecordHeaderError)):
+		return notAdminPort(address, "like the port for gossip, it speaks neither TLS nor HTTP")
 	case refusesHTTP(err), hangsUpOnPlainHTTP(address, err) && refusesHTTP(greetTLS(address)):
 		return notAdminPort(address, "it speaks TLS but not HTTP, as the port for members and leaves does")
 	}
 	return nil
+}
+
+// wrongPlainPort is wrongPort for a port that has answered a TLS handshake in HTTP. It asks
+// that port without TLS, and therefore without a token.
+func wrongPlainPort(address, host string) error {
+	c, err := client.New(client.Options{Address: "http://" + host, Timeout: tlsLimit})
+	if err != nil {
+		return nil
+	}
+	defer c.Close()
+	if _, err = c.Status(context.Background()); err == nil {
+		return nil
+	}
+	return wrongPort(address, err)
 }
 
 func wrongAnswer(address string, p *client.Problem) error {

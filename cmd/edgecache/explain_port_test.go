@@ -47,4 +47,6 @@ registries: [{name: api, type: http, address: %q, listen: "127.0.0.1:OTHER"}]
 	expectNoAdminPort(t, "http://127.0.0.1:"+ports["OTHER"], "a mirror", "status")
 	expectNoAdminPort(t, "http://127.0.0.1:"+ports["HTTP"], "it is the data port", "status")
 	expectNoAdminPort(t, "https://127.0.0.1:"+ports["PEER"], "for members and leaves", "status")
+	expectNoAdminPort(t, "https://127.0.0.1:"+ports["OTHER"], "a mirror", "status")
+	expectNoAdminPort(t, "https://127.0.0.1:"+ports["GOSSIP"], "for gossip", "status")
 }
