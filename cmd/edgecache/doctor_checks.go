@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -175,7 +174,11 @@ func portsOf(c *config.Config) []doctor.Port {
 }
 
 func (p *patient) lookAtPorts(_ context.Context, n *doctor.Notes) {
-	doctor.LookAtPorts(n, portsOf(p.cfg), p.process, cmp.Or(p.applyEdits(), "restart the node, if its configuration has changed since it began"))
+	ports := portsOf(p.cfg)
+	for i := range ports {
+		ports[i].Apply = p.applyEdits()
+	}
+	doctor.LookAtPorts(n, ports, p.process)
 	if faces := p.cfg.OpenToPages(); len(faces) > 0 {
 		n.Doubt("set http.cors to the origins that may, or to [none]",
 			"http.cors is empty, so any web page in a browser that reaches this node may read what it serves as %s", strings.Join(faces, ", "))

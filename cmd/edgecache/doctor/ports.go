@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -14,6 +15,7 @@ type Port struct {
 	Key      string // in the configuration
 	Address  string // host:port
 	TCP, UDP bool
+	Apply    string // how to make a running node listen there; "": that is not known
 }
 
 // A Holder is a process that listens at a port. Without the right to look at
@@ -31,18 +33,18 @@ func (h Holder) String() string {
 }
 
 // LookAtPorts finds out whether a node can listen at its ports. If it runs, own
-// is its process, and apply says how to make it listen at a new address.
-func LookAtPorts(n *Notes, ports []Port, own *Holder, apply string) {
+// is the process that holds its admin port.
+func LookAtPorts(n *Notes, ports []Port, own *Holder) {
 	for _, p := range ports {
 		if strings.HasSuffix(p.Address, ":0") { // the system chooses one that is free
 			continue
 		}
 		well := true
 		if p.TCP {
-			well = p.try(n, "tcp", own, apply)
+			well = p.try(n, "tcp", own)
 		}
 		if p.UDP && well {
-			well = p.try(n, "udp", own, apply)
+			well = p.try(n, "udp", own)
 		}
 		if well {
 			n.Saw("%s", p.Address)
@@ -50,11 +52,11 @@ func LookAtPorts(n *Notes, ports []Port, own *Holder, apply string) {
 	}
 }
 
-func (p Port) try(n *Notes, network string, own *Holder, apply string) (well bool) {
+func (p Port) try(n *Notes, network string, own *Holder) (well bool) {
 	err := listen(network, p.Address)
 	switch {
 	case err == nil && own != nil:
-		n.Doubt(apply, "%s: the node runs, but does not listen at %s (%s)", p.Key, p.Address, network)
+		n.Doubt(cmp.Or(p.Apply, "restart the node, if its configuration has changed since it began"), "%s: the node runs, but does not listen at %s (%s)", p.Key, p.Address, network)
 	case err == nil:
 		return true
 	case errors.Is(err, syscall.EADDRINUSE):
