@@ -65,6 +65,7 @@ func writeTo(t *testing.T, writer *kgo.Client, topic string, partition int32, ke
 		if time.Now().After(end) {
 			t.Fatal(err)
 		}
+		writer.ForceMetadataRefresh() // it may have asked before the broker knew of a new partition, and would not ask again for minutes
 	}
 }
 
