@@ -47,8 +47,9 @@ type lister struct {
 const reuseFactor = 10
 
 // reuses reports whether the last list may answer a lookup that came after it. A node that
-// loads or renews all names would otherwise fetch the list for every few of them. Clients
-// get a new one, and only a new one proves an absence. The caller has the turn.
+// loads or renews all names would otherwise fetch the list for every few of them. This node's
+// own clients get a new one, but peers and leaves may not. Only a new one proves an absence.
+// The caller has the turn.
 func (l *lister) reuses(ctx context.Context, name string) bool {
 	recent := l.err == nil && time.Since(l.at) < reuseFactor*l.took
 	newEnough := !registry.IsReadThrough(ctx) || l.through && l.at.After(registry.WantedSince(ctx))
