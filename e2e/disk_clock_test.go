@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 // Whatever the wall clock says after a restart, the age of an answer from disk
@@ -29,7 +31,7 @@ func TestAWallClockThatJumpedAtTheRestartMakesNothingYounger(t *testing.T) {
 		known, lastIndex = a.AgeMS, a.Index
 		n.invalidates(object{"services": []object{{"name": "r-other"}}}) // this writes the current time to disk as well
 		n.kill()
-		writeFile(t, filepath.Join(filepath.Dir(path), wallOffset), fmt.Sprint(int64(off/time.Second)))
+		writeFile(t, filepath.Join(filepath.Dir(path), testkit.WallOffset), fmt.Sprint(int64(off/time.Second)))
 		n = startAt(t, binary, path)
 		for _, name := range []string{"l0-0", "l0-1"} {
 			a := n.get("/v1/services/" + name)

@@ -1,12 +1,9 @@
 package e2e_test
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
-	"os"
 	"path/filepath"
-	"runtime"
 	"sync"
 	"syscall"
 	"testing"
@@ -15,124 +12,18 @@ import (
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
-// wallOffset is a file in the node's working directory. It says by how many
-// seconds the node's wall clock is wrong from the start.
-const wallOffset = "wall-offset"
-
-// jumps is Go code that is added to the program. With it, SIGUSR1 puts the
-// node's wall clock forward by an hour, and SIGUSR2 puts it back by an hour.
-//
-// When a program starts, Go's runtime looks up the kernel's function that tells
-// the time. This code puts a function of its own in its place. The monotonic
-// clock is not changed, as when somebody sets a real clock.
-const jumps = `package main
-
-import (
-	"fmt"
-	"os"
-	"os/signal"
-	"sync/atomic"
-	"syscall"
-	_ "unsafe"
-)
-
-//go:linkname vdsoClockgettimeSym runtime.vdsoClockgettimeSym
-var vdsoClockgettimeSym uintptr
-
-var jumped int64 // seconds
-
-func teller() uintptr
-
-func init() {
-	if text, err := os.ReadFile("` + wallOffset + `"); err == nil {
-		if _, err := fmt.Sscan(string(text), &jumped); err != nil {
-			panic(err)
-		}
-	}
-	vdsoClockgettimeSym = teller()
-	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, syscall.SIGUSR1, syscall.SIGUSR2)
-	go func() {
-		for s := range signals {
-			if s == syscall.SIGUSR1 {
-				atomic.AddInt64(&jumped, 3600)
-			} else {
-				atomic.AddInt64(&jumped, -3600)
-			}
-			fmt.Fprintln(os.Stderr, "the wall clock jumped")
-		}
-	}()
-}
-`
-
-// tellers has, for each processor, a clock_gettime that adds jumped to the wall clock,
-// which is the clock 0. It is in assembly, because the runtime calls it as a function of
-// C, and the node is built without cgo.
-var tellers = map[string]string{
-	"amd64": `#include "textflag.h"
-
-TEXT tell<>(SB), NOSPLIT|NOFRAME, $0
-	MOVQ $228, AX // clock_gettime
-	SYSCALL
-	TESTL DI, DI
-	JNE done
-	MOVQ ·jumped(SB), CX
-	ADDQ CX, (SI)
-done:
-	RET
-
-TEXT ·teller(SB), NOSPLIT, $0-8
-	LEAQ tell<>(SB), AX
-	MOVQ AX, ret+0(FP)
-	RET
-`,
-	"arm64": `#include "textflag.h"
-
-TEXT tell<>(SB), NOSPLIT|NOFRAME, $0
-	MOVD R0, R2
-	MOVD $113, R8 // clock_gettime
-	SVC
-	CBNZW R2, done
-	MOVD $·jumped(SB), R2
-	MOVD (R2), R2
-	MOVD (R1), R3
-	ADD R2, R3
-	MOVD R3, (R1)
-done:
-	RET
-
-TEXT ·teller(SB), NOSPLIT, $0-8
-	MOVD $tell<>(SB), R0
-	MOVD R0, ret+0(FP)
-	RET
-`,
-}
-
 // buildJumping builds a node, once, whose wall clock can be made to jump. The
 // machine's clock stays as it is.
 var buildJumping = sync.OnceValues(func() (string, error) {
 	path := program + "-jumping"
-	added, err := filepath.Abs("../cmd/edgecache/jumps")
-	if err != nil {
-		return "", err
-	}
-	overlay, err := json.Marshal(object{"Replace": map[string]string{added + ".go": path + ".go", added + ".s": path + ".s"}})
-	if err != nil {
-		return "", err
-	}
-	for ending, text := range map[string]string{".go": jumps, ".s": tellers[runtime.GOARCH], ".json": string(overlay)} {
-		if err := os.WriteFile(path+ending, []byte(text), 0o600); err != nil {
-			return "", err
-		}
-	}
-	return path, testkit.BuildNode(path, "-overlay", path+".json", "-ldflags=-s -w -checklinkname=0")
+	return path, testkit.BuildJumpingNode(path)
 })
 
 // jumping returns the path of a node whose wall clock can be made to jump.
 func jumping(t *testing.T) string {
 	t.Helper()
 	testkit.WithoutRace(t) // this node never has the detector
-	if runtime.GOOS != "linux" || tellers[runtime.GOARCH] == "" {
+	if !testkit.CanJump() {
 		t.Skip("the clock that jumps is written for Linux on amd64 and arm64")
 	}
 	path, err := buildJumping()

@@ -211,38 +211,11 @@ func build(module, pkg, to string) error {
 	return command("go", "build", "-C", module, "-buildvcs=false", "-ldflags=-s -w", "-o", to, pkg)
 }
 
-// buildRelease returns the released program, which it builds once for all clones.
 func buildRelease(release string) (string, error) {
 	if *older != "" {
 		return *older, nil
 	}
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		return "", err
-	}
-	path := filepath.Join(cache, "edgecache", "release-"+release, "edgecache")
-	if _, err := os.Stat(path); err == nil {
-		return path, nil
-	}
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		return "", err
-	}
-	source, err := os.MkdirTemp(filepath.Dir(path), "source-")
-	if err != nil {
-		return "", err
-	}
-	defer os.RemoveAll(source)
-	archive, built := filepath.Join(source, "release.tar"), filepath.Join(source, "built")
-	if err := command("git", "-C", "../..", "archive", "-o", archive, release); err != nil {
-		return "", fmt.Errorf("reading the release %s, which a shallow clone gets with git fetch --unshallow: %w", release, err)
-	}
-	if err := command("tar", "-x", "-f", archive, "-C", source); err != nil {
-		return "", err
-	}
-	if err := build(source, "./cmd/edgecache", built); err != nil {
-		return "", err
-	}
-	return path, os.Rename(built, path)
+	return testkit.BuildRelease(release)
 }
 
 func (l *lab) release(t *testing.T, commit string) string {

@@ -25,9 +25,61 @@ func BuildNode(path string, flags ...string) error {
 	if err != nil {
 		return err
 	}
-	args := append([]string{"build", "-C", filepath.Join(root, "cmd", "edgecache"), "-buildvcs=false", "-ldflags=-s -w", "-o", path}, flags...)
-	if out, err := exec.Command(filepath.Join(root, "scripts", "go"), args...).CombinedOutput(); err != nil {
-		return fmt.Errorf("go %s: %w\n%s", args, err, out)
+	return build(root, path, flags...)
+}
+
+// build builds the node of a source tree with the settings of this repository.
+func build(source, path string, flags ...string) error {
+	root, err := findRoot()
+	if err != nil {
+		return err
+	}
+	args := []string{"build", "-C", filepath.Join(source, "cmd", "edgecache"), "-buildvcs=false", "-ldflags=-s -w", "-o", path}
+	return command(filepath.Join(root, "scripts", "go"), append(args, flags...)...)
+}
+
+// BuildRelease returns the program of a commit, which it builds once for all clones.
+func BuildRelease(commit string) (string, error) {
+	return buildRelease(commit, "edgecache", func(source, path string) error { return build(source, path) })
+}
+
+func buildRelease(commit, name string, build func(source, path string) error) (string, error) {
+	root, err := findRoot()
+	if err != nil {
+		return "", err
+	}
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return "", err
+	}
+	path := filepath.Join(cache, "edgecache", "release-"+commit, name)
+	if _, err := os.Stat(path); err == nil {
+		return path, nil
+	}
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return "", err
+	}
+	source, err := os.MkdirTemp(filepath.Dir(path), "source-")
+	if err != nil {
+		return "", err
+	}
+	defer os.RemoveAll(source)
+	archive, built := filepath.Join(source, "release.tar"), filepath.Join(source, "built")
+	if err := command("git", "-C", root, "archive", "-o", archive, commit); err != nil {
+		return "", fmt.Errorf("reading the release %s, which a shallow clone gets with git fetch --unshallow: %w", commit, err)
+	}
+	if err := command("tar", "-x", "-f", archive, "-C", source); err != nil {
+		return "", err
+	}
+	if err := build(source, built); err != nil {
+		return "", err
+	}
+	return path, os.Rename(built, path)
+}
+
+func command(program string, args ...string) error {
+	if out, err := exec.Command(program, args...).CombinedOutput(); err != nil {
+		return fmt.Errorf("%s %s: %w\n%s", filepath.Base(program), args, err, out)
 	}
 	return nil
 }
