@@ -7,6 +7,9 @@ import (
 	"time"
 )
 
+// BasicChallenge asks a client for a token of the node as its password.
+const BasicChallenge = `Basic realm="edgecache"`
+
 // ErrRefused is what a node reports while the origin refuses the requests that it makes itself.
 var ErrRefused = errors.New("the origin refuses this node's credential with status 401")
 

@@ -7,8 +7,11 @@ import (
 	"io"
 	"net/http"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/mirror"
 )
 
 // A refusal is an answer of the mirror itself. Its text may be shown to any client.
@@ -53,8 +56,10 @@ func (c *conn) say(status int, text string) {
 	c.line("Cache-Control", "no-store")
 	switch status {
 	case http.StatusUnauthorized: // some clients send a password only when they are asked for one
-		c.line("WWW-Authenticate", `Basic realm="edgecache"`)
-		c.line("WWW-Authenticate", `Bearer realm="edgecache"`)
+		c.line("WWW-Authenticate", mirror.BasicChallenge)
+		if !strings.HasPrefix(c.request.target, "/v2/") { // container clients prefer this scheme, and take its realm for a URL
+			c.line("WWW-Authenticate", `Bearer realm="edgecache"`)
+		}
 	case http.StatusMethodNotAllowed:
 		c.line("Allow", "GET, HEAD, OPTIONS, POST, PUT, PATCH, DELETE, PURGE")
 	case http.StatusTooManyRequests:

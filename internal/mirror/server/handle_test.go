@@ -47,6 +47,9 @@ func TestWithItsOwnCredentialAMirrorAsksForTheNodesTokens(t *testing.T) {
 	if r := n.expect(401, "GET /secret"); len(r.Header["Www-Authenticate"]) != 2 {
 		t.Errorf("no challenge: %s", r)
 	}
+	if r := n.expect(401, "GET /v2/"); len(r.Header["Www-Authenticate"]) != 1 {
+		t.Errorf("a container client would ask a realm for a token: %s", r)
+	}
 	for _, row := range []struct {
 		status          int
 		request, header string

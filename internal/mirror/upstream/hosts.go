@@ -1,8 +1,6 @@
 package upstream
 
 import (
-	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -10,12 +8,9 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
-
-	"golang.org/x/net/http/httpguts"
 
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/netio/headers"
@@ -53,15 +48,15 @@ func (s *Source) WithHosts(addresses []string) *Source {
 }
 
 // roundTrip sends a request that was made for the origin to the host that its target stands for.
-// For a read it also answers challenges and follows redirects that lead to a second host.
+// For a read it also follows redirects that lead to a second host.
 func (s secondHosts) roundTrip(origin http.RoundTripper, req *http.Request, target string) (resp *http.Response, err error) {
 	if len(s.Hosts) == 0 || req.Method != http.MethodGet && req.Method != http.MethodHead {
 		return origin.RoundTrip(req)
 	}
 	if u := s.URL(target); u != nil {
 		resp, err = s.ask(forSecondHost(req, u))
-	} else if resp, err = origin.RoundTrip(req); err == nil {
-		resp, err = s.answerChallenge(origin, req, resp)
+	} else {
+		resp, err = origin.RoundTrip(req)
 	}
 	for hops := 0; err == nil; hops++ {
 		to, invalid := resp.Location()
@@ -157,68 +152,6 @@ func describesFile(name string) bool {
 // lifeLeft returns how long a response with these headers is fresh, whatever its status is.
 func lifeLeft(h http.Header) time.Duration {
 	return judge(&mirror.Options{}, &mirror.Rule{}, http.StatusOK, h, time.Now()).windows.TTL
-}
-
-var challengeParameter = regexp.MustCompile(`\b(realm|service|scope)="([^"]*)"`)
-
-// realmOf returns the URL at which a response tells clients of a container registry to get a token, or nil.
-func realmOf(resp *http.Response) *url.URL {
-	scheme, parameters, _ := strings.Cut(resp.Header.Get("Www-Authenticate"), " ")
-	if resp.StatusCode != http.StatusUnauthorized || !strings.EqualFold(scheme, "Bearer") {
-		return nil
-	}
-	said := url.Values{}
-	for _, found := range challengeParameter.FindAllStringSubmatch(parameters, -1) {
-		said.Add(found[1], found[2])
-	}
-	realm, err := url.Parse(said.Get("realm"))
-	if err != nil {
-		return nil
-	}
-	said.Del("realm")
-	maps.Copy(said, realm.Query())
-	realm.RawQuery = said.Encode()
-	return realm
-}
-
-// answerChallenge repeats an anonymous request with the token that a second host gives to anybody.
-// If clients fetched such tokens themselves, each would be a credential, and nothing would be shared.
-func (s secondHosts) answerChallenge(origin http.RoundTripper, req *http.Request, challenge *http.Response) (*http.Response, error) {
-	realm := realmOf(challenge)
-	if realm == nil || req.Header["Authorization"] != nil || !s.Have(realm) {
-		return challenge, nil
-	}
-	token, err := s.token((&http.Request{Method: http.MethodGet, URL: realm, Header: http.Header{}}).WithContext(req.Context()))
-	if err == nil && token == "" {
-		return challenge, nil
-	}
-	if discard(challenge); err != nil {
-		return nil, err
-	}
-	req = req.Clone(req.Context())
-	req.Header.Set("Authorization", "Bearer "+token)
-	return origin.RoundTrip(req)
-}
-
-// token returns "" if the realm refuses. Its other failures are errors, or the challenge would withdraw the copy.
-func (s secondHosts) token(req *http.Request) (string, error) {
-	resp, err := s.ask(req)
-	if err != nil {
-		return "", err
-	}
-	defer discard(resp)
-	if resp.StatusCode != http.StatusOK && !isFailure(resp.StatusCode) {
-		return "", nil
-	}
-	var issued struct {
-		Token  string `json:"token"`
-		Access string `json:"access_token"`
-	}
-	_ = json.NewDecoder(io.LimitReader(resp.Body, maxSideBody)).Decode(&issued) // then there is no token
-	if token := cmp.Or(issued.Token, issued.Access); token != "" && httpguts.ValidHeaderFieldValue(token) {
-		return token, nil
-	}
-	return "", fmt.Errorf("%w: %s: status %d, and no token", errSecondHost, req.URL.Host, resp.StatusCode)
 }
 
 // discard reads a short body to its end, so that its connection is used again.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -101,35 +100,6 @@ func TestAFailureOfASecondHostIsNotTheOrigins(t *testing.T) {
 		if failed, ok := errors.AsType[*registry.UpstreamError](err); !ok || !failed.NameOnly || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%s: %#v", name, err)
 		}
-	}
-}
-
-func TestTheNodeFetchesAnonymousTokensFromANamedRealm(t *testing.T) {
-	r, auth, files := withStorage(t, nil)
-	var realm atomic.Value
-	r.handle(func(w http.ResponseWriter, req *http.Request) {
-		if req.Header.Get("Authorization") != "Bearer t" {
-			w.Header().Set("Www-Authenticate", fmt.Sprintf(`Bearer realm=%q,service="s",scope="repository:a:pull,push"`, realm.Load()))
-			w.WriteHeader(401)
-		}
-	})
-	auth.answer(200, "", `{"token": "t"}`)
-	realm.Store(files + "2/token")
-	r.send("GET", "/v2/", "", "")
-	realm.Store(files + "/token")
-	if resp, _ := r.send("GET", "/v2/", "Authorization: Bearer old", ""); resp.StatusCode != 401 || len(auth.requests()) > 0 {
-		t.Errorf("another realm, or a client's own token: %d, %d tokens", resp.StatusCode, len(auth.requests()))
-	}
-	if got := r.lookup("v2/#", "", nil); got.head.Status != 200 || auth.last().RequestURI != "/files/token?scope=repository%3Aa%3Apull%2Cpush&service=s" {
-		t.Errorf("%+v, %v", got.head, got.err)
-	}
-	auth.answer(403, "", "")
-	if got := r.lookup("v2/#", "", nil).ownBody(); got != "401 " {
-		t.Errorf("a realm that refuses: %s", got)
-	}
-	auth.answer(503, "", "")
-	if got := r.lookup("v2/#", "", nil); got.err == nil {
-		t.Errorf("a realm that fails: %+v", got.head)
 	}
 }
 

@@ -43,6 +43,7 @@ func (s *Source) noteRefusal(sent http.Header, resp *http.Response) {
 	case resp.Request != nil && resp.Request.URL.Host != s.base.Host: // a second host gets no credential
 	case resp.StatusCode < http.StatusBadRequest:
 		r.Accepted(time.Now())
+	case resp.Request != nil && resp.Request.Header.Get("Authorization") != sent.Get("Authorization"): // a realm has accepted the login
 	case resp.StatusCode == http.StatusUnauthorized && s.onlyOwnCredential(sent):
 		now := time.Now()
 		r.Refused(now)
@@ -83,18 +84,20 @@ func (s *Source) credentialIn(h http.Header) string {
 func (s *Source) onlyOwnCredential(sent http.Header) bool {
 	own := s.options
 	own.Guarded, own.RequireToken = false, false // these add nothing to a request
-	if !own.OwnCredential() {
-		return false
-	}
+	return own.OwnCredential() && !s.hasClientCredential(sent)
+}
+
+// hasClientCredential reports whether a request has a credential of a client in another header than Authorization.
+func (s *Source) hasClientCredential(sent http.Header) bool {
 	others := sent.Clone()
-	others.Del("Authorization") // that of a client never reaches this origin
-	for name := range own.Headers {
+	others.Del("Authorization")
+	for name := range s.options.Headers {
 		others.Del(name)
 	}
 	for name := range others {
 		if mirror.IsCredential(name) || outbound.IsSecretName(name) {
-			return false
+			return true
 		}
 	}
-	return true
+	return false
 }

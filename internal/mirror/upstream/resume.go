@@ -39,7 +39,7 @@ func (s *Source) Resume(ctx context.Context, rec *registry.Record, offset int64,
 	case before == nil:
 		return nil, errNoResume
 	}
-	resp, detach, err := s.get(ctx, f.request.Target, h)
+	resp, detach, err := s.read(ctx, http.MethodGet, f.request.Target, h)
 	if err != nil {
 		return nil, err
 	}

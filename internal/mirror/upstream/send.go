@@ -69,7 +69,7 @@ func (s *Source) roundTrip(ctx context.Context, abort context.CancelFunc, transp
 	if err != nil {
 		return nil, err
 	}
-	if resp, err = s.hosts.roundTrip(transport, req, r.Target); err != nil {
+	if resp, err = s.hosts.roundTrip(login{s, transport}, req, r.Target); err != nil {
 		return nil, withoutSecrets(err)
 	}
 	s.noteRefusal(req.Header, resp)

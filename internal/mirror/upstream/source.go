@@ -32,6 +32,7 @@ type Source struct {
 	passes        *outbound.Inline // for the reads that pass; it leaves some to reads
 	identity      string
 	refusal       *refusal
+	tokens        *tokens
 }
 
 // New returns a source, or all mistakes in the options. It makes no request.
@@ -47,7 +48,7 @@ func New(o mirror.Options) (*Source, error) {
 	if err := errors.Join(urlErr, tlsErr, tokenErr, hostsErr); err != nil {
 		return nil, err
 	}
-	s := &Source{options: o, base: base, ownCredential: o.OwnCredential(), token: token, hosts: hosts, refusal: new(refusal)}
+	s := &Source{options: o, base: base, ownCredential: o.OwnCredential(), token: token, hosts: hosts, refusal: new(refusal), tokens: newTokens()}
 	transport := func() *http.Transport {
 		t := outbound.Transport(outbound.TransportOptions{TLS: config})
 		t.DisableCompression = true // bodies are stored as they came
@@ -114,7 +115,7 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 			f.held, f.heldHead = have, head
 		}
 	}
-	resp, detach, err := s.get(ctx, f.request.Target, f.header())
+	resp, detach, err := s.ask(ctx, f)
 	if err != nil {
 		return nil, s.broken(ctx, err, false)
 	}
@@ -141,12 +142,12 @@ func (s *Source) newFetch(ctx context.Context, name string) (f *fetch, err error
 	return f, nil
 }
 
-// get makes a request that ends with ctx until detach is called. The cache ends ctx when its call
+// read makes a request that ends with ctx until detach is called. The cache ends ctx when its call
 // returns, and the body lives on.
-func (s *Source) get(ctx context.Context, target string, h http.Header) (resp *http.Response, detach func() bool, err error) {
+func (s *Source) read(ctx context.Context, method, target string, h http.Header) (resp *http.Response, detach func() bool, err error) {
 	exchange, abort := context.WithCancel(context.WithoutCancel(ctx))
 	detach = context.AfterFunc(ctx, abort)
-	if resp, err = s.roundTrip(exchange, abort, s.reads, mirror.Passed{Method: http.MethodGet, Target: target, Header: h}); err != nil {
+	if resp, err = s.roundTrip(exchange, abort, s.reads, mirror.Passed{Method: method, Target: target, Header: h}); err != nil {
 		detach()
 	}
 	return resp, detach, err

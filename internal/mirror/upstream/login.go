@@ -1,0 +1,234 @@
+package upstream
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/maypok86/otter/v2"
+	"golang.org/x/sync/singleflight"
+	"oras.land/oras-go/v2/registry/remote/auth"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
+)
+
+// maxTokenBytes bounds the kept tokens of a mirror. The cache of oras-go has neither a bound nor expiry.
+const maxTokenBytes = 8 << 20
+
+// repositoryPath splits a path of a container registry into the root of its API, a repository, and the kind of resource.
+var repositoryPath = regexp.MustCompile(`^(.*?/v2/)([\w./-]+)/(manifests|blobs|blobs/uploads|tags|referrers)/[^/]*$`)
+
+// A token is what the realm of a container registry has issued.
+type token struct {
+	authorization string // "": there is none, and the request goes as it is
+	challenge     string // that the token answers
+	expires       time.Time
+	ofRegistry    bool // the challenge is that of a container registry, whether or not it got a token
+}
+
+// on returns a request with the token in place of the node's login.
+func (t token) on(req *http.Request) *http.Request {
+	if t.authorization != "" {
+		req = req.Clone(req.Context())
+		req.Header.Set("Authorization", t.authorization)
+	}
+	return req
+}
+
+// tokens are those that a mirror keeps, by [tokenKey].
+type tokens struct {
+	kept    *otter.Cache[string, token]
+	used    atomic.Bool // spares the requests to other origins the work of a key
+	flights singleflight.Group
+}
+
+func newTokens() *tokens {
+	const overhead = 256
+	return &tokens{kept: otter.Must(&otter.Options[string, token]{
+		MaximumWeight: maxTokenBytes,
+		Weigher:       func(_ string, t token) uint32 { return uint32(overhead + len(t.authorization) + len(t.challenge)) },
+	})}
+}
+
+// tokenKey includes the login, so that a new login gets no token of the old one.
+func tokenKey(req *http.Request, scopes []string) string {
+	resource := req.URL.Path
+	if part := repositoryPath.FindStringSubmatch(resource); part != nil {
+		resource = part[1] + part[2]
+	}
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q%q%q%q", req.Header["Authorization"], req.Host, resource, scopes))
+	return string(sum[:])
+}
+
+func (ts *tokens) find(key string) (token, bool) {
+	if t, ok := ts.kept.GetIfPresent(key); ok && time.Now().Before(t.expires) {
+		return t, true
+	}
+	return token{}, false
+}
+
+// obtain returns another token than the refused one. Concurrent callers share one fetch, which goes on if they leave.
+// A token for another challenge may lack a scope, so it is taken only if challenge is "".
+func (ts *tokens) obtain(ctx context.Context, key, challenge string, refused token, fetch func() (token, error)) (token, error) {
+	done := ts.flights.DoChan(key+challenge+refused.authorization, func() (any, error) {
+		t, ok := ts.find(key)
+		if fits := challenge == "" || challenge == t.challenge; ok && fits && t != refused {
+			return t, nil
+		}
+		ts.kept.Invalidate(key)
+		t, err := fetch()
+		if !t.expires.IsZero() {
+			ts.kept.Set(key, t)
+			ts.used.Store(true)
+		}
+		return t, err
+	})
+	select {
+	case result := <-done:
+		return result.Val.(token), result.Err
+	case <-ctx.Done():
+		return token{}, fmt.Errorf("%w: no token from the realm: %w", errSecondHost, ctx.Err())
+	}
+}
+
+// A login is the transport to an origin that may be a container registry with tokens. If clients
+// fetched the tokens themselves, each would be a credential, and nothing would be shared.
+type login struct {
+	*Source
+	origin http.RoundTripper
+}
+
+// RoundTrip implements [http.RoundTripper].
+func (l login) RoundTrip(req *http.Request) (*http.Response, error) {
+	authorized := req.Header["Authorization"] != nil
+	switch hasLogin := authorized && l.ownCredential; {
+	case hasLogin && asksForToken(req): // the client would get the rights of the node
+		req = req.Clone(req.Context())
+		req.Header.Del("Authorization")
+	case !hasLogin && (authorized || len(l.hosts.Hosts) == 0):
+	case (req.Method == http.MethodGet || req.Method == http.MethodHead) && req.Body == nil:
+		return l.read(req)
+	case hasLogin:
+		return l.write(req)
+	}
+	return l.origin.RoundTrip(req)
+}
+
+// asksForToken reports whether a request has the form of one to a realm, and names rights.
+func asksForToken(req *http.Request) bool {
+	query := req.URL.Query()
+	return query.Has("offline_token") || slices.ContainsFunc(query["scope"], registryScope.MatchString)
+}
+
+var registryScope = regexp.MustCompile(`\b(repository|registry)(\(\w*\))?:.+:`)
+
+// read sends a request with the kept token, and once more if the origin wants another.
+func (l login) read(req *http.Request) (*http.Response, error) {
+	var kept token
+	if l.tokens.used.Load() && !l.hasClientCredential(req.Header) {
+		kept, _ = l.tokens.find(tokenKey(req, nil))
+	}
+	resp, err := l.origin.RoundTrip(kept.on(req))
+	if err != nil || !isRefusal(resp.StatusCode) {
+		return resp, err
+	}
+	// Some registries refuse a revoked token without a challenge, and that must withdraw no copy.
+	challenge := cmp.Or(bearerChallenge(resp), kept.challenge)
+	if challenge == "" {
+		return resp, nil
+	}
+	var next token
+	if l.hasClientCredential(req.Header) { // such as the key of a gateway, which may have shaped the challenge
+		next, err = l.fetchToken(req.Context(), req, challenge)
+	} else {
+		next, err = l.tokens.obtain(req.Context(), tokenKey(req, nil), challenge, kept, func() (token, error) {
+			return l.fetchToken(context.Background(), req, challenge)
+		})
+	}
+	if err == nil && next.authorization == "" {
+		resp.Request = req // the refusal is one of the login, and not of a token
+		return l.forClient(resp, next), nil
+	}
+	if discard(resp); err != nil {
+		return nil, err
+	}
+	if resp, err = l.origin.RoundTrip(next.on(req)); err != nil {
+		return nil, err
+	}
+	return l.forClient(resp, next), nil
+}
+
+// write gets its token beforehand, because a write is sent only once.
+func (l login) write(req *http.Request) (*http.Response, error) {
+	part := repositoryPath.FindStringSubmatch(req.URL.Path)
+	if part == nil || part[3] == "tags" { // other APIs have such paths too, and no registry takes writes there
+		return l.origin.RoundTrip(req)
+	}
+	scopes := []string{auth.ScopeRepository(part[2], auth.ActionPull, auth.ActionPush)}
+	if req.Method == http.MethodDelete {
+		scopes = append(scopes, auth.ScopeRepository(part[2], auth.ActionDelete))
+	}
+	if mounted := req.URL.Query().Get("from"); repositoryPath.MatchString("/v2/" + mounted + "/blobs/") {
+		scopes = append(scopes, auth.ScopeRepository(mounted, auth.ActionPull))
+	}
+	key := tokenKey(req, scopes)
+	t, err := l.tokens.obtain(req.Context(), key, "", token{}, func() (token, error) { return l.fetchAhead(req, part[1], scopes) })
+	if err != nil {
+		return nil, err
+	}
+	resp, err := l.origin.RoundTrip(t.on(req))
+	if err != nil {
+		return nil, err
+	}
+	if isRefusal(resp.StatusCode) {
+		l.tokens.kept.Invalidate(key)
+	}
+	return l.forClient(resp, t), nil
+}
+
+// fetchAhead asks the root of the registry's API for a challenge, as container clients do, and answers it.
+func (l login) fetchAhead(req *http.Request, root string, scopes []string) (token, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), l.options.Timeout)
+	defer cancel()
+	u := *req.URL
+	u.Path, u.RawPath, u.RawQuery = root, "", ""
+	resp, err := l.askOrigin(outbound.WithDials(ctx), req, u)
+	if err != nil {
+		return token{}, err
+	}
+	discard(resp)
+	if challenge := bearerChallenge(resp); challenge != "" {
+		return l.fetchToken(auth.WithScopes(ctx, scopes...), req, challenge)
+	}
+	return token{expires: time.Now().Add(defaultTokenLife)}, nil
+}
+
+// forClient replaces a registry's challenge if clients log in to the node. They would take the node's token to the realm.
+func (l login) forClient(resp *http.Response, t token) *http.Response {
+	if l.ownCredential && t.ofRegistry && resp.StatusCode == http.StatusUnauthorized {
+		resp.Header.Set("Www-Authenticate", mirror.BasicChallenge)
+	}
+	return resp
+}
+
+func isRefusal(status int) bool {
+	return status == http.StatusUnauthorized || status == http.StatusForbidden
+}
+
+// bearerChallenge returns the line with which a response asks for a token, or "".
+func bearerChallenge(resp *http.Response) string {
+	for _, line := range resp.Header["Www-Authenticate"] {
+		if scheme, _, _ := strings.Cut(line, " "); resp.StatusCode == http.StatusUnauthorized && strings.EqualFold(scheme, "Bearer") {
+			return line
+		}
+	}
+	return ""
+}

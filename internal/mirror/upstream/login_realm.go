@@ -1,0 +1,141 @@
+package upstream
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"strings"
+	"time"
+
+	"golang.org/x/net/http/httpguts"
+	"oras.land/oras-go/v2/registry/remote/auth"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
+)
+
+const (
+	defaultTokenLife = time.Minute // by the distribution specification
+	maxTokenLife     = time.Hour
+	// replayedHost stands for the origin towards oras-go. Nothing connects to it.
+	replayedHost = "origin.invalid"
+)
+
+var errUnknownRealm = errors.New("the realm is not in hosts")
+
+// fetchToken has oras-go answer the challenge to a request. The token is empty if the realm must not be asked, or
+// refuses. Any other failure is an error, because the challenge would withdraw the copy.
+func (s *Source) fetchToken(ctx context.Context, req *http.Request, challenge string) (token, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.options.Timeout)
+	defer cancel()
+	t := &realmTransport{source: s, challenged: req, login: req.Header.Get("Authorization"), token: token{challenge: challenge}}
+	client := auth.Client{
+		Client:               &http.Client{Transport: t},
+		Header:               http.Header{"User-Agent": {"edgecache"}},
+		BlockedRealmPrefixes: []netip.Prefix{}, // the operator names the realms
+	}
+	replayed := &http.Request{URL: &url.URL{Scheme: "http", Host: replayedHost}, Header: http.Header{}}
+	if t.login != "" {
+		replayed.URL.Scheme = s.base.Scheme // oras-go refuses a realm without TLS for an origin with TLS
+		client.Client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	}
+	resp, err := client.Do(replayed.WithContext(outbound.WithDials(ctx)))
+	if err == nil {
+		resp.Body.Close()
+	}
+	// The errors of oras-go quote the realm's answer, which may have a secret.
+	switch {
+	case err == nil && httpguts.ValidHeaderFieldValue(t.token.authorization):
+		outbound.Remember("mirror "+s.options.Name, strings.TrimPrefix(t.token.authorization, "Bearer "))
+		return t.token, nil
+	case t.err != nil:
+		return token{}, fmt.Errorf("%w: the realm %s: %w", errSecondHost, t.realm, t.err)
+	case t.realm == "" || isRefusal(t.status) || t.status == http.StatusBadRequest:
+		return token{ofRegistry: t.token.ofRegistry}, nil
+	}
+	return token{}, fmt.Errorf("%w: the realm %s: status %d, and no token", errSecondHost, t.realm, t.status)
+}
+
+// A realmTransport is the network for oras-go while that fetches one token. It decides which realm is asked, and
+// only replays the origin's part, because oras-go would consume a refusal that the client must get.
+type realmTransport struct {
+	source     *Source
+	challenged *http.Request
+	login      string // "": the token is anonymous
+
+	token  token
+	realm  string // the host that was asked; "": none
+	status int
+	err    error
+}
+
+// RoundTrip implements [http.RoundTripper].
+func (t *realmTransport) RoundTrip(req *http.Request) (*http.Response, error) {
+	if req.URL.Host == replayedHost {
+		t.token.authorization = req.Header.Get("Authorization")
+		return &http.Response{StatusCode: http.StatusUnauthorized, Header: http.Header{"Www-Authenticate": {t.token.challenge}}, Body: http.NoBody, Request: req}, nil
+	}
+	t.token.ofRegistry = req.URL.Query().Has("service") || asksForToken(req)
+	asked := time.Now()
+	resp, err := t.send(req)
+	if err == errUnknownRealm {
+		return nil, err
+	}
+	if t.realm, t.err = req.URL.Host, err; err != nil {
+		return nil, err
+	}
+	defer resp.Body.Close()
+	var answer []byte
+	if answer, t.err = io.ReadAll(io.LimitReader(resp.Body, maxSideBody)); t.err != nil {
+		return nil, t.err
+	}
+	t.status, t.token.expires = resp.StatusCode, asked.Add(usableFor(answer))
+	resp.Body = io.NopCloser(bytes.NewReader(answer))
+	return resp, nil
+}
+
+// send gives the login only to the origin and to the hosts of this node's own configuration. A leaf learns its
+// hosts from the parent, and its credential may be a token of that parent.
+func (t *realmTransport) send(req *http.Request) (*http.Response, error) {
+	s := t.source
+	switch origin := []string{s.base.Scheme + "://" + s.base.Host, s.base.Scheme + "://" + cmp.Or(t.challenged.Host, s.base.Host)}; {
+	case t.login == "" && s.hosts.Have(req.URL):
+		return s.hosts.transport.RoundTrip(req)
+	case t.login == "" || !t.token.ofRegistry: // other APIs call any text a realm, also their own URL
+	case mirror.ParseHosts(origin).Have(req.URL):
+		return s.askOrigin(req.Context(), t.challenged, *req.URL)
+	case mirror.ParseHosts(s.options.Hosts).Have(req.URL):
+		return s.hosts.transport.RoundTrip(token{authorization: t.login}.on(req))
+	}
+	return nil, errUnknownRealm
+}
+
+// askOrigin gets a path and a query from the origin, with those headers of a request that the node has added.
+func (s *Source) askOrigin(ctx context.Context, like *http.Request, u url.URL) (*http.Response, error) {
+	u.Scheme, u.Host = s.base.Scheme, s.base.Host
+	h := http.Header{"User-Agent": {"edgecache"}, "Authorization": like.Header["Authorization"]}
+	for name := range s.options.Headers {
+		h.Set(name, like.Header.Get(name))
+	}
+	return s.reads.RoundTrip((&http.Request{Method: http.MethodGet, URL: &u, Host: like.Host, Header: h}).WithContext(ctx))
+}
+
+// usableFor returns how long the token in a realm's answer is used, which oras-go does not tell. The last tenth
+// of its life is left for the way to the origin.
+func usableFor(answer []byte) time.Duration {
+	var said struct {
+		Seconds float64 `json:"expires_in"`
+	}
+	life := defaultTokenLife
+	if json.Unmarshal(answer, &said) == nil && said.Seconds > 0 {
+		life = time.Duration(min(said.Seconds, maxTokenLife.Seconds()) * float64(time.Second))
+	}
+	return life - life/10
+}

@@ -1,0 +1,48 @@
+package upstream
+
+import (
+	"context"
+	"net/http"
+	"strings"
+)
+
+const digestHeader = "Docker-Content-Digest"
+
+// ask makes the request of a fetch. It first checks a held manifest of a container registry with HEAD, because
+// registries count each GET against a quota of pulls, even a conditional one.
+func (s *Source) ask(ctx context.Context, f *fetch) (resp *http.Response, detach func() bool, err error) {
+	target, h := f.request.Target, f.header()
+	if f.holdsManifest() {
+		if resp, detach, err = s.read(ctx, http.MethodHead, target, h.Clone()); err != nil {
+			return nil, nil, err
+		}
+		if resp.StatusCode == http.StatusOK && f.namesHeld(resp.Header) { // not every registry heeds conditions
+			resp.StatusCode, f.conditional = http.StatusNotModified, true
+		}
+		if resp.StatusCode == http.StatusNotModified || isFailure(resp.StatusCode) {
+			resp.ContentLength = 0
+			return resp, detach, nil
+		}
+		detach()
+		resp.Body.Close()
+	}
+	return s.read(ctx, http.MethodGet, target, h)
+}
+
+// holdsManifest reports whether the held response is a manifest that a HEAD can confirm.
+func (f *fetch) holdsManifest() bool {
+	if f.held == nil || f.heldHead.Status != http.StatusOK || f.plain && f.heldHead.Packed {
+		return false
+	}
+	path, _, _ := strings.Cut(f.request.Target, "?")
+	part := repositoryPath.FindStringSubmatch(path)
+	return part != nil && part[3] == "manifests" && (f.heldHead.ETag != "" || f.heldHead.Get(digestHeader) != "")
+}
+
+// namesHeld reports whether these headers describe the held manifest.
+func (f *fetch) namesHeld(h http.Header) bool {
+	if digest := f.heldHead.Get(digestHeader); digest != "" {
+		return h.Get(digestHeader) == digest
+	}
+	return h.Get("Etag") == f.heldHead.ETag
+}
