@@ -121,14 +121,25 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 func (d *sideDoor) connect(raw net.Conn) *clientlimit.Client {
 	s := d.server
 	limits := &s.live.Load().limits
-	if n := d.conns.Add(1); limits.Connections == 0 || n <= int64(limits.Connections) {
+	if d.addConn() {
 		if owner := s.data.clients.Connect(addrOf(raw.RemoteAddr()), limits.PerIP); owner != nil {
 			return owner
 		}
+		d.conns.Add(-1)
+		s.counters.refused.Add(1)
+	}
+	return nil
+}
+
+// addConn counts a connection for the door alone, unless that has too many.
+func (d *sideDoor) addConn() bool {
+	most := d.server.live.Load().limits.Connections
+	if n := d.conns.Add(1); most == 0 || n <= int64(most) {
+		return true
 	}
 	d.conns.Add(-1)
-	s.counters.refused.Add(1)
-	return nil
+	d.server.counters.refused.Add(1)
+	return false
 }
 
 func (d *sideDoor) disconnect(owner *clientlimit.Client) {

@@ -70,6 +70,16 @@ type mirrorGuest struct {
 
 func (g *mirrorGuest) Close() { g.door.disconnect(g.owner) }
 
+func (g *mirrorGuest) Move(to door.Mirror) bool {
+	next := to.(*mirrorDoor)
+	if !next.addConn() {
+		return false
+	}
+	g.door.conns.Add(-1)
+	g.door = next
+	return true
+}
+
 func (g *mirrorGuest) ClientIP() netip.Addr { return g.client }
 
 func (g *mirrorGuest) ClientZone() string {
@@ -88,7 +98,7 @@ func (g *mirrorGuest) ClientToken() string {
 	return g.token.Name
 }
 
-func (g *mirrorGuest) Enter(token, scope string) (own bool, err error) {
+func (g *mirrorGuest) Enter(token, scope string, host door.HostMatch) (own bool, err error) {
 	s := g.door.server
 	now, owner := s.live.Load(), g.owner
 	g.port = s.data
@@ -105,12 +115,12 @@ func (g *mirrorGuest) Enter(token, scope string) (own bool, err error) {
 		}
 	}
 	if scope != "" {
-		return true, cmp.Or(g.authorize(token), g.checkSender())
+		return true, cmp.Or(g.authorize(token), g.checkSender(host))
 	}
 	if g.token = auth.Anyone; token != "" {
 		own = g.access.Has(asBytes(token)) || s.admin.tokens.Current().Has(asBytes(token))
 	}
-	return own, g.checkSender()
+	return own, g.checkSender(host)
 }
 
 // authorize checks a token for the request's scope. For a purge, the tokens of the admin port count too.
@@ -148,10 +158,13 @@ func (g *mirrorGuest) check(token string) error {
 
 // checkSender refuses the web pages that http.cors does not allow. As on the data port, a token
 // or a certificate shows that no page has made up Host, unless http.hosts is set.
-func (g *mirrorGuest) checkSender() error {
+func (g *mirrorGuest) checkSender(match door.HostMatch) error {
 	origin, _ := g.Header(fasthttp.HeaderOrigin)
 	if site, _ := g.Header("Sec-Fetch-Site"); headers.FromPage(origin, site) && !g.pageMay(origin, site) {
 		return problem.Forbidden.Because("a web page sent this request: if it may, add its origin to http.cors, where * allows only reads")
+	}
+	if match == door.HostConfigured {
+		return nil
 	}
 	gate := g.door.gate
 	if gate == nil || len(gate.hosts) == 0 && (g.secure || g.token != auth.Anyone) {

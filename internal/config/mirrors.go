@@ -27,13 +27,14 @@ type LeafMirror struct {
 	TLS       outbound.TLS  `yaml:"tls,omitempty"`
 	MaxUpload registry.Size `yaml:"max_upload,omitempty"`
 
-	RequireToken bool `yaml:"require_token,omitempty"`
+	RequireToken bool             `yaml:"require_token,omitempty"`
+	ServerNames  registry.Strings `yaml:"server_names,omitempty"` // besides those of the parent
 }
 
 // Options returns those of the mirror, without what the leaf learns from its parent.
 func (l *LeafMirror) Options() mirror.Options {
 	return mirror.Options{Name: l.Name, Listen: l.Listen, ListenTLS: l.ListenTLS, Address: l.Address, TokenFile: l.TokenFile,
-		TLS: l.TLS, MaxUpload: l.MaxUpload, RequireToken: l.RequireToken}.WithDefaults()
+		TLS: l.TLS, MaxUpload: l.MaxUpload, RequireToken: l.RequireToken, ServerNames: l.ServerNames}.WithDefaults()
 }
 
 // SettingsDigest returns a digest of all that the way to the origin is opened with.
@@ -80,7 +81,6 @@ var notForMirrors = map[string]string{
 }
 
 func (c *Config) validateMirrors(m *strictyaml.Mistakes) {
-	taken := c.listeners()
 	usual := defaultRegistry("http", mirrorType(), "")
 	for i := range c.Registries {
 		r, at := &c.Registries[i], fmt.Sprintf("registries[%d]", i)
@@ -93,8 +93,7 @@ func (c *Config) validateMirrors(m *strictyaml.Mistakes) {
 				m.Add(at+"."+f.Key, "a mirror does not have this key: %s", why)
 			}
 		}
-		checkMirrorPort(m, at, o, taken)
-		taken = append(taken, listener{"registries." + r.Name + ".listen", o.Listen})
+		c.checkMirrorPort(m, at, o)
 		if o.OwnCredential() && !c.HTTP.Guarded() {
 			key := "headers"
 			if o.TokenFile != "" {
@@ -126,15 +125,44 @@ func (c *Config) validateMirrorFilters(m *strictyaml.Mistakes) {
 
 const needsTokens = "all clients would use the node's credential, so each needs a token of the node; set http.tokens (edgecache token new makes one)"
 
-func checkMirrorPort(m *strictyaml.Mistakes, at string, o *mirror.Options, taken []listener) {
+func (c *Config) checkMirrorPort(m *strictyaml.Mistakes, at string, o *mirror.Options) {
 	m.Section(at+".listen_tls", validateCertificate(httpd.TLSOptions(o.ListenTLS)))
-	for _, l := range taken {
+	for _, l := range c.listeners() {
 		if Collide(l.address, o.Listen) {
-			m.Add(at+".listen", "%s collides with %s (%s); a mirror needs a port of its own", o.Listen, l.key, l.address)
+			m.Add(at+".listen", "%s collides with %s (%s); a mirror can share its port only with other mirrors", o.Listen, l.key, l.address)
+		}
+	}
+	for key, earlier := range c.MirrorPorts {
+		if earlier.Name == o.Name {
+			break
+		}
+		if Collide(earlier.Listen, o.Listen) {
+			c.checkSharedPort(m, at, o, key, earlier)
 		}
 	}
 	if leadsTo(o.Address, o.Listen) {
 		m.Add(at+".address", "it is the mirror's own port, %s; the URL of the origin expected", o.Listen)
+	}
+}
+
+// checkSharedPort checks a mirror against another one that needs the same socket, and has this key.
+func (c *Config) checkSharedPort(m *strictyaml.Mistakes, at string, o *mirror.Options, key string, other *mirror.Options) {
+	if o.Listen != other.Listen {
+		m.Add(at+".listen", "%s collides with %s.listen (%s); to share the port, write both alike", o.Listen, key, other.Listen)
+		return
+	}
+	if o.ListenTLS != other.ListenTLS {
+		m.Add(at+".listen_tls", "it differs from that of %s, which has the same port; the same files expected, with a certificate for all names", key)
+	}
+	for i, site := range o.Sites() {
+		j := slices.Index(other.Sites(), site)
+		// Two mirrors may have one address if each has other names, which a leaf learns later.
+		ofAddresses := i+j == 0 && o.Address != "" && other.Address != ""
+		otherNames := c.IsLeaf() || len(o.ServerNames) > 0 && len(other.ServerNames) > 0
+		if j < 0 || site.Root != "" || ofAddresses && otherNames {
+			continue
+		}
+		m.Add(at+".server_names", "%s answers to %s on the same port too; give each mirror server_names of its own, or another port", key, site.Host)
 	}
 }
 
@@ -198,7 +226,6 @@ func (c *Config) validateLeafMirrors(m *strictyaml.Mistakes) {
 		m.Add("mirrors", "only a leaf has this list; on other nodes, a mirror is one of registries, with type: http")
 		return
 	}
-	taken := c.listeners()
 	for i := range c.Mirrors {
 		o, at := c.Mirrors[i].Options(), fmt.Sprintf("mirrors[%d]", i)
 		if err := registry.CheckLabel(c.Mirrors[i].Name); err != nil {
@@ -206,8 +233,7 @@ func (c *Config) validateLeafMirrors(m *strictyaml.Mistakes) {
 		} else if slices.ContainsFunc(c.Mirrors[:i], func(l LeafMirror) bool { return l.Name == o.Name }) {
 			m.Add(at+".name", "%q is taken by an earlier mirror", o.Name)
 		}
-		checkMirrorPort(m, at, &o, taken)
-		taken = append(taken, listener{"mirrors." + o.Name + ".listen", o.Listen})
+		c.checkMirrorPort(m, at, &o)
 		switch {
 		case o.Address == "" && (o.TokenFile != "" || o.TLS != outbound.TLS{}):
 			m.Add(at+".address", "missing; token_file and tls are for the requests that pass to it")

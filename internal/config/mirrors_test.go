@@ -3,7 +3,7 @@ package config
 import (
 	"fmt"
 	"path/filepath"
-	"slices"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -38,6 +38,12 @@ func TestAMirrorRefusesWhatCannotWork(t *testing.T) {
 		{`listen: "127.0.0.1:9848"`, `nacos: {listen: "127.0.0.1:8848"}`, "collides with nacos.listen"},
 		{``, `  - {name: n, type: http, address: "https://127.0.0.1:1", listen: "0.0.0.0:8081"}`, "collides with registries.m.listen"},
 		{``, `  - {name: n, type: http, address: "https://127.0.0.1:1", listen: "127.0.0.2:8081"}`, ""},
+		{``, `  - {name: n, type: http, address: "https://127.0.0.1:2", listen: "127.0.0.1:8081"}`, ""},
+		{``, `  - {name: n, type: http, address: "https://127.0.0.1:1/security", listen: "127.0.0.1:8081"}`, ""},
+		{``, `  - {name: n, type: http, address: "https://127.0.0.1:1", listen: "127.0.0.1:8081"}`, "registries.m answers to 127.0.0.1:1"},
+		{`server_names: [a]`, `  - {name: n, type: http, address: "https://127.0.0.1:1", listen: "127.0.0.1:8081", server_names: [b]}`, ""},
+		{`server_names: [a]`, `  - {name: n, type: http, address: "https://127.0.0.1:2", listen: "127.0.0.1:8081", server_names: ["A:443"]}`, "answers to a on"},
+		{`server_names: ["*.example"]`, "", "server_names[0]: a host with or without a port expected"},
 		{``, `  - {name: both, type: merge, of: [m]}`, `"m" is a mirror`},
 		{`address: "http://localhost:8081/api"`, "", "the mirror's own port"},
 		{`listen_tls: {cert: ./none.pem, key: ./none.key}`, "", "registries[0].listen_tls"},
@@ -104,7 +110,7 @@ func TestTheMirrorsOfALeafAreChecked(t *testing.T) {
 		}
 		if err == nil {
 			printed, _ := cfg.Effective()
-			if again, _, err := (Source{File: "edgecache.yaml"}).Parse([]byte(printed)); err != nil || !slices.Equal(again.Mirrors, cfg.Mirrors) {
+			if again, _, err := (Source{File: "edgecache.yaml"}).Parse([]byte(printed)); err != nil || !reflect.DeepEqual(again.Mirrors, cfg.Mirrors) {
 				t.Errorf("the printed configuration does not read back: %v\n%s", err, printed)
 			}
 		}

@@ -42,8 +42,8 @@ func authority(u *url.URL) string {
 
 // has reports whether a valid target on the host lies below the base URL.
 func (h Host) has(target string) bool {
-	rest, ok := strings.CutPrefix(target, h.base.EscapedPath())
-	return ok && (rest == "" || rest[0] == '/' || rest[0] == '?')
+	_, ok := CutBase(target, h.base.EscapedPath())
+	return ok
 }
 
 func (h Host) serves(target string) bool {

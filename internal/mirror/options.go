@@ -42,8 +42,9 @@ type Options struct {
 	TLS       outbound.TLS      `yaml:"tls,omitempty"`        // towards the origin
 	Hosts     registry.Strings  `yaml:"hosts,omitempty"`      // base URLs to which the origin links or redirects
 
-	Listen    string   `yaml:"listen"`
-	ListenTLS door.TLS `yaml:"listen_tls,omitempty"`
+	Listen      string           `yaml:"listen"`
+	ListenTLS   door.TLS         `yaml:"listen_tls,omitempty"`
+	ServerNames registry.Strings `yaml:"server_names,omitempty"` // further hosts by which requests choose the mirror
 
 	Vary         registry.Strings `yaml:"vary"`              // request headers whose values the name shows
 	Forward      registry.Strings `yaml:"forward,omitempty"` // those that are harmless, and so are no part of the name
@@ -64,6 +65,8 @@ type Options struct {
 	Replaced []string `yaml:"-"`
 	// ParentLinks are, on a leaf, the [Options.Links] of its parent.
 	ParentLinks []Link `yaml:"-"`
+	// ParentAddress is, on a leaf, the Address of its parent.
+	ParentAddress string `yaml:"-"`
 
 	Name    string                                   `yaml:"-"` // of the registry
 	Timeout time.Duration                            `yaml:"-"` // how long the origin may take for the head of a response
@@ -142,7 +145,7 @@ func (o *Options) configured(header string) (string, bool) {
 func (o Options) Validate() error {
 	o = o.WithDefaults()
 	_, tlsErr := o.TLS.Config(outbound.CAReplace)
-	errs := []error{checkAddress(o.Address), o.checkHosts(), o.checkListener(), tlsErr, o.checkCredentials(), o.checkRules()}
+	errs := []error{checkAddress(o.Address), o.checkHosts(), o.checkListener(), o.checkServerNames(), tlsErr, o.checkCredentials(), o.checkRules()}
 	errs = append(errs, o.Outbound().Mistakes(slices.Concat(hopByHop, setByMirror)...)...)
 	for _, name := range o.Vary {
 		errs = append(errs, o.checkHeader("vary", name))
@@ -197,7 +200,7 @@ func (o *Options) checkListener() error {
 	}
 	switch {
 	case o.Listen == "":
-		errs = append(errs, errors.New("listen: missing; a mirror needs a port of its own, like 127.0.0.1:8081"))
+		errs = append(errs, errors.New("listen: missing; a mirror needs a port, like 127.0.0.1:8081"))
 	case err != nil:
 		errs = append(errs, fmt.Errorf("listen: %q: host:port expected, like 127.0.0.1:8081", o.Listen))
 	}

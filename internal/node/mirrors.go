@@ -37,7 +37,7 @@ type mirrors struct {
 type mirrorPort struct {
 	name, listen string
 	door         door.Mirror
-	socket       *net.TCPListener
+	port         *server.Port // mirrors with the same listen have the same
 	server       *server.Server
 	tls          atomic.Pointer[tls.Config] // nil: none
 }
@@ -70,15 +70,15 @@ func (n *Node) serveMirrors(setups []server.Setup, apply func() error) error {
 	old := m.list()
 	var next []*mirrorPort
 	for i := range setups {
-		p, err := n.prepareMirror(&setups[i], old)
+		p, err := n.prepareMirror(&setups[i], slices.Concat(old, next))
 		if err != nil {
-			closeSockets(next, old)
+			closeMirrors(next, old)
 			return err
 		}
 		next = append(next, p)
 	}
 	if err := apply(); err != nil {
-		closeSockets(next, old)
+		closeMirrors(next, old)
 		return err
 	}
 	m.ports.Store(&next)
@@ -89,11 +89,12 @@ func (n *Node) serveMirrors(setups []server.Setup, apply func() error) error {
 		}
 	}
 	m.replaceSetups(setups)
-	closeServers(old, next)
-	closeSockets(old, next)
+	for port, servers := range byPort(next) {
+		port.Serve(servers...)
+	}
+	closeMirrors(old, next)
 	for i, p := range next {
 		if !slices.Contains(old, p) {
-			p.server.Serve(lend(p.socket))
 			n.log.Info("mirror", "registry", p.name, "url", p.url(), "origin", setups[i].Options.Address)
 		}
 	}
@@ -111,7 +112,8 @@ func (m *mirrors) replaceSetups(by []server.Setup) {
 	m.setups = by
 }
 
-// prepareMirror completes a setup, and returns its port, which may be an old one.
+// prepareMirror completes a setup, and returns its port, which may be an old one. old also has
+// those that were just prepared.
 func (n *Node) prepareMirror(s *server.Setup, old []*mirrorPort) (_ *mirrorPort, err error) {
 	o, at := s.Options, "registries."+s.Options.Name
 	if n.importer != nil {
@@ -128,8 +130,10 @@ func (n *Node) prepareMirror(s *server.Setup, old []*mirrorPort) (_ *mirrorPort,
 	for _, was := range old {
 		if was.listen == p.listen && was.name == p.name {
 			p = was
-		} else if was.listen == p.listen && config.Collide(was.listen, p.listen) {
-			p.socket = was.socket
+			break
+		}
+		if was.listen == p.listen && config.Collide(was.listen, p.listen) {
+			p.port = was.port
 		}
 	}
 	if o.ListenTLS.Cert != "" {
@@ -137,10 +141,12 @@ func (n *Node) prepareMirror(s *server.Setup, old []*mirrorPort) (_ *mirrorPort,
 			return nil, fmt.Errorf("%s.listen_tls: %w", at, err)
 		}
 	}
-	if p.socket == nil {
-		if p.socket, err = listenForMirror(at, o, old); err != nil {
+	if p.port == nil {
+		l, err := listenForMirror(at, o, old)
+		if err != nil {
 			return nil, err
 		}
+		p.port = server.NewPort(l, n.server.Mirror("", o.Listen), n.log)
 	}
 	if p.server == nil {
 		p.server = server.New(o.Name, p.door, n.completed(*s), n.log)
@@ -163,7 +169,7 @@ func (n *Node) recoverWrites() {
 	})
 }
 
-func listenForMirror(at string, o *mirror.Options, old []*mirrorPort) (*net.TCPListener, error) {
+func listenForMirror(at string, o *mirror.Options, old []*mirrorPort) (net.Listener, error) {
 	if i := slices.IndexFunc(old, func(p *mirrorPort) bool { return config.Collide(p.listen, o.Listen) }); i >= 0 {
 		return nil, fmt.Errorf("%s.listen: %s overlaps with %s, where the node listens; this needs a restart", at, o.Listen, old[i].listen)
 	}
@@ -171,34 +177,40 @@ func listenForMirror(at string, o *mirror.Options, old []*mirrorPort) (*net.TCPL
 	if err != nil {
 		return nil, explainListen(fmt.Errorf("%s.listen: %w", at, err))
 	}
-	return l.(*net.TCPListener), nil
+	return l, nil
 }
 
 func (p *mirrorPort) url() string {
 	if p.tls.Load() != nil {
-		return "https://" + p.socket.Addr().String()
+		return "https://" + p.port.Addr()
 	}
-	return "http://" + p.socket.Addr().String()
+	return "http://" + p.port.Addr()
 }
 
-// closeServers closes the servers of the ports that are not kept, all at once.
-func closeServers(ports, kept []*mirrorPort) {
+func byPort(mirrors []*mirrorPort) map[*server.Port][]*server.Server {
+	servers := map[*server.Port][]*server.Server{}
+	for _, p := range mirrors {
+		servers[p.port] = append(servers[p.port], p.server)
+	}
+	return servers
+}
+
+// closeMirrors closes the mirrors that are not kept, and the ports that no kept one has, all at once.
+func closeMirrors(mirrors, kept []*mirrorPort) {
 	var closing sync.WaitGroup
-	for _, p := range ports {
-		if !slices.Contains(kept, p) {
-			closing.Go(p.server.Close)
+	staying := byPort(kept)
+	for port, servers := range byPort(mirrors) {
+		if staying[port] == nil {
+			closing.Go(port.Close)
+			continue
+		}
+		for _, s := range servers {
+			if !slices.Contains(staying[port], s) {
+				closing.Go(s.Close)
+			}
 		}
 	}
 	closing.Wait()
-}
-
-// closeSockets closes the sockets that no kept port has.
-func closeSockets(ports, kept []*mirrorPort) {
-	for _, p := range ports {
-		if !slices.ContainsFunc(kept, func(k *mirrorPort) bool { return k.socket == p.socket }) {
-			_ = p.socket.Close() // nothing is written to a listener
-		}
-	}
 }
 
 func (m *mirrors) list() []*mirrorPort {
@@ -236,7 +248,7 @@ func (m *mirrors) respell(selectors []registry.Selector) (more []registry.Select
 // drain asks the clients to close their connections, and goes on answering.
 func (m *mirrors) drain() {
 	for _, p := range m.list() {
-		p.server.Drain()
+		p.port.Drain()
 	}
 }
 
@@ -248,10 +260,9 @@ const finishTimeout = 15 * time.Second
 func (m *mirrors) finish() {
 	ctx, cancel := context.WithTimeout(context.Background(), finishTimeout)
 	defer cancel()
-	closeSockets(m.list(), nil)
 	var finishing sync.WaitGroup
-	for _, p := range m.list() {
-		finishing.Go(func() { p.server.Finish(ctx) })
+	for port := range byPort(m.list()) {
+		finishing.Go(func() { port.Finish(ctx) })
 	}
 	finishing.Wait()
 }
@@ -263,8 +274,7 @@ func (m *mirrors) close() {
 	defer m.mu.Unlock()
 	if !m.closed {
 		m.closed = true
-		closeServers(m.list(), nil)
-		closeSockets(m.list(), nil)
+		closeMirrors(m.list(), nil)
 		m.replaceSetups(nil)
 	}
 }
@@ -273,7 +283,7 @@ func (m *mirrors) status() (list []registry.MirrorStatus) {
 	for _, p := range m.list() {
 		s := p.server.Stats()
 		list = append(list, registry.MirrorStatus{
-			Name: p.name, Listen: p.socket.Addr().String(), Requests: s.Requests, Passed: s.Passed, MissingVary: s.Unkeyed,
+			Name: p.name, Listen: p.port.Addr(), Requests: s.Requests, Passed: s.Passed, MissingVary: s.Unkeyed,
 			CredentialHeaders: s.Credentials, ChangingHeaders: s.Changing,
 		})
 	}

@@ -45,6 +45,8 @@ type inheritedMirror struct {
 	Replaced         []string      `json:",omitempty"`
 	Hosts            []string      `json:",omitempty"`
 	Links            []mirror.Link `json:",omitempty"`
+	Address          string        `json:",omitempty"`
+	ServerNames      []string      `json:",omitempty"`
 	Rules            []mirror.Rule
 	Timeout          time.Duration
 }
@@ -53,7 +55,8 @@ func inheritedMirrors(c *config.Config) (list []inheritedMirror) {
 	for i := range c.Registries {
 		if o := c.Registries[i].Mirror(); o != nil {
 			list = append(list, inheritedMirror{Name: o.Name, Provenance: o.Provenance, Guarded: o.OwnCredential(), Strict: o.Strict,
-				Vary: o.Vary, Forward: o.Forward, Replaced: o.Replaced, Hosts: o.Hosts, Links: o.Links(), Rules: o.Rules, Timeout: o.Timeout})
+				Vary: o.Vary, Forward: o.Forward, Replaced: o.Replaced, Hosts: o.Hosts, Links: o.Links(), Rules: o.Rules, Timeout: o.Timeout,
+				Address: o.Address, ServerNames: o.ServerNames})
 		}
 	}
 	return list
@@ -84,6 +87,7 @@ func (n *Node) completed(s server.Setup) server.Setup {
 		o.Provenance, o.Guarded, o.Strict, o.Vary, o.Forward = in.Provenance, in.Guarded, in.Strict, in.Vary, in.Forward
 		o.Replaced, o.Rules, o.Timeout = in.Replaced, in.Rules, in.Timeout
 		o.Hosts, o.ParentLinks = in.Hosts, in.Links
+		o.ParentAddress, o.ServerNames = in.Address, slices.Concat(o.ServerNames, in.ServerNames)
 		if origin, ok := s.Upstream.(*upstream.Source); ok {
 			s.Upstream = origin.WithHosts(in.Hosts)
 		}

@@ -36,7 +36,12 @@ func dialMirror(t *testing.T, address string) net.Conn {
 
 func expectBody(t *testing.T, c net.Conn, want string) {
 	t.Helper()
-	io.WriteString(c, "GET /a HTTP/1.1\r\nHost: localhost\r\n\r\n")
+	expectBodyAt(t, c, "/a", want)
+}
+
+func expectBodyAt(t *testing.T, c net.Conn, target, want string) {
+	t.Helper()
+	io.WriteString(c, "GET "+target+" HTTP/1.1\r\nHost: localhost\r\n\r\n")
 	resp, err := http.ReadResponse(bufio.NewReader(c), nil)
 	if err != nil {
 		t.Fatalf("%v, want %q", err, want)
@@ -139,4 +144,38 @@ func TestAReloadGivesAMirrorACertificate(t *testing.T) {
 	if after := n.mirrors.certificateEnd(); !before.IsZero() || !after.Equal(c.ConnectionState().PeerCertificates[0].NotAfter) {
 		t.Errorf("the certificate ends %v before the reload, and %v after it", before, after)
 	}
+}
+
+func TestMirrorsJoinAndLeaveASharedPort(t *testing.T) {
+	t.Parallel()
+	red, blue, at := originOf(t, "red"), originOf(t, "blue"), "127.0.0.1:"+testkit.Ports(t, 1)[0]
+	a, b := [3]string{"a", red, at}, [3]string{"b", blue, at}
+	n := openFleetNode(t, "edge", withMirrors(a))
+	reload := func(text string) {
+		t.Helper()
+		testkit.WriteFile(t, n.file, n.head+text)
+		if err := n.reload(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	kept := dialMirror(t, at)
+	expectBody(t, kept, "red")
+	reload(withMirrors(b, a))
+	expectBodyAt(t, kept, red, "red")
+	expectBodyAt(t, kept, blue, "blue")
+	reload(withMirrors(b))
+	expectBody(t, kept, "blue")
+
+	ca := testkit.NewAuthority(t, "ca")
+	cert := ca.Issue(t, "node")
+	secure := fmt.Sprintf("type: http, listen_tls: {cert: %q, key: %q}", cert.CertFile, cert.KeyFile)
+	testkit.WriteFile(t, n.file, n.head+strings.Replace(withMirrors(a, b), "type: http", secure, 1))
+	if err := n.reload(t.Context()); err == nil || !strings.Contains(err.Error(), "the same files expected") {
+		t.Errorf("with TLS for one of two: %v", err)
+	}
+	reload(strings.ReplaceAll(withMirrors(a, b), "type: http", secure))
+	expectBodyAt(t, kept, red, "edgecache: listen_tls has changed since this connection began; connect again\n")
+	c := tls.Client(dialMirror(t, at), &tls.Config{RootCAs: ca.Pool(), ServerName: "127.0.0.1"})
+	expectBodyAt(t, c, red, "red")
+	expectBodyAt(t, c, blue, "blue")
 }

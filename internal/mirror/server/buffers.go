@@ -10,6 +10,7 @@ type buffers struct {
 	in           *bufio.Reader // nil: no connection has read with them yet
 	request      request
 	scratch, out []byte
+	target       []byte // of a request that has named its mirror in the target
 }
 
 var spareBuffers = sync.Pool{New: func() any { return new(buffers) }}

@@ -29,7 +29,8 @@ const (
 // A conn is a client's connection. One goroutine serves it.
 type conn struct {
 	*buffers
-	server  *Server
+	port    *Port
+	server  *Server // of the present request, or else of the last one
 	raw     net.Conn
 	wire    net.Conn   // raw, or TLS within it
 	guest   door.Guest // nil: the connection is beyond the limits
@@ -37,10 +38,12 @@ type conn struct {
 	idle    atomic.Bool // it waits for a request
 	endless atomic.Bool // it sends an event stream, or is a WebSocket
 
+	listenTLS         door.TLS  // with which it began
 	readSet, writeSet time.Time // the deadlines that are in force
 
 	// These fields are those of the present request.
 	setup    *setup
+	route    route
 	query    registry.Query
 	exchange http.Header // see [mirror.Own]
 	upload   *upload     // nil: nobody has begun to read a body
@@ -57,10 +60,15 @@ type conn struct {
 	unsent net.Buffers
 }
 
-func newConn(s *Server, raw net.Conn) *conn {
-	c := &conn{buffers: spareBuffers.Get().(*buffers), server: s, raw: raw, wire: raw, limits: s.door.Limits()}
+func newConn(p *Port, raw net.Conn) *conn {
+	mirrors := *p.mirrors.Load()
+	s, first := mirrors[0], mirrors[0].setup.Load()
+	if len(mirrors) > 1 {
+		s = p.unrouted
+	}
+	c := &conn{buffers: spareBuffers.Get().(*buffers), port: p, server: s, listenTLS: first.ListenTLS, raw: raw, wire: raw, limits: s.door.Limits()}
 	c.limits.Read, c.limits.Idle = cmp.Or(c.limits.Read, never), cmp.Or(c.limits.Idle, never)
-	secure := s.setup.Load().tls
+	secure := first.tls
 	if secure != nil {
 		c.wire = tls.Server(raw, secure)
 	}
@@ -68,10 +76,14 @@ func newConn(s *Server, raw net.Conn) *conn {
 	return c
 }
 
+func tooManyConnections() *refusal {
+	return refuse(http.StatusTooManyRequests, "too many connections; close some and retry")
+}
+
 // turnAway answers 429 without reading, which an empty socket takes at once.
 func (c *conn) turnAway() {
 	if c.closing = true; c.wire == c.raw {
-		c.fail(refuse(http.StatusTooManyRequests, "too many connections; close some and retry"))
+		c.fail(tooManyConnections())
 	} else {
 		c.count(outcomeRefused)
 	}
@@ -88,7 +100,7 @@ func (c *conn) serve() {
 	}
 	c.attach()
 	for !c.closing && !c.broken && c.await() {
-		c.upload, c.guarded, c.relinking, c.setup = nil, false, relinking{}, c.server.setup.Load()
+		c.upload, c.guarded, c.route, c.relinking, c.setup = nil, false, route{}, relinking{}, c.server.setup.Load()
 		err := c.request.read(c.in, func() { c.readUntil(time.Now().Add(c.limits.Read)) })
 		if errors.Is(err, os.ErrDeadlineExceeded) {
 			err = refuse(http.StatusRequestTimeout, "the request was not complete after the %s of http.limits.read", c.limits.Read)
@@ -106,6 +118,7 @@ func (c *conn) serve() {
 
 func (c *conn) answerRequest() {
 	c.closing, c.sent = c.request.last(), 0
+	c.chooseMirror()
 	if c.setup.logsAccess {
 		defer c.logAccess(time.Now())
 	}

@@ -52,8 +52,9 @@ func TestSlowClientsGoOnAndThoseThatCrawlLoseTheirConnection(t *testing.T) {
 		defer ports.Close()
 		options, l := mirror.Defaults(), pipes{came: make(chan net.Conn)}
 		s := server.New("api", ports.Mirror("api", ":0"), server.Setup{Options: &options, Upstream: flood{}}, slog.New(slog.DiscardHandler))
-		s.Serve(l)
-		defer s.Close()
+		port := server.NewPort(l, ports.Mirror("", ":0"), slog.New(slog.DiscardHandler))
+		port.Serve(s)
+		defer port.Close()
 		// moves reports whether a client that pauses before each of five pieces gets them across.
 		moves := func(move func([]byte) (int, error), size int, pause time.Duration) bool {
 			for range 5 {

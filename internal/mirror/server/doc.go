@@ -1,4 +1,4 @@
-// Package server is the port of a mirror. It answers reads from the cache, passes other
+// Package server is the port of mirrors. It answers reads from the cache, passes other
 // requests to the origin, and invalidates what they change.
 //
 // fasthttp parses the head of a request, but the package runs the connections itself.

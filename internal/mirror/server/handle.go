@@ -62,14 +62,16 @@ func (c *conn) admit(scope string) error {
 	if c.guarded || scope == door.Invalidate {
 		needed = scope
 	}
-	own, err := c.guest.Enter(c.token(), needed)
+	own, err := c.guest.Enter(c.token(), needed, c.route.host)
 	switch {
 	case err != nil:
 		return err
-	case r.method == http.MethodConnect || r.method == http.MethodTrace: // TRACE would show the node's credential
-		return refuse(http.StatusMethodNotAllowed, "a mirror takes no %s", r.method)
-	case !strings.HasPrefix(r.target, "/"):
-		return malformed("a path expected; a mirror is no proxy, so make it the base URL of the client")
+	case r.method == http.MethodConnect:
+		return refuse(http.StatusMethodNotAllowed, "a mirror takes no CONNECT; give the client a URL with http://, even if the origin has TLS")
+	case r.method == http.MethodTrace: // it would show the node's credential
+		return refuse(http.StatusMethodNotAllowed, "a mirror takes no TRACE")
+	case c.route.refusal != nil:
+		return c.route.refusal
 	}
 	r.target = mirror.WithoutSingleDots(r.target)
 	if err := mirror.CheckTarget(r.target); err != nil {
@@ -102,7 +104,11 @@ func (c *conn) rewrite() (err error) {
 
 // token returns the bearer token or the password of a request. It overwrites c.scratch.
 func (c *conn) token() string {
-	scheme, text, _ := strings.Cut(c.request.get("Authorization"), " ")
+	credential := c.request.get("Authorization")
+	if c.route.proxy && c.guarded {
+		credential = cmp.Or(c.request.get("Proxy-Authorization"), credential)
+	}
+	scheme, text, _ := strings.Cut(credential, " ")
 	switch {
 	case text == "":
 		return scheme // Cargo, for one, sends a token without a scheme

@@ -28,9 +28,7 @@ type relinking struct {
 }
 
 var (
-	// plainHost is a host that needs no escapes in JSON, HTML and YAML.
-	plainHost = regexp.MustCompile(`^[\w.:\[\]-]+$`)
-	anyMark   = regexp.MustCompile(`~links[0-9a-f]{8}"`)
+	anyMark = regexp.MustCompile(`~links[0-9a-f]{8}"`)
 	// hasDigest matches a path that names its content.
 	hasDigest = regexp.MustCompile(`[0-9a-f]{40}`)
 )
@@ -58,7 +56,7 @@ func (c *conn) askForLinks() error {
 		return nil
 	}
 	host, scheme, coding := cmp.Or(r.get("Host"), c.raw.LocalAddr().String()), "http://", "identity"
-	if !plainHost.MatchString(host) {
+	if !isPlainHost(host) {
 		return malformed("Host: a name or an address expected, with or without a port")
 	}
 	if c.wire != c.raw || r.lists("X-Forwarded-Proto", "https") {

@@ -42,8 +42,9 @@ type config struct {
 	http    httpd.Options
 	admin   []httpd.Token
 	tls     *tls.Config
-	memory  registry.Size // 0: the default
-	disk    registry.Size // max_bytes; 0: the node has no disk
+	memory  registry.Size    // 0: the default
+	disk    registry.Size    // max_bytes; 0: the node has no disk
+	others  []mirror.Options // further mirrors on the port; their addresses are paths of the origin
 	filters []registry.NamedFilter
 	await   func(ctx context.Context) (registry.Confirmation, error) // stands for the other nodes; nil: there are none
 }
@@ -51,12 +52,14 @@ type config struct {
 // A node has the mirror api, with a real cache and the door of a real data port.
 type node struct {
 	*server.Server
+	*server.Port
 	t      testing.TB
 	config config
 	setup  server.Setup
 	origin *httptest.Server
 	ports  *httpd.Server
 	cache  *cache.Cache
+	others []*server.Server
 
 	mu      sync.Mutex // protects the fields below
 	seen    []*http.Request
@@ -97,6 +100,14 @@ func start(t testing.TB, origin http.HandlerFunc, changes ...func(*config)) *nod
 	source := must(upstream.New(c.mirror))
 	options := cache.Defaults()
 	options.Registries = []cache.Registry{{Name: "api", Type: "http", Kind: registry.KindResponse, Source: source, Timeout: testkit.Patience}}
+	var others []server.Setup
+	for _, o := range c.others {
+		o.Address, o.Listen = n.origin.URL+o.Address, c.mirror.Listen
+		source, r := must(upstream.New(o)), options.Registries[0]
+		t.Cleanup(func() { source.Close() })
+		r.Name, r.Source = o.Name, source
+		options.Registries, others = append(options.Registries, r), append(others, server.Setup{Options: &o, Upstream: source})
+	}
 	options.Memory = cmp.Or(c.memory, options.Memory)
 	if c.disk > 0 {
 		dir := t.TempDir()
@@ -120,7 +131,12 @@ func start(t testing.TB, origin http.HandlerFunc, changes ...func(*config)) *nod
 	}
 	n.setup = server.Setup{Options: &c.mirror, Key: []byte("key"), Upstream: source, Bodies: engine.Bodies(), TLS: c.tls}
 	n.Server = server.New("api", n.ports.Mirror("api", c.mirror.Listen), n.setup, slog.New(slog.NewTextHandler(n, nil)))
-	n.Serve(must(listen.TCP(c.mirror.Listen)))
+	n.Port = server.NewPort(must(listen.TCP(c.mirror.Listen)), n.ports.Mirror("", c.mirror.Listen), slog.New(slog.NewTextHandler(n, nil)))
+	for _, s := range others {
+		s.Bodies = engine.Bodies()
+		n.others = append(n.others, server.New(s.Options.Name, n.ports.Mirror(s.Options.Name, c.mirror.Listen), s, slog.New(slog.DiscardHandler)))
+	}
+	n.Serve(append([]*server.Server{n.Server}, n.others...)...)
 	t.Cleanup(func() {
 		n.Close()
 		for _, c := range []io.Closer{n.ports, engine, source} {
@@ -131,6 +147,8 @@ func start(t testing.TB, origin http.HandlerFunc, changes ...func(*config)) *nod
 	})
 	return n
 }
+
+func (n *node) Close() { n.Port.Close() }
 
 func must[T any](v T, err error) T {
 	if err != nil {

@@ -4,17 +4,13 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"errors"
 	"hash/maphash"
 	"log/slog"
-	"net"
 	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/base/workers"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
 	"github.com/edgecache/edgecache/internal/netio/door"
@@ -23,7 +19,6 @@ import (
 
 const (
 	grace       = time.Second           // how long requests may go on after Close
-	acceptPause = 50 * time.Millisecond // after the system has refused a connection
 	finishPause = 20 * time.Millisecond // between two looks at the requests under way
 )
 
@@ -57,6 +52,7 @@ type setup struct {
 	tls          *tls.Config
 	signer       *mirror.Signer
 	hosts        mirror.Hosts
+	sites        []mirror.Site
 	links        []mirror.Link
 	leaf         bool
 	logsAccess   bool
@@ -65,9 +61,10 @@ type setup struct {
 	heads        registry.Owner // keeps a head with each record
 }
 
-// A Server is the port of one mirror.
+// A Server answers the requests of one mirror, which a [Port] brings.
 type Server struct {
 	name     string
+	path     string // chooses the mirror whatever Host is
 	door     door.Mirror
 	log      *slog.Logger
 	setup    atomic.Pointer[setup]
@@ -81,22 +78,19 @@ type Server struct {
 	stop    context.CancelFunc
 	serving context.Context // ends when Close begins
 	quit    context.CancelFunc
-	running sync.WaitGroup
-	workers *workers.Pool // serve the connections
+	running sync.WaitGroup // counts conns
 
-	mu       sync.Mutex // protects the fields below
-	listener net.Listener
-	conns    map[*conn]struct{}
+	mu     sync.Mutex // protects the fields below
+	conns  map[*conn]struct{}
+	closed bool
 }
 
-// New returns the server for the registry with this name. It does nothing until
-// [Server.Serve] is called.
+// New returns the server for the registry with this name.
 func New(name string, d door.Mirror, to Setup, log *slog.Logger) *Server {
-	s := &Server{name: name, door: d, log: log, conns: map[*conn]struct{}{}}
+	s := &Server{name: name, path: mirrorsPath + name, door: d, log: log, conns: map[*conn]struct{}{}}
 	s.headers.seed = maphash.MakeSeed()
 	s.base, s.stop = context.WithCancel(context.Background())
 	s.serving, s.quit = context.WithCancel(s.base)
-	s.workers = workers.New(&s.running, s.serving.Done())
 	s.Move(to)
 	return s
 }
@@ -107,6 +101,7 @@ func (s *Server) Move(to Setup) {
 	next.Name, next.Timeout, next.own = s.name, cmp.Or(to.Timeout, next.Timeout), next.OwnCredential()
 	next.logsAccess, next.bodies = to.LogsAccess, to.Bodies
 	next.hosts, next.links = mirror.ParseHosts(next.Hosts), next.Links()
+	next.sites = next.Sites()
 	next.demandsToken = next.TokenFile != "" || next.Guarded || next.RequireToken
 	if old := s.setup.Swap(next); old != nil {
 		old.heads.Retire()
@@ -119,71 +114,22 @@ func (s *Server) Respelled(of registry.Selector) (registry.Selector, bool) {
 	return s.setup.Load().Respelled(of)
 }
 
-// Serve answers the clients of a listener in the background, until [Server.Close] closes it.
-func (s *Server) Serve(l net.Listener) {
+// add takes a connection until remove is called, unless the server is closed.
+func (s *Server) add(c *conn) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.listener = l
-	s.running.Go(func() { s.accept(l) })
+	if !s.closed {
+		s.conns[c] = struct{}{}
+		s.running.Add(1)
+	}
+	return !s.closed
 }
 
-// Addr returns the address of the listener, or "" before Serve.
-func (s *Server) Addr() string {
+func (s *Server) remove(c *conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.listener == nil {
-		return ""
-	}
-	return s.listener.Addr().String()
-}
-
-func (s *Server) accept(l net.Listener) {
-	for failing := false; ; {
-		raw, err := l.Accept()
-		if errors.Is(err, net.ErrClosed) {
-			return
-		}
-		if failing != (err != nil) {
-			failing = !failing
-			s.log.Warn("accepting connections", "mirror", s.name, "failing", failing, "error", err)
-		}
-		if err == nil {
-			s.take(raw)
-		} else if retry.Sleep(s.base, acceptPause) != nil {
-			return
-		}
-	}
-}
-
-// take serves a connection, or refuses it for its number.
-func (s *Server) take(raw net.Conn) {
-	c := newConn(s, raw)
-	if c.guest == nil {
-		c.turnAway()
-		c.recycle()
-		return
-	}
-	s.mu.Lock()
-	s.conns[c] = struct{}{}
-	s.mu.Unlock()
-	s.workers.Go(func() {
-		c.serve()
-		c.recycle()
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		delete(s.conns, c)
-	})
-}
-
-// Drain makes each connection end after its next answer, so that clients go to other nodes.
-func (s *Server) Drain() { s.draining.Store(true) }
-
-// Finish stops listening, and waits until the requests under way have ended, or ctx has. It does
-// not wait for event streams and WebSockets, which have no end.
-func (s *Server) Finish(ctx context.Context) {
-	s.stopListening()
-	for s.busy() && retry.Sleep(ctx, finishPause) == nil {
-	}
+	delete(s.conns, c)
+	s.running.Done()
 }
 
 func (s *Server) busy() bool {
@@ -197,22 +143,19 @@ func (s *Server) busy() bool {
 	return false
 }
 
-// stopListening also closes the idle connections.
-func (s *Server) stopListening() {
-	s.Drain()
+// stopServing closes the idle connections, and the others after their answers.
+func (s *Server) stopServing() {
+	s.draining.Store(true)
 	s.quit()
-	s.mu.Lock()
-	if s.listener != nil {
-		_ = s.listener.Close() // it may be closed already
-	}
-	s.mu.Unlock()
 	s.closeConns(false)
 }
 
-// Close stops listening, gives requests a second to finish, and waits for everything that
-// the server has started.
+// Close gives the mirror's requests a second to finish, and waits until its connections have ended.
 func (s *Server) Close() {
-	s.stopListening()
+	s.mu.Lock()
+	s.closed = true
+	s.mu.Unlock()
+	s.stopServing()
 	late := time.AfterFunc(grace, func() {
 		s.stop()
 		s.closeConns(true)

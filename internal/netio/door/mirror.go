@@ -19,6 +19,16 @@ type Mirror interface {
 	Connect(raw net.Conn, secure bool, head Head) Guest
 }
 
+// A HostMatch says what the header Host of a request has to do with its mirror.
+type HostMatch uint8
+
+// These are the matches.
+const (
+	HostAny        HostMatch = iota // the mirror is alone on its port, and takes any name
+	HostConfigured                  // the mirror's configuration has the name
+	HostShared                      // something else has chosen the mirror, so the pages of that host are not its own
+)
+
 // A Head has the headers and the parameters of a request.
 type Head interface {
 	Header(name string) (string, bool)
@@ -32,10 +42,13 @@ type Head interface {
 type Guest interface {
 	registry.TokenAttrs
 
+	// Move counts the connection for another mirror of the same node, whose guest it then
+	// is. It returns false if that mirror has too many.
+	Move(to Mirror) bool
 	// Enter begins a request, and counts it against its client's rate. With a scope,
 	// token must be one of the data port that has it, even if that port is open to
 	// all. Without one, own says whether token is one of the node's.
-	Enter(token, scope string) (own bool, err error)
+	Enter(token, scope string, host HostMatch) (own bool, err error)
 	// Judge returns an error unless the token's rules and the filters allow a name.
 	Judge(name string) error
 	// Lookup asks the cache, and neither applies rules nor filters.

@@ -1,0 +1,203 @@
+package server
+
+import (
+	"net/http"
+	"strconv"
+	"strings"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/netio/door"
+)
+
+// mirrorsPath begins the paths that choose a mirror by its name.
+const mirrorsPath = "/_mirrors/"
+
+// A route says how a request has chosen its mirror.
+type route struct {
+	host      door.HostMatch
+	prefix    string   // what the client must put before a path of the mirror to come here again
+	proxy     bool     // the client takes the port for a forward proxy
+	namespace string   // the value of the parameter ns that was taken off the target, still escaped
+	refusal   *refusal // nil: it has chosen one
+}
+
+// chooseMirror gives the connection to the mirror that its request names, and makes the target a path
+// of that mirror. It does not allocate for a request that has a mirror.
+func (c *conn) chooseMirror() {
+	mirrors := *c.port.mirrors.Load()
+	to, why := c.find(mirrors)
+	if why == nil {
+		why = c.moveTo(to)
+	}
+	if why != nil {
+		c.route = route{host: door.HostConfigured, refusal: why} // no entry in http.hosts would help
+		if len(mirrors) > 1 {
+			_ = c.moveTo(c.port.unrouted) // otherwise the refusal counts for the last mirror
+		}
+	}
+	c.setup = c.server.setup.Load()
+}
+
+func (c *conn) find(mirrors []*Server) (*Server, *refusal) {
+	r := &c.request
+	if !strings.HasPrefix(r.target, "/") {
+		return c.findAsProxy(mirrors)
+	}
+	host, lone := r.get("Host"), len(mirrors) == 1
+	ofHost := named(mirrors, host, true)
+	to := c.cutName(mirrors)
+	if rest, ns := mirror.CutNamespace(r.target); ns != "" {
+		c.scratch = appendUnescaped(c.scratch[:0], ns)
+		switch meant := named(mirrors, asString(c.scratch), false); {
+		case meant != nil && (to == nil || to == meant):
+			to, r.target, c.route.namespace = meant, rest, ns
+		case to == nil && !lone: // the mirror of Host would answer with the image of another registry
+			return nil, refuse(http.StatusMisdirectedRequest, "ns %.100q names no single mirror of this port; add it to the server_names of one", c.scratch)
+		}
+	}
+	switch {
+	case ofHost != nil && (to == nil || to == ofHost):
+		c.route.host = door.HostConfigured
+		return ofHost, nil
+	case lone:
+		return mirrors[0], nil
+	case to != nil:
+		c.route.host, c.route.prefix = door.HostShared, to.path
+		return to, nil
+	}
+	return nil, refuse(http.StatusMisdirectedRequest,
+		"Host %.100q names no single mirror of this port; add it to the server_names of one, or begin the path with %sNAME", host, mirrorsPath)
+}
+
+// cutName returns the mirror with whose [Server.path] the target begins, and takes that off.
+func (c *conn) cutName(mirrors []*Server) *Server {
+	for _, s := range mirrors {
+		if rest, ok := mirror.CutBase(c.request.target, s.path); ok {
+			c.route.prefix = s.path
+			c.setTarget("", rest)
+			return s
+		}
+	}
+	return nil
+}
+
+// named returns the only mirror whose origin has this name, or nil. With anyPort, a name without a port
+// counts for each port that no other name has.
+func named(mirrors []*Server, host string, anyPort bool) (found *Server) {
+	host = mirror.WithoutUsualPort(host)
+	for _, s := range mirrors {
+		for _, site := range s.setup.Load().sites {
+			if site.Root != "" || !sameName(site.Host, host) {
+				continue
+			}
+			if found != nil && found != s {
+				return nil
+			}
+			found = s
+		}
+	}
+	if colon := strings.LastIndexByte(host, ':'); found == nil && anyPort && colon > strings.LastIndexByte(host, ']') {
+		return named(mirrors, host[:colon], false)
+	}
+	return found
+}
+
+// findAsProxy is find for an absolute target, which counts in place of Host (RFC 9112, section 3.2.2).
+func (c *conn) findAsProxy(mirrors []*Server) (*Server, *refusal) {
+	r := &c.request
+	scheme, host, _ := strings.Cut(r.target, "://")
+	target := ""
+	if end := strings.IndexAny(host, "/?"); end >= 0 {
+		host, target = host[:end], host[end:]
+	}
+	if !sameName(scheme, "http") && !sameName(scheme, "https") || !isPlainHost(host) {
+		return nil, malformed("a path expected, or a URL with http:// and without a user")
+	}
+	to, site := having(mirrors, mirror.WithoutUsualPort(host), target)
+	if to == nil {
+		return nil, refuse(http.StatusBadRequest, "no single mirror of this port has this URL of %.100s, and a mirror is no proxy for others; "+
+			"a URL below address, server_names or hosts expected", host)
+	}
+	if site.Root == "" {
+		c.setTarget("", target[len(site.Path):])
+	} else { // links to the mirror's paths must lead to the origin's host
+		c.setTarget(site.Root, target)
+		if sites := to.setup.Load().sites; len(sites) > 0 {
+			site, host = sites[0], sites[0].Host
+		}
+	}
+	r.drop("Host")
+	r.fields = append(r.fields, mirror.Field{Name: "Host", Value: host})
+	c.route = route{host: door.HostConfigured, prefix: site.Path, proxy: true}
+	return to, nil
+}
+
+// having returns the only mirror whose origin has a URL below the longest base path, or else the
+// first that has it on a second host.
+func having(mirrors []*Server, host, target string) (found *Server, at mirror.Site) {
+	best := -1
+	for _, s := range mirrors {
+		for _, site := range s.setup.Load().sites {
+			if _, below := mirror.CutBase(target, site.Path); !below || !sameName(site.Host, host) {
+				continue
+			}
+			rank := 0
+			if site.Root == "" {
+				rank = 1 + len(site.Path)
+			}
+			if rank > best {
+				found, at, best = s, site, rank
+			} else if rank == best && rank > 0 {
+				found = nil
+			}
+		}
+	}
+	return found, at
+}
+
+func (c *conn) setTarget(root, rest string) {
+	c.target = append(append(append(c.target[:0], root...), '/'), strings.TrimPrefix(rest, "/")...)
+	c.request.target = asString(c.target)
+}
+
+func appendUnescaped(dst []byte, text string) []byte {
+	for i := 0; i < len(text); i++ {
+		b := text[i]
+		if b == '%' && i+2 < len(text) {
+			if decoded, err := strconv.ParseUint(text[i+1:i+3], 16, 8); err == nil {
+				b, i = byte(decoded), i+2
+			}
+		}
+		dst = append(dst, b)
+	}
+	return dst
+}
+
+const alphanumeric = "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+
+// isPlainHost reports whether a host needs no escapes in JSON, HTML and YAML.
+func isPlainHost(host string) bool {
+	return host != "" && strings.TrimLeft(host, alphanumeric+"_-.:[]") == ""
+}
+
+// moveTo makes the connection one of another server. If that fails, it ends after the answer.
+func (c *conn) moveTo(to *Server) (why *refusal) {
+	switch {
+	case to == c.server:
+		return nil
+	case to != c.port.unrouted && to.setup.Load().ListenTLS != c.listenTLS: // it may lack a client certificate
+		why = refuse(http.StatusMisdirectedRequest, "listen_tls has changed since this connection began; connect again")
+	case !to.add(c):
+		why = refuse(http.StatusServiceUnavailable, "the mirror %s has stopped", to.name)
+	case !c.guest.Move(to.door):
+		to.remove(c)
+		why = tooManyConnections()
+	default:
+		c.server.remove(c)
+		c.server = to
+		return nil
+	}
+	to.counts.requests[why.outcome].Add(1)
+	c.closing = true
+	return why
+}
