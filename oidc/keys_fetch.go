@@ -34,7 +34,7 @@ func newClient(caFile string) (*http.Client, error) {
 		o.TLS = &tls.Config{RootCAs: authorities, MinVersion: tls.VersionTLS12}
 	}
 	return &http.Client{
-		Transport: outbound.Transport(o), Timeout: fetchTimeout,
+		Transport: outbound.NewPool(outbound.Transport(o)), Timeout: fetchTimeout,
 		CheckRedirect: func(r *http.Request, via []*http.Request) error {
 			if len(via) >= 5 {
 				return errors.New("more than 5 redirects")

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/model/datacenter"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry/fetch"
 )
 
@@ -47,7 +48,7 @@ type Upstream struct {
 	// Sole says that the node has all services of this Consul as they are, and no others.
 	Sole bool
 
-	conns   *http.Transport
+	conns   *outbound.Pool
 	waiting atomic.Int64 // requests that Consul answers when something changes
 	most    int64
 	selves  selves
@@ -59,7 +60,7 @@ func (u *Upstream) Open() error {
 	if err != nil {
 		return err
 	}
-	u.conns = fetch.Plain(maxConns)
+	u.conns = outbound.NewPool(fetch.Plain(maxConns))
 	u.conns.TLSClientConfig, u.conns.DisableCompression = cfg, true
 	u.most = maxWaitingHTTP
 	for _, address := range u.Address {

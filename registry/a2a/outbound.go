@@ -45,7 +45,7 @@ func (p place) shown() string {
 // follow a redirect.
 type transports struct {
 	rules   *origin.Rules
-	direct  *http.Transport
+	direct  *outbound.Pool
 	guarded *outbound.ThirdParty
 }
 
@@ -61,7 +61,7 @@ func newTransports(o *Options) (*transports, error) {
 	rules := origin.Public(granted)
 	return &transports{
 		rules:   rules,
-		direct:  outbound.Transport(outbound.TransportOptions{TLS: cfg, Conns: maxConns}),
+		direct:  outbound.NewPool(outbound.Transport(outbound.TransportOptions{TLS: cfg, Conns: maxConns})),
 		guarded: outbound.NewThirdParty(outbound.TransportOptions{TLS: cfg, Conns: maxConns, Resolver: o.Resolver, Admit: rules.AllowAddress}, granted),
 	}, nil
 }

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry/fetch"
 )
 
@@ -34,8 +35,8 @@ const (
 type agent struct {
 	watches, reads, lookups *slots
 
-	wanted atomic.Int64    // how many blocking queries the watches of all sources want
-	conns  *http.Transport // shared by all sources
+	wanted atomic.Int64   // how many blocking queries the watches of all sources want
+	conns  *outbound.Pool // shared by all sources
 	begun  sync.Once
 	users  int // protected by the table's mutex
 }
@@ -71,7 +72,7 @@ func (t *table) join(addresses []string) routes {
 		a := t.agents[at]
 		if a == nil {
 			a = &agent{watches: newSlots(maxWatches, firstWatches), reads: newSlots(maxReads, maxReads),
-				lookups: newSlots(maxLookups, maxLookups), conns: fetch.Plain(maxConns)}
+				lookups: newSlots(maxLookups, maxLookups), conns: outbound.NewPool(fetch.Plain(maxConns))}
 			t.agents[at] = a
 		}
 		a.users++

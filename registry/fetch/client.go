@@ -52,12 +52,13 @@ func New(o Options) (*Client, error) {
 	if o.Plain != nil {
 		t.RegisterProtocol("http", o.Plain)
 	}
+	pool := outbound.NewPool(t)
 	c := &Client{
 		options: o, addresses: addresses, transport: t,
-		http: http.Client{Transport: t, CheckRedirect: checkRedirect},
+		http: http.Client{Transport: pool, CheckRedirect: checkRedirect},
 	}
 	if o.Wrap != nil {
-		c.http.Transport = o.Wrap(t)
+		c.http.Transport = o.Wrap(pool)
 	}
 	t.DialContext = counted(t.DialContext, &c.open)
 	return c, nil

@@ -37,7 +37,7 @@ func newReach(o *Options) (*reach, error) {
 		return nil, err
 	}
 	options := outbound.TransportOptions{TLS: cfg, Idle: o.Connections} // there may be thousands of servers
-	r.named = &http.Client{Transport: outbound.Transport(options), CheckRedirect: checkRedirect}
+	r.named = &http.Client{Transport: outbound.NewPool(outbound.Transport(options)), CheckRedirect: checkRedirect}
 	options.Admit = r.checkAddress
 	r.listed = &http.Client{Transport: outbound.NewThirdParty(options, r.grants), CheckRedirect: checkRedirect}
 	return r, nil

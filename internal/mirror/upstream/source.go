@@ -27,7 +27,7 @@ type Source struct {
 	base          *url.URL
 	ownCredential bool
 	token         *outbound.Renewed
-	reads, writes *http.Transport
+	reads, writes *outbound.Pool
 	hosts         secondHosts
 	passes        *outbound.Inline // for the reads that pass; it leaves some to reads
 	identity      string
@@ -49,11 +49,11 @@ func New(o mirror.Options) (*Source, error) {
 		return nil, err
 	}
 	s := &Source{options: o, base: base, ownCredential: o.OwnCredential(), token: token, hosts: hosts, refusal: new(refusal), tokens: newTokens()}
-	transport := func() *http.Transport {
+	transport := func() *outbound.Pool {
 		t := outbound.Transport(outbound.TransportOptions{TLS: config})
 		t.DisableCompression = true // bodies are stored as they came
 		t.ResponseHeaderTimeout = o.Timeout
-		return t
+		return outbound.NewPool(t)
 	}
 	s.reads, s.writes = transport(), transport()
 	s.writes.IdleConnTimeout = writesIdle

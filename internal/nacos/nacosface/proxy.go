@@ -27,7 +27,7 @@ type Upstream struct {
 	Registries []string
 
 	timeout time.Duration // for a connection, a login, or until a write shows; tests lengthen it
-	web     *http.Transport
+	web     *outbound.Pool
 	first   atomic.Uint32 // the server that HTTP tries first
 }
 
@@ -40,7 +40,7 @@ type Address struct {
 
 // NewUpstream returns a Nacos with at least one server.
 func NewUpstream(servers []Address, secure *tls.Config) *Upstream {
-	return &Upstream{Servers: servers, TLS: secure, timeout: linkTimeout, web: outbound.Transport(outbound.TransportOptions{TLS: secure})}
+	return &Upstream{Servers: servers, TLS: secure, timeout: linkTimeout, web: outbound.NewPool(outbound.Transport(outbound.TransportOptions{TLS: secure}))}
 }
 
 // closeIdle may be called on nil.

@@ -10,6 +10,7 @@
 //     what to do about it.
 //   - [TLS] is the section `tls` of a registry or a feed.
 //   - [Transport] makes HTTP connections, and may check each address first.
+//     [Pool] bounds how often it repeats a request.
 //     [ThirdParty] is the transport for URLs that the operator did not write.
 //     [Inline] makes ordinary reads with less work.
 //   - [Identity] is the digest of a registry's options.

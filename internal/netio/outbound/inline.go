@@ -21,7 +21,7 @@ import (
 // request itself. It still gets all other requests, and all of them if there is a proxy or the
 // origin chooses HTTP/2.
 type Inline struct {
-	rest     *http.Transport // has the settings of both
+	rest     *Pool // has the settings of both
 	origin   *url.URL
 	address  string
 	tls      *tls.Config // nil: none
@@ -33,9 +33,9 @@ type Inline struct {
 	drops int           // counts the calls of CloseIdleConnections
 }
 
-// NewInline returns a transport for an origin. rest must come from [Transport], be unused so far, and
+// NewInline returns a transport for an origin. The transport of rest must come from [Transport], be unused so far, and
 // neither ask for compression nor bound its connections.
-func NewInline(rest *http.Transport, origin *url.URL) *Inline {
+func NewInline(rest *Pool, origin *url.URL) *Inline {
 	t, port := &Inline{rest: rest, origin: origin}, "80"
 	if origin.Scheme == "https" {
 		t.tls, port = cmp.Or(rest.TLSClientConfig.Clone(), &tls.Config{}), "443"
@@ -47,10 +47,7 @@ func NewInline(rest *http.Transport, origin *url.URL) *Inline {
 	return t
 }
 
-func hasProxy(t *http.Transport, origin *url.URL) bool {
-	if t.Proxy == nil {
-		return false
-	}
+func hasProxy(t *Pool, origin *url.URL) bool {
 	proxy, err := t.Proxy(&http.Request{URL: origin})
 	return proxy != nil || err != nil
 }
@@ -63,8 +60,8 @@ func (t *Inline) RoundTrip(req *http.Request) (*http.Response, error) {
 		return t.rest.RoundTrip(req)
 	}
 	ctx := req.Context()
-	for ctx.Err() == nil {
-		c, err := t.connect(ctx)
+	for repeated := false; ctx.Err() == nil; repeated = true {
+		c, err := t.connect(ctx, repeated)
 		if err == errHTTP2 {
 			t.declined.Store(true)
 			return t.rest.RoundTrip(req)
@@ -97,10 +94,11 @@ func isValid(h http.Header) bool {
 	return true
 }
 
-// connect returns an idle connection on which nothing has come, or else a new one.
-func (t *Inline) connect(ctx context.Context) (*inlineConn, error) {
+// connect returns an idle connection on which nothing has come, or else a new one. A repeated request
+// gets a new one, on which a failure is final; see [Pool].
+func (t *Inline) connect(ctx context.Context, repeated bool) (*inlineConn, error) {
 	for {
-		c, drops := t.take()
+		c, drops := t.take(!repeated)
 		if c == nil {
 			return t.dial(ctx, drops)
 		}
@@ -111,10 +109,10 @@ func (t *Inline) connect(ctx context.Context) (*inlineConn, error) {
 	}
 }
 
-func (t *Inline) take() (c *inlineConn, drops int) {
+func (t *Inline) take(reuse bool) (c *inlineConn, drops int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if last := len(t.idle) - 1; last >= 0 {
+	if last := len(t.idle) - 1; reuse && last >= 0 {
 		c = t.idle[last]
 		t.idle = slices.Delete(t.idle, last, last+1)
 	}

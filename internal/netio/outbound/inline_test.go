@@ -54,7 +54,7 @@ func withEachScheme(t *testing.T, test func(t *testing.T, start func(script func
 					l = tls.NewListener(l, &tls.Config{Certificates: []tls.Certificate{ca.TLS}})
 				}
 				s.rest = outbound.Transport(outbound.TransportOptions{TLS: &tls.Config{RootCAs: ca.Pool()}})
-				s.via = outbound.NewInline(s.rest, s.url)
+				s.via = outbound.NewInline(outbound.NewPool(s.rest), s.url)
 				var running sync.WaitGroup
 				running.Go(func() {
 					for c, err := l.Accept(); err == nil; c, err = l.Accept() {
@@ -289,7 +289,7 @@ func TestAnInlineKeepsHTTP2ProxiesAndCertificates(t *testing.T) {
 		rest := outbound.Transport(outbound.TransportOptions{TLS: config})
 		c.change(rest)
 		origin, _ := url.Parse(c.address)
-		inline := outbound.NewInline(rest, origin)
+		inline := outbound.NewInline(outbound.NewPool(rest), origin)
 		(&scripted{t: t, url: origin, via: inline}).expect("GET", "/a", c.want)
 		inline.CloseIdleConnections()
 	}

@@ -43,7 +43,7 @@ type TransportOptions struct {
 
 // Transport returns a transport that shares nothing. The caller must close its
 // idle connections. It takes proxies from the environment, except with Admit,
-// because a proxy would resolve the host itself.
+// because a proxy would resolve the host itself. Put it into a [Pool] if it keeps connections.
 func Transport(o TransportOptions) *http.Transport {
 	t := &http.Transport{
 		DialContext:            o.dial,
@@ -114,15 +114,15 @@ func (o TransportOptions) dial(ctx context.Context, network, host string) (net.C
 // node is, and could have it log in wherever its certificate is accepted.
 type ThirdParty struct {
 	grants          []origin.Grant
-	granted, others *http.Transport
+	granted, others *Pool
 }
 
 // NewThirdParty returns a transport for the grants of the key `allow`. o must have
 // TLS and Admit.
 func NewThirdParty(o TransportOptions, grants []origin.Grant) *ThirdParty {
-	t := &ThirdParty{grants: grants, granted: Transport(o)}
+	t := &ThirdParty{grants: grants, granted: NewPool(Transport(o))}
 	o.TLS = &tls.Config{MinVersion: o.TLS.MinVersion, RootCAs: o.TLS.RootCAs}
-	t.others = Transport(o)
+	t.others = NewPool(Transport(o))
 	return t
 }
 
