@@ -1,0 +1,7 @@
+// Package scorecard_test counts what each kind of user gets from a cache in an outage, and what
+// the cache costs the source. `make scorecard` runs it, and docs/reference/scorecard.md has
+// the method.
+//
+// A row plays one kind of user against one program, and returns a score. Only the files
+// mirror_* know about mirrors, so another kind of source needs just its own list of rows.
+package scorecard_test

@@ -1,0 +1,109 @@
+//go:build linux
+
+package scorecard_test
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/testkit"
+)
+
+// A usage is what the operating system has counted over all starts of a process, in bytes.
+type usage struct{ memory, written int }
+
+// A process is a running cache.
+type process struct {
+	*testkit.Process
+	usage
+	t        *testing.T
+	readyURL string              // answers 200 without asking the source
+	setClock func(time.Duration) // puts the wall clock forward, from the next start on
+}
+
+// newNode prepares an edgecache with default settings, and this list of registries in YAML.
+func newNode(t *testing.T, path, dataDir, registries string) *process {
+	data := testkit.Address(t)
+	p := &process{Process: testkit.NewProcess(t, path, "serve", "--config", "node.yaml"), t: t, readyURL: "http://" + data + "/readyz"}
+	testkit.WriteFile(t, filepath.Join(p.Dir, "node.yaml"), fmt.Sprintf(
+		"node: {data_dir: %q}\nhttp: {listen: %q}\nadmin: {listen: %q}\nlog: {level: error}\nregistries:\n%s", dataDir, data, testkit.Address(t), registries))
+	p.setClock = func(ahead time.Duration) {
+		testkit.WriteFile(t, filepath.Join(p.Dir, testkit.WallOffset), fmt.Sprint(int(ahead.Seconds())))
+	}
+	return p
+}
+
+// start returns what the clock of the process shows once it is ready.
+func (p *process) start() (clock time.Time) {
+	p.Start()
+	p.Await("the cache is ready", func() error {
+		resp, err := newClient(testkit.Patience).Get(p.readyURL)
+		if err != nil {
+			return err
+		}
+		defer resp.Body.Close()
+		if resp.StatusCode != http.StatusOK {
+			return fmt.Errorf("status %d", resp.StatusCode)
+		}
+		clock, err = http.ParseTime(resp.Header.Get("Date"))
+		return err
+	})
+	return clock
+}
+
+func (p *process) stop(signal os.Signal) {
+	p.memory = max(p.memory, p.count("status", "VmHWM")*kib)
+	p.written += p.count("io", "write_bytes")
+	p.Signal(signal)
+	testkit.Until(p.t, "the cache has ended", func() bool { return !p.Running() })
+	p.Kill()
+}
+
+func (p *process) count(file, field string) (n int) {
+	_, rest, _ := strings.Cut(readFile(p.t, fmt.Sprintf("/proc/%d/%s", p.Pid(), file)), "\n"+field+":")
+	if _, err := fmt.Sscan(rest, &n); err != nil {
+		p.t.Fatalf("reading %s of the cache: %v", field, err)
+	}
+	return n
+}
+
+// skipTime shuts the cache down, and starts it as if this time had passed.
+func (p *process) skipTime(d time.Duration) {
+	p.stop(syscall.SIGTERM)
+	p.setClock(d)
+	if time.Until(p.start()) < d/2 {
+		testkit.Missing(p.t, "the clock of this program does not move: leave out -program and -release")
+	}
+}
+
+// newClient returns a client that waits this long for the head of each response, as real ones do.
+func newClient(timeout time.Duration) *http.Client {
+	return &http.Client{Timeout: timeout + testkit.Patience,
+		Transport: &http.Transport{ResponseHeaderTimeout: timeout, DisableKeepAlives: true, DisableCompression: true}}
+}
+
+// mountDisk makes a directory a file system of its own until the test ends.
+func mountDisk(t *testing.T, dir string) {
+	if err := syscall.Mount("edgecache-scorecard", dir, "tmpfs", 0, "size=1g"); err != nil {
+		t.Skipf("this row needs root, to mount a disk: %v", err)
+	}
+	t.Cleanup(func() { must(t, syscall.Unmount(dir, syscall.MNT_DETACH)) })
+}
+
+// fillDisk acts as another program that fills a disk from [mountDisk].
+func fillDisk(t *testing.T, dir string, percent uint64) {
+	var disk syscall.Statfs_t
+	must(t, syscall.Statfs(dir, &disk))
+	file, err := os.Create(filepath.Join(dir, "other"))
+	must(t, err)
+	defer file.Close()
+	size := int64(disk.Bavail-disk.Blocks*(100-percent)/100) * int64(disk.Bsize)
+	// A signal can interrupt the call.
+	testkit.Eventually(t, "filling the disk", func() error { return syscall.Fallocate(int(file.Fd()), 0, 0, size) })
+}
