@@ -26,6 +26,7 @@ type core struct {
 	notices *notices
 	times   timekeeper
 	stats   counters
+	shown   shownHeaders
 	parent  parentCluster // nil: this node is no leaf
 
 	ups atomic.Pointer[upstreams]

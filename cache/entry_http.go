@@ -22,6 +22,14 @@ func (u *upstream) needsClient(name string) bool {
 	return u.Kind == registry.KindResponse && mirror.NeedsTicket(name)
 }
 
+// naming returns the options by which a mirror names requests. It is nil on a leaf.
+func (u *upstream) naming() *mirror.Options {
+	if source, ok := u.Source.(interface{ Naming() *mirror.Options }); ok {
+		return source.Naming()
+	}
+	return nil
+}
+
 // shown returns a name without the secrets that a URL may have.
 func (u *upstream) shown(name string) string {
 	if u.Kind == registry.KindResponse {

@@ -152,7 +152,7 @@ func (f *fence) raiseWideLocked(us *upstreams, s registry.Selector, m registry.M
 	})
 	for _, u := range us.all {
 		if s.Key.Registry == "" || s.Key.Registry == u.Name {
-			f.raiseInLowerCaseLocked(u, s, m, a)
+			f.raiseRespelledLocked(u, s, m, a)
 			u.newestWide.Store(max(u.newestWide.Load(), a.PositionTaken()))
 			if m == registry.ModeHard {
 				u.invalidations.needed = true

@@ -54,13 +54,14 @@ type flight struct {
 	until   atomic.Int64     // the cache time until which somebody wants the result; written under the order lock
 	since   atomic.Int64     // the cache time from which somebody wants the registry's state; 0: any will do; written under the order lock
 
-	latest    bool        // its first caller wants the registry's latest state, see [registry.ReadThrough]
-	alone     bool        // no other node can fetch the key for this one, see upstream.shareable
-	insists   bool        // the open breaker does not hold up its call
-	forPeer   bool        // the flight must not ask another node
-	delegated atomic.Bool // it asks another node after all, see askFailoverOwner
-	offer     *offer      // it takes this copy, and asks nobody; nil: it asks
-	offered   atomic.Bool // a peer has seen a response to the key that all may have
+	latest    bool           // its first caller wants the registry's latest state, see [registry.ReadThrough]
+	alone     bool           // no other node can fetch the key for this one, see upstream.shareable
+	insists   bool           // the open breaker does not hold up its call
+	forPeer   bool           // the flight must not ask another node
+	delegated atomic.Bool    // it asks another node after all, see askFailoverOwner
+	client    *mirror.Ticket // of the request that has begun it; nil: none has
+	offer     *offer         // it takes this copy, and asks nobody; nil: it asks
+	offered   atomic.Bool    // a peer has seen a response to the key that all may have
 
 	// The order lock protects the fields below until done is closed.
 	disk    diskAnswer
@@ -195,7 +196,7 @@ func (fs *fills) join(ctx context.Context, u *upstream, name string, w wanted) (
 	u, f.up = current, current // the caller may have found u before a reload
 	f.forPeer, f.alone = w.direct, !u.shareable(name, held)
 	f.insists = w.insists || u.pauses(held) && fs.purgedSinceFailureLocked(u, name, held)
-	f.latest = registry.IsReadThrough(ctx)
+	f.latest, f.client = registry.IsReadThrough(ctx), mirror.TicketIn(ctx, name)
 	ownerHelps := !f.alone && fs.peers.asksOwner(u, name)
 	wantsNewest := f.latest || w.notBefore > 0 && u.reaches()
 	f.direct = w.direct || wantsNewest || !ownerHelps
@@ -329,12 +330,6 @@ type holding struct {
 	left        time.Duration // of its TTL
 }
 
-// mayBorrow reports whether a peer's copy is better than what is held. After a write, a
-// peer may have read the new response.
-func (h *holding) mayBorrow(u *upstream) bool {
-	return !h.known || u.can.Exact && h.invalidated == registry.ModeHard
-}
-
 // holdingLocked returns what is held of the flight's key.
 func (fs *fills) holdingLocked(f *flight) (h holding) {
 	if e := fs.arrivingLocked(f.key); e != nil { // if the origin confirms it, this flight shares its download
@@ -359,9 +354,6 @@ func (fs *fills) askRegistry(ctx context.Context, f *flight, h holding) (reply, 
 	if h.invalidated > registry.ModeNone {
 		ctx = fs.readThrough(ctx, f.up, max(time.Duration(f.since.Load()), fs.changedBy(f)))
 	}
-	if f.up.can.Exact && h.mayBorrow(f.up) && fs.opts.Cluster != nil {
-		defer fs.borrowIfSlow(f)()
-	}
 	r, asOf, copied := fs.askOwnerOrSource(ctx, f, h)
 	if r.err != nil {
 		if other, known, ok := fs.askFailoverOwner(ctx, f, h, r.err); ok {
@@ -372,9 +364,10 @@ func (fs *fills) askRegistry(ctx context.Context, f *flight, h holding) (reply, 
 		f.up.flaws.forget(f.key.Name) // the owner reports the flaws of this name
 	}
 	askedPeers := !f.direct
-	if r.err != nil && h.mayBorrow(f.up) && !isLate(r.err) {
+	borrows := !h.known && !f.up.can.Exact // the lookup of a response does that, see lookup_fallback.go
+	if r.err != nil && borrows && !isLate(r.err) {
 		askedPeers = fs.opts.Cluster != nil
-		if copy, known, ok := fs.peers.askAny(ctx, f); ok && !(f.up.can.Exact && fs.peers.purged(f.key, &copy, known)) {
+		if copy, known, ok := fs.peers.askAny(ctx, f); ok {
 			r, asOf = copy, known
 		}
 	}
@@ -463,44 +456,12 @@ func (fs *fills) askFailoverOwner(ctx context.Context, f *flight, h holding, fai
 	f.delegated.Store(true)
 	ofOwner, cancel := context.WithTimeout(ctx, u.Timeout)
 	defer cancel()
-	if r, asOf, ok = fs.peers.askOwner(ofOwner, f, h); ok || h.invalidated < registry.ModeHard {
+	if r, asOf, ok = fs.peers.askOwner(ofOwner, f, h); ok || h.invalidated < registry.ModeHard || u.can.Exact {
 		return r, asOf, ok
 	}
 	// What is held must not be served, so a stale copy is better than an error.
 	r, asOf, ok = fs.peers.askAny(ctx, f)
 	return r, asOf, ok && !fs.peers.purged(f.key, &r, asOf)
-}
-
-// borrowIfSlow has a peer's copy stored before lookups may give up on the flight. Other
-// flights ask for one when they have failed, but a mirror's origin may hang for as long as
-// its clients wait.
-func (fs *fills) borrowIfSlow(f *flight) (stop func() bool) {
-	patience := f.up.silencePatience()
-	return time.AfterFunc(max(patience-f.up.anyCopyWithin(), patience/2), func() { fs.spawn(func() { fs.borrow(f) }) }).Stop
-}
-
-func (fs *fills) borrow(f *flight) {
-	r, asOf, ok := fs.peers.askAny(fs.ctx, f)
-	if !ok || r.rec == nil || isMarker(r.rec) {
-		return
-	}
-	download, err := fs.holdBody(fs.ctx, f.up, r.rec, &r)
-	if download != nil {
-		defer download.Release()
-		r = fs.awaitBody(fs.ctx, f.up, r, nil, download)
-	}
-	if err != nil || r.err != nil {
-		return
-	}
-	asOf = min(asOf, f.asOf) // so that the origin's answer replaces the copy
-	r.evidence.Stale = false // its age tells that, and the mark would count as a failure of the origin
-	fs.order.Lock()
-	defer fs.order.Unlock()
-	held := fs.mem.peek(f.key)
-	useless := !held.known() || fs.modeOfLocked(held) == registry.ModeHard
-	if useless && !fs.retiredLocked(f.up) {
-		fs.entries.storeLocked(f.up, f.key, held, r, nil, asOf)
-	}
 }
 
 // askSource asks the registry, and returns the position of its answer. If the

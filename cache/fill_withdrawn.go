@@ -21,24 +21,40 @@ import (
 // reply's position.
 func (fs *fills) heedWithdrawal(ctx context.Context, f *flight, h holding, r *reply, asOf registry.Position) registry.Position {
 	u, rec := f.up, r.record(h.have)
-	forEverybody := u.can.Exact && !r.copied && !u.personal(f.key.Name)
-	if !forEverybody || rec == nil || !mirror.Withdraws(rec) {
+	if !u.can.Exact || r.copied || rec == nil {
+		return asOf
+	}
+	if !mirror.Withdraws(rec) {
 		return asOf
 	}
 	bare, doubtful := mirror.WithoutHarmless(u.ctx, ctx, f.key.Name)
-	w := &withdrawing{fills: fs, up: u, key: f.key, asked: r.asked, ends: mirror.Ends(rec),
-		counts: sync.OnceValue(func() bool { return !doubtful || fs.refusesEverybody(bare, f) })}
-	if w.ends(fs.heldRecord(ctx, f, h)) {
-		if r.ownRefusal = !w.counts(); r.ownRefusal {
+	w := &withdrawing{fills: fs, up: u, key: f.key, asked: r.asked, ends: mirror.Ends(rec), variants: fs.peers.variantsOf(ctx, u, f.key.Name),
+		general: sync.OnceValue(func() bool { return !doubtful || fs.refusesEverybody(bare, u, f.key.Name, nil) })}
+	held, personal := fs.heldRecord(ctx, f, h), u.personal(f.key.Name)
+	if r.ownRefusal = mirror.Spares(rec, held); r.ownRefusal {
+		return asOf
+	}
+	if !personal && w.ends(held) {
+		if r.ownRefusal = !w.counts(held); r.ownRefusal {
 			return asOf
 		}
 		if asOf = w.purgeOwn(rec.Tags, asOf); !w.purged[0].ByKey() {
 			return asOf // the URL covers all names that peers may have
 		}
 	}
-	if names, ok := u.Source.(requestNamer); ok && fs.opts.Cluster != nil {
-		fs.spawn(func() { w.purgePeers(names.Describe(ctx, f.key.Name)) })
+	names := u.naming()
+	if names == nil {
+		return asOf
 	}
+	isNews := held == nil || !mirror.Withdraws(held)
+	fs.spawn(func() {
+		if isNews {
+			w.purgeVariants(context.WithoutCancel(ctx))
+		}
+		if fs.opts.Cluster != nil && !personal {
+			w.purgePeers(names.Describe(ctx, f.key.Name))
+		}
+	})
 	return asOf
 }
 
@@ -59,22 +75,66 @@ func (fs *fills) heldRecord(ctx context.Context, f *flight, h holding) *registry
 
 // refusesEverybody repeats a refused request without the harmless headers of its client,
 // because the origin may only dislike those. If that fails, the refusal counts.
-func (fs *fills) refusesEverybody(bare context.Context, f *flight) bool {
-	shared := &flight{up: f.up, key: f.key, insists: true}
-	shared.until.Store(int64(fs.now() + f.up.fillBudget()))
-	r := fs.askOnce(bare, shared, nil)
-	return r.rec == nil || mirror.Withdraws(r.rec)
+func (fs *fills) refusesEverybody(bare context.Context, u *upstream, name string, have *registry.Record) bool {
+	shared := &flight{up: u, key: registry.Key{Registry: u.Name, Name: name}, insists: true}
+	shared.until.Store(int64(fs.now() + u.fillBudget()))
+	r := fs.askOnce(bare, shared, have)
+	return !r.unchanged && (r.rec == nil || mirror.Withdraws(r.rec))
 }
 
 // A withdrawing is the work on one response that withdraws.
 type withdrawing struct {
 	*fills
-	up     *upstream
-	key    registry.Key
-	asked  time.Duration               // the cache time of the request; later copies stay
-	ends   func(*registry.Record) bool // see [mirror.Ends]
-	counts func() bool                 // the refusal is not only that of one client; this may ask the origin
-	purged []registry.Selector
+	up      *upstream
+	key     registry.Key
+	asked   time.Duration               // the cache time of the request; later copies stay
+	ends    func(*registry.Record) bool // see [mirror.Ends]
+	general func() bool                 // the refusal is not only that of one client; this may ask the origin
+	purged  []registry.Selector
+
+	variants *variants
+}
+
+// counts reports whether the refusal concerns a copy that was made for an equal request.
+func (w *withdrawing) counts(rec *registry.Record) bool {
+	return w.up.personal(w.key.Name) || w.variants.request.Selects(rec) || w.general()
+}
+
+// purgeVariants invalidates the older copies that the request would get in an outage, here and on
+// the peers. Each peer names only its newest, so it asks until none is left.
+func (w *withdrawing) purgeVariants(ctx context.Context) {
+	vs, judged := w.variants, map[registry.Key]bool{}
+	vs.searchDisk(w.ctx, w.now()+w.up.silencePatience())
+	vs.searchMemory()
+	for range mostShown {
+		vs.searchPeers(ctx, -1)
+		var ended []registry.Selector
+		for _, v := range vs.found {
+			s := mirror.Withdrawn(v.rec.Key)
+			done := judged[v.rec.Key] || slices.Contains(w.purged, s) || slices.Contains(ended, s)
+			replaced := v.entry != nil && v.entry.key == w.key
+			if done || replaced || v.confirmed > w.asked {
+				continue
+			}
+			if judged[v.rec.Key] = true; w.ends(v.rec) && w.refuses(v) {
+				ended = append(ended, s)
+			}
+		}
+		if len(ended) == 0 {
+			return
+		}
+		w.purge(ended...)
+		vs.found = nil
+	}
+}
+
+// refuses asks the origin about a variant for another Accept, because it may only lack this client's format.
+func (w *withdrawing) refuses(v variant) bool {
+	if v.fit == mirror.FitExactly {
+		return w.counts(v.rec)
+	}
+	bare, name := w.variants.request.Respelled(w.up.ctx, v.rec.Key.Name)
+	return w.refusesEverybody(bare, w.up, name, v.rec)
 }
 
 // purgeOwn invalidates what the withdrawal covers by this node's name. asOf and tags are those
@@ -97,7 +157,7 @@ func (w *withdrawing) purgePeers(description string) {
 	for pause := firstAskAgain; ; pause = min(2*pause, lastAskAgain) {
 		ended, again := w.askPeers(a)
 		if len(ended) > 0 {
-			if !w.counts() {
+			if !w.general() {
 				return
 			}
 			w.purge(ended...)

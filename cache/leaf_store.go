@@ -22,7 +22,7 @@ func (es *entries) storeFromParentLocked(u *upstream, key registry.Key, held *en
 	a, known := r.parent, held.known()
 	pushedOver := known && held.arrival().Connection == a.Connection && held.arrival().Order > a.Order
 	mode := es.gens.WorstModeSince(key, tagsOf(r.rec), asOf)
-	if outdated := pushedOver || max(mode, r.mode) == registry.ModeHard; outdated && r.firsthand {
+	if unkept := pushedOver || max(mode, r.mode) == registry.ModeHard || mirror.Spares(r.rec, held.record()); unkept && r.firsthand {
 		n, out := es.entryOfParentLocked(u, key, held, &r, asOf)
 		n.raise(registry.ModeHard)
 		return out

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
+	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -19,6 +20,9 @@ type httpLookup struct {
 
 	held    *entry            // nil: none
 	verdict freshness.Verdict // on held, as of the last call of reevaluate
+
+	flight   *flight // the last one that it has joined; nil: none
+	searched bool    // it has asked the disk and the peers for variants
 }
 
 // answerHTTP takes the place of answerStale and answerMiss for an exact source. Without a
@@ -29,7 +33,7 @@ func (c *Cache) answerHTTP(ctx context.Context, u *upstream, q *registry.Query, 
 	if !e.known() {
 		l.readDisk(ctx, q.OnlyCached || u.breaker.IsOpen())
 	}
-	now := l.reevaluate()
+	now, purpose := l.reevaluate(), mirror.PurposeOf(ctx, q.Name)
 	switch {
 	case l.verdict.State == freshness.Fresh && l.young():
 		l.serveHeld(now, 0, f)
@@ -38,15 +42,25 @@ func (c *Cache) answerHTTP(ctx context.Context, u *upstream, q *registry.Query, 
 		l.serveHeld(now, 0, f)
 	case q.OnlyCached:
 		f.notCached(u, q)
-	case l.verdict.Servable() && l.pausing(now):
-		l.serveHeld(now, registry.DetailSIE, f)
+	case l.serveFreshVariant(ctx, f):
+	case purpose == mirror.ToPrefetch:
+		l.fetchSoon(ctx)
+		f.notCached(u, q)
+	case (purpose == mirror.ToFallBack || l.pausing(now)) && l.fallBack(ctx, registry.DetailSIE, f):
+	case purpose == mirror.ToFallBack && u.heir == nil: // a leaf gets the members' copies only by a fetch
+		f.notCached(u, q)
 	case l.verdict.State == freshness.Stale && l.young() && !q.Private:
-		renewal, _, _ := c.fills.join(ctx, u, q.Name, wanted{seen: l.held}) // ctx has the headers of the request
-		c.fills.leave(renewal)
+		l.fetchSoon(ctx)
 		l.serveHeld(now, registry.DetailSWR, f)
 	default:
 		l.fetch(ctx, now, f)
 	}
+}
+
+// fetchSoon begins a flight with the headers in ctx, unless one is under way.
+func (l *httpLookup) fetchSoon(ctx context.Context) {
+	renewal, _, _ := l.fills.join(ctx, l.u, l.q.Name, wanted{seen: l.held, private: l.q.Private})
+	l.fills.leave(renewal)
 }
 
 func (l *httpLookup) readDisk(ctx context.Context, patient bool) {
@@ -97,6 +111,9 @@ func (l *httpLookup) serveArriving(now time.Duration, f *found) bool {
 // a try. An invalidation since then may stand for a write, and so for an origin that is back.
 func (l *httpLookup) pausing(now time.Duration) bool {
 	u, e := l.u, l.held
+	if !l.verdict.Servable() { // a try costs little, unless it keeps the client waiting for another variant
+		return !e.known() && u.silent(e) && !u.takeTry(e, now)
+	}
 	backsOff := u.backingOff(e, now)
 	if backsOff && failedAlone(e) { // tries that look for the origin's return would only add to its load
 		return !l.invalidatedSinceFailure()
@@ -150,6 +167,7 @@ func (l *httpLookup) fetch(ctx context.Context, now time.Duration, f *found) {
 	w.own = (l.q.MaxAge == 0 || !l.held.reusable()) && !probes
 	for {
 		flight, joined, fits := l.fills.join(ctx, l.u, l.q.Name, w)
+		l.flight = flight
 		ended := l.await(ctx, flight, f)
 		l.fills.leave(flight)
 		switch {
@@ -180,36 +198,42 @@ func (l *httpLookup) mustInsist(failed *flight) bool {
 	return !failed.insists && errors.Is(failed.out.err, errBreakerOpen) && !l.verdict.Servable()
 }
 
-// await reports whether a flight has ended in time. If not, it has answered, with the copy
-// if there is one. An origin that is only slow has all of the lookup's time.
+// await reports whether a flight has ended in time. If not, it has answered, with a copy if there
+// is one, and the flight goes on. Once the head of its response has come, the origin has all of its timeout.
 func (l *httpLookup) await(ctx context.Context, flight *flight, f *found) (ended bool) {
-	patience := l.u.silencePatience()
-	for next := flight.started + patience; !l.fills.await(ctx, flight, min(next, l.until)); next = l.now() + patience {
+	step, since := l.u.silencePatience(), flight.started
+	if l.u.heir != nil { // the parent has the same patience, and may have a newer copy
+		since += travelPatience
+	}
+	due := since + mirror.LeastPatience
+	for next := flight.started + step; !l.fills.await(ctx, flight, min(next, due, l.until)); next = l.now() + step {
 		now := l.reevaluate()
 		over := ctx.Err() != nil || now >= l.until
-		silent := l.u.silent(l.held) || now-flight.started >= l.u.Timeout
-		if (over || silent) && l.fallBack(ctx, registry.DetailSIE|registry.DetailVerifyTimeout, f) {
-			return false
+		hopeless := over || l.u.silent(l.held) || now-flight.started >= l.u.Timeout
+		if flight.client.Answered() {
+			due = forever
+		}
+		if !hopeless && now < due {
+			continue
+		}
+		copies := l.copies(ctx)
+		if flight.ended() {
+			break
+		}
+		if due = forever; len(copies) > 0 {
+			due = since + mirror.Patience(copies[0].rec)
+		}
+		if hopeless || now >= due {
+			if l.serveFirst(ctx, copies, registry.DetailSIE|registry.DetailVerifyTimeout, f) {
+				return false
+			}
+			due = forever
 		}
 		if over {
 			f.fail(l.u.tooSlow(), 0)
 			return false
 		}
 	}
-	return true
-}
-
-// fallBack answers with the copy, and reports whether there is one.
-func (l *httpLookup) fallBack(ctx context.Context, d registry.Details, f *found) bool {
-	if l.disk == diskLate {
-		l.readDisk(ctx, true)
-		l.disk = diskUnasked
-	}
-	now := l.reevaluate()
-	if !l.verdict.Servable() {
-		return false
-	}
-	l.serveHeld(now, d, f)
 	return true
 }
 

@@ -61,7 +61,9 @@ func (o *httpOrigin) Lookup(ctx context.Context, name string, have *registry.Rec
 	case have != nil && s.wishes.TTL == 0 && string(have.Document) == s.body:
 		return nil, registry.ErrNotModified
 	}
-	rec := new(mirror.Options).NewRecord(name, cmp.Or(s.status, http.StatusOK), http.Header{}, []byte(s.body), 0)
+	header := http.Header{}
+	mirror.MarkSlow(header, s.takes)
+	rec := new(mirror.Options).NewRecord(name, cmp.Or(s.status, http.StatusOK), header, []byte(s.body), 0)
 	rec.Wishes = s.wishes
 	return rec, nil
 }
@@ -214,6 +216,9 @@ func TestAnOriginCanForbidTheCopyAndAllowStaleResponses(t *testing.T) {
 func TestASlowOriginIsWaitedFor(t *testing.T) {
 	withMirror(t, 0, func(t *testing.T, c *cache.Cache, o *httpOrigin) {
 		o.needs(25 * time.Second)
+		o.has("late")
+		mustGet(t, c, page, "one stale after 5s")
+		time.Sleep(time.Minute) // the fetch goes on, and tells how long this URL takes
 		for _, body := range []string{"two", "three"} {
 			o.has(body)
 			mustGet(t, c, page, body+" after 25s")
@@ -221,17 +226,18 @@ func TestASlowOriginIsWaitedFor(t *testing.T) {
 	})
 }
 
-func TestOnlyTheFirstLookupsWaitForTheTimeoutOfASilentOrigin(t *testing.T) {
+func TestLookupsWithACopyDoNotWaitForTheTimeoutOfASilentOrigin(t *testing.T) {
 	withMirror(t, 0, func(t *testing.T, c *cache.Cache, o *httpOrigin) {
 		mustGet(t, c, "b#", "one")
 		mustGet(t, c, "c#", "one")
 		o.needs(time.Hour)
-		mustGet(t, c, page, "one stale after 30s")
+		mustGet(t, c, page, "one stale after 5s")
+		time.Sleep(25 * time.Second)
 		synctest.Wait()
 		mustGet(t, c, page, "one stale after 3s")
 		mustGet(t, c, page, "one stale")
-		o.set(func(s *originState) { s.body, s.takes = "two", 5*time.Second })
-		mustGet(t, c, "b#", "two after 5s") // one URL that hangs says nothing about the others
+		o.set(func(s *originState) { s.body, s.takes = "two", 4*time.Second })
+		mustGet(t, c, "b#", "two after 4s") // one URL that hangs says nothing about the others
 
 		o.needs(time.Hour)
 		mustGet(t, c, "other#", "error after 30s")
@@ -246,20 +252,21 @@ func TestOnlyTheFirstLookupsWaitForTheTimeoutOfASilentOrigin(t *testing.T) {
 func TestASlowURLIsWaitedForAgainOnceTheOriginIsBack(t *testing.T) {
 	withMirror(t, 0, func(t *testing.T, c *cache.Cache, o *httpOrigin) {
 		o.needs(time.Hour)
-		mustGet(t, c, page, "one stale after 30s")
+		mustGet(t, c, page, "one stale after 5s")
+		time.Sleep(25 * time.Second)
 		synctest.Wait()
-		o.set(func(s *originState) { s.body, s.takes = "two", 5*time.Second })
-		mustGet(t, c, "other#", "two after 5s")
-		mustGet(t, c, page, "two after 5s")
+		o.set(func(s *originState) { s.body, s.takes = "two", 4*time.Second })
+		mustGet(t, c, "other#", "two after 4s")
+		mustGet(t, c, page, "two after 4s")
 	})
 }
 
 func TestASlowOriginIsWaitedForAfterAWrite(t *testing.T) {
 	withMirror(t, time.Hour, func(t *testing.T, c *cache.Cache, o *httpOrigin) {
 		o.has("two")
-		o.needs(5 * time.Second)
+		o.needs(4 * time.Second)
 		invalidate(t, c, registry.ModeVerify, pageURL)
-		mustGet(t, c, page, "two after 5s")
+		mustGet(t, c, page, "two after 4s")
 	})
 }
 
@@ -312,18 +319,18 @@ func TestFailingURLsOpenNoBreakerAndAreNotNamed(t *testing.T) {
 	})
 }
 
-// slowPeers take their time to say that they have no copy.
-type slowPeers struct{ teller }
-
-func (*slowPeers) Fetch(context.Context, registry.Ask) (registry.Copy, registry.Position, bool) {
-	time.Sleep(time.Millisecond)
-	return registry.Copy{}, 0, false
+// slowFlights is a trace that holds up each flight.
+func slowFlights(ctx context.Context, step string, _ registry.Key) (context.Context, func(error)) {
+	if step == "fill" {
+		time.Sleep(time.Millisecond)
+	}
+	return ctx, func(error) {}
 }
 
 func TestAClientAsksTheOriginAfterTheBreakerHasRefusedAPeersFetch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := newOrigin(0)
-		c := open(t, func(o *cache.Options) { o.Cluster = new(slowPeers) }, mirrorOf(o))
+		c := open(t, func(o *cache.Options) { o.Trace = slowFlights }, mirrorOf(o))
 		o.failsWith(errRefused)
 		for i := 0; c.Registries()[0].Breaker != "open"; i++ {
 			response(t.Context(), c, request(fmt.Sprint(i, "#")))
@@ -331,7 +338,7 @@ func TestAClientAsksTheOriginAfterTheBreakerHasRefusedAPeersFetch(t *testing.T) 
 		o.has("two")
 		go c.Fill(t.Context(), registry.Ask{Key: registry.Key{Registry: "m", Name: page}, Source: c.Fingerprint("m"), Younger: time.Hour})
 		synctest.Wait()
-		mustGet(t, c, page, "two after 1ms")
+		mustGet(t, c, page, "two after 2ms")
 	})
 }
 
@@ -346,7 +353,7 @@ func TestAClientsMaxAgeCausesAFetchAndNoError(t *testing.T) {
 		time.Sleep(time.Minute)
 		o.needs(time.Hour)
 		got = append(got, response(t.Context(), c, q))
-		if want := []string{"two", "two", "two", "two after 30s"}; !slices.Equal(got, want) {
+		if want := []string{"two", "two", "two", "two after 5s"}; !slices.Equal(got, want) {
 			t.Fatalf("got %q, want %q", got, want)
 		}
 	})

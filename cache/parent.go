@@ -170,7 +170,8 @@ func (c *Cache) answerLeaf(u *upstream, q ask.Question, f *found) ask.Answer {
 	c.order.Lock()
 	held := c.mem.peek(q.Key)
 	firsthand := c.firsthandLocked(u, f)
-	if !firsthand && held.known() && held.supersedes(e) {
+	isVariant := e != nil && e.key != q.Key
+	if replaced := held.known() && held.supersedes(e); replaced && !firsthand && !isVariant {
 		e = held
 		e.raise(c.modeOfLocked(e))
 	} else if e != nil {
@@ -191,8 +192,12 @@ func (c *Cache) answerLeaf(u *upstream, q ask.Question, f *found) ask.Answer {
 		mayLackPurges := !c.synced() && (f.entry == nil || f.hit)
 		a.Stale = f.stale || outdated || mayLackPurges
 	}
-	if a.Same = e.rec != nil && q.Have == recordDigest(e.rec); !a.Same {
-		a.Record = e.rec
+	rec := e.rec
+	if isVariant {
+		rec = mirror.Renamed(rec, q.Name)
+	}
+	if a.Same = rec != nil && q.Have == recordDigest(rec); !a.Same {
+		a.Record = rec
 	}
 	return a
 }

@@ -66,6 +66,10 @@ func (c *Cache) OpenBodyFor(key registry.Key, id string, offset int64, reads *re
 	if document := c.openDocument(key, id, offset); document != nil {
 		return document, nil
 	}
+	stored := c.bodies.KeyOf(id) // the leaf may have got another variant under the name that it has asked for
+	if u, _ := c.askedFor(stored, reads); u != nil && stored.Registry == key.Registry {
+		key = stored
+	}
 	body, err := c.openBody(key, id, offset)
 	if err != nil {
 		return nil, err

@@ -28,6 +28,9 @@ func (c *Cache) Copy(a registry.Ask) (cp registry.Copy, ok bool) {
 	if u == nil {
 		return cp, false
 	}
+	if a.Negotiates() {
+		return c.copyOfVariant(u, a)
+	}
 	if cp, ok = c.copyOf(u, c.mem.peek(a.Key)); ok && cp.Suits(a) || !u.can.Exact {
 		return cp, ok
 	}
@@ -38,6 +41,22 @@ func (c *Cache) Copy(a registry.Ask) (cp registry.Copy, ok bool) {
 		return arriving, true
 	}
 	return cp, ok
+}
+
+// copyOfVariant returns the best variant in memory for a peer's request that the origin does not answer.
+func (c *Cache) copyOfVariant(u *upstream, a registry.Ask) (cp registry.Copy, ok bool) {
+	vs := c.peers.variantsOf(mirror.WithRelayed(c.ctx, a.Name, a.Headers), u, a.Name)
+	vs.searchMemory()
+	ranked := vs.ranked()
+	if len(ranked) == 0 {
+		return cp, false
+	}
+	e := ranked[0].entry
+	cp.Entry, cp.Age = registry.Entry{Key: e.key, Record: e.rec, Mode: e.mode()}, c.now()-e.confirmedAt()
+	if u.reshaped(e) || e.calledStale {
+		cp.Mode = max(cp.Mode, registry.ModeVerify)
+	}
+	return cp, a.Younger < 0 || cp.Age < a.Younger
 }
 
 // copyOf returns the copy of an entry, which may be nil.
@@ -65,6 +84,10 @@ func (c *Cache) Recall(ctx context.Context, a registry.Ask) {
 		}
 	} else if u := c.peers.sameRegistry(a); u != nil {
 		c.disk.lookup(ctx, u, a.Name, true, c.now()+u.Timeout)
+		if a.Negotiates() {
+			vs := c.peers.variantsOf(mirror.WithRelayed(ctx, a.Name, a.Headers), u, a.Name)
+			vs.searchDisk(ctx, c.now()+u.anyCopyWithin()/2) // memory's copy must be in time if the disk hangs
+		}
 	}
 }
 

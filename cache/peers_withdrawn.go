@@ -1,27 +1,19 @@
 package cache
 
 import (
-	"context"
-
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 
-// A requestNamer is the source of a mirror. Members whose settings differ have different
-// names for one request, see [mirror.Options.Describe] and [mirror.Options.NamesOf].
-type requestNamer interface {
-	Describe(ctx context.Context, name string) string
-	NamesOf(name, description string) []string
-}
-
 // namesOfWithdrawn returns this node's names for a request whose withdrawal a peer has seen.
+// Members whose settings differ have different names for one request.
 func (ps *peers) namesOfWithdrawn(a registry.Ask) (*upstream, []string) {
 	u := ps.ups.Load().byName[a.Registry]
 	if !u.mayHold(a.Name) {
 		return nil, nil
 	}
-	names, ok := u.Source.(requestNamer)
-	if !ok {
+	names := u.naming()
+	if names == nil {
 		return nil, nil
 	}
 	return u, names.NamesOf(a.Name, a.Headers)

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -24,7 +25,11 @@ func (c *core) noteSpellingLocked(held *entry, key registry.Key) {
 	if held != nil {
 		return
 	}
-	if u := c.ups.Load().byName[key.Registry]; u == nil || !u.can.FoldCase {
+	u := c.ups.Load().byName[key.Registry]
+	if u != nil && u.can.Exact {
+		c.shown.note(key.Name)
+	}
+	if u == nil || !u.can.FoldCase {
 		return
 	}
 	s, lower := &c.spellings, registry.Key{Registry: key.Registry, Name: strings.ToLower(key.Name)}
@@ -96,14 +101,18 @@ func (us *upstreams) foldsCase(registryName string) bool {
 	return u != nil && u.can.FoldCase
 }
 
-// raiseInLowerCaseLocked raises a prefix with capitals once more, as the names of a
-// registry that ignores case are compared with it.
-func (f *fence) raiseInLowerCaseLocked(u *upstream, s registry.Selector, m registry.Mode, a *registry.Applied) {
-	if !u.can.FoldCase {
-		return
+// raiseRespelledLocked raises a prefix once more if a registry spells names otherwise: in lower
+// case, or as a mirror does.
+func (f *fence) raiseRespelledLocked(u *upstream, s registry.Selector, m registry.Mode, a *registry.Applied) {
+	other := s.Prefix
+	switch {
+	case u.can.FoldCase:
+		other = strings.ToLower(other)
+	case u.can.Exact:
+		other = mirror.OtherPrefix(other)
 	}
-	if lower := strings.ToLower(s.Prefix); lower != s.Prefix {
-		s.Key.Registry, s.Prefix = u.Name, lower
+	if other != s.Prefix {
+		s.Key.Registry, s.Prefix = u.Name, other
 		a.Wide = append(a.Wide, s)
 		f.gens.RaiseWide(s, m, a.PositionTaken())
 	}

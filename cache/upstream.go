@@ -16,6 +16,7 @@ import (
 	"github.com/edgecache/edgecache/cache/internal/ratelimit"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/duty"
+	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -285,6 +286,9 @@ type upstreams struct {
 func (us *upstreams) covers(s registry.Selector, key registry.Key, tags []string) bool {
 	if s.Prefix != "" && us.foldsCase(key.Registry) {
 		s.Prefix, key.Name = strings.ToLower(s.Prefix), strings.ToLower(key.Name)
+	}
+	if u := us.byName[key.Registry]; u != nil && u.can.Exact && mirror.IsAbbreviated(key.Name) {
+		s.Prefix = mirror.OtherPrefix(s.Prefix)
 	}
 	if m := us.byName[s.Key.Registry]; m.has(us.byName[key.Registry]) {
 		key.Registry = m.Name

@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"context"
+	"iter"
 	"time"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
@@ -99,23 +100,29 @@ func (n *Node) begin(q *question, of protocol.NodeID) (done func()) {
 }
 
 // Copies implements cache.Cluster.
-func (n *Node) Copies(ctx context.Context, a registry.Ask) []registry.PeerCopy {
-	q, done := n.beginAsk(0, a)
-	defer done()
-	var list []registry.PeerCopy
-	for {
-		select {
-		case answer, open := <-q.answers:
-			if !open {
-				return list
+func (n *Node) Copies(ctx context.Context, a registry.Ask) (list []registry.PeerCopy) {
+	for cp := range n.EachCopy(ctx, a) {
+		list = append(list, registry.PeerCopy{Name: cp.From, Copy: cp})
+	}
+	return list
+}
+
+// EachCopy yields the peers' copies as they come, each with the position that [Node.Fetch] would return.
+func (n *Node) EachCopy(ctx context.Context, a registry.Ask) iter.Seq2[registry.Copy, registry.Position] {
+	return func(yield func(registry.Copy, registry.Position) bool) {
+		q, done := n.beginAsk(0, a)
+		defer done()
+		for {
+			select {
+			case answer, open := <-q.answers:
+				if !open || !answer.filling && !yield(answer.current(n.now), answer.began) {
+					return
+				}
+			case <-ctx.Done():
+				return
+			case <-n.ctx.Done():
+				return
 			}
-			if !answer.filling {
-				list = append(list, registry.PeerCopy{Name: n.members.nameOf(answer.peer), Copy: answer.current(n.now)})
-			}
-		case <-ctx.Done():
-			return list
-		case <-n.ctx.Done():
-			return list
 		}
 	}
 }

@@ -119,11 +119,13 @@ func (d *driver) answerPeer(l *link, number uint64, a registry.Ask) {
 	if len(l.exchange) >= mostWaiting {
 		return // the peer reads nothing, and gives up after acceptWithin
 	}
-	if cp, ok := d.local.Copy(a); ok && cp.Suits(a) {
-		d.sendSoon(l, outgoing{kind: kindCopy, number: number, ask: a})
-		return
-	}
 	disk, recalls := d.local.(recalling)
+	if diskMayHaveNewer := a.Negotiates() && recalls && d.questions.fills < mostFills; !diskMayHaveNewer {
+		if cp, ok := d.local.Copy(a); ok && cp.Suits(a) {
+			d.sendSoon(l, outgoing{kind: kindCopy, number: number, ask: a})
+			return
+		}
+	}
 	helps := a.Any && recalls || !a.Any && d.Synced()
 	if !helps || d.questions.fills >= mostFills {
 		d.sendSoon(l, outgoing{frame: appendNone(nil, number)})

@@ -52,3 +52,7 @@ type Ask struct {
 func (c *Copy) Suits(a Ask) bool {
 	return a.Any || c.Fresh && (a.Younger < 0 || c.Age < a.Younger)
 }
+
+// Negotiates reports whether a asks for the newest response that fits the request in Headers,
+// whatever its name is. A node of 4cdbddcb answers only with that of the name itself.
+func (a Ask) Negotiates() bool { return a.Any && a.Headers != "" && !a.Withdrawn }

@@ -31,6 +31,26 @@ func (s *Store) Scan(registryName, after string, yield func(*registry.Stored) bo
 	return nil
 }
 
+// FirstName returns the least name of an entry in a registry that is not below from.Name, or "".
+func (s *Store) FirstName(from registry.Key) (name string, err error) {
+	defer s.reads.end(s.reads.begin(s.elapsed()))
+	d, err := s.directoryInUse()
+	if err != nil {
+		return "", err
+	}
+	defer s.endRead(d, &err)
+	end := append(append([]byte{familyEntry}, from.Registry...), 1)
+	it, err := d.db.NewIter(&pebble.IterOptions{LowerBound: appendKey(nil, familyEntry, from), UpperBound: end})
+	if err != nil {
+		return "", err
+	}
+	defer func() { err = errors.Join(err, it.Close()) }()
+	if !it.First() {
+		return "", it.Error()
+	}
+	return string(it.Key()[len(end):]), nil
+}
+
 // scanPage reads the next entries after a key. It returns the last name that it
 // has seen, and whether there may be more.
 func (s *Store) scanPage(after registry.Key, page []*registry.Stored) (_ []*registry.Stored, last string, more bool, err error) {

@@ -26,6 +26,9 @@
 //     be shared, and for how long.
 //  5. The server answers conditions, ranges and HEAD from the whole record.
 //
+// If the origin does not answer, the cache serves the newest copy in the cluster that a
+// [Negotiation] allows, whatever its name is.
+//
 // Requests for a URL of which the node knows nothing wait for the response to the first one,
 // and share it only if it is fresh. Without a copy, HEAD is fetched as GET, because clients of
 // container registries ask for a tag only with HEAD, and need it in an outage.

@@ -20,6 +20,16 @@ func (h Fields) AcceptsGzip() bool {
 	return slices.ContainsFunc(h, func(f Field) bool { return f.Name == "Accept-Encoding" && headers.AcceptsGzip([]byte(f.Value)) })
 }
 
+// Values returns the lines of a header, or nil.
+func (h Fields) Values(name string) (lines []string) {
+	for _, f := range h {
+		if f.Name == name {
+			lines = append(lines, f.Value)
+		}
+	}
+	return lines
+}
+
 // Sort sorts the fields by name. The lines of one header keep their order.
 func (h Fields) Sort() {
 	slices.SortStableFunc(h, func(a, b Field) int { return strings.Compare(a.Name, b.Name) })
@@ -54,10 +64,14 @@ func (o *Options) RoleOf(f Field) Role {
 		return RoleCredential
 	case isHandled(name), slices.Contains(o.Replaced, name):
 		return RoleHandled
-	case isHarmless(f), slices.Contains(o.Forward, name):
+	case o.isHarmless(f), slices.Contains(o.Forward, name):
 		return RoleHarmless
 	case outbound.IsSecretName(name):
 		return RoleCredential
+	case o.forwardsByGlob(name):
+		return RoleHarmless
+	case o.Former && name == "X-Forwarded-Server": // it chooses links, and those names lack it
+		return RoleHandled
 	}
 	return RoleHashed
 }
@@ -90,42 +104,4 @@ var (
 func isHandled(name string) bool {
 	dropped := IsHopByHop(name) || slices.Contains(OtherPath, name) || slices.Contains(OtherMethod, name)
 	return name == "Host" || dropped || slices.Contains(setByMirror, name)
-}
-
-// harmless are the headers that tell which program asks, on which way, or in which trace.
-// An origin that answers by one of them says so in Vary. Those that select a language, a
-// version or the host of links do not belong here, because many origins leave them out of Vary.
-var harmless = setOf(
-	"Cache-Control Dnt From Max-Forwards Pragma Priority Referer User-Agent",
-	// browsers
-	"Purpose Sec-Gpc Sec-Purpose Upgrade-Insecure-Requests",
-	// Maven, cargo, clients of container registries, npm, and the SDKs of clouds
-	"Cache-Store Expires Cargo-Protocol Docker-Distribution-Api-Version",
-	"Npm-Auth-Type Npm-Command Npm-In-Ci Npm-Scope Npm-Session",
-	"Amz-Sdk-Invocation-Id Amz-Sdk-Request X-Amz-User-Agent X-Goog-Api-Client X-Ms-Client-Request-Id",
-	// tracing
-	"B3 Baggage Correlation-Context Elastic-Apm-Traceparent Grpc-Trace-Bin Newrelic Sentry-Trace Traceparent Tracestate Uber-Trace-Id",
-	"X-Amzn-Trace-Id X-Cloud-Trace-Context X-Dynatrace X-Ot-Span-Context X-Span-Id X-Trace-Id",
-	"Correlation-Id Request-Context Request-Id X-Correlation-Id X-Request-Id",
-	// proxies
-	"Cdn-Loop Cf-Connecting-Ip Cf-Ray True-Client-Ip Via X-Amz-Cf-Id X-Forwarded-For X-Forwarded-Server X-Real-Ip X-Varnish",
-	"X-Queue-Start X-Request-Start X-Envoy-Attempt-Count X-Envoy-Decorator-Operation X-Envoy-Expected-Rq-Timeout-Ms",
-	"X-Envoy-External-Address X-Envoy-Internal X-Envoy-Peer-Metadata X-Envoy-Peer-Metadata-Id",
-)
-
-// harmlessPrefixes begin the names of whole families: of browsers, npm, Eureka and tracing.
-var harmlessPrefixes = []string{"Sec-Ch-Ua", "Sec-Fetch-", "Pacote-", "Discoveryidentity-",
-	"Ot-Tracer-", "Sw8", "Uberctx-", "X-B3-", "X-Datadog-", "X-Instana-", "X-Newrelic-"}
-
-func isHarmless(f Field) bool {
-	anyLanguage := f == Field{"Accept-Language", "*"} // Node.js sends that by default
-	return harmless[f.Name] || anyLanguage || slices.ContainsFunc(harmlessPrefixes, func(p string) bool { return strings.HasPrefix(f.Name, p) })
-}
-
-func setOf(lines ...string) map[string]bool {
-	set := map[string]bool{}
-	for name := range strings.FieldsSeq(strings.Join(lines, " ")) {
-		set[name] = true
-	}
-	return set
 }

@@ -14,16 +14,17 @@ import (
 // A Head is what a record says of its response, apart from the body. Nobody may
 // change it.
 type Head struct {
-	Status   int // 0: the request must pass, and only Why is set
-	Why      Reason
-	Age      time.Duration // of the response when it came; clients get the sum of this and the entry's age
-	Fields   []Field       // by canonical name; without Age, Content-Length and hop-by-hop headers
-	ETag     string        // with its quotes; "": none
-	Modified time.Time     // Last-Modified, or else Date; zero: neither is valid
-	Gzip     bool          // the body is packed with gzip, and with nothing else
-	Packed   bool          // so it is, and the origin may have other bytes for a client without gzip
-	Body     Body
-	Unkeyed  []string // see [Options.Unkeyed]
+	Status    int // 0: the request must pass, and only Why is set
+	Why       Reason
+	Age       time.Duration // of the response when it came; clients get the sum of this and the entry's age
+	Fields    []Field       // by canonical name; without Age, Content-Length and hop-by-hop headers
+	ETag      string        // with its quotes; "": none
+	Modified  time.Time     // Last-Modified, or else Date; zero: neither is valid
+	Gzip      bool          // the body is packed with gzip, and with nothing else
+	Packed    bool          // so it is, and the origin may have other bytes for a client without gzip
+	Body      Body
+	Unkeyed   []string  // see [Options.Unkeyed]
+	Selection Selection // of the request that has fetched it
 }
 
 // Head reads a record. It allocates, so keep the result with [registry.Record.Derive].
@@ -36,10 +37,12 @@ func (o *Options) Head(rec *registry.Record) *Head {
 	if why, marker := rec.Metadata.Get(whyKey); marker && h.Body.ID == "" {
 		return &Head{Why: Reason(why)}
 	}
-	if from, _ := rec.Metadata.Get(fromKey); h.Status == 0 || from != o.Provenance {
+	from, _ := rec.Metadata.Get(fromKey)
+	selection, ours := o.selectionIn(from)
+	if h.Status == 0 || !ours {
 		return &Head{Why: ReasonForeign}
 	}
-	h.Fields = make([]Field, 0, len(rec.Metadata))
+	h.Selection, h.Fields = selection, make([]Field, 0, len(rec.Metadata))
 	for name, lines := range rec.Metadata.All() {
 		if name == ageKey {
 			seconds, _ := strconv.ParseUint(lines, 10, 31) // 0 or the greatest value if it is invalid
@@ -70,6 +73,9 @@ func isStored(name string) bool {
 		name != "Age" && name != "Content-Length" && name != "Set-Cookie"
 }
 
+// Selected reports whether the response was made for the same harmless headers, as far as it varies by them.
+func (h *Head) Selected(request Fields) bool { return SelectionOf(h.Unkeyed, request) == h.Selection }
+
 // Get returns the first line of the header with this canonical name, or "".
 func (h *Head) Get(name string) string {
 	for _, f := range h.Fields {
@@ -81,14 +87,7 @@ func (h *Head) Get(name string) string {
 }
 
 // Values returns the lines of the header with this canonical name, or nil.
-func (h *Head) Values(name string) (lines []string) {
-	for _, f := range h.Fields {
-		if f.Name == name {
-			lines = append(lines, f.Value)
-		}
-	}
-	return lines
-}
+func (h *Head) Values(name string) []string { return Fields(h.Fields).Values(name) }
 
 // Header returns a copy of the fields.
 func (h *Head) Header() http.Header {
@@ -97,4 +96,8 @@ func (h *Head) Header() http.Header {
 		header[f.Name] = append(header[f.Name], f.Value)
 	}
 	return header
+}
+
+func (h *Head) variesBy(name string) bool {
+	return httpguts.HeaderValuesContainsToken(h.Values("Vary"), name)
 }

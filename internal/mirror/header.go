@@ -91,23 +91,6 @@ func Unquote(s string) (text, rest string) {
 	return s, ""
 }
 
-// Unkeyed returns the request headers by which a response with this header varies, and
-// which names lack. A client that has sent one of them must pass, because the response
-// was made without it, or with another value.
-func (o *Options) Unkeyed(response http.Header) []string { return o.unkeyed(response["Vary"]) }
-
-func (o *Options) unkeyed(vary []string) (names []string) {
-	for member := range headers.Members(vary...) {
-		name := http.CanonicalHeaderKey(member)
-		answered := name != "Accept-Encoding" && slices.Contains(setByMirror, name)
-		unkeyed := name == "*" || answered || o.RoleOf(Field{Name: name}) == RoleHarmless
-		if unkeyed && !slices.Contains(names, name) {
-			names = append(names, name)
-		}
-	}
-	return names
-}
-
 var (
 	// exchangeIDs are parts of the names of headers that identify one request.
 	exchangeIDs = []string{"request-id", "requestid", "correlation-id", "trace-id", "traceid", "traceparent", "tracestate", "traceresponse",

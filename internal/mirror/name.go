@@ -24,22 +24,31 @@ import (
 //
 //	GET /simple/demo/?a=1, Accept: text/html  →  simple/demo/?a=1#Accept=text%2Fhtml
 //
-// [AppendPlain] may follow, and then [Options.AppendDigest] or, for a request with a credential,
+// [AppendPlain] and [AppendSelection] may follow, and then [Options.AppendDigest] or, for a request with a credential,
 // [Signer.Append] must. A request whose name fails [registry.CheckName] must pass.
 func (o *Options) AppendName(dst []byte, target string, h Fields) []byte {
 	dst = append(append(dst, target[1:]...), '#')
 	for _, name := range o.Vary {
-		first := true
+		isSet, values := name == "Accept" && !o.Former, make([]string, 0, usualRanges)
 		for _, f := range h {
 			switch {
 			case f.Name != name || f.Value == "":
-				continue
-			case first:
-				dst, first = append(append(appendSeparator(dst), name...), '='), false
+			case isSet:
+				values = appendMembers(values, f.Value)
 			default:
+				values = append(values, f.Value)
+			}
+		}
+		if isSet {
+			values = sortRanges(values)
+		}
+		for i, value := range values {
+			if i == 0 {
+				dst = append(append(appendSeparator(dst), name...), '=')
+			} else {
 				dst = append(dst, ",%20"...)
 			}
-			dst = AppendEscaped(dst, f.Value, keptInValues)
+			dst = AppendEscaped(dst, value, keptInValues)
 		}
 	}
 	return dst
@@ -48,7 +57,8 @@ func (o *Options) AppendName(dst []byte, target string, h Fields) []byte {
 const (
 	keptInValues  = "*+,;="
 	plainPair     = "Accept-Encoding=identity"
-	headersKey    = ":headers" // no header has this name, nor the next one
+	headersKey    = ":headers" // no header has this name, nor the next two
+	selectionKey  = ":vary"
 	credentialKey = "@"
 	signatureSize = 16
 )
@@ -56,6 +66,12 @@ const (
 // AppendPlain makes a name that of the response for clients without gzip. It is needed only
 // if the origin has packed the response of the name itself.
 func AppendPlain(name []byte) []byte { return append(appendSeparator(name), plainPair...) }
+
+// IsPlain reports whether a name has been through [AppendPlain].
+func IsPlain(name string) bool {
+	before, ok := strings.CutSuffix(Spelling(name), plainPair)
+	return ok && (strings.HasSuffix(before, "#") || strings.HasSuffix(before, "&"))
+}
 
 // AppendDigest appends a digest of a request's hashed headers to its name, if it has any. The
 // digest is the same on all nodes. AppendDigest sorts h, and allocates only to grow name.
@@ -73,7 +89,10 @@ func (o *Options) AppendDigest(name []byte, h Fields) []byte {
 func (o *Options) appendHidden(dst []byte, h Fields) []byte {
 	h.Sort()
 	for _, f := range h {
-		if role := o.RoleOf(f); role == RoleHashed || role == RoleCredential && !IsCredential(f.Name) {
+		switch role := o.RoleOf(f); {
+		case role == RoleHashed && f.Name == "Forwarded" && !o.Former:
+			dst = append(appendWithoutAddresses(append(dst, "Forwarded:"...), f.Value), '\n')
+		case role == RoleHashed, role == RoleCredential && !IsCredential(f.Name):
 			dst = f.appendLine(dst)
 		}
 	}
@@ -137,7 +156,25 @@ func HasHeaders(name string) bool {
 
 // NeedsTicket reports whether a name hides a part of its request, so that only a lookup with a
 // [Ticket] can fetch it.
-func NeedsTicket(name string) bool { return IsPrivate(name) || HasHeaders(name) }
+func NeedsTicket(name string) bool { return Spelling(name) != name || IsAbbreviated(name) }
+
+// Spelling returns a name without its digests: the URL, and the headers that the name shows.
+func Spelling(name string) string {
+	_, variant, _ := strings.Cut(name, "#")
+	at := strings.IndexAny(variant, ":"+credentialKey) // values have these bytes escaped
+	if at < 0 {
+		return name
+	}
+	return strings.TrimSuffix(name[:len(name)-len(variant)+at], "&")
+}
+
+// AfterDigests returns the least name above one that does not only have other digests.
+func AfterDigests(name string) string {
+	if spelling := Spelling(name); spelling != name {
+		return string(append(appendSeparator([]byte(spelling)), credentialKey[0]+1))
+	}
+	return name + " "
+}
 
 // IsPrivate reports whether a name belongs to one credential.
 func IsPrivate(name string) bool {
@@ -147,7 +184,7 @@ func IsPrivate(name string) bool {
 
 // A Request is what a name says.
 type Request struct {
-	Target  string
+	Target  string      // if the name is abbreviated, only the ticket has the query
 	Header  http.Header // those that the name shows
 	Private bool        // the credential is in the ticket
 }
@@ -158,7 +195,7 @@ var errForeignName = errors.New("no request to this mirror has this name; the ke
 // nodes and from the disk, so it refuses each that no request would get with these options.
 func (o *Options) ParseName(name string) (Request, error) {
 	path, variant, marked := strings.Cut(name, "#")
-	r := Request{Target: "/" + path, Header: http.Header{}}
+	r := Request{Target: withoutSpaces("/" + path), Header: http.Header{}}
 	if err := errors.Join(registry.CheckName(name), CheckTarget(r.Target)); err != nil {
 		return Request{}, err
 	}
@@ -180,6 +217,8 @@ func (o *Options) ParseName(name string) (Request, error) {
 			r.Private, ended = true, true
 		case header == headersKey && len(text) == 2*signatureSize:
 			ended = true
+		case header == selectionKey && len(text) == 2*signatureSize:
+			left = nil
 		case pair == plainPair && r.Header[header] == nil:
 			r.Header[header], left = []string{value}, nil
 		case at >= 0 && httpguts.ValidHeaderFieldValue(value):

@@ -47,7 +47,7 @@ type Options struct {
 	ServerNames registry.Strings `yaml:"server_names,omitempty"` // further hosts by which requests choose the mirror
 
 	Vary         registry.Strings `yaml:"vary"`              // request headers whose values the name shows
-	Forward      registry.Strings `yaml:"forward,omitempty"` // those that are harmless, and so are no part of the name
+	Forward      registry.Strings `yaml:"forward,omitempty"` // globs of those that are harmless, and so are no part of the name
 	Credentials  string           `yaml:"credentials"`
 	RequireToken bool             `yaml:"require_token,omitempty"` // clients need one of the node's tokens
 	Strict       bool             `yaml:"strict,omitempty"`        // follow RFC 9111 also during an outage
@@ -67,6 +67,11 @@ type Options struct {
 	ParentLinks []Link `yaml:"-"`
 	// ParentAddress is, on a leaf, the Address of its parent.
 	ParentAddress string `yaml:"-"`
+	// Former names requests as 4cdbddcb does. That is how its entries are found, how its nodes
+	// are answered, and how a leaf asks such a parent.
+	Former bool `yaml:"-"`
+	// Signer completes the names of requests with a credential. Only a mirror's port has one.
+	Signer *Signer `yaml:"-"`
 
 	Name    string                                   `yaml:"-"` // of the registry
 	Timeout time.Duration                            `yaml:"-"` // how long the origin may take for the head of a response
@@ -99,6 +104,11 @@ func (o Options) WithDefaults() Options {
 		o.Provenance = outbound.Identity(o.Address, headers, o.TokenFile != "", o.TLS.Cert != "")
 	}
 	return o
+}
+
+func (o Options) formerly() *Options {
+	o.Former = true
+	return &o
 }
 
 func canonical(names []string) (out []string) {
@@ -238,9 +248,12 @@ var rerouting = []string{"Forwarded", "X-Forwarded-Host", "X-Forwarded-Prefix", 
 // checkHeader returns the mistake in a member of `vary` or `forward`.
 func (o *Options) checkHeader(key, name string) error {
 	_, configured := o.configured(name)
-	why := ""
+	why, literal := "", name
+	if key == "forward" {
+		literal = strings.ReplaceAll(name, "*", "")
+	}
 	switch {
-	case name == "" || strings.ContainsFunc(name, func(r rune) bool { return r > 'z' || !isUnreserved(byte(r)) }):
+	case name == "" || strings.ContainsFunc(literal, func(r rune) bool { return r > 'z' || !isUnreserved(byte(r)) }):
 		return fmt.Errorf("%s: %q: the name of a header expected, like Accept-Language", key, name)
 	case IsCredential(name):
 		why = "is a credential; use `credentials: separate` to keep entries for each"

@@ -14,10 +14,12 @@ import (
 const (
 	statusKey = ":status"
 	ageKey    = ":age"  // in seconds
-	fromKey   = ":from" // Options.Provenance
+	fromKey   = ":from" // Options.Provenance, see also [Options.MarkSelection]
 	whyKey    = ":why"  // only of a marker, and beside bodyKey
 	bodyKey   = ":body" // see [WithBody]
 	gzipKey   = ":gzip" // see [MarkAlwaysGzip]
+	tookKey   = ":took" // see [MarkSlow]
+	awayKey   = ":away" // see [MarkRedirected] and [Moved]
 )
 
 // A Reason says why a response is not shared.
@@ -26,8 +28,8 @@ type Reason string
 // These are the reasons.
 const (
 	ReasonPrivate Reason = "private" // private, no-store, or a cookie that may be a session
-	ReasonVary    Reason = "vary"    // Vary has *, or a harmless header that the request had
-	ReasonStatus  Reason = "status"  // a status such as 401 or 307 without a TTL
+	ReasonVary    Reason = "vary"    // Vary has *, or has grown in a 304
+	ReasonStatus  Reason = "status"  // a status such as 401 without a TTL, or a redirect past the mirror
 	ReasonStream  Reason = "stream"  // an event stream, or a body whose end nothing marks
 	ReasonSize    Reason = "size"    // above Options.MaxBody or the room on the disk, or too many tags
 	ReasonForeign Reason = "foreign" // the record is of another origin or credential, or is no response
@@ -85,6 +87,12 @@ func Status(rec *registry.Record) int {
 
 // IsNegative reports whether a record is a marker, or a response without content.
 func IsNegative(rec *registry.Record) bool { return Status(rec) == 0 || refuses(rec) }
+
+// IsFailure reports whether a status says that the origin cannot answer just now. That
+// includes the statuses that CDNs have made up for a server behind them.
+func IsFailure(status int) bool {
+	return status == http.StatusRequestTimeout || status == http.StatusTooManyRequests || status >= 500 && status != http.StatusNotImplemented
+}
 
 // IsGzip reports whether a response is packed with gzip, and with nothing else.
 func IsGzip(response http.Header) bool { return isGzip(response["Content-Encoding"]) }

@@ -51,6 +51,7 @@ var noRule Rule
 // Rule returns the first rule that matches a target, or else the zero Rule. Nobody may change it.
 func (o *Options) Rule(target string) *Rule {
 	path, _, _ := strings.Cut(target, "?")
+	path = withoutSpaces(path)
 	for i := range o.Rules {
 		if registry.Match(o.Rules[i].Path, path) {
 			return &o.Rules[i]

@@ -11,7 +11,7 @@ import (
 )
 
 // ErrTooLong says that a selector is longer than any name, so nothing of it is stored.
-var ErrTooLong = fmt.Errorf("nothing is stored for a URL of more than %d bytes", registry.MaxName)
+var ErrTooLong = fmt.Errorf("nothing is stored for a path of more than %d bytes", registry.MaxName)
 
 // URLSelector returns the selector for all variants and credentials of one target.
 // It is a prefix, because a tag would void every fetch of the registry. An empty
@@ -45,6 +45,9 @@ func PurgeSelector(registryName, target string) (registry.Selector, error) {
 }
 
 func selectorOf(registryName, prefix string) (registry.Selector, error) {
+	if len(prefix) > registry.MaxName && strings.Contains(prefix, "?") { // a rule may sort the query, so this covers all long ones
+		prefix = OtherPrefix(strings.TrimSuffix(prefix, "#"))
+	}
 	if len(prefix) > registry.MaxName {
 		return registry.Selector{}, ErrTooLong
 	}

@@ -15,12 +15,19 @@ import (
 // lookup. If that lookup begins a fetch, the ticket brings the source the headers that
 // the name lacks, and brings the client what nobody else may get.
 type Ticket struct {
+	// These may be set until the lookup begins.
+	Purpose Purpose // it stays on this node
+	Target  string  // only if the name has it [Abbreviated], or without its ns
+
 	name    string
 	from    string // the provenance of the port that has let the client in
 	fields  Fields
-	relayed bool    // fields may have more than the name allows, because another node has sent them
-	bare    bool    // the harmless headers among fields do not count
-	back    *parcel // nil: nothing gets back to the client
+	options *Options // by which the request has its name; nil if it is relayed
+	former  bool     // see [Options.Former]
+	checked bool     // it was relayed, and [Options.TicketOf] has checked it
+	relayed bool     // fields may have more than the name allows, because another node has sent them
+	bare    bool     // the harmless headers among fields do not count
+	back    *parcel  // nil: nothing gets back to the client
 }
 
 // A parcel holds what a fetch has brought until the client takes it.
@@ -28,6 +35,24 @@ type parcel struct {
 	mu    sync.Mutex // protects the fields below
 	taken bool
 	own   Own
+}
+
+// A Purpose says why a port makes a lookup.
+type Purpose uint8
+
+// These are the purposes.
+const (
+	ToAnswer   Purpose = iota
+	ToFallBack         // the origin has failed a request that passed, so a copy is wanted, and no further try
+	ToPrefetch         // a fetch is to begin unless one is under way, and nobody waits for it
+)
+
+// PurposeOf returns the purpose of the ticket in ctx.
+func PurposeOf(ctx context.Context, name string) Purpose {
+	if t := TicketIn(ctx, name); t != nil {
+		return t.Purpose
+	}
+	return ToAnswer
 }
 
 // Own is what a fetch has brought for the client that began it, and for no other.
@@ -44,14 +69,14 @@ type Own struct {
 type ticketKey struct{}
 
 // NewTicket returns a context for the lookup of a name, and its ticket. The ticket has
-// copies of the harmless headers, and of those that the name has hashed. The caller must
+// copies of the harmless headers, and of those that the name shows or has hashed. The caller must
 // call [Ticket.Take] when the lookup has returned.
 func (o *Options) NewTicket(ctx context.Context, name string, h Fields) (context.Context, *Ticket) {
-	t := &Ticket{name: strings.Clone(name), from: o.Provenance, fields: Fields{{"Accept-Encoding", "identity"}}, back: new(parcel)}
+	t := &Ticket{name: strings.Clone(name), from: o.Provenance, options: o, former: o.Former, fields: Fields{{"Accept-Encoding", "identity"}}, back: new(parcel)}
 	if h.AcceptsGzip() {
 		t.fields[0].Value = "gzip"
 	}
-	brings := map[Role]bool{RoleHarmless: true, RoleHashed: NeedsTicket(name), RoleCredential: IsPrivate(name)}
+	brings := map[Role]bool{RoleHarmless: true, RoleVary: true, RoleHashed: HasHeaders(name) || IsPrivate(name), RoleCredential: IsPrivate(name)}
 	for _, f := range h {
 		if brings[o.RoleOf(f)] {
 			t.fields = append(t.fields, Field{strings.Clone(f.Name), strings.Clone(f.Value)})
@@ -60,7 +85,8 @@ func (o *Options) NewTicket(ctx context.Context, name string, h Fields) (context
 	return context.WithValue(ctx, ticketKey{}, t), t
 }
 
-func ticketIn(ctx context.Context, name string) *Ticket {
+// TicketIn returns the ticket in ctx if it is for this name, and otherwise nil. A fetch needs [Options.TicketOf].
+func TicketIn(ctx context.Context, name string) *Ticket {
 	if t, ok := ctx.Value(ticketKey{}).(*Ticket); ok && t.name == name {
 		return t
 	}
@@ -68,7 +94,7 @@ func ticketIn(ctx context.Context, name string) *Ticket {
 }
 
 // HasTicket reports whether a context has a ticket for this name.
-func HasTicket(ctx context.Context, name string) bool { return ticketIn(ctx, name) != nil }
+func HasTicket(ctx context.Context, name string) bool { return TicketIn(ctx, name) != nil }
 
 // TicketOf returns the ticket in ctx if it is for this name, and otherwise nil.
 //
@@ -80,18 +106,21 @@ func HasTicket(ctx context.Context, name string) bool { return ticketIn(ctx, nam
 // Another node can send no more than a client could, and its headers must be those that
 // the name has hashed.
 func (o *Options) TicketOf(ctx context.Context, name string) *Ticket {
-	t := ticketIn(ctx, name)
+	t := TicketIn(ctx, name)
 	switch {
 	case t == nil || !t.relayed && t.from == o.Provenance:
 		return t
 	case !t.relayed || IsPrivate(name):
 		return nil
+	case t.former:
+		o = o.formerly()
 	}
 	fields := slices.DeleteFunc(slices.Clone(t.fields), func(f Field) bool { return t.bare && o.RoleOf(f) == RoleHarmless })
 	_, checked := o.NewTicket(ctx, name, fields)
 	if HasHeaders(name) && !o.hashes(name, checked.fields) {
 		return nil
 	}
+	checked.Target, checked.checked = t.Target, true
 	if checked.back = t.back; t.from != o.Provenance {
 		checked.back = nil
 	}
@@ -101,11 +130,18 @@ func (o *Options) TicketOf(ctx context.Context, name string) *Ticket {
 // Relayed returns the headers of the ticket in ctx, for the node that fetches a name in place
 // of this one. It returns "" if there is no such ticket. A credential never leaves its node.
 func Relayed(ctx context.Context, name string) string {
-	t := ticketIn(ctx, name)
+	t := TicketIn(ctx, name)
 	if t == nil || IsPrivate(name) {
 		return ""
 	}
-	text := Field{Value: t.from}.appendLine(nil)
+	var text []byte
+	if !t.former {
+		text = Field{Value: namingLine}.appendLine(text)
+	}
+	if t.Target != "" {
+		text = Field{Value: t.Target}.appendLine(text)
+	}
+	text = Field{Value: t.from}.appendLine(text)
 	for _, f := range t.fields {
 		text = f.appendLine(text)
 	}
@@ -136,14 +172,21 @@ func WithRelayedFor(ctx context.Context, name, text string, give func(*http.Resp
 	}
 }
 
-// parseRelayed returns nil if the text is empty or invalid. The line without a name has the provenance.
+// namingLine says that a ticket's name is not a former one. 4cdbddcb heeds only the last line without a name.
+const namingLine = "naming=2"
+
+// parseRelayed returns nil if the text is empty or invalid. The last line without a name has the provenance.
 func parseRelayed(name, text string) *Ticket {
 	if text == "" {
 		return nil
 	}
-	t := &Ticket{name: name, relayed: true}
+	t := &Ticket{name: name, relayed: true, former: true}
 	for line := range strings.Lines(text) {
 		switch header, value, _ := strings.Cut(strings.TrimSuffix(line, "\n"), ":"); {
+		case header == "" && value == namingLine:
+			t.former = false
+		case header == "" && CheckTarget(value) == nil:
+			t.Target = value
 		case header == "":
 			t.from = value
 		case httpguts.ValidHeaderFieldName(header) && httpguts.ValidHeaderFieldValue(value):
@@ -157,7 +200,7 @@ func parseRelayed(name, text string) *Ticket {
 
 // Recipient returns [Ticket.Give] of the ticket in ctx, or nil if there is none for this name.
 func Recipient(ctx context.Context, name string) func(*http.Response) {
-	if t := ticketIn(ctx, name); t != nil {
+	if t := TicketIn(ctx, name); t != nil {
 		return t.Give
 	}
 	return nil
@@ -166,21 +209,49 @@ func Recipient(ctx context.Context, name string) func(*http.Response) {
 // WithoutHarmless returns a copy of base for asking again what the ticket in ctx has asked, but
 // for no client and without the harmless headers. ok is false if the ticket brings no header.
 func WithoutHarmless(base, ctx context.Context, name string) (_ context.Context, ok bool) {
-	t := ticketIn(ctx, name)
-	if t == nil || !slices.ContainsFunc(t.fields, func(f Field) bool { return f.Name != "Accept-Encoding" }) {
+	t := TicketIn(ctx, name)
+	if t == nil || !slices.ContainsFunc(t.fields, func(f Field) bool { return f.Name != "Accept-Encoding" && f.Name != "Accept" }) {
 		return base, false
 	}
-	return context.WithValue(base, ticketKey{}, &Ticket{name: t.name, fields: t.fields, relayed: true, bare: true}), true
+	return context.WithValue(base, ticketKey{}, &Ticket{name: t.name, fields: t.fields, Target: t.Target, former: t.former, relayed: true, bare: true}), true
 }
 
-// Header returns a copy of the headers that a ticket brings. The ticket may be nil.
+// Answered reports whether the origin has sent the head of a response for the ticket, which may be nil.
+func (t *Ticket) Answered() bool {
+	if t == nil || t.back == nil {
+		return false
+	}
+	t.back.mu.Lock()
+	defer t.back.mu.Unlock()
+	return t.back.own.Status != 0
+}
+
+// Naming returns o, or their former version if the ticket needs that. The ticket may be nil.
+func (t *Ticket) Naming(o *Options) *Options {
+	if t != nil && t.former {
+		return o.formerly()
+	}
+	return o
+}
+
+// Fields returns the headers of the request, which nobody may change. The ticket may be nil.
+func (t *Ticket) Fields() Fields {
+	if t == nil {
+		return nil
+	}
+	return t.fields
+}
+
+// Header returns a copy of the headers that a ticket brings and the name does not show. The ticket may be nil.
 func (t *Ticket) Header() http.Header {
 	if t == nil {
 		return nil
 	}
 	h := make(http.Header, len(t.fields))
 	for _, f := range t.fields {
-		h[f.Name] = append(h[f.Name], f.Value)
+		if !slices.Contains(t.options.Vary, f.Name) {
+			h[f.Name] = append(h[f.Name], f.Value)
+		}
 	}
 	return h
 }

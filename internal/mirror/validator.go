@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/edgecache/edgecache/registry"
@@ -40,4 +41,13 @@ func SameBytes(rec, other *registry.Record) bool {
 	ours, _ := StrongValidator(rec)
 	theirs, _ := StrongValidator(other)
 	return ours != "" && ours == theirs && a.Length == b.Length && Status(rec) == Status(other)
+}
+
+// SameVersion reports whether the validators of two responses to one URL say that it has not changed between them.
+func SameVersion(a, b *registry.Record) bool {
+	version := func(rec *registry.Record) string {
+		tag, _ := rec.Metadata.Get("Etag")
+		return cmp.Or(strings.TrimPrefix(tag, "W/"), SettledDate(rec))
+	}
+	return Status(a) == Status(b) && version(a) != "" && version(a) == version(b)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/edgecache/edgecache/registry"
@@ -18,8 +19,30 @@ func Withdraws(rec *registry.Record) bool { return refuses(rec) || redirects(rec
 func Ends(rec *registry.Record) func(held *registry.Record) bool {
 	moved := redirects(rec)
 	return func(held *registry.Record) bool {
-		return held != nil && !IsNegative(held) && !(moved && redirects(held))
+		return held != nil && !IsNegative(held) && !(moved && redirects(held)) && !Spares(rec, held)
 	}
+}
+
+// MarkRedirected notes in the header for [Options.NewRecord] that the response has come from a storage host.
+func MarkRedirected(header http.Header) { header[awayKey] = []string{"followed"} }
+
+// Moved returns the marker for a temporary redirect to a host that the mirror does not ask. sameFile
+// says that the redirect keeps the name of the file.
+func Moved(name string, why Reason, sameFile bool) *registry.Record {
+	marker := Marker(name, why)
+	marker.Metadata = registry.MetadataOf(map[string]string{whyKey: string(why), awayKey: strconv.FormatBool(sameFile)})
+	return marker
+}
+
+// Spares reports whether a record only says that a further storage host has the response of
+// held, which then stays. Any other redirect may lead to a login page. Both may be nil.
+func Spares(rec, held *registry.Record) bool {
+	if rec == nil || held == nil || Status(rec) != 0 || Status(held) != http.StatusOK {
+		return false
+	}
+	sameFile, moved := rec.Metadata.Get(awayKey)
+	_, fromStorage := held.Metadata.Get(awayKey)
+	return moved && (sameFile == "true" || fromStorage || namesContent(held.Key.Name))
 }
 
 func refuses(rec *registry.Record) bool {

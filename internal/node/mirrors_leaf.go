@@ -42,6 +42,7 @@ type inheritedMirror struct {
 	Guarded          bool `json:",omitempty"`
 	Strict           bool `json:",omitempty"`
 	Vary, Forward    []string
+	Naming           int           `json:",omitempty"` // 0: see [mirror.Options.Former]
 	Replaced         []string      `json:",omitempty"`
 	Hosts            []string      `json:",omitempty"`
 	Links            []mirror.Link `json:",omitempty"`
@@ -56,7 +57,7 @@ func inheritedMirrors(c *config.Config) (list []inheritedMirror) {
 		if o := c.Registries[i].Mirror(); o != nil {
 			list = append(list, inheritedMirror{Name: o.Name, Provenance: o.Provenance, Guarded: o.OwnCredential(), Strict: o.Strict,
 				Vary: o.Vary, Forward: o.Forward, Replaced: o.Replaced, Hosts: o.Hosts, Links: o.Links(), Rules: o.Rules, Timeout: o.Timeout,
-				Address: o.Address, ServerNames: o.ServerNames})
+				Address: o.Address, ServerNames: o.ServerNames, Naming: 2})
 		}
 	}
 	return list
@@ -85,7 +86,7 @@ func (n *Node) completed(s server.Setup) server.Setup {
 	o := *s.Options
 	if in, ok := n.inheritedMirror(o.Name); ok {
 		o.Provenance, o.Guarded, o.Strict, o.Vary, o.Forward = in.Provenance, in.Guarded, in.Strict, in.Vary, in.Forward
-		o.Replaced, o.Rules, o.Timeout = in.Replaced, in.Rules, in.Timeout
+		o.Replaced, o.Rules, o.Timeout, o.Former = in.Replaced, in.Rules, in.Timeout, in.Naming == 0
 		o.Hosts, o.ParentLinks = in.Hosts, in.Links
 		o.ParentAddress, o.ServerNames = in.Address, slices.Concat(o.ServerNames, in.ServerNames)
 		if origin, ok := s.Upstream.(*upstream.Source); ok {

@@ -159,6 +159,14 @@ func (s *Store) Has(key registry.Key, id string) bool {
 	return b != nil && b.key == key && b.place != nil
 }
 
+// KeyOf returns the key of a body, or the zero key.
+func (s *Store) KeyOf(id string) registry.Key {
+	if b := s.find(id); b != nil {
+		return b.key
+	}
+	return registry.Key{}
+}
+
 // IsUnread reports whether the store has a body, and nobody reads it.
 func (s *Store) IsUnread(id string) bool {
 	b := s.find(id)

@@ -31,6 +31,36 @@ func unchanged(r *request, h *mirror.Head) bool {
 	return ok && !h.Modified.After(since)
 }
 
+// holds reports whether If-Match or If-Unmodified-Since are true of a response, if the request has
+// one (RFC 9110, section 13.2.2).
+func holds(r *request, h *head) bool {
+	if h.Status/100 != 2 {
+		return true
+	}
+	lines := r.PeekAll("If-Match")
+	for _, line := range lines {
+		for rest := asString(line); rest != ""; {
+			var tag string
+			if tag, rest = headers.CutMember(rest); tag == "*" || tag != "" && tag == h.ETag && tag == opaque(tag) {
+				return true
+			}
+		}
+	}
+	text, said := r.Header("If-Unmodified-Since")
+	if len(lines) > 0 || !said {
+		return len(lines) == 0
+	}
+	since, valid := mirror.ParseDate(text)
+	return !valid || h.lastModified != "" && !h.Modified.After(since)
+}
+
+// asksForItems reports whether a request has a range of something else than bytes, with which some APIs page.
+func asksForItems(r *request) bool {
+	text, ranged := r.Header("Range")
+	unit, _, _ := strings.Cut(text, "=")
+	return ranged && !sameName(unit, "bytes")
+}
+
 func opaque(tag string) string { return strings.TrimPrefix(tag, "W/") }
 
 // rangeOf returns the part of a body that a request asks for, which is empty if the body
@@ -57,12 +87,19 @@ func asksFar(r *request, first int64) bool {
 	return !single || from > first
 }
 
+// headOfOwn returns what conditions need of a response that is not stored.
+func headOfOwn(resp *http.Response) *head {
+	header := resp.Header
+	h := &head{Head: mirror.Head{Status: resp.StatusCode, ETag: header.Get("Etag")}, lastModified: header.Get("Last-Modified"), whole: header["Content-Range"] != nil}
+	h.Modified, _ = mirror.ParseDate(h.lastModified)
+	return h
+}
+
 // narrowed returns what a request's conditions and range leave of a response that is not stored.
 // The caller closes the body of the whole response.
 func narrowed(r *request, whole *http.Response) *http.Response {
 	resp, header := *whole, whole.Header
-	h := &head{Head: mirror.Head{Status: resp.StatusCode, ETag: header.Get("Etag")}, lastModified: header.Get("Last-Modified"), whole: header["Content-Range"] != nil}
-	h.Modified, _ = mirror.ParseDate(h.lastModified)
+	h := headOfOwn(whole)
 	size := resp.ContentLength
 	switch from, to, ranged := rangeOf(r, h, size); {
 	case h.Status == http.StatusOK && unchanged(r, &h.Head):

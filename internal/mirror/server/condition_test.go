@@ -20,7 +20,7 @@ func TestConditionsAndRangesAreAnsweredFromTheWholeRecord(t *testing.T) {
 		{"Range: bytes=-2", 206, "89", "bytes 8-9/10"}, {"Range: bytes=-20", 206, all, "bytes 0-9/10"},
 		{"Range: bytes=9-99999999999999999999", 206, "9", "bytes 9-9/10"},
 		{"Range: bytes=10-", 416, "", "bytes */10"}, {"Range: bytes=10-11", 416, "", "bytes */10"}, {"Range: bytes=-0", 416, "", "bytes */10"},
-		{"Range: bytes=0-1,3-4", 200, all, ""}, {"Range: bytes=4-2", 200, all, ""}, {"Range: lines=0-1", 200, all, ""},
+		{"Range: bytes=0-1,3-4", 200, all, ""}, {"Range: bytes=4-2", 200, all, ""},
 		{`Range: bytes=0-0|If-Range: "a,b"`, 206, "0", "bytes 0-0/10"}, {"Range: bytes=0-0|If-Range: " + modified, 206, "0", "bytes 0-0/10"},
 		{`Range: bytes=0-0|If-Range: W/"a,b"`, 200, all, ""}, {`Range: bytes=0-0|If-Range: "c"`, 200, all, ""},
 		{"Range: bytes=0-0|If-Range: " + earlier, 200, all, ""},

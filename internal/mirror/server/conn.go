@@ -45,6 +45,7 @@ type conn struct {
 	setup    *setup
 	route    route
 	query    registry.Query
+	variant  variant
 	exchange http.Header // see [mirror.Own]
 	upload   *upload     // nil: nobody has begun to read a body
 	guarded  bool        // it needs a token

@@ -29,13 +29,15 @@ func (c *conn) pass(why mirror.Reason) error {
 	}
 	defer resp.Body.Close()
 	c.countPass(why, resp.Header)
-	if status := "edgecache; fwd=bypass; detail=" + string(why); resp.StatusCode == http.StatusSwitchingProtocols {
+	if status := bypassed(why); resp.StatusCode == http.StatusSwitchingProtocols {
 		c.tunnel(allowed, resp, status)
 	} else {
 		c.relay(resp, status)
 	}
 	return nil
 }
+
+func bypassed(why mirror.Reason) string { return "edgecache; fwd=bypass; detail=" + string(why) }
 
 // beginUpload makes the body readable, if there is one. The caller must call endUpload.
 func (c *conn) beginUpload() error {
@@ -59,9 +61,13 @@ func (c *conn) endUpload() {
 	}
 }
 
-// forward sends the request to the origin. That gets copies of everything, because the
-// transport may still use them when the connection has gone on to another request.
 func (c *conn) forward(ctx context.Context) (*http.Response, error) {
+	return c.setup.upstream.Send(ctx, c.passed())
+}
+
+// passed returns the request for the origin. That gets copies of everything, because the
+// transport may still use them when the connection has gone on to another request.
+func (c *conn) passed() mirror.Passed {
 	r := &c.request
 	header := headerOf(r.fields)
 	mirror.EndToEnd(header)
@@ -78,7 +84,7 @@ func (c *conn) forward(ctx context.Context) (*http.Response, error) {
 	if c.upload != nil {
 		whole.Body = c.upload
 	}
-	return c.setup.upstream.Send(ctx, whole)
+	return whole
 }
 
 var neverForwarded = slices.Concat([]string{"Expect", "Host"}, mirror.OtherPath)

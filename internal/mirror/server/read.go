@@ -1,7 +1,6 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -11,7 +10,6 @@ import (
 
 	"github.com/edgecache/edgecache/internal/fleet/ask"
 	"github.com/edgecache/edgecache/internal/mirror"
-	"github.com/edgecache/edgecache/internal/mirror/bodies"
 	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -62,11 +60,14 @@ func (c *conn) readOnce() error {
 	case credential != "" && o.Credentials != mirror.CredentialsSeparate:
 		c.server.headers.noteCredential(credential)
 		return c.pass(reasonCredentials)
-	case r.has("If-Match") || r.has("If-Unmodified-Since") || directives.noStore && o.Strict: // only the origin can answer these
+	case asksForItems(r) || directives.noStore && o.Strict: // only the origin can answer these
 		return c.pass(reasonRequest)
 	}
+	if r.has("X-Forwarded-Host") { // origins prefer that, and each replica of a proxy names itself in the other
+		r.drop("X-Forwarded-Server")
+	}
 	c.query = registry.Query{MaxAge: directives.maxAge, Private: credential != ""}
-	if !c.setName(false) {
+	if c.variant = (variant{}); !c.setName() {
 		return c.pass(reasonName)
 	}
 	if mirror.NeedsTicket(c.query.Name) {
@@ -76,8 +77,8 @@ func (c *conn) readOnce() error {
 		return c.readCached()
 	}
 	if c.passesForRange() {
-		// If the origin cannot be reached from here, another node may reach it, or have a copy.
-		if err := c.pass(reasonRequest); err == nil || c.explain(err).status != http.StatusBadGateway {
+		// If the origin cannot be reached from here, another node may reach it.
+		if err := c.passOrFallBack(reasonRequest); err == nil || c.explain(err).status != http.StatusBadGateway {
 			return err
 		}
 	}
@@ -85,7 +86,7 @@ func (c *conn) readOnce() error {
 	if !got.final && !c.needsPlain(&got) {
 		got = c.fetch()
 	}
-	if c.needsPlain(&got) {
+	if waited := got.Details&registry.DetailVerifyTimeout != 0; c.needsPlain(&got) && !waited {
 		got = c.lookUpPlain(got)
 	}
 	if c.cannotPass(&got) { // a fetch of its own brings the response over the link
@@ -118,71 +119,60 @@ func (c *conn) metOtherParent(got *found, next *setup) bool {
 	return failed && next.demandsToken == o.demandsToken && next.own == o.own
 }
 
-// setName names the request in c.query, or with plain its variant without gzip. It reports
-// whether a lookup can stand for the request. The name aliases c.scratch.
-func (c *conn) setName(plain bool) bool {
-	r, o := &c.request, c.setup
-	if c.scratch = o.AppendName(c.scratch[:0], r.target, r.fields); plain {
-		c.scratch = mirror.AppendPlain(c.scratch)
-	}
-	if c.query.Private {
-		c.scratch = o.signer.Append(c.scratch, &o.Options, r.fields)
-	} else {
-		c.scratch = o.AppendDigest(c.scratch, r.fields)
-	}
-	c.query.Name = asString(c.scratch)
-	fits := c.query.Private || len(r.parsed.RawHeaders()) <= maxRelayed
-	return fits && registry.CheckName(c.query.Name) == nil
-}
-
 // readCached answers a request with only-if-cached.
 func (c *conn) readCached() error {
 	c.query.OnlyCached, c.query.Timeout = true, c.setup.Timeout
 	a, err := c.guest.Lookup(c.server.base, &c.query)
+	if c.selectOwn(&found{Answer: a, err: err}) {
+		return c.readCached()
+	}
 	if err == nil && !(a.Stale && c.setup.Strict) && !c.outlives(&a) {
-		if h := c.setup.headOf(a.Record); h.Status != 0 && !c.lacksKey(h.Unkeyed) {
+		if c.unfit(a.Record) == "" {
 			return c.answer(&a, nil)
 		}
 	}
 	return refuse(http.StatusGatewayTimeout, "no response is stored for this request, which says only-if-cached")
 }
 
-// passesForRange reports whether the origin must cut the request's range. A fetch asks for the
-// whole body, and unless the node has most of that, the part may lie gigabytes into it.
-func (c *conn) passesForRange() bool {
-	if !asksFar(&c.request, min(cmp.Or(int64(c.setup.MaxBody), bodies.Short), bodies.Short)) {
-		return false
-	}
-	maxAge := c.query.MaxAge
-	c.query.MaxAge = -1
-	held := c.glance()
-	c.query.MaxAge = maxAge
-	if held.err != nil {
-		return true
-	}
-	h := c.setup.headOf(held.Record)
-	return h.Status == 0 || !c.hasRangeSoon(h, held.Record.Key)
-}
-
 // glance looks at what the cache holds, and begins no fetch.
 func (c *conn) glance() (got found) {
 	c.query.OnlyCached, c.query.Tentative, c.query.Timeout = true, true, glanceTimeout
-	if got.Answer, got.err = c.guest.Lookup(c.server.base, &c.query); got.err == nil {
-		// The response to a header that the name lacks would only displace the copy of the others.
-		got.final = !got.Stale || c.lacksKey(c.setup.headOf(got.Record).Unkeyed)
+	got.Answer, got.err = c.guest.Lookup(c.server.base, &c.query)
+	if c.selectOwn(&got) {
+		return c.glance()
+	}
+	// A response that has no name of its own would only displace the copy of the others.
+	got.final = got.err == nil && (!got.Stale || c.isForOthers(got.Record))
+	return got
+}
+
+// fetch makes a lookup that may begin a fetch.
+func (c *conn) fetch() found {
+	got := c.prepare(c.server.base, mirror.ToAnswer)()
+	c.noteRefusal(&got)
+	if c.selectOwn(&got) {
+		got.discard()
+		return c.fetch()
 	}
 	return got
 }
 
-// fetch makes a lookup that may begin a fetch. That needs a ticket of its own, which the fetch keeps.
-func (c *conn) fetch() (got found) {
-	q := &c.query
-	q.Name, q.OnlyCached, q.Tentative, q.Timeout = strings.Clone(q.Name), false, false, c.setup.Timeout
-	ctx, ticket := c.setup.NewTicket(c.server.base, q.Name, c.fieldsForOrigin())
-	got.Answer, got.err = c.guest.Lookup(ctx, q)
-	got.own, got.final = ticket.TakeAll(), true
-	c.noteRefusal(&got)
-	return got
+// prepare returns a lookup with a ticket of its own, which a fetch may keep. It needs no buffer of the connection.
+func (c *conn) prepare(ctx context.Context, purpose mirror.Purpose) (lookUp func() found) {
+	q := &registry.Query{Name: strings.Clone(c.query.Name), MaxAge: c.query.MaxAge, Private: c.query.Private,
+		Timeout: c.setup.Timeout, Aside: purpose != mirror.ToAnswer}
+	ctx, ticket := c.setup.NewTicket(ctx, q.Name, c.fieldsForOrigin())
+	ticket.Purpose = purpose
+	if mirror.IsAbbreviated(q.Name) {
+		ticket.Target = strings.Clone(c.request.target)
+	} else if ns := c.route.namespace; ns != "" {
+		ticket.Target = c.request.target + "?ns=" + ns
+	}
+	return func() (got found) {
+		got.Answer, got.err = c.guest.Lookup(ctx, q)
+		got.own, got.final = ticket.TakeAll(), true
+		return got
+	}
 }
 
 // fieldsForOrigin returns the headers of the request. As in a request that passes, the client
@@ -205,7 +195,8 @@ func (c *conn) needsPlain(got *found) bool {
 // lookUpPlain looks up the variant without gzip. If that cannot be had, it returns to the
 // packed response, which [conn.answer] unpacks.
 func (c *conn) lookUpPlain(packed found) found {
-	if c.setName(true) {
+	before := c.variant
+	if c.rename(variant{true, before.selects, before.selection}) {
 		plain := c.glance()
 		if !plain.final {
 			plain = c.fetch()
@@ -216,7 +207,7 @@ func (c *conn) lookUpPlain(packed found) found {
 		}
 		plain.discard()
 	}
-	if c.setName(false); packed.final {
+	if c.rename(before); packed.final {
 		return packed
 	}
 	return c.fetch()
@@ -238,6 +229,9 @@ func (c *conn) deliver(got *found) error {
 	}
 	switch {
 	case err == nil && !outlived:
+		if why := c.unfit(a.Record); why != "" {
+			return c.passOrFallBack(why)
+		}
 		a.FwdStatus = got.own.Status // that of the cache says only whether the record has changed
 		return c.answer(a, got.own.Exchange)
 	case outlived, a.FwdStatus != 0: // another client has got the origin's own error
@@ -283,6 +277,9 @@ func (c *conn) outlives(a *registry.Answer) bool {
 // answerOwn answers with a response that was fetched for this client, and that no other may get.
 func (c *conn) answerOwn(resp *http.Response, why mirror.Reason) error {
 	defer resp.Body.Close()
+	if !holds(&c.request, headOfOwn(resp)) {
+		return c.pass(reasonRequest)
+	}
 	allowed, release, err := c.guest.Hold(c.server.base)
 	if err != nil {
 		return err
@@ -294,20 +291,27 @@ func (c *conn) answerOwn(resp *http.Response, why mirror.Reason) error {
 	return nil
 }
 
-// lacksKey reports whether the origin may answer this request differently than its name,
-// because it has one of the headers of Vary that names lack.
-func (c *conn) lacksKey(unkeyed []string) bool {
+// unfit returns why a record cannot answer the request, or "".
+func (c *conn) unfit(rec *registry.Record) mirror.Reason {
+	switch h := c.setup.headOf(rec); {
+	case h.Status == 0:
+		return h.Why
+	case c.isForOthers(rec):
+		return mirror.ReasonVary
+	case !holds(&c.request, h): // the client may know a newer version
+		return reasonRequest
+	}
+	return ""
+}
+
+// noteUnkeyed tells the operator of the headers in Vary for which a request has passed.
+func (c *conn) noteUnkeyed(unkeyed []string) {
 	for _, name := range unkeyed {
-		if !c.request.has(name) {
-			continue
-		}
-		if c.server.headers.noteUnkeyed(name) {
+		if c.request.has(name) && c.server.headers.noteUnkeyed(name) {
 			c.server.log.Warn("responses vary by a header that `vary` lacks, so such requests are not cached; add it to `vary`",
 				"mirror", c.server.name, "header", name)
 		}
-		return true
 	}
-	return false
 }
 
 // requestDirectives are what a client's Cache-Control asks of the mirror.

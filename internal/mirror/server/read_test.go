@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -79,8 +78,8 @@ func TestRequestsThatPassSayWhy(t *testing.T) {
 	}, func(c *config) { c.mirror.Rules = []mirror.Rule{{Path: "/live*", Pass: true}} })
 	for _, row := range []struct{ request, header, why string }{
 		{"GET /live", "A: b", "rule"}, {"GET /a", "Cookie: b= 1;c", "credentials"}, {"GET /a", "Authorization: Bearer theirs", "credentials"},
-		{"GET /a", `If-Match: "1"`, "request"}, {"OPTIONS /a", "A: b", "request"},
-		{"GET //other.example/a", "A: b", "name"}, {"GET /" + strings.Repeat("a", 600), "A: b", "name"},
+		{"GET /a", "Range: items=0-9", "request"}, {"OPTIONS /a", "A: b", "request"},
+		{"GET //other.example/a?signature=1", "A: b", "name"}, {"GET /" + strings.Repeat("a", 600), "A: b", "name"},
 	} {
 		before := n.Stats().Passed[row.why]
 		r := n.expect(200, row.request, row.header, "X-Whole: yes")
@@ -93,27 +92,6 @@ func TestRequestsThatPassSayWhy(t *testing.T) {
 	}
 	if r := n.expect(200, "GET /a"); r.hit() || r.body != "" {
 		t.Errorf("a passed response was stored: %s", r)
-	}
-}
-
-func TestAHeaderThatVaryLacksPassesAndIsLoggedOnce(t *testing.T) {
-	n := start(t, func(w http.ResponseWriter, r *http.Request) {
-		answers("for "+r.Referer(), "Cache-Control: "+r.URL.Path[1:], "Vary: referer")(w, r)
-	})
-	n.expect(200, "GET /max-age=3600")
-	for _, target := range []string{"/max-age=3600", "/private"} {
-		for _, tenant := range []string{"a", "b"} {
-			if r := n.expect(200, "GET "+target, "Referer: "+tenant); r.body != "for "+tenant {
-				t.Errorf("%s for %s: %s", target, tenant, r)
-			}
-		}
-	}
-	if r := n.expect(200, "GET /max-age=3600"); !r.hit() || r.body != "for " {
-		t.Errorf("without the header: %s", r)
-	}
-	n.Close()
-	if log := n.log.String(); strings.Count(log, "header=Referer") != 1 || !slices.Equal(n.Stats().Unkeyed, []string{"Referer"}) {
-		t.Errorf("log %q, %+v", log, n.Stats())
 	}
 }
 

@@ -50,7 +50,6 @@ type setup struct {
 	bodies       *bodies.Store
 	pending      mirror.PendingWrites
 	tls          *tls.Config
-	signer       *mirror.Signer
 	hosts        mirror.Hosts
 	sites        []mirror.Site
 	links        []mirror.Link
@@ -70,6 +69,7 @@ type Server struct {
 	setup    atomic.Pointer[setup]
 	counts   counts
 	headers  headerNotes
+	ranges   rangeNotes
 	draining atomic.Bool
 
 	ofMembers mirror.Refusal // only on a leaf
@@ -97,7 +97,8 @@ func New(name string, d door.Mirror, to Setup, log *slog.Logger) *Server {
 
 // Move applies a new configuration to the requests that come from now on.
 func (s *Server) Move(to Setup) {
-	next := &setup{Options: to.Options.WithDefaults(), upstream: to.Upstream, pending: to.Pending, tls: to.TLS, leaf: to.Leaf, signer: mirror.NewSigner(to.Key)}
+	next := &setup{Options: to.Options.WithDefaults(), upstream: to.Upstream, pending: to.Pending, tls: to.TLS, leaf: to.Leaf}
+	next.Signer = mirror.NewSigner(to.Key)
 	next.Name, next.Timeout, next.own = s.name, cmp.Or(to.Timeout, next.Timeout), next.OwnCredential()
 	next.logsAccess, next.bodies = to.LogsAccess, to.Bodies
 	next.hosts, next.links = mirror.ParseHosts(next.Hosts), next.Links()

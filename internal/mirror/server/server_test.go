@@ -88,7 +88,7 @@ func TestConnectionsAndPassedRequestsAreBounded(t *testing.T) {
 	n := start(t, endless, func(c *config) { c.http.Limits.Connections, c.http.Limits.Waiters = 2, 1 })
 	first, second := n.dial(), n.dial()
 	first.send(head("GET /events")).begin("GET")
-	if r := second.send(head("GET //a")).reply("GET"); r.StatusCode != 429 || !strings.Contains(r.body, "http.limits.waiters") {
+	if r := second.send(head("OPTIONS /a")).reply("GET"); r.StatusCode != 429 || !strings.Contains(r.body, "http.limits.waiters") {
 		t.Errorf("a second request that passes: %s", r)
 	}
 	if r := n.dial().reply("GET"); r.StatusCode != 429 || !r.Close {

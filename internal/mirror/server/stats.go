@@ -85,7 +85,7 @@ func (c *conn) countSent(bytes int) {
 
 func (c *conn) countPass(why mirror.Reason, response http.Header) {
 	if why == mirror.ReasonVary {
-		c.lacksKey(c.setup.Unkeyed(response)) // it notes the header, which a marker does not name
+		c.noteUnkeyed(c.setup.Unkeyed(response))
 	}
 	c.count(outcomePass)
 	c.server.counts.passed[slices.Index(Reasons[:], string(why))].Add(1)

@@ -110,16 +110,10 @@ func lists(fields []mirror.Field, name, word string) bool {
 	return false
 }
 
-// answer answers from a record, unless that is not for this request. exchange is
+// answer answers from a record that is not [conn.unfit]. exchange is
 // [mirror.Own.Exchange].
 func (c *conn) answer(a *registry.Answer, exchange http.Header) error {
 	r, h, body := &c.request, c.setup.headOf(a.Record), a.Record.Document
-	switch {
-	case h.Status == 0:
-		return c.pass(h.Why)
-	case c.lacksKey(h.Unkeyed):
-		return c.pass(mirror.ReasonVary)
-	}
 	c.exchange = exchange
 	switch {
 	case h.Status == http.StatusOK && unchanged(r, &h.Head):

@@ -24,6 +24,13 @@ type body struct {
 	abort   context.CancelFunc
 	silence *time.Timer
 	err     error
+
+	ofSecondHost bool
+}
+
+func isOfSecondHost(resp *http.Response) bool {
+	b, ok := resp.Body.(*body)
+	return ok && b.ofSecondHost
 }
 
 func (b *body) Read(p []byte) (n int, err error) {

@@ -7,7 +7,10 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"net/url"
+	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/mirror"
@@ -32,8 +35,9 @@ type fetch struct {
 	held        *registry.Record // nil: the cache has no response of this origin
 	heldHead    *mirror.Head
 	bodies      *bodies.Store // nil: the caller is no cache, and can take only a body in a record
-	conditional bool          // the request asks whether held is still current
-	plain       bool          // the request accepts no gzip
+	began       time.Time
+	conditional bool // the request asks whether held is still current
+	plain       bool // the request accepts no gzip
 }
 
 // header returns the headers of the request.
@@ -41,6 +45,9 @@ func (f *fetch) header() http.Header {
 	h := http.Header{"Accept-Encoding": {"gzip"}, "User-Agent": {"edgecache"}}
 	maps.Copy(h, f.ticket.Header())
 	maps.Copy(h, f.request.Header)
+	if own := f.ticket.Fields().Values("Accept"); own != nil && mirror.SameAccept(own, h["Accept"]) {
+		h["Accept"] = []string{strings.Join(own, ", ")} // the origin may go by the client's order
+	}
 	f.plain = h.Get("Accept-Encoding") != "gzip"
 	if f.held == nil || f.heldHead.Status != http.StatusOK || f.plain && f.heldHead.Packed {
 		return h
@@ -56,14 +63,14 @@ func (f *fetch) header() http.Header {
 
 // answer returns the result of the lookup. It closes the response, or gives it away.
 func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Record, error) {
-	confirmed := resp.StatusCode == http.StatusNotModified
+	confirmed, redirected := resp.StatusCode == http.StatusNotModified, isOfSecondHost(resp)
 	if confirmed {
 		resp.Body.Close()
 		if !f.conditional {
 			return nil, f.failure(resp, "the origin answered a request without conditions with 304")
 		}
 		// Many origins give all variants one ETag or date, so the held body may not be this client's.
-		if resp = f.merged(resp.Header); f.variesByTicket(resp.Header) || f.variesAnew(resp.Header) {
+		if resp = f.merged(resp.Header); f.variesFreely(resp.Header) || f.variesAnew(resp.Header) {
 			return mirror.Marker(f.name, mirror.ReasonVary), nil
 		}
 	}
@@ -72,7 +79,7 @@ func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Reco
 		v.why = f.unshared(resp.Header)
 	}
 	// An origin may want its failure to be cached, but that replaces no better copy.
-	if isFailure(resp.StatusCode) && (v.why != "" || v.windows.TTL == 0 || f.held != nil && !isFailure(f.heldHead.Status)) {
+	if mirror.IsFailure(resp.StatusCode) && (v.why != "" || v.windows.TTL == 0 || f.held != nil && !mirror.IsFailure(f.heldHead.Status)) {
 		err := f.failure(resp, "the origin fails")
 		f.give(resp)
 		return nil, err
@@ -93,8 +100,9 @@ func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Reco
 	case err != nil:
 		return nil, err
 	case v.why != "":
+		marker := f.marker(resp, v.why)
 		f.give(resp)
-		return mirror.Marker(f.name, v.why), nil
+		return marker, nil
 	}
 	if f.request.Private {
 		v.windows.StaleWhileRevalidate = 0 // a fetch in the background has no credential
@@ -102,6 +110,11 @@ func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Reco
 	if f.alwaysGzip(resp.Header, got) {
 		mirror.MarkAlwaysGzip(resp.Header)
 	}
+	if redirected {
+		mirror.MarkRedirected(resp.Header)
+	}
+	mirror.MarkSlow(resp.Header, time.Since(f.began))
+	f.options.MarkSelection(resp.Header, f.selection(resp.Header))
 	rec := f.options.NewRecord(f.name, resp.StatusCode, resp.Header, got.document, v.age)
 	if got.body.ID != "" {
 		rec = mirror.WithBody(rec, got.body)
@@ -110,6 +123,16 @@ func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Reco
 		return nil, registry.ErrNotModified
 	}
 	return rec, nil
+}
+
+// marker returns the record of a response that is not stored.
+func (f *fetch) marker(resp *http.Response, why mirror.Reason) *registry.Record {
+	to, err := url.Parse(resp.Header.Get("Location"))
+	if err != nil || to.Host == "" || !mirror.IsRedirect(resp.StatusCode) {
+		return mirror.Marker(f.name, why)
+	}
+	asked, _, _ := strings.Cut(f.request.Target, "?")
+	return mirror.Moved(f.name, why, path.Ext(asked) != "" && path.Base(asked) == path.Base(to.EscapedPath()))
 }
 
 // give hands a response to the client that has begun the fetch. That client may be at a leaf, which
@@ -163,7 +186,7 @@ func (f *fetch) key() registry.Key { return registry.Key{Registry: f.options.Nam
 func (f *fetch) unshared(h http.Header) mirror.Reason {
 	tags := mirror.Tags(h)
 	switch {
-	case f.variesByTicket(h):
+	case f.variesFreely(h):
 		return mirror.ReasonVary
 	case mediaType(h) == "text/event-stream":
 		return mirror.ReasonStream
@@ -173,24 +196,19 @@ func (f *fetch) unshared(h http.Header) mirror.Reason {
 	return ""
 }
 
-// variesByTicket reports whether a response may depend on more of its request than the name.
-func (f *fetch) variesByTicket(h http.Header) bool {
-	brought := f.ticket.Header()
-	return slices.ContainsFunc(f.options.Unkeyed(h), func(name string) bool { return name == "*" || brought[name] != nil })
+func (f *fetch) selection(h http.Header) mirror.Selection {
+	return mirror.SelectionOf(f.options.Unkeyed(h), f.ticket.Fields())
+}
+
+// variesFreely reports whether a response may depend on more of its request than a record can say.
+func (f *fetch) variesFreely(h http.Header) bool {
+	return slices.Contains(f.options.Unkeyed(h), "*") || f.options.Former && f.selection(h) != mirror.Selection{}
 }
 
 // variesAnew reports whether a 304 varies by a harmless header that the held response did
 // not name. The client that fetched the held body may have sent that header.
 func (f *fetch) variesAnew(h http.Header) bool {
-	return slices.ContainsFunc(f.options.Unkeyed(h), func(name string) bool {
-		return f.options.RoleOf(mirror.Field{Name: name}) == mirror.RoleHarmless && !slices.Contains(f.heldHead.Unkeyed, name)
-	})
-}
-
-// isFailure reports whether a status says that the origin cannot answer just now. That
-// includes the statuses that CDNs have made up for a server behind them.
-func isFailure(status int) bool {
-	return status == http.StatusRequestTimeout || status == http.StatusTooManyRequests || status >= 500 && status != http.StatusNotImplemented
+	return slices.ContainsFunc(f.options.Unkeyed(h), func(name string) bool { return !slices.Contains(f.heldHead.Unkeyed, name) })
 }
 
 func (f *fetch) failure(resp *http.Response, text string) error {

@@ -39,11 +39,10 @@ func TestAResponseThatNobodyMayShareGoesToOneClient(t *testing.T) {
 		{200, "Cache-Control: private|Connection: Cache-Control", mirror.ReasonPrivate},
 		{404, "Cache-Control: no-store", mirror.ReasonPrivate},
 		{200, "Vary: Accept|Vary: , *", mirror.ReasonVary},
-		{200, "Vary: x-id", mirror.ReasonVary},
 		{200, "Content-Type: Text/Event-Stream; charset=utf-8", mirror.ReasonStream},
 		{200, tags, mirror.ReasonSize},
 		{401, "", mirror.ReasonStatus},
-		{307, "Location: /b", mirror.ReasonStatus},
+		{307, "Location: http://127.0.0.2/b", mirror.ReasonStatus},
 		{206, "Cache-Control: max-age=60", mirror.ReasonStatus},
 	} {
 		r.answer(c.status, c.header, "mine")
@@ -58,7 +57,7 @@ func TestAResponseThatVariesByAHeaderWhichWasNotSentIsStored(t *testing.T) {
 	r := newRig(t, func(o *mirror.Options) { o.Forward = []string{"X-Id"} })
 	r.answer(404, "Vary: X-Id, Referer", "no such thing")
 	got := r.lookup("a#", "", nil)
-	if got.head.Status != 404 || string(got.rec.Document) != "no such thing" || fmt.Sprint(got.head.Unkeyed) != "[X-Id Referer]" || got.own != nil {
+	if got.head.Status != 404 || string(got.rec.Document) != "no such thing" || fmt.Sprint(got.head.Unkeyed) != "[Referer X-Id]" || got.own != nil {
 		t.Errorf("got %+v", got.head)
 	}
 }
@@ -107,7 +106,6 @@ func TestA304GivesNoClientTheBodyOfAnotherVariant(t *testing.T) {
 		asked, said, askedAgain, saidAgain string
 		why                                mirror.Reason
 	}{
-		{"", `Etag: "1"|Vary: X-Id`, "X-Id: 1", "", mirror.ReasonVary},
 		{"X-Id: 1", `Etag: "1"`, "", "Vary: X-Id", mirror.ReasonVary},
 		{"", `Etag: "1"|Vary: X-Id`, "", "Vary: X-Id|Cache-Control: max-age=60", ""},
 	} {

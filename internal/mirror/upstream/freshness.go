@@ -2,6 +2,7 @@ package upstream
 
 import (
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -25,7 +26,14 @@ var storedByDefault = []int{200, 203, 204, 300, 301, 308, 404, 405, 410, 414, 50
 // their credential only after a challenge, so they need that to reach their entries in an outage.
 func isKept(o *mirror.Options, status int, h http.Header) bool {
 	challenge := status == http.StatusUnauthorized && h["Www-Authenticate"] != nil
-	return slices.Contains(storedByDefault, status) || challenge && o.Credentials == mirror.CredentialsSeparate
+	onward := mirror.IsRedirect(status) && leadsToMirror(h.Get("Location"))
+	return slices.Contains(storedByDefault, status) || onward || challenge && o.Credentials == mirror.CredentialsSeparate
+}
+
+// leadsToMirror reports whether a redirect may lead to a copy, and has no secret that was made for one client.
+func leadsToMirror(location string) bool {
+	to, err := url.Parse(location)
+	return err == nil && location != "" && to.Scheme+to.Host == "" && mirror.Shown(location) == location
 }
 
 // maxGuess bounds a TTL that is guessed from Last-Modified.
@@ -77,10 +85,10 @@ func judge(o *mirror.Options, rule *mirror.Rule, status int, h http.Header, now 
 	if rule.StaleIfError != nil {
 		v.windows.StaleIfError = *rule.StaleIfError
 	}
-	if ruled && left == 0 || isFailure(status) {
+	if ruled && left == 0 || mirror.IsFailure(status) {
 		v.windows.StaleWhileRevalidate = 0
 	}
-	if isFailure(status) {
+	if mirror.IsFailure(status) {
 		v.windows.StaleIfError = 0
 	}
 	return v

@@ -4,6 +4,8 @@ import (
 	"context"
 	"net/http"
 	"strings"
+
+	"github.com/edgecache/edgecache/internal/mirror"
 )
 
 const digestHeader = "Docker-Content-Digest"
@@ -19,7 +21,7 @@ func (s *Source) ask(ctx context.Context, f *fetch) (resp *http.Response, detach
 		if resp.StatusCode == http.StatusOK && f.namesHeld(resp.Header) { // not every registry heeds conditions
 			resp.StatusCode, f.conditional = http.StatusNotModified, true
 		}
-		if resp.StatusCode == http.StatusNotModified || isFailure(resp.StatusCode) {
+		if resp.StatusCode == http.StatusNotModified || mirror.IsFailure(resp.StatusCode) {
 			resp.ContentLength = 0
 			return resp, detach, nil
 		}

@@ -27,6 +27,9 @@ func (s *Source) Resume(ctx context.Context, rec *registry.Record, offset int64,
 		return nil, err
 	}
 	head, h := s.options.Head(rec), f.header()
+	if !head.Selected(f.ticket.Fields()) {
+		return nil, errNoResume
+	}
 	if !head.Gzip {
 		h.Set("Accept-Encoding", "identity")
 	}
@@ -50,7 +53,7 @@ func (s *Source) Resume(ctx context.Context, rec *registry.Record, offset int64,
 	switch {
 	case alike && ranged && isRest(resp, offset, head.Body.Length):
 		return resp.Body, nil
-	case alike && isWhole && before != nil && f.mayShare(resp):
+	case alike && isWhole && before != nil && f.mayShare(resp) && f.selection(resp.Header) == head.Selection:
 		return &continued{ReadCloser: resp.Body, before: before}, nil
 	}
 	resp.Body.Close()
@@ -71,7 +74,7 @@ func isRest(resp *http.Response, offset, length int64) bool {
 func (f *fetch) mayShare(resp *http.Response) bool {
 	rule := f.options.Rule(f.request.Target)
 	rule.DropSetCookies(resp.Header)
-	return judge(f.options, rule, resp.StatusCode, resp.Header, time.Now()).why == "" && !f.variesByTicket(resp.Header)
+	return judge(f.options, rule, resp.StatusCode, resp.Header, time.Now()).why == "" && !f.variesFreely(resp.Header)
 }
 
 // A continued body leaves out its beginning, which must be the bytes of before.

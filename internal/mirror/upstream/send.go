@@ -85,8 +85,9 @@ func (s *Source) roundTrip(ctx context.Context, abort context.CancelFunc, transp
 		resp.Header["Date"] = []string{time.Now().UTC().Format(http.TimeFormat)}
 	}
 	s.rebase(resp.Header)
-	resp.Body, resp.Request = &body{from: resp.Body, abort: abort}, nil // the request has the node's secrets
-	if switched {                                                       // a WebSocket may be silent for any time
+	ofSecondHost := resp.Request != nil && resp.Request.URL.Host != s.base.Host
+	resp.Body, resp.Request = &body{from: resp.Body, abort: abort, ofSecondHost: ofSecondHost}, nil // the request has the node's secrets
+	if switched {                                                                                   // a WebSocket may be silent for any time
 		resp.Body = socket
 		abort() // the transport has let go of the connection
 	}

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"strings"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/mirror"
@@ -79,15 +80,8 @@ func (s *Source) MaxBody() int64 { return int64(s.options.MaxBody) }
 // Resolved returns the values of the key `headers`, with the secrets that they refer to.
 func (s *Source) Resolved() []string { return s.options.Outbound().Resolved() }
 
-// Describe is [mirror.Options.Describe], for the cache.
-func (s *Source) Describe(ctx context.Context, name string) string {
-	return s.options.Describe(ctx, name)
-}
-
-// NamesOf is [mirror.Options.NamesOf], for the cache.
-func (s *Source) NamesOf(name, description string) []string {
-	return s.options.NamesOf(name, description)
-}
+// Naming returns the options by which requests get their names, for the cache. Nobody may change them.
+func (s *Source) Naming() *mirror.Options { return &s.options }
 
 // Close closes idle connections. Running requests end with their contexts and bodies.
 func (s *Source) Close() error {
@@ -111,7 +105,8 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 		return nil, &registry.UpstreamError{Registry: s.options.Name, Harmless: true, NameOnly: true, Err: err}
 	}
 	if have != nil {
-		if head := s.options.Head(have); head.Status != 0 && (head.Body.ID == "" || f.bodies != nil) {
+		head := f.options.Head(have)
+		if readable := head.Body.ID == "" || f.bodies != nil; head.Status != 0 && readable && head.Selected(f.ticket.Fields()) {
 			f.held, f.heldHead = have, head
 		}
 	}
@@ -130,7 +125,8 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 }
 
 func (s *Source) newFetch(ctx context.Context, name string) (f *fetch, err error) {
-	f = &fetch{options: &s.options, name: name, ticket: s.options.TicketOf(ctx, name), bodies: bodies.In(ctx)}
+	ticket := s.options.TicketOf(ctx, name)
+	f = &fetch{options: ticket.Naming(&s.options), name: name, ticket: ticket, bodies: bodies.In(ctx), began: time.Now()}
 	switch f.request, err = s.options.ParseName(name); {
 	case err != nil:
 		return nil, err
@@ -138,6 +134,10 @@ func (s *Source) newFetch(ctx context.Context, name string) (f *fetch, err error
 		return nil, errors.New("only a request with its headers can fetch this name")
 	case s.options.Rule(f.request.Target).Pass:
 		return nil, errors.New("a rule says that this request passes")
+	case mirror.IsAbbreviated(name) && !strings.HasPrefix("/"+name, mirror.Abbreviated(ticket.Target)+"#"):
+		return nil, errors.New("only a request with its whole URL can fetch this name")
+	case mirror.IsAbbreviated(name):
+		f.request.Target = ticket.Target
 	}
 	return f, nil
 }

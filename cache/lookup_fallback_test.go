@@ -31,7 +31,7 @@ func borrowerOf(t *testing.T, peer *cache.Cache, o *httpOrigin) *cache.Cache {
 }
 
 func TestAPeersCopyIsServedOnlyIfTheOriginIsSilent(t *testing.T) {
-	for takes, want := range map[time.Duration]string{10 * time.Second: "two after 10s", time.Hour: "one stale after 30s"} {
+	for takes, want := range map[time.Duration]string{4 * time.Second: "two after 4s", time.Hour: "one stale after 5s"} {
 		withMirror(t, 0, func(t *testing.T, peer *cache.Cache, o *httpOrigin) {
 			o.has("two")
 			o.needs(takes)

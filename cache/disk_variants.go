@@ -1,0 +1,63 @@
+package cache
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A seekingStore is a [Store] that can tell the names of its entries without reading them.
+type seekingStore interface {
+	FirstName(from registry.Key) (string, error)
+}
+
+// spellingsOf returns each [mirror.Spelling] that the disk has of a URL, or nil if the disk has not
+// answered by the given cache time. d may be nil.
+func (d *disk) spellingsOf(ctx context.Context, u *upstream, url string, until time.Duration) []string {
+	if d == nil {
+		return nil
+	}
+	store, seeks := d.store.(seekingStore)
+	if !seeks || d.store.Directory() == 0 {
+		return nil
+	}
+	var spellings []string
+	done, url := make(chan struct{}), strings.Clone(url)
+	d.order.Lock()
+	begins := d.open && d.seeks.Load() < maxReads
+	if begins {
+		d.seeks.Add(1)
+		d.readers.Go(func() {
+			defer d.seeks.Add(-1)
+			defer close(done)
+			spellings = d.seekSpellings(store, registry.Key{Registry: u.Name, Name: url})
+		})
+	}
+	d.order.Unlock()
+	if !begins || !d.awaitDone(ctx, done, until) {
+		return nil
+	}
+	return spellings
+}
+
+// seekSpellings jumps over the digests, of which a URL has one for each tenant.
+func (d *disk) seekSpellings(store seekingStore, url registry.Key) (spellings []string) {
+	for from := url; len(spellings) < mostShown; {
+		name, err := store.FirstName(from)
+		if err != nil {
+			d.warn("entries not read from disk", err)
+		}
+		if !strings.HasPrefix(name, url.Name) {
+			break
+		}
+		if spelling := mirror.Spelling(name); !slices.Contains(spellings, spelling) {
+			spellings = append(spellings, spelling)
+		}
+		from.Name = mirror.AfterDigests(name)
+	}
+	return spellings
+}

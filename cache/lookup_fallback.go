@@ -1,0 +1,130 @@
+package cache
+
+import (
+	"context"
+	"time"
+
+	"github.com/edgecache/edgecache/cache/internal/freshness"
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A request that the origin does not answer gets the newest fitting copy in the cluster. Every
+// kind of failure comes here.
+
+// fallBack answers with a copy, and reports whether there is one.
+func (l *httpLookup) fallBack(ctx context.Context, d registry.Details, f *found) bool {
+	return l.serveFirst(ctx, l.copies(ctx), d, f)
+}
+
+// copies returns what may be served in an outage, the best first. A search of the disk and the peers
+// leaves its result in memory, so it is repeated only after a further failure, or a while.
+func (l *httpLookup) copies(ctx context.Context) []variant {
+	if l.disk == diskLate {
+		l.readDisk(ctx, true)
+		l.disk = diskUnasked
+	}
+	now := l.reevaluate()
+	vs := l.peers.variantsOf(ctx, l.u, l.q.Name)
+	vs.add(l.held)
+	vs.searchMemory()
+	diskTime := l.u.silencePatience()
+	if len(vs.found) > 0 {
+		if l.comparedLately(now) {
+			return vs.ranked()
+		}
+		diskTime = betterCopyWithin
+	}
+	vs.searchDisk(ctx, now+diskTime)
+	younger := time.Duration(-1)
+	if own := vs.ranked(); len(own) > 0 && own[0].fit == mirror.FitExactly {
+		younger = l.now() - own[0].confirmed
+	}
+	vs.searchPeers(ctx, younger)
+	l.searched = true
+	return vs.ranked()
+}
+
+func (l *httpLookup) comparedLately(now time.Duration) bool {
+	if l.held == nil {
+		return false
+	}
+	at := time.Duration(l.held.comparedAt.Load())
+	return at > 0 && at >= l.u.breaker.Status().LastSuccess && now-at < l.u.policy.Recheck.Max
+}
+
+// serveFirst answers with the first variant that can be had, and reports whether there is one.
+func (l *httpLookup) serveFirst(ctx context.Context, ranked []variant, d registry.Details, f *found) bool {
+	for _, v := range ranked {
+		e := v.entry
+		if e == nil {
+			e = l.borrow(ctx, v)
+		}
+		if e.record() == nil {
+			continue
+		}
+		now := l.reevaluate()
+		verdict := l.evaluate(l.u, e, now) // a purge may have come during the search
+		if !verdict.Servable() {
+			continue
+		}
+		if l.searched && l.held != nil && l.mem.peek(e.key) == e {
+			l.held.comparedAt.Store(int64(now))
+		}
+		if v.entry == nil {
+			d |= registry.DetailPeer
+		}
+		e.touch(now)
+		f.serve(e, verdict)
+		f.hit, f.details = true, f.details|d
+		f.stale = f.stale || e.key.Name != l.q.Name
+		return true
+	}
+	return false
+}
+
+// borrow stores a peer's copy, and returns its entry, or nil. The body may still be arriving.
+func (l *httpLookup) borrow(ctx context.Context, v variant) *entry {
+	if l.flight != nil {
+		v.offer.asOf = min(v.offer.asOf, l.flight.asOf) // so that the origin's late answer replaces the copy
+	}
+	l.stats.copied.Add(1)
+	taking, _, _ := l.fills.join(ctx, l.u, v.rec.Key.Name, wanted{direct: true, own: true, seen: mustFetch, offer: v.offer})
+	defer l.fills.leave(taking)
+	if !l.fills.await(ctx, taking, l.now()+l.u.anyCopyWithin()+l.u.silencePatience()) || taking.out.err != nil {
+		return nil
+	}
+	if e := taking.out.entry; e.record() != nil && l.peers.variantsOf(ctx, l.u, l.q.Name).request.Fit(e.rec) > mirror.FitNone {
+		return e
+	}
+	return nil
+}
+
+// serveFreshVariant answers a request without an entry with a fresh response of another name, if
+// the origin would give it the same. It reports whether there is one.
+func (l *httpLookup) serveFreshVariant(ctx context.Context, f *found) bool {
+	if l.held.known() || l.q.MaxAge == 0 {
+		return false
+	}
+	vs := l.peers.variantsOf(ctx, l.u, l.q.Name)
+	if !vs.request.MayHit() {
+		return false
+	}
+	if vs.searchMemory(); len(vs.found) == 0 {
+		vs.searchDisk(ctx, l.now()+diskPatience)
+	}
+	ranked, now := vs.ranked(), l.now()
+	if len(ranked) == 0 || ranked[0].fit < mirror.FitByVary {
+		return false
+	}
+	e := ranked[0].entry
+	v := l.evaluate(l.u, e, now)
+	otherCoding := mirror.IsPlain(l.q.Name) != mirror.IsPlain(e.key.Name)
+	if v.State != freshness.Fresh || !v.Within(l.q.MaxAge) || otherCoding {
+		return false
+	}
+	e.touch(now)
+	f.serve(e, v)
+	f.hit = true
+	return true
+}

@@ -1,0 +1,191 @@
+package cache
+
+import (
+	"cmp"
+	"context"
+	"iter"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A variant is a response that may answer a request, see [mirror.Negotiation].
+type variant struct {
+	rec       *registry.Record
+	confirmed time.Duration
+	fit       mirror.Fit
+	entry     *entry // nil: a peer has it
+	offer     *offer // that peer's copy
+}
+
+// variants collect the responses that may answer one request, from memory, the disk and the peers.
+type variants struct {
+	*peers
+	request *mirror.Negotiation
+	up      *upstream
+	key     registry.Key
+	found   []variant
+}
+
+// variantsOf returns an empty collection for the request whose ticket is in ctx.
+func (ps *peers) variantsOf(ctx context.Context, u *upstream, name string) *variants {
+	return &variants{peers: ps, request: mirror.Negotiate(ctx, name, u.naming()), up: u, key: registry.Key{Registry: u.Name, Name: name}}
+}
+
+// add takes an entry that fits and may be served. e may be nil.
+func (vs *variants) add(e *entry) {
+	if e.record() == nil || slices.ContainsFunc(vs.found, func(v variant) bool { return v.entry == e }) {
+		return
+	}
+	if fit := vs.request.Fit(e.rec); fit > mirror.FitNone && vs.evaluate(vs.up, e, vs.now()).Servable() {
+		vs.found = append(vs.found, variant{rec: e.rec, confirmed: e.confirmedAt(), fit: fit, entry: e})
+	}
+}
+
+// addSpelled adds the entries that get finds for the request with one spelling.
+func (vs *variants) addSpelled(spelling string, get func(name string) *entry) {
+	vs.request.Visit(spelling, func(name string) *registry.Record {
+		e := get(name)
+		vs.add(e)
+		return e.record()
+	})
+}
+
+func (vs *variants) searchMemory() {
+	get := func(name string) *entry { return vs.mem.peek(registry.Key{Registry: vs.up.Name, Name: name}) }
+	vs.add(get(vs.key.Name))
+	for _, shown := range vs.shown.all() {
+		for _, url := range vs.request.URLs() {
+			vs.addSpelled(url+shown, get)
+		}
+	}
+}
+
+// searchDisk also brings what it finds into memory.
+func (vs *variants) searchDisk(ctx context.Context, until time.Duration) {
+	get := func(name string) *entry {
+		e, _ := vs.disk.lookup(ctx, vs.up, name, true, until)
+		return e
+	}
+	for _, url := range vs.request.URLs() {
+		for _, spelling := range vs.disk.spellingsOf(ctx, vs.up, url, until) {
+			vs.shown.note(spelling)
+			vs.addSpelled(spelling, get)
+		}
+	}
+}
+
+// betterCopyWithin is how long a search goes on that has a copy already, so a disk or a peer that
+// hangs costs no more.
+const betterCopyWithin = 300 * time.Millisecond
+
+// searchPeers asks each peer for its newest variant, if that is younger than the given age. A
+// negative age allows any.
+func (vs *variants) searchPeers(ctx context.Context, younger time.Duration) {
+	u := vs.up
+	if vs.opts.Cluster == nil || u.heir != nil {
+		return
+	}
+	if u.private() || u.personal(vs.key.Name) {
+		return
+	}
+	a := registry.Ask{Key: vs.key, Source: u.fingerprint, Younger: younger, Any: true, Headers: mirror.Relayed(ctx, vs.key.Name)}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), u.anyCopyWithin())
+	defer cancel()
+	enough := time.AfterFunc(betterCopyWithin, cancel)
+	defer enough.Stop()
+	if len(vs.found) == 0 {
+		enough.Stop()
+	}
+	ask := func() {
+		for cp, asOf := range vs.eachCopy(ctx, a) {
+			if vs.addCopy(cp, asOf) && len(vs.found) == 1 {
+				enough.Reset(betterCopyWithin)
+			}
+		}
+	}
+	ask()
+	if former := vs.request.FormerName(); len(vs.found) == 0 && former != a.Name { // a peer of 4cdbddcb knows no other
+		a.Name, a.Headers = former, ""
+		ask()
+	}
+}
+
+// addCopy reports whether a peer's copy fits, and may be served here.
+func (vs *variants) addCopy(cp registry.Copy, asOf registry.Position) bool {
+	if cp.Record == nil || cp.Key.Registry != vs.up.Name {
+		return false
+	}
+	r := vs.replyFromCopy(vs.up, cp)
+	fit := vs.request.Fit(cp.Record)
+	if usable := r.err == nil && vs.up.takes(&r, true) && !vs.purged(cp.Key, &r, asOf); !usable || fit == mirror.FitNone {
+		return false
+	}
+	r.evidence.Stale = false // its age tells that, and the mark would count as a failure of the origin
+	vs.found = append(vs.found, variant{rec: r.rec, confirmed: r.confirmedAt(), fit: fit, offer: &offer{r, asOf}})
+	return true
+}
+
+// A pollingCluster is a [Cluster] that tells the positions of all peers' copies.
+type pollingCluster interface {
+	EachCopy(ctx context.Context, a registry.Ask) iter.Seq2[registry.Copy, registry.Position]
+}
+
+func (vs *variants) eachCopy(ctx context.Context, a registry.Ask) iter.Seq2[registry.Copy, registry.Position] {
+	if all, ok := vs.opts.Cluster.(pollingCluster); ok {
+		return all.EachCopy(ctx, a)
+	}
+	return func(yield func(registry.Copy, registry.Position) bool) {
+		if cp, asOf, ok := vs.opts.Cluster.Fetch(ctx, a); ok {
+			yield(cp, asOf)
+		}
+	}
+}
+
+// ranked returns the variants that may be served, the best first. That is the newest, unless the
+// request's own entry has the same version. A response to an equal request shows which type the
+// origin chooses, and rules out the others.
+func (vs *variants) ranked() []variant {
+	list := slices.SortedStableFunc(slices.Values(vs.found), func(a, b variant) int { return cmp.Compare(b.confirmed, a.confirmed) })
+	if at := slices.IndexFunc(list, func(v variant) bool { return v.fit == mirror.FitExactly }); at >= 0 {
+		chosen := list[at].rec
+		list = slices.DeleteFunc(list, func(v variant) bool {
+			return v.fit < mirror.FitExactly && (v.rec.MediaType != chosen.MediaType || mirror.Status(v.rec) != mirror.Status(chosen))
+		})
+	}
+	own := slices.IndexFunc(list, func(v variant) bool { return v.entry != nil && v.entry.key == vs.key })
+	if own > 0 && mirror.SameVersion(list[own].rec, list[0].rec) {
+		return list[own:]
+	}
+	return list
+}
+
+// mostShown bounds the list in shownHeaders, which clients can fill.
+const mostShown = 64
+
+// shownHeaders have what the names of responses have lately shown of their headers. Clients spell
+// those in few ways, so trying each finds the variants of a URL in memory without an index.
+type shownHeaders struct {
+	mu   sync.Mutex // protects list
+	list []string   // the most recent last
+}
+
+func (s *shownHeaders) note(name string) {
+	_, shown, _ := strings.Cut(mirror.Spelling(name), "#")
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if at := slices.Index(s.list, shown); at >= 0 || len(s.list) == mostShown {
+		s.list = slices.Delete(s.list, max(at, 0), max(at, 0)+1)
+	}
+	s.list = append(s.list, shown)
+}
+
+func (s *shownHeaders) all() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.list)
+}

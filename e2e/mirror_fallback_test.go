@@ -1,0 +1,44 @@
+package e2e_test
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
+)
+
+func TestEachNodeServesTheNewestFittingCopyOfTheCluster(t *testing.T) {
+	testkit.WithoutRace(t)
+	t.Parallel()
+	m := startMirrors(t, 3, nil, object{"max_body": "8MiB"})
+	m.addLeaf()
+	var version atomic.Int32
+	sizes := map[string]int{"/small": 1, "/medium": 100_000, "/large": 3_000_000, "/long?q=" + strings.Repeat("a", 600): 1}
+	body := func(target string) string { return strings.Repeat(fmt.Sprint(version.Load()), sizes[target]) }
+	m.origin.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, body(r.RequestURI)) })
+	for i, accept := range []string{"text/plain", "text/plain, a/b"} {
+		version.Add(1)
+		for target := range sizes {
+			m.read(m.nodes[i].url(passing, target), "Accept", accept, "X-Org", "a")
+		}
+	}
+	m.origin.down()
+	for _, n := range m.nodes { // so that only disks have the copies
+		n.stop()
+	}
+	m.crash()
+	for target := range sizes {
+		for _, n := range []*mirrorNode{m.nodes[3], m.nodes[2], m.nodes[0]} {
+			accept := map[bool]string{true: "text/plain", false: "text/*"}[n == m.nodes[0]]
+			testkit.Until(t, "the node serves the second version of "+target, func() bool { // a busy peer may answer too late
+				return m.read(n.url(passing, target), "Accept", accept, "X-Org", "a").body == body(target)
+			})
+			if got := m.read(n.url(passing, target), "Accept", accept, "X-Org", "b"); got.status != http.StatusBadGateway {
+				t.Errorf("another tenant gets %v", got)
+			}
+		}
+	}
+}

@@ -1,0 +1,153 @@
+package mirror
+
+import (
+	"cmp"
+	"maps"
+	"mime"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/edgecache/edgecache/internal/netio/headers"
+)
+
+// usualRanges is how many members Accept may have before naming a request allocates.
+const usualRanges = 16
+
+func appendMembers(dst []string, line string) []string {
+	for line != "" {
+		var member string
+		if member, line = headers.CutMember(line); member != "" {
+			dst = append(dst, member)
+		}
+	}
+	return dst
+}
+
+// sortRanges makes a set of the members of Accept. Wildcards come last, because a fetch without a
+// client sends this order, and some origins take the first member that fits.
+func sortRanges(members []string) []string {
+	slices.SortFunc(members, func(a, b string) int {
+		return cmp.Or(strings.Count(a, "*")-strings.Count(b, "*"), strings.Compare(a, b))
+	})
+	return slices.Compact(members)
+}
+
+// SameAccept reports whether the lines of two headers Accept have the same members.
+func SameAccept(a, b []string) bool {
+	set := func(lines []string) []string { return sortRanges(slices.Collect(headers.Members(lines...))) }
+	return slices.Equal(set(a), set(b))
+}
+
+// A mediaRange is a member of Accept, or a Content-Type.
+type mediaRange struct {
+	kind, subtype string
+	parameters    map[string]string // without q and charset
+	refused       bool              // its q is 0
+}
+
+// parseRange makes of an invalid text a range that matches only itself.
+func parseRange(text string) mediaRange {
+	name, parameters, err := mime.ParseMediaType(text)
+	if err != nil {
+		name, _, _ = strings.Cut(strings.ToLower(text), ";")
+		parameters = map[string]string{"": text}
+	}
+	r := mediaRange{parameters: parameters}
+	r.kind, r.subtype, _ = strings.Cut(name, "/")
+	q, err := strconv.ParseFloat(parameters["q"], 64)
+	r.refused = err == nil && q == 0
+	delete(parameters, "q")
+	delete(parameters, "charset")
+	return r
+}
+
+func (r mediaRange) equal(other mediaRange) bool {
+	return r.kind == other.kind && r.subtype == other.subtype && maps.Equal(r.parameters, other.parameters)
+}
+
+// These say how closely a range names a type.
+const (
+	matchNone = iota
+	matchAny
+	matchKind
+	matchType
+	matchParameters
+)
+
+func (r mediaRange) match(t mediaRange) int {
+	for key, value := range r.parameters {
+		if t.parameters[key] != value {
+			return matchNone
+		}
+	}
+	switch {
+	case r.kind == "*":
+		return matchAny
+	case r.kind != t.kind:
+		return matchNone
+	case r.subtype == "*":
+		return matchKind
+	case r.subtype != t.subtype:
+		return matchNone
+	case len(r.parameters) == 0:
+		return matchType
+	}
+	return matchParameters
+}
+
+// selects reports whether a range may choose a version or a form among responses of type t,
+// as application/vnd.example.v2+json and application/json;version=2 do among those in JSON.
+func (r mediaRange) selects(t mediaRange) bool {
+	format := func(subtype string) string { return subtype[strings.LastIndexByte(subtype, '+')+1:] }
+	switch vendor := strings.Contains(r.subtype, "."); {
+	case r.refused || !vendor && len(r.parameters) == 0:
+		return false
+	case r.subtype == "*", vendor && !strings.Contains(r.subtype, "+"): // it leaves the format open
+		return true
+	}
+	return format(r.subtype) == format(t.subtype)
+}
+
+// An accept is a parsed header Accept.
+type accept []mediaRange
+
+func parseAccept(value string) (a accept) {
+	for member := range headers.Members(cmp.Or(value, "*/*")) {
+		a = append(a, parseRange(member))
+	}
+	return a
+}
+
+// match returns how closely the request names a type that it accepts. The closest range decides.
+func (a accept) match(t mediaRange) int {
+	closest, refused := matchNone, false
+	for _, r := range a {
+		if m := r.match(t); m > closest {
+			closest, refused = m, r.refused
+		}
+	}
+	if refused {
+		return matchNone
+	}
+	return closest
+}
+
+func (a accept) selectors(t mediaRange) accept {
+	return slices.DeleteFunc(slices.Clone(a), func(r mediaRange) bool { return !r.selects(t) })
+}
+
+// takes reports whether a request may have a response of type t that was made for another Accept.
+// A wildcard is not enough if either request has asked for a version.
+func (a accept) takes(t mediaRange, madeFor accept) bool {
+	ours, theirs := a.selectors(t), madeFor.selectors(t)
+	switch {
+	case theirs.match(t) >= matchType: // the type says what was selected
+		return ours.match(t) >= theirs.match(t)
+	case len(theirs) > 0:
+		return slices.EqualFunc(ours, theirs, mediaRange.equal)
+	case len(ours) > 0:
+		return a.match(t) >= matchType
+	}
+	return a.match(t) > matchNone
+}

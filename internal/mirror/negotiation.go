@@ -1,0 +1,211 @@
+package mirror
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A Negotiation chooses among the stored responses of a URL those that may answer one request.
+// They may differ from it in Accept and in gzip, and in how 4cdbddcb has spelled their names. They
+// never differ in a header that the name has hashed, nor in a credential.
+type Negotiation struct {
+	name   string
+	shown  shown
+	urls   []string
+	ticket *Ticket    // nil: nothing is known of the request but its name, so no other name fits
+	naming []*Options // the present way, and the former
+}
+
+// A shown is what a [Spelling] says.
+type shown struct {
+	url    string // with its #
+	accept string
+	others string // the pairs of the other headers in Options.Vary
+}
+
+func shownIn(name string) (s shown) {
+	path, variant, _ := strings.Cut(Spelling(name), "#")
+	s.url = path + "#"
+	for pair := range strings.SplitSeq(variant, "&") {
+		if text, ok := strings.CutPrefix(pair, "Accept="); ok {
+			s.accept, _ = url.PathUnescape(text) // AppendName has escaped it
+		} else if pair != plainPair && pair != "" {
+			s.others += "&" + pair
+		}
+	}
+	return s
+}
+
+// Negotiate returns the negotiation for the request whose ticket is in ctx. o are the options for a
+// ticket from another node. The cache of a leaf has none, and so tries the defaults for its own leaves.
+func Negotiate(ctx context.Context, name string, o *Options) *Negotiation {
+	n := &Negotiation{name: name, shown: shownIn(name), ticket: TicketIn(ctx, name)}
+	if t := n.ticket; t != nil && t.relayed {
+		n.ticket = cmp.Or(o, &Options{Vary: Defaults().Vary, Provenance: t.from}).TicketOf(ctx, name)
+	}
+	if n.urls = []string{n.shown.url}; n.ticket == nil {
+		return n
+	}
+	n.naming = []*Options{n.ticket.options, n.ticket.options.formerly()}
+	if rest, ns := CutNamespace(n.ticket.Target); ns != "" && rest+"#" == "/"+n.shown.url {
+		n.urls = append(n.urls, n.ticket.Target[1:]+"#")
+	}
+	return n
+}
+
+// URLs returns the prefixes of all names that may fit. The last is that of the former name.
+func (n *Negotiation) URLs() []string { return n.urls }
+
+// Visit looks up the names that the request would have with the [Spelling] of a name of its URL.
+// lookUp returns the record of a name, or nil. That may lead on to the name of a [Selection].
+func (n *Negotiation) Visit(spelling string, lookUp func(name string) *registry.Record) {
+	if n.ticket == nil {
+		return
+	}
+	o := n.naming[0]
+	name := n.complete(o, []byte(spelling))
+	if rec := lookUp(name); rec != nil {
+		if unkeyed := o.Head(rec).Unkeyed; len(unkeyed) > 0 {
+			lookUp(n.complete(o, AppendSelection([]byte(spelling), SelectionOf(unkeyed, n.ticket.fields))))
+		}
+	}
+	if former := n.complete(n.naming[1], []byte(spelling)); former != name {
+		lookUp(former)
+	}
+}
+
+// complete appends what the request's name has of the headers that it does not show.
+func (n *Negotiation) complete(o *Options, name []byte) string {
+	fields := slices.Clone(n.ticket.fields) // a fetch may read them while they are sorted
+	switch {
+	case !IsPrivate(n.name):
+		return string(o.AppendDigest(name, fields))
+	case o.Signer == nil:
+		return n.name
+	}
+	return string(o.Signer.Append(name, o, fields))
+}
+
+// FormerName returns the name that 4cdbddcb has for the request.
+func (n *Negotiation) FormerName() string {
+	if n.ticket == nil {
+		return n.name
+	}
+	o := n.naming[1]
+	name := o.AppendName(nil, "/"+strings.TrimSuffix(n.urls[len(n.urls)-1], "#"), n.ticket.fields)
+	if IsPlain(n.name) {
+		name = AppendPlain(name)
+	}
+	return n.complete(o, name)
+}
+
+// A Fit says when a stored response may answer a request. A greater one is better.
+type Fit uint8
+
+// These are the fits.
+const (
+	FitNone     Fit = iota
+	FitInOutage     // the client accepts its type, but the origin might choose another
+	FitByVary       // the origin does not vary it by Accept, and the operator trusts that
+	FitExactly      // it was made for an equal request
+)
+
+// MayHit reports whether a fresh response of another name could spare a client of this node the fetch.
+func (n *Negotiation) MayHit() bool {
+	return n.ticket != nil && !n.ticket.checked && (n.naming[0].GoesByVary() || n.FormerName() != n.name)
+}
+
+// Fit judges a record of any name.
+func (n *Negotiation) Fit(rec *registry.Record) Fit {
+	if n.ticket == nil {
+		if rec.Key.Name == n.name && Status(rec) != 0 {
+			return FitExactly
+		}
+		return FitNone
+	}
+	o, h, theirs := n.naming[0], n.headOf(rec), shownIn(rec.Key.Name)
+	switch {
+	case h == nil || !slices.Contains(n.urls, theirs.url) || theirs.others != n.shown.others:
+		return FitNone
+	case SameAccept([]string{cmp.Or(theirs.accept, "*/*")}, []string{cmp.Or(n.shown.accept, "*/*")}):
+		return FitExactly
+	case o.Strict || IsPrivate(n.name) || !n.accepts(h, theirs):
+		return FitNone
+	case o.GoesByVary() && !h.variesBy("Accept"):
+		return FitByVary
+	}
+	return FitInOutage
+}
+
+// headOf returns the head of a response that was made for the request's other headers, or nil.
+func (n *Negotiation) headOf(rec *registry.Record) *Head {
+	for _, o := range n.naming {
+		h, spelling := o.Head(rec), []byte(Spelling(rec.Key.Name))
+		named := rec.Key.Name == n.name && o == n.naming[0] || rec.Key.Name == n.complete(o, spelling)
+		if !named && rec.Key.Name != n.complete(o, AppendSelection(spelling, h.Selection)) {
+			continue
+		}
+		if h.Status != 0 && h.Selected(n.ticket.fields) {
+			return h
+		}
+		break
+	}
+	return nil
+}
+
+// accepts reports whether the request takes a response that was made for another Accept. An error
+// may only say that the origin lacks the other's format.
+func (n *Negotiation) accepts(h *Head, theirs shown) bool {
+	t := parseRange(cmp.Or(h.Get("Content-Type"), "application/octet-stream"))
+	switch ours := parseAccept(n.shown.accept); {
+	case IsRedirect(h.Status):
+		return !h.variesBy("Accept")
+	case h.Status != http.StatusOK:
+		return false
+	case namesContent(n.name):
+		return ours.match(t) > matchNone
+	default:
+		return ours.takes(t, parseAccept(theirs.accept))
+	}
+}
+
+// namesContent reports whether the path of a name ends with a digest, as that of an image's layer
+// does. Such a URL has no versions.
+func namesContent(name string) bool {
+	path := name[:max(strings.IndexAny(name, "?#"), 0)]
+	file := path[strings.LastIndexByte(path, '/')+1:]
+	return strings.HasPrefix(file, "sha256:") || strings.HasPrefix(file, "sha512:")
+}
+
+// Selects reports whether a record was made for the request's own values of some harmless headers.
+func (n *Negotiation) Selects(rec *registry.Record) bool {
+	if n.ticket == nil {
+		return false
+	}
+	h := n.headOf(rec)
+	return h != nil && h.Selection != Selection{}
+}
+
+// Respelled returns the name of the request with the Accept of another name, and a copy of base
+// in which that can be fetched for no client. The other name must fit.
+func (n *Negotiation) Respelled(base context.Context, other string) (context.Context, string) {
+	t := *n.ticket
+	t.name, t.back = n.complete(t.options, []byte(Spelling(other))), nil
+	t.fields = slices.DeleteFunc(slices.Clone(t.fields), func(f Field) bool { return t.options.RoleOf(f) == RoleHarmless })
+	return context.WithValue(base, ticketKey{}, &t), t.name
+}
+
+// Renamed returns a sealed record as that of another name of its URL.
+func Renamed(rec *registry.Record, name string) *registry.Record {
+	renamed := rewritten(rec, maps.Collect(rec.Metadata.All()), rec.Document)
+	renamed.Key.Name = name
+	renamed.Seal(rec.Index)
+	return renamed
+}

@@ -1,0 +1,75 @@
+package mirror
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/edgecache/edgecache/internal/netio/headers"
+)
+
+// A Selection is a digest of a request's values for the harmless headers that a response's Vary
+// names (RFC 9111, section 4.1). It is zero if the request has none of them.
+//
+// Nobody knows those headers before the first response. So that one is stored under the request's
+// name, with its selection. A request that finds another selection there adds its own to the name.
+type Selection [signatureSize]byte
+
+// SelectionOf returns the selection of a request. It does not allocate for usual headers.
+func SelectionOf(unkeyed []string, h Fields) Selection {
+	text := make([]byte, 0, 1<<10)
+	for _, name := range unkeyed {
+		for _, f := range h {
+			if f.Name == name {
+				text = f.appendLine(text)
+			}
+		}
+	}
+	if len(text) == 0 {
+		return Selection{}
+	}
+	sum := sha256.Sum256(text)
+	return Selection(sum[:])
+}
+
+// AppendSelection makes a name that of the response for one selection.
+func AppendSelection(name []byte, s Selection) []byte {
+	return hex.AppendEncode(append(appendSeparator(name), selectionKey+"="...), s[:])
+}
+
+// MarkSelection notes in the header for [Options.NewRecord] for which selection the response was made.
+// It goes behind the provenance, so that nodes which know no selections take the record for a foreign one.
+func (o *Options) MarkSelection(header http.Header, s Selection) {
+	if s != (Selection{}) {
+		header[fromKey] = []string{o.Provenance + " " + hex.EncodeToString(s[:])}
+	}
+}
+
+// selectionIn is the reverse of MarkSelection. It returns false for a foreign record.
+func (o *Options) selectionIn(from string) (Selection, bool) {
+	digest, marked := strings.CutPrefix(from, o.Provenance+" ")
+	if !marked {
+		return Selection{}, from == o.Provenance
+	}
+	s, err := hex.DecodeString(digest)
+	if err != nil || len(s) != signatureSize || o.Former {
+		return Selection{}, false
+	}
+	return Selection(s), true
+}
+
+// Unkeyed returns the request headers by which a response with this header varies, and which names lack.
+func (o *Options) Unkeyed(response http.Header) []string { return o.unkeyed(response["Vary"]) }
+
+func (o *Options) unkeyed(vary []string) (names []string) {
+	for member := range headers.Members(vary...) {
+		name := http.CanonicalHeaderKey(member)
+		if name == "*" || o.RoleOf(Field{Name: name}) == RoleHarmless {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}

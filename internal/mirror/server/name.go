@@ -1,0 +1,75 @@
+package server
+
+import (
+	"slices"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A variant is what earlier responses have added to the name of a request.
+type variant struct {
+	plain     bool // see [mirror.AppendPlain]
+	selects   bool
+	selection mirror.Selection
+}
+
+// setName names the request in c.query. It reports whether a lookup can stand for the request.
+// The name aliases c.scratch.
+func (c *conn) setName() bool {
+	target := c.request.target
+	return c.nameAs(target) || !c.setup.Former && c.nameAs(mirror.Abbreviated(target))
+}
+
+func (c *conn) nameAs(target string) bool {
+	r, o := &c.request, c.setup
+	if c.scratch = o.AppendName(c.scratch[:0], target, r.fields); c.variant.plain {
+		c.scratch = mirror.AppendPlain(c.scratch)
+	}
+	if c.variant.selects {
+		c.scratch = mirror.AppendSelection(c.scratch, c.variant.selection)
+	}
+	if c.query.Private {
+		c.scratch = o.Signer.Append(c.scratch, &o.Options, r.fields)
+	} else {
+		c.scratch = o.AppendDigest(c.scratch, r.fields)
+	}
+	c.query.Name = asString(c.scratch)
+	fits := c.query.Private || len(r.parsed.RawHeaders()) <= maxRelayed
+	return fits && registry.CheckName(c.query.Name) == nil
+}
+
+// rename names another variant of the request, and reports whether there is such a name.
+func (c *conn) rename(to variant) bool {
+	from := c.variant
+	if c.variant = to; c.setName() {
+		return true
+	}
+	c.variant = from
+	c.setName()
+	return false
+}
+
+// selectionOf returns the request's selection among the variants of a response.
+func (c *conn) selectionOf(h *head) mirror.Selection {
+	if slices.Contains(h.Unkeyed, "X-Forwarded-For") {
+		return mirror.SelectionOf(h.Unkeyed, c.fieldsForOrigin())
+	}
+	return mirror.SelectionOf(h.Unkeyed, c.request.fields)
+}
+
+// isForOthers reports whether a record was made for other values of the headers in its Vary. The
+// cache has checked that of a record with another name.
+func (c *conn) isForOthers(rec *registry.Record) bool {
+	h := c.setup.headOf(rec)
+	varies := len(h.Unkeyed) > 0 || h.Selection != mirror.Selection{}
+	return varies && rec.Key.Name == c.query.Name && c.selectionOf(h) != h.Selection
+}
+
+// selectOwn renames a request that has found a response for others, and reports whether it did.
+func (c *conn) selectOwn(got *found) bool {
+	if got.err != nil || c.setup.Former || !c.isForOthers(got.Record) {
+		return false
+	}
+	return !c.variant.selects && c.rename(variant{c.variant.plain, true, c.selectionOf(c.setup.headOf(got.Record))})
+}
