@@ -30,12 +30,15 @@ type mirrorDoor struct {
 	*sideDoor
 	registry string
 	names    bareNames
+	pages    *browserGate // for requests of web pages, also where others need no gate
 }
 
 // Mirror returns the way in for the clients of a registry that is a mirror, and listens
 // on this address.
 func (s *Server) Mirror(registry, listen string) door.Mirror {
-	return &mirrorDoor{sideDoor: s.Door(viaMirror, listen, false).(*sideDoor), registry: registry, names: bareNames{seed: maphash.MakeSeed()}}
+	d := s.Door(viaMirror, listen, false).(*sideDoor)
+	pages := cmp.Or(d.gate, newDataGate(Options{Listen: "127.0.0.1:0"}))
+	return &mirrorDoor{sideDoor: d, pages: pages, registry: registry, names: bareNames{seed: maphash.MakeSeed()}}
 }
 
 func (d *mirrorDoor) Connect(raw net.Conn, secure bool, head door.Head) door.Guest {
@@ -81,6 +84,10 @@ func (g *mirrorGuest) Move(to door.Mirror) bool {
 }
 
 func (g *mirrorGuest) ClientIP() netip.Addr { return g.client }
+
+func (g *mirrorGuest) FromTrustedProxy() bool {
+	return contains(g.door.server.live.Load().trusted, g.peer)
+}
 
 func (g *mirrorGuest) ClientZone() string {
 	if zone, _ := g.Header("Edgecache-Zone"); zone != "" {
@@ -156,24 +163,35 @@ func (g *mirrorGuest) check(token string) error {
 	return g.token.CheckWrite(g.door.registry)
 }
 
-// checkSender refuses the web pages that http.cors does not allow. As on the data port, a token
-// or a certificate shows that no page has made up Host, unless http.hosts is set.
+// checkSender refuses the web pages that are neither the mirror's own nor allowed by http.cors. After
+// DNS rebinding a foreign page looks like an own one, so its Host must be known. As on the data port, a
+// token or a certificate shows that no page has made up Host, unless http.hosts is set.
 func (g *mirrorGuest) checkSender(match door.HostMatch) error {
 	origin, _ := g.Header(fasthttp.HeaderOrigin)
-	if site, _ := g.Header("Sec-Fetch-Site"); headers.FromPage(origin, site) && !g.pageMay(origin, site) {
-		return problem.Forbidden.Because("a web page sent this request: if it may, add its origin to http.cors, where * allows only reads")
-	}
-	if match == door.HostConfigured {
-		return nil
-	}
+	host, _ := g.Header(fasthttp.HeaderHost)
 	gate := g.door.gate
-	if gate == nil || len(gate.hosts) == 0 && (g.secure || g.token != auth.Anyone) {
+	if site, _ := g.Header("Sec-Fetch-Site"); headers.FromPage(origin, site) && !g.pageMay(origin, site) {
+		if match == door.HostShared || !isSameOrigin(origin, site, host, g.secure) {
+			return problem.Forbidden.Because("a web page sent this request: if it may, add its origin to http.cors, where * allows only reads")
+		}
+		gate = g.door.pages
+	}
+	if gate == nil || match == door.HostConfigured {
 		return nil
 	}
-	if host, _ := g.Header(fasthttp.HeaderHost); !gate.knows(host) {
-		return problem.Forbidden.Because(unknownHost, host)
+	if proven := len(gate.hosts) == 0 && (g.secure || g.token != auth.Anyone); proven || gate.knows(host) {
+		return nil
 	}
-	return nil
+	return problem.Forbidden.Because(unknownHost+", or to the mirror's server_names", host)
+}
+
+// isSameOrigin reports whether a browser says that a page asks its own host. Browsers send
+// Sec-Fetch-Site only with TLS and on the loopback, and a referrer policy may make Origin null.
+func isSameOrigin(origin, site, host string, secure bool) bool {
+	if site != "" {
+		return site == "same-origin" && (origin == "" || origin == "null" || sameHost(origin, host))
+	}
+	return sameHost(origin, host) && (!secure || strings.HasPrefix(origin, "https://"))
 }
 
 // pageMay reports whether http.cors allows a page's request. The origin's own headers then tell

@@ -32,6 +32,7 @@ func TestAMirrorRefusesWhatCannotWork(t *testing.T) {
 		{`stale_if_error: 0s`, "", ""},
 		{``, `filters: [{name: f, plugin: "builtin:zone-affinity", services: ["/admin*"]}]`, `without the first / expected, as in "admin*"`},
 		{``, strings.Replace(aToken, "scopes:", `read: ["*"], scopes:`, 1), "only if it spells out the name, as in m"},
+		{`preserve_host: true, headers: {host: a}`, "", "preserve_host: it sends the client's Host"},
 		{`write: true`, "", "registries[0].write: unknown key"},
 		{`listen: ":7400"`, "", "collides with http.listen"},
 		{`listen: "localhost:7401"`, "", "collides with admin.listen"},

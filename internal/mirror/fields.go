@@ -58,6 +58,8 @@ func (o *Options) RoleOf(f Field) Role {
 	switch {
 	case slices.Contains(o.Vary, name):
 		return RoleVary
+	case name == "Host" && o.PreserveHost:
+		return RoleHashed
 	case IsCredential(name) && f.Value == "":
 		return RoleHandled
 	case IsCredential(name):

@@ -42,6 +42,8 @@ type Options struct {
 	TLS       outbound.TLS      `yaml:"tls,omitempty"`        // towards the origin
 	Hosts     registry.Strings  `yaml:"hosts,omitempty"`      // base URLs to which the origin links or redirects
 
+	PreserveHost bool `yaml:"preserve_host,omitempty"` // the origin gets the client's Host, which is then a hashed header
+
 	Listen      string           `yaml:"listen"`
 	ListenTLS   door.TLS         `yaml:"listen_tls,omitempty"`
 	ServerNames registry.Strings `yaml:"server_names,omitempty"` // further hosts by which requests choose the mirror
@@ -163,6 +165,9 @@ func (o Options) Validate() error {
 	for _, name := range o.Forward {
 		errs = append(errs, o.checkHeader("forward", name))
 	}
+	if _, fixed := o.configured("Host"); fixed && o.PreserveHost {
+		errs = append(errs, errors.New("preserve_host: it sends the client's Host, and headers would replace that; one of them expected"))
+	}
 	if o.MaxBody < 0 {
 		errs = append(errs, fmt.Errorf("max_body: %d is negative", o.MaxBody))
 	}
@@ -260,7 +265,7 @@ func (o *Options) checkHeader(key, name string) error {
 	case IsHopByHop(name):
 		why = "concerns one connection, and never reaches the origin"
 	case name == "Host":
-		why = "is that of address; set another one in headers"
+		why = "is that of address; set another one in headers, or set preserve_host"
 	case slices.Contains(setByMirror, name):
 		why = "is handled by the mirror itself; leave it out"
 	case outbound.IsSecretName(name) && key == "vary":

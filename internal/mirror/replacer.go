@@ -12,8 +12,8 @@ const replacerPiece = 32 << 10
 // A replacer is a body whose links lead to the mirror.
 type replacer struct {
 	from    io.Reader
-	packed  bool // from is still to be unpacked
-	pairs   [][2][]byte
+	packed  bool   // from is still to be unpacked
+	links   []Link // in each spelling, with the whole replacement as Path
 	longest int
 	binary  bool // the body is no text, whatever its type says
 
@@ -31,7 +31,7 @@ func ReplaceLinks(body io.Reader, packed bool, links []Link, base string) io.Rea
 	for _, l := range links {
 		for _, slash := range []string{"/", `\/`} { // JSON may escape it
 			old := strings.ReplaceAll(l.URL, "/", slash)
-			r.pairs = append(r.pairs, [2][]byte{[]byte(old), []byte(strings.ReplaceAll(base+l.Path, "/", slash))})
+			r.links = append(r.links, Link{old, strings.ReplaceAll(base+l.Path, "/", slash)})
 			r.longest = max(r.longest, len(old))
 		}
 	}
@@ -71,10 +71,10 @@ func (r *replacer) advance() {
 		if at += ahead; ahead < 0 || at >= end {
 			break
 		}
-		if old, replacement := r.linkAt(r.in[at:]); old != nil {
+		if link, _, ok := CutLink(r.in[at:], r.links); ok {
 			r.write(r.in[done:at])
-			r.write(replacement)
-			done = at + len(old)
+			r.write([]byte(link.Path))
+			done = at + len(link.URL)
 			at = done - 1
 		}
 	}
@@ -88,12 +88,22 @@ func (r *replacer) advance() {
 
 func (r *replacer) write(b []byte) { _, _ = r.to.Write(b) } // writing to memory does not fail
 
-// linkAt returns the pair with which a text begins. A longer host or segment is another one.
-func (r *replacer) linkAt(text []byte) (old, replacement []byte) {
-	for _, pair := range r.pairs {
-		if rest, ok := bytes.CutPrefix(text, pair[0]); ok && (len(rest) == 0 || strings.IndexByte("/\\?#\"'<> \t\r\n", rest[0]) >= 0) {
-			return pair[0], pair[1]
+// CutLink returns the first of links with which a text begins, and what follows it. A longer host or
+// segment is another one. It decides for bodies and headers alike.
+func CutLink[T string | []byte](text T, links []Link) (found Link, rest T, ok bool) {
+	for _, l := range links {
+		if len(text) < len(l.URL) || string(text[:len(l.URL)]) != l.URL {
+			continue
+		}
+		if rest = text[len(l.URL):]; len(rest) == 0 || strings.IndexByte("/\\?#\"'<> \t\r\n", rest[0]) >= 0 {
+			return l, rest, true
 		}
 	}
-	return nil, nil
+	return Link{}, text, false
+}
+
+// IsPath reports whether a reference begins at the root of the present host. Browsers read a host
+// after two slashes, take a backslash for a slash, and skip tabs.
+func IsPath(ref string) bool {
+	return ref == "/" || len(ref) > 1 && ref[0] == '/' && strings.IndexByte("/\\\t", ref[1]) < 0
 }

@@ -48,6 +48,7 @@ type inheritedMirror struct {
 	Links            []mirror.Link `json:",omitempty"`
 	Address          string        `json:",omitempty"`
 	ServerNames      []string      `json:",omitempty"`
+	PreserveHost     bool          `json:",omitempty"`
 	Rules            []mirror.Rule
 	Timeout          time.Duration
 }
@@ -57,7 +58,7 @@ func inheritedMirrors(c *config.Config) (list []inheritedMirror) {
 		if o := c.Registries[i].Mirror(); o != nil {
 			list = append(list, inheritedMirror{Name: o.Name, Provenance: o.Provenance, Guarded: o.OwnCredential(), Strict: o.Strict,
 				Vary: o.Vary, Forward: o.Forward, Replaced: o.Replaced, Hosts: o.Hosts, Links: o.Links(), Rules: o.Rules, Timeout: o.Timeout,
-				Address: o.Address, ServerNames: o.ServerNames, Naming: 2})
+				Address: o.Address, ServerNames: o.ServerNames, PreserveHost: o.PreserveHost, Naming: 2})
 		}
 	}
 	return list
@@ -89,8 +90,9 @@ func (n *Node) completed(s server.Setup) server.Setup {
 		o.Replaced, o.Rules, o.Timeout, o.Former = in.Replaced, in.Rules, in.Timeout, in.Naming == 0
 		o.Hosts, o.ParentLinks = in.Hosts, in.Links
 		o.ParentAddress, o.ServerNames = in.Address, slices.Concat(o.ServerNames, in.ServerNames)
+		o.PreserveHost = in.PreserveHost
 		if origin, ok := s.Upstream.(*upstream.Source); ok {
-			s.Upstream = origin.WithHosts(in.Hosts)
+			s.Upstream = origin.WithHosts(in.Hosts).WithPreservedHost(in.PreserveHost)
 		}
 	} else { // without the rules, a write would not invalidate all that it changes
 		o.Rules, s.Upstream = []mirror.Rule{{Path: "*", Pass: true}}, nowhere(unknownMirror(o.Name))

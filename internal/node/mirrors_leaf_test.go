@@ -225,3 +225,31 @@ func TestALeafServesTheMirrorOfItsParent(t *testing.T) {
 	shop.mustAnswer(t, "401 token", long)
 	shop.mustAnswer(t, privileged, long, "Authorization", "Bearer the-token-of-all")
 }
+
+func TestALeafLearnsTheNamesOfMirrorsAndPreservesHost(t *testing.T) {
+	t.Parallel()
+	origin := testkit.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, r.Host+r.RequestURI) }))
+	ca, token, blue := testkit.NewAuthority(t, "fleet"), filepath.Join(t.TempDir(), "token"), originOf(t, "blue")
+	cert, onHub, onLeaf := ca.Issue(t, "node"), testkit.Address(t), testkit.Address(t)
+	testkit.WriteFile(t, token, "the-token-of-leaves")
+	hub := openFleetNode(t, "hub", fmt.Sprintf(`http: {listen: "127.0.0.1:0", drain: 0s, tokens: [{name: leaves, sha256: %x, scopes: [read]}]}
+gossip: {peer_listen: %q, tls: {cert: %s, key: %s, ca: %s}}
+registries:
+  - {name: app, type: http, address: %q, listen: %q, server_names: [app.example], preserve_host: true, rules: [{path: /passed, pass: true}]}
+  - {name: blue, type: http, address: %q, listen: %[7]q}
+`, sha256.Sum256([]byte("the-token-of-leaves")), testkit.Address(t), cert.CertFile, cert.KeyFile, ca.CertFile, origin.URL, onHub, blue))
+	leaf := openFleetNode(t, "shop", fmt.Sprintf(`http: {listen: "127.0.0.1:0", drain: 0s}
+parent: {address: [%q], token_file: %s, ca: %s}
+mirrors: [{name: app, listen: %q, address: "http://%s/_mirrors/app", server_names: [shop]}, {name: blue, listen: %[4]q}]
+`, hub.Addrs().Peer, token, ca.CertFile, onLeaf, onHub))
+	testkit.Until(t, "a synced leaf", func() bool { return leaf.Status().Ready && leaf.synced() })
+	leaf.willAnswer(t, "200 blue", "GET /_mirrors/blue/a")
+	c := dialMirror(t, onLeaf)
+	expectBodyAt(t, c, blue+"/a", "blue")
+	for _, url := range []string{"app.example/a", "shop/a", "shop/passed"} {
+		expectBodyAt(t, c, "http://"+url, url)
+	}
+	if n := leaf.Status().Mirrors[0].Requests; n["miss"] != 2 || n["pass"] != 1 {
+		t.Errorf("the leaf counts %v", n)
+	}
+}

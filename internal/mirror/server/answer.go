@@ -11,6 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/netio/door"
+
 	"github.com/edgecache/edgecache/internal/mirror"
 )
 
@@ -97,6 +99,11 @@ func (c *conn) WriteString(s string) (int, error) { return c.Write(asBytes(s)) }
 // endHead ends the head for a body of this length, which is -1 if it is not known. It
 // reports whether that body has to be sent.
 func (c *conn) endHead(length int64) (withBody bool) {
+	c.relinkHead()
+	lowerMetadata(c.out)
+	if c.route.host == door.HostShared || c.route.secondHost { // such a page must not pass for one of the origin that Host names
+		c.line("Content-Security-Policy", "sandbox")
+	}
 	framed := c.status != http.StatusNoContent && c.status != http.StatusNotModified
 	withBody = framed && c.request.method != http.MethodHead
 	switch {

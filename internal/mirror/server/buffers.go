@@ -11,6 +11,7 @@ type buffers struct {
 	request      request
 	scratch, out []byte
 	target       []byte // of a request that has named its mirror in the target
+	prefix       []byte // of a request from a proxy that serves the mirror below a path
 }
 
 var spareBuffers = sync.Pool{New: func() any { return new(buffers) }}

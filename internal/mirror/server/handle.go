@@ -31,6 +31,8 @@ func (c *conn) handle() {
 	case err != nil:
 	case socket:
 		err = c.pass(reasonRequest)
+	case r.reads() && r.signsMoreThanItsURL():
+		err = c.pass(reasonCredentials)
 	case r.reads():
 		err = c.read()
 	case scope == door.Read:
@@ -72,6 +74,8 @@ func (c *conn) admit(scope string) error {
 		return refuse(http.StatusMethodNotAllowed, "a mirror takes no TRACE")
 	case c.route.refusal != nil:
 		return c.route.refusal
+	case c.setup.PreserveHost && r.has("Host") && !isPlainHost(r.get("Host")):
+		return noHost()
 	}
 	r.target = mirror.WithoutSingleDots(r.target)
 	if err := mirror.CheckTarget(r.target); err != nil {
@@ -95,6 +99,9 @@ func (c *conn) rewrite() (err error) {
 	r.target, r.fields = rule.Target(r.target), rule.Cookies(r.fields)
 	if c.setup.hosts.Serve(r.target) {
 		err = c.admitToSecondHost()
+	}
+	if err == nil {
+		err = c.addProxyPrefix(rule)
 	}
 	if err == nil && rule.ReplaceLinks {
 		err = c.askForLinks()

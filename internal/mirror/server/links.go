@@ -24,8 +24,12 @@ import (
 // A relinking is how the links in the answer to one request are replaced.
 type relinking struct {
 	base string // the mirror's URL as the client knows it; "": links stay as they are
-	mark string // ends the ETag of such an answer, which has other bytes than the origin's
+	mark string // ends the ETag of such an answer, which has other bytes than the origin's; "": the body stays
+	told string // the proxy's prefix, if the origin gets it too
 }
+
+// ofProxies are the headers with which a proxy in front says how clients reach it.
+const ofProxies = "X-Forwarded-Prefix, X-Forwarded-Proto"
 
 var (
 	anyMark = regexp.MustCompile(`~links[0-9a-f]{8}"`)
@@ -40,7 +44,43 @@ func (c *conn) admitToSecondHost() error {
 	if !r.reads() {
 		return refuse(http.StatusForbidden, "a second host of a mirror takes only GET and HEAD")
 	}
+	c.route.secondHost = true
 	r.fields = slices.DeleteFunc(r.fields, func(f mirror.Field) bool { return c.setup.RoleOf(f) == mirror.RoleCredential })
+	return nil
+}
+
+func noHost() *refusal {
+	return malformed("Host: a name or an address expected, with or without a port")
+}
+
+// addProxyPrefix adds to the route the path below which a trusted proxy serves the port. Each of several
+// proxies names its own part.
+func (c *conn) addProxyPrefix(rule *mirror.Rule) error {
+	const name = "X-Forwarded-Prefix"
+	r := &c.request
+	if !r.has(name) || c.route.proxy || !c.guest.FromTrustedProxy() {
+		return nil
+	}
+	c.prefix = c.prefix[:0]
+	for _, line := range r.PeekAll(name) {
+		for part := range strings.SplitSeq(asString(line), ",") {
+			c.prefix = append(c.prefix, strings.TrimRight(trim(part), "/")...)
+		}
+	}
+	prefix := asString(c.prefix)
+	plain := (prefix == "" || mirror.IsPath(prefix)) && strings.TrimLeft(prefix, alphanumeric+"/_-.~%@+=:") == ""
+	switch {
+	case !plain && rule.ReplaceLinks:
+		return malformed(name + ": a path without special characters expected, like /npm")
+	case !plain: // the origin may know what it means
+		return nil
+	case rule.ReplaceLinks && !r.has("X-Forwarded-Host") && !c.setup.PreserveHost:
+		r.drop(name) // the origin might put it after its own host, and links would have it twice
+	default:
+		c.relinking.told = prefix
+	}
+	c.prefix = append(c.prefix, c.route.prefix...)
+	c.route.prefix = asString(c.prefix)
 	return nil
 }
 
@@ -52,21 +92,21 @@ func (c *conn) askForLinks() error {
 			r.fields[i].Value = anyMark.ReplaceAllString(f.Value, `"`)
 		}
 	}
-	if !r.reads() {
-		return nil
-	}
 	host, scheme, coding := cmp.Or(r.get("Host"), c.raw.LocalAddr().String()), "http://", "identity"
 	if !isPlainHost(host) {
-		return malformed("Host: a name or an address expected, with or without a port")
+		return noHost()
 	}
-	if c.wire != c.raw || r.lists("X-Forwarded-Proto", "https") {
+	if secure := c.wire != c.raw || r.lists("X-Forwarded-Proto", "https"); secure && !c.route.proxy {
 		scheme = "https://"
+	}
+	if c.relinking.base = scheme + host + c.route.prefix; !r.reads() {
+		return nil
 	}
 	if r.fields.AcceptsGzip() {
 		coding = "gzip"
 	}
-	mark := fmt.Sprintf(`~links%08x"`, crc32.ChecksumIEEE(fmt.Append(nil, scheme, host, coding, c.setup.links)))
-	c.relinking = relinking{scheme + host, mark}
+	mark := fmt.Sprintf(`~links%08x"`, crc32.ChecksumIEEE(fmt.Append(nil, c.relinking.base, coding, c.setup.links)))
+	c.relinking.mark = mark
 
 	// Only an ETag with the mark shows that the client's copy has these links.
 	asked := mirror.Fields{{Name: "Accept-Encoding", Value: coding}}
@@ -86,7 +126,7 @@ func (c *conn) askForLinks() error {
 
 // relinks reports whether the body of the answer that has begun must go through [conn.relinked].
 func (c *conn) relinks() bool {
-	return c.relinking.base != "" && (c.status == http.StatusOK || c.status == http.StatusNotModified)
+	return c.relinking.mark != "" && (c.status == http.StatusOK || c.status == http.StatusNotModified)
 }
 
 // relinked returns the body for the client and its length, and makes the head that has begun true of them.
@@ -106,7 +146,7 @@ func (c *conn) relinked(body io.Reader, length int64) (io.Reader, int64) {
 		"X-Checksum-Md5", "X-Checksum-Sha1", "X-Checksum-Sha256", "X-Goog-Hash"} {
 		delete(h, name)
 	}
-	h.Add("Vary", "X-Forwarded-Proto")
+	h.Add("Vary", ofProxies)
 	c.begin(c.status)
 	_ = h.Write(c) // a head in memory does not fail
 	return mirror.ReplaceLinks(body, mirror.IsGzip(h), c.setup.links, c.relinking.base), -1

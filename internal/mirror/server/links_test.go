@@ -87,7 +87,7 @@ func TestALinkToASecondHostIsSharedWhoeverFollowsIt(t *testing.T) {
 	})
 	link := strings.TrimPrefix(n.expect(200, "GET /config.json").body, "http://localhost")
 	n.expect(200, "GET "+link, "Authorization: Basic a", "X-Api-Key: b")
-	if r := n.expect(206, "GET "+link, "Cookie: c", "Range: bytes=1-"); r.body != "ile" || !r.hit() {
+	if r := n.expect(206, "GET "+link, "Cookie: c", "Range: bytes=1-"); r.body != "ile" || !r.hit() || r.Header.Get("Content-Security-Policy") != "sandbox" {
 		t.Errorf("%s: %s", link, r)
 	}
 	n.expect(403, "DELETE "+link)

@@ -87,7 +87,7 @@ func (c *conn) passed() mirror.Passed {
 	return whole
 }
 
-var neverForwarded = slices.Concat([]string{"Expect", "Host"}, mirror.OtherPath)
+var neverForwarded = slices.Concat([]string{"Expect"}, mirror.OtherPath)
 
 // headerOf copies fields with a few allocations, however many they are.
 func headerOf(fields mirror.Fields) http.Header {

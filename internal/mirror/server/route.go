@@ -14,11 +14,12 @@ const mirrorsPath = "/_mirrors/"
 
 // A route says how a request has chosen its mirror.
 type route struct {
-	host      door.HostMatch
-	prefix    string   // what the client must put before a path of the mirror to come here again
-	proxy     bool     // the client takes the port for a forward proxy
-	namespace string   // the value of the parameter ns that was taken off the target, still escaped
-	refusal   *refusal // nil: it has chosen one
+	host       door.HostMatch
+	prefix     string   // what the client must put before a path of the mirror to come here again
+	proxy      bool     // the client takes the port for a forward proxy
+	secondHost bool     // the target stands for a URL on one
+	namespace  string   // the value of the parameter ns that was taken off the target, still escaped
+	refusal    *refusal // nil: it has chosen one
 }
 
 // chooseMirror gives the connection to the mirror that its request names, and makes the target a path

@@ -1,12 +1,17 @@
 package server_test
 
 import (
+	"log/slog"
 	"net/http"
+	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
 	httpd "github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/mirror/server"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 func echoTarget(w http.ResponseWriter, r *http.Request) { answers(r.RequestURI, forAnHour)(w, r) }
@@ -103,4 +108,76 @@ func TestTokensAndLimitsAreThoseOfTheChosenMirror(t *testing.T) {
 	second := n.dial()
 	expect(200, second.get("api.example", "/x"))
 	expect(429, second.get("b.example", "/x", bearer("reader")))
+}
+
+func TestOnlyItsOwnPagesMayUseAMirror(t *testing.T) {
+	shared := start(t, echoTarget, sharing)
+	open := start(t, echoTarget)
+	alone := server.New("api", open.ports.Mirror("api", ":0"), open.setup, slog.New(slog.DiscardHandler)) // as if all could reach it
+	open.Serve(alone)
+	const same = "Sec-Fetch-Site: same-origin"
+	for _, row := range []struct {
+		n             *node
+		status        int
+		host, request string
+		headers       []string
+	}{
+		{open, 200, "localhost:1", "GET /a.css", []string{same}},
+		{open, 200, "localhost:1", "POST /login", []string{same, "Origin: null"}},
+		{open, 200, "app.internal", "POST /login", []string{"Origin: http://app.internal"}},
+		{open, 403, "localhost:1", "POST /login", []string{"Origin: http://localhost:2"}},
+		{open, 403, "localhost:1", "POST /login", []string{"Origin: null"}},
+		{open, 403, "localhost:1", "POST /login", []string{"Origin: https://localhost:1", "Sec-Fetch-Site: cross-site"}},
+		{open, 403, "localhost:1", "GET /a.css", []string{"Sec-Fetch-Site: same-site"}},
+		{open, 200, "rebound.example", "POST /login", nil},
+		{open, 403, "rebound.example", "POST /login", []string{"Origin: http://rebound.example"}},
+		{shared, 200, "b.example", "POST /login", []string{"Origin: http://b.example"}},
+		{shared, 403, "b.example", "POST /login", []string{"Origin: http://api.example"}},
+		{shared, 403, "localhost", "POST /_mirrors/b/login", []string{same, "Origin: http://localhost"}},
+	} {
+		if r := row.n.dial().send(headFor(row.host, row.request, row.headers...)).reply("GET"); r.StatusCode != row.status {
+			t.Errorf("%s %s %q: %s", row.host, row.request, row.headers, r)
+		}
+	}
+	if r := shared.expect(200, "GET /_mirrors/b/page"); r.Header.Get("Content-Security-Policy") != "sandbox" {
+		t.Errorf("a page under a name that is not its mirror's: %s", r)
+	}
+}
+
+func TestAPreservedHostReachesTheOriginAndNoOtherClient(t *testing.T) {
+	n := start(t, func(w http.ResponseWriter, r *http.Request) {
+		answers(r.Host, forAnHour, "Location: http://"+r.Host+"/base/next")(w, r)
+	}, func(c *config) { c.mirror.PreserveHost, c.mirror.Address = true, c.mirror.Address+"/base" })
+	c := n.dial()
+	for _, hit := range []bool{false, true} {
+		for _, host := range []string{"one", "one:81", "Two"} {
+			if r := c.get(host, "/a"); r.body != host || r.hit() != hit || r.Header.Get("Location") != "/next" {
+				t.Errorf("%s: %s", host, r)
+			}
+		}
+	}
+	if r := c.send(headFor("one", "PUT /a")).reply("PUT"); r.body != "one" || c.get("Two", "/a").hit() {
+		t.Errorf("a write: %s", r)
+	}
+	if r := c.get("a<b", "/a"); r.StatusCode != 400 {
+		t.Error(r)
+	}
+}
+
+func TestAHitOnASharedPortAllocatesNothing(t *testing.T) {
+	testkit.WithoutRace(t)
+	if runtime.GOOS != "linux" {
+		t.Skip("sockets allocate differently on each system")
+	}
+	n := start(t, answers(endOfBody, forAnHour), sharing, func(c *config) { c.mirror.PreserveHost = true })
+	c := n.dial()
+	for _, target := range []string{"/v2/a/manifests/1?ns=api.example%3A5000", "http://b.example/b/a", "/_mirrors/b/a"} {
+		var counts []uint64
+		for range 40 { // background work only adds to them
+			counts = append(counts, n.costOf(c, headFor("api.example:1", "GET /a")).allocations+n.costOf(c, head("GET "+target)).allocations)
+		}
+		if least := slices.Min(counts); least > 0 {
+			t.Errorf("%s: %d allocations", target, least)
+		}
+	}
 }

@@ -84,7 +84,7 @@ func (s *Source) roundTrip(ctx context.Context, abort context.CancelFunc, transp
 	if resp.Header["Date"] == nil {
 		resp.Header["Date"] = []string{time.Now().UTC().Format(http.TimeFormat)}
 	}
-	s.rebase(resp.Header)
+	s.rebase(resp.Header, req.Host)
 	ofSecondHost := resp.Request != nil && resp.Request.URL.Host != s.base.Host
 	resp.Body, resp.Request = &body{from: resp.Body, abort: abort, ofSecondHost: ofSecondHost}, nil // the request has the node's secrets
 	if switched {                                                                                   // a WebSocket may be silent for any time
@@ -102,7 +102,11 @@ func (s *Source) request(ctx context.Context, r mirror.Passed) (*http.Request, e
 	u.RawPath = s.base.EscapedPath() + path
 	u.Path, _ = url.PathUnescape(u.RawPath) // CheckTarget has seen the escapes
 
-	delete(r.Header, "Host")
+	if !s.options.PreserveHost {
+		delete(r.Header, "Host")
+	} else if isRoutedByHost(u) {
+		return nil, mirror.NotSentError("preserve_host cannot go through HTTP_PROXY; add the origin to NO_PROXY, or give it an address with https://")
+	}
 	if err := s.addConfigured(r.Header); err != nil {
 		return nil, withoutSecrets(err)
 	}
@@ -115,6 +119,19 @@ func (s *Source) request(ctx context.Context, r mirror.Passed) (*http.Request, e
 		req.Body, req.ContentLength = io.NopCloser(r.Body), r.Length
 	}
 	return req.WithContext(outbound.WithDials(ctx)), nil
+}
+
+// isRoutedByHost reports whether a request goes to a proxy without a tunnel. That connects to whatever Host names.
+func isRoutedByHost(u *url.URL) bool {
+	proxy, _ := http.ProxyFromEnvironment(&http.Request{URL: u}) // the transport reports the error
+	return u.Scheme == "http" && proxy != nil && !strings.HasPrefix(proxy.Scheme, "socks")
+}
+
+// WithPreservedHost is like [Source.WithHosts], for the key `preserve_host`.
+func (s *Source) WithPreservedHost(preserve bool) *Source {
+	next := *s
+	next.options.PreserveHost = preserve
+	return &next
 }
 
 // addConfigured adds the keys `headers` and `token_file`, with the secrets that their files have now.
@@ -136,15 +153,19 @@ func logsConnectionIn(authorization string) bool {
 }
 
 // rebase takes the address off a redirect. With its host, clients would go past the mirror,
-// and with its path they would ask for that path twice.
-func (s *Source) rebase(h http.Header) {
+// and with its path they would ask for that path twice. host is that of the request, if it differs.
+func (s *Source) rebase(h http.Header, host string) {
 	location := h.Get("Location")
 	if location == "" {
 		return
 	}
-	below, ok := strings.CutPrefix(strings.TrimPrefix(location, s.base.Scheme+"://"+s.base.Host), s.base.EscapedPath()+"/")
-	if ok && !strings.HasPrefix(below, "/") && !strings.HasPrefix(below, `\`) { // those would name a host
-		h.Set("Location", "/"+below)
+	scheme, path := s.base.Scheme+"://", s.base.EscapedPath()
+	links := []mirror.Link{{URL: scheme + s.base.Host + path}, {URL: path}}
+	if s.options.PreserveHost && host != "" {
+		links = append(links, mirror.Link{URL: scheme + host + path})
+	}
+	if _, below, ok := mirror.CutLink(location, links); ok && mirror.IsPath(below) {
+		h.Set("Location", below)
 	}
 }
 

@@ -64,6 +64,9 @@ func New(o mirror.Options) (*Source, error) {
 	if len(o.Hosts) > 0 {
 		s.identity = outbound.Identity(s.identity, o.Hosts)
 	}
+	if o.PreserveHost {
+		s.identity = outbound.Identity(s.identity, "preserve_host")
+	}
 	return s, nil
 }
 

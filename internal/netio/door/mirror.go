@@ -49,6 +49,8 @@ type Guest interface {
 	// token must be one of the data port that has it, even if that port is open to
 	// all. Without one, own says whether token is one of the node's.
 	Enter(token, scope string, host HostMatch) (own bool, err error)
+	// FromTrustedProxy reports whether the connection is from one of http.trusted_proxies.
+	FromTrustedProxy() bool
 	// Judge returns an error unless the token's rules and the filters allow a name.
 	Judge(name string) error
 	// Lookup asks the cache, and neither applies rules nor filters.

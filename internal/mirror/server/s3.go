@@ -1,0 +1,44 @@
+package server
+
+import (
+	"bytes"
+	"net/http"
+	"strings"
+)
+
+// signsMoreThanItsURL reports whether a read has a signature of S3 or Cloud Storage that would not fit a
+// fetch, which is a GET without the client's ranges, conditions and codings.
+func (r *request) signsMoreThanItsURL() bool {
+	scheme, _, _ := strings.Cut(r.get("Authorization"), " ")
+	if scheme == "AWS" || strings.HasPrefix(scheme, "AWS4-") || strings.HasPrefix(scheme, "GOOG4-") {
+		return true // it covers the time too, so no later request would find the entry
+	}
+	_, query, _ := strings.Cut(r.target, "?")
+	for pair := range strings.SplitSeq(query, "&") {
+		switch name, value, _ := strings.Cut(pair, "="); name {
+		case "AWSAccessKeyId", "GoogleAccessId":
+			return r.method == http.MethodHead
+		case "X-Amz-SignedHeaders", "X-Goog-SignedHeaders":
+			changed := strings.Contains(value, "range") || strings.Contains(value, "if-") || strings.Contains(value, "accept-encoding")
+			return r.method == http.MethodHead || changed
+		}
+	}
+	return false
+}
+
+// lowerMetadata restores the lower case in which S3 names an object's metadata in a head. net/http has
+// changed it, and boto3 hands the names to its callers as they come.
+func lowerMetadata(head []byte) {
+	for {
+		at := bytes.Index(head, []byte("X-Amz-Meta-"))
+		if at < 0 {
+			return
+		}
+		for i := at; at > 0 && head[at-1] == '\n' && head[i] != ':'; i++ {
+			if 'A' <= head[i] && head[i] <= 'Z' {
+				head[i] += 'a' - 'A'
+			}
+		}
+		head = head[at+1:]
+	}
+}
