@@ -881,8 +881,10 @@ paths:
       tags: [change]
       operationId: tokenRotate
       summary: Have all members accept a successor of a token too, and hand it to their leaves
-      description: Until the rotation is finished, a repeated request returns the same successor.
-      security: [{}, {token: [admin]}]
+      description: |
+        Until the rotation is finished, a repeated request returns the same successor, or gets 400 if that is `forgotten`.
+        An admin port without tokens answers 403, also to `finish` and `revoke`.
+      security: [{token: [admin]}]
       requestBody:
         content:
           application/json:
@@ -906,7 +908,7 @@ paths:
       operationId: tokenFinish
       summary: Have all members accept only the successor
       description: The answer is 400 while connected leaves need the old token, unless `force` is set.
-      security: [{}, {token: [admin]}]
+      security: [{token: [admin]}]
       requestBody:
         content: {application/json: {schema: {type: object, additionalProperties: false, properties: {force: {type: boolean}}}}}
       responses: *token_responses
@@ -917,7 +919,7 @@ paths:
       tags: [change]
       operationId: tokenRevoke
       summary: End a token and its successors on all members, for good
-      security: [{}, {token: [admin]}]
+      security: [{token: [admin]}]
       requestBody:
         content: {application/json: {schema: {type: object, additionalProperties: false}}}
       responses: *token_responses
@@ -3243,7 +3245,8 @@ components:
             properties: {name: {type: string}, parent: {type: string}, address: {type: string}, needs: {type: string, description: Why it waits.}}
         for_leaves: {type: boolean, description: Leaves may connect with the token.}
         token: {type: string, description: "The successor, in the answer to a step until its rotation has ended."}
-        sha256: {type: string, description: Its hash.}
+        forgotten: {type: boolean, description: "The rotation goes on, but after restarts the members have only the successor's hash."}
+        sha256: {type: string, description: "The successor's hash, unless the admin port is open to all."}
         former: {type: array, items: {type: string}, description: "The hashes that are replaced or revoked, unless the admin port is open to all."}
     Tokens:
       type: object

@@ -54,26 +54,27 @@ func contractTokenStep(_ context.Context, name string, _ registry.TokenStep) (re
 	}
 	return registry.TokenReport{
 		Name: name, State: registry.TokenRotating, Done: name == "leaf", Members: []registry.TokenMember{{Name: "edge-1"}},
-		Waiting: 1, Leaves: []registry.TokenLeaf{{Name: "shop", Parent: "edge-1", Address: "10.0.0.7:4000", Needs: "it has no disk"}}, Former: []string{"9f86"},
+		Waiting: 1, Leaves: []registry.TokenLeaf{{Name: "shop", Parent: "edge-1", Address: "10.0.0.7:4000", Needs: "it has no disk"}}, SHA256: "60c3", Former: []string{"9f86"},
 	}, nil
 }
 
 func tokenRows(step string) []contractRow {
 	target, body := "/v1/tokens/leaf/"+step, map[string]string{"rotate": `{"token":"the-successor-of-the-token-of-leaves"}`, "finish": `{"force":true}`, "revoke": "{}"}[step]
-	var rows []contractRow
+	const root = "\n" + bearer + "root-secret"
+	rows := []contractRow{{at: "open/admin", target: target, status: 200, match: `"needs":"it has no disk"}]}`}} // without hashes
 	if step != "status" {
 		rows = []contractRow{
-			{at: "open/admin", target: target, header: jsonType, body: `{"froce":true}`, status: 400, word: "bad-request"},
-			{at: "open/admin", target: target, header: "Content-Type: text/plain", body: `now`, status: 415, word: "media-type"},
+			{at: "open/admin", target: target, header: jsonType + root, body: body, status: 403, word: "forbidden", match: "admin.tokens"},
+			{at: "tokens/admin", target: target, header: jsonType + root, body: `{"froce":true}`, status: 400, word: "bad-request"},
+			{at: "tokens/admin", target: target, header: "Content-Type: text/plain" + root, body: `now`, status: 415, word: "media-type"},
 			{at: "open/admin", target: target, header: jsonType, body: strings.Repeat(" ", 65<<10), status: 413, word: "too-large"},
 		}
 	}
 	return append(rows, []contractRow{
-		{at: "open/admin", target: target, header: jsonType, body: body, status: 200, match: `"needs":"it has no disk"}]}`},
-		{at: "open/admin", target: "/v1/tokens/away/" + step, header: jsonType, body: body, status: 202},
-		{at: "open/admin", target: "/v1/tokens/other/" + step, header: jsonType, body: body, status: 400, word: "bad-request"},
+		{at: "tokens/admin", target: "/v1/tokens/away/" + step, header: jsonType + root, body: body, status: 202},
+		{at: "tokens/admin", target: "/v1/tokens/other/" + step, header: jsonType + root, body: body, status: 400, word: "bad-request"},
 		{at: "tokens/admin", target: target, header: jsonType, body: body, status: 401, word: "unauthenticated"},
 		{at: "tokens/admin", target: target, header: jsonType + "\n" + bearer + "ci-secret", body: body, status: 403, word: "forbidden"},
-		{at: "tokens/admin", target: target, header: jsonType + "\n" + bearer + "root-secret", body: body, status: 200, match: `"former":["9f86"]`},
+		{at: "tokens/admin", target: target, header: jsonType + root, body: body, status: 200, match: `"former":["9f86"]`},
 	}...)
 }

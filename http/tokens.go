@@ -40,6 +40,10 @@ func (s *Server) listTokens(c *call) error {
 // GET /v1/tokens/{name}/status. The status is 202 if a member did not confirm.
 func tokenStep(action string) handler {
 	return func(s *Server, c *call) error {
+		if action != "" && c.token == auth.Anyone { // the caller would gain the token's rights, or end them for good
+			return problem.Forbidden.Because("a token can be rotated or revoked only if the admin port demands one: " +
+				"run `edgecache token new ops --scope admin --save ops.token`, add the entry to admin.tokens, and reload")
+		}
 		step, err := readTokenStep(c, action)
 		if err != nil {
 			return err
@@ -57,7 +61,7 @@ func tokenStep(action string) handler {
 			s.logChange(c, "token changed", "step", action, "name", name, "state", report.State, "done", report.Done)
 		}
 		if c.token == auth.Anyone { // as in listTokens
-			report.Former = nil
+			report.SHA256, report.Former = "", nil
 		}
 		report.Members, report.Leaves = orEmpty(report.Members), orEmpty(report.Leaves)
 		if !report.Done {

@@ -32,6 +32,7 @@ type TokenReport struct {
 	Leaves  []TokenLeaf   `json:"leaves"`  // of those that wait, up to 100 of each member
 
 	ForLeaves bool `json:"for_leaves,omitempty"` // leaves may connect with the token
+	Forgotten bool `json:"forgotten,omitempty"`  // the rotation goes on, but after restarts the members have only the successor's hash
 
 	// These are for the operator's own files.
 	Token  string   `json:"token,omitempty"`  // the successor, in the answer to a step until its rotation has ended

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -140,6 +141,9 @@ func (g *globals) changeToken(cmd *cobra.Command, name string, f *tokenFlags) er
 		if err != nil {
 			return err
 		}
+		if err := f.recallSuccessor(ctx, c, h, name); err != nil {
+			return err
+		}
 		if f.finish && !f.step.Force {
 			if err := h.checkFinish(ctx, c, name, same); err != nil {
 				return err
@@ -180,6 +184,29 @@ func (g *globals) changeToken(cmd *cobra.Command, name string, f *tokenFlags) er
 		}
 		return errors.Join(err, failure)
 	})
+}
+
+// recallSuccessor gives the members a successor that they have forgotten, from the operator's files.
+// If a file needs the secret and none has it, the node's error comes before the old token ends.
+func (f *tokenFlags) recallSuccessor(ctx context.Context, c *client.Client, h holders, name string) error {
+	if rotates := f.finish || f.step.Action == registry.TokenRotate; !rotates || f.to != "" {
+		return nil
+	}
+	status, err := c.ChangeToken(ctx, name, registry.TokenStep{})
+	if err != nil || !status.Forgotten {
+		return err
+	}
+	if f.save == "" && !slices.ContainsFunc(status.Former, func(hash string) bool { return h.fileWith(hash) != "" }) {
+		return nil
+	}
+	again := registry.TokenStep{Action: registry.TokenRotate}
+	for _, file := range []string{f.save, h.fileWith(status.SHA256)} {
+		if secret, err := textfile.ReadSecret(file); err == nil && setup.Hash(secret) == status.SHA256 {
+			again.Token = secret
+		}
+	}
+	_, err = c.ChangeToken(ctx, name, again)
+	return err
 }
 
 func (g *globals) warnOfDeadTokens(dir string, r *registry.TokenReport) {

@@ -35,8 +35,9 @@ func configuredTokens(cfg *config.Config) (list []tokens.Token) {
 	add := func(section string, t httpd.Token, forLeaves bool) {
 		list = append(list, tokens.Token{
 			Section: section, Name: t.Name, SHA256: strings.ToLower(t.SHA256), ForLeaves: forLeaves,
-			Rights: fmt.Sprintf("%q %q %q %t", sorted(t.Scopes), sorted(t.Registries), sorted(t.Read), forLeaves),
-			Rules:  section == tokens.Admin && slices.Contains(t.Scopes, "admin") && len(t.Read) == 0,
+			SaveSuccessor: forLeaves && savesSuccessor(cfg, t),
+			Rights:        fmt.Sprintf("%q %q %q %t", sorted(t.Scopes), sorted(t.Registries), sorted(t.Read), forLeaves),
+			Rules:         section == tokens.Admin && slices.Contains(t.Scopes, "admin") && len(t.Read) == 0,
 		})
 	}
 	for _, t := range cfg.HTTP.Tokens {
@@ -46,6 +47,15 @@ func configuredTokens(cfg *config.Config) (list []tokens.Token) {
 		add(tokens.Admin, t, false)
 	}
 	return list
+}
+
+// savesSuccessor reports whether a leaf could connect to this node with a token of the data port.
+// A secret that also opens the admin port stays off the disk even then.
+func savesSuccessor(cfg *config.Config, t httpd.Token) bool {
+	takesLeaves := (cfg.Clustered() || cfg.Leaves.Listen != "") && cfg.Leaves.Max > 0
+	reads := slices.Contains(t.Scopes, "read") || slices.Contains(t.Scopes, "admin")
+	opensAdmin := slices.ContainsFunc(cfg.Admin.Tokens, func(a httpd.Token) bool { return strings.EqualFold(a.SHA256, t.SHA256) })
+	return takesLeaves && reads && !opensAdmin
 }
 
 // followRotations tells the ports first, because a leaf may use a successor at once.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	httpd "github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
@@ -108,5 +109,26 @@ func TestALeafFollowsTheRotationOfItsToken(t *testing.T) {
 	}
 	if hub.rotations.Accepts(report.Token) {
 		t.Error("the successor is back")
+	}
+}
+
+func TestASuccessorIsSavedOnlyWhereALeafMayNeedIt(t *testing.T) {
+	for name, change := range map[string]func(*config.Config){
+		"":                        func(*config.Config) {},
+		"no port for leaves":      func(c *config.Config) { c.Leaves.Listen = "" },
+		"no room for leaves":      func(c *config.Config) { c.Leaves.Max = 0 },
+		"leaves have another":     func(c *config.Config) { c.Leaves.Tokens = []string{"other"} },
+		"it only writes":          func(c *config.Config) { c.HTTP.Tokens[0].Scopes = []string{"write"} },
+		"it opens the admin port": func(c *config.Config) { c.Admin.Tokens = c.HTTP.Tokens },
+	} {
+		cfg := config.Defaults()
+		cfg.Leaves.Listen, cfg.Leaves.Max = "127.0.0.1:0", 1
+		cfg.HTTP.Tokens = []httpd.Token{{Name: "edge", SHA256: "9f86", Scopes: []string{"read"}}}
+		change(cfg)
+		for _, token := range configuredTokens(cfg) {
+			if token.SaveSuccessor != (name == "") {
+				t.Errorf("%q: %+v", name, token)
+			}
+		}
 	}
 }

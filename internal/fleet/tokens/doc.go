@@ -11,7 +11,8 @@
 // Two members exchange their records when they meet, and whenever one of them changes. The
 // same message describes the sender's tokens. A configured token may be weak, so neither
 // has its hash, but only a short ID that is slow to compute. The secret of a successor stays
-// in the record until its rotation ends, because parents hand it to their leaves.
+// in the record until its rotation ends, so that a step can be repeated. It reaches a disk only
+// where a parent may have to hand it to leaves.
 //
 // record.go has the rules, steps.go what an operator can do, exchange.go the calls between
 // members, and differences.go the comparison.

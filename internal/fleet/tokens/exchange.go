@@ -29,6 +29,9 @@ var errTooOld = errors.New("its release cannot rotate or revoke tokens; upgrade 
 type message struct {
 	Record record           `json:"record,omitempty"`
 	Prints map[string]print `json:"prints,omitempty"`
+	// Volatile has the successors that no leaf needs. A member of 4cdbddcb would write them to
+	// its disk if they were in Record.
+	Volatile record `json:"volatile,omitempty"`
 
 	About   string               `json:"about,omitempty"` // in a call: the name of a token whose leaves the caller wants
 	Leaves  []registry.TokenLeaf `json:"leaves,omitempty"`
@@ -45,7 +48,11 @@ type heard struct {
 	calling bool
 }
 
-func (k *Keeper) message(s *state) *message { return &message{Record: s.record, Prints: s.prints} }
+func (k *Keeper) message(s *state) *message {
+	m := &message{Prints: s.prints}
+	m.Record, m.Volatile = k.withhold(s.record, s.configured, func(t Token) bool { return t.ForLeaves })
+	return m
+}
 
 func (m *message) encode() []byte {
 	text, _ := json.Marshal(m) // its types cannot fail
@@ -78,10 +85,10 @@ func (k *Keeper) take(from uint64, text []byte) (m message, err error) {
 	if err := json.Unmarshal(text, &m); err != nil {
 		return message{}, err
 	}
-	if err := errors.Join(m.Record.check(), checkPrints(m.Prints)); err != nil {
+	if err := errors.Join(m.Record.check(), m.Volatile.check(), checkPrints(m.Prints)); err != nil {
 		return message{}, err
 	}
-	err = k.learn(m.Record)
+	err = k.learn(m.Record.with(m.Volatile))
 	k.trust()
 	prints := map[string]print{}
 	maps.Copy(prints, m.Prints)

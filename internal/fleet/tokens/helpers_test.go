@@ -30,7 +30,7 @@ type member struct {
 }
 
 func token(section, name, secret string) Token {
-	return Token{Section: section, Name: name, SHA256: hashOf(secret), Rules: section == Admin}
+	return Token{Section: section, Name: name, SHA256: hashOf(secret), Rules: section == Admin, ForLeaves: name == "leaf", SaveSuccessor: name == "leaf"}
 }
 
 var usual = []Token{token(HTTP, "leaf", "first"), token(HTTP, "client", "reads"), token(Admin, "admin", "rules")}

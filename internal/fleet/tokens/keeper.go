@@ -32,6 +32,7 @@ type Token struct {
 	Rights        string // differs between tokens that allow different things
 	Rules         bool   // it lets its holder take the steps of this package
 	ForLeaves     bool
+	SaveSuccessor bool // the disk keeps its successor, because leaves may come to this node with it
 }
 
 // Members are the other members of a node's cluster.
@@ -70,7 +71,7 @@ type Keeper struct {
 	stepping sync.Mutex // held during a step, so that two rotations make one successor
 
 	changing sync.Mutex // held while the state changes; protects the field below, and the file
-	unsaved  bool
+	saved    record     // what the file has
 
 	mu       sync.Mutex // protects the fields below
 	heard    map[uint64]*heard
@@ -108,6 +109,8 @@ func Load(o Options, configured []Token) (*Keeper, error) {
 	k := &Keeper{options: o, wake: make(chan struct{}, 1), stop: func() {}, heard: map[uint64]*heard{}}
 	k.current.Store(o.Members == nil)
 	k.use(r, configured)
+	k.saved = r
+	k.resave()
 	return k, nil
 }
 
@@ -135,6 +138,15 @@ func (k *Keeper) Configure(configured []Token) {
 		k.reloaded = time.Now()
 		k.mu.Unlock()
 		k.use(was.record, configured)
+		k.resave()
+	}
+}
+
+// resave applies the configuration to a file that another configuration or release has written.
+func (k *Keeper) resave() {
+	s := k.now.Load()
+	if err := k.save(s.record, s.configured); err != nil {
+		k.options.Logger.Warn("the file of rotated tokens is outdated, and may hold a secret that no leaf needs", "err", err)
 	}
 }
 
@@ -184,25 +196,40 @@ func (k *Keeper) learn(more record) error {
 	if err := all.check(); err != nil {
 		return err
 	}
-	changed := !maps.Equal(all, was.record)
-	var err error
-	if changed || k.unsaved {
-		err = k.save(all)
-		k.unsaved = err != nil
-	}
-	if changed {
+	err := k.save(all, was.configured)
+	if !maps.Equal(all, was.record) {
 		k.use(all, was.configured)
 		k.options.Changed()
 	}
 	return err
 }
 
-func (k *Keeper) save(r record) error {
+func (k *Keeper) save(r record, configured []Token) error {
+	r, _ = k.withhold(r, configured, func(t Token) bool { return t.SaveSuccessor })
+	if maps.Equal(r, k.saved) {
+		return nil
+	}
 	text, _ := json.Marshal(r) // its types cannot fail
 	if err := durable.WriteFile(k.options.File, text); err != nil {
 		return fmt.Errorf("a restart would forget it: %w", err)
 	}
+	k.saved = r
 	return nil
+}
+
+// withhold returns a record in which only the tokens that keep selects have the secret of their
+// successor. It also returns the whole entries of the other successors.
+func (k *Keeper) withhold(r record, configured []Token, keep func(Token) bool) (rest, withheld record) {
+	rest, withheld = maps.Clone(r), record{}
+	for of, e := range r {
+		kept := func(t Token) bool { return keep(t) && r[k.idOf(t.SHA256)].Family == e.Family }
+		if e.Secret != "" && !slices.ContainsFunc(configured, kept) {
+			withheld[of] = e
+			e.Secret = ""
+			rest[of] = e
+		}
+	}
+	return rest, withheld
 }
 
 func (k *Keeper) idOf(hash string) id {

@@ -72,10 +72,15 @@ func (r record) family(of id) (list []id) {
 	return list
 }
 
+// hasForgotten reports whether a family is being rotated to a secret of which only the hash is left.
+func (r record) hasForgotten(family []id) bool {
+	return len(family) > 1 && r[last(family)].Secret == ""
+}
+
 // entryOf returns the entry of a secret, or else that of a token that no step has touched.
 func (r record) entryOf(of id) entry { return cmp.Or(r[of], entry{Family: of}) }
 
-// with returns the union of two records, without the secrets that no leaf needs.
+// with returns the union of two records, without the secrets of rotations that have ended.
 func (r record) with(more record) record {
 	all := record{}
 	maps.Copy(all, r)

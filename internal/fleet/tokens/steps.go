@@ -82,11 +82,19 @@ func whoWaits(report *registry.TokenReport) error {
 	return nil
 }
 
-// rotate adds a successor, unless the token has one that leaves are getting.
+// rotate adds a successor, unless the token has one whose rotation goes on.
 func (k *Keeper) rotate(s *state, t Token, secret string) (record, error) {
-	newest := last(s.record.family(k.idOf(t.SHA256)))
+	family := s.record.family(k.idOf(t.SHA256))
+	newest := last(family)
 	before := s.record.entryOf(newest)
-	if hashOf(cmp.Or(secret, before.Secret)) == before.SHA256 {
+	switch forgotten := s.record.hasForgotten(family); {
+	case forgotten && secret == "": // with a further successor, the end would lock out the users of this one
+		return nil, errors.New("a rotation goes on, but the members have restarted and know only the hash of the new token; " +
+			"give that token with --to FILE, or another one if it is lost")
+	case forgotten && hashOf(secret) == before.SHA256:
+		before.Secret = secret
+		return record{newest: before}, nil
+	case hashOf(cmp.Or(secret, before.Secret)) == before.SHA256:
 		return nil, nil
 	}
 	secret = cmp.Or(secret, strings.ToLower(rand.Text()+rand.Text()))
@@ -197,7 +205,7 @@ func (k *Keeper) describe(report *registry.TokenReport, t Token, step registry.T
 	case len(family) == 0 || step.Action == registry.TokenRevoke:
 		report.State, family = registry.TokenRevoked, nil
 	case len(family) > 1:
-		report.State = registry.TokenRotating
+		report.State, report.Forgotten = registry.TokenRotating, after.hasForgotten(family)
 	default:
 		report.State = registry.TokenValid
 	}

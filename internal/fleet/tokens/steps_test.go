@@ -1,6 +1,7 @@
 package tokens
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -99,5 +100,60 @@ func TestStepsThatWouldDoHarmAreRefused(t *testing.T) {
 		a.refuses("admin", registry.TokenStep{Action: registry.TokenRevoke}, "no token with the scope admin would be left")
 		a.do(registry.TokenRevoke, "client")
 		a.refuses("client", rotate(""), "is revoked")
+	})
+}
+
+func (m *member) stores(secret string) bool {
+	text, _ := os.ReadFile(m.file)
+	return strings.Contains(string(text), secret)
+}
+
+func TestOnlyASuccessorForLeavesReachesDisks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, "a", "b")
+		admin, leaf := c.at("a").do(registry.TokenRotate, "admin").Token, c.at("a").do(registry.TokenRotate, "leaf").Token
+		if again := c.at("b").do(registry.TokenRotate, "admin").Token; again != admin {
+			t.Errorf("another member repeats the step with %q, want %q", again, admin)
+		}
+		for _, m := range []*member{c.at("a"), c.at("b")} {
+			if m.stores(admin) || !m.stores(leaf) {
+				t.Errorf("%s stores the successor for admins: %t, for leaves: %t", m.name, m.stores(admin), m.stores(leaf))
+			}
+			if sent := fmt.Sprint(m.message(m.now.Load()).Record); strings.Contains(sent, admin) || !strings.Contains(sent, leaf) {
+				t.Errorf("a member of 4cdbddcb would store %s", sent)
+			}
+			c.stop(m.name)
+		}
+		c.start("a", c.at("a").file, usual)
+		c.accept(map[string]bool{"rules": true, admin: true})
+		a := c.at("a")
+		if !a.do("", "admin").Forgotten || a.do(registry.TokenRotate, "leaf").Token != leaf {
+			t.Error("a restart must lose the successor for admins, and only that")
+		}
+		a.refuses("admin", registry.TokenStep{Action: registry.TokenRotate}, "--to FILE")
+		if report, err := a.Do(t.Context(), "admin", registry.TokenStep{Action: registry.TokenRotate, Token: admin}); report.Token != admin || report.Forgotten {
+			t.Errorf("with the successor given again: %+v, %v", report, err)
+		}
+		a.do(registry.TokenFinish, "admin")
+		c.accept(map[string]bool{"rules": false, admin: true})
+	})
+}
+
+func TestAStartAndAReloadEraseSuccessorsThatNoLeafNeeds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, "a")
+		a := c.at("a")
+		admin, leaf := a.do(registry.TokenRotate, "admin").Token, a.do(registry.TokenRotate, "leaf").Token
+		c.stop("a")
+		released, _ := json.Marshal(a.now.Load().record) // as 4cdbddcb writes it
+		if err := os.WriteFile(a.file, released, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if c.start("a", a.file, usual); a.stores(admin) || !a.stores(leaf) {
+			t.Error("a start must erase the successor for admins, and only that")
+		}
+		if c.at("a").Configure(usual[1:]); a.stores(leaf) {
+			t.Error("the successor of a removed token stays")
+		}
 	})
 }
