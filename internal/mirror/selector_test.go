@@ -33,7 +33,8 @@ func TestAURLCoversItsVariantsAndNoOtherURL(t *testing.T) {
 func TestAWriteChangesItsURLItsLinksAndThePrefixesOfItsRule(t *testing.T) {
 	o := options(func(o *mirror.Options) {
 		o.Address += "/base/"
-		o.Rules = []mirror.Rule{{Path: "/beat", Invalidate: []string{"none"}}, {Path: "/s/*", Invalidate: []string{"/s", "/t/"}}}
+		o.Rules = []mirror.Rule{{Path: "/beat", Invalidate: []string{"none"}}, {Path: "/s/*", Invalidate: []string{"/s", "/t/"}},
+			{Path: "/hook", Pass: true}, {Path: "/sorted", SortParameters: true}, {Path: "/dropped", DropParameters: []string{"token"}}}
 	})
 	for _, c := range [][3]string{
 		{"/a?b", "", "a?b#"},
@@ -47,6 +48,14 @@ func TestAWriteChangesItsURLItsLinksAndThePrefixesOfItsRule(t *testing.T) {
 		{"/a", "http://mirror.example/c", "a# c#"},
 		{"/a", "//other.example/c", "a#"},
 		{"/a", "%zz", "a#"},
+		{"/hook", "", "hook#"},
+		{"/hook?code=S", "", "hook? hook#"},
+		{"/a", "/hook?code=S", "a# hook? hook#"},
+		{"/a?id=1&access%5Ftoken=S&sig=S", "/b?X-Amz-Signature=S", "a?id=1&access%5Ftoken= b?X-Amz-Signature="},
+		{"/?token=S", "#top", "?token="},
+		{"/a?token=&key=colour", "/b?key=0123456789abcdef", "a?token=&key=colour# b?key="},
+		{"/a", "/sorted?token=S&id=1", "a# sorted?token= sorted?id=1&token="},
+		{"/a", "/dropped?token=S", "a# dropped?token= dropped#"},
 	} {
 		for _, header := range []string{"Location", "Content-Location"} {
 			var got []string
