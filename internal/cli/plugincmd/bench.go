@@ -63,7 +63,7 @@ func benchPlugin(w io.Writer, m *guest.Module, tests []plugins.Test, duration ti
 		}
 		if len(errs) > 0 {
 			failed++
-			printFailed(&failures, test.Place(), errs...)
+			printErrors(&failures, "FAILED", test.Place(), errs...)
 		}
 	}
 	if err := t.Print(w); err != nil {

@@ -21,6 +21,7 @@ type pluginTest struct {
 	files   pluginFiles
 	verbose bool
 	large   int
+	strict  bool // --large is given, so a failure with that size fails the test
 }
 
 func newPluginTest(std streams) *pluginTest {
@@ -48,6 +49,7 @@ func pluginTestCommand(std streams) *cobra.Command {
 			if t.large < 0 || t.large > registry.MaxInstances {
 				return term.Usage(cmd, fmt.Errorf("--large %d: 0 to %d expected", t.large, registry.MaxInstances))
 			}
+			t.strict = cmd.Flags().Changed("large")
 			if watching {
 				return t.watch(cmd, pluginBuild{dir: hereOr(args)})
 			}
@@ -62,7 +64,7 @@ func pluginTestCommand(std streams) *cobra.Command {
 	t.files.remoteFlags(c)
 	c.Flags().BoolVarP(&t.verbose, "verbose", "v", false, "show what the plugin logs and prints")
 	c.Flags().BoolVar(&watching, "watch", false, "build and test again after each save, and show how the answers have changed")
-	c.Flags().IntVar(&t.large, "large", t.large, "also run each fixture with this many instances; 0: do not")
+	c.Flags().IntVar(&t.large, "large", t.large, "also run each fixture with this many instances, and if given, fail instead of warning; 0: do not")
 	return c
 }
 
@@ -103,17 +105,21 @@ func (t *pluginTest) run(w io.Writer, path string) (testRun, error) {
 func (t *pluginTest) runFixture(w io.Writer, m *guest.Module, f fixture) (results []guest.Result, passed bool) {
 	results = f.Results(m, pluginLogger(t.std, t.verbose))
 	if errs := guest.Wrongs(results); len(errs) > 0 {
-		printFailed(w, f.Place(), errs...)
+		printErrors(w, "FAILED", f.Place(), errs...)
 		noteUnseen(w, m, f, true)
 		return results, false
 	}
 	size, err := f.RunLarge(m, t.large, slog.New(slog.DiscardHandler))
-	if err != nil {
-		printFailed(w, f.Place()+"  with "+size, err)
+	switch {
+	case err != nil && t.strict:
+		printErrors(w, "FAILED", f.Place()+"  with "+size, err)
 		fmt.Fprintf(w, "note    the cases pass as they are written, but a node would fail for a service of this size; if none grows so large, lower --large\n")
 		return results, false
-	}
-	if size != "" {
+	case err != nil:
+		printErrors(w, "warning", f.Place()+"  with "+size, err)
+		fmt.Fprintf(w, "note    a node would fail for a service of this size; give --large with the size that the plugin must handle\n")
+		size = ""
+	case size != "":
 		size = ", also with " + size
 	}
 	fmt.Fprintf(w, "ok      %s  %s%s\n", f.Place(), term.Plural(f.Len(), "case"), size)
@@ -124,8 +130,8 @@ func (t *pluginTest) runFixture(w io.Writer, m *guest.Module, f fixture) (result
 	return results, true
 }
 
-func printFailed(w io.Writer, what string, errs ...error) {
-	fmt.Fprintf(w, "FAILED  %s\n", what)
+func printErrors(w io.Writer, label, what string, errs ...error) {
+	fmt.Fprintf(w, "%-7s %s\n", label, what)
 	for _, err := range errs {
 		for line := range strings.Lines(err.Error()) {
 			fmt.Fprintf(w, "        %s\n", term.Clean(strings.TrimSuffix(line, "\n")))

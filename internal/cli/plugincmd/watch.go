@@ -46,7 +46,7 @@ func (t *pluginTest) watch(cmd *cobra.Command, b pluginBuild) error {
 			break
 		}
 		if err != nil {
-			printFailed(t.std.out, w.path, err)
+			printErrors(t.std.out, "FAILED", w.path, err)
 		}
 		fmt.Fprintf(t.std.out, "%s waiting for the next save; Ctrl-C ends\n\n", time.Now().Format(time.TimeOnly))
 	}
