@@ -8,9 +8,11 @@ import (
 	"slices"
 
 	"github.com/edgecache/edgecache/internal/plugin/artifact"
+	"github.com/edgecache/edgecache/internal/plugin/builtin"
 	"github.com/edgecache/edgecache/plugins/adapter"
 	"github.com/edgecache/edgecache/plugins/filter"
 	"github.com/edgecache/edgecache/plugins/guest"
+	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/strictyaml"
 )
 
@@ -25,6 +27,35 @@ func (c *Config) validateFilters(m *strictyaml.Mistakes) {
 		names[f.Name] = true
 		m.Section(at, f.Validate())
 	}
+}
+
+// rewriteWarnings name the registries of a filter whose content it cannot rewrite. They are no
+// errors, because released configurations have them, and the filter's denials work there.
+func (c *Config) rewriteWarnings() (warnings []string) {
+	for i, f := range c.Filters {
+		warn := func(content, name string) {
+			if meansToRewrite(f) && registry.MatchAny(f.Registries, name) {
+				warnings = append(warnings, fmt.Sprintf("filters[%d].may: rewrite has no effect on %s %s, so clients get whatever filter %s would hide in them; "+
+					"deny those names with a filter that does not rewrite, and set this filter's registries without %[3]s", i, content, name, f.Name))
+			}
+		}
+		for _, o := range c.MirrorPorts {
+			warn("the responses of the mirror", o.Name)
+		}
+		for _, r := range c.AllRegistries() {
+			if r.Kind == registry.KindKeys {
+				warn("the keys of", r.Name)
+			}
+		}
+	}
+	return warnings
+}
+
+// meansToRewrite reports whether the operator expects a filter to change documents. The built-in
+// allow-list needs the permission to load, but uses it only with its setting of that name.
+func meansToRewrite(f filter.Options) bool {
+	onlyDenies := f.Plugin == builtin.Prefix+"allow-list" && f.Config["rewrite"] == nil && !f.Managed
+	return slices.Contains(f.May, guest.MayRewrite) && !onlyDenies
 }
 
 // PluginDir returns the directory for compiled and downloaded modules.
