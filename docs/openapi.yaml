@@ -124,7 +124,19 @@ paths:
         - *if_none_match
         - *client_zone
         - *origin
-      responses: *lookup_responses
+      responses:
+        "200": {$ref: "#/components/responses/Value"}
+        "304": {$ref: "#/components/responses/NotModified"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/LookupForbidden"}
+        "404": {$ref: "#/components/responses/LookupNotFound"}
+        "414": {$ref: "#/components/responses/PathTooLong"}
+        "429": {$ref: "#/components/responses/RateLimited"}
+        "431": {$ref: "#/components/responses/HeadersTooLarge"}
+        "502": {$ref: "#/components/responses/RegistryFailed"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Timeout"}
     put:
       tags: [write]
       operationId: setValue
@@ -156,7 +168,8 @@ paths:
           description: Write only if there is no value.
           schema: {type: string, enum: ["*"]}
       requestBody:
-        content: {"*/*": {schema: {type: string}}}
+        description: The value. The node takes any media type, and does not keep it.
+        content: {application/octet-stream: {schema: {type: string, format: binary}}}
       responses:
         "200":
           description: The registry has the value, and all nodes have confirmed its invalidation, or are fenced.
@@ -1587,7 +1600,7 @@ paths:
               Age: {$ref: "#/components/headers/Age"}
               Cache-Status: {$ref: "#/components/headers/Cache-Status"}
             Edgecache-Index: {$ref: "#/components/headers/Edgecache-Index"}
-          content: {application/json: {schema: {type: array}}}
+          content: {application/json: {schema: {type: array, items: {type: object}}}}
         "400": &consul_failed
           description: What is wrong, as text.
           content: {text/plain: {schema: {type: string}}}
@@ -1607,7 +1620,7 @@ paths:
         - *consul_max_stale
         - *consul_dc
       responses:
-        "200": {description: As Consul answers., headers: *consul_one, content: {application/json: {schema: {type: array}}}}
+        "200": {description: As Consul answers., headers: *consul_one, content: {application/json: {schema: {type: array, items: {type: object}}}}}
         "400": *consul_failed
         "500": *consul_failed
   /v1/health/state/{state}:
@@ -1625,7 +1638,7 @@ paths:
         - *consul_max_stale
         - *consul_dc
       responses:
-        "200": {description: As Consul answers., headers: *consul_many, content: {application/json: {schema: {type: array}}}}
+        "200": {description: As Consul answers., headers: *consul_many, content: {application/json: {schema: {type: array, items: {type: object}}}}}
         "400": *consul_failed
         "500": *consul_failed
   /v1/catalog/service/{service}:
@@ -1644,7 +1657,7 @@ paths:
         - *consul_max_stale
         - *consul_dc
       responses:
-        "200": {description: As Consul answers., headers: *consul_one, content: {application/json: {schema: {type: array}}}}
+        "200": {description: As Consul answers., headers: *consul_one, content: {application/json: {schema: {type: array, items: {type: object}}}}}
         "400": *consul_failed
         "500": *consul_failed
   /v1/catalog/services:
@@ -1678,7 +1691,7 @@ paths:
         - *consul_max_stale
         - *consul_dc
       responses:
-        "200": {description: As Consul answers., headers: *consul_many, content: {application/json: {schema: {type: array}}}}
+        "200": {description: As Consul answers., headers: *consul_many, content: {application/json: {schema: {type: array, items: {type: object}}}}}
         "400": *consul_failed
         "500": *consul_failed
   /v1/catalog/node/{node}:
@@ -1705,7 +1718,7 @@ paths:
       operationId: consulDatacenters
       summary: Name the datacenters that the node answers for or, with consul.proxy, all that Consul knows
       responses:
-        "200": {description: As Consul answers., headers: *consul_headers, content: {application/json: {schema: {type: array}}}}
+        "200": {description: As Consul answers., headers: *consul_headers, content: {application/json: {schema: {type: array, items: {type: string}}}}}
   /v1/agent/self:
     x-face: consul
     get:
@@ -1738,7 +1751,7 @@ paths:
       operationId: consulPeers
       summary: Say that there are servers
       responses:
-        "200": {description: As Consul answers., headers: *consul_headers, content: {application/json: {schema: {type: array}}}}
+        "200": {description: As Consul answers., headers: *consul_headers, content: {application/json: {schema: {type: array, items: {type: string}}}}}
   /sd/prometheus:
     x-face: prometheus
     get:
@@ -1794,7 +1807,7 @@ paths:
         - {name: search, in: query, description: "A part of the name, in upper or lower case.", schema: {type: string, minLength: 3}}
         - {name: version, in: query, description: "`latest`, or the version.", schema: {type: string}}
         - {name: updated_since, in: query, description: "Only versions that have changed since then, also deleted ones, and those without a time of change.", schema: {type: string, format: date-time}}
-        - &include_deleted {name: include_deleted, in: query, schema: {type: boolean, default: false}}
+        - &include_deleted {name: include_deleted, in: query, description: "Without it, only a list with `updated_since` has deleted versions.", schema: {type: boolean}}
       responses:
         "200": &mcp_list
           description: One page. The last page has no cursor.
@@ -2019,7 +2032,8 @@ components:
       in: query
       description: |
         The worst health kept. `passing` keeps `unknown` too; `draining`, `critical` and `maintenance` come with `any`.
-      schema: {type: string, enum: [passing, warning, any], default: passing}
+        Without it, a view that has instances takes `passing`.
+      schema: {type: string, enum: [passing, warning, any]}
     tag:
       name: tag
       in: query
@@ -2081,8 +2095,8 @@ components:
     wait:
       name: wait
       in: query
-      description: How long to block, at most `http.limits.wait`.
-      schema: {type: string, default: 30s}
+      description: How long a request with `index` blocks, at most `http.limits.wait`. Without `wait`, that is 30s or that limit, whichever is less.
+      schema: {type: string}
       example: 30s
     prefix:
       name: prefix
@@ -2341,6 +2355,12 @@ components:
                 endpoints: [{name: http, port: 8080}, {name: grpc, port: 9090, tls: true}]
         text/plain: {schema: {type: string}, example: "10.0.0.1:8080\n[2001:db8::1]:8080\n"}
         "*/*": {schema: {type: string}}
+    Value:
+      description: The bytes of the value. They have the registry's media type, unless a browser would run that.
+      headers: *freshness
+      content:
+        application/octet-stream: {schema: {type: string, format: binary}}
+        "*/*": {schema: {type: string, format: binary}}
     NotModified:
       description: The client has the current content.
       headers: *freshness

@@ -83,6 +83,9 @@ func (e *contractEngine) Lookup(_ context.Context, q *registry.Query) (registry.
 	}
 	switch q.Name {
 	case "web", "a/b":
+	case "bytes":
+		a.Record = &registry.Record{Key: registry.Key{Registry: "consul", Name: "bytes"}, Kind: registry.KindValue, Document: []byte{0xff}, MediaType: "application/octet-stream"}
+		a.Record.Seal(contractIndex)
 	case "bare":
 		a.Record = e.bare
 	case "weather", "weather-2":

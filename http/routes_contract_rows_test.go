@@ -257,6 +257,7 @@ func valueRows(under string) []contractRow {
 		{at: "open/data", target: web, status: 200, want: "ETag: ~\"\nContent-Type: application/x-raw", match: "\x00raw\xff"},
 		{at: "open/data", target: web + "?registry=consul&max_age=10s&index=1&wait=1s", header: "Edgecache-Zone: a\nCache-Control: max-age=60", status: 200},
 		{at: "cors/data", target: web, header: "If-None-Match: *\nOrigin: https://app.example.com", status: 304, want: "Access-Control-Allow-Origin"},
+		{at: "cors/data", target: under + "/bytes", header: "Origin: https://app.example.com", status: 200, want: "Content-Type: application/octet-stream", match: "\xff"},
 		{at: "open/data", target: web + "?view=record", status: 400, word: "bad-request", match: `"parameter":"view"`},
 		{at: "open/data", target: under + "/a%2F%2Fb", status: 400, word: "bad-request", match: `"parameter":"name"`},
 		{at: "tokens/data", target: web, status: 401, word: "unauthenticated"},

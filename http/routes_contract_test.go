@@ -58,6 +58,18 @@ func TestContract(t *testing.T) {
 	}
 }
 
+// TestContractDefaults sends each row that succeeds as a generated client would.
+func TestContractDefaults(t *testing.T) {
+	s := loadSpec(t)
+	servers := contractServers(t)
+	for _, row := range contractRows {
+		full := row
+		if full.target, full.body = s.WithDefaults(row.verb(), row.target, row.body); row.status < 400 && !strings.HasPrefix(row.target, "/debug/") {
+			t.Run(full.name(), func(t *testing.T) { full.run(t, s, servers) })
+		}
+	}
+}
+
 // TestContractMethods requests each path on both ports with methods that the
 // path does not have.
 func TestContractMethods(t *testing.T) {
@@ -107,7 +119,7 @@ func TestContractScopes(t *testing.T) {
 var contractPath = strings.NewReplacer("{name}", "web", "{registry}", "consul", "{id}", "9f2c/14/8812", "{profile}", "heap", "{file}", "app.js")
 
 // TestContractExamples checks the examples in docs/openapi.yaml against the
-// schemas in the same file.
+// schemas in the same file, and that generators of clients can use the schemas.
 func TestContractExamples(t *testing.T) {
 	s := loadSpec(t)
 	found := 0
@@ -125,6 +137,12 @@ func TestContractExamples(t *testing.T) {
 	walk = func(at string, node any) {
 		switch n := node.(type) {
 		case map[string]any:
+			if n["type"] == "array" && n["items"] == nil {
+				t.Errorf("%s: generators of clients drop an array without items", at)
+			}
+			if content, _ := n["content"].(map[string]any); strings.HasSuffix(at, "/requestBody") && content["*/*"] != nil {
+				t.Errorf("%s: generators of clients drop an operation whose body is */*", at)
+			}
 			if example, ok := n["example"]; ok {
 				if schema, ok := n["schema"]; ok {
 					check(at, schema, example)

@@ -46,6 +46,10 @@ func TestContract(t *testing.T) {
 		if r.status != row.status {
 			t.Errorf("%s: %d %s, want %d", row.target, r.status, r.body, row.status)
 		}
+		generated, _ := spec.WithDefaults("GET", row.target, "")
+		if again := row.node.get(t, generated); again.status != row.status {
+			t.Errorf("%s, with the declared defaults: %d %s", generated, again.status, again.body)
+		}
 		for _, err := range spec.Check(apitest.Exchange{Method: "GET", Target: row.target, Status: r.status, Header: r.header, Body: []byte(r.body)}) {
 			t.Errorf("%s: %v", row.target, err)
 		}

@@ -35,6 +35,11 @@ func Contract(t *testing.T, file, face string, rows []Row) {
 		if r.Status != row.Status {
 			t.Errorf("%s: %d %s, want %d", row.Target, r.Status, r.Body, row.Status)
 		}
+		if full, _ := spec.WithDefaults("GET", row.Target, ""); full != row.Target && r.Status == http.StatusOK {
+			if again := row.Node.Get(t, full, headers...); again.Status != r.Status {
+				t.Errorf("%s, with the declared defaults: %d %s", full, again.Status, again.Body)
+			}
+		}
 		for _, err := range spec.Check(apitest.Exchange{
 			Method: "GET", Target: row.Target, RequestHeader: sent, Status: r.Status, Header: r.Header, Body: []byte(r.Body),
 		}) {
