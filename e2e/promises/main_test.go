@@ -38,7 +38,8 @@ var (
 
 // These are the commits of the releases that run beside the program under test.
 const (
-	lastRelease    = "019b8db8"
+	lastRelease    = "4cdbddcb"
+	priorRelease   = "019b8db8"
 	earlierRelease = "08b8249" // has no mirrors, keys, built-in plugins or port for Nacos
 )
 
@@ -176,7 +177,7 @@ func install(t *testing.T, cases []scenario) {
 func newLab(t *testing.T, cases []scenario) *lab {
 	dir := t.TempDir()
 	l := &lab{program: *program, resolver: filepath.Join(dir, "resolve"), seed: cmp.Or(*seed, 1), releases: map[string]func() (string, error){}}
-	for _, release := range []string{lastRelease, earlierRelease} {
+	for _, release := range []string{lastRelease, priorRelease, earlierRelease} {
 		l.releases[release] = sync.OnceValues(func() (string, error) { return buildRelease(release) })
 	}
 	if *seed == 0 && *goOnFor > 0 {

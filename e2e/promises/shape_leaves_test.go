@@ -39,15 +39,16 @@ var (
 			n.uplink["address"] = []string{relay.Start(n.run.t, n.run.address(), n.linkAddresses()...).Address}
 		}
 	})
-
-	// The second member runs the release, and is the only parent that the first leaf knows.
-	oldMemberFleet = newFleet("old-member", lastRelease, func(n *node, i int) {
-		if secondIsOld(n, i); i == siteIndex {
-			n.uplink["address"] = []string{n.links[1].Address}
-		}
-	})
-	oldSiteFleet = newFleet("old-leaf", lastRelease, func(n *node, i int) { n.old = i == siteIndex })
 )
+
+// parentIsOld lets the second member run the release, as the only parent that the first leaf knows.
+func parentIsOld(n *node, i int) {
+	if secondIsOld(n, i); i == siteIndex {
+		n.uplink["address"] = []string{n.links[1].Address}
+	}
+}
+
+func siteIsOld(n *node, i int) { n.old = i == siteIndex }
 
 func newFleet(name, release string, vary func(n *node, i int)) *shape {
 	return &shape{name: name, nodes: 5, cluster: true, equal: true, leaves: true, release: release, unpaired: true, vary: func(n *node, i int) {

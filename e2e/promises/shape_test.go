@@ -41,10 +41,12 @@ var shapes = []*shape{
 		}
 	}},
 	{name: "mixed", nodes: 3, cluster: true, equal: true, release: lastRelease, vary: secondIsOld},
-	// The plan has no case of this shape, because CI would have to build one more program.
+	fleet, slowFleet, proxiedFleet, balancedFleet, small,
+	newFleet("old-member", lastRelease, parentIsOld), newFleet("old-leaf", lastRelease, siteIsOld),
+	// The plan has no case of these shapes, because CI would have to build more programs.
+	newFleet("prior-member", priorRelease, parentIsOld), newFleet("prior-leaf", priorRelease, siteIsOld),
+	{name: "prior", nodes: 3, cluster: true, equal: true, release: priorRelease, unpaired: true, vary: secondIsOld},
 	{name: "older", nodes: 3, cluster: true, equal: true, release: earlierRelease, unpaired: true, fits: inEarlierRelease, vary: secondIsOld},
-	fleet, slowFleet, proxiedFleet, balancedFleet, oldMemberFleet, oldSiteFleet,
-	small,
 }
 
 // small is one node whose memory holds about half of the names. So it reads them from
