@@ -30,10 +30,10 @@ func downloadRows() []row {
 		several(2, resource{path: "/v2/app/manifests/v%d", mediaType: manifestType, size: kib}),
 		several(2, resource{path: "/v2/app/manifests/sha256:%064d", mediaType: manifestType, size: kib}),
 		several(4, resource{path: "/v2/app/blobs/sha256:%064d", mediaType: binaryType, size: 256 * kib, cacheControl: "max-age=31536000"}))}
-	bucket := users{client: boto3, other: sends("User-Agent: curl/7.88.1", "Accept: */*"), timeout: time.Minute, resources: append(
+	bucket := users{recipe: "downloads", client: boto3, other: sends("User-Agent: curl/7.88.1", "Accept: */*"), timeout: time.Minute, resources: append(
 		several(2, resource{path: "/bucket/%d.json", mediaType: jsonType, size: kib}),
 		resource{path: "/bucket/data.parquet", mediaType: binaryType, size: 9 * mib})}
-	models := users{client: huggingfaceHub, timeout: 10 * time.Second,
+	models := users{recipe: "models", client: huggingfaceHub, timeout: 10 * time.Second,
 		resources: several(3, resource{path: "/model/%d.json", mediaType: jsonType, size: kib})}
 	return []row{
 		{"Docker, containerd", true, images.play, budget{start: cost{46, 1028 * kib}, change: cost{4, kib}, recovery: cost{5, kib}}},
@@ -54,7 +54,7 @@ func packageRows() []row {
 	// pip has each index revalidated.
 	installs := budget{start: cost{84, 3280 * kib}, change: cost{4, 4 * kib}, recovery: cost{13, 4 * kib}}
 
-	nuget := users{timeout: 100 * time.Second,
+	nuget := users{recipe: "nuget", timeout: 100 * time.Second,
 		client: sends("User-Agent: NuGet .NET Core MSBuild Task/6.11.0", "X-NuGet-Client-Version: 6.11.0", "X-NuGet-Session-Id: {session}", "Accept-Encoding: gzip, deflate"),
 		resources: slices.Concat(
 			several(4, resource{path: "/flat/lib%d/index.json", mediaType: jsonType, size: kib}),
