@@ -24,17 +24,15 @@ type Body struct {
 // and not for a response without content.
 func WithBody(rec *registry.Record, b Body) *registry.Record {
 	meta := maps.Collect(rec.Metadata.All())
-	delete(meta, statusKey)
-	meta[bodyKey], meta[whyKey] = fmt.Sprint(Status(rec), " ", b.ID, " ", b.Length), string(ReasonSize)
+	setContent(meta, bodyKey, fmt.Sprint(Status(rec), " ", b.ID, " ", b.Length))
+	meta[whyKey] = string(ReasonSize)
 	return rewritten(rec, meta, nil)
 }
 
 // WithDocument is the reverse of [WithBody].
 func WithDocument(rec *registry.Record, document []byte) *registry.Record {
 	meta := maps.Collect(rec.Metadata.All())
-	delete(meta, bodyKey)
-	delete(meta, whyKey)
-	meta[statusKey] = strconv.Itoa(Status(rec))
+	setContent(meta, statusKey, strconv.Itoa(Status(rec)))
 	return rewritten(rec, meta, document)
 }
 
@@ -55,7 +53,7 @@ func BodyOf(rec *registry.Record) Body {
 
 // bodyOf returns nothing for a reference that is invalid, which leaves a marker.
 func bodyOf(rec *registry.Record) (status string, b Body) {
-	text, ok := rec.Metadata.Get(bodyKey)
+	text, ok := content(rec, bodyKey)
 	if !ok {
 		return "", Body{}
 	}

@@ -34,12 +34,12 @@ type Head struct {
 // node, counts as a marker. So does one that no response could have made.
 func (o *Options) Head(rec *registry.Record) *Head {
 	h := &Head{Status: Status(rec), Body: BodyOf(rec)}
-	if why, marker := rec.Metadata.Get(whyKey); marker && h.Body.ID == "" {
+	if why, marker := rec.Metadata.Get(whyKey); marker && h.Status == 0 {
 		return &Head{Why: Reason(why)}
 	}
 	from, _ := rec.Metadata.Get(fromKey)
-	selection, ours := o.selectionIn(from)
-	if h.Status == 0 || !ours {
+	selection, usable := o.selectionIn(rec)
+	if h.Status == 0 || from != o.Provenance || !usable {
 		return &Head{Why: ReasonForeign}
 	}
 	h.Selection, h.Fields = selection, make([]Field, 0, len(rec.Metadata))

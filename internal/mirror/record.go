@@ -14,8 +14,8 @@ import (
 const (
 	statusKey = ":status"
 	ageKey    = ":age"  // in seconds
-	fromKey   = ":from" // Options.Provenance, see also [Options.MarkSelection]
-	whyKey    = ":why"  // only of a marker, and beside bodyKey
+	fromKey   = ":from" // Options.Provenance
+	whyKey    = ":why"  // only of a marker, and beside bodyKey or selectionKey
 	bodyKey   = ":body" // see [WithBody]
 	gzipKey   = ":gzip" // see [MarkAlwaysGzip]
 	tookKey   = ":took" // see [MarkSlow]
@@ -41,7 +41,7 @@ const markerTTL = 10 * time.Second
 // NewRecord returns the record of a response that had this age when it came. The
 // header must have been through [EndToEnd].
 func (o *Options) NewRecord(name string, status int, header http.Header, body []byte, age time.Duration) *registry.Record {
-	meta := map[string]string{statusKey: strconv.Itoa(status), fromKey: o.Provenance}
+	meta := map[string]string{fromKey: o.Provenance}
 	if age >= time.Second {
 		meta[ageKey] = strconv.FormatInt(int64(age/time.Second), 10)
 	}
@@ -50,6 +50,7 @@ func (o *Options) NewRecord(name string, status int, header http.Header, body []
 			meta[key] = strings.Join(lines, "\n")
 		}
 	}
+	setContent(meta, statusKey, strconv.Itoa(status))
 	return &registry.Record{Key: registry.Key{Name: name}, Metadata: registry.MetadataOf(meta), Document: body,
 		MediaType: header.Get("Content-Type"), Tags: Tags(header)}
 }
@@ -72,7 +73,7 @@ func Why(marker *registry.Record) Reason {
 
 // Status returns the status of a record's response, or 0 for a marker.
 func Status(rec *registry.Record) int {
-	text, ok := rec.Metadata.Get(statusKey)
+	text, ok := content(rec, statusKey)
 	if !ok {
 		text, _ = bodyOf(rec)
 	}

@@ -5,9 +5,9 @@ import (
 	"encoding/hex"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/edgecache/edgecache/internal/netio/headers"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // A Selection is a digest of a request's values for the harmless headers that a response's Vary
@@ -40,24 +40,41 @@ func AppendSelection(name []byte, s Selection) []byte {
 }
 
 // MarkSelection notes in the header for [Options.NewRecord] for which selection the response was made.
-// It goes behind the provenance, so that nodes which know no selections take the record for a foreign one.
-func (o *Options) MarkSelection(header http.Header, s Selection) {
+func MarkSelection(header http.Header, s Selection) {
 	if s != (Selection{}) {
-		header[fromKey] = []string{o.Provenance + " " + hex.EncodeToString(s[:])}
+		header[selectionKey] = []string{hex.EncodeToString(s[:])}
 	}
 }
 
-// selectionIn is the reverse of MarkSelection. It returns false for a foreign record.
-func (o *Options) selectionIn(from string) (Selection, bool) {
-	digest, marked := strings.CutPrefix(from, o.Provenance+" ")
-	if !marked {
-		return Selection{}, from == o.Provenance
-	}
+// selectionIn is the reverse of [MarkSelection]. It returns false if these options cannot use the record.
+func (o *Options) selectionIn(rec *registry.Record) (Selection, bool) {
+	digest, marked := rec.Metadata.Get(selectionKey)
 	s, err := hex.DecodeString(digest)
 	if err != nil || len(s) != signatureSize || o.Former {
-		return Selection{}, false
+		return Selection{}, !marked
 	}
 	return Selection(s), true
+}
+
+// setContent sets statusKey or bodyKey in a record's metadata, in place of the other. A record with a
+// selection has them under other keys, and a reason. So 4cdbddcb takes it for a marker, and not for
+// a response to all clients.
+func setContent(meta map[string]string, key, value string) {
+	for _, old := range []string{statusKey, bodyKey, selectionKey + statusKey, selectionKey + bodyKey, whyKey} {
+		delete(meta, old)
+	}
+	if meta[selectionKey] != "" {
+		key, meta[whyKey] = selectionKey+key, string(ReasonVary)
+	}
+	meta[key] = value
+}
+
+// content returns what setContent has set.
+func content(rec *registry.Record, key string) (string, bool) {
+	if value, ok := rec.Metadata.Get(key); ok {
+		return value, true
+	}
+	return rec.Metadata.Get(selectionKey + key)
 }
 
 // Unkeyed returns the request headers by which a response with this header varies, and which names lack.

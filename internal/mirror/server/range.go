@@ -39,7 +39,9 @@ func (c *conn) prefetch(part *http.Response) {
 	_, total, _ := strings.Cut(part.Header.Get("Content-Range"), "/")
 	size, err := strconv.ParseInt(total, 10, 64)
 	room := max(bodies.Short, c.setup.bodies.Largest(true))
-	if err != nil || size > min(room, cmp.Or(int64(c.setup.MaxBody), room)) || headers.ParseCacheControl(part.Header["Cache-Control"]).Private {
+	fits := err == nil && size <= min(room, cmp.Or(int64(c.setup.MaxBody), room))
+	forOneClient := headers.ParseCacheControl(part.Header["Cache-Control"]).Private || mirror.Shown(c.request.target) != c.request.target
+	if !fits || forOneClient {
 		return
 	}
 	resumes := strings.HasSuffix(c.request.get("Range"), "-")

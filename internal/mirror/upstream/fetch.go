@@ -114,7 +114,7 @@ func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Reco
 		mirror.MarkRedirected(resp.Header)
 	}
 	mirror.MarkSlow(resp.Header, time.Since(f.began))
-	f.options.MarkSelection(resp.Header, f.selection(resp.Header))
+	mirror.MarkSelection(resp.Header, f.selection(resp.Header))
 	rec := f.options.NewRecord(f.name, resp.StatusCode, resp.Header, got.document, v.age)
 	if got.body.ID != "" {
 		rec = mirror.WithBody(rec, got.body)
