@@ -117,7 +117,7 @@ cache:                # live; each registry may set these keys for itself, excep
 
 store:                # entries and invalidations on disk, in node.data_dir
   max_bytes: 4GiB     # at least 16MiB; the oldest entries go first, invalidations are kept
-  min_free: 5%        # free share of the file system below which no entries are written and the oldest go
+  min_free: 5%        # share of the file system that is left free; 5% amounts to 1 GiB at most
 
 gossip:               # the cluster; with these defaults the node is alone
   peer_listen: ""     # host:port for other nodes; ":7402" if another key here is set

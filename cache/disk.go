@@ -64,6 +64,7 @@ type write struct {
 	entry       *entry        // nil: the key is to be deleted
 	confirmedAt time.Duration // when the entry was last confirmed, while it was in memory
 	bytes       uint64
+	onDisk      bool // a read has just found the record, so the store has not evicted it
 }
 
 func newDisk(c *core, r *refresher, s Store) *disk {
@@ -147,7 +148,7 @@ func (d *disk) enqueueLocked(k registry.Key, e *entry, confirmedAt time.Duration
 		d.queue = append(d.queue, w)
 	}
 	d.bytes -= w.bytes
-	w.entry, w.confirmedAt, w.bytes = e, confirmedAt, 0
+	w.entry, w.confirmedAt, w.bytes, w.onDisk = e, confirmedAt, 0, false
 	if e != nil {
 		w.bytes = uint64(e.size)
 	}

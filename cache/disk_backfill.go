@@ -127,7 +127,7 @@ func (d *disk) lacks(e *entry, older time.Duration) bool {
 	case e.savedIn.Load() == directory:
 		return e.confirmedAt()-time.Duration(e.savedAt.Load()) > older
 	}
-	return d.now()-e.confirmedAt() <= e.windows.Serve
+	return e.flags.Load()&erased == 0 && !e.pastBound(d.now())
 }
 
 // diskLag returns how much older something may be on disk than in memory. With a low

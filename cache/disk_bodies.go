@@ -11,7 +11,7 @@ import (
 
 const (
 	// The files of bodies are swept after a change in memory, but not more often than bodiesSoon allows,
-	// and for only one part in bodiesRest of the time. Entries also expire on disk, so they are
+	// and for only one part in bodiesRest of the time. The store also deletes entries, so they are
 	// swept after bodiesLatest in any case.
 	bodiesSoon, bodiesLatest = time.Second, time.Minute
 	bodiesRest               = 100
@@ -33,6 +33,9 @@ func newBodies(o *Options, d *disk, lost func(key registry.Key, id string)) *bod
 	shared, shares := o.Store.(sharer)
 	if shares {
 		with.Room = shared.Room
+	}
+	if s, ok := o.Store.(interface{ Keep() int64 }); ok {
+		with.Keep = s.Keep
 	}
 	store := bodies.New(with)
 	if shares {
@@ -75,7 +78,12 @@ func (d *disk) needsBody(key registry.Key, id string) (needed, soonOver bool) {
 	if d.ctx.Err() != nil || u == nil {
 		return d.ctx.Err() != nil, false
 	}
-	usable := func(e *entry) bool { return refers(e, id) && d.modeOfLocked(e) < registry.ModeHard }
+	usable := func(e *entry) bool {
+		if !refers(e, id) || d.modeOfLocked(e) == registry.ModeHard {
+			return false
+		}
+		return !u.confidential(key.Name) || !e.pastBound(d.now())
+	}
 	d.order.Lock()
 	queued := d.findLocked(key)
 	needed = usable(d.mem.peek(key)) || queued != nil && usable(queued.entry)

@@ -27,9 +27,11 @@ func (d *disk) start() {
 	go d.runWriter()
 	d.spawnLocked(d.load)
 	d.spawnLocked(d.keepLists)
+	d.spawnLocked(d.keepUses)
 	d.spawnLocked(d.deleteGoneRegistries)
 	d.order.Unlock()
 	d.wakeWriter()
+	d.review()
 }
 
 // load reads the entries from before the restart into memory, if the
@@ -135,7 +137,7 @@ func (l *diskLoad) addOneLocked(s *registry.Stored) *entry {
 	d := l.d
 	inUse := l.u.WarmWatched && s.Used >= l.idle
 	key := registry.Key{Registry: l.u.Name, Name: s.Name}
-	if _, passed := d.superseded[key]; passed || !l.all && !inUse || !l.u.covers("", s.Name) || s.Expires <= d.store.Now() {
+	if _, passed := d.superseded[key]; passed || !l.all && !inUse || !l.u.covers("", s.Name) {
 		return nil
 	}
 	held := d.mem.peek(key)
@@ -148,6 +150,9 @@ func (l *diskLoad) addOneLocked(s *registry.Stored) *entry {
 	}
 	if mode == registry.ModeHard {
 		d.stats.refused.Add(1)
+		return nil
+	}
+	if d.entryOfStored(l.u, s, mode).pastBound(d.now()) {
 		return nil
 	}
 	e := d.putInMemoryLocked(l.u, held, s, mode, l.directory)

@@ -240,6 +240,9 @@ func (d *disk) finishReadLocked(r *diskRead, directory uint32, s *registry.Store
 	}
 	d.mem.keepPackedLocked(r.key, keep) // before the next line, which may queue a change
 	r.entry = d.putInMemoryLocked(u, held, s, mode, directory)
+	if u.can.Exact && r.packed == nil {
+		d.saveUseLocked(r.entry, s)
+	}
 	return u, true
 }
 
@@ -275,6 +278,9 @@ func (d *disk) judgeStoredLocked(u *upstream, s *registry.Stored, asOf registry.
 // not fresh until a fetch or a watch confirms it.
 func (d *disk) putInMemoryLocked(u *upstream, held *entry, s *registry.Stored, m registry.Mode, directory uint32) *entry {
 	n := d.entryOfStored(u, s, m)
+	if n.rec != s.Record { // it has other wishes now
+		directory = 0
+	}
 	receipt, newest := d.mem.receiptLocked(n.key, n.rec, n.asOf)
 	if !newest && n.index <= d.mem.unsaved.Load() {
 		// A newer record may have been served, and lost before it was written.
@@ -318,6 +324,7 @@ func (u *upstream) restoreWindows(n *entry) {
 	if u.lapsedFeed.Load() != nil {
 		n.flags.Or(unfollowed)
 	}
+	u.applyRules(n)
 	u.setWindows(n)
 }
 
@@ -352,7 +359,9 @@ func (d *disk) putBackLocked(w *write) *entry {
 		n.disk = true
 	}
 	u.restoreWindows(n)
-	n.noteSaved(e.savedIn.Load(), time.Duration(e.savedAt.Load()))
+	if n.rec == e.rec {
+		n.noteSaved(e.savedIn.Load(), time.Duration(e.savedAt.Load()))
+	}
 	d.stats.found.Add(1)
 	receipt, _ := d.mem.receiptLocked(n.key, n.rec, n.asOf)
 	d.admitLocked(u, d.mem.peek(w.key), n, receipt)

@@ -61,14 +61,14 @@ func (m moment) stored(e *entry, confirmedAt time.Duration) registry.Stored {
 	verified := m.ms(confirmedAt)
 	return registry.Stored{
 		Entry: registry.Entry{Key: e.key, Record: e.rec, Began: uint64(e.asOf), Verified: verified, Empties: empties(e), Mode: e.mode()},
-		Used:  m.used(e), Flags: storedFlags(e), Expires: verified + e.windows.Serve.Milliseconds(),
+		Used:  m.used(e), Flags: storedFlags(e), Expires: m.due(e, verified),
 	}
 }
 
 func (m moment) confirmation(e *entry, confirmedAt time.Duration) registry.Confirmed {
 	verified := m.ms(confirmedAt)
 	return registry.Confirmed{Key: e.key, Index: e.rec.Index, Began: uint64(e.asOf), Verified: verified, Empties: empties(e),
-		Mode: e.mode(), Flags: storedFlags(e), Used: m.used(e), Expires: verified + e.windows.Serve.Milliseconds()}
+		Mode: e.mode(), Flags: storedFlags(e), Used: m.used(e), Expires: m.due(e, verified)}
 }
 
 func empties(e *entry) uint8 { return uint8(min(e.empties, 255)) }

@@ -57,3 +57,9 @@ func (d *disk) withdrawLocked(k registry.Key, w *withdrawal) {
 		r.superseded, r.withdrawn = true, w
 	}
 }
+
+// withdraws reports whether the record of e says that what its name had before is gone.
+func (e *entry) withdraws() bool {
+	emptied := e.rec.Kind == registry.KindService && len(e.rec.Instances) == 0
+	return emptied || e.negative()
+}

@@ -2,7 +2,9 @@ package cache_test
 
 import (
 	"context"
+	"net/http"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -106,5 +108,34 @@ func TestARecordLeavesTheDiskIfAWatchSeesTheDeletionOfItsEvictedName(t *testing.
 			t.Errorf("%q on disk", s.names())
 		}
 		closeCache(t, c)
+	})
+}
+
+// A fullStore refuses to put entries, and does all else.
+type fullStore struct{ *mapStore }
+
+func (s fullStore) Write(directory uint32, put []*registry.Stored, confirm []registry.Confirmed, del []registry.Key) error {
+	if err := s.mapStore.Write(directory, nil, confirm, del); err != nil || len(put) == 0 {
+		return err
+	}
+	return syscall.ENOSPC
+}
+
+func TestAFullDiskKeepsOldCopiesButNoneThatTheOriginHasRefusedSince(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, o := newMapStore(), newOrigin(0)
+		c := openOver(t, s, nil, mirrorOf(o))
+		response(t.Context(), c, request(personal))
+		closeCache(t, c)
+		c = openOver(t, fullStore{s}, nil, mirrorOf(o))
+		defer closeCache(t, c)
+		for _, status := range []int{http.StatusOK, http.StatusNotFound} {
+			o.set(func(s *originState) { s.body, s.status = http.StatusText(status), status })
+			response(t.Context(), c, request(personal))
+			time.Sleep(5 * time.Second)
+			if e, _ := s.Get(registry.Key{Registry: "m", Name: personal}); (e != nil) != (status == http.StatusOK) {
+				t.Errorf("after status %d the disk has %v", status, e)
+			}
+		}
 	})
 }

@@ -18,7 +18,7 @@ const (
 	// If an entry was last confirmed on disk longer ago than keptFor, the
 	// writer writes all of it again, and not just its confirmation. The store
 	// may have evicted the entry, because it evicts those that were confirmed
-	// longest ago.
+	// or used longest ago.
 	keptFor = time.Hour
 	// writePause is how long the writer waits after an error.
 	writePause = time.Second
@@ -192,7 +192,7 @@ func (b *batch) add(w *write, at moment) {
 	switch {
 	case w.entry == nil:
 		b.del = append(b.del, w.key)
-	case w.entry.savedIn.Load() == b.directory && at.cache-time.Duration(w.entry.savedAt.Load()) < min(w.entry.windows.Serve, keptFor):
+	case w.entry.savedIn.Load() == b.directory && (w.onDisk || at.cache-time.Duration(w.entry.savedAt.Load()) < min(w.entry.windows.Serve, keptFor)):
 		b.confirm = append(b.confirm, at.confirmation(w.entry, w.confirmedAt))
 	default: // the directory does not have the record, or may have evicted it, or it has expired there
 		b.stored = append(b.stored, at.stored(w.entry, w.confirmedAt))
@@ -216,6 +216,8 @@ func (d *disk) finishBatch(b *batch, err error) {
 		switch {
 		case err != nil && w.entry == nil && next == nil:
 			d.enqueueLocked(w.key, nil, 0) // backfill queues entries again, but not deletions
+		case err != nil && next == nil && w.entry.withdraws() && w.entry.savedIn.Load() != b.directory:
+			d.enqueueLocked(w.key, nil, 0) // a full disk keeps the record before it, but still deletes
 		case err == nil && w.entry != nil:
 			w.entry.noteSaved(b.directory, w.confirmedAt)
 			if w.entry.flags.Load()&replaced != 0 {

@@ -53,6 +53,7 @@ const (
 	passing                  // the entry is not stored, and nobody else may store its answer
 	retryDue                 // its name was invalidated after a fetch had got no answer
 	outlasted                // its fetch took longer than its TTL
+	erased                   // it is purged, and has left the disk for good
 )
 
 // staleReasons speak against an entry. Most entries have none, so these share one
@@ -161,7 +162,7 @@ func (e *entry) clone() *entry {
 		confirmed: e.confirmed, by: e.by, watch: e.watch, staleReasons: e.staleReasons}
 	n.mark.Store(e.mark.Load())
 	n.markedUpTo.Store(e.markedUpTo.Load())
-	n.flags.Store(e.flags.Load() & (unannounced | unfollowed | outlasted))
+	n.flags.Store(e.flags.Load() & (unannounced | unfollowed | outlasted | erased))
 	n.takeUse(e)
 	return n
 }

@@ -86,3 +86,25 @@ func (d *disk) onlyConfirmsLocked(held, e *entry) bool {
 	savedLately := e.confirmed-time.Duration(e.savedAt.Load()) < min(backfillAge, e.windows.Serve/10)
 	return savedLately && max(d.modeOfLocked(held), e.mode()) == registry.ModeNone
 }
+
+// Rules are the settings of a mirror that set the windows of its responses.
+type Rules interface {
+	// WishesOf returns the wishes that a response would have if it were fetched under these rules.
+	WishesOf(rec *registry.Record) registry.Freshness
+}
+
+// applyRules gives a response from before a change of the rules the wishes that follow from
+// the present ones. Its record carries them to peers and leaves. e must be unpublished.
+func (u *upstream) applyRules(e *entry) {
+	rules, ok := u.Source.(Rules)
+	if !ok {
+		rules = u.Rules
+	}
+	if rules == nil || e.rec == nil || !u.reshaped(e) {
+		return
+	}
+	if wishes := rules.WishesOf(e.rec); wishes != e.rec.Wishes {
+		e.rec, e.relay = e.rec.WithIndex(e.rec.Index), nil
+		e.rec.Wishes = wishes
+	}
+}

@@ -306,7 +306,7 @@ func (es *entries) compareHeldLocked(u *upstream, n, held *entry, r *reply) (old
 	if r.copied && n.rec.Hash() != held.rec.Hash() && es.modeOfLocked(held) == registry.ModeNone {
 		cmp, comparable = n.rec.Revision.Compare(held.rec.Revision) // no change was announced, so the peer may have missed a reset
 	}
-	comparable = comparable && !u.reshaped(held)
+	comparable = comparable && !u.reshaped(held) && !held.leftOver(r.received) // the registry may have been rebuilt long ago
 	// A source notices that its registry was reset by the revision that it is asked to confirm,
 	// and after a hard invalidation it gets none. But the latest state cannot lag.
 	mayBeReset := (r.latest || r.copied) && es.modeOfLocked(held) == registry.ModeHard

@@ -343,6 +343,7 @@ func (fs *fills) holdingLocked(f *flight) (h holding) {
 	h.known, h.invalidated, h.age, h.left = held.known(), fs.modeOfLocked(held), v.Age, v.TTL
 	h.servable = held.rec != nil && v.Servable()
 	h.fresh = h.servable && v.State == freshness.Fresh
+	h.known = h.known && !held.leftOver(fs.now()) // a peer may have a younger copy
 	if h.have == nil && h.invalidated < registry.ModeHard && !f.up.reshaped(held) {
 		h.have = held.confirmable()
 	}

@@ -229,6 +229,9 @@ type Registry struct {
 	// the registry's watches and fetches go on, and its entries stay as they are.
 	KeepSource bool
 
+	// Rules are those of a mirror whose Source does not implement [Rules], as on a leaf.
+	Rules Rules
+
 	heir *heir // nil: the registry is not inherited from a parent
 }
 

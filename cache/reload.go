@@ -42,6 +42,9 @@ func (c *Cache) Reload(list []Registry, o Options) error {
 	if slices.EqualFunc(old.all, us.all, (*upstream).unchangedIn) {
 		return nil
 	}
+	if c.disk != nil {
+		c.disk.review()
+	}
 	c.subs.NotifyAll()
 	if c.parent != nil { // its token may no longer read the names in them
 		c.notices.forget()
@@ -272,10 +275,11 @@ func (c *Cache) renewWindowsOf(u *upstream, key registry.Key, otherPolicy bool) 
 		n.ownReasons()
 		n.relay, n.cutoff = nil, max(held.windows.Fresh, 1)
 	}
-	if u.setWindows(n); held.known() && n.windows != held.windows {
+	u.applyRules(n)
+	if u.setWindows(n); held.known() && (n.windows != held.windows || n.rec != held.rec) {
 		c.entries.replaceLocked(held, n)
 		if n.windows.Serve > held.windows.Serve {
-			n.savedIn.Store(0) // the disk would drop it too early, or has done so
+			n.savedIn.Store(0) // the disk may have erased or evicted it
 		}
 		held = n
 	}

@@ -192,7 +192,7 @@ type Entry struct {
 type Stored struct {
 	Entry
 	Used    int64 // Unix ms of the last lookup it answered; 0: none known
-	Expires int64 // Unix ms; from then on it may not be served
+	Expires int64 // Unix ms at which it is due: it is too old to be served, or has been idle for a day; the earliest is evicted first
 	Flags   EntryFlags
 }
 

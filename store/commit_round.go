@@ -20,6 +20,7 @@ type committed struct {
 	entries   atomic.Int64
 	changes   atomic.Uint64 // counts the batches that added or removed entries
 	unsynced  atomic.Bool   // the newest batch was not synced
+	sweptTo   atomic.Int64  // Unix ms; the entries that were due before it have been judged
 	journal   journal
 }
 

@@ -27,7 +27,7 @@
 //	e registry 0 name              an entry: registry.Stored
 //	s registry 0 name              its last confirmation: registry.Confirmed
 //	m registry 0 name              its mark: the newest position of each mode
-//	x expires(8) 0 number(8)       entries that expire at about this time, and are looked at then
+//	x expires(8) 0 number(8)       entries that are due at about this time, see [Store.JudgeBy]
 //	x expires(8) registry 0 name   the same for one entry, as older programs wrote it
 //	g kind registry 0 text         the generation of a tag, a prefix, a registry or everything
 //	l origin(8) epoch(8) seq(8)    an invalidation, as received, and its position here

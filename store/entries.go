@@ -28,11 +28,21 @@ func (s *Store) Get(k registry.Key) (e *registry.Stored, err error) {
 	if err != nil {
 		return nil, err
 	}
+	e, err = getMarked(find, k)
+	if err = errors.Join(err, find.close()); err != nil {
+		return nil, err
+	}
+	return e, nil
+}
+
+// getMarked is getEntry with the mode that the mark of the key gives the entry.
+func getMarked(find finder, k registry.Key) (*registry.Stored, error) {
 	var mark registry.Generation
-	if e, err = getEntry(find, k); e != nil && err == nil {
+	e, err := getEntry(find, k)
+	if e != nil && err == nil {
 		err = getMark(find, k, &mark)
 	}
-	if err = errors.Join(err, find.close()); e == nil || err != nil {
+	if e == nil || err != nil {
 		return nil, err
 	}
 	e.Mode = max(e.Mode, mark.ModeSince(e.AsOf()))
@@ -142,6 +152,9 @@ func (s *Store) Write(directory uint32, put []*registry.Stored, confirm []regist
 		err = d.wait(o)
 	}
 	if err == nil {
+		if len(put) > 0 {
+			d.sweepAgainFrom(w.sweptTo)
+		}
 		must(w.batch.Close()) // the next batch uses its memory
 	}
 	return cmp.Or(err, refused)
@@ -159,7 +172,7 @@ func (s *Store) newWrite(put []*registry.Stored, confirm []registry.Confirmed, d
 		return nil, err
 	}
 	defer s.endRead(d, &err)
-	w = &write{d: d, batch: d.db.NewBatch(), changes: d.changes.Load()}
+	w = &write{d: d, batch: d.db.NewBatch(), changes: d.changes.Load(), sweptTo: d.sweptTo.Load()}
 	find, err := newFinder(d.db)
 	if err != nil {
 		return nil, err
@@ -175,6 +188,7 @@ type write struct {
 	batch    *pebble.Batch
 	put, del []seen
 	changes  uint64            // of d, before build looked entries up
+	sweptTo  int64             // of d; the batch lists no entry before it
 	position registry.Position // the greatest one that the batch uses
 	index    uint64            // the greatest one that the batch uses
 }
@@ -203,7 +217,7 @@ func (w *write) build(find finder, put []*registry.Stored, confirm []registry.Co
 			key = appendKey(key[:0], familyConfirmed, e.Key)
 			must(w.batch.Delete(key, nil))
 		}
-		expires = append(expires, expiry{max(e.Expires, 0), e.Key, len(at.key) + len(value)})
+		expires = append(expires, expiry{max(e.Expires, w.sweptTo), e.Key, len(at.key) + len(value)})
 		w.position, w.index = max(w.position, e.AsOf()), max(w.index, indexOf(&e.Entry))
 	}
 	setExpiries(expires, func(key, value []byte) { must(w.batch.Set(key, value, nil)) })

@@ -3,9 +3,7 @@ package store
 import (
 	"errors"
 	"fmt"
-	"math"
 	"testing"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -14,13 +12,11 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// sweepUntil sweeps everything that expires up to a time, no matter how long a
-// step takes.
+// sweepUntil sweeps everything that expires up to a time.
 func sweepUntil(t *testing.T, s *Store, until int64) {
 	t.Helper()
-	for n := 1; n > 0; {
-		var err error
-		if n, _, err = s.sweepEntries(s.dir.Load(), until, math.MaxUint64, time.Hour, 0); err != nil {
+	for w := newWalk(0, until); w.from != nil; {
+		if err := s.advance(s.dir.Load(), w, 0); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -212,7 +212,7 @@ func TestAFullStoreConfirmsAndDeletes(t *testing.T) {
 	if !errors.Is(err, errFull) || !strings.Contains(err.Error(), "free") {
 		t.Errorf("Write on a full disk: %v; want an error that says why", err)
 	}
-	if e := mustGet(t, s, "a"); e != nil && e.Began != 9 {
+	if e := mustGet(t, s, "a"); e == nil || e.Began != 9 {
 		t.Errorf("not confirmed: %+v", e)
 	}
 	if mustGet(t, s, "b") != nil || mustGet(t, s, "c") != nil {

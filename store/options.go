@@ -16,7 +16,7 @@ import (
 // configuration. The program that makes the store sets the others.
 type Options struct {
 	MaxBytes registry.Size  `yaml:"max_bytes"` // of the directory in use, with the files of ShareWith; above it entries are evicted, but never invalidations
-	MinFree  registry.Share `yaml:"min_free"`  // share of the file system: with less free space, entries are evicted and none are written
+	MinFree  registry.Share `yaml:"min_free"`  // share of the file system: see [Options.Reserve]
 
 	Dir     string       `yaml:"-"` // the data directory; it is made if it is missing
 	FS      vfs.FS       `yaml:"-"` // nil: the disk
@@ -35,11 +35,31 @@ type Options struct {
 	// without the directory, and so with another id.
 	Patient bool `yaml:"-"`
 
+	// Judged says that [Store.JudgeBy] will be called. Otherwise entries are deleted
+	// at their Expires until it is.
+	Judged bool `yaml:"-"`
+
 	patience *patience
 }
 
 // Defaults returns the default configuration.
-func Defaults() Options { return Options{MaxBytes: 4 << 30, MinFree: 0.05} }
+func Defaults() Options { return Options{MaxBytes: 4 << 30, MinFree: defaultMinFree} }
+
+const (
+	defaultMinFree    registry.Share = 0.05
+	maxDefaultReserve                = 1 << 30
+)
+
+// Reserve returns how many bytes of a file system of this size the store leaves free. With less,
+// it writes no entries, and evicts some if that restores the reserve. The default share amounts
+// to 1 GiB at most.
+func (o Options) Reserve(total uint64) uint64 {
+	reserve := uint64(float64(o.MinFree) * float64(total))
+	if o.MinFree == defaultMinFree {
+		return min(reserve, maxDefaultReserve)
+	}
+	return reserve
+}
 
 // Validate returns all mistakes in the tagged fields at once.
 func (o Options) Validate() error {

@@ -99,13 +99,13 @@ func (s *Store) Status() registry.StoreStatus {
 	return st
 }
 
-// Headroom returns max_bytes, and whether the store is about to evict entries, or does so.
+// Headroom returns max_bytes, and whether the store is about to evict entries that are not overdue, or does so.
 func (s *Store) Headroom() (limit uint64, tight bool) {
 	const near = 0.8
 	h := s.room
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.max, h.reason != "" || float64(h.used) > near*float64(h.below(evictUntil))
+	return h.max, h.reason != "" || !s.overdue.Load() && float64(h.used) > near*float64(h.below(evictUntil))
 }
 
 // slow returns what stalls, or "" if nothing does.

@@ -34,14 +34,10 @@ func TestADiskThatIsFullKeepsEntriesOutAndInvalidationsIn(t *testing.T) {
 	// for it.
 	f.on(failing(syscall.ENOSPC, ".sst"))
 	setFree(disk, 0)
-	for i := 0; s.Stats().Background == 0; i++ {
-		if err := tryPut(t, s, testEntry(fmt.Sprintf("big-%d", i), 2, 64<<10)); err != nil && !errors.Is(err, errFull) {
-			t.Fatalf("Write: %v; want nil or errFull", err)
-		}
-		if i > 100_000 {
-			t.Fatal("no flush failed")
-		}
+	if _, err := s.dir.Load().db.AsyncFlush(); err != nil {
+		t.Fatal(err)
 	}
+	testkit.Until(t, "a flush fails", func() bool { return s.Stats().Background > 0 })
 	testkit.Eventually(t, "it is full", state(s, stateFull, ""))
 	if got := s.Degraded(); len(got) != 1 || !strings.Contains(got[0], "full") {
 		t.Errorf("Degraded = %q, want that it is full", got)
@@ -52,8 +48,8 @@ func TestADiskThatIsFullKeepsEntriesOutAndInvalidationsIn(t *testing.T) {
 	if err := invalidate(t, s, "full", 10); err != nil {
 		t.Errorf("Append to a full disk: %v", err)
 	}
-	if _, err := getName(t, s, "a"); err != nil { // the entry may have been evicted, which is no error
-		t.Errorf("Get from a full disk: %v", err)
+	if e, err := getName(t, s, "a"); e == nil || err != nil {
+		t.Errorf("Get from a full disk: %v, %v", e, err)
 	}
 	f.off()
 	setFree(disk, 500)

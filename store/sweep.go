@@ -2,27 +2,24 @@ package store
 
 import (
 	"errors"
-	"math"
 	"time"
-
-	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/edgecache/edgecache/registry"
 )
 
 const (
-	roomEvery  = time.Second            // how often the used and the free space are measured
-	roomSoon   = 100 * time.Millisecond // the same, if much of the space is used
-	sweepEvery = 10 * time.Second       // how often expired entries are deleted
-	marksEvery = 10 * time.Minute       // how often unneeded marks are deleted
+	roomEvery   = time.Second            // how often the used and the free space are measured
+	roomSoon    = 100 * time.Millisecond // the same, if much of the space is used
+	sweepEvery  = 10 * time.Second       // how often the entries that have become due are judged
+	reviewEvery = 12 * time.Hour         // how often all entries are
+	marksEvery  = 10 * time.Minute       // how often unneeded marks are deleted
 
-	// One step of a sweep occupies the committer for about sweepHold at most.
-	// Then the sweep rests for a multiple of the time that the step took, so
-	// that it has only a small share of a CPU and of the committer. If the disk
-	// is full, the share is larger, because the committer has less to do.
-	sweepStep   = 256 // keys
-	sweepHold   = 2 * time.Millisecond
-	urgentHold  = 8 * time.Millisecond
+	// After each step, a sweep rests for a multiple of the time that the step
+	// took, so that it has only a small share of a CPU and of the committer. If
+	// the disk is full, the share is larger, because the committer has less to do.
+	sweepStep   = 256                  // keys
+	sweepBytes  = 2 << 20              // of the entries in a step
+	sweepHold   = 2 * time.Millisecond // how long a step that deletes marks occupies the committer
 	sweepRest   = 10
 	evictRest   = 2
 	evictUrgent = 0
@@ -109,6 +106,10 @@ func (s *Store) closeDead(d *directory, swept <-chan struct{}) {
 func (s *Store) sweep(d *directory) {
 	var expiry, marks time.Duration // the time since the last sweep for expired entries, and for marks
 	seen := map[registry.Key]registry.Position{}
+	var all review
+	if s.opts.Judged { // the first review has the entries that are due already
+		d.sweptTo.Store(s.Now())
+	}
 	for last := s.elapsed(); d.alive() && s.pause(s.room.soon()); {
 		now := s.elapsed()
 		expiry, marks, last = expiry+now-last, marks+now-last, now
@@ -118,7 +119,10 @@ func (s *Store) sweep(d *directory) {
 			d.sample()
 			err = s.expire(d)
 		}
-		if err == nil && s.room.excess() > 0 {
+		if err == nil {
+			err = s.review(d, &all)
+		}
+		if err == nil && (s.room.excess() > 0 || s.room.short()) {
 			err = s.evict(d)
 		}
 		if err == nil && marks >= marksEvery {
@@ -131,186 +135,65 @@ func (s *Store) sweep(d *directory) {
 	}
 }
 
-// expire deletes all entries that expired.
+// expire judges the entries that have become due since its last call.
 func (s *Store) expire(d *directory) error {
-	for {
-		n, _, err := s.sweepEntries(d, s.Now(), math.MaxUint64, sweepHold, sweepRest)
-		if n == 0 || err != nil {
+	now := s.Now()
+	from := min(d.sweptTo.Swap(now+1), now)
+	for w := newWalk(from, now); w.from != nil; {
+		if err := s.advance(d, w, sweepRest); err != nil {
+			d.sweepAgainFrom(from)
 			return err
 		}
 	}
+	return s.noteOverdue(d)
 }
 
-// evict deletes entries until the rest has enough space, beginning with those
-// that expire first. Then it compacts, which frees the space.
-func (s *Store) evict(d *directory) error {
-	for excess, scarce := s.lastingExcess(d); excess > 0; excess, scarce = s.lastingExcess(d) {
-		var gone, removed uint64
-		for gone < excess {
-			hold, rest := sweepHold, time.Duration(evictRest)
-			if s.room.full() != "" {
-				hold, rest = urgentHold, evictUrgent
-			}
-			n, bytes, err := s.sweepEntries(d, math.MaxInt64, excess-gone, hold, rest)
-			if scarce && bytes > 0 {
-				s.room.noteShortage()
-			}
-			if err != nil {
-				return err
-			}
-			if n == 0 {
-				break
-			}
-			gone, removed = gone+bytes, removed+uint64(n)
-		}
-		if removed > 0 && !scarce {
-			s.log.Info("store: entries are evicted", "bytes", gone, "looked at", removed)
-		}
-		if err := s.compact(d); err != nil || removed == 0 {
+// A review is a walk through the whole index.
+type review struct {
+	walk
+	by    *judge
+	began time.Duration
+}
+
+// review goes on with a review for a moment, so that eviction need not wait for its end.
+// It begins the next one if that is due.
+func (s *Store) review(d *directory, r *review) error {
+	now, by := s.elapsed(), s.judge.Load()
+	if r.from == nil && (by != r.by || now-r.began >= reviewEvery) {
+		*r = review{*newWalk(0, endOfIndex), by, now}
+	}
+	for r.from != nil && s.elapsed()-now < s.room.soon() {
+		if err := s.advance(d, &r.walk, sweepRest); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// sweepEntries looks at entries in the order in which they expire, up to a time
-// in Unix ms. It deletes those whose time in the index is still right, and
-// stops when enough bytes are gone. It returns how many entries it has looked
-// at, and how many bytes are gone.
-func (s *Store) sweepEntries(d *directory, until int64, enough uint64, hold, rest time.Duration) (n int, gone uint64, err error) {
-	began := s.elapsed()
-	upper := appendExpiryKey(nil, until, registry.Key{})
-	if until != math.MaxInt64 {
-		upper = appendExpiryKey(nil, until+1, registry.Key{})[:9]
-	}
-	// Read now what the committer will look at, so that the committer does not
-	// have to wait for the disk.
-	if n, err = s.warmEntries(d, upper); n == 0 || err != nil {
-		return 0, 0, err
-	}
-	err = s.commitAlone(func(r *round) error {
-		if r.d != d {
-			return errDirectory
-		}
-		n, gone, err = r.sweepEntries(upper, enough, hold)
-		return err
-	})
-	if err == nil {
-		s.pause(min(rest*(s.elapsed()-began), maxRest))
-		err = s.ctx.Err()
-	}
-	return n, gone, err
-}
-
-// warmEntries reads the entries of one step into the block cache.
-func (s *Store) warmEntries(d *directory, upper []byte) (n int, err error) {
-	defer s.reads.end(s.reads.begin(s.elapsed()))
-	defer s.endRead(d, &err)
-	it, err := d.db.NewIter(&pebble.IterOptions{LowerBound: []byte{familyExpiry}, UpperBound: upper})
-	if err != nil {
-		return 0, err
-	}
-	defer func() { err = errors.Join(err, it.Close()) }()
-	find, err := newFinder(d.db)
-	if err != nil {
-		return 0, err
-	}
-	defer func() { err = errors.Join(err, find.close()) }()
-	var key []byte
-	for ok := it.First(); ok && n < sweepStep; ok = it.Next() {
-		_, keys, err := parseExpiry(it.Key(), it.Value())
-		n += max(len(keys), 1)
-		if err != nil {
-			continue
-		}
-		for _, k := range keys {
-			for _, family := range [...]byte{familyEntry, familyConfirmed} {
-				key = appendKey(key[:0], family, k)
-				if _, err := find.has(key); err != nil {
-					return n, err
-				}
+// evict deletes entries until the rest has enough space, beginning with those
+// that are due first. Then it compacts, which frees the space.
+func (s *Store) evict(d *directory) error {
+	for excess, scarce := s.lastingExcess(d); excess > 0; excess, scarce = s.lastingExcess(d) {
+		w := newEviction(excess)
+		for w.from != nil && w.gone < excess {
+			rest := time.Duration(evictRest)
+			if s.room.full() != "" {
+				rest = evictUrgent
 			}
-		}
-	}
-	return n, it.Error()
-}
-
-// sweepEntries does one step, on the committer's goroutine.
-func (r *round) sweepEntries(upper []byte, enough uint64, hold time.Duration) (n int, gone uint64, err error) {
-	began := time.Now()
-	it, err := r.d.db.NewIter(&pebble.IterOptions{LowerBound: []byte{familyExpiry}, UpperBound: upper})
-	if err != nil {
-		return 0, 0, err
-	}
-	defer func() { err = errors.Join(err, it.Close()) }()
-	var first, last []byte
-	var moved []expiry
-	for ok := it.First(); ok && n < sweepStep && gone < enough && (n == 0 || time.Since(began) < hold); ok = it.Next() {
-		if first == nil {
-			first = append(first, it.Key()...)
-		}
-		last = append(last[:0], it.Key()...)
-		expires, keys, err := parseExpiry(it.Key(), it.Value())
-		n += max(len(keys), 1)
-		if err != nil {
-			continue // nobody can tell which entries it lists: they stay until they are put again
-		}
-		for _, k := range keys {
-			later, bytes, err := r.expireEntry(k, expires)
+			err := s.advance(d, w, rest)
+			if scarce && w.gone > 0 {
+				s.room.noteShortage()
+			}
 			if err != nil {
-				return 0, 0, err
-			}
-			if later > expires {
-				moved = append(moved, expiry{later, k, int(bytes)})
-			} else {
-				gone += bytes
+				return err
 			}
 		}
-	}
-	if err := it.Error(); err != nil || n == 0 {
-		return 0, 0, err
-	}
-	r.deleteRange(first, append(last, 0))
-	setExpiries(moved, r.set)
-	return n, gone, nil
-}
-
-// expireEntry deletes an entry, unless it expires later than the index says. An
-// entry that was put again is in the index a second time. For one that was
-// confirmed, expireEntry returns when to look at it again. The entry's mark
-// stays, because a write of an older entry may be under way that needs it.
-// sweepMarks deletes it later.
-func (r *round) expireEntry(k registry.Key, expires int64) (later int64, bytes uint64, err error) {
-	key := appendKey(nil, familyEntry, k)
-	found, err := get(r.d.db, key, func(value []byte) error {
-		bytes = uint64(len(key) + len(value))
-		_, _, _, later = readStored(value)
-		return nil
-	})
-	if !found || later > expires || err != nil {
-		return 0, 0, err
-	}
-	confirmed, err := r.has(appendKey(nil, familyConfirmed, k))
-	if err != nil {
-		return 0, 0, err
-	}
-	if confirmed {
-		e, err := getEntry(r.d.db, k)
-		switch {
-		case errors.Is(err, errUnreadable):
-			later = 0
-		case err != nil:
-			return 0, 0, err
-		default:
-			later = e.Expires
+		if w.looked > 0 && !scarce {
+			s.log.Info("store: entries are evicted", "bytes", w.gone, "looked at", w.looked)
+		}
+		if err := s.compact(d); err != nil || w.looked == 0 {
+			return err
 		}
 	}
-	if later > expires {
-		return later, bytes, nil
-	}
-	r.noteThere(string(key), true)
-	r.count(string(key), false)
-	r.delete(key)
-	r.delete(appendKey(nil, familyConfirmed, k))
-	return 0, bytes, nil
+	return nil
 }

@@ -57,6 +57,22 @@ func (s *Store) lastingExcess(d *directory) (n uint64, scarce bool) {
 		return m.Table.ObsoleteSize + m.Table.ZombieSize + uint64(max(m.Compact.InProgressBytes, 0))
 	}
 	before := passing()
-	s.room.check(d.number)
+	if s.room.check(d.number); s.room.short() {
+		_ = s.measureEntries(d) // the last figure stays, and the error is counted
+	}
 	return s.room.excessWithout(max(before, passing()))
+}
+
+// measureEntries notes how many bytes the entries have in tables. No eviction
+// frees the rest of the directory, which is the journal and the write-ahead logs.
+func (s *Store) measureEntries(d *directory) (err error) {
+	defer s.endRead(d, &err)
+	n, err := d.db.EstimateDiskUsage([]byte{familyEntry}, []byte{familyEntry + 1})
+	if err != nil {
+		return err
+	}
+	s.room.mu.Lock()
+	defer s.room.mu.Unlock()
+	s.room.entries = n
+	return nil
 }

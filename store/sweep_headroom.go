@@ -27,7 +27,7 @@ const (
 	fullUntil  = 1.3  // until no more than this is used
 	evictAbove = 1.5  // when more is used, entries are evicted
 	evictUntil = 2.0  // until no more than this is used
-	freeMargin = 1.10 // times min_free: with less free space entries are evicted if that helps, and with more a full disk counts as free again
+	freeMargin = 1.10 // times min_free: with more free space, a full disk counts as free again
 
 	ballastName  = "ballast"
 	ballastBytes = 64 << 20
@@ -41,8 +41,8 @@ const (
 type headroom struct {
 	fs  vfs.FS // without Pebble's checks, because deleting the ballast must not wait for a write
 	dir string
-	max uint64  // bytes that the directory in use and the files beside it may have
-	min float64 // the share of the file system that must be free
+	max uint64         // bytes that the directory in use and the files beside it may have
+	min registry.Share // the share of the file system that must be free
 	log *slog.Logger
 
 	failing  rarely          // limits how often failures are logged
@@ -51,6 +51,7 @@ type headroom struct {
 
 	mu       sync.Mutex   // protects the fields below; never held over a call of fs
 	used     uint64       // bytes of the directory in use
+	entries  uint64       // of those, about how many an eviction could free; only measured while space is short
 	sharer   func() int64 // see [Store.ShareWith]; nil: there is none
 	beside   uint64       // bytes of its files
 	usage    vfs.DiskUsage
@@ -61,7 +62,7 @@ type headroom struct {
 }
 
 func newHeadroom(o Options) *headroom {
-	return &headroom{fs: o.FS, dir: o.Dir, max: uint64(o.MaxBytes), min: float64(o.MinFree), log: o.Logger, regained: make(chan struct{}, 1)}
+	return &headroom{fs: o.FS, dir: o.Dir, max: uint64(o.MaxBytes), min: o.MinFree, log: o.Logger, regained: make(chan struct{}, 1)}
 }
 
 // diskFull is called when a write has failed for lack of space. It deletes the
@@ -158,9 +159,9 @@ func (h *headroom) soon() time.Duration {
 }
 
 // leastLocked returns the bytes that must be free.
-func (h *headroom) leastLocked() uint64 { return uint64(h.min * float64(h.usage.TotalBytes)) }
+func (h *headroom) leastLocked() uint64 { return Options{MinFree: h.min}.Reserve(h.usage.TotalBytes) }
 
-// missingLocked returns the free space below which entries are evicted.
+// missingLocked returns the free space that an eviction restores.
 func (h *headroom) missingLocked() uint64 { return uint64(float64(h.leastLocked()) * freeMargin) }
 
 // spareLocked returns how many bytes the files beside the directory may have, or entries
@@ -199,15 +200,35 @@ func (h *headroom) excessWithout(freed uint64) (n uint64, scarce bool) {
 	if used > h.below(evictAbove) {
 		n = used - h.below(evictUntil)
 	}
-	if want, free := h.missingLocked(), h.usage.AvailBytes+freed; free < want {
-		// Above min_free, eviction only keeps the disk from getting full. A store that is
-		// small beside what others write would lose everything, and prevent nothing.
-		lacks := uint64(float64(want)*freeMargin) - free
-		if free < h.leastLocked() || lacks <= used/2 {
-			return max(n, lacks), true
-		}
+	if lacks := h.deficitLocked(freed); lacks > h.beside { // the files give way first
+		return max(n, lacks-h.beside), true
 	}
 	return n, false
+}
+
+// short reports whether the file system has so little free space that an eviction may be due.
+func (h *headroom) short() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.usage.AvailBytes < max(h.missingLocked(), h.ballastSizeLocked())
+}
+
+// deficitLocked returns how many bytes of entries and files must go for free space, besides those
+// that are about to be freed. That is 0 unless it helps: a store that is small beside what
+// others write would lose everything, and prevent nothing.
+func (h *headroom) deficitLocked(freed uint64) uint64 {
+	free, held := h.usage.AvailBytes+freed, h.entries+h.beside
+	enough, forInvalidations := h.missingLocked(), h.ballastSizeLocked()/2
+	ample := uint64(float64(enough) * freeMargin)
+	switch {
+	case free < enough && ample-free <= held/2: // a store that fills the disk itself goes on writing
+		return ample - free
+	case free < enough && h.reason != "" && enough-free <= held:
+		return enough - free
+	case free < forInvalidations/2 && forInvalidations-free <= held:
+		return forInvalidations - free
+	}
+	return 0
 }
 
 func (h *headroom) ballastPath() string { return h.fs.PathJoin(h.dir, ballastName) }

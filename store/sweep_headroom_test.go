@@ -54,7 +54,7 @@ func TestADiskIsFullBelowMinFreeAndForAMarginAbove(t *testing.T) {
 		full   bool
 		excess bool
 	}{
-		{60, false, false}, {54, false, false}, {49, true, true}, {52, true, false}, {54, true, false}, {56, false, false}, {51, false, false},
+		{60, false, false}, {54, false, false}, {49, true, false}, {52, true, false}, {54, true, false}, {56, false, false}, {51, false, false},
 	} {
 		setFree(mem, c.free)
 		h.check(1)
@@ -139,5 +139,13 @@ func TestAFileSystemThatSaysNothingOfItsSpaceIsNotFull(t *testing.T) {
 	h.check(0)
 	if h.full() != "" || h.excess() != 0 {
 		t.Errorf("full %q, excess %d; want neither", h.full(), h.excess())
+	}
+}
+
+func TestOnlyTheDefaultReserveIsCapped(t *testing.T) {
+	t.Parallel()
+	const large = 1000 << 30
+	if small, capped, own := Defaults().Reserve(1000*mib), Defaults().Reserve(large), (Options{MinFree: 0.25}).Reserve(large); small != 50*mib || capped != 1<<30 || own != 250<<30 {
+		t.Errorf("reserves of %d, %d and %d MiB", small/mib, capped/mib, own/mib)
 	}
 }

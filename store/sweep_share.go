@@ -11,17 +11,37 @@ func (s *Store) ShareWith(used func() int64) {
 	s.room.sharer = used
 }
 
-// Room returns how many bytes the files of [Store.ShareWith] may have in all.
+// Room returns how many bytes the files of [Store.ShareWith] may have in all, if one is to be added.
 func (s *Store) Room() int64 {
 	h := s.room
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	forEntries := h.used + uint64(slackOf(h.max))
-	room := int64(h.max - min(forEntries, h.max/2))
+	room := h.shareLocked()
 	if h.usage.TotalBytes > 0 {
 		room = min(room, h.spareLocked())
 	}
 	return max(room, 0)
+}
+
+// Keep returns how many bytes those files may have if none is added. On a disk that others
+// have filled, that is more than [Store.Room].
+func (s *Store) Keep() int64 {
+	h := s.room
+	if h.short() {
+		h.check(s.Directory()) // files may have been found or deleted since the last check
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if lacks := h.deficitLocked(0); lacks > 0 {
+		return min(h.shareLocked(), int64(h.beside-min(lacks, h.beside)))
+	}
+	return h.shareLocked()
+}
+
+// shareLocked returns the files' part of max_bytes.
+func (h *headroom) shareLocked() int64 {
+	forEntries := h.used + uint64(slackOf(h.max))
+	return int64(h.max - min(forEntries, h.max/2))
 }
 
 func (h *headroom) besideNow() uint64 {

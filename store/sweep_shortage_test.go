@@ -25,23 +25,35 @@ func withTable(t *testing.T, h *headroom, mem *vfs.MemFS) *swollenFS {
 	return fs
 }
 
-func TestAboveMinFreeEntriesAreEvictedOnlyIfThatHelps(t *testing.T) {
+func TestEntriesAndFilesAreEvictedForFreeSpaceOnlyIfThatHelps(t *testing.T) {
 	t.Parallel()
-	h, mem := newTestHeadroom(t)
-	fs := withTable(t, h, mem)
 	for _, c := range []struct {
-		used, free, excess uint64 // in MiB; min_free amounts to 50
-		scarce             bool
+		entries, files, free uint64 // in MiB; min_free amounts to 50
+		entriesGo, filesGo   uint64
 	}{
-		{3, 53, 0, false}, {40, 53, 7, true}, {40, 56, 0, false}, {77, 500, 9, false}, {3, 49, 11, true},
+		{3, 0, 53, 0, 0}, {40, 0, 53, 7, 0}, {40, 0, 56, 0, 0}, {3, 0, 49, 0, 0}, {10, 0, 49, 6, 0},
+		{1, 9, 40, 0, 0}, {1, 9, 58, 0, 0}, {1, 20, 40, 0, 15}, {10, 10, 40, 5, 10},
+		{1, 0, 1, 0, 0}, {1, 20, 1, 0, 4}, // the reserve is out of reach, but invalidations need room
 	} {
-		fs.size = int64(c.used * mib)
+		h, mem := newTestHeadroom(t)
+		s := &Store{room: h}
+		s.ShareWith(func() int64 { return int64(c.files * mib) })
+		h.entries = c.entries * mib
 		setFree(mem, c.free)
 		h.check(1)
-		if n, scarce := h.excessWithout(0); n/mib != c.excess || scarce != c.scarce {
-			t.Errorf("%+v: %d MiB are to go, scarce: %t", c, n/mib, scarce)
+		if entries, files := h.excess()/mib, c.files-min(uint64(s.Keep())/mib, c.files); entries != c.entriesGo || files != c.filesGo {
+			t.Errorf("%+v: %d MiB of entries and %d MiB of files are to go", c, entries, files)
 		}
 	}
+}
+
+// lackFor moves the entries of a store into tables, and leaves so little space that evicting some of them helps.
+func lackFor(t *testing.T, s *Store, mem *vfs.MemFS) {
+	t.Helper()
+	if err := s.dir.Load().db.Flush(); err != nil {
+		t.Fatal(err)
+	}
+	mem.TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: 49, TotalBytes: 1000})
 }
 
 func TestAShortageEndsOnceTheEvictedEntriesHaveLastingRoom(t *testing.T) {
@@ -84,7 +96,7 @@ func TestAStoreIsDegradedWhileItLacksWhatItEvictedForSpace(t *testing.T) {
 	mem := vfs.NewMem()
 	s := mustOpen(t, memOptions(mem))
 	mustWrite(t, s, []*registry.Stored{stored("a", "a", 1, 1)}, nil)
-	setFree(mem, 1)
+	lackFor(t, s, mem)
 	testkit.Until(t, "the entry is evicted", func() bool { return s.Status().Entries == 0 })
 	setFree(mem, 58)
 	testkit.Until(t, "the store tells of the loss", func() bool {

@@ -189,12 +189,12 @@ func TestTheStoreSweepsByItself(t *testing.T) {
 	disk := vfs.NewMem()
 	setFree(disk, 500)
 	s := openOn(t, disk, testDir)
-	for i := range 100 {
+	for i := range 3 {
 		if err := tryPut(t, s, expiring(fmt.Sprint(i), time.Hour, 10)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	setFree(disk, 1)
+	lackFor(t, s, disk)
 	testkit.Eventually(t, "entries go", func() error {
 		if n := s.Status().Entries; n > 0 {
 			return fmt.Errorf("%d entries", n)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"os"
 	"path/filepath"
@@ -200,7 +201,7 @@ func (p *patient) lookAtDisk(_ context.Context, n *doctor.Notes) {
 		return
 	}
 	doctor.Disk{
-		Dir: dir, At: at, Lock: filepath.Join(dir, "LOCK"), MinFree: float64(p.cfg.Store.MinFree),
+		Dir: dir, At: at, Lock: filepath.Join(dir, "LOCK"), MinFree: float64(p.cfg.Store.MinFree), MaxReserve: p.cfg.Store.Reserve(math.MaxInt64),
 		Running: p.process != nil || reachableListener(p.cfg.Admin.Listen) == "",
 	}.Look(n)
 }

@@ -20,7 +20,7 @@ func openDisk(cfg *config.Config, log *slog.Logger) (*store.Store, error) {
 	}
 	setUmask(umask(cfg.Node.DataDir))
 	o := cfg.Store
-	o.Dir, o.Logger = cfg.Node.DataDir, log
+	o.Dir, o.Logger, o.Judged = cfg.Node.DataDir, log, true
 	o.Patient = cfg.Clustered() // under another id, a member would count as dead, and the majority would grow
 	disk, err := store.Open(o)
 	if err != nil {

@@ -10,6 +10,8 @@ import (
 	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/fleet/copies"
 	"github.com/edgecache/edgecache/internal/fleet/link"
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/mirror/upstream"
 	"github.com/edgecache/edgecache/internal/model/consulkv"
 	"github.com/edgecache/edgecache/internal/model/datacenter"
 	"github.com/edgecache/edgecache/internal/nacos/nacosface"
@@ -86,7 +88,12 @@ func (n *Node) exportConfig(rights *link.Rights) []byte {
 
 func (h *inheritedConfig) registries() (list []cache.Registry) {
 	for _, in := range h.Registries {
-		list = append(list, in.Registry())
+		r := in.Registry()
+		if i := slices.IndexFunc(h.Mirrors, func(m inheritedMirror) bool { return m.Name == in.Name }); i >= 0 {
+			m := &h.Mirrors[i]
+			r.Rules = upstream.Rules{Options: &mirror.Options{Provenance: m.Provenance, Strict: m.Strict, Rules: m.Rules}}
+		}
+		list = append(list, r)
 	}
 	return list
 }

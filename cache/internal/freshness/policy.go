@@ -151,7 +151,11 @@ func (p *Policy) Bounded(age time.Duration) time.Duration {
 func (p *Policy) Settle(d registry.Freshness) registry.Freshness {
 	if d.Expires > 0 {
 		w := p.Windows(Basis{Directives: &d})
-		d.TTL, d.StaleWhileRevalidate, d.StaleIfError = w.Fresh, w.Revalidate-w.Fresh, w.Serve
+		if d.StaleIfError < 0 {
+			d.StaleIfError = d.Expires
+		}
+		// The operator's bound stays out of the last window, because it may yet be raised.
+		d.TTL, d.StaleWhileRevalidate, d.StaleIfError = w.Fresh, w.Revalidate-w.Fresh, max(d.StaleIfError, w.Serve)
 	}
 	return d
 }

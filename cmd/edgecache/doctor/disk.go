@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"slices"
@@ -9,11 +10,12 @@ import (
 
 // A Disk is the data directory of a node.
 type Disk struct {
-	Dir     string  // as the configuration has it
-	At      string  // the directory itself, or the nearest one above it that exists
-	Lock    string  // the file that a running node locks
-	MinFree float64 // the share of the file system below which the node writes no entries
-	Running bool    // the node may run, so the lock may be its own
+	Dir        string  // as the configuration has it
+	At         string  // the directory itself, or the nearest one above it that exists
+	Lock       string  // the file that a running node locks
+	MinFree    float64 // the share of the file system below which the node writes no entries
+	MaxReserve uint64  // bounds that in bytes; 0: nothing does
+	Running    bool    // the node may run, so the lock may be its own
 }
 
 // A fileSystem is where a directory is.
@@ -35,8 +37,8 @@ func (d Disk) Look(n *Notes) {
 	}
 	if f := fileSystemOf(d.At); f.unsuited != "" {
 		n.Doubt("set node.data_dir to a directory on a local disk", "%s is on %s: %s", d.Dir, f.kind, f.unsuited)
-	} else if f.total > 0 && float64(f.free) < d.MinFree*float64(f.total) {
-		n.Wrong("free space there, or lower store.min_free", "%s: %.1f %% of the file system is free, and the node writes no entries below %.1f %%", d.Dir, 100*float64(f.free)/float64(f.total), 100*d.MinFree)
+	} else if least := min(uint64(d.MinFree*float64(f.total)), cmp.Or(d.MaxReserve, f.total)); f.free < least {
+		n.Wrong("free space there, or lower store.min_free", "%s: %.1f %% of the file system is free, and the node writes no entries below %.1f %%", d.Dir, 100*float64(f.free)/float64(f.total), 100*float64(least)/float64(f.total))
 	} else if f.total > 0 {
 		n.Saw("%.1f GiB free", float64(f.free)/(1<<30))
 	}

@@ -18,6 +18,7 @@ var nodeNames = []string{"demo-1", "demo-2", "demo-3"}
 
 // ownConfig is the part of the configuration in which the nodes differ.
 const ownConfig = `node: {name: %s, data_dir: %q}
+store: {min_free: 0%%}
 http: {listen: %q}
 admin: {listen: %q}
 dns: {listen: %q}

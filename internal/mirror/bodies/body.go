@@ -34,6 +34,7 @@ type body struct {
 
 	// The store's mutex protects these.
 	place    *list.Element // nil: it is no whole file
+	dated    time.Time     // when this process last set the time of the file
 	charged  int64         // its part of the store's filed or reserved
 	promised int64
 	removed  bool

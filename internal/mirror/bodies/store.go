@@ -27,7 +27,8 @@ var ErrMissing = errors.New("this node does not have the body")
 // Options configure a [Store]. The zero value keeps no files.
 type Options struct {
 	Dir    string
-	Room   func() int64                      // how many bytes all files may have just now; nil: any
+	Room   func() int64                      // how many bytes all files may have if one is added; nil: any
+	Keep   func() int64                      // the same if none is; nil: as Room
 	Lost   func(key registry.Key, id string) // hears of a body that was wanted, and is missing or damaged; may be nil
 	Logger *slog.Logger                      // nil: discard
 }
@@ -56,6 +57,9 @@ func New(o Options) *Store {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	if o.Room == nil {
 		o.Room = func() int64 { return math.MaxInt64 }
+	}
+	if o.Keep == nil {
+		o.Keep = o.Room
 	}
 	if o.Lost == nil {
 		o.Lost = func(registry.Key, string) {}
@@ -173,11 +177,23 @@ func (s *Store) IsUnread(id string) bool {
 	return b != nil && !b.reading.Load()
 }
 
+// The time of a file keeps the order of use through a restart. Each change of it has the file's
+// checksums verified again, so it may lag this much.
+const useLag = time.Hour
+
 func (s *Store) touch(b *body) {
+	now := time.Now()
 	s.mu.Lock()
-	defer s.mu.Unlock()
+	lags := b.place != nil && now.Sub(b.dated) > useLag
 	if b.place != nil {
 		s.files.MoveToBack(b.place)
+	}
+	if lags {
+		b.dated = now
+	}
+	s.mu.Unlock()
+	if lags {
+		_ = os.Chtimes(s.path(b.id), now, now) // at worst the file is evicted a little early
 	}
 }
 
@@ -216,7 +232,7 @@ func (s *Store) reserve(b *body, size int64) bool {
 		s.reserved, b.charged = s.reserved+more, size
 	}
 	s.mu.Unlock()
-	return fits && s.Trim()
+	return fits && s.trimTo(room)
 }
 
 // keep counts the file of a download as whole.
@@ -227,13 +243,15 @@ func (s *Store) keep(b *body, size int64) {
 	s.filed += size
 	s.promised, b.promised = s.promised-b.promised, 0
 	delete(s.unfiled, b)
-	b.place, b.charged = s.files.PushBack(b), size
+	b.place, b.charged, b.dated = s.files.PushBack(b), size, time.Now()
 }
 
 // Trim evicts the least recently used files until the others have room, and reports whether they have.
 // It spares those that are being read, because deleting them frees nothing.
-func (s *Store) Trim() bool {
-	for room := s.Room(); ; {
+func (s *Store) Trim() bool { return s.trimTo(s.Keep()) }
+
+func (s *Store) trimTo(room int64) bool {
+	for {
 		s.mu.Lock()
 		oldest, over := s.files.Front(), s.filed+s.reserved > room
 		for over && oldest != nil && oldest.Value.(*body).reading.Load() {

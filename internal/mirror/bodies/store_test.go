@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"go.uber.org/goleak"
 
@@ -140,5 +141,23 @@ func TestASweepSparesWhatIsHeldOrNeeded(t *testing.T) {
 	s.Sweep(func(_ registry.Key, id string) bool { return id == needed })
 	if !s.Has(key, needed) || !s.Has(key, held) || s.Has(key, other) || len(must(os.ReadDir(s.Dir))) != 2 {
 		t.Errorf("%+v", s.Stats())
+	}
+}
+
+func TestFilesStayWithoutRoomForMoreAndKeepTheirOrderThroughARestart(t *testing.T) {
+	o, body := bodies.Options{Dir: t.TempDir()}, noise(1000)
+	s := open(t, o)
+	used, idle := put(t, s, body), put(t, s, body)
+	for i, id := range []string{used, idle} {
+		if err := os.Chtimes(filepath.Join(o.Dir, id), time.Time{}, time.Unix(int64(i+1), 0)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	must(read(open(t, o), used))
+	o.Room, o.Keep = func() int64 { return 0 }, func() int64 { return 1500 }
+	s = open(t, o)
+	s.Load()
+	if s.Trim(); !s.Has(key, used) || s.Has(key, idle) {
+		t.Errorf("it has the used file: %t, the idle one: %t", s.Has(key, used), s.Has(key, idle))
 	}
 }
