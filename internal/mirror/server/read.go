@@ -126,7 +126,7 @@ func (c *conn) readCached() error {
 	if c.selectOwn(&found{Answer: a, err: err}) {
 		return c.readCached()
 	}
-	if err == nil && !(a.Stale && c.setup.Strict) && !c.outlives(&a) {
+	if err == nil && !(a.Stale && c.setup.Strict) {
 		if c.unfit(a.Record) == "" {
 			return c.answer(&a, nil)
 		}
@@ -216,9 +216,8 @@ func (c *conn) lookUpPlain(packed found) found {
 // deliver answers with the result of a lookup.
 func (c *conn) deliver(got *found) error {
 	o, a, err := c.setup, &got.Answer, got.err
-	outlived := err == nil && c.outlives(a)
 	if own := got.own.Response; own != nil {
-		if err != nil || outlived {
+		if err != nil {
 			return c.answerOwn(own, mirror.ReasonStatus)
 		}
 		if h := o.headOf(a.Record); h.Status == 0 {
@@ -228,13 +227,13 @@ func (c *conn) deliver(got *found) error {
 		got.own.Exchange = nil
 	}
 	switch {
-	case err == nil && !outlived:
+	case err == nil:
 		if why := c.unfit(a.Record); why != "" {
 			return c.passOrFallBack(why)
 		}
 		a.FwdStatus = got.own.Status // that of the cache says only whether the record has changed
 		return c.answer(a, got.own.Exchange)
-	case outlived, a.FwdStatus != 0: // another client has got the origin's own error
+	case a.FwdStatus != 0: // another client has got the origin's own error
 		return c.pass(mirror.ReasonStatus)
 	case errors.Is(err, registry.ErrRateLimited):
 		return refuse(http.StatusServiceUnavailable, "more requests wait for the origin than the `rate` of the mirror %s allows", c.server.name)
@@ -255,23 +254,6 @@ func (c *conn) deliver(got *found) error {
 func lacksParent(err error) bool {
 	failed, ok := errors.AsType[*registry.LookupError](err)
 	return ok && slices.ContainsFunc(failed.Registries, func(o registry.Outcome) bool { return errors.Is(o.Err, ask.ErrNoParent) })
-}
-
-// outlives reports whether a copy is older than its rule allows. The cache knows only the
-// rule that was in force when the copy was fetched.
-func (c *conn) outlives(a *registry.Answer) bool {
-	if !a.Hit || !a.Stale {
-		return false
-	}
-	rule := c.setup.Rule(c.request.target)
-	if rule.StaleIfError == nil {
-		return false
-	}
-	said := a.Record.Wishes
-	if ttl, ok := rule.TTLOf(mirror.Status(a.Record)); ok {
-		said.TTL = ttl
-	}
-	return a.Age >= said.TTL+max(*rule.StaleIfError, said.StaleWhileRevalidate)
 }
 
 // answerOwn answers with a response that was fetched for this client, and that no other may get.

@@ -10,7 +10,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/testkit"
@@ -330,24 +329,4 @@ func TestAKeyInAHeaderOfItsOwnWorksFromTheFirstRequestOn(t *testing.T) {
 		n.expect(401, request)
 		n.expect(200, request, "X-Api-Key: k")
 	}
-}
-
-func TestAShorterWindowOfARuleAlsoEndsOlderCopies(t *testing.T) {
-	var down atomic.Bool
-	n := start(t, func(w http.ResponseWriter, _ *http.Request) {
-		if down.Load() {
-			w.WriteHeader(http.StatusServiceUnavailable)
-		}
-	})
-	n.expect(200, "GET /keys")
-	n.expect(200, "GET /other")
-	next := *n.setup.Options
-	next.Rules = []mirror.Rule{{Path: "/keys", StaleIfError: new(time.Duration(0))}}
-	n.setup.Options = &next
-	n.Move(n.setup)
-	down.Store(true)
-	n.expect(200, "GET /other")
-	n.expect(504, "GET /keys", "Cache-Control: only-if-cached")
-	n.expect(503, "GET /keys")
-	n.expect(503, "GET /keys") // the cache now serves the copy without asking
 }
