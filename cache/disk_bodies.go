@@ -15,6 +15,9 @@ const (
 	// swept after bodiesLatest in any case.
 	bodiesSoon, bodiesLatest = time.Second, time.Minute
 	bodiesRest               = 100
+
+	// bodiesMemory and a quarter of Options.Memory are the budget of the bodies that arrive or are being sent.
+	bodiesMemory = 32 << 20
 )
 
 // A sharer is a [Store] whose limit also covers the files of bodies.
@@ -25,7 +28,7 @@ type sharer interface {
 
 // newBodies returns the store of bodies. It keeps files only beside entries on disk.
 func newBodies(o *Options, d *disk, lost func(key registry.Key, id string)) *bodies.Store {
-	with := bodies.Options{Lost: lost, Logger: o.Logger}
+	with := bodies.Options{Lost: lost, Logger: o.Logger, Memory: bodiesMemory + int64(o.Memory)/4, Cached: int64(o.Memory)}
 	if d == nil {
 		return bodies.New(with)
 	}

@@ -19,6 +19,8 @@ const (
 	maxReads   = 128
 	maxWaiting = 4096
 	readHangs  = 100 * time.Millisecond
+	// maxResponseReads of those reads may be of a mirror. Each may need several copies of a body of 2 MiB.
+	maxResponseReads = 12
 )
 
 // A diskRead is one read of one key from disk, shared by all callers. Its
@@ -152,6 +154,10 @@ func (d *disk) readAll(r *diskRead) {
 
 // read reads a key from disk, stores the result, and ends the diskRead.
 func (d *disk) read(r *diskRead) {
+	if u := d.ups.Load().byName[r.key.Registry]; u != nil && u.Kind == registry.KindResponse {
+		d.responseReads <- struct{}{}
+		defer func() { <-d.responseReads }()
+	}
 	directory := d.store.Directory()
 	s, err := d.store.Get(r.key)
 	if err != nil {

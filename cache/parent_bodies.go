@@ -1,7 +1,6 @@
 package cache
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -68,7 +67,8 @@ func (c *Cache) openDocument(key registry.Key, id string, offset int64) io.ReadC
 	if rec.Key != key || offset < 0 || offset > int64(len(rec.Document)) {
 		return nil
 	}
-	return io.NopCloser(bytes.NewReader(rec.Document[offset:]))
+	body, _ := c.bodies.OpenDocument(rec.Document, offset) // without memory it is missing, and the leaf's request passes
+	return body
 }
 
 // loans keep the records whose bodies leaves may yet ask for, since another response may take their

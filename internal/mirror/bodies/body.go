@@ -47,6 +47,7 @@ type body struct {
 	sums    []uint32
 	checked checks
 	tail    []byte
+	counted int64 // the tail's part of the store's budget
 	passing bool
 	grown   time.Time // when it last grew
 
@@ -217,7 +218,24 @@ func (b *body) noteReadersLocked() {
 	if b.forgotten && len(b.readers) == 0 && !b.freed {
 		b.freed = true
 		b.store.free(b, max(b.onDisk, 0))
+		b.uncountLocked()
+		if b.passing { // a reader of the rest still refers to the body, and must not keep its beginning in memory
+			b.filed, b.tail = b.sizeLocked(), nil
+		}
 	}
+}
+
+func (b *body) uncountLocked() {
+	b.store.budget.give(b.counted)
+	b.counted = 0
+}
+
+// onlyLingers reports whether the body has a part of the budget, though its download and its readers are done.
+func (b *body) onlyLingers() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	isDone := b.end != nil && b.holds == 0 && len(b.readers) == 0
+	return isDone && b.wasRead && b.counted > 0
 }
 
 // checkedFor is how long a block that was right is not checked again, unless its file changes.
@@ -232,18 +250,21 @@ type checks struct {
 
 // check compares a block of the file with its checksum. The block that is being written has none yet.
 func (b *body) check(file *os.File, block int64) error {
+	b.mu.Lock()
+	ended := b.end != nil // before Stat, or a file that becomes whole meanwhile would look cut
+	b.mu.Unlock()
 	info, err := file.Stat()
 	if err != nil {
 		return err
 	}
 	b.mu.Lock()
 	c := &b.checked
-	if tampered := b.end != nil && !info.ModTime().Equal(c.modified); tampered || time.Since(c.since) > checkedFor {
+	if tampered := ended && !info.ModTime().Equal(c.modified); tampered || time.Since(c.since) > checkedFor {
 		*c = checks{blocks: map[int64]struct{}{}, since: time.Now(), modified: info.ModTime()}
 	}
 	right, sums, to := c.blocks, b.sums, min((block+1)*blockSize, b.filed)
 	_, checked := right[block]
-	cut := b.end != nil && info.Size() < b.onDisk
+	cut := ended && info.Size() < b.onDisk
 	b.mu.Unlock()
 	if cut {
 		return errDamaged

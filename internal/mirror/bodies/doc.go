@@ -5,10 +5,12 @@
 // A [Download] reads a body at its sender's pace, and any number of Readers follow it. The body
 // goes through up to three stages:
 //
-//	memory    while it is short; if it ends there, it becomes the document of a record
+//	memory    while it is short and the budget has room; if it ends there, it becomes the document of a record
 //	file      from then on; if it ends there, the file stays
 //	passing   if it outgrows its limit or the disk: the download ends, and nothing stays. The first
 //	          client takes over the sender, and each other one gets its own
+//
+// One budget bounds these bodies in memory and the documents that are being sent, see [Store.Pin].
 //
 // The cache lets no client join a download that has been silent for a tenth of the mirror's
 // timeout. Members that have all asked the origin for one body go on with a single download.

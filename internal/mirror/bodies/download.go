@@ -27,7 +27,7 @@ type Incoming struct {
 	Length int64         // -1: unknown
 
 	Most     int64 // a longer body is not kept; 0: only the disk sets a limit
-	InMemory int64 // up to this length the body needs no file; 0: Short
+	InMemory int64 // up to this length the body needs no file; 0: Short, -1: none
 
 	// Without a reader, a body of known length goes on until it is silent for Timeout. Any other may have no
 	// end. It goes on for Timeout if it is Fresh, so that further readers can join, and otherwise stops.

@@ -190,4 +190,7 @@ func (r *Reader) detach() {
 	if file != nil {
 		_ = file.Close() // it was only read, and may be closed already
 	}
+	if b.onlyLingers() && b.store.budget.isAwaited() {
+		b.store.remove(b)
+	}
 }

@@ -31,12 +31,19 @@ type Options struct {
 	Keep   func() int64                      // the same if none is; nil: as Room
 	Lost   func(key registry.Key, id string) // hears of a body that was wanted, and is missing or damaged; may be nil
 	Logger *slog.Logger                      // nil: discard
+
+	// Memory is the budget of the bodies in memory that arrive or are being sent; 0: unlimited.
+	Memory int64
+	// Cached is how far documents that get no file may exceed Memory: by what the cache holds anyway.
+	// No download gets memory meanwhile, so none displaces them there.
+	Cached int64
 }
 
 // A Store has the bodies of all mirrors of a node. It is safe for concurrent use.
 type Store struct {
 	Options
 	running sync.WaitGroup
+	budget  budget
 
 	written, evicted, damaged atomic.Int64
 	failing                   atomic.Bool // the last file could not be written
@@ -55,6 +62,7 @@ type Store struct {
 // New returns a store. It finds the files of an earlier process one by one, until [Store.Load] has read them all.
 func New(o Options) *Store {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	o.Memory = cmp.Or(o.Memory, math.MaxInt64-o.Cached)
 	if o.Room == nil {
 		o.Room = func() int64 { return math.MaxInt64 }
 	}

@@ -3,6 +3,7 @@ package bodies
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"hash/crc32"
 	"io"
@@ -70,23 +71,61 @@ func (w *writer) add(p []byte) error {
 	}
 	switch least := max(size, w.in.Length); {
 	case w.in.Most > 0 && least > w.in.Most:
-	case least <= cmp.Or(w.in.InMemory, Short):
-		w.addInMemory(p, least)
+	case w.growTail(least, 0):
+		w.addInMemory(p)
 		return nil
 	case w.makeRoom(size) && w.write(p):
 		return nil
+	case w.growTail(least, memoryPatience):
+		w.addInMemory(p)
+		return nil
 	}
-	w.addInMemory(p, 0)
+	w.addInMemory(p)
 	return errPassing
 }
 
-// addInMemory makes room for a body of the expected length, if p is its beginning.
-func (w *writer) addInMemory(p []byte, expected int64) {
+// growTail reports whether the body may be in memory at this size, and then makes room for it.
+func (w *writer) growTail(size int64, patience time.Duration) bool {
+	most := cmp.Or(w.in.InMemory, Short)
+	switch {
+	case size > most || w.file != nil:
+		return false
+	case size <= int64(cap(w.tail)):
+		return true
+	case size > Tiny:
+		size = min(max(size, int64(cap(w.tail))*3/2), most)
+		if !w.count(size, patience) {
+			return false
+		}
+	default:
+		size = min(max(size, int64(cap(w.tail))*2), Tiny)
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.tail == nil {
-		w.tail = make([]byte, 0, expected)
+	w.tail = append(make([]byte, 0, size), w.tail...)
+	return true
+}
+
+// count reports whether the budget lets the body have this many bytes.
+func (w *writer) count(size int64, patience time.Duration) bool {
+	s, more := w.store, size-w.counted
+	if !s.budget.take(more, s.Memory) {
+		s.dropLingering()
+		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		defer cancel()
+		if !s.budget.await(ctx, more, s.Memory) && !s.budget.take(more, s.Memory) {
+			return false
+		}
 	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.counted = size
+	return true
+}
+
+func (w *writer) addInMemory(p []byte) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	w.tail, w.grown = append(w.tail, p...), time.Now()
 	w.changed.Broadcast()
 }
@@ -94,7 +133,7 @@ func (w *writer) addInMemory(p []byte, expected int64) {
 // makeRoom reports whether the store has room for the file at this size. It takes the room block by
 // block, so that bytes which never come displace nothing.
 func (w *writer) makeRoom(size int64) bool {
-	if size <= w.reserved {
+	if size <= w.reserved && w.file != nil {
 		return true
 	}
 	first, length := w.reserved == 0, w.in.Length
@@ -150,6 +189,7 @@ func (w *writer) append(p []byte) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.sums, w.filed, w.onDisk, w.tail, w.grown = sums, filed, filed, nil, time.Now()
+	w.uncountLocked()
 	w.changed.Broadcast()
 	return nil
 }

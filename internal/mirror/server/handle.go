@@ -34,7 +34,7 @@ func (c *conn) handle() {
 	case r.reads() && r.signsMoreThanItsURL():
 		err = c.pass(reasonCredentials)
 	case r.reads():
-		err = c.read()
+		err = c.readWithinBudget()
 	case scope == door.Read:
 		err = c.pass(reasonRequest)
 	case scope == door.Write:

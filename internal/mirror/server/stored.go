@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/mirror/bodies"
 	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -24,8 +25,9 @@ type head struct {
 	unpacked     string // the lines for a client that gets the body unpacked
 	unchanged    string // those of status 304
 	lastModified string
-	archive      bool // gzip seems to be a part of the resource, and not of its transfer
-	whole        bool // no range is cut from it
+	spillID      string // see [bodies.Store.Pin]; "": the document is too short to count
+	archive      bool   // gzip seems to be a part of the resource, and not of its transfer
+	whole        bool   // no range is cut from it
 }
 
 var (
@@ -43,6 +45,9 @@ func (s *setup) headOf(rec *registry.Record) *head {
 	h.lastModified, h.whole = h.Get("Last-Modified"), h.Values("Content-Range") != nil
 	if h.Status == 0 && !slices.Contains(Reasons[:], string(h.Why)) { // a newer node has made the marker
 		h.Why = mirror.ReasonForeign
+	}
+	if len(rec.Document) > bodies.Tiny {
+		h.spillID = bodies.NewID()
 	}
 	h.archive = h.Packed && isArchive(rec.Key.Name, h.Fields)
 	target, _, _ := strings.Cut(rec.Key.Name, "#")
@@ -115,8 +120,15 @@ func lists(fields []mirror.Field, name, word string) bool {
 func (c *conn) answer(a *registry.Answer, exchange http.Header) error {
 	r, h, body := &c.request, c.setup.headOf(a.Record), a.Record.Document
 	c.exchange = exchange
+	notModified := h.Status == http.StatusOK && unchanged(r, &h.Head)
+	if h.spillID != "" && !notModified && r.method != http.MethodHead {
+		if err := c.pin(h, a); err != nil {
+			return err
+		}
+		defer c.setup.bodies.Unpin(body)
+	}
 	switch {
-	case h.Status == http.StatusOK && unchanged(r, &h.Head):
+	case notModified:
 		c.beginStored(http.StatusNotModified, h.unchanged, h, a)
 	case h.Body.ID != "":
 		return c.answerFromBodies(h, a)

@@ -40,12 +40,17 @@ func (c *conn) answerFromBodies(h *head, a *registry.Answer) error {
 	if unpacks {
 		return c.unpack(h, a, body)
 	}
-	if c.beginPart(p, h, a); length < 0 || c.relinks() { // then no range was asked for
-		c.stream(body, length)
+	c.beginPart(p, h, a)
+	c.sendPart(body, p)
+	return nil
+}
+
+func (c *conn) sendPart(body *bodies.Reader, p part) {
+	if p.size < 0 || c.relinks() { // then no range was asked for
+		c.stream(body, p.size)
 	} else {
 		c.sendFrom(body, p.to-p.from)
 	}
-	return nil
 }
 
 // sendFrom is stream for a known length. Without TLS, the kernel copies from the file to the socket.
