@@ -16,8 +16,9 @@ import (
 // the name lacks, and brings the client what nobody else may get.
 type Ticket struct {
 	// These may be set until the lookup begins.
-	Purpose Purpose // it stays on this node
-	Target  string  // only if the name has it [Abbreviated], or without its ns
+	Purpose Purpose  // it stays on this node
+	Implied *Implied // so does this; nil: the origin must be asked
+	Target  string   // only if the name has it [Abbreviated], or without its ns
 
 	name    string
 	from    string // the provenance of the port that has let the client in
@@ -35,6 +36,12 @@ type parcel struct {
 	mu    sync.Mutex // protects the fields below
 	taken bool
 	own   Own
+}
+
+// An Implied is a response with status 200 that follows from another one, which the origin has just sent.
+type Implied struct {
+	Header http.Header
+	Body   []byte
 }
 
 // A Purpose says why a port makes a lookup.

@@ -231,6 +231,7 @@ func (c *conn) deliver(got *found) error {
 		if why := c.unfit(a.Record); why != "" {
 			return c.passOrFallBack(why)
 		}
+		c.completePull(got)
 		a.FwdStatus = got.own.Status // that of the cache says only whether the record has changed
 		return c.answer(a, got.own.Exchange)
 	case a.FwdStatus != 0: // another client has got the origin's own error

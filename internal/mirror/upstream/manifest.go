@@ -1,7 +1,9 @@
 package upstream
 
 import (
+	"bytes"
 	"context"
+	"io"
 	"net/http"
 	"strings"
 
@@ -14,6 +16,9 @@ const digestHeader = "Docker-Content-Digest"
 // registries count each GET against a quota of pulls, even a conditional one.
 func (s *Source) ask(ctx context.Context, f *fetch) (resp *http.Response, detach func() bool, err error) {
 	target, h := f.request.Target, f.header()
+	if f.ticket != nil && f.ticket.Implied != nil {
+		return impliedResponse(f.ticket.Implied), func() bool { return false }, nil
+	}
 	if f.holdsManifest() {
 		if resp, detach, err = s.read(ctx, http.MethodHead, target, h.Clone()); err != nil {
 			return nil, nil, err
@@ -29,6 +34,10 @@ func (s *Source) ask(ctx context.Context, f *fetch) (resp *http.Response, detach
 		resp.Body.Close()
 	}
 	return s.read(ctx, http.MethodGet, target, h)
+}
+
+func impliedResponse(r *mirror.Implied) *http.Response {
+	return &http.Response{StatusCode: http.StatusOK, Header: r.Header.Clone(), ContentLength: int64(len(r.Body)), Body: io.NopCloser(bytes.NewReader(r.Body))}
 }
 
 // holdsManifest reports whether the held response is a manifest that a HEAD can confirm.

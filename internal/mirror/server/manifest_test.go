@@ -1,0 +1,31 @@
+package server_test
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"net/http"
+	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
+)
+
+func TestOnePullByTagServesAllContainerClientsInAnOutage(t *testing.T) {
+	const accept = "Accept: text/plain"
+	digest := fmt.Sprintf("sha256:%x", sha256.Sum256([]byte("/v2/app/manifests/1")))
+	n, down := startFailing(t, func(w http.ResponseWriter, r *http.Request) {
+		answers(r.URL.Path, "Docker-Content-Digest: "+digest)(w, r)
+	})
+	n.expect(200, "GET /v2/forged/manifests/1", accept)
+	n.expect(200, "GET /v2/app/manifests/1", accept)
+	testkit.Until(t, "both are stored", func() bool {
+		const cached = "Cache-Control: only-if-cached"
+		return n.ask("GET /v2/", cached).StatusCode == 200 && n.ask("GET /v2/app/manifests/"+digest, accept, cached).StatusCode == 200
+	})
+	if len(n.calls()) != 2 {
+		t.Errorf("the origin got %d requests, want 2", len(n.calls()))
+	}
+	down.Store(true)
+	n.expect(200, "GET /v2/")
+	n.expectBody("/v2/app/manifests/1", "GET /v2/app/manifests/"+digest, accept+", */*")
+	n.expect(503, "GET /v2/forged/manifests/"+digest, accept)
+}
