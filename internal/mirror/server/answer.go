@@ -146,7 +146,9 @@ var pieces = sync.Pool{New: func() any { return new([pieceSize]byte) }}
 // sees an error: bytes or the last chunk are missing, or the connection is reset.
 func (c *conn) stream(body io.Reader, length int64) {
 	if c.relinks() {
-		body, length = c.relinked(body, length)
+		var done func()
+		body, length, done = c.relinked(body, length)
+		defer done()
 	}
 	if !c.endHead(length) {
 		c.send(nil)

@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"weak"
 
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/netio/headers"
@@ -26,6 +27,8 @@ type relinking struct {
 	base string // the mirror's URL as the client knows it; "": links stay as they are
 	mark string // ends the ETag of such an answer, which has other bytes than the origin's; "": the body stays
 	told string // the proxy's prefix, if the origin gets it too
+
+	kept weak.Pointer[rewrites] // zero: the answer comes from no record
 }
 
 // ofProxies are the headers with which a proxy in front says how clients reach it.
@@ -130,12 +133,13 @@ func (c *conn) relinks() bool {
 }
 
 // relinked returns the body for the client and its length, and makes the head that has begun true of them.
-func (c *conn) relinked(body io.Reader, length int64) (io.Reader, int64) {
+// The caller must call done after sending the body.
+func (c *conn) relinked(body io.Reader, length int64) (_ io.Reader, _ int64, done func()) {
 	_, lines, _ := bytes.Cut(c.out, []byte("\r\n"))
 	fields, _ := textproto.NewReader(bufio.NewReader(bytes.NewReader(lines))).ReadMIMEHeader() // the head has no end yet
 	h := http.Header(fields)
 	if c.status == http.StatusOK && (length == 0 || !isIndex(c.request.target, h)) {
-		return body, length
+		return body, length, func() {}
 	}
 	if open, quoted := strings.CutSuffix(h.Get("Etag"), `"`); quoted {
 		h.Set("Etag", open+c.relinking.mark)
@@ -149,7 +153,7 @@ func (c *conn) relinked(body io.Reader, length int64) (io.Reader, int64) {
 	h.Add("Vary", ofProxies)
 	c.begin(c.status)
 	_ = h.Write(c) // a head in memory does not fail
-	return mirror.ReplaceLinks(body, mirror.IsGzip(h), c.setup.links, c.relinking.base), -1
+	return c.replaced(body, length, mirror.IsGzip(h))
 }
 
 // isIndex reports whether a response is JSON, HTML or YAML, and nothing says that clients check its bytes.

@@ -58,6 +58,12 @@ type setup struct {
 	own          bool           // the node logs in to the origin for all clients
 	demandsToken bool           // even if the node has no tokens
 	heads        registry.Owner // keeps a head with each record
+	rewrites     registry.Owner
+}
+
+func (s *setup) retire() {
+	s.heads.Retire()
+	s.rewrites.Retire()
 }
 
 // A Server answers the requests of one mirror, which a [Port] brings.
@@ -73,6 +79,7 @@ type Server struct {
 	draining atomic.Bool
 
 	ofMembers mirror.Refusal // only on a leaf
+	rewriting sync.Mutex     // lets one rewritten body be read into memory at a time
 
 	base    context.Context // ends a while after Close has begun
 	stop    context.CancelFunc
@@ -105,7 +112,7 @@ func (s *Server) Move(to Setup) {
 	next.sites = next.Sites()
 	next.demandsToken = next.TokenFile != "" || next.Guarded || next.RequireToken
 	if old := s.setup.Swap(next); old != nil {
-		old.heads.Retire()
+		old.retire()
 		s.headers.forgetMended(&next.Options)
 	}
 }
@@ -164,7 +171,7 @@ func (s *Server) Close() {
 	s.running.Wait()
 	late.Stop()
 	s.stop()
-	s.setup.Load().heads.Retire()
+	s.setup.Load().retire()
 }
 
 func (s *Server) closeConns(busyToo bool) {

@@ -186,6 +186,7 @@ func (c *conn) beginStored(status int, lines string, h *head, a *registry.Answer
 		c.count(outcomeMiss)
 	}
 	c.begin(status)
+	c.noteRecord(a.Record)
 	c.out = append(c.out, lines...)
 	c.describeExchange(h, a)
 	c.number("Age", int64((h.Age+max(a.Age, 0))/time.Second))

@@ -1,0 +1,121 @@
+package server
+
+import (
+	"bytes"
+	"io"
+	"net/http"
+	"slices"
+	"sync"
+	"unsafe"
+	"weak"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/mirror/bodies"
+	"github.com/edgecache/edgecache/registry"
+)
+
+const (
+	// mostBases bounds the rewritten bodies of one record, because clients choose the base URL.
+	mostBases = 4
+	// A rewritten body may take 1/rewrittenPart of cache.memory. A full cache would drop a larger one at once.
+	rewrittenPart = 8
+)
+
+// rewrites are the bodies of one record with replaced links. They are a derived value, so they count
+// towards cache.memory, and go with their record, at a reload, or when the memory is needed.
+type rewrites struct {
+	growth registry.Growth
+	recent struct { // [registry.SizeOf] would not find growth beside a mutex
+		sync.Mutex           // protects list, and makes concurrent clients wait for one rewrite
+		list       []rewrite // the last one was used last
+	}
+}
+
+type rewrite struct {
+	base    string
+	body    []byte // nil: it is too large
+	spillID string
+}
+
+func (r rewrite) size() int {
+	return int(unsafe.Sizeof(r)) + len(r.base) + cap(r.body) + len(r.spillID)
+}
+
+// noteRecord says from which record the answer that has begun comes. The pointer is weak, so that a
+// slow client does not keep an evicted record in memory.
+func (c *conn) noteRecord(rec *registry.Record) {
+	if c.relinks() && c.status == http.StatusOK && c.request.method == http.MethodGet {
+		c.relinking.kept = weak.Make(rec.Derive(&c.setup.rewrites, new(rewrites)).(*rewrites))
+	}
+}
+
+// replaced returns an index with the client's links, and its length. The caller must call done after sending it.
+func (c *conn) replaced(body io.Reader, length int64, packed bool) (_ io.Reader, _ int64, done func()) {
+	replace := func() io.Reader { return mirror.ReplaceLinks(body, packed, c.setup.links, c.relinking.base) }
+	kept, store := c.relinking.kept.Value(), c.setup.bodies
+	if kept == nil || length > store.Cached/rewrittenPart || !rewind(body) {
+		return replace(), -1, func() {}
+	}
+	r := kept.get(c.relinking.base, func() ([]byte, bool) { return c.server.readRewritten(replace(), length, store.Cached/rewrittenPart) })
+	if r.body != nil {
+		switch file, err := store.Pin(r.body, r.spillID); {
+		case file != nil:
+			return file, int64(len(r.body)), func() { file.Close() }
+		case err == nil:
+			return bytes.NewReader(r.body), int64(len(r.body)), func() { store.Unpin(r.body) }
+		}
+	}
+	c.broken = !rewind(body)
+	return replace(), -1, func() {}
+}
+
+// rewind goes to the start of a stored body. It returns false unless all of the body is there.
+func rewind(body io.Reader) bool {
+	switch body := body.(type) {
+	case *bytes.Reader:
+		_, err := body.Seek(0, io.SeekStart)
+		return err == nil
+	case *bodies.Reader:
+		length, there := body.Progress()
+		return there == length && body.Start(0, 0) == nil
+	}
+	return false
+}
+
+// get returns the rewrite for a base URL. If there is none, it keeps what read returns with true.
+func (k *rewrites) get(base string, read func() ([]byte, bool)) (r rewrite) {
+	recent := &k.recent
+	recent.Lock()
+	defer recent.Unlock()
+	if at := slices.IndexFunc(recent.list, func(r rewrite) bool { return r.base == base }); at >= 0 {
+		r = recent.list[at]
+		recent.list = append(slices.Delete(recent.list, at, at+1), r)
+		return r
+	}
+	body, ok := read()
+	if !ok {
+		return r
+	}
+	if len(recent.list) == mostBases {
+		k.growth.Add(-recent.list[0].size())
+		recent.list = slices.Delete(recent.list, 0, 1)
+	}
+	r = rewrite{base, body, bodies.NewID()}
+	recent.list = append(recent.list, r)
+	k.growth.Add(r.size())
+	return r
+}
+
+// readRewritten returns a body of about this length, or nil if it has more than most bytes. Nothing
+// counts its memory meanwhile, so it fails while the server reads another one.
+func (s *Server) readRewritten(body io.Reader, length, most int64) (_ []byte, ok bool) {
+	if !s.rewriting.TryLock() {
+		return nil, false
+	}
+	defer s.rewriting.Unlock()
+	whole := bytes.NewBuffer(make([]byte, 0, length+length/4+bytes.MinRead))
+	if n, err := whole.ReadFrom(io.LimitReader(body, most+1)); err != nil || n > most {
+		return nil, err == nil
+	}
+	return bytes.Clone(whole.Bytes()), true
+}
