@@ -36,7 +36,8 @@ func downloadRows() []row {
 	models := users{recipe: "models", client: huggingfaceHub, timeout: 10 * time.Second,
 		resources: several(3, resource{path: "/model/%d.json", mediaType: jsonType, size: kib})}
 	return []row{
-		{"Docker, containerd", true, images.play, budget{start: cost{46, 1028 * kib}, change: cost{4, kib}, recovery: cost{5, kib}}},
+		// A changed manifest costs a HEAD and a GET, because registries count only GET as a pull.
+		{"Docker, containerd", true, images.play, budget{start: cost{46, 1028 * kib}, change: cost{5, kib}, recovery: cost{6, kib}}},
 		{"S3: boto3, curl", false, bucket.play, budget{start: cost{140, 9*mib + 2*kib}, change: cost{8, kib}, recovery: cost{21, kib}}},
 		{"huggingface_hub", false, models.play, budget{start: cost{240, 3 * kib}, change: cost{16, kib}, recovery: cost{33, kib}}},
 	}
