@@ -8,7 +8,7 @@ LEAVES    ?= 50
 GO        := "$(CURDIR)/scripts/go"
 
 .DEFAULT_GOAL := help
-.PHONY: help build run test race integration servers tiers promises scorecard fleet link lint fuzz torture endure bench compare peers wasm dist clean
+.PHONY: help build run test race integration servers tiers promises scorecard clients fleet link lint fuzz torture endure bench compare peers wasm dist clean
 
 help: ## list the targets
 	@sed -n 's/^\([a-z]*\):.*## \(.*\)/\1\t\2/p' $(MAKEFILE_LIST) | expand -t 13
@@ -42,6 +42,10 @@ scorecard: ## count what each kind of user gets in an outage, and what the sourc
 	rm -rf bin/tiers/scorecard
 	scripts/go-test scorecard . ./e2e/scorecard -count=1 -v -timeout 1h -run '^TestScorecard$$' -scorecard $(ARGS)
 
+clients: ## install packages, images and models with real clients through mirrors, in each outage; needs root; CASE=… picks downloads
+	for clients in package-clients docker helm moto; do scripts/install-$$clients || exit; done
+	EDGECACHE_TEST_SERVERS=all $(GO) test -C e2e/clients -vet=off -count=1 -v -timeout 1h -parallel 1 -run '^TestPackages' -packages -isolate -downloads='$(CASE)' $(ARGS)
+
 fleet: ## measure three members and LEAVES (50) leaves as real processes, some behind NAT and far away; needs root
 	$(GO) test ./e2e/fleet -vet=off -count=1 -v -timeout 1h -fleet -leaves=$(LEAVES) $(ARGS)
 
@@ -66,8 +70,8 @@ torture: ## crash, starve and damage disks under nodes, then simulated clusters 
 	EDGECACHE_TEST_SERVERS=installed $(GO) test ./e2e -count=1 -v -timeout 24h -run Drifts -feed.writes=$(WRITES) -cluster.seed=$(SEED)
 	EDGECACHE_TEST_SERVERS=installed $(GO) test ./e2e -count=1 -v -timeout 24h -run NoAcknowledgedWrite -writes.for=$(FOR)
 	EDGECACHE_TEST_SERVERS=installed $(GO) test ./e2e -count=1 -v -timeout 24h -run 'FromOneNode|MirrorsOfThreeNodes' -mirror.for=$(FOR) -mirror.seed=$(SEED)
-	scripts/install-verdaccio && scripts/install-helm && scripts/install-mcp-sdk
-	EDGECACHE_TEST_SERVERS=installed $(GO) test -C e2e/clients -count=1 -v -timeout 1h -run 'NpmThrough|Packages|OwnModules' -verdaccio -packages
+	scripts/install-verdaccio
+	EDGECACHE_TEST_SERVERS=installed $(GO) test -C e2e/clients -count=1 -v -timeout 1h -run 'NpmThrough|OwnModules' -verdaccio -packages
 	scripts/install-kafka
 	EDGECACHE_TEST_SERVERS=installed $(GO) test ./e2e -count=10 -v -timeout 24h -run ATopicOfARealKafka
 	$(MAKE) promises FOR=0s CASE=twin/nacos/ ARGS=-twin.restart

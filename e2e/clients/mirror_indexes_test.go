@@ -11,10 +11,13 @@ import (
 	"encoding/base64"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/cgi"
 	"os/exec"
 	"path/filepath"
+	"runtime"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -24,40 +27,58 @@ import (
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
-// An index is an origin with a second host. Both say nothing about caching.
+// An index is an origin with a second host. Both say nothing about caching, unless headers does.
 type index struct {
 	t              *testing.T
 	url, files     string
 	login          string       // the Authorization that the origin demands; "": none
+	realmLogin     string       // the same for the token realm on the second host
 	cookie         string       // of a CDN
 	program        http.Handler // answers in place of the bodies
 	bodies, signed sync.Map     // by whole URL; signed has the URLs that redirect to the second host
+	headers        sync.Map     // further ones of the origin, by path; Location makes a redirect
+	silent         atomic.Bool  // both hosts take requests, and never answer
 	signatures     atomic.Int64
 	stop           func()
 }
 
-const anonymousToken = "Bearer for-anybody"
+const realmsToken = "Bearer of-the-realm"
 
 // start gives the index its URLs.
 func (x *index) start(t *testing.T) {
-	origin, files := testkit.NewServer(t, http.HandlerFunc(x.serveOrigin)), testkit.NewServer(t, http.HandlerFunc(x.serveFiles))
+	origin, files := testkit.NewServer(t, x.unlessSilent(x.serveOrigin)), testkit.NewServer(t, x.unlessSilent(x.serveFiles))
 	x.t, x.url, x.files, x.stop = t, origin.URL, files.URL, func() { origin.Close(); files.Close() }
 }
 
+func (x *index) unlessSilent(serve http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if x.silent.Load() {
+			<-r.Context().Done()
+			panic(http.ErrAbortHandler)
+		}
+		serve(w, r)
+	}
+}
+
 func (x *index) serveOrigin(w http.ResponseWriter, r *http.Request) {
+	if h, ok := x.headers.Load(r.URL.Path); ok {
+		maps.Copy(w.Header(), h.(http.Header).Clone())
+	}
 	if x.cookie != "" {
 		w.Header().Set("Set-Cookie", x.cookie)
 	}
 	switch _, signed := x.signed.Load(x.url + r.URL.Path); {
 	case x.login != "" && r.Header.Get("Authorization") != x.login:
 		challenge := `Basic realm="index"`
-		if x.login == anonymousToken {
+		if x.login == realmsToken {
 			challenge = `Bearer realm="` + x.files + `/token",service="index"`
 		}
 		w.Header().Set("WWW-Authenticate", challenge)
 		w.WriteHeader(http.StatusUnauthorized)
 	case x.program != nil:
 		x.program.ServeHTTP(w, r)
+	case w.Header().Get("Location") != "":
+		w.WriteHeader(http.StatusTemporaryRedirect)
 	case signed:
 		http.Redirect(w, r, fmt.Sprintf("%s%s?signature=%d", x.files, r.URL.Path, x.signatures.Add(1)), http.StatusTemporaryRedirect)
 	default:
@@ -66,7 +87,11 @@ func (x *index) serveOrigin(w http.ResponseWriter, r *http.Request) {
 }
 
 func (x *index) serveFiles(w http.ResponseWriter, r *http.Request) {
-	if r.Header.Get("Authorization") != "" {
+	if r.URL.Path == "/token" && r.Header.Get("Authorization") != x.realmLogin {
+		w.WriteHeader(http.StatusUnauthorized)
+		return
+	}
+	if r.URL.Path != "/token" && r.Header.Get("Authorization") != "" {
 		x.t.Errorf("the second host has got a credential for %s", r.URL)
 	}
 	if r.URL.Query().Has("signature") {
@@ -75,7 +100,7 @@ func (x *index) serveFiles(w http.ResponseWriter, r *http.Request) {
 	x.serve(w, r, x.files)
 }
 
-type body struct{ mediaType, text string }
+type body struct{ mediaType, text, etag string }
 
 func (x *index) serve(w http.ResponseWriter, r *http.Request, host string) {
 	found, ok := x.bodies.Load(host + r.URL.Path)
@@ -84,18 +109,20 @@ func (x *index) serve(w http.ResponseWriter, r *http.Request, host string) {
 		return
 	}
 	b := found.(body)
-	w.Header().Set("Content-Type", cmp.Or(b.mediaType, "application/octet-stream"))
+	w.Header().Set("Content-Type", cmp.Or(b.mediaType, w.Header().Get("Content-Type"), "application/octet-stream"))
 	if b.mediaType != "" && strings.Contains(r.Header.Get("Accept-Encoding"), "gzip") {
-		b.text = packed(b.text)
+		b.text, b.etag = packed(b.text), b.etag+"-gzip"
 		w.Header().Set("Content-Encoding", "gzip")
-		w.Header().Set("Vary", "Accept-Encoding")
+		w.Header().Add("Vary", "Accept-Encoding")
 	}
-	w.Header().Set("Etag", `"`+digest(b.text)+`"`)
+	w.Header().Set("Etag", `"`+b.etag+`"`)
 	http.ServeContent(w, r, "", time.Time{}, strings.NewReader(b.text))
 }
 
 // put serves a body. One with a type is packed for the clients that take gzip.
-func (x *index) put(url, mediaType, text string) { x.bodies.Store(url, body{mediaType, text}) }
+func (x *index) put(url, mediaType, text string) {
+	x.bodies.Store(url, body{mediaType, text, digest(text)})
+}
 
 // putSigned serves a file on the second host, to which the origin redirects.
 func (x *index) putSigned(path, text string) {
@@ -128,7 +155,9 @@ func zipped(pairs ...string) string {
 }
 
 // tarball returns a packed archive of names and contents.
-func tarball(pairs ...string) string {
+func tarball(pairs ...string) string { return packed(tarred(pairs...)) }
+
+func tarred(pairs ...string) string {
 	var b strings.Builder
 	archive := tar.NewWriter(&b)
 	for i := 0; i < len(pairs); i += 2 {
@@ -136,7 +165,7 @@ func tarball(pairs ...string) string {
 		_, _ = io.WriteString(archive, pairs[i+1])
 	}
 	_ = archive.Close()
-	return packed(b.String())
+	return b.String()
 }
 
 // The methods below publish the package demo 1.0.0, which has the file payload.
@@ -175,12 +204,29 @@ func (x *index) maven(payload string) {
 	}
 }
 
-func (x *index) pip(payload string) {
-	const file, info = "demo-1.0.0-py3-none-any.whl", "demo-1.0.0.dist-info/"
-	wheel := zipped("payload", payload, info+"METADATA", "Metadata-Version: 2.1\nName: demo\nVersion: 1.0.0\n",
+const wheelFile, wheelMetadata = "demo-1.0.0-py3-none-any.whl", "Metadata-Version: 2.1\nName: demo\nVersion: 1.0.0\n"
+
+func (x *index) wheel(payload string) (url, sum string) {
+	const info = "demo-1.0.0.dist-info/"
+	wheel := zipped("payload", payload, info+"METADATA", wheelMetadata,
 		info+"WHEEL", "Wheel-Version: 1.0\nRoot-Is-Purelib: true\nTag: py3-none-any\n", info+"RECORD", "")
-	x.put(x.files+"/"+file, "", wheel)
-	x.put(x.url+"/simple/demo/", "text/html", fmt.Sprintf(`<!DOCTYPE html><a href="%s/%s#sha256=%s">%[2]s</a>`, x.files, file, digest(wheel)))
+	x.put(x.files+"/"+wheelFile, "", wheel)
+	return x.files + "/" + wheelFile, digest(wheel)
+}
+
+// pip has the metadata only in the wheel, where uv reads it with ranges.
+func (x *index) pip(payload string) {
+	url, sum := x.wheel(payload)
+	x.put(x.url+"/simple/demo/", "text/html", fmt.Sprintf(`<!DOCTYPE html><a href="%s#sha256=%s">%s</a>`, url, sum, wheelFile))
+}
+
+// pipJSON follows PEP 691 and PEP 714.
+func (x *index) pipJSON(payload string) {
+	url, sum := x.wheel(payload)
+	x.put(url+".metadata", "", wheelMetadata)
+	x.headers.Store("/simple/demo/", http.Header{"Vary": {"Accept"}, "Cache-Control": {"max-age=600, public"}})
+	x.put(x.url+"/simple/demo/", "application/vnd.pypi.simple.v1+json", fmt.Sprintf(`{"meta": {"api-version": "1.0"}, "name": "demo",
+		"files": [{"filename": %q, "url": %q, "hashes": {"sha256": %q}, "core-metadata": true}]}`, wheelFile, url, sum))
 }
 
 func (x *index) npm(payload string) {
@@ -223,18 +269,65 @@ func (x *index) helm(payload string) {
 	x.put(x.url+"/index.yaml", "text/plain", fmt.Sprintf("apiVersion: v1\nentries:\n  demo:\n  - apiVersion: v2\n    name: demo\n    version: 1.0.0\n    urls:\n    - %s\n", url))
 }
 
+// image publishes an index of platforms, as most public images have.
 func (x *index) image(payload string) {
 	const types = "application/vnd.oci.image."
+	describe := func(kind, text string) string {
+		return fmt.Sprintf(`"mediaType": %q, "size": %d, "digest": "sha256:%s"`, types+kind, len(text), digest(text))
+	}
 	blob := func(kind, text string) string {
 		x.putSigned("/v2/demo/blobs/sha256:"+digest(text), text)
-		return fmt.Sprintf(`{"mediaType": %q, "size": %d, "digest": "sha256:%s"}`, types+kind, len(text), digest(text))
+		return describe(kind, text)
 	}
-	config := blob("config.v1+json", `{"architecture": "amd64", "os": "linux", "rootfs": {"type": "layers"}}`)
-	x.put(x.url+"/v2/demo/manifests/1.0.0", types+"manifest.v1+json",
-		fmt.Sprintf(`{"schemaVersion": 2, "config": %s, "layers": [%s]}`, config, blob("layer.v1.tar+gzip", tarball("payload", payload))))
+	manifest := func(kind, fields string, tags ...string) string {
+		text := fmt.Sprintf(`{"schemaVersion": 2, "mediaType": %q, %s}`, types+kind, fields)
+		for _, name := range append(tags, "sha256:"+digest(text)) {
+			x.put(x.url+"/v2/demo/manifests/"+name, "", text)
+			x.headers.Store("/v2/demo/manifests/"+name, http.Header{"Content-Type": {types + kind}, "Docker-Content-Digest": {"sha256:" + digest(text)}})
+		}
+		return describe(kind, text)
+	}
+	layer, platform := tarred("payload", payload), fmt.Sprintf(`"architecture": %q, "os": "linux"`, runtime.GOARCH)
+	config := blob("config.v1+json", fmt.Sprintf(`{%s, "rootfs": {"type": "layers", "diff_ids": ["sha256:%s"]}}`, platform, digest(layer)))
+	one := manifest("manifest.v1+json", fmt.Sprintf(`"config": {%s}, "layers": [{%s}]`, config, blob("layer.v1.tar+gzip", packed(layer))))
+	manifest("index.v1+json", fmt.Sprintf(`"manifests": [{%s, "platform": {%s}}]`, one, platform), "1.0.0")
 	x.put(x.url+"/v2/", "", "{}")
-	x.put(x.files+"/token", "", fmt.Sprintf(`{"token": %q}`, strings.TrimPrefix(anonymousToken, "Bearer ")))
+	x.headers.Store("/v2/", http.Header{"Docker-Distribution-Api-Version": {"registry/2.0"}})
+	x.put(x.files+"/token", "", fmt.Sprintf(`{"token": %q}`, strings.TrimPrefix(realmsToken, "Bearer ")))
 }
+
+func (x *index) nuget(payload string) {
+	x.put(x.url+"/v3/index.json", "application/json", fmt.Sprintf(`{"version": "3.0.0", "resources": [{"@id": "%s/flat/", "@type": "PackageBaseAddress/3.0.0"}]}`, x.url))
+	x.put(x.url+"/flat/demo/index.json", "application/json", `{"versions": ["1.0.0"]}`)
+	x.put(x.url+"/flat/demo/1.0.0/demo.1.0.0.nupkg", "", zipped("payload", payload, "demo.nuspec",
+		"<package><metadata><id>demo</id><version>1.0.0</version><authors>nobody</authors><description>made up</description></metadata></package>"))
+}
+
+const modelCommit = "0123456789abcdef0123456789abcdef01234567"
+
+// weights are on the second host, and the hub's redirect describes them.
+func (x *index) weights(payload string) {
+	for _, revision := range []string{"main", modelCommit} {
+		path := "/team/demo/resolve/" + revision + "/model.safetensors"
+		x.putSigned(path, payload)
+		x.headers.Store(path, http.Header{"X-Repo-Commit": {modelCommit}, "X-Linked-Etag": {`"` + digest(payload) + `"`}, "X-Linked-Size": {strconv.Itoa(len(payload))}})
+	}
+}
+
+// modelConfig is a small file, for which a hub redirects to a path of its own.
+func (x *index) modelConfig(payload string) {
+	const path = "/api/resolve-cache/models/team/demo/" + modelCommit + "/config.json"
+	for _, revision := range []string{"main", modelCommit} {
+		x.headers.Store("/team/demo/resolve/"+revision+"/config.json", http.Header{"X-Repo-Commit": {modelCommit}, "Location": {path}})
+	}
+	x.headers.Store(path, http.Header{"X-Repo-Commit": {modelCommit}})
+	x.put(x.url+path, "", payload)
+}
+
+func (x *index) file(payload string) { x.putSigned("/releases/v1/payload", payload) }
+
+// object has a path to which no rule gives a TTL.
+func (x *index) object(payload string) { x.put(x.url+"/bucket/payload", "", payload) }
 
 func (x *index) git(payload string) {
 	root := filepath.Dir(testkit.Files(x.t, "payload", payload))

@@ -87,6 +87,7 @@ func client(t *testing.T, files map[string]string, env []string, args ...string)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	cmd.Dir, cmd.Env = home, append([]string{"HOME=" + home, "PATH=" + os.Getenv("PATH")}, env...)
+	cmd.WaitDelay = deadline // a child of a killed script may keep the output open
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v: %v\n%s", args, err, out)
