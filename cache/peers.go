@@ -2,6 +2,7 @@ package cache
 
 import (
 	"context"
+	"sync/atomic"
 
 	"github.com/edgecache/edgecache/cache/internal/generation"
 	"github.com/edgecache/edgecache/registry"
@@ -22,15 +23,21 @@ type peers struct {
 	queued  chan struct{} // holds one value: changes is not empty
 	sampler sampler
 
+	borrowing  chan struct{} // see mostBorrowing
+	borrowedAt atomic.Int64  // when a peer last sent a variant
+	promisedAt atomic.Int64  // when one last said that it is at work
+
 	// The order lock protects the fields below.
-	history *generation.History
-	changes []change          // the changes of which the other nodes have yet to be told
-	untold  map[string]untold // by the names of registries
+	history  *generation.History
+	recalled map[registry.Ask]recalled
+	changes  []change          // the changes of which the other nodes have yet to be told
+	untold   map[string]untold // by the names of registries
 }
 
 func newPeers(c *core, d *disk) *peers {
 	duties, _ := c.opts.Cluster.(dutyCluster)
-	return &peers{core: c, disk: d, duties: duties, queued: make(chan struct{}, 1), history: generation.NewHistory(), untold: map[string]untold{}}
+	return &peers{core: c, disk: d, duties: duties, queued: make(chan struct{}, 1), history: generation.NewHistory(), untold: map[string]untold{},
+		borrowing: make(chan struct{}, mostBorrowing), recalled: map[registry.Ask]recalled{}}
 }
 
 // owns reports whether this node owns a name, and so asks the registry for it

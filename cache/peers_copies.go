@@ -43,22 +43,6 @@ func (c *Cache) Copy(a registry.Ask) (cp registry.Copy, ok bool) {
 	return cp, ok
 }
 
-// copyOfVariant returns the best variant in memory for a peer's request that the origin does not answer.
-func (c *Cache) copyOfVariant(u *upstream, a registry.Ask) (cp registry.Copy, ok bool) {
-	vs := c.peers.variantsOf(mirror.WithRelayed(c.ctx, a.Name, a.Headers), u, a.Name)
-	vs.searchMemory()
-	ranked := vs.ranked()
-	if len(ranked) == 0 {
-		return cp, false
-	}
-	e := ranked[0].entry
-	cp.Entry, cp.Age = registry.Entry{Key: e.key, Record: e.rec, Mode: e.mode()}, c.now()-e.confirmedAt()
-	if u.reshaped(e) || e.calledStale {
-		cp.Mode = max(cp.Mode, registry.ModeVerify)
-	}
-	return cp, a.Younger < 0 || cp.Age < a.Younger
-}
-
 // copyOf returns the copy of an entry, which may be nil.
 func (c *Cache) copyOf(u *upstream, e *entry) (cp registry.Copy, ok bool) {
 	if !e.known() || u.reshaped(e) || e.partial { // a copy cannot say that it is partial
@@ -82,12 +66,10 @@ func (c *Cache) Recall(ctx context.Context, a registry.Ask) {
 		for _, name := range names {
 			c.disk.lookup(ctx, u, name, true, c.now()+u.Timeout)
 		}
-	} else if u := c.peers.sameRegistry(a); u != nil {
+	} else if u := c.peers.sameRegistry(a); u != nil && a.Negotiates() {
+		c.recallVariant(ctx, u, a)
+	} else if u != nil {
 		c.disk.lookup(ctx, u, a.Name, true, c.now()+u.Timeout)
-		if a.Negotiates() {
-			vs := c.peers.variantsOf(mirror.WithRelayed(ctx, a.Name, a.Headers), u, a.Name)
-			vs.searchDisk(ctx, c.now()+u.anyCopyWithin()/2) // memory's copy must be in time if the disk hangs
-		}
 	}
 }
 

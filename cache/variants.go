@@ -3,7 +3,6 @@ package cache
 import (
 	"cmp"
 	"context"
-	"iter"
 	"slices"
 	"strings"
 	"sync"
@@ -67,7 +66,12 @@ func (vs *variants) searchMemory() {
 
 // searchDisk also brings what it finds into memory.
 func (vs *variants) searchDisk(ctx context.Context, until time.Duration) {
+	own, _ := vs.disk.lookup(ctx, vs.up, vs.key.Name, true, until) // it may still wait to be written
+	vs.add(own)
 	get := func(name string) *entry {
+		if name == vs.key.Name {
+			return own
+		}
 		e, _ := vs.disk.lookup(ctx, vs.up, name, true, until)
 		return e
 	}
@@ -75,73 +79,6 @@ func (vs *variants) searchDisk(ctx context.Context, until time.Duration) {
 		for _, spelling := range vs.disk.spellingsOf(ctx, vs.up, url, until) {
 			vs.shown.note(spelling)
 			vs.addSpelled(spelling, get)
-		}
-	}
-}
-
-// betterCopyWithin is how long a search goes on that has a copy already, so a disk or a peer that
-// hangs costs no more.
-const betterCopyWithin = 300 * time.Millisecond
-
-// searchPeers asks each peer for its newest variant, if that is younger than the given age. A
-// negative age allows any.
-func (vs *variants) searchPeers(ctx context.Context, younger time.Duration) {
-	u := vs.up
-	if vs.opts.Cluster == nil || u.heir != nil {
-		return
-	}
-	if u.private() || u.personal(vs.key.Name) {
-		return
-	}
-	a := registry.Ask{Key: vs.key, Source: u.fingerprint, Younger: younger, Any: true, Headers: mirror.Relayed(ctx, vs.key.Name)}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), u.anyCopyWithin())
-	defer cancel()
-	enough := time.AfterFunc(betterCopyWithin, cancel)
-	defer enough.Stop()
-	if len(vs.found) == 0 {
-		enough.Stop()
-	}
-	ask := func() {
-		for cp, asOf := range vs.eachCopy(ctx, a) {
-			if vs.addCopy(cp, asOf) && len(vs.found) == 1 {
-				enough.Reset(betterCopyWithin)
-			}
-		}
-	}
-	ask()
-	if former := vs.request.FormerName(); len(vs.found) == 0 && former != a.Name { // a peer of 4cdbddcb knows no other
-		a.Name, a.Headers = former, ""
-		ask()
-	}
-}
-
-// addCopy reports whether a peer's copy fits, and may be served here.
-func (vs *variants) addCopy(cp registry.Copy, asOf registry.Position) bool {
-	if cp.Record == nil || cp.Key.Registry != vs.up.Name {
-		return false
-	}
-	r := vs.replyFromCopy(vs.up, cp)
-	fit := vs.request.Fit(cp.Record)
-	if usable := r.err == nil && vs.up.takes(&r, true) && !vs.purged(cp.Key, &r, asOf); !usable || fit == mirror.FitNone {
-		return false
-	}
-	r.evidence.Stale = false // its age tells that, and the mark would count as a failure of the origin
-	vs.found = append(vs.found, variant{rec: r.rec, confirmed: r.confirmedAt(), fit: fit, offer: &offer{r, asOf}})
-	return true
-}
-
-// A pollingCluster is a [Cluster] that tells the positions of all peers' copies.
-type pollingCluster interface {
-	EachCopy(ctx context.Context, a registry.Ask) iter.Seq2[registry.Copy, registry.Position]
-}
-
-func (vs *variants) eachCopy(ctx context.Context, a registry.Ask) iter.Seq2[registry.Copy, registry.Position] {
-	if all, ok := vs.opts.Cluster.(pollingCluster); ok {
-		return all.EachCopy(ctx, a)
-	}
-	return func(yield func(registry.Copy, registry.Position) bool) {
-		if cp, asOf, ok := vs.opts.Cluster.Fetch(ctx, a); ok {
-			yield(cp, asOf)
 		}
 	}
 }

@@ -102,12 +102,15 @@ func (n *Node) begin(q *question, of protocol.NodeID) (done func()) {
 // Copies implements cache.Cluster.
 func (n *Node) Copies(ctx context.Context, a registry.Ask) (list []registry.PeerCopy) {
 	for cp := range n.EachCopy(ctx, a) {
-		list = append(list, registry.PeerCopy{Name: cp.From, Copy: cp})
+		if cp.Key != (registry.Key{}) {
+			list = append(list, registry.PeerCopy{Name: cp.From, Copy: cp})
+		}
 	}
 	return list
 }
 
 // EachCopy yields the peers' copies as they come, each with the position that [Node.Fetch] would return.
+// A copy without a key says that a peer has begun to send a long one, or is still looking for it.
 func (n *Node) EachCopy(ctx context.Context, a registry.Ask) iter.Seq2[registry.Copy, registry.Position] {
 	return func(yield func(registry.Copy, registry.Position) bool) {
 		q, done := n.beginAsk(0, a)
@@ -115,7 +118,7 @@ func (n *Node) EachCopy(ctx context.Context, a registry.Ask) iter.Seq2[registry.
 		for {
 			select {
 			case answer, open := <-q.answers:
-				if !open || !answer.filling && !yield(answer.current(n.now), answer.began) {
+				if !open || !yield(answer.current(n.now), answer.began) {
 					return
 				}
 			case <-ctx.Done():

@@ -12,6 +12,8 @@ const (
 	// fillLimit bounds the time that a node spends on a peer's question, since
 	// the peer may have given up long ago.
 	fillLimit = time.Minute
+	// slowRecall is the time after which a node tells a peer that it is still reading its disk.
+	slowRecall = 250 * time.Millisecond
 	// mostFills is how many keys a node fetches from registries for peers at
 	// the same time.
 	mostFills = 1024
@@ -139,6 +141,11 @@ func (d *driver) answerPeer(l *link, number uint64, a registry.Ask) {
 	n.wg.Go(func() {
 		ctx, cancel := context.WithTimeout(n.ctx, fillLimit)
 		defer cancel()
+		if a.Negotiates() && a.Younger < 0 { // the peer's client would get an error, and had better wait for a busy disk
+			defer time.AfterFunc(slowRecall, func() {
+				n.onDriver(func(d *driver) { d.sendSoon(l, outgoing{frame: appendFilling(nil, number)}) })
+			}).Stop()
+		}
 		// A mirror's client, whose question has headers, would take an older copy for the origin's answer.
 		if a.Any {
 			disk.Recall(ctx, a)

@@ -78,7 +78,8 @@ func (c *conn) readOnce() error {
 	}
 	if c.passesForRange() {
 		// If the origin cannot be reached from here, another node may reach it.
-		if err := c.passOrFallBack(reasonRequest); err == nil || c.explain(err).status != http.StatusBadGateway {
+		err := c.passOrFallBack(reasonRequest)
+		if why, ok := errors.AsType[*refusal](err); !ok || why.status != http.StatusBadGateway {
 			return err
 		}
 	}

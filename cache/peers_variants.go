@@ -1,0 +1,165 @@
+package cache
+
+import (
+	"context"
+	"iter"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// betterCopyWithin is how long a search goes on that has a copy already, so a disk or a peer that
+// hangs costs no more.
+const betterCopyWithin = 300 * time.Millisecond
+
+// searchPeers asks each peer for its newest variant, if that is younger than the given age. A
+// negative age allows any.
+func (vs *variants) searchPeers(ctx context.Context, younger time.Duration) {
+	u := vs.up
+	if vs.opts.Cluster == nil || u.heir != nil {
+		return
+	}
+	if u.private() || u.personal(vs.key.Name) {
+		return
+	}
+	a := registry.Ask{Key: vs.key, Source: u.fingerprint, Younger: younger, Any: true, Headers: mirror.Relayed(ctx, vs.key.Name)}
+	patience := betterCopyWithin
+	if len(vs.found) == 0 {
+		defer vs.awaitTurn(ctx)()
+		patience = u.anyCopyWithin()
+	}
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	enough := time.AfterFunc(patience, cancel)
+	defer enough.Stop()
+	ask := func() {
+		for cp, asOf := range vs.eachCopy(ctx, a) {
+			switch isComing := cp.Key.Name == ""; {
+			case isComing && len(vs.found) > 0:
+				enough.Reset(u.anyCopyWithin())
+			case isComing:
+				vs.promisedAt.Store(int64(vs.now()))
+				enough.Reset(promisedWithin)
+			case vs.addCopy(cp, asOf):
+				vs.borrowedAt.Store(int64(vs.now()))
+				enough.Reset(betterCopyWithin)
+			}
+		}
+	}
+	ask()
+	if former := vs.request.FormerName(); len(vs.found) == 0 && former != a.Name { // a peer of 4cdbddcb knows no other
+		a.Name, a.Headers = former, ""
+		ask()
+	}
+}
+
+// mostBorrowing bounds the requests without a copy that ask the peers at once. In a burst, all their
+// copies would come too late, or leave a peer's memory before they are sent.
+const mostBorrowing = 8
+
+// promisedWithin is how long a request without a copy waits for a peer that says it is at work.
+const promisedWithin = 2 * mirror.LeastPatience
+
+// awaitTurn waits only while peers deliver or are at work, so that one that hangs causes no queue.
+func (vs *variants) awaitTurn(ctx context.Context) (done func()) {
+	for began := vs.now(); ctx.Err() == nil; {
+		select {
+		case vs.borrowing <- struct{}{}:
+			return func() { <-vs.borrowing }
+		case <-time.After(vs.up.anyCopyWithin()):
+		case <-ctx.Done():
+		}
+		borrowed, promised := time.Duration(vs.borrowedAt.Load()), time.Duration(vs.promisedAt.Load())
+		if now := vs.now(); now-max(borrowed, min(promised, began)) > promisedWithin || now-began > vs.up.Timeout {
+			break
+		}
+	}
+	return func() {}
+}
+
+// addCopy reports whether a peer's copy fits, and may be served here.
+func (vs *variants) addCopy(cp registry.Copy, asOf registry.Position) bool {
+	if cp.Record == nil || cp.Key.Registry != vs.up.Name {
+		return false
+	}
+	r := vs.replyFromCopy(vs.up, cp)
+	fit := vs.request.Fit(cp.Record)
+	if usable := r.err == nil && vs.up.takes(&r, true) && !vs.purged(cp.Key, &r, asOf); !usable || fit == mirror.FitNone {
+		return false
+	}
+	r.evidence.Stale = false // its age tells that, and the mark would count as a failure of the origin
+	vs.found = append(vs.found, variant{rec: r.rec, confirmed: r.confirmedAt(), fit: fit, offer: &offer{r, asOf}})
+	return true
+}
+
+// A pollingCluster is a [Cluster] that tells the positions of all peers' copies.
+type pollingCluster interface {
+	EachCopy(ctx context.Context, a registry.Ask) iter.Seq2[registry.Copy, registry.Position]
+}
+
+func (vs *variants) eachCopy(ctx context.Context, a registry.Ask) iter.Seq2[registry.Copy, registry.Position] {
+	if all, ok := vs.opts.Cluster.(pollingCluster); ok {
+		return all.EachCopy(ctx, a)
+	}
+	return func(yield func(registry.Copy, registry.Position) bool) {
+		if cp, asOf, ok := vs.opts.Cluster.Fetch(ctx, a); ok {
+			yield(cp, asOf)
+		}
+	}
+}
+
+// A recalled entry waits to be sent to a peer. A full memory admits no entry that was used only once.
+type recalled struct {
+	*entry
+	readAt registry.Position
+}
+
+// mostRecalled bounds those entries, which count towards no budget.
+const mostRecalled = 2 * mostBorrowing
+
+// recallVariant reads from the disk what copyOfVariant needs.
+func (c *Cache) recallVariant(ctx context.Context, u *upstream, a registry.Ask) {
+	ps, patience, position := c.peers, u.Timeout, c.position()
+	vs := ps.variantsOf(mirror.WithRelayed(ctx, a.Name, a.Headers), u, a.Name)
+	if vs.searchMemory(); len(vs.found) > 0 { // that copy must be in time if the disk hangs
+		patience = betterCopyWithin / 2
+	}
+	vs.searchDisk(ctx, c.now()+patience)
+	ranked := vs.ranked()
+	c.order.Lock()
+	defer c.order.Unlock()
+	if len(ranked) > 0 && len(ps.recalled) < mostRecalled {
+		ps.recalled[a] = recalled{ranked[0].entry, position}
+		time.AfterFunc(u.anyCopyWithin(), func() { ps.takeRecalled(a) }) // the peer may be gone
+	}
+}
+
+// takeRecalled returns the entry that was read for a question, or nil if memory knows better.
+func (ps *peers) takeRecalled(a registry.Ask) *entry {
+	ps.order.Lock()
+	defer ps.order.Unlock()
+	r, ok := ps.recalled[a]
+	if delete(ps.recalled, a); !ok || ps.mem.peek(r.key).known() {
+		return nil
+	}
+	r.raise(ps.gens.WorstModeSince(r.key, r.rec.Tags, r.readAt))
+	return r.entry
+}
+
+// copyOfVariant returns the best variant in memory for a peer's request that the origin does not answer.
+func (c *Cache) copyOfVariant(u *upstream, a registry.Ask) (cp registry.Copy, ok bool) {
+	vs := c.peers.variantsOf(mirror.WithRelayed(c.ctx, a.Name, a.Headers), u, a.Name)
+	vs.add(c.peers.takeRecalled(a))
+	vs.searchMemory()
+	ranked := vs.ranked()
+	if len(ranked) == 0 {
+		return cp, false
+	}
+	e := ranked[0].entry
+	cp.Entry, cp.Age = registry.Entry{Key: e.key, Record: e.rec, Mode: e.mode()}, c.now()-e.confirmedAt()
+	if u.reshaped(e) || e.calledStale {
+		cp.Mode = max(cp.Mode, registry.ModeVerify)
+	}
+	return cp, a.Younger < 0 || cp.Age < a.Younger
+}
