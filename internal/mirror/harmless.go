@@ -35,8 +35,8 @@ var harmlessPrefixes = []string{"Sec-Ch-Ua", "Sec-Fetch-", "Pacote-", "Discovery
 
 // newlyHarmless are those that 4cdbddcb has in its names, see [Options.Former].
 var newlyHarmless = setOf(
-	// NuGet, Grafana, and the SDKs of clouds
-	"X-Nuget-Session-Id X-Ms-Date X-Ms-Return-Client-Request-Id X-Ms-Correlation-Request-Id X-Ms-Useragent",
+	// NuGet, aria2, Grafana, and the SDKs of clouds
+	"X-Nuget-Session-Id Want-Digest X-Ms-Date X-Ms-Return-Client-Request-Id X-Ms-Correlation-Request-Id X-Ms-Useragent",
 	"X-Amz-Date Amz-Sdk-Retry Client-Request-Id Ms-Cv X-Stainless-Retry-Count",
 	"X-Dashboard-Uid X-Dashboard-Title X-Panel-Id X-Panel-Title X-Panel-Plugin-Id X-Query-Group-Id",
 	// the ids of applications

@@ -3,6 +3,7 @@ package server
 import (
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	"net/http"
 	"strconv"
@@ -112,6 +113,7 @@ func narrowed(r *request, whole *http.Response) *http.Response {
 		_, _ = io.CopyN(io.Discard, whole.Body, from) // a body repeats its error
 		resp.StatusCode, resp.ContentLength = http.StatusPartialContent, to-from
 		resp.Body = io.NopCloser(io.LimitReader(whole.Body, resp.ContentLength))
+		maps.DeleteFunc(header, func(name string, _ []string) bool { return isChecksum(name) })
 		header.Set("Content-Range", fmt.Sprintf("bytes %d-%d/%d", from, to-1, size))
 	}
 	return &resp

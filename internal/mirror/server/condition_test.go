@@ -77,3 +77,13 @@ func TestARangeBeyondAPrivateResponseIsNotSatisfiable(t *testing.T) {
 		t.Errorf("%s after %d requests at the origin", r, len(n.calls()))
 	}
 }
+
+func TestARangeHasNoChecksumOfTheWholeBody(t *testing.T) {
+	const name = "X-Amz-Checksum-Crc32"
+	for _, lifetime := range []string{forAnHour, "Cache-Control: private"} {
+		n := start(t, answers("hello", lifetime, name+": NhCmhg=="))
+		if part, whole := n.expect(206, "GET /a", "Range: bytes=0-1"), n.expect(200, "GET /a"); part.Header[name] != nil || whole.Header[name] == nil {
+			t.Errorf("%s: %s, and then %s", lifetime, part, whole)
+		}
+	}
+}

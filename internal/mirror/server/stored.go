@@ -23,6 +23,7 @@ type head struct {
 	date         string // the line of Date
 	exchange     string // the other lines of the stored exchange that any client may get
 	unpacked     string // the lines for a client that gets the body unpacked
+	partial      string // those of status 206
 	unchanged    string // those of status 304
 	lastModified string
 	spillID      string // see [bodies.Store.Pin]; "": the document is too short to count
@@ -75,7 +76,15 @@ func (h *head) writeLines(rule *mirror.Rule) {
 		}
 	}
 	h.lines = linesOf(set, fields, func(string) bool { return true })
+	if h.partial = h.lines; slices.ContainsFunc(fields, func(f mirror.Field) bool { return isChecksum(f.Name) }) {
+		h.partial = linesOf(set, fields, func(name string) bool { return !isChecksum(name) })
+	}
 	h.unchanged = linesOf(set, fields, func(name string) bool { return slices.Contains(ofUnchanged, name) })
+}
+
+// isChecksum reports whether clients compare a header with the bytes that they get, even if those are a range.
+func isChecksum(name string) bool {
+	return name == "Content-Digest" || name == "Content-Md5" || strings.HasPrefix(name, "X-Amz-Checksum-")
 }
 
 // linesOf returns the lines of all of set, and of the fields that keep chooses.
@@ -169,7 +178,7 @@ func (c *conn) beginPart(p part, h *head, a *registry.Answer) {
 		c.beginStored(http.StatusRequestedRangeNotSatisfiable, "Cache-Control: no-store\r\n", h, a)
 		c.out = fmt.Appendf(c.out, "Content-Range: bytes */%d\r\n", p.size)
 	default:
-		c.beginStored(http.StatusPartialContent, h.lines, h, a)
+		c.beginStored(http.StatusPartialContent, h.partial, h, a)
 		c.out = fmt.Appendf(c.out, "Content-Range: bytes %d-%d/%d\r\n", p.from, p.to-1, p.size)
 	}
 }
