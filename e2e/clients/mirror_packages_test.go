@@ -130,8 +130,8 @@ func TestPackagesThatTheLastReleaseStored(t *testing.T) {
 		t.Skip("it builds the last release, and runs with -packages")
 	}
 	// That release shared no port, logged in to no realm, and did not store a hub's redirect.
-	// Of an image, it stored only the URLs that the first client used. It hashed NuGet's session into each name.
-	neverStored := regexp.MustCompile(`shared|realm|hub-config|nuget|after-(skopeo|containerd)`)
+	// Of an image, it stored only the URLs that the first client used. Its names have a hash of NuGet's and aria2's own headers.
+	neverStored := regexp.MustCompile(`shared|realm|hub-config|nuget|after-(skopeo|containerd|aria2)`)
 	list := slices.DeleteFunc(chosen(t, "", ""), func(d *download) bool { return neverStored.MatchString(d.name) })
 	release, err := testkit.BuildRelease(lastRelease)
 	if err != nil {
