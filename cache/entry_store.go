@@ -139,7 +139,7 @@ func (es *entries) storeRecordLocked(u *upstream, key registry.Key, held *entry,
 		return outcome{entry: n, result: "failed", fwdStatus: out.fwdStatus}
 	case n.mode() == registry.ModeHard:
 		return outcome{result: "failed", fwdStatus: out.fwdStatus}
-	case fetchTooOld(held, asOf), u.overtaken(held, &r), r.ownRefusal:
+	case fetchTooOld(held, asOf), u.overtaken(held, &r), r.forOneClient:
 		n.raise(registry.ModeSoft)
 		return out
 	case r.copied && heldIsNewer && !endsDoubt:

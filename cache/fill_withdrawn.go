@@ -31,11 +31,11 @@ func (fs *fills) heedWithdrawal(ctx context.Context, f *flight, h holding, r *re
 	w := &withdrawing{fills: fs, up: u, key: f.key, asked: r.asked, ends: mirror.Ends(rec), variants: fs.peers.variantsOf(ctx, u, f.key.Name),
 		general: sync.OnceValue(func() bool { return !doubtful || fs.refusesEverybody(bare, u, f.key.Name, nil) })}
 	held, personal := fs.heldRecord(ctx, f, h), u.personal(f.key.Name)
-	if r.ownRefusal = mirror.Spares(rec, held); r.ownRefusal {
+	if r.forOneClient = mirror.Spares(rec, held); r.forOneClient {
 		return asOf
 	}
 	if !personal && w.ends(held) {
-		if r.ownRefusal = !w.counts(held); r.ownRefusal {
+		if r.forOneClient = !w.counts(held); r.forOneClient {
 			return asOf
 		}
 		if asOf = w.purgeOwn(rec.Tags, asOf); !w.purged[0].ByKey() {
@@ -182,7 +182,7 @@ func (w *withdrawing) askPeers(a registry.Ask) (ended []registry.Selector, again
 		case later, slices.Contains(w.purged, s), slices.Contains(ended, s):
 		case cp.Record == nil:
 			again = true
-		case w.ends(cp.Record):
+		case w.ends(cp.Record) && !w.variants.request.IsForOtherTenant(cp.Record):
 			ended = append(ended, s)
 		}
 	}

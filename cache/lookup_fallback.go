@@ -88,13 +88,17 @@ func (l *httpLookup) borrow(ctx context.Context, v variant) *entry {
 	if l.flight != nil {
 		v.offer.asOf = min(v.offer.asOf, l.flight.asOf) // so that the origin's late answer replaces the copy
 	}
+	request := l.peers.variantsOf(ctx, l.u, l.q.Name).request
+	if held := l.mem.peek(v.rec.Key).record(); held != nil && request.IsForOthers(held) {
+		v.offer.reply.forOneClient = true
+	}
 	l.stats.copied.Add(1)
 	taking, _, _ := l.fills.join(ctx, l.u, v.rec.Key.Name, wanted{direct: true, own: true, seen: mustFetch, offer: v.offer})
 	defer l.fills.leave(taking)
 	if !l.fills.await(ctx, taking, l.now()+l.u.anyCopyWithin()+l.u.silencePatience()) || taking.out.err != nil {
 		return nil
 	}
-	if e := taking.out.entry; e.record() != nil && l.peers.variantsOf(ctx, l.u, l.q.Name).request.Fit(e.rec) > mirror.FitNone {
+	if e := taking.out.entry; e.record() != nil && request.Fit(e.rec) > mirror.FitNone {
 		return e
 	}
 	return nil

@@ -35,8 +35,8 @@ type reply struct {
 	provisional bool   // only if copied: the entry is provisional on the peer
 	learned     bool   // a feed brought the record, and the registry has not confirmed it
 
-	firsthand  bool // only of a response: it was current after its flight had begun, see outcome
-	ownRefusal bool // only of a response: the origin refuses this client, and not the others
+	firsthand    bool // only of a response: it was current after its flight had begun, see outcome
+	forOneClient bool // only of a response: it must not replace the copy that other clients need
 
 	parent  *ask.Answer // what the parent of this leaf has said; nil: no parent has
 	awaited bool        // only of a parent: it has had its time to get a better answer

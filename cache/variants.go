@@ -85,14 +85,15 @@ func (vs *variants) searchDisk(ctx context.Context, until time.Duration) {
 
 // ranked returns the variants that may be served, the best first. That is the newest, unless the
 // request's own entry has the same version. A response to an equal request shows which type the
-// origin chooses, and rules out the others.
+// origin chooses, and rules out the others. If it withdraws, it rules out all older ones instead.
 func (vs *variants) ranked() []variant {
 	list := slices.SortedStableFunc(slices.Values(vs.found), func(a, b variant) int { return cmp.Compare(b.confirmed, a.confirmed) })
 	if at := slices.IndexFunc(list, func(v variant) bool { return v.fit == mirror.FitExactly }); at >= 0 {
-		chosen := list[at].rec
-		list = slices.DeleteFunc(list, func(v variant) bool {
-			return v.fit < mirror.FitExactly && (v.rec.MediaType != chosen.MediaType || mirror.Status(v.rec) != mirror.Status(chosen))
-		})
+		if chosen := list[at].rec; mirror.Withdraws(chosen) {
+			list = list[:at+1]
+		} else {
+			list = slices.DeleteFunc(list, func(v variant) bool { return v.fit < mirror.FitExactly && !mirror.SameType(v.rec, chosen) })
+		}
 	}
 	own := slices.IndexFunc(list, func(v variant) bool { return v.entry != nil && v.entry.key == vs.key })
 	if own > 0 && mirror.SameVersion(list[own].rec, list[0].rec) {

@@ -25,11 +25,26 @@ func TestEachNodeServesTheNewestFittingCopyOfTheCluster(t *testing.T) {
 			m.read(m.nodes[i].url(passing, target), "Accept", accept, "X-Org", "a")
 		}
 	}
+	m.origin.HandleFunc("/varied", func(w http.ResponseWriter, r *http.Request) {
+		tenant := r.Header.Get("X-Trace")
+		if w.Header().Set("Vary", "X-Trace"); tenant != "a" && tenant != "b" {
+			w.WriteHeader(http.StatusForbidden)
+		}
+		fmt.Fprint(w, tenant)
+	})
+	for i, tenant := range []string{"a", "b", "stranger"} {
+		m.read(m.nodes[i].url(passing, "/varied"), "X-Trace", tenant)
+	}
 	m.origin.down()
 	for _, n := range m.nodes { // so that only disks have the copies
 		n.stop()
 	}
 	m.crash()
+	for i, tenant := range []string{"b", "a"} {
+		testkit.Until(t, "a member with one variant serves that of the other", func() bool {
+			return m.read(m.nodes[i].url(passing, "/varied"), "X-Trace", tenant).body == tenant
+		})
+	}
 	for target := range sizes {
 		for _, n := range []*mirrorNode{m.nodes[3], m.nodes[2], m.nodes[0]} {
 			accept := map[bool]string{true: "text/plain", false: "text/*"}[n == m.nodes[0]]

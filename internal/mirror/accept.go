@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/netio/headers"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // usualRanges is how many members Accept may have before naming a request allocates.
@@ -25,12 +26,32 @@ func appendMembers(dst []string, line string) []string {
 }
 
 // sortRanges makes a set of the members of Accept. Wildcards come last, because a fetch without a
-// client sends this order, and some origins take the first member that fits.
+// client sends this order, and some origins take the first member that fits. For that reason, too,
+// the versions of one type keep their order.
 func sortRanges(members []string) []string {
-	slices.SortFunc(members, func(a, b string) int {
-		return cmp.Or(strings.Count(a, "*")-strings.Count(b, "*"), strings.Compare(a, b))
+	slices.SortStableFunc(members, func(a, b string) int {
+		return cmp.Or(strings.Count(a, "*")-strings.Count(b, "*"), compareWithoutDigits(a, b))
 	})
 	return slices.Compact(members)
+}
+
+func compareWithoutDigits(a, b string) int {
+	skip := func(s string) string {
+		for s != "" && '0' <= s[0] && s[0] <= '9' {
+			s = s[1:]
+		}
+		return s
+	}
+	a, b = skip(a), skip(b)
+	for a != "" && b != "" && a[0] == b[0] {
+		a, b = skip(a[1:]), skip(b[1:])
+	}
+	return strings.Compare(a, b)
+}
+
+// SameType reports whether two responses have the same status and media type, apart from the charset.
+func SameType(a, b *registry.Record) bool {
+	return Status(a) == Status(b) && parseRange(a.MediaType).equal(parseRange(b.MediaType))
 }
 
 // SameAccept reports whether the lines of two headers Accept have the same members.

@@ -99,7 +99,8 @@ var beyondGlobs = strings.Fields(
 	// They choose the host, the scheme or the path of links.
 	"Host *-Host Forwarded *-Forwarded-* *-Original-* *-Proto *-Scheme *-Ssl *-Https X-Script-Name X-Artifactory-Override-Base-Url Cf-Visitor Origin " +
 		// They say who the client is, or unlock a response.
-		"*-User *-User-* *-Username *-Email *-Groups Impersonate-* *-Auth *-Auth-* X-Remote-* X-Consumer-* *-Principal* *-Oidc-* *-Jwt-* *-Client-Cert* *-Key *-Session X-Session-Id")
+		"*-User *-User-* *-Username *-Email *-Groups Impersonate-* *-Auth *-Auth-* X-Remote-* X-Consumer-* *-Principal* *-Oidc-* *-Jwt-* " +
+		"*-Client-Cert* Ssl-* X-Ssl-* *-Key *-Api *-Token-* *-Session X-Session-Id *-Userid Sudo *-Sudo *-On-Behalf-Of")
 
 // forwardsByGlob reports whether a glob in Options.Forward covers a header that is not named like a secret.
 func (o *Options) forwardsByGlob(name string) bool {

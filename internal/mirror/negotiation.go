@@ -193,6 +193,21 @@ func (n *Negotiation) Selects(rec *registry.Record) bool {
 	return h != nil && h.Selection != Selection{}
 }
 
+// IsForOthers reports whether a response was made for other values of the harmless headers in its Vary.
+func (n *Negotiation) IsForOthers(rec *registry.Record) bool {
+	return n.ticket != nil && !n.naming[0].Head(rec).Selected(n.ticket.fields)
+}
+
+// IsForOtherTenant is IsForOthers for values of a header that only Options.Forward makes harmless, and that may say who asks.
+func (n *Negotiation) IsForOtherTenant(rec *registry.Record) bool {
+	if !n.IsForOthers(rec) {
+		return false
+	}
+	o := n.naming[0]
+	h := o.Head(rec)
+	return h.Selection != Selection{} && slices.ContainsFunc(h.Unkeyed, func(name string) bool { return !o.isHarmless(Field{Name: name}) })
+}
+
 // Respelled returns the name of the request with the Accept of another name, and a copy of base
 // in which that can be fetched for no client. The other name must fit.
 func (n *Negotiation) Respelled(base context.Context, other string) (context.Context, string) {

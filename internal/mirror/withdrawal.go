@@ -46,11 +46,16 @@ func Spares(rec, held *registry.Record) bool {
 }
 
 func refuses(rec *registry.Record) bool {
-	switch Status(rec) {
+	return IsRefusal(Status(rec)) || Why(rec) == ReasonPrivate || Why(rec) == ReasonStatus
+}
+
+// IsRefusal reports whether a status says that there is no content, or not for this client.
+func IsRefusal(status int) bool {
+	switch status {
 	case http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound, http.StatusGone, http.StatusUnavailableForLegalReasons:
 		return true
 	}
-	return Why(rec) == ReasonPrivate || Why(rec) == ReasonStatus
+	return false
 }
 
 func redirects(rec *registry.Record) bool { return IsRedirect(Status(rec)) }

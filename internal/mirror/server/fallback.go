@@ -49,6 +49,8 @@ func (c *conn) passUnlessFailing(why mirror.Reason) (*registry.Answer, error) {
 		return nil, c.unanswered(err, "")
 	case resp.StatusCode == http.StatusPartialContent && why == reasonRequest:
 		c.prefetch(resp)
+	case mirror.IsRefusal(resp.StatusCode) && why == reasonRequest: // only a fetch withdraws the copies
+		c.fetchSoon()
 	}
 	c.countPass(why, resp.Header)
 	c.relay(resp, bypassed(why))

@@ -139,3 +139,24 @@ func TestARangeThatPassesGetsACopyFromASilentOrigin(t *testing.T) {
 	n.expect(200, "GET /a")
 	n.expectBody("lo", "GET /a", "Range: bytes=-2", "Accept: text/*")
 }
+
+func TestTheLaterOfA404AndAResponseForAnotherAcceptCounts(t *testing.T) {
+	var there atomic.Bool
+	n, down := startFailing(t, func(w http.ResponseWriter, r *http.Request) {
+		if !there.Load() {
+			w.WriteHeader(http.StatusNotFound)
+		}
+		answers("hello")(w, r)
+	})
+	n.expect(404, "GET /new")
+	there.Store(true)
+	n.expect(200, "GET /new", "Accept: text/plain")
+	n.expect(200, "GET /old", "Accept: text/plain")
+	there.Store(false)
+	n.expect(404, "GET /old", "Range: bytes=-1")
+	testkit.Until(t, "a range has withdrawn the copy", func() bool {
+		return n.ask("GET /old", "Accept: text/plain", "Cache-Control: only-if-cached").StatusCode == http.StatusGatewayTimeout
+	})
+	down.Store(true)
+	n.expect(200, "GET /new")
+}

@@ -77,7 +77,7 @@ func TestNoGlobSharesLinksOrCredentials(t *testing.T) {
 		answers(r.Header.Get(r.URL.Path[1:]), "Cache-Control: public, max-age=3600")(w, r)
 	}, byVary)
 	for _, sent := range []string{"X-Forwarded-Server: a", "X-Forwarded-Host: a", "X-Forwarded-Port: 1", "X-Host: a", "Forwarded: for=b;host=a",
-		`Forwarded: for="b;host=a"`, "X-Api-Key: a", "Authorization: Bearer a", "Remote-User: a", "Impersonate-Group: a"} {
+		`Forwarded: for="b;host=a"`, "X-Api-Key: a", "Authorization: Bearer a", "Remote-User: a", "Impersonate-Group: a", "X-JFrog-Art-Api: a", "X-SSL-Client-DN: a"} {
 		name, value, _ := strings.Cut(sent, ": ")
 		n.expectBody(value, "GET /"+name, sent)
 		down.Store(true)
@@ -91,6 +91,10 @@ func TestAcceptIsASetAndTheOriginGetsTheClientsOrder(t *testing.T) {
 	n.expect(200, "GET /a", "Accept: text/plain", "Accept: a/b")
 	if r := n.expect(200, "GET /a", "Accept: a/b,text/plain,  a/b"); !r.hit() || n.lastCall().Header.Get("Accept") != "text/plain, a/b" {
 		t.Errorf("%s; the origin got %v", r, n.lastCall().Header)
+	}
+	n.expect(200, "GET /a", "Accept: a/vnd.b.v1+json, a/vnd.b.v2+json")
+	if r := n.expect(200, "GET /a", "Accept: a/vnd.b.v2+json, a/vnd.b.v1+json"); r.hit() {
+		t.Errorf("another order of versions: %s", r)
 	}
 }
 

@@ -47,9 +47,13 @@ func (c *conn) prefetch(part *http.Response) {
 	resumes := strings.HasSuffix(c.request.get("Range"), "-")
 	read := c.server.ranges.add(maphash.String(c.server.headers.seed, c.query.Name), part.ContentLength)
 	if resumes || size <= alwaysPrefetched || read >= size/prefetchShare {
-		got := c.prepare(c.server.base, mirror.ToPrefetch)()
-		got.discard()
+		c.fetchSoon()
 	}
+}
+
+func (c *conn) fetchSoon() {
+	got := c.prepare(c.server.base, mirror.ToPrefetch)()
+	got.discard()
 }
 
 // rangeNotes count the bytes that have passed in ranges, for a bounded number of names.
