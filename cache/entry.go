@@ -36,12 +36,13 @@ type entry struct {
 	*staleReasons // what speaks against the entry; never nil
 
 	savedAt    atomic.Int64   // up to when the entry was confirmed, as the directory savedIn has it
-	comparedAt atomic.Int64   // when the disk and the peers were last searched for a newer variant; 0: never
 	heardLast  atomic.Int64   // up to when it was confirmed when memory replaced it; 0: memory has not
 	markedUpTo atomicPosition // mark considers the wide generations up to here
 	used       atomic.Int64   // cache time of the last lookup
 	hits       atomic.Uint64
 	due        atomic.Int64 // when the refresher visits the entry; 0: never
+
+	compared atomic.Pointer[comparison] // only of a response in an outage
 }
 
 // Flags of entries.

@@ -41,16 +41,21 @@ func (l *httpLookup) copies(ctx context.Context) []variant {
 		younger = l.now() - own[0].confirmed
 	}
 	vs.searchPeers(ctx, younger)
-	l.searched = true
+	if l.compared = l.u.policy.Recheck.Max; vs.cutShort {
+		l.compared = l.u.policy.Recheck.Min
+	}
 	return vs.ranked()
 }
+
+// A comparison is a search of the disk and the peers for a newer variant, whose result holds for a time.
+type comparison struct{ at, until time.Duration }
 
 func (l *httpLookup) comparedLately(now time.Duration) bool {
 	if l.held == nil {
 		return false
 	}
-	at := time.Duration(l.held.comparedAt.Load())
-	return at > 0 && at >= l.u.breaker.Status().LastSuccess && now-at < l.u.policy.Recheck.Max
+	last := l.held.compared.Load()
+	return last != nil && now < last.until && last.at >= l.u.breaker.Status().LastSuccess
 }
 
 // serveFirst answers with the first variant that can be had, and reports whether there is one.
@@ -68,8 +73,8 @@ func (l *httpLookup) serveFirst(ctx context.Context, ranked []variant, d registr
 		if !verdict.Servable() {
 			continue
 		}
-		if l.searched && l.held != nil && l.mem.peek(e.key) == e {
-			l.held.comparedAt.Store(int64(now))
+		if l.compared > 0 && l.held != nil && l.mem.peek(e.key) == e {
+			l.held.compared.Store(&comparison{now, now + l.compared})
 		}
 		if v.entry == nil {
 			d |= registry.DetailPeer

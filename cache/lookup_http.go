@@ -21,8 +21,8 @@ type httpLookup struct {
 	held    *entry            // nil: none
 	verdict freshness.Verdict // on held, as of the last call of reevaluate
 
-	flight   *flight // the last one that it has joined; nil: none
-	searched bool    // it has asked the disk and the peers for variants
+	flight   *flight       // the last one that it has joined; nil: none
+	compared time.Duration // for how long its own comparison holds; 0: it has made none
 }
 
 // answerHTTP takes the place of answerStale and answerMiss for an exact source. Without a

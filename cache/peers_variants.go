@@ -52,6 +52,7 @@ func (vs *variants) searchPeers(ctx context.Context, younger time.Duration) {
 		a.Name, a.Headers = former, ""
 		ask()
 	}
+	vs.cutShort = ctx.Err() != nil
 }
 
 // mostBorrowing bounds the requests without a copy that ask the peers at once. In a burst, all their
@@ -123,7 +124,7 @@ func (c *Cache) recallVariant(ctx context.Context, u *upstream, a registry.Ask) 
 	ps, patience, position := c.peers, u.Timeout, c.position()
 	vs := ps.variantsOf(mirror.WithRelayed(ctx, a.Name, a.Headers), u, a.Name)
 	if vs.searchMemory(); len(vs.found) > 0 { // that copy must be in time if the disk hangs
-		patience = betterCopyWithin / 2
+		patience = u.anyCopyWithin() / 2
 	}
 	vs.searchDisk(ctx, c.now()+patience)
 	ranked := vs.ranked()

@@ -28,6 +28,8 @@ type variants struct {
 	up      *upstream
 	key     registry.Key
 	found   []variant
+
+	cutShort bool // a peer has not answered in time
 }
 
 // variantsOf returns an empty collection for the request whose ticket is in ctx.

@@ -13,7 +13,7 @@ const (
 	// the peer may have given up long ago.
 	fillLimit = time.Minute
 	// slowRecall is the time after which a node tells a peer that it is still reading its disk.
-	slowRecall = 250 * time.Millisecond
+	slowRecall = 100 * time.Millisecond
 	// mostFills is how many keys a node fetches from registries for peers at
 	// the same time.
 	mostFills = 1024
@@ -141,7 +141,7 @@ func (d *driver) answerPeer(l *link, number uint64, a registry.Ask) {
 	n.wg.Go(func() {
 		ctx, cancel := context.WithTimeout(n.ctx, fillLimit)
 		defer cancel()
-		if a.Negotiates() && a.Younger < 0 { // the peer's client would get an error, and had better wait for a busy disk
+		if a.Negotiates() { // the peer's client would get an error or an older copy, and had better wait for a busy disk
 			defer time.AfterFunc(slowRecall, func() {
 				n.onDriver(func(d *driver) { d.sendSoon(l, outgoing{frame: appendFilling(nil, number)}) })
 			}).Stop()
