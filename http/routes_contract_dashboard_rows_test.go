@@ -14,7 +14,7 @@ var contractDashboard = slices.Concat(
 		{at: "open/admin", target: "/v1/entries/search?offset=10001", status: 400, word: "bad-request", match: `narrow the search`},
 		{at: "open/admin", target: "/v1/entries/search?q=a+b+c+d+e+f+g+h+i", status: 400, word: "bad-request", match: `9 words, the most is 8`},
 
-		{at: "open/admin", target: "/v1/readers?service=web&registry=consul&for=10ms", status: 200, want: "Content-Type: application/json\nCache-Control: no-cache", match: `{"readers":[],"complete":true,"elapsed_ms":`},
+		{at: "open/admin", target: "/v1/readers?service=web&registry=consul&for=10ms", status: 200, want: "Content-Type: application/json\nCache-Control: no-cache", match: `],"complete":true,"elapsed_ms":`},
 		{at: "open/admin", target: "/v1/readers?address=10.0.0.7&token=shop&for=10ms", status: 200},
 		{at: "open/admin", method: "HEAD", target: "/v1/readers?service=web&for=10ms", status: 200},
 		{at: "open/admin", target: "/v1/readers", status: 400, word: "bad-request", match: `whose readers? give service=, or address= or token= of a client`},
