@@ -141,7 +141,7 @@ func explainPass(reason, key string) (because, mend string) {
 	case "credentials":
 		return "they have Authorization, Cookie or a header that is named like a secret", "set " + key + ".credentials to separate, or give the node a credential of its own in token_file"
 	case "vary":
-		return "the responses vary by a header that is not part of their names", "add that header to " + key + ".vary, and remove it from " + key + ".forward; nothing helps against Vary: *"
+		return "the responses have Vary: *, or a parent is of an earlier release", "have the origin name the headers in Vary, or upgrade the parent"
 	case "private":
 		return "the responses have private, no-store or a session cookie", "change the origin; against no-store, a ttl in " + key + ".rules helps too"
 	case "size":

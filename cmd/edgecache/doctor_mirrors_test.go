@@ -16,7 +16,7 @@ import (
 
 func TestOperatorsSeeWhyAMirrorStoresNothing(t *testing.T) {
 	origin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Vary", "User-Agent")
+		w.Header().Set("Vary", "*")
 		io.WriteString(w, "hello")
 	}))
 	defer origin.Close()
@@ -32,12 +32,11 @@ func TestOperatorsSeeWhyAMirrorStoresNothing(t *testing.T) {
 	}
 	_, found := diagnose(t, config)
 	expectFinding(t, found, "registries", true, "gone: ", "correct registries.gone.address")
-	expectFinding(t, found, "mirrors", false, "api: responses vary by User-Agent", "add User-Agent to registries.api.vary")
-	expectFinding(t, found, "mirrors", false, "api: 20 of 20 reads went past the cache", "registries.api.vary")
+	expectFinding(t, found, "mirrors", false, "api: 20 of 20 reads went past the cache", "name the headers in Vary")
 
 	_, status, _ := command(t, s.base, "status")
 	_, metrics := s.request("GET", s.base+"/metrics")
-	for _, want := range []string{"127.0.0.1:" + ports["OTHER"], "vary 20", "mirror api: requests pass until vary has User-Agent",
+	for _, want := range []string{"127.0.0.1:" + ports["OTHER"], "vary 20",
 		`edgecache_mirror_requests_total{outcome="pass",registry="api"} 20`, `edgecache_mirror_passed_total{reason="vary",registry="api"} 20`} {
 		if !strings.Contains(status+metrics, want) {
 			t.Errorf("neither the metrics nor the status have %q:\n%s", want, status)

@@ -84,7 +84,7 @@ func (c *conn) countSent(bytes int) {
 }
 
 func (c *conn) countPass(why mirror.Reason, response http.Header) {
-	if why == mirror.ReasonVary {
+	if why == mirror.ReasonVary && c.setup.Former { // otherwise `vary` would not help
 		c.noteUnkeyed(c.setup.Unkeyed(response))
 	}
 	c.count(outcomePass)
