@@ -29,6 +29,7 @@ func (fs *fills) heedWithdrawal(ctx context.Context, f *flight, h holding, r *re
 	}
 	bare, doubtful := mirror.WithoutHarmless(u.ctx, ctx, f.key.Name)
 	w := &withdrawing{fills: fs, up: u, key: f.key, asked: r.asked, ends: mirror.Ends(rec), variants: fs.peers.variantsOf(ctx, u, f.key.Name),
+		judged:  map[registry.Key]bool{},
 		general: sync.OnceValue(func() bool { return !doubtful || fs.refusesEverybody(bare, u, f.key.Name, nil) })}
 	held, personal := fs.heldRecord(ctx, f, h), u.personal(f.key.Name)
 	if r.forOneClient = mirror.Spares(rec, held); r.forOneClient {
@@ -53,6 +54,9 @@ func (fs *fills) heedWithdrawal(ctx context.Context, f *flight, h holding, r *re
 		}
 		if fs.opts.Cluster != nil && !personal {
 			w.purgePeers(names.Describe(ctx, f.key.Name))
+		}
+		for w.variants.cutShort && w.now() < w.asked+u.Timeout && retry.Sleep(w.ctx, lastAskAgain) == nil {
+			w.purgeVariants(context.WithoutCancel(ctx))
 		}
 	})
 	return asOf
@@ -93,6 +97,7 @@ type withdrawing struct {
 	purged  []registry.Selector
 
 	variants *variants
+	judged   map[registry.Key]bool
 }
 
 // counts reports whether the refusal concerns a copy that was made for an equal request.
@@ -103,7 +108,8 @@ func (w *withdrawing) counts(rec *registry.Record) bool {
 // purgeVariants invalidates the older copies that the request would get in an outage, here and on
 // the peers. Each peer names only its newest, so it asks until none is left.
 func (w *withdrawing) purgeVariants(ctx context.Context) {
-	vs, judged := w.variants, map[registry.Key]bool{}
+	vs, judged := w.variants, w.judged
+	vs.found = nil
 	vs.searchDisk(w.ctx, w.now()+w.up.silencePatience())
 	vs.searchMemory()
 	for range mostShown {

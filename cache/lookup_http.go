@@ -46,9 +46,11 @@ func (c *Cache) answerHTTP(ctx context.Context, u *upstream, q *registry.Query, 
 	case purpose == mirror.ToPrefetch:
 		l.fetchSoon(ctx)
 		f.notCached(u, q)
-	case (purpose == mirror.ToFallBack || l.pausing(now)) && l.fallBack(ctx, registry.DetailSIE, f):
 	case purpose == mirror.ToFallBack && u.heir == nil: // a leaf gets the members' copies only by a fetch
-		f.notCached(u, q)
+		if !l.fallBack(ctx, registry.DetailSIE, f) {
+			f.notCached(u, q)
+		}
+	case l.pausing(now) && l.fallBack(ctx, registry.DetailSIE, f):
 	case l.verdict.State == freshness.Stale && l.young() && !q.Private:
 		l.fetchSoon(ctx)
 		l.serveHeld(now, registry.DetailSWR, f)

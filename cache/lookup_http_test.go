@@ -62,7 +62,7 @@ func (o *httpOrigin) Lookup(ctx context.Context, name string, have *registry.Rec
 		return nil, registry.ErrNotModified
 	}
 	header := http.Header{}
-	mirror.MarkSlow(header, s.takes)
+	mirror.MarkSlow(header, s.takes, nil)
 	rec := new(mirror.Options).NewRecord(name, cmp.Or(s.status, http.StatusOK), header, []byte(s.body), 0)
 	rec.Wishes = s.wishes
 	return rec, nil

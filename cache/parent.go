@@ -65,6 +65,7 @@ func (c *Cache) Prepare(ctx context.Context, q ask.Question, reads *registry.Rea
 		var handOver func()
 		ctx, handOver = mirror.WithRelayedFor(duty.AtLeisure(ctx, mostLeisure), q.Name, q.Headers, q.Own)
 		defer handOver()
+		mirror.ImplyManifest(ctx, q.Name, u.naming(), func(name string) *registry.Record { return c.validRecord(u, name) })
 	}
 	var f found
 	if c.lookupOne(ctx, u, &query, now, until, &f); !wait && (f.class == classDown || f.stale) {
@@ -85,6 +86,15 @@ func (c *Cache) Prepare(ctx context.Context, q ask.Question, reads *registry.Rea
 		}
 		return a
 	}
+}
+
+// validRecord returns the record in memory of a name that no invalidation covers, or nil.
+func (c *Cache) validRecord(u *upstream, name string) *registry.Record {
+	e := c.mem.peek(registry.Key{Registry: u.Name, Name: name})
+	if e == nil || !c.evaluate(u, e, c.now()).Servable() || e.mode() > registry.ModeNone {
+		return nil
+	}
+	return e.rec
 }
 
 func failing(key registry.Key, f ask.Failure) func() ask.Answer {
@@ -171,7 +181,8 @@ func (c *Cache) answerLeaf(u *upstream, q ask.Question, f *found) ask.Answer {
 	held := c.mem.peek(q.Key)
 	firsthand := c.firsthandLocked(u, f)
 	isVariant := e != nil && e.key != q.Key
-	if replaced := held.known() && held.supersedes(e); replaced && !firsthand && !isVariant {
+	isBorrowed := u.can.Exact && f.hit && f.details&registry.DetailPeer != 0 // memory may not have it yet
+	if replaced := held.known() && held.supersedes(e) && !isBorrowed; replaced && !firsthand && !isVariant {
 		e = held
 		e.raise(c.modeOfLocked(e))
 	} else if e != nil {

@@ -216,6 +216,25 @@ func (s *story) formsAt(q twinRequest, e edition) []reply {
 	return forms
 }
 
+// heldAt returns what a node may make of its copies. In an outage, a request without Accept is one for */*.
+func (s *story) heldAt(q twinRequest, e edition, outage bool) (forms []reply) {
+	if !outage {
+		return s.formsAt(q, e)
+	}
+	requests := []twinRequest{q}
+	if other, acceptsAll := map[string]string{"": "*/*", "*/*": ""}[q.header["Accept"]]; acceptsAll {
+		q.header = maps.Clone(q.header)
+		q.header["Accept"] = other
+		requests = append(requests, q)
+	}
+	for _, q := range requests {
+		if forms = append(forms, s.formsAt(q, e)...); s.encoding != "" {
+			forms = append(forms, s.unpackedAt(q, e))
+		}
+	}
+	return forms
+}
+
 // unpackedAt returns what a node can make of a packed copy, if the origin cannot be asked
 // for a client that takes no gzip.
 func (s *story) unpackedAt(q twinRequest, e edition) reply {
@@ -269,10 +288,7 @@ func (s *story) read(n *node, q twinRequest) bool {
 				if i < s.gone {
 					gone = append(gone, s.formsAt(q, e)...)
 				} else if s.shared() || e.withdrawn != 0 {
-					held = append(held, s.formsAt(q, e)...)
-					if p.outage && s.encoding != "" {
-						held = append(held, s.unpackedAt(q, e))
-					}
+					held = append(held, s.heldAt(q, e, p.outage)...)
 				}
 			}
 			return gone, held

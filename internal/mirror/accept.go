@@ -124,7 +124,7 @@ func (r mediaRange) selects(t mediaRange) bool {
 	switch vendor := strings.Contains(r.subtype, "."); {
 	case r.refused || !vendor && len(r.parameters) == 0:
 		return false
-	case r.subtype == "*", vendor && !strings.Contains(r.subtype, "+"): // it leaves the format open
+	case r.subtype == "*", r.subtype == "", vendor && !strings.Contains(r.subtype, "+"): // it leaves the format open
 		return true
 	}
 	return format(r.subtype) == format(t.subtype)

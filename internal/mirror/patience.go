@@ -18,15 +18,28 @@ const (
 
 // MarkSlow notes in the header for [Options.NewRecord] how long the origin has taken, if that matters
 // for [Patience]. In the record, the time outlasts a restart and reaches other nodes.
-func MarkSlow(header http.Header, took time.Duration) {
+//
+// confirmed is the record that a 304 has confirmed, or nil. Its own time stays, because the next
+// whole response may be as slow as the last.
+func MarkSlow(header http.Header, took time.Duration, confirmed *registry.Record) {
+	key := tookKey
+	if confirmed != nil {
+		if before, ok := confirmed.Metadata.Get(tookKey); ok {
+			header[tookKey] = []string{before}
+		}
+		key = took304Key
+	}
 	if patienceFactor*took > LeastPatience {
-		header[tookKey] = []string{strconv.Itoa(int((took + time.Second - 1) / time.Second))}
+		header[key] = []string{strconv.Itoa(int((took + time.Second - 1) / time.Second))}
 	}
 }
 
 // Patience returns how long a client waits for the origin before it gets this copy.
 func Patience(rec *registry.Record) time.Duration {
-	text, _ := rec.Metadata.Get(tookKey)
-	seconds, _ := strconv.ParseUint(text, 10, 16) // 0 or the greatest value if it is invalid
-	return max(LeastPatience, patienceFactor*time.Duration(seconds)*time.Second)
+	took := func(key string) time.Duration {
+		text, _ := rec.Metadata.Get(key)
+		seconds, _ := strconv.ParseUint(text, 10, 16) // 0 or the greatest value if it is invalid
+		return time.Duration(seconds) * time.Second
+	}
+	return max(LeastPatience, patienceFactor*max(took(tookKey), took(took304Key)))
 }

@@ -18,7 +18,7 @@ type Ticket struct {
 	// These may be set until the lookup begins.
 	Purpose Purpose  // it stays on this node
 	Implied *Implied // so does this; nil: the origin must be asked
-	Target  string   // only if the name has it [Abbreviated], or without its ns
+	Target  string   // the client's, if the name has another: [Abbreviated], without its ns, or by digest
 
 	name    string
 	from    string // the provenance of the port that has let the client in
@@ -36,12 +36,6 @@ type parcel struct {
 	mu    sync.Mutex // protects the fields below
 	taken bool
 	own   Own
-}
-
-// An Implied is a response with status 200 that follows from another one, which the origin has just sent.
-type Implied struct {
-	Header http.Header
-	Body   []byte
 }
 
 // A Purpose says why a port makes a lookup.
@@ -127,7 +121,7 @@ func (o *Options) TicketOf(ctx context.Context, name string) *Ticket {
 	if HasHeaders(name) && !o.hashes(name, checked.fields) {
 		return nil
 	}
-	checked.Target, checked.checked = t.Target, true
+	checked.Target, checked.Implied, checked.checked = t.Target, t.Implied, true
 	if checked.back = t.back; t.from != o.Provenance {
 		checked.back = nil
 	}

@@ -1,8 +1,6 @@
 package server
 
 import (
-	"crypto/sha256"
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -19,16 +17,13 @@ func (c *conn) completePull(got *found) {
 	if !isNew || c.query.Private {
 		return
 	}
-	target, rec := c.request.target, got.Record
-	folder := target[:strings.LastIndexByte(target, '/')+1]
-	digest, said := rec.Metadata.Get("Docker-Content-Digest")
-	isManifest := said && strings.HasPrefix(target, "/v2/") && strings.HasSuffix(folder, "/manifests/")
-	if !isManifest || strings.Contains(target, "?") || mirror.Status(rec) != http.StatusOK {
+	target, manifest := c.setup.ByDigest(got.Record)
+	if manifest == nil {
 		return
 	}
 	fields := slices.Clone(c.fieldsForOrigin())
-	if target != folder+digest && digest == fmt.Sprintf("sha256:%x", sha256.Sum256(rec.Document)) {
-		c.storeImplied(folder+digest, fields, &mirror.Implied{Header: c.setup.Head(rec).Header(), Body: rec.Document})
+	if target != c.request.target {
+		c.storeImplied(target, fields, manifest)
 	}
 	if ttl, _ := c.setup.Rule("/v2/").TTLOf(http.StatusOK); ttl == 0 { // a working origin must answer that itself, perhaps with a challenge
 		header := http.Header{"Content-Type": {"application/json"}, "Docker-Distribution-Api-Version": {"registry/2.0"}}
@@ -48,6 +43,7 @@ func (c *conn) storeImplied(target string, fields mirror.Fields, response *mirro
 	}
 	ctx, ticket := o.NewTicket(c.server.base, q.Name, fields)
 	q.OnlyCached, ticket.Purpose, ticket.Implied = false, mirror.ToPrefetch, response
+	ticket.Target = strings.Clone(c.request.target)
 	ticket.Take()
 	_, _ = c.guest.Lookup(ctx, q) // nobody waits for it
 }

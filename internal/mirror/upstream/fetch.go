@@ -85,12 +85,13 @@ func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Reco
 		return nil, err
 	}
 	var got content
+	var unchanged *registry.Record
 	var err error
 	switch {
 	case confirmed && v.why != "":
 		resp.Body, err = f.openHeld()
 	case confirmed:
-		got = content{f.held.Document, f.heldHead.Body}
+		got, unchanged = content{f.held.Document, f.heldHead.Body}, f.held
 	case v.why == "":
 		got, v.why, err = f.receive(ctx, resp, v.windows.TTL > 0)
 	}
@@ -113,7 +114,7 @@ func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Reco
 	if redirected {
 		mirror.MarkRedirected(resp.Header)
 	}
-	mirror.MarkSlow(resp.Header, time.Since(f.began))
+	mirror.MarkSlow(resp.Header, time.Since(f.began), unchanged)
 	mirror.MarkSelection(resp.Header, f.selection(resp.Header))
 	rec := f.options.NewRecord(f.name, resp.StatusCode, resp.Header, got.document, v.age)
 	if got.body.ID != "" {

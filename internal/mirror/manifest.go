@@ -1,0 +1,50 @@
+package mirror
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+// An Implied is a response with status 200 that follows from another one, which the origin has just sent.
+type Implied struct {
+	Header http.Header
+	Body   []byte
+}
+
+// ByDigest returns the target at which a container registry has the manifest in a record under its
+// digest, and the response there. That is nil for any other record.
+func (o *Options) ByDigest(rec *registry.Record) (target string, _ *Implied) {
+	digest, said := rec.Metadata.Get("Docker-Content-Digest")
+	path, _, _ := strings.Cut(rec.Key.Name, "#")
+	folder := path[:strings.LastIndexByte(path, '/')+1]
+	if isManifest := said && strings.HasPrefix(path, "v2/") && strings.HasSuffix(folder, "/manifests/"); !isManifest || strings.Contains(path, "?") {
+		return "", nil
+	}
+	h := o.Head(rec)
+	if h.Status != http.StatusOK || digest != fmt.Sprintf("sha256:%x", sha256.Sum256(rec.Document)) {
+		return "", nil
+	}
+	return "/" + folder + digest, &Implied{h.Header(), rec.Document}
+}
+
+// ImplyManifest spares the registry a pull if a leaf asks for the digest of a manifest that it has just got
+// by its tag. The ticket's Target has that tag. stored returns the record of a name, or nil. o may be nil.
+func ImplyManifest(ctx context.Context, name string, o *Options, stored func(name string) *registry.Record) {
+	t := TicketIn(ctx, name)
+	if t == nil || t.Target == "" || o == nil {
+		return
+	}
+	nameOf := func(target string) string {
+		return string(o.AppendDigest(o.AppendName(nil, target, t.fields), t.fields))
+	}
+	if rec := stored(nameOf(t.Target)); rec != nil && o.Head(rec).Selected(t.fields) {
+		if target, manifest := o.ByDigest(rec); manifest != nil && nameOf(target) == name {
+			t.Implied = manifest
+		}
+	}
+}

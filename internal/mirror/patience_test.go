@@ -1,0 +1,28 @@
+package mirror_test
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/registry"
+)
+
+func TestPatienceFollowsTheLastWholeResponseAndTheLast304(t *testing.T) {
+	var rec *registry.Record
+	for i, step := range []struct {
+		whole      bool
+		took, want time.Duration
+	}{{true, 8, 32}, {false, 0, 32}, {false, 10, 40}, {false, 0, 32}, {true, 1, 5}} {
+		if step.whole {
+			rec = nil
+		}
+		header := http.Header{}
+		mirror.MarkSlow(header, step.took*time.Second, rec)
+		rec = options(nil).NewRecord("a#", 200, header, nil, 0)
+		if got := mirror.Patience(rec); got != step.want*time.Second {
+			t.Errorf("step %d: %s, want %d s", i, got, step.want)
+		}
+	}
+}
