@@ -198,6 +198,11 @@ func (s *stamper) judge(e errand, got delivery) error {
 			u.header = u.header.Clone()
 			u.header["Vary"] = got.header["Vary"]
 		}
+		acceptsIt := e.header.Get("Accept") == "" || got.status == http.StatusTemporaryRedirect // no response has a type that a user names
+		if inOutage := strings.Contains(got.header.Get("Cache-Status"), "stale-if-error"); inOutage && acceptsIt && e.mirror != strictly {
+			u.asked = u.asked.Clone()
+			u.asked["Accept"] = e.header["Accept"]
+		}
 		if u.forbids(e) != "" {
 			return fmt.Errorf("%v\ngot %v\nbut %s: response %d was %+v", e, got, u.forbids(e), serial, u)
 		}

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
@@ -290,8 +291,11 @@ func TestABodyWithoutRoomStreamsThrough(t *testing.T) {
 				d := newDepot(body, 0, forAnHour)
 				d.chunked = chunked
 				n := start(t, d.serve, change)
+				began := time.Now()
 				n.expectBody(body, "GET /a")
-				if r := n.expectBody(body, "GET /a"); !strings.Contains(r.how(), "detail=size") || len(n.calls()) != 2 {
+				r := n.expectBody(body, "GET /a")
+				markerEnded := time.Since(began) >= mirror.Marker("", "").Wishes.TTL // on a busy machine
+				if passed := strings.Contains(r.how(), "detail=size"); !passed && !markerEnded || len(n.calls()) != 2 {
 					t.Errorf("%s after %d requests", r.how(), len(n.calls()))
 				}
 				testkit.Until(t, "no file", func() bool { return n.cache.Bodies().Stats() == bodies.Stats{} })

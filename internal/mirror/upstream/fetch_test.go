@@ -100,6 +100,16 @@ func TestA304RenewsTheHeadersAndKeepsTheBody(t *testing.T) {
 	}
 }
 
+func TestTheCopyOfAnotherVariantIsNotRevalidated(t *testing.T) {
+	r := newRig(t, func(o *mirror.Options) { o.Forward = []string{"X-Id"} })
+	r.answer(200, `Etag: "1"|Vary: X-Id`, "for the first client")
+	held := r.lookup("a#", "", nil).rec
+	r.answer(304, "", "")
+	if got := r.lookup("a#", "X-Id: 1", held); !strings.Contains(fmt.Sprint(got.err), "without conditions") {
+		t.Errorf("the cache got %+v, %v", got.head, got.err)
+	}
+}
+
 func TestA304GivesNoClientTheBodyOfAnotherVariant(t *testing.T) {
 	r := newRig(t, func(o *mirror.Options) { o.Forward = []string{"X-Id"} })
 	for _, c := range []struct {
