@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/edgecache/edgecache/internal/testkit"
 )
@@ -21,6 +22,7 @@ func TestEachNodeServesTheNewestFittingCopyOfTheCluster(t *testing.T) {
 	m.origin.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, body(r.RequestURI)) })
 	for i, accept := range []string{"text/plain", "text/plain, a/b"} {
 		version.Add(1)
+		<-time.After(time.Duration(i) * 2 * time.Second) // nodes compare ages, to which a copy's way adds some
 		for target := range sizes {
 			m.read(m.nodes[i].url(passing, target), "Accept", accept, "X-Org", "a")
 		}
