@@ -17,6 +17,7 @@ import (
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/duty"
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -224,9 +225,25 @@ func clientOf(q *registry.Query) netip.Addr {
 // pacing returns a context in which a source can count further requests of the call
 // that had this ticket, see [registry.Pace].
 func (u *upstream) pacing(ctx context.Context, t *ratelimit.Ticket) context.Context {
+	return outbound.Prepaid(u.pacingAll(ctx, t))
+}
+
+// pacingAll is pacing for a watch or a proxy, of which the cache counts no request itself.
+func (u *upstream) pacingAll(ctx context.Context, t *ratelimit.Ticket) context.Context {
 	return registry.Pacing(ctx, func(ctx context.Context, timeout time.Duration) {
-		if u.limiter.Charge(ctx, t, timeout); ctx.Err() == nil {
+		if u.limiter.Charge(ctx, t, timeout); !errors.Is(ctx.Err(), context.Canceled) {
 			u.breaker.CountCall()
+		}
+	})
+}
+
+// Pacing returns a context in which [registry.Pace] counts requests that reach a registry
+// past the cache, such as those of a proxy or a feed. client is the zero Addr for background work.
+func (c *Cache) Pacing(ctx context.Context, registryName string, client netip.Addr) context.Context {
+	t := ratelimit.TicketFor(ratelimit.ClientOf(client))
+	return registry.Pacing(ctx, func(ctx context.Context, timeout time.Duration) {
+		if u := c.ups.Load().byName[registryName]; u != nil { // ctx may outlast a reload
+			registry.Pace(u.pacingAll(ctx, &t), timeout)
 		}
 	})
 }

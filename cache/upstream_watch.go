@@ -375,7 +375,7 @@ func (ws *watches) watchOnce(ctx context.Context, w *watch) error {
 		ws.watchChanged(w, false)
 	})
 	defer silence.Stop()
-	call, meter := registry.MeterAge(u.pacing(ws.withUse(ctx, w), &ratelimit.Ticket{}))
+	call, meter := registry.MeterAge(u.pacingAll(ws.withUse(ctx, w), &ratelimit.Ticket{}))
 	emit := func(ev registry.Event) {
 		was, _ := w.progress(ws.now())
 		if !ofAll(ev) || w.synced.Load() > 0 {

@@ -20,6 +20,7 @@ import (
 	"github.com/edgecache/edgecache/http/internal/auth"
 	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/internal/netio/headers"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -107,22 +108,11 @@ func (c *call) outgoing(ctx context.Context) (*http.Request, error) {
 	return req, nil
 }
 
-// ofConnection are the headers that concern one connection (RFC 9110, section
-// 7.6.1), or that each server writes itself.
-var ofConnection = []string{
-	"Connection", "Content-Length", "Date", "Expect", "Host", "Keep-Alive", "Proxy-Authenticate", "Proxy-Authorization", "Proxy-Connection",
-	"Te", "Trailer", "Transfer-Encoding", "Upgrade",
-}
-
-// endToEnd removes the headers that must not be passed on.
+// endToEnd removes the headers that concern one connection, or that each server writes itself.
 func endToEnd(h http.Header) {
-	for _, line := range h.Values("Connection") {
-		for name := range strings.SplitSeq(line, ",") {
-			h.Del(strings.TrimSpace(name))
-		}
-	}
-	for _, name := range ofConnection {
-		h.Del(name)
+	outbound.EndToEnd(h)
+	for _, name := range []string{"Date", "Expect", "Host"} {
+		delete(h, name)
 	}
 }
 

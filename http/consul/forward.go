@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/http/face"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -182,11 +183,10 @@ func (a *api) forward(c face.Call, u *Upstream) error {
 // answers stay for an outage only if they may still be true.
 func (u *Upstream) invalidate(c face.Call, req *http.Request, changed []registry.Selector, resp *http.Response, err error) {
 	replacing, canReplace := c.(face.ReplacingCall)
-	switch done := err == nil && resp.StatusCode < 400; {
-	case done && canReplace && u.certain(req, changed):
+	switch outcome := outbound.OutcomeOf(resp, err); {
+	case outcome == outbound.Done && canReplace && u.certain(req, changed):
 		replacing.Replaced(changed)
-	case err != nil && unreached(err):
-	case done, err != nil, resp.StatusCode >= 500:
+	case outcome == outbound.Done, outcome == outbound.Unknown:
 		c.Invalidate(changed)
 	}
 }

@@ -2,14 +2,15 @@ package consul
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"strings"
 	"sync"
@@ -47,11 +48,14 @@ type Upstream struct {
 	KeyStores []KeyStore
 	// Sole says that the node has all services of this Consul as they are, and no others.
 	Sole bool
+	// Shared has the list of servers, the rate limiter and the counter of the registry.
+	Shared outbound.Shared
 
 	conns   *outbound.Pool
 	waiting atomic.Int64 // requests that Consul answers when something changes
 	most    int64
 	selves  selves
+	agentUp atomic.Bool // the first address has answered the last request that was meant for its agent
 }
 
 // Open prepares the connections. Close closes those that are idle.
@@ -62,6 +66,7 @@ func (u *Upstream) Open() error {
 	}
 	u.conns = outbound.NewPool(fetch.Plain(maxConns))
 	u.conns.TLSClientConfig, u.conns.DisableCompression = cfg, true
+	u.Shared.Servers = cmp.Or(u.Shared.Servers, outbound.NewServers(len(u.Address)))
 	u.most = maxWaitingHTTP
 	for _, address := range u.Address {
 		if strings.HasPrefix(address, "http://") {
@@ -80,32 +85,48 @@ const answerTime = time.Minute
 
 var errSlow = errors.New("no answer in time")
 
-// ask sends a request to the first address that can be reached. The services of
-// an agent are known to that agent alone, so requests about them go to the first
-// address only.
+// hedgeAfter is the silence after which a read also goes to the next address.
+const hedgeAfter = 3 * time.Second
+
+// ask sends a request to the address that works. wait is how long Consul may delay its answer.
 func (u *Upstream) ask(req *http.Request, wait time.Duration) (*http.Response, error) {
 	ctx, cancel := context.WithCancelCause(req.Context())
 	timer := time.AfterFunc(answerTime+wait, func() { cancel(errSlow) })
 	defer timer.Stop()
-	var errs []error
-	for _, address := range u.Address {
-		out, err := u.request(ctx, req, address)
+	writes := req.Method != http.MethodGet && req.Method != http.MethodHead
+	client, _ := netip.ParseAddr(req.Header.Get("X-Forwarded-For")) // the node has set it, except in its own requests
+	u.Shared.Pace(ctx, client, writes || !client.IsValid())         // those delay a write or a cached answer
+	servers := u.serversFor(req.URL.Path)
+	send := func(ctx context.Context, at int) (*http.Response, error) {
+		out, err := u.request(ctx, req, u.Address[at])
 		if err != nil {
 			return nil, err
 		}
 		resp, err := u.conns.RoundTrip(out)
-		if err == nil {
-			return resp, nil
+		if at == 0 && servers != u.Shared.Servers {
+			u.agentUp.Store(err == nil)
 		}
-		if ctx.Err() != nil {
-			err = context.Cause(ctx)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", u.Address[at], cmp.Or(context.Cause(ctx), err))
 		}
-		errs = append(errs, fmt.Errorf("%s: %w", address, err))
-		if !unreached(err) || strings.HasPrefix(req.URL.Path, "/v1/agent/") {
-			break
-		}
+		return resp, nil
 	}
-	return nil, errors.Join(errs...)
+	if writes {
+		return servers.Write(ctx, send)
+	}
+	return servers.Read(ctx, wait, hedgeAfter, send)
+}
+
+// serversFor returns who may get a request. The services and checks of an agent are known to that agent
+// alone, so requests about them go to the first address only. A new session may name those checks.
+func (u *Upstream) serversFor(path string) *outbound.Servers {
+	switch {
+	case strings.HasPrefix(path, ofAgent):
+		return outbound.NewServers(1)
+	case path == "/v1/session/create" && u.agentUp.Load():
+		return outbound.NewServers(len(u.Address))
+	}
+	return u.Shared.Servers
 }
 
 // token returns the registry's token, or "".
@@ -220,12 +241,6 @@ func (s *selves) last(req *http.Request, why error) (*http.Response, error) {
 // credentials returns a hash of what says for whom a request speaks.
 func credentials(req *http.Request) [sha256.Size]byte {
 	return sha256.Sum256(fmt.Appendf(nil, "%q %q %q", req.Header.Values("X-Consul-Token"), req.Header.Values("Authorization"), req.URL.Query()["token"]))
-}
-
-// unreached reports whether a request was certainly not sent.
-func unreached(err error) bool {
-	dial, ok := errors.AsType[*net.OpError](err)
-	return ok && dial.Op == "dial"
 }
 
 // request returns req for one address.

@@ -7,31 +7,14 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/netio/headers"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
-// hopByHop are the headers that concern one connection or the next proxy.
-var hopByHop = []string{"Connection", "Keep-Alive", "Proxy-Authenticate", "Proxy-Authentication-Info", "Proxy-Authorization",
-	"Proxy-Connection", "Te", "Trailer", "Transfer-Encoding", "Upgrade"}
-
-// forAllRecipients stay even if Connection names them, which RFC 9110 forbids. Without
-// them, a response for one user would look like one for all.
-var forAllRecipients = []string{"Cache-Control", "Cdn-Cache-Control", "Content-Encoding", "Set-Cookie", "Vary"}
-
 // IsHopByHop reports whether a header with this canonical name never crosses a mirror.
-func IsHopByHop(name string) bool { return slices.Contains(hopByHop, name) }
+func IsHopByHop(name string) bool { return outbound.IsHopByHop(name) }
 
-// EndToEnd removes the headers that concern one connection, and Content-Length.
-func EndToEnd(h http.Header) {
-	for name := range headers.Members(h["Connection"]...) {
-		if name = http.CanonicalHeaderKey(name); !slices.Contains(forAllRecipients, name) {
-			delete(h, name)
-		}
-	}
-	for _, name := range hopByHop {
-		delete(h, name)
-	}
-	delete(h, "Content-Length")
-}
+// EndToEnd removes the headers that never cross a mirror.
+func EndToEnd(h http.Header) { outbound.EndToEnd(h) }
 
 // ParseDate reads a date in one of the three forms of HTTP, in any case. Unlike
 // [http.ParseTime] it refuses further spaces and missing digits, because an invalid

@@ -158,7 +158,7 @@ func (o Options) Validate() error {
 	o = o.WithDefaults()
 	_, tlsErr := o.TLS.Config(outbound.CAReplace)
 	errs := []error{checkAddress(o.Address), o.checkHosts(), o.checkListener(), o.checkServerNames(), tlsErr, o.checkCredentials(), o.checkRules()}
-	errs = append(errs, o.Outbound().Mistakes(slices.Concat(hopByHop, setByMirror)...)...)
+	errs = append(errs, o.Outbound().Mistakes(slices.Concat(outbound.HopByHop(), setByMirror)...)...)
 	for _, name := range o.Vary {
 		errs = append(errs, o.checkHeader("vary", name))
 	}

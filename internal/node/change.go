@@ -150,7 +150,7 @@ func (n *Node) takeOver(ctx context.Context, c *change, opened sources) error {
 		return n.reloadCache(cfg, opened)
 	}
 	var places *nacosface.Places
-	through, err := newUpstream(cfg)
+	through, err := n.newUpstream(cfg, opened)
 	if err == nil {
 		places, err = nacosPlaces(cfg)
 	}

@@ -11,14 +11,14 @@ import (
 )
 
 // newUpstream returns the Consul that consul.proxy means, or nil if that is off.
-func newUpstream(cfg *config.Config) (*face.Upstream, error) {
+func (n *Node) newUpstream(cfg *config.Config, opened sources) (*face.Upstream, error) {
 	r, err := cfg.ProxiedConsul()
 	if r == nil || err != nil {
 		return nil, err
 	}
 	o := r.Options.(*consul.Options)
 	u := &face.Upstream{Registry: r.Name, Address: o.Addresses(), TLS: o.TLS, Query: url.Values{}, Token: o.Secret, Name: askedFor(r.Ask),
-		KeyStores: cfg.KeyStores(), Sole: isSole(cfg, r)}
+		KeyStores: cfg.KeyStores(), Sole: isSole(cfg, r), Shared: n.shared(opened, r.Name)}
 	for key, value := range map[string]string{"dc": o.Datacenter, "ns": o.Namespace, "partition": o.Partition} {
 		if value != "" {
 			u.Query.Set(key, value)

@@ -5,7 +5,7 @@ import "testing"
 // The client's token may not see all that it changes.
 func TestTheProxyAsksForNamesWithTheRegistrysToken(t *testing.T) {
 	cfg := parseConfig(t, "consul: {proxy: on}\nregistries: [{name: one, type: consul, token: the node's}]\n")
-	u, err := newUpstream(cfg)
+	u, err := new(Node).newUpstream(cfg, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

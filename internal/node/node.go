@@ -203,7 +203,7 @@ func (n *Node) newEngine(cfg *config.Config) error {
 
 // newServers makes the parts that answer clients.
 func (n *Node) newServers(cfg *config.Config) error {
-	through, err := newUpstream(cfg)
+	through, err := n.newUpstream(cfg, n.sources)
 	if err != nil {
 		return err
 	}

@@ -1,8 +1,10 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"os"
 	"path/filepath"
 
@@ -97,6 +99,15 @@ func (s source) orRunning(running source) source {
 	s.Adapter = running.Adapter
 	if files, ok := s.Adapter.(*file.Source); ok {
 		files.Reread()
+	}
+	return s
+}
+
+// shared returns what a proxy shares with a registry.
+func (n *Node) shared(opened sources, name string) outbound.Shared {
+	s := outbound.Shared{Pacing: func(ctx context.Context, client netip.Addr) context.Context { return n.cache.Pacing(ctx, name, client) }}
+	if a, ok := opened[name].Adapter.(interface{ Servers() *outbound.Servers }); ok {
+		s.Servers = a.Servers()
 	}
 	return s
 }

@@ -164,6 +164,9 @@ func (s *Source) Can() registry.Capabilities {
 // to be verified.
 func (s *Source) Identity() string { return s.identity }
 
+// Servers returns what chooses among the addresses, for a proxy to the same Consul.
+func (s *Source) Servers() *outbound.Servers { return s.client.Servers() }
+
 // Close closes idle connections, unless another source shares them. Calls under
 // way continue until their contexts end.
 func (s *Source) Close() error {

@@ -1,6 +1,7 @@
 package fetch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,7 +22,6 @@ type Client struct {
 	addresses []address
 	transport *http.Transport // nil: that of the options makes the requests
 	http      http.Client
-	first     atomic.Int32 // position of the address that is tried first
 	open      atomic.Int32 // number of the transport's connections
 }
 
@@ -36,6 +36,7 @@ func New(o Options) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	o.Servers = cmp.Or(o.Servers, outbound.NewServers(len(addresses)))
 	if o.Transport != nil {
 		return &Client{options: o, addresses: addresses, http: http.Client{Transport: o.Transport, CheckRedirect: checkAnyRedirect}}, nil
 	}
@@ -82,7 +83,10 @@ func (c *Client) Close() {
 
 // Address returns the base URL that the next Get tries first, without
 // credentials.
-func (c *Client) Address() string { return c.addresses[c.first.Load()].url.String() }
+func (c *Client) Address() string { return c.addresses[c.Servers().First()].url.String() }
+
+// Servers returns what chooses among the addresses, for others who ask the same servers.
+func (c *Client) Servers() *outbound.Servers { return c.options.Servers }
 
 // Get asks the addresses in turn until one answers, and begins with the last
 // one that worked. It goes on to the next address after a connection error, a
@@ -90,6 +94,7 @@ func (c *Client) Address() string { return c.addresses[c.first.Load()].url.Strin
 // answer came from a cache in between, Get attests its age to the caller of the
 // adapter, see [registry.Attest]. If a node of edgecache has nothing as young as
 // the request's Cache-Control demands, Get takes what that node holds.
+// Get counts its requests, so the caller needs no [registry.Pace].
 //
 // The error matches [registry.ErrNotModified] for a 304 and
 // [registry.ErrNotFound] for a 404 or 410. With these errors Get also returns a
@@ -111,51 +116,49 @@ func (c *Client) Get(ctx context.Context, r Request) (*Response, error) {
 }
 
 func (c *Client) get(ctx context.Context, r *Request) (*Response, error) {
+	outbound.Pace(ctx)
 	if r.Timeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, r.Timeout)
 		defer cancel()
 	}
-	n := len(c.addresses)
-	first := int(c.first.Load())
-	if only, err := c.absolute(r.Path); err != nil {
+	only, err := c.absolute(r.Path)
+	if err != nil {
 		return nil, c.failed(err)
-	} else if only >= 0 {
-		first, n = only, 1
 	}
+	if only >= 0 {
+		resp, err := c.attempt(ctx, r, only)
+		if movesOn(err) {
+			c.Servers().Leave(only)
+		}
+		return resp, err
+	}
+	var resp *Response
 	var errs []error
-	for i := range n {
-		at := (first + i) % len(c.addresses)
-		resp, err := c.bounded(ctx, r, at, n-i)
-		if resp != nil || !movesOn(err) {
-			if c.first.Swap(int32(at)) != int32(at) {
-				c.options.Logger.Info("registry answers at another address",
-					"registry", c.options.Registry, "address", c.addresses[at].url.String())
-			}
-			return resp, err
+	c.Servers().Try(ctx, func(share context.Context, at int) bool {
+		if r.LongPoll {
+			share = ctx
 		}
-		errs = append(errs, err)
-		if ctx.Err() != nil {
-			break
+		if len(errs) > 0 {
+			outbound.Pace(share)
 		}
-	}
-	// A long poll may have used all the time, so that no other address was
-	// asked. The next Get therefore begins with the address after the one that
-	// failed.
-	c.first.CompareAndSwap(int32(first), int32((first+1)%len(c.addresses)))
-	return nil, united(errs)
+		if resp, err = c.attempt(share, r, at); resp == nil && movesOn(err) {
+			errs = append(errs, err)
+			err = united(errs)
+			return false
+		}
+		if len(errs) > 0 && at != c.Servers().First() && ctx.Err() == nil {
+			c.options.Logger.Info("registry answers at another address",
+				"registry", c.options.Registry, "address", c.addresses[at].url.String())
+		}
+		return true
+	})
+	return resp, err
 }
 
-// bounded asks one address. If others are left after it, each of them gets an
-// equal share of the remaining time.
-func (c *Client) bounded(ctx context.Context, r *Request, at, left int) (*Response, error) {
-	attempt := ctx
-	if deadline, ok := ctx.Deadline(); ok && left > 1 && !r.LongPoll {
-		var cancel context.CancelFunc
-		attempt, cancel = context.WithTimeout(ctx, time.Until(deadline)/time.Duration(left))
-		defer cancel()
-	}
-	resp, err := c.ask(attempt, r, c.addresses[at])
+// attempt asks one address.
+func (c *Client) attempt(ctx context.Context, r *Request, at int) (*Response, error) {
+	resp, err := c.ask(ctx, r, c.addresses[at])
 	if err != nil && errors.Is(ctx.Err(), context.Canceled) {
 		return nil, &registry.UpstreamError{Registry: c.options.Registry, Harmless: true, Err: ctx.Err()}
 	}

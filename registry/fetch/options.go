@@ -34,8 +34,9 @@ type TLS outbound.TLS
 
 // Options configure a Client.
 type Options struct {
-	Registry string   // name of the registry, for errors
-	Address  []string // base URLs; they are tried in order, beginning with the last one that worked
+	Registry string            // name of the registry, for errors
+	Address  []string          // base URLs; they are tried in order, beginning with the last one that worked
+	Servers  *outbound.Servers // chooses among Address, and has as many; nil: the client shares that choice with nobody
 	TLS      TLS
 	Config   *tls.Config                           // in place of TLS, for settings that are not in files; nil: none
 	Proxy    func(*http.Request) (*url.URL, error) // nil: as the environment says

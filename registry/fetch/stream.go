@@ -3,6 +3,8 @@ package fetch
 import (
 	"context"
 	"io"
+
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
 // Stream asks the address that worked last, and returns the body of the answer
@@ -11,14 +13,15 @@ import (
 // those of Get. After a failure that another address might not have, the next
 // call asks the next one.
 func (c *Client) Stream(ctx context.Context, r Request) (*Response, io.ReadCloser, error) {
-	at := c.first.Load()
+	outbound.Pace(ctx)
+	at := c.Servers().First()
 	resp, res, err := c.send(ctx, &r, c.addresses[at])
 	attest(ctx, resp)
 	if res != nil {
 		return resp, res.Body, nil
 	}
 	if ctx.Err() == nil && movesOn(err) {
-		c.first.CompareAndSwap(at, (at+1)%int32(len(c.addresses)))
+		c.Servers().Leave(at)
 	}
 	return resp, nil, err
 }

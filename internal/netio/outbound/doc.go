@@ -13,6 +13,8 @@
 //     [Pool] bounds how often it repeats a request.
 //     [ThirdParty] is the transport for URLs that the operator did not write.
 //     [Inline] makes ordinary reads with less work.
+//   - [Servers] chooses among the addresses of a source, and [OutcomeOf] says what became of a write.
+//   - [Pace] and [Shared] put requests under the rate limiter and the counter of their registry.
 //   - [Identity] is the digest of a registry's options.
 //
 // Package login, below this one, has the section `auth`.

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"golang.org/x/net/http/httpguts"
+
+	"github.com/edgecache/edgecache/internal/netio/headers"
 )
 
 // HeaderValue returns a text without the line breaks at its end, which a YAML
@@ -41,4 +43,31 @@ func Authorize(h http.Header, headers map[string]string, token string) {
 	if token != "" {
 		h.Set("Authorization", "Bearer "+token)
 	}
+}
+
+// hopByHop are the headers that concern one connection or the next proxy.
+var hopByHop = []string{"Connection", "Keep-Alive", "Proxy-Authenticate", "Proxy-Authentication-Info", "Proxy-Authorization",
+	"Proxy-Connection", "Te", "Trailer", "Transfer-Encoding", "Upgrade"}
+
+// forAllRecipients stay even if Connection names them, which RFC 9110 forbids. Without
+// them, a response for one user would look like one for all.
+var forAllRecipients = []string{"Cache-Control", "Cdn-Cache-Control", "Content-Encoding", "Set-Cookie", "Vary"}
+
+// HopByHop returns the canonical names of the headers that never cross a proxy.
+func HopByHop() []string { return slices.Clone(hopByHop) }
+
+// IsHopByHop reports whether a header with this canonical name never crosses a proxy.
+func IsHopByHop(name string) bool { return slices.Contains(hopByHop, name) }
+
+// EndToEnd removes the headers that concern one connection, and Content-Length.
+func EndToEnd(h http.Header) {
+	for name := range headers.Members(h["Connection"]...) {
+		if name = http.CanonicalHeaderKey(name); !slices.Contains(forAllRecipients, name) {
+			delete(h, name)
+		}
+	}
+	for _, name := range hopByHop {
+		delete(h, name)
+	}
+	delete(h, "Content-Length")
 }

@@ -1,0 +1,66 @@
+package outbound
+
+import (
+	"context"
+	"math"
+	"net/netip"
+	"sync/atomic"
+	"time"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+type prepaidKey struct{}
+
+// Prepaid returns a context whose first request has had its turn and is counted, as that of a lookup.
+func Prepaid(ctx context.Context) context.Context {
+	return context.WithValue(ctx, prepaidKey{}, new(atomic.Bool))
+}
+
+// Pace is [registry.Pace] for code that calls it before every request, whether of a lookup or a watch.
+// Only a request without a deadline waits for its turn, because a timeout would count against the source.
+func Pace(ctx context.Context) {
+	used, prepaid := ctx.Value(prepaidKey{}).(*atomic.Bool)
+	switch _, hurried := ctx.Deadline(); {
+	case prepaid && !used.Swap(true):
+	case prepaid:
+		registry.Pace(ctx, 0) // the next call waits instead
+	case hurried:
+		paceWithin(ctx, 0)
+	default:
+		registry.Pace(ctx, math.MaxInt64)
+	}
+}
+
+// paceWithin gives up a turn that does not come in time. The turns of requests
+// that nothing slows down would otherwise pile up, and starve the lookups.
+func paceWithin(ctx context.Context, patience time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	registry.Pace(ctx, math.MaxInt64)
+}
+
+// Shared is what a proxy shares with the registry that reads from the same servers.
+type Shared struct {
+	Servers *Servers // nil: the proxy needs a list of its own
+	// Pacing returns a context with the registry's rate limiter and counter. nil: it has none.
+	Pacing func(ctx context.Context, client netip.Addr) context.Context
+}
+
+// forwardPatience is below the 3 s after which clients of Nacos give up.
+const forwardPatience = 2 * time.Second
+
+// Pace counts a request that a proxy passes on. It refuses none, because the node has no other answer.
+// A read waits a while for its turn. A write never waits, since a late heartbeat can end a session.
+func (s Shared) Pace(ctx context.Context, client netip.Addr, write bool) {
+	if s.Pacing == nil {
+		return
+	}
+	patience := forwardPatience
+	if write {
+		patience = 0
+	} else if deadline, ok := ctx.Deadline(); ok {
+		patience = min(patience, time.Until(deadline)/4)
+	}
+	paceWithin(s.Pacing(ctx, client), patience)
+}
