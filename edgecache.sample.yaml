@@ -249,7 +249,8 @@ registries:
 #    address: ["http://127.0.0.1:8500"]  # one or several, tried in order
 #    token_file: ""                      # or token
 #    tls: {ca: "", cert: "", key: ""}
-#    warm: auto                          # load unasked: auto (all, up to 1000), all, watched (in use before the restart), or names
+#    warm: auto                          # load unasked: auto (spare copies), all, watched (in use before the restart), or names
+#    warm_rate: 1                        # calls a second for spare copies, of all members together
 #    kv: [config/]                       # prefixes of the keys to cache
 #    ttl: 60s                            # any key of cache
 #  - name: kubernetes

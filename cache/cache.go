@@ -32,6 +32,7 @@ type Cache struct {
 	lists     *lists
 	fence     *fence
 	loads     *loads
+	sweeper   *sweeper
 
 	confirmations confirmations
 	cutOff        cutOff
@@ -97,6 +98,7 @@ func (c *Cache) makeParts() {
 	c.watches = &watches{core: core, peers: c.peers, entries: c.entries, fills: c.fills, lists: c.lists, refresher: c.refresher, unsettled: make(chan struct{}, 1)}
 	c.fence = &fence{core: core, journal: journal, disk: c.disk, peers: c.peers, entries: c.entries, fills: c.fills}
 	c.loads = &loads{core: core, disk: c.disk, fills: c.fills, lists: c.lists}
+	c.sweeper = &sweeper{core: core, disk: c.disk, fills: c.fills, lists: c.lists, watches: c.watches}
 
 	c.refresher.fetch, c.refresher.asksOwner = c.fills.fetchSoon, c.peers.asksOwner
 	c.fills.announce, c.fills.invalidate = c.watches.announce, c.invalidate
@@ -174,9 +176,8 @@ func (c *Cache) startFollowing(all []*upstream) {
 // the first load fetches.
 func (c *Cache) startKeeping(all []*upstream, start bool) {
 	for _, u := range all {
-		if u.warms() || u.warmsIfFew() {
-			c.spawn(func() { c.loads.keepWarm(u) })
-			c.spawn(func() { c.loads.sweepWarm(u, start) })
+		if u.warms() || u.sparesAll() {
+			c.sweeper.start(u, start)
 		}
 	}
 }

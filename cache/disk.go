@@ -100,7 +100,8 @@ func (d *disk) queueWriteLocked(held, e *entry) {
 			e.savedAt.Store(held.savedAt.Load())
 			sameConfirmation := held.asOf == e.asOf && held.confirmed == e.confirmed && held.watch == e.watch
 			onlyFailed := sameConfirmation && held.empties == e.empties && held.mode() == e.mode() // the disk keeps no failures
-			if storedFlags(held) == storedFlags(e) && (onlyFailed || d.onlyConfirmsLocked(held, e)) {
+			needless := onlyFailed || d.onlyConfirmsLocked(held, e) || d.leftToBackfillLocked(held, e)
+			if needless && storedFlags(held) == storedFlags(e) {
 				return
 			}
 		}

@@ -3,7 +3,9 @@ package cache
 import (
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/upkeep"
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/registry"
 )
 
 const (
@@ -92,7 +94,7 @@ func (d *disk) forgetSaved() {
 		d.order.Unlock()
 	}
 	for _, u := range d.ups.Load().all {
-		u.warm.forgetSaved()
+		u.warm.noteUnsaved()
 	}
 	d.wakeBackfill()
 }
@@ -101,7 +103,7 @@ func (d *disk) forgetSaved() {
 // whether it queued the entry.
 func (d *disk) queueWriteAgain(e *entry) bool {
 	u := d.ups.Load().byName[e.key.Registry]
-	if u == nil || !d.lacks(e, u.diskLag(backfillAge)) {
+	if u == nil || !d.lacks(e, d.lagOf(u, e)) {
 		return false
 	}
 	d.order.Lock()
@@ -114,6 +116,28 @@ func (d *disk) queueWriteAgain(e *entry) bool {
 		return false
 	}
 	return d.enqueueLocked(e.key, e, e.confirmedAt())
+}
+
+// lagOf returns how much older an entry may be on disk than in memory.
+func (d *disk) lagOf(u *upstream, e *entry) time.Duration {
+	lag := u.diskLag(backfillAge)
+	if e.watch != nil && u.keeps(e.key.Name) && !d.inUseAt(e.key, e, d.now()) {
+		return max(lag, upkeep.Rest(e.windows.Serve))
+	}
+	return lag
+}
+
+// leftToBackfillLocked reports whether e only confirms held, a kept name, and can wait for the next
+// pass. Each write of its own would cost a page and an fsync.
+func (d *disk) leftToBackfillLocked(held, e *entry) bool {
+	u := d.ups.Load().byName[e.key.Registry]
+	mayBeEvicted := d.mem.forgotten.Load() > 0
+	if u == nil || !u.keeps(e.key.Name) || mayBeEvicted {
+		return false
+	}
+	lasts := e.windows.Ends == 0 && upkeep.Rest(e.windows.Serve) > 2*backfillAge
+	plain := held.staleReasons == &noReasons && e.empties == 0 && max(d.modeOfLocked(held), e.mode()) == registry.ModeNone
+	return lasts && plain && e.savedIn.Load() == d.store.Directory()
 }
 
 // lacks reports whether an entry should be written to the directory in use:

@@ -44,7 +44,7 @@ func (d *disk) load() {
 		}
 		l := &diskLoad{d: d, u: u, idle: d.moment().wall - u.policy.Idle.Milliseconds()}
 		err := l.names()
-		if err == nil && (u.WarmAll || u.WarmWatched) {
+		if err == nil && (u.keepsAll() || u.WarmWatched) {
 			err = d.scanPages(u.Name, l.begin, l.add)
 		}
 		l.end()
@@ -61,6 +61,7 @@ type diskLoad struct {
 	idle int64 // Unix ms; an entry that was used since then was in use before the restart
 	all  bool  // load entries that were not in use, too
 
+	full   bool // memory has no more room
 	loaded bool // at least one entry was loaded
 	// These belong to the page that is being read.
 	asOf      registry.Position // see diskRead
@@ -113,7 +114,8 @@ func (l *diskLoad) end() {
 func (l *diskLoad) add(page []*registry.Stored) error {
 	d := l.d
 	records := d.mem.records
-	if float64(records.WeightedSize()) >= loadFill*float64(records.GetMaximum()) {
+	l.full = float64(records.WeightedSize()) >= loadFill*float64(records.GetMaximum())
+	if l.full && !l.u.sparesAll() { // the sweep has to know which spare copies the disk has
 		return errNoRoom
 	}
 	var followed []registry.Key
@@ -152,7 +154,15 @@ func (l *diskLoad) addOneLocked(s *registry.Stored) *entry {
 		d.stats.refused.Add(1)
 		return nil
 	}
-	if d.entryOfStored(l.u, s, mode).pastBound(d.now()) {
+	stored := d.entryOfStored(l.u, s, mode)
+	if stored.pastBound(d.now()) {
+		return nil
+	}
+	if l.u.keeps(s.Name) {
+		l.u.warm.note(l.u, stored, d.now())
+	}
+	staysOnDisk := !inUse && l.u.spares(s.Name) && !d.mem.hasRoom(stored.size)
+	if l.full || staysOnDisk {
 		return nil
 	}
 	e := d.putInMemoryLocked(l.u, held, s, mode, l.directory)

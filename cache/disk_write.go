@@ -239,7 +239,7 @@ func (d *disk) finishBatch(b *batch, err error) {
 }
 
 // writeRest writes the queued changes when the cache closes. Then it confirms
-// the entries in use, so that they are no older after the restart than they are
+// the entries that are in use or kept, so that they are no older after the restart than they are
 // now. Each step may take lastWrites.
 func (d *disk) writeRest() {
 	for end := time.Now().Add(lastWrites); time.Now().Before(end); {
@@ -252,7 +252,9 @@ func (d *disk) writeRest() {
 	b.makeRoom(batchKeys)
 	at := d.moment()
 	for _, e := range d.mem.records.All() {
-		if !d.lacks(e, 0) || !d.inUseAt(e.key, e, at.cache) {
+		u := d.ups.Load().byName[e.key.Registry]
+		kept := u != nil && u.keeps(e.key.Name)
+		if !d.lacks(e, 0) || !kept && !d.inUseAt(e.key, e, at.cache) {
 			continue
 		}
 		b.add(&write{key: e.key, entry: e, confirmedAt: e.confirmedAt()}, at)

@@ -39,10 +39,11 @@
 //   - peers.go exchanges changes and records with other members, and peers_bodies.go large bodies.
 //   - leaf.go asks a parent instead of the registries, and parent.go answers leaves.
 //     leaf_visible.go decides which selectors a leaf hears of, and leaf_registries.go
-//     what it learns of the registries. leaf_warm.go keeps what the parent keeps warm, and
+//     what it learns of the registries. leaf_survey.go confirms many names at once, and
 //     leaf_distance.go allows for a long round trip.
-//   - refresher.go fetches entries before they go stale, and warm.go keeps names that
-//     nobody asks for. load.go runs the first load, and refreshes that somebody asked for.
+//   - refresher.go fetches entries before they go stale, and warm_sweep.go keeps names that
+//     nobody asks for. Package upkeep decides for both.
+//   - load.go runs the first load, and refreshes that somebody asked for.
 //   - reload.go replaces registries while the cache runs.
 //   - explanation.go says why an entry is fresh or stale, and edition.go when a body
 //     that was made of many answers is outdated.

@@ -55,6 +55,8 @@ const (
 	retryDue                 // its name was invalidated after a fetch had got no answer
 	outlasted                // its fetch took longer than its TTL
 	erased                   // it is purged, and has left the disk for good
+	spare                    // it is a spare copy that may have missed a change, see freshness.Basis
+	woken                    // it was a spare copy, and lookups now wait for its confirmation
 )
 
 // staleReasons speak against an entry. Most entries have none, so these share one
@@ -123,6 +125,9 @@ func (e *entry) absent() bool { return e != nil && e.rec == nil && e.failure == 
 // failure.
 func (e *entry) known() bool { return e.record() != nil || e.absent() }
 
+// answered reports whether e is known, or is left of an answer that must not be stored.
+func (e *entry) answered() bool { return e.known() || e.passed != nil }
+
 // mode returns the strictest mode of the invalidations that cover the entry, as
 // far as its mark knows them.
 func (e *entry) mode() registry.Mode { return registry.Mode(e.mark.Load()) }
@@ -163,7 +168,7 @@ func (e *entry) clone() *entry {
 		confirmed: e.confirmed, by: e.by, watch: e.watch, staleReasons: e.staleReasons}
 	n.mark.Store(e.mark.Load())
 	n.markedUpTo.Store(e.markedUpTo.Load())
-	n.flags.Store(e.flags.Load() & (unannounced | unfollowed | outlasted | erased))
+	n.flags.Store(e.flags.Load() & (unannounced | unfollowed | outlasted | erased | spare))
 	n.takeUse(e)
 	return n
 }
@@ -173,6 +178,28 @@ func (e *entry) takeUse(old *entry) {
 	e.used.Store(old.used.Load())
 	e.hits.Store(old.hits.Load())
 	e.due.Store(old.due.Load())
+}
+
+// noteUse sets the counters of use of an entry that was made of r, and replaces held, which may be nil.
+func (e *entry) noteUse(u *upstream, held *entry, r *reply) {
+	kept := u.keeps(e.key.Name)
+	switch {
+	case held != nil:
+		e.takeUse(held)
+	case kept:
+		e.used.Store(int64(never))
+	case e.rec != nil:
+		e.used.Store(int64(r.received))
+	}
+	if kept && r.used {
+		e.used.Store(int64(r.received))
+	}
+}
+
+// makeSpare keeps e from being fresh until it is confirmed. e must be unpublished.
+func (e *entry) makeSpare(u *upstream) {
+	e.flags.Or(spare)
+	u.setWindows(e)
 }
 
 // confirmedLive reports whether a live watch keeps the entry fresh. None does
@@ -384,6 +411,9 @@ func (e *entry) pace(u *upstream, held *entry, r *reply) {
 	switch stale := a.Stale || e.mode() > registry.ModeNone; {
 	case u.can.Exact: // only lookups ask, and the parent has its own back-off
 		u.noteRelayed(r)
+	case stale && r.spare && !r.used: // the sweep has its own back-off, and the parent's may not have come to it yet
+		e.ownReasons()
+		e.nextTry = r.received + u.policy.Recheck.Min
 	case stale && staysStale:
 		e.ownReasons()
 		if e.fails = 1; held != nil {

@@ -33,7 +33,7 @@ func (u *upstream) jitterOf(name string) float64 {
 // basisOf returns the facts from which the windows of an entry follow.
 func (u *upstream) basisOf(e *entry) freshness.Basis {
 	b := freshness.Basis{Relay: e.relay, Jitter: u.jitterOf(e.key.Name),
-		Unfollowed: e.flags.Load()&unfollowed != 0, Provisional: e.provisional > 0, Cutoff: e.cutoff}
+		Unfollowed: e.flags.Load()&unfollowed != 0, Provisional: e.provisional > 0, Cutoff: e.cutoff, Spare: e.flags.Load()&spare != 0}
 	if e.rec != nil {
 		b.Directives = &e.rec.Wishes
 	}

@@ -27,6 +27,9 @@ func (es *entries) replaceLocked(held, e *entry) {
 	if es.disk != nil {
 		es.disk.queueWriteLocked(held, e)
 	}
+	if u := es.ups.Load().byName[e.key.Registry]; u != nil && u.keeps(e.key.Name) {
+		u.warm.note(u, e, es.now())
+	}
 	es.noteSpellingLocked(held, e.key)
 	es.mem.putLocked(held, e)
 }
@@ -167,7 +170,7 @@ func (es *entries) storeRecordLocked(u *upstream, key registry.Key, held *entry,
 // endsDoubtOf reports whether e, which has the content of held, lacks what shortens its freshness.
 // An owner that answers from a replica has no younger copy, so held would stay stale without it.
 func (e *entry) endsDoubtOf(held *entry, r *reply) bool {
-	followedAgain := held.flags.Load()&^e.flags.Load()&unfollowed != 0
+	followedAgain := held.flags.Load()&^e.flags.Load()&(unfollowed|spare) != 0
 	settled := held.provisional > 0 && !r.provisional
 	return followedAgain || settled
 }
@@ -181,15 +184,16 @@ func (es *entries) entryOfLocked(u *upstream, key registry.Key, held *entry, r *
 	if rec.Wishes.Expires <= 0 { // the end counts from the fetch, so no watch may make the entry younger
 		n.watch = u.confirms(key.Name, rec, r)
 	}
-	n.used.Store(int64(r.received))
+	n.noteUse(u, held, r)
 	n.noteUnfollowed(u)
 	u.setWindows(n)
 	n.noteOutlasted(r)
 	n.paceOld(u, held, r)
 	n.notePartial(held, r)
 	u.noteAge(n, r)
-	if held != nil {
-		n.takeUse(held)
+	unwatched := u.watchesEach() && es.isSpare(u, n, r.received) && !u.needed(key.Name)
+	if unwatched || r.spare {
+		n.makeSpare(u)
 	}
 	return n
 }
@@ -243,9 +247,7 @@ func (es *entries) storeAbsenceLocked(u *upstream, key registry.Key, held *entry
 	n.noteUnfollowed(u)
 	u.setWindows(n)
 	n.paceOld(u, held, &r)
-	if held != nil {
-		n.takeUse(held)
-	}
+	n.noteUse(u, held, &r)
 	if tooOld {
 		n.raise(registry.ModeSoft)
 		return out
@@ -279,6 +281,7 @@ func (es *entries) storeFailureLocked(u *upstream, key registry.Key, held *entry
 	} else {
 		n = &entry{staleReasons: &noReasons, key: key, size: charge(key, nil)}
 	}
+	n.noteUse(u, held, &r)
 	n.ownReasons()
 	n.searched = n.rec == nil && (n.searched || r.searched)
 	n.failure, n.failedAt, n.unsynced = r.err, r.received, false
@@ -325,6 +328,12 @@ func (es *entries) compareHeldLocked(u *upstream, n, held *entry, r *reply) (old
 	invalidated := !r.ownChange && es.modeOfLocked(held) > registry.ModeNone
 	newer := comparable && cmp > 0
 	repeated := n.rec.Hash() == held.rec.Hash() && !held.learned && !newer
+	if kept, _ := u.warm.copyOf(n.key.Name); repeated && invalidated && !kept.changed {
+		if es.isSpare(u, n, r.received) { // or one wide invalidation would cost four calls for each name
+			n.makeSpare(u)
+			return false
+		}
+	}
 	if repeated && (invalidated || held.provisional > 0) {
 		step := held.provisional
 		if invalidated {

@@ -113,6 +113,7 @@ func (f *fence) raiseKeyLocked(us *upstreams, s registry.Selector, m registry.Mo
 		key := registry.Key{Registry: u.Name, Name: strings.Clone(s.Key.Name)}
 		f.gens.RaiseKey(key, m, a.PositionTaken())
 		f.fills.voidLocked(key)
+		u.warm.noteChanged(key.Name)
 		if e := f.mem.peek(key); e != nil {
 			e.raise(m)
 			e.endBackoff(m)

@@ -22,7 +22,9 @@ func (f *fence) refetchLocked(u *upstream, e *entry) {
 // refetchWarmLocked does so for the names of the option warm that a wide selector covers.
 // Finding the other entries would take a walk through all of them.
 func (f *fence) refetchWarmLocked(us *upstreams, u *upstream, s registry.Selector) {
-	u.lookSoon()
+	if u.heir != nil { // a registry's rate is not to be spent on each invalidation
+		u.lookSoon()
+	}
 	for name := range u.warm.names {
 		if e := f.mem.peek(registry.Key{Registry: u.Name, Name: name}); e != nil && us.covers(s, e.key, tagsOf(e.rec)) {
 			f.refetchLocked(u, e)
@@ -40,7 +42,7 @@ func (u *upstream) wantsCopy(e *entry, now time.Duration) bool {
 	case u.Kind == registry.KindValue:
 		return unused < justRead
 	}
-	return u.renews(e) || u.watched() && unused < u.policy.Idle
+	return u.keeps(e.key.Name) || u.watched() && unused < u.policy.Idle
 }
 
 // purgedSinceFailure reports whether a hard invalidation of a name has come since a failing

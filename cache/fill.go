@@ -56,6 +56,7 @@ type flight struct {
 
 	latest    bool           // its first caller wants the registry's latest state, see [registry.ReadThrough]
 	alone     bool           // no other node can fetch the key for this one, see upstream.shareable
+	spare     bool           // the spare copy of the parent will do
 	insists   bool           // the open breaker does not hold up its call
 	forPeer   bool           // the flight must not ask another node
 	delegated atomic.Bool    // it asks another node after all, see askFailoverOwner
@@ -67,6 +68,7 @@ type flight struct {
 	disk    diskAnswer
 	direct  bool // the flight asks the registry itself, and not the node that owns the key
 	waiters int
+	used    bool // a client has joined
 	voided  bool // an invalidation came, and nobody may join any more
 	out     outcome
 
@@ -91,6 +93,7 @@ type outcome struct {
 	retries   int
 	stored    bool // the fetch changed the entry in memory
 	copied    bool // a peer gave the answer
+	spared    bool // as in reply
 	current   bool // the answer was fresh when it was given, so those who waited get it however short its windows are
 	firsthand bool // the lookup that began the flight gets this response, whatever was invalidated meanwhile
 	fwdStatus int
@@ -108,6 +111,8 @@ type wanted struct {
 	private   bool          // the context has the credential of a personal name
 	insists   bool          // see flight
 	offer     *offer        // see flight
+	spare     bool          // see flight
+	used      bool          // the name is in use from now on
 	own       bool          // no flight that is under way will do, so another one runs beside it
 	seen      *entry        // the entry that the caller saw in memory: a fresh one that replaced it is enough; mustFetch: none is
 	client    netip.Addr    // who asks; the zero Addr: the node itself
@@ -138,13 +143,14 @@ func (fs *fills) fetchNow(ctx context.Context, u *upstream, name string, w wante
 				out.err = f.up.calledLate(in)
 			}
 			return out, collapsed, false
+		case f.spare && !w.spare && !fs.lasts(u, f.out.entry, fs.now()):
 		case ok && (f.out.entry != nil || f.out.err != nil):
 			return f.out, collapsed, true
 		case ok && again && f.out.overtaken != nil:
 			return outcome{entry: f.out.overtaken, result: "changed", current: true, timely: true}, collapsed, true
 		}
-		// The flight began too early, or a hard invalidation voided it, and its
-		// result may not be served. Start another one.
+		// The flight began too early, brought only a spare copy, or a hard
+		// invalidation voided it. Start another one.
 		w.seen = mustFetch
 	}
 }
@@ -169,6 +175,7 @@ func (fs *fills) join(ctx context.Context, u *upstream, name string, w wanted) (
 	defer fs.order.Unlock()
 	if f := fs.flightLocked(key); f != nil && !w.own {
 		f.waiters++
+		f.used = f.used || w.used
 		f.until.Store(max(f.until.Load(), int64(w.until)))
 		if since := f.since.Load(); w.notBefore != 0 && (since == 0 || int64(w.notBefore) > since) {
 			f.since.Store(int64(w.notBefore))
@@ -185,7 +192,8 @@ func (fs *fills) join(ctx context.Context, u *upstream, name string, w wanted) (
 		return f, true, true
 	}
 	key.Name = strings.Clone(name)
-	f = &flight{up: u, key: key, asOf: fs.gens.Position(), started: fs.now(), done: make(chan struct{}), waiters: 1, disk: w.disk, offer: w.offer}
+	f = &flight{up: u, key: key, asOf: fs.gens.Position(), started: fs.now(), done: make(chan struct{}), waiters: 1, disk: w.disk, offer: w.offer,
+		spare: w.spare, used: w.used}
 	current := fs.ups.Load().byName[u.Name]
 	if err := fs.refusesLocked(ctx, current, name, w); err != nil {
 		f.out.err = &registry.UpstreamError{Registry: u.Name, Err: err, Harmless: true}
@@ -644,7 +652,8 @@ func (fs *fills) askOnce(ctx context.Context, f *flight, have *registry.Record) 
 	}
 	r.received = fs.now()
 	r.setAge(meter.Read(), r.received)
-	if spared() {
+	r.spared = spared()
+	if r.spared {
 		u.limiter.Refund()
 	}
 	if spared() && r.absent && r.evidence.Asked.IsZero() {
@@ -714,13 +723,18 @@ func (fs *fills) storeReply(f *flight, r reply, have *registry.Record, asOf regi
 		before := *r.err
 		before.Harmless, r.err = true, &before // a write since then may show that the origin is back
 	}
+	r.used = f.used
 	held := fs.mem.peek(f.key)
 	out := fs.storeFlightLocked(u, f, held, r, have, asOf)
 	if fs.disk != nil && held.record() == nil && f.disk != diskNothing {
 		fs.disk.outdateUnheldLocked(u, held, &r, have, out)
 	}
 	out.retries, out.copied, out.firsthand, out.noNewer = r.retries, r.copied, r.firsthand, r.noNewer
+	out.spared = r.spared
 	fs.refresher.scheduleLocked(u, out)
+	if !f.forPeer { // which reads it from memory
+		fs.entries.makeRoomLocked(u, held, out)
+	}
 	fs.order.Unlock()
 	fs.announce(u, f.key, held, out)
 	return out

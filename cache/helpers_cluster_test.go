@@ -172,7 +172,7 @@ func everythingLogged(_, _ uint64) uint64 { return math.MaxUint64 / 2 }
 func (m *mate) Fetch(ctx context.Context, a registry.Ask) (cp registry.Copy, asOf registry.Position, ok bool) {
 	w, able := m.Duties().Registry(a.Owner.Registry).Deputy(a.Owner.Name)
 	for _, o := range m.others() {
-		if cp, ok := o.Copy(a); ok && a.Any {
+		if cp, ok := o.Copy(a); ok && a.Any && (!a.OwnerOnly || able && o.id == w.ID) {
 			asOf, _ = m.Began(everythingLogged)
 			return cp, asOf, true
 		}

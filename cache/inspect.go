@@ -38,7 +38,7 @@ func (c *Cache) Registries() []registry.RegistryStatus {
 		g := u.breaker.Status()
 		s := registry.RegistryStatus{Name: u.Name, Type: u.Type, Kind: u.Kind, State: "up", Breaker: string(g.State),
 			Services: int(max(c.mem.count(u.Name).Load(), 0)), LastError: g.LastError, Calls: g.Calls, Failures: g.Failures}
-		s.Warming = u.warmingProgress()
+		u.describeWarm(&s, now)
 		leftOut, shown := u.flaws.status()
 		s.LeftOut, s.Flaws = leftOut, registry.JoinLines(shown)
 		watchErr := u.watchError()

@@ -54,7 +54,7 @@ func (fs *fills) askParent(ctx context.Context, f *flight, h holding) (r reply, 
 		link = fs.ctx // the answer will cross the link even if an invalidation voids the flight
 	}
 	q := u.question(ctx, f.key)
-	q.Warms = isWarming(ctx)
+	q.Warms, q.Spare = isWarming(ctx), f.spare
 	q.Holds, q.Renews = h.servable, h.fresh || q.Warms
 	var outranked time.Duration // when the parent's answer was found to be older than this node's
 	for pause := firstAskAgain; ; pause *= 2 {
@@ -90,8 +90,10 @@ func (fs *fills) askParent(ctx context.Context, f *flight, h holding) (r reply, 
 		if outdated && wanted && retry.Sleep(ctx, pause) == nil {
 			continue
 		}
-		r.awaited, r.tooOld, r.warms = q.Holds || behind, tooOld, q.Warms
-		fs.stats.countFill(&r)
+		r.awaited, r.tooOld, r.spare = q.Holds || behind, tooOld, q.Spare
+		if !unswept(q, &a) {
+			fs.stats.countFill(&r)
+		}
 		return r, asOf
 	}
 }
@@ -154,6 +156,8 @@ func (c *core) ask(ctx context.Context, u *upstream, q ask.Question) (ask.Answer
 	switch {
 	case err != nil:
 		failed = u.failure(call, err)
+	case unswept(q, &a):
+		return a, u.failureOfParent(&a)
 	case a.Failure != nil:
 		failed = u.failureOfParent(&a)
 	}
@@ -164,6 +168,11 @@ func (c *core) ask(ctx context.Context, u *upstream, q ask.Question) (ask.Answer
 	a.Confirmed = min(a.Confirmed, c.now())
 	u.breaker.Alive(c.now())
 	return a, nil
+}
+
+// unswept reports whether the parent has no spare copy yet, which is no failure.
+func unswept(q ask.Question, a *ask.Answer) bool {
+	return q.Spare && a.Failure != nil && a.Failure.Cause == ask.Busy
 }
 
 var errParentOverrun = errors.New("it was invalidated or reloaded while the parent fetched it")

@@ -162,3 +162,12 @@ func listDigest(names []string, tags map[string][]string) (sum uint64) {
 	}
 	return sum | 1
 }
+
+// listRests reports whether a leaf need not ask for a list yet, because its parent tells of changes.
+func (u *upstream) listRests(s *nameSnapshot, now time.Duration) bool {
+	if u.heir == nil || s.copy == nil {
+		return false
+	}
+	sound := s.copy.fresh && s.copy.news == u.heir.news.Load() && u.list.current()
+	return sound && now < s.copy.watchedUntil+u.rest()
+}

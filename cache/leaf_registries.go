@@ -225,3 +225,27 @@ func (c *core) outOfRules(key registry.Key) bool {
 	u := c.ups.Load().byName[key.Registry]
 	return c.parent != nil && (u == nil || !u.covers("", key.Name))
 }
+
+// bequeathWarm tells a leaf what u keeps warm, as far as the leaf may read it. The parts of a
+// merge have what that keeps.
+func (u *upstream) bequeathWarm(in *Inherited, readable []string) {
+	if u.merges() {
+		return
+	}
+	in.WarmAll, in.WarmUpTo = u.WarmAll, u.WarmUpTo
+	for _, name := range u.Warm {
+		known := u.mayHold(name) && in.Covers(name)
+		if !u.warm.names[name] {
+			known = readableOf([]string{name}, readable)[0] == name
+		}
+		if known && !slices.Contains(in.Warm, name) {
+			in.Warm = append(in.Warm, name)
+		}
+	}
+}
+
+// Cold returns the registry for a leaf that keeps nothing warm.
+func (in Inherited) Cold() Inherited {
+	in.WarmAll, in.WarmUpTo, in.Warm = false, 0, nil
+	return in
+}

@@ -53,7 +53,8 @@ func (es *entries) storeFromParentLocked(u *upstream, key registry.Key, held *en
 		r.copied = false // no peer will announce that the old record is withdrawn
 		es.passLocked(u, held, n, &r)
 	case n.rec != nil || n.mode() == registry.ModeNone:
-		out.stored = es.placeLocked(u, held, n, &r)
+		es.replaceLocked(held, n)
+		out.stored = true
 	}
 	return out
 }
@@ -96,9 +97,7 @@ func (es *entries) entryOfParentLocked(u *upstream, key registry.Key, held *entr
 	n.markedUpTo.Store(u.newestWide.Load())
 	n.flags.Store(refreshBegun) // the refresher renews it, together with others
 	n.noteOutlasted(r)
-	if n.used.Store(int64(r.received)); held != nil {
-		n.takeUse(held)
-	}
+	n.noteUse(u, held, r)
 	if a.Stale || a.Partial {
 		n.ownReasons()
 		n.calledStale, n.unsynced, n.partial = a.Stale, a.Unsynced, a.Partial
@@ -140,14 +139,15 @@ func (c *Cache) Pushed(a ask.Answer) {
 	usable := r.err == nil && !c.lacksBody(r.rec) // a body crosses the link only if a client wants it
 	c.order.Lock()
 	held := c.mem.peek(a.Key)
-	r.warms = !c.awaitsLocked(a.Key, held)
-	wanted := !r.warms || u.keeps(a.Name)
+	awaited := c.awaitsLocked(a.Key, held)
+	wanted := awaited || u.keeps(a.Name)
 	if usable && wanted && !c.retiredLocked(u) {
 		out = c.entries.storeFromParentLocked(u, a.Key, held, r, a.AsOf)
-		if c.disk != nil && r.warms {
+		if c.disk != nil && !awaited {
 			c.disk.outdateUnheldLocked(u, held, &r, nil, out)
 		}
 		c.refresher.scheduleLocked(u, out)
+		c.entries.makeRoomLocked(u, held, out)
 	}
 	c.order.Unlock()
 	if !out.stored {
@@ -190,8 +190,8 @@ func (c *Cache) doubtName(u *upstream, key registry.Key) {
 		c.mem.changes.Add(1)
 		c.refresher.advanceLocked(held, c.now()+leastPause, c.now())
 	}
+	u.warm.noteChanged(key.Name)
 	c.order.Unlock()
-	u.warm.changeCopy(key.Name, func(c *keptCopy) { c.checkedAt = 0 })
 	c.notices.changed(key, 0)
 	if c.subs.Follows(key) {
 		c.subs.Notify(key)

@@ -46,6 +46,7 @@ func (ws *watches) storeLearned(u *upstream, rec *registry.Record, asOf registry
 	}
 	out := ws.entries.storeLocked(u, key, held, r, nil, asOf)
 	ws.refresher.scheduleLocked(u, out)
+	ws.entries.makeRoomLocked(u, held, out)
 	ws.order.Unlock()
 	ws.announce(u, key, held, out)
 }

@@ -18,6 +18,9 @@ import (
 // for turns at the registry's rate.
 const keyPatience = time.Hour
 
+// leafReadyAfter bounds the first load of a leaf, whose link may be slow or down.
+const leafReadyAfter = 2 * time.Second
+
 // perRegistry is how many keys of one registry a load fetches at the same time,
 // unless the source says another number.
 const perRegistry = 16
@@ -189,13 +192,10 @@ func (l *loads) refreshNow(ctx context.Context, u *upstream, name string, since 
 	if fetched := held != nil && held.by != &byWatch; fetched && isWarming(ctx) { // for a client or a leaf, during the first load
 		seen = nil
 	}
-	if since != 0 || !l.broughtByPoll(ctx, u, name) {
+	if since != 0 || !l.broughtByWatch(ctx, u, name) {
 		out, _, ended = l.fills.fetchNow(ctx, u, name, wanted{notBefore: since, direct: since != 0, seen: seen}, began+keyPatience)
 	}
 	item.ElapsedMS = milliseconds(l.now() - began)
-	if u.keeps(name) {
-		u.warm.done(name, l.now())
-	}
 	if since != 0 { // an old copy serves lookups, but does not tell an operator that nothing has changed
 		out.err = cmp.Or(out.err, out.noNewer)
 	}

@@ -102,6 +102,9 @@ func (c *Cache) lookupOne(ctx context.Context, u *upstream, q *registry.Query, n
 	if q.Aside && u.heir != nil && c.answerSurvey(ctx, u, q, e, v, now, until, f) {
 		return
 	}
+	if q.Aside && c.answerGlance(u, q, e, v, f) {
+		return
+	}
 	if v.State == freshness.Fresh && v.Within(q.MaxAge) {
 		e.touch(now)
 		f.serve(e, v)
@@ -111,7 +114,7 @@ func (c *Cache) lookupOne(ctx context.Context, u *upstream, q *registry.Query, n
 		}
 		return
 	}
-	e.used.Store(int64(now))
+	c.wake(u, e, now)
 	switch {
 	case u.can.Exact:
 		c.answerHTTP(ctx, u, q, e, until, f)
@@ -175,7 +178,9 @@ func (c *Cache) answerStale(ctx context.Context, u *upstream, q *registry.Query,
 		return
 	}
 	wait := until
-	if v.State == freshness.Stale {
+	if e.flags.Load()&woken != 0 && e.mode() <= registry.ModeSoft && !e.windows.Ended(v.Age) {
+		wait = min(until, now+c.confirmWait(u, v, now))
+	} else if v.State == freshness.Stale {
 		wait = min(until, now+c.verifyWait(u))
 		if u.policy.Verify == 0 || e.mode() == registry.ModeSoft {
 			c.fills.fetchSoon(u, e.key.Name, e)
@@ -185,7 +190,7 @@ func (c *Cache) answerStale(ctx context.Context, u *upstream, q *registry.Query,
 	} else if u.standsIn(e, now) {
 		wait = min(until, now+c.verifyWait(u))
 	}
-	out, collapsed, ended := c.fills.fetchNow(ctx, u, e.key.Name, wanted{seen: e, client: clientOf(q), until: until}, wait)
+	out, collapsed, ended := c.fills.fetchNow(ctx, u, e.key.Name, wanted{seen: e, used: !f.atRest, client: clientOf(q), until: until}, wait)
 	if !ended && out.err == nil {
 		u.noteWait(now, c.now())
 	}
@@ -312,7 +317,7 @@ func (c *Cache) answerMiss(ctx context.Context, u *upstream, q *registry.Query, 
 	case e.record() != nil:
 		f.fwd = registry.ForwardStale
 	}
-	out, collapsed, ended := c.fills.fetchNow(ctx, u, q.Name, wanted{disk: disk, notBefore: notBefore, seen: e, client: clientOf(q)}, until)
+	out, collapsed, ended := c.fills.fetchNow(ctx, u, q.Name, wanted{disk: disk, notBefore: notBefore, seen: e, used: !f.atRest, client: clientOf(q)}, until)
 	failed := !ended || out.err != nil
 	purged := e != nil && e.mode() == registry.ModeHard
 	switch {
@@ -341,7 +346,10 @@ func (c *Cache) answerMiss(ctx context.Context, u *upstream, q *registry.Query, 
 func (c *Cache) answerFromDisk(ctx context.Context, u *upstream, q *registry.Query, e *entry, until time.Duration, f *found) {
 	now := c.now()
 	v := c.evaluate(u, e, now)
-	e.used.Store(int64(now))
+	if q.Aside && c.answerGlance(u, q, e, v, f) {
+		return
+	}
+	c.wake(u, e, now)
 	young := v.Within(q.MaxAge)
 	switch {
 	case v.State == freshness.Fresh && young:

@@ -219,6 +219,5 @@ func (ls *lists) namesInMemory(u *upstream, bounded bool) (names []string, oldes
 			names, oldest = append(names, e.key.Name), max(oldest, v.Age)
 		}
 	}
-	slices.Sort(names)
-	return names, oldest
+	return u.oneSpellingEach(names), oldest
 }

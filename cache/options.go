@@ -209,7 +209,8 @@ type Registry struct {
 	WarmAll     bool            // warm: at the start, load all names that the registry lists
 	WarmWatched bool            // warm: at the start, load the names that were in use before the restart, see Policy.Idle
 	Warm        []string        // warm: at the start, load these names
-	WarmUpTo    int             // warm: keep all names, while the registry lists at most so many; the node is ready without them
+	WarmUpTo    int             // warm: keep a spare copy of every name that the registry lists, and load so many at once; the node is ready without them
+	WarmRate    float64         // warm_rate: the calls a second with which the cluster loads and renews spare copies; 0: DefaultWarmRate
 	Watch       bool            // follow changes, if the source can
 	Timeout     time.Duration   // of one call; 0: 2 s
 	Retries     int             // how often a fetch repeats a failed call, at most

@@ -45,10 +45,10 @@ func (c *Cache) Prepare(ctx context.Context, q ask.Question, reads *registry.Rea
 	revalidate := u.can.Exact && !c.synced() // see revalidateHTTP
 	wantsFetch := q.Since != 0 || revalidate
 	if q.Warms && !wantsFetch {
-		if read := c.prepareResting(u, q); read != nil {
-			return read
-		}
 		ctx = warming(ctx)
+		if u.spares(q.Name) {
+			return c.prepareSpare(ctx, u, q, wait, until)
+		}
 	}
 	if !wait && (wantsFetch || !c.lasts(u, c.mem.peek(q.Key), now)) {
 		return nil
@@ -240,6 +240,9 @@ func (c *core) buildAnswer(u *upstream, e *entry, served bool, now time.Duration
 	}
 	a.Windows = ask.Windows(u.freshness.ForLeaf(u.factsOf(e, now).Windows, v))
 	a.Settled = u.freshness.Settled(u.presentBasis(e))
+	if c.rests(u, e, v, now) {
+		a.Stale, a.Unsynced, a.Fresh = false, false, min(a.Fresh, v.Age)
+	}
 	pausing := u.failing(e) || e.empties > 0 || e.behindSince > 0
 	if a.Stale && (pausing || v.State == freshness.Fresh) {
 		a.RetryIn = max(e.nextTry-now, u.breaker.RetryIn(now), time.Millisecond)

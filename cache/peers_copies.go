@@ -55,8 +55,15 @@ func (c *Cache) copyOf(u *upstream, e *entry) (cp registry.Copy, ok bool) {
 	}
 	cp.Entry = registry.Entry{Key: e.key, Record: e.rec, Mode: e.mode(), Empties: empties(e)}
 	cp.Age = v.Age
-	cp.Fresh, cp.Provisional = v.State == freshness.Fresh, e.provisional > 0
+	cp.Fresh, cp.Provisional = v.State == freshness.Fresh || u.justSwept(e, v), e.provisional > 0
 	return cp, true
+}
+
+// justSwept reports whether this node has just got a spare copy from the registry. That is fresh for a
+// peer, which has the name watched if a client wants it.
+func (u *upstream) justSwept(e *entry, v freshness.Verdict) bool {
+	ownCopy := e.flags.Load()&spare != 0 && e.by != nil && e.by.means != "peer"
+	return ownCopy && v.Reason == freshness.PastTTL && v.Age <= min(u.fallbackTTL(), u.policy.TTL)
 }
 
 // Recall brings the entry of a key from the disk into memory, where [Cache.Copy] finds it.
@@ -105,7 +112,8 @@ func (c *Cache) Fill(ctx context.Context, a registry.Ask) bool {
 		return false
 	}
 	ctx = mirror.WithRelayed(ctx, a.Name, a.Headers)
-	f, _, _ := c.fills.join(ctx, u, a.Name, wanted{direct: true, seen: c.unsuitable(a), client: anyPeer, until: c.now() + peerPatience})
+	trusted := c.peers.duties == nil // the peer will not ask for a watch
+	f, _, _ := c.fills.join(ctx, u, a.Name, wanted{direct: true, used: trusted, seen: c.unsuitable(a), client: anyPeer, until: c.now() + peerPatience})
 	defer c.fills.leave(f)
 	if !f.direct || f.delegated.Load() {
 		return false // that flight asks a peer in turn
@@ -153,7 +161,8 @@ func (c *Cache) followForReleased(a registry.Ask) {
 	if e := c.mem.peek(a.Key); e != nil {
 		e.used.Store(int64(c.now()))
 	}
-	c.fills.fetchSoon(u, a.Name, nil)
+	f, _, _ := c.fills.join(c.ctx, u, a.Name, wanted{used: true})
+	c.fills.leave(f)
 }
 
 // unsuitable returns the value of wanted.seen with which join fetches a key
@@ -218,6 +227,7 @@ func (c *Cache) Offer(cp registry.Copy, source string, asOf registry.Position) {
 	}
 	out := c.entries.storeLocked(u, cp.Key, held, r, nil, asOf)
 	c.refresher.scheduleLocked(u, out)
+	c.entries.makeRoomLocked(u, held, out)
 	c.order.Unlock()
 	c.stats.copied.Add(1)
 	if !c.peers.owns(u, cp.Key.Name) {

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/upkeep"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -239,27 +240,12 @@ func (r *refresher) wanted(u *upstream, item dueItem, now time.Duration) bool {
 		r.putLocked(e, at) // a fetch or a watch has confirmed it meanwhile
 		return false
 	}
-	// An unsettled entry protects its old record. Once that is too old to be
-	// served, there is nothing to protect.
-	unsettled := e.unsettled() && now-e.confirmedAt() <= e.windows.Serve
-	inUse := e.rec != nil && u.policy.RefreshAhead > 0 && now-time.Duration(e.used.Load()) <= e.windows.Fresh
-	kept := u.renews(e)
-	looked := inUse && (!kept || e.hits.Load() > 0)
-	needsCopy := e.mode() == registry.ModeHard && !kept && u.wantsCopy(e, now)
-	followed := looked || r.subs.Follows(item.key)
-	asked := unsettled || followed || needsCopy
-	if !asked && !kept || !u.shareable(item.key.Name, e) {
+	step := r.describe(u, e, now).Next()
+	if step == upkeep.None || !u.shareable(item.key.Name, e) {
 		e.due.Store(0)
 		return false
 	}
-	if !asked && u.heir != nil {
-		if at := u.restsUntil(e); at > now {
-			r.putLocked(e, at)
-			return false
-		}
-	}
-	watched := e.watch != nil && e.watch.live(now)
-	if watched && e.mode() == registry.ModeNone && !unsettled {
+	if step == upkeep.Wait {
 		r.putLocked(e, now+max(e.windows.Fresh, e.watch.interval()))
 		return false
 	}
@@ -268,9 +254,17 @@ func (r *refresher) wanted(u *upstream, item dueItem, now time.Duration) bool {
 		return false
 	}
 	e.due.Store(0)
-	if !asked {
+	if step == upkeep.Queue {
 		r.stats.refreshes.Add(1)
-		u.warm.add(item.key.Name)
+		u.warm.urgent.add(item.key.Name)
 	}
-	return asked
+	return step == upkeep.Fetch
+}
+
+func (r *refresher) describe(u *upstream, e *entry, now time.Duration) upkeep.Entry {
+	role := u.roleOfEntry(e)
+	needsCopy := e.mode() == registry.ModeHard && role == upkeep.Unkept && u.wantsCopy(e, now)
+	return upkeep.Entry{Role: role, InUse: needsCopy || r.inUse(u, e, now), Doubted: u.doubts(e),
+		Unsettled: e.unsettled() && now-e.confirmedAt() <= e.windows.Serve, // later there is no old record to protect
+		Watched:   e.watch != nil && e.watch.live(now) && e.mode() == registry.ModeNone}
 }

@@ -189,7 +189,7 @@ func (c *Cache) install(old, us *upstreams, use func()) (changed []*upstream) {
 			u.prober.inherit(&was.prober)
 			u.lost.Store(was.lost.Load())
 			u.list.inherit(&was.list)
-			u.warm.inherit(was.warm)
+			u.warm.inherit(&was.warm.ledger)
 			u.heir.inherit(was.heir, c.now())
 		} else {
 			u.identitySince = c.gens.Next()

@@ -35,12 +35,15 @@ type reply struct {
 	provisional bool   // only if copied: the entry is provisional on the peer
 	learned     bool   // a feed brought the record, and the registry has not confirmed it
 
+	used   bool // a client has waited for it
+	spare  bool // it is the spare copy of another node
+	spared bool // it has cost the registry no call, see [registry.Spare]
+
 	firsthand    bool // only of a response: it was current after its flight had begun, see outcome
 	forOneClient bool // only of a response: it must not replace the copy that other clients need
 
 	parent  *ask.Answer // what the parent of this leaf has said; nil: no parent has
 	awaited bool        // only of a parent: it has had its time to get a better answer
-	warms   bool        // only of a parent: no client has asked for it
 	lapsed  bool        // only of a parent: this leaf was not synced when it came
 	tooOld  bool        // only of a parent: a caller wants a newer answer
 }

@@ -1,6 +1,7 @@
 package cache
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -198,4 +199,25 @@ func (c *Cache) Respelled(key registry.Key) bool {
 		listed = listed || list.has(key.Name)
 	}
 	return listed
+}
+
+// oneSpellingEach sorts names from memory. If the registry ignores case, it leaves one spelling of
+// each: that of the list, if there is one.
+func (u *upstream) oneSpellingEach(names []string) []string {
+	slices.Sort(names)
+	if !u.can.FoldCase {
+		return names
+	}
+	chosen := map[string]string{}
+	for _, name := range slices.Backward(names) {
+		chosen[strings.ToLower(name)] = name
+	}
+	if list := u.list.newest.Load(); list != nil {
+		for _, name := range list.names {
+			if lower := strings.ToLower(name); chosen[lower] != "" {
+				chosen[lower] = name
+			}
+		}
+	}
+	return slices.Sorted(maps.Values(chosen))
 }

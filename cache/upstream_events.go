@@ -55,6 +55,9 @@ func (ws *watches) applyToName(w *watch, ev registry.Event, r reply, asOf regist
 	if !ok || w.name != allNames && name != w.name {
 		return false
 	}
+	if ev.Record == nil || u.Kind == registry.KindService && len(ev.Record.Instances) == 0 {
+		ws.entries.recall(u.ctx, u, name) // Policy.Empty also holds for a copy that only the disk has
+	}
 	if ev.Kind == registry.EventDelete {
 		w.reports.noteGone(name)
 		ws.storeDelete(name, ev.Deliberate, r, asOf)
@@ -170,6 +173,7 @@ func (ws *watches) storeUpsert(u *upstream, name string, r reply, asOf registry.
 	if changed && !out.stored {
 		ws.contradictLocked(held, false)
 	}
+	ws.entries.makeRoomLocked(u, held, out)
 	ws.order.Unlock()
 	ws.announce(u, key, held, out)
 	if held == nil && watchesAll { // announce takes a first entry for no change
@@ -180,7 +184,7 @@ func (ws *watches) storeUpsert(u *upstream, name string, r reply, asOf registry.
 // wantedLocked reports whether a name is to be stored although memory has no entry of it.
 func (ws *watches) wantedLocked(u *upstream, key registry.Key) bool {
 	awaited := ws.flights[key] != nil || ws.subs.Follows(key)
-	return awaited || u.keeps(key.Name) || ws.keepsFirstPoll(u)
+	return awaited || u.keeps(key.Name)
 }
 
 // noteUnheld tells the caches of clients of a change to a name that this node

@@ -8,7 +8,6 @@ import (
 
 	"github.com/edgecache/edgecache/cache/internal/ratelimit"
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/fleet/ask"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -177,14 +176,7 @@ func (ls *lists) listChanged(u *upstream, old, n *nameSnapshot) {
 	if old != nil && u.can.FoldCase {
 		ls.recheckSpellings(u, old, n)
 	}
-	wasFew := old == nil || len(old.names) <= u.WarmUpTo
-	if u.warmsIfFew() && (old == nil || wasFew == u.outgrown()) {
-		ls.notices.tellLeaves(ask.News{Heritage: true})
-	}
-	if u.lookSoon(); wasFew && u.outgrown() {
-		ls.opts.Logger.Info("registry lists too many names to keep them warm, so an outage finds only those in use; to keep all, set warm: all",
-			"registry", u.Name, "names", len(n.names))
-	}
+	u.lookSoon()
 	ls.subs.NotifyList(u.Name)
 }
 
@@ -203,14 +195,17 @@ func (ls *lists) recheckName(u *upstream, name string, gone bool) {
 	}
 	if contradicted {
 		held.raise(registry.ModeSoft)
+		u.warm.noteChanged(name)
 		ls.mem.changes.Add(1)
 	}
 	ls.order.Unlock()
 	follows, news := ls.subs.Follows(key), contradicted || held == nil
-	if contradicted && (follows || held.rec != nil) {
+	outdated := contradicted && (follows || held.rec != nil)
+	goneFromDisk := gone && held == nil && u.warm.hasRecord(name)
+	if outdated || goneFromDisk {
 		ls.fills.fetchSoon(u, name, mustFetch)
 	} else if news && !gone && u.keeps(name) {
-		u.warm.add(name)
+		u.warm.urgent.add(name)
 	}
 	if news {
 		ls.notices.changed(key, 0)

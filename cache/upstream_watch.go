@@ -143,6 +143,15 @@ func (u *upstream) watchOf(name string) *watch {
 	return u.watches[u.watchedName(name)]
 }
 
+// watchesEach reports whether each name needs a watch of its own.
+func (u *upstream) watchesEach() bool { return u.watched() && !u.can.WatchAll }
+
+// watchedWhole reports whether a watch of this node follows all names.
+func (u *upstream) watchedWhole(now time.Duration) bool {
+	w := u.watchOf(allNames)
+	return w != nil && w.live(now)
+}
+
 func (u *upstream) watchCount() int {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -230,7 +239,7 @@ type watches struct {
 // watchName has the name of an entry watched, if the registry watches single
 // names.
 func (ws *watches) watchName(u *upstream, e *entry) {
-	if u.watched() && !u.can.WatchAll {
+	if u.watchesEach() && !ws.isSpare(u, e, ws.now()) {
 		ws.need(u, e.key.Name)
 	}
 }
@@ -255,7 +264,7 @@ func (ws *watches) resume(all []*upstream) {
 	ws.wakeSettler()
 	byName := map[string]*upstream{}
 	for _, u := range all {
-		if u.watched() && !u.can.WatchAll {
+		if u.watchesEach() {
 			byName[u.Name] = u
 		}
 	}
@@ -456,11 +465,11 @@ func (ws *watches) forgetIdleFlaws(u *upstream, now time.Duration) {
 
 func (ws *watches) isIdle(u *upstream, name string, now time.Duration) bool {
 	key := registry.Key{Registry: u.Name, Name: name}
-	e := ws.mem.peek(key)
-	if e != nil && (u.renews(e) || now-time.Duration(e.used.Load()) < u.policy.Idle) {
-		return false
+	if e := ws.mem.peek(key); e != nil {
+		return !u.renews(e) && !ws.useOf(u, e, now).Watched(u.policy.Idle)
 	}
-	return !ws.subs.Follows(key)
+	onDisk := ws.entries.disk != nil && u.pins(name) && u.warm.hasRecord(name)
+	return !onDisk && !ws.subs.Follows(key)
 }
 
 // idleCheckEvery returns the pause between two checks. It is so short that no

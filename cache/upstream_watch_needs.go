@@ -81,6 +81,13 @@ func (u *upstream) needLocked(name string) (n *need, added bool) {
 	return n, true
 }
 
+// needed reports whether this node has a name watched.
+func (u *upstream) needed(name string) bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return u.needs.byName[name] != nil
+}
+
 func (ns *needs) reopen(name string) {
 	if ns.open == nil {
 		ns.open = map[string]struct{}{}

@@ -18,27 +18,20 @@ func (u *upstream) polls() bool {
 	return ok && p.Polls()
 }
 
-// keepsFirstPoll reports whether a name of a poll is stored before the list has shown whether the
-// names are few.
-func (c *core) keepsFirstPoll(u *upstream) bool {
-	undecided := u.warmsIfFew() && u.list.newest.Load() == nil
-	return undecided && u.polls() && c.mem.count(u.Name).Load() < int64(u.WarmUpTo)
-}
-
-// broughtByPoll waits for the first poll of all names, if this node makes one, and reports whether
-// a name needs no fetch then.
-func (l *loads) broughtByPoll(ctx context.Context, u *upstream, name string) bool {
-	w := u.watchOf(name)
-	if w == nil || !u.can.WatchAll || !u.polls() {
+// broughtByWatch waits for the first list of a watch of all names, if this node has one, and reports
+// whether a name needs no fetch then. Readiness may wait for a pinned name, so that waits only for a poll.
+func (c *core) broughtByWatch(ctx context.Context, u *upstream, name string) bool {
+	w, waits := u.watchOf(name), u.polls() || u.spares(name)
+	if w == nil || !u.can.WatchAll || !waits {
 		return false
 	}
 	for {
-		state, _ := w.progress(l.now())
-		overdue := l.now()-time.Duration(w.began.Load()) > u.fillBudget()
+		state, _ := w.progress(c.now())
+		overdue := c.now()-time.Duration(w.began.Load()) > u.fillBudget()
 		if state != watchStarts || overdue || retry.Sleep(ctx, leastPause) != nil {
 			break
 		}
 	}
-	e, now := l.mem.peek(registry.Key{Registry: u.Name, Name: name}), l.now()
-	return e.record() != nil && e.confirmedLive(now) && l.evaluate(u, e, now).State == freshness.Fresh
+	e, now := c.mem.peek(registry.Key{Registry: u.Name, Name: name}), c.now()
+	return e.record() != nil && e.confirmedLive(now) && c.evaluate(u, e, now).State == freshness.Fresh
 }

@@ -1,6 +1,12 @@
 package cache
 
-import "sync"
+import (
+	"cmp"
+	"sync"
+)
+
+// A leaf loads between so many names of one registry at the same time.
+const leafParallel, mostLeafParallel = 64, 256
 
 // warmSlots bound the fetches that warm a registry. A leaf allows one more after each prompt answer,
 // so that a long link is used, and one fewer after each answer that had to queue, because a client
@@ -14,7 +20,11 @@ type warmSlots struct {
 	wanted       bool // names have waited for a slot since the last reset
 }
 
-func newWarmSlots(u *upstream, least int) *warmSlots {
+func newWarmSlots(u *upstream) *warmSlots {
+	least := cmp.Or(u.can.Parallel, perRegistry)
+	if u.Rate > 0 && !u.can.Local { // so that lists and refreshes wait no longer than a second behind them
+		least = min(least, max(int(u.Rate), 1))
+	}
 	s := &warmSlots{least: least, most: least, limit: least}
 	if s.freed.L = &s.mu; u.heir != nil {
 		s.most = mostLeafParallel

@@ -3,145 +3,141 @@ package cache
 import (
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/upkeep"
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/registry"
 )
 
-// warmFill is the part of the memory for records up to which an evicted name is
-// fetched again. Above it, that would only evict another one.
-const warmFill = 0.9
+// A sweeper keeps the names that nobody asks for, on members and leaves alike. Each registry has
+// three goroutines: look goes through its names, work does what is to be done at once, and renew
+// does the rest within the budget. They end when the cache closes or a reload replaces the registry.
+type sweeper struct {
+	*core
+	disk    *disk // nil: no store
+	fills   *fills
+	lists   *lists
+	watches *watches
+}
 
-// longestListPause is the greatest pause between two calls for a list that is too
-// long for its names to be kept, or that the registry does not give.
-const longestListPause = 10 * time.Minute
+const (
+	// leastLookPause, and lookPerName for a long list, keep many changes from causing as many looks.
+	leastLookPause, lookPerName = 250 * time.Millisecond, 200 * time.Microsecond
+	// joinPatience is how long a member waits for its peers before it loads names without them.
+	joinPatience = 10 * time.Second
+)
 
-// sweepWarm looks for names that are to be kept and are missing, until the cache
-// closes or a reload replaces the registry. Those that memory holds are left to
-// the refresher. At the start, the first load goes first.
-func (l *loads) sweepWarm(u *upstream, start bool) {
-	var pause, nextList time.Duration
-	if start && u.warmsAtStart() {
-		pause = u.warmEvery()
-	} else if start && l.disk != nil {
-		l.disk.waitLoaded()
-	}
-	for inVain := 0; u.awaitLook(pause); pause = u.warmEvery() {
-		needsList := u.warmsList() || u.warmsIfFew() && l.now() >= nextList
-		if needsList && !l.listFollowed(u) {
-			l.lists.loadList(u.ctx, u, l.now()+u.fillBudget())
-			if inVain++; u.keepsAll() {
-				inVain, nextList = 0, 0
-			} else {
-				nextList = l.now() + retry.Backoff{Min: u.warmEvery(), Max: longestListPause}.After(inVain)
-			}
+// start begins to keep the names of a registry. atStart says that the node has just started.
+func (s *sweeper) start(u *upstream, atStart bool) {
+	s.spawn(func() {
+		if atStart && s.disk != nil {
+			s.disk.waitLoaded()
 		}
-		if u.heir != nil {
-			l.queueLacking(u)
-		} else {
-			l.queueMissing(u)
+		if u.sparesAll() && u.heir == nil && !u.can.Local {
+			s.awaitPeers(u)
+		}
+		s.spawn(func() { s.work(u) })
+		s.spawn(func() { s.renew(u) })
+		if atStart && u.warmsAtStart() { // the first load goes first
+			_ = retry.Sleep(u.ctx, u.lookEvery()) // look notices the end too
+		}
+		s.look(u)
+	})
+}
+
+// awaitPeers waits until a member is synced, and a moment longer for the announcements of its peers.
+func (s *sweeper) awaitPeers(u *upstream) {
+	end := s.now() + joinPatience
+	for waits := s.opts.Cluster != nil; waits; {
+		waits = !s.synced() && s.now() < end
+		if retry.Sleep(u.ctx, leastLookPause) != nil {
+			return
 		}
 	}
 }
 
-// leastLookPause keeps many invalidations from causing as many looks.
-const leastLookPause = 250 * time.Millisecond
-
-// awaitLook waits for the next look at the names, and returns false if there will be none.
-func (u *upstream) awaitLook(pause time.Duration) bool {
-	if pause > 0 && retry.Sleep(u.ctx, min(pause, leastLookPause)) == nil && pause > leastLookPause {
-		select {
-		case <-time.After(pause - leastLookPause):
-		case <-u.warm.look:
-		case <-u.ctx.Done():
+func (s *sweeper) look(u *upstream) {
+	var nextList time.Duration
+	for inVain := 0; u.ctx.Err() == nil; {
+		wantsList := u.warmsList() || u.sparesAll() && s.now() >= nextList
+		if wantsList && !s.listFollowed(u) {
+			s.lists.loadList(u.ctx, u, s.now()+u.fillBudget())
+			if list := u.list.newest.Load(); list != nil {
+				inVain, nextList = 0, s.now()+upkeep.ListPause(len(list.names))
+			} else {
+				inVain++
+				nextList = s.now() + retry.Backoff{Min: u.lookEvery(), Max: upkeep.LongestListPause}.After(inVain)
+			}
 		}
+		names := u.warmNames()
+		s.plan(u, names)
+		u.awaitLook(max(leastLookPause, time.Duration(len(names))*lookPerName))
 	}
-	return u.ctx.Err() == nil
+}
+
+// awaitLook waits for the next look at the names, and at least for some time.
+func (u *upstream) awaitLook(least time.Duration) {
+	if retry.Sleep(u.ctx, least) != nil {
+		return
+	}
+	select {
+	case <-time.After(u.lookEvery() - least):
+	case <-u.warm.look:
+	case <-u.ctx.Done():
+	}
 }
 
 // listFollowed reports whether the node knows of new names without asking for
 // the list.
-func (l *loads) listFollowed(u *upstream) bool {
-	s, now := u.list.listed(), l.now()
-	if s == nil {
+func (s *sweeper) listFollowed(u *upstream) bool {
+	list, now := u.list.listed(), s.now()
+	if list == nil {
 		return false
 	}
-	_, fresh := u.listAge(s, u.policy.TTL, now)
-	return fresh || l.watchedWhole(u, now) || u.listRests(s, now)
+	_, fresh := u.listAge(list, u.policy.TTL, now)
+	return fresh || u.watchedWhole(now) || u.listRests(list, now)
 }
 
-func (l *loads) watchedWhole(u *upstream, now time.Duration) bool {
-	w := u.watchOf(allNames)
-	return w != nil && w.live(now)
-}
-
-// queueMissing queues the names that memory lacks, and counts those for which it
-// has no room.
-func (l *loads) queueMissing(u *upstream) {
-	now, names := l.now(), u.warmNames()
-	room := float64(l.mem.records.WeightedSize()) < warmFill*float64(l.mem.records.GetMaximum())
-	tries, evicted := make(map[string]warmTry, len(names)), 0
+// plan hands each name that needs something to work or to renew.
+func (s *sweeper) plan(u *upstream, names []string) {
+	var waiting []upkeep.Copy
+	var urgent []string
+	count := s.newCensus(u)
+	copies := make([]upkeep.Copy, 0, len(names))
 	for _, name := range names {
-		e := l.mem.peek(registry.Key{Registry: u.Name, Name: name})
-		u.warm.mu.Lock()
-		try, tried := u.warm.tries[name]
-		queued := u.warm.queued[name]
-		u.warm.mu.Unlock()
-		switch {
-		case queued:
-		case e != nil:
-			try.at, tried = e.confirmedAt(), true
-			l.attend(u, e, now)
-		case !tried:
-			u.warm.add(name)
-		case now-try.at >= l.warmAgainAfter(u, try, room):
-			try.again++
-			u.warm.add(name)
-		}
-		if tried {
-			tries[name] = try
-		}
-		if e == nil && tried && !room {
-			evicted++
+		c, e := s.copyOf(u, name)
+		count.add(&c, e)
+		s.attend(u, &c, e)
+		if c.State != upkeep.Settled {
+			copies = append(copies, c)
 		}
 	}
-	u.warm.mu.Lock()
-	defer u.warm.mu.Unlock()
-	for name, try := range u.warm.tries { // fetches have ended meanwhile
-		if kept, ok := tries[name]; try.at >= now || ok && try.at > kept.at {
-			tries[name] = warmTry{try.at, kept.again}
+	u.warm.prune(u.listed, count.failed)
+	sweep, now := s.sweepOf(u), s.now()
+	for i := range copies {
+		switch sweep.Next(&copies[i], now) {
+		case upkeep.Borrow, upkeep.Fetch:
+			urgent = append(urgent, copies[i].Name)
+		case upkeep.Renew:
+			waiting = append(waiting, copies[i])
 		}
 	}
-	u.warm.tries, u.warm.evicted = tries, evicted
+	sweep.Sort(waiting)
+	u.warm.urgent.add(urgent...)
+	u.warm.waiting.set(waiting)
+	count.report()
 }
 
-// attend sees to it that an entry which is to be kept will be fetched again.
-func (l *loads) attend(u *upstream, e *entry, now time.Duration) {
+// attend sees to it that what is to be kept fresh is, and that a spare copy makes room. e may be nil.
+func (s *sweeper) attend(u *upstream, c *upkeep.Copy, e *entry) {
 	switch {
-	case e.absent() || e.passed != nil:
-		if now-e.confirmed >= u.policy.TTL && !u.lacks(e.key.Name, now) && !l.watchedWhole(u, now) {
-			u.warm.add(e.key.Name)
+	case e == nil:
+		if c.Pinned && u.watchesEach() && !s.watches.isIdle(u, c.Name, s.now()) {
+			s.watches.need(u, c.Name)
 		}
-	case e.fails == 0 && l.invalidated(u, e):
-		u.warm.add(e.key.Name)
-	case e.due.Load() == 0 && u.renews(e):
-		l.fills.refresher.schedule(u, e.key)
+	case u.renews(e) || s.inUse(u, e, s.now()):
+		if e.due.Load() == 0 {
+			s.fills.refresher.schedule(u, e.key)
+		}
+	default:
+		s.fills.entries.shed(u, e)
 	}
-}
-
-func (l *loads) invalidated(u *upstream, e *entry) bool {
-	l.updateMark(u, e)
-	return e.mode() > registry.ModeNone
-}
-
-// warmAgainAfter returns how long a name rests that memory did not keep. If there
-// is no room, it is fetched only so often that its entry on disk stays usable.
-func (l *loads) warmAgainAfter(u *upstream, try warmTry, room bool) time.Duration {
-	longest := max(u.policy.StaleIfError/2, u.policy.TTL)
-	switch {
-	case room:
-		return retry.Backoff{Min: u.warmEvery(), Max: longest}.After(try.again + 1)
-	case l.disk != nil:
-		return longest
-	}
-	return longAgo
 }

@@ -62,45 +62,12 @@ func TestWarmNamesAreKeptThoughNobodyAsks(t *testing.T) {
 	}
 }
 
-func warmedIfFew(f *registrytest.Fake, most int) cache.Registry {
-	r := watched("r", f)
-	r.WarmUpTo = most
-	return r
-}
-
-func TestAllNamesAreKeptWhileTheyAreFew(t *testing.T) {
-	for name, can := range map[string]registry.Capabilities{"polled": {List: true}, "watched": {List: true, WatchList: true}} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				f := fill(registrytest.NewFake("r"))
-				f.Caps = can
-				c := open(t, nil, warmedIfFew(f, 2))
-				if got := atHand(c, "web"); got != "a" {
-					t.Errorf("at the start, memory has %s, want a", got)
-				}
-				f.Put("second", instance("b"))
-				time.Sleep(time.Minute)
-				f.Put("third", instance("c"))
-				time.Sleep(time.Minute)
-				if got := atHand(c, "second", "third"); got != "b-" {
-					t.Errorf("memory has %s, want b-", got)
-				}
-				calls, lists := f.Calls("second"), f.Lists()
-				time.Sleep(time.Hour)
-				if calls, lists = f.Calls("second")-calls, f.Lists()-lists; calls > 0 || lists > 15 {
-					t.Errorf("in an hour with too many names: %d calls for one that nobody asks for, and %d for the list", calls, lists)
-				}
-			})
-		})
-	}
-}
-
-func TestANodeIsReadyBeforeItKnowsWhetherTheNamesAreFew(t *testing.T) {
+func TestANodeIsReadyWithoutItsSpareCopies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := fill(registrytest.NewFake("r"))
 		f.Caps = registry.Capabilities{List: true}
 		f.SetError(errRefused)
-		c := open(t, nil, warmedIfFew(f, 2))
+		c := open(t, nil, spared(f, 2))
 		synctest.Wait()
 		if ready, _ := c.Ready(); !ready {
 			t.Error("the node waits for its registry")

@@ -29,6 +29,7 @@ type machines struct {
 	of      map[string]*machine
 	run     map[string][]registry.Key // the services on each machine
 	missing int                       // services that could not be read
+	stale   int                       // those that may have other machines by now
 	all     bool                      // each registry has listed its services
 	read    time.Time
 	size    int // bytes charged to the engine
@@ -66,7 +67,8 @@ func (w *worker) node(t *target, hasConsul, passesOn bool) ([]byte, outcome) {
 				return reply, what
 			}
 		}
-		all = all && found.all && found.missing == 0
+		complete := found.all && found.missing == 0 && found.stale <= mostMissing
+		all = all && complete
 	}
 	switch {
 	case passesOn && w.filtered(): // Consul would also answer for a machine that the filters hide
@@ -177,7 +179,9 @@ func (w *worker) machines(name string) *machines {
 	if found = n.last.Load(); found == nil || time.Since(found.read) > nodesKept {
 		found = w.view.readMachines(&w.client, true)
 	}
-	if found.of[name] == nil && found.missing > 0 && found.missing <= mostMissing && time.Since(n.asked) > nodesKept {
+	unsure := max(found.missing, found.stale) // a spare copy may lack a new machine
+	worthAsking := unsure > 0 && unsure <= mostMissing
+	if found.of[name] == nil && worthAsking && time.Since(n.asked) > nodesKept {
 		found = w.view.readMachines(&w.client, false)
 		n.asked = time.Now()
 	}
@@ -219,6 +223,9 @@ func (v *view) readMachines(c *client, onlyCached bool) *machines {
 					if err == nil {
 						addMachines(found.of, &answer, v.s.o.Datacenters())
 						found.noteService(answer.Record)
+						if answer.Stale {
+							found.stale++
+						}
 					} else if !isAbsent(err) {
 						found.missing++
 					}

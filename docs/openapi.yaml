@@ -3463,10 +3463,16 @@ components:
               failures: {type: integer, minimum: 0}
               warming:
                 type: object
-                description: Only while a leaf is fetching warm names that it lacks.
+                description: Only while the node lacks some of the names that it keeps.
                 required: [done, names]
                 additionalProperties: false
                 properties: {done: {type: integer, minimum: 0}, names: {type: integer, minimum: 1}}
+              spare:
+                type: object
+                description: The copies that the node keeps only for an outage, and the age of the oldest.
+                required: [copies, oldest_ms]
+                additionalProperties: false
+                properties: {copies: {type: integer, minimum: 1}, oldest_ms: {type: integer, minimum: 0}}
               left_out: {type: integer, minimum: 0, description: Services with a part that cannot be read. The node serves the rest of them.}
               flaws:
                 type: array

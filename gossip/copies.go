@@ -86,7 +86,7 @@ func (n *Node) fetchFrom(ctx context.Context, of protocol.NodeID, a registry.Ask
 
 // beginAsk begins a question for the copy of a record.
 func (n *Node) beginAsk(of protocol.NodeID, a registry.Ask) (q *question, done func()) {
-	q = &question{ofAll: a.Any, frame: func(number uint64) []byte { return appendAsk(nil, number, a) }}
+	q = &question{ofAll: a.Any && !a.OwnerOnly, frame: func(number uint64) []byte { return appendAsk(nil, number, a) }}
 	return q, n.begin(q, of)
 }
 

@@ -46,6 +46,9 @@ type Ask struct {
 	// request that Headers describe. A peer answers whatever its fingerprint is, and under its
 	// own name for the request. A copy without a record stands for a fetch that is under way.
 	Withdrawn bool
+
+	// OwnerOnly, with Any, says that only the owner need be asked. It is not sent.
+	OwnerOnly bool
 }
 
 // Suits reports whether a copy is what a asks for.

@@ -113,10 +113,17 @@ type RegistryStatus struct {
 	LeftOut   int         `json:"left_out"`        // number of services with a part that cannot be read
 	Flaws     Lines       `json:"flaws,omitempty"` // the first of these services, with the reasons
 
-	Warming *WarmingStatus `json:"warming,omitempty"` // nil: this is no leaf, or it is fetching no warm name that it lacks
+	Warming *WarmingStatus `json:"warming,omitempty"` // nil: the node has a copy of each name that it keeps
+	Spare   *SpareStatus   `json:"spare,omitempty"`   // nil: it has no spare copy
 }
 
-// A WarmingStatus says how far a leaf is with the names that it keeps warm.
+// A SpareStatus describes the copies that a node keeps only for an outage.
+type SpareStatus struct {
+	Copies   int   `json:"copies"`
+	OldestMS int64 `json:"oldest_ms"` // the greatest age
+}
+
+// A WarmingStatus says how far a node is with the names that it keeps.
 type WarmingStatus struct {
 	Done  int `json:"done"`
 	Names int `json:"names"`

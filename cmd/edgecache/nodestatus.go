@@ -125,6 +125,10 @@ func printRegistries(w io.Writer, registries []registry.RegistryStatus) error {
 		if r.Warming != nil {
 			fmt.Fprintf(w, "registry %s: warming, %d of %d names\n", term.Clean(r.Name), r.Warming.Done, r.Warming.Names)
 		}
+		if r.Spare != nil {
+			oldest := time.Duration(r.Spare.OldestMS) * time.Millisecond
+			fmt.Fprintf(w, "registry %s: spare copies: %d, up to %s old\n", term.Clean(r.Name), r.Spare.Copies, oldest.Round(time.Second))
+		}
 	}
 	return nil
 }

@@ -356,3 +356,12 @@ func TestAKeyOutsideOfItsSectionIsShownItsPlace(t *testing.T) {
 		}
 	}
 }
+
+func TestWarmTakesABooleanForNoName(t *testing.T) {
+	for word, spares := range map[string]bool{"true": true, "auto": true, "false": false, "none": false} {
+		r := Registry{Warm: []string{word}}
+		if o := r.CacheOptions(); len(o.Warm) > 0 || o.WarmUpTo > 0 != spares {
+			t.Errorf("warm: %s keeps %q and %d names", word, o.Warm, o.WarmUpTo)
+		}
+	}
+}

@@ -22,7 +22,7 @@ import (
 // Each node applies the keys of freshness to a record itself.
 var notInShape = append(freshnessKeys(),
 	// These decide when and how a registry is asked, and not what it answers.
-	"warm", "watch", "timeout", "retries", "rate", "on_down", "max_bytes",
+	"warm", "warm_rate", "watch", "timeout", "retries", "rate", "on_down", "max_bytes",
 	"a2a:poll", "consul:blocking", "file:poll", "httpjson:poll", "mcp:interval", "mcp:rescan", "mcp:page_timeout",
 	"nacos:poll", "nacos:transport", "nacos:grpc_port", "redis:list", "redis:write", "tools:connections", "tools:streams",
 	"wasm:poll", "wasm:pool",

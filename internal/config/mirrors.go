@@ -68,6 +68,7 @@ var notForMirrors = map[string]string{
 	"services":               "it takes every path; to deny some, use a filter",
 	"ask":                    "put a base path into address",
 	"warm":                   "it holds only what clients have asked for",
+	"warm_rate":              "it holds only what clients have asked for",
 	"watch":                  "an origin reports no changes; use a feed, or purge",
 	"idle":                   "it watches nothing",
 	"on_down":                "no other registry answers on its port",

@@ -28,9 +28,10 @@ type Registry struct {
 	Name            string           `yaml:"name"`
 	Type            string           `yaml:"type"`
 	Kind            registry.Kind    `yaml:"kind"`
-	Services        registry.Strings `yaml:"services"` // patterns of the names that the registry has
-	Ask             string           `yaml:"ask"`      // the name to ask the registry for
-	Warm            registry.Strings `yaml:"warm"`     // auto, all, watched, or a list of names
+	Services        registry.Strings `yaml:"services"`  // patterns of the names that the registry has
+	Ask             string           `yaml:"ask"`       // the name to ask the registry for
+	Warm            registry.Strings `yaml:"warm"`      // auto, all, watched, or a list of names
+	WarmRate        float64          `yaml:"warm_rate"` // calls a second for spare copies, of all members together
 	Watch           bool             `yaml:"watch"`
 	Timeout         time.Duration    `yaml:"timeout"`
 	Retries         int              `yaml:"retries"`
@@ -55,7 +56,7 @@ type mergeOptions struct {
 func defaultRegistry(name string, t registryType, kind registry.Kind) Registry {
 	r := Registry{
 		Type: name, Kind: cmp.Or(kind, registry.KindService),
-		Services: registry.Strings{"*"}, Ask: "{name}", Warm: registry.Strings{"auto"},
+		Services: registry.Strings{"*"}, Ask: "{name}", Warm: registry.Strings{"auto"}, WarmRate: cache.DefaultWarmRate,
 		Watch: true, Timeout: 2 * time.Second, Retries: 2, Rate: 200, OnDown: "next", Documents: true,
 		Options: t.options(),
 	}
@@ -133,6 +134,9 @@ func (r *Registry) Validate() error {
 			bad("warm[%d]: %w", i, err)
 		}
 	}
+	if !(r.WarmRate > 0) {
+		bad("warm_rate: %v: calls a second expected, more than 0; to keep no spare copies, set warm: watched", r.WarmRate)
+	}
 	if r.Timeout <= 0 {
 		bad("timeout: %s: more than 0 expected", r.Timeout)
 	}
@@ -168,22 +172,23 @@ func (r *Registry) ConfiguredName() string {
 	return r.Name
 }
 
-// autoWarmNames is the length of the longest list whose names `warm: auto` keeps.
+// autoWarmNames is how many names `warm: auto` loads at once.
 const autoWarmNames = 1000
 
 // CacheOptions returns the options of the cache for this entry, without the source.
 func (r *Registry) CacheOptions() cache.Registry {
 	reg := cache.Registry{
 		Name: r.Name, Type: r.Type, Kind: r.Kind, Services: r.Services, Ask: r.Ask, Shape: r.Shape(), FormerShape: r.FormerShape(),
-		Watch: r.Watch, Timeout: r.Timeout, Retries: r.Retries, Rate: r.Rate,
+		Watch: r.Watch, Timeout: r.Timeout, Retries: r.Retries, Rate: r.Rate, WarmRate: r.WarmRate,
 		FailOnDown: r.OnDown == "fail", Overrides: r.Overrides,
 	}
-	switch {
-	case len(r.Warm) == 1 && r.Warm[0] == "all":
+	switch strings.Join(r.Warm, ", ") {
+	case "all":
 		reg.WarmAll = true
-	case len(r.Warm) == 1 && r.Warm[0] == "watched":
+	case "watched":
 		reg.WarmWatched = true
-	case len(r.Warm) == 1 && r.Warm[0] == "auto":
+	case "none", "false", "False", "FALSE", "no", "off":
+	case "auto", "true", "True", "TRUE", "yes", "on":
 		reg.WarmWatched, reg.WarmUpTo = true, autoWarmNames
 		if r.Type == "consul" {
 			reg.WarmUpTo++ // Consul lists itself

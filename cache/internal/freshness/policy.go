@@ -75,6 +75,9 @@ func (p *Policy) Windows(b Basis) Windows {
 	if b.Provisional {
 		w.Fresh = min(w.Fresh, provisionalTTL)
 	}
+	if b.Spare {
+		w.Fresh = 0
+	}
 	if b.Cutoff > 0 {
 		w.Fresh = min(w.Fresh, b.Cutoff)
 	}
@@ -261,7 +264,7 @@ func (p *Policy) FreshBy(b Basis, v Verdict) string {
 		return "expiry"
 	case b.Provisional, b.Relay != nil && b.Relay.Settled > 0:
 		return "provisional"
-	case b.Unfollowed, b.Cutoff > 0 && w.Fresh == b.Cutoff:
+	case b.Unfollowed, b.Spare, b.Cutoff > 0 && w.Fresh == b.Cutoff:
 		return "unfollowed"
 	case b.Directives == nil:
 		return "negative_ttl"

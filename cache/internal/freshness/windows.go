@@ -48,6 +48,7 @@ type Basis struct {
 	Relay       *Relay              // nil: no cache in between has called the answer fresh
 	Jitter      float64             // the share by which its TTL is shorter
 	Unfollowed  bool                // its watch or feed has been down since it was fetched
+	Spare       bool                // it is only kept for an outage, and may have missed a change that a name in use would not
 	Provisional bool                // the registry repeated it after an invalidation
 	Cutoff      time.Duration       // a leaf has lost the parent's pushes, and trusts it up to this age; 0: it has not
 }

@@ -26,6 +26,7 @@ type Question struct {
 	Holds    bool          // the leaf has something to serve meanwhile, so it gains nothing from a stale answer
 	Renews   bool          // no client waits
 	Warms    bool          // the leaf only keeps the name warm, so it is not in use; Renews is set too
+	Spare    bool          // with Warms: the parent's spare copy will do, however old it is; without one the answer is Busy
 	AnyKey   bool          // the leaf can read the names of any keys; one of 019b8db8 would hang up on them
 	Bodies   bool          // the leaf can read bodies from this node; one of 019b8db8 cannot
 	Proof    bool          // lookups on the leaf rely on the list to prove absences
@@ -109,5 +110,4 @@ type News struct {
 	registry.Key
 	List bool // only the registry's list of names has
 
-	Heritage bool // only what leaves learn of the registries has; such news stay on the parent
 }

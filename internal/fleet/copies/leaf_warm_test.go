@@ -47,12 +47,10 @@ func TestALeafKeepsWhatItsParentKeepsWarm(t *testing.T) {
 		rules []string
 		want  string
 	}{
-		"all":                  {func(r *cache.Registry) { r.WarmAll = true }, nil, "api-1 api-2 db web"},
-		"names and patterns":   {func(r *cache.Registry) { r.Warm = []string{"api-*", "web"} }, nil, "api-1 api-2 web"},
-		"few":                  {func(r *cache.Registry) { r.WarmUpTo = 4 }, nil, "api-1 api-2 db web"},
-		"too many":             {func(r *cache.Registry) { r.WarmUpTo = 3 }, nil, ""},
-		"too many, few to see": {func(r *cache.Registry) { r.WarmUpTo = 3 }, []string{"r/db"}, ""},
-		"within the rules":     {func(r *cache.Registry) { r.Warm = []string{"api-*", "db", "web"} }, []string{"r/web"}, "web"},
+		"all":                {func(r *cache.Registry) { r.WarmAll = true }, nil, "api-1 api-2 db web"},
+		"names and patterns": {func(r *cache.Registry) { r.Warm = []string{"api-*", "web"} }, nil, "api-1 api-2 web"},
+		"spare copies":       {func(r *cache.Registry) { r.WarmUpTo = 4 }, nil, "api-1 api-2 db web"},
+		"within the rules":   {func(r *cache.Registry) { r.Warm = []string{"api-*", "db", "web"} }, []string{"r/web"}, "web"},
 	} {
 		t.Run(form, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -90,19 +88,28 @@ func TestALeafKeepsThePartsOfAWarmMergeAndFollowsReloads(t *testing.T) {
 	})
 }
 
-func TestALeafStopsKeepingARegistryThatHasOutgrownItsParent(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := fake("a-1", "b-1")
-		r := watched("r", f)
-		r.WarmUpTo = 2
-		leaf := leafOf(member(t, nil, r), "r/a-*")
-		pass(time.Second)
-		f.Put("b-2", instance("a"))
-		pass(time.Minute)
-		f.Put("a-2", instance("a"))
-		pass(time.Minute)
-		leaf.holds("a-1", "a-1", "a-2")
-	})
+func TestLeavesGetTheSpareCopiesAtNoCostToTheRegistry(t *testing.T) {
+	for _, registryOf := range []func(string, *registrytest.Fake) cache.Registry{polled, watched} {
+		synctest.Test(t, func(t *testing.T) {
+			names := numbered(60)
+			f := fake(names...)
+			f.Caps.WatchAll = false
+			r := registryOf("r", f)
+			r.WarmUpTo, r.WarmRate = 10, 0.1
+			m := member(t, nil, r)
+			pass(time.Second)
+			leaf := leafOf(leafOf(m))
+			pass(20 * time.Minute)
+			if _, degraded := leaf.Ready(); f.Calls("") > 150 || len(degraded) > 0 || leaf.Registries()[0].Failures > 0 {
+				t.Errorf("%d calls; the leaf has %+v, degraded: %q", f.Calls(""), leaf.Registries()[0], degraded)
+			}
+			f.Put("svc-7", instance("b"))
+			pass(31 * time.Second)
+			leaf.says("b", "svc-7")
+			leaf.line.Close()
+			leaf.holds(strings.Join(names, " "), names...)
+		})
+	}
 }
 
 func TestALeafHasTheNewestOfWhatItKeeps(t *testing.T) {

@@ -131,10 +131,6 @@ func (s *newsSet) add(n ask.News, most int) ask.News {
 
 // hear is called with locks of the cache held, so a goroutine goes through the leaves.
 func (p *Parent) hear(n ask.News) {
-	if n.Heritage {
-		p.Reloaded()
-		return
-	}
 	p.newsMu.Lock()
 	defer p.newsMu.Unlock()
 	if p.closed {

@@ -52,6 +52,8 @@ const (
 	flagWarms
 	flagProof
 	flagThrough
+
+	flagSpare = flagProof // in a question with a name, where a parent of 4cdbddcb ignores it
 )
 
 // These are the flags of an item.
@@ -89,7 +91,7 @@ func appendQuestion(b []byte, q *question) []byte {
 	b = binary.AppendUvarint(b, q.id)
 	b = append(b, flag(flagHolds, q.Holds)|flag(flagRenews, q.Renews)|flag(flagSince, q.Since != 0)|
 		flag(flagAnyKey, q.AnyKey)|flag(flagBodies, q.Bodies)|flag(flagWarms, q.Warms)|
-		flag(flagProof, q.Proof)|flag(flagThrough, q.Through != ""))
+		flag(flagProof, q.Proof)|flag(flagSpare, q.Spare)|flag(flagThrough, q.Through != ""))
 	b = wire.AppendText(wire.AppendText(wire.AppendText(b, q.Registry), q.Name), q.Shape)
 	if q.Through != "" {
 		b = wire.AppendText(b, q.Through)
@@ -109,8 +111,9 @@ func parseQuestions(body []byte) (sent time.Duration, list []question, err error
 		q := question{id: r.Uvarint()}
 		flags := r.Byte()
 		q.Holds, q.Renews, q.Warms = flags&flagHolds != 0, flags&flagRenews != 0, flags&flagWarms != 0
-		q.AnyKey, q.Bodies, q.Proof = flags&flagAnyKey != 0, flags&flagBodies != 0, flags&flagProof != 0
+		q.AnyKey, q.Bodies = flags&flagAnyKey != 0, flags&flagBodies != 0
 		q.Registry, q.Name, q.Shape = r.Text(longestLabel), r.Text(registry.MaxKeyName), r.Text(longestLabel)
+		q.Proof, q.Spare = flags&flagProof != 0 && q.Name == "", flags&flagSpare != 0 && q.Name != ""
 		if flags&flagThrough != 0 {
 			q.Through = r.Text(registry.MaxKeyName)
 		}

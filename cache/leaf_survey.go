@@ -95,22 +95,23 @@ func (s survey) confirmsInRuns(u *upstream, e *entry) bool {
 	return list != nil && len(list.names) > runLength && u.keeps(e.key.Name)
 }
 
-// A round confirms all runs of a registry.
-type round struct {
+// A surveyRound is the last confirmation of all runs of a registry.
+type surveyRound struct {
+	mu    sync.Mutex // protects the fields below
 	done  chan struct{}
 	ended time.Duration // forever: it has not
 }
 
 // roundSince returns the end of a round that had not ended at a cache time, and begins it if there is none.
 func (c *Cache) roundSince(u *upstream, since time.Duration) chan struct{} {
-	w := u.warm
+	w := &u.warm.round
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.round.done != nil && w.round.ended >= since {
-		return w.round.done
+	if w.done != nil && w.ended >= since {
+		return w.done
 	}
 	done := make(chan struct{})
-	w.round = round{done, forever}
+	w.done, w.ended = done, forever
 	begun := c.spawn(func() {
 		var runs sync.WaitGroup
 		for run := range slices.Chunk(u.list.newest.Load().names, runLength) {
@@ -119,7 +120,7 @@ func (c *Cache) roundSince(u *upstream, since time.Duration) chan struct{} {
 		runs.Wait()
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.round.ended = c.now()
+		w.ended = c.now()
 		close(done)
 	})
 	if !begun {
@@ -181,7 +182,7 @@ func (c *Cache) confirmRun(ctx context.Context, u *upstream, first, last string)
 // The entry keeps its arrival, so that whatever the parent sends of the name replaces it.
 func (c *Cache) prolongLocked(u *upstream, e *entry, a *ask.Answer) {
 	e.raise(c.modeOfLocked(e))
-	followed := e.followedByParent() && e.arrival().Connection == a.Connection
+	followed := !u.doubts(e) && e.arrival().Connection == a.Connection
 	end := a.Confirmed + a.Fresh
 	if !followed || e.partial || end <= e.confirmed+e.windows.Fresh {
 		return
@@ -214,8 +215,12 @@ func (c *Cache) prepareRun(ctx context.Context, u *upstream, q ask.Question, pat
 			if !registry.MatchAny(patterns, e.key.Name) {
 				continue
 			}
+			if u.heir == nil { // a client of the leaf reads it
+				e.touch(c.now())
+			}
 			a := c.answerLeaf(u, ask.Question{Key: e.key}, &found{class: classFound})
-			if a.Record == nil || a.Stale || a.Partial {
+			stale := a.Stale || a.Confirmed+a.Fresh <= c.now()
+			if a.Record == nil || stale || a.Partial {
 				return differs()
 			}
 			sum, end = mixRecord(sum, a.Record), min(end, a.Confirmed+a.Fresh)

@@ -1,0 +1,160 @@
+package cache
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/edgecache/edgecache/cache/internal/upkeep"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// passingPart is the part of the memory that copies from disk may take while they are renewed.
+const passingPart = 32
+
+// work takes the urgent names, a few at a time. So however many there are, they take no more of
+// the registry's rate than is left, and none is refused a turn.
+func (s *sweeper) work(u *upstream) {
+	var fetches sync.WaitGroup
+	defer fetches.Wait()
+	mostBytes := int64(s.mem.limit.Load() / passingPart)
+	slots, bytes := newWarmSlots(u), semaphore.NewWeighted(mostBytes)
+	for u.ctx.Err() == nil {
+		name, ok := u.warm.urgent.take(func(name string) bool { return s.fills.peers.asksOwner(u, name) })
+		if !ok {
+			slots.reset()
+			u.warm.urgent.wake.wait(u.ctx)
+			continue
+		}
+		var size int64
+		evicted := s.mem.peek(registry.Key{Registry: u.Name, Name: name}) == nil
+		if kept, _ := u.warm.copyOf(name); evicted {
+			size = min(int64(kept.size), mostBytes)
+		}
+		if bytes.Acquire(u.ctx, size) != nil {
+			return
+		}
+		slots.take()
+		fetches.Go(func() {
+			began := s.now()
+			left := s.keep(u, name)
+			u.warm.urgent.done(name)
+			bytes.Release(size)
+			idle := slots.give(s.now()-began < s.travel())
+			if left == upkeep.Renew || evicted && idle && u.spares(name) { // the last look did not know what would be left
+				u.lookSoon()
+			}
+		})
+	}
+}
+
+// keep does what a name needs at once, and returns its last step. A name may have waited for long,
+// so the step is chosen anew.
+func (s *sweeper) keep(u *upstream, name string) upkeep.Step {
+	if s.broughtByWatch(u.ctx, u, name) {
+		return upkeep.None
+	}
+	if u.pins(name) {
+		s.fetch(u, name)
+		return upkeep.Fetch
+	}
+	step := s.next(u, name)
+	if step == upkeep.Borrow {
+		s.borrow(u, name)
+		step = s.next(u, name)
+	}
+	if step == upkeep.Fetch {
+		s.fetch(u, name)
+	}
+	return step
+}
+
+func (s *sweeper) next(u *upstream, name string) upkeep.Step {
+	c, _ := s.copyOf(u, name)
+	return s.sweepOf(u).Next(&c, s.now())
+}
+
+// renew fetches the waiting names within this node's share of the budget. A lookup that a
+// shared download answers is free, so that one download renews all names.
+func (s *sweeper) renew(u *upstream) {
+	var fetches sync.WaitGroup
+	defer fetches.Wait()
+	slots := newWarmSlots(u)
+	for u.ctx.Err() == nil {
+		name, ok := u.warm.waiting.take()
+		if !ok {
+			u.warm.waiting.wake.wait(u.ctx)
+			continue
+		}
+		paused := u.breaker.RetryIn(s.now()) > time.Millisecond && !s.fills.peers.ownerReaches(u, name)
+		if paused || s.next(u, name) != upkeep.Renew {
+			continue
+		}
+		slots.take()
+		turn, refund := context.WithTimeout(u.ctx, u.sweepTime(s.members(u)))
+		fetches.Go(func() {
+			if s.fetch(u, name).spared {
+				refund()
+			}
+			slots.give(false)
+		})
+		<-turn.Done()
+		refund()
+	}
+}
+
+// sweepTime returns how long the budget takes for so many calls.
+func (u *upstream) sweepTime(calls int) time.Duration {
+	seconds := float64(calls) / cmp.Or(u.WarmRate, DefaultWarmRate)
+	return time.Duration(min(seconds, longAgo.Seconds()) * float64(time.Second))
+}
+
+// fetch gets a new copy of a name, and sends a spare one to the other members.
+func (s *sweeper) fetch(u *upstream, name string) outcome {
+	before, seen := s.copyOf(u, name)
+	began := s.now()
+	s.fills.entries.recall(u.ctx, u, name)
+	out, _, _ := s.fills.fetchNow(warming(u.ctx), u, name, wanted{seen: seen, spare: u.heir != nil}, began+keyPatience)
+	c, _ := s.copyOf(u, name)
+	c.Fetched, c.InVain = began, 0
+	if c.State > upkeep.Held {
+		c.InVain = before.InVain + 1
+	}
+	u.warm.setTries(&c)
+	renewedHere := out.stored && !out.copied && out.entry.rec != nil
+	if renewedHere && !c.Pinned && s.members(u) > 1 {
+		s.opts.Cluster.Push([]registry.Ask{{Key: out.entry.key, Source: u.fingerprint}})
+	}
+	return out
+}
+
+// borrow takes the owner's copy of a name or, if this node has none, that of any member.
+func (s *sweeper) borrow(u *upstream, name string) {
+	c, _ := s.copyOf(u, name)
+	c.Borrowed = s.now()
+	u.warm.setTries(&c)
+	a := registry.Ask{Key: registry.Key{Registry: u.Name, Name: name}, Source: u.fingerprint, Younger: -1, Any: true,
+		Owner: s.fills.peers.ownedKey(u, name), OwnerOnly: c.State != upkeep.Missing}
+	ctx, cancel := context.WithTimeout(u.ctx, u.Timeout)
+	defer cancel()
+	r, asOf, ok := s.fills.peers.askPeers(ctx, u, a)
+	if !ok || r.rec == nil || a.OwnerOnly && s.fills.peers.invalidated(a.Key, &r, asOf) {
+		return
+	}
+	r.spare, r.evidence.Stale = r.evidence.Stale, false // its age is no sign of an outage
+	s.fills.entries.recall(ctx, u, name)
+	s.order.Lock()
+	held := s.mem.peek(a.Key)
+	if s.retiredLocked(u) || held != nil && s.inUse(u, held, s.now()) {
+		s.order.Unlock()
+		return
+	}
+	out := s.fills.entries.storeLocked(u, a.Key, held, r, nil, asOf)
+	s.fills.refresher.scheduleLocked(u, out)
+	s.fills.entries.makeRoomLocked(u, held, out)
+	s.order.Unlock()
+	s.watches.announce(u, a.Key, held, out)
+}

@@ -1,0 +1,260 @@
+package cache_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/registry/registrytest"
+)
+
+var (
+	onlyLists    = registry.Capabilities{List: true}
+	watchesEach  = registry.Capabilities{List: true, WatchList: true, Watch: true, Ordered: true}
+	watchesWhole = registry.Capabilities{List: true, WatchList: true, Watch: true, WatchAll: true, Ordered: true}
+)
+
+func eachWayToFollow(t *testing.T, test func(*testing.T, registry.Capabilities)) {
+	for name, can := range map[string]registry.Capabilities{"polled": onlyLists, "a watch each": watchesEach, "one watch": watchesWhole} {
+		t.Run(name, func(t *testing.T) { synctest.Test(t, func(t *testing.T) { test(t, can) }) })
+	}
+}
+
+func nth(i int) string { return fmt.Sprintf("n%04d", i) }
+
+func putNames(f *registrytest.Fake, count int, id string) {
+	for i := range count {
+		in := instance("a")
+		in.ID = id
+		f.Put(nth(i), in)
+	}
+}
+
+func manyNames(can registry.Capabilities, count int, id string) *registrytest.Fake {
+	f := registrytest.NewFake("r")
+	f.Caps = can
+	putNames(f, count, id)
+	return f
+}
+
+func spared(f *registrytest.Fake, atOnce int) cache.Registry {
+	r := watched("r", f)
+	r.WarmWatched, r.WarmUpTo = true, atOnce
+	return r
+}
+
+func callsIn(f *registrytest.Fake, d time.Duration) int {
+	before := f.Calls("")
+	time.Sleep(d)
+	return f.Calls("") - before
+}
+
+// servedInOutage returns how many names have this instance once the registry fails.
+func servedInOutage(c *cache.Cache, f *registrytest.Fake, count int, id string) (served int) {
+	f.SetError(errRefused)
+	for i := range count {
+		if a, _ := asked(c, nth(i)); ids(a) == id {
+			served++
+		}
+	}
+	return served
+}
+
+func TestTheSweepBringsAndRenewsAllNamesWithinItsBudget(t *testing.T) {
+	eachWayToFollow(t, func(t *testing.T, can registry.Capabilities) {
+		const names = 400
+		f := manyNames(can, names, "a")
+		c := open(t, nil, spared(f, 100))
+		if calls := callsIn(f, time.Second); !can.WatchAll && (calls > 120 || c.Registries()[0].Warming.Done < 100) {
+			t.Errorf("%d calls at the start, and %+v", calls, c.Registries()[0].Warming)
+		}
+		for minute := range 14 {
+			if minute == 6 {
+				putNames(f, names, "b")
+			}
+			if calls := callsIn(f, time.Minute); calls > 61 || can.WatchAll && calls > 0 {
+				t.Errorf("%d calls in minute %d", calls, minute)
+			}
+		}
+		if s := c.Registries()[0]; s.Warming != nil || f.Watches() > 2 || !can.WatchAll && s.Spare.Copies != names {
+			t.Errorf("%d watches, warming %+v, spare %+v", f.Watches(), s.Warming, s.Spare)
+		}
+		if served := servedInOutage(c, f, names, "b"); served != names {
+			t.Errorf("%d of %d names are served", served, names)
+		}
+	})
+}
+
+func TestASpareCopyRestsForFourMinutes(t *testing.T) {
+	eachWayToFollow(t, func(t *testing.T, can registry.Capabilities) {
+		f := manyNames(can, 1, "a")
+		open(t, nil, spared(f, 10))
+		if calls := callsIn(f, time.Hour); calls > 16 || calls < 11 && !can.WatchAll {
+			t.Errorf("%d calls in an hour", calls)
+		}
+	})
+}
+
+func TestASpareCopyIsConfirmedAtItsFirstLookupAndThenKeptFresh(t *testing.T) {
+	eachWayToFollow(t, func(t *testing.T, can registry.Capabilities) {
+		f := manyNames(can, 1, "a")
+		f.SetDelay(300 * time.Millisecond)
+		c := open(t, nil, spared(f, 10))
+		if time.Sleep(2 * time.Second); !can.Watch { // only without a watch does the TTL count
+			time.Sleep(time.Minute)
+		}
+		for i, id := range []string{"b", "c", "d", "e"} {
+			putNames(f, 1, id)
+			if time.Sleep(time.Second); i > 0 {
+				time.Sleep(time.Minute)
+			}
+			if a, err := asked(c, nth(0)); ids(a) != id || a.Stale || i > 1 && !a.Hit {
+				t.Errorf("got %s, want %s", describe(a, err), id)
+			}
+		}
+	})
+}
+
+func TestOnlyOneLookupWaitsForAHangingRegistryToConfirmASpareCopy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := manyNames(watchesEach, 20, "a")
+		c := open(t, nil, spared(f, 20))
+		time.Sleep(time.Minute)
+		f.SetDelay(time.Hour)
+		began := time.Now()
+		for i := range 20 {
+			if a, err := asked(c, nth(i)); ids(a) != "a" || !a.Stale {
+				t.Fatal(describe(a, err))
+			}
+		}
+		if took := time.Since(began); took > 3*time.Second {
+			t.Errorf("they have taken %s", took)
+		}
+	})
+}
+
+func TestOnlyAChangeOfItsOwnHasASpareCopyFetchedBeyondTheBudget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := manyNames(onlyLists, 300, "a")
+		c := open(t, nil, spared(f, 300))
+		time.Sleep(5 * time.Minute)
+		f.Put(nth(299), instance("b"))
+		invalidate(t, c, registry.ModeSoft, registry.Selector{All: true}, registry.Selector{Key: registry.Key{Name: nth(299)}})
+		if calls := callsIn(f, time.Minute); calls > 62 || atHand(c, nth(299)) != "b" {
+			t.Errorf("%d calls, and memory has %s", calls, atHand(c, nth(299)))
+		}
+		invalidate(t, c, registry.ModeHard, registry.Selector{All: true})
+		time.Sleep(20 * time.Second)
+		if served := servedInOutage(c, f, 299, "a"); served != 299 {
+			t.Errorf("%d names are served after a purge", served)
+		}
+	})
+}
+
+func TestSpareCopiesBeyondMemoryStayOnDiskAndOutlastARestart(t *testing.T) {
+	eachWayToFollow(t, func(t *testing.T, can registry.Capabilities) {
+		const names = 100
+		store, before, after := newMapStore(), strings.Repeat("a", 20<<10), strings.Repeat("b", 20<<10)
+		small := func(o *cache.Options) { o.Memory, o.Store, o.Journal = 1<<20, store, store }
+		f := fill(manyNames(can, 0, ""))
+		c := open(t, small, spared(f, 2*names))
+		asked(c, "web")
+		putNames(f, names, before)
+		time.Sleep(time.Minute)
+		putNames(f, names, after)
+		time.Sleep(7 * time.Minute)
+		if c.InMemory(registry.Key{Registry: "r", Name: "web"}) == nil {
+			t.Error("the name in use has left the memory")
+		}
+		c.Close()
+
+		c = open(t, small, spared(f, 2*names))
+		if calls := callsIn(f, 10*time.Second); calls > 12 {
+			t.Errorf("%d calls after the restart", calls)
+		}
+		if served := servedInOutage(c, f, names, after); served != names {
+			t.Errorf("%d of %d names are served", served, names)
+		}
+	})
+}
+
+func TestAWarmNameKeepsItsWatchWhenOnlyTheDiskHasIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const names = 100
+		store, after := newMapStore(), strings.Repeat("b", 20<<10)
+		f := manyNames(watchesEach, names, strings.Repeat("a", 20<<10))
+		c := open(t, func(o *cache.Options) { o.Memory, o.Store, o.Journal = 1<<20, store, store }, warmed(f))
+		time.Sleep(2 * time.Minute)
+		putNames(f, names, after)
+		time.Sleep(time.Second)
+		if served := servedInOutage(c, f, names, after); served != names {
+			t.Errorf("%d of %d names are served as they last were", served, names)
+		}
+	})
+}
+
+func TestMembersShareOneBudgetAndGiveANewMemberTheirCopies(t *testing.T) {
+	inBothWays(t, func(t *testing.T, whole bool) {
+		const names = 300
+		sparing := func(r *cache.Registry) {
+			f := r.Source.(*registrytest.Fake)
+			putNames(f, names, "a")
+			f.Caps.List, r.WarmUpTo = true, 1000
+		}
+		c := newCrew(t, whole, sparing, sparing)
+		calls := func(d time.Duration) (n int) {
+			for _, m := range c.mates {
+				n -= m.fake.Calls("")
+			}
+			time.Sleep(d)
+			for _, m := range c.mates {
+				n += m.fake.Calls("")
+			}
+			return n
+		}
+		time.Sleep(time.Minute)
+		late := c.join(sparing)
+		if n := late.fake.Calls("") + calls(time.Minute); n > 20 || late.Registries()[0].Services < names {
+			t.Errorf("a new member holds %d names after %d calls", late.Registries()[0].Services, n)
+		}
+		for _, m := range c.mates {
+			putNames(m.fake, names, "b")
+		}
+		if n := calls(10 * time.Minute); n > 610 {
+			t.Errorf("%d calls in ten minutes", n)
+		}
+		for _, m := range c.mates {
+			for i := range names {
+				if got := atHand(m.Cache, nth(i)); got != "b" {
+					t.Fatalf("n%d has %s of %s", m.id, got, nth(i))
+				}
+			}
+		}
+	})
+}
+
+func TestAListFromDiskHasOneSpellingOfEachName(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := newMapStore()
+		onDisk := func(o *cache.Options) { o.Store, o.Journal = store, store }
+		f := manyNames(registry.Capabilities{List: true, FoldCase: true}, 0, "")
+		f.Put("Billing", instance("a"))
+		c := open(t, onDisk, spared(f, 10))
+		time.Sleep(2 * time.Second)
+		f.Put("billing", instance("a"))
+		asked(c, "billing")
+		c.Close()
+
+		f.SetError(errRefused)
+		c = open(t, onDisk, spared(f, 10))
+		time.Sleep(time.Second)
+		page, err := c.Names(t.Context(), &registry.NamesQuery{Limit: 10})
+		if err != nil || len(page.Rows) != 1 || page.Rows[0].Name != "Billing" || atHand(c, "billing") != "a" {
+			t.Errorf("got %v, %v", page.Rows, err)
+		}
+	})
+}
