@@ -15,7 +15,7 @@ func (u *upstream) suspect(now time.Duration) { u.suspectedAt.Store(int64(now)) 
 
 // noteWait notes that a client has waited in vain from one cache time to another.
 func (u *upstream) noteWait(began, now time.Duration) {
-	if now-began >= silentAfter && u.breaker.Status().LastSuccess < began {
+	if now-began >= confirmWithin && u.breaker.Status().LastSuccess < began {
 		u.suspect(now)
 	}
 }
