@@ -1,6 +1,8 @@
 package testkit
 
 import (
+	"errors"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -78,6 +80,25 @@ func (p *Process) Await(what string, check func() error) {
 		}
 		return check()
 	})
+}
+
+// AwaitOK waits until the program answers a URL with 200, and returns the header of that answer.
+func (p *Process) AwaitOK(url string) (header http.Header) {
+	p.t.Helper()
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: Patience}
+	p.Await("GET "+url, func() error {
+		res, err := client.Get(url)
+		if err != nil {
+			return err
+		}
+		defer res.Body.Close()
+		if res.StatusCode != http.StatusOK {
+			return errors.New(res.Status)
+		}
+		header = res.Header
+		return nil
+	})
+	return header
 }
 
 // Running reports whether the program was started and has not ended.

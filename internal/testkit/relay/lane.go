@@ -24,6 +24,7 @@ type lane struct {
 	rate  int        // bits a second; 0: no limit
 	delay time.Duration
 	free  time.Time // when the lane will have sent all that it has taken
+	wakes time.Time // the end of a stall
 }
 
 type packet struct {
@@ -35,6 +36,12 @@ func (l *lane) set(rate int, delay time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.rate, l.delay = rate, delay
+}
+
+func (l *lane) stall(d time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.wakes = time.Now().Add(d)
 }
 
 func (l *lane) get() (rate int, delay time.Duration) {
@@ -49,6 +56,9 @@ func (l *lane) book(size int) (sent, due time.Time) {
 	defer l.mu.Unlock()
 	if now := time.Now(); l.rate == 0 || l.free.Before(now) {
 		l.free = now
+	}
+	if l.free.Before(l.wakes) {
+		l.free = l.wakes
 	}
 	if l.rate > 0 {
 		l.free = l.free.Add(8 * time.Duration(size) * time.Second / time.Duration(l.rate))

@@ -44,11 +44,22 @@ type Relay struct {
 	state    State
 	pids     []int // for which the state holds; none: for all
 	links    map[*link]bool
+	tap      Tap // nil: none
 }
+
+// A Tap returns the writers through which the bytes of one connection pass, so that a test can
+// count or spoil them. An error of either writer ends the connection.
+type Tap func(client, server io.Writer) (toClient, toServer io.Writer)
+
+// A WriterFunc is a function that is an [io.Writer].
+type WriterFunc func(p []byte) (int, error)
+
+func (f WriterFunc) Write(p []byte) (int, error) { return f(p) }
 
 type link struct {
 	client net.Conn
 	to     []string
+	tap    Tap
 	hung   atomic.Bool
 	bytes  atomic.Int64
 }
@@ -74,11 +85,27 @@ func start(t testing.TB, address string, to []string, dial func(net.Conn, []stri
 	t.Helper()
 	r := &Relay{Address: address, t: t, dial: dial, to: to, links: map[*link]bool{}}
 	r.Set(Open)
-	t.Cleanup(func() {
-		r.Set(Dead)
-		r.wg.Wait()
-	})
+	t.Cleanup(r.Close)
 	return r
+}
+
+// Close ends all connections and goroutines, for a test that looks for leaks before its end.
+func (r *Relay) Close() {
+	r.Set(Dead)
+	r.wg.Wait()
+}
+
+// Tap applies to new connections. nil removes the tap.
+func (r *Relay) Tap(tap Tap) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.tap = tap
+}
+
+// Stall holds back all bytes from now on for this time, as a server does that stands still. None is lost.
+func (r *Relay) Stall(d time.Duration) {
+	r.up.stall(d)
+	r.down.stall(d)
 }
 
 // Set puts the relay into a state for these processes, or without any for all.
@@ -159,7 +186,7 @@ func (r *Relay) accept(listener net.Listener) {
 			return
 		}
 		r.mu.Lock()
-		l := &link{client: c, to: r.to}
+		l := &link{client: c, to: r.to, tap: r.tap}
 		r.to = slices.Concat(r.to[1:], r.to[:1])
 		r.links[l] = true
 		through := r.applyLocked(l)
@@ -186,16 +213,20 @@ func (r *Relay) carry(l *link, through bool) {
 		return
 	}
 	defer server.Close()
+	var toClient, toServer io.Writer = l.client, server
+	if l.tap != nil {
+		toClient, toServer = l.tap(toClient, toServer)
+	}
 	r.wg.Go(func() {
-		if r.pump(l, &r.down, l.client, server); !l.hung.Load() {
+		if r.pump(l, &r.down, toClient, server); !l.hung.Load() {
 			l.client.Close()
 		}
 	})
-	r.pump(l, &r.up, server, l.client)
+	r.pump(l, &r.up, toServer, l.client)
 }
 
 // pump copies bytes until a connection ends. It drops them once the link hangs.
-func (r *Relay) pump(l *link, via *lane, to, from net.Conn) {
+func (r *Relay) pump(l *link, via *lane, to io.Writer, from net.Conn) {
 	packets, ended := make(chan packet, mostPackets), make(chan struct{})
 	defer close(ended)
 	r.wg.Go(func() { via.send(from, packets, ended) })
