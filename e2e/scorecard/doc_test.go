@@ -3,5 +3,5 @@
 // the method.
 //
 // A row plays one kind of user against one program, and returns a score. Only the files
-// mirror_* know about mirrors, so another kind of source needs just its own list of rows.
+// mirror_* know about mirrors, and only the files registry_* about registries.
 package scorecard_test

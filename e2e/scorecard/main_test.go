@@ -20,12 +20,12 @@ import (
 
 var (
 	enabled   = flag.Bool("scorecard", false, "run the rows, which takes minutes")
-	quick     = flag.Bool("quick", false, "run the selection of CI, for this build only, and idle for 15 s")
+	quick     = flag.Bool("quick", false, "run only this build, with shorter waits; without -rows, run the selection of CI")
 	only      = flag.String("rows", "", "run only the rows whose names match this regular expression")
 	beside    = flag.String("beside", "4cdbddcb", "the commit that this build is set beside")
 	ready     = flag.String("program", "", "take this edgecache for this build, and build none")
 	released  = flag.String("release", "", "take this edgecache for the commit of -beside, and build none")
-	writePage = flag.Bool("page", false, "also write the table into the manual")
+	writePage = flag.Bool("page", false, "also write the tables of the rows that have run into the manual")
 )
 
 // A row is one kind of user.
@@ -45,51 +45,108 @@ type program struct {
 const (
 	thisBuild   = "this build"
 	nginx       = "nginx"
+	notRun      = "not run"
 	recipesPage = "docs/connect/packages.md"
 )
+
+// A table has the rows of one kind of source.
+type table struct {
+	head     string
+	cells    func(score) []any
+	rows     []row
+	programs []program
+}
+
+// results has the score of each row and program that has run to its end.
+type results struct{ scores sync.Map }
+
+func (r *results) get(row, program string) (score, bool) {
+	found, _ := r.scores.Load(row + "/" + program)
+	s, ran := found.(score)
+	return s, ran
+}
+
+func (r *results) play(t *testing.T, row row, p program) {
+	name := row.name + "/" + p.name
+	t.Run(name, func(t *testing.T) {
+		s := row.play(t, p)
+		r.scores.Store(name, s)
+		if found := row.budget.excesses(s); p.name == thisBuild && found != nil {
+			t.Errorf("%s:\n%s", row.name, strings.Join(found[:min(len(found), 20)], "\n"))
+		} else if s.wrong != nil {
+			t.Logf("%s, %s: %s", row.name, p.name, s.wrong[0])
+		}
+	})
+}
+
+func (r *results) format(tab table) string {
+	text := tab.head
+	for _, row := range tab.rows {
+		for _, p := range tab.programs {
+			cells := []any{notRun}
+			if s, ran := r.get(row.name, p.name); ran {
+				cells = tab.cells(s)
+			}
+			text += line(row.name, p.name, cells...)
+		}
+	}
+	return text
+}
 
 func TestScorecard(t *testing.T) {
 	if !*enabled {
 		t.Skip("`make scorecard` runs this test")
 	}
-	rows, programs := chosenRows(t), chosenPrograms(t)
-	lines := make([]string, len(rows)*len(programs))
-	var all sync.WaitGroup
-	for i := range lines {
-		r, p := rows[i/len(programs)], programs[i%len(programs)]
-		lines[i] = line(r.name, p.name, "not run")
-		all.Go(func() {
-			t.Run(r.name+"/"+p.name, func(t *testing.T) {
-				s := r.play(t, p)
-				lines[i] = line(r.name, p.name, s.cells()...)
-				if found := r.budget.excesses(s); p.name == thisBuild && found != nil {
-					t.Errorf("%s:\n%s", r.name, strings.Join(found, "\n"))
-				} else if s.wrong != nil {
-					t.Logf("%s, %s: %s", r.name, p.name, s.wrong[0])
-				}
-			})
-		})
-		<-time.After(300 * time.Millisecond) // only the start of a row needs a processor
+	registries := table{head: registryHead, cells: registryCells, rows: chosenRows(t, registryRows())}
+	mirrors := table{head: mirrorHead, cells: mirrorCells, rows: chosenRows(t, mirrorRows())}
+	tables := slices.DeleteFunc([]*table{&registries, &mirrors}, func(tab *table) bool { return len(tab.rows) == 0 })
+	if len(tables) == 0 {
+		t.Fatalf("no row matches %q; docs/reference/scorecard.md has their names", *only)
 	}
-	all.Wait()
-	table := tableHead + strings.Join(lines, "")
-	fmt.Print("\n", table, "\n")
-	if *writePage {
-		path := testkit.InRepository(t, "docs/reference/scorecard.md")
-		method, _, _ := strings.Cut(readFile(t, path), tableHead)
-		testkit.WriteFile(t, path, method+table)
+	mirrors.programs = chosenPrograms(t)
+	registries.programs = slices.DeleteFunc(slices.Clone(mirrors.programs), func(p program) bool { return p.name == nginx })
+
+	var all results
+	var running sync.WaitGroup
+	for _, tab := range tables {
+		for _, r := range tab.rows {
+			for _, p := range tab.programs {
+				running.Go(func() { all.play(t, r, p) })
+				withProcessor(func() { <-time.After(300 * time.Millisecond) }) // for the start of the row
+			}
+		}
+	}
+	running.Wait()
+	for _, tab := range tables {
+		publish(t, all.format(*tab))
+	}
+	if len(registries.rows) > 0 && !*quick {
+		publish(t, checkAims(t, &all, registries.programs[1].name))
 	}
 }
 
-func chosenRows(t *testing.T) []row {
-	if *writePage && (*quick || *only != "") {
-		t.Fatal("-page needs the whole table: leave out -quick and -rows")
+// publish prints a table. With -page, it replaces the manual's table that begins with the same cell.
+func publish(t *testing.T, table string) {
+	fmt.Print("\n", table, "\n")
+	if !*writePage {
+		return
 	}
+	path := testkit.InRepository(t, "docs/reference/scorecard.md")
+	firstCell, _, _ := strings.Cut(table, " | ")
+	page, old := readFile(t, path), regexp.MustCompile(`\n\n`+regexp.QuoteMeta(firstCell)+` (\|.*\n)+`)
+	if !old.MatchString(page) {
+		t.Fatalf("%s has no table that begins with %q", path, firstCell)
+	}
+	testkit.WriteFile(t, path, old.ReplaceAllLiteralString(page, "\n\n"+table))
+}
+
+func chosenRows(t *testing.T, all []row) []row {
 	names, err := regexp.Compile(*only)
 	must(t, err)
-	rows := slices.DeleteFunc(mirrorRows(), func(r row) bool { return *quick && !r.quick || !names.MatchString(r.name) })
-	if len(rows) == 0 {
-		t.Fatalf("no row matches %q; docs/reference/scorecard.md has their names", *only)
+	forCI := *quick && *only == ""
+	rows := slices.DeleteFunc(slices.Clone(all), func(r row) bool { return forCI && !r.quick || !names.MatchString(r.name) })
+	if partial := len(rows) > 0 && len(rows) < len(all); *writePage && (partial || *quick) {
+		t.Fatal("-page needs whole tables: leave out -quick, and -rows unless it is -rows=names")
 	}
 	return rows
 }

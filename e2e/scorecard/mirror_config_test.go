@@ -29,7 +29,7 @@ func newMirror(t *testing.T, p program, u users, dir, listen, origin string) *pr
 	recipe = strings.NewReplacer("https://index.example", "http://"+origin, "127.0.0.1:8081", listen).Replace(recipe)
 	// No origin here links to a second host, so nobody listens at those.
 	recipe = regexp.MustCompile(`https://[\w.-]+`).ReplaceAllStringFunc(recipe, func(string) string { return "http://" + testkit.Address(t) })
-	return newNode(t, p.path, filepath.Join(dir, "data"), "- name: mirror\n"+recipe+"  "+u.setting+"\n")
+	return newNode(t, p.path, fmt.Sprintf("node: {data_dir: %q}\nregistries:\n- name: mirror\n%s  %s\n", filepath.Join(dir, "data"), recipe, u.setting))
 }
 
 // nginxConfig is written by somebody who knows the origin: the key has exactly what selects a
@@ -72,7 +72,7 @@ http {
 `
 
 func newNginx(t *testing.T, path string, u users, dir, listen, origin string) *process {
-	p := &process{Process: testkit.NewProcess(t, path), t: t, readyURL: "http://" + listen + "/readyz"}
+	p := &process{Process: testkit.NewProcess(t, path), t: t, address: listen}
 	p.Args = []string{"-p", p.Dir, "-c", "nginx.conf"}
 	owner := ""
 	if u.owner != "" {

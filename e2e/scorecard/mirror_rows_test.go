@@ -127,3 +127,13 @@ func apiRows() []row {
 		{"API, tokens", true, tokens.play, apiBudget(0)},
 	}
 }
+
+const mirrorHead = "| user | program | reads | slow | dead | restarted | outdated | wrong | hits, % | start | idle | change | recovery | memory | disk |\n" +
+	"|---|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|\n"
+
+func mirrorCells(s score) []any {
+	return []any{s.dead.reads, s.slow.answered, s.dead.answered, s.restarted.answered,
+		s.outdated(), len(s.wrong),
+		max(0, 100*(s.fill.answered-s.start.calls)/s.fill.reads),
+		s.start, s.idle, s.change, s.recovery, s.memory / mib, s.written / kib}
+}

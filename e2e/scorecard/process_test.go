@@ -23,39 +23,27 @@ type process struct {
 	*testkit.Process
 	usage
 	t        *testing.T
-	readyURL string              // answers 200 without asking the source
+	address  string              // answers /readyz without asking the source
 	setClock func(time.Duration) // puts the wall clock forward, from the next start on
 }
 
-// newNode prepares an edgecache with default settings, and this list of registries in YAML.
-func newNode(t *testing.T, path, dataDir, registries string) *process {
-	data := testkit.Address(t)
-	p := &process{Process: testkit.NewProcess(t, path, "serve", "--config", "node.yaml"), t: t, readyURL: "http://" + data + "/readyz"}
-	testkit.WriteFile(t, filepath.Join(p.Dir, "node.yaml"), fmt.Sprintf(
-		"node: {data_dir: %q}\nhttp: {listen: %q}\nadmin: {listen: %q}\nlog: {level: error}\nregistries:\n%s", dataDir, data, testkit.Address(t), registries))
-	p.setClock = func(ahead time.Duration) {
-		testkit.WriteFile(t, filepath.Join(p.Dir, testkit.WallOffset), fmt.Sprint(int(ahead.Seconds())))
-	}
-	return p
+// newNode prepares an edgecache with default settings, and these sections in YAML.
+func newNode(t *testing.T, path, sections string) *process {
+	n := testkit.NewNode(t, path, testkit.Address(t), testkit.Address(t))
+	n.Configure("log: {level: error}\n" + sections)
+	setClock := func(ahead time.Duration) { n.WriteFile(testkit.WallOffset, fmt.Sprint(int(ahead.Seconds()))) }
+	return &process{Process: n.Process, t: t, address: n.Data, setClock: setClock}
 }
 
 // start returns what the clock of the process shows once it is ready.
-func (p *process) start() (clock time.Time) {
+func (p *process) start() time.Time {
 	p.Start()
-	p.Await("the cache is ready", func() error {
-		resp, err := newClient(testkit.Patience).Get(p.readyURL)
-		if err != nil {
-			return err
-		}
-		defer resp.Body.Close()
-		if resp.StatusCode != http.StatusOK {
-			return fmt.Errorf("status %d", resp.StatusCode)
-		}
-		clock, err = http.ParseTime(resp.Header.Get("Date"))
-		return err
-	})
+	clock, err := http.ParseTime(p.awaitReady().Get("Date"))
+	must(p.t, err)
 	return clock
 }
+
+func (p *process) awaitReady() http.Header { return p.AwaitOK("http://" + p.address + "/readyz") }
 
 func (p *process) stop(signal os.Signal) {
 	p.memory = max(p.memory, p.count("status", "VmHWM")*kib)

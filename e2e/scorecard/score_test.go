@@ -13,7 +13,7 @@ const (
 	mib = 1 << 20
 )
 
-// A cost is what a source has counted: calls, and the bytes of the bodies that it sent.
+// A cost is what a source has counted: calls, and the bytes that it sent.
 type cost struct{ calls, bytes int }
 
 func (c cost) String() string { return fmt.Sprintf("%d / %d", c.calls, (c.bytes+kib-1)/kib) }
@@ -28,17 +28,13 @@ type score struct {
 	wrong                         []string // each wrong answer of any stage
 	start, idle, change, recovery cost
 	usage
+
+	// Only registries have these.
+	stalled   cost  // an idle minute that begins with a stall
+	idleUsage usage // the memory at the end of the idle minute, and the writes in it
 }
 
-const tableHead = "| user | program | reads | slow | dead | restarted | outdated | wrong | hits, % | start | idle | change | recovery | memory | disk |\n" +
-	"|---|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|\n"
-
-func (s score) cells() []any {
-	return []any{s.dead.reads, s.slow.answered, s.dead.answered, s.restarted.answered,
-		s.slow.outdated + s.dead.outdated + s.restarted.outdated, len(s.wrong),
-		max(0, 100*(s.fill.answered-s.start.calls)/s.fill.reads),
-		s.start, s.idle, s.change, s.recovery, s.memory / mib, s.written / kib}
-}
+func (s score) outdated() int { return s.slow.outdated + s.dead.outdated + s.restarted.outdated }
 
 func line(user, program string, cells ...any) string {
 	return fmt.Sprintf("| %s | %s |", user, program) + fmt.Sprintf(strings.Repeat(" %v |", len(cells)), cells...) + "\n"
@@ -83,7 +79,7 @@ func (b budget) excesses(s score) (found []string) {
 
 func TestEachCountCanLeaveItsBudget(t *testing.T) {
 	lost, one := tally{reads: 1}, cost{1, 1}
-	s := score{lost, lost, lost, lost, lost, []string{"wrong"}, one, one, one, one, usage{maxMemory + 1, maxWritten + 1}}
+	s := score{lost, lost, lost, lost, lost, []string{"wrong"}, one, one, one, one, usage{maxMemory + 1, maxWritten + 1}, cost{}, usage{}}
 	if got := (budget{}).excesses(s); len(got) != 16 {
 		t.Errorf("an empty budget finds %d excesses, want 16: %q", len(got), got)
 	}

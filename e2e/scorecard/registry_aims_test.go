@@ -1,0 +1,63 @@
+//go:build linux
+
+package scorecard_test
+
+import (
+	"math"
+	"slices"
+	"testing"
+)
+
+// An aim is the limit for one figure of one row.
+type aim struct {
+	what, row string
+	limit     float64
+	figure    func(score) float64
+}
+
+func idleCalls(s score) float64 { return float64(s.idle.calls) }
+
+var aims = []aim{
+	{"calls in an idle minute", "httpjson, 1000 names", 110, idleCalls},
+	{"calls in an idle minute", "httpjson, 10000 names", 110, idleCalls},
+	{"calls in an idle minute", "httpjson, 1000 names, 3 members", 110, idleCalls},
+	{"calls in an idle minute", "plugin, 1000 names", 110, idleCalls},
+	{"calls in an idle minute", "plugin that only lists, 1000 names", 110, idleCalls},
+	{"commands in an idle minute", "Redis, 1000 names", 2000, idleCalls},
+	{"KiB for a change of an unused service", "Consul, 1000 names", 24, func(s score) float64 { return float64(s.change.bytes) / kib }},
+	{"calls with a stall, as a multiple of those without", "Consul, 300 names, 3 members, a stall", 1.2, func(s score) float64 { return float64(s.stalled.calls) / idleCalls(s) }},
+	{"names unanswered in an outage, after one sweep", "httpjson, 10000 names, warm_rate 100", 0, func(s score) float64 {
+		return float64(s.dead.reads - min(s.dead.answered, s.restarted.answered))
+	}},
+	{"MiB of resident memory while idle", "Consul, 1000 names", 80, func(s score) float64 { return float64(s.idleUsage.memory) / mib }},
+	{"MB written in an idle day", "httpjson, 300 names", 50, func(s score) float64 { return float64(s.idleUsage.written) * 24 * 60 / 1e6 }},
+}
+
+// checkAims returns the table of the aims whose rows have run.
+func checkAims(t *testing.T, all *results, release string) string {
+	table := line("figure", "row", release, thisBuild, "aim, at most") + "|---|---|--:|--:|--:|\n"
+	for _, a := range aims {
+		s, ran := all.get(a.row, thisBuild)
+		if !ran {
+			continue
+		}
+		rounded := func(s score) float64 { return math.Round(10*a.figure(s)) / 10 }
+		var before any = notRun
+		if s, ran := all.get(a.row, release); ran {
+			before = rounded(s)
+		}
+		table += line(a.what, a.row, before, rounded(s), a.limit)
+		if rounded(s) > a.limit {
+			t.Errorf("%s: %s: %v, and the aim is %v", a.row, a.what, rounded(s), a.limit)
+		}
+	}
+	return table
+}
+
+func TestEachAimHasItsRow(t *testing.T) {
+	for _, a := range aims {
+		if !slices.ContainsFunc(registryRows(), func(r row) bool { return r.name == a.row }) {
+			t.Errorf("there is no row %q", a.row)
+		}
+	}
+}
