@@ -227,8 +227,10 @@ func (r *trial) countOutage(s *score) {
 	r.lookUp(ctx, r.ports[0], leaving, "?max_age=0s")
 
 	r.setLinks(relay.Hung)
+	over := time.After(shortened(15 * time.Second))
 	r.change(changing)
 	s.slow = r.lookUpAll(ctx, 15*time.Second, r.services[1:][:maxLookups], r.ports...)
+	<-over
 	r.setLinks(relay.Open)
 	s.recovery = r.costOf(30 * time.Second)
 	s.recovered = r.lookUpAll(ctx, testkit.Patience, r.services[1:namesInUse], r.ports...)

@@ -33,8 +33,8 @@ func registryRows() (rows []row) {
 		nacos      = registryType{title: "Nacos", open: openNacos, freshFor: 40 * time.Second, swept: true, perName: 2, idleCalls: 400}
 		httpjson   = registryType{title: "httpjson", open: openHTTPJSON, freshFor: defaultTTL, swept: true, perName: 1, idleCalls: 110}
 		etcd       = registryType{title: "etcd", open: openEtcd, freshFor: defaultTTL, perName: 1, idleCalls: 200}
-		kubernetes = registryType{title: "Kubernetes", open: openKubernetes, freshFor: 80 * time.Second, idleCalls: 110}
-		listOnly   = registryType{title: "plugin that only lists", open: openPlugin(object{"list": "{url}/all"}), freshFor: defaultTTL, idleCalls: 110}
+		kubernetes = registryType{title: "Kubernetes", open: openKubernetes, freshFor: 80 * time.Second, perName: 1, idleCalls: 110}
+		listOnly   = registryType{title: "plugin that only lists", open: openPlugin(object{"list": "{url}/all"}), freshFor: defaultTTL, idleCalls: 60}
 		plugin     = httpjson
 	)
 	plugin.title, plugin.open = "plugin", openPlugin(object{"list": "{url}/names", "lookup": "{url}/{name}"})
@@ -72,17 +72,17 @@ func (d deployment) name() string {
 	return name
 }
 
-// budget allows for loading each name once, with a margin for retries. Afterwards the calls must
-// not depend on the number of names.
+// budget allows for loading each name once at each node, with a margin for retries. Afterwards
+// the calls must not depend on the number of names.
 func (d deployment) budget() budget {
 	calls := func(n int) cost { return cost{n, math.MaxInt} }
-	loaded, minute := min(d.names, firstLoad), d.idleCalls+60*d.warmRate
+	nodes, loaded, minute := max(1, d.members), min(d.names, firstLoad), d.idleCalls+60*d.warmRate
 	if d.warmRate > 0 {
 		loaded = d.names
 	}
-	b := budget{unanswered: d.names - loaded, start: calls(loaded*d.perName*3/2 + d.idleCalls), idle: calls(minute), change: calls(minute), recovery: calls(3 * minute)}
+	b := budget{unanswered: d.names - loaded, start: calls(nodes * (loaded*d.perName*3/2 + d.idleCalls)), idle: calls(minute), change: calls(minute), recovery: calls(3 * minute)}
 	if d.listBytes > 0 {
-		b.change.bytes = max(1, d.members) * (d.names*d.listBytes + 4*kib)
+		b.change.bytes = nodes * (d.names*d.listBytes + 4*kib)
 	}
 	return b
 }
