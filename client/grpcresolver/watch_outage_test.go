@@ -13,22 +13,22 @@ func TestCallsGoOnWhileTheNodeIsKilled(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "services.yaml")
 	a, b, c, d := startServer(t), startServer(t), startServer(t), startServer(t)
-	writeFile(t, file, services(a, b))
+	testkit.WriteFile(t, file, services(a, b))
 	n := startNode(t, file)
-	cc := dial(t, "edgecache://"+n.address+"/web", "round_robin")
+	cc := dial(t, "edgecache://"+n.Data+"/web", "round_robin")
 	callOn(t, cc)
 	reaches(t, "the first list", a, b)
 
-	writeFile(t, file, services(b, c))
+	testkit.WriteFile(t, file, services(b, c))
 	reaches(t, "a new instance", c)
 	getsNothing(t, a, b, c)
 
 	n.Kill()
 	reaches(t, "the last list, without a node", b, c)
-	writeFile(t, file, services(c, d))
+	testkit.WriteFile(t, file, services(c, d))
 	reaches(t, "the last list, without a node", b, c)
 
-	n.start(t)
+	n.Restart()
 	reaches(t, "an instance that came during the outage", d)
 	getsNothing(t, b, c, d)
 }
@@ -39,18 +39,18 @@ func TestAnotherNodeTakesOver(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "services.yaml")
 	a, b := startServer(t), startServer(t)
-	writeFile(t, file, services(a))
-	nodes := []*node{startNode(t, file), startNode(t, file)}
-	cc := dial(t, "edgecache://"+nodes[0].address+","+nodes[1].address+"/web", "round_robin")
+	testkit.WriteFile(t, file, services(a))
+	nodes := []*testkit.Node{startNode(t, file), startNode(t, file)}
+	cc := dial(t, "edgecache://"+nodes[0].Data+","+nodes[1].Data+"/web", "round_robin")
 	callOn(t, cc)
 	reaches(t, "the first list", a)
 	for round := range 4 {
 		killed := nodes[round%2]
 		killed.Kill()
-		writeFile(t, file, services(b))
+		testkit.WriteFile(t, file, services(b))
 		reaches(t, "a new instance, through the other node", b)
 		getsNothing(t, a, b)
-		killed.start(t)
+		killed.Restart()
 		a, b = b, a
 	}
 }

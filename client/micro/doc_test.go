@@ -33,7 +33,7 @@ func TestTheExampleOfTheManual(t *testing.T) {
 	}
 	etcd := startEtcd(t)
 	register(t, etcd, serviceOf("greeter", "1", 1))
-	address := startNode(t, strings.ReplaceAll(blocks("yaml")[0][1], "127.0.0.1:2379", etcd.address)).address
+	address := startNode(t, strings.ReplaceAll(blocks("yaml")[0][1], "127.0.0.1:2379", etcd.address)).Data
 
 	reg := edgecache.New(etcd.NewRegistry(), address)
 	defer reg.Stop()

@@ -44,7 +44,7 @@ func TestServicesAreReadFromTheTagsInConsul(t *testing.T) {
 	}
 	put("greeter", 1, "passing")
 	put("greeter", 2, "critical")
-	r := open(t, nil, startNode(t, fmt.Sprintf("registries: [{name: consul, type: consul, address: %q}]", consul.URL())).address)
+	r := open(t, nil, startNode(t, fmt.Sprintf("registries: [{name: consul, type: consul, address: %q}]", consul.URL())).Data)
 	testkit.Eventually(t, "the healthy node is found", has(r, "greeter", want("greeter", 1)))
 	w := watch(t, r)
 	put("other", 3, "warning")

@@ -10,7 +10,6 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
-	"path/filepath"
 	"testing"
 	"time"
 
@@ -21,31 +20,22 @@ import (
 )
 
 // A node is a process of edgecache.
-type node struct {
-	*testkit.Process
-	address string
-}
+type node struct{ *testkit.Node }
 
 // startNode starts a node with this section "registries".
 func startNode(t testing.TB, registries string) *node {
 	t.Helper()
 	path, err := program()
 	must(t, err)
-	ports, dir := testkit.Ports(t, 2), t.TempDir()
-	config := filepath.Join(dir, "edgecache.yaml")
-	n := &node{testkit.NewProcess(t, path, "serve", "--config", config), "127.0.0.1:" + ports[0]}
-	testkit.WriteFile(t, config, fmt.Sprintf("%s\nnode: {data_dir: %q}\nhttp: {listen: %q, drain: 0s}\nadmin: {listen: %q}\n",
-		registries, filepath.Join(dir, "data"), n.address, "127.0.0.1:"+ports[1]))
+	n := &node{testkit.NewNode(t, path, testkit.Address(t), testkit.Address(t))}
+	n.Configure(registries)
 	n.start()
 	return n
 }
 
 func (n *node) start() {
 	n.Start()
-	n.Await("the node has a list", func() error {
-		_, err := call(http.MethodGet, "http://"+n.address+"/v1/services", nil)
-		return err
-	})
+	n.AwaitOK("http://" + n.Data + "/v1/services")
 }
 
 // startBefore starts a node in front of an etcd, with further settings of the registry.
@@ -57,7 +47,7 @@ func startBefore(t testing.TB, e *etcdServer, settings string) *node {
 // startFront returns the address of a proxy for a node. It passes on each request that
 // intercept has not answered.
 func startFront(t testing.TB, n *node, intercept func(w http.ResponseWriter, r *http.Request, body string) (answered bool)) string {
-	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: n.address})
+	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: n.Data})
 	proxy.Transport, proxy.ErrorLog = web.Transport, log.New(io.Discard, "", 0)
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)

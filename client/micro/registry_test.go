@@ -18,7 +18,7 @@ import (
 func TestServicesComeBackAsTheyWereRegistered(t *testing.T) {
 	t.Parallel()
 	etcd := startEtcd(t)
-	r := open(t, etcd, startBefore(t, etcd, "").address)
+	r := open(t, etcd, startBefore(t, etcd, "").Data)
 	must(t, lists(r)())
 	must(t, has(r, "greeter")())
 	one := func(name, address string) *registry.Service {
@@ -66,7 +66,7 @@ func TestCallersMayChangeWhatTheyGet(t *testing.T) {
 		s.Version, s.Nodes[0].Address, s.Endpoints[0].Name = "", "", ""
 		s.Nodes[0], s.Endpoints[1] = nil, nil
 	}
-	for deeply, r := range map[bool]registry.Registry{false: open(t, etcd, n.address), true: open(t, etcd, n.address, edgecache.WithOwnMetadata())} {
+	for deeply, r := range map[bool]registry.Registry{false: open(t, etcd, n.Data), true: open(t, etcd, n.Data, edgecache.WithOwnMetadata())} {
 		got, err := r.GetService("greeter")
 		must(t, err)
 		listed, err := r.ListServices()
@@ -76,7 +76,7 @@ func TestCallersMayChangeWhatTheyGet(t *testing.T) {
 		must(t, has(r, "greeter", serviceOf("greeter", "1", 1, 2))())
 	}
 
-	r := open(t, etcd, n.address)
+	r := open(t, etcd, n.Data)
 	w, own := watch(t, r), serviceOf("own", "1", 1)
 	register(t, r, own)
 	change(own, true)
@@ -91,7 +91,7 @@ func TestAProcessThatStartsDuringAnOutageIsServed(t *testing.T) {
 	etcd, greeter := startEtcd(t), serviceOf("greeter", "1", 1, 2)
 	register(t, etcd, greeter)
 	n := startBefore(t, etcd, "")
-	testkit.Eventually(t, "the node has the service", has(open(t, etcd, n.address), "greeter", greeter))
+	testkit.Eventually(t, "the node has the service", has(open(t, etcd, n.Data), "greeter", greeter))
 	etcd.process.Kill()
 
 	theirs := cache.New(etcd)
@@ -99,7 +99,7 @@ func TestAProcessThatStartsDuringAnOutageIsServed(t *testing.T) {
 		t.Error("go-micro's cache has an answer")
 	}
 	theirs.Stop()
-	r := open(t, etcd, n.address)
+	r := open(t, etcd, n.Data)
 	must(t, has(r, "greeter", greeter)())
 	must(t, lists(r, greeter)())
 
@@ -112,7 +112,7 @@ func TestAProcessThatStartsDuringAnOutageIsServed(t *testing.T) {
 		t.Errorf("a name that nobody can look up: %v, want an outage", err)
 	}
 	n.start()
-	r = open(t, etcd, n.address)
+	r = open(t, etcd, n.Data)
 	must(t, has(r, "greeter", greeter)())
 	watch(t, r)
 }
@@ -125,7 +125,7 @@ func TestAHundredProcessesCostTheRegistryOneWatch(t *testing.T) {
 	n := startBefore(t, etcd, "")
 	var watchers []registry.Watcher
 	for range processes {
-		r := open(t, etcd, n.address)
+		r := open(t, etcd, n.Data)
 		must(t, has(r, "greeter", serviceOf("greeter", "1", 1))())
 		watchers = append(watchers, watch(t, r))
 	}
@@ -148,7 +148,7 @@ func TestAProgramSeesItsOwnWritesBeforeTheNodeDoes(t *testing.T) {
 	etcd := startEtcd(t)
 	register(t, etcd, serviceOf("greeter", "1", 1, 2))
 	between := relay.Start(t, testkit.Address(t), etcd.address)
-	r := open(t, etcd, startBefore(t, &etcdServer{address: between.Address}, "").address)
+	r := open(t, etcd, startBefore(t, &etcdServer{address: between.Address}, "").Data)
 	w := watch(t, r, registry.WatchService("greeter"))
 	between.Set(relay.Dead)
 
@@ -181,9 +181,9 @@ func TestErrorsSayWhatIsWrong(t *testing.T) {
   - {name: kratos, type: etcd, address: [%[1]q], layout: kratos}
   - {name: bare, type: etcd, address: [%[1]q], layout: go-micro, documents: false}`, etcd.address))
 	for _, c := range []struct{ address, registry, want string }{
-		{n.address, "kratos", "not from etcd with `layout: go-micro`"},
-		{n.address, "bare", "`documents: true`"},
-		{n.address, "nope", `there is no registry "nope"`},
+		{n.Data, "kratos", "not from etcd with `layout: go-micro`"},
+		{n.Data, "bare", "`documents: true`"},
+		{n.Data, "nope", `there is no registry "nope"`},
 		{"", "", "address is empty"},
 	} {
 		_, err := open(t, nil, c.address, edgecache.WithRegistry(c.registry)).GetService("greeter")
@@ -191,7 +191,7 @@ func TestErrorsSayWhatIsWrong(t *testing.T) {
 			t.Errorf("registry %q at %q: %v, want %s", c.registry, c.address, err, c.want)
 		}
 	}
-	must(t, lists(open(t, nil, n.address))())
+	must(t, lists(open(t, nil, n.Data))())
 }
 
 // BenchmarkGetService looks up a service of 20 nodes, which each registry has in memory.
@@ -203,7 +203,7 @@ func BenchmarkGetService(b *testing.B) {
 	for _, c := range []struct {
 		name string
 		registry.Registry
-	}{{"go-micro", theirs}, {"default", open(b, etcd, n.address)}, {"own", open(b, etcd, n.address, edgecache.WithOwnMetadata())}} {
+	}{{"go-micro", theirs}, {"default", open(b, etcd, n.Data)}, {"own", open(b, etcd, n.Data, edgecache.WithOwnMetadata())}} {
 		must(b, has(c, "greeter", greeter)())
 		b.Run(c.name, func(b *testing.B) {
 			b.ReportAllocs()

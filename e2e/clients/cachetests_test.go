@@ -140,14 +140,7 @@ func startCacheTests(t *testing.T, suite, keys string) (run func(ids ...string) 
 		}
 		return err
 	})
-	data := freeAddress(t)
-	config := testkit.Files(t, "edgecache.yaml", fmt.Sprintf(`node: {name: cache-tests, data_dir: %q}
-http: {listen: %q, drain: 0s}
-admin: {listen: %q}
-registries:
-  - {name: suite, type: http, address: "http://%s", listen: %q, %s}
-`, t.TempDir(), data, freeAddress(t), origin, listen, keys))
-	testkit.Start(t, binary, "serve", "--config", config).Await("the node is ready", func() error { return answers("http://" + data + "/readyz") })
+	testkit.StartNode(t, binary, fmt.Sprintf(`registries: [{name: suite, type: http, address: "http://%s", listen: %q, %s}]`, origin, listen, keys))
 
 	return func(ids ...string) (results cacheResults) {
 		ctx, cancel := context.WithTimeout(t.Context(), 4*deadline)

@@ -21,7 +21,7 @@ const twoInstances = `services:
 
 // TestConsul uses a node as an agent, with Consul's own client.
 func TestConsul(t *testing.T) {
-	c := newClient(t, start(t, twoInstances).address)
+	c := newClient(t, start(t, twoInstances).Data)
 	list, meta, err := c.Health().ServiceMultipleTags("web", []string{"v1", "eu"}, true, &api.QueryOptions{AllowStale: true, Filter: `Service.Port == 80`})
 	if err != nil || len(list) != 1 || list[0].Service.ID != "web-1" || list[0].Checks.AggregatedStatus() != api.HealthPassing || meta.LastIndex == 0 || !meta.KnownLeader {
 		t.Errorf("got %+v, %+v, %v", list, meta, err)
@@ -89,7 +89,7 @@ func TestConsulWatches(t *testing.T) {
 				t.Fatal(err)
 			}
 			done := make(chan error, 1)
-			go func() { done <- p.Run(n.address) }()
+			go func() { done <- p.Run(n.Data) }()
 			t.Cleanup(func() {
 				p.Stop()
 				if err := <-done; err != nil {

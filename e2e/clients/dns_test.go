@@ -148,14 +148,8 @@ func TestDNSFindsWhatConsulFinds(t *testing.T) {
 	} {
 		c.register(t, &in)
 	}
-	dir, dns := t.TempDir(), freeAddress(t)
-	config := filepath.Join(dir, "edgecache.yaml")
-	text := fmt.Appendf(nil, "node: {data_dir: %q}\nhttp: {listen: %q, drain: 0s}\nadmin: {listen: %q}\ndns: {listen: %q}\n"+
-		"registries: [{name: consul, type: consul, address: \"http://%s\"}]\n", filepath.Join(dir, "data"), freeAddress(t), freeAddress(t), dns, c.HTTP)
-	if err := os.WriteFile(config, text, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	testkit.Start(t, binary, "serve", "--config", config)
+	dns := freeAddress(t)
+	testkit.StartNode(t, binary, fmt.Sprintf("dns: {listen: %q}\nregistries: [{name: consul, type: consul, address: %q}]", dns, "http://"+c.HTTP))
 	consul, node := through(strconv.Itoa(port(t, c.DNS))), through(strconv.Itoa(port(t, dns)))
 	testkit.Eventually(t, "the node answers", func() error { return finds(node, "web.service.consul.") })
 	for _, name := range []string{"web.service", "WEB.service.dc1", "v1.web.service", "blue.web.service", "_web._tcp.service", "alias.service",
@@ -191,7 +185,6 @@ func through(port string) *net.Resolver {
 // startDNS starts a node with a DNS server, and returns the port of that.
 func startDNS(t *testing.T) (*testkit.Process, string) {
 	t.Helper()
-	dir := t.TempDir()
 	services := `services:
   - name: web
     instances:
@@ -205,13 +198,8 @@ func startDNS(t *testing.T) (*testkit.Process, string) {
 	for i := range 200 {
 		services += fmt.Sprintf("      - {id: l-%[1]d, address: 10.1.0.%[1]d, port: 80}\n", i+1)
 	}
-	config, dns := filepath.Join(dir, "edgecache.yaml"), freeAddress(t)
-	text := fmt.Sprintf("dns: {listen: %q, ttl: 0s}\n", dns) +
-		fmt.Sprintf(nodeConfig, filepath.Join(dir, "data"), freeAddress(t), freeAddress(t), filepath.Join(dir, "services.yaml"))
-	for path, text := range map[string]string{filepath.Join(dir, "services.yaml"): services, config: text} {
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return testkit.Start(t, binary, "serve", "--config", config), strconv.Itoa(port(t, dns))
+	n, dns := newNode(t), freeAddress(t)
+	n.put(t, services)
+	n.serve(fmt.Sprintf("dns: {listen: %q, ttl: 0s}\n", dns) + fileRegistry)
+	return n.Process, strconv.Itoa(port(t, dns))
 }

@@ -25,7 +25,7 @@ func TestGoMicro(t *testing.T) {
 	}
 	greeter("greeter-1", api.HealthPassing)
 	greeter("greeter-2", api.HealthCritical)
-	client := newClient(t, startBefore(t, c, "services: []\n").address)
+	client := newClient(t, startBefore(t, c, "services: []\n").Data)
 	stale := &api.QueryOptions{AllowStale: true}
 
 	if _, err := client.Agent().Host(); err != nil { // without an answer, it takes the next address
@@ -86,7 +86,7 @@ func TestKratos(t *testing.T) {
 	}
 	shop("shop-1")
 	n := startBefore(t, c, "services: []\n")
-	client := newClient(t, n.address)
+	client := newClient(t, n.Data)
 	ask := func(index uint64) ([]*api.ServiceEntry, uint64, error) {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 		defer cancel()

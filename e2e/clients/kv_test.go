@@ -28,7 +28,7 @@ func TestConsulTemplateStartsWithItsKeysWhileConsulIsDead(t *testing.T) {
 	put("app/pool", "50")
 	put("app/db/host", "db-1")
 	n := startBefore(t, c, "services: []\n", "kv: [app/]")
-	testkit.Eventually(t, "the node has the prefix", func() error { return answers("http://" + n.address + "/v1/kv/app/?keys") })
+	testkit.Eventually(t, "the node has the prefix", func() error { return answers("http://" + n.Data + "/v1/kv/app/?keys") })
 	c.Kill()
 	n.Signal(syscall.SIGTERM) // after a crash, the newest entries may not be on disk yet
 	testkit.Until(t, "the node has ended", func() bool { return !n.Running() })
@@ -37,7 +37,7 @@ func TestConsulTemplateStartsWithItsKeysWhileConsulIsDead(t *testing.T) {
 	dir := t.TempDir()
 	source, target := filepath.Join(dir, "app.tpl"), filepath.Join(dir, "app.conf")
 	ok(t, os.WriteFile(source, []byte(withKeys), 0o600))
-	testkit.Start(t, program, "-consul-addr", n.address, "-consul-retry-attempts", "0", "-template", source+":"+target)
+	testkit.Start(t, program, "-consul-addr", n.Data, "-consul-retry-attempts", "0", "-template", source+":"+target)
 	has := func(when, want string) {
 		t.Helper()
 		testkit.Eventually(t, when, func() error {

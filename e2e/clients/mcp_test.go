@@ -57,7 +57,7 @@ func TestAnAgentFindsAToolThroughANode(t *testing.T) {
 
 	ctx, cancel := context.WithTimeout(t.Context(), 3*deadline)
 	defer cancel()
-	client := exec.CommandContext(ctx, python, "testdata/mcp_client.py", "http://"+n.address+"/mcp")
+	client := exec.CommandContext(ctx, python, "testdata/mcp_client.py", "http://"+n.Data+"/mcp")
 	var failure bytes.Buffer
 	client.Stderr = &failure
 	goOn, _ := client.StdinPipe() // both fail only after Start
@@ -93,19 +93,20 @@ func onDisk(dir string) (all string) {
 // startWithTools starts a node that knows the tools of the MCP server at an address.
 func startWithTools(t *testing.T, server string) (dir string, n *node) {
 	t.Helper()
-	dir, n = t.TempDir(), &node{address: freeAddress(t), admin: freeAddress(t)}
+	n = newNode(t)
+	dir = n.Dir
 	for name, text := range map[string]string{
-		"edgecache.yaml": fmt.Sprintf(mcpConfig, dir, n.address, n.admin, sha256.Sum256([]byte("reader")), sha256.Sum256([]byte("limited")), server),
-		"services.json":  `[{"name": "web", "instances": [{"address": "10.0.0.1", "port": 80}]}]`,
-		"agents.json":    `[{"name": "trip", "document": {"name": "Trip", "url": "https://trip.example.com", "skills": [{"id": "stay", "name": "Book a hotel"}]}}]`,
+		testkit.NodeConfig: fmt.Sprintf(mcpConfig, dir, n.Data, n.Admin, sha256.Sum256([]byte("reader")), sha256.Sum256([]byte("limited")), server),
+		"services.json":    `[{"name": "web", "instances": [{"address": "10.0.0.1", "port": 80}]}]`,
+		"agents.json":      `[{"name": "trip", "document": {"name": "Trip", "url": "https://trip.example.com", "skills": [{"id": "stay", "name": "Book a hotel"}]}}]`,
 		"mcp.json": `{"servers": { // as VS Code has them
 			"weather": {"type": "http", "url": "http://` + server + `/mcp"},
 			"db": {"command": "npx", "args": ["-y", "db", "--token", "hush"], "env": {"DB_PASSWORD": "hush"}},
 		}}`,
 	} {
-		testkit.WriteFile(t, filepath.Join(dir, name), text)
+		n.WriteFile(name, text)
 	}
-	n.Process = testkit.Start(t, binary, "serve", "--config", filepath.Join(dir, "edgecache.yaml"))
+	n.Start()
 	for path, want := range map[string]string{"/v1/tools/search?q=rain": "forecast", "/v1/skills/search?q=hotel": "trip", "/v0.1/servers": "DB_PASSWORD"} {
 		n.Await(path+" has "+want, func() error { return n.shows(path, want) })
 	}
@@ -120,14 +121,14 @@ func breakFiles(t *testing.T, dir string, n *node) {
 			t.Fatal(err)
 		}
 	}
-	if out, err := exec.Command(binary, "invalidate", "--all", "--address", n.admin).CombinedOutput(); err != nil {
+	if out, err := exec.Command(binary, "invalidate", "--all", "--address", n.Admin).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 }
 
 // shows returns nil if the token reader gets an answer with this text.
 func (n *node) shows(path, want string) error {
-	req, err := http.NewRequest(http.MethodGet, "http://"+n.address+path, nil)
+	req, err := http.NewRequest(http.MethodGet, "http://"+n.Data+path, nil)
 	if err != nil {
 		return err
 	}

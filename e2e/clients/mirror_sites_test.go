@@ -72,20 +72,22 @@ type site struct {
 	list           []*download
 	hosts          map[*download]string
 	separate       bool          // clients keep their own logins
-	dir            string        // has the program and its configuration
+	link           string        // to the program
 	ahead          time.Duration // of its wall clock
 }
 
 func newSite(t *testing.T, name, sections string, list []*download) *site {
-	s := &site{mirror: &mirror{node: &node{address: freeAddress(t), admin: freeAddress(t)}, t: t}, name: name, sections: sections, list: list,
-		hosts: map[*download]string{}, dir: filepath.Dir(testkit.Files(t, "leaf.token", nodesToken))}
+	link := filepath.Join(t.TempDir(), "edgecache")
+	n := testkit.NewNode(t, link, freeAddress(t), freeAddress(t))
+	n.WriteFile("leaf.token", nodesToken)
+	s := &site{mirror: &mirror{node: &node{n}, t: t}, name: name, sections: sections, list: list,
+		hosts: map[*download]string{}, link: link}
 	shared := freeAddress(t)
 	for _, d := range list {
 		if s.hosts[d] = shared; d.route == byPort {
 			s.hosts[d] = freeAddress(t)
 		}
 	}
-	s.Process = testkit.NewProcess(t, filepath.Join(s.dir, "edgecache"), "serve", "--config", filepath.Join(s.dir, "edgecache.yaml"))
 	return s
 }
 
@@ -95,7 +97,7 @@ func (s *site) start() { s.startWith(jumpingBinary(), currentRecipes(s.t)) }
 func (s *site) startWith(program string, r recipes) {
 	leaf := strings.HasPrefix(s.sections, "parent:")
 	config := fmt.Sprintf("node: {name: %s}\nlog: {access: true}\nstore: {min_free: 0%%}\nadmin: {listen: %q}\nhttp: {listen: %q, drain: 0s, tokens: [{name: all, sha256: %q, scopes: [read]}]}\n%s\n%s:\n",
-		s.name, s.admin, s.address, digest(nodesToken), s.sections, map[bool]string{false: "registries", true: "mirrors"}[leaf])
+		s.name, s.Admin, s.Data, digest(nodesToken), s.sections, map[bool]string{false: "registries", true: "mirrors"}[leaf])
 	for _, d := range s.list {
 		if leaf {
 			config += fmt.Sprintf("- {name: %s, listen: %q}\n", d.name, s.hosts[d])
@@ -103,10 +105,9 @@ func (s *site) startWith(program string, r recipes) {
 			config += r.entry(s.t, d, s.hosts[d], s.separate)
 		}
 	}
-	testkit.WriteFile(s.t, filepath.Join(s.dir, "edgecache.yaml"), config)
-	testkit.WriteFile(s.t, filepath.Join(s.Dir, testkit.WallOffset), fmt.Sprint(int(s.ahead.Seconds())))
-	link := filepath.Join(s.dir, "edgecache")
-	if err := cmp.Or(os.RemoveAll(link), os.Symlink(program, link)); err != nil {
+	s.Configure(config)
+	s.WriteFile(testkit.WallOffset, fmt.Sprint(int(s.ahead.Seconds())))
+	if err := cmp.Or(os.RemoveAll(s.link), os.Symlink(program, s.link)); err != nil {
 		s.t.Fatal(err)
 	}
 	s.Start()
@@ -116,7 +117,7 @@ func (s *site) startWith(program string, r recipes) {
 func (s *site) ready() {
 	s.wait()
 	before := time.Now().Truncate(time.Second)
-	res, err := http.Get("http://" + s.admin + "/readyz")
+	res, err := http.Get("http://" + s.Admin + "/readyz")
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -156,7 +157,7 @@ func startMembers(members []*site) {
 
 // shows returns nil if the node's metrics have these lines.
 func (m *mirror) shows(lines ...string) error {
-	res, err := http.Get("http://" + m.admin + "/metrics")
+	res, err := http.Get("http://" + m.Admin + "/metrics")
 	if err != nil {
 		return err
 	}

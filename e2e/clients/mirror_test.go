@@ -30,22 +30,14 @@ type mirror struct {
 
 // startMirror starts a node whose mirror has these further keys.
 func startMirror(t *testing.T, origin, keys string) *mirror {
-	m := &mirror{node: &node{address: freeAddress(t), admin: freeAddress(t)}, t: t, host: freeAddress(t)}
+	m := &mirror{node: newNode(t), t: t, host: freeAddress(t)}
 	m.url = "http://" + m.host
-	config := testkit.Files(t, "edgecache.yaml", fmt.Sprintf(`node: {name: clients}
-store: {min_free: 0%%}
-http: {listen: %q, drain: 0s}
-admin: {listen: %q}
-registries:
-  - {name: mirror, type: http, address: %q, listen: %q, %s}
-`, m.address, m.admin, origin, m.host, keys))
-	m.Process = testkit.Start(t, binary, "serve", "--config", config)
-	m.wait()
+	m.serve(fmt.Sprintf("store: {min_free: 0%%}\nregistries: [{name: mirror, type: http, address: %q, listen: %q, %s}]", origin, m.host, keys))
 	return m
 }
 
 func (m *mirror) wait() {
-	m.Await("the node is ready", func() error { return answers("http://" + m.admin + "/readyz") })
+	m.Await("the node is ready", func() error { return answers("http://" + m.Admin + "/readyz") })
 }
 
 // outlasts reads, stops the origin, kills the node and starts it again, and reads once more.

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
-	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -15,19 +13,13 @@ import (
 )
 
 // A node is a running node in front of a file, and perhaps of a Consul.
-type node struct {
-	*testkit.Process
-	address string
-	admin   string
-	file    string
+type node struct{ *testkit.Node }
+
+func newNode(t *testing.T) *node {
+	return &node{testkit.NewNode(t, binary, freeAddress(t), freeAddress(t))}
 }
 
-const nodeConfig = `node: {name: clients, data_dir: %q}
-http: {listen: %q, drain: 0s}
-admin: {listen: %q}
-registries:
-  - {name: file, type: file, path: %q}
-`
+const fileRegistry = "registries:\n  - {name: file, type: file, path: services.yaml}\n"
 
 // start starts a node whose file has these services.
 func start(t *testing.T, services string) *node { return startBefore(t, nil, services) }
@@ -36,20 +28,20 @@ func start(t *testing.T, services string) *node { return startBefore(t, nil, ser
 // registry.
 func startBefore(t *testing.T, c *consul, services string, options ...string) *node {
 	t.Helper()
-	dir := t.TempDir()
-	n := &node{address: freeAddress(t), admin: freeAddress(t), file: filepath.Join(dir, "services.yaml")}
+	n := newNode(t)
 	n.put(t, services)
-	text := fmt.Sprintf(nodeConfig, filepath.Join(dir, "data"), n.address, n.admin, n.file)
+	text := fileRegistry
 	if c != nil {
 		text += fmt.Sprintf("  - {name: consul, type: consul, address: %q, %s}\n", "http://"+c.HTTP, strings.Join(options, ", "))
 	}
-	config := filepath.Join(dir, "edgecache.yaml")
-	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	n.Process = testkit.Start(t, binary, "serve", "--config", config)
-	n.wait()
+	n.serve(text)
 	return n
+}
+
+func (n *node) serve(sections string) {
+	n.Configure("node: {name: clients, data_dir: data}\n" + sections)
+	n.Start()
+	n.wait()
 }
 
 // restart kills the node, as a crash would, and starts it again.
@@ -60,12 +52,12 @@ func (n *node) restart() {
 }
 
 func (n *node) wait() {
-	n.Await("the node answers", func() error { return answers("http://" + n.address + "/v1/agent/self") })
+	n.Await("the node answers", func() error { return answers("http://" + n.Data + "/v1/agent/self") })
 }
 
 // asked returns nil once the process has had so many requests in other protocols.
 func (n *node) asked(times int) error {
-	res, err := http.Get("http://" + n.admin + "/metrics")
+	res, err := http.Get("http://" + n.Admin + "/metrics")
 	if err != nil {
 		return err
 	}
@@ -93,10 +85,5 @@ var faceRequests = regexp.MustCompile(`(?m)^edgecache_http_requests_total\{route
 // put replaces the services in the file.
 func (n *node) put(t *testing.T, services string) {
 	t.Helper()
-	if err := os.WriteFile(n.file+".new", []byte(services), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Rename(n.file+".new", n.file); err != nil {
-		t.Fatal(err)
-	}
+	n.WriteFile("services.yaml", services)
 }

@@ -35,7 +35,7 @@ func TestPrometheus(t *testing.T) {
 	n := startBefore(t, c, "services: []\n")
 	var all []*prometheus
 	for _, d := range discoveries {
-		all = append(all, startPrometheus(t, testkit.Installed(t, d.name, d.program), fmt.Sprintf(d.config, n.address)))
+		all = append(all, startPrometheus(t, testkit.Installed(t, d.name, d.program), fmt.Sprintf(d.config, n.Data)))
 	}
 	want := map[string]string{} // addresses by service
 	scraped := func(when string) {
@@ -50,7 +50,7 @@ func TestPrometheus(t *testing.T) {
 	}
 	metrics := func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "up_and_well 1") }
 
-	register("edgecache", n.admin)
+	register("edgecache", n.Admin)
 	register("web", serve(t, metrics))
 	scraped("with two services")
 	register("more", serve(t, metrics))
@@ -84,9 +84,9 @@ func TestPrometheusKeepsExemplars(t *testing.T) {
 	n := start(t, "services: []\n")
 	n.Args = append(n.Args, "--set", "tracing.sample=100%", "--set", "tracing.endpoint=http://"+freeAddress(t)) // nobody listens there: only the names of the traces matter
 	n.restart()
-	p := startPrometheus(t, program, fmt.Sprintf("static_configs: [{targets: [%q]}]", n.admin))
+	p := startPrometheus(t, program, fmt.Sprintf("static_configs: [{targets: [%q]}]", n.Admin))
 	testkit.Eventually(t, "Prometheus has an exemplar", func() error {
-		for _, url := range []string{"http://" + n.address + "/v1/services/web", "http://" + p.address + "/api/v1/query_exemplars?query=edgecache_http_request_seconds_bucket&start=0&end=9999999999"} {
+		for _, url := range []string{"http://" + n.Data + "/v1/services/web", "http://" + p.address + "/api/v1/query_exemplars?query=edgecache_http_request_seconds_bucket&start=0&end=9999999999"} {
 			res, err := http.Get(url)
 			if err != nil {
 				return err

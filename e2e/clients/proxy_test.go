@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -273,17 +271,14 @@ func startProxies(t *testing.T, consul *testkit.Consul) []*api.Client {
 	ports := testkit.Ports(t, 12)
 	var nodes []*api.Client
 	for i := range 3 {
-		dir := t.TempDir()
-		config := filepath.Join(dir, "edgecache.yaml")
-		ok(t, os.WriteFile(config, fmt.Appendf(nil, `node: {name: edge-%d, data_dir: %s/data}
-http: {listen: "127.0.0.1:%s", drain: 0s}
-admin: {listen: "127.0.0.1:%s"}
+		n := testkit.NewNode(t, binary, "127.0.0.1:"+ports[i], "127.0.0.1:"+ports[3+i])
+		n.Configure(fmt.Sprintf(`node: {name: edge-%d, data_dir: data}
 gossip: {peer_listen: "127.0.0.1:%s", listen: "127.0.0.1:%s", join: ["127.0.0.1:%s", "127.0.0.1:%s"]}
 consul: {proxy: on}
 registries: [{name: consul, type: consul, address: "http://%s"}]
-`, i+1, dir, ports[i], ports[3+i], ports[6+i], ports[9+i], ports[6], ports[7], consul.HTTP), 0o600))
-		testkit.Start(t, binary, "serve", "--config", config)
-		nodes = append(nodes, newClient(t, "127.0.0.1:"+ports[i]))
+`, i+1, ports[6+i], ports[9+i], ports[6], ports[7], consul.HTTP))
+		n.Start()
+		nodes = append(nodes, newClient(t, n.Data))
 	}
 	for i := range nodes {
 		testkit.Until(t, "each node knows all members", func() bool {

@@ -46,7 +46,7 @@ func TestConsulTemplate(t *testing.T) {
 	if err := os.WriteFile(source, []byte(rendered), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	testkit.Start(t, program, "-consul-addr", n.address, "-consul-retry-attempts", "0", "-template", source+":"+target)
+	testkit.Start(t, program, "-consul-addr", n.Data, "-consul-retry-attempts", "0", "-template", source+":"+target)
 	has := func(when, want string) {
 		t.Helper()
 		testkit.Eventually(t, when, func() error {

@@ -35,7 +35,7 @@ func TestTraefik(t *testing.T) {
 			}
 			register("one")
 			testkit.Start(t, program, "--global.checknewversion=false", "--global.sendanonymoususage=false", "--entrypoints.web.address="+address,
-				"--providers.providersthrottleduration=100ms", "--providers.consulcatalog.endpoint.address="+n.address,
+				"--providers.providersthrottleduration=100ms", "--providers.consulcatalog.endpoint.address="+n.Data,
 				"--providers.consulcatalog.exposedbydefault=false", "--providers.consulcatalog.refreshinterval=500ms", "--providers.consulcatalog.watch="+watch)
 			reaches := func(when string, want ...string) {
 				t.Helper()
