@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/internal/testkit/relay"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -16,9 +17,7 @@ func TestTwoSourcesLeaveARealAgentToOtherProgramsToo(t *testing.T) {
 	t.Parallel()
 	const services = 150
 	a := startAgent(t)
-	p := &proxy{t: t, to: a.HTTP, addr: testkit.Address(t)}
-	p.start()
-	defer p.cut()
+	p := relay.Start(t, testkit.Address(t), a.HTTP)
 	name := func(n int) string { return fmt.Sprintf("s%d", n) }
 	put := func(n, port int) {
 		a.register(registration{"Node": "ext", "Address": "10.9.9.9", "Service": map[string]any{"Service": name(n), "Port": port, "Tags": []string{"t"}}})
@@ -29,7 +28,7 @@ func TestTwoSourcesLeaveARealAgentToOtherProgramsToo(t *testing.T) {
 	var all []*recorder
 	for _, tags := range [][]string{nil, {"t"}} {
 		o := a.options()
-		o.Address, o.Tags = registry.Strings{"http://" + p.addr}, tags
+		o.Address, o.Tags = registry.Strings{"http://" + p.Address}, tags
 		src := open(t, o)
 		for n := range services {
 			r := watch(t, src, registry.Revision{}, name(n))
@@ -41,7 +40,7 @@ func TestTwoSourcesLeaveARealAgentToOtherProgramsToo(t *testing.T) {
 		r.kinds(registry.EventUpsert, registry.EventSynced)
 	}
 	// Half of the places for watches, and all other places.
-	if _, most := p.connections(); most > 67 {
+	if most := p.PeakConnections(); most > 67 {
 		t.Errorf("%d connections of a process that just began; at most 67 expected", most)
 	}
 	defer otherPrograms(t, a.URL(), 90)() // the agent accepts 200 connections
@@ -53,17 +52,9 @@ func TestTwoSourcesLeaveARealAgentToOtherProgramsToo(t *testing.T) {
 			r.kinds(registry.EventUpsert, registry.EventSynced, registry.EventUpsert)
 		}
 	}
-	if _, most := p.connections(); most > 100 {
+	if most := p.PeakConnections(); most > 100 {
 		t.Errorf("%d connections; at most 100 expected", most)
 	}
-}
-
-// connections returns how many connections there are, and how many there have
-// been at the same time.
-func (p *proxy) connections() (open, most int) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.open, p.most
 }
 
 // otherPrograms asks an agent over n connections. They stay open until the

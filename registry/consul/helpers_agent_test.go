@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -159,76 +158,6 @@ func (a *agent) clear() {
 		a.send("/v1/catalog/deregister", registration{"Node": "node-" + name})
 	}
 	clear(a.services)
-}
-
-// A proxy passes connections on. To cut it is quicker than to kill an agent.
-type proxy struct {
-	t       testing.TB
-	to      string
-	addr    string
-	mu      sync.Mutex // protects the fields below
-	l       net.Listener
-	conns   map[net.Conn]bool
-	open    int // how many connections there are
-	most    int // how many there have been at the same time
-	running sync.WaitGroup
-}
-
-func (p *proxy) start() {
-	l := testkit.Listen(p.t, p.addr)
-	p.mu.Lock()
-	p.l, p.conns = l, map[net.Conn]bool{}
-	p.mu.Unlock()
-	p.running.Go(func() {
-		for {
-			in, err := l.Accept()
-			if err != nil {
-				return
-			}
-			p.running.Go(func() { p.pass(in) })
-		}
-	})
-}
-
-func (p *proxy) pass(in net.Conn) {
-	defer in.Close()
-	out, err := net.Dial("tcp", p.to)
-	if err != nil {
-		return
-	}
-	defer out.Close()
-	p.mu.Lock()
-	if p.l == nil { // the proxy was cut meanwhile
-		p.mu.Unlock()
-		return
-	}
-	p.conns[in], p.conns[out] = true, true
-	p.open++
-	p.most = max(p.most, p.open)
-	p.mu.Unlock()
-	defer func() {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.open--
-	}()
-	var back sync.WaitGroup
-	back.Go(func() { _, _ = io.Copy(in, out); _ = in.Close(); _ = out.Close() })
-	_, _ = io.Copy(out, in)
-	_, _ = out.Close(), in.Close()
-	back.Wait()
-}
-
-func (p *proxy) cut() {
-	p.mu.Lock()
-	if p.l != nil {
-		_ = p.l.Close()
-		p.l = nil
-	}
-	for c := range p.conns {
-		_ = c.Close()
-	}
-	p.mu.Unlock()
-	p.running.Wait()
 }
 
 // names leaves out the service that Consul registers for itself.

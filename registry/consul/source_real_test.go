@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/internal/testkit/relay"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/consul"
 	"github.com/edgecache/edgecache/registry/registrytest"
@@ -32,10 +33,9 @@ func TestConformsOverRealConsul(t *testing.T) {
 	a := startAgent(t)
 	registrytest.Run(t, registrytest.Harness{Deadline: 30 * time.Second, Alive: 3 * time.Second, Open: func(t testing.TB) registrytest.Upstream {
 		a.clear()
-		p := &proxy{t: t, to: a.HTTP, addr: testkit.Address(t)}
-		p.start()
+		p := relay.Start(t, testkit.Address(t), a.HTTP) // to cut it is quicker than to kill the agent
 		o := a.options()
-		o.Address, o.Wait, o.Documents = registry.Strings{"http://" + p.addr}, time.Second, true
+		o.Address, o.Wait, o.Documents = registry.Strings{"http://" + p.Address}, time.Second, true
 		src, err := consul.New(o)
 		if err != nil {
 			t.Fatal(err)
@@ -44,10 +44,10 @@ func TestConformsOverRealConsul(t *testing.T) {
 			Source: others{src},
 			Put:    func(name string, list ...registry.Instance) { a.set(name, list) },
 			Remove: func(name string) { a.set(name, nil) },
-			Break:  func() { a.setDown(true); p.cut() },
-			Repair: func() { a.setDown(false); p.start() },
+			Break:  func() { a.setDown(true); p.Set(relay.Dead) },
+			Repair: func() { a.setDown(false); p.Set(relay.Open) },
 			Reset:  a.reset,
-			Close:  func() { p.cut(); _ = src.Close() },
+			Close:  func() { p.Close(); _ = src.Close() },
 		}
 	}})
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/internal/testkit/relay"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/redis"
 )
@@ -134,10 +135,10 @@ func TestAReplicaThatIsCutOffSaysHowOldItsAnswerIs(t *testing.T) {
 }
 
 func TestACallEndsWithItsContextWhileTheServerHangs(t *testing.T) {
-	silent := newProxy(t, "127.0.0.1:1")
-	silent.set("swallow")
+	silent := relay.Start(t, testkit.Address(t), testkit.Address(t))
+	silent.Set(relay.Hung)
 	o := redis.Defaults()
-	o.Address, o.Timeout = registry.Strings{silent.address()}, 100*time.Millisecond
+	o.Address, o.Timeout = registry.Strings{silent.Address}, 100*time.Millisecond
 	src, err := redis.New(o)
 	if err != nil {
 		t.Fatal(err)

@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/internal/testkit/relay"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/redis"
 	"github.com/edgecache/edgecache/registry/registrytest"
@@ -21,9 +23,11 @@ func TestConformance(t *testing.T) {
 
 func openUpstream(t testing.TB) registrytest.Upstream {
 	s := start(t)
-	between := newProxy(t, s.address)
+	between := relay.Start(t, testkit.Address(t), s.address)
+	var fault atomic.Value
+	between.Tap(spoil(&fault))
 	src := s.open(func(o *redis.Options) {
-		o.Address, o.Kind, o.List = registry.Strings{between.address()}, registry.KindService, true
+		o.Address, o.Kind, o.List = registry.Strings{between.Address}, registry.KindService, true
 	})
 	var later []func() // what was changed during an outage
 	change := func(f func()) {
@@ -41,11 +45,11 @@ func openUpstream(t testing.TB) registrytest.Upstream {
 		PutEmpty: func(name string) { s.do("SET", name, "[]") },
 		Remove:   func(name string) { s.do("DEL", name) },
 		Break:    s.kill,
-		Garble:   func() { between.set("garble") },
-		Truncate: func() { between.set("truncate") },
+		Garble:   func() { fault.Store("garble") },
+		Truncate: func() { fault.Store("truncate") },
 		Hang:     func() { s.pause() },
 		Repair: func() {
-			between.set("")
+			fault.Store("")
 			if s.client == nil {
 				s.start()
 			}
@@ -57,7 +61,7 @@ func openUpstream(t testing.TB) registrytest.Upstream {
 		},
 		Close: func() {
 			_ = src.Close()
-			between.close()
+			between.Close()
 			s.kill()
 		},
 	}
@@ -83,124 +87,20 @@ func (s *server) put(name string, instances ...registry.Instance) {
 	s.do("EVAL", words...)
 }
 
-// A proxy stands between a source and a server, and can spoil the answers.
-type proxy struct {
-	t        testing.TB
-	listener net.Listener
-	to       string
-	running  sync.WaitGroup
-
-	mu    sync.Mutex // protects the fields below
-	fault string     // garble, truncate, swallow, or "" for none
-	conns map[net.Conn]bool
-}
-
-func newProxy(t testing.TB, to string) *proxy {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	p := &proxy{t: t, listener: l, to: to, conns: map[net.Conn]bool{}}
-	p.running.Go(func() {
-		for {
-			conn, err := l.Accept()
-			if err != nil {
-				return
+// spoil changes the server's answers while the fault is garble or truncate.
+func spoil(fault *atomic.Value) relay.Tap {
+	return func(client, server io.Writer) (toClient, toServer io.Writer) {
+		return relay.WriterFunc(func(p []byte) (int, error) {
+			switch fault.Load() {
+			case "garble":
+				for i := range p {
+					p[i] ^= 0x15
+				}
+			case "truncate":
+				_, _ = client.Write(p[:len(p)/2]) // the connection ends anyway
+				return 0, io.ErrShortWrite
 			}
-			p.running.Go(func() { p.serve(conn) })
-		}
-	})
-	t.Cleanup(p.close)
-	return p
-}
-
-func (p *proxy) address() string { return p.listener.Addr().String() }
-
-func (p *proxy) set(fault string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.fault = fault
-}
-
-func (p *proxy) has() string {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.fault
-}
-
-func (p *proxy) serve(client net.Conn) {
-	defer p.track(client)()
-	if p.has() == "swallow" {
-		_, _ = io.Copy(io.Discard, client)
-		return
+			return client.Write(p)
+		}), server
 	}
-	server, err := net.Dial("tcp", p.to)
-	if err != nil {
-		return
-	}
-	defer p.track(server)()
-	p.running.Go(func() {
-		defer func() { _ = client.Close() }()
-		p.pass(client, server)
-	})
-	buffer := make([]byte, 64<<10)
-	for {
-		n, err := client.Read(buffer)
-		if err != nil {
-			return
-		}
-		if _, err := server.Write(buffer[:n]); err != nil {
-			return
-		}
-	}
-}
-
-// pass passes the server's answers on, with the fault.
-func (p *proxy) pass(client, server net.Conn) {
-	buffer := make([]byte, 64<<10)
-	for {
-		n, err := server.Read(buffer)
-		if err != nil {
-			return
-		}
-		switch text := buffer[:n]; p.has() {
-		case "garble":
-			for i := range text {
-				text[i] ^= 0x15
-			}
-			_, _ = client.Write(text)
-		case "truncate":
-			_, _ = client.Write(text[:n/2])
-			return
-		default:
-			if _, err := client.Write(text); err != nil {
-				return
-			}
-		}
-	}
-}
-
-// track has close end a connection, and returns the function that ends it
-// earlier.
-func (p *proxy) track(c net.Conn) func() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.conns[c] = true
-	return func() {
-		_ = c.Close()
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		delete(p.conns, c)
-	}
-}
-
-func (p *proxy) close() {
-	_ = p.listener.Close()
-	p.mu.Lock()
-	for c := range p.conns {
-		_ = c.Close()
-	}
-	p.mu.Unlock()
-	p.running.Wait()
 }

@@ -6,17 +6,16 @@ import (
 	"errors"
 	"io"
 	"log/slog"
-	"net"
 	"path"
 	"path/filepath"
 	"slices"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/go-zookeeper/zk"
 
 	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/internal/testkit/relay"
 	"github.com/edgecache/edgecache/internal/testkit/zookeeper"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/plugins/adapter"
@@ -111,62 +110,20 @@ func (l *lab) replace(t testing.TB, folder string, instances []registry.Instance
 	must(t, err)
 }
 
-// A proxy stands before a server, and spoils what that sends.
-type proxy struct {
-	net.Listener
-	running sync.WaitGroup
-
-	mu    sync.Mutex // protects the fields below
-	spoil func(client io.Writer, server io.Reader)
-	conns []net.Conn
+// garble puts other bytes before those of the server.
+func garble(client, server io.Writer) (toClient, toServer io.Writer) {
+	_, _ = io.WriteString(client, "<html>") // the client may have left
+	return client, server
 }
 
-func passOn(client io.Writer, server io.Reader) { _, _ = io.Copy(client, server) }
-
-func newProxy(t testing.TB, to string) *proxy {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	p := &proxy{Listener: listener, spoil: passOn}
-	p.running.Go(func() {
-		for {
-			client, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			p.serve(client, to)
+// truncate ends a connection within the reply after that of sync.
+func truncate(client, server io.Writer) (toClient, toServer io.Writer) {
+	left := 80
+	return relay.WriterFunc(func(p []byte) (int, error) {
+		n, err := client.Write(p[:min(left, len(p))])
+		if left -= n; left == 0 {
+			err = io.ErrShortWrite
 		}
-	})
-	return p
-}
-
-func (p *proxy) serve(client net.Conn, to string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	server, err := net.Dial("tcp", to)
-	if err != nil {
-		client.Close()
-		return
-	}
-	p.conns = append(p.conns, client, server)
-	spoil := p.spoil
-	p.running.Go(func() { passOn(server, client); server.Close() })
-	p.running.Go(func() { spoil(client, server); client.Close() })
-}
-
-// mode returns a function that ends all connections, and treats new ones so.
-func (p *proxy) mode(spoil func(client io.Writer, server io.Reader)) func() {
-	return func() {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		for _, c := range p.conns {
-			c.Close()
-		}
-		p.spoil, p.conns = spoil, nil
-	}
-}
-
-func (p *proxy) close() {
-	p.Close()
-	p.mode(func(io.Writer, io.Reader) {})()
-	p.running.Wait()
+		return n, err
+	}), server
 }

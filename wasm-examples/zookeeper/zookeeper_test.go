@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net/url"
 	"path/filepath"
@@ -16,6 +15,7 @@ import (
 	"github.com/go-zookeeper/zk"
 
 	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/internal/testkit/relay"
 	"github.com/edgecache/edgecache/internal/testkit/zookeeper"
 	"github.com/edgecache/edgecache/plugins/adapter"
 	"github.com/edgecache/edgecache/registry"
@@ -35,30 +35,35 @@ func (l *lab) conforms(t *testing.T) {
 	opened := 0
 	registrytest.Run(t, registrytest.Harness{Alive: 2 * every, Open: func(t testing.TB) registrytest.Upstream {
 		opened++
-		base, p := fmt.Sprint("/suite-", opened), newProxy(t, l.plain)
+		base, p := fmt.Sprint("/suite-", opened), relay.Start(t, testkit.Address(t), l.plain)
+		reconnect := func(state relay.State, tap relay.Tap) {
+			p.Set(relay.Dead)
+			p.Tap(tap)
+			p.Set(state)
+		}
 		must(t, l.client.Put(base, ""))
-		a := l.open(t, []string{p.Addr().String()}, object{"path": base})
+		a := l.open(t, []string{p.Address}, object{"path": base})
 		put := func(name string, instances ...registry.Instance) { l.replace(t, base+"/"+name, instances) }
 		remove := func(name string) {
 			l.replace(t, base+"/"+name, nil, &zk.DeleteRequest{Path: base + "/" + name, Version: -1})
 		}
 		return registrytest.Upstream{
 			Source: a, Put: put, PutEmpty: func(name string) { put(name) }, Remove: remove,
-			Break:    p.mode(func(io.Writer, io.Reader) {}),
-			Garble:   p.mode(func(c io.Writer, s io.Reader) { passOn(c, io.MultiReader(strings.NewReader("<html>"), s)) }),
-			Truncate: p.mode(func(c io.Writer, s io.Reader) { passOn(c, io.LimitReader(s, 80)) }), // within the reply after that of sync
-			Hang:     p.mode(func(_ io.Writer, s io.Reader) { passOn(io.Discard, s) }),
-			Repair:   p.mode(passOn),
+			Break:    func() { p.Set(relay.Dead) },
+			Garble:   func() { reconnect(relay.Open, garble) },
+			Truncate: func() { reconnect(relay.Open, truncate) },
+			Hang:     func() { reconnect(relay.Hung, nil) },
+			Repair:   func() { reconnect(relay.Open, nil) },
 			Reset: func(names ...string) {
-				p.mode(func(io.Writer, io.Reader) {})()
+				p.Set(relay.Dead)
 				for _, name := range names {
 					remove(name)
 				}
-				p.mode(passOn)()
+				p.Set(relay.Open)
 			},
 			Close: func() {
 				must(t, a.Close())
-				p.close()
+				p.Close()
 			},
 		}
 	}})

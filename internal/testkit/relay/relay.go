@@ -1,5 +1,3 @@
-//go:build linux
-
 // Package relay stands between processes of a test and a server on the loopback.
 // It can fail for all of them or for one, and needs no root for that. It can also be
 // a slow link, a TCP balancer or an HTTP proxy.
@@ -44,6 +42,7 @@ type Relay struct {
 	state    State
 	pids     []int // for which the state holds; none: for all
 	links    map[*link]bool
+	peak     int // of len(links)
 	tap      Tap // nil: none
 }
 
@@ -165,6 +164,13 @@ func (r *Relay) applyLocked(l *link) bool {
 // Carried returns the bytes that all connections have carried, in both directions.
 func (r *Relay) Carried() int64 { return r.carried.Load() }
 
+// PeakConnections returns how many connections have been open at the same time.
+func (r *Relay) PeakConnections() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.peak
+}
+
 // Busiest returns the index of the process whose open connections have carried
 // the most bytes.
 func (r *Relay) Busiest(pids []int) int {
@@ -189,6 +195,7 @@ func (r *Relay) accept(listener net.Listener) {
 		l := &link{client: c, to: r.to, tap: r.tap}
 		r.to = slices.Concat(r.to[1:], r.to[:1])
 		r.links[l] = true
+		r.peak = max(r.peak, len(r.links))
 		through := r.applyLocked(l)
 		r.mu.Unlock()
 		r.wg.Go(func() {
