@@ -93,7 +93,8 @@ func (c *Config) idleWarnings() (warnings []string) {
 	}
 	for i, l := range c.Mirrors {
 		// The authority also counts for the second hosts, which a leaf learns from its parent.
-		if strings.HasPrefix(l.Address, "http://") && l.TLS.Cert+l.TLS.ServerName != "" {
+		plain := !slices.ContainsFunc(l.Address, func(address string) bool { return !strings.HasPrefix(address, "http://") })
+		if len(l.Address) > 0 && plain && l.TLS.Cert+l.TLS.ServerName != "" {
 			warnings = append(warnings, fmt.Sprintf("mirrors[%d].tls has no effect: %s", i, needsHTTPS))
 		}
 	}

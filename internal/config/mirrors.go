@@ -1,7 +1,6 @@
 package config
 
 import (
-	"cmp"
 	"fmt"
 	"net"
 	"net/url"
@@ -19,13 +18,13 @@ import (
 
 // A LeafMirror is one entry of the list `mirrors`.
 type LeafMirror struct {
-	Name      string        `yaml:"name"` // of the parent's registry
-	Listen    string        `yaml:"listen"`
-	ListenTLS door.TLS      `yaml:"listen_tls,omitempty"`
-	Address   string        `yaml:"address,omitempty"` // of the origin, or of a member's mirror; "": no request passes
-	TokenFile string        `yaml:"token_file,omitempty"`
-	TLS       outbound.TLS  `yaml:"tls,omitempty"`
-	MaxUpload registry.Size `yaml:"max_upload,omitempty"`
+	Name      string           `yaml:"name"` // of the parent's registry
+	Listen    string           `yaml:"listen"`
+	ListenTLS door.TLS         `yaml:"listen_tls,omitempty"`
+	Address   registry.Strings `yaml:"address,omitempty"` // of the origin, or of a member's mirror; empty: no request passes
+	TokenFile string           `yaml:"token_file,omitempty"`
+	TLS       outbound.TLS     `yaml:"tls,omitempty"`
+	MaxUpload registry.Size    `yaml:"max_upload,omitempty"`
 
 	RequireToken bool             `yaml:"require_token,omitempty"`
 	ServerNames  registry.Strings `yaml:"server_names,omitempty"` // besides those of the parent
@@ -33,7 +32,7 @@ type LeafMirror struct {
 
 // Options returns those of the mirror, without what the leaf learns from its parent.
 func (l *LeafMirror) Options() mirror.Options {
-	return mirror.Options{Name: l.Name, Listen: l.Listen, ListenTLS: l.ListenTLS, Address: l.Address, TokenFile: l.TokenFile,
+	return mirror.Options{Name: l.Name, Listen: l.Listen, ListenTLS: l.ListenTLS, Addresses: l.Address, TokenFile: l.TokenFile,
 		TLS: l.TLS, MaxUpload: l.MaxUpload, RequireToken: l.RequireToken, ServerNames: l.ServerNames}.WithDefaults()
 }
 
@@ -141,7 +140,7 @@ func (c *Config) checkMirrorPort(m *strictyaml.Mistakes, at string, o *mirror.Op
 			c.checkSharedPort(m, at, o, key, earlier)
 		}
 	}
-	if leadsTo(o.Address, o.Listen) {
+	if slices.ContainsFunc(o.Servers(), func(address string) bool { return leadsTo(address, o.Listen) }) {
 		m.Add(at+".address", "it is the mirror's own port, %s; the URL of the origin expected", o.Listen)
 	}
 }
@@ -243,7 +242,9 @@ func (c *Config) validateLeafMirrors(m *strictyaml.Mistakes) {
 		case o.RequireToken && len(c.HTTP.Tokens) == 0 && c.HTTP.Issued == nil:
 			m.Add(at+".require_token", needsTokens)
 		}
-		o.Address = cmp.Or(o.Address, "http://localhost") // any will do, as none is needed
+		if o.Address == "" && len(o.Addresses) < 2 {
+			o.Addresses = registry.Strings{"http://localhost"} // any will do, as none is needed
+		}
 		m.Section(at, o.Validate())
 	}
 }

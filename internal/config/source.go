@@ -124,7 +124,7 @@ func (s Source) addOrigin(m *strictyaml.Mistakes, c *Config) {
 	r := defaultRegistry("http", mirrorType(), "")
 	r.Name = originName
 	o, at := r.Options.(*mirror.Options), fmt.Sprintf("registries[%d]", len(c.Registries))
-	strictyaml.SetText(m, at+".address", reflect.ValueOf(&o.Address).Elem(), "--origin", s.Origin)
+	strictyaml.SetText(m, at+".address", reflect.ValueOf(&o.Addresses).Elem(), "--origin", s.Origin)
 	strictyaml.SetText(m, at+".listen", reflect.ValueOf(&o.Listen).Elem(), "--listen", cmp.Or(s.Listen, OriginListen))
 	if s.TTL != "" {
 		o.Rules = []mirror.Rule{{Path: "/*", TTL: new(time.Duration)}}

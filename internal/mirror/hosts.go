@@ -89,6 +89,9 @@ func (o *Options) Links() (links []Link) {
 	links = slices.Clone(o.ParentLinks)
 	if origin, err := url.Parse(o.Address); err == nil && o.Address != "" {
 		links = slices.Insert(links, 0, Link{URL: o.Address})
+		for _, other := range o.Servers()[1:] {
+			links = append(links, Link{URL: other})
+		}
 		if host, ok := o.configured("Host"); ok {
 			links = append(links, Link{URL: origin.Scheme + "://" + host + origin.EscapedPath()})
 		}

@@ -36,7 +36,7 @@ const (
 // configuration, and the program sets the others. The methods with a pointer as
 // receiver need valid options that have been through [Options.WithDefaults].
 type Options struct {
-	Address   string            `yaml:"address"` // the origin's base URL
+	Addresses registry.Strings  `yaml:"address"` // base URLs of the origin's equal servers
 	Headers   map[string]string `yaml:"headers,omitempty"`
 	TokenFile string            `yaml:"token_file,omitempty"` // read before each request, so that it can be renewed
 	TLS       outbound.TLS      `yaml:"tls,omitempty"`        // towards the origin
@@ -57,6 +57,8 @@ type Options struct {
 	MaxUpload    registry.Size    `yaml:"max_upload"`
 	Rules        []Rule           `yaml:"rules,omitempty"`
 
+	// Address is the first of Addresses, and stands for the origin. WithDefaults sets it, unless they are empty.
+	Address string `yaml:"-"`
 	// Provenance is a digest of whom the mirror asks, and as who. Each record has that
 	// of its fetch. WithDefaults computes it, unless a leaf has set its parent's.
 	Provenance string `yaml:"-"`
@@ -95,7 +97,7 @@ func (o Options) WithDefaults() Options {
 	o.Timeout = cmp.Or(o.Timeout, defaultTimeout)
 	o.Credentials = cmp.Or(o.Credentials, CredentialsPass)
 	o.MaxUpload = cmp.Or(o.MaxUpload, defaultMaxUpload)
-	o.Address = strings.TrimRight(o.Address, "/")
+	o.Address = o.Servers()[0]
 	o.Vary, o.Forward = canonical(o.Vary), canonical(o.Forward)
 	if len(o.Headers) > 0 {
 		o.Replaced = canonical(slices.Collect(maps.Keys(o.Headers)))
@@ -106,6 +108,18 @@ func (o Options) WithDefaults() Options {
 		o.Provenance = outbound.Identity(o.Address, headers, o.TokenFile != "", o.TLS.Cert != "")
 	}
 	return o
+}
+
+// Servers returns Address and then the origin's other base URLs, without a slash at their ends.
+func (o *Options) Servers() []string {
+	servers := slices.Clone(o.Addresses)
+	if len(servers) == 0 {
+		servers = []string{o.Address}
+	}
+	for i := range servers {
+		servers[i] = strings.TrimRight(servers[i], "/")
+	}
+	return servers
 }
 
 func (o Options) formerly() *Options {
@@ -157,7 +171,7 @@ func (o *Options) configured(header string) (string, bool) {
 func (o Options) Validate() error {
 	o = o.WithDefaults()
 	_, tlsErr := o.TLS.Config(outbound.CAReplace)
-	errs := []error{checkAddress(o.Address), o.checkHosts(), o.checkListener(), o.checkServerNames(), tlsErr, o.checkCredentials(), o.checkRules()}
+	errs := []error{checkAddresses(o.Servers()), o.checkHosts(), o.checkListener(), o.checkServerNames(), tlsErr, o.checkCredentials(), o.checkRules()}
 	errs = append(errs, o.Outbound().Mistakes(slices.Concat(outbound.HopByHop(), setByMirror)...)...)
 	for _, name := range o.Vary {
 		errs = append(errs, o.checkHeader("vary", name))
@@ -180,11 +194,23 @@ func (o Options) Validate() error {
 	return errors.Join(errs...)
 }
 
-func checkAddress(address string) error {
-	if address == "" {
-		return errors.New("address: missing; the origin's base URL expected, like https://api.example")
+func checkAddresses(addresses []string) error {
+	var errs []error
+	for i, address := range addresses {
+		key := "address"
+		if len(addresses) > 1 {
+			key = fmt.Sprintf("address[%d]", i)
+		}
+		switch {
+		case address == "":
+			errs = append(errs, fmt.Errorf("%s: missing; the origin's base URL expected, like https://api.example", key))
+		case slices.Contains(addresses[:i], address):
+			errs = append(errs, fmt.Errorf("%s: it is in the list already; another server of the origin expected", key))
+		default:
+			errs = append(errs, checkBaseURL(key, address))
+		}
 	}
-	return checkBaseURL("address", address)
+	return errors.Join(errs...)
 }
 
 func checkBaseURL(key, address string) error {

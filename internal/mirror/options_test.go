@@ -21,8 +21,10 @@ func parse(t *testing.T, text string) mirror.Options {
 
 func TestMistakesSayWhatWouldBeRight(t *testing.T) {
 	for text, want := range map[string]string{
-		`address: ""`:             "address: missing",
-		`address: origin.example`: "scheme http:// or https:// expected",
+		`address: ""`:                                                  "address: missing",
+		`address: ["http://a", b]`:                                     "address[1]: ",
+		`address: ["http://a", "http://a/"]`:                           "in the list already",
+		`address: origin.example`:                                      "scheme http:// or https:// expected",
 		`address: "https://me:hunter2@origin.example"`:                 "put the login into headers",
 		`address: "https://o.example/?key=hunter2"`:                    "without query",
 		`address: "https://me:hunter2@o.example:x"`:                    "not a URL",

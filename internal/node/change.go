@@ -155,7 +155,7 @@ func (n *Node) takeOver(ctx context.Context, c *change, opened sources) error {
 		places, err = nacosPlaces(cfg)
 	}
 	if err == nil {
-		err = n.serveMirrors(mirrorSetups(cfg, opened), func() error { return n.reloadPortsAndCache(ctx, cfg, opened) })
+		err = n.serveMirrors(n.mirrorSetups(cfg, opened), func() error { return n.reloadPortsAndCache(ctx, cfg, opened) })
 	}
 	if err != nil {
 		return err

@@ -44,11 +44,11 @@ type mirrorPort struct {
 
 // mirrorSetups returns what the port of each mirror needs, apart from its key and
 // its certificate.
-func mirrorSetups(cfg *config.Config, opened sources) (setups []server.Setup) {
+func (n *Node) mirrorSetups(cfg *config.Config, opened sources) (setups []server.Setup) {
 	for _, o := range cfg.MirrorPorts {
 		s := server.Setup{Options: o, Leaf: cfg.IsLeaf(), LogsAccess: cfg.Log.Access}
 		if origin, ok := opened[o.Name].Adapter.(*upstream.Source); ok {
-			s.Upstream = origin
+			s.Upstream, s.Shared = origin, n.shared(opened, o.Name)
 		} else {
 			s.Upstream = nowhere(fmt.Sprintf("this request must go to the origin, and this leaf has no way there; set mirrors.%s.address", o.Name))
 		}

@@ -176,7 +176,7 @@ func (n *Node) newEngine(cfg *config.Config) error {
 	n.plugins.Prune()
 	n.undownloaded = n.plugins.EndStart()
 	regs, inherited := n.registries(cfg, opened), inheritedOf(cfg)
-	n.mirrored = mirrorSetups(cfg, opened)
+	n.mirrored = n.mirrorSetups(cfg, opened)
 	if n.follower = n.newFollower(cfg); n.follower != nil {
 		regs, inherited = n.readInherited(cfg)
 		n.copiesUp = copies.NewLeaf(copies.LeafOptions{Inherit: n.inherit, Position: n.follower.Position})

@@ -42,7 +42,7 @@ func (n *Node) openSources(cfg *config.Config) (sources, error) {
 		opened[r.Name] = s
 	}
 	for i := range cfg.Mirrors {
-		if m := &cfg.Mirrors[i]; m.Address != "" {
+		if m := &cfg.Mirrors[i]; m.Options().Address != "" {
 			s, err := n.openOrigin(m)
 			if err != nil {
 				return nil, errors.Join(err, opened.close(nil))

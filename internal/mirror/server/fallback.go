@@ -32,6 +32,7 @@ func (c *conn) passUnlessFailing(why mirror.Reason) (*registry.Answer, error) {
 	defer release()
 	exchange, abort := context.WithCancel(allowed)
 	defer abort()
+	c.setup.shared.Pace(exchange, c.guest.ClientIP(), false)
 	request := c.passed() // from here on, only the timer reads the request
 	stop := c.watchSilence(allowed, abort)
 	resp, err := c.setup.upstream.Send(exchange, request)

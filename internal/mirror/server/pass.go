@@ -62,6 +62,7 @@ func (c *conn) endUpload() {
 }
 
 func (c *conn) forward(ctx context.Context) (*http.Response, error) {
+	c.setup.shared.Pace(ctx, c.guest.ClientIP(), !c.request.reads())
 	return c.setup.upstream.Send(ctx, c.passed())
 }
 

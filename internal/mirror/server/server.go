@@ -14,6 +14,7 @@ import (
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
 	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -34,7 +35,8 @@ type Setup struct {
 	Options  *mirror.Options // valid ones
 	Key      []byte          // for [mirror.NewSigner]
 	Upstream Upstream
-	Bodies   *bodies.Store // that of the cache
+	Shared   outbound.Shared // limits and counts the requests that pass
+	Bodies   *bodies.Store   // that of the cache
 	Pending  mirror.PendingWrites
 	TLS      *tls.Config   // for new connections; nil: none
 	Timeout  time.Duration // of a lookup; 0: that of Options
@@ -47,6 +49,7 @@ type Setup struct {
 type setup struct {
 	mirror.Options
 	upstream     Upstream
+	shared       outbound.Shared
 	bodies       *bodies.Store
 	pending      mirror.PendingWrites
 	tls          *tls.Config
@@ -104,7 +107,7 @@ func New(name string, d door.Mirror, to Setup, log *slog.Logger) *Server {
 
 // Move applies a new configuration to the requests that come from now on.
 func (s *Server) Move(to Setup) {
-	next := &setup{Options: to.Options.WithDefaults(), upstream: to.Upstream, pending: to.Pending, tls: to.TLS, leaf: to.Leaf}
+	next := &setup{Options: to.Options.WithDefaults(), upstream: to.Upstream, shared: to.Shared, pending: to.Pending, tls: to.TLS, leaf: to.Leaf}
 	next.Signer = mirror.NewSigner(to.Key)
 	next.Name, next.Timeout, next.own = s.name, cmp.Or(to.Timeout, next.Timeout), next.OwnCredential()
 	next.logsAccess, next.bodies = to.LogsAccess, to.Bodies

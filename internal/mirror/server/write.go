@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"errors"
-	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -37,7 +37,7 @@ func (c *conn) write() error {
 	stop()
 	if err != nil {
 		_, notSent := errors.AsType[mirror.NotSentError](err)
-		if dial, ok := errors.AsType[*net.OpError](err); notSent || ok && dial.Op == "dial" {
+		if notSent || outbound.OutcomeOf(nil, err) == outbound.NotSent {
 			return c.unanswered(err, "; nothing was written")
 		}
 		c.invalidate(registry.ModeVerify, nil)

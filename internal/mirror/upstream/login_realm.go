@@ -105,11 +105,11 @@ func (t *realmTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 // hosts from the parent, and its credential may be a token of that parent.
 func (t *realmTransport) send(req *http.Request) (*http.Response, error) {
 	s := t.source
-	switch origin := []string{s.base.Scheme + "://" + s.base.Host, s.base.Scheme + "://" + cmp.Or(t.challenged.Host, s.base.Host)}; {
+	switch origin := []string{s.base.Scheme + "://" + cmp.Or(t.challenged.Host, s.base.Host)}; {
 	case t.login == "" && s.hosts.Have(req.URL):
 		return s.hosts.transport.RoundTrip(req)
 	case t.login == "" || !t.token.ofRegistry: // other APIs call any text a realm, also their own URL
-	case mirror.ParseHosts(origin).Have(req.URL):
+	case s.reads.have(req.URL), mirror.ParseHosts(origin).Have(req.URL):
 		return s.askOrigin(req.Context(), t.challenged, *req.URL)
 	case mirror.ParseHosts(s.options.Hosts).Have(req.URL):
 		return s.hosts.transport.RoundTrip(token{authorization: t.login}.on(req))

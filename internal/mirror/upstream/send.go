@@ -104,7 +104,7 @@ func (s *Source) request(ctx context.Context, r mirror.Passed) (*http.Request, e
 
 	if !s.options.PreserveHost {
 		delete(r.Header, "Host")
-	} else if isRoutedByHost(u) {
+	} else if slices.ContainsFunc(s.reads.bases, isRoutedByHost) {
 		return nil, mirror.NotSentError("preserve_host cannot go through HTTP_PROXY; add the origin to NO_PROXY, or give it an address with https://")
 	}
 	if err := s.addConfigured(r.Header); err != nil {

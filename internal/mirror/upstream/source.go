@@ -24,16 +24,15 @@ const writesIdle = time.Second
 
 // A Source is the origin of one mirror. It is safe for concurrent use.
 type Source struct {
-	options       mirror.Options
-	base          *url.URL
-	ownCredential bool
-	token         *outbound.Renewed
-	reads, writes *outbound.Pool
-	hosts         secondHosts
-	passes        *outbound.Inline // for the reads that pass; it leaves some to reads
-	identity      string
-	refusal       *refusal
-	tokens        *tokens
+	options               mirror.Options
+	base                  *url.URL
+	ownCredential         bool
+	token                 *outbound.Renewed
+	reads, passes, writes *servers
+	hosts                 secondHosts
+	identity              string
+	refusal               *refusal
+	tokens                *tokens
 }
 
 // New returns a source, or all mistakes in the options. It makes no request.
@@ -42,23 +41,30 @@ func New(o mirror.Options) (*Source, error) {
 	if err := o.Validate(); err != nil {
 		return nil, err
 	}
-	base, urlErr := url.Parse(o.Address)
+	origin := servers{list: outbound.NewServers(len(o.Servers()))}
+	for _, address := range o.Servers() {
+		base, _ := url.Parse(address) // it is valid
+		origin.bases = append(origin.bases, base)
+	}
 	config, tlsErr := o.TLS.Config(outbound.CAReplace)
 	token, tokenErr := outbound.Token("token", "", o.TokenFile).Renewed(o.Logger)
 	hosts, hostsErr := newSecondHosts(&o)
-	if err := errors.Join(urlErr, tlsErr, tokenErr, hostsErr); err != nil {
+	if err := errors.Join(tlsErr, tokenErr, hostsErr); err != nil {
 		return nil, err
 	}
-	s := &Source{options: o, base: base, ownCredential: o.OwnCredential(), token: token, hosts: hosts, refusal: new(refusal), tokens: newTokens()}
+	s := &Source{options: o, base: origin.bases[0], ownCredential: o.OwnCredential(), token: token, hosts: hosts, refusal: new(refusal), tokens: newTokens()}
 	transport := func() *outbound.Pool {
 		t := outbound.Transport(outbound.TransportOptions{TLS: config})
 		t.DisableCompression = true // bodies are stored as they came
 		t.ResponseHeaderTimeout = o.Timeout
 		return outbound.NewPool(t)
 	}
-	s.reads, s.writes = transport(), transport()
-	s.writes.IdleConnTimeout = writesIdle
-	s.passes = outbound.NewInline(s.reads, base)
+	reads, writes := transport(), transport()
+	writes.IdleConnTimeout = writesIdle
+	s.reads = origin.through(o.Timeout/time.Duration(len(origin.bases)), func(*url.URL) http.RoundTripper { return reads })
+	// A read that passes may be a long poll, so each server gets the whole time.
+	s.passes = origin.through(o.Timeout, func(base *url.URL) http.RoundTripper { return outbound.NewInline(reads, base) })
+	s.writes = origin.through(o.Timeout, func(*url.URL) http.RoundTripper { return writes })
 	maxBody := cmp.Or(o.MaxBody, bodies.Short) // the default of 019b8db8, whose entries and members must still match
 	s.identity = outbound.Identity(o.Provenance, s.Resolved(), token.Last(), o.Vary, o.Forward, o.Credentials, o.Strict, maxBody, o.Rules)
 	if len(o.Hosts) > 0 {
@@ -89,8 +95,8 @@ func (s *Source) Naming() *mirror.Options { return &s.options }
 // Close closes idle connections. Running requests end with their contexts and bodies.
 func (s *Source) Close() error {
 	s.refusal.Accepted(time.Now()) // so that followCredential ends
-	s.passes.CloseIdleConnections()
-	s.writes.CloseIdleConnections()
+	s.passes.closeIdleConnections()
+	s.writes.closeIdleConnections()
 	s.hosts.transport.CloseIdleConnections()
 	return nil
 }
