@@ -238,7 +238,7 @@ func (u *upstream) pacingAll(ctx context.Context, t *ratelimit.Ticket) context.C
 }
 
 // Pacing returns a context in which [registry.Pace] counts requests that reach a registry
-// past the cache, such as those of a proxy or a feed. client is the zero Addr for background work.
+// past the cache, such as those of a proxy. client is the zero Addr for background work.
 func (c *Cache) Pacing(ctx context.Context, registryName string, client netip.Addr) context.Context {
 	t := ratelimit.TicketFor(ratelimit.ClientOf(client))
 	return registry.Pacing(ctx, func(ctx context.Context, timeout time.Duration) {

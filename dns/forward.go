@@ -4,8 +4,8 @@ import (
 	"context"
 	"encoding/binary"
 	"sync"
-	"sync/atomic"
-	"time"
+
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
 const (
@@ -19,7 +19,7 @@ const (
 type forwarder struct {
 	s       *Server
 	servers []string
-	first   atomic.Int32  // the position of the server that answered last
+	list    *outbound.Servers
 	places  chan struct{} // has an element for each query over UDP that waits
 
 	mu      sync.Mutex // protects flights
@@ -36,7 +36,7 @@ type flight struct {
 }
 
 func newForwarder(s *Server, servers []string) *forwarder {
-	return &forwarder{s: s, servers: servers, places: make(chan struct{}, mostForwarded), flights: map[flightKey]*flight{}}
+	return &forwarder{s: s, servers: servers, list: outbound.NewServers(len(servers)), places: make(chan struct{}, mostForwarded), flights: map[flightKey]*flight{}}
 }
 
 // forwarderFor returns who must answer a query with this outcome, or nil.
@@ -145,22 +145,17 @@ func (f *forwarder) share(network string, query []byte, end, limit int) []byte {
 // refuses counts only if no other server has a better one, as in the C library.
 // The next query begins with the server that answered, so that a dead one holds up
 // only the first.
-func (f *forwarder) ask(e *exchange) (worst []byte) {
-	begin, n := int(f.first.Load()), len(f.servers)
-	for i := range n {
-		at := (begin + i) % n
-		ctx, cancel := context.WithTimeout(f.s.ctx, f.s.o.Timeout/time.Duration(n))
-		reply, err := e.with(ctx, f.servers[at])
-		cancel()
+func (f *forwarder) ask(e *exchange) (last []byte) {
+	ctx, cancel := context.WithTimeout(f.s.ctx, f.s.o.Timeout)
+	defer cancel()
+	f.list.Try(ctx, func(share context.Context, at int) bool {
+		reply, err := e.with(share, f.servers[at])
 		if err != nil {
-			continue
+			return false
 		}
-		if code := reply[3] & 15; code == codeFailure || code == codeRefused {
-			worst = reply
-			continue
-		}
-		f.first.Store(int32(at))
-		return reply
-	}
-	return worst
+		last = reply
+		code := reply[3] & 15
+		return code != codeFailure && code != codeRefused
+	})
+	return last
 }

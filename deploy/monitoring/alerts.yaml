@@ -10,7 +10,10 @@ groups:
           summary: "{{ $labels.instance }} cannot be scraped"
       - alert: EdgecacheRegistryDown
         # A node that is asked for very few names does not take the registry for down.
-        expr: edgecache_registry_up == 0 or increase(edgecache_registry_failures_total[2m]) > 0.9 * increase(edgecache_registry_calls_total[2m])
+        # One failure can stand for several calls, as with a list of addresses.
+        expr: >-
+          edgecache_registry_up == 0 or increase(edgecache_registry_failures_total[2m]) > 0.9 * increase(edgecache_registry_calls_total[2m])
+          or increase(edgecache_registry_failures_total[2m]) > 0 and time() - edgecache_registry_last_ok_timestamp_seconds > 120
         for: 2m
         labels: {severity: warning}
         annotations:

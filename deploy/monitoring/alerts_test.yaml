@@ -30,6 +30,10 @@ tests:
       - {series: 'edgecache_registry_up{instance="edge-1",registry="fair"}', values: '1x9'}
       - {series: 'edgecache_registry_calls_total{instance="edge-1",registry="fair"}', values: '0+4x9'}
       - {series: 'edgecache_registry_failures_total{instance="edge-1",registry="fair"}', values: '0+3x9'}
+      - {series: 'edgecache_registry_last_ok_timestamp_seconds{instance="edge-1",registry="fair"}', values: '0+60x9'}
+      - {series: 'edgecache_registry_calls_total{instance="edge-1",registry="two"}', values: '0+8x9'}
+      - {series: 'edgecache_registry_failures_total{instance="edge-1",registry="two"}', values: '0+4x9'}
+      - {series: 'edgecache_registry_last_ok_timestamp_seconds{instance="edge-1",registry="two"}', values: '0x9'}
       - {series: 'edgecache_registry_up{instance="edge-1",registry="idle"}', values: '1x9'}
       - {series: 'edgecache_registry_calls_total{instance="edge-1",registry="idle"}', values: '4x9'}
       - {series: 'edgecache_registry_failures_total{instance="edge-1",registry="idle"}', values: '4x9'}
@@ -40,6 +44,8 @@ tests:
         exp_alerts:
           - exp_labels: {instance: edge-1, registry: few, severity: warning}
             exp_annotations: {summary: "edge-1 gets no answer from the registry few, and serves what it has"}
+          - exp_labels: {instance: edge-1, registry: two, severity: warning}
+            exp_annotations: {summary: "edge-1 gets no answer from the registry two, and serves what it has"}
   - interval: 1m
     input_series:
       - {series: 'edgecache_registry_left_out{instance="edge-1",registry="consul"}', values: '0 2x19'}

@@ -118,7 +118,7 @@ func (c *client) login(ctx context.Context) (*clientv3.Client, error) {
 	conn, err := clientv3.New(clientv3.Config{
 		Endpoints: c.endpoints, Username: c.options.Username, Password: password, TLS: tls, Context: lifetime, Logger: zap.NewNop(),
 		DialKeepAliveTime: 10 * time.Second, DialKeepAliveTimeout: 5 * time.Second,
-		DialOptions: []grpc.DialOption{grpc.WithConnectParams(grpc.ConnectParams{
+		DialOptions: []grpc.DialOption{grpc.WithChainUnaryInterceptor(paceCall), grpc.WithChainStreamInterceptor(paceStream), grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second},
 			MinConnectTimeout: 5 * time.Second,
 		}), grpc.WithAuthority(tls.ServerName)}, // otherwise the client replaces the name by the member's host

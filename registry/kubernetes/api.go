@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
 )
@@ -28,7 +29,6 @@ type api struct {
 	access  *access
 	client  *fetch.Client
 	retired *fetch.Client // the one before client; nil: none
-	stalls  int           // how often a server did not answer; the next client begins with the next address
 }
 
 // connect returns the access and the client for it. It opens no connection.
@@ -48,9 +48,12 @@ func (a *api) connect() (*access, *fetch.Client, error) {
 
 // useLocked makes a client for an access.
 func (a *api) useLocked(access *access) error {
-	first := a.stalls % len(access.address)
+	var servers *outbound.Servers
+	if a.client != nil && slices.Equal(a.access.address, access.address) {
+		servers = a.client.Servers()
+	}
 	client, err := fetch.New(fetch.Options{
-		Registry: a.o.Name, Address: slices.Concat(access.address[first:], access.address[:first]),
+		Registry: a.o.Name, Address: access.address, Servers: servers,
 		Config: access.tls, Proxy: access.proxy, Header: access.login.set, Explain: explain,
 		Trace: a.o.Trace, Inject: a.o.Inject, Logger: a.o.Logger,
 	})
@@ -62,14 +65,11 @@ func (a *api) useLocked(access *access) error {
 
 // replace gives up a client for one with the given access, unless somebody has done
 // so already. Requests under way go on, so the client is closed only the next time.
-func (a *api) replace(old *fetch.Client, access *access, stalled bool) {
+func (a *api) replace(old *fetch.Client, access *access) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.client != old {
 		return
-	}
-	if stalled {
-		a.stalls++
 	}
 	before := a.access
 	if a.useLocked(access) != nil {
@@ -92,7 +92,7 @@ func (a *api) login(ctx context.Context) (*access, *fetch.Client, error) {
 	}
 	if err := access.login.prepare(ctx); err != nil {
 		if edited := access.edited(); edited != nil { // somebody may have corrected the plugin
-			a.replace(client, edited, false)
+			a.replace(client, edited)
 		}
 		return nil, nil, a.failed(err)
 	}
@@ -154,7 +154,7 @@ func (a *api) renew(access *access, client *fetch.Client, status int) bool {
 		return false
 	}
 	if edited := access.edited(); edited != nil {
-		a.replace(client, edited, false)
+		a.replace(client, edited)
 		return true
 	}
 	if status != http.StatusUnauthorized || !access.login.refused() {

@@ -187,9 +187,11 @@ func (s *Source) pageUntil(ctx context.Context, most time.Duration, r *resource,
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, most, errStuck)
 	defer cancel()
+	asked := client.Servers().First()
 	objects, head, err := s.page(ctx, r, namespace, q, bare)
 	if err != nil && errors.Is(context.Cause(ctx), errStuck) {
-		s.api.replace(client, access, true) // HTTP/2 would go on using the silent connection
+		client.Servers().Leave(asked)
+		s.api.replace(client, access) // HTTP/2 would go on using the silent connection
 		err = &registry.UpstreamError{Registry: s.o.Name, Timeout: true, Err: fmt.Errorf("%w for a list of %s; perhaps its store has failed", errStuck, r.plural)}
 	}
 	return objects, head, err

@@ -30,6 +30,7 @@ func (s *Servers) Leave(at int) { s.first.CompareAndSwap(int32(at), int32((at+1)
 
 // Try calls ask for one server after the other, until one has answered or ctx ends. The context of
 // each call ends when the call returns, or after an equal share of the time that ctx has left.
+// If all servers fail, the request may be at fault, and their order stays.
 func (s *Servers) Try(ctx context.Context, ask func(share context.Context, at int) (answered bool)) {
 	first := s.First()
 	for i := range s.count {
@@ -45,12 +46,11 @@ func (s *Servers) Try(ctx context.Context, ask func(share context.Context, at in
 			return
 		case answered:
 			return
-		case ctx.Err() != nil:
-			s.Leave(first)
+		case ctx.Err() != nil && i < s.count-1: // a long poll has left no time for the others
+			s.first.CompareAndSwap(int32(first), int32((at+1)%s.count))
 			return
 		}
 	}
-	s.Leave(first)
 }
 
 func shareOf(ctx context.Context, servers int) (context.Context, context.CancelFunc) {
