@@ -8,6 +8,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache/internal/ratelimit"
 	"github.com/edgecache/edgecache/internal/base/retry"
+	shared "github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -32,7 +33,7 @@ func (ls *lists) followList(u *upstream) {
 			continue
 		}
 		asOf := ls.position()
-		call, meter := registry.MeterAge(u.ctx)
+		call, meter := registry.MeterAge(u.pacingAll(shared.WithUse(u.ctx, ls.subs.FollowsLists), &ratelimit.Ticket{}))
 		var last []string
 		emit := func(names []string) {
 			now := ls.now()

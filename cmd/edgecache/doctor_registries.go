@@ -19,6 +19,7 @@ import (
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/internal/node"
 	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/registry/consul"
 	"github.com/edgecache/edgecache/registry/fetch"
 )
 
@@ -44,7 +45,7 @@ func (p *patient) lookAtRegistries(ctx context.Context, n *doctor.Notes) {
 	all := p.cfg.AllRegistries()
 	errs := make([]error, len(all))
 	for i := range all {
-		asking.Go(func() { errs[i] = p.askRegistry(ctx, &all[i]) })
+		asking.Go(func() { errs[i] = p.askRegistry(ctx, n, &all[i]) })
 	}
 	asking.Wait()
 	for i, err := range errs {
@@ -125,7 +126,7 @@ func (p *patient) ailments(begin string) (list []string) {
 
 // askRegistry looks up one name, and follows it for a moment. A registry that
 // does not have the name answers just as well.
-func (p *patient) askRegistry(ctx context.Context, r *config.Registry) error {
+func (p *patient) askRegistry(ctx context.Context, n *doctor.Notes, r *config.Registry) error {
 	if !isAsked(r) {
 		return nil
 	}
@@ -153,6 +154,9 @@ func (p *patient) askRegistry(ctx context.Context, r *config.Registry) error {
 	}
 	if l, ok := src.(registry.RestrictedLister); ok && l.Restricted() != nil && !errors.Is(l.Restricted(), registry.ErrWithheld) {
 		return l.Restricted()
+	}
+	if src, ok := src.(*consul.Source); ok {
+		adviseHTTPS(ctx, n, r, src)
 	}
 	if r.Watch && !src.Can().Local {
 		return followOnce(ctx, src, name)

@@ -58,7 +58,7 @@ func openAdapter(r *config.Registry, p parts) (Adapter, error) {
 		return a2a.New(o)
 	case *consul.Options:
 		o := *given
-		o.Name, o.Documents, o.Timeout, o.Rate = r.Name, r.Documents, r.Timeout, r.Rate
+		o.Name, o.Documents, o.Timeout = r.Name, r.Documents, r.Timeout
 		o.Logger, o.Trace, o.Inject = p.log, p.trace, p.inject
 		if r.Kind == registry.KindKeys {
 			return consul.NewKeys(o)

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
 )
@@ -48,6 +49,7 @@ type answer struct {
 	evidence registry.Evidence // set only for a watch, if a cache in between gave the answer, or if the server is doubted
 	cached   bool              // a cache gave it, which does not end a blocking query when its answer goes stale
 	asked    time.Time         // the server measured lag no earlier
+	sent     time.Time         // when the request left
 	streamed bool              // the agent answered from a stream of changes, see readHeader
 }
 
@@ -138,6 +140,7 @@ func (s *Source) send(ctx context.Context, r read, mode string) (*answer, error)
 			return nil, s.busy(err)
 		}
 	}
+	outbound.Pace(ctx) // before the request takes a place
 	a := s.agents[hostPort(s.client.Address())]
 	came := time.Now()
 	leave, err := s.enter(ctx, r, a)
@@ -159,7 +162,7 @@ func (s *Source) send(ctx context.Context, r read, mode string) (*answer, error)
 	// Read the epoch before the request: an answer from before a reset must
 	// keep its old epoch.
 	epoch := s.epoch.Load()
-	call, _ := registry.MeterAge(ctx) // of several answers, only the one that is used counts
+	call, _ := registry.MeterAge(outbound.Prepaid(ctx)) // of several answers, only the one that is used counts
 	sent := time.Now()
 	resp, err := s.client.Get(call, req)
 	if err != nil && ctx.Err() != nil {
@@ -173,7 +176,7 @@ func (s *Source) send(ctx context.Context, r read, mode string) (*answer, error)
 	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) && sent.Sub(came) > time.Since(sent) {
 		return nil, s.busy(ctx.Err()) // the wait for a place took most of the time
 	}
-	return s.answer(r, resp, err, epoch)
+	return s.answer(r, resp, err, epoch, sent)
 }
 
 // block makes a request a blocking query, and returns when the server ends it.
@@ -192,7 +195,7 @@ func (s *Source) block(req *fetch.Request, r read, a *agent) time.Time {
 
 // answer turns a response into an answer. If there is no response, it returns
 // the reason.
-func (s *Source) answer(r read, resp *fetch.Response, err error, epoch uint64) (*answer, error) {
+func (s *Source) answer(r read, resp *fetch.Response, err error, epoch uint64, sent time.Time) (*answer, error) {
 	switch up, failed := errors.AsType[*registry.UpstreamError](err); {
 	case failed && (up.Status == http.StatusNotFound || up.Status == http.StatusGone):
 		return nil, &registry.UpstreamError{Registry: s.options.Name, Status: up.Status, Err: fmt.Errorf("%w, so it is not Consul's API", up.Err)}
@@ -207,7 +210,7 @@ func (s *Source) answer(r read, resp *fetch.Response, err error, epoch uint64) (
 	if err != nil {
 		return nil, s.unreadable(err)
 	}
-	a.asked = resp.Evidence.Asked
+	a.asked, a.sent = resp.Evidence.Asked, sent
 	if r.watch || resp.Evidence.Relayed { // the cache dates a lookup itself
 		a.evidence = resp.Evidence
 	}

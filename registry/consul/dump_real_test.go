@@ -86,7 +86,8 @@ func TestTheDumpOfARealConsulShowsEveryKindOfChange(t *testing.T) {
 var crowdSize = flag.Int("services", 1000, "how many services BenchmarkChangeAmongManyServices watches")
 
 // BenchmarkChangeAmongManyServices measures the time from the start of a write to the event
-// of a watch, with a Consul that has its default limits and with the default rate.
+// of a watch, with a Consul that has its default limits and with the default rate. The writes
+// follow each other at once, so each meets the pause between two dumps.
 func BenchmarkChangeAmongManyServices(b *testing.B) {
 	a, names := startAgent(b), serviceNames(*crowdSize)
 	put := func(n, port int, status string) {

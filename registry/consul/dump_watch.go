@@ -11,9 +11,10 @@ import (
 )
 
 const (
-	// Consul sends the whole dump after each change. So a pause follows each one, in
-	// which further changes gather, and which keeps the traffic below dumpBytes a second.
-	dumpBytes = 16 << 20
+	// Consul sends the whole dump after each change, and may spend one part in dumpShare
+	// of its time on that. It needs about a second of a processor for dumpBytes.
+	dumpShare = 10
+	dumpBytes = 10 << 20
 
 	// After a failure the followers run their own queries, for up to maxDumpPause.
 	maxDumpPause = 5 * time.Minute
@@ -53,14 +54,14 @@ type dumpFailure struct {
 
 // joinDump returns the watch of the dump, which the caller must leave, or nil if it has
 // failed lately.
-func (s *Source) joinDump() *dumpWatch {
+func (s *Source) joinDump(ctx context.Context) *dumpWatch {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.dump == nil {
 		if time.Now().Before(s.dumpFailure.until) {
 			return nil
 		}
-		ctx, stop := context.WithCancel(context.Background())
+		ctx, stop := context.WithCancel(context.WithoutCancel(ctx)) // it has the registry's rate limiter
 		w := &dumpWatch{stop: stop, done: make(chan struct{})}
 		w.newest.Store(&dump{replaced: make(chan struct{})})
 		s.dump = w
@@ -113,6 +114,8 @@ func (s *Source) watchDump(ctx context.Context, w *dumpWatch) error {
 	// Even the first query is a blocking one, which gives a long answer more time.
 	r, limit := read{path: dumpPath, watch: true, block: true, wait: s.options.Wait / 2}, newLimit()
 	var digests map[string]uint64
+	// A blocking query does not tell work from waiting, so only the fastest one counts. More than a second is a stall.
+	fastest := time.Second
 	for {
 		if err := limit.Wait(ctx); err != nil {
 			return err
@@ -131,8 +134,9 @@ func (s *Source) watchDump(ctx context.Context, w *dumpWatch) error {
 		s.dumpFailure = dumpFailure{}
 		s.mu.Unlock()
 		w.publish(dump{rev: a.rev, digests: digests, evidence: a.evidence, came: came})
-		r.known = a.rev
-		if err := retry.Sleep(ctx, time.Duration(len(a.body))*time.Second/dumpBytes); err != nil {
+		r.known, fastest = a.rev, min(fastest, came.Sub(a.sent))
+		cost := max(fastest, time.Duration(len(a.body))*time.Second/dumpBytes)
+		if err := retry.Sleep(ctx, time.Until(a.sent.Add(dumpShare*cost))); err != nil {
 			return err
 		}
 	}

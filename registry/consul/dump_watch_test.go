@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -185,5 +186,57 @@ func TestWatchesThatShareTheDumpGoOnAfterARestore(t *testing.T) {
 	s.Put(consultest.Instance{Name: "s3", Port: 81, Tags: []string{"t"}})
 	if e := r.changes(listed + 1)[listed]; e.Name != "s3" {
 		t.Errorf("got %+v", e)
+	}
+}
+
+func TestTheDumpTakesATenthOfConsulsTime(t *testing.T) {
+	t.Parallel()
+	const cost = 50 * time.Millisecond
+	var dumps atomic.Int64
+	began := time.Now()
+	crowd(t, 0, func(*consultest.Server) consultest.Fault {
+		return onDump(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			dumps.Add(1)
+			r.URL.RawQuery = ""
+			consultest.Delay(cost)(w, r, next)
+		}, consultest.Delay(0))
+	})
+	testkit.Until(t, "three dumps", func() bool { return dumps.Load() >= 3 })
+	if got, most := dumps.Load(), 1+int64(time.Since(began)/(10*cost)); got > most {
+		t.Errorf("%d dumps, at most %d expected", got, most)
+	}
+}
+
+func TestFollowersLeaveTheDumpOnceEachHasAPlace(t *testing.T) {
+	t.Parallel()
+	s := startServer(t)
+	o := to(s)
+	o.Blocking = 2
+	src := open(t, o)
+	others := watch(t, src, registry.Revision{}, serviceNames(4)...)
+	others.changes(0)
+	var counted reads
+	counted.take()
+	s.SetFault(counted.fault)
+	r := watch(t, src, registry.Revision{}, "used")
+	defer r.close()
+	r.changes(0)
+	others.close()
+	s.Put(consultest.Instance{Name: "unused", Port: 80})
+	testkit.Until(t, "a query of its own", func() bool { _, blocking := counted.take(); return blocking > 0 })
+}
+
+func TestLookupsOfManyServicesCostOneRequestEach(t *testing.T) {
+	t.Parallel()
+	s, names := startServer(t), serviceNames(100)
+	src := open(t, to(s))
+	for _, name := range names {
+		s.Put(consultest.Instance{Name: name, Port: 80})
+		if _, err := src.Lookup(t.Context(), name, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if s.Calls() != int64(len(names)) {
+		t.Errorf("%d requests", s.Calls())
 	}
 }

@@ -109,7 +109,7 @@ func (f *follower) await(ctx context.Context) (*answer, *registry.Record, error)
 	if !credible || !f.s.outnumbered() {
 		f.leaveDump()
 	} else if f.dump == nil {
-		f.dump = f.s.joinDump()
+		f.dump = f.s.joinDump(ctx)
 	}
 	if f.setBlocking(f.dump == nil); f.blocks {
 		return f.ask(ctx, true)
@@ -120,7 +120,7 @@ func (f *follower) await(ctx context.Context) (*answer, *registry.Record, error)
 		return nil, nil, err
 	case d == nil:
 		return f.ask(ctx, false)
-	case d.failed:
+	case d.failed, !f.s.outnumbered():
 		f.leaveDump()
 		return f.await(ctx)
 	}
@@ -132,7 +132,7 @@ func (f *follower) await(ctx context.Context) (*answer, *registry.Record, error)
 	return a, rec, err
 }
 
-// awaitDump returns a dump that has failed or shows a change of the service, or nil if it
+// awaitDump returns a dump that has failed, is no longer needed or shows a change of the service, or nil if it
 // is time to read the service anyway. Meanwhile it sends the other dumps as signs of life.
 func (f *follower) awaitDump(ctx context.Context) (*dump, error) {
 	wait := f.s.options.Wait
@@ -142,7 +142,7 @@ func (f *follower) awaitDump(ctx context.Context) (*dump, error) {
 	for {
 		d := f.dump.newest.Load()
 		switch {
-		case d.failed:
+		case d.failed, !f.s.outnumbered():
 			return d, nil
 		case d.digests == nil || d.rev.Epoch != f.known.Epoch || d.rev.Order < f.known.Order:
 		case !d.agrees(f.name, f.present, f.digest):

@@ -66,7 +66,7 @@ type Options struct {
 	// s, which is also the default (0). A watch gives a sign of life at least
 	// this often.
 	Wait   time.Duration                            `yaml:"-"`
-	Rate   float64                                  `yaml:"-"` // calls per second of all watches together; 0: unlimited
+	Rate   float64                                  `yaml:"-"` // calls per second of all watches, for use without a cache, which has its own limiter; 0: unlimited
 	Logger *slog.Logger                             `yaml:"-"` // nil: discard
 	Trace  registry.Trace                           `yaml:"-"` // nil: off
 	Inject func(ctx context.Context, h http.Header) `yaml:"-"` // adds trace headers; nil: none

@@ -167,6 +167,9 @@ func (s *Source) crowding(a *agent, more int64) float64 {
 	return crowd
 }
 
+// PlainWatches returns how many blocking queries can run over plain HTTP, and whether the source has such an address.
+func (s *Source) PlainWatches() (most int, plain bool) { return maxWatches, len(s.agents) > 0 }
+
 // Crowded returns why changes may be late if the watches take turns, or nil.
 func (s *Source) Crowded() error {
 	const turns = "%d watches take turns at %d places, so changes can be %d s late; names in use go first; %s"

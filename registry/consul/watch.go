@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -18,6 +19,9 @@ const (
 	// state is reported.
 	loopBurst = 2
 	loopEvery = 200 * time.Millisecond
+
+	// Each registration of any service makes Consul send the list of names again.
+	listEvery = time.Second
 
 	maxBroken = 1 << 16
 
@@ -134,7 +138,8 @@ func (s *Source) remember(followers []follower) {
 	}
 }
 
-// WatchList follows the names of all services with one blocking query.
+// WatchList follows the names of all services with one blocking query. It asks at most once
+// a second, unless a client waits for changes of the list.
 func (s *Source) WatchList(ctx context.Context, emit func(names []string)) error {
 	limit := newLimit()
 	put := watch.Lists(emit)
@@ -160,6 +165,11 @@ func (s *Source) WatchList(ctx context.Context, emit func(names []string)) error
 		registry.Attest(ctx, a.evidence)
 		put(l.names)
 		s.logCrowding() // not for each watch, because all of them end and begin again in an outage
+		for due := a.sent.Add(listEvery); r.block && time.Now().Before(due) && !watch.InUse(ctx); {
+			if err := retry.Sleep(ctx, min(time.Until(due), loopEvery/4)); err != nil {
+				return err
+			}
+		}
 		// Only the end of a query shows that Consul was restored, so this one is
 		// short, unless its answer is long.
 		r.known, r.block, r.wait = a.rev, true, recheck+time.Duration(len(a.body)/listBytes)*time.Second

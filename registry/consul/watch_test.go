@@ -79,10 +79,7 @@ func TestServerThatNeverBlocksIsNotAskedInALoop(t *testing.T) {
 	t.Parallel()
 	s := startServer(t)
 	s.Put(web("web-1", 80))
-	s.SetFault(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
-		r.URL.RawQuery = "" // without an index, the query does not block
-		next.ServeHTTP(w, r)
-	})
+	s.SetFault(neverBlocks)
 	began := time.Now()
 	r := watch(t, open(t, to(s)), registry.Revision{}, "web")
 	r.await("seven events", func(all []registry.Event) bool { return len(all) >= 7 })
@@ -290,5 +287,24 @@ func TestAWatchDatesAPlainRequestFromItsStartAndABlockingQueryFromItsEnd(t *test
 	s.Put(web("web-1", 81))
 	if second := <-dates; second.Before(changed) {
 		t.Errorf("the change is dated %v, before it was made at %v", second, changed)
+	}
+}
+
+// neverBlocks stands for a Consul in which something changes all the time.
+func neverBlocks(w http.ResponseWriter, r *http.Request, next http.Handler) {
+	r.URL.RawQuery = ""
+	next.ServeHTTP(w, r)
+}
+
+func TestAListThatNobodyWaitsForIsReadOnceASecond(t *testing.T) {
+	t.Parallel()
+	s := startServer(t)
+	s.SetFault(neverBlocks)
+	ctx, cancel := context.WithTimeout(t.Context(), 1500*time.Millisecond)
+	defer cancel()
+	began := time.Now()
+	_ = open(t, to(s)).WatchList(ctx, func([]string) {})
+	if most := 2 + int64(time.Since(began)/time.Second); s.Calls() > most {
+		t.Errorf("%d calls, at most %d expected", s.Calls(), most)
 	}
 }
