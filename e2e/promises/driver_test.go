@@ -53,6 +53,7 @@ type driver struct {
 	follows     bool          // a watch or a feed brings changes, whatever the TTL is
 	listFollows bool          // and new names too
 	arrival     time.Duration // how long that takes
+	listPause   time.Duration // how much longer a change of the list takes
 	alive       time.Duration // for how long a watch's sign of life keeps answers fresh
 	vanish      time.Duration // how much longer a removal takes
 
@@ -110,7 +111,7 @@ var drivers = []*driver{
 	{name: "a2a", registry: "a2a", kind: agent, open: openA2A, fixedNames: true, login: true},
 	{name: "cloudmap", registry: "wasm", kind: service, open: openCloudMap, installs: []string{"moto"}, follows: true, arrival: poll + motoRound, alive: 2 * time.Minute, plainNames: true, newPlugin: true,
 		few: []string{"alike/long/dead+bad+restored"}},
-	{name: "consul", registry: "consul", kind: service, open: openConsul, installs: []string{"consul"}, follows: true, listFollows: true, alive: 2 * time.Minute,
+	{name: "consul", registry: "consul", kind: service, open: openConsul, installs: []string{"consul"}, follows: true, listFollows: true, listPause: time.Second, alive: 2 * time.Minute,
 		also: []string{"slow-leaves/long/unasked+confirmed+forgotten"}},
 	{name: "consul-keys", registry: "consul", kind: keys, open: openConsulKeys, installs: []string{"consul"}, follows: true, listFollows: true, alive: 2 * time.Minute,
 		few: []string{"one/short/dead+verify+empty", "alike/long/reload+kill+hard", "behind/long/dead+restored"}},
@@ -159,7 +160,7 @@ func (d *driver) promise(ttl time.Duration, watches bool) promise {
 		p.arrival = d.arrival
 	}
 	if watches && d.listFollows {
-		p.lists = d.arrival
+		p.lists = d.arrival + d.listPause
 	}
 	return p
 }
