@@ -18,7 +18,6 @@ func TestOnlyTheNodesOwnLookupsUseARecentListAgain(t *testing.T) {
 	var calls atomic.Int32
 	slow := testkit.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		calls.Add(1)
-		time.Sleep(10 * time.Millisecond)
 		io.WriteString(w, `[{"name": "web", "instances": []}]`)
 	}))
 	source := open(t, httpjson.Options{Address: registry.Strings{slow.URL}, List: "/list"})
@@ -35,6 +34,7 @@ func TestOnlyTheNodesOwnLookupsUseARecentListAgain(t *testing.T) {
 			return watch.WithUse(metered(ctx), func() bool { return true })
 		}},
 		{"the latest state", "web", func(ctx context.Context) context.Context { return registry.ReadThrough(metered(ctx)) }},
+		{"the same name again", "web", metered},
 		{"an absence", "db", metered},
 		{"a caller who sees no age", "web", func(ctx context.Context) context.Context { return ctx }},
 	} {
@@ -47,6 +47,7 @@ func TestOnlyTheNodesOwnLookupsUseARecentListAgain(t *testing.T) {
 		}
 	}
 	testkit.Until(t, "a lookup without a call, as old as the list", func() bool {
+		_, _ = source.List(t.Context()) // a failure shows in the calls
 		before, asked := calls.Load(), time.Now()
 		ctx, meter := registry.MeterAge(t.Context())
 		_, err := source.Lookup(ctx, "web", nil)

@@ -63,7 +63,7 @@ type Options struct {
 	Name      string                                   `yaml:"-"` // of the registry, in errors
 	Kind      registry.Kind                            `yaml:"-"` // value: a document need not describe a service
 	Documents bool                                     `yaml:"-"` // keep the registry's own JSON
-	Timeout   time.Duration                            `yaml:"-"` // of one lookup or list; 0: its context alone bounds it
+	Timeout   time.Duration                            `yaml:"-"` // of one lookup; 0: its context alone bounds it
 	Logger    *slog.Logger                             `yaml:"-"` // nil: discard
 	Trace     registry.Trace                           `yaml:"-"` // nil: off
 	Inject    func(ctx context.Context, h http.Header) `yaml:"-"` // adds trace headers; nil: none

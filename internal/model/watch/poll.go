@@ -7,6 +7,12 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
+// PollTime is the time limit of a call that brings a whole registry: a poll, or a list with all its pages.
+const PollTime = time.Minute
+
+// Overdue returns after how long such a call is overdue, given a lookup's timeout and how long the last one took.
+func Overdue(timeout, took time.Duration) time.Duration { return max(timeout, min(4*took, PollTime)) }
+
 // Poll runs one poll of a watch, which asks the registry and emits what it answers.
 // The registry may have read its answer at any moment of the call, so all that poll
 // emits is dated from its start: records, lists and signs of life.
