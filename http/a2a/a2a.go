@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/http/face"
+	"github.com/edgecache/edgecache/internal/model/cardversion"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -35,13 +36,14 @@ func (s *spreader) card(c face.Call) error {
 	if err != nil {
 		return unnamed(face.Hide(err))
 	}
-	c.SetHeader("Vary", "Accept")
+	c.SetHeader("Vary", "Accept, "+cardversion.Header)
 	mediaType := ""
 	if accept, _ := c.Header("Accept"); strings.Contains(accept, MediaType) {
 		mediaType = MediaType
 	}
 	out.Record = s.choose(out.Record, c.ClientIP())
-	return c.WriteDocument(out, registry.OwnDocument, mediaType)
+	protocol, _ := c.Header(cardversion.Header)
+	return c.WriteDocument(out, cardversion.For(out.Record, protocol), mediaType)
 }
 
 // A failure is the error of a lookup whose name is only in its text.

@@ -10,6 +10,7 @@ import (
 	"github.com/edgecache/edgecache/http/a2a"
 	"github.com/edgecache/edgecache/http/face"
 	"github.com/edgecache/edgecache/http/face/facetest"
+	"github.com/edgecache/edgecache/internal/model/cardversion"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/agentcard"
 )
@@ -40,7 +41,7 @@ func TestACardIsServedByteForByte(t *testing.T) {
 		if r.Status != 200 || r.Body != card || r.Header.Get("Content-Type") != "application/json" {
 			t.Fatalf("%s: %d %v %s", path, r.Status, r.Header, r.Body)
 		}
-		if r.Header.Get("Vary") != "Accept" {
+		if r.Header.Get("Vary") != "Accept, A2A-Version" {
 			t.Errorf("%s: a cache would mix the media types: Vary is %q", path, r.Header.Get("Vary"))
 		}
 		if r.Header.Get("Age") == "" || r.Header.Get("Access-Control-Allow-Origin") != "*" {
@@ -103,4 +104,19 @@ func TestContract(t *testing.T) {
 			facetest.Row{Node: down, Target: path, Status: 502})
 	}
 	facetest.Contract(t, "../../docs/openapi.yaml", "a2a", rows)
+}
+
+func TestAClientGetsTheCardForItsVersionOfTheProtocol(t *testing.T) {
+	const newer = `{"name": "Trip planner"}`
+	n := facetest.Serve(t, []face.Face{a2a.Face()}, nil)
+	n.Set(registry.KindAgent, "trip", func() *registry.Record {
+		rec := agent(t, "trip")()
+		cardversion.Add(rec, &registry.Record{Document: []byte(newer), MediaType: rec.MediaType})
+		return rec
+	})
+	for header, want := range map[string]string{"Accept: */*": card, "A2A-Version: 0.3": card, "A2A-Version: 1.0": newer} {
+		if r := n.Get(t, "/a2a/trip/.well-known/agent-card.json", header); r.Body != want {
+			t.Errorf("%s: %d %s", header, r.Status, r.Body)
+		}
+	}
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/cardversion"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/agentcard"
 	"github.com/edgecache/edgecache/registry/fetch"
@@ -44,7 +45,7 @@ func (s *Source) cardAt(ctx context.Context, a *agent, at place, have *registry.
 		revalidate(&r, meaning, have)
 	}
 	ctx, meter := registry.MeterAge(ctx) // only the age of the place that is chosen counts
-	resp, err := s.get(ctx, at, a.credentials, maxCard, r)
+	resp, newer, err := s.getCards(ctx, a, at, r, have)
 	switch {
 	case errors.Is(err, registry.ErrNotModified):
 		return result{have, err, meter.Read()}
@@ -54,6 +55,12 @@ func (s *Source) cardAt(ctx context.Context, a *agent, at place, have *registry.
 	rec, err := s.record(a, at.shown(), resp.URL, resp.Body)
 	if err != nil {
 		return result{err: s.ofOne(at, noCard{fmt.Errorf("%s: %w", at.shown(), err)})}
+	}
+	if newer != nil {
+		meaning += digest(newer.Body)
+		if other, err := s.record(a, at.shown(), newer.URL, newer.Body); err == nil { // otherwise all clients get the first card
+			cardversion.Add(rec, other)
+		}
 	}
 	rec.Wishes = resp.Wishes
 	if rec.Wishes.TTL == registry.Unsaid {

@@ -92,6 +92,7 @@ func (s *Source) Excludes(name string) bool {
 func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record) (*registry.Record, error) {
 	ctx, cancel := s.bounded(ctx)
 	defer cancel()
+	before := s.directory.newest.Load()
 	a, err := s.find(ctx, name)
 	var r result
 	switch {
@@ -100,7 +101,9 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 	case a == nil:
 		return nil, fmt.Errorf("registry %s: no such agent: %w", s.options.Name, registry.ErrNotFound)
 	case a.card != nil:
-		r = s.embedded(a, have)
+		if r = s.embedded(a, have); !a.from.stale && s.directory.newest.Load() == before {
+			registry.Spare(ctx)
+		}
 	default:
 		r = s.fetched(ctx, a, have)
 	}
