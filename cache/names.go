@@ -123,7 +123,7 @@ func appendRows(rows []registry.NameRow, names []string, u *upstream, q *registr
 // namesOf returns the sorted names of one registry, and includes their age and
 // completeness in the page. ok is false if nothing is known.
 func (ls *lists) namesOf(ctx context.Context, u *upstream, page *registry.NamesPage, q *registry.NamesQuery, until time.Duration) (names []string, ok bool) {
-	if !u.can.List {
+	if !u.lists() {
 		page.Complete = false
 		u.list.mu.Lock()
 		page.Index = max(page.Index, u.list.changedIndex)

@@ -306,8 +306,8 @@ func (ws *watches) announce(u *upstream, key registry.Key, held *entry, out outc
 			ws.notices.changed(out.entry.key, out.entry.index)
 		}
 		existed, exists := held != nil && held.rec != nil, out.entry.rec != nil
-		if !u.can.List && existed != exists {
-			ws.noteNamesChanged(u)
+		if existed != exists {
+			ws.lists.noteExistence(u, out.entry.key.Name, exists)
 		}
 		u.noteSighting(out.entry)
 	}

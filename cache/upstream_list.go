@@ -28,6 +28,8 @@ type nameList struct {
 	lastHard         atomicPosition                   // the same among the hard ones
 	listedAsOf       atomicPosition                   // the position before the newest list was asked for
 	missed           atomic.Pointer[sighting]         // the last record that came of a name which the list lacked; nil: none
+	took             atomic.Int64                     // the duration of the last call that brought a list
+	declined         atomic.Bool                      // the source has said that its configuration has no list
 
 	mu           sync.Mutex    // protects the fields below
 	loading      chan struct{} // closed when the load under way ends; nil: there is none
@@ -131,13 +133,14 @@ func (l *nameList) loadedBy(at time.Duration) bool {
 type sighting struct {
 	name string
 	at   time.Duration
+	gone bool // it no longer had the name
 }
 
-// misses reports whether s lacks a name that the registry has had since. If no
+// misses reports whether s lacks a name that the registry has had since, or the reverse. If no
 // watch brings that name, the list must be loaded again before its TTL ends.
 func (l *nameList) misses(s *nameSnapshot) bool {
 	m := l.missed.Load()
-	return m != nil && s.confirmed < m.at && !s.has(m.name)
+	return m != nil && s.confirmed < m.at && s.has(m.name) == m.gone
 }
 
 // A nameSnapshot is one list. It never changes.
@@ -180,6 +183,9 @@ func (s *nameSnapshot) has(name string) bool {
 	return ok
 }
 
+// lists reports whether the registry has a list. A plugin may know that only once it is asked.
+func (u *upstream) lists() bool { return u.can.List && !u.list.declined.Load() }
+
 // restricted returns why the list may lack names that exist, or nil.
 func (u *upstream) restricted() error {
 	if l, ok := u.Source.(registry.RestrictedLister); ok {
@@ -203,7 +209,7 @@ func (u *upstream) noteSighting(e *entry) {
 	}
 	at := e.confirmedAt()
 	if s := u.list.newest.Load(); s == nil || s.confirmed < at && !s.has(e.key.Name) {
-		u.list.missed.Store(&sighting{e.key.Name, at})
+		u.list.missed.Store(&sighting{name: e.key.Name, at: at})
 	}
 }
 

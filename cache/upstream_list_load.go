@@ -3,6 +3,7 @@ package cache
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -73,6 +74,23 @@ func (ls *lists) followList(u *upstream) {
 		if retry.Sleep(u.ctx, backoff(u.policy.Recheck, fails)) != nil {
 			return
 		}
+	}
+}
+
+// noteExistence handles a name that has got a record, or has lost it.
+func (ls *lists) noteExistence(u *upstream, name string, exists bool) {
+	if !u.lists() {
+		ls.noteNamesChanged(u)
+		return
+	}
+	source, ok := u.Source.(interface{ ListsByWatch() bool })
+	s := u.list.newest.Load()
+	if agrees := s == nil || s.has(name) == exists; agrees || !ok || !source.ListsByWatch() {
+		return
+	}
+	u.list.missed.Store(&sighting{name: name, at: ls.now(), gone: !exists})
+	if u.watchOf(allNames) != nil || ls.subs.FollowsLists() { // without the watch, a list costs a poll
+		ls.loadFromSource(u.ctx, u, 0)
 	}
 }
 
@@ -324,13 +342,38 @@ type listCall struct {
 	insists bool // the open breaker does not hold up the call
 }
 
+var errListOverdue = fmt.Errorf("the list of names has not come: %w", context.DeadlineExceeded)
+
+// boundList returns the context of a call for the list, which gets a poll's time. An overdue
+// call ends as soon as others fail, because it might hang on after the registry is back.
+func (ls *lists) boundList(u *upstream) (context.Context, context.CancelFunc) {
+	if u.can.Replica { // it answers from its copy when the time is over
+		return context.WithTimeout(ls.ctx, u.Timeout)
+	}
+	overdue := shared.Overdue(u.Timeout, time.Duration(u.list.took.Load()))
+	failing := func() bool { return u.breaker.Status().Streak.Failures > 0 || u.lost.Load() != nil }
+	if failing() {
+		return context.WithTimeout(ls.ctx, overdue)
+	}
+	ctx, end := context.WithCancelCause(ls.ctx)
+	ctx, cancel := context.WithTimeout(ctx, max(u.Timeout, shared.PollTime))
+	ls.spawn(func() {
+		for pause := overdue; retry.Sleep(ctx, pause) == nil; pause = u.Timeout / 4 {
+			if failing() {
+				end(errListOverdue)
+			}
+		}
+	})
+	return ctx, func() { cancel(); end(nil) }
+}
+
 // askList makes one call for the list, if the breaker allows it.
 func (ls *lists) askList(u *upstream, call listCall) (r listReply) {
 	r.asked = ls.now()
 	if r.err = ls.fills.awaitCall(ls.ctx, u, &ratelimit.Ticket{}, call.insists, u.fillBudget); r.err != nil {
 		return r
 	}
-	ctx, cancel := context.WithTimeout(ls.ctx, u.Timeout)
+	ctx, cancel := ls.boundList(u)
 	defer cancel()
 	ctx, meter := registry.MeterAge(u.pacing(ctx, &ratelimit.Ticket{}))
 	if call.latest {
@@ -338,6 +381,16 @@ func (ls *lists) askList(u *upstream, call listCall) (r listReply) {
 	}
 	names, err := callSource(ls.core, u, func() ([]string, error) { return u.Source.(registry.Lister).List(ctx) })
 	r.names, r.received = names, ls.now()
+	if err == nil {
+		u.list.took.Store(int64(r.received - r.asked))
+	} else if errors.Is(context.Cause(ctx), errListOverdue) && !errors.Is(err, registry.ErrIncomplete) {
+		ctx, err = ls.ctx, &registry.UpstreamError{Timeout: true, Err: errListOverdue}
+	}
+	if u.list.declined.Store(errors.Is(err, errors.ErrUnsupported)); u.list.declined.Load() {
+		r.incomplete = true
+		u.breaker.DoneUnasked()
+		return r
+	}
 	r.setAge(meter.Read(), r.received)
 	lacks := u.restriction()
 	switch r.incomplete = errors.Is(err, registry.ErrIncomplete); {

@@ -2,12 +2,14 @@ package cache_test
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -177,6 +179,69 @@ func TestTheLatestListDoesNotYieldToOneThatTheWatchBringsMeanwhile(t *testing.T)
 		time.AfterFunc(time.Second/2, func() { s.due <- struct{}{} })
 		if page, err := c.Names(registry.ReadThrough(t.Context()), &registry.NamesQuery{Limit: 10}); err != nil || len(page.Rows) != 1 {
 			t.Errorf("%+v, %v; want web", page, err)
+		}
+	})
+}
+
+// A slowList is a source whose list takes this long, and comes from its watch.
+type slowList struct {
+	*registrytest.Fake
+	takes time.Duration
+	ended chan struct{} // gets a value for a list that is cut short; may be nil
+}
+
+func (slowList) ListsByWatch() bool { return true }
+
+func (s slowList) List(ctx context.Context) ([]string, error) {
+	if err := retry.Sleep(ctx, s.takes); err != nil {
+		select {
+		case s.ended <- struct{}{}:
+		default:
+		}
+		return nil, err
+	}
+	return s.Fake.List(ctx)
+}
+
+func TestAListGetsAPollsTimeUnlessOtherCallsFail(t *testing.T) {
+	for _, fails := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			s := slowList{fill(registrytest.NewFake("r")), 50 * time.Second, make(chan struct{}, 1)}
+			s.Caps = registry.Capabilities{List: true}
+			r := watched("r", s.Fake)
+			r.Source = s
+			c := open(t, hourly, r)
+			_, _ = c.Names(t.Context(), &registry.NamesQuery{}) // it starts the list
+			if fails {
+				s.SetError(errors.New("refused"))
+				asked(c, "web")
+			}
+			time.Sleep(s.takes)
+			page, _ := c.Names(t.Context(), &registry.NamesQuery{})
+			if cut := len(s.ended) > 0; cut != fails || page.Complete == fails {
+				t.Errorf("lookups fail: %t; the list was cut short: %t; %+v", fails, cut, page)
+			}
+		})
+	}
+}
+
+func TestAListThatComesFromTheWatchFollowsIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := fill(registrytest.NewFake("r"))
+		f.Caps = registry.Capabilities{List: true, Watch: true, WatchAll: true, PushEmpty: true}
+		r := watched("r", f)
+		r.Source = slowList{Fake: f}
+		c := open(t, hourly, r)
+		count := func() int {
+			time.Sleep(time.Second)
+			page, _ := c.Names(t.Context(), &registry.NamesQuery{})
+			return len(page.Rows)
+		}
+		asked(c, "web")
+		before := count()
+		time.Sleep(time.Second)
+		if f.Remove("web"); count() != before-1 {
+			t.Errorf("%d names before a deletion, %d after it", before, count())
 		}
 	})
 }
