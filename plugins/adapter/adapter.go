@@ -112,12 +112,19 @@ func (a *Adapter) build(m *guest.Module) (*generation, error) {
 // Can tells what the module supports besides lookups.
 func (a *Adapter) Can() registry.Capabilities {
 	g := a.current.Load()
-	return registry.Capabilities{List: g.offers[guest.ExportList], Watch: g.watches(), WatchAll: g.watches(), Interval: a.options.Poll + pollTime}
+	return registry.Capabilities{List: g.offers[guest.ExportList] || g.watches(), Watch: g.watches(), WatchAll: g.watches(), Interval: a.options.Poll + pollTime}
 }
 
 // Polls tells the cache that the watch makes calls of its own, and so needs no
 // check beside them.
 func (a *Adapter) Polls() bool { return true }
+
+// ListsByWatch tells the cache that the list is the state of the watch, so that it costs
+// nothing while this node runs the watch.
+func (a *Adapter) ListsByWatch() bool {
+	g := a.current.Load()
+	return !g.offers[guest.ExportList] && g.watches()
+}
 
 // Pause tells the cache how long the watch of a working registry may be silent. A poll may
 // take a minute, so the cache must notice by itself that the registry hangs.

@@ -117,6 +117,7 @@ func (o *Options) candidate(m *guest.Module) guest.Candidate {
 func (t *comparing) compareAll(ctx context.Context) {
 	records := t.held.Sample(guest.TrialNames, func(k registry.Key) bool { return k.Registry == t.Name })
 	began := time.Now()
+	t.running.current.Load().outdate()
 	for _, rec := range records {
 		if !t.compare(ctx, rec) || time.Since(began) > guest.TrialTime {
 			break
@@ -180,6 +181,7 @@ func (t *comparing) compare(ctx context.Context, held *registry.Record) (goOn bo
 	}
 	if is.change != guest.ChangeDiffers || is.instances() < was.instances() { // the registry may have changed or recovered between the two calls
 		first := is
+		t.running.current.Load().outdate() // or its older download would make losses of the registry's changes
 		if is, ok = t.ask(ctx, t.next, held); !ok {
 			return false
 		}
@@ -206,11 +208,8 @@ func (t *comparing) ask(trial context.Context, a *Adapter, held *registry.Record
 	}
 	ctx, cancel := within(ctx, a.options.Timeout)
 	defer cancel()
-	var rec *registry.Record
-	err := a.with(ctx, func(i *instance) (err error) {
-		rec, err = i.lookUp(ctx, held.Key.Name, nil)
-		return err
-	})
+	ctx, _ = registry.MeterAge(ctx) // so that one download may answer for all names
+	rec, err := a.lookUp(ctx, held.Key.Name, nil)
 	switch {
 	case err == nil:
 		a.settle(rec, releasesOf(held))

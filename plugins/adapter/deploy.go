@@ -50,7 +50,7 @@ func (s *Set) Stage(ctx context.Context, o Options, m *guest.Module, held guest.
 
 // compareCalls compares the list and the watch with those of a copy of the running version.
 func (t *comparing) compareCalls(ctx context.Context, former *Adapter) {
-	if former.Can().List {
+	if former.Can().List && !(former.ListsByWatch() && t.next.ListsByWatch()) {
 		t.compareNames(ctx, former, "list", t.next.Can().List, (*Adapter).listed)
 	}
 	if former.Can().Watch {

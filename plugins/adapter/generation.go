@@ -11,6 +11,7 @@ import (
 
 	"github.com/tetratelabs/wazero/api"
 
+	shared "github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/plugins/guest"
 )
 
@@ -22,6 +23,10 @@ type generation struct {
 	out     *sender
 	kept    *keep           // nil: the module may keep no values
 	offers  map[string]bool // by export, the optional calls that this configuration has; the first instance sets it
+
+	pages   pages
+	watched atomic.Pointer[state]   // of the running watch; nil: none has reported all names
+	whole   *shared.Snapshot[state] // of the polls that lookups and lists make
 
 	failures guest.FailureLog
 	before   uint64        // how many calls earlier generations have made; the adapter's mu protects it
@@ -40,12 +45,13 @@ type generation struct {
 // An instance is one run of an adapter's guest.
 type instance struct {
 	guest.Instance
-	lookup, list, poll, watch api.Function // all but lookup are nil if the module does not offer them
+	lookup, list, poll, watch api.Function // nil if the module does not offer them
+	pages                     *pages
 	out                       *sender
 	kept                      *keep  // nil: the module may keep no values
 	call                      *call  // the call under way; nil: none
 	tape                      *tape  // of the call under way, or of the last one
-	requests                  int    // those of the last lookup, or of all pages of the last list
+	requests                  int    // those of the last lookup
 	spent                     int64  // the fuel that the last call used
 	answer                    []byte // the record that the last lookup set
 	address                   lastAddress
@@ -58,7 +64,7 @@ func newGeneration(o *Options, m *guest.Module, out *sender, k *keep, logger *sl
 	if err := m.CheckKind(guest.KindAdapter); err != nil {
 		return nil, err
 	}
-	g = &generation{options: o, out: out, kept: k, places: make(chan struct{}, o.pool())}
+	g = &generation{options: o, out: out, kept: k, places: make(chan struct{}, o.pool()), whole: shared.NewSnapshot[state](noState)}
 	run := guest.ProgramOptions{Name: o.Name, Config: o.Config, Interpreted: o.interpreted, Calls: hostCalls, Logger: logger, Stats: s, Secrets: out.known}
 	if g.Program, err = guest.NewProgram(m, run); err != nil {
 		return nil, err
@@ -81,7 +87,7 @@ func (g *generation) runs(f *files) bool {
 }
 
 func (g *generation) instantiate() (*instance, error) {
-	i := &instance{out: g.out, kept: g.kept}
+	i := &instance{out: g.out, kept: g.kept, pages: &g.pages}
 	i.Outer, i.Descriptors.Tap, i.Random, i.Roots = i, i.tap, g.out.chance.source(), g.out.roots
 	if g.out.clock != nil {
 		i.Descriptors.Script = g.out.clock
@@ -102,12 +108,18 @@ func (g *generation) instantiate() (*instance, error) {
 		}
 		return i.Guest.ExportedFunction(export)
 	}
-	i.lookup, i.list, i.poll, i.watch = i.Guest.ExportedFunction(guest.ExportLookup), optional(guest.ExportList), optional(guest.ExportPoll), optional(guest.ExportWatch)
+	i.lookup, i.list, i.poll, i.watch = optional(guest.ExportLookup), optional(guest.ExportList), optional(guest.ExportPoll), optional(guest.ExportWatch)
 	return i, nil
 }
 
 // watches reports whether the module can follow changes.
 func (g *generation) watches() bool { return g.offers[guest.ExportPoll] || g.offers[guest.ExportWatch] }
+
+// outdate keeps later lookups from sharing what has been downloaded so far.
+func (g *generation) outdate() {
+	g.pages.drop()
+	g.whole.Outdate()
+}
 
 // acquire returns an instance that is free. While all are working, it waits.
 func (g *generation) acquire(ctx context.Context) (*instance, error) { return g.acquireAs(ctx, false) }

@@ -191,6 +191,8 @@ func (s *Set) CleanUp() {
 	for _, a := range s.running() {
 		g := a.current.Load()
 		g.closeUnused(time.Now())
+		g.pages.trim()
+		g.whole.Trim()
 		g.tidy()
 	}
 }

@@ -86,7 +86,7 @@ func TestBuiltInAdaptersGiveUpAServerThatHangs(t *testing.T) {
 				if !a.Can().List {
 					continue
 				}
-				timesOut("list", 2*time.Second, func(ctx context.Context) error {
+				timesOut("list", time.Minute, func(ctx context.Context) error {
 					_, err := a.List(ctx)
 					return err
 				})

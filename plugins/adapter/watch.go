@@ -9,13 +9,14 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
+	shared "github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // pollTime is the time limit of a poll, in which the guest may wait for a
 // change.
-const pollTime = time.Minute
+const pollTime = shared.PollTime
 
 // errReplaced ends the watches of a generation that is over.
 var errReplaced = errors.New("another generation of the plugin has taken over, or it was closed")
@@ -25,21 +26,12 @@ var errClosed = guest.Fail("broken", errors.New("the adapter was closed"))
 // Watch implements [registry.Watcher]. It streams or polls with an instance of its own. If
 // names is empty, it watches all names.
 func (a *Adapter) Watch(ctx context.Context, _ registry.Revision, names []string, emit func(registry.Event)) error {
-	g, err := a.join()
+	ctx, w, end, err := a.newWatch(ctx, names, emit)
 	if err != nil {
 		return a.failure(ctx, guest.ExportPoll, err)
 	}
-	defer g.polled.Done()
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	stop := context.AfterFunc(g.ending, func() { cancel(errReplaced) })
-	defer stop()
-	i, err := g.instantiate()
-	if err != nil {
-		return a.failure(ctx, guest.ExportPoll, err)
-	}
-	w := &watch{adapter: a, gen: g, instance: i, names: names, emit: emit, changed: map[string]struct{}{}, releases: map[string][]release{}}
-	defer func() { w.instance.Close() }()
+	defer end()
+	g, i := w.gen, w.instance
 	if i.watch != nil {
 		if err = awaitTurn(ctx); err == nil {
 			err = w.follow(ctx)
@@ -71,6 +63,29 @@ func (a *Adapter) Watch(ctx context.Context, _ registry.Revision, names []string
 	}
 }
 
+// newWatch starts the instance of a watch. The context that it returns ends with the generation.
+func (a *Adapter) newWatch(ctx context.Context, names []string, emit func(registry.Event)) (_ context.Context, w *watch, end func(), err error) {
+	g, err := a.join()
+	if err != nil {
+		return ctx, nil, nil, err
+	}
+	i, err := g.instantiate()
+	if err != nil {
+		g.polled.Done()
+		return ctx, nil, nil, err
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	stop := context.AfterFunc(g.ending, func() { cancel(errReplaced) })
+	w = &watch{adapter: a, gen: g, instance: i, names: names, emit: emit, state: new(state), changed: map[string]struct{}{}, releases: map[string][]release{}}
+	return ctx, w, func() {
+		g.watched.CompareAndSwap(w.state, nil)
+		w.instance.Close()
+		stop()
+		cancel(nil)
+		g.polled.Done()
+	}, nil
+}
+
 // isUnsupported reports whether the guest has said that its configuration has no such call.
 func isUnsupported(err error) bool {
 	said, ok := errors.AsType[*codeError](err)
@@ -98,7 +113,8 @@ type watch struct {
 	gen      *generation
 	instance *instance
 	names    []string
-	emit     func(registry.Event)
+	emit     func(registry.Event) // nil: the watch ends once it has the state
+	state    *state
 	cursor   *string // where the next poll goes on; nil: it reports all names
 
 	changed  map[string]struct{}  // names that were reported since the last complete list
@@ -114,20 +130,10 @@ func (w *watch) poll(ctx context.Context) (time.Duration, error) {
 	if err := awaitTurn(ctx); err != nil {
 		return 0, err
 	}
-	polling, cancel := context.WithTimeout(ctx, pollTime)
-	defer cancel()
 	i := w.instance
-	c := &call{ctx: polling, from: w.cursor, polls: true, most: maxPolled}
-	wait, err := i.timed(i.poll, c)
-	switch {
-	case err != nil:
+	c, wait, err := i.pollFrom(ctx, w.cursor)
+	if err != nil {
 		return 0, err
-	case c.fault != nil:
-		return 0, c.fault
-	case wait < 0:
-		return 0, c.failed(i.Said, wait)
-	case c.unanswered() != nil && (len(c.emits) == 0 || c.recalled):
-		return 0, c.unanswered()
 	}
 	if err := w.round(ctx, c, c.pollEvidence(wait)); err != nil {
 		return 0, err
@@ -144,9 +150,34 @@ func (w *watch) poll(ctx context.Context) (time.Duration, error) {
 	return time.Duration(wait) * time.Millisecond, nil
 }
 
+// pollFrom makes one call of ec_poll.
+func (i *instance) pollFrom(ctx context.Context, cursor *string) (c *call, wait int32, err error) {
+	ctx, cancel := context.WithTimeout(ctx, pollTime)
+	defer cancel()
+	c = &call{ctx: ctx, from: cursor, polls: true, recorded: true, most: maxPolled}
+	switch wait, err = i.timed(i.poll, c); {
+	case err != nil:
+	case c.fault != nil:
+		err = c.fault
+	case wait < 0:
+		err = c.failed(i.Said, wait)
+	case len(c.emits) == 0 || c.recalled:
+		err = c.unanswered()
+	}
+	return c, wait, err
+}
+
+var errHasState = errors.New("the host needed only the whole state")
+
 // round passes on the emits of a poll or a commit, which rest on this evidence.
 func (w *watch) round(ctx context.Context, c *call, evidence registry.Evidence) error {
 	registry.Attest(ctx, evidence)
+	if w.state.apply(c, evidence, w.adapter.options.Poll+shared.Overdue(time.Second, evidence.Age())); w.emit == nil {
+		return errHasState
+	}
+	if w.gen.watched.Store(w.state); len(c.emits) > 0 {
+		w.gen.outdate()
+	}
 	if err := w.pass(ctx, c); err != nil {
 		return err
 	}
@@ -206,6 +237,7 @@ func (w *watch) pass(ctx context.Context, c *call) error {
 			case err == nil:
 				e.rec, e.expiry = rec, expiry{in: rec.Wishes.Expires, said: asked}
 			case errors.Is(err, registry.ErrNotFound):
+				w.state.remove(e.name)
 			case isOfName(err):
 				e.err = err
 			case whole || len(w.due) == mostDue: // if the list lacked this name, the cache would take it for deleted

@@ -108,6 +108,7 @@ func checkExports(m wazero.CompiledModule, kind string) error {
 	for _, want := range exportsOf(kind) {
 		f, ok := exports[want.name]
 		switch {
+		case !ok && want.name == ExportLookup && exports[ExportPoll] != nil: // the poll stands in
 		case !ok && !want.optional:
 			errs = append(errs, fmt.Errorf("export %s %s is missing", want.name, signature(want.params, want.results)))
 		case ok && (!slices.Equal(f.ParamTypes(), want.params) || !slices.Equal(f.ResultTypes(), want.results)):

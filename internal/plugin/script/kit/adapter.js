@@ -17,7 +17,7 @@ let script;
 
 export function start() {
   const code = load((exports) => {
-    exported(exports, "lookup", "name");
+    if (exports.lookup !== undefined || typeof exports.poll !== "function") exported(exports, "lookup", "name");
     script = exports;
   });
   if (unsent.length === 0) return code;
@@ -26,7 +26,7 @@ export function start() {
 }
 
 export function offers() {
-  return (script.list ? 1 : 0) | (script.poll ? 2 : 0);
+  return (script.list ? 1 : 0) | (script.poll ? 2 : 0) | (script.lookup ? 0 : 8);
 }
 
 /**
