@@ -1926,6 +1926,7 @@ paths:
       parameters: &card_parameters
         - {name: name, in: path, required: true, description: "A slash in a name is written as %2F.", schema: {type: string}}
         - {name: Accept, in: header, description: "If it has `application/a2a-agent-card+json`, the card comes with this media type.", schema: {type: string}}
+        - {name: A2A-Version, in: header, description: "Chooses the card of an agent that has one for 0.3 and one for 1.0.", schema: {type: string, default: "0.3"}}
         - {name: If-None-Match, in: header, schema: {type: string}}
       responses: &card_responses
         "200": {$ref: "#/components/responses/AgentCard"}

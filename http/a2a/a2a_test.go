@@ -99,6 +99,7 @@ func TestContract(t *testing.T) {
 		path := "/a2a/trip/.well-known/" + file
 		rows = append(rows, facetest.Row{Node: n, Target: path, Status: 200},
 			facetest.Row{Node: n, Target: path, Header: "Accept: " + a2a.MediaType, Status: 200},
+			facetest.Row{Node: n, Target: path, Header: "A2A-Version: 1.0", Status: 200},
 			facetest.Row{Node: n, Target: path, Header: "If-None-Match: *", Status: 304},
 			facetest.Row{Node: n, Target: "/a2a/none/.well-known/" + file, Status: 404},
 			facetest.Row{Node: down, Target: path, Status: 502})
