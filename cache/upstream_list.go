@@ -39,6 +39,7 @@ type nameList struct {
 	since        time.Duration // when the first of them came
 	nextTry      time.Duration
 	askedAsOf    registry.Position // when the last load began
+	askedAt      time.Duration     // the same in cache time
 	fails        int
 	aged         bool   // the newest list was an old copy already, and the source would give the same one again
 	changedIndex uint64 // when a name last appeared or vanished, in a registry that cannot list

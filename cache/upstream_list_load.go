@@ -249,7 +249,10 @@ func (ls *lists) loadFromSource(ctx context.Context, u *upstream, until time.Dur
 	}
 	if begins {
 		done = make(chan struct{})
-		l.loading, l.askedAsOf = done, position
+		l.loading, l.askedAsOf, l.askedAt = done, position, ls.now()
+	}
+	if u.heir == nil { // a list that hangs must not hold up each caller for its whole minute
+		until = min(until, l.askedAt+u.fillBudget()+u.Timeout)
 	}
 	l.mu.Unlock()
 	if begins && !ls.spawn(func() { ls.runListLoad(u, done, written) }) {

@@ -211,13 +211,13 @@ func TestAListGetsAPollsTimeUnlessOtherCallsFail(t *testing.T) {
 			r := watched("r", s.Fake)
 			r.Source = s
 			c := open(t, hourly, r)
-			_, _ = c.Names(t.Context(), &registry.NamesQuery{}) // it starts the list
+			_, _ = c.Names(t.Context(), &registry.NamesQuery{Limit: 100}) // it starts the list
 			if fails {
 				s.SetError(errors.New("refused"))
 				asked(c, "web")
 			}
 			time.Sleep(s.takes)
-			page, _ := c.Names(t.Context(), &registry.NamesQuery{})
+			page, _ := c.Names(t.Context(), &registry.NamesQuery{Limit: 100})
 			if cut := len(s.ended) > 0; cut != fails || page.Complete == fails {
 				t.Errorf("lookups fail: %t; the list was cut short: %t; %+v", fails, cut, page)
 			}
@@ -234,7 +234,7 @@ func TestAListThatComesFromTheWatchFollowsIt(t *testing.T) {
 		c := open(t, hourly, r)
 		count := func() int {
 			time.Sleep(time.Second)
-			page, _ := c.Names(t.Context(), &registry.NamesQuery{})
+			page, _ := c.Names(t.Context(), &registry.NamesQuery{Limit: 100})
 			return len(page.Rows)
 		}
 		asked(c, "web")
