@@ -52,6 +52,7 @@ type instance struct {
 	call                      *call  // the call under way; nil: none
 	tape                      *tape  // of the call under way, or of the last one
 	requests                  int    // those of the last lookup
+	shared                    int    // how many of them got the response of another call
 	spent                     int64  // the fuel that the last call used
 	answer                    []byte // the record that the last lookup set
 	address                   lastAddress

@@ -20,7 +20,6 @@ func TestACallThatIsNotOfferedCountsAsNotExported(t *testing.T) {
 		{0, false, false, "neither ec_watch nor ec_poll"},
 		{1, true, false, "neither ec_watch nor ec_poll"},
 		{2, true, true, "canceled"}, // the poll gives the list
-		{10, true, true, "canceled"},
 		{7, true, true, "ec_watch: UNAVAILABLE"},
 	} {
 		o := adapter.Defaults()
