@@ -117,6 +117,9 @@ func openWASM(r *run) *server { return serveWASM(r, object{"poll_ms": poll.Milli
 // openUnpolledWASM configures an adapter that can poll so that it does not.
 func openUnpolledWASM(r *run) *server { return serveWASM(r, object{"lookup": "{url}/services/{name}"}) }
 
+// openListedWASM configures it so that each lookup downloads the list.
+func openListedWASM(r *run) *server { return serveWASM(r, object{}) }
+
 // serveWASM takes the adapter in Rust, because each node would compile one in Go for
 // seconds.
 func serveWASM(r *run, config object) *server {

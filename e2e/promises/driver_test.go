@@ -147,6 +147,8 @@ var drivers = []*driver{
 	{name: "redis-service", registry: "redis", kind: service, open: openRedis, installs: []string{"redis", "redis newest"}, follows: true, login: true},
 	{name: "tools", registry: "tools", kind: tools, open: openTools, fixedNames: true, login: true},
 	{name: "wasm", registry: "wasm", kind: service, open: openWASM, fragile: true, follows: true, arrival: poll, alive: 2 * time.Minute, login: true},
+	{name: "wasm-listed", registry: "wasm", kind: service, open: openListedWASM, declines: true, login: true,
+		few: []string{"alike/short/dead+hard"}},
 	{name: "wasm-unpolled", registry: "wasm", kind: service, open: openUnpolledWASM, declines: true, login: true,
 		few: []string{"one/short/mute+dead+refused"}}, // with three faults it begins early, and ends long before the plan
 	{name: "zookeeper", registry: "wasm", kind: service, open: openZooKeeper, installs: []string{"zookeeper"}, follows: true, alive: 2 * time.Minute, login: true, loginLists: true, newPlugin: true,
