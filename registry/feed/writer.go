@@ -82,7 +82,11 @@ func (w *Writer) Write(ctx context.Context, messages []Message, publish func(con
 	if len(results) == 0 {
 		return b, nil
 	}
-	if err := publish(ctx, results); err != nil {
+	err = publish(ctx, results)
+	if skipped, ok := errors.AsType[*SkippedResults](err); ok {
+		b.Skipped += skipped.Count
+		b.Flaw = cmp.Or(b.Flaw, err)
+	} else if err != nil {
 		return b, fmt.Errorf("messages wait, since their results cannot be published: %w", err)
 	}
 	return b, w.noteDebts(ctx, current, debts)

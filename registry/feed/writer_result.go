@@ -2,6 +2,7 @@ package feed
 
 import (
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strconv"
 
@@ -15,6 +16,18 @@ type Result struct {
 	Of           *Message
 	Key, Value   []byte
 	Header, Word string // the header that gets the word; "": all headers stay
+}
+
+// SkippedResults is the error of a publisher that has published all results except some
+// that the topic will never take. The feed reports them, and goes on.
+type SkippedResults struct {
+	Count int
+	First *Message
+	Err   error // why the result of First was refused
+}
+
+func (e *SkippedResults) Error() string {
+	return fmt.Sprintf("partition %d, offset %d: it is written, but has no result: %v", e.First.Partition, e.First.Offset, e.Err)
 }
 
 func (w *Writer) resultOf(msg *Message, write Write) Result {

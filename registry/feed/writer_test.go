@@ -200,3 +200,13 @@ func FuzzWrite(f *testing.F) {
 		}
 	})
 }
+
+func TestASkippedResultIsReported(t *testing.T) {
+	w, _ := newWriter(t, nil)
+	b, err := w.Write(t.Context(), bodies(`{"op":1,"k":"a","t":1}`), func(_ context.Context, results []feed.Result) error {
+		return &feed.SkippedResults{Count: 1, First: results[0].Of, Err: errors.New("too large")}
+	}, feed.Debts{})
+	if err != nil || b.Skipped != 1 || !strings.Contains(fmt.Sprint(b.Flaw), "too large") {
+		t.Errorf("%+v, %v", b, err)
+	}
+}

@@ -66,7 +66,11 @@ func (f *Feed) passDeletions(ctx context.Context, apply func(registry.Batch) (bo
 		if !alone {
 			s.since = time.Now()
 		}
-		if err != nil || !alone || results.publish(ctx, early) != nil {
+		if err != nil || !alone {
+			return
+		}
+		err = results.publish(ctx, early)
+		if _, skipped := errors.AsType[*feed.SkippedResults](err); err != nil && !skipped {
 			return
 		}
 		if maps.Copy(s.ahead, y.next); y.moved || y.oversized {

@@ -111,8 +111,38 @@ func (p *producer) clientFor(r *kgo.Record) (_ *kgo.Client, err error) {
 	return *client, err
 }
 
-// publish returns when all replicas in sync have the results.
+// publish is send, but skips the results that are too large for the topic. A broker refuses
+// whole batches, so halving finds these. Some others may be published twice.
 func (p *producer) publish(ctx context.Context, results []feed.Result) error {
+	var skipped feed.SkippedResults
+	for length := len(results); len(results) > 0; {
+		length = min(length, len(results))
+		switch err := p.send(ctx, results[:length]); {
+		case err == nil:
+			results, length = results[length:], 2*length
+		case !tooLarge(err):
+			return err
+		case length > 1:
+			length /= 2
+		default:
+			if skipped.Count++; skipped.First == nil {
+				skipped.First, skipped.Err = results[0].Of, fmt.Errorf("raise max.message.bytes of %w", err)
+			}
+			results = results[1:]
+		}
+	}
+	if skipped.Count > 0 {
+		return &skipped
+	}
+	return nil
+}
+
+func tooLarge(err error) bool {
+	return errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge)
+}
+
+// send returns when all replicas in sync have the results.
+func (p *producer) send(ctx context.Context, results []feed.Result) error {
 	topic := p.f.o.Results.Topic
 	answers, waiting := make(chan error, len(results)), 0
 	for i, r := range results {
@@ -125,10 +155,16 @@ func (p *producer) publish(ctx context.Context, results []feed.Result) error {
 		if waiting++; client == p.usual && i < len(results)-1 {
 			continue
 		}
+		var refused error // the others are awaited, so that none of them shares a batch with the next try
 		for ; waiting > 0; waiting-- {
-			if err := await(ctx, answers); err != nil {
+			if err := await(ctx, answers); tooLarge(err) {
+				refused = err
+			} else if err != nil {
 				return fmt.Errorf("topic %s: %w", topic, explainPublishing(err))
 			}
+		}
+		if refused != nil {
+			return fmt.Errorf("topic %s: %w", topic, refused)
 		}
 	}
 	return nil

@@ -2,6 +2,7 @@ package kafka_test
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"slices"
@@ -201,5 +202,28 @@ func TestAnOvertakenReaderPublishesTheNewerResultAgainBeforeItStops(t *testing.T
 	_ = old.ended(t)
 	if got := p.results(); !slices.Contains(got, "a=1 7 stored") || got[len(got)-1] != "a=2 7 stored" || p.value("a") != "2" {
 		t.Errorf("the results are %q, and the value is %q; want 2 at last", got, p.value("a"))
+	}
+}
+
+func TestAResultThatIsTooLargeForItsTopicCostsNoOther(t *testing.T) {
+	p := newPipeline(t)
+	if _, err := kadm.NewClient(p.client).CreateTopic(t.Context(), 1, 1, map[string]*string{"max.message.bytes": new("2000")}, p.done); err != nil {
+		t.Fatal(err)
+	}
+	r, _ := p.follow(p.feed(), false)
+	r.reads(t, "!")
+	large := ""
+	for len(large) < 20_000 {
+		large += rand.Text()
+	}
+	p.with(func() { // the store waits, so that the last ones share a batch
+		p.set("a", "1")
+		p.set("b", large)
+		p.set("c", "3")
+	})
+	lag(t, p.client, p.topic, 0)
+	got, want := slices.Compact(slices.Sorted(slices.Values(p.results()))), []string{"a=1 7 stored", "c=3 7 stored"}
+	if !slices.Equal(got, want) || p.value("b") != large {
+		t.Errorf("the results are %q, want %q; the large value has %d bytes", got, want, len(p.value("b")))
 	}
 }
