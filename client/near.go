@@ -20,9 +20,12 @@ type NearOptions struct {
 	MaxBytes   int64         // of names and documents, and 256 for each entry; 0: 64 MiB
 	Shared     bool          // all callers get the same value, which nobody may change, see Near.Get
 	JSON       bool          // the document of a string or []byte is JSON too, as that of every other type
+
+	OutageLoads int // how many loads of Near.GetOrLoad run at a time while lookups fail; 0: 16; negative: none
 }
 
 const (
+	defaultOutageLoads = 16
 	defaultNearAge     = 24 * time.Hour
 	defaultNearEntries = 100_000
 	defaultNearBytes   = 64 << 20
@@ -37,6 +40,7 @@ func (o NearOptions) withDefaults() (NearOptions, error) {
 	if _, err := registry.ParseKind(string(o.Kind)); o.Kind != "" && err != nil {
 		errs = append(errs, fmt.Errorf("Kind: %w", err))
 	}
+	o.OutageLoads = cmp.Or(o.OutageLoads, defaultOutageLoads)
 	o.MaxAge = cmp.Or(o.MaxAge, defaultNearAge)
 	o.MaxEntries = cmp.Or(o.MaxEntries, defaultNearEntries)
 	o.MaxBytes = cmp.Or(o.MaxBytes, defaultNearBytes)

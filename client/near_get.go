@@ -38,6 +38,8 @@ type near struct {
 	quiet  atomic.Int64  // no node could be reached; until this near time, values are not renewed
 	counts struct{ hits, misses, stale, errors counter }
 
+	outageLoads chan struct{} // a semaphore, see NearOptions.OutageLoads
+
 	ctx  context.Context // ends with close
 	stop context.CancelFunc
 	wg   sync.WaitGroup
@@ -66,7 +68,7 @@ func newNear(addresses string, o NearOptions, kind valueKind) (*near, error) {
 		return nil, err
 	}
 	n := &near{o: o, kind: kind, epoch: 1, fetches: map[string]*fetch{},
-		writes: map[string]*writing{}, loads: map[string]*loading{},
+		writes: map[string]*writing{}, loads: map[string]*loading{}, outageLoads: make(chan struct{}, max(o.OutageLoads, 0)),
 		misses: lane{most: 32}, renewal: lane{most: 4}}
 	n.begin()
 	n.ctx, n.stop = context.WithCancel(context.Background())

@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"net"
+	"net/http"
 	"time"
 
 	"github.com/edgecache/edgecache/registry"
@@ -17,12 +20,18 @@ import (
 // A loaded value never replaces one that somebody has set meanwhile: the callers
 // get that one instead. If somebody deletes the name during the load, the loaded
 // value is not set. If it cannot be set, GetOrLoad returns it together with the error.
+//
+// If the nodes or the registry fail and no old value is left, GetOrLoad calls load too, for at
+// most NearOptions.OutageLoads names at a time. It returns that value without an error, and
+// does not set it, because a deletion meanwhile would go unnoticed.
 func (n *Near[T]) GetOrLoad(ctx context.Context, name string, ttl time.Duration, load func(context.Context) (T, error)) (T, Freshness, error) {
 	value, fresh, err := n.Get(ctx, name)
-	for errors.Is(err, ErrNotFound) {
+	for errors.Is(err, ErrNotFound) || n.near.loadsDespite(ctx, err) {
 		l, first := n.near.joinLoad(name)
-		if first {
+		if first && errors.Is(err, ErrNotFound) {
 			n.load(ctx, name, l, ttl, load)
+		} else if first {
+			n.loadInOutage(ctx, name, l, load)
 		}
 		select {
 		case <-l.done:
@@ -92,6 +101,40 @@ func (n *Near[T]) load(ctx context.Context, name string, l *loading, ttl time.Du
 	}
 	if _, _, _, err := n.near.get(ctx, name); err == nil {
 		l.raw = nil // the value that somebody has set meanwhile counts
+	}
+}
+
+// loadsDespite reports whether the error of a lookup is an outage, in which the caller's function
+// stands in. A refusal is none: loading would hide a wrong token or name for ever.
+func (n *near) loadsDespite(ctx context.Context, err error) bool {
+	if err == nil || ctx.Err() != nil || n.o.OutageLoads < 0 {
+		return false
+	}
+	if p, ok := errors.AsType[*Problem](err); ok {
+		return p.Status >= http.StatusBadGateway && p.Status <= http.StatusGatewayTimeout && p.Kind() != "filter-failed"
+	}
+	_, unreached := errors.AsType[net.Error](err)
+	return unreached || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
+}
+
+// inOutageLoad marks the context of such a load. One that needs another must not wait for itself.
+type inOutageLoad struct{ of *near }
+
+// loadInOutage is load without a registry.
+func (n *Near[T]) loadInOutage(ctx context.Context, name string, l *loading, load func(context.Context) (T, error)) {
+	defer n.near.endLoad(ctx, name, l)
+	if ctx.Value(inOutageLoad{n.near}) == nil {
+		select {
+		case n.near.outageLoads <- struct{}{}:
+			defer func() { <-n.near.outageLoads }()
+		case <-ctx.Done():
+			l.err = fmt.Errorf("%s: %w", name, ctx.Err())
+			return
+		}
+	}
+	value, err := load(context.WithValue(ctx, inOutageLoad{n.near}, true))
+	if l.err = err; err == nil {
+		l.raw, l.err = n.encode(value)
 	}
 }
 

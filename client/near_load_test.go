@@ -97,3 +97,40 @@ func TestNearLoadIsNotStoredAfterADeletionInAnotherProcess(t *testing.T) {
 		t.Errorf("after a load that began later, the registry has %+v, %v", rec, err)
 	}
 }
+
+func TestNearLoadsInAnOutageWithinItsLimit(t *testing.T) {
+	w := registrytest.NewFakeWriter("users")
+	w.SetError(errors.New("connection refused"))
+	for what, address := range map[string]string{"the registry": startNode(t, "127.0.0.1:0", w, patient).addr, "the node": "127.0.0.1:0"} {
+		open := func(loads int) *client.Near[string] {
+			n, err := client.OpenNear[string](address, client.NearOptions{OutageLoads: loads})
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(n.Close)
+			return n
+		}
+		n, loaded := open(1), func(context.Context) (string, error) { return "loaded", nil }
+		var running atomic.Int64
+		var callers sync.WaitGroup
+		for _, name := range []string{"a", "b", "c", "d", "e", "f"} {
+			callers.Go(func() {
+				got, _, err := n.GetOrLoad(t.Context(), name, 0, func(ctx context.Context) (string, error) {
+					if running.Add(1) > 1 {
+						t.Errorf("without %s: two loads at a time", what)
+					}
+					defer running.Add(-1)
+					part, _, err := n.GetOrLoad(ctx, "part:"+name, 0, loaded)
+					return part, err
+				})
+				if got != "loaded" || err != nil {
+					t.Errorf("without %s: %q, %v", what, got, err)
+				}
+			})
+		}
+		callers.Wait()
+		if got, _, err := open(-1).GetOrLoad(t.Context(), "a", 0, loaded); err == nil {
+			t.Errorf("without %s and with such loads turned off: %q", what, got)
+		}
+	}
+}
