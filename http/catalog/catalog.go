@@ -72,6 +72,9 @@ func (f format) serve(c face.Call) error {
 			return err
 		}
 	}
+	if w.outage && len(w.seen) == 0 { // an empty catalogue would say that there is nothing
+		return face.Fail(http.StatusServiceUnavailable, "the registries fail, and the node holds no entry of the catalogue")
+	}
 	if w.lacks {
 		answer.Details |= registry.DetailPartial
 	}

@@ -253,3 +253,20 @@ func TestANodeThatRefusesHasNoEmptyCatalogue(t *testing.T) {
 		t.Errorf("%d %s, want 503", r.Status, r.Body)
 	}
 }
+
+// A listingEngine knows the names, but has none of the records.
+type listingEngine struct{ registry.Engine }
+
+func (listingEngine) Lookup(_ context.Context, q *registry.Query) (registry.Answer, error) {
+	return registry.Answer{}, &registry.LookupError{Name: q.Name, Err: registry.ErrRegistryTimeout}
+}
+
+func TestAFailureIsNoEmptyList(t *testing.T) {
+	var a *registry.Answerer
+	n := facetest.Serve(t, faces, func(_ *cache.Options, _ *httpd.Options, given *registry.Answerer) { a = given })
+	a.Engine = listingEngine{a.Engine}
+	n.Set(registry.KindMCP, "a.test/weather", server("a.test/weather"))
+	if r := n.Get(t, "/.well-known/ai-catalog.json"); r.Status != 503 {
+		t.Errorf("%d %s", r.Status, r.Body)
+	}
+}

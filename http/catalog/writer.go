@@ -19,6 +19,7 @@ type writer struct {
 	body   []byte
 	seen   map[string]bool // identifiers, each of which may occur once
 	lacks  bool            // an entry could not be had
+	outage bool            // that was because its registry fails
 }
 
 // An entry is one element of a catalogue.
@@ -55,6 +56,7 @@ func (w *writer) entries(kind registry.Kind, names []registry.Key) error {
 			}
 			if found.Err != nil {
 				w.lacks = w.lacks || !errors.Is(found.Err, registry.ErrNotFound) && !errors.Is(found.Err, registry.ErrDenied)
+				w.outage = w.outage || errors.Is(found.Err, registry.ErrRegistryFailed) || errors.Is(found.Err, registry.ErrRegistryTimeout)
 				continue
 			}
 			e := agentEntry(found.Result.Record, w.origin)

@@ -3,6 +3,7 @@ package face
 import (
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 
 	"github.com/edgecache/edgecache/registry"
@@ -81,7 +82,10 @@ func unreadable(err error) bool {
 		if o.Err == nil {
 			continue
 		}
-		if up, ok := errors.AsType[*registry.UpstreamError](o.Err); !ok || !up.NameOnly {
+		if up, ok := errors.AsType[*registry.UpstreamError](o.Err); !ok || !up.NameOnly || up.Timeout {
+			return false
+		}
+		if _, unreached := errors.AsType[net.Error](o.Err); unreached { // the server or shard of this name
 			return false
 		}
 		odd = true

@@ -145,7 +145,9 @@ func (w *walk) include(age time.Duration, stale, complete bool) {
 }
 
 func (w *walk) write() error {
-	if w.failed != nil && !w.found && w.search == "" && w.after.name == "" { // an empty list would say that there is no server
+	c, ok := w.call.(face.FilteredCall)
+	mayTell := w.search == "" || ok && c.Screening("") < registry.ScreensNames            // a search must not find out what a filter hides
+	if nothing := w.failed != nil && !w.found; nothing && mayTell && w.after.name == "" { // an empty list would say that there is no server
 		return &face.Failure{Status: http.StatusServiceUnavailable, Detail: w.failed.Error(), RetryAfter: time.Second}
 	}
 	next := ""

@@ -206,8 +206,10 @@ func TestAFilterThatDeniesMostLeavesNoEmptyPage(t *testing.T) {
 func TestAListOfWhichNothingCanBeServedIsNotEmpty(t *testing.T) {
 	f := catalogue(t)
 	n := start(t, nil, unreadable{f})
-	if r := n.get(t, "/v0.1/servers"); r.status != 503 {
-		t.Errorf("%+v; want 503", r)
+	for _, path := range []string{"/v0.1/servers", "/v0.1/servers?search=alpha"} {
+		if r := n.get(t, path); r.status != 503 {
+			t.Errorf("%s: %+v; want 503", path, r)
+		}
 	}
 }
 
