@@ -64,7 +64,9 @@ func begins(err error, words ...string) bool {
 }
 
 // failed returns the error of a call that brought no answer.
-func (s *Source) failed(ctx context.Context, err error) error {
+func (s *Source) failed(ctx context.Context, err error) error { return s.failure(ctx, err) }
+
+func (s *Source) failure(ctx context.Context, err error) *registry.UpstreamError {
 	if ctx.Err() != nil {
 		err = ctx.Err()
 	}

@@ -1,6 +1,7 @@
 package redis_test
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"path/filepath"
@@ -105,6 +106,15 @@ func TestACluster(t *testing.T) {
 			if text, a := n.get(keys[1]); text != "2" || !a.Stale {
 				t.Errorf("the key of the lost master is %q, stale %v", text, a.Stale)
 			}
+			failsAlone := func() bool {
+				_, err := src.Lookup(t.Context(), keys[1], nil)
+				up, ok := errors.AsType[*registry.UpstreamError](err)
+				return ok && up.NameOnly
+			}
+			testkit.Until(t, "a dead shard costs only its own keys", failsAlone)
+			masters[2].kill()
+			replica.kill()
+			testkit.Until(t, "a dead cluster counts for all keys", func() bool { return !failsAlone() })
 		})
 	}
 }

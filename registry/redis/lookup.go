@@ -25,7 +25,7 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 	if large, ok := errors.AsType[errTooLarge](err); ok {
 		return nil, s.unreadable("%s", large.explain(v.kind, s.options.MaxBytes))
 	} else if err != nil {
-		return nil, s.failed(ctx, s.check(client, err))
+		return nil, s.readFailed(ctx, client, err)
 	}
 	said := s.histories.identify(ctx, client, key, v.server)
 	s.checkRole(client, v.server)

@@ -54,6 +54,7 @@ type Source struct {
 	link      link
 	histories histories
 	trial     trial
+	shards    shards
 	order     *order // nil: no feed of this node writes to the registry
 	foreign   foreignOrder
 }
