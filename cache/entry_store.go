@@ -1,6 +1,7 @@
 package cache
 
 import (
+	"bytes"
 	"errors"
 	"time"
 
@@ -76,6 +77,8 @@ func (es *entries) storeLocked(u *upstream, key registry.Key, held *entry, r rep
 	switch {
 	case r.evidence.Partial && !tooOld && es.outranksPartialLocked(u, held, &r):
 		return es.keepWholeLocked(u, held, &r)
+	case !tooOld && u.lostTools(before, rec) && es.inGraceLocked(u, held, r.received):
+		return es.keepLocked(u, held, r, asOf)
 	case tooOld || !addresses.Vanished(before, rec):
 	case u.Kind == registry.KindKeys && consulkv.Lost(before, rec) && es.inGraceLocked(u, held, r.received):
 		return es.keepLocked(u, held, r, asOf)
@@ -366,6 +369,15 @@ func (es *entries) keepNewerLocked(held *entry, out outcome, now time.Duration) 
 func (es *entries) mustConfirmLocked(u *upstream, held *entry, now time.Duration) bool {
 	hasInstances := held.record() != nil && len(held.rec.Instances) > 0
 	return hasInstances && !u.can.PushEmpty && es.inGraceLocked(u, held, now)
+}
+
+// lostTools reports whether a server that had tools lists none, as a gateway does while it starts.
+func (u *upstream) lostTools(before, rec *registry.Record) bool {
+	if u.Kind != registry.KindTools || before == nil {
+		return false
+	}
+	none := []byte(`"tools":[]}`) // the list ends the document, and a private server has no list
+	return bytes.HasSuffix(rec.Document, none) && !bytes.HasSuffix(before.Document, none)
 }
 
 // inGraceLocked reports whether Policy.Empty keeps held, which has a record, against one more

@@ -176,3 +176,30 @@ func TestKeysThatVanishWithoutADeletionAreKeptForTheGrace(t *testing.T) {
 		})
 	}
 }
+
+func TestAnEmptyListOfToolsMustBeRepeated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := each("r")
+		f.Caps.PushEmpty = true
+		r := unwatched("r", f)
+		r.Kind = registry.KindTools
+		c := open(t, hourly, r)
+		const some, other, none = `{"server":{},"tools":[{"name":"a"}]}`, `{"server":{},"tools":[{"name":"b"}]}`, `{"server":{},"tools":[]}`
+		for i, step := range []struct {
+			says, want string
+			fetched    bool
+			wait       time.Duration
+		}{{some, some, true, time.Second}, {none, some, true, time.Second}, {other, other, false, 20 * time.Second}, {none, none, true, time.Minute}} {
+			f.PutRecord(&registry.Record{Key: web.Key, Document: []byte(step.says), Instances: []registry.Instance{instance("a")}, Wishes: registry.NoWishes})
+			q := now("web")
+			if q.Kind = r.Kind; step.fetched {
+				c.Lookup(t.Context(), q)
+			}
+			time.Sleep(step.wait)
+			q.MaxAge, q.OnlyCached = -1, true
+			if a, err := c.Lookup(t.Context(), q); err != nil || string(a.Record.Document) != step.want || a.Stale != (step.says != step.want) {
+				t.Errorf("step %d: %s, want %s", i, describe(a, err), step.want)
+			}
+		}
+	})
+}
