@@ -64,6 +64,10 @@ type flight struct {
 	offer     *offer         // it takes this copy, and asks nobody; nil: it asks
 	offered   atomic.Bool    // a peer has seen a response to the key that all may have
 
+	needed   atomic.Bool                 // a client without a copy waits for it, see [breaker.Breaker.Admits]
+	overdue  atomic.Pointer[overdueCall] // nil: none of its calls has gone on after the timeout
+	answered func()                      // called when that call has its answer; may be nil
+
 	// The order lock protects the fields below until done is closed.
 	disk    diskAnswer
 	direct  bool // the flight asks the registry itself, and not the node that owns the key
@@ -110,6 +114,7 @@ type wanted struct {
 	direct    bool          // the flight must ask the registry itself
 	private   bool          // the context has the credential of a personal name
 	insists   bool          // see flight
+	needed    bool          // see flight
 	offer     *offer        // see flight
 	spare     bool          // see flight
 	used      bool          // the name is in use from now on
@@ -135,6 +140,10 @@ func (fs *fills) fetchNow(ctx context.Context, u *upstream, name string, w wante
 	}
 	for again := false; ; again = true {
 		f, collapsed, ok := fs.join(ctx, u, name, w)
+		if collapsed && f.hangs(fs.now()) {
+			fs.leave(f)
+			return outcome{err: u.unanswered()}, true, true
+		}
 		ended := fs.await(ctx, f, until)
 		fs.leave(f)
 		switch {
@@ -176,6 +185,7 @@ func (fs *fills) join(ctx context.Context, u *upstream, name string, w wanted) (
 	if f := fs.flightLocked(key); f != nil && !w.own {
 		f.waiters++
 		f.used = f.used || w.used
+		f.needed.CompareAndSwap(false, w.needed)
 		f.until.Store(max(f.until.Load(), int64(w.until)))
 		if since := f.since.Load(); w.notBefore != 0 && (since == 0 || int64(w.notBefore) > since) {
 			f.since.Store(int64(w.notBefore))
@@ -211,6 +221,7 @@ func (fs *fills) join(ctx context.Context, u *upstream, name string, w wanted) (
 	u.calls.Add(1)
 	h := fs.holdingLocked(f)
 	f.ticket = ratelimit.TicketFor(w.client)
+	f.needed.Store(w.needed)
 	f.until.Store(int64(w.until))
 	f.since.Store(int64(w.notBefore))
 	if w.client.IsValid() && w.client != anyPeer {
@@ -300,7 +311,7 @@ func (fs *fills) runFlight(ctx context.Context, f *flight, h holding) {
 		}
 		fs.order.Unlock()
 	}
-	ask := fs.askRegistry
+	ask := fs.askPatiently
 	switch {
 	case f.offer != nil:
 		ask = f.offer.answer
@@ -477,7 +488,11 @@ func (fs *fills) askFailoverOwner(ctx context.Context, f *flight, h holding, fai
 // answer is from a copy that is older than an invalidation, than a caller
 // accepts, or than its TTL, the source is asked once more, for a newer one.
 func (fs *fills) askSource(ctx context.Context, f *flight, have *registry.Record) (reply, registry.Position) {
-	r := fs.askWithRetries(ctx, f, have)
+	return fs.renewIfOld(ctx, f, have, fs.askWithRetries(ctx, f, have))
+}
+
+// renewIfOld is the part of askSource that follows the first reply.
+func (fs *fills) renewIfOld(ctx context.Context, f *flight, have *registry.Record, r reply) (reply, registry.Position) {
 	if r.err != nil {
 		return r, f.asOf
 	}
@@ -590,7 +605,7 @@ func (fs *fills) askWithRetries(ctx context.Context, f *flight, have *registry.R
 	for try := 0; ; try++ {
 		r := fs.askOnce(ctx, f, have)
 		r.retries = try
-		final := r.err == nil || !transient(r.err)
+		final := r.err == nil || !transient(r.err) || f.retryAddsLoad(have)
 		if final || try == u.Retries || ctx.Err() != nil {
 			return r
 		}
@@ -620,10 +635,32 @@ func (fs *fills) askOnce(ctx context.Context, f *flight, have *registry.Record) 
 		fs.stats.countFill(&r)
 		return r
 	}
-	if r.err = fs.awaitCall(ctx, u, &f.ticket, f.insists, func() time.Duration { return time.Duration(f.until.Load()) - fs.now() }); r.err != nil {
+	if r.err = fs.awaitCallOf(ctx, f); r.err != nil {
 		return r
 	}
-	call, cancel := context.WithTimeout(ctx, u.Timeout) // Timeout counts from here, not from the wait for the turn
+	if f.overdue.Load() == nil && u.overdueAfter() < u.Patience {
+		return fs.callPatiently(ctx, f, have)
+	}
+	r = fs.call(ctx, f, have, u.overdueAfter())
+	fs.noteReply(f, &r)
+	return r
+}
+
+// awaitCallOf is awaitCall for a flight, which may pass the open breaker.
+func (fs *fills) awaitCallOf(ctx context.Context, f *flight) *registry.UpstreamError {
+	u, passes := f.up, f.insists
+	if !passes && f.needed.Load() && f.overdue.Load() == nil {
+		fs.awaitVerdict(ctx, f)
+		passes = u.breaker.RetryIn(fs.now()) > time.Millisecond && u.breaker.Admit(fs.now(), f.key.Name)
+	}
+	return fs.awaitCall(ctx, u, &f.ticket, passes, func() time.Duration { return time.Duration(f.until.Load()) - fs.now() })
+}
+
+// call looks the flight's name up in the source.
+func (fs *fills) call(ctx context.Context, f *flight, have *registry.Record, limit time.Duration) reply {
+	u, name := f.up, f.key.Name
+	r := reply{latest: registry.IsReadThrough(ctx)}
+	call, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	call, spared := registry.Sparing(u.pacing(call, &f.ticket))
 	call, meter := registry.MeterAge(call)
@@ -656,20 +693,31 @@ func (fs *fills) askOnce(ctx context.Context, f *flight, have *registry.Record) 
 	if r.spared {
 		u.limiter.Refund()
 	}
-	if spared() && r.absent && r.evidence.Asked.IsZero() {
+	if r.err == nil && !r.spared && !r.fromOwnCopy() {
+		u.latency.note(r.asked, r.received)
+	}
+	return r
+}
+
+// noteReply tells the breaker and operators how a call has ended.
+func (fs *fills) noteReply(f *flight, r *reply) {
+	u, name := f.up, f.key.Name
+	if f.needed.Load() && r.err != nil && !r.err.Harmless {
+		u.breaker.NeededFailed(name)
+	}
+	if r.spared && r.absent && r.evidence.Asked.IsZero() {
 		u.breaker.DoneUnasked()
 	} else {
-		u.noteCall(name, &r)
+		u.noteCall(name, r)
 	}
 	if u.can.Exact { // a URL may hold a secret, and one that fails is no flaw of the origin's data
-		u.noteRequest(&r)
+		u.noteRequest(r)
 		u.noteSilence(name, r.err, r.received)
 		r.firsthand = r.err == nil
 	} else {
-		u.flaws.noteReply(name, &r, r.err != nil && !fs.peers.owns(u, name))
+		u.flaws.noteReply(name, r, r.err != nil && !fs.peers.owns(u, name))
 	}
-	fs.stats.countFill(&r)
-	return r
+	fs.stats.countFill(r)
 }
 
 // awaitCall waits for the next turn at the registry's rate, and then asks the

@@ -317,7 +317,7 @@ func (c *Cache) answerMiss(ctx context.Context, u *upstream, q *registry.Query, 
 	case e.record() != nil:
 		f.fwd = registry.ForwardStale
 	}
-	out, collapsed, ended := c.fills.fetchNow(ctx, u, q.Name, wanted{disk: disk, notBefore: notBefore, seen: e, used: !f.atRest, client: clientOf(q)}, until)
+	out, collapsed, ended := c.fills.fetchNow(ctx, u, q.Name, wanted{disk: disk, notBefore: notBefore, needed: needed(q, usable), seen: e, used: !f.atRest, client: clientOf(q)}, until)
 	failed := !ended || out.err != nil
 	purged := e != nil && e.mode() == registry.ModeHard
 	switch {
@@ -341,6 +341,9 @@ func (c *Cache) answerMiss(ctx context.Context, u *upstream, q *registry.Query, 
 		f.fail(&registry.UpstreamError{Registry: u.Name, Err: errOverrun}, 0)
 	}
 }
+
+// needed reports whether a client asks for this very name, and has no copy to fall back on.
+func needed(q *registry.Query, usable bool) bool { return !usable && !q.Aside }
 
 // answerFromDisk answers from an entry that was read from disk.
 func (c *Cache) answerFromDisk(ctx context.Context, u *upstream, q *registry.Query, e *entry, until time.Duration, f *found) {
@@ -409,6 +412,9 @@ func (c *Cache) answerUnasked(u *upstream, q *registry.Query, e *entry, usable b
 	}
 	in := u.breaker.RetryIn(now)
 	if in <= time.Millisecond || u.excludes(q.Name) || c.peers.ownerReaches(u, q.Name) {
+		return false
+	}
+	if needed(q, usable) && (u.breaker.Admits(now, q.Name) || u.mayBeSlow(now)) {
 		return false
 	}
 	peersMayHelp := c.opts.Cluster != nil && (!e.known() || c.peers.asksOwner(u, q.Name))

@@ -141,7 +141,7 @@ func (ls *lists) namesOf(ctx context.Context, u *upstream, page *registry.NamesP
 		u.noteWait(began, ls.now())
 		s, age, fresh = u.servableList(ls.now())
 	} else if s != nil && q.NoCache {
-		ls.loadList(ctx, u, min(until, ls.now()+u.Timeout+ls.travel()))
+		ls.loadList(ctx, u, min(until, ls.now()+u.waitLimit()+ls.travel()))
 		s, age, fresh = u.servableList(ls.now())
 	} else if s != nil && !fresh {
 		ls.renewList(ctx, u, min(until, surveyOf(ctx).until))
@@ -185,7 +185,7 @@ func (ls *lists) renewList(ctx context.Context, u *upstream, until time.Duration
 		ls.loadList(ctx, u, min(until, ls.now()+ls.verifyWait(u)))
 		return
 	}
-	until = min(until, ls.now()+u.Timeout+ls.travel())
+	until = min(until, ls.now()+u.waitLimit()+ls.travel())
 	if ls.loadList(ctx, u, until); u.list.awaitsWrite(written) { // that load may have begun before the write
 		ls.loadList(ctx, u, until)
 	}

@@ -140,3 +140,6 @@ func (r *reply) provenance() *provenance {
 	}
 	return &byFetch
 }
+
+// fromOwnCopy reports whether the source has answered from a copy that it keeps.
+func (r *reply) fromOwnCopy() bool { return r.age > 0 && !r.evidence.Relayed }

@@ -1,6 +1,7 @@
 package cache
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,6 +40,8 @@ type upstream struct {
 	failed     atomic.Pointer[failedRequest] // only of a mirror; nil: the last request has not failed
 	prober     prober
 	silence    silence
+	latency    latency
+	stall      stall
 	writes     writeGroups
 
 	breaker *breaker.Breaker
@@ -90,7 +93,10 @@ func (c *Cache) newUpstream(r Registry, p Policy) *upstream {
 	u.freshness, u.jitterSeed = u.freshnessPolicy(), mixText(mixText(0, c.opts.Node), r.Name)
 	u.digests = digestsOf(&u.Registry)
 	if u.Timeout <= 0 {
-		u.Timeout = defaultTimeout
+		u.Timeout, u.Patience = defaultTimeout, cmp.Or(u.Patience, defaultPatience)
+	}
+	if u.can.Exact || u.can.Local { // a mirror has rules of its own, see silence
+		u.Patience = 0
 	}
 	u.ctx, u.stop = context.WithCancel(c.ctx)
 	perSecond := r.Rate
@@ -407,7 +413,7 @@ func (us *upstreams) unknown(name string, may *registry.Reads) error {
 // pauses between them. It does not include the wait for a turn at the
 // registry's rate.
 func (u *upstream) fillBudget() time.Duration {
-	return time.Duration(u.Retries+1) * (u.Timeout + retryPause<<u.Retries)
+	return max(time.Duration(u.Retries+1)*(u.Timeout+retryPause<<u.Retries), u.overdueAfter())
 }
 
 // check removes from a record what nobody could use. It returns an error if

@@ -227,3 +227,38 @@ func TestAWriteAfterAnOutageIsReadAtOnce(t *testing.T) {
 		})
 	}
 }
+
+func TestLookupsWithoutACopyGoOnWhileOnlySomeNamesFail(t *testing.T) {
+	for _, row := range []struct {
+		name             string
+		old, new         error
+		answered, called int
+	}{
+		{"a part is dead", errIO, nil, 20, 20},
+		{"all is dead", errIO, errIO, 0, 5},
+		{"it throttles", failWith(429), nil, 0, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f := registrytest.NewFake("r")
+			c := open(t, nil, unwatched("r", f))
+			for _, err := range []error{nil, row.old} {
+				f.SetError(err)
+				time.Sleep(time.Second)
+				for _, name := range crewNames {
+					f.Put(name, instance("a"))
+					c.Lookup(t.Context(), now(name))
+				}
+			}
+			f.SetError(row.new)
+			state, before, answered := breaker(c), f.Calls(""), 0
+			for i := range 20 {
+				if _, err := asked(c, fmt.Sprint("new", i)); errors.Is(err, registry.ErrNotFound) {
+					answered++
+				}
+			}
+			if called := f.Calls("") - before; state != "open" || answered != row.answered || called != row.called {
+				t.Errorf("%s: the breaker was %s; %d answers for %d calls", row.name, state, answered, called)
+			}
+		})
+	}
+}

@@ -35,14 +35,14 @@ func (u *upstream) unreached() string {
 func (ws *watches) noteState(u *upstream) {
 	s := u.breaker.Status()
 	down := s.Silent()
-	if down || u.lost.Load() != nil {
+	if (down || u.lost.Load() != nil) && !u.stall.holds.Load() {
 		ws.doubtList(u)
 	}
 	switch {
 	case u.prober.loggedDown.Swap(down) == down:
 	case down:
 		ws.opts.Logger.Warn("registry down: clients get only what is cached and may still be served; edgecache status says more", "registry", u.Name, "err", s.LastError)
-		if mayHang := u.quietLimit(false) < forever; mayHang { // a watch that is not synced confirms nothing, and keeps its back-off
+		if mayHang := u.quietLimit(false) < forever; mayHang && !s.Streak.TimedOut { // a watch that is not synced confirms nothing, and keeps its back-off
 			ws.endWatches(u, func(w *watch) bool { return w.synced.Load() > 0 })
 		}
 	default:
@@ -56,7 +56,10 @@ func (ws *watches) loseRegistry(u *upstream, why string) {
 		return
 	}
 	ws.opts.Logger.Warn("registry lost: other nodes take over if they reach it", "registry", u.Name, "err", why)
-	ws.endWatches(u, func(*watch) bool { return true })
+	if why != hangsReason { // see judgeWatches
+		ws.endWatches(u, func(*watch) bool { return true })
+	}
+	ws.wakeSettler()
 }
 
 func (ws *watches) regainRegistry(u *upstream) {
@@ -75,11 +78,14 @@ func (u *upstream) noteStillLost(err *registry.UpstreamError) {
 	if was == nil || !registryFailed {
 		return
 	}
-	why := causeOf(err)
+	u.lost.CompareAndSwap(was, new(lostReason(err)))
+}
+
+func lostReason(err *registry.UpstreamError) string {
 	if err.Timeout {
-		why = hangsReason
+		return hangsReason
 	}
-	u.lost.CompareAndSwap(was, &why)
+	return causeOf(err)
 }
 
 // An adapter may answer each call although nothing answers behind it: it has a
@@ -88,7 +94,7 @@ func (u *upstream) noteStillLost(err *registry.UpstreamError) {
 
 // noteCall tells the breaker how a call has ended. name is "" for the list.
 func (u *upstream) noteCall(name string, r *reply) {
-	if ownCopy := r.age > 0 && !r.evidence.Relayed; ownCopy && r.err == nil {
+	if r.fromOwnCopy() && r.err == nil {
 		u.breaker.DoneFromCopy(r.received, name, r.confirmedAt())
 		return
 	}

@@ -93,12 +93,12 @@ func (p *prober) unansweredSince(at, now time.Duration) bool {
 
 // decisiveLocked reports whether failed calls leave it open for too long whether
 // the registry is down, or whether it is back. Checks that fail settle that anyway.
-func (p *prober) decisiveLocked(s *breaker.Status, r Recheck, now time.Duration) bool {
+func (p *prober) decisiveLocked(s *breaker.Status, r Recheck, overdue bool, now time.Duration) bool {
 	tooSoon := now-s.Streak.Began < silentAfter || now-p.decided < max(silentAfter, r.Min)
 	if s.Streak.Failures == 0 || p.fails > 0 || tooSoon {
 		return false
 	}
-	return s.Streak.Failures > 1 && !s.Silent() || now-s.Streak.Last > r.probeAfter()
+	return (s.Streak.Failures > 1 || overdue) && !s.Silent() || now-s.Streak.Last > r.probeAfter()
 }
 
 // probeAfter is how long a failure may be the last call before a probe follows it.
@@ -169,7 +169,7 @@ func (ws *watches) probeIfDue(u *upstream, shared bool, now time.Duration) (agai
 	watches, quiet, reaches := u.watchesUnseen(), u.quietLimit(shared), u.reaches()
 	p.mu.Lock()
 	unanswered := p.busy || s.State != breaker.Closed
-	hangs := shared && p.overdueLocked(now) && unanswered
+	hangs := shared && p.overdueLocked(now) && unanswered && time.Duration(u.latency.lateAt.Load()) <= p.doubted
 	again = forever
 	if quiet < forever && len(p.names) > 0 {
 		again = max(s.LastSuccess, p.last) + quiet - now
@@ -181,8 +181,8 @@ func (ws *watches) probeIfDue(u *upstream, shared bool, now time.Duration) (agai
 	afterFailure := reaches && newFailures && idle >= settleEvery
 	forItself := reaches && (repeatDue || quietTooLong)
 	forPeers := shared && (routineDue || afterFailure)
-	next := probe{decisive: p.decisiveLocked(&s, u.policy.Recheck, now), shared: shared}
-	check := forItself || forPeers
+	next := probe{decisive: p.decisiveLocked(&s, u.policy.Recheck, u.latency.overdue.Load() > 0, now), shared: shared}
+	check := forItself || forPeers || u.stallWantsCheck(p.last, now)
 	due := (next.decisive || check) && !p.busy
 	nameless := false
 	if due {
@@ -229,7 +229,7 @@ func (ws *watches) probe(u *upstream, pr probe) {
 	u.noteStillLost(r.err)
 	switch answered, down := u.prober.note(pr, &r, ws.now(), u.breaker.Status().Failures); {
 	case down && pr.shared && !pr.decisive:
-		ws.loseRegistry(u, causeOf(r.err))
+		ws.loseRegistry(u, lostReason(r.err))
 	case down:
 		u.breaker.ConfirmStreak()
 	case answered:

@@ -25,6 +25,7 @@ type watch struct {
 	reports   reports
 	began     atomic.Int64 // the cache time at which the watch last connected
 	silent    atomic.Bool  // its sign of life is overdue
+	doubted   atomic.Bool  // the registry hangs, see judgeWatches
 
 	usedUntil   atomic.Int64 // cache time up to which the name counts as in use, see withUse
 	calledStale atomic.Bool  // a cache in between says that what the watch last saw is not fresh
@@ -51,7 +52,8 @@ func (w *watch) interval() time.Duration {
 // live reports whether the watch is gap-free, and has given a sign of life
 // within twice its interval.
 func (w *watch) live(now time.Duration) bool {
-	return w.synced.Load() > 0 && now-w.lastHeard() <= 2*w.interval()
+	trusted := !w.doubted.Load() || w.up.stall.holds.Load()
+	return w.synced.Load() > 0 && now-w.lastHeard() <= 2*w.interval() && trusted
 }
 
 // left returns how much longer the watch counts as live, if it gives no further
@@ -82,6 +84,8 @@ func (w *watch) progress(now time.Duration) (p progress, trouble string) {
 	switch {
 	case w.silent.Load(), syncOverdue && !w.up.declinesWatch():
 		return watchFails, "the watch gives no sign of life"
+	case w.doubted.Load():
+		return watchFails, hangsReason
 	case synced:
 		return watchWorks, ""
 	case !w.up.reaches():
@@ -281,6 +285,9 @@ func (ws *watches) resume(all []*upstream) {
 }
 
 func (ws *watches) startWatch(u *upstream, name string) {
+	if ws.stalled(u) { // the need stays open, so a later round comes back to it
+		return
+	}
 	u.mu.Lock()
 	if u.watches[name] != nil || u.needs.byName[name] == nil || u.closed {
 		u.mu.Unlock()
@@ -317,18 +324,21 @@ func (ws *watches) endWatch(w *watch) {
 // endWatches ends watches that may hang without knowing it. Those that are still
 // needed begin anew.
 func (ws *watches) endWatches(u *upstream, hangs func(*watch) bool) {
-	u.mu.Lock()
-	var running []*watch
-	for _, w := range u.watches {
-		if hangs(w) {
-			running = append(running, w)
-		}
-	}
-	u.mu.Unlock()
-	for _, w := range running {
+	for _, w := range u.watchesWhere(hangs) {
 		ws.endWatch(w)
 	}
 	ws.wakeSettler()
+}
+
+func (u *upstream) watchesWhere(match func(*watch) bool) (found []*watch) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for _, w := range u.watches {
+		if match(w) {
+			found = append(found, w)
+		}
+	}
+	return found
 }
 
 // runWatch runs a watch until ctx ends. If the watch ends before, it starts it
@@ -387,13 +397,14 @@ func (ws *watches) watchOnce(ctx context.Context, w *watch) error {
 	call, meter := registry.MeterAge(u.pacingAll(ws.withUse(ctx, w), &ratelimit.Ticket{}))
 	emit := func(ev registry.Event) {
 		was, _ := w.progress(ws.now())
-		if !ofAll(ev) || w.synced.Load() > 0 {
+		if !ofAll(ev) || w.synced.Load() > 0 && !u.failure(u.ctx, ev.Err).Timeout {
 			u.breaker.Alive(ws.now())
 		}
 		ws.applyEvent(w, ev, meter.Of(ev))
 		if w.synced.Load() > 0 {
 			silence.Reset(2 * w.interval())
 			w.silent.Store(false)
+			w.doubted.Store(false)
 		}
 		if is, _ := w.progress(ws.now()); is != was {
 			ws.watchChanged(w, is != watchFails)

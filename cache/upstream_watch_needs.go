@@ -248,10 +248,11 @@ func (ws *watches) round() (again time.Duration) {
 			continue
 		}
 		g := table.Registry(u.Name)
+		ws.noteStall(u, g, now)
 		ws.noteState(u)
 		again = min(again, ws.probeIfDue(u, g.Shared(), now))
 		p, open := ws.planFor(u, g, now)
-		soon = soon || open
+		soon = soon || open || u.stall.noted.Load()
 		ws.carryOut(u, &p)
 		for _, name := range p.shorten {
 			if name == allNames {
@@ -334,10 +335,12 @@ func (ws *watches) settleLocked(u *upstream, g *duty.Group, name string, now tim
 		p.start = append(p.start, name)
 		final = false
 	}
-	if n.follow(best, trouble, now); u.needs.setShort(n, n.overdue(now) && !u.can.Local) && n.short {
+	n.follow(best, trouble, now)
+	overdue := n.overdue(now) && (n.short || !u.stall.holds.Load())
+	if u.needs.setShort(n, overdue && !u.can.Local) && n.short {
 		p.shorten = append(p.shorten, name)
 	}
-	givenUp := best == watchFails && n.overdue(now)
+	givenUp := best == watchFails && overdue
 	return final && (best == watchWorks || givenUp)
 }
 

@@ -43,6 +43,9 @@ func (m *Mistakes) IsSet(key string) bool {
 	return set
 }
 
+// IsGiven is IsSet, but also counts a scalar that [SetText] has set.
+func (m *Mistakes) IsGiven(key string) bool { return m.IsSet(key) || m.from[key] != "" }
+
 // Validate runs a check of the values that were read. It drops a mistake that
 // the check reports if that only follows from an earlier one: in the same key,
 // in a key around it, or in a part of it.

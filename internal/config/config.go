@@ -113,6 +113,10 @@ func (c *Config) complete(m *strictyaml.Mistakes) {
 		at := fmt.Sprintf("registries[%d]", i)
 		inherit(m, at+".recheck", o.Recheck, &c.Cache.Recheck)
 		inherit(m, at+".empty", o.Empty, &c.Cache.Empty)
+		// Mirrors have rules of their own. Each name of tools is another server, whose timeout must not count against all.
+		if r := &c.Registries[i]; !m.IsGiven(at+".timeout") && r.Type != "http" && r.Type != "tools" {
+			r.Patience = max(leastPatience, c.HTTP.Timeout)
+		}
 	}
 	c.HTTP.Issued, c.Admin.Issued = c.OIDC.claimsOn(portHTTP), c.OIDC.claimsOn(portAdmin)
 	if c.Clustered() {

@@ -365,3 +365,13 @@ func TestWarmTakesABooleanForNoName(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyATimeoutThatIsSetEndsACall(t *testing.T) {
+	const text = "registries: [{name: a, type: consul}, {name: b, type: consul, timeout: 2s}]"
+	for set, want := range map[string]time.Duration{"http.timeout=1s": 10 * time.Second, "http.timeout=20s": 20 * time.Second, "registries.a.timeout=2s": 2 * time.Second} {
+		cfg, _ := parse(t, text, nil, []string{set})
+		if a, b := cfg.Registries[0].CallLimit(), cfg.Registries[1].CallLimit(); a != want || b != 2*time.Second {
+			t.Errorf("%s: calls may take %s and %s", set, a, b)
+		}
+	}
+}

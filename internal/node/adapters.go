@@ -53,12 +53,12 @@ func openAdapter(r *config.Registry, p parts) (Adapter, error) {
 	switch given := r.Options.(type) {
 	case *a2a.Options:
 		o := *given
-		o.Name, o.Documents, o.Timeout = r.Name, r.Documents, r.Timeout
+		o.Name, o.Documents, o.Timeout = r.Name, r.Documents, r.CallLimit()
 		o.Logger, o.Trace, o.Inject = p.log, p.trace, p.inject
 		return a2a.New(o)
 	case *consul.Options:
 		o := *given
-		o.Name, o.Documents, o.Timeout = r.Name, r.Documents, r.Timeout
+		o.Name, o.Documents, o.Timeout = r.Name, r.Documents, r.CallLimit()
 		o.Logger, o.Trace, o.Inject = p.log, p.trace, p.inject
 		if r.Kind == registry.KindKeys {
 			return consul.NewKeys(o)
@@ -66,7 +66,7 @@ func openAdapter(r *config.Registry, p parts) (Adapter, error) {
 		return consul.New(o)
 	case *etcd.Options:
 		o := *given
-		o.Name, o.Documents, o.Timeout, o.Logger, o.Trace = r.Name, r.Documents, r.Timeout, p.log, p.trace
+		o.Name, o.Documents, o.Timeout, o.Logger, o.Trace = r.Name, r.Documents, r.CallLimit(), p.log, p.trace
 		o.Whole = slices.Contains(r.Warm, "all")
 		return etcd.New(o)
 	case *file.Options:
@@ -79,7 +79,7 @@ func openAdapter(r *config.Registry, p parts) (Adapter, error) {
 		return upstream.New(o)
 	case *httpjson.Options:
 		o := *given
-		o.Name, o.Kind, o.Documents, o.Timeout = r.Name, r.Kind, r.Documents, r.Timeout
+		o.Name, o.Kind, o.Documents, o.Timeout = r.Name, r.Kind, r.Documents, r.CallLimit()
 		o.Logger, o.Trace, o.Inject = p.log, p.trace, p.inject
 		return httpjson.New(o)
 	case *kubernetes.Options:
@@ -92,7 +92,7 @@ func openAdapter(r *config.Registry, p parts) (Adapter, error) {
 		return mcp.New(o)
 	case *nacos.Options:
 		o := *given
-		o.Name, o.Kind, o.Documents, o.Timeout = r.Name, r.Kind, r.Documents, r.Timeout
+		o.Name, o.Kind, o.Documents, o.Timeout = r.Name, r.Kind, r.Documents, r.CallLimit()
 		o.Logger, o.Trace, o.Inject = p.log, p.trace, p.inject
 		if r.Kind == registry.KindService {
 			return nacos.New(o)
@@ -105,7 +105,7 @@ func openAdapter(r *config.Registry, p parts) (Adapter, error) {
 		return redis.New(o)
 	case *tools.Options:
 		o := *given
-		o.Name, o.Services, o.Timeout, o.Engine, o.Inject = r.Name, r.Services, r.Timeout, p.engine, p.inject
+		o.Name, o.Services, o.Timeout, o.Engine, o.Inject = r.Name, r.Services, r.CallLimit(), p.engine, p.inject
 		return tools.New(o)
 	case *adapter.Options:
 		return p.plugins.OpenAdapter(wasmOptions(r, p))
@@ -130,6 +130,6 @@ func openTopic(f *config.Feed, m *feed.Mapper, p parts) (registry.Feed, error) {
 
 func wasmOptions(r *config.Registry, p parts) adapter.Options {
 	o := *r.Options.(*adapter.Options)
-	o.Name, o.Kind, o.Documents, o.Timeout, o.Logger, o.Trace = r.Name, r.Kind, r.Documents, r.Timeout, p.log, p.trace
+	o.Name, o.Kind, o.Documents, o.Timeout, o.Logger, o.Trace = r.Name, r.Kind, r.Documents, r.CallLimit(), p.log, p.trace
 	return o
 }

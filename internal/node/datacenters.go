@@ -111,7 +111,7 @@ func (d *datacenters) keepAsking(ctx context.Context, r *config.Registry, memo d
 // the registry.
 func askDatacenter(ctx context.Context, r *config.Registry) (string, error) {
 	o := *r.Options.(*consul.Options)
-	o.Name, o.Timeout = r.Name, r.Timeout
+	o.Name, o.Timeout = r.Name, r.CallLimit()
 	src, err := consul.New(o)
 	if err != nil {
 		return "", err

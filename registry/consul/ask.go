@@ -189,7 +189,7 @@ func (s *Source) block(req *fetch.Request, r read, a *agent) time.Time {
 	req.Query.Set("index", strconv.FormatUint(r.known.Order, 10))
 	req.Query.Set("wait", strconv.FormatInt(max(1, wait.Milliseconds()), 10)+"ms")
 	wait += wait / 16 // a server adds up to a sixteenth
-	req.Timeout, req.LongPoll = wait+5*time.Second, true
+	req.Timeout, req.LongPoll = wait+max(5*time.Second, s.options.Timeout), true
 	return time.Now().Add(wait)
 }
 

@@ -20,6 +20,9 @@ const (
 	lateness = 4 * time.Second
 	// readTime leaves time for a second read, which may go to another member.
 	readTime = lateness / 2
+	// stallTime is how much longer the stream is kept if no member answers. A new one would
+	// need the whole list again.
+	stallTime = 6 * time.Second
 	// mostReadings bounds the readings that wait for the stream.
 	mostReadings = 8
 )
@@ -44,11 +47,13 @@ type follower struct {
 	r         *replica
 	changed   func([]*mvccpb.Event)
 	confirmed func(asked time.Time)
+	doubted   func(error)
 
 	reached  int64     // the stream has delivered all changes up to this revision
 	waiting  []reading // those beyond reached, oldest first
 	deadline time.Time // of the next confirmation
 	doubt    error     // why none has come
+	stalled  bool      // the deadline has been put off by stallTime
 }
 
 // run works until the stream ends, or nothing has confirmed it for too long.
@@ -72,6 +77,12 @@ func (f *follower) run(ctx context.Context) error {
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-overdue.C:
+			allSilent := len(f.waiting) == 0 && timedOut(f.doubt)
+			if allSilent && !f.stalled {
+				f.stalled, f.deadline = true, time.Now().Add(stallTime)
+				f.doubted(f.doubt)
+				continue
+			}
 			f.s.client.forget(f.s.client.current()) // gRPC would go on using a silent member
 			return f.doubt
 		case answer := <-answers:
@@ -83,23 +94,29 @@ func (f *follower) run(ctx context.Context) error {
 	}
 }
 
+func timedOut(err error) bool {
+	up, ok := errors.AsType[*registry.UpstreamError](err)
+	return ok && up.Timeout
+}
+
 func (f *follower) extend() {
-	f.deadline = time.Now().Add(f.s.options.Alive + lateness)
+	f.stalled, f.deadline = false, time.Now().Add(f.s.options.Alive+lateness)
 	f.doubt = &registry.UpstreamError{Registry: f.s.options.Name, Timeout: true, Err: errSilent}
 }
 
 // poll reads the revision every Options.Alive. It returns errAgain if etcd has
 // begun another history than that of the replica.
 func (f *follower) poll(ctx context.Context, readings chan<- reading) error {
-	for asked := time.Now(); ; {
+	for asked, limit := time.Now(), readTime; ; {
 		if err := retry.Sleep(ctx, f.s.options.Alive-time.Since(asked)); err != nil {
 			return err
 		}
 		asked = time.Now()
 		sent := f.s.order.now()
-		call, cancel := context.WithTimeout(ctx, readTime)
+		call, cancel := context.WithTimeout(ctx, limit)
 		answer, err := f.s.client.get(call, &etcdserverpb.RangeRequest{Key: []byte(f.s.layout.prefix + "\x00"), CountOnly: true})
 		cancel()
+		limit = min(max(readTime, 2*time.Since(asked)), stallTime) // all members may be slow
 		read := reading{asked, answer.GetHeader().GetRevision(), err}
 		if err == nil && f.s.order.place(sent, read.revision) != f.r.epoch {
 			return errAgain
@@ -135,7 +152,7 @@ func (f *follower) note(read reading) {
 		return
 	}
 	f.waiting = append(f.waiting[max(0, len(f.waiting)+1-mostReadings):], read)
-	if !f.s.hasProgress.Load() {
+	if !f.s.hasProgress.Load() && !f.stalled { // only a confirmation or a new list ends a reported doubt
 		f.extend() // a gRPC proxy passes on changes, but no reports of progress
 	}
 	f.doubt = f.s.failure(errBehind)

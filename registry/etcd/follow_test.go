@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/etcd"
 )
@@ -46,4 +47,30 @@ func TestAWatchEndsIfEtcdFallsSilent(t *testing.T) {
 	if up, ok := errors.AsType[*registry.UpstreamError](err); !ok || !up.Timeout {
 		t.Errorf("the watch ended with %v, want a timeout", err)
 	}
+}
+
+func TestAWatchOutlastsAStall(t *testing.T) {
+	t.Parallel()
+	s := startServer(t)
+	source := s.open(often)
+	testkit.Until(t, "a watch goes on without a new list", func() (lasted bool) { // a busy machine may make the stall too long
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		defer s.resume()
+		doubted := false
+		_ = source.Watch(ctx, registry.Revision{}, nil, func(e registry.Event) {
+			switch {
+			case ctx.Err() != nil:
+			case doubted:
+				lasted = e.Kind == registry.EventAlive
+				cancel()
+			case e.Kind == registry.EventAlive:
+				s.pause()
+			case e.Kind == registry.EventUnreadable:
+				doubted = true
+				s.resume()
+			}
+		})
+		return lasted
+	})
 }

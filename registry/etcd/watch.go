@@ -22,7 +22,7 @@ var errAgain = errors.New("etcd has deleted the history that the watch needs")
 // caller then begins it again with backoff.
 func (s *Source) Watch(ctx context.Context, from registry.Revision, names []string, emit func(registry.Event)) error {
 	s.order.adopt(from)
-	w := &watcher{s: s, tracker: watch.New(names, emit)}
+	w := &watcher{s: s, emit: emit, tracker: watch.New(names, emit)}
 	for {
 		err := w.round(ctx)
 		switch {
@@ -39,6 +39,7 @@ func (s *Source) Watch(ctx context.Context, from registry.Revision, names []stri
 // A watcher reports the changes of services to one caller of Watch.
 type watcher struct {
 	s       *Source
+	emit    func(registry.Event)
 	tracker *watch.Tracker
 	shown   map[string]*directory // what the caller knows
 	healthy bool                  // the last round was confirmed until its stream broke
@@ -67,7 +68,13 @@ func (w *watcher) round(ctx context.Context) error {
 	w.tracker.End(ctx)
 	f := &follower{s: w.s, r: r}
 	f.changed = func(events []*mvccpb.Event) { w.changed(ctx, r, events) }
+	f.doubted = func(err error) {
+		w.healthy = false
+		w.s.replica.CompareAndSwap(r, nil)
+		w.emit(registry.Event{Kind: registry.EventUnreadable, Err: err})
+	}
 	f.confirmed = func(asked time.Time) {
+		w.s.replica.CompareAndSwap(nil, r)
 		w.healthy = true
 		r.confirm(asked)
 		registry.Attest(ctx, registry.Evidence{Asked: asked})

@@ -141,7 +141,7 @@ func (f *Fake) SetDelay(d time.Duration) {
 }
 
 // Hold makes lookups, lists and the starts of watches block until release is
-// called or their context ends.
+// called or their context ends. Meanwhile watches give no signs of life.
 func (f *Fake) Hold() (release func()) {
 	gate := make(chan struct{})
 	f.mu.Lock()

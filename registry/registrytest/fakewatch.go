@@ -72,7 +72,12 @@ func (f *Fake) run(ctx context.Context, step func(*fakeWatch) error, alive func(
 			case <-w.wake:
 				idle = false
 			case <-timer.C:
-				alive()
+				f.mu.Lock()
+				held := f.gate != nil
+				f.mu.Unlock()
+				if !held {
+					alive()
+				}
 			}
 		}
 	}

@@ -5,6 +5,9 @@
 // breaker allows one probe at a time, with exponential backoff between probes, and
 // is half-open while a probe is under way. Any success closes it.
 //
+// A registry may fail for some names only. So calls that a client needs, because it
+// has no copy, pass an open breaker until several of them have failed in a row too.
+//
 // Only the first failure of each name counts, because one name that fails again
 // and again says nothing about the others.
 //
@@ -29,6 +32,7 @@ const (
 	maxNameErrors  = 20 // error answers about single names, without a success in between
 	minWindowCalls = 20 // with fewer calls in the window, the share of failures does not count
 	windowSeconds  = 10
+	maxRecoveries  = 10 // bounds what a registry gets that dies after it has failed in part
 )
 
 // maxFailingNames bounds the memory for names whose last call failed.
@@ -58,6 +62,9 @@ type Breaker struct {
 	unreached     int                 // failures to reach the registry since the last success
 	nameErrors    int                 // error answers about single names since the last success
 	failingNames  map[string]struct{} // the names whose last call failed
+	needed        map[string]bool     // the names of needed calls since the last success; true: admitted, and under way
+	recoveries    int                 // successes after a failure, each within windowSeconds of the one before
+	recoveredAt   time.Duration
 	window        window
 	attempts      int           // the failure that opened the breaker, and the probes that failed since
 	nextProbe     time.Duration // when the next probe may be made
@@ -70,7 +77,7 @@ type Breaker struct {
 
 // New returns a closed breaker.
 func New(o Options) *Breaker {
-	b := &Breaker{opts: o, lastSuccess: -1, contact: contact{heard: -1}}
+	b := &Breaker{opts: o, needed: map[string]bool{}, lastSuccess: -1, contact: contact{heard: -1}}
 	b.closedAt.Store(-1)
 	return b
 }
@@ -126,6 +133,49 @@ func (b *Breaker) Allow(now time.Duration) (ok bool, retryIn time.Duration) {
 	b.nextProbe = now + b.opts.Backoff.After(b.attempts)
 	return true, 0
 }
+
+// Admits reports whether a needed call for a name may pass the open breaker. The more often
+// successes and failures have alternated lately, the more such calls may fail in a row.
+func (b *Breaker) Admits(now time.Duration, name string) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.admitsLocked(now, name)
+}
+
+// Admit is Admits for a caller that makes the call, and passes its result to [Breaker.Done].
+func (b *Breaker) Admit(now time.Duration, name string) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	ok := b.admitsLocked(now, name)
+	if ok {
+		b.needed[name] = true
+	}
+	return ok
+}
+
+func (b *Breaker) admitsLocked(now time.Duration, name string) bool {
+	const lately = windowSeconds * time.Second
+	_, failing := b.failingNames[name]
+	hangs := b.streak.TimedOut && now-b.lastSuccess > lately // each try would keep a client waiting
+	hopeless := b.lastSuccess < 0 || b.streak.refused || hangs
+	most := maxUnreached
+	if now-b.recoveredAt <= lately {
+		most *= max(b.recoveries, 1)
+	}
+	return !failing && !hopeless && len(b.needed) < most
+}
+
+// NeededFailed precedes [Breaker.Done] for a needed call that has failed.
+func (b *Breaker) NeededFailed(name string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if !b.needed[name] && len(b.needed) < maxRecoveries*maxUnreached {
+		b.needed[name] = false
+	}
+}
+
+// AnsweredLate records the success of a call that was passed to [Breaker.Done] as timed out.
+func (b *Breaker) AnsweredLate(now time.Duration, name string) { b.succeeded(now, name, now) }
 
 // SkipPause allows the next probe at once, unless one is under way.
 func (b *Breaker) SkipPause() {
@@ -196,6 +246,13 @@ func (b *Breaker) Alive(now time.Duration) {
 }
 
 func (b *Breaker) endStreakLocked(now time.Duration) {
+	if b.streak.Failures > 0 {
+		if now-b.recoveredAt > windowSeconds*time.Second {
+			b.recoveries = 0
+		}
+		b.recoveries, b.recoveredAt = min(b.recoveries+1, maxRecoveries), now
+	}
+	clear(b.needed)
 	b.unreached, b.nameErrors, b.lastSuccess, b.streak = 0, 0, now, Streak{}
 }
 
@@ -231,10 +288,13 @@ func (b *Breaker) failed(now time.Duration, name string, err *registry.UpstreamE
 		b.streak.Began = now
 	}
 	b.streak.Last, b.streak.LastName = now, cmp.Or(name, b.streak.LastName)
+	b.streak.TimedOut, b.streak.refused = err.Timeout, b.streak.refused || refusesAll(err)
 	b.probeDeadline = 0
 	wasOpen := b.open.Load()
 	opens := !wasOpen && b.failsTooOftenLocked(now)
-	if wasOpen || opens {
+	if b.needed[name] && wasOpen { // it was no probe, and must not put off the next one
+		b.needed[name], b.nextProbe = false, max(b.nextProbe, now+err.RetryAfter)
+	} else if wasOpen || opens {
 		b.attempts++
 		b.nextProbe = now + max(b.opts.Backoff.After(b.attempts), err.RetryAfter)
 		b.open.Store(true)
@@ -348,6 +408,8 @@ type Streak struct {
 	Failures    int
 	Began, Last time.Duration // when the first and the last call failed
 	LastName    string        // of the last failure that concerned a single name
+	TimedOut    bool          // the last failure was a timeout
+	refused     bool          // see refusesAll
 	confirmed   bool          // see [Breaker.ConfirmStreak]
 }
 
@@ -389,6 +451,11 @@ func (w *window) halfFailed(now time.Duration) bool {
 		}
 	}
 	return calls >= minWindowCalls && 2*failed >= calls
+}
+
+// refusesAll reports whether the registry throttles the node, or does not know its credentials.
+func refusesAll(err *registry.UpstreamError) bool {
+	return err.Status == 429 || err.Status == 401 || err.RetryAfter > 0
 }
 
 // IsNameError reports whether a failure concerns one name alone, because the

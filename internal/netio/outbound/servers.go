@@ -53,9 +53,21 @@ func (s *Servers) Try(ctx context.Context, ask func(share context.Context, at in
 	}
 }
 
+type expectedKey struct{}
+
+// ExpectWithin returns a context in which [Servers.Try] shares out only this much time, and gives the
+// last server the rest. A generous deadline then does not delay the step to the next server.
+func ExpectWithin(ctx context.Context, usual time.Duration) context.Context {
+	return context.WithValue(ctx, expectedKey{}, usual)
+}
+
 func shareOf(ctx context.Context, servers int) (context.Context, context.CancelFunc) {
 	if deadline, ok := ctx.Deadline(); ok && servers > 1 {
-		return context.WithTimeout(ctx, time.Until(deadline)/time.Duration(servers))
+		left := time.Until(deadline)
+		if usual, ok := ctx.Value(expectedKey{}).(time.Duration); ok {
+			left = min(left, usual)
+		}
+		return context.WithTimeout(ctx, left/time.Duration(servers))
 	}
 	return context.WithCancel(ctx)
 }
