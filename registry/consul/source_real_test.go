@@ -46,6 +46,7 @@ func TestConformsOverRealConsul(t *testing.T) {
 			Remove: func(name string) { a.set(name, nil) },
 			Break:  func() { a.setDown(true); p.Set(relay.Dead) },
 			Repair: func() { a.setDown(false); p.Set(relay.Open) },
+			Sent:   p.Carried,
 			Reset:  a.reset,
 			Close:  func() { p.Close(); _ = src.Close() },
 		}

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -29,6 +30,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // A server is an HTTP/JSON registry in the hands of a test.
 type server struct {
 	requested testkit.Moment
+	sent      atomic.Int64
 
 	t    testing.TB
 	list func(map[string][]registry.Instance) any // renders the list
@@ -146,6 +148,7 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	w.Header().Set("Content-Type", "application/json")
+	s.sent.Add(int64(len(data)))
 	_, _ = w.Write(data) // the client may be gone
 }
 

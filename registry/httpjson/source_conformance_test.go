@@ -79,6 +79,7 @@ func upstreamOf(t testing.TB, s *server, o httpjson.Options) registrytest.Upstre
 			}
 		},
 		Rewind:      s.rewind,
+		Sent:        s.sent.Load,
 		LastRequest: s.requested.Last,
 		Close: func() {
 			if err := source.Close(); err != nil {

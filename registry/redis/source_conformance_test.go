@@ -38,7 +38,7 @@ func openUpstream(t testing.TB) registrytest.Upstream {
 		f()
 	}
 	return registrytest.Upstream{
-		Source: src,
+		Source: src, Sent: between.Carried,
 		Put: func(name string, instances ...registry.Instance) {
 			change(func() { s.put(name, instances...) })
 		},

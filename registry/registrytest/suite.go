@@ -74,6 +74,10 @@ type Upstream struct {
 	// its start.
 	LastRequest func() time.Time
 
+	// Sent returns how many bytes the upstream has sent to the source. With it, the suite
+	// holds the loading of all names to a budget. Requests may be counted too.
+	Sent func() int64
+
 	// Close ends the source, the upstream and all goroutines of both.
 	Close func()
 }
@@ -147,6 +151,7 @@ var suite = []spec{
 	{"list fails in an outage", all(needsList, needsBreak), checkListOutage},
 	{"list fails on garbage", all(needsList, needsGarble), checkListGarbage},
 	{"list ends with its context", all(needsList, needsHang), checkListSlow},
+	{"warming keeps to a budget of bytes", all(needsList, needsSent), checkWarming},
 	{"list watch follows the list", needsWatchList, checkWatchList},
 	{"list watch survives an outage", all(needsWatchList, needsBreak), checkWatchListOutage},
 	{"watch begins with the current state", needsWatch, checkWatchStart},
@@ -267,4 +272,8 @@ func needsAlive(c *checker) string {
 
 func needsPolls(c *checker) string {
 	return need(c.u.LastRequest != nil, "the source's watches do not poll")
+}
+
+func needsSent(c *checker) string {
+	return need(c.u.Sent != nil, "the upstream does not count its bytes")
 }

@@ -57,7 +57,7 @@ func (s *source) Watch(ctx context.Context, from registry.Revision, names []stri
 // reports as errors, as a correct adapter does.
 func (s *source) upstream() registrytest.Upstream {
 	u := fakeUpstream(s.Fake)
-	u.Source = s
+	u.Source, u.Sent = s, func() int64 { return 0 }
 	u.Garble, u.Truncate = u.Break, u.Break
 	var last, before *registry.Record
 	u.Put = func(name string, instances ...registry.Instance) {
@@ -267,6 +267,15 @@ var bugs = []struct {
 		}
 		end := u.Close
 		u.Close = func() { close(over); end() }
+	}},
+	{"each lookup downloads the list", "warming keeps to a budget of bytes", func(s *source, u *registrytest.Upstream) {
+		var sent int64
+		u.Sent = func() int64 { return sent }
+		s.lookup = func(ctx context.Context, name string, have *registry.Record) (*registry.Record, error) {
+			names, _ := s.Fake.List(ctx)
+			sent += 100 * int64(len(names))
+			return s.Fake.Lookup(ctx, name, have)
+		}
 	}},
 	{"a silent watch", "watch gives signs of life", func(s *source, _ *registrytest.Upstream) {
 		s.watch = s.only(func(e registry.Event) bool { return e.Kind != registry.EventAlive })

@@ -48,7 +48,7 @@ func (l *lab) conforms(t *testing.T) {
 			l.replace(t, base+"/"+name, nil, &zk.DeleteRequest{Path: base + "/" + name, Version: -1})
 		}
 		return registrytest.Upstream{
-			Source: a, Put: put, PutEmpty: func(name string) { put(name) }, Remove: remove,
+			Source: a, Put: put, PutEmpty: func(name string) { put(name) }, Remove: remove, Sent: p.Carried,
 			Break:    func() { p.Set(relay.Dead) },
 			Garble:   func() { reconnect(relay.Open, garble) },
 			Truncate: func() { reconnect(relay.Open, truncate) },
