@@ -8,7 +8,7 @@ LEAVES    ?= 50
 GO        := "$(CURDIR)/scripts/go"
 
 .DEFAULT_GOAL := help
-.PHONY: help build run test race integration servers tiers promises scorecard clients fleet link lint fuzz torture endure bench compare peers wasm dist clean
+.PHONY: help build run test race integration servers tiers promises twins scorecard clients fleet link lint fuzz torture endure bench compare peers wasm dist clean
 
 help: ## list the targets
 	@sed -n 's/^\([a-z]*\):.*## \(.*\)/\1\t\2/p' $(MAKEFILE_LIST) | expand -t 13
@@ -37,6 +37,10 @@ promises: ## hold every registry, protocol, shape of cluster and fault to the pr
 	rm -rf bin/tiers/promises
 	EDGECACHE_TEST_SERVERS=installed scripts/go-test promises . ./e2e/promises -count=1 -v -timeout 24h -run '^TestPromises$$' -promises -install \
 		-for=$(if $(filter file,$(origin FOR)),0s,$(FOR)) -seed=$(SEED) -case=$(CASE) $(ARGS)
+
+twins: ## compare nodes that have the default timers with a direct connection, then see the twins find deliberate faults
+	$(MAKE) promises FOR=0s CASE=twin/http,twin/redis,twin/consul ARGS='-twin.defaults $(ARGS)'
+	EDGECACHE_TEST_SERVERS=installed $(GO) test ./e2e/promises -vet=off -count=1 -v -timeout 1h -run DeliberateBreaks -twin.breaks
 
 scorecard: ## count what each kind of user gets in an outage, and what the source pays, beside the last release and nginx; ARGS=-rows=… picks rows
 	rm -rf bin/tiers/scorecard

@@ -44,6 +44,8 @@ type driver struct {
 	costly   bool             // the twin runs only if -case names it
 	installs []string         // its servers, each as the end of a command scripts/install-…
 
+	defaultTimers bool // the twin's nodes back off, and doubt empty answers, for as long as users' nodes do
+
 	// few are the driver's cases in the plan, without its name. It meets the other
 	// combinations only in random cases. nil: the plan has all pairs.
 	few []string

@@ -7,7 +7,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net/http"
-	"path/filepath"
 	"strings"
 	"sync"
 	"time"
@@ -31,7 +30,7 @@ const (
 type node struct {
 	run     *run
 	name    string
-	process *testkit.Process
+	process *testkit.Node
 
 	data, admin, dns, nacos, mirror, peer, gossip string       // its addresses
 	front                                         *relay.Relay // before peer; nil: no fault needs one
@@ -91,14 +90,12 @@ func (r *run) newNode() *node {
 		program = r.lab.release(r.t, r.shape.release)
 	}
 	r.nodes = append(r.nodes, n)
-	n.process = testkit.NewProcess(r.t, program, "serve", "--config", "edgecache.yaml")
+	n.process = testkit.NewNode(r.t, program, n.data, n.admin)
 	n.setKey(clusterKey)
 	return n
 }
 
-func (n *node) setKey(key string) {
-	testkit.WriteFile(n.run.t, filepath.Join(n.process.Dir, "secret"), key)
-}
+func (n *node) setKey(key string) { n.process.WriteFile("secret", key) }
 
 func (n *node) advertised() string {
 	if n.front != nil {
@@ -171,9 +168,7 @@ func (n *node) configure() {
 	n.save(config)
 }
 
-func (n *node) save(config object) {
-	testkit.WriteFile(n.run.t, filepath.Join(n.process.Dir, "edgecache.yaml"), text(config))
-}
+func (n *node) save(config object) { n.process.WriteFile(testkit.NodeConfig, text(config)) }
 
 func (n *node) start() {
 	n.run.note("%s starts", n.name)

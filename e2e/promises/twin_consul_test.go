@@ -123,7 +123,7 @@ var consulChanges = map[string]consulChange{
 	},
 }
 
-func playConsulTwin(r *twinRun) {
+func newConsulTwin(r *twinRun) *consulTwin {
 	h := &consulTwin{twinRun: r, breached: map[string]bool{}}
 	h.consul = testkit.StartConsul(r.t, "-log-level", "warn", "-hcl", "connect {enabled = false}", "-hcl", "disable_coordinates = true",
 		"-hcl", "limits {http_max_conns_per_client = 2000}") // all nodes and clients have one address
@@ -135,15 +135,24 @@ func playConsulTwin(r *twinRun) {
 		}
 	}
 	h.fill()
-	r.startNodes(func(n *node) object {
+	return h
+}
+
+// startProxies starts nodes that reach Consul in these ways, and lets them read its state.
+func (h *consulTwin) startProxies(ways ...*relay.Relay) {
+	h.startNodes(func(n *node) object {
 		if n.isLeaf() {
 			return nil
 		}
 		return object{"consul": object{"proxy": "on"},
-			"registries": []object{{"name": "r", "type": "consul", "address": "http://" + h.front.Address, "kv": []string{"app/"}}}}
+			"registries": []object{{"name": "r", "type": "consul", "address": urlsOf(ways), "kv": []string{"app/"}}}}
 	})
 	h.survey()
+}
 
+func playConsulTwin(r *twinRun) {
+	h := newConsulTwin(r)
+	h.startProxies(h.front)
 	changes := rounds(r, slices.Sorted(maps.Keys(consulChanges)))
 	faults := rounds(r, []string{"dead", "silent", "restarted", "throttling"})
 	for i, fault := range faults {

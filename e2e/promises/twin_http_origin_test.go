@@ -240,7 +240,8 @@ func (o *twinOrigin) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	reads := req.Method == http.MethodGet || req.Method == http.MethodHead
 	o.mu.Lock()
 	res, fault := o.resources[number], o.fault
-	if !reads && fault.name == "" {
+	taken := !reads && res.takes(req, o.editions[number])
+	if taken && fault.name == "" {
 		o.editions[number] = o.editions[number].after(req.Method)
 	}
 	o.tickets++
@@ -263,9 +264,32 @@ func (o *twinOrigin) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		http.Error(w, "this link works only once", http.StatusGone)
 	case reads:
 		res.deliver(w, req, res.respond(req, e, ticket))
+	case !taken:
+		w.WriteHeader(http.StatusPreconditionFailed)
 	default:
 		body, _ := io.ReadAll(req.Body) // what is missing shows in the response
 		fmt.Fprintf(w, "%s by %q made version %d of %q", req.Method, req.Header.Get(res.by), e.version, body)
+	}
+}
+
+// tagAt returns the ETag that the sender of a request would read, or "".
+func (res resource) tagAt(req *http.Request, e edition) string {
+	read := req.Clone(req.Context())
+	read.Method = http.MethodHead
+	read.Header.Del("If-Match")
+	read.Header.Del("If-None-Match")
+	return res.respond(read, e, 0).Header().Get("Etag")
+}
+
+// takes reports whether the condition of a write holds.
+func (res resource) takes(write *http.Request, e edition) bool {
+	switch exists, wanted := e.withdrawn == 0, write.Header.Get("If-Match"); wanted {
+	case "":
+		return write.Header.Get("If-None-Match") != "*" || !exists
+	case "*":
+		return exists
+	default:
+		return wanted == res.tagAt(write, e)
 	}
 }
 

@@ -56,22 +56,32 @@ type story struct {
 	ended    bool
 }
 
-func playHTTPTwin(r *twinRun) {
-	h := &httpTwin{twinRun: r}
+func newHTTPTwin(r *twinRun, count int, draw func(random *rand.Rand, number int) resource) (h *httpTwin, stories []*story) {
+	h = &httpTwin{twinRun: r}
 	var resources []resource
-	var stories []*story
-	for i := range twinResources {
-		resources = append(resources, drawResource(r.random, i))
+	for i := range count {
+		resources = append(resources, draw(r.random, i))
 		stories = append(stories, &story{httpTwin: h, resource: resources[i], number: i, random: r.fork(), editions: []edition{{}}})
 	}
 	h.direct, h.behind = startTwinOrigin(r, resources), startTwinOrigin(r, resources)
-	r.startNodes(func(n *node) object {
-		mirror := object{"name": "r", "listen": n.mirror, "address": "http://" + h.behind.front.Address}
+	return h, stories
+}
+
+// startMirrors gives the members' mirrors these keys, of which address is needed.
+func (h *httpTwin) startMirrors(settings object) {
+	h.startNodes(func(n *node) object {
+		mirror := object{"name": "r", "listen": n.mirror, "address": settings["address"]}
 		if n.isLeaf() {
 			return object{"mirrors": []object{mirror}}
 		}
-		return object{"registries": []object{with(mirror, object{"type": "http", "timeout": originTimeout.String()})}}
+		mirror["type"] = "http"
+		return object{"registries": []object{with(mirror, settings)}}
 	})
+}
+
+func playHTTPTwin(r *twinRun) {
+	h, stories := newHTTPTwin(r, twinResources, drawResource)
+	h.startMirrors(object{"address": "http://" + h.behind.front.Address, "timeout": originTimeout.String()})
 	all := func(do func(s *story)) { together(stories, do) }
 
 	for _, f := range rounds(r, originFaults) {
@@ -82,7 +92,7 @@ func playHTTPTwin(r *twinRun) {
 		all((*story).readEverywhere)
 		r.step("the origin recovers")
 		h.suffer(originFault{})
-		r.rest(longestRecheck + pace) // each URL has its own back-off, and the next reads may be of any
+		r.rest(r.longestRecheck() + pace) // each URL has its own back-off, and the next reads may be of any
 		h.recovering = true
 		all((*story).readEverywhere)
 		h.recovering = false
@@ -323,14 +333,20 @@ func (s *story) burst() {
 }
 
 func (s *story) write(n *node) {
-	q := twinRequest{pick(s.random, http.MethodPut, http.MethodPost, http.MethodPatch, http.MethodDelete), s.target, s.drawHeader(), word(s.random)}
+	s.send(n, twinRequest{pick(s.random, http.MethodPut, http.MethodPost, http.MethodPatch, http.MethodDelete), s.target, s.drawHeader(), word(s.random)})
+}
+
+// send makes a write, which may have a condition.
+func (s *story) send(n *node, q twinRequest) {
 	s.ended = s.ended || !s.compare(func() twinPair {
 		p := s.both(n, q)
 		p.once = true
 		return p
 	})
-	s.editions = append(s.editions, s.editions[len(s.editions)-1].after(q.method))
-	s.gone, s.informed = len(s.editions)-1, append(s.members(), n)
+	if e := s.editions[len(s.editions)-1]; s.takes(q.to(s.ctx, "origin"), e) {
+		s.editions = append(s.editions, e.after(q.method))
+		s.gone, s.informed = len(s.editions)-1, append(s.members(), n)
+	}
 }
 
 // withdraw lets the origin refuse a public resource that a node holds, and that node see it.

@@ -70,10 +70,11 @@ func startTwinRedis(r *twinRun) *twinRedis {
 	return s
 }
 
-func (s *twinRedis) startServer() {
+func (s *twinRedis) startServer(args ...string) {
 	s.address = s.run.address()
 	_, port, _ := net.SplitHostPort(s.address)
-	s.master = testkit.Start(s.run.t, s.run.newest("redis", "redis-server"), "--bind", "127.0.0.1", "--port", port, "--save", "", "--repl-diskless-sync-delay", "0")
+	args = append(args, "--bind", "127.0.0.1", "--port", port, "--save", "", "--repl-diskless-sync-delay", "0")
+	s.master = testkit.Start(s.run.t, s.run.newest("redis", "redis-server"), args...)
 	s.awaitInfo("loading:0")
 }
 

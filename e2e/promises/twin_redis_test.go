@@ -61,6 +61,10 @@ type slot struct {
 	ended    bool
 }
 
+func (h *redisTwin) newSlot(key string) *slot {
+	return &slot{redisTwin: h, key: key, random: h.fork(), states: []reply{noValue}, tags: map[string]string{}}
+}
+
 var (
 	noValue     = reply{status: http.StatusNotFound}
 	valueIsKept = reply{status: http.StatusPreconditionFailed}
@@ -92,7 +96,7 @@ func playRedisTwin(r *twinRun) {
 	h := &redisTwin{twinRun: r, direct: startTwinRedis(r), behind: startTwinRedis(r)}
 	var slots []*slot
 	for i := range twinKeys {
-		slots = append(slots, &slot{redisTwin: h, key: drawKey(r.random, i), random: r.fork(), states: []reply{noValue}, tags: map[string]string{}})
+		slots = append(slots, h.newSlot(drawKey(r.random, i)))
 	}
 	faults := rounds(r, redisFaults)
 	for round := range faults {

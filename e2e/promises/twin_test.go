@@ -7,17 +7,18 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/testkit"
 )
 
-var twinRounds = flag.Int("twin.rounds", 1, "how often a twin run meets each of its faults")
+var (
+	twinRounds   = flag.Int("twin.rounds", 1, "how often a twin run meets each of its faults")
+	twinDefaults = flag.Bool("twin.defaults", false, "shorten no timer of the section cache in any twin run")
+)
 
 // twins send the same operations and faults to a source directly, and through nodes.
 // Each has a case for each of twinShapes, such as twin/redis/one.
@@ -27,6 +28,14 @@ var twins = []*driver{
 	{name: "twin/nacos-light", twin: playNacosTwin, only: "one", alone: true, installs: []string{"nacos", "nacos-client", "nacos-sdks node"}},
 	{name: "twin/redis", twin: playRedisTwin, installs: []string{"redis", "redis newest"}},
 	{name: "twin/consul", twin: playConsulTwin, installs: []string{"consul"}},
+
+	{name: "twin/http-transitions", kind: mirrored, twin: playHTTPTransitions, defaultTimers: true, only: "one"},
+	{name: "twin/http-transitions", kind: mirrored, twin: playHTTPTransitions, defaultTimers: true, only: "cluster", costly: true},
+	{name: "twin/http-addresses", kind: mirrored, twin: playHTTPAddresses, defaultTimers: true, only: "one", costly: true},
+	{name: "twin/consul-transitions", twin: playConsulTransitions, defaultTimers: true, only: "one", installs: []string{"consul"}},
+	{name: "twin/consul-transitions", twin: playConsulTransitions, defaultTimers: true, only: "cluster", costly: true, installs: []string{"consul"}},
+	{name: "twin/consul-addresses", twin: playConsulAddresses, defaultTimers: true, only: "one", costly: true, installs: []string{"consul"}},
+	{name: "twin/redis-shards", twin: playRedisClusterTwin, defaultTimers: true, costly: true, installs: []string{"redis", "redis newest"}},
 }
 
 var twinShapes = []*shape{
@@ -76,7 +85,7 @@ func (r *twinRun) conclude() {
 }
 
 // startNodes starts the nodes of the shape. sections returns a node's part of the
-// configuration that is about the source. All else has its default, except that a node
+// configuration that is about the source. All else has its default. With short timers, a node
 // needs only a second to try a failed source again, or to believe an empty answer. Clients
 // send the node's token, if it has one.
 func (r *twinRun) startNodes(sections func(n *node) object) {
@@ -90,10 +99,10 @@ func (r *twinRun) startNodes(sections func(n *node) object) {
 			port["tokens"] = []object{twinToken("client", readerToken, "read", "write"), twinToken("site", siteToken, "read", "invalidate")}
 		}
 		if n.isLeaf() {
-			testkit.WriteFile(r.t, filepath.Join(n.process.Dir, "token"), siteToken)
+			n.process.WriteFile("token", siteToken)
 			config["parent"] = with(n.uplink, object{"token_file": "token"})
-		} else {
-			config["cache"] = object{"recheck": object{"min": "250ms", "max": longestRecheck.String()}, "empty": object{"grace": "1s"}}
+		} else if r.shortTimers() {
+			config["cache"] = object{"recheck": object{"min": "250ms", "max": r.longestRecheck().String()}, "empty": object{"grace": "1s"}}
 		}
 		if r.shape.cluster && !n.isLeaf() {
 			config["gossip"] = object{"peer_listen": n.peer, "advertise": n.peer, "listen": n.gossip, "secret_file": "secret", "join": []string{r.nodes[0].peer}}
@@ -104,7 +113,16 @@ func (r *twinRun) startNodes(sections func(n *node) object) {
 	r.awaitCluster()
 }
 
-const longestRecheck = time.Second
+const defaultRecheckMin, defaultRecheckMax = time.Second, 30 * time.Second
+
+func (r *twinRun) shortTimers() bool { return !r.driver.defaultTimers && !*twinDefaults }
+
+func (r *twinRun) longestRecheck() time.Duration {
+	if r.shortTimers() {
+		return time.Second
+	}
+	return defaultRecheckMax
+}
 
 // lag is how long a slow Consul or Redis takes for each answer. A call on a new connection
 // takes several, which must fit into a registry's default timeout.
