@@ -62,7 +62,7 @@ func (r *resolver) lookUpAll(ctx context.Context, limit time.Duration, services 
 	for first := range maxLookups {
 		all.Go(func() {
 			for i := first; i < len(services); i += maxLookups {
-				verdicts[i] = r.lookUp(ctx, nodes[i%len(nodes)], services[i], "")
+				verdicts[i] = r.lookUp(ctx, nodes[i%len(nodes)], services[i])
 			}
 		})
 	}
@@ -70,9 +70,9 @@ func (r *resolver) lookUpAll(ctx context.Context, limit time.Duration, services 
 	return tallyOf(verdicts)
 }
 
-func (r *resolver) lookUp(ctx context.Context, node string, s service, query string) verdict {
+func (r *resolver) lookUp(ctx context.Context, node string, s service) verdict {
 	url, asked := "http://"+node+"/v1/services/"+s.name(), time.Now()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url+query, nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		panic(err) // the URL is ours
 	}

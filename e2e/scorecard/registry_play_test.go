@@ -80,6 +80,7 @@ func (d deployment) play(t *testing.T, p program) (s score) {
 	// The lookups below put all names into use, which no client of this row does.
 	s.usage = usage{r.most("status", "VmHWM") * kib, r.most("io", "write_bytes")}
 	r.setLinks(relay.Dead)
+	<-time.After(grace) // a crash may lose what a node has learned in its last moment
 	withProcessor(func() {
 		s.dead = r.lookUpEverything()
 		for _, n := range r.nodes {
@@ -224,7 +225,8 @@ func (r *trial) countOutage(s *score) {
 	r.allowRemoval(leaving)
 	r.remove(leaving)
 	r.noteChange(leaving)
-	r.lookUp(ctx, r.ports[0], leaving, "?max_age=0s")
+	<-time.After(grace)
+	r.lookUp(ctx, r.ports[0], leaving)
 
 	r.setLinks(relay.Hung)
 	over := time.After(shortened(15 * time.Second))
@@ -237,7 +239,7 @@ func (r *trial) countOutage(s *score) {
 }
 
 func (r *trial) lookUpEverything() tally {
-	defer r.lookUp(r.t.Context(), r.ports[0], r.services[0], "") // it must not return
+	defer r.lookUp(r.t.Context(), r.ports[0], r.services[0]) // it must not return
 	return r.lookUpAll(r.t.Context(), testkit.Patience, r.services[1:], r.ports...)
 }
 
