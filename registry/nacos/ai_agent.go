@@ -108,9 +108,6 @@ func agentRegisters(body []byte) bool {
 	return unmarshal(body, &card) == nil && card.RegistrationType == nacosmeta.ByService
 }
 
-// endpointGroup has a service for each version of an agent, with its addresses.
-const endpointGroup = "agent-endpoints"
-
 // unregistered reports whether an agent should have registered addresses and has
 // none, as after a restart of Nacos. Nacos then gives the card as it was published,
 // and does not say so.
@@ -123,9 +120,14 @@ func (c *Catalog) unregistered(ctx context.Context, name string, card *agentCard
 		return false, unlessUnsupported(err)
 	}
 	// The only instance may have registered the address that it has published.
-	st, err := c.source.ask(ctx, service{endpointGroup, name + "::" + card.Version})
-	var hosts []json.RawMessage
-	return err == nil && json.Unmarshal(st.hosts, &hosts) == nil && len(hosts) == 0, unlessUnsupported(err)
+	for _, srv := range endpointsOf(name, card.Version) {
+		st, err := c.source.ask(ctx, srv)
+		var hosts []json.RawMessage
+		if err != nil || json.Unmarshal(st.hosts, &hosts) != nil || len(hosts) > 0 {
+			return false, unlessUnsupported(err)
+		}
+	}
+	return true, nil
 }
 
 // unlessUnsupported returns nil if an error says that the server does not have what

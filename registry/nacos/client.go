@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
 	"github.com/edgecache/edgecache/registry/nacos/rpc"
@@ -38,8 +39,8 @@ type client struct {
 	stop    context.CancelFunc
 	dialing turn
 	rpc     atomic.Pointer[conn] // the newest connection; nil: none yet
-	next    int                  // position of the server to connect to; belongs to whoever has dialing
-	failed  failure              // the last connection that could not be opened; belongs to the same
+	failed  failure              // the last connection that could not be opened; belongs to whoever has dialing
+	slow    bool                 // that attempt has timed out; belongs to the same
 }
 
 // newClient returns a client, or an error that lists all mistakes in o. It
@@ -58,7 +59,7 @@ func newClient(o Options) (*client, error) {
 	if c.door, err = fetch.New(f); err != nil {
 		return nil, err
 	}
-	f.Header = c.authorize
+	f.Header, f.Servers = c.authorize, c.door.Servers()
 	if c.http, err = fetch.New(f); err != nil {
 		return nil, err
 	}
@@ -84,6 +85,7 @@ var errClosed = errors.New("the source is closed")
 // be nil. Kind is the simple name of the request's class in Nacos, and request
 // has its fields.
 func (c *client) call(ctx context.Context, kind string, request, response any) error {
+	outbound.Pace(ctx)
 	ctx, cancel := c.limit(ctx)
 	defer cancel()
 	for first := true; ; first = false {
@@ -91,7 +93,7 @@ func (c *client) call(ctx context.Context, kind string, request, response any) e
 		if err != nil {
 			return err
 		}
-		err = c.callOn(ctx, cn, kind, request, response)
+		err = c.send(ctx, cn, kind, request, response)
 		if err == nil || !first || !cn.isLost() || ctx.Err() != nil {
 			return err
 		}
@@ -110,8 +112,13 @@ func (c *client) lost() <-chan struct{} {
 // callOn is call over the given connection, for requests whose effect belongs to
 // a connection.
 func (c *client) callOn(ctx context.Context, cn *conn, kind string, request, response any) error {
+	outbound.Pace(ctx)
 	ctx, cancel := c.limit(ctx)
 	defer cancel()
+	return c.send(ctx, cn, kind, request, response)
+}
+
+func (c *client) send(ctx context.Context, cn *conn, kind string, request, response any) error {
 	body, err := json.Marshal(request)
 	if err != nil {
 		return c.upstream(ctx, err)

@@ -51,7 +51,8 @@ type conn struct {
 
 	sending sync.Mutex // protects the stream's sending side
 
-	lost chan struct{} // closed when the connection has ended
+	lost  chan struct{} // closed when the connection has ended
+	found sync.Map      // has the names of the MCP servers or agents that the server has described
 
 	mu     sync.Mutex    // protects the fields below
 	reason error         // why the connection ended; nil: it is open

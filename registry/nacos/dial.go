@@ -2,12 +2,16 @@ package nacos
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 )
 
 // dialTimeout is how long one server may take to accept a connection.
 const dialTimeout = 5 * time.Second
+
+// slowDialTimeout is that after an attempt has timed out. A connection takes up to four round trips.
+const slowDialTimeout = 4 * beatTimeout
 
 // connection returns the open connection, or opens one to the first server that
 // accepts it. Callers that wait for the same attempt share its error.
@@ -52,12 +56,12 @@ func (c *client) leave(old *conn) {
 	c.rpc.Store(nil)
 	for i, s := range c.servers {
 		if s == old.server {
-			c.next = (i + 1) % len(c.servers)
+			c.http.Servers().Leave(i)
 		}
 	}
 	for i, s := range c.servers {
 		if s.http == old.moveTo {
-			c.next = i
+			c.http.Servers().Use(i)
 		}
 	}
 }
@@ -70,26 +74,25 @@ func (c *client) dial(ctx context.Context) (*conn, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(c.ctx, cancel)()
+	limit := dialTimeout
+	if c.slow {
+		limit = slowDialTimeout
+	}
+	var cn *conn
 	var failed error
-	for left := len(c.servers); left > 0; left-- {
-		s := c.servers[c.next]
-		attempt, cancel := context.WithTimeout(ctx, shareOf(ctx, left, dialTimeout))
-		cn, err := openConn(attempt, s, cfg, c.options.Namespace, c.pushed)
-		cancel()
-		if err == nil {
-			c.options.Logger.Info("connected to Nacos", "registry", c.options.Name, "address", s.rpc)
-			return cn, nil
-		}
-		if failed != nil {
+	c.http.Servers().Try(ctx, func(share context.Context, at int) bool {
+		attempt, cancel := context.WithTimeout(share, limit)
+		defer cancel()
+		if cn, err = openConn(attempt, c.servers[at], cfg, c.options.Namespace, c.pushed); err != nil && failed != nil {
 			err = fmt.Errorf("%w; before: %w", err, failed)
 		}
 		failed = err
-		c.next = (c.next + 1) % len(c.servers)
-		if ctx.Err() != nil {
-			break
-		}
+		return err == nil
+	})
+	if c.slow = errors.Is(failed, context.DeadlineExceeded); failed == nil {
+		c.options.Logger.Info("connected to Nacos", "registry", c.options.Name, "address", cn.server.rpc)
 	}
-	return nil, failed
+	return cn, failed
 }
 
 // shareOf returns the time for the first one of several attempts, which share

@@ -23,3 +23,6 @@ func (s *Source) RenewLogin() {
 	old := s.client.session.Load()
 	s.client.session.Store(&session{token: old.token, expiry: time.Now().Add(time.Minute)})
 }
+
+// Lost returns a channel that is closed when the open connection ends, or nil if none is open.
+func (c *Catalog) Lost() <-chan struct{} { return c.client.lost() }

@@ -19,6 +19,8 @@ import (
 // again with backoff.
 const steady = 5 * time.Second
 
+const pollJitter = 0.125
+
 // errAgain means that the services can be followed in another way, or on another
 // connection.
 var errAgain = errors.New("the watch was interrupted")
@@ -145,7 +147,7 @@ func (w *watcher) askAll(ctx context.Context, whole bool) error {
 // rest waits until the next poll, or until wake is closed. Polls that began
 // together drift apart.
 func (s *Source) rest(ctx context.Context, wake <-chan struct{}) error {
-	timer := time.NewTimer(retry.Jitter(s.options.Poll, 0.125))
+	timer := time.NewTimer(retry.Jitter(s.options.Poll, pollJitter))
 	defer timer.Stop()
 	select {
 	case <-ctx.Done():
