@@ -8,7 +8,7 @@ LEAVES    ?= 50
 GO        := "$(CURDIR)/scripts/go"
 
 .DEFAULT_GOAL := help
-.PHONY: help build run test race integration servers tiers promises twins scorecard clients fleet link lint fuzz torture endure bench compare peers wasm dist clean
+.PHONY: help build run test race integration servers tiers promises twins scorecard clients nacos fleet link lint fuzz torture endure bench compare peers wasm dist clean
 
 help: ## list the targets
 	@sed -n 's/^\([a-z]*\):.*## \(.*\)/\1\t\2/p' $(MAKEFILE_LIST) | expand -t 13
@@ -50,6 +50,10 @@ scorecard: ## count what each kind of user gets in an outage, and what the sourc
 clients: ## install packages, images and models with real clients through mirrors, in each outage; needs root; CASE=… picks downloads
 	for clients in package-clients docker helm moto; do scripts/install-$$clients || exit; done
 	EDGECACHE_TEST_SERVERS=all $(GO) test -C e2e/clients -vet=off -count=1 -v -timeout 1h -parallel 1 -run '^TestPackages' -packages -isolate -downloads='$(CASE)' $(ARGS)
+
+nacos: ## start Spring Boot and the clients for Java, Go, Python and Node.js while a real Nacos is cut off
+	for part in nacos nacos-client nacos-sdks spring; do scripts/install-$$part || exit; done
+	EDGECACHE_TEST_SERVERS=all $(GO) test ./registry/nacos -vet=off -count=1 -v -timeout 1h -run '^TestNewProcesses' -all-clients $(ARGS)
 
 fleet: ## measure three members and LEAVES (50) leaves as real processes, some behind NAT and far away; needs root
 	$(GO) test ./e2e/fleet -vet=off -count=1 -v -timeout 1h -fleet -leaves=$(LEAVES) $(ARGS)

@@ -95,6 +95,8 @@ nacos:                # for clients of Nacos
   namespace: public   # where clients find the registries of other types than nacos
   group: DEFAULT_GROUP
   proxy: off          # the registry whose Nacos gets registrations and requests for configurations; on: the only one
+  keep_configs: false # keep each client's last configurations for an outage
+  handover: 27s       # how long after SIGTERM the clients' instances may stay in Nacos
 
 cache:                # live; each registry may set these keys for itself, except memory and negative_share
   memory: 256MiB              # for entries; the process needs more

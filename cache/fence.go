@@ -90,6 +90,9 @@ func (f *fence) apply(inv *registry.Invalidation, from origin) (a registry.Appli
 		told = f.peers.tellable(us, inv)
 	}
 	f.notifyFollowers(us, inv, told, f.peers.authorOf(inv, from))
+	if f.opts.Invalidated != nil {
+		f.opts.Invalidated(inv)
+	}
 	return a, directory
 }
 

@@ -44,6 +44,10 @@ type Options struct {
 	// Refusal returns an error while the origin of a mirror refuses the credential for all clients.
 	// It serves only the status, and must not wait. It may be nil.
 	Refusal func(mirror string) error `yaml:"-"`
+
+	// Invalidated hears of each invalidation before it is logged, for copies that are kept outside the
+	// cache. It must neither keep nor change inv. It may be nil.
+	Invalidated func(inv *registry.Invalidation) `yaml:"-"`
 }
 
 // A Policy says how long answers may be served. Each registry may override any

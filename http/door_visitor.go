@@ -2,6 +2,7 @@ package http
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -64,6 +65,12 @@ func (v *visitor) Screening(in string) registry.Screening {
 	return registry.ScreeningOf(v.server.filters(), in)
 }
 
+func (v *visitor) Rewrites(in string) bool {
+	return slices.ContainsFunc(v.server.filters(), func(f registry.NamedFilter) bool {
+		return f.Rewriter != nil && registry.MatchAny(f.Registries, in)
+	})
+}
+
 func (v *visitor) Document(rec *registry.Record, version int) ([]byte, error) {
 	document, _, _, err := v.server.reader.document(v, rec, version)
 	return document, err
@@ -113,12 +120,16 @@ func (v *visitor) Hold() (allowed context.Context, release func(), err error) {
 	}, nil
 }
 
-func (v *visitor) Replaced(keys []registry.Key) {
+func (v *visitor) Replaced(keys []registry.Key) { v.invalidate(registry.ModeHard, keys) }
+
+func (v *visitor) Doubted(keys []registry.Key) { v.invalidate(registry.ModeSoft, keys) }
+
+func (v *visitor) invalidate(mode registry.Mode, keys []registry.Key) {
 	var changed []registry.Selector
 	for _, key := range keys {
 		changed = append(changed, registry.Selector{Key: key})
 	}
-	_ = v.server.invalidateAll(registry.ModeHard, changed, "a write by "+v.addr.String(), &audit.Entry{}) // the write has happened all the same
+	_ = v.server.invalidateAll(mode, changed, "a write by "+v.addr.String(), &audit.Entry{}) // the write has happened all the same
 }
 
 func (v *visitor) Unfiltered(ctx context.Context, key registry.Key) (*registry.Record, error) {

@@ -16,6 +16,8 @@ func TestTheSectionNacosIsChecked(t *testing.T) {
 		{on + "a", "{name: a, type: consul}", "the name of a registry of type nacos expected"},
 		{on + "a", "{name: a, type: nacos, tls: {cert: c.pem, key: k.pem}}", "would speak for every client"},
 		{"proxy: on", one, "it needs nacos.listen"},
+		{"keep_configs: true", one, "it needs nacos.proxy"},
+		{"handover: -1s", one, "0s or more expected"},
 		{`listen: ":65000"`, one, "a port up to 64535"},
 		{`group: "*"`, one, "the name of one group expected"},
 		{"tls: {cert: c.pem}", one, "together or not at all"},

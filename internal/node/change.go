@@ -152,7 +152,7 @@ func (n *Node) takeOver(ctx context.Context, c *change, opened sources) error {
 	var places *nacosface.Places
 	through, err := n.newUpstream(cfg, opened)
 	if err == nil {
-		places, err = nacosPlaces(cfg)
+		places, err = n.nacosPlaces(cfg, opened)
 	}
 	if err == nil {
 		err = n.serveMirrors(n.mirrorSetups(cfg, opened), func() error { return n.reloadPortsAndCache(ctx, cfg, opened) })

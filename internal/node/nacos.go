@@ -2,31 +2,54 @@ package node
 
 import (
 	"cmp"
+	"os"
 	"slices"
 
 	"github.com/edgecache/edgecache/internal/config"
+	"github.com/edgecache/edgecache/internal/nacos/kept"
 	"github.com/edgecache/edgecache/internal/nacos/nacosface"
+	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/nacos"
 )
 
+// keptFolder is where the data directory has the configurations of Nacos.
+const keptFolder = "nacos-configs"
+
 // newNacos makes the server for clients of Nacos, if the configuration has one.
 func (n *Node) newNacos(cfg *config.Config) error {
-	o := cfg.Nacos
+	o, dir := cfg.Nacos, cfg.InDataDir(keptFolder)
+	if !o.KeepConfigs {
+		if err := os.RemoveAll(dir); err != nil {
+			n.log.Warn("nacos.keep_configs is off, but its copies cannot be erased", "err", err)
+		}
+	}
 	if o.Listen == "" {
 		return nil
 	}
-	places, err := nacosPlaces(cfg)
+	places, err := n.nacosPlaces(cfg, n.sources)
 	if err != nil {
 		return err
 	}
-	n.nacos = nacosface.New(o, n.server.Door("nacos", o.Listen, o.TLS.Cert != ""), places, n.log)
+	var store *kept.Store
+	if o.KeepConfigs {
+		store = kept.Open(dir, mirrorKey(cfg.Node.DataDir, n.log), places.Proxy.KeepFor, n.log)
+		n.onClose(store.Close)
+	}
+	n.nacos = nacosface.New(o, n.server.Door("nacos", o.Listen, o.TLS.Cert != ""), places, store, n.log)
 	n.onClose(n.nacos.Close)
 	return nil
 }
 
+// tellNacos is called only once the cache is open, and the server for clients of Nacos is made before.
+func (n *Node) tellNacos(inv *registry.Invalidation) {
+	if n.nacos != nil {
+		n.nacos.Invalidated(inv)
+	}
+}
+
 // nacosPlaces returns where clients of Nacos find the registries, and who gets
 // their other requests.
-func nacosPlaces(c *config.Config) (*nacosface.Places, error) {
+func (n *Node) nacosPlaces(c *config.Config, opened sources) (*nacosface.Places, error) {
 	p := &nacosface.Places{Registries: placesOf(c)}
 	r, err := c.ProxiedNacos()
 	if r == nil || err != nil {
@@ -42,7 +65,8 @@ func nacosPlaces(c *config.Config) (*nacosface.Places, error) {
 		addresses = append(addresses, nacosface.Address(s))
 	}
 	secure, err := o.TLS.Config()
-	p.Proxy, p.Proxied = nacosface.NewUpstream(addresses, secure), r.Name
+	p.Proxy, p.Proxied = nacosface.NewUpstream(addresses, secure, n.shared(opened, r.Name)), r.Name
+	p.Proxy.Sharing, p.Proxy.KeepFor = sharingSecrets(c), *cmp.Or(r.StaleIfError, &c.Cache.StaleIfError)
 	for _, other := range c.Registries {
 		if of, ok := other.Options.(*nacos.Options); ok && slices.Equal(of.Address, o.Address) {
 			p.Proxy.Registries = append(p.Proxy.Registries, other.Name)

@@ -59,6 +59,9 @@ func Serve(ctx context.Context, o Options, hangups <-chan os.Signal) error {
 	n.follow(ctx, hangups)
 	n.tellSystemd(daemon.SdNotifyStopping)
 	err = errors.Join(n.drain(), n.Close())
+	if n.nacos != nil {
+		n.nacos.AwaitHandover() // last, so that a supervisor which kills the process meanwhile harms nothing else
+	}
 	n.log.Info("stopped")
 	return err
 }

@@ -39,6 +39,7 @@ func (n *Node) cacheOptions(cfg *config.Config, regs []cache.Registry) cache.Opt
 	o := cfg.Cache
 	o.Registries, o.Node, o.ReadyAfter = regs, cfg.Node.Name, cfg.Node.ReadyAfter
 	o.Logger, o.Trace, o.Respell, o.Refusal = n.log, n.tracing.trace, n.mirrors.respell, n.mirrors.refusal
+	o.Invalidated = n.tellNacos
 	if h := n.inherited.Load(); h != nil {
 		o.Policy = h.Policy
 	}

@@ -198,7 +198,7 @@ func TestSpringAIAlibabaMovesInAsItsPageSays(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		at, _ := springNode(t, dir, fmt.Sprintf("127.0.0.1:%d", dead), more, "nacos.proxy=off")
+		at, _ := springNode(t, dir, fmt.Sprintf("127.0.0.1:%d", dead), more, "nacos.proxy=off", "nacos.keep_configs=false")
 		ai := jvm.AI(t, loginAt(at.Nacos))
 		for i, want := range before {
 			if got := said(ai, reads[i]); !reflect.DeepEqual(got, want) {

@@ -32,7 +32,7 @@ type faceLab struct {
 const faceToken = "token-of-the-app"
 
 func newFaceLab(t *testing.T) *faceLab {
-	l := &faceLab{jvm: nacosclient.Start(t, nacosclient.Newest), realGroup: newGroup(t)}
+	l := &faceLab{realGroup: newGroup(t)}
 	var ports [2]int
 	for i := range ports {
 		var err error
@@ -50,10 +50,9 @@ store: {min_free: 0%%}
 cache: {recheck: {min: 100ms, max: 300ms}, empty: {grace: 1s}}
 http: {listen: "127.0.0.1:0", tokens: [{name: app, sha256: "%x", scopes: [read, write]}]}
 admin: {listen: "127.0.0.1:0"}
-nacos: {listen: %q, proxy: "on"}
+nacos: {listen: %q, proxy: "on", keep_configs: true}
 registries: [{name: nacos, type: nacos, address: %q, group: "*", transport: grpc, username: %s, password: %s}]`,
 		filepath.Join(t.TempDir(), "data"), sha256.Sum256([]byte(faceToken)), l.listen, l.relays[0].Address, reader, readerPassword)
-	l.startNode()
 	return l
 }
 
@@ -140,6 +139,8 @@ func (l *faceLab) publishes(config *nacosclient.Client, heard nacosclient.Listen
 
 func TestTheJavaClientUsesANodeInPlaceOfNacos(t *testing.T) {
 	l := newFaceLab(t)
+	l.jvm = nacosclient.Start(t, nacosclient.Newest)
+	l.startNode()
 	admin, heard := l.as(administrator, administratorPassword), nacosclient.Listener{Name: "a"}
 	provider, consumer, config := l.jvm.Naming(t, admin), l.jvm.Naming(t, l.as(reader, readerPassword)), l.jvm.Config(t, admin)
 	pushed := func(into any) error { return consumer.Heard(into, heard) }

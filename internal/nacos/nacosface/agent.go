@@ -72,7 +72,7 @@ func (c *call) unchanged(out *registry.Result) bool {
 
 // cardOfNacos lets Nacos answer a request for a card that the node does not hold.
 func (c *call) cardOfNacos(request fields) (fields, error) {
-	a, err := c.forward(payload("QueryAgentCardRequest", request), door.Read)
+	a, err := c.forward(c.ctx, payload("QueryAgentCardRequest", request), door.Read)
 	if err != nil {
 		return nil, err
 	}

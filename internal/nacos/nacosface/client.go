@@ -55,7 +55,8 @@ type client struct {
 	holding sync.Mutex        // protects rights
 	rights  map[string]*right // by purpose
 
-	linking  sync.Mutex           // held while the link is opened; protects unlinked
+	linking  sync.Once
+	linked   chan struct{}        // closed when the attempt has set the fields below
 	link     atomic.Pointer[link] // nil: it has needed none, or got none
 	unlinked error                // why it got none
 }
@@ -74,7 +75,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	s, from := l.server, raw.RemoteAddr().String()
 	cl := &client{Conn: raw, server: s, from: addrOf(from), id: fmt.Sprintf("%d_%s", time.Now().UnixMilli(), from)}
 	cl.rights, cl.follower = map[string]*right{}, follower{client: cl, wake: make(chan struct{}, 1), subs: map[service]*subscription{}}
-	cl.waits = rate.NewLimiter(rate.Every(waitsEvery), waitsInARow)
+	cl.waits, cl.linked = rate.NewLimiter(rate.Every(waitsEvery), waitsInARow), make(chan struct{})
 	cl.ctx, cl.cancel = context.WithCancel(s.base)
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -41,7 +41,11 @@ func TestTheGoClientSeesAnOutageAndDoesNotGoRound(t *testing.T) {
 func TestTheGoClientRegistersAgainIfItsLoginFellIntoTheOutage(t *testing.T) {
 	t.Parallel()
 	nacos := startNacos(t, withWriter)
-	c := start(t, setup{proxy: nacos}).dialGo("pending")
+	n := start(t, setup{proxy: nacos})
+	must(t, nacos.Break(nacostest.Refuse))
+	n.logsIn("pass:word", " 10")
+	must(t, nacos.Break(nacostest.None))
+	c := n.dialGo("")
 	c.gets("InstanceRequest", registration, "InstanceResponse 403")
 	c.hears("ConnectResetRequest")
 	testkit.Until(t, "Nacos has forgotten the connection", func() bool { return nacos.Connections() == 0 })

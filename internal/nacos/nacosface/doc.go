@@ -7,7 +7,10 @@
 //
 // A [client] is one connection over gRPC. Its [follower] pushes the services to which
 // it has subscribed. Its [link] is its own connection to Nacos, for what the node
-// passes on. The face keeps nothing that a client could not tell it again: whenever
+// passes on. A connection has nothing that its client could not tell it again: whenever
 // rights change, a link breaks or Nacos returns, the client has to connect anew, and then
 // repeats its subscriptions and registrations by itself.
+//
+// Configurations are no records of the cache, because only their readers' credentials can
+// fetch them. Package kept has their last copies, and [call.keyOf] decides who gets one.
 package nacosface

@@ -69,6 +69,9 @@ func (c *call) subscribe(body []byte) (fields, error) {
 	f := &c.client.follower
 	if !q.Subscribe {
 		f.remove(q.service)
+		if _, err := c.places.sources(registry.KindService, q.Namespace, q.GroupName); c.leavesToNacos(err) {
+			return nil, err
+		}
 		return fields{}, nil
 	}
 	hosts, err := c.lookup(q.service, false)

@@ -10,6 +10,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -20,7 +21,9 @@ import (
 	httpd "github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/http/audit"
 	"github.com/edgecache/edgecache/http/face/facetest"
+	"github.com/edgecache/edgecache/internal/nacos/kept"
 	"github.com/edgecache/edgecache/internal/nacos/nacosface"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/nacos/nacostest"
@@ -42,6 +45,7 @@ type setup struct {
 	// list of names, which would prove a name absent until the node hears that it was put.
 	fill   func(fakes map[string]*registrytest.Fake)
 	proxy  *nacostest.Server
+	kept   *kept.Store
 	tokens []httpd.Token
 	grace  time.Duration // empty.grace; 0: the default
 	change func(*httpd.Options, *nacosface.Options)
@@ -106,10 +110,11 @@ func start(t *testing.T, s setup) *node {
 	})
 	must(t, err)
 	t.Cleanup(func() { must(t, n.port.Close()) })
-	n.Server = nacosface.New(o, n.port.Door("nacos", o.Listen, o.TLS.Cert != ""), &nacosface.Places{Registries: n.places, Proxy: upstream(s.proxy), Proxied: "r"}, slog.Default())
+	n.Server = nacosface.New(o, n.port.Door("nacos", o.Listen, o.TLS.Cert != ""), &nacosface.Places{Registries: n.places, Proxy: upstream(s.proxy), Proxied: "r"}, s.kept, slog.Default())
 	must(t, n.Open())
 	t.Cleanup(func() {
 		n.Close()
+		n.AwaitHandover()
 		if left := n.port.Stats().Waiters; left != 0 {
 			t.Errorf("%d places of waiters are still taken", left)
 		}
@@ -120,6 +125,9 @@ func start(t *testing.T, s setup) *node {
 func (n *node) openCache(s setup) {
 	o := cache.Defaults()
 	o.Node, o.Recheck.Min, o.Recheck.Max = "edge", 10*time.Millisecond, 50*time.Millisecond
+	if s.kept != nil {
+		o.Invalidated = func(inv *registry.Invalidation) { n.Invalidated(inv) }
+	}
 	o.Empty.Grace = cmp.Or(s.grace, o.Empty.Grace)
 	for _, p := range n.places {
 		source := s.sources[p.Registry]
@@ -148,9 +156,26 @@ func upstream(s *nacostest.Server) *nacosface.Upstream {
 		return nil
 	}
 	both := nacosface.Options{Listen: strings.TrimPrefix(s.Address(), "http://")}.Addresses()
-	u := nacosface.NewUpstream([]nacosface.Address{{URL: s.Address() + "/nacos", GRPC: both[1]}}, nil).Within(testkit.Patience)
-	u.Registries = []string{"r", "nacos"}
+	u := nacosface.NewUpstream([]nacosface.Address{{URL: s.Address() + "/nacos", GRPC: both[1]}}, nil, outbound.Shared{}).Within(testkit.Patience)
+	u.Registries, u.KeepFor = []string{"r", "nacos"}, time.Hour
 	return u
+}
+
+// passTo gives the node a Nacos whose servers speak only HTTP.
+func (n *node) passTo(servers ...http.HandlerFunc) (all []nacosface.Address) {
+	for _, handler := range servers {
+		web := httptest.NewServer(handler)
+		n.t.Cleanup(web.Close)
+		all = append(all, nacosface.Address{URL: web.URL})
+	}
+	n.passWithin(testkit.Patience, all)
+	return all
+}
+
+func (n *node) passWithin(patience time.Duration, to []nacosface.Address) {
+	u := nacosface.NewUpstream(to, nil, outbound.Shared{}).Within(patience)
+	u.Registries, u.KeepFor = []string{"r"}, time.Hour
+	n.Move(&nacosface.Places{Registries: n.places, Proxy: u, Proxied: "r"})
 }
 
 func (n *node) audit(e audit.Entry) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -14,14 +15,11 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry/nacos/rpc"
 )
 
 const (
-	// linkTimeout is how long Nacos may take to accept a connection or a login. The
-	// Java client waits 3 s for its answer.
-	linkTimeout = 2500 * time.Millisecond
-
 	// beat is the time between two signs of life that a link asks for, as the Java
 	// client does. Nacos may take twice as long for one.
 	beat = 5 * time.Second
@@ -40,6 +38,9 @@ type link struct {
 	channel *grpc.ClientConn
 	ctx     context.Context // ends with the link
 	cancel  context.CancelFunc
+	untie   func() bool // lets it outlast its client
+
+	subscriber atomic.Pointer[call] // the latest subscription that Nacos has got
 
 	sending sync.Mutex // protects the stream's sending side
 	stream  grpc.ClientStream
@@ -48,26 +49,34 @@ type link struct {
 	registered  map[subject][]hostPort // what Nacos ties to the link
 }
 
+var errSilent = errors.New("it does not answer")
+
 // linkTo returns the client's link, and opens it if there is none. A connection has only
-// one attempt. After a failure the client has to connect anew, because it repeats its
-// registrations only then.
-func (cl *client) linkTo(u *Upstream) (*link, error) {
-	cl.linking.Lock()
-	defer cl.linking.Unlock()
+// one attempt, which outlasts the request. After a failure the client has to connect anew,
+// because it repeats its registrations only then.
+func (cl *client) linkTo(ctx context.Context, u *Upstream) (*link, error) {
+	cl.linking.Do(func() { cl.server.links.Go(func() { cl.runLink(u) }) })
+	select {
+	case <-cl.linked:
+	case <-ctx.Done():
+		return nil, errSilent
+	}
 	if l := cl.link.Load(); l != nil {
 		return l, l.ctx.Err()
 	}
-	if cl.unlinked != nil {
-		return nil, cl.unlinked
-	}
-	l, err := cl.openAny(u)
-	if cl.unlinked = err; err != nil {
-		cl.server.running.Go(cl.awaitNacos)
-		return nil, err
-	}
+	return nil, cl.unlinked
+}
+
+func (cl *client) runLink(u *Upstream) {
+	l, err := cl.openAny(u, !u.silent.Load())
 	cl.link.Store(l)
-	cl.server.running.Go(func() { cl.keep(l) })
-	return l, nil
+	cl.unlinked = err
+	close(cl.linked)
+	if err != nil {
+		cl.awaitNacos()
+	} else {
+		cl.keep(l)
+	}
 }
 
 // awaitNacos makes a client without a link connect anew, as soon as Nacos answers.
@@ -81,22 +90,35 @@ func (cl *client) awaitNacos() {
 		if u == nil {
 			return
 		}
-		if l, err := cl.openAny(u); err == nil {
+		if l, err := cl.openAny(u, true); err == nil {
 			l.close()
 			return
 		}
 	}
 }
 
-// openAny opens a link to the first server that accepts it.
-func (cl *client) openAny(u *Upstream) (l *link, err error) {
-	deadline := time.Now().Add(u.timeout)
-	first := int(cl.server.turn.Add(1) % uint32(len(u.Servers))) // so that the clients are spread over the servers
-	for i := range u.Servers {
-		attempt, cancel := context.WithTimeout(cl.ctx, time.Until(deadline)/time.Duration(len(u.Servers)-i))
-		l, err = cl.openLink(attempt, u, u.Servers[(first+i)%len(u.Servers)])
-		if cancel(); err == nil {
-			break
+// openAny opens a link to the first server that accepts it. A quick round gets past a server that hangs.
+// If it is patient, a second round allows for servers that are all slow.
+func (cl *client) openAny(u *Upstream, patient bool) (l *link, err error) {
+	servers := outbound.NewServers(len(u.Servers)) // of its own, so that the clients are spread over the servers
+	servers.Use(int(cl.server.turn.Add(1) % uint32(len(u.Servers))))
+	round := func(limit time.Duration) (timedOut bool) {
+		ctx, cancel := context.WithTimeout(cl.ctx, limit)
+		defer cancel()
+		servers.Try(ctx, func(share context.Context, at int) bool {
+			l, err = cl.openLink(share, u, u.Servers[at])
+			timedOut = timedOut || share.Err() != nil
+			return err == nil
+		})
+		return err != nil && timedOut
+	}
+	silent := patient && len(u.Servers) == 1 || round(u.timeout)
+	if silent && patient {
+		silent = round(silentAfter * u.timeout * time.Duration(len(u.Servers)))
+	}
+	if cl.ctx.Err() == nil {
+		if u.silent.Store(silent); err != nil {
+			u.failed.Store(time.Now().UnixNano())
 		}
 	}
 	return l, err
@@ -115,7 +137,8 @@ func (cl *client) openLink(ctx context.Context, u *Upstream, to Address) (*link,
 		return nil, err
 	}
 	l := &link{to: u, channel: channel, registered: map[subject][]hostPort{}}
-	l.ctx, l.cancel = context.WithCancel(cl.ctx)
+	l.ctx, l.cancel = context.WithCancel(context.WithoutCancel(cl.ctx))
+	l.untie = context.AfterFunc(cl.ctx, l.cancel)
 	stop := context.AfterFunc(ctx, l.cancel)
 	err = l.introduce(forNacos(cl.setup.Load(), ""))
 	if !stop() {
@@ -129,9 +152,6 @@ func (cl *client) openLink(ctx context.Context, u *Upstream, to Address) (*link,
 }
 
 func (l *link) introduce(setup *rpc.Payload) (err error) {
-	if err := l.check(l.ctx, "ServerCheckRequest"); err != nil {
-		return err
-	}
 	if l.stream, err = l.channel.NewStream(l.ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, rpc.MethodStream); err != nil {
 		return err
 	}
@@ -184,8 +204,19 @@ func (l *link) send(p *rpc.Payload) {
 }
 
 func (l *link) close() {
+	l.untie()
 	l.cancel()
 	_ = l.channel.Close() // it ends all calls
+}
+
+// accept confirms the push of a service, because the node cannot tell the client's confirmation from those of
+// its own pushes. It returns false if a new filter forbids the subscription.
+func (l *link) accept(push *rpc.Payload) bool {
+	var q struct{ RequestID string }
+	_ = json.Unmarshal(push.Body, &q) // without its ID, Nacos repeats the push
+	l.send(success("NotifySubscriberResponse", fields{"requestId": q.RequestID}))
+	c := l.subscriber.Load()
+	return c == nil || c.seesAll()
 }
 
 // keep runs a link. When that ends, Nacos has forgotten the client, which then has to
@@ -197,6 +228,9 @@ func (cl *client) keep(l *link) {
 		for {
 			p := &rpc.Payload{}
 			if l.stream.RecvMsg(p) != nil || p.Kind == "ConnectResetRequest" { // which names a server of Nacos, and no node
+				return
+			}
+			if p.Kind == "NotifySubscriberRequest" && !l.accept(p) {
 				return
 			}
 			if p.Kind != "SetupAckRequest" {

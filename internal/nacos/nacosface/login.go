@@ -1,13 +1,12 @@
 package nacosface
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
-	"io"
 	"net/http"
 	"net/url"
 	"strings"
+	"time"
 )
 
 // These say after how many seconds a client logs in again.
@@ -15,9 +14,6 @@ const (
 	tokenLife = 18000
 	shortLife = 10 // if Nacos has given no token
 )
-
-// pendingToken takes the place of Nacos's access token while Nacos cannot be reached.
-const pendingToken = "pending"
 
 // A session is the answer to a login.
 type session struct {
@@ -32,38 +28,70 @@ type session struct {
 // no token of its own, the client can read all the same, and soon logs in again.
 func (c *call) login(r *http.Request) (any, error) {
 	s, guarded := session{TokenTTL: tokenLife, Username: r.Form.Get("username")}, c.server.door.Guarded()
-	if u, err := c.proxy(); err == nil && c.theirs != "" {
-		switch status := u.login(c.ctx, strings.TrimPrefix(r.URL.Path, contextPath), c.theirs, &s); {
-		case status == http.StatusOK:
-		case status == http.StatusNotFound || status == http.StatusNotImplemented: // the client tries an older path
-			return nil, refuse(status, "Nacos has no login at this path")
-		case status <= http.StatusInternalServerError && !guarded:
-			return nil, refuse(status, "Nacos refuses the login; its right user and password expected")
-		case status <= http.StatusInternalServerError:
-			s.AccessToken, s.TokenTTL = "", shortLife
+	if _, err := c.proxy(); err == nil && c.theirs != "" {
+		switch a := c.awaitLogin(strings.TrimPrefix(r.URL.Path, contextPath), s.Username); {
+		case a == nil: // an error would keep the Python client from reading what the node has
+			c.places.Proxy.failed.Store(time.Now().UnixNano())
+			s.AccessToken, s.TokenTTL = c.lastLogin(s.Username).Token, shortLife
+		case a.Status == http.StatusOK:
+			_ = json.Unmarshal(a.Body, &s) // logIn has read it
+		case lacksLogin(a): // the client tries an older path
+			return nil, refuse(a.Status, "Nacos has no login at this path")
+		case !guarded:
+			return nil, refuse(a.Status, "Nacos refuses the login; its right user and password expected")
 		default:
-			s.AccessToken, s.TokenTTL = pendingToken, shortLife
+			s.TokenTTL = shortLife
 		}
+	} else if !guarded {
+		s.AccessToken = "none"
 	}
 	if guarded {
 		s.AccessToken = strings.TrimSuffix(c.ours+secretEnd+s.AccessToken, secretEnd)
 	}
-	s.AccessToken = cmp.Or(s.AccessToken, "none")
 	return s, nil
 }
 
-// login logs the user of s in at Nacos, and returns the status of the answer.
-func (u *Upstream) login(ctx context.Context, path, password string, s *session) (status int) {
-	ctx, cancel := context.WithTimeout(ctx, u.timeout)
-	defer cancel()
-	resp, err := u.send(ctx, http.MethodPost, path, http.Header{"Content-Type": {"application/x-www-form-urlencoded"}},
-		url.Values{"username": {s.Username}, "password": {password}})
-	if err != nil {
-		return http.StatusBadGateway
+func lacksLogin(a *reply) bool {
+	return a.Status == http.StatusNotFound || a.Status == http.StatusGone || a.Status == http.StatusNotImplemented
+}
+
+// awaitLogin returns Nacos's answer to a login, or nil if there is none. It is impatient
+// only if it has a valid token, or if an earlier client has waited in vain.
+func (c *call) awaitLogin(path, user string) *reply {
+	u, began := c.places.Proxy, time.Now()
+	patient := !u.silent.Load() && began.After(c.lastLogin(user).End)
+	patience := u.timeout
+	if patient {
+		patience *= silentAfter
 	}
-	defer resp.Body.Close()
-	if resp.StatusCode == http.StatusOK && (json.NewDecoder(io.LimitReader(resp.Body, 64<<10)).Decode(s) != nil || s.AccessToken == "") {
-		return http.StatusBadGateway
+	select {
+	case r := <-c.server.detach(func(ctx context.Context) (*reply, error) { return c.logIn(ctx, path, user) }):
+		return r.reply
+	case <-time.After(patience):
+	case <-c.ctx.Done():
 	}
-	return resp.StatusCode
+	if patient && time.Since(began) >= u.timeout {
+		u.silent.Store(true)
+	}
+	return nil
+}
+
+func (c *call) logIn(ctx context.Context, path, user string) (*reply, error) {
+	asked := time.Now()
+	a, err := c.send(ctx, &webRequest{method: http.MethodPost, path: path,
+		header: http.Header{"Content-Type": {"application/x-www-form-urlencoded"}}, form: url.Values{"username": {user}, "password": {c.theirs}}})
+	if c.server.showsOutage(result{a, err}) {
+		return nil, errUnanswered
+	}
+	c.places.Proxy.silent.Store(false)
+	switch s := (session{TokenTTL: tokenLife}); {
+	case lacksLogin(a):
+	case a.Status != http.StatusOK:
+		c.keepLogin(user, nil, asked)
+	case json.Unmarshal(a.Body, &s) != nil || s.AccessToken == "":
+		return nil, errUnanswered
+	default:
+		c.keepLogin(user, &s, asked)
+	}
+	return a, nil
 }

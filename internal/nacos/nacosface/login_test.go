@@ -55,6 +55,6 @@ func TestNacosGetsItsPartOfThePasswordAndIsNotNeededToRead(t *testing.T) {
 	}
 	heardNo(t, nacos, "app-secret")
 	must(t, nacos.Break(nacostest.Refuse))
-	open.logsIn("pass:word", "pending 10")
-	guarded.logsIn("app-secret:pass:word", "app-secret:pending 10")
+	open.logsIn("pass:word", " 10")
+	guarded.logsIn("app-secret:pass:word", "app-secret 10")
 }

@@ -81,10 +81,20 @@ func (c *call) query(body []byte) (fields, error) {
 // It is never pushed, because the subscriber may know better.
 func (c *call) lookup(s service, healthyOnly bool) (json.RawMessage, error) {
 	hosts, _, err := c.hosts(s, healthyOnly)
-	if _, down := errors.AsType[*registry.LookupError](err); down && c.unlisted(s) {
+	if _, down := errors.AsType[*registry.LookupError](err); down && (isDead(err) || s.isDubbos()) && c.unlisted(s) {
 		return json.RawMessage("[]"), nil
 	}
 	return hosts, err
+}
+
+// isDead tells a Nacos that refuses or fails from one that is only slow, and may have new services.
+func isDead(err error) bool {
+	return errors.Is(err, registry.ErrRegistryFailed) && !errors.Is(err, registry.ErrRateLimited)
+}
+
+// isDubbos reports whether Dubbo asks for the name at its start, whether it exists or not.
+func (s *service) isDubbos() bool {
+	return s.ServiceName == "Dubbo-Nacos-Test" || strings.HasPrefix(s.ServiceName, "providers:")
 }
 
 // hosts returns the instances of a service as JSON. As in Nacos, a service that does
@@ -203,7 +213,7 @@ func (c *call) list(body []byte) (fields, error) {
 // page returns the count of all services, and the names of a page in the given field.
 func (c *call) page(q listQuery, field string) (fields, error) {
 	if q.Selector != "" {
-		return nil, refuse(http.StatusBadRequest, "a list without a selector expected")
+		return nil, unserved("a list without a selector expected")
 	}
 	if err := c.checkListed(q.Namespace, q.GroupName); err != nil {
 		return nil, err

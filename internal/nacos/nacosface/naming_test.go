@@ -130,3 +130,18 @@ func TestBadRequestsAreRefusedInTheirOwnType(t *testing.T) {
 	c.gets("LockOperationRequest", object{}, "ErrorResponse 302")
 	c.gets("HealthCheckRequest", object{}, "")
 }
+
+func TestASlowNacosProvesNoAbsence(t *testing.T) {
+	t.Parallel()
+	p := place("r", "", "DEFAULT_GROUP")
+	p.Nacos = true
+	n := start(t, setup{places: []nacosface.Place{p}, fill: func(fakes map[string]*registrytest.Fake) { fakes["r"].Put("web", at(1)) }})
+	c, late := n.dial(""), &registry.UpstreamError{Timeout: true, Err: errors.New("late")}
+	c.lists(object{"pageSize": 9}, "{1 [web]}")
+	n.fakes["r"].SetError(late)
+	n.fakes["r"].DropWatches(late)
+	testkit.Until(t, "a service that may be new gives an error", func() bool {
+		return summary(c.Ask("ServiceQueryRequest", object{"serviceName": "new"})) == "QueryServiceResponse 504"
+	})
+	c.queries("Dubbo-Nacos-Test", "Dubbo-Nacos-Test")
+}

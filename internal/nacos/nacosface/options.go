@@ -7,6 +7,7 @@ import (
 	"net"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/edgecache/edgecache/internal/netio/door"
 )
@@ -27,10 +28,18 @@ type Options struct {
 	Namespace string   `yaml:"namespace"` // of the registries that are no Nacos
 	Group     string   `yaml:"group"`     // of their services
 	Proxy     string   `yaml:"proxy"`     // off, on, or the name of a registry
+
+	KeepConfigs bool          `yaml:"keep_configs"` // for an outage
+	Handover    time.Duration `yaml:"handover"`     // how long after Drain the instances of clients may stay in Nacos
 }
 
+// defaultHandover ends before Kubernetes kills a pod.
+const defaultHandover = 27 * time.Second
+
 // Defaults returns the options of a configuration that does not mention them.
-func Defaults() Options { return Options{Namespace: publicSpace, Group: defaultGroup, Proxy: ProxyOff} }
+func Defaults() Options {
+	return Options{Namespace: publicSpace, Group: defaultGroup, Proxy: ProxyOff, Handover: defaultHandover}
+}
 
 // Validate returns all mistakes at once. Each begins with its key.
 func (o Options) Validate() error {
@@ -51,6 +60,12 @@ func (o Options) Validate() error {
 	}
 	if o.Listen == "" && o.Proxy != ProxyOff {
 		bad("proxy: it needs nacos.listen")
+	}
+	if o.KeepConfigs && o.Proxy == ProxyOff {
+		bad("keep_configs: it needs nacos.proxy")
+	}
+	if o.Handover < 0 {
+		bad("handover: %s: 0s or more expected", o.Handover)
 	}
 	return errors.Join(errs...)
 }

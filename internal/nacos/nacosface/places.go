@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -81,10 +80,10 @@ func (p *Places) sources(kind registry.Kind, namespace, group string) ([]source,
 	case p.Unknown:
 		return []source{{}}, nil // the cache says why it has no answer
 	case len(out) == 0 && kind == registry.KindService:
-		return nil, refuse(http.StatusBadRequest, "no registry of this node has the services of the group %.100q in the namespace %.100q; "+
+		return nil, unserved("no registry of this node has the services of the group %.100q in the namespace %.100q; "+
 			"add one of type nacos, or set nacos.namespace and nacos.group", group, namespace)
 	case len(out) == 0:
-		return nil, refuse(http.StatusBadRequest, "no registry of this node is of the kind %s in the namespace %.100q; add one, or set nacos.namespace", kind, namespace)
+		return nil, unserved("no registry of this node is of the kind %s in the namespace %.100q; add one, or set nacos.namespace", kind, namespace)
 	case all: // the cache then resolves the name as for every other protocol
 		return []source{{}}, nil
 	}

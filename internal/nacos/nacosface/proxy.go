@@ -1,54 +1,18 @@
 package nacosface
 
 import (
+	"bytes"
 	"context"
-	"crypto/tls"
 	"encoding/json"
 	"net/http"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/netio/door"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry/nacos/rpc"
 )
-
-// passTimeout is how long Nacos may take for a request over gRPC.
-const passTimeout = 30 * time.Second
-
-// An Upstream is the Nacos that gets what the node does not answer. It has no
-// credentials, so the node cannot lend its own to a client.
-type Upstream struct {
-	Servers []Address
-	TLS     *tls.Config
-	// Registries are those that read from this Nacos.
-	Registries []string
-
-	timeout time.Duration // for a connection, a login, or until a write shows; tests lengthen it
-	web     *outbound.Pool
-	first   atomic.Uint32 // the server that HTTP tries first
-}
-
-// An Address is that of one server.
-type Address struct {
-	URL  string // of its HTTP API
-	GRPC string // host and port
-	TLS  bool
-}
-
-// NewUpstream returns a Nacos with at least one server.
-func NewUpstream(servers []Address, secure *tls.Config) *Upstream {
-	return &Upstream{Servers: servers, TLS: secure, timeout: linkTimeout, web: outbound.NewPool(outbound.Transport(outbound.TransportOptions{TLS: secure}))}
-}
-
-// closeIdle may be called on nil.
-func (u *Upstream) closeIdle() {
-	if u != nil {
-		u.web.CloseIdleConnections()
-	}
-}
 
 // proxy returns the Nacos to which the caller may send requests. Refusals have the
 // code 403, because with any other the Java client takes a configuration for missing.
@@ -76,11 +40,18 @@ func (c *call) pass(p *rpc.Payload, scope string) (*rpc.Payload, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c.forward(p, scope)
+	if p.Kind == "ConfigQueryRequest" && c.places.Proxy != nil {
+		a, err := c.readConfig(c.ctx, configOfRPC(forNacos(p, c.theirs)), c.overRPC(p))
+		if err != nil {
+			return nil, err
+		}
+		return &rpc.Payload{Kind: a.Kind, Body: a.Body}, nil
+	}
+	return c.forward(c.ctx, p, scope)
 }
 
 // forward is pass for a request that the token's rules allow.
-func (c *call) forward(p *rpc.Payload, scope string) (*rpc.Payload, error) {
+func (c *call) forward(ctx context.Context, p *rpc.Payload, scope string) (*rpc.Payload, error) {
 	u, err := c.proxy()
 	if err != nil {
 		return nil, err
@@ -88,24 +59,39 @@ func (c *call) forward(p *rpc.Payload, scope string) (*rpc.Payload, error) {
 	if _, err := c.client.hold(scope, c); err != nil {
 		return nil, err
 	}
-	deadline := time.Now().Add(u.timeout)
-	l, err := c.client.linkTo(u)
+	if _, limited := ctx.Deadline(); !limited {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, passTimeout)
+		defer cancel()
+	}
+	began := time.Now()
+	l, err := c.client.linkTo(ctx, u)
 	if err != nil {
 		return nil, unreachable(err)
 	}
-	ctx, cancel := context.WithTimeout(c.ctx, passTimeout)
-	defer cancel()
+	if p.Kind == "SubscribeServiceRequest" {
+		l.subscriber.Store(c)
+	}
+	u.shared.Pace(ctx, c.ClientIP(), scope == door.Write)
 	a, err := l.ask(ctx, forNacos(p, c.theirs))
 	if err != nil {
+		if scope == door.Write {
+			c.doubt(writeOf(p).subject)
+		}
 		return nil, errUnanswered
 	}
 	switch code := codeOf(a); {
-	case code == codeSuccess && scope == door.Write:
+	case code == http.StatusForbidden && c.client.isGo() && u.justFailed():
+		time.AfterFunc(lookAgain, l.cancel) // it soon logs in again, but repeats the request only on a new connection
+	case code != codeSuccess:
+	case p.Kind == "ConfigBatchListenRequest":
+		c.renew(func() []renewal { return c.renewalsOfRPC(p) })
+	case p.Kind == "ConfigPublishRequest", p.Kind == "ConfigRemoveRequest":
+		c.supersedeConfig(configOfRPC(p), p.Kind == "ConfigRemoveRequest", began)
+	case scope == door.Write:
 		w := writeOf(p)
 		l.follow(&w)
-		c.invalidate(&w, deadline)
-	case code == http.StatusForbidden && c.theirs == pendingToken && c.client.isGo():
-		time.AfterFunc(lookAgain, l.cancel) // it soon logs in again, but repeats the request only on a new connection
+		c.invalidate(&w, began)
 	}
 	return a, nil
 }
@@ -127,6 +113,11 @@ func forNacos(p *rpc.Payload, token string) *rpc.Payload {
 	}
 	if token != "" {
 		out.Headers[accessToken] = token
+	}
+	var body map[string]json.RawMessage
+	if bytes.Contains(p.Body, []byte(`"`+accessToken+`"`)) && json.Unmarshal(p.Body, &body) == nil {
+		delete(body, "headers")          // the Python client repeats them here
+		out.Body, _ = json.Marshal(body) // it was just read
 	}
 	return &out
 }

@@ -15,13 +15,7 @@ func (c *call) checkFilters(of subject) error {
 	if c.places.Proxy == nil {
 		return nil
 	}
-	keys := []registry.Key{{Registry: c.places.Proxied}}
-	for _, r := range c.places.Registries {
-		if prefix, ok := r.serves(of.kind, of.namespace, of.group); ok && of.name != "" && c.places.proxies(r.Registry) {
-			keys = append(keys, registry.Key{Registry: r.Registry, Name: prefix + of.name})
-		}
-	}
-	for _, key := range keys {
+	for _, key := range append([]registry.Key{{Registry: c.places.Proxied}}, c.keysOf(of)...) {
 		if err := c.Admit(c.ctx, key); errors.Is(err, registry.ErrDenied) {
 			return refuse(http.StatusForbidden, "a filter does not allow this request")
 		} else if err != nil {

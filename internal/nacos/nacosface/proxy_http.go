@@ -3,12 +3,9 @@ package nacosface
 import (
 	"cmp"
 	"context"
-	"errors"
-	"io"
 	"maps"
-	"net"
 	"net/http"
-	"net/url"
+	"regexp"
 	"strings"
 	"time"
 
@@ -16,9 +13,7 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// passed has the routes that Nacos answers, with the scope that each needs. A PUT of an
-// MCP server is not among them: clients send back what they have read from the node, which
-// lacks the secrets, and Nacos would lose these.
+// passed has the routes that Nacos answers, and of which the node knows what they touch, with the scope that each needs.
 var passed = map[string]string{
 	"POST /v1/ns/instance": door.Write, "PUT /v1/ns/instance": door.Write, "DELETE /v1/ns/instance": door.Write, "PUT /v1/ns/instance/beat": door.Write,
 	"POST /v2/ns/instance": door.Write, "PUT /v2/ns/instance": door.Write, "DELETE /v2/ns/instance": door.Write, "PUT /v2/ns/instance/beat": door.Write,
@@ -30,23 +25,37 @@ var passed = map[string]string{
 	"GET /v3/client/cs/config": door.Read,
 }
 
-// ofConnection are the headers that concern one connection, or that each side writes itself.
-var ofConnection = []string{
-	"Accept-Encoding", "Connection", "Content-Length", "Date", "Expect", "Keep-Alive", "Proxy-Authorization", "Te", "Trailer", "Transfer-Encoding",
-	"Upgrade", "X-Real-Ip",
+// otherReads and otherWrites match the further routes of applications. Only callers that no rule or filter
+// restricts may use them. Users, roles and the operation of the cluster stay out of reach, because a Nacos
+// may trust the node's address.
+var (
+	otherReads = regexp.MustCompile(`^GET /v[123](/admin|/client|/console)?/` +
+		`(ns/(instance|service|catalog)|cs/(config|history)|ai/(a2a|agent|prompt|skill)|(core/)?namespace)s?(/[a-zA-Z]+)*$`)
+	otherWrites = regexp.MustCompile(`^(POST|PUT|DELETE) /(v3/admin/(ai/a2a|ai/mcp|cs/config|ns/instance|ns/service)|v[12]/ns/service)$`)
+)
+
+// scopeOf returns the scope that a route needs to be passed on, or "" if it never is.
+func scopeOf(route string) string {
+	switch {
+	case otherReads.MatchString(route):
+		return door.Read
+	case otherWrites.MatchString(route):
+		return door.Write
+	}
+	return passed[route]
 }
 
 // passHTTP lets Nacos answer a request over HTTP.
 func (s *Server) passHTTP(w http.ResponseWriter, r *http.Request, path, scope string) error {
 	asks, f := asked(r, scope), r.Form
 	if scope == door.Write && !strings.HasSuffix(path, "/beat") && f.Get("heartBeat") != "true" {
-		asks.Writes = wordsOf(r.Method, path, f.Get("namespaceId"), f.Get("tenant"), f.Get("groupName"), f.Get("group"), f.Get("serviceName"), f.Get("dataId"), f.Get("mcpName"))
+		asks.Writes = wordsOf(r.Method, path, f.Get("namespaceId"), f.Get("tenant"), f.Get("groupName"), f.Get("group"), f.Get("serviceName"), f.Get("dataId"), f.Get("mcpName"), f.Get("agentName"))
 	}
 	c, err := s.admit(r.Context(), asks, secretOf(r))
 	if err != nil {
 		return err
 	}
-	status, err := c.relay(w, r, path)
+	status, err := c.relay(w, r, path, scope)
 	if err != nil {
 		status, _ = s.explain(err)
 	}
@@ -54,10 +63,12 @@ func (s *Server) passHTTP(w http.ResponseWriter, r *http.Request, path, scope st
 	return err
 }
 
-func (c *call) relay(w http.ResponseWriter, r *http.Request, path string) (status int, err error) {
-	u, err := c.proxy()
-	if err != nil {
+func (c *call) relay(w http.ResponseWriter, r *http.Request, path, scope string) (status int, err error) {
+	if _, err := c.proxy(); err != nil {
 		return 0, err
+	}
+	if passed[r.Method+" "+path] == "" && !c.seesAll() {
+		return 0, refuse(http.StatusForbidden, "rules and filters cannot judge this request; send it to Nacos itself")
 	}
 	if err := c.checkRules(registeredByHTTP(r.Form, path)); err != nil {
 		return 0, err
@@ -70,52 +81,74 @@ func (c *call) relay(w http.ResponseWriter, r *http.Request, path string) (statu
 		return 0, err
 	}
 	defer release()
-	ctx, cancel := context.WithTimeout(c.ctx, longestAnswer)
+	ctx, cancel := context.WithCancel(c.ctx)
 	defer cancel()
 	defer context.AfterFunc(allowed, cancel)()
-	deadline := time.Now().Add(u.timeout)
-	written := c.writeOfHTTP(r, path)
-	if strings.Contains(path, "/ns/instance") {
-		err = c.checkRegistration(registeredByHTTP(r.Form, path))
+	var a *reply
+	if out := c.outgoing(r, path); scope == door.Write {
+		a, err = c.relayWrite(ctx, r, out)
+	} else {
+		a, err = c.relayRead(ctx, out)
+	}
+	if err != nil {
+		return 0, err
+	}
+	maps.Copy(w.Header(), a.Header)
+	w.WriteHeader(a.Status)
+	_, _ = w.Write(a.Body) // the client may be gone
+	return a.Status, nil
+}
+
+func (c *call) relayRead(ctx context.Context, r *webRequest) (*reply, error) {
+	if err := c.checkFilters(subject{}); err != nil {
+		return nil, err
+	}
+	switch r.path {
+	case "/v1/cs/configs", "/v2/cs/config", "/v3/client/cs/config":
+		return c.readConfig(ctx, configOfHTTP(r), c.overHTTP(r))
+	}
+	a, err := c.send(ctx, r)
+	if err == nil && a.Status == http.StatusOK && r.path == "/v1/cs/configs/listener" {
+		c.renew(func() []renewal { return c.renewalsOfHTTP(r) })
+	}
+	return a, err
+}
+
+func (c *call) relayWrite(ctx context.Context, r *http.Request, out *webRequest) (_ *reply, err error) {
+	began, written := time.Now(), c.writeOfHTTP(r, out.path)
+	if strings.Contains(out.path, "/ns/instance") {
+		err = c.checkRegistration(registeredByHTTP(r.Form, out.path))
 	} else {
 		err = c.checkFilters(subject{kind: registry.KindMCP, namespace: r.Form.Get("namespaceId"), name: cmp.Or(written.name, r.Form.Get("mcpName"))})
 	}
+	if err == nil && written.kind == registry.KindMCP && written.updated {
+		err = c.checkUpdate(&written)
+	}
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	header, query, form := c.outgoing(r)
-	resp, err := u.send(ctx, r.Method, path+"?"+query.Encode(), header, form)
-	if err != nil {
-		return 0, err
+	out.writes = true
+	a, err := c.send(ctx, out)
+	switch {
+	case err == errUnanswered, err == nil && a.Status >= http.StatusInternalServerError:
+		c.doubt(written.subject)
+	case err != nil, a.Status != http.StatusOK:
+	case strings.Contains(out.path, "/cs/"):
+		c.supersedeConfig(configOfHTTP(out), r.Method == http.MethodDelete, began)
+	default:
+		c.invalidate(&written, began)
 	}
-	defer resp.Body.Close()
-	if resp.StatusCode == http.StatusOK {
-		c.invalidate(&written, deadline)
-	}
-	body, err := io.ReadAll(io.LimitReader(resp.Body, mostMessage+1)) // whole, so that nobody takes half a configuration for one
-	if err != nil || len(body) > mostMessage {
-		return 0, errUnanswered
-	}
-	for _, name := range ofConnection {
-		resp.Header.Del(name)
-	}
-	maps.Copy(w.Header(), resp.Header)
-	w.WriteHeader(resp.StatusCode)
-	_, _ = w.Write(body) // the client may be gone
-	return resp.StatusCode, nil
+	return a, err
 }
 
-// outgoing returns the parts of a request for Nacos, without the node's token.
-func (c *call) outgoing(r *http.Request) (header http.Header, query, form url.Values) {
-	header, query, form = r.Header.Clone(), r.URL.Query(), maps.Clone(r.PostForm)
-	for _, name := range ofConnection {
-		header.Del(name)
-	}
-	header.Set("X-Forwarded-For", c.ClientIP().String())
+// outgoing returns a request for Nacos, without the node's token.
+func (c *call) outgoing(r *http.Request, path string) *webRequest {
+	out := &webRequest{method: r.Method, path: path, header: endToEnd(r.Header), query: r.URL.Query(), form: maps.Clone(r.PostForm)}
+	out.header.Set("X-Forwarded-For", c.ClientIP().String())
 	if !c.server.door.Guarded() {
-		return header, query, form
+		return out
 	}
-	for _, part := range []map[string][]string{header, query, form} {
+	for _, part := range []map[string][]string{out.header, out.query, out.form} {
 		for name, values := range part {
 			if !isSecret(name) {
 				continue
@@ -130,30 +163,5 @@ func (c *call) outgoing(r *http.Request) (header http.Header, query, form url.Va
 			}
 		}
 	}
-	return header, query, form
-}
-
-// send sends a request to the first server that accepts a connection. It never sends
-// one twice. After any failure, later requests begin with the next server.
-func (u *Upstream) send(ctx context.Context, method, target string, header http.Header, form url.Values) (*http.Response, error) {
-	first := u.first.Load()
-	for i := uint32(1); ; i, first = i+1, first+1 {
-		to := strings.TrimSuffix(u.Servers[first%uint32(len(u.Servers))].URL, "/")
-		req, err := http.NewRequestWithContext(ctx, method, to+target, strings.NewReader(form.Encode()))
-		if err != nil {
-			return nil, refuse(http.StatusBadRequest, "the request cannot be passed on") // the error would quote its token
-		}
-		req.Header = header
-		resp, err := u.web.RoundTrip(req)
-		if err == nil {
-			return resp, nil
-		}
-		u.first.CompareAndSwap(first, first+1)
-		if op, ok := errors.AsType[*net.OpError](err); !ok || op.Op != "dial" {
-			return nil, errUnanswered
-		}
-		if int(i) == len(u.Servers) {
-			return nil, unreachable(err)
-		}
-	}
+	return out
 }

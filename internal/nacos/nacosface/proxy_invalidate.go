@@ -39,31 +39,58 @@ func (l *link) follow(w *write) {
 	}
 }
 
-// invalidate makes all nodes forget what an accepted write has deleted or replaced, and waits
-// for that until the deadline. A write that only adds costs no node its copy.
-func (c *call) invalidate(w *write, deadline time.Time) {
-	var keys []registry.Key
+// hasInstances may be called on nil.
+func (l *link) hasInstances() bool {
+	if l == nil {
+		return false
+	}
+	l.registering.Lock()
+	defer l.registering.Unlock()
+	return len(l.registered) > 0
+}
+
+// keysOf returns the names that a subject has in the registries of the proxy's Nacos.
+func (c *call) keysOf(of subject) (keys []registry.Key) {
 	for _, p := range c.places.Registries {
-		prefix, ok := p.serves(w.kind, w.namespace, w.group)
-		if !ok || w.name == "" || !c.places.proxies(p.Registry) {
-			continue
-		}
-		if key := (registry.Key{Registry: p.Registry, Name: prefix + w.name}); w.destroys() || w.outdates(c.Held(key)) {
-			keys = append(keys, key)
+		if prefix, ok := p.serves(of.kind, of.namespace, of.group); ok && of.name != "" && c.places.proxies(p.Registry) {
+			keys = append(keys, registry.Key{Registry: p.Registry, Name: prefix + of.name})
 		}
 	}
+	return keys
+}
+
+// doubt makes all nodes ask again for what an unanswered write may have changed.
+func (c *call) doubt(of subject) {
+	if keys := c.keysOf(of); len(keys) > 0 {
+		c.server.spawn(func() {
+			_ = retry.Sleep(c.server.base, settling) // a node that stops has to invalidate too
+			c.Doubted(keys)
+		})
+	}
+}
+
+// invalidate makes all nodes forget what an accepted write has deleted or replaced, and waits
+// for that as long as the client does. A write that only adds an instance costs no node its copy.
+func (c *call) invalidate(w *write, began time.Time) {
+	keys := slices.DeleteFunc(c.keysOf(w.subject), func(key registry.Key) bool { return !w.destroys() && !w.outdates(c.Held(key)) })
 	if len(keys) == 0 {
 		return
 	}
+	patience := c.places.Proxy.timeout
+	if w.released { // a client whose time runs out repeats its request, and Nacos refuses a second release
+		patience /= 2
+	}
+	c.await(began.Add(patience), func() { c.invalidateUntilShown(w, keys) })
+}
+
+// await runs an invalidation, which goes on after the deadline.
+func (c *call) await(deadline time.Time, invalidate func()) {
 	waiting, done := context.WithDeadline(c.ctx, deadline)
 	defer done()
 	c.server.spawn(func() {
 		defer done()
-		c.invalidateUntilShown(w, keys)
+		invalidate()
 	})
-	if w.released { // a client whose time runs out repeats its request, and Nacos refuses a second release
-		return
-	}
 	if c.client == nil || c.client.waits.Allow() {
 		<-waiting.Done()
 	}
@@ -75,10 +102,14 @@ func (c *call) invalidateUntilShown(w *write, keys []registry.Key) {
 	ctx := c.server.base
 	shown := func(key registry.Key) bool {
 		rec, err := c.Unfiltered(ctx, key)
-		return errors.Is(err, registry.ErrNotFound) || err == nil && !w.outdates(rec)
+		return (err == nil || errors.Is(err, registry.ErrNotFound)) && !w.outdates(rec)
 	}
-	for try := 0; try < settlingTries && len(keys) > 0 && ctx.Err() == nil; try++ {
-		_ = retry.Sleep(ctx, settling) // a node that stops has to invalidate too
+	pause := retry.Backoff{Min: settling, Max: settling}
+	if w.released { // it usually shows at once, and its client reads it next
+		pause.Min /= 16
+	}
+	for try := 1; try <= settlingTries && len(keys) > 0 && ctx.Err() == nil; try++ {
+		_ = retry.Sleep(ctx, pause.After(try)) // a node that stops has to invalidate too
 		c.Replaced(keys)
 		keys = slices.DeleteFunc(keys, shown)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -230,5 +231,48 @@ func TestAWriteThatReplacesNothingCostsNoCopy(t *testing.T) {
 	n.send("POST", "/nacos/v2/ns/instance?serviceName=web&ip=192.0.2.1&port=80&metadata={}", "")
 	if got, want := n.serves(), contentOf(web(at(1))); got != want || n.invalidations.Load() > 0 {
 		t.Errorf("after %d invalidations the node serves %q, want %q", n.invalidations.Load(), got, want)
+	}
+}
+
+func TestAFirstReleaseEndsTheAbsence(t *testing.T) {
+	t.Parallel()
+	source, p := &lagging{}, place("r", "", "")
+	p.Kind = registry.KindMCP
+	source.answers(func() (*registry.Record, error) { return nil, registry.ErrNotFound })
+	n := start(t, setup{places: []nacosface.Place{p}, sources: map[string]registry.Source{"r": source}, proxy: startNacos(t, nacostest.Options{Major: 3})})
+	n.serves()
+	source.answers(func() (*registry.Record, error) {
+		if n.invalidations.Load() < 2 {
+			return nil, registry.ErrNotFound
+		}
+		rec := web(at(1))
+		rec.Versions = []registry.Version{{Version: "1"}}
+		return rec, nil
+	})
+	const release = `serverSpecification={"name":"web","versionDetail":{"version":"1"}}`
+	if n.send("POST", "/nacos/v3/admin/ai/mcp", release); n.serves() != "192.0.2.1 100, 1, " {
+		t.Errorf("the node serves %q", n.serves())
+	}
+	if status, body := n.send("PUT", "/nacos/v3/admin/ai/mcp", release); status != 403 || !strings.Contains(body, "share_secrets") {
+		t.Errorf("a version that lacks its secrets is sent back: %d %s", status, body)
+	}
+}
+
+func TestAnUnansweredWriteIsSentOnceAndInvalidates(t *testing.T) {
+	t.Parallel()
+	n, source := startLagging(t, registry.KindService, func() *registry.Record { return web(at(1)) })
+	var got atomic.Int32
+	aborts := func(http.ResponseWriter, *http.Request) {
+		got.Add(1)
+		panic(http.ErrAbortHandler)
+	}
+	n.passTo(aborts, aborts)
+	source.answers(dead)
+	if status, _ := n.send("DELETE", "/nacos/v2/ns/instance?serviceName=web&ip=192.0.2.1&port=80", ""); status != 502 || got.Load() != 1 {
+		t.Errorf("status %d after %d requests", status, got.Load())
+	}
+	testkit.Until(t, "the invalidation", func() bool { return n.invalidations.Load() > 0 })
+	if n.serves() == "nothing" {
+		t.Error("the copy is lost")
 	}
 }

@@ -109,6 +109,8 @@ func TestAWriteNeedsTheScopeAndTheClientsOwnLogin(t *testing.T) {
 		t.Errorf("the audit log has %q, want %q", n.audited, want)
 	}
 	n.mu.Unlock()
+	c.Token = "app-secret:" + nacostest.WriterToken
+	c.gets("InstanceRequest", object{"serviceName": "python", "headers": object{"accessToken": c.Token}}, "")
 	heardNo(t, nacos, "-secret")
 	n.setTokens(token("app", "read"))
 	c.hears("the end")

@@ -22,7 +22,7 @@ type write struct {
 	put      []host     // the instances of a service, as they are from now on
 	released bool       // the version is added
 	deleted  bool       // the version is deleted, or all if it is ""
-	updated  bool       // an instance has changed in a way that the request does not tell in full
+	updated  bool       // an instance or a version has changed in a way that the request does not tell in full
 
 	// Nacos keeps one registration for each connection and subject. A write that is
 	// ephemeral replaces that with the endpoints in kept.
@@ -62,14 +62,13 @@ func writeOf(p *rpc.Payload) (w write) {
 		Instances                             []sentHost
 		Endpoint                              *versioned // of an agent
 		Endpoints                             []versioned
-		AgentCard                             struct{ Version string }
-		ServerSpecification                   struct{ VersionDetail struct{ Version string } }
+		AgentCard, ServerSpecification        description
 	}
 	_ = json.Unmarshal(p.Body, &q) // Nacos says what is wrong with it
 	deregisters := strings.HasPrefix(strings.ToLower(q.Type), "deregister")
-	w.subject = subject{kind: registry.KindAgent, namespace: q.NamespaceID, name: q.AgentName}
-	if q.McpName != "" {
-		w.kind, w.name = registry.KindMCP, q.McpName
+	w.subject = subject{kind: registry.KindAgent, namespace: q.NamespaceID, name: cmp.Or(q.AgentName, q.AgentCard.Name)}
+	if name := cmp.Or(q.McpName, q.ServerSpecification.Name); name != "" {
+		w.kind, w.name = registry.KindMCP, name
 	}
 	switch p.Kind {
 	case "InstanceRequest", "BatchInstanceRequest", "PersistentInstanceRequest":
@@ -92,7 +91,7 @@ func writeOf(p *rpc.Payload) (w write) {
 		w.ephemeral, w.version = true, q.Version
 		w.note(q.hostPort, deregisters)
 	case "ReleaseAgentCardRequest", "ReleaseMcpServerRequest":
-		w.version = cmp.Or(q.AgentCard.Version, q.ServerSpecification.VersionDetail.Version)
+		w.version = cmp.Or(q.AgentCard.Version, q.ServerSpecification.version())
 		w.released = w.version != ""
 	}
 	return w
@@ -119,8 +118,30 @@ func (c *call) writeOfHTTP(r *http.Request, path string) (w write) {
 				w.name = rec.Key.Name
 			}
 		}
+	case strings.HasSuffix(path, "/ai/mcp"):
+		w = releaseOf(r, registry.KindMCP, "mcpName", "serverSpecification")
+	case strings.HasSuffix(path, "/ai/a2a") && deletes:
+		w.subject, w.deleted = subject{registry.KindAgent, f.Get("namespaceId"), "", f.Get("agentName"), f.Get("version")}, true
+	case strings.HasSuffix(path, "/ai/a2a"):
+		w = releaseOf(r, registry.KindAgent, "agentName", "agentCard")
 	}
 	return w
+}
+
+// A description is that of an agent or an MCP server in a release.
+type description struct {
+	Name, Version string
+	VersionDetail struct{ Version string }
+}
+
+func (d description) version() string { return cmp.Or(d.VersionDetail.Version, d.Version) }
+
+// releaseOf returns what a POST or PUT of the admin API publishes. name and document are parameters.
+func releaseOf(r *http.Request, kind registry.Kind, name, document string) write {
+	var d description
+	_ = json.Unmarshal([]byte(r.Form.Get(document)), &d) // Nacos says what is wrong with it
+	of := subject{kind, r.Form.Get("namespaceId"), "", cmp.Or(d.Name, r.Form.Get(name)), d.version()}
+	return write{subject: of, released: of.version != "", updated: r.Method == http.MethodPut}
 }
 
 // metadataOf reads a JSON object, or pairs such as a=1,b=2.
@@ -158,10 +179,10 @@ func (w *write) noteHost(h host, deregisters bool) {
 // destroys reports whether the write deletes or replaces something, whatever the node holds.
 func (w *write) destroys() bool { return len(w.removed) > 0 || w.deleted || w.updated }
 
-// outdates reports whether a record has what the write deletes or replaces. rec may be nil.
+// outdates reports whether a record has what the write deletes or replaces. nil stands for an absence.
 func (w *write) outdates(rec *registry.Record) bool {
 	if rec == nil {
-		return false
+		return w.released
 	}
 	hasVersion := slices.ContainsFunc(rec.Versions, func(v registry.Version) bool { return v.Version == w.version })
 	switch {

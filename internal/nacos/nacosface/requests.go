@@ -61,6 +61,7 @@ func (cl *client) answer(ctx context.Context, p *rpc.Payload) *rpc.Payload {
 	r, known := requests[p.Kind]
 	switch {
 	case p.Kind == "ServerCheckRequest" && s.draining.Load():
+		s.noteRefusal(cl.from)
 		_ = retry.Sleep(ctx, refusalPause) // it refuses either way
 		return s.failure("ErrorResponse", refuse(http.StatusServiceUnavailable, "this node is stopping"))
 	case p.Kind == "ServerCheckRequest":
@@ -113,6 +114,9 @@ func (cl *client) serve(ctx context.Context, r request, p *rpc.Payload) (_ *rpc.
 		return a, err
 	}
 	said, err := r.serve(c, p.Body)
+	if c.leavesToNacos(err) {
+		return c.pass(p, r.scope)
+	}
 	if err != nil {
 		return nil, err
 	}

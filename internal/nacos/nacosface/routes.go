@@ -63,8 +63,11 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) (err error) {
 		return refuse(http.StatusForbidden, "a web page sent this request, and this port is for programs")
 	}
 	path := strings.TrimPrefix(r.URL.Path, contextPath)
-	serve, scope := routes[r.Method+" "+path], passed[r.Method+" "+path]
-	if serve == nil && scope == "" {
+	serve, scope := routes[r.Method+" "+path], door.Read
+	if serve == nil {
+		scope = scopeOf(r.Method + " " + path)
+	}
+	if scope == "" {
 		return refuse(http.StatusNotImplemented, "%.10s %.100s is not served; send it to Nacos itself", r.Method, r.URL.Path)
 	}
 	r.Body = http.MaxBytesReader(w, r.Body, int64(s.mostBody()))
@@ -79,6 +82,10 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) (err error) {
 		return err
 	}
 	body, err := serve(c, r)
+	if c.leavesToNacos(err) {
+		_, err = c.relay(w, r, path, scope)
+		return err
+	}
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"math"
 	"net"
 	"net/http"
+	"net/netip"
 	"slices"
 	"strconv"
 	"sync"
@@ -21,6 +22,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/keepalive"
 
+	"github.com/edgecache/edgecache/internal/nacos/kept"
 	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/internal/netio/door"
 	"github.com/edgecache/edgecache/registry/nacos/rpc"
@@ -47,6 +49,8 @@ type Server struct {
 	draining atomic.Bool
 	counts   counts
 	turn     atomic.Uint32 // chooses the server of the next link
+	kept     *kept.Store   // nil: no configurations are kept
+	renewing atomic.Int32
 
 	addr    string
 	web     *http.Server
@@ -54,14 +58,16 @@ type Server struct {
 	base    context.Context // ends with Close
 	stop    context.CancelFunc
 	running sync.WaitGroup
+	links   sync.WaitGroup // may outlast Close, see Drain
 
-	mu      sync.Mutex         // protects clients
-	clients map[string]*client // by the addresses of both ends
+	mu      sync.Mutex               // protects the fields below
+	clients map[string]*client       // by the addresses of both ends
+	refused map[netip.Addr]time.Time // when a draining node last refused a connection
 }
 
-// New returns a server. It does nothing until [Server.Open] is called.
-func New(o Options, d door.Door, p *Places, log *slog.Logger) *Server {
-	s := &Server{options: o, door: d, log: log, clients: map[string]*client{}}
+// New returns a server. It does nothing until [Server.Open] is called. store may be nil.
+func New(o Options, d door.Door, p *Places, store *kept.Store, log *slog.Logger) *Server {
+	s := &Server{options: o, door: d, log: log, clients: map[string]*client{}, kept: store, refused: map[netip.Addr]time.Time{}}
 	s.base, s.stop = context.WithCancel(context.Background())
 	s.places.Store(p)
 	return s
@@ -154,20 +160,14 @@ func (s *Server) Addr() string { return s.addr }
 // Move applies the places of a new configuration.
 func (s *Server) Move(p *Places) {
 	s.places.Swap(p).Proxy.closeIdle()
+	if s.kept != nil && p.Proxy != nil {
+		s.kept.SetMaxAge(p.Proxy.KeepFor)
+	}
 	for _, cl := range s.allClients() {
 		cl.follower.lookAtAll()
 		if l := cl.link.Load(); l != nil && (p.Proxy == nil || !slices.Equal(l.to.Servers, p.Proxy.Servers)) {
 			l.cancel()
 		}
-	}
-}
-
-// Drain asks the clients to go to another node, and lets none come. Those that know
-// no other are served until Close.
-func (s *Server) Drain() {
-	s.draining.Store(true)
-	for _, cl := range s.allClients() {
-		s.running.Go(cl.reset)
 	}
 }
 
@@ -198,5 +198,8 @@ func (s *Server) Close() {
 		s.rpc.Stop()
 	}
 	s.running.Wait()
+	if !s.draining.Load() {
+		s.links.Wait()
+	}
 	s.places.Load().Proxy.closeIdle()
 }

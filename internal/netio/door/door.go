@@ -82,6 +82,8 @@ type Caller interface {
 	Admit(ctx context.Context, key registry.Key) error
 	// Screening says what filters may keep from the clients of a registry.
 	Screening(in string) registry.Screening
+	// Rewrites reports whether a filter may change the documents of a registry.
+	Rewrites(in string) bool
 	// Document returns the document of rec.Versions[version] or, for
 	// [registry.OwnDocument], the record's own, as filters have rewritten it.
 	Document(rec *registry.Record, version int) ([]byte, error)
@@ -94,6 +96,8 @@ type Caller interface {
 	// Replaced invalidates names with hard, because the request has changed them in their
 	// registries. It waits for all members.
 	Replaced(keys []registry.Key)
+	// Doubted is Replaced for a request that may have failed, so the copies stay for an outage.
+	Doubted(keys []registry.Key)
 	// Unfiltered looks up a name past the token's rules and the filters, to see whether a
 	// write has arrived. The client must get nothing of the record.
 	Unfiltered(ctx context.Context, key registry.Key) (*registry.Record, error)
