@@ -76,13 +76,55 @@ func playNacosTwin(r *twinRun) {
 		p.isRegistered("brief", "[]")
 	})
 	h.listsOverHTTP("[80 82]")
+	h.useSecondNamespace()
 	h.dubbo.begin()
+	h.endureSlowness()
 
 	h.endure("dead", "[80 82]", "two", 83)
 	if *restartsNacos {
 		h.endure("restarted", "[83]", "dead", 84)
 	}
 	r.step("the run ends")
+}
+
+// useSecondNamespace gives orders another instance in a namespace that no registry covers.
+func (h *nacosTwin) useSecondNamespace() {
+	const service = "orders&namespaceId=dev"
+	h.writeInstance(http.MethodPost, service)
+	h.agree("a lookup in a second namespace", "[81]", true, func(side *node) reply {
+		if side != nil && side.isLeaf() {
+			return reply{remark: "a leaf passes nothing on"}
+		}
+		return h.lookUp(side, "/v1/ns/instance/list", service)
+	})
+	h.listsOverHTTP("[80 82]")
+}
+
+// endureSlowness lets Nacos take almost as long as its clients wait.
+func (h *nacosTwin) endureSlowness() {
+	h.step("Nacos is slow")
+	for _, front := range h.fronts {
+		front.Delay(2300 * time.Millisecond)
+		defer front.Delay(0)
+	}
+	h.provide("new-slow", 85)
+	h.agree("a lookup of a new service", "[85]", false, func(side *node) reply { return h.lookUp(side, "/v1/ns/instance/list", "new-slow") })
+	h.agree("a registration on a new connection", "", true, func(side *node) reply {
+		address, token := h.address(side)
+		if side == nil { // the test's client would need four slow round trips
+			address = fmt.Sprint("127.0.0.1:", h.server.Port)
+		}
+		c, err := nacostest.Dial(h.ctx, address, token, nil)
+		if err == nil {
+			defer c.Close()
+			_, err = c.Ask("InstanceRequest", object{"type": "registerInstance", "namespace": "public", "groupName": "DEFAULT_GROUP",
+				"serviceName": "patient", "instance": object{"ip": "127.0.0.1", "port": 86}})
+		}
+		if err != nil {
+			return reply{remark: err.Error()}
+		}
+		return said("")
+	})
 }
 
 // endure takes all clients through a fault. ports and config are what they had before it.
@@ -138,21 +180,23 @@ func (h *nacosTwin) endure(fault, ports, config string, port int) {
 // deregisterOneOfTwo leaves a service that all nodes hold with the port 80. It returns as soon
 // as a node has acknowledged that.
 func (h *nacosTwin) deregisterOneOfTwo(service string) {
+	h.provide(service, 80)
+	h.writeInstance(http.MethodPost, service)
+	h.agree("a lookup before a deregistration", "[80 81]", false, func(side *node) reply { return h.lookUp(side, "/v1/ns/instance/list", service) })
+	h.writeInstance(http.MethodDelete, service)
+}
+
+// writeInstance registers or deregisters the port 81 through a node.
+func (h *nacosTwin) writeInstance(method, service string) {
 	through := h.writers()[len(h.writers())-1]
 	withoutBeats := url.QueryEscape(text(object{"preserved.heart.beat.timeout": "3600000", "preserved.ip.delete.timeout": "3600000"}))
-	send := func(method string) {
-		h.await(recovers, through.name+" takes a "+method, func() error {
-			q := twinRequest{method: method, target: "/nacos/v1/ns/instance?ip=127.0.0.1&port=81&serviceName=" + service + "&metadata=" + withoutBeats}
-			if got := h.exchange(q, through.nacos, through.token, testkit.Patience); got.status != http.StatusOK {
-				return fmt.Errorf("it says %s", got)
-			}
-			return nil
-		})
-	}
-	h.provide(service, 80)
-	send(http.MethodPost)
-	h.agree("a lookup before a deregistration", "[80 81]", false, func(side *node) reply { return h.lookUp(side, "/v1/ns/instance/list", service) })
-	send(http.MethodDelete)
+	h.await(recovers, through.name+" takes a "+method, func() error {
+		q := twinRequest{method: method, target: "/nacos/v1/ns/instance?ip=127.0.0.1&port=81&serviceName=" + service + "&metadata=" + withoutBeats}
+		if got := h.exchange(q, through.nacos, through.token, testkit.Patience); got.status != http.StatusOK {
+			return fmt.Errorf("it says %s", got)
+		}
+		return nil
+	})
 }
 
 // staysDeregistered has to wait, because on a busy machine a node acknowledges before all have forgotten.
@@ -217,7 +261,7 @@ func (h *nacosTwin) sections(n *node) object {
 	if n.isLeaf() {
 		return object{"nacos": object{"listen": n.nacos}}
 	}
-	return object{"nacos": object{"listen": n.nacos, "proxy": "on"}, "registries": []object{{
+	return object{"nacos": object{"listen": n.nacos, "proxy": "on", "keep_configs": true}, "registries": []object{{
 		"name": "r", "type": "nacos", "address": h.fronts[0].Address,
 		"empty": object{"confirm": 3, "grace": "1h"}, // with the default, waiting would hide an instance that is kept
 	}}}
