@@ -207,15 +207,26 @@ func (r *trial) costOf(d time.Duration) cost {
 	return r.take()
 }
 
+// idleWindow spans two renewals of the names in use. Those come together, so a minute would
+// have two or three of them by chance.
+const idleWindow = 54 * time.Second
+
+func perMinute(count int) int { return int(float64(count) / idleWindow.Minutes()) }
+
+func (r *trial) costPerMinute() cost {
+	c := r.costOf(idleWindow)
+	return cost{perMinute(c.calls), perMinute(c.bytes)}
+}
+
 func (r *trial) countIdle(s *score) {
 	written := r.most("io", "write_bytes")
-	s.idle = r.costOf(time.Minute)
-	s.idleUsage = usage{r.most("status", "VmRSS") * kib, r.most("io", "write_bytes") - written}
+	s.idle = r.costPerMinute()
+	s.idleUsage = usage{r.most("status", "VmRSS") * kib, perMinute(r.most("io", "write_bytes") - written)}
 	if r.stalls {
 		for _, link := range r.links {
 			link.Stall(stall)
 		}
-		s.stalled = r.costOf(time.Minute)
+		s.stalled = r.costPerMinute()
 	}
 }
 
