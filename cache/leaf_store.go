@@ -27,8 +27,13 @@ func (es *entries) storeFromParentLocked(u *upstream, key registry.Key, held *en
 		n.raise(registry.ModeHard)
 		return out
 	}
+	if pushedOver && u.can.Exact { // a pushed response was made for another request, and may be of any age
+		n, out := es.entryOfParentLocked(u, key, held, &r, asOf)
+		n.raise(max(mode, r.mode))
+		return out
+	}
 	if pushedOver {
-		return outcome{entry: held, result: "unchanged", fwdStatus: 200, current: u.can.Exact}
+		return outcome{entry: held, result: "unchanged", fwdStatus: 200}
 	}
 	if mode == registry.ModeNone {
 		asOf = es.gens.Position()

@@ -24,6 +24,14 @@ type nearParent struct {
 	leaf    atomic.Pointer[cache.Cache]
 	cutOff  atomic.Bool
 	records atomic.Int64 // how many were sent
+
+	onTheWay func(*ask.Answer) // nil: nothing happens while an answer travels
+}
+
+func leafOf(t *testing.T, parent *cache.Cache) (*cache.Cache, *nearParent) {
+	p := &nearParent{parent: parent}
+	p.leaf.Store(open(t, func(o *cache.Options) { o.Cluster = p }, parent.Bequeath(nil)[0].Registry()))
+	return p.leaf.Load(), p
 }
 
 func (p *nearParent) Synced() bool                         { return true }
@@ -35,6 +43,9 @@ func (p *nearParent) Ask(ctx context.Context, q ask.Question) (ask.Answer, error
 		return ask.Answer{}, ask.ErrNoParent
 	}
 	a := p.parent.Prepare(ctx, q, nil, true)()
+	if p.onTheWay != nil {
+		p.onTheWay(&a)
+	}
 	a.AsOf, _ = p.leaf.Load().Began(func(_, _ uint64) uint64 { return math.MaxUint64 })
 	if a.Record != nil {
 		p.records.Add(1)
