@@ -95,16 +95,47 @@ type Rules interface {
 
 // applyRules gives a response from before a change of the rules the wishes that follow from
 // the present ones. Its record carries them to peers and leaves. e must be unpublished.
-func (u *upstream) applyRules(e *entry) {
+func (u *upstream) applyRules(e *entry) (changed bool) {
+	if !u.reshaped(e) {
+		return false
+	}
+	rec := u.ruled(e.rec)
+	if changed = rec != e.rec; changed {
+		e.rec, e.relay = rec, nil
+		u.setWindows(e)
+	}
+	return changed
+}
+
+// ruled returns a record with the wishes that the present rules give it. rec may be nil.
+func (u *upstream) ruled(rec *registry.Record) *registry.Record {
 	rules, ok := u.Source.(Rules)
 	if !ok {
 		rules = u.Rules
 	}
-	if rules == nil || e.rec == nil || !u.reshaped(e) {
-		return
+	if rules == nil || rec == nil {
+		return rec
 	}
-	if wishes := rules.WishesOf(e.rec); wishes != e.rec.Wishes {
-		e.rec, e.relay = e.rec.WithIndex(e.rec.Index), nil
-		e.rec.Wishes = wishes
+	if wishes := rules.WishesOf(rec); wishes != rec.Wishes {
+		rec = rec.WithIndex(rec.Index)
+		rec.Wishes = wishes
 	}
+	return rec
+}
+
+// forOtherNodes returns an entry as a peer or a leaf may get it. A reload may not have visited it
+// yet, and the other node would keep the former wishes for good. e may be nil.
+func (u *upstream) forOtherNodes(e *entry) *entry {
+	if e != nil && u.reshaped(e) {
+		if n := e.clone(); u.applyRules(n) {
+			return n
+		}
+	}
+	return e
+}
+
+// formerShapeLocked reports whether a reload has given a mirror another shape since the caller found u.
+func (c *core) formerShapeLocked(u *upstream) bool {
+	next := c.ups.Load().byName[u.Name]
+	return u.can.Exact && next != nil && !next.sameAs(u)
 }

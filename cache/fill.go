@@ -251,6 +251,8 @@ func (fs *fills) refusesLocked(ctx context.Context, u *upstream, name string, w 
 		return errClosed
 	case u.personal(name) && (!w.private || u.heir != nil):
 		return errPersonal
+	case w.offer != nil && !u.sameAs(w.offer.up):
+		return errOverrun
 	case w.offer != nil:
 		return nil
 	case u.needsClient(name) && !w.private && !mirror.HasTicket(ctx, name):
@@ -762,6 +764,9 @@ func (fs *fills) storeReply(f *flight, r reply, have *registry.Record, asOf regi
 	fs.order.Lock()
 	if next := fs.ups.Load().byName[u.Name]; f.receiving != nil && next != nil && next.sameAs(u) {
 		u = next // a download may outlast reloads
+	}
+	if r.copied && fs.formerShapeLocked(u) {
+		asOf = min(asOf, f.asOf) // the copy is of the former shape, however late it has come
 	}
 	if fs.flights[f.key] == f {
 		delete(fs.flights, f.key)

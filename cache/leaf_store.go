@@ -35,7 +35,7 @@ func (es *entries) storeFromParentLocked(u *upstream, key registry.Key, held *en
 	if pushedOver {
 		return outcome{entry: held, result: "unchanged", fwdStatus: 200}
 	}
-	if mode == registry.ModeNone {
+	if mode == registry.ModeNone && !es.formerShapeLocked(u) {
 		asOf = es.gens.Position()
 	}
 	outranked := known && es.outranksParentLocked(u, held, &r)

@@ -190,6 +190,7 @@ func (c *Cache) answerLeaf(u *upstream, q ask.Question, f *found) ask.Answer {
 	}
 	retired := c.retiredLocked(u)
 	c.order.Unlock()
+	e = u.forOtherNodes(e)
 	built := e != nil && !retired && c.buildAnswer(u, e, e == f.entry, now, &a)
 	if !built || a.Mode == registry.ModeHard && !firsthand {
 		failure := &ask.Failure{Cause: ask.Overrun}

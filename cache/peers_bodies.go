@@ -110,6 +110,7 @@ func (fs *fills) holdBody(ctx context.Context, u *upstream, rec *registry.Record
 
 // An offer is a copy that a member has sent unasked, and whose body this node lacks.
 type offer struct {
+	up    *upstream // under whose shape the member has sent it
 	reply reply
 	asOf  registry.Position
 }

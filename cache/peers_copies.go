@@ -213,7 +213,7 @@ func (c *Cache) Offer(cp registry.Copy, source string, asOf registry.Position) {
 	owned := u.can.Exact && c.peers.owns(u, cp.Key.Name)
 	if c.lacksBody(r.rec) {
 		if owned && c.hasRoomFor(r.rec) {
-			c.fills.takeOffer(u, cp.Key.Name, &offer{r, asOf})
+			c.fills.takeOffer(u, cp.Key.Name, &offer{u, r, asOf})
 		}
 		return
 	}

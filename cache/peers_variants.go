@@ -90,7 +90,7 @@ func (vs *variants) addCopy(cp registry.Copy, asOf registry.Position) bool {
 		return false
 	}
 	r.evidence.Stale = false // its age tells that, and the mark would count as a failure of the origin
-	vs.found = append(vs.found, variant{rec: r.rec, confirmed: r.confirmedAt(), fit: fit, offer: &offer{r, asOf}})
+	vs.found = append(vs.found, variant{rec: r.rec, confirmed: r.confirmedAt(), fit: fit, offer: &offer{vs.up, r, asOf}})
 	return true
 }
 
@@ -157,7 +157,7 @@ func (c *Cache) copyOfVariant(u *upstream, a registry.Ask) (cp registry.Copy, ok
 	if len(ranked) == 0 {
 		return cp, false
 	}
-	e := ranked[0].entry
+	e := u.forOtherNodes(ranked[0].entry)
 	cp.Entry, cp.Age = registry.Entry{Key: e.key, Record: e.rec, Mode: e.mode()}, c.now()-e.confirmedAt()
 	if u.reshaped(e) || e.calledStale {
 		cp.Mode = max(cp.Mode, registry.ModeVerify)
