@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -14,10 +15,12 @@ import (
 type lendingCluster struct {
 	recordingCluster
 	self, peer *cache.Cache
+	way        time.Duration // which it adds to the age of a copy
 }
 
 func (l *lendingCluster) Fetch(_ context.Context, a registry.Ask) (registry.Copy, registry.Position, bool) {
 	cp, ok := l.peer.Copy(a)
+	cp.Age += l.way
 	asOf, _ := l.self.Began(func(_, _ uint64) uint64 { return math.MaxUint64 })
 	return cp, asOf, ok && a.Any
 }
@@ -25,7 +28,11 @@ func (l *lendingCluster) Fetch(_ context.Context, a registry.Ask) (registry.Copy
 func (*lendingCluster) Publish(*registry.Invalidation, bool) {}
 
 func borrowerOf(t *testing.T, peer *cache.Cache, o *httpOrigin) *cache.Cache {
-	cluster := &lendingCluster{recordingCluster: recordingCluster{synced: true}, peer: peer}
+	return distantBorrowerOf(t, peer, o, 0)
+}
+
+func distantBorrowerOf(t *testing.T, peer *cache.Cache, o *httpOrigin, way time.Duration) *cache.Cache {
+	cluster := &lendingCluster{recordingCluster: recordingCluster{synced: true}, peer: peer, way: way}
 	cluster.self = open(t, func(o *cache.Options) { o.Cluster = cluster }, mirrorOf(o))
 	return cluster.self
 }
@@ -53,4 +60,23 @@ func TestAfterAWriteOnlyANewerCopyIsBorrowed(t *testing.T) {
 		o.failsWith(errRefused)
 		mustGet(t, c, page, "two stale")
 	})
+}
+
+func TestAPeersCopyWinsIfItIsNewerByMoreThanItsWay(t *testing.T) {
+	const way = 5 * time.Millisecond
+	for _, name := range []string{page, mirror.Abbreviated("/a//b?q=1")[1:] + "#"} {
+		for newerBy, want := range map[time.Duration]string{way - 1: "one stale", way + 1: "two stale"} {
+			withMirror(t, 0, func(t *testing.T, peer *cache.Cache, o *httpOrigin) {
+				c := distantBorrowerOf(t, peer, o, way)
+				getWithTicket(t.Context(), c, name)
+				time.Sleep(newerBy)
+				o.has("two")
+				getWithTicket(t.Context(), peer, name)
+				o.failsWith(errRefused)
+				if got := getWithTicket(t.Context(), c, name); got != want {
+					t.Errorf("%s, newer by %s: %q, want %q", name, newerBy, got, want)
+				}
+			})
+		}
+	}
 }

@@ -22,9 +22,11 @@ func TestEachNodeServesTheNewestFittingCopyOfTheCluster(t *testing.T) {
 	m.origin.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, body(r.RequestURI)) })
 	for i, accept := range []string{"text/plain", "text/plain, a/b"} {
 		version.Add(1)
-		<-time.After(time.Duration(i) * 2 * time.Second) // nodes compare ages, to which a copy's way adds some
+		<-time.After(time.Duration(i) * 2 * time.Second) // a copy's way adds to its age, and no member waits so long for one
 		for target := range sizes {
-			m.read(m.nodes[i].url(passing, target), "Accept", accept, "X-Org", "a")
+			testkit.Until(t, "the node has fetched "+target, func() bool { // after a stall it serves the first version
+				return m.read(m.nodes[i].url(passing, target), "Accept", accept, "X-Org", "a").body == body(target)
+			})
 		}
 	}
 	m.origin.HandleFunc("/varied", func(w http.ResponseWriter, r *http.Request) {
