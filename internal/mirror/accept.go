@@ -172,3 +172,19 @@ func (a accept) takes(t mediaRange, madeFor accept) bool {
 	}
 	return a.match(t) > matchNone
 }
+
+// follows reports whether a request may have a redirect that was made for another Accept. That
+// has no type, and may lead to any version that the other has named, or else to the default one.
+func (a accept) follows(madeFor accept) bool {
+	ours, theirs := a.versions(), madeFor.versions()
+	if len(theirs) == 0 {
+		return len(ours) == 0
+	}
+	return !slices.ContainsFunc(theirs, func(r mediaRange) bool { return !slices.ContainsFunc(ours, r.equal) })
+}
+
+// versions returns the ranges that select among responses of their own format. Chrome names
+// signed exchanges in each navigation.
+func (a accept) versions() accept {
+	return slices.DeleteFunc(slices.Clone(a), func(r mediaRange) bool { return !r.selects(r) || r.subtype == "signed-exchange" })
+}

@@ -166,7 +166,8 @@ func (n *Negotiation) accepts(h *Head, theirs shown) bool {
 	t := parseRange(cmp.Or(h.Get("Content-Type"), "application/octet-stream"))
 	switch ours := parseAccept(n.shown.accept); {
 	case IsRedirect(h.Status):
-		return !h.variesBy("Accept")
+		sameTarget := isOfContainerRegistry("/"+n.shown.url) || namesContent(n.name) || ours.follows(parseAccept(theirs.accept))
+		return sameTarget && !h.variesBy("Accept")
 	case h.Status != http.StatusOK:
 		return false
 	case namesContent(n.name):

@@ -43,3 +43,27 @@ func TestACopyForAnotherAcceptFitsUnlessAVersionWasChosen(t *testing.T) {
 		}
 	}
 }
+
+func TestARedirectForAnotherAcceptFitsUnlessAVersionWasChosen(t *testing.T) {
+	const v1, v2 = "application/vnd.a.v1+json", "application/vnd.a.v2+json"
+	for _, row := range []struct {
+		target, madeFor, asks string
+		fits                  bool
+	}{
+		{"/a", "text/html,application/signed-exchange;v=b3;q=0.7", "*/*", true},
+		{"/a", v1 + ", text/html;q=0.01", v1 + ", text/html;q=0.2", true},
+		{"/v2/app/manifests/1", v1, v2, true},
+		{"/a", v1, v2, false},
+		{"/a", v1, "*/*", false},
+		{"/a", v1 + ", " + v2, v2, false},
+		{"/a", "", "application/json;version=2", false},
+	} {
+		o, h := options(nil), headers("Accept", row.asks)
+		name := string(o.AppendName(nil, row.target, h))
+		ctx, _ := o.NewTicket(t.Context(), name, h)
+		rec := o.NewRecord(string(o.AppendName(nil, row.target, headers("Accept", row.madeFor))), 307, http.Header{"Location": {"/b"}}, nil, 0)
+		if fit := mirror.Negotiate(ctx, name, nil).Fit(rec); (fit > mirror.FitNone) != row.fits {
+			t.Errorf("%+v: fit %d", row, fit)
+		}
+	}
+}
