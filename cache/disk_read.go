@@ -120,13 +120,14 @@ func (d *disk) beginReadLocked(key registry.Key) (*diskRead, diskAnswer) {
 		return nil, diskUnasked
 	}
 	r := &diskRead{key: key, asOf: d.marks.knownUpToLocked(d.gens.Position()), started: d.now(), done: make(chan struct{})}
+	hangs := r.started-d.lastRead >= readHangs && !d.isMirror(key.Registry) // a busy node needs that long for a body
 	switch {
 	case d.reads < maxReads:
 		if d.reads++; d.reads == 1 {
 			d.lastRead = r.started
 		}
 		d.readers.Go(func() { d.readAll(r) })
-	case len(d.waiting) < maxWaiting && r.started-d.lastRead < readHangs:
+	case len(d.waiting) < maxWaiting && !hangs:
 		d.waiting = append(d.waiting, r)
 	default:
 		d.stats.skipped.Add(1)

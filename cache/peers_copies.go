@@ -43,6 +43,9 @@ func (c *Cache) Copy(a registry.Ask) (cp registry.Copy, ok bool) {
 	return cp, ok
 }
 
+// MostSending returns how many bytes of responses may wait to be sent to one peer. Evicting them frees nothing meanwhile.
+func (c *Cache) MostSending() int { return int(c.mem.limit.Load() / 2) }
+
 // copyOf returns the copy of an entry, which may be nil.
 func (c *Cache) copyOf(u *upstream, e *entry) (cp registry.Copy, ok bool) {
 	if !e.known() || u.reshaped(e) || e.partial { // a copy cannot say that it is partial

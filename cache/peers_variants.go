@@ -132,7 +132,7 @@ func (c *Cache) recallVariant(ctx context.Context, u *upstream, a registry.Ask) 
 	defer c.order.Unlock()
 	if len(ranked) > 0 && len(ps.recalled) < mostRecalled {
 		ps.recalled[a] = recalled{ranked[0].entry, position}
-		time.AfterFunc(u.anyCopyWithin(), func() { ps.takeRecalled(a) }) // the peer may be gone
+		time.AfterFunc(promisedWithin, func() { ps.takeRecalled(a) }) // the peer may be gone
 	}
 }
 

@@ -141,20 +141,23 @@ func (d *driver) answerPeer(l *link, number uint64, a registry.Ask) {
 	n.wg.Go(func() {
 		ctx, cancel := context.WithTimeout(n.ctx, fillLimit)
 		defer cancel()
+		hasTurn := false
 		if a.Negotiates() { // the peer's client would get an error or an older copy, and had better wait for a busy disk
-			defer time.AfterFunc(slowRecall, func() {
-				n.onDriver(func(d *driver) { d.sendSoon(l, outgoing{frame: appendFilling(nil, number)}) })
-			}).Stop()
+			promise := func() { n.onDriver(func(d *driver) { d.sendSoon(l, outgoing{frame: appendFilling(nil, number)}) }) }
+			defer time.AfterFunc(slowRecall, promise).Stop()
+			hasTurn = l.turns.await(ctx, promise, func() bool { _, ok := n.local.Copy(a); return ok })
 		}
 		// A mirror's client, whose question has headers, would take an older copy for the origin's answer.
 		if a.Any {
-			disk.Recall(ctx, a)
+			if hasTurn || !a.Negotiates() {
+				disk.Recall(ctx, a)
+			}
 		} else if n.local.Fill(ctx, a) || a.Headers == "" {
 			a.Younger = -1 // whatever the registry has just said is young enough
 		}
 		n.onDriver(func(d *driver) {
 			d.questions.fills--
-			d.sendSoon(l, outgoing{kind: kindCopy, number: number, ask: a})
+			d.sendSoon(l, outgoing{kind: kindCopy, number: number, ask: a, hasTurn: hasTurn})
 		})
 	})
 }

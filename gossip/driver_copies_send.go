@@ -37,6 +37,7 @@ type link struct {
 	long      []*longCopy // their heads are sent; the pieces follow in this order
 	longBytes int         // the memory of their records
 	resuming  bool        // a goroutine waits for room
+	turns     *turns
 
 	arriving []*arrivingCopy // the peer's long copies whose heads have come
 	compared uint64          // see remembering
@@ -52,6 +53,8 @@ type outgoing struct {
 	number uint64
 	ask    registry.Ask
 	list   *leavingList
+
+	hasTurn bool // sending it ends one of link.turns
 }
 
 // A longCopy is an entry that is sent in pieces.
@@ -60,10 +63,11 @@ type longCopy struct {
 	encoding bool
 	encoded  bool
 	rest     []byte
+	hasTurn  bool
 }
 
 func (d *driver) openLink(conn protocol.Conn, s *transport.Stream) {
-	l := &link{conn: conn, stream: s, opened: d.now()}
+	l := &link{conn: conn, stream: s, opened: d.now(), turns: newTurns()}
 	d.links[conn] = l
 	l.sendStamp(l.opened)
 }
@@ -134,6 +138,11 @@ func (d *driver) sendOutgoing(l *link, o outgoing) {
 func (d *driver) sendCopy(l *link, o outgoing) bool {
 	d.step(protocol.Show{Conn: l.conn})
 	f := copyFrame{kind: o.kind, number: o.number, ask: o.ask, read: l.clock.reached(d.now())}
+	defer func() {
+		if o.hasTurn && f.kind != kindHead {
+			l.turns.end()
+		}
+	}()
 	var ok bool
 	if f.copy, ok = d.local.Copy(o.ask); !ok || !f.copy.Suits(o.ask) {
 		return false
@@ -141,14 +150,25 @@ func (d *driver) sendCopy(l *link, o outgoing) bool {
 	f.ask.Key = f.copy.Key // it differs only for a withdrawal and a negotiation
 	f.copy.Fresh = f.copy.Fresh && d.Synced()
 	if rec := f.copy.Record; rec != nil && rec.Size() > 2*pieceBytes {
-		if f.read == 0 || l.longBytes >= mostLongBytes { // a peer without stamps knows no pieces
+		if f.read == 0 || !o.hasTurn && l.longBytes >= d.roomFor(rec) { // a peer without stamps knows no pieces
 			return false
 		}
 		f.kind = kindHead
-		l.long, l.longBytes = append(l.long, &longCopy{entry: f.copy.Entry}), l.longBytes+rec.Size()
+		l.long, l.longBytes = append(l.long, &longCopy{entry: f.copy.Entry, hasTurn: o.hasTurn}), l.longBytes+rec.Size()
 	}
 	l.send(appendCopy(nil, &f))
 	return true
+}
+
+// budgeting is a [Local] that bounds the memory of the responses which wait on one stream.
+type budgeting interface{ MostSending() int }
+
+// roomFor returns behind how many bytes of long copies a record may wait.
+func (d *driver) roomFor(rec *registry.Record) int {
+	if local, ok := d.local.(budgeting); ok && rec.Kind == registry.KindResponse {
+		return min(mostLongBytes, local.MostSending())
+	}
+	return mostLongBytes
 }
 
 // encode reports whether a long copy is encoded. If not, it has that done in
@@ -175,5 +195,8 @@ func (l *link) sendPiece() {
 	l.send(appendPiece(nil, uint64(len(c.rest)), piece))
 	if len(c.rest) == 0 {
 		l.longBytes -= shift(&l.long).entry.Record.Size()
+		if c.hasTurn {
+			l.turns.end()
+		}
 	}
 }
