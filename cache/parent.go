@@ -75,6 +75,9 @@ func (c *Cache) Prepare(ctx context.Context, q ask.Question, reads *registry.Rea
 	if renews && f.entry != nil && !c.lasts(u, f.entry, c.now()) {
 		c.awaitRenewal(ctx, u, f.entry, until)
 	}
+	if wait && q.Bodies && u.can.Exact {
+		c.releaseDocument(q, &f)
+	}
 	var short *registry.Record
 	if wait && !q.Bodies && c.lacksBody(f.entry.record()) {
 		short = c.shortRecord(ctx, f.entry.rec, until)

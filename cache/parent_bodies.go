@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/fleet/ask"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
 	"github.com/edgecache/edgecache/registry"
@@ -20,8 +21,8 @@ import (
 const (
 	// leastReferred is the length from which a body is worth the round trip that asks for it.
 	leastReferred = 16 << 10
-	// mostLent bounds the bytes of all loans. Memory holds most of them anyway.
-	mostLent = 64 << 20
+	// Loans may keep a quarter of Options.Memory, or leastLent bytes if that is more.
+	leastLent = 16 << 20
 )
 
 // documentID returns the id by which leaves read the body in a record, or "" if they get it with the
@@ -40,9 +41,34 @@ func documentID(rec *registry.Record) string {
 // Referring returns a record as a leaf gets it that can read bodies. rec may be nil.
 func (c *Cache) Referring(rec *registry.Record) *registry.Record {
 	id := documentID(rec)
-	if id == "" || !c.loans.lend(id, rec) && c.InMemory(rec.Key) != rec {
+	if id == "" || !c.lend(id, rec) && c.InMemory(rec.Key) != rec {
 		return rec
 	}
+	return referTo(id, rec)
+}
+
+func (c *Cache) lend(id string, rec *registry.Record) bool {
+	return c.loans.lend(id, rec, max(int(c.mem.limit.Load()/4), leastLent))
+}
+
+// releaseDocument makes what a lookup has found refer to its body, which becomes a loan or else a file.
+// The answers to a burst wait for the link, and would all keep bodies for which memory has no room.
+func (c *Cache) releaseDocument(q ask.Question, f *found) {
+	rec := f.entry.record()
+	if rec != nil && rec.Key != q.Key {
+		rec = mirror.Renamed(rec, q.Name)
+	}
+	if q.Have == recordDigest(rec) {
+		return
+	}
+	id := documentID(rec)
+	if id != "" && (c.lend(id, rec) || c.bodies.Park(q.Key, id, rec.Document, mostPatience)) {
+		f.entry, f.rec = f.entry.clone(), referTo(id, rec)
+		f.entry.rec = f.rec
+	}
+}
+
+func referTo(id string, rec *registry.Record) *registry.Record {
 	head := mirror.WithBody(rec, mirror.Body{ID: id, Length: int64(len(rec.Document))})
 	head.Seal(rec.Index)
 	return head
@@ -58,7 +84,7 @@ func withHeldDocument(rec, held *registry.Record) *registry.Record {
 
 // openDocument returns a body to which [Cache.Referring] has referred, or nil.
 func (c *Cache) openDocument(key registry.Key, id string, offset int64) io.ReadCloser {
-	rec := c.loans.find(id)
+	rec := c.loans.collect(id)
 	if rec == nil {
 		if rec = c.InMemory(key); rec == nil || documentID(rec) != id {
 			return nil
@@ -75,45 +101,69 @@ func (c *Cache) openDocument(key registry.Key, id string, offset int64) io.ReadC
 // place in memory before that.
 type loans struct {
 	mu    sync.Mutex // protects the fields below
-	byID  map[string]loan
+	byID  map[string]*loan
 	bytes int
 }
 
 type loan struct {
-	rec *registry.Record
-	end *time.Timer
+	rec  *registry.Record
+	size int
+	end  *time.Timer
+	due  int // how many leaves have yet to ask for the body; without any, it is only for a transfer that resumes
 }
 
-// lend reports whether there is room.
-func (ls *loans) lend(id string, rec *registry.Record) bool {
+// lend reports whether there is room within most bytes.
+func (ls *loans) lend(id string, rec *registry.Record, most int) bool {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
-	if l, lent := ls.byID[id]; lent {
-		running := l.end.Stop()
-		if running {
-			l.end.Reset(mostPatience)
-		}
-		return running
-	}
-	size := rec.Size()
-	if ls.bytes+size > mostLent {
+	next := &loan{rec: rec, size: rec.Size(), due: 1}
+	if l := ls.byID[id]; l != nil {
+		next.rec, next.size, next.due = l.rec, l.size, l.due+1
+		ls.endLocked(id, l)
+	} else if !ls.shrinkLocked(most - next.size) {
 		return false
 	}
 	if ls.byID == nil {
-		ls.byID = map[string]loan{}
+		ls.byID = map[string]*loan{}
 	}
-	ls.bytes += size
-	ls.byID[id] = loan{rec, time.AfterFunc(mostPatience, func() {
+	ls.byID[id], ls.bytes = next, ls.bytes+next.size
+	next.end = time.AfterFunc(mostPatience, func() {
 		ls.mu.Lock()
 		defer ls.mu.Unlock()
-		delete(ls.byID, id)
-		ls.bytes -= size
-	})}
+		ls.endLocked(id, next)
+	})
 	return true
 }
 
-func (ls *loans) find(id string) *registry.Record {
+// shrinkLocked ends loans that are not due, and reports whether the others have at most so many bytes.
+func (ls *loans) shrinkLocked(most int) bool {
+	for id, l := range ls.byID {
+		if ls.bytes <= most {
+			break
+		}
+		if l.due == 0 {
+			ls.endLocked(id, l)
+		}
+	}
+	return ls.bytes <= most
+}
+
+func (ls *loans) endLocked(id string, l *loan) {
+	if ls.byID[id] == l {
+		l.end.Stop()
+		delete(ls.byID, id)
+		ls.bytes, l.rec = ls.bytes-l.size, nil // a stopped timer may keep its function for a while
+	}
+}
+
+// collect returns the record whose body a leaf asks for, or nil.
+func (ls *loans) collect(id string) *registry.Record {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
-	return ls.byID[id].rec
+	l := ls.byID[id]
+	if l == nil {
+		return nil
+	}
+	l.due = max(l.due-1, 0)
+	return l.rec
 }

@@ -73,6 +73,7 @@ func (c *child) answer(at core.Anchor, questions []question) error {
 		if q.Since != 0 {
 			q.Since = at.ToParent(q.Since)
 		}
+		q.Bodies = q.Bodies && !c.conn.Peer().Legacy()
 		j := job{id: q.id, key: q.Key, anchor: at, renews: q.Renews, based: q.Have != 0}
 		if j.read = o.Cache.Prepare(ctx, q.Question, rights.Reads, false); j.read != nil {
 			ready = append(ready, j)

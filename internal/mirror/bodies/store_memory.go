@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/edgecache/edgecache/registry"
 )
 
 const (
@@ -50,11 +52,38 @@ func (s *Store) AwaitMemory(ctx context.Context, length int64) bool {
 
 // spill returns nil if no file can be had. The file has no key, so the next sweep deletes it.
 func (s *Store) spill(document []byte, id string) *Reader {
+	download := s.writeOut(registry.Key{}, id, document)
+	if download == nil {
+		return nil
+	}
+	defer download.Release()
+	if r, err := download.Open(); err == nil {
+		return r
+	}
+	return nil
+}
+
+// Park keeps a document in a file for some time, where [Store.Open] finds it. It reports whether it could.
+func (s *Store) Park(key registry.Key, id string, document []byte, d time.Duration) bool {
+	download := s.writeOut(key, id, document)
+	if download == nil {
+		return false
+	}
+	download.Release() // readers see the end only after that
+	again, err := s.Hold(key, id)
+	if err == nil {
+		time.AfterFunc(d, again.Release)
+	}
+	return err == nil
+}
+
+// writeOut returns a hold on a file with a document, or nil.
+func (s *Store) writeOut(key registry.Key, id string, document []byte) *Download {
 	length := int64(len(document))
 	if length > s.Largest(true) {
 		return nil
 	}
-	download, err := s.Begin(Incoming{ID: id, Body: io.NopCloser(bytes.NewReader(document)), Length: length, InMemory: -1})
+	download, err := s.Begin(Incoming{Key: key, ID: id, Body: io.NopCloser(bytes.NewReader(document)), Length: length, InMemory: -1})
 	if err != nil {
 		return nil
 	}
@@ -64,11 +93,7 @@ func (s *Store) spill(document []byte, id string) *Reader {
 		download.Drop()
 		return nil
 	}
-	defer download.Release()
-	if r, err := download.Open(); err == nil {
-		return r
-	}
-	return nil
+	return download
 }
 
 // OpenDocument is [Store.Pin] for a caller that needs a reader, which begins at an offset.

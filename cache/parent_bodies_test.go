@@ -1,0 +1,47 @@
+package cache_test
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/fleet/ask"
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/registry"
+)
+
+func TestOnlyTheBodiesOfABurstWaitForALeafInFiles(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o, body := newOrigin(time.Hour), strings.Repeat("a", 2_000_000)
+		o.has(body)
+		c := openOver(t, newMapStore(), func(o *cache.Options) { o.Memory, o.BodyDir = 8<<20, t.TempDir() }, mirrorOf(o))
+		defer closeCache(t, c)
+		for round, step := range []struct{ atOnce, files int }{{7, 0}, {9, 2}} {
+			var waiting []func() ask.Answer
+			for i := range step.atOnce {
+				key := registry.Key{Registry: "m", Name: fmt.Sprint(round, "/", i, "#")}
+				waiting = append(waiting, c.Prepare(t.Context(), ask.Question{Key: key, Shape: c.Bequeath(nil)[0].Shape, Patience: time.Minute, Bodies: true}, nil, true))
+			}
+			cache.Squeeze(c)
+			time.Sleep(10 * time.Second)
+			if files := c.Bodies().Stats().Files; files != step.files {
+				t.Errorf("%d files for %d answers, want %d", files, step.atOnce, step.files)
+			}
+			for _, read := range waiting {
+				a := read()
+				r, err := c.OpenBodyFor(a.Key, mirror.BodyOf(c.Referring(a.Record)).ID, 0, nil)
+				if err != nil {
+					t.Fatal(err)
+				}
+				if got, err := io.ReadAll(r); err != nil || string(got) != body {
+					t.Errorf("%s: %d bytes, %v", a.Name, len(got), err)
+				}
+				r.Close()
+			}
+		}
+	})
+}
