@@ -27,12 +27,12 @@ func (es *entries) putLocked(e *entry) { es.replaceLocked(es.mem.peek(e.key), e)
 func (es *entries) replaceLocked(held, e *entry) {
 	if u := es.ups.Load().byName[e.key.Registry]; u != nil {
 		u.applyRules(e) // a reload's pass over memory misses an entry that is stored meanwhile, or later
+		if u.keeps(e.key.Name) {
+			u.warm.note(u, e, es.now())
+		}
 	}
 	if es.disk != nil {
 		es.disk.queueWriteLocked(held, e)
-	}
-	if u := es.ups.Load().byName[e.key.Registry]; u != nil && u.keeps(e.key.Name) {
-		u.warm.note(u, e, es.now())
 	}
 	es.noteSpellingLocked(held, e.key)
 	es.mem.putLocked(held, e)
@@ -240,6 +240,9 @@ func (es *entries) storeAbsenceLocked(u *upstream, key registry.Key, held *entry
 		out := es.keepLocked(u, held, r, asOf)
 		out.fwdStatus = 404
 		return out
+	}
+	if tooOld && !r.deliberate && held.empties > 0 { // or the name would be gone for these callers, and back for the next
+		return outcome{entry: held, result: "kept", fwdStatus: 404}
 	}
 	news := !tooOld && !held.absent()
 	if news && r.deliberate && r.watch == nil { // a watch has told of it already

@@ -203,3 +203,27 @@ func TestAnEmptyListOfToolsMustBeRepeated(t *testing.T) {
 		}
 	})
 }
+
+func TestAnOvertakenAbsenceDoesNotSkipTheGrace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, source := holding(t)
+		go asked(c, "web")
+		(<-source).says("a")
+		time.Sleep(time.Second)
+		absent := make(chan bool, 2)
+		lookUp := func() {
+			_, err := c.Lookup(t.Context(), now("web"))
+			absent <- errors.Is(err, registry.ErrNotFound)
+		}
+		go lookUp()
+		overtaken := <-source
+		invalidate(t, c, registry.ModeSoft, registry.Selector{All: true})
+		go lookUp()
+		(<-source).saysAbsent()
+		synctest.Wait()
+		overtaken.saysAbsent()
+		if first, second := <-absent, <-absent; first || second || atHand(c, "web") != "a" {
+			t.Errorf("absent: %t and %t, and memory has %s", first, second, atHand(c, "web"))
+		}
+	})
+}
