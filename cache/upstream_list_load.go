@@ -10,6 +10,7 @@ import (
 	"github.com/edgecache/edgecache/cache/internal/ratelimit"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	shared "github.com/edgecache/edgecache/internal/model/watch"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -353,12 +354,12 @@ func (ls *lists) boundList(u *upstream) (context.Context, context.CancelFunc) {
 	if u.can.Replica { // it answers from its copy when the time is over
 		return context.WithTimeout(ls.ctx, u.Timeout)
 	}
-	overdue := shared.Overdue(u.Timeout, time.Duration(u.list.took.Load()))
+	overdue := shared.Overdue(u.overdueAfter(), time.Duration(u.list.took.Load()))
 	failing := func() bool { return u.breaker.Status().Streak.Failures > 0 || u.lost.Load() != nil }
 	if failing() {
 		return context.WithTimeout(ls.ctx, overdue)
 	}
-	ctx, end := context.WithCancelCause(ls.ctx)
+	ctx, end := context.WithCancelCause(outbound.ExpectWithin(ls.ctx, overdue))
 	ctx, cancel := context.WithTimeout(ctx, max(u.Timeout, shared.PollTime))
 	ls.spawn(func() {
 		for pause := overdue; retry.Sleep(ctx, pause) == nil; pause = u.Timeout / 4 {

@@ -16,6 +16,7 @@ import (
 	"github.com/tetratelabs/wazero/api"
 	"golang.org/x/time/rate"
 
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/origin"
 	"github.com/edgecache/edgecache/plugins/guest"
 )
@@ -206,10 +207,7 @@ func querier(servers []string, firstAgain time.Duration) resolver {
 		}
 		for n := range servers {
 			at := (first + n) % len(servers)
-			server, patience := servers[at], queryTime
-			if deadline, ok := ctx.Deadline(); ok { // a server that is dead must leave time for the others
-				patience = min(patience, time.Until(deadline)/time.Duration(len(servers)-n))
-			}
+			server, patience := servers[at], outbound.Share(ctx, len(servers)-n, queryTime)
 			answer, err := ask(ctx, patience, server, q)
 			if err == nil {
 				// A server that answers with an error may only lack this name, and keeps its place.

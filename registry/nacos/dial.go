@@ -94,12 +94,3 @@ func (c *client) dial(ctx context.Context) (*conn, error) {
 	}
 	return cn, failed
 }
-
-// shareOf returns the time for the first one of several attempts, which share
-// what is left until the deadline. It is at most the given time.
-func shareOf(ctx context.Context, attempts int, most time.Duration) time.Duration {
-	if deadline, ok := ctx.Deadline(); ok {
-		return min(most, time.Until(deadline)/time.Duration(attempts))
-	}
-	return most
-}

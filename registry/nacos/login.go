@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
 )
@@ -120,7 +121,7 @@ func (c *client) login(ctx context.Context) (*session, error) {
 	valid := old != nil && time.Now().Before(old.expiry)
 	if valid { // leave some time for the call itself
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, shareOf(ctx, 2, dialTimeout))
+		ctx, cancel = context.WithTimeout(ctx, outbound.Share(ctx, 2, dialTimeout))
 		defer cancel()
 	}
 	err := c.refused.since(time.Now().Add(-loginPause))

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync/atomic"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
 const (
@@ -47,7 +49,7 @@ func (s *Source) choose(ctx context.Context, rpc, web func(context.Context) erro
 
 func (s *Source) tryRPC(ctx context.Context) error {
 	s.protocol.tried.Store(time.Now().UnixNano())
-	ctx, cancel := context.WithTimeout(ctx, shareOf(ctx, 2, firstTimeout)) // HTTP may need the other half
+	ctx, cancel := context.WithTimeout(ctx, outbound.Share(ctx, 2, firstTimeout)) // HTTP may need the other half
 	defer cancel()
 	_, err := s.client.connection(ctx)
 	if err == nil {

@@ -55,19 +55,29 @@ func (s *Servers) Try(ctx context.Context, ask func(share context.Context, at in
 
 type expectedKey struct{}
 
-// ExpectWithin returns a context in which [Servers.Try] shares out only this much time, and gives the
+// ExpectWithin returns a context in which [Share] shares out only this much time, and gives the
 // last server the rest. A generous deadline then does not delay the step to the next server.
 func ExpectWithin(ctx context.Context, usual time.Duration) context.Context {
 	return context.WithValue(ctx, expectedKey{}, usual)
 }
 
+// Share returns the time for the next of some servers, so that a dead one leaves time for the others.
+// It is at most the given time.
+func Share(ctx context.Context, servers int, most time.Duration) time.Duration {
+	deadline, ok := ctx.Deadline()
+	if !ok {
+		return most
+	}
+	left := time.Until(deadline)
+	if usual, ok := ctx.Value(expectedKey{}).(time.Duration); ok && servers > 1 {
+		left = min(left, usual)
+	}
+	return min(most, left/time.Duration(servers))
+}
+
 func shareOf(ctx context.Context, servers int) (context.Context, context.CancelFunc) {
 	if deadline, ok := ctx.Deadline(); ok && servers > 1 {
-		left := time.Until(deadline)
-		if usual, ok := ctx.Value(expectedKey{}).(time.Duration); ok {
-			left = min(left, usual)
-		}
-		return context.WithTimeout(ctx, left/time.Duration(servers))
+		return context.WithTimeout(ctx, Share(ctx, servers, time.Until(deadline)))
 	}
 	return context.WithCancel(ctx)
 }
