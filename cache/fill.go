@@ -124,6 +124,19 @@ type wanted struct {
 	until     time.Duration // the cache time until which the caller wants the result; 0: as long as calls may take
 }
 
+// explain returns a context that tells the source whether a recent download of all names will do.
+// It does for a spare copy, or a client that reads all of them would cost a download for each.
+func (w *wanted) explain(ctx context.Context, held *entry) context.Context {
+	switch {
+	case held != nil && held.flags.Load()&woken != 0:
+	case w.client.IsValid() && w.client != anyPeer:
+		return shared.WithUse(ctx, func() bool { return true })
+	case held != nil && held.empties > 0:
+		return shared.Recheck(ctx)
+	}
+	return ctx
+}
+
 // mustFetch, as wanted.seen, demands a fetch whatever entry memory holds.
 var mustFetch = new(entry)
 
@@ -224,9 +237,7 @@ func (fs *fills) join(ctx context.Context, u *upstream, name string, w wanted) (
 	f.needed.Store(w.needed)
 	f.until.Store(int64(w.until))
 	f.since.Store(int64(w.notBefore))
-	if w.client.IsValid() && w.client != anyPeer {
-		ctx = shared.WithUse(ctx, func() bool { return true })
-	}
+	ctx = w.explain(ctx, held)
 	flying, cancel := context.WithCancel(context.WithoutCancel(ctx)) // the flight outlives its first caller, and each of its steps has its own time limit
 	unhook := context.AfterFunc(fs.ctx, cancel)
 	f.cancel = cancel

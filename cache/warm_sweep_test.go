@@ -1,13 +1,19 @@
 package cache_test
 
 import (
+	"context"
 	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -256,5 +262,72 @@ func TestAListFromDiskHasOneSpellingOfEachName(t *testing.T) {
 		if err != nil || len(page.Rows) != 1 || page.Rows[0].Name != "Billing" || atHand(c, "billing") != "a" {
 			t.Errorf("got %v, %v", page.Rows, err)
 		}
+	})
+}
+
+// A wholeList downloads all its names for a lookup, as the adapters for lists do.
+type wholeList struct {
+	*watch.Snapshot[map[string]bool]
+	names, downloads atomic.Int64
+}
+
+func (*wholeList) Can() registry.Capabilities { return onlyLists }
+
+func (s *wholeList) download(context.Context) (*map[string]bool, error) {
+	s.downloads.Add(1)
+	all := map[string]bool{}
+	for i := range int(s.names.Load()) {
+		all[nth(i)] = true
+	}
+	time.Sleep(time.Millisecond)
+	return &all, nil
+}
+
+func (s *wholeList) List(ctx context.Context) ([]string, error) {
+	all, _ := s.download(ctx)
+	return slices.Collect(maps.Keys(*all)), nil
+}
+
+func (s *wholeList) Lookup(ctx context.Context, name string, _ *registry.Record) (*registry.Record, error) {
+	has := func(all *map[string]bool) bool { return (*all)[name] || watch.IsRecheck(ctx) }
+	switch all, err := s.Get(ctx, watch.Need[map[string]bool]{Name: name, Sole: true, Reuse: has}, s.download); {
+	case err != nil:
+		return nil, err
+	case !(*all)[name]:
+		return nil, registry.ErrNotFound
+	}
+	return &registry.Record{Instances: []registry.Instance{instance("a")}, Wishes: registry.NoWishes}, nil
+}
+
+type loopbackClient struct{ registry.Attrs }
+
+func (loopbackClient) ClientIP() netip.Addr { return netip.IPv6Loopback() }
+
+func TestManyNamesOfAWholeListShareItsDownloads(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &wholeList{Snapshot: watch.NewSnapshot[map[string]bool](context.Cause)}
+		s.names.Store(200)
+		r := unwatched("r", s)
+		r.WarmUpTo = 10
+		c := open(t, nil, r)
+		costs := func(what string, most int64, held int) {
+			t.Helper()
+			if n, has := s.downloads.Swap(0), c.Registries()[0].Services; n > most || has != held {
+				t.Errorf("%s: %d downloads, and %d names are held", what, n, has)
+			}
+		}
+		time.Sleep(5 * time.Second)
+		costs("the sweep", 5, 200)
+		s.names.Store(100)
+		time.Sleep(2 * time.Minute)
+		costs("100 deletions", 30, 100)
+		for i := range 100 {
+			q := query(nth(i))
+			q.Attrs = loopbackClient{}
+			if a, err := c.Lookup(t.Context(), q); err != nil || a.Stale {
+				t.Fatal(describe(a, err))
+			}
+		}
+		costs("100 first lookups", 3, 100)
 	})
 }

@@ -141,7 +141,7 @@ func (a *Adapter) lookUpWatched(ctx context.Context, name string, have *registry
 
 // lookUpPolled is the lookup of a module that has none. Only a new poll proves an absence.
 func (a *Adapter) lookUpPolled(ctx context.Context, name string) (*registry.Record, error) {
-	need := shared.Need[state]{Name: name, Sole: true, Reuse: func(s *state) bool { return s.has(name) }}
+	need := shared.Need[state]{Name: name, Sole: true, Reuse: func(s *state) bool { return s.has(name) || shared.IsRecheck(ctx) }}
 	s, err := a.current.Load().whole.Get(ctx, need, a.readState)
 	if err != nil {
 		return nil, err

@@ -16,3 +16,12 @@ func InUse(ctx context.Context) bool {
 	inUse, ok := ctx.Value(useKey{}).(func() bool)
 	return ok && inUse()
 }
+
+type recheckKey struct{}
+
+// Recheck returns the context for a lookup that only checks an empty answer once more.
+func Recheck(ctx context.Context) context.Context { return context.WithValue(ctx, recheckKey{}, true) }
+
+// IsRecheck reports whether ctx came from [Recheck]. A download for another name may then repeat the
+// absence, so that many deletions cost no more downloads than one.
+func IsRecheck(ctx context.Context) bool { return ctx.Value(recheckKey{}) != nil }
