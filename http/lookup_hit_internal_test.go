@@ -166,7 +166,7 @@ func headersOf(tb testing.TB, ctx *fasthttp.RequestCtx) (all [][2][]byte) {
 		tb.Fatal(err)
 	}
 	for k, v := range read.All() {
-		if !slices.Contains(ofConnection, string(k)) {
+		if !slices.Contains([]string{"Connection", "Content-Length", "Date", "Transfer-Encoding"}, string(k)) {
 			all = append(all, [2][]byte{bytes.Clone(k), bytes.Clone(v)})
 		}
 	}
