@@ -28,7 +28,7 @@ func (es *entries) replaceLocked(held, e *entry) {
 	if u := es.ups.Load().byName[e.key.Registry]; u != nil {
 		u.applyRules(e) // a reload's pass over memory misses an entry that is stored meanwhile, or later
 		if u.keeps(e.key.Name) {
-			u.warm.note(u, e, es.now())
+			es.noteKeptLocked(u, held, e)
 		}
 	}
 	if es.disk != nil {
@@ -143,6 +143,7 @@ func (es *entries) storeRecordLocked(u *upstream, key registry.Key, held *entry,
 	n.noteUnannounced(held, &r, out.result == "unchanged")
 	heldIsNewer := held.known() && held.mode() == registry.ModeNone && held.confirmedAt() >= n.confirmed
 	endsDoubt := out.result == "unchanged" && n.endsDoubtOf(held, &r)
+	diskIsNewer := es.disk != nil && !held.known() && u.warm.hasNewer(n)
 	switch {
 	case n.mode() == registry.ModeHard && r.firsthand:
 		return outcome{entry: n, result: "failed", fwdStatus: out.fwdStatus}
@@ -150,6 +151,8 @@ func (es *entries) storeRecordLocked(u *upstream, key registry.Key, held *entry,
 		return outcome{result: "failed", fwdStatus: out.fwdStatus}
 	case fetchTooOld(held, asOf), u.overtaken(held, &r), r.forOneClient:
 		n.raise(registry.ModeSoft)
+		return out
+	case r.copied && diskIsNewer:
 		return out
 	case r.copied && heldIsNewer && !endsDoubt:
 		out.entry, out.result = held, "kept"

@@ -1,6 +1,7 @@
 package cache
 
 import (
+	"context"
 	"errors"
 
 	"github.com/edgecache/edgecache/registry"
@@ -56,7 +57,9 @@ func (ws *watches) applyToName(w *watch, ev registry.Event, r reply, asOf regist
 		return false
 	}
 	if ev.Record == nil || u.Kind == registry.KindService && len(ev.Record.Instances) == 0 {
-		ws.entries.recall(u.ctx, u, name) // Policy.Empty also holds for a copy that only the disk has
+		briefly, cancel := context.WithTimeout(u.ctx, readHangs)
+		ws.entries.recall(briefly, u, name) // Policy.Empty also holds for a copy that only the disk has
+		cancel()
 	}
 	if ev.Kind == registry.EventDelete {
 		w.reports.noteGone(name)

@@ -222,7 +222,10 @@ func (ls *lists) recheckName(u *upstream, name string, gone bool) {
 	follows, news := ls.subs.Follows(key), contradicted || held == nil
 	outdated := contradicted && (follows || held.rec != nil)
 	goneFromDisk := gone && held == nil && u.warm.hasRecord(name)
-	if outdated || goneFromDisk {
+	if goneFromDisk {
+		u.warm.noteChanged(name)
+		u.warm.urgent.add(name)
+	} else if outdated {
 		ls.fills.fetchSoon(u, name, mustFetch)
 	} else if news && !gone && u.keeps(name) {
 		u.warm.urgent.add(name)

@@ -14,6 +14,9 @@ import (
 // never is the cache time of what has not happened.
 const never = -longAgo
 
+// unusedSince tells a copy on disk that no client has ever used, which the disk dates to 1970.
+const unusedSince = longAgo / 10
+
 // A ledger describes the copies of the names that a node keeps, so that none is fetched again
 // only because memory lacks it. Its lock is taken after all others.
 type ledger struct {
@@ -31,6 +34,7 @@ type keptCopy struct {
 	confirmed time.Duration
 	due       time.Duration // when its rest ends
 	soundAt   time.Duration // when nothing but its age was last seen to speak against it
+	listedAt  time.Duration // when the list last had the name; never: the name exists without that
 	changed   bool          // there has been word of a change to this very name since
 	replaces  bool          // the disk had a copy before this one
 	unsaved   bool          // the disk does not have it
@@ -38,17 +42,31 @@ type keptCopy struct {
 
 // note describes an entry of a name that is kept.
 func (l *ledger) note(u *upstream, e *entry, now time.Duration) {
-	if e.rec == nil && (!e.answered() || !u.listed(e.key.Name)) {
+	if !e.answered() { // the disk may still have a copy
+		return
+	}
+	listed := u.listed(e.key.Name)
+	if e.rec == nil && !listed {
 		l.forget(e.key.Name)
 		return
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	old := l.copies[e.key.Name]
+	old, known := l.copies[e.key.Name]
 	c := keptCopy{tags: old.tags, asOf: e.asOf, confirmed: e.confirmedAt(), due: u.restsUntil(e), soundAt: now,
 		replaces: old.size > 0 && !old.unsaved, changed: old.changed && e.mode() > registry.ModeNone}
 	if e.rec != nil {
 		c.size = e.size
+	}
+	spareOnDisk := !known && e.disk && time.Duration(e.used.Load()) < -unusedSince
+	confirmed := e.staleReasons == &noReasons && e.confirmed > old.confirmed
+	switch {
+	case listed, spareOnDisk:
+		c.listedAt = now
+	case known && !confirmed:
+		c.listedAt = old.listedAt
+	default:
+		c.listedAt = never
 	}
 	if u.doubts(e) {
 		c.soundAt = never
@@ -132,13 +150,31 @@ func (l *ledger) counts() (copies, failed int) {
 	return len(l.copies), l.failed
 }
 
-// prune forgets the names that are no longer listed, and sets the count of those that have failed.
-func (l *ledger) prune(listed func(name string) bool, failed int) {
+// prune forgets the names that are not listed, and sets the count of those that have failed. A name
+// that has left the list stays until its record is gone. prune returns those that left before a time.
+func (l *ledger) prune(listed func(name string) bool, failed int, now, before time.Duration) (left []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	maps.DeleteFunc(l.copies, func(name string, _ keptCopy) bool { return !listed(name) })
+	for name, c := range l.copies {
+		switch {
+		case listed(name):
+			c.listedAt = now
+			l.copies[name] = c
+		case c.size == 0 || c.listedAt == never:
+			delete(l.copies, name)
+		case c.listedAt < before:
+			left = append(left, name)
+		}
+	}
 	maps.DeleteFunc(l.tries, func(name string, _ upkeep.Tries) bool { return !listed(name) })
 	l.failed = failed
+	return left
+}
+
+// hasNewer reports whether the disk has a record that was confirmed later than e.
+func (l *ledger) hasNewer(e *entry) bool {
+	c, _ := l.copyOf(e.key.Name)
+	return c.size > 0 && !c.unsaved && c.confirmed > e.confirmed
 }
 
 // inherit copies what a replaced registry had.

@@ -79,7 +79,7 @@ func (s *sweeper) copyOf(u *upstream, name string) (upkeep.Copy, *entry) {
 	s.order.Lock()
 	defer s.order.Unlock()
 	e := s.mem.peek(key)
-	if e == nil {
+	if e == nil || !e.answered() && !c.Pinned {
 		c.State, c.Due = s.stateOfEvictedLocked(u, key)
 	} else {
 		e.raise(s.modeOfLocked(e))

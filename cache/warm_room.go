@@ -78,9 +78,26 @@ func (es *entries) shedLocked(u *upstream, e *entry, isNew bool) {
 // returns the entry that memory has then.
 func (es *entries) recall(ctx context.Context, u *upstream, name string) *entry {
 	if u.warm.hasRecord(name) {
-		if e, _ := es.disk.lookup(ctx, u, name, true, es.now()+readHangs); e != nil {
+		if e, _ := es.disk.lookup(ctx, u, name, true, es.now()+u.Timeout); e != nil {
 			return e
 		}
 	}
 	return es.mem.peek(registry.Key{Registry: u.Name, Name: name})
+}
+
+// dropEvictedLocked deletes the copy of a name that is gone, if only the disk has it.
+func (es *entries) dropEvictedLocked(u *upstream, key registry.Key) {
+	if es.disk != nil && u.warm.hasRecord(key.Name) {
+		es.disk.supersedeLocked(key)
+		es.disk.enqueueLocked(key, nil, 0)
+	}
+	u.warm.forget(key.Name)
+}
+
+// noteKeptLocked notes that e is about to replace held, which may be nil.
+func (es *entries) noteKeptLocked(u *upstream, held, e *entry) {
+	if e.absent() && held.record() == nil {
+		es.dropEvictedLocked(u, e.key)
+	}
+	u.warm.note(u, e, es.now())
 }

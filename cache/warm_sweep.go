@@ -5,6 +5,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache/internal/upkeep"
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // A sweeper keeps the names that nobody asks for, on members and leaves alike. Each registry has
@@ -110,7 +111,9 @@ func (s *sweeper) plan(u *upstream, names []string) {
 			copies = append(copies, c)
 		}
 	}
-	u.warm.prune(u.listed, count.failed)
+	for _, name := range u.warm.prune(u.listed, count.failed, s.now(), s.now()-u.policy.Empty.Grace-u.lookEvery()) {
+		s.dropUnlisted(u, name)
+	}
 	sweep, now := s.sweepOf(u), s.now()
 	for i := range copies {
 		switch sweep.Next(&copies[i], now) {
@@ -139,5 +142,28 @@ func (s *sweeper) attend(u *upstream, c *upkeep.Copy, e *entry) {
 		}
 	default:
 		s.fills.entries.shed(u, e)
+	}
+}
+
+// dropUnlisted ends the copy of a name that has left the list, or an outage would bring it back. Its
+// fetch does that too, but only if it succeeds, and if memory keeps the entry throughout Policy.Empty.
+func (s *sweeper) dropUnlisted(u *upstream, name string) {
+	list := u.list.listed()
+	kept, _ := u.warm.copyOf(name)
+	if list == nil || list.partial || u.list.confirmedAt(list) < kept.confirmed {
+		return
+	}
+	if u.seemsDown(s.now()) || !s.synced() || u.restricted() != nil {
+		return
+	}
+	key := registry.Key{Registry: u.Name, Name: name}
+	s.order.Lock()
+	e := s.mem.peek(key)
+	if e.record() == nil {
+		s.fills.entries.dropEvictedLocked(u, key)
+	}
+	s.order.Unlock()
+	if e.record() != nil && e.due.Load() == 0 && !u.backingOff(e, s.now()) {
+		s.fills.fetchSoon(u, name, mustFetch)
 	}
 }

@@ -331,3 +331,62 @@ func TestManyNamesOfAWholeListShareItsDownloads(t *testing.T) {
 		costs("100 first lookups", 3, 100)
 	})
 }
+
+func TestADeletedNameDoesNotComeBackFromTheDisk(t *testing.T) {
+	const names = 100
+	for how, tell := range map[string]func(*cache.Cache, *registrytest.Fake, string){
+		"its fetch says so": func(_ *cache.Cache, f *registrytest.Fake, name string) { f.Vanish(name) },
+		"a peer says so": func(c *cache.Cache, _ *registrytest.Fake, name string) {
+			key := registry.Key{Registry: "r", Name: name}
+			if c.InMemory(key) != nil {
+				c.Apply(&registry.Invalidation{Mode: registry.ModeVerify, Selectors: []registry.Selector{{Key: key}}})
+			}
+			asOf, _ := c.Began(everythingLogged)
+			c.Offer(registry.Copy{Entry: registry.Entry{Key: key}, Fresh: true}, c.Fingerprint("r"), asOf)
+		},
+	} {
+		t.Run(how, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				store, id := newMapStore(), strings.Repeat("a", 20<<10)
+				small := func(o *cache.Options) { o.Memory, o.Store, o.Journal = 1<<20, store, store }
+				f := fill(manyNames(onlyLists, names, id))
+				c := open(t, small, spared(f, 2*names))
+				time.Sleep(10 * time.Second)
+				for i := range names {
+					tell(c, f, nth(i))
+				}
+				time.Sleep(3 * time.Minute)
+				c.Close()
+				f.SetError(errRefused)
+				if served := servedInOutage(open(t, small, spared(f, 2*names)), f, names, id); served > 0 {
+					t.Errorf("%d deleted names are served", served)
+				}
+			})
+		})
+	}
+}
+
+func TestACopyOnDiskEndsWithItsPlaceInTheListAlsoAcrossARestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const names = 100
+		store, id := newMapStore(), strings.Repeat("a", 20<<10)
+		small := func(o *cache.Options) { o.Memory, o.Store, o.Journal = 1<<20, store, store }
+		f := fill(manyNames(watchesEach, names, id))
+		c := open(t, small, spared(f, 2*names))
+		time.Sleep(10 * time.Second)
+		for i := range names {
+			f.Vanish(nth(i))
+		}
+		time.Sleep(5 * time.Second) // within the grace
+		c.Close()
+
+		c = open(t, small, spared(f, 2*names))
+		time.Sleep(3 * time.Minute)
+		f.DropWatches(errRefused)
+		f.SetError(errRefused)
+		time.Sleep(time.Minute)
+		if served := servedInOutage(c, f, names, id); served > 0 {
+			t.Errorf("%d deleted names are served", served)
+		}
+	})
+}
