@@ -51,7 +51,7 @@ func TestADeployedVersionLastsOnANodeThatIsAlone(t *testing.T) {
 	do(1, `no member has a plugin "other"`, module, "deploy", "other", next, "-y")
 	do(2, "--yes switches the nodes", module, "deploy", "echo", next)
 	do(2, `--max-loss: "10": a share from 0% to 100% expected`, module, "deploy", "echo", next, "--max-loss", "10")
-	do(0, "the list differs on", module, "deploy", "echo", next, "--dry-run", "--max-loss", "0%")
+	do(0, "the list differs on", module, "deploy", "echo", signedEcho(t, key, anywhere, "ec_list", "ec_poll", "ec_watch"), "--dry-run", "--max-loss", "0%")
 	do(0, "(sequence 1)", next, "deploy", "echo", next, "-y", "--observe", "0")
 	do(0, "echo runs echo 3", next, "deploy", "echo", signedEcho(t, key, anywhere+"version: \"3\"", "ec_list"), "-y", "--observe", "0")
 	do(0, "echo 3", next, "list")
