@@ -103,3 +103,17 @@ func TestADownloadThatHangsCostsOnlyOneTimeout(t *testing.T) {
 		}
 	})
 }
+
+func TestAClientDoesNotWaitForTwoSlowDownloads(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := watch.NewSnapshot[int](context.Cause)
+		slow := func(context.Context) (*int, error) { time.Sleep(3 * time.Second); return new(int), nil }
+		go s.Get(t.Context(), watch.Need[int]{}, slow)
+		synctest.Wait()
+		began := time.Now()
+		_, err := s.Get(watch.WithUse(t.Context(), func() bool { return true }), watch.Need[int]{}, slow)
+		if took := time.Since(began); err != nil || took != 4*time.Second {
+			t.Errorf("%v after %s", err, took)
+		}
+	})
+}
