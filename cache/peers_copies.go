@@ -225,6 +225,10 @@ func (c *Cache) Offer(cp registry.Copy, source string, asOf registry.Position) {
 	wanted := owned || u.keeps(cp.Key.Name) || c.awaitsLocked(cp.Key, held)
 	if c.retiredLocked(u) || !wanted {
 		c.mem.dropReceiptLocked(cp.Key)
+		gone := r.absent && cp.Fresh && c.gens.WorstModeSince(cp.Key, nil, asOf) == registry.ModeNone
+		if gone && !wanted && c.disk != nil {
+			c.disk.withdrawLocked(cp.Key, &withdrawal{certain: true})
+		}
 		c.order.Unlock()
 		return
 	}

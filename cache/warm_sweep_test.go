@@ -390,3 +390,22 @@ func TestACopyOnDiskEndsWithItsPlaceInTheListAlsoAcrossARestart(t *testing.T) {
 		}
 	})
 }
+
+func TestAPeersWordOfADeletionReachesAnEntryThatOnlyTheDiskHas(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, f := newMapStore(), manyNames(onlyLists, 2, "a")
+		onDisk := func(o *cache.Options) { o.Store, o.Journal = store, store }
+		c := open(t, onDisk, unwatched("r", f))
+		asked(c, nth(0))
+		asked(c, nth(1))
+		c.Close()
+
+		c = open(t, onDisk, unwatched("r", f))
+		asOf, _ := c.Began(everythingLogged)
+		c.Offer(registry.Copy{Entry: registry.Entry{Key: registry.Key{Registry: "r", Name: nth(0)}}, Fresh: true}, c.Fingerprint("r"), asOf)
+		time.Sleep(time.Second)
+		if served := servedInOutage(c, f, 2, "a"); served != 1 {
+			t.Errorf("%d names are served, want 1", served)
+		}
+	})
+}
