@@ -400,7 +400,7 @@ func (fs *fills) askRegistry(ctx context.Context, f *flight, h holding) (reply, 
 	borrows := !h.known && !f.up.can.Exact // the lookup of a response does that, see lookup_fallback.go
 	if r.err != nil && borrows && !isLate(r.err) {
 		askedPeers = fs.opts.Cluster != nil
-		if copy, known, ok := fs.peers.askAny(ctx, f); ok {
+		if copy, known, ok := fs.peers.askAny(ctx, f); ok && !fs.mem.peek(f.key).goneSince(&copy) {
 			r, asOf = copy, known
 		}
 	}

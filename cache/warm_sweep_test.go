@@ -409,3 +409,30 @@ func TestAPeersWordOfADeletionReachesAnEntryThatOnlyTheDiskHas(t *testing.T) {
 		}
 	})
 }
+
+func TestAPeersOlderCopyDoesNotBringBackANameThatWasFoundAbsent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		polled := func(r *cache.Registry) { r.Watch = false }
+		c, name := newCrew(t, false, polled, polled), crewNames[0]
+		for _, m := range c.mates {
+			asked(m.Cache, name)
+		}
+		time.Sleep(time.Second)
+		for _, m := range c.mates {
+			if m.Owns(registry.Key{Registry: "r", Name: name}) {
+				m.fake.Vanish(name)
+				m.Lookup(t.Context(), now(name))
+				c.mates[0].fake.SetError(errRefused)
+				c.mates[1].fake.SetError(errRefused)
+				for range 3 {
+					time.Sleep(10 * time.Second)
+					if a, err := asked(m.Cache, name); err == nil {
+						t.Errorf("got %s", describe(a, err))
+					}
+				}
+				return
+			}
+		}
+		t.Fatal("the name has no owner")
+	})
+}
