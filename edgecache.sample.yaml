@@ -252,7 +252,7 @@ registries:
 #    token_file: ""                      # or token
 #    tls: {ca: "", cert: "", key: ""}
 #    warm: auto                          # load unasked: auto (spare copies), all, watched (in use before the restart), or names
-#    warm_rate: 1                        # calls a second for spare copies, of all members together
+#    warm_rate: 0.9                      # calls a second for spare copies, of all members together
 #    kv: [config/]                       # prefixes of the keys to cache
 #    ttl: 60s                            # any key of cache
 #  - name: kubernetes

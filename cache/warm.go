@@ -12,7 +12,7 @@ import (
 )
 
 // DefaultWarmRate is the value that a Registry.WarmRate of 0 stands for.
-const DefaultWarmRate = 1.0
+const DefaultWarmRate = 0.9
 
 // A warmSet has the names of a registry that are kept although nobody asks for them.
 type warmSet struct {

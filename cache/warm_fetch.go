@@ -40,7 +40,10 @@ func (s *sweeper) work(u *upstream) {
 		slots.take()
 		fetches.Go(func() {
 			began := s.now()
-			left := s.keep(u, name)
+			left, out := s.keep(u, name)
+			if out.spared && u.spares(name) {
+				slots.narrow()
+			}
 			u.warm.urgent.done(name)
 			bytes.Release(size)
 			idle := slots.give(s.now()-began < s.travel())
@@ -53,23 +56,22 @@ func (s *sweeper) work(u *upstream) {
 
 // keep does what a name needs at once, and returns its last step. A name may have waited for long,
 // so the step is chosen anew.
-func (s *sweeper) keep(u *upstream, name string) upkeep.Step {
+func (s *sweeper) keep(u *upstream, name string) (step upkeep.Step, out outcome) {
 	if s.broughtByWatch(u.ctx, u, name) {
-		return upkeep.None
+		return upkeep.None, out
 	}
 	if u.pins(name) {
-		s.fetch(u, name)
-		return upkeep.Fetch
+		return upkeep.Fetch, s.fetch(u, name)
 	}
-	step := s.next(u, name)
+	step = s.next(u, name)
 	if step == upkeep.Borrow {
 		s.borrow(u, name)
 		step = s.next(u, name)
 	}
 	if step == upkeep.Fetch {
-		s.fetch(u, name)
+		out = s.fetch(u, name)
 	}
-	return step
+	return step, out
 }
 
 func (s *sweeper) next(u *upstream, name string) upkeep.Step {
@@ -90,7 +92,8 @@ func (s *sweeper) renew(u *upstream) {
 			continue
 		}
 		paused := u.breaker.RetryIn(s.now()) > time.Millisecond && !s.fills.peers.ownerReaches(u, name)
-		if paused || s.next(u, name) != upkeep.Renew {
+		whole, _ := u.watchOf(allNames).progress(s.now()) // its first list will bring the name
+		if paused || whole == watchStarts || s.next(u, name) != upkeep.Renew {
 			continue
 		}
 		slots.take()
@@ -148,7 +151,8 @@ func (s *sweeper) borrow(u *upstream, name string) {
 	s.fills.entries.recall(ctx, u, name)
 	s.order.Lock()
 	held := s.mem.peek(a.Key)
-	if s.retiredLocked(u) || held != nil && s.inUse(u, held, s.now()) {
+	inUse := held != nil && s.inUse(u, held, s.now())
+	if inUse || held.goneSince(&r) || s.retiredLocked(u) {
 		s.order.Unlock()
 		return
 	}

@@ -18,6 +18,7 @@ type warmSlots struct {
 	freed        sync.Cond
 	taken, limit int
 	wanted       bool // names have waited for a slot since the last reset
+	narrowed     int  // so many further fetches run alone
 }
 
 func newWarmSlots(u *upstream) *warmSlots {
@@ -35,11 +36,20 @@ func newWarmSlots(u *upstream) *warmSlots {
 func (s *warmSlots) take() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for s.taken >= s.limit {
+	for s.taken >= s.limit || s.narrowed > 0 && s.taken > 0 {
 		s.wanted = true
 		s.freed.Wait()
 	}
 	s.taken++
+	s.narrowed = max(s.narrowed-1, 0)
+}
+
+// narrow is called after a lookup in a shared download. Those wait only for the processor, so
+// many at a time would gain nothing, and would hold up the lookups of clients.
+func (s *warmSlots) narrow() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.narrowed = s.least
 }
 
 // give returns a slot, and reports whether all are free.

@@ -17,7 +17,7 @@ import (
 	"github.com/edgecache/edgecache/internal/testkit/relay"
 )
 
-var ageing = flag.Duration("age", 4*time.Minute, "how long spare copies age before the idle minute; with less, that minute lacks their renewals")
+var ageing = flag.Duration("age", 5*time.Minute, "how long spare copies age before the idle minute; with less, that minute lacks their renewals")
 
 const (
 	namesInUse = 20
