@@ -140,6 +140,7 @@ func (ws *watches) storeUpsert(u *upstream, name string, r reply, asOf registry.
 	}
 	key := registry.Key{Registry: u.Name, Name: name}
 	u.flaws.note(name, describeFlaws(rec.Flaws))
+	defer u.flaws.note(name, describeFlaws(rec.Flaws)) // a fetch of the former record may end before this one is stored
 	r.seal(u, key)
 	if w != nil {
 		w.reports.note(name, report{r.hash, rec.Revision.Order})

@@ -56,3 +56,35 @@ func TestWarmingWaitsForTheFirstPoll(t *testing.T) {
 		})
 	}
 }
+
+// A watchedHeld has the watch of a fake, and lookups that the test answers.
+type watchedHeld struct {
+	*registrytest.Fake
+	calls heldSource
+}
+
+func (s watchedHeld) Lookup(ctx context.Context, name string, have *registry.Record) (*registry.Record, error) {
+	return s.calls.Lookup(ctx, name, have)
+}
+
+func TestALateFetchBringsBackNoFlawThatTheWatchHasSeenMended(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := watchedHeld{fill(registrytest.NewFake("r")), make(heldSource, 8)}
+		r := spared(s.Fake, 10)
+		r.Source = s
+		c := open(t, nil, r)
+		time.Sleep(time.Second)
+		go c.Lookup(t.Context(), now("web"))
+		late := <-s.calls
+		time.Sleep(time.Millisecond)
+		s.Put("web", instance("b"))
+		synctest.Wait()
+		late.answer <- func() (*registry.Record, error) {
+			return nil, &registry.UpstreamError{NameOnly: true, Status: 400, Err: errRefused}
+		}
+		synctest.Wait()
+		if status := c.Registries()[0]; status.LeftOut > 0 {
+			t.Errorf("left out: %s", status.Flaws)
+		}
+	})
+}

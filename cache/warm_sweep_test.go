@@ -301,7 +301,7 @@ func (s *wholeList) Lookup(ctx context.Context, name string, _ *registry.Record)
 
 type loopbackClient struct{ registry.Attrs }
 
-func (loopbackClient) ClientIP() netip.Addr { return netip.IPv6Loopback() }
+func (loopbackClient) ClientIP() netip.Addr { return netip.MustParseAddr("127.0.0.1") }
 
 func TestManyNamesOfAWholeListShareItsDownloads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
