@@ -108,18 +108,6 @@ func (c *core) awaitDone(ctx context.Context, done <-chan struct{}, until time.D
 	}
 }
 
-// noteNamesChanged notes that a name appeared or vanished in a registry that
-// cannot list its names.
-func (c *core) noteNamesChanged(u *upstream) {
-	if u.Kind == registry.KindResponse {
-		return
-	}
-	u.list.mu.Lock()
-	u.list.changedIndex = c.clock.Next(0)
-	u.list.mu.Unlock()
-	c.subs.NotifyList(u.Name)
-}
-
 // An atomicPosition is written only under the order lock, and read without it.
 type atomicPosition struct{ n atomic.Uint64 }
 

@@ -234,12 +234,6 @@ func (fs *fills) holdsNewer(u *upstream, key registry.Key, r *reply) bool {
 	return held.known() && fs.entries.outranksParentLocked(u, held, r)
 }
 
-func (c *core) isVoided(f *flight) bool {
-	c.order.Lock()
-	defer c.order.Unlock()
-	return f.voided
-}
-
 // recordDigest is equal for records that a leaf need not be sent again. It is 0 for nil.
 func recordDigest(rec *registry.Record) uint64 {
 	if rec == nil {

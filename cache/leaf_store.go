@@ -266,3 +266,42 @@ func (c *Cache) recheckEntry(u *upstream, key registry.Key, grace bool) {
 	c.entries.replaceLocked(held, n)
 	c.refresher.scheduleLocked(u, outcome{entry: n, stored: true})
 }
+
+// pace decides when the parent is asked again for an entry that is not fresh, or soon will not
+// be. At once it would only give the same answer. e must be unpublished.
+func (e *entry) pace(u *upstream, held *entry, r *reply) {
+	a := r.parent
+	staleAgain := a.Stale && held != nil && held.calledStale
+	staysStale := r.awaited || a.RetryIn > 0
+	if a.Mode == registry.ModeNone && staleAgain {
+		staysStale = true
+	}
+	switch stale := a.Stale || e.mode() > registry.ModeNone; {
+	case u.can.Exact: // only lookups ask, and the parent has its own back-off
+		u.noteRelayed(r)
+	case stale && r.spare && !r.used: // the sweep has its own back-off, and the parent's may not have come to it yet
+		e.ownReasons()
+		e.nextTry = r.received + u.policy.Recheck.Min
+	case stale && staysStale:
+		e.ownReasons()
+		if e.fails = 1; held != nil {
+			e.fails += held.fails
+		}
+		e.failedAt, e.nextTry = r.received, r.received+max(min(a.RetryIn, u.policy.Recheck.Max), u.policy.Recheck.Min)
+		if e.rec != nil { // an absence with a failure would be no absence
+			e.failure = &registry.UpstreamError{Registry: u.Name, Err: errParentStale}
+		}
+		if !a.Unsynced && !r.lapsed { // that is no fault of the registry, and the lease tells of it
+			u.old.relayed.Store(true)
+			u.old.until.Store(int64(e.nextTry + u.policy.Recheck.Min))
+		}
+	case stale:
+		e.ownReasons()
+		e.nextTry = r.received + leastPause
+	case u.renewAt(e) <= r.received+leastPause:
+		e.ownReasons()
+		e.nextTry = max(e.confirmed+e.windows.Fresh, r.received+u.policy.Recheck.Min)
+	default:
+		u.old.until.Store(0)
+	}
+}

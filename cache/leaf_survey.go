@@ -233,3 +233,28 @@ func (c *Cache) prepareRun(ctx context.Context, u *upstream, q ask.Question, pat
 		return out
 	}
 }
+
+// answerSurvey answers a lookup of a leaf's survey from a record that may be served, and reports whether
+// it did. A name that is confirmed in runs does not count as in use, which would have it renewed alone.
+func (c *Cache) answerSurvey(ctx context.Context, u *upstream, q *registry.Query, e *entry, v freshness.Verdict, now, until time.Duration, f *found) bool {
+	s := surveyOf(ctx)
+	usable := v.Servable() && v.Within(q.MaxAge) && !e.windows.Ended(v.Age)
+	if !usable || s.until == forever || u.can.Exact {
+		return false
+	}
+	switch inRuns := s.confirmsInRuns(u, e); {
+	case v.State == freshness.Fresh && !inRuns:
+		return false
+	case v.State == freshness.Fresh:
+		f.serve(e, v)
+		f.hit = true
+	case inRuns && !c.awaitsRuns(u, s):
+		f.serveStale(e, v, now, registry.DetailVerifyTimeout)
+	default:
+		if f.atRest = inRuns; !inRuns {
+			e.used.Store(int64(now))
+		}
+		c.answerStale(ctx, u, q, e, v, now, min(until, s.until), f)
+	}
+	return true
+}

@@ -221,3 +221,15 @@ func (ls *lists) namesInMemory(u *upstream, bounded bool) (names []string, oldes
 	}
 	return u.oneSpellingEach(names), oldest
 }
+
+// noteNamesChanged notes that a name appeared or vanished in a registry that
+// cannot list its names.
+func (c *core) noteNamesChanged(u *upstream) {
+	if u.Kind == registry.KindResponse {
+		return
+	}
+	u.list.mu.Lock()
+	u.list.changedIndex = c.clock.Next(0)
+	u.list.mu.Unlock()
+	c.subs.NotifyList(u.Name)
+}

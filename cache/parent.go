@@ -224,7 +224,7 @@ func (c *Cache) firsthandLocked(u *upstream, f *found) bool {
 		return false
 	case u.can.Exact: // a later response was made for another request
 		return !f.hit && !f.stale
-	default: // a later write must not fail the leaf's lookup, see fill_overtaken.go
+	default: // a later write must not fail the leaf's lookup, see records_overtaken.go
 		return max(e.mode(), c.gens.WorstModeSince(e.key, tagsOf(e.rec), e.asOf)) == registry.ModeHard
 	}
 }

@@ -25,7 +25,7 @@ var breaks = []struct {
 	{"a mirror drops If-Match from writes", "internal/mirror/server/pass.go",
 		"header := headerOf(r.fields)", `if !r.reads() { delete(header, "If-Match") }`,
 		"twin/http-transitions/one", `"If-Match".*\s+directly: 412 .*\s+through edge-1: 200 `},
-	{"an origin that is back waits out the back-off", "cache/upstream_silence.go",
+	{"an origin that is back waits out the back-off", "cache/mirror_silence.go",
 		"takeTry(e *entry, now time.Duration) bool {", "return false",
 		"twin/http-transitions/one", "the node goes on backing off"},
 	{"a write to Consul leaves the old answer for an outage", "http/forward.go",

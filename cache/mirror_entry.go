@@ -8,7 +8,7 @@ import (
 )
 
 // The records of an exact source are HTTP responses, see [registry.Capabilities]. This
-// file has what differs for their entries, and lookup_http.go for their lookups.
+// file has what differs for their entries, and mirror.go for their lookups.
 
 // personal reports whether a name belongs to one credential. Only a lookup that has the
 // credential can fetch it, and no other node gets its record.
