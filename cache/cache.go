@@ -34,6 +34,12 @@ type Cache struct {
 	loads     *loads
 	sweeper   *sweeper
 
+	records *recordMode
+	mirrors *mirrors
+	leaf    *leaf // it has no parent on a member
+	// lookup is lookupAmong, or leaf.lookup.
+	lookup lookupFunc
+
 	confirmations confirmations
 	cutOff        cutOff
 	loans         loans
@@ -57,12 +63,12 @@ func New(o Options) (*Cache, error) {
 		views: nameViews{clock: o.Clock, seen: map[nameView]nameState{}}}
 	c.times.init()
 	c.subs, c.notices.hidden = subscription.NewHub(c.isMirror), c.isMirror
-	c.parent, _ = o.Cluster.(parentCluster)
 	c.ctx, c.stop = context.WithCancel(context.Background())
 	self, nobody := []string{o.Node}, []string{}
 	c.logged = &registry.Confirmation{Members: 1, Confirmed: self, Fenced: nobody, Pending: nobody}
 	c.unlogged = &registry.Confirmation{Members: 1, Confirmed: nobody, Fenced: nobody, Pending: self}
 	c.makeParts()
+	c.makeModes()
 	c.gens = generation.NewTable(c.fence.journal.Position(), func(name string) bool { return c.ups.Load().foldsCase(name) })
 	if c.derived, err = newDerivedTable(&c.core); err != nil {
 		return nil, fmt.Errorf("memory tier: %w", err)
@@ -90,9 +96,7 @@ func (c *Cache) makeParts() {
 	}
 	c.peers = newPeers(core, c.disk)
 	c.entries = &entries{core: core, disk: c.disk}
-	c.fills = &fills{core: core, disk: c.disk, peers: c.peers, entries: c.entries, refresher: c.refresher, workers: workers.New(&c.wg, c.ctx.Done()),
-		asking: map[registry.Key]*flight{}}
-	c.bodies = newBodies(o, c.disk, c.fills.loseBody)
+	c.fills = &fills{core: core, disk: c.disk, peers: c.peers, entries: c.entries, refresher: c.refresher, workers: workers.New(&c.wg, c.ctx.Done())}
 	c.lists = &lists{core: core, fills: c.fills}
 	c.lists.cluster, _ = core.opts.Cluster.(listCluster)
 	c.watches = &watches{core: core, peers: c.peers, entries: c.entries, fills: c.fills, lists: c.lists, refresher: c.refresher, unsettled: make(chan struct{}, 1)}
@@ -101,7 +105,7 @@ func (c *Cache) makeParts() {
 	c.sweeper = &sweeper{core: core, disk: c.disk, fills: c.fills, lists: c.lists, watches: c.watches}
 
 	c.refresher.fetch, c.refresher.asksOwner = c.fills.fetchSoon, c.peers.asksOwner
-	c.fills.announce, c.fills.invalidate = c.watches.announce, c.invalidate
+	c.fills.announce = c.watches.announce
 	c.entries.tell = c.watches.withdrawLocked
 	c.peers.log, c.peers.push = c.fence.log, c.pushChanged
 }
@@ -116,6 +120,7 @@ func (c *Cache) setRegistries(us *upstreams, o *Options) {
 	}
 	c.mem.packed.InvalidateAll() // the entries of a removed registry leave the disk without being queued
 	c.mem.resize(o.Memory, o.NegativeShare, c.derived.enable(derives, o.Memory))
+	us.inherited = c.IsLeaf()
 	c.ups.Store(us)
 	c.mem.changes.Add(1)
 }
@@ -130,8 +135,8 @@ func (c *Cache) Open() error {
 	c.wg.Go(c.refresher.run)
 	c.wg.Go(c.watches.endIdleWatches)
 	c.wg.Go(c.watches.settle)
-	if c.parent != nil {
-		c.wg.Go(func() { c.lists.renewLists(c.ctx) })
+	if c.IsLeaf() {
+		c.wg.Go(func() { c.leaf.renewLists(c.ctx) })
 	} else if c.opts.Cluster != nil {
 		c.wg.Go(c.peers.publishChanges)
 		c.wg.Go(c.peers.takeSamples)
@@ -140,7 +145,7 @@ func (c *Cache) Open() error {
 		c.disk.start()
 		c.order.Lock()
 		c.fence.sweepIfFullLocked() // the journal may have kept more than the tables hold
-		if c.bodies.Dir != "" {
+		if c.mirrors.bodies.Dir != "" {
 			c.disk.spawnLocked(c.disk.sweepBodies)
 		}
 		c.order.Unlock()
@@ -196,7 +201,7 @@ func (c *Cache) Close() error {
 	c.order.Unlock()
 	c.stop()
 	c.wg.Wait()
-	c.bodies.Close()
+	c.mirrors.bodies.Close()
 	if c.disk != nil && !again {
 		c.disk.close()
 	}

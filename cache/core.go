@@ -8,7 +8,6 @@ import (
 
 	"github.com/edgecache/edgecache/cache/internal/generation"
 	"github.com/edgecache/edgecache/cache/internal/subscription"
-	"github.com/edgecache/edgecache/internal/mirror/bodies"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -21,13 +20,10 @@ type core struct {
 	opts    Options
 	clock   *registry.Clock
 	mem     *memory
-	bodies  *bodies.Store
 	subs    *subscription.Hub
 	notices *notices
 	times   timekeeper
 	stats   counters
-	shown   shownHeaders
-	parent  parentCluster // nil: this node is no leaf
 
 	ups atomic.Pointer[upstreams]
 
@@ -53,13 +49,6 @@ func (c *core) now() time.Duration { return c.times.now() }
 
 // retiredLocked reports whether a reload replaced u.
 func (c *core) retiredLocked(u *upstream) bool { return c.ups.Load().byName[u.Name] != u }
-
-// isMirror reports whether a registry has responses. Clients that follow names hear
-// nothing of those, also if they began before a reload added the mirror.
-func (c *core) isMirror(registryName string) bool {
-	u := c.ups.Load().byName[registryName]
-	return u != nil && u.Kind == registry.KindResponse
-}
 
 // position returns the position of the newest invalidation applied.
 func (c *core) position() registry.Position {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/workers"
+	"github.com/edgecache/edgecache/internal/mirror/bodies"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -27,6 +28,7 @@ type disk struct {
 
 	refresher *refresher
 	store     Store
+	bodies    *bodies.Store // the files beside the store
 
 	wake    chan struct{}  // holds one value: there is something to write
 	drained chan struct{}  // holds one value: changes were dropped or evicted, and now there is room

@@ -129,7 +129,7 @@ func (p *diskPage) readRegistry(u *upstream) error {
 func (p *diskPage) add(u *upstream, s *registry.Stored) bool {
 	d := p.d
 	key := registry.Key{Registry: u.Name, Name: s.Name}
-	if !after(key, p.q.After) || d.outOfRules(key) {
+	if !after(key, p.q.After) || d.ups.Load().outOfRules(key) {
 		return false
 	}
 	e, inMemory := d.wouldFind(u, key, s)

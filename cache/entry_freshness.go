@@ -104,7 +104,8 @@ func (u *upstream) failing(e *entry) bool { return e.fails > 0 || u.breaker.IsOp
 
 // evaluate returns the verdict on an entry.
 func (c *core) evaluate(u *upstream, e *entry, now time.Duration) freshness.Verdict {
-	if c.updateMark(u, e); !e.known() {
+	c.updateMark(u, e)
+	if !e.known() {
 		return freshness.Unknown()
 	}
 	var facts freshness.Facts

@@ -52,19 +52,17 @@ func fetchTooOld(held *entry, asOf registry.Position) bool {
 func (es *entries) storeLocked(u *upstream, key registry.Key, held *entry, r reply, have *registry.Record, asOf registry.Position) outcome {
 	tooOld := fetchTooOld(held, asOf)
 	switch {
-	case r.err != nil && (tooOld || u.overtaken(held, &r)):
+	case r.err != nil && (tooOld || r.superseded):
 		return outcome{err: r.err, result: "failed", fwdStatus: r.err.Status}
 	case r.err != nil:
 		return es.storeFailureLocked(u, key, held, r)
-	case r.parent != nil:
-		return es.storeFromParentLocked(u, key, held, r, asOf)
 	case r.unchanged:
 		if held.record() == nil || held.rec.Hash() != have.Hash() {
 			// The entry that the registry confirmed was replaced meanwhile, and
 			// the newer one stays. If it was evicted instead, the confirmed
-			// record comes back. A response does in any case, because the other
-			// one was made for another request.
-			if held.known() && !u.can.Exact {
+			// record comes back. A firsthand one does in any case, because the
+			// other was made for another request.
+			if held.known() && !r.firsthand {
 				return outcome{entry: held, result: "unchanged", fwdStatus: 304}
 			}
 			return es.storeRecordLocked(u, key, held, r, have, asOf)
@@ -149,7 +147,7 @@ func (es *entries) storeRecordLocked(u *upstream, key registry.Key, held *entry,
 		return outcome{entry: n, result: "failed", fwdStatus: out.fwdStatus}
 	case n.mode() == registry.ModeHard:
 		return outcome{result: "failed", fwdStatus: out.fwdStatus}
-	case fetchTooOld(held, asOf), u.overtaken(held, &r), r.forOneClient:
+	case fetchTooOld(held, asOf), r.superseded, r.forOneClient:
 		n.raise(registry.ModeSoft)
 		return out
 	case r.copied && diskIsNewer:
@@ -331,11 +329,8 @@ func (es *entries) compareHeldLocked(u *upstream, n, held *entry, r *reply) (old
 		}
 		return true
 	}
-	if r.copied {
-		return false // the node that asked the registry has compared already
-	}
-	if u.can.Exact {
-		return false // most writes leave most responses below their prefixes as they are
+	if r.copied || r.final { // the node that asked the registry has compared a copy already
+		return false
 	}
 	invalidated := !r.ownChange && es.modeOfLocked(held) > registry.ModeNone
 	newer := comparable && cmp > 0

@@ -23,6 +23,8 @@ type fence struct {
 	peers   *peers
 	entries *entries
 	fills   *fills
+	// onChangeLocked hears of each key for which a watch has seen a change. It may be nil.
+	onChangeLocked func(key registry.Key)
 
 	sweeping bool // a sweep of the generations is under way; the order lock protects this field
 }
@@ -59,8 +61,8 @@ func (f *fence) apply(inv *registry.Invalidation, from origin) (a registry.Appli
 			continue
 		}
 		f.raiseLocked(us, s, inv.Mode, &a)
-		if f.parent != nil && len(inv.Versions) > 0 {
-			f.expectPushLocked(s.Key)
+		if f.onChangeLocked != nil && len(inv.Versions) > 0 {
+			f.onChangeLocked(s.Key)
 		}
 		if len(inv.Versions) == 0 { // each spelling has a watch of its own
 			f.raiseSpellingsLocked(us, s, inv.Mode, &a)

@@ -9,8 +9,6 @@ import (
 	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/ratelimit"
 	"github.com/edgecache/edgecache/internal/base/workers"
-	"github.com/edgecache/edgecache/internal/mirror"
-	"github.com/edgecache/edgecache/internal/mirror/bodies"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -23,12 +21,9 @@ type fills struct {
 	entries   *entries
 	refresher *refresher
 	workers   *workers.Pool
-	asking    map[registry.Key]*flight // see awaitTurn; the order lock protects it
 	// announce tells subscribers that a flight ended, and begins a watch if
 	// needed.
 	announce func(u *upstream, key registry.Key, held *entry, out outcome)
-	// invalidate is Cache.invalidate.
-	invalidate func(ctx context.Context, inv *registry.Invalidation) (registry.Position, error)
 }
 
 var errClosed = errors.New("the cache or this registry is closed")
@@ -89,16 +84,8 @@ func (fs *fills) join(ctx context.Context, u *upstream, name string, w wanted) (
 	fs.order.Lock()
 	defer fs.order.Unlock()
 	if f := fs.flightLocked(key); f != nil && !w.own {
-		f.waiters++
-		f.used = f.used || w.used
-		f.needed.CompareAndSwap(false, w.needed)
-		f.until.Store(max(f.until.Load(), int64(w.until)))
-		if since := f.since.Load(); w.notBefore != 0 && (since == 0 || int64(w.notBefore) > since) {
-			f.since.Store(int64(w.notBefore))
-		}
-		f.up.limiter.Join(&f.ticket, w.client)
-		newEnough := f.started >= w.notBefore && (f.latest || !registry.IsReadThrough(ctx))
-		return f, true, newEnough && (f.direct || w.notBefore == 0)
+		f.addWaiterLocked(w)
+		return f, true, f.fits(ctx, w)
 	}
 	held := fs.mem.peek(key)
 	renewed := held != nil && held != w.seen && fs.freshLocked(u, held)
@@ -110,17 +97,40 @@ func (fs *fills) join(ctx context.Context, u *upstream, name string, w wanted) (
 	key.Name = strings.Clone(name)
 	f = &flight{up: u, key: key, asOf: fs.gens.Position(), started: fs.now(), done: make(chan struct{}), waiters: 1, disk: w.disk, offer: w.offer,
 		spare: w.spare, used: w.used}
-	current := fs.ups.Load().byName[u.Name]
-	if err := fs.refusesLocked(ctx, current, name, w); err != nil {
+	err := fs.admitLocked(ctx, f, w, held)
+	if err != nil {
 		f.out.err = &registry.UpstreamError{Registry: u.Name, Err: err, Harmless: true}
 		close(f.done)
 		f.cancel = func() {}
 		return f, false, true
 	}
-	u, f.up = current, current // the caller may have found u before a reload
-	f.forPeer, f.alone = w.direct, !u.shareable(name, held)
+	fs.startLocked(ctx, f, w, held)
+	return f, false, true
+}
+
+// freshLocked reports whether an entry is fresh, and no further fetch is planned for it.
+func (fs *fills) freshLocked(u *upstream, e *entry) bool {
+	return e.staleReasons == &noReasons && fs.evaluateLocked(u, e, fs.now()).State == freshness.Fresh
+}
+
+// admitLocked returns why a flight must not begin, or nil.
+func (fs *fills) admitLocked(ctx context.Context, f *flight, w wanted, held *entry) error {
+	u := fs.ups.Load().byName[f.key.Registry] // the caller may have found its own before a reload
+	switch {
+	case fs.closed || u == nil || u.merges():
+		return errClosed
+	case w.offer != nil && !u.sameAs(w.offer.up):
+		return errOverrun
+	}
+	f.up = u
+	return u.mode.admitLocked(ctx, f, w, held)
+}
+
+// startLocked puts a flight on the table, and has it run.
+func (fs *fills) startLocked(ctx context.Context, f *flight, w wanted, held *entry) {
+	u, key, name := f.up, f.key, f.key.Name
 	f.insists = w.insists || u.pauses(held) && fs.purgedSinceFailureLocked(u, name, held)
-	f.latest, f.client = registry.IsReadThrough(ctx), mirror.TicketIn(ctx, name)
+	f.latest, f.forPeer = registry.IsReadThrough(ctx), w.direct
 	ownerHelps := !f.alone && fs.peers.asksOwner(u, name)
 	wantsNewest := f.latest || w.notBefore > 0 && u.reaches()
 	f.direct = w.direct || wantsNewest || !ownerHelps
@@ -141,67 +151,17 @@ func (fs *fills) join(ctx context.Context, u *upstream, name string, w wanted) (
 		defer func() { unhook(); cancel(); u.calls.Done() }()
 		fs.runFlight(flying, f, h)
 	})
-	return f, false, true
 }
 
-var errPersonal = errors.New("only a client with the credential can fetch this, and only from the origin")
-
-var errNoHeaders = errors.New("only a client with the same headers can fetch this")
-
-// refusesLocked returns why no flight may begin, or nil. u is nil if the registry is gone.
-func (fs *fills) refusesLocked(ctx context.Context, u *upstream, name string, w wanted) error {
-	switch {
-	case fs.closed || u == nil || u.merges():
-		return errClosed
-	case u.personal(name) && (!w.private || u.heir != nil):
-		return errPersonal
-	case w.offer != nil && !u.sameAs(w.offer.up):
-		return errOverrun
-	case w.offer != nil:
-		return nil
-	case u.needsClient(name) && !w.private && !mirror.HasTicket(ctx, name):
-		return errNoHeaders
-	}
-	return nil
-}
-
-// freshLocked reports whether an entry is fresh, and no further fetch is planned for it.
-func (fs *fills) freshLocked(u *upstream, e *entry) bool {
-	return e.staleReasons == &noReasons && fs.evaluateLocked(u, e, fs.now()).State == freshness.Fresh
-}
-
-// runFlight fetches a key, stores the result and ends the flight. If memory
-// knows nothing of the key, it asks the disk first, since the registry may only
-// have to confirm the record from there.
+// runFlight fills a key: disk, fetch, store.
 func (fs *fills) runFlight(ctx context.Context, f *flight, h holding) {
 	ctx, end := fs.opts.Trace.Start(ctx, "fill", registry.Key{Registry: f.key.Registry, Name: f.up.shown(f.key.Name)})
-	if !h.known && f.disk == diskUnasked {
-		got, disk := fs.disk.lookup(ctx, f.up, f.key.Name, false, fs.now()+diskPatience)
-		fs.order.Lock()
-		if h = fs.holdingLocked(f); got == nil {
-			f.disk = disk
-		}
-		fs.order.Unlock()
-	}
-	ask := fs.askPatiently
-	switch {
-	case f.offer != nil:
-		ask = f.offer.answer
-	case fs.parent != nil && f.up.heir != nil:
-		ask = fs.askParent
-	}
-	r, asOf := ask(ctx, f, h)
-	var download *bodies.Download
-	if f.up.can.Exact {
-		r, asOf, download = fs.withBody(ctx, f, h, r, asOf)
-	}
+
+	h = fs.readDisk(ctx, f, h)
+	r, asOf := f.up.mode.fetch(ctx, f, h)
 	r.searched = f.disk == diskNothing
-	if asOf = fs.heedWithdrawal(ctx, f, h, &r, asOf); download != nil {
-		f.out = fs.followBody(ctx, f, h, r, asOf, download)
-	} else {
-		f.out = fs.storeReply(f, r, h.have, asOf)
-		fs.peers.giveOwner(f, h, f.out)
-	}
+	f.out = f.up.mode.store(ctx, f, h, r, asOf)
+
 	if err := f.out.err; err != nil {
 		end(err)
 	} else {
@@ -210,30 +170,42 @@ func (fs *fills) runFlight(ctx context.Context, f *flight, h holding) {
 	close(f.done)
 }
 
+// readDisk looks for a key of which memory knows nothing, and returns what is held then. The
+// registry may only have to confirm the record from there.
+func (fs *fills) readDisk(ctx context.Context, f *flight, h holding) holding {
+	if h.known || f.disk != diskUnasked {
+		return h
+	}
+	got, disk := fs.disk.lookup(ctx, f.up, f.key.Name, false, fs.now()+diskPatience)
+	fs.order.Lock()
+	defer fs.order.Unlock()
+	if got == nil {
+		f.disk = disk
+	}
+	return fs.holdingLocked(f)
+}
+
+// A storeFunc decides under the order lock what the reply of a flight means for held, the entry in
+// memory. have is the record that the registry was asked to confirm.
+type storeFunc func(u *upstream, f *flight, held *entry, r reply, have *registry.Record, asOf registry.Position) outcome
+
 // storeReply stores the result of a flight and takes the flight off the table,
 // both under one hold of the order lock. So the next caller either joins this
 // flight or finds its result.
-func (fs *fills) storeReply(f *flight, r reply, have *registry.Record, asOf registry.Position) outcome {
+func (fs *fills) storeReply(f *flight, r reply, have *registry.Record, asOf registry.Position, storeLocked storeFunc) outcome {
 	u := f.up
 	r.seal(u, f.key)
 	fs.order.Lock()
 	if next := fs.ups.Load().byName[u.Name]; f.receiving != nil && next != nil && next.sameAs(u) {
 		u = next // a download may outlast reloads
 	}
-	if r.copied && fs.formerShapeLocked(u) {
-		asOf = min(asOf, f.asOf) // the copy is of the former shape, however late it has come
-	}
 	if fs.flights[f.key] == f {
 		delete(fs.flights, f.key)
 	}
 	r.awaited = r.awaited && !f.voided // the next flight must not have to back off
-	if u.can.Exact && r.err != nil && fs.gens.ModeSince(f.key, nil, f.asOf) > registry.ModeNone {
-		before := *r.err
-		before.Harmless, r.err = true, &before // a write since then may show that the origin is back
-	}
 	r.used = f.used
 	held := fs.mem.peek(f.key)
-	out := fs.storeFlightLocked(u, f, held, r, have, asOf)
+	out := storeLocked(u, f, held, r, have, asOf)
 	if fs.disk != nil && held.record() == nil && f.disk != diskNothing {
 		fs.disk.outdateUnheldLocked(u, held, &r, have, out)
 	}

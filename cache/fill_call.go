@@ -10,41 +10,18 @@ import (
 	"github.com/edgecache/edgecache/cache/internal/breaker"
 	"github.com/edgecache/edgecache/cache/internal/ratelimit"
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/mirror/bodies"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // A member fetches from the owner of a key, or else calls the source, behind the rate limiter and the breaker.
 
-// askRegistry returns the reply of the registry or of a peer, and its position.
-func (fs *fills) askRegistry(ctx context.Context, f *flight, h holding) (reply, registry.Position) {
-	if h.invalidated > registry.ModeNone {
-		ctx = fs.readThrough(ctx, f.up, max(time.Duration(f.since.Load()), fs.changedBy(f)))
+// sinceInvalidation returns the context for a fetch, which must bring a state from after the
+// invalidation that covers what is held.
+func (fs *fills) sinceInvalidation(ctx context.Context, f *flight, h holding) context.Context {
+	if h.invalidated == registry.ModeNone {
+		return ctx
 	}
-	r, asOf, copied := fs.askOwnerOrSource(ctx, f, h)
-	if r.err != nil {
-		if other, known, ok := fs.askFailoverOwner(ctx, f, h, r.err); ok {
-			r, asOf, copied = other, known, true
-		}
-	}
-	if copied {
-		f.up.flaws.forget(f.key.Name) // the owner reports the flaws of this name
-	}
-	askedPeers := !f.direct
-	borrows := !h.known && !f.up.can.Exact // the lookup of a response does that, see lookup_fallback.go
-	if r.err != nil && borrows && !isLate(r.err) {
-		askedPeers = fs.opts.Cluster != nil
-		if copy, known, ok := fs.peers.askAny(ctx, f); ok && !fs.mem.peek(f.key).goneSince(&copy) {
-			r, asOf = copy, known
-		}
-	}
-	notCalled := r.err != nil && r.err.Harmless && !isLate(r.err)
-	if askedPeers && notCalled && ctx.Err() == nil {
-		inVain := *r.err // so that the back-off applies, and not each lookup asks the peers again
-		inVain.Harmless = false
-		r.err, r.received = &inVain, fs.now()
-	}
-	return r, asOf
+	return fs.readThrough(ctx, f.up, max(time.Duration(f.since.Load()), fs.changedBy(f)))
 }
 
 // askOwnerOrSource asks the owner of the flight's key, and the registry if the
@@ -71,7 +48,8 @@ func (fs *fills) askOwnerOrSource(ctx context.Context, f *flight, h holding) (r 
 	done := make(chan struct{})
 	hedge := time.AfterFunc((time.Duration(f.until.Load())-fs.now())/2, func() {
 		defer close(done)
-		if own, ownAsOf = fs.askSource(ofSource, f, h.have); own.err == nil {
+		own, ownAsOf = fs.askSource(ofSource, f, h.have)
+		if own.err == nil {
 			leaveOwner()
 		}
 	})
@@ -94,41 +72,49 @@ func (fs *fills) askOwnerOrSource(ctx context.Context, f *flight, h holding) (r 
 // askOwnerOnly fetches from a registry that this node has lost. A call of its own
 // would hang, and hold up the lookups that share the flight.
 func (fs *fills) askOwnerOnly(ctx context.Context, f *flight, h holding, why string) (r reply, asOf registry.Position, copied bool) {
-	if r, asOf, copied = fs.peers.askOwner(ctx, f, h); copied {
+	r, asOf, copied = fs.peers.askOwner(ctx, f, h)
+	if copied {
 		return r, asOf, true
 	}
 	err := fmt.Errorf("not asked, and the node that owns the name has no answer: %s", why)
 	return reply{asked: fs.now(), err: &registry.UpstreamError{Registry: f.up.Name, Err: err, Harmless: true}}, f.asOf, false
 }
 
-// askFailoverOwner asks another node after this one could not reach the registry. It
-// takes some seconds until the registry counts as lost and that node owns the
-// name, and clients are not to notice these. If another node owns the name already,
-// it may only have been slow, and is asked again. Where each name has its own server,
-// the other node may reach the one that this node does not.
-func (fs *fills) askFailoverOwner(ctx context.Context, f *flight, h holding, failed *registry.UpstreamError) (r reply, asOf registry.Position, ok bool) {
+// mayFailOver reports whether another node is asked after this one could not reach the registry.
+// Where each name has its own server, the other node may reach the one that this node does not.
+func (fs *fills) mayFailOver(ctx context.Context, f *flight, failed *registry.UpstreamError) bool {
 	u := f.up
 	onlyHere := f.alone || u.can.Local || u.Private
 	refused := breaker.IsNameError(failed) && !noAnswer(failed)
-	reached := refused || u.can.Exact && failed.NameOnly
-	if f.forPeer || onlyHere || reached {
-		return r, 0, false
+	if f.forPeer || onlyHere || refused {
+		return false
 	}
 	if isLate(failed) || ctx.Err() != nil {
-		return r, 0, false
+		return false
 	}
-	if _, ok := fs.peers.table().Registry(u.Name).Deputy(fs.peers.ownedKey(u, f.key.Name).Name); !ok || !fs.opts.Cluster.Synced() {
-		return r, 0, false
-	}
+	_, ok := fs.peers.table().Registry(u.Name).Deputy(fs.peers.ownedKey(u, f.key.Name).Name)
+	return ok && fs.opts.Cluster.Synced()
+}
+
+// askFailoverOwner asks that node. It takes some seconds until the registry counts as lost and
+// that node owns the name, and clients are not to notice these. If another node owns the name
+// already, it may only have been slow, and is asked again.
+func (fs *fills) askFailoverOwner(ctx context.Context, f *flight, h holding) (r reply, asOf registry.Position, ok bool) {
 	f.delegated.Store(true)
-	ofOwner, cancel := context.WithTimeout(ctx, u.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, f.up.Timeout)
 	defer cancel()
-	if r, asOf, ok = fs.peers.askOwner(ofOwner, f, h); ok || h.invalidated < registry.ModeHard || u.can.Exact {
-		return r, asOf, ok
+	return fs.peers.askOwner(ctx, f, h)
+}
+
+// backOffFromPeers makes a reply count as a failure if the peers had no answer, and the source was
+// not called. Otherwise each lookup would ask the peers again.
+func (fs *fills) backOffFromPeers(ctx context.Context, r *reply) {
+	notCalled := r.err != nil && r.err.Harmless && !isLate(r.err)
+	if notCalled && ctx.Err() == nil {
+		inVain := *r.err
+		inVain.Harmless = false
+		r.err, r.received = &inVain, fs.now()
 	}
-	// What is held must not be served, so a stale copy is better than an error.
-	r, asOf, ok = fs.peers.askAny(ctx, f)
-	return r, asOf, ok && !fs.peers.purged(f.key, &r, asOf)
 }
 
 // askSource asks the registry, and returns the position of its answer. If the
@@ -175,7 +161,8 @@ func (fs *fills) askOnce(ctx context.Context, f *flight, have *registry.Record) 
 		fs.stats.countFill(&r)
 		return r
 	}
-	if r.err = fs.awaitCallOf(ctx, f); r.err != nil {
+	r.err = fs.awaitCallOf(ctx, f)
+	if r.err != nil {
 		return r
 	}
 	if f.overdue.Load() == nil && u.overdueAfter() < u.Patience {
@@ -198,18 +185,15 @@ func (fs *fills) awaitCallOf(ctx context.Context, f *flight) *registry.UpstreamE
 
 // call looks the flight's name up in the source.
 func (fs *fills) call(ctx context.Context, f *flight, have *registry.Record, limit time.Duration) reply {
-	u, name := f.up, f.key.Name
+	u := f.up
 	r := reply{latest: registry.IsReadThrough(ctx)}
 	call, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	call, spared := registry.Sparing(u.pacing(call, &f.ticket))
 	call, meter := registry.MeterAge(call)
-	if r.asked = fs.now(); u.can.Exact {
-		call = bodies.With(call, fs.bodies)
-		u.silence.triedAt.Store(int64(r.asked))
-	}
+	r.asked = fs.now()
 	rec, err := callSource(fs.core, u, func() (*registry.Record, error) {
-		return u.Source.Lookup(call, u.upstreamName(name), have)
+		return u.mode.callAdapter(call, f, have)
 	})
 	if err == nil && rec != nil {
 		err = u.check(rec)
@@ -250,13 +234,7 @@ func (fs *fills) noteReply(f *flight, r *reply) {
 	} else {
 		u.noteCall(name, r)
 	}
-	if u.can.Exact { // a URL may hold a secret, and one that fails is no flaw of the origin's data
-		u.noteRequest(r)
-		u.noteSilence(name, r.err, r.received)
-		r.firsthand = r.err == nil
-	} else {
-		u.flaws.noteReply(name, r, r.err != nil && !fs.peers.owns(u, name))
-	}
+	u.mode.noteResult(f, r)
 	fs.stats.countFill(r)
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/ratelimit"
-	"github.com/edgecache/edgecache/internal/mirror"
 	shared "github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -27,15 +26,14 @@ type flight struct {
 	until   atomic.Int64     // the cache time until which somebody wants the result; written under the order lock
 	since   atomic.Int64     // the cache time from which somebody wants the registry's state; 0: any will do; written under the order lock
 
-	latest    bool           // its first caller wants the registry's latest state, see [registry.ReadThrough]
-	alone     bool           // no other node can fetch the key for this one, see upstream.shareable
-	spare     bool           // the spare copy of the parent will do
-	insists   bool           // the open breaker does not hold up its call
-	forPeer   bool           // the flight must not ask another node
-	delegated atomic.Bool    // it asks another node after all, see askFailoverOwner
-	client    *mirror.Ticket // of the request that has begun it; nil: none has
-	offer     *offer         // it takes this copy, and asks nobody; nil: it asks
-	offered   atomic.Bool    // a peer has seen a response to the key that all may have
+	latest    bool        // its first caller wants the registry's latest state, see [registry.ReadThrough]
+	alone     bool        // no other node can fetch the key for this one, see upstream.shareable
+	offer     *offer      // it takes this copy, and asks nobody; nil: it asks
+	spare     bool        // the spare copy of the parent will do
+	insists   bool        // the open breaker does not hold up its call
+	persists  bool        // it repeats a failed call even if other calls fail too
+	forPeer   bool        // the flight must not ask another node
+	delegated atomic.Bool // it asks another node after all, see askFailoverOwner
 
 	needed   atomic.Bool                 // a client without a copy waits for it, see [breaker.Breaker.Admits]
 	overdue  atomic.Pointer[overdueCall] // nil: none of its calls has gone on after the timeout
@@ -49,7 +47,9 @@ type flight struct {
 	voided  bool // an invalidation came, and nobody may join any more
 	out     outcome
 
-	receiving *receiving // the order lock protects it; nil: no body is arriving, see fill_bodies.go
+	receiving *receiving // the order lock protects it; nil: no body is arriving
+
+	mirrorFlight
 }
 
 func (f *flight) ended() bool {
@@ -59,6 +59,23 @@ func (f *flight) ended() bool {
 	default:
 		return false
 	}
+}
+
+func (f *flight) addWaiterLocked(w wanted) {
+	f.waiters++
+	f.used = f.used || w.used
+	f.needed.CompareAndSwap(false, w.needed)
+	f.until.Store(max(f.until.Load(), int64(w.until)))
+	if since := f.since.Load(); w.notBefore != 0 && (since == 0 || int64(w.notBefore) > since) {
+		f.since.Store(int64(w.notBefore))
+	}
+	f.up.limiter.Join(&f.ticket, w.client)
+}
+
+// fits reports whether the result of a flight under way will do for a further caller.
+func (f *flight) fits(ctx context.Context, w wanted) bool {
+	newEnough := f.started >= w.notBefore && (f.latest || !registry.IsReadThrough(ctx))
+	return newEnough && (f.direct || w.notBefore == 0)
 }
 
 // An outcome is the result of a flight, or of storing a reply.
@@ -75,7 +92,7 @@ type outcome struct {
 	firsthand bool // the lookup that began the flight gets this response, whatever was invalidated meanwhile
 	fwdStatus int
 
-	// These are not set for a mirror, see fill_overtaken.go.
+	// These are not set for a mirror, see records_overtaken.go.
 	overtaken *entry // the answer, if a hard invalidation came during the flight
 	timely    bool   // no hard invalidation from before the flight covers entry
 }
@@ -219,4 +236,30 @@ func (c *core) isVoided(f *flight) bool {
 	c.order.Lock()
 	defer c.order.Unlock()
 	return f.voided
+}
+
+// A receiving is what a flight has whose callers were answered while a body still arrives.
+type receiving struct {
+	entry   *entry
+	stalled func() bool
+}
+
+// flightLocked returns the flight that callers may join, or nil. It voids one whose body has
+// stalled, because a new request may fare better.
+func (fs *fills) flightLocked(key registry.Key) *flight {
+	f := fs.flights[key]
+	if f != nil && f.receiving != nil && f.receiving.stalled() {
+		fs.voidFlightLocked(key, f)
+		return nil
+	}
+	return f
+}
+
+// arrivingLocked returns the entry of a key whose body is still arriving, or nil. It leaves out a
+// body that the flight may yet drop for the owner's, since a reader would keep it going.
+func (fs *fills) arrivingLocked(key registry.Key) *entry {
+	if f := fs.flightLocked(key); f != nil && f.receiving != nil && f.ended() {
+		return f.receiving.entry
+	}
+	return nil
 }

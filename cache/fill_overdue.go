@@ -88,7 +88,8 @@ func (fs *fills) callPatiently(ctx context.Context, f *flight, have *registry.Re
 		defer u.latency.overdue.Add(-1)
 		defer cancel()
 		defer context.AfterFunc(u.ctx, cancel)()
-		if <-c.done; c.reply.err != nil {
+		<-c.done
+		if c.reply.err != nil {
 			if c.reply.err.NameOnly {
 				u.breaker.Alive(fs.now())
 			}
@@ -104,35 +105,27 @@ func (fs *fills) callPatiently(ctx context.Context, f *flight, have *registry.Re
 	return r
 }
 
-// askPatiently is askRegistry, but takes the answer of an overdue call if nothing else comes first.
-func (fs *fills) askPatiently(ctx context.Context, f *flight, h holding) (reply, registry.Position) {
-	u := f.up
-	if u.Patience <= u.Timeout {
-		return fs.askRegistry(ctx, f, h)
-	}
-	meanwhile, cancel := context.WithCancel(ctx)
-	defer cancel()
-	f.answered = cancel
-	r, asOf := fs.askRegistry(meanwhile, f, h)
-	c := f.overdue.Load()
-	if c == nil || r.err == nil {
-		return r, asOf
-	}
+// awaitOverdue returns the answer of the overdue call of a flight that has failed with r, unless
+// askAgain brings one first.
+func (fs *fills) awaitOverdue(ctx context.Context, f *flight, h holding, r reply, asOf registry.Position, askAgain func() (reply, registry.Position)) (reply, registry.Position) {
+	u, c := f.up, f.overdue.Load()
 	failedAt, repeated := fs.now(), u.Retries == 0
 	for !fs.awaitDone(ctx, c.done, fs.now()+settleEvery) {
 		if ctx.Err() != nil || fs.ctx.Err() != nil {
 			return r, asOf
 		}
 		// If others get answers again, this call may have been lost with its connection.
-		othersDo := u.breaker.Status().LastSuccess > failedAt || !f.direct && !u.reaches() && fs.peers.ownerReaches(u, f.key.Name)
+		onlyOwnerDoes := !f.direct && !u.reaches() && fs.peers.ownerReaches(u, f.key.Name)
+		othersDo := onlyOwnerDoes || u.breaker.Status().LastSuccess > failedAt
 		if !repeated && othersDo && fs.now()-c.asked > u.overdueAfter() {
 			repeated = true
-			if r, asOf = fs.askRegistry(meanwhile, f, h); r.err == nil {
+			r, asOf = askAgain()
+			if r.err == nil {
 				return r, asOf
 			}
 		}
 	}
-	u.flaws.noteReply(f.key.Name, &c.reply, c.reply.err != nil && !fs.peers.owns(u, f.key.Name))
+	u.mode.noteResult(f, &c.reply)
 	return fs.renewIfOld(ctx, f, h.have, c.reply)
 }
 
@@ -143,7 +136,8 @@ func (f *flight) retryAddsLoad(have *registry.Record) bool {
 	if f.overdue.Load() != nil {
 		return s.Streak.Failures > 1
 	}
-	return have != nil && !f.needed.Load() && !f.up.can.Exact && s.Streak.Failures > f.up.Retries+1
+	hasFallback := have != nil && !f.needed.Load()
+	return hasFallback && !f.persists && s.Streak.Failures > f.up.Retries+1
 }
 
 // hangs reports whether the flight has waited so long that further callers are not kept waiting.

@@ -19,16 +19,16 @@ import (
 
 // heedWithdrawal acts on the reply of a flight before that is stored, and returns the
 // reply's position.
-func (fs *fills) heedWithdrawal(ctx context.Context, f *flight, h holding, r *reply, asOf registry.Position) registry.Position {
+func (fs *mirrors) heedWithdrawal(ctx context.Context, f *flight, h holding, r *reply, asOf registry.Position) registry.Position {
 	u, rec := f.up, r.record(h.have)
-	if !u.can.Exact || r.copied || rec == nil {
+	if r.copied || rec == nil {
 		return asOf
 	}
 	if !mirror.Withdraws(rec) {
 		return asOf
 	}
 	bare, doubtful := mirror.WithoutHarmless(u.ctx, ctx, f.key.Name)
-	w := &withdrawing{fills: fs, up: u, key: f.key, asked: r.asked, ends: mirror.Ends(rec), variants: fs.peers.variantsOf(ctx, u, f.key.Name),
+	w := &withdrawing{mirrors: fs, up: u, key: f.key, asked: r.asked, ends: mirror.Ends(rec), variants: fs.variantsOf(ctx, u, f.key.Name),
 		judged:  map[registry.Key]bool{},
 		general: sync.OnceValue(func() bool { return !doubtful || fs.refusesEverybody(bare, u, f.key.Name, nil) })}
 	held, personal := fs.heldRecord(ctx, f, h), u.personal(f.key.Name)
@@ -63,7 +63,7 @@ func (fs *fills) heedWithdrawal(ctx context.Context, f *flight, h holding, r *re
 }
 
 // heldRecord returns what this node may serve of the flight's key, or nil.
-func (fs *fills) heldRecord(ctx context.Context, f *flight, h holding) *registry.Record {
+func (fs *mirrors) heldRecord(ctx context.Context, f *flight, h holding) *registry.Record {
 	held := fs.mem.peek(f.key)
 	if !held.known() && f.disk != diskNothing {
 		held, _ = fs.disk.lookup(ctx, f.up, f.key.Name, true, fs.now()+f.up.silencePatience())
@@ -79,7 +79,7 @@ func (fs *fills) heldRecord(ctx context.Context, f *flight, h holding) *registry
 
 // refusesEverybody repeats a refused request without the harmless headers of its client,
 // because the origin may only dislike those. If that fails, the refusal counts.
-func (fs *fills) refusesEverybody(bare context.Context, u *upstream, name string, have *registry.Record) bool {
+func (fs *mirrors) refusesEverybody(bare context.Context, u *upstream, name string, have *registry.Record) bool {
 	shared := &flight{up: u, key: registry.Key{Registry: u.Name, Name: name}, insists: true}
 	shared.until.Store(int64(fs.now() + u.fillBudget()))
 	r := fs.askOnce(bare, shared, have)
@@ -88,7 +88,7 @@ func (fs *fills) refusesEverybody(bare context.Context, u *upstream, name string
 
 // A withdrawing is the work on one response that withdraws.
 type withdrawing struct {
-	*fills
+	*mirrors
 	up      *upstream
 	key     registry.Key
 	asked   time.Duration               // the cache time of the request; later copies stay

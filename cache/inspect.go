@@ -12,7 +12,7 @@ import (
 // served.
 func (c *core) row(u *upstream, e *entry, now time.Duration) (registry.EntryRow, bool) {
 	v := c.evaluate(u, e, now)
-	if !v.Servable() || c.lacksBody(e.rec) {
+	if !v.Servable() || u.lacksBody(e.rec) {
 		return registry.EntryRow{}, false
 	}
 	if !c.synced() && !e.negative() {

@@ -67,7 +67,7 @@ func (c *Cache) Reserves() map[string]*Reserve {
 			continue
 		}
 		c.updateMark(u, e)
-		if v := u.freshness.Evaluate(u.factsOf(e, now).InOutage()); v.Servable() && !c.lacksBody(e.rec) {
+		if v := u.freshness.Evaluate(u.factsOf(e, now).InOutage()); v.Servable() && !u.lacksBody(e.rec) {
 			age, _ := u.freshness.ServedUpTo(e.windows)
 			end := c.times.wall(now - v.Age + age).UTC()
 			all[u.Name].Add(Reserve{Records: 1, First: end, Last: end})

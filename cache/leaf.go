@@ -37,121 +37,233 @@ const (
 	firstAskAgain, lastAskAgain = 10 * time.Millisecond, 640 * time.Millisecond
 )
 
+// A leaf is the part of a cache that talks to the parent.
+type leaf struct {
+	*fills
+	parent      parentCluster // nil: this node is a member
+	lists       *lists
+	lookupAmong lookupFunc // that of the Cache
+
+	asking map[registry.Key]*flight // see awaitTurn; the order lock protects it
+}
+
+// lookup is where each lookup on a leaf begins.
+func (l *leaf) lookup(ctx context.Context, us *upstreams, q *registry.Query) (registry.Answer, error) {
+	if q.MaxAge > 0 && q.Kind != registry.KindResponse {
+		return l.lookupYoung(ctx, us, q)
+	}
+	return l.lookupOnce(ctx, us, q)
+}
+
+func (l *leaf) lookupOnce(ctx context.Context, us *upstreams, q *registry.Query) (registry.Answer, error) {
+	if us.unlearned() {
+		return registry.Answer{}, &registry.LookupError{Name: strings.Clone(q.Name), Err: errUnlearned}
+	}
+	return l.lookupAmong(ctx, us, q)
+}
+
+// leafMode is the mode of a registry on a leaf. It answers like recordMode, and fetches from the parent.
+type leafMode struct {
+	recordMode
+	leaf *leaf
+}
+
+func newLeafMode(l *leaf) *leafMode {
+	seemsDown := func(u *upstream, now time.Duration) bool { return u.seemsDown(now) || !l.synced() }
+	return &leafMode{recordMode: recordMode{fills: l.fills, seemsDown: seemsDown}, leaf: l}
+}
+
+func (m *leafMode) lookup(ctx context.Context, u *upstream, q *registry.Query, e *entry, v freshness.Verdict, now, until time.Duration) found {
+	if !v.Servable() || !v.Within(q.MaxAge) {
+		u.noteMiss(q.Name, now)
+	}
+	return m.recordMode.lookup(ctx, u, q, e, v, now, until)
+}
+
+func (m *leafMode) fetch(ctx context.Context, f *flight, h holding) (reply, registry.Position) {
+	defer m.leaf.endTurn(f)
+	h = m.leaf.awaitTurn(ctx, f, h)
+	if ctx.Err() != nil {
+		return reply{err: f.up.failure(ctx, ctx.Err()), asked: f.started, received: m.now()}, f.asOf
+	}
+	x := m.leaf.newExchange(ctx, f, h)
+	for {
+		// The answer will cross the link even if an invalidation voids the flight, and so ends ctx.
+		a, err := m.leaf.ask(m.ctx, f.up, x.nextQuestion())
+		r, asOf := x.replyOf(&a, err)
+		if r.err == nil && r.rec != nil { // no further question has it sent again
+			x.have = r.rec
+		}
+		if x.accepts(ctx, &a, &r, asOf) {
+			return r, asOf
+		}
+	}
+}
+
+func (m *leafMode) store(_ context.Context, f *flight, h holding, r reply, asOf registry.Position) outcome {
+	return m.storeReply(f, r, h.have, asOf, m.storeLocked)
+}
+
+func (m *leafMode) storeLocked(u *upstream, f *flight, held *entry, r reply, have *registry.Record, asOf registry.Position) outcome {
+	switch {
+	case r.err != nil && f.voided && errors.Is(r.err, errParentOverrun):
+		return outcome{result: "failed"} // the callers start another flight
+	case m.overtakenLocked(f, &r, asOf):
+		return m.unstoredLocked(f.key, held, &r, have, asOf)
+	}
+	out := m.leaf.storeLocked(u, f, held, r, have, asOf)
+	out.timely = m.timelyLocked(out.entry)
+	return out
+}
+
+// parentRoute is the mirrorRoute of a leaf.
+type parentRoute struct {
+	*leaf
+	mirror *mirrorMode
+}
+
+func (via parentRoute) fetch(ctx context.Context, f *flight, h holding) (reply, registry.Position) {
+	x := via.newExchange(ctx, f, h)
+	for {
+		a, err := via.askParent(ctx, f.up, x.nextQuestion())
+		r, asOf := x.replyOf(&a, err)
+		r.firsthand = r.err == nil && !a.Stale && asOf >= f.asOf
+		if x.accepts(ctx, &a, &r, asOf) {
+			return r, asOf
+		}
+	}
+}
+
+func (via parentRoute) refetch(ctx context.Context, f *flight, h holding) (reply, registry.Position) {
+	return via.fetch(ctx, f, h)
+}
+
+// askParent is leaf.ask, and notes what the answer shows of the origin.
+func (via parentRoute) askParent(ctx context.Context, u *upstream, q ask.Question) (ask.Answer, *registry.UpstreamError) {
+	a, err := via.ask(ctx, u, q)
+	if answered := err == nil || a.Failure != nil; answered {
+		u.noteParentsRequest(&a, via.now())
+	}
+	if !unswept(q, &a) {
+		via.mirror.silence.Done(q.Name, err, via.now())
+	}
+	return a, err
+}
+
+func (via parentRoute) previewLocked(f *flight, held *entry, r *reply, asOf registry.Position) outcome {
+	n, out := via.entryOfParentLocked(f.up, f.key, held, r, asOf)
+	n.raise(max(via.gens.WorstModeSince(f.key, r.rec.Tags, asOf), r.mode))
+	return out
+}
+
+// An exchange is the questions of one flight. The parent is asked again while its answer is older
+// than what this node knows or a caller wants.
+type exchange struct {
+	*leaf
+	flight    *flight
+	q         ask.Question
+	have      *registry.Record // the record that the parent may confirm; nil: none
+	pause     time.Duration    // before the next question
+	outranked time.Duration    // when the parent's answer was found to be older than this node's
+}
+
+func (l *leaf) newExchange(ctx context.Context, f *flight, h holding) exchange {
+	q := f.up.question(ctx, f.key)
+	q.Warms, q.Spare = isWarming(ctx), f.spare
+	q.Holds, q.Renews = h.servable, h.fresh || q.Warms
+	return exchange{leaf: l, flight: f, q: q, have: h.have}
+}
+
 // question returns the question of a leaf that holds nothing of a key. ctx may have a ticket.
 func (u *upstream) question(ctx context.Context, key registry.Key) ask.Question {
 	return ask.Question{Key: key, Shape: u.heir.Shape, Patience: u.fillBudget(), AnyKey: u.can.AnyKey,
 		Headers: mirror.Relayed(ctx, key.Name), Own: mirror.Recipient(ctx, key.Name)}
 }
 
-// askParent returns the parent's reply for a flight, and its position.
-func (fs *fills) askParent(ctx context.Context, f *flight, h holding) (r reply, asOf registry.Position) {
-	u, link := f.up, ctx
-	if !u.can.Exact {
-		defer fs.endTurn(f)
-		if h = fs.awaitTurn(ctx, f, h); ctx.Err() != nil {
-			return reply{err: u.failure(ctx, ctx.Err()), asked: f.started, received: fs.now()}, f.asOf
-		}
-		link = fs.ctx // the answer will cross the link even if an invalidation voids the flight
+func (x *exchange) nextQuestion() ask.Question {
+	f, q := x.flight, &x.q
+	x.pause = max(2*x.pause, firstAskAgain)
+	q.Since = time.Duration(f.since.Load())
+	if x.outranked != 0 {
+		q.Since = max(q.Since, x.outranked)
 	}
-	q := u.question(ctx, f.key)
-	q.Warms, q.Spare = isWarming(ctx), f.spare
-	q.Holds, q.Renews = h.servable, h.fresh || q.Warms
-	var outranked time.Duration // when the parent's answer was found to be older than this node's
-	for pause := firstAskAgain; ; pause *= 2 {
-		if q.Since = time.Duration(f.since.Load()); outranked != 0 {
-			q.Since = max(q.Since, outranked)
-		}
-		q.Have, q.Renews, q.Warms = recordDigest(h.have), q.Renews && q.Since == 0, q.Warms && q.Since == 0
-		q.Patience = min(max(time.Duration(f.until.Load())-fs.now(), u.fillBudget()), mostPatience)
-		a, err := fs.ask(link, u, q)
-		if err != nil {
-			r, asOf = reply{err: err, asked: f.started, received: fs.now()}, f.asOf
-		} else {
-			r, asOf = fs.replyOfParent(u, &a, h.have), a.AsOf
-		}
-		if r.err == nil && r.rec != nil && !u.can.Exact { // no further question has it sent again
-			h.have = r.rec
-		}
-		since := time.Duration(f.since.Load())
-		tooOld := r.err == nil && since != 0 && r.confirmedAt() < since
-		if tooOld && (q.Since == 0 || since > q.Since) { // a caller with max_age has joined meanwhile
-			continue
-		}
-		if outranked == 0 && r.err == nil && fs.holdsNewer(u, f.key, &r) { // or the parent would repeat its answer until that expires
-			outranked = max(fs.now(), 1)
-			continue
-		}
-		behind := r.err == nil && fs.lacksInvalidation(f.key, &r, asOf) || a.Failure != nil && a.Failure.Cause == ask.Overrun
-		overtaken := q.Holds && a.Mode > registry.ModeNone && a.RetryIn == 0 && pause == firstAskAgain // by an invalidation at the parent
-		current := r.err == nil && !a.Stale && asOf >= f.asOf
-		r.firsthand = u.can.Exact && current
-		outdated := (behind || overtaken) && !r.firsthand
-		wanted := pause <= lastAskAgain && !fs.isVoided(f)
-		if outdated && wanted && retry.Sleep(ctx, pause) == nil {
-			continue
-		}
-		r.awaited, r.tooOld, r.spare = q.Holds || behind, tooOld, q.Spare
-		if !unswept(q, &a) {
-			fs.stats.countFill(&r)
-		}
-		return r, asOf
+	if q.Since != 0 {
+		q.Renews, q.Warms = false, false
 	}
+	q.Have = recordDigest(x.have)
+	q.Patience = min(max(time.Duration(f.until.Load())-x.now(), f.up.fillBudget()), mostPatience)
+	return *q
+}
+
+func (x *exchange) replyOf(a *ask.Answer, err *registry.UpstreamError) (reply, registry.Position) {
+	if err != nil {
+		return reply{err: err, asked: x.flight.started, received: x.now()}, x.flight.asOf
+	}
+	return x.replyOfParent(x.flight.up, a, x.have), a.AsOf
+}
+
+// accepts reports whether a reply ends the exchange, and then completes it. Otherwise it returns when
+// the next question is due.
+func (x *exchange) accepts(ctx context.Context, a *ask.Answer, r *reply, asOf registry.Position) bool {
+	f, q := x.flight, x.q
+	since := time.Duration(f.since.Load())
+	tooOld := r.err == nil && since != 0 && r.confirmedAt() < since
+	if tooOld && (q.Since == 0 || since > q.Since) { // a caller with max_age has joined meanwhile
+		return false
+	}
+	if x.outranked == 0 && r.err == nil && x.holdsNewer(f.up, f.key, r) {
+		x.outranked = max(x.now(), 1) // or the parent would repeat its answer until that expires
+		return false
+	}
+	overrun := a.Failure != nil && a.Failure.Cause == ask.Overrun
+	behind := overrun || r.err == nil && x.lacksInvalidation(f.key, r, asOf)
+	invalidatedThere := a.Mode > registry.ModeNone && a.RetryIn == 0
+	overtaken := invalidatedThere && q.Holds && x.pause == firstAskAgain
+	outdated := (behind || overtaken) && !r.firsthand
+	wanted := x.pause <= lastAskAgain && !x.isVoided(f)
+	if outdated && wanted && retry.Sleep(ctx, x.pause) == nil {
+		return false
+	}
+	r.awaited, r.tooOld, r.spare = q.Holds || behind, tooOld, q.Spare
+	if !unswept(q, a) {
+		x.stats.countFill(r)
+	}
+	return true
 }
 
 // awaitTurn waits for a voided flight of the key whose answer is late, and returns what is held
 // then. Otherwise a record that changes faster than it crosses the link would fill the link.
-func (fs *fills) awaitTurn(ctx context.Context, f *flight, h holding) holding {
-	late := lateAfter + fs.travel()
-	fs.order.Lock()
-	defer fs.order.Unlock()
-	for earlier := fs.asking[f.key]; earlier != nil; earlier = fs.asking[f.key] {
-		if fs.now()-earlier.started < late || ctx.Err() != nil {
+func (l *leaf) awaitTurn(ctx context.Context, f *flight, h holding) holding {
+	late := lateAfter + l.travel()
+	l.order.Lock()
+	defer l.order.Unlock()
+	for earlier := l.asking[f.key]; earlier != nil; earlier = l.asking[f.key] {
+		if l.now()-earlier.started < late || ctx.Err() != nil {
 			return h
 		}
-		fs.order.Unlock()
-		fs.await(ctx, earlier, forever)
-		fs.order.Lock()
-		h = fs.holdingLocked(f)
+		l.order.Unlock()
+		l.await(ctx, earlier, forever)
+		l.order.Lock()
+		h = l.holdingLocked(f)
 	}
-	fs.asking[f.key] = f
+	l.asking[f.key] = f
 	return h
 }
 
-func (fs *fills) endTurn(f *flight) {
-	fs.order.Lock()
-	defer fs.order.Unlock()
-	if fs.asking[f.key] == f {
-		delete(fs.asking, f.key)
+func (l *leaf) endTurn(f *flight) {
+	l.order.Lock()
+	defer l.order.Unlock()
+	if l.asking[f.key] == f {
+		delete(l.asking, f.key)
 	}
-}
-
-// lookupYoung is a leaf's lookup with max_age. The parent's answer grows older on its way, so
-// one that was young enough there may be too old here.
-func (c *Cache) lookupYoung(ctx context.Context, q *registry.Query) (registry.Answer, error) {
-	began := c.now()
-	a, err := c.lookupOnce(ctx, q)
-	tooOld := func() bool { return a.Age > q.MaxAge && (err == nil || errors.Is(err, registry.ErrNotFound)) }
-	if waited := c.now() - began; tooOld() && a.Age > waited && (q.Timeout <= 0 || waited < q.Timeout) {
-		newest := *q
-		newest.MaxAge, newest.Timeout = 0, max(q.Timeout-waited, 0)
-		a, err = c.lookupOnce(ctx, &newest)
-	}
-	if !tooOld() {
-		return a, err
-	}
-	why := fmt.Errorf("%w: it was %s old when it reached this leaf; raise max_age, or use max_age=0s", registry.ErrTooOld, a.Age.Round(time.Millisecond))
-	return registry.Answer{Kind: a.Kind, Fwd: a.Fwd}, &registry.LookupError{Name: strings.Clone(q.Name), Err: why}
 }
 
 // ask asks the parent once. The answer is also returned if it is a failure.
-func (c *core) ask(ctx context.Context, u *upstream, q ask.Question) (ask.Answer, *registry.UpstreamError) {
+func (l *leaf) ask(ctx context.Context, u *upstream, q ask.Question) (ask.Answer, *registry.UpstreamError) {
 	call, cancel := context.WithTimeout(ctx, keyPatience)
 	defer cancel()
 	u.breaker.CountCall()
-	a, err := c.parent.Ask(call, q)
-	if err == nil && u.can.Exact {
-		u.noteParentsRequest(&a, c.now())
-	}
+	a, err := l.parent.Ask(call, q)
 	var failed *registry.UpstreamError
 	switch {
 	case err != nil:
@@ -161,12 +273,12 @@ func (c *core) ask(ctx context.Context, u *upstream, q ask.Question) (ask.Answer
 	case a.Failure != nil:
 		failed = u.failureOfParent(&a)
 	}
-	if u.noteSilence(q.Name, failed, c.now()); failed != nil {
+	if failed != nil {
 		u.breaker.CountFailure(failed) // this breaker stays closed, because the parent has its own
 		return a, failed
 	}
-	a.Confirmed = min(a.Confirmed, c.now())
-	u.breaker.Alive(c.now())
+	a.Confirmed = min(a.Confirmed, l.now())
+	u.breaker.Alive(l.now())
 	return a, nil
 }
 
@@ -196,82 +308,47 @@ func (u *upstream) failureOfParent(a *ask.Answer) *registry.UpstreamError {
 
 // replyOfParent turns an answer that is no failure into a reply. have is the record
 // that the parent was asked about.
-func (c *core) replyOfParent(u *upstream, a *ask.Answer, have *registry.Record) reply {
-	r := reply{copied: true, parent: a, rec: a.Record, mode: a.Mode, from: a.From, asked: a.Confirmed, received: c.now(), lapsed: !c.synced()}
+func (l *leaf) replyOfParent(u *upstream, a *ask.Answer, have *registry.Record) reply {
+	r := reply{copied: true, parent: a, rec: a.Record, mode: a.Mode, from: a.From, asked: a.Confirmed, received: l.now(), lapsed: !l.synced()}
 	if a.Settled > 0 {
-		a.Fresh = max(a.Fresh, freshness.ProvisionalAfar(c.travel(), a.Settled))
+		a.Fresh = max(a.Fresh, freshness.ProvisionalAfar(l.travel(), a.Settled))
 	}
 	if a.Same {
 		r.rec = have
 	} else {
-		r.rec = withHeldDocument(r.rec, cmp.Or(have, c.mem.peek(a.Key).record()))
+		r.rec = withHeldDocument(r.rec, cmp.Or(have, l.mem.peek(a.Key).record()))
 	}
+	foreign := r.rec != nil && (r.rec.Key != a.Key || r.rec.Kind != u.Kind)
 	switch {
-	case a.Same && have == nil, r.rec != nil && (r.rec.Key != a.Key || r.rec.Kind != u.Kind):
+	case a.Same && have == nil, foreign:
 		r.err = &registry.UpstreamError{Registry: u.Name, Err: errForeign}
 	case r.rec == nil:
 		r.absent, r.deliberate = true, true
 	default:
 		r.hash = r.rec.Hash()
-		c.clock.Observe(r.rec.Index)
+		l.clock.Observe(r.rec.Index)
 	}
 	return r
 }
 
 // lacksInvalidation reports whether an invalidation covers a reply that the parent did
 // not know of.
-func (c *core) lacksInvalidation(key registry.Key, r *reply, asOf registry.Position) bool {
-	c.order.Lock()
-	defer c.order.Unlock()
-	return c.gens.WorstModeSince(key, tagsOf(r.rec), asOf) > r.mode
+func (l *leaf) lacksInvalidation(key registry.Key, r *reply, asOf registry.Position) bool {
+	l.order.Lock()
+	defer l.order.Unlock()
+	return l.gens.WorstModeSince(key, tagsOf(r.rec), asOf) > r.mode
 }
 
 // holdsNewer reports whether this node would keep its own entry instead of a reply.
-func (fs *fills) holdsNewer(u *upstream, key registry.Key, r *reply) bool {
-	fs.order.Lock()
-	defer fs.order.Unlock()
-	held := fs.mem.peek(key)
-	return held.known() && fs.entries.outranksParentLocked(u, held, r)
-}
-
-// recordDigest is equal for records that a leaf need not be sent again. It is 0 for nil.
-func recordDigest(rec *registry.Record) uint64 {
-	if rec == nil {
-		return 0
-	}
-	w := rec.Wishes
-	sum := rec.Hash()
-	for _, n := range [...]uint64{rec.Revision.Epoch, rec.Revision.Order, uint64(w.TTL), uint64(w.StaleWhileRevalidate), uint64(w.StaleIfError)} {
-		sum = mix(sum, n)
-	}
-	if w.NoStore {
-		sum = mix(sum, 1)
-	}
-	return mixText(sum, rec.Revision.Token) | 1
-}
-
-func mix(sum, n uint64) uint64 {
-	sum = (sum ^ n) * 0x9e3779b97f4a7c15
-	return sum ^ sum>>29
-}
-
-func mixText(sum uint64, text string) uint64 {
-	for i := range len(text) {
-		sum = mix(sum, uint64(text[i]))
-	}
-	return mix(sum, uint64(len(text))<<8)
+func (l *leaf) holdsNewer(u *upstream, key registry.Key, r *reply) bool {
+	l.order.Lock()
+	defer l.order.Unlock()
+	held := l.mem.peek(key)
+	return held.known() && l.outranksParentLocked(u, held, r)
 }
 
 // IsLeaf reports whether the cache asks a parent instead of registries.
-func (c *Cache) IsLeaf() bool { return c.parent != nil }
-
-// RoundTrip returns how long a question takes to a member and back. It is 0 on a member, and on a leaf without a parent.
-func (c *Cache) RoundTrip() time.Duration {
-	if c.opts.RoundTrip == nil {
-		return 0
-	}
-	return c.opts.RoundTrip()
-}
+func (c *Cache) IsLeaf() bool { return c.leaf.parent != nil }
 
 // Time returns the cache time, by which the values of package ask count.
 func (c *Cache) Time() time.Duration { return c.now() }

@@ -1,6 +1,10 @@
 package cache
 
 import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
@@ -28,8 +32,8 @@ func (c *core) verifyWait(u *upstream) time.Duration {
 
 // askAhead has a far leaf ask all registries for a name at once, if a lookup that asked one after
 // the other would run out of time on the way.
-func (c *Cache) askAhead(order []*upstream, q *registry.Query, left time.Duration) {
-	travel, asked := c.travel(), 0
+func (l *leaf) askAhead(order []*upstream, q *registry.Query, left time.Duration) {
+	travel, asked := l.travel(), 0
 	for _, u := range order {
 		asked += len(u.listers())
 	}
@@ -42,8 +46,8 @@ func (c *Cache) askAhead(order []*upstream, q *registry.Query, left time.Duratio
 		}
 		found := false
 		for _, part := range u.listers() {
-			c.fetchUnlessFresh(part, q.Name)
-			found = found || c.mem.peek(registry.Key{Registry: part.Name, Name: q.Name}).record() != nil
+			l.fetchUnlessFresh(part, q.Name)
+			found = found || l.mem.peek(registry.Key{Registry: part.Name, Name: q.Name}).record() != nil
 		}
 		if found {
 			return
@@ -67,7 +71,7 @@ func (c *Cache) Prefetch(keys []registry.Key) {
 			continue
 		}
 		for _, part := range u.listers() {
-			if c.fetchUnlessFresh(part, key.Name) {
+			if c.leaf.fetchUnlessFresh(part, key.Name) {
 				begun++
 			}
 		}
@@ -75,14 +79,42 @@ func (c *Cache) Prefetch(keys []registry.Key) {
 }
 
 // fetchUnlessFresh begins the fetch that a lookup would begin, and reports whether there is one.
-func (c *Cache) fetchUnlessFresh(u *upstream, name string) bool {
+func (l *leaf) fetchUnlessFresh(u *upstream, name string) bool {
 	if u.can.Exact || !u.mayHold(name) {
 		return false
 	}
-	e, now := c.mem.peek(registry.Key{Registry: u.Name, Name: name}), c.now()
-	if e != nil && c.evaluate(u, e, now).State == freshness.Fresh || u.backingOff(e, now) {
+	e, now := l.mem.peek(registry.Key{Registry: u.Name, Name: name}), l.now()
+	if e != nil && l.evaluate(u, e, now).State == freshness.Fresh || u.backingOff(e, now) {
 		return false
 	}
-	c.fills.fetchSoon(u, name, e)
+	l.fetchSoon(u, name, e)
 	return true
+}
+
+// RoundTrip returns how long a question takes to a member and back. It is 0 on a member, and on a leaf without a parent.
+func (c *Cache) RoundTrip() time.Duration {
+	if c.opts.RoundTrip == nil {
+		return 0
+	}
+	return c.opts.RoundTrip()
+}
+
+// lookupYoung is a leaf's lookup with max_age. The parent's answer grows older on its way, so
+// one that was young enough there may be too old here.
+func (l *leaf) lookupYoung(ctx context.Context, us *upstreams, q *registry.Query) (registry.Answer, error) {
+	began := l.now()
+	a, err := l.lookupOnce(ctx, us, q)
+	tooOld := func() bool { return a.Age > q.MaxAge && (err == nil || errors.Is(err, registry.ErrNotFound)) }
+	waited := l.now() - began
+	hasTime := q.Timeout <= 0 || waited < q.Timeout
+	if tooOld() && a.Age > waited && hasTime {
+		newest := *q
+		newest.MaxAge, newest.Timeout = 0, max(q.Timeout-waited, 0)
+		a, err = l.lookupOnce(ctx, l.ups.Load(), &newest)
+	}
+	if !tooOld() {
+		return a, err
+	}
+	why := fmt.Errorf("%w: it was %s old when it reached this leaf; raise max_age, or use max_age=0s", registry.ErrTooOld, a.Age.Round(time.Millisecond))
+	return registry.Answer{Kind: a.Kind, Fwd: a.Fwd}, &registry.LookupError{Name: strings.Clone(q.Name), Err: why}
 }

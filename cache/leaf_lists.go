@@ -9,23 +9,23 @@ import (
 	"github.com/edgecache/edgecache/internal/fleet/ask"
 )
 
-// loadFromParent asks for a list until it has one from after the parent's last news, and then
+// loadList asks for a list until it has one from after the parent's last news, and then
 // closes done.
-func (ls *lists) loadFromParent(u *upstream, done chan struct{}) {
+func (l *leaf) loadList(u *upstream, done chan struct{}, _ bool) {
 	defer close(done)
-	l := &u.list
+	list := &u.list
 	for {
 		news := u.heir.news.Load()
-		pause := ls.askParentForList(u, news)
-		l.mu.Lock()
-		if l.aged = pause > 0; l.aged {
-			l.nextTry = ls.now() + pause
+		pause := l.askParentForList(u, news)
+		list.mu.Lock()
+		if list.aged = pause > 0; list.aged {
+			list.nextTry = l.now() + pause
 		}
 		again := u.heir.news.Load() != news && u.ctx.Err() == nil
 		if !again {
-			l.loading = nil
+			list.loading = nil
 		}
-		l.mu.Unlock()
+		list.mu.Unlock()
 		if !again {
 			return
 		}
@@ -33,14 +33,15 @@ func (ls *lists) loadFromParent(u *upstream, done chan struct{}) {
 }
 
 // askParentForList asks once. If it brings no fresh list, it returns the pause before the next try.
-func (ls *lists) askParentForList(u *upstream, news uint64) (pause time.Duration) {
+func (l *leaf) askParentForList(u *upstream, news uint64) (pause time.Duration) {
 	held := u.list.newest.Load()
 	q := ask.Question{Shape: u.heir.Shape, Holds: held != nil, AnyKey: u.can.AnyKey, Patience: min(u.fillBudget(), mostPatience)}
-	if q.Registry = u.Name; held != nil && held.copy != nil {
+	q.Registry = u.Name
+	if held != nil && held.copy != nil {
 		q.Have = held.copy.digest
 	}
-	q.Proof = u.needsProof(ls.now())
-	a, err := ls.ask(u.ctx, u, q)
+	q.Proof = u.needsProof(l.now())
+	a, err := l.ask(u.ctx, u, q)
 	if err != nil || a.Same && q.Have == 0 {
 		return u.policy.Recheck.Min
 	}
@@ -54,10 +55,12 @@ func (ls *lists) askParentForList(u *upstream, news uint64) (pause time.Duration
 	cp.names, cp.tags, cp.digest = a.Names, a.Tags, listDigest(a.Names, a.Tags)
 	u.heir.tags.Store(&a.Tags)
 	u.heir.revision.Store(a.Revision)
-	ls.noteTags(u, a.Confirmed)
+	l.lists.noteTags(u, a.Confirmed)
 	load := &listLoad{before: held, partial: a.Partial, stale: a.Stale, copy: cp}
-	ls.storeList(u, slices.Clone(a.Names), load, a.Confirmed, a.AsOf)
-	if s := u.list.newest.Load(); s == nil || s.copy != cp || a.Stale && q.Holds {
+	l.lists.storeList(u, slices.Clone(a.Names), load, a.Confirmed, a.AsOf)
+	s := u.list.newest.Load()
+	stored := s != nil && s.copy == cp
+	if !stored || a.Stale && q.Holds {
 		return u.policy.Recheck.Min
 	}
 	if a.AsOf < u.list.lastInvalidation.Load() {
@@ -66,41 +69,41 @@ func (ls *lists) askParentForList(u *upstream, news uint64) (pause time.Duration
 	return 0
 }
 
-// outdate notes that the parent has another list, or may have. A list that is in use or kept is loaded at once.
-func (ls *lists) outdate(u *upstream) {
+// outdateList notes that the parent has another list, or may have. A list that is in use or kept is loaded at once.
+func (l *leaf) outdateList(u *upstream) {
 	u.heir.news.Add(1)
 	u.list.mu.Lock()
 	u.list.aged = false
 	u.list.mu.Unlock()
-	inUse := u.list.newest.Load() != nil && (ls.listedWithin(u, u.policy.Idle) || ls.subs.FollowsLists())
+	inUse := u.list.newest.Load() != nil && (l.listedWithin(u, u.policy.Idle) || l.subs.FollowsLists())
 	if u.can.List && inUse || u.keepsList() {
-		ls.loadFromSource(u.ctx, u, 0)
+		l.lists.loadFromSource(u.ctx, u, 0)
 	} else {
-		ls.subs.NotifyList(u.Name) // leaves of this node may hold it
+		l.subs.NotifyList(u.Name) // leaves of this node may hold it
 	}
 }
 
-func (ls *lists) listedWithin(u *upstream, d time.Duration) bool {
+func (l *leaf) listedWithin(u *upstream, d time.Duration) bool {
 	at := time.Duration(u.heir.listed.Load())
-	return at != 0 && ls.now()-at <= d
+	return at != 0 && l.now()-at <= d
 }
 
 // renewLists keeps the lists that are in use fresh, until ctx ends.
-func (ls *lists) renewLists(ctx context.Context) {
+func (l *leaf) renewLists(ctx context.Context) {
 	const every, ahead = 500 * time.Millisecond, 2 * time.Second
 	for retry.Sleep(ctx, every) == nil {
-		for _, u := range ls.ups.Load().all {
+		for _, u := range l.ups.Load().all {
 			s := u.list.newest.Load()
 			if u.heir == nil || s == nil {
 				continue
 			}
 			outdated := s.copy == nil || !s.copy.fresh || s.copy.news != u.heir.news.Load()
-			soon := ls.now() + max(ahead, ls.travel()+every)
-			forLists := ls.listedWithin(u, u.policy.TTL) && (outdated || s.copy.watchedUntil < soon)
-			forAbsences := u.needsProof(ls.now()) && s.copy.hasProved() && s.copy.provesUntil < soon
-			forWatches := outdated && ls.subs.FollowsLists()
+			soon := l.now() + max(ahead, l.travel()+every)
+			forLists := l.listedWithin(u, u.policy.TTL) && (outdated || s.copy.watchedUntil < soon)
+			forAbsences := u.needsProof(l.now()) && s.copy.hasProved() && s.copy.provesUntil < soon
+			forWatches := outdated && l.subs.FollowsLists()
 			if forLists || forAbsences || forWatches {
-				ls.loadFromSource(ctx, u, 0)
+				l.lists.loadFromSource(ctx, u, 0)
 			}
 		}
 	}
@@ -146,21 +149,6 @@ func (u *upstream) needProof(now time.Duration) {
 func (u *upstream) needsProof(now time.Duration) bool {
 	at := time.Duration(u.heir.missed.Load())
 	return at != 0 && now-at <= u.policy.TTL
-}
-
-// listDigest is equal for lists that a leaf need not be sent again. It is never 0.
-func listDigest(names []string, tags map[string][]string) (sum uint64) {
-	for _, name := range names {
-		sum = mixText(sum, name)
-		of, ok := tags[name]
-		for _, tag := range of {
-			sum = mixText(sum, tag)
-		}
-		if ok {
-			sum = mix(sum, uint64(len(of))+1)
-		}
-	}
-	return sum | 1
 }
 
 // listRests reports whether a leaf need not ask for a list yet, because its parent tells of changes.

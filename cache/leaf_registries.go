@@ -90,21 +90,14 @@ func (h *heir) ListedTags() map[string][]string {
 func (h *heir) ListedRevision() uint32 { return h.revision.Load() }
 
 // Covers reports whether the leaf may know of a name in the registry.
-func (in *Inherited) Covers(name string) bool {
-	for _, patterns := range in.Within {
-		if !registry.MatchAny(patterns, name) {
-			return false
-		}
-	}
-	return true
-}
+func (in *Inherited) Covers(name string) bool { return matchEach(in.Within, name) }
 
 // errUnlearned is the error of a leaf that has never heard from a parent. It does not know
 // that a name does not exist.
 var errUnlearned = fmt.Errorf("%w: this leaf has not learned any registry from a parent", registry.ErrNotReady)
 
 // unlearned reports whether this is such a leaf.
-func (c *core) unlearned(us *upstreams) bool { return len(us.all) == 0 && c.parent != nil }
+func (us *upstreams) unlearned() bool { return len(us.all) == 0 && us.inherited }
 
 // shapeForLeaves is short, so that it is of little use for guessing what it was made of.
 func (u *upstream) shapeForLeaves() string {
@@ -221,9 +214,9 @@ func (c *Cache) Hands(key registry.Key, reads *registry.Reads) bool {
 
 // outOfRules reports whether this is a leaf that may not know of a key. It may have known it
 // under earlier rules.
-func (c *core) outOfRules(key registry.Key) bool {
-	u := c.ups.Load().byName[key.Registry]
-	return c.parent != nil && (u == nil || !u.covers("", key.Name))
+func (us *upstreams) outOfRules(key registry.Key) bool {
+	u := us.byName[key.Registry]
+	return us.inherited && (u == nil || !u.covers("", key.Name))
 }
 
 // bequeathWarm tells a leaf what u keeps warm, as far as the leaf may read it. The parts of a

@@ -34,7 +34,7 @@ type surveyKey struct{}
 // Survey prepares a leaf for a page of the keys that a request looks up, and returns the context for
 // these lookups and for its lists. All its pages together wait for renewals no longer than patience.
 func (c *Cache) Survey(ctx context.Context, keys []registry.Key, began time.Time, patience time.Duration) context.Context {
-	if c.parent == nil {
+	if !c.IsLeaf() {
 		return ctx
 	}
 	start := c.now() - time.Since(began)
@@ -49,25 +49,26 @@ func (c *Cache) Survey(ctx context.Context, keys []registry.Key, began time.Time
 			case !s.confirmsInRuns(u, e):
 				single = append(single, key)
 			case c.evaluate(u, e, c.now()).State != freshness.Fresh:
-				if inRuns = append(inRuns, key); rounds[u] == nil {
-					rounds[u] = c.roundSince(u, start)
+				inRuns = append(inRuns, key)
+				if rounds[u] == nil {
+					rounds[u] = c.leaf.roundSince(u, start)
 				}
 			}
 		}
 	}
 	c.Prefetch(single)
 	for u, done := range rounds {
-		if c.awaitsRuns(u, s) {
+		if c.leaf.awaitsRuns(u, s) {
 			c.awaitDone(ctx, done, s.until)
 		}
 	}
-	c.Prefetch(slices.DeleteFunc(inRuns, func(key registry.Key) bool { return !c.awaitsRuns(us.byName[key.Registry], s) }))
+	c.Prefetch(slices.DeleteFunc(inRuns, func(key registry.Key) bool { return !c.leaf.awaitsRuns(us.byName[key.Registry], s) }))
 	return context.WithValue(ctx, surveyKey{}, s)
 }
 
 // awaitsRuns reports whether a survey still waits for the confirmation of names at rest.
-func (c *core) awaitsRuns(u *upstream, s survey) bool {
-	return c.now() < s.until && c.synced() && u.policy.Verify > 0
+func (l *leaf) awaitsRuns(u *upstream, s survey) bool {
+	return l.now() < s.until && l.synced() && u.policy.Verify > 0
 }
 
 // listersIfAny is listers for a registry that may be nil.
@@ -103,7 +104,7 @@ type surveyRound struct {
 }
 
 // roundSince returns the end of a round that had not ended at a cache time, and begins it if there is none.
-func (c *Cache) roundSince(u *upstream, since time.Duration) chan struct{} {
+func (l *leaf) roundSince(u *upstream, since time.Duration) chan struct{} {
 	w := &u.warm.round
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -112,15 +113,15 @@ func (c *Cache) roundSince(u *upstream, since time.Duration) chan struct{} {
 	}
 	done := make(chan struct{})
 	w.done, w.ended = done, forever
-	begun := c.spawn(func() {
+	begun := l.spawn(func() {
 		var runs sync.WaitGroup
 		for run := range slices.Chunk(u.list.newest.Load().names, runLength) {
-			runs.Go(func() { c.confirmRun(u.ctx, u, run[0], run[len(run)-1]) })
+			runs.Go(func() { l.confirmRun(u.ctx, u, run[0], run[len(run)-1]) })
 		}
 		runs.Wait()
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.ended = c.now()
+		w.ended = l.now()
 		close(done)
 	})
 	if !begun {
@@ -147,14 +148,10 @@ func (c *core) heldRun(u *upstream, first, last string) (run []*entry) {
 	return run
 }
 
-func mixRecord(sum uint64, rec *registry.Record) uint64 {
-	return mix(mixText(sum, rec.Key.Name), recordDigest(rec))
-}
-
 // confirmRun has the parent confirm a run, unless all of it outlasts the question.
-func (c *Cache) confirmRun(ctx context.Context, u *upstream, first, last string) {
-	run, now, needed := c.heldRun(u, first, last), c.now(), c.travel()+lateAfter
-	if !slices.ContainsFunc(run, func(e *entry) bool { return c.evaluate(u, e, now).TTL < needed }) {
+func (l *leaf) confirmRun(ctx context.Context, u *upstream, first, last string) {
+	run, now, needed := l.heldRun(u, first, last), l.now(), l.travel()+lateAfter
+	if !slices.ContainsFunc(run, func(e *entry) bool { return l.evaluate(u, e, now).TTL < needed }) {
 		return
 	}
 	q := u.question(ctx, run[0].key)
@@ -164,24 +161,24 @@ func (c *Cache) confirmRun(ctx context.Context, u *upstream, first, last string)
 	}
 	ctx, cancel := context.WithTimeout(ctx, keyPatience)
 	defer cancel()
-	a, err := c.parent.Ask(ctx, q)
+	a, err := l.parent.Ask(ctx, q)
 	if confirmed := err == nil && a.Same && !a.Stale; !confirmed {
 		return
 	}
-	a.Confirmed = min(a.Confirmed, c.now())
-	c.order.Lock()
-	defer c.order.Unlock()
+	a.Confirmed = min(a.Confirmed, l.now())
+	l.order.Lock()
+	defer l.order.Unlock()
 	for _, e := range run {
-		if c.mem.peek(e.key) == e && !c.retiredLocked(u) {
-			c.prolongLocked(u, e, &a)
+		if l.mem.peek(e.key) == e && !l.retiredLocked(u) {
+			l.prolongLocked(u, e, &a)
 		}
 	}
 }
 
 // prolongLocked applies the confirmation of its run to an entry, if only its age speaks against that.
 // The entry keeps its arrival, so that whatever the parent sends of the name replaces it.
-func (c *Cache) prolongLocked(u *upstream, e *entry, a *ask.Answer) {
-	e.raise(c.modeOfLocked(e))
+func (l *leaf) prolongLocked(u *upstream, e *entry, a *ask.Answer) {
+	e.raise(l.modeOfLocked(e))
 	followed := !u.doubts(e) && e.arrival().Connection == a.Connection
 	end := a.Confirmed + a.Fresh
 	if !followed || e.partial || end <= e.confirmed+e.windows.Fresh {
@@ -199,13 +196,13 @@ func (c *Cache) prolongLocked(u *upstream, e *entry, a *ask.Answer) {
 	n.by, n.relay, n.staleReasons = &by, &relay, &noReasons
 	n.flags.Or(refreshBegun)
 	u.setWindows(n)
-	c.entries.replaceLocked(e, n)
+	l.entries.replaceLocked(e, n)
 }
 
 // prepareRun is Prepare for a run. It causes no call to a registry.
 func (c *Cache) prepareRun(ctx context.Context, u *upstream, q ask.Question, patterns []string) func() ask.Answer {
 	if u.heir != nil {
-		c.confirmRun(ctx, u, q.Name, q.Through)
+		c.leaf.confirmRun(ctx, u, q.Name, q.Through)
 	}
 	return func() ask.Answer {
 		differs := failing(q.Key, ask.Failure{Cause: ask.Overrun})
@@ -234,12 +231,17 @@ func (c *Cache) prepareRun(ctx context.Context, u *upstream, q ask.Question, pat
 	}
 }
 
+func (m *leafMode) scan(ctx context.Context, u *upstream, q *registry.Query, e *entry, v freshness.Verdict, now, until time.Duration) (f found, ok bool) {
+	ok = m.answerSurvey(ctx, u, q, e, v, now, until, &f) || m.answerGlance(u, q, e, v, &f)
+	return f, ok
+}
+
 // answerSurvey answers a lookup of a leaf's survey from a record that may be served, and reports whether
 // it did. A name that is confirmed in runs does not count as in use, which would have it renewed alone.
-func (c *Cache) answerSurvey(ctx context.Context, u *upstream, q *registry.Query, e *entry, v freshness.Verdict, now, until time.Duration, f *found) bool {
+func (m *leafMode) answerSurvey(ctx context.Context, u *upstream, q *registry.Query, e *entry, v freshness.Verdict, now, until time.Duration, f *found) bool {
 	s := surveyOf(ctx)
 	usable := v.Servable() && v.Within(q.MaxAge) && !e.windows.Ended(v.Age)
-	if !usable || s.until == forever || u.can.Exact {
+	if !usable || s.until == forever {
 		return false
 	}
 	switch inRuns := s.confirmsInRuns(u, e); {
@@ -248,13 +250,14 @@ func (c *Cache) answerSurvey(ctx context.Context, u *upstream, q *registry.Query
 	case v.State == freshness.Fresh:
 		f.serve(e, v)
 		f.hit = true
-	case inRuns && !c.awaitsRuns(u, s):
+	case inRuns && !m.leaf.awaitsRuns(u, s):
 		f.serveStale(e, v, now, registry.DetailVerifyTimeout)
 	default:
-		if f.atRest = inRuns; !inRuns {
+		f.atRest = inRuns
+		if !inRuns {
 			e.used.Store(int64(now))
 		}
-		c.answerStale(ctx, u, q, e, v, now, min(until, s.until), f)
+		m.answerStale(ctx, u, q, e, v, now, min(until, s.until), f)
 	}
 	return true
 }

@@ -137,7 +137,7 @@ func (l *loads) reportOf(n *load) registry.Report {
 	defer l.mu.Unlock()
 	r := n.report
 	r.Services = slices.DeleteFunc(slices.Clone(r.Services), func(s registry.ReportItem) bool {
-		return l.outOfRules(registry.Key{Registry: s.Registry, Name: s.Name})
+		return l.ups.Load().outOfRules(registry.Key{Registry: s.Registry, Name: s.Name})
 	})
 	if r.Running {
 		r.ElapsedMS = milliseconds(time.Since(r.Started))
@@ -290,7 +290,7 @@ func (c *Cache) Ready() (ready bool, degraded []string) {
 	l := c.loads
 	l.mu.Lock()
 	ready = l.loaded || c.opts.ReadyAfter > 0 && now-l.started >= c.opts.ReadyAfter
-	ready = ready || c.parent != nil && now-l.started >= leafReadyAfter
+	ready = ready || c.IsLeaf() && now-l.started >= leafReadyAfter
 	l.mu.Unlock()
 	for _, u := range c.ups.Load().all {
 		degraded = append(degraded, c.degraded(u, now)...)

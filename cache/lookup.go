@@ -13,7 +13,7 @@ import (
 // Lookup implements [registry.Engine].
 func (c *Cache) Lookup(ctx context.Context, q *registry.Query) (a registry.Answer, err error) {
 	if c.synced() {
-		a, err = c.lookup(ctx, q)
+		a, err = c.lookup(ctx, c.ups.Load(), q)
 	} else {
 		a, err = c.lookupUnsynced(ctx, q)
 	}
@@ -30,22 +30,14 @@ func (c *core) synced() bool { return c.opts.Cluster == nil || c.opts.Cluster.Sy
 // refuses reports whether this node answers nothing, because it is not synced.
 func (c *core) refuses() bool { return c.opts.Unsynced == registry.UnsyncedRefuse && !c.synced() }
 
-func (c *Cache) lookup(ctx context.Context, q *registry.Query) (registry.Answer, error) {
-	if q.MaxAge > 0 && c.parent != nil && q.Kind != registry.KindResponse {
-		return c.lookupYoung(ctx, q)
-	}
-	return c.lookupOnce(ctx, q)
-}
+type lookupFunc func(ctx context.Context, us *upstreams, q *registry.Query) (registry.Answer, error)
 
-func (c *Cache) lookupOnce(ctx context.Context, q *registry.Query) (registry.Answer, error) {
+// lookupAmong asks those of the registries that a query reaches.
+func (c *Cache) lookupAmong(ctx context.Context, us *upstreams, q *registry.Query) (registry.Answer, error) {
 	now := c.now()
-	us := c.ups.Load()
 	until := now + q.Timeout
 	if q.Timeout <= 0 {
 		until = now + maxLookup
-	}
-	if c.unlearned(us) {
-		return registry.Answer{}, &registry.LookupError{Name: strings.Clone(q.Name), Err: errUnlearned}
 	}
 	if q.Registry == "" {
 		if len(us.order) == 1 && !us.order[0].merges() && us.order[0].joins(q.Kind) {
@@ -85,25 +77,20 @@ func (c *Cache) lookupIn(ctx context.Context, u *upstream, q *registry.Query, no
 // and stores that in f.
 func (c *Cache) lookupOne(ctx context.Context, u *upstream, q *registry.Query, now, until time.Duration, f *found) {
 	e := c.mem.get(registry.Key{Registry: u.Name, Name: q.Name})
-	if e == nil && u.can.Exact {
-		c.answerHTTP(ctx, u, q, nil, until, f)
-		return
-	}
 	if e == nil {
-		if c.answerMiss(ctx, u, q, nil, freshness.Unknown(), now, until, f); !q.Aside && f.rec != nil {
-			u.watchOf(q.Name).noteUse(now)
-		}
+		*f = u.mode.lookup(ctx, u, q, nil, freshness.Unknown(), now, until)
 		return
 	}
 	if !q.Aside {
 		e.watch.noteUse(now)
 	}
 	v := c.evaluate(u, e, now)
-	if q.Aside && u.heir != nil && c.answerSurvey(ctx, u, q, e, v, now, until, f) {
-		return
-	}
-	if q.Aside && c.answerGlance(u, q, e, v, f) {
-		return
+	if q.Aside {
+		scanned, ok := u.mode.scan(ctx, u, q, e, v, now, until)
+		if ok {
+			*f = scanned
+			return
+		}
 	}
 	if v.State == freshness.Fresh && v.Within(q.MaxAge) {
 		e.touch(now)
@@ -115,14 +102,7 @@ func (c *Cache) lookupOne(ctx context.Context, u *upstream, q *registry.Query, n
 		return
 	}
 	c.wake(u, e, now)
-	switch {
-	case u.can.Exact:
-		c.answerHTTP(ctx, u, q, e, until, f)
-	case v.Servable() && v.Within(q.MaxAge):
-		c.answerStale(ctx, u, q, e, v, now, until, f)
-	default:
-		c.answerMiss(ctx, u, q, e, v, now, until, f)
-	}
+	*f = u.mode.lookup(ctx, u, q, e, v, now, until)
 }
 
 // errOverrun says that an invalidation covers the answer to a lookup, so it may
@@ -141,14 +121,14 @@ func (c *Cache) lookupUnsynced(ctx context.Context, q *registry.Query) (registry
 	case policy == registry.UnsyncedRevalidate:
 		now := *q
 		now.MaxAge = 0
-		a, err := c.lookup(ctx, &now)
+		a, err := c.lookup(ctx, c.ups.Load(), &now)
 		if err == nil || errors.Is(err, registry.ErrNotFound) {
 			a.Details |= registry.DetailUnsynced
 			return a, err
 		}
 		// The registry did not answer: serve the entry that is held, as stale.
 	}
-	a, err := c.lookup(ctx, q)
+	a, err := c.lookup(ctx, c.ups.Load(), q)
 	a.Details |= registry.DetailUnsynced
 	a.Stale = a.Stale || err == nil
 	a.TTL = min(a.TTL, 0)

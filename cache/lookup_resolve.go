@@ -23,8 +23,8 @@ func (c *Cache) resolve(ctx context.Context, order []*upstream, q *registry.Quer
 		said              [4]registry.Outcome
 		outcomes          = said[:0]
 	)
-	if c.parent != nil {
-		c.askAhead(order, q, until-now)
+	if c.travel() > 0 {
+		c.leaf.askAhead(order, q, until-now)
 	}
 	for _, u := range order {
 		if !u.covers(q.Kind, q.Name) || q.Registry == "" && !u.joins(q.Kind) {

@@ -3,16 +3,41 @@ package cache
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
+	"github.com/edgecache/edgecache/cache/internal/silence"
+	"github.com/edgecache/edgecache/internal/fleet/ask"
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/mirror/bodies"
 	"github.com/edgecache/edgecache/registry"
 )
 
+// mirrorMode is the mode of a source of HTTP responses. A response is made for one request, a URL may
+// work only once, and a body may still be arriving when clients begin to read it.
+type mirrorMode struct {
+	*mirrors
+	route   mirrorRoute
+	silence *silence.Detector
+	// grace is how much longer the lookups of a leaf wait. The parent sends its copy, which may be
+	// the newer one, only when its own timeout is over.
+	grace time.Duration
+}
+
+// A mirrorRoute is the way by which a mirror gets responses: memberRoute, or parentRoute on a leaf.
+type mirrorRoute interface {
+	fetch(ctx context.Context, f *flight, h holding) (reply, registry.Position)
+	// refetch is for a response whose body could not be had.
+	refetch(ctx context.Context, f *flight, h holding) (reply, registry.Position)
+	// previewLocked makes the entry that callers get while the body arrives, and does not store it.
+	previewLocked(f *flight, held *entry, r *reply, asOf registry.Position) outcome
+	storeLocked(u *upstream, f *flight, held *entry, r reply, have *registry.Record, asOf registry.Position) outcome
+}
+
 // An httpLookup is a lookup of a response that was no hit.
 type httpLookup struct {
-	*Cache
+	*mirrorMode
 	u     *upstream
 	q     *registry.Query
 	until time.Duration
@@ -25,11 +50,21 @@ type httpLookup struct {
 	compared time.Duration // for how long its own comparison holds; 0: it has made none
 }
 
-// answerHTTP takes the place of answerStale and answerMiss for an exact source. Without a
-// copy to serve, neither a back-off nor the breaker keeps it from asking, so that a client
-// is never worse off than without the cache. e is what memory holds, or nil.
-func (c *Cache) answerHTTP(ctx context.Context, u *upstream, q *registry.Query, e *entry, until time.Duration, f *found) {
-	l := httpLookup{Cache: c, u: u, q: q, until: until, held: e}
+func (m *mirrorMode) lookup(ctx context.Context, u *upstream, q *registry.Query, e *entry, _ freshness.Verdict, _, until time.Duration) (f found) {
+	l := httpLookup{mirrorMode: m, u: u, q: q, until: until, held: e}
+	l.answer(ctx, &f)
+	return f
+}
+
+func (m *mirrorMode) scan(_ context.Context, u *upstream, q *registry.Query, e *entry, v freshness.Verdict, _, _ time.Duration) (f found, ok bool) {
+	ok = m.answerGlance(u, q, e, v, &f)
+	return f, ok
+}
+
+// answer serves what is held, or fetches. Without a copy to serve, neither a back-off nor the breaker
+// keeps it from asking, so that a client is never worse off than without the cache.
+func (l *httpLookup) answer(ctx context.Context, f *found) {
+	u, q, e := l.u, l.q, l.held
 	if !e.known() {
 		l.readDisk(ctx, q.OnlyCached || u.breaker.IsOpen())
 	}
@@ -55,7 +90,7 @@ func (c *Cache) answerHTTP(ctx context.Context, u *upstream, q *registry.Query, 
 		l.fetchSoon(ctx)
 		l.serveHeld(now, registry.DetailSWR, f)
 	default:
-		l.fetch(ctx, now, f)
+		l.answerFromFlight(ctx, now, f)
 	}
 }
 
@@ -67,7 +102,8 @@ func (l *httpLookup) fetchSoon(ctx context.Context) {
 
 func (l *httpLookup) readDisk(ctx context.Context, patient bool) {
 	var got *entry
-	if got, l.disk = l.Cache.disk.lookup(ctx, l.u, l.q.Name, patient, l.until); got != nil {
+	got, l.disk = l.fills.disk.lookup(ctx, l.u, l.q.Name, patient, l.until)
+	if got != nil {
 		l.held, l.disk = got, diskUnasked // memory may lose it again
 	}
 }
@@ -78,7 +114,8 @@ func (l *httpLookup) reevaluate() time.Duration {
 	if e := l.mem.peek(registry.Key{Registry: l.u.Name, Name: l.q.Name}); e != nil && (e.known() || l.held == nil) {
 		l.held = e
 	}
-	if l.verdict = freshness.Unknown(); l.held != nil {
+	l.verdict = freshness.Unknown()
+	if l.held != nil {
 		l.verdict = l.evaluate(l.u, l.held, now)
 	}
 	return now
@@ -94,63 +131,12 @@ func (l *httpLookup) serveHeld(now time.Duration, d registry.Details, f *found) 
 	f.hit, f.details = true, f.details|d
 }
 
-// serveArriving answers with a fresh response whose body is still arriving, and reports whether there is one.
-func (l *httpLookup) serveArriving(now time.Duration, f *found) bool {
-	e := l.fills.arriving(registry.Key{Registry: l.u.Name, Name: l.q.Name})
-	if e == nil {
-		return false
-	}
-	v := l.evaluate(l.u, e, now)
-	if v.State != freshness.Fresh || !v.Within(l.q.MaxAge) {
-		return false
-	}
-	f.serve(e, v)
-	f.collapsed = true
-	return true
-}
-
-// pausing reports whether the origin has failed so lately that the copy is served without
-// a try. An invalidation since then may stand for a write, and so for an origin that is back.
-func (l *httpLookup) pausing(now time.Duration) bool {
-	u, e := l.u, l.held
-	if !l.verdict.Servable() { // a try costs little, unless it keeps the client waiting for another variant
-		return !e.known() && u.silent(e) && !u.takeTry(e, now)
-	}
-	backsOff := u.backingOff(e, now)
-	if backsOff && failedAlone(e) { // tries that look for the origin's return would only add to its load
-		return !l.invalidatedSinceFailure()
-	}
-	stillUnanswered := backsOff && u.breaker.Status().LastSuccess <= e.failedAt // an answer for any URL ends that
-	seemsDown := stillUnanswered || !l.originReachable(now)
-	return seemsDown && !u.takeTry(e, now) && !l.invalidatedSinceFailure()
-}
-
-// failedAlone reports whether the origin was there when the last fetch of an entry failed: it
-// sent an error status, or a part of a response.
-func failedAlone(e *entry) bool {
-	return e.failure != nil && (e.failure.Status != 0 || e.failure.NameOnly)
-}
-
-// originReachable reports whether this node reaches the origin, or an owner that can fetch for it does.
-func (l *httpLookup) originReachable(now time.Duration) bool {
-	u, name := l.u, l.held.key.Name
-	breakerAllows := u.breaker.RetryIn(now) <= time.Millisecond
-	return breakerAllows || u.shareable(name, l.held) && l.peers.ownerReaches(u, name)
-}
-
-// invalidatedSinceFailure reports whether an invalidation covers the copy, and may have come after its fetch failed.
-func (l *httpLookup) invalidatedSinceFailure() bool {
-	l.order.Lock()
-	defer l.order.Unlock()
-	return l.held.mode() != registry.ModeNone && l.u.invalidations.newest() >= l.held.failedAt
-}
-
-// fetch answers from a flight, or with the copy if the origin fails.
+// answerFromFlight answers from a flight, or with the copy if the origin fails.
 //
 // Another lookup's flight may have read what a write has replaced since, or a ticket that
 // works only once. So its result counts only if it would be a hit now. If not, the lookup
 // begins a flight of its own.
-func (l *httpLookup) fetch(ctx context.Context, now time.Duration, f *found) {
+func (l *httpLookup) answerFromFlight(ctx context.Context, now time.Duration, f *found) {
 	w := wanted{disk: l.disk, seen: l.held, client: clientOf(l.q), until: l.until, private: l.q.Private, insists: true}
 	if l.q.MaxAge >= 0 {
 		w.notBefore = max(now-l.q.MaxAge, 1)
@@ -161,11 +147,9 @@ func (l *httpLookup) fetch(ctx context.Context, now time.Duration, f *found) {
 	case l.held != nil && l.held.rec != nil:
 		f.fwd = registry.ForwardStale
 	}
-	if l.u.heir != nil { // the parent sends its copy only when its own timeout is over
-		l.until += travelPatience
-	}
+	l.until += l.grace
 	// One flight is enough to find out whether a silent origin is back.
-	probes := l.verdict.Servable() && l.u.silent(l.held)
+	probes := l.verdict.Servable() && l.silence.Silent(l.held.timedOutAt())
 	w.own = (l.q.MaxAge == 0 || !l.held.reusable()) && !probes
 	for {
 		flight, joined, fits := l.fills.join(ctx, l.u, l.q.Name, w)
@@ -176,7 +160,8 @@ func (l *httpLookup) fetch(ctx context.Context, now time.Duration, f *found) {
 		case !ended:
 			return
 		case flight.out.err != nil && !l.mustInsist(flight):
-			if f.fwdStatus = flight.out.err.Status; !l.fallBack(ctx, registry.DetailSIE, f) {
+			f.fwdStatus = flight.out.err.Status
+			if !l.fallBack(ctx, registry.DetailSIE, f) {
 				f.fail(flight.out.err, flight.out.err.RetryAfter)
 			}
 			return
@@ -203,15 +188,12 @@ func (l *httpLookup) mustInsist(failed *flight) bool {
 // await reports whether a flight has ended in time. If not, it has answered, with a copy if there
 // is one, and the flight goes on. Once the head of its response has come, the origin has all of its timeout.
 func (l *httpLookup) await(ctx context.Context, flight *flight, f *found) (ended bool) {
-	step, since := l.u.silencePatience(), flight.started
-	if l.u.heir != nil { // the parent has the same patience, and may have a newer copy
-		since += travelPatience
-	}
+	step, since := l.u.silencePatience(), flight.started+l.grace
 	due := since + mirror.LeastPatience
 	for next := flight.started + step; !l.fills.await(ctx, flight, min(next, due, l.until)); next = l.now() + step {
 		now := l.reevaluate()
 		over := ctx.Err() != nil || now >= l.until
-		hopeless := over || l.u.silent(l.held) || now-flight.started >= l.u.Timeout
+		hopeless := over || l.silence.Silent(l.held.timedOutAt()) || now-flight.started >= l.u.Timeout
 		if flight.client.Answered() {
 			due = forever
 		}
@@ -222,7 +204,8 @@ func (l *httpLookup) await(ctx context.Context, flight *flight, f *found) (ended
 		if flight.ended() {
 			break
 		}
-		if due = forever; len(copies) > 0 {
+		due = forever
+		if len(copies) > 0 {
 			due = since + mirror.Patience(copies[0].rec)
 		}
 		if hopeless || now >= due {
@@ -273,15 +256,127 @@ func (l *httpLookup) serveFetched(out outcome, joined bool, f *found) bool {
 	return true
 }
 
-// revalidateHTTP answers while this node may lack purges. No client of a mirror reads
-// that an answer is stale, so the copy is only for an origin that fails.
-func (c *Cache) revalidateHTTP(ctx context.Context, q *registry.Query) (registry.Answer, error) {
-	now := *q
-	now.MaxAge = 0
-	a, err := c.lookup(ctx, &now)
-	a.Details |= registry.DetailUnsynced
-	if err == nil && a.Hit {
-		a.Stale, a.TTL = true, min(a.TTL, 0)
+// A mirrorFlight is what a flight has if it fetches a response.
+type mirrorFlight struct {
+	client   *mirror.Ticket   // of the request that has begun it; nil: none has
+	offered  atomic.Bool      // a peer has seen a response to the key that all may have
+	download *bodies.Download // the hold on the body, which fetch passes to store; nil: the record needs none
+}
+
+var errPersonal = errors.New("only a client with the credential can fetch this, and only from the origin")
+
+var errNoHeaders = errors.New("only a client with the same headers can fetch this")
+
+func (*mirrorMode) admitLocked(ctx context.Context, f *flight, w wanted, held *entry) error {
+	u, name := f.up, f.key.Name
+	hasHeaders := w.private || mirror.HasTicket(ctx, name)
+	switch {
+	case u.personal(name) && (!w.private || u.heir != nil):
+		return errPersonal
+	case w.offer == nil && u.needsClient(name) && !hasHeaders:
+		return errNoHeaders
 	}
-	return a, err
+	f.client, f.alone, f.persists = mirror.TicketIn(ctx, name), !u.shareable(name, held), true
+	return nil
+}
+
+// fetch gets a response and a hold on its body. If the body cannot be had, the record is useless,
+// and a whole response is asked for.
+func (m *mirrorMode) fetch(ctx context.Context, f *flight, h holding) (r reply, asOf registry.Position) {
+	if f.offer != nil {
+		r, asOf = f.offer.reply, f.offer.asOf
+	} else {
+		r, asOf = m.route.fetch(ctx, f, h)
+	}
+	download, err := m.holdBody(ctx, f.up, r.record(h.have), &r)
+	if err != nil && f.offer == nil {
+		h.have = nil
+		r, asOf = m.route.refetch(ctx, f, h)
+		download, err = m.holdBody(ctx, f.up, r.record(nil), &r)
+	}
+	switch {
+	case errors.Is(err, ask.ErrNoBody):
+		return r.passing(), asOf
+	case err != nil:
+		return r.broken(f.up, err, m.now()), f.asOf
+	}
+	f.download = download
+	return r, asOf
+}
+
+func (m *mirrorMode) callAdapter(ctx context.Context, f *flight, have *registry.Record) (*registry.Record, error) {
+	m.silence.Begin(m.now())
+	rec, err := f.up.Source.Lookup(bodies.With(ctx, m.bodies), f.up.upstreamName(f.key.Name), have)
+	if failed, ok := errors.AsType[*registry.UpstreamError](err); ok && failed.Status != 0 {
+		ofURL := *failed // some URLs that fail must not open the breaker for all others
+		ofURL.NameOnly, ofURL.Harmless = true, false
+		return rec, &ofURL
+	}
+	return rec, err
+}
+
+// noteResult notes no flaw: a URL may hold a secret, and one that fails says nothing of the origin's data.
+func (m *mirrorMode) noteResult(f *flight, r *reply) {
+	f.up.noteRequest(r)
+	m.silence.Done(f.key.Name, r.err, r.received)
+	r.firsthand = r.err == nil
+}
+
+func (m *mirrorMode) store(ctx context.Context, f *flight, h holding, r reply, asOf registry.Position) outcome {
+	asOf = m.heedWithdrawal(ctx, f, h, &r, asOf)
+	if f.download != nil {
+		return m.followBody(ctx, f, h, r, asOf, f.download)
+	}
+	out := m.storeReply(f, r, h.have, asOf, m.storeLocked)
+	m.giveOwner(f, h, out)
+	return out
+}
+
+func (m *mirrorMode) storeLocked(u *upstream, f *flight, held *entry, r reply, have *registry.Record, asOf registry.Position) outcome {
+	if f.receiving != nil && m.retiredLocked(u) {
+		return outcome{result: "failed"}
+	}
+	if r.copied && m.formerShapeLocked(u) {
+		asOf = min(asOf, f.asOf) // the copy is of the former shape, however late it has come
+	}
+	if r.err != nil && m.gens.ModeSince(f.key, nil, f.asOf) > registry.ModeNone {
+		before := *r.err
+		before.Harmless, r.err = true, &before // a write since then may show that the origin is back
+	}
+	r.superseded = superseded(held, &r)
+	r.final = true // most writes leave most responses below their prefixes as they are
+	return m.route.storeLocked(u, f, held, r, have, asOf)
+}
+
+// memberRoute leads to the origin, or to the owner of a name.
+type memberRoute struct{ *fills }
+
+// fetch borrows no copy if that fails, because each lookup chooses its own, see httpLookup.fallBack.
+func (via memberRoute) fetch(ctx context.Context, f *flight, h holding) (reply, registry.Position) {
+	ctx = via.sinceInvalidation(ctx, f, h)
+	r, asOf, _ := via.askOwnerOrSource(ctx, f, h)
+	unreached := r.err != nil && !r.err.NameOnly
+	if unreached && via.mayFailOver(ctx, f, r.err) {
+		other, known, ok := via.askFailoverOwner(ctx, f, h)
+		if ok {
+			return other, known
+		}
+	}
+	if !f.direct {
+		via.backOffFromPeers(ctx, &r)
+	}
+	return r, asOf
+}
+
+func (via memberRoute) refetch(ctx context.Context, f *flight, h holding) (reply, registry.Position) {
+	return via.askSource(ctx, f, h.have)
+}
+
+func (via memberRoute) previewLocked(f *flight, held *entry, r *reply, asOf registry.Position) outcome {
+	n := via.entries.entryOfLocked(f.up, f.key, held, r, via.entries.indexedLocked(held, *r), asOf)
+	return outcome{entry: n, result: "changed", fwdStatus: 200, current: r.isCurrent(n)}
+}
+
+func (via memberRoute) storeLocked(u *upstream, f *flight, held *entry, r reply, have *registry.Record, asOf registry.Position) outcome {
+	return via.entries.storeLocked(u, f.key, held, r, have, asOf)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/internal/fleet/ask"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
@@ -20,67 +21,21 @@ import (
 // later lookups join it and invalidations void it. When the body is whole, the reply is stored
 // like any other, at the position of its request.
 
-// A receiving is what a flight has between those two steps.
-type receiving struct {
-	entry    *entry
-	download *bodies.Download
-}
-
-// flightLocked returns the flight that callers may join, or nil. It voids one whose body has
-// stalled, because a new request may fare better.
-func (fs *fills) flightLocked(key registry.Key) *flight {
-	f := fs.flights[key]
-	if f != nil && f.receiving != nil && f.receiving.download.Silence() > f.up.silencePatience() {
-		fs.voidFlightLocked(key, f)
-		return nil
-	}
-	return f
-}
-
 // arriving returns the entry of a key whose body is still arriving, or nil.
-func (fs *fills) arriving(key registry.Key) *entry {
-	fs.order.Lock()
-	defer fs.order.Unlock()
-	return fs.arrivingLocked(key)
-}
-
-// arrivingLocked leaves out a body that the flight may yet drop for the owner's, since a reader would keep it going.
-func (fs *fills) arrivingLocked(key registry.Key) *entry {
-	if f := fs.flightLocked(key); f != nil && f.receiving != nil && f.ended() {
-		return f.receiving.entry
-	}
-	return nil
+func (ms *mirrors) arriving(key registry.Key) *entry {
+	ms.order.Lock()
+	defer ms.order.Unlock()
+	return ms.arrivingLocked(key)
 }
 
 // offering is arriving for peers, among whom is the owner that decides on the body.
-func (fs *fills) offering(key registry.Key) *entry {
-	fs.order.Lock()
-	defer fs.order.Unlock()
-	if f := fs.flightLocked(key); f != nil && f.receiving != nil {
+func (ms *mirrors) offering(key registry.Key) *entry {
+	ms.order.Lock()
+	defer ms.order.Unlock()
+	if f := ms.flightLocked(key); f != nil && f.receiving != nil {
 		return f.receiving.entry
 	}
 	return nil
-}
-
-// withBody returns a reply with a hold on its body, which is nil if the record needs none. If the
-// body cannot be had, the record is useless, and a whole response is asked for.
-func (fs *fills) withBody(ctx context.Context, f *flight, h holding, r reply, asOf registry.Position) (reply, registry.Position, *bodies.Download) {
-	download, err := fs.holdBody(ctx, f.up, r.record(h.have), &r)
-	if err != nil && f.offer == nil {
-		if h.have = nil; f.up.heir != nil {
-			r, asOf = fs.askParent(ctx, f, h)
-		} else {
-			r, asOf = fs.askSource(ctx, f, nil)
-		}
-		download, err = fs.holdBody(ctx, f.up, r.record(nil), &r)
-	}
-	switch {
-	case errors.Is(err, ask.ErrNoBody):
-		return r.passing(), asOf, nil
-	case err != nil:
-		return r.broken(f.up, err, fs.now()), f.asOf, nil
-	}
-	return r, asOf, download
 }
 
 // passing returns a marker in place of the reply of a parent that will not send the body. The leaf's
@@ -106,23 +61,23 @@ func (r *reply) broken(u *upstream, err error, now time.Duration) reply {
 
 // followBody ends the first step of a flight, and has the second one follow. If the body is there
 // already, or has failed, it takes both at once.
-func (fs *fills) followBody(ctx context.Context, f *flight, h holding, r reply, asOf registry.Position, download *bodies.Download) outcome {
+func (m *mirrorMode) followBody(ctx context.Context, f *flight, h holding, r reply, asOf registry.Position, download *bodies.Download) outcome {
 	if isOver(download) {
-		return fs.storeWhenWhole(f, h, r, asOf, download)
+		return m.storeWhenWhole(f, h, r, asOf, download)
 	}
 	if r.unchanged { // it confirms the record of another flight
 		r.rec, r.unchanged = unsealed(h.have), false
 	}
-	download.SetRest(fs.restOf(ctx, f.up, &r), f.forPeer)
-	out := fs.beginReceiving(f, r, asOf, download)
-	fs.peers.giveOwner(f, h, out)
-	if other, known, theirs := fs.peersBody(ctx, f, h, &r); theirs != nil {
+	download.SetRest(m.restOf(ctx, f.up, &r), f.forPeer)
+	out := m.beginReceiving(f, r, asOf, download)
+	m.giveOwner(f, h, out)
+	if other, known, theirs := m.peersBody(ctx, f, h, &r); theirs != nil {
 		download.Drop()
 		r, asOf, download = other, known, theirs
-		download.SetRest(fs.restOf(ctx, f.up, &r), f.forPeer)
-		out = fs.beginReceiving(f, r, asOf, download)
+		download.SetRest(m.restOf(ctx, f.up, &r), f.forPeer)
+		out = m.beginReceiving(f, r, asOf, download)
 	}
-	if !fs.spawn(func() { fs.storeWhenWhole(f, h, r, asOf, download) }) {
+	if !m.spawn(func() { m.storeWhenWhole(f, h, r, asOf, download) }) {
 		download.Release()
 	}
 	return out
@@ -140,50 +95,44 @@ func isOver(download *bodies.Download) bool {
 }
 
 // beginReceiving returns what the callers of a flight get while the body arrives.
-func (fs *fills) beginReceiving(f *flight, r reply, asOf registry.Position, download *bodies.Download) (out outcome) {
-	u, es := f.up, fs.entries
+func (m *mirrorMode) beginReceiving(f *flight, r reply, asOf registry.Position, download *bodies.Download) (out outcome) {
+	u := f.up
 	if !r.copied {
 		r.rec = unsealed(r.rec) // the reply's own record is sealed when it is stored, while clients read this one
 		r.setKey(u, f.key)
 	}
-	fits := fs.hasRoomFor(r.rec)
-	fs.order.Lock()
-	defer fs.order.Unlock()
-	held := fs.mem.peek(f.key)
-	if r.parent != nil {
-		_, out = es.entryOfParentLocked(u, f.key, held, &r, asOf)
-		out.entry.raise(max(fs.gens.WorstModeSince(f.key, r.rec.Tags, asOf), r.mode))
-	} else {
-		n := es.entryOfLocked(u, f.key, held, &r, es.indexedLocked(held, r), asOf)
-		out = outcome{entry: n, result: "changed", fwdStatus: 200, current: r.isCurrent(n)}
-	}
+	fits := m.hasRoomFor(r.rec)
+	m.order.Lock()
+	defer m.order.Unlock()
+	out = m.route.previewLocked(f, m.mem.peek(f.key), &r, asOf)
 	out.stored, out.retries, out.copied, out.firsthand = fits, r.retries, r.copied, r.firsthand
-	f.receiving, f.disk = &receiving{out.entry, download}, diskUnasked // other flights may write to the disk meanwhile
+	stalled := func() bool { return download.Silence() > u.silencePatience() }
+	f.receiving, f.disk = &receiving{out.entry, stalled}, diskUnasked // other flights may write to the disk meanwhile
 	return out
 }
 
 // hasRoomFor reports whether this node can keep the body of a record, as far as its length is known.
-func (c *core) hasRoomFor(rec *registry.Record) bool {
-	return mirror.BodyOf(rec).Length <= max(bodies.Short, c.bodies.Largest(true))
+func (ms *mirrors) hasRoomFor(rec *registry.Record) bool {
+	return mirror.BodyOf(rec).Length <= max(bodies.Short, ms.bodies.Largest(true))
 }
 
 // storeWhenWhole takes the second step of a flight.
-func (fs *fills) storeWhenWhole(f *flight, h holding, r reply, asOf registry.Position, download *bodies.Download) outcome {
+func (m *mirrorMode) storeWhenWhole(f *flight, h holding, r reply, asOf registry.Position, download *bodies.Download) outcome {
 	defer download.Release()
-	r = fs.awaitBody(fs.ctx, f.up, r, h.have, download)
-	out := fs.storeReply(f, r, h.have, asOf)
-	fs.peers.giveOwner(f, h, out)
+	r = m.awaitBody(m.ctx, f.up, r, h.have, download)
+	out := m.storeReply(f, r, h.have, asOf, m.storeLocked)
+	m.giveOwner(f, h, out)
 	return out
 }
 
 // awaitBody returns what is left to store of a reply when its download is done.
-func (fs *fills) awaitBody(ctx context.Context, u *upstream, r reply, have *registry.Record, download *bodies.Download) reply {
+func (ms *mirrors) awaitBody(ctx context.Context, u *upstream, r reply, have *registry.Record, download *bodies.Download) reply {
 	rec := r.record(have)
 	switch document, err := download.Wait(ctx); {
 	case errors.Is(err, bodies.ErrTooLarge) && !r.copied:
 		r.rec, r.unchanged = mirror.Marker(rec.Key.Name, mirror.ReasonSize), false
 	case err != nil: // after a copy no marker is stored, because the next client can have the copy too
-		return r.broken(u, err, fs.now())
+		return r.broken(u, err, ms.now())
 	case document != nil:
 		r.rec, r.unchanged = withDocument(rec, document), false
 		r.hash = r.rec.Hash()
@@ -202,17 +151,32 @@ func withDocument(rec *registry.Record, document []byte) *registry.Record {
 
 // loseBody makes the next lookup fetch a response anew whose body is gone. The disk may keep the
 // entry, which then comes here again.
-func (fs *fills) loseBody(key registry.Key, id string) {
-	fs.order.Lock()
-	defer fs.order.Unlock()
-	if refers(fs.arrivingLocked(key), id) {
-		fs.voidLocked(key)
+func (ms *mirrors) loseBody(key registry.Key, id string) {
+	ms.order.Lock()
+	defer ms.order.Unlock()
+	if refers(ms.arrivingLocked(key), id) {
+		ms.voidLocked(key)
 	}
-	if held := fs.mem.peek(key); refers(held, id) {
+	if held := ms.mem.peek(key); refers(held, id) {
 		held.raise(registry.ModeHard)
-		fs.mem.changes.Add(1)
+		ms.mem.changes.Add(1)
 	}
 }
 
 // refers reports whether the record of an entry refers to a body. e may be nil.
 func refers(e *entry, id string) bool { return id != "" && mirror.BodyOf(e.record()).ID == id }
+
+// serveArriving answers with a fresh response whose body is still arriving, and reports whether there is one.
+func (l *httpLookup) serveArriving(now time.Duration, f *found) bool {
+	e := l.arriving(registry.Key{Registry: l.u.Name, Name: l.q.Name})
+	if e == nil {
+		return false
+	}
+	v := l.evaluate(l.u, e, now)
+	if v.State != freshness.Fresh || !v.Within(l.q.MaxAge) {
+		return false
+	}
+	f.serve(e, v)
+	f.collapsed = true
+	return true
+}

@@ -58,6 +58,14 @@ func (e *entry) reusable() bool {
 	return e.windows.Fresh > 0 && e.flags.Load()&outlasted == 0 && !isMarker(e.rec)
 }
 
+// timedOutAt returns when the last fetch of an entry timed out, or 0 if it did not. e may be nil.
+func (e *entry) timedOutAt() time.Duration {
+	if e == nil || e.failure == nil || !e.failure.Timeout {
+		return 0
+	}
+	return e.failedAt
+}
+
 // noteOutlasted notes whether the response in e was already stale when it came.
 func (e *entry) noteOutlasted(r *reply) {
 	if r.firsthand && r.received-e.confirmed >= e.windows.Fresh {
@@ -65,11 +73,11 @@ func (e *entry) noteOutlasted(r *reply) {
 	}
 }
 
-// overtaken reports whether held makes a reply needless, because flights of one name run
+// superseded reports whether held makes a reply needless, because flights of one name run
 // side by side, see wanted.own. It is the response to a later request, or it has noted the
 // same outage, which must not lengthen the back-off once for each flight.
-func (u *upstream) overtaken(held *entry, r *reply) bool {
-	if !u.can.Exact || r.copied || held == nil {
+func superseded(held *entry, r *reply) bool {
+	if r.copied || held == nil {
 		return false
 	}
 	noted := r.err != nil && held.fails > 0 && held.failedAt > r.asked

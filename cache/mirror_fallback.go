@@ -25,7 +25,7 @@ func (l *httpLookup) copies(ctx context.Context) []variant {
 		l.disk = diskUnasked
 	}
 	now := l.reevaluate()
-	vs := l.peers.variantsOf(ctx, l.u, l.q.Name)
+	vs := l.variantsOf(ctx, l.u, l.q.Name)
 	vs.add(l.held)
 	vs.searchMemory()
 	diskTime := l.u.silencePatience()
@@ -41,7 +41,8 @@ func (l *httpLookup) copies(ctx context.Context) []variant {
 		younger = l.now() - own[0].confirmed
 	}
 	vs.searchPeers(ctx, younger)
-	if l.compared = l.u.policy.Recheck.Max; vs.cutShort {
+	l.compared = l.u.policy.Recheck.Max
+	if vs.cutShort {
 		l.compared = l.u.policy.Recheck.Min
 	}
 	return vs.ranked()
@@ -93,14 +94,14 @@ func (l *httpLookup) borrow(ctx context.Context, v variant) *entry {
 	if l.flight != nil {
 		v.offer.asOf = min(v.offer.asOf, l.flight.asOf) // so that the origin's late answer replaces the copy
 	}
-	request := l.peers.variantsOf(ctx, l.u, l.q.Name).request
+	request := l.variantsOf(ctx, l.u, l.q.Name).request
 	if held := l.mem.peek(v.rec.Key).record(); held != nil && request.IsForOthers(held) {
 		v.offer.reply.forOneClient = true
 	}
 	l.stats.copied.Add(1)
 	taking, _, _ := l.fills.join(ctx, l.u, v.rec.Key.Name, wanted{direct: true, own: true, seen: mustFetch, offer: v.offer})
 	defer l.fills.leave(taking)
-	if !l.fills.await(ctx, taking, l.now()+l.u.anyCopyWithin()+l.u.silencePatience()) || taking.out.err != nil {
+	if !l.fills.await(ctx, taking, l.now()+variantTimeout+l.u.silencePatience()) || taking.out.err != nil {
 		return nil
 	}
 	if e := taking.out.entry; e.record() != nil && request.Fit(e.rec) > mirror.FitNone {
@@ -115,11 +116,12 @@ func (l *httpLookup) serveFreshVariant(ctx context.Context, f *found) bool {
 	if l.held.known() || l.q.MaxAge == 0 {
 		return false
 	}
-	vs := l.peers.variantsOf(ctx, l.u, l.q.Name)
+	vs := l.variantsOf(ctx, l.u, l.q.Name)
 	if !vs.request.MayHit() {
 		return false
 	}
-	if vs.searchMemory(); len(vs.found) == 0 {
+	vs.searchMemory()
+	if len(vs.found) == 0 {
 		vs.searchDisk(ctx, l.now()+diskPatience)
 	}
 	ranked, now := vs.ranked(), l.now()
@@ -136,4 +138,53 @@ func (l *httpLookup) serveFreshVariant(ctx context.Context, f *found) bool {
 	f.serve(e, v)
 	f.hit = true
 	return true
+}
+
+// pausing reports whether the origin has failed so lately that the copy is served without
+// a try. An invalidation since then may stand for a write, and so for an origin that is back.
+func (l *httpLookup) pausing(now time.Duration) bool {
+	u, e := l.u, l.held
+	if !l.verdict.Servable() { // a try costs little, unless it keeps the client waiting for another variant
+		return !e.known() && l.silence.Silent(e.timedOutAt()) && !l.silence.TakeTry(e.timedOutAt(), now)
+	}
+	backsOff := u.backingOff(e, now)
+	if backsOff && failedAlone(e) { // tries that look for the origin's return would only add to its load
+		return !l.invalidatedSinceFailure()
+	}
+	stillUnanswered := backsOff && u.breaker.Status().LastSuccess <= e.failedAt // an answer for any URL ends that
+	seemsDown := stillUnanswered || !l.originReachable(now)
+	return seemsDown && !l.silence.TakeTry(e.timedOutAt(), now) && !l.invalidatedSinceFailure()
+}
+
+// failedAlone reports whether the origin was there when the last fetch of an entry failed: it
+// sent an error status, or a part of a response.
+func failedAlone(e *entry) bool {
+	return e.failure != nil && (e.failure.Status != 0 || e.failure.NameOnly)
+}
+
+// originReachable reports whether this node reaches the origin, or an owner that can fetch for it does.
+func (l *httpLookup) originReachable(now time.Duration) bool {
+	u, name := l.u, l.held.key.Name
+	breakerAllows := u.breaker.RetryIn(now) <= time.Millisecond
+	return breakerAllows || u.shareable(name, l.held) && l.peers.ownerReaches(u, name)
+}
+
+// invalidatedSinceFailure reports whether an invalidation covers the copy, and may have come after its fetch failed.
+func (l *httpLookup) invalidatedSinceFailure() bool {
+	l.order.Lock()
+	defer l.order.Unlock()
+	return l.held.mode() != registry.ModeNone && l.u.invalidations.newest() >= l.held.failedAt
+}
+
+// revalidateHTTP answers while this node may lack purges. No client of a mirror reads
+// that an answer is stale, so the copy is only for an origin that fails.
+func (c *Cache) revalidateHTTP(ctx context.Context, q *registry.Query) (registry.Answer, error) {
+	now := *q
+	now.MaxAge = 0
+	a, err := c.lookup(ctx, c.ups.Load(), &now)
+	a.Details |= registry.DetailUnsynced
+	if err == nil && a.Hit {
+		a.Stale, a.TTL = true, min(a.TTL, 0)
+	}
+	return a, err
 }

@@ -23,7 +23,7 @@ type variant struct {
 
 // variants collect the responses that may answer one request, from memory, the disk and the peers.
 type variants struct {
-	*peers
+	*mirrors
 	request *mirror.Negotiation
 	up      *upstream
 	key     registry.Key
@@ -33,8 +33,8 @@ type variants struct {
 }
 
 // variantsOf returns an empty collection for the request whose ticket is in ctx.
-func (ps *peers) variantsOf(ctx context.Context, u *upstream, name string) *variants {
-	return &variants{peers: ps, request: mirror.Negotiate(ctx, name, u.naming()), up: u, key: registry.Key{Registry: u.Name, Name: name}}
+func (ms *mirrors) variantsOf(ctx context.Context, u *upstream, name string) *variants {
+	return &variants{mirrors: ms, request: mirror.Negotiate(ctx, name, u.naming()), up: u, key: registry.Key{Registry: u.Name, Name: name}}
 }
 
 // add takes an entry that fits and may be served. e may be nil.

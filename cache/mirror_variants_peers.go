@@ -13,11 +13,15 @@ import (
 // hangs costs no more.
 const betterCopyWithin = 300 * time.Millisecond
 
+// variantTimeout bounds the time for asking all peers for a response, which may be a large record
+// that only a peer's disk has.
+const variantTimeout = time.Second
+
 // searchPeers asks each peer for its newest variant, if that is younger than the given age. A
 // negative age allows any.
 func (vs *variants) searchPeers(ctx context.Context, younger time.Duration) {
 	u := vs.up
-	if vs.opts.Cluster == nil || u.heir != nil {
+	if vs.peers.alone {
 		return
 	}
 	if u.private() || u.personal(vs.key.Name) {
@@ -27,7 +31,7 @@ func (vs *variants) searchPeers(ctx context.Context, younger time.Duration) {
 	patience := betterCopyWithin
 	if len(vs.found) == 0 {
 		defer vs.awaitTurn(ctx)()
-		patience = u.anyCopyWithin()
+		patience = variantTimeout
 	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
@@ -37,7 +41,7 @@ func (vs *variants) searchPeers(ctx context.Context, younger time.Duration) {
 		for cp, asOf := range vs.eachCopy(ctx, a) {
 			switch isComing := cp.Key.Name == ""; {
 			case isComing && len(vs.found) > 0:
-				enough.Reset(u.anyCopyWithin())
+				enough.Reset(variantTimeout)
 			case isComing:
 				vs.promisedAt.Store(int64(vs.now()))
 				enough.Reset(promisedWithin)
@@ -68,7 +72,7 @@ func (vs *variants) awaitTurn(ctx context.Context) (done func()) {
 		select {
 		case vs.borrowing <- struct{}{}:
 			return func() { <-vs.borrowing }
-		case <-time.After(vs.up.anyCopyWithin()):
+		case <-time.After(variantTimeout):
 		case <-ctx.Done():
 		}
 		borrowed, promised := time.Duration(vs.borrowedAt.Load()), time.Duration(vs.promisedAt.Load())
@@ -84,9 +88,10 @@ func (vs *variants) addCopy(cp registry.Copy, asOf registry.Position) bool {
 	if cp.Record == nil || cp.Key.Registry != vs.up.Name {
 		return false
 	}
-	r := vs.replyFromCopy(vs.up, cp)
+	r := vs.peers.replyFromCopy(vs.up, cp)
 	fit := vs.request.Fit(cp.Record)
-	if usable := r.err == nil && vs.up.takes(&r, true) && !vs.purged(cp.Key, &r, asOf); !usable || fit == mirror.FitNone {
+	usable := r.err == nil && vs.up.takes(&r, true) && !vs.peers.purged(cp.Key, &r, asOf)
+	if !usable || fit == mirror.FitNone {
 		return false
 	}
 	r.evidence.Stale = false // its age tells that, and the mark would count as a failure of the origin
@@ -120,45 +125,47 @@ type recalled struct {
 const mostRecalled = 2 * mostBorrowing
 
 // recallVariant reads from the disk what copyOfVariant needs.
-func (c *Cache) recallVariant(ctx context.Context, u *upstream, a registry.Ask) {
-	ps, patience, position := c.peers, u.Timeout, c.position()
-	vs := ps.variantsOf(mirror.WithRelayed(ctx, a.Name, a.Headers), u, a.Name)
-	if vs.searchMemory(); len(vs.found) > 0 { // that copy must be in time if the disk hangs
-		patience = u.anyCopyWithin() / 2
+func (ms *mirrors) recallVariant(ctx context.Context, u *upstream, a registry.Ask) {
+	patience, position := u.Timeout, ms.position()
+	vs := ms.variantsOf(mirror.WithRelayed(ctx, a.Name, a.Headers), u, a.Name)
+	vs.searchMemory()
+	if len(vs.found) > 0 { // that copy must be in time if the disk hangs
+		patience = variantTimeout / 2
 	}
-	vs.searchDisk(ctx, c.now()+patience)
+	vs.searchDisk(ctx, ms.now()+patience)
 	ranked := vs.ranked()
-	c.order.Lock()
-	defer c.order.Unlock()
-	if len(ranked) > 0 && len(ps.recalled) < mostRecalled {
-		ps.recalled[a] = recalled{ranked[0].entry, position}
-		time.AfterFunc(promisedWithin, func() { ps.takeRecalled(a) }) // the peer may be gone
+	ms.order.Lock()
+	defer ms.order.Unlock()
+	if len(ranked) > 0 && len(ms.recalled) < mostRecalled {
+		ms.recalled[a] = recalled{ranked[0].entry, position}
+		time.AfterFunc(promisedWithin, func() { ms.takeRecalled(a) }) // the peer may be gone
 	}
 }
 
 // takeRecalled returns the entry that was read for a question, or nil if memory knows better.
-func (ps *peers) takeRecalled(a registry.Ask) *entry {
-	ps.order.Lock()
-	defer ps.order.Unlock()
-	r, ok := ps.recalled[a]
-	if delete(ps.recalled, a); !ok || ps.mem.peek(r.key).known() {
+func (ms *mirrors) takeRecalled(a registry.Ask) *entry {
+	ms.order.Lock()
+	defer ms.order.Unlock()
+	r, ok := ms.recalled[a]
+	delete(ms.recalled, a)
+	if !ok || ms.mem.peek(r.key).known() {
 		return nil
 	}
-	r.raise(ps.gens.WorstModeSince(r.key, r.rec.Tags, r.readAt))
+	r.raise(ms.gens.WorstModeSince(r.key, r.rec.Tags, r.readAt))
 	return r.entry
 }
 
 // copyOfVariant returns the best variant in memory for a peer's request that the origin does not answer.
-func (c *Cache) copyOfVariant(u *upstream, a registry.Ask) (cp registry.Copy, ok bool) {
-	vs := c.peers.variantsOf(mirror.WithRelayed(c.ctx, a.Name, a.Headers), u, a.Name)
-	vs.add(c.peers.takeRecalled(a))
+func (ms *mirrors) copyOfVariant(u *upstream, a registry.Ask) (cp registry.Copy, ok bool) {
+	vs := ms.variantsOf(mirror.WithRelayed(ms.ctx, a.Name, a.Headers), u, a.Name)
+	vs.add(ms.takeRecalled(a))
 	vs.searchMemory()
 	ranked := vs.ranked()
 	if len(ranked) == 0 {
 		return cp, false
 	}
 	e := u.forOtherNodes(ranked[0].entry)
-	cp.Entry, cp.Age = registry.Entry{Key: e.key, Record: e.rec, Mode: e.mode()}, c.now()-e.confirmedAt()
+	cp.Entry, cp.Age = registry.Entry{Key: e.key, Record: e.rec, Mode: e.mode()}, ms.now()-e.confirmedAt()
 	if u.reshaped(e) || e.calledStale {
 		cp.Mode = max(cp.Mode, registry.ModeVerify)
 	}

@@ -11,7 +11,7 @@ import (
 
 // Names implements [registry.Engine].
 func (c *Cache) Names(ctx context.Context, q *registry.NamesQuery) (registry.NamesPage, error) {
-	if c.unlearned(c.ups.Load()) {
+	if c.ups.Load().unlearned() {
 		return registry.NamesPage{}, errUnlearned
 	}
 	if c.refuses() {
@@ -31,7 +31,7 @@ func (c *Cache) Names(ctx context.Context, q *registry.NamesQuery) (registry.Nam
 	var listed []listedNames // of a caller who may read only some names
 	canList := func(u *upstream) bool { return u.can.List }
 	onlyLists := q.Listed && slices.ContainsFunc(order, func(u *upstream) bool { return slices.ContainsFunc(u.listers(), canList) })
-	readsThrough := registry.IsReadThrough(ctx) && q.After == "" && c.parent == nil
+	readsThrough := registry.IsReadThrough(ctx) && q.After == "" && !c.IsLeaf()
 	for _, u := range order {
 		for _, s := range u.listers() {
 			if onlyLists && !canList(s) {

@@ -79,8 +79,8 @@ func (c *Cache) Prepare(ctx context.Context, q ask.Question, reads *registry.Rea
 		c.releaseDocument(q, &f)
 	}
 	var short *registry.Record
-	if wait && !q.Bodies && c.lacksBody(f.entry.record()) {
-		short = c.shortRecord(ctx, f.entry.rec, until)
+	if wait && !q.Bodies && u.lacksBody(f.entry.record()) {
+		short = c.mirrors.shortRecord(ctx, f.entry.rec, until)
 	}
 	return func() ask.Answer {
 		a := c.answerLeaf(u, q, &f)

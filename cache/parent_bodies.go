@@ -62,7 +62,7 @@ func (c *Cache) releaseDocument(q ask.Question, f *found) {
 		return
 	}
 	id := documentID(rec)
-	if id != "" && (c.lend(id, rec) || c.bodies.Park(q.Key, id, rec.Document, mostPatience)) {
+	if id != "" && (c.lend(id, rec) || c.mirrors.bodies.Park(q.Key, id, rec.Document, mostPatience)) {
 		f.entry, f.rec = f.entry.clone(), referTo(id, rec)
 		f.entry.rec = f.rec
 	}
@@ -93,7 +93,7 @@ func (c *Cache) openDocument(key registry.Key, id string, offset int64) io.ReadC
 	if rec.Key != key || offset < 0 || offset > int64(len(rec.Document)) {
 		return nil
 	}
-	body, _ := c.bodies.OpenDocument(rec.Document, offset) // without memory it is missing, and the leaf's request passes
+	body, _ := c.mirrors.bodies.OpenDocument(rec.Document, offset) // without memory it is missing, and the leaf's request passes
 	return body
 }
 

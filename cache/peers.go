@@ -2,7 +2,6 @@ package cache
 
 import (
 	"context"
-	"sync/atomic"
 
 	"github.com/edgecache/edgecache/cache/internal/generation"
 	"github.com/edgecache/edgecache/registry"
@@ -14,6 +13,7 @@ type peers struct {
 	*core
 	disk   *disk       // nil: no store
 	duties dutyCluster // nil: no cluster, or one without announcements
+	alone  bool        // no other node shares the work: there is no cluster, or this node is a leaf
 	// log gives an invalidation that was applied on this node its id, and
 	// returns once it is durable.
 	log func(ctx context.Context, inv *registry.Invalidation, a registry.Applied, directory uint32) error
@@ -23,29 +23,24 @@ type peers struct {
 	queued  chan struct{} // holds one value: changes is not empty
 	sampler sampler
 
-	borrowing  chan struct{} // see mostBorrowing
-	borrowedAt atomic.Int64  // when a peer last sent a variant
-	promisedAt atomic.Int64  // when one last said that it is at work
-
 	// The order lock protects the fields below.
-	history  *generation.History
-	recalled map[registry.Ask]recalled
-	changes  []change          // the changes of which the other nodes have yet to be told
-	untold   map[string]untold // by the names of registries
+	history *generation.History
+	changes []change          // the changes of which the other nodes have yet to be told
+	untold  map[string]untold // by the names of registries
 }
 
 func newPeers(c *core, d *disk) *peers {
 	duties, _ := c.opts.Cluster.(dutyCluster)
 	return &peers{core: c, disk: d, duties: duties, queued: make(chan struct{}, 1), history: generation.NewHistory(), untold: map[string]untold{},
-		borrowing: make(chan struct{}, mostBorrowing), recalled: map[registry.Ask]recalled{}}
+		alone: c.opts.Cluster == nil}
 }
 
 // owns reports whether this node owns a name, and so asks the registry for it
 // and watches it. If a registry is watched as a whole, one node owns all its
 // names. Every node owns what it has a whole copy of, and its own files.
-// A leaf has no peers to share the work with.
 func (ps *peers) owns(u *upstream, name string) bool {
-	return ps.opts.Cluster == nil || ps.parent != nil || u.can.Replica || u.private() || ps.opts.Cluster.Owns(ps.ownedKey(u, name))
+	ownsAll := ps.alone || u.can.Replica || u.private()
+	return ownsAll || ps.opts.Cluster.Owns(ps.ownedKey(u, name))
 }
 
 // asksOwner reports whether a fetch of a name goes to another node first. The

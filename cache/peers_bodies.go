@@ -30,7 +30,7 @@ type bodySource interface {
 }
 
 // Bodies returns the store of the bodies to which records refer.
-func (c *Cache) Bodies() *bodies.Store { return c.bodies }
+func (c *Cache) Bodies() *bodies.Store { return c.mirrors.bodies }
 
 // OpenBody returns a body from an offset on, for a member. It may still be arriving.
 func (c *Cache) OpenBody(key registry.Key, id string, offset int64) (io.ReadCloser, error) {
@@ -47,7 +47,7 @@ func (c *Cache) openBody(key registry.Key, id string, offset int64) (*bodies.Rea
 	if !u.mayHold(key.Name) || u.personal(key.Name) || offset < 0 {
 		return nil, bodies.ErrMissing
 	}
-	body, err := c.bodies.Open(key, id)
+	body, err := c.mirrors.bodies.Open(key, id)
 	if err != nil {
 		return nil, err
 	}
@@ -66,7 +66,7 @@ func (c *Cache) OpenBodyFor(key registry.Key, id string, offset int64, reads *re
 	if document := c.openDocument(key, id, offset); document != nil {
 		return document, nil
 	}
-	stored := c.bodies.KeyOf(id) // the leaf may have got another variant under the name that it has asked for
+	stored := c.mirrors.bodies.KeyOf(id) // the leaf may have got another variant under the name that it has asked for
 	if u, _ := c.askedFor(stored, reads); u != nil && stored.Registry == key.Registry {
 		key = stored
 	}
@@ -78,14 +78,14 @@ func (c *Cache) OpenBodyFor(key registry.Key, id string, offset int64, reads *re
 }
 
 // lacksBody reports whether a record refers to a body that is no whole file here. rec may be nil.
-func (c *core) lacksBody(rec *registry.Record) bool {
+func (u *upstream) lacksBody(rec *registry.Record) bool {
 	id := mirror.BodyOf(rec).ID
-	return id != "" && !c.bodies.Has(rec.Key, id)
+	return id != "" && u.mirror != nil && !u.mirror.bodies.Has(rec.Key, id)
 }
 
 // holdBody returns a hold on the body of rec, or nil if rec refers to none. It begins to download
 // the body from the node that has given the reply.
-func (fs *fills) holdBody(ctx context.Context, u *upstream, rec *registry.Record, r *reply) (*bodies.Download, error) {
+func (fs *mirrors) holdBody(ctx context.Context, u *upstream, rec *registry.Record, r *reply) (*bodies.Download, error) {
 	body := mirror.BodyOf(rec)
 	if body.ID == "" {
 		return nil, nil //nolint:nilnil // there is nothing to hold
@@ -115,12 +115,8 @@ type offer struct {
 	asOf  registry.Position
 }
 
-func (o *offer) answer(context.Context, *flight, holding) (reply, registry.Position) {
-	return o.reply, o.asOf
-}
-
 // takeOffer begins a flight for the body of an offer, unless one is under way or the entry is fresh.
-func (fs *fills) takeOffer(u *upstream, name string, o *offer) {
+func (fs *mirrors) takeOffer(u *upstream, name string, o *offer) {
 	f, _, _ := fs.join(fs.ctx, u, name, wanted{direct: true, offer: o})
 	f.offered.Store(true)
 	fs.leave(f)
@@ -131,7 +127,7 @@ const peersPatience = time.Second
 
 // peersBody returns another member's fresh copy of a response that may be large, and a hold on its body, if
 // that can stand for the body of r. So members that have all sent a request do not all go on reading.
-func (fs *fills) peersBody(ctx context.Context, f *flight, h holding, r *reply) (other reply, asOf registry.Position, download *bodies.Download) {
+func (fs *mirrors) peersBody(ctx context.Context, f *flight, h holding, r *reply) (other reply, asOf registry.Position, download *bodies.Download) {
 	own := mirror.BodyOf(r.rec)
 	isShort := own.Length >= 0 && own.Length <= bodies.Short
 	isShared := fs.opts.Cluster != nil && r.rec.Wishes.TTL > 0 && !f.alone
@@ -161,13 +157,13 @@ func (fs *fills) peersBody(ctx context.Context, f *flight, h holding, r *reply) 
 
 // shortRecord returns a record with its body inside, for a leaf of 019b8db8, which would take the
 // reference for a marker. It returns nil unless the body is short, and whole by the given cache time.
-func (c *core) shortRecord(ctx context.Context, rec *registry.Record, until time.Duration) *registry.Record {
-	download, err := c.bodies.Hold(rec.Key, mirror.BodyOf(rec).ID)
+func (fs *mirrors) shortRecord(ctx context.Context, rec *registry.Record, until time.Duration) *registry.Record {
+	download, err := fs.bodies.Hold(rec.Key, mirror.BodyOf(rec).ID)
 	if err != nil {
 		return nil
 	}
 	defer download.Release()
-	if done, _ := download.Gather(ctx, until-c.now(), false); !done {
+	if done, _ := download.Gather(ctx, until-fs.now(), false); !done {
 		return nil
 	}
 	if document, _ := download.Wait(ctx); document != nil {

@@ -14,7 +14,7 @@ import (
 // the transfer goes on from where it can, because the clients would not have depended on that node without
 // the cache.
 type transfer struct {
-	*fills
+	*mirrors
 	cluster bodyCluster // nil: no other node has the body
 	up      *upstream
 	id      string // of the download here
@@ -29,8 +29,8 @@ type transfer struct {
 	body io.ReadCloser
 }
 
-func (fs *fills) newTransfer(ctx context.Context, u *upstream, rec *registry.Record, r *reply, offset int64) *transfer {
-	t := &transfer{fills: fs, up: u, id: mirror.BodyOf(rec).ID, rec: rec, from: r.from, at: offset, resumedAt: -1}
+func (fs *mirrors) newTransfer(ctx context.Context, u *upstream, rec *registry.Record, r *reply, offset int64) *transfer {
+	t := &transfer{mirrors: fs, up: u, id: mirror.BodyOf(rec).ID, rec: rec, from: r.from, at: offset, resumedAt: -1}
 	if r.copied {
 		t.cluster, _ = fs.opts.Cluster.(bodyCluster)
 	}
@@ -119,11 +119,12 @@ func (t *transfer) resume(before io.Reader) (io.ReadCloser, error) {
 	if origin, ok := t.up.Source.(bodySource); ok {
 		return origin.Resume(ctx, t.rec, t.at, before)
 	}
-	if t.up.heir == nil {
+	parent, ok := t.up.mirror.route.(parentRoute)
+	if !ok {
 		return nil, err
 	}
 	// The next parent gets the body from a member or the origin when it is asked for the record.
-	a, failed := t.ask(ctx, t.up, t.up.question(ctx, t.rec.Key))
+	a, failed := parent.askParent(ctx, t.up, t.up.question(ctx, t.rec.Key))
 	if failed != nil || !mirror.SameBytes(t.rec, a.Record) {
 		return nil, err
 	}
@@ -132,7 +133,7 @@ func (t *transfer) resume(before io.Reader) (io.ReadCloser, error) {
 }
 
 // restOf returns the way to the rest of a reply's body for each reader, in case this node cannot keep it.
-func (fs *fills) restOf(ofFlight context.Context, u *upstream, r *reply) bodies.Rest {
+func (fs *mirrors) restOf(ofFlight context.Context, u *upstream, r *reply) bodies.Rest {
 	rec, from := unsealed(r.rec), &reply{copied: r.copied, from: r.from}
 	return func(ctx context.Context, offset int64, before io.Reader) (io.ReadCloser, error) {
 		t := fs.newTransfer(ofFlight, u, rec, from, offset)

@@ -27,7 +27,7 @@ const (
 
 // queueChangeLocked queues a change of which the other nodes are to be told.
 func (ps *peers) queueChangeLocked(key registry.Key, position registry.Position, seen registry.Revision) {
-	if ps.opts.Cluster != nil && ps.parent == nil && !ps.withholdLocked(key, seen) {
+	if !ps.alone && !ps.withholdLocked(key, seen) {
 		ps.tellLocked(key, position, seen)
 	}
 }

@@ -29,7 +29,7 @@ func (c *Cache) Copy(a registry.Ask) (cp registry.Copy, ok bool) {
 		return cp, false
 	}
 	if a.Negotiates() {
-		return c.copyOfVariant(u, a)
+		return c.mirrors.copyOfVariant(u, a)
 	}
 	if cp, ok = c.copyOf(u, c.mem.peek(a.Key)); ok && cp.Suits(a) || !u.can.Exact {
 		return cp, ok
@@ -37,7 +37,7 @@ func (c *Cache) Copy(a registry.Ask) (cp registry.Copy, ok bool) {
 	if !a.Bodies || a.Any { // two members that asked everybody could each go on with the other's download
 		return cp, ok
 	}
-	if arriving, usable := c.copyOf(u, c.fills.offering(a.Key)); usable {
+	if arriving, usable := c.copyOf(u, c.mirrors.offering(a.Key)); usable {
 		return arriving, true
 	}
 	return cp, ok
@@ -77,7 +77,7 @@ func (c *Cache) Recall(ctx context.Context, a registry.Ask) {
 			c.disk.lookup(ctx, u, name, true, c.now()+u.Timeout)
 		}
 	} else if u := c.peers.sameRegistry(a); u != nil && a.Negotiates() {
-		c.recallVariant(ctx, u, a)
+		c.mirrors.recallVariant(ctx, u, a)
 	} else if u != nil {
 		c.disk.lookup(ctx, u, a.Name, true, c.now()+u.Timeout)
 	}
@@ -111,7 +111,7 @@ func (c *Cache) Fill(ctx context.Context, a registry.Ask) bool {
 		c.followForReleased(a)
 		return false
 	}
-	if u.can.Exact && !c.knownReusable(ctx, u, a) {
+	if u.can.Exact && !c.mirrors.knownReusable(ctx, u, a) {
 		return false
 	}
 	ctx = mirror.WithRelayed(ctx, a.Name, a.Headers)
@@ -126,30 +126,6 @@ func (c *Cache) Fill(ctx context.Context, a registry.Ask) bool {
 		return f.out.err == nil
 	case <-ctx.Done():
 		return false
-	}
-}
-
-// knownReusable reports whether this node or a peer has seen a TTL on a response.
-// Any other response may not reach the peer, whose own fetch would then be the second
-// request for a URL that may work only once.
-func (c *Cache) knownReusable(ctx context.Context, u *upstream, a registry.Ask) bool {
-	c.disk.lookup(ctx, u, a.Name, false, c.now()+diskPatience)
-	e := c.mem.peek(a.Key)
-	c.order.Lock()
-	defer c.order.Unlock()
-	f := c.flights[a.Key]
-	seenHere := e.record() != nil && e.reusable()
-	offered := f != nil && f.offered.Load()
-	return a.Younger >= 0 || seenHere || offered
-}
-
-// giveOwner sends the owner the first response that this node has fetched for a name, if
-// that is fresh. The other members then find it there.
-func (ps *peers) giveOwner(f *flight, h holding, out outcome) {
-	fetched := out.stored && out.firsthand
-	isFirst := f.up.can.Exact && !h.known && fetched
-	if isFirst && f.up.shareable(f.key.Name, out.entry) && !ps.owns(f.up, f.key.Name) {
-		ps.opts.Cluster.Push([]registry.Ask{{Key: f.key, Source: f.up.fingerprint}})
 	}
 }
 
@@ -214,9 +190,9 @@ func (c *Cache) Offer(cp registry.Copy, source string, asOf registry.Position) {
 		return
 	}
 	owned := u.can.Exact && c.peers.owns(u, cp.Key.Name)
-	if c.lacksBody(r.rec) {
-		if owned && c.hasRoomFor(r.rec) {
-			c.fills.takeOffer(u, cp.Key.Name, &offer{u, r, asOf})
+	if u.lacksBody(r.rec) {
+		if owned && c.mirrors.hasRoomFor(r.rec) {
+			c.mirrors.takeOffer(u, cp.Key.Name, &offer{u, r, asOf})
 		}
 		return
 	}
@@ -300,7 +276,8 @@ func (ps *peers) askOwner(ctx context.Context, f *flight, h holding) (r reply, a
 		a.Younger = max(ps.now()-since, 0)
 	}
 	needy := f.delegated.Load() || !f.up.reaches() && ps.ownerReaches(f.up, f.key.Name)
-	if wantsFetch := h.known || needy; f.up.can.Exact && wantsFetch && a.Younger < 0 {
+	wantsFetch := h.known || needy
+	if f.up.can.Exact && wantsFetch && a.Younger < 0 {
 		a.Younger = anyAge
 	}
 	if needy {
@@ -362,21 +339,15 @@ func (ps *peers) purged(key registry.Key, r *reply, asOf registry.Position) bool
 	return ps.gens.WorstModeSince(key, tagsOf(r.rec), asOf) == registry.ModeHard
 }
 
-// anyCopyWithin bounds the time for asking all peers for a copy. A response gets longer, because
-// it may be a large record that only a peer's disk has.
-func (u *upstream) anyCopyWithin() time.Duration {
-	if u.can.Exact {
-		return time.Second
-	}
-	return 300 * time.Millisecond
-}
+// anyCopyTimeout bounds the time for asking all peers for a record.
+const anyCopyTimeout = 300 * time.Millisecond
 
 // askAny asks all peers for a copy, after the registry could not answer.
 func (ps *peers) askAny(ctx context.Context, f *flight) (r reply, asOf registry.Position, ok bool) {
-	if ps.opts.Cluster == nil || f.up.private() || f.up.personal(f.key.Name) {
+	if ps.opts.Cluster == nil || f.up.private() {
 		return r, 0, false
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), f.up.anyCopyWithin())
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), anyCopyTimeout)
 	defer cancel()
 	return ps.askPeers(ctx, f.up, registry.Ask{Key: f.key, Source: f.up.fingerprint, Younger: -1, Any: true})
 }

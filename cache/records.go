@@ -8,29 +8,47 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
+// recordMode is the mode of a registry on a member. Any fetch of a record is as good as another, so
+// callers share it, and a peer's copy may stand in for it.
+type recordMode struct {
+	*fills
+	// seemsDown reports whether a wait for a fetch would probably be in vain.
+	seemsDown func(u *upstream, now time.Duration) bool
+}
+
+func (m *recordMode) lookup(ctx context.Context, u *upstream, q *registry.Query, e *entry, v freshness.Verdict, now, until time.Duration) (f found) {
+	if v.Servable() && v.Within(q.MaxAge) {
+		m.answerStale(ctx, u, q, e, v, now, until, &f)
+		return f
+	}
+	m.answerMiss(ctx, u, q, e, v, now, until, &f)
+	if e == nil && !q.Aside && f.rec != nil {
+		u.watchOf(q.Name).noteUse(now)
+	}
+	return f
+}
+
 // answerMiss answers a lookup for which memory has no entry that may be served
 // as it is. It asks the disk and then the registry. e is the entry that memory
 // has, or nil. If e is only too old for q, ErrTooOld says so in case the
 // registry fails.
-func (c *Cache) answerMiss(ctx context.Context, u *upstream, q *registry.Query, e *entry, v freshness.Verdict, now, until time.Duration, f *found) {
-	if u.heir != nil {
-		u.noteMiss(q.Name, now)
-	}
+func (m *recordMode) answerMiss(ctx context.Context, u *upstream, q *registry.Query, e *entry, v freshness.Verdict, now, until time.Duration, f *found) {
 	disk, patient := diskUnasked, false
-	if c.disk != nil && !e.known() && !u.lacks(q.Name, now) {
+	if m.disk != nil && !e.known() && !u.lacks(q.Name, now) {
 		var got *entry
 		patient = q.OnlyCached || u.breaker.IsOpen() || u.backingOff(e, now)
-		if got, disk = c.disk.lookup(ctx, u, q.Name, patient, until); got != nil {
-			c.answerFromDisk(ctx, u, q, got, until, f)
+		got, disk = m.disk.lookup(ctx, u, q.Name, patient, until)
+		if got != nil {
+			m.answerFromDisk(ctx, u, q, got, until, f)
 			return
 		}
-		now = c.now()
+		now = m.now()
 	}
 	usable := e != nil && v.Servable() // e may be served, but is older than the query allows
-	insists := !q.OnlyCached && c.purgedSinceFailure(u, q.Name, e)
-	if !insists && c.answerUnasked(u, q, e, usable, now, f) {
+	insists := !q.OnlyCached && m.purgedSinceFailure(u, q.Name, e)
+	if !insists && m.answerUnasked(u, q, e, usable, now, f) {
 		if f.class == classDown && disk == diskLate && !patient { // the registry has failed meanwhile
-			c.answerFromLateDisk(ctx, u, q, until, f)
+			m.answerFromLateDisk(ctx, u, q, until, f)
 		}
 		return
 	}
@@ -44,12 +62,12 @@ func (c *Cache) answerMiss(ctx context.Context, u *upstream, q *registry.Query, 
 	case e.record() != nil:
 		f.fwd = registry.ForwardStale
 	}
-	out, collapsed, ended := c.fills.fetchNow(ctx, u, q.Name, wanted{disk: disk, notBefore: notBefore, needed: needed(q, usable), seen: e, used: !f.atRest, client: clientOf(q)}, until)
+	out, collapsed, ended := m.fetchNow(ctx, u, q.Name, wanted{disk: disk, notBefore: notBefore, needed: needed(q, usable), seen: e, used: !f.atRest, client: clientOf(q)}, until)
 	failed := !ended || out.err != nil
 	purged := e != nil && e.mode() == registry.ModeHard
 	switch {
-	case failed && disk == diskLate && c.answerFromLateDisk(ctx, u, q, until, f):
-	case failed && purged && c.answerInOutage(u, q, c.mem.peek(e.key), f): // another flight has just replaced e
+	case failed && disk == diskLate && m.answerFromLateDisk(ctx, u, q, until, f):
+	case failed && purged && m.answerInOutage(u, q, m.mem.peek(e.key), f): // another flight has just replaced e
 	case !ended && out.err == nil:
 		f.fail(u.tooSlow(), 0)
 		f.tooOld(e, usable)
@@ -57,10 +75,10 @@ func (c *Cache) answerMiss(ctx context.Context, u *upstream, q *registry.Query, 
 		f.fwdStatus = out.err.Status
 		f.fail(out.err, out.err.RetryAfter)
 		f.tooOld(e, usable)
-	case c.answerFromFetch(u, out, f):
+	case m.answerFromFetch(u, out, f):
 		f.collapsed = collapsed
 		inGrace := out.entry.empties > 0 && registry.IsReadThrough(ctx) // the registry has answered, and Policy.Empty keeps the record
-		if q.MaxAge >= 0 && f.age > c.now()-notBefore && !inGrace {
+		if q.MaxAge >= 0 && f.age > m.now()-notBefore && !inGrace {
 			*f = found{fwd: f.fwd, fwdStatus: f.fwdStatus, withheld: f.rec != nil} // the entry was kept although the registry gave another answer
 			f.fail(registry.ErrTooOld, 0)
 		}
@@ -72,19 +90,94 @@ func (c *Cache) answerMiss(ctx context.Context, u *upstream, q *registry.Query, 
 // needed reports whether a client asks for this very name, and has no copy to fall back on.
 func needed(q *registry.Query, usable bool) bool { return !usable && !q.Aside }
 
+func (*recordMode) admitLocked(context.Context, *flight, wanted, *entry) error { return nil }
+
+// fetch is ask, but takes the answer of an overdue call if nothing else comes first.
+func (m *recordMode) fetch(ctx context.Context, f *flight, h holding) (reply, registry.Position) {
+	if f.up.Patience <= f.up.Timeout {
+		return m.ask(ctx, f, h)
+	}
+	meanwhile, cancel := context.WithCancel(ctx)
+	defer cancel()
+	f.answered = cancel
+	r, asOf := m.ask(meanwhile, f, h)
+	if r.err == nil || f.overdue.Load() == nil {
+		return r, asOf
+	}
+	return m.awaitOverdue(ctx, f, h, r, asOf, func() (reply, registry.Position) { return m.ask(meanwhile, f, h) })
+}
+
+// ask tries the owner or the registry, then the next owner, and then any peer.
+func (m *recordMode) ask(ctx context.Context, f *flight, h holding) (reply, registry.Position) {
+	ctx = m.sinceInvalidation(ctx, f, h)
+	r, asOf, copied := m.askOwnerOrSource(ctx, f, h)
+	if r.err != nil && m.mayFailOver(ctx, f, r.err) {
+		other, known, ok := m.failOver(ctx, f, h)
+		if ok {
+			r, asOf, copied = other, known, true
+		}
+	}
+	if copied {
+		f.up.flaws.forget(f.key.Name) // the owner reports the flaws of this name
+	}
+	askedPeers := !f.direct
+	if r.err != nil && !h.known && !isLate(r.err) {
+		askedPeers = m.opts.Cluster != nil
+		other, known, ok := m.peers.askAny(ctx, f)
+		if ok && !m.mem.peek(f.key).goneSince(&other) {
+			r, asOf = other, known
+		}
+	}
+	if askedPeers {
+		m.backOffFromPeers(ctx, &r)
+	}
+	return r, asOf
+}
+
+func (m *recordMode) failOver(ctx context.Context, f *flight, h holding) (r reply, asOf registry.Position, ok bool) {
+	r, asOf, ok = m.askFailoverOwner(ctx, f, h)
+	if ok || h.invalidated < registry.ModeHard {
+		return r, asOf, ok
+	}
+	// What is held must not be served, so a stale copy is better than an error.
+	r, asOf, ok = m.peers.askAny(ctx, f)
+	return r, asOf, ok && !m.peers.purged(f.key, &r, asOf)
+}
+
+func (*recordMode) callAdapter(ctx context.Context, f *flight, have *registry.Record) (*registry.Record, error) {
+	return f.up.Source.Lookup(ctx, f.up.upstreamName(f.key.Name), have)
+}
+
+func (m *recordMode) noteResult(f *flight, r *reply) {
+	f.up.flaws.noteReply(f.key.Name, r, r.err != nil && !m.peers.owns(f.up, f.key.Name))
+}
+
+func (m *recordMode) store(_ context.Context, f *flight, h holding, r reply, asOf registry.Position) outcome {
+	return m.storeReply(f, r, h.have, asOf, m.storeLocked)
+}
+
+func (m *recordMode) storeLocked(u *upstream, f *flight, held *entry, r reply, have *registry.Record, asOf registry.Position) outcome {
+	if m.overtakenLocked(f, &r, asOf) {
+		return m.unstoredLocked(f.key, held, &r, have, asOf)
+	}
+	out := m.entries.storeLocked(u, f.key, held, r, have, asOf)
+	out.timely = m.timelyLocked(out.entry)
+	return out
+}
+
 // answerFromFetch answers from the result of a flight. It returns false if that
 // may not be served.
-func (c *Cache) answerFromFetch(u *upstream, out outcome, f *found) bool {
+func (m *recordMode) answerFromFetch(u *upstream, out outcome, f *found) bool {
 	e := out.entry
 	if !e.known() {
 		return false
 	}
-	now := c.now()
-	v := c.evaluate(u, e, now)
+	now := m.now()
+	v := m.evaluate(u, e, now)
 	if v.State != freshness.Fresh {
 		// A watch may have brought newer content meanwhile.
-		if held := c.mem.get(e.key); held != nil && held != e && held.asOf >= e.asOf {
-			if newer := c.evaluate(u, held, now); newer.State == freshness.Fresh {
+		if held := m.mem.get(e.key); held != nil && held != e && held.asOf >= e.asOf {
+			if newer := m.evaluate(u, held, now); newer.State == freshness.Fresh {
 				e, v = held, newer
 			}
 		}
@@ -107,13 +200,13 @@ func (c *Cache) answerFromFetch(u *upstream, out outcome, f *found) bool {
 }
 
 // answerFromDisk answers from an entry that was read from disk.
-func (c *Cache) answerFromDisk(ctx context.Context, u *upstream, q *registry.Query, e *entry, until time.Duration, f *found) {
-	now := c.now()
-	v := c.evaluate(u, e, now)
-	if q.Aside && c.answerGlance(u, q, e, v, f) {
+func (m *recordMode) answerFromDisk(ctx context.Context, u *upstream, q *registry.Query, e *entry, until time.Duration, f *found) {
+	now := m.now()
+	v := m.evaluate(u, e, now)
+	if q.Aside && m.answerGlance(u, q, e, v, f) {
 		return
 	}
-	c.wake(u, e, now)
+	m.wake(u, e, now)
 	young := v.Within(q.MaxAge)
 	switch {
 	case v.State == freshness.Fresh && young:
@@ -121,26 +214,26 @@ func (c *Cache) answerFromDisk(ctx context.Context, u *upstream, q *registry.Que
 		f.serve(e, v)
 		f.hit = true
 	case v.Servable() && young:
-		c.answerStale(ctx, u, q, e, v, now, until, f)
+		m.answerStale(ctx, u, q, e, v, now, until, f)
 	default:
-		c.answerMiss(ctx, u, q, e, v, now, until, f)
+		m.answerMiss(ctx, u, q, e, v, now, until, f)
 	}
 }
 
 // answerFromLateDisk waits for the disk again, after the registry could not
 // answer either. It reports whether there is an entry that may be served.
-func (c *Cache) answerFromLateDisk(ctx context.Context, u *upstream, q *registry.Query, until time.Duration, f *found) bool {
-	e, _ := c.disk.lookup(ctx, u, q.Name, true, until)
-	return c.answerInOutage(u, q, e, f)
+func (m *recordMode) answerFromLateDisk(ctx context.Context, u *upstream, q *registry.Query, until time.Duration, f *found) bool {
+	e, _ := m.disk.lookup(ctx, u, q.Name, true, until)
+	return m.answerInOutage(u, q, e, f)
 }
 
 // answerInOutage answers with an entry, which may be nil, if an outage allows that, and reports whether it did.
-func (c *Cache) answerInOutage(u *upstream, q *registry.Query, e *entry, f *found) bool {
+func (m *recordMode) answerInOutage(u *upstream, q *registry.Query, e *entry, f *found) bool {
 	if e.record() == nil {
 		return false
 	}
-	now := c.now()
-	c.updateMark(u, e)
+	now := m.now()
+	m.updateMark(u, e)
 	v := u.freshness.Evaluate(u.factsOf(e, now).InOutage())
 	if !v.Servable() || !v.Within(q.MaxAge) {
 		return false
@@ -151,7 +244,7 @@ func (c *Cache) answerInOutage(u *upstream, q *registry.Query, e *entry, f *foun
 
 // answerUnasked answers a miss if the registry need not be asked, or must not
 // be. It reports whether it did.
-func (c *Cache) answerUnasked(u *upstream, q *registry.Query, e *entry, usable bool, now time.Duration, f *found) bool {
+func (m *recordMode) answerUnasked(u *upstream, q *registry.Query, e *entry, usable bool, now time.Duration, f *found) bool {
 	if v := u.listedAbsence(now); !usable && u.lacks(q.Name, now) && v.Within(q.MaxAge) {
 		f.class, f.hit, f.index, f.age, f.ttl = classAbsent, true, u.list.indexNow(), v.Age, v.TTL
 		if e != nil {
@@ -168,17 +261,17 @@ func (c *Cache) answerUnasked(u *upstream, q *registry.Query, e *entry, usable b
 	case q.OnlyCached:
 		f.notCached(u, q)
 		return true
-	case u.backingOff(e, now) && c.answerBackingOff(u, q, e, usable, now, f):
+	case u.backingOff(e, now) && m.answerBackingOff(u, q, e, usable, now, f):
 		return true
 	}
 	in := u.breaker.RetryIn(now)
-	if in <= time.Millisecond || u.excludes(q.Name) || c.peers.ownerReaches(u, q.Name) {
+	if in <= time.Millisecond || u.excludes(q.Name) || m.peers.ownerReaches(u, q.Name) {
 		return false
 	}
 	if needed(q, usable) && (u.breaker.Admits(now, q.Name) || u.mayBeSlow(now)) {
 		return false
 	}
-	peersMayHelp := c.opts.Cluster != nil && (!e.known() || c.peers.asksOwner(u, q.Name))
+	peersMayHelp := m.opts.Cluster != nil && (!e.known() || m.peers.asksOwner(u, q.Name))
 	if peersMayHelp && !usable {
 		return false
 	}
@@ -191,13 +284,13 @@ func (c *Cache) answerUnasked(u *upstream, q *registry.Query, e *entry, usable b
 // reports whether it did. If no fetch has failed, e is an absence that was old
 // when it came. The source would give the same one again, so that is the answer,
 // unless the caller or an invalidation wants a newer one.
-func (c *Cache) answerBackingOff(u *upstream, q *registry.Query, e *entry, usable bool, now time.Duration, f *found) bool {
+func (m *recordMode) answerBackingOff(u *upstream, q *registry.Query, e *entry, usable bool, now time.Duration, f *found) bool {
 	if e.failure != nil {
 		f.fail(e.failure, e.nextTry-now)
 		f.tooOld(e, usable)
 		return true
 	}
-	v := c.evaluate(u, e, now)
+	v := m.evaluate(u, e, now)
 	if e.mode() > registry.ModeNone || !v.Within(q.MaxAge) {
 		return false
 	}

@@ -1,6 +1,7 @@
 package cache
 
 import (
+	"context"
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
@@ -21,16 +22,16 @@ func (c *core) wake(u *upstream, e *entry, now time.Duration) {
 }
 
 // confirmWait returns how long they do.
-func (c *core) confirmWait(u *upstream, v freshness.Verdict, now time.Duration) time.Duration {
+func (m *recordMode) confirmWait(u *upstream, v freshness.Verdict, now time.Duration) time.Duration {
 	switch {
-	case u.seemsDown(now), u.heir != nil && !c.synced():
-		return c.verifyWait(u)
+	case m.seemsDown(u, now):
+		return m.verifyWait(u)
 	case v.State == freshness.Fallback:
 		return maxLookup
 	case u.policy.Verify == 0:
 		return 0
 	}
-	return max(confirmWithin+c.travel(), c.verifyWait(u))
+	return max(confirmWithin+m.travel(), m.verifyWait(u))
 }
 
 // answerGlance answers from a spare copy if the node itself only looks through what it holds, and
@@ -43,4 +44,9 @@ func (c *core) answerGlance(u *upstream, q *registry.Query, e *entry, v freshnes
 	f.serve(e, v)
 	f.hit, f.stale = true, v.State != freshness.Fresh
 	return true
+}
+
+func (m *recordMode) scan(_ context.Context, u *upstream, q *registry.Query, e *entry, v freshness.Verdict, _, _ time.Duration) (f found, ok bool) {
+	ok = m.answerGlance(u, q, e, v, &f)
+	return f, ok
 }

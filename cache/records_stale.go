@@ -11,7 +11,7 @@ import (
 // answerStale answers from an entry that is not fresh, but may be served.
 // Depending on its state, it waits for a fetch first, lets one run in the
 // background, or starts none.
-func (c *Cache) answerStale(ctx context.Context, u *upstream, q *registry.Query, e *entry, v freshness.Verdict, now, until time.Duration, f *found) {
+func (m *recordMode) answerStale(ctx context.Context, u *upstream, q *registry.Query, e *entry, v freshness.Verdict, now, until time.Duration, f *found) {
 	switch {
 	case q.OnlyCached && e.windows.Ended(v.Age) && !u.failing(e):
 		f.notCached(u, q)
@@ -28,40 +28,40 @@ func (c *Cache) answerStale(ctx context.Context, u *upstream, q *registry.Query,
 	case u.backingOff(e, now):
 		f.serveStale(e, v, now, registry.DetailSIE)
 		return
-	case u.breaker.IsOpen() && !c.peers.ownerReaches(u, e.key.Name):
-		if u.breaker.RetryIn(now) <= time.Millisecond || c.peers.asksOwner(u, e.key.Name) {
-			c.fills.fetchSoon(u, e.key.Name, mustFetch) // the breaker lets one call through for each pause, to see whether the registry is back
+	case u.breaker.IsOpen() && !m.peers.ownerReaches(u, e.key.Name):
+		if u.breaker.RetryIn(now) <= time.Millisecond || m.peers.asksOwner(u, e.key.Name) {
+			m.fetchSoon(u, e.key.Name, mustFetch) // the breaker lets one call through for each pause, to see whether the registry is back
 		}
 		f.serveStale(e, v, now, registry.DetailSIE)
 		return
 	}
 	wait := until
 	if e.flags.Load()&woken != 0 && e.mode() <= registry.ModeSoft && !e.windows.Ended(v.Age) {
-		wait = min(until, now+c.confirmWait(u, v, now))
+		wait = min(until, now+m.confirmWait(u, v, now))
 	} else if v.State == freshness.Stale {
-		wait = min(until, now+c.verifyWait(u))
+		wait = min(until, now+m.verifyWait(u))
 		if u.policy.Verify == 0 || e.mode() == registry.ModeSoft {
-			c.fills.fetchSoon(u, e.key.Name, e)
+			m.fetchSoon(u, e.key.Name, e)
 			f.serveStale(e, v, now, registry.DetailSWR)
 			return
 		}
 	} else if u.standsIn(e, now) {
-		wait = min(until, now+c.verifyWait(u))
+		wait = min(until, now+m.verifyWait(u))
 	}
-	out, collapsed, ended := c.fills.fetchNow(ctx, u, e.key.Name, wanted{seen: e, used: !f.atRest, client: clientOf(q), until: until}, wait)
+	out, collapsed, ended := m.fetchNow(ctx, u, e.key.Name, wanted{seen: e, used: !f.atRest, client: clientOf(q), until: until}, wait)
 	if !ended && out.err == nil {
-		u.noteWait(now, c.now())
+		u.noteWait(now, m.now())
 	}
 	late := !ended || isLate(out.err)
 	switch {
-	case ended && out.err == nil && c.answerFromFetch(u, out, f):
+	case ended && out.err == nil && m.answerFromFetch(u, out, f):
 		f.collapsed, f.fwd = collapsed, registry.ForwardStale
 	case !late:
-		c.fallBack(u, e, now-v.Age, registry.DetailSIE, out.err, f)
+		m.fallBack(u, e, now-v.Age, registry.DetailSIE, out.err, f)
 	case v.State == freshness.Stale:
-		c.fallBack(u, e, now-v.Age, registry.DetailSWR|registry.DetailVerifyTimeout, out.err, f)
+		m.fallBack(u, e, now-v.Age, registry.DetailSWR|registry.DetailVerifyTimeout, out.err, f)
 	default:
-		c.fallBack(u, e, now-v.Age, registry.DetailSIE|registry.DetailVerifyTimeout, out.err, f)
+		m.fallBack(u, e, now-v.Age, registry.DetailSIE|registry.DetailVerifyTimeout, out.err, f)
 	}
 }
 
@@ -69,9 +69,9 @@ func (c *Cache) answerStale(ctx context.Context, u *upstream, q *registry.Query,
 // at the state of e again, since a hard invalidation may have come meanwhile. The
 // age still counts from confirmed, because a watch that has replaced e meanwhile
 // confirms only the new entry.
-func (c *Cache) fallBack(u *upstream, e *entry, confirmed time.Duration, d registry.Details, err *registry.UpstreamError, f *found) {
-	now := c.now()
-	c.updateMark(u, e)
+func (m *recordMode) fallBack(u *upstream, e *entry, confirmed time.Duration, d registry.Details, err *registry.UpstreamError, f *found) {
+	now := m.now()
+	m.updateMark(u, e)
 	facts := u.factsOf(e, now)
 	facts.Age, facts.Watched = max(facts.Age, now-confirmed), false
 	facts.Failing = u.failing(e) || err != nil && !isLate(err)
@@ -79,7 +79,7 @@ func (c *Cache) fallBack(u *upstream, e *entry, confirmed time.Duration, d regis
 	// hurry, or a rate that is used up, is not enough.
 	permitted := !facts.Ended(facts.Age) || facts.Failing
 	if !permitted && err == nil {
-		permitted = c.fetchHangs(u, e.key)
+		permitted = m.fetchHangs(u, e.key)
 	}
 	switch v := u.freshness.Evaluate(&facts); {
 	case v.Servable() && permitted:
@@ -94,9 +94,9 @@ func (c *Cache) fallBack(u *upstream, e *entry, confirmed time.Duration, d regis
 }
 
 // fetchHangs reports whether the flight of a key has outlasted the registry's timeout.
-func (c *Cache) fetchHangs(u *upstream, key registry.Key) bool {
-	c.order.Lock()
-	defer c.order.Unlock()
-	f := c.flights[key]
-	return f != nil && c.now()-f.started >= u.Timeout
+func (m *recordMode) fetchHangs(u *upstream, key registry.Key) bool {
+	m.order.Lock()
+	defer m.order.Unlock()
+	f := m.flights[key]
+	return f != nil && m.now()-f.started >= u.Timeout
 }

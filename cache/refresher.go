@@ -76,15 +76,11 @@ func (r *refresher) schedule(u *upstream, key registry.Key) {
 
 // scheduleLocked does the same for the entry of an outcome, if that was stored.
 func (r *refresher) scheduleLocked(u *upstream, out outcome) {
-	if out.stored && u.refreshed() {
+	if out.stored && u.refreshed {
 		now := r.now()
 		r.advanceLocked(out.entry, max(r.dueAt(u, out.entry), now+leastPause), now)
 	}
 }
-
-// refreshed reports whether entries are fetched in the background. An origin expects no
-// request that no client has made.
-func (u *upstream) refreshed() bool { return !u.can.Exact || u.policy.RefreshAhead > 0 }
 
 // scheduleAgain puts an entry back on the list after a fetch that did not
 // change it: the call was not made, this node gave it up, or its result came
@@ -92,7 +88,7 @@ func (u *upstream) refreshed() bool { return !u.can.Exact || u.policy.RefreshAhe
 func (r *refresher) scheduleAgain(u *upstream, key registry.Key, err *registry.UpstreamError) {
 	r.order.Lock()
 	defer r.order.Unlock()
-	if e := r.mem.peek(key); e != nil && u.refreshed() {
+	if e := r.mem.peek(key); e != nil && u.refreshed {
 		now := r.now()
 		wait := jittered(u.policy.Recheck.Min)
 		if err != nil {
@@ -214,7 +210,7 @@ func (r *refresher) run() {
 func (r *refresher) visit(item dueItem, now time.Duration) {
 	k := item.key
 	u := r.ups.Load().byName[k.Registry]
-	if u == nil || u.merges() || !u.refreshed() {
+	if u == nil || u.merges() || !u.refreshed {
 		return
 	}
 	if e := r.mem.peek(k); e != nil {

@@ -46,7 +46,7 @@ func (c *Cache) Reload(list []Registry, o Options) error {
 		c.disk.review()
 	}
 	c.subs.NotifyAll()
-	if c.parent != nil { // its token may no longer read the names in them
+	if c.IsLeaf() { // its token may no longer read the names in them
 		c.notices.forget()
 	}
 	c.notices.add(registry.Notice{Selector: registry.Selector{All: true}})
@@ -134,7 +134,7 @@ func (c *Cache) withReplaced(old *upstreams, was, u *upstream) *upstreams {
 		}
 		return list
 	}
-	us := &upstreams{order: swap(old.order), all: swap(old.all), byName: map[string]*upstream{}}
+	us := &upstreams{order: swap(old.order), all: swap(old.all), byName: map[string]*upstream{}, inherited: old.inherited}
 	for i, n := range us.all {
 		us.byName[n.Name] = n
 		if n != old.all[i] {

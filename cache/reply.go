@@ -39,6 +39,9 @@ type reply struct {
 	spare  bool // it is the spare copy of another node
 	spared bool // it has cost the registry no call, see [registry.Spare]
 
+	superseded bool // a flight that ran beside its own has stored a later result
+	final      bool // it is believed at once, even if it repeats a record that was invalidated
+
 	firsthand    bool // only of a response: it was current after its flight had begun, see outcome
 	forOneClient bool // only of a response: it must not replace the copy that other clients need
 
@@ -51,7 +54,8 @@ type reply struct {
 // seal seals the record under a key, but leaves its index to entries.indexedLocked.
 // That takes time, so it must be done before the caller takes the order lock.
 func (r *reply) seal(u *upstream, key registry.Key) {
-	if r.setKey(u, key); r.rec != nil && !r.copied {
+	r.setKey(u, key)
+	if r.rec != nil && !r.copied {
 		r.rec.SealHashed(0, r.hash)
 	}
 }

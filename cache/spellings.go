@@ -27,8 +27,8 @@ func (c *core) noteSpellingLocked(held *entry, key registry.Key) {
 		return
 	}
 	u := c.ups.Load().byName[key.Registry]
-	if u != nil && u.can.Exact {
-		c.shown.note(key.Name)
+	if u != nil && u.mirror != nil {
+		u.mirror.shown.note(key.Name)
 	}
 	if u == nil || !u.can.FoldCase {
 		return
@@ -100,6 +100,17 @@ func (f *fence) raiseSpellingsLocked(us *upstreams, s registry.Selector, m regis
 func (us *upstreams) foldsCase(registryName string) bool {
 	u := us.byName[registryName]
 	return u != nil && u.can.FoldCase
+}
+
+// spellAlike returns a prefix and the name of a key in spellings that can be compared.
+func (us *upstreams) spellAlike(prefix string, key registry.Key) (string, string) {
+	if prefix != "" && us.foldsCase(key.Registry) {
+		prefix, key.Name = strings.ToLower(prefix), strings.ToLower(key.Name)
+	}
+	if u := us.byName[key.Registry]; u != nil && u.can.Exact && mirror.IsAbbreviated(key.Name) {
+		prefix = mirror.OtherPrefix(prefix)
+	}
+	return prefix, key.Name
 }
 
 // raiseRespelledLocked raises a prefix once more if a registry spells names otherwise: in lower

@@ -17,7 +17,6 @@ import (
 	"github.com/edgecache/edgecache/cache/internal/ratelimit"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/duty"
-	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -39,10 +38,16 @@ type upstream struct {
 	old        oldAnswers
 	failed     atomic.Pointer[failedRequest] // only of a mirror; nil: the last request has not failed
 	prober     prober
-	silence    silence
 	latency    latency
 	stall      stall
 	writes     writeGroups
+
+	// chooseMode sets these.
+	mode      sourceMode
+	mirror    *mirrorMode // mode again, for the exchange with other nodes; nil: the source is no mirror
+	scope     nameScope
+	refreshed bool   // entries are fetched in the background
+	slowHint  string // ends the error of a lookup that runs out of time
 
 	breaker *breaker.Breaker
 	limiter *ratelimit.Limiter // nil: the rate is not limited
@@ -87,21 +92,17 @@ func (c *Cache) newUpstream(r Registry, p Policy) *upstream {
 	if r.Source != nil {
 		u.can = r.Source.Can()
 	}
-	if u.can.Exact && r.Overrides.RefreshAhead == nil { // an origin expects no request that no client has made
-		u.policy.RefreshAhead = 0
-	}
 	u.freshness, u.jitterSeed = u.freshnessPolicy(), mixText(mixText(0, c.opts.Node), r.Name)
 	u.digests = digestsOf(&u.Registry)
 	if u.Timeout <= 0 {
 		u.Timeout, u.Patience = defaultTimeout, cmp.Or(u.Patience, defaultPatience)
 	}
-	if u.can.Exact || u.can.Local { // a mirror has rules of its own, see silence
-		u.Patience = 0
-	}
+	c.chooseMode(u)
 	u.ctx, u.stop = context.WithCancel(c.ctx)
 	perSecond := r.Rate
 	if u.can.Local { // calls cost nobody else anything, so they need no limit
 		perSecond, u.policy.Recheck.Max = 0, u.policy.Recheck.Min
+		u.Patience = 0
 	}
 	u.list.interval = max(listInterval, 2*u.can.Interval)
 	u.limiter = ratelimit.New(perSecond)
@@ -114,20 +115,33 @@ func (c *Cache) newUpstream(r Registry, p Policy) *upstream {
 	return u
 }
 
+// A nameScope says which lookups reach a registry.
+type nameScope struct {
+	patterns [][]string // see matchEach
+	anyName  bool       // otherwise the adapter may put a name into a path, where .. would lead elsewhere
+	aside    bool       // only those that name the registry
+}
+
 // covers reports whether the registry may know of the name.
 func (u *upstream) covers(kind registry.Kind, name string) bool {
 	if kind != "" && kind != u.Kind {
 		return false
 	}
-	// An adapter may put a name into a path, where .. would lead elsewhere. Mirrors check their own.
-	checked := u.can.AnyKey || u.can.Exact || u.merges()
+	checked := u.scope.anyName || u.merges()
 	if !checked && registry.NeedsAnyKey(name) {
 		return false
 	}
-	if u.heir != nil {
-		return u.heir.Covers(name)
+	return matchEach(u.scope.patterns, name)
+}
+
+// matchEach reports whether a name matches a pattern of each list. An empty list matches all names.
+func matchEach(lists [][]string, name string) bool {
+	for _, patterns := range lists {
+		if !registry.MatchAny(patterns, name) {
+			return false
+		}
 	}
-	return len(u.Services) == 0 || registry.MatchAny(u.Services, name)
+	return true
 }
 
 // mayHold reports whether u can have an entry of a name that another node gives. u may be nil.
@@ -237,7 +251,8 @@ func (u *upstream) pacing(ctx context.Context, t *ratelimit.Ticket) context.Cont
 // pacingAll is pacing for a watch or a proxy, of which the cache counts no request itself.
 func (u *upstream) pacingAll(ctx context.Context, t *ratelimit.Ticket) context.Context {
 	return registry.Pacing(ctx, func(ctx context.Context, timeout time.Duration) {
-		if u.limiter.Charge(ctx, t, timeout); !errors.Is(ctx.Err(), context.Canceled) {
+		u.limiter.Charge(ctx, t, timeout)
+		if !errors.Is(ctx.Err(), context.Canceled) {
 			u.breaker.CountCall()
 		}
 	})
@@ -276,11 +291,7 @@ func (u *upstream) calledLate(in time.Duration) *registry.UpstreamError {
 
 // tooSlow returns the error of a lookup whose time ended before its fetch did.
 func (u *upstream) tooSlow() *registry.UpstreamError {
-	text := "no answer within the lookup's time"
-	if u.heir != nil && !u.can.Exact {
-		text += ": the parent's answer is still on its way, and this leaf will keep it, so ask again"
-	}
-	return &registry.UpstreamError{Registry: u.Name, Timeout: true, Err: errors.New(text)}
+	return &registry.UpstreamError{Registry: u.Name, Timeout: true, Err: errors.New("no answer within the lookup's time" + u.slowHint)}
 }
 
 // isLate reports whether err is one of calledLate. Then the registry itself has
@@ -302,17 +313,14 @@ type upstreams struct {
 	order  []*upstream // the registries that a lookup asks, in this order; the parts of a merge and closed kinds are not among them
 	all    []*upstream // all registries, in the order of the configuration
 	byName map[string]*upstream
+
+	inherited bool // they are what a leaf has learned from its parent
 }
 
 // covers reports whether a selector covers a record with this key and these
 // tags. The selector may name a merge of the record's registry.
 func (us *upstreams) covers(s registry.Selector, key registry.Key, tags []string) bool {
-	if s.Prefix != "" && us.foldsCase(key.Registry) {
-		s.Prefix, key.Name = strings.ToLower(s.Prefix), strings.ToLower(key.Name)
-	}
-	if u := us.byName[key.Registry]; u != nil && u.can.Exact && mirror.IsAbbreviated(key.Name) {
-		s.Prefix = mirror.OtherPrefix(s.Prefix)
-	}
+	s.Prefix, key.Name = us.spellAlike(s.Prefix, key)
 	if m := us.byName[s.Key.Registry]; m.has(us.byName[key.Registry]) {
 		key.Registry = m.Name
 	}
@@ -382,8 +390,7 @@ func assemble(all []*upstream) *upstreams {
 		for _, part := range u.Of {
 			u.parts = append(u.parts, us.byName[part])
 		}
-		aside := u.Kind.Closed() || u.heir != nil && u.heir.Aside
-		if !merged[u.Name] && !aside {
+		if !merged[u.Name] && !u.scope.aside {
 			us.order = append(us.order, u)
 		}
 	}
@@ -438,9 +445,6 @@ func (u *upstream) failure(call context.Context, err error) *registry.UpstreamEr
 		out = *up
 	}
 	out.Registry = u.Name
-	if u.can.Exact && out.Status != 0 { // some URLs that fail must not open the breaker for all others
-		out.NameOnly, out.Harmless = true, false
-	}
 	unasked := out.Timeout && out.Harmless // the time ran out while the call waited in the adapter
 	if !unasked && (errors.Is(call.Err(), context.DeadlineExceeded) || errors.Is(err, context.DeadlineExceeded)) {
 		out.Timeout, out.Harmless = true, false

@@ -16,6 +16,9 @@ import (
 
 // A nameList is the list of names of one registry.
 type nameList struct {
+	// load gets the list from the source or the parent, and then closes done.
+	load func(u *upstream, done chan struct{}, insists bool)
+
 	newest           atomic.Pointer[nameSnapshot]     // nil: there was no list yet
 	heardAt          atomic.Int64                     // cache time of the last sign of life of the watch that follows the list
 	lastConfirmed    atomic.Pointer[listConfirmation] // by that watch, which may have ended since; nil: never

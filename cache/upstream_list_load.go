@@ -259,17 +259,13 @@ func (ls *lists) loadFromSource(ctx context.Context, u *upstream, until time.Dur
 		until = min(until, l.askedAt+u.fillBudget()+u.Timeout)
 	}
 	l.mu.Unlock()
-	if begins && !ls.spawn(func() { ls.runListLoad(u, done, written) }) {
+	if begins && !ls.spawn(func() { l.load(u, done, written) }) {
 		return // closed
 	}
 	ls.awaitDone(ctx, done, until)
 }
 
 func (ls *lists) runListLoad(u *upstream, done chan struct{}, insists bool) {
-	if ls.parent != nil && u.heir != nil {
-		ls.loadFromParent(u, done)
-		return
-	}
 	l := &u.list
 	asOf := ls.position()
 	before, ttl := l.newest.Load(), u.listTTL()

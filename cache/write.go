@@ -65,7 +65,7 @@ func (c *Cache) beginWrite(q *registry.WriteQuery) (*upstream, error) {
 	if c.ctx.Err() != nil {
 		return nil, fmt.Errorf("%w: %w", registry.ErrWriteFailed, errClosed)
 	}
-	if c.parent != nil {
+	if c.IsLeaf() {
 		return nil, fmt.Errorf("%s: %w by a leaf, which has no credentials of registries; send the write to a member", q.Name, registry.ErrReadOnly)
 	}
 	u, err := c.ups.Load().target(q)

@@ -1,0 +1,76 @@
+package cache
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/edgecache/edgecache/cache/internal/silence"
+	"github.com/edgecache/edgecache/internal/mirror/bodies"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// mirrors hold what the mirrors of a node share, and what outlasts their reloads.
+type mirrors struct {
+	*fills
+	bodies     *bodies.Store
+	shown      shownHeaders
+	invalidate invalidateFunc
+
+	borrowing  chan struct{}             // see mostBorrowing
+	borrowedAt atomic.Int64              // when a peer last sent a variant
+	promisedAt atomic.Int64              // when one last said that it is at work
+	recalled   map[registry.Ask]recalled // the order lock protects it
+}
+
+// An invalidateFunc is Cache.invalidate.
+type invalidateFunc func(ctx context.Context, inv *registry.Invalidation) (registry.Position, error)
+
+func newMirrors(fs *fills, invalidate invalidateFunc) *mirrors {
+	ms := &mirrors{fills: fs, invalidate: invalidate, borrowing: make(chan struct{}, mostBorrowing), recalled: map[registry.Ask]recalled{}}
+	ms.bodies = newBodies(&fs.opts, fs.disk, ms.loseBody)
+	if fs.disk != nil {
+		fs.disk.bodies = ms.bodies
+	}
+	return ms
+}
+
+// newMode makes u a mirror. The caller sets the route.
+func (ms *mirrors) newMode(u *upstream) *mirrorMode {
+	m := &mirrorMode{mirrors: ms, silence: silence.New(u.Timeout, u.policy.Recheck.Min)}
+	u.mode, u.mirror = m, m
+	if u.Overrides.RefreshAhead == nil { // an origin expects no request that no client has made
+		u.policy.RefreshAhead = 0
+	}
+	u.refreshed = u.policy.RefreshAhead > 0
+	u.Patience = 0         // package silence takes the place of overdue calls
+	u.scope.anyName = true // a mirror checks its own paths
+	return m
+}
+
+// silencePatience is [silence.Patience] for the timeout of u.
+func (u *upstream) silencePatience() time.Duration { return silence.Patience(u.Timeout) }
+
+// knownReusable reports whether this node or a peer has seen a TTL on a response.
+// Any other response may not reach the peer, whose own fetch would then be the second
+// request for a URL that may work only once.
+func (ms *mirrors) knownReusable(ctx context.Context, u *upstream, a registry.Ask) bool {
+	ms.disk.lookup(ctx, u, a.Name, false, ms.now()+diskPatience)
+	e := ms.mem.peek(a.Key)
+	ms.order.Lock()
+	defer ms.order.Unlock()
+	f := ms.flights[a.Key]
+	seenHere := e.record() != nil && e.reusable()
+	offered := f != nil && f.offered.Load()
+	return a.Younger >= 0 || seenHere || offered
+}
+
+// giveOwner sends the owner the first response that this node has fetched for a name, if
+// that is fresh. The other members then find it there.
+func (ms *mirrors) giveOwner(f *flight, h holding, out outcome) {
+	fetched := out.stored && out.firsthand
+	isFirst := !h.known && fetched
+	if isFirst && f.up.shareable(f.key.Name, out.entry) && !ms.peers.owns(f.up, f.key.Name) {
+		ms.opts.Cluster.Push([]registry.Ask{{Key: f.key, Source: f.up.fingerprint}})
+	}
+}
