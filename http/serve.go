@@ -142,11 +142,11 @@ func (p *port) withHint(c *call, path []byte, err error) error {
 	if p != p.server.data || problem.Of(err).Status != fasthttp.StatusNotFound {
 		return err
 	}
-	if _, absent := p.server.admin.table.find(c, path); absent != nil && string(path) != "/" {
-		return err
+	elsewhere := "a mirror has a port of its own (its listen, or 7480 with --origin)"
+	if _, absent := p.server.admin.table.find(c, path); absent == nil || string(path) == "/" {
+		elsewhere = "the dashboard, metrics and status are on the admin port (admin.listen, by default 7401)"
 	}
-	return problem.NoSuchRoute.Because("%v; this port answers lookups such as /v1/services/NAME, "+
-		"and the dashboard, metrics and status are on the admin port (admin.listen, by default 7401)", face.ErrNoRoute)
+	return problem.NoSuchRoute.Because("%v; this port answers /healthz, /readyz and lookups such as /v1/services/NAME, and %s", face.ErrNoRoute, elsewhere)
 }
 
 // allowed counts the request towards the client's rate, and reports whether the

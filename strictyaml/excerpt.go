@@ -126,6 +126,8 @@ func shownKey(key string) string {
 	return key
 }
 
+const maxShownKey = 64
+
 // isKey reports whether a text may be a key of a configuration or, for example,
 // the name of a header.
 func isKey(text []rune) bool {
@@ -134,7 +136,7 @@ func isKey(text []rune) bool {
 			return false
 		}
 	}
-	return len(text) <= maxGuessed
+	return len(text) <= maxShownKey
 }
 
 // around cuts a long line down to the part around a column. shifted is the

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/internal/base/suggest"
 	"github.com/edgecache/edgecache/textfile"
 )
 
@@ -161,9 +161,6 @@ func (m *Mistakes) render(e mistake) string {
 	return fmt.Sprintf("%s:%d:%d: %s\n%s", m.file, e.line, e.column, text, lines)
 }
 
-// maxGuessed is the longest key for which UnknownKey looks for a similar one.
-const maxGuessed = 64
-
 // UnknownKey returns a text that says that a key is unknown, and which one was
 // probably meant. The same key in a section comes before a similar one.
 func UnknownKey(key string, known []string) string {
@@ -172,16 +169,7 @@ func UnknownKey(key string, known []string) string {
 		slices.Sort(same)
 		return fmt.Sprintf("unknown key; did you mean %s?", strings.Join(same, " or "))
 	}
-	best, distance := "", len(key)/3+2
-	for _, k := range known {
-		if len(key) > maxGuessed {
-			break
-		}
-		if d := registry.EditDistance(key, k); d < distance {
-			best, distance = k, d
-		}
-	}
-	if best != "" {
+	if best := suggest.Setting(key, known); best != "" {
 		return fmt.Sprintf("unknown key; did you mean %s?", best)
 	}
 	return "unknown key; known here: " + strings.Join(known, ", ")

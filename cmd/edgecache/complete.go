@@ -32,7 +32,16 @@ var flagValues = map[string][]string{
 	"watch --health":    {"passing", "warning", "any"},
 	"watch --kind":      {"service", "agent", "mcp"},
 	"plugin new --kind": {"filter", "adapter"},
-	"plugin new --lang": {"go", "rust", "as", "c"},
+	"plugin new --lang": {"js", "go", "rust", "as", "c"},
+}
+
+// choicesOf returns the words that a flag takes, or nil if it takes others too.
+func choicesOf(cmd *cobra.Command, flag string) []string {
+	if flag == "output" {
+		return outputs
+	}
+	_, path, _ := strings.Cut(cmd.CommandPath(), " ")
+	return flagValues[path+" --"+flag]
 }
 
 // complete lets the shell complete the values of flags, and names that it asks

@@ -36,7 +36,7 @@ func TestTheShellIsOfferedNamesAndValues(t *testing.T) {
 		{[]string{"get", "--registry", "none", ""}, ""}, {[]string{"forget", ""}, "test"}, {[]string{"status", ""}, ""},
 		{[]string{"invalidate", "--mode", ""}, "soft verify hard"}, {[]string{"invalidate", "--wait", ""}, "local quorum all"},
 		{[]string{"status", "--output", ""}, "table json"}, {[]string{"keyring", "list", "-o", ""}, "table json"}, {[]string{"get", "--view", ""}, "record document addresses"},
-		{[]string{"get", "--health", ""}, "passing warning any"}, {[]string{"plugin", "new", "--lang", ""}, "go rust as c"},
+		{[]string{"get", "--health", ""}, "passing warning any"}, {[]string{"plugin", "new", "--lang", ""}, "js go rust as c"},
 		{[]string{"serve", "--set", "http.li"}, "http.listen= http.limits.connections="},
 	} {
 		if got := completed(t, tc.args...); !strings.HasPrefix(got, tc.want) || (tc.want == "") != (got == "") {

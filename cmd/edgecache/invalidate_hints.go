@@ -73,22 +73,10 @@ func hintAtName(ctx context.Context, c *client.Client, within, name string) stri
 		}
 	}
 	cached := cachedNames(ctx, c, client.EntriesQuery{Registry: within, Limit: maxComparedNames})
-	if near := nearestName(name, cached); near != "" && near != name {
+	if near := suggest.Nearest(name, cached); near != "" && near != name {
 		return "did you mean " + config.QuoteForShell(near) + "?"
 	}
 	return ""
-}
-
-// nearestName is [suggest.Nearest], but also finds a short name in which two letters were swapped.
-func nearestName(name string, known []string) string {
-	for i := 1; i < len(name); i++ {
-		swapped := []byte(name)
-		swapped[i-1], swapped[i] = name[i], name[i-1]
-		if slices.Contains(known, string(swapped)) {
-			return string(swapped)
-		}
-	}
-	return suggest.Nearest(name, known)
 }
 
 func hintAtURL(ctx context.Context, c *client.Client, within, url string) string {

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/edgecache/edgecache/internal/cli/term"
 )
@@ -75,12 +74,7 @@ func rootCommand(g *globals) *cobra.Command {
 	root.PersistentFlags().Lookup("config").Hidden = true
 	root.SetOut(g.stdout)
 	root.SetErr(g.stderr)
-	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		if short, ok := errors.AsType[*pflag.NotExistError](err); ok && slices.Contains([]string{"c", "f"}, short.GetSpecifiedName()) {
-			err = fmt.Errorf("%w; did you mean --config?", err)
-		}
-		return term.Usage(cmd, err)
-	})
+	root.SetFlagErrorFunc(flagError)
 	root.AddCommand(initCommand(g), tokenCommand(g))
 	root.AddCommand(serveCommand(g), checkCommand(g), doctorCommand(g), pluginCommand(g), compileCommand(), versionCommand(g), auditCommand(g), demoCommand(g))
 	for _, c := range clientCommands(g) {
@@ -113,26 +107,6 @@ func group(root *cobra.Command) {
 	}
 }
 
-// noCommand returns an error for a command that does not exist. It suggests
-// commands with similar names.
-func noCommand(root *cobra.Command, args []string) error {
-	if len(args) == 0 {
-		return nil
-	}
-	root.SuggestionsMinimumDistance = 2
-	err := fmt.Errorf("unknown command %q", args[0])
-	near := root.SuggestionsFor(args[0])
-	for _, c := range root.Commands() {
-		if slices.Contains(c.SuggestFor, args[0]) { // validate is spelled much like invalidate, but means check
-			near = []string{c.Name()}
-		}
-	}
-	if len(near) > 0 {
-		err = fmt.Errorf("%w; did you mean %s?", err, strings.Join(near, " or "))
-	}
-	return err
-}
-
 // clientFlags adds the flags of the commands that ask a running node.
 func (g *globals) clientFlags(c *cobra.Command) {
 	flags := c.PersistentFlags()
@@ -160,18 +134,6 @@ func (g *globals) warnOfToken(address, key string) {
 	if g.tellsToken(address) {
 		fmt.Fprintf(g.stderr, "warning: the token goes to %s unencrypted; https:// would protect it, if the node has %s\n", address, key)
 	}
-}
-
-// noArguments returns an error if there is an argument. For `serve` and
-// `check`, it suggests the flag for the configuration file.
-func noArguments(cmd *cobra.Command, args []string) error {
-	switch {
-	case len(args) == 0:
-		return nil
-	case cmd.Flags().Lookup("set") != nil:
-		return fmt.Errorf("%q: no argument expected; did you mean --config %s?", args[0], args[0])
-	}
-	return fmt.Errorf("%q: no argument expected", args[0])
 }
 
 // clientCommands returns the commands that ask a running node.

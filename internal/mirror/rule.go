@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -60,6 +61,9 @@ func (o *Options) Rule(target string) *Rule {
 	return &noRule
 }
 
+// placeholder matches a parameter of a route, as OpenAPI and Flask write it.
+var placeholder = regexp.MustCompile(`\{[\w.:+*-]*\}|<[\w:]+>`)
+
 func (o *Options) checkRules() error {
 	var errs []error
 	for i, r := range o.Rules {
@@ -73,6 +77,8 @@ func (o *Options) checkRules() error {
 			bad("path: %q: a glob that begins with / expected, like /schemas/*", r.Path)
 		case strings.Contains(r.Path, "?"):
 			bad("path: %q: a path without ? expected; rules do not see the query", r.Path)
+		case placeholder.MatchString(r.Path):
+			bad("path: %q: a glob has no placeholders; %s expected", r.Path, placeholder.ReplaceAllString(r.Path, "*"))
 		case CheckTarget("/"+r.Path) != nil:
 			bad("path: %q matches no request: %w", r.Path, CheckTarget("/"+r.Path))
 		case Encoded(r.Path) != r.Path:
