@@ -2924,6 +2924,14 @@ components:
         degraded: {$ref: "#/components/schemas/Strings"}
         synced: {type: boolean}
         config_needs: {type: string, enum: [reload, restart], description: "What applies the edits of the node's configuration file, while there are any."}
+        unmatched:
+          type: array
+          description: The rules, patterns and names of the configuration that have matched nothing.
+          items:
+            type: object
+            required: [key, value]
+            additionalProperties: false
+            properties: {key: {type: string}, value: {type: string}, hint: {type: string}}
         unsynced:
           type: object
           description: Texts for people, while the node is not synced.

@@ -23,6 +23,8 @@ type NodeStatus struct {
 	Leaves *LeavesStatus `json:"leaves,omitempty"` // nil: it has no port for leaves
 
 	ConfigNeeds string `json:"config_needs,omitempty"` // what applies the edits of its configuration file; "": there are none
+
+	Unmatched []Unmatched `json:"unmatched,omitempty"`
 }
 
 // These are the values of [NodeStatus.ConfigNeeds].

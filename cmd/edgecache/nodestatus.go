@@ -61,6 +61,7 @@ func statusCommand(g *globals) *cobra.Command {
 				if err := printFeeds(g.stdout, status.Feeds); err != nil {
 					return err
 				}
+				printUnmatched(g.stdout, status.Unmatched)
 				if len(plugins) == 0 {
 					return nil
 				}

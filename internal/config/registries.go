@@ -180,6 +180,21 @@ func (r *Registry) ConfiguredName() string {
 	return r.Name
 }
 
+var warmModes = []string{"auto", "all", "watched", "none"}
+
+// warmMode returns one of warmModes, or "" if Warm has names.
+func (r *Registry) warmMode() string {
+	switch word := strings.Join(r.Warm, ", "); word {
+	case "all", "watched":
+		return word
+	case "none", "false", "False", "FALSE", "no", "off":
+		return "none"
+	case "auto", "true", "True", "TRUE", "yes", "on":
+		return "auto"
+	}
+	return ""
+}
+
 // autoWarmNames is how many names `warm: auto` loads at once.
 const autoWarmNames = 1000
 
@@ -190,13 +205,13 @@ func (r *Registry) CacheOptions() cache.Registry {
 		Watch: r.Watch, Timeout: r.Timeout, Patience: r.Patience, Retries: r.Retries, Rate: r.Rate, WarmRate: r.WarmRate,
 		FailOnDown: r.OnDown == "fail", Overrides: r.Overrides,
 	}
-	switch strings.Join(r.Warm, ", ") {
+	switch r.warmMode() {
 	case "all":
 		reg.WarmAll = true
 	case "watched":
 		reg.WarmWatched = true
-	case "none", "false", "False", "FALSE", "no", "off":
-	case "auto", "true", "True", "TRUE", "yes", "on":
+	case "none":
+	case "auto":
 		reg.WarmWatched, reg.WarmUpTo = true, autoWarmNames
 		if r.Type == "consul" {
 			reg.WarmUpTo++ // Consul lists itself

@@ -46,7 +46,7 @@ type mirrorPort struct {
 // its certificate.
 func (n *Node) mirrorSetups(cfg *config.Config, opened sources) (setups []server.Setup) {
 	for _, o := range cfg.MirrorPorts {
-		s := server.Setup{Options: o, Leaf: cfg.IsLeaf(), LogsAccess: cfg.Log.Access}
+		s := server.Setup{Options: o, Leaf: cfg.IsLeaf(), LogsAccess: cfg.Log.Access, Uncached: n.patterns.try}
 		if origin, ok := opened[o.Name].Adapter.(*upstream.Source); ok {
 			s.Upstream, s.Shared = origin, n.shared(opened, o.Name)
 		} else {

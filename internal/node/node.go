@@ -83,6 +83,7 @@ type Node struct {
 	names    atomic.Pointer[[]string]        // of the registries, in the order of the configuration
 	draining atomic.Bool
 	reloads  reloads
+	patterns namePatterns
 	leaving  func() // makes the process end after the node has left the cluster; nil: that is not possible
 	left     atomic.Bool
 
@@ -265,6 +266,7 @@ func (n *Node) Open() error {
 	n.rotations.Open()
 	n.onClose(n.rotations.Close)
 	n.withdrawSecrets(n.config, n.config)
+	n.patterns.configure(n.config)
 	n.followCertificates()
 	n.openLeaf()
 	n.rollouts.Follow()

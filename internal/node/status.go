@@ -27,6 +27,7 @@ func (n *Node) Status() registry.NodeStatus {
 		s.Store = &disk
 	}
 	s.Parent = n.parentStatus()
+	s.Unmatched = n.unmatched()
 	if n.parent != nil {
 		leaves := n.parent.Status()
 		s.Leaves = &leaves

@@ -43,11 +43,15 @@ func (c *conn) handle() {
 		err = c.purge()
 	}
 	if err == nil {
+		if c.outcome == outcomePass || c.outcome == outcomeWrite {
+			c.noteUncached()
+		}
 		return
 	}
 	why := c.explain(err)
 	if errors.Is(err, registry.ErrDenied) {
 		why.outcome = outcomeDenied
+		c.noteUncached()
 	}
 	if scope != door.Read {
 		c.audit(why.status)
@@ -96,6 +100,7 @@ func (c *conn) admit(scope string) error {
 func (c *conn) rewrite() (err error) {
 	r := &c.request
 	rule := c.setup.Rule(r.target)
+	c.setup.patterns.Try(mirror.Arrival{Target: r.target, Fields: r.fields, Rule: rule})
 	r.target, r.fields = rule.Target(r.target), rule.Cookies(r.fields)
 	if c.setup.hosts.Serve(r.target) {
 		err = c.admitToSecondHost()
@@ -128,6 +133,13 @@ func (c *conn) token() string {
 		return user
 	}
 	return password
+}
+
+func (c *conn) noteUncached() {
+	if c.setup.uncached != nil {
+		c.scratch = appendJudged(c.scratch[:0], c.request.target)
+		c.setup.uncached(registry.Key{Registry: c.server.name, Name: asString(c.scratch)})
+	}
 }
 
 // appendJudged appends the name by which filters and the rules of tokens judge a valid

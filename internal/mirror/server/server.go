@@ -13,6 +13,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
+	"github.com/edgecache/edgecache/internal/model/unmatched"
 	"github.com/edgecache/edgecache/internal/netio/door"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
@@ -43,6 +44,9 @@ type Setup struct {
 	Leaf     bool          // the cache asks a parent, and not the origin
 
 	LogsAccess bool // the log gets a line for each request
+
+	// Uncached is told the path, as filters see it, of each request that passes or that one denies. It may be nil.
+	Uncached func(registry.Key)
 }
 
 // A setup is a [Setup] in use. A request keeps the one with which it began.
@@ -56,6 +60,8 @@ type setup struct {
 	hosts        mirror.Hosts
 	sites        []mirror.Site
 	links        []mirror.Link
+	patterns     unmatched.Patterns[mirror.Arrival]
+	uncached     func(registry.Key)
 	leaf         bool
 	logsAccess   bool
 	own          bool           // the node logs in to the origin for all clients
@@ -114,6 +120,10 @@ func (s *Server) Move(to Setup) {
 	next.hosts, next.links = mirror.ParseHosts(next.Hosts), next.Links()
 	next.sites = next.Sites()
 	next.demandsToken = next.TokenFile != "" || next.Guarded || next.RequireToken
+	next.patterns, next.uncached = next.Patterns(), to.Uncached
+	if old := s.setup.Load(); old != nil {
+		next.patterns.Inherit(old.patterns)
+	}
 	if old := s.setup.Swap(next); old != nil {
 		old.retire()
 		s.headers.forgetMended(&next.Options)
@@ -124,6 +134,9 @@ func (s *Server) Move(to Setup) {
 func (s *Server) Respelled(of registry.Selector) (registry.Selector, bool) {
 	return s.setup.Load().Respelled(of)
 }
+
+// Unmatched returns the options that no request has matched.
+func (s *Server) Unmatched() []registry.Unmatched { return s.setup.Load().patterns.Unmatched() }
 
 // add takes a connection until remove is called, unless the server is closed.
 func (s *Server) add(c *conn) bool {
