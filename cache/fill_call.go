@@ -37,7 +37,7 @@ func (fs *fills) askOwnerOrSource(ctx context.Context, f *flight, h holding) (r 
 	}
 	purged := h.invalidated == registry.ModeHard // a write may show that the registry is back
 	if why := f.up.lost.Load(); why != nil && !purged && fs.peers.ownerReaches(f.up, f.key.Name) {
-		return fs.askOwnerOnly(ctx, f, h, *why)
+		return fs.askOwnerOnly(ctx, f, h, why.Text)
 	}
 	ofOwner, leaveOwner := context.WithCancel(ctx)
 	defer leaveOwner()

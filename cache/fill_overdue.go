@@ -47,7 +47,7 @@ func (u *upstream) waitLimit() time.Duration {
 	return max(u.overdueAfter(), min(u.Patience, clientPatience))
 }
 
-var errOverdue = errors.New(hangsReason)
+var errOverdue = errors.New(hangsReason.Text)
 
 func (u *upstream) unanswered() *registry.UpstreamError {
 	return &registry.UpstreamError{Registry: u.Name, Timeout: true, Err: errOverdue}

@@ -1,6 +1,7 @@
 package cache
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/breaker"
@@ -36,33 +37,15 @@ func (c *Cache) Registries() []registry.RegistryStatus {
 	out := make([]registry.RegistryStatus, 0, len(all))
 	for _, u := range all {
 		g := u.breaker.Status()
-		s := registry.RegistryStatus{Name: u.Name, Type: u.Type, Kind: u.Kind, State: "up", Breaker: string(g.State),
-			Services: int(max(c.mem.count(u.Name).Load(), 0)), LastError: g.LastError, Calls: g.Calls, Failures: g.Failures}
+		s := registry.RegistryStatus{Name: u.Name, Type: u.Type, Kind: u.Kind, Breaker: string(g.State),
+			Services: int(max(c.mem.count(u.Name).Load(), 0)), Calls: g.Calls, Failures: g.Failures}
 		u.describeWarm(&s, now)
 		leftOut, shown := u.flaws.status()
 		s.LeftOut, s.Flaws = leftOut, registry.JoinLines(shown)
-		watchErr := u.watchError()
-		backendErr, down := c.backendHealth(u, now)
-		switch {
-		case g.Down():
-			s.State = "down"
-		case down:
-			s.State, s.LastError = "down", backendErr
-			if g.LastHeard = time.Duration(u.old.newest.Load()); g.LastHeard == 0 { // the breaker has only heard the adapter
-				g.LastHeard = -1
-			}
-		case u.heir != nil && !c.synced():
-			s.State, s.LastError = "degraded", "this leaf is not synced with a parent"
-		case backendErr != "":
-			s.State, s.LastError = "degraded", backendErr
-		case !u.reaches():
-			s.State, s.LastError = "down", u.unreached()
-		case watchErr != "":
-			s.State, s.LastError = "degraded", watchErr
-		case s.LeftOut > 0:
-			s.State, s.LastError = "degraded", shown[0]
-		case u.fallbackReason() != "":
-			s.State, s.LastError = "degraded", u.fallbackReason()
+		h := c.health(u, now)
+		s.State, s.LastError = h.State, h.LastError
+		if h.BehindAdapter { // the breaker has only heard the adapter
+			g.LastHeard = cmp.Or(time.Duration(u.old.newest.Load()), -1)
 		}
 		if g.State != breaker.Closed {
 			next := c.times.wall(g.NextProbe).UTC()

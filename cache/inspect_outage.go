@@ -51,7 +51,7 @@ func (c *Cache) Reserves() map[string]*Reserve {
 	for _, u := range us.all {
 		last := u.lastFailed(now)
 		all[u.Name] = &Reserve{Uncounted: tooMany, Peer: c.peers.ownerReaches(u, allNames), Next: us.goesOnAfter(u),
-			Status: last.status, Unanswered: last.cause != "", Refusal: c.refusal(u)}
+			Status: last.status, Unanswered: last.cause.Text != "", Refusal: c.refusal(u)}
 	}
 	for _, merge := range us.all {
 		for _, part := range merge.parts {

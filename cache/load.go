@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -283,17 +284,16 @@ func (c *Cache) Report() (registry.Report, bool) {
 	return l.reportOf(n), true
 }
 
-// Ready reports whether the node is ready: the first load has ended, or
-// Options.ReadyAfter has passed. It also returns what is wrong with registries.
-func (c *Cache) Ready() (ready bool, degraded []string) {
+// Ready returns [Cache.Loaded], and the texts of [Cache.Faults].
+func (c *Cache) Ready() (ready bool, degraded []string) { return c.Loaded(), fault.Texts(c.Faults()) }
+
+// Loaded reports whether the first load has ended, or Options.ReadyAfter has passed.
+func (c *Cache) Loaded() (ready bool) {
 	now := c.now()
 	l := c.loads
 	l.mu.Lock()
 	ready = l.loaded || c.opts.ReadyAfter > 0 && now-l.started >= c.opts.ReadyAfter
 	ready = ready || c.IsLeaf() && now-l.started >= leafReadyAfter
 	l.mu.Unlock()
-	for _, u := range c.ups.Load().all {
-		degraded = append(degraded, c.degraded(u, now)...)
-	}
-	return ready, degraded
+	return ready
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/edgecache/edgecache/cache/internal/ratelimit"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/duty"
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -52,8 +53,8 @@ type upstream struct {
 	breaker *breaker.Breaker
 	limiter *ratelimit.Limiter // nil: the rate is not limited
 
-	lost    atomic.Pointer[string] // why the other nodes do this one's work for the registry; nil: they do not
-	movedAt atomic.Int64           // the cache time at which the owners of its names last changed
+	lost    atomic.Pointer[fault.Reason] // why the other nodes do this one's work for the registry; nil: they do not
+	movedAt atomic.Int64                 // the cache time at which the owners of its names last changed
 
 	suspectedAt atomic.Int64 // the cache time at which it last seemed to be down, see reload_outage.go; 0: never
 

@@ -3,32 +3,45 @@ package cache
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"strings"
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/breaker"
 	"github.com/edgecache/edgecache/internal/fleet/ask"
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/registry"
 )
 
-// This file derives the health of a registry from its breaker, its probes and its
-// answers, acts on changes, and describes it for operators.
+// This file notes what a registry's breaker, probes and answers say of its health, and acts
+// on changes. inspect_health.go reports it.
 
 // reaches reports whether this node can work for others.
 func (u *upstream) reaches() bool { return u.unreached() == "" }
 
 // unreached returns why this node does not reach the registry, or "".
-func (u *upstream) unreached() string {
+func (u *upstream) unreached() string { return u.whyUnreached().Text }
+
+func (u *upstream) whyUnreached() fault.Reason {
 	if why := u.lost.Load(); why != nil {
 		return *why
 	}
 	if s := u.breaker.Status(); s.Down() {
-		return cmp.Or(clipped(strings.TrimPrefix(s.LastError, "registry "+u.Name+": ")), errBreakerOpen.Error())
+		return u.lastFailure(&s)
 	}
-	return ""
+	return fault.Reason{}
+}
+
+// lastFailure returns the breaker's last error, for a place that names the registry already.
+func (u *upstream) lastFailure(s *breaker.Status) fault.Reason {
+	text := clipped(strings.TrimPrefix(s.LastError, "registry "+u.Name+": "))
+	return fault.Reason{Cause: s.LastCause, Text: cmp.Or(text, errBreakerOpen.Error())}
+}
+
+func reasonOf(err *registry.UpstreamError) fault.Reason {
+	return fault.Reason{Cause: fault.CauseOf(err), Text: causeOf(err)}
 }
 
 // noteState acts on the news that a registry is down or up.
@@ -51,11 +64,11 @@ func (ws *watches) noteState(u *upstream) {
 }
 
 // loseRegistry has the other nodes take this one's work.
-func (ws *watches) loseRegistry(u *upstream, why string) {
+func (ws *watches) loseRegistry(u *upstream, why fault.Reason) {
 	if !u.lost.CompareAndSwap(nil, &why) {
 		return
 	}
-	ws.opts.Logger.Warn("registry lost: other nodes take over if they reach it", "registry", u.Name, "err", why)
+	ws.opts.Logger.Warn("registry lost: other nodes take over if they reach it", "registry", u.Name, "err", why.Text)
 	if why != hangsReason { // see judgeWatches
 		ws.endWatches(u, func(*watch) bool { return true })
 	}
@@ -68,7 +81,7 @@ func (ws *watches) regainRegistry(u *upstream) {
 	}
 }
 
-const hangsReason = "it does not answer"
+var hangsReason = fault.Reason{Cause: fault.Timeout, Text: "it does not answer"}
 
 // noteStillLost makes the failure of a probe the reason why the registry is lost,
 // if it is. The cause may change during an outage.
@@ -81,11 +94,11 @@ func (u *upstream) noteStillLost(err *registry.UpstreamError) {
 	u.lost.CompareAndSwap(was, new(lostReason(err)))
 }
 
-func lostReason(err *registry.UpstreamError) string {
+func lostReason(err *registry.UpstreamError) fault.Reason {
 	if err.Timeout {
 		return hangsReason
 	}
-	return causeOf(err)
+	return reasonOf(err)
 }
 
 // An adapter may answer each call although nothing answers behind it: it has a
@@ -145,7 +158,7 @@ func (u *upstream) noteRelayed(r *reply) {
 // alone, so that does not make the origin count as down.
 type failedRequest struct {
 	status int           // 0: there was no answer
-	cause  string        // why there was none
+	cause  fault.Reason  // why there was none
 	until  time.Duration // the cache time at which it lapses, because no client may ask again
 }
 
@@ -156,7 +169,7 @@ func (u *upstream) noteRequest(r *reply) {
 		u.failed.Store(&failedRequest{status: err.Status, until: r.received + passingLasts})
 	case err != nil && err.Harmless: // the node has given up, which says nothing about the origin
 	case err != nil && !err.NameOnly: // it lasts until a probe has decided whether the origin is down
-		u.failed.Store(&failedRequest{cause: causeOf(err), until: r.received + u.policy.Recheck.probeAfter() + passingLasts})
+		u.failed.Store(&failedRequest{cause: reasonOf(err), until: r.received + u.policy.Recheck.probeAfter() + passingLasts})
 	case u.failed.Load() != nil:
 		u.failed.Store(nil)
 	}
@@ -174,11 +187,9 @@ func (u *upstream) noteParentsRequest(a *ask.Answer, now time.Duration) {
 	case a.Failure.Status != 0:
 		u.failed.Store(&failedRequest{status: a.Failure.Status, until: now + passingLasts})
 	default:
-		u.failed.Store(&failedRequest{cause: "the parent has got no response; " + memberSaysWhy, until: now + passingLasts})
+		u.failed.Store(&failedRequest{cause: fault.Reason{Text: "the parent has got no response; " + fault.MemberSaysWhy}, until: now + passingLasts})
 	}
 }
-
-const memberSaysWhy = "`edgecache status` on a member says why"
 
 // lastFailed returns how the last request has failed, or the zero value if it has not, or long ago.
 func (u *upstream) lastFailed(now time.Duration) failedRequest {
@@ -196,37 +207,6 @@ func (c *core) refusal(u *upstream) error {
 	return c.opts.Refusal(u.Name)
 }
 
-// backendHealth returns what is wrong behind the adapter, or "", and whether that
-// means that the registry is down.
-func (c *core) backendHealth(u *upstream, now time.Duration) (why string, down bool) {
-	if watchErr := u.watchError(); u.can.Replica && watchErr != "" {
-		return watchErr, true // only the watch of a replica talks to the registry
-	}
-	if s := u.breaker.Status(); u.can.Replica && s.Unheard {
-		return clipped(strings.TrimPrefix(s.LastError, "registry "+u.Name+": ")), true
-	}
-	if s := u.list.newest.Load(); s != nil && len(s.names) > 0 && u.flaws.unreached(s.names) {
-		return "the server of no name can be reached", true
-	}
-	switch last := u.lastFailed(now); {
-	case last.status != 0:
-		return fmt.Sprintf("the origin has answered the last request with status %d", last.status), false
-	case last.cause != "" && u.reaches(): // otherwise it counts as down
-		return "the origin has not answered the last request: " + last.cause, false
-	}
-	if err := c.refusal(u); err != nil && u.reaches() { // an outage may have begun since
-		return err.Error(), false
-	}
-	if now < time.Duration(u.old.until.Load()) {
-		why = "its answers are already stale when they arrive"
-		if u.heir != nil {
-			why += " from the parent; " + memberSaysWhy
-		}
-		return why, !u.old.relayed.Load()
-	}
-	return "", false
-}
-
 // noAnswer reports whether an error says that a server was not reached, or that
 // the registry which names the server is down.
 func noAnswer(err *registry.UpstreamError) bool {
@@ -235,44 +215,4 @@ func noAnswer(err *registry.UpstreamError) bool {
 	connectionFailed := network || err.Timeout || errors.Is(err, io.EOF)
 	gatewayError := err.Status >= 502 && err.Status <= 504
 	return connectionFailed || gatewayError || unnamed
-}
-
-// degraded returns everything that is wrong with the registry, for operators.
-func (c *core) degraded(u *upstream, now time.Duration) (reasons []string) {
-	say := func(format string, args ...any) {
-		reasons = append(reasons, "registry "+u.Name+fmt.Sprintf(format, args...))
-	}
-	watchErr := u.watchError()
-	backendErr, down := c.backendHealth(u, now)
-	switch s := u.breaker.Status(); {
-	case s.Down() && s.LastSuccess >= 0:
-		say(" down %s: %s", (now - s.Streak.Began).Round(time.Second), cmp.Or(watchErr, u.unreached()))
-	case s.Down():
-		say(" down: %s", cmp.Or(watchErr, u.unreached()))
-	case down:
-		say(" down: %s", backendErr)
-	case backendErr != "":
-		say(": %s", backendErr)
-	case !u.reaches():
-		say(" down: %s", u.unreached())
-	case watchErr != "":
-		say(": %s", watchErr)
-	}
-	for _, fault := range u.warm.faults() {
-		say(": %s", fault)
-	}
-	if err := u.crowded(); err != nil {
-		say(": %v", err)
-	}
-	if why := u.fallbackReason(); why != "" {
-		say(": %s, so answers are fresh for at most %s", why, u.fallbackTTL())
-	}
-	switch n, shown := u.flaws.status(); n {
-	case 0:
-	case 1:
-		say(": what cannot be read is left out: %s", shown[0])
-	default:
-		say(": something of %d services cannot be read; the first: %s", n, shown[0])
-	}
-	return reasons
 }

@@ -74,7 +74,7 @@ func (ws *watches) noteStall(u *upstream, g *duty.Group, now time.Duration) {
 }
 
 func hangsForPeer(g *duty.Group) bool {
-	return g != nil && slices.ContainsFunc(g.All, func(w duty.Worker) bool { return !w.Self && w.Trouble == hangsReason })
+	return g != nil && slices.ContainsFunc(g.All, func(w duty.Worker) bool { return !w.Self && w.Trouble == hangsReason.Text })
 }
 
 // stalled reports whether new watches have to wait. A peer's request may come before the

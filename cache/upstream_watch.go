@@ -9,6 +9,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache/internal/ratelimit"
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/model/fault"
 	shared "github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -85,7 +86,7 @@ func (w *watch) progress(now time.Duration) (p progress, trouble string) {
 	case w.silent.Load(), syncOverdue && !w.up.declinesWatch():
 		return watchFails, "the watch gives no sign of life"
 	case w.doubted.Load():
-		return watchFails, hangsReason
+		return watchFails, hangsReason.Text
 	case synced:
 		return watchWorks, ""
 	case !w.up.reaches():
@@ -108,25 +109,26 @@ func (w *watch) noteUse(now time.Duration) {
 // A watchError is the reason why a watch cannot report all changes: it has
 // failed, or the registry said something about no single name that cannot be
 // read.
-type watchError struct{ text atomic.Pointer[string] }
+type watchError struct{ why atomic.Pointer[fault.Reason] }
 
 // note sets the reason. nil means that the watch works.
 func (e *watchError) note(err *registry.UpstreamError) {
 	switch {
 	case err != nil:
-		text := causeOf(err)
-		e.text.Store(&text)
-	case e.text.Load() != nil:
-		e.text.Store(nil)
+		e.why.Store(new(reasonOf(err)))
+	case e.why.Load() != nil:
+		e.why.Store(nil)
 	}
 }
 
-func (e *watchError) String() string {
-	if text := e.text.Load(); text != nil {
-		return *text
+func (e *watchError) reason() fault.Reason {
+	if why := e.why.Load(); why != nil {
+		return *why
 	}
-	return ""
+	return fault.Reason{}
 }
+
+func (e *watchError) String() string { return e.reason().Text }
 
 const allNames = ""
 
@@ -170,20 +172,20 @@ func (u *upstream) watchedName(name string) string {
 	return name
 }
 
-// watchError returns what is wrong with the watches of the registry, or "". The
+// watchError returns what is wrong with the watches of the registry, if anything. The
 // registry may answer lookups all the same.
-func (u *upstream) watchError() string {
-	if text := u.list.lastError.String(); text != "" {
-		return text
+func (u *upstream) watchError() fault.Reason {
+	if why := u.list.lastError.reason(); why.Text != "" {
+		return why
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for _, w := range u.watches {
-		if text := w.lastError.String(); text != "" {
-			return text
+		if why := w.lastError.reason(); why.Text != "" {
+			return why
 		}
 	}
-	return ""
+	return fault.Reason{}
 }
 
 // watchesUnseen reports whether this node relies on a watch that would not notice

@@ -243,8 +243,9 @@ func (c *Client) change(ctx context.Context, path string, query url.Values, done
 // A Readiness says whether a node wants traffic. Degraded lists what is wrong
 // with the node, which may be ready all the same.
 type Readiness struct {
-	Ready    bool     `json:"ready"`
-	Degraded []string `json:"degraded"`
+	Ready    bool             `json:"ready"`
+	Degraded []string         `json:"degraded"`
+	Faults   []registry.Fault `json:"faults,omitempty"` // only for a token that may read the status
 }
 
 // Ready asks whether the node wants traffic. It is no error if it does not.

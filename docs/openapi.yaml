@@ -558,7 +558,7 @@ paths:
       description: |
         A registry, disk or peer that is down is listed in `degraded`, but the node stays ready: otherwise one outage would
         remove all nodes from the load balancer. A node that is stopping is not ready. A caller who may not read
-        `/v1/status` gets only the kinds of faults: `registry down`, `registry degraded`, `feed down`, `feed degraded`,
+        `/v1/status` gets no `faults`, and only summaries: `registry down`, `registry degraded`, `feed down`, `feed degraded`,
         `filter degraded`, `plugin degraded`, `store down`, `store slow`, `store full`, `certificate ends`, `oidc degraded`,
         `audit log degraded`, `cluster degraded`, `no parent`, `parent degraded`, `unsynced`, `expelled`, `loading`, `draining`,
         `reload refused` and `other`.
@@ -2922,6 +2922,7 @@ components:
         uptime_ms: {type: integer, minimum: 0}
         ready: {type: boolean}
         degraded: {$ref: "#/components/schemas/Strings"}
+        faults: {$ref: "#/components/schemas/Faults"}
         synced: {type: boolean}
         config_needs: {type: string, enum: [reload, restart], description: "What applies the edits of the node's configuration file, while there are any."}
         unmatched:
@@ -3634,6 +3635,19 @@ components:
         left_ms: {type: integer, description: Negative once it has passed.}
         by: {type: string, enum: [ttl, negative_ttl, stale_if_error, wish, expiry, watch, unfollowed, provisional]}
         source: {type: string, description: "For people: the rule of a mirror that sets the end, or the origin's headers."}
+    Faults:
+      type: array
+      description: One item for each line of `degraded`. docs/reference/faults.md lists the kinds and the causes.
+      items:
+        type: object
+        required: [kind, text]
+        additionalProperties: false
+        properties:
+          kind: {type: string}
+          subject: {type: string, description: "The name of the registry, feed, plugin, member or parent."}
+          cause: {type: string, description: Absent if it is not known.}
+          text: {type: string, description: "For people. It may end with the remedy."}
+          remedy: {type: string, description: Absent if none is known.}
     Readiness:
       type: object
       required: [ready, degraded]
@@ -3641,6 +3655,7 @@ components:
       properties:
         ready: {type: boolean}
         degraded: {$ref: "#/components/schemas/Strings"}
+        faults: {$ref: "#/components/schemas/Faults"}
       example: {ready: true, degraded: [registry consul down 12m, unsynced]}
     McpEntry:
       type: object

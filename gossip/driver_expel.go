@@ -59,8 +59,9 @@ func (n *Node) barredCertificate() string {
 const knowsExpulsions = 3
 
 // expelledText tells operators what has happened to this node, and what to do.
-const expelledText = "this node was expelled from the cluster and gets nothing from the members any more; " +
-	"to let it join again, stop it, remove its data_dir, write the key that the members use now into its gossip.secret_file (without one, give it a new gossip.tls.key and certificate), and start it"
+const expelledText = "this node was expelled from the cluster and gets nothing from the members any more; " + expelledRemedy
+
+const expelledRemedy = "to let it join again, stop it, remove its data_dir, write the key that the members use now into its gossip.secret_file (without one, give it a new gossip.tls.key and certificate), and start it"
 
 // noteExpelled logs that this node was expelled, and closes its mesh.
 func (d *driver) noteExpelled() {

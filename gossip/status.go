@@ -11,6 +11,7 @@ import (
 
 	"github.com/edgecache/edgecache/gossip/internal/keyring"
 	"github.com/edgecache/edgecache/gossip/protocol"
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -67,40 +68,43 @@ func stateOf(v protocol.MemberView, alive bool) string {
 	return s
 }
 
-// Degraded returns what is wrong with the cluster, as texts for operators.
-func (n *Node) Degraded() []string {
+// Degraded returns the texts of [Node.Faults].
+func (n *Node) Degraded() []string { return fault.Texts(n.Faults()) }
+
+// Faults returns what is wrong with the cluster.
+func (n *Node) Faults() (list []registry.Fault) {
 	if n.members.expelled(n.self()) {
-		return []string{expelledText}
+		return []registry.Fault{{Kind: fault.Expelled, Text: expelledText, Remedy: expelledRemedy}}
 	}
-	var list []string
+	add := func(kind fault.Kind, texts ...string) {
+		for _, text := range texts {
+			if text != "" {
+				list = append(list, registry.Fault{Kind: kind, Text: text})
+			}
+		}
+	}
 	if !n.Synced() {
-		list = append(list, "unsynced")
+		add(fault.Unsynced, "unsynced")
 	}
-	if text := n.outsiderProblem(); text != "" {
-		list = append(list, text)
-	}
-	if why := n.refusals.ofThis(); why != "" {
-		list = append(list, why)
-	}
+	add(fault.ClusterDegraded, n.outsiderProblem(), n.refusals.ofThis())
 	refused := n.unreached.refused()
-	list = append(list, refused...)
+	add(fault.ClusterDegraded, refused...)
 	if len(refused) == 0 && !n.peers.met(n.self()) && !n.joinsOnlyItself() {
-		list = append(list, "no other node answers at the addresses of gossip.join: "+strings.Join(n.opts.Join, ", "))
+		add(fault.Alone, "no other node answers at the addresses of gossip.join: "+strings.Join(n.opts.Join, ", "))
 	}
-	if text := n.knownKey(); text != "" {
-		list = append(list, text)
-	}
+	add(fault.ClusterDegraded, n.knownKey())
 	if n.keys.FileIsOutdated() {
-		list = append(list, "gossip.secret_file has old keys, and cannot be written; put the present keys there, or the node may be locked out if it loses its disk")
+		list = append(list, fault.WithRemedy(fault.KeysOutdated, "", "gossip.secret_file has old keys, and cannot be written",
+			"put the present keys there, or the node may be locked out if it loses its disk"))
 	}
 	ctx, cancel := context.WithTimeout(n.ctx, time.Second)
 	defer cancel()
 	for _, m := range n.Members(ctx) {
 		if m.State == "failed" || m.State == "suspect" {
-			list = append(list, fmt.Sprintf("member %s does not answer", m.Name))
+			list = append(list, fault.New(fault.MemberDown, m.Name, "member %s does not answer", m.Name))
 		}
 		if m.Problem != "" {
-			list = append(list, fmt.Sprintf("member %s, %s: %s", m.Name, m.ID, m.Problem))
+			list = append(list, fault.New(fault.MemberDegraded, m.Name, "member %s, %s: %s", m.Name, m.ID, m.Problem))
 		}
 	}
 	return list

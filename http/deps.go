@@ -57,10 +57,11 @@ type Deps struct {
 	Tokens        func() TokenLists                                                                                // nil: there are none
 	Registries    func() []registry.RegistryStatus
 	Ready         func() (ready bool, degraded []string)
-	Plugins       func() []registry.PluginStatus  // nil: there are none
-	ReloadPlugin  func(name string) error         // returns registry.ErrNotFound if there is no such plugin; nil: there are none
-	Reload        func(ctx context.Context) error // reads the configuration again; after an error, the old one stays
-	Rollouts      Rollouts                        // nil: there are no plugins
+	Faults        func() (ready bool, faults []registry.Fault) // replaces Ready; nil: /readyz has only the texts
+	Plugins       func() []registry.PluginStatus               // nil: there are none
+	ReloadPlugin  func(name string) error                      // returns registry.ErrNotFound if there is no such plugin; nil: there are none
+	Reload        func(ctx context.Context) error              // reads the configuration again; after an error, the old one stays
+	Rollouts      Rollouts                                     // nil: there are no plugins
 	// InForce returns the hashes that stand for that of a configured token; nil: only its own.
 	InForce func(sha256 string) []string
 	// Ended says why a token that was valid is refused, if that is known; nil: it never is.
@@ -127,7 +128,7 @@ func (d Deps) validate() error {
 	for _, f := range []struct {
 		name  string
 		isNil bool
-	}{{"Answerer", d.Answerer == nil}, {"Control", d.Control == nil}, {"Ready", d.Ready == nil}} {
+	}{{"Answerer", d.Answerer == nil}, {"Control", d.Control == nil}, {"Ready", d.Ready == nil && d.Faults == nil}} {
 		if f.isNil {
 			errs = append(errs, errors.New(f.name+" required"))
 		}

@@ -1,12 +1,11 @@
 package http
 
 import (
-	"slices"
-
 	"github.com/valyala/fasthttp"
 
 	"github.com/edgecache/edgecache/http/internal/auth"
 	"github.com/edgecache/edgecache/http/internal/problem"
+	"github.com/edgecache/edgecache/internal/model/fault"
 )
 
 // healthz answers 200 as long as the process can answer.
@@ -26,27 +25,40 @@ func (s *Server) readyz(c *call) error {
 	if err := c.parse(&readyParameters); err != nil {
 		return err
 	}
-	ready, degraded := s.deps.Ready()
+	ready, faults := s.readiness()
 	if c.has("synced") {
 		if value := c.params[0].value; value != "true" {
 			return problem.BadRequest("synced", "synced: %q: true expected", value)
 		}
-		ready = ready && !slices.Contains(degraded, "unsynced")
+		ready = ready && len(fault.Select(faults, "", fault.Unsynced)) == 0
 	}
 	if s.draining.Load() {
-		ready, degraded = false, append([]string{"draining"}, degraded...)
+		ready, faults = false, append([]fault.Fault{{Kind: fault.Draining, Text: "draining"}}, faults...)
 	}
-	if len(degraded) > 0 && !s.mayReadStatus(c) {
-		degraded = kindsOf(degraded)
+	degraded := fault.Texts(faults)
+	if len(faults) > 0 && !s.mayReadStatus(c) {
+		degraded, faults = fault.Summaries(faults), nil
+	}
+	if s.deps.Faults == nil { // they were only inferred from texts
+		faults = nil
 	}
 	status := fasthttp.StatusOK
 	if !ready {
 		status = fasthttp.StatusServiceUnavailable
 	}
 	return writeJSON(c, status, struct {
-		Ready    bool     `json:"ready"`
-		Degraded []string `json:"degraded"`
-	}{ready, orEmpty(degraded)})
+		Ready    bool          `json:"ready"`
+		Degraded []string      `json:"degraded"`
+		Faults   []fault.Fault `json:"faults,omitempty"`
+	}{ready, orEmpty(degraded), faults})
+}
+
+func (s *Server) readiness() (ready bool, faults []fault.Fault) {
+	if s.deps.Faults != nil {
+		return s.deps.Faults()
+	}
+	ready, degraded := s.deps.Ready()
+	return ready, fault.Parse(degraded, false)
 }
 
 // mayReadStatus reports whether the caller may read all names on its port, and would

@@ -175,6 +175,9 @@ func (h *Host) Status() []registry.PluginStatus {
 // breakers of their registries.
 func (h *Host) Degraded() []string { return h.filters.Degraded() }
 
+// Faults is [Host.Degraded] as values.
+func (h *Host) Faults() []registry.Fault { return h.filters.Faults() }
+
 // Close waits for the calls under way, and closes all filters. The adapters
 // must be closed before.
 func (h *Host) Close() {

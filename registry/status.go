@@ -9,6 +9,7 @@ type NodeStatus struct {
 	UptimeMS int64           `json:"uptime_ms"`
 	Ready    bool            `json:"ready"`
 	Degraded []string        `json:"degraded"`
+	Faults   []Fault         `json:"faults,omitempty"` // one for each line of Degraded; nil from older nodes
 	Synced   bool            `json:"synced"`
 	Unsynced *UnsyncedStatus `json:"unsynced,omitempty"` // nil: it is synced
 	Outages  []Outage        `json:"outages,omitempty"`

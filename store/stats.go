@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -136,21 +137,22 @@ func (s *Store) noteSlow(_ time.Duration, what string) {
 	s.lastSlow.Store(&slowWrite{s.elapsed(), what})
 }
 
-// Degraded returns what an operator should know of the store, or nothing if all
-// is well.
-func (s *Store) Degraded() []string {
-	var list []string
+// Degraded returns the texts of [Store.Faults].
+func (s *Store) Degraded() []string { return fault.Texts(s.Faults()) }
+
+// Faults returns what an operator should know of the store, or nothing if all is well.
+func (s *Store) Faults() (list []registry.Fault) {
 	d, err := s.directoryInUse()
 	if err != nil {
-		return append(list, err.Error())
+		return append(list, fault.New(fault.StoreDown, "", "%v", err))
 	}
 	if reason := s.slow(d); reason != "" {
-		list = append(list, "store slow: "+reason)
+		list = append(list, fault.New(fault.StoreSlow, "", "store slow: %s", reason))
 	}
 	if reason := s.room.full(); reason != "" {
-		list = append(list, "store full: "+reason)
+		list = append(list, fault.New(fault.StoreFull, "", "store full: %s", reason))
 	} else if reason := s.room.lacking(); reason != "" {
-		list = append(list, "store full earlier: "+reason)
+		list = append(list, fault.New(fault.StoreWasFull, "", "store full earlier: %s", reason))
 	}
 	return list
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,14 +17,14 @@ import (
 	httpd "github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/internal/cli/term"
 	"github.com/edgecache/edgecache/internal/config"
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/internal/netio/certs"
-	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
-// toldElsewhere has the beginnings of what a node says of itself that other
-// checks find, too.
-var toldElsewhere = []string{"registry ", "feed ", "member ", "unsynced", "parent ", "certificate ", "no other node answers"}
+// toldElsewhere has the kinds of faults that other checks report.
+var toldElsewhere = slices.Concat(fault.RegistryKinds, fault.FeedKinds,
+	[]fault.Kind{fault.MemberDown, fault.MemberDegraded, fault.Unsynced, fault.Alone, fault.ParentDegraded, fault.CertificateEnds})
 
 func (p *patient) lookAtNode(_ context.Context, n *doctor.Notes) {
 	switch s := p.running; {
@@ -34,8 +35,8 @@ func (p *patient) lookAtNode(_ context.Context, n *doctor.Notes) {
 		}
 		n.Saw("%s runs, %s, up %s", s.Node, state, term.Short(time.Duration(s.UptimeMS)*time.Millisecond))
 		p.lookForOtherRegistries(n)
-		for _, why := range s.Degraded {
-			noteDegraded(n, why)
+		for _, f := range fault.OfNode(&s.NodeStatus) {
+			noteFault(n, f)
 		}
 	case p.frozen:
 		n.Wrong("ask again, and look at the machine's load and the node's log; `kill -CONT` wakes a process that was stopped",
@@ -77,19 +78,26 @@ func (p *patient) applyEdits() string {
 	return ""
 }
 
-// noteDegraded notes one of the faults that the running node reports.
-func noteDegraded(n *doctor.Notes, why string) {
-	begins := func(text string) bool { return strings.HasPrefix(why, text) }
-	switch what, mend, _ := strings.Cut(why, "; "); {
-	case begins("loading:"):
-		n.Saw("%s", why)
-	case begins("gossip.secret_file "):
-		n.Doubt(mend, "%s", what)
-	case begins("the last reload "):
-		n.Wrong(mend, "%s", what)
-	case !slices.ContainsFunc(toldElsewhere, begins):
-		n.Wrong("look at the node's log, which says more", "the running node says: %s", reason("", why))
+// noteFault notes one of the faults that the running node reports.
+func noteFault(n *doctor.Notes, f fault.Fault) {
+	switch {
+	case f.Kind == fault.Loading:
+		n.Saw("%s", f.Text)
+	case f.Kind == fault.KeysOutdated:
+		n.Doubt(f.Remedy, "%s", fault.What(f))
+	case f.Kind == fault.ReloadRefused:
+		n.Wrong(f.Remedy, "%s", fault.What(f))
+	case !slices.Contains(toldElsewhere, f.Kind):
+		n.Wrong(cmp.Or(f.Remedy, "look at the node's log, which says more"), "the running node says: %s", reason("", fault.What(f)))
 	}
+}
+
+// faults is [fault.Select] for what the running node reports.
+func (p *patient) faults(subject string, kinds ...fault.Kind) []fault.Fault {
+	if p.running == nil {
+		return nil
+	}
+	return fault.Select(fault.OfNode(&p.running.NodeStatus), subject, kinds...)
 }
 
 // lookAtSecrets looks at the files that the configuration names for secrets.
@@ -123,9 +131,9 @@ func (p *patient) lookAtCertificates(_ context.Context, n *doctor.Notes) {
 		n.Wrong(e.Remedy, "%s", e.What)
 	}
 	for _, m := range p.members {
-		for _, text := range m.Certificates.List() {
-			if what, mend, _ := strings.Cut(text, "; "); m.Name != p.cfg.Node.Name {
-				n.Wrong(mend, "member %s: %s", m.Name, what)
+		for _, f := range fault.Parse(m.Certificates.List(), false) {
+			if m.Name != p.cfg.Node.Name {
+				n.Wrong(f.Remedy, "member %s: %s", m.Name, fault.What(f))
 			}
 		}
 	}
@@ -246,12 +254,13 @@ func (p *patient) lookAtFeeds(_ context.Context, n *doctor.Notes) {
 	for _, f := range p.running.Feeds {
 		if f.LastError == "" {
 			n.Saw("%s %s", f.Name, f.State)
-			continue
 		}
+	}
+	for _, f := range p.faults("", fault.FeedKinds...) {
 		mend := "docs/connect/feeds.md lists the reasons"
-		if f.State == "down" {
-			mend = outbound.Server{Noun: "feed's server", Address: "its address", TLS: "tls"}.Remedy(f.LastError) + "; " + mend
+		if f.Remedy != "" {
+			mend = f.Remedy + "; " + mend
 		}
-		n.Wrong(mend, "%s is %s: %s", f.Name, f.State, reason(f.Name, f.LastError))
+		n.Wrong(mend, "%s", reason(f.Subject, f.Text))
 	}
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/edgecache/edgecache/client"
 	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
-	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -51,15 +51,11 @@ func noteLeaves(n *doctor.Notes, f *registry.Fleet, flags string) {
 	}
 	problems := problemsOfLeaves(f.Leaves)
 	for _, problem := range problems[:min(len(problems), firstLeaves)] {
-		what, mend, hasMend := strings.Cut(problem.text, "; ")
-		if !hasMend {
-			mend = cmp.Or(mirror.MendRefusal(what, true), "run edgecache doctor there")
-		}
 		note := n.Doubt // it may pass, and keeps only that leaf from working
-		if strings.HasPrefix(what, "certificate ") {
+		if problem.Kind == fault.CertificateEnds {
 			note = n.Wrong
 		}
-		note(mend, "%s: %s", problem.who(), what)
+		note(cmp.Or(problem.Remedy, "run edgecache doctor there"), "%s: %s", problem.who(), fault.What(problem.Fault))
 	}
 	if len(problems) > firstLeaves {
 		n.Doubt(listAll, "the leaves report %d more problems", len(problems)-firstLeaves)
@@ -81,7 +77,7 @@ func describeAbsent(l *registry.LostLeaf, state string) string {
 
 // A sharedProblem is what some leaves report alike.
 type sharedProblem struct {
-	text   string
+	fault.Fault
 	leaves []string
 }
 
@@ -95,14 +91,14 @@ func (p sharedProblem) who() string {
 func problemsOfLeaves(leaves []registry.LeafStatus) (groups []sharedProblem) {
 	at := map[string]int{}
 	for _, l := range leaves {
-		for _, problem := range l.Problems {
-			if strings.HasPrefix(problem, "registry ") && strings.Contains(problem, " down") {
+		for _, problem := range fault.Parse(l.Problems, true) {
+			if problem.Kind == fault.RegistryDown {
 				continue
 			}
-			if _, known := at[problem]; !known {
-				at[problem], groups = len(groups), append(groups, sharedProblem{text: problem})
+			if _, known := at[problem.Text]; !known {
+				at[problem.Text], groups = len(groups), append(groups, sharedProblem{Fault: problem})
 			}
-			g := &groups[at[problem]]
+			g := &groups[at[problem.Text]]
 			g.leaves = append(g.leaves, l.Name)
 		}
 	}

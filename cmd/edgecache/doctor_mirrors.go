@@ -14,7 +14,7 @@ import (
 	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/upstream"
-	"github.com/edgecache/edgecache/internal/netio/outbound"
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -32,10 +32,11 @@ func (p *patient) askOrigin(ctx context.Context, name string, origin *upstream.S
 		p.dates.Note(name, sent, time.Now(), date)
 	}
 	if resp.StatusCode >= http.StatusBadGateway && resp.StatusCode <= http.StatusGatewayTimeout {
-		return fmt.Errorf("the origin answers with status %d", resp.StatusCode)
+		return fault.Mark(fault.ServerError, fmt.Errorf("the origin answers with status %d", resp.StatusCode))
 	}
 	refusal := origin.Refusal()
-	if refusal == nil || len(p.ailments(name+": "+refusal.Error())) > 0 {
+	isOwn := func(f fault.Fault) bool { return f.Cause == fault.Credential }
+	if refusal == nil || slices.ContainsFunc(p.faults(name, fault.RegistryRefuses), isOwn) {
 		return refusal
 	}
 	return errBaseRefused
@@ -66,8 +67,7 @@ func (p *patient) askOriginsOfLeaf(ctx context.Context, n *doctor.Notes) {
 			if errors.Is(err, errBaseRefused) {
 				noteBaseRefused(n, o.Name)
 			} else if err != nil {
-				server := outbound.Server{Noun: "origin", Address: key + ".address", TLS: key + ".tls"}
-				mend := cmp.Or(mirror.MendRefusal(err.Error(), true), server.Remedy(err.Error()))
+				mend := mendServer(fault.Server{Noun: "origin", Address: key + ".address", Section: key}, err, true)
 				n.Wrong(mend, "%s: writes and requests that pass would fail: %s", o.Name, reason(o.Name, err.Error()))
 			}
 		})

@@ -75,7 +75,10 @@ func TestEachDoctorGivesTheRemedyForARefusedCredential(t *testing.T) {
 		file, _ := withPorts(t, portsFile+text)
 		p, notes := newPatient(new(doctor.Notes), node.Options{Source: config.Source{File: file}}), new(doctor.Notes)
 		defer p.close()
-		p.running = &nodeState{NodeStatus: registry.NodeStatus{Degraded: []string{"registry api: " + refusal.Error()}, Parent: &registry.ParentStatus{Connected: true}}}
+		p.running = &nodeState{NodeStatus: registry.NodeStatus{Degraded: []string{"registry api: " + refusal.Error()}}}
+		if p.cfg.IsLeaf() {
+			p.running.Parent = &registry.ParentStatus{Connected: true}
+		}
 		p.lookAtRegistries(t.Context(), notes)
 		return notes
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/upstream"
-	"github.com/edgecache/edgecache/internal/netio/outbound"
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/internal/node"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/consul"
@@ -31,9 +31,9 @@ func (p *patient) lookAtRegistries(ctx context.Context, n *doctor.Notes) {
 		if !p.isConnected() || p.troubleAbove() != "" { // then no registry is at fault, and another check names the cause
 			return
 		}
-		for _, why := range p.ailments("") {
-			mend := cmp.Or(mirror.MendRefusal(why, true), "run edgecache doctor on a member; a leaf asks no registry itself")
-			n.Wrong(mend, "the running node says: %s", reason("", why))
+		for _, f := range p.faults("", fault.RegistryKinds...) {
+			mend := cmp.Or(f.Remedy, "run edgecache doctor on a member; a leaf asks no registry itself")
+			n.Wrong(mend, "the running node says: %s", reason("", f.Text))
 		}
 		return
 	}
@@ -57,16 +57,16 @@ func (p *patient) lookAtRegistries(ctx context.Context, n *doctor.Notes) {
 		if err == nil {
 			err = p.toldOf(r.Name)
 		}
-		switch ailments := p.ailments(r.Name + ": "); {
+		switch faults := p.faults(r.Name, fault.RegistryKinds...); {
 		case err != nil:
 			n.Wrong(mendRegistry(r, err), "%s: %s", r.Name, reason(r.Name, err.Error()))
-		case len(ailments) > 0:
-			for _, why := range ailments {
-				note, mend := n.Wrong, mirror.MendRefusal(why, false)
-				if mend == "" {
-					note, mend = n.Doubt, "see docs/operate/troubleshooting.md"
+		case len(faults) > 0:
+			for _, f := range faults {
+				note := n.Doubt
+				if f.Kind == fault.RegistryRefuses || f.Kind == fault.RegistryDown {
+					note = n.Wrong
 				}
-				note(mend, "the running node says: %s", reason("", why))
+				note(cmp.Or(f.Remedy, seeTroubleshooting), "the running node says: %s", reason("", f.Text))
 			}
 		case isAsked(r):
 			n.Saw("%s answers", r.Name)
@@ -85,7 +85,11 @@ func (p *patient) toldOf(name string) error {
 	}
 	for _, s := range p.running.Registries {
 		if s.Name == name && s.State == "down" {
-			return fmt.Errorf("it answers here, but not to the running node: %s", s.LastError)
+			err := fmt.Errorf("it answers here, but not to the running node: %s", s.LastError)
+			if down := p.faults(name, fault.RegistryDown); len(down) > 0 {
+				return fault.Mark(down[0].Cause, err)
+			}
+			return err
 		}
 	}
 	return nil
@@ -108,20 +112,6 @@ func (p *patient) lookForOtherRegistries(n *doctor.Notes) {
 				"the running node has the registry %s, which is %s, and this configuration lacks it", s.Name, s.State)
 		}
 	}
-}
-
-// ailments returns the faults of registries that the running node reports, and that
-// begin with this text.
-func (p *patient) ailments(begin string) (list []string) {
-	if p.running == nil {
-		return nil
-	}
-	for _, why := range p.running.Degraded {
-		if strings.HasPrefix(why, "registry "+begin) {
-			list = append(list, why)
-		}
-	}
-	return list
 }
 
 // askRegistry looks up one name, and follows it for a moment. A registry that
@@ -220,18 +210,25 @@ func followOnce(ctx context.Context, src node.Adapter, name string) error {
 	return fmt.Errorf("changes cannot be followed: %w", err)
 }
 
+// seeTroubleshooting stands in place of a remedy if the cause is not known.
+const seeTroubleshooting = "see docs/operate/troubleshooting.md"
+
 // mendRegistry returns what to do about the error of a registry.
 func mendRegistry(r *config.Registry, err error) string {
-	if mend := mirror.MendRefusal(err.Error(), false); mend != "" {
-		return mend
-	}
 	section := "registries." + r.ConfiguredName()
-	if strings.Contains(err.Error(), "larger than the cap") && r.Kind == registry.KindKeys {
+	if r.Kind == registry.KindKeys && fault.CauseOf(err) == fault.TooLarge {
 		return "name longer prefixes in " + section + ".kv"
 	}
-	server := outbound.Server{Noun: "registry", Address: r.AddressKey(), TLS: section + ".tls", Files: r.Type == "file"}
+	server := fault.Server{Noun: "registry", Address: r.AddressKey(), Section: section, Files: r.Type == "file"}
 	if r.Mirror() != nil {
 		server.Noun = "origin"
 	}
-	return server.Remedy(err.Error())
+	return mendServer(server, err, false)
+}
+
+func mendServer(server fault.Server, err error, onLeaf bool) string {
+	if errors.Is(err, mirror.ErrRefused) {
+		return fault.RefusalRemedy(fault.Credential, onLeaf)
+	}
+	return cmp.Or(server.Remedy(fault.CauseOf(err)), seeTroubleshooting)
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/edgecache/edgecache/client"
 	"github.com/edgecache/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -221,9 +222,9 @@ func printDegraded(w io.Writer, s registry.NodeStatus) {
 	if u := s.Unsynced; u != nil {
 		term.WriteWrapped(w, term.Clean(fmt.Sprintf("degraded: unsynced, because %s. Clients get %s. %s", u.Because, u.ClientsGet, u.Remedy)))
 	}
-	for _, why := range s.Degraded {
-		if u := s.Unsynced; u == nil || why != "unsynced" && !strings.HasPrefix(why, u.Because+": ") {
-			term.WriteWrapped(w, "degraded: "+term.Clean(reason("", why)))
+	for _, f := range fault.OfNode(&s) {
+		if !explainsUnsynced(s.Unsynced, f) {
+			term.WriteWrapped(w, "degraded: "+term.Clean(faultLine(f, s.Outages)))
 		}
 	}
 	for _, o := range s.Outages {
@@ -231,6 +232,20 @@ func printDegraded(w io.Writer, s registry.NodeStatus) {
 			term.WriteWrapped(w, term.Clean("outage: "+o.What+" "+withLocalTimes(o.ClientsGet)+" "+o.Remedy))
 		}
 	}
+}
+
+// explainsUnsynced reports whether the line about an unsynced node has told of a fault already.
+func explainsUnsynced(u *registry.UnsyncedStatus, f fault.Fault) bool {
+	return u != nil && (f.Kind == fault.Unsynced || strings.HasPrefix(f.Text, u.Because+": "))
+}
+
+// faultLine returns a fault with its remedy, unless an outage gives that.
+func faultLine(f fault.Fault, outages []registry.Outage) string {
+	explains := func(o registry.Outage) bool { return slices.Contains(o.Reasons, f.Text) }
+	if f.Remedy == "" || slices.ContainsFunc(outages, explains) {
+		return reason("", f.Text)
+	}
+	return reason("", fault.What(f)+"; "+f.Remedy)
 }
 
 var utcTime = regexp.MustCompile(`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ`)

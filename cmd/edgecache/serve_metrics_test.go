@@ -21,7 +21,12 @@ func TestAScrapeShowsEveryMetric(t *testing.T) {
 		_, body := s.request("GET", s.base+"/metrics")
 		return regexp.MustCompile(`edgecache_cache_lookups_total\{outcome="hit"\} [1-9]`).MatchString(body)
 	})
-	status, body := s.request("GET", s.base+"/metrics")
+	var status int
+	var body string
+	testkit.Until(t, "the fault of the feed", func() bool {
+		status, body = s.request("GET", s.base+"/metrics")
+		return strings.Contains(body, "\nedgecache_node_fault{")
+	})
 	if status != 200 {
 		t.Fatalf("metrics: %d %s", status, body)
 	}

@@ -18,6 +18,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} gets no answer from the registry {{ $labels.registry }}, and serves what it has"
+      - alert: EdgecacheCredentialRefused
+        expr: edgecache_node_fault{kind=~"registry_refuses|feed_refuses"}
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.subject }} refuses the credential that {{ $labels.instance }} depends on"
       - alert: EdgecacheServicesLeftOut
         expr: edgecache_registry_left_out > 0
         for: 10m
@@ -123,6 +129,16 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} refused a new configuration, and runs with the old one"
+      - alert: EdgecacheFault
+        # This leaves out the kinds that have a rule above, and the other faults of a registry that is down.
+        expr: >-
+          edgecache_node_fault{kind!~"(registry|feed)_(down|refuses)|left_out|store_(down|slow|full)",
+          kind!~"unsynced|no_parent|member_down|filter_failing|certificate_ends|oidc_failing"}
+          unless ignoring (kind) edgecache_node_fault{kind="registry_down"}
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has the fault {{ $labels.kind }}; edgecache status says more"
       - alert: EdgecacheDefect
         expr: increase(edgecache_http_panics_total[1h]) > 0 or increase(edgecache_cache_samples_total{result="violated"}[1h]) > 0
         labels: {severity: critical}

@@ -24,6 +24,25 @@ tests:
             exp_annotations: {summary: "edge-1 gets no answer from the registry consul, and serves what it has"}
   - interval: 1m
     input_series:
+      - {series: 'edgecache_node_fault{instance="edge-1",kind="registry_refuses",subject="api"}', values: '1x20'}
+      - {series: 'edgecache_node_fault{instance="edge-1",kind="registry_polled",subject="consul"}', values: '1x20'}
+      - {series: 'edgecache_node_fault{instance="edge-1",kind="registry_polled",subject="dead"}', values: '1x20'}
+      - {series: 'edgecache_node_fault{instance="edge-1",kind="registry_down",subject="dead"}', values: '1x20'}
+    alert_rule_test:
+      - {eval_time: 1m30s, alertname: EdgecacheCredentialRefused}
+      - eval_time: 2m30s
+        alertname: EdgecacheCredentialRefused
+        exp_alerts:
+          - exp_labels: {instance: edge-1, kind: registry_refuses, subject: api, severity: warning}
+            exp_annotations: {summary: "api refuses the credential that edge-1 depends on"}
+      - {eval_time: 14m, alertname: EdgecacheFault}
+      - eval_time: 16m
+        alertname: EdgecacheFault
+        exp_alerts:
+          - exp_labels: {instance: edge-1, kind: registry_polled, subject: consul, severity: warning}
+            exp_annotations: {summary: "edge-1 has the fault registry_polled; edgecache status says more"}
+  - interval: 1m
+    input_series:
       - {series: 'edgecache_registry_up{instance="edge-1",registry="few"}', values: '1x9'}
       - {series: 'edgecache_registry_calls_total{instance="edge-1",registry="few"}', values: '0+4x9'}
       - {series: 'edgecache_registry_failures_total{instance="edge-1",registry="few"}', values: '0 0 4 8 12 16 20 24 28 32'}

@@ -6,6 +6,9 @@ import (
 	"log/slog"
 	"sync"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/model/fault"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // A Log takes entries from many goroutines, and writes them from one of its own.
@@ -229,8 +232,11 @@ func (l *Log) Stats() Stats {
 	return l.stats
 }
 
-// Degraded returns what is wrong with the log.
-func (l *Log) Degraded() []string {
+// Degraded returns the texts of [Log.Faults].
+func (l *Log) Degraded() []string { return fault.Texts(l.Faults()) }
+
+// Faults returns what is wrong with the log.
+func (l *Log) Faults() []registry.Fault {
 	if l == nil {
 		return nil
 	}
@@ -239,5 +245,5 @@ func (l *Log) Degraded() []string {
 	if l.fault == nil && l.missing == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("audit log: %v; lines that wait: %d, lost: %d", l.faultLocked(), len(l.queue), l.missing)}
+	return []registry.Fault{fault.New(fault.AuditFailing, "", "audit log: %v; lines that wait: %d, lost: %d", l.faultLocked(), len(l.queue), l.missing)}
 }

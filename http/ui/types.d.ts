@@ -14,10 +14,12 @@ export interface Mirror {
 
 export interface Unsynced { because: string; clients_get: string; remedy: string }
 
+export interface Fault { kind: string; subject?: string; cause?: string; text: string; remedy?: string }
+
 export interface Outage { of: string; name?: string; what: string; clients_get: string; remedy: string; reasons: string[] }
 
 export interface Status {
-  node: string; version: string; uptime_ms: number; ready: boolean; degraded: string[]; synced: boolean; unsynced?: Unsynced;
+  node: string; version: string; uptime_ms: number; ready: boolean; degraded: string[]; faults?: Fault[]; synced: boolean; unsynced?: Unsynced;
   memory: { entries: number; bytes: number; limit: number };
   store?: { state: string; bytes: number; limit: number; entries: number; journal: number; error?: string };
   outages?: Outage[]; lookups: Lookups; feeds?: Feed[]; mirrors?: Mirror[]; parent?: Parent; leaves?: { connected: number; synced: number; limit: number };

@@ -2,34 +2,20 @@ package mirror
 
 import (
 	"errors"
-	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/model/fault"
 )
 
 // BasicChallenge asks a client for a token of the node as its password.
 const BasicChallenge = `Basic realm="edgecache"`
 
 // ErrRefused is what a node reports while the origin refuses the requests that it makes itself.
-var ErrRefused = errors.New("the origin refuses this node's credential with status 401")
+var ErrRefused = fault.Mark(fault.Credential, errors.New("the origin refuses this node's credential with status 401"))
 
 // ErrMembersRefused is what a leaf reports while the origin refuses the requests that the members make for it.
-var ErrMembersRefused = errors.New("the origin refuses the members' credential with status 401")
-
-// MendRefusal returns what to do about a fault that a member or a leaf reports, or "" if the
-// fault is no refusal of a credential.
-func MendRefusal(fault string, ofLeaf bool) string {
-	const correct = "correct the mirror's `token_file`, or correct its `headers` and reload"
-	switch {
-	case strings.HasSuffix(fault, ErrMembersRefused.Error()):
-		return "on the members, " + correct
-	case !strings.HasSuffix(fault, ErrRefused.Error()):
-		return ""
-	case ofLeaf:
-		return "correct the `token_file` of the mirror on the leaf"
-	}
-	return correct
-}
+var ErrMembersRefused = fault.Mark(fault.MembersCredential, errors.New("the origin refuses the members' credential with status 401"))
 
 // A Refusal notes whether the origin refuses a credential. It is safe for concurrent use.
 type Refusal struct{ at atomic.Pointer[time.Time] }

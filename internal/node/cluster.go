@@ -8,6 +8,7 @@ import (
 	"github.com/edgecache/edgecache/gossip"
 	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/duty"
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -40,7 +41,7 @@ func (n *Node) Members() []registry.MemberStatus {
 	if n.gossip == nil {
 		return []registry.MemberStatus{{
 			Name: n.options.Name, State: "alive", Address: n.server.Addr(), Zone: n.options.Zone, Version: n.version, Synced: n.synced(),
-			Certificates: registry.JoinLines(n.ending.list()),
+			Certificates: registry.JoinLines(fault.Texts(n.ending.list())),
 		}}
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), membersLimit)

@@ -11,6 +11,7 @@ import (
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/duty"
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/feed"
 	"github.com/edgecache/edgecache/registry/redis"
@@ -126,17 +127,14 @@ func (fs *feeds) status() []registry.FeedStatus {
 	return list
 }
 
-// degraded returns what is wrong with feeds.
-func (fs *feeds) degraded() (reasons []string) {
-	for _, s := range fs.status() {
-		switch {
-		case s.State == "down":
-			reasons = append(reasons, fmt.Sprintf("feed %s down: %s", s.Name, s.LastError))
-		case s.LastError != "":
-			reasons = append(reasons, fmt.Sprintf("feed %s: %s", s.Name, s.LastError))
-		}
+// faults returns what is wrong with feeds.
+func (fs *feeds) faults() (list []fault.Fault) {
+	fs.mu.Lock()
+	defer fs.mu.Unlock()
+	for _, f := range fs.list {
+		list = append(list, f.follower.Faults()...)
 	}
-	return reasons
+	return list
 }
 
 // openFeeds prepares the feeds of a configuration. regs are the registries that

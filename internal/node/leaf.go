@@ -3,10 +3,10 @@ package node
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/fleet/link"
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -60,27 +60,27 @@ func (n *Node) parentStatus() *registry.ParentStatus {
 }
 
 func (n *Node) leafReport() link.Report {
-	_, problems := n.ready()
-	isKnown := func(problem string) bool { return strings.HasPrefix(problem, "registry ") } // to the members; a report may be cut short
-	slices.SortStableFunc(problems, func(a, b string) int { return cmp.Compare(truth(isKnown(a)), truth(isKnown(b))) })
-	return link.Report{Synced: n.synced(), Problems: problems, DelayMS: n.parentStatus().DelayMS, Plugins: n.rollouts.LeafPlugins()}
+	_, faults := n.ready()
+	isKnown := func(f fault.Fault) bool { return slices.Contains(fault.RegistryKinds, f.Kind) } // to the members; a report may be cut short
+	slices.SortStableFunc(faults, func(a, b fault.Fault) int { return cmp.Compare(truth(isKnown(a)), truth(isKnown(b))) })
+	return link.Report{Synced: n.synced(), Problems: fault.Texts(faults), DelayMS: n.parentStatus().DelayMS, Plugins: n.rollouts.LeafPlugins()}
 }
 
 // leafReady reports whether a leaf wants lookups, as far as its parent goes. One that has
 // not learned its registries yet has nothing to answer with.
-func (n *Node) leafReady() (ready bool, degraded []string) {
+func (n *Node) leafReady() (ready bool, faults []fault.Fault) {
 	s, synced := n.parentStatus(), n.synced()
 	if !synced {
-		degraded = append(degraded, "unsynced")
+		faults = append(faults, fault.New(fault.Unsynced, "", "unsynced"))
 	}
 	switch {
 	case !s.Connected:
-		degraded = append(degraded, "no parent: "+s.Problem)
+		faults = append(faults, fault.New(fault.NoParent, "", "no parent: %s", s.Problem))
 	case s.Problem != "":
-		degraded = append(degraded, "parent "+s.Name+": "+s.Problem)
+		faults = append(faults, fault.New(fault.ParentDegraded, s.Name, "parent %s: %s", s.Name, s.Problem))
 	}
 	if problem := n.follower.Status().Problem; problem != "" {
-		degraded = append(degraded, problem)
+		faults = append(faults, fault.New(fault.NotPassedOn, "", "%s", problem))
 	}
-	return n.importer.learned.Load() && (n.policy != registry.UnsyncedRefuse || synced), degraded
+	return n.importer.learned.Load() && (n.policy != registry.UnsyncedRefuse || synced), faults
 }

@@ -50,6 +50,7 @@ type snapshot struct {
 	nacos      nacosface.Stats
 	mirrors    map[string]server.Stats
 	ready      bool
+	faults     []registry.Fault
 }
 
 const (
@@ -106,6 +107,11 @@ func nodeFamilies() []family {
 	return []family{
 		{"edgecache_node_info", gauge, "Always 1.", []string{"node", "version"}, func(s *snapshot, e emit) { e(1, s.node.options.Name, s.node.version) }},
 		one("edgecache_node_ready", gauge, "1 while the node is ready.", func(s *snapshot) float64 { return truth(s.ready) }),
+		{"edgecache_node_fault", gauge, "1 for each present fault of the node.", []string{"kind", "subject"}, func(s *snapshot, e emit) {
+			for id := range byID(s.faults) {
+				e(1, string(id.kind), id.subject)
+			}
+		}},
 		one("edgecache_node_uptime_seconds", gauge, "Time since the start.", func(s *snapshot) float64 { return time.Since(s.node.started).Seconds() }),
 		{"edgecache_node_certificate_end_timestamp_seconds", gauge, "When the certificate of a port ends; +Inf without TLS.", []string{"port"}, func(s *snapshot, e emit) {
 			for port, end := range s.certificateEnds() {
@@ -217,7 +223,7 @@ func (m *metrics) Collect(out chan<- prometheus.Metric) {
 		node: m.node, cache: m.node.cache.Stats(), memory: m.node.cache.Memory(),
 		members: m.node.Members(), mesh: m.node.mesh(), registries: m.node.cache.Registries(), feeds: m.node.feeds.status(), plugins: m.node.plugins.Status(), http: m.node.server.Stats(),
 	}
-	s.ready, _ = m.node.ready()
+	s.ready, s.faults = m.node.ready()
 	if m.node.dns != nil {
 		s.dns = m.node.dns.Stats()
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/server"
 	"github.com/edgecache/edgecache/internal/mirror/upstream"
+	"github.com/edgecache/edgecache/internal/model/fault"
 )
 
 // A leaf gets the shared responses of a mirror from its parent, like any record. Its own
@@ -115,18 +116,19 @@ func (n *Node) moveMirrors() {
 	}
 }
 
-// mirrorProblems say which mirrors of a leaf can serve nobody.
-func (n *Node) mirrorProblems() (problems []string) {
+// mirrorFaults say which mirrors of a leaf can serve nobody.
+func (n *Node) mirrorFaults() (faults []fault.Fault) {
 	if n.importer == nil || n.inherited.Load() == nil {
 		return nil
 	}
 	for _, p := range n.mirrors.list() {
 		switch in, ok := n.inheritedMirror(p.name); {
 		case !ok:
-			problems = append(problems, unknownMirror(p.name))
+			faults = append(faults, fault.Fault{Kind: fault.MirrorUnusable, Subject: p.name, Text: unknownMirror(p.name)})
 		case in.Guarded && !p.door.Guarded():
-			problems = append(problems, fmt.Sprintf("mirror %s: the members fetch with a credential of their own, so each client needs a token; set http.tokens", p.name))
+			faults = append(faults, fault.WithRemedy(fault.MirrorUnusable, p.name,
+				"mirror "+p.name+": the members fetch with a credential of their own, so each client needs a token", "set http.tokens"))
 		}
 	}
-	return problems
+	return faults
 }

@@ -41,6 +41,8 @@ type Options struct {
 	Compile guest.Compiler // compiles plugins in another process; nil: they are compiled in this one
 	// Budget is told cache.memory at the start and after each reload; nil: nobody is.
 	Budget func(cacheMemory uint64)
+	// Faults are reported beside those of the parts, so that a test can follow each kind through the views.
+	Faults []registry.Fault
 
 	pause func(time.Duration) error // waits for a server of plugins, unless the node is told to stop; nil: New does not wait
 }
@@ -51,6 +53,7 @@ type Node struct {
 	version  string
 	compile  guest.Compiler
 	budget   func(cacheMemory uint64)
+	given    []registry.Fault // see Options.Faults
 	pause    func(time.Duration) error
 	closers  []func() error // of the parts that were made, in that order
 	handler  *logHandler
@@ -114,7 +117,7 @@ type Node struct {
 func New(cfg *config.Config, o Options) (*Node, error) {
 	handler := newLogHandler(cmp.Or(o.Log, io.Discard), cfg.Log)
 	n := &Node{
-		source: o.Source, version: o.Version, compile: o.Compile, budget: o.Budget, pause: o.pause, handler: handler, log: slog.New(shortHandler{handler}),
+		source: o.Source, version: o.Version, compile: o.Compile, budget: o.Budget, given: o.Faults, pause: o.pause, handler: handler, log: slog.New(shortHandler{handler}),
 		started: time.Now(), options: cfg.Node, config: cfg, policy: cfg.Gossip.Unsynced,
 	}
 	n.tellBudget(cfg)
@@ -290,6 +293,7 @@ func (n *Node) Open() error {
 		}
 	}
 	n.recoverWrites()
+	n.followFaults()
 	if err := n.serveMirrors(n.mirrored, func() error { return nil }); err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/coreos/go-systemd/v22/daemon"
 
 	"github.com/edgecache/edgecache/internal/config"
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -26,12 +27,13 @@ func load(s config.Source) (text []byte, cfg *config.Config, warnings []string, 
 	return text, cfg, warnings, err
 }
 
-// degraded does not quote the error, which may have lines of the file.
-func (r *reloads) degraded() []string {
+// faults does not quote the error, which may have lines of the file.
+func (r *reloads) faults() []fault.Fault {
 	if !r.lastRefused.Load() {
 		return nil
 	}
-	return []string{"the last reload was refused, so the node runs its former configuration; run edgecache reload, which says why"}
+	return []fault.Fault{fault.WithRemedy(fault.ReloadRefused, "",
+		"the last reload was refused, so the node runs its former configuration", "run edgecache reload, which says why")}
 }
 
 // reload reads the configuration again, and applies it as a whole. If it

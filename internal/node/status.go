@@ -2,21 +2,21 @@ package node
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // Status returns the state of the node, for operators.
 func (n *Node) Status() registry.NodeStatus {
-	ready, degraded := n.ready()
-	if degraded == nil {
-		degraded = []string{}
-	}
+	ready, faults := n.ready()
 	s := registry.NodeStatus{
 		Node: n.options.Name, Version: n.version, UptimeMS: time.Since(n.started).Milliseconds(),
-		Ready: ready, Degraded: degraded, Synced: n.synced(), ConfigNeeds: n.reloads.edits.need(n.source.Needs),
+		Ready: ready, Degraded: append([]string{}, fault.Texts(faults)...), Faults: faults,
+		Synced: n.synced(), ConfigNeeds: n.reloads.edits.need(n.source.Needs),
 		Memory: n.cache.Memory(), Lookups: n.cache.Lookups(), Feeds: n.feeds.status(), Mirrors: n.mirrors.status(),
 	}
 	if !s.Synced {
@@ -49,37 +49,34 @@ func (n *Node) Plugins() []registry.PluginStatus { return n.plugins.Status() }
 // ready reports whether the node wants to get lookups, for /readyz, the status and the
 // metric alike. It also returns what is wrong with the node. A fault of a registry or
 // of the disk does not make the node unready.
-func (n *Node) ready() (ready bool, degraded []string) {
-	if ready, degraded = n.cache.Ready(); !ready {
-		degraded = append(degraded, n.whyLoading())
+func (n *Node) ready() (ready bool, faults []fault.Fault) {
+	ready, faults = n.cache.Loaded(), n.cache.Faults()
+	if !ready {
+		faults = append(faults, fault.Fault{Kind: fault.Loading, Text: n.whyLoading()})
 	}
-	degraded = append(degraded, n.feeds.degraded()...)
-	degraded = append(degraded, n.mirrorProblems()...)
-	degraded = append(degraded, n.plugins.Degraded()...)
-	ready, degraded = ready && len(n.rollouts.Lags()) == 0, append(degraded, n.rollouts.Degraded()...)
+	ready = ready && len(n.rollouts.Lags()) == 0
+	faults = slices.Concat(faults, n.feeds.faults(), n.mirrorFaults(), n.plugins.Faults(), n.rollouts.Faults())
 	if n.verifier != nil {
-		if fault := n.verifier.Fault(); fault != "" {
-			degraded = append(degraded, "oidc: "+fault)
+		if why := n.verifier.Fault(); why != "" {
+			faults = append(faults, fault.New(fault.OIDCFailing, "", "oidc: %s", why))
 		}
 	}
 	if n.disk != nil {
-		degraded = append(degraded, n.disk.Degraded()...)
+		faults = append(faults, n.disk.Faults()...)
 	}
-	degraded = append(degraded, n.audit.Degraded()...)
-	degraded = append(degraded, n.ending.list()...)
-	degraded = append(degraded, n.reloads.degraded()...)
+	faults = slices.Concat(faults, n.audit.Faults(), n.ending.list(), n.reloads.faults(), n.given)
 	if n.gossip != nil {
-		degraded = append(degraded, n.gossip.Degraded()...)
+		faults = append(faults, n.gossip.Faults()...)
 		ready = ready && (n.policy != registry.UnsyncedRefuse || n.gossip.Synced())
 	}
 	if n.leaf != nil {
-		wants, faults := n.leafReady()
-		ready, degraded = ready && wants, append(degraded, faults...)
+		wants, ofLeaf := n.leafReady()
+		ready, faults = ready && wants, append(faults, ofLeaf...)
 	}
-	for i := range degraded {
-		degraded[i] = outbound.Redact(degraded[i])
+	for i, f := range faults {
+		faults[i].Text, faults[i].Remedy = outbound.Redact(f.Text), outbound.Redact(f.Remedy)
 	}
-	return ready && !n.draining.Load(), degraded
+	return ready && !n.draining.Load(), faults
 }
 
 // whyLoading describes the first load, which a registry's rate can stretch over minutes.

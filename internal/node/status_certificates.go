@@ -1,13 +1,11 @@
 package node
 
 import (
-	"context"
-	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/duty"
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/internal/netio/certs"
 )
 
@@ -18,14 +16,14 @@ const (
 
 // endingCertificates has the node's certificates that end soon, or have ended.
 type endingCertificates struct {
-	texts  atomic.Pointer[[]string]
+	faults atomic.Pointer[[]fault.Fault]
 	watch  certs.Watch
 	logged map[string]time.Time // only for Node.lookAtCertificates
 }
 
-func (e *endingCertificates) list() []string {
-	if texts := e.texts.Load(); texts != nil {
-		return *texts
+func (e *endingCertificates) list() []fault.Fault {
+	if faults := e.faults.Load(); faults != nil {
+		return *faults
 	}
 	return nil
 }
@@ -33,30 +31,24 @@ func (e *endingCertificates) list() []string {
 // followCertificates looks at the certificates now, and then until the node closes.
 func (n *Node) followCertificates() {
 	n.lookAtCertificates(time.Now())
-	ctx, stop := context.WithCancel(context.Background())
-	var running sync.WaitGroup
-	running.Go(func() {
-		for retry.Sleep(ctx, certificatesEvery) == nil {
-			n.lookAtCertificates(time.Now())
-		}
-	})
-	n.onClose(func() { stop(); running.Wait() })
+	n.repeat(certificatesEvery, func() { n.lookAtCertificates(time.Now()) })
 }
 
 func (n *Node) lookAtCertificates(now time.Time) {
 	n.reloading.Lock()
 	files := n.config.CertificateFiles()
 	n.reloading.Unlock()
-	var texts []string
+	var faults []fault.Fault
 	e, logged := &n.ending, map[string]time.Time{}
 	for _, ending := range e.watch.Endings(files, n.options.Name, now) {
-		text := ending.String()
-		if texts, logged[text] = append(texts, text), e.logged[text]; now.Sub(logged[text]) >= warnAgain {
-			logged[text] = now
-			n.log.Warn(text)
+		f := fault.Fault{Kind: fault.CertificateEnds, Text: ending.String(), Remedy: ending.Remedy}
+		faults, logged[f.Text] = append(faults, f), e.logged[f.Text]
+		if now.Sub(logged[f.Text]) >= warnAgain {
+			logged[f.Text] = now
+			n.log.Warn(f.Text)
 		}
 	}
 	e.logged = logged
-	e.texts.Store(&texts)
-	n.announce(func(a *duty.Announcement) { a.Certificates = texts })
+	e.faults.Store(&faults)
+	n.announce(func(a *duty.Announcement) { a.Certificates = fault.Texts(faults) })
 }

@@ -2,9 +2,7 @@ package node
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,8 +10,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
-	"github.com/edgecache/edgecache/internal/mirror"
-	"github.com/edgecache/edgecache/internal/netio/outbound"
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -24,35 +21,37 @@ func (n *Node) outages(s *registry.NodeStatus) (list []registry.Outage) {
 	}
 	reserves := sync.OnceValue(n.cache.Reserves)
 	for _, r := range n.cache.Registries() {
-		ailingMirror := r.Kind == registry.KindResponse && r.State == "degraded"
-		if r.State != "down" && !ailingMirror {
+		faults := fault.Select(s.Faults, r.Name, fault.RegistryKinds...)
+		if len(faults) == 0 || !isOutage(faults[0].Kind, r.Kind) {
 			continue
 		}
-		reserve := reserves()[r.Name]
-		if reserve == nil { // a reload has come in between
-			continue
-		}
-		if r.State == "down" || reserve.OriginFails() {
-			list = append(list, n.registryOutage(s, &r, reserve))
+		if reserve := reserves()[r.Name]; reserve != nil { // or else a reload has come in between
+			list = append(list, n.registryOutage(s, &r, faults, reserve))
 		}
 	}
-	for _, f := range s.Feeds {
-		if f.State != "down" {
-			continue
-		}
-		if i := slices.IndexFunc(list, func(o registry.Outage) bool { return o.Name == f.Name }); i >= 0 {
-			list[i].Reasons = append(list[i].Reasons, beginWith(s.Degraded, "feed "+f.Name+" ")...) // the registry's own feed
+	for _, f := range fault.Select(s.Faults, "", fault.FeedDown) {
+		if i := slices.IndexFunc(list, func(o registry.Outage) bool { return o.Name == f.Subject }); i >= 0 {
+			list[i].Reasons = append(list[i].Reasons, f.Text) // the registry's own feed
 		} else {
-			list = append(list, n.feedOutage(s, f.Name, f.LastError))
+			list = append(list, n.feedOutage(s, f))
 		}
 	}
 	return list
 }
 
-func (n *Node) registryOutage(s *registry.NodeStatus, r *registry.RegistryStatus, reserve *cache.Reserve) registry.Outage {
-	o := registry.Outage{Of: "registry", Name: r.Name,
-		Reasons: beginWith(s.Degraded, "registry "+r.Name+" ", "registry "+r.Name+":"),
-		Remedy:  remedyOf(outbound.Server{Noun: "registry", Files: r.Type == "file"}, r.LastError) + askDoctor}
+// isOutage reports whether a fault makes requests fail. Where a registry of records
+// refuses only the watch, its lookups still work.
+func isOutage(kind fault.Kind, of registry.Kind) bool {
+	if kind == fault.RegistryRefuses {
+		return of == registry.KindResponse
+	}
+	return kind == fault.RegistryDown || kind == fault.OriginFailing
+}
+
+// registryOutage explains the faults of one registry, of which the first is the outage.
+func (n *Node) registryOutage(s *registry.NodeStatus, r *registry.RegistryStatus, faults []fault.Fault, reserve *cache.Reserve) registry.Outage {
+	f := faults[0]
+	o := registry.Outage{Of: "registry", Name: r.Name, Reasons: fault.Texts(faults), Remedy: outageRemedy(f, s.Parent != nil)}
 	uncached, otherRequests := "Names that are not cached", "Writes and all other requests fail."
 	if n.gossip != nil { // members lend each other their copies
 		uncached, otherRequests = "Names that no member has cached", "Writes fail, and so do other requests unless another member has a copy."
@@ -61,7 +60,6 @@ func (n *Node) registryOutage(s *registry.NodeStatus, r *registry.RegistryStatus
 	switch {
 	case r.Kind == registry.KindResponse:
 		o.Of, subject = "mirror", "origin of mirror "+strconv.Quote(r.Name)
-		o.Remedy = remedyOf(outbound.Server{Noun: "origin"}, r.LastError) + askDoctor
 		others = otherRequests
 	case reserve.Merge != "":
 		others = "For other names, the merge " + reserve.Merge + " lacks what this registry has."
@@ -70,39 +68,35 @@ func (n *Node) registryOutage(s *registry.NodeStatus, r *registry.RegistryStatus
 	}
 	o.What = "The " + subject + " is down."
 	cached := cachedText(s, reserve, r.Kind)
-	switch answers := r.State == "degraded"; {
-	case answers && reserve.Status != 0: // that may concern one URL, or all
+	switch {
+	case f.Kind == fault.OriginFailing && reserve.Status != 0: // that may concern one URL, or all
 		o.What = fmt.Sprintf("The %s fails requests with status %d.", subject, reserve.Status)
 		o.ClientsGet = "Where it fails, " + lowerFirst(cached) + " Without a copy, they get the origin's error."
-		o.Remedy = "Look at the log of the origin, or of a proxy before it."
-	case answers && reserve.Unanswered: // so may that
+	case f.Kind == fault.OriginFailing: // so may that
 		o.What = "The " + subject + " has not answered the last request."
 		o.ClientsGet = "Where it does not answer, " + lowerFirst(cached) + " Without a copy, they get 502 or 504."
 		if reserve.Peer {
 			o.ClientsGet += " Another member may still reach it, and fetch what can be cached."
 		}
-	case answers && errors.Is(reserve.Refusal, mirror.ErrMembersRefused):
+	case f.Cause == fault.MembersCredential:
 		o.What, o.ClientsGet = "The "+subject+" refuses the members' credential.", refusedText
-	case answers && reserve.Refusal != nil && s.Parent != nil:
+	case f.Kind == fault.RegistryRefuses && s.Parent != nil:
 		o.What = "The " + subject + " refuses this node's credential."
 		o.ClientsGet = "Clients get its 401 for writes, and for reads that pass."
-	case answers && reserve.Refusal != nil:
+	case f.Kind == fault.RegistryRefuses:
 		o.What = "The " + subject + " refuses this node's credential."
 		o.ClientsGet = refusedText
 	case reserve.Peer:
 		o.What = "This node does not reach the " + subject + "."
 		o.ClientsGet = "If another member reaches it, clients still get what can be cached. If none does, " + lowerFirst(cached) + " " + others
-		o.Remedy += " If only this node fails that check, repair the network from it."
+		if s.Parent == nil {
+			o.Remedy += " If only this node fails that check, repair the network from it."
+		}
 	default:
 		o.ClientsGet = cached + " " + others
 	}
 	if n.refuses(s) {
 		o.ClientsGet = "Clients get " + s.Unsynced.ClientsGet + ", because this node is not synced."
-	}
-	if mend := mirror.MendRefusal(r.LastError, s.Parent != nil); mend != "" {
-		o.Remedy = sentence(mend)
-	} else if s.Parent != nil {
-		o.Remedy = "This leaf asks through its parent. Run `edgecache status` on a member, which says why."
 	}
 	return o
 }
@@ -111,20 +105,21 @@ const refusedText = "Clients get its 401 for what is not fresh in the cache, and
 
 func lowerFirst(text string) string { return strings.ToLower(text[:1]) + text[1:] }
 
-const askDoctor = " `edgecache doctor` checks the connection."
-
-// remedyOf returns a sentence about what to do.
-func remedyOf(server outbound.Server, lastError string) string {
-	server.Address, server.TLS = "its address", "tls"
-	if server.Files {
-		server.Address = "`path`"
+// outageRemedy returns sentences about what to do.
+func outageRemedy(f fault.Fault, onLeaf bool) string {
+	const askDoctor = "`edgecache doctor` checks the connection."
+	switch {
+	case f.Kind == fault.RegistryRefuses:
+		return sentence(f.Remedy)
+	case onLeaf:
+		return "This leaf asks through its parent. Run `edgecache status` on a member, which says why."
+	case f.Remedy == "":
+		return askDoctor
 	}
-	return sentence(tlsKey.ReplaceAllString(server.Remedy(lastError), "`$0`"))
+	return sentence(f.Remedy) + " " + askDoctor
 }
 
 func sentence(text string) string { return strings.ToUpper(text[:1]) + text[1:] + "." }
-
-var tlsKey = regexp.MustCompile(`tls\.\w+`)
 
 // refuses reports whether the node answers no lookup.
 func (n *Node) refuses(s *registry.NodeStatus) bool {
@@ -132,8 +127,9 @@ func (n *Node) refuses(s *registry.NodeStatus) bool {
 }
 
 func (n *Node) parentOutage(s *registry.NodeStatus) registry.Outage {
+	explained := fault.Select(s.Faults, "", append([]fault.Kind{fault.NoParent}, fault.RegistryKinds...)...)
 	o := registry.Outage{Of: "parent", Name: s.Parent.Name, What: "This leaf has no connection to a parent.",
-		Reasons: beginWith(s.Degraded, "no parent:", "registry "), Remedy: parentRemedy}
+		Reasons: append([]string{}, fault.Texts(explained)...), Remedy: parentRemedy}
 	var all cache.Reserve
 	for _, reserve := range n.cache.Reserves() {
 		all.Add(*reserve)
@@ -150,14 +146,15 @@ func (n *Node) parentOutage(s *registry.NodeStatus) registry.Outage {
 	return o
 }
 
-func (n *Node) feedOutage(s *registry.NodeStatus, name, lastError string) registry.Outage {
+func (n *Node) feedOutage(s *registry.NodeStatus, f fault.Fault) registry.Outage {
+	name := f.Subject
 	o := registry.Outage{Of: "feed", Name: name, What: "The feed " + name + " is down.",
 		ClientsGet: "Clients notice nothing while another member follows the feed.",
-		Remedy:     remedyOf(outbound.Server{Noun: "feed's server"}, lastError),
-		Reasons:    beginWith(s.Degraded, "feed "+name+" ")}
+		Remedy:     sentence(cmp.Or(f.Remedy, "look up the error in docs/connect/feeds.md")),
+		Reasons:    []string{f.Text}}
 	polled, ttl := n.cache.PolledFor(name)
 	for _, r := range polled {
-		o.Reasons = append(o.Reasons, beginWith(s.Degraded, "registry "+r+": feed "+name+" ")...)
+		o.Reasons = append(o.Reasons, fault.Texts(fault.Select(s.Faults, r, fault.RegistryPolled))...)
 	}
 	if len(polled) > 0 {
 		which := strings.Join(polled, ", ")
@@ -197,15 +194,4 @@ func cachedText(s *registry.NodeStatus, r *cache.Reserve, kind registry.Kind) st
 		return "Clients get " + what + " " + until + ". They get another one from the disk" + ifServable
 	}
 	return "Clients get " + what + " " + until + "."
-}
-
-// beginWith returns the reasons that have one of the prefixes.
-func beginWith(reasons []string, prefixes ...string) []string {
-	found := []string{}
-	for _, reason := range reasons {
-		if slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(reason, prefix) }) {
-			found = append(found, reason)
-		}
-	}
-	return found
 }

@@ -84,7 +84,7 @@ func (n *Node) deps() httpd.Deps {
 		ReloadPlugin:  func(name string) error { return n.reloadPlugin(name, false) },
 		ForcePlugin:   func(name string) error { return n.reloadPlugin(name, true) },
 		Rollouts:      n.rollouts,
-		Ready:         n.ready,
+		Faults:        n.ready,
 		Reload:        n.reload,
 		ForceReload:   func(ctx context.Context) error { return n.reloadAll(ctx, true) },
 		Metrics:       func(w io.Writer, accept string) (string, error) { return n.metrics.write(w, accept) },

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -173,8 +174,11 @@ func (c *Chain) Status() (list []registry.PluginStatus) {
 	return list
 }
 
-// Degraded returns a line for each filter whose breaker is open.
-func (c *Chain) Degraded() (lines []string) {
+// Degraded returns the texts of [Chain.Faults].
+func (c *Chain) Degraded() (lines []string) { return fault.Texts(c.Faults()) }
+
+// Faults returns one for each filter whose breaker is open.
+func (c *Chain) Faults() (list []registry.Fault) {
 	const mostNamed = 3
 	for _, f := range *c.runs.Load() {
 		g := f.current.Load()
@@ -189,9 +193,9 @@ func (c *Chain) Degraded() (lines []string) {
 		if len(names) > mostNamed {
 			services += fmt.Sprintf(" and %d more", len(names)-mostNamed)
 		}
-		lines = append(lines, fmt.Sprintf("filter %s: its breaker is open for %s, so answers are %s", f.name, services, g.answers()))
+		list = append(list, fault.New(fault.FilterFailing, f.name, "filter %s: its breaker is open for %s, so answers are %s", f.name, services, g.answers()))
 	}
-	return lines
+	return list
 }
 
 // CleanUp lets one instance of each filter clean up.

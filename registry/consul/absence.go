@@ -12,16 +12,17 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // The reasons why an empty answer is not believed.
 var (
-	errFiltered = errors.New("the answer was emptied by Consul's ACLs: use a token with service:read and node:read")
-	errHidden   = errors.New("the service is listed, but its instances are hidden: use a token with node:read")
+	errFiltered = fault.Mark(fault.Credential, errors.New("the answer was emptied by Consul's ACLs: use a token with service:read and node:read"))
+	errHidden   = fault.Mark(fault.Credential, errors.New("the service is listed, but its instances are hidden: use a token with node:read"))
 	errNames    = fmt.Errorf("services %w: Consul's ACLs shortened the list", registry.ErrWithheld)
 	errStale    = errors.New("a cache in between has only a stale answer without instances")
-	errNothing  = errors.New("no service is listed, not even Consul's own: use a token with service:read and node:read")
+	errNothing  = fault.Mark(fault.Credential, errors.New("no service is listed, not even Consul's own: use a token with service:read and node:read"))
 )
 
 // settle makes a record of the answer to r, or returns nil if there is no such

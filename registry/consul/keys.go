@@ -8,11 +8,11 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"strings"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/model/consulkv"
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -171,7 +171,7 @@ func (k *Keys) ofPrefix(r read, err error) error {
 	case !ok:
 	case up.Status == http.StatusForbidden:
 		return k.unreadable(r, up.Status, fmt.Errorf(`%w; the token needs key_prefix with the policy "read" for the whole prefix, or "list" if Consul has acl.enable_key_list_policy`, up.Err))
-	case strings.Contains(up.Error(), "larger than the cap"):
+	case fault.CauseOf(up) == fault.TooLarge:
 		return k.unreadable(r, http.StatusRequestEntityTooLarge, fmt.Errorf("%w; name longer prefixes in kv", up.Err))
 	}
 	return err

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/status"
 
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -183,9 +184,9 @@ func (c *client) upstream(ctx context.Context, conn *clientv3.Client, err error,
 	case errors.Is(known, rpctypes.ErrCompacted):
 		up.Err = errAgain
 	case errors.Is(known, rpctypes.ErrUserEmpty):
-		up.Err = errors.New("etcd asks who this is: username and password expected")
+		up.Err = fault.Mark(fault.Credential, errors.New("etcd asks who this is: username and password expected"))
 	case errors.Is(known, rpctypes.ErrAuthFailed), errors.Is(known, rpctypes.ErrInvalidAuthToken):
-		up.Err = fmt.Errorf("etcd refuses the user %q or the password", c.options.Username)
+		up.Err = fault.Mark(fault.Credential, fmt.Errorf("etcd refuses the user %q or the password", c.options.Username))
 		c.forget(conn)
 	}
 	return up
@@ -194,8 +195,8 @@ func (c *client) upstream(ctx context.Context, conn *clientv3.Client, err error,
 // denied is the error of a user who may not read some keys. Etcd has answered,
 // and may allow others.
 func (c *client) denied(prefix []byte) error {
-	return &registry.UpstreamError{Registry: c.options.Name, NameOnly: true, Err: fmt.Errorf(
-		"the user %q may not read all keys that begin with %q: grant a role of this user the right to read this prefix", c.options.Username, prefix)}
+	return &registry.UpstreamError{Registry: c.options.Name, NameOnly: true, Err: fault.Mark(fault.Credential, fmt.Errorf(
+		"the user %q may not read all keys that begin with %q: grant a role of this user the right to read this prefix", c.options.Username, prefix))}
 }
 
 // said returns what went wrong, without what gRPC writes around it.

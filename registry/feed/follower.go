@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/duty"
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -229,6 +230,25 @@ func (f *Follower) note(change func()) {
 func (f *Follower) Status() registry.FeedStatus {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	return f.statusLocked()
+}
+
+// Faults returns what is wrong with the feed.
+func (f *Follower) Faults() []registry.Fault {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	s := f.statusLocked()
+	if s.LastError == "" {
+		return nil
+	}
+	why := fault.Reason{Text: s.LastError}
+	if f.leading { // otherwise the node that reads the feed has the error
+		why.Cause = fault.CauseOf(cmp.Or(f.err, f.trouble))
+	}
+	return []registry.Fault{fault.OfFeed(s.Name, s.State == "down", why)}
+}
+
+func (f *Follower) statusLocked() registry.FeedStatus {
 	s := registry.FeedStatus{Name: f.o.Name, State: "standby", DelayMS: f.delay.Milliseconds(),
 		Changes: f.changes.Load(), Skipped: f.skipped.Load(), Lost: f.lost.Load(), LastName: f.last}
 	if !f.heard.IsZero() {

@@ -16,6 +16,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -122,7 +123,7 @@ func (c *Client) reason(body []byte) string {
 // body reads the whole body, decompressed.
 func (c *Client) body(res *http.Response) ([]byte, error) {
 	limit := c.options.MaxBytes
-	tooLarge := fmt.Errorf("larger than the cap of %s", registry.Size(limit))
+	tooLarge := fault.Mark(fault.TooLarge, fmt.Errorf("larger than the cap of %s", registry.Size(limit)))
 	if enc := res.Header.Get("Content-Encoding"); enc != "" && enc != "identity" {
 		return nil, fmt.Errorf("content encoding %q: only gzip was asked for", excerpt([]byte(enc)))
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/redis/rueidis"
 
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -38,6 +39,9 @@ func explain(err error) error {
 	said, ok := errors.AsType[*rueidis.RedisError](err)
 	if !ok {
 		return err
+	}
+	if begins(err, "NOAUTH", "WRONGPASS", "NOPERM") {
+		err = fault.Mark(fault.Credential, err)
 	}
 	text := strings.ReplaceAll(said.Error(), "`", "'") // Redis 6 quotes the command so
 	for _, h := range hints {

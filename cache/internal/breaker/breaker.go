@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -71,7 +72,7 @@ type Breaker struct {
 	probeDeadline time.Duration // until when the result of a probe is awaited; 0: none is under way
 	lastSuccess   time.Duration
 	contact       contact
-	lastError     string
+	lastError     fault.Reason
 	streak        Streak
 }
 
@@ -278,7 +279,7 @@ func (b *Breaker) succeeded(now time.Duration, name string, heard time.Duration)
 
 func (b *Breaker) failed(now time.Duration, name string, err *registry.UpstreamError) {
 	b.mu.Lock()
-	b.lastError = outbound.Describe(err)
+	b.lastError = fault.Reason{Cause: fault.CauseOf(err), Text: outbound.Describe(err)}
 	b.countLocked(now, name, err)
 	if !IsNameError(err) {
 		b.contact.missed, b.contact.broken = now, true
@@ -351,7 +352,7 @@ func (b *Breaker) CountFailure(err *registry.UpstreamError) {
 	b.failures.Add(1)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.lastError = outbound.Describe(err)
+	b.lastError = fault.Reason{Cause: fault.CauseOf(err), Text: outbound.Describe(err)}
 }
 
 // ExcuseFailures makes [Status.Down] disregard that the calls so far have failed.
@@ -361,7 +362,7 @@ func (b *Breaker) ExcuseFailures() { b.excused.Store(b.failures.Load()) }
 func (b *Breaker) Status() Status {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	s := Status{State: Closed, LastSuccess: b.lastSuccess, LastError: b.lastError,
+	s := Status{State: Closed, LastSuccess: b.lastSuccess, LastError: b.lastError.Text, LastCause: b.lastError.Cause,
 		LastHeard: b.contact.heard, Unheard: b.contact.broken,
 		Calls: b.calls.Load(), Failures: b.failures.Load(), Streak: b.streak, excused: b.excused.Load()}
 	if b.open.Load() {
@@ -391,6 +392,7 @@ type Status struct {
 	Unheard         bool          // a call has not reached the registry since then
 	NextProbe       time.Duration // 0 if the breaker is closed
 	LastError       string        // without secrets
+	LastCause       fault.Cause
 	Calls, Failures uint64
 	Streak          Streak
 	excused         uint64

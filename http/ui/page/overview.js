@@ -4,8 +4,8 @@ import { AbsentNotice } from "./absent.js";
 import { ParentSection } from "./leaves.js";
 import { isMember, isWell, Members } from "./members.js";
 import { Mirrors } from "./mirrors.js";
-import { Outage } from "./outages.js";
-import { Empty, html, Name, Prose, Section, State, Table } from "./parts.js";
+import { Faults, Outage } from "./outages.js";
+import { Empty, html, Name, Section, State, Table } from "./parts.js";
 import { link, state } from "./state.js";
 import { ago, bytes, count, duration, plural } from "./text.js";
 import { Traffic } from "./traffic.js";
@@ -111,12 +111,10 @@ export function Overview() {
   const { status, members, registries, plugins, history } = state;
   if (!status) return null;
   const outages = status.outages ?? [];
-  const explained = new Set([...outages.flatMap((o) => o.reasons), status.unsynced && "unsynced"]);
-  const wrong = status.degraded.filter((why) => !explained.has(why));
   // Each view begins with the outage of a parent.
   return html`
     ${outages.filter((o) => o.of !== "parent").map((o) => html`<${Outage} key="${o.of} ${o.name}" outage=${o} />`)}
-    ${wrong.length > 0 && html`<ul class="degraded" aria-label="What is wrong">${wrong.map((why) => html`<li key=${why}><${Prose} text=${why} /></li>`)}</ul>`}
+    <${Faults} status=${status} />
     ${status.leaves && html`<${AbsentNotice} />`}
     ${history && html`<${Traffic} history=${history} />`}
     ${status.parent ? html`<${ParentSection} parent=${status.parent} />` : members && html`<${Cluster} members=${members} />`}

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/model/fault"
 )
 
 func TestANodeThatWasAwayCatchesUpOnceItMay(t *testing.T) {
@@ -17,7 +19,7 @@ func TestANodeThatWasAwayCatchesUpOnceItMay(t *testing.T) {
 		d.start()
 		c.pass(100 * time.Second)
 		c.run("long v1")
-		if lines := d.member.Degraded(); len(lines) != 1 || !strings.HasSuffix(lines[0], "not granted") {
+		if lines := fault.Texts(d.member.Faults()); len(lines) != 1 || !strings.HasSuffix(lines[0], "not granted") {
 			t.Errorf("degraded: %v", lines)
 		}
 		if v := d.member.Versions(c.t.Context()); len(v) != 3 || v[0].Error != "no connection" || v[1].Runs != "long" || v[2].Error != "not granted" || v[2].Sequence != 2 {
@@ -27,7 +29,7 @@ func TestANodeThatWasAwayCatchesUpOnceItMay(t *testing.T) {
 		d.member.Retry()
 		c.pass(time.Second)
 		c.run("long long")
-		if lines := d.member.Degraded(); len(lines) > 0 {
+		if lines := fault.Texts(d.member.Faults()); len(lines) > 0 {
 			t.Errorf("degraded: %v", lines)
 		}
 	})

@@ -1,10 +1,11 @@
 package rollout
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/model/fault"
 )
 
 // A Lag says that a node must not be ready because of a managed plugin. That is a filter of
@@ -64,8 +65,8 @@ func (m *Member) lagLocked(p Plugin) string {
 	return "this node does not run the deployed version yet"
 }
 
-// Degraded returns a line for each managed plugin that lags, or cannot run the wanted version.
-func (m *Member) Degraded() (lines []string) {
+// Faults returns one for each managed plugin that lags, or cannot run the wanted version.
+func (m *Member) Faults() (list []fault.Fault) {
 	why := map[string]string{}
 	for _, l := range m.Lags() {
 		why[l.Plugin] = l.Reason
@@ -79,7 +80,7 @@ func (m *Member) Degraded() (lines []string) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(why)) {
-		lines = append(lines, fmt.Sprintf("plugin %s: %s", name, why[name]))
+		list = append(list, fault.New(fault.PluginLagging, name, "plugin %s: %s", name, why[name]))
 	}
-	return lines
+	return list
 }

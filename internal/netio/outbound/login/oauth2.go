@@ -13,6 +13,7 @@ import (
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/clientcredentials"
 
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/origin"
 	"github.com/edgecache/edgecache/registry"
@@ -108,10 +109,15 @@ func (OAuth2) refuses(answer *http.Response) bool {
 // the request.
 func refused(status int, code, reason string, sent ...string) error {
 	said := strings.TrimSpace(outbound.Redact(outbound.WithoutEcho(code+" "+reason, sent)))
-	if said == "" {
-		return fmt.Errorf("HTTP status %d", status)
+	err := fmt.Errorf("HTTP status %d", status)
+	if said != "" {
+		err = fmt.Errorf("%w: %.300q", err, said)
 	}
-	return fmt.Errorf("HTTP status %d: %.300q", status, said)
+	cause := fault.Unknown                                                             // advice for any other status would point to the registry, which was not asked
+	if status == http.StatusBadRequest || fault.OfStatus(status) == fault.Credential { // RFC 6749 has 400 for a wrong secret
+		cause = fault.Credential
+	}
+	return fault.Mark(cause, err)
 }
 
 // failedAt names the server of a login by its origin, because the rest of its URL may
