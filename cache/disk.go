@@ -51,10 +51,12 @@ type disk struct {
 	overflowed bool                       // a change has found no room since the queue was last empty
 	writing    map[registry.Key]*write    // the changes that the writer has taken, and not written yet
 	writeOver  chan struct{}              // closed when writing is written; nil: writing is empty
+	writeBegan time.Duration              // when the writer took writing
 	readsByKey map[registry.Key]*diskRead // reads that have begun or wait to begin
 	waiting    []*diskRead                // reads that wait to begin
 	reads      int                        // how many reads are under way
 	lastRead   time.Duration              // when the last read ended, or the first of the present ones began
+	lastTimely time.Duration              // as lastRead, without the reads that took longer than busyTimeout
 	superseded map[registry.Key]struct{}  // keys that changed since the load under way read its page; nil: no load is
 	identified uint32                     // the directory that has the identities of all registries; 0: none
 	known      []string                   // names of the registries of which the disk may have entries

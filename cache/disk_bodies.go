@@ -16,8 +16,10 @@ const (
 	bodiesSoon, bodiesLatest = time.Second, time.Minute
 	bodiesRest               = 100
 
-	// bodiesMemory and a quarter of Options.Memory are the budget of the bodies that arrive or are being sent.
+	// bodiesMemory and a quarter of Options.Memory are the budget of the bodies that arrive, are being sent, or wait for the disk.
 	bodiesMemory = 32 << 20
+	// A batch that takes longer than writeHangs shows that files would hang, too.
+	writeHangs = 2 * time.Second
 )
 
 // A sharer is a [Store] whose limit also covers the files of bodies.
@@ -32,7 +34,7 @@ func newBodies(o *Options, d *disk, lost func(key registry.Key, id string)) *bod
 	if d == nil {
 		return bodies.New(with)
 	}
-	with.Dir = o.BodyDir
+	with.Dir, with.Queued = o.BodyDir, d.queuedBytes
 	shared, shares := o.Store.(sharer)
 	if shares {
 		with.Room = shared.Room
@@ -45,6 +47,16 @@ func newBodies(o *Options, d *disk, lost func(key registry.Key, id string)) *bod
 		shared.ShareWith(func() int64 { return store.Stats().Bytes })
 	}
 	return store
+}
+
+// queuedBytes is [bodies.Options.Queued]. The queue of a disk that hangs must not drive downloads into files.
+func (d *disk) queuedBytes() int64 {
+	d.order.Lock()
+	defer d.order.Unlock()
+	if d.writeOver != nil && d.now()-d.writeBegan > writeHangs {
+		return 0
+	}
+	return int64(d.bytes)
 }
 
 // sweepBodies keeps the files of bodies within their room, and deletes those that no entry needs.

@@ -20,7 +20,10 @@ const (
 	maxWaiting = 4096
 	readHangs  = 100 * time.Millisecond
 	// maxResponseReads of those reads may be of a mirror. Each may need several copies of a body of 2 MiB.
-	maxResponseReads = 12
+	maxResponseReads = 6
+	// A response costs the origin a download, so its lookup waits for a busy disk: for up to
+	// busyTimeout, as long as some read ends within each busyGap.
+	busyTimeout, busyGap = 5 * time.Second, 500 * time.Millisecond
 )
 
 // A diskRead is one read of one key from disk, shared by all callers. Its
@@ -35,9 +38,10 @@ type diskRead struct {
 	packed    *packedRead // takes the place of the disk; nil: nothing does
 	unpacking sync.Once   // the first caller does that itself, since it cannot hang
 
-	// The order lock protects these two.
-	superseded bool        // a newer answer came before the read ended
-	withdrawn  *withdrawal // that answer has no record to take the place of the stored one; nil: there was no such answer
+	// The order lock protects these three.
+	until      time.Duration // the cache time until which a caller may wait
+	superseded bool          // a newer answer came before the read ended
+	withdrawn  *withdrawal   // that answer has no record to take the place of the stored one; nil: there was no such answer
 
 	// These are set before done is closed.
 	entry  *entry // what is known of the key; nil: nothing, and answer tells why
@@ -56,12 +60,12 @@ const (
 // lookup returns an entry for a key of which memory knows nothing. It reads the
 // entry from disk and puts it into memory, or finds the one that came into
 // memory meanwhile. It waits until the given cache time. If patient is not set,
-// it also gives up diskPatience after the read began.
+// it also gives up when impatientAt says so.
 func (d *disk) lookup(ctx context.Context, u *upstream, name string, patient bool, until time.Duration) (*entry, diskAnswer) {
 	if d == nil {
 		return nil, diskUnasked
 	}
-	r, e, answer := d.joinRead(registry.Key{Registry: u.Name, Name: name})
+	r, e, answer := d.joinRead(registry.Key{Registry: u.Name, Name: name}, until)
 	if r == nil {
 		return e, answer
 	}
@@ -69,21 +73,37 @@ func (d *disk) lookup(ctx context.Context, u *upstream, name string, patient boo
 		r.unpacking.Do(func() { d.unpack(r) })
 		return r.entry, r.answer
 	}
-	if !patient {
-		until = min(until, r.started+diskPatience)
+	deadline := func() time.Duration {
+		if patient {
+			return until
+		}
+		return min(until, d.impatientAt(u, r))
 	}
-	if !d.awaitDone(ctx, r.done, until) {
-		d.stats.skipped.Add(1)
-		return nil, diskLate
+	for !d.awaitDone(ctx, r.done, deadline()) {
+		if d.now() >= deadline() || ctx.Err() != nil || d.ctx.Err() != nil {
+			d.stats.skipped.Add(1)
+			return nil, diskLate
+		}
 	}
 	return r.entry, r.answer
+}
+
+// impatientAt returns the cache time at which a lookup that waits for a read had better ask the registry.
+func (d *disk) impatientAt(u *upstream, r *diskRead) time.Duration {
+	if u.Kind != registry.KindResponse {
+		return r.started + diskPatience
+	}
+	d.order.Lock()
+	defer d.order.Unlock()
+	busyUntil := min(d.lastTimely+busyGap, r.started+min(busyTimeout, u.Timeout/4))
+	return max(r.started+diskPatience, busyUntil)
 }
 
 // joinRead joins the read of a key, or starts one. If no read is needed or
 // possible, it returns a nil diskRead. Then it returns the entry that is
 // already known, or the reason why there is none. An entry that waits to be
 // written goes back into memory.
-func (d *disk) joinRead(key registry.Key) (*diskRead, *entry, diskAnswer) {
+func (d *disk) joinRead(key registry.Key, until time.Duration) (*diskRead, *entry, diskAnswer) {
 	d.order.Lock()
 	defer d.order.Unlock()
 	if held := d.mem.peek(key); held != nil && (held.known() || held.searched) {
@@ -93,6 +113,7 @@ func (d *disk) joinRead(key registry.Key) (*diskRead, *entry, diskAnswer) {
 		return nil, held, diskUnasked
 	}
 	if r := d.readsByKey[key]; r != nil {
+		r.until = max(r.until, until)
 		return r, nil, diskUnasked
 	}
 	if f := d.flights[key]; f != nil && f.disk == diskNothing {
@@ -110,21 +131,21 @@ func (d *disk) joinRead(key registry.Key) (*diskRead, *entry, diskAnswer) {
 		d.readsByKey[key] = r
 		return r, nil, diskUnasked
 	}
-	r, answer := d.beginReadLocked(key)
+	r, answer := d.beginReadLocked(key, until)
 	return r, nil, answer
 }
 
 // beginReadLocked starts the read of a key, or returns why it cannot.
-func (d *disk) beginReadLocked(key registry.Key) (*diskRead, diskAnswer) {
+func (d *disk) beginReadLocked(key registry.Key, until time.Duration) (*diskRead, diskAnswer) {
 	if !d.open || d.store.Directory() == 0 {
 		return nil, diskUnasked
 	}
-	r := &diskRead{key: key, asOf: d.marks.knownUpToLocked(d.gens.Position()), started: d.now(), done: make(chan struct{})}
+	r := &diskRead{key: key, asOf: d.marks.knownUpToLocked(d.gens.Position()), started: d.now(), until: until, done: make(chan struct{})}
 	hangs := r.started-d.lastRead >= readHangs && !d.isMirror(key.Registry) // a busy node needs that long for a body
 	switch {
 	case d.reads < maxReads:
 		if d.reads++; d.reads == 1 {
-			d.lastRead = r.started
+			d.lastRead, d.lastTimely = r.started, r.started
 		}
 		d.readers.Go(func() { d.readAll(r) })
 	case len(d.waiting) < maxWaiting && !hangs:
@@ -141,9 +162,12 @@ func (d *disk) beginReadLocked(key registry.Key) (*diskRead, diskAnswer) {
 func (d *disk) readAll(r *diskRead) {
 	for r != nil {
 		d.read(r)
-		r = nil
 		d.order.Lock()
 		d.lastRead = d.now()
+		if d.lastRead-r.started <= busyTimeout {
+			d.lastTimely = d.lastRead
+		}
+		r = nil
 		if len(d.waiting) > 0 && d.open {
 			r, d.waiting = d.waiting[0], d.waiting[1:]
 		} else {
@@ -158,6 +182,9 @@ func (d *disk) read(r *diskRead) {
 	if u := d.ups.Load().byName[r.key.Registry]; u != nil && u.Kind == registry.KindResponse {
 		d.responseReads <- struct{}{}
 		defer func() { <-d.responseReads }()
+		if d.dropAbandoned(r) {
+			return
+		}
 	}
 	directory := d.store.Directory()
 	s, err := d.store.Get(r.key)
@@ -175,7 +202,21 @@ func (d *disk) read(r *diskRead) {
 	close(r.done)
 }
 
-// unpack does the same with what an earlier read has brought.
+// dropAbandoned ends a read whose callers have left while it waited for its turn, and reports whether
+// it did. In a burst, such reads would hold up those for which clients wait.
+func (d *disk) dropAbandoned(r *diskRead) bool {
+	d.order.Lock()
+	defer d.order.Unlock()
+	if d.now() <= r.until+diskPatience || r.withdrawn != nil {
+		return false
+	}
+	delete(d.readsByKey, r.key)
+	r.answer = diskLate
+	close(r.done)
+	return true
+}
+
+// unpack is read for what an earlier read has brought.
 func (d *disk) unpack(r *diskRead) {
 	s, err := r.packed.unpack()
 	d.finishRead(r, r.packed.directory, s, nil, err)
@@ -289,10 +330,10 @@ func (d *disk) putInMemoryLocked(u *upstream, held *entry, s *registry.Stored, m
 		directory = 0
 	}
 	receipt, newest := d.mem.receiptLocked(n.key, n.rec, n.asOf)
-	if !newest && n.index <= d.mem.unsaved.Load() {
+	if !newest && n.index <= d.mem.unsaved.Load() && u.Kind != registry.KindResponse {
 		// A newer record may have been served, and lost before it was written.
 		// The index that clients see must not fall, so this record gets a new
-		// one.
+		// one. A mirror's clients see no index, and each body would be written again.
 		n.index = d.clock.Next(n.rec.Hash())
 		n.rec, directory = n.rec.WithIndex(n.index), 0
 	}

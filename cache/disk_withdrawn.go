@@ -51,7 +51,7 @@ func (d *disk) withdrawLocked(k registry.Key, w *withdrawal) {
 	}
 	r := d.readsByKey[k]
 	if r == nil {
-		r, _ = d.beginReadLocked(k)
+		r, _ = d.beginReadLocked(k, forever)
 	}
 	if r != nil {
 		r.superseded, r.withdrawn = true, w

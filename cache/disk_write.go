@@ -146,11 +146,14 @@ func (d *disk) takeBatch(directory uint32) (b *batch, more bool) {
 	d.order.Lock()
 	defer d.order.Unlock()
 	if len(d.queue) > 0 {
-		d.writeOver = make(chan struct{})
+		d.writeOver, d.writeBegan = make(chan struct{}), d.now()
 	}
 	at := d.moment()
 	n, size, most := 0, uint64(0), d.batchLimit()
-	for n < len(d.queue) && n < batchKeys && size < most {
+	for n < len(d.queue) && n < batchKeys {
+		if n > 0 && size+d.queue[n].bytes > most {
+			break // the store would keep so large a batch in memory, beside its memtables
+		}
 		size += d.queue[n].bytes
 		n++
 	}

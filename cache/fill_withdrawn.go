@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -27,10 +26,11 @@ func (fs *mirrors) heedWithdrawal(ctx context.Context, f *flight, h holding, r *
 	if !mirror.Withdraws(rec) {
 		return asOf
 	}
+	name := f.key.Name // w may outlive the flight by far, and must not keep its response
 	bare, doubtful := mirror.WithoutHarmless(u.ctx, ctx, f.key.Name)
 	w := &withdrawing{mirrors: fs, up: u, key: f.key, asked: r.asked, ends: mirror.Ends(rec), variants: fs.variantsOf(ctx, u, f.key.Name),
-		judged:  map[registry.Key]bool{},
-		general: sync.OnceValue(func() bool { return !doubtful || fs.refusesEverybody(bare, u, f.key.Name, nil) })}
+		spared:  map[registry.Key]bool{},
+		general: sync.OnceValue(func() bool { return !doubtful || fs.refusesEverybody(bare, u, name, nil) })}
 	held, personal := fs.heldRecord(ctx, f, h), u.personal(f.key.Name)
 	if r.forOneClient = mirror.Spares(rec, held); r.forOneClient {
 		return asOf
@@ -47,16 +47,16 @@ func (fs *mirrors) heedWithdrawal(ctx context.Context, f *flight, h holding, r *
 	if names == nil {
 		return asOf
 	}
-	isNews := held == nil || !mirror.Withdraws(held)
+	w.isNews = held == nil || !mirror.Withdraws(held)
 	fs.spawn(func() {
-		if isNews {
-			w.purgeVariants(context.WithoutCancel(ctx))
+		description := names.Describe(ctx, f.key.Name)
+		if w.isNews {
+			w.purgeVariants()
+			description = w.variants.request.WithVariants(description)
 		}
 		if fs.opts.Cluster != nil && !personal {
-			w.purgePeers(names.Describe(ctx, f.key.Name))
-		}
-		for w.variants.cutShort && w.now() < w.asked+u.Timeout && retry.Sleep(w.ctx, lastAskAgain) == nil {
-			w.purgeVariants(context.WithoutCancel(ctx))
+			w.question = registry.Ask{Key: w.key, Source: u.fingerprint, Younger: -1, Any: true, Withdrawn: true, Headers: description}
+			w.askMembers()
 		}
 	})
 	return asOf
@@ -89,15 +89,18 @@ func (fs *mirrors) refusesEverybody(bare context.Context, u *upstream, name stri
 // A withdrawing is the work on one response that withdraws.
 type withdrawing struct {
 	*mirrors
-	up      *upstream
-	key     registry.Key
-	asked   time.Duration               // the cache time of the request; later copies stay
-	ends    func(*registry.Record) bool // see [mirror.Ends]
-	general func() bool                 // the refusal is not only that of one client; this may ask the origin
-	purged  []registry.Selector
-
+	up       *upstream
+	key      registry.Key
+	asked    time.Duration               // the cache time of the request; later copies stay
+	ends     func(*registry.Record) bool // see [mirror.Ends]
+	general  func() bool                 // the refusal is not only that of one client; this may ask the origin
+	isNews   bool                        // this node had not seen the refusal before
 	variants *variants
-	judged   map[registry.Key]bool
+	question registry.Ask // for the other members
+
+	mu     sync.Mutex // protects the fields below once the members are asked
+	purged []registry.Selector
+	spared map[registry.Key]bool // copies that the origin still gives
 }
 
 // counts reports whether the refusal concerns a copy that was made for an equal request.
@@ -105,42 +108,43 @@ func (w *withdrawing) counts(rec *registry.Record) bool {
 	return w.up.personal(w.key.Name) || w.variants.request.Selects(rec) || w.general()
 }
 
-// purgeVariants invalidates the older copies that the request would get in an outage, here and on
-// the peers. Each peer names only its newest, so it asks until none is left.
-func (w *withdrawing) purgeVariants(ctx context.Context) {
-	vs, judged := w.variants, w.judged
-	vs.found = nil
+// purgeVariants invalidates this node's older copies that the request would get in an outage.
+func (w *withdrawing) purgeVariants() {
+	vs := w.variants
 	vs.searchDisk(w.ctx, w.now()+w.up.silencePatience())
 	vs.searchMemory()
-	for range mostShown {
-		vs.searchPeers(ctx, -1)
-		var ended []registry.Selector
-		for _, v := range vs.found {
-			s := mirror.Withdrawn(v.rec.Key)
-			done := judged[v.rec.Key] || slices.Contains(w.purged, s) || slices.Contains(ended, s)
-			replaced := v.entry != nil && v.entry.key == w.key
-			if done || replaced || v.confirmed > w.asked {
-				continue
-			}
-			if judged[v.rec.Key] = true; w.ends(v.rec) && w.refuses(v) {
-				ended = append(ended, s)
-			}
+	for _, v := range vs.found {
+		if v.entry.key != w.key && v.confirmed <= w.asked {
+			w.judge(v.rec, mirror.Withdrawn(v.rec.Key))
 		}
-		if len(ended) == 0 {
-			return
-		}
-		w.purge(ended...)
-		vs.found = nil
 	}
+	vs.found = nil
 }
 
-// refuses asks the origin about a variant for another Accept, because it may only lack this client's format.
-func (w *withdrawing) refuses(v variant) bool {
-	if v.fit == mirror.FitExactly {
-		return w.counts(v.rec)
+// judge purges a selector if the withdrawal ends an older copy, and reports whether the selector is purged.
+func (w *withdrawing) judge(rec *registry.Record, s registry.Selector) bool {
+	if slices.Contains(w.purged, s) {
+		return true
 	}
-	bare, name := w.variants.request.Respelled(w.up.ctx, v.rec.Key.Name)
-	return w.refusesEverybody(bare, w.up, name, v.rec)
+	if w.spared[rec.Key] || !w.ends(rec) || w.variants.request.IsForOtherTenant(rec) {
+		return false
+	}
+	if !w.refuses(rec) {
+		w.spared[rec.Key] = true
+		return false
+	}
+	w.purge(s)
+	return true
+}
+
+// refuses asks the origin about a copy for another Accept, because it may only lack this client's format.
+func (w *withdrawing) refuses(rec *registry.Record) bool {
+	spelling, differs := w.variants.request.OtherAccept(rec.Key.Name)
+	if !differs {
+		return w.counts(rec)
+	}
+	bare, name := w.variants.request.Respelled(w.up.ctx, spelling)
+	return w.refusesEverybody(bare, w.up, name, rec)
 }
 
 // purgeOwn invalidates what the withdrawal covers by this node's name. asOf and tags are those
@@ -156,49 +160,9 @@ func (w *withdrawing) purgeOwn(tags []string, asOf registry.Position) registry.P
 	return asOf
 }
 
-// purgePeers invalidates the older copies that peers have for a request. It asks again while a
-// peer is slow, or has an earlier fetch under way that may yet bring one.
-func (w *withdrawing) purgePeers(description string) {
-	a := registry.Ask{Key: w.key, Source: w.up.fingerprint, Younger: -1, Any: true, Withdrawn: true, Headers: description}
-	for pause := firstAskAgain; ; pause = min(2*pause, lastAskAgain) {
-		ended, again := w.askPeers(a)
-		if len(ended) > 0 {
-			if !w.general() {
-				return
-			}
-			w.purge(ended...)
-		}
-		if !again || retry.Sleep(w.ctx, pause) != nil {
-			return
-		}
-	}
-}
-
-// askPeers returns what is left to purge, and whether a further question may add to that.
-func (w *withdrawing) askPeers(a registry.Ask) (ended []registry.Selector, again bool) {
-	ctx, cancel := context.WithTimeout(w.ctx, w.up.silencePatience())
-	defer cancel()
-	for _, cp := range w.opts.Cluster.Copies(ctx, a) {
-		s := mirror.Withdrawn(w.key)
-		if s.ByKey() {
-			s.Key.Name = cp.Key.Name
-		}
-		later := w.now()-cp.CurrentAge() > w.asked
-		switch {
-		case later, slices.Contains(w.purged, s), slices.Contains(ended, s):
-		case cp.Record == nil:
-			again = true
-		case w.ends(cp.Record) && !w.variants.request.IsForOtherTenant(cp.Record):
-			ended = append(ended, s)
-		}
-	}
-	unanswered := ctx.Err() != nil && w.now() < w.asked+w.up.Timeout
-	return ended, again || unanswered
-}
-
-func (w *withdrawing) purge(selectors ...registry.Selector) registry.Position {
-	w.purged = append(w.purged, selectors...)
-	position, err := w.invalidate(w.ctx, &registry.Invalidation{Mode: registry.ModeHard, Selectors: selectors, By: "a withdrawal by the origin"})
+func (w *withdrawing) purge(s registry.Selector) registry.Position {
+	w.purged = append(w.purged, s)
+	position, err := w.invalidate(w.ctx, &registry.Invalidation{Mode: registry.ModeHard, Selectors: []registry.Selector{s}, By: "a withdrawal by the origin"})
 	if err != nil {
 		w.opts.Logger.Warn("a withdrawn response may come back after a restart", "registry", w.key.Registry, "err", err)
 	}

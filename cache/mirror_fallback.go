@@ -40,7 +40,11 @@ func (l *httpLookup) copies(ctx context.Context) []variant {
 	if own := vs.ranked(); len(own) > 0 && own[0].fit == mirror.FitExactly {
 		younger = l.now() - own[0].confirmed
 	}
-	vs.searchPeers(ctx, younger)
+	var fetched <-chan struct{}
+	if l.flight != nil && !l.flight.ended() {
+		fetched = l.flight.done
+	}
+	vs.searchPeers(ctx, younger, fetched)
 	l.compared = l.u.policy.Recheck.Max
 	if vs.cutShort {
 		l.compared = l.u.policy.Recheck.Min

@@ -13,13 +13,13 @@ import (
 // hangs costs no more.
 const betterCopyWithin = 300 * time.Millisecond
 
-// variantTimeout bounds the time for asking all peers for a response, which may be a large record
-// that only a peer's disk has.
+// variantTimeout is how long such a search waits for a copy that a peer has announced. That may be a
+// large record which only its disk has.
 const variantTimeout = time.Second
 
 // searchPeers asks each peer for its newest variant, if that is younger than the given age. A
-// negative age allows any.
-func (vs *variants) searchPeers(ctx context.Context, younger time.Duration) {
+// negative age allows any. The search ends early when needless is closed.
+func (vs *variants) searchPeers(ctx context.Context, younger time.Duration, needless <-chan struct{}) {
 	u := vs.up
 	if vs.peers.alone {
 		return
@@ -28,13 +28,21 @@ func (vs *variants) searchPeers(ctx context.Context, younger time.Duration) {
 		return
 	}
 	a := registry.Ask{Key: vs.key, Source: u.fingerprint, Younger: younger, Any: true, Headers: mirror.Relayed(ctx, vs.key.Name)}
+	client := ctx
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), u.Timeout+maxLookup)
+	defer cancel()
+	go func() {
+		select {
+		case <-needless:
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
 	patience := betterCopyWithin
 	if len(vs.found) == 0 {
-		defer vs.awaitTurn(ctx)()
-		patience = variantTimeout
+		defer vs.awaitTurn(client, needless)()
+		patience = min(promisedWithin, max(u.Timeout, variantTimeout))
 	}
-	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	defer cancel()
 	enough := time.AfterFunc(patience, cancel)
 	defer enough.Stop()
 	ask := func() {
@@ -43,7 +51,6 @@ func (vs *variants) searchPeers(ctx context.Context, younger time.Duration) {
 			case isComing && len(vs.found) > 0:
 				enough.Reset(variantTimeout)
 			case isComing:
-				vs.promisedAt.Store(int64(vs.now()))
 				enough.Reset(promisedWithin)
 			case vs.addCopy(cp, asOf):
 				vs.borrowedAt.Store(int64(vs.now()))
@@ -63,20 +70,22 @@ func (vs *variants) searchPeers(ctx context.Context, younger time.Duration) {
 // copies would come too late, or leave a peer's memory before they are sent.
 const mostBorrowing = 8
 
-// promisedWithin is how long a request without a copy waits for a peer that says it is at work.
+// promisedWithin is how long a request without a copy waits for a peer's next word.
 const promisedWithin = 2 * mirror.LeastPatience
 
-// awaitTurn waits only while peers deliver or are at work, so that one that hangs causes no queue.
-func (vs *variants) awaitTurn(ctx context.Context) (done func()) {
+// awaitTurn waits only while peers deliver, so that one that hangs causes no long queue.
+func (vs *variants) awaitTurn(ctx context.Context, needless <-chan struct{}) (done func()) {
 	for began := vs.now(); ctx.Err() == nil; {
 		select {
 		case vs.borrowing <- struct{}{}:
 			return func() { <-vs.borrowing }
 		case <-time.After(variantTimeout):
+		case <-needless:
+			return func() {}
 		case <-ctx.Done():
 		}
-		borrowed, promised := time.Duration(vs.borrowedAt.Load()), time.Duration(vs.promisedAt.Load())
-		if now := vs.now(); now-max(borrowed, min(promised, began)) > promisedWithin || now-began > vs.up.Timeout {
+		now, borrowed := vs.now(), time.Duration(vs.borrowedAt.Load())
+		if now-max(borrowed, began) > promisedWithin || now-began > vs.up.Timeout {
 			break
 		}
 	}
@@ -119,10 +128,8 @@ func (vs *variants) eachCopy(ctx context.Context, a registry.Ask) iter.Seq2[regi
 type recalled struct {
 	*entry
 	readAt registry.Position
+	askers int
 }
-
-// mostRecalled bounds those entries, which count towards no budget.
-const mostRecalled = 2 * mostBorrowing
 
 // recallVariant reads from the disk what copyOfVariant needs.
 func (ms *mirrors) recallVariant(ctx context.Context, u *upstream, a registry.Ask) {
@@ -133,23 +140,38 @@ func (ms *mirrors) recallVariant(ctx context.Context, u *upstream, a registry.As
 		patience = variantTimeout / 2
 	}
 	vs.searchDisk(ctx, ms.now()+patience)
-	ranked := vs.ranked()
-	ms.order.Lock()
-	defer ms.order.Unlock()
-	if len(ranked) > 0 && len(ms.recalled) < mostRecalled {
-		ms.recalled[a] = recalled{ranked[0].entry, position}
-		time.AfterFunc(promisedWithin, func() { ms.takeRecalled(a) }) // the peer may be gone
+	if ranked := vs.ranked(); len(ranked) > 0 {
+		ms.keepRecalled(ctx, a, ranked[0].entry, position)
 	}
 }
 
-// takeRecalled returns the entry that was read for a question, or nil if memory knows better.
-func (ms *mirrors) takeRecalled(a registry.Ask) *entry {
+// keepRecalled keeps an entry for the answer to a question, until ctx ends.
+func (ms *mirrors) keepRecalled(ctx context.Context, a registry.Ask, e *entry, readAt registry.Position) {
+	ms.order.Lock()
+	defer ms.order.Unlock()
+	ms.recalled[a] = recalled{entry: e, readAt: readAt, askers: ms.recalled[a].askers + 1}
+	context.AfterFunc(ctx, func() {
+		ms.order.Lock()
+		defer ms.order.Unlock()
+		r := ms.recalled[a]
+		r.askers--
+		ms.recalled[a] = r
+		if r.askers == 0 {
+			delete(ms.recalled, a)
+		}
+	})
+}
+
+// recalledFor returns the entry that was read for a question, or the one that memory has instead, or nil.
+func (ms *mirrors) recalledFor(a registry.Ask) *entry {
 	ms.order.Lock()
 	defer ms.order.Unlock()
 	r, ok := ms.recalled[a]
-	delete(ms.recalled, a)
-	if !ok || ms.mem.peek(r.key).known() {
+	if !ok {
 		return nil
+	}
+	if held := ms.mem.peek(r.key); held.known() {
+		return held
 	}
 	r.raise(ms.gens.WorstModeSince(r.key, r.rec.Tags, r.readAt))
 	return r.entry
@@ -158,7 +180,7 @@ func (ms *mirrors) takeRecalled(a registry.Ask) *entry {
 // copyOfVariant returns the best variant in memory for a peer's request that the origin does not answer.
 func (ms *mirrors) copyOfVariant(u *upstream, a registry.Ask) (cp registry.Copy, ok bool) {
 	vs := ms.variantsOf(mirror.WithRelayed(ms.ctx, a.Name, a.Headers), u, a.Name)
-	vs.add(ms.takeRecalled(a))
+	vs.add(ms.recalledFor(a))
 	vs.searchMemory()
 	ranked := vs.ranked()
 	if len(ranked) == 0 {

@@ -17,9 +17,10 @@ type mirrors struct {
 	shown      shownHeaders
 	invalidate invalidateFunc
 
-	borrowing  chan struct{}             // see mostBorrowing
-	borrowedAt atomic.Int64              // when a peer last sent a variant
-	promisedAt atomic.Int64              // when one last said that it is at work
+	borrowing  chan struct{} // see mostBorrowing
+	borrowedAt atomic.Int64  // when a peer last sent a variant
+
+	unanswered unanswered
 	recalled   map[registry.Ask]recalled // the order lock protects it
 }
 

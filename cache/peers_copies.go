@@ -22,7 +22,7 @@ import (
 // none that may be served.
 func (c *Cache) Copy(a registry.Ask) (cp registry.Copy, ok bool) {
 	if a.Withdrawn {
-		return c.peers.copyOfWithdrawn(a)
+		return c.mirrors.copyOfWithdrawn(a)
 	}
 	u := c.peers.sameRegistry(a)
 	if u == nil {
@@ -72,10 +72,7 @@ func (u *upstream) justSwept(e *entry, v freshness.Verdict) bool {
 // Recall brings the entry of a key from the disk into memory, where [Cache.Copy] finds it.
 func (c *Cache) Recall(ctx context.Context, a registry.Ask) {
 	if a.Withdrawn {
-		u, names := c.peers.namesOfWithdrawn(a)
-		for _, name := range names {
-			c.disk.lookup(ctx, u, name, true, c.now()+u.Timeout)
-		}
+		c.mirrors.recallWithdrawn(ctx, a)
 	} else if u := c.peers.sameRegistry(a); u != nil && a.Negotiates() {
 		c.mirrors.recallVariant(ctx, u, a)
 	} else if u != nil {

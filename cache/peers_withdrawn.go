@@ -1,14 +1,18 @@
 package cache
 
 import (
+	"cmp"
+	"context"
+	"slices"
+
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // namesOfWithdrawn returns this node's names for a request whose withdrawal a peer has seen.
 // Members whose settings differ have different names for one request.
-func (ps *peers) namesOfWithdrawn(a registry.Ask) (*upstream, []string) {
-	u := ps.ups.Load().byName[a.Registry]
+func (ms *mirrors) namesOfWithdrawn(a registry.Ask) (*upstream, []string) {
+	u := ms.ups.Load().byName[a.Registry]
 	if !u.mayHold(a.Name) {
 		return nil, nil
 	}
@@ -19,20 +23,62 @@ func (ps *peers) namesOfWithdrawn(a registry.Ask) (*upstream, []string) {
 	return u, names.NamesOf(a.Name, a.Headers)
 }
 
-// copyOfWithdrawn answers a question with [registry.Ask.Withdrawn].
-func (ps *peers) copyOfWithdrawn(a registry.Ask) (cp registry.Copy, ok bool) {
-	_, names := ps.namesOfWithdrawn(a)
-	ps.order.Lock() // a flight ends and stores its result under this lock, so one of the two shows
-	defer ps.order.Unlock()
+// oldestWithdrawn returns the entry that a peer's withdrawal most surely ends, or nil. That is the
+// oldest one for an equal request, or else for another Accept. Memory is searched, and with fromDisk the disk too.
+func (ms *mirrors) oldestWithdrawn(ctx context.Context, a registry.Ask, fromDisk bool) *entry {
+	u, names := ms.namesOfWithdrawn(a)
+	recalled := ms.recalledFor(a)
+	var found []variant
 	for _, name := range names {
-		key := registry.Key{Registry: a.Registry, Name: name}
-		e := ps.mem.peek(key)
-		if e.record() != nil && !mirror.IsNegative(e.rec) && ps.modeOfLocked(e) < registry.ModeHard {
-			return registry.Copy{Entry: registry.Entry{Key: key, Record: e.rec}, Age: ps.now() - e.confirmedAt()}, true
+		vs := ms.variantsOf(u.naming().WithDescribed(ctx, name, a.Headers), u, name)
+		own := ms.mem.peek(vs.key)
+		if fromDisk {
+			own, _ = ms.disk.lookup(ctx, u, name, true, ms.now()+u.Timeout)
+			vs.searchDisk(ctx, ms.now()+u.Timeout)
 		}
-		if f := ps.flights[key]; f != nil {
-			cp, ok = registry.Copy{Entry: registry.Entry{Key: key}, Age: ps.now() - f.started}, true
+		if !own.known() && recalled != nil && recalled.key == vs.key {
+			own = recalled
+		}
+		vs.add(recalled)
+		vs.searchMemory()
+		found = append(found, vs.found...)
+		if own.record() != nil { // however old it is, since the bound on ages may be raised
+			found = append(found, variant{rec: own.rec, confirmed: own.confirmedAt(), fit: mirror.FitExactly, entry: own})
 		}
 	}
-	return cp, ok
+	ms.order.Lock()
+	defer ms.order.Unlock()
+	found = slices.DeleteFunc(found, func(v variant) bool { return mirror.IsNegative(v.rec) || ms.modeOfLocked(v.entry) == registry.ModeHard })
+	if len(found) == 0 {
+		return nil
+	}
+	return slices.MinFunc(found, func(a, b variant) int {
+		return cmp.Or(cmp.Compare(b.fit, a.fit), cmp.Compare(a.confirmed, b.confirmed))
+	}).entry
+}
+
+// recallWithdrawn reads from the disk what copyOfWithdrawn needs.
+func (ms *mirrors) recallWithdrawn(ctx context.Context, a registry.Ask) {
+	position := ms.position()
+	if e := ms.oldestWithdrawn(ctx, a, true); e != nil {
+		ms.keepRecalled(ctx, a, e, position)
+	}
+}
+
+// copyOfWithdrawn answers a question with [registry.Ask.Withdrawn]. The copy has no body.
+func (ms *mirrors) copyOfWithdrawn(a registry.Ask) (cp registry.Copy, ok bool) {
+	_, names := ms.namesOfWithdrawn(a)
+	ms.order.Lock()
+	for _, name := range names { // before the entries, so that a flight which ends meanwhile shows as one of the two
+		key := registry.Key{Registry: a.Registry, Name: name}
+		if f := ms.flights[key]; f != nil {
+			cp, ok = registry.Copy{Entry: registry.Entry{Key: key}, Age: ms.now() - f.started}, true
+		}
+	}
+	ms.order.Unlock()
+	e := ms.oldestWithdrawn(ms.ctx, a, false)
+	if e == nil {
+		return cp, ok
+	}
+	return registry.Copy{Entry: registry.Entry{Key: e.key, Record: withDocument(e.rec, nil)}, Age: ms.now() - e.confirmedAt()}, true
 }

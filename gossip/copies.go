@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/duty"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -15,8 +16,9 @@ import (
 var acceptWithin = 30 * time.Millisecond
 
 const (
-	askAgainAfter = 5 * time.Millisecond // while a stream is being replaced
-	mostAnswers   = 64                   // to one question; further ones are dropped
+	askAgainAfter = 5 * time.Millisecond  // while a stream is being replaced
+	reconnectPoll = 50 * time.Millisecond // see reconnectTimeout
+	mostAnswers   = 64                    // to one question; further ones are dropped
 )
 
 // sparesNewURLs is the first minor version whose owners leave the first fetch of a mirror's URL to
@@ -55,8 +57,8 @@ func (n *Node) Fetch(ctx context.Context, a registry.Ask) (cp registry.Copy, beg
 // fetchFrom asks once. again says that a stream ended or was not ready yet, so
 // that another try may succeed.
 func (n *Node) fetchFrom(ctx context.Context, of protocol.NodeID, a registry.Ask) (cp registry.Copy, began registry.Position, ok, again bool) {
-	q, done := n.beginAsk(of, a)
-	defer done()
+	q := questionFor(a)
+	defer n.begin(q, of)()
 	accept := time.NewTimer(max(acceptWithin, duty.Leisure(ctx)))
 	defer accept.Stop()
 	late := accept.C
@@ -84,16 +86,15 @@ func (n *Node) fetchFrom(ctx context.Context, of protocol.NodeID, a registry.Ask
 	}
 }
 
-// beginAsk begins a question for the copy of a record.
-func (n *Node) beginAsk(of protocol.NodeID, a registry.Ask) (q *question, done func()) {
-	q = &question{ofAll: a.Any && !a.OwnerOnly, frame: func(number uint64) []byte { return appendAsk(nil, number, a) }}
-	return q, n.begin(q, of)
+// questionFor returns a question for the copy of a record.
+func questionFor(a registry.Ask) *question {
+	return &question{ofAll: a.Any && !a.OwnerOnly, withdrawn: a.Withdrawn, frame: func(number uint64) []byte { return appendAsk(nil, number, a) }}
 }
 
 // begin sends a question. The caller must call done when it no longer waits for
 // answers.
 func (n *Node) begin(q *question, of protocol.NodeID) (done func()) {
-	q.conns, q.answers = map[protocol.Conn]bool{}, make(chan copyAnswer, mostAnswers)
+	q.conns, q.answers = map[protocol.Conn]protocol.NodeID{}, make(chan copyAnswer, mostAnswers)
 	var number uint64 // used by the driver's goroutine only
 	n.onDriver(func(d *driver) { number = d.ask(q, of) })
 	return func() { n.onDriver(func(d *driver) { delete(d.questions.open, number) }) }
@@ -110,24 +111,65 @@ func (n *Node) Copies(ctx context.Context, a registry.Ask) (list []registry.Peer
 }
 
 // EachCopy yields the peers' copies as they come, each with the position that [Node.Fetch] would return.
-// A copy without a key says that a peer has begun to send a long one, or is still looking for it.
+// A copy without a key says that a peer has begun to send a long one, is still looking for it, or will be asked again.
 func (n *Node) EachCopy(ctx context.Context, a registry.Ask) iter.Seq2[registry.Copy, registry.Position] {
 	return func(yield func(registry.Copy, registry.Position) bool) {
-		q, done := n.beginAsk(0, a)
-		defer done()
+		var missed []protocol.NodeID
 		for {
-			select {
-			case answer, open := <-q.answers:
-				if !open || !yield(answer.current(n.now), answer.began) {
-					return
-				}
-			case <-ctx.Done():
+			q := questionFor(a)
+			q.only, q.patient = missed, a.Negotiates() && a.Younger < 0
+			if !n.collect(ctx, q, 0, yield) || len(q.missed) == 0 {
 				return
-			case <-n.ctx.Done():
+			}
+			if q.sent && !yield(registry.Copy{}, 0) {
+				return
+			}
+			missed = q.missed
+			if retry.Sleep(ctx, reconnectPoll) != nil {
 				return
 			}
 		}
 	}
+}
+
+// collect sends a question and yields its answers. It reports whether it has seen their end.
+func (n *Node) collect(ctx context.Context, q *question, of protocol.NodeID, yield func(registry.Copy, registry.Position) bool) bool {
+	defer n.begin(q, of)()
+	for {
+		select {
+		case answer, open := <-q.answers:
+			if !open || !yield(answer.current(n.now), answer.began) {
+				return !open
+			}
+		case <-ctx.Done():
+			return false
+		case <-n.ctx.Done():
+			return false
+		}
+	}
+}
+
+// Others returns the ids of the other members, also of those that are away.
+func (n *Node) Others() (ids []uint64) {
+	for _, m := range n.members.staying() {
+		if m.ID != n.self() {
+			ids = append(ids, uint64(m.ID))
+		}
+	}
+	return ids
+}
+
+// CopiesOf is [Node.Copies] for one member. Unless that has answered, an empty list proves nothing.
+func (n *Node) CopiesOf(ctx context.Context, member uint64, a registry.Ask) (list []registry.PeerCopy, answered bool) {
+	a.OwnerOnly = true
+	q := questionFor(a)
+	ended := n.collect(ctx, q, protocol.NodeID(member), func(cp registry.Copy, _ registry.Position) bool {
+		if cp.Key != (registry.Key{}) {
+			list = append(list, registry.PeerCopy{Name: cp.From, Copy: cp})
+		}
+		return true
+	})
+	return list, ended && q.sent && !q.lost
 }
 
 // Push implements cache.Cluster.

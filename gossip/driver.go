@@ -42,7 +42,7 @@ type driver struct {
 
 func newDriver(n *Node) *driver {
 	return &driver{Node: n, streams: map[protocol.Conn]*transport.Stream{},
-		waiters: waiters{byToken: map[uint64]*waiter{}}, questions: questions{open: map[uint64]*question{}},
+		waiters: waiters{byToken: map[uint64]*waiter{}}, questions: questions{open: map[uint64]*question{}, interrupted: map[protocol.NodeID]time.Time{}},
 		links: map[protocol.Conn]*link{}, announcements: newAnnouncements(), keySharing: keySharing{}}
 }
 

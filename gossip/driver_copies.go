@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
@@ -21,12 +22,19 @@ const (
 	mostQuestions = 16384
 )
 
+// reconnectTimeout is how long patient questions wait for a peer whose stream has ended while it
+// worked on one. A busy peer can be silent for so long that its stream is closed.
+// Tests on busy machines extend it.
+var reconnectTimeout = 10 * time.Second
+
 // questions has this node's questions for copies to its peers, and counts its
 // work on theirs.
 type questions struct {
 	open  map[uint64]*question // by their numbers
 	last  uint64               // the number of the last one
 	fills int                  // how many keys this node is fetching for peers
+
+	interrupted map[protocol.NodeID]time.Time // see reconnectTimeout
 }
 
 // A question is one that not all peers have answered yet.
@@ -35,7 +43,13 @@ type question struct {
 	ofAll bool
 	list  *arrivingList // nil: the question is for a record
 
-	conns   map[protocol.Conn]bool // the streams of peers that have not answered
+	only      []protocol.NodeID // with ofAll, no other peers are asked; nil: all are
+	withdrawn bool              // see [registry.Ask]; a copy that must be ignored counts as lost
+	patient   bool              // a client has no other source for its response
+	missed    []protocol.NodeID // the peers for which a patient question is to be repeated; read this only after answers is closed
+
+	conns   map[protocol.Conn]protocol.NodeID // the streams of peers that have not answered
+	sent    bool                              // to some peer; read this only after answers is closed
 	asked   protocol.Time
 	answers chan copyAnswer // closed when no more answers will come
 	lost    bool            // a stream ended before its answer, or was not ready; read this only after answers is closed
@@ -58,7 +72,7 @@ func (d *driver) ask(q *question, of protocol.NodeID) (number uint64) {
 	if len(d.questions.open) < mostQuestions {
 		for conn, l := range d.links {
 			peer, ready := d.core.Peer(conn)
-			if !q.ofAll && peer != of {
+			if !q.isFor(peer, of) {
 				continue
 			}
 			if !ready {
@@ -67,8 +81,16 @@ func (d *driver) ask(q *question, of protocol.NodeID) (number uint64) {
 			}
 			if len(l.exchange) < mostWaiting {
 				d.sendSoon(l, outgoing{frame: q.frame(number)})
-				q.conns[conn] = true
+				q.conns[conn], q.sent = peer, true
+				delete(d.questions.interrupted, peer)
 			}
+		}
+	}
+	for peer, at := range d.questions.interrupted {
+		if time.Since(at) > reconnectTimeout {
+			delete(d.questions.interrupted, peer)
+		} else if q.patient && q.isFor(peer, of) {
+			q.missed = append(q.missed, peer)
 		}
 	}
 	if len(q.conns) == 0 {
@@ -79,9 +101,16 @@ func (d *driver) ask(q *question, of protocol.NodeID) (number uint64) {
 	return number
 }
 
+func (q *question) isFor(peer, of protocol.NodeID) bool {
+	if q.ofAll {
+		return q.only == nil || slices.Contains(q.only, peer)
+	}
+	return peer == of
+}
+
 // pass passes on a peer's answer to a question.
 func (all *questions) pass(number uint64, conn protocol.Conn, answer copyAnswer) {
-	if q := all.open[number]; q != nil && q.conns[conn] {
+	if q := all.open[number]; q != nil && q.conns[conn] != 0 {
 		select {
 		case q.answers <- answer:
 		default: // the queue is full, so the caller has enough answers
@@ -92,7 +121,7 @@ func (all *questions) pass(number uint64, conn protocol.Conn, answer copyAnswer)
 // answered notes that no further answer to a question will come on a stream.
 func (all *questions) answered(number uint64, conn protocol.Conn) {
 	q := all.open[number]
-	if q == nil || !q.conns[conn] {
+	if q == nil || q.conns[conn] == 0 {
 		return
 	}
 	if delete(q.conns, conn); len(q.conns) == 0 {
@@ -104,12 +133,17 @@ func (all *questions) answered(number uint64, conn protocol.Conn) {
 // streamEnded gives up the questions that were asked on a stream.
 func (all *questions) streamEnded(conn protocol.Conn) {
 	for number, q := range all.open {
-		q.lost = q.lost || q.conns[conn]
+		peer, asked := q.conns[conn]
+		q.lost = q.lost || asked
+		if asked && q.patient {
+			q.missed = append(q.missed, peer)
+			all.interrupted[peer] = time.Now()
+		}
 		all.answered(number, conn)
 	}
 }
 
-// recalling is a [Local] whose disk has entries that Copy does not see.
+// recalling is a [Local] whose disk has entries that Copy does not see. It sees a recalled one until ctx ends.
 type recalling interface {
 	Recall(ctx context.Context, a registry.Ask)
 }
@@ -121,12 +155,23 @@ func (d *driver) answerPeer(l *link, number uint64, a registry.Ask) {
 	if len(l.exchange) >= mostWaiting {
 		return // the peer reads nothing, and gives up after acceptWithin
 	}
-	disk, recalls := d.local.(recalling)
+	_, recalls := d.local.(recalling)
 	if diskMayHaveNewer := a.Negotiates() && recalls && d.questions.fills < mostFills; !diskMayHaveNewer {
-		if cp, ok := d.local.Copy(a); ok && cp.Suits(a) {
-			d.sendSoon(l, outgoing{kind: kindCopy, number: number, ask: a})
+		cp, ok := d.local.Copy(a)
+		onlyFetches := a.Withdrawn && cp.Record == nil && recalls // the disk may have a copy, too
+		if ok && cp.Suits(a) && !onlyFetches {
+			d.sendSoon(l, outgoing{kind: kindCopy, number: number, ask: a, skipsDisk: a.Withdrawn && recalls})
 			return
 		}
+	}
+	d.answerLater(l, number, a)
+}
+
+// answerLater answers a peer's question after a fetch, or a read from disk.
+func (d *driver) answerLater(l *link, number uint64, a registry.Ask) {
+	disk, recalls := d.local.(recalling)
+	if a.Withdrawn && d.questions.fills >= mostFills {
+		return // the peer asks again, unless it hears that there is no copy
 	}
 	helps := a.Any && recalls || !a.Any && d.Synced()
 	if !helps || d.questions.fills >= mostFills {
@@ -140,7 +185,6 @@ func (d *driver) answerPeer(l *link, number uint64, a registry.Ask) {
 	n := d.Node
 	n.wg.Go(func() {
 		ctx, cancel := context.WithTimeout(n.ctx, fillLimit)
-		defer cancel()
 		hasTurn := false
 		if a.Negotiates() { // the peer's client would get an error or an older copy, and had better wait for a busy disk
 			promise := func() { n.onDriver(func(d *driver) { d.sendSoon(l, outgoing{frame: appendFilling(nil, number)}) }) }
@@ -155,9 +199,10 @@ func (d *driver) answerPeer(l *link, number uint64, a registry.Ask) {
 		} else if n.local.Fill(ctx, a) || a.Headers == "" {
 			a.Younger = -1 // whatever the registry has just said is young enough
 		}
+		skipsDisk := a.Negotiates() && !hasTurn && ctx.Err() == nil
 		n.onDriver(func(d *driver) {
 			d.questions.fills--
-			d.sendSoon(l, outgoing{kind: kindCopy, number: number, ask: a, hasTurn: hasTurn})
+			d.sendSoon(l, outgoing{kind: kindCopy, number: number, ask: a, hasTurn: hasTurn, skipsDisk: skipsDisk, done: cancel})
 		})
 	})
 }

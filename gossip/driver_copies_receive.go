@@ -62,13 +62,17 @@ func (d *driver) closeIfBroken(l *link, err error) {
 
 // receiveCopy handles a copy, or the head of a long one.
 func (d *driver) receiveCopy(l *link, c *arrivingCopy) error {
-	if q := d.questions.open[c.number]; q != nil {
+	q := d.questions.open[c.number]
+	if q != nil {
 		c.read = max(c.read, q.asked)
 	} else if c.number != 0 {
 		c.wanted = false
 	}
 	if c.wanted = c.wanted && c.read != 0; c.wanted { // otherwise its age is unknown
 		c.began, c.wanted = d.judgeCopy(l, c.peer)
+	}
+	if q != nil && q.withdrawn && !c.wanted {
+		q.lost = true
 	}
 	if c.kind != kindHead {
 		d.deliver(l, c)

@@ -41,7 +41,7 @@ func TestACopyAgesOnItsWay(t *testing.T) {
 	if len(local.copies) != 1 || local.copies[0].Age < time.Hour+way {
 		t.Errorf("pushed: %+v; want only the copy whose way is known, with that added", local.copies)
 	}
-	q := &question{conns: map[protocol.Conn]bool{0: true}, answers: make(chan copyAnswer, 1), asked: 100}
+	q := &question{conns: map[protocol.Conn]protocol.NodeID{0: 2}, answers: make(chan copyAnswer, 1), asked: 100}
 	d.questions.open[1] = q
 	arrive(1, 0)
 	if age := (<-q.answers).current(func() protocol.Time { return 130 }).Age; age != time.Hour+30 {
@@ -78,7 +78,7 @@ func TestALongCopyIsJudgedAtItsHead(t *testing.T) {
 		t.Error("a piece without a head is taken")
 	}
 
-	q := &question{conns: map[protocol.Conn]bool{0: true}, answers: make(chan copyAnswer, 2)}
+	q := &question{conns: map[protocol.Conn]protocol.NodeID{0: 2}, answers: make(chan copyAnswer, 2)}
 	d.questions.open[1], head.number = q, 1
 	d.receiveCopy(l, &arrivingCopy{copyFrame: head, wanted: true})
 	d.receivePiece(l, copyFrame{})

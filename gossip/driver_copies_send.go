@@ -54,7 +54,9 @@ type outgoing struct {
 	ask    registry.Ask
 	list   *leavingList
 
-	hasTurn bool // sending it ends one of link.turns
+	hasTurn   bool   // sending it ends one of link.turns
+	skipsDisk bool   // memory had the copy; if that cannot be sent after all, the question is answered anew
+	done      func() // called after the copy was read; may be nil
 }
 
 // A longCopy is an entry that is sent in pieces.
@@ -122,12 +124,18 @@ func shift[T any](list *[]T) T {
 func (l *link) send(frame []byte) { gapless{l.stream}.Send(frame) }
 
 func (d *driver) sendOutgoing(l *link, o outgoing) {
+	if o.done != nil {
+		defer o.done()
+	}
 	switch {
 	case o.frame != nil:
 		l.send(o.frame)
 	case o.list != nil:
 		d.sendPage(l, o)
-	case !d.sendCopy(l, o) && o.kind == kindCopy:
+	case d.sendCopy(l, o):
+	case o.skipsDisk:
+		d.answerLater(l, o.number, o.ask)
+	case o.kind == kindCopy:
 		l.send(appendNone(nil, o.number))
 	}
 }

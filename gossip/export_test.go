@@ -99,3 +99,13 @@ func (n *Node) Silence(id uint64) time.Duration {
 	n.onDriver(func(d *driver) { out <- d.silence.total[protocol.NodeID(id)] })
 	return <-out
 }
+
+// CloseStreams closes the node's streams, which it then opens again.
+func (n *Node) CloseStreams() { n.peers.closeStreams() }
+
+// ReconnectTimeout sets reconnectTimeout until restore is called.
+func ReconnectTimeout(d time.Duration) (restore func()) {
+	was := reconnectTimeout
+	reconnectTimeout = d
+	return func() { reconnectTimeout = was }
+}

@@ -80,7 +80,7 @@ func (d *driver) receiveListFrame(conn protocol.Conn, data []byte) {
 // its first page comes, because the peer has read it just before.
 func (d *driver) receivePage(l *link, peer protocol.NodeID, f *listFrame) error {
 	q := d.questions.open[f.number]
-	if q == nil || q.list == nil || !q.conns[l.conn] {
+	if q == nil || q.list == nil || q.conns[l.conn] == 0 {
 		return nil
 	}
 	a, wanted := q.list, true

@@ -55,7 +55,7 @@ func TestAListTravelsInPages(t *testing.T) {
 
 func TestAListThatIsTooLongIsGivenUp(t *testing.T) {
 	d := &driver{}
-	q := &question{conns: map[protocol.Conn]bool{0: true}, answers: make(chan copyAnswer), list: &arrivingList{begun: true, bytes: duty.MostListBytes}}
+	q := &question{conns: map[protocol.Conn]protocol.NodeID{0: 2}, answers: make(chan copyAnswer), list: &arrivingList{begun: true, bytes: duty.MostListBytes}}
 	d.questions.open = map[uint64]*question{7: q}
 	err := d.receivePage(&link{}, 1, &listFrame{number: 7, page: duty.List{Names: []string{"a"}}})
 	if err == nil || q.list.whole || len(d.questions.open) > 0 {

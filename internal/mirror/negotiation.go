@@ -43,6 +43,10 @@ func shownIn(name string) (s shown) {
 	return s
 }
 
+func (s shown) sameAccept(other shown) bool {
+	return SameAccept([]string{cmp.Or(s.accept, "*/*")}, []string{cmp.Or(other.accept, "*/*")})
+}
+
 // Negotiate returns the negotiation for the request whose ticket is in ctx. o are the options for a
 // ticket from another node. The cache of a leaf has none, and so tries the defaults for its own leaves.
 func Negotiate(ctx context.Context, name string, o *Options) *Negotiation {
@@ -134,7 +138,7 @@ func (n *Negotiation) Fit(rec *registry.Record) Fit {
 	switch {
 	case h == nil || !slices.Contains(n.urls, theirs.url) || theirs.others != n.shown.others:
 		return FitNone
-	case SameAccept([]string{cmp.Or(theirs.accept, "*/*")}, []string{cmp.Or(n.shown.accept, "*/*")}):
+	case theirs.sameAccept(n.shown):
 		return FitExactly
 	case o.Strict || IsPrivate(n.name) || !n.accepts(h, theirs):
 		return FitNone

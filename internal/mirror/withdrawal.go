@@ -18,6 +18,7 @@ func Withdraws(rec *registry.Record) bool { return refuses(rec) || redirects(rec
 // may be nil. A redirect ends no other redirect, or each repetition would be a withdrawal.
 func Ends(rec *registry.Record) func(held *registry.Record) bool {
 	moved := redirects(rec)
+	rec = &registry.Record{Metadata: rec.Metadata} // the test may be kept for long
 	return func(held *registry.Record) bool {
 		return held != nil && !IsNegative(held) && !(moved && redirects(held)) && !Spares(rec, held)
 	}
@@ -115,16 +116,63 @@ func (o *Options) Describe(ctx context.Context, name string) string {
 //
 // There are none if the other node asks another origin or has another credential, or if a
 // name would lack a header that the other one has. The origin may have refused only that.
-func (o *Options) NamesOf(name, description string) []string {
+func (o *Options) NamesOf(name, description string) (names []string) {
+	for _, t := range o.described(name, description) {
+		names = append(names, t.name)
+	}
+	return slices.Compact(names)
+}
+
+// WithVariants returns a description that also asks for the copies which the request would get in an
+// outage. A node of 4cdbddcb never asks for those, and would purge them without asking the origin.
+func (n *Negotiation) WithVariants(description string) string {
+	if n.ticket == nil || description == "" {
+		return description
+	}
+	text := Field{Value: namingLine}.appendLine(nil)
+	if n.ticket.Target != "" {
+		text = Field{Value: n.ticket.Target}.appendLine(text)
+	}
+	return string(text) + description
+}
+
+// WithDescribed returns a context with a ticket for one of [Options.NamesOf], if the description
+// is from [Negotiation.WithVariants]. Otherwise it returns ctx.
+func (o *Options) WithDescribed(ctx context.Context, name, description string) context.Context {
+	for _, t := range o.described(name, description) {
+		if t.name == name && !t.former {
+			return context.WithValue(ctx, ticketKey{}, t)
+		}
+	}
+	return ctx
+}
+
+func (o *Options) described(name, description string) (tickets []*Ticket) {
 	named, harmless, _ := strings.Cut(description, "\n\n")
 	bare, whole := parseRelayed(name, named), parseRelayed(name, named+"\n"+harmless)
 	if bare == nil || whole == nil || bare.from != o.Provenance || slices.ContainsFunc(bare.fields, o.leavesOut) {
 		return nil
 	}
 	path, _, _ := strings.Cut(name, "#")
-	nameOf := func(h Fields) string { return string(o.AppendDigest(o.AppendName(nil, "/"+path, h), h)) }
-	names := slices.Compact([]string{nameOf(whole.fields), nameOf(bare.fields)})
-	return slices.DeleteFunc(names, func(name string) bool { return registry.CheckName(name) != nil })
+	for _, t := range []*Ticket{whole, bare} {
+		t.name = string(o.AppendDigest(o.AppendName(nil, "/"+path, t.fields), t.fields))
+		if registry.CheckName(t.name) == nil {
+			tickets = append(tickets, t)
+		}
+	}
+	return tickets
+}
+
+// OtherAccept returns the request's [Spelling] with the Accept of a name, which a node with other
+// settings may have made. differs is false if the request has that Accept already.
+func (n *Negotiation) OtherAccept(name string) (spelling string, differs bool) {
+	theirs := shownIn(name)
+	if n.ticket == nil || theirs.sameAccept(n.shown) {
+		return "", false
+	}
+	fields := slices.DeleteFunc(slices.Clone(n.ticket.fields), func(f Field) bool { return f.Name == "Accept" })
+	fields = append(fields, Field{"Accept", theirs.accept})
+	return string(n.naming[0].AppendName(nil, "/"+strings.TrimSuffix(n.shown.url, "#"), fields)), true
 }
 
 // leavesOut reports whether a shared name is the same with and without a header.

@@ -37,6 +37,9 @@ type Options struct {
 	// Cached is how far documents that get no file may exceed Memory: by what the cache holds anyway.
 	// No download gets memory meanwhile, so none displaces them there.
 	Cached int64
+	// Queued returns the bytes of the documents that wait to be written. They count towards Memory
+	// for a download that can become a file instead. nil: there are none.
+	Queued func() int64
 }
 
 // A Store has the bodies of all mirrors of a node. It is safe for concurrent use.
@@ -68,6 +71,9 @@ func New(o Options) *Store {
 	}
 	if o.Keep == nil {
 		o.Keep = o.Room
+	}
+	if o.Queued == nil {
+		o.Queued = func() int64 { return 0 }
 	}
 	if o.Lost == nil {
 		o.Lost = func(registry.Key, string) {}

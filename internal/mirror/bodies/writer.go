@@ -109,11 +109,15 @@ func (w *writer) growTail(size int64, patience time.Duration) bool {
 // count reports whether the budget lets the body have this many bytes.
 func (w *writer) count(size int64, patience time.Duration) bool {
 	s, more := w.store, size-w.counted
-	if !s.budget.take(more, s.Memory) {
+	limit := s.Memory
+	if patience == 0 { // a file has not been tried yet
+		limit -= s.Queued()
+	}
+	if !s.budget.take(more, limit) {
 		s.dropLingering()
 		ctx, cancel := context.WithTimeout(context.Background(), patience)
 		defer cancel()
-		if !s.budget.await(ctx, more, s.Memory) && !s.budget.take(more, s.Memory) {
+		if !s.budget.await(ctx, more, limit) && !s.budget.take(more, limit) {
 			return false
 		}
 	}

@@ -1,0 +1,171 @@
+package cache
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A node that sees a withdrawal asks each member whether it has a copy, until that member answers.
+// To purge on suspicion would turn every 404 into a write while one member is away, and would
+// remove the stored 404s and redirects, which clients need in an outage.
+
+const (
+	// maxUnansweredBytes bounds the withdrawals that wait for one member.
+	maxUnansweredBytes = 16 << 20
+	withdrawingBytes   = 2 << 10 // of one, without its name and headers
+	unansweredPause    = 100 * time.Millisecond
+)
+
+// A memberCluster is a [Cluster] that tells a member without a copy from one that does not answer.
+type memberCluster interface {
+	Others() []uint64
+	CopiesOf(ctx context.Context, member uint64, a registry.Ask) (list []registry.PeerCopy, answered bool)
+}
+
+// asOneMember makes a memberCluster of any other [Cluster].
+type asOneMember struct{ Cluster }
+
+func (asOneMember) Others() []uint64 { return []uint64{0} }
+
+func (c asOneMember) CopiesOf(ctx context.Context, _ uint64, a registry.Ask) ([]registry.PeerCopy, bool) {
+	list := c.Copies(ctx, a)
+	return list, ctx.Err() == nil
+}
+
+// unanswered has the withdrawals about which members must be asked again.
+type unanswered struct {
+	mu       sync.Mutex          // protects byMember and its values
+	byMember map[uint64]*backlog // each has a goroutine in drain
+}
+
+type backlog struct {
+	waiting    map[backlogKey]*withdrawing
+	bytes      int
+	overflowed bool
+}
+
+// A repeated refusal does not ask for variants, so it does not replace the first one.
+type backlogKey struct {
+	registry.Key
+	isNews bool
+}
+
+func (w *withdrawing) askMembers() {
+	cluster, ok := w.opts.Cluster.(memberCluster)
+	if !ok {
+		cluster = asOneMember{w.opts.Cluster}
+	}
+	all, c := &w.unanswered, w.core
+	for _, member := range cluster.Others() {
+		c.spawn(func() {
+			if !w.askMember(cluster, member) && all.add(member, w) {
+				all.drain(c.ctx, cluster, member)
+			}
+		})
+	}
+}
+
+// askMember purges the older copy that a member names, and reports whether no question to it is left.
+func (w *withdrawing) askMember(cluster memberCluster, member uint64) (settled bool) {
+	ctx, cancel := context.WithTimeout(w.ctx, max(w.up.silencePatience(), peersPatience))
+	defer cancel()
+	copies, settled := cluster.CopiesOf(ctx, member, w.question)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, cp := range copies {
+		s := mirror.Withdrawn(cp.Key)
+		if own := mirror.Withdrawn(w.key); own.ByKey() {
+			s = registry.Selector{Key: cp.Key}
+		} else if strings.HasPrefix(cp.Key.Name, own.Prefix) {
+			s = own
+		}
+		switch {
+		case w.now()-cp.CurrentAge() > w.asked:
+		case cp.Record == nil: // an earlier fetch may yet bring a copy
+			settled = false
+		case w.judge(cp.Record, s) && s.ByKey(): // the member may have further variants
+			settled = false
+		}
+	}
+	return settled
+}
+
+func (w *withdrawing) size() int {
+	return withdrawingBytes + 3*(len(w.key.Name)+len(w.question.Headers))
+}
+
+// add reports whether it has begun the member's backlog, which the caller must then drain.
+func (all *unanswered) add(member uint64, w *withdrawing) (first bool) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if all.byMember == nil {
+		all.byMember = map[uint64]*backlog{}
+	}
+	b := all.byMember[member]
+	if b == nil {
+		b, first = &backlog{waiting: map[backlogKey]*withdrawing{}}, true
+		all.byMember[member] = b
+	}
+	key := backlogKey{w.key, w.isNews}
+	b.remove(key)
+	switch {
+	case b.bytes < maxUnansweredBytes:
+		b.waiting[key] = w
+		b.bytes += w.size()
+	case !b.overflowed:
+		b.overflowed = true
+		w.opts.Logger.Warn("a member has been away for so long that it may keep withdrawn responses; purge the mirror if that matters", "registry", w.key.Registry)
+	}
+	return first
+}
+
+func (b *backlog) remove(key backlogKey) {
+	if w := b.waiting[key]; w != nil {
+		delete(b.waiting, key)
+		b.bytes -= w.size()
+	}
+}
+
+// drain asks a member until its backlog is empty, or it has left the cluster.
+func (all *unanswered) drain(ctx context.Context, cluster memberCluster, member uint64) {
+	for ctx.Err() == nil {
+		w := all.pick(member, slices.Contains(cluster.Others(), member))
+		switch {
+		case w == nil:
+			return
+		case w.askMember(cluster, member):
+			all.settle(member, w)
+		case retry.Sleep(ctx, unansweredPause) != nil:
+			return
+		}
+	}
+}
+
+// pick returns a random withdrawal, so that none holds up the others. If it returns nil, the backlog has ended.
+func (all *unanswered) pick(member uint64, stays bool) *withdrawing {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if stays {
+		for _, w := range all.byMember[member].waiting {
+			return w
+		}
+	}
+	delete(all.byMember, member)
+	return nil
+}
+
+func (all *unanswered) settle(member uint64, w *withdrawing) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	b, key := all.byMember[member], backlogKey{w.key, w.isNews}
+	if b.waiting[key] == w {
+		b.remove(key)
+	}
+}
