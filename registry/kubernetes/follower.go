@@ -111,7 +111,9 @@ func (f *follower) run(ctx context.Context, show func(names []string)) error {
 			if !f.bare { // every node follows the names, which would multiply the pings
 				feeds.Go(func() { f.ping(ctx) })
 			}
-			names = f.mirror.list()
+			names = append(names, f.mirror.list()...) // the news has what was deleted since an earlier run
+			slices.Sort(names)
+			names = slices.Compact(names)
 		case len(names) == 0 && !heard.After(last):
 			continue
 		}

@@ -44,7 +44,7 @@ func TestASelectorChoosesServicesWhateverTheLabelsOfTheirSlices(t *testing.T) {
 }
 
 // The window of the watches is far away, so only the pings can notice the silence.
-func TestASilentServerEndsTheWatchAndTheNextAddressTakesOver(t *testing.T) {
+func TestASilentServerIsReportedAndTheNextAddressTakesOver(t *testing.T) {
 	t.Parallel()
 	first, second := start(t), start(t)
 	first.Put(kubernetestest.Slices, "shop", "a", slice("web", 80, "10.0.0.1"))
@@ -56,9 +56,35 @@ func TestASilentServerEndsTheWatchAndTheNextAddressTakesOver(t *testing.T) {
 	first.Break(kubernetestest.Hang)
 	defer first.Break(kubernetestest.None)
 	second.Put(kubernetestest.Slices, "shop", "a", slice("web", 81, "10.0.0.1"))
-	testkit.Until(t, "the end of the watch", func() bool { return v.last() != nil })
+	testkit.Until(t, "the report", func() bool { return v.last() != nil })
 	fails(t, v.last(), "does not answer")
 	v.has("shop/web", "10.0.0.1:81")
+}
+
+func TestAWatchOutlastsAStallAndMissesNoDeletion(t *testing.T) {
+	t.Parallel()
+	api := start(t)
+	o := options(api)
+	o.Window = 10 * deadline
+	testkit.Until(t, "the same watch reports the deletion", func() (deleted bool) { // a busy machine may make the stall too long
+		api.Put(kubernetestest.Slices, "shop", "a", slice("web", 80, "10.0.0.1"))
+		ctx, cancel := context.WithTimeout(t.Context(), deadline)
+		defer cancel()
+		defer api.Break(kubernetestest.None)
+		_ = open(t, o).Watch(ctx, registry.Revision{}, nil, func(ev registry.Event) {
+			switch ev.Kind {
+			case registry.EventSynced:
+				api.Break(kubernetestest.Hang)
+				api.Delete(kubernetestest.Slices, "shop", "a")
+			case registry.EventUnreadable:
+				api.Break(kubernetestest.None)
+			case registry.EventDelete:
+				deleted = true
+				cancel()
+			}
+		})
+		return deleted
+	})
 }
 
 func TestTheCopyOfAFailedWatchProvesNothing(t *testing.T) {

@@ -192,6 +192,10 @@ func (v *viewer) see(e registry.Event) {
 		delete(v.shown, e.Name)
 	case registry.EventSynced:
 		v.synced++
+	case registry.EventUnreadable:
+		if e.Name == "" {
+			v.errs = append(v.errs, e.Err)
+		}
 	}
 }
 
@@ -226,7 +230,7 @@ func (v *viewer) lacks(name string) {
 	})
 }
 
-// last returns why the watch ended last.
+// last returns why the watch ended or stalled last.
 func (v *viewer) last() error {
 	v.mu.Lock()
 	defer v.mu.Unlock()

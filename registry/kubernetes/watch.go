@@ -24,7 +24,9 @@ func (s *Source) Watch(ctx context.Context, _ registry.Revision, names []string,
 	defer s.full.coming.CompareAndSwap(f, nil)
 	defer s.crowd.copy.Store(nil) // it may be older than what this watch has reported
 	tracker := watch.New(names, emit)
-	err := f.run(ctx, func(changed []string) {
+	confirmed := false
+	show := func(changed []string) {
+		confirmed = true
 		s.full.mirror.Store(f.mirror)
 		for _, name := range changed {
 			if ctx.Err() == nil {
@@ -32,7 +34,14 @@ func (s *Source) Watch(ctx context.Context, _ registry.Revision, names []string,
 			}
 		}
 		tracker.End(ctx)
-	})
+	}
+	err := f.run(ctx, show)
+	// A stall costs only the streams, which may be dead. New ones resume at their versions.
+	for confirmed && errors.Is(err, errStuck) {
+		tracker.Fail(err)
+		confirmed = false
+		err = f.run(ctx, show)
+	}
 	if ctx.Err() != nil { // another node may own the registry now, and this one needs no copy
 		s.full.mirror.CompareAndSwap(f.mirror, nil)
 		return s.api.failed(ctx.Err())

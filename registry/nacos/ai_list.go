@@ -23,10 +23,8 @@ const (
 
 // A roll is the list of all names at one moment.
 type roll struct {
-	names    []string          // sorted
-	ids      map[string]string // Nacos's own id of each name; "" if it gives none
-	began    time.Time
-	evidence registry.Evidence // for the callers that share it
+	names []string          // sorted
+	ids   map[string]string // Nacos's own id of each name; "" if it gives none
 }
 
 // List implements [registry.Lister].
@@ -65,25 +63,15 @@ func (c *Catalog) WatchList(ctx context.Context, emit func(names []string)) erro
 // listed returns a list that was asked for not before began. Callers that wait
 // at the same time share one.
 func (c *Catalog) listed(ctx context.Context, began time.Time) (*roll, error) {
-	if err := c.listings.take(ctx); err != nil {
-		return nil, c.client.upstream(ctx, err)
-	}
-	defer c.listings.give()
-	if l := c.listing.Load(); l != nil && !l.began.Before(began) {
-		registry.Attest(ctx, l.evidence)
-		return l, nil
-	}
-	l := &roll{began: time.Now()}
-	call, meter := registry.MeterAge(ctx)
+	return c.listings.Get(ctx, watch.Need[roll]{Since: began}, c.download)
+}
+
+func (c *Catalog) download(ctx context.Context) (*roll, error) {
 	var denied error
 	for _, path := range []string{c.kind.admin + "/list", c.kind.search} {
-		ids, err := c.steady(call, path)
+		ids, err := c.steady(ctx, path)
 		if err == nil {
-			l.ids, l.names = ids, append([]string{}, slices.Sorted(maps.Keys(ids))...)
-			l.evidence = meter.Read()
-			registry.Attest(ctx, l.evidence)
-			c.listing.Store(l)
-			return l, nil
+			return &roll{ids: ids, names: append([]string{}, slices.Sorted(maps.Keys(ids))...)}, nil
 		}
 		switch {
 		case isForbidden(err):

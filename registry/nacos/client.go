@@ -81,6 +81,9 @@ func (c *client) close() {
 
 var errClosed = errors.New("the source is closed")
 
+// ended returns the error of a caller that stops waiting.
+func (c *client) ended(ctx context.Context) error { return c.upstream(ctx, ctx.Err()) }
+
 // call sends a request over gRPC, and reads the answer into response, which may
 // be nil. Kind is the simple name of the request's class in Nacos, and request
 // has its fields.

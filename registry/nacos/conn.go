@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -20,6 +21,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/registry/internal/stall"
 	"github.com/edgecache/edgecache/registry/nacos/rpc"
 )
 
@@ -51,36 +53,42 @@ type conn struct {
 
 	sending sync.Mutex // protects the stream's sending side
 
+	stalled atomic.Bool // the server owes a sign of life
+	checked bell        // rings after stalled was written
+
 	lost  chan struct{} // closed when the connection has ended
 	found sync.Map      // has the names of the MCP servers or agents that the server has described
 
-	mu     sync.Mutex    // protects the fields below
-	reason error         // why the connection ended; nil: it is open
-	next   chan struct{} // closed at the next sign of life
-	moveTo string        // the host and port to which the server sends its clients
+	mu     sync.Mutex // protects the fields below
+	reason error      // why the connection ended; nil: it is open
+	moveTo string     // the host and port to which the server sends its clients
 }
 
-// openConn connects to a server. The context limits only the opening.
-func openConn(ctx context.Context, s server, cfg *tls.Config, namespace string, pushed func(*conn, *rpc.Payload)) (*conn, error) {
+func newChannel(s server, cfg *tls.Config) (*grpc.ClientConn, error) {
 	secure := insecure.NewCredentials()
 	if s.tls {
 		secure = credentials.NewTLS(cfg)
 	}
-	channel, err := grpc.NewClient("passthrough:///"+s.rpc, grpc.WithTransportCredentials(secure),
+	return grpc.NewClient("passthrough:///"+s.rpc, grpc.WithTransportCredentials(secure),
 		grpc.WithDefaultCallOptions(grpc.ForceCodec(rpc.Codec{}), grpc.MaxCallRecvMsgSize(maxAnswer)))
+}
+
+// openConn connects to a server. The context limits only the opening.
+func (c *client) openConn(ctx context.Context, s server, cfg *tls.Config) (*conn, error) {
+	channel, err := newChannel(s, cfg)
 	if err != nil {
 		return nil, err
 	}
 	life, cancel := context.WithCancel(context.Background())
-	cn := &conn{server: s, channel: channel, pushed: pushed, cancel: cancel, lost: make(chan struct{}), next: make(chan struct{})}
+	cn := &conn{server: s, channel: channel, pushed: c.pushed, cancel: cancel, lost: make(chan struct{})}
 	defer context.AfterFunc(ctx, cancel)()
-	if err := cn.open(ctx, life, namespace); err != nil {
+	if err := cn.open(ctx, life, c.options.Namespace); err != nil {
 		cancel()
 		_ = channel.Close() // nothing uses it yet
 		return nil, fmt.Errorf("gRPC at %s: %w", s.rpc, err)
 	}
 	cn.running.Go(cn.receive)
-	cn.running.Go(func() { cn.stayAlive(life) })
+	cn.running.Go(func() { cn.stayAlive(life, c.probe) })
 	return cn, nil
 }
 
@@ -193,8 +201,17 @@ func (cn *conn) receive() {
 
 var errSilent = errors.New("no sign of life")
 
-// stayAlive asks the server for a sign of life at regular times.
-func (cn *conn) stayAlive(ctx context.Context) {
+// stayAlive asks the server for a sign of life at regular times. It waits while all servers
+// stand still, because a new connection has to subscribe to every service again.
+func (cn *conn) stayAlive(ctx context.Context, probe func(context.Context) error) {
+	ping := stall.Ping{
+		Timeout: beatTimeout,
+		Ask: func(ctx context.Context) error {
+			return cn.ask(ctx, &rpc.Payload{Kind: "HealthCheckRequest", Body: []byte("{}")}, nil)
+		},
+		Probe:   probe,
+		Overdue: func() { cn.setStalled(true) },
+	}
 	tick := time.NewTicker(beat)
 	defer tick.Stop()
 	for {
@@ -203,25 +220,18 @@ func (cn *conn) stayAlive(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		asked, cancel := context.WithTimeout(ctx, beatTimeout)
-		err := cn.ask(asked, &rpc.Payload{Kind: "HealthCheckRequest", Body: []byte("{}")}, nil)
-		cancel()
+		err := ping.Run(ctx)
 		if err != nil {
 			cn.end(fmt.Errorf("%w: %w", errSilent, err))
 			return
 		}
-		cn.mu.Lock()
-		close(cn.next)
-		cn.next = make(chan struct{})
-		cn.mu.Unlock()
+		cn.setStalled(false)
 	}
 }
 
-// alive returns a channel that is closed at the next sign of life.
-func (cn *conn) alive() <-chan struct{} {
-	cn.mu.Lock()
-	defer cn.mu.Unlock()
-	return cn.next
+func (cn *conn) setStalled(stalled bool) {
+	cn.stalled.Store(stalled)
+	cn.checked.ring()
 }
 
 // end marks the connection as lost, for the first of all reasons.

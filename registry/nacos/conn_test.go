@@ -85,3 +85,37 @@ func TestAWatchEndsWhenItsServerFallsSilent(t *testing.T) {
 	})
 	fails(t, err, "no sign of life")
 }
+
+func TestAWatchReportsAStallAndOutlastsIt(t *testing.T) {
+	t.Parallel()
+	server, o := start(t, nacostest.Options{Major: 3})
+	t.Cleanup(server.Close)
+	server.Put(inGroup("web"), at(80))
+	o.Transport = "grpc"
+	source := open(t, o)
+	set := func(f nacostest.Fault) {
+		if err := server.Break(f); err != nil {
+			t.Error(err)
+		}
+	}
+	testkit.Until(t, "the watch goes on without a new subscription", func() (lasted bool) { // a busy machine may make the stall too long
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		defer set(nacostest.None)
+		reported := false
+		_ = source.Watch(ctx, registry.Revision{}, []string{"web"}, func(ev registry.Event) {
+			switch {
+			case ctx.Err() != nil:
+			case ev.Kind == registry.EventUnreadable:
+				reported = true
+				set(nacostest.None)
+			case reported:
+				lasted = ev.Kind == registry.EventAlive
+				cancel()
+			case ev.Kind == registry.EventSynced:
+				set(nacostest.Hang)
+			}
+		})
+		return lasted
+	})
+}

@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
+
+	"github.com/edgecache/edgecache/registry/nacos/rpc"
 )
 
 // dialTimeout is how long one server may take to accept a connection.
@@ -83,7 +86,7 @@ func (c *client) dial(ctx context.Context) (*conn, error) {
 	c.http.Servers().Try(ctx, func(share context.Context, at int) bool {
 		attempt, cancel := context.WithTimeout(share, limit)
 		defer cancel()
-		if cn, err = openConn(attempt, c.servers[at], cfg, c.options.Namespace, c.pushed); err != nil && failed != nil {
+		if cn, err = c.openConn(attempt, c.servers[at], cfg); err != nil && failed != nil {
 			err = fmt.Errorf("%w; before: %w", err, failed)
 		}
 		failed = err
@@ -93,4 +96,33 @@ func (c *client) dial(ctx context.Context) (*conn, error) {
 		c.options.Logger.Info("connected to Nacos", "registry", c.options.Name, "address", cn.server.rpc)
 	}
 	return cn, failed
+}
+
+// probe returns nil as soon as any server answers over a new connection.
+func (c *client) probe(ctx context.Context) error {
+	cfg, err := c.options.TLS.Config()
+	if err != nil {
+		return err
+	}
+	var asking sync.WaitGroup
+	defer asking.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	results := make(chan error, len(c.servers))
+	for _, s := range c.servers {
+		asking.Go(func() {
+			channel, err := newChannel(s, cfg)
+			if err == nil {
+				defer channel.Close()
+				err = channel.Invoke(ctx, rpc.MethodRequest, &rpc.Payload{Kind: "ServerCheckRequest", Body: []byte("{}")}, &rpc.Payload{})
+			}
+			results <- err
+		})
+	}
+	for range c.servers {
+		if err = <-results; err == nil {
+			break
+		}
+	}
+	return err
 }

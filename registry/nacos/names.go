@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -21,9 +22,7 @@ const (
 
 // A listing is the list of all names at one moment.
 type listing struct {
-	names    []string // sorted, without repetitions
-	began    time.Time
-	evidence registry.Evidence // for the callers that share it
+	names []string // sorted, without repetitions
 }
 
 // List returns the names of all services in the group, or in all groups.
@@ -48,17 +47,12 @@ func (s *Source) exists(ctx context.Context, name string, began time.Time) (bool
 // listed returns a list that was asked for not before began. Callers that wait
 // at the same time share one.
 func (s *Source) listed(ctx context.Context, began time.Time) (*listing, error) {
-	if err := s.listings.take(ctx); err != nil {
-		return nil, s.client.upstream(ctx, err)
-	}
-	defer s.listings.give()
-	if l := s.listing.Load(); l != nil && !l.began.Before(began) {
-		registry.Attest(ctx, l.evidence)
-		return l, nil
-	}
-	l := &listing{began: time.Now()}
-	call, meter := registry.MeterAge(ctx)
-	err := s.choose(call, func(ctx context.Context) (err error) {
+	return s.listings.Get(ctx, watch.Need[listing]{Since: began}, s.download)
+}
+
+func (s *Source) download(ctx context.Context) (*listing, error) {
+	l := &listing{}
+	err := s.choose(ctx, func(ctx context.Context) (err error) {
 		if s.options.Group == allGroups { // over gRPC, each list is of one group
 			l.names, err = s.pages(ctx, s.pageHTTP)
 			return err
@@ -72,9 +66,6 @@ func (s *Source) listed(ctx context.Context, began time.Time) (*listing, error) 
 	if err != nil {
 		return nil, err
 	}
-	l.evidence = meter.Read()
-	registry.Attest(ctx, l.evidence)
-	s.listing.Store(l)
 	return l, nil
 }
 

@@ -87,7 +87,10 @@ func (w *watcher) follow(ctx context.Context) error {
 		return w.lost(cn, err)
 	}
 	for {
-		alive := cn.alive()
+		checked := cn.checked.wait()
+		if cn.stalled.Load() {
+			w.tracker.Fail(&registry.UpstreamError{Registry: w.s.options.Name, Timeout: true, Err: errSilent})
+		}
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
@@ -98,8 +101,10 @@ func (w *watcher) follow(ctx context.Context) error {
 			if err == nil && len(w.idle) > 0 { // each push without instances costs a list of all names
 				err = listings.Wait(ctx)
 			}
-		case <-alive:
-			err = watch.Poll(ctx, func() error { return w.lookForIdle(ctx) })
+		case <-checked:
+			if !cn.stalled.Load() {
+				err = watch.Poll(ctx, func() error { return w.lookForIdle(ctx) })
+			}
 		}
 		if err != nil {
 			return w.lost(cn, err)

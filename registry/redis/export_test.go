@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"context"
 	"net"
 	"time"
 
@@ -64,3 +65,5 @@ func Instances(text string, hash bool) (*registry.Record, error) {
 	}
 	return v.service("name")
 }
+
+func (s *Source) Probe(ctx context.Context, at string) error { return s.options.probe(ctx, at) }

@@ -7,18 +7,22 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redis/rueidis"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/registry/internal/stall"
 )
 
 const (
 	pulse    = time.Second     // the time between two signs of life
-	pingTime = 3 * time.Second // how long a server may take to answer a ping
+	pingTime = 3 * time.Second // after which the feed says that changes may be late
 )
+
+var errStalled = errors.New("the server does not answer, so changes may be late")
 
 // Follow implements [registry.Feed]. It has each master report the keys that
 // change, over a connection of its own. Nobody knows what changed before that,
@@ -29,15 +33,14 @@ func (s *Source) Follow(ctx context.Context, apply func(registry.Batch) (remembe
 		return explain(err)
 	}
 	ctx, end := context.WithCancelCause(ctx)
-	f := &follower{source: s, client: client, in: newInbox(), alive: make(chan struct{}), end: end}
+	f := &follower{source: s, client: client, in: newInbox(), checked: make(chan struct{}, 1), end: end}
 	defer f.close()
 	if err := f.open(ctx); err != nil {
 		return explain(s.check(client, err))
 	}
 	f.running.Go(func() { f.every(ctx, pulse, f.beat) })
 	f.running.Go(func() { f.every(ctx, lookEvery(client), f.sameMasters) })
-	for b := (registry.Batch{Lost: true, First: true}); ; {
-		b.Trouble = f.missing
+	for b := (registry.Batch{Lost: true, First: true, Trouble: f.missing}); ; {
 		if _, err := apply(b); err != nil {
 			return err
 		}
@@ -59,7 +62,8 @@ type follower struct {
 	missing   error    // why the changes of a further server are not heard; nil: all are
 	listeners []*listener
 	in        *inbox
-	alive     chan struct{} // gets a value after each successful check
+	checked   chan struct{} // holds a value after stalled was written
+	stalled   atomic.Bool   // a server owes the answer to a ping
 	end       func(error)   // ends the call
 	running   sync.WaitGroup
 }
@@ -89,8 +93,12 @@ func (f *follower) next(ctx context.Context) (b registry.Batch, err error) {
 	select {
 	case <-ctx.Done():
 		err = context.Cause(ctx)
-	case <-f.alive:
+	case <-f.checked:
 	case <-f.in.wake:
+	}
+	trouble := f.missing
+	if f.stalled.Load() { // before the inbox, so that the batch that ends a stall has all its changes
+		trouble = errStalled
 	}
 	// At the end of a connection, the client says that everything is lost. Only a
 	// server that still answers has meant that.
@@ -99,6 +107,7 @@ func (f *follower) next(ctx context.Context) (b registry.Batch, err error) {
 		b.Hard = err == nil && f.source.options.Kind == registry.KindValue
 	}
 	f.harden(ctx, b.Changes)
+	b.Trouble = trouble
 	return b, err
 }
 
@@ -155,45 +164,72 @@ func lookEvery(c rueidis.Client) time.Duration {
 	return pulse
 }
 
+// sameMasters leaves a master that does not answer to the pings.
 func (f *follower) sameMasters(ctx context.Context) error {
-	masters, _ := mastersOf(ctx, f.client, f.source.options.Timeout)
-	if !f.source.link.uses(f.client) || !slices.Equal(slices.Sorted(maps.Keys(masters)), f.masters) {
+	masters, missing := mastersOf(ctx, f.client, f.source.options.Timeout)
+	demoted := missing == nil && len(masters) < len(f.masters)
+	for _, at := range f.masters {
+		delete(masters, at)
+	}
+	if promoted := len(masters) > 0; promoted || demoted || !f.source.link.uses(f.client) {
 		return errors.New("other servers have become masters")
 	}
 	return nil
 }
 
-// beat gives a sign of life if all servers answer.
+// beat gives a sign of life if all servers answer. It waits for one that stands still,
+// because a new connection invalidates every key.
 func (f *follower) beat(ctx context.Context) error {
-	err := f.ping(ctx)
-	if err == nil {
-		select {
-		case f.alive <- struct{}{}:
-		default: // a batch is being applied, which is a sign of life too
+	busy := false
+	for _, l := range f.listeners {
+		err := stall.Ping{
+			Timeout: pingTime,
+			Ask:     func(ctx context.Context) error { return f.pingOne(ctx, l) },
+			Probe:   func(ctx context.Context) error { return f.source.options.probe(ctx, l.at) },
+			Overdue: func() { f.setStalled(true) },
+		}.Run(ctx)
+		if begins(err, "BUSY") { // with a long script
+			busy = true
+		} else if err != nil {
+			return fmt.Errorf("%s: %w", l.at, err)
 		}
 	}
-	return err
+	f.setStalled(busy)
+	return nil
 }
 
-// ping returns an error unless each server answers, and still learns of changes.
+func (f *follower) setStalled(stalled bool) {
+	f.stalled.Store(stalled)
+	select {
+	case f.checked <- struct{}{}:
+	default: // a batch is due already
+	}
+}
+
+// ping returns an error unless each server answers at once.
 func (f *follower) ping(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, pingTime)
 	defer cancel()
 	for _, l := range f.listeners {
-		b, asked := l.conn.B(), time.Now()
-		results := l.conn.DoMulti(ctx, b.Ping().Build(), b.Info().Section("replication").Build())
-		err := results[0].Error()
-		if err == nil || begins(err, "MISCONF") { // a server that cannot save refuses only writes and PING
-			info, _ := results[1].ToString() // the user may lack the right to it
-			said := parseServer(info)
-			said.asked = asked
-			f.source.histories.note(said)
-			f.source.checkRole(f.client, said)
-			err = said.detached()
-		}
-		if err != nil {
-			return fmt.Errorf("%s: %w", l.at, f.source.check(f.client, err))
+		if err := f.pingOne(ctx, l); err != nil {
+			return fmt.Errorf("%s: %w", l.at, err)
 		}
 	}
 	return nil
+}
+
+// pingOne returns an error unless a server answers, and still learns of changes.
+func (f *follower) pingOne(ctx context.Context, l *listener) error {
+	b, asked := l.conn.B(), time.Now()
+	results := l.conn.DoMulti(ctx, b.Ping().Build(), b.Info().Section("replication").Build())
+	err := results[0].Error()
+	if err == nil || begins(err, "MISCONF") { // a server that cannot save refuses only writes and PING
+		info, _ := results[1].ToString() // the user may lack the right to it
+		said := parseServer(info)
+		said.asked = asked
+		f.source.histories.note(said)
+		f.source.checkRole(f.client, said)
+		err = said.detached()
+	}
+	return f.source.check(f.client, err)
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/internal/testkit/relay"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/feed"
 	"github.com/edgecache/edgecache/registry/redis"
@@ -216,6 +217,50 @@ func TestAFeedEndsIfItsServerFallsSilent(t *testing.T) {
 	s.Signal(syscall.SIGCONT)
 	if ctx.Err() != nil || !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("the feed ended with %v; the test's own deadline: %v", err, ctx.Err())
+	}
+}
+
+func TestAFeedReportsAStallAndOutlastsIt(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	src := s.open(nil)
+	testkit.Until(t, "the feed goes on without a loss", func() (lasted bool) { // a busy machine may make the stall too long
+		defer s.Signal(syscall.SIGCONT)
+		ctx, cancel := context.WithTimeout(t.Context(), deadline)
+		defer cancel()
+		reported := false
+		_ = src.Follow(ctx, func(b registry.Batch) (bool, error) {
+			switch {
+			case b.First:
+				s.pause()
+			case b.Trouble != nil:
+				reported = true
+				s.Signal(syscall.SIGCONT)
+				s.do("SET k v")
+			case reported:
+				lasted = !b.Lost
+				cancel()
+			}
+			return true, nil
+		})
+		return lasted
+	})
+}
+
+func TestOnlyAServerThatAnswersPassesTheProbe(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	s.do("CONFIG SET requirepass secret")
+	front := relay.Start(t, testkit.Address(t), s.address)
+	src := s.open(func(o *redis.Options) { o.Timeout = deadline })
+	if err := src.Probe(t.Context(), front.Address); err != nil {
+		t.Errorf("a server that wants a password: %v", err)
+	}
+	front.Set(relay.Hung)
+	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	defer cancel()
+	if src.Probe(ctx, front.Address) == nil {
+		t.Error("a silent server has passed")
 	}
 }
 

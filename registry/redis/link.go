@@ -164,7 +164,8 @@ func (l *link) uses(client rueidis.Client) bool {
 }
 
 // How often the client looks whether other servers have become masters, and how
-// often it pings a silent server.
+// often it pings a silent server. The client closes a connection after twice keepAlive
+// without an answer, which must outlast a stall.
 const (
 	lookAround = 5 * time.Second
 	keepAlive  = 5 * time.Second
@@ -261,4 +262,23 @@ func (o *Options) dial(ctx context.Context, to string, d *net.Dialer, secure *tl
 		return nil, errors.Join(err, conn.Close())
 	}
 	return newGuard(wrapped, most), nil
+}
+
+// probe returns nil if a server answers over a new connection, be it with the demand for a password.
+func (o *Options) probe(ctx context.Context, at string) error {
+	co, err := o.client()
+	if err != nil {
+		return err
+	}
+	conn, err := o.dial(ctx, at, &co.Dialer, co.TLSConfig)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // that ends the read
+	_, err = conn.Write([]byte("*1\r\n$4\r\nPING\r\n"))
+	if err == nil {
+		_, err = conn.Read(make([]byte, 256))
+	}
+	return err
 }

@@ -49,7 +49,7 @@ func (s *Source) List(ctx context.Context) ([]string, error) {
 func scan(ctx context.Context, c rueidis.Client, prefix string, names []string) ([]string, error) {
 	for cursor := uint64(0); ; {
 		command := c.B().Scan().Cursor(cursor).Match(literal(prefix) + "*").Count(scanned).Build()
-		answer := c.Do(ctx, command)
+		answer := roundTrip(ctx, c, command)[0]
 		page, err := answer.AsScanEntry()
 		if err != nil {
 			return nil, err

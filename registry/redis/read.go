@@ -114,7 +114,7 @@ const leastElement = 16
 func measure(ctx context.Context, c rueidis.Client, key, kind string) (int64, error) {
 	b := c.B()
 	command := map[string]string{kindHash: "HLEN", kindSet: "SCARD", kindList: "LLEN"}[kind]
-	got := c.DoMulti(ctx, b.MemoryUsage().Key(key).Samples(sampled).Build(), b.Arbitrary(command).Keys(key).Build())
+	got := roundTrip(ctx, c, b.MemoryUsage().Key(key).Samples(sampled).Build(), b.Arbitrary(command).Keys(key).Build())
 	count, uncounted := got[1].AsInt64()
 	if count > mostElements {
 		return 0, errTooLarge{elements: count}

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/redis/rueidis"
+
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
 // transact runs commands on a key together with TYPE and PTTL, so that all
@@ -40,7 +42,7 @@ var errIncomplete = errors.New("the answer is not complete")
 // may lack the right to it, which would end the transaction.
 func atomically(ctx context.Context, c rueidis.Client, commands []rueidis.Completed) (info string, got []rueidis.RedisMessage, err error) {
 	b := c.B()
-	results := c.DoMulti(ctx, slices.Concat(
+	results := roundTrip(ctx, c, slices.Concat(
 		[]rueidis.Completed{b.Info().Section("replication").Build(), b.Multi().Build()}, commands, []rueidis.Completed{b.Exec().Build()})...)
 	for _, r := range results[1:] { // the first error is the reason for that of EXEC
 		if err := r.Error(); err != nil {
@@ -59,7 +61,7 @@ func atomically(ctx context.Context, c rueidis.Client, commands []rueidis.Comple
 // at the end: a key that was deleted in between would look like an empty one.
 func inTurn(ctx context.Context, c rueidis.Client, key string, commands []rueidis.Completed) (info string, got []rueidis.RedisMessage, err error) {
 	b := c.B()
-	results := c.DoMulti(ctx, append(commands, b.Type().Key(key).Build(), b.Info().Section("replication").Build())...)
+	results := roundTrip(ctx, c, append(commands, b.Type().Key(key).Build(), b.Info().Section("replication").Build())...)
 	for _, r := range results[:len(results)-1] {
 		m, err := r.ToMessage()
 		if err != nil && !begins(err, "WRONGTYPE") {
@@ -73,4 +75,10 @@ func inTurn(ctx context.Context, c rueidis.Client, key string, commands []rueidi
 	}
 	info, _ = results[len(results)-1].ToString()
 	return info, got[:len(commands)], nil
+}
+
+// roundTrip sends commands together, as one call for the registry's rate and counter.
+func roundTrip(ctx context.Context, c rueidis.Client, commands ...rueidis.Completed) []rueidis.RedisResult {
+	outbound.Pace(ctx)
+	return c.DoMulti(ctx, commands...)
 }
