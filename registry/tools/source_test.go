@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -204,6 +205,22 @@ func TestServersSayHowLongTheirListIsFresh(t *testing.T) {
 		s := open(t, nil, tools.Server{Name: "w", URL: serve(t, answer(map[string]string{"server/discover": discovered, "tools/list": `{"tools":[]` + said + `}`}))})
 		if rec, err := lookup(t, s, "w"); err != nil || rec.Wishes.TTL != want {
 			t.Errorf("%q: %v %v, want %s", said, rec, err, want)
+		}
+	}
+}
+
+func TestEachRequestOfALookupCounts(t *testing.T) {
+	for name, transport := range transports {
+		var received, counted atomic.Int32
+		h := transport(server(nil, "forecast"))
+		url := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			received.Add(1)
+			h.ServeHTTP(w, r)
+		}))
+		s := open(t, func(o *tools.Options) { o.Timeout = time.Minute }, tools.Server{Name: "weather", URL: url})
+		_, err := s.Lookup(registry.Pacing(t.Context(), func(context.Context, time.Duration) { counted.Add(1) }), "weather", nil)
+		if got := received.Load(); err != nil || counted.Load() < got { // a goodbye may time out before it arrives
+			t.Errorf("%s: %d of %d requests were counted: %v", name, counted.Load(), got, err)
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/origin"
 	"github.com/edgecache/edgecache/textfile"
 )
@@ -211,6 +212,7 @@ func (t *talk) request(ctx context.Context, method, to string, body []byte) (*ht
 
 // do returns the answer if its status is a success.
 func (t *talk) do(req *http.Request) (*http.Response, error) {
+	outbound.Pace(req.Context())
 	res, err := t.http.Do(req)
 	if err != nil {
 		// The client's error quotes the URL, which may contain secrets.
