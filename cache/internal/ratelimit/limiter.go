@@ -7,11 +7,13 @@
 // clients had their first.
 //
 // Background calls, for which no client waits, have a queue of their own. The two
-// queues alternate, so neither can starve the other.
+// queues alternate, so neither can starve the other. Background calls also give up
+// as many as half of their turns for requests that could not wait for their own.
 package ratelimit
 
 import (
 	"context"
+	"errors"
 	"net/netip"
 	"sync"
 	"time"
@@ -28,7 +30,9 @@ type Limiter struct {
 	timerSet       bool       // a timer will call serve
 	clients        queue
 	background     queue
-	backgroundNext bool // if both queues have tickets, the background queue is next
+	backgroundNext bool          // if both queues have tickets, the background queue is next
+	debt           time.Duration // the turns of requests that went ahead, up to one full bucket
+	repaid         bool          // the last background turn went to the debt
 }
 
 // A Ticket is one caller's place in the queue. The caller may use it for several
@@ -92,7 +96,8 @@ func (l *Limiter) Wait(ctx context.Context, t *Ticket, timeLeft func() time.Dura
 
 // Charge counts a further call against the client of a ticket, and waits up to
 // timeout until the rate allows that call. After the timeout the charge stays in
-// the queue, where it delays that client's next calls and nobody else's.
+// the queue, where it delays that client's next calls and nobody else's. If the
+// deadline of ctx comes first, the call goes ahead, and background calls pay for it.
 func (l *Limiter) Charge(ctx context.Context, of *Ticket, timeout time.Duration) {
 	if l == nil {
 		return
@@ -109,7 +114,11 @@ func (l *Limiter) Charge(ctx context.Context, of *Ticket, timeout time.Duration)
 	case <-t.granted:
 	case <-timer.C:
 	case <-ctx.Done():
-		l.cancel(t)
+		if l.cancel(t) && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			l.mu.Lock()
+			defer l.mu.Unlock()
+			l.debt = min(l.debt, l.burst) + l.interval
+		}
 	}
 }
 
@@ -226,7 +235,7 @@ func (l *Limiter) serve() {
 func (l *Limiter) serveLocked() {
 	now := time.Now()
 	if full := now.Add(-l.burst); l.nextCall.Before(full) {
-		l.nextCall = full
+		l.nextCall, l.debt = full, max(l.debt-full.Sub(l.nextCall), 0) // unused turns repay it
 	}
 	for l.clients.waiting+l.background.waiting > 0 {
 		if delay := l.nextCall.Sub(now); delay > 0 {
@@ -242,6 +251,18 @@ func (l *Limiter) serveLocked() {
 		}
 		l.backgroundNext = q == &l.clients
 		l.nextCall = l.nextCall.Add(l.interval)
-		close(q.pop().granted)
+		if q == &l.clients || !l.repayLocked() {
+			close(q.pop().granted)
+		}
 	}
+}
+
+// repayLocked reports whether a background turn goes to the debt. No two in a row do,
+// because watches keep the answers fresh.
+func (l *Limiter) repayLocked() bool {
+	l.repaid = l.debt > 0 && !l.repaid
+	if l.repaid {
+		l.debt = max(l.debt-l.interval, 0)
+	}
+	return l.repaid
 }

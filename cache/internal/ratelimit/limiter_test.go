@@ -112,3 +112,31 @@ func TestAnIPv6NetworkIsOneClient(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyBackgroundCallsYieldToRequestsThatCannotWait(t *testing.T) {
+	for name, row := range map[string]struct {
+		caller    netip.Addr
+		forwarded int // before each call
+		want      time.Duration
+	}{
+		"background alone":    {want: 10 * time.Second},
+		"background yields":   {forwarded: 1, want: 20 * time.Second},
+		"it does not starve":  {forwarded: 100, want: 20 * time.Second},
+		"a client never pays": {caller: modest, forwarded: 100, want: 10 * time.Second},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			l, took := backlog(t, 0), time.Duration(0)
+			hurried, cancel := context.WithTimeout(t.Context(), 0)
+			defer cancel()
+			for range 10 {
+				for range row.forwarded {
+					l.Charge(hurried, new(ratelimit.TicketFor(greedy)), time.Hour)
+				}
+				took += call(t, l, row.caller)
+			}
+			if took != row.want {
+				t.Errorf("%s: ten calls took %v, want %v", name, took, row.want)
+			}
+		})
+	}
+}
