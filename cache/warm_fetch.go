@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/edgecache/edgecache/cache/internal/upkeep"
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -38,6 +39,7 @@ func (s *sweeper) work(u *upstream) {
 			return
 		}
 		slots.take()
+		u.awaitThrottle(name, slots)
 		fetches.Go(func() {
 			began := s.now()
 			left, out := s.keep(u, name)
@@ -51,6 +53,20 @@ func (s *sweeper) work(u *upstream) {
 				u.lookSoon()
 			}
 		})
+	}
+}
+
+// A throttledSource spends so much processor time on a lookup that spare copies may have to wait.
+type throttledSource interface{ Throttle() time.Duration }
+
+func (u *upstream) awaitThrottle(name string, slots *warmSlots) {
+	source, ok := u.Source.(throttledSource)
+	if !ok || !u.spares(name) {
+		return
+	}
+	if pause := source.Throttle(); pause > 0 {
+		slots.narrow()
+		_ = retry.Sleep(u.ctx, pause) // the fetch notices the end too
 	}
 }
 
@@ -97,6 +113,7 @@ func (s *sweeper) renew(u *upstream) {
 			continue
 		}
 		slots.take()
+		u.awaitThrottle(name, slots)
 		turn, refund := context.WithTimeout(u.ctx, u.sweepTime(s.members(u)))
 		fetches.Go(func() {
 			if s.fetch(u, name).spared {

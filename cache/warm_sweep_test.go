@@ -436,3 +436,25 @@ func TestAPeersOlderCopyDoesNotBringBackANameThatWasFoundAbsent(t *testing.T) {
 		t.Fatal("the name has no owner")
 	})
 }
+
+type throttled struct{ *registrytest.Fake }
+
+func (throttled) Throttle() time.Duration { return 10 * time.Second }
+
+func TestAThrottledSourceDelaysOnlySpareCopies(t *testing.T) {
+	for _, atOnce := range []int{1, 1000} {
+		synctest.Test(t, func(t *testing.T) {
+			f := manyNames(onlyLists, 100, "a")
+			r := spared(f, atOnce)
+			r.Source = throttled{f}
+			c := open(t, nil, r)
+			if calls := callsIn(f, time.Minute); calls < 3 || calls > 15 {
+				t.Errorf("%d at once: %d calls in a minute", atOnce, calls)
+			}
+			began := time.Now()
+			if a, err := asked(c, nth(99)); err != nil || time.Since(began) > 0 {
+				t.Errorf("a client got %s after %v", describe(a, err), time.Since(began))
+			}
+		})
+	}
+}

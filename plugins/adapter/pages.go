@@ -30,6 +30,7 @@ const (
 // pages has the responses that the lookups of one generation share.
 type pages struct {
 	bulkRequests
+	throttle throttle
 
 	mu     sync.Mutex // protects the fields below, and those of the slots
 	slots  map[digest]*slot
@@ -119,6 +120,7 @@ func (p *pages) drop() {
 
 // spares reports whether a lookup that has only worked on shared pages counts as no call.
 func (p *pages) spares(work time.Duration) bool {
+	p.throttle.charge(work)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.worked += work; p.worked < workPerTurn {
