@@ -200,26 +200,30 @@ func querier(servers []string, firstAgain time.Duration) resolver {
 			servers = system.Servers
 		}
 		var errs []error
+		var answer *dns.Msg
+		order := outbound.NewServers(len(servers)) // the system's list may change between two queries
 		first := int(answered.Load())
 		returning := first > 0 && returns.Allow()
-		if returning {
-			first = 0
+		if !returning {
+			order.Use(first % len(servers))
 		}
-		for n := range servers {
-			at := (first + n) % len(servers)
-			server, patience := servers[at], outbound.Share(ctx, len(servers)-n, queryTime)
-			answer, err := ask(ctx, patience, server, q)
-			if err == nil {
-				// A server that answers with an error may only lack this name, and keeps its place.
-				if returning || slices.ContainsFunc(errs, isSilence) {
-					returns.Allow() // the next return is due after a whole pause
-					answered.Store(int64(at))
-				}
-				return answer, nil
+		order.Try(ctx, func(share context.Context, at int) bool {
+			var err error
+			answer, err = ask(share, servers[at], q)
+			if err != nil {
+				errs = append(errs, fmt.Errorf("%s: %w", servers[at], err))
 			}
-			errs = append(errs, fmt.Errorf("%s: %w", server, err))
+			return err == nil
+		})
+		if answer == nil {
+			return nil, errors.Join(errs...)
 		}
-		return nil, errors.Join(errs...)
+		// A server that answers with an error may only lack this name, and keeps its place.
+		if returning || slices.ContainsFunc(errs, isSilence) {
+			returns.Allow() // the next return is due after a whole pause
+			answered.Store(int64(order.First()))
+		}
+		return answer, nil
 	}
 }
 
@@ -229,12 +233,12 @@ func isSilence(err error) bool {
 }
 
 // ask asks one server, and again by TCP if the answer is too large for a datagram.
-func ask(ctx context.Context, patience time.Duration, server string, q *dns.Msg) (*dns.Msg, error) {
+func ask(ctx context.Context, server string, q *dns.Msg) (*dns.Msg, error) {
 	network, address, err := parseResolver(server)
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, queryTime)
 	defer cancel()
 	m, err := exchangeDNS(ctx, network, address, q)
 	if m != nil && m.Truncated {
