@@ -3,6 +3,7 @@ package cache_test
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"math"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/internal/duty"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -22,6 +24,7 @@ import (
 type crew struct {
 	t     *testing.T
 	whole bool // the registry is watched as a whole
+	log   testkit.Buffer
 
 	mu    sync.Mutex // protects the fields below, and those of the mates
 	mates []*mate
@@ -70,7 +73,10 @@ func (c *crew) join(change func(*cache.Registry)) *mate {
 	}
 	m.reg = watched("r", m.fake)
 	change(&m.reg)
-	m.Cache = open(c.t, func(o *cache.Options) { o.TTL, o.Cluster, o.Node = time.Hour, m, fmt.Sprint("n", m.id) }, m.reg)
+	m.Cache = open(c.t, func(o *cache.Options) {
+		o.TTL, o.Cluster, o.Node = time.Hour, m, fmt.Sprint("n", m.id)
+		o.Logger = slog.New(slog.NewTextHandler(&c.log, nil))
+	}, m.reg)
 	c.change(func() { c.mates, m.heard = append(c.mates, m), true })
 	return m
 }

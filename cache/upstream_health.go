@@ -68,17 +68,10 @@ func (ws *watches) loseRegistry(u *upstream, why fault.Reason) {
 	if !u.lost.CompareAndSwap(nil, &why) {
 		return
 	}
-	ws.opts.Logger.Warn("registry lost: other nodes take over if they reach it", "registry", u.Name, "err", why.Text)
 	if why != hangsReason { // see judgeWatches
 		ws.endWatches(u, func(*watch) bool { return true })
 	}
 	ws.wakeSettler()
-}
-
-func (ws *watches) regainRegistry(u *upstream) {
-	if u.lost.Swap(nil) != nil {
-		ws.opts.Logger.Info("registry reached again: this node takes its work back", "registry", u.Name)
-	}
 }
 
 var hangsReason = fault.Reason{Cause: fault.Timeout, Text: "it does not answer"}

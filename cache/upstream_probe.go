@@ -37,6 +37,7 @@ const (
 // A prober decides when to probe one registry, and what the result means.
 type prober struct {
 	loggedDown atomic.Bool // the log says that the registry is down
+	loggedLost atomic.Bool // the log says that other nodes take over
 
 	mu       sync.Mutex // protects the fields below
 	names    []string   // names for which there was an answer lately
@@ -77,6 +78,7 @@ func (p *prober) inherit(old *prober) {
 	defer old.mu.Unlock()
 	p.names, p.took, p.fails, p.failures = slices.Clone(old.names), old.took, old.fails, old.failures
 	p.loggedDown.Store(old.loggedDown.Load())
+	p.loggedLost.Store(old.loggedLost.Load())
 }
 
 // overdueLocked reports whether probes have brought no answer for too long.
@@ -98,7 +100,8 @@ func (p *prober) decisiveLocked(s *breaker.Status, r Recheck, overdue bool, now 
 	if s.Streak.Failures == 0 || p.fails > 0 || tooSoon {
 		return false
 	}
-	return (s.Streak.Failures > 1 || overdue) && !s.Silent() || now-s.Streak.Last > r.probeAfter()
+	suspected := s.Streak.Failures > 1 || overdue
+	return suspected && !s.Silent() || now-s.Streak.Last > r.probeAfter()
 }
 
 // probeAfter is how long a failure may be the last call before a probe follows it.
@@ -118,7 +121,9 @@ func (p *prober) nameLocked(u *upstream, s *breaker.Status, decisive bool) strin
 		return failed
 	case decisive && (failed == "" || canList):
 		return ""
-	case decisive || len(p.names) > 0, failed != "" && u.excludes(anyName):
+	case decisive || len(p.names) > 0:
+		return failed
+	case failed != "" && u.excludes(anyName):
 		return failed
 	}
 	return anyName
@@ -169,7 +174,8 @@ func (ws *watches) probeIfDue(u *upstream, shared bool, now time.Duration) (agai
 	watches, quiet, reaches := u.watchesUnseen(), u.quietLimit(shared), u.reaches()
 	p.mu.Lock()
 	unanswered := p.busy || s.State != breaker.Closed
-	hangs := shared && p.overdueLocked(now) && unanswered && time.Duration(u.latency.lateAt.Load()) <= p.doubted
+	silent := unanswered && time.Duration(u.latency.lateAt.Load()) <= p.doubted
+	hangs := shared && silent && p.overdueLocked(now)
 	again = forever
 	if quiet < forever && len(p.names) > 0 {
 		again = max(s.LastSuccess, p.last) + quiet - now
@@ -197,12 +203,13 @@ func (ws *watches) probeIfDue(u *upstream, shared bool, now time.Duration) (agai
 	if due {
 		p.busy, p.doubted = true, cmp.Or(p.doubted, now)
 	}
-	if failing := p.fails > 0 || s.Streak.Failures > 0 || p.loggedDown.Load(); failing || p.busy {
+	failing := p.fails > 0 || s.Streak.Failures > 0 || p.loggedDown.Load()
+	if failing || p.busy {
 		again = 0
 	}
 	p.mu.Unlock()
 	if back {
-		ws.regainRegistry(u)
+		u.lost.Store(nil)
 	} else if hangs {
 		ws.loseRegistry(u, hangsReason)
 	}
@@ -233,7 +240,7 @@ func (ws *watches) probe(u *upstream, pr probe) {
 	case down:
 		u.breaker.ConfirmStreak()
 	case answered:
-		ws.regainRegistry(u)
+		u.lost.Store(nil)
 	}
 	ws.wakeSettler()
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/duty"
+	"github.com/edgecache/edgecache/internal/model/fault"
 )
 
 // A registry that stands still for some seconds has lost no watch. If the nodes ended their
@@ -41,7 +42,8 @@ type stall struct {
 // noteStall decides what follows if the registry hangs, for this node or for a peer.
 func (ws *watches) noteStall(u *upstream, g *duty.Group, now time.Duration) {
 	s, b, lost := &u.stall, u.breaker.Status(), u.lost.Load()
-	hangs := b.Silent() && b.Streak.TimedOut || lost != nil && *lost == hangsReason
+	callsHang, checksHang := b.Silent() && b.Streak.TimedOut, lost != nil && *lost == hangsReason
+	hangs := callsHang || checksHang
 	switch {
 	case u.watched() && (hangs || hangsForPeer(g)):
 		if s.seen = now; s.began == 0 {
@@ -57,7 +59,8 @@ func (ws *watches) noteStall(u *upstream, g *duty.Group, now time.Duration) {
 	}
 	waited := s.answered-s.began > promptAnswer || time.Duration(u.latency.lateAt.Load()) >= s.began
 	justEnded := waited && now-s.answered < stallSettles
-	if holds := s.began != 0 && (unanswered || justEnded); s.holds.Swap(holds) != holds {
+	holds := s.began != 0 && (unanswered || justEnded)
+	if s.holds.Swap(holds) != holds {
 		ws.mem.changes.Add(1)
 	}
 	s.noted.Store(s.began != 0)
@@ -70,6 +73,19 @@ func (ws *watches) noteStall(u *upstream, g *duty.Group, now time.Duration) {
 	}
 	if !hangs {
 		s.own = 0
+	}
+	if mayBeStall := checksHang && now-s.own < stallHold+stallSettles; !mayBeStall {
+		ws.logLost(u, lost)
+	}
+}
+
+// logLost logs that this node has lost a registry or, if why is nil, reaches it again.
+func (ws *watches) logLost(u *upstream, why *fault.Reason) {
+	switch logged := u.prober.loggedLost.Swap(why != nil); {
+	case why != nil && !logged:
+		ws.opts.Logger.Warn("registry lost: other nodes take over if they reach it", "registry", u.Name, "err", why.Text)
+	case why == nil && logged:
+		ws.opts.Logger.Info("registry reached again: this node takes its work back", "registry", u.Name)
 	}
 }
 

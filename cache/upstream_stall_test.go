@@ -2,6 +2,7 @@ package cache_test
 
 import (
 	"context"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -71,6 +72,17 @@ func TestAStallEndsNoWatchAndFetchesNoNameAgain(t *testing.T) {
 		}
 		c.mustFollow("2", c.mates...)
 		c.oneWatchEach()
+		if log := c.log.String(); strings.Contains(log, "registry lost") || strings.Contains(log, "reached again") {
+			t.Errorf("a stall is logged as a loss:\n%s", log)
+		}
+		for _, m := range c.mates {
+			time.AfterFunc(30*time.Second, m.fake.Hold())
+		}
+		use()
+		use()
+		if log := c.log.String(); !strings.Contains(log, "registry lost") || !strings.Contains(log, "reached again") {
+			t.Errorf("a long silence is not logged:\n%s", log)
+		}
 	})
 }
 
