@@ -34,6 +34,16 @@ func TestAnUnreadableServiceIsLeftOutOfLists(t *testing.T) {
 	}
 }
 
+func TestAListOfOnlyUnreadableServicesIsAnError(t *testing.T) {
+	n := facetest.Serve(t, append(faces(), prometheus.Face()), nil)
+	n.Set(registry.KindService, "odd", at("10.0.0.2:9000"))
+	for path := range lists {
+		if r := n.Get(t, path); r.Status < 500 {
+			t.Errorf("%s: %d %s", path, r.Status, r.Body)
+		}
+	}
+}
+
 func TestInAnOutageListsHaveWhatTheNodeHolds(t *testing.T) {
 	pass := registry.FilterFunc(func(registry.Attrs, *registry.Record, *registry.Selection) error { return nil })
 	for want, filters := range map[string][]registry.NamedFilter{`{"db":[],"web":[]}`: nil, `{"web":[]}`: {{Name: "pass", Filter: pass}}} {

@@ -1,6 +1,7 @@
 package face
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -15,6 +16,8 @@ type List struct {
 	Found   []Found  // the names with a record
 	Unknown []string // names that may have one, of which the node holds nothing while their registry fails
 	Lack    error    // why the list may lack something; nil: it does not
+
+	unreadable error // of a name that is left out, which matters only if no other is left
 }
 
 // NewList sorts the results of [Call.LookupAll], which it takes over. It leaves out
@@ -38,10 +41,15 @@ func gapsIn(results []Found, outage bool) (List, error) {
 	late := 0
 	for i := range results {
 		f := &results[i]
-		if f.Err == nil || errors.Is(f.Err, registry.ErrNotFound) || errors.Is(f.Err, registry.ErrDenied) || unreadable(f.Err) {
+		if f.Err == nil || errors.Is(f.Err, registry.ErrNotFound) || errors.Is(f.Err, registry.ErrDenied) {
 			continue
 		}
-		l.Lack = fmt.Errorf("service %s: %w", f.Key, f.Err)
+		why := fmt.Errorf("service %s: %w", f.Key, f.Err)
+		if unreadable(f.Err) {
+			l.unreadable = why
+			continue
+		}
+		l.Lack = why
 		switch {
 		case errors.Is(f.Err, registry.ErrSurveyOver):
 			return List{}, f.Err
@@ -67,7 +75,7 @@ func (l *List) Empty() error {
 	if len(l.Found) > 0 {
 		return nil
 	}
-	return l.Lack
+	return cmp.Or(l.Lack, l.unreadable)
 }
 
 // unreadable reports whether each registry that failed a lookup has answered, but

@@ -27,6 +27,7 @@ func TestOneNameCostsOnlyItself(t *testing.T) {
 	}{
 		"absent or denied":       {errs: []error{nil, failed(registry.ErrNotFound), &registry.Deny{}}, want: "1 0 false false"},
 		"unreadable":             {errs: []error{failed(registry.ErrRegistryFailed, odd), nil}, want: "1 0 false false"},
+		"only unreadable":        {errs: []error{failed(registry.ErrRegistryFailed, odd)}, want: "0 0 false true"},
 		"unreadable, or unknown": {errs: []error{nil, failed(registry.ErrRegistryFailed, odd, down)}, want: "1 1 true false"},
 		"its shard is down":      {errs: []error{failed(registry.ErrRegistryFailed, &registry.UpstreamError{NameOnly: true, Err: net.ErrClosed})}, want: "0 1 true true"},
 		"a filter fails":         {errs: []error{nil, failed(registry.ErrFilterFailed)}, want: "1 0 true false"},

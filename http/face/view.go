@@ -1,6 +1,7 @@
 package face
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -115,6 +116,8 @@ type walk struct {
 	filtered bool    // filters judge the lookups
 	builder  Builder // nil: the walk only surveys
 	known    []Found // what the survey has held, which needs no second lookup
+
+	unreadable error // see List
 }
 
 func (w *walk) run() error {
@@ -128,6 +131,9 @@ func (w *walk) run() error {
 	w.call.Select(w.query.Select)
 	if err := w.lookUp(slices.DeleteFunc(keys, w.takeListed), outage); err != nil {
 		return err
+	}
+	if w.services == 0 && w.Lack == nil {
+		w.takeGaps(&List{Lack: w.unreadable})
 	}
 	if w.Lack != nil {
 		w.include(0, true)
@@ -267,6 +273,7 @@ func (w *walk) take(found []Found, outage bool) error {
 		return w.incomplete(w.discreet(err))
 	}
 	w.takeGaps(&list)
+	w.unreadable = cmp.Or(w.unreadable, list.unreadable)
 	for i := range found {
 		f := &found[i]
 		if f.Err == nil || errors.Is(f.Err, registry.ErrNotFound) {

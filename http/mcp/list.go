@@ -36,12 +36,13 @@ type walk struct {
 	call  face.Call
 	names *names
 	query
-	rows   []row
-	asks   int             // how many names a registry was asked for
-	found  bool            // a name had a record
-	failed error           // why a name may have one that cannot be served
-	next   cursor          // where the next page begins if this one ends early
-	state  registry.Answer // the age and the freshness of the page
+	rows     []row
+	asks     int             // how many names a registry was asked for
+	found    bool            // a name had a record
+	failed   []face.Found    // the names that may have one that cannot be served
+	unlisted bool            // an outage keeps names from the list
+	next     cursor          // where the next page begins if this one ends early
+	state    registry.Answer // the age and the freshness of the page
 }
 
 type row struct {
@@ -60,6 +61,7 @@ func (w *walk) run() error {
 		return err
 	}
 	w.include(page.Age, page.Stale, page.Complete)
+	w.unlisted = page.Stale && !page.Complete
 	first := make([]name, len(page.Rows))
 	for i := range page.Rows {
 		first[i] = name{page.Rows[i].Name, strings.ToLower(page.Rows[i].Name)}
@@ -122,7 +124,7 @@ func (w *walk) look(keys []registry.Key) {
 		if f.Err != nil {
 			known := errors.Is(f.Err, registry.ErrNotFound) || errors.Is(f.Err, registry.ErrDenied)
 			if w.include(0, false, known); !known {
-				w.failed = f.Err
+				w.failed = append(w.failed, f)
 			}
 			continue
 		}
@@ -144,12 +146,40 @@ func (w *walk) include(age time.Duration, stale, complete bool) {
 	}
 }
 
-func (w *walk) write() error {
-	c, ok := w.call.(face.FilteredCall)
-	mayTell := w.search == "" || ok && c.Screening("") < registry.ScreensNames            // a search must not find out what a filter hides
-	if nothing := w.failed != nil && !w.found; nothing && mayTell && w.after.name == "" { // an empty list would say that there is no server
-		return &face.Failure{Status: http.StatusServiceUnavailable, Detail: w.failed.Error(), RetryAfter: time.Second}
+// hidesFailure reports whether an empty page would deny servers that the registry may have.
+func (w *walk) hidesFailure() bool {
+	nothingWorks := !w.found && w.after.name == ""
+	return w.unlisted || slices.ContainsFunc(w.failed, func(f face.Found) bool {
+		return (nothingWorks || isOutage(f)) && w.mayTell(f)
+	})
+}
+
+// isOutage is false for an entry that cannot be read or judged, which would fail the same page for ever.
+func isOutage(f face.Found) bool {
+	list, err := face.NewList([]face.Found{f}, true)
+	return err != nil || len(list.Unknown) > 0
+}
+
+// mayTell reports whether the client may learn that a name has failed. A search or a cursor
+// must not find out what a filter hides.
+func (w *walk) mayTell(f face.Found) bool {
+	if w.search == "" && w.after.name == "" {
+		return true
 	}
+	c, ok := w.call.(face.FilteredCall)
+	if !ok {
+		return false
+	}
+	if c.Screening("") < registry.ScreensNames {
+		return true
+	}
+	lookup, ok := errors.AsType[*registry.LookupError](f.Err)
+	return ok && len(lookup.Registries) > 0 && !slices.ContainsFunc(lookup.Registries, func(o registry.Outcome) bool {
+		return c.Admit(registry.Key{Registry: o.Registry, Name: f.Key.Name}) != nil
+	})
+}
+
+func (w *walk) write() error {
 	next := ""
 	if w.next.name != "" {
 		next = w.next.String()
@@ -167,6 +197,9 @@ func (w *walk) write() error {
 		if i == 0 || r.TTL < w.state.TTL {
 			w.state.TTL = r.TTL
 		}
+	}
+	if p.count == 0 && (p.lost || w.hidesFailure()) {
+		return &face.Failure{Status: http.StatusServiceUnavailable, Detail: "the servers of this page cannot be loaded; edgecache status says why", RetryAfter: time.Second}
 	}
 	w.include(0, false, !p.lost)
 	return w.call.Write(&w.state, mediaTypeJSON, p.finish(next))

@@ -213,6 +213,33 @@ func TestAListOfWhichNothingCanBeServedIsNotEmpty(t *testing.T) {
 	}
 }
 
+func TestASearchFailsOnlyForServersThatItsClientMaySee(t *testing.T) {
+	f := registrytest.NewFake("a")
+	server(t, f, "io.x/open", "1.0.0")
+	server(t, f, "io.x/secret", "1.0.0")
+	gate := registry.FilterFunc(func(_ registry.Attrs, rec *registry.Record, _ *registry.Selection) error {
+		if rec.Key.Name == "io.x/secret" {
+			return &registry.Deny{Filter: "gate"}
+		}
+		return nil
+	})
+	n := start(t, func(_ *cache.Options, _ *http.Options, d *http.Deps) {
+		d.Answerer.Filters = func() []registry.NamedFilter { return []registry.NamedFilter{{Name: "gate", Filter: gate}} }
+	}, unreadable{f})
+	for search, want := range map[string]int{"open": 503, "io.x": 503, "secret": 200, "absent": 200} {
+		if r := n.get(t, "/v0.1/servers?search="+search); r.status != want || strings.Contains(r.body, "secret") {
+			t.Errorf("%s: %+v; want %d", search, r, want)
+		}
+	}
+}
+
+func TestALaterPageThatFailsIsNotEmpty(t *testing.T) {
+	_, next := start(t, nil, catalogue(t)).rows(t, "/v0.1/servers?limit=1")
+	if r := start(t, nil, unreadable{catalogue(t)}).get(t, "/v0.1/servers?cursor="+next); next == "" || r.status != 503 {
+		t.Errorf("after %q: %+v; want 503", next, r)
+	}
+}
+
 // An unreadable registry lists names, and fails for each of them.
 type unreadable struct{ *registrytest.Fake }
 
