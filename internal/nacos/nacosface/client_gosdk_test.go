@@ -43,7 +43,7 @@ func TestTheGoClientRegistersAgainIfItsLoginFellIntoTheOutage(t *testing.T) {
 	nacos := startNacos(t, withWriter)
 	n := start(t, setup{proxy: nacos})
 	must(t, nacos.Break(nacostest.Refuse))
-	n.logsIn("pass:word", " 10")
+	n.logsIn("pass:word", "503")
 	must(t, nacos.Break(nacostest.None))
 	c := n.dialGo("")
 	c.gets("InstanceRequest", registration, "InstanceResponse 403")

@@ -82,7 +82,7 @@ func TestACopyGoesOnlyToTheCredentialsThatReadIt(t *testing.T) {
 	k.reads("", "pool=8", "Spas-AccessKey: id", "Spas-Signature: right")
 	k.nacosDies()
 	k.logsIn("right", "second 10")
-	k.logsIn("mistaken", " 10")
+	k.logsIn("mistaken", "503")
 	k.reads("accessToken=second", "pool=8", "Client-RequestTS: 2")
 	k.reads("username=ann&password=hers", "pool=8")
 	k.reads("", "pool=8", "Plugin-Key: secret")
@@ -92,7 +92,7 @@ func TestACopyGoesOnlyToTheCredentialsThatReadIt(t *testing.T) {
 	}
 	k.getsToken("changed", "third")
 	k.nacosDies()
-	k.logsIn("right", " 10")
+	k.logsIn("right", "503")
 	k.reads("accessToken=second", "502")
 }
 

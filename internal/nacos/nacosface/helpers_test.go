@@ -48,6 +48,7 @@ type setup struct {
 	kept   *kept.Store
 	tokens []httpd.Token
 	grace  time.Duration // empty.grace; 0: the default
+	maxAge time.Duration // ttl and stale_if_error; 0: the defaults
 	change func(*httpd.Options, *nacosface.Options)
 }
 
@@ -129,6 +130,9 @@ func (n *node) openCache(s setup) {
 		o.Invalidated = func(inv *registry.Invalidation) { n.Invalidated(inv) }
 	}
 	o.Empty.Grace = cmp.Or(s.grace, o.Empty.Grace)
+	if s.maxAge > 0 {
+		o.TTL, o.StaleWhileRevalidate, o.StaleIfError = s.maxAge, 0, s.maxAge
+	}
 	for _, p := range n.places {
 		source := s.sources[p.Registry]
 		if source == nil {

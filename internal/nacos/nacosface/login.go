@@ -30,9 +30,12 @@ func (c *call) login(r *http.Request) (any, error) {
 	s, guarded := session{TokenTTL: tokenLife, Username: r.Form.Get("username")}, c.server.door.Guarded()
 	if _, err := c.proxy(); err == nil && c.theirs != "" {
 		switch a := c.awaitLogin(strings.TrimPrefix(r.URL.Path, contextPath), s.Username); {
-		case a == nil: // an error would keep the Python client from reading what the node has
+		case a == nil:
 			c.places.Proxy.failed.Store(time.Now().UnixNano())
 			s.AccessToken, s.TokenTTL = c.lastLogin(s.Username).Token, shortLife
+			if s.AccessToken == "" && !guarded && survivesFailedLogin(r) {
+				return nil, refuse(http.StatusServiceUnavailable, "Nacos does not answer the login")
+			}
 		case a.Status == http.StatusOK:
 			_ = json.Unmarshal(a.Body, &s) // logIn has read it
 		case lacksLogin(a): // the client tries an older path
@@ -49,6 +52,13 @@ func (c *call) login(r *http.Request) (any, error) {
 		s.AccessToken = strings.TrimSuffix(c.ours+secretEnd+s.AccessToken, secretEnd)
 	}
 	return s, nil
+}
+
+// survivesFailedLogin reports whether a client reads on after an error, with the token that it has.
+// The Java client does, and no other SDK uses version 3. The Python client would not start, so
+// the others get a session without a token.
+func survivesFailedLogin(r *http.Request) bool {
+	return strings.Contains(r.URL.Path, "/v3/") || strings.Contains(r.UserAgent(), "Java")
 }
 
 func lacksLogin(a *reply) bool {

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/edgecache/edgecache/internal/nacos/nacosface"
 	"github.com/edgecache/edgecache/internal/testkit"
@@ -144,4 +145,18 @@ func TestASlowNacosProvesNoAbsence(t *testing.T) {
 		return summary(c.Ask("ServiceQueryRequest", object{"serviceName": "new"})) == "QueryServiceResponse 504"
 	})
 	c.queries("Dubbo-Nacos-Test", "Dubbo-Nacos-Test")
+}
+
+func TestAListBeyondTheBoundOnAgeProvesNoAbsence(t *testing.T) {
+	t.Parallel()
+	p := place("r", "", "DEFAULT_GROUP")
+	p.Nacos = true
+	n := start(t, setup{places: []nacosface.Place{p}, maxAge: time.Second, fill: func(fakes map[string]*registrytest.Fake) { fakes["r"].Put("web", at(1)) }})
+	c := n.dial("")
+	c.lists(object{"pageSize": 9}, "{1 [web]}")
+	n.fakes["r"].SetError(errors.New("dead"))
+	n.fakes["r"].DropWatches(errors.New("dead"))
+	testkit.Until(t, "even Dubbo's name gives an error", func() bool {
+		return summary(c.Ask("ServiceQueryRequest", object{"serviceName": "Dubbo-Nacos-Test"})) == "QueryServiceResponse 502"
+	})
 }
