@@ -9,6 +9,8 @@ mod edgecache;
 mod fetch;
 #[path = "json-over-http/fields.rs"]
 mod fields;
+#[path = "json-over-http/index.rs"]
+mod index;
 #[path = "json-over-http/instance.rs"]
 mod instance;
 #[path = "json-over-http/options.rs"]
@@ -26,6 +28,7 @@ use changes::Seen;
 use edgecache::json::{self, Value};
 use edgecache::{config, failed, found, not_found, not_modified, Answer, Code, Error, Names, Poll, Started};
 use fetch::Fetched;
+use index::Index;
 use options::{Options, Version};
 use services::Service;
 
@@ -35,6 +38,7 @@ pub struct Registry {
     options: Options,
     mark: String, // of the versions that this configuration gives
     seen: Option<Seen>,
+    index: Index,
 }
 
 /// Rises when records are made differently of the same answers.
@@ -46,7 +50,7 @@ fn start() -> Started<Registry> {
     let options = Options::read(config)?;
     // A version that another mapping gave must not confirm a record.
     let mark = format!("{:08x}:", word::hash(&[&word::compact(config.raw())]) as u32 ^ MAPPING);
-    Ok(Registry { options, mark, seen: None })
+    Ok(Registry { options, mark, seen: None, index: Index::default() })
 }
 
 fn lookup(r: &mut Registry, name: &str, held: Option<&str>) -> Answer {
@@ -65,10 +69,9 @@ fn lookup(r: &mut Registry, name: &str, held: Option<&str>) -> Answer {
         Fetched::Body { text, etag } => (text, etag.filter(|_| one_page)),
     };
     let pages = if o.lookup.is_some() { vec![text] } else { services::pages(o, &url, text)? };
-    let documents = services::parse(&pages, &url)?;
-    let service = match (&o.lookup, &documents[..]) {
-        (Some(_), [document]) => Service { name, parts: vec![*document] },
-        _ => match services::one(o, &documents, name).map_err(|e| e.of(&url))? {
+    let service = match o.lookup {
+        Some(_) => Service { name, parts: services::parse(&pages, &url)? },
+        None => match r.index.find(o, &pages, name).map_err(|e| e.of(&url))? {
             Some(service) => service,
             None => return not_found(),
         },
@@ -103,6 +106,7 @@ fn version_at(part: Value, pointer: &str) -> Result<String, Error> {
 
 /// Lists one page; its cursor is the URL of the next one.
 fn list(r: &mut Registry, cursor: Option<&str>) -> Result<Names, Error> {
+    r.index = Index::default(); // the list needs its memory
     let o = &r.options;
     let url = match (&o.list, cursor) {
         (_, Some(url)) => url.to_string(),
@@ -120,6 +124,7 @@ fn list(r: &mut Registry, cursor: Option<&str>) -> Result<Names, Error> {
 }
 
 fn poll(r: &mut Registry, poll: &mut Poll) -> Result<u32, Error> {
+    r.index = Index::default(); // the poll needs its memory
     changes::poll(&r.options, &mut r.seen, poll)
 }
 

@@ -87,7 +87,7 @@ fn instances(part: Value, o: &Options, mut each: impl FnMut(&str, Value) -> Resu
 }
 
 /// Calls with the name of each item of the lists, and the item.
-fn each<'a>(o: &Options, pages: &[Value<'a>], mut call: impl FnMut(Cow<'a, str>, Value<'a>)) -> Result<(), Error> {
+pub fn each<'a>(o: &Options, pages: &[Value<'a>], mut call: impl FnMut(Cow<'a, str>, Value<'a>)) -> Result<(), Error> {
     for page in pages {
         let at = page.at(&o.items);
         let list = match at {
@@ -115,17 +115,6 @@ fn each<'a>(o: &Options, pages: &[Value<'a>], mut call: impl FnMut(Cow<'a, str>,
         }
     }
     Ok(())
-}
-
-/// The service of a name; None: the lists do not have it.
-pub fn one<'a>(o: &Options, pages: &[Value<'a>], name: &'a str) -> Result<Option<Service<'a>>, Error> {
-    let mut parts = Vec::new();
-    each(o, pages, |n, item| {
-        if n == name {
-            parts.push(item);
-        }
-    })?;
-    Ok(if parts.is_empty() { None } else { Some(Service { name, parts }) })
 }
 
 /// All services. What cannot be a name is left out: nobody can ask for it.

@@ -121,3 +121,22 @@ fn polls_of_a_list_with_an_etag() {
     host.exchange(all().needs("if-none-match", "1").answer(r#"[{"name": "a", "instances": []}]"#));
     assert_eq!(host.poll(&mut r, poll, first.as_deref()).unwrap().0, [Told::Delete("a".into())], "an empty list is none here");
 }
+
+#[test]
+fn the_index_follows_each_change_of_the_list() {
+    let (_host, mut r) = with(r#"{"url": "http://r.test", "list": "{url}/services"}"#);
+    for padding in [0, 40, 3 << 20] {
+        for (list, name, want) in [
+            (r#"{"a":1,"b":2}"#, "a", Ok(Some("1"))),
+            (r#"{"a":1,"b":2}"#, "b", Ok(Some("2"))),
+            (r#"{"b":1,"c":2}"#, "b", Ok(Some("1"))),
+            (r#"{"b":1,"c":2}"#, "a", Ok(None)),
+            (r#"{"b":1,"c":2]"#, "b", Err(Code::Invalid)),
+            (r#"{"b":1,"c":2]"#, "b", Err(Code::Invalid)),
+        ] {
+            let pages = [list.to_string() + &" ".repeat(padding)];
+            let found = r.index.find(&r.options, &pages, name);
+            assert_eq!(found.map(|s| s.map(|s| s.parts[0].raw())).map_err(|e| e.code), want, "{} in {}", name, list);
+        }
+    }
+}
