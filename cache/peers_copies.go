@@ -95,8 +95,9 @@ func (ps *peers) sameRegistry(a registry.Ask) *upstream {
 
 // anyPeer is the client, in the queue for calls to a registry, that stands for
 // the clients of all other nodes. If its turn here would come later than after
-// peerPatience, the peer asks the registry itself.
-var anyPeer = netip.IPv6Unspecified()
+// peerPatience, the peer asks the registry itself. No real client equals it,
+// because ratelimit.ClientOf clears the last 64 bits of an address.
+var anyPeer = netip.IPv6LinkLocalAllNodes()
 
 const peerPatience = 50 * time.Millisecond
 

@@ -110,3 +110,35 @@ func TestALeafWithASmallStoreSaysSoAndDoesNotFetchAgain(t *testing.T) {
 		}
 	})
 }
+
+func TestAPeersCopyReplacesAnEvictedOneOnlyIfItIsNewer(t *testing.T) {
+	for _, test := range []struct {
+		age  time.Duration
+		want string
+	}{
+		{age: 8 * time.Second, want: "own"},
+		{age: 0, want: "peer"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f, store := registrytest.NewFake("r"), newMapStore()
+			f.Put("web", instance("own"))
+			r := unwatched("r", f)
+			r.WarmUpTo = 10
+			c := open(t, func(o *cache.Options) { o.Store, o.Journal = store, store }, r)
+			time.Sleep(5 * time.Second)
+			synctest.Wait()
+			cache.Squeeze(c)
+
+			key := registry.Key{Registry: "r", Name: "web"}
+			rec := &registry.Record{Key: key, Kind: r.Kind, Instances: []registry.Instance{instance("peer")}, Wishes: registry.NoWishes}
+			rec.Seal(c.NextIndex())
+			asOf, _ := c.Began(everythingLogged)
+			c.Offer(registry.Copy{Entry: registry.Entry{Key: key, Record: rec}, Fresh: true, Age: test.age}, c.Fingerprint("r"), asOf)
+
+			a, err := cached(c, "web")
+			if err != nil || ids(a) != test.want {
+				t.Errorf("after a copy of age %s: %s, want %s", test.age, describe(a, err), test.want)
+			}
+		})
+	}
+}

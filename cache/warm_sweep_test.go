@@ -458,3 +458,21 @@ func TestAThrottledSourceDelaysOnlySpareCopies(t *testing.T) {
 		})
 	}
 }
+
+func TestASourceLearnsThatAClientWaitsWhateverItsAddress(t *testing.T) {
+	for _, client := range []from{"127.0.0.1", "::1", "2001:db8::1"} {
+		synctest.Test(t, func(t *testing.T) {
+			var inUse atomic.Bool
+			source := registry.SourceFunc(func(ctx context.Context, _ string, _ *registry.Record) (*registry.Record, error) {
+				inUse.Store(watch.InUse(ctx))
+				return &registry.Record{Instances: []registry.Instance{instance("a")}, Wishes: registry.NoWishes}, nil
+			})
+			q := query("web")
+			q.Attrs = client
+			_, err := open(t, nil, unwatched("r", source)).Lookup(t.Context(), q)
+			if err != nil || !inUse.Load() {
+				t.Errorf("a client on %s: in use = %t, %v; want true", client, inUse.Load(), err)
+			}
+		})
+	}
+}
