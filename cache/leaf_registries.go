@@ -127,7 +127,10 @@ func (c *Cache) Bequeath(reads *registry.Reads) []Inherited {
 				in.Within = append(in.Within, readableOf(list, patterns))
 			}
 		}
-		in.Aside = in.Aside || reads != nil && slices.ContainsFunc(us.all, func(m *upstream) bool { return m.has(u) && !reads.Reach(m.Name) })
+		hidesPart := func(m *upstream) bool { return m.has(u) && !reads.Reach(m.Name) }
+		if reads != nil && slices.ContainsFunc(us.all, hidesPart) {
+			in.Aside = true
+		}
 		u.bequeathWarm(&in, patterns)
 		list = append(list, in)
 	}

@@ -29,7 +29,9 @@ func (c *Cache) Tell(hear func(ask.News)) {
 func (c *Cache) Prepare(ctx context.Context, q ask.Question, reads *registry.Reads, wait bool) (read func() ask.Answer) {
 	u, patterns := c.askedFor(q.Key, reads)
 	switch {
-	case u == nil || u.shapeForLeaves() != q.Shape || q.Name == "" && !u.can.List:
+	case u == nil || u.shapeForLeaves() != q.Shape:
+		return failing(q.Key, ask.Failure{Cause: ask.Overrun})
+	case q.Name == "" && !u.can.List:
 		return failing(q.Key, ask.Failure{Cause: ask.Overrun})
 	case c.refuses():
 		return failing(q.Key, ask.Failure{Cause: ask.Unsynced})
@@ -68,7 +70,8 @@ func (c *Cache) Prepare(ctx context.Context, q ask.Question, reads *registry.Rea
 		mirror.ImplyManifest(ctx, q.Name, u.naming(), func(name string) *registry.Record { return c.validRecord(u, name) })
 	}
 	var f found
-	if c.lookupOne(ctx, u, &query, now, until, &f); !wait && (f.class == classDown || f.stale) {
+	c.lookupOne(ctx, u, &query, now, until, &f)
+	if !wait && (f.class == classDown || f.stale) {
 		return nil // an invalidation has just come
 	}
 	renews := wait && q.Holds && !u.can.Exact
@@ -173,7 +176,8 @@ func (c *Cache) answerLeaf(u *upstream, q ask.Question, f *found) ask.Answer {
 		if s := u.list.newest.Load(); s.copy != nil {
 			a.Carried = s.copy.carried
 		}
-		if a.Confirmed = now - v.Age; !c.synced() {
+		a.Confirmed = now - v.Age
+		if !c.synced() {
 			a.Stale, a.Unsynced, a.RetryIn = true, true, time.Millisecond
 		}
 		fresh := v.Age + min(v.TTL, u.policy.NegativeTTL)
@@ -185,7 +189,8 @@ func (c *Cache) answerLeaf(u *upstream, q ask.Question, f *found) ask.Answer {
 	firsthand := c.firsthandLocked(u, f)
 	isVariant := e != nil && e.key != q.Key
 	isBorrowed := u.can.Exact && f.hit && f.details&registry.DetailPeer != 0 // memory may not have it yet
-	if replaced := held.known() && held.supersedes(e) && !isBorrowed; replaced && !firsthand && !isVariant {
+	replaced := held.known() && held.supersedes(e) && !isBorrowed
+	if replaced && !firsthand && !isVariant {
 		e = held
 		e.raise(c.modeOfLocked(e))
 	} else if e != nil {
@@ -233,7 +238,8 @@ func (c *Cache) firsthandLocked(u *upstream, f *found) bool {
 // served says that a lookup has just served it, as it does with an answer that expires at once.
 func (c *core) buildAnswer(u *upstream, e *entry, served bool, now time.Duration, a *ask.Answer) bool {
 	v := c.evaluate(u, e, now)
-	if a.Mode = e.mode(); !v.Servable() && !served {
+	a.Mode = e.mode()
+	if !v.Servable() && !served {
 		return false
 	}
 	a.Confirmed, a.Partial, a.Stale = now-v.Age, e.partial, v.State != freshness.Fresh || !c.synced()
@@ -275,7 +281,8 @@ func (c *Cache) prepareList(ctx context.Context, u *upstream, q ask.Question, pa
 		u.needProof(c.now())
 	}
 	var page registry.NamesPage
-	if c.lists.namesOf(ctx, u, &page, &registry.NamesQuery{}, until); page.Stale && q.Holds && !u.listStandsIn(c.now()) {
+	c.lists.namesOf(ctx, u, &page, &registry.NamesQuery{}, until)
+	if page.Stale && q.Holds && !u.listStandsIn(c.now()) {
 		u.list.mu.Lock()
 		loading := u.list.loading
 		u.list.mu.Unlock()
@@ -299,7 +306,8 @@ func (c *Cache) listForLeaf(u *upstream, q ask.Question, patterns []string) ask.
 		age, fresh = now-s.confirmed, false
 	}
 	a.Confirmed, a.Stale, a.Partial = now-age, !fresh || !c.synced(), s.partial
-	if a.Fresh = max(ttl, age+min(u.listLeft(now), u.fallbackTTL())); u.heir != nil && s.copy != nil {
+	a.Fresh = max(ttl, age+min(u.listLeft(now), u.fallbackTTL()))
+	if u.heir != nil && s.copy != nil {
 		a.Fresh, a.Carried = max(s.copy.watchedUntil-a.Confirmed, 0), s.copy.carried
 	}
 	a.Revision = u.tags.revision()

@@ -85,8 +85,10 @@ func (ls *lists) noteExistence(u *upstream, name string, exists bool) {
 		return
 	}
 	source, ok := u.Source.(interface{ ListsByWatch() bool })
-	s := u.list.newest.Load()
-	if agrees := s == nil || s.has(name) == exists; agrees || !ok || !source.ListsByWatch() {
+	if !ok || !source.ListsByWatch() {
+		return
+	}
+	if s := u.list.newest.Load(); s == nil || s.has(name) == exists {
 		return
 	}
 	u.list.missed.Store(&sighting{name: name, at: ls.now(), gone: !exists})

@@ -35,7 +35,8 @@ func (c *core) isSpare(u *upstream, e *entry, now time.Duration) bool {
 // until the present parent has been asked for it, and so pushes its changes.
 func (u *upstream) doubts(e *entry) bool {
 	unpushed := e.disk || e.cutoff > 0 || e.calledStale
-	return e.mode() > registry.ModeNone || u.heir != nil && (unpushed || e.fails > 0)
+	awaitsParent := u.heir != nil && (unpushed || e.fails > 0)
+	return awaitsParent || e.mode() > registry.ModeNone
 }
 
 // restsUntil returns when a spare copy is to be renewed.

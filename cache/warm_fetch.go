@@ -49,7 +49,8 @@ func (s *sweeper) work(u *upstream) {
 			u.warm.urgent.done(name)
 			bytes.Release(size)
 			idle := slots.give(s.now()-began < s.travel())
-			if left == upkeep.Renew || evicted && idle && u.spares(name) { // the last look did not know what would be left
+			lastSpare := evicted && idle && u.spares(name)
+			if left == upkeep.Renew || lastSpare { // the last look did not know what would be left
 				u.lookSoon()
 			}
 		})
@@ -161,7 +162,10 @@ func (s *sweeper) borrow(u *upstream, name string) {
 	ctx, cancel := context.WithTimeout(u.ctx, u.Timeout)
 	defer cancel()
 	r, asOf, ok := s.fills.peers.askPeers(ctx, u, a)
-	if !ok || r.rec == nil || a.OwnerOnly && s.fills.peers.invalidated(a.Key, &r, asOf) {
+	if !ok || r.rec == nil {
+		return
+	}
+	if a.OwnerOnly && s.fills.peers.invalidated(a.Key, &r, asOf) {
 		return
 	}
 	r.spare, r.evidence.Stale = r.evidence.Stale, false // its age is no sign of an outage

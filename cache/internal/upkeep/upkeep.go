@@ -31,7 +31,10 @@ const regularPause = 2 * time.Minute
 
 // Renewed reports whether the name is fetched again before a TTL ends.
 func (u Use) Renewed(ttl time.Duration) bool {
-	return u.Followed || u.Ago <= ttl || u.Regular && u.Ago <= regularPause
+	if u.Regular {
+		ttl = max(ttl, regularPause)
+	}
+	return u.Followed || u.Ago <= ttl
 }
 
 // Watched reports whether the name is worth a watch of its own, which costs less than renewals.
