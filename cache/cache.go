@@ -34,15 +34,15 @@ type Cache struct {
 	loads     *loads
 	sweeper   *sweeper
 
-	records *recordMode
-	mirrors *mirrors
-	leaf    *leaf // it has no parent on a member
+	records  *recordMode
+	mirrors  *mirrors
+	leaf     *leaf // it has no parent on a member
+	asParent *parent
 	// lookup is lookupAmong, or leaf.lookup.
 	lookup lookupFunc
 
 	confirmations confirmations
 	cutOff        cutOff
-	loans         loans
 	derived       *derivedTable
 	walks         walks
 	views         nameViews

@@ -199,38 +199,6 @@ func (l *leaf) prolongLocked(u *upstream, e *entry, a *ask.Answer) {
 	l.entries.replaceLocked(e, n)
 }
 
-// prepareRun is Prepare for a run. It causes no call to a registry.
-func (c *Cache) prepareRun(ctx context.Context, u *upstream, q ask.Question, patterns []string) func() ask.Answer {
-	if u.heir != nil {
-		c.leaf.confirmRun(ctx, u, q.Name, q.Through)
-	}
-	return func() ask.Answer {
-		differs := failing(q.Key, ask.Failure{Cause: ask.Overrun})
-		out := ask.Answer{Key: q.Key, Shape: q.Shape, Same: true, Confirmed: forever}
-		sum, end := uint64(0), time.Duration(forever)
-		for _, e := range c.heldRun(u, q.Name, q.Through) {
-			if !registry.MatchAny(patterns, e.key.Name) {
-				continue
-			}
-			if u.heir == nil { // a client of the leaf reads it
-				e.touch(c.now())
-			}
-			a := c.answerLeaf(u, ask.Question{Key: e.key}, &found{class: classFound})
-			stale := a.Stale || a.Confirmed+a.Fresh <= c.now()
-			if a.Record == nil || stale || a.Partial {
-				return differs()
-			}
-			sum, end = mixRecord(sum, a.Record), min(end, a.Confirmed+a.Fresh)
-			out.Confirmed, out.Carried = min(out.Confirmed, a.Confirmed), max(out.Carried, a.Carried)
-		}
-		if sum != q.Have || end == forever {
-			return differs()
-		}
-		out.Fresh = end - out.Confirmed
-		return out
-	}
-}
-
 func (m *leafMode) scan(ctx context.Context, u *upstream, q *registry.Query, e *entry, v freshness.Verdict, now, until time.Duration) (f found, ok bool) {
 	ok = m.answerSurvey(ctx, u, q, e, v, now, until, &f) || m.answerGlance(u, q, e, v, &f)
 	return f, ok

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
+	"github.com/edgecache/edgecache/cache/internal/loans"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -58,6 +59,7 @@ func (c *Cache) makeModes() {
 	c.mirrors = newMirrors(c.fills, c.invalidate)
 	c.leaf = &leaf{fills: c.fills, lists: c.lists, lookupAmong: c.lookupAmong, asking: map[registry.Key]*flight{}}
 	c.leaf.parent, _ = c.opts.Cluster.(parentCluster)
+	c.asParent = &parent{fills: c.fills, lists: c.lists, sweeper: c.sweeper, mirrors: c.mirrors, leaf: c.leaf, loans: loans.New(mostPatience)}
 	c.lookup = c.lookupAmong
 	if c.IsLeaf() {
 		c.lookup, c.fence.onChangeLocked, c.peers.alone = c.leaf.lookup, c.leaf.expectPushLocked, true

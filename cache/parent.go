@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
+	"github.com/edgecache/edgecache/cache/internal/loans"
 	"github.com/edgecache/edgecache/internal/duty"
 	"github.com/edgecache/edgecache/internal/fleet/ask"
 	"github.com/edgecache/edgecache/internal/mirror"
@@ -16,6 +17,16 @@ import (
 // A parent answers a leaf as it answers a client: from memory, from disk, from the owner or from
 // the registry, and the name counts as in use. It takes two steps, because the leaf must be told
 // which invalidations the answer considers, and these are noted in between.
+
+// A parent is the part of a cache that answers leaves. A leaf may have leaves of its own.
+type parent struct {
+	*fills
+	lists   *lists
+	sweeper *sweeper
+	mirrors *mirrors
+	leaf    *leaf
+	loans   *loans.Table
+}
 
 // Tell sets the function that hears of changes without an invalidation. It is called with locks
 // held, so it must not wait, nor call the cache.
@@ -27,7 +38,7 @@ func (c *Cache) Tell(hear func(ask.News)) {
 // Prepare gets what a leaf with these rules asks for, and returns the function that reads the
 // answer. Unless wait is set, it returns nil if that takes a fetch.
 func (c *Cache) Prepare(ctx context.Context, q ask.Question, reads *registry.Reads, wait bool) (read func() ask.Answer) {
-	u, patterns := c.askedFor(q.Key, reads)
+	u, patterns := c.asParent.askedFor(q.Key, reads)
 	switch {
 	case u == nil || u.shapeForLeaves() != q.Shape:
 		return failing(q.Key, ask.Failure{Cause: ask.Overrun})
@@ -36,9 +47,9 @@ func (c *Cache) Prepare(ctx context.Context, q ask.Question, reads *registry.Rea
 	case c.refuses():
 		return failing(q.Key, ask.Failure{Cause: ask.Unsynced})
 	case q.Name == "" && wait:
-		return c.prepareList(ctx, u, q, patterns)
+		return c.asParent.prepareList(ctx, u, q, patterns)
 	case q.Through != "" && wait:
-		return c.prepareRun(ctx, u, q, patterns)
+		return c.asParent.prepareRun(ctx, u, q, patterns)
 	case q.Name == "" || q.Through != "":
 		return nil
 	}
@@ -49,7 +60,7 @@ func (c *Cache) Prepare(ctx context.Context, q ask.Question, reads *registry.Rea
 	if q.Warms && !wantsFetch {
 		ctx = warming(ctx)
 		if u.spares(q.Name) {
-			return c.prepareSpare(ctx, u, q, wait, until)
+			return c.asParent.prepareSpare(ctx, u, q, wait, until)
 		}
 	}
 	if !wait && (wantsFetch || !c.lasts(u, c.mem.peek(q.Key), now)) {
@@ -67,7 +78,7 @@ func (c *Cache) Prepare(ctx context.Context, q ask.Question, reads *registry.Rea
 		var handOver func()
 		ctx, handOver = mirror.WithRelayedFor(duty.AtLeisure(ctx, mostLeisure), q.Name, q.Headers, q.Own)
 		defer handOver()
-		mirror.ImplyManifest(ctx, q.Name, u.naming(), func(name string) *registry.Record { return c.validRecord(u, name) })
+		mirror.ImplyManifest(ctx, q.Name, u.naming(), func(name string) *registry.Record { return c.asParent.validRecord(u, name) })
 	}
 	var f found
 	c.lookupOne(ctx, u, &query, now, until, &f)
@@ -76,17 +87,17 @@ func (c *Cache) Prepare(ctx context.Context, q ask.Question, reads *registry.Rea
 	}
 	renews := wait && q.Holds && !u.can.Exact
 	if renews && f.entry != nil && !c.lasts(u, f.entry, c.now()) {
-		c.awaitRenewal(ctx, u, f.entry, until)
+		c.asParent.awaitRenewal(ctx, u, f.entry, until)
 	}
 	if wait && q.Bodies && u.can.Exact {
-		c.releaseDocument(q, &f)
+		c.asParent.releaseDocument(q, &f)
 	}
 	var short *registry.Record
 	if wait && !q.Bodies && u.lacksBody(f.entry.record()) {
 		short = c.mirrors.shortRecord(ctx, f.entry.rec, until)
 	}
 	return func() ask.Answer {
-		a := c.answerLeaf(u, q, &f)
+		a := c.asParent.answerLeaf(u, q, &f)
 		if short != nil && a.Record == f.entry.rec {
 			a.Record = short
 		}
@@ -95,9 +106,9 @@ func (c *Cache) Prepare(ctx context.Context, q ask.Question, reads *registry.Rea
 }
 
 // validRecord returns the record in memory of a name that no invalidation covers, or nil.
-func (c *Cache) validRecord(u *upstream, name string) *registry.Record {
-	e := c.mem.peek(registry.Key{Registry: u.Name, Name: name})
-	if e == nil || !c.evaluate(u, e, c.now()).Servable() || e.mode() > registry.ModeNone {
+func (p *parent) validRecord(u *upstream, name string) *registry.Record {
+	e := p.mem.peek(registry.Key{Registry: u.Name, Name: name})
+	if e == nil || !p.evaluate(u, e, p.now()).Servable() || e.mode() > registry.ModeNone {
 		return nil
 	}
 	return e.rec
@@ -109,8 +120,8 @@ func failing(key registry.Key, f ask.Failure) func() ask.Answer {
 
 // askedFor returns the registry of a key and the patterns that the rules allow there, or nil if
 // a leaf with these rules cannot know the key.
-func (c *Cache) askedFor(key registry.Key, reads *registry.Reads) (*upstream, []string) {
-	us := c.ups.Load()
+func (p *parent) askedFor(key registry.Key, reads *registry.Reads) (*upstream, []string) {
+	us := p.ups.Load()
 	u := us.byName[key.Registry]
 	if u == nil || u.merges() {
 		return nil, nil
@@ -135,29 +146,29 @@ func (c *core) lasts(u *upstream, e *entry, now time.Duration) bool {
 
 // awaitRenewal waits for the fetch that a lookup has begun for an entry. A leaf renews its entries
 // later than it would have to for its own leaves, so there it begins the fetch.
-func (c *Cache) awaitRenewal(ctx context.Context, u *upstream, e *entry, until time.Duration) {
-	if u.standsIn(e, c.now()) { // the leaf's clients may be waiting, since its own entry has the former shape too
+func (p *parent) awaitRenewal(ctx context.Context, u *upstream, e *entry, until time.Duration) {
+	if u.standsIn(e, p.now()) { // the leaf's clients may be waiting, since its own entry has the former shape too
 		return
 	}
-	if now := c.now(); u.heir != nil && e.nextTry <= now && c.mem.peek(e.key) == e {
-		c.fills.fetchSoon(u, e.key.Name, e)
+	if now := p.now(); u.heir != nil && e.nextTry <= now && p.mem.peek(e.key) == e {
+		p.fetchSoon(u, e.key.Name, e)
 	}
-	c.order.Lock()
-	f := c.flights[e.key]
-	c.order.Unlock()
+	p.order.Lock()
+	f := p.flights[e.key]
+	p.order.Unlock()
 	if f != nil {
-		c.fills.await(ctx, f, until)
+		p.await(ctx, f, until)
 	}
 }
 
 // Held returns the answer for a key that is in memory, to be pushed to leaves that have asked for
 // it. may says that a leaf with these rules may hear of the key, and ok that there is an answer.
 func (c *Cache) Held(key registry.Key, reads *registry.Reads) (a ask.Answer, may, ok bool) {
-	u, _ := c.askedFor(key, reads)
+	u, _ := c.asParent.askedFor(key, reads)
 	if u == nil {
 		return a, false, false
 	}
-	a = c.answerLeaf(u, ask.Question{Key: key}, &found{class: classFound})
+	a = c.asParent.answerLeaf(u, ask.Question{Key: key}, &found{class: classFound})
 	return a, true, a.Failure == nil
 }
 
@@ -165,9 +176,9 @@ func (c *Cache) Held(key registry.Key, reads *registry.Reads) (a ask.Answer, may
 func (c *Cache) InMemory(key registry.Key) *registry.Record { return c.mem.peek(key).record() }
 
 // answerLeaf returns the answer as of now. f is what the lookup has found.
-func (c *Cache) answerLeaf(u *upstream, q ask.Question, f *found) ask.Answer {
+func (p *parent) answerLeaf(u *upstream, q ask.Question, f *found) ask.Answer {
 	a := ask.Answer{Key: q.Key, Shape: u.shapeForLeaves()}
-	e, now := f.entry, c.now()
+	e, now := f.entry, p.now()
 	if f.class == classDown && !errors.Is(f.err, registry.ErrTooOld) { // the leaf sees by itself that an answer is too old
 		a.Failure = failureOf(f)
 		return a
@@ -177,29 +188,29 @@ func (c *Cache) answerLeaf(u *upstream, q ask.Question, f *found) ask.Answer {
 			a.Carried = s.copy.carried
 		}
 		a.Confirmed = now - v.Age
-		if !c.synced() {
+		if !p.synced() {
 			a.Stale, a.Unsynced, a.RetryIn = true, true, time.Millisecond
 		}
 		fresh := v.Age + min(v.TTL, u.policy.NegativeTTL)
 		a.Windows = ask.Windows{Fresh: fresh, Revalidate: fresh, Serve: fresh}
 		return a
 	}
-	c.order.Lock()
-	held := c.mem.peek(q.Key)
-	firsthand := c.firsthandLocked(u, f)
+	p.order.Lock()
+	held := p.mem.peek(q.Key)
+	firsthand := p.firsthandLocked(u, f)
 	isVariant := e != nil && e.key != q.Key
 	isBorrowed := u.can.Exact && f.hit && f.details&registry.DetailPeer != 0 // memory may not have it yet
 	replaced := held.known() && held.supersedes(e) && !isBorrowed
 	if replaced && !firsthand && !isVariant {
 		e = held
-		e.raise(c.modeOfLocked(e))
+		e.raise(p.modeOfLocked(e))
 	} else if e != nil {
-		e.raise(c.gens.WorstModeSince(e.key, tagsOf(e.rec), e.asOf))
+		e.raise(p.gens.WorstModeSince(e.key, tagsOf(e.rec), e.asOf))
 	}
-	retired := c.retiredLocked(u)
-	c.order.Unlock()
+	retired := p.retiredLocked(u)
+	p.order.Unlock()
 	e = u.forOtherNodes(e)
-	built := e != nil && !retired && c.buildAnswer(u, e, e == f.entry, now, &a)
+	built := e != nil && !retired && p.buildAnswer(u, e, e == f.entry, now, &a)
 	if !built || a.Mode == registry.ModeHard && !firsthand {
 		failure := &ask.Failure{Cause: ask.Overrun}
 		if f.class == classDown {
@@ -209,7 +220,7 @@ func (c *Cache) answerLeaf(u *upstream, q ask.Question, f *found) ask.Answer {
 	}
 	if u.can.Exact { // its windows say when it is fresh, and may be 0
 		outdated := e.calledStale || u.reshaped(e)
-		mayLackPurges := !c.synced() && (f.entry == nil || f.hit)
+		mayLackPurges := !p.synced() && (f.entry == nil || f.hit)
 		a.Stale = f.stale || outdated || mayLackPurges
 	}
 	rec := e.rec
@@ -223,26 +234,26 @@ func (c *Cache) answerLeaf(u *upstream, q ask.Question, f *found) ask.Answer {
 }
 
 // firsthandLocked reports whether a leaf gets what its lookup has found, whatever came since.
-func (c *Cache) firsthandLocked(u *upstream, f *found) bool {
+func (p *parent) firsthandLocked(u *upstream, f *found) bool {
 	switch e := f.entry; {
 	case e == nil:
 		return false
 	case u.can.Exact: // a later response was made for another request
 		return !f.hit && !f.stale
 	default: // a later write must not fail the leaf's lookup, see records_overtaken.go
-		return max(e.mode(), c.gens.WorstModeSince(e.key, tagsOf(e.rec), e.asOf)) == registry.ModeHard
+		return max(e.mode(), p.gens.WorstModeSince(e.key, tagsOf(e.rec), e.asOf)) == registry.ModeHard
 	}
 }
 
 // buildAnswer sets the times and the state of an answer, and reports whether the entry may be served.
 // served says that a lookup has just served it, as it does with an answer that expires at once.
-func (c *core) buildAnswer(u *upstream, e *entry, served bool, now time.Duration, a *ask.Answer) bool {
-	v := c.evaluate(u, e, now)
+func (p *parent) buildAnswer(u *upstream, e *entry, served bool, now time.Duration, a *ask.Answer) bool {
+	v := p.evaluate(u, e, now)
 	a.Mode = e.mode()
 	if !v.Servable() && !served {
 		return false
 	}
-	a.Confirmed, a.Partial, a.Stale = now-v.Age, e.partial, v.State != freshness.Fresh || !c.synced()
+	a.Confirmed, a.Partial, a.Stale = now-v.Age, e.partial, v.State != freshness.Fresh || !p.synced()
 	onlyUnsynced := v.State == freshness.Fresh || e.unsynced
 	a.Unsynced = a.Stale && !u.can.Exact && onlyUnsynced
 	if e.by != nil {
@@ -250,7 +261,7 @@ func (c *core) buildAnswer(u *upstream, e *entry, served bool, now time.Duration
 	}
 	a.Windows = ask.Windows(u.freshness.ForLeaf(u.factsOf(e, now).Windows, v))
 	a.Settled = u.freshness.Settled(u.presentBasis(e))
-	if c.rests(u, e, v, now) {
+	if p.rests(u, e, v, now) {
 		a.Stale, a.Unsynced, a.Fresh = false, false, min(a.Fresh, v.Age)
 	}
 	pausing := u.failing(e) || e.empties > 0 || e.behindSince > 0
@@ -275,27 +286,27 @@ func failureOf(f *found) *ask.Failure {
 }
 
 // prepareList is Prepare for the list of a registry.
-func (c *Cache) prepareList(ctx context.Context, u *upstream, q ask.Question, patterns []string) func() ask.Answer {
-	until := c.now() + min(q.Patience, mostPatience)
+func (p *parent) prepareList(ctx context.Context, u *upstream, q ask.Question, patterns []string) func() ask.Answer {
+	until := p.now() + min(q.Patience, mostPatience)
 	if q.Proof {
-		u.needProof(c.now())
+		u.needProof(p.now())
 	}
 	var page registry.NamesPage
-	c.lists.namesOf(ctx, u, &page, &registry.NamesQuery{}, until)
-	if page.Stale && q.Holds && !u.listStandsIn(c.now()) {
+	p.lists.namesOf(ctx, u, &page, &registry.NamesQuery{}, until)
+	if page.Stale && q.Holds && !u.listStandsIn(p.now()) {
 		u.list.mu.Lock()
 		loading := u.list.loading
 		u.list.mu.Unlock()
 		if loading != nil {
-			c.awaitDone(ctx, loading, until)
+			p.awaitDone(ctx, loading, until)
 		}
 	}
-	return func() ask.Answer { return c.listForLeaf(u, q, patterns) }
+	return func() ask.Answer { return p.listForLeaf(u, q, patterns) }
 }
 
-func (c *Cache) listForLeaf(u *upstream, q ask.Question, patterns []string) ask.Answer {
+func (p *parent) listForLeaf(u *upstream, q ask.Question, patterns []string) ask.Answer {
 	a := ask.Answer{Key: q.Key, Shape: u.shapeForLeaves()}
-	s, now, ttl := u.list.newest.Load(), c.now(), u.listTTL()
+	s, now, ttl := u.list.newest.Load(), p.now(), u.listTTL()
 	if s == nil {
 		a.Failure = &ask.Failure{Cause: ask.Failed}
 		return a
@@ -305,7 +316,7 @@ func (c *Cache) listForLeaf(u *upstream, q ask.Question, patterns []string) ask.
 	if u.list.newest.Load() != s { // the age may be that of the newer list
 		age, fresh = now-s.confirmed, false
 	}
-	a.Confirmed, a.Stale, a.Partial = now-age, !fresh || !c.synced(), s.partial
+	a.Confirmed, a.Stale, a.Partial = now-age, !fresh || !p.synced(), s.partial
 	a.Fresh = max(ttl, age+min(u.listLeft(now), u.fallbackTTL()))
 	if u.heir != nil && s.copy != nil {
 		a.Fresh, a.Carried = max(s.copy.watchedUntil-a.Confirmed, 0), s.copy.carried
@@ -314,11 +325,11 @@ func (c *Cache) listForLeaf(u *upstream, q ask.Question, patterns []string) ask.
 	if proves > 0 && !a.Stale {
 		a.Serve = age + proves
 	}
-	a.Names = slices.DeleteFunc(slices.Clone(c.lists.withoutDeleted(u, s)), func(name string) bool {
+	a.Names = slices.DeleteFunc(slices.Clone(p.lists.withoutDeleted(u, s)), func(name string) bool {
 		return !registry.MatchAny(patterns, name) || !q.AnyKey && registry.NeedsAnyKey(name)
 	})
 	for _, name := range a.Names {
-		tags, _, ok := c.ListedTags(registry.Key{Registry: u.Name, Name: name})
+		tags, _, ok := p.lists.tagsOf(registry.Key{Registry: u.Name, Name: name})
 		if !ok {
 			continue
 		}

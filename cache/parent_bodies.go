@@ -5,8 +5,6 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io"
-	"sync"
-	"time"
 
 	"github.com/edgecache/edgecache/internal/fleet/ask"
 	"github.com/edgecache/edgecache/internal/mirror"
@@ -41,19 +39,19 @@ func documentID(rec *registry.Record) string {
 // Referring returns a record as a leaf gets it that can read bodies. rec may be nil.
 func (c *Cache) Referring(rec *registry.Record) *registry.Record {
 	id := documentID(rec)
-	if id == "" || !c.lend(id, rec) && c.InMemory(rec.Key) != rec {
+	if id == "" || !c.asParent.lend(id, rec) && c.InMemory(rec.Key) != rec {
 		return rec
 	}
 	return referTo(id, rec)
 }
 
-func (c *Cache) lend(id string, rec *registry.Record) bool {
-	return c.loans.lend(id, rec, max(int(c.mem.limit.Load()/4), leastLent))
+func (p *parent) lend(id string, rec *registry.Record) bool {
+	return p.loans.Lend(id, rec, max(int(p.mem.limit.Load()/4), leastLent))
 }
 
 // releaseDocument makes what a lookup has found refer to its body, which becomes a loan or else a file.
 // The answers to a burst wait for the link, and would all keep bodies for which memory has no room.
-func (c *Cache) releaseDocument(q ask.Question, f *found) {
+func (p *parent) releaseDocument(q ask.Question, f *found) {
 	rec := f.entry.record()
 	if rec != nil && rec.Key != q.Key {
 		rec = mirror.Renamed(rec, q.Name)
@@ -62,7 +60,7 @@ func (c *Cache) releaseDocument(q ask.Question, f *found) {
 		return
 	}
 	id := documentID(rec)
-	if id != "" && (c.lend(id, rec) || c.mirrors.bodies.Park(q.Key, id, rec.Document, mostPatience)) {
+	if id != "" && (p.lend(id, rec) || p.mirrors.bodies.Park(q.Key, id, rec.Document, mostPatience)) {
 		f.entry, f.rec = f.entry.clone(), referTo(id, rec)
 		f.entry.rec = f.rec
 	}
@@ -83,87 +81,16 @@ func withHeldDocument(rec, held *registry.Record) *registry.Record {
 }
 
 // openDocument returns a body to which [Cache.Referring] has referred, or nil.
-func (c *Cache) openDocument(key registry.Key, id string, offset int64) io.ReadCloser {
-	rec := c.loans.collect(id)
+func (p *parent) openDocument(key registry.Key, id string, offset int64) io.ReadCloser {
+	rec := p.loans.Collect(id)
 	if rec == nil {
-		if rec = c.InMemory(key); rec == nil || documentID(rec) != id {
+		if rec = p.mem.peek(key).record(); rec == nil || documentID(rec) != id {
 			return nil
 		}
 	}
 	if rec.Key != key || offset < 0 || offset > int64(len(rec.Document)) {
 		return nil
 	}
-	body, _ := c.mirrors.bodies.OpenDocument(rec.Document, offset) // without memory it is missing, and the leaf's request passes
+	body, _ := p.mirrors.bodies.OpenDocument(rec.Document, offset) // without memory it is missing, and the leaf's request passes
 	return body
-}
-
-// loans keep the records whose bodies leaves may yet ask for, since another response may take their
-// place in memory before that.
-type loans struct {
-	mu    sync.Mutex // protects the fields below
-	byID  map[string]*loan
-	bytes int
-}
-
-type loan struct {
-	rec  *registry.Record
-	size int
-	end  *time.Timer
-	due  int // how many leaves have yet to ask for the body; without any, it is only for a transfer that resumes
-}
-
-// lend reports whether there is room within most bytes.
-func (ls *loans) lend(id string, rec *registry.Record, most int) bool {
-	ls.mu.Lock()
-	defer ls.mu.Unlock()
-	next := &loan{rec: rec, size: rec.Size(), due: 1}
-	if l := ls.byID[id]; l != nil {
-		next.rec, next.size, next.due = l.rec, l.size, l.due+1
-		ls.endLocked(id, l)
-	} else if !ls.shrinkLocked(most - next.size) {
-		return false
-	}
-	if ls.byID == nil {
-		ls.byID = map[string]*loan{}
-	}
-	ls.byID[id], ls.bytes = next, ls.bytes+next.size
-	next.end = time.AfterFunc(mostPatience, func() {
-		ls.mu.Lock()
-		defer ls.mu.Unlock()
-		ls.endLocked(id, next)
-	})
-	return true
-}
-
-// shrinkLocked ends loans that are not due, and reports whether the others have at most so many bytes.
-func (ls *loans) shrinkLocked(most int) bool {
-	for id, l := range ls.byID {
-		if ls.bytes <= most {
-			break
-		}
-		if l.due == 0 {
-			ls.endLocked(id, l)
-		}
-	}
-	return ls.bytes <= most
-}
-
-func (ls *loans) endLocked(id string, l *loan) {
-	if ls.byID[id] == l {
-		l.end.Stop()
-		delete(ls.byID, id)
-		ls.bytes, l.rec = ls.bytes-l.size, nil // a stopped timer may keep its function for a while
-	}
-}
-
-// collect returns the record whose body a leaf asks for, or nil.
-func (ls *loans) collect(id string) *registry.Record {
-	ls.mu.Lock()
-	defer ls.mu.Unlock()
-	l := ls.byID[id]
-	if l == nil {
-		return nil
-	}
-	l.due = max(l.due-1, 0)
-	return l.rec
 }

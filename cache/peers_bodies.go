@@ -60,14 +60,14 @@ func (c *Cache) openBody(key registry.Key, id string, offset int64) (*bodies.Rea
 
 // OpenBodyFor is OpenBody for a leaf with these rules.
 func (c *Cache) OpenBodyFor(key registry.Key, id string, offset int64, reads *registry.Reads) (io.ReadCloser, error) {
-	if u, _ := c.askedFor(key, reads); u == nil {
+	if u, _ := c.asParent.askedFor(key, reads); u == nil {
 		return nil, bodies.ErrMissing
 	}
-	if document := c.openDocument(key, id, offset); document != nil {
+	if document := c.asParent.openDocument(key, id, offset); document != nil {
 		return document, nil
 	}
 	stored := c.mirrors.bodies.KeyOf(id) // the leaf may have got another variant under the name that it has asked for
-	if u, _ := c.askedFor(stored, reads); u != nil && stored.Registry == key.Registry {
+	if u, _ := c.asParent.askedFor(stored, reads); u != nil && stored.Registry == key.Registry {
 		key = stored
 	}
 	body, err := c.openBody(key, id, offset)

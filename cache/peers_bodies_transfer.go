@@ -119,12 +119,12 @@ func (t *transfer) resume(before io.Reader) (io.ReadCloser, error) {
 	if origin, ok := t.up.Source.(bodySource); ok {
 		return origin.Resume(ctx, t.rec, t.at, before)
 	}
-	parent, ok := t.up.mirror.route.(parentRoute)
+	via, ok := t.up.mirror.route.(parentRoute)
 	if !ok {
 		return nil, err
 	}
 	// The next parent gets the body from a member or the origin when it is asked for the record.
-	a, failed := parent.askParent(ctx, t.up, t.up.question(ctx, t.rec.Key))
+	a, failed := via.askParent(ctx, t.up, t.up.question(ctx, t.rec.Key))
 	if failed != nil || !mirror.SameBytes(t.rec, a.Record) {
 		return nil, err
 	}

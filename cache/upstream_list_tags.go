@@ -79,7 +79,11 @@ func (t *listedTags) revision() uint32 {
 // tags are as new as the list, which may have come from the disk or a peer. The caller
 // must not change them.
 func (c *Cache) ListedTags(key registry.Key) (tags []string, index uint64, ok bool) {
-	u := c.ups.Load().byName[key.Registry]
+	return c.lists.tagsOf(key)
+}
+
+func (ls *lists) tagsOf(key registry.Key) (tags []string, index uint64, ok bool) {
+	u := ls.ups.Load().byName[key.Registry]
 	if u == nil {
 		return nil, 0, false
 	}

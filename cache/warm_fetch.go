@@ -49,8 +49,8 @@ func (s *sweeper) work(u *upstream) {
 			u.warm.urgent.done(name)
 			bytes.Release(size)
 			idle := slots.give(s.now()-began < s.travel())
-			lastSpare := evicted && idle && u.spares(name)
-			if left == upkeep.Renew || lastSpare { // the last look did not know what would be left
+			roomForSpares := evicted && idle && u.spares(name)
+			if left == upkeep.Renew || roomForSpares { // the last look did not know what would be left
 				u.lookSoon()
 			}
 		})
