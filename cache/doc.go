@@ -26,6 +26,8 @@
 // it calls. A part has the files that begin with its name.
 //
 //   - lookup.go answers lookups, and fill.go runs the flights.
+//   - records.go, mirror.go and leaf.go have the modes of sources, and mirrors.go what
+//     the mirrors of a node share.
 //   - entry.go has the facts that an entry stores, and entry_store.go decides what a
 //     registry's reply means for the entry that memory holds.
 //   - memory.go holds the entries. memory_extras.go counts what others keep with
@@ -56,6 +58,8 @@
 //   - breaker stops calls while a registry fails.
 //   - ratelimit keeps the calls to a registry within its rate.
 //   - subscription wakes the clients that follow names.
+//   - silence tells whether a mirror's origin has stopped answering.
+//   - loans keeps the bodies that leaves may yet ask for.
 //
 // # A lookup
 //
@@ -79,6 +83,21 @@
 // an absence that has yet to be confirmed, or a failure. It stores the result in memory
 // and queues it for the disk. Only then does the flight end, so the next caller finds its
 // result.
+//
+// # A miss
+//
+// Cache.chooseMode gives each upstream a [sourceMode]. Cache.lookupOne in lookup.go hands it
+// each lookup that is no hit, and it joins a flight. fills.runFlight in fill.go reads the disk,
+// and has the mode fetch and store. Three more files have the rest:
+//
+//   - For records, records.go has the mode, fill_call.go asks the owner or the source, and
+//     entry_store.go stores the reply.
+//   - For responses, mirror.go takes the place of records.go.
+//   - On a leaf, records.go or mirror.go still answers the lookup. leaf.go asks the parent,
+//     and leaf_store.go stores the reply.
+//
+// A new rule for mirrors or leaves belongs in their files. If shared code must act on it, the
+// mode states a fact of the flight or the reply, such as reply.superseded.
 //
 // # Positions and generations
 //
