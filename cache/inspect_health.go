@@ -18,7 +18,7 @@ func (c *Cache) Faults() (faults []registry.Fault) {
 
 // health collects what the node has observed of a registry, and lets package fault judge it.
 func (c *core) health(u *upstream, now time.Duration) fault.Health {
-	b, request := u.breaker.Status(), u.lastFailed(now)
+	b, request := u.breaker.Status(), u.mirror.lastFailed(now)
 	s := fault.Source{
 		Name: u.Name, Server: fault.Server{Noun: "registry", Files: u.Type == "file"},
 		Replica: u.can.Replica, OnLeaf: u.heir != nil, Unsynced: !c.synced(),
@@ -38,7 +38,7 @@ func (c *core) health(u *upstream, now time.Duration) fault.Health {
 	if list := u.list.newest.Load(); list != nil && len(list.names) > 0 {
 		s.NoServer = u.flaws.unreached(list.names)
 	}
-	if err := c.refusal(u); err != nil {
+	if err := u.mirror.refusal(u.Name); err != nil {
 		s.Refusal = fault.Reason{Cause: fault.CauseOf(err), Text: err.Error()}
 	}
 	if err := u.crowded(); err != nil {

@@ -142,7 +142,7 @@ func (via parentRoute) refetch(ctx context.Context, f *flight, h holding) (reply
 func (via parentRoute) askParent(ctx context.Context, u *upstream, q ask.Question) (ask.Answer, *registry.UpstreamError) {
 	a, err := via.ask(ctx, u, q)
 	if answered := err == nil || a.Failure != nil; answered {
-		u.noteParentsRequest(&a, via.now())
+		via.mirror.noteParentsRequest(&a, via.now())
 	}
 	if !unswept(q, &a) {
 		via.mirror.silence.Done(q.Name, err, via.now())

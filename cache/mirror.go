@@ -20,6 +20,7 @@ type mirrorMode struct {
 	*mirrors
 	route   mirrorRoute
 	silence *silence.Detector
+	failed  atomic.Pointer[failedRequest] // nil: the last request has not failed
 	// grace is how much longer the lookups of a leaf wait. The parent sends its copy, which may be
 	// the newer one, only when its own timeout is over.
 	grace time.Duration
@@ -317,7 +318,7 @@ func (m *mirrorMode) callAdapter(ctx context.Context, f *flight, have *registry.
 
 // noteResult notes no flaw: a URL may hold a secret, and one that fails says nothing of the origin's data.
 func (m *mirrorMode) noteResult(f *flight, r *reply) {
-	f.up.noteRequest(r)
+	m.noteRequest(f.up, r)
 	m.silence.Done(f.key.Name, r.err, r.received)
 	r.firsthand = r.err == nil
 }

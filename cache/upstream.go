@@ -37,7 +37,6 @@ type upstream struct {
 	tags       listedTags
 	warm       *warmSet
 	old        oldAnswers
-	failed     atomic.Pointer[failedRequest] // only of a mirror; nil: the last request has not failed
 	prober     prober
 	latency    latency
 	stall      stall
@@ -45,7 +44,7 @@ type upstream struct {
 
 	// chooseMode sets these.
 	mode      sourceMode
-	mirror    *mirrorMode // mode again, for the exchange with other nodes; nil: the source is no mirror
+	mirror    *mirrorMode // mode again, for other nodes and operators; nil: the source is no mirror
 	scope     nameScope
 	refreshed bool   // entries are fetched in the background
 	slowHint  string // ends the error of a lookup that runs out of time

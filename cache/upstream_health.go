@@ -7,10 +7,8 @@ import (
 	"net"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/breaker"
-	"github.com/edgecache/edgecache/internal/fleet/ask"
 	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -131,73 +129,6 @@ func (u *upstream) noteAge(e *entry, r *reply) {
 	case !r.aged() || !r.evidence.Relayed: // a cache in between may have old answers for other names only
 		u.old.until.Store(0)
 	}
-}
-
-// noteRelayed notes whether a leaf's parent has sent a response that only an outage allows it to
-// serve. That ends with a response which the origin has confirmed since.
-func (u *upstream) noteRelayed(r *reply) {
-	a := r.parent
-	inOutage := a.RetryIn > 0 || r.received-r.confirmedAt() > a.Revalidate
-	switch until := time.Duration(u.old.until.Load()); {
-	case a.Stale && inOutage && !r.lapsed:
-		u.old.relayed.Store(true)
-		u.old.until.Store(int64(r.received + passingLasts))
-	case !a.Stale && r.confirmedAt() >= until-passingLasts:
-		u.old.until.Store(0)
-	}
-}
-
-// A failedRequest says how the last request to a mirror's origin has failed. One URL may fail
-// alone, so that does not make the origin count as down.
-type failedRequest struct {
-	status int           // 0: there was no answer
-	cause  fault.Reason  // why there was none
-	until  time.Duration // the cache time at which it lapses, because no client may ask again
-}
-
-// noteRequest notes how a call of an exact source has ended.
-func (u *upstream) noteRequest(r *reply) {
-	switch err := r.err; {
-	case err != nil && err.Status != 0:
-		u.failed.Store(&failedRequest{status: err.Status, until: r.received + passingLasts})
-	case err != nil && err.Harmless: // the node has given up, which says nothing about the origin
-	case err != nil && !err.NameOnly: // it lasts until a probe has decided whether the origin is down
-		u.failed.Store(&failedRequest{cause: reasonOf(err), until: r.received + u.policy.Recheck.probeAfter() + passingLasts})
-	case u.failed.Load() != nil:
-		u.failed.Store(nil)
-	}
-}
-
-// noteParentsRequest is noteRequest on a leaf. The parent also answers from its cache, so only a
-// response that the origin has confirmed since ends a failure.
-func (u *upstream) noteParentsRequest(a *ask.Answer, now time.Duration) {
-	switch last := u.failed.Load(); {
-	case a.Failure == nil:
-		if last != nil && a.Confirmed >= last.until-passingLasts {
-			u.failed.CompareAndSwap(last, nil)
-		}
-	case a.Failure.Cause != ask.Failed && a.Failure.Cause != ask.TimedOut: // the parent has not asked
-	case a.Failure.Status != 0:
-		u.failed.Store(&failedRequest{status: a.Failure.Status, until: now + passingLasts})
-	default:
-		u.failed.Store(&failedRequest{cause: fault.Reason{Text: "the parent has got no response; " + fault.MemberSaysWhy}, until: now + passingLasts})
-	}
-}
-
-// lastFailed returns how the last request has failed, or the zero value if it has not, or long ago.
-func (u *upstream) lastFailed(now time.Duration) failedRequest {
-	if f := u.failed.Load(); f != nil && now < f.until {
-		return *f
-	}
-	return failedRequest{}
-}
-
-// refusal returns an error while the origin of a mirror refuses the credential for all clients.
-func (c *core) refusal(u *upstream) error {
-	if !u.can.Exact || c.opts.Refusal == nil {
-		return nil
-	}
-	return c.opts.Refusal(u.Name)
 }
 
 // noAnswer reports whether an error says that a server was not reached, or that
