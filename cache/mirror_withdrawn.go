@@ -18,7 +18,7 @@ import (
 
 // heedWithdrawal acts on the reply of a flight before that is stored, and returns the
 // reply's position.
-func (fs *mirrors) heedWithdrawal(ctx context.Context, f *flight, h holding, r *reply, asOf registry.Position) registry.Position {
+func (ms *mirrors) heedWithdrawal(ctx context.Context, f *flight, h holding, r *reply, asOf registry.Position) registry.Position {
 	u, rec := f.up, r.record(h.have)
 	if r.copied || rec == nil {
 		return asOf
@@ -28,18 +28,21 @@ func (fs *mirrors) heedWithdrawal(ctx context.Context, f *flight, h holding, r *
 	}
 	name := f.key.Name // w may outlive the flight by far, and must not keep its response
 	bare, doubtful := mirror.WithoutHarmless(u.ctx, ctx, f.key.Name)
-	w := &withdrawing{mirrors: fs, up: u, key: f.key, asked: r.asked, ends: mirror.Ends(rec), variants: fs.variantsOf(ctx, u, f.key.Name),
+	w := &withdrawing{mirrors: ms, up: u, key: f.key, asked: r.asked, ends: mirror.Ends(rec), variants: ms.variantsOf(ctx, u, f.key.Name),
 		spared:  map[registry.Key]bool{},
-		general: sync.OnceValue(func() bool { return !doubtful || fs.refusesEverybody(bare, u, name, nil) })}
-	held, personal := fs.heldRecord(ctx, f, h), u.personal(f.key.Name)
-	if r.forOneClient = mirror.Spares(rec, held); r.forOneClient {
+		general: sync.OnceValue(func() bool { return !doubtful || ms.refusesEverybody(bare, u, name, nil) })}
+	held, personal := ms.heldRecord(ctx, f, h), u.personal(f.key.Name)
+	r.forOneClient = mirror.Spares(rec, held)
+	if r.forOneClient {
 		return asOf
 	}
 	if !personal && w.ends(held) {
-		if r.forOneClient = !w.counts(held); r.forOneClient {
+		r.forOneClient = !w.counts(held)
+		if r.forOneClient {
 			return asOf
 		}
-		if asOf = w.purgeOwn(rec.Tags, asOf); !w.purged[0].ByKey() {
+		asOf = w.purgeOwn(rec.Tags, asOf)
+		if !w.purged[0].ByKey() {
 			return asOf // the URL covers all names that peers may have
 		}
 	}
@@ -48,13 +51,13 @@ func (fs *mirrors) heedWithdrawal(ctx context.Context, f *flight, h holding, r *
 		return asOf
 	}
 	w.isNews = held == nil || !mirror.Withdraws(held)
-	fs.spawn(func() {
+	ms.spawn(func() {
 		description := names.Describe(ctx, f.key.Name)
 		if w.isNews {
 			w.purgeVariants()
 			description = w.variants.request.WithVariants(description)
 		}
-		if fs.opts.Cluster != nil && !personal {
+		if ms.opts.Cluster != nil && !personal {
 			w.question = registry.Ask{Key: w.key, Source: u.fingerprint, Younger: -1, Any: true, Withdrawn: true, Headers: description}
 			w.askMembers()
 		}
@@ -63,15 +66,16 @@ func (fs *mirrors) heedWithdrawal(ctx context.Context, f *flight, h holding, r *
 }
 
 // heldRecord returns what this node may serve of the flight's key, or nil.
-func (fs *mirrors) heldRecord(ctx context.Context, f *flight, h holding) *registry.Record {
-	held := fs.mem.peek(f.key)
+func (ms *mirrors) heldRecord(ctx context.Context, f *flight, h holding) *registry.Record {
+	held := ms.mem.peek(f.key)
 	if !held.known() && f.disk != diskNothing {
-		held, _ = fs.disk.lookup(ctx, f.up, f.key.Name, true, fs.now()+f.up.silencePatience())
+		held, _ = ms.disk.lookup(ctx, f.up, f.key.Name, true, ms.now()+f.up.silencePatience())
 	}
 	if !held.known() {
 		return h.have
 	}
-	if fs.updateMark(f.up, held); held.mode() == registry.ModeHard {
+	ms.updateMark(f.up, held)
+	if held.mode() == registry.ModeHard {
 		return nil
 	}
 	return held.rec
@@ -79,10 +83,10 @@ func (fs *mirrors) heldRecord(ctx context.Context, f *flight, h holding) *regist
 
 // refusesEverybody repeats a refused request without the harmless headers of its client,
 // because the origin may only dislike those. If that fails, the refusal counts.
-func (fs *mirrors) refusesEverybody(bare context.Context, u *upstream, name string, have *registry.Record) bool {
+func (ms *mirrors) refusesEverybody(bare context.Context, u *upstream, name string, have *registry.Record) bool {
 	shared := &flight{up: u, key: registry.Key{Registry: u.Name, Name: name}, insists: true}
-	shared.until.Store(int64(fs.now() + u.fillBudget()))
-	r := fs.askOnce(bare, shared, have)
+	shared.until.Store(int64(ms.now() + u.fillBudget()))
+	r := ms.askOnce(bare, shared, have)
 	return !r.unchanged && (r.rec == nil || mirror.Withdraws(r.rec))
 }
 

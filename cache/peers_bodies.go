@@ -85,19 +85,20 @@ func (u *upstream) lacksBody(rec *registry.Record) bool {
 
 // holdBody returns a hold on the body of rec, or nil if rec refers to none. It begins to download
 // the body from the node that has given the reply.
-func (fs *mirrors) holdBody(ctx context.Context, u *upstream, rec *registry.Record, r *reply) (*bodies.Download, error) {
+func (ms *mirrors) holdBody(ctx context.Context, u *upstream, rec *registry.Record, r *reply) (*bodies.Download, error) {
 	body := mirror.BodyOf(rec)
 	if body.ID == "" {
 		return nil, nil //nolint:nilnil // there is nothing to hold
 	}
 	key := registry.Key{Registry: u.Name, Name: rec.Key.Name}
-	download, err := fs.bodies.Hold(key, body.ID)
-	_, reads := fs.opts.Cluster.(bodyCluster)
+	download, err := ms.bodies.Hold(key, body.ID)
+	_, reads := ms.opts.Cluster.(bodyCluster)
 	if err == nil || !r.copied || !reads {
 		return download, err
 	}
-	t := fs.newTransfer(ctx, u, rec, r, 0)
-	if t.body, err = t.open(ctx); err != nil {
+	t := ms.newTransfer(ctx, u, rec, r, 0)
+	t.body, err = t.open(ctx)
+	if err != nil {
 		t.cancel()
 		return nil, err
 	}
@@ -105,7 +106,7 @@ func (fs *mirrors) holdBody(ctx context.Context, u *upstream, rec *registry.Reco
 	if origin, ok := u.Source.(bodySource); ok {
 		in.Most = origin.MaxBody()
 	}
-	return fs.bodies.Begin(in)
+	return ms.bodies.Begin(in)
 }
 
 // An offer is a copy that a member has sent unasked, and whose body this node lacks.
@@ -116,10 +117,10 @@ type offer struct {
 }
 
 // takeOffer begins a flight for the body of an offer, unless one is under way or the entry is fresh.
-func (fs *mirrors) takeOffer(u *upstream, name string, o *offer) {
-	f, _, _ := fs.join(fs.ctx, u, name, wanted{direct: true, offer: o})
+func (ms *mirrors) takeOffer(u *upstream, name string, o *offer) {
+	f, _, _ := ms.join(ms.ctx, u, name, wanted{direct: true, offer: o})
 	f.offered.Store(true)
-	fs.leave(f)
+	ms.leave(f)
 }
 
 // peersPatience is how long a large response waits to hear whether a member has another.
@@ -127,43 +128,44 @@ const peersPatience = time.Second
 
 // peersBody returns another member's fresh copy of a response that may be large, and a hold on its body, if
 // that can stand for the body of r. So members that have all sent a request do not all go on reading.
-func (fs *mirrors) peersBody(ctx context.Context, f *flight, h holding, r *reply) (other reply, asOf registry.Position, download *bodies.Download) {
+func (ms *mirrors) peersBody(ctx context.Context, f *flight, h holding, r *reply) (other reply, asOf registry.Position, download *bodies.Download) {
 	own := mirror.BodyOf(r.rec)
 	isShort := own.Length >= 0 && own.Length <= bodies.Short
-	isShared := fs.opts.Cluster != nil && r.rec.Wishes.TTL > 0 && !f.alone
+	isShared := ms.opts.Cluster != nil && r.rec.Wishes.TTL > 0 && !f.alone
 	if r.copied || isShort || !isShared {
 		return other, 0, nil
 	}
 	asking, cancel := context.WithTimeout(duty.Patiently(ctx), peersPatience)
 	defer cancel()
-	a := registry.Ask{Key: f.key, Owner: fs.peers.ownedKey(f.up, f.key.Name), Source: f.up.fingerprint, Younger: -1}
+	a := registry.Ask{Key: f.key, Owner: ms.peers.ownedKey(f.up, f.key.Name), Source: f.up.fingerprint, Younger: -1}
 	var ok bool
-	if !f.forPeer && !fs.peers.owns(f.up, f.key.Name) {
-		other, asOf, ok = fs.peers.askPeers(asking, f.up, a)
+	if !f.forPeer && !ms.peers.owns(f.up, f.key.Name) {
+		other, asOf, ok = ms.peers.askPeers(asking, f.up, a)
 	}
-	if a.Any = !ok; a.Any { // the owner may have no room for the body
-		other, asOf, ok = fs.peers.askPeers(asking, f.up, a)
+	a.Any = !ok
+	if a.Any { // the owner may have no room for the body
+		other, asOf, ok = ms.peers.askPeers(asking, f.up, a)
 	}
 	theirs := mirror.BodyOf(other.rec)
 	isOther := ok && theirs.ID != "" && theirs.ID != own.ID
-	if !isOther || other.evidence.Stale || fs.peers.invalidated(f.key, &other, asOf) {
+	if !isOther || other.evidence.Stale || ms.peers.invalidated(f.key, &other, asOf) {
 		return other, 0, nil
 	}
 	if anyFreshWillDo := !f.direct && !h.known; anyFreshWillDo || mirror.SameBytes(r.rec, other.rec) {
-		download, _ = fs.holdBody(ctx, f.up, other.rec, &other) // without it, this node goes on with its own
+		download, _ = ms.holdBody(ctx, f.up, other.rec, &other) // without it, this node goes on with its own
 	}
 	return other, asOf, download
 }
 
 // shortRecord returns a record with its body inside, for a leaf of 019b8db8, which would take the
 // reference for a marker. It returns nil unless the body is short, and whole by the given cache time.
-func (fs *mirrors) shortRecord(ctx context.Context, rec *registry.Record, until time.Duration) *registry.Record {
-	download, err := fs.bodies.Hold(rec.Key, mirror.BodyOf(rec).ID)
+func (ms *mirrors) shortRecord(ctx context.Context, rec *registry.Record, until time.Duration) *registry.Record {
+	download, err := ms.bodies.Hold(rec.Key, mirror.BodyOf(rec).ID)
 	if err != nil {
 		return nil
 	}
 	defer download.Release()
-	if done, _ := download.Gather(ctx, until-fs.now(), false); !done {
+	if done, _ := download.Gather(ctx, until-ms.now(), false); !done {
 		return nil
 	}
 	if document, _ := download.Wait(ctx); document != nil {

@@ -29,10 +29,10 @@ type transfer struct {
 	body io.ReadCloser
 }
 
-func (fs *mirrors) newTransfer(ctx context.Context, u *upstream, rec *registry.Record, r *reply, offset int64) *transfer {
-	t := &transfer{mirrors: fs, up: u, id: mirror.BodyOf(rec).ID, rec: rec, from: r.from, at: offset, resumedAt: -1}
+func (ms *mirrors) newTransfer(ctx context.Context, u *upstream, rec *registry.Record, r *reply, offset int64) *transfer {
+	t := &transfer{mirrors: ms, up: u, id: mirror.BodyOf(rec).ID, rec: rec, from: r.from, at: offset, resumedAt: -1}
 	if r.copied {
-		t.cluster, _ = fs.opts.Cluster.(bodyCluster)
+		t.cluster, _ = ms.opts.Cluster.(bodyCluster)
 	}
 	t.ctx, t.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	return t
@@ -50,7 +50,8 @@ func (t *transfer) Read(p []byte) (int, error) {
 		}
 		t.cluster = nil // the member has only a beginning, so the origin is next
 	}
-	if t.resumedAt = t.at; !t.goOn() {
+	t.resumedAt = t.at
+	if !t.goOn() {
 		return n, err
 	}
 	return n, nil
@@ -133,13 +134,14 @@ func (t *transfer) resume(before io.Reader) (io.ReadCloser, error) {
 }
 
 // restOf returns the way to the rest of a reply's body for each reader, in case this node cannot keep it.
-func (fs *mirrors) restOf(ofFlight context.Context, u *upstream, r *reply) bodies.Rest {
+func (ms *mirrors) restOf(ofFlight context.Context, u *upstream, r *reply) bodies.Rest {
 	rec, from := unsealed(r.rec), &reply{copied: r.copied, from: r.from}
 	return func(ctx context.Context, offset int64, before io.Reader) (io.ReadCloser, error) {
-		t := fs.newTransfer(ofFlight, u, rec, from, offset)
+		t := ms.newTransfer(ofFlight, u, rec, from, offset)
 		defer context.AfterFunc(ctx, t.cancel)()
 		var err error
-		if t.body, err = t.resume(before); err != nil {
+		t.body, err = t.resume(before)
+		if err != nil {
 			t.cancel()
 			return nil, err
 		}
