@@ -61,7 +61,10 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	goleak.VerifyTestMain(m, goleak.Cleanup(func(code int) {
+	// One test runs a node in this process, and fasthttp never ends these.
+	clock := goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1")
+	compressors := goleak.IgnoreAnyFunction("github.com/valyala/fasthttp/stackless.funcWorker")
+	goleak.VerifyTestMain(m, clock, compressors, goleak.Cleanup(func(code int) {
 		browser.CloseIdleConnections()
 		if err := os.RemoveAll(dir); err != nil {
 			fmt.Fprintln(os.Stderr, err)

@@ -9,8 +9,8 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// This file classifies what arrives only as text: the faults of older nodes, and the errors
-// of plugins, of gRPC and of libraries without error types. A new kind needs no row here.
+// This file classifies what arrives only as text: the status of older nodes, the reports of leaves
+// and members, and the errors of plugins, of gRPC and of libraries. A new kind needs no row here.
 
 // beginnings has how the lines of `degraded` begin on nodes that send no `faults`. The first match counts.
 var beginnings = []struct {
