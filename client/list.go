@@ -100,6 +100,18 @@ func (c *Client) MostRead(ctx context.Context, limit int) (registry.FoundEntries
 	return found, err
 }
 
+// Busiest returns the clients and the keys with the most reads in the last hour, up to limit
+// of each. in is a registry, or "" for all. Busiest needs the admin port.
+func (c *Client) Busiest(ctx context.Context, in string, limit int) (registry.Busiest, error) {
+	query := url.Values{"limit": {strconv.Itoa(limit)}}
+	if in != "" {
+		query.Set("registry", in)
+	}
+	var busiest registry.Busiest
+	_, err := c.call(ctx, call{path: "/v1/busiest", query: query}, &busiest)
+	return busiest, err
+}
+
 // walk returns the rows of all pages that fetch returns. It calls fetch with ""
 // first, and then with the cursor of the last page.
 func walk[T any](fetch func(cursor string) ([]T, string, error)) iter.Seq2[T, error] {

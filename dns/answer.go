@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"runtime/debug"
 
+	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -24,6 +25,8 @@ type worker struct {
 	random *rand.Rand
 	view   *view  // in which the name is looked up
 	nested []byte // shop/web for a question about shop.web; empty without a tag
+
+	request traffic.Request // what the query will be counted as
 
 	patient    bool // the answer may wait for a registry
 	lastResort bool // there is no place for waiting, so a stale answer is better than none
@@ -82,6 +85,7 @@ func (w *worker) answer(dst, query []byte, from netip.Addr, limit int, patient b
 		}
 	}()
 	w.patient, w.client.hurried = patient, !patient
+	w.request = traffic.Request{}
 	if reply, what = w.dispatch(dst, query, from, limit); what != answered {
 		reply = dst
 	}

@@ -91,6 +91,7 @@ func (w *worker) confirmed(name string, m *machine) (reply []byte, what outcome,
 	w.lookup = registry.Query{Registry: m.service.Registry, Name: m.service.Name, Kind: registry.KindService, MaxAge: -1,
 		OnlyCached: !w.patient, Aside: true, Timeout: w.s.o.Timeout, Attrs: &w.client}
 	a, err := w.s.o.Answerer.Engine.Lookup(w.s.ctx, &w.lookup)
+	w.noteLookup(&a, err)
 	changed := err != nil || a.Record.Hash() != m.hash
 	switch {
 	case !w.patient && (changed && m.stale || w.mustWait(&a, err)):

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/model/datacenter"
+	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -34,6 +35,8 @@ type Options struct {
 	// Read is called for each service that a client has asked for, or is nil. The
 	// key is only valid during the call.
 	Read func(client netip.Addr, service registry.Key) `yaml:"-"`
+
+	Traffic *traffic.Ledger `yaml:"-"` // counts each query; nil: the server has its own
 }
 
 // Defaults returns the options of a configuration that does not mention them.

@@ -16,6 +16,7 @@ import (
 	"unsafe"
 
 	"github.com/edgecache/edgecache/internal/model/datacenter"
+	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -77,6 +78,7 @@ func New(o Options) (*Server, error) {
 	}
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	o.Timeout = cmp.Or(o.Timeout, 2*time.Second)
+	o.Traffic = cmp.Or(o.Traffic, traffic.NewLedger())
 	if o.Datacenters == nil {
 		fixed := datacenter.New(o.Datacenter, "")
 		o.Datacenters = func() *datacenter.Map { return fixed }
@@ -224,11 +226,12 @@ func (s *Server) stream(c net.Conn) {
 		reply, what = w.answer(append(reply[:0], 0, 0), query, from, longestReply, true)
 		if to := s.forwarderFor(what); to != nil {
 			reply = to.forward(reply, query, "tcp", longestReply)
+			w.request = s.forwarded(what)
 		}
+		s.count(w.request, from, reply[2:])
 		if what == dropped || len(reply) <= 2 {
 			return
 		}
-		s.note(reply[2:])
 		reply[0], reply[1] = byte((len(reply)-2)>>8), byte(len(reply)-2)
 		_ = c.SetWriteDeadline(time.Now().Add(readWithin))
 		if _, err := c.Write(reply); err != nil {
@@ -238,12 +241,6 @@ func (s *Server) stream(c net.Conn) {
 }
 
 const longestReply = 1<<16 - 1
-
-func (s *Server) note(reply []byte) {
-	if reply[3]&15 == codeFailure {
-		s.stats.failed.Add(1)
-	}
-}
 
 func addrOf(a net.Addr) netip.Addr {
 	at, err := netip.ParseAddrPort(a.String())

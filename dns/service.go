@@ -182,6 +182,7 @@ func (w *worker) ask(name, tag string, fetch bool) error {
 	if err != nil && registry.Hidden(err) {
 		w.result.Answer, err = registry.Answer{}, registry.ErrNotFound
 	}
+	w.noteLookup(&w.result.Answer, err)
 	if w.s.o.Read != nil && err == nil {
 		w.s.o.Read(w.client.addr, w.result.Record.Key)
 	}

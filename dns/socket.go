@@ -8,6 +8,8 @@ import (
 
 	"golang.org/x/net/ipv4"
 	"golang.org/x/net/ipv6"
+
+	"github.com/edgecache/edgecache/internal/model/traffic"
 )
 
 // longestQuery is more than any sensible query over UDP has.
@@ -95,7 +97,10 @@ func (w *worker) respond(buffer, query []byte, c *socket, back returnPath) []byt
 	w.s.stats.queries.Add(1)
 	from := back.client.Addr().Unmap().WithZone("")
 	reply, what := w.answer(buffer, query, from, 0, false)
-	if what != answered && what != dropped && !w.s.slowly(query, from, datagram(&w.q, from), what, c, back) {
+	if what != answered && what != dropped {
+		if w.s.slowly(query, from, datagram(&w.q, from), what, c, back) {
+			return reply
+		}
 		w.lastResort = true
 		reply, what = w.answer(buffer, query, from, 0, false)
 		w.lastResort = false
@@ -103,9 +108,7 @@ func (w *worker) respond(buffer, query []byte, c *socket, back returnPath) []byt
 			w.s.stats.refused.Add(1)
 		}
 	}
-	if what == answered {
-		w.s.note(reply)
-	}
+	w.s.count(w.request, from, reply)
 	return reply
 }
 
@@ -127,16 +130,20 @@ func (s *Server) slowly(query []byte, from netip.Addr, limit int, what outcome, 
 	s.running.Go(func() {
 		defer func() { <-places }()
 		reply, next := []byte(nil), answered
+		var request traffic.Request
 		if to != nil {
-			reply = to.forward(nil, kept, "udp", limit)
+			reply, request = to.forward(nil, kept, "udp", limit), s.forwarded(what)
 		} else {
-			reply, next = s.newWorker().answer(nil, kept, from, limit, true)
+			w := s.newWorker()
+			reply, next = w.answer(nil, kept, from, limit, true)
+			request = w.request
 		}
 		if next == answered {
-			s.note(reply)
+			s.count(request, from, reply)
 			c.send(reply, back)
 		} else if next != passedOn || !s.slowly(kept, from, limit, next, c, back) {
 			s.stats.refused.Add(1)
+			s.count(request, from, nil)
 		}
 	})
 	return true

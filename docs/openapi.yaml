@@ -1394,13 +1394,39 @@ paths:
     get:
       tags: [inspect]
       operationId: history
-      summary: The lookups of the last hour, in steps of ten seconds
+      summary: The requests of the last hour, in steps of ten seconds
       security: *read_security
       responses:
         "200":
           description: All steps since the node started, at most 360.
           headers: *json_headers
           content: {application/json: {schema: {$ref: "#/components/schemas/History"}}}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+  /v1/busiest:
+    servers: *admin
+    get:
+      tags: [inspect]
+      operationId: busiest
+      summary: The clients and the keys with the most reads in the last hour
+      security: *read_security
+      parameters:
+        - name: registry
+          in: query
+          description: Only reads of this registry or mirror.
+          schema: {type: string}
+          example: consul
+        - name: limit
+          in: query
+          description: How many clients, and how many keys.
+          schema: {type: integer, minimum: 1, maximum: 1000, default: 10}
+          example: 20
+      responses:
+        "200":
+          description: The busiest come first.
+          headers: *json_headers
+          content: {application/json: {schema: {$ref: "#/components/schemas/Busiest"}}}
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -2975,8 +3001,13 @@ components:
             entries: {type: integer, minimum: 0}
             journal: {type: integer, minimum: 0, description: Invalidations kept.}
             error: {type: string, description: What is wrong.}
+        requests:
+          type: object
+          description: The requests of clients since the start, by registry and outcome. Those for no single registry have the empty name.
+          additionalProperties: {type: object, additionalProperties: {type: integer, minimum: 0}}
         lookups:
           type: object
+          description: The lookups in the cache. A request may need several, or none.
           required: [hits, stale, misses, negative, errors]
           additionalProperties: false
           properties:
@@ -3056,7 +3087,7 @@ components:
               reader: {type: string, description: "On standby: the node that reads the feed, and counts its messages."}
     History:
       type: object
-      description: The lists have the number of lookups in each step, the oldest first.
+      description: The lists have the number of requests in each step, the oldest first.
       required: [step_ms, until, hits, stale, misses, negative, errors]
       additionalProperties: false
       properties:
@@ -3067,6 +3098,7 @@ components:
         misses: *counts
         negative: *counts
         errors: *counts
+        passed: *counts
         calls: {type: integer, minimum: 0, description: "The calls from this node to registries, or to its parent, in all steps together."}
         latency:
           type: array
@@ -3074,6 +3106,38 @@ components:
             A sample of the lookups on the data port that waited for no change, in all steps together. Item i counts those that took
             less than 2^i microseconds but no less than half of that, and the last item all longer ones.
           items: {type: integer, minimum: 0}
+    Busiest:
+      type: object
+      required: [reads, exact, clients, keys]
+      additionalProperties: false
+      properties:
+        reads: {type: integer, minimum: 0, description: Of all clients.}
+        exact: {type: boolean, description: "If false, the numbers are estimates from a sample."}
+        clients:
+          type: array
+          items:
+            type: object
+            required: [address, way, reads, cached, errors]
+            additionalProperties: false
+            properties:
+              address: {type: string}
+              token: {type: string, description: The name of the client's token.}
+              way: {type: string, description: The protocol or the kind of route.}
+              reads: {type: integer, minimum: 1}
+              cached: {type: integer, minimum: 0, description: The reads that got a fresh or stale copy.}
+              errors: {type: integer, minimum: 0}
+        keys:
+          type: array
+          items:
+            type: object
+            required: [registry, name, reads, cached, errors]
+            additionalProperties: false
+            properties:
+              registry: {type: string, description: Empty if no single one has answered.}
+              name: {type: string, description: "A name, or a URL with `***` for what may be secret. Empty for lists."}
+              reads: {type: integer, minimum: 1}
+              cached: {type: integer, minimum: 0, description: The reads that got a fresh or stale copy.}
+              errors: {type: integer, minimum: 0}
     Readers:
       type: object
       required: [readers, complete, elapsed_ms]

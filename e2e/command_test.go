@@ -77,7 +77,7 @@ func TestTheCommandsOfAClient(t *testing.T) {
 		{args: []string{"refresh", "web"}, wants: []string{"web", "unchanged"}},
 		{args: []string{"refresh", "team/api"}, code: 1, wants: []string{"failed"},
 			fault: func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "boom", 500) }},
-		{args: []string{"status"}, wants: []string{"edge-1", "ready", "lookups:"}},
+		{args: []string{"status"}, wants: []string{"edge-1", "ready", "requests:"}},
 		{args: []string{"members"}, wants: []string{"edge-1", "alive"}},
 		{args: []string{"refresh", "web", "--timeout", "300ms"}, code: 4, fault: hang, wants: []string{"still running"}},
 		{args: []string{"top", "--once", "--interval", "100ms"}, wants: []string{"edge-1", "catalog", "web"}},

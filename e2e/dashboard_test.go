@@ -26,7 +26,7 @@ func TestTheDashboardOfACluster(t *testing.T) {
 
 	// The test has no mouse, so each thing that it does can be done by keyboard.
 	b := openTab(t, nodes[0].admin+"/")
-	b.shows("3 of 3 nodes in sync", "edge-1 this node", "edge-3", "services file", "Hit ratio", "Calls spared", "Mirrors", "api 127.0.0.1:")
+	b.shows("3 of 3 nodes in sync", "edge-1 this node", "edge-3", "services file", "Hit ratio", "Calls spared", "Registries and mirrors", "api 127.0.0.1:")
 
 	b.reach("Entries")
 	b.enter()

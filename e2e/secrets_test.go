@@ -255,7 +255,7 @@ func everyCommand(t *testing.T, n *node, out io.Writer) {
 		"check":  {{"--config", n.config, "--set", "registries.flag.token=" + planted["token by --set"]}},
 		"doctor": {{"--config", n.config, "--set", "registries.flag.token=" + planted["token by --set"]}},
 		"forget": {{"nobody"}}, "get": {{"web"}, {"broken"}, {"moved", "--registry", "apps"}, {"web", "-o", "json"}, {"web", "--registry", "dead"}},
-		"invalidate": {{"web"}}, "refresh": {{"--all"}}, "list": {{}}, "members": {{}}, "members leaves": {{}}, "status": {{}, {"-o", "json"}}, "top": {{"--once", "--interval", "100ms"}},
+		"invalidate": {{"web"}}, "refresh": {{"--all"}}, "list": {{}}, "busiest": {{}}, "members": {{}}, "members leaves": {{}}, "status": {{}, {"-o", "json"}}, "top": {{"--once", "--interval", "100ms"}},
 		"keyring": {{"list"}, {"install", next}, {"use", next}}, "watch": {{"web", "--registry", "nobody"}},
 		"set": {{"web", "value"}}, "delete": {{"web"}}, "skills": {{"book", "a", "trip"}},
 		"tools": {{}, {"web"}, {"--rank", "web"}}, "version": {{}}, "help": {{}}, "completion": {{"bash"}}, "plugin": {{"inspect", "../wasm-examples/json-over-http/rust/json-over-http.wasm"}},

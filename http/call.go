@@ -12,6 +12,7 @@ import (
 
 	"github.com/edgecache/edgecache/http/audit"
 	"github.com/edgecache/edgecache/http/internal/auth"
+	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -60,6 +61,9 @@ type call struct {
 	zone     string // the client's zone, if zoned is set
 	zoned    bool   // zone was looked up
 
+	outcome traffic.Request // see [call.count]
+	lack    traffic.Request // a failure in spite of which there may be an answer
+
 	problem string       // the last word in the type of the problem that is the answer
 	told    *audit.Entry // what the audit log will say of the request; nil: nothing yet
 }
@@ -87,6 +91,7 @@ func (c *call) release(s *Server) {
 	c.result.Answer = registry.Answer{}
 	c.client, c.zone, c.zoned = netip.Addr{}, "", false
 	c.problem, c.told = "", nil
+	c.outcome, c.lack = traffic.Request{}, traffic.Request{}
 	s.calls.Put(c)
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/lowprio"
+	"github.com/edgecache/edgecache/internal/model/traffic"
 )
 
 // A crowd are the clients that wait for a change with the same request. The node sends
@@ -18,6 +19,7 @@ type crowd struct {
 	ctx     context.Context // of the node's own request; ends when nobody waits any more
 	stop    context.CancelFunc
 	members map[*parked]struct{} // protected by crowds.mu
+	outcome traffic.Request      // of the node's own request, once that has ended
 }
 
 // crowds are those of a server.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/edgecache/edgecache/http/audit"
 	"github.com/edgecache/edgecache/http/face"
+	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -46,8 +47,9 @@ type Deps struct {
 	Durable       bool            // the node has a disk, and invalidations that Control.Invalidate returns without an error are on it
 	RegistryNames func() []string // in the order of the configuration
 	Status        func() registry.NodeStatus
-	Lookups       func() registry.LookupStatus // counts for GET /v1/history; nil: it stays empty
-	Calls         func() uint64                // how many calls the registries have got, likewise
+	Traffic       *traffic.Ledger              // counts the requests of clients; nil: the server has its own
+	Lookups       func() registry.LookupStatus // counts for GET /v1/history; nil: those of Traffic
+	Calls         func() uint64                // how many calls the registries have got, for GET /v1/history; nil: none
 	Members       func() []registry.MemberStatus
 	Fleet         func(ctx context.Context, q registry.FleetQuery) registry.Fleet                                  // nil: it is empty
 	Forget        func(ctx context.Context, member string) error                                                   // removes a dead member; nil: the node has no cluster
@@ -105,9 +107,6 @@ func (d Deps) withDefaults() Deps {
 	if d.Ended == nil {
 		d.Ended = func(string) error { return nil }
 	}
-	if d.Lookups == nil {
-		d.Lookups = func() registry.LookupStatus { return registry.LookupStatus{} }
-	}
 	if d.Calls == nil {
 		d.Calls = func() uint64 { return 0 }
 	}
@@ -119,6 +118,9 @@ func (d Deps) withDefaults() Deps {
 	}
 	if d.RegistryNames == nil {
 		d.RegistryNames = func() []string { return nil }
+	}
+	if d.Traffic == nil {
+		d.Traffic = traffic.NewLedger(d.RegistryNames()...)
 	}
 	return d
 }

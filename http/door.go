@@ -13,6 +13,7 @@ import (
 	"github.com/edgecache/edgecache/http/internal/auth"
 	"github.com/edgecache/edgecache/http/internal/clientlimit"
 	"github.com/edgecache/edgecache/http/internal/problem"
+	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/netio/door"
 )
 
@@ -38,6 +39,8 @@ func (s *Server) Door(way, listen string, secure bool) door.Door {
 }
 
 func (d *sideDoor) Guarded() bool { return d.server.data.tokens.Guarded() }
+
+func (d *sideDoor) Traffic() *traffic.Ledger { return d.server.deps.Traffic }
 
 func (d *sideDoor) Limits() door.Limits {
 	l := &d.server.live.Load().limits

@@ -36,6 +36,7 @@ type mirrorDoor struct {
 // Mirror returns the way in for the clients of a registry that is a mirror, and listens
 // on this address.
 func (s *Server) Mirror(registry, listen string) door.Mirror {
+	s.deps.Traffic.Add(registry)
 	d := s.Door(viaMirror, listen, false).(*sideDoor)
 	pages := cmp.Or(d.gate, newDataGate(Options{Listen: "127.0.0.1:0"}))
 	return &mirrorDoor{sideDoor: d, pages: pages, registry: registry, names: bareNames{seed: maphash.MakeSeed()}}

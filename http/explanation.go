@@ -36,7 +36,7 @@ func (s *Server) explain(c *call) error {
 	if errors.Is(err, registry.ErrDenied) || errors.Is(err, registry.ErrNoRegistry) {
 		return err
 	}
-	c.noteReading()
+	c.noteLookup(err)
 	x := explanationOf(c.name, &c.result.Answer, err)
 	if x.Filters = steps; !c.administers() {
 		for i, step := range steps {

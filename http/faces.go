@@ -15,6 +15,7 @@ import (
 	"github.com/edgecache/edgecache/http/face"
 	"github.com/edgecache/edgecache/http/internal/auth"
 	"github.com/edgecache/edgecache/http/internal/problem"
+	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -156,7 +157,7 @@ func (c *call) Lookup(kind registry.Kind, registryName, name string) (*registry.
 		c.query.MaxAge = -1
 		err = s.resolve(s.base, &c.query, c, &c.result)
 	}
-	c.noteReading()
+	c.noteLookup(err)
 	c.unsteady = c.unsteady || c.result.Selection.Unsteady
 	c.tellUnfiltered(c.result.Unfiltered())
 	return &c.result, err
@@ -219,6 +220,7 @@ func (c *call) lookupAll(ctx context.Context, keys []registry.Key) []face.Found 
 		if over {
 			found[i] = face.Found{Key: keys[i], Err: registry.ErrSurveyOver}
 		}
+		c.notePart(keys[i].Registry, &found[i].Result.Answer, found[i].Err)
 		c.stale = c.stale || found[i].Err == nil && found[i].Result.Stale
 		c.unsteady = c.unsteady || found[i].Result.Selection.Unsteady
 		c.tellUnfiltered(found[i].Result.Unfiltered())
@@ -266,6 +268,7 @@ func (c *call) namesPage(ctx context.Context, q *registry.NamesQuery) (registry.
 	asked.NoCache = c.reloadsList(q)
 	page, err := s.reader.names(ctx, asked, c)
 	c.stale = c.stale || page.Stale
+	c.notePart(q.Registry, &registry.Answer{Hit: true, Stale: page.Stale}, err)
 	return page, err
 }
 
@@ -285,6 +288,7 @@ func (c *call) Await(to registry.Subscribe, wait time.Duration, look func() (cha
 	c.waited = true
 	return s.await(ctx, c, to, func() (unchanged bool, err error) {
 		c.stale, c.firstPageAt = false, time.Time{}
+		c.outcome, c.lack = traffic.Request{}, traffic.Request{}
 		c.ctx.Response.Header.Del(headerFilter)
 		changed, err := look()
 		return !changed && (err == nil || errors.Is(err, registry.ErrNotFound)), err
@@ -339,6 +343,9 @@ func (c *call) Write(out *registry.Answer, mediaType string, body []byte) error 
 func (c *call) WriteBody(out *registry.Answer, mediaType string, body face.Body) error {
 	c.setHeader(headerCacheControl, "no-cache")
 	if out != nil {
+		if c.outcome.Name == "" {
+			c.noteView(out.Stale)
+		}
 		c.freshness(out)
 		if passing(out) {
 			c.setHeader(headerCacheControl, "no-store")

@@ -19,6 +19,7 @@ import (
 	"github.com/edgecache/edgecache/http/audit"
 	"github.com/edgecache/edgecache/http/internal/auth"
 	"github.com/edgecache/edgecache/http/internal/problem"
+	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
@@ -57,11 +58,13 @@ func (c *call) Forward(send func(*http.Request) (*http.Response, error)) error {
 			end()
 		}
 	}()
-	req, err := c.outgoing(ctx)
+	var passed traffic.Request
+	req, err := c.outgoing(traffic.NewContext(ctx, &passed))
 	if err != nil {
 		return err
 	}
 	resp, err := send(req)
+	c.notePassed(passed, err == nil)
 	if err != nil {
 		if g.revoked() {
 			return cmp.Or(c.authorizeAgain(), err)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -14,8 +15,8 @@ const (
 	historySteps = int(time.Hour / historyStep)
 )
 
-// A history has the lookups of the last hour in steps of ten seconds. It reads
-// the cache's counters, so lookups do nothing for it.
+// A history has the requests of the last hour in steps of ten seconds. It reads
+// the ledger, so requests do nothing for it.
 type history struct {
 	mu     sync.Mutex               // protects the fields below
 	totals [historySteps + 1]totals // a ring of the counters, one total more than there are steps
@@ -26,12 +27,19 @@ type history struct {
 // totals are the counters at one moment.
 type totals struct {
 	registry.LookupStatus
+	passed  uint64
 	calls   uint64 // of registries; it falls when a reload replaces one
 	latency [latencyBuckets]uint64
 }
 
 func (s *Server) totals() totals {
-	t := totals{LookupStatus: s.deps.Lookups(), calls: s.deps.Calls()}
+	n := s.deps.Traffic.Total()
+	t := totals{passed: n[traffic.Pass], calls: s.deps.Calls()}
+	t.LookupStatus = registry.LookupStatus{Hits: n[traffic.Hit], Stale: n[traffic.Stale], Misses: n[traffic.Miss] + n[traffic.Revalidated],
+		Negative: n[traffic.Negative], Errors: n[traffic.Error]}
+	if s.deps.Lookups != nil {
+		t.LookupStatus = s.deps.Lookups()
+	}
 	for i := range s.shards {
 		for b := range t.latency {
 			t.latency[b] += s.shards[i].lookups[b].Load()
@@ -49,7 +57,7 @@ func (h *history) take(now time.Time, total totals) {
 }
 
 // A lookupHistory is the answer to GET /v1/history. The lists have the number
-// of lookups in each step, the oldest first.
+// of requests in each step, the oldest first.
 type lookupHistory struct {
 	StepMS   int64     `json:"step_ms"`
 	Until    time.Time `json:"until"`
@@ -58,6 +66,7 @@ type lookupHistory struct {
 	Misses   []uint64  `json:"misses"`
 	Negative []uint64  `json:"negative"`
 	Errors   []uint64  `json:"errors"`
+	Passed   []uint64  `json:"passed"`
 
 	// These are of all steps together.
 	Calls   uint64                 `json:"calls"`
@@ -69,7 +78,7 @@ func (h *history) steps() lookupHistory {
 	defer h.mu.Unlock()
 	steps := max(min(h.taken, len(h.totals))-1, 0)
 	out := lookupHistory{StepMS: historyStep.Milliseconds(), Until: h.until.UTC()}
-	for _, list := range []*[]uint64{&out.Hits, &out.Stale, &out.Misses, &out.Negative, &out.Errors} {
+	for _, list := range []*[]uint64{&out.Hits, &out.Stale, &out.Misses, &out.Negative, &out.Errors, &out.Passed} {
 		*list = make([]uint64, 0, steps)
 	}
 	for i := h.taken - steps; i < h.taken; i++ {
@@ -79,6 +88,7 @@ func (h *history) steps() lookupHistory {
 		out.Misses = append(out.Misses, b.Misses-a.Misses)
 		out.Negative = append(out.Negative, b.Negative-a.Negative)
 		out.Errors = append(out.Errors, b.Errors-a.Errors)
+		out.Passed = append(out.Passed, b.passed-a.passed)
 		out.Calls += b.calls - min(a.calls, b.calls)
 		for bucket := range out.Latency {
 			out.Latency[bucket] += b.latency[bucket] - a.latency[bucket]
@@ -93,6 +103,7 @@ func (s *Server) keepHistory() {
 	defer tick.Stop()
 	for now := time.Now(); ; {
 		s.past.take(now, s.totals())
+		s.deps.Traffic.Expire(now)
 		select {
 		case <-s.base.Done():
 			return

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -14,6 +15,7 @@ type parked struct {
 	crowd  *crowd
 	grant  *grant
 	class  class
+	client traffic.Client
 	until  time.Time
 	timer  *time.Timer
 	found  func() // ends the look-out for the client's departure
@@ -38,10 +40,11 @@ func (c *call) waitsWithOthers(to registry.Subscribe, g *grant) bool {
 	if !to.Lists {
 		c.noteReading()
 	}
-	m := &parked{conn: plain, grant: g, class: c.class, until: time.Now().Add(c.wait), forget: c.waits(to)}
+	m := &parked{conn: plain, grant: g, class: c.class, client: c.reader(), until: time.Now().Add(c.wait), forget: c.waits(to)}
 	c.away = true
 	plain.detach(c.ctx, func(err error) {
 		if err != nil {
+			m.count(traffic.Request{Outcome: traffic.Aborted})
 			m.end()
 			return
 		}
@@ -70,14 +73,24 @@ func (m *parked) answer(text []byte) {
 	const line = "HTTP/1.1 200"
 	c := m.conn
 	if len(text) < len(line) {
+		m.count(traffic.Request{Outcome: traffic.Error})
 		c.abort()
 		return
 	}
 	status, _ := strconv.Atoi(string(text[len(line)-3 : len(line)]))
 	c.port.server.shards[0].count(m.class, status)
+	m.count(m.crowd.outcome)
 	if sent := c.tryWrite(text); sent < len(text) {
 		c.sendLater(onePiece(asString(text[sent:])))
 	}
+}
+
+func (m *parked) count(r traffic.Request) {
+	if r.Outcome == traffic.None { // an operator has waited for a list
+		return
+	}
+	r.Client = m.client
+	m.conn.port.server.deps.Traffic.Count(&r)
 }
 
 // goOn sends what is left of the answer, and lets the connection read the next request.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	nethttp "net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -52,7 +53,7 @@ func TestNoRouteShowsAStoredResponse(t *testing.T) {
 				continue
 			}
 			// Operators see the names of entries, and may refresh a mirror that they name.
-			operates := base == n.base && (strings.HasPrefix(r.Pattern, "/v1/entries") || r.Pattern == "/v1/refresh" || r.Pattern == "/v1/report")
+			operates := base == n.base && (strings.HasPrefix(r.Pattern, "/v1/entries") || slices.Contains([]string{"/v1/refresh", "/v1/report", "/v1/busiest"}, r.Pattern))
 			targets, bodies := probes(r)
 			if r.Method == "POST" {
 				bodies = append(bodies, `{"services":[{"name":"NAME","registry":"CLOSED"}],"view":"document"}`, `{"registry":"CLOSED","prefix":""}`,

@@ -117,7 +117,7 @@ func (s *Server) readersQuery(c *call) (q readers.Query, wait time.Duration, err
 		}
 	}
 	if q.Service == "" && q.Token == "" && !q.Address.IsValid() {
-		return q, 0, problem.BadRequest("service", "whose readers? give service=, or address= or token= of a client")
+		return q, 0, problem.BadRequest("service", "whose readers? give service=, or address= or token= of a client; GET /v1/busiest lists them")
 	}
 	return q, wait, nil
 }

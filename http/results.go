@@ -62,6 +62,9 @@ func (s *Server) newResults(c *call, b *batchBody) *results {
 // Content-Length. Otherwise it is a stream, which looks up the rest.
 func (r *results) answer(c *call) {
 	r.look()
+	for i := range r.ahead {
+		c.outcome.NoteLookup(r.keys[i], &r.ahead[i].result.Answer, r.ahead[i].err)
+	}
 	if r.from+len(r.ahead) == len(r.keys) {
 		r.done()
 		c.piecewise(typeJSON, r.pieces())

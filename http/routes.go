@@ -75,6 +75,7 @@ var adminRoutes = []route{
 	{"GET", "/v1/entries", auth.ScopeRead, classAdmin, (*Server).entries},
 	{"GET", "/v1/entries/search", auth.ScopeRead, classAdmin, (*Server).searchEntries},
 	{"GET", "/v1/history", auth.ScopeRead, classAdmin, (*Server).history},
+	{"GET", "/v1/busiest", auth.ScopeRead, classAdmin, (*Server).busiest},
 	{"GET", "/v1/readers", auth.ScopeRead, classAdmin, (*Server).listReaders},
 	{"GET", "/", "", classAdmin, (*Server).toDashboard},
 	{"GET", "/ui", "", classAdmin, (*Server).toDashboard},

@@ -7,7 +7,12 @@ const pagePolicy = "Content-Security-Policy: ~default-src 'none'; script-src 'se
 var contractDashboard = slices.Concat(
 	inspectionRows("/v1/history", `{"step_ms":10000,"until":"20`+"\n"+`,"hits":[`),
 	inspectionRows("/v1/entries/search", `"summary":{"health":"warning","instances":2,"healthy":1,"tags":["v1"]}}],"matching":1`),
+	inspectionRows("/v1/busiest", `"clients":[`),
 	[]contractRow{
+		{at: "open/admin", target: "/v1/busiest?registry=consul&limit=1", status: 200},
+		{at: "open/admin", target: "/v1/busiest?registry=nomad", status: 400, word: "bad-request", match: `"parameter":"registry"`},
+		{at: "open/admin", target: "/v1/busiest?limit=0", status: 400, word: "bad-request", match: `a number from 1 to 1000 expected`},
+
 		{at: "open/admin", target: "/v1/entries/search?q=a+b&registry=consul&state=fresh&health=warning&sort=-age&offset=5&limit=7", status: 200},
 		{at: "open/admin", target: "/v1/entries/search?sort=size", status: 400, word: "bad-request", match: `age, hits or bytes expected`},
 		{at: "open/admin", target: "/v1/entries/search?health=ill", status: 400, word: "bad-request", match: `"parameter":"health"`},

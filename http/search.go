@@ -119,6 +119,7 @@ func (c *call) rank(f *finder, query string, limit int, add func(name string, e 
 	if err != nil {
 		return toolsearch.Coverage{}, retryIfNotReady(err)
 	}
+	c.noteView(v.stale)
 	hits := v.selection.Search(query, cmp.Or(limit, defaultHits))
 	since := time.Since(v.began)
 	for _, hit := range hits {

@@ -2,6 +2,7 @@ package http
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"net"
 	"runtime/debug"
@@ -13,6 +14,7 @@ import (
 	"github.com/edgecache/edgecache/http/face"
 	"github.com/edgecache/edgecache/http/internal/clientlimit"
 	"github.com/edgecache/edgecache/http/internal/problem"
+	"github.com/edgecache/edgecache/internal/model/traffic"
 )
 
 // serve answers one request.
@@ -52,6 +54,7 @@ func (s *Server) finish(c *call) {
 	if own := connOf(ctx); !c.away && (own == nil || own.crowd == nil) {
 		c.shard.count(c.class, ctx.Response.StatusCode())
 	}
+	c.count()
 	if s.deps.Audit != nil && (c.told != nil || !ctx.IsGet() && !ctx.IsHead()) {
 		s.audit(c)
 	}
@@ -68,6 +71,8 @@ func (s *Server) finish(c *call) {
 func (s *Server) fail(c *call, err error) {
 	p := problem.Of(err)
 	switch {
+	case errors.Is(err, context.Canceled):
+		c.outcome.Outcome = traffic.Aborted
 	case p.Status == fasthttp.StatusTooManyRequests:
 		s.counters.limited.Add(1)
 	case p.Status == fasthttp.StatusInternalServerError && !chosen(err):
@@ -241,6 +246,9 @@ func (p *port) malformed(ctx *fasthttp.RequestCtx, err error) {
 	}
 	answer.Closing().Write(&ctx.Response)
 	p.server.shards[0].count(classOther, answer.Status)
+	if p == p.server.data {
+		p.server.deps.Traffic.Count(&traffic.Request{Outcome: traffic.Refused})
+	}
 }
 
 const exposedHeaders = "Age, Cache-Status, ETag, Edgecache-Filter, Edgecache-Index, Edgecache-Registry, Retry-After"

@@ -141,6 +141,7 @@ func (s *Server) write(c *call, q *registry.WriteQuery) error {
 	q.Admit = func(key registry.Key) error { return s.reader.admitWrite(ctx, key, c) }
 	out, err := w.Write(ctx, q)
 	conf := out.Confirmation
+	c.outcome.Source = out.Registry
 	if out.Registry != "" {
 		c.setHeader(headerRegistry, out.Registry)
 		c.tell().Selectors = audit.Selectors([]registry.Selector{{Key: registry.Key{Registry: out.Registry, Name: q.Name}}})

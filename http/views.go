@@ -11,6 +11,7 @@ import (
 // Audience returns with whom the request shares views of all services. It is not
 // part of [face.Call], which other programs may implement.
 func (c *call) Audience() face.Audience {
+	c.noteView(false) // a view that is kept needs no lookup
 	s := c.port.server
 	var key strings.Builder
 	key.WriteString(strconv.Itoa(s.reader.filterSet.Load().number) + " " + c.reads().String())

@@ -24,7 +24,7 @@ var (
 // the state of the answer in any case, and then the body or status 304.
 func (c *call) answer(err error) error {
 	out := &c.result
-	c.noteReading()
+	c.noteLookup(err)
 	c.freshness(&out.Answer)
 	if err != nil {
 		c.setHeader(headerCacheControl, "no-cache")
@@ -80,6 +80,7 @@ func (c *call) freshness(a *registry.Answer) {
 // viewStatus writes Cache-Status for an answer that is made of many, and so has
 // no TTL of its own.
 func (c *call) viewStatus(stale bool) {
+	c.noteView(stale)
 	if stale {
 		c.setHeader(headerCacheStatus, "edgecache; hit; ttl=-1")
 	} else {

@@ -20,6 +20,9 @@ type NodeStatus struct {
 	Nacos    *NacosStatus    `json:"nacos,omitempty"` // nil: it does not serve clients of Nacos
 	Mirrors  []MirrorStatus  `json:"mirrors,omitempty"`
 
+	// Requests has the requests of clients by registry and outcome. Those for no single registry are under "".
+	Requests map[string]map[string]uint64 `json:"requests,omitempty"`
+
 	Parent *ParentStatus `json:"parent,omitempty"` // nil: it is no leaf
 	Leaves *LeavesStatus `json:"leaves,omitempty"` // nil: it has no port for leaves
 

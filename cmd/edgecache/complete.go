@@ -58,7 +58,7 @@ func (g *globals) complete(root *cobra.Command) {
 	find(root, "set").ValidArgsFunction = first(g.names(serviceNames))
 	find(root, "delete").ValidArgsFunction = first(g.names(serviceNames))
 	find(root, "forget").ValidArgsFunction = g.names(memberNames)
-	for _, command := range []string{"list", "members", "reload", "status", "top", "load"} {
+	for _, command := range []string{"list", "members", "reload", "status", "top", "busiest", "load"} {
 		find(root, command).ValidArgsFunction = cobra.NoFileCompletions
 	}
 	for _, command := range root.Commands() {

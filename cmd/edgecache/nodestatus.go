@@ -52,13 +52,11 @@ func statusCommand(g *globals) *cobra.Command {
 					return g.printJSON(nodeState{status, registries, plugins})
 				}
 				printStatus(g.stdout, status)
-				if err := printRegistries(g.stdout, registries); err != nil {
+				if err := printRegistries(g.stdout, &status, registries); err != nil {
 					return err
 				}
+				printMirrors(g.stdout, status.Mirrors)
 				printFlaws(g.stdout, registries)
-				if err := printMirrors(g.stdout, status.Mirrors); err != nil {
-					return err
-				}
 				if err := printFeeds(g.stdout, status.Feeds); err != nil {
 					return err
 				}
@@ -94,8 +92,7 @@ func printStatus(w io.Writer, s registry.NodeStatus) {
 			term.WriteWrapped(w, "store error: "+term.Clean(s.Store.Error))
 		}
 	}
-	fmt.Fprintf(w, "lookups: %s, %d stale, %s, %d negative, %s\n", term.Plural(int(s.Lookups.Hits), "hit"), s.Lookups.Stale,
-		term.Plural(int(s.Lookups.Misses), "miss"), s.Lookups.Negative, term.Plural(int(s.Lookups.Errors), "error"))
+	printRequests(w, allRequests(&s))
 	if c := s.Nacos; c != nil {
 		fmt.Fprintf(w, "clients of Nacos: %s, %s, %d proxied\n", term.Plural(c.Connections, "connection"), term.Plural(c.Subscriptions, "subscription"), c.Proxied)
 	}
@@ -106,8 +103,8 @@ func told(reasons []string, wrong string) bool {
 	return slices.ContainsFunc(reasons, func(reason string) bool { return strings.Contains(reason, wrong) })
 }
 
-func printRegistries(w io.Writer, registries []registry.RegistryStatus) error {
-	t := term.NewTable("REGISTRY", "TYPE", "KIND", "STATE", "BREAKER", "ENTRIES", "WATCHES", "CALLS", "FAILURES", "LAST OK", "LAST ERROR")
+func printRegistries(w io.Writer, s *registry.NodeStatus, registries []registry.RegistryStatus) error {
+	t := term.NewTable("REGISTRY", "TYPE", "KIND", "STATE", "BREAKER", "REQUESTS", "HIT RATIO", "ERRORS", "ENTRIES", "WATCHES", "CALLS", "FAILURES", "LAST OK", "LAST ERROR")
 	for _, r := range registries {
 		last := ""
 		if r.LastOK != nil {
@@ -117,7 +114,11 @@ func printRegistries(w io.Writer, registries []registry.RegistryStatus) error {
 		if r.State == "down" { // an error from before the registry recovered would only confuse
 			problem = reason(r.Name, r.LastError)
 		}
-		t.Row(r.Name, r.Type, string(r.Kind), r.State, r.Breaker, strconv.Itoa(r.Services), strconv.Itoa(r.Watch.Live),
+		if r.Breaker == "closed" {
+			r.Breaker = ""
+		}
+		requests, hitRatio, errors := requestsFor(s, r.Name).cells()
+		t.Row(r.Name, r.Type, string(r.Kind), r.State, r.Breaker, requests, hitRatio, errors, strconv.Itoa(r.Services), strconv.Itoa(r.Watch.Live),
 			strconv.FormatUint(r.Calls, 10), strconv.FormatUint(r.Failures, 10), last, problem)
 	}
 	if err := t.Print(w); err != nil {
@@ -152,27 +153,13 @@ func printFlaws(w io.Writer, registries []registry.RegistryStatus) {
 	}
 }
 
-func printMirrors(w io.Writer, mirrors []registry.MirrorStatus) error {
-	if len(mirrors) == 0 {
-		return nil
-	}
-	fmt.Fprintln(w)
-	t := term.NewTable("MIRROR", "LISTEN", "HIT", "STALE", "REVALIDATED", "MISS", "PASS", "WRITE", "REFUSED", "ERROR", "PASSED FOR")
+func printMirrors(w io.Writer, mirrors []registry.MirrorStatus) {
 	for _, m := range mirrors {
-		r, row := m.Requests, []string{m.Name, m.Listen}
-		for _, n := range []uint64{r["hit"], r["stale"], r["revalidated"], r["miss"], r["pass"], r["write"] + r["purge"], r["refused"] + r["denied"], r["error"]} {
-			row = append(row, strconv.FormatUint(n, 10))
+		line, joint := fmt.Sprintf("mirror %s: listens at %s", m.Name, m.Listen), "; passed for"
+		for _, reason := range passReasons(&m) {
+			line, joint = fmt.Sprintf("%s%s %s %d", line, joint, reason, m.Passed[reason]), ","
 		}
-		why := passReasons(&m)
-		for i, reason := range why {
-			why[i] = fmt.Sprintf("%s %d", reason, m.Passed[reason])
-		}
-		t.Row(append(row, strings.Join(why, ", "))...)
-	}
-	if err := t.Print(w); err != nil {
-		return err
-	}
-	for _, m := range mirrors {
+		term.WriteWrapped(w, term.Clean(line))
 		say := func(format string, headers []string) {
 			if len(headers) > 0 {
 				term.WriteWrapped(w, term.Clean(fmt.Sprintf("mirror %s: "+format, m.Name, strings.Join(headers, ", "))))
@@ -182,7 +169,6 @@ func printMirrors(w io.Writer, mirrors []registry.MirrorStatus) error {
 		say("requests with %s pass, because that is named like a credential", m.CredentialHeaders)
 		say("each request has a new %s, and so misses; if responses do not depend on it, add it to forward", m.ChangingHeaders)
 	}
-	return nil
 }
 
 func printFeeds(w io.Writer, feeds []registry.FeedStatus) error {

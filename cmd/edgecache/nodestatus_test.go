@@ -74,7 +74,7 @@ func TestStatusCountsOneThingAsOne(t *testing.T) {
 		"GET /v1/registries": {200, `{"registries":[]}`},
 		"GET /v1/plugins":    {200, `{"plugins":[]}`},
 	})
-	if _, out, errs := command(t, node.URL, "status"); !strings.Contains(out, "memory: 1 entry, ") || !strings.Contains(out, "lookups: 1 hit, 1 stale, 1 miss, 1 negative, 1 error\n") {
+	if _, out, errs := command(t, node.URL, "status"); !strings.Contains(out, "memory: 1 entry, ") || !strings.Contains(out, "requests: 1 hit, 1 stale, 1 miss, 1 negative, 1 error\n") {
 		t.Errorf("%s%s", out, errs)
 	}
 }

@@ -95,7 +95,7 @@ func group(root *cobra.Command) {
 		{"Write:", "delete set"},
 		{"Invalidate:", "invalidate refresh"},
 		{"Manage the cluster:", "forget keyring members"},
-		{"Observe and load-test:", "audit load status top"},
+		{"Observe and load-test:", "audit busiest load status top"},
 		{"Extend with WebAssembly:", "plugin"},
 	} {
 		root.AddGroup(&cobra.Group{ID: g.title, Title: g.title})
@@ -141,6 +141,6 @@ func clientCommands(g *globals) []*cobra.Command {
 	return []*cobra.Command{
 		getCommand(g), listCommand(g), toolsCommand(g), skillsCommand(g), watchCommand(g), invalidateCommand(g), refreshCommand(g),
 		setCommand(g), deleteCommand(g),
-		membersCommand(g), forgetCommand(g), keyringCommand(g), reloadCommand(g), statusCommand(g), topCommand(g), loadCommand(g),
+		membersCommand(g), forgetCommand(g), keyringCommand(g), reloadCommand(g), statusCommand(g), topCommand(g), busiestCommand(g), loadCommand(g),
 	}
 }

@@ -263,8 +263,8 @@ func TestTopShowsOneFrame(t *testing.T) {
 	want := `edge-1  edgecache 1.0, ready, up 1m
 degraded: registry consul down 12m
 memory: 2 entries, 3.4KiB of 256MiB
-lookups: 10 hits, 0 stale, 0 misses, 0 negative, 0 errors
-per second: 0 hits, 0 stale, 0 misses, 0 negative, 0 errors
+requests: 10 hits, 0 stale, 0 misses, 0 negative, 0 errors
+per second: 0 hits, 0 stale, 0 misses, 0 negative, 0 errors, 0 passed
 
 REGISTRY  TYPE    KIND     STATE  BREAKER  ENTRIES  WATCHES  CALLS  FAILURES  LAST ERROR
 consul    consul  service  down   open     2        0        7      5         connection refused

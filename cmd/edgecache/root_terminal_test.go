@@ -42,6 +42,7 @@ func TestNothingThatIsShownCommandsATerminal(t *testing.T) {
 		"GET /v1/registries":   answer(`{"registries":[{"name":"BAD","type":"BAD","kind":"BAD","state":"down","breaker":"BAD","last_error":"BAD","left_out":2,"flaws":["BAD"]}]}`),
 		"GET /v1/plugins":      answer(`{"plugins":[{"name":"BAD","kind":"BAD","plugin":"BAD","sha256":"BAD","state":"BAD","error":"BAD"}]}`),
 		"GET /v1/entries":      answer(`{"entries":[{"name":"BAD","registry":"BAD","state":"BAD","tier":"BAD"}]}`),
+		"GET /v1/busiest":      answer(`{"reads":1,"clients":[{"address":"BAD","token":"BAD","way":"BAD"}],"keys":[{"registry":"BAD","name":"BAD"}]}`),
 		"GET /v1/members":      answer(`{"members":[{"name":"BAD","state":"BAD","address":"BAD","zone":"BAD","version":"BAD"}]}`),
 		"GET /v1/keyring":      answer(`{"done":false,"members":[{"name":"BAD","keys":["BAD"],"error":"BAD"}]}`),
 		"POST /v1/invalidate":  answer(`{"id":"BAD","members":2,"confirmed":["a"],"pending":["BAD"],"fenced":["BAD"],"done":true}`),
@@ -53,7 +54,7 @@ func TestNothingThatIsShownCommandsATerminal(t *testing.T) {
 	manifest := filepath.Join(t.TempDir(), "x.yaml")
 	testkit.WriteFile(t, manifest, "name: \""+hostile+"\"\nkind: filter\n")
 	for _, args := range [][]string{
-		{"get", "web"}, {"get", "db"}, {"list"}, {"status"}, {"top", "--once", "--interval", "100ms"}, {"members"}, {"keyring", "list"},
+		{"get", "web"}, {"get", "db"}, {"list"}, {"status"}, {"top", "--once", "--interval", "100ms"}, {"busiest"}, {"members"}, {"keyring", "list"},
 		{"invalidate", "web"}, {"refresh", "web"}, {"get", hostile}, {"get", "web", "--view", hostile}, {hostile}, {"--" + hostile},
 		{"check", "--config", broken}, {"serve", "--config", broken}, {"check", "--config", hostile}, {"check", "--set", hostile + "=1"},
 		{"plugin", "inspect", hostile}, {"plugin", "inspect", "--manifest", manifest, "../../wasm-examples/zone-affinity/c/zone.wasm"},

@@ -252,7 +252,7 @@ func TestStatusShowsTheStore(t *testing.T) {
 				`"memory":{"entries":2,"bytes":3500,"limit":268435456},"store":` + tc.store + `,"lookups":{"hits":10}}`},
 			"GET /v1/registries": {200, `{"registries":[]}`}, "GET /v1/plugins": {200, `{"plugins":[]}`}, "GET /v1/entries": {200, `{"entries":[]}`},
 		})
-		want := "memory: 2 entries, 3.4KiB of 256MiB\n" + tc.want + "lookups: 10 hits"
+		want := "memory: 2 entries, 3.4KiB of 256MiB\n" + tc.want + "requests: 10 hits"
 		for _, args := range [][]string{{"status"}, {"top", "--once", "--interval", "100ms"}} {
 			if code, out, errs := command(t, node.URL, args...); code != 0 || !strings.Contains(out, want) {
 				t.Errorf("%q = %d %s\n%s\nwant in it\n%s", args, code, errs, out, want)

@@ -155,6 +155,7 @@ type lookupRates struct {
 	Misses   float64 `json:"misses"`
 	Negative float64 `json:"negative"`
 	Errors   float64 `json:"errors"`
+	Passed   float64 `json:"passed"`
 }
 
 type topEntry struct {
@@ -170,10 +171,11 @@ func newFrame(before, now sample, rows int) topFrame {
 		}
 		return float64(b-a) / seconds
 	}
-	a, b := before.status.Lookups, now.status.Lookups
+	a, b := allRequests(&before.status), allRequests(&now.status)
 	f := topFrame{
 		Status: now.status, Registries: now.registries, Entries: []topEntry{}, Truncated: now.part != "", part: now.part,
-		Rates: lookupRates{rate(a.Hits, b.Hits), rate(a.Stale, b.Stale), rate(a.Misses, b.Misses), rate(a.Negative, b.Negative), rate(a.Errors, b.Errors)},
+		Rates: lookupRates{Hits: rate(a["hit"], b["hit"]), Stale: rate(a["stale"], b["stale"]), Misses: rate(a.misses(), b.misses()),
+			Negative: rate(a["negative"], b["negative"]), Errors: rate(a["error"], b["error"]), Passed: rate(a["pass"], b["pass"])},
 	}
 	hits := map[registry.Key]uint64{}
 	for _, e := range before.entries {
@@ -215,9 +217,9 @@ func (g *globals) printFrame(f topFrame, live bool) error {
 
 func (f *topFrame) write(w io.Writer) error {
 	printStatus(w, f.Status)
-	fmt.Fprintf(w, "per second: %s hits, %s stale, %s misses, %s negative, %s errors\n\n", rateText(f.Rates.Hits),
-		rateText(f.Rates.Stale), rateText(f.Rates.Misses), rateText(f.Rates.Negative), rateText(f.Rates.Errors))
-	if err := printRegistries(w, f.Registries); err != nil {
+	fmt.Fprintf(w, "per second: %s hits, %s stale, %s misses, %s negative, %s errors, %s passed\n\n", rateText(f.Rates.Hits),
+		rateText(f.Rates.Stale), rateText(f.Rates.Misses), rateText(f.Rates.Negative), rateText(f.Rates.Errors), rateText(f.Rates.Passed))
+	if err := printRegistries(w, &f.Status, f.Registries); err != nil {
 		return err
 	}
 	t := term.NewTable("NAME", "REGISTRY", "STATE", "TIER", "AGE", "TTL", "BYTES", "HITS", "HITS/S")

@@ -30,6 +30,14 @@ groups:
         labels: {severity: info}
         annotations:
           summary: "{{ $value }} services of the registry {{ $labels.registry }} have a part that cannot be read"
+      - alert: EdgecacheRequestsFail
+        expr: >-
+          sum without (outcome) (rate(edgecache_registry_requests_total{outcome="error"}[5m]))
+          > 0.05 * sum without (outcome) (rate(edgecache_registry_requests_total[5m]))
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} fails more than 5 % of the requests{{ with $labels.registry }} for {{ . }}{{ end }}"
       - alert: EdgecacheUnsynced
         expr: edgecache_gossip_synced == 0
         for: 30s

@@ -4,6 +4,19 @@ evaluation_interval: 15s
 tests:
   - interval: 1m
     input_series:
+      - {series: 'edgecache_registry_requests_total{instance="edge-1",registry="api",outcome="hit"}', values: '0+90x9'}
+      - {series: 'edgecache_registry_requests_total{instance="edge-1",registry="api",outcome="error"}', values: '0+10x9'}
+      - {series: 'edgecache_registry_requests_total{instance="edge-1",registry="fair",outcome="pass"}', values: '0+99x9'}
+      - {series: 'edgecache_registry_requests_total{instance="edge-1",registry="fair",outcome="error"}', values: '0+1x9'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: EdgecacheRequestsFail}
+      - eval_time: 7m
+        alertname: EdgecacheRequestsFail
+        exp_alerts:
+          - exp_labels: {instance: edge-1, registry: api, severity: critical}
+            exp_annotations: {summary: "edge-1 fails more than 5 % of the requests for api"}
+  - interval: 1m
+    input_series:
       - {series: 'up{job="edgecache",instance="edge-1"}', values: '1 0x9'}
     alert_rule_test:
       - {eval_time: 1m30s, alertname: EdgecacheDown}

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/model/datacenter"
+	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry/fetch"
 )
@@ -89,7 +90,7 @@ var errSlow = errors.New("no answer in time")
 const hedgeAfter = 3 * time.Second
 
 // ask sends a request to the address that works. wait is how long Consul may delay its answer.
-func (u *Upstream) ask(req *http.Request, wait time.Duration) (*http.Response, error) {
+func (u *Upstream) ask(req *http.Request, wait time.Duration) (resp *http.Response, err error) {
 	ctx, cancel := context.WithCancelCause(req.Context())
 	timer := time.AfterFunc(answerTime+wait, func() { cancel(errSlow) })
 	defer timer.Stop()
@@ -112,9 +113,26 @@ func (u *Upstream) ask(req *http.Request, wait time.Duration) (*http.Response, e
 		return resp, nil
 	}
 	if writes {
-		return servers.Write(ctx, send)
+		resp, err = servers.Write(ctx, send)
+	} else {
+		resp, err = servers.Read(ctx, wait, hedgeAfter, send)
 	}
-	return servers.Read(ctx, wait, hedgeAfter, send)
+	u.Shared.Report(ctx, req.URL.Path, resp, err)
+	if passed := traffic.FromContext(ctx); passed != nil && client.IsValid() {
+		*passed = traffic.Request{Source: u.Registry, Name: "v1/" + withoutSecrets(strings.TrimPrefix(req.URL.Path, "/v1/")), URL: true,
+			Writes: writes, Reason: traffic.ReasonProxy, Outcome: outcomeOf(ctx, resp, err, writes)}
+	}
+	return resp, err
+}
+
+func outcomeOf(ctx context.Context, resp *http.Response, err error, writes bool) traffic.Outcome {
+	switch {
+	case err == nil:
+		return traffic.OfRelayed(resp.StatusCode, writes)
+	case errors.Is(context.Cause(ctx), context.Canceled):
+		return traffic.Aborted
+	}
+	return traffic.Error
 }
 
 // serversFor returns who may get a request. The services and checks of an agent are known to that agent

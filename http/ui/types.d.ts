@@ -20,6 +20,7 @@ export interface Outage { of: string; name?: string; what: string; clients_get: 
 
 export interface Status {
   node: string; version: string; uptime_ms: number; ready: boolean; degraded: string[]; faults?: Fault[]; synced: boolean; unsynced?: Unsynced;
+  requests?: Record<string, Record<string, number>>;
   memory: { entries: number; bytes: number; limit: number };
   store?: { state: string; bytes: number; limit: number; entries: number; journal: number; error?: string };
   outages?: Outage[]; lookups: Lookups; feeds?: Feed[]; mirrors?: Mirror[]; parent?: Parent; leaves?: { connected: number; synced: number; limit: number };
@@ -71,7 +72,7 @@ export interface Plugin {
 
 export interface History {
   step_ms: number; until: string;
-  hits: number[]; stale: number[]; misses: number[]; negative: number[]; errors: number[];
+  hits: number[]; stale: number[]; misses: number[]; negative: number[]; errors: number[]; passed: number[];
   calls?: number; latency?: number[];
 }
 
@@ -106,6 +107,14 @@ export interface Reader {
   address: string; token?: string; way: string; registry?: string; service?: string; prefix?: string;
   per_second: number; waiting: number;
 }
+
+export interface ReadCounts { reads: number; cached: number; errors: number }
+
+export interface BusyClient extends ReadCounts { address: string; token?: string; way: string }
+
+export interface BusyKey extends ReadCounts { registry: string; name: string }
+
+export interface BusiestReads { reads: number; exact: boolean; clients: BusyClient[]; keys: BusyKey[] }
 
 export interface Readers { readers: Reader[]; complete: boolean; elapsed_ms: number }
 

@@ -1,9 +1,13 @@
 package mirror
 
 import (
+	"errors"
 	"io"
 	"net/http"
 )
+
+// ErrSecondHost marks the failures that say nothing of the origin's health.
+var ErrSecondHost = errors.New("a second host fails")
 
 // A NotSentError says why a request cannot pass. Clients may read it.
 type NotSentError string

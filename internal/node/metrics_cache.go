@@ -52,6 +52,13 @@ func cacheFamilies() []family {
 
 func registryFamilies() []family {
 	return []family{
+		{"edgecache_registry_requests_total", counter, "Requests of clients in all protocols, by outcome.", []string{"registry", "outcome"}, func(s *snapshot, e emit) {
+			for source, counts := range s.node.requests() {
+				for outcome, n := range counts {
+					e(float64(n), source, outcome)
+				}
+			}
+		}},
 		each("edgecache_registry_up", gauge, "1 while the registry is up.", func(r *registry.RegistryStatus) (float64, bool) {
 			return truth(r.State == "up" || r.State == "degraded"), true
 		}),

@@ -24,6 +24,7 @@ import (
 	"github.com/edgecache/edgecache/internal/fleet/link"
 	"github.com/edgecache/edgecache/internal/fleet/tokens"
 	"github.com/edgecache/edgecache/internal/mirror/server"
+	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/nacos/nacosface"
 	"github.com/edgecache/edgecache/internal/plugin/rollout"
 	"github.com/edgecache/edgecache/oidc"
@@ -83,7 +84,8 @@ type Node struct {
 	options  config.NodeOptions
 	policy   registry.Unsynced
 	upstream atomic.Pointer[consul.Upstream] // answers what clients of Consul want beyond lookups; nil: nobody does
-	names    atomic.Pointer[[]string]        // of the registries, in the order of the configuration
+	traffic  *traffic.Ledger
+	names    atomic.Pointer[[]string] // of the registries, in the order of the configuration
 	draining atomic.Bool
 	reloads  reloads
 	patterns namePatterns
@@ -118,7 +120,7 @@ func New(cfg *config.Config, o Options) (*Node, error) {
 	handler := newLogHandler(cmp.Or(o.Log, io.Discard), cfg.Log)
 	n := &Node{
 		source: o.Source, version: o.Version, compile: o.Compile, budget: o.Budget, given: o.Faults, pause: o.pause, handler: handler, log: slog.New(shortHandler{handler}),
-		started: time.Now(), options: cfg.Node, config: cfg, policy: cfg.Gossip.Unsynced,
+		started: time.Now(), options: cfg.Node, config: cfg, policy: cfg.Gossip.Unsynced, traffic: traffic.NewLedger(),
 	}
 	n.tellBudget(cfg)
 	n.audit = newAudit(cfg, n.log)

@@ -167,6 +167,7 @@ func (n *Node) announceRegistries(h *inheritedConfig) {
 	for _, r := range n.cache.Registries() {
 		names = append(names, r.Name)
 	}
+	n.traffic.Add(names...)
 	n.names.Store(&names)
 	if n.importer != nil {
 		n.serveInherited(h)

@@ -18,6 +18,7 @@ func (n *Node) Status() registry.NodeStatus {
 		Ready: ready, Degraded: append([]string{}, fault.Texts(faults)...), Faults: faults,
 		Synced: n.synced(), ConfigNeeds: n.reloads.edits.need(n.source.Needs),
 		Memory: n.cache.Memory(), Lookups: n.cache.Lookups(), Feeds: n.feeds.status(), Mirrors: n.mirrors.status(),
+		Requests: n.requests(),
 	}
 	if !s.Synced {
 		s.Unsynced = n.whyUnsynced()
@@ -38,6 +39,15 @@ func (n *Node) Status() registry.NodeStatus {
 	}
 	s.Outages = n.outages(&s)
 	return s
+}
+
+// requests returns the requests of clients by registry and outcome.
+func (n *Node) requests() map[string]map[string]uint64 {
+	all := map[string]map[string]uint64{}
+	for _, source := range n.traffic.Sources() {
+		all[source] = n.traffic.Counts(source).ByName()
+	}
+	return all
 }
 
 // Registries returns the state of each registry, for operators.

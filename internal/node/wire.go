@@ -32,6 +32,7 @@ func (n *Node) newDNS(cfg *config.Config) (*dns.Server, error) {
 	o.Datacenters, o.Timeout, o.Zone, o.Logger = n.datacenters.current.Load, cfg.HTTP.Timeout, n.server.ZoneOf, n.log
 	o.Answerer = &registry.Answerer{Engine: n.cache, Filters: n.filters}
 	o.Read = func(client netip.Addr, service registry.Key) { n.server.Read("dns", client, service) }
+	o.Traffic = n.traffic
 	return dns.New(o)
 }
 
@@ -73,7 +74,7 @@ func (n *Node) deps() httpd.Deps {
 		Node:     n.options.Name, Version: n.version, Zone: n.options.Zone, Durable: n.disk != nil,
 		RegistryNames: func() []string { return *n.names.Load() },
 		Status:        n.Status,
-		Lookups:       n.cache.Lookups,
+		Traffic:       n.traffic,
 		Calls:         n.cache.Calls,
 		Members:       n.Members,
 		Fleet:         n.Fleet,

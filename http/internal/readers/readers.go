@@ -6,12 +6,12 @@ package readers
 import (
 	"fmt"
 	"maps"
-	"net/netip"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -21,11 +21,7 @@ const maxSamples = 16
 var errBusy = fmt.Errorf("%d requests already look for readers, no more can; retry in a few seconds", maxSamples)
 
 // A Client is who reads, and in which way.
-type Client struct {
-	Address netip.Addr
-	Token   string // its name
-	Way     string // lookup, blocking, batch, watch, dns, or the name of a face
-}
+type Client = traffic.Client
 
 // A Table knows the readers of a node. The zero value is ready to use.
 type Table struct {

@@ -44,7 +44,7 @@ function unlock(event) {
 
 function lock() {
   keepToken("");
-  update({ locked: "", status: undefined, members: undefined, registries: undefined, plugins: undefined, history: undefined, changes: [] });
+  update({ locked: "", status: undefined, members: undefined, registries: undefined, busiest: undefined, plugins: undefined, history: undefined, changes: [] });
 }
 
 const Locked = () => html`<form class="alone" onSubmit=${unlock}>

@@ -61,6 +61,7 @@ const polled = /** @type {const} */ ([
   ["status", "v1/status", "", 1],
   ["members", "v1/members", "members", 1],
   ["registries", "v1/registries", "registries", 2],
+  ["busiest", "v1/busiest", "", 5],
   ["plugins", "v1/plugins", "plugins", 3],
   ["history", "v1/history", "", 5],
 ]);

@@ -1,16 +1,17 @@
 // The first view: how the node, its cluster and its registries are.
 
 import { AbsentNotice } from "./absent.js";
+import { Busiest } from "./busiest.js";
 import { ParentSection } from "./leaves.js";
 import { isMember, isWell, Members } from "./members.js";
-import { Mirrors } from "./mirrors.js";
 import { Faults, Outage } from "./outages.js";
-import { Empty, html, Name, Section, State, Table } from "./parts.js";
+import { html, Name, Section, State, Table } from "./parts.js";
+import { Registries } from "./registries.js";
 import { link, state } from "./state.js";
 import { ago, bytes, count, duration, plural } from "./text.js";
 import { Traffic } from "./traffic.js";
 
-/** @import { Feed, Member, Plugin, Registry, Status } from "../types" */
+/** @import { Feed, Member, Plugin, Status } from "../types" */
 /** @import { Mood } from "./parts.js" */
 
 /** @param {{members: Member[]}} props */
@@ -20,37 +21,6 @@ function Cluster({ members }) {
   const leaves = state.status?.leaves?.connected;
   const more = !!leaves && html` <a href=${link("/fleet")}>${plural(leaves, "leaf", "leaves")} connected here</a>`;
   return html`<${Section} title="Cluster" hint=${html`${hint}${more}`}><${Members} members=${members} /><//>`;
-}
-
-/** @type {Record<string, Mood>} */
-const registryMoods = { up: "good", degraded: "warn", down: "bad", disabled: "idle" };
-
-/** @param {Registry} r */
-function registryNote(r) {
-  const wait = r.state === "down" && r.next_try ? Date.parse(r.next_try) - state.now : 0;
-  if (wait < 1000 && r.left_out === 0) return null;
-  const flaws = r.flaws ?? [];
-  return html`${wait >= 1000 && html`<p>The next try is in ${duration(wait)}.</p>`}
-    ${r.left_out > 0 && html`<details><summary>Something of ${plural(r.left_out, "service")} cannot be read and is left out</summary>
-      <ul>${flaws.map((flaw) => html`<li key=${flaw}><${Name}>${flaw}<//></li>`)}</ul>
-      ${r.left_out > flaws.length && html`<p>and ${count(r.left_out - flaws.length)} more</p>`}</details>`}`;
-}
-
-/** @param {{registries: Registry[]}} props */
-function Registries({ registries }) {
-  return html`<${Section} title="Registries" hint=${plural(registries.length, "registry", "registries")}>
-    ${registries.length === 0 ? html`<${Empty}>${state.status?.parent ? "No parent has told this leaf of a registry." : "The configuration has no registries."}<//>` : html`<${Table} label="Registries" rows=${registries}
-      id=${(/** @type {Registry} */ r) => r.name} note=${registryNote}
-      columns=${/** @type {import("./parts.js").Column<Registry>[]} */ ([
-        { title: "Registry", cell: (r) => html`<${Name}>${r.name}<//> <small>${r.type}</small>` },
-        { title: "State", cell: (r) => html`<${State} mood=${registryMoods[r.state] ?? "warn"}>${r.state}<//>` },
-        { title: "Entries", number: true, cell: (r) => html`<a href=${link("/entries", { registry: r.name })} aria-label="${count(r.services)} entries">${count(r.services)}</a>` },
-        { title: "Watches", number: true, cell: (r) => count(r.watch.live) },
-        { title: "Calls", number: true, cell: (r) => count(r.calls) },
-        { title: "Failures", number: true, cell: (r) => count(r.failures) },
-        { title: "Last answer", number: true, cell: (r) => r.last_ok && ago(r.last_ok, state.now) },
-      ])} />`}
-  <//>`;
 }
 
 /** @type {Record<string, Mood>} */
@@ -119,8 +89,8 @@ export function Overview() {
     ${history && html`<${Traffic} history=${history} />`}
     ${status.parent ? html`<${ParentSection} parent=${status.parent} />` : members && html`<${Cluster} members=${members} />`}
     ${registries && html`<${Registries} registries=${registries} />`}
-    ${status.mirrors && html`<${Mirrors} mirrors=${status.mirrors} />`}
     ${status.feeds && html`<${Feeds} feeds=${status.feeds} />`}
     ${plugins && plugins.length > 0 && html`<${Plugins} plugins=${plugins} />`}
+    ${!!state.busiest?.reads && html`<${Busiest} busiest=${state.busiest} />`}
     <${Section} title="Memory and disk"><${Room} status=${status} /><//>`;
 }

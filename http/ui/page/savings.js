@@ -1,13 +1,10 @@
 // What the cache has achieved in the time that the charts show.
 
 import { html } from "./parts.js";
-import { count, duration, plural } from "./text.js";
+import { count, duration, percent, plural } from "./text.js";
 
 /** @param {number[]} counts */
 const sum = (counts) => counts.reduce((all, n) => all + n, 0);
-
-/** Rounds down, so that 100 % means all. @param {number} part @param {number} whole */
-const percent = (part, whole) => `${Math.floor((1000 * part) / whole) / 10} %`;
 
 /**
  * Returns the time within which a share of the lookups was answered.
@@ -26,12 +23,12 @@ const Figure = ({ title, value, children }) => html`<div><dt>${title}</dt><dd><s
 /** @param {{history: import("../types").History}} props */
 export function Savings({ history: h }) {
   const cached = sum(h.hits) + sum(h.stale);
-  const named = cached + sum(h.misses) + sum(h.errors); // unknown names are not counted by where the answer came from
-  const answered = cached + sum(h.misses) + sum(h.negative);
+  const named = cached + sum(h.misses) + sum(h.passed) + sum(h.errors); // unknown names are not counted by where the answer came from
+  const answered = cached + sum(h.misses) + sum(h.passed) + sum(h.negative);
   const { calls = 0, latency = [] } = h;
   const timed = sum(latency) > 0;
   return html`<dl class="totals savings">
-    <${Figure} title="Hit ratio" value=${named > 0 && percent(cached, named)}>${named > 0 ? `${count(cached)} from the cache, fresh or stale` : "no lookups"}<//>
+    <${Figure} title="Hit ratio" value=${named > 0 && percent(cached, named)}>${named > 0 ? `${count(cached)} from the cache, fresh or stale` : "no requests"}<//>
     <${Figure} title="Median latency" value=${timed && within(latency, 0.5)}>${timed ? `99 % ${within(latency, 0.99)}, inside the node` : "too few lookups on the data port"}<//>
     <${Figure} title="Calls spared" value=${answered > 0 && count(Math.max(answered - calls, 0))}>${plural(answered, "answer")} took ${plural(calls, "call")} from this node<//>
   </dl>`;

@@ -11,6 +11,7 @@
  * @property {Status} [status]
  * @property {Member[]} [members]
  * @property {Registry[]} [registries]
+ * @property {import("../types").BusiestReads} [busiest]
  * @property {Plugin[]} [plugins]
  * @property {History} [history]
  * @property {string} [refused] what the token may not read

@@ -6,6 +6,9 @@ const clockTime = new Intl.DateTimeFormat(undefined, { hour: "2-digit", minute: 
 /** @param {number} n */
 export const count = (n) => (n < 10000 ? n.toLocaleString("en") : number.format(n));
 
+/** Rounds down, so that 100 % means all. @param {number} part @param {number} whole */
+export const percent = (part, whole) => `${Math.floor((1000 * part) / whole) / 10} %`;
+
 /** @param {number} perSecond */
 export function rate(perSecond) {
   return `${perSecond > 0 && perSecond < 10 ? +perSecond.toFixed(1) : count(Math.round(perSecond))}/s`;

@@ -1,4 +1,4 @@
-// The charts of the lookups in the last hour.
+// The charts of the requests in the last hour.
 
 import { html, Section } from "./parts.js";
 import { Savings } from "./savings.js";
@@ -14,8 +14,9 @@ const lines = /** @type {const} */ ([
   ["hits", "Hits", "answered from memory, fresh"],
   ["stale", "Stale", "answered with an old record"],
   ["misses", "Misses", "waited for a registry"],
-  ["negative", "Unknown names", "no registry has the name"],
-  ["errors", "Errors", "got no answer"],
+  ["passed", "Passed", "went past the cache"],
+  ["negative", "Not found", "no registry has the name"],
+  ["errors", "Errors", "got no answer, or a server error"],
 ]);
 
 /** @param {number[]} counts */
@@ -79,9 +80,9 @@ export function Traffic({ history }) {
   const words = lines.map(([field, title]) => `${title} ${rate((history[field][known - 1 - at] ?? 0) / perSecond)}`).join(", ");
   const top = Math.max(...lines.flatMap(([field]) => history[field]), 1);
   const hint = known === 0 ? "The first numbers come after ten seconds." : state.moment === undefined ? `in the last ${duration(width(history.hits) * history.step_ms)}` : `at ${time}`;
-  return html`<${Section} title="Lookups" hint=${hint}>
+  return html`<${Section} title="Requests" hint=${hint}>
     <${Savings} history=${history} />
-    <div class="charts" role="slider" tabindex="0" aria-label="Lookups in the last hour; the arrow keys choose a time" aria-orientation="horizontal"
+    <div class="charts" role="slider" tabindex="0" aria-label="Requests in the last hour; the arrow keys choose a time" aria-orientation="horizontal"
       aria-valuemin=${1 - Math.max(known, 1)} aria-valuemax="0" aria-valuenow=${-at} aria-valuetext="${time}: ${words}" onKeyDown=${step} onBlur=${() => aim(undefined)}>
       ${lines.map(([field, title, what]) => html`<${Chart} key=${field} kind=${field} title=${title} hint=${what} counts=${history[field]} top=${top} perSecond=${perSecond} />`)}
     </div>

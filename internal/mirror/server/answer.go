@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/netio/door"
 
 	"github.com/edgecache/edgecache/internal/mirror"
@@ -20,15 +21,15 @@ import (
 type refusal struct {
 	status  int
 	text    string
-	outcome outcome
+	outcome traffic.Outcome
 }
 
 func (r *refusal) Error() string { return r.text }
 
 func refuse(status int, format string, args ...any) *refusal {
-	r := &refusal{status, fmt.Sprintf(format, args...), outcomeRefused}
+	r := &refusal{status, fmt.Sprintf(format, args...), traffic.Refused}
 	if status >= http.StatusInternalServerError {
-		r.outcome = outcomeError
+		r.outcome = traffic.Error
 	}
 	return r
 }

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/netio/door"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -50,7 +51,7 @@ type conn struct {
 	upload   *upload     // nil: nobody has begun to read a body
 	guarded  bool        // it needs a token
 	status   int         // of the answer
-	outcome  outcome
+	counted  traffic.Request
 	sent     int  // the bytes of the answer's body
 	closing  bool // no further request is read
 	broken   bool // the answer is not whole
@@ -86,7 +87,7 @@ func (c *conn) turnAway() {
 	if c.closing = true; c.wire == c.raw {
 		c.fail(tooManyConnections())
 	} else {
-		c.count(outcomeRefused)
+		c.count(traffic.Refused)
 	}
 	_ = c.raw.Close()
 }
@@ -102,6 +103,7 @@ func (c *conn) serve() {
 	c.attach()
 	for !c.closing && !c.broken && c.await() {
 		c.upload, c.guarded, c.route, c.relinking, c.setup = nil, false, route{}, relinking{}, c.server.setup.Load()
+		c.counted, c.query.Name = traffic.Request{}, ""
 		err := c.request.read(c.in, func() { c.readUntil(time.Now().Add(c.limits.Read)) })
 		if errors.Is(err, os.ErrDeadlineExceeded) {
 			err = refuse(http.StatusRequestTimeout, "the request was not complete after the %s of http.limits.read", c.limits.Read)

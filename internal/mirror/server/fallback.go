@@ -25,6 +25,7 @@ func (c *conn) passOrFallBack(why mirror.Reason) error {
 
 // passUnlessFailing returns the copy with which the request must be answered, or nil.
 func (c *conn) passUnlessFailing(why mirror.Reason) (*registry.Answer, error) {
+	c.counted.Reason = string(why)
 	allowed, release, err := c.guest.Hold(c.server.base)
 	if err != nil {
 		return nil, err
@@ -35,7 +36,7 @@ func (c *conn) passUnlessFailing(why mirror.Reason) (*registry.Answer, error) {
 	c.setup.shared.Pace(exchange, c.guest.ClientIP(), false)
 	request := c.passed() // from here on, only the timer reads the request
 	stop := c.watchSilence(allowed, abort)
-	resp, err := c.setup.upstream.Send(exchange, request)
+	resp, err := c.sendToOrigin(exchange, request)
 	spare := stop()
 	if err == nil {
 		defer resp.Body.Close()
@@ -53,7 +54,7 @@ func (c *conn) passUnlessFailing(why mirror.Reason) (*registry.Answer, error) {
 	case mirror.IsRefusal(resp.StatusCode) && why == reasonRequest: // only a fetch withdraws the copies
 		c.fetchSoon()
 	}
-	c.countPass(why, resp.Header)
+	c.countPass(why, resp)
 	c.relay(resp, bypassed(why))
 	return nil, nil
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/netio/door"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -26,6 +27,7 @@ func (c *conn) handle() {
 	case r.method == methodPurge:
 		scope = door.Invalidate
 	}
+	c.counted.Writes = scope != door.Read
 	err := c.admit(scope)
 	switch {
 	case err != nil:
@@ -43,14 +45,14 @@ func (c *conn) handle() {
 		err = c.purge()
 	}
 	if err == nil {
-		if c.outcome == outcomePass || c.outcome == outcomeWrite {
+		if c.counted.Reason != "" || scope == door.Write {
 			c.noteUncached()
 		}
 		return
 	}
 	why := c.explain(err)
 	if errors.Is(err, registry.ErrDenied) {
-		why.outcome = outcomeDenied
+		why.outcome = traffic.Denied
 		c.noteUncached()
 	}
 	if scope != door.Read {

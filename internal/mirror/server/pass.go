@@ -9,11 +9,13 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // pass sends a request that changes nothing to the origin, and stores nothing.
 func (c *conn) pass(why mirror.Reason) error {
+	c.counted.Reason = string(why)
 	allowed, release, err := c.guest.Hold(c.server.base)
 	if err != nil {
 		return err
@@ -28,7 +30,7 @@ func (c *conn) pass(why mirror.Reason) error {
 		return c.unanswered(err, "")
 	}
 	defer resp.Body.Close()
-	c.countPass(why, resp.Header)
+	c.countPass(why, resp)
 	if status := bypassed(why); resp.StatusCode == http.StatusSwitchingProtocols {
 		c.tunnel(allowed, resp, status)
 	} else {
@@ -63,7 +65,23 @@ func (c *conn) endUpload() {
 
 func (c *conn) forward(ctx context.Context) (*http.Response, error) {
 	c.setup.shared.Pace(ctx, c.guest.ClientIP(), !c.request.reads())
-	return c.setup.upstream.Send(ctx, c.passed())
+	return c.sendToOrigin(ctx, c.passed())
+}
+
+// sendToOrigin also reports the result, unless the client or a second host has caused it.
+func (c *conn) sendToOrigin(ctx context.Context, r mirror.Passed) (*http.Response, error) {
+	resp, err := c.setup.upstream.Send(ctx, r)
+	if err != nil && errors.Is(ctx.Err(), context.Canceled) {
+		return nil, errors.Join(err, context.Canceled)
+	}
+	_, notSent := errors.AsType[mirror.NotSentError](err)
+	uploadFailed := c.upload != nil && c.upload.failure.Load() != nil
+	ofSecondHost := errors.Is(err, mirror.ErrSecondHost) || c.setup.hosts.Serve(r.Target)
+	if !notSent && !uploadFailed && !ofSecondHost {
+		path, _, _ := strings.Cut(r.Target, "?")
+		c.setup.shared.Report(ctx, path, resp, err)
+	}
+	return resp, err
 }
 
 // passed returns the request for the origin. That gets copies of everything, because the
@@ -131,7 +149,11 @@ func (c *conn) unanswered(err error, more string) *refusal {
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, registry.ErrRegistryTimeout) {
 		return refuse(http.StatusGatewayTimeout, "mirror %q got no answer from its origin in time%s; `edgecache doctor` checks the origin", c.server.name, more)
 	}
-	return refuse(http.StatusBadGateway, "mirror %q got no answer from its origin%s; `edgecache doctor` checks the origin", c.server.name, more)
+	why := refuse(http.StatusBadGateway, "mirror %q got no answer from its origin%s; `edgecache doctor` checks the origin", c.server.name, more)
+	if errors.Is(err, context.Canceled) {
+		why.outcome = traffic.Aborted
+	}
+	return why
 }
 
 // relay answers as the origin did.

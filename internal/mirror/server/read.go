@@ -10,6 +10,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/fleet/ask"
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -67,6 +68,7 @@ func (c *conn) readOnce() error {
 		r.drop("X-Forwarded-Server")
 	}
 	c.query = registry.Query{MaxAge: directives.maxAge, Private: credential != ""}
+	c.counted.MaxAge, c.counted.HasMaxAge = directives.maxAge, directives.maxAge >= 0
 	if c.variant = (variant{}); !c.setName() {
 		return c.pass(reasonName)
 	}
@@ -132,7 +134,7 @@ func (c *conn) readCached() error {
 			return c.answer(&a, nil)
 		}
 	}
-	return refuse(http.StatusGatewayTimeout, "no response is stored for this request, which says only-if-cached")
+	return &refusal{http.StatusGatewayTimeout, "no response is stored for this request, which says only-if-cached", traffic.Refused}
 }
 
 // glance looks at what the cache holds, and begins no fetch.
@@ -270,7 +272,7 @@ func (c *conn) answerOwn(resp *http.Response, why mirror.Reason) error {
 	}
 	defer release()
 	defer context.AfterFunc(allowed, func() { resp.Body.Close() })()
-	c.countPass(why, resp.Header)
+	c.countPass(why, resp)
 	c.relay(narrowed(&c.request, resp), "edgecache; fwd=miss; detail="+string(why))
 	return nil
 }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"net/http"
 	"strconv"
 	"strings"
@@ -198,7 +199,7 @@ func (c *conn) moveTo(to *Server) (why *refusal) {
 		c.server = to
 		return nil
 	}
-	to.counts.requests[why.outcome].Add(1)
+	c.counted.Source = cmp.Or(c.counted.Source, to.name)
 	c.closing = true
 	return why
 }

@@ -1,27 +1,14 @@
 package server
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
+	"strings"
 	"sync/atomic"
 
 	"github.com/edgecache/edgecache/internal/mirror"
-)
-
-// An outcome says how a request was answered.
-type outcome uint8
-
-const (
-	outcomeHit outcome = iota
-	outcomeStale
-	outcomeRevalidated // a response was held, and the origin was asked whether it is still true
-	outcomeMiss
-	outcomePass
-	outcomeWrite
-	outcomePurge
-	outcomeDenied  // by a filter
-	outcomeRefused // for its form, its token or a limit
-	outcomeError   // the origin has not answered, or the node cannot
+	"github.com/edgecache/edgecache/internal/model/traffic"
 )
 
 // These are the reasons to pass that do not lie in the response.
@@ -33,22 +20,18 @@ const (
 	reasonParent      mirror.Reason = "parent"  // the leaf has none
 )
 
-// These are the keys of Stats.Requests and Stats.Passed.
-var (
-	Outcomes = [...]string{"hit", "stale", "revalidated", "miss", "pass", "write", "purge", "denied", "refused", "error"}
-	Reasons  = [...]string{"rule", "credentials", "request", "name", "vary", "private", "status", "stream", "size", "foreign", "parent"}
-)
+// Reasons are the keys of Stats.Passed.
+var Reasons = [...]string{"rule", "credentials", "request", "name", "vary", "private", "status", "stream", "size", "foreign", "parent"}
 
 type counts struct {
-	requests [len(Outcomes)]atomic.Uint64
-	passed   [len(Reasons)]atomic.Uint64
-	bytes    atomic.Uint64
+	passed [len(Reasons)]atomic.Uint64
+	bytes  atomic.Uint64
 }
 
 // Stats are totals since New.
 type Stats struct {
 	Requests    map[string]uint64 // by outcome
-	Passed      map[string]uint64 // those with the outcome pass, by reason
+	Passed      map[string]uint64 // those that the origin has answered past the cache, by reason
 	Bytes       uint64            // of the bodies that were sent to clients, with the frames of chunks
 	Connections int               // that are open now
 	Unkeyed     []string          // headers for which requests have passed, because `vary` lacks them
@@ -59,10 +42,7 @@ type Stats struct {
 // Stats returns the counts.
 func (s *Server) Stats() Stats {
 	n := &s.counts
-	all := Stats{Requests: map[string]uint64{}, Passed: map[string]uint64{}, Bytes: n.bytes.Load()}
-	for i, name := range Outcomes {
-		all.Requests[name] = n.requests[i].Load()
-	}
+	all := Stats{Requests: s.door.Traffic().Counts(s.name).ByName(), Passed: map[string]uint64{}, Bytes: n.bytes.Load()}
 	for i, name := range Reasons {
 		all.Passed[name] = n.passed[i].Load()
 	}
@@ -73,9 +53,15 @@ func (s *Server) Stats() Stats {
 	return all
 }
 
-func (c *conn) count(o outcome) {
-	c.outcome = o
-	c.server.counts.requests[o].Add(1)
+// count counts the present request, before its answer is sent.
+func (c *conn) count(o traffic.Outcome) {
+	r := &c.counted
+	r.Outcome, r.Source, r.URL = o, cmp.Or(r.Source, c.server.name), true
+	r.Name = cmp.Or(c.query.Name, strings.TrimPrefix(c.request.target, "/"))
+	if c.guest != nil {
+		r.Client = traffic.Client{Address: c.guest.ClientIP(), Token: c.guest.ClientToken(), Way: "mirror"}
+	}
+	c.server.door.Traffic().Count(r)
 }
 
 func (c *conn) countSent(bytes int) {
@@ -83,10 +69,11 @@ func (c *conn) countSent(bytes int) {
 	c.server.counts.bytes.Add(uint64(bytes))
 }
 
-func (c *conn) countPass(why mirror.Reason, response http.Header) {
+func (c *conn) countPass(why mirror.Reason, resp *http.Response) {
 	if why == mirror.ReasonVary && c.setup.Former { // otherwise `vary` would not help
-		c.noteUnkeyed(c.setup.Unkeyed(response))
+		c.noteUnkeyed(c.setup.Unkeyed(resp.Header))
 	}
-	c.count(outcomePass)
+	c.counted.Reason = string(why)
+	c.count(traffic.OfRelayed(resp.StatusCode, false))
 	c.server.counts.passed[slices.Index(Reasons[:], string(why))].Add(1)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
+	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -184,15 +185,16 @@ func (c *conn) beginPart(p part, h *head, a *registry.Answer) {
 }
 
 func (c *conn) beginStored(status int, lines string, h *head, a *registry.Answer) {
+	c.counted.Reason = "" // a pass may have failed before
 	switch {
 	case a.Stale && (a.Hit || a.Details&registry.DetailSIE != 0): // a leaf may have just fetched its parent's stale copy
-		c.count(outcomeStale)
+		c.count(traffic.Stale)
 	case a.Hit:
-		c.count(outcomeHit)
+		c.count(traffic.Hit)
 	case a.Fwd != registry.ForwardMiss:
-		c.count(outcomeRevalidated)
+		c.count(traffic.Revalidated)
 	default:
-		c.count(outcomeMiss)
+		c.count(traffic.Miss)
 	}
 	c.begin(status)
 	c.noteRecord(a.Record)

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -26,7 +27,11 @@ func (c *conn) write() error {
 	if err := c.beginUpload(); err != nil {
 		return err
 	}
-	defer c.setup.pending.Begin(c.changed(nil))()
+	expected := c.changed(nil)
+	if len(expected) == 0 { // its rule says that it only reads
+		c.counted.Writes, c.counted.Reason = false, traffic.ReasonMethod
+	}
+	defer c.setup.pending.Begin(expected)()
 	// The origin goes on when the client leaves, and an invalidation before its answer
 	// would come too early.
 	ctx, cancel := context.WithCancel(c.server.base)
@@ -60,7 +65,7 @@ func (c *conn) write() error {
 	if !changed || c.invalidate(mode, resp.Header) {
 		c.audit(status)
 	}
-	c.count(outcomeWrite)
+	c.count(traffic.OfRelayed(status, true))
 	c.relay(resp, "edgecache; fwd=method")
 	return nil
 }
@@ -104,7 +109,7 @@ func (c *conn) purge() error {
 		return err
 	}
 	c.audit(status)
-	c.count(outcomePurge)
+	c.count(traffic.Purge)
 	c.say(status, text)
 	return nil
 }

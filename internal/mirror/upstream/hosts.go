@@ -1,7 +1,6 @@
 package upstream
 
 import (
-	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
@@ -21,9 +20,6 @@ const (
 	mostRedirects = 5
 	maxSideBody   = 64 << 10 // of a token, and of a redirect or a challenge whose connection is used again
 )
-
-// errSecondHost marks the failures that say nothing of the origin's health.
-var errSecondHost = errors.New("a second host fails")
 
 // secondHosts asks the hosts of Options.Hosts.
 type secondHosts struct {
@@ -64,7 +60,7 @@ func (s secondHosts) roundTrip(origin http.RoundTripper, req *http.Request, targ
 			break
 		}
 		if discard(resp); hops == mostRedirects {
-			return nil, fmt.Errorf("%w: more than %d redirects", errSecondHost, mostRedirects)
+			return nil, fmt.Errorf("%w: more than %d redirects", mirror.ErrSecondHost, mostRedirects)
 		}
 		resp, err = s.follow(req, resp.Header, to)
 	}
@@ -86,7 +82,7 @@ func forSecondHost(req *http.Request, u *url.URL) *http.Request {
 func (s secondHosts) ask(req *http.Request) (*http.Response, error) {
 	resp, err := s.transport.RoundTrip(req)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %s: %w", errSecondHost, req.URL.Host, err)
+		return nil, fmt.Errorf("%w: %s: %w", mirror.ErrSecondHost, req.URL.Host, err)
 	}
 	// A client would take these for the origin's.
 	delete(resp.Header, "Set-Cookie")

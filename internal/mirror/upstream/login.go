@@ -95,7 +95,7 @@ func (ts *tokens) obtain(ctx context.Context, key, challenge string, refused tok
 	case result := <-done:
 		return result.Val.(token), result.Err
 	case <-ctx.Done():
-		return token{}, fmt.Errorf("%w: no token from the realm: %w", errSecondHost, ctx.Err())
+		return token{}, fmt.Errorf("%w: no token from the realm: %w", mirror.ErrSecondHost, ctx.Err())
 	}
 }
 

@@ -56,11 +56,11 @@ func (s *Source) fetchToken(ctx context.Context, req *http.Request, challenge st
 		outbound.Remember("mirror "+s.options.Name, strings.TrimPrefix(t.token.authorization, "Bearer "))
 		return t.token, nil
 	case t.err != nil:
-		return token{}, fmt.Errorf("%w: the realm %s: %w", errSecondHost, t.realm, t.err)
+		return token{}, fmt.Errorf("%w: the realm %s: %w", mirror.ErrSecondHost, t.realm, t.err)
 	case t.realm == "" || isRefusal(t.status) || t.status == http.StatusBadRequest:
 		return token{ofRegistry: t.token.ofRegistry}, nil
 	}
-	return token{}, fmt.Errorf("%w: the realm %s: status %d, and no token", errSecondHost, t.realm, t.status)
+	return token{}, fmt.Errorf("%w: the realm %s: status %d, and no token", mirror.ErrSecondHost, t.realm, t.status)
 }
 
 // A realmTransport is the network for oras-go while that fetches one token. It decides which realm is asked, and

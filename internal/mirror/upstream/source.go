@@ -165,7 +165,7 @@ func (s *Source) read(ctx context.Context, method, target string, h http.Header)
 // broken returns the error of an exchange that ended early. If the origin had begun to
 // answer, it is not down, and other names must not suffer.
 func (s *Source) broken(ctx context.Context, err error, answered bool) error {
-	answered = answered || errors.Is(err, errSecondHost)
+	answered = answered || errors.Is(err, mirror.ErrSecondHost)
 	if ctx.Err() != nil {
 		err = fmt.Errorf("no whole response in time: %w", ctx.Err())
 	}

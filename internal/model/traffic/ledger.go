@@ -29,9 +29,7 @@ func (c *Counts) add(more Counts) {
 // A Ledger has the requests of a node. It is safe for concurrent use.
 type Ledger struct {
 	accounts atomic.Pointer[map[string]*account] // by source; always has ""
-
-	mu      sync.Mutex // protects the field below, and changes of accounts
-	removed Counts     // of former sources, so that the total never falls
+	adding   sync.Mutex                          // protects changes of accounts
 }
 
 type account struct {
@@ -50,22 +48,16 @@ func (a *account) counts() (c Counts) {
 func NewLedger(sources ...string) *Ledger {
 	l := &Ledger{}
 	l.accounts.Store(&map[string]*account{"": {}})
-	l.SetSources(sources)
+	l.Add(sources...)
 	return l
 }
 
-// SetSources says which sources there are. Requests for any other count for the source "",
-// so clients cannot make the ledger grow.
-func (l *Ledger) SetSources(sources []string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+// Add makes sources known. Requests for any other count for the source "", so clients cannot make the
+// ledger grow. A source stays when a reload removes it, so that the total never falls.
+func (l *Ledger) Add(sources ...string) {
+	l.adding.Lock()
+	defer l.adding.Unlock()
 	accounts := maps.Clone(*l.accounts.Load())
-	for name, a := range accounts {
-		if name != "" && !slices.Contains(sources, name) {
-			l.removed.add(a.counts())
-			delete(accounts, name)
-		}
-	}
 	for _, name := range sources {
 		if accounts[name] == nil {
 			accounts[name] = &account{}
@@ -104,10 +96,7 @@ func (l *Ledger) Counts(source string) Counts {
 }
 
 // Total returns all requests since the start.
-func (l *Ledger) Total() Counts {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	total := l.removed
+func (l *Ledger) Total() (total Counts) {
 	for _, a := range *l.accounts.Load() {
 		total.add(a.counts())
 	}

@@ -8,10 +8,8 @@ import (
 	"errors"
 	"net/http"
 	"net/netip"
-	"strings"
-	"unicode"
+	"time"
 
-	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -21,6 +19,7 @@ type Outcome uint8
 // A request that needs several lookups has the last of their outcomes in this order.
 const (
 	None     Outcome = iota // not known yet
+	Local                   // the answer needs no source, as that of a login or a preflight
 	Negative                // no such name
 	Denied                  // by a filter
 	Hit
@@ -36,7 +35,7 @@ const (
 	outcomes
 )
 
-var outcomeNames = [outcomes]string{"", "negative", "denied", "hit", "revalidated", "miss", "stale", "pass", "write", "purge", "refused", "aborted", "error"}
+var outcomeNames = [outcomes]string{"", "local", "negative", "denied", "hit", "revalidated", "miss", "stale", "pass", "write", "purge", "refused", "aborted", "error"}
 
 func (o Outcome) String() string { return outcomeNames[o] }
 
@@ -64,13 +63,20 @@ func OfLookup(a *registry.Answer, err error) Outcome {
 // OfRelayed returns the outcome of a request that gets the source's own response.
 func OfRelayed(status int, write bool) Outcome {
 	switch {
-	case status >= http.StatusInternalServerError:
+	case isFailure(status):
 		return Error
 	case write:
 		return Write
 	}
 	return Pass
 }
+
+func isFailure(status int) bool {
+	return status >= http.StatusInternalServerError && status != http.StatusNotImplemented
+}
+
+// ReasonMethod is why a read passes that is no GET, such as a query in a POST.
+const ReasonMethod = "method"
 
 // ReasonProxy is why a request passes that the node only forwards to Consul, Nacos or a name server.
 const ReasonProxy = "proxy"
@@ -93,11 +99,14 @@ type Request struct {
 	Writes  bool // it is no read, whatever its outcome
 	Outcome Outcome
 	Reason  string // why it went past the cache, even if it then failed; a constant
+
+	MaxAge    time.Duration // the greatest age that the client takes, if HasMaxAge is set
+	HasMaxAge bool
 }
 
 // Note adds a part of the work for a request. The part with the last outcome names the source.
 func (r *Request) Note(o Outcome, source, name string) {
-	if o > r.Outcome {
+	if o > r.Outcome || o == r.Outcome && r.Source == "" {
 		r.Outcome, r.Source, r.Name = o, source, name
 	}
 }
@@ -114,9 +123,34 @@ func (r *Request) NoteLookup(asked registry.Key, a *registry.Answer, err error) 
 	r.Note(OfLookup(a, err), source, asked.Name)
 }
 
-// NoteList is Note for a page of names.
-func (r *Request) NoteList(source string, page *registry.NamesPage, err error) {
-	r.NoteLookup(registry.Key{Registry: source}, &registry.Answer{Hit: true, Stale: page.Stale}, err)
+// Settle corrects the outcome by the HTTP status of an answer that the node has made itself.
+func (r *Request) Settle(status int) {
+	switch {
+	case r.Outcome >= Pass || r.Outcome == Denied:
+	case isFailure(status):
+		r.Outcome = Error
+	case status == http.StatusNotFound && r.Outcome != None:
+		r.Outcome = Negative
+	case status >= http.StatusBadRequest:
+		r.Outcome = Refused
+	case r.Writes:
+		r.Outcome = Write
+	case r.Outcome == None:
+		r.Outcome = Local
+	}
+}
+
+type contextKey struct{}
+
+// NewContext returns a context through which a proxy can describe the request that it passes on.
+func NewContext(ctx context.Context, r *Request) context.Context {
+	return context.WithValue(ctx, contextKey{}, r)
+}
+
+// FromContext returns the request of [NewContext], or nil.
+func FromContext(ctx context.Context) *Request {
+	r, _ := ctx.Value(contextKey{}).(*Request)
+	return r
 }
 
 // blamed returns the first registry that has failed, or else the first that was asked.
@@ -136,52 +170,8 @@ func blamed(err error) string {
 // isRead reports whether the client has wanted an answer from a source, and was allowed one.
 func (r *Request) isRead() bool {
 	switch r.Outcome {
-	case Denied, Refused, Aborted, Write, Purge:
+	case Local, Denied, Refused, Aborted, Purge:
 		return false
 	}
 	return !r.Writes
-}
-
-// maxShown bounds a name for people, in bytes.
-const maxShown = 200
-
-// Shown returns the name without secrets and control characters. A URL loses its headers and
-// the values of its parameters, because a secret may have any name.
-func (r *Request) Shown() string {
-	name := r.Name
-	if r.URL {
-		name, _, _ = strings.Cut(name, "#")
-		name = "/" + withoutValues(name)
-	}
-	name = outbound.Redact(name)
-	if len(name) > maxShown {
-		name = name[:maxShown] + "…"
-	}
-	return strings.Map(printable, name)
-}
-
-func printable(r rune) rune {
-	if !unicode.IsPrint(r) {
-		return unicode.ReplacementChar
-	}
-	return r
-}
-
-func withoutValues(target string) string {
-	path, query, asks := strings.Cut(target, "?")
-	if before, _, found := strings.Cut(path, ";"); found { // as in ;jsessionid=
-		path = before + ";" + outbound.Masked
-	}
-	if !asks {
-		return path
-	}
-	pairs := strings.Split(query, "&")
-	for i, pair := range pairs {
-		key, value, _ := strings.Cut(pair, "=")
-		pairs[i] = key + "=" + outbound.Masked
-		if strings.Trim(value, "=") == "" { // the key may be a token, with the padding of base64
-			pairs[i] = outbound.Masked
-		}
-	}
-	return path + "?" + strings.Join(pairs, "&")
 }

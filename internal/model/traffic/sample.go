@@ -54,7 +54,8 @@ func (s *sample) add(r *Request) {
 		to.name = to.room[:]
 	}
 	to.name = append(to.name[:0], r.Name[:min(len(r.Name), maxName)]...)
-	to.request, to.at = Request{Client: r.Client, URL: r.URL, Outcome: r.Outcome, Reason: r.Reason}, time.Now()
+	to.request, to.at = *r, time.Now()
+	to.request.Source, to.request.Name = "", ""
 }
 
 // expire empties the slots whose reads have left the window.

@@ -72,10 +72,12 @@ func (c *call) unchanged(out *registry.Result) bool {
 
 // cardOfNacos lets Nacos answer a request for a card that the node does not hold.
 func (c *call) cardOfNacos(request fields) (fields, error) {
+	c.notePassing("QueryAgentCardRequest")
 	a, err := c.forward(c.ctx, payload("QueryAgentCardRequest", request), door.Read)
 	if err != nil {
 		return nil, err
 	}
+	c.noteRelayed(codeOf(a))
 	var said struct {
 		Message             string
 		AgentCardDetailInfo json.RawMessage

@@ -9,6 +9,7 @@ import (
 	"runtime/debug"
 	"strings"
 
+	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/netio/door"
 )
 
@@ -18,6 +19,7 @@ type call struct {
 	ctx    context.Context
 	server *Server
 	places *Places
+	tally  *tally
 	client *client // nil over HTTP
 	ours   string  // the part of the client's secret that is a token of the node
 	theirs string  // the part of the client's secret that is for Nacos
@@ -52,7 +54,7 @@ const secretEnd = ":"
 
 // admit checks the secret of a request, which is a password or an access token.
 func (s *Server) admit(ctx context.Context, r door.Request, secret string) (*call, error) {
-	c := &call{ctx: ctx, server: s, places: s.places.Load(), theirs: secret}
+	c := &call{ctx: ctx, server: s, places: s.places.Load(), theirs: secret, tally: ctx.Value(tallyKey{}).(*tally)}
 	if s.door.Guarded() {
 		c.ours, c.theirs, _ = strings.Cut(secret, secretEnd)
 	}
@@ -61,6 +63,10 @@ func (s *Server) admit(ctx context.Context, r door.Request, secret string) (*cal
 	}
 	var err error
 	c.Caller, err = s.door.Admit(r)
+	c.tally.request = traffic.Request{Client: traffic.Client{Address: r.From, Way: "nacos"}, Writes: r.Scope == door.Write}
+	if err == nil {
+		c.tally.request.Token = c.ClientToken()
+	}
 	return c, err
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/netio/door"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/nacos/rpc"
@@ -84,6 +85,7 @@ func (c *call) copyOf(key configKey) *reply {
 		a.Header.Del("Set-Cookie")
 	}
 	c.server.counts.fallbacks.Add(1)
+	c.tally.note(func(r *traffic.Request) { r.Outcome = traffic.Stale })
 	return &a
 }
 

@@ -113,7 +113,11 @@ func (c *call) find(kind registry.Kind, namespace, group, name string, sel regis
 	var failed error
 	absent := registry.ErrNotFound
 	for _, s := range sources {
-		out, err := c.Lookup(c.ctx, kind, registry.Key{Registry: s.registry, Name: s.prefix + name}, sel)
+		key := registry.Key{Registry: s.registry, Name: s.prefix + name}
+		out, err := c.Lookup(c.ctx, kind, key, sel)
+		if out != nil {
+			c.noteLookup(key, &out.Answer, err)
+		}
 		if out != nil && out.Selection.Unsteady {
 			absent = errHiddenForNow
 		}
@@ -168,6 +172,7 @@ func (c *call) names(kind registry.Kind, namespace, group string) ([]string, err
 		for page, err := range paging.Names(registry.NamesQuery{Registry: s.registry, Prefix: s.prefix, Kind: kind}, read) {
 			if !errors.Is(err, registry.ErrNoRegistry) {
 				failed = cmp.Or(failed, err)
+				c.noteLookup(registry.Key{Registry: s.registry}, &registry.Answer{Hit: true, Stale: page.Stale || err != nil}, nil)
 			}
 			for _, row := range page.Rows {
 				names[strings.TrimPrefix(row.Name, s.prefix)] = true

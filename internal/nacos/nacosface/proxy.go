@@ -28,6 +28,7 @@ func (c *call) proxy() (*Upstream, error) {
 
 // pass lets Nacos answer a request over gRPC.
 func (c *call) pass(p *rpc.Payload, scope string) (*rpc.Payload, error) {
+	c.notePassing(p.Kind)
 	registered := registeredBy(p)
 	err := c.checkRules(registered)
 	switch {
@@ -45,9 +46,14 @@ func (c *call) pass(p *rpc.Payload, scope string) (*rpc.Payload, error) {
 		if err != nil {
 			return nil, err
 		}
+		c.noteRelayed(a.Status)
 		return &rpc.Payload{Kind: a.Kind, Body: a.Body}, nil
 	}
-	return c.forward(c.ctx, p, scope)
+	a, err := c.forward(c.ctx, p, scope)
+	if err == nil {
+		c.noteRelayed(codeOf(a))
+	}
+	return a, err
 }
 
 // forward is pass for a request that the token's rules allow.
@@ -67,6 +73,7 @@ func (c *call) forward(ctx context.Context, p *rpc.Payload, scope string) (*rpc.
 	began := time.Now()
 	l, err := c.client.linkTo(ctx, u)
 	if err != nil {
+		u.shared.Report(ctx, p.Kind, nil, err)
 		return nil, unreachable(err)
 	}
 	if p.Kind == "SubscribeServiceRequest" {
@@ -74,6 +81,7 @@ func (c *call) forward(ctx context.Context, p *rpc.Payload, scope string) (*rpc.
 	}
 	u.shared.Pace(ctx, c.ClientIP(), scope == door.Write)
 	a, err := l.ask(ctx, forNacos(p, c.theirs))
+	u.shared.Report(ctx, p.Kind, &http.Response{StatusCode: http.StatusOK}, err) // any answer shows that Nacos is there
 	if err != nil {
 		if scope == door.Write {
 			c.doubt(writeOf(p).subject)

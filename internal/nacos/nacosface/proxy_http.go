@@ -64,6 +64,7 @@ func (s *Server) passHTTP(w http.ResponseWriter, r *http.Request, path, scope st
 }
 
 func (c *call) relay(w http.ResponseWriter, r *http.Request, path, scope string) (status int, err error) {
+	c.notePassing(path)
 	if _, err := c.proxy(); err != nil {
 		return 0, err
 	}
@@ -93,6 +94,7 @@ func (c *call) relay(w http.ResponseWriter, r *http.Request, path, scope string)
 	if err != nil {
 		return 0, err
 	}
+	c.noteRelayed(a.Status)
 	maps.Copy(w.Header(), a.Header)
 	w.WriteHeader(a.Status)
 	_, _ = w.Write(a.Body) // the client may be gone

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/netio/door"
 	"github.com/edgecache/edgecache/registry/nacos/rpc"
 )
@@ -74,16 +75,18 @@ func (cl *client) answer(ctx context.Context, p *rpc.Payload) *rpc.Payload {
 		cl.goSDK.checksHealth()
 		return success("HealthCheckResponse", fields{})
 	case !known:
+		s.door.Traffic().Count(&traffic.Request{Outcome: traffic.Refused})
 		return s.failure("ErrorResponse", refuse(codeNoHandler, "%.100s is not served; send it to Nacos itself", p.Kind))
 	}
-	s.counts.requests.Add(1)
+	ctx, t := withTally(ctx)
 	repeated := cl.isGo() && cl.goSDK.repeats(p)
 	a, err := cl.serve(ctx, r, p)
 	if err == nil {
+		s.count(ctx, t, codeSuccess)
 		return a
 	}
-	s.counts.failed.Add(1)
 	code, message := s.explain(err)
+	s.count(ctx, t, code)
 	if cl.isGo() && cl.goSDK.needsError(p.Kind, code, repeated && err != errUnanswered) {
 		return failed("ErrorResponse", code, message)
 	}

@@ -37,16 +37,19 @@ var routes = map[string]func(c *call, r *http.Request) (any, error){
 
 // ServeHTTP implements http.Handler.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	s.counts.requests.Add(1)
-	if err := s.serveHTTP(w, r); err != nil {
-		s.counts.failed.Add(1)
-		code, message := s.explain(err)
-		status := httpStatus(code)
-		if own, ok := errors.AsType[*adminError](err); ok {
-			code = own.code
-		}
-		_ = writeJSON(w, status, fields{"code": code, "message": message}) // numbers and texts are JSON
+	ctx, t := withTally(r.Context())
+	err := s.serveHTTP(w, r.WithContext(ctx))
+	if err == nil {
+		s.count(ctx, t, codeSuccess)
+		return
 	}
+	code, message := s.explain(err)
+	s.count(ctx, t, code)
+	status := httpStatus(code)
+	if own, ok := errors.AsType[*adminError](err); ok {
+		code = own.code
+	}
+	_ = writeJSON(w, status, fields{"code": code, "message": message}) // numbers and texts are JSON
 }
 
 // httpStatus returns the status for the code of an error, which may be one of Nacos.

@@ -127,6 +127,7 @@ func (c *call) send(ctx context.Context, r *webRequest) (*reply, error) {
 		hold, _ := strconv.ParseUint(r.header.Get("Long-Pulling-Timeout"), 10, 32) // only a listener has it
 		resp, err = u.shared.Servers.Read(ctx, time.Duration(hold)*time.Millisecond, u.timeout/2, send)
 	}
+	u.shared.Report(ctx, r.path, resp, err)
 	if outbound.OutcomeOf(resp, err) == outbound.NotSent {
 		return nil, unreachable(err)
 	} else if err != nil {

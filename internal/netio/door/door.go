@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -31,6 +32,8 @@ type Door interface {
 	Guarded() bool
 	// Admit counts a request against its client's rate, and checks its token.
 	Admit(r Request) (Caller, error)
+	// Traffic returns the ledger in which the server must count each request.
+	Traffic() *traffic.Ledger
 	// Explain returns the HTTP status and the words that a client gets for an error
 	// of the door or of a caller.
 	Explain(err error) (status int, detail string)

@@ -2,7 +2,9 @@ package outbound
 
 import (
 	"context"
+	"errors"
 	"math"
+	"net/http"
 	"net/netip"
 	"sync/atomic"
 	"time"
@@ -45,6 +47,20 @@ type Shared struct {
 	Servers *Servers // nil: the proxy needs a list of its own
 	// Pacing returns a context with the registry's rate limiter and counter. nil: it has none.
 	Pacing func(ctx context.Context, client netip.Addr) context.Context
+	// Ended gets the result of each request, see [Shared.Report]. nil: nobody does.
+	Ended func(path string, status int, err error)
+}
+
+// Report tells the registry's health how a request that was passed on has ended: with a
+// status, or with an error. One whose client has left says nothing about the server.
+func (s Shared) Report(ctx context.Context, path string, resp *http.Response, err error) {
+	switch {
+	case s.Ended == nil:
+	case err == nil:
+		s.Ended(path, resp.StatusCode, nil)
+	case !errors.Is(context.Cause(ctx), context.Canceled):
+		s.Ended(path, 0, err)
+	}
 }
 
 // forwardPatience is below the 3 s after which clients of Nacos give up.
