@@ -47,6 +47,8 @@ func (c *Cache) Registries() []registry.RegistryStatus {
 		if h.BehindAdapter { // the breaker has only heard the adapter
 			g.LastHeard = cmp.Or(time.Duration(u.old.newest.Load()), -1)
 		}
+		failures, answered := u.passed.totals()
+		s.Failures, g.LastHeard = s.Failures+failures, max(g.LastHeard, answered)
 		if g.State != breaker.Closed {
 			next := c.times.wall(g.NextProbe).UTC()
 			s.NextTry = &next

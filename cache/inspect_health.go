@@ -47,5 +47,6 @@ func (c *core) health(u *upstream, now time.Duration) fault.Health {
 	if n, shown := u.flaws.status(); n > 0 {
 		s.LeftOut, s.FirstFlaw = n, shown[0]
 	}
+	s.Passed, s.PassedDown = u.passed.condition(u.heardItself(), now)
 	return s.Health()
 }

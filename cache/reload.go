@@ -186,6 +186,7 @@ func (c *Cache) install(old, us *upstreams, use func()) (changed []*upstream) {
 		if was.sameAs(u) {
 			u.identitySince = was.identitySince
 			u.breaker.Inherit(was.breaker)
+			u.passed = was.passed
 			u.prober.inherit(&was.prober)
 			u.lost.Store(was.lost.Load())
 			u.list.inherit(&was.list)

@@ -50,6 +50,7 @@ type upstream struct {
 	slowHint  string // ends the error of a lookup that runs out of time
 
 	breaker *breaker.Breaker
+	passed  *passedCalls
 	limiter *ratelimit.Limiter // nil: the rate is not limited
 
 	lost    atomic.Pointer[fault.Reason] // why the other nodes do this one's work for the registry; nil: they do not
@@ -105,7 +106,7 @@ func (c *Cache) newUpstream(r Registry, p Policy) *upstream {
 		u.Patience = 0
 	}
 	u.list.interval = max(listInterval, 2*u.can.Interval)
-	u.limiter = ratelimit.New(perSecond)
+	u.limiter, u.passed = ratelimit.New(perSecond), &passedCalls{}
 	u.breaker = breaker.New(breaker.Options{
 		Backoff:   retry.Backoff{Min: u.policy.Recheck.Min, Max: u.policy.Recheck.Max, Jitter: retryJitter},
 		OnChange:  func(closed bool) { c.registryChanged(u, closed) },

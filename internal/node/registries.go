@@ -106,6 +106,7 @@ func (s source) orRunning(running source) source {
 // shared returns what a proxy shares with a registry.
 func (n *Node) shared(opened sources, name string) outbound.Shared {
 	s := outbound.Shared{Pacing: func(ctx context.Context, client netip.Addr) context.Context { return n.cache.Pacing(ctx, name, client) }}
+	s.Ended = func(path string, status int, err error) { n.cache.Passed(name, path, status, err) }
 	if a, ok := opened[name].Adapter.(interface{ Servers() *outbound.Servers }); ok {
 		s.Servers = a.Servers()
 	}

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"path"
 	"regexp"
 	"strings"
 	"sync"
@@ -223,6 +224,11 @@ registries: [{name: c, type: consul, address: %q}, {name: n, type: nacos, transp
 	} {
 		f.expectEach(t, row.request, row.want)
 	}
+	for _, r := range f.Registries() {
+		if r.LastOK == nil { // the server refuses all of the cache's own calls
+			t.Errorf("the health of %s knows no proxied request", r.Name)
+		}
+	}
 }
 
 func TestTheBusiestAreOnlyForTokensThatMayReadAll(t *testing.T) {
@@ -240,4 +246,51 @@ func TestTheBusiestAreOnlyForTokensThatMayReadAll(t *testing.T) {
 	if !strings.HasPrefix(got, "403 ") {
 		t.Errorf("a token with rules got %s", got)
 	}
+}
+
+func TestPassedRequestsShowAnOutageAndHarmNobody(t *testing.T) {
+	t.Parallel()
+	arrived := make(chan struct{})
+	origin := testkit.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch path.Dir(r.URL.Path) {
+		case "/cut":
+			panic(http.ErrAbortHandler)
+		case "/forbidden":
+			w.WriteHeader(http.StatusForbidden)
+		case "/slow":
+			arrived <- struct{}{}
+			<-r.Context().Done()
+		}
+	}))
+	f := openFleetNode(t, "core", fmt.Sprintf("%sregistries: [{name: api, type: http, timeout: 1m, address: %q, listen: \"127.0.0.1:0\"}]\n", openPort, origin.URL))
+	expectState := func(after, want string) {
+		t.Helper()
+		if r := f.Registries()[0]; r.State != want || r.Breaker != "closed" {
+			t.Errorf("after %s: %+v, want %s with a closed breaker", after, r, want)
+		}
+	}
+	for i := range uint64(3) {
+		c := dialMirror(t, f.Status().Mirrors[0].Listen)
+		fmt.Fprintf(c, "GET /slow/%d HTTP/1.1\r\nHost: localhost\r\nAuthorization: own\r\n\r\n", i)
+		<-arrived
+		c.Close()
+		testkit.Until(t, "an aborted request", func() bool { return f.requests()["api"]["aborted"] == i+1 })
+	}
+	expectState("clients have left", "up")
+	for _, step := range []struct{ target, outcome, state string }{
+		{target: "/forbidden/1", outcome: "pass", state: "up"},
+		{target: "/cut/1", outcome: "error", state: "degraded"},
+		{target: "/fine", outcome: "pass", state: "up"},
+		{target: "/cut/1", outcome: "error", state: "degraded"},
+		{target: "/cut/2", outcome: "error", state: "degraded"},
+		{target: "/cut/3", outcome: "error", state: "down"},
+	} {
+		f.expectEach(t, "mirror GET "+step.target, "api "+step.outcome, "Authorization", "own")
+		expectState(step.target, step.state)
+	}
+	if metrics := f.scrape(t); !strings.Contains(metrics, `edgecache_registry_up{registry="api"} 0`) || f.Registries()[0].Failures != 12 {
+		t.Errorf("the metrics show no outage, or failures are missing in %+v", f.Registries()[0])
+	}
+	f.mustAnswer(t, "200", "GET /fine")
+	expectState("another client's fetch", "up")
 }

@@ -27,6 +27,9 @@ type Source struct {
 	Unanswered Reason // the origin has not answered the last request
 	Refusal    Reason // the origin refuses the credential for all clients
 
+	Passed     Reason // why the last requests that went past the cache have failed
+	PassedDown bool   // no single client or URL can have caused that
+
 	Stale   bool // its answers are stale when they arrive
 	Relayed bool // they come from a cache in between, which itself answers
 
@@ -57,7 +60,7 @@ func (s *Source) Health() Health {
 	case s.Down:
 		h.State, h.LastError = "down", s.Last.Text
 	case kind == RegistryDown:
-		h.State, h.LastError, h.BehindAdapter = "down", why.Text, why != s.Unreached
+		h.State, h.LastError, h.BehindAdapter = "down", why.Text, why != s.Unreached && why != s.Passed
 	case s.OnLeaf && s.Unsynced:
 		h.LastError = "this leaf is not synced with a parent"
 	case why.isSet() || s.LeftOut > 0 || s.Polled != "":
@@ -78,6 +81,8 @@ func (s *Source) condition() (Kind, Reason) {
 		return RegistryDown, cmp.Or(s.Watch, s.Unheard)
 	case s.NoServer:
 		return RegistryDown, Reason{Text: "the server of no name can be reached"}
+	case s.PassedDown && reached:
+		return RegistryDown, s.Passed
 	case s.Status != 0:
 		return OriginFailing, Reason{Cause: OfStatus(s.Status), Text: fmt.Sprintf("the origin has answered the last request with status %d", s.Status)}
 	case s.Unanswered.isSet() && reached:
@@ -92,6 +97,8 @@ func (s *Source) condition() (Kind, Reason) {
 		return RegistryDown, s.Unreached
 	case s.Watch.isRefusal():
 		return RegistryRefuses, s.Watch
+	case s.Passed.isSet():
+		return OriginFailing, Reason{Cause: s.Passed.Cause, Text: "the last requests past the cache have failed: " + s.Passed.Text}
 	}
 	return RegistryDegraded, s.Watch
 }
