@@ -13,6 +13,7 @@ import (
 	"github.com/redis/rueidis"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/internal/stall"
 )
@@ -22,7 +23,7 @@ const (
 	pingTime = 3 * time.Second // after which the feed says that changes may be late
 )
 
-var errStalled = errors.New("the server does not answer, so changes may be late")
+var errStalled = fault.Mark(fault.Timeout, errors.New("the server does not answer, so changes may be late"))
 
 // Follow implements [registry.Feed]. It has each master report the keys that
 // change, over a connection of its own. Nobody knows what changed before that,
