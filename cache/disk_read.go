@@ -65,6 +65,9 @@ func (d *disk) lookup(ctx context.Context, u *upstream, name string, patient boo
 	if d == nil {
 		return nil, diskUnasked
 	}
+	if !patient && u.Kind == registry.KindResponse {
+		until = min(until, d.now()+max(diskPatience, min(busyTimeout, u.Timeout/4)))
+	}
 	r, e, answer := d.joinRead(registry.Key{Registry: u.Name, Name: name}, until)
 	if r == nil {
 		return e, answer
@@ -95,8 +98,7 @@ func (d *disk) impatientAt(u *upstream, r *diskRead) time.Duration {
 	}
 	d.order.Lock()
 	defer d.order.Unlock()
-	busyUntil := min(d.lastTimely+busyGap, r.started+min(busyTimeout, u.Timeout/4))
-	return max(r.started+diskPatience, busyUntil)
+	return max(r.started+diskPatience, d.lastTimely+busyGap)
 }
 
 // joinRead joins the read of a key, or starts one. If no read is needed or
