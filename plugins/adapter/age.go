@@ -19,6 +19,7 @@ import (
 // time. If a cache in between answered, the result of the call is as old as that
 // says.
 func (c *call) noteRequest(sent time.Time, e *exchange, err error) {
+	c.status = 0
 	if err != nil {
 		// Some registries end a long poll only when they have news.
 		if said, ok := errors.AsType[*httpError](err); ok && (said.code == guest.CodeUnavailable || said.code == guest.CodeTimeout && !c.polls) {
@@ -28,9 +29,10 @@ func (c *call) noteRequest(sent time.Time, e *exchange, err error) {
 		return
 	}
 	var header http.Header // of an answer that a cache in between may have kept
-	switch status := e.answer.StatusCode; status {
+	c.status = e.answer.StatusCode
+	switch c.status {
 	case http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
-		c.outage = fmt.Errorf("HTTP status %d", status)
+		c.outage = fmt.Errorf("HTTP status %d", c.status)
 		return
 	case http.StatusOK, http.StatusNoContent, http.StatusNotModified, http.StatusNotFound, http.StatusGone:
 		header = e.answer.Header
