@@ -88,9 +88,18 @@ func TestEachKindOfFaultReachesEachView(t *testing.T) {
 		}
 		return string(a.body)
 	}
-	command := func(args ...string) string {
-		out, _ := exec.Command(program, append(args, "--config", file)...).CombinedOutput() // doctor exits with 1
-		return string(out)
+	command := func(args ...string) (printed string) {
+		testkit.Eventually(t, "the command gets its answers in time", func() error {
+			out, _ := exec.Command(program, append(args, "--config", file)...).CombinedOutput() // doctor exits with 1
+			printed = string(out)
+			for _, kind := range faults.RegistryKinds { // doctor tells of these only if its own check has ended in time
+				if !strings.Contains(printed, "[text-"+sampleFault(kind).Subject+"]") {
+					return fmt.Errorf("no %s in %s", kind, printed)
+				}
+			}
+			return nil
+		})
+		return printed
 	}
 	expectAllFaults(t, "/v1/status", get(admin+"/v1/status"))
 	expectAllFaults(t, "/readyz", get(admin+"/readyz"))
