@@ -1,6 +1,8 @@
 package cache
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -62,6 +64,18 @@ func (c *Cache) Passed(registryName, path string, status int, err error) {
 	news := u.passed.noteFailure(failure, u.heardItself(), c.now())
 	if news {
 		c.opts.Logger.Warn("requests past the cache fail; edgecache status says more", "registry", u.Name, "err", failure.why.Text)
+	}
+}
+
+// noteWrite is Passed for the write of a value. A refusal concerns that write alone.
+func (c *Cache) noteWrite(ctx context.Context, u *upstream, name string, err error) {
+	u.breaker.CountCall()
+	switch {
+	case err == nil:
+		c.Passed(u.Name, name, http.StatusOK, nil)
+	case errors.Is(ctx.Err(), context.Canceled):
+	case errors.Is(err, registry.ErrWriteUnknown) || noAnswer(u.failure(ctx, err)):
+		c.Passed(u.Name, name, 0, err)
 	}
 }
 

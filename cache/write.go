@@ -92,6 +92,7 @@ func (c *Cache) writeTo(ctx context.Context, u *upstream, q *registry.WriteQuery
 	ctx, cancel := context.WithTimeout(ctx, u.waitLimit())
 	defer cancel()
 	rec, err := u.Source.(registry.Writer).Write(ctx, u.upstreamName(q.Name), &w)
+	c.noteWrite(ctx, u, q.Name, err)
 	return hash(rec), err
 }
 

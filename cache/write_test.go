@@ -229,3 +229,23 @@ func TestNoOutageBringsBackWhatAWriteHasDeletedOrReplaced(t *testing.T) {
 		}
 	})
 }
+
+func TestUnansweredWritesShowAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := registrytest.NewFakeWriter("users")
+		c := open(t, nil, values("users", w))
+		time.Sleep(time.Second)
+		for _, step := range []struct {
+			err  error
+			want string
+		}{{err: registry.ErrTooLarge, want: "up"}, {err: io.EOF, want: "down"}} {
+			w.Around(func(func() error) error { return step.err })
+			for _, name := range []string{"a", "b", "c"} {
+				_, _ = c.Write(t.Context(), setTo(name, "1"))
+			}
+			if r := c.Registries()[0]; r.State != step.want || r.Breaker != "closed" {
+				t.Errorf("after %v: %+v, want %s with a closed breaker", step.err, r, step.want)
+			}
+		}
+	})
+}

@@ -129,7 +129,7 @@ func TestCommandsAgainstARealNode(t *testing.T) {
 		{[]string{"refresh", "--all"}, 0, []string{"web", "unchanged", "services in "}},
 		{[]string{"refresh", "web", "-o", "json"}, 0, []string{`"result": "unchanged"`}},
 		{[]string{"members"}, 0, []string{"test  alive"}},
-		{[]string{"status"}, 0, []string{"test  edgecache ", "ready, up ", "files", "closed"}},
+		{[]string{"status"}, 0, []string{"test  edgecache ", "ready, up ", "files", "REQUESTS"}},
 		{[]string{"status", "-o", "json"}, 0, []string{`"node": "test"`, `"registries": [`}},
 		{[]string{"top", "--once", "--interval", "100ms"}, 0, []string{"per second: ", "web", "memory"}},
 	} {
