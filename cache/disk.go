@@ -39,7 +39,7 @@ type disk struct {
 
 	loaded  chan struct{}  // closed once the entries from before the restart are in memory
 	inUse   []registry.Key // the loaded keys that were in use before the restart; only read it after loaded is closed
-	seeks   atomic.Int32   // how many calls of seekSpellings are under way
+	seeks   atomic.Int32   // how many calls of seekSpellings and readOnly are under way
 	lastLog atomic.Int64   // cache time of the last warning; 0: none
 
 	// The order lock protects the fields below.

@@ -230,9 +230,14 @@ var errOverkept = errors.New("only the peer's own settings have let it keep its 
 // takes reports whether this node's own settings would let it serve the record of a
 // copy. Each node may set other windows on a registry. failing says that the registry fails.
 func (u *upstream) takes(r *reply, failing bool) bool {
-	facts := freshness.Facts{Windows: u.freshness.Windows(u.basisOfReply(r.rec.Key.Name, r, r.rec)),
-		Age: r.received - r.confirmedAt(), Watched: u.watched() && !failing, Failing: failing}
+	facts := u.factsOfCopy(r)
+	facts.Watched, facts.Failing = u.watched() && !failing, failing
 	return !u.passes(r.rec) && u.freshness.Evaluate(&facts).Servable()
+}
+
+// factsOfCopy returns the age of a peer's record, and the windows that it would have here.
+func (u *upstream) factsOfCopy(r *reply) freshness.Facts {
+	return freshness.Facts{Windows: u.freshness.Windows(u.basisOfReply(r.rec.Key.Name, r, r.rec)), Age: r.received - r.confirmedAt()}
 }
 
 // replyFromCopy turns a copy into the reply that the registry gave when it last

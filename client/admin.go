@@ -192,6 +192,15 @@ func (c *Client) Registries(ctx context.Context) ([]registry.RegistryStatus, err
 	return out.Registries, err
 }
 
+// Coverage returns the node's forecast for an outage of each registry. The error of a
+// release without forecasts matches [ErrNotFound].
+func (c *Client) Coverage(ctx context.Context) ([]registry.Coverage, error) {
+	out, err := get[struct {
+		Coverage []registry.Coverage `json:"coverage"`
+	}](ctx, c, "/v1/coverage")
+	return out.Coverage, err
+}
+
 // Plugins returns what the node knows of each plugin, in the order of the
 // configuration.
 func (c *Client) Plugins(ctx context.Context) ([]registry.PluginStatus, error) {

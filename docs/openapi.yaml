@@ -1021,6 +1021,27 @@ paths:
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
+  /v1/coverage:
+    servers: *admin
+    get:
+      tags: [inspect]
+      operationId: coverage
+      summary: What this node's clients would get if a source failed now
+      security: *read_security
+      responses:
+        "200":
+          description: A forecast for each registry and mirror, in the order of the configuration.
+          headers: *json_headers
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [coverage]
+                additionalProperties: false
+                properties: {coverage: {type: array, items: {$ref: "#/components/schemas/Coverage"}}}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
   /v1/plugins:
     servers: *admin
     get:
@@ -3507,6 +3528,41 @@ components:
         plugin: {type: string}
         sha256: {type: string}
         error: {type: string}
+    Coverage:
+      type: object
+      required: [registry, summary, reads, answered, absent, lasts_ms, groups]
+      additionalProperties: false
+      properties:
+        registry: {type: string}
+        summary: {type: string, description: The forecast as a sentence.}
+        reads: {type: integer, description: The last hour's reads of names that exist. With 0 there is no forecast.}
+        answered: {type: integer, description: How many of them would get a copy.}
+        absent: {type: integer, description: The reads of names that do not exist.}
+        lasts_ms: {type: integer, description: The time until more than 1 % of the answered reads have lost their copy.}
+        groups:
+          type: array
+          description: The reads that would fail or were no hits. The group with the most unanswered reads is first.
+          items:
+            type: object
+            required: [cause, text, unanswered, misses]
+            additionalProperties: false
+            properties:
+              cause: {type: string}
+              text: {type: string}
+              unanswered: {type: integer}
+              misses: {type: integer}
+              example: {type: string, description: The busiest name without its secrets.}
+              remedy: {type: string, description: Absent if no setting is known to help.}
+        names:
+          type: object
+          description: Absent if the node has no list of the registry's names.
+          required: [held, listed]
+          additionalProperties: false
+          properties:
+            held: {type: integer}
+            listed: {type: integer}
+            estimated: {type: boolean, description: Only a sample of the copies on disk was read.}
+            remedy: {type: string}
     Registries:
       type: object
       required: [registries]

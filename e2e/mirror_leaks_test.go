@@ -259,7 +259,7 @@ func (c *audience) searchOtherPorts() {
 		if err := json.Unmarshal(n.ask(http.MethodGet, "/v1/entries", "").body, &held); err != nil || len(held.Entries) == 0 {
 			c.t.Fatalf("the node lists no entries: %v", err)
 		}
-		paths := []string{"/v1/entries", "/v1/entries?explain=true", "/v1/entries/search", "/v1/history", "/v1/busiest?limit=1000", "/v1/readers", "/v1/status", "/v1/registries", "/metrics", "/readyz",
+		paths := []string{"/v1/entries", "/v1/entries?explain=true", "/v1/entries/search", "/v1/history", "/v1/busiest?limit=1000", "/v1/readers", "/v1/status", "/v1/registries", "/v1/coverage", "/metrics", "/readyz",
 			"/v1/services", "/v1/services?kind=response", "/v1/catalog/services"}
 		for range 8 {
 			e := anyOf(c, held.Entries...)

@@ -57,6 +57,7 @@ type Deps struct {
 	Keyring       func(ctx context.Context) (registry.KeyringReport, error)                                        // nil: the node has no cluster
 	Rotate        func(ctx context.Context, step registry.KeyringStep, key string) (registry.KeyringReport, error) // nil: the node has no cluster
 	Tokens        func() TokenLists                                                                                // nil: there are none
+	Coverage      func() []registry.Coverage                                                                       // nil: there is no forecast
 	Registries    func() []registry.RegistryStatus
 	Ready         func() (ready bool, degraded []string)
 	Faults        func() (ready bool, faults []registry.Fault) // replaces Ready; nil: /readyz has only the texts

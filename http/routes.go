@@ -63,6 +63,7 @@ var adminRoutes = []route{
 	{"POST", "/v1/keyring/use", auth.ScopeAdmin, classAdmin, rotate(registry.KeyringUse)},
 	{"POST", "/v1/keyring/remove", auth.ScopeAdmin, classAdmin, rotate(registry.KeyringRemove)},
 	{"GET", "/v1/registries", auth.ScopeRead, classAdmin, (*Server).registries},
+	{"GET", "/v1/coverage", auth.ScopeRead, classAdmin, (*Server).coverage},
 	{"GET", "/v1/plugins", auth.ScopeRead, classAdmin, (*Server).plugins},
 	{"GET", "/v1/plugins/{name}/logs", auth.ScopeAdmin, classAdmin, (*Server).pluginLog},
 	{"GET", "/v1/plugins/{name}/fixture", auth.ScopeAdmin, classAdmin, (*Server).pluginFixture},

@@ -152,6 +152,7 @@ var contractInspections = slices.Concat(
 	},
 	inspectionRows("/v1/members", `{"members":[{"name":"edge-1","state":"alive"`),
 	inspectionRows("/v1/registries", `{"registries":[{"name":"consul","type":"consul","kind":"service","state":"up","breaker":"closed","watch":{"live":0,"owner":""}`),
+	inspectionRows("/v1/coverage", `{"coverage":[]}`),
 	inspectionRows("/v1/plugins", `{"plugins":[{"name":"zone","kind":"filter","plugin":"zone 1.0.0","sha256":"9f86d081"`),
 	inspectionRows("/v1/entries", `{"entries":[{"name":"service-000","registry":"consul","state":"fresh","tier":"memory"`),
 	[]contractRow{

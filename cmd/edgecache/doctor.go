@@ -18,6 +18,7 @@ import (
 
 func doctorCommand(g *globals) *cobra.Command {
 	var source config.Source
+	var minCoverage percentage
 	c := &cobra.Command{
 		Use:   "doctor",
 		Short: "Find what keeps a node from working, and say how to mend it",
@@ -35,10 +36,11 @@ func doctorCommand(g *globals) *cobra.Command {
 				}
 			}
 			source.Environ = os.Environ()
-			return g.printFindings(examine(cmd.Context(), g, source))
+			return g.printFindings(examine(cmd.Context(), g, source, minCoverage))
 		},
 	}
 	configFlags(c, &source)
+	c.Flags().Var(&minCoverage, "min-coverage", "fail if less of the last hour's reads would be answered in an outage")
 	c.Flags().StringVar(&g.tokenFile, "token-file", "", "file with a bearer token for the running node (else EDGECACHE_TOKEN)")
 	c.Flags().StringVar(&g.ca, "ca", "", "PEM file of the authorities that sign the running node's certificate")
 	c.Flags().StringVarP(&g.output, "output", "o", "table", "table or json")
@@ -50,7 +52,7 @@ const lookLimit = 5 * time.Second
 
 // examine runs all checks. If the configuration has a mistake, there is nothing
 // else to look at.
-func examine(ctx context.Context, g *globals, source config.Source) []doctor.Report {
+func examine(ctx context.Context, g *globals, source config.Source, minCoverage percentage) []doctor.Report {
 	notes := &doctor.Notes{}
 	p := newPatient(notes, g.nodeOptions(source))
 	if p != nil {
@@ -72,6 +74,7 @@ func examine(ctx context.Context, g *globals, source config.Source) []doctor.Rep
 		{Subject: "limits", Look: p.lookAtLimits, SlowIfBusy: true},
 		{Subject: "registries", Look: p.lookAtRegistries},
 		{Subject: "mirrors", Look: p.lookAtMirrors},
+		{Subject: "coverage", Look: func(ctx context.Context, n *doctor.Notes) { p.lookAtCoverage(ctx, g, n, minCoverage) }},
 		{Subject: "clock", Look: p.lookAtClock},
 		{Subject: "peers", Look: p.lookAtPeers},
 		{Subject: "parents", Look: p.lookAtParents, Limit: parentsLimit},

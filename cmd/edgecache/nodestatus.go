@@ -22,6 +22,7 @@ type nodeState struct {
 	registry.NodeStatus
 	Registries []registry.RegistryStatus `json:"registries"`
 	Plugins    []registry.PluginStatus   `json:"plugins"`
+	Coverage   []registry.Coverage       `json:"coverage,omitempty"`
 }
 
 func statusCommand(g *globals) *cobra.Command {
@@ -48,8 +49,12 @@ func statusCommand(g *globals) *cobra.Command {
 				if err != nil {
 					return err
 				}
+				forecasts, err := askCoverage(cmd.Context(), c)
+				if err != nil {
+					return err
+				}
 				if g.output == "json" {
-					return g.printJSON(nodeState{status, registries, plugins})
+					return g.printJSON(nodeState{status, registries, plugins, forecasts})
 				}
 				printStatus(g.stdout, status)
 				if err := printRegistries(g.stdout, &status, registries); err != nil {
@@ -57,6 +62,7 @@ func statusCommand(g *globals) *cobra.Command {
 				}
 				printMirrors(g.stdout, status.Mirrors)
 				printFlaws(g.stdout, registries)
+				printCoverage(g.stdout, forecasts, status.Parent != nil)
 				if err := printFeeds(g.stdout, status.Feeds); err != nil {
 					return err
 				}

@@ -152,3 +152,9 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} hit a defect of edgecache"
+      - alert: EdgecacheCoverageLow
+        expr: edgecache_registry_coverage_ratio < 0.9
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "If {{ $labels.registry }} failed, {{ $labels.instance }} would answer only {{ $value | humanizePercentage }} of its reads"

@@ -275,3 +275,14 @@ tests:
         exp_alerts:
           - exp_labels: {instance: edge-1, severity: warning}
             exp_annotations: {summary: "edge-1 keeps refusing leaves"}
+  - interval: 1m
+    input_series:
+      - {series: 'edgecache_registry_coverage_ratio{instance="edge-1",registry="api"}', values: '0.75x40'}
+      - {series: 'edgecache_registry_coverage_ratio{instance="edge-1",registry="consul"}', values: '0.9x40'}
+    alert_rule_test:
+      - {eval_time: 29m, alertname: EdgecacheCoverageLow}
+      - eval_time: 31m
+        alertname: EdgecacheCoverageLow
+        exp_alerts:
+          - exp_labels: {instance: edge-1, registry: api, severity: warning}
+            exp_annotations: {summary: "If api failed, edge-1 would answer only 75% of its reads"}

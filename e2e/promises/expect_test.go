@@ -147,7 +147,7 @@ func (r *run) complain(insist bool, nodes ...*node) {
 func (r *run) look(nodes ...*node) {
 	for _, n := range nodes {
 		r.pry(n)
-		for _, path := range []string{"/v1/status", "/v1/registries", "/v1/entries", "/v1/plugins", "/metrics"} {
+		for _, path := range []string{"/v1/status", "/v1/registries", "/v1/coverage", "/v1/entries", "/v1/plugins", "/metrics"} {
 			r.must(n.manage(http.MethodGet, path, nil, nil))
 		}
 	}

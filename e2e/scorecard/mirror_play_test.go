@@ -26,6 +26,7 @@ type users struct {
 	owner     string     // the request header by which the origin selects a response
 	client    client
 	other     client        // makes half of the jobs in the outage; nil: there is only one kind
+	stranger  bool          // other asks for responses that nobody has read, which no forecast can know
 	timeout   time.Duration // of the clients in the outage; 0: 15 s
 
 	recipe  string // its name in the manual; "": the defaults
@@ -72,10 +73,18 @@ func (u users) play(t *testing.T, p program) (s score) {
 	idle()
 	s.idle = o.takeCost()
 
+	s.ofReads.said, _ = askForecast(cache)
 	link.Set(relay.Hung)
 	s.slow = r.inOutage(remaining...)
 	link.Set(relay.Dead)
 	s.dead = r.inOutage(remaining...)
+	switch {
+	case u.unused > time.Hour: // there are no reads to forecast
+	case u.stranger:
+		s.ofReads.got = r.inTurn(stageJobs, remaining...)
+	default:
+		s.ofReads.got = s.dead
+	}
 	r.inOutage(leaving)
 	cache.stop(syscall.SIGKILL)
 	cache.start()

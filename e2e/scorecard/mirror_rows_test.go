@@ -104,7 +104,7 @@ func browserRows() (rows []row) {
 		rows = append(rows, row{"browsers, " + b.name, b.quick, users{resources: shop, client: browsers(b.added...)}.play, apiBudget(0)})
 	}
 	// An origin may answer by language without saying so, and so the defaults share nothing between languages.
-	french := users{resources: shop, client: browsers(), other: sends("Accept: */*", "Accept-Language: fr-FR,fr;q=0.9", "X-Forwarded-Proto: https")}
+	french := users{resources: shop, client: browsers(), stranger: true, other: sends("Accept: */*", "Accept-Language: fr-FR,fr;q=0.9", "X-Forwarded-Proto: https")}
 	// These headers have their own row, because a cache that refuses them would hide what the balancers do.
 	pages := users{resources: shop, client: browsers("Sec-Fetch-Site: same-origin", "Sec-Fetch-Mode: cors", "Sec-Fetch-Dest: empty")}
 	return append(rows,
@@ -128,11 +128,15 @@ func apiRows() []row {
 	}
 }
 
-const mirrorHead = "| user | program | reads | slow | dead | restarted | outdated | wrong | hits, % | start | idle | change | recovery | memory | disk |\n" +
-	"|---|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|\n"
+const mirrorHead = "| user | program | reads | slow | dead | restarted | forecast, % | outdated | wrong | hits, % | start | idle | change | recovery | memory | disk |\n" +
+	"|---|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|\n"
 
 func mirrorCells(s score) []any {
-	return []any{s.dead.reads, s.slow.answered, s.dead.answered, s.restarted.answered,
+	ofAll := forecast{said: s.ofReads.said, got: s.dead}.String()
+	if ofKnown := s.ofReads.String(); ofKnown != ofAll {
+		ofAll += "; known clients " + ofKnown
+	}
+	return []any{s.dead.reads, s.slow.answered, s.dead.answered, s.restarted.answered, ofAll,
 		s.outdated(), len(s.wrong),
 		max(0, 100*(s.fill.answered-s.start.calls)/s.fill.reads),
 		s.start, s.idle, s.change, s.recovery, s.memory / mib, s.written / kib}

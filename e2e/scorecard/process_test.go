@@ -24,6 +24,7 @@ type process struct {
 	usage
 	t        *testing.T
 	address  string              // answers /readyz without asking the source
+	admin    string              // "": it has no admin port
 	setClock func(time.Duration) // puts the wall clock forward, from the next start on
 }
 
@@ -32,7 +33,7 @@ func newNode(t *testing.T, path, sections string) *process {
 	n := testkit.NewNode(t, path, testkit.Address(t), testkit.Address(t))
 	n.Configure("log: {level: error}\n" + sections)
 	setClock := func(ahead time.Duration) { n.WriteFile(testkit.WallOffset, fmt.Sprint(int(ahead.Seconds()))) }
-	return &process{Process: n.Process, t: t, address: n.Data, setClock: setClock}
+	return &process{Process: n.Process, t: t, address: n.Data, admin: n.Admin, setClock: setClock}
 }
 
 // start returns what the clock of the process shows once it is ready.

@@ -79,10 +79,13 @@ func (d deployment) play(t *testing.T, p program) (s score) {
 
 	// The lookups below put all names into use, which no client of this row does.
 	s.usage = usage{r.most("status", "VmHWM") * kib, r.most("io", "write_bytes")}
+	s.ofReads.said, s.ofNames.said = askForecast(r.nodes...)
 	r.setLinks(relay.Dead)
 	<-time.After(grace) // a crash may lose what a node has learned in its last moment
 	withProcessor(func() {
+		s.ofReads.got = r.lookUpAll(t.Context(), testkit.Patience, r.services[1:namesInUse], r.ports...)
 		s.dead = r.lookUpEverything()
+		s.ofNames.got = s.dead
 		for _, n := range r.nodes {
 			n.Kill()
 		}

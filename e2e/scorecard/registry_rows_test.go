@@ -87,10 +87,10 @@ func (d deployment) budget() budget {
 	return b
 }
 
-const registryHead = "| registry | program | slow, of 40 | names | dead | restarted | outdated | wrong | start | idle | change | recovery | memory | disk |\n" +
-	"|---|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|\n"
+const registryHead = "| registry | program | slow, of 40 | names | dead | restarted | forecast, % | held, % | outdated | wrong | start | idle | change | recovery | memory | disk |\n" +
+	"|---|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|\n"
 
 func registryCells(s score) []any {
-	return []any{s.slow.answered, s.dead.reads, s.dead.answered, s.restarted.answered, s.outdated(), len(s.wrong),
+	return []any{s.slow.answered, s.dead.reads, s.dead.answered, s.restarted.answered, s.ofReads, s.ofNames, s.outdated(), len(s.wrong),
 		s.start, s.idle, s.change, s.recovery, s.memory / mib, s.written / kib}
 }

@@ -28,8 +28,10 @@ type score struct {
 	wrong                         []string // each wrong answer of any stage
 	start, idle, change, recovery cost
 	usage
+	ofReads forecast
 
 	// Only registries have these.
+	ofNames   forecast
 	stalled   cost  // an idle minute that begins with a stall
 	idleUsage usage // the memory at the end of the idle minute, and the writes in it
 }
@@ -74,12 +76,17 @@ func (b budget) excesses(s score) (found []string) {
 	limitCost("on recovery", s.recovery, b.recovery)
 	limit("bytes of memory", s.memory, maxMemory)
 	limit("bytes written", s.written, maxWritten)
+	for what, f := range map[string]forecast{"reads": s.ofReads, "names": s.ofNames} {
+		if f.isWrong() {
+			found = append(found, fmt.Sprintf("forecast / outage, in %% of the %s: %v, and the budget is %d points", what, f, maxForecastError))
+		}
+	}
 	return append(found, s.wrong...)
 }
 
 func TestEachCountCanLeaveItsBudget(t *testing.T) {
 	lost, one := tally{reads: 1}, cost{1, 1}
-	s := score{lost, lost, lost, lost, lost, []string{"wrong"}, one, one, one, one, usage{maxMemory + 1, maxWritten + 1}, cost{}, usage{}}
+	s := score{lost, lost, lost, lost, lost, []string{"wrong"}, one, one, one, one, usage{maxMemory + 1, maxWritten + 1}, forecast{}, forecast{}, cost{}, usage{}}
 	if got := (budget{}).excesses(s); len(got) != 16 {
 		t.Errorf("an empty budget finds %d excesses, want 16: %q", len(got), got)
 	}

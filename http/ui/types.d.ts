@@ -26,6 +26,13 @@ export interface Status {
   outages?: Outage[]; lookups: Lookups; feeds?: Feed[]; mirrors?: Mirror[]; parent?: Parent; leaves?: { connected: number; synced: number; limit: number };
 }
 
+export interface CoverageGroup { cause: string; text: string; unanswered: number; misses: number; example?: string; remedy?: string }
+
+export interface Coverage {
+  registry: string; summary: string; reads: number; answered: number; absent: number; lasts_ms: number; groups: CoverageGroup[];
+  names?: { held: number; listed: number; estimated?: boolean; remedy?: string };
+}
+
 export interface Parent {
   connected: boolean; name?: string; address?: string; version?: string; chain?: string[]; token?: string;
   since_ms: number; round_trip_ms: number; delay_ms: number; outbox?: number; problem?: string;

@@ -43,6 +43,7 @@ type snapshot struct {
 	members    []registry.MemberStatus
 	mesh       gossip.MeshStats
 	registries []registry.RegistryStatus
+	coverage   []registry.Coverage
 	feeds      []registry.FeedStatus
 	plugins    []registry.PluginStatus
 	http       httpd.Stats
@@ -68,7 +69,7 @@ const (
 // families returns all metrics, except for the histograms and those of the Go
 // runtime and the process.
 func families() []family {
-	return slices.Concat(cacheFamilies(), persistFamilies(), storeFamilies(), gossipFamilies(), fleetFamilies(), registryFamilies(), feedFamilies(), pluginFamilies(), httpFamilies(), dnsFamilies(), nacosFamilies(), mirrorFamilies(), auditFamilies(), nodeFamilies())
+	return slices.Concat(cacheFamilies(), persistFamilies(), storeFamilies(), gossipFamilies(), fleetFamilies(), registryFamilies(), coverageFamilies(), feedFamilies(), pluginFamilies(), httpFamilies(), dnsFamilies(), nacosFamilies(), mirrorFamilies(), auditFamilies(), nodeFamilies())
 }
 
 func httpFamilies() []family {
@@ -224,6 +225,7 @@ func (m *metrics) Collect(out chan<- prometheus.Metric) {
 		members: m.node.Members(), mesh: m.node.mesh(), registries: m.node.cache.Registries(), feeds: m.node.feeds.status(), plugins: m.node.plugins.Status(), http: m.node.server.Stats(),
 	}
 	s.ready, s.faults = m.node.ready()
+	s.coverage = m.node.Coverage()
 	if m.node.dns != nil {
 		s.dns = m.node.dns.Stats()
 	}

@@ -76,6 +76,9 @@ type Node struct {
 	nacos    *nacosface.Server // nil: it is off
 	mirrors  mirrors
 	mirrored []server.Setup // the mirrors to serve once the node is open
+
+	forecasts forecasts
+
 	metrics  *metrics
 	audit    *audit.Log // nil: it is off
 	heard    heard

@@ -79,6 +79,7 @@ func (n *Node) deps() httpd.Deps {
 		Members:       n.Members,
 		Fleet:         n.Fleet,
 		Registries:    n.cache.Registries,
+		Coverage:      n.Coverage,
 		Plugins:       n.plugins.Status,
 		PluginLog:     n.plugins.Log,
 		PluginFixture: n.plugins.Fixture,

@@ -1,6 +1,7 @@
 // The first view: how the node, its cluster and its registries are.
 
 import { AbsentNotice } from "./absent.js";
+import { OutageCoverage } from "./coverage.js";
 import { Busiest } from "./busiest.js";
 import { ParentSection } from "./leaves.js";
 import { isMember, isWell, Members } from "./members.js";
@@ -89,6 +90,7 @@ export function Overview() {
     ${history && html`<${Traffic} history=${history} />`}
     ${status.parent ? html`<${ParentSection} parent=${status.parent} />` : members && html`<${Cluster} members=${members} />`}
     ${registries && html`<${Registries} registries=${registries} />`}
+    <${OutageCoverage} />
     ${status.feeds && html`<${Feeds} feeds=${status.feeds} />`}
     ${plugins && plugins.length > 0 && html`<${Plugins} plugins=${plugins} />`}
     ${!!state.busiest?.reads && html`<${Busiest} busiest=${state.busiest} />`}

@@ -130,6 +130,9 @@ func (s *Server) Move(to Setup) {
 	}
 }
 
+// Naming returns the options by which requests get their names now. Nobody may change them.
+func (s *Server) Naming() *mirror.Options { return &s.setup.Load().Options }
+
 // Respelled is [mirror.Options.Respelled] with the present rules.
 func (s *Server) Respelled(of registry.Selector) (registry.Selector, bool) {
 	return s.setup.Load().Respelled(of)

@@ -1,0 +1,239 @@
+package cache
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/edgecache/edgecache/cache/internal/freshness"
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/model/coverage"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// judge returns what a read would find in one tier.
+func (f forecast) judge(ctx context.Context, in tier, k *coverage.Key) (found coverage.Copy) {
+	switch {
+	case f.refuses():
+		found.Cause = coverage.Unsynced
+	case in > tierMemory && ctx.Err() != nil:
+		found.Cause = coverage.Unchecked
+	case f.u.merges():
+		found = f.judgeMerged(ctx, in, k)
+	case k.Name == "":
+		found = f.judgeList()
+	case f.u.can.Exact:
+		found = f.judgeResponse(ctx, in, k.Name)
+	default:
+		found = f.judgeRecord(ctx, in, k)
+	}
+	if found.Cause == coverage.Missing && in > tierMemory && ctx.Err() != nil {
+		found.Cause = coverage.Unchecked
+	}
+	return found
+}
+
+// judgeMerged returns the best copy of any part.
+func (f forecast) judgeMerged(ctx context.Context, in tier, k *coverage.Key) coverage.Copy {
+	best := coverage.Copy{Cause: coverage.Absent}
+	for _, part := range f.u.parts {
+		f.u = part
+		found := f.judge(ctx, in, k)
+		lastsLonger := found.Cause == "" && found.Left >= best.Left
+		if best.Cause == coverage.Absent || lastsLonger {
+			best = found
+		}
+	}
+	return best
+}
+
+func (f forecast) judgeList() coverage.Copy {
+	list, age, _ := f.u.servableList(f.now())
+	if list == nil && f.u.can.List { // otherwise the names are those of the entries
+		return coverage.Copy{Cause: coverage.Missing}
+	}
+	return coverage.Copy{Left: max(f.u.policy.StaleIfError-age, 0)}
+}
+
+func (f forecast) judgeRecord(ctx context.Context, in tier, k *coverage.Key) coverage.Copy {
+	u := f.u
+	if in == tierPeers {
+		return f.judgeBorrowed(ctx, k)
+	}
+	found := f.judgeEntry(f.find(ctx, in, k.Name), k.MaxAge)
+	absent := k.WasAbsent() || !u.covers("", k.Name) || u.lacks(k.Name, f.now())
+	if found.Cause == coverage.Missing && absent {
+		found.Cause = coverage.Absent
+	}
+	return found
+}
+
+func (f forecast) judgeBorrowed(ctx context.Context, k *coverage.Key) coverage.Copy {
+	u, key := f.u, registry.Key{Registry: f.u.Name, Name: k.Name}
+	missing := coverage.Copy{Cause: coverage.Missing}
+	if u.private() {
+		return missing
+	}
+	ctx, cancel := context.WithTimeout(ctx, anyCopyTimeout)
+	defer cancel()
+	cp, asOf, ok := f.opts.Cluster.Fetch(ctx, registry.Ask{Key: key, Source: u.fingerprint, Younger: -1, Any: true})
+	if !ok || cp.Record == nil {
+		return missing
+	}
+	r := f.peers.replyFromCopy(u, cp)
+	if r.err != nil || f.peers.purged(key, &r, asOf) || f.mem.peek(key).goneSince(&r) {
+		return missing
+	}
+	return f.judgeFacts(r.rec, u.factsOfCopy(&r), k.MaxAge)
+}
+
+// judgeResponse also looks at the variants that a lookup would fall back on. A client's max-age
+// does not count in an outage.
+func (f forecast) judgeResponse(ctx context.Context, in tier, name string) coverage.Copy {
+	own := f.judgeEntry(f.find(ctx, in, name), -1)
+	if own.Cause == "" || own.Cause == coverage.Absent {
+		return own
+	}
+	ctx = f.withTicket(ctx, name)
+	vs := f.mirrors.variantsOf(ctx, f.u, name)
+	switch in {
+	case tierMemory:
+		vs.searchMemory()
+	case tierDisk:
+		for _, spelling := range f.disk.spellingsOf(ctx, f.u, vs.request.URLs()[0], f.now()+checkTimeout) {
+			vs.addSpelled(spelling, func(name string) *entry { return f.find(ctx, in, name) })
+		}
+	case tierPeers:
+		vs.searchPeers(ctx, -1, ctx.Done())
+	}
+	switch ranked := vs.ranked(); {
+	case len(ranked) == 0:
+		return own
+	case ranked[0].entry != nil:
+		return f.judgeEntry(ranked[0].entry, -1)
+	default:
+		return f.judgeFacts(ranked[0].rec, f.u.factsOfCopy(&ranked[0].offer.reply), -1)
+	}
+}
+
+// withTicket adds the request of a name to ctx, if the name shows all of it.
+func (f forecast) withTicket(ctx context.Context, name string) context.Context {
+	if f.naming == nil || mirror.NeedsTicket(name) {
+		return ctx
+	}
+	request, err := f.naming.ParseName(name)
+	if err != nil {
+		return ctx
+	}
+	var fields mirror.Fields
+	for header := range request.Header {
+		fields = append(fields, mirror.Field{Name: header, Value: request.Header.Get(header)})
+	}
+	ctx, _ = f.naming.NewTicket(ctx, name, fields)
+	return ctx
+}
+
+// judgeEntry takes an entry of this node, or nil.
+func (f forecast) judgeEntry(e *entry, maxAge time.Duration) coverage.Copy {
+	switch {
+	case e == nil || !e.answered() || f.u.lacksBody(e.rec):
+		return coverage.Copy{Cause: coverage.Missing}
+	case !e.known():
+		return coverage.Copy{Cause: coverage.NoStore}
+	case e.rec == nil:
+		return coverage.Copy{Cause: coverage.Absent}
+	}
+	f.updateMark(f.u, e)
+	return f.judgeFacts(e.rec, f.u.factsOf(e, f.now()), maxAge)
+}
+
+func (f forecast) judgeFacts(rec *registry.Record, facts freshness.Facts, maxAge time.Duration) (found coverage.Copy) {
+	isResponse := f.u.can.Exact
+	if isResponse {
+		found.Cause = f.whyNoContent(rec)
+	}
+	v := f.u.freshness.Evaluate(facts.InOutage())
+	servedUpTo, by := f.u.freshness.ServedUpTo(facts.Windows)
+	if maxAge >= 0 {
+		servedUpTo = min(servedUpTo, maxAge)
+	}
+	switch {
+	case found.Cause != "":
+	case v.Servable() && v.Within(maxAge):
+		found.Left, found.NoTTL = max(servedUpTo-v.Age, 0), isResponse && facts.Fresh == 0
+	case v.Servable():
+		found.Cause = coverage.MaxAge
+	case facts.Invalidated == registry.ModeHard:
+		found.Cause = coverage.Purged
+	case by == "expiry":
+		found.Cause = coverage.Ended
+	case isResponse && rec.Wishes.StaleIfError >= 0:
+		found.Cause = coverage.Forbidden
+	default:
+		found.Cause = coverage.TooOld
+	}
+	return found
+}
+
+// whyNoContent returns "" for a response that a client can use.
+func (f forecast) whyNoContent(rec *registry.Record) coverage.Cause {
+	switch status := mirror.Status(rec); {
+	case status == http.StatusNotFound, status == http.StatusGone:
+		return coverage.Absent
+	case status == 0:
+		return coverage.Cause(mirror.Why(rec))
+	case f.naming != nil:
+		return coverage.Cause(f.naming.Head(rec).Why)
+	}
+	return ""
+}
+
+// find returns this node's entry of a name, or nil.
+func (f forecast) find(ctx context.Context, in tier, name string) *entry {
+	key := registry.Key{Registry: f.u.Name, Name: name}
+	if in == tierDisk {
+		return f.disk.peek(ctx, f.u, key)
+	}
+	return f.mem.peek(key)
+}
+
+// peek returns the entry that a lookup would get from the disk, but puts nothing into memory. It
+// returns nil if there is none, or ctx ends first. d may be nil.
+func (d *disk) peek(ctx context.Context, u *upstream, key registry.Key) *entry {
+	if d == nil || ctx.Err() != nil || d.store.Directory() == 0 {
+		return nil
+	}
+	result := make(chan *entry, 1)
+	d.order.Lock()
+	switch w := d.findLocked(key); {
+	case w != nil:
+		result <- w.entry
+	case d.open && d.seeks.Load() < maxReads:
+		d.seeks.Add(1)
+		d.readers.Go(func() {
+			defer d.seeks.Add(-1)
+			result <- d.readOnly(u, key)
+		})
+	default:
+		result <- nil
+	}
+	d.order.Unlock()
+	select {
+	case e := <-result:
+		return e
+	case <-ctx.Done():
+		return nil
+	}
+}
+
+func (d *disk) readOnly(u *upstream, key registry.Key) *entry {
+	s, err := d.store.Get(key)
+	if err != nil {
+		d.warn("entries not read from disk", err)
+	}
+	if s == nil {
+		return nil
+	}
+	e, _ := d.wouldFind(u, key, s)
+	return e
+}

@@ -1,0 +1,155 @@
+package cache_test
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/model/traffic"
+	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/registry/registrytest"
+)
+
+// forecastOf returns the coverage of the last registry for one read.
+func forecastOf(t *testing.T, c *cache.Cache, r traffic.Request) registry.Coverage {
+	r.Outcome = traffic.Hit
+	all := c.Coverage(t.Context(), func(string) []traffic.Read { return []traffic.Read{{Request: r, Weight: 1}} },
+		func(string) *mirror.Options { return &mirror.Options{Vary: registry.Strings{"Accept"}} })
+	return all[len(all)-1]
+}
+
+// mustForecast wants a cause, or the time that is left.
+func mustForecast(t *testing.T, c *cache.Cache, r traffic.Request, want string) {
+	t.Helper()
+	f := forecastOf(t, c, r)
+	got := (time.Duration(f.LastsMS) * time.Millisecond).String()
+	if f.Absent > 0 {
+		got = "absent"
+	} else if f.Answered == 0 {
+		got = f.Groups[0].Cause
+	}
+	if got != want {
+		t.Errorf("the forecast for %q is %s, want %s", r.Name, got, want)
+	}
+}
+
+func TestTheForecastOfAResponseIsWhatTheOutageGives(t *testing.T) {
+	type step func(*testing.T, *cache.Cache, *httpOrigin) *cache.Cache
+	purge := func(mode registry.Mode) step {
+		return func(t *testing.T, c *cache.Cache, _ *httpOrigin) *cache.Cache {
+			invalidate(t, c, mode, pageURL)
+			return c
+		}
+	}
+	bound := func(d time.Duration) step {
+		return func(t *testing.T, c *cache.Cache, o *httpOrigin) *cache.Cache {
+			time.Sleep(time.Minute)
+			options := cache.Defaults()
+			options.StaleIfError = d
+			if err := c.Reload([]cache.Registry{mirrorOf(o)}, options); err != nil {
+				t.Fatal(err)
+			}
+			return c
+		}
+	}
+	becomes := func(change func(*originState)) step {
+		return func(t *testing.T, c *cache.Cache, o *httpOrigin) *cache.Cache {
+			o.set(change)
+			response(t.Context(), c, request(page))
+			return c
+		}
+	}
+	for name, row := range map[string]struct {
+		do            step
+		forecast, got string
+	}{
+		"a soft purge":    {do: purge(registry.ModeSoft), forecast: "2m0s", got: "one stale"},
+		"a hard purge":    {do: purge(registry.ModeHard), forecast: "purged", got: "error"},
+		"a higher bound":  {do: bound(time.Hour), forecast: "59m0s", got: "one stale"},
+		"a lower bound":   {do: bound(time.Second), forecast: "too_old", got: "error"},
+		"at a peer":       {do: borrowerOf, forecast: "24h0m0s", got: "one stale"},
+		"private":         {do: becomes(func(s *originState) { s.body = "" }), forecast: "private", got: "pass"},
+		"withdrawn":       {do: becomes(func(s *originState) { s.body, s.status = "gone", http.StatusNotFound }), forecast: "absent", got: "gone stale"},
+		"must revalidate": {do: becomes(func(s *originState) { s.body, s.wishes.StaleIfError = "two", 0 }), forecast: "forbidden", got: "error"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withMirror(t, 0, func(t *testing.T, c *cache.Cache, o *httpOrigin) {
+				c = row.do(t, c, o)
+				o.asked()
+				mustForecast(t, c, traffic.Request{Name: page}, row.forecast)
+				mustBeAsked(t, o)
+				o.failsWith(errRefused)
+				mustGet(t, c, page, row.got)
+			})
+		})
+	}
+}
+
+func TestTheForecastFindsAVariantThatFits(t *testing.T) {
+	withMirror(t, 0, func(t *testing.T, c *cache.Cache, _ *httpOrigin) {
+		mustForecast(t, c, traffic.Request{Name: page + "Accept=application%2Foctet-stream"}, "2m0s")
+		mustForecast(t, c, traffic.Request{Name: page, URL: true, Reason: "request"}, "2m0s")
+		mustForecast(t, c, traffic.Request{Name: "other#", URL: true, Reason: "request"}, "request")
+		mustForecast(t, c, traffic.Request{Name: page + "Accept=text%2Fhtml"}, "missing")
+	})
+}
+
+func TestTheForecastReadsTheDiskAndLeavesMemoryAlone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, web := newMapStore(), traffic.Request{Name: "web"}
+		c := openOver(t, s, nil, unwatched("r", tagged()), cache.Registry{Name: "m", Kind: registry.KindService, Of: []string{"r"}})
+		defer closeCache(t, c)
+		c.Lookup(t.Context(), query("web"))
+		time.Sleep(10 * time.Second)
+		cache.Squeeze(c)
+		mustForecast(t, c, web, "23h59m50s")
+		mustForecast(t, c, traffic.Request{Name: "web", HasMaxAge: true, MaxAge: time.Minute}, "50s")
+		mustForecast(t, c, traffic.Request{Name: "web", HasMaxAge: true}, "max_age")
+		if rec := c.InMemory(registry.Key{Registry: "r", Name: "web"}); rec != nil {
+			t.Error("the record is in memory")
+		}
+		release := s.stop("get")
+		mustForecast(t, c, web, "unchecked")
+		release()
+		invalidate(t, c, registry.ModeHard, registry.Selector{All: true})
+		mustForecast(t, c, web, "missing")
+	})
+}
+
+func TestTheForecastFollowsAnEvictionHereAndAtAPeer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, web := unwatched("r", tagged()), traffic.Request{Name: "web"}
+		cluster := &lendingCluster{recordingCluster: recordingCluster{synced: true}, peer: open(t, nil, r)}
+		cluster.self = open(t, func(o *cache.Options) { o.Cluster = cluster }, r)
+		cluster.peer.Lookup(t.Context(), query("web"))
+		mustForecast(t, cluster.self, web, "24h0m0s")
+		cache.Squeeze(cluster.peer)
+		mustForecast(t, cluster.self, web, "missing")
+	})
+}
+
+func TestTheForecastCountsTheNamesThatAreHeld(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := registrytest.NewFake("r")
+		f.Caps = registry.Capabilities{List: true}
+		for i := range 30 {
+			f.Put(fmt.Sprint("s", i), instance("a"))
+		}
+		r := unwatched("r", f)
+		r.WarmUpTo = 10
+		c := open(t, nil, r)
+		time.Sleep(2 * time.Second)
+		synctest.Wait()
+		if n := forecastOf(t, c, traffic.Request{}).Names; n.Held != c.Registries()[0].Services || n.Held == 30 || n.Remedy == "" {
+			t.Errorf("during the sweep: %+v", n)
+		}
+		time.Sleep(2 * time.Minute)
+		if n := forecastOf(t, c, traffic.Request{}).Names; *n != (registry.HeldNames{Held: 30, Listed: 30}) {
+			t.Errorf("after the sweep: %+v", n)
+		}
+	})
+}

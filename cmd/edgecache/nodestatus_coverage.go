@@ -1,0 +1,74 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/internal/model/coverage"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// maxGroups bounds the groups of a source in text. JSON has all.
+const maxGroups = 5
+
+// askCoverage returns nothing for a node of a release without forecasts.
+func askCoverage(ctx context.Context, c *client.Client) ([]registry.Coverage, error) {
+	list, err := c.Coverage(ctx)
+	if errors.Is(err, client.ErrNotFound) {
+		return nil, nil
+	}
+	return list, err
+}
+
+func printCoverage(w io.Writer, list []registry.Coverage, leaf bool) {
+	say := func(format string, args ...any) { term.WriteWrapped(w, term.Clean(fmt.Sprintf(format, args...))) }
+	sayRemedy := func(remedy string) {
+		if remedy != "" {
+			say("    → %s", remedy)
+		}
+	}
+	switch {
+	case len(list) == 0:
+	case leaf:
+		fmt.Fprintln(w, "\noutage coverage, from this leaf's own copies:")
+	default:
+		fmt.Fprintln(w, "\noutage coverage:")
+	}
+	for _, c := range list {
+		say("%s: %s", c.Registry, c.Summary)
+		for _, g := range c.Groups[:min(len(c.Groups), maxGroups)] {
+			say("  %s", describeGroup(&c, &g))
+			sayRemedy(g.Remedy)
+		}
+		if c.Absent > 0 && c.Reads > 0 {
+			say("  not counted: %s of names that do not exist", term.Plural(int(c.Absent), "read"))
+		}
+		if c.Names != nil {
+			say("  %s", describeHeld(c.Names))
+			sayRemedy(c.Names.Remedy)
+		}
+	}
+}
+
+func describeGroup(c *registry.Coverage, g *registry.CoverageGroup) string {
+	text := fmt.Sprintf("%d %% missed the cache: %s", coverage.Percent(g.Misses, c.Reads), g.Text)
+	if g.Unanswered > 0 {
+		text = fmt.Sprintf("%d %% would fail, %s", coverage.Percent(g.Unanswered, c.Reads), text)
+	}
+	if g.Example != "" {
+		text += " (" + g.Example + ")"
+	}
+	return text
+}
+
+func describeHeld(n *registry.HeldNames) string {
+	about := ""
+	if n.Estimated {
+		about = "about "
+	}
+	return fmt.Sprintf("holds %s%d of %s", about, n.Held, term.Plural(n.Listed, "name"))
+}

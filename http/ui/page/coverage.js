@@ -1,0 +1,35 @@
+// What clients would get if a source failed now, and why reads miss the cache.
+
+import { Asking } from "./asking.js";
+import { Empty, html, Name, Prose, Section, Table } from "./parts.js";
+import { state } from "./state.js";
+import { count, plural } from "./text.js";
+
+/** @import { Coverage, CoverageGroup } from "../types" */
+
+const maxGroups = 5;
+
+/** Like the node, it says 100 % only of all. @param {number} part @param {number} whole */
+const share = (part, whole) => part > 0 && `${part >= whole ? 100 : Math.min(Math.max(Math.round((100 * part) / whole), 1), 99)} %`;
+
+/** @param {{of: Coverage}} props */
+const Source = ({ of: c }) => html`<div class="coverage">
+  <p><strong><${Name}>${c.registry}<//></strong> <${Name}>${c.summary}<//></p>
+  ${c.groups.length > 0 && html`<${Table} label="Reads that would fail or have missed" rows=${c.groups.slice(0, maxGroups)} id=${(/** @type {CoverageGroup} */ g) => g.cause}
+    note=${(/** @type {CoverageGroup} */ g) => g.remedy && html`→ <${Prose} text=${g.remedy} />`}
+    columns=${/** @type {import("./parts.js").Column<CoverageGroup>[]} */ ([
+      { title: "Cause", cell: (g) => html`<${Name}>${g.text}<//>` },
+      { title: "Example", wide: true, cell: (g) => g.example && html`<code><${Name}>${g.example}<//></code>` },
+      { title: "Would fail", number: true, cell: (g) => share(g.unanswered, c.reads) },
+      { title: "Missed", number: true, cell: (g) => share(g.misses, c.reads) },
+    ])} />`}
+  ${c.absent > 0 && c.reads > 0 && html`<p><small>Not counted: ${plural(c.absent, "read")} of names that do not exist.</small></p>`}
+  ${c.names && html`<p><small>Holds ${c.names.estimated && "about "}${count(c.names.held)} of ${plural(c.names.listed, "name")}${c.names.remedy && html`; <${Prose} text=${c.names.remedy} />`}.</small></p>`}
+</div>`;
+
+/** @param {{coverage: Coverage[]} | undefined} answer @param {string} [problem] */
+const draw = (answer, problem) => !!answer?.coverage.length && html`<${Section} title="Outage coverage" hint=${state.status?.parent && "From this leaf's own copies."}>
+  ${problem ? html`<${Empty}>There is no forecast just now.<//>` : answer.coverage.map((c) => html`<${Source} key=${c.registry} of=${c} />`)}
+<//>`;
+
+export const OutageCoverage = () => html`<${Asking} path="v1/coverage" every=${5000} draw=${draw} />`;

@@ -1,0 +1,45 @@
+package node
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
+)
+
+func TestAMemberAndALeafForecastTheirOwnReads(t *testing.T) {
+	t.Parallel()
+	origin := originOf(t, "one")
+	ca, token := testkit.NewAuthority(t, "fleet"), filepath.Join(t.TempDir(), "token")
+	cert := ca.Issue(t, "node")
+	testkit.WriteFile(t, token, "the-token-of-leaves")
+	hub := openFleetNode(t, "hub", fmt.Sprintf(`http: {listen: "127.0.0.1:0", drain: 0s, tokens: [{name: leaves, sha256: %x, scopes: [read]}]}
+gossip: {peer_listen: %q, tls: {cert: %s, key: %s, ca: %s}}
+registries: [{name: api, type: http, address: %q, listen: "127.0.0.1:0", rules: [{path: /passed, pass: true}]}]
+`, sha256.Sum256([]byte("the-token-of-leaves")), testkit.Address(t), cert.CertFile, cert.KeyFile, ca.CertFile, origin))
+	if strings.Contains(hub.scrape(t), "edgecache_registry_coverage_ratio") {
+		t.Error("there is a figure without reads")
+	}
+	leaf := openFleetNode(t, "shop", fmt.Sprintf(`http: {listen: "127.0.0.1:0", drain: 0s}
+parent: {address: [%q], token_file: %s, ca: %s}
+mirrors: [{name: api, listen: "127.0.0.1:0", address: %q}]
+`, hub.Addrs().Peer, token, ca.CertFile, origin))
+	testkit.Until(t, "a synced leaf", func() bool { return leaf.Status().Ready && leaf.synced() })
+
+	for _, n := range []fleetNode{hub, leaf} {
+		// A leaf may fail its first reads, so the exact share is open.
+		awaitMatch(t, `edgecache_registry_coverage_ratio{registry="api"} 0\.`, func() string {
+			n.willAnswer(t, "200 one", "GET /a")
+			n.willAnswer(t, "200 one", "GET /passed?q=hush")
+			return n.scrape(t)
+		})
+		shown := func() string { return fmt.Sprintf("%+v", n.Coverage()) }
+		awaitMatch(t, `Cause:rule [^}]* Example:/passed\?q=`, shown)
+		if strings.Contains(shown(), "hush") {
+			t.Errorf("%s shows a secret: %s", n.options.Name, shown())
+		}
+	}
+}
