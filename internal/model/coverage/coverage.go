@@ -23,8 +23,9 @@ type Key struct {
 
 	reads, misses float64
 	samples       int
-	first, last   int             // the places of its reads among all of the source
-	wasNew        bool            // its first read found no copy
+	first, last   int  // the places of its reads among all of the source
+	wasNew        bool // its first read found no copy
+	wasAbsent     bool
 	newest        traffic.Request // its last read
 }
 
@@ -57,6 +58,9 @@ func Keys(reads []traffic.Read) (keys []*Key) {
 			known[id], keys = k, append(keys, k)
 		}
 		k.last, k.newest = place, r.Request
+		if r.Outcome != traffic.Error {
+			k.wasAbsent = r.Outcome == traffic.Negative
+		}
 		k.samples++
 		k.reads += float64(r.Weight)
 		if isMiss(r.Outcome) {
@@ -102,8 +106,8 @@ func Thin(keys []*Key, n int) (kept []*Key) {
 	return kept
 }
 
-// WasAbsent reports whether the last read has found that the name does not exist.
-func (k *Key) WasAbsent() bool { return k.newest.Outcome == traffic.Negative }
+// WasAbsent reports whether the last answer has said that the name does not exist.
+func (k *Key) WasAbsent() bool { return k.wasAbsent }
 
 // HasFailed reports whether the last read has got an error.
 func (k *Key) HasFailed() bool { return k.newest.Outcome == traffic.Error }

@@ -89,3 +89,13 @@ func TestThinKeepsTheShares(t *testing.T) {
 		t.Errorf("%d keys stand for %d of %d reads, want 500 of 1000", len(kept), got.Answered, got.Reads)
 	}
 }
+
+func TestAnErrorDoesNotMakeAnAbsentNameExist(t *testing.T) {
+	for last, absent := range map[traffic.Outcome]bool{traffic.Error: true, traffic.Miss: false} {
+		reads := readsOf(2, func(int) string { return "gone" })
+		reads[0].Outcome, reads[1].Outcome = traffic.Negative, last
+		if got := coverage.Keys(reads)[0].WasAbsent(); got != absent {
+			t.Errorf("after the outcome %s: absent is %t", last, got)
+		}
+	}
+}
