@@ -37,7 +37,7 @@ func keyringRows(step string) []contractRow {
 		{at: "open/admin", target: target, header: jsonType, body: `{"key":"another"}`, status: 400, word: "bad-request", match: `is in use: use another first`},
 		{at: "open/admin", target: target, header: jsonType, body: `{}`, status: 400, word: "bad-request", match: `"parameter":"key"`},
 		{at: "open/admin", target: target, header: jsonType, body: `{"key":1}`, status: 400, word: "bad-request", match: `"parameter":"key"`},
-		{at: "open/admin", target: target, header: jsonType, body: `{"kye":"a"}`, status: 400, word: "bad-request", match: `known are [key]`},
+		{at: "open/admin", target: target, header: jsonType, body: `{"kye":"a"}`, status: 400, word: "bad-request", match: `unknown field; did you mean`},
 		{at: "open/admin", target: target + "?key=a", header: jsonType, body: `{"key":"a"}`, status: 400, word: "bad-request"},
 		{at: "open/admin", target: target, header: "Content-Type: text/plain", body: `a key of a cluster`, status: 415, word: "media-type"},
 		{at: "open/admin", target: target, header: jsonType, body: strings.Repeat(" ", 65<<10), status: 413, word: "too-large"},

@@ -147,11 +147,15 @@ func (p *port) withHint(c *call, path []byte, err error) error {
 	if p != p.server.data || problem.Of(err).Status != fasthttp.StatusNotFound {
 		return err
 	}
-	elsewhere := "a mirror has a port of its own (its listen, or 7480 with --origin)"
-	if _, absent := p.server.admin.table.find(c, path); absent == nil || string(path) == "/" {
-		elsewhere = "the dashboard, metrics and status are on the admin port (admin.listen, by default 7401)"
+	const here = "this port answers /healthz, /readyz and lookups such as /v1/services/NAME"
+	_, absent := p.server.admin.table.find(c, path)
+	switch {
+	case absent == nil || string(path) == "/":
+		return problem.NoSuchRoute.Because("%v; %s, and the dashboard, metrics and status are on the admin port (admin.listen, by default 7401)", face.ErrNoRoute, here)
+	case bytes.HasPrefix(path, []byte("/v1/")): // Consul's face has hints of its own
+		return err
 	}
-	return problem.NoSuchRoute.Because("%v; this port answers /healthz, /readyz and lookups such as /v1/services/NAME, and %s", face.ErrNoRoute, elsewhere)
+	return problem.NoSuchRoute.Because("%v; %s, and a mirror has a port of its own (its listen, or 7480 with --origin)", face.ErrNoRoute, here)
 }
 
 // allowed counts the request towards the client's rate, and reports whether the

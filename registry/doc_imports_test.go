@@ -90,7 +90,7 @@ func mayImport(pkg, dep string) bool {
 		return !strings.HasPrefix(dep, "cmd/")
 	}
 	if slices.Contains(tools, row) {
-		return row == "strictyaml" && (dep == "registry" || dep == "textfile")
+		return row == "strictyaml" && slices.Contains([]string{"registry", "textfile", "internal/base/suggest"}, dep)
 	}
 	switch {
 	case pkg == "internal/config" && slices.Contains(program, dep): // the node and the commands build on it
