@@ -147,7 +147,11 @@ func (r *run) complain(insist bool, nodes ...*node) {
 func (r *run) look(nodes ...*node) {
 	for _, n := range nodes {
 		r.pry(n)
-		for _, path := range []string{"/v1/status", "/v1/registries", "/v1/coverage", "/v1/entries", "/v1/plugins", "/metrics"} {
+		paths := []string{"/v1/status", "/v1/registries", "/v1/entries", "/v1/plugins", "/metrics"}
+		if !n.old {
+			paths = append(paths, "/v1/coverage")
+		}
+		for _, path := range paths {
 			r.must(n.manage(http.MethodGet, path, nil, nil))
 		}
 	}
