@@ -25,6 +25,7 @@ const (
 type disk struct {
 	*core
 	responseReads chan struct{} // a semaphore, see maxResponseReads
+	detours       chan struct{} // a semaphore, see maxDetours
 
 	refresher *refresher
 	store     Store
@@ -77,7 +78,7 @@ func newDisk(c *core, r *refresher, s Store) *disk {
 	d := &disk{core: c, refresher: r, store: s, wake: make(chan struct{}, 1), drained: make(chan struct{}, 1),
 		quit: make(chan struct{}), loaded: make(chan struct{}), lacking: lacking{seed: maphash.MakeSeed()},
 		pending: map[registry.Key]*write{}, writing: map[registry.Key]*write{}, readsByKey: map[registry.Key]*diskRead{}}
-	d.responseReads = make(chan struct{}, maxResponseReads)
+	d.responseReads, d.detours = make(chan struct{}, maxResponseReads), make(chan struct{}, maxDetours)
 	d.readers = workers.New(&d.running, c.ctx.Done())
 	return d
 }

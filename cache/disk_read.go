@@ -21,9 +21,6 @@ const (
 	readHangs  = 100 * time.Millisecond
 	// maxResponseReads of those reads may be of a mirror. Each may need several copies of a body of 2 MiB.
 	maxResponseReads = 6
-	// A response costs the origin a download, so its lookup waits for a busy disk: for up to
-	// busyTimeout, as long as some read ends within each busyGap.
-	busyTimeout, busyGap = 5 * time.Second, 500 * time.Millisecond
 )
 
 // A diskRead is one read of one key from disk, shared by all callers. Its
@@ -60,45 +57,41 @@ const (
 // lookup returns an entry for a key of which memory knows nothing. It reads the
 // entry from disk and puts it into memory, or finds the one that came into
 // memory meanwhile. It waits until the given cache time. If patient is not set,
-// it also gives up when impatientAt says so.
+// it also gives up once the read has taken diskPatience.
 func (d *disk) lookup(ctx context.Context, u *upstream, name string, patient bool, until time.Duration) (*entry, diskAnswer) {
-	if d == nil {
-		return nil, diskUnasked
-	}
-	if !patient && u.Kind == registry.KindResponse {
-		until = min(until, d.now()+max(diskPatience, min(busyTimeout, u.Timeout/4)))
-	}
-	r, e, answer := d.joinRead(registry.Key{Registry: u.Name, Name: name}, until)
+	r, e, answer := d.startLookup(u, name, until)
 	if r == nil {
 		return e, answer
 	}
-	if r.packed != nil {
-		r.unpacking.Do(func() { d.unpack(r) })
-		return r.entry, r.answer
+	if !patient {
+		until = min(until, r.started+diskPatience)
 	}
-	deadline := func() time.Duration {
-		if patient {
-			return until
-		}
-		return min(until, d.impatientAt(u, r))
-	}
-	for !d.awaitDone(ctx, r.done, deadline()) {
-		if d.now() >= deadline() || ctx.Err() != nil || d.ctx.Err() != nil {
-			d.stats.skipped.Add(1)
-			return nil, diskLate
-		}
-	}
-	return r.entry, r.answer
+	d.awaitDone(ctx, r.done, until)
+	return d.resultOf(r)
 }
 
-// impatientAt returns the cache time at which a lookup that waits for a read had better ask the registry.
-func (d *disk) impatientAt(u *upstream, r *diskRead) time.Duration {
-	if u.Kind != registry.KindResponse {
-		return r.started + diskPatience
+// startLookup returns the read to wait for, or else the result of the lookup. d may be nil.
+func (d *disk) startLookup(u *upstream, name string, until time.Duration) (*diskRead, *entry, diskAnswer) {
+	if d == nil {
+		return nil, nil, diskUnasked
 	}
-	d.order.Lock()
-	defer d.order.Unlock()
-	return max(r.started+diskPatience, d.lastTimely+busyGap)
+	r, e, answer := d.joinRead(registry.Key{Registry: u.Name, Name: name}, until)
+	if r == nil || r.packed == nil {
+		return r, e, answer
+	}
+	r.unpacking.Do(func() { d.unpack(r) })
+	return nil, r.entry, r.answer
+}
+
+// resultOf is for a caller that waits no longer.
+func (d *disk) resultOf(r *diskRead) (*entry, diskAnswer) {
+	select {
+	case <-r.done:
+		return r.entry, r.answer
+	default:
+		d.stats.skipped.Add(1)
+		return nil, diskLate
+	}
 }
 
 // joinRead joins the read of a key, or starts one. If no read is needed or

@@ -65,9 +65,12 @@ func (m *mirrorMode) scan(_ context.Context, u *upstream, q *registry.Query, e *
 // answer serves what is held, or fetches. Without a copy to serve, neither a back-off nor the breaker
 // keeps it from asking, so that a client is never worse off than without the cache.
 func (l *httpLookup) answer(ctx context.Context, f *found) {
-	u, q, e := l.u, l.q, l.held
-	if !e.known() {
-		l.readDisk(ctx, q.OnlyCached || u.breaker.IsOpen())
+	u, q := l.u, l.q
+	if !l.held.known() {
+		detour := l.readDisk(ctx, q.OnlyCached || u.breaker.IsOpen())
+		if detour {
+			defer l.fills.disk.endDetour()
+		}
 	}
 	now, purpose := l.reevaluate(), mirror.PurposeOf(ctx, q.Name)
 	switch {
@@ -101,12 +104,18 @@ func (l *httpLookup) fetchSoon(ctx context.Context) {
 	l.fills.leave(renewal)
 }
 
-func (l *httpLookup) readDisk(ctx context.Context, patient bool) {
+// readDisk reports whether the lookup makes a detour, see disk.lookupResponse. A patient one makes none.
+func (l *httpLookup) readDisk(ctx context.Context, patient bool) (detour bool) {
 	var got *entry
-	got, l.disk = l.fills.disk.lookup(ctx, l.u, l.q.Name, patient, l.until)
+	if patient {
+		got, l.disk = l.fills.disk.lookup(ctx, l.u, l.q.Name, true, l.until)
+	} else {
+		got, l.disk, detour = l.fills.disk.lookupResponse(ctx, l.u, l.q.Name, l.until)
+	}
 	if got != nil {
 		l.held, l.disk = got, diskUnasked // memory may lose it again
 	}
+	return detour
 }
 
 // reevaluate finds the newest entry and its state, and returns the time.
@@ -281,8 +290,8 @@ func (*mirrorMode) admitLocked(ctx context.Context, f *flight, w wanted, held *e
 	return nil
 }
 
-// fetch gets a response and a hold on its body. If the body cannot be had, the record is useless,
-// and a whole response is asked for.
+// fetch gets a response, and a hold on its body if that is too large or slow to be in the record. If
+// the body cannot be had, the record is useless, and a whole response is asked for.
 func (m *mirrorMode) fetch(ctx context.Context, f *flight, h holding) (r reply, asOf registry.Position) {
 	if f.offer != nil {
 		r, asOf = f.offer.reply, f.offer.asOf

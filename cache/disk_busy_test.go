@@ -46,10 +46,24 @@ func withBusyDisk(t *testing.T, test func(*testing.T, *cache.Cache, *mapStore, *
 	})
 }
 
-func TestABurstWaitsForABusyDiskAndSparesTheOrigin(t *testing.T) {
+func TestAQuickOriginEmptiesTheQueueOfABusyDisk(t *testing.T) {
 	withBusyDisk(t, func(t *testing.T, c *cache.Cache, _ *mapStore, o *httpOrigin) {
+		began := time.Now()
+		o.needs(time.Millisecond)
 		inBurst(func(name string) { response(t.Context(), c, request(name)) })
-		mustBeAsked(t, o)
+		if took := time.Since(began); took > 600*time.Millisecond {
+			t.Errorf("the burst took %v", took)
+		}
+	})
+}
+
+func TestABusyDiskCostsASlowOriginFewDownloads(t *testing.T) {
+	withBusyDisk(t, func(t *testing.T, c *cache.Cache, _ *mapStore, o *httpOrigin) {
+		o.needs(4 * time.Second)
+		inBurst(func(name string) { response(t.Context(), c, request(name)) })
+		if asked := o.asked(); len(asked) > 6 {
+			t.Errorf("%d downloads, want at most 6", len(asked))
+		}
 	})
 }
 
