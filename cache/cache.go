@@ -148,6 +148,9 @@ func (c *Cache) Open() error {
 		if c.mirrors.bodies.Dir != "" {
 			c.disk.spawnLocked(c.disk.sweepBodies)
 		}
+		if c.opts.Cluster != nil && !c.IsLeaf() {
+			c.disk.spawnLocked(c.mirrors.keepUnanswered)
+		}
 		c.order.Unlock()
 		c.wg.Go(c.disk.backfill)
 	}

@@ -26,17 +26,16 @@ func (ms *mirrors) heedWithdrawal(ctx context.Context, f *flight, h holding, r *
 	if !mirror.Withdraws(rec) {
 		return asOf
 	}
-	name := f.key.Name // w may outlive the flight by far, and must not keep its response
-	bare, doubtful := mirror.WithoutHarmless(u.ctx, ctx, f.key.Name)
-	w := &withdrawing{mirrors: ms, up: u, key: f.key, asked: r.asked, ends: mirror.Ends(rec), variants: ms.variantsOf(ctx, u, f.key.Name),
-		spared:  map[registry.Key]bool{},
-		general: sync.OnceValue(func() bool { return !doubtful || ms.refusesEverybody(bare, u, name, nil) })}
+	w := ms.newWithdrawing(ctx, u, f.key, r.asked, mirror.WithdrawalOf(rec))
+	if bare, doubtful := mirror.WithoutHarmless(u.ctx, ctx, f.key.Name); doubtful {
+		w.doubt(bare)
+	}
 	held, personal := ms.heldRecord(ctx, f, h), u.personal(f.key.Name)
 	r.forOneClient = mirror.Spares(rec, held)
 	if r.forOneClient {
 		return asOf
 	}
-	if !personal && w.ends(held) {
+	if !personal && w.says.Ends(held) {
 		r.forOneClient = !w.counts(held)
 		if r.forOneClient {
 			return asOf
@@ -46,19 +45,16 @@ func (ms *mirrors) heedWithdrawal(ctx context.Context, f *flight, h holding, r *
 			return asOf // the URL covers all names that peers may have
 		}
 	}
-	names := u.naming()
-	if names == nil {
+	if u.naming() == nil {
 		return asOf
 	}
 	w.isNews = held == nil || !mirror.Withdraws(held)
 	ms.spawn(func() {
-		description := names.Describe(ctx, f.key.Name)
 		if w.isNews {
 			w.purgeVariants()
-			description = w.variants.request.WithVariants(description)
 		}
 		if ms.opts.Cluster != nil && !personal {
-			w.question = registry.Ask{Key: w.key, Source: u.fingerprint, Younger: -1, Any: true, Withdrawn: true, Headers: description}
+			w.setQuestion(u.naming().Describe(ctx, w.key.Name))
 			w.askMembers()
 		}
 	})
@@ -90,21 +86,41 @@ func (ms *mirrors) refusesEverybody(bare context.Context, u *upstream, name stri
 	return !r.unchanged && (r.rec == nil || mirror.Withdraws(r.rec))
 }
 
-// A withdrawing is the work on one response that withdraws.
+// A withdrawing is the work on one response that withdraws. It may outlive the flight by far, so it
+// does not keep the response.
 type withdrawing struct {
 	*mirrors
 	up       *upstream
 	key      registry.Key
-	asked    time.Duration               // the cache time of the request; later copies stay
-	ends     func(*registry.Record) bool // see [mirror.Ends]
-	general  func() bool                 // the refusal is not only that of one client; this may ask the origin
-	isNews   bool                        // this node had not seen the refusal before
+	asked    time.Duration // the cache time of the request; later copies stay
+	says     mirror.Withdrawal
+	general  func() bool // the refusal is not only that of one client; this may ask the origin
+	isNews   bool        // this node had not seen the refusal before
 	variants *variants
 	question registry.Ask // for the other members
 
 	mu     sync.Mutex // protects the fields below once the members are asked
 	purged []registry.Selector
 	spared map[registry.Key]bool // copies that the origin still gives
+}
+
+// newWithdrawing is for the request whose ticket is in ctx.
+func (ms *mirrors) newWithdrawing(ctx context.Context, u *upstream, key registry.Key, asked time.Duration, says mirror.Withdrawal) *withdrawing {
+	return &withdrawing{mirrors: ms, up: u, key: key, asked: asked, says: says, variants: ms.variantsOf(ctx, u, key.Name),
+		general: func() bool { return true }, spared: map[registry.Key]bool{}}
+}
+
+// doubt has the request repeated in bare before the refusal costs a copy.
+func (w *withdrawing) doubt(bare context.Context) {
+	w.general = sync.OnceValue(func() bool { return w.refusesEverybody(bare, w.up, w.key.Name, nil) })
+}
+
+// setQuestion takes what [mirror.Options.Describe] has returned. With "", the members look only at the key.
+func (w *withdrawing) setQuestion(description string) {
+	if w.isNews {
+		description = w.variants.request.WithVariants(description)
+	}
+	w.question = registry.Ask{Key: w.key, Source: w.up.fingerprint, Younger: -1, Any: true, Withdrawn: true, Headers: description}
 }
 
 // counts reports whether the refusal concerns a copy that was made for an equal request.
@@ -130,7 +146,7 @@ func (w *withdrawing) judge(rec *registry.Record, s registry.Selector) bool {
 	if slices.Contains(w.purged, s) {
 		return true
 	}
-	if w.spared[rec.Key] || !w.ends(rec) || w.variants.request.IsForOtherTenant(rec) {
+	if w.spared[rec.Key] || !w.says.Ends(rec) || w.variants.request.IsForOtherTenant(rec) {
 		return false
 	}
 	if !w.refuses(rec) {

@@ -20,6 +20,9 @@ func (ms *mirrors) namesOfWithdrawn(a registry.Ask) (*upstream, []string) {
 	if names == nil {
 		return nil, nil
 	}
+	if a.Headers == "" && ms.peers.sameRegistry(a) != nil { // the peer has restarted, and lost the headers
+		return u, []string{a.Name}
+	}
 	return u, names.NamesOf(a.Name, a.Headers)
 }
 

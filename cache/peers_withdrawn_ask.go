@@ -41,8 +41,9 @@ func (c asOneMember) CopiesOf(ctx context.Context, _ uint64, a registry.Ask) ([]
 
 // unanswered has the withdrawals about which members must be asked again.
 type unanswered struct {
-	mu       sync.Mutex          // protects byMember and its values
+	mu       sync.Mutex          // protects the fields below, and the backlogs
 	byMember map[uint64]*backlog // each has a goroutine in drain
+	changed  bool                // since the disk was last written
 }
 
 type backlog struct {
@@ -57,18 +58,28 @@ type backlogKey struct {
 	isNews bool
 }
 
-func (w *withdrawing) askMembers() {
-	cluster, ok := w.opts.Cluster.(memberCluster)
-	if !ok {
-		cluster = asOneMember{w.opts.Cluster}
+func (ms *mirrors) members() memberCluster {
+	if cluster, ok := ms.opts.Cluster.(memberCluster); ok {
+		return cluster
 	}
-	all, c := &w.unanswered, w.core
+	return asOneMember{ms.opts.Cluster}
+}
+
+func (w *withdrawing) askMembers() {
+	cluster := w.members()
 	for _, member := range cluster.Others() {
-		c.spawn(func() {
-			if !w.askMember(cluster, member) && all.add(member, w) {
-				all.drain(c.ctx, cluster, member)
+		w.spawn(func() {
+			if !w.askMember(cluster, member) {
+				w.askLater(member)
 			}
 		})
+	}
+}
+
+func (w *withdrawing) askLater(member uint64) {
+	ms := w.mirrors
+	if ms.unanswered.add(member, w) {
+		ms.spawn(func() { ms.unanswered.drain(ms.ctx, ms.members(), member) })
 	}
 }
 
@@ -119,6 +130,7 @@ func (all *unanswered) add(member uint64, w *withdrawing) (first bool) {
 	case b.bytes < maxUnansweredBytes:
 		b.waiting[key] = w
 		b.bytes += w.size()
+		all.changed = true
 	case !b.overflowed:
 		b.overflowed = true
 		w.opts.Logger.Warn("a member has been away for so long that it may keep withdrawn responses; purge the mirror if that matters", "registry", w.key.Registry)
@@ -158,6 +170,7 @@ func (all *unanswered) pick(member uint64, stays bool) *withdrawing {
 		}
 	}
 	delete(all.byMember, member)
+	all.changed = true
 	return nil
 }
 
@@ -167,5 +180,6 @@ func (all *unanswered) settle(member uint64, w *withdrawing) {
 	b, key := all.byMember[member], backlogKey{w.key, w.isNews}
 	if b.waiting[key] == w {
 		b.remove(key)
+		all.changed = true
 	}
 }

@@ -3,6 +3,7 @@ package cache_test
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -79,9 +80,9 @@ func (o *refusingOrigin) mirror() cache.Registry {
 	return r
 }
 
-func (o *refusingOrigin) get(ctx context.Context, c *cache.Cache, target, accept string) string {
-	fields := mirror.Fields{{Name: "Accept", Value: accept}}
-	name := string(o.options.AppendName(nil, target, fields))
+func (o *refusingOrigin) get(ctx context.Context, c *cache.Cache, target, accept string, further ...mirror.Field) string {
+	fields := append(mirror.Fields{{Name: "Accept", Value: accept}}, further...)
+	name := string(o.options.AppendDigest(o.options.AppendName(nil, target, fields), fields))
 	ctx, _ = o.options.NewTicket(ctx, name, fields)
 	return response(ctx, c, request(name))
 }
@@ -98,19 +99,26 @@ func TestAWithdrawalReachesAMemberThatWasAwayAndHasOtherSettings(t *testing.T) {
 		"only that Accept is denied": {target: "/page", accept: alsoXML, refused: "xml", inOutage: "one stale"},
 		"an invented URL":            {target: "/invented", accept: json, refused: "invented", inOutage: "one stale"},
 	} {
-		t.Run(name, func(t *testing.T) {
+		run := func(t *testing.T, restarts bool) {
 			synctest.Test(t, func(t *testing.T) {
 				before := &refusingOrigin{httpOrigin: newOrigin(0), options: mirror.Options{Vary: []string{"Accept", "X-Zone"}}, refused: "nothing"}
 				after := &refusingOrigin{httpOrigin: newOrigin(0), options: mirror.Options{Vary: []string{"Accept"}}, refused: row.refused}
 				holder := openOver(t, newMapStore(), nil, before.mirror())
 				defer closeCache(t, holder)
 				cluster := &pausingCluster{recordingCluster: recordingCluster{synced: true}, peer: holder}
-				witness := open(t, func(o *cache.Options) { o.Cluster = cluster }, after.mirror())
+				disk, joined := newMapStore(), func(o *cache.Options) { o.Cluster = cluster }
+				witness := openOver(t, disk, joined, after.mirror())
+				defer func() { closeCache(t, witness) }()
 				before.get(t.Context(), holder, "/page", json)
 				time.Sleep(time.Second)
 
 				cluster.away.Store(true)
 				after.get(t.Context(), witness, row.target, row.accept)
+				if restarts {
+					synctest.Wait()
+					closeCache(t, witness)
+					witness = openOver(t, disk, joined, after.mirror())
+				}
 				time.Sleep(2 * time.Minute)
 				cluster.away.Store(false)
 				time.Sleep(time.Second)
@@ -124,7 +132,53 @@ func TestAWithdrawalReachesAMemberThatWasAwayAndHasOtherSettings(t *testing.T) {
 				if purges, further := cluster.published.Load(), cluster.questions.Load(); purges != row.purges || further != 0 {
 					t.Errorf("%d purges and %d further questions, want %d and 0", purges, further, row.purges)
 				}
+				if kept, _ := disk.Identity("/withdrawals"); kept != "" {
+					t.Errorf("the disk still has %s", kept)
+				}
 			})
-		})
+		}
+		t.Run(name, func(t *testing.T) { run(t, false) })
+		t.Run(name+", and a restart", func(t *testing.T) { run(t, true) })
 	}
+}
+
+func TestAWithdrawalForATenantOutlastsACrashWithoutItsSecrets(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const json = "application/json"
+		blue, green := mirror.Field{Name: "X-Tenant", Value: "blue"}, mirror.Field{Name: "X-Tenant", Value: "green"}
+		before := &refusingOrigin{httpOrigin: newOrigin(0), options: mirror.Options{Vary: []string{"Accept"}}, refused: "nothing"}
+		after := &refusingOrigin{httpOrigin: newOrigin(0), options: before.options, refused: "page"}
+		holder := openOver(t, newMapStore(), nil, before.mirror())
+		defer closeCache(t, holder)
+		before.get(t.Context(), holder, "/page", json, blue)
+		before.get(t.Context(), holder, "/page", json, green)
+		before.get(t.Context(), holder, "/page", json)
+		time.Sleep(time.Second)
+
+		cluster := &pausingCluster{recordingCluster: recordingCluster{synced: true}, peer: holder}
+		cluster.away.Store(true)
+		disk, joined := newMapStore(), func(o *cache.Options) { o.Cluster = cluster }
+		witness := openOver(t, disk, joined, after.mirror())
+		after.get(t.Context(), witness, "/page", json, blue)
+		after.get(t.Context(), witness, "/page?access_token=sesame", json)
+		time.Sleep(2 * time.Second)
+		kept, _ := disk.Identity("/withdrawals")
+		if strings.Contains(kept, "blue") || strings.Contains(kept, "sesame") {
+			t.Errorf("the disk has %s", kept)
+		}
+		closeCache(t, witness)
+
+		crashed := newMapStore()
+		if err := crashed.SetIdentity("/withdrawals", kept); err != nil {
+			t.Fatal(err)
+		}
+		defer closeCache(t, openOver(t, crashed, joined, after.mirror()))
+		cluster.away.Store(false)
+		time.Sleep(time.Second)
+		before.failsWith(errRefused)
+		got := []string{before.get(t.Context(), holder, "/page", json, blue), before.get(t.Context(), holder, "/page", json, green), before.get(t.Context(), holder, "/page", json)}
+		if want := []string{"error", "one stale", "one stale"}; !slices.Equal(got, want) {
+			t.Errorf("in an outage, two tenants and a client without one get %q, want %q", got, want)
+		}
+	})
 }

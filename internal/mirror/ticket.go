@@ -86,6 +86,24 @@ func (o *Options) NewTicket(ctx context.Context, name string, h Fields) (context
 	return context.WithValue(ctx, ticketKey{}, t), t
 }
 
+// WithTicketOfName returns a context with the ticket of a client that sends only the headers which a
+// name shows. ok is false if no such client has this name.
+func (o *Options) WithTicketOfName(ctx context.Context, name string) (_ context.Context, ok bool) {
+	r, err := o.ParseName(name)
+	if err != nil || NeedsTicket(name) {
+		return ctx, false
+	}
+	var fields Fields
+	for _, header := range o.Vary {
+		if value := r.Header.Get(header); value != "" {
+			fields = append(fields, Field{header, value})
+		}
+	}
+	ctx, t := o.NewTicket(ctx, name, fields)
+	t.back = nil
+	return ctx, true
+}
+
 // TicketIn returns the ticket in ctx if it is for this name, and otherwise nil. A fetch needs [Options.TicketOf].
 func TicketIn(ctx context.Context, name string) *Ticket {
 	if t, ok := ctx.Value(ticketKey{}).(*Ticket); ok && t.name == name {

@@ -14,14 +14,35 @@ import (
 // not to everybody. An older copy must then not be served, even during an outage.
 func Withdraws(rec *registry.Record) bool { return refuses(rec) || redirects(rec) }
 
-// Ends returns the test of whether a record that [Withdraws] makes an older one untrue, which
-// may be nil. A redirect ends no other redirect, or each repetition would be a withdrawal.
-func Ends(rec *registry.Record) func(held *registry.Record) bool {
-	moved := redirects(rec)
-	rec = &registry.Record{Metadata: rec.Metadata} // the test may be kept for long
-	return func(held *registry.Record) bool {
-		return held != nil && !IsNegative(held) && !(moved && redirects(held)) && !Spares(rec, held)
+// A Withdrawal is what a record that [Withdraws] says about older ones. It has no header of the
+// response, so it may be kept for long, and on disk.
+type Withdrawal struct {
+	Redirects bool `json:"redirects,omitempty"`
+	Moved     bool `json:"moved,omitempty"` // see [Moved]
+	SameFile  bool `json:"same_file,omitempty"`
+}
+
+// WithdrawalOf returns what a record says.
+func WithdrawalOf(rec *registry.Record) Withdrawal {
+	sameFile, away := rec.Metadata.Get(awayKey)
+	return Withdrawal{Redirects: redirects(rec), Moved: away && Status(rec) == 0, SameFile: sameFile == "true"}
+}
+
+// Ends reports whether an older record, which may be nil, has become untrue. A redirect ends no
+// other redirect, or each repetition would be a withdrawal.
+func (w Withdrawal) Ends(held *registry.Record) bool {
+	if held == nil || IsNegative(held) {
+		return false
 	}
+	return !(w.Redirects && redirects(held)) && !w.spares(held)
+}
+
+func (w Withdrawal) spares(held *registry.Record) bool {
+	if !w.Moved || Status(held) != http.StatusOK {
+		return false
+	}
+	_, fromStorage := held.Metadata.Get(awayKey)
+	return w.SameFile || fromStorage || namesContent(held.Key.Name)
 }
 
 // MarkRedirected notes in the header for [Options.NewRecord] that the response has come from a storage host.
@@ -38,12 +59,7 @@ func Moved(name string, why Reason, sameFile bool) *registry.Record {
 // Spares reports whether a record only says that a further storage host has the response of
 // held, which then stays. Any other redirect may lead to a login page. Both may be nil.
 func Spares(rec, held *registry.Record) bool {
-	if rec == nil || held == nil || Status(rec) != 0 || Status(held) != http.StatusOK {
-		return false
-	}
-	sameFile, moved := rec.Metadata.Get(awayKey)
-	_, fromStorage := held.Metadata.Get(awayKey)
-	return moved && (sameFile == "true" || fromStorage || namesContent(held.Key.Name))
+	return rec != nil && held != nil && WithdrawalOf(rec).spares(held)
 }
 
 func refuses(rec *registry.Record) bool {
