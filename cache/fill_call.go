@@ -166,7 +166,7 @@ func (fs *fills) askOnce(ctx context.Context, f *flight, have *registry.Record) 
 		return r
 	}
 	if f.overdue.Load() == nil && u.overdueAfter() < u.Patience {
-		return fs.callPatiently(ctx, f, have)
+		return fs.callPatiently(ctx, f, have) // the default for records: it runs call, which may then outlive the flight
 	}
 	r = fs.call(ctx, f, have, u.overdueAfter())
 	fs.noteReply(f, &r)

@@ -156,6 +156,10 @@ func (via parentRoute) previewLocked(f *flight, held *entry, r *reply, asOf regi
 	return out
 }
 
+func (via parentRoute) storeLocked(u *upstream, f *flight, held *entry, r reply, have *registry.Record, asOf registry.Position) outcome {
+	return via.leaf.storeLocked(u, f, held, r, have, asOf)
+}
+
 // An exchange is the questions of one flight. The parent is asked again while its answer is older
 // than what this node knows or a caller wants.
 type exchange struct {

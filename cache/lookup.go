@@ -13,7 +13,7 @@ import (
 // Lookup implements [registry.Engine].
 func (c *Cache) Lookup(ctx context.Context, q *registry.Query) (a registry.Answer, err error) {
 	if c.synced() {
-		a, err = c.lookup(ctx, c.ups.Load(), q)
+		a, err = c.lookup(ctx, c.ups.Load(), q) // this is lookupAmong, to which a leaf adds leaf.lookup
 	} else {
 		a, err = c.lookupUnsynced(ctx, q)
 	}
