@@ -94,7 +94,9 @@ func (f forecast) judgeResponse(ctx context.Context, in tier, name string) cover
 	if own.Cause == "" || own.Cause == coverage.Absent {
 		return own
 	}
-	ctx = f.withTicket(ctx, name)
+	if f.naming != nil {
+		ctx, _ = f.naming.WithTicketOfName(ctx, name)
+	}
 	vs := f.mirrors.variantsOf(ctx, f.u, name)
 	switch in {
 	case tierMemory:
@@ -114,23 +116,6 @@ func (f forecast) judgeResponse(ctx context.Context, in tier, name string) cover
 	default:
 		return f.judgeFacts(ranked[0].rec, f.u.factsOfCopy(&ranked[0].offer.reply), -1)
 	}
-}
-
-// withTicket adds the request of a name to ctx, if the name shows all of it.
-func (f forecast) withTicket(ctx context.Context, name string) context.Context {
-	if f.naming == nil || mirror.NeedsTicket(name) {
-		return ctx
-	}
-	request, err := f.naming.ParseName(name)
-	if err != nil {
-		return ctx
-	}
-	var fields mirror.Fields
-	for header := range request.Header {
-		fields = append(fields, mirror.Field{Name: header, Value: request.Header.Get(header)})
-	}
-	ctx, _ = f.naming.NewTicket(ctx, name, fields)
-	return ctx
 }
 
 // judgeEntry takes an entry of this node, or nil.
