@@ -10,6 +10,7 @@ import (
 	"github.com/edgecache/edgecache/cache/internal/breaker"
 	"github.com/edgecache/edgecache/cache/internal/ratelimit"
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -165,8 +166,8 @@ func (fs *fills) askOnce(ctx context.Context, f *flight, have *registry.Record) 
 	if r.err != nil {
 		return r
 	}
-	if f.overdue.Load() == nil && u.overdueAfter() < u.Patience {
-		return fs.callPatiently(ctx, f, have) // the default for records: it runs call, which may then outlive the flight
+	if f.overdue.Load() == nil && u.overdueAfter() < u.Patience { // the default for records; a mirror has no patience
+		return fs.callPatiently(ctx, f, have)
 	}
 	r = fs.call(ctx, f, have, u.overdueAfter())
 	fs.noteReply(f, &r)
@@ -181,6 +182,28 @@ func (fs *fills) awaitCallOf(ctx context.Context, f *flight) *registry.UpstreamE
 		passes = u.breaker.RetryIn(fs.now()) > time.Millisecond && u.breaker.Admit(fs.now(), f.key.Name)
 	}
 	return fs.awaitCall(ctx, u, &f.ticket, passes, func() time.Duration { return time.Duration(f.until.Load()) - fs.now() })
+}
+
+// callPatiently is call, but returns a timeout when the call is overdue.
+func (fs *fills) callPatiently(ctx context.Context, f *flight, have *registry.Record) reply {
+	u, c := f.up, &overdueCall{asked: fs.now(), done: make(chan struct{})}
+	call, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	if u.breaker.Status().Streak.Failures == 0 { // otherwise the only server that works may be a slow one
+		call = outbound.ExpectWithin(call, u.overdueAfter())
+	}
+	fs.workers.Go(func() {
+		defer close(c.done)
+		c.reply = fs.call(call, f, have, u.Patience)
+	})
+	for due := c.asked + u.overdueAfter(); fs.now() < due; due = c.asked + u.overdueAfter() {
+		if fs.awaitDone(ctx, c.done, due) || fs.now() < due { // it has ended, or nobody waits any more
+			cancel()
+			<-c.done
+			fs.noteReply(f, &c.reply)
+			return c.reply
+		}
+	}
+	return fs.leaveOverdue(f, c, cancel)
 }
 
 // call looks the flight's name up in the source.

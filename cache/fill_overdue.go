@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -60,26 +59,10 @@ type overdueCall struct {
 	reply reply
 }
 
-// callPatiently is call, but returns a timeout when the call is overdue, and leaves it in f.overdue.
-// From then on it outlives the flight, because its answer shows that the registry is only slow.
-func (fs *fills) callPatiently(ctx context.Context, f *flight, have *registry.Record) reply {
-	u, c := f.up, &overdueCall{asked: fs.now(), done: make(chan struct{})}
-	call, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	if u.breaker.Status().Streak.Failures == 0 { // otherwise the only server that works may be a slow one
-		call = outbound.ExpectWithin(call, u.overdueAfter())
-	}
-	fs.workers.Go(func() {
-		defer close(c.done)
-		c.reply = fs.call(call, f, have, u.Patience)
-	})
-	for due := c.asked + u.overdueAfter(); fs.now() < due; due = c.asked + u.overdueAfter() {
-		if fs.awaitDone(ctx, c.done, due) || fs.now() < due { // it has ended, or nobody waits any more
-			cancel()
-			<-c.done
-			fs.noteReply(f, &c.reply)
-			return c.reply
-		}
-	}
+// leaveOverdue counts a call as failed, and leaves it in f.overdue. From then on it outlives the
+// flight, because its answer shows that the registry is only slow.
+func (fs *fills) leaveOverdue(f *flight, c *overdueCall, cancel context.CancelFunc) reply {
+	u := f.up
 	r := reply{asked: c.asked, received: fs.now(), err: u.unanswered()}
 	f.overdue.Store(c)
 	u.latency.overdue.Add(1)

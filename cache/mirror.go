@@ -314,6 +314,20 @@ func (m *mirrorMode) fetch(ctx context.Context, f *flight, h holding) (r reply, 
 	return r, asOf
 }
 
+// holdBody returns a hold on the body of rec, or nil if rec refers to none.
+func (ms *mirrors) holdBody(ctx context.Context, u *upstream, rec *registry.Record, r *reply) (*bodies.Download, error) {
+	id := mirror.BodyOf(rec).ID
+	if id == "" {
+		return nil, nil //nolint:nilnil // there is nothing to hold
+	}
+	download, err := ms.bodies.Hold(registry.Key{Registry: u.Name, Name: rec.Key.Name}, id)
+	_, reads := ms.opts.Cluster.(bodyCluster)
+	if err == nil || !r.copied || !reads {
+		return download, err
+	}
+	return ms.downloadFromPeer(ctx, u, rec, r)
+}
+
 func (m *mirrorMode) callAdapter(ctx context.Context, f *flight, have *registry.Record) (*registry.Record, error) {
 	m.silence.Begin(m.now())
 	rec, err := f.up.Source.Lookup(bodies.With(ctx, m.bodies), f.up.upstreamName(f.key.Name), have)

@@ -83,19 +83,9 @@ func (u *upstream) lacksBody(rec *registry.Record) bool {
 	return id != "" && u.mirror != nil && !u.mirror.bodies.Has(rec.Key, id)
 }
 
-// holdBody returns a hold on the body of rec, or nil if rec refers to none. It begins to download
-// the body from the node that has given the reply.
-func (ms *mirrors) holdBody(ctx context.Context, u *upstream, rec *registry.Record, r *reply) (*bodies.Download, error) {
-	body := mirror.BodyOf(rec)
-	if body.ID == "" {
-		return nil, nil //nolint:nilnil // there is nothing to hold
-	}
-	key := registry.Key{Registry: u.Name, Name: rec.Key.Name}
-	download, err := ms.bodies.Hold(key, body.ID)
-	_, reads := ms.opts.Cluster.(bodyCluster)
-	if err == nil || !r.copied || !reads {
-		return download, err
-	}
+// downloadFromPeer begins to download the body of rec from the node that has given the reply.
+func (ms *mirrors) downloadFromPeer(ctx context.Context, u *upstream, rec *registry.Record, r *reply) (_ *bodies.Download, err error) {
+	key, body := registry.Key{Registry: u.Name, Name: rec.Key.Name}, mirror.BodyOf(rec)
 	t := ms.newTransfer(ctx, u, rec, r, 0)
 	t.body, err = t.open(ctx)
 	if err != nil {
