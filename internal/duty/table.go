@@ -134,9 +134,13 @@ func (g *Group) Owner(name string) (w Worker, ok bool) {
 // member reaches the registry.
 func (g *Group) Deputy(name string) (w Worker, ok bool) {
 	if w, ok = g.Owner(name); ok && w.Self {
-		w, ok = g.heaviest(ablest(slices.DeleteFunc(slices.Clone(g.All), func(w Worker) bool { return w.Self })), name)
+		w, ok = g.successor(w, name)
 	}
 	return w, ok && w.Reaches
+}
+
+func (g *Group) successor(of Worker, name string) (w Worker, ok bool) {
+	return g.heaviest(ablest(slices.DeleteFunc(slices.Clone(g.All), func(w Worker) bool { return w.ID == of.ID })), name)
 }
 
 // Shared reports whether another member is in the group.
@@ -166,6 +170,9 @@ const feedKey = "/feed"
 
 // Reader returns the member that reads the group's feed for all.
 func (g *Group) Reader() (w Worker, ok bool) { return g.Owner(feedKey) }
+
+// NextReader returns the member that would read the feed without this reader.
+func (g *Group) NextReader(reader Worker) (w Worker, ok bool) { return g.successor(reader, feedKey) }
 
 // KeepsPlace reports whether this node is the one that tells the broker how far
 // a feed was read. A feed's name has one place, but may have several readers:

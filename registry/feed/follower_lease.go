@@ -12,12 +12,16 @@ import (
 	"github.com/edgecache/edgecache/internal/duty"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/registry/internal/stall"
 )
 
 // One node reads a feed for all. It holds a lease, which each batch renews. A
 // node that loses the feed says so, and the next one is chosen. It goes on trying
 // to connect, and takes the feed back when it can. A reader stops only when its
 // successor follows, so no message waits for a hand-over.
+//
+// A reader whose server is silent keeps the feed, because a new reader may have to
+// invalidate everything. Its successor stands in only if the server answers there.
 
 const (
 	judgeEvery = 100 * time.Millisecond // how often to see who should read
@@ -44,9 +48,12 @@ var (
 type role struct {
 	chosen bool // it is the one that should read
 	spare  bool // it need not read even if it does so already
+	deputy bool // it is next in line after a reader whose server is silent
 	reader duty.Worker
 	other  duty.Worker // another node that follows the feed; the zero value: none does
 }
+
+func isOverdue(d *duty.Duty) bool { return d.Follows && d.Trouble == stall.ErrOverdue.Error() }
 
 func (f *Follower) role() (r role) {
 	if f.o.Duties == nil {
@@ -64,11 +71,16 @@ func (f *Follower) role() (r role) {
 	reader, ok := g.Reader()
 	r.reader, r.chosen = reader, !ok || reader.Self
 	for _, w := range g.All {
-		if !w.Self && w.Follows && (r.other.Member == nil || w.ID == reader.ID) {
+		preferred := r.other.Member == nil || isOverdue(r.other.Duty) || w.ID == reader.ID && !isOverdue(w.Duty)
+		if !w.Self && w.Follows && preferred {
 			r.other = w
 		}
 	}
-	r.spare = !r.chosen && reader.Follows
+	if !r.chosen && isOverdue(reader.Duty) {
+		next, ok := g.NextReader(reader)
+		r.deputy = ok && next.Self
+	}
+	r.spare = !r.chosen && reader.Follows && !r.deputy
 	return r
 }
 
@@ -83,9 +95,10 @@ func (f *Follower) run(ctx context.Context) {
 		r := f.judge()
 		switch wait := time.Until(next); {
 		case !r.chosen && !f.onTrial():
-			f.standBy()
-			_ = retry.Sleep(ctx, judgeEvery)
-			continue
+			if f.standBy(); !r.deputy || !f.reachesAlone(ctx) {
+				_ = retry.Sleep(ctx, judgeEvery)
+				continue
+			}
 		case wait > 0:
 			_ = retry.Sleep(ctx, min(wait, judgeEvery))
 			continue
@@ -127,19 +140,39 @@ func (f *Follower) loseLocked(err error) {
 	f.heard, f.renewed, f.err = time.Time{}, time.Time{}, err
 }
 
-// follow follows the feed until it is lost, or until another node does instead.
-func (f *Follower) follow(ctx context.Context) error {
+// until returns a context that ends with errDeposed once this node's role passes a test. The
+// caller must call end.
+func (f *Follower) until(ctx context.Context, deposed func(role) bool) (_ context.Context, end func(error)) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	var judge sync.WaitGroup
 	judge.Go(func() {
 		for retry.Sleep(ctx, judgeEvery) == nil {
-			if f.judge().spare && !f.onTrial() {
+			if deposed(f.judge()) {
 				cancel(errDeposed)
 			}
 		}
 	})
-	defer judge.Wait()
-	defer cancel(nil)
+	return ctx, func(cause error) {
+		cancel(cause)
+		judge.Wait()
+	}
+}
+
+// reachesAlone reports whether the server answers this node, and then still not the reader.
+func (f *Follower) reachesAlone(ctx context.Context) (reaches bool) {
+	ctx, end := f.until(ctx, func(r role) bool { return !r.deputy })
+	defer end(nil)
+	_ = f.o.Feed.Follow(ctx, func(b registry.Batch) (bool, error) { // any error leaves reaches false
+		reaches = b.Trouble == nil
+		return false, errDeposed
+	})
+	return retry.Sleep(ctx, stall.Grace) == nil && reaches
+}
+
+// follow follows the feed until it is lost, or until another node does instead.
+func (f *Follower) follow(ctx context.Context) error {
+	ctx, end := f.until(ctx, func(r role) bool { return r.spare && !f.onTrial() })
+	defer end(nil)
 	err := f.o.Feed.Follow(ctx, func(b registry.Batch) (bool, error) {
 		if b.Ahead {
 			if f.role().other.Member != nil {
@@ -149,7 +182,7 @@ func (f *Follower) follow(ctx context.Context) error {
 		}
 		if f.onTrial() && f.role().spare { // it has passed, and will begin at the other node's place
 			f.o.Logger.Info("feed is back", "feed", f.o.Name)
-			cancel(errDeposed)
+			end(errDeposed)
 			return false, errDeposed
 		}
 		remember, err := f.apply(ctx, b)
@@ -194,7 +227,7 @@ func (f *Follower) judge() role {
 func (f *Follower) leaseOf(own duty.Duty, r role) duty.Lease {
 	node, d := f.o.Node, own
 	switch {
-	case own.Follows:
+	case own.Follows && (!isOverdue(&own) || r.other.Member == nil):
 	case r.other.Member != nil:
 		node, d = r.other.Node, *r.other.Duty
 	case !r.chosen && r.reader.Member != nil && r.reader.Reaches:

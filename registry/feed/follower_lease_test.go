@@ -15,6 +15,7 @@ import (
 	"github.com/edgecache/edgecache/internal/duty"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/feed"
+	"github.com/edgecache/edgecache/registry/internal/stall"
 )
 
 // readers are the followers of one feed on three nodes.
@@ -29,6 +30,8 @@ type readers struct {
 type way struct {
 	*readers
 	cut, hangs bool
+	silent     bool // a feed that has begun reports that, and a new one waits
+	applied    int  // batches
 	remembers  bool
 	said       duty.Duty
 	lease      duty.Lease
@@ -42,19 +45,22 @@ func (r *readers) with(do func()) {
 
 func (w *way) Follow(ctx context.Context, apply func(registry.Batch) (bool, error)) error {
 	defer w.with(func() { w.remembers = false })
-	for retry.Sleep(ctx, 500*time.Millisecond) == nil {
-		var cut, hangs bool
+	for begun := false; retry.Sleep(ctx, 500*time.Millisecond) == nil; {
+		var cut, hangs, silent bool
 		var b registry.Batch
-		if w.with(func() { cut, hangs, b.Trouble = w.cut, w.hangs, w.trouble }); cut {
+		if w.with(func() { cut, hangs, silent, b.Trouble = w.cut, w.hangs, w.silent, w.trouble }); cut {
 			return errors.New("refused")
-		} else if hangs {
+		} else if hangs || silent && !begun {
 			continue
+		}
+		if begun = true; silent {
+			b.Trouble = stall.ErrOverdue
 		}
 		remember, err := apply(b)
 		if err != nil {
 			return err
 		}
-		w.with(func() { w.remembers = remember })
+		w.with(func() { w.remembers, w.applied = remember, w.applied+1 })
 	}
 	return ctx.Err()
 }
@@ -136,6 +142,63 @@ func TestAReaderThatLosesTheFeedHandsOverAndTakesBack(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAMemberThatGetsAnswersStandsInForAReaderThatGetsNone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := startReaders(t)
+		first := r.reader(t)
+		r.with(func() { r.ways[first].silent = true })
+		time.Sleep(3 * time.Second)
+		r.with(func() {
+			others := 0
+			for i, w := range r.ways {
+				if i != first && w.applied > 0 {
+					others++
+				}
+				if !w.lease.Alive {
+					t.Errorf("n%d: %+v", i, w.lease)
+				}
+			}
+			if others != 1 {
+				t.Errorf("%d other members read, want 1", others)
+			}
+			r.ways[first].silent = false
+		})
+		time.Sleep(2 * time.Second)
+		if now := r.reader(t); now != first {
+			t.Errorf("n%d reads, want n%d", now, first)
+		}
+	})
+}
+
+func TestAStallOfTheServerBringsNoOtherReader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := startReaders(t)
+		first := r.reader(t)
+		r.with(func() {
+			for _, w := range r.ways {
+				w.silent = true
+			}
+		})
+		time.Sleep(8 * time.Second)
+		r.with(func() {
+			for i, w := range r.ways {
+				w.silent = i == first // its answer comes a little later
+			}
+		})
+		time.Sleep(stall.Grace * 3 / 4)
+		r.with(func() { r.ways[first].silent = false })
+		time.Sleep(5 * time.Second)
+		r.reader(t)
+		r.with(func() {
+			for i, w := range r.ways {
+				if i != first && w.applied > 0 {
+					t.Errorf("n%d has read %d batches", i, w.applied)
+				}
+			}
+		})
+	})
 }
 
 func TestEveryNodeTellsOfAFeedThatDoesNotWork(t *testing.T) {

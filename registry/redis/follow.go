@@ -13,7 +13,6 @@ import (
 	"github.com/redis/rueidis"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
-	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/internal/stall"
 )
@@ -22,8 +21,6 @@ const (
 	pulse    = time.Second     // the time between two signs of life
 	pingTime = 3 * time.Second // after which the feed says that changes may be late
 )
-
-var errStalled = fault.Mark(fault.Timeout, errors.New("the server does not answer, so changes may be late"))
 
 // Follow implements [registry.Feed]. It has each master report the keys that
 // change, over a connection of its own. Nobody knows what changed before that,
@@ -99,7 +96,7 @@ func (f *follower) next(ctx context.Context) (b registry.Batch, err error) {
 	}
 	trouble := f.missing
 	if f.stalled.Load() { // before the inbox, so that the batch that ends a stall has all its changes
-		trouble = errStalled
+		trouble = stall.ErrOverdue
 	}
 	// At the end of a connection, the client says that everything is lost. Only a
 	// server that still answers has meant that.

@@ -4,17 +4,22 @@ package stall
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/model/fault"
 )
+
+// ErrOverdue is the trouble of a feed while it waits for a server. Other members know it by its text.
+var ErrOverdue = fault.Mark(fault.Timeout, errors.New("the server does not answer, so changes may be late"))
 
 const (
 	// maxSilence outlasts a stall of 8 s.
 	maxSilence = 9 * time.Second
-	// grace is how much later than a new connection the old one may answer when a server wakes up.
-	grace = time.Second
+	// Grace is how much later than a new connection the old one may answer when a server wakes up.
+	Grace = time.Second
 )
 
 // A Ping asks for a sign of life over a connection.
@@ -56,7 +61,7 @@ func (p Ping) awaitOtherAnswer(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, maxSilence)
 	defer cancel()
 	answered := false
-	for pause := p.Timeout - grace; retry.Sleep(ctx, pause) == nil && !answered; pause = grace {
+	for pause := p.Timeout - Grace; retry.Sleep(ctx, pause) == nil && !answered; pause = Grace {
 		answered = p.Probe(ctx) == nil
 	}
 }
