@@ -33,7 +33,7 @@ func (c *call) login(r *http.Request) (any, error) {
 		case a == nil:
 			c.places.Proxy.failed.Store(time.Now().UnixNano())
 			s.AccessToken, s.TokenTTL = c.lastLogin(s.Username).Token, shortLife
-			if s.AccessToken == "" && !guarded && survivesFailedLogin(r) {
+			if s.AccessToken == "" && !guarded && !needsSession(r) {
 				return nil, refuse(http.StatusServiceUnavailable, "Nacos does not answer the login")
 			}
 		case a.Status == http.StatusOK:
@@ -54,11 +54,11 @@ func (c *call) login(r *http.Request) (any, error) {
 	return s, nil
 }
 
-// survivesFailedLogin reports whether a client reads on after an error, with the token that it has.
-// The Java client does, and no other SDK uses version 3. The Python client would not start, so
-// the others get a session without a token.
-func survivesFailedLogin(r *http.Request) bool {
-	return strings.Contains(r.URL.Path, "/v3/") || strings.Contains(r.UserAgent(), "Java")
+// needsSession reports whether a client would not start after a failed login, and so gets a session
+// without a token. The Python clients raise an error before each request until a login succeeds.
+// Those for Java and Go read on and try again.
+func needsSession(r *http.Request) bool {
+	return strings.Contains(r.URL.Path, "/v1/") && strings.Contains(r.UserAgent(), "Python")
 }
 
 func lacksLogin(a *reply) bool {

@@ -56,7 +56,10 @@ func TestNacosGetsItsPartOfThePasswordAndIsNotNeededToRead(t *testing.T) {
 	heardNo(t, nacos, "app-secret")
 	must(t, nacos.Break(nacostest.Refuse))
 	open.logsIn("pass:word", "503")
-	for agent, want := range map[string]int{"Java/17.0.2": 503, "Python/3.12 aiohttp/3.9": 200} {
+	for agent, want := range map[string]int{
+		"Java/17.0.2": 503, "Go-http-client/1.1": 503, "curl/8.5.0": 503, "python-requests/2.32": 503, "": 503,
+		"Python/3.12 aiohttp/3.9": 200, "Nacos-Python-Client:v1.0.0": 200,
+	} {
 		if status, body := open.send("POST", "/nacos/v1/auth/users/login?username=writer", "password=x", "User-Agent: "+agent); status != want {
 			t.Errorf("%s: %d %s, want %d", agent, status, body, want)
 		}
