@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	httpd "github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/base/suggest"
 	"github.com/edgecache/edgecache/strictyaml"
 )
 
@@ -45,6 +46,22 @@ func (c *Config) nameWarnings() (warnings []string) {
 			if !strings.ContainsAny(glob, "*?") && !slices.Contains(names, glob) {
 				unknown("filters", i, glob)
 			}
+		}
+	}
+	return warnings
+}
+
+// warmWarnings name each warm whose only name is a mode cut short, or in capitals. Other similar
+// words, such as auth, are likely names of services.
+func (c *Config) warmWarnings() (warnings []string) {
+	for i := range c.Registries {
+		r := &c.Registries[i]
+		if len(r.Warm) != 1 || r.warmMode() != "" {
+			continue
+		}
+		word := strings.ToLower(r.Warm[0])
+		if mode := suggest.Nearest(word, warmModes); mode != "" && strings.HasPrefix(mode, word) {
+			warnings = append(warnings, fmt.Sprintf("registries[%d].warm: %q is taken as a name; did you mean warm: %s?", i, r.Warm[0], mode))
 		}
 	}
 	return warnings

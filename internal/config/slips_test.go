@@ -45,6 +45,11 @@ func TestALikelySlipIsAWarning(t *testing.T) {
 		{consul + filter + "services: ['web[0-9]']}]", "filters[0].services[0]: "},
 		{entry(`services: ['com.example.*', '*.*', 'db-?', 'a[0]', 'App\data\*', 'user:{1}|*']`), ""},
 
+		{entry("warm: al"), `registries[0].warm: "al" is taken as a name; did you mean warm: all?`},
+		{entry("warm: Watch"), "did you mean warm: watched?"},
+		{entry("warm: [auth]"), ""},
+		{entry("warm: [al, web]"), ""},
+
 		{entry("address: 'http://127.0.0.1:1', tls: {server_name: a}"), "registries[0].tls has no effect: "},
 		{entry("address: ['http://127.0.0.1:1', 'https://127.0.0.1:2'], tls: {server_name: a}"), ""},
 		{"registries: [{name: a, type: redis, address: '127.0.0.1:1', tls: {server_name: a}}]", ""},

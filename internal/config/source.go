@@ -97,6 +97,7 @@ func (s Source) Parse(text []byte) (*Config, []string, error) {
 	warnings = append(warnings, cfg.idleWarnings()...)
 	warnings = append(warnings, cfg.nameWarnings()...)
 	warnings = append(warnings, cfg.globWarnings()...)
+	warnings = append(warnings, cfg.warmWarnings()...)
 	if w := cfg.DNS.Warning(); w != "" {
 		warnings = append(warnings, w)
 	}
