@@ -26,6 +26,7 @@ import (
 // here, and its body can be read.
 type exchange struct {
 	answer *http.Response
+	shared []byte       // the body, if it is that of a shared page; nobody may change it
 	room   int64        // how many bytes of the body the guest's memory has room for
 	read   atomic.Int64 // how many bytes of the body were read, in a watch since the last commit
 	fd     int32        // the descriptor of the body; 0: none

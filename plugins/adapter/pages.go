@@ -21,10 +21,6 @@ import (
 const (
 	maxPagesKept = 4096
 	maxPageBytes = 64 << 20 // of all pages of a generation
-
-	// workPerTurn is how much of a guest's work on shared pages counts as one call. A guest
-	// parses the whole list for each name, so unpaced lookups would take quadratic time.
-	workPerTurn = 100 * time.Millisecond
 )
 
 // pages has the responses that the lookups of one generation share.
@@ -32,10 +28,9 @@ type pages struct {
 	bulkRequests
 	throttle throttle
 
-	mu     sync.Mutex // protects the fields below, and those of the slots
-	slots  map[digest]*slot
-	bytes  int
-	worked time.Duration // since a lookup last counted as a call
+	mu    sync.Mutex // protects the fields below, and those of the slots
+	slots map[digest]*slot
+	bytes int
 }
 
 // A slot has the newest response to one request.
@@ -118,18 +113,6 @@ func (p *pages) drop() {
 	p.slots, p.bytes = nil, 0
 }
 
-// spares reports whether a lookup that has only worked on shared pages counts as no call.
-func (p *pages) spares(work time.Duration) bool {
-	p.throttle.charge(work)
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.worked += work; p.worked < workPerTurn {
-		return true
-	}
-	p.worked = 0
-	return false
-}
-
 func mayKeep(answer *http.Response) bool {
 	directives := strings.ToLower(strings.Join(answer.Header.Values("Cache-Control"), ","))
 	return answer.StatusCode < http.StatusBadRequest && !strings.Contains(directives, "no-store")
@@ -188,7 +171,7 @@ func (rd *reading) share(ctx context.Context, s *slot, q *pageRequest, limit int
 		rd.shared++
 		q.whole.Store(true)
 		answer := &http.Response{StatusCode: p.status, Header: p.header, Body: io.NopCloser(bytes.NewReader(p.body))}
-		return &exchange{answer: answer, cancel: func() {}}, p.sent, nil
+		return &exchange{answer: answer, shared: p.body, cancel: func() {}}, p.sent, nil
 	}
 	return own, sent, nil
 }

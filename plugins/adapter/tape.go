@@ -6,6 +6,7 @@ import (
 	"io"
 	"math"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -40,6 +41,7 @@ type tape struct {
 type track struct {
 	request *http.Request // nil: it is a socket
 	body    []byte        // of the request
+	shared  []byte        // as in exchange
 	socket  string
 	outcome string // as the key `error` has it
 	status  int
@@ -109,7 +111,7 @@ func (t *tape) sent(head string, body []byte, r *http.Request, e *exchange, err 
 	}
 	k := &track{request: r, body: body, headers: map[string]string{}}
 	if e != nil {
-		k.status = e.answer.StatusCode
+		k.status, k.shared = e.answer.StatusCode, e.shared
 	}
 	t.add(e, k, err)
 }
@@ -145,6 +147,10 @@ func (t *tape) passed(key any, wrote bool, b []byte, end error) {
 	s := &k.steps[len(k.steps)-1]
 	if k.last, k.end = now, end; wrote {
 		s.request = append(s.request, b...)
+		return
+	}
+	if k.shared != nil { // each lookup reads the same list, so copies would be most of the node's garbage
+		s.answer = slices.Clip(k.shared[:len(s.answer)+len(b)])
 		return
 	}
 	if s.answer = append(s.answer, b...); k.timed {

@@ -3,9 +3,12 @@ package adapter
 import (
 	"errors"
 	"log/slog"
+	"net/http"
+	"net/http/httptest"
 	"testing"
 
 	"github.com/edgecache/edgecache/plugins/guest"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // A mended guest may read what the one that failed has left unread.
@@ -28,6 +31,28 @@ func TestTheTapeOfAFailureHasTheRestOfABody(t *testing.T) {
 	taped := &Fixture{}
 	if failed.tape.fill(taped); len(taped.Exchanges) != 1 || taped.Exchanges[0].Answer != "unread" {
 		t.Errorf("%+v", taped.Exchanges)
+	}
+}
+
+func TestTheTapeCopiesNoSharedPage(t *testing.T) {
+	r, list := httptest.NewRequest(http.MethodGet, "http://h/all", nil), []byte("all names")
+	rd := &reading{pages: &pages{}, name: "web"}
+	s, ctx := rd.slot(digest{}), t.Context()
+	ctx, _ = registry.MeterAge(ctx)
+	s.Begin(ctx, "")(&page{status: http.StatusOK, body: list}, registry.Evidence{}, nil)
+	e, _, err := rd.share(ctx, s, &pageRequest{}, mostTaped, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	i := &instance{tape: newTape(mostTaped)}
+	i.tape.sent("", nil, r, e, nil)
+	for range 2 {
+		if _, err := i.receive(e, make([]byte, 4)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if taped := i.tape.tracks[0].steps[0].answer; string(taped) != "all name" || &taped[0] != &list[0] {
+		t.Errorf("the tape has %q, or a copy", taped)
 	}
 }
 

@@ -7,6 +7,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/edgecache/edgecache/plugins/guest"
+	"github.com/edgecache/edgecache/registry"
 )
 
 func TestParsingAListForEachNameGetsAQuarterOfACore(t *testing.T) {
@@ -18,7 +21,11 @@ func TestParsingAListForEachNameGetsAQuarterOfACore(t *testing.T) {
 			began := time.Now()
 			for range seconds {
 				time.Sleep(a.Throttle() + time.Second)
-				g.pages.spares(time.Second)
+				ctx, spared := registry.Sparing(t.Context())
+				c := &call{ctx: ctx, requests: 1, reading: &reading{pages: &g.pages, shared: 1}}
+				if c.noteLookup(guest.CodeOK, time.Second); !spared() {
+					t.Fatal("work on a shared page counts as a call of the registry")
+				}
 			}
 			return time.Since(began)
 		}
