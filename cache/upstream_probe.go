@@ -93,6 +93,13 @@ func (p *prober) unansweredSince(at, now time.Duration) bool {
 	return p.doubted >= at && p.overdueLocked(now)
 }
 
+// waitsSince reports whether a probe is under way, and none has been answered since a cache time.
+func (p *prober) waitsSince(at time.Duration) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.busy && p.doubted != 0 && p.doubted <= at
+}
+
 // decisiveLocked reports whether failed calls leave it open for too long whether
 // the registry is down, or whether it is back. Checks that fail settle that anyway.
 func (p *prober) decisiveLocked(s *breaker.Status, r Recheck, overdue bool, now time.Duration) bool {

@@ -99,6 +99,12 @@ func (ws *watches) stalled(u *upstream) bool {
 	return !u.stall.noted.Load() && hangsForPeer(ws.peers.table().Registry(u.Name)) || u.stall.holds.Load()
 }
 
+// mayStandIn reports whether this node may watch a name in its owner's place. The owner's watch
+// may report a stall before any member's check is overdue, so a check that still waits counts too.
+func (u *upstream) mayStandIn(now time.Duration) bool {
+	return u.reaches() && !u.prober.waitsSince(now-silentAfter)
+}
+
 // judgeWatches handles the watches that have been silent since the registry began to hang, and
 // reports whether they are still in doubt. Only a late answer shows that connections have
 // lasted. Without one, a watch may wait on a dead connection, and has to begin anew.

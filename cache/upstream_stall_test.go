@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
@@ -82,6 +83,58 @@ func TestAStallEndsNoWatchAndFetchesNoNameAgain(t *testing.T) {
 		use()
 		if log := c.log.String(); !strings.Contains(log, "registry lost") || !strings.Contains(log, "reached again") {
 			t.Errorf("a long silence is not logged:\n%s", log)
+		}
+	})
+}
+
+// A stallReporter has watches that report a stall themselves, as those of Nacos do.
+type stallReporter struct {
+	watchCounter
+	emits sync.Map // by the context of each watch
+}
+
+func (s *stallReporter) Watch(ctx context.Context, from registry.Revision, names []string, emit func(registry.Event)) error {
+	var mu sync.Mutex // protects the calls of emit
+	inTurn := func(e registry.Event) {
+		mu.Lock()
+		defer mu.Unlock()
+		emit(e)
+	}
+	s.emits.Store(ctx, inTurn)
+	defer s.emits.Delete(ctx)
+	return s.watchCounter.Watch(ctx, from, names, inTurn)
+}
+
+func (s *stallReporter) report(e registry.Event) {
+	for _, emit := range s.emits.Range {
+		emit.(func(registry.Event))(e)
+	}
+}
+
+func TestNoMemberStandsInForAWatchThatReportsAStall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var begun atomic.Int64
+		reporting := func(r *cache.Registry) {
+			r.Source = &stallReporter{watchCounter: watchCounter{Fake: r.Source.(*registrytest.Fake), begun: &begun}}
+		}
+		c := newCrew(t, false, reporting, reporting, reporting)
+		for _, m := range c.mates {
+			m.answers(asked)
+		}
+		time.Sleep(10 * time.Second)
+		watches := begun.Load()
+		for round := range 6 {
+			for _, m := range c.mates {
+				s, release := m.reg.Source.(*stallReporter), m.fake.Hold()
+				time.AfterFunc(3500*time.Millisecond, func() {
+					s.report(registry.Event{Kind: registry.EventUnreadable, Err: &registry.UpstreamError{Timeout: true, Err: context.DeadlineExceeded}})
+				})
+				time.AfterFunc(8*time.Second, func() { release(); s.report(registry.Event{Kind: registry.EventAlive}) })
+			}
+			time.Sleep(20*time.Second + time.Duration(round)*500*time.Millisecond) // so that the stalls meet the checks in each phase
+		}
+		if n := begun.Load() - watches; n != 0 {
+			t.Errorf("%d new watches", n)
 		}
 	})
 }

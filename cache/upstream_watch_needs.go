@@ -322,7 +322,7 @@ func (ws *watches) settleLocked(u *upstream, g *duty.Group, name string, now tim
 			trouble = why
 		}
 		final = theirs == watchWorks
-		watchHere = !final && now-n.waiting >= promiseWithin && u.reaches()
+		watchHere = !final && now-n.waiting >= promiseWithin && u.mayStandIn(now)
 		// A failing watch of all names goes on, to show when this node can own
 		// them again.
 		if final && w != nil {

@@ -17,6 +17,8 @@ type aim struct {
 
 func idleCalls(s score) float64 { return float64(s.idle.calls) }
 
+func stallFactor(s score) float64 { return float64(s.stalled.calls) / idleCalls(s) }
+
 var aims = []aim{
 	{"calls in an idle minute", "httpjson, 1000 names", 110, idleCalls},
 	{"calls in an idle minute", "httpjson, 10000 names", 110, idleCalls},
@@ -25,7 +27,8 @@ var aims = []aim{
 	{"calls in an idle minute", "plugin that only lists, 1000 names", 110, idleCalls},
 	{"commands in an idle minute", "Redis, 1000 names", 2000, idleCalls},
 	{"KiB for a change of an unused service", "Consul, 1000 names", 24, func(s score) float64 { return float64(s.change.bytes) / kib }},
-	{"calls with a stall, as a multiple of those without", "Consul, 300 names, 3 members, a stall", 1.2, func(s score) float64 { return float64(s.stalled.calls) / idleCalls(s) }},
+	{"calls with a stall, as a multiple of those without", "Consul, 300 names, 3 members, a stall", 1.2, stallFactor},
+	{"calls with a stall, as a multiple of those without", "Nacos, 300 names, 3 members, a stall", 1.2, stallFactor},
 	{"names unanswered in an outage, after one sweep", "httpjson, 10000 names, warm_rate 100", 0, func(s score) float64 {
 		return float64(s.dead.reads - min(s.dead.answered, s.restarted.answered))
 	}},

@@ -42,6 +42,7 @@ func registryRows() (rows []row) {
 	// The longest rows come first.
 	all := []deployment{
 		{registryType: consul, names: 300, members: 3, stalls: true},
+		{registryType: nacos, names: 300, members: 3, stalls: true},
 		{registryType: httpjson, names: 1000, members: 3},
 		{registryType: httpjson, names: 300},
 		{registryType: plugin, names: 1000},
