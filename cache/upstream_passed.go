@@ -15,11 +15,9 @@ import (
 )
 
 const (
-	// passedFailures is how many requests in a row must fail for a fault. It is an
-	// outage if they were for as many paths, or if no connection could be made.
-	passedFailures = 3
-	// passedLasts is how long that is shown, because no further client may ask.
-	passedLasts = 2 * time.Minute
+	// passedFailures in a row are an outage if they were for as many paths, or if no connection could be made.
+	passedFailures = fault.PassedFailures
+	passedLasts    = fault.PassedLasts
 )
 
 // passedCalls are the requests that a mirror or a proxy has sent past the cache. Clients

@@ -1,8 +1,10 @@
 package dns
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
+	"fmt"
 	"sync"
 
 	"github.com/edgecache/edgecache/internal/netio/outbound"
@@ -21,6 +23,8 @@ type forwarder struct {
 	servers []string
 	list    *outbound.Servers
 	places  chan struct{} // has an element for each query over UDP that waits
+
+	unanswered unanswered
 
 	mu      sync.Mutex // protects flights
 	flights map[flightKey]*flight
@@ -148,14 +152,20 @@ func (f *forwarder) share(network string, query []byte, end, limit int) []byte {
 func (f *forwarder) ask(e *exchange) (last []byte) {
 	ctx, cancel := context.WithTimeout(f.s.ctx, f.s.o.Timeout)
 	defer cancel()
+	var failure error
 	f.list.Try(ctx, func(share context.Context, at int) bool {
 		reply, err := e.with(share, f.servers[at])
 		if err != nil {
+			failure = fmt.Errorf("%s: %w", f.servers[at], cmp.Or(share.Err(), err)) // a timeout closes the socket
 			return false
 		}
 		last = reply
 		code := reply[3] & 15
 		return code != codeFailure && code != codeRefused
 	})
+	if last != nil {
+		failure = nil
+	}
+	f.unanswered.note(failure)
 	return last
 }

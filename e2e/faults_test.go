@@ -39,6 +39,7 @@ var faultRows = map[faults.Kind]struct {
 	faults.FeedDown:         {summary: "feed down", alert: "FeedDown", series: "edgecache_feed_down 1"},
 	faults.FeedRefuses:      {summary: "feed degraded", alert: "CredentialRefused"},
 	faults.FeedDegraded:     {summary: "feed degraded", alert: "Fault"},
+	faults.ForwarderDown:    {summary: "dns degraded", alert: "Fault"},
 	faults.FilterFailing:    {summary: "filter degraded", alert: "PluginFailing", series: "edgecache_plugins_breaker_open 1"},
 	faults.PluginLagging:    {summary: "plugin degraded", alert: "Fault"},
 	faults.StoreDown:        {summary: "store down", alert: "DiskFailing", series: `edgecache_store_state{state="ok"} 0`},

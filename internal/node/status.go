@@ -66,6 +66,9 @@ func (n *Node) ready() (ready bool, faults []fault.Fault) {
 	}
 	ready = ready && len(n.rollouts.Lags()) == 0
 	faults = slices.Concat(faults, n.feeds.faults(), n.mirrorFaults(), n.plugins.Faults(), n.rollouts.Faults())
+	if n.dns != nil {
+		faults = append(faults, n.dns.Faults()...)
+	}
 	if n.verifier != nil {
 		if why := n.verifier.Fault(); why != "" {
 			faults = append(faults, fault.New(fault.OIDCFailing, "", "oidc: %s", why))

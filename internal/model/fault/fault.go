@@ -42,6 +42,8 @@ const (
 	FeedRefuses  Kind = "feed_refuses"
 	FeedDegraded Kind = "feed_degraded"
 
+	ForwarderDown Kind = "forwarder_down"
+
 	FilterFailing Kind = "filter_failing"
 	PluginLagging Kind = "plugin_lagging"
 
@@ -85,6 +87,7 @@ var summaries = map[Kind]string{
 	FeedDown:         "feed down",
 	FeedRefuses:      "feed degraded",
 	FeedDegraded:     "feed degraded",
+	ForwarderDown:    "dns degraded",
 	FilterFailing:    "filter degraded",
 	PluginLagging:    "plugin degraded",
 	StoreDown:        "store down",

@@ -6,6 +6,14 @@ import (
 	"time"
 )
 
+// These hold for the requests that a node passes on for its clients.
+const (
+	// PassedFailures is how many of them must fail in a row for a fault.
+	PassedFailures = 3
+	// PassedLasts is how long that is shown, because no further client may ask.
+	PassedLasts = 2 * time.Minute
+)
+
 // A Source has what a node has observed of a registry, or of a mirror's origin.
 type Source struct {
 	Name     string
