@@ -76,6 +76,13 @@ func New(o Options, m *feed.Mapper) (*Feed, error) {
 
 // Follow implements [registry.Feed].
 func (f *Feed) Follow(ctx context.Context, apply func(registry.Batch) (bool, error)) error {
+	return withCause(f.follow(ctx, func(b registry.Batch) (bool, error) {
+		b.Trouble = withCause(b.Trouble)
+		return apply(b)
+	}))
+}
+
+func (f *Feed) follow(ctx context.Context, apply func(registry.Batch) (bool, error)) error {
 	if f.tooLarge != nil { // another session would only seem to be back
 		return f.tooLarge
 	}

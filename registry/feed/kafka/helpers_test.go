@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/edgecache/edgecache/internal/model/fault"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/feed"
 	"github.com/edgecache/edgecache/registry/feed/kafka"
@@ -86,6 +88,7 @@ type reader struct {
 	skipped int
 	flaw    string
 	trouble string
+	cause   fault.Cause // of the last trouble, by its type alone
 	alive   int
 	refuse  error // what apply returns
 	forget  bool  // apply returns that the place must not be remembered
@@ -156,7 +159,7 @@ func (r *reader) apply(b registry.Batch) (remember bool, err error) {
 	}
 	r.skipped += b.Skipped
 	if r.trouble = ""; b.Trouble != nil {
-		r.trouble = b.Trouble.Error()
+		r.trouble, r.cause = b.Trouble.Error(), fault.CauseOf(testkit.Wordless(b.Trouble))
 	}
 	if b.Flaw != nil {
 		r.flaw = b.Flaw.Error()

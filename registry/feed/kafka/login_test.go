@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/feed/kafka"
@@ -78,9 +79,22 @@ func TestOneOfSeveralTopicsIsForbidden(t *testing.T) {
 	t.Cleanup(func() { b.Kill() })
 	r := begin(t, b, kafka.Options{Topic: registry.Strings{"users", "salaries"}, Group: "edgecache-kafka", SASL: "plain", Username: "reader", Password: "pass"})
 	const want = "topic salaries: the user needs the rights to describe and read the topic"
-	r.await(t, want, func(r *reader) bool { return strings.HasPrefix(r.trouble, want) })
+	r.await(t, want, func(r *reader) bool { return strings.HasPrefix(r.trouble, want) && r.cause == fault.Credential })
 	denied := follow(t, b, kafka.Options{Topic: registry.Strings{"users"}, Group: "other", SASL: "plain", Username: "reader", Password: "pass"})
 	if err := denied.ended(t); err == nil || !strings.Contains(err.Error(), "group other: the user needs the right to read the group") {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestARefusedLoginHasItsCauseWhateverTheBrokerSays(t *testing.T) {
+	t.Parallel()
+	b, err := kafkatest.InMemory(t.TempDir(), kfake.SeedTopics(1, "users"), kfake.EnableSASL(), kfake.Superuser("PLAIN", "reader", "pass"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { b.Kill() })
+	err = follow(t, b, kafka.Options{Topic: registry.Strings{"users"}, SASL: "oauthbearer", Token: "made-up"}).ended(t)
+	if cause := fault.CauseOf(testkit.Wordless(err)); cause != fault.Credential {
+		t.Errorf("%v has the cause %q", err, cause)
 	}
 }

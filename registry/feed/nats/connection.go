@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/registry/fetch"
 	"github.com/edgecache/edgecache/textfile"
 )
@@ -26,7 +28,7 @@ type connection struct {
 	*nats.Conn
 	ctx    context.Context // ends with the connection, and says why
 	cancel context.CancelCauseFunc
-	denied atomic.Pointer[string] // what the server last refused; it does not answer such requests
+	denied atomic.Pointer[error] // what the server last refused; it does not answer such requests
 }
 
 // connect connects to the first server that answers.
@@ -39,8 +41,7 @@ func (o *Options) connect(ctx context.Context) (*connection, error) {
 		nats.NoReconnect(), nats.DontRandomize(), nats.PingInterval(pingEvery),
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
 			if errors.Is(err, nats.ErrPermissionViolation) {
-				text := err.Error()
-				c.denied.Store(&text)
+				c.denied.Store(&err)
 			}
 		}),
 		nats.ClosedHandler(func(nc *nats.Conn) {
@@ -115,12 +116,23 @@ func (c *connection) close() {
 // was no answer.
 func (c *connection) explain(what string, err error) error {
 	if denied := c.denied.Load(); denied != nil {
-		return fmt.Errorf("%s: %s", what, *denied)
+		return fmt.Errorf("%s: %w", what, *denied)
 	}
 	if c.ctx.Err() != nil {
 		err = context.Cause(c.ctx)
 	}
 	return fmt.Errorf("%s: %w", what, err)
+}
+
+// refusals are the errors with which a server refuses a login, or a right.
+var refusals = []error{nats.ErrAuthorization, nats.ErrAuthExpired, nats.ErrAuthRevoked, nats.ErrAccountAuthExpired, nats.ErrPermissionViolation}
+
+// withCause marks an error with the cause that only this package can read from it.
+func withCause(err error) error {
+	if slices.ContainsFunc(refusals, func(refusal error) bool { return errors.Is(err, refusal) }) {
+		return fault.Mark(fault.Credential, err)
+	}
+	return err
 }
 
 // A dialer makes connections until its context ends, and keeps the reason why the

@@ -10,6 +10,9 @@ import (
 	client "github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
+	"github.com/edgecache/edgecache/internal/model/fault"
+	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/feed/nats"
 	"github.com/edgecache/edgecache/registry/feed/nats/natstest"
 )
@@ -82,6 +85,13 @@ func TestLogins(t *testing.T) {
 				return
 			}
 			l.says(c.want)
+			f, err := nats.New(o)
+			if err == nil {
+				err = f.Follow(t.Context(), func(registry.Batch) (bool, error) { return true, nil })
+			}
+			if cause := fault.CauseOf(testkit.Wordless(err)); cause != fault.Credential {
+				t.Errorf("%v has the cause %q", err, cause)
+			}
 		})
 	}
 }

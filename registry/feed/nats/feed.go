@@ -37,6 +37,10 @@ func New(o Options) (*Feed, error) {
 
 // Follow implements [registry.Feed].
 func (f *Feed) Follow(ctx context.Context, apply func(registry.Batch) (remember bool, err error)) error {
+	return withCause(f.follow(ctx, apply))
+}
+
+func (f *Feed) follow(ctx context.Context, apply func(registry.Batch) (remember bool, err error)) error {
 	defer func() {
 		if ctx.Err() != nil { // another node may lead from now on
 			f.at = place{}
