@@ -3258,6 +3258,7 @@ components:
               version: {type: string}
               synced: {type: boolean}
               problems: {$ref: "#/components/schemas/Strings"}
+              faults: {$ref: "#/components/schemas/Faults"}
               connected_ms: {type: integer, minimum: 0}
               round_trip_ms: {type: number, minimum: 0, description: To its parent.}
               delay_ms: {type: number, minimum: 0, description: Of invalidations.}

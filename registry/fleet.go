@@ -136,6 +136,7 @@ type LeafStatus struct {
 	Version     string       `json:"version"`
 	Synced      bool         `json:"synced"`
 	Problems    []string     `json:"problems,omitempty"`
+	Faults      []Fault      `json:"faults,omitempty"` // Problems as values; nil: the leaf or a node above it runs an older release
 	ConnectedMS int64        `json:"connected_ms"`
 	RoundTripMS float64      `json:"round_trip_ms"`
 	DelayMS     float64      `json:"delay_ms"`        // of invalidations

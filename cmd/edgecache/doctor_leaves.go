@@ -91,7 +91,7 @@ func (p sharedProblem) who() string {
 func problemsOfLeaves(leaves []registry.LeafStatus) (groups []sharedProblem) {
 	at := map[string]int{}
 	for _, l := range leaves {
-		for _, problem := range fault.Parse(l.Problems, true) {
+		for _, problem := range fault.OfLeaf(&l) {
 			if problem.Kind == fault.RegistryDown {
 				continue
 			}

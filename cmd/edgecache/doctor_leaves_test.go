@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/doctor"
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -40,5 +41,14 @@ func TestDoctorFailsIfAllLeavesAreRefusedAndIsNotSureWithDoubts(t *testing.T) {
 	}
 	if got := verdict(0, 2); got != "2 things to think about" {
 		t.Error(got)
+	}
+}
+
+func TestDoctorTakesKindAndRemedyFromALeafThatSendsThem(t *testing.T) {
+	faults := []registry.Fault{{Kind: fault.RegistryDown, Text: "one"}, {Kind: fault.CertificateEnds, Text: "two", Remedy: "renew it"}}
+	n := &doctor.Notes{}
+	noteLeaves(n, &registry.Fleet{Leaves: []registry.LeafStatus{{Name: "a", Problems: fault.Texts(faults), Faults: faults}}}, "")
+	if findings := n.Report().Findings; len(findings) != 1 || !findings[0].Wrong || findings[0].Mend != "renew it" {
+		t.Errorf("%+v", findings)
 	}
 }

@@ -63,7 +63,8 @@ func (n *Node) leafReport() link.Report {
 	_, faults := n.ready()
 	isKnown := func(f fault.Fault) bool { return slices.Contains(fault.RegistryKinds, f.Kind) } // to the members; a report may be cut short
 	slices.SortStableFunc(faults, func(a, b fault.Fault) int { return cmp.Compare(truth(isKnown(a)), truth(isKnown(b))) })
-	return link.Report{Synced: n.synced(), Problems: fault.Texts(faults), DelayMS: n.parentStatus().DelayMS, Plugins: n.rollouts.LeafPlugins()}
+	return link.Report{Synced: n.synced(), Problems: fault.Texts(faults), Faults: faults,
+		DelayMS: n.parentStatus().DelayMS, Plugins: n.rollouts.LeafPlugins()}
 }
 
 // leafReady reports whether a leaf wants lookups, as far as its parent goes. One that has

@@ -13,6 +13,7 @@ import (
 const (
 	mostProblems = 6
 	problemBytes = 1500    // of one leaf
+	remedyBytes  = 750     // likewise
 	pageProblems = 200_000 // bytes, after which a page ends
 	mostVersions = 16
 	mostMissing  = 16
@@ -29,6 +30,15 @@ type Report struct {
 	Stops    bool     `json:"stops,omitempty"` // it is the last one, and the leaf will not be missed
 
 	Plugins []registry.LeafPlugin `json:"plugins,omitempty"`
+	Faults  []registry.Fault      `json:"faults,omitempty"` // Problems as values, which older nodes neither send nor read
+}
+
+// clean cuts a report down to what every parent hears. If it is still too long, the texts stand for the faults.
+func (r *Report) clean() {
+	r.Problems, r.Plugins, r.Faults = cleanProblems(r.Problems), cleanPlugins(r.Plugins), cleanFaults(r.Faults)
+	if r.Faults != nil && len(withJSON(nil, r)) > maxReport {
+		r.Faults = nil
+	}
 }
 
 func cleanProblems(said []string) (problems []string) {
@@ -39,6 +49,22 @@ func cleanProblems(said []string) (problems []string) {
 		}
 	}
 	return problems
+}
+
+// cleanFaults keeps the faults whose texts [cleanProblems] keeps. It drops a remedy rather than cut it short.
+func cleanFaults(said []registry.Fault) (faults []registry.Fault) {
+	texts, remedies := problemBytes, remedyBytes
+	for _, f := range said[:min(len(said), mostProblems)] {
+		if len(f.Remedy) > remedies {
+			f.Remedy = ""
+		}
+		f.Kind, f.Cause = registry.FaultKind(plain(string(f.Kind), maxName)), registry.FaultCause(plain(string(f.Cause), maxName))
+		f.Subject, f.Text, f.Remedy = plain(f.Subject, maxName), plain(f.Text, texts), plain(f.Remedy, remedies)
+		if f.Text != "" {
+			faults, texts, remedies = append(faults, f), texts-len(f.Text), remedies-len(f.Remedy)
+		}
+	}
+	return faults
 }
 
 func within[T int | int64 | float64](v, most T) T { return min(max(v, 0), most) }
@@ -122,7 +148,7 @@ func (p *page) merge(q *registry.FleetQuery, from *page, deeper int) *registry.F
 			*text = plain(*text, maxName)
 		}
 		l.ID = l.ID[:min(len(l.ID), 10)]
-		l.Depth, l.Problems = within(l.Depth, MaxDepth)+deeper, cleanProblems(l.Problems)
+		l.Depth, l.Problems, l.Faults = within(l.Depth, MaxDepth)+deeper, cleanProblems(l.Problems), cleanFaults(l.Faults)
 		l.ConnectedMS, l.RoundTripMS, l.DelayMS = within(l.ConnectedMS, mostMS), within(l.RoundTripMS, mostMS), within(l.DelayMS, mostMS)
 		if l.Below != nil {
 			l.Below = cleanTotals(*l.Below)
@@ -144,6 +170,9 @@ func (p *page) trim(q *registry.FleetQuery) {
 	n := 0
 	for bytes := 0; n < min(len(p.Leaves), q.Limit) && bytes < pageProblems; n++ {
 		bytes += len(strings.Join(p.Leaves[n].Problems, ""))
+		if faults := p.Leaves[n].Faults; faults != nil {
+			bytes += len(withJSON(nil, faults))
+		}
 	}
 	p.Leaves, p.More = p.Leaves[:n], p.More || n < len(p.Leaves)
 }

@@ -37,8 +37,28 @@ func TestTheLongestPageFitsIntoAFrame(t *testing.T) {
 func TestTheLongestReportIsHeard(t *testing.T) {
 	long := strings.Repeat(`"`, 2000)
 	plugins := slices.Repeat([]registry.LeafPlugin{{Plugin: long, Runs: long, From: long, Sequence: 1 << 63, State: long, Error: long}}, 2*mostPlugins)
-	if size := len(withJSON(nil, Report{Problems: cleanProblems([]string{long}), Plugins: cleanPlugins(plugins)})); size > maxReport {
+	r := Report{Problems: []string{long}, Plugins: plugins, Faults: longestFaults()}
+	r.clean()
+	if size := len(withJSON(nil, r)); size > maxReport {
 		t.Errorf("%d bytes", size)
+	}
+}
+
+func longestFaults() []registry.Fault {
+	long := strings.Repeat(`"`, 2000)
+	f := registry.Fault{Kind: registry.FaultKind(long), Subject: long, Cause: registry.FaultCause(long),
+		Text: long[:problemBytes/mostProblems], Remedy: long[:remedyBytes/mostProblems]}
+	return slices.Repeat([]registry.Fault{f}, 2*mostProblems)
+}
+
+func TestAPageEndsBeforeItsFaultsOutgrowAFrame(t *testing.T) {
+	from := page{Leaves: slices.Repeat([]registry.LeafStatus{{Faults: longestFaults()}}, registry.MostFleetRows)}
+	var p page
+	q := &registry.FleetQuery{Limit: registry.MostFleetRows}
+	p.merge(q, &from, 1)
+	p.trim(q)
+	if size := len(withJSON(nil, p)); size > 2*pageProblems || !p.More {
+		t.Errorf("%d leaves in %d bytes", len(p.Leaves), size)
 	}
 }
 

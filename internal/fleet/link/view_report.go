@@ -4,9 +4,10 @@ import "slices"
 
 func (u *uplink) ownReport() Report {
 	r := u.leaf.setup.Report()
-	r.Problems, r.IsParent = cleanProblems(r.Problems), u.leaf.below.Load() != nil
-	if r.Plugins = cleanPlugins(r.Plugins); u.conn.Peer().Legacy() { // it would drop so long a report
-		r.Plugins = nil
+	r.IsParent = u.leaf.below.Load() != nil
+	r.clean()
+	if u.conn.Peer().Legacy() { // it would drop so long a report
+		r.Plugins, r.Faults = nil, nil
 	}
 	return r
 }

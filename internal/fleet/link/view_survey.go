@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/fleet/callkind"
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/internal/plugin/rollout"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -46,8 +47,8 @@ func (r *round) arrived() {
 func (s *session) hear(text []byte) {
 	var r Report
 	if len(text) <= maxReport && json.Unmarshal(text, &r) == nil {
-		r.Problems, r.DelayMS = cleanProblems(r.Problems), within(r.DelayMS, mostMS)
-		r.Plugins = cleanPlugins(r.Plugins)
+		r.clean()
+		r.DelayMS = within(r.DelayMS, mostMS)
 		if !s.said.Load().Stops { // an answer may follow the farewell
 			s.said.Store(&r)
 		}
@@ -219,11 +220,15 @@ func (s *session) row(parent string, below *registry.FleetTotals) registry.LeafS
 	said := s.said.Load()
 	l := registry.LeafStatus{
 		ID: s.id, Name: s.peer.Name, Parent: parent, Depth: 1, Address: s.peer.Address, Token: plain(s.pass.Token, maxName),
-		Zone: s.zone, Version: s.peer.Version, Synced: said.Synced, Problems: said.Problems, DelayMS: said.DelayMS,
+		Zone: s.zone, Version: s.peer.Version, Synced: said.Synced, Problems: said.Problems, Faults: said.Faults, DelayMS: said.DelayMS,
 		ConnectedMS: time.Since(s.since).Milliseconds(), RoundTripMS: milliseconds(time.Duration(s.roundTrip.Load())),
 	}
 	if s.isSilent() {
-		l.Problems = cleanProblems(append([]string{"it does not answer; this is what it said last"}, l.Problems...))
+		silent := fault.New(fault.Other, "", "it does not answer; this is what it said last")
+		if len(l.Faults) == len(l.Problems) { // an older leaf sends only texts
+			l.Faults = cleanFaults(append([]registry.Fault{silent}, l.Faults...))
+		}
+		l.Problems = cleanProblems(append([]string{silent.Text}, l.Problems...))
 	}
 	if below != nil && below.Leaves > 0 {
 		l.Below = below

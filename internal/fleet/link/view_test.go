@@ -24,7 +24,8 @@ func TestTheViewHasEachLeafOnceAndTheWorstFirst(t *testing.T) {
 	runs := says(link.Report{Synced: true, Plugins: []registry.LeafPlugin{{Plugin: "p", Runs: "v\n", From: "deploy", Sequence: 2, State: registry.LeafFollows}}})
 	openLeaf(t, "a", dialing(near.Addr()), runs)
 	openLeaf(t, "b\x1b", dialing(atSite.Addr()), runs)
-	openLeaf(t, "y", dialing(near.Addr()), says(link.Report{Synced: true, Problems: []string{"store\nfull"}}))
+	full := []registry.Fault{{Kind: "store_full", Text: "store\nfull", Remedy: "make\troom"}}
+	openLeaf(t, "y", dialing(near.Addr()), says(link.Report{Synced: true, Problems: []string{full[0].Text}, Faults: full}))
 	gone := openLeaf(t, "z", dialing(atSite.Addr()), says(link.Report{}))
 	expect := func(q registry.FleetQuery, want string) {
 		t.Helper()
@@ -34,6 +35,9 @@ func TestTheViewHasEachLeafOnceAndTheWorstFirst(t *testing.T) {
 				f := near.View(t.Context(), q, []registry.MemberStatus{{Name: "member-1"}})
 				for _, l := range f.Leaves {
 					got += fmt.Sprintf("%s<%s%v ", l.Name, l.Parent, l.Problems)
+					for _, f := range l.Faults {
+						got += fmt.Sprintf("(%s: %s) ", f.Kind, f.Remedy)
+					}
 				}
 				if q.After = f.Next; f.Next == "" {
 					got += fmt.Sprint(f.Totals, f.Members[0].Below.Leaves)
@@ -46,7 +50,7 @@ func TestTheViewHasEachLeafOnceAndTheWorstFirst(t *testing.T) {
 			return nil
 		})
 	}
-	expect(registry.FleetQuery{Limit: 2}, "z<site[] y<near[store?full] a<near[] b?<site[] site<member-1[] {5 4 1 map[1:5] 0 0 [{{p v? deploy 2 follows } 2 [a b?]}] 5} 3")
+	expect(registry.FleetQuery{Limit: 2}, "z<site[] y<near[store?full] (store_full: make?room) a<near[] b?<site[] site<member-1[] {5 4 1 map[1:5] 0 0 [{{p v? deploy 2 follows } 2 [a b?]}] 5} 3")
 	gone.Close()
 	expect(registry.FleetQuery{Limit: 9, Parent: "site"}, "b?<site[] {4 4 1 map[1:4] 0 0 [{{p v? deploy 2 follows } 2 [a b?]}] 4} 2")
 	expect(registry.FleetQuery{Limit: 9, Contains: "it"}, "site<member-1[] {4 4 1 map[1:4] 0 0 [{{p v? deploy 2 follows } 2 [a b?]}] 4} 2")

@@ -9,8 +9,8 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// This file classifies what arrives only as text: the status of older nodes, the reports of leaves
-// and members, and the errors of plugins, of gRPC and of libraries. A new kind needs no row here.
+// This file classifies what arrives only as text: the status and the reports of older nodes,
+// and the errors of plugins, of gRPC and of libraries. A new kind needs no row here.
 
 // beginnings has how the lines of `degraded` begin on nodes that send no `faults`. The first match counts.
 var beginnings = []struct {
@@ -71,6 +71,14 @@ func OfNode(s *registry.NodeStatus) []Fault {
 		return s.Faults
 	}
 	return Parse(s.Degraded, s.Parent != nil)
+}
+
+// OfLeaf returns the faults that a leaf of any version has reported.
+func OfLeaf(l *registry.LeafStatus) []Fault {
+	if len(l.Faults) > 0 {
+		return l.Faults
+	}
+	return Parse(l.Problems, true)
 }
 
 // Parse classifies the lines of `degraded`.
