@@ -14,6 +14,9 @@ const BasicChallenge = `Basic realm="edgecache"`
 // ErrRefused is what a node reports while the origin refuses the requests that it makes itself.
 var ErrRefused = fault.Mark(fault.Credential, errors.New("the origin refuses this node's credential with status 401"))
 
+// ErrForbidden is ErrRefused for an origin that refuses with 403.
+var ErrForbidden = fault.Mark(fault.Credential, errors.New("the origin refuses this node's credential with status 403, for one path after another"))
+
 // ErrMembersRefused is what a leaf reports while the origin refuses the requests that the members make for it.
 var ErrMembersRefused = fault.Mark(fault.MembersCredential, errors.New("the origin refuses the members' credential with status 401"))
 

@@ -82,7 +82,7 @@ func (n *Node) registryOutage(s *registry.NodeStatus, r *registry.RegistryStatus
 		o.What, o.ClientsGet = "The "+subject+" refuses the members' credential.", refusedText
 	case f.Kind == fault.RegistryRefuses && s.Parent != nil:
 		o.What = "The " + subject + " refuses this node's credential."
-		o.ClientsGet = "Clients get its 401 for writes, and for reads that pass."
+		o.ClientsGet = "Clients get its 401 or 403 for writes, and for reads that pass."
 	case f.Kind == fault.RegistryRefuses:
 		o.What = "The " + subject + " refuses this node's credential."
 		o.ClientsGet = refusedText
@@ -101,7 +101,7 @@ func (n *Node) registryOutage(s *registry.NodeStatus, r *registry.RegistryStatus
 	return o
 }
 
-const refusedText = "Clients get its 401 for what is not fresh in the cache, and each refusal withdraws the copy."
+const refusedText = "Clients get its 401 or 403 for what is not fresh in the cache, and each refusal withdraws the copy."
 
 func lowerFirst(text string) string { return strings.ToLower(text[:1]) + text[1:] }
 

@@ -18,6 +18,6 @@ func Judge(strict bool, rule mirror.Rule, status int, h http.Header, now time.Ti
 func (s *Source) NoteRefusal() error {
 	sent := http.Header{}
 	err := s.addConfigured(sent)
-	s.noteRefusal(sent, &http.Response{StatusCode: http.StatusUnauthorized})
+	s.noteRefusal(&http.Request{Header: sent}, &http.Response{StatusCode: http.StatusUnauthorized})
 	return err
 }

@@ -25,35 +25,49 @@ type refusal struct {
 	mirror.Refusal
 	logged atomic.Pointer[time.Time] // when the log has last said so
 	of     atomic.Pointer[string]    // the refused credential; nil: followCredential does not run
+
+	status    atomic.Int32 // of the last refusal
+	forbidden forbiddenPaths
 }
 
 // Refusal returns an error if the origin has refused the node's present credential, and has
 // accepted no request since. Such a response is no failure of a lookup, because it withdraws.
 func (s *Source) Refusal() error {
-	if s.refusal.Holds(refusalLasts) {
-		return mirror.ErrRefused
+	switch {
+	case !s.refusal.Holds(refusalLasts):
+		return nil
+	case s.refusal.status.Load() == http.StatusForbidden:
+		return mirror.ErrForbidden
 	}
-	return nil
+	return mirror.ErrRefused
 }
 
-// noteRefusal notes what a response says of the node's credential. A 403 says nothing,
-// because many origins give it for a path that they lack.
-func (s *Source) noteRefusal(sent http.Header, resp *http.Response) {
+// noteRefusal notes what a response says of the node's credential. A 403 for a write says
+// nothing, because the credential may be meant only for reads.
+func (s *Source) noteRefusal(req *http.Request, resp *http.Response) {
+	reads := req.Method == http.MethodGet || req.Method == http.MethodHead
 	switch r := s.refusal; {
 	case resp.Request != nil && resp.Request.URL.Host != s.base.Host: // a second host gets no credential
 	case resp.StatusCode < http.StatusBadRequest:
 		r.Accepted(time.Now())
-	case resp.Request != nil && resp.Request.Header.Get("Authorization") != sent.Get("Authorization"): // a realm has accepted the login
-	case resp.StatusCode == http.StatusUnauthorized && s.onlyOwnCredential(sent):
-		now := time.Now()
-		r.Refused(now)
-		if credential := s.credentialIn(sent); r.of.Swap(&credential) == nil {
-			time.AfterFunc(credentialEvery, s.followCredential)
-		}
-		last := r.logged.Load()
-		if due := last == nil || now.Sub(*last) >= logRefusalAgain; due && r.logged.CompareAndSwap(last, &now) {
-			s.options.Logger.Warn("the origin refuses this node's credential: correct headers or token_file", "registry", s.options.Name, "status", resp.StatusCode)
-		}
+		r.forbidden.noteServed(req.URL.Path)
+	case resp.Request != nil && resp.Request.Header.Get("Authorization") != req.Header.Get("Authorization"): // a realm has accepted the login
+	case !isRefusal(resp.StatusCode) || !s.onlyOwnCredential(req.Header):
+	case resp.StatusCode == http.StatusUnauthorized, reads && r.forbidden.noteForbidden(req.URL.Path):
+		s.beginRefusal(req.Header, resp.StatusCode)
+	}
+}
+
+func (s *Source) beginRefusal(sent http.Header, status int) {
+	r, now := s.refusal, time.Now()
+	r.status.Store(int32(status))
+	r.Refused(now)
+	if credential := s.credentialIn(sent); r.of.Swap(&credential) == nil {
+		time.AfterFunc(credentialEvery, s.followCredential)
+	}
+	last := r.logged.Load()
+	if due := last == nil || now.Sub(*last) >= logRefusalAgain; due && r.logged.CompareAndSwap(last, &now) {
+		s.options.Logger.Warn("the origin refuses this node's credential: correct headers or token_file", "registry", s.options.Name, "status", status)
 	}
 }
 
@@ -67,6 +81,7 @@ func (s *Source) followCredential() {
 	}
 	if h := (http.Header{}); s.addConfigured(h) == nil && s.credentialIn(h) != *refused {
 		r.Accepted(now)
+		r.forbidden.reset()
 	}
 	time.AfterFunc(credentialEvery, s.followCredential)
 }

@@ -72,7 +72,7 @@ func (s *Source) roundTrip(ctx context.Context, abort context.CancelFunc, transp
 	if resp, err = s.hosts.roundTrip(login{s, transport}, req, r.Target); err != nil {
 		return nil, withoutSecrets(err)
 	}
-	s.noteRefusal(req.Header, resp)
+	s.noteRefusal(req, resp)
 	socket, switched := resp.Body.(io.ReadWriteCloser)
 	switched = switched && r.WebSocket && strings.EqualFold(resp.Header.Get("Upgrade"), "websocket")
 	if resp.StatusCode < http.StatusOK && !switched {
