@@ -6,12 +6,15 @@ import (
 	"net/netip"
 	"sync"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/model/unmatched"
 )
 
 // guests decides for whom names are forwarded. A server that forwards for anybody
 // is a weapon: strangers let it send long answers to whom they want to harm.
 type guests struct {
-	named []netip.Prefix // by the options
+	named    []netip.Prefix                 // by the options
+	patterns unmatched.Patterns[netip.Addr] // of named
 
 	mu   sync.Mutex // protects the fields below
 	read time.Time
@@ -24,6 +27,7 @@ const nearKept = 10 * time.Second
 // serves reports whether names are forwarded for a client.
 func (g *guests) serves(client netip.Addr) bool {
 	client = client.Unmap().WithZone("")
+	g.patterns.Try(client)
 	return client.IsLoopback() || contains(g.named, client) || contains(g.neighbours(), client)
 }
 

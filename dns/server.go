@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/model/datacenter"
 	"github.com/edgecache/edgecache/internal/model/traffic"
+	"github.com/edgecache/edgecache/internal/model/unmatched"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -29,6 +31,8 @@ type Server struct {
 	domains []domain
 	views   atomic.Pointer[map[string]*view] // by registry; the map is replaced, never changed
 	read    registry.Owner                   // of the layout that is kept with each record
+
+	asked unmatched.Patterns[string] // the domains that are not there by default
 
 	guests    guests
 	resolvers *forwarder // for names outside of the domains
@@ -93,8 +97,14 @@ func New(o Options) (*Server, error) {
 	for _, d := range o.Domains {
 		text := strings.ToLower(strings.Trim(d, "."))
 		s.domains = append(s.domains, domain{text, strings.Count(text, ".") + 1})
+		if !slices.Contains(Defaults().Domains, text+".") {
+			s.asked.Add("dns.domains", d, func(domain string) bool { return domain == text })
+		}
 	}
 	s.guests.named = networksOf(o.ForwardFor)
+	for i, network := range s.guests.named {
+		s.guests.patterns.Add("dns.forward_for", o.ForwardFor[i], network.Contains)
+	}
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	return s, nil
 }
@@ -159,12 +169,18 @@ func (s *Server) Stats() Stats {
 	return Stats{Queries: s.stats.queries.Load(), Failed: s.stats.failed.Load(), Refused: s.stats.refused.Load()}
 }
 
+// Unmatched returns the domains and networks that no query has matched.
+func (s *Server) Unmatched() []registry.Unmatched {
+	return append(s.asked.Unmatched(), s.guests.patterns.Unmatched()...)
+}
+
 // domainOf returns how many labels of the question belong to a domain of this
 // server, or 0 if its name is below none.
 func (s *Server) domainOf(q *question) int {
 	for i := range s.domains {
 		d := &s.domains[i]
 		if at := q.labels - d.labels; at >= 0 && string(q.between(at, q.labels)) == d.text {
+			s.asked.Try(d.text)
 			return d.labels
 		}
 	}

@@ -334,3 +334,16 @@ func TestAnUnfilteredAnswerHasAnExtendedError(t *testing.T) {
 		t.Errorf("got %v", m)
 	}
 }
+
+func TestDomainsAndNetworksThatNoQueryHasMatchedAreNamed(t *testing.T) {
+	resolver := start(t, nil)
+	n := start(t, func(o *dns.Options, _ *cache.Options) {
+		o.Domains = []string{"consul.", "Corp.", "crop."}
+		o.Forward, o.ForwardFor = []string{resolver.address}, []string{"127.0.0.0/8", "192.0.2.0/24"}
+	})
+	n.ask(t, "udp", "web.service.corp", miekg.TypeA, nil)
+	n.ask(t, "udp", "www.example.com", miekg.TypeA, nil)
+	if got := n.server.Unmatched(); len(got) != 2 || got[0].Value != "crop." || got[1].Value != "192.0.2.0/24" {
+		t.Errorf("got %v", got)
+	}
+}

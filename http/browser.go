@@ -23,11 +23,12 @@ type browserGate struct {
 	admin bool
 	hosts map[string]bool          // in lower case, with or without a port
 	own   func(name string) bool   // whether the admin port's certificate is for a name; nil on other ports
+	try   func(host string)        // is told which of hosts a request has named
 	known atomic.Pointer[[]string] // some values of Host that were accepted before
 }
 
-func newBrowserGate(hosts []string) *browserGate {
-	g := &browserGate{admin: true, hosts: make(map[string]bool, len(hosts))}
+func newBrowserGate(hosts []string, try func(host string)) *browserGate {
+	g := &browserGate{admin: true, try: try, hosts: make(map[string]bool, len(hosts))}
 	g.known.Store(new([]string))
 	for _, h := range hosts {
 		g.hosts[strings.ToLower(h)] = true
@@ -37,7 +38,7 @@ func newBrowserGate(hosts []string) *browserGate {
 
 // setAdminGate gives the admin port its gate.
 func (p *port) setAdminGate(a AdminOptions) {
-	g := newBrowserGate(a.Hosts)
+	g := newBrowserGate(a.Hosts, p.server.tryAdminHost)
 	g.own = p.hasCertificateFor
 	p.gate.Store(g)
 }
@@ -46,12 +47,12 @@ func (p *port) setAdminGate(a AdminOptions) {
 // http.hosts is set, there always is a gate. Otherwise, none is needed if other
 // machines can reach the port anyway, or if the configuration lets every page
 // read it. Nor is one needed if the certificate does not have the page's name.
-func newDataGate(o Options) *browserGate {
+func (s *Server) newDataGate(o Options) *browserGate {
 	private := isLoopback(o.Listen) && o.TLS.Cert == "" && !slices.Contains(o.CORS, "*")
 	if len(o.Hosts) == 0 && !private {
 		return nil
 	}
-	g := newBrowserGate(o.Hosts)
+	g := newBrowserGate(o.Hosts, s.tryHost)
 	g.admin = false
 	return g
 }
@@ -59,7 +60,7 @@ func newDataGate(o Options) *browserGate {
 // setDataGates gives the data port its gate. A page has no token. So on a port with
 // tokens the gate is only for the faces that need none, unless http.hosts is set.
 func (p *port) setDataGates(o Options) {
-	gate := newDataGate(o)
+	gate := p.server.newDataGate(o)
 	p.anonymousGate.Store(gate)
 	if p.tokens.Guarded() && len(o.Hosts) == 0 {
 		gate = nil
@@ -139,7 +140,12 @@ func (g *browserGate) remember(known []string, host string) {
 func (g *browserGate) serves(host string) bool {
 	host = strings.ToLower(host)
 	name := hostName(host)
-	if name == "localhost" || g.hosts[host] || g.hosts[name] {
+	if g.hosts[host] || g.hosts[name] {
+		g.try(host)
+		g.try(name)
+		return true
+	}
+	if name == "localhost" {
 		return true
 	}
 	ip, err := netip.ParseAddr(name)

@@ -149,7 +149,7 @@ func (c *call) ClientIP() netip.Addr {
 		return c.client
 	}
 	c.client = peerAddr(c.ctx)
-	if contains(c.live.trusted, c.client) {
+	if c.live.trusts(c.client) {
 		c.client = c.live.behind(c.client, c.ctx.Request.Header.PeekAll(fasthttp.HeaderXForwardedFor))
 	}
 	return c.client
@@ -170,7 +170,7 @@ func (l *live) behind(client netip.Addr, lines [][]byte) netip.Addr {
 			if !ok {
 				return client
 			}
-			if client = addr; !contains(l.trusted, addr) {
+			if client = addr; !l.trusts(addr) {
 				return client
 			}
 		}
@@ -222,10 +222,11 @@ func (c *call) NetworkZone() string { return c.port.server.ZoneOf(c.ClientIP()) 
 // ZoneOf returns the zone that is configured for a client's network or, if there
 // is none, the zone of this node.
 func (s *Server) ZoneOf(addr netip.Addr) string {
-	zones := s.live.Load().zones
-	for i := range zones {
-		if zones[i].network.Contains(addr) {
-			return zones[i].zone
+	now := s.live.Load()
+	for i := range now.zones {
+		if now.zones[i].network.Contains(addr) {
+			now.patterns.zones.Try(addr)
+			return now.zones[i].zone
 		}
 	}
 	return s.deps.Zone

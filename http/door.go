@@ -33,7 +33,7 @@ func (s *Server) Door(way, listen string, secure bool) door.Door {
 	o := Options{Listen: listen, Hosts: s.options.Hosts}
 	d := &sideDoor{server: s, way: way}
 	if !secure || len(o.Hosts) > 0 {
-		d.gate = newDataGate(o)
+		d.gate = s.newDataGate(o)
 	}
 	return d
 }

@@ -38,7 +38,7 @@ type mirrorDoor struct {
 func (s *Server) Mirror(registry, listen string) door.Mirror {
 	s.deps.Traffic.Add(registry)
 	d := s.Door(viaMirror, listen, false).(*sideDoor)
-	pages := cmp.Or(d.gate, newDataGate(Options{Listen: "127.0.0.1:0"}))
+	pages := cmp.Or(d.gate, s.newDataGate(Options{Listen: "127.0.0.1:0"}))
 	return &mirrorDoor{sideDoor: d, pages: pages, registry: registry, names: bareNames{seed: maphash.MakeSeed()}}
 }
 
@@ -87,7 +87,7 @@ func (g *mirrorGuest) Move(to door.Mirror) bool {
 func (g *mirrorGuest) ClientIP() netip.Addr { return g.client }
 
 func (g *mirrorGuest) FromTrustedProxy() bool {
-	return contains(g.door.server.live.Load().trusted, g.peer)
+	return g.door.server.live.Load().trusts(g.peer)
 }
 
 func (g *mirrorGuest) ClientZone() string {
@@ -111,7 +111,7 @@ func (g *mirrorGuest) Enter(token, scope string, host door.HostMatch) (own bool,
 	now, owner := s.live.Load(), g.owner
 	g.port = s.data
 	g.client, g.scope, g.access, g.token, g.told = g.peer, scope, s.data.tokens.Current(), nil, nil
-	if contains(now.trusted, g.peer) {
+	if now.trusts(g.peer) {
 		g.client = now.behind(g.peer, g.PeekAll(fasthttp.HeaderXForwardedFor))
 	}
 	if most := now.limits.RequestsPerSecond; most > 0 {
@@ -207,9 +207,9 @@ func (g *mirrorGuest) pageMay(origin, site string) bool {
 	}
 	if origin == "" && site == "same-origin" { // the page came from this port, perhaps through a proxy with TLS
 		host, _ := g.Header(fasthttp.HeaderHost)
-		return slices.Contains(now.cors, "http://"+host) || slices.Contains(now.cors, "https://"+host)
+		return now.namesOrigin("http://"+host) || now.namesOrigin("https://"+host)
 	}
-	return strings.Contains(origin, "://") && slices.Contains(now.cors, origin)
+	return strings.Contains(origin, "://") && now.namesOrigin(origin)
 }
 
 func (g *mirrorGuest) Judge(name string) error {

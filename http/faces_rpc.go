@@ -1,7 +1,6 @@
 package http
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/valyala/fasthttp"
@@ -17,7 +16,7 @@ import (
 func (c *call) JSONBody() ([]byte, error) {
 	origin := asString(c.ctx.Request.Header.Peek(fasthttp.HeaderOrigin))
 	page := origin == "null" || strings.HasPrefix(origin, "http") // programs for the desktop have schemes of their own
-	if page && !c.live.corsAny && !slices.Contains(c.live.cors, origin) {
+	if page && !c.live.corsAny && !c.live.namesOrigin(origin) {
 		return nil, problem.Forbidden.Because("a web page of %.100q sent this request: if it may, add its origin to http.cors", origin)
 	}
 	if !isJSON(c.ctx) {

@@ -16,6 +16,8 @@ type live struct {
 	zones   []zoneNetwork // the smallest networks first
 	trusted []netip.Prefix
 	limits  Limits
+
+	patterns patterns
 }
 
 type zoneNetwork struct {
@@ -24,8 +26,8 @@ type zoneNetwork struct {
 }
 
 // newLive converts options, which must be valid.
-func newLive(o Options) *live {
-	l := &live{cors: slices.Clone(o.CORS), corsAny: slices.Contains(o.CORS, "*"), maxAge: o.MaxAge, limits: o.Limits}
+func newLive(o Options, p patterns) *live {
+	l := &live{cors: slices.Clone(o.CORS), corsAny: slices.Contains(o.CORS, "*"), maxAge: o.MaxAge, limits: o.Limits, patterns: p}
 	for zone, networks := range o.Zones {
 		for _, n := range networks {
 			if p, err := parseNetwork(n); err == nil {
@@ -44,11 +46,22 @@ func newLive(o Options) *live {
 	return l
 }
 
-func contains(networks []netip.Prefix, a netip.Addr) bool {
-	for i := range networks {
-		if networks[i].Contains(a) {
+// trusts reports whether an address is that of a trusted proxy.
+func (l *live) trusts(a netip.Addr) bool {
+	for i := range l.trusted {
+		if l.trusted[i].Contains(a) {
+			l.patterns.proxies.Try(a)
 			return true
 		}
 	}
 	return false
+}
+
+// namesOrigin reports whether http.cors has the origin of a web page itself, and not only *.
+func (l *live) namesOrigin(origin string) bool {
+	i := slices.Index(l.cors, origin)
+	if i >= 0 {
+		l.patterns.origins.Try(l.cors[i]) // origin would escape to the heap
+	}
+	return i >= 0
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"net"
 	"runtime/debug"
-	"slices"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -266,7 +265,7 @@ func (p *port) cors(c *call) bool {
 	if !c.live.corsAny {
 		c.vary(fasthttp.HeaderOrigin)
 	}
-	if len(origin) == 0 || asString(origin) == corsNone || !c.live.corsAny && !slices.Contains(c.live.cors, asString(origin)) {
+	if len(origin) == 0 || asString(origin) == corsNone || !c.live.namesOrigin(asString(origin)) && !c.live.corsAny {
 		return false
 	}
 	if c.live.corsAny {

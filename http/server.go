@@ -104,7 +104,7 @@ func New(o Options, a AdminOptions, d Deps) (*Server, error) {
 		return &call{shard: &s.shards[int(s.turn.Add(1))%len(s.shards)], tick: rand.Uint32()}
 	}
 	s.base, s.stop = context.WithCancel(context.Background())
-	s.live.Store(newLive(o))
+	s.live.Store(newLive(o, newPatterns(o, a, patterns{})))
 	s.data = newPort(s, "data", append(slices.Clone(nativeRoutes), faceRoutes(d.Faces, &o)...), o.Limits.RequestsPerSecond)
 	s.admin = newPort(s, "admin", append(slices.Clone(nativeRoutes), adminRoutes...), o.Limits.RequestsPerSecond)
 	if err := s.configure(o, a); err != nil {
@@ -150,7 +150,7 @@ func (p *port) setTokens(section string, tokens []Token, claims *Claims, without
 	if len(tokens) > 0 { // all of them may be revoked
 		without = PortClosed
 	}
-	err := p.tokens.Replace(p.server.inForce(tokens), claims, auth.Issuer{Verify: deps.Verify, Reverify: deps.Reverify}, without)
+	err := p.tokens.Replace(p.server.inForce(tokens), claims, auth.Issuer{Verify: p.server.verify, Reverify: deps.Reverify}, without)
 	switch {
 	case !p.tokens.Current().Closed():
 	case without == "" && !deps.Durable:
@@ -239,7 +239,9 @@ func (s *Server) SetLive(o Options, a AdminOptions) error {
 	s.options.Limits, s.options.MaxAge, s.options.TrustedProxies = o.Limits, o.MaxAge, o.TrustedProxies
 	s.admins.Tokens, s.admins.Issued, s.admins.Hosts = a.Tokens, a.Issued, a.Hosts
 	s.options.WithoutTokens, s.admins.WithoutTokens = o.WithoutTokens, a.WithoutTokens
-	if was := s.live.Swap(newLive(s.options)); !slices.Equal(was.zones, s.live.Load().zones) {
+	was := s.live.Load()
+	s.live.Store(newLive(s.options, newPatterns(s.options, s.admins, was.patterns)))
+	if !slices.Equal(was.zones, s.live.Load().zones) {
 		s.reader.renewFilters(true)
 	}
 	if old != o.Limits {

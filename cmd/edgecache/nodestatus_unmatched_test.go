@@ -79,3 +79,65 @@ func TestStatusNamesWhatHasMatchedNothing(t *testing.T) {
 		t.Errorf("a token with rules sees patterns of others:\n%s", out)
 	}
 }
+
+const withSlipsAboutClients = `
+node: {name: edge-1, data_dir: ""}
+http:
+  listen: 127.0.0.1:%s
+  hosts: [cache.test, cahce.test]
+  cors: ["https://app.test", "https://apq.test"]
+  trusted_proxies: [127.0.0.1, 192.0.2.0/24, 198.51.100.0/24]
+admin: {listen: "127.0.0.1:0", hosts: [admin.test, amdin.test]}
+consul: {allow_stale: [services, kv/treafik]}
+dns: {listen: "127.0.0.1:0", domains: [consul., crop.]}
+registries:
+  - {name: files, type: file, path: %s}
+  - name: api
+    type: http
+    address: %s
+    listen: 127.0.0.1:0
+    server_names: [api.test, "images.test:5000", api.tset]
+    hosts: [%[4]s/files, %[4]s/flies]
+`
+
+func TestStatusNamesTheHostsOriginsAndNetworksThatNoClientHasMatched(t *testing.T) {
+	storage := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	t.Cleanup(storage.Close)
+	origin := httptest.NewServer(http.RedirectHandler(storage.URL+"/files/a", http.StatusFound))
+	t.Cleanup(origin.Close)
+	services, port := filepath.Join(t.TempDir(), "services.yaml"), testkit.Ports(t, 1)[0]
+	testkit.WriteFile(t, services, twoServices)
+	admin := runNode(t, fmt.Sprintf(withSlipsAboutClients, port, services, origin.URL, storage.URL), nil)
+	status := func() (s nodeState) {
+		_, out, errs := command(t, admin, "status", "-o", "json")
+		if err := json.Unmarshal([]byte(out), &s); err != nil {
+			t.Fatal(err, errs)
+		}
+		return s
+	}
+	get := func(url, host string, header http.Header) {
+		req, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
+		req.Host, req.Header, req.Close = host, header, true
+		resp, err := http.DefaultClient.Do(req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		resp.Body.Close()
+	}
+	get("http://127.0.0.1:"+port+"/v1/health/service/web?consistent", "Cache.test:"+port, http.Header{"Origin": {"https://app.test"}})
+	get("http://"+strings.TrimPrefix(admin, "http://")+"/v1/status", "admin.test", nil)
+	mirror := "http://" + status().Mirrors[0].Listen
+	get(mirror+"/a", "api.test:8080", nil)
+	get(mirror+"/v2/a/manifests/1?ns=images.test%3A5000", "localhost", nil)
+	var got []string
+	for _, u := range status().Unmatched {
+		got = append(got, u.Value)
+	}
+	want := []string{"api.tset", storage.URL + "/flies", "cahce.test", "https://apq.test", "192.0.2.0/24", "198.51.100.0/24", "amdin.test", "kv/treafik", "crop."}
+	if !slices.Equal(got, want) {
+		t.Errorf("unmatched are %q, want %q", got, want)
+	}
+	if _, out, _ := command(t, admin, "status"); !strings.Contains(out, `http.trusted_proxies: "192.0.2.0/24", "198.51.100.0/24"`) {
+		t.Errorf("the values of one key are apart:\n%s", out)
+	}
+}

@@ -33,7 +33,14 @@ func (a *api) consistent(c face.Call, about string) bool {
 	if _, ok := c.Query("consistent"); !ok {
 		return false
 	}
-	return !slices.ContainsFunc(a.AllowStale, func(entry string) bool { return strings.HasPrefix(about, entry) })
+	waived := false
+	for _, entry := range a.AllowStale {
+		if strings.HasPrefix(about, entry) {
+			waived = true
+			a.Waivers.Try(entry)
+		}
+	}
+	return !waived
 }
 
 // checkModes refuses a request that demands the leader's answer, and also allows an older one.

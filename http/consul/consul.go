@@ -22,6 +22,7 @@ import (
 
 	"github.com/edgecache/edgecache/http/face"
 	"github.com/edgecache/edgecache/internal/model/datacenter"
+	"github.com/edgecache/edgecache/internal/model/unmatched"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -45,6 +46,8 @@ type Options struct {
 	Datacenters func() *datacenter.Map `yaml:"-"`
 	// KeyStores returns the keys that the node caches at the moment; nil: none.
 	KeyStores func() []KeyStore `yaml:"-"`
+	// Waivers are tried with each entry of AllowStale that applies to a request.
+	Waivers unmatched.Patterns[string] `yaml:"-"`
 }
 
 // These values of Options.Proxy are not names of registries.

@@ -81,3 +81,11 @@ func (p *namePatterns) addRights(at string, registries, reads []string) {
 		p.Add(at+"read", rule, func(n KnownName) bool { return registry.Match(in, n.Registry) && (!limited || n.fits(glob)) })
 	}
 }
+
+// WaiverPatterns returns the entries of consul.allow_stale, each of which matches itself.
+func (c *Config) WaiverPatterns() (patterns unmatched.Patterns[string]) {
+	for _, entry := range c.Consul.AllowStale {
+		patterns.Add("consul.allow_stale", entry, func(used string) bool { return used == entry })
+	}
+	return patterns
+}

@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -14,6 +15,8 @@ type Arrival struct {
 	Target string
 	Fields Fields
 	Rule   *Rule
+
+	Namespace string // the escaped parameter ns that has chosen the mirror
 }
 
 // Patterns returns the options that select among requests.
@@ -29,6 +32,19 @@ func (o *Options) Patterns() (patterns unmatched.Patterns[Arrival]) {
 	}
 	for _, glob := range o.Forward {
 		patterns.Add(at+"forward", glob, func(a Arrival) bool { return a.hasHeader(glob) })
+	}
+	for _, name := range o.ServerNames {
+		host := WithoutUsualPort(name)
+		escaped := url.QueryEscape(host)
+		patterns.Add(at+"server_names", name, func(a Arrival) bool { return a.names(host) || a.names(escaped) })
+	}
+	return patterns
+}
+
+// HostPatterns returns the second hosts, which select among the URLs that the node asks for.
+func (o *Options) HostPatterns() (patterns unmatched.Patterns[*url.URL]) {
+	for _, address := range o.Hosts {
+		patterns.Add("registries."+o.Name+".hosts", address, ParseHosts([]string{address}).Have)
 	}
 	return patterns
 }
@@ -49,6 +65,19 @@ func (r *Rule) patterns(at string) (patterns unmatched.Patterns[Arrival]) {
 		cookie.Hint = "no client has sent it; it may still be dropped from responses"
 	}
 	return patterns
+}
+
+// names reports whether a request names a host. A host without a port stands for each port.
+func (a Arrival) names(host string) bool {
+	isHost := func(sent string) bool {
+		const escapedColon = "%3A"
+		if len(sent) < len(host) || !strings.EqualFold(sent[:len(host)], host) {
+			return false
+		}
+		port := sent[len(host):]
+		return port == "" || port[0] == ':' || strings.HasPrefix(port, escapedColon)
+	}
+	return isHost(a.Namespace) || slices.ContainsFunc(a.Fields, func(f Field) bool { return f.Name == "Host" && isHost(f.Value) })
 }
 
 func (a Arrival) hasHeader(glob string) bool {

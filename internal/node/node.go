@@ -25,6 +25,7 @@ import (
 	"github.com/edgecache/edgecache/internal/fleet/tokens"
 	"github.com/edgecache/edgecache/internal/mirror/server"
 	"github.com/edgecache/edgecache/internal/model/traffic"
+	"github.com/edgecache/edgecache/internal/model/unmatched"
 	"github.com/edgecache/edgecache/internal/nacos/nacosface"
 	"github.com/edgecache/edgecache/internal/plugin/rollout"
 	"github.com/edgecache/edgecache/oidc"
@@ -92,7 +93,8 @@ type Node struct {
 	draining atomic.Bool
 	reloads  reloads
 	patterns namePatterns
-	leaving  func() // makes the process end after the node has left the cluster; nil: that is not possible
+	waivers  unmatched.Patterns[string] // of consul.allow_stale, which no reload changes
+	leaving  func()                     // makes the process end after the node has left the cluster; nil: that is not possible
 	left     atomic.Bool
 
 	rotations *tokens.Keeper

@@ -76,5 +76,9 @@ func (n *Node) unmatched() []registry.Unmatched {
 	for _, p := range n.mirrors.list() {
 		list = append(list, p.server.Unmatched()...)
 	}
+	list = slices.Concat(list, n.server.Unmatched(), n.waivers.Unmatched())
+	if n.dns != nil {
+		list = append(list, n.dns.Unmatched()...)
+	}
 	return list
 }

@@ -124,6 +124,8 @@ func (n *Node) consulFace() consul.Options {
 	o := n.config.Consul
 	o.Node, o.Version, o.Upstream = n.options.Name, n.version, n.upstream.Load
 	o.Datacenters, o.Leaf = n.datacenters.current.Load, n.config.IsLeaf()
+	n.waivers = n.config.WaiverPatterns()
+	o.Waivers = n.waivers
 	o.KeyStores = func() []consul.KeyStore {
 		if h := n.inherited.Load(); h != nil {
 			return h.Keys

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/edgecache/edgecache/internal/model/unmatched"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -57,6 +58,18 @@ func (o *Claims) roleOf(claims map[string]any) *Role {
 		}
 	}
 	return nil
+}
+
+// RolePatterns returns a pattern for each role, which a token matches if it gets that role. o may be nil.
+func RolePatterns(o *Claims) (patterns unmatched.Patterns[map[string]any]) {
+	if o == nil {
+		return nil
+	}
+	for i, r := range o.Roles {
+		gets := func(claims map[string]any) bool { return o.roleOf(claims) == &o.Roles[i] }
+		patterns.Add(fmt.Sprintf("oidc.roles[%d]", i), r.Claim+": "+r.Value, gets)
+	}
+	return patterns
 }
 
 // claimOf returns a claim. The names of some claims contain dots themselves.

@@ -139,7 +139,14 @@ func (s *Server) Respelled(of registry.Selector) (registry.Selector, bool) {
 }
 
 // Unmatched returns the options that no request has matched.
-func (s *Server) Unmatched() []registry.Unmatched { return s.setup.Load().patterns.Unmatched() }
+func (s *Server) Unmatched() []registry.Unmatched {
+	now := s.setup.Load()
+	list := now.patterns.Unmatched()
+	if origin, ok := now.upstream.(interface{ Unmatched() []registry.Unmatched }); ok {
+		list = append(list, origin.Unmatched()...)
+	}
+	return list
+}
 
 // add takes a connection until remove is called, unless the server is closed.
 func (s *Server) add(c *conn) bool {

@@ -24,7 +24,7 @@ const (
 // secondHosts asks the hosts of Options.Hosts.
 type secondHosts struct {
 	mirror.Hosts
-	transport *outbound.Pool // has no client certificate
+	transport hostsPool // has no client certificate
 }
 
 func newSecondHosts(o *mirror.Options) (secondHosts, error) {
@@ -32,7 +32,7 @@ func newSecondHosts(o *mirror.Options) (secondHosts, error) {
 	config, err := outbound.TLS{CA: o.TLS.CA, CAMode: o.TLS.CAMode}.Config(outbound.CAAdd)
 	t := outbound.Transport(outbound.TransportOptions{TLS: config})
 	t.DisableCompression, t.ResponseHeaderTimeout = true, o.Timeout
-	return secondHosts{mirror.ParseHosts(o.Hosts), outbound.NewPool(t)}, err
+	return secondHosts{mirror.ParseHosts(o.Hosts), hostsPool{outbound.NewPool(t), o.HostPatterns()}}, err
 }
 
 // WithHosts returns a source that has the connections of s, and these second hosts. A leaf learns
