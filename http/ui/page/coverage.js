@@ -14,7 +14,7 @@ const share = (part, whole) => part > 0 && `${part >= whole ? 100 : Math.min(Mat
 
 /** @param {{of: Coverage}} props */
 const Source = ({ of: c }) => html`<div class="coverage">
-  <p><strong><${Name}>${c.registry}<//></strong> <${Name}>${c.summary}<//></p>
+  <p><strong><${Name}>${c.registry}<//>:</strong> <${Name}>${c.summary}<//></p>
   ${c.groups.length > 0 && html`<${Table} label="Reads that would fail or have missed" rows=${c.groups.slice(0, maxGroups)} id=${(/** @type {CoverageGroup} */ g) => g.cause}
     note=${(/** @type {CoverageGroup} */ g) => g.remedy && html`→ <${Prose} text=${g.remedy} />`}
     columns=${/** @type {import("./parts.js").Column<CoverageGroup>[]} */ ([
