@@ -29,6 +29,7 @@ type invalidateFunc func(ctx context.Context, inv *registry.Invalidation) (regis
 
 func newMirrors(fs *fills, invalidate invalidateFunc) *mirrors {
 	ms := &mirrors{fills: fs, invalidate: invalidate, borrowing: make(chan struct{}, mostBorrowing), recalled: map[registry.Ask]recalled{}}
+	ms.unanswered.changed, ms.unanswered.byMember = newSignal(), map[uint64]*backlog{}
 	ms.bodies = newBodies(&fs.opts, fs.disk, ms.loseBody)
 	if fs.disk != nil {
 		fs.disk.bodies = ms.bodies

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
@@ -21,6 +22,10 @@ const (
 	maxUnansweredBytes = 16 << 20
 	withdrawingBytes   = 2 << 10 // of one, without its name and headers
 	unansweredPause    = 100 * time.Millisecond
+	// unansweredAfter is when a question that is still under way joins the backlog, and so reaches the disk.
+	unansweredAfter = 500 * time.Millisecond
+	// maxAskedAtOnce questions to a member that is back let their purges share an fsync.
+	maxAskedAtOnce = 64
 )
 
 // A memberCluster is a [Cluster] that tells a member without a copy from one that does not answer.
@@ -41,9 +46,10 @@ func (c asOneMember) CopiesOf(ctx context.Context, _ uint64, a registry.Ask) ([]
 
 // unanswered has the withdrawals about which members must be asked again.
 type unanswered struct {
-	mu       sync.Mutex          // protects the fields below, and the backlogs
+	changed signal // a question is new, or a backlog has ended; to ask a settled one again does no harm
+
+	mu       sync.Mutex          // protects byMember and its values
 	byMember map[uint64]*backlog // each has a goroutine in drain
-	changed  bool                // since the disk was last written
 }
 
 type backlog struct {
@@ -69,7 +75,9 @@ func (w *withdrawing) askMembers() {
 	cluster := w.members()
 	for _, member := range cluster.Others() {
 		w.spawn(func() {
-			if !w.askMember(cluster, member) {
+			late := time.AfterFunc(unansweredAfter, func() { w.askLater(member) })
+			settled := w.askMember(cluster, member)
+			if late.Stop() && !settled {
 				w.askLater(member)
 			}
 		})
@@ -116,21 +124,21 @@ func (w *withdrawing) size() int {
 func (all *unanswered) add(member uint64, w *withdrawing) (first bool) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if all.byMember == nil {
-		all.byMember = map[uint64]*backlog{}
-	}
 	b := all.byMember[member]
 	if b == nil {
 		b, first = &backlog{waiting: map[backlogKey]*withdrawing{}}, true
 		all.byMember[member] = b
 	}
 	key := backlogKey{w.key, w.isNews}
+	isNew := b.waiting[key] == nil
 	b.remove(key)
 	switch {
 	case b.bytes < maxUnansweredBytes:
 		b.waiting[key] = w
 		b.bytes += w.size()
-		all.changed = true
+		if isNew {
+			all.changed.send()
+		}
 	case !b.overflowed:
 		b.overflowed = true
 		w.opts.Logger.Warn("a member has been away for so long that it may keep withdrawn responses; purge the mirror if that matters", "registry", w.key.Registry)
@@ -147,31 +155,45 @@ func (b *backlog) remove(key backlogKey) {
 
 // drain asks a member until its backlog is empty, or it has left the cluster.
 func (all *unanswered) drain(ctx context.Context, cluster memberCluster, member uint64) {
-	for ctx.Err() == nil {
-		w := all.pick(member, slices.Contains(cluster.Others(), member))
-		switch {
-		case w == nil:
+	for atOnce := 1; ctx.Err() == nil; {
+		batch := all.pick(member, slices.Contains(cluster.Others(), member), atOnce)
+		if len(batch) == 0 {
 			return
-		case w.askMember(cluster, member):
-			all.settle(member, w)
-		case retry.Sleep(ctx, unansweredPause) != nil:
-			return
+		}
+		var asking sync.WaitGroup
+		var progress atomic.Bool
+		for _, w := range batch {
+			asking.Go(func() {
+				if w.askMember(cluster, member) {
+					all.settle(member, w)
+					progress.Store(true)
+				}
+			})
+		}
+		asking.Wait()
+		atOnce = maxAskedAtOnce
+		if !progress.Load() {
+			atOnce = 1
+			_ = retry.Sleep(ctx, unansweredPause) // the loop notices the end too
 		}
 	}
 }
 
-// pick returns a random withdrawal, so that none holds up the others. If it returns nil, the backlog has ended.
-func (all *unanswered) pick(member uint64, stays bool) *withdrawing {
+// pick returns random withdrawals, so that none holds up the others. If it returns none, the backlog has ended.
+func (all *unanswered) pick(member uint64, stays bool, most int) (batch []*withdrawing) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if stays {
-		for _, w := range all.byMember[member].waiting {
-			return w
+	for _, w := range all.byMember[member].waiting {
+		if !stays || len(batch) == most {
+			break
 		}
+		batch = append(batch, w)
 	}
-	delete(all.byMember, member)
-	all.changed = true
-	return nil
+	if len(batch) == 0 {
+		delete(all.byMember, member)
+		all.changed.send()
+	}
+	return batch
 }
 
 func (all *unanswered) settle(member uint64, w *withdrawing) {
@@ -180,6 +202,5 @@ func (all *unanswered) settle(member uint64, w *withdrawing) {
 	b, key := all.byMember[member], backlogKey{w.key, w.isNews}
 	if b.waiting[key] == w {
 		b.remove(key)
-		all.changed = true
 	}
 }

@@ -2,7 +2,6 @@ package cache
 
 import (
 	"encoding/json"
-	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/mirror"
@@ -14,9 +13,6 @@ import (
 
 // unansweredKey is the key under which the store keeps the questions, see listKey.
 const unansweredKey = "/withdrawals"
-
-// unansweredBytesPerSecond bounds the writes, each of which has all questions.
-const unansweredBytesPerSecond = 16 << 10
 
 // A keptQuestion is a withdrawing as the disk has it.
 type keptQuestion struct {
@@ -37,35 +33,29 @@ func (ms *mirrors) keepUnanswered() {
 	if kept != "" && !ms.restoreUnanswered(kept) {
 		return
 	}
-	pause := keepListsEvery
 	for closing := false; !closing; {
 		select {
-		case <-time.After(pause):
+		case <-ms.unanswered.changed:
 		case <-d.quit:
 			closing = true
 		}
-		pause = keepListsEvery
-		text, changed := ms.unanswered.encode(d.moment())
-		if !changed || text == kept {
+		text := ms.unanswered.encode(d.moment())
+		if text == kept {
 			continue
 		}
-		kept, pause = text, max(pause, time.Duration(len(text)/unansweredBytesPerSecond)*time.Second)
+		kept = text
 		err := d.store.SetIdentity(unansweredKey, text)
 		if err != nil {
 			d.warn("withdrawals for absent members not written to disk", err)
 		}
+		_ = retry.Sleep(d.ctx, unansweredPause) // each write has all questions, so a burst shares one
 	}
 }
 
-// encode returns the questions if they have changed since the last call.
-func (all *unanswered) encode(m moment) (text string, changed bool) {
+// encode returns the questions, or "" if there are none.
+func (all *unanswered) encode(m moment) string {
 	var list []keptQuestion
 	all.mu.Lock()
-	changed, all.changed = all.changed, false
-	if !changed {
-		all.mu.Unlock()
-		return "", false
-	}
 	for member, b := range all.byMember {
 		for _, w := range b.waiting {
 			if hasSecret := w.up.shown(w.key.Name) != w.key.Name; !hasSecret {
@@ -75,10 +65,10 @@ func (all *unanswered) encode(m moment) (text string, changed bool) {
 	}
 	all.mu.Unlock()
 	if len(list) == 0 {
-		return "", true
+		return ""
 	}
 	data, _ := json.Marshal(list) // it has only texts and numbers
-	return string(data), true
+	return string(data)
 }
 
 // restoreUnanswered waits until the node knows its members. It reports false if the cache closes first.
@@ -99,9 +89,7 @@ func (ms *mirrors) restoreUnanswered(text string) bool {
 			w.askLater(q.Member)
 		}
 	}
-	ms.unanswered.mu.Lock()
-	defer ms.unanswered.mu.Unlock()
-	ms.unanswered.changed = true
+	ms.unanswered.changed.send()
 	return true
 }
 

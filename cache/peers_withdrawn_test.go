@@ -2,6 +2,7 @@ package cache_test
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -20,6 +21,7 @@ type pausingCluster struct {
 	recordingCluster
 	peer      *cache.Cache
 	away      atomic.Bool
+	frozen    atomic.Bool // it leaves questions unanswered, though it is connected
 	questions atomic.Int64
 	published atomic.Int64
 }
@@ -40,6 +42,11 @@ func (p *pausingCluster) Publish(inv *registry.Invalidation, _ bool) {
 
 func (p *pausingCluster) CopiesOf(ctx context.Context, _ uint64, a registry.Ask) ([]registry.PeerCopy, bool) {
 	p.questions.Add(1)
+	if p.frozen.Load() {
+		<-ctx.Done()
+		return nil, false
+	}
+	time.Sleep(10 * time.Millisecond)
 	if p.away.Load() {
 		return nil, false
 	}
@@ -179,6 +186,35 @@ func TestAWithdrawalForATenantOutlastsACrashWithoutItsSecrets(t *testing.T) {
 		got := []string{before.get(t.Context(), holder, "/page", json, blue), before.get(t.Context(), holder, "/page", json, green), before.get(t.Context(), holder, "/page", json)}
 		if want := []string{"error", "one stale", "one stale"}; !slices.Equal(got, want) {
 			t.Errorf("in an outage, two tenants and a client without one get %q, want %q", got, want)
+		}
+	})
+}
+
+func TestManyWithdrawalsReachTheDiskAndAReturningMemberWithinASecond(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const json, count = "application/json", 1500
+		before := &refusingOrigin{httpOrigin: newOrigin(0), options: mirror.Options{Vary: []string{"Accept"}}, refused: "nothing"}
+		after := &refusingOrigin{httpOrigin: newOrigin(0), options: before.options, refused: "page"}
+		holder := open(t, nil, before.mirror())
+		cluster := &pausingCluster{recordingCluster: recordingCluster{synced: true}, peer: holder}
+		cluster.frozen.Store(true)
+		disk, joined := newMapStore(), func(o *cache.Options) { o.Cluster = cluster }
+		witness := openOver(t, disk, joined, after.mirror())
+		for i := range count {
+			after.get(t.Context(), witness, fmt.Sprint("/page/", i), json)
+			time.Sleep(2 * time.Millisecond)
+		}
+		time.Sleep(time.Second)
+		if kept, _ := disk.Identity("/withdrawals"); strings.Count(kept, "page/") != count {
+			t.Errorf("the disk has %d of %d questions", strings.Count(kept, "page/"), count)
+		}
+		closeCache(t, witness)
+
+		cluster.frozen.Store(false)
+		defer closeCache(t, openOver(t, disk, joined, after.mirror()))
+		time.Sleep(time.Second)
+		if kept, _ := disk.Identity("/withdrawals"); kept != "" {
+			t.Errorf("%d questions are left", strings.Count(kept, "page/"))
 		}
 	})
 }
