@@ -22,14 +22,19 @@ func (u *upstream) reaches() bool { return u.unreached() == "" }
 // unreached returns why this node does not reach the registry, or "".
 func (u *upstream) unreached() string { return u.whyUnreached().Text }
 
+// whyUnreached prefers the last call's failure to that of a check, because clients' calls may take all turns of an open breaker.
 func (u *upstream) whyUnreached() fault.Reason {
-	if why := u.lost.Load(); why != nil {
-		return *why
+	lost, s := u.lost.Load(), u.breaker.Status()
+	callsFail := s.Down() && s.Streak.Failures > 0
+	switch {
+	case lost == nil && !s.Down():
+		return fault.Reason{}
+	case lost != nil && !callsFail:
+		return *lost
+	case lost != nil && s.Streak.TimedOut:
+		return hangsReason
 	}
-	if s := u.breaker.Status(); s.Down() {
-		return u.lastFailure(&s)
-	}
-	return fault.Reason{}
+	return u.lastFailure(&s)
 }
 
 // lastFailure returns the breaker's last error, for a place that names the registry already.

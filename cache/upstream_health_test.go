@@ -2,13 +2,16 @@ package cache_test
 
 import (
 	"errors"
+	"fmt"
 	"net"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -97,6 +100,25 @@ func TestALostRegistryIsReportedWithItsNewestError(t *testing.T) {
 		time.Sleep(time.Minute)
 		if got := lost.degraded(); !strings.Contains(got, "the certificate has expired") {
 			t.Errorf("degraded: %q", got)
+		}
+	})
+}
+
+func TestTheCauseOfAnOutageFollowsTheCallsOfClients(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCrew(t, false, alike, alike)
+		for _, cause := range []error{syscall.ECONNREFUSED, &registry.UpstreamError{Status: 401}} {
+			for _, m := range c.mates {
+				m.fake.SetError(cause)
+			}
+			for i := range 6000 {
+				_, _ = asked(c.mates[0].Cache, fmt.Sprint("name-", i)) // each one fails
+				time.Sleep(10 * time.Millisecond)
+			}
+			faults := c.mates[0].Faults()
+			if want := fault.CauseOf(cause); len(faults) == 0 || faults[0].Cause != want {
+				t.Errorf("%+v, want the cause %s", faults, want)
+			}
 		}
 	})
 }

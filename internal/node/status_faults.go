@@ -43,7 +43,7 @@ func (n *Node) followFaults() {
 // logChanges uses the level info, because the parts warn of their errors as they meet them.
 func logChanges(log *slog.Logger, before, now map[faultID]fault.Fault) {
 	for id, f := range now {
-		if _, known := before[id]; !known {
+		if was, known := before[id]; !known || was.Cause != f.Cause {
 			log.Info("fault began", "kind", string(f.Kind), "subject", f.Subject, "cause", string(f.Cause), "text", fault.What(f), "remedy", f.Remedy)
 		}
 	}
