@@ -282,7 +282,7 @@ func (l *leaf) ask(ctx context.Context, u *upstream, q ask.Question) (ask.Answer
 		return a, failed
 	}
 	a.Confirmed = min(a.Confirmed, l.now())
-	u.breaker.Alive(l.now())
+	u.breaker.AliveFromCopy(l.now(), a.Confirmed)
 	return a, nil
 }
 

@@ -21,7 +21,7 @@ func (c *Cache) Pushed(a ask.Answer) {
 	a.Confirmed = min(a.Confirmed, c.now())
 	r := c.leaf.replyOfParent(u, &a, nil)
 	if r.err == nil { // while pushes keep its answers fresh, the leaf may never ask again
-		u.breaker.Alive(c.now())
+		u.breaker.AliveFromCopy(c.now(), a.Confirmed)
 	}
 	if refers(c.mirrors.offering(a.Key), mirror.BodyOf(r.rec).ID) { // the parent has finished the body that this leaf is reading
 		return

@@ -97,7 +97,8 @@ func (s *sweeper) next(u *upstream, name string) upkeep.Step {
 }
 
 // renew fetches the waiting names within this node's share of the budget. A lookup that a
-// shared download answers is free, so that one download renews all names.
+// shared download answers is free, so that one download renews all names. On a leaf, only the
+// questions for which the parent has no copy yet are paid for.
 func (s *sweeper) renew(u *upstream) {
 	var fetches sync.WaitGroup
 	defer fetches.Wait()
@@ -115,9 +116,14 @@ func (s *sweeper) renew(u *upstream) {
 		}
 		slots.take()
 		u.awaitThrottle(name, slots)
-		turn, refund := context.WithTimeout(u.ctx, u.sweepTime(s.members(u)))
+		price, onLeaf := u.sweepTime(s.members(u)), u.heir != nil
+		if onLeaf {
+			price = upkeep.AskPerName
+		}
+		turn, refund := context.WithTimeout(u.ctx, price)
 		fetches.Go(func() {
-			if s.fetch(u, name).spared {
+			out := s.fetch(u, name)
+			if out.spared || onLeaf && out.entry.known() {
 				refund()
 			}
 			slots.give(false)

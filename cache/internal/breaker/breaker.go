@@ -235,15 +235,18 @@ func (b *Breaker) DoneUnasked() {
 
 // Alive records a sign of life that is no call, such as an event of a watch. It
 // closes the breaker.
-func (b *Breaker) Alive(now time.Duration) {
+func (b *Breaker) Alive(now time.Duration) { b.AliveFromCopy(now, now) }
+
+// AliveFromCopy is Alive for a parent's answer, which the registry confirmed at the given time.
+func (b *Breaker) AliveFromCopy(now, confirmed time.Duration) {
 	if b.open.Load() {
-		b.succeeded(now, "", now)
+		b.succeeded(now, "", confirmed)
 		return
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.endStreakLocked(now)
-	b.contact.hear(now)
+	b.contact.hear(confirmed)
 }
 
 func (b *Breaker) endStreakLocked(now time.Duration) {

@@ -13,9 +13,10 @@ const (
 	longestRest = 4 * time.Minute
 	// restPart is the part of a copy's life that a rest may take from an outage.
 	restPart = 16
-	// A long list stretches the pauses by so much for each name: those between two
-	// questions to another node, and those between two calls for the list.
-	askPerName, listPerName = 100 * time.Millisecond, 30 * time.Millisecond
+	// AskPerName is what each spare copy adds to the pause between two questions to another node.
+	AskPerName = 100 * time.Millisecond
+	// listPerName is the same for two calls for the list.
+	listPerName = 30 * time.Millisecond
 	// LongestListPause bounds the latter.
 	LongestListPause = 10 * time.Minute
 )
@@ -75,6 +76,8 @@ func (s *Sweep) Next(c *Copy, now time.Duration) Step {
 		return Borrow
 	case now < c.Fetched+s.pause(c):
 		return None
+	case s.Leaf && s.awaitsParentsSweep(c):
+		return Renew
 	case s.Leaf, c.State == Changed, s.LoadsAtOnce(c):
 		return Fetch
 	case c.State == Held && now < s.turn(c):
@@ -89,6 +92,11 @@ func (s *Sweep) LoadsAtOnce(c *Copy) bool {
 	return c.State == Missing && (c.Pinned || first)
 }
 
+// awaitsParentsSweep reports whether the parent had no copy of a name, which it may lack for hours.
+func (s *Sweep) awaitsParentsSweep(c *Copy) bool {
+	return s.Spares > 0 && c.State == Missing && c.InVain > 0
+}
+
 func (s *Sweep) borrows(c *Copy) bool {
 	if !s.Peers || c.Pinned || c.State == Changed {
 		return false
@@ -101,7 +109,7 @@ func (s *Sweep) askEvery() time.Duration {
 	if s.Spares == 0 {
 		return s.Rest / 2
 	}
-	return max(s.Rest, time.Duration(s.Spares)*askPerName)
+	return max(s.Rest, time.Duration(s.Spares)*AskPerName)
 }
 
 // pause returns how long a name is left alone after a fetch.

@@ -379,3 +379,42 @@ func TestAFarLeafWarmsManyNamesAtOnceAndSaysHowFarItIs(t *testing.T) {
 		}
 	})
 }
+
+func TestALeafAsksSlowlyForWhatItsParentHasYetToLoad(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		names := numbered(1500)
+		r := polled("r", fake(names...))
+		r.WarmUpTo, r.WarmRate = 10, 5
+		m := member(t, nil, r)
+		pass(time.Second)
+		leaf := leafOf(m)
+		pass(5 * time.Second)
+		first := leaf.Registries()[0].Calls
+		pass(time.Minute)
+		if n := leaf.Registries()[0].Calls - first; n > 600+300+50 {
+			t.Errorf("%d questions in a minute, want at most ten a second and one for each new copy", n)
+		}
+		pass(10 * time.Minute)
+		leaf.line.Close()
+		leaf.holds(strings.Join(names, " "), names...)
+	})
+}
+
+func TestALeafDatesTheRegistrysLastAnswerAndNotItsParents(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := fake("web")
+		leaf := leafOf(member(t, nil, polled("r", f)))
+		leaf.says("a", "web")
+		died := time.Now()
+		f.SetError(errors.New("down"))
+		for range 20 {
+			pass(10 * time.Second)
+			if _, err := leaf.ask("web"); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if ok := leaf.Registries()[0].LastOK; ok == nil || ok.After(died.Add(time.Second)) {
+			t.Errorf("the last answer was at %v, and the outage began at %v", ok, died)
+		}
+	})
+}
