@@ -183,6 +183,9 @@ func (c *client) refusedBy(err error) error {
 		return err
 	}
 	refused := *up
+	if refused.Status != http.StatusUnauthorized { // any other status would count against the name that was asked for
+		refused.Status = http.StatusForbidden
+	}
 	refused.Err = fmt.Errorf("the login of the user %q is refused; its right username and password expected: %w", c.options.Username, up.Err)
 	return &refused
 }

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/nacos"
 	"github.com/edgecache/edgecache/registry/nacos/nacostest"
@@ -84,6 +85,9 @@ func TestAPasswordFileIsReadAtEachLogin(t *testing.T) {
 	}
 	_, err := lookup(t, open(t, o), "web")
 	fails(t, err, `the login of the user "reader" is refused`)
+	if cause := fault.CauseOf(err); cause != fault.Credential {
+		t.Errorf("the cause is %q", cause)
+	}
 	s := open(t, o)
 	if err := os.WriteFile(o.PasswordFile, []byte("secret\n"), 0o600); err != nil {
 		t.Fatal(err)
