@@ -43,3 +43,23 @@ mirrors: [{name: api, listen: "127.0.0.1:0", address: %q}]
 		}
 	}
 }
+
+func TestAForecastDoesNotAdviseWhatAReloadHasSet(t *testing.T) {
+	t.Parallel()
+	config := openPort + `registries: [{name: api, type: http, address: %q, listen: "127.0.0.1:0", rules: [{path: /a, %s}]}]`
+	origin := originOf(t, "one")
+	n := openFleetNode(t, "alone", fmt.Sprintf(config, origin, "pass: true"))
+	shown := func() string { return fmt.Sprintf("%+v", n.Coverage()) }
+	n.willAnswer(t, "200 one", "GET /a")
+	awaitMatch(t, "Cause:rule ", shown)
+
+	n.reloadWith(t, fmt.Sprintf(config, origin, "ttl: 1h"))
+	n.willAnswer(t, "200 one", "GET /a")
+	awaitMatch(t, "100 % of the last", shown)
+	if strings.Contains(shown(), "Cause:rule ") {
+		t.Errorf("after the cure: %s", shown())
+	}
+
+	n.reloadWith(t, fmt.Sprintf(config, origin, "ttl: 1h, stale_if_error: 240h"))
+	awaitMatch(t, "100 % of the last hour's reads would be answered, for 10 more days", shown)
+}

@@ -7,6 +7,7 @@ import (
 	"hash/maphash"
 	"log/slog"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -127,7 +128,19 @@ func (s *Server) Move(to Setup) {
 	if old := s.setup.Swap(next); old != nil {
 		old.retire()
 		s.headers.forgetMended(&next.Options)
+		if cachingOf(&old.Options) != cachingOf(&next.Options) { // or the forecast would advise what has just been set
+			s.door.Traffic().Forget(s.name)
+		}
 	}
+}
+
+// cachingOf returns a digest of the options that decide the name and the outcome of a read.
+func cachingOf(o *mirror.Options) string {
+	rules := slices.Clone(o.Rules)
+	for i := range rules {
+		rules[i].StaleIfError = nil // the forecast judges ages anew
+	}
+	return outbound.Identity(o.Credentials, o.Forward, o.Vary, o.MaxBody, rules)
 }
 
 // Naming returns the options by which requests get their names now. Nobody may change them.

@@ -77,10 +77,12 @@ func (l *Ledger) Count(r *Request) {
 	if !r.isRead() {
 		return
 	}
-	if a.sample.Load() == nil {
+	s := a.sample.Load()
+	for s == nil {
 		a.sample.CompareAndSwap(nil, new(sample))
+		s = a.sample.Load()
 	}
-	a.sample.Load().add(r)
+	s.add(r)
 }
 
 // Sources returns the sources in byte order, beginning with "".
@@ -106,10 +108,21 @@ func (l *Ledger) Total() (total Counts) {
 // Reads returns the sample of a source. It has every read as long as there were at most [SampleSize].
 func (l *Ledger) Reads(source string) []Read {
 	a := (*l.accounts.Load())[source]
-	if a == nil || a.sample.Load() == nil {
+	if a == nil {
 		return nil
 	}
-	return a.sample.Load().reads(source)
+	s := a.sample.Load()
+	if s == nil {
+		return nil
+	}
+	return s.reads(source)
+}
+
+// Forget drops the sample of a source. Its counts stay.
+func (l *Ledger) Forget(source string) {
+	if a := (*l.accounts.Load())[source]; a != nil {
+		a.sample.Store(nil)
+	}
 }
 
 // Expire drops the reads that are older than [Window]. The owner calls it every few seconds.

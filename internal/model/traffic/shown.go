@@ -13,18 +13,27 @@ const maxShown = 200
 
 // Shown returns the name without secrets and control characters. A URL loses its headers, what
 // looks like a token in its path, and the values of all parameters, because a secret may have any name.
-// Of a path that is one client's own, only the first segment is left.
+// Of a path that may be one client's own, only the first segment is left.
 func (r *Request) Shown() string {
 	name := outbound.Redact(r.Name)
 	if r.URL || strings.Contains(r.Name, "?") { // an explanation is asked for by URL, too
 		target, variant, _ := strings.Cut(r.Name, "#")
-		private := strings.Contains(variant, "@") || r.Reason == "credentials" || r.Reason == "private"
+		private := strings.Contains(variant, "@") || r.mayBePrivate()
 		name = "/" + word.ReplaceAllStringFunc(outbound.Redact(withoutValues(target, private)), withoutToken)
 	}
 	if len(name) > maxShown {
 		name = name[:maxShown] + "…"
 	}
 	return strings.Map(printable, name)
+}
+
+// mayBePrivate is also true if the origin has had no chance to say so.
+func (r *Request) mayBePrivate() bool {
+	switch r.Reason {
+	case "credentials", "private", "rule", "parent":
+		return true
+	}
+	return r.Outcome == Error
 }
 
 func printable(r rune) rune {
