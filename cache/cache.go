@@ -239,6 +239,7 @@ func (c *Cache) registryChanged(u *upstream, up bool) {
 		c.subs.NotifyAll()
 	}
 	if up { // clients may hold older answers, which can be confirmed now
+		u.lookSoon()
 		c.notices.add(registry.Notice{Selector: registry.Selector{Key: registry.Key{Registry: u.Name}}})
 	}
 }

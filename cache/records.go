@@ -25,6 +25,10 @@ func (m *recordMode) lookup(ctx context.Context, u *upstream, q *registry.Query,
 	if e == nil && !q.Aside && f.rec != nil {
 		u.watchOf(q.Name).noteUse(now)
 	}
+	missed := f.class == classDown && !q.Aside && !q.OnlyCached
+	if missed && u.spares(q.Name) && u.listed(q.Name) {
+		u.warm.noteWanted(q.Name)
+	}
 	return f
 }
 

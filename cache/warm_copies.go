@@ -128,6 +128,20 @@ func (l *ledger) forget(name string) {
 func (l *ledger) triesOf(name string) upkeep.Tries {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	return l.triesOfLocked(name)
+}
+
+// noteWanted has the sweep load a name before the others.
+func (l *ledger) noteWanted(name string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if t := l.triesOfLocked(name); !t.Wanted {
+		t.Wanted = true
+		l.tries[strings.Clone(name)] = t
+	}
+}
+
+func (l *ledger) triesOfLocked(name string) upkeep.Tries {
 	if t, ok := l.tries[name]; ok {
 		return t
 	}

@@ -95,6 +95,29 @@ func TestTheSweepBringsAndRenewsAllNamesWithinItsBudget(t *testing.T) {
 	})
 }
 
+func TestNamesThatClientsMissedInOneOutageAreThereInTheNext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := manyNames(onlyLists, 2000, "a")
+		c := open(t, nil, spared(f, 100))
+		lastNames := func() (served int) {
+			f.SetError(errRefused)
+			for i := 1980; i < 2000; i++ {
+				if a, _ := asked(c, nth(i)); ids(a) == "a" {
+					served++
+				}
+			}
+			return served
+		}
+		time.Sleep(time.Minute)
+		first := lastNames()
+		f.SetError(nil)
+		calls := callsIn(f, time.Minute)
+		if next := lastNames(); first != 0 || next != 20 || calls > 61 {
+			t.Errorf("%d and then %d of 20 names are served, with %d calls in the minute between", first, next, calls)
+		}
+	})
+}
+
 func TestASpareCopyRestsForFourMinutes(t *testing.T) {
 	eachWayToFollow(t, func(t *testing.T, can registry.Capabilities) {
 		f := manyNames(can, 1, "a")

@@ -2,6 +2,7 @@ package upkeep
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"time"
 
@@ -55,6 +56,7 @@ type Copy struct {
 type Tries struct {
 	Fetched, Borrowed time.Duration // when it last did so
 	InVain            int           // how many fetches in a row have left it worse than Held
+	Wanted            bool          // a client has got an error for the lack of a copy
 }
 
 // A Sweep describes the registry whose copies are kept.
@@ -131,6 +133,9 @@ func (s *Sweep) pause(c *Copy) time.Duration {
 
 // turn returns when this node renews a copy. The owner has a head start, and sends its result.
 func (s *Sweep) turn(c *Copy) time.Duration {
+	if c.Wanted && c.State == Missing && c.InVain == 0 {
+		return math.MinInt64
+	}
 	at := max(c.Due, c.Fetched) // a name that always fails must not stay in front
 	if c.Foreign {
 		at += s.Rest / 2
@@ -138,8 +143,8 @@ func (s *Sweep) turn(c *Copy) time.Duration {
 	return at
 }
 
-// Sort puts the copies that wait for the budget in their order: the oldest first, and so those
-// that were never fetched.
+// Sort puts the copies that wait for the budget in their order: those that clients have missed,
+// then those that were never fetched, and then the oldest.
 func (s *Sweep) Sort(list []Copy) {
 	slices.SortStableFunc(list, func(a, b Copy) int { return cmp.Compare(s.turn(&a), s.turn(&b)) })
 }
