@@ -18,7 +18,7 @@ var ErrRefused = fault.Mark(fault.Credential, errors.New("the origin refuses thi
 var ErrForbidden = fault.Mark(fault.Credential, errors.New("the origin refuses this node's credential with status 403, for one path after another"))
 
 // ErrMembersRefused is what a leaf reports while the origin refuses the requests that the members make for it.
-var ErrMembersRefused = fault.Mark(fault.MembersCredential, errors.New("the origin refuses the members' credential with status 401"))
+var ErrMembersRefused = fault.Mark(fault.MembersCredential, errors.New("the origin refuses the members' credential with status 401 or 403"))
 
 // A Refusal notes whether the origin refuses a credential. It is safe for concurrent use.
 type Refusal struct{ at atomic.Pointer[time.Time] }

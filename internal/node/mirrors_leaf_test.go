@@ -33,6 +33,10 @@ func newStoreOrigin(t *testing.T) *storeOrigin {
 			o.value = string(body)
 			return
 		}
+		if strings.HasPrefix(r.URL.Path, "/forbidden/") {
+			http.Error(w, "forbidden", http.StatusForbidden)
+			return
+		}
 		if r.URL.Path == "/refused" {
 			http.Error(w, "the token has ended", http.StatusUnauthorized)
 			return
@@ -188,6 +192,16 @@ func TestALeafServesTheMirrorOfItsParent(t *testing.T) {
 		return len(o) == 1 && strings.HasSuffix(o[0].What, "refuses the members' credential.") && strings.HasPrefix(o[0].Remedy, "On the members")
 	})
 	testkit.Until(t, "the refusal ends", func() bool {
+		shop.mustAnswer(t, privileged, "GET /d", "Authorization", "Bearer the-token-of-all")
+		return len(shop.Status().Outages) == 0
+	})
+
+	testkit.Until(t, "the leaf tells of 403 for one path after another", func() bool {
+		refusals++
+		shop.mustAnswer(t, "403 forbidden", fmt.Sprint("GET /forbidden/", refusals), "Authorization", "Bearer the-token-of-all")
+		return shop.mirrors.refusal("api") != nil
+	})
+	testkit.Until(t, "that refusal ends", func() bool {
 		shop.mustAnswer(t, privileged, "GET /d", "Authorization", "Bearer the-token-of-all")
 		return len(shop.Status().Outages) == 0
 	})

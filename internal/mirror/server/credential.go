@@ -2,6 +2,7 @@ package server
 
 import (
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/mirror"
@@ -32,10 +33,15 @@ func (c *conn) noteRefusal(got *found) {
 	if own := got.own.Response; own != nil {
 		status = own.StatusCode
 	}
+	path, _, _ := strings.Cut(c.request.target, "?")
+	forbidden := status == http.StatusForbidden && c.server.forbidden.NoteForbidden(path)
 	switch at := time.Now().Add(-got.Age); {
-	case status == http.StatusUnauthorized:
+	case status == http.StatusUnauthorized, forbidden:
 		c.server.ofMembers.Refused(at)
 	case status != 0 && status < http.StatusBadRequest:
 		c.server.ofMembers.Accepted(at)
+		if !got.Hit { // a hit takes no lock
+			c.server.forbidden.NoteServed(path)
+		}
 	}
 }

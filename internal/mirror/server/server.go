@@ -88,8 +88,9 @@ type Server struct {
 	ranges   rangeNotes
 	draining atomic.Bool
 
-	ofMembers mirror.Refusal // only on a leaf
-	rewriting sync.Mutex     // lets one rewritten body be read into memory at a time
+	ofMembers mirror.Refusal        // only on a leaf
+	forbidden mirror.ForbiddenPaths // likewise
+	rewriting sync.Mutex            // lets one rewritten body be read into memory at a time
 
 	base    context.Context // ends a while after Close has begun
 	stop    context.CancelFunc

@@ -27,7 +27,7 @@ type refusal struct {
 	of     atomic.Pointer[string]    // the refused credential; nil: followCredential does not run
 
 	status    atomic.Int32 // of the last refusal
-	forbidden forbiddenPaths
+	forbidden mirror.ForbiddenPaths
 }
 
 // Refusal returns an error if the origin has refused the node's present credential, and has
@@ -50,10 +50,10 @@ func (s *Source) noteRefusal(req *http.Request, resp *http.Response) {
 	case resp.Request != nil && resp.Request.URL.Host != s.base.Host: // a second host gets no credential
 	case resp.StatusCode < http.StatusBadRequest:
 		r.Accepted(time.Now())
-		r.forbidden.noteServed(req.URL.Path)
+		r.forbidden.NoteServed(req.URL.Path)
 	case resp.Request != nil && resp.Request.Header.Get("Authorization") != req.Header.Get("Authorization"): // a realm has accepted the login
 	case !isRefusal(resp.StatusCode) || !s.onlyOwnCredential(req.Header):
-	case resp.StatusCode == http.StatusUnauthorized, reads && r.forbidden.noteForbidden(req.URL.Path):
+	case resp.StatusCode == http.StatusUnauthorized, reads && r.forbidden.NoteForbidden(req.URL.Path):
 		s.beginRefusal(req.Header, resp.StatusCode)
 	}
 }
@@ -81,7 +81,7 @@ func (s *Source) followCredential() {
 	}
 	if h := (http.Header{}); s.addConfigured(h) == nil && s.credentialIn(h) != *refused {
 		r.Accepted(now)
-		r.forbidden.reset()
+		r.forbidden.Reset()
 	}
 	time.AfterFunc(credentialEvery, s.followCredential)
 }

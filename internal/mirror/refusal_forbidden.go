@@ -1,4 +1,4 @@
-package upstream
+package mirror
 
 import (
 	"hash/crc32"
@@ -13,15 +13,16 @@ const (
 	forbiddenAny    = 20 // any paths; a package manager asks for several missing ones in a row
 )
 
-// forbiddenPaths tells a refused credential from missing paths. It is safe for concurrent use.
-type forbiddenPaths struct {
+// ForbiddenPaths tells a refused credential from missing paths. It is safe for concurrent use.
+type ForbiddenPaths struct {
 	mu        sync.Mutex   // protects the fields below
 	served    [1024]uint32 // hashes of paths; a later one takes the slot of an earlier one
 	streak    []uint32     // hashes of the paths that have got 403 since the last success
 	wasServed int          // how many of those are in served
 }
 
-func (f *forbiddenPaths) noteServed(path string) {
+// NoteServed notes a success.
+func (f *ForbiddenPaths) NoteServed(path string) {
 	hash := crc32.ChecksumIEEE([]byte(path))
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -29,15 +30,15 @@ func (f *forbiddenPaths) noteServed(path string) {
 	f.streak, f.wasServed = f.streak[:0], 0
 }
 
-// reset forgets the refusals, which were those of another credential.
-func (f *forbiddenPaths) reset() {
+// Reset forgets the refusals, which were those of another credential.
+func (f *ForbiddenPaths) Reset() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.streak, f.wasServed = f.streak[:0], 0
 }
 
-// noteForbidden reports whether the credential counts as refused.
-func (f *forbiddenPaths) noteForbidden(path string) bool {
+// NoteForbidden reports whether the credential counts as refused.
+func (f *ForbiddenPaths) NoteForbidden(path string) bool {
 	hash := crc32.ChecksumIEEE([]byte(path))
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -50,4 +51,4 @@ func (f *forbiddenPaths) noteForbidden(path string) bool {
 	return f.wasServed >= forbiddenServed || len(f.streak) >= forbiddenAny
 }
 
-func (f *forbiddenPaths) slot(hash uint32) *uint32 { return &f.served[hash%uint32(len(f.served))] }
+func (f *ForbiddenPaths) slot(hash uint32) *uint32 { return &f.served[hash%uint32(len(f.served))] }
