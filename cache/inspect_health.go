@@ -26,7 +26,7 @@ func (c *core) health(u *upstream, now time.Duration) fault.Health {
 		Down: b.Down(), WasUp: b.LastSuccess >= 0, DownFor: now - b.Streak.Began,
 		Unreached: u.whyUnreached(), Watch: u.watchError(),
 		Status: request.status, Unanswered: request.cause,
-		Stale: now < time.Duration(u.old.until.Load()), Relayed: u.old.relayed.Load(),
+		Stale: now < time.Duration(u.old.until.Load()), Relayed: u.old.relayed.Load(), ParentFails: u.parentFails.hold(now),
 		NotWarm: u.warm.faults(), Polled: u.fallbackReason(), FallbackTTL: u.fallbackTTL(),
 	}
 	if u.Kind == registry.KindResponse {

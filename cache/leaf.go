@@ -276,6 +276,9 @@ func (l *leaf) ask(ctx context.Context, u *upstream, q ask.Question) (ask.Answer
 		return a, u.failureOfParent(&a)
 	case a.Failure != nil:
 		failed = u.failureOfParent(&a)
+		u.parentFails.note(failed, l.now())
+	default:
+		u.parentFails.note(nil, l.now())
 	}
 	if failed != nil {
 		u.breaker.CountFailure(failed) // this breaker stays closed, because the parent has its own

@@ -22,6 +22,7 @@ func (c *Cache) Pushed(a ask.Answer) {
 	r := c.leaf.replyOfParent(u, &a, nil)
 	if r.err == nil { // while pushes keep its answers fresh, the leaf may never ask again
 		u.breaker.AliveFromCopy(c.now(), a.Confirmed)
+		u.parentFails.note(nil, c.now())
 	}
 	if refers(c.mirrors.offering(a.Key), mirror.BodyOf(r.rec).ID) { // the parent has finished the body that this leaf is reading
 		return

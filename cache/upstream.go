@@ -26,21 +26,22 @@ import (
 type upstream struct {
 	Registry
 	digests
-	policy     Policy
-	freshness  freshness.Policy
-	jitterSeed uint64
-	can        registry.Capabilities
-	parts      []*upstream  // of a merge; the earlier ones win
-	self       [1]*upstream // this upstream alone, as the order for a lookup that names it
-	flaws      flaws
-	list       nameList
-	tags       listedTags
-	warm       *warmSet
-	old        oldAnswers
-	prober     prober
-	latency    latency
-	stall      stall
-	writes     writeGroups
+	policy      Policy
+	freshness   freshness.Policy
+	jitterSeed  uint64
+	can         registry.Capabilities
+	parts       []*upstream  // of a merge; the earlier ones win
+	self        [1]*upstream // this upstream alone, as the order for a lookup that names it
+	flaws       flaws
+	list        nameList
+	tags        listedTags
+	warm        *warmSet
+	old         oldAnswers
+	parentFails parentFailures
+	prober      prober
+	latency     latency
+	stall       stall
+	writes      writeGroups
 
 	// chooseMode sets these.
 	mode      sourceMode

@@ -418,3 +418,27 @@ func TestALeafDatesTheRegistrysLastAnswerAndNotItsParents(t *testing.T) {
 		}
 	})
 }
+
+func TestALeafReportsAnOutageThatHasOutlastedItsCopies(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := fake("web")
+		leaf := leafOf(member(t, nil, polled("r", f)))
+		leaf.says("a", "web")
+		askFor := func(d time.Duration) (err error) {
+			for range d / (5 * time.Second) {
+				pass(5 * time.Second)
+				_, err = leaf.ask("web")
+			}
+			return err
+		}
+		f.SetError(errors.New("down"))
+		pass(25 * time.Hour)
+		if err := askFor(2 * time.Minute); err == nil || len(leaf.Faults()) == 0 {
+			t.Errorf("the lookup ends with %v, and the faults are %+v", err, leaf.Faults())
+		}
+		f.SetError(nil)
+		if err := askFor(time.Minute); err != nil || len(leaf.Faults()) > 0 {
+			t.Errorf("afterwards the lookup ends with %v, and the faults are %+v", err, leaf.Faults())
+		}
+	})
+}

@@ -41,6 +41,8 @@ type Source struct {
 	Stale   bool // its answers are stale when they arrive
 	Relayed bool // they come from a cache in between, which itself answers
 
+	ParentFails bool // the parent has had no answer for the last questions
+
 	NotWarm     []string      // why an outage may not find all names
 	Crowded     string        // why the adapter cannot follow all names
 	Polled      string        // why answers are fresh only for FallbackTTL
@@ -105,6 +107,8 @@ func (s *Source) condition() (Kind, Reason) {
 		return RegistryDown, s.Unreached
 	case s.Watch.isRefusal():
 		return RegistryRefuses, s.Watch
+	case s.ParentFails:
+		return RegistryDegraded, Reason{Text: "the parent has no answer for the last lookups; " + MemberSaysWhy}
 	case s.Passed.isSet():
 		return OriginFailing, Reason{Cause: s.Passed.Cause, Text: "the last requests past the cache have failed: " + s.Passed.Text}
 	}
