@@ -14,6 +14,11 @@ import (
 // judge returns what a read would find in one tier.
 func (f forecast) judge(ctx context.Context, in tier, k *coverage.Key) (found coverage.Copy) {
 	switch {
+	case !k.KeptUntil().IsZero():
+		found.Left = time.Until(k.KeptUntil())
+		if found.Left <= 0 {
+			found.Cause = coverage.Ended
+		}
 	case f.refuses():
 		found.Cause = coverage.Unsynced
 	case in > tierMemory && ctx.Err() != nil:

@@ -153,3 +153,15 @@ func TestTheForecastCountsTheNamesThatAreHeld(t *testing.T) {
 		}
 	})
 }
+
+func TestTheForecastCountsTheCopiesThatAProxyKeeps(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := open(t, nil, watched("r", registrytest.NewFake("r")))
+		read := traffic.Request{Name: "config", Reason: traffic.ReasonProxy}
+		mustForecast(t, c, read, "proxy")
+		read.KeptUntil = time.Now().Add(time.Hour)
+		mustForecast(t, c, read, "1h0m0s")
+		time.Sleep(2 * time.Hour)
+		mustForecast(t, c, read, "proxy")
+	})
+}

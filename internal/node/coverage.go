@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/mirror"
@@ -18,6 +19,8 @@ const (
 )
 
 type forecasts struct {
+	outdated atomic.Bool // a reload has come since the last one began
+
 	mu    sync.Mutex // lets one forecast run at a time, and protects the fields below
 	last  []registry.Coverage
 	until time.Time
@@ -29,10 +32,11 @@ func (n *Node) Coverage() []registry.Coverage {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	began := time.Now()
-	if began.Before(f.until) {
+	if !f.outdated.Swap(false) && began.Before(f.until) {
 		return f.last
 	}
 	f.last = n.cache.Coverage(context.Background(), n.traffic.Reads, n.mirrors.naming)
+	f.until = time.Time{}
 	if took := time.Since(began); took > cheapForecast {
 		f.until = time.Now().Add(min(forecastRest*took, maxForecastRest))
 	}

@@ -169,6 +169,7 @@ func (n *Node) announceRegistries(h *inheritedConfig) {
 		names = append(names, r.Name)
 	}
 	n.traffic.Add(names...)
+	n.forecasts.outdated.Store(true)
 	n.names.Store(&names)
 	if n.importer != nil {
 		n.serveInherited(h)

@@ -41,18 +41,19 @@ func Keys(reads []traffic.Read) (keys []*Key) {
 	type identity struct {
 		name, reason string
 		maxAge       time.Duration
+		kept         bool
 	}
 	known := map[identity]*Key{}
 	inOrder := slices.SortedStableFunc(slices.Values(reads), func(a, b traffic.Read) int { return a.At.Compare(b.At) })
 	for place, r := range inOrder {
-		id := identity{name: r.Name, reason: r.Reason, maxAge: -1}
+		id := identity{name: r.Name, reason: r.Reason, maxAge: -1, kept: !r.KeptUntil.IsZero()}
 		if r.HasMaxAge {
 			id.maxAge = r.MaxAge
 		}
 		k := known[id]
 		if k == nil {
 			k = &Key{Name: r.Name, MaxAge: id.maxAge, first: place, wasNew: r.Outcome == traffic.Miss}
-			if !mayHaveCopy(&r.Request) {
+			if !id.kept && !mayHaveCopy(&r.Request) {
 				k.Cause = Cause(r.Reason)
 			}
 			known[id], keys = k, append(keys, k)
@@ -108,6 +109,9 @@ func Thin(keys []*Key, n int) (kept []*Key) {
 
 // WasAbsent reports whether the last answer has said that the name does not exist.
 func (k *Key) WasAbsent() bool { return k.wasAbsent }
+
+// KeptUntil returns until when a proxy has a copy of its own, or the zero time.
+func (k *Key) KeptUntil() time.Time { return k.newest.KeptUntil }
 
 // HasFailed reports whether the last read has got an error.
 func (k *Key) HasFailed() bool { return k.newest.Outcome == traffic.Error }

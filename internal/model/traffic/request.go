@@ -100,6 +100,8 @@ type Request struct {
 	Outcome Outcome
 	Reason  string // why it went past the cache, even if it then failed; a constant
 
+	KeptUntil time.Time // until when the proxy itself can answer such a read in an outage
+
 	MaxAge    time.Duration // the greatest age that the client takes, if HasMaxAge is set
 	HasMaxAge bool
 }

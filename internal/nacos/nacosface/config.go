@@ -69,8 +69,16 @@ func (c *call) readConfig(ctx context.Context, q configRequest, ask askNacos) (*
 					return a, nil
 				}
 			}
+			c.noteKept(key)
 			return r.reply, r.err
 		}
+	}
+}
+
+// noteKept tells the forecast of an outage that a read has a copy.
+func (c *call) noteKept(key configKey) {
+	if _, age, ok := c.server.kept.Get(key.Key); ok {
+		c.tally.note(func(r *traffic.Request) { r.KeptUntil = time.Now().Add(c.places.Proxy.KeepFor - age) })
 	}
 }
 
@@ -85,7 +93,9 @@ func (c *call) copyOf(key configKey) *reply {
 		a.Header.Del("Set-Cookie")
 	}
 	c.server.counts.fallbacks.Add(1)
-	c.tally.note(func(r *traffic.Request) { r.Outcome = traffic.Stale })
+	c.tally.note(func(r *traffic.Request) {
+		r.Outcome, r.KeptUntil = traffic.Stale, time.Now().Add(c.places.Proxy.KeepFor-age)
+	})
 	return &a
 }
 
