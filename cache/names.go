@@ -134,21 +134,25 @@ func (ls *lists) namesOf(ctx context.Context, u *upstream, page *registry.NamesP
 	if u.heir != nil {
 		u.heir.listed.Store(int64(max(ls.now(), 1)))
 	}
-	s, age, fresh := u.servableList(ls.now())
+	asked, written := ls.now(), u.list.lastHard.Load()
+	s, age, fresh := u.servableList(asked)
 	if s != nil && s.reshaped && !u.seemsDown(ls.now()) {
-		began := ls.now()
 		ls.loadList(ctx, u, until)
-		u.noteWait(began, ls.now())
+		u.noteWait(asked, ls.now())
 		s, age, fresh = u.servableList(ls.now())
 	} else if s != nil && q.NoCache {
 		ls.loadList(ctx, u, min(until, ls.now()+u.waitLimit()+ls.travel()))
 		s, age, fresh = u.servableList(ls.now())
-	} else if s != nil && !fresh {
-		ls.renewList(ctx, u, min(until, surveyOf(ctx).until))
+	} else if s != nil && !fresh && !u.list.awaitsWrite(written) {
+		ls.loadList(ctx, u, min(until, surveyOf(ctx).until, ls.now()+ls.verifyWait(u)))
 		s, age, fresh = u.servableList(ls.now())
 	}
 	if s == nil {
 		ls.loadList(ctx, u, until)
+		s, age, fresh = u.servableList(ls.now())
+	}
+	if s != nil && !fresh && u.list.awaitsWrite(written) {
+		ls.awaitWrite(ctx, u, written, min(until, surveyOf(ctx).until, asked+u.waitLimit()+ls.travel()))
 		s, age, fresh = u.servableList(ls.now())
 	}
 	unusable := s == nil || s.partial && len(s.names) == 0
@@ -177,17 +181,14 @@ func (ls *lists) awaitsDisk(s *nameSnapshot) bool {
 	return s.restored && !s.reshaped && !ls.fills.disk.isLoaded()
 }
 
-// renewList loads a stale list again, and waits briefly for that. After a write it waits as
-// long as for a lookup, so that the writer finds its name.
-func (ls *lists) renewList(ctx context.Context, u *upstream, until time.Duration) {
-	written := u.list.lastHard.Load()
-	if !u.list.awaitsWrite(written) {
-		ls.loadList(ctx, u, min(until, ls.now()+ls.verifyWait(u)))
-		return
-	}
-	until = min(until, ls.now()+u.waitLimit()+ls.travel())
-	if ls.loadList(ctx, u, until); u.list.awaitsWrite(written) { // that load may have begun before the write
-		ls.loadList(ctx, u, until)
+// awaitWrite loads the list until it has a write, so that the writer finds its change. One load may
+// have begun before the write, and the next may yield to a list of the watch that was under way then.
+func (ls *lists) awaitWrite(ctx context.Context, u *upstream, written registry.Position, until time.Duration) {
+	const loads = 3
+	for range loads {
+		if ls.loadList(ctx, u, until); !u.list.awaitsWrite(written) {
+			return
+		}
 	}
 }
 

@@ -3,6 +3,7 @@ package cache_test
 import (
 	"context"
 	"errors"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -103,6 +104,81 @@ func TestAListAfterAWriteHasTheNewName(t *testing.T) {
 			t.Errorf("%+v", page)
 		}
 	})
+}
+
+func TestAllReadersWaitForTheFirstWriteAfterAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := fill(registrytest.NewFake("r"))
+		c := open(t, nil, unwatched("r", f))
+		list := func() registry.NamesPage {
+			page, _ := c.Names(t.Context(), &registry.NamesQuery{Limit: 10})
+			return page
+		}
+		list()
+		f.SetError(failWith(503))
+		invalidate(t, c, registry.ModeVerify, registry.Selector{All: true})
+		list()
+		f.SetError(nil)
+		f.SetDelay(200 * time.Millisecond)
+		f.Put("new", instance("a"))
+		invalidate(t, c, registry.ModeHard, registry.Selector{Key: registry.Key{Name: "new"}})
+		lists := f.Lists()
+		var readers sync.WaitGroup
+		for range 3 {
+			readers.Go(func() {
+				if page := list(); len(page.Rows) != 2 || page.Stale {
+					t.Errorf("%+v", page)
+				}
+			})
+			synctest.Wait()
+		}
+		if readers.Wait(); f.Lists() != lists+1 {
+			t.Errorf("%d calls for the list, want 1", f.Lists()-lists)
+		}
+	})
+}
+
+func TestNoListFromBeforeAWriteEndsTheWaitForIt(t *testing.T) {
+	for name, when := range map[string]struct{ first, noCache, overtaken bool }{
+		"the first list":      {first: true},
+		"with no-cache":       {noCache: true},
+		"a list of the watch": {overtaken: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c, s := followLists(t)
+				send := func(to chan []string, names ...string) {
+					synctest.Wait()
+					select {
+					case to <- names:
+					default:
+						t.Errorf("nobody asks for %v", names)
+					}
+					synctest.Wait()
+				}
+				if !when.first {
+					send(s.watch, "old")
+				}
+				var readers sync.WaitGroup
+				readers.Go(func() { _, _ = c.Names(t.Context(), &registry.NamesQuery{Limit: 10, NoCache: true}) })
+				synctest.Wait()
+				invalidate(t, c, registry.ModeHard, registry.Selector{Key: registry.Key{Name: "new"}})
+				readers.Go(func() {
+					page, err := c.Names(t.Context(), &registry.NamesQuery{Limit: 10, NoCache: when.noCache})
+					if len(page.Rows) != 2 || page.Stale {
+						t.Errorf("%+v, %v", page, err)
+					}
+				})
+				send(s.loads, "old")
+				if when.overtaken {
+					send(s.watch, "old")
+					send(s.loads, "new", "old")
+				}
+				send(s.loads, "new", "old")
+				readers.Wait()
+			})
+		})
+	}
 }
 
 func TestListsHeedWritesAroundAnOutage(t *testing.T) {

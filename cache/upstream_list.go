@@ -30,6 +30,7 @@ type nameList struct {
 	lastInvalidation atomicPosition                   // the position of the newest invalidation that concerns the registry
 	lastHard         atomicPosition                   // the same among the hard ones
 	listedAsOf       atomicPosition                   // the position before the newest list was asked for
+	failedAsOf       atomicPosition                   // askedAsOf of the last load that failed
 	missed           atomic.Pointer[sighting]         // the last record that came of a name which the list lacked; nil: none
 	took             atomic.Int64                     // the duration of the last call that brought a list
 	declined         atomic.Bool                      // the source has said that its configuration has no list
@@ -41,8 +42,8 @@ type nameList struct {
 	empties      int           // how many empty lists in a row came, against which the old one is kept
 	since        time.Duration // when the first of them came
 	nextTry      time.Duration
-	askedAsOf    registry.Position // when the last load began
-	askedAt      time.Duration     // the same in cache time
+	askedAsOf    registry.Position // lastHard when the last load began
+	askedAt      time.Duration     // the cache time then
 	fails        int
 	aged         bool   // the newest list was an old copy already, and the source would give the same one again
 	changedIndex uint64 // when a name last appeared or vanished, in a registry that cannot list
@@ -85,12 +86,10 @@ func (l *nameList) noteInvalidation(position registry.Position, m registry.Mode)
 }
 
 // awaitsWrite reports whether the list lacks the hard invalidation at a position, and no load
-// has failed to bring it.
+// has failed to bring it. An earlier failure does not count, because the write shows that the
+// registry may be back.
 func (l *nameList) awaitsWrite(at registry.Position) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	mayCome := l.askedAsOf < at || l.fails == 0
-	return l.listedAsOf.Load() < at && mayCome
+	return l.listedAsOf.Load() < at && l.failedAsOf.Load() < at
 }
 
 // current reports whether neither an invalidation nor a cache in between speaks

@@ -243,11 +243,12 @@ func (ls *lists) recheckName(u *upstream, name string, gone bool) {
 // loadFromSource loads the list, unless a load is under way, and waits for that
 // until the given cache time.
 func (ls *lists) loadFromSource(ctx context.Context, u *upstream, until time.Duration) {
-	l, position := &u.list, ls.position()
+	l := &u.list
 	l.mu.Lock()
 	done, begins := l.loading, l.loading == nil
 	backsOff := l.fails > 0 || l.empties > 0 || l.aged
-	written := l.lastHard.Load() > l.askedAsOf // so the registry may be back
+	lastHard := l.lastHard.Load()
+	written := lastHard > l.askedAsOf // so the registry may be back
 	paused := backsOff && !written && ls.now() < l.nextTry
 	if begins && paused {
 		l.mu.Unlock()
@@ -255,7 +256,7 @@ func (ls *lists) loadFromSource(ctx context.Context, u *upstream, until time.Dur
 	}
 	if begins {
 		done = make(chan struct{})
-		l.loading, l.askedAsOf, l.askedAt = done, position, ls.now()
+		l.loading, l.askedAsOf, l.askedAt = done, lastHard, ls.now()
 	}
 	if u.heir == nil { // a list that hangs must not hold up each caller for its whole minute
 		until = min(until, l.askedAt+u.fillBudget()+u.Timeout)
@@ -285,6 +286,7 @@ func (ls *lists) runListLoad(u *upstream, done chan struct{}, insists bool) {
 	l.loading = nil
 	if r.err != nil {
 		l.fails++
+		l.failedAsOf.Store(l.askedAsOf)
 		l.nextTry = ls.now() + max(backoff(u.policy.Recheck, l.fails), r.err.RetryAfter)
 	} else {
 		l.fails = 0
