@@ -31,6 +31,7 @@ http:                 # the data port, which answers lookups and changes nothing
   cors: [none]
   max_age: 0s         # live; clients may cache answers for this long
   timeout: 5s         # the longest time that one request waits for registries
+  standard_sockets: false  # on Linux, use the sockets of other systems, which take more time and memory
   drain: 5s           # after SIGTERM, /readyz answers 503 for this long before the node closes
   zones: {}           # live; zones of clients by network: {eu-1a: [10.1.0.0/16]}
   trusted_proxies: [] # proxies whose X-Forwarded-For the node believes

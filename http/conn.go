@@ -1,7 +1,6 @@
 package http
 
 import (
-	"crypto/tls"
 	"errors"
 	"io"
 	"net"
@@ -14,6 +13,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/edgecache/edgecache/http/internal/clientlimit"
+	"github.com/edgecache/edgecache/internal/netio/socket"
 )
 
 // writeTimeout is how long one write to a client may take. A reader that takes
@@ -29,6 +29,7 @@ const longWrite = 64 << 10
 // little stays.
 type conn struct {
 	net.Conn
+	socket  *socket.Conn // Conn, if it can wait for a request by itself; otherwise nil
 	port    *port
 	addr    netip.Addr
 	client  *clientlimit.Client
@@ -40,13 +41,15 @@ type conn struct {
 }
 
 func (p *port) newConn(raw net.Conn, addr netip.Addr, owner *clientlimit.Client, e *engine) *conn {
-	return &conn{Conn: raw, port: p, addr: addr, client: owner, connState: connState{engine: e, opening: e.opening}}
+	own, _ := raw.(*socket.Conn)
+	return &conn{Conn: raw, socket: own, port: p, addr: addr, client: owner, connState: connState{engine: e}}
 }
 
-// serve answers requests until the connection ends, or something else answers on it. With
-// TLS, served is the connection within this one.
+// serve answers requests until the connection ends, is parked, or something else answers on it.
+// With TLS, served is the connection within this one.
 func (c *conn) serve(served net.Conn) {
 	for {
+		c.prepare(served)
 		err := c.engine.ServeConn(served) // how a connection ended is the client's affair
 		if then := c.afterServe; then != nil {
 			c.afterServe = nil
@@ -57,7 +60,25 @@ func (c *conn) serve(served net.Conn) {
 			_ = c.Close()
 			return
 		}
+		if c.socket != nil {
+			c.park(served)
+			return
+		}
 	}
+}
+
+// park lets the socket wait for the next request, without a goroutine or a buffer.
+func (c *conn) park(served net.Conn) {
+	if c.unpark == nil {
+		c.unpark = func() {
+			if c.socket.Err() == nil {
+				c.serve(served)
+			} else {
+				_ = served.Close()
+			}
+		}
+	}
+	c.socket.Park(c.unpark)
 }
 
 // SetReadDeadline is called by fasthttp before each request and at its first
@@ -69,9 +90,6 @@ func (c *conn) SetReadDeadline(t time.Time) error {
 		t = t.Add(c.engine.IdleTimeout - c.engine.ReadTimeout)
 	}
 	c.wanted = t
-	if c.rest != nil {
-		c.between = !c.between // there are two calls for each request
-	}
 	return nil
 }
 
@@ -83,6 +101,14 @@ func (c *conn) SetDeadline(t time.Time) error {
 }
 
 func (c *conn) Read(b []byte) (int, error) {
+	n, err := c.read(b)
+	if n > 0 {
+		c.begun, c.between = true, false
+	}
+	return n, err
+}
+
+func (c *conn) read(b []byte) (int, error) {
 	if c.unread != nil {
 		if n := copy(b, c.unread); n > 0 {
 			c.unread = c.unread[n:]
@@ -95,7 +121,7 @@ func (c *conn) Read(b []byte) (int, error) {
 	}
 	if c.rest != nil {
 		if c.between {
-			return 0, io.EOF // this makes fasthttp return and give back its buffers, which are empty
+			return 0, c.pause()
 		}
 		if err := c.sendRest(); err != nil {
 			return 0, err
@@ -113,13 +139,24 @@ func (c *conn) Read(b []byte) (int, error) {
 	if c.silent {
 		return c.hear(b)
 	}
-	return c.Conn.Read(b)
+	return c.receive(b)
+}
+
+func (c *conn) receive(b []byte) (int, error) {
+	if c.socket == nil || !c.between {
+		return c.Conn.Read(b)
+	}
+	n, err := c.socket.TryRead(b)
+	if errors.Is(err, socket.ErrWouldBlock) && c.port.certs == nil {
+		return 0, c.pause()
+	}
+	return n, err
 }
 
 // hear reads the first bytes. With them the time of the request begins; a client
 // that never says anything gets no answer.
 func (c *conn) hear(b []byte) (int, error) {
-	n, err := c.Conn.Read(b)
+	n, err := c.receive(b)
 	if n > 0 {
 		c.silent, c.wanted = false, time.Now().Add(c.engine.ReadTimeout)
 	}
@@ -178,14 +215,14 @@ func (c *conn) expire() {
 }
 
 // Close does nothing while a long answer is not sent, or when fasthttp lets go of a
-// detached connection: fasthttp calls it whenever it has done with a connection.
+// paused or detached connection: fasthttp calls it whenever it has done with a connection.
 func (c *conn) Close() error {
 	if released := c.released; released != nil {
 		c.released = nil
 		close(released)
 		return nil
 	}
-	if c.crowd != nil || c.rest != nil {
+	if c.crowd != nil || c.rest != nil || c.paused {
 		return nil
 	}
 	err := net.ErrClosed
@@ -197,13 +234,14 @@ func (c *conn) Close() error {
 }
 
 // connOf returns the connection a request came on; nil in tests without one.
-func connOf(ctx *fasthttp.RequestCtx) *conn {
-	switch c := ctx.Conn().(type) {
+func connOf(ctx *fasthttp.RequestCtx) *conn { return connBelow(ctx.Conn()) }
+
+func connBelow(served net.Conn) *conn {
+	switch c := served.(type) {
 	case *conn:
 		return c
-	case *tls.Conn:
-		inner, _ := c.NetConn().(*conn)
-		return inner
+	case *secureConn:
+		return c.under
 	}
 	return nil
 }

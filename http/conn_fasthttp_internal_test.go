@@ -89,24 +89,15 @@ func onBothEngines(t *testing.T, test func(t *testing.T, e *engine)) {
 	}
 }
 
-// conn.SetReadDeadline tells by these calls whether fasthttp is between two requests.
-func TestFasthttpSetsTwoReadDeadlinesForEachRequest(t *testing.T) {
-	onBothEngines(t, func(t *testing.T, e *engine) {
-		s := newScript(shortRequest, shortRequest+shortRequest, shortRequest[:5], shortRequest[5:])
-		e.Handler = func(*fasthttp.RequestCtx) { s.note("handle") }
-		_ = e.ServeConn(s)
-		s.expect(t, "deadline handle", strings.Repeat("deadline deadline handle ", 4)+"deadline")
-	})
-}
-
-// conn.Read ends the connection for fasthttp only if no byte of a request has come.
-func TestFasthttpReadsBetweenTheTwoDeadlinesOnlyAtTheStartOfARequest(t *testing.T) {
+// conn.Read pauses fasthttp only while no byte of a request has come.
+func TestFasthttpReadsWhileIdleOnlyAtTheStartOfARequest(t *testing.T) {
 	onBothEngines(t, func(t *testing.T, e *engine) {
 		s := newScript(shortRequest+shortRequest[:5], shortRequest[5:], shortRequest[:5], shortRequest[5:])
 		e.Handler = func(*fasthttp.RequestCtx) { s.note("handle") }
+		e.ConnState = func(_ net.Conn, state fasthttp.ConnState) { s.note(state.String()) }
 		_ = e.ServeConn(s)
-		_, got, _ := strings.Cut(s.only("deadline read handle"), "handle ")
-		if want := "deadline deadline read handle deadline read deadline read handle deadline read"; got != want {
+		_, got, _ := strings.Cut(s.only("idle active read handle"), "handle ")
+		if want := "idle active read handle idle read active read handle idle read"; got != want {
 			t.Errorf("fasthttp's calls after the first request:\n%s, want\n%s", got, want)
 		}
 	})
@@ -121,7 +112,7 @@ func TestFasthttpSetsAKnownNumberOfDeadlinesBeforeItsFirstRead(t *testing.T) {
 	})
 }
 
-// conn.overTLS counts this one as well.
+// conn.prepare counts this one as well.
 func TestFasthttpSetsOneMoreDeadlineBeforeAHandshake(t *testing.T) {
 	onBothEngines(t, func(t *testing.T, e *engine) {
 		s := newScript()

@@ -1,7 +1,6 @@
 package http
 
 import (
-	"crypto/tls"
 	"io"
 	"net"
 	"time"
@@ -18,7 +17,9 @@ type connState struct {
 	engine          *engine
 	opening         uint8 // deadlines that fasthttp still sets before the first request, or before the handshake
 	silent          bool  // nothing came since the last of them
-	between         bool  // with rest: fasthttp is between two requests, and not in one
+	begun           bool  // fasthttp has read something since it was last called
+	between         bool  // fasthttp waits for the first byte of a request, so its buffers are empty
+	paused          bool  // it returns for that reason, and the connection goes on
 	deaf            bool  // nothing that the client sends is read
 	replayed        bool  // the request in unread has waited long enough
 	long            bool  // an answer was long: the socket keeps less of what is unsent
@@ -29,14 +30,33 @@ type connState struct {
 	rest            pieces // of a long answer, to be sent before anything else; nil: none
 	tail            *tail  // a body that leaves with its headers; nil: there was none yet
 
+	unpark     func()          // nil: the connection has never been parked
 	afterServe func(err error) // goes on when fasthttp has returned from a hijacked connection
 	released   chan struct{}   // closed instead of the connection when fasthttp lets go of it
 }
 
-// overTLS returns the connection within this one.
-func (c *conn) overTLS(config *tls.Config) net.Conn {
-	c.opening++ // for the handshake
-	return tls.Server(c, config)
+// prepare comes before each call of fasthttp.
+func (c *conn) prepare(served net.Conn) {
+	c.opening, c.begun, c.between = c.engine.opening, false, true
+	if _, secure := served.(*secureConn); secure {
+		c.opening++                 // for the handshake
+		c.between = c.unpark != nil // which cannot be paused
+	}
+}
+
+// noteState is fasthttp's ConnState. That calls a new connection active before anything has come.
+func noteState(served net.Conn, state fasthttp.ConnState) {
+	if c := connBelow(served); c != nil && (state == fasthttp.StateIdle || state == fasthttp.StateActive) {
+		c.setBetween(state == fasthttp.StateIdle)
+	}
+}
+
+func (c *conn) setBetween(idle bool) { c.between = idle || !c.begun }
+
+// pause returns the error that makes fasthttp return between two requests, and give back its buffers.
+func (c *conn) pause() error {
+	c.paused = true
+	return io.EOF
 }
 
 // detach takes a connection without TLS from fasthttp, which sends no answer to the
@@ -104,24 +124,27 @@ func (c *conn) earlierGrant() (g *grant) {
 
 // resume gives a detached connection back to fasthttp.
 func (c *conn) resume() {
+	if c.socket != nil {
+		c.socket.Go(func() { c.serve(c) })
+		return
+	}
 	c.engine = c.port.sparing.Load() // most clients that have waited will wait again
-	c.opening = c.engine.opening
 	c.port.server.wg.Go(func() { c.serve(c) })
 }
 
 // sendLater keeps the rest of an answer. The connection sends it before it reads
 // or writes anything else.
-func (c *conn) sendLater(rest pieces) { c.rest, c.between = rest, false }
+func (c *conn) sendLater(rest pieces) { c.rest = rest }
 
 // goOn sends the rest of a long answer after fasthttp has returned. It reports whether
 // the connection has to be served again.
 func (c *conn) goOn() bool {
-	if c.rest == nil {
+	again := c.paused
+	c.paused = false
+	if c.rest != nil && c.sendRest() != nil {
 		return false
 	}
-	again := c.between
-	c.opening = c.engine.opening
-	return c.sendRest() == nil && again
+	return again
 }
 
 // sendRest sends the rest of a long answer, which comes before everything else that is

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -68,9 +69,15 @@ type mirrorGuest struct {
 	access     *auth.Snapshot  // the tokens by which it was judged
 	token      *auth.Principal // nil: it needs one, and has none that is valid
 	told       *audit.Entry
-	judged     registry.Query
-	verdict    registry.Result
 }
+
+// A judgedName is what the filters need for one request. A connection keeps none, because it is large.
+type judgedName struct {
+	query   registry.Query
+	verdict registry.Result
+}
+
+var judgedNames = sync.Pool{New: func() any { return new(judgedName) }}
 
 func (g *mirrorGuest) Close() { g.door.disconnect(g.owner) }
 
@@ -222,8 +229,12 @@ func (g *mirrorGuest) Judge(name string) error {
 	for i := range filters {
 		if registry.MatchAny(filters[i].Registries, in) && registry.MatchAny(filters[i].Services, name) {
 			judge := registry.Answerer{Engine: &g.door.names, Filters: s.reader.answerer.Filters}
-			g.judged = registry.Query{Registry: in, Name: name}
-			return judge.Answer(s.base, &g.judged, g, &g.verdict)
+			j := judgedNames.Get().(*judgedName)
+			j.query = registry.Query{Registry: in, Name: name}
+			err := judge.Answer(s.base, &j.query, g, &j.verdict)
+			j.query = registry.Query{} // its name lies in the connection's buffer
+			judgedNames.Put(j)
+			return err
 		}
 	}
 	return nil

@@ -35,6 +35,9 @@ type Options struct {
 	Zones          map[string][]string `yaml:"zones"`           // by zone: the networks of its clients
 	TrustedProxies []string            `yaml:"trusted_proxies"` // networks of proxies whose X-Forwarded-For is believed
 	Limits         Limits              `yaml:"limits"`
+
+	// StandardSockets makes the data port and the mirrors use Go's own sockets on Linux too, as on other systems.
+	StandardSockets bool `yaml:"standard_sockets"`
 }
 
 // Limits bound what clients may use. 0 means no limit, except for Header.
@@ -44,7 +47,7 @@ type Limits struct {
 	RequestsPerSecond int           `yaml:"requests_per_second"` // of one client address
 	Waiters           int           `yaml:"waiters"`             // how many lookups and watches may wait for changes at the same time
 	Wait              time.Duration `yaml:"wait"`                // the longest time that a lookup may wait for a change
-	Header            registry.Size `yaml:"header"`              // of the request line and the headers together; each connection has a buffer of this size
+	Header            registry.Size `yaml:"header"`              // of the request line and the headers together; a connection that is in use has a buffer of this size
 	Body              registry.Size `yaml:"body"`
 	Read              time.Duration `yaml:"read"` // the time from the first byte of a request to the last
 	Idle              time.Duration `yaml:"idle"` // the time between two requests on a connection

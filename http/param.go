@@ -259,11 +259,14 @@ func parseWorst(value string) (registry.Health, error) {
 // parseView returns the view with this name, if it is one of those that the
 // route has.
 func parseView(value string, has ...view) (view, error) {
-	nouns := make([]string, len(has))
-	for i, v := range has {
-		if nouns[i] = viewNouns[v]; nouns[i] == value {
+	for _, v := range has {
+		if viewNouns[v] == value {
 			return v, nil
 		}
+	}
+	nouns := make([]string, len(has))
+	for i, v := range has {
+		nouns[i] = viewNouns[v]
 	}
 	last := len(nouns) - 1
 	return 0, fmt.Errorf("%q: %s or %s expected", value, strings.Join(nouns[:last], ", "), nouns[last])

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
 	"net"
 	"sync/atomic"
 	"time"
@@ -16,7 +17,7 @@ import (
 	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/internal/base/workers"
 	"github.com/edgecache/edgecache/internal/netio/certs"
-	"github.com/edgecache/edgecache/internal/netio/listen"
+	"github.com/edgecache/edgecache/internal/netio/socket"
 )
 
 // A port is one listener, its routes and who may use them.
@@ -32,8 +33,8 @@ type port struct {
 	anonymousGate atomic.Pointer[browserGate] // for requests that pass without a token although the port has some; nil: none
 
 	listener net.Listener
-	current  atomic.Pointer[engine] // serves new connections
-	sparing  atomic.Pointer[engine] // the same for those whose clients wait: it takes more time, and less memory between two requests
+	current  atomic.Pointer[[]*engine] // serve new connections; there are several, because each has a lock that a parked connection takes for each request
+	sparing  atomic.Pointer[engine]    // for standard sockets whose clients wait: it takes more time, and less memory between two requests
 
 	// What clients use up of one port leaves the other as it is.
 	clients *clientlimit.Table
@@ -67,14 +68,14 @@ func newPort(s *Server, name string, routes []route, perSecond int) *port {
 	return p
 }
 
-// listen opens the port without serving it.
-func (p *port) listen(address string, o TLSOptions, l Limits) error {
+// listen opens the port without serving it. standard is as for [socket.Listen].
+func (p *port) listen(address string, standard bool, o TLSOptions, l Limits) error {
 	if o.Cert != "" {
 		if err := p.loadCertificate(o, p.server.deps.Logger); err != nil {
 			return err
 		}
 	}
-	listener, err := listen.TCP(address)
+	listener, err := socket.Listen(address, standard)
 	if err != nil {
 		return err
 	}
@@ -104,8 +105,17 @@ func (p *port) close() error {
 const never = 24 * 365 * time.Hour
 
 func (p *port) setLimits(l Limits) {
-	p.current.Store(p.newEngine(l, false))
+	engines := make([]*engine, socket.Shards())
+	for i := range engines {
+		engines[i] = p.newEngine(l, false)
+	}
+	p.current.Store(&engines)
 	p.sparing.Store(p.newEngine(l, true))
+}
+
+func (p *port) anyEngine() *engine {
+	engines := *p.current.Load()
+	return engines[rand.IntN(len(engines))]
 }
 
 func (p *port) newEngine(l Limits, sparing bool) *engine {
@@ -114,7 +124,7 @@ func (p *port) newEngine(l Limits, sparing bool) *engine {
 		opening = 1
 	}
 	e := &engine{opening: opening, Server: &fasthttp.Server{
-		Handler: p.serve, ErrorHandler: p.malformed, ExpectHandler: p.expect,
+		Handler: p.serve, ErrorHandler: p.malformed, ExpectHandler: p.expect, ConnState: noteState,
 		Concurrency:     1 << 30, // counted at accept
 		ReadBufferSize:  int(l.Header),
 		WriteBufferSize: 8 << 10, // most answers leave in one write
@@ -188,22 +198,27 @@ func (p *port) take(raw net.Conn, pool *workers.Pool) {
 		p.refuse(raw)
 		return
 	}
-	c := p.newConn(raw, addr, owner, p.current.Load())
+	c := p.newConn(raw, addr, owner, p.anyEngine())
 	s.remember(c)
 	var served net.Conn = c
 	if p.certs != nil {
-		served = c.overTLS(p.tls)
+		served = &secureConn{tls.Server(c, p.tls), c}
 	}
-	pool.Go(func() { c.serve(served) })
+	if c.socket != nil {
+		c.socket.Go(func() { c.serve(served) })
+	} else {
+		pool.Go(func() { c.serve(served) })
+	}
 }
 
-// refuse answers 429 without reading, as far as the socket takes it at once.
+// refuse answers 429 without waiting for the request, as far as the socket takes it at once.
 func (p *port) refuse(raw net.Conn) {
 	p.server.counters.refused.Add(1)
 	if p.certs == nil {
 		_ = raw.SetWriteDeadline(time.Now().Add(100 * time.Millisecond))
 		_, _ = raw.Write(refusal)
 	}
+	socket.Discard(raw)
 	_ = raw.Close()
 }
 

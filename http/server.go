@@ -67,7 +67,7 @@ type Server struct {
 
 	base context.Context // for everything that requests start; ends with Close
 	stop context.CancelFunc
-	wg   sync.WaitGroup // the goroutines of both ports and of their connections, housekeep and keepHistory
+	wg   sync.WaitGroup // the connections, the goroutines of both ports, housekeep and keepHistory
 
 	mu      sync.Mutex // protects the fields below
 	options Options
@@ -171,10 +171,10 @@ func (s *Server) Open() error {
 		return errors.New("server is open already")
 	}
 	s.clock.Store(time.Now().UnixNano())
-	if err := s.data.listen(s.options.Listen, s.options.TLS, s.options.Limits); err != nil {
+	if err := s.data.listen(s.options.Listen, s.options.StandardSockets, s.options.TLS, s.options.Limits); err != nil {
 		return fmt.Errorf("http.listen: %w", err)
 	}
-	if err := s.admin.listen(s.admins.Listen, s.admins.TLS, s.options.Limits); err != nil {
+	if err := s.admin.listen(s.admins.Listen, true, s.admins.TLS, s.options.Limits); err != nil {
 		return errors.Join(fmt.Errorf("admin.listen: %w", err), s.data.close())
 	}
 	s.opened = true
@@ -331,6 +331,7 @@ func (s *Server) remember(c *conn) {
 	defer s.mu.Unlock()
 	s.conns[c] = struct{}{}
 	c.port.conns.Add(1)
+	s.wg.Add(1)
 	if s.closed {
 		c.expire()
 	}
@@ -343,5 +344,6 @@ func (s *Server) forget(c *conn) {
 	if _, ok := s.conns[c]; ok {
 		delete(s.conns, c)
 		c.port.conns.Add(-1)
+		s.wg.Done()
 	}
 }

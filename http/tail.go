@@ -6,6 +6,7 @@ import (
 	"net"
 	"sync"
 
+	"github.com/edgecache/edgecache/internal/netio/socket"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -87,7 +88,7 @@ func (t *tail) WriteTo(w io.Writer) (int64, error) {
 func (t *tail) follow(headers []byte) (int, error) {
 	t.due, t.parts[0] = false, headers
 	t.unsent = t.parts[:]
-	n, err := t.unsent.WriteTo(t.conn.Conn)
+	n, err := socket.WriteBuffers(t.conn.Conn, &t.unsent)
 	return min(int(n), len(headers)), err
 }
 

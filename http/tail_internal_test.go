@@ -26,22 +26,22 @@ func portOf(tb testing.TB, instances int) *port {
 // serveOn serves a connection until its client closes it.
 func (p *port) serveOn(c net.Conn) {
 	addr := addrOf(c.RemoteAddr())
-	served := p.newConn(c, addr, p.clients.Connect(addr, 0), p.current.Load())
+	served := p.newConn(c, addr, p.clients.Connect(addr, 0), p.anyEngine())
 	served.serve(served)
 }
 
-// A socket counts what is written to it by itself, and not together with something else.
-type socket struct {
+// A countingConn counts what is written to it by itself, and not together with something else.
+type countingConn struct {
 	*net.TCPConn
 	alone atomic.Int32
 }
 
-func (s *socket) Write(b []byte) (int, error) {
+func (s *countingConn) Write(b []byte) (int, error) {
 	s.alone.Add(1)
 	return s.TCPConn.Write(b)
 }
 
-func connected(t *testing.T) (client net.Conn, server *socket) {
+func connected(t *testing.T) (client net.Conn, server *countingConn) {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -57,7 +57,7 @@ func connected(t *testing.T) (client net.Conn, server *socket) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return client, &socket{TCPConn: accepted.(*net.TCPConn)}
+	return client, &countingConn{TCPConn: accepted.(*net.TCPConn)}
 }
 
 // Short answers fit into fasthttp's buffer with their headers, longer ones leave together

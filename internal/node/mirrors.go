@@ -18,13 +18,15 @@ import (
 	"github.com/edgecache/edgecache/internal/mirror/upstream"
 	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/internal/netio/door"
-	"github.com/edgecache/edgecache/internal/netio/listen"
+	"github.com/edgecache/edgecache/internal/netio/socket"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // mirrors are the ports of the registries of type http or, on a leaf, of the list `mirrors`.
 type mirrors struct {
 	ports atomic.Pointer[[]*mirrorPort] // in the order of the configuration; changes under mu
+
+	standardSockets bool
 
 	mu     sync.Mutex     // lets one change of the ports run at a time, and protects the fields below
 	setups []server.Setup // of ports; on a leaf, without what it inherits
@@ -142,7 +144,7 @@ func (n *Node) prepareMirror(s *server.Setup, old []*mirrorPort) (_ *mirrorPort,
 		}
 	}
 	if p.port == nil {
-		l, err := listenForMirror(at, o, old)
+		l, err := n.listenForMirror(at, o, old)
 		if err != nil {
 			return nil, err
 		}
@@ -169,11 +171,11 @@ func (n *Node) recoverWrites() {
 	})
 }
 
-func listenForMirror(at string, o *mirror.Options, old []*mirrorPort) (net.Listener, error) {
+func (n *Node) listenForMirror(at string, o *mirror.Options, old []*mirrorPort) (net.Listener, error) {
 	if i := slices.IndexFunc(old, func(p *mirrorPort) bool { return config.Collide(p.listen, o.Listen) }); i >= 0 {
 		return nil, fmt.Errorf("%s.listen: %s overlaps with %s, where the node listens; this needs a restart", at, o.Listen, old[i].listen)
 	}
-	l, err := listen.TCP(o.Listen)
+	l, err := socket.Listen(o.Listen, n.mirrors.standardSockets)
 	if err != nil {
 		return nil, explainListen(fmt.Errorf("%s.listen: %w", at, err))
 	}

@@ -234,6 +234,7 @@ func (n *Node) newServers(cfg *config.Config) error {
 		return err
 	}
 	n.closers = append(n.closers, n.server.Close)
+	n.mirrors.standardSockets = cfg.HTTP.StandardSockets
 	n.onClose(n.mirrors.close)
 	if n.dns, err = n.newDNS(cfg); err != nil {
 		return err

@@ -5,8 +5,9 @@ import (
 	"sync"
 )
 
-// buffers go from a connection that has ended to a new one.
+// buffers go from a connection that has ended or is parked to the next one that has a request.
 type buffers struct {
+	requestState
 	in           *bufio.Reader // nil: no connection has read with them yet
 	request      request
 	scratch, out []byte
@@ -16,18 +17,28 @@ type buffers struct {
 
 var spareBuffers = sync.Pool{New: func() any { return new(buffers) }}
 
+func (c *conn) takeBuffers() {
+	c.buffers = spareBuffers.Get().(*buffers)
+	c.shown.request = &c.request
+}
+
 // attach makes c.in read from the connection.
 func (c *conn) attach() {
 	if c.in == nil || c.in.Size() != c.limits.Header {
 		c.in = bufio.NewReaderSize(nil, c.limits.Header)
 	}
-	c.in.Reset(c.wire)
+	if c.wire == c.raw {
+		c.in.Reset(&c.source)
+	} else {
+		c.in.Reset(c.wire)
+	}
 }
 
-// recycle empties the buffers of a connection that has ended, and gives them away.
+// recycle empties the buffers, and gives them away.
 func (c *conn) recycle() {
 	b := c.buffers
-	c.buffers = nil
+	c.buffers, c.shown.request = nil, nil
+	b.requestState = requestState{}
 	if b.in != nil {
 		b.in.Reset(nil)
 	}

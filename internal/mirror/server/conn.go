@@ -14,6 +14,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/netio/socket"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -27,22 +28,30 @@ const (
 	never     = 24 * 365 * time.Hour
 )
 
-// A conn is a client's connection. One goroutine serves it.
+// A conn is a client's connection. One goroutine at a time serves it.
 type conn struct {
-	*buffers
+	*buffers // nil: it is parked
+
 	port    *Port
 	server  *Server // of the present request, or else of the last one
 	raw     net.Conn
-	wire    net.Conn   // raw, or TLS within it
-	guest   door.Guest // nil: the connection is beyond the limits
+	wire    net.Conn     // raw, or TLS within it
+	socket  *socket.Conn // raw, if it can wait for a request by itself; otherwise nil
+	source  source
+	unpark  func()
+	shown   struct{ *request } // to the guest, which outlasts the buffers
+	guest   door.Guest         // nil: the connection is beyond the limits
 	limits  door.Limits
 	idle    atomic.Bool // it waits for a request
 	endless atomic.Bool // it sends an event stream, or is a WebSocket
 
+	awaiting          bool      // it is parked, or looks for the first byte of a request
 	listenTLS         door.TLS  // with which it began
 	readSet, writeSet time.Time // the deadlines that are in force
+}
 
-	// These fields are those of the present request.
+// requestState is what a connection knows of its present request.
+type requestState struct {
 	setup    *setup
 	route    route
 	query    registry.Query
@@ -68,13 +77,15 @@ func newConn(p *Port, raw net.Conn) *conn {
 	if len(mirrors) > 1 {
 		s = p.unrouted
 	}
-	c := &conn{buffers: spareBuffers.Get().(*buffers), port: p, server: s, listenTLS: first.ListenTLS, raw: raw, wire: raw, limits: s.door.Limits()}
+	c := &conn{port: p, server: s, listenTLS: first.ListenTLS, raw: raw, wire: raw, limits: s.door.Limits()}
 	c.limits.Read, c.limits.Idle = cmp.Or(c.limits.Read, never), cmp.Or(c.limits.Idle, never)
+	c.source = source{raw, c}
 	secure := first.tls
 	if secure != nil {
-		c.wire = tls.Server(raw, secure)
+		c.wire = tls.Server(&c.source, secure)
 	}
-	c.guest = s.door.Connect(raw, secure != nil, &c.request)
+	c.socket, _ = raw.(*socket.Conn)
+	c.guest = s.door.Connect(raw, secure != nil, &c.shown)
 	return c
 }
 
@@ -82,26 +93,47 @@ func tooManyConnections() *refusal {
 	return refuse(http.StatusTooManyRequests, "too many connections; close some and retry")
 }
 
-// turnAway answers 429 without reading, which an empty socket takes at once.
+// turnAway answers 429 without waiting for the request, which an empty socket takes at once.
 func (c *conn) turnAway() {
+	c.takeBuffers()
+	defer c.recycle()
 	if c.closing = true; c.wire == c.raw {
 		c.fail(tooManyConnections())
 	} else {
 		c.count(traffic.Refused)
 	}
+	socket.Discard(c.raw)
 	_ = c.raw.Close()
 }
 
-func (c *conn) serve() {
-	defer c.close()
-	if secure, ok := c.wire.(*tls.Conn); ok {
+// run serves the connection until it ends, or its socket waits for the next request without a
+// goroutine or a buffer.
+func (c *conn) run() {
+	c.takeBuffers()
+	if c.serve() {
+		c.recycle()
+		c.socket.Park(c.unpark)
+		return
+	}
+	c.close()
+	c.recycle()
+	c.server.remove(c)
+}
+
+// serve reports whether it has ended only because no request has come yet.
+func (c *conn) serve() (quiet bool) {
+	defer c.survive()
+	if secure, ok := c.wire.(*tls.Conn); ok && !c.awaiting {
 		c.idle.Store(true)
 		if c.raw.SetDeadline(time.Now().Add(c.limits.Read)) != nil || secure.HandshakeContext(c.server.base) != nil {
-			return
+			return false
 		}
 	}
 	c.attach()
-	for !c.closing && !c.broken && c.await() {
+	for !c.closing && !c.broken {
+		if err := c.await(); err != nil {
+			return errors.Is(err, socket.ErrWouldBlock)
+		}
 		c.upload, c.guarded, c.route, c.relinking, c.setup = nil, false, route{}, relinking{}, c.server.setup.Load()
 		c.counted, c.query.Name = traffic.Request{}, ""
 		err := c.request.read(c.in, func() { c.readUntil(time.Now().Add(c.limits.Read)) })
@@ -114,9 +146,10 @@ func (c *conn) serve() {
 			c.closing, c.request.length = true, -1 // anything may follow
 			c.fail(why)
 		} else {
-			return
+			return false
 		}
 	}
+	return false
 }
 
 func (c *conn) answerRequest() {
@@ -128,16 +161,35 @@ func (c *conn) answerRequest() {
 	c.handle()
 }
 
-// await reports whether a further request has begun.
-func (c *conn) await() bool {
+// await returns nil when a further request has begun. The idle time goes on while the connection is parked.
+func (c *conn) await() error {
 	c.idle.Store(true)
-	if c.server.serving.Err() != nil {
-		return false
+	if err := c.server.serving.Err(); err != nil {
+		return err
 	}
-	c.readUntil(time.Now().Add(c.limits.Idle))
+	if !c.awaiting {
+		c.awaiting = true
+		c.readUntil(time.Now().Add(c.limits.Idle))
+	}
 	_, err := c.in.Peek(1)
-	c.idle.Store(false)
-	return err == nil
+	if !errors.Is(err, socket.ErrWouldBlock) {
+		c.awaiting = false
+		c.idle.Store(false)
+	}
+	return err
+}
+
+// A source is a connection's socket. It does not wait for a request if the connection can be parked.
+type source struct {
+	net.Conn
+	of *conn
+}
+
+func (s *source) Read(b []byte) (int, error) {
+	if s.of.socket != nil && s.of.awaiting {
+		return s.of.socket.TryRead(b)
+	}
+	return s.Conn.Read(b)
 }
 
 // readUntil sets the deadline for reading, unless that would move it by little.
@@ -167,7 +219,7 @@ func (c *conn) send(body []byte) {
 		} else {
 			c.parts, body = [2][]byte{c.out, body[:n]}, body[n:]
 			c.unsent = c.parts[:]
-			_, err = c.unsent.WriteTo(c.wire)
+			_, err = socket.WriteBuffers(c.wire, &c.unsent)
 			c.parts[1] = nil
 		}
 		c.out, c.broken = c.out[:0], err != nil
@@ -189,17 +241,20 @@ func (c *conn) resetAtClose(reset bool) {
 	if reset {
 		seconds = 0
 	}
-	if tcp, ok := c.raw.(*net.TCPConn); ok {
+	if tcp, ok := c.raw.(interface{ SetLinger(seconds int) error }); ok {
 		_ = tcp.SetLinger(seconds) // it fails only on a closed connection
 	}
 }
 
-// close ends the connection. If a request has panicked, the node goes on.
-func (c *conn) close() {
+// survive lets the node go on if a request has panicked.
+func (c *conn) survive() {
 	if cause := recover(); cause != nil {
 		c.broken = true
 		c.server.log.Error("handler panicked", "mirror", c.server.name, "panic", cause, "stack", string(debug.Stack()))
 	}
+}
+
+func (c *conn) close() {
 	defer c.guest.Close()
 	defer c.raw.Close()
 	half, ok := c.wire.(interface{ CloseWrite() error })

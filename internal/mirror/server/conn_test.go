@@ -2,6 +2,7 @@ package server_test
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -13,6 +14,7 @@ import (
 	httpd "github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/server"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -82,5 +84,41 @@ func TestSlowClientsGoOnAndThoseThatCrawlLoseTheirConnection(t *testing.T) {
 		if moves(read, 256<<10, 31*time.Second) {
 			t.Error("a client that takes nothing for 31 s goes on")
 		}
+	})
+}
+
+func onBothSockets(t *testing.T, change func(*config), test func(t *testing.T, n *node)) {
+	for _, standard := range []bool{false, true} {
+		t.Run(fmt.Sprint("standard=", standard), func(t *testing.T) {
+			t.Parallel()
+			test(t, start(t, answers("hello"), change, func(c *config) { c.http.StandardSockets = standard }))
+		})
+	}
+}
+
+func TestPipelinedRequestsMayBeCutAnywhereAndEndWithAHalfClose(t *testing.T) {
+	request := head("GET /a")
+	onBothSockets(t, func(*config) {}, func(t *testing.T, n *node) {
+		c := n.dial()
+		for cut := range len(request) {
+			first := c.send(request + request[:cut]).reply("GET")
+			if second := c.send(request[cut:]).reply("GET"); first.body != "hello" || second.body != "hello" {
+				t.Fatalf("cut at %d: %s, and then %s", cut, first, second)
+			}
+		}
+		_ = c.send(request + request).Conn.(*net.TCPConn).CloseWrite()
+		if c.reply("GET").body != "hello" || c.reply("GET").body != "hello" || !c.ended() {
+			t.Error("a half-closed client does not get its answers and then the end")
+		}
+	})
+}
+
+func TestIdleConnectionsEndAfterTheirTime(t *testing.T) {
+	onBothSockets(t, func(c *config) { c.http.Limits.Idle = 2 * time.Second }, func(t *testing.T, n *node) {
+		asked, silent := n.dial().send(head("GET /a")), n.dial()
+		if asked.reply("GET"); !asked.ended() || !silent.ended() {
+			t.Error("an idle connection stays open")
+		}
+		testkit.Until(t, "no connection counts", func() bool { return n.Stats().Connections == 0 })
 	})
 }

@@ -28,7 +28,7 @@ import (
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/server"
 	"github.com/edgecache/edgecache/internal/mirror/upstream"
-	"github.com/edgecache/edgecache/internal/netio/listen"
+	"github.com/edgecache/edgecache/internal/netio/socket"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/store"
@@ -131,7 +131,7 @@ func start(t testing.TB, origin http.HandlerFunc, changes ...func(*config)) *nod
 	}
 	n.setup = server.Setup{Options: &c.mirror, Key: []byte("key"), Upstream: source, Bodies: engine.Bodies(), TLS: c.tls}
 	n.Server = server.New("api", n.ports.Mirror("api", c.mirror.Listen), n.setup, slog.New(slog.NewTextHandler(n, nil)))
-	n.Port = server.NewPort(must(listen.TCP(c.mirror.Listen)), n.ports.Mirror("", c.mirror.Listen), slog.New(slog.NewTextHandler(n, nil)))
+	n.Port = server.NewPort(must(socket.Listen(c.mirror.Listen, c.http.StandardSockets)), n.ports.Mirror("", c.mirror.Listen), slog.New(slog.NewTextHandler(n, nil)))
 	for _, s := range others {
 		s.Bodies = engine.Bodies()
 		n.others = append(n.others, server.New(s.Options.Name, n.ports.Mirror(s.Options.Name, c.mirror.Listen), s, slog.New(slog.DiscardHandler)))

@@ -25,7 +25,7 @@ type Port struct {
 	mirrors  atomic.Pointer[[]*Server]
 	unrouted *Server // has the connections of a shared port that have chosen no mirror; it only refuses
 	running  sync.WaitGroup
-	workers  *workers.Pool // serve the connections
+	workers  *workers.Pool // serve the connections that cannot be parked
 }
 
 // NewPort returns a port that owns a listener, and does nothing until [Port.Serve] is called. The door
@@ -71,17 +71,14 @@ func (p *Port) take(raw net.Conn) {
 	switch c := newConn(p, raw); {
 	case c.guest == nil:
 		c.turnAway()
-		c.recycle()
 	case !c.server.add(c):
 		c.guest.Close()
 		_ = raw.Close() // nothing was written
-		c.recycle()
+	case c.socket != nil:
+		c.unpark = c.run
+		c.socket.Go(c.unpark)
 	default:
-		p.workers.Go(func() {
-			c.serve()
-			c.recycle()
-			c.server.remove(c)
-		})
+		p.workers.Go(c.run)
 	}
 }
 

@@ -77,6 +77,7 @@ func TestCloseEndsIdleConnectionsAndBreaksOffBodies(t *testing.T) {
 	t.Parallel()
 	n := start(t, endless)
 	idle, resp := n.dial(), n.dial().send(head("GET /events")).begin("GET")
+	testkit.Until(t, "the silent client is accepted", func() bool { return n.Stats().Connections == 2 })
 	n.Close()
 	if _, err := io.ReadAll(resp.Body); err == nil || !idle.ended() || n.Stats().Connections != 0 {
 		t.Errorf("the body ends with %v; %+v", err, n.Stats())
