@@ -73,6 +73,9 @@ func Public(granted []Grant) *Rules {
 	return &Rules{granted: granted, any: true, public: true, allowed: map[target]string{}}
 }
 
+// Unused returns the operator's entries that no request has matched.
+func (r *Rules) Unused() []string { return Unused(r.granted) }
+
 // AllowRequest returns a [Denial] if a request to this URL is not allowed. It
 // rewrites the URL's host to its usual form. The request must use the rewritten
 // URL, because that is the one that was checked.
@@ -116,6 +119,7 @@ func (r *Rules) AllowAddress(dialled, address string) error {
 	for i := range r.granted {
 		g := &r.granted[i]
 		if g.reaches(host, port) && g.admits(addr) {
+			g.noteOrigin()
 			return nil
 		}
 		if g.reaches(host, port) {

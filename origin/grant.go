@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"net/netip"
 	"net/url"
-	"slices"
 	"strings"
+	"sync/atomic"
 )
 
 // Any in a manifest asks for everything that the operator allows.
@@ -21,6 +21,7 @@ type Grant struct {
 	port   string         // never empty
 	nets   []netip.Prefix // where the host's address must be; none: it must be public
 	route  route          // only [ParseAllow] sets it
+	used   *atomic.Bool   // a request has matched it; copies share that
 }
 
 // Parse reads an origin, which may be followed by networks. Examples are
@@ -47,7 +48,7 @@ func Parse(text string) (g Grant, err error) {
 	if addr, ok := shorthand(hostOf(u)); ok {
 		return g, fmt.Errorf("%q: an address in its usual form, which is %s, expected", fields[0], addr)
 	}
-	g = Grant{text: text, scheme: u.Scheme, host: hostOf(u), port: portOf(u)}
+	g = Grant{text: text, scheme: u.Scheme, host: hostOf(u), port: portOf(u), used: new(atomic.Bool)}
 	for _, text := range fields[1:] {
 		network, err := netip.ParsePrefix(text)
 		if err != nil {
@@ -77,9 +78,32 @@ func ParseList(key string, list []string) (grants []Grant, err error) {
 }
 
 // Covered reports whether one of the grants covers the origin of a URL.
-func Covered(grants []Grant, u *url.URL) bool {
+func Covered(grants []Grant, u *url.URL) (covered bool) {
 	scheme, host, port := u.Scheme, hostOf(u), portOf(u)
-	return slices.ContainsFunc(grants, func(g Grant) bool { return g.covers(scheme, host, port) })
+	for i := range grants {
+		if g := &grants[i]; g.covers(scheme, host, port) {
+			covered = true
+			g.noteOrigin()
+		}
+	}
+	return covered
+}
+
+// noteOrigin notes a request to the grant's origin. That is no match yet for a grant with a route.
+func (g *Grant) noteOrigin() {
+	if g.route.method == "" && !g.used.Load() {
+		g.used.Store(true)
+	}
+}
+
+// Unused returns the texts of the grants that no request has matched.
+func Unused(grants []Grant) (texts []string) {
+	for _, g := range grants {
+		if !g.used.Load() {
+			texts = append(texts, g.text)
+		}
+	}
+	return texts
 }
 
 // Same reports whether two URLs have the same origin.

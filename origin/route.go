@@ -70,7 +70,10 @@ func (r *Rules) AllowRoute(req *http.Request) error {
 	for i := range r.granted {
 		if g := &r.granted[i]; g.route.method != "" && g.reaches(host, port) {
 			entries = append(entries, g.text)
-			matches = matches || g.scheme == req.URL.Scheme && g.route.matches(req.Method, path)
+			if g.scheme == req.URL.Scheme && g.route.matches(req.Method, path) {
+				matches = true
+				g.used.Store(true)
+			}
 		}
 	}
 	// The denials leave out the request's path, which may contain a secret.

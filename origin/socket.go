@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // These are the kinds of sockets, which are also the schemes of their URLs.
@@ -24,6 +25,7 @@ type Network struct {
 	sockets []Grant  // the entries tcp:// and tls://
 	paths   []string // of Unix sockets
 	names   []string // in lower case; one may be "*", or begin with "*."
+	used    sync.Map // has those of paths and names that a request has matched
 }
 
 // ParseAllow reads the list `allow` of a plugin. It returns the entries for HTTP,
@@ -117,7 +119,11 @@ func (n *Network) AllowSocket(u *url.URL) error {
 	if u.Scheme != Unix {
 		entry = Of(u)
 	}
-	if u.Scheme == Unix && slices.Contains(n.paths, u.Path) || len(n.rulesOf(u).granted) > 0 {
+	if u.Scheme == Unix && slices.Contains(n.paths, u.Path) {
+		n.used.Store(u.Path, true)
+		return nil
+	}
+	if len(n.rulesOf(u).granted) > 0 {
 		return nil
 	}
 	return Denial(fmt.Sprintf("%s is not among what the operator allows: allow: [%[1]q] would", entry))
@@ -135,6 +141,7 @@ func (n *Network) rulesOf(u *url.URL) *Rules {
 	r := &Rules{}
 	for _, g := range n.sockets {
 		if (g.scheme == TCP || u.Scheme == TLS) && g.reaches(hostOf(u), u.Port()) {
+			g.noteOrigin()
 			r.granted = append(r.granted, g)
 		}
 	}
@@ -147,8 +154,24 @@ func (n *Network) AllowName(name string) error {
 	name = strings.TrimSuffix(strings.ToLower(name), ".")
 	for _, granted := range n.names {
 		if suffix, wild := strings.CutPrefix(granted, "*"); granted == name || wild && len(name) > len(suffix) && strings.HasSuffix(name, suffix) {
+			n.used.Store(granted, true)
 			return nil
 		}
 	}
 	return Denial(fmt.Sprintf("the name %s is not among what the operator allows: allow: [%q] would", name, dnsPrefix+name))
+}
+
+// Unused returns the entries that no socket or lookup has matched.
+func (n *Network) Unused() []string {
+	texts := Unused(n.sockets)
+	add := func(prefix string, entries []string) {
+		for _, entry := range entries {
+			if _, used := n.used.Load(entry); !used {
+				texts = append(texts, prefix+entry)
+			}
+		}
+	}
+	add(Unix+"://", n.paths)
+	add(dnsPrefix, n.names)
+	return texts
 }

@@ -13,6 +13,7 @@ import (
 type KnownName struct {
 	registry.Key
 	FoldCase bool
+	Record   *registry.Record // nil: it is not in memory
 }
 
 func (n KnownName) fits(glob string) bool {
@@ -31,6 +32,7 @@ func (c *Config) NamePatterns() unmatched.Patterns[KnownName] {
 		r := &c.Registries[i]
 		p.addNames("registries."+r.Name+".services", []string{r.Name}, r.Services)
 		p.addWarm(r)
+		p.addSelectors(r)
 	}
 	for _, f := range c.Filters {
 		p.addRegistries("filters."+f.Name+".registries", f.Registries)

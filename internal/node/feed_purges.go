@@ -14,14 +14,16 @@ import (
 )
 
 // purgeFeeds returns a feed for each purge of a registry, which was opened as r.
-func purgeFeeds(purges []redis.Purge, r cache.Registry) (list []feed.Options, err error) {
+func purgeFeeds(purges []redis.Purge, r cache.Registry) (list []openFeed, err error) {
 	for i, p := range purges {
 		mapper, err := config.PurgeMapping(p).Compile()
 		if err != nil {
 			return nil, err
 		}
-		list = append(list, feed.Options{Name: fmt.Sprintf("%s.purge%d", r.Name, i+1), Registry: p.Registry, Mode: registry.ModeVerify,
-			Fingerprint: outbound.Identity(r.Identity, sharedShape(&r), r.Scope, p), Feed: purgeFeed{r.Source.(registry.Feed), mapper}})
+		o := feed.Options{Name: fmt.Sprintf("%s.purge%d", r.Name, i+1), Registry: p.Registry, Mode: registry.ModeVerify,
+			Fingerprint: outbound.Identity(r.Identity, sharedShape(&r), r.Scope, p), Feed: purgeFeed{r.Source.(registry.Feed), mapper}}
+		section := fmt.Sprintf("registries.%s.purges[%d]", r.Name, i)
+		list = append(list, openFeed{Options: o, source: r.Source, unmatched: func() []registry.Unmatched { return within(section, mapper.Unmatched()) }})
 	}
 	return list, nil
 }

@@ -22,6 +22,8 @@ type openFeed struct {
 	feed.Options
 	settings string          // a digest of all that it was opened with
 	source   registry.Source // of the registry that it reads or writes; nil: it uses none
+
+	unmatched func() []registry.Unmatched // nil: it has no mapping
 }
 
 // sameAs reports whether the follower of f can go on in place of one for next.
@@ -152,8 +154,9 @@ func (n *Node) openFeeds(cfg *config.Config, regs []cache.Registry) ([]openFeed,
 		if err != nil {
 			return nil, err
 		}
-		for _, o := range purges {
-			list = append(list, openFeed{Options: n.feed(o), source: regs[i].Source})
+		for _, f := range purges {
+			f.Options = n.feed(f.Options)
+			list = append(list, f)
 		}
 	}
 	for i := range cfg.Feeds {
@@ -177,7 +180,7 @@ func (n *Node) openFeed(f *config.Feed, regs []cache.Registry) (openFeed, error)
 	if err != nil {
 		return openFeed{}, err
 	}
-	topic, p := openFeed{settings: f.SettingsDigest()}, parts{log: n.log, alone: n.alone()}
+	topic, p := openFeed{settings: f.SettingsDigest(), unmatched: unmatchedOfTopic(f, mapper)}, parts{log: n.log, alone: n.alone()}
 	for _, r := range regs {
 		// A source stays only while the key ask does, so comparing it covers that key too.
 		if target, ok := r.Source.(*redis.Source); ok && r.Name == f.Registry && f.Writing().Write {

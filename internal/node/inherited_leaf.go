@@ -177,7 +177,8 @@ func (n *Node) reloadCache(cfg *config.Config, opened sources) error {
 	im.mu.Lock()
 	defer im.mu.Unlock()
 	same := o.Memory == im.memory.Memory && o.NegativeShare == im.memory.NegativeShare
-	im.memory, n.sources = o, opened
+	im.memory = o
+	n.setSources(opened)
 	if h := n.inherited.Load(); h != nil && !same {
 		return n.useInheritedLocked(h)
 	}

@@ -93,6 +93,7 @@ type Node struct {
 	draining atomic.Bool
 	reloads  reloads
 	patterns namePatterns
+	running  runningSources
 	waivers  unmatched.Patterns[string] // of consul.allow_stale, which no reload changes
 	leaving  func()                     // makes the process end after the node has left the cluster; nil: that is not possible
 	left     atomic.Bool
@@ -199,7 +200,7 @@ func (n *Node) newEngine(cfg *config.Config) error {
 	if err != nil {
 		return errors.Join(err, opened.close(nil)) // once there is a cache, it closes them
 	}
-	n.sources = opened
+	n.setSources(opened)
 	n.closers = append(n.closers, n.cache.Close)
 	n.onClose(n.endAudit)
 	if n.gossip != nil {

@@ -1,12 +1,17 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"iter"
+	"maps"
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
+	"sync/atomic"
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/internal/config"
@@ -26,6 +31,25 @@ type source struct {
 // sources has the source of each registry by its name. A merge has none. On a leaf, they
 // are the origins of its mirrors.
 type sources map[string]source
+
+// runningSources has Node.sources for those who must not wait for a reload.
+type runningSources struct{ atomic.Pointer[sources] }
+
+func (r *runningSources) inOrder() iter.Seq2[string, source] {
+	return func(yield func(string, source) bool) {
+		all := *cmp.Or(r.Load(), &sources{})
+		for _, name := range slices.Sorted(maps.Keys(all)) {
+			if !yield(name, all[name]) {
+				return
+			}
+		}
+	}
+}
+
+func (n *Node) setSources(opened sources) {
+	n.sources = opened
+	n.running.Store(&opened)
+}
 
 // openSources opens the sources of a configuration. It keeps the running ones that would not
 // differ, so a reload costs them no connection, watch or feed.
@@ -147,7 +171,7 @@ func (n *Node) useSources(cfg *config.Config, opened sources) error {
 	if err := n.useRegistries(n.registries(cfg, opened), cfg.Cache, inheritedOf(cfg)); err != nil {
 		return err
 	}
-	n.sources = opened
+	n.setSources(opened)
 	return nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/model/unmatched"
 	"github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
@@ -176,4 +177,9 @@ func (s *Source) Restricted() error {
 		return nil
 	}
 	return fmt.Errorf("%d left out of the entries of catalogues: %w", l.number, errors.Join(l.leftOut...))
+}
+
+// UnmatchedOptions returns the entries of allow that no request has matched.
+func (s *Source) UnmatchedOptions() []registry.Unmatched {
+	return unmatched.Values("allow", s.transports.rules.Unused())
 }

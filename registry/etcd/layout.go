@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/registry/jsonfields"
 )
 
 // A layout is the way in which the clients of one framework write services into
@@ -32,6 +33,8 @@ type layout struct {
 	// edition is part of the revisions of records. It must change when the same keys
 	// make another record than before, so that stored records are replaced.
 	edition string
+	// fields is the mapping of the layout json, and otherwise nil.
+	fields *jsonfields.Mapping
 }
 
 // An announcement is what one value says about a service.

@@ -167,7 +167,7 @@ func jsonLayout(fields jsonfields.Fields, health map[string]string) *layout {
 		fields = jsonfields.OwnNames()
 	}
 	mapping := jsonfields.New(fields, health)
-	return &layout{name: layoutJSON, directory: same, service: same, read: func(id string, value []byte) (announcement, error) {
+	return &layout{name: layoutJSON, fields: mapping, directory: same, service: same, read: func(id string, value []byte) (announcement, error) {
 		in, err := mapping.Instance(value)
 		if err != nil {
 			return announcement{}, err

@@ -83,6 +83,14 @@ func (s *Source) Can() registry.Capabilities {
 // verified.
 func (s *Source) Identity() string { return s.identity }
 
+// UnmatchedOptions returns the fields and health values that no instance has had.
+func (s *Source) UnmatchedOptions() []registry.Unmatched {
+	if s.layout.fields == nil {
+		return nil
+	}
+	return s.layout.fields.Unmatched()
+}
+
 // Close ends the connection, and with it all watches. Nobody may call the source
 // afterwards.
 func (s *Source) Close() error {

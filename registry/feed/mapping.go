@@ -71,6 +71,8 @@ type Mapper struct {
 	// matched says that some key has fit match. From then on, keys that do not are
 	// about other things. Until then, match may be wrong, and they count as skipped.
 	matched atomic.Bool
+
+	patterns mappingPatterns
 }
 
 // Compile checks the mapping, and prepares it for messages.
@@ -82,6 +84,7 @@ func (m Mapping) Compile() (*Mapper, error) {
 		if err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", field, err))
 		}
+		out.patterns.addPlace(field, text, p)
 		return &p
 	}
 	if len(m.Key) == 0 {
@@ -114,6 +117,7 @@ func (m Mapping) Compile() (*Mapper, error) {
 		if !slices.Contains(actions, m.Actions[word]) {
 			errs = append(errs, fmt.Errorf("actions.%s: %q: one of %s expected", word, m.Actions[word], strings.Join(actions, ", ")))
 		}
+		out.patterns.addWord(word)
 	}
 	return out, errors.Join(errs...)
 }
@@ -188,6 +192,7 @@ func (m *Mapper) isTombstone(msg *Message) bool {
 }
 
 func (m *Mapper) actionOf(msg *Message) (string, error) {
+	m.patterns.try(msg)
 	if m.action == nil {
 		return actionChange, nil
 	}
@@ -198,6 +203,7 @@ func (m *Mapper) actionOf(msg *Message) (string, error) {
 	case err != nil:
 		return "", fmt.Errorf("action: %w", err)
 	}
+	m.patterns.words.Try(word)
 	if action, ok := m.actions[word]; ok {
 		return action, nil
 	}

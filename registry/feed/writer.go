@@ -24,7 +24,7 @@ type Writer struct {
 	newest Stamp      // of the writes that may have been published
 }
 
-// NewWriter returns a writer for settings that [Writing.Check] has accepted.
+// NewWriter returns a writer for settings that [Writing.Check] has accepted. The mapper must not be in use yet.
 func NewWriter(m *Mapper, w Writing, s Store) (*Writer, error) {
 	ttls, err := w.places()
 	if err != nil {
@@ -32,6 +32,9 @@ func NewWriter(m *Mapper, w Writing, s Store) (*Writer, error) {
 	}
 	if s == nil || m.value == nil {
 		return nil, errors.New("a feed that writes needs a store and the place of the value")
+	}
+	for i, p := range ttls {
+		m.patterns.addPlace("ttl", w.TTL[i], p)
 	}
 	return &Writer{mapper: m, writing: w, ttls: ttls, store: s}, nil
 }

@@ -71,10 +71,7 @@ func weight(v any) (uint32, error) {
 }
 
 func health(v any, words map[string]string) (registry.Health, error) {
-	word, err := text(v)
-	if b, ok := v.(bool); ok {
-		word, err = strconv.FormatBool(b), nil
-	}
+	word, err := healthWord(v)
 	if err != nil {
 		return 0, err
 	}
@@ -90,6 +87,13 @@ func health(v any, words map[string]string) (registry.Health, error) {
 		return 0, fmt.Errorf("%q is neither in health_values nor a health of ours", Short(word))
 	}
 	return h, nil
+}
+
+func healthWord(v any) (string, error) {
+	if b, ok := v.(bool); ok {
+		return strconv.FormatBool(b), nil
+	}
+	return text(v)
 }
 
 func tags(v any) ([]string, error) {

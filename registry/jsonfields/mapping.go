@@ -9,13 +9,18 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"sync/atomic"
 
+	"github.com/edgecache/edgecache/internal/model/unmatched"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // A Mapping converts JSON into instances.
 type Mapping struct {
 	words map[string]string
+
+	patterns    unmatched.Patterns[any] // are held against decoded instances
+	hadInstance atomic.Bool
 
 	id, address, port, protocol, tls, url, health, weight Pointer
 	version, region, zone, node, tags, metadata           Pointer
@@ -26,8 +31,8 @@ type Mapping struct {
 // stands for all others.
 func New(f Fields, health map[string]string) *Mapping {
 	return &Mapping{
-		words: health,
-		id:    MustPointer(f.ID), address: MustPointer(f.Address), port: MustPointer(f.Port), protocol: MustPointer(f.Protocol),
+		words: health, patterns: f.patterns(health),
+		id: MustPointer(f.ID), address: MustPointer(f.Address), port: MustPointer(f.Port), protocol: MustPointer(f.Protocol),
 		tls: MustPointer(f.TLS), url: MustPointer(f.URL), health: MustPointer(f.Health), weight: MustPointer(f.Weight),
 		version: MustPointer(f.Version), region: MustPointer(f.Region), zone: MustPointer(f.Zone), node: MustPointer(f.Node),
 		tags: MustPointer(f.Tags), metadata: MustPointer(f.Metadata),
@@ -92,6 +97,8 @@ func (m *Mapping) Instance(raw json.RawMessage) (registry.Instance, error) {
 	default:
 		return in, mismatch("an object", r.v)
 	}
+	m.patterns.Try(r.v)
+	m.hadInstance.Store(true)
 	e := registry.Endpoint{}
 	read(&r, "id", m.id, &in.ID, text)
 	read(&r, "address", m.address, &e.Address, text)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/unmatched"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -161,4 +162,9 @@ func (s *Source) Resolved() (values []string) {
 		values = append(values, server.credentials().Resolved()...)
 	}
 	return values
+}
+
+// UnmatchedOptions returns the entries of allow that no request has matched.
+func (s *Source) UnmatchedOptions() []registry.Unmatched {
+	return unmatched.Values("allow", s.reach.rules.Unused())
 }

@@ -57,3 +57,11 @@ func (ps Patterns[T]) Unmatched() (list []registry.Unmatched) {
 	}
 	return list
 }
+
+// Values returns the entries for values of a key that are known to have selected nothing.
+func Values(key string, values []string) (list []registry.Unmatched) {
+	for _, value := range values {
+		list = append(list, registry.Unmatched{Key: key, Value: value})
+	}
+	return list
+}

@@ -51,6 +51,9 @@ type Login struct {
 	keeper *keeper
 }
 
+// Unused returns the origins that get the credentials, and that no request has gone to.
+func (l *Login) Unused() []string { return origin.Unused(l.to) }
+
 // New returns a login for options that are given. It opens no connection: the first
 // request logs in. The caller closes it.
 func New(o Options, r Registry) (*Login, error) {
