@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/breaker"
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -38,6 +39,7 @@ const (
 type prober struct {
 	loggedDown atomic.Bool // the log says that the registry is down
 	loggedLost atomic.Bool // the log says that other nodes take over
+	pingFailed atomic.Bool // a check is wanted, see [Cache.PingFailed]
 
 	mu       sync.Mutex // protects the fields below
 	names    []string   // names for which there was an answer lately
@@ -56,6 +58,16 @@ type probe struct {
 	name     string // "": the list of names
 	decisive bool   // other calls have failed before, so the registry is down if this one fails too
 	shared   bool   // peers can take over the work for the registry
+}
+
+// PingFailed reports that a connection to a registry has ended or misses its keep-alive, or that none
+// could be opened. One connection may fail alone, so the node checks the registry with a lookup. Pings
+// that work are not reported, because they say nothing about lookups.
+func (c *Cache) PingFailed(registryName string) {
+	u := c.ups.Load().byName[registryName]
+	if u != nil && !u.prober.pingFailed.Swap(true) {
+		c.watches.wakeSettler()
+	}
 }
 
 // noteAnswered notes a name that a probe may ask for, and reports whether it is the first.
@@ -170,7 +182,7 @@ func (p *prober) blamesRegistryLocked(pr probe, err *registry.UpstreamError) boo
 	if pr.shared {
 		return !breaker.IsNameError(err) || len(p.names) >= lostAfterChecks
 	}
-	return noAnswer(err)
+	return noAnswer(err) || fault.IsUnconnected(fault.CauseOf(err)) // gRPC has only the text of such an error
 }
 
 // probeIfDue begins a probe if one is due, and notices one that hangs. It returns
@@ -179,6 +191,9 @@ func (ws *watches) probeIfDue(u *upstream, shared bool, now time.Duration) (agai
 	p, s := &u.prober, u.breaker.Status()
 	shared = shared && !u.can.Local || u.lost.Load() != nil
 	watches, quiet, reaches := u.watchesUnseen(), u.quietLimit(shared), u.reaches()
+	if watches || !reaches { // a watch reports its own failure
+		p.pingFailed.Store(false)
+	}
 	p.mu.Lock()
 	unanswered := p.busy || s.State != breaker.Closed
 	silent := unanswered && time.Duration(u.latency.lateAt.Load()) <= p.doubted
@@ -192,7 +207,9 @@ func (ws *watches) probeIfDue(u *upstream, shared bool, now time.Duration) (agai
 	repeatDue, quietTooLong := p.fails > 0 && idle >= 0, again <= 0
 	routineDue := idle >= checkEvery && (watches || !reaches)
 	afterFailure := reaches && newFailures && idle >= settleEvery
-	forItself := reaches && (repeatDue || quietTooLong)
+	afterPing := p.pingFailed.Load() && idle >= checkEvery
+	inDoubt := repeatDue || quietTooLong || afterPing
+	forItself := reaches && inDoubt
 	forPeers := shared && (routineDue || afterFailure)
 	next := probe{decisive: p.decisiveLocked(&s, u.policy.Recheck, u.latency.overdue.Load() > 0, now), shared: shared}
 	check := forItself || forPeers || u.stallWantsCheck(p.last, now)
@@ -209,9 +226,10 @@ func (ws *watches) probeIfDue(u *upstream, shared bool, now time.Duration) (agai
 	}
 	if due {
 		p.busy, p.doubted = true, cmp.Or(p.doubted, now)
+		p.pingFailed.Store(false)
 	}
 	failing := p.fails > 0 || s.Streak.Failures > 0 || p.loggedDown.Load()
-	if failing || p.busy {
+	if failing || p.busy || p.pingFailed.Load() {
 		again = 0
 	}
 	p.mu.Unlock()

@@ -46,6 +46,8 @@ type parts struct {
 	engine  func() registry.Engine // for sources that look up what another registry has; it must not be called before the node is open
 	alone   string                 // of a feed: what follows its name where nodes remember their places; "": all nodes of the cluster share one
 	store   feed.Store             // of a feed: where it writes; nil: it does not
+
+	pingFailed func() // see [cache.Cache.PingFailed]; nil: the source is only checked
 }
 
 // openAdapter opens the adapter of a registry. A merge has none.
@@ -94,6 +96,7 @@ func openAdapter(r *config.Registry, p parts) (Adapter, error) {
 		o := *given
 		o.Name, o.Kind, o.Documents, o.Timeout = r.Name, r.Kind, r.Documents, r.CallLimit()
 		o.Logger, o.Trace, o.Inject = p.log, p.trace, p.inject
+		o.PingFailed = p.pingFailed
 		if r.Kind == registry.KindService {
 			return nacos.New(o)
 		}
@@ -102,6 +105,7 @@ func openAdapter(r *config.Registry, p parts) (Adapter, error) {
 		o := *given
 		o.Name, o.Kind, o.Documents, o.Timeout, o.Logger = r.Name, r.Kind, r.Documents, r.Timeout, p.log
 		o.List = o.List || slices.ContainsFunc(r.Warm, func(w string) bool { return w == "all" || strings.ContainsAny(w, "*?") })
+		o.PingFailed = p.pingFailed
 		return redis.New(o)
 	case *tools.Options:
 		o := *given

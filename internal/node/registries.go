@@ -86,7 +86,7 @@ func (n *Node) openSource(cfg *config.Config, r *config.Registry) (source, error
 		return source{Adapter: uncheckedSource{}}, nil
 	}
 	p := parts{log: n.log, trace: n.tracing.trace, inject: n.tracing.inject, plugins: n.plugins,
-		engine: func() registry.Engine { return n.cache }}
+		engine: func() registry.Engine { return n.cache }, pingFailed: n.pingFailed(r.Name)}
 	if n.options.DataDir != "" {
 		p.dir = filepath.Join(n.options.DataDir, "registries", r.Name)
 	}
@@ -131,10 +131,20 @@ func (s source) orRunning(running source) source {
 func (n *Node) shared(opened sources, name string) outbound.Shared {
 	s := outbound.Shared{Pacing: func(ctx context.Context, client netip.Addr) context.Context { return n.cache.Pacing(ctx, name, client) }}
 	s.Ended = func(path string, status int, err error) { n.cache.Passed(name, path, status, err) }
+	s.PingFailed = n.pingFailed(name)
 	if a, ok := opened[name].Adapter.(interface{ Servers() *outbound.Servers }); ok {
 		s.Servers = a.Servers()
 	}
 	return s
+}
+
+// pingFailed returns what tells the cache of a registry's failed ping.
+func (n *Node) pingFailed(name string) func() {
+	return func() {
+		if n.cache != nil { // doctor opens adapters without one
+			n.cache.PingFailed(name)
+		}
+	}
 }
 
 // close closes the adapters, except for those that are running.

@@ -88,7 +88,12 @@ func (c *client) openConn(ctx context.Context, s server, cfg *tls.Config) (*conn
 		return nil, fmt.Errorf("gRPC at %s: %w", s.rpc, err)
 	}
 	cn.running.Go(cn.receive)
-	cn.running.Go(func() { cn.stayAlive(life, c.probe) })
+	cn.running.Go(func() {
+		cn.stayAlive(life, c.probe, c.options.PingFailed)
+		if c.ctx.Err() == nil {
+			c.options.PingFailed()
+		}
+	})
 	return cn, nil
 }
 
@@ -202,15 +207,18 @@ func (cn *conn) receive() {
 var errSilent = errors.New("no sign of life")
 
 // stayAlive asks the server for a sign of life at regular times. It waits while all servers
-// stand still, because a new connection has to subscribe to every service again.
-func (cn *conn) stayAlive(ctx context.Context, probe func(context.Context) error) {
+// stand still, because a new connection has to subscribe to every service again. It returns when the connection has ended.
+func (cn *conn) stayAlive(ctx context.Context, probe func(context.Context) error, overdue func()) {
 	ping := stall.Ping{
 		Timeout: beatTimeout,
 		Ask: func(ctx context.Context) error {
 			return cn.ask(ctx, &rpc.Payload{Kind: "HealthCheckRequest", Body: []byte("{}")}, nil)
 		},
-		Probe:   probe,
-		Overdue: func() { cn.setStalled(true) },
+		Probe: probe,
+		Overdue: func() {
+			cn.setStalled(true)
+			overdue()
+		},
 	}
 	tick := time.NewTicker(beat)
 	defer tick.Stop()

@@ -74,6 +74,9 @@ type Options struct {
 	Logger    *slog.Logger                             `yaml:"-"` // nil: discard
 	Trace     registry.Trace                           `yaml:"-"` // nil: off
 	Inject    func(ctx context.Context, h http.Header) `yaml:"-"` // adds trace headers; nil: none
+
+	// PingFailed is called when the connection is lost or misses a sign of life. It must not block. nil: nobody is told.
+	PingFailed func() `yaml:"-"`
 }
 
 // Defaults returns the options that a configuration starts from.
@@ -82,6 +85,9 @@ func Defaults() Options { return Options{Group: defaultGroup} }
 func (o Options) withDefaults() Options {
 	if len(o.Address) == 0 {
 		o.Address = registry.Strings{defaultAddress}
+	}
+	if o.PingFailed == nil {
+		o.PingFailed = func() {}
 	}
 	o.Namespace = cmp.Or(o.Namespace, publicSpace)
 	o.Group = cmp.Or(o.Group, allGroups)

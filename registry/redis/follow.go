@@ -45,6 +45,9 @@ func (s *Source) Follow(ctx context.Context, apply func(registry.Batch) (remembe
 		if b, err = f.next(ctx); err == nil {
 			continue
 		}
+		if s.options.PingFailed != nil && !errors.Is(err, context.Canceled) {
+			s.options.PingFailed()
+		}
 		if len(b.Changes) > 0 { // the server's last reports may be of deletions
 			_, _ = apply(registry.Batch{Changes: b.Changes, Trouble: err})
 		}

@@ -41,6 +41,9 @@ type Options struct {
 	Timeout   time.Duration `yaml:"-"` // of connecting; 0: 2 s
 	Usual     Windows       `yaml:"-"` // has no effect
 	Logger    *slog.Logger  `yaml:"-"` // nil: discard
+
+	// PingFailed is called when the feed's connections fail. It must not block. nil: nobody is told.
+	PingFailed func() `yaml:"-"`
 }
 
 // A Purge says which responses of a mirror a changed key makes outdated. The fields mean

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io/fs"
 	"net"
+	"slices"
 	"syscall"
 
 	"github.com/edgecache/edgecache/registry"
@@ -39,6 +40,11 @@ const (
 	TooLarge    Cause = "too_large"
 	File        Cause = "file" // a file on this machine cannot be read
 )
+
+// IsUnconnected reports whether a cause says that no connection could be made or kept.
+func IsUnconnected(cause Cause) bool {
+	return slices.Contains([]Cause{ConnectionRefused, ConnectionClosed, NoRoute, DNS}, cause)
+}
 
 // A Reason is what remains of an error. The zero value says that there was none.
 type Reason struct {

@@ -159,8 +159,12 @@ func upstream(s *nacostest.Server) *nacosface.Upstream {
 	if s == nil {
 		return nil
 	}
+	return upstreamSharing(s, outbound.Shared{})
+}
+
+func upstreamSharing(s *nacostest.Server, shared outbound.Shared) *nacosface.Upstream {
 	both := nacosface.Options{Listen: strings.TrimPrefix(s.Address(), "http://")}.Addresses()
-	u := nacosface.NewUpstream([]nacosface.Address{{URL: s.Address() + "/nacos", GRPC: both[1]}}, nil, outbound.Shared{}).Within(testkit.Patience)
+	u := nacosface.NewUpstream([]nacosface.Address{{URL: s.Address() + "/nacos", GRPC: both[1]}}, nil, shared).Within(testkit.Patience)
 	u.Registries, u.KeepFor = []string{"r", "nacos"}, time.Hour
 	return u
 }

@@ -117,6 +117,7 @@ func (cl *client) openAny(u *Upstream, patient bool) (l *link, err error) {
 		silent = round(silentAfter * u.timeout * time.Duration(len(u.Servers)))
 	}
 	if cl.ctx.Err() == nil {
+		u.shared.ReportPing(err)
 		if u.silent.Store(silent); err != nil {
 			u.failed.Store(time.Now().UnixNano())
 		}
@@ -240,7 +241,8 @@ func (cl *client) keep(l *link) {
 	})
 	for retry.Sleep(l.ctx, beat) == nil {
 		ctx, cancel := context.WithTimeout(l.ctx, 2*beat)
-		if l.check(ctx, "HealthCheckRequest") != nil {
+		if err := l.check(ctx, "HealthCheckRequest"); err != nil {
+			l.to.shared.ReportPing(err)
 			l.cancel()
 		}
 		cancel()

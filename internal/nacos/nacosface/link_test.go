@@ -1,8 +1,12 @@
 package nacosface_test
 
 import (
+	"sync/atomic"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/nacos/nacosface"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry/nacos/nacostest"
 )
 
@@ -24,4 +28,16 @@ func TestAClientThatWasRefusedHasToConnectAnewWhenNacosReturns(t *testing.T) {
 	if got := nacos.Hosts(orders); len(got) != 1 {
 		t.Errorf("Nacos has %v", got)
 	}
+}
+
+func TestAFailedLinkIsReportedToTheHealthOfNacos(t *testing.T) {
+	t.Parallel()
+	nacos := startNacos(t, withWriter)
+	n := start(t, setup{proxy: nacos})
+	var reported atomic.Bool
+	u := upstreamSharing(nacos, outbound.Shared{PingFailed: func() { reported.Store(true) }})
+	n.Move(&nacosface.Places{Registries: n.places, Proxy: u, Proxied: "r"})
+	must(t, nacos.Break(nacostest.Refuse))
+	n.following(nacostest.WriterToken).gets("InstanceRequest", registration, "InstanceResponse 503")
+	testkit.Until(t, "a report", reported.Load)
 }

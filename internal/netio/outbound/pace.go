@@ -49,6 +49,15 @@ type Shared struct {
 	Pacing func(ctx context.Context, client netip.Addr) context.Context
 	// Ended gets the result of each request, see [Shared.Report]. nil: nobody does.
 	Ended func(path string, status int, err error)
+	// PingFailed is told of a failed keep-alive or connection, see [Shared.ReportPing]. nil: nobody is.
+	PingFailed func()
+}
+
+// ReportPing tells the registry's health of a failed call that no client has asked for.
+func (s Shared) ReportPing(err error) {
+	if err != nil && s.PingFailed != nil {
+		s.PingFailed()
+	}
 }
 
 // Report tells the registry's health how a request that was passed on has ended: with a
