@@ -63,3 +63,21 @@ func TestAForecastDoesNotAdviseWhatAReloadHasSet(t *testing.T) {
 	n.reloadWith(t, fmt.Sprintf(config, origin, "ttl: 1h, stale_if_error: 240h"))
 	awaitMatch(t, "100 % of the last hour's reads would be answered, for 10 more days", shown)
 }
+
+func TestAReadThatNoCopyFitsCountsAsFailing(t *testing.T) {
+	t.Parallel()
+	for header, want := range map[string]string{
+		`If-Match: "other"`: "50 % of the last.*Cause:request ",
+		"If-Unmodified-Since: Sat, 01 Jan 2000 00:00:00 GMT": "50 % of the last.*Cause:request ",
+		"Range: items=0-1":     "50 % of the last.*Cause:request ",
+		"If-Match: *":          "100 % of the last",
+		"Range: bytes=0-0,2-2": "100 % of the last",
+	} {
+		n := openFleetNode(t, "alone", openPort+fmt.Sprintf(
+			`registries: [{name: api, type: http, address: %q, listen: "127.0.0.1:0", rules: [{path: /a, ttl: 1h}]}]`, originOf(t, "one")))
+		n.mustAnswer(t, "200 one", "GET /a")
+		name, value, _ := strings.Cut(header, ": ")
+		n.mustAnswer(t, "200 one", "GET /a", name, value)
+		awaitMatch(t, want, func() string { return fmt.Sprintf("%s: %+v", header, n.Coverage()) })
+	}
+}

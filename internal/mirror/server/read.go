@@ -232,6 +232,7 @@ func (c *conn) deliver(got *found) error {
 	switch {
 	case err == nil:
 		if why := c.unfit(a.Record); why != "" {
+			c.counted.Unmet = why == reasonRequest
 			return c.passOrFallBack(why)
 		}
 		c.completePull(got)

@@ -15,9 +15,9 @@ import (
 const (
 	reasonRule        mirror.Reason = "rule"
 	reasonCredentials mirror.Reason = "credentials"
-	reasonRequest     mirror.Reason = "request" // its method, or a header that only the origin can answer
-	reasonName        mirror.Reason = "name"    // no name can stand for it
-	reasonParent      mirror.Reason = "parent"  // the leaf has none
+	reasonRequest     mirror.Reason = "request"          // its method, or a header that only the origin can answer
+	reasonName        mirror.Reason = traffic.ReasonName // no name can stand for it
+	reasonParent      mirror.Reason = "parent"           // the leaf has none
 )
 
 // Reasons are the keys of Stats.Passed.
@@ -74,6 +74,7 @@ func (c *conn) countPass(why mirror.Reason, resp *http.Response) {
 		c.noteUnkeyed(c.setup.Unkeyed(resp.Header))
 	}
 	c.counted.Reason = string(why)
+	c.counted.Unmet = c.counted.Unmet || resp.StatusCode == http.StatusPreconditionFailed
 	c.count(traffic.OfRelayed(resp.StatusCode, false))
 	c.server.counts.passed[slices.Index(Reasons[:], string(why))].Add(1)
 }

@@ -41,12 +41,12 @@ func Keys(reads []traffic.Read) (keys []*Key) {
 	type identity struct {
 		name, reason string
 		maxAge       time.Duration
-		kept         bool
+		kept, unmet  bool
 	}
 	known := map[identity]*Key{}
 	inOrder := slices.SortedStableFunc(slices.Values(reads), func(a, b traffic.Read) int { return a.At.Compare(b.At) })
 	for place, r := range inOrder {
-		id := identity{name: r.Name, reason: r.Reason, maxAge: -1, kept: !r.KeptUntil.IsZero()}
+		id := identity{name: r.Name, reason: r.Reason, maxAge: -1, kept: !r.KeptUntil.IsZero(), unmet: r.Unmet}
 		if r.HasMaxAge {
 			id.maxAge = r.MaxAge
 		}
@@ -75,7 +75,9 @@ func Keys(reads []traffic.Read) (keys []*Key) {
 // mayHaveCopy reports whether a copy could answer a request although it has passed, as one for a
 // range does while the whole body is fetched.
 func mayHaveCopy(r *traffic.Request) bool {
-	return r.URL && strings.Contains(r.Name, "#") && r.Reason != string(mirror.ReasonVary)
+	named := r.URL && strings.Contains(r.Name, "#")
+	fitsNoCopy := r.Unmet || r.Reason == string(mirror.ReasonVary) || r.Reason == traffic.ReasonName
+	return named && !fitsNoCopy
 }
 
 func isMiss(o traffic.Outcome) bool {

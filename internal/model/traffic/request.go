@@ -78,6 +78,9 @@ func isFailure(status int) bool {
 // ReasonMethod is why a read passes that is no GET, such as a query in a POST.
 const ReasonMethod = "method"
 
+// ReasonName is why a read passes whose URL or headers are too long for the cache.
+const ReasonName = "name"
+
 // ReasonProxy is why a request passes that the node only forwards to Consul, Nacos or a name server.
 const ReasonProxy = "proxy"
 
@@ -99,6 +102,7 @@ type Request struct {
 	Writes  bool // it is no read, whatever its outcome
 	Outcome Outcome
 	Reason  string // why it went past the cache, even if it then failed; a constant
+	Unmet   bool   // its If-Match or If-Unmodified-Since was false of the copy, or of the source's response
 
 	KeptUntil time.Time // until when the proxy itself can answer such a read in an outage
 
