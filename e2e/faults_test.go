@@ -33,6 +33,7 @@ var faultRows = map[faults.Kind]struct {
 	faults.RegistryDegraded: {summary: "registry degraded", alert: "Fault"},
 	faults.RegistryPolled:   {summary: "registry degraded", alert: "Fault"},
 	faults.OriginFailing:    {summary: "registry degraded", alert: "Fault"},
+	faults.AddressDown:      {summary: "registry degraded", alert: "Fault"},
 	faults.LeftOut:          {summary: "registry degraded", alert: "ServicesLeftOut", series: "edgecache_registry_left_out 1"},
 	faults.NotAllWarm:       {summary: "registry degraded", alert: "Fault"},
 	faults.MirrorUnusable:   {summary: "registry degraded", alert: "Fault"},

@@ -303,6 +303,7 @@ func (n *Node) Open() error {
 	}
 	n.recoverWrites()
 	n.followFaults()
+	n.followAddresses()
 	if err := n.serveMirrors(n.mirrored, func() error { return nil }); err != nil {
 		return err
 	}

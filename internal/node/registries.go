@@ -132,9 +132,7 @@ func (n *Node) shared(opened sources, name string) outbound.Shared {
 	s := outbound.Shared{Pacing: func(ctx context.Context, client netip.Addr) context.Context { return n.cache.Pacing(ctx, name, client) }}
 	s.Ended = func(path string, status int, err error) { n.cache.Passed(name, path, status, err) }
 	s.PingFailed = n.pingFailed(name)
-	if a, ok := opened[name].Adapter.(interface{ Servers() *outbound.Servers }); ok {
-		s.Servers = a.Servers()
-	}
+	s.Servers = opened[name].servers()
 	return s
 }
 

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"sync/atomic"
 	"time"
 
@@ -31,7 +32,7 @@ func (e *endingCertificates) list() []fault.Fault {
 // followCertificates looks at the certificates now, and then until the node closes.
 func (n *Node) followCertificates() {
 	n.lookAtCertificates(time.Now())
-	n.repeat(certificatesEvery, func() { n.lookAtCertificates(time.Now()) })
+	n.repeat(certificatesEvery, func(context.Context) { n.lookAtCertificates(time.Now()) })
 }
 
 func (n *Node) lookAtCertificates(now time.Time) {

@@ -32,7 +32,7 @@ func byID(faults []fault.Fault) map[faultID]fault.Fault {
 // followFaults logs when each fault begins and ends, until the node closes.
 func (n *Node) followFaults() {
 	var logged map[faultID]fault.Fault
-	n.repeat(logFaultsEvery, func() {
+	n.repeat(logFaultsEvery, func(context.Context) {
 		_, faults := n.ready()
 		present := byID(faults)
 		logChanges(n.log, logged, present)
@@ -55,12 +55,12 @@ func logChanges(log *slog.Logger, before, now map[faultID]fault.Fault) {
 }
 
 // repeat calls f after each interval, until the node closes.
-func (n *Node) repeat(interval time.Duration, f func()) {
+func (n *Node) repeat(interval time.Duration, f func(context.Context)) {
 	ctx, stop := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() {
 		for retry.Sleep(ctx, interval) == nil {
-			f()
+			f(ctx)
 		}
 	})
 	n.onClose(func() { stop(); running.Wait() })

@@ -38,6 +38,7 @@ func New(o Options) (*Client, error) {
 	}
 	o.Servers = cmp.Or(o.Servers, outbound.NewServers(len(addresses)))
 	if o.Transport != nil {
+		o.Servers.CheckThrough(o.Transport, urlsOf(addresses))
 		return &Client{options: o, addresses: addresses, http: http.Client{Transport: o.Transport, CheckRedirect: checkAnyRedirect}}, nil
 	}
 	cfg := o.Config
@@ -62,7 +63,15 @@ func New(o Options) (*Client, error) {
 		c.http.Transport = o.Wrap(pool)
 	}
 	t.DialContext = counted(t.DialContext, &c.open)
+	o.Servers.CheckThrough(pool, urlsOf(addresses))
 	return c, nil
+}
+
+func urlsOf(addresses []address) (urls []*url.URL) {
+	for _, a := range addresses {
+		urls = append(urls, a.url)
+	}
+	return urls
 }
 
 // busyFor is how long Close waits for connections in use.

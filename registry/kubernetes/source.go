@@ -101,3 +101,13 @@ func (s *Source) Close() error {
 	s.api.close()
 	return nil
 }
+
+// Servers returns what chooses among the addresses, or nil before the first call.
+func (s *Source) Servers() *outbound.Servers {
+	s.api.mu.Lock()
+	defer s.api.mu.Unlock()
+	if s.api.client == nil {
+		return nil
+	}
+	return s.api.client.Servers()
+}

@@ -265,3 +265,6 @@ func (s *Source) catchUp(ctx context.Context) error {
 		}
 	}
 }
+
+// Servers returns what chooses among the addresses.
+func (s *Source) Servers() *outbound.Servers { return s.client.Servers() }

@@ -90,3 +90,6 @@ func (s *servers) closeIdleConnections() {
 		(&http.Client{Transport: t}).CloseIdleConnections()
 	}
 }
+
+// Servers returns what chooses among the origin's addresses.
+func (s *Source) Servers() *outbound.Servers { return s.reads.list }

@@ -61,6 +61,7 @@ func New(o mirror.Options) (*Source, error) {
 	}
 	reads, writes := transport(), transport()
 	writes.IdleConnTimeout = writesIdle
+	origin.list.CheckThrough(reads, origin.bases)
 	s.reads = origin.through(o.Timeout/time.Duration(len(origin.bases)), func(*url.URL) http.RoundTripper { return reads })
 	// A read that passes may be a long poll, so each server gets the whole time.
 	s.passes = origin.through(o.Timeout, func(base *url.URL) http.RoundTripper { return outbound.NewInline(reads, base) })

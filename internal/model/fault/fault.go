@@ -34,6 +34,7 @@ const (
 	RegistryDegraded Kind = "registry_degraded"
 	RegistryPolled   Kind = "registry_polled"
 	OriginFailing    Kind = "origin_failing"
+	AddressDown      Kind = "address_down"
 	LeftOut          Kind = "left_out"
 	NotAllWarm       Kind = "not_all_warm"
 	MirrorUnusable   Kind = "mirror_unusable"
@@ -81,6 +82,7 @@ var summaries = map[Kind]string{
 	RegistryDegraded: "registry degraded",
 	RegistryPolled:   "registry degraded",
 	OriginFailing:    "registry degraded",
+	AddressDown:      "registry degraded",
 	LeftOut:          "registry degraded",
 	NotAllWarm:       "registry degraded",
 	MirrorUnusable:   "registry degraded",

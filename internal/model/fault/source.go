@@ -169,6 +169,13 @@ func (s *Source) failure(kind Kind, why Reason) Fault {
 	return f
 }
 
+// OfAddress returns the fault of one of a registry's addresses, in whose place another one is used.
+func OfAddress(name, address string, why Reason) Fault {
+	f := New(AddressDown, name, "registry %s: another address is used, because %s fails: %s", name, address, why.Text)
+	f.Cause, f.Remedy = why.Cause, Server{Noun: "server"}.Remedy(why.Cause)
+	return f
+}
+
 // OfFeed returns the fault of a feed that is down, or of which something does not work.
 func OfFeed(name string, down bool, why Reason) Fault {
 	f := New(FeedDegraded, name, "feed %s: %s", name, why.Text)

@@ -14,6 +14,7 @@ import (
 type Servers struct {
 	count int
 	first atomic.Int32
+	left  leftServers
 }
 
 // NewServers returns a list of count servers, at least one.
@@ -23,10 +24,16 @@ func NewServers(count int) *Servers { return &Servers{count: count} }
 func (s *Servers) First() int { return int(s.first.Load()) }
 
 // Use lets further requests begin with this server.
-func (s *Servers) Use(at int) { s.first.Store(int32(at)) }
+func (s *Servers) Use(at int) { s.noteMove(int(s.first.Swap(int32(at))), at) }
 
 // Leave notes that a server has failed. Many requests that fail together skip only that server.
-func (s *Servers) Leave(at int) { s.first.CompareAndSwap(int32(at), int32((at+1)%s.count)) }
+func (s *Servers) Leave(at int) { s.move(at, (at+1)%s.count) }
+
+func (s *Servers) move(from, to int) {
+	if s.first.CompareAndSwap(int32(from), int32(to)) {
+		s.noteMove(from, to)
+	}
+}
 
 // Try calls ask for one server after the other, until one has answered or ctx ends. The context of
 // each call ends when the call returns, or after an equal share of the time that ctx has left.
@@ -47,7 +54,7 @@ func (s *Servers) Try(ctx context.Context, ask func(share context.Context, at in
 		case answered:
 			return
 		case ctx.Err() != nil && i < s.count-1: // a long poll has left no time for the others
-			s.first.CompareAndSwap(int32(first), int32((at+1)%s.count))
+			s.move(first, (at+1)%s.count)
 			return
 		}
 	}
