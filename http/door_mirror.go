@@ -219,6 +219,16 @@ func (g *mirrorGuest) pageMay(origin, site string) bool {
 	return strings.Contains(origin, "://") && now.namesOrigin(origin)
 }
 
+func (g *mirrorGuest) Reaches(token, mirror string) bool {
+	access := g.door.server.data.tokens.Current()
+	if !access.Guarded() {
+		return false
+	}
+	found, err := access.Check([]byte("Bearer " + token))
+	reader, err := auth.Admit(found, err, auth.ScopeRead)
+	return err == nil && reader.Reads.ReachIn(registry.KindResponse, mirror)
+}
+
 func (g *mirrorGuest) Judge(name string) error {
 	s, in := g.door.server, g.door.registry
 	if !g.token.Reads.AllowIn(registry.KindResponse, in, name) {

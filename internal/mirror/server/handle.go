@@ -65,7 +65,7 @@ func (c *conn) handle() {
 // has no token of the node, and its target and cookies are those that the origin gets.
 func (c *conn) admit(scope string) error {
 	r := &c.request
-	c.guarded = c.setup.demandsToken || c.setup.own && c.server.door.Guarded()
+	c.guarded = c.server.guards(c.setup)
 	needed := ""
 	if c.guarded || scope == door.Invalidate {
 		needed = scope
@@ -78,6 +78,8 @@ func (c *conn) admit(scope string) error {
 		return refuse(http.StatusMethodNotAllowed, "a mirror takes no CONNECT; give the client a URL with http://, even if the origin has TLS")
 	case r.method == http.MethodTrace: // it would show the node's credential
 		return refuse(http.StatusMethodNotAllowed, "a mirror takes no TRACE")
+	case c.route.refusal == errUnknownMirror:
+		return c.unknownMirror()
 	case c.route.refusal != nil:
 		return c.route.refusal
 	case c.setup.PreserveHost && r.has("Host") && !isPlainHost(r.get("Host")):

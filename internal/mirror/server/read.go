@@ -67,6 +67,9 @@ func (c *conn) readOnce() error {
 	if r.has("X-Forwarded-Host") { // origins prefer that, and each replica of a proxy names itself in the other
 		r.drop("X-Forwarded-Server")
 	}
+	if o.PreserveHost {
+		r.lowerHost()
+	}
 	c.query = registry.Query{MaxAge: directives.maxAge, Private: credential != ""}
 	c.counted.MaxAge, c.counted.HasMaxAge = directives.maxAge, directives.maxAge >= 0
 	if c.variant = (variant{}); !c.setName() {

@@ -33,6 +33,9 @@ func (c *conn) chooseMirror() {
 	}
 	if why != nil {
 		c.route = route{host: door.HostConfigured, refusal: why} // no entry in http.hosts would help
+		if why == errUnknownMirror {                             // its answer has names, which no foreign page may read
+			c.route.host = door.HostShared
+		}
 		if len(mirrors) > 1 {
 			_ = c.moveTo(c.port.unrouted) // otherwise the refusal counts for the last mirror
 		}
@@ -66,6 +69,8 @@ func (c *conn) find(mirrors []*Server) (*Server, *refusal) {
 	case to != nil:
 		c.route.host, c.route.prefix = door.HostShared, to.path
 		return to, nil
+	case strings.HasPrefix(r.target, mirrorsPath):
+		return nil, errUnknownMirror
 	}
 	return nil, refuse(http.StatusMisdirectedRequest,
 		"Host %.100q names no single mirror of this port; add it to the server_names of one, or begin the path with %sNAME", host, mirrorsPath)

@@ -53,7 +53,8 @@ func TestEachRequestOfAConnectionChoosesItsMirror(t *testing.T) {
 		{"any.example", files + "/pool/a.deb", 200, "/pool/a.deb"},
 		{"other.example", "/x", 421, "server_names"},
 		{origin, "/x", 421, "no single mirror"},
-		{"localhost", "/_mirrors/bb/x", 421, "/_mirrors/NAME"},
+		{"localhost", "/_mirrors/bb/x", 421, `no mirror "bb"; after /_mirrors/, you may name: api, b`},
+		{"other.example", "/_mirrors/bb/x", 403, "http.hosts"},
 		{"api.example", "/v2/app/manifests/1?ns=b.example:1", 421, `ns "b.example:1"`},
 		{"other.example", "/_mirrors/b/x", 403, "http.hosts"},
 		{"b.example", "http://b.example/x", 400, "no proxy"},
@@ -110,6 +111,20 @@ func TestTokensAndLimitsAreThoseOfTheChosenMirror(t *testing.T) {
 	expect(429, second.get("b.example", "/x", bearer("reader")))
 }
 
+func TestAnUnknownMirrorIsAnsweredWithThoseThatTheClientMayRead(t *testing.T) {
+	limited := token("limited", "read")
+	limited.Read = []string{"api/*"}
+	n := start(t, echoTarget, sharing, func(c *config) {
+		c.others[0].RequireToken, c.http.Tokens = true, []httpd.Token{token("reader", "read"), limited}
+	})
+	for credential, want := range map[string]string{"Accept: */*": "api", bearer("wrong"): "api", bearer("limited"): "api", bearer("reader"): "api, b"} {
+		r := n.dial().get("localhost", "/_mirrors/c?q", credential)
+		if _, named, _ := strings.Cut(r.body, "you may name: "); r.StatusCode != 421 || strings.TrimSpace(named) != want {
+			t.Errorf("%s: %s", credential, r)
+		}
+	}
+}
+
 func TestOnlyItsOwnPagesMayUseAMirror(t *testing.T) {
 	shared := start(t, echoTarget, sharing)
 	open := start(t, echoTarget)
@@ -150,10 +165,18 @@ func TestAPreservedHostReachesTheOriginAndNoOtherClient(t *testing.T) {
 	}, func(c *config) { c.mirror.PreserveHost, c.mirror.Address = true, c.mirror.Address+"/base" })
 	c := n.dial()
 	for _, hit := range []bool{false, true} {
-		for _, host := range []string{"one", "one:81", "Two"} {
+		for _, host := range []string{"one", "one:81", "two"} {
 			if r := c.get(host, "/a"); r.body != host || r.hit() != hit || r.Header.Get("Location") != "/next" {
 				t.Errorf("%s: %s", host, r)
 			}
+		}
+	}
+	if r := c.get("TWo", "/a"); r.body != "two" || !r.hit() {
+		t.Errorf("another spelling: %s", r)
+	}
+	for target, want := range map[string]string{"/b": "two", "/b?X-Amz-SignedHeaders=host": "TWo"} {
+		if r := c.get("TWo", target); r.body != want {
+			t.Errorf("%s: %s", target, r)
 		}
 	}
 	if r := c.send(headFor("one", "PUT /a")).reply("PUT"); r.body != "one" || c.get("Two", "/a").hit() {
@@ -174,7 +197,7 @@ func TestAHitOnASharedPortAllocatesNothing(t *testing.T) {
 	for _, target := range []string{"/v2/a/manifests/1?ns=api.example%3A5000", "http://b.example/b/a", "/_mirrors/b/a"} {
 		var counts []uint64
 		for range 40 { // background work only adds to them
-			counts = append(counts, n.costOf(c, headFor("api.example:1", "GET /a")).allocations+n.costOf(c, head("GET "+target)).allocations)
+			counts = append(counts, n.costOf(c, headFor("API.example:1", "GET /a")).allocations+n.costOf(c, head("GET "+target)).allocations)
 		}
 		if least := slices.Min(counts); least > 0 {
 			t.Errorf("%s: %d allocations", target, least)

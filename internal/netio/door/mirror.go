@@ -51,6 +51,8 @@ type Guest interface {
 	Enter(token, scope string, host HostMatch) (own bool, err error)
 	// FromTrustedProxy reports whether the connection is from one of http.trusted_proxies.
 	FromTrustedProxy() bool
+	// Reaches reports whether a token of the data port may read anything of a mirror.
+	Reaches(token, mirror string) bool
 	// Judge returns an error unless the token's rules and the filters allow a name.
 	Judge(name string) error
 	// Lookup asks the cache, and neither applies rules nor filters.
