@@ -265,7 +265,9 @@ func (p *port) cors(c *call) bool {
 	if !c.live.corsAny {
 		c.vary(fasthttp.HeaderOrigin)
 	}
-	if len(origin) == 0 || asString(origin) == corsNone || !c.live.namesOrigin(asString(origin)) && !c.live.corsAny {
+	fromPage := len(origin) > 0 && asString(origin) != corsNone
+	allowed := fromPage && (c.live.namesOrigin(asString(origin)) || c.live.corsAny)
+	if !allowed {
 		return false
 	}
 	if c.live.corsAny {

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/edgecache/edgecache/internal/testkit"
 )
@@ -79,5 +80,25 @@ func TestAReadThatNoCopyFitsCountsAsFailing(t *testing.T) {
 		name, value, _ := strings.Cut(header, ": ")
 		n.mustAnswer(t, "200 one", "GET /a", name, value)
 		awaitMatch(t, want, func() string { return fmt.Sprintf("%s: %+v", header, n.Coverage()) })
+	}
+}
+
+func TestACostlyForecastIsReusedOnlyUntilAReload(t *testing.T) {
+	t.Parallel()
+	config := openPort + `registries: [{name: api, type: http, address: %q, listen: "127.0.0.1:0", rules: [{path: /a, ttl: 1h, stale_if_error: %s}]}]`
+	origin := originOf(t, "one")
+	n := openFleetNode(t, "alone", fmt.Sprintf(config, origin, "240h"))
+	shown := func() string { return fmt.Sprintf("%+v", n.Coverage()) }
+	n.mustAnswer(t, "200 one", "GET /a")
+	awaitMatch(t, "for 10 more days", shown)
+	n.forecasts.mu.Lock()
+	n.forecasts.last[0].Registry, n.forecasts.until = "reused", time.Now().Add(time.Hour)
+	n.forecasts.mu.Unlock()
+	if got := shown(); !strings.Contains(got, "reused") {
+		t.Errorf("before the reload: %s", got)
+	}
+	n.reloadWith(t, fmt.Sprintf(config, origin, "480h"))
+	if got := shown(); !strings.Contains(got, "for 20 more days") {
+		t.Errorf("after the reload: %s", got)
 	}
 }

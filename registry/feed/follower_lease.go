@@ -71,7 +71,9 @@ func (f *Follower) role() (r role) {
 	reader, ok := g.Reader()
 	r.reader, r.chosen = reader, !ok || reader.Self
 	for _, w := range g.All {
-		preferred := r.other.Member == nil || isOverdue(r.other.Duty) || w.ID == reader.ID && !isOverdue(w.Duty)
+		noneInTime := r.other.Member == nil || isOverdue(r.other.Duty)
+		readsInTime := w.ID == reader.ID && !isOverdue(w.Duty)
+		preferred := noneInTime || readsInTime
 		if !w.Self && w.Follows && preferred {
 			r.other = w
 		}

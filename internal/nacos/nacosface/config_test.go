@@ -11,6 +11,7 @@ import (
 	"time"
 
 	httpd "github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/nacos/kept"
 	"github.com/edgecache/edgecache/internal/nacos/nacosface"
 	"github.com/edgecache/edgecache/internal/testkit"
@@ -182,4 +183,28 @@ func TestAListenerHasItsCopyRenewed(t *testing.T) {
 	})
 	k.send("POST", "/nacos/v1/cs/configs/listener?accessToken=ann", "Listening-Configs=db%02G%02md5%02dev%01", "User-Agent: listener")
 	testkit.Until(t, "the node has a copy", func() bool { return k.read("tenant=dev&accessToken=ann") == "db of dev" })
+}
+
+func TestTheForecastLearnsUntilWhenAConfigurationIsKept(t *testing.T) {
+	k := startKeeper(t)
+	ledger := k.port.Door("nacos", "127.0.0.1:0", false).Traffic()
+	ledger.Add("r")
+	expect := func(want traffic.Outcome, kept bool) {
+		t.Helper()
+		testkit.Until(t, "the read in the sample", func() bool { return len(ledger.Reads("r")) > 0 })
+		r := ledger.Reads("r")[0]
+		left := time.Until(r.KeptUntil)
+		if hasCopy := left > 0 && left <= time.Hour; r.Outcome != want || hasCopy != kept {
+			t.Errorf("%+v, want %s and kept: %t", r, want, kept)
+		}
+		ledger.Forget("r")
+	}
+	k.nacosSays(200, "one")
+	k.reads("", "one")
+	expect(traffic.Pass, true)
+	k.nacosDies()
+	k.reads("", "one")
+	expect(traffic.Stale, true)
+	k.read("tenant=other")
+	expect(traffic.Error, false)
 }
