@@ -21,6 +21,8 @@ type bench struct {
 	cores  cores
 	shared map[string]any
 	stops  []func() error // run in reverse by close
+
+	twoCores bool // see contest
 }
 
 func newBench(o options) (*bench, error) {
@@ -123,12 +125,20 @@ type process struct {
 	cmd   *exec.Cmd
 	log   string
 	ended chan struct{}
+	cores int // that it may use
 }
 
 // start runs a server on the servers' core until the bench is closed. It
 // returns once ready returns nil.
 func (b *bench) start(ctx context.Context, ready func() error, name string, args ...string) (*process, error) {
-	return b.startOn(ctx, core(b.cores.server), ready, name, args...)
+	return b.startOn(ctx, b.serverCores(), ready, name, args...)
+}
+
+func (b *bench) serverCores() string {
+	if b.twoCores {
+		return b.cores.both()
+	}
+	return core(b.cores.server)
 }
 
 // startOn is start on the given cores.
@@ -143,7 +153,7 @@ func (b *bench) startOn(ctx context.Context, cpus string, ready func() error, na
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
-	p := &process{cmd: cmd, log: log.Name(), ended: make(chan struct{})}
+	p := &process{cmd: cmd, log: log.Name(), ended: make(chan struct{}), cores: countCores(cpus)}
 	go func() {
 		_ = cmd.Wait() // the log says how it ended
 		close(p.ended)

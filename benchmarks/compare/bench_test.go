@@ -105,7 +105,7 @@ func TestOutcomesPrintOneLine(t *testing.T) {
 
 func TestFiguresAreChosenByPattern(t *testing.T) {
 	chosen, err := choose(figures(), "hit/*,wake")
-	if err != nil || len(chosen) != 7 || chosen[6].name != "wake" {
+	if err != nil || len(chosen) != 8 || chosen[7].name != "wake" {
 		t.Errorf("chosen: %d figures, %v", len(chosen), err)
 	}
 	if _, err := choose(figures(), "hit/*,speed"); err == nil || !strings.Contains(err.Error(), "coalesce") {

@@ -24,6 +24,13 @@ type contest struct {
 	// reach a steady state. Others start anew, so that the luck of one process
 	// does not decide.
 	lasting bool
+
+	twoCores bool // the servers may also use the load's core
+}
+
+func (c contest) onTwoCores() contest {
+	c.twoCores = true
+	return c
 }
 
 // A starter runs one side's server on a bench of that side.
@@ -35,6 +42,7 @@ type entrant struct {
 	server *process
 	load   func(round int) (generator, error)
 	node   *node // nil: the server is not a node
+	front  front // only of a workload
 
 	// watch is called before a round. It may be nil.
 	watch func() (verdict, error)
@@ -96,6 +104,7 @@ func (c contest) start(ctx context.Context, field *bench) ([]*entrant, error) {
 			return nil, err
 		}
 		field.stops = append(field.stops, own.close)
+		own.twoCores = c.twoCores
 		e, err := start(ctx, own)
 		if i >= firstPeer && errors.Is(err, errMissing) {
 			absent = err

@@ -24,8 +24,15 @@ func TestAContestWhoseControlDisagreesHasNoFigure(t *testing.T) {
 
 func TestOnlyTheBusiestProcessOfAServerCounts(t *testing.T) {
 	before := clocks{1: time.Hour, 2: time.Second}
-	if got := (clocks{1: time.Hour + 1, 2: 3 * time.Second, 3: time.Second}).since(before); got != 2*time.Second {
+	if got := (clocks{1: time.Hour + 1, 2: 3 * time.Second, 3: time.Second}).since(before, 1); got != 2*time.Second {
 		t.Errorf("CPU time = %v, want 2s", got)
+	}
+}
+
+func TestAServerPaysForOneProcessOnEachOfItsCores(t *testing.T) {
+	before, now := clocks{1: 5, 2: 5, 3: 5}, clocks{1: 6, 2: 25, 3: 15}
+	if one, two := now.since(before, 1), now.since(before, 2); one != 20 || two != 30 {
+		t.Errorf("%d on one core and %d on two, want 20 and 30", one, two)
 	}
 }
 

@@ -39,6 +39,7 @@ type result struct {
 	quartile [2]float64 // of the rounds; both equal value if there was one round
 	sides    []side
 	note     string
+	beside   string // our number against the peer's, if sides does not have them
 }
 
 // A side is one of the things compared, over all rounds.
@@ -94,6 +95,7 @@ func figures() []figure {
 	return []figure{
 		{"hit/fasthttp", "view=record hit of 1 KB against a bare fasthttp handler that writes the same answer", "≥ 0.90", atLeast(0.90), contest{ours: plainHits(""), peers: []starter{bareHits}}},
 		{"hit/nginx", "view=document hit of 1 KB against nginx's proxy_cache hit", "≥ 1.1", atLeast(1.1), hits.contest()},
+		{"hit/two-cores", "the same with two cores for each server, one of which the load uses too", "≥ 1.0", atLeast(1), hits.contest().onTwoCores()},
 		{"hit/varnish", "view=document hit of 1 KB against Varnish's hit", "≥ 2.0", atLeast(2), contest{ours: documentHits, peers: []starter{varnishHits}}},
 		{"hit/redis", "view=document hit of 1 KB against Redis GET of the same bytes", "≥ 1.0", atLeast(1), contest{ours: documentHits, peers: []starter{redisGets}}},
 		{"tls/nginx", "the hits of hit/nginx over TLS 1.3, on connections that stay open", "≥ 1.2", atLeast(1.2), contest{ours: nodeOverTLS, peers: []starter{nginxOverTLS}, lasting: true}},
@@ -110,6 +112,9 @@ func figures() []figure {
 		{"mirror/disk", "a mirror's hits among 2 560 bodies of 100 KB with 32 MiB of memory against nginx's proxy_cache", "≥ 0.7", atLeast(0.7), largeOnDisk.contest()},
 		{"mirror/file", "a mirror's hits of 100 MB against nginx's proxy_cache", "≥ 0.95", atLeast(0.95), hugeOnDisk.contest()},
 		{"mirror/pass", "requests for 1 KB that a mirror passes against nginx's proxy_pass", "≥ 0.7", atLeast(0.7), passes.contest()},
+		{"tail/nginx", "99th percentile of 7 000 hits a second beside 1 000 misses, with the default memory full, over nginx's", "≤ 2", atMost(2), by(tailP99)},
+		{"idle/data", "KB of resident memory for each of 10 000 idle connections to the data port that have made one request", "≤ 2 KB", atMost(2), by(hits.idleMemory)},
+		{"idle/mirror", "the same at a mirror", "≤ 2 KB", atMost(2), by(hits.ofMirror().idleMemory)},
 		{"memory/cold", "KB of cache.memory for each service of 1 KB that was looked up once", "≤ 1.5 KB", atMost(1.5), by(coldMemory)},
 		{"memory/readers", "MiB that 100 readers of a body of 2 GB add to a mirror's resident memory", "≤ 64 MiB", atMost(64), by(readersMemory)},
 		{"load/wrk", "answers a second that `edgecache load` gets from a node against wrk", "≥ 0.90", atLeast(0.90), by(loadWrk)},

@@ -23,6 +23,8 @@ type cores struct{ server, load int }
 func core(cpu int) string    { return strconv.Itoa(cpu) }
 func (c cores) both() string { return core(c.server) + "," + core(c.load) }
 
+func countCores(list string) int { return strings.Count(list, ",") + 1 }
+
 // pickCores takes the first two cores that this process may use.
 func pickCores() (cores, error) {
 	var set unix.CPUSet

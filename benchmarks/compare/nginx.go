@@ -18,11 +18,11 @@ import (
 // run would spend much of its time on making the 4 096 of two levels.
 const nginxConfig = `%[1]s
 daemon off;
-worker_processes 1;
+worker_processes %[7]d;
 pid %[2]s/nginx.pid;
 error_log stderr crit;
 worker_rlimit_nofile 16384;
-events { worker_connections 4096; multi_accept on; }
+events { worker_connections 12288; multi_accept on; }
 http {
 	access_log off;
 	server_tokens off;
@@ -85,7 +85,7 @@ func (b *bench) startNginx(ctx context.Context, origin, listen, directives strin
 		user = "user root;" // its workers could not write to this program's directory otherwise
 	}
 	address := "127.0.0.1:" + ports[0]
-	config, err := b.write("nginx.conf", fmt.Sprintf(nginxConfig, user, b.dir, address, origin, directives, listen))
+	config, err := b.write("nginx.conf", fmt.Sprintf(nginxConfig, user, b.dir, address, origin, directives, listen, countCores(b.serverCores())))
 	if err != nil {
 		return nil, "", err
 	}

@@ -151,6 +151,8 @@ func (r row) line(o outcome, commit string) string {
 		if len(o.sides) > firstPeer+1 {
 			conditions += "; fastest: " + peer.name
 		}
+	case o.beside != "":
+		value += " (" + o.beside + ")"
 	case len(o.sides) == 2:
 		rate := func(s side) string { return rounded(median(all(s.samples, func(s sample) float64 { return s.rate }))) }
 		value += fmt.Sprintf(" (%s against %s)", rate(o.sides[0]), rate(o.sides[1]))

@@ -26,6 +26,7 @@ func pageSections(entries, clients int) []section {
 	return []section{
 		{"Lookups", "Lookups, against other servers", []row{
 			{"hit/nginx", "×", "a hit, against nginx's `proxy_cache`", "1 KB", "hit, nginx"},
+			{"hit/two-cores", "×", "a hit on two cores, against nginx with two workers", "1 KB; the load shares one of the cores", ""},
 			{"hit/varnish", "×", "a hit, against Varnish", "1 KB", "hit, Varnish"},
 			{"hit/redis", "×", "a hit, against `GET` of Redis", "1 KB, no pipelining", "hit, Redis"},
 			{"hit/fasthttp", "×", "a hit, against a fasthttp handler that looks nothing up", "1 KB", ""},
@@ -34,6 +35,7 @@ func pageSections(entries, clients int) []section {
 			{"zipf/nginx", "×", "Zipf lookups of more than memory holds, against nginx", zipfConditions, "beyond memory, nginx"},
 			{"zipf/tight", "×", "the same with a tenth of the documents' bytes as memory", "64 000 names of 1 KB, 6 MiB", ""},
 			{"miss/nginx", "×", "a miss, against nginx", "1 KB", "miss, nginx"},
+			{"tail/nginx", "times nginx's", "99th percentile of hits beside misses, with garbage collections", "7 000 hits and 1 000 misses a second, 1 KB, the default memory is full", ""},
 			{"dns/unbound", "×", "a DNS answer, against the faster of unbound and dnsmasq", "A and SRV over UDP, 5 instances", "DNS, unbound or dnsmasq"},
 			{"consul-face/consul", "×", "an answer of Consul's health API, against Consul", "20 instances, no gzip", ""},
 			{"consul-face/gzip", "×", "the same with gzip, which Consul's Go client asks for", "20 instances", ""},
@@ -55,6 +57,8 @@ func pageSections(entries, clients int) []section {
 		}},
 		{"Memory", "", []row{
 			{"memory/cold", "KB", "`cache.memory` for each service that was looked up once", "1 KB, 6 instances; 16 000 names, 16 MiB", ""},
+			{"idle/data", "KB", "resident memory for each idle connection, against nginx", "10 000 connections, one request each, no TLS", ""},
+			{"idle/mirror", "KB", "the same at a mirror", "10 000 connections, one request each, no TLS", ""},
 			{"memory/readers", "MiB", "what 100 readers of one body add to a mirror's peak resident memory", "2 GB, during the download and after it; 99 of them read slowly, and leave when the first has all", ""},
 			{"resident/5000", ofTheRule, "peak memory of the process, with every protocol in use", "5 000 services of 50 instances", ""},
 			{"resident/50000", ofTheRule, "the same with more names", "50 000 services of 5 instances", ""},

@@ -74,6 +74,7 @@ func TestARunReplacesItsRowsAndKeepsTheOthers(t *testing.T) {
 		contested(t, "hit/varnish", 10, 11, 30),
 		{figure: figure{name: "load/wrk"}, result: result{value: 0.5, sides: []side{{"ours", []sample{{rate: 61_728, server: 0.5}}}, {"theirs", []sample{{rate: 123_456, server: 1}}}}}},
 		{figure: figure{name: "resident/file"}, result: result{value: 0.5, note: "144 of 288 MiB"}},
+		{figure: figure{name: "idle/data"}, result: result{value: 1.5, beside: "1.5 against 0.5 KB"}},
 		{figure: figure{name: "restart"}, result: result{value: 0.123}},
 	})
 	if !errors.Is(err, errNoisy) || !strings.Contains(err.Error(), "hit/varnish") {
@@ -84,7 +85,7 @@ func TestARunReplacesItsRowsAndKeepsTheOthers(t *testing.T) {
 		"- `kept`, 2029-01-02: a machine\n- `new`, 2030-01-02: another\n",
 		"| **2 ×** (10 against 20 µs) | 1 KB; fastest: side 3 | CPU time, `new` | `hit/nginx` |",
 		"| **0.50 ×** (61 700 against 123 000) | one core; the load generator was the limit | rates, `new` | `load/wrk` |",
-		"of 3 instances; 144 of 288 MiB |", "| **0.12 s** | 50 000 entries", "| not measured | 1 KB | | `mirror/hit` |"} {
+		"| **1.50 KB** (1.5 against 0.5 KB) |", "of 3 instances; 144 of 288 MiB |", "| **0.12 s** | 50 000 entries", "| not measured | 1 KB | | `mirror/hit` |"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is missing in:\n%s", want, text)
 		}

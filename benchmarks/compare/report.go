@@ -36,6 +36,9 @@ func writeReport(b *bench, outcomes []outcome) (string, error) {
 			spread = number(o.quartile[0]) + " – " + number(o.quartile[1])
 		}
 		what := o.what
+		if o.beside != "" {
+			what += ": " + o.beside
+		}
 		if o.note != "" {
 			what += " (" + o.note + ")"
 		}

@@ -72,7 +72,7 @@ func (b *bench) takeTurns(ctx context.Context, entrants []*entrant, round int, d
 		}
 	}
 	for i, ended := range awaitIdle(ctx, entrants) {
-		shares[i].cpu = ended.since(began[i])
+		shares[i].cpu = ended.since(began[i], entrants[i].server.cores)
 	}
 	return shares, ctx.Err()
 }

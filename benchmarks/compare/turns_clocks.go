@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"os"
+	"slices"
 	"strconv"
 	"time"
 
@@ -12,14 +13,18 @@ import (
 // clocks are the CPU times of a server's processes, by their id.
 type clocks map[int]time.Duration
 
-// since returns the CPU time of the process that worked most. The others of a
-// peer only manage, and nginx's loader scans the cache once after the start.
-func (c clocks) since(before clocks) time.Duration {
-	var most time.Duration
+// since returns the CPU time of the processes that worked most, one for each core.
+// The others of a peer only manage, and nginx's loader scans the cache once after the start.
+func (c clocks) since(before clocks, cores int) (sum time.Duration) {
+	var used []time.Duration
 	for pid, now := range c {
-		most = max(most, now-before[pid])
+		used = append(used, now-before[pid])
 	}
-	return most
+	slices.Sort(used)
+	for _, d := range used[max(0, len(used)-cores):] {
+		sum += d
+	}
+	return sum
 }
 
 // readClocks returns the clocks of each server's process group.
@@ -69,7 +74,7 @@ func awaitIdle(ctx context.Context, entrants []*entrant) []clocks {
 		now = readClocks(entrants)
 		var most time.Duration
 		for i := range now {
-			most = max(most, now[i].since(before[i]))
+			most = max(most, now[i].since(before[i], 1))
 		}
 		if most < idle {
 			break

@@ -56,12 +56,20 @@ type front struct {
 
 func (f front) url(i int) string { return f.base + fmt.Sprintf(f.path, i) }
 
+func (f front) address() string { return strings.TrimPrefix(f.base, "http://") }
+
+func (f front) appendRequest(dst []byte, i int) []byte {
+	dst = fmt.Appendf(append(dst, "GET "...), f.path, i)
+	return append(append(append(dst, " HTTP/1.1\r\nHost: "...), f.address()...), "\r\n\r\n"...)
+}
+
 func (w workload) startNode(ctx context.Context, b *bench) (*entrant, error) {
 	n, f, err := w.nodeFront(ctx, b)
 	if err != nil {
 		return nil, err
 	}
 	e := w.load(b, f).ofNode(b, "edgecache", n)
+	e.front = f
 	e.watch = func() (verdict, error) { return w.watchNode(n, f.origin) }
 	return e, w.prepare(ctx, f)
 }
@@ -110,6 +118,7 @@ func (w workload) startNginx(setting nginxSetting) starter {
 		}
 		f := front{"http://" + address, w.folder + crawlFormat, o}
 		e := w.load(b, f).entrant(b, setting.name, server)
+		e.front = f
 		e.watch = func() (verdict, error) { return w.watchOrigin(o), nil }
 		return e, w.prepare(ctx, f)
 	}
