@@ -14,7 +14,7 @@ const (
 	reviewEvery = 12 * time.Hour         // how often all entries are
 	marksEvery  = 10 * time.Minute       // how often unneeded marks are deleted
 
-	// After each step, a sweep rests for a multiple of the time that the step
+	// In each step, a sweep rests for a multiple of the time that the step
 	// took, so that it has only a small share of a CPU and of the committer. If
 	// the disk is full, the share is larger, because the committer has less to do.
 	sweepStep   = 256                  // keys

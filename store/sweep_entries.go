@@ -37,6 +37,7 @@ type walk struct {
 	evicts uint64 // how many bytes of entries must go, although they could stay
 	gone   uint64 // the bytes of the entries that were deleted
 	looked int    // at how many entries
+	rest   rester // of the current step
 
 	// An eviction spares an entry only once, or it would never catch up with those in constant use.
 	spared map[registry.Key]int64 // where it is listed now
@@ -74,9 +75,10 @@ type entryChange struct {
 	due    int64  // the new Expires; 0: the entry is deleted
 }
 
-// advance takes one step of a walk, and then rests for a multiple of the time that it took.
+// advance takes one step of a walk, and rests for a multiple of the time that it took.
 func (s *Store) advance(d *directory, w *walk, rest time.Duration) error {
-	began, now, after := s.elapsed(), s.Now(), *w
+	now, after := s.Now(), *w
+	after.rest = rester{times: rest, began: s.elapsed()}
 	st, err := s.plan(d, &after)
 	if err == nil && len(st.lists) > 0 {
 		err = s.commitAlone(func(r *round) error {
@@ -91,7 +93,7 @@ func (s *Store) advance(d *directory, w *walk, rest time.Duration) error {
 	}
 	*w = after
 	d.sweepAgainFrom(max(st.earliest, now)) // what was overdue when it was judged needs no second look
-	s.pause(min(rest*(s.elapsed()-began), maxRest))
+	s.pause(w.rest.owed(s.elapsed()))
 	return s.ctx.Err()
 }
 
@@ -125,6 +127,7 @@ func (s *Store) plan(d *directory, w *walk) (st *step, err error) {
 				return nil, err
 			}
 			same = same && stays
+			s.restIfDue(&w.rest)
 		}
 		if same {
 			st.listed = st.listed[:before]
