@@ -67,15 +67,18 @@ func (d *disk) sweepBodies() {
 	}
 	d.bodies.Load()
 	var swept state
+	var more bool // a sweep has further steps
 	var earliest, latest time.Duration
 	for retry.Sleep(d.ctx, bodiesSoon) == nil {
 		d.bodies.Trim()
 		began, is := d.now(), state{uint64(d.mem.changes.Load()), d.bodies.Stats().Files}
-		if began < earliest || is == swept && began < latest {
+		if began < earliest || !more && is == swept && began < latest {
 			continue
 		}
-		swept = is
-		d.bodies.Sweep(func(key registry.Key, id string) bool {
+		if !more {
+			swept = is
+		}
+		more = d.bodies.Sweep(func(key registry.Key, id string) bool {
 			needed, soonOver := d.needsBody(key, id)
 			if soonOver {
 				swept = state{}

@@ -4,9 +4,7 @@ import (
 	"container/list"
 	"errors"
 	"io"
-	"io/fs"
 	"os"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -30,20 +28,24 @@ type body struct {
 	id    string
 	done  chan struct{} // closed when it is clear what stays of the body
 
-	reading atomic.Bool // it has readers
+	reading atomic.Bool  // it has readers
+	users   atomic.Int32 // its holds, and the callers of [Store.find]
 
 	// The store's mutex protects these.
-	place    *list.Element // nil: it is no whole file
-	dated    time.Time     // when this process last set the time of the file
-	charged  int64         // its part of the store's filed or reserved
+	slot     int32         // 0: it is no whole file
+	place    *list.Element // among the open files; nil as slot is 0
+	dated    time.Time     // the time of the file
+	charged  int64         // its part of the store's reserved
 	promised int64
 	removed  bool
 
 	mu      sync.Mutex // protects the fields below; taken before the store's
 	changed sync.Cond
-	length  int64 // -1: unknown so far
-	filed   int64 // the bytes of the body in the file
-	onDisk  int64 // the bytes of the file; -1: there is none
+	file    *os.File // nil: there is none; it does not change once it is set
+	local   bool     // see [prepare]
+	length  int64    // -1: unknown so far
+	filed   int64    // the bytes of the body in the file
+	onDisk  int64    // the bytes of the file; -1: there is none
 	sums    []uint32
 	checked checks
 	tail    []byte
@@ -101,46 +103,16 @@ func (b *body) joinableLocked() bool {
 }
 
 func (b *body) open(failedToo bool) (*Reader, error) {
-	r := &Reader{body: b}
 	b.mu.Lock()
-	hasFile, ended := b.onDisk >= 0, b.end != nil
-	allInMemory := !hasFile && !b.passing
-	joinable := b.joinableLocked() || failedToo && allInMemory
-	if joinable {
-		b.readers = append(b.readers, r)
-		b.noteReadersLocked()
-	}
-	b.mu.Unlock()
-	if !joinable {
+	defer b.mu.Unlock()
+	allInMemory := b.onDisk < 0 && !b.passing
+	if !b.joinableLocked() && !(failedToo && allInMemory) {
 		return nil, ErrMissing
 	}
-	if !hasFile {
-		return r, nil
-	}
-	err := r.openFile()
-	if err != nil {
-		r.Close()
-	}
-	if !errors.Is(err, fs.ErrNotExist) {
-		return r, err
-	}
-	if ended { // until then, its readers need no name of the file
-		b.store.discard(b, err)
-	}
-	return nil, ErrMissing
-}
-
-// attachReaders opens a new file for those who have read from memory so far, since it may be
-// deleted before a slow one needs it.
-func (b *body) attachReaders() (err error) {
-	b.mu.Lock()
-	b.onDisk = 0
-	early := slices.Clone(b.readers)
-	b.mu.Unlock()
-	for _, r := range early {
-		err = errors.Join(err, r.openFile())
-	}
-	return err
+	r := &Reader{body: b}
+	b.readers = append(b.readers, r)
+	b.noteReadersLocked()
+	return r, nil
 }
 
 // watchLocked sets the timer that stops a download which nobody needs.
@@ -217,6 +189,7 @@ func (b *body) noteReadersLocked() {
 	b.watchLocked()
 	if b.forgotten && len(b.readers) == 0 && !b.freed {
 		b.freed = true
+		b.closeFile()
 		b.store.free(b, max(b.onDisk, 0))
 		b.uncountLocked()
 		if b.passing { // a reader of the rest still refers to the body, and must not keep its beginning in memory
@@ -249,14 +222,16 @@ type checks struct {
 }
 
 // check compares a block of the file with its checksum. The block that is being written has none yet.
-func (b *body) check(file *os.File, block int64) error {
+// A file that somebody has deleted fails only the first check of a reader.
+func (b *body) check(block int64, first bool) error {
 	b.mu.Lock()
-	ended := b.end != nil // before Stat, or a file that becomes whole meanwhile would look cut
+	file, ended := b.file, b.end != nil // before Stat, or a file that becomes whole meanwhile would look cut
 	b.mu.Unlock()
 	info, err := file.Stat()
 	if err != nil {
 		return err
 	}
+	deleted := first && ended && isUnlinked(file, info)
 	b.mu.Lock()
 	c := &b.checked
 	if tampered := ended && !info.ModTime().Equal(c.modified); tampered || time.Since(c.since) > checkedFor {
@@ -265,7 +240,11 @@ func (b *body) check(file *os.File, block int64) error {
 	right, sums, to := c.blocks, b.sums, min((block+1)*blockSize, b.filed)
 	_, checked := right[block]
 	cut := ended && info.Size() < b.onDisk
+	deleted = deleted && !b.forgotten
 	b.mu.Unlock()
+	if deleted {
+		return os.ErrNotExist
+	}
 	if cut {
 		return errDamaged
 	}

@@ -49,11 +49,16 @@ type Download struct {
 func (s *Store) Begin(in Incoming) (*Download, error) {
 	b := newBody(s, in.Key, in.ID, in.Length)
 	b.source, b.timeout, b.fresh, b.holds, b.grown = in.Body, in.Timeout, in.Fresh, 1, time.Now()
+	b.users.Store(1)
 	for {
 		s.mu.Lock()
-		old, closed := s.byID[in.ID], s.closed
+		old, closed, filed := s.byID[in.ID].useLocked(), s.closed, s.files.find(in.ID) != 0
 		s.mu.Unlock()
+		if old == nil && filed { // for a new id, nobody must wait for the disk
+			old, _ = s.find(in.ID)
+		}
 		d, err := old.hold(in.Key)
+		old.unuse()
 		foreign := !IsID(in.ID) || old != nil && old.key != in.Key
 		if err == nil || closed || foreign {
 			_ = in.Body.Close() // nothing was read
@@ -81,7 +86,11 @@ func (s *Store) start(w *writer, old *body) bool {
 }
 
 // Hold returns a hold on a body that is whole or arriving, or [ErrMissing].
-func (s *Store) Hold(key registry.Key, id string) (*Download, error) { return s.find(id).hold(key) }
+func (s *Store) Hold(key registry.Key, id string) (*Download, error) {
+	b, _ := s.find(id)
+	defer b.unuse()
+	return b.hold(key)
+}
 
 // hold may be called on nil.
 func (b *body) hold(key registry.Key) (*Download, error) {
@@ -90,12 +99,25 @@ func (b *body) hold(key registry.Key) (*Download, error) {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if !b.joinableLocked() {
+	if !b.joinableLocked() || !b.store.noteHold(b) {
 		return nil, ErrMissing
 	}
 	b.holds++
 	b.watchLocked()
 	return &Download{body: b}, nil
+}
+
+// noteHold keeps a sweep that is under way from deleting a file, and reports whether it came in time.
+func (s *Store) noteHold(b *body) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if b.removed {
+		return false
+	}
+	if b.useLocked(); b.slot != 0 {
+		s.files.slots[b.slot].holds++
+	}
+	return true
 }
 
 // Release ends the hold. It may be called again.
@@ -105,6 +127,7 @@ func (d *Download) Release() {
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		b.holds--
+		b.unuse()
 		b.releaseLocked()
 		b.watchLocked()
 	})

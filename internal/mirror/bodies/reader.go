@@ -1,7 +1,6 @@
 package bodies
 
 import (
-	"bytes"
 	"io"
 	"os"
 	"slices"
@@ -17,7 +16,6 @@ type Reader struct {
 	body *body
 
 	// The body's mutex protects these.
-	file   *os.File
 	at     int64
 	closed bool
 	member bool   // see [Reader.ForMember]
@@ -26,21 +24,6 @@ type Reader struct {
 	rest  io.Reader // of a body that passes; nil: the reader has not come so far
 	piece []byte    // see nextOfRest
 	block int64     // one more than the block that was checked last
-}
-
-func (r *Reader) openFile() error {
-	b := r.body
-	file, err := os.Open(b.store.path(b.id))
-	if err != nil {
-		return err
-	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if r.closed {
-		return file.Close()
-	}
-	r.file = file
-	return nil
 }
 
 // Progress returns the length of the body, or -1 if that is not known yet, and how much of it is there.
@@ -57,22 +40,23 @@ func (r *Reader) Start(from, to int64) error {
 	b := r.body
 	b.mu.Lock()
 	r.at = from
-	file, end := r.file, min(to, from+checkedAhead, b.filed)
+	end := min(to, from+checkedAhead, b.filed)
 	b.mu.Unlock()
 	for at := from; at < end; at += blockSize - at%blockSize {
-		if err := r.check(file, at); err != nil {
+		if err := r.check(at); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (r *Reader) check(file *os.File, at int64) error {
+func (r *Reader) check(at int64) error {
 	if r.block == at/blockSize+1 {
 		return nil
 	}
+	first := r.block == 0
 	r.block = at/blockSize + 1
-	return r.failed(r.body.check(file, at/blockSize))
+	return r.failed(r.body.check(at/blockSize, first))
 }
 
 // failed gives up the body after an error of its file, and returns the error.
@@ -90,45 +74,45 @@ func (r *Reader) failed(err error) error {
 	return err
 }
 
-// A span is some bytes in memory, or in the file.
-type span struct {
-	data       []byte
-	file       *os.File
-	at, length int64
+// A Span is some bytes in memory, or in a file. Other readers share the file, so its offset means nothing.
+type Span struct {
+	Data       []byte
+	File       *os.File
+	At, Length int64
 }
 
 // next waits for further bytes, and moves past as many as one call can get, or as most allows.
-func (r *Reader) next(most int64) (span, error) {
+func (r *Reader) next(most int64) (Span, error) {
 	s, err := r.await(most)
-	if s.file != nil {
-		err = r.check(s.file, s.at)
+	if s.File != nil {
+		err = r.check(s.At)
 	}
 	return s, err
 }
 
-func (r *Reader) await(most int64) (span, error) {
+func (r *Reader) await(most int64) (Span, error) {
 	b := r.body
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for !r.closed && r.at >= b.readableLocked() {
 		if b.passing {
-			return span{}, errPassing
+			return Span{}, errPassing
 		}
 		if b.end != nil && (b.end != io.EOF || b.released) {
-			return span{}, b.end
+			return Span{}, b.end
 		}
 		b.changed.Wait()
 	}
-	s := span{at: r.at, length: min(most, b.readableLocked()-r.at)}
+	s := Span{At: r.at, Length: min(most, b.readableLocked()-r.at)}
 	switch {
 	case r.closed:
-		return span{}, os.ErrClosed
-	case s.at < b.filed:
-		s.file, s.length = r.file, min(s.length, b.filed-s.at, blockSize-s.at%blockSize)
+		return Span{}, os.ErrClosed
+	case s.At < b.filed:
+		s.File, s.Length = b.file, min(s.Length, b.filed-s.At, blockSize-s.At%blockSize)
 	default:
-		s.data = b.tail[s.at-b.filed:][:s.length]
+		s.Data = b.tail[s.At-b.filed:][:s.Length]
 	}
-	r.at += s.length
+	r.at += s.Length
 	return s, nil
 }
 
@@ -137,30 +121,24 @@ func (r *Reader) Read(p []byte) (int, error) {
 	if err == errPassing {
 		return r.readRest(p)
 	}
-	if err != nil || s.file == nil {
-		return copy(p, s.data), err
+	if err != nil || s.File == nil {
+		return copy(p, s.Data), err
 	}
-	n, err := s.file.ReadAt(p[:s.length], s.at)
+	n, err := s.File.ReadAt(p[:s.Length], s.At)
 	if err == io.EOF {
 		err = errDamaged
 	}
 	return n, r.failed(err)
 }
 
-// Next is Read for a caller that copies to a socket, which then needs no buffer. It returns a reader
-// of the next n bytes, and n is at most 1 MiB. If that reader has fewer, the file was cut.
-func (r *Reader) Next(most int64) (part io.Reader, n int64, err error) {
-	s, err := r.next(min(most, blockSize))
-	switch {
-	case err == errPassing:
+// Next is Read for a caller that needs no buffer. The span is valid until the next call. If its file
+// has fewer bytes, the file was cut.
+func (r *Reader) Next(most int64) (Span, error) {
+	s, err := r.next(most)
+	if err == errPassing {
 		return r.nextOfRest(most)
-	case err != nil:
-		return nil, 0, err
-	case s.file == nil:
-		return bytes.NewReader(s.data), s.length, nil
 	}
-	_, err = s.file.Seek(s.at, io.SeekStart)
-	return io.LimitReader(s.file, s.length), s.length, r.failed(err)
+	return s, err
 }
 
 // Close never fails.
@@ -181,15 +159,11 @@ func (r *Reader) Close() error {
 func (r *Reader) detach() {
 	b := r.body
 	b.mu.Lock()
-	file := r.file
 	if i := slices.Index(b.readers, r); i >= 0 {
 		b.readers, b.wasRead = slices.Delete(b.readers, i, i+1), b.wasRead || r.mayInheritLocked()
 		b.noteReadersLocked()
 	}
 	b.mu.Unlock()
-	if file != nil {
-		_ = file.Close() // it was only read, and may be closed already
-	}
 	if b.onlyLingers() && b.store.budget.isAwaited() {
 		b.store.remove(b)
 	}

@@ -23,7 +23,7 @@ type failing struct{ err error }
 
 func (f failing) Read([]byte) (int, error) { return 0, f.err }
 
-func (r *Reader) nextOfRest(most int64) (io.Reader, int64, error) {
+func (r *Reader) nextOfRest(most int64) (Span, error) {
 	if r.piece == nil {
 		r.piece = make([]byte, pieceSize)
 	}
@@ -31,7 +31,7 @@ func (r *Reader) nextOfRest(most int64) (io.Reader, int64, error) {
 	if n > 0 {
 		err = nil // the next call repeats it
 	}
-	return bytes.NewReader(r.piece[:n]), int64(n), err
+	return Span{Data: r.piece[:n], Length: int64(n)}, err
 }
 
 // ForMember says that the reader is another member, which may only be making a copy, and can ask the origin itself.
@@ -61,7 +61,7 @@ func (r *Reader) openRest() (io.Reader, error) {
 	b := r.body
 	b.mu.Lock()
 	rest, again, kept, skipped := b.source, b.rest, b.sizeLocked(), r.at-b.sizeLocked()
-	before := io.MultiReader(io.NewSectionReader(r.file, 0, b.filed), bytes.NewReader(b.tail))
+	before := io.MultiReader(io.NewSectionReader(b.file, 0, b.filed), bytes.NewReader(b.tail))
 	whole := kept == b.length
 	if r.leave = cancel; whole || b.stopped != nil || b.heirLocked() != r {
 		rest = nil

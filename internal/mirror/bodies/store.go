@@ -40,6 +40,9 @@ type Options struct {
 	// Queued returns the bytes of the documents that wait to be written. They count towards Memory
 	// for a download that can become a file instead. nil: there are none.
 	Queued func() int64
+
+	// MostOpen bounds the files that stay open without a reader; 0: by the limit of the process.
+	MostOpen int
 }
 
 // A Store has the bodies of all mirrors of a node. It is safe for concurrent use.
@@ -51,21 +54,23 @@ type Store struct {
 	written, evicted, damaged atomic.Int64
 	failing                   atomic.Bool // the last file could not be written
 
-	mu       sync.Mutex // protects the fields below; never held over a call of the file system
-	byID     map[string]*body
+	mu       sync.Mutex         // protects the fields below; never held over a call of the file system
+	byID     map[string]*body   // without the files that are closed
 	unfiled  map[*body]struct{} // the bodies that are no whole files
-	files    list.List          // of the whole bodies, the least recently used first
-	filed    int64              // the bytes of those
-	reserved int64              // the bytes of the files that are not, or no longer, among those
-	promised int64              // the sizes that downloads of known length will reach
+	open     list.List          // of the other bodies, the least recently used first
+	files    index
+	swept    int32 // the slot at which the sweep is
+	reserved int64 // the bytes of the files that are not, or no longer, in the index
+	promised int64 // the sizes that downloads of known length will reach
 	loaded   bool
 	closed   bool
 }
 
-// New returns a store. It finds the files of an earlier process one by one, until [Store.Load] has read them all.
+// New returns a store. It finds the files of an earlier process one by one, until [Store.Load] has listed them all.
 func New(o Options) *Store {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	o.Memory = cmp.Or(o.Memory, math.MaxInt64-o.Cached)
+	o.MostOpen = cmp.Or(o.MostOpen, spareDescriptors())
 	if o.Room == nil {
 		o.Room = func() int64 { return math.MaxInt64 }
 	}
@@ -78,7 +83,7 @@ func New(o Options) *Store {
 	if o.Lost == nil {
 		o.Lost = func(registry.Key, string) {}
 	}
-	return &Store{Options: o, byID: map[string]*body{}, unfiled: map[*body]struct{}{}, loaded: o.Dir == ""}
+	return &Store{Options: o, byID: map[string]*body{}, unfiled: map[*body]struct{}{}, files: newIndex(), loaded: o.Dir == ""}
 }
 
 const idBytes = 16
@@ -97,98 +102,55 @@ func IsID(text string) bool {
 
 func (s *Store) path(id string) string { return filepath.Join(s.Dir, id) }
 
-// Load reads the directory, and deletes the files that are not whole.
-func (s *Store) Load() {
-	if s.Dir == "" {
-		return
-	}
-	entries, err := os.ReadDir(s.Dir)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		s.Logger.Warn("the files of large bodies cannot be listed", "err", err)
-	}
-	written := map[string]time.Time{}
-	for _, entry := range entries {
-		if info, err := entry.Info(); err == nil {
-			written[entry.Name()] = info.ModTime()
-		}
-	}
-	slices.SortFunc(entries, func(a, b fs.DirEntry) int { return written[b.Name()].Compare(written[a.Name()]) })
-	for _, entry := range entries {
-		s.find(entry.Name())
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.loaded = true
-}
-
-// find returns the body with an id, or nil.
-func (s *Store) find(id string) *body {
-	s.mu.Lock()
-	b, known := s.byID[id], s.loaded || s.closed
-	s.mu.Unlock()
-	if b != nil || known || !IsID(id) {
-		return b
-	}
-	t, err := s.readFile(id)
-	s.mu.Lock()
-	if b = s.byID[id]; b == nil && err == nil {
-		b = wholeBody(s, id, t)
-		s.byID[id], b.place, b.charged = b, s.files.PushFront(b), fileSize(t.key, t.length)
-		s.filed += b.charged
-		s.written.Add(b.charged)
-	}
-	s.mu.Unlock()
-	if b == nil && errors.Is(err, errDamaged) {
-		s.unlink(id)
-	}
-	return b
-}
-
-func (s *Store) readFile(id string) (trailer, error) {
-	file, err := os.Open(s.path(id))
-	if err != nil {
-		return trailer{}, err
-	}
-	defer file.Close()
-	info, err := file.Stat()
-	if err != nil {
-		return trailer{}, err
-	}
-	return readTrailer(file, info.Size())
-}
-
 // Open returns a reader of a body that is whole or arriving. The caller must close it.
-func (s *Store) Open(key registry.Key, id string) (*Reader, error) {
-	if b := s.find(id); b != nil && b.key == key {
-		if r, err := b.open(false); !errors.Is(err, ErrMissing) {
-			s.touch(b)
-			return r, err
-		}
+func (s *Store) Open(key registry.Key, id string) (r *Reader, err error) {
+	b, err := s.find(id)
+	defer b.unuse()
+	if err == nil && b.key != key {
+		err = ErrMissing
 	}
-	s.Lost(key, id)
-	return nil, ErrMissing
+	if err == nil {
+		r, err = b.open(false)
+	}
+	if err == nil {
+		s.touch(b)
+	} else if err == ErrMissing {
+		s.Lost(key, id)
+	}
+	return r, err
 }
 
-// Has reports whether the store has a body as a whole file.
+// Has reports whether the store has a body as a whole file. It does not open a file that it has listed,
+// so only [Store.Open] finds out if that is damaged, or of another key.
 func (s *Store) Has(key registry.Key, id string) bool {
-	b := s.find(id)
+	s.mu.Lock()
+	unlisted := s.files.find(id) == 0 && !s.loaded
+	s.mu.Unlock()
+	if unlisted {
+		b, _ := s.find(id)
+		b.unuse()
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return b != nil && b.key == key && b.place != nil
+	b := s.byID[id]
+	return s.files.find(id) != 0 && (b == nil || b.key == key)
 }
 
 // KeyOf returns the key of a body, or the zero key.
 func (s *Store) KeyOf(id string) registry.Key {
-	if b := s.find(id); b != nil {
-		return b.key
+	b, err := s.find(id)
+	if err != nil {
+		return registry.Key{}
 	}
-	return registry.Key{}
+	defer b.unuse()
+	return b.key
 }
 
 // IsUnread reports whether the store has a body, and nobody reads it.
 func (s *Store) IsUnread(id string) bool {
-	b := s.find(id)
-	return b != nil && !b.reading.Load()
+	b, err := s.find(id)
+	defer b.unuse()
+	return err == nil && !b.reading.Load()
 }
 
 // The time of a file keeps the order of use through a restart. Each change of it has the file's
@@ -200,7 +162,8 @@ func (s *Store) touch(b *body) {
 	s.mu.Lock()
 	lags := b.place != nil && now.Sub(b.dated) > useLag
 	if b.place != nil {
-		s.files.MoveToBack(b.place)
+		s.files.use(b.slot)
+		s.open.MoveToBack(b.place)
 	}
 	if lags {
 		b.dated = now
@@ -254,45 +217,42 @@ func (s *Store) keep(b *body, size int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.reserved -= b.charged
-	s.filed += size
 	s.promised, b.promised = s.promised-b.promised, 0
 	delete(s.unfiled, b)
-	b.place, b.charged, b.dated = s.files.PushBack(b), size, time.Now()
+	if stale := s.files.find(b.id); stale != 0 { // Load has listed a file that was deleted before this download
+		s.written.Add(-s.files.slots[stale].size)
+		s.files.remove(stale)
+	}
+	b.slot, b.charged, b.dated = s.files.add(parseID(b.id), size), 0, time.Now()
+	s.files.use(b.slot)
+	s.noteOpenLocked(b)
 }
 
 // Trim evicts the least recently used files until the others have room, and reports whether they have.
 // It spares those that are being read, because deleting them frees nothing.
-func (s *Store) Trim() bool { return s.trimTo(s.Keep()) }
+func (s *Store) Trim() bool {
+	s.mu.Lock()
+	s.closeIdleLocked(s.open.Len() - s.MostOpen) // a crowd of readers may have kept more open
+	s.mu.Unlock()
+	return s.trimTo(s.Keep())
+}
 
 func (s *Store) trimTo(room int64) bool {
 	for {
 		s.mu.Lock()
-		oldest, over := s.files.Front(), s.filed+s.reserved > room
-		for over && oldest != nil && oldest.Value.(*body).reading.Load() {
-			oldest = oldest.Next()
+		var oldest *body
+		over := s.files.bytes+s.reserved > room
+		for at := s.files.slots[0].next; over && at != 0 && oldest == nil; at = s.files.slots[at].next {
+			if b := s.byID[s.files.slots[at].name()]; b == nil || !b.reading.Load() {
+				oldest = s.takeOutLocked(at)
+			}
 		}
 		s.mu.Unlock()
-		if oldest == nil || !over {
+		if oldest == nil {
 			return !over
 		}
-		if s.remove(oldest.Value.(*body)) {
-			s.evicted.Add(1)
-		}
-	}
-}
-
-// Sweep deletes the whole files that are neither held nor needed.
-func (s *Store) Sweep(needed func(key registry.Key, id string) bool) {
-	s.mu.Lock()
-	all := make([]*body, 0, s.files.Len())
-	for place := s.files.Front(); place != nil; place = place.Next() {
-		all = append(all, place.Value.(*body))
-	}
-	s.mu.Unlock()
-	for _, b := range all {
-		if !b.held() && !needed(b.key, b.id) {
-			s.remove(b)
-		}
+		s.delete(oldest)
+		s.evicted.Add(1)
 	}
 }
 
@@ -300,19 +260,42 @@ func (s *Store) Sweep(needed func(key registry.Key, id string) bool) {
 func (s *Store) remove(b *body) bool {
 	s.mu.Lock()
 	first := !b.removed
-	switch {
-	case !first:
-	case b.place != nil:
-		s.files.Remove(b.place)
-		s.filed, s.reserved = s.filed-b.charged, s.reserved+b.charged
-	default:
-		delete(s.unfiled, b)
+	if b.slot != 0 {
+		s.takeOutLocked(b.slot)
 	}
-	b.removed, b.place = true, nil
+	b.removed = true
+	delete(s.unfiled, b)
 	s.mu.Unlock()
-	if !first {
-		return false
+	if first {
+		s.delete(b)
 	}
+	return first
+}
+
+// takeOutLocked takes a file out of the index, and returns its body for [Store.delete]. A closed file
+// gets a body that nobody can read, so that nobody opens the file meanwhile.
+func (s *Store) takeOutLocked(at int32) *body {
+	file := s.files.slots[at]
+	s.files.remove(at)
+	id := file.name()
+	b := s.byID[id]
+	if b == nil || b.slot != at {
+		gone := newBody(s, registry.Key{}, id, 0)
+		gone.onDisk, gone.end = file.size, ErrMissing
+		if b == nil {
+			s.byID[id] = gone
+		}
+		b = gone
+	} else {
+		s.open.Remove(b.place)
+	}
+	b.removed, b.place, b.slot, b.charged = true, nil, 0, file.size
+	s.reserved += file.size
+	return b
+}
+
+// delete ends the removal of a body.
+func (s *Store) delete(b *body) {
 	if hadFile := b.forget(); hadFile {
 		s.unlink(b.id)
 	}
@@ -321,7 +304,6 @@ func (s *Store) remove(b *body) bool {
 	if s.byID[b.id] == b {
 		delete(s.byID, b.id) // only now, or Load could find the file again
 	}
-	return true
 }
 
 // free gives back the room of a body that was removed, and has no reader any more.
@@ -342,10 +324,14 @@ func (s *Store) unlink(id string) {
 // discard gives up a body whose file is not what was written.
 func (s *Store) discard(b *body, why error) {
 	if !b.stop(why) && s.remove(b) {
-		s.damaged.Add(1)
-		s.Logger.Warn("the file of a large body is damaged or gone, so the body is fetched again", "registry", b.key.Registry, "file", s.path(b.id), "err", why)
+		s.noteDamage(b, why)
 	}
 	s.Lost(b.key, b.id)
+}
+
+func (s *Store) noteDamage(b *body, why error) {
+	s.damaged.Add(1)
+	s.Logger.Warn("the file of a large body is damaged or gone, so the body is fetched again", "registry", b.key.Registry, "file", s.path(b.id), "err", why)
 }
 
 // noteWrite logs when files can no longer be written.
@@ -366,7 +352,7 @@ type Stats struct {
 func (s *Store) Stats() Stats {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return Stats{Files: s.files.Len(), Bytes: s.written.Load(), Evicted: s.evicted.Load(), Damaged: s.damaged.Load()}
+	return Stats{Files: len(s.files.at), Bytes: s.written.Load(), Evicted: s.evicted.Load(), Damaged: s.damaged.Load()}
 }
 
 // Close ends all downloads, and waits for them.
@@ -384,4 +370,7 @@ func (s *Store) Close() {
 			s.remove(b)
 		}
 	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.closeIdleLocked(s.open.Len())
 }

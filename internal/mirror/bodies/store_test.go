@@ -73,6 +73,7 @@ func TestARestartFindsWholeFilesAndDeletesTheOthers(t *testing.T) {
 		t.Errorf("before Load: %d bytes, %v", len(got), err)
 	}
 	s.Load()
+	s.Sweep(func(registry.Key, string) bool { return true })
 	if left := must(os.ReadDir(dir)); len(left) != 2 || !s.Has(key, whole) || s.Stats().Bytes != must(os.Stat(filepath.Join(dir, whole))).Size() {
 		t.Errorf("%v, %+v; want the whole file, and the one that is no body", left, s.Stats())
 	}

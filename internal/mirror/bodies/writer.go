@@ -24,15 +24,13 @@ var (
 type writer struct {
 	*body
 	in       Incoming
-	file     *os.File // nil: the body is not being filed
-	reserved int64    // the length of a body for which the store has room
-	sum      uint32   // of the block that is being written
+	reserved int64  // the length of a body for which the store has room
+	sum      uint32 // of the block that is being written
 }
 
 func (w *writer) run() {
 	err := w.copy()
 	if err == errPassing {
-		w.closeFile()
 		err = w.pass()
 	}
 	if err != errPassing {
@@ -41,7 +39,6 @@ func (w *writer) run() {
 	if err == nil {
 		err = w.finish()
 	}
-	w.closeFile()
 	w.conclude(err)
 }
 
@@ -167,14 +164,19 @@ func (w *writer) write(p []byte) bool {
 	return err == nil
 }
 
-func (w *writer) create() (err error) {
-	if err = os.MkdirAll(w.store.Dir, 0o770); err != nil {
+func (w *writer) create() error {
+	if err := os.MkdirAll(w.store.Dir, 0o770); err != nil {
 		return err
 	}
-	if w.file, err = os.OpenFile(w.store.path(w.id), os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o660); err != nil {
+	file, err := os.OpenFile(w.store.path(w.id), os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o660)
+	if err != nil {
 		return err
 	}
-	return w.attachReaders()
+	local := prepare(file)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.file, w.local, w.onDisk = file, local, 0
+	return nil
 }
 
 func (w *writer) append(p []byte) error {
@@ -211,13 +213,6 @@ func (w *writer) pass() error {
 		w.changed.Wait()
 	}
 	return cmp.Or(w.stopped, errPassing)
-}
-
-func (w *writer) closeFile() {
-	if w.file != nil {
-		_ = w.file.Close() // the checksums show what a late error has lost
-		w.file = nil
-	}
 }
 
 // finish checks a body that has come to its end, and makes its file whole.

@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"errors"
-	"io"
 	"net/http"
 
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
@@ -53,24 +52,50 @@ func (c *conn) sendPart(body *bodies.Reader, p part) {
 	}
 }
 
-// sendFrom is stream for a known length. Without TLS, the kernel copies from the file to the socket.
+// sendFrom is stream for a known length.
 func (c *conn) sendFrom(body *bodies.Reader, length int64) {
 	if !c.endHead(length) {
 		length = 0
 	}
-	c.send(nil)
+	if all, there := body.Progress(); length == 0 || there != all {
+		c.send(nil)
+	}
+	if _, err := c.sendSpans(body, length); err != nil {
+		c.broken = true
+	}
+}
+
+// sendSpans sends c.out, and the next bytes of a body. Without TLS, the kernel copies from the file to the socket.
+func (c *conn) sendSpans(body *bodies.Reader, length int64) (sent int64, err error) {
+	kernel := newFileSender(c)
+	defer kernel.close()
+	for sent < length && err == nil && !c.broken {
+		var span bodies.Span
+		switch span, err = body.Next(length - sent); {
+		case err != nil:
+			span.Length = 0
+		case span.File == nil:
+			c.send(span.Data)
+		case kernel != nil:
+			span.Length, err = kernel.send(span)
+		default:
+			span.Length, err = c.copySpan(span)
+		}
+		sent += span.Length
+	}
+	return sent, err
+}
+
+func (c *conn) copySpan(span bodies.Span) (sent int64, err error) {
 	piece := pieces.Get().(*[pieceSize]byte)
 	defer pieces.Put(piece)
-	for length > 0 && !c.broken {
-		next, n, err := body.Next(min(length, writeStep))
-		var sent int64
-		if err == nil {
-			c.allowStep()
-			sent, err = io.CopyBuffer(c.wire, next, piece[:])
-		}
-		c.countSent(int(sent))
-		length, c.broken = length-sent, err != nil || sent < n
+	for sent < span.Length && err == nil && !c.broken {
+		var n int
+		n, err = span.File.ReadAt(piece[:min(pieceSize, span.Length-sent)], span.At+sent)
+		c.send(piece[:n])
+		sent += int64(n)
 	}
+	return sent, err
 }
 
 // hasRangeSoon reports whether the part that a request wants of a record's body is there, or nearly.

@@ -1,0 +1,76 @@
+package bodies
+
+import "encoding/hex"
+
+// An index has the whole files in their order of use. It holds no pointers and about 70 bytes for
+// each file, so that a million of them cost the garbage collector nothing.
+type index struct {
+	at     map[[idBytes]byte]int32
+	slots  []slot // a ring through slots[0], whose next is the least recently used file
+	unused []int32
+	bytes  int64
+}
+
+type slot struct {
+	id         [idBytes]byte
+	size       int64
+	prev, next int32
+	holds      uint32 // how often the file was held, see [Store.Sweep]
+}
+
+func newIndex() index { return index{at: map[[idBytes]byte]int32{}, slots: make([]slot, 1)} }
+
+// parseID needs a text for which [IsID] holds.
+func parseID(text string) (id [idBytes]byte) {
+	_, _ = hex.Decode(id[:], []byte(text))
+	return id
+}
+
+func (s slot) name() string { return hex.EncodeToString(s.id[:]) }
+
+// find returns the slot of a file, or 0.
+func (x *index) find(id string) int32 {
+	if !IsID(id) {
+		return 0
+	}
+	return x.at[parseID(id)]
+}
+
+// add returns the slot of a new file, which is the least recently used one.
+func (x *index) add(id [idBytes]byte, size int64) (at int32) {
+	if n := len(x.unused); n > 0 {
+		at, x.unused = x.unused[n-1], x.unused[:n-1]
+	} else {
+		at, x.slots = int32(len(x.slots)), append(x.slots, slot{})
+	}
+	x.at[id], x.slots[at] = at, slot{id: id, size: size, holds: x.slots[at].holds + 1}
+	x.bytes += size
+	x.linkAfter(0, at)
+	return at
+}
+
+// use makes a file the most recently used one.
+func (x *index) use(at int32) {
+	x.unlink(at)
+	x.linkAfter(x.slots[0].prev, at)
+}
+
+func (x *index) remove(at int32) {
+	x.unlink(at)
+	delete(x.at, x.slots[at].id)
+	x.bytes -= x.slots[at].size
+	x.unused = append(x.unused, at)
+}
+
+func (x *index) isUsed(at int32) bool { return x.at[x.slots[at].id] == at }
+
+func (x *index) linkAfter(prev, at int32) {
+	next := x.slots[prev].next
+	x.slots[at].prev, x.slots[at].next = prev, next
+	x.slots[prev].next, x.slots[next].prev = at, at
+}
+
+func (x *index) unlink(at int32) {
+	s := x.slots[at]
+	x.slots[s.prev].next, x.slots[s.next].prev = s.next, s.prev
+}
