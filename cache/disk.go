@@ -140,6 +140,7 @@ func (d *disk) supersedeLocked(k registry.Key) {
 // replaces the change of the key that waits already. It returns false if too
 // many others wait.
 func (d *disk) enqueueLocked(k registry.Key, e *entry, confirmedAt time.Duration) bool {
+	d.mem.dropHeadLocked(k)
 	d.lacking.removeLocked(k)
 	d.mem.dropPackedLocked(k)
 	if d.store.Directory() == 0 {

@@ -35,6 +35,8 @@ type diskRead struct {
 	packed    *packedRead // takes the place of the disk; nil: nothing does
 	unpacking sync.Once   // the first caller does that itself, since it cannot hang
 
+	filed *registry.Stored // see disk.getWhole
+
 	// The order lock protects these three.
 	until      time.Duration // the cache time until which a caller may wait
 	superseded bool          // a newer answer came before the read ended
@@ -182,7 +184,7 @@ func (d *disk) read(r *diskRead) {
 		}
 	}
 	directory := d.store.Directory()
-	s, err := d.store.Get(r.key)
+	s, filed, err := d.getWhole(r.key)
 	if err != nil {
 		d.warn("entries not read from disk", err)
 	}
@@ -193,6 +195,7 @@ func (d *disk) read(r *diskRead) {
 	if s != nil {
 		keep = d.pack(r, directory, s)
 	}
+	r.filed = filed
 	d.finishRead(r, directory, s, keep, err)
 	close(r.done)
 }
@@ -285,6 +288,7 @@ func (d *disk) finishReadLocked(r *diskRead, directory uint32, s *registry.Store
 	r.entry = d.putInMemoryLocked(u, held, s, mode, directory)
 	if u.can.Exact && r.packed == nil {
 		d.saveUseLocked(r.entry, s)
+		d.keepHeadLocked(r, directory, r.filed, r.entry)
 	}
 	return u, true
 }

@@ -71,7 +71,7 @@ func (d *disk) retain(s *registry.Stored) (due int64, erase bool) {
 	}
 	deleted := due <= at.wall && u.lacks(s.Name, at.cache) // no lookup would ever replace it
 	switch {
-	case !erase && !purged && !deleted:
+	case !erase && !purged && !deleted && !d.lostFile(s):
 		return due, false
 	case d.findLocked(s.Key) != nil: // that may be only a confirmation, which needs the entry
 		return at.wall + writePause.Milliseconds(), false
@@ -118,6 +118,7 @@ func (d *disk) saveUses(since time.Duration) {
 		if err != nil || d.ctx.Err() != nil {
 			return
 		}
+		s = d.useFile(s)
 		d.order.Lock()
 		if d.mem.peek(e.key) == e {
 			d.saveUseLocked(e, s)

@@ -112,7 +112,7 @@ func (d *disk) writeSome() (more bool, err error) {
 	if len(b.writes) == 0 {
 		return false, nil
 	}
-	err = d.store.Write(directory, b.put, b.confirm, b.del)
+	err = d.writeBatch(b)
 	d.finishBatch(b, err)
 	if err != nil {
 		d.stats.writeErrors.Add(1)
@@ -277,7 +277,7 @@ func (d *disk) writeLast(b *batch) bool {
 	if len(b.writes) == 0 {
 		return true
 	}
-	err := d.store.Write(b.directory, b.put, b.confirm, b.del)
+	err := d.writeBatch(b)
 	if err != nil {
 		d.stats.writeErrors.Add(1)
 		d.warn("entries not written to disk", err)

@@ -17,6 +17,7 @@ type memory struct {
 	records   *otter.Cache[registry.Key, *entry]
 	negatives *otter.Cache[registry.Key, *entry]
 	packed    *otter.Cache[registry.Key, *packedRead] // see disk_packed.go
+	heads     heads                                   // see disk_heads.go
 	limit     atomic.Uint64                           // the whole budget
 	extras    extras                                  // what is kept with and beside the records
 	counts    sync.Map                                // from the name of a registry to an *atomic.Int64: how many records there are
@@ -140,6 +141,7 @@ func (m *memory) peek(k registry.Key) *entry {
 
 // putLocked stores e. held must be the entry that peek returns for the key.
 func (m *memory) putLocked(held, e *entry) {
+	m.dropHeadLocked(e.key)
 	tier, other := m.records, m.negatives
 	negative := e.negative()
 	if negative {

@@ -51,9 +51,11 @@ type httpLookup struct {
 	compared time.Duration // for how long its own comparison holds; 0: it has made none
 }
 
-func (m *mirrorMode) lookup(ctx context.Context, u *upstream, q *registry.Query, e *entry, _ freshness.Verdict, _, until time.Duration) (f found) {
+func (m *mirrorMode) lookup(ctx context.Context, u *upstream, q *registry.Query, e *entry, _ freshness.Verdict, now, until time.Duration) (f found) {
 	l := httpLookup{mirrorMode: m, u: u, q: q, until: until, held: e}
-	l.answer(ctx, &f)
+	if !l.serveHead(now, &f) {
+		l.answer(ctx, &f)
+	}
 	return f
 }
 

@@ -160,6 +160,8 @@ func (ms *mirrors) loseBody(key registry.Key, id string) {
 	if held := ms.mem.peek(key); refers(held, id) {
 		held.raise(registry.ModeHard)
 		ms.mem.changes.Add(1)
+	} else if rec := held.record(); rec != nil && bodies.IsFiled(int64(len(rec.Document))) {
+		held.savedIn.Store(0) // the file may be that of its document, which backfill writes again
 	}
 }
 

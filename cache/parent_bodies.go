@@ -1,9 +1,6 @@
 package cache
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
-	"fmt"
 	"io"
 
 	"github.com/edgecache/edgecache/internal/fleet/ask"
@@ -30,10 +27,7 @@ func documentID(rec *registry.Record) string {
 	if !isResponse || len(rec.Document) < leastReferred || len(rec.Document) > bodies.Short {
 		return ""
 	}
-	sum := sha256.New()
-	fmt.Fprintf(sum, "%q%q", rec.Key.Registry, rec.Key.Name) // a body belongs to one key
-	sum.Write(rec.Document)
-	return hex.EncodeToString(sum.Sum(nil)[:16])
+	return bodies.DocumentID(rec.Key, rec.Document)
 }
 
 // Referring returns a record as a leaf gets it that can read bodies. rec may be nil.

@@ -20,7 +20,7 @@ func TestOnlyTheBodiesOfABurstWaitForALeafInFiles(t *testing.T) {
 		o.has(body)
 		c := openOver(t, newMapStore(), func(o *cache.Options) { o.Memory, o.BodyDir = 8<<20, t.TempDir() }, mirrorOf(o))
 		defer closeCache(t, c)
-		for round, step := range []struct{ atOnce, files int }{{7, 0}, {9, 2}} {
+		for round, step := range []struct{ atOnce, files int }{{7, 7}, {9, 7 + 9 + 2}} { // each record on disk has a file, too
 			var waiting []func() ask.Answer
 			for i := range step.atOnce {
 				key := registry.Key{Registry: "m", Name: fmt.Sprint(round, "/", i, "#")}

@@ -35,6 +35,7 @@ type body struct {
 	slot     int32         // 0: it is no whole file
 	place    *list.Element // among the open files; nil as slot is 0
 	dated    time.Time     // the time of the file
+	cached   time.Time     // when the page cache was last seen to have the file
 	charged  int64         // its part of the store's reserved
 	promised int64
 	removed  bool

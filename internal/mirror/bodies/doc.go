@@ -10,6 +10,8 @@
 //	passing   if it outgrows its limit or the disk: the download ends, and nothing stays. The first
 //	          client takes over the sender, and each other one gets its own
 //
+// The disk also keeps the longer documents of records as files, see [Store.Put].
+//
 // One budget bounds these bodies in memory and the documents that are being sent, see [Store.Pin].
 //
 // The cache lets no client join a download that has been silent for a tenth of the mirror's

@@ -52,6 +52,7 @@ type Store struct {
 	budget  budget
 
 	written, evicted, damaged atomic.Int64
+	warming                   atomic.Bool // see [Store.Warm]
 	failing                   atomic.Bool // the last file could not be written
 
 	mu       sync.Mutex         // protects the fields below; never held over a call of the file system

@@ -27,9 +27,10 @@ type head struct {
 	partial      string // those of status 206
 	unchanged    string // those of status 304
 	lastModified string
-	spillID      string // see [bodies.Store.Pin]; "": the document is too short to count
-	archive      bool   // gzip seems to be a part of the resource, and not of its transfer
-	whole        bool   // no range is cut from it
+	spillID      string   // see [bodies.Store.Pin]; "": the document is too short to count
+	file         *hotFile // nil: the document is too short
+	archive      bool     // gzip seems to be a part of the resource, and not of its transfer
+	whole        bool     // no range is cut from it
 }
 
 var (
@@ -49,7 +50,7 @@ func (s *setup) headOf(rec *registry.Record) *head {
 		h.Why = mirror.ReasonForeign
 	}
 	if len(rec.Document) > bodies.Tiny {
-		h.spillID = bodies.NewID()
+		h.spillID, h.file = bodies.NewID(), new(hotFile)
 	}
 	h.archive = h.Packed && isArchive(rec.Key.Name, h.Fields)
 	target, _, _ := strings.Cut(rec.Key.Name, "#")
@@ -146,7 +147,9 @@ func (c *conn) answer(a *registry.Answer, exchange http.Header) error {
 		return c.unpack(h, a, bytes.NewReader(body))
 	default:
 		p := partOf(r, h, int64(len(body)))
-		c.beginPart(p, h, a)
+		if c.beginPart(p, h, a); c.finishFromFile(h, a.Record, p) {
+			return nil
+		}
 		body = body[p.from:p.to]
 	}
 	c.finish(body)

@@ -26,12 +26,12 @@ func TestBeyondTheBudgetAHitIsSentFromAFile(t *testing.T) {
 	n := start(t, answers(body, "Cache-Control: max-age=600"), withDisk, smallMemory)
 	n.expect(200, "GET /a")
 	n.occupy(n.cache.Bodies().Memory)
-	testkit.Until(t, "a hit has a file", func() bool {
+	testkit.Until(t, "a hit has a file beside that of its record", func() bool {
 		whole, part := n.expect(200, "GET /a"), n.expect(206, "GET /a", "Range: bytes=5-9")
 		if !whole.hit() || whole.body != body || part.body != body[5:10] {
 			t.Fatalf("%s, and %s", whole, part)
 		}
-		return n.cache.Bodies().Stats().Files == 1
+		return n.cache.Bodies().Stats().Files == 2
 	})
 }
 

@@ -1,0 +1,87 @@
+package cache
+
+import (
+	"errors"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/mirror/bodies"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// On disk, the record of a response refers to its document if that is long, see [bodies.IsFiled]. A read
+// puts the document back. So memory, members and leaves have the record as it was fetched, and a response
+// in memory does not depend on the disk. Without room for a file, the document stays in its record.
+
+// writeBatch writes the files of a batch, and then its records.
+func (d *disk) writeBatch(b *batch) error {
+	for _, s := range b.put {
+		if !d.mayFile(s.Key, s.Record) {
+			continue
+		}
+		id := bodies.FileID(s.Key, s.Record.Document)
+		if file := d.bodies.Put(s.Key, id, s.Record.Document); file != nil {
+			defer file.Release() // until the record is written, only this hold keeps the sweep away
+			s.Record = referTo(id, s.Record)
+		}
+	}
+	return d.store.Write(b.directory, b.put, b.confirm, b.del)
+}
+
+// mayFile leaves a confidential document to the store, which erases it in time. rec may be nil.
+func (d *disk) mayFile(key registry.Key, rec *registry.Record) bool {
+	if rec == nil || rec.Kind != registry.KindResponse || !bodies.IsFiled(int64(len(rec.Document))) {
+		return false
+	}
+	u := d.ups.Load().byName[key.Registry]
+	isShared := u != nil && !u.confidential(key.Name)
+	return isShared && d.bodies.Dir != "" && mirror.Status(rec) != 0
+}
+
+// filedBody returns the file that has the document of a stored record, or the zero value. s may be nil.
+func filedBody(s *registry.Stored) mirror.Body {
+	if s != nil && s.Record != nil && s.Record.Kind == registry.KindResponse {
+		if body := mirror.BodyOf(s.Record); bodies.IsFiled(body.Length) {
+			return body
+		}
+	}
+	return mirror.Body{}
+}
+
+// getWhole is [Store.Get] with the document put back, and nil if that is lost. If the document
+// is a file, it also returns the entry as the store has it.
+func (d *disk) getWhole(key registry.Key) (whole, filed *registry.Stored, err error) {
+	s, err := d.store.Get(key)
+	body := filedBody(s)
+	if body.ID == "" || err != nil {
+		return s, nil, err
+	}
+	document, err := d.bodies.Get(key, body.ID, body.Length)
+	if errors.Is(err, bodies.ErrMissing) {
+		return nil, nil, nil
+	} else if err != nil {
+		return nil, nil, err
+	}
+	whole = new(*s)
+	whole.Record = withDocument(s.Record, document)
+	return whole, s, nil
+}
+
+// lostFile reports whether a stored record refers to a file that was evicted or deleted. Such records
+// would otherwise pile up until they have half of the disk.
+func (d *disk) lostFile(s *registry.Stored) bool {
+	id := mirror.BodyOf(s.Record).ID
+	return id != "" && d.bodies.Lacks(id)
+}
+
+// useFile keeps the file of a document that is in use in memory from being evicted. It returns s, which
+// may be nil, or nil if the file is lost.
+func (d *disk) useFile(s *registry.Stored) *registry.Stored {
+	if id := filedBody(s).ID; id != "" {
+		file, err := d.bodies.Open(s.Key, id)
+		if err != nil {
+			return nil
+		}
+		file.Close()
+	}
+	return s
+}

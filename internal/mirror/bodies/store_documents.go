@@ -1,0 +1,133 @@
+package bodies
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A document is in its record in memory and between nodes. On disk, a longer one is a file that is named
+// after its bytes. So a record with new headers needs no new file, and whoever has the document can find it.
+
+// LeastFiled is the length from which the disk keeps a document as a file. Below that, a file costs more than it saves.
+const LeastFiled = 32 << 10
+
+// cachedFor is how long the page cache is trusted to keep a file that it has, and that is being read.
+const cachedFor = time.Second
+
+var errNotWritten = errors.New("the file was not written")
+
+// IsFiled reports whether the disk keeps a document of this length as a file.
+func IsFiled(length int64) bool { return length >= LeastFiled && length <= Short }
+
+// DocumentID returns an id that all nodes derive from a document. A body belongs to one key, so that counts too.
+func DocumentID(key registry.Key, document []byte) string {
+	sum := sha256.New()
+	fmt.Fprintf(sum, "%q%q", key.Registry, key.Name)
+	sum.Write(document)
+	return hex.EncodeToString(sum.Sum(nil)[:idBytes])
+}
+
+// FileID returns the id of a document's file. It differs from [DocumentID], under which a leaf may still have the download.
+func FileID(key registry.Key, document []byte) string {
+	return DocumentID(registry.Key{Registry: key.Registry + "\x00", Name: key.Name}, document)
+}
+
+// Put returns a hold on a sound file with a document, or nil if there can be none. It waits for the disk without limit.
+func (s *Store) Put(key registry.Key, id string, document []byte) *Download {
+	length := int64(len(document))
+	if old, err := s.Hold(key, id); err == nil {
+		if s.Has(key, id) && s.verify(key, id) == nil {
+			return old
+		}
+		old.Release()
+	}
+	w := &writer{body: newBody(s, key, id, length), in: Incoming{Length: length}}
+	w.holds = 1
+	s.mu.Lock()
+	vacant := s.byID[id] == nil && s.files.find(id) == 0 && !s.closed
+	if vacant {
+		s.byID[id] = w.useLocked()
+	}
+	s.mu.Unlock()
+	if !vacant {
+		return nil
+	}
+	if !w.makeRoom(length) || !w.write(document) || w.finish() != nil {
+		w.conclude(errNotWritten)
+		return nil
+	}
+	w.conclude(nil)
+	return &Download{body: w.body}
+}
+
+// verify opens the file of a document, and checks it.
+func (s *Store) verify(key registry.Key, id string) error {
+	r, err := s.Open(key, id)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	return r.Start(0, Short)
+}
+
+// Get returns the document in a whole file. The error is [ErrMissing] if the file is gone or damaged.
+func (s *Store) Get(key registry.Key, id string, length int64) ([]byte, error) {
+	r, err := s.Open(key, id)
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+	if all, _ := r.Progress(); all != length || !s.Has(key, id) {
+		return nil, ErrMissing
+	}
+	document := make([]byte, length)
+	if _, err := io.ReadFull(r, document); err != nil {
+		return nil, ErrMissing // the reader has given up the file
+	}
+	return document, nil
+}
+
+// Lacks reports whether the store surely has no such body. It never waits for the disk.
+func (s *Store) Lacks(id string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.byID[id] == nil && !s.mayHaveLocked(id)
+}
+
+// IsReady reports whether a file can be opened and sent without any I/O, so that a disk which hangs
+// holds up nobody. It never waits for the disk.
+func (s *Store) IsReady(id string) bool {
+	now := time.Now()
+	s.mu.Lock()
+	b := s.byID[id]
+	isOpen := b != nil && b.place != nil && b.local && now.Sub(b.dated) < useLag-time.Minute
+	if isOpen {
+		s.open.MoveToBack(b.place) // so it is still open when the caller comes for it
+	}
+	trusted := isOpen && now.Sub(b.cached) < cachedFor
+	s.mu.Unlock()
+	if trusted || !isOpen || !isCached(b.file, b.length) {
+		return trusted
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	b.cached = now
+	return true
+}
+
+// Warm begins to make a file ready, unless that is under way for another one.
+func (s *Store) Warm(key registry.Key, id string) {
+	if s.Lacks(id) || !s.warming.CompareAndSwap(false, true) {
+		return
+	}
+	go func() { // Close does not wait for it, because the disk may hang
+		defer s.warming.Store(false)
+		_ = s.verify(key, id) // the store reports damage itself
+	}()
+}
