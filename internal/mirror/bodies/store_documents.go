@@ -18,7 +18,7 @@ import (
 const LeastFiled = 32 << 10
 
 // cachedFor is how long the page cache is trusted to keep a file that it has, and that is being read.
-const cachedFor = time.Second
+const cachedFor = 5 * time.Second
 
 var errNotWritten = errors.New("the file was not written")
 
@@ -48,7 +48,7 @@ func (s *Store) Put(key registry.Key, id string, document []byte) *Download {
 		old.Release()
 	}
 	w := &writer{body: newBody(s, key, id, length), in: Incoming{Length: length}}
-	w.holds = 1
+	w.holds, w.released = 1, true // its readers have a record already, and must not wait until the disk has one
 	s.mu.Lock()
 	vacant := s.byID[id] == nil && s.files.find(id) == 0 && !s.closed
 	if vacant {
