@@ -20,7 +20,7 @@ import (
 type Client struct {
 	options   Options
 	addresses []address
-	transport *http.Transport // nil: that of the options makes the requests
+	transport *transport // nil: that of the options makes the requests
 	http      http.Client
 	open      atomic.Int32 // number of the transport's connections
 }
@@ -54,16 +54,16 @@ func New(o Options) (*Client, error) {
 	if o.Plain != nil {
 		t.RegisterProtocol("http", o.Plain)
 	}
-	pool := outbound.NewPool(t)
+	own := newTransport(outbound.NewPool(t), &o, addresses)
 	c := &Client{
-		options: o, addresses: addresses, transport: t,
-		http: http.Client{Transport: pool, CheckRedirect: checkRedirect},
+		options: o, addresses: addresses, transport: own,
+		http: http.Client{Transport: own, CheckRedirect: checkRedirect},
 	}
 	if o.Wrap != nil {
-		c.http.Transport = o.Wrap(pool)
+		c.http.Transport = o.Wrap(own)
 	}
 	t.DialContext = counted(t.DialContext, &c.open)
-	o.Servers.CheckThrough(pool, urlsOf(addresses))
+	o.Servers.CheckThrough(own.pool, urlsOf(addresses))
 	return c, nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
@@ -35,6 +36,39 @@ func Guarded(conns int, cfg *tls.Config, resolver *net.Resolver, admit func(host
 	return outbound.Transport(outbound.TransportOptions{TLS: cfg, Conns: conns, Resolver: resolver, Admit: admit})
 }
 
+// A transport has a client's own connections.
+type transport struct {
+	pool   *outbound.Pool
+	inline map[server]*outbound.Inline
+}
+
+type server struct{ scheme, host string }
+
+func newTransport(pool *outbound.Pool, o *Options, addresses []address) *transport {
+	t := &transport{pool, map[server]*outbound.Inline{}}
+	for _, a := range addresses {
+		// Only net/http can share connections, bound them, and choose a proxy for each request.
+		if shared := o.Plain != nil && a.url.Scheme == "http"; !shared && o.MaxConns == 0 && o.Proxy == nil {
+			t.inline[server{a.url.Scheme, a.url.Host}] = outbound.NewInline(pool, a.url)
+		}
+	}
+	return t
+}
+
+func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
+	if inline := t.inline[server{req.URL.Scheme, req.URL.Host}]; inline != nil {
+		return inline.RoundTrip(req)
+	}
+	return t.pool.RoundTrip(req)
+}
+
+func (t *transport) CloseIdleConnections() {
+	t.pool.CloseIdleConnections()
+	for _, inline := range t.inline {
+		inline.CloseIdleConnections()
+	}
+}
+
 // counted returns a dial function that keeps the number of open connections.
 func counted(dial func(ctx context.Context, network, addr string) (net.Conn, error), open *atomic.Int32) func(ctx context.Context, network, addr string) (net.Conn, error) {
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
@@ -50,6 +84,11 @@ func counted(dial func(ctx context.Context, network, addr string) (net.Conn, err
 type countedConn struct {
 	net.Conn
 	closed func()
+}
+
+// SyscallConn lets an [outbound.Inline] check an idle connection.
+func (c *countedConn) SyscallConn() (syscall.RawConn, error) {
+	return c.Conn.(syscall.Conn).SyscallConn()
 }
 
 func (c *countedConn) Close() error {

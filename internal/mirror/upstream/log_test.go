@@ -22,7 +22,7 @@ func TestTheExcessOfAResponseIsNotLogged(t *testing.T) {
 		io.WriteString(conn, "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\nhunter2")
 		io.Copy(io.Discard, conn)
 	})
-	r.lookup("a#", "", nil)
+	r.send("POST", "/a", "", "") // net/http keeps the connections of writes
 	testkit.Until(t, "net/http complains", func() bool { return logged.String() != "" })
 	if text := logged.String(); strings.Contains(text, "hunter2") {
 		t.Errorf("the log has %q", text)

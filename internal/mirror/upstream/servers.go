@@ -28,6 +28,12 @@ func (s servers) through(patience time.Duration, transport func(base *url.URL) h
 	return &s
 }
 
+// withPatience returns a transport that has the connections of s.
+func (s servers) withPatience(patience time.Duration) *servers {
+	s.patience = patience
+	return &s
+}
+
 // RoundTrip implements [http.RoundTripper].
 func (s *servers) RoundTrip(req *http.Request) (*http.Response, error) {
 	reads := req.Method == http.MethodGet || req.Method == http.MethodHead

@@ -62,9 +62,9 @@ func New(o mirror.Options) (*Source, error) {
 	reads, writes := transport(), transport()
 	writes.IdleConnTimeout = writesIdle
 	origin.list.CheckThrough(reads, origin.bases)
-	s.reads = origin.through(o.Timeout/time.Duration(len(origin.bases)), func(*url.URL) http.RoundTripper { return reads })
 	// A read that passes may be a long poll, so each server gets the whole time.
 	s.passes = origin.through(o.Timeout, func(base *url.URL) http.RoundTripper { return outbound.NewInline(reads, base) })
+	s.reads = s.passes.withPatience(o.Timeout / time.Duration(len(origin.bases)))
 	s.writes = origin.through(o.Timeout, func(*url.URL) http.RoundTripper { return writes })
 	maxBody := cmp.Or(o.MaxBody, bodies.Short) // the default of 019b8db8, whose entries and members must still match
 	s.identity = outbound.Identity(o.Provenance, s.Resolved(), token.Last(), o.Vary, o.Forward, o.Credentials, o.Strict, maxBody, o.Rules)

@@ -34,7 +34,7 @@ type Inline struct {
 }
 
 // NewInline returns a transport for an origin. The transport of rest must come from [Transport], be unused so far, and
-// neither ask for compression nor bound its connections.
+// not bound its connections. Several of them may share it.
 func NewInline(rest *Pool, origin *url.URL) *Inline {
 	t, port := &Inline{rest: rest, origin: origin}, "80"
 	if origin.Scheme == "https" {
@@ -59,7 +59,10 @@ func (t *Inline) RoundTrip(req *http.Request) (*http.Response, error) {
 	if t.declined.Load() || !t.isOrdinary(req) {
 		return t.rest.RoundTrip(req)
 	}
-	ctx := req.Context()
+	ctx, sent := req.Context(), req
+	if t.asksForGzip(req) {
+		sent = withGzip(req)
+	}
 	for repeated := false; ctx.Err() == nil; repeated = true {
 		c, err := t.connect(ctx, repeated)
 		if err == errHTTP2 {
@@ -69,9 +72,14 @@ func (t *Inline) RoundTrip(req *http.Request) (*http.Response, error) {
 		if err != nil {
 			return nil, err
 		}
-		resp, again, err := c.exchange(req)
-		if err == nil || !again && ctx.Err() == nil {
-			return resp, err
+		switch resp, again, err := c.exchange(sent); {
+		case err == nil:
+			if resp.Request = req; sent != req {
+				unpack(resp)
+			}
+			return resp, nil
+		case !again && ctx.Err() == nil:
+			return nil, err
 		}
 	}
 	return nil, context.Cause(ctx)

@@ -4,6 +4,7 @@ package outbound_test
 
 import (
 	"bufio"
+	"compress/gzip"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -252,6 +253,47 @@ func TestOnlyAReadIsRepeatedWhenAnIdleConnectionEnds(t *testing.T) {
 			s.expect(method, "/script", want)
 		}
 	})
+}
+
+func TestAnInlineAsksForGzipWhenNetHTTPWould(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Encoding", "GZip")
+		w.Header().Set("Asked", r.Header.Get("Accept-Encoding"))
+		switch r.URL.Path {
+		case "/packed":
+			z := gzip.NewWriter(w)
+			io.WriteString(z, "ab")
+			z.Close()
+		case "/wrong":
+			io.WriteString(w, "this is not packed")
+		}
+	}))
+	defer server.Close()
+	origin, _ := url.Parse(server.URL)
+	result := func(via http.RoundTripper, method, path, header string) string {
+		req, _ := http.NewRequestWithContext(t.Context(), method, server.URL+path, nil)
+		req.Header.Set(header, "a")
+		resp, err := via.RoundTrip(req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer resp.Body.Close()
+		body, err := io.ReadAll(resp.Body)
+		resp.Header.Del("Date")
+		return fmt.Sprintf("%v %v %d %q %v %t", req.Header, resp.Header, resp.ContentLength, body, err, resp.Request == req)
+	}
+	for _, disabled := range []bool{false, true} {
+		pool := outbound.NewPool(outbound.Transport(outbound.TransportOptions{}))
+		pool.DisableCompression = disabled
+		inline := outbound.NewInline(pool, origin)
+		defer inline.CloseIdleConnections()
+		for _, c := range [][3]string{{"GET", "/packed", "Accept"}, {"GET", "/wrong", "Accept"}, {"GET", "/empty", "Accept"},
+			{"HEAD", "/packed", "Accept"}, {"GET", "/packed", "Range"}, {"GET", "/packed", "Accept-Encoding"}} {
+			if got, want := result(inline, c[0], c[1], c[2]), result(pool, c[0], c[1], c[2]); got != want {
+				t.Errorf("%v: %s, want %s", c, got, want)
+			}
+		}
+	}
 }
 
 func TestIdleConnectionsExpire(t *testing.T) {
