@@ -17,6 +17,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/edgecache/edgecache/internal/model/fault"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -123,21 +124,21 @@ func (c *Client) reason(body []byte) string {
 // body reads the whole body, decompressed.
 func (c *Client) body(res *http.Response) ([]byte, error) {
 	limit := c.options.MaxBytes
-	tooLarge := fault.Mark(fault.TooLarge, fmt.Errorf("larger than the cap of %s", registry.Size(limit)))
 	if enc := res.Header.Get("Content-Encoding"); enc != "" && enc != "identity" {
 		return nil, fmt.Errorf("content encoding %q: only gzip was asked for", excerpt([]byte(enc)))
 	}
 	if res.ContentLength > limit {
-		return nil, tooLarge
+		return nil, tooLarge(limit)
 	}
-	data, err := readAll(res.Body, limit)
-	if errors.Is(err, errTooLarge) {
-		return nil, tooLarge
+	if data, ok := outbound.Arrived(res.Body); ok {
+		return data, nil
 	}
-	return data, err
+	return readAll(res.Body, limit)
 }
 
-var errTooLarge = errors.New("too large")
+func tooLarge(limit int64) error {
+	return fault.Mark(fault.TooLarge, fmt.Errorf("larger than the cap of %s", registry.Size(limit)))
+}
 
 // pieces is a pool of buffers for bodies. A body is read into them first, so
 // that one that turns out to be too large leaves no garbage.
@@ -162,7 +163,7 @@ func readAll(body io.Reader, limit int64) ([]byte, error) {
 		size += n
 		switch {
 		case int64(size) > limit:
-			return nil, errTooLarge
+			return nil, tooLarge(limit)
 		case err == io.EOF:
 			data := make([]byte, 0, size)
 			for _, p := range read {

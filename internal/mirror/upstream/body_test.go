@@ -3,12 +3,14 @@ package upstream_test
 import (
 	"bytes"
 	"compress/gzip"
+	"fmt"
 	"io"
 	"net/http"
 	"strings"
 	"testing"
 
 	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/registry"
 )
 
 func TestHalfABodyIsNeverStored(t *testing.T) {
@@ -101,4 +103,25 @@ func TestAStreamThatNobodyReadsIsClosed(t *testing.T) {
 		t.Errorf("a Read during Close: %v", err)
 	}
 	<-left
+}
+
+func TestABodyThatCameWithItsHeadIsCheckedLikeAnyOther(t *testing.T) {
+	var packed bytes.Buffer
+	z := gzip.NewWriter(&packed)
+	z.Write([]byte("a"))
+	z.Close()
+	r := newRig(t, func(o *mirror.Options) { o.MaxBody = registry.Size(packed.Len()) })
+	lookUp := func(body string) result {
+		r.answerRaw(fmt.Sprintf("HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Encoding: gzip\r\nContent-Length: %d\r\n\r\n%s", len(body), body))
+		return r.lookup("a#", "", nil)
+	}
+	if got := lookUp(packed.String()); got.err != nil || string(got.rec.Document) != packed.String() {
+		t.Errorf("whole: %+v", got)
+	}
+	if got := lookUp(packed.String()[:packed.Len()-1]); got.err == nil {
+		t.Errorf("half of gzip: %+v", got)
+	}
+	if got := lookUp(packed.String() + "a"); got.head.Why != mirror.ReasonSize || got.ownBody() != "200 "+packed.String()+"a" {
+		t.Errorf("above max_body: %+v", got)
+	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
 	"github.com/edgecache/edgecache/internal/netio/headers"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -93,7 +94,7 @@ func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Reco
 	case confirmed:
 		got, unchanged = content{f.held.Document, f.heldHead.Body}, f.held
 	case v.why == "":
-		got, v.why, err = f.receive(ctx, resp, v.windows.TTL > 0)
+		got, v.why, err = f.take(ctx, resp, v.windows.TTL > 0)
 	}
 	switch {
 	case errors.Is(err, bodies.ErrMissing) && v.why != "": // the client's request passes
@@ -124,6 +125,20 @@ func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Reco
 		return nil, registry.ErrNotModified
 	}
 	return rec, nil
+}
+
+// take is [fetch.receive], but begins no download for a body that came with its head.
+func (f *fetch) take(ctx context.Context, resp *http.Response, fresh bool) (content, mirror.Reason, error) {
+	document, arrived := outbound.Arrived(resp.Body)
+	if most := int64(f.options.MaxBody); !arrived || most > 0 && resp.ContentLength > most {
+		return f.receive(ctx, resp, fresh)
+	}
+	if check := f.checkOf(resp); check != nil {
+		if err := check(io.NewSectionReader(bytes.NewReader(document), 0, resp.ContentLength)); err != nil {
+			return content{}, "", err
+		}
+	}
+	return content{document: document}, "", nil
 }
 
 // marker returns the record of a response that is not stored.

@@ -57,7 +57,7 @@ func (s *Source) Send(ctx context.Context, r mirror.Passed) (*http.Response, err
 }
 
 // roundTrip makes one request. It calls abort, which ends ctx, if it fails, and
-// otherwise when the body is closed.
+// otherwise at the latest when the body is closed.
 func (s *Source) roundTrip(ctx context.Context, abort context.CancelFunc, transport http.RoundTripper, r mirror.Passed) (resp *http.Response, err error) {
 	ctx, end := s.options.Trace.Start(ctx, "upstream", registry.Key{Registry: s.options.Name})
 	defer func() {
@@ -73,7 +73,7 @@ func (s *Source) roundTrip(ctx context.Context, abort context.CancelFunc, transp
 		return nil, withoutSecrets(err)
 	}
 	s.noteRefusal(req, resp)
-	socket, switched := resp.Body.(io.ReadWriteCloser)
+	_, switched := resp.Body.(io.ReadWriteCloser)
 	switched = switched && r.WebSocket && strings.EqualFold(resp.Header.Get("Upgrade"), "websocket")
 	if resp.StatusCode < http.StatusOK && !switched {
 		resp.Body.Close()
@@ -86,10 +86,11 @@ func (s *Source) roundTrip(ctx context.Context, abort context.CancelFunc, transp
 	}
 	s.rebase(resp.Header, req.Host)
 	ofSecondHost := resp.Request != nil && resp.Request.URL.Host != s.base.Host
-	resp.Body, resp.Request = &body{from: resp.Body, abort: abort, ofSecondHost: ofSecondHost}, nil // the request has the node's secrets
-	if switched {                                                                                   // a WebSocket may be silent for any time
-		resp.Body = socket
-		abort() // the transport has let go of the connection
+	resp.Request = nil // it has the node's secrets
+	if _, arrived := outbound.Arrived(resp.Body); switched || arrived && !ofSecondHost {
+		abort() // the transport has let go of the connection, and a WebSocket may be silent for any time
+	} else {
+		resp.Body = &body{from: resp.Body, abort: abort, ofSecondHost: ofSecondHost}
 	}
 	return resp, nil
 }

@@ -93,18 +93,40 @@ func (c *inlineConn) exchange(req *http.Request) (resp *http.Response, again boo
 	} else {
 		resp, err = c.readHead(req)
 	}
+	if err == nil {
+		err = c.handOver(resp, detach)
+	}
 	if err != nil {
 		detach()
 		c.close()
 		return nil, again, err
 	}
-	body := &inlineBody{from: resp.Body, ctx: req.Context(), conn: c, detach: detach, reusable: !resp.Close && resp.StatusCode >= http.StatusOK}
-	if resp.Body == http.NoBody {
-		body.end(true)
-	} else {
-		resp.Body = body
-	}
 	return resp, false, nil
+}
+
+// handOver gives the connection to the body of a response, unless all of that has come.
+func (c *inlineConn) handOver(resp *http.Response, detach func() bool) (err error) {
+	reusable := !resp.Close && resp.StatusCode >= http.StatusOK
+	switch {
+	case resp.Body == http.NoBody:
+	case resp.ContentLength > 0 && resp.ContentLength <= int64(c.in.Buffered()):
+		if resp.Body, err = arrived(resp.Body, resp.ContentLength); err != nil {
+			return err
+		}
+	default:
+		resp.Body = &inlineBody{from: resp.Body, ctx: resp.Request.Context(), conn: c, detach: detach, reusable: reusable}
+		return nil
+	}
+	c.release(detach() && reusable)
+	return nil
+}
+
+func (c *inlineConn) release(reusable bool) {
+	if reusable {
+		c.of.keep(c)
+	} else {
+		c.close()
+	}
 }
 
 // ask returns when the response has begun.
@@ -175,12 +197,7 @@ func (b *inlineBody) Close() error {
 }
 
 func (b *inlineBody) end(whole bool) {
-	if b.ended.Swap(true) {
-		return
-	}
-	if b.detach() && whole && b.reusable {
-		b.conn.of.keep(b.conn)
-	} else {
-		b.conn.close()
+	if !b.ended.Swap(true) {
+		b.conn.release(b.detach() && whole && b.reusable)
 	}
 }

@@ -156,6 +156,25 @@ func TestEachResponseGoesToItsOwnRequest(t *testing.T) {
 	})
 }
 
+func TestABodyThatCameWithItsHeadHoldsNoConnection(t *testing.T) {
+	withEachScheme(t, func(t *testing.T, start func(func(net.Conn)) *scripted) {
+		for text, want := range map[string]string{whole("abc"): "bc", ok + "Content-Length: 4\r\n\r\nabc": "", chunked + "3\r\nabc\r\n": ""} {
+			s := start(says(text))
+			resp, err := s.begin(t.Context(), "GET", "/script")
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer resp.Body.Close()
+			resp.Body.Read(make([]byte, 1))
+			s.expect("GET", "/next", "200 /next")
+			rest, arrived := outbound.Arrived(resp.Body)
+			if string(rest) != want || arrived != (want != "") || arrived != (s.dials.Load() == 1) {
+				t.Errorf("%q: %q, %t, on %d connections", text, rest, arrived, s.dials.Load())
+			}
+		}
+	})
+}
+
 func TestBytesThatNobodyAskedForAreNoResponse(t *testing.T) {
 	withEachScheme(t, func(t *testing.T, start func(func(net.Conn)) *scripted) {
 		s := start(says(whole("ab") + whole("secret")))

@@ -1,0 +1,32 @@
+package outbound
+
+import (
+	"bytes"
+	"io"
+)
+
+// An arrivedBody came with its head. It holds no connection.
+type arrivedBody struct {
+	bytes.Reader
+	all []byte
+}
+
+func (*arrivedBody) Close() error { return nil }
+
+// arrived reads a body for which nobody has to wait.
+func arrived(from io.Reader, length int64) (*arrivedBody, error) {
+	b := &arrivedBody{all: make([]byte, length)}
+	b.Reset(b.all)
+	_, err := io.ReadFull(from, b.all)
+	return b, err
+}
+
+// Arrived returns the unread bytes of a response's body if all of them came with its head. Such a
+// body cannot block or fail, and needs no Close. The caller may keep the bytes.
+func Arrived(body io.Reader) ([]byte, bool) {
+	b, ok := body.(*arrivedBody)
+	if !ok {
+		return nil, false
+	}
+	return b.all[len(b.all)-b.Len():], true
+}
