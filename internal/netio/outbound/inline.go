@@ -63,7 +63,7 @@ func (t *Inline) RoundTrip(req *http.Request) (*http.Response, error) {
 	if t.asksForGzip(req) {
 		sent = withGzip(req)
 	}
-	for repeated := false; ctx.Err() == nil; repeated = true {
+	for repeated := false; ctx.Err() == nil; {
 		c, err := t.connect(ctx, repeated)
 		if err == errHTTP2 {
 			t.declined.Store(true)
@@ -78,7 +78,10 @@ func (t *Inline) RoundTrip(req *http.Request) (*http.Response, error) {
 				unpack(resp)
 			}
 			return resp, nil
-		case !again && ctx.Err() == nil:
+		case err == errNotSilent: // the request was not sent
+		case again || ctx.Err() != nil:
+			repeated = true
+		default:
 			return nil, err
 		}
 	}
@@ -102,19 +105,14 @@ func isValid(h http.Header) bool {
 	return true
 }
 
-// connect returns an idle connection on which nothing has come, or else a new one. A repeated request
+// connect returns an idle connection, or else a new one. A repeated request
 // gets a new one, on which a failure is final; see [Pool].
 func (t *Inline) connect(ctx context.Context, repeated bool) (*inlineConn, error) {
-	for {
-		c, drops := t.take(!repeated)
-		if c == nil {
-			return t.dial(ctx, drops)
-		}
-		if c.isSilent() {
-			return c, nil
-		}
-		c.close()
+	c, drops := t.take(!repeated)
+	if c == nil {
+		return t.dial(ctx, drops)
 	}
+	return c, nil
 }
 
 func (t *Inline) take(reuse bool) (c *inlineConn, drops int) {

@@ -25,6 +25,11 @@ type inlineConn struct {
 	out       *bufio.Writer
 	deadline  time.Time // for the head; zero: none
 	idleSince time.Time // zero: it is new
+
+	// These are the arguments and the result of sendIfSilent. A closure would allocate for each request.
+	unsent  *http.Request
+	sendErr error
+	step    func(fd uintptr) bool
 }
 
 // A probedSocket is a connection whose Read can be told not to wait.
@@ -32,11 +37,12 @@ type probedSocket struct {
 	net.Conn
 	raw     syscall.RawConn
 	probing bool
+	fd      uintptr // valid while probing
 }
 
 func (s *probedSocket) Read(b []byte) (int, error) {
 	if s.probing {
-		return readWithoutWaiting(s.raw, b)
+		return readWithoutWaiting(s.fd, b)
 	}
 	return s.Conn.Read(b)
 }
@@ -55,7 +61,7 @@ func (t *Inline) dial(ctx context.Context, drops int) (*inlineConn, error) {
 		c.close()
 		return nil, err
 	}
-	c.head.R = wire
+	c.head.R, c.step = wire, c.sendIfSilent
 	c.in, c.out = bufio.NewReader(&c.head), bufio.NewWriter(wire)
 	return c, nil
 }
@@ -74,15 +80,6 @@ func (t *Inline) handshake(ctx context.Context, socket net.Conn) (net.Conn, erro
 }
 
 func (c *inlineConn) close() { _ = c.socket.Close() } // it may be closed already
-
-// isSilent reports whether nothing has come since the last response, be it in the buffer, in TLS or in the
-// socket. Such bytes would become the response to another client.
-func (c *inlineConn) isSilent() bool {
-	c.socket.probing = true
-	_, err := c.in.Peek(1)
-	c.socket.probing = false
-	return errors.Is(err, os.ErrDeadlineExceeded)
-}
 
 // exchange sends a request and reads the head of its response. With again, the origin has closed
 // a connection that was idle, so the request may go to another.
@@ -114,6 +111,7 @@ func (c *inlineConn) handOver(resp *http.Response, detach func() bool) (err erro
 			return err
 		}
 	default:
+		_ = c.socket.SetDeadline(time.Time{}) // the next read fails, too
 		resp.Body = &inlineBody{from: resp.Body, ctx: resp.Request.Context(), conn: c, detach: detach, reusable: reusable}
 		return nil
 	}
@@ -135,15 +133,44 @@ func (c *inlineConn) ask(req *http.Request) error {
 		c.deadline = time.Now().Add(timeout)
 		_ = c.socket.SetDeadline(c.deadline) // the write fails, too
 	}
-	if err := req.Write(c.out); err != nil {
-		return err
+	if c.idleSince.IsZero() {
+		c.sendErr = c.send(req)
+	} else {
+		c.unsent, c.sendErr = req, errNotSilent
+		_ = c.socket.raw.Read(c.step) // the next read fails, too
 	}
-	if err := c.out.Flush(); err != nil {
-		return err
+	if c.sendErr != nil {
+		return c.sendErr
 	}
 	c.head.N = c.of.rest.MaxResponseHeaderBytes
 	_, err := c.in.Peek(1)
 	return err
+}
+
+func (c *inlineConn) send(req *http.Request) error {
+	if err := req.Write(c.out); err != nil {
+		return err
+	}
+	return c.out.Flush()
+}
+
+var errNotSilent = errors.New("the idle connection has ended, or has bytes that nobody asked for")
+
+// sendIfSilent sends the request if nothing has come since the last response, be it in the buffer, in TLS or
+// in the socket. Such bytes would become the response to another client.
+//
+// It is the function of a [syscall.RawConn.Read], which then waits for the response without another empty read.
+func (c *inlineConn) sendIfSilent(fd uintptr) (done bool) {
+	req := c.unsent
+	if req == nil {
+		return true
+	}
+	c.unsent, c.socket.probing, c.socket.fd = nil, true, fd
+	_, err := c.in.Peek(1)
+	if c.socket.probing = false; errors.Is(err, os.ErrDeadlineExceeded) {
+		c.sendErr = c.send(req)
+	}
+	return c.sendErr != nil
 }
 
 var errLongHead = errors.New("the head of the response is too long")
@@ -161,7 +188,6 @@ func (c *inlineConn) readHead(req *http.Request) (*http.Response, error) {
 			return nil, err
 		case resp.StatusCode/100 != 1 || resp.StatusCode == http.StatusSwitchingProtocols:
 			c.head.N = math.MaxInt64
-			_ = c.socket.SetDeadline(time.Time{}) // the next read fails, too
 			return resp, nil
 		}
 	}

@@ -258,6 +258,21 @@ func TestTheTimeoutIsForTheHeadAlone(t *testing.T) {
 	})
 }
 
+func TestAnIdleConnectionOutlastsTheTimeoutOfItsLastRequest(t *testing.T) {
+	withEachScheme(t, func(t *testing.T, start func(func(net.Conn)) *scripted) {
+		testkit.Stretch(t, "two requests", 10*time.Millisecond, func(limit time.Duration) error {
+			s := start(func(net.Conn) {})
+			s.rest.ResponseHeaderTimeout = limit
+			first := s.ask("GET", "/a")
+			<-time.After(2 * limit)
+			if got := fmt.Sprint(first, s.ask("GET", "/b"), s.ask("GET", "/script"), s.dials.Load()); got != "200 /a200 /bfails1" {
+				return errors.New(got)
+			}
+			return nil
+		})
+	})
+}
+
 func TestOnlyAReadIsRepeatedWhenAnIdleConnectionEnds(t *testing.T) {
 	withEachScheme(t, func(t *testing.T, start func(func(net.Conn)) *scripted) {
 		for method, want := range map[string]string{"GET": "200 again", "DELETE": "fails"} {

@@ -12,12 +12,8 @@ const readsWithoutWaiting = true
 
 // readWithoutWaiting fails with [os.ErrDeadlineExceeded] if nothing has come, because TLS goes on after that
 // error. A real deadline in the past would not ask the system.
-func readWithoutWaiting(socket syscall.RawConn, b []byte) (int, error) {
-	var n int
-	var err error
-	if closed := socket.Control(func(fd uintptr) { n, err = syscall.Read(int(fd), b) }); closed != nil {
-		return 0, closed
-	}
+func readWithoutWaiting(fd uintptr, b []byte) (int, error) {
+	n, err := syscall.Read(int(fd), b)
 	switch {
 	case err == syscall.EAGAIN:
 		return 0, os.ErrDeadlineExceeded
