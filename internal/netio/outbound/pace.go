@@ -37,9 +37,9 @@ func Pace(ctx context.Context) {
 // paceWithin gives up a turn that does not come in time. The turns of requests
 // that nothing slows down would otherwise pile up, and starve the lookups.
 func paceWithin(ctx context.Context, patience time.Duration) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	registry.Pace(ctx, math.MaxInt64)
+	timed := &lazyTimeout{Context: ctx, deadline: time.Now().Add(patience)}
+	defer timed.stop()
+	registry.Pace(timed, math.MaxInt64)
 }
 
 // Shared is what a proxy shares with the registry that reads from the same servers.
