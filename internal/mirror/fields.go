@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"net/http"
 	"slices"
 	"strings"
 
@@ -11,8 +12,9 @@ import (
 // A Field is one line of a header.
 type Field struct{ Name, Value string }
 
-// Fields are the headers of a request. Their names are canonical, and their values have
-// no space at either end.
+// Fields are the headers of a request or of a stored response, as a hit reads them without allocating.
+// Their names are canonical, and their values have no space at either end. All that goes to the
+// origin or comes from it is an [http.Header].
 type Fields []Field
 
 // AcceptsGzip reports whether the client takes a body that is packed with gzip.
@@ -28,6 +30,31 @@ func (h Fields) Values(name string) (lines []string) {
 		}
 	}
 	return lines
+}
+
+// Header returns a copy that shares no memory with h, which may alias the buffer of a connection.
+// It takes a few allocations, however many the fields are.
+func (h Fields) Header() http.Header {
+	size := 0
+	for _, f := range h {
+		size += len(f.Name) + len(f.Value)
+	}
+	var text strings.Builder
+	text.Grow(size)
+	clone := func(s string) string {
+		text.WriteString(s)
+		return text.String()[text.Len()-len(s):]
+	}
+	header, lines := make(http.Header, len(h)), make([]string, len(h))
+	for i, f := range h {
+		name := clone(f.Name)
+		if lines[i] = clone(f.Value); header[name] == nil {
+			header[name] = lines[i : i+1 : i+1]
+		} else {
+			header[name] = append(header[name], lines[i])
+		}
+	}
+	return header
 }
 
 // Sort sorts the fields by name. The lines of one header keep their order.

@@ -17,7 +17,7 @@ type Head struct {
 	Status    int // 0: the request must pass, and only Why is set
 	Why       Reason
 	Age       time.Duration // of the response when it came; clients get the sum of this and the entry's age
-	Fields    []Field       // by canonical name; without Age, Content-Length and hop-by-hop headers
+	Fields    Fields        // by canonical name; without Age, Content-Length and hop-by-hop headers
 	ETag      string        // with its quotes; "": none
 	Modified  time.Time     // Last-Modified, or else Date; zero: neither is valid
 	Gzip      bool          // the body is packed with gzip, and with nothing else
@@ -87,16 +87,10 @@ func (h *Head) Get(name string) string {
 }
 
 // Values returns the lines of the header with this canonical name, or nil.
-func (h *Head) Values(name string) []string { return Fields(h.Fields).Values(name) }
+func (h *Head) Values(name string) []string { return h.Fields.Values(name) }
 
 // Header returns a copy of the fields.
-func (h *Head) Header() http.Header {
-	header := make(http.Header, len(h.Fields))
-	for _, f := range h.Fields {
-		header[f.Name] = append(header[f.Name], f.Value)
-	}
-	return header
-}
+func (h *Head) Header() http.Header { return h.Fields.Header() }
 
 func (h *Head) variesBy(name string) bool {
 	return httpguts.HeaderValuesContainsToken(h.Values("Vary"), name)

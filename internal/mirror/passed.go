@@ -18,7 +18,8 @@ func (e NotSentError) Error() string { return string(e) }
 type Passed struct {
 	Method string
 	Target string      // the path and the query as the client wrote them
-	Header http.Header // with canonical names; the sender changes it
+	Header http.Header // as the client wrote it, with canonical names; the sender changes it
+	Client string      // the address for X-Forwarded-For; "": the node itself asks
 	Body   io.Reader   // nil: none; the sender may still read it after it has returned
 	Length int64       // of Body; -1: unknown
 

@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"context"
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -77,7 +76,7 @@ func (o *Options) NewTicket(ctx context.Context, name string, h Fields) (context
 	if h.AcceptsGzip() {
 		t.fields[0].Value = "gzip"
 	}
-	brings := map[Role]bool{RoleHarmless: true, RoleVary: true, RoleHashed: HasHeaders(name) || IsPrivate(name), RoleCredential: IsPrivate(name)}
+	brings := [...]bool{RoleHarmless: true, RoleVary: true, RoleHashed: HasHeaders(name) || IsPrivate(name), RoleCredential: IsPrivate(name), RoleHandled: false}
 	for _, f := range h {
 		if brings[o.RoleOf(f)] {
 			t.fields = append(t.fields, Field{strings.Clone(f.Name), strings.Clone(f.Value)})
@@ -266,11 +265,9 @@ func (t *Ticket) Header() http.Header {
 	if t == nil {
 		return nil
 	}
-	h := make(http.Header, len(t.fields))
-	for _, f := range t.fields {
-		if !slices.Contains(t.options.Vary, f.Name) {
-			h[f.Name] = append(h[f.Name], f.Value)
-		}
+	h := t.fields.Header()
+	for _, name := range t.options.Vary {
+		delete(h, name)
 	}
 	return h
 }
@@ -280,8 +277,12 @@ func (t *Ticket) Note(resp *http.Response) {
 	if t == nil || t.back == nil {
 		return
 	}
-	exchange := resp.Header.Clone()
-	maps.DeleteFunc(exchange, func(name string, _ []string) bool { return !IsPerExchange(name) })
+	exchange := http.Header{}
+	for name, lines := range resp.Header {
+		if IsPerExchange(name) {
+			exchange[name] = slices.Clone(lines)
+		}
+	}
 	t.back.mu.Lock()
 	defer t.back.mu.Unlock()
 	t.back.own.Exchange, t.back.own.Status = exchange, resp.StatusCode

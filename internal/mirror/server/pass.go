@@ -5,11 +5,11 @@ import (
 	"errors"
 	"maps"
 	"net/http"
-	"slices"
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/model/traffic"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -88,48 +88,12 @@ func (c *conn) sendToOrigin(ctx context.Context, r mirror.Passed) (*http.Respons
 // transport may still use them when the connection has gone on to another request.
 func (c *conn) passed() mirror.Passed {
 	r := &c.request
-	header := headerOf(r.fields)
-	mirror.EndToEnd(header)
-	for _, name := range neverForwarded {
-		delete(header, name)
-	}
-	if r.reads() || r.method == http.MethodOptions {
-		for _, name := range mirror.OtherMethod {
-			delete(header, name)
-		}
-	}
-	header["X-Forwarded-For"] = []string{c.guest.ClientIP().String()}
-	whole := mirror.Passed{Method: strings.Clone(r.method), Target: strings.Clone(r.target), Header: header, Length: r.length, WebSocket: r.opensWebSocket()}
+	whole := mirror.Passed{Method: strings.Clone(r.method), Target: strings.Clone(r.target), Header: r.fields.Header(),
+		Client: c.guest.ClientIP().String(), Length: r.length, WebSocket: r.opensWebSocket()}
 	if c.upload != nil {
 		whole.Body = c.upload
 	}
 	return whole
-}
-
-var neverForwarded = slices.Concat([]string{"Expect"}, mirror.OtherPath)
-
-// headerOf copies fields with a few allocations, however many they are.
-func headerOf(fields mirror.Fields) http.Header {
-	size := 0
-	for _, f := range fields {
-		size += len(f.Name) + len(f.Value)
-	}
-	var text strings.Builder
-	text.Grow(size)
-	clone := func(s string) string {
-		text.WriteString(s)
-		return text.String()[text.Len()-len(s):]
-	}
-	header, lines := make(http.Header, len(fields)), make([]string, len(fields))
-	for i, f := range fields {
-		name := clone(f.Name)
-		if lines[i] = clone(f.Value); header[name] == nil {
-			header[name] = lines[i : i+1 : i+1]
-		} else {
-			header[name] = append(header[name], lines[i])
-		}
-	}
-	return header
 }
 
 // unanswered returns the answer to a request that the origin has not answered. It does not
@@ -161,7 +125,11 @@ func (c *conn) relay(resp *http.Response, cacheStatus string) {
 	c.endless.Store(strings.HasPrefix(resp.Header.Get("Content-Type"), "text/event-stream"))
 	defer c.endless.Store(false)
 	c.beginRelayed(resp, cacheStatus)
-	c.stream(resp.Body, resp.ContentLength)
+	if body, ok := outbound.Arrived(resp.Body); ok {
+		c.finish(body)
+	} else {
+		c.stream(resp.Body, resp.ContentLength)
+	}
 }
 
 func (c *conn) beginRelayed(resp *http.Response, cacheStatus string) {

@@ -118,14 +118,9 @@ func (c *conn) purge() error {
 // end of its target, or else its URL.
 func (c *conn) purged() (selectors []registry.Selector, err error) {
 	name, target := c.server.name, strings.Clone(c.request.target)
-	header := http.Header{}
-	for _, key := range []string{"Surrogate-Key", "Xkey", "Cache-Groups"} {
-		for _, line := range c.request.PeekAll(key) {
-			header.Add(key, string(line))
-		}
-	}
-	tags := mirror.Tags(header)
-	if len(header) > 0 && (len(tags) == 0 || len(tags) > mostTags) {
+	header := c.request.fields.Header()
+	tags, byTags := mirror.Tags(header), header["Surrogate-Key"] != nil || header["Xkey"] != nil || header["Cache-Groups"] != nil
+	if byTags && (len(tags) == 0 || len(tags) > mostTags) {
 		return nil, errors.New("1 to 128 surrogate keys expected")
 	}
 	for _, tag := range tags {

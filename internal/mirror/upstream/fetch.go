@@ -43,9 +43,16 @@ type fetch struct {
 
 // header returns the headers of the request.
 func (f *fetch) header() http.Header {
-	h := http.Header{"Accept-Encoding": {"gzip"}, "User-Agent": {"edgecache"}}
-	maps.Copy(h, f.ticket.Header())
+	h := f.ticket.Header()
+	if h == nil {
+		h = http.Header{}
+	}
 	maps.Copy(h, f.request.Header)
+	for _, usual := range [...]mirror.Field{{Name: "Accept-Encoding", Value: "gzip"}, {Name: "User-Agent", Value: "edgecache"}} {
+		if h[usual.Name] == nil {
+			h[usual.Name] = []string{usual.Value}
+		}
+	}
 	if own := f.ticket.Fields().Values("Accept"); own != nil && mirror.SameAccept(own, h["Accept"]) {
 		h["Accept"] = []string{strings.Join(own, ", ")} // the origin may go by the client's order
 	}

@@ -47,6 +47,7 @@ func (s *Source) Refusal() error {
 func (s *Source) noteRefusal(req *http.Request, resp *http.Response) {
 	reads := req.Method == http.MethodGet || req.Method == http.MethodHead
 	switch r := s.refusal; {
+	case !s.ownCredential:
 	case resp.Request != nil && resp.Request.URL.Host != s.base.Host: // a second host gets no credential
 	case resp.StatusCode < http.StatusBadRequest:
 		r.Accepted(time.Now())

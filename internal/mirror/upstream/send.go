@@ -13,6 +13,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/net/http/httpguts"
+
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
@@ -38,22 +40,32 @@ func (s *Source) Send(ctx context.Context, r mirror.Passed) (*http.Response, err
 	if r.Header == nil {
 		r.Header = http.Header{}
 	}
-	mirror.EndToEnd(r.Header)
-	delete(r.Header, "Expect")
-	if r.WebSocket {
-		r.Header["Connection"], r.Header["Upgrade"] = []string{"Upgrade"}, []string{"websocket"}
-	}
-	if s.ownCredential {
-		delete(r.Header, "Authorization") // it is a token of this node
-	}
-	if r.Header["User-Agent"] == nil {
-		r.Header["User-Agent"] = []string{""} // or net/http writes its own
-	}
+	s.forward(&r)
 	ctx, abort := context.WithCancel(ctx)
 	if r.Method == http.MethodGet || r.Method == http.MethodHead {
 		return s.roundTrip(ctx, abort, s.passes, r)
 	}
 	return s.roundTrip(ctx, abort, s.writes, r)
+}
+
+// forward turns the headers of a client into those for the origin.
+func (s *Source) forward(r *mirror.Passed) {
+	h, reads := r.Header, r.Method == http.MethodGet || r.Method == http.MethodHead || r.Method == http.MethodOptions
+	mirror.EndToEnd(h)
+	maps.DeleteFunc(h, func(name string, _ []string) bool {
+		isNodesToken := s.ownCredential && name == "Authorization"
+		misleads := slices.Contains(mirror.OtherPath, name) || reads && slices.Contains(mirror.OtherMethod, name)
+		return name == "Expect" || isNodesToken || misleads
+	})
+	if r.Client != "" {
+		h["X-Forwarded-For"] = []string{r.Client}
+	}
+	if r.WebSocket {
+		h["Connection"], h["Upgrade"] = []string{"Upgrade"}, []string{"websocket"}
+	}
+	if h["User-Agent"] == nil {
+		h["User-Agent"] = []string{""} // or net/http writes its own
+	}
 }
 
 // roundTrip makes one request. It calls abort, which ends ctx, if it fails, and
@@ -80,7 +92,7 @@ func (s *Source) roundTrip(ctx context.Context, abort context.CancelFunc, transp
 		return nil, fmt.Errorf("the origin answered with status %d, and a mirror switches to no other protocol than a client's WebSocket", resp.StatusCode)
 	}
 	mirror.EndToEnd(resp.Header)
-	maps.DeleteFunc(resp.Header, func(name string, _ []string) bool { return strings.ContainsAny(name, " \t") }) // net/http lets these in
+	maps.DeleteFunc(resp.Header, func(name string, _ []string) bool { return !httpguts.ValidHeaderFieldName(name) }) // net/http lets spaces in
 	if resp.Header["Date"] == nil {
 		resp.Header["Date"] = []string{time.Now().UTC().Format(http.TimeFormat)}
 	}
@@ -137,11 +149,13 @@ func (s *Source) WithPreservedHost(preserve bool) *Source {
 
 // addConfigured adds the keys `headers` and `token_file`, with the secrets that their files have now.
 func (s *Source) addConfigured(h http.Header) error {
-	configured, err := outbound.Credentials{Headers: s.options.Headers}.Header()
-	if err != nil {
-		return err
+	if len(s.options.Headers) > 0 {
+		configured, err := outbound.Credentials{Headers: s.options.Headers}.Header()
+		if err != nil {
+			return err
+		}
+		maps.Copy(h, configured)
 	}
-	maps.Copy(h, configured)
 	outbound.Authorize(h, nil, s.token.Get())
 	return nil
 }

@@ -62,12 +62,16 @@ func IsHopByHop(name string) bool { return slices.Contains(hopByHop, name) }
 // EndToEnd removes the headers that concern one connection, and Content-Length.
 func EndToEnd(h http.Header) {
 	for name := range headers.Members(h["Connection"]...) {
+		if name == "keep-alive" { // it goes anyway, and its canonical form would allocate
+			continue
+		}
 		if name = http.CanonicalHeaderKey(name); !slices.Contains(forAllRecipients, name) {
 			delete(h, name)
 		}
 	}
-	for _, name := range hopByHop {
-		delete(h, name)
+	for name := range h {
+		if IsHopByHop(name) || name == "Content-Length" {
+			delete(h, name)
+		}
 	}
-	delete(h, "Content-Length")
 }
