@@ -21,6 +21,7 @@ type fills struct {
 	entries   *entries
 	refresher *refresher
 	workers   *workers.Pool
+	batch     workers.Batch
 	// announce tells subscribers that a flight ended, and begins a watch if
 	// needed.
 	announce func(u *upstream, key registry.Key, held *entry, out outcome)
@@ -39,6 +40,8 @@ func (fs *fills) fetchNow(ctx context.Context, u *upstream, name string, w wante
 	if end, ok := ctx.Deadline(); ok {
 		w.until = min(w.until, fs.now()+time.Until(end))
 	}
+	fs.batch.Yield()
+	defer fs.batch.Yield()
 	for again := false; ; again = true {
 		f, collapsed, ok := fs.join(ctx, u, name, w)
 		if collapsed && f.hangs(fs.now()) {

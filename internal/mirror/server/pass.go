@@ -15,6 +15,7 @@ import (
 
 // pass sends a request that changes nothing to the origin, and stores nothing.
 func (c *conn) pass(why mirror.Reason) error {
+	c.server.batch.Yield()
 	c.counted.Reason = string(why)
 	allowed, release, err := c.guest.Hold(c.server.base)
 	if err != nil {
@@ -126,6 +127,7 @@ func (c *conn) relay(resp *http.Response, cacheStatus string) {
 	defer c.endless.Store(false)
 	c.beginRelayed(resp, cacheStatus)
 	if body, ok := outbound.Arrived(resp.Body); ok {
+		c.server.batch.Yield()
 		c.finish(body)
 	} else {
 		c.stream(resp.Body, resp.ContentLength)

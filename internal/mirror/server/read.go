@@ -90,6 +90,7 @@ func (c *conn) readOnce() error {
 	}
 	got := c.glance()
 	if !got.final && !c.needsPlain(&got) {
+		c.server.batch.Yield()
 		got = c.fetch()
 	}
 	if waited := got.Details&registry.DetailVerifyTimeout != 0; c.needsPlain(&got) && !waited {

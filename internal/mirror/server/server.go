@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/base/workers"
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
 	"github.com/edgecache/edgecache/internal/model/unmatched"
@@ -86,6 +87,7 @@ type Server struct {
 	counts   counts
 	headers  headerNotes
 	ranges   rangeNotes
+	batch    workers.Batch
 	draining atomic.Bool
 
 	ofMembers mirror.Refusal        // only on a leaf

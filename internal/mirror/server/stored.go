@@ -152,6 +152,9 @@ func (c *conn) answer(a *registry.Answer, exchange http.Header) error {
 		}
 		body = body[p.from:p.to]
 	}
+	if !a.Hit {
+		c.server.batch.Yield()
+	}
 	c.finish(body)
 	return nil
 }

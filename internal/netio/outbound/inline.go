@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"golang.org/x/net/http/httpguts"
+
+	"github.com/edgecache/edgecache/internal/base/workers"
 )
 
 // An Inline is a transport that makes the ordinary reads of one origin on the caller's goroutine.
@@ -26,6 +28,7 @@ type Inline struct {
 	address  string
 	tls      *tls.Config // nil: none
 	declined atomic.Bool // rest gets all requests
+	batch    workers.Batch
 
 	mu    sync.Mutex    // protects the fields below
 	idle  []*inlineConn // the oldest comes first

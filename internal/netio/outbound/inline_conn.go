@@ -2,6 +2,7 @@ package outbound
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -22,14 +23,13 @@ type inlineConn struct {
 	socket    *probedSocket
 	head      io.LimitedReader // bounds the heads of a response
 	in        *bufio.Reader
-	out       *bufio.Writer
-	deadline  time.Time // for the head; zero: none
-	idleSince time.Time // zero: it is new
+	wire      net.Conn     // socket, or TLS within it
+	unsent    bytes.Buffer // the request
+	deadline  time.Time    // for the head; zero: none
+	idleSince time.Time    // zero: it is new
 
-	// These are the arguments and the result of sendIfSilent. A closure would allocate for each request.
-	unsent  *http.Request
-	sendErr error
-	step    func(fd uintptr) bool
+	step    func(fd uintptr) bool // sendIfSilent; a closure would allocate for each request
+	sendErr error                 // its result
 }
 
 // A probedSocket is a connection whose Read can be told not to wait.
@@ -61,8 +61,7 @@ func (t *Inline) dial(ctx context.Context, drops int) (*inlineConn, error) {
 		c.close()
 		return nil, err
 	}
-	c.head.R, c.step = wire, c.sendIfSilent
-	c.in, c.out = bufio.NewReader(&c.head), bufio.NewWriter(wire)
+	c.wire, c.head.R, c.in, c.step = wire, wire, bufio.NewReader(&c.head), c.sendIfSilent
 	return c, nil
 }
 
@@ -133,10 +132,13 @@ func (c *inlineConn) ask(req *http.Request) error {
 		c.deadline = time.Now().Add(timeout)
 		_ = c.socket.SetDeadline(c.deadline) // the write fails, too
 	}
-	if c.idleSince.IsZero() {
-		c.sendErr = c.send(req)
+	if err := req.Write(&c.unsent); err != nil {
+		return err
+	}
+	if c.of.batch.Yield(); c.idleSince.IsZero() {
+		c.send()
 	} else {
-		c.unsent, c.sendErr = req, errNotSilent
+		c.sendErr = errNotSilent
 		_ = c.socket.raw.Read(c.step) // the next read fails, too
 	}
 	if c.sendErr != nil {
@@ -144,15 +146,11 @@ func (c *inlineConn) ask(req *http.Request) error {
 	}
 	c.head.N = c.of.rest.MaxResponseHeaderBytes
 	_, err := c.in.Peek(1)
+	c.of.batch.Yield()
 	return err
 }
 
-func (c *inlineConn) send(req *http.Request) error {
-	if err := req.Write(c.out); err != nil {
-		return err
-	}
-	return c.out.Flush()
-}
+func (c *inlineConn) send() { _, c.sendErr = c.unsent.WriteTo(c.wire) }
 
 var errNotSilent = errors.New("the idle connection has ended, or has bytes that nobody asked for")
 
@@ -161,14 +159,13 @@ var errNotSilent = errors.New("the idle connection has ended, or has bytes that 
 //
 // It is the function of a [syscall.RawConn.Read], which then waits for the response without another empty read.
 func (c *inlineConn) sendIfSilent(fd uintptr) (done bool) {
-	req := c.unsent
-	if req == nil {
+	if c.unsent.Len() == 0 {
 		return true
 	}
-	c.unsent, c.socket.probing, c.socket.fd = nil, true, fd
+	c.socket.probing, c.socket.fd = true, fd
 	_, err := c.in.Peek(1)
 	if c.socket.probing = false; errors.Is(err, os.ErrDeadlineExceeded) {
-		c.sendErr = c.send(req)
+		c.send()
 	}
 	return c.sendErr != nil
 }
