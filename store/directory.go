@@ -38,7 +38,8 @@ type directory struct {
 	since  atomic.Int64  // when the commit under way began, in the time of Store.elapsed; 0: there is none
 
 	engine    atomic.Pointer[Engine] // the newest sample; nil: none yet
-	committed                        // what its committer knows
+	keys      keyFilters
+	committed // what its committer knows
 }
 
 func newDirectory(number uint32, path string) *directory {

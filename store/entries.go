@@ -32,6 +32,9 @@ func (s *Store) Get(k registry.Key) (e *registry.Stored, err error) {
 	if err = errors.Join(err, find.close()); err != nil {
 		return nil, err
 	}
+	if e == nil {
+		d.keys.inVain.Add(1)
+	}
 	return e, nil
 }
 
@@ -206,7 +209,7 @@ func (w *write) build(find finder, put []*registry.Stored, confirm []registry.Co
 	expires := make([]expiry, 0, len(put))
 	w.put, w.del = make([]seen, 0, len(put)), make([]seen, 0, len(del))
 	for _, e := range put {
-		at, err := lookAt(find, &key, e.Key)
+		at, err := w.lookAt(find, &key, e.Key)
 		if err != nil {
 			return err
 		}
@@ -223,7 +226,7 @@ func (w *write) build(find finder, put []*registry.Stored, confirm []registry.Co
 	setExpiries(expires, func(key, value []byte) { must(w.batch.Set(key, value, nil)) })
 	for i := range confirm {
 		c := &confirm[i]
-		at, err := lookAt(find, &key, c.Key)
+		at, err := w.lookAt(find, &key, c.Key)
 		if err != nil {
 			return err
 		}
@@ -236,7 +239,7 @@ func (w *write) build(find finder, put []*registry.Stored, confirm []registry.Co
 		w.position = max(w.position, c.AsOf())
 	}
 	for _, k := range del {
-		at, err := lookAt(find, &key, k)
+		at, err := w.lookAt(find, &key, k)
 		if err != nil {
 			return err
 		}
@@ -249,12 +252,18 @@ func (w *write) build(find finder, put []*registry.Stored, confirm []registry.Co
 }
 
 // lookAt builds the key of an entry, and looks up whether the entry exists.
-func lookAt(find finder, key *[]byte, k registry.Key) (seen, error) {
+func (w *write) lookAt(find finder, key *[]byte, k registry.Key) (seen, error) {
 	if err := checkKey(k); err != nil {
 		return seen{}, err
 	}
 	*key = appendKey((*key)[:0], familyEntry, k)
+	if w.d.keys.lacks(*key) {
+		return seen{key: string(*key)}, nil
+	}
 	there, err := find.has(*key)
+	if !there {
+		w.d.keys.inVain.Add(1)
+	}
 	return seen{string(*key), there}, err
 }
 
@@ -278,6 +287,7 @@ func (w *write) add(r *round) error {
 	}
 	for _, at := range w.put {
 		r.count(at.key, true)
+		r.d.keys.add(at.key)
 	}
 	for _, at := range w.del {
 		r.count(at.key, false)

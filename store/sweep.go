@@ -107,6 +107,7 @@ func (s *Store) sweep(d *directory) {
 	var expiry, marks time.Duration // the time since the last sweep for expired entries, and for marks
 	seen := map[registry.Key]registry.Position{}
 	var all review
+	var keys keyScan
 	if s.opts.Judged { // the first review has the entries that are due already
 		d.sweptTo.Store(s.Now())
 	}
@@ -124,6 +125,9 @@ func (s *Store) sweep(d *directory) {
 		}
 		if err == nil && (s.room.excess() > 0 || s.room.short()) {
 			err = s.evict(d)
+		}
+		if err == nil {
+			err = s.renewFilter(d, &keys)
 		}
 		if err == nil && marks >= marksEvery {
 			marks = 0

@@ -53,3 +53,9 @@ func (h *headroom) besideNow() uint64 {
 	}
 	return uint64(max(used(), 0))
 }
+
+func (h *headroom) usedBytes() uint64 {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.used
+}
