@@ -93,6 +93,7 @@ func (c *Cache) makeParts() {
 	c.refresher = newRefresher(core)
 	if o.Store != nil && o.Journal != nil {
 		c.disk = newDisk(core, c.refresher, o.Store)
+		c.receipts = newReceipts(c.disk, journal.Position())
 	}
 	c.peers = newPeers(core, c.disk)
 	c.entries = &entries{core: core, disk: c.disk}
@@ -114,12 +115,9 @@ func (c *Cache) makeParts() {
 // entries and derived answers. Once the cache is in use, it needs the order lock.
 func (c *Cache) setRegistries(us *upstreams, o *Options) {
 	derives := len(us.order) > 1 || len(us.order) != len(us.all)
-	shrinks := uint64(o.Memory) < c.mem.limit.Load()
-	if c.disk != nil && (c.mem.receipts.byKey == nil || shrinks) {
-		c.mem.resetReceiptsLocked()
-	}
 	c.mem.packed.InvalidateAll() // the entries of a removed registry leave the disk without being queued
 	c.mem.resize(o.Memory, o.NegativeShare, c.derived.enable(derives, o.Memory))
+	c.receipts.fitLocked()
 	us.inherited = c.IsLeaf()
 	c.ups.Store(us)
 	c.mem.changes.Add(1)

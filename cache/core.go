@@ -38,6 +38,7 @@ type core struct {
 	closed  bool
 
 	spellings spellings
+	receipts  *receipts // nil: there is no disk
 
 	ctx  context.Context // ends with Close
 	stop context.CancelFunc

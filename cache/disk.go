@@ -88,6 +88,7 @@ func newDisk(c *core, r *refresher, s Store) *disk {
 // So names that somebody invents do not reach the disk. A response with status 404
 // does, because clients such as `go get` need it during an outage.
 func (d *disk) queueWriteLocked(held, e *entry) {
+	defer d.receipts.noteLocked(held, e)
 	if e.known() {
 		d.supersedeLocked(e.key)
 	}
@@ -143,6 +144,9 @@ func (d *disk) enqueueLocked(k registry.Key, e *entry, confirmedAt time.Duration
 	d.mem.dropHeadLocked(k)
 	d.lacking.removeLocked(k)
 	d.mem.dropPackedLocked(k)
+	if e != nil && e.disk {
+		d.receipts.noteRewriteLocked(e)
+	}
 	if d.store.Directory() == 0 {
 		return true // the next directory begins empty
 	}

@@ -160,7 +160,7 @@ func (d *disk) wouldFind(u *upstream, key registry.Key, s *registry.Stored) (e *
 		return nil, false
 	}
 	e = d.entryOfStored(u, s, mode)
-	receipt, _ := d.mem.receiptLocked(key, e.rec, e.asOf)
+	receipt, _ := d.receipts.ofCopyLocked(u, e, s)
 	d.redeemLocked(u, e, receipt)
 	return e, false
 }

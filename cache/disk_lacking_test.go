@@ -4,6 +4,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -21,6 +22,35 @@ func TestDiskIsSearchedAgainOnlyAfterAWrite(t *testing.T) {
 		c.evict()
 		if a, err := cached(c.Cache, "web"); err != nil {
 			t.Errorf("after the eviction: %s, want it from disk", describe(a, err))
+		}
+	})
+}
+
+// A filteringStore knows exactly which keys it lacks.
+type filteringStore struct{ *mapStore }
+
+func (s filteringStore) Lacks(k registry.Key) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.kept[k] == nil
+}
+
+func TestDiskIsNotSearchedForWhatItsFilterLacks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newMapStore()
+		c := openOver(t, s, func(o *cache.Options) { o.Store = filteringStore{s} }, unwatched("r", tagged()))
+		defer closeCache(t, c)
+		release := s.stop("write")
+		_, _ = c.Lookup(t.Context(), query("web"))
+		for reads, from := range []string{"queue", "disk"} {
+			synctest.Wait()
+			cache.Squeeze(c)
+			if a, err := cached(c, "web"); err != nil || s.called("get") != reads {
+				t.Errorf("from the %s: %s after %d reads, want it after %d", from, describe(a, err), s.called("get"), reads)
+			}
+			if reads == 0 {
+				release()
+			}
 		}
 	})
 }

@@ -119,7 +119,7 @@ func (d *disk) joinRead(key registry.Key, until time.Duration) (*diskRead, *entr
 	if w := d.findLocked(key); w != nil {
 		return nil, d.putBackLocked(w), diskNothing
 	}
-	if d.lacking.hasLocked(key) {
+	if d.lacksLocked(key) {
 		return nil, nil, diskNothing
 	}
 	key.Name = strings.Clone(key.Name)
@@ -263,6 +263,7 @@ func (d *disk) finishReadLocked(r *diskRead, directory uint32, s *registry.Store
 	if s == nil {
 		d.stats.absent.Add(1)
 		d.lacking.addLocked(r.key)
+		d.receipts.noteNoCopyLocked(r.key)
 		d.noteSearchedLocked(held)
 		return nil, false
 	}
@@ -321,20 +322,27 @@ func (d *disk) judgeStoredLocked(u *upstream, s *registry.Stored, asOf registry.
 }
 
 // putInMemoryLocked puts an entry from disk into memory. If memory holds a
-// failure of the key, the new entry carries that too. Without a receipt, it is
-// not fresh until a fetch or a watch confirms it.
+// failure of the key, the new entry carries that too. The receipts decide
+// whether it is fresh before a fetch or a watch confirms it.
 func (d *disk) putInMemoryLocked(u *upstream, held *entry, s *registry.Stored, m registry.Mode, directory uint32) *entry {
 	n := d.entryOfStored(u, s, m)
 	if n.rec != s.Record { // it has other wishes now
 		directory = 0
 	}
-	receipt, newest := d.mem.receiptLocked(n.key, n.rec, n.asOf)
-	if !newest && n.index <= d.mem.unsaved.Load() && u.Kind != registry.KindResponse {
+	receipt, newest := d.receipts.ofCopyLocked(u, n, s)
+	switch {
+	case newest:
+	case u.Kind == registry.KindResponse:
+		// A mirror's clients see no index. But a response needs no receipt to be fresh.
+		if d.receipts.overtakenLocked(s) {
+			n.raise(registry.ModeSoft)
+		}
+	case n.index <= d.mem.unsaved.Load():
 		// A newer record may have been served, and lost before it was written.
-		// The index that clients see must not fall, so this record gets a new
-		// one. A mirror's clients see no index, and each body would be written again.
+		// The index that clients see must not fall, so this record gets a new one.
 		n.index = d.clock.Next(n.rec.Hash())
 		n.rec, directory = n.rec.WithIndex(n.index), 0
+		d.receipts.noteLocked(held, n)
 	}
 	n.noteSaved(directory, n.confirmed)
 	d.admitLocked(u, held, n, receipt)
@@ -389,8 +397,7 @@ func (d *disk) admitLocked(u *upstream, held, n *entry, r receipt) {
 
 // putBackLocked puts an entry back into memory that was evicted before it was
 // written. It returns nil if the key is to be deleted, or the entry may not be
-// served. Without a receipt the entry is not fresh, because events may have been
-// missed since it was evicted.
+// served. The receipts decide whether it is fresh.
 func (d *disk) putBackLocked(w *write) *entry {
 	e := w.entry
 	u := d.ups.Load().byName[w.key.Registry]
@@ -410,7 +417,7 @@ func (d *disk) putBackLocked(w *write) *entry {
 		n.noteSaved(e.savedIn.Load(), time.Duration(e.savedAt.Load()))
 	}
 	d.stats.found.Add(1)
-	receipt, _ := d.mem.receiptLocked(n.key, n.rec, n.asOf)
+	receipt, _ := d.receipts.findLocked(u, n, n.confirmed, e.undoubted())
 	d.admitLocked(u, d.mem.peek(w.key), n, receipt)
 	if storedFlags(n) != storedFlags(e) {
 		d.enqueueLocked(n.key, n, n.confirmed)

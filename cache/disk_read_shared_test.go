@@ -28,8 +28,8 @@ func TestWhatWaitsToBeWrittenIsFoundWithoutARead(t *testing.T) {
 		cache.Squeeze(c)
 		f.SetError(errors.New("down"))
 		for _, name := range []string{"web", "other"} {
-			if a, err := cached(c, name); err != nil || !a.Stale || a.Details&registry.DetailDisk == 0 {
-				t.Errorf("%s: %s, want it stale", name, describe(a, err))
+			if a, err := cached(c, name); err != nil || a.Stale || !a.Hit {
+				t.Errorf("%s: %s, want a fresh hit", name, describe(a, err))
 			}
 		}
 		cache.Squeeze(c)

@@ -1,23 +1,25 @@
 package cache
 
 import (
+	"encoding/binary"
 	"hash/maphash"
+	"math"
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/registry"
 )
 
-// The disk cannot say whether its copy of a key is the newest that this node has
-// seen, because writes may be dropped. Nor does it have the entry's age on the
-// monotonic clock. A receipt says both, and outlives the entry in memory. So an
-// evicted entry can come back as it would be if it had stayed.
+// An evicted entry comes back as it would be if it had stayed. As a rule, its copy on disk
+// tells all that this takes: it is the last entry that memory held, nothing spoke against it,
+// and its TTL follows from the policy. Each exception has a receipt, which outlives the entry
+// in memory. So a copy without a receipt is believed, if it is from this run of the process.
 //
 // Whatever is done to the entries in memory must therefore reach the evicted ones:
 //
-//   - Each entry that is stored replaces the receipt of its key.
+//   - Each entry that is stored goes to noteLocked, and each write that ends to settleLocked.
 //   - Invalidations raise generations, with which the entry is compared.
-//   - News of a name that is ignored because memory lacks the name drops its receipt.
+//   - News of a name that is ignored because memory lacks the name goes to doubtLocked.
 //   - A walk over the entries of a registry begins with voidReceiptsLocked.
 //
 // Watches end with the eviction of their entry, or pass over names that are not
@@ -26,87 +28,277 @@ import (
 
 // A receipt describes the last entry that memory held of a key.
 type receipt struct {
-	digest    uint64 // see receipts.digest
+	digest  entryDigest // zero: no copy on disk is that entry
+	written bool        // the disk has that entry, and no other
+	// confirmed is that of the entry. Without a ttl, it is when the receipt was made.
 	confirmed time.Duration
 	ttl       time.Duration // 0: something spoke against the entry
 }
 
+// An entryDigest leaves a byte of its word to the receipt.
+type entryDigest [7]byte
+
 const (
 	receiptBytes = 56 // in a map, on average
 	receiptsPart = 8  // receipts take at most this part of the memory
+	// If there is no room, the oldest of so many receipts goes.
+	receiptsSampled = 8
+	// The store's clock stands still while the machine sleeps. If it has lost more than this,
+	// the ages on disk count anew.
+	mostClockLag = 100 * time.Millisecond
 )
 
-// receipts are kept by the hash of their key. If two keys have the same hash, one
-// loses its receipt. The order lock protects them.
+// receipts are protected by the order lock.
 type receipts struct {
+	disk  *disk
 	seed  maphash.Seed
-	byKey map[uint64]receipt // nil: there is no disk
+	byKey map[receiptKey]receipt
+
+	// A copy without a receipt is believed only if it was fetched from the position first on, and
+	// confirmed after the floor of its registry. A floor stands in for the receipts that found no room.
+	first  registry.Position
+	floors [math.MaxUint8 + 1]time.Duration
+	// origin is the latest time of the store's clock at cache time 0 that a write has assumed.
+	// So no copy is younger than its entry.
+	origin time.Duration
 }
 
-// digest identifies the record of an entry, and the position of its fetch.
-func (rs *receipts) digest(rec *registry.Record, asOf registry.Position) uint64 {
-	return maphash.Comparable(rs.seed, struct {
+// A receiptKey is a hash of the registry in the low byte, and of the whole key in the others. The
+// seed is secret, so nobody can make two keys collide.
+type receiptKey uint64
+
+func (k receiptKey) floor() uint8 { return uint8(k) }
+
+func (rs *receipts) keyOf(k registry.Key) receiptKey {
+	return receiptKey(maphash.Comparable(rs.seed, k)<<8 | maphash.String(rs.seed, k.Registry)&math.MaxUint8)
+}
+
+func newReceipts(d *disk, first registry.Position) *receipts {
+	rs := &receipts{disk: d, seed: maphash.MakeSeed(), byKey: map[receiptKey]receipt{}, first: first}
+	at := d.moment()
+	rs.origin = at.origin()
+	rs.raiseFloorsLocked(at.cache)
+	return rs
+}
+
+func (rs *receipts) raiseFloorsLocked(now time.Duration) {
+	for i := range rs.floors {
+		rs.floors[i] = max(rs.floors[i], now)
+	}
+}
+
+// noteMomentLocked must get each moment by which entries are converted for the disk.
+func (rs *receipts) noteMomentLocked(at moment) {
+	switch origin := at.origin(); {
+	case origin > rs.origin:
+		rs.origin = origin
+	case origin < rs.origin-mostClockLag:
+		rs.origin = origin
+		rs.raiseFloorsLocked(at.cache)
+	}
+}
+
+// digest identifies the record of an entry, and the position of its fetch. It is never zero.
+func (rs *receipts) digest(rec *registry.Record, asOf registry.Position) entryDigest {
+	var word [8]byte
+	binary.LittleEndian.PutUint64(word[:], 1|maphash.Comparable(rs.seed, struct {
 		index, content uint64
 		asOf           registry.Position
 		wishes         registry.Freshness
 		revision       registry.Revision
-	}{rec.Index, rec.Hash(), asOf, rec.Wishes, rec.Revision})
+	}{rec.Index, rec.Hash(), asOf, rec.Wishes, rec.Revision}))
+	return entryDigest(word[:])
 }
 
-// noteReceiptLocked replaces the receipt of a key by that of e. A cache that has
-// never evicted anything spends no memory on receipts.
-func (m *memory) noteReceiptLocked(e *entry) {
-	rs := &m.receipts
-	if rs.byKey == nil || m.forgotten.Load() == 0 {
+// undoubted reports whether nothing speaks against an entry.
+func (e *entry) undoubted() bool {
+	return e.staleReasons == &noReasons && e.mode() == registry.ModeNone && e.flags.Load()&unfollowed == 0
+}
+
+func (rs *receipts) receiptOf(e *entry) receipt {
+	if e.undoubted() && e.windows.Fresh > 0 {
+		return receipt{digest: rs.digest(e.rec, e.asOf), confirmed: e.confirmed, ttl: e.windows.Fresh}
+	}
+	return receipt{digest: rs.digest(e.rec, e.asOf), confirmed: rs.disk.now()}
+}
+
+// missesNews reports whether the evicted entries of a registry never come back fresh.
+func (u *upstream) missesNews() bool { return u.watched() || u.can.FoldCase }
+
+// needlessLocked reports whether a copy of e on disk would tell all that a receipt does.
+func (rs *receipts) needlessLocked(k receiptKey, e *entry) bool {
+	u := rs.disk.ups.Load().byName[e.key.Registry]
+	if u == nil || u.heir != nil { // a leaf has the windows of its parent
+		return false
+	}
+	if u.missesNews() {
+		return true
+	}
+	byPolicy := e.relay == nil && e.flags.Load()&spare == 0
+	return byPolicy && e.undoubted() && rs.believesLocked(k, e.asOf, e.confirmed-mostClockLag)
+}
+
+func (rs *receipts) believesLocked(k receiptKey, asOf registry.Position, confirmed time.Duration) bool {
+	return asOf >= rs.first && confirmed > rs.floors[k.floor()]
+}
+
+// noteLocked notes that e replaces held, which may be nil. It must follow the queueing of e. rs may be nil.
+func (rs *receipts) noteLocked(held, e *entry) {
+	if rs == nil {
 		return
 	}
-	if e.rec == nil {
-		m.dropReceiptLocked(e.key)
+	copied := func(e *entry) bool { return e.rec != nil && !isMarker(e.rec) }
+	if !copied(e) {
+		if held == nil || copied(held) {
+			rs.doubtLocked(e.key)
+		}
 		return
 	}
-	r := receipt{digest: rs.digest(e.rec, e.asOf), confirmed: e.confirmed}
-	if e.staleReasons == &noReasons && e.mode() == registry.ModeNone && e.flags.Load()&unfollowed == 0 {
-		r.ttl = e.windows.Fresh
+	k := rs.keyOf(e.key)
+	if w := rs.disk.pending[e.key]; w != nil && w.entry == e && rs.needlessLocked(k, e) {
+		rs.deleteLocked(k)
+	} else {
+		rs.putLocked(k, rs.receiptOf(e))
 	}
+}
+
+// doubtLocked keeps all copies of a key so far from coming back fresh. rs may be nil.
+func (rs *receipts) doubtLocked(key registry.Key) {
+	if rs == nil {
+		return
+	}
+	if k := rs.keyOf(key); rs.unheldLocked(key) && rs.disk.lacksLocked(key) {
+		rs.deleteLocked(k) // names that somebody invents must not crowd out other receipts
+	} else {
+		rs.putLocked(k, receipt{confirmed: rs.disk.now()})
+	}
+}
+
+// unheldLocked reports whether neither memory nor the queue has anything of a key that may yet be written.
+func (rs *receipts) unheldLocked(key registry.Key) bool {
+	return rs.disk.findLocked(key) == nil && rs.disk.mem.peek(key).record() == nil
+}
+
+// noteNoCopyLocked notes that the disk has nothing of a key.
+func (rs *receipts) noteNoCopyLocked(key registry.Key) {
+	if len(rs.byKey) > 0 && rs.unheldLocked(key) {
+		rs.deleteLocked(rs.keyOf(key))
+	}
+}
+
+// noteRewriteLocked notes that an entry is queued which came back stale. Its age is not exact,
+// so its next copy might be above the floor.
+func (rs *receipts) noteRewriteLocked(e *entry) {
+	k := rs.keyOf(e.key)
+	if _, ok := rs.byKey[k]; !ok && e.asOf >= rs.first && !rs.needlessLocked(k, e) {
+		rs.putLocked(k, receipt{confirmed: rs.disk.now()})
+	}
+}
+
+// settleLocked notes the end of a write after which no other change of the key waits.
+func (rs *receipts) settleLocked(w *write, written bool) {
+	if written && len(rs.byKey) == 0 {
+		return
+	}
+	k, e := rs.keyOf(w.key), w.entry
+	r, ok := rs.byKey[k]
+	switch {
+	case !written && !ok && e == nil:
+		rs.doubtLocked(w.key)
+	case !written && !ok:
+		rs.putLocked(k, rs.receiptOf(e))
+	case !written || !ok:
+	case e == nil:
+		rs.noteNoCopyLocked(w.key)
+	default:
+		own := rs.receiptOf(e)
+		same := r.digest == own.digest && r.ttl == own.ttl && (r.ttl == 0 || r.confirmed == own.confirmed)
+		if r.written = true; same && rs.needlessLocked(k, e) {
+			rs.deleteLocked(k)
+		} else if same {
+			rs.byKey[k] = r
+		}
+	}
+}
+
+func (rs *receipts) putLocked(k receiptKey, r receipt) {
 	before := len(rs.byKey)
-	rs.byKey[maphash.Comparable(rs.seed, e.key)] = r
-	if uint64(len(rs.byKey)) > m.limit.Load()/receiptsPart/receiptBytes {
-		for arbitrary := range rs.byKey {
-			delete(rs.byKey, arbitrary)
+	rs.byKey[k] = r
+	if len(rs.byKey) > rs.most() {
+		rs.evictLocked()
+	}
+	rs.chargeLocked(before)
+}
+
+func (rs *receipts) most() int { return int(rs.disk.mem.limit.Load() / receiptsPart / receiptBytes) }
+
+// evictLocked drops a receipt, and raises a floor above all copies that it may have spoken against.
+func (rs *receipts) evictLocked() {
+	var victim receiptKey
+	now, oldest, sampled := rs.disk.now(), time.Duration(math.MaxInt64), 0
+	for k, r := range rs.byKey {
+		made := now
+		if r.ttl == 0 || r.written {
+			made = r.confirmed
+		}
+		if made < oldest {
+			victim, oldest = k, made
+		}
+		if sampled++; sampled == receiptsSampled {
 			break
 		}
 	}
-	m.chargeReceiptsLocked(before)
+	delete(rs.byKey, victim)
+	rs.floors[victim.floor()] = max(rs.floors[victim.floor()], oldest)
 }
 
-func (m *memory) dropReceiptLocked(k registry.Key) {
-	rs := &m.receipts
-	if before := len(rs.byKey); before > 0 {
-		delete(rs.byKey, maphash.Comparable(rs.seed, k))
-		m.chargeReceiptsLocked(before)
+func (rs *receipts) deleteLocked(k receiptKey) {
+	before := len(rs.byKey)
+	delete(rs.byKey, k)
+	rs.chargeLocked(before)
+}
+
+// fitLocked drops all receipts if they are too many for a smaller memory. rs may be nil.
+func (rs *receipts) fitLocked() {
+	if rs == nil || len(rs.byKey) <= rs.most() {
+		return
 	}
+	before := len(rs.byKey)
+	rs.byKey = map[receiptKey]receipt{}
+	rs.raiseFloorsLocked(rs.disk.now())
+	rs.chargeLocked(before)
+	rs.disk.mem.balance()
 }
 
-// resetReceiptsLocked drops all receipts, and gives their memory back.
-func (m *memory) resetReceiptsLocked() {
-	before := len(m.receipts.byKey)
-	m.receipts = receipts{maphash.MakeSeed(), map[uint64]receipt{}}
-	m.chargeReceiptsLocked(before)
+// chargeLocked counts the receipts, of which there were so many before.
+func (rs *receipts) chargeLocked(before int) {
+	rs.disk.mem.extras.charged.Add(int64(len(rs.byKey)-before) * receiptBytes)
 }
 
-// chargeReceiptsLocked counts the receipts, of which there were so many before.
-func (m *memory) chargeReceiptsLocked(before int) {
-	m.extras.charged.Add(int64(len(m.receipts.byKey)-before) * receiptBytes)
+// ofCopyLocked returns the receipt that holds for n, which was made of s. newest reports that
+// n is the last entry that memory held of its key. Otherwise the receipt is zero.
+func (rs *receipts) ofCopyLocked(u *upstream, n *entry, s *registry.Stored) (r receipt, newest bool) {
+	confirmed := time.Duration(s.Verified)*time.Millisecond - rs.origin
+	return rs.findLocked(u, n, confirmed, confirmed <= rs.disk.now() && rs.disk.findLocked(n.key) == nil)
 }
 
-// receiptLocked returns the receipt of a key, if that is about this record and
-// this position.
-func (m *memory) receiptLocked(k registry.Key, rec *registry.Record, asOf registry.Position) (r receipt, ok bool) {
-	rs := &m.receipts
-	if r, ok = rs.byKey[maphash.Comparable(rs.seed, k)]; !ok || r.digest != rs.digest(rec, asOf) {
+// findLocked is ofCopyLocked for an entry that was confirmed at a cache time. Unless believed is
+// set, only a receipt counts.
+func (rs *receipts) findLocked(u *upstream, n *entry, confirmed time.Duration, believed bool) (r receipt, newest bool) {
+	k := rs.keyOf(n.key)
+	switch r, ok := rs.byKey[k]; {
+	case ok && r.digest == rs.digest(n.rec, n.asOf):
+		return r, true
+	case ok || !believed || u.heir != nil || !rs.believesLocked(k, n.asOf, confirmed):
 		return receipt{}, false
 	}
-	return r, true
+	return receipt{confirmed: confirmed, ttl: n.windows.Fresh}, true
+}
+
+// overtakenLocked reports whether memory is known to have held a later entry than s.
+func (rs *receipts) overtakenLocked(s *registry.Stored) bool {
+	r := rs.byKey[rs.keyOf(s.Key)]
+	return r.digest != entryDigest{} && r.digest != rs.digest(s.Record, s.AsOf())
 }
 
 // voidReceiptsLocked sees to it that nothing which was fetched from a registry so
@@ -116,7 +308,7 @@ func (c *core) voidReceiptsLocked(u *upstream) { u.receiptsFrom = c.gens.Next() 
 // redeemLocked makes n, which comes from disk and is unpublished, as fresh as its
 // receipt says. It reports whether n is fresh then.
 func (c *core) redeemLocked(u *upstream, n *entry, r receipt) bool {
-	mayMissNews := u.watched() || u.can.FoldCase || n.asOf < u.receiptsFrom
+	mayMissNews := u.missesNews() || n.asOf < u.receiptsFrom
 	invalidated := max(n.mode(), c.gens.WorstModeSince(n.key, n.rec.Tags, n.asOf)) > registry.ModeNone
 	if mayMissNews || invalidated || n.staleReasons != &fromDisk {
 		return false

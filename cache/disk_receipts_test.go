@@ -30,7 +30,7 @@ func newCrowded(t *testing.T, can registry.Capabilities) *crowded {
 	c.Cache = openOver(t, c.store, func(o *cache.Options) { o.TTL, o.Jitter = time.Hour, 0.5 }, c.list...)
 	t.Cleanup(func() { closeCache(t, c.Cache) })
 	c.fake.Put("first", instance("a"))
-	synctest.Wait()
+	time.Sleep(time.Second) // the first entries of a process need receipts
 	c.fetch("first")
 	c.evict()
 	return c
@@ -54,9 +54,6 @@ func TestEvictedEntryComesBackAsItWouldBeInMemory(t *testing.T) {
 			want := c.fetch("web")
 			for range 3 {
 				c.evict()
-				c.store.mu.Lock()
-				c.store.skew += time.Hour
-				c.store.mu.Unlock()
 				time.Sleep(time.Minute + time.Microsecond)
 				want.Age, want.TTL = want.Age+time.Minute+time.Microsecond, want.TTL-time.Minute-time.Microsecond
 				a, err := c.Lookup(t.Context(), query("web"))
@@ -150,26 +147,122 @@ func TestEvictedEntryIsNotFreshIfAnythingSpeaksAgainstIt(t *testing.T) {
 	}
 }
 
-func TestReceiptsTakeAtMostAnEighthOfTheMemory(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		const memory = 1 << 20
-		c := openOver(t, newMapStore(), func(o *cache.Options) { o.Memory = memory }, unwatched("r", registrytest.NewFake("r")))
-		defer closeCache(t, c)
-		for i := range 5000 {
-			rec := &registry.Record{Key: registry.Key{Registry: "r", Name: fmt.Sprint("n", i)}, Instances: []registry.Instance{instance("a")}}
-			if err := c.Upsert(t.Context(), rec); err != nil {
-				t.Fatal(err)
-			}
-			if i == 0 {
-				cache.Squeeze(c)
-			}
+// upsertMany stores the names from n0 on, each with one instance, and waits for the writer.
+func upsertMany(t *testing.T, c *cache.Cache, registryName string, names int, id string) {
+	t.Helper()
+	for i := range names {
+		rec := &registry.Record{Key: registry.Key{Registry: registryName, Name: fmt.Sprint("n", i)}, Instances: []registry.Instance{instance(id)}, Wishes: registry.NoWishes}
+		if err := c.Upsert(t.Context(), rec); err != nil {
+			t.Fatal(err)
 		}
-		synctest.Wait()
-		cache.Squeeze(c)
-		if left := c.Memory().Bytes; left > memory/8 || left < memory/9 {
-			t.Errorf("%d bytes are in use without entries, want about %d", left, memory/8)
+	}
+	time.Sleep(5 * time.Second)
+}
+
+// freshOf counts the fresh answers for those names by their instance.
+func freshOf(c *cache.Cache, names int) map[string]int {
+	fresh := map[string]int{}
+	for i := range names {
+		if a, err := cached(c, fmt.Sprint("n", i)); err == nil && !a.Stale {
+			fresh[ids(a)]++
+		}
+	}
+	return fresh
+}
+
+const tightMemory, tightNames = 1 << 20, 5000 // twice as many names as receipts fit
+
+func openSmall(t *testing.T, store *mapStore) *cache.Cache {
+	c := openOver(t, store, func(o *cache.Options) { o.Memory, o.TTL = tightMemory, time.Hour }, unwatched("r", registrytest.NewFake("r")))
+	time.Sleep(time.Second)
+	return c
+}
+
+func TestAnyNumberOfEvictedEntriesComesBackFresh(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := openSmall(t, newMapStore())
+		defer closeCache(t, c)
+		upsertMany(t, c, "r", tightNames, "a")
+		for i := range tightNames {
+			_, _ = c.Lookup(t.Context(), query(fmt.Sprint("invented", i)))
+		}
+		if fresh, receipts := freshOf(c, tightNames), cache.Receipts(c); fresh["a"] != tightNames || receipts != 0 {
+			t.Errorf("fresh: %v, with %d receipts; want %d with none", fresh, receipts, tightNames)
 		}
 	})
+}
+
+func TestOlderCopyIsNotFreshOnceItsReceiptHasFoundNoRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := newMapStore()
+		c := openSmall(t, store)
+		defer closeCache(t, c)
+		upsertMany(t, c, "r", tightNames, "old")
+		store.breakDown("write", errors.New("input/output error"))
+		upsertMany(t, c, "r", tightNames, "new")
+		time.Sleep(time.Minute) // each batch fails
+		cache.Squeeze(c)
+		if left := c.Memory().Bytes; left > tightMemory/8 || left < tightMemory/9 {
+			t.Errorf("%d bytes are in use without entries, want about %d", left, tightMemory/8)
+		}
+		if fresh := freshOf(c, tightNames); fresh["old"] > 0 {
+			t.Errorf("fresh: %v, want none of the old ones", fresh)
+		}
+		store.breakDown("write", nil)
+		time.Sleep(time.Minute)
+		upsertMany(t, c, "r", tightNames, "newest")
+		if fresh, receipts := freshOf(c, tightNames), cache.Receipts(c); fresh["newest"] != tightNames || receipts != 0 {
+			t.Errorf("after the repair: %v, with %d receipts; want %d with none", fresh, receipts, tightNames)
+		}
+	})
+}
+
+func TestCopyFromBeforeARestartIsNotFresh(t *testing.T) {
+	for _, step := range []time.Duration{-time.Hour, 0, time.Minute} {
+		synctest.Test(t, func(t *testing.T) {
+			store := newMapStore()
+			c := openSmall(t, store)
+			upsertMany(t, c, "r", 10, "a")
+			closeCache(t, c)
+			store.skew = step
+			c = openSmall(t, store)
+			defer closeCache(t, c)
+			for range 3 {
+				if fresh := freshOf(c, 10); len(fresh) > 0 {
+					t.Errorf("with a clock that is off by %s: %v are fresh", step, fresh)
+				}
+				time.Sleep(40 * time.Minute)
+				cache.Squeeze(c)
+			}
+		})
+	}
+}
+
+// The store's clock stands still while the machine sleeps.
+func TestEvictedEntryIsNeverYoungerThanItWouldBeInMemory(t *testing.T) {
+	for _, step := range []time.Duration{-time.Minute, -50 * time.Millisecond, time.Minute} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCrowded(t, registry.Capabilities{})
+			c.fetch("web")
+			c.store.mu.Lock()
+			c.store.skew += step
+			c.store.mu.Unlock()
+			time.Sleep(time.Minute)
+			for _, later := range []string{"db", "queue"} {
+				c.evict()
+				if a, err := cached(c.Cache, "web"); err != nil || !a.Stale && a.Age < time.Minute {
+					t.Errorf("after a step of %s: %s, want it a minute old", step, describe(a, err))
+				}
+				c.fake.Put(later, instance("a"))
+				c.fetch(later)
+				time.Sleep(time.Second)
+			}
+			c.evict()
+			if a, err := cached(c.Cache, "queue"); err != nil || a.Stale || a.Age < time.Second || a.Age > 2*time.Second {
+				t.Errorf("written after a step of %s: %s, want it fresh and a second old", step, describe(a, err))
+			}
+		})
+	}
 }
 
 // Whatever becomes of writes and of entries in memory, a fresh answer is the last
@@ -212,6 +305,29 @@ func TestFreshAnswerIsTheLastThatTheRegistryGave(t *testing.T) {
 		}
 		if cameBack == 0 {
 			t.Error("no entry came back fresh: the steps test nothing")
+		}
+	})
+}
+
+func TestResponseIsNotFreshIfANewerOneWasNotWritten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o, store := newOrigin(time.Hour), newMapStore()
+		c := openOver(t, store, nil, mirrorOf(o))
+		defer closeCache(t, c)
+		o.has("old")
+		response(t.Context(), c, request(page))
+		time.Sleep(time.Second)
+		store.breakDown("write", errors.New("input/output error"))
+		o.has("new")
+		q := request(page)
+		q.MaxAge = 0
+		response(t.Context(), c, q)
+		synctest.Wait()
+		cache.Squeeze(c)
+		q = request(page)
+		q.OnlyCached = true
+		if a, err := c.Lookup(t.Context(), q); err != nil || !a.Stale {
+			t.Errorf("stale: %t, %v; want the old response, as stale", a.Stale, err)
 		}
 	})
 }

@@ -26,6 +26,9 @@ func (d *disk) moment() (m moment) {
 	return m
 }
 
+// origin returns the wall clock's time at cache time 0.
+func (m moment) origin() time.Duration { return time.Duration(m.wall)*time.Millisecond - m.cache }
+
 // ms returns the wall clock's time at a cache time. It rounds down, so that no
 // age shrinks.
 func (m moment) ms(at time.Duration) int64 {

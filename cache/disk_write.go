@@ -149,6 +149,7 @@ func (d *disk) takeBatch(directory uint32) (b *batch, more bool) {
 		d.writeOver, d.writeBegan = make(chan struct{}), d.now()
 	}
 	at := d.moment()
+	d.receipts.noteMomentLocked(at)
 	n, size, most := 0, uint64(0), d.batchLimit()
 	for n < len(d.queue) && n < batchKeys {
 		if n > 0 && size+d.queue[n].bytes > most {
@@ -216,6 +217,9 @@ func (d *disk) finishBatch(b *batch, err error) {
 			d.superseded[w.key] = struct{}{}
 		}
 		next := d.pending[w.key]
+		if next == nil {
+			d.receipts.settleLocked(w, err == nil)
+		}
 		switch {
 		case err != nil && w.entry == nil && next == nil:
 			d.enqueueLocked(w.key, nil, 0) // backfill queues entries again, but not deletions

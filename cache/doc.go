@@ -198,8 +198,8 @@
 // state, and then backs off.
 //
 // An entry from the disk is not fresh until a fetch or a watch confirms it, unless it is a
-// mirror's response or matches its receipt. A receipt stays in memory when an entry is
-// evicted. Code that changes entries in memory must reach the receipts too: see
+// mirror's response or was only evicted. Receipts in memory tell which copies on disk are
+// doubtful. Code that changes entries in memory must reach the receipts too: see
 // disk_receipts.go.
 //
 // # Locks

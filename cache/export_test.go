@@ -19,6 +19,22 @@ func squeeze(tier *otter.Cache[registry.Key, *entry]) {
 	tier.SetMaximum(limit)
 }
 
+// VoidReceipts keeps all entries so far from coming back fresh.
+func VoidReceipts(c *Cache) {
+	c.order.Lock()
+	defer c.order.Unlock()
+	for _, u := range c.ups.Load().all {
+		c.voidReceiptsLocked(u)
+	}
+}
+
+// Receipts returns how many receipts there are.
+func Receipts(c *Cache) int {
+	c.order.Lock()
+	defer c.order.Unlock()
+	return len(c.receipts.byKey)
+}
+
 // Unfinished returns how many changes have yet to be written to disk.
 func Unfinished(c *Cache) int {
 	c.order.Lock()

@@ -73,7 +73,7 @@ func (c *Cache) Heard(n ask.News) {
 // doubtName makes what is held of a key stale, because the parent has seen a change.
 func (l *leaf) doubtName(u *upstream, key registry.Key) {
 	l.order.Lock()
-	l.mem.dropReceiptLocked(key)
+	l.receipts.doubtLocked(key)
 	if l.flights[key] != nil { // it may have got its answer already
 		l.noteChangeLocked(key, registry.Revision{})
 	}

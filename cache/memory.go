@@ -22,8 +22,6 @@ type memory struct {
 	extras    extras                                  // what is kept with and beside the records
 	counts    sync.Map                                // from the name of a registry to an *atomic.Int64: how many records there are
 
-	receipts receipts
-
 	// changes rises after each event that may change an answer, and before any client
 	// hears of it, see Cache.Edition.
 	changes atomic.Uint64
@@ -147,7 +145,6 @@ func (m *memory) putLocked(held, e *entry) {
 	if negative {
 		tier, other = other, tier
 	}
-	m.noteReceiptLocked(e)
 	m.extras.hold(m.extras.tierOf(e), e.rec, e.size)
 	if _, added := tier.Set(e.key, e); added && !negative {
 		m.count(e.key.Registry).Add(1)

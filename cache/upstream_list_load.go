@@ -209,7 +209,7 @@ func (ls *lists) recheckName(u *upstream, name string, gone bool) {
 	ls.order.Lock()
 	held := ls.mem.peek(key)
 	if held == nil {
-		ls.mem.dropReceiptLocked(key)
+		ls.receipts.doubtLocked(key)
 	}
 	contradicted := held != nil && (held.rec != nil) == gone
 	if contradicted || ls.flights[key] != nil {

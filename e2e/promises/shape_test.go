@@ -50,7 +50,7 @@ var shapes = []*shape{
 }
 
 // small is one node whose memory holds about half of the names. So it reads them from
-// disk all the time, and only their receipts keep them fresh.
+// disk all the time, and must come back fresh.
 var small = &shape{name: "small", nodes: 1, unpaired: true, fits: func(d *driver) bool { return d.padded }}
 
 const (
