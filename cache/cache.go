@@ -115,7 +115,7 @@ func (c *Cache) makeParts() {
 // entries and derived answers. Once the cache is in use, it needs the order lock.
 func (c *Cache) setRegistries(us *upstreams, o *Options) {
 	derives := len(us.order) > 1 || len(us.order) != len(us.all)
-	c.mem.packed.InvalidateAll() // the entries of a removed registry leave the disk without being queued
+	c.disk.dropAllKeptLocked() // the entries of a removed registry leave the disk without being queued
 	c.mem.resize(o.Memory, o.NegativeShare, c.derived.enable(derives, o.Memory))
 	c.receipts.fitLocked()
 	us.inherited = c.IsLeaf()

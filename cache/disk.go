@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/cache/internal/scratch"
 	"github.com/edgecache/edgecache/internal/base/workers"
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
 	"github.com/edgecache/edgecache/registry"
@@ -63,6 +64,8 @@ type disk struct {
 	known      []string                   // names of the registries of which the disk may have entries
 	marks      unmarked
 	lacking    lacking
+	kept       *scratch.Ring // see disk_kept.go; nil: no read is kept
+	doorkeeper doorkeeper
 }
 
 // A write is the newest change of a key that is not on disk yet.
@@ -143,7 +146,7 @@ func (d *disk) supersedeLocked(k registry.Key) {
 func (d *disk) enqueueLocked(k registry.Key, e *entry, confirmedAt time.Duration) bool {
 	d.mem.dropHeadLocked(k)
 	d.lacking.removeLocked(k)
-	d.mem.dropPackedLocked(k)
+	d.dropKeptLocked(k)
 	if e != nil && e.disk {
 		d.receipts.noteRewriteLocked(e)
 	}

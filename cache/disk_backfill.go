@@ -84,7 +84,7 @@ func (d *disk) regained() <-chan struct{} {
 // way would note entries as saved that it has only confirmed.
 func (d *disk) forgetSaved() {
 	d.order.Lock()
-	d.mem.packed.InvalidateAll() // their entries would count as saved
+	d.dropAllKeptLocked() // their entries would count as saved
 	d.order.Unlock()
 	for k := range d.mem.records.Keys() {
 		d.order.Lock() // an entry that replaces another one takes over its note

@@ -3,6 +3,8 @@ package cache
 import (
 	"context"
 	"time"
+
+	"github.com/edgecache/edgecache/registry"
 )
 
 // A response costs the origin a download, so its lookup waits longer for the disk than that of a record.
@@ -16,13 +18,13 @@ const (
 
 // lookupResponse is lookup for a response that the origin can give too. If detour is set, the
 // caller must call endDetour once the origin has answered.
-func (d *disk) lookupResponse(ctx context.Context, u *upstream, name string, until time.Duration) (e *entry, answer diskAnswer, detour bool) {
+func (d *disk) lookupResponse(ctx context.Context, u *upstream, q *registry.Query, until time.Duration) (e *entry, answer diskAnswer, detour bool) {
 	if d == nil {
 		return nil, diskUnasked, false
 	}
 	began := d.now()
 	until = min(until, began+max(diskPatience, min(busyTimeout, u.Timeout/4)))
-	r, e, answer := d.startLookup(u, name, until)
+	r, e, answer := d.startLookup(u, q.Name, until, takesAnyFresh(q))
 	if r == nil {
 		return e, answer, false
 	}

@@ -40,13 +40,14 @@ type heads struct {
 
 func (h *head) size() int64 { return int64(charge(h.stored.Key, h.rec)) }
 
-// keepHeadLocked keeps what a read has brought, after its entry e has gone into memory. filed may be nil.
+// keepHeadLocked keeps what a read has brought, whether or not its entry e has gone into memory. filed may be nil.
 func (d *disk) keepHeadLocked(r *diskRead, directory uint32, filed *registry.Stored, e *entry) {
 	m, hs := d.mem, &d.mem.heads
 	unchanged := e != nil && e.mode() == registry.ModeNone && d.findLocked(r.key) == nil
 	if filed == nil || !unchanged || m.forgotten.Load() == 0 {
 		return
 	}
+	m.dropHeadLocked(e.key)
 	body := filedBody(filed)
 	filed.Key, filed.Record.Key = e.key, e.key
 	hs.served += uint64(body.Length)

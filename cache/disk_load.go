@@ -165,7 +165,8 @@ func (l *diskLoad) addOneLocked(s *registry.Stored) *entry {
 	if l.full || staysOnDisk {
 		return nil
 	}
-	e := d.putInMemoryLocked(l.u, held, s, mode, l.directory)
+	e := d.restoreLocked(l.u, held, s, mode, l.directory)
+	d.admitLocked(l.u, held, e)
 	if inUse {
 		d.inUse = append(d.inUse, e.key)
 	}

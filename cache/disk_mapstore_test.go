@@ -34,6 +34,7 @@ type mapStore struct {
 	deletes    map[registry.Key]int
 	calls      map[string]int
 	scanned    int
+	scratch    []byte
 }
 
 // kept is a stored entry, with its binary form.
@@ -279,4 +280,19 @@ func (s *mapStore) Position() registry.Position {
 	}
 	s.position += 1 << 20
 	return s.position
+}
+
+func (*mapStore) ScratchBytes() int64 { return 4 << 20 }
+
+func (s *mapStore) WriteScratch(b []byte, at int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.scratch = append(s.scratch, make([]byte, max(int(at)+len(b)-len(s.scratch), 0))...)
+	copy(s.scratch[at:], b)
+}
+
+func (s *mapStore) ReadScratch(b []byte, at int64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return copy(b, s.scratch[min(int(at), len(s.scratch)):]) == len(b)
 }

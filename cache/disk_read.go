@@ -30,14 +30,16 @@ type diskRead struct {
 	key     registry.Key
 	asOf    registry.Position // up to here, the disk had the marks of all single keys when the read began
 	started time.Duration     // cache time
-	done    chan struct{}     // closed after the entry was stored in memory; nil if packed is set
+	done    chan struct{}     // closed after the entry was stored in memory; nil while kept stands in
 
-	packed    *packedRead // takes the place of the disk; nil: nothing does
-	unpacking sync.Once   // the first caller does that itself, since it cannot hang
+	kept      keptRead  // takes the place of the store, if the file still has it
+	recalling sync.Once // the first caller reads that itself, since it cannot hang
+	keep      keptRead  // where the result of a read of the store goes
 
 	filed *registry.Stored // see disk.getWhole
 
-	// The order lock protects these three.
+	// The order lock protects these four.
+	once       bool          // the entry is only wanted for one answer, so it need not come into memory
 	until      time.Duration // the cache time until which a caller may wait
 	superseded bool          // a newer answer came before the read ended
 	withdrawn  *withdrawal   // that answer has no record to take the place of the stored one; nil: there was no such answer
@@ -61,7 +63,16 @@ const (
 // memory meanwhile. It waits until the given cache time. If patient is not set,
 // it also gives up once the read has taken diskPatience.
 func (d *disk) lookup(ctx context.Context, u *upstream, name string, patient bool, until time.Duration) (*entry, diskAnswer) {
-	r, e, answer := d.startLookup(u, name, until)
+	return d.await(ctx, u, name, patient, until, false)
+}
+
+// lookupFor is lookup for the answer to a query. A fresh entry may stay out of memory.
+func (d *disk) lookupFor(ctx context.Context, u *upstream, q *registry.Query, patient bool, until time.Duration) (*entry, diskAnswer) {
+	return d.await(ctx, u, q.Name, patient, until, takesAnyFresh(q))
+}
+
+func (d *disk) await(ctx context.Context, u *upstream, name string, patient bool, until time.Duration, once bool) (*entry, diskAnswer) {
+	r, e, answer := d.startLookup(u, name, until, once)
 	if r == nil {
 		return e, answer
 	}
@@ -73,15 +84,17 @@ func (d *disk) lookup(ctx context.Context, u *upstream, name string, patient boo
 }
 
 // startLookup returns the read to wait for, or else the result of the lookup. d may be nil.
-func (d *disk) startLookup(u *upstream, name string, until time.Duration) (*diskRead, *entry, diskAnswer) {
+func (d *disk) startLookup(u *upstream, name string, until time.Duration, once bool) (*diskRead, *entry, diskAnswer) {
 	if d == nil {
 		return nil, nil, diskUnasked
 	}
-	r, e, answer := d.joinRead(registry.Key{Registry: u.Name, Name: name}, until)
-	if r == nil || r.packed == nil {
+	r, e, answer := d.joinRead(registry.Key{Registry: u.Name, Name: name}, until, once)
+	if r == nil || r.kept.place == 0 {
 		return r, e, answer
 	}
-	r.unpacking.Do(func() { d.unpack(r) })
+	if r.recalling.Do(func() { d.recall(r) }); r.done != nil {
+		return r, nil, diskUnasked
+	}
 	return nil, r.entry, r.answer
 }
 
@@ -100,7 +113,7 @@ func (d *disk) resultOf(r *diskRead) (*entry, diskAnswer) {
 // possible, it returns a nil diskRead. Then it returns the entry that is
 // already known, or the reason why there is none. An entry that waits to be
 // written goes back into memory.
-func (d *disk) joinRead(key registry.Key, until time.Duration) (*diskRead, *entry, diskAnswer) {
+func (d *disk) joinRead(key registry.Key, until time.Duration, once bool) (*diskRead, *entry, diskAnswer) {
 	d.order.Lock()
 	defer d.order.Unlock()
 	if held := d.mem.peek(key); held != nil && (held.known() || held.searched) {
@@ -110,7 +123,7 @@ func (d *disk) joinRead(key registry.Key, until time.Duration) (*diskRead, *entr
 		return nil, held, diskUnasked
 	}
 	if r := d.readsByKey[key]; r != nil {
-		r.until = max(r.until, until)
+		r.until, r.once = max(r.until, until), false
 		return r, nil, diskUnasked
 	}
 	if f := d.flights[key]; f != nil && f.disk == diskNothing {
@@ -123,22 +136,23 @@ func (d *disk) joinRead(key registry.Key, until time.Duration) (*diskRead, *entr
 		return nil, nil, diskNothing
 	}
 	key.Name = strings.Clone(key.Name)
-	if p := d.packedLocked(key); p != nil {
-		r := &diskRead{key: key, asOf: p.asOf, packed: p}
+	r := &diskRead{key: key, kept: d.keptLocked(key), until: until, once: once}
+	if r.kept.place != 0 {
 		d.readsByKey[key] = r
-		return r, nil, diskUnasked
+	} else if !d.beginReadLocked(r) {
+		return nil, nil, r.answer
 	}
-	r, answer := d.beginReadLocked(key, until)
-	return r, nil, answer
+	return r, nil, diskUnasked
 }
 
-// beginReadLocked starts the read of a key, or returns why it cannot.
-func (d *disk) beginReadLocked(key registry.Key, until time.Duration) (*diskRead, diskAnswer) {
+// beginReadLocked has the store read for r. If it cannot, the answer of r says why.
+func (d *disk) beginReadLocked(r *diskRead) bool {
 	if !d.open || d.store.Directory() == 0 {
-		return nil, diskUnasked
+		return false
 	}
-	r := &diskRead{key: key, asOf: d.marks.knownUpToLocked(d.gens.Position()), started: d.now(), until: until, done: make(chan struct{})}
-	hangs := r.started-d.lastRead >= readHangs && !d.isMirror(key.Registry) // a busy node needs that long for a body
+	r.asOf, r.started = d.marks.knownUpToLocked(d.gens.Position()), d.now()
+	r.done, r.keep.ring = make(chan struct{}), d.ringLocked()
+	hangs := r.started-d.lastRead >= readHangs && !d.isMirror(r.key.Registry) // a busy node needs that long for a body
 	switch {
 	case d.reads < maxReads:
 		if d.reads++; d.reads == 1 {
@@ -149,16 +163,19 @@ func (d *disk) beginReadLocked(key registry.Key, until time.Duration) (*diskRead
 		d.waiting = append(d.waiting, r)
 	default:
 		d.stats.skipped.Add(1)
-		return nil, diskLate
+		r.done, r.answer = nil, diskLate
+		return false
 	}
-	d.readsByKey[key] = r
-	return r, diskUnasked
+	d.readsByKey[r.key] = r
+	return true
 }
 
 // readAll does one read, and then those that wait, until there are none left.
 func (d *disk) readAll(r *diskRead) {
 	for r != nil {
-		d.read(r)
+		if keep := d.read(r); keep != nil {
+			keep()
+		}
 		d.order.Lock()
 		d.lastRead = d.now()
 		if d.lastRead-r.started <= busyTimeout {
@@ -174,13 +191,14 @@ func (d *disk) readAll(r *diskRead) {
 	}
 }
 
-// read reads a key from disk, stores the result, and ends the diskRead.
-func (d *disk) read(r *diskRead) {
+// read reads a key from disk, stores the result, and ends the diskRead. It returns what
+// diskRead.reserve does.
+func (d *disk) read(r *diskRead) (keep func()) {
 	if u := d.ups.Load().byName[r.key.Registry]; u != nil && u.Kind == registry.KindResponse {
 		d.responseReads <- struct{}{}
 		defer func() { <-d.responseReads }()
 		if d.dropAbandoned(r) {
-			return
+			return nil
 		}
 	}
 	directory := d.store.Directory()
@@ -191,13 +209,14 @@ func (d *disk) read(r *diskRead) {
 	if s != nil && s.Record == nil {
 		s = nil // the lookup needs the registry to prove an absence
 	}
-	var keep *packedRead
-	if s != nil {
-		keep = d.pack(r, directory, s)
-	}
 	r.filed = filed
-	d.finishRead(r, directory, s, keep, err)
+	keep = r.reserve(directory, s)
+	d.order.Lock()
+	brought := d.finishReadLocked(r, directory, s, err)
+	d.order.Unlock()
+	d.announce(brought, r.key)
 	close(r.done)
+	return keep
 }
 
 // dropAbandoned ends a read whose callers have left while it waited for its turn, and reports whether
@@ -214,30 +233,37 @@ func (d *disk) dropAbandoned(r *diskRead) bool {
 	return true
 }
 
-// unpack is read for what an earlier read has brought.
-func (d *disk) unpack(r *diskRead) {
-	s, err := r.packed.unpack()
-	d.finishRead(r, r.packed.directory, s, nil, err)
+// recall is read for what an earlier read has brought. If that is lost or outdated, the store is read.
+func (d *disk) recall(r *diskRead) {
+	var earlier earlierRead
+	var brought *upstream
+	found := r.kept.recall(r.key, &earlier)
+	d.order.Lock()
+	if found && r.kept.ring == d.kept && d.standsInLocked(&earlier) {
+		r.asOf = earlier.asOf
+		brought = d.finishReadLocked(r, earlier.directory, &earlier.Stored, nil)
+	} else if d.dropKeptLocked(r.key); !d.beginReadLocked(r) {
+		delete(d.readsByKey, r.key)
+	}
+	d.order.Unlock()
+	d.announce(brought, r.key)
 }
 
-// finishRead stores the result of a read. keep is its packed form, or nil.
-func (d *disk) finishRead(r *diskRead, directory uint32, s *registry.Stored, keep *packedRead, err error) {
-	d.order.Lock()
-	delete(d.readsByKey, r.key)
-	u, brought := d.finishReadLocked(r, directory, s, keep, err)
-	d.order.Unlock()
-	if brought {
-		d.subs.Notify(r.key)
-		if !u.can.List {
-			d.noteNamesChanged(u)
-		}
+// announce tells that memory has a key of u again. Without u, it does nothing.
+func (d *disk) announce(u *upstream, key registry.Key) {
+	if u == nil {
+		return
+	}
+	d.subs.Notify(key)
+	if !u.can.List {
+		d.noteNamesChanged(u)
 	}
 }
 
 // finishReadLocked decides what the stored entry s, or the error err, means for
-// the key, and sets the result of r. brought reports whether it put s into
-// memory.
-func (d *disk) finishReadLocked(r *diskRead, directory uint32, s *registry.Stored, keep *packedRead, err error) (u *upstream, brought bool) {
+// the key, and sets the result of r. It returns the registry if it put s into memory.
+func (d *disk) finishReadLocked(r *diskRead, directory uint32, s *registry.Stored, err error) (brought *upstream) {
+	delete(d.readsByKey, r.key)
 	held := d.mem.peek(r.key)
 	known := held.known()
 	hadAbsence := (known || r.superseded) && held.record() == nil
@@ -250,14 +276,14 @@ func (d *disk) finishReadLocked(r *diskRead, directory uint32, s *registry.Store
 	switch {
 	case known:
 		r.entry = held
-		return nil, false
+		return nil
 	case r.superseded, err != nil:
 		r.answer = diskLate
 		if w := d.findLocked(r.key); w != nil {
 			r.entry, r.answer = d.putBackLocked(w), diskNothing
 		}
 		d.stats.skipped.Add(1)
-		return nil, false
+		return nil
 	}
 	r.answer = diskNothing
 	if s == nil {
@@ -265,11 +291,12 @@ func (d *disk) finishReadLocked(r *diskRead, directory uint32, s *registry.Store
 		d.lacking.addLocked(r.key)
 		d.receipts.noteNoCopyLocked(r.key)
 		d.noteSearchedLocked(held)
-		return nil, false
+		return nil
 	}
-	if u = d.ups.Load().byName[r.key.Registry]; !u.mayHold(r.key.Name) { // a reload may have come during the read
+	u := d.ups.Load().byName[r.key.Registry]
+	if !u.mayHold(r.key.Name) { // a reload may have come during the read
 		d.stats.refused.Add(1)
-		return nil, false
+		return nil
 	}
 	mode, useless := d.judgeStoredLocked(u, s, r.asOf)
 	if useless {
@@ -278,20 +305,25 @@ func (d *disk) finishReadLocked(r *diskRead, directory uint32, s *registry.Store
 	}
 	if mode == registry.ModeHard {
 		d.stats.refused.Add(1)
-		return nil, false
+		return nil
 	}
-	if r.packed != nil {
+	if r.done == nil {
 		d.stats.unpacked.Add(1)
 	} else {
 		d.stats.found.Add(1)
 	}
-	d.mem.keepPackedLocked(r.key, keep) // before the next line, which may queue a change
-	r.entry = d.putInMemoryLocked(u, held, s, mode, directory)
-	if u.can.Exact && r.packed == nil {
+	d.keepLocked(r) // before the next line, which may queue a change
+	r.entry = d.restoreLocked(u, held, s, mode, directory)
+	if u.can.Exact && r.done != nil {
 		d.saveUseLocked(r.entry, s)
-		d.keepHeadLocked(r, directory, r.filed, r.entry)
+		defer d.keepHeadLocked(r, directory, r.filed, r.entry) // admission would drop it
 	}
-	return u, true
+	if r.once && held == nil && d.staysOnDiskLocked(u, r.entry) {
+		d.mem.noteForgotten(r.entry.index)
+		return nil
+	}
+	d.admitLocked(u, held, r.entry)
+	return u
 }
 
 // noteSearchedLocked notes, in the entry of a failure, that the disk has
@@ -321,10 +353,10 @@ func (d *disk) judgeStoredLocked(u *upstream, s *registry.Stored, asOf registry.
 	return max(m, d.gens.ForgottenModeSince(asOf), d.gens.UnmarkedModeSince(s.AsOf())), false
 }
 
-// putInMemoryLocked puts an entry from disk into memory. If memory holds a
+// restoreLocked makes the entry that memory would have of s. If memory holds a
 // failure of the key, the new entry carries that too. The receipts decide
 // whether it is fresh before a fetch or a watch confirms it.
-func (d *disk) putInMemoryLocked(u *upstream, held *entry, s *registry.Stored, m registry.Mode, directory uint32) *entry {
+func (d *disk) restoreLocked(u *upstream, held *entry, s *registry.Stored, m registry.Mode, directory uint32) *entry {
 	n := d.entryOfStored(u, s, m)
 	if n.rec != s.Record { // it has other wishes now
 		directory = 0
@@ -345,7 +377,8 @@ func (d *disk) putInMemoryLocked(u *upstream, held *entry, s *registry.Stored, m
 		d.receipts.noteLocked(held, n)
 	}
 	n.noteSaved(directory, n.confirmed)
-	d.admitLocked(u, held, n, receipt)
+	n.takeFailure(held)
+	d.redeemLocked(u, n, receipt)
 	if directory == 0 || storedFlags(n) != s.Flags {
 		d.enqueueLocked(n.key, n, n.confirmed)
 	}
@@ -384,12 +417,10 @@ func (u *upstream) restoreWindows(n *entry) {
 }
 
 // admitLocked puts n, which comes from the disk or its queue, in the place of held.
-func (d *disk) admitLocked(u *upstream, held, n *entry, r receipt) {
-	n.takeFailure(held)
-	fresh := d.redeemLocked(u, n, r)
+func (d *disk) admitLocked(u *upstream, held, n *entry) {
 	d.noteSpellingLocked(held, n.key)
 	d.mem.putLocked(held, n)
-	if fresh { // no fetch follows, which would do this
+	if !n.disk { // no fetch follows, which would do this
 		n.due.Store(0)
 		d.refresher.scheduleLocked(u, outcome{entry: n, stored: true})
 	}
@@ -418,7 +449,10 @@ func (d *disk) putBackLocked(w *write) *entry {
 	}
 	d.stats.found.Add(1)
 	receipt, _ := d.receipts.findLocked(u, n, n.confirmed, e.undoubted())
-	d.admitLocked(u, d.mem.peek(w.key), n, receipt)
+	held := d.mem.peek(w.key)
+	n.takeFailure(held)
+	d.redeemLocked(u, n, receipt)
+	d.admitLocked(u, held, n)
 	if storedFlags(n) != storedFlags(e) {
 		d.enqueueLocked(n.key, n, n.confirmed)
 	}

@@ -167,23 +167,22 @@ func (rs *receipts) doubtLocked(key registry.Key) {
 	if rs == nil {
 		return
 	}
-	if k := rs.keyOf(key); rs.unheldLocked(key) && rs.disk.lacksLocked(key) {
-		rs.deleteLocked(k) // names that somebody invents must not crowd out other receipts
-	} else {
-		rs.putLocked(k, receipt{confirmed: rs.disk.now()})
+	// Names that somebody invents must not crowd out other receipts.
+	if !rs.disk.lacksLocked(key) || !rs.noteNoCopyLocked(key) {
+		rs.putLocked(rs.keyOf(key), receipt{confirmed: rs.disk.now()})
 	}
 }
 
-// unheldLocked reports whether neither memory nor the queue has anything of a key that may yet be written.
-func (rs *receipts) unheldLocked(key registry.Key) bool {
-	return rs.disk.findLocked(key) == nil && rs.disk.mem.peek(key).record() == nil
-}
-
-// noteNoCopyLocked notes that the disk has nothing of a key.
-func (rs *receipts) noteNoCopyLocked(key registry.Key) {
-	if len(rs.byKey) > 0 && rs.unheldLocked(key) {
-		rs.deleteLocked(rs.keyOf(key))
+// noteNoCopyLocked notes that the store has nothing of a key. It reports whether that ends all
+// doubts, because no other copy is left that may be read or written.
+func (rs *receipts) noteNoCopyLocked(key registry.Key) bool {
+	d := rs.disk
+	if d.findLocked(key) != nil || d.readsByKey[key] != nil || d.mem.peek(key).record() != nil {
+		return false
 	}
+	d.dropKeptLocked(key) // the store may have evicted the entry since
+	rs.deleteLocked(rs.keyOf(key))
+	return true
 }
 
 // noteRewriteLocked notes that an entry is queued which came back stale. Its age is not exact,
@@ -306,20 +305,19 @@ func (rs *receipts) overtakenLocked(s *registry.Stored) bool {
 func (c *core) voidReceiptsLocked(u *upstream) { u.receiptsFrom = c.gens.Next() }
 
 // redeemLocked makes n, which comes from disk and is unpublished, as fresh as its
-// receipt says. It reports whether n is fresh then.
-func (c *core) redeemLocked(u *upstream, n *entry, r receipt) bool {
+// receipt says.
+func (c *core) redeemLocked(u *upstream, n *entry, r receipt) {
 	mayMissNews := u.missesNews() || n.asOf < u.receiptsFrom
 	invalidated := max(n.mode(), c.gens.WorstModeSince(n.key, n.rec.Tags, n.asOf)) > registry.ModeNone
 	if mayMissNews || invalidated || n.staleReasons != &fromDisk {
-		return false
+		return
 	}
 	if r.ttl == 0 || c.now()-r.confirmed >= r.ttl {
-		return false
+		return
 	}
 	n.staleReasons, n.confirmed = &noReasons, r.confirmed
 	if n.windows.Fresh != r.ttl { // a parent or another cache in between had set it
 		n.relay = freshness.Restore(n.windows, r.ttl, u.heir != nil)
 		u.setWindows(n)
 	}
-	return true
 }

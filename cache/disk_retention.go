@@ -81,7 +81,7 @@ func (d *disk) retain(s *registry.Stored) (due int64, erase bool) {
 			held.flags.Or(erased)
 		}
 	}
-	d.mem.dropPackedLocked(s.Key)
+	d.dropKeptLocked(s.Key)
 	return due, true
 }
 
@@ -97,13 +97,17 @@ func (d *disk) saveUseLocked(e *entry, s *registry.Stored) {
 	case d.findLocked(e.key) != nil:
 	case s == nil:
 		e.savedIn.Store(0) // it was evicted, and backfill writes it again
-	case d.store.Now()-max(s.Used, s.Verified) > useLag.Milliseconds():
+	case d.useLags(s):
 		e.used.Store(int64(d.now()))
 		d.enqueueLocked(e.key, e, e.confirmedAt())
 		if w := d.pending[e.key]; w != nil {
 			w.onDisk = true
 		}
 	}
+}
+
+func (d *disk) useLags(s *registry.Stored) bool {
+	return d.store.Now()-max(s.Used, s.Verified) > useLag.Milliseconds()
 }
 
 // saveUses does that for the responses in memory that were used since a cache time.

@@ -51,11 +51,10 @@ func (d *disk) withdrawLocked(k registry.Key, w *withdrawal) {
 	}
 	r := d.readsByKey[k]
 	if r == nil {
-		r, _ = d.beginReadLocked(k, forever)
+		r = &diskRead{key: k, until: forever}
+		d.beginReadLocked(r)
 	}
-	if r != nil {
-		r.superseded, r.withdrawn = true, w
-	}
+	r.superseded, r.withdrawn = true, w
 }
 
 // withdraws reports whether the record of e says that what its name had before is gone.

@@ -37,7 +37,7 @@
 //     may share its records.
 //   - fence.go applies invalidations, and write.go passes writes on.
 //   - disk.go reads entries from the store and writes them there. In a full memory,
-//     disk_packed.go keeps what was read in a small form. The long documents of responses are files,
+//     disk_kept.go keeps what was read in a scratch file. The long documents of responses are files,
 //     see disk_documents.go and disk_heads.go.
 //   - peers.go exchanges changes and records with other members, and peers_bodies.go large bodies.
 //   - leaf.go asks a parent instead of the registries, and parent.go answers leaves.

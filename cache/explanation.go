@@ -76,6 +76,7 @@ func (c *Cache) account(u *upstream, name string) registry.Account {
 		a.Followers = append(a.Followers, f)
 	}
 	st := freshness.Expired
+	c.disk.admitLeft(u, name)
 	if e := c.mem.peek(registry.Key{Registry: u.Name, Name: name}); e != nil {
 		st = c.describe(&a, u, e, now)
 	}

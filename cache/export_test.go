@@ -57,13 +57,6 @@ func Generations(c *Cache) int {
 	return c.gens.WideCount()
 }
 
-// Packed returns how many packed reads there are, and their bytes.
-func Packed(c *Cache) (count, bytes int) {
-	c.mem.packed.CleanUp()
-	c.mem.records.CleanUp()
-	return c.mem.packed.EstimatedSize(), int(c.mem.extras.packed.Load())
-}
-
 // Lose has the node take a registry for lost, as probes that hang would in a cluster.
 func Lose(c *Cache, name string) {
 	c.watches.loseRegistry(c.ups.Load().byName[name], hangsReason)
@@ -72,3 +65,10 @@ func Lose(c *Cache, name string) {
 
 // MaxAnnounced is how many untold changes a node keeps singly.
 const MaxAnnounced = maxAnnounced
+
+// Crowd has the memory count as full until the returned function is called, but evicts nothing.
+func Crowd(c *Cache) (end func()) {
+	share := c.mem.extras.recordShare.Load()
+	c.mem.extras.records.Add(share)
+	return func() { c.mem.extras.records.Add(-share) }
+}

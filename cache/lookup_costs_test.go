@@ -48,7 +48,7 @@ func TestEachPathOfALookupKeepsToItsCosts(t *testing.T) {
 			{"miss", evict, 66, 1, 1},
 			{"hit", release, 0, 0, 0},
 			{"disk hit", evict, 30, 1, 0},
-			{"packed hit", evict, 16, 0, 0},
+			{"kept hit", evict, 16, 0, 0},
 		} {
 			synctest.Wait()
 			path.before()

@@ -16,11 +16,10 @@ import (
 type memory struct {
 	records   *otter.Cache[registry.Key, *entry]
 	negatives *otter.Cache[registry.Key, *entry]
-	packed    *otter.Cache[registry.Key, *packedRead] // see disk_packed.go
-	heads     heads                                   // see disk_heads.go
-	limit     atomic.Uint64                           // the whole budget
-	extras    extras                                  // what is kept with and beside the records
-	counts    sync.Map                                // from the name of a registry to an *atomic.Int64: how many records there are
+	heads     heads         // see disk_heads.go
+	limit     atomic.Uint64 // the whole budget
+	extras    extras        // what is kept with and beside the records
+	counts    sync.Map      // from the name of a registry to an *atomic.Int64: how many records there are
 
 	// changes rises after each event that may change an answer, and before any client
 	// hears of it, see Cache.Edition.
@@ -55,14 +54,7 @@ func newMemory() (*memory, error) {
 	if m.negatives, err = build(); err != nil {
 		return nil, err
 	}
-	m.packed, err = otter.New(&otter.Options[registry.Key, *packedRead]{
-		MaximumWeight: 1,
-		Weigher:       weighPacked,
-		OnAtomicDeletion: func(e otter.DeletionEvent[registry.Key, *packedRead]) {
-			m.extras.packed.Add(-int64(weighPacked(e.Key, e.Value)))
-		},
-	})
-	return m, err
+	return m, nil
 }
 
 // resize sets the budget. Negative entries get their share of it, reserved
@@ -72,7 +64,6 @@ func (m *memory) resize(limit registry.Size, negativeShare registry.Share, reser
 	m.limit.Store(uint64(limit))
 	m.negatives.SetMaximum(negative)
 	records := uint64(limit) - negative - reserved
-	m.packed.SetMaximum(records / packedPart)
 	m.setRecordShare(int64(records))
 }
 

@@ -18,7 +18,6 @@ type extras struct {
 	// otter tells these bytes only under its lock.
 	records atomic.Int64 // of the entries that have a record
 	others  atomic.Int64 // of the other entries, and of derived answers
-	packed  atomic.Int64 // of packed reads
 
 	mu          sync.Mutex   // protects changes of the fields below, and of the maximum of records
 	recordShare atomic.Int64 // bytes for records if there are no extras
@@ -33,7 +32,7 @@ const (
 func (x *extras) bytes() uint64 { return uint64(max(x.values.Bytes()+x.beside(), 0)) }
 
 // beside returns the bytes of all extras but derived values.
-func (x *extras) beside() int64 { return x.charged.Load() + x.packed.Load() }
+func (x *extras) beside() int64 { return x.charged.Load() }
 
 // Charge implements [registry.Charger].
 func (c *Cache) Charge(bytes int) {
@@ -99,7 +98,7 @@ func (m *memory) cedeLocked() {
 }
 
 // toCede returns how many bytes records must leave to extras, which is half of their
-// share at most, and the room of packed reads. Extras first get what is unused of the other shares.
+// share at most. Extras first get what is unused of the other shares.
 func (m *memory) toCede() int64 {
 	x, limit := &m.extras, int64(m.limit.Load())
 	unused := max(limit-x.recordShare.Load()-x.others.Load(), 0)
@@ -108,5 +107,5 @@ func (m *memory) toCede() int64 {
 	if need > ceded || need < ceded-2*step {
 		ceded = (max(need, 0) + step - 1) / step * step
 	}
-	return min(ceded, x.recordShare.Load()/2+x.packed.Load()/step*step)
+	return min(ceded, x.recordShare.Load()/2)
 }

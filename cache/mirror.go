@@ -110,9 +110,9 @@ func (l *httpLookup) fetchSoon(ctx context.Context) {
 func (l *httpLookup) readDisk(ctx context.Context, patient bool) (detour bool) {
 	var got *entry
 	if patient {
-		got, l.disk = l.fills.disk.lookup(ctx, l.u, l.q.Name, true, l.until)
+		got, l.disk = l.fills.disk.lookupFor(ctx, l.u, l.q, true, l.until)
 	} else {
-		got, l.disk, detour = l.fills.disk.lookupResponse(ctx, l.u, l.q.Name, l.until)
+		got, l.disk, detour = l.fills.disk.lookupResponse(ctx, l.u, l.q, l.until)
 	}
 	if got != nil {
 		l.held, l.disk = got, diskUnasked // memory may lose it again

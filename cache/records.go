@@ -41,7 +41,7 @@ func (m *recordMode) answerMiss(ctx context.Context, u *upstream, q *registry.Qu
 	if m.disk != nil && !e.known() && !u.lacks(q.Name, now) {
 		var got *entry
 		patient = q.OnlyCached || u.breaker.IsOpen() || u.backingOff(e, now)
-		got, disk = m.disk.lookup(ctx, u, q.Name, patient, until)
+		got, disk = m.disk.lookupFor(ctx, u, q, patient, until)
 		if got != nil {
 			m.answerFromDisk(ctx, u, q, got, until, f)
 			return

@@ -59,7 +59,7 @@ type Persisted struct {
 	Dropped      uint64 // changes that were dropped because too many waited; entries that are still in memory are written later
 	WriteErrors  uint64 // batches that failed
 	Found        uint64 // reads that brought an entry into memory
-	Unpacked     uint64 // entries that came back from their packed form in memory, without a read
+	Unpacked     uint64 // entries that came back from the scratch file, without a search in the store
 	Absent       uint64 // reads that found nothing
 	Refused      uint64 // reads that found an entry which may not be served any more
 	Skipped      uint64 // reads that were not made, failed, or took too long for a lookup

@@ -75,10 +75,14 @@ func appendRecord(dst []byte, r *Record) []byte {
 // stored index. It computes the content hash from the bytes instead of trusting
 // a stored one, because ETags name content by that hash. Nothing of the entry
 // aliases data.
-func ParseEntry(data []byte) (*Entry, error) { return parseEntry(data, nil) }
+func ParseEntry(data []byte) (*Entry, error) { return parseEntry(data, hashBytes) }
 
-// parseEntry takes a nil memo.
-func parseEntry(data []byte, memo *HashMemo) (*Entry, error) {
+// ParseHashedEntry is ParseEntry for bytes whose content hash this process has computed before.
+func ParseHashedEntry(data []byte, hash uint64) (*Entry, error) {
+	return parseEntry(data, func([]byte) uint64 { return hash })
+}
+
+func parseEntry(data []byte, hash func(content []byte) uint64) (*Entry, error) {
 	if len(data) < entryHeader {
 		return nil, errors.New("entry: cut short in its header")
 	}
@@ -113,7 +117,7 @@ func parseEntry(data []byte, memo *HashMemo) (*Entry, error) {
 		return nil, fmt.Errorf("entry: %w", d.err)
 	}
 	if e.Record != nil {
-		e.Record.seal(memo.hash(data[entryHeader+content:]))
+		e.Record.seal(hash(data[entryHeader+content:]))
 	}
 	return e, nil
 }

@@ -37,7 +37,7 @@ const leastMemoized = 4 << 10
 var checksumSeed = maphash.MakeSeed()
 
 // ParseEntry is like the function [ParseEntry].
-func (m *HashMemo) ParseEntry(data []byte) (*Entry, error) { return parseEntry(data, m) }
+func (m *HashMemo) ParseEntry(data []byte) (*Entry, error) { return parseEntry(data, m.hash) }
 
 // hash returns the content hash, given a record's canonical bytes and then its documents.
 func (m *HashMemo) hash(content []byte) uint64 {

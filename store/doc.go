@@ -6,7 +6,7 @@
 // commit (the committer), entries, invalidations and journal, directory and
 // salvage (what happens when a directory breaks), sweep (expiry and eviction),
 // pebble (how the engine is set up and guarded), keys and values (the binary
-// forms).
+// forms), scratch (a file for the cache, which is no format).
 //
 // # One committer
 //

@@ -60,6 +60,7 @@ type Store struct {
 	stop     context.CancelFunc
 	wg       sync.WaitGroup // goroutines of the store, apart from committers
 	reads    readings
+	scratch  scratchFile
 	lastSlow atomic.Pointer[slowWrite] // the newest
 	stats    counters
 	engine   engineCounters
@@ -147,6 +148,7 @@ func (s *Store) Close() error {
 
 func (s *Store) close() (err error) {
 	s.wg.Wait()
+	s.dropScratch()
 	if d := s.dir.Load(); d != nil {
 		s.end(d)
 		select {

@@ -32,8 +32,9 @@ const (
 // space.
 func (s *Store) startSweep() {
 	s.wg.Go(func() {
-		for s.room.check(s.Directory()); s.pause(s.room.soon()); {
+		for first := true; first || s.pause(s.room.soon()); first = false {
 			s.room.check(s.Directory())
+			s.fitScratch()
 		}
 	})
 	s.wg.Go(s.sweeps)

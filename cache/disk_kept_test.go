@@ -2,6 +2,7 @@ package cache_test
 
 import (
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,7 +12,7 @@ import (
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
-func TestPackedEntryAnswersAsTheDiskWould(t *testing.T) {
+func TestKeptReadAnswersAsTheDiskWould(t *testing.T) {
 	const notCached = "not cached"
 	db := registry.Selector{Key: registry.Key{Name: "db"}}
 	for name, test := range map[string]struct {
@@ -40,7 +41,9 @@ func TestPackedEntryAnswersAsTheDiskWould(t *testing.T) {
 			invalidate(c.t, c.Cache, registry.ModeHard, db)
 			invalidate(c.t, c.Cache, registry.ModeHard, registry.Selector{Key: registry.Key{Name: "queue"}})
 		}, "r: a stale age=0s hit disk", 1},
-		"a fresh directory": {func(c *crowded) { c.store.renew(2) }, notCached, 1},
+		"the kernel has evicted it": {func(c *crowded) { c.store.scratch = nil }, "r: a age=0s hit", 1},
+		"its bytes are damaged":     {func(c *crowded) { c.store.scratch[len(c.store.scratch)-40]++ }, "r: a age=0s hit", 1},
+		"a fresh directory":         {func(c *crowded) { c.store.renew(2) }, notCached, 1},
 		"its registry was removed": {func(c *crowded) {
 			c.Reload([]cache.Registry{unwatched("other", tagged())}, cache.Defaults())
 			synctest.Wait()
@@ -53,6 +56,7 @@ func TestPackedEntryAnswersAsTheDiskWould(t *testing.T) {
 				c.fetch("web")
 				c.evict()
 				_, _ = cached(c.Cache, "web") // this read is kept
+				synctest.Wait()
 				c.evict()
 				test.do(c)
 				synctest.Wait()
@@ -80,30 +84,59 @@ func typical(name string) *registry.Record {
 	return rec
 }
 
-func TestPackedEntriesAreSmallAndStayWithinTheMemory(t *testing.T) {
+// A stuckScratch is a store whose scratch file hangs until free is closed.
+type stuckScratch struct {
+	*mapStore
+	free chan struct{}
+}
+
+func (s stuckScratch) WriteScratch([]byte, int64) { <-s.free }
+
+func TestScratchFileThatHangsHoldsUpNoLookup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const memory, names = 1 << 20, 900
-		f := registrytest.NewFake("r")
-		c := openOver(t, newMapStore(), func(o *cache.Options) { o.Memory = memory }, unwatched("r", f))
+		s := stuckScratch{newMapStore(), make(chan struct{})}
+		c := openOver(t, s, func(o *cache.Options) { o.TTL = time.Hour }, unwatched("r", registrytest.NewFake("r")))
 		defer closeCache(t, c)
-		for i := range names {
-			f.PutRecord(typical(fmt.Sprint("web", i)))
-		}
+		defer close(s.free)
+		const names = 300 // more than may be read at once
+		upsertMany(t, c, "r", names, "a")
 		for range 2 {
-			for i := range names {
-				_, _ = c.Lookup(t.Context(), query(fmt.Sprint("web", i)))
+			cache.Squeeze(c)
+			if began, fresh := time.Now(), freshOf(c, names); fresh["a"] != names || time.Since(began) > 0 {
+				t.Errorf("fresh: %v after %s, want %d at once", fresh, time.Since(began), names)
 			}
-			time.Sleep(time.Second) // the writer gathers changes
 		}
-		count, bytes := cache.Packed(c)
-		if bytes < memory/4 || bytes > memory/3 || bytes > 1000*count {
-			t.Errorf("%d packed entries take %d of %d bytes, want nearly a third, and at most 1000 each", count, bytes, memory)
-		}
-		if used := c.Memory().Bytes; used > memory || used < memory*3/4 {
-			t.Errorf("%d of %d bytes are in use", used, memory)
-		}
-		if cache.Squeeze(c); c.Memory().Bytes < uint64(bytes) {
-			t.Errorf("without entries %d bytes are in use, but packed ones take %d", c.Memory().Bytes, bytes)
+	})
+}
+
+// A looseFilter lets all keys through, unless it is exact.
+type looseFilter struct {
+	filteringStore
+	exact *atomic.Bool
+}
+
+func (s looseFilter) Lacks(k registry.Key) bool { return s.exact.Load() && s.filteringStore.Lacks(k) }
+
+func TestKeptReadIsNotFreshAfterNewsOfWhatTheStoreHasEvicted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := looseFilter{filteringStore{newMapStore()}, new(atomic.Bool)}
+		c := openOver(t, s, func(o *cache.Options) { o.TTL = time.Hour }, unwatched("r", registrytest.NewFake("r")))
+		defer closeCache(t, c)
+		time.Sleep(time.Second)
+		upsertMany(t, c, "r", 1, "a")
+		cache.Squeeze(c)
+		freshOf(c, 1) // this read is kept
+		synctest.Wait()
+		cache.Squeeze(c)
+		s.renew(1)
+		s.exact.Store(true)
+		key := registry.Key{Registry: "r", Name: "n0"}
+		rec := &registry.Record{Key: key, Kind: registry.KindService, Instances: []registry.Instance{instance("b")}, Wishes: registry.NoWishes}
+		rec.Seal(c.NextIndex())
+		c.Offer(registry.Copy{Entry: registry.Entry{Key: key, Record: rec}, Fresh: true}, c.Fingerprint("r"), 0)
+		s.exact.Store(false)
+		if fresh := freshOf(c, 1); fresh["a"] > 0 {
+			t.Error("the older record is fresh")
 		}
 	})
 }
