@@ -195,22 +195,32 @@ func TestAnyNumberOfEvictedEntriesComesBackFresh(t *testing.T) {
 func TestOlderCopyIsNotFreshOnceItsReceiptHasFoundNoRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := newMapStore()
-		c := openSmall(t, store)
+		source := madeSource{}
+		c := openOver(t, store, func(o *cache.Options) { o.Memory, o.TTL = tightMemory, time.Hour }, unwatched("r", source))
 		defer closeCache(t, c)
-		upsertMany(t, c, "r", tightNames, "old")
+		fetchAll := func(id string) { // an upsert would invalidate the older copy
+			for i := range tightNames {
+				name := fmt.Sprint("n", i)
+				source[name] = &registry.Record{Key: registry.Key{Registry: "r", Name: name}, Instances: []registry.Instance{instance(id)}, Wishes: registry.NoWishes}
+				time.Sleep(time.Millisecond)
+				_, _ = c.Lookup(t.Context(), now(name))
+			}
+			time.Sleep(5 * time.Second)
+		}
+		fetchAll("old")
 		store.breakDown("write", errors.New("input/output error"))
-		upsertMany(t, c, "r", tightNames, "new")
+		fetchAll("new")
 		time.Sleep(time.Minute) // each batch fails
 		cache.Squeeze(c)
-		if left := c.Memory().Bytes; left > tightMemory/8 || left < tightMemory/9 {
-			t.Errorf("%d bytes are in use without entries, want about %d", left, tightMemory/8)
+		if left := c.Memory().Bytes; left > tightMemory/4 || cache.Receipts(c) != tightMemory/8/56 {
+			t.Errorf("%d receipts and the index of kept reads take %d bytes, want an eighth of the memory each", cache.Receipts(c), left)
 		}
 		if fresh := freshOf(c, tightNames); fresh["old"] > 0 {
 			t.Errorf("fresh: %v, want none of the old ones", fresh)
 		}
 		store.breakDown("write", nil)
 		time.Sleep(time.Minute)
-		upsertMany(t, c, "r", tightNames, "newest")
+		fetchAll("newest")
 		if fresh, receipts := freshOf(c, tightNames), cache.Receipts(c); fresh["newest"] != tightNames || receipts != 0 {
 			t.Errorf("after the repair: %v, with %d receipts; want %d with none", fresh, receipts, tightNames)
 		}
