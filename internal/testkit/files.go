@@ -7,12 +7,17 @@ import (
 	"testing"
 )
 
-// Files writes files to a new directory, and returns the path of the first one.
+// Files writes files to a new directory, and returns the path of the first one. DIR in a text stands
+// for that directory, apart from PEM, whose random letters may spell it.
 func Files(t testing.TB, nameAndText ...string) string {
 	t.Helper()
 	dir := t.TempDir()
 	for i := 0; i < len(nameAndText); i += 2 {
-		WriteFile(t, filepath.Join(dir, nameAndText[i]), strings.ReplaceAll(nameAndText[i+1], "DIR", dir))
+		text := nameAndText[i+1]
+		if !strings.Contains(text, "-----BEGIN") {
+			text = strings.ReplaceAll(text, "DIR", dir)
+		}
+		WriteFile(t, filepath.Join(dir, nameAndText[i]), text)
 	}
 	return filepath.Join(dir, nameAndText[0])
 }
