@@ -179,3 +179,27 @@ func TestAnOlderNodeThatWasForgottenMakesNoMemberBeginAnew(t *testing.T) {
 	}
 	mustNot[protocol.Renew](t, b)
 }
+
+func TestAnOlderNodeEntersThatWasShownMarksJustBeforeTheirFold(t *testing.T) {
+	c, nodes := folding(t, 2)
+	a, b := nodes[0], nodes[1]
+	id := a.next()
+	inv := registry.Invalidation{Origin: 1, Epoch: id.Epoch, Seq: id.Seq, Mode: registry.ModeHard}
+	a.write(protocol.Record{ID: id, Raw: registry.AppendInvalidation(nil, &inv)})
+	c.run(2 * second)
+	b.holds = true // so it still shows the mark that a folds
+	a = c.restart(a, 1)
+	older := c.start(3, protocol.Config{Join: true, Alone: protocol.Forever})
+	c.connectAll(older)
+	c.run(0)
+	b.release()
+	delete(a.journal, id)
+	delete(b.journal, id)
+	c.run(3 * second)
+
+	mustBeSynced(t, a, b, older)
+	raise, _ := last[protocol.Raise](older)
+	if raise.Mode != protocol.ModeHard || !older.core.Has(id) {
+		t.Errorf("the older node raises %+v, want hard in place of %s", raise, id)
+	}
+}

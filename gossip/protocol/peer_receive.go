@@ -34,7 +34,7 @@ func (c *Core) receive(p *peer, f Frame) {
 			c.close(p, ReasonProtocol)
 			return
 		}
-		c.do(Serve{Conn: p.conn, EpochID: f.EpochID, Range: f.Range, Most: pullMost})
+		c.answerPull(p, f)
 	case Introduction:
 		p.introduced = f.Nodes
 	case Fence:

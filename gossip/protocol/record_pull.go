@@ -106,6 +106,18 @@ func (c *Core) offer(p *peer, e *epoch, hole Range) (Range, bool) {
 	return Range{}, false
 }
 
+// answerPull has the journal answer a pull, or calls folded records truncated. The
+// journal forgets their epoch, and an older node that was shown its mark does not
+// learn from the fold that they are gone.
+func (c *Core) answerPull(p *peer, f Pull) {
+	if !c.isNamedByFold(f.EpochID, Ranges{{f.From, f.From}}) {
+		c.do(Serve{Conn: p.conn, EpochID: f.EpochID, Range: f.Range, Most: pullMost})
+		return
+	}
+	a := c.folds.named[f.EpochID]
+	c.do(Send{p.conn, Pulled{EpochID: f.EpochID, Range: Range{f.From, min(f.To, a.Upto)}, Start: a.Upto + 1, Hard: a.Hard}})
+}
+
 // receivePulled takes over the answer to a pull, and requests what is still
 // missing.
 func (c *Core) receivePulled(p *peer, f Pulled) {
