@@ -213,18 +213,22 @@ func (b *body) onlyLingers() bool {
 }
 
 // checkedFor is how long a block that was right is not checked again, unless its file changes.
-// Checking it for each reader would cost more than sending it.
+// Checking it each time would cost more than to have the kernel send it.
 const checkedFor = time.Minute
 
 // checks are the blocks of a file that were found right.
 type checks struct {
-	blocks          map[int64]struct{}
-	since, modified time.Time
+	blocks map[int64]struct{}
+	since  time.Time
+	stamp  stamp
 }
 
+// A stamp has the times of a file, in Unix nanoseconds. A program can set the first one back, but not the second.
+type stamp struct{ modified, changed int64 }
+
 // check compares a block of the file with its checksum. The block that is being written has none yet.
-// A file that somebody has deleted fails only the first check of a reader.
-func (b *body) check(block int64, first bool) error {
+// A file that somebody has deleted fails only the first check of a reader. With anew, no earlier check counts.
+func (b *body) check(block int64, first, anew bool) error {
 	b.mu.Lock()
 	file, ended := b.file, b.end != nil // before Stat, or a file that becomes whole meanwhile would look cut
 	b.mu.Unlock()
@@ -234,9 +238,9 @@ func (b *body) check(block int64, first bool) error {
 	}
 	deleted := first && ended && isUnlinked(file, info)
 	b.mu.Lock()
-	c := &b.checked
-	if tampered := ended && !info.ModTime().Equal(c.modified); tampered || time.Since(c.since) > checkedFor {
-		*c = checks{blocks: map[int64]struct{}{}, since: time.Now(), modified: info.ModTime()}
+	c, now := &b.checked, stamp{info.ModTime().UnixNano(), changeTime(info)}
+	if tampered := ended && now != c.stamp; tampered || time.Since(c.since) > checkedFor {
+		*c = checks{blocks: map[int64]struct{}{}, since: time.Now(), stamp: now}
 	}
 	right, sums, to := c.blocks, b.sums, min((block+1)*blockSize, b.filed)
 	_, checked := right[block]
@@ -249,7 +253,7 @@ func (b *body) check(block int64, first bool) error {
 	if cut {
 		return errDamaged
 	}
-	if checked || block >= int64(len(sums)) {
+	if checked && !anew || block >= int64(len(sums)) {
 		return nil
 	}
 	if err := checkBlock(file, block*blockSize, to, sums[block]); err != nil {

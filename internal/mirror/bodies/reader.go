@@ -24,6 +24,7 @@ type Reader struct {
 	rest  io.Reader // of a body that passes; nil: the reader has not come so far
 	piece []byte    // see nextOfRest
 	block int64     // one more than the block that was checked last
+	anew  bool      // no earlier check has counted for that one
 }
 
 // Progress returns the length of the body, or -1 if that is not known yet, and how much of it is there.
@@ -43,20 +44,20 @@ func (r *Reader) Start(from, to int64) error {
 	end := min(to, from+checkedAhead, b.filed)
 	b.mu.Unlock()
 	for at := from; at < end; at += blockSize - at%blockSize {
-		if err := r.check(at); err != nil {
+		if err := r.check(at, false); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (r *Reader) check(at int64) error {
-	if r.block == at/blockSize+1 {
+func (r *Reader) check(at int64, anew bool) error {
+	if r.block == at/blockSize+1 && (r.anew || !anew) {
 		return nil
 	}
 	first := r.block == 0
-	r.block = at/blockSize + 1
-	return r.failed(r.body.check(at/blockSize, first))
+	r.block, r.anew = at/blockSize+1, anew
+	return r.failed(r.body.check(at/blockSize, first, anew))
 }
 
 // failed gives up the body after an error of its file, and returns the error.
@@ -82,10 +83,10 @@ type Span struct {
 }
 
 // next waits for further bytes, and moves past as many as one call can get, or as most allows.
-func (r *Reader) next(most int64) (Span, error) {
+func (r *Reader) next(most int64, anew bool) (Span, error) {
 	s, err := r.await(most)
 	if s.File != nil {
-		err = r.check(s.At)
+		err = r.check(s.At, anew)
 	}
 	return s, err
 }
@@ -116,8 +117,9 @@ func (r *Reader) await(most int64) (Span, error) {
 	return s, nil
 }
 
+// Read trusts no earlier check, because memory or another node may keep these bytes for good.
 func (r *Reader) Read(p []byte) (int, error) {
-	s, err := r.next(int64(len(p)))
+	s, err := r.next(int64(len(p)), true)
 	if err == errPassing {
 		return r.readRest(p)
 	}
@@ -134,7 +136,7 @@ func (r *Reader) Read(p []byte) (int, error) {
 // Next is Read for a caller that needs no buffer. The span is valid until the next call. If its file
 // has fewer bytes, the file was cut.
 func (r *Reader) Next(most int64) (Span, error) {
-	s, err := r.next(most)
+	s, err := r.next(most, false)
 	if err == errPassing {
 		return r.nextOfRest(most)
 	}

@@ -19,6 +19,8 @@ func spareDescriptors() int {
 
 func isUnlinked(_ *os.File, info fs.FileInfo) bool { return info.Sys().(*syscall.Stat_t).Nlink == 0 }
 
+func changeTime(info fs.FileInfo) int64 { return info.Sys().(*syscall.Stat_t).Ctim.Nano() }
+
 // prepare reports whether the cached pages of a file can be read without any I/O. For that, a read must not
 // change the access time, and the file system must not have to ask a server. Those that do reject RWF_NOWAIT.
 func prepare(file *os.File) (local bool) {

@@ -16,6 +16,8 @@ func isUnlinked(file *os.File, _ fs.FileInfo) bool {
 	return errors.Is(err, fs.ErrNotExist)
 }
 
+func changeTime(fs.FileInfo) int64 { return 0 }
+
 func prepare(*os.File) (local bool) { return false }
 
 func isCached(*os.File, int64) bool { return false }
