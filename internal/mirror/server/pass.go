@@ -114,11 +114,12 @@ func (c *conn) unanswered(err error, more string) *refusal {
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, registry.ErrRegistryTimeout) {
 		return refuse(http.StatusGatewayTimeout, "mirror %q got no answer from its origin in time%s; `edgecache doctor` checks the origin", c.server.name, more)
 	}
-	why := refuse(http.StatusBadGateway, "mirror %q got no answer from its origin%s; `edgecache doctor` checks the origin", c.server.name, more)
 	if errors.Is(err, context.Canceled) {
+		why := refuse(http.StatusBadGateway, "mirror %q no longer waits for its origin%s; the client has closed its side of the connection, or its token has changed", c.server.name, more)
 		why.outcome = traffic.Aborted
+		return why
 	}
-	return why
+	return refuse(http.StatusBadGateway, "mirror %q got no answer from its origin%s; `edgecache doctor` checks the origin", c.server.name, more)
 }
 
 // relay answers as the origin did.

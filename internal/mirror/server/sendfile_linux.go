@@ -51,7 +51,7 @@ func (s *fileSender) send(span bodies.Span) (sent int64, err error) {
 		s.allowStep()
 		s.stepEnds = min(s.at+writeStep, s.end)
 		err := s.socket.Write(s.push)
-		if errors.Is(err, os.ErrDeadlineExceeded) { // a long queue wakes its writer only when a third is free
+		if s.lowWater != 0 && errors.Is(err, os.ErrDeadlineExceeded) { // a long queue wakes its writer only when a third is free
 			_ = s.socket.Control(func(fd uintptr) { s.push(fd) })
 		}
 		s.broken = err != nil && s.at < s.stepEnds
