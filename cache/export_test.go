@@ -19,6 +19,15 @@ func squeeze(tier *otter.Cache[registry.Key, *entry]) {
 	tier.SetMaximum(limit)
 }
 
+// FetchSoon begins or joins a flight for a caller that has not read the disk.
+func FetchSoon(c *Cache, key registry.Key, must bool) {
+	var seen *entry
+	if must {
+		seen = mustFetch
+	}
+	c.fills.fetchSoon(c.ups.Load().byName[key.Registry], key.Name, seen)
+}
+
 // VoidReceipts keeps all entries so far from coming back fresh.
 func VoidReceipts(c *Cache) {
 	c.order.Lock()
@@ -72,3 +81,6 @@ func Crowd(c *Cache) (end func()) {
 	c.mem.extras.records.Add(share)
 	return func() { c.mem.extras.records.Add(-share) }
 }
+
+// ShapeForLeaves returns the shape by which a leaf asks for a registry.
+func ShapeForLeaves(c *Cache, name string) string { return c.ups.Load().byName[name].shapeForLeaves() }

@@ -137,6 +137,7 @@ func (fs *fills) startLocked(ctx context.Context, f *flight, w wanted, held *ent
 	ownerHelps := !f.alone && fs.peers.asksOwner(u, name)
 	wantsNewest := f.latest || w.notBefore > 0 && u.reaches()
 	f.direct = w.direct || wantsNewest || !ownerHelps
+	f.anyFresh = w.takesAnyFresh() && !f.latest
 	u.calls.Add(1)
 	h := fs.holdingLocked(f)
 	f.ticket = ratelimit.TicketFor(w.client)
@@ -160,10 +161,12 @@ func (fs *fills) startLocked(ctx context.Context, f *flight, w wanted, held *ent
 func (fs *fills) runFlight(ctx context.Context, f *flight, h holding) {
 	ctx, end := fs.opts.Trace.Start(ctx, "fill", registry.Key{Registry: f.key.Registry, Name: f.up.shown(f.key.Name)})
 
-	h = fs.readDisk(ctx, f, h)
-	r, asOf := f.up.mode.fetch(ctx, f, h)
-	r.searched = f.disk == diskNothing
-	f.out = f.up.mode.store(ctx, f, h, r, asOf)
+	h, ended := fs.readDisk(ctx, f, h)
+	if !ended {
+		r, asOf := f.up.mode.fetch(ctx, f, h)
+		r.searched = f.disk == diskNothing
+		f.out = f.up.mode.store(ctx, f, h, r, asOf)
+	}
 
 	if err := f.out.err; err != nil {
 		end(err)
@@ -174,10 +177,11 @@ func (fs *fills) runFlight(ctx context.Context, f *flight, h holding) {
 }
 
 // readDisk looks for a key of which memory knows nothing, and returns what is held then. The
-// registry may only have to confirm the record from there.
-func (fs *fills) readDisk(ctx context.Context, f *flight, h holding) holding {
+// registry may only have to confirm the record from there. If the record is fresh and all callers
+// take it, readDisk ends the flight with it.
+func (fs *fills) readDisk(ctx context.Context, f *flight, h holding) (_ holding, ended bool) {
 	if h.known || f.disk != diskUnasked {
-		return h
+		return h, false
 	}
 	got, disk := fs.disk.lookup(ctx, f.up, f.key.Name, false, fs.now()+diskPatience)
 	fs.order.Lock()
@@ -185,7 +189,14 @@ func (fs *fills) readDisk(ctx context.Context, f *flight, h holding) holding {
 	if got == nil {
 		f.disk = disk
 	}
-	return fs.holdingLocked(f)
+	held := fs.mem.peek(f.key)
+	mayEnd := f.anyFresh && fs.flights[f.key] == f // a voided flight has left the table
+	if mayEnd && held.known() && fs.freshLocked(f.up, held) {
+		delete(fs.flights, f.key)
+		f.out = outcome{entry: held}
+		return h, true
+	}
+	return fs.holdingLocked(f), false
 }
 
 // A storeFunc decides under the order lock what the reply of a flight means for held, the entry in

@@ -47,6 +47,8 @@ type flight struct {
 	voided  bool // an invalidation came, and nobody may join any more
 	out     outcome
 
+	anyFresh bool // each caller takes a fresh entry from disk in place of a fetch; the order lock protects it
+
 	receiving *receiving // the order lock protects it; nil: no body is arriving
 
 	mirrorFlight
@@ -64,6 +66,7 @@ func (f *flight) ended() bool {
 func (f *flight) addWaiterLocked(w wanted) {
 	f.waiters++
 	f.used = f.used || w.used
+	f.anyFresh = f.anyFresh && w.takesAnyFresh()
 	f.needed.CompareAndSwap(false, w.needed)
 	f.until.Store(max(f.until.Load(), int64(w.until)))
 	if since := f.since.Load(); w.notBefore != 0 && (since == 0 || int64(w.notBefore) > since) {
@@ -112,6 +115,13 @@ type wanted struct {
 	seen      *entry        // the entry that the caller saw in memory: a fresh one that replaced it is enough; mustFetch: none is
 	client    netip.Addr    // who asks; the zero Addr: the node itself
 	until     time.Duration // the cache time until which the caller wants the result; 0: as long as calls may take
+}
+
+// takesAnyFresh reports whether a fresh entry from disk will do. It will not for a caller that has
+// seen an answer, because the disk may have that very one.
+func (w *wanted) takesAnyFresh() bool {
+	sawNothing := w.seen != mustFetch && !w.seen.known()
+	return sawNothing && w.notBefore == 0 && w.offer == nil
 }
 
 // explain returns a context that tells the source whether a recent download of all names will do.

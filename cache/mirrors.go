@@ -56,8 +56,7 @@ func (u *upstream) silencePatience() time.Duration { return silence.Patience(u.T
 // knownReusable reports whether this node or a peer has seen a TTL on a response.
 // Any other response may not reach the peer, whose own fetch would then be the second
 // request for a URL that may work only once.
-func (ms *mirrors) knownReusable(ctx context.Context, u *upstream, a registry.Ask) bool {
-	ms.disk.lookup(ctx, u, a.Name, false, ms.now()+diskPatience)
+func (ms *mirrors) knownReusable(a registry.Ask) bool {
 	e := ms.mem.peek(a.Key)
 	ms.order.Lock()
 	defer ms.order.Unlock()

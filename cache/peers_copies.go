@@ -101,20 +101,27 @@ var anyPeer = netip.IPv6LinkLocalAllNodes()
 
 const peerPatience = 50 * time.Millisecond
 
-// Fill fetches a key from the registry, for a peer. It returns false if that
-// fails, or if ctx ends first.
+// Fill fetches a key from the registry for a peer, unless the disk has a copy that suits the peer.
+// It returns false if the fetch fails, or if ctx ends first.
 func (c *Cache) Fill(ctx context.Context, a registry.Ask) bool {
 	u := c.peers.sameRegistry(a)
 	if u == nil || c.ctx.Err() != nil {
 		c.followForReleased(a)
 		return false
 	}
-	if u.can.Exact && !c.mirrors.knownReusable(ctx, u, a) {
+	held, disk := c.disk.lookup(ctx, u, a.Name, false, c.now()+diskPatience)
+	if cp, ok := c.copyOf(u, held); ok && cp.Fresh && cp.Suits(a) {
+		return true
+	}
+	if held != nil {
+		disk = diskUnasked // memory may lose it again
+	}
+	if u.can.Exact && !c.mirrors.knownReusable(a) {
 		return false
 	}
 	ctx = mirror.WithRelayed(ctx, a.Name, a.Headers)
 	trusted := c.peers.duties == nil // the peer will not ask for a watch
-	f, _, _ := c.fills.join(ctx, u, a.Name, wanted{direct: true, used: trusted, seen: c.unsuitable(a), client: anyPeer, until: c.now() + peerPatience})
+	f, _, _ := c.fills.join(ctx, u, a.Name, wanted{disk: disk, direct: true, used: trusted, seen: c.unsuitable(a), client: anyPeer, until: c.now() + peerPatience})
 	defer c.fills.leave(f)
 	if !f.direct || f.delegated.Load() {
 		return false // that flight asks a peer in turn
