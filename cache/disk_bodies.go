@@ -65,7 +65,7 @@ func (d *disk) sweepBodies() {
 		changes uint64
 		files   int
 	}
-	d.bodies.Load()
+	d.bodies.Load(d.ctx)
 	var swept state
 	var more bool // a sweep has further steps
 	var earliest, latest time.Duration

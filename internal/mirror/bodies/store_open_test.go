@@ -28,7 +28,7 @@ func openIn(t *testing.T, dir string) (n int) {
 
 func TestReadersShareADescriptorAndFewStayOpen(t *testing.T) {
 	s, body := open(t, bodies.Options{Dir: t.TempDir(), MostOpen: 3}), noise(1000)
-	s.Load()
+	s.Load(t.Context())
 	ids := []string{put(t, s, body)}
 	slow := []*bodies.Reader{must(s.Open(key, ids[0])), must(s.Open(key, ids[0]))}
 	if n := openIn(t, s.Dir); n != 1 {
@@ -62,7 +62,7 @@ func TestReadersShareADescriptorAndFewStayOpen(t *testing.T) {
 
 func TestAClosedFileThatIsGoneOrCutNoLongerCounts(t *testing.T) {
 	s := open(t, bodies.Options{Dir: t.TempDir(), MostOpen: 1})
-	s.Load()
+	s.Load(t.Context())
 	gone, cut, whole := put(t, s, noise(99)), put(t, s, noise(99)), put(t, s, noise(99))
 	must(0, os.Remove(filepath.Join(s.Dir, gone)))
 	must(0, os.Truncate(filepath.Join(s.Dir, cut), 50))

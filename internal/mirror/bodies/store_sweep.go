@@ -2,6 +2,7 @@ package bodies
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"io"
 	"io/fs"
@@ -15,11 +16,15 @@ import (
 const stepFiles = 1024
 
 // Load lists the directory. It opens no file, so it is left to [Store.Sweep] to delete those that are not whole.
-func (s *Store) Load() {
+// A million files can take a minute, so it gives up when ctx ends.
+func (s *Store) Load(ctx context.Context) {
 	if s.Dir == "" {
 		return
 	}
-	found, err := listFiles(s.Dir)
+	found, err := listFiles(ctx, s.Dir)
+	if ctx.Err() != nil {
+		return
+	}
 	complete := err == nil || errors.Is(err, fs.ErrNotExist)
 	if !complete {
 		s.Logger.Warn("the files of large bodies cannot be listed", "err", err)
@@ -44,13 +49,13 @@ type listed struct {
 	size, used int64
 }
 
-func listFiles(path string) (found []listed, err error) {
+func listFiles(ctx context.Context, path string) (found []listed, err error) {
 	dir, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
 	defer dir.Close()
-	for err == nil {
+	for err == nil && ctx.Err() == nil {
 		var step []fs.FileInfo
 		step, err = dir.Readdir(stepFiles)
 		for _, info := range step {

@@ -1,6 +1,7 @@
 package bodies_test
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -27,7 +28,7 @@ func TestManyFilesTakeLittleMemoryAndAreSweptInSteps(t *testing.T) {
 	}
 	s := open(t, o)
 	bytes, objects := liveHeap()
-	s.Load()
+	s.Load(t.Context())
 	if b, n := liveHeap(); b-bytes > 100*files || n-objects > files/10 || s.Stats().Files != files {
 		t.Errorf("%d bytes in %d objects for %+v", b-bytes, n-objects, s.Stats())
 	}
@@ -53,5 +54,19 @@ func TestASweepSparesAFileThatGetsARecordMeanwhile(t *testing.T) {
 	})
 	if !s.Has(key, id) {
 		t.Error("it is deleted")
+	}
+}
+
+func TestAListingThatIsGivenUpHidesNoFile(t *testing.T) {
+	o := bodies.Options{Dir: t.TempDir()}
+	id := put(t, open(t, o), noise(100))
+	stopped, stop := context.WithCancel(t.Context())
+	stop()
+	s := open(t, o)
+	if s.Load(stopped); s.Stats().Files != 0 {
+		t.Error("the listing has gone on")
+	}
+	if _, err := read(s, id); err != nil {
+		t.Error(err)
 	}
 }

@@ -72,7 +72,7 @@ func TestARestartFindsWholeFilesAndDeletesTheOthers(t *testing.T) {
 	if got, err := read(s, whole); !bytes.Equal(got, body) || err != nil {
 		t.Errorf("before Load: %d bytes, %v", len(got), err)
 	}
-	s.Load()
+	s.Load(t.Context())
 	s.Sweep(func(registry.Key, string) bool { return true })
 	if left := must(os.ReadDir(dir)); len(left) != 2 || !s.Has(key, whole) || s.Stats().Bytes != must(os.Stat(filepath.Join(dir, whole))).Size() {
 		t.Errorf("%v, %+v; want the whole file, and the one that is no body", left, s.Stats())
@@ -157,7 +157,7 @@ func TestFilesStayWithoutRoomForMoreAndKeepTheirOrderThroughARestart(t *testing.
 	must(read(open(t, o), used))
 	o.Room, o.Keep = func() int64 { return 0 }, func() int64 { return 1500 }
 	s = open(t, o)
-	s.Load()
+	s.Load(t.Context())
 	if s.Trim(); !s.Has(key, used) || s.Has(key, idle) {
 		t.Errorf("it has the used file: %t, the idle one: %t", s.Has(key, used), s.Has(key, idle))
 	}
