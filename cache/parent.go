@@ -321,7 +321,7 @@ func (p *parent) listForLeaf(u *upstream, q ask.Question, patterns []string) ask
 	if u.heir != nil && s.copy != nil {
 		a.Fresh, a.Carried = max(s.copy.watchedUntil-a.Confirmed, 0), s.copy.carried
 	}
-	a.Revision = u.tags.revision()
+	a.Revision = u.listRevision(s)
 	if proves > 0 && !a.Stale {
 		a.Serve = age + proves
 	}

@@ -114,12 +114,14 @@ func (load *listLoad) overtakenBy(s *nameSnapshot) bool {
 	return load.copy == nil || s.copy == nil
 }
 
-// undoneBy reports whether a peer's list has other names than s and may be older:
+// undoneBy reports whether a peer's list has other names or tags than s and may be older:
 // the registry confirmed it earlier, or the peer lacks an invalidation that came
 // before s.
-func (u *upstream) undoneBy(s *nameSnapshot, names []string, confirmed time.Duration, asOf registry.Position) bool {
+func (u *upstream) undoneBy(s *nameSnapshot, names []string, tags *tagSnapshot, confirmed time.Duration, asOf registry.Position) bool {
 	l := &u.list
-	if s == nil || s.restored || slices.Equal(s.names, names) {
+	held := u.tagsIn(s)
+	retagged := tags != nil && held != nil && (tags.digest != held.digest || tags.revision != held.revision)
+	if s == nil || s.restored || !retagged && slices.Equal(s.names, names) {
 		return false
 	}
 	return confirmed < l.confirmedAt(s) || asOf < min(l.listedAsOf.Load(), l.lastInvalidation.Load())
@@ -134,7 +136,7 @@ func (ls *lists) storeList(u *upstream, names []string, load *listLoad, now time
 	old, partial := l.newest.Load(), load != nil && load.partial
 	if load != nil {
 		mayBeOlder := load.copy != nil && !load.copy.follows(old)
-		if load.overtakenBy(old) || mayBeOlder && u.undoneBy(old, names, now, asOf) {
+		if load.overtakenBy(old) || mayBeOlder && u.undoneBy(old, names, load.copy.listed, now, asOf) {
 			l.mu.Unlock()
 			return false
 		}
@@ -176,6 +178,8 @@ func (ls *lists) storeList(u *upstream, names []string, load *listLoad, now time
 	l.mu.Unlock()
 	if changed {
 		ls.listChanged(u, old, n)
+	} else if n.peersTags() != old.peersTags() {
+		ls.tagsChanged(u)
 	}
 	return true
 }

@@ -34,6 +34,7 @@ const (
 type listCopy struct {
 	fresh        bool          // the peer called it so
 	watchedUntil time.Duration // up to this cache time, the peer's watch confirms it
+	listed       *tagSnapshot  // nil: the peer gave no tags
 
 	// The fields below are those of a leaf.
 	connection  uint64        // on which the list came
@@ -146,6 +147,12 @@ func (ls *lists) copyList(u *upstream, member uint64, poll bool) bool {
 			r.Younger = min(r.Younger, asked-u.list.missed.Load().at)
 		}
 	}
+	heldTags := u.tagsIn(held)
+	if heldTags != nil && heldTags.digest != 0 {
+		r.HaveTags = heldTags.digest
+	} else if u.listsTags() {
+		r.HaveTags = duty.NoTags
+	}
 	ctx, cancel := context.WithTimeout(u.ctx, u.fillBudget()+listTravels)
 	defer cancel()
 	list, asOf, ok := ls.cluster.FetchList(ctx, member, r)
@@ -154,7 +161,7 @@ func (ls *lists) copyList(u *upstream, member uint64, poll bool) bool {
 	} else if list.Same || slices.ContainsFunc(list.Names, func(name string) bool { return u.checkName(name) != nil }) {
 		return false
 	}
-	cp := &listCopy{fresh: list.Fresh}
+	cp := &listCopy{fresh: list.Fresh, listed: ls.copiedTags(&list, heldTags)}
 	if r.Watches && list.Watched > 0 {
 		cp.watchedUntil = asked + min(list.Watched, peerWatchLasts)
 	}
@@ -215,8 +222,13 @@ func (u *upstream) ownList(r duty.ListRequest, now time.Duration) (list duty.Lis
 		return list, false
 	}
 	list = duty.List{Same: s.digest == r.Have, Partial: s.partial, Watched: max(u.listLeft(now), 0)}
+	var tags map[string][]string
+	if listed := u.tagsIn(s); r.HaveTags != 0 && listed != nil && listed.digest != 0 {
+		tags, list.TagsDigest, list.Revision = listed.of, listed.digest, listed.revision
+		list.Same = list.Same && listed.digest == r.HaveTags
+	}
 	if !list.Same {
-		list.Names = s.names
+		list.Names, list.Tags = s.names, tags
 	}
 	list.Age, list.Fresh = u.listAge(s, u.listTTL(), now)
 	return list, u.list.newest.Load() == s // otherwise the age may be that of a newer list

@@ -3,6 +3,7 @@ package gossip
 import (
 	"context"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
@@ -23,6 +24,7 @@ type arrivingList struct {
 	duty.List
 	began        registry.Position // see judgeCopy
 	bytes        int
+	tagBytes     int
 	begun, whole bool
 }
 
@@ -32,7 +34,7 @@ type leavingList struct {
 	from    lister
 	request duty.ListRequest
 	arrived protocol.Time
-	rest    []string // nil: no page was sent yet
+	rest    duty.List // without names, no page was sent yet
 }
 
 // FetchList asks a member for its list of a registry's names. The list's times
@@ -86,14 +88,18 @@ func (d *driver) receivePage(l *link, peer protocol.NodeID, f *listFrame) error 
 	a, wanted := q.list, true
 	if a.begun {
 		a.Names = append(a.Names, f.page.Names...)
+		if a.Tags != nil {
+			maps.Copy(a.Tags, f.page.Tags)
+		}
 	} else {
 		a.List, a.begun = f.page, true
 		a.began, wanted = d.judgeCopy(l, peer)
 	}
 	for _, name := range f.page.Names {
 		a.bytes += len(name)
+		a.tagBytes += duty.TagBytes(f.page.Tags[name])
 	}
-	if len(a.Names) > duty.MostListNames || a.bytes > duty.MostListBytes {
+	if len(a.Names) > duty.MostListNames || max(a.bytes, a.tagBytes) > duty.MostListBytes {
 		d.questions.answered(f.number, l.conn)
 		return fmt.Errorf("a list of more than %d names or %d bytes", duty.MostListNames, duty.MostListBytes)
 	}
@@ -130,21 +136,21 @@ func (d *driver) answerList(l *link, number uint64, r duty.ListRequest) {
 // else there is to send. Before the first page it shows the peer what this node
 // has logged, as sendCopy does.
 func (d *driver) sendPage(l *link, o outgoing) {
-	list := duty.List{Names: o.list.rest}
-	if o.list.rest == nil {
+	list := &o.list.rest
+	if list.Names == nil {
 		d.step(protocol.Show{Conn: l.conn})
 		waited := time.Duration(d.now() - o.list.arrived)
 		var ok bool
-		if list, ok = o.list.from.CopyList(o.list.request); !ok {
+		if *list, ok = o.list.from.CopyList(o.list.request); !ok {
 			l.send(appendNone(nil, o.number))
 			return
 		}
 		list.Age, list.Fresh = list.Age-waited, list.Fresh && d.Synced()
 	}
 	var frame []byte
-	frame, o.list.rest = appendListPage(nil, o.number, list)
+	frame, list.Names = appendListPage(nil, o.number, *list)
 	l.send(frame)
-	if len(o.list.rest) > 0 {
+	if len(list.Names) > 0 {
 		l.exchange = append(l.exchange, o)
 	}
 }

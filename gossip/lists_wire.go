@@ -14,10 +14,12 @@ import (
 // version 5. The first byte is the kind. Numbers are varints. Strings and lists
 // are preceded by their length.
 //
-//	list ask = number, bits (1 watches, 2 poll), held (ns), younger (ns), registry, fingerprint, have
-//	page     = number, bits (1 more, 2 same, 4 partial, 8 fresh), age (ns), watched (ns), list of names
+//	list ask = number, bits (1 watches, 2 poll), held (ns), younger (ns), registry, fingerprint, have;
+//	           optional: have tags
+//	page     = number, bits (1 more, 2 same, 4 partial, 8 fresh), age (ns), watched (ns), list of names;
+//	           with bit 16: digest of the tags, revision, and for each name 0, or 1 and a list of tags
 //
-// The answer is pages, or the frame "none" of copies. Only the names and "more"
+// The answer is pages, or the frame "none" of copies. Only names, tags and "more"
 // count in pages after the first. The age is the one at the arrival of the
 // question, so the asker can count from when it asked.
 //
@@ -50,7 +52,11 @@ func appendDuration(dst []byte, d time.Duration) []byte {
 func appendListAsk(dst []byte, number uint64, r duty.ListRequest) []byte {
 	dst = append(binary.AppendUvarint(append(dst, kindListAsk), number), packBits(r.Watches, r.Poll))
 	dst = appendDuration(appendDuration(dst, r.Held), r.Younger)
-	return wire.AppendText(appendPair(dst, r.Registry, r.Fingerprint), r.Have)
+	dst = wire.AppendText(appendPair(dst, r.Registry, r.Fingerprint), r.Have)
+	if r.HaveTags != 0 {
+		dst = binary.AppendUvarint(dst, r.HaveTags)
+	}
+	return dst
 }
 
 // appendListPage appends a page with the first names of a list, and returns the
@@ -58,11 +64,36 @@ func appendListAsk(dst []byte, number uint64, r duty.ListRequest) []byte {
 func appendListPage(dst []byte, number uint64, l duty.List) (frame []byte, rest []string) {
 	n := 0
 	for size := 0; n < len(l.Names) && size < pieceBytes; n++ {
-		size += 1 + len(l.Names[n])
+		size += 1 + len(l.Names[n]) + duty.TagBytes(l.Tags[l.Names[n]])
 	}
-	dst = append(binary.AppendUvarint(append(dst, kindListPage), number), packBits(n < len(l.Names), l.Same, l.Partial, l.Fresh))
+	tagged := l.TagsDigest != 0
+	dst = append(binary.AppendUvarint(append(dst, kindListPage), number), packBits(n < len(l.Names), l.Same, l.Partial, l.Fresh, tagged))
 	dst = appendDuration(appendDuration(dst, l.Age), l.Watched)
-	return appendList(dst, l.Names[:n], wire.AppendText), l.Names[n:]
+	dst = appendList(dst, l.Names[:n], wire.AppendText)
+	if tagged {
+		dst = appendListTags(dst, &l, l.Names[:n])
+	}
+	return dst, l.Names[n:]
+}
+
+func appendListTags(dst []byte, l *duty.List, names []string) []byte {
+	dst = binary.AppendUvarint(binary.AppendUvarint(dst, l.TagsDigest), uint64(l.Revision))
+	for _, name := range names {
+		tags, known := l.Tags[name]
+		if dst = append(dst, packBits(known)); known {
+			dst = appendList(dst, tags, wire.AppendText)
+		}
+	}
+	return dst
+}
+
+func readListTags(r *wire.Reader, page *duty.List) {
+	page.TagsDigest, page.Revision, page.Tags = r.Uvarint(), uint32(r.Uvarint()), map[string][]string{}
+	for _, name := range page.Names {
+		if r.Byte() != 0 {
+			page.Tags[name] = readList(r, "tags", 1, readText)
+		}
+	}
 }
 
 // parseListFrame reads a frame of either kind. The result does not refer to data.
@@ -74,11 +105,17 @@ func parseListFrame(data []byte) (f listFrame, err error) {
 		unpackBits(r.Byte(), &q.Watches, &q.Poll)
 		q.Held, q.Younger = readDuration(&r), readDuration(&r)
 		q.Registry, q.Fingerprint, q.Have = readText(&r), readText(&r), readText(&r)
+		if r.Left() > 0 {
+			q.HaveTags = r.Uvarint()
+		}
 	} else {
-		p := &f.page
-		unpackBits(r.Byte(), &f.more, &p.Same, &p.Partial, &p.Fresh)
+		p, tagged := &f.page, false
+		unpackBits(r.Byte(), &f.more, &p.Same, &p.Partial, &p.Fresh, &tagged)
 		p.Age, p.Watched = readDuration(&r), readDuration(&r)
 		p.Names = readList(&r, "names", 2, func(r *wire.Reader) string { return r.Text(registry.MaxKeyName) })
+		if tagged {
+			readListTags(&r, p)
+		}
 	}
 	if r.Err != nil {
 		return listFrame{}, r.Failed(fmt.Sprintf("frame of kind %#x", f.kind))

@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -15,7 +16,11 @@ import (
 func TestAQuestionForAListSurvivesTheWire(t *testing.T) {
 	r := duty.ListRequest{Registry: "r", Fingerprint: "f", Have: "h", Held: time.Hour, Younger: time.Second, Poll: true}
 	data := appendListAsk(nil, 7, r)
-	if f, err := parseListFrame(append(data, "a later field"...)); err != nil || f.number != 7 || f.request != r {
+	if f, err := parseListFrame(data); err != nil || f.request != r {
+		t.Errorf("without tags: got %+v, %v", f, err)
+	}
+	r.HaveTags = 1 << 63
+	if f, err := parseListFrame(append(appendListAsk(nil, 7, r), "a later field"...)); err != nil || f.number != 7 || f.request != r {
 		t.Errorf("got %+v, %v", f, err)
 	}
 	for n := range len(data) {
@@ -50,6 +55,30 @@ func TestAListTravelsInPages(t *testing.T) {
 	data, _ := appendListPage(nil, 7, duty.List{Names: []string{strings.Repeat("x", registry.MaxKeyName+1)}})
 	if _, err := parseListFrame(data); err == nil {
 		t.Error("a name that is too long was taken")
+	}
+}
+
+func TestTagsTravelWithTheirNames(t *testing.T) {
+	list := duty.List{Names: []string{"bare", "unknown"}, Tags: map[string][]string{"bare": nil}, TagsDigest: 1 << 63, Revision: 9}
+	for i := range 1000 {
+		name := fmt.Sprint("service-", i)
+		list.Names, list.Tags[name] = append(list.Names, name), []string{"", strings.Repeat(name, 50)}
+	}
+	d, got := &driver{}, &arrivingList{begun: true, List: duty.List{Tags: map[string][]string{}}}
+	d.questions.open = map[uint64]*question{7: {conns: map[protocol.Conn]protocol.NodeID{0: 2}, answers: make(chan copyAnswer), list: got}}
+	for rest := list; len(rest.Names) > 0; {
+		var data []byte
+		data, rest.Names = appendListPage(nil, 7, rest)
+		f, err := parseListFrame(data)
+		if err == nil {
+			err = d.receivePage(&link{}, 1, &f)
+		}
+		if err != nil || len(data) > 2*pieceBytes || f.page.TagsDigest != list.TagsDigest || f.page.Revision != list.Revision {
+			t.Fatalf("a page of %d bytes, digest %d, revision %d, %v", len(data), f.page.TagsDigest, f.page.Revision, err)
+		}
+	}
+	if !got.whole || !maps.EqualFunc(got.Tags, list.Tags, slices.Equal) {
+		t.Errorf("whole: %t, with the tags of %d names, want %d", got.whole, len(got.Tags), len(list.Tags))
 	}
 }
 
