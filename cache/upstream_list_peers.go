@@ -165,6 +165,9 @@ func (ls *lists) copyList(u *upstream, member uint64, poll bool) bool {
 	if r.Watches && list.Watched > 0 {
 		cp.watchedUntil = asked + min(list.Watched, peerWatchLasts)
 	}
+	if !list.Fresh { // the peer may know of a write, but have a list from before it
+		asOf = min(asOf, u.list.listedAsOf.Load())
+	}
 	return ok && ls.storeList(u, slices.Clone(list.Names), &listLoad{before: held, partial: list.Partial, copy: cp}, asked-list.Age, asOf)
 }
 

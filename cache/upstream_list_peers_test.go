@@ -1,6 +1,7 @@
 package cache_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -141,6 +142,31 @@ func TestAPeersListUndoesNoInvalidation(t *testing.T) {
 		peer.fake.Put("new", instance("1"))
 		time.Sleep(10 * time.Second)
 		cut.mustList("new", "lacks it, stale")
+	})
+}
+
+// A slowLister's list is on its way for some time.
+type slowLister struct{ *registrytest.Fake }
+
+func (s slowLister) List(ctx context.Context) ([]string, error) {
+	defer time.Sleep(100 * time.Millisecond)
+	return s.Fake.List(ctx)
+}
+
+func TestAPeersListFromBeforeAWriteDoesNotEndTheWaitForIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCrew(t, true, withWatchedList, func(r *cache.Registry) {
+			withList(r)
+			r.Source = slowLister{r.Source.(*registrytest.Fake)}
+		})
+		cut, peer := c.mates[0], c.mates[1]
+		loseRegistry(cut)
+		cut.mustList("a", "has it")
+		go peer.Names(t.Context(), &registry.NamesQuery{Limit: 1, NoCache: true})
+		synctest.Wait()
+		peer.fake.Put("new", instance("1"))
+		invalidate(t, cut.Cache, registry.ModeHard, registry.Selector{Key: registry.Key{Name: "new"}})
+		cut.mustList("new", "has it")
 	})
 }
 
