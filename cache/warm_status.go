@@ -49,7 +49,7 @@ func (n *census) add(c *upkeep.Copy, e *entry) {
 // report keeps the census for the status, and logs a new fault.
 func (n *census) report() {
 	u, tight := n.u, n.u.warm.diskTight.Load()
-	remedy := fmt.Sprintf("these take %.1f MiB: raise that key, ", float64(n.bytes)/(1<<20))
+	remedy := fmt.Sprintf("these names take %.1f MiB, and share the room with all other entries: raise that key, ", max(float64(n.bytes)/(1<<20), 0.1))
 	if u.heir != nil {
 		remedy += "narrow the leaf's token, or set parent.warm: none"
 	} else {

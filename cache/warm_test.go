@@ -180,7 +180,7 @@ func TestWarmNamesThatDoNotFitAreNotFetchedInALoop(t *testing.T) {
 		}
 		c := open(t, func(o *cache.Options) { o.Memory, o.TTL = 1<<20, time.Hour }, warmed(f))
 		time.Sleep(30 * time.Minute)
-		if _, degraded := c.Ready(); f.Calls("") > names || !strings.Contains(fmt.Sprint(degraded), "no room for") {
+		if _, degraded := c.Ready(); f.Calls("") > names || !strings.Contains(fmt.Sprint(degraded), "share the room with all other entries") {
 			t.Errorf("%d calls for %d names, and degraded is %q", f.Calls(""), names, degraded)
 		}
 	})
