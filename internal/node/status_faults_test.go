@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strconv"
@@ -44,5 +45,32 @@ func TestTheCauseOfAnAdaptersErrorReachesTheStatus(t *testing.T) {
 			}
 			return nil
 		})
+	}
+}
+
+func TestEachFaultOfOneSubjectIsLoggedOnce(t *testing.T) {
+	of := func(address string, cause fault.Cause, text string) fault.Fault {
+		return fault.OfAddress("r", address, fault.Reason{Cause: cause, Text: text})
+	}
+	hangs, refuses, refusesToo := of("one", fault.Timeout, "5s"), of("two", fault.ConnectionRefused, "x"), of("three", fault.ConnectionRefused, "x")
+	var before []fault.Fault
+	for i, step := range []struct {
+		faults []fault.Fault
+		want   string // a part of the only line; "": there is none
+	}{
+		{[]fault.Fault{hangs}, "because one fails"},
+		{[]fault.Fault{hangs, refuses}, "because two fails"},
+		{[]fault.Fault{hangs, refusesToo, refuses}, "because three fails"},
+		{[]fault.Fault{of("one", fault.Timeout, "10s"), refusesToo, refuses}, ""},
+		{[]fault.Fault{refuses}, ""},
+		{[]fault.Fault{of("two", fault.Timeout, "x")}, "cause=timeout"},
+		{nil, "fault ended"},
+	} {
+		var log strings.Builder
+		logChanges(slog.New(slog.NewTextHandler(&log, nil)), byID(before), byID(step.faults))
+		if got := log.String(); strings.Count(got, "\n") != min(len(step.want), 1) || !strings.Contains(got, step.want) {
+			t.Errorf("step %d: the log has %q, want %q", i, got, step.want)
+		}
+		before = step.faults
 	}
 }
