@@ -3,6 +3,7 @@ package cache
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -40,6 +41,7 @@ type prober struct {
 	loggedDown atomic.Bool // the log says that the registry is down
 	loggedLost atomic.Bool // the log says that other nodes take over
 	pingFailed atomic.Bool // a check is wanted, see [Cache.PingFailed]
+	connected  atomic.Bool // see [Cache.Connected]
 
 	mu       sync.Mutex // protects the fields below
 	names    []string   // names for which there was an answer lately
@@ -48,6 +50,7 @@ type prober struct {
 	doubted  time.Duration // when the first probe since the last success began; 0: there is none
 	took     time.Duration // how long the last successful probe took
 	decided  time.Duration // when the last decisive probe ended
+	prompted time.Duration // when a new connection last prompted a check
 	fails    int           // checks in a row
 	failures uint64        // those that the breaker had counted when the last probe ended
 }
@@ -66,6 +69,19 @@ type probe struct {
 func (c *Cache) PingFailed(registryName string) {
 	u := c.ups.Load().byName[registryName]
 	if u != nil && !u.prober.pingFailed.Swap(true) {
+		c.watches.wakeSettler()
+	}
+}
+
+// Connected reports that a new connection to a registry works. If the registry is down, the node checks
+// it without the usual pause. It does so once per outage, because connections may work while lookups fail.
+func (c *Cache) Connected(registryName string) {
+	u := c.ups.Load().byName[registryName]
+	if u == nil {
+		return
+	}
+	inDoubt := u.prober.waitsSince(forever) || !u.reaches()
+	if inDoubt && !u.prober.connected.Swap(true) {
 		c.watches.wakeSettler()
 	}
 }
@@ -148,6 +164,14 @@ func (p *prober) nameLocked(u *upstream, s *breaker.Status, decisive bool) strin
 	return anyName
 }
 
+// inventedName returns a name that the source does not exclude, so that a check of it makes a call.
+func (u *upstream) inventedName() string {
+	if s, ok := u.Source.(interface{ NameEndingIn(word string) string }); ok && u.excludes(anyName) {
+		return s.NameEndingIn(anyName)
+	}
+	return anyName
+}
+
 // note notes how a probe ended. A call that was not made says nothing.
 func (p *prober) note(pr probe, r *reply, now time.Duration, failures uint64) (answered, down bool) {
 	p.mu.Lock()
@@ -195,6 +219,9 @@ func (ws *watches) probeIfDue(u *upstream, shared bool, now time.Duration) (agai
 		p.pingFailed.Store(false)
 	}
 	p.mu.Lock()
+	if alreadyDown := !shared && !reaches && !p.busy; alreadyDown && p.fails > 0 { // decisive probes take over
+		p.fails, p.doubted = 0, 0
+	}
 	unanswered := p.busy || s.State != breaker.Closed
 	silent := unanswered && time.Duration(u.latency.lateAt.Load()) <= p.doubted
 	hangs := shared && silent && p.overdueLocked(now)
@@ -208,15 +235,20 @@ func (ws *watches) probeIfDue(u *upstream, shared bool, now time.Duration) (agai
 	routineDue := idle >= checkEvery && (watches || !reaches)
 	afterFailure := reaches && newFailures && idle >= settleEvery
 	afterPing := p.pingFailed.Load() && idle >= checkEvery
+	connected := !p.busy && idle >= 0 && p.connected.Swap(false)
+	afterConnect := connected && !reaches && p.prompted <= s.Streak.Began
 	inDoubt := repeatDue || quietTooLong || afterPing
 	forItself := reaches && inDoubt
 	forPeers := shared && (routineDue || afterFailure)
 	next := probe{decisive: p.decisiveLocked(&s, u.policy.Recheck, u.latency.overdue.Load() > 0, now), shared: shared}
-	check := forItself || forPeers || u.stallWantsCheck(p.last, now)
+	check := forItself || forPeers || afterConnect || u.stallWantsCheck(p.last, now)
 	due := (next.decisive || check) && !p.busy
 	nameless := false
 	if due {
 		next.name = p.nameLocked(u, &s, next.decisive)
+		if next.name == anyName && (afterPing || afterConnect) { // routine checks must not add calls
+			next.name = u.inventedName()
+		}
 		nameless = u.can.Exact && next.name == ""
 		due = !nameless
 	}
@@ -227,6 +259,10 @@ func (ws *watches) probeIfDue(u *upstream, shared bool, now time.Duration) (agai
 	if due {
 		p.busy, p.doubted = true, cmp.Or(p.doubted, now)
 		p.pingFailed.Store(false)
+	}
+	if afterConnect {
+		p.prompted = now
+		u.breaker.SkipPause()
 	}
 	failing := p.fails > 0 || s.Streak.Failures > 0 || p.loggedDown.Load()
 	if failing || p.busy || p.pingFailed.Load() {
@@ -284,7 +320,7 @@ func (ws *watches) check(u *upstream, name string) reply {
 	ws.order.Unlock()
 	defer u.calls.Done()
 	r := ws.fills.askOnce(registry.ReadThrough(u.ctx), f, have)
-	if name == anyName || r.err == nil && !ws.peers.owns(u, name) { // a name that fails concerns the clients of this node too
+	if strings.HasSuffix(name, anyName) || r.err == nil && !ws.peers.owns(u, name) { // a name that fails concerns the clients of this node too
 		u.flaws.forget(name)
 	}
 	return r

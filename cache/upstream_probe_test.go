@@ -2,6 +2,8 @@ package cache_test
 
 import (
 	"context"
+	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -205,4 +207,77 @@ func TestAnOriginThatOnlyClientsCanAskIsBackWhenItAnswersThem(t *testing.T) {
 			t.Error("the origin answers, and is still down")
 		}
 	})
+}
+
+// A prefixed source has only names that begin with "user:".
+type prefixed struct{ *registrytest.Fake }
+
+func (prefixed) Excludes(name string) bool       { return !strings.HasPrefix(name, "user:") }
+func (prefixed) NameEndingIn(word string) string { return "user:" + word }
+
+func TestAFailedPingShowsTheOutageOfARegistryThatHasAnsweredNoName(t *testing.T) {
+	for _, read := range []string{"", "excluded"} {
+		synctest.Test(t, func(t *testing.T) {
+			f := registrytest.NewFake("r")
+			c := open(t, nil, unwatched("r", prefixed{f}))
+			if read != "" {
+				c.Lookup(t.Context(), query(read))
+			}
+			c.Connected("r")
+			time.Sleep(time.Minute)
+			if calls := f.Calls(""); calls != 0 {
+				t.Errorf("read %q: %d calls while idle", read, calls)
+			}
+			f.SetError(failWith(503))
+			c.PingFailed("r")
+			time.Sleep(10 * time.Second)
+			if state := c.Registries()[0].State; state != "down" {
+				t.Errorf("read %q: the registry is %s, want down", read, state)
+			}
+			f.SetError(nil)
+			time.Sleep(2 * time.Minute)
+			if _, degraded := c.Ready(); len(degraded) > 0 {
+				t.Errorf("read %q: degraded is %q after the outage", read, degraded)
+			}
+			before := f.Calls("")
+			time.Sleep(time.Hour)
+			if calls := f.Calls("") - before; calls != 0 {
+				t.Errorf("read %q: %d calls after the outage", read, calls)
+			}
+		})
+	}
+}
+
+func TestANewConnectionPromptsOneCheckPerOutage(t *testing.T) {
+	for _, names := range []int{1, 10} { // the failures of ten open the breaker
+		synctest.Test(t, func(t *testing.T) {
+			f := registrytest.NewFake("r")
+			c := open(t, nil, unwatched("r", f))
+			for _, mended := range []bool{true, false, true} {
+				f.SetError(failWith(503))
+				for i := range names {
+					c.Lookup(t.Context(), now(fmt.Sprint("web", i)))
+				}
+				time.Sleep(5 * time.Minute)
+				for before := f.Calls(""); f.Calls("") == before; { // a pause begins after this probe
+					time.Sleep(time.Second)
+				}
+				time.Sleep(time.Second)
+				if mended {
+					f.SetError(nil)
+				}
+				before := f.Calls("")
+				for range 10 {
+					c.Connected("r")
+					time.Sleep(100 * time.Millisecond)
+				}
+				state, calls := c.Registries()[0].State, f.Calls("")-before
+				if (state == "down") == mended || !mended && calls != 1 {
+					t.Errorf("%d names, mended %t: the registry is %s after %d calls", names, mended, state, calls)
+				}
+				f.SetError(nil)
+				time.Sleep(5 * time.Minute)
+			}
+		})
+	}
 }

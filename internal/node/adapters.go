@@ -48,6 +48,7 @@ type parts struct {
 	store   feed.Store             // of a feed: where it writes; nil: it does not
 
 	pingFailed func() // see [cache.Cache.PingFailed]; nil: the source is only checked
+	connected  func() // see [cache.Cache.Connected]; nil likewise
 }
 
 // openAdapter opens the adapter of a registry. A merge has none.
@@ -96,7 +97,7 @@ func openAdapter(r *config.Registry, p parts) (Adapter, error) {
 		o := *given
 		o.Name, o.Kind, o.Documents, o.Timeout = r.Name, r.Kind, r.Documents, r.CallLimit()
 		o.Logger, o.Trace, o.Inject = p.log, p.trace, p.inject
-		o.PingFailed = p.pingFailed
+		o.PingFailed, o.Connected = p.pingFailed, p.connected
 		if r.Kind == registry.KindService {
 			return nacos.New(o)
 		}
@@ -105,7 +106,7 @@ func openAdapter(r *config.Registry, p parts) (Adapter, error) {
 		o := *given
 		o.Name, o.Kind, o.Documents, o.Timeout, o.Logger = r.Name, r.Kind, r.Documents, r.Timeout, p.log
 		o.List = o.List || slices.ContainsFunc(r.Warm, func(w string) bool { return w == "all" || strings.ContainsAny(w, "*?") })
-		o.PingFailed = p.pingFailed
+		o.PingFailed, o.Connected = p.pingFailed, p.connected
 		return redis.New(o)
 	case *tools.Options:
 		o := *given

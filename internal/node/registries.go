@@ -86,7 +86,8 @@ func (n *Node) openSource(cfg *config.Config, r *config.Registry) (source, error
 		return source{Adapter: uncheckedSource{}}, nil
 	}
 	p := parts{log: n.log, trace: n.tracing.trace, inject: n.tracing.inject, plugins: n.plugins,
-		engine: func() registry.Engine { return n.cache }, pingFailed: n.pingFailed(r.Name)}
+		engine:     func() registry.Engine { return n.cache },
+		pingFailed: n.tellCache((*cache.Cache).PingFailed, r.Name), connected: n.tellCache((*cache.Cache).Connected, r.Name)}
 	if n.options.DataDir != "" {
 		p.dir = filepath.Join(n.options.DataDir, "registries", r.Name)
 	}
@@ -131,16 +132,16 @@ func (s source) orRunning(running source) source {
 func (n *Node) shared(opened sources, name string) outbound.Shared {
 	s := outbound.Shared{Pacing: func(ctx context.Context, client netip.Addr) context.Context { return n.cache.Pacing(ctx, name, client) }}
 	s.Ended = func(path string, status int, err error) { n.cache.Passed(name, path, status, err) }
-	s.PingFailed = n.pingFailed(name)
+	s.PingFailed, s.Connected = n.tellCache((*cache.Cache).PingFailed, name), n.tellCache((*cache.Cache).Connected, name)
 	s.Servers = opened[name].servers()
 	return s
 }
 
-// pingFailed returns what tells the cache of a registry's failed ping.
-func (n *Node) pingFailed(name string) func() {
+// tellCache returns a function that reports an event of a registry's connection to the cache.
+func (n *Node) tellCache(report func(*cache.Cache, string), name string) func() {
 	return func() {
 		if n.cache != nil { // doctor opens adapters without one
-			n.cache.PingFailed(name)
+			report(n.cache, name)
 		}
 	}
 }

@@ -36,8 +36,17 @@ func TestALostConnectionShowsAnOutageOfRedisThatNobodyReads(t *testing.T) {
 		return err
 	})
 	t.Cleanup(redis.Close)
-	n := openFleetNode(t, "alone", openPort+fmt.Sprintf(`registries: [{name: data, type: redis, address: "127.0.0.1:%s"}]`, port))
+	n := openFleetNode(t, "alone", openPort+fmt.Sprintf(`registries: [{name: data, type: redis, address: "127.0.0.1:%s", prefix: "user:"}]`, port))
 	testkit.Until(t, "the feed", func() bool { return n.Status().Feeds[0].State == "following" })
 	redis.Do(t.Context(), redis.B().Shutdown().Nosave().Build())
 	n.awaitState(t, "down")
+}
+
+func TestTheFeedShowsWhenARedisThatNobodyReadsIsMissingAndWhenItComes(t *testing.T) {
+	t.Parallel()
+	server, port := testkit.Installed(t, "redis", "redis-server"), testkit.Ports(t, 1)[0]
+	n := openFleetNode(t, "alone", openPort+fmt.Sprintf(`registries: [{name: data, type: redis, address: "127.0.0.1:%s", prefix: "user:", recheck: {min: 1h, max: 1h}}]`, port))
+	n.awaitState(t, "down")
+	testkit.Start(t, server, "--bind", "127.0.0.1", "--port", port, "--save", "")
+	n.awaitState(t, "up")
 }

@@ -48,6 +48,7 @@ func (c *client) connection(ctx context.Context) (*conn, error) {
 		return nil, err
 	}
 	c.rpc.Store(cn)
+	c.options.Connected()
 	return cn, nil
 }
 

@@ -43,6 +43,14 @@ func (s *Source) Excludes(name string) bool {
 	return !ok
 }
 
+// NameEndingIn returns a name that the source does not exclude, for the engine's checks.
+func (s *Source) NameEndingIn(word string) string {
+	if s.options.Group == allGroups {
+		return defaultGroup + groupEnd + word
+	}
+	return word
+}
+
 func (s *Source) notFound(name string) error {
 	return fmt.Errorf("registry %s: service %q: %w", s.options.Name, name, registry.ErrNotFound)
 }

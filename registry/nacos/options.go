@@ -77,6 +77,8 @@ type Options struct {
 
 	// PingFailed is called when the connection is lost or misses a sign of life. It must not block. nil: nobody is told.
 	PingFailed func() `yaml:"-"`
+	// Connected is called when a new connection works. It must not block. nil: nobody is told.
+	Connected func() `yaml:"-"`
 }
 
 // Defaults returns the options that a configuration starts from.
@@ -88,6 +90,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.PingFailed == nil {
 		o.PingFailed = func() {}
+	}
+	if o.Connected == nil {
+		o.Connected = func() {}
 	}
 	o.Namespace = cmp.Or(o.Namespace, publicSpace)
 	o.Group = cmp.Or(o.Group, allGroups)

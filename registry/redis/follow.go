@@ -28,6 +28,7 @@ const (
 func (s *Source) Follow(ctx context.Context, apply func(registry.Batch) (remember bool, err error)) error {
 	client, err := s.link.get(ctx)
 	if err != nil {
+		s.reportFailure(err)
 		return explain(err)
 	}
 	ctx, end := context.WithCancelCause(ctx)
@@ -35,6 +36,9 @@ func (s *Source) Follow(ctx context.Context, apply func(registry.Batch) (remembe
 	defer f.close()
 	if err := f.open(ctx); err != nil {
 		return explain(s.check(client, err))
+	}
+	if s.options.Connected != nil {
+		s.options.Connected()
 	}
 	f.running.Go(func() { f.every(ctx, pulse, f.beat) })
 	f.running.Go(func() { f.every(ctx, lookEvery(client), f.sameMasters) })
@@ -45,13 +49,17 @@ func (s *Source) Follow(ctx context.Context, apply func(registry.Batch) (remembe
 		if b, err = f.next(ctx); err == nil {
 			continue
 		}
-		if s.options.PingFailed != nil && !errors.Is(err, context.Canceled) {
-			s.options.PingFailed()
-		}
+		s.reportFailure(err)
 		if len(b.Changes) > 0 { // the server's last reports may be of deletions
 			_, _ = apply(registry.Batch{Changes: b.Changes, Trouble: err})
 		}
 		return explain(err)
+	}
+}
+
+func (s *Source) reportFailure(err error) {
+	if s.options.PingFailed != nil && !errors.Is(err, context.Canceled) {
+		s.options.PingFailed()
 	}
 }
 

@@ -79,6 +79,14 @@ func (s *Source) Excludes(name string) bool {
 	return !ok
 }
 
+// NameEndingIn returns a name that the source does not exclude, for the engine's checks.
+func (s *Source) NameEndingIn(word string) string {
+	if len(s.prefixes) == 0 {
+		return word
+	}
+	return registry.NameOfKey(s.prefixes[0] + word)
+}
+
 // keyOf returns the key that has a name, and whether it belongs to the registry.
 func (s *Source) keyOf(name string) (key string, ok bool) {
 	key, ok = registry.KeyOfName(name)

@@ -44,6 +44,8 @@ type Options struct {
 
 	// PingFailed is called when the feed's connections fail. It must not block. nil: nobody is told.
 	PingFailed func() `yaml:"-"`
+	// Connected is called when the feed has new connections that work. It must not block. nil: nobody is told.
+	Connected func() `yaml:"-"`
 }
 
 // A Purge says which responses of a mirror a changed key makes outdated. The fields mean

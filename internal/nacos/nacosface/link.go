@@ -118,6 +118,9 @@ func (cl *client) openAny(u *Upstream, patient bool) (l *link, err error) {
 	}
 	if cl.ctx.Err() == nil {
 		u.shared.ReportPing(err)
+		if err == nil && u.shared.Connected != nil {
+			u.shared.Connected()
+		}
 		if u.silent.Store(silent); err != nil {
 			u.failed.Store(time.Now().UnixNano())
 		}

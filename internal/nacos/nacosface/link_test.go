@@ -41,3 +41,14 @@ func TestAFailedLinkIsReportedToTheHealthOfNacos(t *testing.T) {
 	n.following(nacostest.WriterToken).gets("InstanceRequest", registration, "InstanceResponse 503")
 	testkit.Until(t, "a report", reported.Load)
 }
+
+func TestANewLinkIsReportedToTheHealthOfNacos(t *testing.T) {
+	t.Parallel()
+	nacos := startNacos(t, withWriter)
+	n := start(t, setup{proxy: nacos})
+	var reported atomic.Bool
+	u := upstreamSharing(nacos, outbound.Shared{Connected: func() { reported.Store(true) }})
+	n.Move(&nacosface.Places{Registries: n.places, Proxy: u, Proxied: "r"})
+	n.registered(nacostest.WriterToken)
+	testkit.Until(t, "a report", reported.Load)
+}

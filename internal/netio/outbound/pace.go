@@ -51,6 +51,8 @@ type Shared struct {
 	Ended func(path string, status int, err error)
 	// PingFailed is told of a failed keep-alive or connection, see [Shared.ReportPing]. nil: nobody is.
 	PingFailed func()
+	// Connected is told of a new connection that works. nil: nobody is.
+	Connected func()
 }
 
 // ReportPing tells the registry's health of a failed call that no client has asked for.
