@@ -237,6 +237,10 @@ func (w workload) watchNode(n *node, o *quickOrigin) (verdict, error) {
 	if err != nil {
 		return nil, err
 	}
+	recalls, err := n.growth("edgecache_cache_unpacked_total") // from the scratch file
+	if err != nil {
+		return nil, err
+	}
 	skips, err := n.growth(`edgecache_cache_disk_reads_total{result="skipped"}`)
 	if err != nil {
 		return nil, err
@@ -245,10 +249,11 @@ func (w workload) watchNode(n *node, o *quickOrigin) (verdict, error) {
 	return func(answers float64) (string, error) {
 		var notes []string
 		read, readErr := reads()
+		recalled, recallErr := recalls()
 		written, writeErr := writes()
 		held, heldErr := n.metric("edgecache_cache_entries")
 		if w.memory != "" {
-			notes = append(notes, fmt.Sprintf("memory holds %s of them, and %s of the answers come from disk", rounded(held), percent(read, answers)))
+			notes = append(notes, fmt.Sprintf("memory holds %s of them, and %s of the answers come from disk", rounded(held), percent(read+recalled, answers)))
 		}
 		if w.asks == asksAlways && w.folder != passedPath {
 			notes = append(notes, percent(min(written, answers), answers)+" reach the node's disk")
@@ -261,7 +266,7 @@ func (w workload) watchNode(n *node, o *quickOrigin) (verdict, error) {
 		if note != "" {
 			notes = append(notes, note)
 		}
-		return strings.Join(notes, "; "), errors.Join(readErr, writeErr, heldErr)
+		return strings.Join(notes, "; "), errors.Join(readErr, recallErr, writeErr, heldErr)
 	}, err
 }
 
