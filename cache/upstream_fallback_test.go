@@ -49,6 +49,35 @@ func TestIfNobodyCanWatchEveryNodeSaysSoAndPolls(t *testing.T) {
 	}
 }
 
+// quietWatches never say that they are synced, so they count as working after a while.
+type quietWatches struct{ *registrytest.Fake }
+
+func (quietWatches) Watch(ctx context.Context, _ registry.Revision, _ []string, _ func(registry.Event)) error {
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+// No event tells of the end of such a watch.
+func TestAPromiseEndsWhenTheOwnerOfAQuietWatchLosesTheRegistry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		quiet := func(r *cache.Registry) { r.Source = quietWatches{r.Source.(*registrytest.Fake)} }
+		c := newCrew(t, false, quiet, quiet, quiet)
+		for _, m := range c.mates {
+			m.answers(asked)
+		}
+		time.Sleep(20 * time.Second)
+		for _, m := range c.mates {
+			defer m.fake.Hold()()
+		}
+		time.Sleep(40 * time.Second)
+		for _, m := range c.mates {
+			if got := m.answers(cached); got != "1 stale" {
+				t.Errorf("n%d: %q; degraded: %q", m.id, got, m.degraded())
+			}
+		}
+	})
+}
+
 func TestASingleNodeShortensFreshnessWhenItsWatchEnds(t *testing.T) {
 	for name, end := range map[string]func(*registrytest.Fake){
 		"it fails":     func(f *registrytest.Fake) { f.SetError(errors.New("refused")) },

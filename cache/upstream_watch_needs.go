@@ -95,6 +95,12 @@ func (ns *needs) reopen(name string) {
 	ns.open[name] = struct{}{}
 }
 
+func (ns *needs) reopenAll() {
+	for name := range ns.byName {
+		ns.reopen(name)
+	}
+}
+
 func (ns *needs) drop(name string) {
 	ns.setShort(ns.byName[name], false)
 	delete(ns.byName, name)
@@ -281,21 +287,22 @@ func (ws *watches) planFor(u *upstream, g *duty.Group, now time.Duration) (p pla
 		u.movedAt.Store(int64(now))
 	}
 	// A watch that is not synced fails while the registry is not reached, and no event
-	// tells when that ends. Nor does a cluster without duties tell when its owners change.
+	// tells when that begins or ends. Nor does a cluster without duties tell when its owners change.
 	reaches := u.reaches()
-	reachedAgain := reaches && u.needs.cutOff
+	reachChanged := reaches == u.needs.cutOff
 	withoutDuties := ws.opts.Cluster != nil && ws.peers.duties == nil
-	if reachedAgain || withoutDuties {
-		for name := range u.needs.byName {
-			u.needs.reopen(name)
-		}
+	if reachChanged || withoutDuties {
+		u.needs.reopenAll()
 	}
 	for name := range u.needs.open {
 		if ws.settleLocked(u, g, name, now, &p) {
 			delete(u.needs.open, name)
 		}
 	}
-	u.needs.cutOff = !reaches || !u.reaches()
+	u.needs.cutOff = !reaches
+	if u.reaches() != reaches {
+		u.needs.reopenAll()
+	}
 	if len(u.needs.open) == 0 {
 		u.needs.open = nil // a map keeps its size, and so the cost of a look at it
 	}
@@ -311,6 +318,9 @@ func (ws *watches) settleLocked(u *upstream, g *duty.Group, name string, now tim
 		n.unableAt = 0
 	} else if n.unableAt == 0 {
 		n.unableAt = now
+	}
+	if n.unableAt != 0 && n.relied {
+		u.needs.revoke(n, now)
 	}
 	best, watchHere := own, true
 	if final = ws.peers.owns(u, name); final {
