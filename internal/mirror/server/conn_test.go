@@ -107,7 +107,8 @@ func TestPipelinedRequestsMayBeCutAnywhereAndEndWithAHalfClose(t *testing.T) {
 			}
 		}
 		_ = c.send(request + request).Conn.(*net.TCPConn).CloseWrite()
-		if c.reply("GET").body != "hello" || c.reply("GET").body != "hello" || !c.ended() {
+		first, second := c.reply("GET"), c.reply("GET")
+		if first.body != "hello" || second.body != "hello" || !c.ended() {
 			t.Error("a half-closed client does not get its answers and then the end")
 		}
 	})
