@@ -35,6 +35,7 @@ func (s *Source) Follow(ctx context.Context, apply func(registry.Batch) (remembe
 	f := &follower{source: s, client: client, in: newInbox(), checked: make(chan struct{}, 1), end: end}
 	defer f.close()
 	if err := f.open(ctx); err != nil {
+		s.reportFailure(err)
 		return explain(s.check(client, err))
 	}
 	if s.options.Connected != nil {
