@@ -1,0 +1,125 @@
+// Package web is where a handler and a mirror meet. A handler is a plugin that answers the
+// requests of a mirror, and whose own requests go through the cache. Package plugins runs
+// it, and package mirror/server provides its [Call].
+//
+// The guest learns of the world only through the call. So the server knows all that a result
+// depends on, and can keep it for as long as none of that changes.
+package web
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/netip"
+	"slices"
+
+	"github.com/edgecache/edgecache/registry"
+)
+
+// MostFetches bounds the fetches for one request of a client, with those of further handlers.
+const MostFetches = 100
+
+// These headers say who the client is. Only [Call.Header] has them, whatever the client has sent.
+const (
+	HeaderClient = "Edgecache-Client" // its address
+	HeaderToken  = "Edgecache-Token"  // the name of its token in the configuration
+)
+
+// Errors of [Call.Fetch] match these. Whatever a mirror or its origin refuses is a response.
+var (
+	ErrDenied   = errors.New("denied")    // the handler may not reach that host
+	ErrInvalid  = errors.New("invalid")   // method, URL or a header
+	ErrTooMany  = errors.New("too many")  // see MostFetches
+	ErrNotTried = errors.New("not tried") // a [Sample] would have to ask the origin
+)
+
+// Errors of [Handler.Handle] may match these. The client gets 502 for any other.
+var (
+	ErrBusy    = errors.New("busy")    // 503: no instance is free
+	ErrTooSoon = errors.New("refused") // 429: this client's requests have just made the handler fail
+)
+
+// A Handler is one version of a plugin, with its configuration. It is safe for concurrent use.
+type Handler interface {
+	// Handle returns when the guest has answered or failed, or soon after ctx has ended. It logs
+	// and counts a failure, whose text no client gets. It closes no body that it has fetched,
+	// unless the guest asks for that: the caller does so when it has sent the result.
+	Handle(ctx context.Context, c Call) (*Result, error)
+	// Kept counts a request that a kept result has answered.
+	Kept()
+}
+
+// A Named is a handler with its entry in the configuration.
+type Named struct {
+	Handler
+
+	Name       string
+	Version    uint64   // differs between any two handlers of a process that may answer differently
+	Registries []string // globs of the mirrors whose requests it answers
+	Services   []string // globs of their paths, as filters see them
+	Allow      []string // the further mirrors that it may fetch from
+}
+
+// Covers reports whether the handler answers for a path of a mirror.
+func (n *Named) Covers(mirror, path string) bool {
+	return registry.MatchAny(n.Registries, mirror) && registry.MatchAny(n.Services, path)
+}
+
+// Find returns the handler with a name, or nil.
+func Find(list []Named, name string) *Named {
+	if i := slices.IndexFunc(list, func(n Named) bool { return n.Name == name }); i >= 0 {
+		return &list[i]
+	}
+	return nil
+}
+
+// A Call is a client's request, and the way to the mirrors on its behalf. It is safe for
+// concurrent use. What it returns stays valid, and nobody may change it.
+type Call interface {
+	// Method is GET for a client's HEAD.
+	Method() string
+	// URL is absolute.
+	URL() string
+	// Header returns the lines of a header with a canonical name, or nil. The result then depends on it.
+	Header(name string) []string
+	// Headers returns all that the client has sent. The result then depends on all.
+	Headers() http.Header
+	// Body returns nil if there is none.
+	Body() *Body
+	// Fetch returns once the head of the response is there. Its body ends with ctx.
+	Fetch(ctx context.Context, r *Request) (*Response, error)
+
+	// Client is for the host's own limits. The guest must get it through Header.
+	Client() netip.Addr
+	// Sample returns nil unless the request is a read.
+	Sample() Sample
+}
+
+// A Sample makes a read once more, to try another version of a handler. Its fetches get only what the
+// cache holds, and count nowhere. Any other, and so each write, fails with [ErrNotTried]. The call ends with ctx.
+type Sample func(ctx context.Context) Call
+
+// A Request is what a handler fetches.
+type Request struct {
+	Method   string
+	URL      string      // a path of the handler's mirror, or a URL whose host is that of Call.URL or the name of a mirror
+	Inherits bool        // it has the client's headers that Header does not name
+	Header   http.Header // with canonical names; a name without lines is not inherited
+	Body     *Body       // nil: none
+}
+
+// A Response has no headers about its transfer, such as Content-Length, and neither Age nor Cache-Status.
+// The server ignores those in a result.
+type Response struct {
+	Status int
+	Header http.Header // with canonical names
+	Body   *Body       // never nil
+}
+
+// A Result is a handler's answer. Its body is one that the call has provided, or the guest's own.
+type Result struct {
+	Response
+
+	Cacheable bool // the guest promises the same result for the same reads
+	Volatile  bool // but this time it has asked the clock or chance
+}
