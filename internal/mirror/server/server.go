@@ -18,6 +18,7 @@ import (
 	"github.com/edgecache/edgecache/internal/model/unmatched"
 	"github.com/edgecache/edgecache/internal/netio/door"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
+	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -46,6 +47,10 @@ type Setup struct {
 	Leaf     bool          // the cache asks a parent, and not the origin
 
 	LogsAccess bool // the log gets a line for each request
+
+	Handlers func() []web.Named        // those of the node that run now; may be nil
+	Needs    []string                  // the names of the handlers without which the mirror answers nobody
+	Mirror   func(name string) *Server // returns another mirror of the node, or nil
 
 	// Uncached is told the path, as filters see it, of each request that passes or that one denies. It may be nil.
 	Uncached func(registry.Key)

@@ -35,6 +35,7 @@ var (
 
 // Errors of [Handler.Handle] may match these. The client gets 502 for any other.
 var (
+	ErrOver    = errors.New("over")    // another version has taken over, and this one has done nothing
 	ErrBusy    = errors.New("busy")    // 503: no instance is free
 	ErrTooSoon = errors.New("refused") // 429: this client's requests have just made the handler fail
 )
