@@ -7,9 +7,13 @@
  * @property {() => string} about
  * @property {(level: number, line: string) => void} log
  * @property {(why: string) => void} error
- * @property {() => void} runJobs runs what promises have made ready
- * @property {(text: string) => Uint8Array} encode
- * @property {(bytes: Uint8Array) => string} decode
+ * @property {(owner: number) => void} enter each `await` and `then` from now on belongs to this owner, and so does what follows from it; at first 0
+ * @property {() => boolean} runJobs runs what promises have made ready for the present owner; returns whether other owners have something ready
+ * @property {() => number[]} readyOwners the owner of each job that is ready
+ * @property {() => number} asked counts how often anybody has asked the clock (Date, performance) or chance (Math.random, random)
+ * @property {() => number} now milliseconds of a clock that never goes back; `asked` does not count it
+ * @property {(text: string) => Uint8Array} encode a lone surrogate becomes U+FFFD
+ * @property {(bytes: Uint8Array, fatal?: boolean) => string} decode what is not UTF-8 becomes U+FFFD, or with fatal a TypeError
  * @property {(bytes: Uint8Array) => void} random
  * @property {(request: string, data: Uint8Array) => Uint8Array} crypto see crypto.go; it throws the host's error
  * @property {(value: unknown) => unknown} clone
@@ -23,15 +27,33 @@
  * @property {(document: string) => void} replace
  * @property {ArrayBuffer} out
  *
- * @typedef {object} OfAdapters Their numbers below 0 are codes of the ABI.
+ * @typedef {object} OfCalls Adapters and handlers have these imports of docs/extend/plugin-abi.md. Numbers below 0 are its codes.
+ * @property {() => number} callID
  * @property {(slot: number) => string | undefined} input
+ * @property {(head: string, body: Payload, timeout: number) => number} httpStart
+ * @property {(handle: number) => number} httpStatus
+ * @property {(handle: number, name: string) => string | undefined} httpHeader its values joined by LF; for "", all as lines `Name: value`
+ * @property {(handle: number) => number} httpLoad
+ * @property {(handle: number, length: number) => Uint8Array | number} httpBytes reads a body once; length is the result of httpLoad
+ * @property {(handle: number, length: number) => string | number} httpText like httpBytes, decoded and without a byte order mark
+ * @property {(handle: number) => number} httpClose
+ * @property {(ms: number) => number} wakeAfter
+ * @property {() => number} nextEvent
+ * @property {() => string | undefined} lastError
+ *
+ * @typedef {object} OfAdapters
  * @property {(kind: number, text: string) => number} output
  * @property {(op: number, name: string, record: string) => number} emit
  * @property {(head: string, body: Uint8Array, timeout: number) => number | [number, string, Uint8Array | number]} send
  * @property {(ms: number) => void} sleep
+ *
+ * @typedef {object} OfHandlers
+ * @property {(head: string, body: Payload, flags: number) => number} respond
+ *
+ * @typedef {string | Uint8Array | null | undefined} Payload
  */
 
-/** @type {Common & OfFilters & OfAdapters} */
+/** @type {Common & OfFilters & OfCalls & OfAdapters & OfHandlers} */
 export const host = Reflect.get(globalThis, "edgecacheHost");
 Reflect.deleteProperty(globalThis, "edgecacheHost");
 
@@ -41,4 +63,4 @@ Reflect.deleteProperty(globalThis, "edgecacheHost");
  */
 export const about = JSON.parse(host.about());
 
-export const Code = { OK: 0, NOT_FOUND: -1, UNAVAILABLE: -2, TIMEOUT: -3, DENIED: -4, INVALID: -5, TOO_LARGE: -6, INTERNAL: -7, RATE_LIMITED: -9 };
+export const Code = { OK: 0, NOT_FOUND: -1, UNAVAILABLE: -2, TIMEOUT: -3, DENIED: -4, INVALID: -5, TOO_LARGE: -6, INTERNAL: -7, UNSUPPORTED: -8, RATE_LIMITED: -9, CLOSED: -10, WAITS: -11 };
