@@ -6,11 +6,11 @@ import (
 	"github.com/edgecache/edgecache/plugins/fuel"
 )
 
-// These names and numbers belong to the ABI of all plugins, version 1.4, which
+// These names and numbers belong to the ABI of all plugins, version 1.5, which
 // docs/extend/plugin-abi.md specifies.
 const (
 	abiMajor = 1
-	abiMinor = 4
+	abiMinor = 5
 
 	moduleHost = "edgecache_v1"
 	moduleWASI = "wasi_snapshot_preview1"
@@ -28,6 +28,8 @@ const (
 	ExportList    = "ec_list"
 	ExportPoll    = "ec_poll"
 	ExportWatch   = "ec_watch"
+	ExportHandle  = "ec_handle"
+	ExportResume  = "ec_resume"
 	exportMemory  = "memory"
 )
 
@@ -45,6 +47,7 @@ const (
 	CodeUnsupported = -8
 	CodeRateLimited = -9
 	CodeClosed      = -10
+	CodeWaiting     = -11
 )
 
 // These limits are fixed. No operator can change them.
@@ -70,7 +73,7 @@ const (
 	RewriteFuel  = 100         // for each byte of a document that a filter may rewrite, besides MostFuel
 	RoomFuel     = idleFuel    // for a call of ec_room
 
-	mostAdapterFuel = 2_000_000_000 // the most that the manifest of an adapter may ask for
+	mostAdapterFuel = 2_000_000_000 // the most that the manifest of an adapter or a handler may ask for
 )
 
 // These times of work bound all other modules. A call of an adapter has a deadline instead.

@@ -41,44 +41,62 @@ var hostFuncs = map[string]hostFunc{
 	"script_crypto": {types(i32, i32, i32, i32, i32, i32), types(i32), (*Instance).scriptCrypto},
 }
 
-// adapterFuncs has further functions, which only adapters may import. Their
-// types are here, because modules are checked when they are loaded. The
-// functions themselves are in package adapter.
-var adapterFuncs = map[string]hostFunc{
+// callFuncs has further functions for adapters and handlers. Their types are here,
+// because modules are checked when they are loaded. Each kind provides the functions.
+var callFuncs = map[string]hostFunc{
 	"input_get":   {types(i32, i32, i32), types(i32), nil},
-	"output_set":  {types(i32, i32, i32), types(i32), nil},
-	"emit":        {types(i32, i32, i32, i32, i32), types(i32), nil},
 	"http_send":   {types(i32, i32, i32, i32, i32), types(i64), nil},
 	"http_status": {types(i64), types(i32), nil},
 	"http_header": {types(i64, i32, i32, i32, i32), types(i32), nil},
 	"http_read":   {types(i64, i32, i32), types(i32), nil},
 	"http_close":  {types(i64), types(i32), nil},
-	"http_fd":     {types(i64), types(i32), nil},
-	"sock_open":   {types(i32, i32, i32), types(i32), nil},
-	"sock_tls":    {types(i32, i32), types(i32), nil},
-	"sock_read":   {types(i32, i32, i32, i32), types(i32), nil},
-	"sock_write":  {types(i32, i32, i32), types(i32), nil},
-	"sock_close":  {types(i32), types(i32), nil},
-	"commit":      {types(i32), types(i32), nil},
-	"dns_lookup":  {types(i32, i32, i32, i32, i32), types(i32), nil},
-	"kv_get":      {types(i32, i32, i32, i32), types(i32), nil},
-	"kv_set":      {types(i32, i32, i32, i32, i32), types(i32), nil},
-	"secret_get":  {types(i32, i32, i32, i32), types(i32), nil},
-	"kv_del":      {types(i32, i32), types(i32), nil},
 	"now_ms":      {nil, types(i64), nil},
 	"deadline_ms": {nil, types(i32), nil},
+	"http_start":  {types(i32, i32, i32, i32, i32), types(i64), nil},
+	"http_load":   {types(i64), types(i32), nil},
+	"call_id":     {nil, types(i32), nil},
+	"wake_after":  {types(i32), types(i32), nil},
+	"event_next":  {nil, types(i64), nil},
+	"error_get":   {types(i32, i32), types(i32), nil},
 }
 
-var allAdapterFuncs = func() map[string]hostFunc {
+var handlerFuncs = map[string]hostFunc{
+	"http_respond": {types(i32, i32, i32, i32, i32), types(i32), nil},
+}
+
+var adapterFuncs = map[string]hostFunc{
+	"output_set": {types(i32, i32, i32), types(i32), nil},
+	"emit":       {types(i32, i32, i32, i32, i32), types(i32), nil},
+	"http_fd":    {types(i64), types(i32), nil},
+	"sock_open":  {types(i32, i32, i32), types(i32), nil},
+	"sock_tls":   {types(i32, i32), types(i32), nil},
+	"sock_read":  {types(i32, i32, i32, i32), types(i32), nil},
+	"sock_write": {types(i32, i32, i32), types(i32), nil},
+	"sock_close": {types(i32), types(i32), nil},
+	"commit":     {types(i32), types(i32), nil},
+	"dns_lookup": {types(i32, i32, i32, i32, i32), types(i32), nil},
+	"kv_get":     {types(i32, i32, i32, i32), types(i32), nil},
+	"kv_set":     {types(i32, i32, i32, i32, i32), types(i32), nil},
+	"secret_get": {types(i32, i32, i32, i32), types(i32), nil},
+	"kv_del":     {types(i32, i32), types(i32), nil},
+}
+
+var allAdapterFuncs, allHandlerFuncs = withCallFuncs(adapterFuncs), withCallFuncs(handlerFuncs)
+
+func withCallFuncs(own map[string]hostFunc) map[string]hostFunc {
 	all := maps.Clone(hostFuncs)
-	maps.Copy(all, adapterFuncs)
+	maps.Copy(all, callFuncs)
+	maps.Copy(all, own)
 	return all
-}()
+}
 
 // hostFuncsOf returns the functions that a kind of plugin may import.
 func hostFuncsOf(kind string) map[string]hostFunc {
-	if kind == KindAdapter {
+	switch kind {
+	case KindAdapter:
 		return allAdapterFuncs
+	case KindHandler:
+		return allHandlerFuncs
 	}
 	return hostFuncs
 }

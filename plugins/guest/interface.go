@@ -36,8 +36,10 @@ func checkImport(f api.FunctionDefinition, kind string) error {
 		if known, ok = hostFuncsOf(kind)[name]; ok {
 			break
 		}
-		if _, adapters := adapterFuncs[name]; adapters {
-			return fmt.Errorf("it is for adapters, and the manifest says kind: %s", kind)
+		for _, other := range []string{KindAdapter, KindHandler} {
+			if _, has := hostFuncsOf(other)[name]; has {
+				return fmt.Errorf("it is for %ss, and the manifest says kind: %s", other, kind)
+			}
 		}
 		return fmt.Errorf("this host, of ABI %d.%d, has no such function", abiMajor, abiMinor)
 	case moduleWASI:
@@ -92,9 +94,13 @@ func exportsOf(kind string) []export {
 		{ExportIdle, nil, types(i32), true},
 		{"_initialize", nil, nil, true},
 	}
-	if kind == KindAdapter {
+	resume := export{ExportResume, nil, types(i32), true}
+	switch kind {
+	case KindHandler:
+		return append(list, export{ExportHandle, nil, types(i32), false}, resume)
+	case KindAdapter:
 		return append(list, export{ExportLookup, nil, types(i32), false}, export{ExportList, nil, types(i32), true}, export{ExportPoll, nil, types(i32), true},
-			export{ExportWatch, nil, types(i32), true}, export{ExportOffers, nil, types(i32), true})
+			export{ExportWatch, nil, types(i32), true}, export{ExportOffers, nil, types(i32), true}, resume)
 	}
 	return append(list, export{ExportArena, types(i32), types(i32), false}, export{ExportFilter, types(i32), types(i64), false},
 		export{ExportRoom, types(i32), types(i32), true}, export{ExportRewrite, types(i32), types(i64), true})

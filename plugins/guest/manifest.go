@@ -19,13 +19,13 @@ import (
 type Manifest struct {
 	Name    string `yaml:"name"`
 	Version string `yaml:"version"`
-	Kind    string `yaml:"kind"` // filter, adapter
+	Kind    string `yaml:"kind"` // filter, adapter, handler
 	ABI     string `yaml:"abi"`  // "1.0", or a later one if the module uses something that only that has
 	Limits  Limits `yaml:"limits"`
 
 	Settings []string `yaml:"settings"` // the keys that the plugin's configuration may have; none: any
 
-	// These are for filters.
+	// These are for filters. A handler may have Needs.Headers.
 	Needs Needs `yaml:"needs"`
 	May   []May `yaml:"may"`
 
@@ -41,6 +41,7 @@ type Manifest struct {
 const (
 	KindFilter  = "filter"
 	KindAdapter = "adapter"
+	KindHandler = "handler" // since ABI 1.5
 )
 
 // Needs are the attributes that a filter gets with each call. The slots are in
@@ -57,7 +58,7 @@ type Needs struct {
 
 // Limits are what a plugin needs, within the limits of the host.
 type Limits struct {
-	MemoryPages     uint32 `yaml:"memory_pages"`      // of 64 KiB each; 0: 1024 for a filter, and 4096 for an adapter
+	MemoryPages     uint32 `yaml:"memory_pages"`      // of 64 KiB each; 0: 1024 for a filter, and otherwise 4096
 	Fuel            int32  `yaml:"fuel"`              // for a call; 0: no limit, or 150 000 beside FuelPerInstance
 	FuelPerInstance int32  `yaml:"fuel_per_instance"` // for a filter: additional fuel for each instance in the frame; 0: 500 beside Fuel
 }
@@ -130,7 +131,7 @@ func parseManifest(text []byte, m *Manifest) (*Manifest, error) {
 	if err := strictyaml.Unmarshal(text, m); err != nil {
 		return nil, err
 	}
-	m.Limits.complete(m.Kind == KindAdapter)
+	m.Limits.complete(m.Kind)
 	if err := m.validate(); err != nil {
 		return nil, err
 	}
@@ -138,8 +139,8 @@ func parseManifest(text []byte, m *Manifest) (*Manifest, error) {
 }
 
 // complete sets the limits that the manifest leaves out.
-func (l *Limits) complete(adapter bool) {
-	if adapter {
+func (l *Limits) complete(kind string) {
+	if kind == KindAdapter || kind == KindHandler {
 		l.MemoryPages = cmp.Or(l.MemoryPages, usualAdapterPages)
 		return
 	}
@@ -157,8 +158,8 @@ var (
 func (m *Manifest) validate() error {
 	errs := []error{CheckName(m.Name)}
 	add := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
-	if m.Kind != KindFilter && m.Kind != KindAdapter {
-		add("kind: %q: filter or adapter expected", m.Kind)
+	if !slices.Contains([]string{KindFilter, KindAdapter, KindHandler}, m.Kind) {
+		add("kind: %q: filter, adapter or handler expected", m.Kind)
 	}
 	var major, minor int
 	if n, err := fmt.Sscanf(m.ABI, "%d.%d", &major, &minor); n != 2 || err != nil {
@@ -166,9 +167,12 @@ func (m *Manifest) validate() error {
 	} else if major != abiMajor || minor > abiMinor {
 		add("abi: %s: this host has %d.%d; a module for a newer one does not run here", m.ABI, abiMajor, abiMinor)
 	}
-	if m.Kind == KindAdapter {
+	switch m.Kind {
+	case KindAdapter:
 		errs = append(errs, m.validateAdapter(), m.Limits.validate(adapterPages, mostAdapterFuel))
-	} else {
+	case KindHandler:
+		errs = append(errs, m.validateHandler(), m.Limits.validate(adapterPages, mostAdapterFuel))
+	default:
 		errs = append(errs, m.validateFilter(), m.Limits.validate(filterPages, MostFuel))
 	}
 	return errors.Join(append(errs, m.since(minor))...)
@@ -189,6 +193,7 @@ func (m *Manifest) since(minor int) error {
 		{"sockets", len(m.Sockets) > 0, 3},
 		{"dns", m.DNS, 3},
 		{"needs.instance: " + FieldMetadata, slices.Contains(m.Needs.Instance, FieldMetadata), 4},
+		{"kind: " + KindHandler, m.Kind == KindHandler, 5},
 	} {
 		if has.uses && minor < has.since {
 			errs = append(errs, fmt.Errorf("%s: ABI %d.%d does not have it; abi: \"%d.%d\" expected", has.what, abiMajor, minor, abiMajor, has.since))
@@ -210,11 +215,7 @@ func (m *Manifest) validateFilter() error {
 			add("needs.instance: %q: some of %s expected", f, strings.Join(fields, ", "))
 		}
 	}
-	for _, h := range m.Needs.Headers {
-		if !headerName.MatchString(h) {
-			add("needs.headers: %q: the name of a header in lower case expected", h)
-		}
-	}
+	errs = append(errs, m.Needs.validateHeaders())
 	if n := m.Needs.slots(); n > MaxSlots {
 		add("needs: %d headers, parameters, attributes and values of the record, at most %d expected", n, MaxSlots)
 	}
@@ -227,6 +228,30 @@ func (m *Manifest) validateFilter() error {
 	}
 	if len(m.Sockets) > 0 || m.DNS {
 		add("sockets, dns: a filter has no I/O; of adapters only")
+	}
+	return errors.Join(errs...)
+}
+
+func (n *Needs) validateHeaders() error {
+	var errs []error
+	for _, h := range n.Headers {
+		if !headerName.MatchString(h) {
+			errs = append(errs, fmt.Errorf("needs.headers: %q: the name of a header in lower case expected", h))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func (m *Manifest) validateHandler() error {
+	n, errs := &m.Needs, []error{m.Needs.validateHeaders()}
+	if len(n.Query)+len(n.Attrs)+len(n.Record)+len(n.Meta)+len(n.Instance) > 0 {
+		errs = append(errs, errors.New("needs: a handler reads the request itself; only needs.headers expected"))
+	}
+	if len(m.May) > 0 || m.Limits.FuelPerInstance != 0 {
+		errs = append(errs, errors.New("may, limits.fuel_per_instance: of filters only"))
+	}
+	if len(m.HTTP)+len(m.Sockets) > 0 || m.KV || m.DNS {
+		errs = append(errs, errors.New("http, kv, sockets, dns: of adapters only; a handler reaches its own mirror, and those in allow of its entry in filters"))
 	}
 	return errors.Join(errs...)
 }

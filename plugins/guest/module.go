@@ -40,7 +40,7 @@ type Module struct {
 func (m *Module) Budget(n int) int32 {
 	l := &m.Manifest.Limits
 	most := MostFuel + int64(n)*InstanceFuel
-	if m.Manifest.Kind == KindAdapter {
+	if m.Manifest.Kind != KindFilter {
 		most = mostAdapterFuel
 	}
 	return int32(min(int64(l.Fuel)+int64(n)*int64(l.FuelPerInstance), most))

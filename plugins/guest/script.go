@@ -42,7 +42,7 @@ func parseManifestOf(file, text []byte) (*Manifest, error) {
 	if !script.Is(file) {
 		return ParseManifest(text)
 	}
-	m, err := parseManifest(text, &Manifest{ABI: "1.4"})
+	m, err := parseManifest(text, &Manifest{ABI: "1.5"})
 	switch {
 	case err != nil:
 		return nil, err

@@ -137,6 +137,8 @@ func (m *Module) CallLimit() string {
 		return fmt.Sprintf("fuel %d", l.Fuel)
 	case m.Manifest.Kind == KindAdapter:
 		return "the registry's timeout for a lookup"
+	case m.Manifest.Kind == KindHandler:
+		return fmt.Sprintf("%s of work for a request", callWork)
 	}
 	return fmt.Sprintf("%s of work for a call", callWork)
 }

@@ -49,7 +49,7 @@ func TestAWrongManifestIsExplained(t *testing.T) {
 		"export function filter(all) { return all }":                   "a script begins with a comment such as /* edgecache",
 		"// mine\n\n/* edgecache\nname: a\nkind: filter\nneed: {}\n*/": "line 6",
 		"\xff\xfe/\x00*\x00":                                            "UTF-8 expected",
-		"/* edgecache {name: a} */":                                     "filter or adapter expected",
+		"/* edgecache {name: a} */":                                     "filter, adapter or handler expected",
 		"/* edgecache {name: a, kind: adapter, sockets: [tcp]} */":      "a script has only fetch",
 		"/* edgecache {name: a, kind: filter, needs: {headers: [A]}}*/": "in lower case",
 	} {
