@@ -1,7 +1,7 @@
 // Command compare measures edgecache against the programs that do a part of
 // what it does, on this machine, and prints one line per figure:
 //
-//	RATIO name value    the figure; figure.go says what each compares
+//	RATIO name value    the figure; figure_list.go says what each compares
 //	SKIP name why       a peer is missing
 //	FAIL name why       it could not be measured; the exit code is then 1
 //
