@@ -35,7 +35,12 @@ func takesAnyFresh(q *registry.Query) bool { return q.MaxAge < 0 && !q.Aside }
 // staysOnDiskLocked reports whether n, which has come from there for one lookup, is left out of memory.
 // Whatever the node may have to renew is admitted, and so is a body that may turn out to be lost.
 func (d *disk) staysOnDiskLocked(u *upstream, n *entry) bool {
-	if d.mem.hasRoom(n.size) || u.missesNews() || u.keeps(n.key.Name) || u.can.Exact && mirror.BodyOf(n.rec).ID != "" {
+	if d.mem.hasRoom(n.size) {
+		return false
+	}
+	mayBeRenewed := u.missesNews() || u.keeps(n.key.Name)
+	hasBodyFile := u.can.Exact && mirror.BodyOf(n.rec).ID != ""
+	if mayBeRenewed || hasBodyFile {
 		return false
 	}
 	slot, hash := d.doorkeeper.slotLocked(n.key, d.mem.limit.Load())

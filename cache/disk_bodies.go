@@ -72,7 +72,8 @@ func (d *disk) sweepBodies() {
 	for retry.Sleep(d.ctx, bodiesSoon) == nil {
 		d.bodies.Trim()
 		began, is := d.now(), state{uint64(d.mem.changes.Load()), d.bodies.Stats().Files}
-		if began < earliest || !more && is == swept && began < latest {
+		upToDate := !more && is == swept && began < latest
+		if began < earliest || upToDate {
 			continue
 		}
 		if !more {

@@ -211,7 +211,8 @@ func (rs *receipts) settleLocked(w *write, written bool) {
 		rs.noteNoCopyLocked(w.key)
 	default:
 		own := rs.receiptOf(e)
-		same := r.digest == own.digest && r.ttl == own.ttl && (r.ttl == 0 || r.confirmed == own.confirmed)
+		endsAlike := r.ttl == own.ttl && (r.ttl == 0 || r.confirmed == own.confirmed)
+		same := r.digest == own.digest && endsAlike
 		if r.written = true; same && rs.needlessLocked(k, e) {
 			rs.deleteLocked(k)
 		} else if same {
@@ -285,10 +286,11 @@ func (rs *receipts) ofCopyLocked(u *upstream, n *entry, s *registry.Stored) (r r
 // set, only a receipt counts.
 func (rs *receipts) findLocked(u *upstream, n *entry, confirmed time.Duration, believed bool) (r receipt, newest bool) {
 	k := rs.keyOf(n.key)
+	needsReceipt := !believed || u.heir != nil
 	switch r, ok := rs.byKey[k]; {
 	case ok && r.digest == rs.digest(n.rec, n.asOf):
 		return r, true
-	case ok || !believed || u.heir != nil || !rs.believesLocked(k, n.asOf, confirmed):
+	case ok || needsReceipt || !rs.believesLocked(k, n.asOf, confirmed):
 		return receipt{}, false
 	}
 	return receipt{confirmed: confirmed, ttl: n.windows.Fresh}, true

@@ -70,8 +70,9 @@ func (d *disk) retain(s *registry.Stored) (due int64, erase bool) {
 		due, erase = at.wall+left, left <= 0
 	}
 	deleted := due <= at.wall && u.lacks(s.Name, at.cache) // no lookup would ever replace it
+	unwanted := erase || purged || deleted
 	switch {
-	case !erase && !purged && !deleted && !d.lostFile(s):
+	case !unwanted && !d.lostFile(s):
 		return due, false
 	case d.findLocked(s.Key) != nil: // that may be only a confirmation, which needs the entry
 		return at.wall + writePause.Milliseconds(), false

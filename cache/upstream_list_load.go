@@ -119,9 +119,13 @@ func (load *listLoad) overtakenBy(s *nameSnapshot) bool {
 // before s.
 func (u *upstream) undoneBy(s *nameSnapshot, names []string, tags *tagSnapshot, confirmed time.Duration, asOf registry.Position) bool {
 	l := &u.list
+	if s == nil || s.restored {
+		return false
+	}
 	held := u.tagsIn(s)
-	retagged := tags != nil && held != nil && (tags.digest != held.digest || tags.revision != held.revision)
-	if s == nil || s.restored || !retagged && slices.Equal(s.names, names) {
+	bothTagged := tags != nil && held != nil
+	retagged := bothTagged && (tags.digest != held.digest || tags.revision != held.revision)
+	if !retagged && slices.Equal(s.names, names) {
 		return false
 	}
 	return confirmed < l.confirmedAt(s) || asOf < min(l.listedAsOf.Load(), l.lastInvalidation.Load())

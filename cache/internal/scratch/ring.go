@@ -90,8 +90,9 @@ func (r *Ring) IndexBytes() int64 { return int64(len(r.buckets)) * ways * placeB
 // Reserve returns the place for a value of this length, or 0. The caller must call Write with it.
 func (r *Ring) Reserve(length int) Place {
 	n := int64(length+sealBytes+unit-1) / unit * unit
-	full := r.end.Load() > r.size
-	if length > MaxValue || 2*n > r.size || full && mathrand.N(fullTakes) > 0 {
+	tooLong := length > MaxValue || 2*n > r.size
+	passedOver := r.end.Load() > r.size && mathrand.N(fullTakes) > 0
+	if tooLong || passedOver {
 		return 0
 	}
 	at := r.end.Add(n) - n
