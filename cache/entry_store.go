@@ -270,7 +270,9 @@ func (es *entries) storeAbsenceLocked(u *upstream, key registry.Key, held *entry
 	} else {
 		n.index = es.clock.Next(0)
 	}
-	if n.mode() == registry.ModeNone {
+	// An invalidated absence answers only those who waited for it. But it must end the record, which
+	// is older still, or an outage would bring that back.
+	if n.mode() < registry.ModeHard {
 		es.replaceLocked(held, n)
 		out.stored = true
 	}
