@@ -31,7 +31,8 @@
 //   - entry.go has the facts that an entry stores, and entry_store.go decides what a
 //     registry's reply means for the entry that memory holds.
 //   - memory.go holds the entries. memory_extras.go counts what others keep with
-//     records and beside them against the same limit.
+//     records and beside them against the same limit. memory_retained.go keeps an entry
+//     from eviction until a peer has its copy.
 //   - upstream.go has one registry, and the files named after it have its health and
 //     probes, its watches, its list of names, and the fingerprint that says which nodes
 //     may share its records.

@@ -17,6 +17,7 @@ type memory struct {
 	records   *otter.Cache[registry.Key, *entry]
 	negatives *otter.Cache[registry.Key, *entry]
 	heads     heads         // see disk_heads.go
+	retained  retentions    // see memory_retained.go
 	limit     atomic.Uint64 // the whole budget
 	extras    extras        // what is kept with and beside the records
 	counts    sync.Map      // from the name of a registry to an *atomic.Int64: how many records there are
@@ -38,12 +39,12 @@ type memory struct {
 
 // newMemory returns a memory tier that holds nothing until resize.
 func newMemory() (*memory, error) {
-	m := &memory{}
+	m := &memory{retained: retentions{byKey: map[registry.Key]retention{}}}
 	m.extras.values = registry.NewBudget(m.balance)
 	build := func() (*otter.Cache[registry.Key, *entry], error) {
 		return otter.New(&otter.Options[registry.Key, *entry]{
 			MaximumWeight:    1,
-			Weigher:          func(_ registry.Key, e *entry) uint32 { return e.size },
+			Weigher:          m.weighLocked,
 			OnAtomicDeletion: m.noteDeleted,
 		})
 	}
@@ -131,15 +132,7 @@ func (m *memory) peek(k registry.Key) *entry {
 // putLocked stores e. held must be the entry that peek returns for the key.
 func (m *memory) putLocked(held, e *entry) {
 	m.dropHeadLocked(e.key)
-	tier, other := m.records, m.negatives
-	negative := e.negative()
-	if negative {
-		tier, other = other, tier
-	}
-	m.extras.hold(m.extras.tierOf(e), e.rec, e.size)
-	if _, added := tier.Set(e.key, e); added && !negative {
-		m.count(e.key.Registry).Add(1)
-	}
+	m.setLocked(e)
 	m.balance()
 	if e.rec == nil || e.rec.Kind != registry.KindResponse { // no view is made of responses
 		defer m.changes.Add(1)
@@ -148,8 +141,23 @@ func (m *memory) putLocked(held, e *entry) {
 		return
 	}
 	held.noteReplaced()
-	if held.negative() != negative {
-		other.Invalidate(e.key)
+	if held.negative() != e.negative() {
+		m.tierOf(held).Invalidate(e.key)
+	}
+}
+
+func (m *memory) tierOf(e *entry) *otter.Cache[registry.Key, *entry] {
+	if e.negative() {
+		return m.negatives
+	}
+	return m.records
+}
+
+// setLocked gives e to its tier, and counts it. noteDeleted takes back the counts of what it replaces.
+func (m *memory) setLocked(e *entry) {
+	m.extras.hold(m.extras.tierOf(e), e.rec, e.size)
+	if _, added := m.tierOf(e).Set(e.key, e); added && !e.negative() {
+		m.count(e.key.Registry).Add(1)
 	}
 }
 
@@ -202,7 +210,7 @@ func (m *memory) entries() int { return m.records.EstimatedSize() + m.negatives.
 func (m *memory) status() registry.MemoryStatus {
 	return registry.MemoryStatus{
 		Entries: m.entries(),
-		Bytes:   m.records.WeightedSize() + m.negatives.WeightedSize() + m.extras.bytes(),
+		Bytes:   m.records.WeightedSize() + m.negatives.WeightedSize() + uint64(m.retained.bytes.Load()) + m.extras.bytes(),
 		Limit:   m.limit.Load(),
 	}
 }

@@ -69,13 +69,14 @@ func (u *upstream) justSwept(e *entry, v freshness.Verdict) bool {
 	return ownCopy && v.Reason == freshness.PastTTL && v.Age <= min(u.fallbackTTL(), u.policy.TTL)
 }
 
-// Recall brings the entry of a key from the disk into memory, where [Cache.Copy] finds it.
+// Recall brings the entry of a key from the disk into memory, where [Cache.Copy] finds it until ctx ends.
 func (c *Cache) Recall(ctx context.Context, a registry.Ask) {
 	if a.Withdrawn {
 		c.mirrors.recallWithdrawn(ctx, a)
 	} else if u := c.peers.sameRegistry(a); u != nil && a.Negotiates() {
 		c.mirrors.recallVariant(ctx, u, a)
 	} else if u != nil {
+		c.retain(ctx, a.Key)
 		c.disk.lookup(ctx, u, a.Name, true, c.now()+u.Timeout)
 	}
 }
@@ -102,13 +103,14 @@ var anyPeer = netip.IPv6LinkLocalAllNodes()
 const peerPatience = 50 * time.Millisecond
 
 // Fill fetches a key from the registry for a peer, unless the disk has a copy that suits the peer.
-// It returns false if the fetch fails, or if ctx ends first.
+// It returns false if the fetch fails, or if ctx ends first. Until ctx ends, the entry is not evicted.
 func (c *Cache) Fill(ctx context.Context, a registry.Ask) bool {
 	u := c.peers.sameRegistry(a)
 	if u == nil || c.ctx.Err() != nil {
 		c.followForReleased(a)
 		return false
 	}
+	c.retain(ctx, a.Key)
 	held, disk := c.disk.lookup(ctx, u, a.Name, false, c.now()+diskPatience)
 	if cp, ok := c.copyOf(u, held); ok && cp.Fresh && cp.Suits(a) {
 		return true

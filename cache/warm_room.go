@@ -52,7 +52,8 @@ func (es *entries) shedLocked(u *upstream, e *entry, isNew bool) {
 	if es.mem.hasRoom(0) || e.rec == nil || !es.isSpare(u, e, es.now()) {
 		return
 	}
-	if es.mem.peek(e.key) != e || e.unsettled() || es.flights[e.key] != nil {
+	awaited := es.flights[e.key] != nil || es.mem.retainsLocked(e.key)
+	if es.mem.peek(e.key) != e || e.unsettled() || awaited {
 		return
 	}
 	var saved, queued bool

@@ -160,7 +160,7 @@ func (d *driver) answerPeer(l *link, number uint64, a registry.Ask) {
 		cp, ok := d.local.Copy(a)
 		onlyFetches := a.Withdrawn && cp.Record == nil && recalls // the disk may have a copy, too
 		if ok && cp.Suits(a) && !onlyFetches {
-			d.sendSoon(l, outgoing{kind: kindCopy, number: number, ask: a, skipsDisk: a.Withdrawn && recalls})
+			d.sendSoon(l, outgoing{kind: kindCopy, number: number, ask: a, skipsDisk: recalls}) // memory may evict it meanwhile
 			return
 		}
 	}
