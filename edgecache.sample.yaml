@@ -191,6 +191,7 @@ plugins:              # which modules may run
       server_name: ""
 
 # Live. WebAssembly modules that decide which instances an answer holds, in this order. See docs/extend/plugins.md.
+# An entry may also be a handler, which answers the requests of mirrors. See docs/extend/handlers.md.
 filters:
 #  - name: zone
 #    plugin: builtin:zone-affinity  # or the path of a module; edgecache plugin list --builtin has the names
@@ -200,6 +201,7 @@ filters:
 #    registries: ["*"]   # globs
 #    services: ["*"]     # globs
 #    config: {strict: true}
+#    allow: []           # of a handler: further mirrors that it may fetch from
 #    may: [drop, reorder]  # or deny, which needs on_failure
 #    min_keep: 1         # a verdict that leaves fewer instances is ignored; the default depends on the filter
 #    on_failure: open    # while the filter fails: open answers unfiltered, closed answers 503

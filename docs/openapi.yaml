@@ -3477,7 +3477,7 @@ components:
       required: [name, kind, plugin, sha256, abi, generation, state, breaker, calls, memoized, skipped, failures, recycled, log_dropped, latency_us, instances, memory]
       properties:
         name: {type: string}
-        kind: {type: string, enum: [filter, adapter]}
+        kind: {type: string, enum: [filter, handler, adapter]}
         plugin: {type: string, description: Name and version of its manifest.}
         sha256: {type: string}
         abi: {type: string}
@@ -3505,7 +3505,7 @@ components:
         open_for: {type: array, items: {type: string}, description: "The services whose breaker is not closed. Left out if `breaker` is about all services."}
         unfiltered: {type: integer, description: "Answers that went out without the filter, because it failed."}
         calls: {type: integer}
-        memoized: {type: integer, description: Requests answered by a remembered verdict.}
+        memoized: {type: integer, description: "Requests answered by a remembered verdict, or by a kept result of a handler."}
         skipped: {type: integer, description: Requests while the breaker was open.}
         failures: {type: object, additionalProperties: {type: integer}, description: "By kind: fuel, trap, exit, guest, busy; of filters verdict, frame, broken; of adapters output, deadline."}
         recycled: {type: integer, description: Instances replaced because their memory grew.}

@@ -33,7 +33,7 @@ func (h *Host) stage(next guest.Source, back *guest.Source, try func(*guest.Modu
 	if err != nil {
 		return c, err
 	}
-	if err := m.CheckKind(next.Kind); err != nil {
+	if err := m.CheckKind(next.Kind); err != nil && EntryKind(m.Manifest.Kind) != next.Kind {
 		return c, err
 	}
 	keys := []string{m.Key()}
@@ -83,8 +83,16 @@ func (h *Host) RunsBinary(s guest.Source) bool {
 
 func (h *Host) runs(s guest.Source, m *guest.Module) bool {
 	return slices.ContainsFunc(h.Status(), func(p registry.PluginStatus) bool {
-		return p.Kind == s.Kind && p.Name == s.Name && p.SHA256 == m.SHA256
+		return EntryKind(p.Kind) == s.Kind && p.Name == s.Name && p.SHA256 == m.SHA256
 	})
+}
+
+// EntryKind returns the kind of the [guest.Source] of a plugin. A handler is an entry of `filters`.
+func EntryKind(kind string) string {
+	if kind == guest.KindHandler {
+		return guest.KindFilter
+	}
+	return kind
 }
 
 // PrepareSwitch is [Host.Prepare] for the version of one running filter that some options

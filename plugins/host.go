@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/plugins/adapter"
 	"github.com/edgecache/edgecache/plugins/filter"
 	"github.com/edgecache/edgecache/plugins/guest"
@@ -67,6 +68,9 @@ func NewHost(list []filter.Options, o HostOptions) (*Host, error) {
 // Filters returns the filters that run, for [registry.Answerer].
 func (h *Host) Filters() []registry.NamedFilter { return h.filters.Running() }
 
+// Handlers returns the handlers that run, in the order of the configuration. It takes no lock.
+func (h *Host) Handlers() []web.Named { return h.filters.Handlers() }
+
 // A Plan is a new configuration of filters, built and ready to take effect. The
 // caller must call either Commit or Abandon, once.
 type Plan struct {
@@ -106,6 +110,9 @@ func (h *Host) plan(prepare func() (*filter.Changes, error)) (*Plan, error) {
 	}
 	return &Plan{h, changes}, nil
 }
+
+// Handlers returns what [Host.Handlers] will after Commit.
+func (p *Plan) Handlers() []web.Named { return p.filters.Handlers() }
 
 // ReloadAdapter makes a running adapter run the module that is now at its path, at once.
 // Unlike one that is opened anew, it keeps its counts.

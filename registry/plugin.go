@@ -17,7 +17,7 @@ var (
 // A PluginStatus is the state of a plugin on this node.
 type PluginStatus struct {
 	Name       string            `json:"name"`   // in the configuration
-	Kind       string            `json:"kind"`   // filter, adapter
+	Kind       string            `json:"kind"`   // filter, handler, adapter
 	Plugin     string            `json:"plugin"` // name and version of its manifest; a built-in plugin has the name builtin:NAME
 	SHA256     string            `json:"sha256"`
 	ABI        string            `json:"abi"`
@@ -26,7 +26,7 @@ type PluginStatus struct {
 	Error      string            `json:"error,omitempty"` // why an older module runs, and not the one at the configured path
 	Breaker    string            `json:"breaker"`         // closed, open, half-open; of a filter the worst of its breakers
 	Calls      uint64            `json:"calls"`           // of guests
-	Memoized   uint64            `json:"memoized"`        // requests that got a remembered verdict
+	Memoized   uint64            `json:"memoized"`        // requests that got a remembered verdict, or a kept result of a handler
 	Skipped    uint64            `json:"skipped"`         // requests while the breaker was open
 	Failures   map[string]uint64 `json:"failures"`        // by kind
 

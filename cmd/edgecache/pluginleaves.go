@@ -100,7 +100,7 @@ func (g *globals) awaitLeaves(ctx context.Context, c *client.Client, r *registry
 	const pause, tellAfter = 250 * time.Millisecond, 5 * time.Second
 	plugins, err := c.Plugins(ctx)
 	isAdapter := func(p registry.PluginStatus) bool { return p.Name == r.Plugin && p.Kind == guest.KindAdapter }
-	isFilter := func(p registry.PluginStatus) bool { return p.Name == r.Plugin && p.Kind == guest.KindFilter }
+	isFilter := func(p registry.PluginStatus) bool { return p.Name == r.Plugin && p.Kind != guest.KindAdapter }
 	if err != nil || slices.ContainsFunc(plugins, isAdapter) && !slices.ContainsFunc(plugins, isFilter) {
 		return registry.Fleet{}, err
 	}

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/edgecache/edgecache/internal/plugin/artifact"
 	"github.com/edgecache/edgecache/internal/plugin/builtin"
@@ -26,25 +27,38 @@ func (c *Config) validateFilters(m *strictyaml.Mistakes) {
 		}
 		names[f.Name] = true
 		m.Section(at, f.Validate())
+		for _, name := range f.Allow {
+			if mirrors := c.MirrorNames(); !slices.Contains(mirrors, name) {
+				m.Add(at+".allow", "%q is no mirror of this node; some of [%s] expected", name, strings.Join(mirrors, ", "))
+			}
+		}
 	}
+}
+
+// MirrorNames returns the names of the mirrors that the node serves.
+func (c *Config) MirrorNames() (names []string) {
+	for _, o := range c.MirrorPorts {
+		names = append(names, o.Name)
+	}
+	return names
 }
 
 // rewriteWarnings name the registries of a filter whose content it cannot rewrite. They are no
 // errors, because released configurations have them, and the filter's denials work there.
 func (c *Config) rewriteWarnings() (warnings []string) {
 	for i, f := range c.Filters {
-		warn := func(content, name string) {
+		warn := func(content, name, remedy string) {
 			if meansToRewrite(f) && registry.MatchAny(f.Registries, name) {
 				warnings = append(warnings, fmt.Sprintf("filters[%d].may: rewrite has no effect on %s %s, so clients get whatever filter %s would hide in them; "+
-					"deny those names with a filter that does not rewrite, and set this filter's registries without %[3]s", i, content, name, f.Name))
+					"%s, and set this filter's registries without %[3]s", i, content, name, f.Name, remedy))
 			}
 		}
 		for _, o := range c.MirrorPorts {
-			warn("the responses of the mirror", o.Name)
+			warn("the responses of the mirror", o.Name, "change them with a handler (edgecache plugin new --kind handler)")
 		}
 		for _, r := range c.AllRegistries() {
 			if r.Kind == registry.KindKeys {
-				warn("the keys of", r.Name)
+				warn("the keys of", r.Name, "deny those names with a filter that does not rewrite")
 			}
 		}
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/edgecache/edgecache/plugins/adapter"
 	"github.com/edgecache/edgecache/plugins/filter"
 	"github.com/edgecache/edgecache/plugins/guest"
-	"github.com/edgecache/edgecache/registry"
 )
 
 // The ways by which a change comes, as the audit log names them.
@@ -53,6 +52,9 @@ func (n *Node) apply(ctx context.Context, c change) error {
 	if err != nil {
 		return err
 	}
+	n.planned = &handlerPlan{}
+	n.planned.Store(new(filters.Handlers()))
+	defer n.planned.Store(nil)
 	opened, err := n.reopenSources(&c, next)
 	if err != nil {
 		filters.Abandon()
@@ -72,6 +74,7 @@ func (n *Node) apply(ctx context.Context, c change) error {
 	n.patterns.configure(c.config)
 	n.setManaged(c.config, c.modules)
 	n.server.FiltersChanged()
+	n.tellLeaves() // see [Node.mayLackHandler]
 	return nil
 }
 
@@ -89,7 +92,7 @@ func (n *Node) preparePlugins(ctx context.Context, c *change, next *config.Confi
 			adapters = append(adapters, wasmOptions(&r, parts{}))
 		}
 	}
-	if c.try {
+	if err = checkHandlers(next, plan.Handlers()); err == nil && c.try {
 		err = plan.Try(ctx, adapters, n.cache)
 	}
 	if err == nil && c.via == viaReload && c.only.kind == guest.KindAdapter {
@@ -112,7 +115,7 @@ func (n *Node) planFilters(c *change, next *config.Config) (*plugins.Plan, error
 		return n.plugins.PrepareReload(c.only.name)
 	}
 	i := slices.IndexFunc(next.Filters, func(f filter.Options) bool { return f.Name == c.only.name })
-	if !slices.ContainsFunc(n.plugins.Filters(), func(f registry.NamedFilter) bool { return f.Name == c.only.name }) {
+	if !n.runsEntry(c.only.name) {
 		return n.plugins.PrepareAdded(next.Filters[i], next.Filters[:i]) // The node has started without it.
 	}
 	return n.plugins.PrepareSwitch(next.Filters[i])

@@ -23,7 +23,7 @@ func (n *Node) announcePlugins() {
 func (n *Node) pluginFingerprints() (list []duty.Plugin) {
 	for _, p := range n.plugins.Status() {
 		options := ""
-		if i := slices.IndexFunc(n.config.Filters, func(f filter.Options) bool { return f.Name == p.Name }); i >= 0 && p.Kind == guest.KindFilter {
+		if i := slices.IndexFunc(n.config.Filters, func(f filter.Options) bool { return f.Name == p.Name }); i >= 0 && p.Kind != guest.KindAdapter {
 			options = config.FilterDigest(n.config.Filters[i])
 		}
 		list = append(list, duty.Plugin{Name: "plugin " + p.Name, Fingerprint: outbound.Identity(p.SHA256, options)})
@@ -33,7 +33,7 @@ func (n *Node) pluginFingerprints() (list []duty.Plugin) {
 			list = append(list, duty.Plugin{Name: "registry " + r.Name, Fingerprint: outbound.Identity(r.Kind, r.Services, sharedShape(&r))})
 		}
 	}
-	return list
+	return append(list, n.handlerFingerprints()...)
 }
 
 // findings returns, by the ID of a member, what it cannot reach and where it differs from the others.

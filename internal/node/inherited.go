@@ -28,17 +28,46 @@ type inheritedConfig struct {
 	Keys       []consul.KeyStore     `json:",omitempty"`
 	Nacoses    []nacosface.Place     `json:",omitempty"` // the registries of type nacos
 	Mirrors    []inheritedMirror     `json:",omitempty"`
+	// Handled has the mirrors with handlers on the wire and on disk, where releases without handlers
+	// overlook them. In memory they are among the others.
+	Handled handledMirrors `json:",omitzero"`
+}
+
+type handledMirrors struct {
+	Registries []cache.Inherited
+	Mirrors    []inheritedMirror
+}
+
+// hasHandlers reports whether a registry is a mirror that needs a handler.
+func (h *inheritedConfig) hasHandlers(name string) bool {
+	return slices.ContainsFunc(h.Mirrors, func(m inheritedMirror) bool { return m.Name == name && len(m.Handlers) > 0 })
+}
+
+// setHandledApart changes the lists of h in place.
+func (h *inheritedConfig) setHandledApart() {
+	h.Registries, h.Handled.Registries = split(h.Registries, func(in cache.Inherited) bool { return h.hasHandlers(in.Name) })
+	h.Mirrors, h.Handled.Mirrors = split(h.Mirrors, func(m inheritedMirror) bool { return len(m.Handlers) > 0 })
+}
+
+func split[T any](list []T, isApart func(T) bool) (others, apart []T) {
+	for _, item := range list {
+		if isApart(item) {
+			apart = append(apart, item)
+		}
+	}
+	return slices.DeleteFunc(list, isApart), apart
 }
 
 // inheritedOf returns the parts that do not change between two reloads, for all leaves.
-func inheritedOf(c *config.Config) *inheritedConfig {
-	return &inheritedConfig{Policy: c.Cache.Policy, Keys: c.KeyStores(), Mirrors: inheritedMirrors(c),
+func (n *Node) inheritedOf(c *config.Config) *inheritedConfig {
+	return &inheritedConfig{Policy: c.Cache.Policy, Keys: c.KeyStores(), Mirrors: n.inheritedMirrors(c),
 		Nacoses: slices.DeleteFunc(placesOf(c), func(p nacosface.Place) bool { return !p.Nacos })}
 }
 
 // newCopiesDown returns what answers the questions of this node's leaves.
 func (n *Node) newCopiesDown() *copies.Parent {
-	p := copies.NewParent(copies.ParentOptions{Cache: n.cache, Stamp: n.leaseDown().Stamp, Heritage: n.exportConfig})
+	p := copies.NewParent(copies.ParentOptions{Cache: n.cache, Stamp: n.leaseDown().Stamp, Heritage: n.exportConfig,
+		Handled: func(name string) bool { h := n.inherited.Load(); return h != nil && h.hasHandlers(name) }})
 	n.copiesDown.Store(p)
 	n.onClose(p.Close)
 	return p
@@ -54,10 +83,10 @@ func (n *Node) tellLeaves() {
 // does not exist only because it knows of no Consul. No datacenter has such a name.
 var hiddenConsul = datacenter.Registry{Name: "?", Datacenter: "?"}
 
-// exportConfig returns the inherited configuration of a leaf, or nil if this node is a leaf that has none yet.
+// exportConfig returns the inherited configuration of a leaf, or nil if this node does not know it yet.
 func (n *Node) exportConfig(rights *link.Rights) []byte {
 	whole := n.inherited.Load()
-	if whole == nil {
+	if whole == nil || n.mayLackHandler(whole.Mirrors) {
 		return nil
 	}
 	h := inheritedConfig{Policy: whole.Policy, Registries: n.cache.Bequeath(rights.Reads)}
@@ -82,6 +111,7 @@ func (n *Node) exportConfig(rights *link.Rights) []byte {
 	}
 	h.Nacoses = slices.DeleteFunc(slices.Clone(whole.Nacoses), func(p nacosface.Place) bool { return known[p.Registry] == nil })
 	h.Mirrors = slices.DeleteFunc(slices.Clone(whole.Mirrors), func(m inheritedMirror) bool { return known[m.Name] == nil })
+	h.setHandledApart()
 	text, _ := json.Marshal(h) // it has only types that can be encoded
 	return text
 }

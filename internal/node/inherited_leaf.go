@@ -67,6 +67,8 @@ func (im *importer) parse(text []byte) (*inheritedConfig, error) {
 	if err := json.Unmarshal(text, h); err != nil {
 		return nil, err
 	}
+	h.Registries, h.Mirrors = append(h.Registries, h.Handled.Registries...), append(h.Mirrors, h.Handled.Mirrors...)
+	h.Handled = handledMirrors{}
 	for i, in := range h.Registries {
 		if im.cold {
 			h.Registries[i] = in.Cold()

@@ -9,7 +9,7 @@ import (
 func pluginFamilies() []family {
 	return []family{
 		ofPlugin("edgecache_plugins_calls_total", counter, "Calls of a plugin's guests.", func(p *registry.PluginStatus) float64 { return float64(p.Calls) }),
-		ofPlugin("edgecache_plugins_memoized_total", counter, "Requests answered by a verdict that was kept.", func(p *registry.PluginStatus) float64 { return float64(p.Memoized) }),
+		ofPlugin("edgecache_plugins_memoized_total", counter, "Requests answered by a verdict or a handler's result that was kept.", func(p *registry.PluginStatus) float64 { return float64(p.Memoized) }),
 		ofPlugin("edgecache_plugins_skipped_total", counter, "Requests while the plugin's breaker was open.", func(p *registry.PluginStatus) float64 { return float64(p.Skipped) }),
 		ofPlugin("edgecache_plugins_unfiltered_total", counter, "Answers that went out without the filter, because it failed.", func(p *registry.PluginStatus) float64 { return float64(p.Unfiltered) }),
 		{"edgecache_plugins_failures_total", counter, "Calls that failed, by kind.", []string{"plugin", "kind"}, func(s *snapshot, e emit) {

@@ -19,6 +19,7 @@ import (
 	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/internal/netio/door"
 	"github.com/edgecache/edgecache/internal/netio/socket"
+	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -47,8 +48,10 @@ type mirrorPort struct {
 // mirrorSetups returns what the port of each mirror needs, apart from its key and
 // its certificate.
 func (n *Node) mirrorSetups(cfg *config.Config, opened sources) (setups []server.Setup) {
+	plan := n.planned
+	handlers := func() []web.Named { return n.handlers(plan) }
 	for _, o := range cfg.MirrorPorts {
-		s := server.Setup{Options: o, Leaf: cfg.IsLeaf(), LogsAccess: cfg.Log.Access, Uncached: n.patterns.try}
+		s := server.Setup{Options: o, Leaf: cfg.IsLeaf(), LogsAccess: cfg.Log.Access, Uncached: n.patterns.try, Handlers: handlers, Mirror: n.mirrors.server}
 		if origin, ok := opened[o.Name].Adapter.(*upstream.Source); ok {
 			s.Upstream, s.Shared = origin, n.shared(opened, o.Name)
 		} else {
@@ -83,13 +86,11 @@ func (n *Node) serveMirrors(setups []server.Setup, apply func() error) error {
 		closeMirrors(next, old)
 		return err
 	}
-	m.ports.Store(&next)
 	for i, p := range next {
 		p.tls.Store(setups[i].TLS)
-		if slices.Contains(old, p) {
-			p.server.Move(n.completed(setups[i]))
-		}
+		p.server.Move(n.completed(setups[i])) // also a new one, because apply may have changed the handlers that it needs
 	}
+	m.ports.Store(&next)
 	m.replaceSetups(setups)
 	for port, servers := range byPort(next) {
 		port.Serve(servers...)
@@ -222,12 +223,20 @@ func (m *mirrors) list() []*mirrorPort {
 	return nil
 }
 
-// refusal is [cache.Options.Refusal].
-func (m *mirrors) refusal(name string) error {
+// server returns nil if there is no mirror with this name.
+func (m *mirrors) server(name string) *server.Server {
 	for _, p := range m.list() {
 		if p.name == name {
-			return p.server.Refusal()
+			return p.server
 		}
+	}
+	return nil
+}
+
+// refusal is [cache.Options.Refusal].
+func (m *mirrors) refusal(name string) error {
+	if s := m.server(name); s != nil {
+		return s.Refusal()
 	}
 	return nil
 }

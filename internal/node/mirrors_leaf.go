@@ -52,20 +52,21 @@ type inheritedMirror struct {
 	PreserveHost     bool          `json:",omitempty"`
 	Rules            []mirror.Rule
 	Timeout          time.Duration
+	Handlers         []neededHandler `json:",omitempty"`
 }
 
-func inheritedMirrors(c *config.Config) (list []inheritedMirror) {
+func (n *Node) inheritedMirrors(c *config.Config) (list []inheritedMirror) {
 	for i := range c.Registries {
 		if o := c.Registries[i].Mirror(); o != nil {
 			list = append(list, inheritedMirror{Name: o.Name, Provenance: o.Provenance, Guarded: o.OwnCredential(), Strict: o.Strict,
 				Vary: o.Vary, Forward: o.Forward, Replaced: o.Replaced, Hosts: o.Hosts, Links: o.Links(), Rules: o.Rules, Timeout: o.Timeout,
-				Address: o.Address, ServerNames: o.ServerNames, PreserveHost: o.PreserveHost, Naming: 2})
+				Address: o.Address, ServerNames: o.ServerNames, PreserveHost: o.PreserveHost, Naming: 2, Handlers: n.neededBy(o.Name)})
 		}
 	}
 	return list
 }
 
-// inheritedMirror returns what this leaf has learned of a mirror.
+// inheritedMirror returns what this leaf has learned of a mirror, or what this member tells of it.
 func (n *Node) inheritedMirror(name string) (in inheritedMirror, ok bool) {
 	if h := n.inherited.Load(); h != nil {
 		if i := slices.IndexFunc(h.Mirrors, func(in inheritedMirror) bool { return in.Name == name }); i >= 0 {
@@ -79,14 +80,15 @@ func unknownMirror(name string) string {
 	return fmt.Sprintf("this leaf has not learned the mirror %s; its parent must have it, and the leaf's token must be allowed to read all of it", name)
 }
 
-// completed returns the setup of a leaf with what it has learned. Credentials stay
+// completed returns a setup with the needed handlers, and on a leaf with all that it has learned. Credentials stay
 // [mirror.CredentialsPass], because they must not travel to the parent.
 func (n *Node) completed(s server.Setup) server.Setup {
-	if n.importer == nil {
+	in, known := n.inheritedMirror(s.Options.Name)
+	if s = withNeeds(s, in.Handlers); n.importer == nil {
 		return s
 	}
 	o := *s.Options
-	if in, ok := n.inheritedMirror(o.Name); ok {
+	if known {
 		o.Provenance, o.Guarded, o.Strict, o.Vary, o.Forward = in.Provenance, in.Guarded, in.Strict, in.Vary, in.Forward
 		o.Replaced, o.Rules, o.Timeout, o.Former = in.Replaced, in.Rules, in.Timeout, in.Naming == 0
 		o.Hosts, o.ParentLinks = in.Hosts, in.Links
@@ -102,7 +104,7 @@ func (n *Node) completed(s server.Setup) server.Setup {
 	return s
 }
 
-// moveMirrors applies the newest inherited configuration to a leaf's ports. A reload holds the lock of
+// moveMirrors applies the newest inherited configuration to the ports. A reload holds the lock of
 // the ports while it takes that of the importer, so the caller must not hold that one.
 func (n *Node) moveMirrors() {
 	m := &n.mirrors

@@ -116,8 +116,10 @@ type Node struct {
 
 	reloading    sync.Mutex // held during a reload, so that there is one at a time; protects the fields below
 	config       *config.Config
-	sources      sources // the cache closes those of registries, and mirrors those of a leaf
-	formerShapes bool    // see [Node.followOlderMembers]
+	sources      sources             // the cache closes those of registries, and mirrors those of a leaf
+	formerShapes bool                // see [Node.followOlderMembers]
+	planned      *handlerPlan        // of the last change
+	peerHandlers map[string][]string // see [handlersOfMost]
 }
 
 // New makes all parts of a node. Before [Node.Open] is called, only the store and
@@ -126,7 +128,7 @@ func New(cfg *config.Config, o Options) (*Node, error) {
 	handler := newLogHandler(cmp.Or(o.Log, io.Discard), cfg.Log)
 	n := &Node{
 		source: o.Source, version: o.Version, compile: o.Compile, budget: o.Budget, given: o.Faults, pause: o.pause, handler: handler, log: slog.New(shortHandler{handler}),
-		started: time.Now(), options: cfg.Node, config: cfg, policy: cfg.Gossip.Unsynced, traffic: traffic.NewLedger(),
+		started: time.Now(), options: cfg.Node, config: cfg, policy: cfg.Gossip.Unsynced, traffic: traffic.NewLedger(), planned: &handlerPlan{},
 	}
 	n.tellBudget(cfg)
 	n.audit = newAudit(cfg, n.log)
@@ -172,7 +174,7 @@ func (n *Node) newBase(cfg *config.Config) (err error) {
 	}
 	n.onClose(n.plugins.Close)
 	n.spareFileModules(cfg)
-	return nil
+	return checkHandlers(cfg, n.plugins.Handlers())
 }
 
 // newEngine makes the cache, and the parts that feed it with records and changes.
@@ -187,7 +189,7 @@ func (n *Node) newEngine(cfg *config.Config) error {
 	}
 	n.plugins.Prune()
 	n.undownloaded = n.plugins.EndStart()
-	regs, inherited := n.registries(cfg, opened), inheritedOf(cfg)
+	regs, inherited := n.registries(cfg, opened), n.inheritedOf(cfg)
 	n.mirrored = n.mirrorSetups(cfg, opened)
 	if n.follower = n.newFollower(cfg); n.follower != nil {
 		regs, inherited = n.readInherited(cfg)
@@ -302,6 +304,7 @@ func (n *Node) Open() error {
 		}
 	}
 	n.recoverWrites()
+	n.followPeerHandlers()
 	n.followFaults()
 	n.followAddresses()
 	if err := n.serveMirrors(n.mirrored, func() error { return nil }); err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/model/fault"
+	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -79,5 +80,5 @@ func (n *Node) reloadPlugin(name string, force bool) error {
 	if i < 0 {
 		return registry.ErrNotFound
 	}
-	return n.apply(context.Background(), change{via: viaReload, config: n.config, modules: n.deployed(), only: pluginID{running[i].Kind, name}, try: !force})
+	return n.apply(context.Background(), change{via: viaReload, config: n.config, modules: n.deployed(), only: pluginID{plugins.EntryKind(running[i].Kind), name}, try: !force})
 }

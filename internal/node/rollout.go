@@ -13,6 +13,7 @@ import (
 	"github.com/edgecache/edgecache/internal/config"
 	"github.com/edgecache/edgecache/internal/fleet/deployed"
 	"github.com/edgecache/edgecache/internal/plugin/rollout"
+	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -156,8 +157,8 @@ type rolloutHost struct{ *Node }
 func (h rolloutHost) Plugins() (list []rollout.Plugin) {
 	managed := maps.Clone(*h.managed.Load())
 	for _, s := range h.plugins.Status() {
-		p := rollout.Plugin{Name: s.Name, Filter: s.Kind == guest.KindFilter, Version: guest.VersionOf(&s), Counts: s.Running, Failure: lastFailure(&s)}
-		if m := managed[s.Name]; m.kind == s.Kind {
+		p := rollout.Plugin{Name: s.Name, Filter: s.Kind != guest.KindAdapter, Version: guest.VersionOf(&s), Counts: s.Running, Failure: lastFailure(&s)}
+		if m := managed[s.Name]; m.kind == plugins.EntryKind(s.Kind) {
 			p.Managed, p.Module = true, m.module
 			delete(managed, s.Name)
 		}

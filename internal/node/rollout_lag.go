@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/plugin/rollout"
+	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -19,6 +20,7 @@ func (n *Node) filters() []registry.NamedFilter {
 		managed := (*n.managed.Load())[lag.Plugin]
 		switch i := slices.IndexFunc(filters, func(f registry.NamedFilter) bool { return f.Name == lag.Plugin }); {
 		case managed.kind != guest.KindFilter:
+		case web.Find(n.plugins.Handlers(), lag.Plugin) != nil: // see [Node.handlers]
 		case i < 0:
 			filters = slices.Concat([]registry.NamedFilter{refusing(managed.covers, lag)}, filters)
 		case lag.Failed && !filters[i].FailClosed: // With on_failure: open, an answer matters more than its filter.

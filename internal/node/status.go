@@ -65,7 +65,7 @@ func (n *Node) ready() (ready bool, faults []fault.Fault) {
 		faults = append(faults, fault.Fault{Kind: fault.Loading, Text: n.whyLoading()})
 	}
 	ready = ready && len(n.rollouts.Lags()) == 0
-	faults = slices.Concat(faults, n.addressFaults(faults), n.feeds.faults(), n.mirrorFaults(), n.plugins.Faults(), n.rollouts.Faults())
+	faults = slices.Concat(faults, n.addressFaults(faults), n.feeds.faults(), n.mirrorFaults(), n.handlerFaults(), n.plugins.Faults(), n.rollouts.Faults())
 	if n.dns != nil {
 		faults = append(faults, n.dns.Faults()...)
 	}

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/edgecache/edgecache/internal/model/fault"
+	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -18,11 +19,12 @@ import (
 // at a time may change it. [Chain.Running] and [Chain.Status] may be called at
 // any time.
 type Chain struct {
-	cache   *guest.Cache
-	logger  *slog.Logger
-	filters []*Filter
-	named   atomic.Pointer[[]registry.NamedFilter] // the filters as answers need them; read without a lock
-	runs    atomic.Pointer[[]*Filter]              // the filters; read without a lock
+	cache    *guest.Cache
+	logger   *slog.Logger
+	filters  []*Filter
+	named    atomic.Pointer[[]registry.NamedFilter] // the filters as answers need them; read without a lock
+	handlers atomic.Pointer[[]web.Named]            // likewise the handlers, which are not among them
+	runs     atomic.Pointer[[]*Filter]              // the filters; read without a lock
 }
 
 // NewChain returns a chain without filters.
@@ -81,7 +83,9 @@ func (c *Changes) Commit() {
 	old := c.chain.filters
 	c.chain.filters = nil
 	for _, change := range c.list {
-		change.commit()
+		if replaced := change.commit(); replaced != nil {
+			defer replaced.close() // after publish, so that a request that it turns away finds its successor
+		}
 		c.chain.filters = append(c.chain.filters, change.filter)
 	}
 	c.chain.publish()
@@ -137,10 +141,13 @@ func (c *Chain) Unchanged() *Changes {
 // publish updates the lists that are read without a lock.
 func (c *Chain) publish() {
 	filters := c.filters
-	named := make([]registry.NamedFilter, len(filters))
-	for i, f := range filters {
-		n := &named[i]
-		n.Name, n.Filter = f.name, f
+	named, handlers := make([]registry.NamedFilter, 0, len(filters)), []web.Named(nil)
+	for _, f := range filters {
+		if h := f.handler.Load(); h != nil {
+			handlers = append(handlers, h.named(&f.options))
+			continue
+		}
+		n := registry.NamedFilter{Name: f.name, Filter: f}
 		n.Registries, n.Services = f.options.Registries, f.options.Services
 		g := f.current.Load()
 		n.FailClosed = !g.failsOpen.Load()
@@ -152,7 +159,9 @@ func (c *Chain) publish() {
 		if g.rewrites != nil {
 			n.Rewriter = f
 		}
+		named = append(named, n)
 	}
+	c.handlers.Store(&handlers)
 	c.named.Store(&named)
 	c.runs.Store(&filters)
 }
@@ -161,7 +170,7 @@ func (c *Chain) publish() {
 func (c *Chain) Keys() []string {
 	keys := make([]string, len(c.filters))
 	for i, f := range c.filters {
-		keys[i] = f.current.Load().Module.Key()
+		keys[i] = f.running().module().Key()
 	}
 	return keys
 }
@@ -201,8 +210,8 @@ func (c *Chain) Faults() (list []registry.Fault) {
 // CleanUp lets one instance of each filter clean up.
 func (c *Chain) CleanUp() {
 	for _, f := range *c.runs.Load() {
-		if g := f.current.Load(); g != nil {
-			g.idle()
+		if v := f.running(); v != nil {
+			v.idle()
 		}
 	}
 }

@@ -18,9 +18,9 @@ import (
 // node holds, and on sampled requests. It changes nothing.
 func (c *Changes) Compare(ctx context.Context, held guest.Held) (list []guest.Comparison) {
 	for _, change := range c.list {
-		if running := change.filter.current.Load(); running != nil && change.next != nil {
+		if change.filter.running() != nil && change.next != nil {
 			ctx, cancel := context.WithTimeout(ctx, guest.TrialTime)
-			list = append(list, change.compare(ctx, running, held))
+			list = append(list, change.compare(ctx, held))
 			cancel()
 		}
 	}
@@ -50,19 +50,27 @@ type comparing struct {
 	overran   bool // a call of the new version has used up its time, as further ones would
 }
 
-// compare tries held names for failures. To hide services is what filters are for, so losses
+// compare tries the new version beside the one that runs, which is of the same kind.
+func (c *change) compare(ctx context.Context, held guest.Held) guest.Comparison {
+	if next, ok := c.next.(*handling); ok {
+		return compareHandlers(ctx, &c.options, c.filter.handler.Load(), next)
+	}
+	return c.compareFilters(ctx, c.filter.current.Load(), c.next.(*generation), held)
+}
+
+// compareFilters tries held names for failures. To hide services is what filters are for, so losses
 // count only for requests that clients have sent, unless the request makes no difference.
-func (c *change) compare(ctx context.Context, running *generation, held guest.Held) guest.Comparison {
-	t := &comparing{old: probe{gen: running}, next: probe{gen: c.next}, meant: running.Module.Same(c.next.Module)}
-	t.Comparison = guest.NewComparison(running.Module, c.options.candidate(c.next.Module))
+func (c *change) compareFilters(ctx context.Context, running, next *generation, held guest.Held) guest.Comparison {
+	t := &comparing{old: probe{gen: running}, next: probe{gen: next}, meant: running.Module.Same(next.Module)}
+	t.Comparison = guest.NewComparison(running.Module, c.options.candidate(next.Module))
 	defer t.old.close()
 	defer t.next.close()
 	covers := func(k registry.Key) bool {
 		return registry.MatchAny(c.options.Registries, k.Registry) && registry.MatchAny(c.options.Services, k.Name)
 	}
-	requests := slices.DeleteFunc(running.samplesFor(ctx, c.next), func(s *sample) bool { return !covers(s.key) })
+	requests := slices.DeleteFunc(running.samplesFor(ctx, next), func(s *sample) bool { return !covers(s.key) })
 	records, names := recordsOf(requests, held), held.Sample(guest.TrialNames, covers)
-	blind := len(c.next.slots) == 0 && (len(running.slots) == 0 || len(requests) == 0)
+	blind := len(next.slots) == 0 && (len(running.slots) == 0 || len(requests) == 0)
 	for _, s := range requests { // first, so that slow calls for names leave them time
 		switch rec, attributes := records[s.key], s.String(); {
 		case rec == nil:
@@ -76,7 +84,7 @@ func (c *change) compare(ctx context.Context, running *generation, held guest.He
 		}
 	}
 	t.Presumed = !blind && t.Compared+t.Requests == 0
-	other, tried := madeUp(slices.Concat(running.slots, c.next.slots)), map[registry.Key]bool{}
+	other, tried := madeUp(slices.Concat(running.slots, next.slots)), map[registry.Key]bool{}
 	for _, rec := range names {
 		if tried[rec.Key] {
 			continue

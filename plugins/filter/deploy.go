@@ -34,9 +34,9 @@ func (c *Chain) Stage(ctx context.Context, o Options, m *guest.Module, held gues
 	}
 	defer changes.Abandon()
 	for _, change := range changes.list {
-		if running := change.filter.current.Load(); change.next != nil && held != nil {
+		if change.next != nil && held != nil {
 			ctx, cancel := context.WithTimeout(ctx, guest.TrialTime)
-			out = change.compare(ctx, running, held)
+			out = change.compare(ctx, held)
 			out.ExpectSamePlugin()
 			cancel()
 		}

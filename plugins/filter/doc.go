@@ -15,6 +15,9 @@
 // A [Chain] has all filters of a configuration. A [Trial] and a [Fixture] run a
 // module without a node, so that its author can test it.
 //
+// An entry whose manifest says kind: handler runs a handler in place of a generation: see
+// version.go. It is loaded, replaced and tried alike, but filters nothing.
+//
 // # Failures
 //
 // After a failure, the guest is asked about the plain request: the same token and

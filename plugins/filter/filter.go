@@ -12,7 +12,8 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// A Filter is a plugin that filters answers. It implements [registry.Filter].
+// A Filter is a plugin that filters answers. It implements [registry.Filter]. In a [Chain], it
+// may run a handler instead.
 type Filter struct {
 	name    string
 	cache   *guest.Cache
@@ -20,7 +21,9 @@ type Filter struct {
 	logger  *slog.Logger
 	stats   guest.Stats
 	current atomic.Pointer[generation]
-	samples samples // they outlive a generation, since the next trial may come before any request
+	handler atomic.Pointer[handling] // in place of current
+	reads   reads                    // in place of samples
+	samples samples                  // they outlive a generation, since the next trial may come before any request
 
 	mu          sync.Mutex // protects the fields below, and options
 	generations int
@@ -43,7 +46,9 @@ func New(o Options, logger *slog.Logger) (*Filter, error) {
 func (f *Filter) Reload(o Options) error {
 	c, err := f.prepare(o)
 	if err == nil {
-		c.commit()
+		if old := c.commit(); old != nil {
+			old.close()
+		}
 	}
 	return err
 }
@@ -52,16 +57,20 @@ func (f *Filter) Reload(o Options) error {
 type change struct {
 	filter  *Filter
 	options Options
-	next    *generation // nil: the one that runs stays
+	next    version // nil: the one that runs stays
 }
+
+// after returns the version that runs once the change is committed.
+func (c *change) after() version { return cmp.Or(c.next, c.filter.running()) }
 
 // prepare builds the generation for some options. If that fails and the filter
 // does not run yet, it builds one of the module that the filter ran last.
 func (f *Filter) prepare(o Options) (*change, error) {
-	starts := f.current.Load() == nil
+	starts := f.running() == nil
+	var configured *guest.Module
 	g, refused := f.build(o, func() (*guest.Module, error) {
 		m, err := f.cache.Load(o.Plugin, o.Manifest, o.SHA256)
-		if err == nil && starts {
+		if configured = m; err == nil && starts {
 			err = f.cache.Refusal(o.candidate(m))
 		}
 		return m, err
@@ -69,6 +78,11 @@ func (f *Filter) prepare(o Options) (*change, error) {
 	err := refused
 	if err != nil && starts && o.Validate() == nil {
 		err = f.cache.FallBack(o.source(), refused, func(m *guest.Module) (err error) {
+			if configured != nil && configured.Manifest.Kind != guest.KindAdapter {
+				if err := m.CheckKind(configured.Manifest.Kind); err != nil {
+					return err
+				}
+			}
 			g, err = f.build(o, func() (*guest.Module, error) { return m, nil })
 			return err
 		})
@@ -87,24 +101,27 @@ func (f *Filter) prepare(o Options) (*change, error) {
 	return &change{f, o, g}, nil
 }
 
-// commit makes the change take effect.
-func (c *change) commit() {
+// commit makes the change take effect. The caller closes the version that was replaced, if any.
+func (c *change) commit() (old version) {
 	if c.next != nil {
-		defer c.filter.cache.KeepLast(c.options.source(), c.next.Module)
+		defer c.filter.cache.KeepLast(c.options.source(), c.next.module())
 	}
 	f := c.filter
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.options = c.options
-	g := cmp.Or(c.next, f.current.Load())
-	g.failsOpen.Store(!c.options.failsClosed(&g.Module.Manifest))
-	if c.next == nil {
-		return
+	if c.next != nil {
+		old = f.running()
+		f.generations++
 	}
-	f.generations++
-	if old := f.current.Swap(c.next); old != nil {
-		old.close()
+	switch v := c.after().(type) {
+	case *generation:
+		v.failsOpen.Store(!c.options.failsClosed(&v.Module.Manifest))
+		f.current.Store(v)
+	case *handling:
+		f.handler.Store(v)
 	}
+	return old
 }
 
 // abandon closes the generation that was built.
@@ -116,7 +133,7 @@ func (c *change) abandon() {
 
 // build builds a generation from some options and the module that load returns.
 // It returns nil if that would not differ from the one that runs.
-func (f *Filter) build(o Options, load func() (*guest.Module, error)) (*generation, error) {
+func (f *Filter) build(o Options, load func() (*guest.Module, error)) (version, error) {
 	if err := o.Validate(); err != nil {
 		return nil, err
 	}
@@ -124,30 +141,34 @@ func (f *Filter) build(o Options, load func() (*guest.Module, error)) (*generati
 	if err != nil {
 		return nil, err
 	}
+	old := f.running()
+	if old != nil {
+		if err := sameKind(old.module(), m); err != nil {
+			return nil, err
+		}
+	}
 	if err := o.grant(&m.Manifest); err != nil {
 		return nil, err
 	}
 	f.mu.Lock()
 	unchanged := f.options.same(&o)
 	f.mu.Unlock()
-	if old := f.current.Load(); old != nil && old.Module.Same(m) && unchanged {
+	if old != nil && old.module().Same(m) && unchanged {
 		return nil, nil
 	}
-	g, err := newGeneration(&o, m, f.logger, &f.stats)
-	if err == nil {
-		g.samples = &f.samples
-	}
-	return g, err
+	return f.start(&o, m)
 }
 
 // Close waits for the calls under way, and closes the filter.
 func (f *Filter) Close() {
 	f.mu.Lock()
-	g := f.current.Swap(nil)
+	v := f.running()
+	f.current.Store(nil)
+	f.handler.Store(nil)
 	f.mu.Unlock()
-	if g != nil {
-		g.close()
-		<-g.over
+	if v != nil {
+		v.close()
+		<-v.done()
 	}
 }
 
@@ -222,15 +243,8 @@ func (f *Filter) Status() registry.PluginStatus {
 	f.mu.Unlock()
 	s.Breaker = "closed"
 	f.stats.Report(&s)
-	if g := f.current.Load(); g != nil {
-		pending := uint64(len(g.queue.slow)) + uint64(g.blaming.Load()) // before the counts, to which they move
-		s.Breaker, s.OpenFor = g.breakers.state()
-		if s.Breaker != "closed" || g.failures.Failing() {
-			s.State = registry.PluginFailing
-		}
-		g.Module.Report(&s)
-		s.Instances, s.Running = int64(g.pool.count()), g.failures.Counts(g.pool.Calls())
-		s.Running.Unfiltered, s.Running.Pending = g.unfiltered.Load(), pending
+	if v := f.running(); v != nil {
+		v.describe(&s)
 	}
 	return s
 }

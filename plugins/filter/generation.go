@@ -29,7 +29,7 @@ type generation struct {
 	breakers  breakers
 	failing   atomic.Pointer[key] // of the plain request whose failure a breaker has counted last; see mayFailAgain
 	failures  guest.FailureLog
-	doubts    doubts
+	doubts    doubts[*failedCall]
 	blaming   atomic.Int32 // failures whose cause is being looked for
 	failsOpen atomic.Bool  // answers go out without the filter if it fails; a reload may change that
 	clock     clock
@@ -224,7 +224,7 @@ func (g *generation) idle() {
 	g.shrink()
 	g.closeUnused(time.Now())
 	if g.samples != nil {
-		g.samples.reopen()
+		reopen(g.samples[:])
 	}
 	if !g.Exports(guest.ExportIdle) {
 		return

@@ -22,6 +22,7 @@ type Options struct {
 	Registries registry.Strings `yaml:"registries"` // patterns of the registries whose answers it filters
 	Services   registry.Strings `yaml:"services"`   // patterns of the services whose answers it filters
 	Config     map[string]any   `yaml:"config"`     // the plugin's own configuration
+	Allow      registry.Strings `yaml:"allow"`      // of a handler: the names of further mirrors that it may fetch from
 	May        []guest.May      `yaml:"may"`        // what the filter is allowed to do
 	MinKeep    int              `yaml:"min_keep"`   // if a verdict leaves fewer instances, the answer has all
 	OnFailure  string           `yaml:"on_failure"` // open: answer unfiltered; closed: answer 503; "": see failsClosed; a filter that may deny must set it
@@ -102,9 +103,31 @@ func (o *Options) Validate() error {
 	return errors.Join(append(errs, guest.CheckConfig(o.Config))...)
 }
 
-// grant returns an error if the manifest asks for more than the options allow.
-func (o *Options) grant(m *guest.Manifest) error {
+// suitHandler returns an error for each key that would have no effect on a handler. The defaults pass,
+// because the command check prints them.
+func (o *Options) suitHandler() error {
 	var errs []error
+	if len(o.May) > 0 && !slices.Equal(o.May, Defaults().May) {
+		errs = append(errs, errors.New("may: the plugin is a handler, which may give any response; leave the key out"))
+	}
+	if o.MinKeep != Defaults().MinKeep {
+		errs = append(errs, errors.New("min_keep: the plugin is a handler, which drops no instances; leave the key out"))
+	}
+	if o.OnFailure == "open" {
+		errs = append(errs, errors.New("on_failure: open: the plugin is a handler, which always fails closed; leave the key out"))
+	}
+	return errors.Join(errs...)
+}
+
+// grant returns an error if the manifest asks for more than the options allow, or these are for another kind.
+func (o *Options) grant(m *guest.Manifest) error {
+	if m.Kind == guest.KindHandler {
+		return o.suitHandler()
+	}
+	var errs []error
+	if len(o.Allow) > 0 {
+		errs = append(errs, errors.New("allow: only a handler fetches from mirrors, and the manifest says kind: "+m.Kind+"; leave the key out"))
+	}
 	for _, may := range m.May {
 		if !slices.Contains(o.May, may) {
 			errs = append(errs, fmt.Errorf("its manifest asks for may: %s, which the configuration does not grant: may: [%s] would", may, guest.Joined(append(slices.Clone(o.May), may))))

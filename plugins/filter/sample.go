@@ -25,7 +25,7 @@ const (
 // Half of the places are chosen by the attributes alone, so that a frequent value does not
 // crowd out a rare one, and half also by the service. A request allocates only if it finds
 // a place open, which a place is once between two calls of reopen.
-type samples [mostSamples]samplePlace
+type samples [mostSamples]samplePlace[sample]
 
 // A listener takes samples with the attributes that either of two versions reads.
 type listener struct {
@@ -33,14 +33,14 @@ type listener struct {
 	slots []slot
 }
 
-type samplePlace struct {
+type samplePlace[T any] struct {
 	taken  atomic.Uint64 // the hash of the request; 0: it is open
-	sample atomic.Pointer[sample]
+	sample atomic.Pointer[T]
 }
 
 // claim takes one of the two places of a hash. It returns nil if the hash has one already,
 // or none is open.
-func claim(places []samplePlace, hash uint64) *samplePlace {
+func claim[T any](places []samplePlace[T], hash uint64) *samplePlace[T] {
 	for i := range uint64(2) {
 		p := &places[(hash+i)%uint64(len(places))]
 		switch taken := p.taken.Load(); {
@@ -115,14 +115,14 @@ func copyOf(attrs registry.Attrs, of registry.Key, slots []slot) *sample {
 }
 
 // reopen lets newer requests replace the samples.
-func (all *samples) reopen() {
+func reopen[T any](all []samplePlace[T]) {
 	for i := range all {
 		all[i].taken.Store(0)
 	}
 }
 
-// list returns the samples. Some are in it twice.
-func (all *samples) list() (list []*sample) {
+// samplesIn returns the samples. Some are in it twice.
+func samplesIn[T any](all []samplePlace[T]) (list []*T) {
 	for i := range all {
 		if s := all[i].sample.Load(); s != nil {
 			list = append(list, s)
@@ -135,7 +135,7 @@ func (all *samples) list() (list []*sample) {
 // either version reads. If the new one reads further attributes, the samples may lack their
 // values or their variety, so it also listens to requests for a while.
 func (g *generation) samplesFor(ctx context.Context, next *generation) (list []*sample) {
-	seen, slots := g.samples.list(), slices.Concat(g.slots, next.slots)
+	seen, slots := samplesIn(g.samples[:]), slices.Concat(g.slots, next.slots)
 	if len(seen) == 0 {
 		return nil
 	}
@@ -144,7 +144,7 @@ func (g *generation) samplesFor(ctx context.Context, next *generation) (list []*
 		g.listening.Store(heard)
 		_ = retry.Sleep(ctx, listenFor) // the trial notices the end of ctx
 		g.listening.Store(nil)
-		seen = append(seen, heard.list()...)
+		seen = append(seen, samplesIn(heard.samples[:])...)
 	}
 	newest := slices.MaxFunc(seen, func(a, b *sample) int { return a.at.Compare(b.at) }).at
 	for _, s := range seen {

@@ -75,6 +75,11 @@ func (c *child) answer(at core.Anchor, questions []question) error {
 		}
 		q.Bodies = q.Bodies && !c.conn.Peer().Legacy()
 		j := job{id: q.id, key: q.Key, anchor: at, renews: q.Renews, based: q.Have != 0}
+		if c.withholds(q.Key) {
+			j.read = func() ask.Answer { return withheld(q.Key) }
+			ready = append(ready, j)
+			continue
+		}
 		if j.read = o.Cache.Prepare(ctx, q.Question, rights.Reads, false); j.read != nil {
 			ready = append(ready, j)
 			continue
@@ -89,6 +94,17 @@ func (c *child) answer(at core.Anchor, questions []question) error {
 	}
 	c.enqueue(ready...)
 	return nil
+}
+
+// withholds reports whether a key is of a mirror that the leaf would serve without its handlers.
+func (c *child) withholds(key registry.Key) bool {
+	handled := c.parent.opts.Handled
+	return !c.conn.Peer().KnowsHandlers() && handled != nil && handled(key.Registry)
+}
+
+// withheld is the answer about a registry that a reload has removed, which is how the leaf sees it.
+func withheld(key registry.Key) ask.Answer {
+	return ask.Answer{Key: key, Failure: &ask.Failure{Cause: ask.Overrun}}
 }
 
 // admit counts the questions, and notes what they are about before their answers are read.

@@ -100,7 +100,11 @@ func (c *child) gather(m *message, l link.Lane, j job) {
 // read returns the item of a job, and whether the leaf may hear of it. News becomes the record that
 // has changed, if memory holds it.
 func (c *child) read(j *job) (it item, may bool) {
-	if it.id = j.id; j.isNews() {
+	if it.id = j.id; c.withholds(j.key) { // a handler may have been added since the question
+		it.answer = withheld(j.key)
+		return it, !j.isNews()
+	}
+	if j.isNews() {
 		held := false
 		if may = j.key.Registry == ""; !may {
 			it.answer, may, held = c.parent.opts.Cache.Held(j.key, c.conn.Rights().Reads)

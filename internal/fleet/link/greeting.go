@@ -16,7 +16,7 @@ import (
 const Protocol = "edgecache-leaf/1"
 
 // Minor is the version of [Protocol] that this node speaks. Both ends say theirs in the greeting.
-const Minor = 1
+const Minor = 2
 
 // MaxDepth is how many leaves may be in a row below a member. Each uses up a part of
 // the lease.
