@@ -6,9 +6,10 @@ import (
 	"github.com/edgecache/edgecache/plugins/adapter"
 	"github.com/edgecache/edgecache/plugins/filter"
 	"github.com/edgecache/edgecache/plugins/guest"
+	"github.com/edgecache/edgecache/plugins/internal/handler"
 )
 
-// A Test is a fixture for a module of either kind.
+// A Test is a fixture for a module of any kind.
 type Test interface {
 	// Run runs all cases. It returns an error for each result that was not
 	// expected.
@@ -19,8 +20,11 @@ type Test interface {
 
 // ReadTest reads a fixture for a module.
 func ReadTest(m *guest.Module, path string) (Test, error) {
-	if m.Manifest.Kind == guest.KindAdapter {
+	switch m.Manifest.Kind {
+	case guest.KindAdapter:
 		return adapter.ReadFixture(path)
+	case guest.KindHandler:
+		return handler.ReadFixture(path)
 	}
 	return filter.ReadFixture(path)
 }

@@ -31,7 +31,7 @@ var flagValues = map[string][]string{
 	"list --kind":       {"service", "agent", "mcp"},
 	"watch --health":    {"passing", "warning", "any"},
 	"watch --kind":      {"service", "agent", "mcp"},
-	"plugin new --kind": {"filter", "adapter"},
+	"plugin new --kind": {"filter", "handler", "adapter"},
 	"plugin new --lang": {"js", "go", "rust", "as", "c"},
 }
 

@@ -57,6 +57,8 @@ func benchPlugin(w io.Writer, m *guest.Module, tests []plugins.Test, duration ti
 			err = benchFilter(t, m, f, duration)
 		case *adapter.Fixture:
 			err = benchAdapter(t, m, f, duration)
+		case handlerFixture:
+			err = benchHandler(t, m, f, duration)
 		}
 		if err != nil {
 			errs = append(errs, err)
@@ -124,6 +126,26 @@ func benchFilter(t benchTable, m *guest.Module, f *filter.Fixture, duration time
 		t.row(filepath.Base(f.Path), c.Name, fmt.Sprint(n), each, term.Bytes(uint64(last.Memory)), grown(first, last.Memory), fmt.Sprint(last.Fuel), fmt.Sprint(m.Budget(n)))
 	}
 	return nil
+}
+
+// A handlerFixture is the test of a handler.
+type handlerFixture interface {
+	plugins.Test
+	Bench(m *guest.Module, measure func(name string, once func() error))
+}
+
+// benchHandler measures runs of the guest, as without a kept result.
+func benchHandler(t benchTable, m *guest.Module, f handlerFixture, duration time.Duration) (failed error) {
+	f.Bench(m, func(name string, once func() error) {
+		if once() != nil {
+			t.failing(f.Place(), name)
+		} else if each, err := repeat(once, duration); err != nil {
+			failed = errors.Join(failed, fmt.Errorf("%s: %w", name, err))
+		} else {
+			t.row(filepath.Base(f.Place()), name, "-", each, "-", "-", "-", "-")
+		}
+	})
+	return failed
 }
 
 // benchAdapter measures calls without the time of a registry, because a fixture

@@ -77,6 +77,9 @@ func inspectPlugin(w io.Writer, m *guest.Module) {
 	if m.Manifest.KV {
 		may = append(may, "keep values on the node's disk")
 	}
+	if m.Manifest.Kind == guest.KindHandler {
+		may = append(may, "answer the requests of its mirrors", "fetch from them and those in allow")
+	}
 	network := prefixed("socket ", m.Manifest.Sockets)
 	if m.Manifest.DNS {
 		network = append(network, "DNS")
@@ -124,6 +127,9 @@ func configurationOf(m *guest.Module) string {
 	}
 	if m.Manifest.Kind == guest.KindFilter {
 		return fmt.Sprintf("filters:\n  - {name: %s, plugin: %s%s}\n", m.Manifest.Name, path, grantsOf(m.Manifest.May))
+	}
+	if m.Manifest.Kind == guest.KindHandler {
+		return fmt.Sprintf("filters:\n  - {name: %s, plugin: %s, registries: [MIRROR]}\n", m.Manifest.Name, path)
 	}
 	allow := ""
 	if list := allowOf(&m.Manifest); len(list) > 0 {

@@ -55,6 +55,7 @@ func pluginNewCommand(std streams) *cobra.Command {
 		Long: "Begin a plugin: a folder with its source, manifest, tests and kit. With --from it is a copy of a built-in plugin,\n" +
 			"which also gives the name and the language, unless you do.",
 		Example: "  edgecache plugin new mine --lang js\n" +
+			"  edgecache plugin new join --kind handler --lang js\n" +
 			"  edgecache plugin new shop --kind adapter --lang rust\n" +
 			"  edgecache plugin new mine --from tenant",
 		Args: term.Args(cobra.MaximumNArgs(1)),
@@ -73,7 +74,7 @@ func pluginNewCommand(std streams) *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&p.lang, "lang", "go", "js (JavaScript, which needs no compiler), go, rust, as (AssemblyScript) or c")
-	c.Flags().StringVar(&p.kind, "kind", "filter", "filter or adapter")
+	c.Flags().StringVar(&p.kind, "kind", "filter", "filter, handler or adapter")
 	c.Flags().StringVar(&from, "from", "", "the built-in plugin to copy; see plugin list --builtin")
 	c.Flags().StringVar(&p.dir, "dir", "", "the folder (default: NAME)")
 	return c
@@ -89,7 +90,9 @@ func (p *pluginPlan) validate() error {
 	case !known:
 		return fmt.Errorf("--lang %s: js, go, rust, as or c expected", p.lang)
 	case article(p.kind) == "":
-		return fmt.Errorf("--kind %s: filter or adapter expected", p.kind)
+		return fmt.Errorf("--kind %s: filter, handler or adapter expected", p.kind)
+	case p.kind == "handler" && p.lang != "js" && handlerKit[p.lang] == nil:
+		return fmt.Errorf("--lang %s: a handler in js, go or rust expected", p.lang)
 	}
 	return nil
 }
@@ -121,7 +124,7 @@ func newPlugin(std streams, p *pluginPlan) error {
 }
 
 func article(kind string) string {
-	return map[string]string{"filter": "a filter", "adapter": "an adapter"}[kind]
+	return map[string]string{"filter": "a filter", "handler": "a handler", "adapter": "an adapter"}[kind]
 }
 
 func (p *pluginPlan) source() string {
@@ -185,8 +188,11 @@ func (p *pluginPlan) copyTree(from, to string) error {
 	})
 }
 
+// handlerKit has the files that a handler needs from each kit.
+var handlerKit = map[string][]string{"go": {"handler/*.go"}, "rust": {"handler.rs", "handler/*.rs", "adapter/memory.rs"}}
+
 // filterKit has the files that a filter needs from each kit. An adapter needs
-// all files.
+// all files but those for handlers.
 var filterKit = map[string][]string{
 	"go": {"*.go"}, "rust": {"document.rs", "edgecache.rs", "instance.rs", "testing.rs", "verdict.rs"},
 	"as": {"edgecache.ts", "test.mjs", "testing.ts"}, "c": {"edgecache.h", "edgecache_test.h"},
@@ -194,7 +200,14 @@ var filterKit = map[string][]string{
 
 // needs reports whether the plugin needs a file of its kit.
 func (p *pluginPlan) needs(file string) bool {
-	return p.kind != "filter" || slices.ContainsFunc(filterKit[p.lang], func(pattern string) bool {
+	if p.kind == "adapter" {
+		return !strings.HasPrefix(file, "handler")
+	}
+	kit := filterKit
+	if p.kind == "handler" {
+		kit = handlerKit
+	}
+	return slices.ContainsFunc(kit[p.lang], func(pattern string) bool {
 		match, _ := path.Match(pattern, file)
 		return match
 	})
@@ -202,7 +215,7 @@ func (p *pluginPlan) needs(file string) bool {
 
 // kitTest reports whether a file is a test of the kit itself.
 func (p *pluginPlan) kitTest(base string) bool {
-	return slices.Contains([]string{"edgecache_test.rs", "adapter_test.rs", "stream_test.rs"}, base) || strings.HasSuffix(base, "_test.c") || strings.HasSuffix(base, "_test.go") || strings.HasSuffix(base, ".test.ts")
+	return slices.Contains([]string{"edgecache_test.rs", "adapter_test.rs", "stream_test.rs", "kit_test.rs"}, base) || strings.HasSuffix(base, "_test.c") || strings.HasSuffix(base, "_test.go") || strings.HasSuffix(base, ".test.ts")
 }
 
 // copy copies a file of the kit as it is, or fills in a template.
@@ -219,6 +232,9 @@ func (p *pluginPlan) copy(from, to string) error {
 
 func (p *pluginPlan) fill(template string) string {
 	lang := languages[p.lang]
+	if p.kind == "handler" && p.lang == "rust" { // it needs the crate http
+		lang.tests, lang.builds = "cargo test", "cargo, for wasm32-wasip1"
+	}
 	return strings.NewReplacer("{{name}}", p.name, "{{language}}", lang.name, "{{build}}", lang.builds,
 		"{{native}}", strings.ReplaceAll(lang.tests, "{{name}}", p.name)).Replace(template)
 }

@@ -28,7 +28,7 @@ func newPluginTest(std streams) *pluginTest {
 	return &pluginTest{std: std, files: pluginFiles{compiled: userCode(std)}, large: 5000}
 }
 
-// A fixture is what the tests of filters and adapters can do beyond [plugins.Test].
+// A fixture is what the tests of all kinds can do beyond [plugins.Test].
 type fixture interface {
 	plugins.Test
 	Results(*guest.Module, *slog.Logger) []guest.Result
