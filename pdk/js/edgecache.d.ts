@@ -123,14 +123,27 @@ type List = () => Awaitable<Many<string>>;
 /** Returns all records, or what has changed since the cursor. */
 type Poll = (cursor: string | undefined) => Awaitable<Many<NamedRecord> | Changes>;
 
+// Handlers
+
+/** The default export of a handler. A Hono app or an itty-router is one too. */
+interface Handler {
+  /** `env` is `config`. */
+  fetch(request: Request, env: Record<string, any>): Awaitable<Response>;
+}
+
 // The parts of the web's platform that scripts have
 
-declare const console: Record<"trace" | "debug" | "log" | "info" | "dir" | "table" | "warn" | "error", (...values: unknown[]) => void>;
+declare const console: Record<"trace" | "debug" | "log" | "info" | "dir" | "table" | "warn" | "error" | "time" | "timeLog" | "timeEnd", (...values: unknown[]) => void>;
 declare const crypto: { subtle: SubtleCrypto; getRandomValues<T extends ArrayBufferView>(array: T): T; randomUUID(): string };
 declare function structuredClone<T>(value: T): T;
 declare function atob(base64: string): string;
 declare function btoa(bytes: string): string;
 declare function queueMicrotask(callback: () => void): void;
+declare const performance: { now(): number };
+
+declare class DOMException extends Error {
+  constructor(message?: string, name?: string);
+}
 
 declare class TextEncoder {
   encode(text?: string): Uint8Array;
@@ -197,47 +210,151 @@ declare class URL {
   readonly searchParams: URLSearchParams;
 }
 
-// Only adapters have these
+// Only adapters and handlers have these
 
-/** Sends a request to a place that the registry's `allow` grants. Requests run one after the other. */
-declare function fetch(address: string | URL, options?: RequestInit): Promise<Response>;
-declare function setTimeout(callback: (...args: any[]) => void, ms?: number): number;
-declare function clearTimeout(id: number): void;
+/**
+ * An adapter reaches what the registry's `allow` grants. A handler's request goes through the cache: a path
+ * is one of its own mirror, and a host is the name of a mirror. Only an adapter follows redirects.
+ */
+declare function fetch(address: string | URL | Request, options?: RequestInit | Request): Promise<Response>;
+declare function setTimeout(callback: (...args: any[]) => void, ms?: number, ...args: any[]): number;
+declare function setInterval(callback: (...args: any[]) => void, ms?: number, ...args: any[]): number;
+declare function clearTimeout(id: number | undefined): void;
+declare function clearInterval(id: number | undefined): void;
+
+type BodyInit = string | URLSearchParams | Bytes | Blob | FormData | ReadableStream;
 
 interface RequestInit {
   method?: string;
-  /** edgecache replaces ${secret.NAME} in a value with that secret. */
+  /** In an adapter, edgecache replaces ${secret.NAME} in a value with that secret. */
   headers?: Pairs;
-  body?: string | URLSearchParams | Bytes | null;
+  body?: BodyInit | null;
   redirect?: "follow" | "manual" | "error";
-  signal?: AbortSignal;
+  cache?: "default" | "no-store" | "reload" | "no-cache";
+  signal?: AbortSignal | null;
+  duplex?: "half";
 }
 
-interface Response {
-  readonly ok: boolean;
-  readonly status: number;
-  readonly url: string;
-  readonly redirected: boolean;
+interface ResponseInit {
+  status?: number;
+  statusText?: string;
+  headers?: Pairs;
+}
+
+declare abstract class WithBody {
   readonly headers: Headers;
+  /** In a handler, a body that is only passed on never enters the script. */
+  readonly body: ReadableStream | null;
+  readonly bodyUsed: boolean;
   json(): Promise<any>;
   text(): Promise<string>;
   bytes(): Promise<Uint8Array>;
   arrayBuffer(): Promise<ArrayBuffer>;
+  blob(): Promise<Blob>;
+  formData(): Promise<FormData>;
+  clone(): this;
 }
 
+declare class Request extends WithBody {
+  constructor(address: string | URL | Request, options?: RequestInit | Request);
+  readonly method: string;
+  readonly url: string;
+  readonly redirect: "follow" | "manual" | "error";
+  readonly signal: AbortSignal;
+}
+
+declare class Response extends WithBody {
+  constructor(body?: BodyInit | null, options?: ResponseInit | Response);
+  static json(value: unknown, options?: ResponseInit | Response): Response;
+  static redirect(address: string | URL, status?: 301 | 302 | 303 | 307 | 308): Response;
+  static error(): Response;
+  readonly ok: boolean;
+  readonly status: number;
+  readonly statusText: string;
+  readonly url: string;
+  readonly redirected: boolean;
+}
+
+/** A handler's result depends on each header of the client that it reads, and on all if it iterates. A copy reads none. */
 declare class Headers extends PairList {
   constructor(source?: Pairs);
   getSetCookie(): string[];
 }
 
-declare class AbortSignal {
-  private constructor();
-  readonly aborted: boolean;
-  static timeout(ms: number): AbortSignal;
+declare class Event {
+  constructor(type: string, options?: { cancelable?: boolean });
+  readonly type: string;
+  readonly target: EventTarget | null;
 }
 
-/** It stops only requests that have not been sent. AbortSignal.timeout limits the time of one. */
+declare class EventTarget {
+  addEventListener(type: string, listener: (event: Event) => void, options?: { once?: boolean; signal?: AbortSignal }): void;
+  removeEventListener(type: string, listener: (event: Event) => void): void;
+  dispatchEvent(event: Event): boolean;
+}
+
+declare class AbortSignal extends EventTarget {
+  private constructor();
+  static abort(reason?: unknown): AbortSignal;
+  static any(signals: Iterable<AbortSignal>): AbortSignal;
+  static timeout(ms: number): AbortSignal;
+  readonly aborted: boolean;
+  readonly reason: any;
+  onabort: ((event: Event) => void) | null;
+  throwIfAborted(): void;
+}
+
 declare class AbortController {
   readonly signal: AbortSignal;
-  abort(): void;
+  abort(reason?: unknown): void;
+}
+
+declare class Blob {
+  constructor(parts?: Iterable<string | Bytes | Blob>, options?: { type?: string });
+  readonly size: number;
+  readonly type: string;
+  slice(start?: number, end?: number, type?: string): Blob;
+  text(): Promise<string>;
+  bytes(): Promise<Uint8Array>;
+  arrayBuffer(): Promise<ArrayBuffer>;
+  stream(): ReadableStream;
+}
+
+declare class File extends Blob {
+  constructor(parts: Iterable<string | Bytes | Blob>, name: string, options?: { type?: string; lastModified?: number });
+  readonly name: string;
+  readonly lastModified: number;
+}
+
+declare class FormData {
+  append(name: string, value: string | Blob, filename?: string): void;
+  set(name: string, value: string | Blob, filename?: string): void;
+  delete(name: string): void;
+  get(name: string): string | File | null;
+  getAll(name: string): (string | File)[];
+  has(name: string): boolean;
+  [Symbol.iterator](): IterableIterator<[string, string | File]>;
+}
+
+declare class ReadableStream<T = Uint8Array> {
+  constructor(source?: object, strategy?: object);
+  static from<T>(chunks: Many<T>): ReadableStream<T>;
+  readonly locked: boolean;
+  cancel(reason?: unknown): Promise<void>;
+  getReader(): { read(): Promise<{ done: false; value: T } | { done: true; value: undefined }>; cancel(reason?: unknown): Promise<void>; releaseLock(): void };
+  pipeThrough<U>(pair: TransformStream<T, U>): ReadableStream<U>;
+  pipeTo(target: WritableStream<T>): Promise<void>;
+  tee(): [ReadableStream<T>, ReadableStream<T>];
+  [Symbol.asyncIterator](): AsyncIterableIterator<T>;
+}
+
+declare class WritableStream<T = Uint8Array> {
+  constructor(sink?: object, strategy?: object);
+  getWriter(): { write(chunk: T): Promise<void>; close(): Promise<void>; abort(reason?: unknown): Promise<void>; releaseLock(): void };
+}
+
+declare class TransformStream<T = Uint8Array, U = T> {
+  constructor(transformer?: object);
+  readonly readable: ReadableStream<U>;
+  readonly writable: WritableStream<T>;
 }

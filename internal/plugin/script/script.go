@@ -16,7 +16,7 @@ import (
 	"regexp"
 )
 
-//go:embed *.wasm.gz kit/*.js
+//go:embed *.wasm.gz kit/*.js kit/lib/*.js
 var files embed.FS
 
 // Engine returns the module that runs scripts of a kind, filter or adapter.

@@ -1,0 +1,142 @@
+// Headers. Those of a handler's client and responses stay in the host, which notes each one that is read.
+import { host } from "./host.js";
+import { checkOwner } from "./loop.js";
+
+/** @typedef {{call: import("./loop.js").Call, handle: number}} Base a message in the host */
+
+export const TOKEN = /^[\w!#$%&'*+.^`|~-]+$/;
+
+/** @param {unknown} name */
+function checkedName(name) {
+  const text = `${name}`;
+  if (!TOKEN.test(text)) throw new TypeError(`${JSON.stringify(text)} is not the name of a header`);
+  return text.toLowerCase();
+}
+
+/** @type {(name: string, value: unknown) => string} */
+function checkedValue(name, value) {
+  let text = `${value}`;
+  if (text.trim() !== text) text = text.replace(/^[ \t\r\n]+|[ \t\r\n]+$/g, "");
+  if (text.includes("\n") || text.includes("\r") || text.includes("\0")) throw new TypeError(`the value of the header ${name} has a line break or a zero`);
+  return text;
+}
+
+/** @type {(name: string, lines: string[]) => string} */
+const joined = (name, lines) => (lines.length === 1 ? lines[0] : lines.join(name === "cookie" ? "; " : ", "));
+
+/** @param {string} text lines `Name: value` */
+function parse(text) {
+  /** @type {Map<string, string[]>} */
+  const all = new Map();
+  for (const line of text.split("\n")) {
+    const colon = line.indexOf(":"), name = line.slice(0, colon).toLowerCase();
+    if (colon > 0) all.set(name, [...(all.get(name) ?? []), line.slice(colon + 2)]);
+  }
+  return all;
+}
+
+/** @type {(source: Base | string) => Headers} returns the headers of a message in the host, or of lines `Name: value` */
+export let headersOf;
+
+/** @type {(headers: Headers) => string} returns the lines for a head of the ABI, and reads nothing */
+export let linesOf;
+
+export class Headers {
+  /** @type {Base | undefined} */
+  #base;
+  /** @type {Map<string, string[]> | undefined} they replace those of the base; a name without lines is deleted */
+  #own;
+
+  static {
+    headersOf = (source) => {
+      const headers = new Headers();
+      if (typeof source === "string") headers.#own = parse(source);
+      else headers.#base = source;
+      return headers;
+    };
+    linesOf = (headers) => {
+      const base = headers.#base;
+      checkOwner(base?.call);
+      let first = base ? `:headers: ${base.handle}\n` : "", rest = "";
+      headers.#own?.forEach((lines, name) => {
+        if (base && lines.length === 0) first += `:drop: ${name}\n`;
+        for (let i = 0; i < lines.length; i++) rest += `${name}: ${lines[i]}\n`;
+      });
+      return first + rest;
+    };
+  }
+
+  /** @param {any} [source] */
+  constructor(source) {
+    if (source === undefined) return;
+    if (Object(source) !== source) throw new TypeError("headers: an object, or a list of names and values, expected");
+    if (#own in source) {
+      this.#base = source.#base;
+      this.#own = source.#own && new Map(source.#own);
+    } else if (source[Symbol.iterator] === undefined) {
+      for (const name of Object.keys(source)) this.append(name, source[name]);
+    } else {
+      for (const pair of source) {
+        const parts = typeof pair === "object" ? [...pair] : [];
+        if (parts.length !== 2) throw new TypeError("headers: each entry of a list has a name and a value");
+        this.append(parts[0], parts[1]);
+      }
+    }
+  }
+
+  /** @type {(name: string) => string[]} */
+  #lines(name) {
+    const own = this.#own?.get(name), base = this.#base;
+    if (own || !base) return own ?? [];
+    checkOwner(base.call);
+    return host.httpHeader(base.handle, name)?.split("\n") ?? [];
+  }
+
+  /** @returns {[string, string][]} */
+  #pairs() {
+    checkOwner(this.#base?.call);
+    const all = parse((this.#base && host.httpHeader(this.#base.handle, "")) ?? "");
+    this.#own?.forEach((lines, name) => all.set(name, lines));
+    return [...all.keys()].sort().flatMap((name) => {
+      const lines = all.get(name) ?? [];
+      return (name === "set-cookie" || lines.length === 0 ? lines : [joined(name, lines)]).map((value) => /** @type {[string, string]} */ ([name, value]));
+    });
+  }
+
+  /** @type {(name: string, value: unknown) => void} */
+  append(name, value) {
+    if (arguments.length < 2) throw new TypeError("append needs a name and a value");
+    const key = checkedName(name), text = checkedValue(key, value), lines = this.#lines(key);
+    (this.#own ??= new Map()).set(key, key === "set-cookie" || lines.length === 0 ? [...lines, text] : [joined(key, [...lines, text])]);
+  }
+
+  /** @type {(name: string, value: unknown) => void} */
+  set(name, value) {
+    if (arguments.length < 2) throw new TypeError("set needs a name and a value");
+    const key = checkedName(name);
+    (this.#own ??= new Map()).set(key, [checkedValue(key, value)]);
+  }
+
+  /** @param {string} name */
+  get(name) {
+    const key = checkedName(name), lines = this.#lines(key);
+    return lines.length > 0 ? joined(key, lines) : null;
+  }
+
+  /** @type {(visit: (value: string, name: string, headers: Headers) => void, self?: unknown) => void} */
+  forEach(visit, self) {
+    for (const [name, value] of this) visit.call(self, value, name, this);
+  }
+
+  /** @param {string} name */
+  delete(name) { (this.#own ??= new Map()).set(checkedName(name), []); }
+  /** @param {string} name */
+  has(name) { return this.#lines(checkedName(name)).length > 0; }
+  getSetCookie() { return [...this.#lines("set-cookie")]; }
+  keys() { return this.#pairs().map(([name]) => name).values(); }
+  values() { return this.#pairs().map(([, value]) => value).values(); }
+  entries() { return this.#pairs().values(); }
+  [Symbol.iterator]() { return this.entries(); }
+  toJSON() { return Object.fromEntries(this); }
+  get [Symbol.toStringTag]() { return "Headers"; }
+}

@@ -1,0 +1,130 @@
+// Response.
+import { Body, BODY, bodyOf, WithBody } from "./body.js";
+import { Headers, headersOf } from "./headers.js";
+import { host } from "./host.js";
+import { checkOwner, privateCall } from "./loop.js";
+import { kind } from "./request.js";
+import { URL } from "./url.js";
+
+/**
+ * @typedef {object} Reply
+ * @property {number} status
+ * @property {string | undefined} statusText undefined: the usual one
+ * @property {Headers | import("./exchange.js").Remote | string} headers most scripts read none, so they are made when needed
+ * @property {Body | null} body
+ * @property {any} call the handler's call to which it is bound
+ * @property {string} [url] only if it was fetched; in a handler, it may be a path
+ * @property {boolean} [redirected]
+ * @property {() => void} [onStatus] is told that the script has looked at the status
+ */
+
+/** @param {number} status */
+export const hasNoBody = (status) => status === 204 || status === 205 || status === 304;
+/** @param {number} status */
+export const isRedirect = (status) => status >= 301 && [301, 302, 303, 307, 308].includes(status);
+
+const INTERNAL = Symbol();
+
+/** @type {(reply: Reply) => Response} */
+export const responseOf = (reply) => new Response(INTERNAL, reply);
+
+/** @type {(value: any) => Reply | undefined} returns undefined for anything but a Response */
+export let replyIn;
+
+/** @param {Reply} reply */
+const headersIn = (reply) => (reply.headers instanceof Headers ? reply.headers : (reply.headers = headersOf(reply.headers)));
+
+/** @param {any} init */
+function checkedInit(init) {
+  if (Object(init) !== init) throw new TypeError("an object such as {status: 404} expected");
+  const { status = 200, statusText = "", headers } = init, code = Math.trunc(Number(status));
+  if (!(code >= 200 && code <= 599)) throw new RangeError(`the status is ${status}; one from 200 to 599 expected`);
+  if (statusText !== "" && /[^\t -~\x80-\xff]/.test(statusText)) throw new TypeError("the statusText has a character that HTTP does not allow");
+  return { status: code, statusText: `${statusText}`, headers };
+}
+
+const plain = { status: 200, statusText: "", headers: undefined };
+
+/** @type {(body: Body | null, init: any) => Reply} */
+function replyOf(body, init) {
+  const like = replyIn(init), model = like?.status ? like : undefined;
+  model?.onStatus?.();
+  const { status, statusText, headers: given } = model ?? (init === undefined || init === null ? plain : checkedInit(init));
+  const headers = new Headers(model ? headersIn(model) : given);
+  if (body && hasNoBody(status)) throw new TypeError(`a response with the status ${status} cannot have a body`);
+  if (body?.type && !headers.has("content-type")) headers.set("content-type", body.type);
+  return { status, statusText, headers, body, call: privateCall() };
+}
+
+export class Response extends WithBody {
+  /** @type {Reply} */
+  #reply;
+
+  static {
+    replyIn = (value) => (Object(value) === value && #reply in value ? value.#own : undefined);
+  }
+
+  /** @param {any} [body] @param {any} [init] */
+  constructor(body, init) {
+    super();
+    this.#reply = body === INTERNAL ? init : replyOf(body === undefined || body === null ? null : bodyOf(body), init);
+  }
+
+  /** @type {(value: unknown, init?: unknown) => Response} */
+  static json(value, init) {
+    const text = JSON.stringify(value);
+    if (text === undefined) throw new TypeError(`JSON has no ${typeof value}`);
+    return responseOf(replyOf(new Body(text, "application/json"), init));
+  }
+
+  /** @param {unknown} address */
+  static redirect(address, status = 302) {
+    const text = `${address}`, isPath = kind.hasPaths && text[0] === "/";
+    // A client would take a path that begins with two slashes for a host.
+    const location = isPath ? new URL(`http://h${text}`).href.slice("http://h".length).replace(/^\/\//, "/.//") : new URL(text).href;
+    if (!isRedirect(Number(status))) throw new RangeError(`the status is ${status}; 301, 302, 303, 307 or 308 expected`);
+    return responseOf({ status: Number(status), statusText: "", headers: `location: ${location}\n`, body: null, call: privateCall() });
+  }
+
+  static error() {
+    return responseOf({ status: 0, statusText: "", headers: "", body: null, call: privateCall() });
+  }
+
+  get #own() {
+    checkOwner(this.#reply.call);
+    return this.#reply;
+  }
+
+  get status() {
+    const reply = this.#own;
+    reply.onStatus?.();
+    return reply.status;
+  }
+
+  get ok() {
+    const { status } = this;
+    return status >= 200 && status < 300;
+  }
+
+  get url() {
+    const { url = "", call } = this.#own;
+    return (url[0] === "/" ? call.origin : "") + url.split("#")[0];
+  }
+
+  get type() {
+    if (this.#own.status === 0) return "error";
+    return this.#own.url ? "basic" : "default";
+  }
+
+  clone() {
+    const reply = this.#own;
+    return responseOf({ ...reply, headers: new Headers(headersIn(reply)), body: reply.body?.clone() ?? null, call: privateCall() });
+  }
+
+  get [BODY]() { return this.#reply.body; }
+  get headers() { return headersIn(this.#own); }
+  /** @returns {string} */
+  get statusText() { return this.#own.statusText ?? host.require("kit/statuses.js").texts[this.#own.status] ?? ""; }
+  get redirected() { return this.#own.redirected ?? false; }
+  get [Symbol.toStringTag]() { return "Response"; }
+}
