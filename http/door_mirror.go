@@ -56,7 +56,7 @@ func (d *mirrorDoor) Connect(raw net.Conn, secure bool, head door.Head) door.Gue
 type mirrorGuest struct {
 	door.Head
 	door   *mirrorDoor
-	raw    net.Conn
+	raw    net.Conn // nil: it is a fork
 	secure bool
 	peer   netip.Addr
 	owner  *clientlimit.Client
@@ -91,6 +91,10 @@ func (g *mirrorGuest) Move(to door.Mirror) bool {
 	return true
 }
 
+func (g *mirrorGuest) Fork(to door.Mirror, head door.Head) door.Guest {
+	return &mirrorGuest{Head: head, door: to.(*mirrorDoor), peer: g.peer, client: g.client, token: g.token}
+}
+
 func (g *mirrorGuest) ClientIP() netip.Addr { return g.client }
 
 func (g *mirrorGuest) FromTrustedProxy() bool {
@@ -115,19 +119,9 @@ func (g *mirrorGuest) ClientToken() string {
 
 func (g *mirrorGuest) Enter(token, scope string, host door.HostMatch) (own bool, err error) {
 	s := g.door.server
-	now, owner := s.live.Load(), g.owner
-	g.port = s.data
-	g.client, g.scope, g.access, g.token, g.told = g.peer, scope, s.data.tokens.Current(), nil, nil
-	if now.trusts(g.peer) {
-		g.client = now.behind(g.peer, g.PeekAll(fasthttp.HeaderXForwardedFor))
-	}
-	if most := now.limits.RequestsPerSecond; most > 0 {
-		if g.client != g.peer {
-			owner = s.data.clients.Get(g.client)
-		}
-		if !owner.Allow() {
-			return false, problem.RateLimited.Because("more than %d requests a second from your address", most)
-		}
+	g.port, g.scope, g.access, g.token, g.told = s.data, scope, s.data.tokens.Current(), nil, nil
+	if err := g.arrive(); err != nil {
+		return false, err
 	}
 	if scope != "" {
 		return true, cmp.Or(g.authorize(token), g.checkSender(host))
@@ -136,6 +130,27 @@ func (g *mirrorGuest) Enter(token, scope string, host door.HostMatch) (own bool,
 		own = g.access.Has(asBytes(token)) || s.admin.tokens.Current().Has(asBytes(token))
 	}
 	return own, g.checkSender(host)
+}
+
+// arrive finds the client of a request, and counts that against its rate.
+func (g *mirrorGuest) arrive() error {
+	if g.raw == nil {
+		return nil
+	}
+	s := g.door.server
+	now, owner := s.live.Load(), g.owner
+	if g.client = g.peer; now.trusts(g.peer) {
+		g.client = now.behind(g.peer, g.PeekAll(fasthttp.HeaderXForwardedFor))
+	}
+	if most := now.limits.RequestsPerSecond; most > 0 {
+		if g.client != g.peer {
+			owner = s.data.clients.Get(g.client)
+		}
+		if !owner.Allow() {
+			return problem.RateLimited.Because("more than %d requests a second from your address", most)
+		}
+	}
+	return nil
 }
 
 // authorize checks a token for the request's scope. For a purge, the tokens of the admin port count too.
@@ -175,6 +190,9 @@ func (g *mirrorGuest) check(token string) error {
 // DNS rebinding a foreign page looks like an own one, so its Host must be known. As on the data port, a
 // token or a certificate shows that no page has made up Host, unless http.hosts is set.
 func (g *mirrorGuest) checkSender(match door.HostMatch) error {
+	if g.raw == nil {
+		return nil
+	}
 	origin, _ := g.Header(fasthttp.HeaderOrigin)
 	host, _ := g.Header(fasthttp.HeaderHost)
 	gate := g.door.gate
@@ -281,7 +299,10 @@ func (g *mirrorGuest) Hold(ctx context.Context) (allowed context.Context, releas
 		return nil, nil, problem.RateLimited.Because("as many requests wait as http.limits.waiters allows")
 	}
 	allowed, cancel := context.WithCancel(ctx)
-	unwatch := s.present.watch(g.raw, cancel)
+	unwatch := func() {}
+	if g.raw != nil {
+		unwatch = s.present.watch(g.raw, cancel)
+	}
 	release = func() {
 		cancel()
 		unwatch()

@@ -35,16 +35,7 @@ func (h Fields) Values(name string) (lines []string) {
 // Header returns a copy that shares no memory with h, which may alias the buffer of a connection.
 // It takes a few allocations, however many the fields are.
 func (h Fields) Header() http.Header {
-	size := 0
-	for _, f := range h {
-		size += len(f.Name) + len(f.Value)
-	}
-	var text strings.Builder
-	text.Grow(size)
-	clone := func(s string) string {
-		text.WriteString(s)
-		return text.String()[text.Len()-len(s):]
-	}
+	clone := h.cloner()
 	header, lines := make(http.Header, len(h)), make([]string, len(h))
 	for i, f := range h {
 		name := clone(f.Name)
@@ -55,6 +46,29 @@ func (h Fields) Header() http.Header {
 		}
 	}
 	return header
+}
+
+// Clone returns a copy that shares no memory with h.
+func (h Fields) Clone() Fields {
+	clone, copied := h.cloner(), make(Fields, len(h))
+	for i, f := range h {
+		copied[i] = Field{clone(f.Name), clone(f.Value)}
+	}
+	return copied
+}
+
+// cloner returns a function that copies the names and values of h into one allocation.
+func (h Fields) cloner() func(string) string {
+	size := 0
+	for _, f := range h {
+		size += len(f.Name) + len(f.Value)
+	}
+	var text strings.Builder
+	text.Grow(size)
+	return func(s string) string {
+		text.WriteString(s)
+		return text.String()[text.Len()-len(s):]
+	}
 }
 
 // Sort sorts the fields by name. The lines of one header keep their order.

@@ -105,10 +105,8 @@ func (c *conn) endHead(length int64) (withBody bool) {
 	if c.route.host == door.HostShared || c.route.secondHost { // such a page must not pass for one of the origin that Host names
 		c.line("Content-Security-Policy", "sandbox")
 	}
-	framed := c.status != http.StatusNoContent && c.status != http.StatusNotModified
-	withBody = framed && c.request.method != http.MethodHead
-	switch {
-	case framed && length >= 0:
+	switch withBody = c.hasBody(); {
+	case c.isFramed() && length >= 0:
 		c.number("Content-Length", length)
 	case withBody && c.request.old:
 		c.closing = true
@@ -127,10 +125,20 @@ func (c *conn) endHead(length int64) (withBody bool) {
 	return withBody
 }
 
+func (c *conn) isFramed() bool {
+	return c.status != http.StatusNoContent && c.status != http.StatusNotModified
+}
+
+func (c *conn) hasBody() bool { return c.isFramed() && c.request.method != http.MethodHead }
+
 // finish ends the head, and sends it with a body.
 func (c *conn) finish(body []byte) {
 	if c.relinks() {
 		c.stream(bytes.NewReader(body), int64(len(body)))
+		return
+	}
+	if c.inner != nil {
+		c.handOverBytes(body)
 		return
 	}
 	if !c.endHead(int64(len(body))) {
@@ -150,6 +158,10 @@ func (c *conn) stream(body io.Reader, length int64) {
 		var done func()
 		body, length, done = c.relinked(body, length)
 		defer done()
+	}
+	if c.inner != nil {
+		c.handOverStream(body, length)
+		return
 	}
 	if !c.endHead(length) {
 		c.send(nil)

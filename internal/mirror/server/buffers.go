@@ -13,6 +13,7 @@ type buffers struct {
 	scratch, out []byte
 	target       []byte // of a request that has named its mirror in the target
 	prefix       []byte // of a request from a proxy that serves the mirror below a path
+	shownToken   []byte // for the fetches of a handler
 }
 
 var spareBuffers = sync.Pool{New: func() any { return new(buffers) }}

@@ -58,8 +58,12 @@ func holds(r *request, h *head) bool {
 // asksForItems reports whether a request has a range of something else than bytes, with which some APIs page.
 func asksForItems(r *request) bool {
 	text, ranged := r.Header("Range")
-	unit, _, _ := strings.Cut(text, "=")
-	return ranged && !sameName(unit, "bytes")
+	return ranged && !isOfBytes(text)
+}
+
+func isOfBytes(ranges string) bool {
+	unit, _, _ := strings.Cut(ranges, "=")
+	return sameName(unit, "bytes")
 }
 
 func opaque(tag string) string { return strings.TrimPrefix(tag, "W/") }

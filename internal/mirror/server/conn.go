@@ -15,6 +15,7 @@ import (
 	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/netio/door"
 	"github.com/edgecache/edgecache/internal/netio/socket"
+	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -66,6 +67,11 @@ type requestState struct {
 	broken   bool // the answer is not whole
 
 	relinking relinking
+
+	handler  *web.Named // nil: none answers the request
+	inner    *inner     // nil unless it is a handler's fetch
+	standing standing   // of the handler's result
+	handled  string     // what Cache-Status says of the handler
 
 	parts  [2][]byte
 	unsent net.Buffers

@@ -26,7 +26,7 @@ func (c *conn) passOrFallBack(why mirror.Reason) error {
 // passUnlessFailing returns the copy with which the request must be answered, or nil.
 func (c *conn) passUnlessFailing(why mirror.Reason) (*registry.Answer, error) {
 	c.counted.Reason = string(why)
-	allowed, release, err := c.guest.Hold(c.server.base)
+	allowed, release, err := c.hold()
 	if err != nil {
 		return nil, err
 	}

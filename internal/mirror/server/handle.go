@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"context"
 	"encoding/base64"
 	"errors"
 	"net/http"
@@ -18,20 +19,29 @@ const methodPurge = "PURGE"
 
 // handle answers a request whose head was read.
 func (c *conn) handle() {
-	r, scope := &c.request, door.Write
-	socket := r.opensWebSocket()
-	switch {
-	case socket: // its messages may change anything
+	scope := c.scope()
+	c.answerAdmitted(scope, c.admit(scope))
+}
+
+// scope returns the one that a token needs for the request.
+func (c *conn) scope() string {
+	switch r := &c.request; {
+	case r.opensWebSocket(): // its messages may change anything
 	case r.reads() || r.method == http.MethodOptions:
-		scope = door.Read
+		return door.Read
 	case r.method == methodPurge:
-		scope = door.Invalidate
+		return door.Invalidate
 	}
-	c.counted.Writes = scope != door.Read
-	err := c.admit(scope)
-	switch {
+	return door.Write
+}
+
+// answerAdmitted answers a request for which [conn.admit] has returned err.
+func (c *conn) answerAdmitted(scope string, err error) {
+	switch r := &c.request; {
 	case err != nil:
-	case socket:
+	case c.handler != nil:
+		err = c.answerByHandler()
+	case scope == door.Write && r.opensWebSocket():
 		err = c.pass(reasonRequest)
 	case r.reads() && r.signsMoreThanItsURL():
 		err = c.pass(reasonCredentials)
@@ -62,15 +72,20 @@ func (c *conn) handle() {
 }
 
 // admit returns an error unless the client may make the request. Afterwards the request
-// has no token of the node, and its target and cookies are those that the origin gets.
+// has no token of the node. Unless it has a handler, its target and cookies are those that the origin gets.
 func (c *conn) admit(scope string) error {
 	r := &c.request
-	c.guarded = c.server.guards(c.setup)
+	c.guarded, c.handler, c.counted.Writes = c.server.guards(c.setup), nil, scope != door.Read
 	needed := ""
 	if c.guarded || scope == door.Invalidate {
 		needed = scope
 	}
-	own, err := c.guest.Enter(c.token(), needed, c.route.host)
+	token := c.token()
+	if c.inner != nil && c.guarded {
+		token = c.inner.asker.token
+	}
+	c.shownToken = append(c.shownToken[:0], token...)
+	own, err := c.guest.Enter(token, needed, c.route.host)
 	switch {
 	case err != nil:
 		return err
@@ -92,7 +107,9 @@ func (c *conn) admit(scope string) error {
 	r.target = mirror.Encoded(r.target)
 	if scope != door.Invalidate {
 		c.scratch = appendJudged(c.scratch[:0], r.target)
-		err = cmp.Or(c.guest.Judge(asString(c.scratch)), c.rewrite())
+		if err = cmp.Or(c.guest.Judge(asString(c.scratch)), c.chooseHandler(asString(c.scratch))); c.handler == nil {
+			err = cmp.Or(err, c.rewrite())
+		}
 	}
 	if own || c.setup.own {
 		r.drop("Authorization")
@@ -137,6 +154,14 @@ func (c *conn) token() string {
 		return user
 	}
 	return password
+}
+
+// hold is [door.Guest.Hold] for the request.
+func (c *conn) hold() (allowed context.Context, release func(), err error) {
+	if c.inner != nil {
+		return c.guest.Hold(c.inner.ctx)
+	}
+	return c.guest.Hold(c.server.base)
 }
 
 func (c *conn) noteUncached() {

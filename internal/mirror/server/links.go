@@ -3,7 +3,6 @@ package server
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"fmt"
 	"hash/crc32"
 	"io"
@@ -36,6 +35,9 @@ const ofProxies = "X-Forwarded-Prefix, X-Forwarded-Proto"
 
 var (
 	anyMark = regexp.MustCompile(`~links[0-9a-f]{8}"`)
+	// ofIndexBytes are the headers, besides ETag, that are false of an index with other links.
+	ofIndexBytes = []string{"Accept-Ranges", "Content-Digest", "Content-Md5", "Digest", "Repr-Digest",
+		"X-Checksum-Md5", "X-Checksum-Sha1", "X-Checksum-Sha256", "X-Goog-Hash"}
 	// hasDigest matches a path that names its content.
 	hasDigest = regexp.MustCompile(`[0-9a-f]{40}`)
 )
@@ -87,6 +89,20 @@ func (c *conn) addProxyPrefix(rule *mirror.Rule) error {
 	return nil
 }
 
+// schemeAndHost returns the beginning of the mirror's URL as the client knows it.
+func (c *conn) schemeAndHost() (scheme, host string) {
+	if c.inner != nil {
+		return c.inner.asker.scheme, c.inner.asker.host
+	}
+	if host = c.request.get("Host"); host == "" {
+		host = c.raw.LocalAddr().String()
+	}
+	if secure := c.wire != c.raw || c.request.lists("X-Forwarded-Proto", "https"); secure && !c.route.proxy {
+		return "https://", host
+	}
+	return "http://", host
+}
+
 // askForLinks makes a request one for the origin's whole index, in a form that the mirror can read.
 func (c *conn) askForLinks() error {
 	r := &c.request
@@ -95,16 +111,14 @@ func (c *conn) askForLinks() error {
 			r.fields[i].Value = anyMark.ReplaceAllString(f.Value, `"`)
 		}
 	}
-	host, scheme, coding := cmp.Or(r.get("Host"), c.raw.LocalAddr().String()), "http://", "identity"
+	scheme, host := c.schemeAndHost()
 	if !isPlainHost(host) {
 		return noHost()
-	}
-	if secure := c.wire != c.raw || r.lists("X-Forwarded-Proto", "https"); secure && !c.route.proxy {
-		scheme = "https://"
 	}
 	if c.relinking.base = scheme + host + c.route.prefix; !r.reads() {
 		return nil
 	}
+	coding := "identity"
 	if r.fields.AcceptsGzip() {
 		coding = "gzip"
 	}
@@ -146,8 +160,7 @@ func (c *conn) relinked(body io.Reader, length int64) (_ io.Reader, _ int64, don
 	} else {
 		h.Del("Etag")
 	}
-	for _, name := range []string{"Accept-Ranges", "Content-Digest", "Content-Md5", "Digest", "Repr-Digest",
-		"X-Checksum-Md5", "X-Checksum-Sha1", "X-Checksum-Sha256", "X-Goog-Hash"} {
+	for _, name := range ofIndexBytes {
 		delete(h, name)
 	}
 	h.Add("Vary", ofProxies)

@@ -29,6 +29,7 @@ import (
 	"github.com/edgecache/edgecache/internal/mirror/server"
 	"github.com/edgecache/edgecache/internal/mirror/upstream"
 	"github.com/edgecache/edgecache/internal/netio/socket"
+	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/store"
@@ -38,15 +39,16 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // A config is what a test may change of its node.
 type config struct {
-	mirror  mirror.Options
-	http    httpd.Options
-	admin   []httpd.Token
-	tls     *tls.Config
-	memory  registry.Size    // 0: the default
-	disk    registry.Size    // max_bytes; 0: the node has no disk
-	others  []mirror.Options // further mirrors on the port; their addresses are paths of the origin
-	filters []registry.NamedFilter
-	await   func(ctx context.Context) (registry.Confirmation, error) // stands for the other nodes; nil: there are none
+	mirror   mirror.Options
+	http     httpd.Options
+	admin    []httpd.Token
+	tls      *tls.Config
+	memory   registry.Size    // 0: the default
+	disk     registry.Size    // max_bytes; 0: the node has no disk
+	others   []mirror.Options // further mirrors on the port; their addresses are paths of the origin
+	filters  []registry.NamedFilter
+	handlers []web.Named
+	await    func(ctx context.Context) (registry.Confirmation, error) // stands for the other nodes; nil: there are none
 }
 
 // A node has the mirror api, with a real cache and the door of a real data port.
@@ -130,10 +132,18 @@ func start(t testing.TB, origin http.HandlerFunc, changes ...func(*config)) *nod
 		t.Fatal(err)
 	}
 	n.setup = server.Setup{Options: &c.mirror, Key: []byte("key"), Upstream: source, Bodies: engine.Bodies(), TLS: c.tls}
+	n.setup.Handlers, n.setup.Results = func() []web.Named { return c.handlers }, server.NewResults(engine, options.Memory)
+	n.setup.Mirror = func(name string) *server.Server {
+		all := append([]*server.Server{n.Server}, n.others...)
+		if i := slices.IndexFunc(all, func(s *server.Server) bool { return s.Naming().Name == name }); i >= 0 {
+			return all[i]
+		}
+		return nil
+	}
 	n.Server = server.New("api", n.ports.Mirror("api", c.mirror.Listen), n.setup, slog.New(slog.NewTextHandler(n, nil)))
 	n.Port = server.NewPort(must(socket.Listen(c.mirror.Listen, c.http.StandardSockets)), n.ports.Mirror("", c.mirror.Listen), slog.New(slog.NewTextHandler(n, nil)))
 	for _, s := range others {
-		s.Bodies = engine.Bodies()
+		s.Bodies, s.Handlers, s.Results, s.Mirror = engine.Bodies(), n.setup.Handlers, n.setup.Results, n.setup.Mirror
 		n.others = append(n.others, server.New(s.Options.Name, n.ports.Mirror(s.Options.Name, c.mirror.Listen), s, slog.New(slog.DiscardHandler)))
 	}
 	n.Serve(append([]*server.Server{n.Server}, n.others...)...)

@@ -35,7 +35,7 @@ func (c *conn) nameAs(target string) bool {
 		c.scratch = o.AppendDigest(c.scratch, r.fields)
 	}
 	c.query.Name = asString(c.scratch)
-	fits := c.query.Private || len(r.parsed.RawHeaders()) <= maxRelayed
+	fits := c.query.Private || r.size <= maxRelayed
 	return fits && registry.CheckName(c.query.Name) == nil
 }
 

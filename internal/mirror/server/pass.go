@@ -17,7 +17,7 @@ import (
 func (c *conn) pass(why mirror.Reason) error {
 	c.server.batch.Yield()
 	c.counted.Reason = string(why)
-	allowed, release, err := c.guest.Hold(c.server.base)
+	allowed, release, err := c.hold()
 	if err != nil {
 		return err
 	}
@@ -124,7 +124,7 @@ func (c *conn) unanswered(err error, more string) *refusal {
 
 // relay answers as the origin did.
 func (c *conn) relay(resp *http.Response, cacheStatus string) {
-	c.endless.Store(strings.HasPrefix(resp.Header.Get("Content-Type"), "text/event-stream"))
+	c.endless.Store(isEventStream(resp.Header))
 	defer c.endless.Store(false)
 	c.beginRelayed(resp, cacheStatus)
 	if body, ok := outbound.Arrived(resp.Body); ok {
@@ -133,6 +133,10 @@ func (c *conn) relay(resp *http.Response, cacheStatus string) {
 	} else {
 		c.stream(resp.Body, resp.ContentLength)
 	}
+}
+
+func isEventStream(h http.Header) bool {
+	return strings.HasPrefix(h.Get("Content-Type"), "text/event-stream")
 }
 
 func (c *conn) beginRelayed(resp *http.Response, cacheStatus string) {

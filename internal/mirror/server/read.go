@@ -50,19 +50,20 @@ func (c *conn) read() error {
 	return c.pass(mirror.ReasonSize)
 }
 
-func (c *conn) readOnce() error {
+// nameRead prepares c.query, or returns why the request must pass.
+func (c *conn) nameRead() (onlyCached bool, pass mirror.Reason) {
 	r, o := &c.request, c.setup
 	r.dropHopByHop()
 	rule := o.Rule(r.target)
 	directives, credential := directivesOf(r, rule), o.First(mirror.RoleCredential, r.fields)
 	switch {
 	case rule.Pass:
-		return c.pass(reasonRule)
+		return false, reasonRule
 	case credential != "" && o.Credentials != mirror.CredentialsSeparate:
 		c.server.headers.noteCredential(credential)
-		return c.pass(reasonCredentials)
+		return false, reasonCredentials
 	case asksForItems(r) || directives.noStore && o.Strict: // only the origin can answer these
-		return c.pass(reasonRequest)
+		return false, reasonRequest
 	}
 	if r.has("X-Forwarded-Host") { // origins prefer that, and each replica of a proxy names itself in the other
 		r.drop("X-Forwarded-Server")
@@ -73,12 +74,19 @@ func (c *conn) readOnce() error {
 	c.query = registry.Query{MaxAge: directives.maxAge, Private: credential != ""}
 	c.counted.MaxAge, c.counted.HasMaxAge = directives.maxAge, directives.maxAge >= 0
 	if c.variant = (variant{}); !c.setName() {
-		return c.pass(reasonName)
+		return false, reasonName
 	}
 	if mirror.NeedsTicket(c.query.Name) {
 		c.server.headers.noteValues(&o.Options, r.fields)
 	}
-	if directives.onlyCached {
+	return directives.onlyCached, ""
+}
+
+func (c *conn) readOnce() error {
+	switch onlyCached, why := c.nameRead(); {
+	case why != "":
+		return c.pass(why)
+	case onlyCached:
 		return c.readCached()
 	}
 	if c.passesForRange() {
@@ -271,7 +279,7 @@ func (c *conn) answerOwn(resp *http.Response, why mirror.Reason) error {
 	if !holds(&c.request, headOfOwn(resp)) {
 		return c.pass(reasonRequest)
 	}
-	allowed, release, err := c.guest.Hold(c.server.base)
+	allowed, release, err := c.hold()
 	if err != nil {
 		return err
 	}

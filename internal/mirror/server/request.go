@@ -25,6 +25,7 @@ type request struct {
 	method, target string
 	fields         mirror.Fields // fasthttp's own list rewrites cookies, and drops repeated headers
 	length         int64         // of the body; -1: it comes in chunks
+	size           int           // of the headers
 	old            bool          // HTTP/1.0
 	lines          [][]byte
 }
@@ -52,11 +53,12 @@ func (r *request) read(in *bufio.Reader, wait func()) error {
 			r.fields = append(r.fields, mirror.Field{Name: canonicalize(name), Value: trim(value)})
 		}
 	}
+	r.size = len(r.parsed.RawHeaders())
 	return r.checkFraming()
 }
 
 func (r *request) reset() {
-	r.method, r.target, r.fields, r.length, r.old = "", "", r.fields[:0], 0, false
+	r.method, r.target, r.fields, r.length, r.size, r.old = "", "", r.fields[:0], 0, 0, false
 }
 
 // canonicalize rewrites the name of a header in its buffer, as [http.CanonicalHeaderKey] would.

@@ -51,6 +51,7 @@ type Setup struct {
 	Handlers func() []web.Named        // those of the node that run now; may be nil
 	Needs    []string                  // the names of the handlers without which the mirror answers nobody
 	Mirror   func(name string) *Server // returns another mirror of the node, or nil
+	Results  *Results                  // nil: none is kept
 
 	// Uncached is told the path, as filters see it, of each request that passes or that one denies. It may be nil.
 	Uncached func(registry.Key)
@@ -69,6 +70,11 @@ type setup struct {
 	links        []mirror.Link
 	patterns     unmatched.Patterns[mirror.Arrival]
 	uncached     func(registry.Key)
+	handlers     func() []web.Named
+	needs        []string
+	mirror       func(name string) *Server
+	results      *Results
+	serial       uint64 // differs between any two of the process
 	leaf         bool
 	logsAccess   bool
 	own          bool           // the node logs in to the origin for all clients
@@ -76,6 +82,8 @@ type setup struct {
 	heads        registry.Owner // keeps a head with each record
 	rewrites     registry.Owner
 }
+
+var setups atomic.Uint64
 
 func (s *setup) retire() {
 	s.heads.Retire()
@@ -103,7 +111,8 @@ type Server struct {
 	stop    context.CancelFunc
 	serving context.Context // ends when Close begins
 	quit    context.CancelFunc
-	running sync.WaitGroup // counts conns
+	running sync.WaitGroup // counts conns and workers
+	workers *workers.Pool
 
 	mu     sync.Mutex // protects the fields below
 	conns  map[*conn]struct{}
@@ -116,6 +125,7 @@ func New(name string, d door.Mirror, to Setup, log *slog.Logger) *Server {
 	s.headers.seed = maphash.MakeSeed()
 	s.base, s.stop = context.WithCancel(context.Background())
 	s.serving, s.quit = context.WithCancel(s.base)
+	s.workers = workers.New(&s.running, s.serving.Done())
 	s.Move(to)
 	return s
 }
@@ -127,7 +137,11 @@ func (s *Server) Move(to Setup) {
 	next.Name, next.Timeout, next.own = s.name, cmp.Or(to.Timeout, next.Timeout), next.OwnCredential()
 	next.logsAccess, next.bodies = to.LogsAccess, to.Bodies
 	next.hosts, next.links = mirror.ParseHosts(next.Hosts), next.Links()
-	next.sites = next.Sites()
+	next.sites, next.serial = next.Sites(), setups.Add(1)
+	next.handlers, next.needs, next.mirror, next.results = to.Handlers, to.Needs, to.Mirror, to.Results
+	if next.handlers == nil {
+		next.handlers = func() []web.Named { return nil }
+	}
 	next.demandsToken = next.TokenFile != "" || next.Guarded || next.RequireToken
 	next.patterns, next.uncached = next.Patterns(), to.Uncached
 	if old := s.setup.Load(); old != nil {
@@ -178,6 +192,21 @@ func (s *Server) add(c *conn) bool {
 		s.running.Add(1)
 	}
 	return !s.closed
+}
+
+// start runs a handler's fetch in the background, unless the server is closed.
+func (s *Server) start(fetch func()) bool {
+	s.mu.Lock()
+	closed := s.closed
+	if !closed {
+		s.running.Add(1)
+	}
+	s.mu.Unlock()
+	if !closed {
+		defer s.running.Done()
+		s.workers.Go(fetch)
+	}
+	return !closed
 }
 
 func (s *Server) remove(c *conn) {

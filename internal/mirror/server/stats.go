@@ -55,6 +55,9 @@ func (s *Server) Stats() Stats {
 
 // count counts the present request, before its answer is sent.
 func (c *conn) count(o traffic.Outcome) {
+	if c.inner != nil && c.inner.asker.trial {
+		return
+	}
 	r := &c.counted
 	r.Outcome, r.Source, r.URL = o, cmp.Or(r.Source, c.server.name), true
 	r.Name = cmp.Or(c.query.Name, strings.TrimPrefix(c.request.target, "/"))

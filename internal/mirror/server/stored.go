@@ -30,6 +30,7 @@ type head struct {
 	spillID      string   // see [bodies.Store.Pin]; "": the document is too short to count
 	file         *hotFile // nil: the document is too short
 	archive      bool     // gzip seems to be a part of the resource, and not of its transfer
+	ofHandler    bool     // it is a result's, and not a record's
 	whole        bool     // no range is cut from it
 }
 
@@ -129,9 +130,19 @@ func lists(fields []mirror.Field, name, word string) bool {
 // answer answers from a record that is not [conn.unfit]. exchange is
 // [mirror.Own.Exchange].
 func (c *conn) answer(a *registry.Answer, exchange http.Header) error {
-	r, h, body := &c.request, c.setup.headOf(a.Record), a.Record.Document
-	c.exchange = exchange
-	notModified := h.Status == http.StatusOK && unchanged(r, &h.Head)
+	if c.exchange = exchange; c.inner != nil && exchange["Set-Cookie"] == nil {
+		c.exchange, c.inner.input.identity = nil, c.identify(a.Record)
+	}
+	return c.answerWith(c.setup.headOf(a.Record), a)
+}
+
+// answerWith answers with a head, and the body of a record.
+func (c *conn) answerWith(h *head, a *registry.Answer) error {
+	if c.handsOverWhole(h) {
+		return c.handOverStored(h, a)
+	}
+	r, body := &c.request, a.Record.Document
+	notModified := h.Status == http.StatusOK && r.reads() && unchanged(r, &h.Head)
 	if h.spillID != "" && !notModified && r.method != http.MethodHead {
 		if err := c.pin(h, a); err != nil {
 			return err
@@ -190,28 +201,36 @@ func (c *conn) beginPart(p part, h *head, a *registry.Answer) {
 	}
 }
 
-func (c *conn) beginStored(status int, lines string, h *head, a *registry.Answer) {
-	c.counted.Reason = "" // a pass may have failed before
+func outcomeOf(a *registry.Answer) traffic.Outcome {
 	switch {
 	case a.Stale && (a.Hit || a.Details&registry.DetailSIE != 0): // a leaf may have just fetched its parent's stale copy
-		c.count(traffic.Stale)
+		return traffic.Stale
 	case a.Hit:
-		c.count(traffic.Hit)
+		return traffic.Hit
 	case a.Fwd != registry.ForwardMiss:
-		c.count(traffic.Revalidated)
-	default:
-		c.count(traffic.Miss)
+		return traffic.Revalidated
 	}
+	return traffic.Miss
+}
+
+func (c *conn) beginStored(status int, lines string, h *head, a *registry.Answer) {
 	c.begin(status)
+	if c.out = append(c.out, lines...); h.ofHandler {
+		c.out = append(append(c.out, h.date...), h.exchange...)
+		c.describeResult(h.date != "")
+		return
+	}
+	c.counted.Reason = "" // a pass may have failed before
+	c.count(outcomeOf(a))
 	c.noteRecord(a.Record)
-	c.out = append(c.out, lines...)
 	c.describeExchange(h, a)
 	c.number("Age", int64((h.Age+max(a.Age, 0))/time.Second))
 	c.out = append(headers.AppendCacheStatus(append(c.out, "Cache-Status: "...), a), "\r\n"...)
 }
 
 // describeExchange adds Date and the like. A client whose request has reached the origin from this
-// node gets those of its own exchange, with its request id and its cookies.
+// node gets those of its own exchange, with its request id and its cookies. A handler gets them only if there
+// are cookies, because its result could otherwise not be kept.
 func (c *conn) describeExchange(h *head, a *registry.Answer) {
 	switch {
 	case !a.Hit && c.exchange != nil:
@@ -220,7 +239,7 @@ func (c *conn) describeExchange(h *head, a *registry.Answer) {
 		}
 		c.setup.Rule(c.request.target).ReplaceHeaders(c.exchange) // the head has those that the rule sets
 		_ = c.exchange.Write(c)                                   // a head in memory does not fail
-	case !a.Hit && a.Record.Wishes.TTL == 0: // the record keeps its first Date while the origin repeats it
+	case !a.Hit && a.Record.Wishes.TTL == 0 && c.inner == nil: // the record keeps its first Date while the origin repeats it
 		c.line("Date", time.Now().Add(-a.Age).UTC().Format(http.TimeFormat))
 		c.out = append(c.out, h.exchange...)
 	default:

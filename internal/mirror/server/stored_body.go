@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"errors"
+	"io"
 	"net/http"
 
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
@@ -22,7 +23,7 @@ func (c *conn) answerFromBodies(h *head, a *registry.Answer) error {
 	defer body.Close()
 	length, there := body.Progress()
 	if there != length { // the client waits for the origin, like one whose request passes
-		allowed, release, err := c.guest.Hold(c.server.base)
+		allowed, release, err := c.hold()
 		if err != nil {
 			return err
 		}
@@ -45,9 +46,12 @@ func (c *conn) answerFromBodies(h *head, a *registry.Answer) error {
 }
 
 func (c *conn) sendPart(body *bodies.Reader, p part) {
-	if p.size < 0 || c.relinks() { // then no range was asked for
+	switch {
+	case p.size < 0 || c.relinks(): // then no range was asked for
 		c.stream(body, p.size)
-	} else {
+	case c.inner != nil:
+		c.stream(io.LimitReader(body, p.to-p.from), p.to-p.from)
+	default:
 		c.sendFrom(body, p.to-p.from)
 	}
 }

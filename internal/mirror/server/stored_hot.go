@@ -55,7 +55,7 @@ func (f *hotFile) open(store *bodies.Store, rec *registry.Record, p part) *bodie
 // finishFromFile is [conn.finish] for a part of a record's document, and reports whether the file was of use.
 func (c *conn) finishFromFile(h *head, rec *registry.Record, p part) bool {
 	plain := c.wire == c.raw && !c.relinks() && c.request.method == http.MethodGet
-	if h.file == nil || p.to-p.from <= bodies.Tiny || !plain {
+	if large := h.file != nil && p.to-p.from > bodies.Tiny; !large || !plain || c.inner != nil {
 		return false
 	}
 	file := h.file.open(c.setup.bodies, rec, p)

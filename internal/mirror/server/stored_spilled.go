@@ -49,6 +49,10 @@ func (c *conn) readWithoutMemory(length noMemoryError) error {
 			return err
 		}
 	}
+	return noMemory()
+}
+
+func noMemory() *refusal {
 	return refuse(http.StatusServiceUnavailable, "slow clients have all of this node's memory for bodies; retry, or give the node disk space or more cache.memory")
 }
 

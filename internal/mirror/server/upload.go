@@ -33,7 +33,11 @@ type upload struct {
 
 func newUpload(c *conn, most int64) *upload {
 	u := &upload{conn: c, most: most, left: c.request.length}
-	if u.left < 0 {
+	switch {
+	case u.left >= 0:
+	case c.inner != nil: // a handler's fetch has no frames
+		u.chunks, u.left = c.in, most
+	default:
 		u.chunks, u.left = httputil.NewChunkedReader(c.in), most
 	}
 	return u
@@ -94,7 +98,7 @@ func (u *upload) readLocked(b []byte) (int, error) {
 	if u.left -= int64(n); u.left < 0 {
 		return 0, tooLarge(u.most)
 	}
-	if err != io.EOF {
+	if err != io.EOF || u.conn.inner != nil {
 		return n, err
 	}
 	end, err := u.conn.in.Peek(2)
@@ -114,6 +118,9 @@ func unexpected(err error) error {
 	}
 	return err
 }
+
+// lend returns the body for a handler. Any goroutine may close it, also after the request.
+func (u *upload) lend() io.ReadCloser { return lent{u, sync.OnceFunc(u.detach)} }
 
 // detach returns when the transport no longer reads from the connection, and never will.
 func (u *upload) detach() {

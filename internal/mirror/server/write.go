@@ -18,7 +18,7 @@ import (
 // write passes a request that may change something. It answers when no member has an old
 // response of what has changed.
 func (c *conn) write() error {
-	allowed, release, err := c.guest.Hold(c.server.base)
+	allowed, release, err := c.hold()
 	if err != nil {
 		return err
 	}
@@ -96,7 +96,7 @@ func (c *conn) purge() error {
 	if err != nil {
 		return malformed(err.Error())
 	}
-	_, release, err := c.guest.Hold(c.server.base)
+	_, release, err := c.hold()
 	if err != nil {
 		return err
 	}

@@ -49,6 +49,10 @@ type Guest interface {
 	// token must be one of the data port that has it, even if that port is open to
 	// all. Without one, own says whether token is one of the node's.
 	Enter(token, scope string, host HostMatch) (own bool, err error)
+	// Fork returns a guest for a request that a handler makes to a mirror on behalf of the present one.
+	// It has the same client, needs no Close, and may outlast the connection. Its requests count
+	// against no rate, and no web page has sent them. Fork may be called concurrently.
+	Fork(to Mirror, head Head) Guest
 	// FromTrustedProxy reports whether the connection is from one of http.trusted_proxies.
 	FromTrustedProxy() bool
 	// Reaches reports whether a token of the data port may read anything of a mirror.

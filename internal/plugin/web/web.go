@@ -87,7 +87,7 @@ type Call interface {
 	Headers() http.Header
 	// Body returns nil if there is none.
 	Body() *Body
-	// Fetch returns once the head of the response is there. Its body ends with ctx.
+	// Fetch returns once the head of the response is there. Its body ends when it is closed, or with the client's request.
 	Fetch(ctx context.Context, r *Request) (*Response, error)
 
 	// Client is for the host's own limits. The guest must get it through Header.
@@ -109,8 +109,8 @@ type Request struct {
 	Body     *Body       // nil: none
 }
 
-// A Response has no headers about its transfer, such as Content-Length, and neither Age nor Cache-Status.
-// The server ignores those in a result.
+// A Response has neither this node's Age and Cache-Status, nor a word about gzip. The server ignores
+// Content-Length and Age in a result.
 type Response struct {
 	Status int
 	Header http.Header // with canonical names

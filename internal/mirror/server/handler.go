@@ -1,0 +1,171 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/model/traffic"
+	"github.com/edgecache/edgecache/internal/plugin/web"
+)
+
+// A handler answers a request in front of the cache:
+//
+//   - handler_call.go is its view of the request, and notes what it reads.
+//   - handler_fetch.go answers its fetches, each as a request on a connection without a socket.
+//   - handler_result.go makes a response of its result.
+//   - handler_kept.go finds the result of an earlier call that has read the same.
+
+// switchPause is how long a request waits for a new version of its handler to be listed.
+const switchPause = time.Millisecond
+
+// chooseHandler sets c.handler to the first one that covers a judged path, and is not yet running for the request.
+func (c *conn) chooseHandler(path string) error {
+	all := c.setup.handlers()
+	for _, name := range c.setup.needs {
+		if web.Find(all, name) == nil {
+			return refuse(http.StatusServiceUnavailable, "mirror %q answers only through the handler %q, which this node does not run; `edgecache status` says why", c.server.name, name)
+		}
+	}
+	for i := range all {
+		h := &all[i]
+		if h.Covers(c.server.name, path) && !slices.Contains(c.above(), running{c.server.name, h.Name}) {
+			c.handler = h
+			break
+		}
+	}
+	return nil
+}
+
+// answerByHandler answers with a kept result, or else runs the handler.
+func (c *conn) answerByHandler() error {
+	if c.request.opensWebSocket() { // its messages would get past the handler
+		return refuse(http.StatusNotImplemented, "the handler %q cannot take a WebSocket; leave this path out of its `services`", c.handler.Name)
+	}
+	a, err := c.newAsker()
+	if err != nil {
+		return err
+	}
+	var known recalled
+	if c.request.reads() {
+		known = c.recall(a)
+	}
+	if known.result != nil && known.fresh {
+		err = c.sendKept(known.result, known.inputs, true)
+		if err != errBodyLost {
+			return c.finishResult(err)
+		}
+		known = recalled{}
+	}
+	known.release()
+	return c.finishResult(c.runHandler(a.detached(c), known))
+}
+
+// finishResult does what [conn.answerWith] has left.
+func (c *conn) finishResult(err error) error {
+	if send, ok := errors.AsType[spilledError](err); ok {
+		send()
+		return nil
+	}
+	if _, ok := errors.AsType[noMemoryError](err); ok {
+		return noMemory()
+	}
+	if err == errBodyLost {
+		return refuse(http.StatusBadGateway, "the body that the handler %q has passed on is gone; retry", c.handler.Name)
+	}
+	return err
+}
+
+func (c *conn) runHandler(a *asker, known recalled) error {
+	allowed, release, err := c.hold()
+	if err != nil {
+		return err
+	}
+	defer release()
+	k := newCall(allowed, a)
+	defer k.close()
+	if err := c.lendUpload(k); err != nil {
+		return err
+	}
+	if known.result != nil && k.confirm(known) {
+		return c.sendKept(known.result, k.ready, false)
+	}
+	result, err := c.handler.Handle(k.ctx, k)
+	for errors.Is(err, web.ErrOver) && c.chooseAgain(k.ctx) {
+		a.handler = c.handler
+		result, err = c.handler.Handle(k.ctx, k)
+	}
+	if err != nil {
+		return c.handlerFailed(k, err)
+	}
+	return c.sendResult(k, result)
+}
+
+// lendUpload gives a call the body of the request, if there is one.
+func (c *conn) lendUpload(k *call) error {
+	if err := c.beginUpload(); err != nil || c.upload == nil {
+		return err
+	}
+	k.body = web.StreamOf(c.upload.lend(), c.request.length, false)
+	return nil
+}
+
+// chooseAgain reports whether the request has a handler after the last one has ended.
+func (c *conn) chooseAgain(ctx context.Context) bool {
+	last := c.handler
+	c.handler, c.scratch = nil, appendJudged(c.scratch[:0], c.request.target)
+	if c.chooseHandler(asString(c.scratch)) != nil || c.handler == nil {
+		c.handler = last
+		return false
+	}
+	return c.handler.Version != last.Version || retry.Sleep(ctx, switchPause) == nil
+}
+
+// handlerFailed does not quote err, which may have what only the operator may know.
+func (c *conn) handlerFailed(k *call, err error) *refusal {
+	if c.upload != nil {
+		if why := c.upload.failure.Load(); why != nil {
+			return why
+		}
+	}
+	name := c.handler.Name
+	switch {
+	case errors.Is(context.Cause(k.ctx), errIdle):
+		return refuse(http.StatusGatewayTimeout, "the handler %q has neither answered nor fetched for the %s of the mirror's `timeout`", name, c.setup.Timeout)
+	case c.server.base.Err() != nil:
+		return refuse(http.StatusServiceUnavailable, "the mirror %s has stopped before the handler %q answered", c.server.name, name)
+	case k.ctx.Err() != nil:
+		why := refuse(http.StatusBadGateway, "the handler %q was ended; the client has closed its side of the connection, or its token has changed", name)
+		why.outcome = traffic.Aborted
+		return why
+	case errors.Is(err, web.ErrTooSoon):
+		return refuse(http.StatusTooManyRequests, "requests from your address have just made the handler %q fail; retry later", name)
+	case errors.Is(err, web.ErrBusy):
+		return refuse(http.StatusServiceUnavailable, "the handler %q is busy; retry, or raise its `pool`", name)
+	case errors.Is(err, web.ErrOver):
+		return refuse(http.StatusServiceUnavailable, "the handler %q has just been removed; retry", name)
+	}
+	return refuse(http.StatusBadGateway, "the handler %q has failed; `edgecache plugin logs %s` says why", name, name)
+}
+
+// A running is a handler that answers a request to a mirror.
+type running struct{ mirror, handler string }
+
+// above returns the handlers whose fetches have led to the request.
+func (c *conn) above() []running {
+	if c.inner == nil {
+		return nil
+	}
+	return append(slices.Clip(c.inner.asker.above), running{c.inner.asker.server.name, c.inner.asker.handler.Name})
+}
+
+// localLocation turns a link to the URL that the handler has seen into a path, so that it gets the client's prefix.
+func (a *asker) localLocation(h http.Header) {
+	if path, ok := strings.CutPrefix(h.Get("Location"), a.scheme+a.shownHost()); ok && a.prefix != "" && strings.HasPrefix(path, "/") {
+		h.Set("Location", path)
+	}
+}

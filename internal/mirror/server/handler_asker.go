@@ -1,0 +1,206 @@
+package server
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"golang.org/x/net/http/httpguts"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/netio/door"
+	"github.com/edgecache/edgecache/internal/plugin/web"
+)
+
+// An asker is a request for which a handler fetches. Unless it is detached, its strings alias a connection's buffers.
+type asker struct {
+	server  *Server
+	setup   *setup
+	handler *web.Named
+	above   []running
+	fetches *atomic.Int32 // of the client's request; nil unless it or an asker above is detached
+
+	guest          door.Guest
+	token          string // the one that the client has shown to the node
+	method, target string
+	fields         mirror.Fields
+	scheme, host   string
+	route          route  // as the port has chosen it
+	prefix         string // that of route, after a proxy's
+	gzip           bool
+	trial          bool // see [web.Sample]
+}
+
+// newAsker also prepares the links in the head of the answer.
+func (c *conn) newAsker() (*asker, error) {
+	r := &c.request
+	r.dropHopByHop()
+	a := &asker{server: c.server, setup: c.setup, handler: c.handler, above: c.above(), guest: c.guest, token: asString(c.shownToken),
+		method: r.method, target: r.target, fields: r.fields, route: c.route, gzip: r.fields.AcceptsGzip()}
+	if a.method == http.MethodHead {
+		a.method = http.MethodGet
+	}
+	if c.inner != nil {
+		a.token, a.fetches = c.inner.asker.token, c.inner.asker.fetches
+	}
+	if a.scheme, a.host = c.schemeAndHost(); !isPlainHost(a.host) {
+		return nil, noHost()
+	}
+	err := c.addProxyPrefix(&mirror.Rule{})
+	if a.prefix, c.route.secondHost = c.route.prefix, c.setup.hosts.Serve(r.target); c.setup.Rule(r.target).ReplaceLinks {
+		c.relinking.base = a.scheme + a.host + a.prefix
+	}
+	return a, err
+}
+
+// detached returns a copy that may outlast the request of a connection.
+func (a *asker) detached(c *conn) *asker {
+	d := *a
+	for _, s := range []*string{&d.token, &d.method, &d.target, &d.host, &d.prefix, &d.route.namespace} {
+		*s = strings.Clone(*s)
+	}
+	d.guest, d.fields = c.guest.Fork(c.server.door, nil), a.fields.Clone()
+	if d.fetches == nil {
+		d.fetches = new(atomic.Int32)
+	}
+	return &d
+}
+
+// shownHost returns the host of the URL that the handler gets. Clients choose Host, so that must
+// not pass for the name of another mirror.
+func (a *asker) shownHost() string {
+	if name, _, _ := strings.Cut(a.host, ":"); a.granted(name) != "" {
+		return a.server.name
+	}
+	return a.host
+}
+
+// granted returns the mirror in `allow` that a host names, or "".
+func (a *asker) granted(host string) string {
+	if i := slices.IndexFunc(a.handler.Allow, func(name string) bool { return sameName(name, host) }); i >= 0 {
+		return a.handler.Allow[i]
+	}
+	return ""
+}
+
+// values returns the lines of a header as [web.Call.Header] does.
+func (a *asker) values(name string) []string {
+	switch name {
+	case web.HeaderClient:
+		return []string{a.guest.ClientIP().String()}
+	case web.HeaderToken:
+		if token := a.guest.ClientToken(); token != "" {
+			return []string{token}
+		}
+		return nil
+	}
+	return a.fields.Values(name)
+}
+
+func isOfNode(name string) bool { return name == web.HeaderClient || name == web.HeaderToken }
+
+// An order is a fetch of a handler, apart from its body. It says nothing of the client, so it can be
+// made again for another one. Nobody changes it.
+type order struct {
+	mirror, method, target string
+
+	inherits bool
+	set      mirror.Fields // sorted
+	replaced []string      // the names that are not inherited, sorted
+	id       key
+}
+
+// orderOf checks a fetch.
+func (a *asker) orderOf(r *web.Request) (o *order, err error) {
+	if !httpguts.ValidHeaderFieldName(r.Method) || r.Method == methodPurge {
+		return nil, fmt.Errorf("%w: method %.40q: one such as GET or POST expected", web.ErrInvalid, r.Method)
+	}
+	o = &order{method: r.Method, inherits: r.Inherits}
+	if o.mirror, o.target, err = a.resolve(r.URL); err != nil {
+		return nil, err
+	}
+	if err := checkHeader(r.Header); err != nil {
+		return nil, fmt.Errorf("%w: %w", web.ErrInvalid, err)
+	}
+	for name, lines := range r.Header {
+		o.replaced = append(o.replaced, name)
+		for _, line := range lines {
+			if !isOfTransfer(name) {
+				o.set = append(o.set, mirror.Field{Name: name, Value: trim(line)})
+			}
+		}
+	}
+	o.set.Sort()
+	slices.Sort(o.replaced)
+	o.id = o.digest()
+	return o, nil
+}
+
+// resolve returns the mirror and the target of a URL.
+func (a *asker) resolve(url string) (name, target string, err error) {
+	if url, _, _ = strings.Cut(url, "#"); strings.HasPrefix(url, "/") {
+		return a.server.name, url, nil
+	}
+	scheme, host, _ := strings.Cut(url, "://")
+	if end := strings.IndexAny(host, "/?"); end >= 0 {
+		host, target = host[:end], host[end:]
+	}
+	if !sameName(scheme, "http") && !sameName(scheme, "https") || !isPlainHost(host) {
+		return "", "", fmt.Errorf("%w: a path expected, or a URL with http:// and without a user", web.ErrInvalid)
+	}
+	host, target = mirror.WithoutUsualPort(host), "/"+strings.TrimPrefix(target, "/")
+	if name := a.granted(host); name != "" {
+		return name, target, nil
+	}
+	if sameName(host, a.server.name) || sameName(host, mirror.WithoutUsualPort(a.host)) {
+		return a.server.name, target, nil
+	}
+	return "", "", fmt.Errorf("%w: a handler reaches only mirrors, and %.100q is neither its own nor in its `allow`", web.ErrDenied, host)
+}
+
+func checkHeader(h http.Header) error {
+	for name, lines := range h {
+		if !httpguts.ValidHeaderFieldName(name) || name != http.CanonicalHeaderKey(name) {
+			return fmt.Errorf("%.40q is no name of a header", name)
+		}
+		if slices.ContainsFunc(lines, func(line string) bool { return !httpguts.ValidHeaderFieldValue(line) }) {
+			return fmt.Errorf("the header %.40s has a line break or another control character", name)
+		}
+	}
+	return nil
+}
+
+// isOfTransfer reports whether the mirror sets a header of a fetch itself, or leaves it out.
+func isOfTransfer(name string) bool {
+	switch name {
+	case "Accept-Encoding", "Content-Length", "Expect", "Host":
+		return true
+	}
+	return mirror.IsHopByHop(name)
+}
+
+// narrows reports whether a header asks for less than a whole response.
+func narrows(name string) bool { return name == "Range" || strings.HasPrefix(name, "If-") }
+
+// appendFields appends the headers of a fetch. The client's range and conditions are about
+// the handler's result, so no read inherits them.
+func (a *asker) appendFields(dst mirror.Fields, o *order) mirror.Fields {
+	if o.inherits {
+		reads := o.method == http.MethodGet || o.method == http.MethodHead
+		for _, f := range a.fields {
+			left := isOfTransfer(f.Name) || isOfNode(f.Name) || reads && narrows(f.Name) && !asksForItemsIn(f)
+			if !left && !slices.Contains(o.replaced, f.Name) {
+				dst = append(dst, f)
+			}
+		}
+	}
+	dst = append(append(dst, o.set...), mirror.Field{Name: "Host", Value: a.host})
+	if a.gzip {
+		dst = append(dst, mirror.Field{Name: "Accept-Encoding", Value: "gzip"})
+	}
+	return dst
+}
+
+func asksForItemsIn(f mirror.Field) bool { return f.Name == "Range" && !isOfBytes(f.Value) }

@@ -1,0 +1,179 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/plugin/web"
+)
+
+// allHeaders stands for the name of a header if a handler has read all.
+const allHeaders = "*"
+
+var errIdle = errors.New("the handler waits, but not for a fetch")
+
+// A call implements [web.Call].
+type call struct {
+	*asker // detached
+
+	ctx    context.Context // ends the fetches, and their bodies
+	cancel context.CancelCauseFunc
+	body   *web.Body
+
+	mu      sync.Mutex // protects the fields below
+	trace   []read     // in the order in which they began
+	ready   []*input   // what [call.confirm] has fetched, and the handler has not asked for yet
+	waiting int        // fetches without a head
+	idle    *time.Timer
+	over    bool // the handler has answered
+}
+
+// A read is something that a handler has asked for: a header, or a fetch.
+type read struct {
+	header string
+	order  *order
+	input  *input // nil: the fetch has failed, or still goes on
+}
+
+func newCall(ctx context.Context, a *asker) *call {
+	k := &call{asker: a}
+	k.ctx, k.cancel = context.WithCancelCause(ctx)
+	k.idle = time.AfterFunc(a.setup.Timeout, func() { k.cancel(errIdle) })
+	return k
+}
+
+// end returns what the handler has read. Bodies can still be passed on.
+func (k *call) end() []read {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.over = true
+	k.idle.Stop()
+	return k.trace
+}
+
+func (k *call) close() {
+	k.end()
+	if k.cancel(nil); k.body != nil {
+		k.body.Close()
+	}
+}
+
+func (k *call) Method() string     { return k.method }
+func (k *call) URL() string        { return k.scheme + k.shownHost() + k.target }
+func (k *call) Body() *web.Body    { return k.body }
+func (k *call) Client() netip.Addr { return k.guest.ClientIP() }
+
+func (k *call) Header(name string) []string {
+	k.noteHeader(name)
+	return k.values(name)
+}
+
+func (k *call) Headers() http.Header {
+	k.noteHeader(allHeaders)
+	all := k.fields.Header()
+	maps.DeleteFunc(all, func(name string, _ []string) bool { return isOfNode(name) })
+	return all
+}
+
+// mostHeaderReads bounds a trace. A handler that reads more headers has read all.
+const mostHeaderReads = 64
+
+func (k *call) noteHeader(name string) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if len(k.trace) >= mostHeaderReads+web.MostFetches && !isOfNode(name) {
+		name = allHeaders
+	}
+	if !k.over && !slices.Contains(k.trace, read{header: name}) {
+		k.trace = append(k.trace, read{header: name})
+	}
+}
+
+func (k *call) Sample() web.Sample {
+	if k.method != http.MethodGet {
+		return nil
+	}
+	sampled := *k.asker
+	sampled.trial = true
+	return func(ctx context.Context) web.Call {
+		again := newCall(ctx, sampled.again())
+		context.AfterFunc(ctx, again.close)
+		return again
+	}
+}
+
+func (k *call) Fetch(ctx context.Context, r *web.Request) (*web.Response, error) {
+	o, err := k.orderOf(r)
+	if k.fetches.Add(1) > web.MostFetches {
+		err = fmt.Errorf("%w: at most %d fetches for one request", web.ErrTooMany, web.MostFetches)
+	}
+	at, in := k.beginFetch(o, err)
+	if err != nil {
+		return nil, err
+	}
+	if in == nil {
+		in, err = k.carryOut(ctx, o, r.Body)
+	}
+	if k.endFetch(at, in); err != nil {
+		return nil, err
+	}
+	return &in.Response, nil
+}
+
+// beginFetch notes a fetch, and returns its response if that is there already. Of all that are
+// refused, one is enough to say that the result cannot be kept.
+func (k *call) beginFetch(o *order, refused error) (at int, ready *input) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if refused != nil {
+		if !k.over && !slices.Contains(k.trace, read{}) {
+			k.trace = append(k.trace, read{})
+		}
+		return 0, nil
+	}
+	if k.waiting++; k.over {
+		return 0, nil
+	}
+	k.idle.Stop()
+	k.trace = append(k.trace, read{order: o})
+	if i := slices.IndexFunc(k.ready, func(in *input) bool { return in != nil && in.order.id == o.id }); i >= 0 {
+		ready, k.ready[i] = k.ready[i], nil
+	}
+	return len(k.trace) - 1, ready
+}
+
+func (k *call) endFetch(at int, in *input) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.waiting--; k.over {
+		return
+	}
+	if k.trace[at].input = in; k.waiting == 0 {
+		k.idle.Reset(k.setup.Timeout)
+	}
+}
+
+// confirm fetches the inputs of a kept result, of which some are stale, and reports whether they are still the
+// same. Otherwise the handler gets these responses, so that the origin is asked only once.
+func (k *call) confirm(known recalled) bool {
+	k.idle.Stop()
+	k.ready = make([]*input, len(known.inputs))
+	var fetching sync.WaitGroup
+	for i, old := range known.inputs {
+		fetching.Go(func() { k.ready[i], _ = k.carryOut(k.ctx, old.order, nil) }) // nil differs from any input
+	}
+	fetching.Wait()
+	same := slices.EqualFunc(k.ready, known.inputs, func(now, old *input) bool { return now != nil && now.identity == old.identity })
+	if same && (known.result.own != nil || k.ready[known.result.passes].head != nil) {
+		return true
+	}
+	k.idle.Reset(k.setup.Timeout)
+	return false
+}

@@ -1,0 +1,226 @@
+package server
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/plugin/web"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A fetch of a handler is a request like any other: it is admitted, named, counted and answered by a conn.
+// That conn has no socket. Where another would send its answer, it hands that over.
+
+// An inner is what a conn without a socket has in its place.
+type inner struct {
+	asker *asker
+	input *input
+
+	// The other fields are set only if the answer may take time.
+	ctx    context.Context // ends when nobody wants the answer or its body any more
+	cancel context.CancelFunc
+	handed chan struct{} // closed when input is complete
+}
+
+// An input is the answer to a fetch.
+type input struct {
+	web.Response
+	standing
+
+	order    *order
+	identity key   // of the record, as this client gets it; zero: there is none that others would get
+	head     *head // nil unless the body is all of the record's, as it is stored
+	record   *registry.Record
+	private  bool
+	conn     *conn // of an input that was only looked at, until it is released
+}
+
+// noSocket lets an upload set its deadlines, which are those of the client's connection.
+type noSocket struct{ net.Conn }
+
+func (noSocket) SetReadDeadline(time.Time) error { return nil }
+
+var innerConns = sync.Pool{New: func() any {
+	c := &conn{buffers: new(buffers), raw: noSocket{}, wire: noSocket{}}
+	c.shown.request = &c.request
+	return c
+}}
+
+// again returns the asker for one more trial.
+func (a asker) again() *asker {
+	a.fetches = new(atomic.Int32)
+	return &a
+}
+
+// open returns a conn that has a fetch as its request. The caller must release it.
+func (a *asker) open(o *order) (*conn, error) {
+	to := a.server
+	if o.mirror != to.name {
+		if to = a.setup.mirror(a.granted(o.mirror)); to == nil {
+			return nil, fmt.Errorf("%w: this node has no mirror %s", web.ErrDenied, o.mirror)
+		}
+	}
+	c := innerConns.Get().(*conn)
+	c.server, c.setup, c.guest = to, to.setup.Load(), a.guest.Fork(to.door, &c.shown)
+	c.inner, c.route = &inner{asker: a, input: &input{order: o}}, a.route
+	if to != a.server {
+		c.route.namespace = ""
+		if slices.ContainsFunc(a.above, func(r running) bool { return r.mirror == to.name }) {
+			c.route.refusal = refuse(http.StatusLoopDetected, "the handler %q of mirror %q fetches from mirror %q, whose handler has led to it", a.handler.Name, a.server.name, to.name)
+		}
+	}
+	r := &c.request
+	r.method, r.target, r.fields = o.method, o.target, a.appendFields(r.fields, o)
+	if c.setup.PreserveHost { // [request.lowerHost] writes to it
+		r.drop("Host")
+		r.fields = append(r.fields, mirror.Field{Name: "Host", Value: strings.Clone(a.host)})
+	}
+	for _, f := range r.fields {
+		r.size += len(f.Name) + len(f.Value)
+	}
+	return c, nil
+}
+
+func (c *conn) release() {
+	clear(c.request.fields[:cap(c.request.fields)])
+	c.request.reset()
+	c.requestState, c.in, c.server, c.guest = requestState{}, nil, nil, nil
+	innerConns.Put(c)
+}
+
+// wantsAll reports whether a fetch asks for a whole response.
+func (c *conn) wantsAll() bool {
+	return c.request.method == http.MethodGet && !slices.ContainsFunc(c.request.fields, func(f mirror.Field) bool { return narrows(f.Name) })
+}
+
+// peek returns the copy with which an admitted fetch would be answered, if that is still fresh or the origin confirms it.
+func (c *conn) peek() (got found, ok bool) {
+	if c.handler != nil || !c.wantsAll() || c.request.signsMoreThanItsURL() {
+		return got, false
+	}
+	if _, why := c.nameRead(); why != "" {
+		return got, false
+	}
+	if got = c.glance(); c.needsPlain(&got) {
+		if !c.rename(variant{true, c.variant.selects, c.variant.selection}) {
+			return got, false
+		}
+		got = c.glance()
+	}
+	return got, got.err == nil && c.unfit(got.Record) == ""
+}
+
+// identify returns what decides all that a handler can see of a record.
+func (c *conn) identify(rec *registry.Record) key {
+	c.out = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(c.out[:0], c.setup.serial), rec.Hash())
+	c.out = appendText(appendText(c.out, rec.Key.Name), c.relinking.base)
+	c.out = strconv.AppendBool(strconv.AppendBool(c.out, c.guarded), c.query.Private)
+	return keyOf(c.out)
+}
+
+// carryOut returns when the head of the answer is there, or ctx has ended.
+func (k *call) carryOut(ctx context.Context, o *order, body *web.Body) (*input, error) {
+	c, err := k.open(o)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.takeBody(body); err != nil {
+		c.release()
+		return nil, fmt.Errorf("%w: %w", web.ErrInvalid, err)
+	}
+	in, scope := c.inner, c.scope()
+	refused := c.admit(scope)
+	if k.trial {
+		defer c.release()
+		return c.answerInTrial(k.ctx, refused)
+	}
+	if refused == nil && c.answerAtOnce() {
+		c.release()
+		return in.input, nil
+	}
+	in.handed = make(chan struct{})
+	in.ctx, in.cancel = context.WithCancel(k.ctx)
+	if !c.server.start(func() { c.answerInner(scope, refused) }) {
+		in.cancel()
+		c.release()
+		return nil, fmt.Errorf("the mirror %s has stopped", o.mirror)
+	}
+	select {
+	case <-in.handed:
+		if in.input.Body == nil {
+			return nil, errors.New("the mirror has failed; its log says why")
+		}
+		return in.input, nil
+	case <-ctx.Done():
+		in.cancel()
+		return nil, context.Cause(ctx)
+	}
+}
+
+// takeBody makes a body that of the fetch.
+func (c *conn) takeBody(body *web.Body) error {
+	r := &c.request
+	if body == nil || body.Length == 0 {
+		return nil
+	}
+	if r.reads() {
+		return errors.New("GET and HEAD have no body")
+	}
+	sent, stream, err := body.Take()
+	if r.length = body.Length; stream == nil {
+		stream, r.length = bytes.NewReader(sent), int64(len(sent))
+	}
+	if c.in = bufio.NewReader(stream); body.Gzip {
+		r.drop("Content-Encoding")
+		r.fields = append(r.fields, mirror.Field{Name: "Content-Encoding", Value: "gzip"})
+	}
+	return err
+}
+
+// answerAtOnce answers a hit whose body is in memory, which needs no goroutine.
+func (c *conn) answerAtOnce() bool {
+	got, ok := c.peek()
+	if !ok || !got.final {
+		return false
+	}
+	simple := c.relinking.mark == "" && c.setup.headOf(got.Record).Body.ID == ""
+	return simple && c.answer(&got.Answer, nil) == nil
+}
+
+func (c *conn) answerInTrial(ctx context.Context, refused error) (*input, error) {
+	c.inner.ctx, c.relinking.mark = ctx, ""
+	if refused != nil {
+		return nil, web.ErrNotTried
+	}
+	got, ok := c.peek()
+	if ok && c.handsOverWhole(c.setup.headOf(got.Record)) && c.answer(&got.Answer, nil) == nil {
+		return c.inner.input, nil
+	}
+	return nil, web.ErrNotTried
+}
+
+func (c *conn) answerInner(scope string, refused error) {
+	in := c.inner
+	defer c.release()
+	defer func() {
+		if in.input.Body == nil { // it has panicked
+			close(in.handed)
+		}
+	}()
+	defer c.survive()
+	defer context.AfterFunc(c.server.base, in.cancel)()
+	c.answerAdmitted(scope, refused)
+}

@@ -1,0 +1,289 @@
+package server
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/base64"
+	"errors"
+	"io"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+	"unsafe"
+
+	"github.com/edgecache/edgecache/internal/mirror"
+	"github.com/edgecache/edgecache/internal/mirror/bodies"
+	"github.com/edgecache/edgecache/internal/model/traffic"
+	"github.com/edgecache/edgecache/internal/netio/headers"
+	"github.com/edgecache/edgecache/internal/plugin/web"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// A result is a handler's response, in the form in which hits are sent. Nobody changes it.
+type result struct {
+	head   *head
+	own    *registry.Record // has only the body; nil: that is the one of an input
+	passes int              // which input, among the fetches
+}
+
+func (r *result) size() int {
+	h := r.head
+	size := int(unsafe.Sizeof(*h)) + len(h.lines) + len(h.exchange) + len(h.unpacked) + len(h.partial) + len(h.unchanged)
+	if r.own != nil {
+		size += int(unsafe.Sizeof(*r.own)) + cap(r.own.Document)
+	}
+	return size
+}
+
+// A standing says how a response was got. A result has that of its worst input, and the age of its oldest.
+type standing struct {
+	outcome traffic.Outcome
+	age     time.Duration
+	answer  registry.Answer // without its record
+	status  string          // for Cache-Status; "": that of answer
+}
+
+func standingOf(h *head, a *registry.Answer) standing {
+	s := standing{outcome: outcomeOf(a), age: h.Age + max(a.Age, 0), answer: *a}
+	s.answer.Record = nil
+	return s
+}
+
+func worstOf(inputs []*input) (worst standing) {
+	for _, in := range inputs {
+		age := max(worst.age, in.age)
+		if cmp.Or(cmp.Compare(in.outcome, worst.outcome), cmp.Compare(worst.answer.TTL, in.answer.TTL)) > 0 {
+			worst = in.standing
+		}
+		worst.age = age
+	}
+	return worst
+}
+
+// These say in Cache-Status what has become of the handler.
+const (
+	handlerKept    = "edgecache-handler; hit"
+	handlerRan     = "edgecache-handler; fwd=miss; stored"
+	handlerNotKept = "edgecache-handler; fwd=bypass; detail="
+)
+
+// sendKept answers with a kept result. Inputs that were only looked at are counted and released.
+func (c *conn) sendKept(r *result, inputs []*input, looked bool) error {
+	if looked {
+		for _, in := range inputs {
+			in.conn.count(in.outcome)
+		}
+		recalled{inputs: inputs}.release()
+	}
+	c.handler.Kept()
+	c.standing, c.handled = worstOf(inputs), handlerKept
+	return c.sendStored(r, inputs)
+}
+
+// sendResult answers with what a handler has returned, and keeps that if it may.
+func (c *conn) sendResult(k *call, made *web.Result) error {
+	trace := k.end()
+	if err := checkResult(made); err != nil {
+		c.server.log.Warn("a handler has returned an invalid response", "mirror", c.server.name, "handler", c.handler.Name, "err", err)
+		return c.handlerFailed(k, err)
+	}
+	var inputs []*input
+	for _, one := range trace {
+		if one.input != nil {
+			inputs = append(inputs, one.input)
+		}
+	}
+	r := &result{passes: slices.IndexFunc(inputs, func(in *input) bool { return in.Body == made.Body })}
+	var stream io.Reader
+	if r.passes < 0 || inputs[r.passes].head == nil {
+		var err error
+		if stream, err = r.takeBody(made.Body, inputs); err != nil {
+			return c.handlerFailed(k, err)
+		}
+	}
+	packs := r.own != nil && k.gzip && worthPacking(r.own.Document, made.Header, inputs)
+	if packs {
+		r.own.Document = pack(r.own.Document)
+	}
+	header := c.headerOfResult(k, made, trace, inputs, r)
+	if packs {
+		header.Set("Content-Encoding", "gzip")
+		addVary(header, "Accept-Encoding")
+	}
+	why := whyNotKept(k, made, trace, stream != nil)
+	if c.standing, c.handled = worstOf(inputs), handlerRan; why != "" {
+		c.handled = handlerNotKept + why
+	}
+	if stream != nil {
+		return c.sendStreamed(made, header, stream)
+	}
+	if r.makeHead(made.Status, header, inputs); why == "" {
+		c.keep(k.asker, trace, r)
+	}
+	return c.sendStored(r, inputs)
+}
+
+func checkResult(made *web.Result) error {
+	if made.Status < http.StatusOK || made.Status > 599 {
+		return errors.New("a status from 200 to 599 expected")
+	}
+	return checkHeader(made.Header)
+}
+
+// takeBody makes a body in memory the result's own, unless it is a copy of a stored one. It returns any other.
+func (r *result) takeBody(body *web.Body, inputs []*input) (io.Reader, error) {
+	sent, stream, err := body.Take()
+	switch {
+	case err != nil || stream != nil:
+		return stream, err
+	case r.passes >= 0: // it keeps its validators and its coding
+		return bytes.NewReader(sent), nil
+	}
+	r.passes = slices.IndexFunc(inputs, func(in *input) bool {
+		return in.head != nil && !in.head.Gzip && len(sent) > 0 && bytes.Equal(in.record.Document, sent)
+	})
+	if r.passes < 0 {
+		r.own = &registry.Record{Document: sent}
+	}
+	return nil, nil
+}
+
+// whyNotKept returns a word for Cache-Status, or "".
+func whyNotKept(k *call, made *web.Result, trace []read, streams bool) string {
+	switch {
+	case !made.Cacheable || k.setup.results == nil:
+		return "handler"
+	case k.method != http.MethodGet:
+		return "method"
+	case made.Volatile:
+		return "chance"
+	case made.Header["Set-Cookie"] != nil:
+		return "cookie"
+	case slices.ContainsFunc(trace, func(r read) bool { return r.header == "" && (r.input == nil || r.input.identity == key{}) }):
+		return "input"
+	case streams:
+		return "stream"
+	}
+	return ""
+}
+
+// headerOfResult returns the handler's headers, made true of the body and of what the result depends on.
+func (c *conn) headerOfResult(k *call, made *web.Result, trace []read, inputs []*input, r *result) http.Header {
+	h := make(http.Header, len(made.Header)+2)
+	maps.Copy(h, made.Header)
+	maps.DeleteFunc(h, func(name string, lines []string) bool {
+		ofInput := r.own != nil && describesBytes(name) && isCopied(inputs, name, lines)
+		return ofInput || len(lines) == 0 || isOfFraming(name)
+	})
+	mirror.EndToEnd(h)
+	k.localLocation(h)
+	if made.Body.Gzip { // the handler has not seen that header
+		h.Set("Content-Encoding", "gzip")
+	}
+	if k.method != http.MethodGet {
+		maps.Copy(h, c.setup.Rule(k.target).ReplaceHeaders(h))
+		return h
+	}
+	if r.own != nil && made.Status == http.StatusOK && h["Etag"] == nil {
+		sum := keyOf(r.own.Document)
+		h.Set("Etag", `"`+base64.RawURLEncoding.EncodeToString(sum[:15])+`"`)
+	}
+	limitFreshness(h, inputs, r.own != nil && made.Cacheable && !made.Volatile)
+	maps.Copy(h, c.setup.Rule(k.target).ReplaceHeaders(h))
+	k.limitSharing(h, trace)
+	return h
+}
+
+func isOfFraming(name string) bool { return name == "Content-Length" || name == "Age" }
+
+// isCopied reports whether a header of a result is that of an input.
+func isCopied(inputs []*input, name string, lines []string) bool {
+	return slices.ContainsFunc(inputs, func(in *input) bool {
+		return in.Header[name] != nil && strings.Join(in.Header[name], ", ") == strings.Join(lines, ", ")
+	})
+}
+
+// describesBytes reports whether a header is false once the body has changed.
+func describesBytes(name string) bool {
+	return name == "Last-Modified" || name == "Docker-Content-Digest" || slices.Contains(ofPacked, name) ||
+		isChecksum(name) || slices.Contains(ofIndexBytes, name)
+}
+
+func (r *result) makeHead(status int, header http.Header, inputs []*input) {
+	h := headOfOwn(&http.Response{StatusCode: status, Header: header})
+	if h.ofHandler, h.Gzip = true, mirror.IsGzip(header); r.own == nil {
+		from := inputs[r.passes].head
+		h.Packed, h.archive = from.Packed, from.archive
+	} else if len(r.own.Document) > bodies.Tiny {
+		h.spillID = bodies.NewID()
+	}
+	h.Fields = make(mirror.Fields, 0, len(header)+1)
+	for name, lines := range header {
+		for _, line := range lines {
+			h.Fields = append(h.Fields, mirror.Field{Name: name, Value: line})
+		}
+	}
+	h.Fields.Sort()
+	exchange := linesOf(nil, h.Fields, func(name string) bool { return name != "Date" && mirror.IsPerExchange(name) })
+	h.writeLines(&mirror.Rule{})
+	h.exchange, r.head = exchange, h // with the request IDs, which only a record leaves out
+}
+
+// sendStored sends a result as a hit is sent, with conditions and ranges.
+func (c *conn) sendStored(r *result, inputs []*input) error {
+	h, a := r.head, registry.Answer{Record: r.own, Hit: true}
+	if !holds(&c.request, h) && c.request.reads() {
+		return failedCondition()
+	}
+	if r.own == nil {
+		from, passed := inputs[r.passes], *h
+		passed.Body, passed.spillID, passed.file = from.head.Body, from.head.spillID, from.head.file
+		h, a.Record = &passed, from.record
+	}
+	return c.answerWith(h, &a)
+}
+
+func failedCondition() *refusal {
+	return refuse(http.StatusPreconditionFailed, "If-Match or If-Unmodified-Since is false of the handler's response")
+}
+
+// sendStreamed sends a result whose body is still to come.
+func (c *conn) sendStreamed(made *web.Result, header http.Header, body io.Reader) error {
+	resp := &http.Response{StatusCode: made.Status, Header: header, ContentLength: made.Body.Length, Body: io.NopCloser(body)}
+	if c.request.reads() {
+		if !holds(&c.request, headOfOwn(resp)) {
+			return failedCondition()
+		}
+		resp = narrowed(&c.request, resp)
+	}
+	c.endless.Store(isEventStream(header))
+	defer c.endless.Store(false)
+	c.begin(resp.StatusCode)
+	_ = resp.Header.Write(c) // a head in memory does not fail
+	c.describeResult(resp.Header["Date"] != nil)
+	c.stream(resp.Body, resp.ContentLength)
+	return nil
+}
+
+// describeResult ends the lines of a result. Each fetch has counted as a request, so this one counts only without any.
+func (c *conn) describeResult(hasDate bool) {
+	s := &c.standing
+	if !hasDate {
+		c.out = append(time.Now().UTC().AppendFormat(append(c.out, "Date: "...), http.TimeFormat), "\r\n"...)
+	}
+	if s.age >= time.Second || s.outcome > traffic.Local && s.outcome < traffic.Pass {
+		c.number("Age", int64(s.age/time.Second))
+	}
+	c.out = append(c.out, "Cache-Status: "...)
+	switch c.counted.Outcome = s.outcome; {
+	case s.outcome == traffic.None:
+		c.count(traffic.Local)
+	case s.status != "":
+		c.out = append(append(c.out, s.status...), ", "...)
+	case s.outcome > traffic.Denied && s.outcome < traffic.Pass:
+		c.out = append(headers.AppendCacheStatus(c.out, &s.answer), ", "...)
+	}
+	c.out = append(append(c.out, c.handled...), "\r\n"...)
+}

@@ -1,0 +1,165 @@
+package server_test
+
+import (
+	"bytes"
+	"compress/gzip"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/edgecache/edgecache/internal/plugin/web"
+)
+
+func addsHeader(g guest) *web.Response {
+	r := *g.forward()
+	r.Header = r.Header.Clone()
+	r.Header.Set("X-Request-Id", "mine")
+	return &r
+}
+
+func TestABodyThatIsPassedOnKeepsItsRangesAndValidators(t *testing.T) {
+	for _, size := range []int{10, 100 << 10, 2 * web.MostBytes} {
+		for _, control := range []string{forAnHour, "Cache-Control: private"} {
+			t.Run(fmt.Sprint(size, control), func(t *testing.T) {
+				body := strings.Repeat("x", size-3) + "end"
+				s := cacheable(addsHeader)
+				n := start(t, answers(body, control, `Etag: "1"`, fmt.Sprint("Content-Length: ", size)), s.on("api"), func(c *config) { c.disk = 256 << 20 })
+				for range 3 {
+					if r := n.expect(200, "GET /x"); r.body != body || r.Header.Get("X-Request-Id") != "mine" {
+						t.Error(r)
+					}
+					if r := n.expect(206, "GET /x", "Range: bytes=-3", `If-Range: "1"`); r.body != "end" {
+						t.Error(r)
+					}
+					if r := n.expect(200, "HEAD /x"); r.ContentLength != int64(size) {
+						t.Error(r)
+					}
+					n.expect(304, "GET /x", `If-None-Match: "1"`)
+					n.expect(412, "GET /x", `If-Match: "2"`)
+				}
+				if control == forAnHour && (len(n.calls()) != 1 || s.kept.Load() == 0) {
+					t.Errorf("%d calls, %d kept results", len(n.calls()), s.kept.Load())
+				}
+			})
+		}
+	}
+}
+
+func TestAChangedBodyLosesWhatWasTrueOfTheOldOne(t *testing.T) {
+	s := cacheable(func(g guest) *web.Response {
+		r := *g.forward()
+		r.Body = text(strings.ToUpper(textOf(&r))).Body
+		return &r
+	})
+	n := start(t, answers("abc", forAnHour, `Etag: "1"`, "Content-Md5: x", "Last-Modified: Mon, 01 Jan 2024 00:00:00 GMT"), s.on("api"))
+	for range 2 {
+		r := n.expect(200, "GET /x", `If-None-Match: "1"`)
+		if h := r.Header; r.body != "ABC" || len(h.Get("Etag")) < 10 || h.Get("Content-Md5")+h.Get("Last-Modified") != "" {
+			t.Error(r)
+		}
+		if r := n.expect(206, "GET /x", "Range: bytes=1-"); r.body != "BC" {
+			t.Error(r)
+		}
+	}
+}
+
+func TestAHandlerSeesNothingOfGzip(t *testing.T) {
+	plain := strings.Repeat("plain ", 1000)
+	var packed bytes.Buffer
+	w := gzip.NewWriter(&packed)
+	_, _ = io.WriteString(w, plain)
+	w.Close()
+	s := cacheable(func(g guest) *web.Response {
+		r := *g.forward()
+		if textOf(&r) != plain || r.Header["Content-Encoding"] != nil {
+			return text("packed")
+		}
+		if strings.HasSuffix(g.URL(), "/edited") {
+			r.Body = text(plain + "!").Body
+		}
+		return &r
+	})
+	for _, control := range []string{forAnHour, "Cache-Control: private"} {
+		n := start(t, func(w http.ResponseWriter, r *http.Request) {
+			if strings.Contains(r.Header.Get("Accept-Encoding"), "gzip") {
+				answers(packed.String(), control, "Content-Encoding: gzip")(w, r)
+			} else {
+				answers(plain, control)(w, r)
+			}
+		}, s.on("api"))
+		for range 3 {
+			for path, want := range map[string]string{"/x": plain, "/edited": plain + "!"} {
+				r := n.expect(200, "GET "+path, "Accept-Encoding: gzip")
+				if r.Header.Get("Content-Encoding") != "gzip" || string(must(io.ReadAll(must(gzip.NewReader(strings.NewReader(r.body)))))) != want {
+					t.Errorf("%s: %s", path, r)
+				}
+				if r := n.expect(200, "GET "+path); r.body != want || r.Header["Content-Encoding"] != nil {
+					t.Errorf("%s: %s", path, r)
+				}
+			}
+		}
+	}
+}
+
+func TestAResultTellsOtherCachesWhatItDependsOn(t *testing.T) {
+	for _, c := range []struct {
+		read, sent, origin string
+		vary, control      string
+	}{
+		{"User-Agent", "A: b", "Vary: X-Tenant", "User-Agent, X-Tenant", "public, s-maxage=60"},
+		{"Cookie", "A: b", "A: b", "Cookie", "public, s-maxage=60"},
+		{"Cookie", "Cookie: b", "A: b", "Cookie", "private"},
+		{"A", "Authorization: b", "A: b", "A", "private"},
+		{web.HeaderClient, "A: b", "A: b", "", "private"},
+		{"A", "A: b", "Cache-Control: private", "A", "private"},
+		{"A", "A: b", "Cache-Control: no-store", "A", "no-store"},
+	} {
+		s := cacheable(func(g guest) *web.Response {
+			r := text(g.header(c.read) + textOf(g.forward()) + "!")
+			r.Header.Set("Cache-Control", "public, s-maxage=60")
+			return r
+		})
+		n := start(t, answers("a", c.origin), s.on("api"))
+		for range 2 {
+			if r := n.expect(200, "GET /x", c.sent); r.Header.Get("Vary") != c.vary || r.Header.Get("Cache-Control") != c.control {
+				t.Errorf("%v: %s", c, r)
+			}
+		}
+	}
+}
+
+func TestARedirectLeadsToTheMirrorAsTheClientKnowsIt(t *testing.T) {
+	s := cacheable(func(g guest) *web.Response {
+		return &web.Response{Status: 301, Header: http.Header{"Location": {g.URL() + "/new"}}, Body: text("").Body}
+	})
+	n := start(t, echoesPath, s.on("api"))
+	for range 2 {
+		for path, want := range map[string]string{"/x": "http://localhost/x/new", api + "/x": api + "/x/new"} {
+			if r := n.expect(301, "GET "+path); r.Header.Get("Location") != want {
+				t.Error(r)
+			}
+		}
+	}
+	if s.kept.Load() != 2 || n.Stats().Requests["local"] != 4 {
+		t.Errorf("%d kept results of %v", s.kept.Load(), n.Stats().Requests)
+	}
+}
+
+func TestAnEventStreamFlowsThroughAHandler(t *testing.T) {
+	more := make(chan struct{})
+	n := start(t, func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "text/event-stream")
+		fmt.Fprint(w, "one")
+		w.(http.Flusher).Flush()
+		<-more
+		panic(http.ErrAbortHandler)
+	}, cacheable(addsHeader).on("api"))
+	resp, first := n.dial().send(head("GET /x")).begin("GET"), make([]byte, 3)
+	must(io.ReadFull(resp.Body, first))
+	close(more)
+	if _, err := io.ReadAll(resp.Body); string(first) != "one" || err == nil {
+		t.Errorf("%q, and the broken end gives %v", first, err)
+	}
+}
