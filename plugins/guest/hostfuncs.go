@@ -38,6 +38,7 @@ var hostFuncs = map[string]hostFunc{
 	"host_features": {nil, types(i64), func(_ *Instance, stack []uint64) { stack[0] = 0 }},
 	"fuel_left":     {nil, types(i32), (*Instance).fuelLeft},
 	"script_get":    {types(i32, i32, i32, i32), types(i32), (*Instance).getScript},
+	"script_keep":   {types(i32, i32, i32, i32), nil, (*Instance).keepScript},
 	"script_crypto": {types(i32, i32, i32, i32, i32, i32), types(i32), (*Instance).scriptCrypto},
 }
 
@@ -55,6 +56,7 @@ var callFuncs = map[string]hostFunc{
 	"http_start":  {types(i32, i32, i32, i32, i32), types(i64), nil},
 	"http_load":   {types(i64), types(i32), nil},
 	"call_id":     {nil, types(i32), nil},
+	"call_wake":   {types(i32), types(i32), nil},
 	"wake_after":  {types(i32), types(i32), nil},
 	"event_next":  {nil, types(i64), nil},
 	"error_get":   {types(i32, i32), types(i32), nil},
@@ -152,7 +154,7 @@ func beyond(at, length uint64) error {
 
 func (i *Instance) setError(stack []uint64) {
 	text := i.Bytes(stack[0], stack[1])
-	i.Said = Printable(i.redacted(text, maxErrorText))
+	i.Said = Printable(i.Program.Module.script.located(i.redacted(text, maxErrorText)))
 }
 
 var logLevels = [...]slog.Level{slog.LevelDebug, slog.LevelDebug, slog.LevelInfo, slog.LevelWarn, slog.LevelError}

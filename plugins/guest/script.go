@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
+	"sync"
 
 	"github.com/tetratelabs/wazero/api"
 
@@ -24,7 +26,15 @@ type scriptFile struct {
 	text   []byte
 	about  []byte // JSON for the kit
 	engine string // the engine's SHA-256 hash, in hex
+
+	sourceMap func() *script.SourceMap // read at the first error
+
+	// bytecode has what the engine has compiled, by name, so that only the first instance compiles.
+	// QuickJS trusts bytecode, so it is never stored or shipped, and no two scripts share it.
+	bytecode sync.Map
 }
+
+const bytecodePrefix = "bytecode/"
 
 // IsScript reports whether the plugin is written in JavaScript.
 func (m *Module) IsScript() bool { return m.script != nil }
@@ -73,7 +83,19 @@ func newScriptFile(m *Module, text, engine []byte) *scriptFile {
 		"file": file, "rewrites": slices.Contains(m.Manifest.May, MayRewrite),
 		"headers": list(needs.Headers), "query": list(needs.Query), "attrs": list(needs.Attrs), "record": list(needs.Record),
 	})
-	return &scriptFile{text, about, fmt.Sprintf("%x", sha256.Sum256(engine))}
+	return &scriptFile{
+		text: text, about: about, engine: fmt.Sprintf("%x", sha256.Sum256(engine)),
+		sourceMap: sync.OnceValue(func() *script.SourceMap { return script.ReadSourceMap(file, text) }),
+	}
+}
+
+// located returns a guest's error with the places of a bundle's sources.
+func (s *scriptFile) located(said []byte) []byte {
+	if s == nil {
+		return said
+	}
+	said = []byte(s.sourceMap().Translate(string(said)))
+	return said[:min(len(said), maxErrorText)]
 }
 
 // part returns what the engine asks for, or nil.
@@ -85,6 +107,10 @@ func (s *scriptFile) part(name string) []byte {
 		return s.text
 	case name == "about":
 		return s.about
+	case strings.HasPrefix(name, bytecodePrefix):
+		kept, _ := s.bytecode.Load(name)
+		bytecode, _ := kept.([]byte)
+		return bytecode
 	}
 	return script.Kit(name)
 }
@@ -100,6 +126,15 @@ func (i *Instance) getScript(stack []uint64) {
 		copy(i.Bytes(stack[2], uint64(len(part))), part)
 	}
 	stack[0] = uint64(len(part))
+}
+
+// keepScript takes the bytecode of a part of the script, unless it has some.
+func (i *Instance) keepScript(stack []uint64) {
+	s, name := i.Program.Module.script, string(i.Bytes(stack[0], stack[1]))
+	source, ok := strings.CutPrefix(name, bytecodePrefix)
+	if ok && !strings.HasPrefix(source, bytecodePrefix) && s.part(source) != nil {
+		s.bytecode.LoadOrStore(name, bytes.Clone(i.Bytes(stack[2], stack[3])))
+	}
 }
 
 // scriptCrypto runs [script.Crypto]. It returns the length of the result, or the negative

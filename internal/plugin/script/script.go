@@ -2,7 +2,7 @@
 // guest, one module for each kind of plugin, so a script has the grants and bounds of any
 // other module. It consists of:
 //
-//   - QuickJS-ng, whose source scripts/wasm-engine downloads,
+//   - QuickJS-ng and the URL parser ada, whose sources scripts/wasm-engine downloads,
 //   - the C in engine, which starts it and passes it the host's functions, and
 //   - the JavaScript in kit, which calls the script. The engine reads the kit from the host,
 //     like the script, so a change of the kit needs no compiler.
@@ -19,7 +19,7 @@ import (
 //go:embed *.wasm.gz kit/*.js kit/lib/*.js
 var files embed.FS
 
-// Engine returns the module that runs scripts of a kind, filter or adapter.
+// Engine returns the module that runs scripts of a kind: filter, adapter or handler.
 func Engine(kind string) ([]byte, error) {
 	packed, err := files.Open(kind + ".wasm.gz")
 	if err != nil {

@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <time.h>
 
-IMPORT("input_get") int32_t host_input(int32_t slot, char *buffer, uint32_t capacity);
 IMPORT("output_set") int32_t host_output(int32_t kind, const char *text, uint32_t length);
 IMPORT("emit") int32_t host_emit(int32_t op, const char *name, uint32_t name_length, const char *text, uint32_t length);
 IMPORT("http_send") int64_t host_send(const char *head, uint32_t head_length, const uint8_t *body, uint32_t body_length, int32_t timeout);
@@ -11,15 +10,6 @@ IMPORT("http_status") int32_t host_status(int64_t handle);
 IMPORT("http_header") int32_t host_header(int64_t handle, const char *name, uint32_t name_length, char *buffer, uint32_t capacity);
 IMPORT("http_read") int32_t host_read(int64_t handle, uint8_t *buffer, uint32_t capacity);
 IMPORT("http_close") int32_t host_close(int64_t handle);
-
-NATIVE(read_input) {
-	int32_t slot = number_of(argv[0]), length = host_input(slot, NULL, 0);
-	if (length < 0) return JS_UNDEFINED;
-	char *bytes = allocate(length);
-	JSValue input = JS_NewStringLen(js, bytes, host_input(slot, bytes, length));
-	free(bytes);
-	return input;
-}
 
 NATIVE(set_output) {
 	text t = text_of(argv[1]);
@@ -77,7 +67,7 @@ NATIVE(sleep_for) {
 const char kit_module[] = "kit/adapter.js";
 
 void add_natives(JSValueConst host) {
-	add_native(host, "input", read_input, 1);
+	add_call_natives(host);
 	add_native(host, "output", set_output, 2);
 	add_native(host, "emit", emit, 3);
 	add_native(host, "send", send, 3);

@@ -10,6 +10,7 @@ IMPORT("log") void host_log(int32_t level, const char *text, uint32_t length);
 IMPORT("error_set") void host_error(const char *text, uint32_t length);
 IMPORT("config_get") int32_t host_config(const char *key, uint32_t key_length, char *buffer, uint32_t capacity);
 IMPORT("script_get") int32_t host_script(const char *name, uint32_t name_length, char *buffer, uint32_t capacity);
+IMPORT("script_keep") void host_keep(const char *name, uint32_t name_length, const uint8_t *bytecode, uint32_t length);
 IMPORT("script_crypto") int32_t host_crypto(const char *request, uint32_t request_length, const uint8_t *data, uint32_t length, char *buffer, uint32_t capacity);
 
 /* What the linker reserves, less room for the C below the deepest function of a script. That is
@@ -20,12 +21,12 @@ enum { STACK = (384 - 32) << 10 };
 enum { ASKS_BETWEEN_NOTES = 8 };
 
 JSContext *engine;
-static JSValue kit;
+static JSValue kit, required;
 static unsigned asks;
 
 static const char *script_name;
 
-static _Noreturn void give_up(const char *why) {
+void give_up(const char *why) {
 	host_error(why, strlen(why));
 	__builtin_trap();
 }
@@ -53,10 +54,14 @@ static void say_where(const char *words) {
 
 static void *spare; /* freed when the memory is full, so that say_where has some */
 
+/* While the engine does something that it can do without, a full memory only makes that fail. */
+static enum { NEEDED, OPTIONAL, MISSED } memory_is;
+
 /* An exception would leave a script that catches it with half of its data. */
 static void *or_give_up(void *memory) {
 	static const char full[] = "the script is out of memory (limits.memory_pages of its manifest raises that)";
 	if (memory) return memory;
+	if (memory_is != NEEDED) return memory_is = MISSED, NULL;
 	host_error(full, sizeof full - 1);
 	if (spare && script_name) {
 		free(spare), spare = NULL;
@@ -81,14 +86,11 @@ int32_t number_of(JSValueConst value) {
 	return number;
 }
 
-text text_of(JSValueConst value) {
-	text t;
-	t.bytes = JS_ToCStringLen(engine, &t.length, value);
-	if (!t.bytes) give_up("the kit has passed a value that is no text");
-	return t;
+int64_t long_of(JSValueConst value) {
+	int64_t number = 0;
+	JS_ToInt64(engine, &number, value);
+	return number;
 }
-
-void free_text(text t) { JS_FreeCString(engine, t.bytes); }
 
 typedef int32_t getter(const char *key, uint32_t key_length, char *buffer, uint32_t capacity);
 
@@ -109,14 +111,35 @@ static JSValue get_string(getter *from, const char *key) {
 	return string;
 }
 
+/* Gives the host the bytecode of a module, for later instances of the same script. QuickJS trusts
+ * bytecode, so the host takes it from nowhere else. */
+static void keep(const char *key, JSValueConst module, int flags) {
+	size_t length;
+	memory_is = OPTIONAL;
+	uint8_t *bytecode = JS_WriteObject(engine, &length, module, JS_WRITE_OBJ_BYTECODE | flags);
+	if (bytecode && memory_is != MISSED) host_keep(key, strlen(key), bytecode, length);
+	memory_is = NEEDED;
+	js_free(engine, bytecode);
+	JS_FreeValue(engine, JS_GetException(engine));
+}
+
 /* The host has the modules of the kit, and the script. The key of a module differs from its
  * name only for the script, whose name is that of the author's file. */
 static JSValue compile(const char *key, const char *name) {
+	char kept[128];
+	snprintf(kept, sizeof kept, "bytecode/%s", key);
 	int32_t length;
-	char *source = get(host_script, key, &length);
-	if (!source) return JS_ThrowReferenceError(engine, "no module %s", name);
-	JSValue module = JS_Eval(engine, source, length, name, JS_EVAL_TYPE_MODULE | JS_EVAL_FLAG_COMPILE_ONLY);
-	free(source);
+	char *bytes = get(host_script, kept, &length);
+	if (bytes) {
+		JSValue module = JS_ReadObject(engine, (uint8_t *)bytes, length, JS_READ_OBJ_BYTECODE);
+		free(bytes);
+		return JS_IsException(module) || JS_ResolveModule(engine, module) < 0 ? JS_EXCEPTION : module;
+	}
+	if (!(bytes = get(host_script, key, &length))) return JS_ThrowReferenceError(engine, "no module %s", name);
+	JSValue module = JS_Eval(engine, bytes, length, name, JS_EVAL_TYPE_MODULE | JS_EVAL_FLAG_COMPILE_ONLY);
+	free(bytes);
+	/* A script may read the source of its own functions. */
+	if (!JS_IsException(module)) keep(kept, module, name == script_name ? 0 : JS_WRITE_OBJ_STRIP_SOURCE);
 	return module;
 }
 
@@ -130,13 +153,12 @@ static JSModuleDef *on_import(JSContext *js, const char *name, void *opaque) {
 
 static char *refuse_import(JSContext *js, const char *from, const char *name, void *opaque) {
 	(void)from, (void)opaque;
-	JS_ThrowReferenceError(js, "cannot import '%s': a script is one file, so bundle it with what it imports", name);
+	JS_ThrowReferenceError(js, "cannot import '%s': a script is one file, so bundle it with what it imports, as edgecache plugin build does", name);
 	return NULL;
 }
 
 /* Starts a module. Returns its exports, and sets done to the promise of its end. */
-static JSValue start(const char *key, const char *name, JSValue *done) {
-	JSValue module = compile(key, name);
+static JSValue start(JSValue module, JSValue *done) {
 	if (JS_IsException(module)) return module;
 	JSModuleDef *definition = JS_VALUE_GET_PTR(module);
 	*done = JS_EvalFunction(engine, module);
@@ -146,8 +168,28 @@ static JSValue start(const char *key, const char *name, JSValue *done) {
 NATIVE(load_script) {
 	script_name = text_of(argv[0]).bytes;
 	JSValue parts[2];
-	parts[0] = start("script", script_name, &parts[1]);
+	parts[0] = start(compile("script", script_name), &parts[1]);
 	return JS_IsException(parts[0]) ? JS_EXCEPTION : JS_NewArrayFrom(js, 2, parts);
+}
+
+/* Returns the exports of a module of the kit. An import finds one that has run already. */
+static JSValue require(const char *name) {
+	char source[128];
+	snprintf(source, sizeof source, "export * from '%s'", name);
+	JS_SetModuleLoaderFunc(JS_GetRuntime(engine), NULL, on_import, NULL);
+	JSValue done, exports = start(JS_Eval(engine, source, strlen(source), "require", JS_EVAL_TYPE_MODULE | JS_EVAL_FLAG_COMPILE_ONLY), &done);
+	JS_SetModuleLoaderFunc(JS_GetRuntime(engine), refuse_import, on_import, NULL);
+	if (JS_IsException(exports)) return exports;
+	return JS_PromiseState(engine, done) == JS_PROMISE_FULFILLED ? exports : JS_Throw(engine, JS_PromiseResult(engine, done));
+}
+
+/* QuickJS never frees a module, so each name gets only one. */
+NATIVE(require_once) {
+	text name = text_of(argv[0]);
+	JSValue exports = JS_GetPropertyStr(js, required, name.bytes);
+	if (JS_IsUndefined(exports) && !JS_IsException(exports = require(name.bytes))) JS_SetPropertyStr(js, required, name.bytes, JS_DupValue(js, exports));
+	free_text(name);
+	return exports;
 }
 
 NATIVE(read_config) { return (void)js, get_string(host_config, ""); }
@@ -167,28 +209,28 @@ NATIVE(set_error) {
 	return (void)js, JS_UNDEFINED;
 }
 
+NATIVE(enter) { return (void)js, js_owner = long_of(argv[0]), JS_UNDEFINED; }
+NATIVE(ready_owners) { return js_job_owners(js); }
+
 NATIVE(run_jobs) {
-	int result;
-	while ((result = JS_ExecutePendingJob(JS_GetRuntime(js), &(JSContext *){NULL})) > 0) {}
-	return result < 0 ? JS_EXCEPTION : JS_UNDEFINED;
+	JSRuntime *runtime = JS_GetRuntime(js);
+	while (js_select_job(runtime))
+		if (JS_ExecutePendingJob(runtime, &(JSContext *){NULL}) < 0) return JS_EXCEPTION;
+	return JS_NewBool(js, JS_IsJobPending(runtime));
 }
 
-NATIVE(encode) {
-	text t = text_of(argv[0]);
-	JSValue bytes = JS_NewUint8ArrayCopy(js, (const uint8_t *)t.bytes, t.length);
-	free_text(t);
-	return bytes;
-}
+NATIVE(count_asked) { return JS_NewUint32(js, js_asked); }
 
-NATIVE(decode) {
-	size_t length;
-	const uint8_t *bytes = JS_GetUint8Array(js, &length, argv[0]);
-	return bytes ? JS_NewStringLen(js, (const char *)bytes, length) : JS_EXCEPTION;
+NATIVE(read_clock) {
+	__wasi_timestamp_t ns = 0;
+	(void)__wasi_clock_time_get(__WASI_CLOCKID_MONOTONIC, 1, &ns);
+	return JS_NewFloat64(js, ns / 1000000 + ns % 1000000 / 1e6);
 }
 
 NATIVE(fill_randomly) {
 	size_t length;
 	uint8_t *bytes = JS_GetUint8Array(js, &length, argv[0]);
+	js_asked++;
 	return bytes ? JS_NewInt32(js, __wasi_random_get(bytes, length)) : JS_EXCEPTION;
 }
 
@@ -247,35 +289,40 @@ static int note_place(JSContext *js, void *opaque) {
 
 /* The kit looks at the list when a call ends, since a handler may come until then. */
 static void note_rejection(JSContext *js, JSValueConst promise, JSValueConst reason, bool handled, void *list) {
-	JSValue event[] = {JS_DupValue(js, promise), JS_DupValue(js, reason), JS_NewBool(js, handled)};
+	JSValue event[] = {JS_DupValue(js, promise), JS_DupValue(js, reason), JS_NewBool(js, handled), JS_NewInt64(js, js_owner)};
 	int64_t length;
 	JS_GetLength(js, *(JSValue *)list, &length);
-	JS_SetPropertyInt64(js, *(JSValue *)list, length, JS_NewArrayFrom(js, 3, event));
+	JS_SetPropertyInt64(js, *(JSValue *)list, length, JS_NewArrayFrom(js, 4, event));
 }
 
 EXPORT("edgecache_abi_v1") void marker(void) {}
-EXPORT("ec_abi") int32_t abi(void) { return 1 << 16 | 4; }
+EXPORT("ec_abi") int32_t abi(void) { return 1 << 16 | 5; }
 
 EXPORT("ec_init") int32_t init(void) {
 	static const JSMallocFunctions memory = {on_calloc, on_malloc, on_free, on_realloc, size_of};
 	spare = allocate(32 << 10);
 	JSRuntime *runtime = JS_NewRuntime2(&memory, NULL);
 	JS_SetMaxStackSize(runtime, STACK);
-	JS_SetModuleLoaderFunc(runtime, NULL, on_import, NULL);
 	engine = JS_NewContext(runtime);
+	required = JS_NewObjectProto(engine, JS_NULL);
 
-	JSValue host = JS_NewObject(engine), global = JS_GetGlobalObject(engine), done;
+	JSValue host = JS_NewObject(engine), global = JS_GetGlobalObject(engine);
 	add_native(host, "load", load_script, 1);
+	add_native(host, "require", require_once, 1);
 	add_native(host, "config", read_config, 0);
 	add_native(host, "about", read_about, 0);
 	add_native(host, "log", write_log, 2);
 	add_native(host, "error", set_error, 1);
 	add_native(host, "runJobs", run_jobs, 0);
-	add_native(host, "encode", encode, 1);
-	add_native(host, "decode", decode, 1);
+	add_native(host, "enter", enter, 1);
+	add_native(host, "readyOwners", ready_owners, 0);
+	add_native(host, "asked", count_asked, 0);
+	add_native(host, "now", read_clock, 0);
 	add_native(host, "random", fill_randomly, 1);
 	add_native(host, "crypto", run_crypto, 2);
 	add_native(host, "clone", clone, 1);
+	add_text_natives(host);
+	add_url_natives(host);
 	add_natives(host);
 	static JSValue rejections;
 	JS_SetPropertyStr(engine, host, "rejections", JS_DupValue(engine, rejections = JS_NewArray(engine)));
@@ -283,9 +330,7 @@ EXPORT("ec_init") int32_t init(void) {
 	JS_SetPropertyStr(engine, global, "edgecacheHost", host);
 	JS_FreeValue(engine, global);
 
-	if (JS_IsException(kit = start(kit_module, kit_module, &done))) give_up_with(JS_GetException(engine));
-	if (JS_PromiseState(engine, done) != JS_PROMISE_FULFILLED) give_up_with(JS_PromiseResult(engine, done));
-	JS_SetModuleLoaderFunc(runtime, refuse_import, on_import, NULL);
+	if (JS_IsException(kit = require(kit_module))) give_up_with(JS_GetException(engine));
 	JS_SetInterruptHandler(runtime, note_place, NULL);
 	return call_kit("start", 0, NULL);
 }

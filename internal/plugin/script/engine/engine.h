@@ -1,6 +1,6 @@
 /* The engine is a guest like any other. Its C starts QuickJS and hands the host's functions
- * to the kit, which is JavaScript and does the rest. filter.c and adapter.c each make one
- * module with engine.c. */
+ * to the kit, which is JavaScript and does the rest. filter.c, adapter.c and handler.c each
+ * make one module with the other files. */
 #ifndef ENGINE_H
 #define ENGINE_H
 
@@ -18,23 +18,42 @@
 
 extern JSContext *engine;
 
+/* quickjs.patch adds these. */
+extern int64_t js_owner;                /* of each reaction and job that is made now */
+extern uint32_t js_asked;               /* counts the uses of the clock, of chance, and of other owners' promises */
+bool js_select_job(JSRuntime *runtime); /* puts the next job of js_owner first, if there is one */
+JSValue js_job_owners(JSContext *js);
+
 /* Each kind of plugin names its module of the kit, and adds its own functions to the kit's `host`. */
 extern const char kit_module[];
 void add_natives(JSValueConst host);
 void add_native(JSValueConst host, const char *name, JSCFunction *function, int arguments);
+void add_text_natives(JSValueConst host);
+void add_url_natives(JSValueConst host);
+void add_call_natives(JSValueConst host);
 
 /* Calls a function that the kit exports, and returns its number. */
 int64_t call_kit(const char *name, int argc, JSValueConst *argv);
+
+__attribute__((noreturn)) void give_up(const char *why);
 
 /* These end the call if the memory is full. */
 void *allocate(size_t size);
 void *reallocate(void *old, size_t size);
 
 int32_t number_of(JSValueConst value);
+int64_t long_of(JSValueConst value);
 
 /* A text is a string in UTF-8, which free_text releases. */
 typedef struct { const char *bytes; size_t length; } text;
 text text_of(JSValueConst value);
 void free_text(text t);
+
+/* Returns a string of any bytes, with U+FFFD for what is not UTF-8. */
+JSValue decoded(const void *bytes, size_t length);
+
+/* A payload is the body of a message: a string, bytes or nothing. free_text releases its `held`. */
+typedef struct { const void *bytes; size_t length; text held; } payload;
+payload payload_of(JSValueConst value);
 
 #endif

@@ -45,7 +45,7 @@ static const char *const health_names[] = {"unknown", "passing", "warning", "dra
 enum { FIELDS = sizeof field_names / sizeof *field_names, HEALTHS = sizeof health_names / sizeof *health_names };
 
 static JSAtom fields[FIELDS];
-static JSValue healths[HEALTHS], no_tags, no_metadata;
+static JSValue healths[HEALTHS], no_tags, no_metadata, instance_prototype;
 
 static JSValue string_at(uint32_t at, uint32_t length) { return at == ABSENT ? JS_UNDEFINED : JS_NewStringLen(engine, in_frame(at), length); }
 static JSValue string_of(slot s) { return string_at(s.at, s.length); }
@@ -90,7 +90,7 @@ static JSValue object_of(const instance *in, JSValue tags) {
 		tags,
 		metadata_of(in),
 	};
-	JSValue object = JS_NewObject(engine);
+	JSValue object = JS_NewObjectProto(engine, instance_prototype);
 	for (int i = 0; i < FIELDS; i++) define(object, fields[i], values[i]);
 	JS_PreventExtensions(engine, object);
 	return object;
@@ -143,6 +143,7 @@ void add_natives(JSValueConst host) {
 	add_native(host, "name", read_name, 0);
 	add_native(host, "document", read_document, 0);
 	add_native(host, "replace", replace_document, 1);
+	JS_SetPropertyStr(engine, host, "instancePrototype", JS_DupValue(engine, instance_prototype = JS_NewObject(engine)));
 	JS_SetPropertyStr(engine, host, "out", JS_NewArrayBuffer(engine, arena + IN, OUT, 0, NULL, NULL, false));
 }
 

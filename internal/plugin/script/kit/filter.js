@@ -102,6 +102,13 @@ const ofRequest = refusing((name) =>
 );
 const ofService = refusing((name) => undeclared(`service.${name}`, `record: [${name}]`));
 
+// The API shows these fields of an instance, and a frame lacks them. They must not look as if no instance had them.
+for (const field of ["protocol", "priority", "url", "endpoints"]) {
+  Object.defineProperty(host.instancePrototype, field, {
+    get() { throw new ReferenceError(`instance.${field} is not passed to filters; choose by port, tls, tags or metadata`); },
+  });
+}
+
 /**
  * Returns an object with the texts of some slots.
  * @param {object} prototype

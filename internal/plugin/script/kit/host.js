@@ -3,6 +3,7 @@
 /**
  * @typedef {object} Common
  * @property {(file: string) => [Record<string, any>, Promise<void>]} load runs the script; returns its exports and its end
+ * @property {(name: string) => any} require runs a module such as kit/url.js unless it has run, and returns its named exports
  * @property {() => string} config
  * @property {() => string} about
  * @property {(level: number, line: string) => void} log
@@ -10,14 +11,18 @@
  * @property {(owner: number) => void} enter each `await` and `then` from now on belongs to this owner, and so does what follows from it; at first 0
  * @property {() => boolean} runJobs runs what promises have made ready for the present owner; returns whether other owners have something ready
  * @property {() => number[]} readyOwners the owner of each job that is ready
- * @property {() => number} asked counts how often anybody has asked the clock (Date, performance) or chance (Math.random, random)
+ * @property {() => number} asked counts how often anybody has asked the clock (Date, performance) or chance (Math.random, random), or got what another owner but 0 has settled
  * @property {() => number} now milliseconds of a clock that never goes back; `asked` does not count it
  * @property {(text: string) => Uint8Array} encode a lone surrogate becomes U+FFFD
  * @property {(bytes: Uint8Array, fatal?: boolean) => string} decode what is not UTF-8 becomes U+FFFD, or with fatal a TypeError
  * @property {(bytes: Uint8Array) => void} random
  * @property {(request: string, data: Uint8Array) => Uint8Array} crypto see crypto.go; it throws the host's error
  * @property {(value: unknown) => unknown} clone
- * @property {[Promise<unknown>, unknown, boolean][]} rejections promises, why they were rejected, and whether they have a handler
+ * @property {[Promise<unknown>, unknown, boolean, number][]} rejections promises, why they were rejected, whether they have a handler, and the owner at that time
+ * @property {(input: string, base?: ParsedURL) => ParsedURL | undefined} parseURL
+ * @property {(url: ParsedURL, part: number) => string} urlPart
+ * @property {(url: ParsedURL, part: number, value: string) => void} setURLPart ignores a value that the part cannot have
+ * @typedef {object} ParsedURL
  *
  * @typedef {object} OfFilters
  * @property {() => Instance[]} instances
@@ -26,6 +31,7 @@
  * @property {() => string} document
  * @property {(document: string) => void} replace
  * @property {ArrayBuffer} out
+ * @property {object} instancePrototype
  *
  * @typedef {object} OfCalls Adapters and handlers have these imports of docs/extend/plugin-abi.md. Numbers below 0 are its codes.
  * @property {() => number} callID
@@ -38,6 +44,7 @@
  * @property {(handle: number, length: number) => string | number} httpText like httpBytes, decoded and without a byte order mark
  * @property {(handle: number) => number} httpClose
  * @property {(ms: number) => number} wakeAfter
+ * @property {(id: number) => number} wake resumes another call
  * @property {() => number} nextEvent
  * @property {() => string | undefined} lastError
  *

@@ -1,16 +1,24 @@
-// URL and URLSearchParams, for addresses that have a host.
+// URL and URLSearchParams of the WHATWG standard. The engine parses URLs with ada.
 import { host } from "./host.js";
+
+/** @typedef {[string, string]} Pair */
+
+// engine/url.cc has the same numbers.
+const HREF = 0, PROTOCOL = 1, USERNAME = 2, PASSWORD = 3, HOST = 4, HOSTNAME = 5, PORT = 6, PATHNAME = 7, SEARCH = 8, HASH = 9, ORIGIN = 10;
+
+/** @param {unknown} value */
+const textFrom = (value) => `${value}`.toWellFormed();
 
 /** @param {string} text */
 function fromForm(text) {
-  return text.replaceAll("+", " ").replace(/(?:%[0-9a-f]{2})+/gi, (run) =>
-    host.decode(Uint8Array.from(run.slice(1).split("%"), (hex) => parseInt(hex, 16))),
-  );
+  text = text.replaceAll("+", " ");
+  if (!text.includes("%")) return text;
+  return text.replace(/(?:%[0-9a-f]{2})+/gi, (run) => host.decode(Uint8Array.fromHex(run.replaceAll("%", ""))));
 }
 
 /** @param {string} text */
 function toForm(text) {
-  return encodeURIComponent(text.toWellFormed())
+  return encodeURIComponent(text)
     .replace(/[!'()~]/g, (c) => "%" + c.charCodeAt(0).toString(16).toUpperCase())
     .replaceAll("%20", "+");
 }
@@ -18,102 +26,149 @@ function toForm(text) {
 /**
  * Returns the pairs of an object, a list or another collection, as strings.
  * @param {any} source
- * @returns {[string, string][]}
+ * @returns {Pair[]}
  */
 export function pairsOf(source) {
-  return Array.from(Symbol.iterator in source ? source : Object.entries(source), ([name, value]) => [String(name), String(value)]);
-}
-
-/**
- * @param {string} query
- * @returns {[string, string][]}
- */
-function parseQuery(query) {
-  return query.replace(/^\?/, "").split("&").filter(Boolean).map((pair) => {
-    const [name, ...value] = pair.split("=");
-    return [fromForm(name), fromForm(value.join("="))];
+  return Array.from(source[Symbol.iterator] ? source : Object.entries(source), (/** @type {any} */ pair) => {
+    const parts = typeof pair === "object" ? [...pair] : [];
+    if (parts.length !== 2) throw new TypeError("pairs of a name and a value expected");
+    return [textFrom(parts[0]), textFrom(parts[1])];
   });
 }
 
+/** @param {string} query */
+function parseQuery(query) {
+  /** @type {Pair[]} */
+  const pairs = [];
+  for (const pair of query.slice(query[0] === "?" ? 1 : 0).split("&")) {
+    const equals = pair.indexOf("=");
+    if (equals >= 0) pairs.push([fromForm(pair.slice(0, equals)), fromForm(pair.slice(equals + 1))]);
+    else if (pair) pairs.push([fromForm(pair), ""]);
+  }
+  return pairs;
+}
+
+/** @type {(given: IArguments, least: number) => void} */
+function expectArguments(given, least) {
+  if (given.length < least) throw new TypeError(least === 1 ? "an argument expected" : "a name and a value expected");
+}
+
+/** @type {(name: unknown, value?: unknown) => (pair: Pair) => boolean} */
+function matching(name, value) {
+  const itsName = textFrom(name), itsValue = value === undefined ? undefined : textFrom(value);
+  return (pair) => pair[0] === itsName && (itsValue === undefined || pair[1] === itsValue);
+}
+
+/** @type {(parameters: URLSearchParams, url: import("./host.js").ParsedURL) => URLSearchParams} */
+let follow;
+
 export class URLSearchParams {
+  /** @type {Pair[]} */
   #pairs;
-  #changed;
+  /** @type {import("./host.js").ParsedURL | undefined} */
+  #url;
 
-  /**
-   * @param {string | object} source
-   * @param {(query: string) => void} [changed] keeps a URL in step
-   */
-  constructor(source = "", changed) {
-    this.#pairs = typeof source === "string" ? parseQuery(source) : pairsOf(source);
-    this.#changed = changed;
+  static {
+    follow = (parameters, url) => {
+      parameters.#url = url;
+      parameters.#pairs = parseQuery(host.urlPart(url, SEARCH));
+      return parameters;
+    };
   }
 
-  /** @param {[string, string][]} pairs */
-  #become(pairs) {
-    this.#pairs = pairs;
-    this.#changed?.(String(this));
+  /** @param {unknown} source */
+  constructor(source = null) {
+    if (source === null) this.#pairs = [];
+    else this.#pairs = Object(source) === source ? pairsOf(source) : parseQuery(textFrom(source));
   }
+
+  #changed() {
+    if (this.#url) host.setURLPart(this.#url, SEARCH, this.#text());
+  }
+
+  #text() { return this.#pairs.map((pair) => `${toForm(pair[0])}=${toForm(pair[1])}`).join("&"); }
 
   /** @type {(name: string, value: unknown) => void} */
-  append(name, value) { this.#become([...this.#pairs, [String(name), String(value)]]); }
+  append(name, value) {
+    expectArguments(arguments, 2);
+    this.#pairs.push([textFrom(name), textFrom(value)]);
+    this.#changed();
+  }
 
   /** @type {(name: string, value: unknown) => void} */
   set(name, value) {
-    const first = this.#pairs.findIndex(([its]) => its === name);
-    const others = this.#pairs.filter(([its]) => its !== name);
-    this.#become(others.toSpliced(first < 0 ? others.length : first, 0, [String(name), String(value)]));
+    expectArguments(arguments, 2);
+    const named = matching(name), first = this.#pairs.findIndex(named), others = this.#pairs.filter((pair) => !named(pair));
+    this.#pairs = others.toSpliced(first < 0 ? others.length : first, 0, [textFrom(name), textFrom(value)]);
+    this.#changed();
+  }
+
+  /** @type {(name: string, value?: unknown) => void} */
+  delete(name, value) {
+    expectArguments(arguments, 1);
+    const matches = matching(name, value);
+    this.#pairs = this.#pairs.filter((pair) => !matches(pair));
+    this.#changed();
+  }
+
+  sort() {
+    this.#pairs.sort((a, b) => Number(a[0] > b[0]) - Number(a[0] < b[0]));
+    this.#changed();
   }
 
   /** @param {string} name */
-  delete(name) { this.#become(this.#pairs.filter(([its]) => its !== name)); }
+  get(name) {
+    expectArguments(arguments, 1);
+    return this.#pairs.find(matching(name))?.[1] ?? null;
+  }
+
   /** @param {string} name */
-  getAll(name) { return this.#pairs.filter(([its]) => its === name).map(([, value]) => value); }
-  /** @param {string} name */
-  get(name) { return this.getAll(name)[0] ?? null; }
-  /** @param {string} name */
-  has(name) { return this.get(name) !== null; }
-  sort() { this.#become(this.#pairs.toSorted(([a], [b]) => Number(a > b) - Number(a < b))); }
-  /** @param {(value: string, name: string) => void} visit */
-  forEach(visit) { this.#pairs.forEach(([name, value]) => visit(value, name)); }
-  get size() { return this.#pairs.length; }
-  keys() { return this.#pairs.map(([name]) => name).values(); }
-  values() { return this.#pairs.map(([, value]) => value).values(); }
-  entries() { return pairsOf(this.#pairs).values(); }
+  getAll(name) {
+    expectArguments(arguments, 1);
+    return this.#pairs.filter(matching(name)).map((pair) => pair[1]);
+  }
+
+  /** @type {(name: string, value?: unknown) => boolean} */
+  has(name, value) {
+    expectArguments(arguments, 1);
+    return this.#pairs.some(matching(name, value));
+  }
+
+  /** @type {(visit: (value: string, name: string, all: URLSearchParams) => void, self?: unknown) => void} */
+  forEach(visit, self) {
+    for (const [name, value] of this.entries()) visit.call(self, value, name, this);
+  }
+
+  /**
+   * An iterator sees the changes that are made while it runs.
+   * @returns {Generator<Pair>}
+   */
+  *entries() {
+    for (let i = 0; i < this.#pairs.length; i++) yield [this.#pairs[i][0], this.#pairs[i][1]];
+  }
+
+  *keys() { for (const pair of this.entries()) yield pair[0]; }
+  *values() { for (const pair of this.entries()) yield pair[1]; }
   [Symbol.iterator]() { return this.entries(); }
-  toString() { return this.#pairs.map(([name, value]) => `${toForm(name)}=${toForm(value)}`).join("&"); }
+  get size() { return this.#pairs.length; }
+  toString() { return this.#text(); }
+  get [Symbol.toStringTag]() { return "URLSearchParams"; }
 }
 
-/** @type {(text: string, characters: RegExp) => string} */
-const escaped = (text, characters) => text.toWellFormed().replace(characters, encodeURIComponent);
-
-/**
- * Returns a path without the segments . and .., as in RFC 3986, section 5.2.4.
- * @param {string} path
- */
-function withoutDots(path) {
-  if (path.startsWith("/") && !path.includes("/.") && !path.includes("/%2")) return path;
-  const segments = path.replace(/^\//, "").split("/"), kept = [];
-  for (const [at, segment] of segments.entries()) {
-    const dots = segment.replace(/%2e/gi, ".");
-    if (dots === "..") kept.pop();
-    if (dots !== "." && dots !== "..") kept.push(segment);
-    else if (at === segments.length - 1) kept.push("");
-  }
-  return "/" + kept.join("/");
+/** @type {(reference: unknown, base?: unknown) => import("./host.js").ParsedURL | undefined} */
+function parsed(reference, base) {
+  if (base === undefined) return host.parseURL(`${reference}`);
+  const text = `${reference}`, from = host.parseURL(`${base}`);
+  return from && host.parseURL(text, from);
 }
 
-/** @type {Record<string, string>} */
-const usualPorts = { "http:": "80", "https:": "443" };
+/** @param {unknown} reference */
+function invalid(reference) {
+  return Object.assign(new TypeError(`${JSON.stringify(`${reference}`)} is no URL: scheme://host/path expected`), { code: "ERR_INVALID_URL" });
+}
 
 export class URL {
-  protocol = "";
-  username = "";
-  password = "";
-  hostname = "";
-  port = "";
-  hash = "";
-  #path = "/";
-  #query = "";
+  #url;
   /** @type {URLSearchParams | undefined} */
   #parameters;
 
@@ -122,51 +177,61 @@ export class URL {
    * @param {string | URL} [base]
    */
   constructor(reference, base) {
-    const from = base === undefined ? undefined : new URL(base);
-    const [, scheme, authority, path, query, hash] = /^([a-z][a-z0-9+.-]*:)?(?:\/\/([^/?#]*))?([^?#]*)(\?[^#]*)?(#.*)?$/is.exec(String(reference).trim()) ?? [];
-    const relative = from && scheme === undefined && authority === undefined;
-    const place = /^(?:([^:]*?)(?::(.*))?@)?(\[[0-9a-f:.]+\]|[^\s:@[\]]+)(?::(\d{0,5}))?$/i.exec(relative ? from.#authority : authority ?? "");
-    this.protocol = (scheme ?? from?.protocol ?? "").toLowerCase();
-    if (!place || !this.protocol) throw new TypeError(`${JSON.stringify(String(reference))} is no URL: scheme://host/path expected`);
-    const [, username = "", password = "", hostname, port = ""] = place;
-    Object.assign(this, { username, password, hostname: hostname.toLowerCase(), port: port === usualPorts[this.protocol] ? "" : port });
-    this.hash = hash ?? "";
-    if (relative && path === "") {
-      this.pathname = from.pathname;
-      this.search = query ?? from.search;
-      return;
-    }
-    this.pathname = relative && !path.startsWith("/") ? from.pathname.replace(/[^/]*$/, "") + path : path;
-    this.search = query ?? "";
+    const url = parsed(reference, base);
+    if (!url) throw invalid(reference);
+    this.#url = url;
   }
 
-  /** @type {(reference: string, base?: string) => boolean} */
+  /** @type {(reference: string | URL, base?: string | URL) => boolean} */
   static canParse(reference, base) {
-    try {
-      return Boolean(new URL(reference, base));
-    } catch {
-      return false;
-    }
+    expectArguments(arguments, 1);
+    return parsed(reference, base) !== undefined;
   }
 
-  get #authority() {
-    const login = this.username + (this.password && ":" + this.password);
-    return (login && login + "@") + this.host;
+  /** @type {(reference: string | URL, base?: string | URL) => URL | null} */
+  static parse(reference, base) {
+    expectArguments(arguments, 1);
+    return parsed(reference, base) ? new URL(reference, base) : null;
   }
 
-  get pathname() { return this.#path; }
-  set pathname(path) { this.#path = withoutDots(escaped(String(path), /[^!-~]+|["#<>?`{}]/g)); }
-  get search() { return this.#query && "?" + this.#query; }
+  get href() { return host.urlPart(this.#url, HREF); }
 
-  set search(query) {
-    this.#query = escaped(String(query).replace(/^\?/, ""), /[^!-~]+|["#<>]/g);
-    this.#parameters = undefined;
+  set href(value) {
+    this.#url = new URL(value).#url;
+    if (this.#parameters) follow(this.#parameters, this.#url);
   }
 
-  get searchParams() { return (this.#parameters ??= new URLSearchParams(this.#query, (query) => (this.#query = query))); }
-  get host() { return this.hostname + (this.port && ":" + this.port); }
-  get origin() { return `${this.protocol}//${this.host}`; }
-  get href() { return `${this.protocol}//${this.#authority}${this.pathname}${this.search}${this.hash}`; }
-  toString() { return this.href; }
-  toJSON() { return this.href; }
+  get search() { return host.urlPart(this.#url, SEARCH); }
+
+  set search(value) {
+    host.setURLPart(this.#url, SEARCH, `${value}`);
+    if (this.#parameters) follow(this.#parameters, this.#url);
+  }
+
+  get searchParams() { return (this.#parameters ??= follow(new URLSearchParams(), this.#url)); }
+  get origin() { return host.urlPart(this.#url, ORIGIN); }
+  get protocol() { return host.urlPart(this.#url, PROTOCOL); }
+  set protocol(value) { host.setURLPart(this.#url, PROTOCOL, `${value}`); }
+  get username() { return host.urlPart(this.#url, USERNAME); }
+  set username(value) { host.setURLPart(this.#url, USERNAME, `${value}`); }
+  get password() { return host.urlPart(this.#url, PASSWORD); }
+  set password(value) { host.setURLPart(this.#url, PASSWORD, `${value}`); }
+  get host() { return host.urlPart(this.#url, HOST); }
+  set host(value) { host.setURLPart(this.#url, HOST, `${value}`); }
+  get hostname() { return host.urlPart(this.#url, HOSTNAME); }
+  set hostname(value) { host.setURLPart(this.#url, HOSTNAME, `${value}`); }
+  get port() { return host.urlPart(this.#url, PORT); }
+  set port(value) { host.setURLPart(this.#url, PORT, `${value}`); }
+  get pathname() { return host.urlPart(this.#url, PATHNAME); }
+  set pathname(value) { host.setURLPart(this.#url, PATHNAME, `${value}`); }
+  get hash() { return host.urlPart(this.#url, HASH); }
+  set hash(value) { host.setURLPart(this.#url, HASH, `${value}`); }
+  toString() { return host.urlPart(this.#url, HREF); }
+  toJSON() { return host.urlPart(this.#url, HREF); }
+  get [Symbol.toStringTag]() { return "URL"; }
+}
+
+// The members of the standard's classes are enumerable, and libraries copy a URL with for…in.
+for (const { prototype } of [URL, URLSearchParams]) {
+  for (const name of Object.getOwnPropertyNames(prototype)) Object.defineProperty(prototype, name, { enumerable: name !== "constructor" });
 }
