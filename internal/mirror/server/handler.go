@@ -17,7 +17,7 @@ import (
 //
 //   - handler_call.go is its view of the request, and notes what it reads.
 //   - handler_fetch.go answers its fetches, each as a request on a connection without a socket.
-//   - handler_result.go makes a response of its result.
+//   - handler_result.go makes a response of its result, and handler_send.go sends that.
 //   - handler_kept.go finds the result of an earlier call that has read the same.
 
 // switchPause is how long a request waits for a new version of its handler to be listed.

@@ -42,6 +42,9 @@ type read struct {
 	input  *input // nil: the fetch has failed, or still goes on
 }
 
+// isUnique reports whether no other request could tell that it would read the same.
+func (r read) isUnique() bool { return r.header == "" && (r.input == nil || r.input.identity == key{}) }
+
 func newCall(ctx context.Context, a *asker) *call {
 	k := &call{asker: a}
 	k.ctx, k.cancel = context.WithCancelCause(ctx)

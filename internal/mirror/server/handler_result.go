@@ -2,7 +2,6 @@ package server
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/base64"
 	"errors"
 	"io"
@@ -10,13 +9,10 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 	"unsafe"
 
 	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/internal/mirror/bodies"
-	"github.com/edgecache/edgecache/internal/model/traffic"
-	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -37,49 +33,12 @@ func (r *result) size() int {
 	return size
 }
 
-// A standing says how a response was got. A result has that of its worst input, and the age of its oldest.
-type standing struct {
-	outcome traffic.Outcome
-	age     time.Duration
-	answer  registry.Answer // without its record
-	status  string          // for Cache-Status; "": that of answer
-}
-
-func standingOf(h *head, a *registry.Answer) standing {
-	s := standing{outcome: outcomeOf(a), age: h.Age + max(a.Age, 0), answer: *a}
-	s.answer.Record = nil
-	return s
-}
-
-func worstOf(inputs []*input) (worst standing) {
-	for _, in := range inputs {
-		age := max(worst.age, in.age)
-		if cmp.Or(cmp.Compare(in.outcome, worst.outcome), cmp.Compare(worst.answer.TTL, in.answer.TTL)) > 0 {
-			worst = in.standing
-		}
-		worst.age = age
+// passed returns the input whose body the result has, or nil.
+func (r *result) passed(inputs []*input) *input {
+	if r.passes < 0 {
+		return nil
 	}
-	return worst
-}
-
-// These say in Cache-Status what has become of the handler.
-const (
-	handlerKept    = "edgecache-handler; hit"
-	handlerRan     = "edgecache-handler; fwd=miss; stored"
-	handlerNotKept = "edgecache-handler; fwd=bypass; detail="
-)
-
-// sendKept answers with a kept result. Inputs that were only looked at are counted and released.
-func (c *conn) sendKept(r *result, inputs []*input, looked bool) error {
-	if looked {
-		for _, in := range inputs {
-			in.conn.count(in.outcome)
-		}
-		recalled{inputs: inputs}.release()
-	}
-	c.handler.Kept()
-	c.standing, c.handled = worstOf(inputs), handlerKept
-	return c.sendStored(r, inputs)
+	return inputs[r.passes]
 }
 
 // sendResult answers with what a handler has returned, and keeps that if it may.
@@ -97,7 +56,7 @@ func (c *conn) sendResult(k *call, made *web.Result) error {
 	}
 	r := &result{passes: slices.IndexFunc(inputs, func(in *input) bool { return in.Body == made.Body })}
 	var stream io.Reader
-	if r.passes < 0 || inputs[r.passes].head == nil {
+	if from := r.passed(inputs); from == nil || from.head == nil {
 		var err error
 		if stream, err = r.takeBody(made.Body, inputs); err != nil {
 			return c.handlerFailed(k, err)
@@ -117,7 +76,7 @@ func (c *conn) sendResult(k *call, made *web.Result) error {
 		c.handled = handlerNotKept + why
 	}
 	if stream != nil {
-		return c.sendStreamed(made, header, stream)
+		return c.sendStreamed(k, &http.Response{StatusCode: made.Status, Header: header, ContentLength: made.Body.Length, Body: io.NopCloser(stream)}, r.passed(inputs))
 	}
 	if r.makeHead(made.Status, header, inputs); why == "" {
 		c.keep(k.asker, trace, r)
@@ -161,7 +120,7 @@ func whyNotKept(k *call, made *web.Result, trace []read, streams bool) string {
 		return "chance"
 	case made.Header["Set-Cookie"] != nil:
 		return "cookie"
-	case slices.ContainsFunc(trace, func(r read) bool { return r.header == "" && (r.input == nil || r.input.identity == key{}) }):
+	case slices.ContainsFunc(trace, read.isUnique):
 		return "input"
 	case streams:
 		return "stream"
@@ -229,61 +188,4 @@ func (r *result) makeHead(status int, header http.Header, inputs []*input) {
 	exchange := linesOf(nil, h.Fields, func(name string) bool { return name != "Date" && mirror.IsPerExchange(name) })
 	h.writeLines(&mirror.Rule{})
 	h.exchange, r.head = exchange, h // with the request IDs, which only a record leaves out
-}
-
-// sendStored sends a result as a hit is sent, with conditions and ranges.
-func (c *conn) sendStored(r *result, inputs []*input) error {
-	h, a := r.head, registry.Answer{Record: r.own, Hit: true}
-	if !holds(&c.request, h) && c.request.reads() {
-		return failedCondition()
-	}
-	if r.own == nil {
-		from, passed := inputs[r.passes], *h
-		passed.Body, passed.spillID, passed.file = from.head.Body, from.head.spillID, from.head.file
-		h, a.Record = &passed, from.record
-	}
-	return c.answerWith(h, &a)
-}
-
-func failedCondition() *refusal {
-	return refuse(http.StatusPreconditionFailed, "If-Match or If-Unmodified-Since is false of the handler's response")
-}
-
-// sendStreamed sends a result whose body is still to come.
-func (c *conn) sendStreamed(made *web.Result, header http.Header, body io.Reader) error {
-	resp := &http.Response{StatusCode: made.Status, Header: header, ContentLength: made.Body.Length, Body: io.NopCloser(body)}
-	if c.request.reads() {
-		if !holds(&c.request, headOfOwn(resp)) {
-			return failedCondition()
-		}
-		resp = narrowed(&c.request, resp)
-	}
-	c.endless.Store(isEventStream(header))
-	defer c.endless.Store(false)
-	c.begin(resp.StatusCode)
-	_ = resp.Header.Write(c) // a head in memory does not fail
-	c.describeResult(resp.Header["Date"] != nil)
-	c.stream(resp.Body, resp.ContentLength)
-	return nil
-}
-
-// describeResult ends the lines of a result. Each fetch has counted as a request, so this one counts only without any.
-func (c *conn) describeResult(hasDate bool) {
-	s := &c.standing
-	if !hasDate {
-		c.out = append(time.Now().UTC().AppendFormat(append(c.out, "Date: "...), http.TimeFormat), "\r\n"...)
-	}
-	if s.age >= time.Second || s.outcome > traffic.Local && s.outcome < traffic.Pass {
-		c.number("Age", int64(s.age/time.Second))
-	}
-	c.out = append(c.out, "Cache-Status: "...)
-	switch c.counted.Outcome = s.outcome; {
-	case s.outcome == traffic.None:
-		c.count(traffic.Local)
-	case s.status != "":
-		c.out = append(append(c.out, s.status...), ", "...)
-	case s.outcome > traffic.Denied && s.outcome < traffic.Pass:
-		c.out = append(headers.AppendCacheStatus(c.out, &s.answer), ", "...)
-	}
-	c.out = append(append(c.out, c.handled...), "\r\n"...)
 }

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/edgecache/edgecache/internal/plugin/web"
 )
@@ -43,6 +44,25 @@ func TestABodyThatIsPassedOnKeepsItsRangesAndValidators(t *testing.T) {
 					t.Errorf("%d calls, %d kept results", len(n.calls()), s.kept.Load())
 				}
 			})
+		}
+	}
+}
+
+func TestTheOriginCutsARangeFarIntoABodyThatIsNotStored(t *testing.T) {
+	body := strings.Repeat("x", 2*web.MostBytes) + "end"
+	for _, changes := range []bool{false, true} {
+		n := start(t, func(w http.ResponseWriter, r *http.Request) {
+			now, tag := body, `"1"`
+			if changes && r.Header["Range"] != nil {
+				now, tag = strings.ToUpper(body), `"2"`
+			}
+			w.Header().Set("Cache-Control", "private")
+			w.Header().Set("Etag", tag)
+			http.ServeContent(w, r, "", time.Time{}, strings.NewReader(now))
+		}, cacheable(addsHeader).on("api"))
+		r := n.expect(206, "GET /x", "Range: bytes=-3")
+		if r.body != "end" || r.Header.Get("X-Request-Id") != "mine" || n.lastCall().Header["Range"] == nil {
+			t.Errorf("%s; the origin got %v", r, n.lastCall().Header)
 		}
 	}
 }
