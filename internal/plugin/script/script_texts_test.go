@@ -8,12 +8,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/plugins/filter"
 )
 
 var textSeeds = flag.Int("text-seeds", 4, "how many batches of cases to compare with Node.js")
 
 func TestURLsAndTextsAreAsInNode(t *testing.T) {
+	testkit.Integration(t, "Node.js")
 	const count = 100 // of each kind, so that a batch fits into the time of a filter
 	if version, _ := exec.CommandContext(t.Context(), "node", "-p", "process.versions.ada").Output(); !strings.HasPrefix(string(version), "2.9.") {
 		t.Skip("Node.js 20 or 22 is not installed; later ones follow a later standard")
@@ -43,4 +45,24 @@ export function filter(_, { query }) {
 		}
 	}
 	t.Logf("%d of %d cases differ", differences, len(want))
+}
+
+// The values are those of Node.js 20.
+func TestURLsAndTextsFollowTheStandard(t *testing.T) {
+	evaluate := evaluator(t, "", filter.Case{})
+	for _, c := range [][2]string{
+		{`new URL("https://other.example\\.corp.example/mcp").hostname`, `"other.example"`},
+		{`Object.assign(new URL("http://u@h.example/a"), {protocol: "https", hash: "x", password: "p/#"})`, `"https://u:p%2F%23@h.example/a#x"`},
+		{`["grpc://10.0.0.1:50051", "http://0x7f.1", "http://Bücher.example"].map(u => new URL(u))`, `["grpc://10.0.0.1:50051","http://127.0.0.1/","http://xn--bcher-kva.example/"]`},
+		{`(p => (p.delete("tag", "a"), [p.has("tag", "a"), String(p)]))(new URLSearchParams("tag=a&tag=b"))`, `[false,"tag=b"]`},
+		{`new TextDecoder("utf-8", {fatal: true}).decode(Uint8Array.of(255))`, "TypeError"},
+		{`new TextDecoder("latin1")`, "RangeError"},
+		{`new TextDecoder().decode(Uint8Array.of(0xed, 0xa0, 0x80, 0xf0, 0x9f)).length`, "4"},
+		{`new TextDecoder("utf-8", {ignoreBOM: true}).decode(Uint8Array.of(0xef, 0xbb, 0xbf)).length`, "1"},
+		{`(d => [d.decode(Uint8Array.of(0xc3), {stream: true}), d.decode(Uint8Array.of(0xbc))])(new TextDecoder())`, `["","ü"]`},
+	} {
+		if got := evaluate(c[0]); got != c[1] && !strings.Contains(got, ": "+c[1]+": ") {
+			t.Errorf("%s is %s, want %s", c[0], got, c[1])
+		}
+	}
 }

@@ -1,7 +1,7 @@
 // Seeded cases for URL, URLSearchParams, TextEncoder, TextDecoder, atob and btoa.
 // Node.js and the engine each run this file, and must describe every case with the same words.
 // The engine's parser is newer than that of Node.js 20, so these are left out: ^ in a path, broken punycode,
-// and a port that is set to a text without digits.
+// a port that is set to a text without digits, and a host that is set to only a port.
 let state = 0;
 const below = (n) => (state = (Math.imul(state, 1664525) + 1013904223) >>> 0, (state >>> 8) % n);
 const pick = (list) => list[below(list.length)];
@@ -21,7 +21,7 @@ const bases = [undefined, undefined, "http://u:p@b.example:81/a/b?q#f", "grpc://
 const parts = ["href", "protocol", "username", "password", "host", "hostname", "port", "pathname", "search", "hash"];
 function setting(part) {
   if (part === "port") return pick(ports).slice(1);
-  if (part === "host") return pick(hosts) + pick(ports) + pick(["", "/a"]);
+  if (part === "host") return (pick(hosts) || "h") + pick(ports) + pick(["", "/a"]);
   return pick([mix(3, odd), pick(schemes), pick(hosts) + pick(ports), reference()]);
 }
 const change = () => [pick(parts)].flatMap((part) => [part, setting(part)]);
