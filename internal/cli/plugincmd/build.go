@@ -37,6 +37,7 @@ type toolchain struct {
 type pluginBuild struct {
 	dir, source, module string
 	kit                 string // the directory of the plugin kits; "": not found
+	manifest            []byte // of a script that is bundled
 	note                string // what the author should know about the toolchain's command
 }
 
@@ -76,7 +77,8 @@ func pluginBuildCommand(std streams) *cobra.Command {
 		Short: "Build the plugin in a directory with its language's toolchain",
 		Long: "Build the plugin in a directory, or the current one: one source file of Rust, C or AssemblyScript, or a Go package, becomes\n" +
 			"a module of the same name (of Go: of the file that has a manifest). With a Cargo.toml in it Cargo builds it, with its\n" +
-			"crates. The command is printed. The manifest is copied into the module, so that a node needs only that file.",
+			"crates. A script that is in TypeScript or imports is bundled by esbuild, to NAME.bundle.js. The command is printed.\n" +
+			"The manifest is copied into the module, so that a node needs only that file.",
 		Example: "  edgecache plugin build mine\n" +
 			"  edgecache plugin build mine -o /tmp/mine.wasm",
 		Args: term.Args(cobra.MaximumNArgs(1)),
@@ -107,9 +109,11 @@ func buildPlugin(cmd *cobra.Command, std streams, b *pluginBuild) error {
 	if b.module, err = filepath.Abs(cmp.Or(b.module, usual)); err != nil {
 		return err
 	}
-	manifest, err := readManifest(usual, b.module)
-	if err != nil {
-		return err
+	var manifest []byte
+	if t != &bundler {
+		if manifest, err = readManifest(usual, b.module); err != nil {
+			return err
+		}
 	}
 	if b.kit == "" {
 		b.kit = above(b.dir, "pdk")
@@ -122,7 +126,7 @@ func buildPlugin(cmd *cobra.Command, std streams, b *pluginBuild) error {
 	if b.note != "" {
 		fmt.Fprintln(std.err, "note:", b.note)
 	}
-	fmt.Fprintln(std.out, strings.Join(append(environ, args...), " "))
+	fmt.Fprintln(std.out, strings.Join(append(environ, withoutBanner(args)...), " "))
 	build := exec.CommandContext(cmd.Context(), args[0], args[1:]...)
 	build.Env = append(os.Environ(), environ...)
 	build.Stdout, build.Stderr = std.err, std.err
@@ -150,6 +154,9 @@ func buildPlugin(cmd *cobra.Command, std streams, b *pluginBuild) error {
 func (b *pluginBuild) usualModule(t *toolchain) string {
 	if t.source == cargoFile {
 		return b.crate() + ".wasm"
+	}
+	if t == &bundler {
+		return bundleOf(b.source)
 	}
 	return strings.TrimSuffix(b.source, t.source) + ".wasm"
 }
@@ -188,12 +195,12 @@ func putManifest(path string, manifest []byte) (size int, err error) {
 // program returns the first of the toolchain's programs that can build for
 // WebAssembly. If there is none, it returns one that is installed, whose error
 // will say what is missing, or "". Of the programs that npm has installed, only
-// asc is run, and only from the plugin's own folder: anybody might have written
+// asc and esbuild are run, and only from the plugin's own folder: anybody might have written
 // to a folder above it.
 func (t *toolchain) program(dir string) string {
 	programs, found := t.programs, ""
-	if t.programs[0] == asc {
-		programs = append([]string{filepath.Join(dir, "node_modules", ".bin", asc)}, programs...)
+	if t.programs[0] == asc || t == &bundler {
+		programs = append([]string{filepath.Join(dir, "node_modules", ".bin", programs[0])}, programs...)
 	}
 	for _, name := range programs {
 		path, err := exec.LookPath(name)
@@ -257,6 +264,9 @@ func (b *pluginBuild) find() (*toolchain, error) {
 	entries, err := os.ReadDir(b.dir)
 	if err != nil {
 		return nil, err
+	}
+	if found, err := b.findScript(entries); found || err != nil {
+		return &bundler, err
 	}
 	for i := range toolchains {
 		t := &toolchains[i]

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -94,7 +95,7 @@ func scriptsIn(dir string) (scripts []string) {
 	if scripts == nil && len(others) == 1 {
 		return others
 	}
-	return scripts
+	return slices.DeleteFunc(scripts, hasBundle)
 }
 
 // aboveIt returns the directory above the one in which a file is.

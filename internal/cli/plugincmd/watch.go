@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/internal/plugin/script"
 )
 
 // A watch builds and tests a plugin after each save.
@@ -61,7 +62,9 @@ func (w *watch) builds() bool {
 	switch {
 	case w.path == b.dir:
 		return !errors.Is(err, errNoSource)
-	case filepath.Ext(w.path) == ".wasm":
+	case t == &bundler && filepath.Base(b.source) == filepath.Base(w.path):
+		return true
+	case filepath.Ext(w.path) == ".wasm" || script.IsPath(w.path):
 		return err == nil && filepath.Base(b.usualModule(t)) == filepath.Base(w.path)
 	}
 	return slices.ContainsFunc(toolchains, func(t toolchain) bool { return strings.HasSuffix(w.path, t.source) })

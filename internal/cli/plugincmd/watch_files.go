@@ -48,6 +48,8 @@ func awaitSave(ctx context.Context, tested pluginStamps, look func() pluginStamp
 
 var (
 	sourceName = regexp.MustCompile(`\.(go|mod|sum|rs|toml|c|h|ts|yaml)$`)
+	// bundledName matches what a script may import, and the files that choose its libraries.
+	bundledName = regexp.MustCompile(`\.([cm]?[jt]sx?|json)$`)
 	// ignoredName matches the files of editors, and the directories that builds write to.
 	ignoredName = regexp.MustCompile(`^[.#]|~$|^(target|node_modules)$`)
 )
@@ -65,9 +67,13 @@ func (w *watch) look() pluginStamps {
 		p.fixtures.walk(place, func(string) bool { return true })
 	}
 	if p.builds {
+		wanted := sourceName
+		if t, _ := (&pluginBuild{dir: dir}).find(); t == &bundler { // the build reports an error
+			wanted = bundledName
+		}
 		p.sources.walk(dir, func(path string) bool {
 			_, isFixture := p.fixtures[path]
-			return !isFixture && sourceName.MatchString(path)
+			return !isFixture && wanted.MatchString(path) && !w.writes(path)
 		})
 	}
 	paths := []string{w.path}
@@ -90,6 +96,11 @@ func (w *watch) look() pluginStamps {
 	}
 	p.sources.add(w.files.manifest)
 	return p
+}
+
+// writes reports whether a file is a result of the build, which must not start another one.
+func (w *watch) writes(path string) bool {
+	return strings.HasSuffix(path, bundleSuffix) || filepath.Base(path) == filepath.Base(w.build.module)
 }
 
 // add notes those of the paths that are files, or links to files.

@@ -1,0 +1,95 @@
+package plugincmd
+
+import (
+	"maps"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/edgecache/edgecache/internal/testkit"
+)
+
+const scriptHead = "/* edgecache\nname: f\nkind: filter\n*/\n"
+
+func TestWhichScriptsAreBundled(t *testing.T) {
+	const imports = scriptHead + `import { a } from "./a.js";`
+	for _, c := range []struct {
+		files map[string]string
+		want  string
+	}{
+		{map[string]string{"f.ts": scriptHead, "lib.ts": "", "edgecache.d.ts": scriptHead}, "f.ts"},
+		{map[string]string{"f.ts": scriptHead, "f.js": scriptHead, "f.bundle.js": scriptHead}, "f.ts"},
+		{map[string]string{"f.js": imports, "a.js": ""}, "f.js"},
+		{map[string]string{"f.mjs": scriptHead + "export {\n  filter,\n} from './a.js';"}, "f.mjs"},
+		{map[string]string{"f.js": scriptHead, "f.bundle.js": imports}, "f.js"},
+		{map[string]string{"f.js": scriptHead + "important();"}, "no source"},
+		{map[string]string{"f.js": imports, "g.js": imports}, "2 scripts to bundle"},
+		{map[string]string{"f.ts": `import { a } from "./a";`}, "AssemblyScript"},
+	} {
+		b := pluginBuild{dir: t.TempDir()}
+		for name, text := range c.files {
+			save(t, filepath.Join(b.dir, name), text)
+		}
+		var got string
+		switch chain, err := b.find(); {
+		case err != nil:
+			got = err.Error()
+		case chain == &bundler:
+			got = filepath.Base(b.source)
+		default:
+			got = chain.language
+		}
+		if !strings.Contains(got, c.want) {
+			t.Errorf("%q: %s, want %s", slices.Sorted(maps.Keys(c.files)), got, c.want)
+		}
+	}
+}
+
+func TestAMissingBundlerIsNamed(t *testing.T) {
+	t.Setenv("PATH", "")
+	t.Chdir(t.TempDir())
+	save(t, "f.ts", scriptHead)
+	if code, _, errs := plugin(t, "build"); code == 0 || !strings.Contains(errs, "npm install esbuild") {
+		t.Errorf("build: %d %s", code, errs)
+	}
+}
+
+func TestAWatchLooksAtWhatAScriptMayImport(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, path := range strings.Fields("f.ts f.bundle.js lib/a.js package.json node_modules/x/x.js notes.md") {
+		save(t, path, "")
+	}
+	save(t, "f.ts", scriptHead)
+	for _, path := range []string{".", "f.ts", "f.bundle.js"} {
+		w := watch{pluginTest: &pluginTest{}, path: path, build: pluginBuild{dir: "."}}
+		files := w.look()
+		if got := filepath.ToSlash(strings.Join(slices.Sorted(maps.Keys(files.sources)), " ")); !files.builds || got != "f.ts lib/a.js package.json" {
+			t.Errorf("%s: it builds: %t, and looks at %s", path, files.builds, got)
+		}
+	}
+}
+
+func TestTypeScriptIsBundledAndErrorsNameItsLines(t *testing.T) {
+	testkit.Integration(t, "compilers")
+	withToolchains(t)
+	if _, err := exec.LookPath("esbuild"); err != nil {
+		t.Skip(err)
+	}
+	t.Setenv(cacheVariable, t.TempDir())
+	t.Chdir(t.TempDir())
+	const library = "/*! edgecache {name: other, kind: adapter} */\ninterface Unused {}\n\nexport function choose<T>(all: T[]): T[] {\n"
+	save(t, "f.ts", scriptHead+"import { choose } from './lib/choose';\nexport const filter = (all: Instance[]) => choose(all);")
+	save(t, "lib/choose.ts", library+"  return [all[1], all[0]];\n}")
+	save(t, "tests/f.yaml", laxFixture)
+	for _, command := range []string{"build", "test"} {
+		if code, out, errs := plugin(t, command); code != 0 || !strings.Contains(out, map[string]string{"build": "f.bundle.js", "test": "1 case"}[command]) {
+			t.Fatalf("%s: %d %s%s", command, code, out, errs)
+		}
+	}
+	s := watching(t, "test", "--watch")
+	s.shows(t, "1 case, also with 5000 instances")
+	save(t, "lib/choose.ts", library+"  throw new Error('no');\n}")
+	s.shows(t, "lib/choose.ts:5:", "Error: no")
+}
