@@ -12,7 +12,7 @@ import (
 // the kits into their own modules, so nothing but the standard library is
 // there. For the same reason, one kit must not import the other.
 func TestKitsNeedTheStandardLibraryOnly(t *testing.T) {
-	for _, kit := range []string{".", "./adapter/..."} {
+	for _, kit := range []string{".", "./adapter/...", "./handler"} {
 		for _, system := range [][]string{{"GOOS=wasip1", "GOARCH=wasm"}, nil} {
 			list := exec.Command("go", "list", "-deps", "-f", "{{.ImportPath}} {{.Standard}}", kit)
 			list.Env = append(os.Environ(), system...)

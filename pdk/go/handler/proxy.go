@@ -1,0 +1,59 @@
+package handler
+
+import (
+	"net/http"
+	"net/http/httputil"
+)
+
+// Proxy returns a handler that works like p, but leaves both bodies outside the module
+// unless p's functions read or replace them. A ReverseProxy by itself copies each body
+// through the module, and so fails beyond 4 MiB.
+//
+// If p is nil, or has no Rewrite and no Director, the request goes to the handler's own mirror as it is.
+// Behind middleware that wraps the ResponseWriter, the response's body enters the module.
+func Proxy(p *httputil.ReverseProxy) http.Handler {
+	if p == nil {
+		p = &httputil.ReverseProxy{}
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		own := *p
+		passRequest(&own, r)
+		if w, ok := w.(*writer); ok {
+			passResponse(&own, w)
+		}
+		own.ServeHTTP(w, r)
+	})
+}
+
+// passRequest undoes the wrapper that p puts around the client's body.
+func passRequest(p *httputil.ReverseProxy, in *http.Request) {
+	if rewrite := p.Rewrite; rewrite != nil {
+		p.Rewrite = func(r *httputil.ProxyRequest) {
+			r.Out.Body = in.Body
+			rewrite(r)
+		}
+		return
+	}
+	direct := p.Director                   //nolint:staticcheck // NewSingleHostReverseProxy still sets it
+	p.Director = func(out *http.Request) { //nolint:staticcheck // as above
+		out.Body = in.Body
+		if direct != nil {
+			direct(out)
+		}
+	}
+}
+
+func passResponse(p *httputil.ReverseProxy, w *writer) {
+	modify := p.ModifyResponse
+	p.ModifyResponse = func(r *http.Response) error {
+		if modify != nil {
+			if err := modify(r); err != nil {
+				return err
+			}
+		}
+		if w.pass(r.Body) {
+			r.Body, r.ContentLength = http.NoBody, 0
+		}
+		return nil
+	}
+}
