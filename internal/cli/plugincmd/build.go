@@ -215,14 +215,15 @@ func (t *toolchain) program(dir string) string {
 	return found
 }
 
-// filters reports whether the plugin is a filter, by the manifest in its
-// directory or the one above. Filters run in each request, so they are
-// optimized for speed.
-func (b *pluginBuild) filters() bool {
+var kindOfEachRequest = regexp.MustCompile(`(?m)^kind: (filter|handler)`)
+
+// inEachRequest reports whether the plugin is a filter or a handler, by the manifest
+// in its directory or the one above.
+func (b *pluginBuild) inEachRequest() bool {
 	for _, pattern := range [...]string{"*.yaml", filepath.Join("..", "*.yaml")} {
 		paths, _ := filepath.Glob(filepath.Join(b.dir, pattern))
 		for _, path := range paths {
-			if text, err := os.ReadFile(path); err == nil && strings.Contains("\n"+string(text), "\nkind: filter") {
+			if text, err := os.ReadFile(path); err == nil && kindOfEachRequest.Match(text) {
 				return true
 			}
 		}

@@ -60,10 +60,10 @@ func firstTarget(rustc string, targets ...string) string {
 // hasTarget reports whether a Rust compiler can build for WebAssembly.
 func hasTarget(rustc string) bool { return firstTarget(rustc, rustWASI, rustOldWASI, rustBare) != "" }
 
-// rustLevel returns the optimization level. Filters run in each request and are
+// rustLevel returns the optimization level. Filters and handlers are
 // optimized for speed, and adapters for size.
 func (b *pluginBuild) rustLevel() string {
-	if b.filters() {
+	if b.inEachRequest() {
 		return "3"
 	}
 	return "s"

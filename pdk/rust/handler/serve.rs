@@ -1,0 +1,61 @@
+//! The functions that the host calls. handler! exports them.
+
+use super::{head, host, Body, Cacheable, Error, Shown};
+use http::{Method, Request, Response, StatusCode, Uri};
+use std::cell::RefCell;
+
+type Handle = dyn FnMut(Request<Body>) -> Result<Response<Body>, Error>;
+
+thread_local! {
+    static HANDLE: RefCell<Option<Box<Handle>>> = RefCell::new(None);
+}
+
+pub fn init<T: 'static>(start: fn() -> Result<T, Error>, handle: fn(&mut T, Request<Body>) -> Result<Response<Body>, Error>) -> i32 {
+    // The host gives fuel in slices only to modules that import this function.
+    host::fuel_left();
+    #[cfg(target_arch = "wasm32")]
+    std::panic::set_hook(Box::new(|panic| host::error_set(&panic.to_string())));
+    let started = start().map(|mut state| HANDLE.with(|h| *h.borrow_mut() = Some(Box::new(move |request| handle(&mut state, request)))));
+    code(started, host::INVALID)
+}
+
+pub fn handle() -> i32 {
+    code(HANDLE.with(|h| answer(h.borrow_mut().as_mut().expect("called before ec_init"))), host::INTERNAL)
+}
+
+fn code(result: Result<(), Error>, failure: i32) -> i32 {
+    match result {
+        Ok(()) => 0,
+        Err(error) => {
+            host::error_set(&error.to_string());
+            failure
+        }
+    }
+}
+
+pub(super) fn answer(handle: impl FnOnce(Request<Body>) -> Result<Response<Body>, Error>) -> Result<(), Error> {
+    let response = match request() {
+        Ok(request) => handle(request)?,
+        // The client has sent what the types of `http` cannot hold, which is no failure of the handler.
+        Err(error) => Response::builder().status(StatusCode::BAD_REQUEST).body(error.to_string().into())?,
+    };
+    let (parts, body) = response.into_parts();
+    let flags = parts.extensions.get::<Cacheable>().map_or(0, |_| host::CACHEABLE);
+    match body.send(|passed, made| host::respond(&head::of_response(&parts, passed), made, flags)) {
+        0 => Ok(()),
+        code => Err(host::refusal(code.into())),
+    }
+}
+
+fn request() -> Result<Request<Body>, Error> {
+    let line = host::read(|buffer| host::input_get(host::REQUEST, buffer)).unwrap_or_default();
+    let space = line.iter().position(|&byte| byte == b' ').ok_or("no request")?;
+    let has_body = host::input_get(host::HAS_BODY, &mut []) >= 0;
+    let mut request = Request::new(if has_body { Body::held(host::CLIENT) } else { Body::default() });
+    *request.method_mut() = Method::from_bytes(&line[..space])?;
+    *request.uri_mut() = Uri::try_from(&line[space + 1..])?;
+    let shown = head::headers(host::CLIENT)?;
+    *request.headers_mut() = shown.clone();
+    request.extensions_mut().insert(Shown(shown));
+    Ok(request)
+}
