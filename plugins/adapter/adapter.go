@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/plugins/guest"
+	"github.com/edgecache/edgecache/plugins/internal/calls"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -158,9 +159,10 @@ func (a *Adapter) Close() error {
 
 // with calls use with an instance that is free, and returns the error of use.
 func (a *Adapter) with(ctx context.Context, use func(*instance) error) error {
+	var attempts calls.Attempts
 	for repeated := false; ; {
 		g := a.current.Load()
-		i, err := g.acquireAs(ctx, repeated)
+		i, err := g.acquire(ctx, repeated || attempts.Alone)
 		if errors.Is(err, guest.ErrOver) {
 			if a.current.Load() != g {
 				continue
@@ -174,7 +176,10 @@ func (a *Adapter) with(ctx context.Context, use func(*instance) error) error {
 		err = g.sign(i, use(i))
 		spoiled := i.spoiled(err)
 		repeat := spoiled && i.reused && !repeated
-		g.release(i, survives(err) && !spoiled)
+		g.pool.Release(i.Instance, survives(err) && !spoiled && !i.abandoned)
+		if _, failed := errors.AsType[*guest.Failure](err); failed && ctx.Err() == nil && attempts.Repeat(i.Instance, err) {
+			continue
+		}
 		if !repeat {
 			return err
 		}
@@ -237,7 +242,7 @@ func (a *Adapter) Status() registry.PluginStatus {
 	s.Breaker = "closed" // the registry has a breaker in package cache, and the adapter needs none
 	a.stats.Report(&s)
 	g.Module.Report(&s)
-	s.Instances, s.Requests, s.Denied = g.live(), a.stats.Requests.Load(), a.stats.Denied.Load()
+	s.Instances, s.Requests, s.Denied = g.pool.Live(), a.stats.Requests.Load(), a.stats.Denied.Load()
 	if g.kept != nil {
 		s.Kept = g.kept.bytes()
 	}

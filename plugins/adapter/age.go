@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/plugins/guest"
+	"github.com/edgecache/edgecache/plugins/internal/calls"
 	"github.com/edgecache/edgecache/plugins/internal/descriptor"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
@@ -120,5 +121,5 @@ func (c *call) unanswered() error {
 	if isDenial(c.outage) {
 		code = guest.CodeDenied
 	}
-	return guest.Fail("guest", &codeError{code, codeNames[code] + ": it answered although the registry did not: " + c.outage.Error()})
+	return guest.Fail("guest", &codeError{code, calls.CodeNames[code] + ": it answered although the registry did not: " + c.outage.Error()})
 }

@@ -41,6 +41,8 @@ type Exchange struct {
 	Headers map[string]string `yaml:"headers,omitempty"` // headers that the request must have
 	Body    *string           `yaml:"body,omitempty"`    // the body that the request must have; nil: any
 
+	After time.Duration `yaml:"after,omitempty"` // the time until the answer begins, or until the error
+
 	Status        int               `yaml:"status,omitempty"` // 0: 200
 	AnswerHeaders map[string]string `yaml:"answer_headers,omitempty"`
 	Answer        string            `yaml:"answer,omitempty"`
@@ -134,7 +136,7 @@ func ReadFixture(path string) (*Fixture, error) {
 }
 
 func (e *Exchange) read(dir string) error {
-	if err := errors.Join(checkOutcome(e.Error), readSteps("chunks", e.Chunks)); err != nil {
+	if err := errors.Join(checkOutcome(e.Error), checkPause(e.After), readSteps("chunks", e.Chunks)); err != nil {
 		return err
 	}
 	if slices.ContainsFunc(e.Chunks, func(s Step) bool { return len(s.request) > 0 }) {

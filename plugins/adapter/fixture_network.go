@@ -55,6 +55,13 @@ func checkOutcome(text string) error {
 	return nil
 }
 
+func checkPause(after time.Duration) error {
+	if after < 0 || after%time.Millisecond != 0 {
+		return fmt.Errorf("after: %s: whole milliseconds from 0 expected", after)
+	}
+	return nil
+}
+
 func (s *Socket) read() error {
 	u, err := origin.ParseSocket(s.Open)
 	if err != nil {
@@ -83,8 +90,8 @@ func (s *Step) read(last bool) (err error) {
 		return err
 	case len(wild) > 0:
 		return errors.New("answer_hex: ?? is only for requests")
-	case s.After < 0 || s.After%time.Millisecond != 0:
-		return fmt.Errorf("after: %s: whole milliseconds from 0 expected", s.After)
+	case checkPause(s.After) != nil:
+		return checkPause(s.After)
 	case !last && (s.Close || s.Cut || s.Repeat):
 		return errors.New("close, cut and repeat are only for the last step")
 	case s.Repeat && len(s.request) == 0 && (s.After == 0 || len(s.answer) == 0):

@@ -11,16 +11,19 @@ import (
 	"github.com/tetratelabs/wazero/api"
 
 	"github.com/edgecache/edgecache/plugins/guest"
+	"github.com/edgecache/edgecache/plugins/internal/calls"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // hostCalls has the functions that only adapters may import. Their types are in
 // package guest.
-var hostCalls = map[string]guest.HostCall{
+var hostCalls = calls.Imports(map[string]guest.HostCall{
 	"input_get":   inCall((*instance).getInput),
 	"output_set":  inCall((*instance).setOutput),
 	"emit":        inCall((*instance).emit),
 	"http_send":   inCall((*instance).sendHTTP),
+	"http_start":  inCall((*instance).startHTTP),
+	"http_load":   inCall((*instance).loadHTTP),
 	"http_status": inCall((*instance).statusHTTP),
 	"http_header": inCall((*instance).headerHTTP),
 	"http_read":   inCall((*instance).readHTTP),
@@ -37,34 +40,31 @@ var hostCalls = map[string]guest.HostCall{
 	"kv_set":      always((*instance).setKV),
 	"secret_get":  always((*instance).getSecret),
 	"kv_del":      always((*instance).delKV),
-	"now_ms":      func(i *guest.Instance, stack []uint64) { stack[0] = uint64(i.Program.Now()) },
 	"deadline_ms": always((*instance).deadline),
-}
+})
 
 // always makes a HostCall of a function that needs the adapter's instance.
 func always(f func(*instance, []uint64)) guest.HostCall {
-	return func(i *guest.Instance, stack []uint64) { f(i.Outer.(*instance), stack) }
+	return func(i *guest.Instance, stack []uint64) { f(calls.Owner(i).(*instance), stack) }
 }
 
 // inCall does the same for a function that works only during a lookup, a list,
 // a poll or a watch. At other times, the guest gets "unsupported".
 func inCall(f func(*instance, []uint64)) guest.HostCall {
 	return always(func(i *instance, stack []uint64) {
-		if i.call == nil {
+		switch {
+		case i.call == nil:
 			stack[0] = wide(api.EncodeI32(guest.CodeUnsupported)) // http_send's result is an i64
-			return
+		case i.call.Ended:
+			stack[0] = wide(api.EncodeI32(guest.CodeClosed))
+		default:
+			f(i, stack)
 		}
-		f(i, stack)
 	})
 }
 
-// give copies a value into the guest's buffer if it fits there, and returns its
-// length in any case.
 func (i *instance) give(value string, at, capacity uint64) uint64 {
-	if len(value) <= int(uint32(capacity)) {
-		copy(i.Bytes(at, uint64(len(value))), value)
-	}
-	return uint64(len(value))
+	return uint64(i.Give(value, at, capacity))
 }
 
 func (i *instance) deadline(stack []uint64) {

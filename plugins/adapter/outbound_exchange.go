@@ -8,17 +8,16 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/textproto"
 	"net/url"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
-
-	"golang.org/x/net/http/httpguts"
+	"unicode"
 
 	"github.com/edgecache/edgecache/origin"
 	"github.com/edgecache/edgecache/plugins/guest"
+	"github.com/edgecache/edgecache/plugins/internal/calls"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -32,10 +31,6 @@ type exchange struct {
 	fd     int32        // the descriptor of the body; 0: none
 	cancel context.CancelFunc
 }
-
-// hostsHeaders are headers that only the host may set. Those that begin with
-// Proxy- are such, too.
-var hostsHeaders = []string{"Host", "Connection", "Content-Length", "Transfer-Encoding", "Upgrade", "Te", "Trailer", "Keep-Alive", "Expect", "Accept-Encoding"}
 
 var methods = []string{http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete, http.MethodOptions}
 
@@ -56,36 +51,34 @@ func parseHead(head string, body []byte) (*http.Request, error) {
 	invalid := func(format string, args ...any) (*http.Request, error) {
 		return nil, &httpError{guest.CodeInvalid, fmt.Errorf(format, args...)}
 	}
-	lines := strings.Split(strings.TrimSuffix(head, "\n"), "\n")
-	method, target, ok := strings.Cut(lines[0], " ")
-	if !ok || !slices.Contains(methods, method) {
-		return invalid("%.100q: a method of %s and a URL expected", lines[0], strings.Join(methods, ", "))
+	first, lines := calls.SplitHead(head)
+	method, target, err := calls.RequestLine(first)
+	if !slices.Contains(methods, method) || target == "" {
+		return invalid("%.100q: a method of %s and a URL expected", first, strings.Join(methods, ", "))
+	} else if err != nil {
+		return invalid("%w", err)
 	}
 	u, err := url.Parse(target)
 	switch {
-	case strings.Contains(target, " "):
-		return invalid("%.100q: no more than a method and a URL expected; a space in a URL is %%20", lines[0])
 	case err != nil:
 		return invalid("%.100q is no URL", target)
 	case u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.Opaque != "":
 		return invalid("%.100q: http or https, a host and a path expected", target)
 	}
 	u.Fragment, u.RawFragment = "", ""
-	if len(lines)-1 > maxHeaders {
-		return nil, &httpError{guest.CodeTooLarge, fmt.Errorf("%d headers, at most %d expected", len(lines)-1, maxHeaders)}
+	if len(lines) > maxHeaders {
+		return nil, &httpError{guest.CodeTooLarge, fmt.Errorf("%d headers, at most %d expected", len(lines), maxHeaders)}
 	}
 	r := &http.Request{Method: method, URL: u, Host: u.Host, Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, Header: http.Header{}}
-	for _, line := range lines[1:] {
-		name, value, ok := strings.Cut(line, ":")
-		value = strings.TrimSpace(value)
-		canonical := textproto.CanonicalMIMEHeaderKey(name)
+	for _, line := range lines {
+		name, value, err := calls.Field(strings.TrimRightFunc(line, unicode.IsSpace)) // released modules may end lines with CRLF
 		switch {
-		case !ok || !httpguts.ValidHeaderFieldName(name) || !httpguts.ValidHeaderFieldValue(value):
-			return invalid("%.100q: a header as in \"Accept: application/json\" expected", line)
-		case slices.Contains(hostsHeaders, canonical) || strings.HasPrefix(canonical, "Proxy-"):
-			return invalid("header %s is the host's", canonical)
+		case err != nil:
+			return invalid("%w", err)
+		case calls.IsHosts(name):
+			return invalid("header %s is the host's", name)
 		}
-		r.Header.Add(canonical, value)
+		r.Header.Add(name, value)
 	}
 	if _, set := r.Header["User-Agent"]; !set {
 		r.Header.Set("User-Agent", "edgecache")

@@ -21,7 +21,7 @@ func (i *instance) getSecret(stack []uint64) {
 		return
 	}
 	if i.call != nil {
-		i.call.trouble = err
+		i.call.Trouble = err
 	}
 	stack[0] = api.EncodeI32(err.code)
 }

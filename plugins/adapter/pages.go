@@ -123,9 +123,8 @@ type sending func() (*exchange, error)
 
 // send returns the response to a request, and when the registry was asked for it. ctx bounds
 // the wait for another call's response. limit is how much of a body the guest can read.
-func (rd *reading) send(ctx context.Context, r *http.Request, body []byte, limit int64, send sending) (e *exchange, sent time.Time, err error) {
+func (rd *reading) send(ctx context.Context, q *pageRequest, limit int64, send sending) (e *exchange, sent time.Time, err error) {
 	began := time.Now()
-	q := rd.note(r, body)
 	var s *slot
 	if q.bulk || rd.name == "" && q.get {
 		s = rd.slot(q.exact)
@@ -137,9 +136,17 @@ func (rd *reading) send(ctx context.Context, r *http.Request, body []byte, limit
 		sent = time.Now()
 		e, err = rd.sendOwn(ctx, s, q, send)
 	}
-	q.redirected = err == nil && e.answer.StatusCode/100 == 3 && e.answer.Header.Get("Location") != ""
 	rd.newest, rd.waited = sent, rd.waited+time.Since(began)
 	return e, sent, err
+}
+
+// add takes in the part of one request, whose exchange is nil if it has failed.
+func (rd *reading) add(part *reading, q *pageRequest, e *exchange) {
+	q.redirected = e != nil && e.answer.StatusCode/100 == 3 && e.answer.Header.Get("Location") != ""
+	rd.shared, rd.waited = rd.shared+part.shared, rd.waited+part.waited
+	if part.newest.After(rd.newest) {
+		rd.newest = part.newest
+	}
 }
 
 // share gets a response through its slot. It returns none if another call has got one that

@@ -13,6 +13,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/plugin/recording"
 	"github.com/edgecache/edgecache/plugins/guest"
+	"github.com/edgecache/edgecache/plugins/internal/calls"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -47,7 +48,7 @@ func Record(ctx context.Context, m *guest.Module, o Options, cases []Case, logge
 			return nil, fmt.Errorf("%s: %w", c.Name, err)
 		}
 		if said, ok := errors.AsType[*codeError](err); ok && t.gen.out.tape.troubled() {
-			c.Error = codeNames[said.code] // the words of the network are not in the fixture
+			c.Error = calls.CodeNames[said.code] // the words of the network are not in the fixture
 			c.cause = lastOutcome(counts)
 		}
 		f.Cases = append(f.Cases, c)

@@ -102,12 +102,15 @@ func (s *script) RoundTrip(r *http.Request) (*http.Response, error) {
 	if e.Body != nil && string(body) != *e.Body {
 		return nil, s.wrong("request %s has the body %q, want %q", line, body, *e.Body)
 	}
+	if e.After > 0 {
+		s.clock.late = s.begin(line, []Step{{After: e.After}}, true)
+	}
 	if err := errorOf(e.Error); err != nil {
 		return nil, err
 	}
 	answer := &http.Response{StatusCode: cmp.Or(e.Status, http.StatusOK), Header: http.Header{}, Body: io.NopCloser(e.answer()), Request: r}
 	if e.streams() {
-		answer.Body = s.begin(line, slices.Concat([]Step{{answer: []byte(e.Answer)}}, e.Chunks), !e.StaysOpen)
+		answer.Body = s.begin(line, slices.Concat([]Step{{After: e.After, answer: []byte(e.Answer)}}, e.Chunks), !e.StaysOpen)
 	}
 	for name, value := range e.AnswerHeaders {
 		answer.Header.Set(name, value)

@@ -3,6 +3,7 @@ package adapter
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"math"
 	"time"
@@ -15,6 +16,7 @@ import (
 type clock struct {
 	program *guest.Program
 	open    []*dialogue // in the order in which they began
+	late    *dialogue   // ends when the answer to the last request begins; nil: at once
 	polling bool        // a read must not wait
 	stalled error       // why the dialogues were silent in the last wait of this call; nil: they were not
 
@@ -35,6 +37,46 @@ func (c *clock) Poll(stream io.Reader, b []byte) (int, error) {
 	c.polling = true
 	defer func() { c.polling = false }()
 	return stream.Read(b)
+}
+
+// atOnce calls read, whose reads do not wait. The clock may be nil.
+func (c *clock) atOnce(read func() bool) bool {
+	if c != nil {
+		c.polling = true
+		defer func() { c.polling = false }()
+	}
+	return read()
+}
+
+// delay returns a function that reports whether the answer has come which the fixture has
+// just given to a transfer. The clock may be nil.
+func (c *clock) delay(t *transfer) (come func() bool) {
+	if c == nil || c.late == nil {
+		return func() bool { return true }
+	}
+	d := c.late
+	if c.late = nil; t.timeout > 0 {
+		d.limit = c.now() + t.timeout.Milliseconds()
+	}
+	return func() bool {
+		if !d.ready() && t.ctx.Err() == nil {
+			return false
+		}
+		if !errors.Is(d.err, io.EOF) {
+			t.fail(&httpError{guest.CodeTimeout, fmt.Errorf("%s: %w", d.name, context.DeadlineExceeded)})
+		}
+		return d.Close() == nil
+	}
+}
+
+// sit waits for the answer of [clock.delay].
+func (c *clock) sit(t *transfer) {
+	if c != nil && c.late != nil {
+		come := c.delay(t)
+		if c.Wait(c.ctx, math.MaxInt64, come) != nil {
+			come() // it fails the transfer
+		}
+	}
 }
 
 // Wait implements [descriptor.Script].

@@ -190,10 +190,10 @@ func (s *Set) Status() (list []registry.PluginStatus) {
 func (s *Set) CleanUp() {
 	for _, a := range s.running() {
 		g := a.current.Load()
-		g.closeUnused(time.Now())
+		g.pool.CloseUnused(time.Now())
 		g.pages.trim()
 		g.whole.Trim()
-		g.tidy()
+		g.pool.Tidy()
 	}
 }
 

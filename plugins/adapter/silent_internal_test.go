@@ -86,7 +86,7 @@ func TestAnAddressThatWasSilentComesLast(t *testing.T) {
 }
 
 func TestACallThatTheHostEndsNamesItsServer(t *testing.T) {
-	i := &instance{out: &sender{}}
+	i := &instance{out: &sender{}, address: &lastAddress{}}
 	i.address.Store(new("127.0.0.1:5432"))
 	err := guest.Fail("deadline", context.DeadlineExceeded)
 	if i.noteSilence(&call{touched: true}, err); !strings.HasSuffix(err.Error(), "; it was connected to 127.0.0.1:5432") {

@@ -37,7 +37,7 @@ func milliseconds(arg uint64) time.Duration { return time.Duration(int32(arg)) *
 func (i *instance) sockets() int {
 	n := i.Descriptors.Len()
 	for _, e := range i.call.exchanges {
-		if i.Descriptors.Get(e.fd) != nil {
+		if !e.started.Pending() && e.err == nil && i.Descriptors.Get(e.fd) != nil {
 			n--
 		}
 	}
@@ -196,10 +196,15 @@ func (b body) Close() error {
 }
 
 func (i *instance) descriptorHTTP(stack []uint64) {
-	if e := i.exchange(stack); e != nil {
-		if e.fd == 0 {
-			e.fd = i.Descriptors.Add(body{e})
-		}
-		stack[0] = uint64(e.fd)
+	t := i.answered(stack)
+	switch {
+	case t == nil:
+		return
+	case t.loaded != nil:
+		stack[0] = i.call.code(&httpError{guest.CodeInvalid, errors.New("http_fd: the body is loaded; http_read expected")})
+		return
+	case t.fd == 0:
+		t.fd = i.Descriptors.Add(body{t.exchange})
 	}
+	stack[0] = uint64(t.fd)
 }

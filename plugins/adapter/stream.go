@@ -64,7 +64,7 @@ func (w *watch) follow(ctx context.Context) error {
 	case silent:
 		return guest.Fail("deadline", errSilent)
 	}
-	return c.ended(i.Said, code, err)
+	return c.ended(c.Said, code, err)
 }
 
 // ended returns why a call of ec_watch has returned.
@@ -95,7 +95,9 @@ func (i *instance) commit(stack []uint64) {
 	}
 	c.requests, c.queries = 0, 0
 	for _, e := range c.exchanges {
-		e.read.Store(0)
+		if !e.started.Pending() && e.err == nil {
+			e.read.Store(0)
+		}
 	}
 	stack[0] = guest.CodeOK
 }

@@ -45,6 +45,7 @@ type track struct {
 	socket  string
 	outcome string // as the key `error` has it
 	status  int
+	after   time.Duration     // as the key `after` has it
 	headers map[string]string // of the answer, as far as the guest has read them
 	steps   []Step
 	last    time.Time // of the last step
@@ -94,26 +95,42 @@ func outcomeOf(err error) string {
 	return "unavailable"
 }
 
-func (t *tape) add(key any, k *track, err error) {
+func (t *tape) begun(key any, k *track, err error) {
 	k.outcome, k.last, k.timed = outcomeOf(err), time.Now(), t.timed
-	if t.tracks = append(t.tracks, k); err == nil {
+	if err == nil {
 		t.open[key] = k
 	}
 }
 
-// sent tapes a request. r is nil if the host has refused it.
-func (t *tape) sent(head string, body []byte, r *http.Request, e *exchange, err error) {
+// asked tapes a request, and returns its track or nil. r is nil if the host has refused it with err.
+func (t *tape) asked(head string, body []byte, r *http.Request, err error) *track {
 	if r == nil && outcomeOf(err) == "denied" { // a fixture would allow it
 		r, _ = parseHead(head, nil)
 	}
 	if r == nil || !t.fits(4*entrySize+len(head)+len(body)) {
-		return
+		return nil
 	}
 	k := &track{request: r, body: body, headers: map[string]string{}}
+	t.tracks = append(t.tracks, k)
+	return k
+}
+
+// answered tapes how the request of a track has ended.
+func (t *tape) answered(k *track, e *exchange, err error) {
+	if k == nil || t.err != nil {
+		return
+	}
 	if e != nil {
 		k.status, k.shared = e.answer.StatusCode, e.shared
 	}
-	t.add(e, k, err)
+	t.begun(e, k, err)
+}
+
+// delay tapes how long an answer has taken, so that it loses the same races when it is played.
+func (k *track) delay(took time.Duration, aborted bool) {
+	if k.after = took.Truncate(time.Millisecond) + time.Millisecond; aborted {
+		k.after += time.Second
+	}
 }
 
 func (t *tape) header(e *exchange, name, value string) {
@@ -124,7 +141,9 @@ func (t *tape) header(e *exchange, name, value string) {
 
 func (t *tape) opened(url string, d *descriptor.Descriptor, err error) {
 	if t.fits(entrySize + len(url)) {
-		t.add(d, &track{socket: url}, err)
+		k := &track{socket: url}
+		t.tracks = append(t.tracks, k)
+		t.begun(d, k, err)
 	}
 }
 
@@ -215,7 +234,9 @@ func (i *instance) drain(e *exchange) {
 	}
 	defer time.AfterFunc(drainTime, e.cancel).Stop()
 	b, d := make([]byte, 32<<10), i.Descriptors.Get(e.fd)
-	use, heard := i.Descriptors.Use, i.Descriptors.Heard // the guest has not heard this
+	if d != nil { // the guest has not heard this
+		defer func(use descriptor.Use, heard time.Time) { i.Descriptors.Use, i.Descriptors.Heard = use, heard }(i.Descriptors.Use, i.Descriptors.Heard)
+	}
 	for k.end == nil && t.err == nil {
 		if d == nil {
 			_, _ = i.receive(e, b) // the tape has the error
@@ -225,5 +246,4 @@ func (i *instance) drain(e *exchange) {
 			break
 		}
 	}
-	i.Descriptors.Use, i.Descriptors.Heard = use, heard
 }

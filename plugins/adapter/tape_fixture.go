@@ -94,7 +94,7 @@ func (k *track) dialogue() []Step {
 }
 
 func (k *track) exchange() Exchange {
-	e := Exchange{Request: k.request.Method + " " + k.request.URL.String(), Error: k.outcome, AnswerHeaders: maps.Clone(k.headers)}
+	e := Exchange{Request: k.request.Method + " " + k.request.URL.String(), Error: k.outcome, After: k.after, AnswerHeaders: maps.Clone(k.headers)}
 	if len(k.body) > 0 && utf8.Valid(k.body) {
 		e.Body = new(string(k.body))
 	}

@@ -45,7 +45,7 @@ func TestTheTapeCopiesNoSharedPage(t *testing.T) {
 		t.Fatal(err)
 	}
 	i := &instance{tape: newTape(mostTaped)}
-	i.tape.sent("", nil, r, e, nil)
+	i.tape.answered(i.tape.asked("", nil, r, nil), e, nil)
 	for range 2 {
 		if _, err := i.receive(e, make([]byte, 4)); err != nil {
 			t.Fatal(err)

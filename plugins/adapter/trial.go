@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/plugins/guest"
+	"github.com/edgecache/edgecache/plugins/internal/calls"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -101,13 +102,11 @@ func (t *Trial) Repeat(c *Case) (Outcome, error) {
 	t.script.rewind()
 	if len(t.script.Sockets) > 0 && len(*t.made) > 0 {
 		t.closePoller()
-		for i := t.gen.take(); i != nil; i = t.gen.take() {
-			i.Close()
-		}
+		t.gen.pool.CloseIdle(func(*calls.Instance) bool { return true })
 		t.gen.out.chance.instances = 0
 		t.script.used, t.gen.kept = map[string]int{}, t.script.keep(t.gen.Module, t.gen.Logger)
-		if i, err := t.gen.acquire(context.Background()); err == nil { // otherwise the calls have the error
-			t.gen.release(i, true)
+		if i, err := t.gen.acquire(context.Background(), false); err == nil { // otherwise the calls have the error
+			t.gen.pool.Release(i.Instance, true)
 		}
 		for _, before := range (*t.made)[:len(*t.made)-1] {
 			_, _ = t.call(context.Background(), before) // Call has reported the result
@@ -228,7 +227,7 @@ func (t *Trial) poll(ctx context.Context, cursor string) (out Outcome, err error
 	case c.fault != nil:
 		return out, c.fault
 	case wait < 0:
-		return out, c.failed(i.Said, wait)
+		return out, c.failed(c.Said, wait)
 	case c.unanswered() != nil && (len(c.emits) == 0 || c.recalled):
 		return out, c.unanswered()
 	}

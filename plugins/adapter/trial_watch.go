@@ -79,7 +79,7 @@ func (t *Trial) watch(ctx context.Context, length time.Duration, stuck *time.Tim
 	case over:
 		return out, guest.Fail("deadline", errSilent)
 	}
-	return out, c.ended(i.Said, code, err)
+	return out, c.ended(c.Said, code, err)
 }
 
 // hear gives the guest time until the end of the watch, or until it counts as silent.
@@ -157,6 +157,6 @@ func (c *Case) judgeWatch(w watched) error {
 
 // takesTime reports whether the fixture needs a [clock].
 func (f *Fixture) takesTime() bool {
-	return len(f.Sockets) > 0 || slices.ContainsFunc(f.Exchanges, func(e Exchange) bool { return e.streams() }) ||
+	return len(f.Sockets) > 0 || slices.ContainsFunc(f.Exchanges, func(e Exchange) bool { return e.streams() || e.After > 0 }) ||
 		slices.ContainsFunc(f.Cases, func(c Case) bool { return c.Watch > 0 })
 }

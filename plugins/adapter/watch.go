@@ -141,7 +141,7 @@ func (w *watch) poll(ctx context.Context) (time.Duration, error) {
 	if w.cursor = c.next; w.cursor == nil {
 		w.cursor = new(string)
 	}
-	if i.grown() {
+	if i.Grown() {
 		w.adapter.stats.Recycled.Add(1)
 		if err := w.renew(); err != nil {
 			return 0, err
@@ -160,7 +160,7 @@ func (i *instance) pollFrom(ctx context.Context, cursor *string) (c *call, wait 
 	case c.fault != nil:
 		err = c.fault
 	case wait < 0:
-		err = c.failed(i.Said, wait)
+		err = c.failed(c.Said, wait)
 	case len(c.emits) == 0 || c.recalled:
 		err = c.unanswered()
 	}

@@ -1,7 +1,6 @@
 package guest
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +17,8 @@ type budget struct {
 	call  api.Function
 	ctx   context.Context // ends the call of an adapter; nil: the call has no deadline, and cannot wait
 	grace int             // how many host functions were called after ctx had ended
+
+	outlasts bool // ctx ends only the waits of the call, and not its work
 
 	total, spent int64 // fuel
 	counter      int32 // the value that the counter had when spent was last right
@@ -59,7 +60,7 @@ var ErrGaveWay = Fail("busy", errors.New("a slow call gave way to others"))
 // otherwise the time of its work.
 func (i *Instance) fund(fuel int32, work time.Duration) {
 	b := &i.budget
-	if b.began != 0 || b.before != 0 || b.grace != 0 { // most calls of filters have changed nothing but spent
+	if b.began != 0 || !b.since.IsZero() || b.grace != 0 { // most calls of filters have changed nothing but spent
 		*b = budget{}
 	}
 	b.total, b.work, b.spent, b.ends = endless, work, 0, sliceFuel
@@ -74,15 +75,9 @@ func (i *Instance) fund(fuel int32, work time.Duration) {
 // code, and the fuel that was used. After an error, which is a [*Failure], the
 // instance must not be used again.
 func (i *Instance) CallWithin(ctx context.Context, f api.Function) (code int32, spent int64, err error) {
-	i.forget()
-	i.Descriptors.Begin()
-	i.fund(i.Program.Module.Manifest.Limits.Fuel, 0)
-	i.budget.call, i.budget.ctx, i.stack[0] = f, ctx, 0
-	defer func() { i.budget.ctx = nil }()
-	if err = f.CallWithStack(i.ctx, i.stack[:]); err != nil {
-		return 0, i.Spent(), i.explain(err)
-	}
-	return api.DecodeI32(i.stack[0]), i.Spent(), nil
+	var used Usage
+	code, err = i.Step(ctx, f, &used)
+	return code, used.Fuel, err
 }
 
 // Renew gives the call under way all its fuel again, and returns how much it had used.
@@ -124,7 +119,7 @@ func (i *Instance) refill() {
 	if spent > b.total {
 		panic(errNoFuel)
 	}
-	if b.ctx != nil && b.ctx.Err() != nil {
+	if b.ctx != nil && !b.outlasts && b.ctx.Err() != nil {
 		if b.grace++; b.grace > graceCalls {
 			panic(errOutOfTime)
 		}
@@ -154,7 +149,11 @@ func (i *Instance) endSlice(fuel int64) {
 	case i.GivesWay != nil && i.GivesWay(b.worked):
 		panic(ErrGaveWay)
 	case b.unpaced >= quantum:
-		pacing.yield(cmp.Or(b.ctx, context.Background()), i, b.unpaced)
+		ctx := b.ctx
+		if ctx == nil || b.outlasts {
+			ctx = context.Background()
+		}
+		pacing.yield(ctx, i, b.unpaced)
 		b.since, b.unpaced = time.Now(), 0
 	}
 }

@@ -70,6 +70,15 @@ func NewProgram(m *Module, o ProgramOptions) (p *Program, err error) {
 // is for tests of plugins.
 func (p *Program) Stand(ms int64) { p.stands.Store(ms) }
 
+// Skip moves a fixed time on, and reports whether the time is fixed.
+func (p *Program) Skip(d time.Duration) bool {
+	fixed := p.stands.Load() != 0
+	if fixed {
+		p.stands.Add(d.Milliseconds())
+	}
+	return fixed
+}
+
 // Now returns the time that guests get, in Unix milliseconds.
 func (p *Program) Now() int64 {
 	if ms := p.stands.Load(); ms != 0 {

@@ -103,11 +103,7 @@ func (i *Instance) sleep(d time.Duration) {
 		}
 		return
 	}
-	if stands := &i.Program.stands; stands.Load() != 0 {
-		stands.Add(d.Milliseconds())
-		return
-	}
-	if retry.Sleep(i.budget.ctx, d) != nil {
+	if !i.Program.Skip(d) && retry.Sleep(i.budget.ctx, d) != nil {
 		panic(errOutOfTime)
 	}
 }

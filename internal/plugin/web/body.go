@@ -45,8 +45,11 @@ func StreamOf(stream io.ReadCloser, length int64, packed bool) *Body {
 func (b *Body) Ready() bool { return b.stream == nil }
 
 // Load returns the whole body, unpacked. Afterwards it can be passed on any number of times.
-func (b *Body) Load() ([]byte, error) {
-	sent, err := b.loadSent()
+func (b *Body) Load() ([]byte, error) { return b.LoadCounted(func(int) error { return nil }) }
+
+// LoadCounted is [Body.Load], and tells count of the bytes that it brings into memory, as they come. An error of count ends it.
+func (b *Body) LoadCounted(count func(n int) error) ([]byte, error) {
+	sent, err := b.loadSent(count)
 	if err != nil || !b.Gzip || len(sent) == 0 {
 		return bounded(sent, err)
 	}
@@ -54,10 +57,10 @@ func (b *Body) Load() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return readBounded(plain)
+	return readBounded(counted{plain, count})
 }
 
-func (b *Body) loadSent() ([]byte, error) {
+func (b *Body) loadSent(count func(int) error) ([]byte, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	switch {
@@ -65,11 +68,24 @@ func (b *Body) loadSent() ([]byte, error) {
 	case b.Length > MostBytes:
 		return nil, ErrTooLarge
 	default:
-		b.sent, b.err = readBounded(b.stream)
+		b.sent, b.err = readBounded(counted{b.stream, count})
 		b.whole = b.err == nil
 		b.Close()
 	}
 	return b.sent, b.err
+}
+
+type counted struct {
+	io.Reader
+	count func(int) error
+}
+
+func (c counted) Read(to []byte) (int, error) {
+	n, err := c.Reader.Read(to)
+	if refused := c.count(n); refused != nil {
+		return 0, refused
+	}
+	return n, err
 }
 
 func readBounded(r io.Reader) ([]byte, error) {

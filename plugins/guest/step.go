@@ -1,0 +1,61 @@
+package guest
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/tetratelabs/wazero/api"
+)
+
+// A Usage is what the steps of one call have used together.
+type Usage struct {
+	// Bounded gives the call a second of work, unless the manifest sets a limit of fuel. Its
+	// context then ends only its waits, so that a client cannot break an instance by leaving.
+	Bounded bool
+
+	Fuel   int64
+	Worked time.Duration
+	Steps  int
+}
+
+// Exhausted returns a [*Failure] if the call may make no further step.
+func (u *Usage) Exhausted(m *Module) error {
+	if !u.Bounded || m.Manifest.Limits.Fuel != 0 || u.Worked <= callWork {
+		return nil
+	}
+	return Fail("deadline", fmt.Errorf("it has not ended after %s of work in %d steps: look for an endless loop, or do less in one call", callWork, u.Steps))
+}
+
+// Step is like [Instance.CallWithin] for one step of a call that may wait between its steps.
+// It adds to used.
+func (i *Instance) Step(ctx context.Context, f api.Function, used *Usage) (code int32, err error) {
+	i.forget()
+	if used.Steps++; used.Steps == 1 {
+		i.Descriptors.Begin()
+	}
+	b := &i.budget
+	*b = budget{call: f, ctx: ctx, outlasts: used.Bounded, total: endless, spent: used.Fuel, began: used.Fuel, ends: used.Fuel + sliceFuel, worked: used.Worked}
+	switch {
+	case i.fueled:
+		b.total = int64(i.Program.Module.Manifest.Limits.Fuel)
+	case used.Bounded:
+		b.work, b.since = callWork, time.Now() // even the first slice counts, because a loop may consist of short steps
+	}
+	i.give()
+	i.stack[0] = 0
+	err = f.CallWithStack(i.ctx, i.stack[:])
+	if used.Fuel, used.Worked = i.Spent(), b.worked; b.work > 0 {
+		used.Worked += min(time.Since(b.since), time.Duration(used.Fuel-b.began)*slowestUnit)
+	}
+	if err != nil {
+		err = i.explain(err)
+	} else {
+		code = api.DecodeI32(i.stack[0])
+	}
+	b.ctx, b.outlasts = nil, false
+	if b.since.IsZero() {
+		b.worked = 0 // fund would not notice it
+	}
+	return code, err
+}
