@@ -131,10 +131,11 @@ func withNeeds(s server.Setup, needs []neededHandler) server.Setup {
 	}
 	all, name := s.Handlers, s.Options.Name
 	s.Handlers = func() []web.Named {
-		if list := all(); unmet(needs, list, name) == nil {
-			return list
+		list := all()
+		if need := unmet(needs, list, name); need != nil { // the server refuses when it misses the name
+			return slices.DeleteFunc(slices.Clone(list), func(h web.Named) bool { return h.Name == need.Name })
 		}
-		return nil
+		return list
 	}
 	return s
 }

@@ -57,7 +57,7 @@ func (t *handlerTrial) compare(ctx context.Context, r *read) {
 		return
 	}
 	t.overran = isOverrun(is.err) || ctx.Err() != nil
-	d := guest.Difference{Key: registry.Key{Name: "/" + r.path}, Request: http.MethodGet, Running: was.String(), New: is.String()}
+	d := guest.Difference{Key: registry.Key{Name: "/" + r.path}, Request: "the method GET", Running: was.String(), New: is.String()}
 	switch how := is.differs(&was); {
 	case is.failed():
 		d.Change = guest.ChangeFails
