@@ -62,7 +62,7 @@ func (laggingHandler) Kept() {}
 // A neededHandler is one without which no node may answer for a mirror. Its JSON is on the wire and on disk.
 type neededHandler struct {
 	Name     string
-	Services []string `json:",omitempty"` // the globs that it must cover; none: they are not known
+	Services []string `json:",omitempty"` // the globs that it must cover; none: only other members have it
 }
 
 // neededBy returns the handlers of a member's mirror, in their order. The caller holds

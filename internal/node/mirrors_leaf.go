@@ -84,9 +84,10 @@ func unknownMirror(name string) string {
 // [mirror.CredentialsPass], because they must not travel to the parent.
 func (n *Node) completed(s server.Setup) server.Setup {
 	in, known := n.inheritedMirror(s.Options.Name)
-	if s = withNeeds(s, in.Handlers); n.importer == nil {
-		return s
+	if n.importer == nil { // A reload may end the need for one of its own handlers while a request is under way.
+		return withNeeds(s, slices.DeleteFunc(slices.Clone(in.Handlers), func(h neededHandler) bool { return len(h.Services) > 0 }))
 	}
+	s = withNeeds(s, in.Handlers)
 	o := *s.Options
 	if known {
 		o.Provenance, o.Guarded, o.Strict, o.Vary, o.Forward = in.Provenance, in.Guarded, in.Strict, in.Vary, in.Forward
