@@ -178,6 +178,7 @@ func (n *Node) takeOver(ctx context.Context, c *change, opened sources) error {
 	}
 	n.noteGuardedPorts(cfg)
 	n.tellBudget(cfg)
+	n.mirrors.results.Resize(cfg.Cache.Memory)
 	return nil
 }
 

@@ -28,6 +28,7 @@ type mirrors struct {
 	ports atomic.Pointer[[]*mirrorPort] // in the order of the configuration; changes under mu
 
 	standardSockets bool
+	results         *server.Results // of all handlers
 
 	mu     sync.Mutex     // lets one change of the ports run at a time, and protects the fields below
 	setups []server.Setup // of ports; on a leaf, without what it inherits
@@ -128,7 +129,7 @@ func (n *Node) prepareMirror(s *server.Setup, old []*mirrorPort) (_ *mirrorPort,
 		}
 		s.Key = n.mirrors.key
 	}
-	s.Pending, s.Bodies = n.pendingWrites(), n.cache.Bodies()
+	s.Pending, s.Bodies, s.Results = n.pendingWrites(), n.cache.Bodies(), n.mirrors.results
 	p := &mirrorPort{name: o.Name, listen: o.Listen, door: n.server.Mirror(o.Name, o.Listen)}
 	for _, was := range old {
 		if was.listen == p.listen && was.name == p.name {

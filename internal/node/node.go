@@ -238,6 +238,7 @@ func (n *Node) newServers(cfg *config.Config) error {
 	}
 	n.closers = append(n.closers, n.server.Close)
 	n.mirrors.standardSockets = cfg.HTTP.StandardSockets
+	n.mirrors.results = server.NewResults(n.cache, cfg.Cache.Memory)
 	n.onClose(n.mirrors.close)
 	if n.dns, err = n.newDNS(cfg); err != nil {
 		return err
