@@ -2,14 +2,28 @@
 package handler
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"hash/maphash"
 	"log/slog"
-	"sync"
+	"net/url"
+	"slices"
+	"sync/atomic"
+	"time"
 
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/plugins/guest"
+	"github.com/edgecache/edgecache/plugins/internal/calls"
 	"github.com/edgecache/edgecache/registry"
+)
+
+const (
+	usualPool = 256               // a module that blocks needs an instance for each request that waits for its origin
+	patience  = time.Second       // for an instance
+	mostHeld  = 8 * web.MostBytes // of all bodies that one request reads or makes
 )
 
 // Options say how to run a module.
@@ -27,46 +41,177 @@ type Options struct {
 type Handler struct {
 	*guest.Program
 
-	done    chan struct{}
-	closing sync.Once
+	pool      *calls.Pool
+	secrets   *outbound.Redactor
+	held      atomic.Int64 // bytes of the bodies that all requests have read or made
+	offenders offenders
+	failures  guest.FailureLog
+	requests  atomic.Uint64
+
+	users  atomic.Int64 // requests under way, and one until Close; it never rises from 0
+	closed atomic.Bool
+	done   chan struct{}
 }
 
 // New compiles a module and starts its first instance.
-func New(m *guest.Module, o Options) (*Handler, error) {
+func New(m *guest.Module, o Options) (h *Handler, err error) {
 	if err := m.CheckKind(guest.KindHandler); err != nil {
 		return nil, err
 	}
-	p, err := guest.NewProgram(m, guest.ProgramOptions{Name: o.Name, Config: o.Config, Interpreted: o.Interpreted, Logger: o.Logger, Stats: o.Stats})
-	if err != nil {
+	secrets := &outbound.Redactor{}
+	for _, secret := range outbound.SecretsOfConfig(o.Config) {
+		secrets.Remember("config "+secret, secret)
+	}
+	h = &Handler{done: make(chan struct{}), offenders: offenders{seed: maphash.MakeSeed()}}
+	run := guest.ProgramOptions{Name: o.Name, Config: o.Config, Interpreted: o.Interpreted, Calls: hostCalls, Logger: o.Logger, Stats: o.Stats, Secrets: secrets}
+	if h.Program, err = guest.NewProgram(m, run); err != nil {
 		return nil, err
 	}
-	return &Handler{Program: p, done: make(chan struct{})}, nil
+	pool := calls.PoolOptions{Most: cmp.Or(o.Pool, usualPool), Warm: 1, Shares: slices.Contains(m.Exports, guest.ExportResume), Start: h.start, KeepsBloated: true}
+	if h.pool, err = calls.NewPool(h.Program, pool); err != nil {
+		h.Free()
+		return nil, err
+	}
+	h.secrets = secrets
+	h.users.Store(1)
+	return h, nil
+}
+
+func (h *Handler) start(i *calls.Instance) error {
+	if err := h.Start(&i.Instance); err != nil {
+		return err
+	}
+	i.Base = i.Guest.ExportedFunction(guest.ExportHandle)
+	return nil
 }
 
 // Handle implements [web.Handler].
-func (h *Handler) Handle(context.Context, web.Call) (*web.Result, error) {
-	return nil, errors.ErrUnsupported
+func (h *Handler) Handle(ctx context.Context, c web.Call) (*web.Result, error) {
+	if !h.enter() {
+		return nil, errOver
+	}
+	defer h.leave()
+	r := newRequest(ctx, h, c)
+	if !h.offenders.admit(r) {
+		h.Stats.Broken.Add(1)
+		return nil, web.ErrTooSoon
+	}
+	began := time.Now()
+	err := h.serve(r)
+	if r.finish(err); errors.Is(err, web.ErrTooSoon) {
+		h.Stats.Broken.Add(1)
+		return nil, err
+	}
+	h.requests.Add(1)
+	h.Stats.Calls.Add()
+	h.Stats.Time(time.Since(began))
+	if h.offenders.note(r, err); err != nil {
+		return nil, h.failed(r, err)
+	}
+	h.Stats.Well()
+	return r.result, nil
+}
+
+var errOver = fmt.Errorf("%w: %w", web.ErrOver, guest.ErrOver)
+
+// serve runs the guest, and does so again if other requests may have made it fail.
+func (h *Handler) serve(r *request) error {
+	var attempts calls.Attempts
+	for wait := patience; ; wait = guest.MostWait {
+		i, err := h.pool.Acquire(r.ctx, attempts.Alone, wait)
+		if err != nil {
+			return err
+		}
+		err = r.run(i)
+		again := err != nil && r.ctx.Err() == nil && attempts.Repeat(i, err)
+		if h.pool.Release(i, true); !again {
+			return err
+		}
+		if !r.Cost && len(r.fetches) == 0 && !h.offenders.admit(r) { // it may be one of a burst like the culprit
+			return web.ErrTooSoon
+		}
+		r.Cost = false // it counts only if it happens again
+	}
+}
+
+// failed counts and logs the failure of a request, unless its client has left, and returns the error for the server.
+func (h *Handler) failed(r *request, err error) error {
+	f, ok := errors.AsType[*guest.Failure](err)
+	switch cause := context.Cause(r.ctx); {
+	case errors.Is(r.Trouble, web.ErrNotTried):
+		return r.Trouble
+	case cause != nil && !r.Cost && !errors.Is(cause, context.DeadlineExceeded):
+		return cause
+	case !ok || cause != nil && !r.Cost && f.Kind != "busy":
+		f = guest.Fail("deadline", fmt.Errorf("it was still waiting: %w", cause))
+	case errors.Is(r.Trouble, calls.ErrShared):
+		f = guest.Fail("busy", r.Trouble)
+	}
+	f = guest.Fail(f.Kind, errors.New(h.secrets.Redact(f.Error())))
+	var key registry.Key
+	if u, err := url.Parse(r.call.URL()); err == nil {
+		key.Name = u.EscapedPath() // a query may have secrets under any name
+	}
+	if h.failures.Note(h.Program, f, key, f.Kind != "busy" && (r.Cost || !r.outage)) {
+		h.Logger.Warn("plugins: a handler failed", "path", key.Name, "version", h.Module.Version(), "kind", f.Kind, "err", f.Reason())
+	}
+	if f.Kind == "busy" {
+		return fmt.Errorf("%w: %w", web.ErrBusy, f)
+	}
+	return f
 }
 
 // Kept implements [web.Handler].
 func (h *Handler) Kept() { h.Stats.Memoized.Add() }
 
-// Close refuses further requests. It does not wait for those under way, which go on.
-func (h *Handler) Close() {
-	h.closing.Do(func() {
+func (h *Handler) enter() bool {
+	for n := h.users.Load(); n > 0 && !h.closed.Load(); n = h.users.Load() {
+		if h.users.CompareAndSwap(n, n+1) {
+			return true
+		}
+	}
+	return false
+}
+
+func (h *Handler) leave() {
+	if h.users.Add(-1) == 0 {
+		h.pool.Close()
 		h.Free()
 		close(h.done)
-	})
+	}
+}
+
+// Close refuses further requests. It does not wait for those under way, which go on.
+func (h *Handler) Close() {
+	if !h.closed.Swap(true) {
+		h.leave()
+	}
 }
 
 // Done is closed when the handler is closed, and its last request has ended.
 func (h *Handler) Done() <-chan struct{} { return h.done }
 
 // CleanUp lets idle instances collect their garbage, and closes unused ones. Call it every 10 s.
-func (h *Handler) CleanUp() {}
+func (h *Handler) CleanUp() {
+	if !h.enter() {
+		return
+	}
+	defer h.leave()
+	h.offenders.forget(time.Now())
+	h.pool.CloseUnused(time.Now())
+	h.pool.CloseIdle((*calls.Instance).Bloated)
+	for n := h.pool.Live(); n > 0 && h.pool.Tidy(); {
+		n--
+	}
+}
 
 // Report writes the module, the counts, the state and the instances into a status.
 func (h *Handler) Report(s *registry.PluginStatus) {
 	h.Stats.Report(s)
 	h.Module.Report(s)
+	s.Running, s.Instances = h.failures.Counts(h.requests.Load()), h.pool.Live()
+	s.Requests, s.Denied = h.Stats.Requests.Load(), h.Stats.Denied.Load()
+	if s.State, s.Breaker = registry.PluginOK, "closed"; h.failures.Failing() {
+		s.State = registry.PluginFailing
+	}
 }

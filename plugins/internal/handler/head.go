@@ -1,0 +1,160 @@
+package handler
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/edgecache/edgecache/internal/plugin/web"
+	"github.com/edgecache/edgecache/plugins/internal/calls"
+)
+
+var errLongHead = errors.New("a head of at most 64 KiB expected")
+
+// A head is what the guest says of a fetch or of its response.
+type head struct {
+	first   string
+	headers int64       // the handle whose headers it begins with; 0: none
+	own     http.Header // a name without lines is dropped
+	body    *web.Body   // nil: none
+	made    []byte      // the body, if the guest has made it
+}
+
+func invalid(format string, args ...any) error {
+	return fmt.Errorf("%w: %w", web.ErrInvalid, fmt.Errorf(format, args...))
+}
+
+// readHead reads the first four arguments of http_send, http_start or http_respond.
+func (r *request) readHead(stack []uint64) (h head, err error) {
+	switch size := uint32(stack[3]); {
+	case uint32(stack[1]) > calls.MaxHead:
+		return h, errLongHead
+	case size > web.MostBytes:
+		return h, web.ErrTooLarge
+	}
+	var lines []string
+	h.first, lines = calls.SplitHead(string(r.instance.Bytes(stack[0], stack[1])))
+	for ; len(lines) > 0 && strings.HasPrefix(lines[0], ":"); lines = lines[1:] {
+		if err := r.direct(&h, lines[0]); err != nil {
+			return h, err
+		}
+	}
+	for _, line := range lines {
+		name, value, err := calls.Field(line)
+		if err != nil {
+			return h, invalid("%w", err)
+		}
+		if !calls.IsHosts(name) {
+			h.set(name, append(h.own[name], value))
+		}
+	}
+	switch made := r.instance.Bytes(stack[2], stack[3]); {
+	case len(made) == 0:
+	case h.body != nil:
+		return h, invalid("a body or the line :body: expected, not both")
+	default:
+		if err = r.quota.Take(len(made)); err == nil {
+			h.made = bytes.Clone(made)
+			h.body = web.BodyOf(h.made, false)
+		}
+	}
+	return h, err
+}
+
+func (h *head) set(name string, lines []string) {
+	if h.own == nil {
+		h.own = http.Header{}
+	}
+	h.own[name] = lines
+}
+
+// direct reads a line that begins with a colon.
+func (r *request) direct(h *head, line string) error {
+	key, value, _ := strings.Cut(line[1:], ":")
+	if value = strings.Trim(value, " "); key == "drop" {
+		name, rest, err := calls.Field(value + ":")
+		if err != nil || rest != "" {
+			return invalid("%.100q: the name of a header expected", line)
+		}
+		h.set(name, nil)
+		return nil
+	}
+	handle, err := strconv.ParseInt(value, 10, 64)
+	if err != nil || key != "headers" && key != "body" {
+		return invalid("%.100q: :headers: or :body: and a handle expected, or :drop: and a name", line)
+	}
+	m, _, err := r.message(handle)
+	switch {
+	case err != nil:
+		return invalid("%s: %v", line, err) //nolint:errorlint // the code of the handle must not pass for that of this head
+	case key == "headers":
+		h.headers = handle
+	default:
+		h.body, m.passed = m.body, true
+	}
+	return nil
+}
+
+// over returns the head's own headers on top of others, which it does not change.
+func (h *head) over(base http.Header) http.Header {
+	if h.own == nil && base != nil {
+		return base
+	}
+	all := make(http.Header, len(base)+len(h.own))
+	for name, lines := range base {
+		all[name] = slices.Clip(lines)
+	}
+	for name, lines := range h.own {
+		if all[name] = lines; lines == nil {
+			delete(all, name)
+		}
+	}
+	return all
+}
+
+// fetchOf returns the fetch that a head describes.
+func (r *request) fetchOf(h *head) (*fetch, error) {
+	method, target, err := calls.RequestLine(h.first)
+	if err != nil {
+		return nil, invalid("%w", err)
+	}
+	f := &fetch{made: h.made, request: web.Request{Method: method, URL: target, Inherits: h.headers == clientHandle, Header: h.own, Body: h.body}}
+	if h.headers > clientHandle {
+		f.request.Header = h.over(r.handle(h.headers).response.Header).Clone()
+		maps.DeleteFunc(f.request.Header, func(name string, _ []string) bool { return calls.IsHosts(name) })
+	}
+	return f, nil
+}
+
+// These are the flags of http_respond.
+const (
+	flagCacheable = 1
+	flagVolatile  = 2
+)
+
+// resultOf returns the result that a head describes.
+func (r *request) resultOf(h *head, flags uint32) (*web.Result, error) {
+	const least, most = 200, 599
+	status, _ := strconv.Atoi(h.first)
+	if len(h.first) != len("200") || status < least || status > most {
+		return nil, invalid("%.100q: a status from %d to %d expected", h.first, least, most)
+	}
+	if flags&^(flagCacheable|flagVolatile) != 0 {
+		return nil, invalid("flags %d: 0 to 3 expected", flags)
+	}
+	var base http.Header
+	if h.headers == clientHandle {
+		base = r.headers()
+	} else if h.headers != 0 {
+		base = r.handle(h.headers).response.Header
+	}
+	if h.body == nil {
+		h.body = web.BodyOf(nil, false)
+	}
+	return &web.Result{Response: web.Response{Status: status, Header: h.over(base), Body: h.body}, Cacheable: flags&flagCacheable != 0, Volatile: flags&flagVolatile != 0}, nil
+}
