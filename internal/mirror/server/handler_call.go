@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -17,7 +16,7 @@ import (
 // allHeaders stands for the name of a header if a handler has read all.
 const allHeaders = "*"
 
-var errIdle = errors.New("the handler waits, but not for a fetch")
+var errIdle = fmt.Errorf("the handler waits, but not for a fetch: %w", context.DeadlineExceeded)
 
 // A call implements [web.Call].
 type call struct {
