@@ -1,0 +1,26 @@
+package handler_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/edgecache/edgecache/internal/base/retry"
+)
+
+func TestRefusalsWidenWithTheOffences(t *testing.T) {
+	bubble(t, "waits", 0, func(t *testing.T, s *site) {
+		const proxy, other = "192.0.2.1", "192.0.2.2"
+		const well, answered, trapped, refused = "i5|r200", "-1", "error: trap", "error: refused"
+		for _, step := range [][4]string{
+			{proxy, "/a", "T", trapped}, {proxy, "/a", "T", trapped}, {proxy, "/a", "T", refused},
+			{proxy, "/a", well, answered}, {proxy, "/new", well, answered}, {other, "/a", "T", trapped},
+			{proxy, "/b", "T", trapped}, {proxy, "/c", "T", trapped},
+			{proxy, "/d", "T", refused}, {proxy, "/new", well, answered}, {other, "/d", well, answered},
+			{proxy, "/new", "T", trapped}, {proxy, "/a", well, refused}, {other, "/a", well, answered},
+		} {
+			s.visit(step[2]).from(step[0], step[1]).expect(step[3])
+		}
+		_ = retry.Sleep(t.Context(), time.Minute)
+		s.visit(well).from(proxy, "/e").expect(answered)
+	})
+}

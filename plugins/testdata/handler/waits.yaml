@@ -1,0 +1,4 @@
+name: waits
+kind: handler
+abi: "1.5"
+limits: {memory_pages: 1024}
