@@ -7,6 +7,9 @@
 // need not see them. An adapter can also keep values on this node, in a file of its
 // own.
 //
+// The instances and the calls that wait are those of plugins/internal/calls. transfer.go
+// follows a request from the guest's head to the end of its handle.
+//
 // stream.go bounds the pace of a guest that streams changes. What a guest's sockets
 // read ahead is decided in plugins/internal/descriptor.
 //

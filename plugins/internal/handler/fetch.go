@@ -75,7 +75,7 @@ func (r *request) earlier(f *fetch) *fetch {
 func (r *request) fetch(f *fetch, timeout time.Duration, blocks bool) (handle int64, err error) {
 	switch g := r.earlier(f); {
 	case g != nil:
-		r.quota.Return(len(f.made))
+		r.quota.Return(weight(f.made))
 		f = g
 	case f.writes() && r.owesWrite():
 		r.fault = errDiverged

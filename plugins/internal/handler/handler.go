@@ -1,4 +1,6 @@
-// Package handler runs the plugins that answer the requests of a mirror.
+// Package handler runs the plugins that answer the requests of a mirror. Its instances are
+// those of package calls. fetch.go keeps a request that runs again from repeating its fetches,
+// and offenders.go keeps a client from costing instances again and again.
 package handler
 
 import (

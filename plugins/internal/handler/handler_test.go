@@ -125,6 +125,16 @@ func TestARequestThatIsLostTwiceRunsAlone(t *testing.T) {
 	})
 }
 
+func TestARequestLeavesAnInstanceThatAnotherBlocks(t *testing.T) {
+	bubble(t, "waits", 0, func(_ *testing.T, s *site) {
+		var first sync.WaitGroup
+		first.Go(func() { s.visit("w1000|i5|r200").expect("-1") })
+		synctest.Wait()
+		defer s.crowd(1, "sGET /slow|t2|r200", "2 200")()
+		first.Wait()
+	})
+}
+
 func TestAWriteThatDiffersIsNotMade(t *testing.T) {
 	bubble(t, "waits", 1, func(t *testing.T, s *site) {
 		end := s.crowd(1, "pPOST /slow|t2|r200", "no write is repeated")

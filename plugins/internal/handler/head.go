@@ -58,12 +58,19 @@ func (r *request) readHead(stack []uint64) (h head, err error) {
 	case h.body != nil:
 		return h, invalid("a body or the line :body: expected, not both")
 	default:
-		if err = r.quota.Take(len(made)); err == nil {
+		if err = r.quota.Take(weight(made)); err == nil {
 			h.made = bytes.Clone(made)
 			h.body = web.BodyOf(h.made, false)
 		}
 	}
 	return h, err
+}
+
+// weight returns how much of a body that the guest has made counts against its quota. A
+// small one does not, so that the guest can still say that it has run out.
+func weight(made []byte) int {
+	const free = 16 << 10
+	return max(0, len(made)-free)
 }
 
 func (h *head) set(name string, lines []string) {

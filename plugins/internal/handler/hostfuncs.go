@@ -94,7 +94,7 @@ func (r *request) respondHTTP(stack []uint64) (int64, error) {
 	}
 	if err == nil { // another run makes it anew, so only the last one stays
 		r.quota.Return(r.responded)
-		r.responded = len(h.made)
+		r.responded = weight(h.made)
 	}
 	return guest.CodeOK, err
 }

@@ -1,5 +1,7 @@
-// A handler that obeys the commands in the header X-Do, which "|" separates. A command is a
-// letter and its argument, where "~" stands for a line feed. Most add their result to a log.
+// A handler that obeys the commands in the header X-Do, or an adapter that obeys those in the
+// name and gives its log as the version. "|" separates them. A command is a
+// letter and its argument, where "~" stands for a line feed and "^" for a slash.
+// Most add their result to a log.
 #include <stdint.h>
 
 #define IMPORT(name) __attribute__((import_module("edgecache_v1"), import_name(#name))) extern
@@ -16,6 +18,7 @@ IMPORT(http_load) int32_t http_load(int64_t);
 IMPORT(http_read) int32_t http_read(int64_t, char *, uint32_t);
 IMPORT(http_close) int32_t http_close(int64_t);
 IMPORT(http_respond) int32_t http_respond(const char *, uint32_t, const char *, uint32_t, uint32_t);
+IMPORT(output_set) int32_t output_set(int32_t, const char *, uint32_t);
 IMPORT(call_id) int32_t call_id(void);
 IMPORT(call_wake) int32_t call_wake(int32_t);
 IMPORT(wake_after) int32_t wake_after(int32_t);
@@ -79,8 +82,13 @@ static int32_t obey(Call *c, char letter, const char *text, int32_t length) {
 	case 'h': return quote(c, http_header(1, text, length, end, room)), 0;
 	case 'i': return quote(c, input_get(n, end, room)), 0;
 	case 'e': return quote(c, error_get(end, room)), 0;
+#ifdef ADAPTER
+	case 'r': return output_set(3, c->log, c->logged), output_set(0, "{}", 2);
+	case 'N': return -1;
+#else
 	case 'r': return http_respond(text, length, c->log, c->logged, 0), 0;
 	case 'R': return http_respond(text, length, 0, 0, 3), 0;
+#endif
 	case 'w': return wake_after(n), 1;
 	case 'n': return 1;
 	case 'u': result = call_wake(n); break;
@@ -124,11 +132,21 @@ EXPORT("ec_abi") int32_t abi(void) { return 1 << 16 | 5; }
 
 EXPORT("ec_init") int32_t init(void) { return 0; }
 
-EXPORT("ec_handle") int32_t handle(void) {
+#ifdef ADAPTER
+EXPORT("ec_lookup")
+#else
+EXPORT("ec_handle")
+#endif
+int32_t handle(void) {
 	Call *c = find(0);
 	c->id = call_id(), c->at = c->logged = 0;
+#ifdef ADAPTER
+	c->length = input_get(0, c->commands, ROOM);
+#else
 	c->length = http_header(1, "x-do", 4, c->commands, ROOM);
+#endif
 	for (int i = 0; i < c->length; i++)
 		if (c->commands[i] == '~') c->commands[i] = '\n';
+		else if (c->commands[i] == '^') c->commands[i] = '/';
 	return proceed(c);
 }

@@ -1,0 +1,2 @@
+#define ADAPTER
+#include "../handler/waits.c"
