@@ -3,8 +3,6 @@ package adapter
 import (
 	"context"
 	"log/slog"
-	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -75,7 +73,7 @@ func newGeneration(o *Options, m *guest.Module, out *sender, k *keep, logger *sl
 	if g.Program, err = guest.NewProgram(m, run); err != nil {
 		return nil, err
 	}
-	if g.pool, err = calls.NewPool(g.Program, calls.PoolOptions{Most: o.pool(), Warm: o.warm(), Shares: shares(m), Start: g.start}); err != nil {
+	if g.pool, err = calls.NewPool(g.Program, calls.PoolOptions{Most: o.pool(), Warm: o.warm(), Shares: shares(g.Program), Start: g.start}); err != nil {
 		g.Free()
 		out.close()
 		return nil, err
@@ -86,11 +84,8 @@ func newGeneration(o *Options, m *guest.Module, out *sender, k *keep, logger *sl
 
 // shares reports whether calls of a module share instances. Descriptors belong to an
 // instance, so the host could not tell which call has heard something on one.
-func shares(m *guest.Module) bool {
-	opens := func(name string) bool {
-		return strings.HasSuffix(name, ".sock_open") || strings.HasSuffix(name, ".http_fd")
-	}
-	return slices.Contains(m.Exports, guest.ExportResume) && !slices.ContainsFunc(m.Imports, opens)
+func shares(p *guest.Program) bool {
+	return p.Exports(guest.ExportResume) && !p.Imports("sock_open") && !p.Imports("http_fd")
 }
 
 // runs reports whether the generation was made from these files.
@@ -99,7 +94,7 @@ func (g *generation) runs(f *files) bool {
 }
 
 func (g *generation) start(run *calls.Instance) error {
-	i := &instance{Instance: run, shares: shares(g.Module), out: g.out, kept: g.kept, pages: &g.pages, address: &lastAddress{}}
+	i := &instance{Instance: run, shares: shares(g.Program), out: g.out, kept: g.kept, pages: &g.pages, address: &lastAddress{}}
 	i.Base, i.Random, i.Roots = i, g.out.chance.source(), g.out.roots
 	i.Descriptors.Tap = func(d *descriptor.Descriptor, wrote bool, b []byte, end error) {
 		calls.Owner(&run.Instance).(*instance).tap(d, wrote, b, end)

@@ -93,6 +93,16 @@ var ErrOver = errors.New("the generation is over")
 // Exports reports whether the module exports a function with this name.
 func (p *Program) Exports(name string) bool { return p.compiled.ExportedFunctions()[name] != nil }
 
+// Imports reports whether the module imports a function with this name.
+func (p *Program) Imports(name string) bool {
+	for _, f := range p.compiled.ImportedFunctions() {
+		if _, its, _ := f.Import(); its == name {
+			return true
+		}
+	}
+	return false
+}
+
 // Free frees the machine code, unless another program runs the same module. Close
 // the program's instances before.
 func (p *Program) Free() { (*p.leave)() }

@@ -11,7 +11,6 @@ import (
 	"hash/maphash"
 	"log/slog"
 	"net/url"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -69,7 +68,7 @@ func New(m *guest.Module, o Options) (h *Handler, err error) {
 	if h.Program, err = guest.NewProgram(m, run); err != nil {
 		return nil, err
 	}
-	pool := calls.PoolOptions{Most: cmp.Or(o.Pool, usualPool), Warm: 1, Shares: slices.Contains(m.Exports, guest.ExportResume), Start: h.start, KeepsBloated: true}
+	pool := calls.PoolOptions{Most: cmp.Or(o.Pool, usualPool), Warm: 1, Shares: h.Exports(guest.ExportResume), Start: h.start, KeepsBloated: true}
 	if h.pool, err = calls.NewPool(h.Program, pool); err != nil {
 		h.Free()
 		return nil, err
