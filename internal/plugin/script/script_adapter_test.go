@@ -49,7 +49,7 @@ func openAdapter(t testing.TB, plugin string, config map[string]any, serve http.
 	return a
 }
 
-// echo answers /status/N with that status, /to/N with such a redirect, and else with the request.
+// echo answers /status/N with that status, /to/N with such a redirect, /header/NAME with that header, and else with the request.
 func echo(w http.ResponseWriter, r *http.Request) {
 	kind, number, _ := strings.Cut(r.URL.Path[1:], "/")
 	status, _ := strconv.Atoi(number)
@@ -60,6 +60,8 @@ func echo(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprint(w, "{}")
 	case "to":
 		http.Redirect(w, r, "/there", status)
+	case "header":
+		fmt.Fprint(w, r.Header.Get(number))
 	case "silent":
 		<-r.Context().Done()
 	case "cut":
@@ -88,7 +90,7 @@ func TestAnAdapterHasFetch(t *testing.T) {
 		{`text("/to/307", {method: "POST", body: "x"})`, "POST /there text/plain;charset=UTF-8  x"},
 		{`say((await get("/to/302", {redirect: "manual"})).headers.get("Location"))`, "/there"},
 		{`say((await get("/")).headers.get("x-two"))`, "a, b"},
-		{`say((await Promise.all(Array.from({length: 40}, () => get("/")))).filter((r) => r.ok).length)`, "40"},
+		{`say((await Promise.all(Array.from({length: 300}, () => get("/")))).filter((r) => r.ok).length)`, "300"},
 		{`get("/silent", {signal: AbortSignal.timeout(1)}).catch((e) => say(e.name))`, "TimeoutError"},
 		{`get("/status/503").then(() => new Promise((r) => setTimeout(r, 1))).then(() => text("/again"))`, "GET /again"},
 		{`(await get("/status/404")).ok ? {} : null`, "not found"},
@@ -111,6 +113,16 @@ func TestAnAdapterHasFetch(t *testing.T) {
 		{`[]`, "a record such as {instances: […]} expected"},
 		{`({instances: [Promise.resolve()]})`, "await Promise.all"},
 		{`({instances: [{address: "a", port: "http"}]})`, "instances[0].port"},
+		{`get("/").then(async (r) => r.json().catch(async () => say(await r.text())))`, "GET /"},
+		{`text("/", {method: "patch", body: "x"})`, "PATCH /"},
+		{`text("/", {body: "x"})`, "GET / text/plain;charset=UTF-8  x"},
+		{`say(JSON.stringify(new Headers({a: "€"})))`, `{"a":"€"}`},
+		{`get("/", {integrity: "sha256-x"})`, "integrity is not supported"},
+		{`get("/status/500").then((r) => r.clone().json()).then(() => text("/"))`, "/status/500: status 500"},
+		{`get("/status/500").then((r) => r.body.getReader().read()).then(() => text("/"))`, "/status/500: status 500"},
+		{`(Promise.reject(new Error("lost")), text("/"))`, "nothing awaits it: lost"},
+		{`(setTimeout(() => { throw new Error("late") }), get("/silent"))`, "Error: late"},
+		{`Promise.race([(async () => { for (;;) await get("/silent").catch(() => {}) })(), text("/winner")])`, "GET /winner"},
 		{`new Promise(() => {})`, "a promise never settles"},
 	}
 	var expressions []string
@@ -119,12 +131,7 @@ func TestAnAdapterHasFetch(t *testing.T) {
 	}
 	a := runAdapter(t, lookups(expressions...), echo)
 	for n, c := range cases {
-		rec, err := a.Lookup(t.Context(), strconv.Itoa(n), nil)
-		got := fmt.Sprint(err)
-		if err == nil {
-			got, _ = rec.Metadata.Get("said")
-		}
-		if !strings.Contains(got, c[1]) {
+		if got := said(t.Context(), a, strconv.Itoa(n)); !strings.Contains(got, c[1]) {
 			t.Errorf("%s gives %q, want %q", c[0], got, c[1])
 		}
 	}

@@ -1,9 +1,11 @@
 // Calls the script's lookup, list and poll, and gives the host their results.
-import "./globals.js";
-import { heard, sendRequests, unsent } from "./fetch.js";
+import "./web.js";
+import { RegistryCall } from "./fetch.js";
 import { Code, host } from "./host.js";
-import { brief, exported, load, report, settle } from "./script.js";
-import { dropTimers, runNextTimer } from "./timers.js";
+import { begin } from "./loop.js";
+import { brief, exported, load, report } from "./script.js";
+
+export { resume } from "./loop.js";
 
 const Input = { NAME: 0, CURSOR: 3 };
 const Output = { RECORD: 0, NAMES: 1, CURSOR: 2, PAUSE: 5, DELIBERATE: 6 };
@@ -16,43 +18,47 @@ const LONGEST_WAIT = 2 ** 31 - 1;
 let script;
 
 export function start() {
-  const code = load((exports) => {
+  return load((exports) => {
     if (exports.lookup !== undefined || typeof exports.poll !== "function") exported(exports, "lookup", "name");
     script = exports;
   });
-  if (unsent.length === 0) return code;
-  report(new Error("fetch works within lookup, list and poll, and not at the top level"));
-  return Code.INVALID;
 }
 
 export function offers() {
   return (script.list ? 1 : 0) | (script.poll ? 2 : 0) | (script.lookup ? 0 : 8);
 }
 
-/**
- * Calls the script, and passes its result to use, which returns the call's code.
- * @param {() => unknown} call
- * @param {(result: any) => number} use
- */
-function run(call, use) {
-  Object.assign(heard, { answered: false, trouble: undefined, overlooked: undefined });
-  try {
-    const result = settle(collected(call()), () => sendRequests() || runNextTimer());
-    if (unsent.length > 0) throw new Error("it has returned before a request was sent: await fetch(…) expected, in for…of and not in forEach");
-    // fetch does not throw for a status. A script that forgets to look would take an error's body for an empty registry.
-    heard.trouble = heard.overlooked ?? (!heard.answered && heard.trouble?.status ? heard.trouble : undefined);
-    if (heard.trouble) throw new Error(`${heard.trouble.request}: status ${heard.trouble.status}`);
+class AdapterCall extends RegistryCall {
+  /**
+   * @param {() => unknown} call calls the script
+   * @param {(result: any) => number} use gets its result, and returns the call's code
+   */
+  constructor(call, use) {
+    super();
+    this.call = call;
+    this.use = use;
+  }
+
+  start() { this.expect(collected(this.call())); }
+
+  /** @param {unknown} result */
+  succeed(result) {
+    if (this.unsent.length > 0) throw new Error("it has returned before a request was sent: await fetch(…) expected, in for…of and not in forEach");
+    this.checkStatuses();
     if (script.deliberate === true) host.output(Output.DELIBERATE, "");
-    return use(result);
-  } catch (error) {
+    return this.use(result);
+  }
+
+  /** @param {unknown} error */
+  fail(error) {
     report(error);
-    askForPause(heard.trouble?.retryAfter);
-    return heard.trouble?.code ?? Code.INTERNAL;
-  } finally {
-    dropTimers();
-    unsent.length = 0;
+    askForPause(this.trouble?.retryAfter);
+    return this.trouble?.code ?? Code.INTERNAL;
   }
 }
+
+/** @type {(call: () => unknown, use: (result: any) => number) => number} */
+const run = (call, use) => begin(new AdapterCall(call, use));
 
 /**
  * Returns a promise of the result, in which a generator or a Set has become an array.

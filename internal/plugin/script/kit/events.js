@@ -1,5 +1,5 @@
 // Events, and the signals that abort requests.
-import { timers } from "./clock.js";
+import { timers } from "./timers.js";
 import { current } from "./loop.js";
 
 /** @typedef {{listener: any, capture: boolean, once: boolean, removed: boolean}} Entry */

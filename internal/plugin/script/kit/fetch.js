@@ -1,12 +1,20 @@
-// fetch, over the host's HTTP, which sends one request after the other.
-import { bytesOf, textOf } from "./bytes.js";
+// An adapter's fetch. It follows redirects, notes how the registry is doing, and receives each body whole,
+// so that a response needs no handle and may serve several calls.
+import { Body } from "./body.js";
+import { Exchange, nameOf, thrownAt } from "./exchange.js";
+import { linesOf } from "./headers.js";
 import { Code, host } from "./host.js";
-import { pairsOf, URL, URLSearchParams } from "./url.js";
+import { Call, current, refuse } from "./loop.js";
+import { applyOptions, messageOf } from "./request.js";
+import { hasNoBody, isRedirect, responseOf } from "./response.js";
+import { URL } from "./url.js";
 
 const MAX_REDIRECTS = 20;
 
 /** The host sets these itself. As in a browser, a script's values are ignored. */
 const hostsOwn = ["accept-encoding", "connection", "content-length", "keep-alive", "transfer-encoding"];
+const ofOneOrigin = ["authorization", "cookie"];
+const ofBody = ["content-encoding", "content-language", "content-location", "content-type"];
 
 /** @type {Record<number, string>} */
 const troubles = {
@@ -17,154 +25,42 @@ const troubles = {
   [Code.TOO_LARGE]: "the request or its answer is too large",
 };
 
-/** @typedef {{code: number, status: number, request: string, retryAfter?: string | null}} Trouble status is 0 without an answer */
+/**
+ * @typedef {object} Trouble
+ * @property {number} code
+ * @property {number} status 0 without an answer
+ * @property {string} request
+ * @property {string} [retryAfter]
+ * @property {boolean} [seen] the script has looked at the status
+ */
 
-/** What the registry has said in the present call. */
-export const heard = {
+/** A call, with what the registry has said in it. */
+export class RegistryCall extends Call {
   /** Whether some request got an answer that tells something. */
-  answered: false,
-  /** @type {Trouble | undefined} what went wrong with the last request */
-  trouble: undefined,
-  /** @type {Trouble | undefined} an error whose body the script has read without a look at its status */
-  overlooked: undefined,
-};
+  answered = false;
+  /** @type {Trouble | undefined} what went wrong last, unless a later request has succeeded */
+  trouble;
+  /** @type {Trouble[]} errors whose bodies the script has read */
+  read = [];
 
-/**
- * Requests are sent once the script waits, so those that it has not awaited are still here at its end.
- * @type {(() => void)[]}
- */
-export const unsent = [];
+  /** The host has 1024 handles for a call, and sends a few requests at a time. */
+  get mostAtOnce() { return 256; }
 
-/** Sends the requests that the script waits for. Returns false if there are none. */
-export function sendRequests() {
-  const requests = unsent.splice(0);
-  for (const request of requests) request();
-  return requests.length > 0;
-}
-
-class Headers {
-  /** @type {Map<string, string[]>} */
-  #values = new Map();
-
-  /** @param {object} source */
-  constructor(source = {}) {
-    for (const [name, value] of pairsOf(source)) this.append(name, value);
+  /**
+   * A download that two calls share is as good or bad for both.
+   * @param {RegistryCall} lender
+   */
+  borrow(lender) {
+    this.answered ||= lender.answered;
+    this.trouble = lender.trouble ?? this.trouble;
+    this.read.push(...lender.read);
   }
 
-  /** @type {(name: string, value: unknown) => void} */
-  append(name, value) {
-    const text = String(value).trim();
-    if (!/^[\w!#$%&'*+.^`|~-]+$/.test(name)) throw new TypeError(`${JSON.stringify(name)} is not the name of a header`);
-    if (/[\r\n\0]/.test(text)) throw new TypeError(`the value of the header ${name} has a line break`);
-    this.#values.set(name.toLowerCase(), [...(this.#values.get(name.toLowerCase()) ?? []), text]);
+  /** fetch does not throw for a status. A script that forgets to look would take an error's body for an empty registry. */
+  checkStatuses() {
+    this.trouble = this.read.find(({ seen }) => !seen) ?? (!this.answered && this.trouble?.status ? this.trouble : undefined);
+    if (this.trouble) throw new Error(`${this.trouble.request}: status ${this.trouble.status}`);
   }
-
-  /** @type {(name: string, value: unknown) => void} */
-  set(name, value) {
-    this.delete(name);
-    this.append(name, value);
-  }
-
-  /** @param {string} name */
-  delete(name) { this.#values.delete(name.toLowerCase()); }
-  /** @param {string} name */
-  get(name) { return this.#values.get(name.toLowerCase())?.join(", ") ?? null; }
-  /** @param {string} name */
-  has(name) { return this.#values.has(name.toLowerCase()); }
-  getSetCookie() { return [...(this.#values.get("set-cookie") ?? [])]; }
-  /** @param {(value: string, name: string) => void} visit */
-  forEach(visit) { this.entries().forEach(([name, value]) => visit(value, name)); }
-  keys() { return this.#values.keys(); }
-  values() { return this.entries().map(([, value]) => value); }
-  entries() { return this.#values.entries().map(([name, values]) => [name, values.join(", ")]); }
-  [Symbol.iterator]() { return this.entries(); }
-  toJSON() { return Object.fromEntries(this); }
-}
-
-class Response {
-  statusText = "";
-  redirected = false;
-  #request;
-  #status;
-  #lines;
-  #body;
-  /** @type {Trouble | undefined} until the script looks at the status */
-  #unseen;
-  /** @type {Headers | undefined} */
-  #headers;
-
-  /** @param {{request: string, url: URL, status: number, lines: string, body: Uint8Array, trouble?: Trouble}} answer */
-  constructor({ request, url, status, lines, body, trouble }) {
-    this.url = url.href;
-    this.#status = status;
-    this.#unseen = trouble;
-    this.#request = request;
-    this.#lines = lines;
-    this.#body = body;
-  }
-
-  /** Most scripts read none, and parsing them takes longer than a small body. */
-  get headers() {
-    return (this.#headers ??= new Headers(Array.from(this.#lines.matchAll(/(.+?): (.*)\n/g), (line) => line.slice(1))));
-  }
-
-  get status() {
-    if (heard.overlooked === this.#unseen) heard.overlooked = undefined;
-    this.#unseen = undefined;
-    return this.#status;
-  }
-
-  get ok() { return this.status >= 200 && this.status < 300; }
-
-  #read() {
-    heard.overlooked ??= this.#unseen;
-    return this.#body;
-  }
-
-  async bytes() { return this.#read(); }
-  async arrayBuffer() { return this.#read().buffer; }
-  async text() { return textOf(this.#read()); }
-
-  async json() {
-    try {
-      return JSON.parse(textOf(this.#read()));
-    } catch (cause) {
-      throw new SyntaxError(`${this.#request}: status ${this.#status}, and the body is no JSON`, { cause });
-    }
-  }
-}
-
-class AbortSignal {
-  aborted = false;
-  due = Infinity;
-
-  /** @param {number} ms */
-  static timeout(ms) {
-    return Object.assign(new AbortSignal(), { due: Date.now() + ms });
-  }
-}
-
-/** It stops only requests that have not been sent, since nothing else runs during a request. */
-class AbortController {
-  signal = new AbortSignal();
-
-  abort() {
-    this.signal.aborted = true;
-  }
-}
-
-/**
- * Returns the bytes of a body, and gives the headers its type.
- * @param {any} body
- * @param {Headers} headers
- */
-function encodeBody(body, headers) {
-  if (body === undefined || body === null) return new Uint8Array();
-  if (body instanceof ArrayBuffer || ArrayBuffer.isView(body)) return bytesOf(body);
-  const isForm = body instanceof URLSearchParams;
-  if (!isForm && typeof body !== "string") throw new TypeError("body: a string, bytes or URLSearchParams expected; JSON.stringify makes a string of an object");
-  if (!headers.has("content-type")) headers.set("content-type", `${isForm ? "application/x-www-form-urlencoded" : "text/plain"};charset=UTF-8`);
-  return host.encode(String(body));
 }
 
 /** @param {number} status */
@@ -174,78 +70,106 @@ function codeOf(status) {
   return status >= 500 || status === 401 || status === 403 ? Code.INTERNAL : Code.OK;
 }
 
-/** @param {{method: string, url: URL, headers: Headers, body: Uint8Array, due: number}} message */
-function exchange({ method, url, headers, body, due }) {
-  const request = `${method} ${url.origin}${url.pathname}`; // for errors: a query may have a secret
-  const lines = Array.from(headers, ([name, value]) => `${name}: ${value}\n`).join("");
-  const timeout = due === Infinity ? 0 : Math.max(due - Date.now(), 1);
-  const sent = host.send(`${method} ${url.href.split("#")[0]}\n${lines}`, body, timeout);
-  const [status, answerLines, answer] = typeof sent === "number" ? [0, "", sent] : sent;
-  if (typeof answer === "number") {
-    heard.trouble = { code: answer, status: 0, request };
-    const error = new TypeError(`${request}: ${troubles[answer] ?? "a call may send no more requests"}`);
-    throw answer === Code.TIMEOUT ? Object.assign(error, { name: "TimeoutError" }) : error;
+class RegistryExchange extends Exchange {
+  redirects = 0;
+  /** 0 until the head is there. */
+  status = 0;
+  /** What had gone wrong before this request. A success says nothing about what has failed beside it. */
+  earlier = this.heard.trouble;
+
+  get heard() { return /** @type {RegistryCall} */ (this.call); }
+
+  onEvent() {
+    if (this.status === 0) super.onEvent();
+    else this.load();
   }
-  const code = codeOf(status);
-  heard.trouble = code === Code.OK ? undefined : { code, status, request, retryAfter: /^retry-after: (.*)$/im.exec(answerLines)?.[1] };
-  return { status, response: new Response({ request, url, status, lines: answerLines, body: answer, trouble: heard.trouble }) };
+
+  /** @param {number} status */
+  answered(status) {
+    const location = isRedirect(status) && this.message.options.redirect !== "manual" && host.httpHeader(this.handle, "location");
+    this.status = status;
+    if (location) this.follow(location);
+    else this.load();
+  }
+
+  load() {
+    const length = host.httpLoad(this.handle);
+    if (length === Code.WAITS) return void this.call.waits.set(this.handle, this);
+    const bytes = length < 0 ? length : host.httpBytes(this.handle, length);
+    if (typeof bytes === "number") this.failed(bytes);
+    else this.deliver(bytes);
+  }
+
+  /** @param {Uint8Array} bytes */
+  deliver(bytes) {
+    const { heard, message, status } = this, code = codeOf(status), headers = host.httpHeader(this.handle, "") ?? "";
+    /** @type {Trouble | undefined} */
+    const trouble = code === Code.OK ? undefined : { code, status, request: nameOf(message), retryAfter: host.httpHeader(this.handle, "retry-after") };
+    if (trouble || heard.trouble === this.earlier) heard.trouble = trouble;
+    heard.answered ||= !trouble;
+    const body = hasNoBody(status) || message.method === "HEAD" ? null : new Body(bytes, "");
+    if (body) body.fetched = { name: () => `${nameOf(message)}: status ${status}`, read: () => trouble && /** @type {RegistryCall} */ (current)?.read.push(trouble) };
+    const onStatus = trouble && (() => void (trouble.seen = true));
+    this.close();
+    this.finish();
+    this.resolve(responseOf({ status, statusText: undefined, headers, body, call: undefined, url: message.url, redirected: this.redirects > 0, onStatus }));
+  }
+
+  /** @param {string} location */
+  follow(location) {
+    const { message, status } = this, { headers } = message, url = URL.canParse(location, message.url) && new URL(location, message.url);
+    if (message.options.redirect === "error") return this.refuse("unexpected redirect");
+    if (++this.redirects > MAX_REDIRECTS) return this.refuse("too many redirects");
+    if (!url) return this.refuse("it redirects to something that is no URL");
+    if (url.origin !== new URL(message.url).origin) ofOneOrigin.forEach((name) => headers.delete(name));
+    const becomesGet = status === 303 ? message.method !== "HEAD" : status < 303 && message.method === "POST";
+    if (becomesGet) {
+      message.method = "GET";
+      ofBody.forEach((name) => headers.delete(name));
+    }
+    message.url = url.href;
+    this.status = 0;
+    this.close();
+    this.compose(linesOf(headers), becomesGet ? undefined : this.payload);
+    this.send();
+  }
+
+  /** @param {number} code */
+  failed(code) {
+    this.heard.trouble = { code, status: 0, request: nameOf(this.message) };
+    this.refuse(troubles[code] ?? "a call may send no more requests", code === Code.TIMEOUT ? { name: "TimeoutError" } : {});
+  }
+
+  /** @type {(why: string, fields?: object) => void} */
+  refuse(why, fields) {
+    this.reject(thrownAt(Object.assign(new TypeError(`${nameOf(this.message)}: ${why}`), fields), this.caller));
+  }
+
+  /**
+   * A script aborts a request that is under way because the registry takes too long.
+   * @param {unknown} reason
+   */
+  abort(reason) {
+    if (this.handle > 0) this.heard.trouble ??= { code: Code.TIMEOUT, status: 0, request: nameOf(this.message) };
+    super.abort(reason);
+  }
 }
 
-/** @type {(address: string | URL, options?: RequestInit) => Promise<Response>} */
-function fetch(address, options = {}) {
-  const caller = new Error(); // by the time of the request, the script is no longer on the stack
+/** @type {(input: unknown, init?: unknown) => Promise<unknown>} */
+function fetch(input, init) {
+  const call = current, caller = new Error();
+  if (!call) return refuse();
   return new Promise((resolve, reject) => {
-    const headers = new Headers(options.headers);
-    for (const name of hostsOwn) headers.delete(name);
-    const due = options.signal instanceof AbortSignal ? options.signal.due : Infinity;
-    const message = { method: (options.method ?? "GET").toUpperCase(), url: new URL(String(address)), headers, body: encodeBody(options.body, headers), due };
-    unsent.push(() => {
-      try {
-        if (options.signal?.aborted) throw Object.assign(new Error("the request was aborted"), { name: "AbortError" });
-        resolve(send(message, options.redirect));
-      } catch (error) {
-        reject(Object.assign(/** @type {Error} */ (error), { stack: caller.stack }));
-      }
-    });
+    const message = messageOf(input, init, true);
+    applyOptions(message);
+    message.method = message.method.toUpperCase();
+    for (const name of hostsOwn) message.headers.delete(name);
+    message.signal?.throwIfAborted();
+    const lines = linesOf(message.headers), source = /** @type {import("./host.js").Payload | Promise<Uint8Array>} */ (message.body?.take());
+    const exchange = new RegistryExchange(call, message, resolve, reject, caller);
+    if (source instanceof Promise) source.then((bytes) => exchange.submit(lines, bytes), (error) => exchange.reject(error));
+    else exchange.submit(lines, source);
   });
 }
 
-/**
- * Sends a request, and follows its redirects.
- * @param {Parameters<typeof exchange>[0]} message
- * @param {RequestInit["redirect"]} redirect
- */
-function send(message, redirect) {
-  for (let redirects = 0; redirects <= MAX_REDIRECTS; redirects++) {
-    const { status, response } = exchange(message);
-    const location = [301, 302, 303, 307, 308].includes(status) && response.headers.get("location");
-    if (!location || redirect === "manual") {
-      heard.answered ||= !heard.trouble;
-      return Object.assign(response, { redirected: redirects > 0 });
-    }
-    if (redirect === "error") break;
-    follow(message, status, new URL(location, message.url));
-  }
-  throw new TypeError(`${message.url.origin}${message.url.pathname}: too many redirects`);
-}
-
-/**
- * Changes a request as a redirect demands.
- * @param {Parameters<typeof exchange>[0]} message
- * @param {number} status
- * @param {URL} url
- */
-function follow(message, status, url) {
-  if (url.origin !== message.url.origin) {
-    message.headers.delete("authorization");
-    message.headers.delete("cookie");
-  }
-  const becomesGet = status === 303 ? message.method !== "HEAD" : status < 303 && message.method === "POST";
-  if (becomesGet) {
-    Object.assign(message, { method: "GET", body: new Uint8Array() });
-    message.headers.delete("content-type");
-  }
-  message.url = url;
-}
-
-Object.assign(globalThis, { AbortController, AbortSignal, fetch, Headers });
+Object.assign(globalThis, { fetch });

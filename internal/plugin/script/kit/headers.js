@@ -46,6 +46,8 @@ export class Headers {
   #base;
   /** @type {Map<string, string[]> | undefined} they replace those of the base; a name without lines is deleted */
   #own;
+  /** @type {[string, string][] | undefined} for iterators, until the next change */
+  #sorted;
 
   static {
     headersOf = (source) => {
@@ -92,9 +94,14 @@ export class Headers {
     return host.httpHeader(base.handle, name)?.split("\n") ?? [];
   }
 
+  /** @type {(name: string, lines: string[]) => void} */
+  #put(name, lines) {
+    (this.#own ??= new Map()).set(name, lines);
+    this.#sorted = undefined;
+  }
+
   /** @returns {[string, string][]} */
   #pairs() {
-    checkOwner(this.#base?.call);
     const all = parse((this.#base && host.httpHeader(this.#base.handle, "")) ?? "");
     this.#own?.forEach((lines, name) => all.set(name, lines));
     return [...all.keys()].sort().flatMap((name) => {
@@ -107,14 +114,14 @@ export class Headers {
   append(name, value) {
     if (arguments.length < 2) throw new TypeError("append needs a name and a value");
     const key = checkedName(name), text = checkedValue(key, value), lines = this.#lines(key);
-    (this.#own ??= new Map()).set(key, key === "set-cookie" || lines.length === 0 ? [...lines, text] : [joined(key, [...lines, text])]);
+    this.#put(key, key === "set-cookie" || lines.length === 0 ? [...lines, text] : [joined(key, [...lines, text])]);
   }
 
   /** @type {(name: string, value: unknown) => void} */
   set(name, value) {
     if (arguments.length < 2) throw new TypeError("set needs a name and a value");
     const key = checkedName(name);
-    (this.#own ??= new Map()).set(key, [checkedValue(key, value)]);
+    this.#put(key, [checkedValue(key, value)]);
   }
 
   /** @param {string} name */
@@ -128,14 +135,19 @@ export class Headers {
     for (const [name, value] of this) visit.call(self, value, name, this);
   }
 
+  /** As in the standard, it sees changes that are made meanwhile. */
+  *entries() {
+    checkOwner(this.#base?.call);
+    for (let i = 0; i < (this.#sorted ??= this.#pairs()).length; i++) yield [...this.#sorted[i]];
+  }
+
   /** @param {string} name */
-  delete(name) { (this.#own ??= new Map()).set(checkedName(name), []); }
+  delete(name) { this.#put(checkedName(name), []); }
   /** @param {string} name */
   has(name) { return this.#lines(checkedName(name)).length > 0; }
   getSetCookie() { return [...this.#lines("set-cookie")]; }
-  keys() { return this.#pairs().map(([name]) => name).values(); }
-  values() { return this.#pairs().map(([, value]) => value).values(); }
-  entries() { return this.#pairs().values(); }
+  keys() { return this.entries().map(([name]) => name); }
+  values() { return this.entries().map(([, value]) => value); }
   [Symbol.iterator]() { return this.entries(); }
   toJSON() { return Object.fromEntries(this); }
   get [Symbol.toStringTag]() { return "Headers"; }

@@ -251,7 +251,7 @@ function conclude(call) {
 function wait(call) {
   if (call.timers?.size) {
     const due = call.timers.values().reduce((first, timer) => Math.min(first, timer.due), Infinity);
-    host.wakeAfter(Math.max(Math.ceil(due - host.now()), 0));
+    host.wakeAfter(Math.max(Math.ceil(due - host.now()), 1));
   } else if (call.waits.size === 0) {
     const mayBeSettled = calls.values().some((other) => other.woken || other.waits.size > 0 || other.timers?.size);
     if (!mayBeSettled) throw new Error("a promise never settles: nothing is left that could resolve it");

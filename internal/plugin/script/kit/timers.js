@@ -1,33 +1,47 @@
-// Timers of an adapter. They end with the call that has set them.
+// Timers and stopwatches. They end with the call that has set them.
 import { host } from "./host.js";
+import { calls, current } from "./loop.js";
 
-/** @type {Map<number, {due: number, run: () => void}>} */
-const timers = new Map();
+const LONGEST = 2 ** 31 - 1;
 let lastID = 0;
 
-/** @type {(callback: (...args: unknown[]) => void, ms?: number, ...args: unknown[]) => number} */
-function setTimeout(callback, ms = 0, ...args) {
-  timers.set(++lastID, { due: Date.now() + (Number(ms) || 0), run: () => callback(...args) });
-  return lastID;
-}
+/** @type {(repeats: boolean) => (callback: (...args: unknown[]) => void, ms?: number, ...args: unknown[]) => number} */
+const setter = (repeats) => (callback, ms, ...args) => {
+  if (typeof callback !== "function") throw new TypeError("a timer needs a function");
+  const delay = Number(ms) >= 1 && Number(ms) <= LONGEST ? Math.trunc(Number(ms)) : 1;
+  const timer = { due: host.now() + delay, every: repeats ? delay : 0, run: () => callback(...args) };
+  if (current) (current.timers ??= new Map()).set(lastID + 1, timer);
+  else host.log(3, "a timer that is set outside of a call never fires");
+  return ++lastID;
+};
 
-/** @param {number} id */
+/** @param {number | undefined} id */
 function clearTimeout(id) {
-  timers.delete(id);
+  if (id === undefined || current?.timers?.delete(Number(id))) return;
+  for (const call of calls.values()) call.timers?.delete(Number(id));
 }
 
-/** Waits for the next timer and runs it. Returns false if there is none. */
-export function runNextTimer() {
-  if (timers.size === 0) return false;
-  const [id, { due, run }] = timers.entries().reduce((first, next) => (next[1].due < first[1].due ? next : first));
-  timers.delete(id);
-  host.sleep(Math.min(Math.max(due - Date.now(), 0), 2 ** 31 - 1));
-  run();
-  return true;
+export const timers = { setTimeout: setter(false), setInterval: setter(true), clearTimeout, clearInterval: clearTimeout };
+
+/** @type {WeakMap<object, Map<string, number>>} when each call has started its stopwatches */
+const stopwatches = new WeakMap();
+
+function startTimes() {
+  const call = current ?? stopwatches;
+  if (!stopwatches.has(call)) stopwatches.set(call, new Map());
+  return /** @type {Map<string, number>} */ (stopwatches.get(call));
 }
 
-export function dropTimers() {
-  timers.clear();
+/** @type {(label?: string, ...values: unknown[]) => void} */
+function timeLog(label = "default", ...values) {
+  const start = startTimes().get(`${label}`);
+  if (start === undefined) console.warn("console.time was not called for", label);
+  else console.log("%s: %sms", label, (host.now() - start).toFixed(3), ...values);
 }
 
-Object.assign(globalThis, { setTimeout, clearTimeout });
+/** These are for console. They show the time only to the log, so a result can still be kept. */
+export const stopwatch = {
+  time: (label = "default") => void startTimes().set(`${label}`, host.now()),
+  timeLog,
+  timeEnd: (label = "default") => void (timeLog(label), startTimes().delete(`${label}`)),
+};

@@ -1,6 +1,6 @@
 // The globals of scripts that can wait: adapters and handlers. Each kind adds its own fetch.
 import "./globals.js";
-import { stopwatch, timers } from "./clock.js";
+import { stopwatch, timers } from "./timers.js";
 import { Headers } from "./headers.js";
 import { host } from "./host.js";
 import { Request } from "./request.js";
