@@ -24,6 +24,8 @@ func TestTheQuickStartsPrintWhatTheySay(t *testing.T) {
 
 func TestThePageOfScriptsPrintsWhatItSays(t *testing.T) { followFile(t, "docs/extend/scripts.md") }
 
+func TestThePageOfHandlersPrintsWhatItSays(t *testing.T) { followFile(t, "docs/extend/handlers.md") }
+
 func TestThePluginsTutorialsCommandsPrintWhatItSays(t *testing.T) {
 	followFile(t, "docs/extend/plugins-tutorial.md")
 }
