@@ -71,6 +71,7 @@ type driver struct {
 	newPlugin  bool // the earlier release cannot run its plugin
 	padded     bool // a node keeps the padding that serve adds to its answers in the shape small
 	longOnly   bool // the driver before it has the same name, and the short TTL
+	handled    bool // a cacheable handler answers for the mirror
 	compiles   bool // each node compiles its plugin for seconds
 }
 
@@ -126,6 +127,8 @@ var drivers = []*driver{
 	{name: "eureka", registry: "wasm", kind: service, open: openEureka, installs: []string{"eureka"}, follows: true, arrival: poll + eurekaCache, alive: 2 * time.Minute, plainNames: true, newPlugin: true, compiles: true,
 		few: []string{"one/long/dead+kill+bad"}},
 	{name: "file", registry: "file", kind: service, open: openFile, follows: true, listFollows: true, alive: 2 * time.Minute, local: true},
+	{name: "handler", registry: "http", kind: mirrored, open: openMirrored, unlisted: true, handled: true, compiles: true,
+		few: []string{"alike/short/dead+kill+hard", "leaves/short/link+leaf+verify"}},
 	{name: "http", registry: "http", kind: mirrored, open: openMirrored, unlisted: true, padded: true,
 		few: []string{"settings/short/dead+kill+hard", "mixed/short/hung+verify+restored", "leaves/short/link+leaf+parent"}},
 	{name: "http", registry: "http", feed: "kafka", kind: mirrored, open: openPurgedMirror, follows: true, longOnly: true, unlisted: true, padded: true,

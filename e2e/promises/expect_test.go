@@ -183,6 +183,9 @@ func (r *run) recover() {
 	if r.driver.kind == mirrored {
 		r.keepPrivate()
 	}
+	if r.driver.handled {
+		r.keepResults()
+	}
 	r.record(func() {
 		for i := range r.leeways {
 			r.leeways[i].to = min(r.leeways[i].to, now())

@@ -152,6 +152,10 @@ func (n *node) configure() {
 	if n.filter != nil {
 		config["filters"] = []object{n.filter}
 	}
+	if r.driver.handled {
+		filters, _ := config["filters"].([]object)
+		config["filters"] = append(filters, n.handlerEntry())
+	}
 	if r.server.feed != nil && n.parent == nil {
 		config["feeds"] = []object{with(r.server.feed, object{"name": "changes", "type": r.driver.feed, "registry": "r"})}
 	}
