@@ -32,7 +32,8 @@ type transfer struct {
 
 	started, loading *calls.Task
 	loaded           *loadedBody
-	raced            bool // something has happened in the call that would come after the answer if that came at once
+	raced            bool // a later request was answered first
+	alarms           int  // of the call, when the request began
 	dropped          bool
 }
 
@@ -47,7 +48,7 @@ func (i *instance) newTransfer(function string, stack []uint64) (*transfer, erro
 	if err := c.count(function); err != nil {
 		return nil, err
 	}
-	t := &transfer{head: string(i.Bytes(stack[0], stack[1])), body: append([]byte(nil), i.Bytes(stack[2], stack[3])...), began: time.Now()}
+	t := &transfer{head: string(i.Bytes(stack[0], stack[1])), body: append([]byte(nil), i.Bytes(stack[2], stack[3])...), began: time.Now(), alarms: c.Alarms}
 	if t.request, t.err = i.out.request(t.head, t.body); t.err != nil {
 		i.tellHTTP(t.head, t.began, nil, t.err)
 		i.tape.answered(i.tape.asked(t.head, t.body, nil, t.err), nil, t.err)
@@ -121,7 +122,7 @@ func (i *instance) settle(t *transfer) {
 	c.noteRequest(t.sent, t.exchange, t.err)
 	i.tellHTTP(t.head, t.sent, t.exchange, t.err)
 	i.tape.answered(t.track, t.exchange, t.err)
-	if t.track != nil && (t.raced || t.dropped) {
+	if lost := t.raced || t.dropped || t.alarms != c.Alarms; lost && t.track != nil {
 		t.track.delay(time.Since(t.began), t.dropped)
 	}
 	if t.dropped {

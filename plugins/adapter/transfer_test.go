@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/plugins/adapter"
@@ -33,6 +34,8 @@ func newGated(t *testing.T) *gated {
 		switch r.URL.Path {
 		case "/old":
 			w.Header().Set("Age", "100")
+		case "/late":
+			_ = retry.Sleep(r.Context(), time.Second)
 		case "/cut":
 			w.Header().Set("Content-Length", "99")
 		case "/large":
@@ -149,7 +152,8 @@ func TestARecordingLosesTheSameRaces(t *testing.T) {
 		t.Fatal(err)
 	}
 	// After the first event, the body of the slow request must still wait: an error would be in the log.
-	cases := []adapter.Case{{Name: "race", Lookup: g.name("a@/slow|a@/a|t2|l2|b2|w20|b1|r")}, {Name: "timeout", Lookup: g.name("q@/slow?2|t1|r")}}
+	cases := []adapter.Case{{Name: "race", Lookup: g.name("a@/slow|a@/a|t2|l2|b2|w20|b1|r")}, {Name: "timeout", Lookup: g.name("q@/slow?2|t1|r")},
+		{Name: "timer", Lookup: g.name("a@/late|w1|b1|t1|r")}}
 	f, err := adapter.Record(t.Context(), m, o, cases, lineLog(&strings.Builder{}))
 	if err != nil || f.Cases[0].Version != "1 2 200 2 /a -11 " {
 		t.Fatal(f, err)

@@ -23,8 +23,9 @@ type Call struct {
 	Trouble error  // what error_get reads
 	Clock   Clock  // nil: time is real
 
-	Ended bool // the host has ended the call, and the guest is only to forget it
-	Cost  bool // a step has broken its instance, or filled its memory
+	Alarms int  // how often wake_after has resumed it
+	Ended  bool // the host has ended the call, and the guest is only to forget it
+	Cost   bool // a step has broken its instance, or filled its memory
 
 	id    int32
 	grown uint32        // bytes that its steps have added to the memory
@@ -145,6 +146,7 @@ func (c *Call) sleep(ctx context.Context, i *Instance) error {
 				return nil
 			}
 		case <-alarm:
+			c.Alarms++
 			i.Program.Skip(c.alarm)
 			return nil
 		case <-i.broken:
