@@ -32,7 +32,6 @@ type asking int
 const (
 	asksNever asking = iota
 	asksAlways
-	asksAsNeeded
 )
 
 const mirrorRegistry = `  - {name: api, type: http, address: "http://%s", listen: %q, rules: [{path: "` + passedPath + `*", pass: true}]}
@@ -70,7 +69,12 @@ func (w workload) startNode(ctx context.Context, b *bench) (*entrant, error) {
 	}
 	e := w.load(b, f).ofNode(b, "edgecache", n)
 	e.front = f
-	e.watch = func() (verdict, error) { return w.watchNode(n, f.origin) }
+	e.watch = func() (verdict, error) {
+		if err := w.cacheFiles(b, n.process); err != nil {
+			return nil, err
+		}
+		return w.watchNode(n, f.origin)
+	}
 	return e, w.prepare(ctx, f)
 }
 
@@ -119,7 +123,7 @@ func (w workload) startNginx(setting nginxSetting) starter {
 		f := front{"http://" + address, w.folder + crawlFormat, o}
 		e := w.load(b, f).entrant(b, setting.name, server)
 		e.front = f
-		e.watch = func() (verdict, error) { return w.watchOrigin(o), nil }
+		e.watch = func() (verdict, error) { return w.watchOrigin(o), w.cacheFiles(b, server) }
 		return e, w.prepare(ctx, f)
 	}
 }

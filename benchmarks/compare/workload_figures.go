@@ -13,7 +13,7 @@ var (
 	connects    = workload{closes: true, nginx: forShort}
 	misses      = workload{draw: unseen, asks: asksAlways, nginx: forMany}
 	zipf        = workload{names: zipfNames, draw: byZipf, memory: "32MiB", nginx: forMany}
-	zipfTight   = workload{names: zipfNames, draw: byZipf, memory: "6MiB", asks: asksAsNeeded, nginx: forMany}
+	zipfTight   = workload{names: zipfNames, draw: byZipf, memory: "6MiB", nginx: forMany}
 	withoutGzip = workload{mirror: true, folder: packablePath, nginx: slices.Concat(forLong, []nginxSetting{nginxPlain})}
 	largeHits   = workload{mirror: true, folder: largePath, nginx: forLong}
 	largeOnDisk = workload{mirror: true, folder: largePath, names: 2560, draw: evenly, conns: largeConnections, memory: "32MiB", nginx: forLong}

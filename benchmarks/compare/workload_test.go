@@ -10,7 +10,7 @@ func TestARoundFailsIfItAsksTheOriginOtherwiseThanItsWorkload(t *testing.T) {
 		asks  asking
 		calls int64
 		fails bool
-	}{{asksNever, 10, false}, {asksNever, 11, true}, {asksAlways, 1000, false}, {asksAlways, 999, true}, {asksAsNeeded, 500, false}} {
+	}{{asksNever, 10, false}, {asksNever, 11, true}, {asksAlways, 1000, false}, {asksAlways, 999, true}} {
 		o := new(quickOrigin)
 		o.calls.Store(5000)
 		judge := workload{asks: c.asks}.watchOrigin(o)
