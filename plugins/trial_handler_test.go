@@ -1,0 +1,125 @@
+package plugins_test
+
+import (
+	"context"
+	"net/http"
+	"net/netip"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/edgecache/edgecache/internal/plugin/web"
+	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/plugins"
+	"github.com/edgecache/edgecache/plugins/filter"
+)
+
+// handlerEntry returns a handler whose function has this body.
+func handlerEntry(t *testing.T, body string) filter.Options {
+	o := filter.Defaults()
+	o.Name, o.Plugin = "h", filepath.Join(t.TempDir(), "h.js")
+	testkit.WriteFile(t, o.Plugin, "/* edgecache\nname: h\nkind: handler\n*/\nexport default { async fetch(request) { const path = new URL(request.url).pathname; "+body+" } };")
+	return o
+}
+
+// A clientCall has a mirror that answers each path with its name, and whose cache lacks /uncached.
+type clientCall struct {
+	method, path, tenant string
+	sampled              bool
+}
+
+func (c *clientCall) Method() string       { return c.method }
+func (c *clientCall) URL() string          { return "http://shop" + c.path + "?key=secret-query" }
+func (c *clientCall) Headers() http.Header { return http.Header{"X-Tenant": {c.tenant}} }
+func (c *clientCall) Body() *web.Body      { return nil }
+func (c *clientCall) Client() netip.Addr   { return netip.Addr{} }
+
+func (c *clientCall) Header(name string) []string { return c.Headers()[name] }
+
+func (c *clientCall) Fetch(_ context.Context, r *web.Request) (*web.Response, error) {
+	if c.sampled && strings.HasPrefix(r.URL, "/uncached") {
+		return nil, web.ErrNotTried
+	}
+	return &web.Response{Status: http.StatusOK, Header: http.Header{}, Body: web.BodyOf([]byte(r.URL), false)}, nil
+}
+
+func (c *clientCall) Sample() web.Sample {
+	if c.method != http.MethodGet {
+		return nil
+	}
+	return func(context.Context) web.Call { return &clientCall{c.method, c.path, c.tenant, true} }
+}
+
+func hostOf(t *testing.T, o filter.Options) *plugins.Host {
+	testkit.WithoutRace(t) // one goroutine compiles the engine, ten times as slowly
+	h, err := plugins.NewHost([]filter.Options{o}, plugins.HostOptions{Options: plugins.Defaults()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(h.Close)
+	return h
+}
+
+func TestAHandlersNewVersionIsComparedOnSampledReads(t *testing.T) {
+	const prelude = `const tenant = request.headers.get("x-tenant"); `
+	const passes = `return fetch(path);`
+	h := hostOf(t, handlerEntry(t, prelude+passes))
+	calls := []*clientCall{{method: "GET", path: "/a"}, {method: "GET", path: "/uncached"}, {method: "POST", path: "/a"}}
+	for range 200 {
+		calls = append(calls, &clientCall{method: "GET", path: "/a"})
+	}
+	for _, c := range append(calls, &clientCall{method: "GET", path: "/a", tenant: "secret-tenant"}) {
+		if _, err := h.Handlers()[0].Handle(t.Context(), c); err != nil {
+			t.Fatal(err)
+		}
+	}
+	before := h.Status()[0].Calls
+	for _, row := range []struct {
+		name, first         string
+		requests, differing int
+		shown, refusal      string
+	}{
+		{"the same", "", 2, 0, "", ""},
+		{"a header", `return new Response(path, {headers: {"x-for": tenant || "-"}});`, 2, 2, "X-For", ""},
+		{"a body for one tenant", `if (tenant) return fetch("/" + tenant);`, 2, 1, "another body", ""},
+		{"a denial", `if (tenant) return new Response(null, {status: 403});`, 2, 1, "status 403", "1 of 2 requests"},
+		{"an exception", `if (tenant) throw new Error(tenant + request.url);`, 2, 1, "guest", "fails for 1 of 2 requests"},
+		{"a router's exception", `if (tenant) return new Response(tenant, {status: 500});`, 2, 1, "status 500", "fails for 1 of 2 requests"},
+		{"the clock", `return new Response(String(Date.now()));`, 0, 0, "", ""},
+		{"an input that is not cached", `return fetch("/uncached").catch(() => new Response(null, {status: 500}));`, 0, 0, "", ""},
+		{"a write", `if (request.method !== "GET") throw new Error("repeated");`, 2, 0, "", ""},
+	} {
+		c, err := h.StageFilter(t.Context(), handlerEntry(t, prelude+row.first+passes+" "), nil, &held{})
+		if err != nil {
+			t.Fatal(row.name, err)
+		}
+		r, shown := c.Report(), ""
+		for _, d := range r.Differences {
+			shown += d.Service + d.Request + d.Running + d.New
+		}
+		counted := r.Requests == row.requests && r.Differing == row.differing
+		refused := strings.Contains(r.Refusal, row.refusal) && (r.Refusal == "") == (row.refusal == "")
+		if !counted || !refused || !strings.Contains(shown, row.shown) {
+			t.Errorf("%s: %+v", row.name, r)
+		}
+		if strings.Contains(shown+r.Refusal, "secret") {
+			t.Errorf("%s shows a secret: %+v", row.name, r)
+		}
+	}
+	if s := h.Status()[0]; s.Calls != before || s.Running.Failed != 0 {
+		t.Errorf("the trials count in the status: %+v", s)
+	}
+}
+
+func TestOnlyTheFailuresThatAHandlersFormerVersionLacksAreNew(t *testing.T) {
+	h := hostOf(t, handlerEntry(t, `throw new Error("always");`))
+	former := handlerEntry(t, `if (path === "/bad") throw new Error("too"); return fetch(path);`)
+	for _, path := range []string{"/a", "/bad", "/bad", "/bad"} {
+		if _, err := h.Handlers()[0].Handle(t.Context(), &clientCall{method: "GET", path: path}); err == nil {
+			t.Fatal("no failure")
+		}
+	}
+	if fresh, err := h.RecheckFilter(t.Context(), former); fresh != 1 || err != nil {
+		t.Errorf("%d new failures, want 1: %v", fresh, err)
+	}
+}
