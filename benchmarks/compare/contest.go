@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 )
 
 // mostApart is by how much two copies of one program may differ. Beyond it, the
@@ -26,6 +27,8 @@ type contest struct {
 	lasting bool
 
 	twoCores bool // the servers may also use the load's core
+
+	longest time.Duration // bounds -duration; 0: nothing does
 }
 
 func (c contest) onTwoCores() contest {
@@ -63,6 +66,10 @@ const (
 // measure returns the CPU time of the fastest peer over ours. While the control
 // disagrees, it adds up to as many rounds again.
 func (c contest) measure(ctx context.Context, b *bench) (r result, err error) {
+	if c.longest > 0 {
+		defer func(usual time.Duration) { b.duration = usual }(b.duration)
+		b.duration = min(b.duration, c.longest)
+	}
 	var entrants []*entrant
 	field := &bench{}
 	defer func() { err = errors.Join(err, field.close()) }()

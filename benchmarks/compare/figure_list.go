@@ -9,6 +9,7 @@ func figures() []figure {
 		clientFigures(),
 		protocolFigures(),
 		pluginFigures(),
+		handlerFigures(),
 		strainFigures(),
 		changeFigures(),
 		diskFigures(),

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"strings"
 
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -71,8 +72,8 @@ var (
 )
 
 // startNginx runs nginx and returns its host:port once that accepts connections.
-// listen has further parameters of that directive.
-func (b *bench) startNginx(ctx context.Context, origin, listen, directives string) (*process, string, error) {
+// listen has further parameters of that directive, and modules are directives load_module.
+func (b *bench) startNginx(ctx context.Context, origin, listen, directives string, modules ...string) (*process, string, error) {
 	if err := b.need("nginx", "nginx-light"); err != nil {
 		return nil, "", err
 	}
@@ -85,7 +86,7 @@ func (b *bench) startNginx(ctx context.Context, origin, listen, directives strin
 		user = "user root;" // its workers could not write to this program's directory otherwise
 	}
 	address := "127.0.0.1:" + ports[0]
-	config, err := b.write("nginx.conf", fmt.Sprintf(nginxConfig, user, b.dir, address, origin, directives, listen, countCores(b.serverCores())))
+	config, err := b.write("nginx.conf", fmt.Sprintf(nginxConfig, strings.Join(modules, "")+user, b.dir, address, origin, directives, listen, countCores(b.serverCores())))
 	if err != nil {
 		return nil, "", err
 	}

@@ -70,6 +70,17 @@ func pageSections(entries, clients int) []section {
 			{"hostile/hit", "×", "hits a second while eight calls of another name's filter loop endlessly, against hits alone", "the node has one core", ""},
 			{"adapter-go/over", "µs", "time that an adapter in Go adds to a fetch", "8 instances, one HTTP request", ""},
 		}},
+		{"Handlers", "", []row{
+			{"handler/redirect", "×", "a kept redirect of a [handler](../extend/handlers.md), against nginx with njs", "a script", ""},
+			{"handler/edit", "×", "a kept result that changes a body, against nginx's `proxy_cache` before njs", "1 KB of JSON", ""},
+			{"handler/join", "×", "a kept join, against the same", "two responses of 1 KB", ""},
+			{"handler/redirect-run", "×", "a redirect that is not kept, against njs", "both scripts run for each request; 16 connections", ""},
+			{"handler/edit-run", "×", "a changed body that is not kept, against njs", "1 KB of JSON, which is a hit on both sides; 16 connections", ""},
+			{"handler/join-run", "×", "a join that is not kept, against njs", "two hits of 1 KB; 16 connections", ""},
+			{"handler/hit", "×", "a kept result, against a hit without a handler", "1 KB", ""},
+			{"handler/forward", "×", "a script that passes a hit on and is not kept, against no handler", "1 KB; 16 connections", ""},
+			{"handler/rust", "×", "the same in Rust", "1 KB; 16 connections", ""},
+		}},
 		{"Changes", "", []row{
 			{"consul-change", "ms", "from a write to Consul to the event at a client", "99th percentile, the write included", ""},
 			{"etcd-change", "ms", "from a write to etcd to the events at clients of three nodes", "99th percentile, the write included", ""},
