@@ -1,25 +1,20 @@
 package main
 
 import (
-	"bufio"
-	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"os"
-	"slices"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
-	"github.com/edgecache/edgecache/client"
 	"github.com/edgecache/edgecache/cmd/edgecache/load"
 	"github.com/edgecache/edgecache/internal/cli/term"
-	"github.com/edgecache/edgecache/textfile"
 )
 
 // mostNames is the greatest number of names that a load test asks for.
@@ -27,6 +22,12 @@ const mostNames = 1_000_000
 
 // usualProbes is how many probes a second go with --invalidate, at most.
 const usualProbes = 10
+
+// usualMostConnections bounds the connections that a test at a rate adds by itself.
+const usualMostConnections = 1024
+
+// usualStep is how long each rate of --within is tried.
+const usualStep = 5 * time.Second
 
 // loadFlags are the flags of `load`.
 type loadFlags struct {
@@ -38,36 +39,56 @@ type loadFlags struct {
 	yes                         bool
 	limits                      []string
 	compare, saveJSON, saveSVG  string
+	requests                    string
+	list                        load.ListOptions
+	request                     requestFlags
+	within                      time.Duration
 }
 
 func loadCommand(g *globals) *cobra.Command {
 	f := &loadFlags{}
 	cmd := &cobra.Command{
-		Use:   "load",
+		Use:   "load [URL]",
 		Short: "Load-test nodes over HTTP, and plot the latencies",
 		Long: "Send requests at a steady rate, and measure the answers. The latency of an answer\n" +
 			"counts from when its request was due, so that a stall shows in all requests that\n" +
 			"it delays. Ctrl-C ends the test with the result so far.\n\n" +
+			"The requests are lookups of the node's names, or a URL, or those in --requests:\n" +
+			"URLs, paths, vegeta's targets, or an access log of edgecache or nginx.\n\n" +
 			"Several nodes of --data share the rate, and each has a row in the result. With\n" +
 			"--invalidate or --probes, the result says how long invalidations took to show on them.\n\n" +
-			"Exit code 5 says that a --fail came true, or that --compare found the node worse.",
+			"Exit code 5 says that a --fail came true, that --compare found the node worse, or\n" +
+			"that requests failed during such a check.",
 		Example: "  edgecache load --data 127.0.0.1:7400 --rate 2000 --for 10s --svg load.svg\n" +
 			"  edgecache load --data 127.0.0.1:7400,127.0.0.1:7410 --rate 2000 --invalidate 10\n" +
+			"  edgecache load http://127.0.0.1:7480/users -H 'Accept: application/json' --within 10ms\n" +
+			"  edgecache load http://127.0.0.1:7480 --requests access.log.gz\n" +
 			"  edgecache load --rate 2000 --fail 'p99>5ms' --save new.json --compare old.json",
-		Args: noArguments,
+		Args: f.takeURL,
 		RunE: func(cmd *cobra.Command, _ []string) error { return g.load(cmd, f) },
 	}
-	flags := cmd.Flags()
+	f.add(cmd.Flags())
+	return cmd
+}
+
+func (f *loadFlags) add(flags *pflag.FlagSet) {
+	f.request.add(flags, &f.options)
+	flags.StringVar(&f.requests, "requests", "", "file with URLs, paths, vegeta's targets, or an access log; -: standard input")
+	flags.BoolVar(&f.options.Once, "once", false, "send each name or request once, in order (default for a log)")
+	flags.Float64Var(&f.options.Speed, "speed", 0, "replay a log by its own times, so many times faster")
+	flags.BoolVar(&f.list.Writes, "writes", false, "also replay the writes in a log")
+	flags.StringVar(&f.list.Mirror, "mirror", "", "replay only the requests to this mirror in a log of edgecache")
+	flags.DurationVar(&f.within, "within", 0, "find the highest rate whose p99 is within this, and that meets no --fail")
 	flags.StringSliceVar(&f.data, "data", nil, "data ports of the nodes that share the lookups (else --address gets them); repeatable")
 	flags.StringVar(&f.options.URL, "url", "", "look up this URL instead, of any server; "+load.Placeholder+" stands for the name")
 	flags.IntVar(&f.names, "names", 10_000, "ask for so many names of the node's list")
 	flags.StringVar(&f.from, "from", "", "file with the names, one a line, instead of the node's list")
 	flags.Float64Var(&f.options.Zipf, "zipf", 1.1, "how much more often the first names are wanted; 0: all alike")
 	flags.Uint64Var(&f.options.Seed, "seed", 1, "chooses the names; the same seed asks for the same ones")
-	flags.StringVar(&f.rate, "rate", "0", "requests a second, to all nodes together; 0: as many as are answered")
-	flags.IntVar(&f.options.Connections, "connections", 0, "connections, with one request at a time on each (default 64, or 8 for each node)")
+	flags.StringVarP(&f.rate, "rate", "q", "0", "requests a second, to all nodes together; 0: as many as are answered")
+	flags.IntVarP(&f.options.Connections, "connections", "c", 0, "connections, with one request at a time on each (default 64, or 8 for each node; at a rate up to "+strconv.Itoa(usualMostConnections)+")")
 	flags.IntVar(&f.options.Threads, "threads", 1, "processors that send requests")
-	flags.DurationVar(&f.options.For, "for", 30*time.Second, "how long")
+	flags.DurationVarP(&f.options.For, "for", "z", 30*time.Second, "how long; one pass has no limit by default, and a step of --within takes "+usualStep.String())
 	flags.DurationVar(&f.options.Timeout, "timeout", 5*time.Second, "give up an answer after that")
 	flags.StringVar(&f.mix, "mix", "lookup=100", "shares of lookup, batch (of "+strconv.Itoa(load.BatchSize)+" names) and watch")
 	flags.StringVar(&f.invalidations, "invalidate", "0", "also invalidate so many names a second")
@@ -77,10 +98,34 @@ func loadCommand(g *globals) *cobra.Command {
 	flags.StringVar(&f.saveJSON, "save", "", "write the result to this file, as JSON")
 	flags.StringVar(&f.saveSVG, "svg", "", "draw the result into this file")
 	flags.BoolVar(&f.yes, "yes", false, "do not ask before a load test of another machine")
-	return cmd
 }
 
+// takeURL reads the arguments. Its errors quote none, since a header that has lost
+// its quotes ends up there.
+func (f *loadFlags) takeURL(_ *cobra.Command, args []string) error {
+	switch {
+	case len(args) == 0:
+	case len(args) > 1 || f.options.URL != "":
+		return errors.New("one URL expected; --requests takes a file with several, and a header needs quotes")
+	case strings.Contains(args[0], "://"):
+		f.options.URL = args[0]
+	case hostAndPort.MatchString(args[0]):
+		f.options.URL = "http://" + args[0]
+	default:
+		return errors.New("a URL like http://127.0.0.1:7480/users expected; --requests takes a file")
+	}
+	return nil
+}
+
+var hostAndPort = regexp.MustCompile(`^[^/]+:\d+([/?]|$)`)
+
 func (g *globals) load(cmd *cobra.Command, f *loadFlags) error {
+	o := &f.options
+	defer func() {
+		if o.List != nil {
+			o.List.Close()
+		}
+	}()
 	limits, old, err := f.resolve(g, cmd)
 	if err != nil {
 		return err
@@ -91,24 +136,75 @@ func (g *globals) load(cmd *cobra.Command, f *loadFlags) error {
 	if err := f.readNames(cmd.Context(), g); err != nil {
 		return err
 	}
-	if f.options.TLS, err = g.tlsConfig(); err != nil {
+	if o.TLS, err = g.tlsConfig(); err != nil {
 		return err
 	}
-	f.options.Progress = g.loadProgress()
-	f.options.Every = max(time.Second, (f.options.For / 30).Truncate(time.Second))
-	result, err := load.Run(cmd.Context(), f.options)
+	o.Progress, o.Every = g.loadProgress(), max(time.Second, (o.Lasts()/30).Truncate(time.Second))
+	var result *load.Result
+	if f.within > 0 {
+		result, err = load.FindRate(cmd.Context(), *o, limits, g.stepProgress)
+	} else {
+		result, err = load.Run(cmd.Context(), *o)
+	}
 	if err != nil {
 		return err
 	}
-	if err := f.save(result); err != nil {
-		return err
-	}
-	return g.printLoad(result, old, limits)
+	out := loadJSON{Result: result, Coverage: g.forecast(cmd.Context(), f, result)}
+	return errors.Join(f.save(result), g.printLoad(out, old, limits))
 }
 
 // resolve reads the flags that are more than a number, and all files but that of
 // the names. So a mistake is found before the test, not after it.
 func (f *loadFlags) resolve(g *globals, cmd *cobra.Command) (limits []load.Limit, old *load.Result, err error) {
+	limits, err = f.parse()
+	if err = errors.Join(err, f.request.apply(&f.options), f.aim(g)); err != nil {
+		return nil, nil, term.Usage(cmd, err)
+	}
+	if err := errors.Join(writable("--save", f.saveJSON), writable("--svg", f.saveSVG)); err != nil {
+		return nil, nil, err
+	}
+	if f.compare != "" {
+		if old, err = readResult(f.compare); err != nil {
+			return nil, nil, fmt.Errorf("--compare %w", err)
+		}
+	}
+	if err := f.openList(cmd.Context(), g); err != nil {
+		return nil, nil, err
+	}
+	if err := errors.Join(f.pace(cmd.Flags().Changed("for")), f.options.Check()); err != nil {
+		return nil, nil, term.Usage(cmd, err)
+	}
+	return limits, old, nil
+}
+
+// pace sets the defaults that depend on the kind of the test.
+func (f *loadFlags) pace(timed bool) error {
+	o := &f.options
+	isLog := o.List != nil && o.List.Log
+	o.Once = o.Once || isLog && f.within == 0
+	switch {
+	case timed:
+	case f.within > 0:
+		o.For = usualStep
+	case o.Once:
+		o.For = 0
+	}
+	if o.Connections == 0 {
+		o.MaxConnections = usualMostConnections
+	}
+	switch {
+	case !isLog && f.list != (load.ListOptions{}):
+		return errors.New("--writes and --mirror are for an access log in --requests")
+	case f.within < 0:
+		return errors.New("--within: a latency like 10ms expected")
+	case f.within > 0 && (o.Once || f.compare != ""):
+		return errors.New("--within goes with neither --once nor --compare")
+	}
+	return nil
+}
+
+// parse reads the rates, the shares and the limits.
+func (f *loadFlags) parse() (limits []load.Limit, err error) {
 	o := &f.options
 	var errs [5]error
 	o.Rate, errs[0] = perSecond("--rate", f.rate)
@@ -125,6 +221,9 @@ func (f *loadFlags) resolve(g *globals, cmd *cobra.Command) (limits []load.Limit
 		o.Probes = min(o.Invalidations, usualProbes)
 	}
 	err = errors.Join(errs[:]...)
+	if f.within > 0 {
+		f.limits = append(f.limits, "p99>"+f.within.String())
+	}
 	for _, text := range f.limits {
 		l, mistake := load.ParseLimit(text)
 		if mistake != nil {
@@ -132,42 +231,7 @@ func (f *loadFlags) resolve(g *globals, cmd *cobra.Command) (limits []load.Limit
 		}
 		limits = append(limits, l)
 	}
-	if err = errors.Join(err, f.aim(g), o.Check()); err != nil {
-		return nil, nil, term.Usage(cmd, err)
-	}
-	if f.compare != "" {
-		if old, err = readResult(f.compare); err != nil {
-			return nil, nil, fmt.Errorf("--compare %w", err)
-		}
-	}
-	return limits, old, nil
-}
-
-// aim sets where the requests go.
-func (f *loadFlags) aim(g *globals) error {
-	o := &f.options
-	o.Admin, o.Token = g.address, g.token
-	if o.URL != "" {
-		o.Token = "" // it is nobody else's business
-		if len(f.data) > 0 || o.Mix[load.Batch]+o.Mix[load.Watch] > 0 || o.Invalidations > 0 || o.Probes > 0 {
-			return errors.New("--url is for lookups of any server, and goes with none of --data, --invalidate, --probes, and batches and watches in --mix")
-		}
-		return nil
-	}
-	for _, node := range f.data {
-		if node = strings.TrimRight(strings.TrimSpace(node), "/"); node == "" {
-			return errors.New("--data has an empty address; host:port or a URL expected")
-		}
-		if !strings.Contains(node, "://") {
-			node = g.scheme(node) + "://" + node
-		}
-		g.warnOfToken(node, "http.tls")
-		o.Nodes = append(o.Nodes, node)
-	}
-	if len(o.Nodes) == 0 {
-		o.Nodes = []string{g.address}
-	}
-	return nil
+	return limits, err
 }
 
 // readResult reads the result of an earlier load test.
@@ -192,57 +256,6 @@ func perSecond(flag, text string) (float64, error) {
 	return rate, nil
 }
 
-// namesIn returns the names in a file, which has one in each line.
-func namesIn(path string) (names []string, err error) {
-	text, err := textfile.Read(path)
-	if err != nil {
-		return nil, err
-	}
-	for line := range textfile.EachLine(textfile.LineFeeds(text)) {
-		if len(names) == mostNames {
-			return nil, fmt.Errorf("%s: line %d: more than %d names; keep the most wanted ones", path, line.Number, mostNames)
-		}
-		names = append(names, line.Text)
-	}
-	if len(names) == 0 {
-		return nil, fmt.Errorf("%s: no names; one in each line expected", path)
-	}
-	return names, nil
-}
-
-// readNames gets the names from the file, or else from the node.
-func (f *loadFlags) readNames(ctx context.Context, g *globals) error {
-	o := &f.options
-	if f.from == "" && !o.NeedsNames() {
-		return nil
-	}
-	if f.from != "" {
-		var err error
-		if o.Names, err = namesIn(f.from); err != nil {
-			return fmt.Errorf("--from: %w", err)
-		}
-		return nil
-	}
-	err := g.ask(func(c *client.Client) error {
-		for row, err := range c.List(ctx, client.ListQuery{Limit: min(f.names, 1000)}) {
-			if err != nil {
-				return err
-			}
-			if n := len(o.Names); n > 0 && o.Names[n-1] == row.Name { // several registries have it
-				continue
-			}
-			if o.Names = append(o.Names, row.Name); len(o.Names) == f.names {
-				break
-			}
-		}
-		return nil
-	})
-	if err == nil && len(o.Names) == 0 {
-		err = fmt.Errorf("%s lists no names; --from names a file with some", g.address)
-	}
-	return err
-}
-
 // save writes the files that were asked for.
 func (f *loadFlags) save(r *load.Result) error {
 	if f.saveJSON != "" {
@@ -262,52 +275,22 @@ func (f *loadFlags) save(r *load.Result) error {
 	return nil
 }
 
-// loaded returns the URLs of the ports that get the load.
-func (f *loadFlags) loaded() []string {
-	o := &f.options
-	urls := append([]string{o.URL}, o.Nodes...)
-	if o.Invalidations > 0 || o.Probes > 0 {
-		urls = append(urls, o.Admin)
-	}
-	return urls
-}
-
-// mayLoad returns an error if a load test of these URLs would load other
-// machines and the user does not want that. ask is nil if nobody can be asked.
-func mayLoad(urls []string, yes bool, ask func(question string) bool) error {
-	i := slices.IndexFunc(urls, func(u string) bool { return !isThisMachine(u) })
-	if i < 0 || yes {
+// writable returns an error if a file cannot be written. It leaves the file as it is,
+// which --compare may name too.
+func writable(flag, path string) error {
+	info, absent := os.Lstat(path)
+	if path == "" || absent == nil && info.Mode()&os.ModeNamedPipe != 0 { // its reader would take this for the end
 		return nil
 	}
-	why := fmt.Sprintf("%s is another machine, and a load test may take it down", term.Clean(cmp.Or(urls[i], "this")))
-	if ask == nil {
-		return fmt.Errorf("%s: --yes says that you want that", why)
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o644)
+	if err == nil {
+		err = file.Close()
 	}
-	if !ask(why + ". Go on? [y/N] ") {
-		return errors.New("nothing was sent")
+	if err == nil && absent != nil {
+		err = os.Remove(path)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", flag, err)
 	}
 	return nil
-}
-
-// asker returns a function that asks the user a question, or nil if there is no
-// terminal.
-func asker(cmd *cobra.Command, out io.Writer) func(string) bool {
-	in, ok := cmd.InOrStdin().(*os.File)
-	if !ok || !term.IsTerminal(in) {
-		return nil
-	}
-	return func(question string) bool {
-		fmt.Fprint(out, question)
-		answered := make(chan string, 1)
-		go func() {
-			line, _ := bufio.NewReader(in).ReadString('\n') // without an answer it is no
-			answered <- line
-		}()
-		select {
-		case line := <-answered:
-			return strings.EqualFold(strings.TrimSpace(line), "y") || strings.EqualFold(strings.TrimSpace(line), "yes")
-		case <-cmd.Context().Done():
-			return false
-		}
-	}
 }

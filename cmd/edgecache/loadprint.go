@@ -11,6 +11,7 @@ import (
 
 	"github.com/edgecache/edgecache/cmd/edgecache/load"
 	"github.com/edgecache/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // loadProgress returns a function that prints a line for each part of a load
@@ -63,18 +64,20 @@ func someText(n uint64) string {
 // writes, and --compare can read both.
 type loadJSON struct {
 	*load.Result
-	Compared []load.Verdict `json:"compared,omitempty"`
-	Missed   []string       `json:"missed,omitempty"`
+	Compared []load.Verdict      `json:"compared,omitempty"`
+	Missed   []string            `json:"missed,omitempty"`
+	Coverage []registry.Coverage `json:"coverage,omitempty"` // the node's forecast after one pass
 }
 
 // printLoad prints a result. It returns an error if a limit was missed, or if
 // something is worse than in the old result, which may be nil.
-func (g *globals) printLoad(r, old *load.Result, limits []load.Limit) error {
-	out := loadJSON{Result: r}
-	for _, l := range limits {
-		if missed := l.Missed(r); missed != "" {
-			out.Missed = append(out.Missed, missed)
-		}
+func (g *globals) printLoad(out loadJSON, old *load.Result, limits []load.Limit) error {
+	r := out.Result
+	switch {
+	case r.Search != nil && r.Search.Highest == 0:
+		out.Missed = []string{"no rate held"}
+	case len(limits) > 0 || old != nil:
+		out.Missed = load.Missed(r, limits)
 	}
 	if old != nil {
 		out.Compared = load.Compare(old, r)
@@ -94,6 +97,12 @@ func (g *globals) printLoad(r, old *load.Result, limits []load.Limit) error {
 	if err := g.printLoadTables(r); err != nil {
 		return err
 	}
+	if r.Pass != nil {
+		g.printPass(r, out.Coverage)
+	}
+	if r.Search != nil {
+		return errors.Join(g.printSearch(r), failed)
+	}
 	if old != nil {
 		if err := g.printVerdicts(out.Compared, load.Differences(old, r)); err != nil {
 			return err
@@ -111,7 +120,13 @@ func loadTitle(r *load.Result) string {
 	if r.Rate > 0 {
 		wanted = "at " + countText(r.Rate) + "/s"
 	}
+	if r.Speed > 0 {
+		wanted = fmt.Sprintf("at %g times the log's speed", r.Speed)
+	}
 	names := ""
+	if r.List != nil {
+		names = ", a list of " + term.Plural(int(r.List.Requests), "request")
+	}
 	if r.Names > 0 {
 		names = ", " + term.Plural(r.Names, "name")
 	}
@@ -119,7 +134,7 @@ func loadTitle(r *load.Result) string {
 	if took > time.Second {
 		took = took.Round(100 * time.Millisecond)
 	}
-	return fmt.Sprintf("%s  %s for %s, %s%s", what, wanted, term.Duration(took), term.Plural(r.Connections, "connection"), names)
+	return fmt.Sprintf("%s  %s for %s, %s%s", what, wanted, term.Duration(took), term.Plural(r.Connections+r.Added, "connection"), names)
 }
 
 func (g *globals) printLoadTables(r *load.Result) error {
@@ -133,17 +148,32 @@ func (g *globals) printLoadTables(r *load.Result) error {
 		}
 	}
 	g.plotLoad(r)
-	if r.Unanswered > int64(r.All.Count/100) { // fewer are under way whenever somebody interrupts a test
-		who := "the server"
-		if len(r.Nodes) > 0 {
-			who = "a node"
-		}
-		fmt.Fprintf(g.stdout, "%s had no answer when the test ended: %s is slower than the rate\n", term.Plural(int(r.Unanswered), "request"), who)
-	}
-	if r.Busy > 0.9*float64(r.Threads) {
-		fmt.Fprintf(g.stdout, "the load test itself used %.2f processors, which may have been the limit; see --threads\n", r.Busy)
+	for _, note := range loadNotes(r) {
+		fmt.Fprintln(g.stdout, note)
 	}
 	return nil
+}
+
+// busyShare is the load of its threads above which a load test may measure itself.
+const busyShare = 0.9
+
+// loadNotes say what limits the worth of the figures.
+func loadNotes(r *load.Result) (notes []string) {
+	few := r.All.Count / 100 // so many are under way whenever somebody interrupts a test
+	if uint64(r.Unanswered) > few {
+		notes = append(notes, term.Plural(int(r.Unanswered), "request")+" had no answer when the test ended")
+	}
+	if r.Waited > few {
+		notes = append(notes, term.Plural(int(r.Waited), "request")+
+			" waited for a free connection, which counts as latency; if more --connections do not help, the server is slower than the rate")
+	}
+	if r.Busy > busyShare*float64(r.Threads) {
+		notes = append(notes, fmt.Sprintf("the load test itself used %.2f processors, which may have been the limit; see --threads", r.Busy))
+	}
+	if r.List != nil {
+		notes = append(notes, r.List.LeftOut()...)
+	}
+	return notes
 }
 
 // plotLoad draws how the latencies rise above the median, on a logarithmic
@@ -178,8 +208,11 @@ func (g *globals) printVerdicts(verdicts []load.Verdict, differences []string) e
 	t := term.NewTable("FIGURE", "BEFORE", "NOW", "VERDICT")
 	for _, v := range verdicts {
 		text := latencyText
-		if v.Figure == "rate" {
+		switch v.Figure {
+		case "rate":
 			text = countText
+		case "failed":
+			text = func(percent float64) string { return strconv.FormatFloat(percent, 'g', 3, 64) + " %" }
 		}
 		t.Row(v.Figure, text(v.Old), text(v.New), v.Change)
 	}

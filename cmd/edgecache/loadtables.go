@@ -19,7 +19,7 @@ func oldestText(f *load.Figures) string {
 }
 
 func kindsTable(r *load.Result) *term.Table {
-	t := term.NewTable("KIND", "ANSWERS/S", "MEAN", "P50", "P90", "P99", "P99.9", "P99.99", "MAX", "FAILED", "STALE", "ASKED", "OLDEST")
+	t := term.NewTable("KIND", "ANSWERS/S", "MEAN", "P50", "P90", "P99", "P99.9", "P99.99", "MAX", "FAILED", "STALE", "MISSES", "OLDEST")
 	for _, k := range r.Kinds {
 		l := k.Latency
 		t.Row(k.Kind, countText(k.PerSecond), latencyText(l.Mean), latencyText(l.P50), latencyText(l.P90), latencyText(l.P99), latencyText(l.P999),
@@ -29,7 +29,7 @@ func kindsTable(r *load.Result) *term.Table {
 }
 
 func nodesTable(r *load.Result) *term.Table {
-	t := term.NewTable("NODE", "ANSWERS/S", "P50", "P99", "MAX", "FAILED", "UNANSWERED", "STALE", "ASKED", "OLDEST", "PROBLEM")
+	t := term.NewTable("NODE", "ANSWERS/S", "P50", "P99", "MAX", "FAILED", "UNANSWERED", "STALE", "MISSES", "OLDEST", "PROBLEM")
 	for _, n := range r.Nodes {
 		text := latencyText
 		if n.Latency == (load.Latency{}) { // a dead node must not look quick
@@ -80,7 +80,7 @@ func propagationTable(p *load.Propagation) *term.Table {
 }
 
 func failuresTable(r *load.Result) *term.Table {
-	t := term.NewTable("FAILED", "KIND", "REASON", "NAME, FOR INSTANCE")
+	t := term.NewTable("FAILED", "KIND", "REASON", "EXAMPLE")
 	add := func(kind string, failures []load.Failure) {
 		for _, f := range failures {
 			t.Row(strconv.FormatUint(f.Count, 10), kind, f.Reason, f.Name)

@@ -25,6 +25,12 @@ type answer struct {
 	detail []byte // the detail in Cache-Status; valid until reset
 	age    int64  // seconds; -1: the answer does not say
 
+	told    bool  // it has a Cache-Status
+	expired bool  // the cache asked although it had a copy
+	ttl     int64 // seconds for which it stays fresh; 0 if it does not say
+
+	bodiless bool // it answers a HEAD
+
 	keep bool   // whether body is kept; all other answers are only counted
 	body []byte // valid until reset
 
@@ -119,8 +125,10 @@ func (a *answer) parseHead(text []byte) error {
 	}
 	switch {
 	case a.status < 200: // the real answer follows
+		bodiless := a.bodiless
 		a.reset(a.keep)
-	case a.status == 204 || a.status == 304 || a.part != chunkLine && a.left == 0:
+		a.bodiless = bodiless
+	case a.bodiless, a.status == 204, a.status == 304, a.part != chunkLine && a.left == 0:
 		a.part = complete
 	case a.part != chunkLine && a.left > 0:
 		a.part = sized
@@ -190,7 +198,13 @@ func (a *answer) cacheStatus(value []byte) {
 		value = value[i+1:]
 	}
 	a.asked = bytes.Contains(value, []byte("fwd="))
-	a.stale = bytes.Contains(value, []byte("ttl=-"))
+	a.told, a.expired = true, a.asked && bytes.Contains(value, []byte("fwd=stale"))
+	_, ttl, _ := bytes.Cut(value, []byte("ttl="))
+	ttl, _, _ = bytes.Cut(ttl, []byte(";"))
+	ttl, a.stale = bytes.CutPrefix(ttl, []byte("-"))
+	if a.ttl, _ = digits(ttl); a.stale {
+		a.ttl = -a.ttl
+	}
 	for _, word := range old {
 		a.stale = a.stale || bytes.Contains(a.detail, word)
 	}

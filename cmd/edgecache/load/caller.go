@@ -6,71 +6,54 @@ import (
 	"crypto/tls"
 	"errors"
 	"io"
-	"math/rand/v2"
 	"net"
 	"os"
 	"syscall"
 	"time"
 )
 
-// A schedule says when the requests of one connection are due.
-type schedule struct {
-	first, every time.Duration // since the start; every is 0 if each request is due once the one before is done
-	begun        int64
-}
-
-// next returns when the next request is due, and counts it as begun.
-func (s *schedule) next(now time.Duration) time.Duration {
-	if s.every == 0 {
-		return now
-	}
-	due := s.upcoming()
-	s.begun++
-	return due
-}
-
-// upcoming returns when the first request that has not begun is due.
-func (s *schedule) upcoming() time.Duration { return s.first + time.Duration(s.begun)*s.every }
-
 // A caller makes the requests of one connection, one after the other, and
 // counts the answers. How the bytes travel is not its business.
 type caller struct {
-	plan     *plan
-	only     Kind // Invalidate for the connections that send nothing else, or else Lookup
-	schedule schedule
-	random   *rand.Rand
+	schedule *schedule
 	counter  *counter
 	node     *tally // of counter; nil unless it asks one of several nodes
+	spare    bool   // it connects only once all others are busy
 
 	unreached error // why it had no connection at the start
 
-	due     time.Duration // of the request under way; its latency counts from here
+	item                  // the request under way
+	due     time.Duration // its latency counts from here
 	sent    time.Duration
-	kind    Kind
-	name    int
+	free    time.Duration // when the request before it ended
 	request bytes.Buffer
 	answer  answer
 	scanned int // how much of a watch was searched for its end
 }
 
-func (c *caller) server() server {
-	if c.only == Invalidate {
-		return c.plan.admin.server
-	}
-	return c.plan.lookup.server
+func (c *caller) server() server { return c.schedule.server }
+
+// begin prepares for the answer to a request.
+func (c *caller) begin(it item, due, now time.Duration) {
+	c.item, c.due, c.sent = it, due, now
+	c.request.Reset()
+	c.answer.reset(c.kind == Batch || c.kind == Watch)
+	c.answer.bodiless = c.schedule.plan.methodOf(it) == "HEAD"
+	c.scanned = 0
 }
 
-// begin writes the next request.
-func (c *caller) begin(due, now time.Duration) []byte {
-	c.due, c.sent = due, now
-	if c.kind = c.only; c.kind == Lookup {
-		c.kind = c.plan.draw(c.random)
+func (c *caller) example() example {
+	if q := c.item.request; q != nil {
+		return example{q.target, q.line}
 	}
-	c.request.Reset()
-	c.name = c.plan.write(&c.request, c.kind, c.random)
-	c.answer.reset(c.kind == Batch || c.kind == Watch)
-	c.scanned = 0
-	return c.request.Bytes()
+	return example{text: c.schedule.plan.texts[c.name]}
+}
+
+// expects reports whether a status is no failure. A request that got 404 in a log
+// may get it again.
+func (c *caller) expects(status int) bool {
+	q := c.item.request
+	return status/100 == 2 || q != nil && status == q.status && status < 500
 }
 
 var (
@@ -119,18 +102,24 @@ func (c *caller) finish(now time.Duration) {
 		a.stale = bytes.Contains(a.body, oldResult)
 	}
 	partly := c.kind == Batch && bytes.Count(a.body, fineOne) < BatchSize
+	fine := c.expects(a.status)
 	c.count(c.kind, func(t *tally) {
 		t.took(now-c.due, 1)
 		t.until = now
-		if a.status < 200 || a.status > 299 {
-			t.fail(reason{status: a.status}, 1, c.name)
+		c.countWait(t)
+		if !fine {
+			t.fail(reason{status: a.status}, 1, c.example())
 			return
 		}
 		if partly {
-			t.fail(partOfBatch, 1, c.name)
+			t.fail(partOfBatch, 1, c.example())
 		}
 		t.answered(a)
 	})
+	if !fine {
+		a = nil
+	}
+	c.ended(now, a)
 }
 
 // fail counts a request without a complete answer.
@@ -139,35 +128,37 @@ func (c *caller) fail(now time.Duration, err error) {
 	c.count(c.kind, func(t *tally) {
 		if why == timedOut { // a server that never answers must not look quick
 			t.took(now-c.due, 1)
+			c.countWait(t)
 		}
-		t.fail(why, 1, c.name)
+		t.fail(why, 1, c.example())
 	})
+	c.ended(now, nil)
 }
 
-// abandonSteps bounds the work of abandon, which may count billions of requests.
-const abandonSteps = 1000
+// countWait counts the request if no connection was free when it was due. The
+// drivers use the connection that has been free longest, so this one tells.
+func (c *caller) countWait(t *tally) {
+	if c.schedule.paced() && c.free > c.due {
+		t.waited++
+	}
+}
 
-// abandon counts the requests that were due from first until end, and have no
-// answer now that the test ends. Each counts with the time that it has waited.
-// Otherwise a node that hangs would leave only its few timeouts in the latencies.
-func (c *caller) abandon(first, end, now time.Duration) {
-	if first >= end {
-		return
+// ended notes the end of a request. a is nil if it failed.
+func (c *caller) ended(now time.Duration, a *answer) {
+	c.free = now
+	if p := c.schedule.plan; p.replay != nil {
+		p.replay.count(c.item.request, p.methodOf(c.item), a)
 	}
-	n, every := int64(1), c.schedule.every
-	if every > 0 {
-		n = int64((end - first + every - 1) / every)
-	}
-	for i, step := int64(0), 1+n/abandonSteps; i < n; i += step {
-		kind, some := c.only, min(step, n-i)
-		if kind == Lookup {
-			kind = c.plan.draw(c.random)
-		}
-		c.count(kind, func(t *tally) {
-			t.took(now-first-time.Duration(i)*every, some)
-			t.unanswered += some
-		})
-	}
+}
+
+// abandon counts the request under way, now that the test ends.
+func (c *caller) abandon(now time.Duration) { c.unanswered(c.kind, now-c.due, 1) }
+
+func (c *caller) unanswered(k Kind, waited time.Duration, n int64) {
+	c.count(k, func(t *tally) {
+		t.took(waited, n)
+		t.unanswered += n
+	})
 }
 
 var (

@@ -3,24 +3,23 @@ package load
 import (
 	"crypto/tls"
 	"fmt"
-	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
 )
 
 func TestARequestAllocatesNothing(t *testing.T) {
-	o := Options{URL: "http://127.0.0.1:1/" + Placeholder, Node: "http://127.0.0.1:1", Names: []string{"a", "b"}, Mix: Mix{8, 1, 0}}
+	o := Options{URL: "http://127.0.0.1:1/" + Placeholder, Node: "http://127.0.0.1:1", Names: []string{"a", "b"}, Mix: Mix{8, 1, 0}, For: time.Hour}
 	p, err := o.plan()
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &caller{plan: p, random: rand.New(rand.NewPCG(1, 1)), counter: &counter{now: newPeriod()}}
+	c := &caller{schedule: o.schedule(p, 0, 1), counter: &counter{now: newPeriod()}}
 	now := time.Duration(0)
 	answer := []byte(hit)
 	exchange := func() {
 		now += time.Microsecond
-		c.begin(now, now)
+		c.schedule.take(c, now)
 		if done, _ := c.receive(now+time.Millisecond, answer); !done {
 			t.Fatal("not complete")
 		}

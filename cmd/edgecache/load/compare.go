@@ -28,7 +28,9 @@ const (
 
 // Compare compares the periods of two results. A figure has changed if the
 // medians differ by 5 %, and if by the test of Mann and Whitney such a
-// difference comes by chance in less than 1 % of the cases.
+// difference comes by chance in less than 1 % of the cases. The last verdict is on
+// the percentage of failed requests. If that is worse nothing is better, because
+// errors are often quick.
 func Compare(old, now *Result) []Verdict {
 	figures := []struct {
 		name string
@@ -40,6 +42,7 @@ func Compare(old, now *Result) []Verdict {
 		{"rate", func(p Period) float64 { return p.PerSecond }, 1},
 	}
 	var verdicts []Verdict
+	failed := compareFailures(&old.All, &now.All)
 	for _, f := range figures {
 		a, b := values(old.Periods, f.of), values(now.Periods, f.of)
 		v := Verdict{Figure: f.name, Old: middle(a), New: middle(b), Change: "same"}
@@ -47,14 +50,34 @@ func Compare(old, now *Result) []Verdict {
 		case len(a) > 0 && len(b) > 0 && math.Abs(v.New-v.Old) <= leastChange*v.Old:
 		case min(len(a), len(b)) < leastPeriods || byChance(a, b) >= chance:
 			v.Change = "unclear"
-		case (v.New-v.Old)*f.sign > 0:
-			v.Change = "better"
-		default:
+		case (v.New-v.Old)*f.sign < 0:
 			v.Change = "worse"
+		case failed.New > failed.Old && failed.Change != "same":
+			v.Change = "unclear"
+		default:
+			v.Change = "better"
 		}
 		verdicts = append(verdicts, v)
 	}
-	return verdicts
+	return append(verdicts, failed)
+}
+
+// compareFailures uses the z-test of two proportions. Where no request failed
+// before, one failure is worse.
+func compareFailures(old, now *Figures) Verdict {
+	a, b := float64(max(1, old.Count)), float64(max(1, now.Count))
+	v := Verdict{Figure: "failed", Old: 100 * float64(old.Failed) / a, New: 100 * float64(now.Failed) / b, Change: "worse"}
+	both := float64(old.Failed+now.Failed) / (a + b)
+	z := math.Abs(v.New-v.Old) / 100 / math.Sqrt(both*(1-both)*(1/a+1/b))
+	switch {
+	case math.Abs(v.New-v.Old) <= leastChange*v.Old:
+		v.Change = "same"
+	case old.Failed > 0 && math.Erfc(z/math.Sqrt2) >= chance:
+		v.Change = "unclear"
+	case v.New < v.Old:
+		v.Change = "better"
+	}
+	return v
 }
 
 // Differences returns what was set differently in two results, because their
@@ -65,14 +88,23 @@ func Differences(old, now *Result) (found []string) {
 			found = append(found, fmt.Sprintf("%s %v, now %v", what, a, b))
 		}
 	}
-	note("url", old.URL, now.URL)
+	note("url", ShownURL(old.URL), ShownURL(now.URL))
 	note("nodes", max(1, len(old.Nodes)), max(1, len(now.Nodes)))
 	note("rate", old.Rate, now.Rate)
 	note("connections", old.Connections, now.Connections)
 	note("threads", old.Threads, now.Threads)
 	note("names", old.Names, now.Names)
+	note("speed", old.Speed, now.Speed)
+	note("requests in the file", old.listed(), now.listed())
 	note("zipf", old.Zipf, now.Zipf)
 	return found
+}
+
+func (r *Result) listed() int64 {
+	if r.List == nil {
+		return 0
+	}
+	return r.List.Requests
 }
 
 // values returns a figure of all periods but the first, in which connections
@@ -94,8 +126,16 @@ func middle(values []float64) float64 {
 }
 
 // byChance returns the probability that two samples of the same kind differ as
-// much as a and b, by the U test with its normal approximation.
+// much as a and b, by the U test with its normal approximation. That is too
+// coarse for few values, so samples that do not overlap get the exact probability.
 func byChance(a, b []float64) float64 {
+	if slices.Max(a) < slices.Min(b) || slices.Max(b) < slices.Min(a) {
+		p := 2.0
+		for i := range a {
+			p *= float64(i+1) / float64(len(b)+i+1)
+		}
+		return p
+	}
 	type value struct {
 		of float64
 		a  bool

@@ -45,3 +45,22 @@ func TestATestOfOnePeriodIsComparedByThat(t *testing.T) {
 		t.Errorf("%+v", v)
 	}
 }
+
+func TestSixSecondsAreEnough(t *testing.T) {
+	if v := load.Compare(result(51, 52, 53, 54, 55), result(301, 302, 303, 304, 305))[1]; v.Change != "worse" {
+		t.Errorf("%+v", v)
+	}
+}
+
+func TestMoreFailuresAreWorseHoweverQuick(t *testing.T) {
+	for _, tc := range []struct {
+		before, now uint64
+		want        string
+	}{{0, 0, "better same"}, {0, 1, "unclear worse"}, {10, 1000, "unclear worse"}, {10, 12, "unclear unclear"}, {100, 10, "better better"}} {
+		before, now := result(51, 52, 53, 54, 55), result(1, 1, 1, 1, 1)
+		before.All, now.All = load.Figures{Count: 1000, Failed: tc.before}, load.Figures{Count: 1000, Failed: tc.now}
+		if v := load.Compare(before, now); v[1].Change+" "+v[3].Change != tc.want {
+			t.Errorf("%+v: %+v", tc, v)
+		}
+	}
+}

@@ -65,6 +65,27 @@ func (l *Latency) Named(name string) float64 {
 	return []float64{l.Mean, l.P50, l.P90, l.P99, l.P999, l.P9999, l.Max}[slices.Index(latencies, name)]
 }
 
+// Missed returns what is wrong with a result by the limits of a check. Errors are
+// often quick, so a failed request fails the check too, unless a limit says how many may.
+func Missed(r *Result, limits []Limit) (missed []string) {
+	for _, l := range limits {
+		if text := l.Missed(r); text != "" {
+			missed = append(missed, text)
+		}
+	}
+	for _, k := range r.Kinds {
+		ofAll := k.Kind != Invalidate.String()
+		allowed := func(l Limit) bool {
+			covers := l.kind == k.Kind || l.kind == "" && ofAll
+			return covers && l.figure == "failed"
+		}
+		if k.Failed > 0 && !slices.ContainsFunc(limits, allowed) {
+			missed = append(missed, fmt.Sprintf("%s: %d of %d requests failed ('%s.failed>1%%' would allow some)", k.Kind, k.Failed, k.Count, k.Kind))
+		}
+	}
+	return missed
+}
+
 // Missed returns what is wrong with a result by this limit. "" means that
 // nothing is.
 func (l Limit) Missed(r *Result) string {

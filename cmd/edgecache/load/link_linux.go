@@ -1,7 +1,6 @@
 package load
 
 import (
-	"container/heap"
 	"errors"
 	"io"
 	"time"
@@ -48,10 +47,10 @@ func (k *link) shut() {
 	k.fd, k.opening, k.unsent = -1, false, nil
 }
 
-// send begins the next request of a link.
+// send begins the request that a link has taken.
 func (l *loop) send(k *link, now time.Duration) {
-	k.unsent = k.begin(k.next, now)
-	k.busy = true
+	k.unsent, k.busy = k.request.Bytes(), true
+	l.busy++
 	if k.fd < 0 && now >= k.retry {
 		l.open(k, now)
 	}
@@ -134,23 +133,18 @@ func (l *loop) broken(k *link, now time.Duration, err error) {
 	}
 	k.shut()
 	if k.busy {
-		k.busy = false
 		k.fail(now, err)
-		l.queue(k, now)
+		l.release(k, now)
 	}
 }
 
 // done goes on after a request. A connection that cannot be used again is
 // replaced at once, so that the next request need not wait for that.
 func (l *loop) done(k *link, now time.Duration, reusable bool) {
-	k.busy = false
 	if !reusable {
 		k.shut()
 		l.open(k, now)
 	}
-	if k.next = k.schedule.next(now); k.next <= now && k.next < l.end && k.fd >= 0 {
-		l.send(k, now)
-		return
-	}
-	heap.Push(&l.idle, k)
+	l.release(k, now)
+	l.dispatch(k.lane, now)
 }

@@ -225,3 +225,44 @@ func TestAllMistakesAreNamedAtOnce(t *testing.T) {
 		t.Errorf("Check = %v", err)
 	}
 }
+
+// The server holds its first request until it has had all others.
+func TestASlowAnswerDelaysNoOtherRequest(t *testing.T) {
+	for name, connections := range map[string][2]int{"a free connection": {2, 0}, "an added one": {1, 2}} {
+		t.Run(name, func(t *testing.T) {
+			asked := map[bool]*atomic.Int64{false: {}, true: {}} // by whether there is TLS
+			all := map[bool]chan struct{}{false: make(chan struct{}), true: make(chan struct{})}
+			serve(t, func(_ http.ResponseWriter, r *http.Request) {
+				switch asked[r.TLS != nil].Add(1) {
+				case 1:
+					select {
+					case <-all[r.TLS != nil]:
+					case <-r.Context().Done():
+					}
+				case 50:
+					close(all[r.TLS != nil])
+				}
+			}, func(t *testing.T, o load.Options) {
+				o.Rate, o.Connections, o.MaxConnections = 500, connections[0], connections[1]
+				if r := run(t, t.Context(), o); r.All.Count != 50 || r.All.Failed != 0 || r.Connections+r.Added != 2 {
+					t.Errorf("%d requests on %d more connections, failed: %v", r.All.Count, r.Added, r.All.Failures)
+				}
+			})
+		})
+	}
+}
+
+func TestOnePassSendsEachNameOnce(t *testing.T) {
+	var asked sync.Map
+	serve(t, func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Length", "5") // of a body that a HEAD does not get
+		if _, again := asked.LoadOrStore(r.Host+r.URL.Path, true); again {
+			w.WriteHeader(500)
+		}
+	}, func(t *testing.T, o load.Options) {
+		o.Once, o.For, o.Threads, o.Method, o.Names = true, 0, 2, "HEAD", strings.Split("abcdefghijklmnopqrstuvwxyz", "")
+		if r := run(t, t.Context(), o); r.All.Count != 26 || r.All.Failed != 0 || !r.Pass.Complete {
+			t.Errorf("%+v, %+v", r.All, r.Pass)
+		}
+	})
+}

@@ -2,7 +2,6 @@ package load
 
 import (
 	"cmp"
-	"container/heap"
 	"context"
 	"errors"
 	"fmt"
@@ -22,19 +21,21 @@ const tick = 100 * time.Millisecond
 // process that is idle, and that would count as latency.
 type loop struct {
 	links   []*link
-	idle    queue
+	lanes   []*lane
+	busy    int // links with a request under way
 	epoll   int
 	timer   int
 	armed   time.Duration
 	buffer  []byte
 	start   time.Time
-	end     time.Duration
 	timeout time.Duration // for one answer
 }
 
 // A link is a connection of a loop.
 type link struct {
 	*caller
+	lane    *lane
+	behind  *link         // in a queue
 	index   int32         // in links
 	to      unix.Sockaddr // nil: the host name was not resolved
 	family  int
@@ -43,27 +44,48 @@ type link struct {
 	opening bool
 	busy    bool // a request is under way
 	unsent  []byte
-	next    time.Duration // while it is not busy: when its next request is due
 	retry   time.Duration // not before this time
 	err     error         // why it is closed
 }
 
-// A queue has the links that are not busy. The one that is due next comes first.
-type queue []*link
+// A lane has the links of a loop that share a schedule.
+type lane struct {
+	schedule *schedule
+	free     queue
+	spare    queue // not yet used
+	resting  queue // refused in a test without a rate, until the next sweep
+}
 
-func (q queue) Len() int           { return len(q) }
-func (q queue) Less(i, j int) bool { return q[i].next < q[j].next }
-func (q queue) Swap(i, j int)      { q[i], q[j] = q[j], q[i] }
-func (q *queue) Push(x any)        { *q = append(*q, x.(*link)) }
-func (q *queue) Pop() any {
-	last := (*q)[len(*q)-1]
-	*q = (*q)[:len(*q)-1]
-	return last
+// A queue has links that are not busy, in the order in which they came.
+type queue struct{ first, last *link }
+
+func (q *queue) push(k *link) {
+	if k.behind = nil; q.first == nil {
+		q.first = k
+	} else {
+		q.last.behind = k
+	}
+	q.last = k
+}
+
+func (q *queue) pop() *link {
+	k := q.first
+	q.first = k.behind
+	return k
+}
+
+// ready returns the queue whose first link takes the next request. It is empty if
+// all links are busy.
+func (n *lane) ready() *queue {
+	if n.free.first != nil {
+		return &n.free
+	}
+	return &n.spare
 }
 
 // openLoop connects all callers that it can. Close must be called if there is no error.
 func openLoop(ctx context.Context, callers []*caller, timeout time.Duration) (_ *loop, err error) {
-	l := &loop{epoll: -1, timer: -1, buffer: make([]byte, 64<<10), timeout: timeout, start: time.Now(), end: longestRun}
+	l := &loop{epoll: -1, timer: -1, buffer: make([]byte, 64<<10), timeout: timeout, start: time.Now()}
 	defer func() {
 		if err != nil {
 			l.close()
@@ -78,22 +100,31 @@ func openLoop(ctx context.Context, callers []*caller, timeout time.Duration) (_ 
 	if err := unix.EpollCtl(l.epoll, unix.EPOLL_CTL_ADD, l.timer, &unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLET, Fd: -1}); err != nil {
 		return nil, fmt.Errorf("timer: %w", err)
 	}
-	resolved := map[string]*link{}
-	for _, c := range callers {
-		k := &link{caller: c, index: int32(len(l.links)), fd: -1}
-		if same := resolved[c.server().address]; same != nil {
-			k.to, k.family, k.err = same.to, same.family, same.err
-		} else {
-			k.to, k.family, k.err = resolve(ctx, c.server().address)
-			resolved[c.server().address] = k
-		}
-		l.links = append(l.links, k)
+	for s, its := range bySchedule(callers) {
+		l.addLane(ctx, s, its)
 	}
 	l.start = time.Now()
 	for _, k := range l.links {
-		l.open(k, 0)
+		if !k.spare {
+			l.open(k, 0)
+		}
 	}
 	return l, l.connected(ctx)
+}
+
+func (l *loop) addLane(ctx context.Context, s *schedule, callers []*caller) {
+	n := &lane{schedule: s}
+	l.lanes = append(l.lanes, n)
+	to, family, err := resolve(ctx, s.server.address)
+	for _, c := range callers {
+		k := &link{caller: c, lane: n, index: int32(len(l.links)), fd: -1, to: to, family: family, err: err}
+		l.links = append(l.links, k)
+		if c.spare {
+			n.spare.push(k)
+		} else {
+			n.free.push(k)
+		}
+	}
 }
 
 func resolve(ctx context.Context, address string) (unix.Sockaddr, int, error) {
@@ -123,7 +154,7 @@ func (l *loop) connected(ctx context.Context) error {
 		for k.opening {
 			if l.now() > connectLimit {
 				l.broken(k, l.now(), fmt.Errorf("no connection within %s: %w", connectLimit, unix.ETIMEDOUT))
-			} else if err := cmp.Or(l.wait(), context.Cause(ctx)); err != nil {
+			} else if err := cmp.Or(l.wait(never), context.Cause(ctx)); err != nil {
 				return err
 			}
 		}
@@ -138,62 +169,61 @@ func (l *loop) now() time.Duration { return time.Since(l.start) }
 
 // run makes the requests that are due from start until end.
 func (l *loop) run(ctx context.Context, start time.Time, end time.Duration) error {
-	l.start, l.end = start, end
+	l.start = start
 	for _, k := range l.links {
 		k.retry = 0
-		l.queue(k, 0)
 	}
 	for swept := time.Duration(0); ; {
 		now := l.now()
-		if ctx.Err() != nil {
-			l.end = min(l.end, now)
-			l.abandon(now, false) // the user did not want to wait for the answers under way
-			return nil
-		}
 		if now-swept >= tick {
 			l.sweep(now)
 			swept = now
 		}
-		for len(l.idle) > 0 && l.idle[0].next <= now && l.idle[0].next < l.end {
-			l.send(heap.Pop(&l.idle).(*link), now)
+		wake, over := never, true
+		for _, n := range l.lanes {
+			l.dispatch(n, now)
+			next := n.schedule.next(now)
+			if over = over && next == never; n.ready().first != nil {
+				wake = min(wake, next)
+			}
 		}
-		if now >= l.end && !l.anyBusy() || now >= l.end+l.timeout {
-			l.abandon(now, true)
+		if stopped := ctx.Err() != nil || now >= end+l.timeout; stopped || over && l.busy == 0 {
+			l.abandon(l.now())
 			return nil
 		}
-		if err := l.wait(); err != nil {
+		if err := l.wait(wake); err != nil {
 			return err
 		}
 	}
 }
 
-// abandon counts the requests that were due and were never sent, and with
-// underWay also those that wait for their answer.
-func (l *loop) abandon(now time.Duration, underWay bool) {
-	for _, k := range l.links {
-		switch {
-		case k.busy && underWay:
-			k.abandon(k.due, l.end, now)
-		case k.schedule.every == 0:
-		case k.busy:
-			k.abandon(k.schedule.upcoming(), l.end, now)
-		default:
-			k.abandon(k.next, l.end, now)
+// dispatch sends the requests that are due, as long as a link is free. It takes no
+// more than one for each link, so that a dead node cannot keep the loop to itself.
+func (l *loop) dispatch(n *lane, now time.Duration) {
+	for range l.links {
+		q := n.ready()
+		if q.first == nil || !n.schedule.take(q.first.caller, now) {
+			return
 		}
+		l.send(q.pop(), now)
 	}
 }
 
-func (l *loop) anyBusy() bool {
+func (l *loop) abandon(now time.Duration) {
 	for _, k := range l.links {
 		if k.busy {
-			return true
+			k.abandon(now)
 		}
 	}
-	return false
 }
 
-// sweep gives up answers that take too long.
+// sweep gives up answers that take too long, and lets refused links try again.
 func (l *loop) sweep(now time.Duration) {
+	for _, n := range l.lanes {
+		for n.resting.first != nil {
+			n.free.push(n.resting.pop())
+		}
+	}
 	for _, k := range l.links {
 		if k.busy && now-k.sent > l.timeout {
 			l.broken(k, now, unix.ETIMEDOUT)
@@ -201,19 +231,22 @@ func (l *loop) sweep(now time.Duration) {
 	}
 }
 
-// queue makes a link wait until its next request is due.
-func (l *loop) queue(k *link, now time.Duration) {
-	if k.next = k.schedule.next(now); k.schedule.every == 0 && k.fd < 0 && k.retry > now {
-		k.next = now + idlePause
+// release frees a link after its request.
+func (l *loop) release(k *link, now time.Duration) {
+	k.busy = false
+	l.busy--
+	if !k.schedule.paced() && k.fd < 0 && k.retry > now {
+		k.lane.resting.push(k)
+	} else {
+		k.lane.free.push(k)
 	}
-	heap.Push(&l.idle, k)
 }
 
-// wait handles what happens next, until a request is due or for a tick.
-func (l *loop) wait() error {
-	if len(l.idle) > 0 && l.idle[0].next != l.armed && l.idle[0].next < l.end {
-		l.armed = l.idle[0].next
-		in := unix.NsecToTimespec(max(1, int64(l.armed-l.now())))
+// wait handles what happens next, until wake or for a tick.
+func (l *loop) wait(wake time.Duration) error {
+	if now := l.now(); wake != never && (wake != l.armed || wake <= now) {
+		l.armed = wake
+		in := unix.NsecToTimespec(max(1, int64(wake-now)))
 		if err := unix.TimerfdSettime(l.timer, 0, &unix.ItimerSpec{Value: in}, nil); err != nil {
 			return fmt.Errorf("timer: %w", err)
 		}

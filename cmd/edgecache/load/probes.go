@@ -207,7 +207,7 @@ func (p *probes) send(ctx context.Context, n int) {
 	switch {
 	case errors.Is(ctx.Err(), context.Canceled): // the user did not want to wait for it
 	case why != nil:
-		p.sent.fail(*why, 1, 0)
+		p.sent.fail(*why, 1, example{text: p.prefix + "0"})
 	default:
 		p.countLocked(b)
 	}
@@ -233,7 +233,7 @@ func (p *probes) result() *Propagation {
 	shown := func(t *tally) Shown { return Shown{Latency: newLatency(t.latency), Missed: uint64(t.unanswered)} }
 	all := p.shown[len(p.shown)-1]
 	r := &Propagation{
-		Probes: uint64(all.latency.TotalCount()), Failures: p.sent.figures([]string{p.prefix + "0"}, 0).Failures,
+		Probes: uint64(all.latency.TotalCount()), Failures: p.sent.figures(0).Failures,
 		TimeoutMS: milliseconds(int64(p.o.Timeout)), All: shown(all),
 	}
 	for i, node := range p.o.nodes() {

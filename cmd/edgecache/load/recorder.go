@@ -12,7 +12,6 @@ type recorder struct {
 	o        *Options
 	counters []*counter
 	start    time.Time
-	names    []string
 
 	total  *period
 	recent *period // since the last call of collect
@@ -22,12 +21,15 @@ type recorder struct {
 	result Result
 }
 
-func newRecorder(o *Options, p *plan, counters []*counter, start time.Time) *recorder {
-	r := &recorder{o: o, counters: counters, start: start, names: p.texts, total: newPeriod(), recent: newPeriod(), spare: newPeriod(), used: cputime.Used()}
+func newRecorder(o *Options, counters []*counter, start time.Time) *recorder {
+	r := &recorder{o: o, counters: counters, start: start, total: newPeriod(), recent: newPeriod(), spare: newPeriod(), used: cputime.Used()}
 	r.result = Result{
 		Kinds: []KindFigures{},
-		URL:   o.URL, Started: start.UTC().Truncate(time.Second), Rate: o.Rate, Connections: o.Connections, Threads: o.Threads,
+		URL:   ShownURL(o.URL), Speed: o.Speed, Started: start.UTC().Truncate(time.Second), Rate: o.Rate, Connections: o.Connections, Threads: o.Threads,
 		Names: len(o.Names), Zipf: o.Zipf, Seed: o.Seed, Periods: []Period{},
+	}
+	if o.List != nil {
+		r.result.List = &o.List.Survey
 	}
 	return r
 }
@@ -58,7 +60,7 @@ func (r *recorder) collect() {
 	}
 	r.total.add(r.recent)
 	all := r.recent.all()
-	f := all.figures(nil, (now - r.last).Seconds())
+	f := all.figures((now - r.last).Seconds())
 	p := Period{
 		At: math.Round(now.Seconds()*1e3) / 1e3, PerSecond: f.PerSecond, P50: f.Latency.P50, P99: f.Latency.P99, Max: f.Latency.Max,
 		Failed: f.Failed, Stale: f.Stale,
@@ -98,10 +100,11 @@ func (r *recorder) finish() *Result {
 		r.result.Nodes = r.nodes(seconds)
 	}
 	seconds = max(seconds, all.until.Seconds()) // a slow server answers the last requests later
-	r.result.All, r.result.Curve = all.figures(r.names, seconds), curve(all.latency)
+	r.result.All, r.result.Curve = all.figures(seconds), curve(all.latency)
+	r.result.Waited = all.waited
 	for k := range r.total {
 		r.result.Unanswered += r.total[k].unanswered
-		if f := r.total[k].figures(r.names, seconds); f.Count > 0 {
+		if f := r.total[k].figures(seconds); f.Count > 0 {
 			r.result.Kinds = append(r.result.Kinds, KindFigures{Kind(k).String(), f})
 		}
 	}
@@ -117,7 +120,7 @@ func (r *recorder) nodes(seconds float64) (rows []NodeFigures) {
 				sum.add(c.nodes[i])
 			}
 		}
-		row := NodeFigures{Node: node, Figures: sum.figures(r.names, max(seconds, sum.until.Seconds())), Unanswered: sum.unanswered, LastAnswerS: -1}
+		row := NodeFigures{Node: ShownURL(node), Figures: sum.figures(max(seconds, sum.until.Seconds())), Unanswered: sum.unanswered, LastAnswerS: -1}
 		if sum.until > 0 {
 			row.LastAnswerS = math.Round(sum.until.Seconds()*1e3) / 1e3
 		}

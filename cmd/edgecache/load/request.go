@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
@@ -49,21 +50,22 @@ type server struct {
 // A target is a server with the beginning and the end of the requests to it.
 type target struct {
 	server
-	host, token   string
+	header        http.Header
+	head          string // header as it is sent
 	before, after string // around the name in the path
 	fixed         bool   // the path has no place for a name
 }
 
 // parseTarget reads the URL of a lookup, in which Placeholder stands for the
 // name.
-func parseTarget(address, token string) (target, error) {
+func parseTarget(address, token string, header http.Header) (target, error) {
 	plain := strings.ReplaceAll(address, Placeholder, "name")
 	u, err := url.Parse(plain)
-	if err != nil {
-		return target{}, err
-	}
-	if u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil {
-		return target{}, fmt.Errorf("%q: a URL like http://127.0.0.1:8500/v1/health/service/%s expected", address, Placeholder)
+	switch {
+	case err != nil || !isURL(address) || u.Host == "":
+		return target{}, fmt.Errorf("%q: a URL like http://127.0.0.1:8500/v1/health/service/%s expected", ShownURL(address), Placeholder)
+	case u.User != nil:
+		return target{}, fmt.Errorf("%q: %w", ShownURL(address), errLogin)
 	}
 	rest := address[strings.Index(address, "://")+len("://"):]
 	path := "/"
@@ -71,16 +73,21 @@ func parseTarget(address, token string) (target, error) {
 		rest, path = rest[:i], rest[i:]
 	}
 	if strings.Contains(rest, Placeholder) {
-		return target{}, fmt.Errorf("%q: %s is allowed in the path and in the query only", address, Placeholder)
+		return target{}, fmt.Errorf("%q: %s is allowed in the path and in the query only", ShownURL(address), Placeholder)
 	}
 	path, _, _ = strings.Cut(path, "#")
 	if path == "" || path[0] != '/' {
 		path = "/" + path
 	}
-	t := target{host: u.Host, token: token}
+	own := http.Header{"Host": {u.Host}, "User-Agent": {"edgecache-load"}}
+	if token != "" {
+		own.Set("Authorization", "Bearer "+token)
+	}
+	t := target{header: overlay(own, header), fixed: !strings.Contains(path, Placeholder)}
+	t.head = headText(t.header)
 	t.before, t.after, _ = strings.Cut(path, Placeholder)
 	if strings.Contains(t.after, Placeholder) {
-		return target{}, fmt.Errorf("%q: %s is allowed once", address, Placeholder)
+		return target{}, fmt.Errorf("%q: %s is allowed once", ShownURL(address), Placeholder)
 	}
 	t.before, t.after = escapeRest(t.before), escapeRest(t.after)
 	t.tls, t.name = u.Scheme == "https", u.Hostname()
@@ -95,6 +102,7 @@ func parseTarget(address, token string) (target, error) {
 // escapeRest escapes what cannot stand in a request line, and nothing else.
 func escapeRest(text string) string {
 	var b strings.Builder
+	b.Grow(len(text))
 	for i := range len(text) {
 		if c := text[i]; c <= ' ' || c >= 0x7f {
 			fmt.Fprintf(&b, "%%%02X", c)
@@ -126,7 +134,10 @@ type plan struct {
 	names  []name
 	picker *picker
 	mix    Mix
-	total  int // the sum of the mix
+	total  int    // the sum of the mix
+	method string // of lookups, unless a file says another
+	body   []byte
+	replay *replay // nil unless the test is one pass
 }
 
 // A Mix has the share of each kind among the requests. The shares may have any
@@ -170,31 +181,68 @@ func (p *plan) draw(r *rand.Rand) Kind {
 	return Lookup
 }
 
-// write appends a request to dst. It returns the index of the name, or of the
-// first one.
-func (p *plan) write(dst *bytes.Buffer, k Kind, r *rand.Rand) int {
-	first := p.picker.pick(r)
-	switch k {
+func (p *plan) methodOf(it item) string {
+	switch {
+	case it.kind == Watch:
+		return "GET"
+	case it.kind != Lookup:
+		return "POST"
+	case it.request != nil && it.request.method != "":
+		return it.request.method
+	}
+	return p.method
+}
+
+// write appends a request to dst.
+func (p *plan) write(dst *bytes.Buffer, it item, r *rand.Rand) {
+	switch it.kind {
 	case Lookup:
-		dst.WriteString("GET ")
-		dst.WriteString(p.lookup.before)
-		if !p.lookup.fixed {
-			dst.Write(p.names[first].path)
-		}
-		dst.WriteString(p.lookup.after)
-		p.lookup.writeHeaders(dst)
-		dst.WriteString("\r\n")
+		p.writeLookup(dst, it)
 	case Watch:
 		dst.WriteString("GET /v1/watch?service=")
-		dst.Write(p.names[first].path)
-		p.node.writeHeaders(dst)
+		dst.Write(p.names[it.name].path)
+		dst.WriteString(p.node.head)
 		dst.WriteString("\r\n")
 	case Batch:
-		p.writeNames(dst, "/v1/lookup", &p.node, first, BatchSize, r)
+		p.writeNames(dst, "/v1/lookup", &p.node, it.name, BatchSize, r)
 	case Invalidate:
-		p.writeNames(dst, "/v1/invalidate", &p.admin, first, 1, r)
+		p.writeNames(dst, "/v1/invalidate", &p.admin, it.name, 1, r)
 	}
-	return first
+}
+
+func (p *plan) writeLookup(dst *bytes.Buffer, it item) {
+	t, method := &p.lookup, p.methodOf(it)
+	head, body := t.head, p.body
+	dst.WriteString(method)
+	dst.WriteByte(' ')
+	if q := it.request; q != nil {
+		dst.WriteString(strings.TrimSuffix(t.before, "/"))
+		dst.WriteString(q.target)
+		if q.header != nil {
+			head = headText(overlay(t.header, q.header))
+		}
+		if q.body != nil || isRead(q.method) {
+			body = q.body
+		}
+	} else {
+		dst.WriteString(t.before)
+		if !t.fixed {
+			dst.Write(p.names[it.name].path)
+		}
+		dst.WriteString(t.after)
+	}
+	dst.WriteString(head)
+	if len(body) > 0 || !isRead(method) {
+		writeLength(dst, len(body))
+	}
+	dst.WriteString("\r\n")
+	dst.Write(body)
+}
+
+func writeLength(dst *bytes.Buffer, n int) {
+	dst.WriteString("Content-Length: ")
+	dst.Write(strconv.AppendInt(dst.AvailableBuffer(), int64(n), 10))
+	dst.WriteString("\r\n")
 }
 
 // writeNames writes a POST with a list of names.
@@ -210,10 +258,10 @@ func (p *plan) writeNames(dst *bytes.Buffer, path string, t *target, first, n in
 	}
 	dst.WriteString("POST ")
 	dst.WriteString(path)
-	t.writeHeaders(dst)
-	dst.WriteString("Content-Type: application/json\r\nContent-Length: ")
-	dst.Write(strconv.AppendInt(dst.AvailableBuffer(), int64(length), 10))
-	dst.WriteString("\r\n\r\n" + before)
+	dst.WriteString(t.head)
+	dst.WriteString("Content-Type: application/json\r\n")
+	writeLength(dst, length)
+	dst.WriteString("\r\n" + before)
 	for i := range n {
 		if i > 0 {
 			dst.WriteByte(',')
@@ -223,17 +271,4 @@ func (p *plan) writeNames(dst *bytes.Buffer, path string, t *target, first, n in
 		dst.WriteByte('}')
 	}
 	dst.WriteString(after)
-}
-
-// writeHeaders writes the rest of the request line, and the headers that all
-// requests have.
-func (t *target) writeHeaders(dst *bytes.Buffer) {
-	dst.WriteString(" HTTP/1.1\r\nHost: ")
-	dst.WriteString(t.host)
-	dst.WriteString("\r\nUser-Agent: edgecache-load\r\n")
-	if t.token != "" {
-		dst.WriteString("Authorization: Bearer ")
-		dst.WriteString(t.token)
-		dst.WriteString("\r\n")
-	}
 }

@@ -23,7 +23,7 @@ func TestNamesStayTextInRequests(t *testing.T) {
 	}
 	for k, want := range map[Kind]string{Lookup: "/v1/services/" + odd, Batch: "/v1/lookup", Watch: "/v1/watch", Invalidate: "/v1/invalidate"} {
 		var text bytes.Buffer
-		p.write(&text, k, rand.New(rand.NewPCG(1, 1)))
+		p.write(&text, item{kind: k}, rand.New(rand.NewPCG(1, 1)))
 		sent := bufio.NewReader(&text)
 		r, err := http.ReadRequest(sent)
 		if err != nil {
@@ -52,7 +52,7 @@ func TestNamesStayTextInRequests(t *testing.T) {
 
 func TestMistakesInURLsAndSharesAreNamed(t *testing.T) {
 	for _, url := range []string{"", "127.0.0.1:80", "ftp://127.0.0.1/", "http://" + Placeholder + "/", "http://127.0.0.1/{name}/{name}", "http://user:secret@127.0.0.1/"} {
-		if _, err := parseTarget(url, ""); err == nil {
+		if _, err := parseTarget(url, "", nil); err == nil {
 			t.Errorf("%q is accepted", url)
 		}
 	}

@@ -30,6 +30,13 @@ type Result struct {
 	Periods     []Period      `json:"periods"`
 	Curve       []Point       `json:"curve"`
 	Busy        float64       `json:"busy"` // processors that the load test itself used, on average
+
+	Waited uint64  `json:"waited"`                      // requests that found no free connection when they were due
+	Added  int     `json:"added_connections,omitempty"` // opened beside Connections, because all were busy
+	Speed  float64 `json:"speed,omitempty"`             // that was asked for in place of Rate
+	List   *Survey `json:"list,omitempty"`              // only with a file of requests
+	Pass   *Pass   `json:"pass,omitempty"`              // only of one pass
+	Search *Search `json:"search,omitempty"`            // only from FindRate
 }
 
 // KindFigures are the figures of the requests of one kind.
@@ -130,7 +137,7 @@ func newLatency(h *hdrhistogram.Histogram) Latency {
 }
 
 // figures returns the numbers of a tally.
-func (t *tally) figures(names []string, seconds float64) Figures {
+func (t *tally) figures(seconds float64) Figures {
 	answers := uint64(t.latency.TotalCount() - t.unanswered)
 	f := Figures{Latency: newLatency(t.latency), Failures: []Failure{}, Stale: t.staleAll, StaleBy: t.stale, Asked: t.asked, OldestS: t.oldest}
 	f.Count = answers
@@ -142,11 +149,7 @@ func (t *tally) figures(names []string, seconds float64) Figures {
 		if r == timedOut {
 			answers -= failed.count
 		}
-		name := ""
-		if failed.example >= 0 && failed.example < len(names) {
-			name = names[failed.example]
-		}
-		f.Failures = append(f.Failures, Failure{Reason: r.String(), Count: failed.count, Name: name})
+		f.Failures = append(f.Failures, Failure{Reason: r.String(), Count: failed.count, Name: failed.example.String()})
 	}
 	slices.SortFunc(f.Failures, func(a, b Failure) int {
 		return cmp.Or(cmp.Compare(b.Count, a.Count), strings.Compare(a.Reason, b.Reason))

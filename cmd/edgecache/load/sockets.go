@@ -1,41 +1,49 @@
 package load
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"io"
 	"net"
 	"sync"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/base/retry"
 )
 
-// sockets drive each connection from a goroutine of its own. They can do TLS,
-// and work on every system.
+// sockets make each request in a goroutine. They can do TLS, and work on every
+// system.
 type sockets struct {
-	callers []*caller
-	conns   []net.Conn // nil: closed
+	lanes   map[*schedule][]*socket
 	tls     *tls.Config
 	timeout time.Duration
+	start   time.Time
+}
+
+// A socket is a connection of sockets.
+type socket struct {
+	*caller
+	conn   net.Conn // nil: closed
+	buffer []byte
 }
 
 // openSockets connects all callers that it can. Close must be called if there is
 // no error.
 func openSockets(ctx context.Context, callers []*caller, config *tls.Config, timeout time.Duration) (*sockets, error) {
-	s := &sockets{callers: callers, conns: make([]net.Conn, len(callers)), tls: config, timeout: timeout}
-	byServer := map[server][]int{}
-	for i, c := range callers {
-		byServer[c.server()] = append(byServer[c.server()], i)
+	s := &sockets{lanes: map[*schedule][]*socket{}, tls: config, timeout: timeout}
+	for _, c := range callers {
+		s.lanes[c.schedule] = append(s.lanes[c.schedule], &socket{caller: c})
 	}
 	var all sync.WaitGroup
-	for to, indexes := range byServer {
+	for _, lane := range s.lanes {
 		all.Go(func() {
 			var err error
-			for _, i := range indexes {
-				if err == nil {
-					s.conns[i], err = s.dial(ctx, to)
+			for _, k := range lane {
+				if err == nil && !k.spare {
+					k.conn, err = s.dial(ctx, k.server())
 				}
-				callers[i].unreached = err
+				k.unreached = err
 			}
 		})
 	}
@@ -62,100 +70,140 @@ func (s *sockets) dial(ctx context.Context, to server) (net.Conn, error) {
 	return (&tls.Dialer{NetDialer: &dialer, Config: config}).DialContext(ctx, "tcp", to.address)
 }
 
+func (s *sockets) now() time.Duration { return time.Since(s.start) }
+
 // run makes the requests that are due from start until end.
 func (s *sockets) run(ctx context.Context, start time.Time, end time.Duration) error {
+	s.start = start
+	ctx, cancel := context.WithDeadline(ctx, start.Add(end+s.timeout))
+	defer cancel()
 	var all sync.WaitGroup
-	errs := make([]error, len(s.callers))
-	for i := range s.callers {
-		all.Go(func() { errs[i] = s.drive(ctx, i, start, end) })
+	defer all.Wait()
+	for schedule, lane := range s.lanes {
+		alarm, err := newAlarm()
+		if err != nil {
+			cancel()
+			return err
+		}
+		all.Go(func() {
+			defer alarm.close()
+			defer context.AfterFunc(ctx, alarm.ring)()
+			s.dispatch(ctx, schedule, lane, alarm)
+		})
 	}
-	all.Wait()
-	return cmp.Or(errs...)
+	return nil
 }
 
-// drive makes the requests of one caller.
-func (s *sockets) drive(ctx context.Context, i int, start time.Time, end time.Duration) error {
-	c := s.callers[i]
-	alarm, err := newAlarm()
-	if err != nil {
-		return err
+// dispatch gives each request of a schedule to a free socket, once it is due.
+func (s *sockets) dispatch(ctx context.Context, schedule *schedule, lane []*socket, alarm *alarm) {
+	var all sync.WaitGroup
+	defer all.Wait()
+	free, spare := make(chan *socket, len(lane)), make(chan *socket, len(lane))
+	for _, k := range lane {
+		if k.spare {
+			spare <- k
+		} else {
+			free <- k
+		}
 	}
-	defer alarm.close()
-	stop := context.AfterFunc(ctx, alarm.ring)
-	defer stop()
-	buffer := make([]byte, 64<<10)
-	for {
-		now := time.Since(start)
-		due := c.schedule.next(now)
-		if due >= end {
-			return nil
+	for next := schedule.next(s.now()); next != never && ctx.Err() == nil; next = schedule.next(s.now()) {
+		if wait := next - s.now(); wait > 0 {
+			alarm.wait(wait)
+			continue
 		}
-		if due > now {
-			alarm.wait(due - now)
+		from := free
+		if len(free) == 0 && len(spare) > 0 {
+			from = spare
 		}
-		if now = time.Since(start); ctx.Err() != nil || now >= end+s.timeout {
-			if c.schedule.every > 0 {
-				c.abandon(due, min(now, end), now)
+		k := <-from // each request ends with ctx
+		if ctx.Err() != nil || !schedule.take(k.caller, s.now()) {
+			from <- k
+			continue
+		}
+		all.Go(func() {
+			s.work(ctx, k)
+			free <- k
+		})
+	}
+}
+
+// work makes the request that a socket has taken, and all that are due after it.
+func (s *sockets) work(ctx context.Context, k *socket) {
+	for more := true; more; more = ctx.Err() == nil && k.schedule.take(k.caller, s.now()) {
+		idle := k.conn != nil && k.sent-k.free > time.Second
+		err := s.ask(ctx, k)
+		if idle && errors.Is(err, errUnheard) && isRead(k.schedule.plan.methodOf(k.item)) {
+			err = s.ask(ctx, k) // nobody reads an idle socket, so only now does it show that the server has closed it
+		}
+		switch {
+		case err == nil:
+		case ctx.Err() != nil:
+			k.abandon(s.now())
+		default:
+			if k.fail(s.now(), err); !k.schedule.paced() {
+				_ = retry.Sleep(ctx, idlePause) // the loop looks at ctx
 			}
-			return nil
-		}
-		if !s.ask(ctx, i, due, start, buffer) && c.schedule.every == 0 {
-			alarm.wait(idlePause)
 		}
 	}
 }
 
-// ask makes one request. It reports whether an answer came.
-func (s *sockets) ask(ctx context.Context, i int, due time.Duration, start time.Time, buffer []byte) bool {
-	c, err := s.callers[i], error(nil)
-	request := c.begin(due, time.Since(start))
-	if s.conns[i] == nil {
-		if s.conns[i], err = s.dial(ctx, c.server()); err != nil {
-			s.conns[i] = nil
-			c.fail(time.Since(start), err)
-			return false
+var errUnheard = errors.New("no byte of an answer")
+
+// ask makes one request, and counts it if an answer comes.
+func (s *sockets) ask(ctx context.Context, k *socket) error {
+	if k.conn == nil {
+		conn, err := s.dial(ctx, k.server())
+		if err != nil {
+			return err
 		}
+		k.conn = conn
 	}
-	conn := s.conns[i]
-	if err = conn.SetDeadline(time.Now().Add(s.timeout)); err == nil {
+	if k.buffer == nil {
+		k.buffer = make([]byte, 64<<10)
+	}
+	conn, heard := k.conn, false
+	err := conn.SetDeadline(time.Now().Add(s.timeout))
+	if err == nil {
 		stop := context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) }) // it fails if the connection is closed, which is as good
 		defer stop()
-		_, err = conn.Write(request)
+		_, err = conn.Write(k.request.Bytes())
 	}
 	for err == nil {
 		var n int
-		n, err = conn.Read(buffer)
-		now := time.Since(start)
-		if n > 0 {
-			if done, reusable := c.receive(now, buffer[:n]); done {
+		n, err = conn.Read(k.buffer)
+		now := s.now()
+		if heard = heard || n > 0; n > 0 {
+			if done, reusable := k.receive(now, k.buffer[:n]); done {
 				if !reusable {
-					s.shut(i)
+					k.shut()
 				}
-				return true
+				return nil
 			}
 		}
-		if err == io.EOF && c.answer.end() {
-			c.finish(now)
-			s.shut(i)
-			return true
+		if err == io.EOF && k.answer.end() {
+			k.finish(now)
+			k.shut()
+			return nil
 		}
 	}
-	s.shut(i)
-	if ctx.Err() == nil { // else the user did not want to wait for the answer
-		c.fail(time.Since(start), err)
+	k.shut()
+	if !heard && reasonOf(err) != timedOut {
+		return errors.Join(err, errUnheard)
 	}
-	return false
+	return err
 }
 
-func (s *sockets) shut(i int) {
-	_ = s.conns[i].Close() // the answers that matter have been read
-	s.conns[i] = nil
+func (k *socket) shut() {
+	if k.conn != nil {
+		_ = k.conn.Close() // the answers that matter have been read
+	}
+	k.conn = nil
 }
 
 func (s *sockets) close() {
-	for i, conn := range s.conns {
-		if conn != nil {
-			s.shut(i)
+	for _, lane := range s.lanes {
+		for _, k := range lane {
+			k.shut()
 		}
 	}
 }

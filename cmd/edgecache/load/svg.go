@@ -26,14 +26,22 @@ const (
 )
 
 // SVG draws the latencies by percentile, and by time the latencies, the rate, the
-// failures and the stale answers. The title may be any text.
+// failures and the stale answers. A search begins with the latencies by rate. The
+// title may be any text.
 func (r *Result) SVG(title string) []byte {
 	var b strings.Builder
-	const height = 2*svgTall + 2*svgLow + 4*svgGap + 40
+	height, first := 2*svgTall+2*svgLow+4*svgGap+40, float64(svgGap)
+	if r.Search != nil {
+		height += svgTall + svgGap
+	}
 	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" font-family="sans-serif" font-size="12">`+"\n", svgWidth, height)
 	fmt.Fprintf(&b, `<rect width="%d" height="%d" fill="#fff"/>`+"\n", svgWidth, height)
 	writeText(&b, svgLeft, 24, "start", "#000", title)
-	r.drawPercentiles(&b)
+	if r.Search != nil {
+		r.Search.draw(&b, first)
+		first += svgTall + svgGap
+	}
+	r.drawPercentiles(&b, first)
 
 	var p50, p99, most, rate, wanted, failed, stale []spot
 	before := 0.0
@@ -49,7 +57,7 @@ func (r *Result) SVG(title string) []byte {
 	if r.Rate > 0 {
 		wanted = []spot{{0, r.Rate}, {min(r.Seconds, before), r.Rate}}
 	}
-	top := 2.0*svgGap + svgTall
+	top := first + svgGap + svgTall
 	for _, p := range []*plot{
 		latencyPlot("latency by time", line{"max", red, most}, line{"p99", amber, p99}, line{"p50", blue, p50}),
 		ratePlot("answers a second", line{"--rate", grey, wanted}, line{"answers", blue, rate}),
@@ -69,7 +77,7 @@ func (r *Result) SVG(title string) []byte {
 }
 
 // drawPercentiles draws the curve on a scale that gives each further nine the same room.
-func (r *Result) drawPercentiles(b *strings.Builder) {
+func (r *Result) drawPercentiles(b *strings.Builder, top float64) {
 	nines := func(percentile float64) float64 { return -math.Log10(1 - percentile/100) }
 	var curve []spot
 	for _, p := range r.Curve {
@@ -83,7 +91,7 @@ func (r *Result) drawPercentiles(b *strings.Builder) {
 		curve = append(curve, spot{right, r.Curve[len(r.Curve)-1].MS})
 	}
 	p := latencyPlot("latency by percentile", line{"", blue, curve})
-	p.top, p.right = svgGap, right
+	p.top, p.right = top, right
 	p.draw(b)
 	for _, percentile := range []float64{0, 50, 90, 99, 99.9, 99.99, 99.999, 99.9999} {
 		if x := nines(percentile); x <= right {

@@ -30,7 +30,7 @@ func (r reason) String() string {
 // A failure counts the requests that failed for one reason.
 type failure struct {
 	count   uint64
-	example int // the index of a name that was asked for; -1: none
+	example example
 }
 
 // A tally counts the requests of one kind.
@@ -40,6 +40,7 @@ type tally struct {
 	stale      map[string]uint64 // old answers, by the details of Cache-Status
 	staleAll   uint64
 	unanswered int64         // requests that were due, and had no answer when the test ended
+	waited     uint64        // requests that found no free connection when they were due
 	asked      uint64        // answers for which the cache had to ask its registry
 	oldest     int64         // seconds; -1: no answer said its age
 	until      time.Duration // when the last answer came
@@ -70,7 +71,7 @@ func (p *period) reset() {
 		t.latency.Reset()
 		clear(t.failed)
 		clear(t.stale)
-		t.staleAll, t.unanswered, t.asked, t.oldest, t.until = 0, 0, 0, -1, 0
+		t.staleAll, t.unanswered, t.waited, t.asked, t.oldest, t.until = 0, 0, 0, 0, -1, 0
 	}
 }
 
@@ -93,15 +94,16 @@ func (t *tally) add(o *tally) {
 	}
 	t.staleAll += o.staleAll
 	t.unanswered += o.unanswered
+	t.waited += o.waited
 	t.asked += o.asked
 	t.oldest = max(t.oldest, o.oldest)
 	t.until = max(t.until, o.until)
 }
 
-func (t *tally) fail(r reason, count uint64, example int) {
+func (t *tally) fail(r reason, count uint64, e example) {
 	f, known := t.failed[r]
 	if !known {
-		f.example = example
+		f.example = e
 	}
 	f.count += count
 	t.failed[r] = f

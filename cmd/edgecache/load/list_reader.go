@@ -1,0 +1,257 @@
+package load
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+)
+
+// A request is one in a file.
+type request struct {
+	line   int
+	method string // "": that of the options
+	server string // scheme://host; "": the line names none
+	target string // path and query, as in a request line
+	header http.Header
+	body   []byte
+
+	// Only a log has these.
+	logged bool
+	status int
+	at     time.Duration // since the first request
+}
+
+func (q *request) size() int {
+	n := requestBytes + len(q.server) + len(q.target) + len(q.body)
+	for name, values := range q.header {
+		for _, value := range values {
+			n += requestBytes + len(name) + len(value)
+		}
+	}
+	return n
+}
+
+func isRead(method string) bool { return method == "GET" || method == "HEAD" || method == "OPTIONS" }
+
+const (
+	longestLine   = 1 << 20
+	mostMirrors   = 20
+	byteOrderMark = "\ufeff"
+)
+
+var (
+	errLong     = errors.New("longer than 1 MiB")
+	errNoLog    = errors.New("not a line of an access log, as the lines before it are")
+	errLogAmong = errors.New("a line of an access log among URLs")
+)
+
+// A reader yields the requests in a text, and counts the other lines.
+type reader struct {
+	Survey
+	options ListOptions
+	err     error
+	mirrors []string
+	clock   logClock
+
+	lines    *bufio.Scanner
+	number   int
+	text     string
+	again    bool // text was looked at, and belongs to the next request
+	skipping bool // within a line that is too long
+	tooLong  bool // of the present line
+	decided  bool // whether the text is a log
+}
+
+func newReader(text io.Reader, o ListOptions) *reader {
+	r := &reader{options: o, lines: bufio.NewScanner(text), Survey: Survey{Examples: []BadLine{}}}
+	r.lines.Buffer(make([]byte, 64<<10), 2*longestLine)
+	r.lines.Split(r.split)
+	return r
+}
+
+// split ends a line at the line end of any system, and drops the text of one that
+// is too long.
+func (r *reader) split(data []byte, last bool) (advance int, line []byte, err error) {
+	end := bytes.IndexByte(data, '\n')
+	if end < 0 {
+		end = len(data)
+	}
+	if cr := bytes.IndexByte(data[:end], '\r'); cr >= 0 {
+		end = cr
+	}
+	whole := end < len(data)-1 || bytes.HasSuffix(data, []byte("\n")) // a CR at the end may be half of a line end
+	switch {
+	case len(data) == 0:
+		return 0, nil, nil
+	case whole || last:
+		advance = min(end+1, len(data))
+		if bytes.HasPrefix(data[end:], []byte("\r\n")) {
+			advance++
+		}
+		r.tooLong, r.skipping = r.skipping || end > longestLine, false
+		return advance, data[:end], nil
+	case end > longestLine:
+		r.skipping = true
+		return end - 1, nil, nil
+	}
+	return 0, nil, nil
+}
+
+// scan goes to the next line that is no comment.
+func (r *reader) scan() bool {
+	if r.again {
+		r.again = false
+		return true
+	}
+	for r.err == nil && r.lines.Scan() {
+		r.number++
+		r.text = strings.TrimSpace(strings.TrimPrefix(r.lines.Text(), byteOrderMark))
+		if r.tooLong || !strings.HasPrefix(r.text, "#") {
+			return true
+		}
+	}
+	if r.err == nil {
+		r.err = r.lines.Err()
+	}
+	return false
+}
+
+// next returns the next request that is to be sent, or nil at the end.
+func (r *reader) next() *request {
+	for r.scan() {
+		if r.text == "" && !r.tooLong {
+			continue
+		}
+		e, err := r.entry()
+		if err != nil {
+			if r.Unreadable++; len(r.Examples) < mostExamples {
+				r.Examples = append(r.Examples, BadLine{e.line, err.Error()})
+			}
+		} else if !e.logged || r.wanted(&e) {
+			r.Requests++
+			return new(e.request)
+		}
+	}
+	return nil
+}
+
+// entry reads the present line, and the lines that belong to it. The first entry
+// decides whether the text is a log. So what a client has smuggled into a log is
+// never taken for a target with a server or a file.
+func (r *reader) entry() (e entry, err error) {
+	if r.tooLong {
+		e.line = r.number
+		return e, errLong
+	}
+	e, err = r.clock.parseLine(r.text)
+	e.line = r.number
+	switch {
+	case err != nil:
+		return e, err
+	case !r.decided:
+		r.decided, r.Log = true, e.logged
+	case r.Log && !e.logged:
+		return e, errNoLog
+	case !r.Log && e.logged:
+		return e, errLogAmong
+	}
+	if e.continues {
+		err = r.readRest(&e)
+	}
+	return e, err
+}
+
+// readRest reads the headers and the body that follow a target of vegeta.
+func (r *reader) readRest(e *entry) (err error) {
+	for size := 0; r.scan() && r.text != ""; {
+		var wrong error
+		switch size += len(r.text); {
+		case !r.tooLong && !isHeaderLine(r.text) && r.text[0] != '@':
+			r.again = true
+			return err
+		case r.tooLong || size > longestLine:
+			wrong = errLong
+		case r.text[0] == '@':
+			if e.body, wrong = ReadBody(r.text[1:]); wrong != nil {
+				wrong = errBodyFile
+			}
+		default:
+			e.header, wrong = AddHeader(e.header, r.text)
+		}
+		if wrong != nil && err == nil {
+			err, e.line = wrong, r.number
+		}
+	}
+	return err
+}
+
+// wanted reports whether a line of a log is sent, and counts it if not.
+func (r *reader) wanted(e *entry) bool {
+	if e.mirror != "" && len(r.mirrors) < mostMirrors && !slices.Contains(r.mirrors, e.mirror) {
+		r.mirrors = append(r.mirrors, e.mirror)
+	}
+	switch {
+	case e.method == "" || r.options.Mirror != "" && e.mirror != r.options.Mirror:
+		r.Others++
+	case !isRead(e.method) && !r.options.Writes:
+		r.Writes++
+	case e.noQuery:
+		r.NoQuery++
+	default:
+		var inOrder bool
+		if e.at, inOrder = r.clock.since(e.time); !inOrder {
+			r.OutOfOrder++
+		}
+		return true
+	}
+	return false
+}
+
+// A logClock turns the times in a log into times since its first request.
+type logClock struct {
+	text   string // the last time that was parsed, since most lines repeat it
+	parsed time.Time
+
+	first, second time.Time
+	inSecond      int // requests so far in second
+	inBefore      int // requests in the second before
+	latest        time.Duration
+}
+
+func (c *logClock) parse(text string) time.Time {
+	if text != c.text {
+		var err error
+		if c.parsed, err = time.Parse(time.RFC3339, text); err != nil {
+			c.parsed, _ = time.Parse("02/Jan/2006:15:04:05 -0700", text) // a line without a time is counted later
+		}
+		c.text = text
+	}
+	return c.parsed
+}
+
+// since returns a time that never goes back. nginx logs whole seconds. Their
+// requests are spread as densely as those of the second before, so that a replay
+// does not send each second in one burst.
+func (c *logClock) since(t time.Time) (at time.Duration, inOrder bool) {
+	if t.IsZero() {
+		return c.latest, false
+	}
+	if c.first.IsZero() {
+		c.first = t
+	}
+	if !t.Equal(c.second) {
+		c.second, c.inBefore, c.inSecond = t, c.inSecond, 0
+	}
+	at = t.Sub(c.first)
+	if t.Nanosecond() == 0 && c.inBefore > 0 {
+		at += time.Second * time.Duration(min(c.inSecond, c.inBefore)) / time.Duration(c.inBefore)
+	}
+	c.inSecond++
+	c.latest = max(c.latest, at)
+	return c.latest, at >= c.latest-time.Minute
+}

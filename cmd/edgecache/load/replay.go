@@ -1,0 +1,98 @@
+package load
+
+import (
+	"hash/maphash"
+	"maps"
+	"sync"
+	"time"
+)
+
+// A Pass says what a cache made of the reads in one pass over a list.
+type Pass struct {
+	Complete bool    `json:"complete"` // each request of the list was sent
+	Reads    uint64  `json:"reads"`    // also those that failed
+	Told     uint64  `json:"told"`     // answers with a Cache-Status; no others can count below
+	Hits     uint64  `json:"hits"`
+	Copies   uint64  `json:"copies"`             // hits, and reads for which the cache had an expired copy
+	Speed    float64 `json:"speed,omitempty"`    // how much faster than the log the pass was
+	LogHits  *uint64 `json:"log_hits,omitempty"` // an estimate of Hits on an empty cache at the log's own pace; only if it has times
+}
+
+// mostFollowed bounds the URLs whose copies a replay follows.
+const mostFollowed = 1 << 18
+
+// A replay counts the hits of a pass. A day that is sent in minutes lets hardly a
+// copy expire, so its hit ratio flatters. The replay therefore notes at which time
+// of the log each URL was fetched, and counts the hits that came after the TTL by
+// that clock. Of very many URLs it follows a sample, chosen by their hash.
+type replay struct {
+	seed maphash.Seed
+
+	mu      sync.Mutex // protects the fields below
+	pass    Pass
+	sent    int64
+	reached time.Duration            // in the log
+	fetched map[uint64]time.Duration // by the hash of a target
+	skipped uint64                   // a URL is followed if its hash has none of these bits
+	late    uint64                   // hits that would have been misses
+}
+
+func newReplay() *replay {
+	return &replay{seed: maphash.MakeSeed(), fetched: map[uint64]time.Duration{}}
+}
+
+// count counts a request. q is nil for a name, and a if the request failed.
+func (r *replay) count(q *request, method string, a *answer) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.sent++; !isRead(method) {
+		return
+	}
+	r.pass.Reads++
+	if a == nil || !a.told {
+		return
+	}
+	r.pass.Told++
+	if !a.asked {
+		r.pass.Hits++
+	}
+	if !a.asked || a.expired {
+		r.pass.Copies++
+	}
+	if q != nil && q.logged {
+		r.reached = max(r.reached, q.at)
+		r.followLocked(maphash.String(r.seed, q.target), q.at, a)
+	}
+}
+
+func (r *replay) followLocked(key uint64, at time.Duration, a *answer) {
+	if key&r.skipped != 0 {
+		return
+	}
+	fetched, known := r.fetched[key]
+	if !a.asked {
+		if known && (at-fetched).Seconds() < float64(a.ttl+max(a.age, 0)) {
+			return
+		}
+		r.late += r.skipped + 1 // it stands for the URLs that are not followed
+	}
+	r.fetched[key] = max(at, fetched)
+	for len(r.fetched) > mostFollowed {
+		r.skipped = r.skipped<<1 | 1
+		maps.DeleteFunc(r.fetched, func(key uint64, _ time.Duration) bool { return key&r.skipped != 0 })
+	}
+}
+
+// result returns the figures, once the drivers are done.
+func (r *replay) result(o *Options, seconds float64) *Pass {
+	p, all := r.pass, int64(max(1, len(o.Names)))
+	if o.List != nil {
+		all = o.List.Requests
+	}
+	p.Complete = r.sent >= all
+	if o.List != nil && o.List.SpanS > 0 && p.Told > 0 {
+		p.Speed = r.reached.Seconds() / max(seconds, 1e-3)
+		p.LogHits = new(p.Hits - min(p.Hits, r.late))
+	}
+	return &p
+}

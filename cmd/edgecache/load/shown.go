@@ -1,0 +1,46 @@
+package load
+
+import (
+	"cmp"
+	"strconv"
+	"strings"
+
+	"github.com/edgecache/edgecache/internal/model/traffic"
+	"github.com/edgecache/edgecache/textfile"
+)
+
+// ShownURL returns a URL without its login, the values in its query, and the parts
+// of its path that look like tokens.
+func ShownURL(address string) string {
+	address, _, _ = strings.Cut(textfile.WithoutLogin(address), "#")
+	address, query, asks := strings.Cut(address, "?")
+	_, rest, _ := strings.Cut(address, "://")
+	if _, path, found := strings.Cut(cmp.Or(rest, address), "/"); found {
+		address = strings.TrimSuffix(address, "/"+path) + (&traffic.Request{Name: path, URL: true}).Shown()
+	}
+	if !asks {
+		return address
+	}
+	pairs := strings.Split(query, "&")
+	for i, pair := range pairs {
+		if !strings.HasSuffix(pair, "="+Placeholder) {
+			pairs[i] = strings.TrimPrefix((&traffic.Request{Name: "?" + pair}).Shown(), "/?")
+		}
+	}
+	return address + "?" + strings.Join(pairs, "&")
+}
+
+// An example is a request that failed.
+type example struct {
+	text string // a name, or the target of a request in a file
+	line int    // in that file
+}
+
+// String shows little of a target. Its line tells the owner of the file the rest.
+func (e example) String() string {
+	if e.line == 0 {
+		return e.text
+	}
+	private := traffic.Request{Name: e.text[1:], URL: true, Outcome: traffic.Error}
+	return "line " + strconv.Itoa(e.line) + ": " + private.Shown()
+}

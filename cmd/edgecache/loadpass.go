@@ -1,0 +1,120 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/cmd/edgecache/load"
+	"github.com/edgecache/edgecache/internal/cli/term"
+	"github.com/edgecache/edgecache/internal/model/coverage"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// forecast asks the node what an outage would do to the reads of a pass. The
+// default admin port is not asked about another machine, whose node it is not.
+func (g *globals) forecast(ctx context.Context, f *loadFlags, r *load.Result) (list []registry.Coverage) {
+	if r.Pass == nil || r.Pass.Told == 0 || ctx.Err() != nil {
+		return nil
+	}
+	err := errOtherMachine
+	if g.address != defaultAddress || isThisMachine(f.options.URL) {
+		err = g.ask(func(c *client.Client) (err error) {
+			list, err = askCoverage(ctx, c)
+			return err
+		})
+	}
+	if err != nil {
+		fmt.Fprintf(g.stderr, "no outage coverage; --address names the node's admin port: %v\n", err)
+	}
+	return list
+}
+
+func percentText(part, all uint64) string { return fmt.Sprintf("%d %%", coverage.Percent(part, all)) }
+
+// passNotes say what one pass tells about the cache, and what it cannot tell.
+func passNotes(r *load.Result) (notes []string) {
+	p := r.Pass
+	say := func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) }
+	if !p.Complete {
+		say("The pass ended before the list did.")
+	}
+	if p.Told == 0 {
+		return append(notes, "No answer had a Cache-Status, so the hit ratio is unknown.")
+	}
+	say("hit ratio: %s of %s in this pass", percentText(p.Hits, p.Reads), term.Plural(int(p.Reads), "read"))
+	if r.List == nil || !r.List.Log {
+		return notes
+	}
+	hits := p.Hits
+	if p.LogHits == nil {
+		say("  That may be far too high: the log's times are missing or out of order, so nothing tells which copies would have expired.")
+	} else {
+		hits = *p.LogHits
+		say("  about %s at the log's own pace, from an empty cache: the log covers %s, and the pass ran at %s times its speed",
+			percentText(hits, p.Reads), term.Short(time.Duration(r.List.SpanS*float64(time.Second))), countText(math.Max(1, p.Speed)))
+	}
+	if hidden := uint64(r.List.NoQuery); hidden > 0 && p.Complete {
+		say("  %s if the %s with a query all miss, which the log cannot tell", percentText(hits, p.Reads+hidden), term.Plural(int(hidden), "request"))
+	}
+	say("%s of the reads found a copy, fresh or expired. An outage would have answered no more.", percentText(p.Copies, p.Reads))
+	say("A log has no headers. Credentials, cookies and Vary may lower all these figures.")
+	return notes
+}
+
+func (g *globals) printPass(r *load.Result, forecasts []registry.Coverage) {
+	fmt.Fprintln(g.stdout)
+	for _, note := range passNotes(r) {
+		term.WriteWrapped(g.stdout, note)
+	}
+	printCoverage(g.stdout, forecasts, false)
+	if len(forecasts) > 0 {
+		term.WriteWrapped(g.stdout, "That is the forecast of "+term.Clean(load.ShownURL(g.address))+" for now, when each copy is new. It lacks the lines that were left out.")
+	}
+}
+
+// stepProgress prints a line for each step of a search.
+func (g *globals) stepProgress(s load.Step) {
+	verdict := "holds"
+	if s.Missed != "" {
+		verdict = s.Missed
+	}
+	fmt.Fprintf(g.stderr, "%8s/s  p99 %-7s %s\n", countText(s.Rate), latencyText(s.Latency.P99), verdict)
+}
+
+// printSearch draws the 99th percentile by rate, on a logarithmic scale.
+func (g *globals) printSearch(r *load.Result) error {
+	s, low, high := r.Search, math.Inf(1), 0.0
+	for _, step := range s.Steps {
+		if p99 := step.Latency.P99; p99 > 0 {
+			low, high = min(low, p99), max(high, p99)
+		}
+	}
+	const width = 20
+	t, limited := term.NewTable("RATE", "ANSWERS/S", "P50", "P99", "CURVE", "TOO HIGH"), false
+	for _, step := range s.Steps {
+		bar := 0.0
+		if step.Latency.P99 > 0 {
+			bar = 1 + (width-1)*math.Log(step.Latency.P99/low)/max(math.Log(high/low), 1e-9)
+		}
+		limited = limited || step.Missed != "" && step.Busy > busyShare*float64(r.Threads)
+		t.Row(countText(step.Rate), countText(step.PerSecond), latencyText(step.Latency.P50), latencyText(step.Latency.P99), strings.Repeat("█", int(bar)), step.Missed)
+	}
+	fmt.Fprintln(g.stdout)
+	if err := t.Print(g.stdout); err != nil {
+		return err
+	}
+	if s.Highest > 0 {
+		fmt.Fprintf(g.stdout, "\nhighest rate: %s/s\n", countText(s.Highest))
+	}
+	if !s.Complete {
+		fmt.Fprintln(g.stdout, "the search was interrupted, so a higher rate may hold")
+	}
+	if limited {
+		fmt.Fprintln(g.stdout, "the load test itself may have been the limit; see --threads")
+	}
+	return nil
+}
