@@ -1,6 +1,6 @@
 // The body of a request or a response. It becomes a real stream only if the script reads it as one.
 import { bytesOf, textOf } from "./bytes.js";
-import { Remote, thrownAt } from "./exchange.js";
+import { callerOf, Remote, thrownAt } from "./exchange.js";
 import { host } from "./host.js";
 import { checkOwner, privateCall } from "./loop.js";
 import { URLSearchParams } from "./url.js";
@@ -96,7 +96,7 @@ export class Body {
       fetched?.read();
       if (!(source instanceof Remote)) return typeof source === "string" ? host.encode(source) : source?.slice();
       source.signal?.throwIfAborted();
-      return source.read(false);
+      return source.read(await source.load(), false);
     });
     if (this.cancelled) this.stream.cancel();
     if (this.taken) this.stream.getReader();
@@ -151,16 +151,16 @@ export function bodyOf(value) {
   return bodyOf(`${value}`);
 }
 
-/** @type {(body: Body | null, asText: boolean) => Promise<any>} */
-async function read(body, asText) {
+/** @type {(body: Body | null, asText: boolean, caller: import("./exchange.js").Caller) => Promise<any>} */
+async function read(body, asText, caller) {
   const source = body ? body.take() : "";
   if (typeof source === "string") return asText ? source.toWellFormed().replace(/^\ufeff/, "") : host.encode(source);
-  const caller = source instanceof Remote ? new Error() : undefined;
   try {
-    const content = source instanceof Uint8Array ? source : await (source instanceof Remote ? source.read(asText) : source);
-    return asText && typeof content !== "string" ? textOf(content) : content;
+    if (source instanceof Remote) return source.read(await source.load(), asText);
+    const bytes = await source;
+    return asText ? textOf(bytes) : bytes;
   } catch (error) {
-    throw error instanceof TypeError ? thrownAt(error, caller) : error;
+    throw source instanceof Remote && error instanceof TypeError ? thrownAt(error, caller) : error;
   }
 }
 
@@ -177,15 +177,15 @@ export class WithBody {
   get body() { return this[BODY]?.visible ?? null; }
   get bodyUsed() { return this[BODY]?.used ?? false; }
   /** @returns {Promise<string>} */
-  text() { return read(this[BODY], true); }
+  text() { return read(this[BODY], true, callerOf(this.text)); }
   /** @returns {Promise<Uint8Array>} */
-  bytes() { return read(this[BODY], false); }
-  async arrayBuffer() { return (await read(this[BODY], false)).buffer; }
-  async blob() { return new (forms().Blob)([await read(this[BODY], false)], { type: this.headers.get("content-type")?.replace(/; +/g, ";") ?? "" }); }
-  async formData() { return forms().parseForm(await read(this[BODY], false), this.headers.get("content-type") ?? ""); }
+  bytes() { return read(this[BODY], false, callerOf(this.bytes)); }
+  async arrayBuffer() { return (await read(this[BODY], false, callerOf(this.arrayBuffer))).buffer; }
+  async blob() { return new (forms().Blob)([await this.bytes()], { type: this.headers.get("content-type")?.replace(/; +/g, ";") ?? "" }); }
+  async formData() { return forms().parseForm(await read(this[BODY], false, callerOf(this.formData)), this.headers.get("content-type") ?? ""); }
 
   async json() {
-    const caller = new Error(), body = this[BODY], text = await read(body, true);
+    const caller = callerOf(this.json), body = this[BODY], text = await read(body, true, caller);
     try {
       return JSON.parse(text);
     } catch (cause) {

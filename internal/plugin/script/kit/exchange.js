@@ -1,4 +1,5 @@
 // A request on its way, and a body that is in the host.
+import { textOf } from "./bytes.js";
 import { Code, host } from "./host.js";
 import { checkOwner, current, ended } from "./loop.js";
 
@@ -14,10 +15,22 @@ import { checkOwner, current, ended } from "./loop.js";
  */
 export const nameOf = ({ method, url }) => `${method} ${url.replace(/[?#].*/, "").replace(/^(\w+:\/\/)[^/]*@/, "$1")}`;
 
+/** @typedef {{stack?: string}} Caller */
+
 /**
- * Gives an error the stack of an earlier one. When a request fails, the script is no longer on the stack.
- * @type {(error: Error, caller: Error | undefined) => Error}
+ * Returns who has called a function of the kit. When a request fails, the script is no longer on the stack.
+ * @param {Function} callee
+ * @returns {Caller}
  */
+export function callerOf(callee) {
+  const errors = /** @type {any} */ (Error), usual = errors.stackTraceLimit, caller = {};
+  errors.stackTraceLimit = 2; // each frame costs microseconds; the first may be that of a function such as map
+  errors.captureStackTrace(caller, callee);
+  errors.stackTraceLimit = usual;
+  return caller;
+}
+
+/** @type {(error: Error, caller: Caller | undefined) => Error} */
 export const thrownAt = (error, caller) => (caller ? Object.assign(error, { stack: caller.stack }) : error);
 
 /** Adapters and handlers each say what follows from an answer and from a failure. */
@@ -32,7 +45,7 @@ export class Exchange {
    * @param {Message} message
    * @param {(response: any) => void} resolve
    * @param {(reason: unknown) => void} reject
-   * @param {Error | undefined} caller
+   * @param {Caller | undefined} caller
    */
   constructor(call, message, resolve, reject, caller) {
     this.call = call;
@@ -144,14 +157,14 @@ export class Remote {
     }));
   }
 
-  /** @type {(asText: boolean) => Promise<string | Uint8Array>} */
-  async read(asText) {
-    const length = await this.load();
+  /** @type {(length: number, asText: boolean) => string | Uint8Array} length is the result of load */
+  read(length, asText) {
     checkOwner(this.call);
     const body = this.bytes ?? (asText && !this.shared ? host.httpText(this.handle, length) : host.httpBytes(this.handle, length));
     if (typeof body === "number") throw unreadable(body);
     if (typeof body === "string" || !this.shared) return body;
-    return (this.bytes = body).slice();
+    this.bytes = body;
+    return asText ? textOf(body) : body.slice();
   }
 }
 

@@ -1,7 +1,7 @@
 // Calls a handler's fetch for a client's request, sends its requests to the mirrors, and gives the host its response.
 import "./web.js";
 import { Body } from "./body.js";
-import { Exchange, nameOf, Remote, thrownAt } from "./exchange.js";
+import { callerOf, Exchange, nameOf, Remote, thrownAt } from "./exchange.js";
 import { Headers, headersOf, linesOf } from "./headers.js";
 import { Code, host } from "./host.js";
 import { begin, Call, current, refuse } from "./loop.js";
@@ -121,24 +121,33 @@ class MirrorExchange extends Exchange {
   refuse(why) { this.reject(thrownAt(new TypeError(`${nameOf(this.message)}: ${why}`), this.caller)); }
 }
 
+/** @type {(exchange: Exchange, lines: string, source: ReturnType<Body["take"]>) => void} */
+function submitWithBody(exchange, lines, source) {
+  const fail = (/** @type {unknown} */ error) => exchange.reject(error);
+  if (source instanceof Promise) source.then((bytes) => exchange.submit(lines, bytes), fail);
+  else if (!(source instanceof Remote)) exchange.submit(lines, source);
+  else if (source.shared) source.load().then(() => exchange.submit(`:body: ${source.handle}\n${lines}`, undefined), fail);
+  else exchange.submit(`:body: ${source.handle}\n${lines}`, undefined);
+}
+
 /** @type {(input: unknown, init?: unknown) => Promise<unknown>} */
 function fetch(input, init) {
-  const call = current;
-  if (!call) return refuse();
-  return new Promise((resolve, reject) => {
+  if (!current) return refuse();
+  const { promise, resolve, reject } = Promise.withResolvers();
+  try {
     // To pass the client's request on needs no copy, and cannot be a mistake whose line is worth the cost of a stack.
     const given = init === undefined ? messageIn(input) : undefined, forwards = given?.options === clientOptions;
     const message = forwards ? given : messageOf(input, init);
     if (!forwards && message.options !== defaults) applyOptions(message);
     message.signal?.throwIfAborted();
     const lines = linesOf(message.headers), source = message.body?.take();
-    const exchange = new MirrorExchange(call, message, resolve, reject, forwards && message.url === message.call.url ? undefined : new Error());
-    const fail = (/** @type {unknown} */ error) => exchange.reject(error);
-    if (source instanceof Promise) source.then((bytes) => exchange.submit(lines, bytes), fail);
-    else if (!(source instanceof Remote)) exchange.submit(lines, source);
-    else if (source.shared) source.load().then(() => exchange.submit(`:body: ${source.handle}\n${lines}`, undefined), fail);
-    else exchange.submit(`:body: ${source.handle}\n${lines}`, undefined);
-  });
+    const exchange = new MirrorExchange(current, message, resolve, reject, forwards && message.url === message.call.url ? undefined : callerOf(fetch));
+    if (source === undefined) exchange.submit(lines, undefined);
+    else submitWithBody(exchange, lines, source);
+  } catch (error) {
+    reject(error);
+  }
+  return promise;
 }
 
 Object.assign(globalThis, { fetch });

@@ -6,10 +6,18 @@ import { checkOwner } from "./loop.js";
 
 export const TOKEN = /^[\w!#$%&'*+.^`|~-]+$/;
 
+const MOST_KNOWN = 256, LONGEST_KNOWN = 64;
+
+/** @type {Map<unknown, string>} the first valid names in lower case, since a regular expression takes microseconds */
+const known = new Map();
+
 /** @param {unknown} name */
 function checkedName(name) {
+  const key = known.get(name);
+  if (key !== undefined) return key;
   const text = `${name}`;
   if (!TOKEN.test(text)) throw new TypeError(`${JSON.stringify(text)} is not the name of a header`);
+  if (known.size < MOST_KNOWN && text.length <= LONGEST_KNOWN) known.set(text, text.toLowerCase());
   return text.toLowerCase();
 }
 

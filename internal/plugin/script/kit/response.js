@@ -49,11 +49,17 @@ const plain = { status: 200, statusText: "", headers: undefined };
 function replyOf(body, init) {
   const like = replyIn(init), model = like?.status ? like : undefined;
   model?.onStatus?.();
-  const { status, statusText, headers: given } = model ?? (init === undefined || init === null ? plain : checkedInit(init));
-  const headers = new Headers(model ? headersIn(model) : given);
+  const { status, statusText, headers } = model ?? (init === undefined || init === null ? plain : checkedInit(init));
   if (body && hasNoBody(status)) throw new TypeError(`a response with the status ${status} cannot have a body`);
-  if (body?.type && !headers.has("content-type")) headers.set("content-type", body.type);
-  return { status, statusText, headers, body, call: privateCall() };
+  return { status, statusText, headers: withType(model ? headersIn(model) : headers, body?.type), body, call: privateCall() };
+}
+
+/** @type {(given: unknown, type: string | undefined) => Headers | string} */
+function withType(given, type) {
+  if (given === undefined) return type ? `content-type: ${type}\n` : "";
+  const headers = new Headers(given);
+  if (type && !headers.has("content-type")) headers.set("content-type", type);
+  return headers;
 }
 
 export class Response extends WithBody {
