@@ -86,15 +86,16 @@ class RegistryExchange extends Exchange {
 
   /** @param {number} status */
   answered(status) {
-    const location = isRedirect(status) && this.message.options.redirect !== "manual" && host.httpHeader(this.handle, "location");
     this.status = status;
-    if (location) this.follow(location);
-    else this.load();
+    this.load();
   }
 
   load() {
     const length = host.httpLoad(this.handle);
     if (length === Code.WAITS) return void this.call.waits.set(this.handle, this);
+    // Lookups share only responses that were received whole, so a redirect is loaded too.
+    const location = isRedirect(this.status) && this.message.options.redirect !== "manual" && host.httpHeader(this.handle, "location");
+    if (location) return this.follow(location);
     const bytes = length < 0 ? length : host.httpBytes(this.handle, length);
     if (typeof bytes === "number") this.failed(bytes);
     else this.deliver(bytes);
