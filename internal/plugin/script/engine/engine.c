@@ -289,10 +289,10 @@ static int note_place(JSContext *js, void *opaque) {
 
 /* The kit looks at the list when a call ends, since a handler may come until then. */
 static void note_rejection(JSContext *js, JSValueConst promise, JSValueConst reason, bool handled, void *list) {
-	JSValue event[] = {JS_DupValue(js, promise), JS_DupValue(js, reason), JS_NewBool(js, handled), JS_NewInt64(js, js_owner)};
+	JSValue event[] = {JS_DupValue(js, promise), JS_DupValue(js, reason), JS_NewBool(js, handled)};
 	int64_t length;
 	JS_GetLength(js, *(JSValue *)list, &length);
-	JS_SetPropertyInt64(js, *(JSValue *)list, length, JS_NewArrayFrom(js, 4, event));
+	JS_SetPropertyInt64(js, *(JSValue *)list, length, JS_NewArrayFrom(js, 3, event));
 }
 
 EXPORT("edgecache_abi_v1") void marker(void) {}

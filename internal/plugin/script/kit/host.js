@@ -18,7 +18,7 @@
  * @property {(bytes: Uint8Array) => void} random
  * @property {(request: string, data: Uint8Array) => Uint8Array} crypto see crypto.go; it throws the host's error
  * @property {(value: unknown) => unknown} clone
- * @property {[Promise<unknown>, unknown, boolean, number][]} rejections promises, why they were rejected, whether they have a handler, and the owner at that time
+ * @property {[Promise<unknown>, unknown, boolean][]} rejections promises, why they were rejected, and whether they have a handler
  * @property {(input: string, base?: ParsedURL) => ParsedURL | undefined} parseURL
  * @property {(url: ParsedURL, part: number) => string} urlPart
  * @property {(url: ParsedURL, part: number, value: string) => void} setURLPart ignores a value that the part cannot have
@@ -51,8 +51,6 @@
  * @typedef {object} OfAdapters
  * @property {(kind: number, text: string) => number} output
  * @property {(op: number, name: string, record: string) => number} emit
- * @property {(head: string, body: Uint8Array, timeout: number) => number | [number, string, Uint8Array | number]} send
- * @property {(ms: number) => void} sleep
  *
  * @typedef {object} OfHandlers
  * @property {(head: string, body: Payload, flags: number) => number} respond
