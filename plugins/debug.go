@@ -2,7 +2,9 @@ package plugins
 
 import (
 	"cmp"
+	"errors"
 
+	"github.com/edgecache/edgecache/internal/plugin/web"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -23,6 +25,9 @@ func (h *Host) Log(name string, after uint64) (registry.PluginLog, error) {
 // Fixture returns the newest failure of a plugin as a fixture, for one service or for any
 // if that is "". If there is no such plugin, it returns [registry.ErrNotFound].
 func (h *Host) Fixture(name, service string) (registry.PluginFixture, error) {
+	if web.Find(h.Handlers(), name) != nil {
+		return registry.PluginFixture{}, errors.New("a node saves no call of a handler; write the request as a case of a fixture")
+	}
 	if s := h.stats(name); s != nil {
 		return s.Fixture(service)
 	}

@@ -119,6 +119,9 @@ func TestOnlyTheFailuresThatAHandlersFormerVersionLacksAreNew(t *testing.T) {
 			t.Fatal("no failure")
 		}
 	}
+	if _, err := h.Fixture("h", ""); err == nil || !strings.Contains(err.Error(), "no call of a handler") {
+		t.Errorf("a fixture of a failure: %v", err)
+	}
 	if fresh, err := h.RecheckFilter(t.Context(), former); fresh != 1 || err != nil {
 		t.Errorf("%d new failures, want 1: %v", fresh, err)
 	}

@@ -80,9 +80,12 @@ func inspectPlugin(w io.Writer, m *guest.Module) {
 	if m.Manifest.Kind == guest.KindHandler {
 		may = append(may, "answer the requests of its mirrors", "fetch from them and those in allow")
 	}
-	network := prefixed("socket ", m.Manifest.Sockets)
+	further := prefixed("socket ", m.Manifest.Sockets)
+	if m.Manifest.Kind == guest.KindHandler && n.Headers == nil {
+		further = append(further, "any header")
+	}
 	if m.Manifest.DNS {
-		network = append(network, "DNS")
+		further = append(further, "DNS")
 	}
 	type line struct {
 		key    string
@@ -98,7 +101,7 @@ func inspectPlugin(w io.Writer, m *guest.Module) {
 		{"file", []string{fmt.Sprintf("%s, %d bytes", m.Path, m.Size)}},
 		{"sha256", []string{m.SHA256}},
 		{"may", may},
-		{"needs", slices.Concat(prefixed("header ", n.Headers), prefixed("parameter ", n.Query), n.Attrs, prefixed("metadata ", n.Meta), prefixed("instance ", n.Instance), prefixed("HTTP ", m.Manifest.HTTP), network)},
+		{"needs", slices.Concat(prefixed("header ", n.Headers), prefixed("parameter ", n.Query), n.Attrs, prefixed("metadata ", n.Meta), prefixed("instance ", n.Instance), prefixed("HTTP ", m.Manifest.HTTP), further)},
 		{"limits", []string{term.Bytes(uint64(m.Manifest.Limits.MemoryPages)<<16) + " of memory", m.CallLimit()}},
 	}, more...) {
 		text := strings.Join(line.values, ", ")
