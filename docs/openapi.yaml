@@ -3513,8 +3513,8 @@ components:
         latency_us: {type: number, description: "Mean time of a call in microseconds. One call in 64 is measured."}
         instances: {type: integer}
         memory: {type: integer, description: Bytes that an instance may have.}
-        requests: {type: integer, description: "HTTP requests that an adapter made."}
-        denied: {type: integer, description: "HTTP requests of an adapter that were refused, because the operator does not allow them."}
+        requests: {type: integer, description: "HTTP requests of an adapter, or fetches of a handler."}
+        denied: {type: integer, description: "Those that were refused, because the operator does not allow them."}
         kept: {type: integer, description: "Bytes that an adapter keeps on this node."}
     PluginFailure:
       type: object

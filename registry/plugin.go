@@ -45,7 +45,7 @@ type PluginStatus struct {
 	Instances  int64   `json:"instances"`
 	Memory     uint64  `json:"memory"` // most memory of an instance, in bytes
 
-	// The fields below are of adapters only.
+	// The fields below are of adapters, and the first two also of handlers.
 	Requests uint64 `json:"requests,omitempty"` // HTTP requests
 	Denied   uint64 `json:"denied,omitempty"`   // HTTP requests that the operator does not allow, and that were not made
 	Kept     uint64 `json:"kept,omitempty"`     // bytes of its key-value data on this node
