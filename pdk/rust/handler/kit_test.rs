@@ -69,3 +69,9 @@ fn a_uri_is_a_path_or_names_a_mirror() {
         assert_eq!(serve("", |_| get(uri)).unwrap().headers["asked"], want);
     }
 }
+
+#[test]
+fn a_query_that_a_uri_cannot_hold_is_escaped() {
+    let uri = edgecache::serve::uri("http://shop/a?q=\"<ä>\"&b=%20".as_bytes()).unwrap();
+    assert_eq!(uri, "http://shop/a?q=%22%3C%C3%A4%3E%22&b=%20");
+}

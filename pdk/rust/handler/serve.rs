@@ -1,4 +1,4 @@
-//! The functions that the host calls. handler! exports them.
+//! Turns the calls of the host, which handler! exports, into calls of the handler.
 
 use super::{head, host, Body, Cacheable, Error, Shown};
 use http::{Method, Request, Response, StatusCode, Uri};
@@ -53,9 +53,19 @@ fn request() -> Result<Request<Body>, Error> {
     let has_body = host::input_get(host::HAS_BODY, &mut []) >= 0;
     let mut request = Request::new(if has_body { Body::held(host::CLIENT) } else { Body::default() });
     *request.method_mut() = Method::from_bytes(&line[..space])?;
-    *request.uri_mut() = Uri::try_from(&line[space + 1..])?;
+    *request.uri_mut() = uri(&line[space + 1..])?;
     let shown = head::headers(host::CLIENT)?;
     *request.headers_mut() = shown.clone();
     request.extensions_mut().insert(Shown(shown));
     Ok(request)
+}
+
+/// Clients send queries with quotes, angle brackets and other bytes that a Uri cannot hold unescaped.
+pub fn uri(url: &[u8]) -> Result<Uri, Error> {
+    if let Ok(uri) = Uri::try_from(url) {
+        return Ok(uri);
+    }
+    let plain = |byte: u8| byte.is_ascii_graphic() && !b"\"<>`".contains(&byte);
+    let escaped: String = url.iter().map(|&byte| if plain(byte) { char::from(byte).into() } else { format!("%{:02X}", byte) }).collect();
+    Ok(escaped.parse()?)
 }
