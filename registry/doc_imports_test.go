@@ -62,7 +62,8 @@ var shared = []string{"registry/agentcard", "registry/feed", "registry/fetch", "
 
 // floors has the level of each package below plugins. A package may import only
 // those of lower levels, so filters and adapters know nothing of each other.
-var floors = map[string]int{"plugins/fuel": 0, "plugins/guest": 1, "plugins/filter": 2, "plugins/adapter": 2, "plugins": 3}
+var floors = map[string]int{"plugins/fuel": 0, "plugins/guest": 1, "plugins/internal/calls": 2, "plugins/internal/handler": 3,
+	"plugins/filter": 4, "plugins/adapter": 4, "plugins": 5}
 
 // program are the packages below internal that make up the command. The other
 // packages there each hold one rule, which every package but registry may use.
