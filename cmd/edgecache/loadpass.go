@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"strconv"
 	"strings"
 	"time"
 
@@ -55,15 +56,21 @@ func passNotes(r *load.Result) (notes []string) {
 	} else {
 		hits = *p.LogHits
 		say("  about %s at the log's own pace, from an empty cache: the log covers %s, and the pass ran at %s times its speed",
-			percentText(hits, p.Reads), term.Short(time.Duration(r.List.SpanS*float64(time.Second))), countText(math.Max(1, p.Speed)))
+			percentText(hits, p.Reads), term.Short(time.Duration(r.List.SpanS*float64(time.Second))), strconv.FormatFloat(p.Speed, 'f', 1, 64))
 	}
-	if hidden := uint64(r.List.NoQuery); hidden > 0 && p.Complete {
-		say("  %s if the %s with a query all miss, which the log cannot tell", percentText(hits, p.Reads+hidden), term.Plural(int(hidden), "request"))
+	hidden := uint64(float64(r.List.NoQuery) * shareSent(r))
+	if hidden > 0 {
+		say("  %s if each request with a query misses; the log cannot tell", percentText(hits, p.Reads+hidden))
 	}
-	say("%s of the reads found a copy, fresh or expired. An outage would have answered no more.", percentText(p.Copies, p.Reads))
+	say("outage coverage: at most %s, the reads for which an earlier one had left a copy", percentText(p.Copies, p.Reads))
+	if hidden > 0 {
+		say("  %s if no request with a query has a copy", percentText(p.Copies, p.Reads+hidden))
+	}
 	say("A log has no headers. Credentials, cookies and Vary may lower all these figures.")
 	return notes
 }
+
+func shareSent(r *load.Result) float64 { return float64(r.All.Count) / float64(r.List.Requests) }
 
 func (g *globals) printPass(r *load.Result, forecasts []registry.Coverage) {
 	fmt.Fprintln(g.stdout)
@@ -72,7 +79,7 @@ func (g *globals) printPass(r *load.Result, forecasts []registry.Coverage) {
 	}
 	printCoverage(g.stdout, forecasts, false)
 	if len(forecasts) > 0 {
-		term.WriteWrapped(g.stdout, "That is the forecast of "+term.Clean(load.ShownURL(g.address))+" for now, when each copy is new. It lacks the lines that were left out.")
+		term.WriteWrapped(g.stdout, "That is the forecast of "+term.Clean(load.ShownURL(g.address))+" for now, when each copy is new. It holds if clients ask for nothing else.")
 	}
 }
 

@@ -80,7 +80,11 @@ func (r *requestFlags) readHeaders(h http.Header) error {
 		if err != nil {
 			return fmt.Errorf("--header: %w", err)
 		}
-		for line := range textfile.EachLine(textfile.LineFeeds(text)) {
+		lines := textfile.Lines(textfile.LineFeeds(text))
+		if len(lines) == 0 {
+			return fmt.Errorf("--header: %s is empty", path)
+		}
+		for _, line := range lines {
 			if strings.HasPrefix(line.Text, "#") {
 				continue
 			}

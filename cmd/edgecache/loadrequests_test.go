@@ -98,7 +98,7 @@ func TestAReplayTellsTheHitRatioAtThePaceOfTheLog(t *testing.T) {
 		log += loggedRequest(minute, "GET /a", 200)
 	}
 	_, out, errs := command(t, s.URL, "load", s.URL, "--requests", loadFile(t, log), "-c", "1", "--timeout", testkit.Patience.String())
-	for _, want := range []string{"75 % of 4 reads", "about 25 % at the log's own pace", "20 % if the 1 request with a query", "line 2: ", "shop: all would be answered", "each copy is new"} {
+	for _, want := range []string{"75 % of 4 reads", "about 25 % at the log's own pace", "20 % if each request with a query", "at most 75 %", "line 2: ", "shop: all would be answered", "each copy is new"} {
 		if !strings.Contains(strings.Join(strings.Fields(out), " "), want) {
 			t.Errorf("no %q in\n%s%s", want, out, errs)
 		}
@@ -149,6 +149,7 @@ func TestMistakesInRequestsAreFoundBeforeTheFirst(t *testing.T) {
 	for want, args := range map[string][]string{
 		"--svg":             {s.URL, "--svg", filepath.Join(t.TempDir(), "absent", "a.svg")},
 		"--save":            {s.URL, "--save", t.TempDir()},
+		"is empty":          {s.URL, "-H", "@" + loadFile(t, "\n")},
 		"--for 10s":         {s.URL, "-d", "10s"},
 		"-d is the body":    {s.URL, "--data", "a=b"},
 		"needs a URL":       {"-X", "DELETE"},

@@ -13,7 +13,7 @@ type Pass struct {
 	Reads    uint64  `json:"reads"`    // also those that failed
 	Told     uint64  `json:"told"`     // answers with a Cache-Status; no others can count below
 	Hits     uint64  `json:"hits"`
-	Copies   uint64  `json:"copies"`             // hits, and reads for which the cache had an expired copy
+	Copies   uint64  `json:"copies"`             // hits, and reads with an expired copy; of a log, not the first read of a URL
 	Speed    float64 `json:"speed,omitempty"`    // how much faster than the log the pass was
 	LogHits  *uint64 `json:"log_hits,omitempty"` // an estimate of Hits on an empty cache at the log's own pace; only if it has times
 }
@@ -35,6 +35,7 @@ type replay struct {
 	fetched map[uint64]time.Duration // by the hash of a target
 	skipped uint64                   // a URL is followed if its hash has none of these bits
 	late    uint64                   // hits that would have been misses
+	early   uint64                   // first reads that found a copy from before the pass
 }
 
 func newReplay() *replay {
@@ -56,7 +57,7 @@ func (r *replay) count(q *request, method string, a *answer) {
 	if !a.asked {
 		r.pass.Hits++
 	}
-	if !a.asked || a.expired {
+	if a.hadCopy() {
 		r.pass.Copies++
 	}
 	if q != nil && q.logged {
@@ -65,11 +66,16 @@ func (r *replay) count(q *request, method string, a *answer) {
 	}
 }
 
+func (a *answer) hadCopy() bool { return !a.asked || a.expired }
+
 func (r *replay) followLocked(key uint64, at time.Duration, a *answer) {
 	if key&r.skipped != 0 {
 		return
 	}
 	fetched, known := r.fetched[key]
+	if !known && a.hadCopy() {
+		r.early += r.skipped + 1
+	}
 	if !a.asked {
 		if known && (at-fetched).Seconds() < float64(a.ttl+max(a.age, 0)) {
 			return
@@ -89,7 +95,7 @@ func (r *replay) result(o *Options, seconds float64) *Pass {
 	if o.List != nil {
 		all = o.List.Requests
 	}
-	p.Complete = r.sent >= all
+	p.Complete, p.Copies = r.sent >= all, p.Copies-min(p.Copies, r.early)
 	if o.List != nil && o.List.SpanS > 0 && p.Told > 0 {
 		p.Speed = r.reached.Seconds() / max(seconds, 1e-3)
 		p.LogHits = new(p.Hits - min(p.Hits, r.late))

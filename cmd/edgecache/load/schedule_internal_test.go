@@ -97,6 +97,16 @@ func TestAQuickReplayDoesNotFlatter(t *testing.T) {
 	}
 }
 
+func TestCopiesFromBeforeAReplayDoNotCount(t *testing.T) {
+	r := newReplay()
+	for range 4 {
+		r.count(&request{logged: true, target: "/a"}, "GET", &answer{told: true, ttl: 60})
+	}
+	if p := r.result(&Options{List: &List{Survey: Survey{SpanS: 1}}}, 1); p.Hits != 4 || *p.LogHits != 3 || p.Copies != 3 {
+		t.Errorf("%+v, %d at the pace of the log", p, *p.LogHits)
+	}
+}
+
 func TestTheSearchFindsTheHighestRate(t *testing.T) {
 	limit, _ := ParseLimit("p99>10ms")
 	for name, overload := range map[string]func(*Result){
@@ -105,9 +115,10 @@ func TestTheSearchFindsTheHighestRate(t *testing.T) {
 		"behind":  func(r *Result) { r.Periods = []Period{{At: 0.02, P50: 1, Max: 9}, {At: 0.1, P50: 8, Max: 9}} },
 	} {
 		for _, capacity := range []float64{0, 7, 100, 12345, mostRate} {
+			steps := 0
 			r, err := findRate(t.Context(), firstRate, []Limit{limit}, func(Step) {}, func(rate float64) (*Result, error) {
 				r := &Result{Rate: rate, All: Figures{Latency: Latency{P99: 1, Max: 1}}}
-				if rate > capacity {
+				if steps++; rate > capacity || steps == 3 { // the third step has a hiccup
 					overload(r)
 				}
 				return r, nil

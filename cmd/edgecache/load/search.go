@@ -33,9 +33,10 @@ const (
 )
 
 // FindRate searches for the highest rate at which no limit is missed. It doubles
-// the rate until one is, and then halves the gap down to 5 %. Each step lasts
-// o.For, and is passed to each. The result is that of the highest rate that held,
-// or else that of the last step.
+// the rate until one is, and then halves the gap down to 5 %. A rate is too
+// high once it has missed twice, since one hiccup would mislead all later steps.
+// Each step lasts o.For, and is passed to each. The result is that of the highest
+// rate that held, or else that of the last step.
 func FindRate(ctx context.Context, o Options, limits []Limit, each func(Step)) (*Result, error) {
 	if err := o.Check(); err != nil {
 		return nil, err
@@ -50,7 +51,7 @@ func FindRate(ctx context.Context, o Options, limits []Limit, each func(Step)) (
 func findRate(ctx context.Context, rate float64, limits []Limit, each func(Step), run func(rate float64) (*Result, error)) (*Result, error) {
 	var best *Result
 	s, tooHigh := &Search{Steps: []Step{}}, math.Inf(1)
-	for !s.Complete {
+	for doubted := 0.0; !s.Complete; {
 		r, err := run(rate)
 		if err != nil && best == nil {
 			return nil, err
@@ -62,13 +63,17 @@ func findRate(ctx context.Context, rate float64, limits []Limit, each func(Step)
 		step := judge(rate, r, err, limits)
 		each(step)
 		s.Steps = append(s.Steps, step)
-		if step.Missed == "" {
-			s.Highest = rate
-		} else {
-			tooHigh = rate
-		}
-		if r != nil && (s.Highest == rate || s.Highest == 0) {
+		if r != nil && (step.Missed == "" || s.Highest == 0) {
 			best = r
+		}
+		switch {
+		case step.Missed == "":
+			s.Highest = rate
+		case doubted != rate:
+			doubted = rate
+			continue
+		default:
+			tooHigh = rate
 		}
 		rate = min(2*s.Highest, mostRate)
 		if !math.IsInf(tooHigh, 1) {
@@ -76,7 +81,7 @@ func findRate(ctx context.Context, rate float64, limits []Limit, each func(Step)
 		}
 		s.Complete = rate <= s.Highest || tooHigh <= s.Highest*(1+leastChange)
 	}
-	slices.SortFunc(s.Steps, func(a, b Step) int { return cmp.Compare(a.Rate, b.Rate) })
+	slices.SortStableFunc(s.Steps, func(a, b Step) int { return cmp.Compare(a.Rate, b.Rate) })
 	best.Search = s
 	return best, nil
 }
