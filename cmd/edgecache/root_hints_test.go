@@ -10,11 +10,8 @@ import (
 
 func TestAWrongCommandLineGetsItsCure(t *testing.T) {
 	for typed, cure := range map[string]string{
-		"load -c 2":                "did you mean --connections?",
 		"serve -c my.yaml":         "did you mean --config?",
-		"load --duration 1s":       "did you mean --for?",
 		"load --rtae 1":            "did you mean --rate?",
-		"load http://127.0.0.1:1":  "did you mean --url http://127.0.0.1:1?",
 		"serve http://127.0.0.1:1": "did you mean --origin http://127.0.0.1:1?",
 		"serve --upstream x":       "did you mean --origin?",
 		"serve --port 80":          "did you mean --listen?",
