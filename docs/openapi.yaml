@@ -2933,7 +2933,7 @@ components:
         pending: {type: array, items: {type: string}, description: "Names of members; `(leaves)` with `wait: fleet`; on a leaf `(members)`, until a majority has the invalidation."}
         elapsed_ms: {type: number, minimum: 0}
         refused: {type: string, description: "On a leaf: why the invalidation does not reach the members."}
-        matched: {type: integer, minimum: 0, description: "With `Prefer: count`: the records in this node's memory that the invalidation covered, among those that the token may read."}
+        matched: {type: integer, minimum: 0, description: "With `Prefer: count`: the records in this node's memory that the invalidation covered, among those that the token may read. Absent if a prefix ends within a secret in a mirror's URL."}
         waited_for: {type: string, description: "With `wait=fleet`: what the call has waited for, if that took more than a second."}
       example: {id: 9f2c/14/8812, members: 5, confirmed: [edge-1, edge-2], fenced: [], pending: [edge-3], elapsed_ms: 3.2}
     Report:

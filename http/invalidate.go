@@ -102,8 +102,11 @@ type counter interface {
 }
 
 // matching counts only for a caller who asks, because that may walk all entries, and who may
-// read, because the count tells which names exist.
+// read, because the count tells which names exist. It does not count for a part of a secret.
 func (s *Server) matching(c *call, selectors []registry.Selector) *int {
+	if slices.ContainsFunc(selectors, s.endsInSecret) {
+		return nil
+	}
 	prefer, _ := c.Header("Prefer")
 	if cache, can := s.deps.Control.(counter); can && strings.Contains(prefer, "count") && c.token.Allows(auth.ScopeRead) {
 		return new(cache.Matching(selectors, c.reads()))

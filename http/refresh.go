@@ -2,11 +2,13 @@ package http
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/valyala/fasthttp"
 
 	"github.com/edgecache/edgecache/http/internal/problem"
+	"github.com/edgecache/edgecache/internal/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -19,6 +21,11 @@ func (s *Server) refresh(c *call) error {
 	selectors, err := s.selectors(c, &b, b.fields())
 	if err != nil {
 		return err
+	}
+	for i, of := range selectors {
+		if of.Key.Registry != "" && s.endsInSecret(of) { // a refresh leaves out the mirrors that it does not name
+			selectors[i].Prefix = mirror.BeforeOpenSecret(of.Prefix)
+		}
 	}
 	s.logChange(c, "refresh asked", "selectors", describe(selectors))
 	wait, cancel := context.WithTimeout(s.base, b.Timeout)
@@ -48,6 +55,11 @@ func (s *Server) report(c *call) error {
 }
 
 func writeReport(c *call, status int, r registry.Report) error {
-	r.Services = orEmpty(c.readable(r.Services))
+	r.Services = orEmpty(slices.Clone(c.readable(r.Services)))
+	for i, item := range r.Services {
+		if hasSecret(item.Name) && c.port.server.reader.kindOf(item.Registry) == registry.KindResponse {
+			r.Services[i].Name = mirror.Shown(item.Name)
+		}
+	}
 	return writeJSON(c, status, r)
 }

@@ -15,6 +15,15 @@ func (s *Server) mirrors() []string {
 	return slices.DeleteFunc(slices.Clone(s.deps.RegistryNames()), func(name string) bool { return s.reader.kindOf(name) != registry.KindResponse })
 }
 
+// endsInSecret reports whether a selector's prefix ends within a secret in the URLs of a mirror.
+// An answer that tells whether such a prefix matches would reveal the secret letter by letter.
+func (s *Server) endsInSecret(of registry.Selector) bool {
+	if mirror.BeforeOpenSecret(of.Prefix) == of.Prefix {
+		return false
+	}
+	return slices.ContainsFunc(s.mirrors(), func(name string) bool { return of.Key.Registry == "" || of.Key.Registry == name })
+}
+
 // takeURLs returns the selectors for the body's URLs, and for its prefixes of URLs, which
 // it takes out of the body. No name of a service looks like these. They count in the body's
 // registry or, without one, in each mirror.

@@ -79,6 +79,38 @@ registries:
 	testkit.Until(t, "the access log", func() bool { return strings.Contains(s.log.String(), "msg=request mirror=tidy ") })
 }
 
+func TestNoAnswerTellsWhetherAPartOfASecretIsRight(t *testing.T) {
+	t.Chdir(t.TempDir())
+	origin := testkit.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "hello") }))
+	testkit.WriteFile(t, "edgecache.yaml", twoPorts+"store: {min_free: 0%}\n")
+	s := startServe(t, "--config", "edgecache.yaml", "--origin", origin.URL, "--listen", "127.0.0.1:0", "--ttl", "10m")
+	base := regexp.MustCompile(`msg=mirror registry=origin url=(\S+)`).FindStringSubmatch(s.log.String())[1]
+	for args, counted := range map[string]bool{
+		"--prefix /a?api_key=s3":                  false,
+		"--prefix /a?api_key=no":                  false,
+		"--prefix a?api_key=s3":                   false,
+		"--prefix a?api_key=s3 --registry origin": false,
+		"--url /a?api_key=s3*":                    false,
+		"--prefix /other --prefix /a?api_key=s3":  false,
+		"--prefix /a?api_key=":                    true,
+		"--prefix /a?api_key=s3cret&":             true,
+		"--url /a?api_key=s3cret&b=1":             true,
+	} {
+		s.request("GET", base+"/a?api_key=s3cret&b=1")
+		code, out, errs := command(t, s.base, strings.Fields("invalidate --mode soft "+args)...)
+		if code != exitDone || strings.Contains(out, "matched") != counted || strings.Contains(out, "matched 0") {
+			t.Errorf("invalidate %s: %d %s%s", args, code, out, errs)
+		}
+	}
+	for _, args := range []string{"--prefix /a?api_key=s3", "--prefix /a?api_key=no", "--url /a?api_key=no*", "--registry origin"} {
+		_, out, errs := command(t, s.base, strings.Fields("refresh -o json "+args)...)
+		_, report := s.request("GET", s.base+"/v1/report")
+		if shown := "a?api_key=[not shown]"; !strings.Contains(out, shown) || !strings.Contains(report, shown) {
+			t.Errorf("refresh %s: %s%s\nand then the report: %s", args, out, errs, report)
+		}
+	}
+}
+
 func TestMistakesInTheFlagsOfAMirrorNameTheFlag(t *testing.T) {
 	for args, want := range map[string]string{
 		"--origin api.example":                           "--origin: registries[0].address: ",
