@@ -265,6 +265,36 @@ func TestARefusedAdapterDoesNotRunAfterARestart(t *testing.T) {
 	}
 }
 
+func TestARefusalOfSettingsSaysThatARestartAppliesThem(t *testing.T) {
+	server := testkit.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !strings.HasPrefix(r.URL.Path, "/s/") {
+			w.WriteHeader(http.StatusNotFound)
+		}
+		fmt.Fprint(w, `{"instances":[{"id":"a","address":"127.0.0.1"}]}`)
+	}))
+	o := adapter.Defaults()
+	o.Name, o.Plugin, o.Manifest = "echo", "testdata/adapter/echo.wasm", "testdata/adapter/echo.yaml"
+	o.Allow, o.Config = []string{server.URL}, map[string]any{"url": server.URL}
+	h, err := plugins.NewHost(hostile("scribble"), plugins.HostOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer h.Close()
+	a, err := h.OpenAdapter(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer a.Close()
+	const warning = "a restart applies them"
+	o.Config = map[string]any{"url": server.URL + "/wrong"}
+	if got := try(t, h, hostile("scribble"), []adapter.Options{o}, 100); !strings.Contains(got, warning) {
+		t.Errorf("the refusal of settings: %q", got)
+	}
+	if got := try(t, h, hostile("moody"), nil, 0); got == "" || strings.Contains(got, warning) {
+		t.Errorf("the refusal of a module: %q", got)
+	}
+}
+
 type holdsNothing struct{ guest.Held }
 
 func (holdsNothing) Sample(int, func(registry.Key) bool) []*registry.Record { return nil }

@@ -114,10 +114,15 @@ func (c *Comparison) ExpectSamePlugin() {
 // Refusal returns why the new version must not take over, or nil. One failure of its
 // own is enough. Losses count if their share is above the default limit.
 func (c *Comparison) Refusal() error {
-	if why := c.objection(); why != "" {
-		return fmt.Errorf("%s; if that is meant, reload with --force (?force=true)", why)
+	why := c.objection()
+	if why == "" {
+		return nil
 	}
-	return nil
+	hint := ""
+	if c.running != nil && c.running.Same(c.Candidate.Module) { // see [Cache.KeepRefusal]
+		hint = ", and otherwise take the new settings out of the file, because a restart applies them"
+	}
+	return fmt.Errorf("%s; if that is meant, reload with --force (?force=true)%s", why, hint)
 }
 
 func (c *Comparison) objection() string {
