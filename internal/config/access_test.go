@@ -1,6 +1,9 @@
 package config
 
 import (
+	"os"
+	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -84,5 +87,29 @@ func TestDefaultsThatAreNotTheSafestAreNamed(t *testing.T) {
 		if key, _, _ := strings.Cut(strings.Join(cfg.SaferValues(), ""), ":"); key != want {
 			t.Errorf("%s: %q, want a note about %q", text, cfg.SaferValues(), want)
 		}
+	}
+}
+
+func TestTheQuickStartsSetTheSafeValues(t *testing.T) {
+	pages, _ := filepath.Glob("../../docs/start/*.md") // the pattern is valid
+	configuration := regexp.MustCompile("(?s)```yaml\n([^`]*registries:\n[^`]*)```")
+	found := 0
+	for _, page := range pages {
+		text, err := os.ReadFile(page)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, block := range configuration.FindAllSubmatch(text, -1) {
+			found++
+			withoutFiles := strings.ReplaceAll(string(block[1]), "password_file:", "password:")
+			if cfg, _, err := (Source{}).Parse([]byte(withoutFiles)); err != nil {
+				t.Errorf("%s: %v", page, err)
+			} else if notes := cfg.SaferValues(); len(notes) > 0 {
+				t.Errorf("%s: %s", page, notes)
+			}
+		}
+	}
+	if found == 0 {
+		t.Error("no quick start has a configuration")
 	}
 }
